@@ -86,7 +86,8 @@ struct verb {
     X(shares, share_workload, 11)                                                                  \
     X(access, access_workload, 23)                                                                 \
     X(operations, operations, 19)                                                                  \
-    X(mirroring, mirroring_run, 29)
+    X(mirroring, mirroring_run, 29)                                                                \
+    X(tiering, tiering_workload, 31)
 
 enum { SCENARIO_COMBINED_EVERY = 17 };
 

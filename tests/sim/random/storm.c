@@ -220,6 +220,7 @@ static void begin(struct storm *s, const struct scenario *sc)
     for (int i = 0; i < PARTS; i++) {
         add_options(o.broker_sets, part_of(s, i)->broker_sets);
         add_options(o.controller_sets, part_of(s, i)->controller_sets);
+        if (part_of(s, i)->configure != NULL) parts[i]->configure(s, &o);
     }
     s->f = flotilla_new(sc->world, &o);
     s->sim = flotilla_sim(s->f);
@@ -423,4 +424,6 @@ void storm_run(const struct scenario *scenario)
     promises_free(s.promises);
     tally_free(s.tally);
     flotilla_free(s.f);
+    for (int i = 0; i < PARTS; i++)
+        if (part_of(&s, i)->release != NULL) parts[i]->release(&s);
 }

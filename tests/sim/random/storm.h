@@ -75,7 +75,8 @@ struct storm_part {
     struct verbs verbs;
     /* Options as "key=value", with NULL after the last. */
     const char *broker_sets[FLOTILLA_SETS], *controller_sets[FLOTILLA_SETS];
-    void (*prepare)(struct storm *s); /* nothing runs yet */
+    void (*configure)(struct storm *s, struct flotilla_opts *opts); /* before the cluster exists */
+    void (*prepare)(struct storm *s);                               /* nothing runs yet */
     void (*hears)(struct storm *s,
                   const struct sim_sent *x); /* all that anybody sends, from then on */
     void (*begin)(struct storm *s);          /* the cluster runs, nothing has gone wrong yet */
@@ -83,6 +84,7 @@ struct storm_part {
     void (*judge)(struct storm *s);      /* everything is at rest */
     void (*clear_away)(struct storm *s); /* afterwards no folder of a topic is to be left */
     void (*end)(struct storm *s);
+    void (*release)(struct storm *s); /* the cluster has been freed */
 };
 extern const struct storm_part weather_part, people_part, rot_part, strangers_part, crew_part,
     keys_part, ends_part, ghost_part, echo_part, commands_part, orphans_part, liar_part,

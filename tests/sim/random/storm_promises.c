@@ -9,6 +9,7 @@
 
 #include "broker/broker.h"
 #include "broker/partition/partition_impl.h"
+#include "broker/tiering/tiering_status.h"
 #include "common/base/assert.h"
 #include "common/base/crc32c.h"
 #include "common/config/staging_topic.h"
@@ -234,6 +235,9 @@ static void retention_takes_only_what_is_due(struct promises *p, const struct se
     for (size_t i = 0; i < n; i++)
         if (all[i].offset_end > x->log_start_offset) left_bytes += all[i].size_bytes;
     free(all);
+    const struct partition *partition = x->replica->spec.machine_arg;
+    if (x->facts.id.raft_group != METADATA_RAFT_GROUP)
+        left_bytes += tiering_status(partition).remote_bytes;
     if (left_bytes + SLACK_BYTES < KIB(scenario_setting(p->s->scenario, SETTING_keep_kib)))
         BROKEN(p, "retention takes too much: %s has %" PRIu64 " bytes left", x->folder, left_bytes);
 }

@@ -1,0 +1,373 @@
+/* Reading records that are only in the bucket. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+#include "broker/broker.h"
+#include "broker/partition/partition_find.h"
+#include "tests/sim/cluster/tiered_cluster.h"
+
+#define SHORT_LOCAL_RETENTION "local.retention.ms", "500"
+enum { STORAGE_ERROR = KAFKA_STORAGE_ERROR - 1000 };
+
+static struct tiered *with_short_local_retention(void)
+{
+    return tiered_new(&(struct tiered_opts){ .settings = { SHORT_LOCAL_RETENTION } });
+}
+
+static int16_t fetch_error(struct tiered *t, int64_t offset, size_t *size_bytes)
+{
+    struct arena arena;
+    arena_init(&arena, MIB(4));
+    const struct fetch_partition_result *result =
+        tiered_fetch(t, (struct tiered_fetch){ .offsets = &offset }, &arena);
+    int16_t error = result->error_code;
+    *size_bytes = records_size_bytes(&result->records);
+    arena_close(&arena);
+    return error;
+}
+
+static void records_leave_every_disk_and_are_read_from_every_replica(void **state)
+{
+    struct tiered *t = with_short_local_retention();
+    int64_t end = tiered_produce(t, 0, 100);
+    tiered_await_remote(t, 0);
+    for (int n = 1; n <= 3; n++) TIERED_AWAIT(t, tiered_log(t, n).offset_base == (uint64_t)end);
+    end = tiered_produce(t, 0, 2);
+    for (int n = 1; n <= 3; n++)
+        assert_int_equal(tiered_consume(t, n, 0, ISOLATION_UNCOMMITTED), end);
+    assert_int_equal(tiered_consume(t, 0, 123, ISOLATION_COMMITTED), end - 123);
+
+    flotilla_kill(t->f, CONTROLLER(1), SIM_KILL);
+    tiered_restart_brokers(t, SIM_POWER_LOSS);
+    assert_int_equal(tiered_consume(t, 0, 0, ISOLATION_UNCOMMITTED), end);
+    end = tiered_produce(t, 0, 2);
+    tiered_await_remote(t, 0);
+    assert_int_equal(tiered_consume(t, 0, 0, ISOLATION_UNCOMMITTED), end);
+    tiered_free(t);
+}
+
+static void list_offsets_names_the_boundaries_of_both_tiers(void **state)
+{
+    struct tiered *t = with_short_local_retention();
+    tiered_fail_bucket(t, SIM_BUCKET_FAIL);
+    int64_t remote_end = tiered_produce(t, 0, 10);
+    assert_int_equal(tiered_list_offset(t, -4), 0);
+    assert_int_equal(tiered_list_offset(t, -5), -1);
+    assert_int_equal(tiered_list_offset(t, -6), 0);
+    sim_bucket_heal(t->bucket);
+    tiered_await_remote(t, 0);
+    tiered_fail_bucket(t, SIM_BUCKET_FAIL);
+    int64_t end = tiered_produce(t, 0, 1);
+    assert_int_equal(tiered_list_offset(t, -1), end);
+    assert_int_equal(tiered_list_offset(t, -2), 0);
+    assert_int_equal(tiered_list_offset(t, -4), remote_end);
+    assert_int_equal(tiered_list_offset(t, -5), remote_end - 1);
+    assert_int_equal(tiered_list_offset(t, -6), remote_end);
+    tiered_free(t);
+}
+
+static void searches_by_time_find_the_exact_record_in_either_tier(void **state)
+{
+    struct tiered *t = with_short_local_retention();
+    int64_t base_ms = tiered_wall_ms(t) - 100000;
+    for (int i = 0; i < 80; i++) /* batch 33 is the newest of all */
+        tiered_append(t,
+                      (struct tiered_batch){ .timestamp_ms = base_ms + (i == 33 ? 5000 : 10 * i) });
+    tiered_await_remote(t, 0);
+    assert_int_equal(tiered_set(t, "local.retention.ms", "-2"), 0);
+    flotilla_run(t->f, 500);
+    tiered_append(t, (struct tiered_batch){ .timestamp_ms = base_ms + 900 });
+
+    assert_int_equal(tiered_list_offset(t, 0), 0);
+    assert_int_equal(tiered_list_offset(t, base_ms + 202), 20 * 5 + 2);
+    assert_int_equal(tiered_list_offset(t, base_ms + 207), 21 * 5);
+    assert_int_equal(tiered_list_offset(t, base_ms + 700), 33 * 5);
+    assert_int_equal(tiered_list_offset(t, -3), 33 * 5 + 4);
+    assert_int_equal(tiered_list_offset(t, base_ms + 6000), -1);
+
+    assert_int_equal(blocking_delete_records(t->k, TIERED_TOPIC, 0, 34 * 5 + 1), 0);
+    assert_int_equal(tiered_list_offset(t, 0), 34 * 5 + 1);
+    assert_int_equal(tiered_list_offset(t, base_ms + 700), 70 * 5);
+    assert_int_equal(tiered_list_offset(t, base_ms + 850), 80 * 5);
+    assert_int_equal(tiered_list_offset(t, -3), 80 * 5 + 4);
+    tiered_free(t);
+}
+
+static enum sim_bucket_fault count_gets(void *count, const struct sim_bucket_request *request)
+{
+    *(int *)count += request->verb == BUCKET_GET && strncmp(request->key, "owner/", 6) != 0;
+    return SIM_BUCKET_NO_FAULT;
+}
+
+/* Redpanda 7819, KAFKA-16780 */
+static void a_transaction_aborted_across_the_local_start_stays_hidden(void **state)
+{
+    struct tiered *t = with_short_local_retention();
+    int64_t first = tiered_append(t, (struct tiered_batch){ .transaction = 7 }) - 5;
+    tiered_append(t, (struct tiered_batch){ .transaction = 8 });
+    tiered_end_transaction(t, 8, TXN_COMMIT);
+    tiered_produce(t, 0, 60);
+    int64_t open = tiered_append(t, (struct tiered_batch){ .transaction = 9 }) - 5;
+    tiered_append(t, (struct tiered_batch){ .transaction = 7 });
+    flotilla_run(t->f, 3000);
+    assert_int_equal(tiered_status(t).uploaded_end_offset, first);
+
+    tiered_end_transaction(t, 7, TXN_ABORT);
+    tiered_produce(t, 0, 1);
+    TIERED_AWAIT(t, tiered_status(t).local_start_offset > 0);
+    assert_int_equal(tiered_status(t).uploaded_end_offset, open);
+    assert_int_equal(tiered_consume(t, 0, 0, ISOLATION_COMMITTED), 61 * 5);
+    tiered_end_transaction(t, 9, TXN_COMMIT);
+    assert_int_equal(tiered_consume(t, 0, 0, ISOLATION_COMMITTED), 63 * 5);
+    tiered_await_remote(t, 0);
+    for (int n = 1; n <= 3; n++)
+        assert_int_equal(tiered_consume(t, n, 0, ISOLATION_COMMITTED), 63 * 5);
+    assert_int_equal(tiered_consume(t, 0, 0, ISOLATION_UNCOMMITTED), 65 * 5);
+
+    /* The first response needs its object's footer and one range, and nothing of later objects. */
+    int gets = 0;
+    struct arena arena;
+    arena_init(&arena, MIB(4));
+    tiered_restart_brokers(t, SIM_KILL);
+    sim_bucket_options(t->bucket)->on_request = count_gets;
+    sim_bucket_options(t->bucket)->arg = &gets;
+    const struct fetch_partition_result *result =
+        tiered_fetch(t,
+                     (struct tiered_fetch){ .offsets = &first, .isolation = ISOLATION_COMMITTED },
+                     &arena);
+    assert_int_equal(result->aborted_transactions.n, 1);
+    assert_int_equal(result->aborted_transactions.at[0].producer_id, 7);
+    assert_true(gets <= 3); /* with the prefetch */
+    sim_bucket_options(t->bucket)->on_request = NULL;
+    arena_close(&arena);
+    tiered_free(t);
+}
+
+/* KAFKA-16073 */
+static void a_local_read_that_the_local_start_overtakes_is_not_out_of_range(void **state)
+{
+    struct tiered *t = tiered_new(&(struct tiered_opts){ 0 });
+    int64_t end = tiered_produce(t, 0, 20);
+    TIERED_AWAIT(t, tiered_status(t).uploaded_end_offset == (uint64_t)end);
+    tiered_restart_brokers(t, SIM_KILL); /* so that reads go to the disk */
+    struct kafka_reader *readers[40];
+    assert_int_equal(tiered_set(t, "local.retention.ms", "1"), 0);
+    for (size_t i = 0; i < 40; i++) {
+        readers[i] = kafka_reader_new(t->k, TIERED_TOPIC, 0);
+        flotilla_run(t->f, 50);
+    }
+    tiered_await_remote(t, 0);
+    for (size_t i = 0; i < 40; i++)
+        TIERED_AWAIT(t, kafka_reader_offset(readers[i]) == (uint64_t)end);
+    tiered_free(t);
+}
+
+static void move_partition(struct tiered *t, int32_t *brokers)
+{
+    char text[512];
+    struct admin_command_request q = sysadmin_request(ADMIN_COMMAND_KIND_PARTITION_REASSIGN);
+    q.topic = slice_of_text(TIERED_TOPIC);
+    q.partition = 0;
+    q.brokers = (struct int32_array){ .at = brokers, .n = 3 };
+    assert_int_equal(sysadmin_command(t->admin, &q, 20000, text), 0);
+    assert_true(sysadmin_settle(t->admin, TIERED_WAIT_MS));
+}
+
+/* Aiven's plugin 663 */
+static void a_moved_replica_copies_only_local_records_and_resets_no_consumer(void **state)
+{
+    struct tiered *t =
+        tiered_new(&(struct tiered_opts){ .brokers = 4, .settings = { SHORT_LOCAL_RETENTION } });
+    int64_t end = tiered_produce(t, 0, 100);
+    tiered_await_remote(t, 0);
+    TIERED_AWAIT(t, tiered_log(t, tiered_leader(t, 0)).offset_base == (uint64_t)end);
+    int32_t new_broker = 1;
+    while (tiered_replica(t, new_broker, 0) != NULL) new_broker++;
+    uint64_t get_bytes = sim_bucket_counts(t->bucket).get_bytes;
+    move_partition(t, (int32_t[]){ new_broker, new_broker % 4 + 1, (new_broker + 1) % 4 + 1 });
+    assert_int_equal(sim_bucket_counts(t->bucket).get_bytes, get_bytes);
+    assert_int_equal(tiered_log(t, new_broker).offset_base, end);
+    assert_int_equal(tiered_consume(t, new_broker, 7, ISOLATION_UNCOMMITTED), end - 7);
+    tiered_free(t);
+}
+
+/* KAFKA-14915. The partitions' data is larger than the cache. */
+static void one_fetch_of_fifty_remote_partitions_progresses_in_all(void **state)
+{
+    enum { PARTITIONS = 50, RECORDS = 2500 };
+    struct tiered *t = tiered_new(&(struct tiered_opts){
+        .brokers = 1,
+        .partitions = PARTITIONS,
+        .settings = { SHORT_LOCAL_RETENTION },
+        .broker_sets = { "remote.memory=16MiB", "remote.object_bytes=4MiB" } });
+    int64_t offsets[PARTITIONS] = { 0 };
+    for (int32_t p = 0; p < PARTITIONS; p++)
+        for (int i = 0; i < 2; i++)
+            tiered_append(t, (struct tiered_batch){ .partition = p, .records = RECORDS / 2 });
+    for (int32_t p = 0; p < PARTITIONS; p++) tiered_await_remote(t, p);
+    struct sim_bucket_counts before = sim_bucket_counts(t->bucket);
+    for (int done = 0, fetches = 0; done < PARTITIONS; fetches++) {
+        struct arena arena;
+        arena_init(&arena, MIB(8));
+        const struct fetch_partition_result *results =
+            tiered_fetch(t, (struct tiered_fetch){ .partitions = PARTITIONS, .offsets = offsets },
+                         &arena);
+        for (int32_t p = 0; p < PARTITIONS; p++) {
+            struct record_batch b;
+            assert_int_equal(results[p].error_code, 0);
+            if (record_batch_view(records_piece(&results[p].records).slice, &b) != STATUS_OK)
+                continue;
+            assert_int_equal(b.base_offset, offsets[p]);
+            offsets[p] = record_batch_offset_end(&b);
+            done += offsets[p] == RECORDS;
+        }
+        arena_close(&arena);
+        assert_true(fetches < 1000);
+    }
+    assert_true(sim_bucket_counts(t->bucket).get_bytes - before.get_bytes < 2 * before.put_bytes);
+    tiered_free(t);
+}
+
+struct search {
+    struct partition_find find;
+    enum status result;
+};
+
+static void on_found(struct partition_find *f, enum status result)
+{
+    CONTAINER_OF(f, struct search, find)->result = result;
+}
+
+/* KAFKA-15859 */
+static void a_hanging_bucket_holds_up_no_produce_and_no_local_read_or_search(void **state)
+{
+    struct tiered *t = tiered_new(&(struct tiered_opts){
+        .brokers = 1, .partitions = 2, .settings = { SHORT_LOCAL_RETENTION } });
+    tiered_produce(t, 1, 20);
+    tiered_await_remote(t, 1);
+    tiered_fail_bucket(t, SIM_BUCKET_HANG);
+    struct search searches[20];
+    for (size_t i = 0; i < 20; i++) {
+        searches[i] = (struct search){ .find.cb = on_found, .result = STATUS_COUNT };
+        partition_find_start(tiered_replica(t, 1, 1), &searches[i].find);
+    }
+    uint64_t begun_ms = sim_now_ms(t->k->sim);
+    tiered_produce(t, 0, 1);
+    assert_int_equal(tiered_list_offset(t, 0), 0);
+    struct arena arena;
+    arena_init(&arena, MIB(4));
+    const struct fetch_partition_result *results =
+        tiered_fetch(t, (struct tiered_fetch){ .partitions = 2, .offsets = (int64_t[]){ 0, 0 } },
+                     &arena);
+    assert_true(records_size_bytes(&results[0].records) > 0);
+    assert_int_equal(results[1].error_code, 0);
+    assert_int_equal(records_size_bytes(&results[1].records), 0);
+    assert_true(sim_now_ms(t->k->sim) - begun_ms < 400);
+    arena_close(&arena);
+    for (size_t i = 0; i < 20; i++) {
+        TIERED_AWAIT(t, searches[i].result != STATUS_COUNT);
+        assert_int_equal(searches[i].result, STATUS_IO);
+    }
+    tiered_free(t);
+}
+
+static void a_failing_bucket_gives_a_retriable_error_with_its_message_in_the_status(void **state)
+{
+    static const enum sim_bucket_fault faults[] = { SIM_BUCKET_FAIL, SIM_BUCKET_REJECT,
+                                                    SIM_BUCKET_FALSE_404, SIM_BUCKET_CORRUPT };
+    struct tiered *t = with_short_local_retention();
+    int64_t end = tiered_produce(t, 0, 20);
+    tiered_await_remote(t, 0);
+    for (size_t i = 0; i < sizeof faults / sizeof *faults; i++) {
+        int16_t error;
+        size_t size_bytes;
+        tiered_fail_bucket(t, faults[i]);
+        TIERED_AWAIT(t, (error = fetch_error(t, 0, &size_bytes)) != 0 || size_bytes > 0);
+        assert_int_equal(error, KAFKA_STORAGE_ERROR);
+        assert_int_equal(tiered_list_offset(t, 0), STORAGE_ERROR);
+        assert_string_not_equal(tiered_status(t).error, "");
+        flotilla_run(t->f, 3000);
+    }
+    sim_bucket_heal(t->bucket);
+    assert_int_equal(tiered_consume(t, 0, 0, ISOLATION_UNCOMMITTED), end);
+    TIERED_AWAIT(t, tiered_status(t).error[0] == '\0');
+    tiered_free(t);
+}
+
+/* The leader epoch of a batch is outside the batch's own checksum. */
+static void a_corrupt_object_is_reported_with_its_key_and_never_served_or_skipped(void **state)
+{
+    struct tiered *t = with_short_local_retention();
+    int64_t end = tiered_produce(t, 0, 60);
+    tiered_await_remote(t, 0);
+    struct remote_object o = tiered_manifest(t)->chain.objects.at[0];
+    struct remote_key_text key = remote_object_key(tiered_partition_id(t), &o);
+    sim_bucket_find(t->bucket, key.text)->bytes[15] ^= 1;
+    size_t size_bytes;
+    assert_int_equal(fetch_error(t, 0, &size_bytes), KAFKA_STORAGE_ERROR);
+    assert_int_equal(size_bytes, 0);
+    assert_int_equal(tiered_status(t).damaged_objects_n, 1);
+    assert_non_null(strstr(tiered_status(t).error, key.text));
+    assert_int_equal(tiered_consume(t, 0, (int64_t)o.end_offset, ISOLATION_UNCOMMITTED),
+                     end - (int64_t)o.end_offset);
+
+    struct metrics_text text = { 0 };
+    metrics_render(flotilla_broker(t->f, tiered_leader(t, 0))->node.metrics, &text);
+    assert_non_null(strstr(text.at, "remote_objects_damaged{topic=\"events\"} 1"));
+    assert_non_null(strstr(text.at, "remote_upload_lag_seconds{topic=\"events\"} 0"));
+    metrics_text_free(&text);
+
+    sim_bucket_find(t->bucket, key.text)->bytes[15] ^= 1;
+    assert_int_equal(tiered_consume(t, 0, 0, ISOLATION_UNCOMMITTED), end);
+    assert_int_equal(tiered_status(t).damaged_objects_n, 0);
+    tiered_free(t);
+}
+
+/* KAFKA-15388. Compaction leaves holes, and an open transaction makes an object end in one. */
+static void a_consumer_reads_across_a_hole_that_ends_an_object(void **state)
+{
+    struct tiered *t = tiered_new(&(struct tiered_opts){
+        .settings = { "cleanup.policy", "compact", "segment.ms", "500", "min.cleanable.dirty.ratio",
+                      "0", "remote.log.copy.disable", "true" } });
+    tiered_append(t, (struct tiered_batch){ .key = "kept", .records = 1 });
+    for (int i = 0; i < 20; i++) tiered_append(t, (struct tiered_batch){ .key = "replaced" });
+    int64_t end =
+        tiered_append(t, (struct tiered_batch){ .key = "replaced",
+                                                .records = 1,
+                                                .timestamp_ms = tiered_wall_ms(t) + 9000 });
+    for (int n = 1; n <= 3; n++) TIERED_AWAIT(t, tiered_log(t, n).clean_offset == (uint64_t)end);
+    assert_int_equal(tiered_set(t, "cleanup.policy", "delete"), 0);
+    assert_int_equal(tiered_set(t, "retention.ms", "30000"), 0); /* an object spans 7.5 s */
+    assert_int_equal(tiered_set(t, "remote.log.copy.disable", "false"), 0);
+    assert_int_equal(tiered_set(t, "local.retention.bytes", "0"), 0);
+    tiered_await_remote(t, 0);
+    assert_int_equal(tiered_manifest(t)->chain.objects.n, 2);
+    assert_int_equal(tiered_consume(t, 0, 0, ISOLATION_UNCOMMITTED), 2);
+    assert_int_equal(tiered_consume(t, 0, 50, ISOLATION_COMMITTED), 1);
+    tiered_free(t);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(records_leave_every_disk_and_are_read_from_every_replica),
+        cmocka_unit_test(list_offsets_names_the_boundaries_of_both_tiers),
+        cmocka_unit_test(searches_by_time_find_the_exact_record_in_either_tier),
+        cmocka_unit_test(a_transaction_aborted_across_the_local_start_stays_hidden),
+        cmocka_unit_test(a_local_read_that_the_local_start_overtakes_is_not_out_of_range),
+        cmocka_unit_test(a_moved_replica_copies_only_local_records_and_resets_no_consumer),
+        cmocka_unit_test(one_fetch_of_fifty_remote_partitions_progresses_in_all),
+        cmocka_unit_test(a_hanging_bucket_holds_up_no_produce_and_no_local_read_or_search),
+        cmocka_unit_test(a_failing_bucket_gives_a_retriable_error_with_its_message_in_the_status),
+        cmocka_unit_test(a_corrupt_object_is_reported_with_its_key_and_never_served_or_skipped),
+        cmocka_unit_test(a_consumer_reads_across_a_hole_that_ends_an_object),
+    };
+    cmocka_set_test_filter(getenv("SIM_TEST"));
+    return cmocka_run_group_tests_name("tiering_reads", tests, NULL, NULL);
+}

@@ -1,0 +1,426 @@
+/* Uploads, retention and the cleanup of the bucket. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+#include "broker/broker.h"
+#include "tests/sim/cluster/flotilla_story.h"
+#include "tests/sim/cluster/tiered_cluster.h"
+
+#define SHORT_LOCAL_RETENTION "local.retention.ms", "500"
+enum { TWO_LISTINGS_MS = 2 * TIERED_LIST_EVERY_MS + TIERED_DELETE_AFTER_MS };
+
+static int64_t await_upload(struct tiered *t, int64_t end_offset)
+{
+    TIERED_AWAIT(t, tiered_status(t).uploaded_end_offset == (uint64_t)end_offset);
+    return end_offset;
+}
+
+static void await_tidy_bucket(struct tiered *t)
+{
+    TIERED_AWAIT(t, sim_bucket_counts(t->bucket).writes_pending == 0);
+    tiering_inspector_await_cleanup(t->inspector, TWO_LISTINGS_MS);
+    assert_int_equal(tiered_count_keys(t, REMOTE_KEY_OBJECT), tiered_status(t).objects_n);
+}
+
+static struct remote_key_text key_of_object(struct tiered *t, size_t i)
+{
+    struct remote_partition id = tiered_partition_id(t);
+    return remote_object_key(id, &tiered_manifest(t)->chain.objects.at[i]);
+}
+
+/* ---- uploads ---- */
+
+static void an_upload_starts_by_size_or_by_age_and_an_idle_partition_only_lists(void **state)
+{
+    struct tiered *t =
+        tiered_new(&(struct tiered_opts){ .broker_sets = { "remote.upload_every=8s" } });
+    int64_t end_offset = tiered_produce(t, 0, 1);
+    await_upload(t, end_offset);
+    uint64_t begun_ms = sim_now_ms(t->k->sim);
+    tiered_produce(t, 0, 1);
+    flotilla_run(t->f, 7000);
+    assert_int_equal(tiered_status(t).uploaded_end_offset, end_offset);
+    assert_in_range(tiered_status(t).upload_lag_ms, 7000, 7200);
+    await_upload(t, end_offset + 5);
+    assert_in_range(sim_now_ms(t->k->sim) - begun_ms, 8000, 8500);
+    assert_int_equal(tiered_status(t).upload_lag_ms, 0);
+
+    begun_ms = sim_now_ms(t->k->sim);
+    end_offset = tiered_produce(t, 0, 32);
+    TIERED_AWAIT(t, tiered_status(t).remote_bytes >= TIERED_OBJECT_BYTES - 1024);
+    assert_true(sim_now_ms(t->k->sim) - begun_ms < 4000);
+    await_upload(t, end_offset);
+    await_tidy_bucket(t);
+    flotilla_run(t->f, 3 * TIERED_DELETE_AFTER_MS);
+
+    struct sim_bucket_counts before = sim_bucket_counts(t->bucket);
+    uint64_t last_index = tiered_log(t, 1).last_index;
+    flotilla_run(t->f, 3 * TIERED_LIST_EVERY_MS);
+    before.requests[BUCKET_LIST] += 3;
+    assert_memory_equal(sim_bucket_counts(t->bucket).requests, before.requests,
+                        sizeof before.requests);
+    assert_int_equal(tiered_log(t, 1).last_index, last_index);
+    tiered_free(t);
+}
+
+/* Redpanda 9404: the merged object repeats the content of those that are then deleted. */
+static void small_objects_are_merged_before_their_records_leave_the_disks(void **state)
+{
+    struct tiered *t = tiered_new(&(struct tiered_opts){ 0 });
+    int64_t end_offset = 0;
+    for (int i = 0; i < 4; i++) end_offset = await_upload(t, tiered_produce(t, 0, 1));
+    assert_int_equal(tiered_status(t).objects_n, 4);
+    assert_int_equal(tiered_set(t, "local.retention.ms", "1"), 0);
+    tiered_await_remote(t, 0);
+    assert_int_equal(tiered_status(t).objects_n, 1);
+    await_tidy_bucket(t);
+    assert_int_equal(tiered_consume(t, 0, 0, ISOLATION_UNCOMMITTED), end_offset);
+    tiered_free(t);
+}
+
+static void nothing_leaves_the_disks_during_an_outage_and_the_status_says_why(void **state)
+{
+    struct tiered *t = tiered_new(&(struct tiered_opts){ .settings = { SHORT_LOCAL_RETENTION } });
+    tiered_fail_bucket(t, SIM_BUCKET_REJECT);
+    int64_t end_offset = tiered_produce(t, 0, 40);
+    flotilla_run(t->f, 20000);
+    assert_int_equal(tiered_status(t).local_start_offset, 0);
+    assert_true(tiered_status(t).upload_lag_ms >= 20000);
+    assert_non_null(strstr(tiered_status(t).error, "403"));
+    assert_int_equal(tiered_consume(t, 0, 0, ISOLATION_UNCOMMITTED), end_offset);
+
+    int old_leader = tiered_leader(t, 0);
+    flotilla_kill(t->f, BROKER(old_leader), SIM_KILL);
+    TIERED_AWAIT(t, tiered_status(t).upload_lag_ms >= 0 && tiered_status(t).error[0] != '\0');
+    assert_true(tiered_status(t).upload_lag_ms >= 20000);
+    sim_bucket_heal(t->bucket);
+    tiered_await_remote(t, 0);
+    TIERED_AWAIT(t, tiered_status(t).error[0] == '\0');
+    tiered_free(t);
+}
+
+static void lose_object(void *arg, enum bucket_verb verb, const char *key)
+{
+    struct tiered *t = arg;
+    if (verb == BUCKET_PUT && strstr(key, "start-") == NULL) sim_bucket_remove(t->bucket, key);
+}
+
+static void a_bucket_that_acknowledges_and_loses_objects_costs_no_record(void **state)
+{
+    struct tiered *t = tiered_new(&(struct tiered_opts){ .settings = { SHORT_LOCAL_RETENTION } });
+    sim_bucket_options(t->bucket)->on_write = lose_object;
+    sim_bucket_options(t->bucket)->arg = t;
+    tiered_produce(t, 0, 5);
+    TIERED_AWAIT(t, strstr(tiered_status(t).error, "does not return it") != NULL);
+    flotilla_run(t->f, 5000);
+    assert_int_equal(tiered_status(t).uploaded_end_offset, 0);
+    tiered_free(t);
+}
+
+/* Redpanda 8959 */
+static void a_restart_between_a_put_and_its_entry_leaves_an_orphan_that_goes(void **state)
+{
+    struct tiered *t = tiered_new(&(struct tiered_opts){ .settings = { SHORT_LOCAL_RETENTION } });
+    await_upload(t, tiered_produce(t, 0, 1));
+    tiered_fail_bucket(t, SIM_BUCKET_LOSE_RESPONSE);
+    int64_t end_offset = tiered_produce(t, 0, 1);
+    TIERED_AWAIT(t, tiered_count_keys(t, REMOTE_KEY_OBJECT) == 2);
+    tiered_restart_brokers(t, SIM_POWER_LOSS);
+    sim_bucket_heal(t->bucket);
+    tiered_await_remote(t, 0);
+    await_tidy_bucket(t);
+    assert_int_equal(tiered_consume(t, 0, 0, ISOLATION_UNCOMMITTED), end_offset);
+    tiered_free(t);
+}
+
+static void a_deposed_leader_deletes_no_object_of_its_successor(void **state)
+{
+    struct tiered *t = tiered_new(&(struct tiered_opts){ 0 });
+    await_upload(t, tiered_produce(t, 0, 1));
+    struct remote_object later = tiered_manifest(t)->chain.objects.at[0], abandoned = later;
+    later.term++;
+    later.nonce++;
+    abandoned.nonce += 2;
+    struct remote_key_text later_key = remote_object_key(tiered_partition_id(t), &later);
+    struct remote_key_text abandoned_key = remote_object_key(tiered_partition_id(t), &abandoned);
+    struct remote_key_text foreign_key = remote_key_prefix(tiered_partition_id(t));
+    strcat(foreign_key.text, "notes.txt");
+    sim_bucket_store(t->bucket, later_key.text, slice_of_text("x"));
+    sim_bucket_store(t->bucket, abandoned_key.text, slice_of_text("x"));
+    sim_bucket_store(t->bucket, foreign_key.text, slice_of_text("x"));
+    flotilla_run(t->f, TWO_LISTINGS_MS);
+    assert_null(sim_bucket_find(t->bucket, abandoned_key.text));
+    assert_non_null(sim_bucket_find(t->bucket, later_key.text));
+    assert_non_null(sim_bucket_find(t->bucket, foreign_key.text));
+    tiered_free(t);
+}
+
+static void the_listing_finds_missing_objects_and_local_ones_are_uploaded_again(void **state)
+{
+    struct tiered *t = tiered_new(&(struct tiered_opts){ .settings = { SHORT_LOCAL_RETENTION } });
+    tiering_inspector_allow_missing_objects(t->inspector);
+    sim_bucket_options(t->bucket)->page_size = 2;
+    int64_t remote_end = tiered_produce(t, 0, 1);
+    tiered_await_remote(t, 0);
+    assert_int_equal(tiered_set(t, "local.retention.ms", "-2"), 0);
+    flotilla_run(t->f, 500);
+    int64_t end_offset = await_upload(t, tiered_produce(t, 0, 100));
+    await_tidy_bucket(t);
+    struct remote_key_text remote = key_of_object(t, 0), local = key_of_object(t, 2);
+    sim_bucket_remove(t->bucket, remote.text);
+    sim_bucket_remove(t->bucket, local.text);
+    TIERED_AWAIT(t, strcmp(key_of_object(t, 2).text, local.text) != 0);
+    assert_int_equal(tiered_status(t).damaged_objects_n, 1);
+    assert_non_null(strstr(tiered_status(t).error, remote.text));
+    assert_int_equal(tiered_set(t, "local.retention.ms", "1"), 0);
+    tiered_await_remote(t, 0);
+    assert_int_equal(tiered_consume(t, 0, remote_end, ISOLATION_UNCOMMITTED),
+                     end_offset - remote_end);
+    assert_int_equal(blocking_delete_records(t->k, TIERED_TOPIC, 0, remote_end), 0);
+    assert_int_equal(tiered_status(t).damaged_objects_n, 0);
+    tiered_free(t);
+}
+
+/* ---- low disks ---- */
+
+static void a_low_disk_of_one_follower_moves_all_records_to_the_bucket(void **state)
+{
+    struct tiered *t =
+        tiered_new(&(struct tiered_opts){ .broker_sets = { "remote.upload_every=1h" } });
+    await_upload(t, tiered_produce(t, 0, 1));
+    int64_t end_offset = tiered_produce(t, 0, 40);
+    int follower = tiered_leader(t, 0) % 3 + 1;
+    leave_little_room(t->f, follower);
+    tiered_await_remote(t, 0);
+    TIERED_AWAIT(t, tiered_log(t, follower).offset_base == (uint64_t)end_offset);
+    assert_int_equal(tiered_consume(t, 0, 0, ISOLATION_UNCOMMITTED), end_offset);
+    tiered_free(t);
+}
+
+/* Redpanda 29674, 14340 */
+static void a_restart_on_low_disks_without_controllers_drops_only_uploaded_records(void **state)
+{
+    struct tiered *t = tiered_new(&(struct tiered_opts){ 0 });
+    int64_t uploaded = await_upload(t, tiered_produce(t, 0, 10));
+    tiered_fail_bucket(t, SIM_BUCKET_FAIL);
+    int64_t end_offset = tiered_produce(t, 0, 10);
+    flotilla_kill(t->f, CONTROLLER(1), SIM_KILL);
+    for (int n = 1; n <= 3; n++) leave_little_room(t->f, n);
+    tiered_restart_brokers(t, SIM_KILL);
+    TIERED_AWAIT(t, tiered_status(t).local_start_offset > 0);
+    flotilla_run(t->f, 15000);
+    assert_int_equal(tiered_status(t).local_start_offset, uploaded);
+    assert_int_equal(tiered_consume(t, 0, uploaded, ISOLATION_UNCOMMITTED), end_offset - uploaded);
+    sim_bucket_heal(t->bucket);
+    assert_int_equal(tiered_consume(t, 0, 0, ISOLATION_UNCOMMITTED), end_offset);
+    tiered_free(t);
+}
+
+/* ---- retention ---- */
+
+static void retention_by_size_counts_each_byte_once(void **state)
+{
+    struct tiered *t =
+        tiered_new(&(struct tiered_opts){ .settings = { "retention.bytes", "60000" } });
+    await_upload(t, tiered_produce(t, 0, 80));
+    flotilla_run(t->f, 2000);
+    assert_int_equal(blocking_log_start(t->k, TIERED_TOPIC, 0), 0);
+    int64_t end_offset = await_upload(t, tiered_produce(t, 0, 120));
+    flotilla_run(t->f, 2000);
+    assert_in_range(tiered_status(t).remote_bytes, 60000, 60000 + 2 * TIERED_OBJECT_BYTES);
+    int64_t start = blocking_log_start(t->k, TIERED_TOPIC, 0);
+    assert_true(start > 0);
+    await_tidy_bucket(t);
+    assert_int_equal(tiered_consume(t, 0, start, ISOLATION_UNCOMMITTED), end_offset - start);
+    tiered_free(t);
+}
+
+static void retention_by_time_empties_the_bucket(void **state)
+{
+    struct tiered *t = tiered_new(
+        &(struct tiered_opts){ .settings = { "retention.ms", "10000", SHORT_LOCAL_RETENTION } });
+    int64_t end_offset = tiered_produce(t, 0, 40);
+    tiered_await_remote(t, 0);
+    flotilla_run(t->f, 3000);
+    assert_int_equal(blocking_log_start(t->k, TIERED_TOPIC, 0), 0);
+    TIERED_AWAIT(t, blocking_log_start(t->k, TIERED_TOPIC, 0) == end_offset);
+    TIERED_AWAIT(t, tiered_count_keys(t, REMOTE_KEY_OBJECT) == 0);
+    TIERED_AWAIT(t, tiered_count_keys(t, REMOTE_KEY_MARKER) == 1);
+    tiered_free(t);
+}
+
+static enum sim_bucket_fault fail_markers(void *arg, const struct sim_bucket_request *request)
+{
+    return strstr(request->key, "start-") != NULL ? SIM_BUCKET_FAIL : SIM_BUCKET_NO_FAULT;
+}
+
+static void deleted_records_leave_the_bucket_only_after_the_marker_and_a_delay(void **state)
+{
+    struct tiered *t = tiered_new(&(struct tiered_opts){ .settings = { SHORT_LOCAL_RETENTION } });
+    int64_t end_offset = tiered_produce(t, 0, 100);
+    tiered_await_remote(t, 0);
+    await_tidy_bucket(t);
+    struct remote_key_text first = key_of_object(t, 0), second = key_of_object(t, 1);
+    int64_t start = (int64_t)tiered_manifest(t)->chain.objects.at[1].first_offset + 2;
+    assert_int_equal(blocking_delete_records(t->k, TIERED_TOPIC, 0, start), 0);
+    flotilla_run(t->f, TIERED_DELETE_AFTER_MS - 200);
+    assert_non_null(sim_bucket_find(t->bucket, first.text));
+    flotilla_run(t->f, 1000);
+    assert_null(sim_bucket_find(t->bucket, first.text));
+    assert_int_equal(tiered_consume(t, 0, start, ISOLATION_UNCOMMITTED), end_offset - start);
+
+    sim_bucket_options(t->bucket)->on_request = fail_markers;
+    assert_int_equal(blocking_delete_records(t->k, TIERED_TOPIC, 0, end_offset), 0);
+    flotilla_run(t->f, TWO_LISTINGS_MS);
+    assert_non_null(sim_bucket_find(t->bucket, second.text));
+    assert_non_null(strstr(tiered_status(t).error, "marker"));
+    sim_bucket_options(t->bucket)->on_request = NULL;
+    TIERED_AWAIT(t, tiered_count_keys(t, REMOTE_KEY_OBJECT) == 0);
+    tiered_free(t);
+}
+
+/* Redpanda 26052 */
+static void uploads_resume_at_a_log_start_that_has_passed_them(void **state)
+{
+    struct tiered *t = tiered_new(&(struct tiered_opts){ 0 });
+    await_upload(t, tiered_produce(t, 0, 2));
+    assert_int_equal(tiered_set(t, "remote.log.copy.disable", "true"), 0);
+    flotilla_run(t->f, 500);
+    int64_t end_offset = tiered_produce(t, 0, 10);
+    flotilla_run(t->f, 3000);
+    assert_int_equal(tiered_status(t).uploaded_end_offset, 10);
+    assert_int_equal(blocking_delete_records(t->k, TIERED_TOPIC, 0, 33), 0);
+    assert_int_equal(tiered_set(t, "remote.log.copy.disable", "false"), 0);
+    assert_int_equal(tiered_set(t, "local.retention.ms", "1"), 0);
+    tiered_await_remote(t, 0);
+    assert_int_equal(tiered_manifest(t)->chain.objects.at[0].first_offset, 33);
+    assert_int_equal(tiered_consume(t, 0, 33, ISOLATION_UNCOMMITTED), end_offset - 33);
+    await_tidy_bucket(t);
+    tiered_free(t);
+}
+
+/* ---- turning it off, and forced recovery ---- */
+
+static void turning_tiering_off_deletes_the_remote_records_and_it_can_begin_again(void **state)
+{
+    struct tiered *t = tiered_new(&(struct tiered_opts){ .settings = { SHORT_LOCAL_RETENTION } });
+    int64_t remote_end = tiered_produce(t, 0, 40);
+    tiered_await_remote(t, 0);
+    assert_int_equal(tiered_set(t, "local.retention.ms", "-2"), 0);
+    flotilla_run(t->f, 500);
+    int64_t end_offset = await_upload(t, tiered_produce(t, 0, 2));
+    assert_int_equal(tiered_set(t, "remote.storage.enable", "false"), KAFKA_INVALID_CONFIG);
+    assert_int_equal(tiered_set(t, "remote.storage.enable", NULL), KAFKA_INVALID_CONFIG);
+    assert_int_equal(tiered_set(t, "remote.log.delete.on.disable", "true"), 0);
+    assert_int_equal(tiered_set(t, "remote.storage.enable", "false"), 0);
+    TIERED_AWAIT(t, blocking_log_start(t->k, TIERED_TOPIC, 0) == remote_end);
+    TIERED_AWAIT(t, tiered_count_keys(t, REMOTE_KEY_OBJECT) +
+                            tiered_count_keys(t, REMOTE_KEY_MARKER) ==
+                        0);
+    assert_false(tiered_status(t).is_tiered);
+
+    assert_int_equal(tiered_set(t, "remote.storage.enable", "true"), 0);
+    assert_int_equal(tiered_set(t, "local.retention.ms", "1"), 0);
+    tiered_await_remote(t, 0);
+    assert_int_equal(tiered_consume(t, 0, remote_end, ISOLATION_UNCOMMITTED),
+                     end_offset - remote_end);
+    tiered_free(t);
+}
+
+static void settings_that_cannot_work_are_refused(void **state)
+{
+    struct tiered *t = tiered_new(&(struct tiered_opts){ .settings = { "retention.ms", "60000" } });
+    char why[256];
+    assert_int_equal(tiered_set(t, "cleanup.policy", "compact"), KAFKA_INVALID_CONFIG);
+    assert_int_equal(tiered_set(t, "local.retention.ms", "60001"), KAFKA_INVALID_CONFIG);
+    assert_int_equal(tiered_set(t, "local.retention.ms", "-1"), KAFKA_INVALID_CONFIG);
+    assert_int_equal(tiered_set(t, "local.retention.ms", "1000"), 0);
+    assert_int_equal(tiered_set(t, "remote.log.copy.disable", "true"), KAFKA_INVALID_CONFIG);
+    const char *staging[] = { "flotilla.deliver.to", TIERED_TOPIC, "remote.storage.enable", "true",
+                              NULL };
+    assert_int_equal(kafka_create_configured(t->k, "later", 1, staging, 20000, why),
+                     KAFKA_INVALID_CONFIG);
+    assert_non_null(strstr(why, "staging"));
+
+    assert_int_equal(sysadmin_set(t->admin, SYSADMIN_BROKER, "", "log.remote.storage.enable",
+                                  "true"),
+                     0);
+    staging[2] = NULL;
+    assert_int_equal(kafka_create_configured(t->k, "later", 1, staging, 20000, why), 0);
+    create(t->k, "plain", 1, 3);
+    flotilla_run(t->f, 500);
+    const struct cluster *cluster = flotilla_broker(t->f, 1)->cluster;
+    assert_false(cluster_topic_by_name(cluster, slice_of_text("later"))->config.is_tiered);
+    assert_true(cluster_topic_by_name(cluster, slice_of_text("plain"))->config.is_tiered);
+    tiered_free(t);
+}
+
+static void objects_that_a_forced_recovery_leaves_stay_until_they_are_purged(void **state)
+{
+    struct tiered *t = tiered_new(&(struct tiered_opts){ 0 });
+    int64_t survived = await_upload(t, tiered_produce(t, 0, 2));
+    uint64_t generation = tiered_manifest(t)->chain.generation;
+    int survivor = tiered_leader(t, 0) % 3 + 1;
+    flotilla_run(t->f, 500);
+    flotilla_kill(t->f, BROKER(survivor), SIM_KILL);
+    await_upload(t, tiered_produce(t, 0, 2));
+    struct remote_key_text precious = key_of_object(t, 1);
+    for (int n = 1; n <= 3; n++)
+        if (n != survivor) flotilla_kill(t->f, BROKER(n), SIM_KILL);
+    tiering_inspector_free(t->inspector); /* the recovered log reuses indexes */
+    t->inspector = tiering_inspector_new(t->k, t->bucket, NULL);
+    flotilla_start(t->f, BROKER(survivor));
+
+    char text[512];
+    struct admin_command_request q = sysadmin_request(ADMIN_COMMAND_KIND_PARTITION_RECOVER);
+    q.topic = slice_of_text(TIERED_TOPIC);
+    q.partition = 0;
+    q.broker_id = survivor;
+    q.is_forced = true;
+    flotilla_run(t->f, 15000);
+    if (sysadmin_command(t->admin, &q, 20000, text) != 0) fail_msg("%s", text);
+    TIERED_AWAIT(t, tiered_manifest(t)->chain.generation > generation);
+    int64_t end_offset = tiered_produce(t, 0, 1);
+    assert_int_equal(end_offset, survived + 5);
+    assert_int_equal(tiered_set(t, "local.retention.ms", "1"), 0);
+    tiered_await_remote(t, 0);
+    assert_int_equal(tiered_consume(t, 0, 0, ISOLATION_UNCOMMITTED), end_offset);
+    flotilla_run(t->f, TWO_LISTINGS_MS);
+    assert_non_null(sim_bucket_find(t->bucket, precious.text));
+
+    assert_int_equal(tiering_purge_preserved(tiered_replica(t, survivor, 0)), STATUS_OK);
+    TIERED_AWAIT(t, sim_bucket_find(t->bucket, precious.text) == NULL);
+    await_tidy_bucket(t);
+    assert_int_equal(tiered_consume(t, 0, 0, ISOLATION_UNCOMMITTED), end_offset);
+    tiered_free(t);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(an_upload_starts_by_size_or_by_age_and_an_idle_partition_only_lists),
+        cmocka_unit_test(small_objects_are_merged_before_their_records_leave_the_disks),
+        cmocka_unit_test(nothing_leaves_the_disks_during_an_outage_and_the_status_says_why),
+        cmocka_unit_test(a_bucket_that_acknowledges_and_loses_objects_costs_no_record),
+        cmocka_unit_test(a_restart_between_a_put_and_its_entry_leaves_an_orphan_that_goes),
+        cmocka_unit_test(a_deposed_leader_deletes_no_object_of_its_successor),
+        cmocka_unit_test(the_listing_finds_missing_objects_and_local_ones_are_uploaded_again),
+        cmocka_unit_test(a_low_disk_of_one_follower_moves_all_records_to_the_bucket),
+        cmocka_unit_test(a_restart_on_low_disks_without_controllers_drops_only_uploaded_records),
+        cmocka_unit_test(retention_by_size_counts_each_byte_once),
+        cmocka_unit_test(retention_by_time_empties_the_bucket),
+        cmocka_unit_test(deleted_records_leave_the_bucket_only_after_the_marker_and_a_delay),
+        cmocka_unit_test(uploads_resume_at_a_log_start_that_has_passed_them),
+        cmocka_unit_test(turning_tiering_off_deletes_the_remote_records_and_it_can_begin_again),
+        cmocka_unit_test(settings_that_cannot_work_are_refused),
+        cmocka_unit_test(objects_that_a_forced_recovery_leaves_stay_until_they_are_purged),
+    };
+    cmocka_set_test_filter(getenv("SIM_TEST"));
+    return cmocka_run_group_tests_name("tiering_uploads", tests, NULL, NULL);
+}
