@@ -255,8 +255,8 @@ static void start(struct object_store *store, struct object_attempt *a)
                            rng_below(&b->dice, b->opts.latency_ms_max - b->opts.latency_ms_min + 1);
     uint64_t effect_ms = rng_below(&b->dice, response_ms + 1);
     if (c->fault == SIM_BUCKET_HANG || c->fault == SIM_BUCKET_LATE) {
-        response_ms = OBJECT_STALL_MS;
-        effect_ms = OBJECT_STALL_MS + 1 + rng_below(&b->dice, b->opts.late_ms_max + 1);
+        response_ms = b->opts.stall_ms;
+        effect_ms = response_ms + 1 + rng_below(&b->dice, b->opts.late_ms_max + 1);
     }
     if ((a->verb == BUCKET_PUT || a->verb == BUCKET_DELETE) && c->fault != SIM_BUCKET_FAIL &&
         c->fault != SIM_BUCKET_REJECT && c->fault != SIM_BUCKET_HANG)
@@ -279,6 +279,7 @@ struct sim_bucket *sim_bucket_new(uint64_t seed)
     ASSERT(b != NULL);
     b->opts = (struct sim_bucket_opts){ .latency_ms_min = 2,
                                         .latency_ms_max = 40,
+                                        .stall_ms = OBJECT_STALL_MS,
                                         .late_ms_max = 60000,
                                         .page_size = BUCKET_LIST_PAGE_MAX };
     b->dice.state = seed;

@@ -16,7 +16,7 @@ enum sim_bucket_fault {
     SIM_BUCKET_NO_FAULT,
     SIM_BUCKET_FAIL,          /* HTTP 503, without an effect */
     SIM_BUCKET_REJECT,        /* HTTP 403 */
-    SIM_BUCKET_HANG,          /* no response and no effect; the sender gives up after 30 s */
+    SIM_BUCKET_HANG,          /* no response and no effect; the sender gives up after stall_ms */
     SIM_BUCKET_LOSE_RESPONSE, /* takes effect at once, but the sender sees a reset */
     SIM_BUCKET_LATE,      /* the sender gives up; it takes effect up to late_ms_max afterwards */
     SIM_BUCKET_CORRUPT,   /* a GET returns one flipped bit */
@@ -36,7 +36,7 @@ struct sim_bucket_request {
 struct sim_bucket_opts {
     uint32_t percent[SIM_BUCKET_FAULTS]; /* chance of each fault per request; at most 100 in all */
     uint64_t latency_ms_min, latency_ms_max;
-    uint64_t late_ms_max;
+    uint64_t stall_ms, late_ms_max;
     size_t page_size; /* of listings */
     /* Sees every request as it starts. A fault that it returns replaces the random one. */
     enum sim_bucket_fault (*on_request)(void *arg, const struct sim_bucket_request *request);

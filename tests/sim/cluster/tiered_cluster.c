@@ -8,7 +8,7 @@
 #include "proto/gen/list_offsets.h"
 #include "proto/transaction_filter.h"
 
-enum { FETCH_VERSION = 12, LIST_OFFSETS_VERSION = 11, FETCH_WAIT_MS = 500 };
+enum { FETCH_VERSION = 12, LIST_OFFSETS_VERSION = 11, FETCH_WAIT_MS = 500, RECONNECT_MS = 100 };
 
 static void create_topic(struct tiered *t, const struct tiered_opts *opts)
 {
@@ -145,6 +145,7 @@ void tiered_restart_brokers(struct tiered *t, enum sim_crash how)
 {
     for (int n = 1; n <= flotilla_brokers(t->f); n++) flotilla_kill(t->f, BROKER(n), how);
     for (int n = 1; n <= flotilla_brokers(t->f); n++) flotilla_start(t->f, BROKER(n));
+    flotilla_run(t->f, RECONNECT_MS);
 }
 
 /* ---- writing ---- */

@@ -9,7 +9,7 @@
 #include "tests/sim/random/storm.h"
 #include "tests/sim/random/storm_tally.h"
 
-enum { BASE_PERCENT = 2, REPLAYS_MAX = 8, LATE_MS = 3000 };
+enum { BASE_PERCENT = 2, REPLAYS_MAX = 8, STALL_MS = 2500, LATE_MS = 3000 };
 
 struct replay {
     struct kafka_reader *reader;
@@ -69,6 +69,7 @@ static void configure(struct storm *s, struct flotilla_opts *opts)
     w->bucket = opts->bucket = sim_bucket_new(s->scenario->world);
     struct sim_bucket_opts *bucket = sim_bucket_options(w->bucket);
     bucket->latency_ms_max = 40;
+    bucket->stall_ms = STALL_MS;
     bucket->late_ms_max = LATE_MS;
     bucket->page_size = 5;
 }

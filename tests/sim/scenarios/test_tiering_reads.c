@@ -44,7 +44,7 @@ static void records_leave_every_disk_and_are_read_from_every_replica(void **stat
     assert_int_equal(tiered_consume(t, 0, 123, ISOLATION_COMMITTED), end - 123);
 
     flotilla_kill(t->f, CONTROLLER(1), SIM_KILL);
-    tiered_restart_brokers(t, SIM_POWER_LOSS);
+    tiered_restart_brokers(t, SIM_CRASH_LOSES_CACHE);
     assert_int_equal(tiered_consume(t, 0, 0, ISOLATION_UNCOMMITTED), end);
     end = tiered_produce(t, 0, 2);
     tiered_await_remote(t, 0);
@@ -120,7 +120,8 @@ static void a_transaction_aborted_across_the_local_start_stays_hidden(void **sta
 
     tiered_end_transaction(t, 7, TXN_ABORT);
     tiered_produce(t, 0, 1);
-    TIERED_AWAIT(t, tiered_status(t).local_start_offset > 0);
+    TIERED_AWAIT(t, tiered_status(t).uploaded_end_offset >= (uint64_t)open);
+    flotilla_run(t->f, 3000);
     assert_int_equal(tiered_status(t).uploaded_end_offset, open);
     assert_int_equal(tiered_consume(t, 0, 0, ISOLATION_COMMITTED), 61 * 5);
     tiered_end_transaction(t, 9, TXN_COMMIT);

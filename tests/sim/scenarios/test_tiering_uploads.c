@@ -131,7 +131,7 @@ static void a_restart_between_a_put_and_its_entry_leaves_an_orphan_that_goes(voi
     tiered_fail_bucket(t, SIM_BUCKET_LOSE_RESPONSE);
     int64_t end_offset = tiered_produce(t, 0, 1);
     TIERED_AWAIT(t, tiered_count_keys(t, REMOTE_KEY_OBJECT) == 2);
-    tiered_restart_brokers(t, SIM_POWER_LOSS);
+    tiered_restart_brokers(t, SIM_CRASH_LOSES_CACHE);
     sim_bucket_heal(t->bucket);
     tiered_await_remote(t, 0);
     await_tidy_bucket(t);
@@ -193,7 +193,6 @@ static void a_low_disk_of_one_follower_moves_all_records_to_the_bucket(void **st
 {
     struct tiered *t =
         tiered_new(&(struct tiered_opts){ .broker_sets = { "remote.upload_every=1h" } });
-    await_upload(t, tiered_produce(t, 0, 1));
     int64_t end_offset = tiered_produce(t, 0, 40);
     int follower = tiered_leader(t, 0) % 3 + 1;
     leave_little_room(t->f, follower);
