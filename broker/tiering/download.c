@@ -216,7 +216,9 @@ static void retry_or_report(struct download *d, struct damaged_object damage)
         fetch(d);
         return;
     }
-    damage_note(d->tp, damage);
+    /* Objects seldom vanish alone, and the others may still have a copy on the disks. */
+    if (damage_note(d->tp, damage) && damage.is_missing && d->tp->janitor != NULL)
+        janitor_list_soon(d->tp->janitor);
     damage_describe(d->tp, &damage, &text);
     fail(d, text.text);
 }

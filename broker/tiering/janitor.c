@@ -307,6 +307,7 @@ void janitor_on_chain_changed(struct janitor *j, uint64_t offset)
 void janitor_list_soon(struct janitor *j)
 {
     if (!j->has_listing_turn) j->listing_due_ms = now_ms(j);
+    janitor_wake(j);
 }
 
 /* ---- choosing the next request ---- */

@@ -163,14 +163,26 @@ static bool apply_object(struct manifest *m, const struct remote_object *o,
     return o->generation == m->chain.generation && !m->is_closed && chain_extend(&m->chain, o, c);
 }
 
+/* The old object stays for its records that have left the disks. */
+static bool split_object(struct object_chain *chain, size_t i, const struct remote_object *rest)
+{
+    if (chain->objects.n == CHAIN_OBJECTS_MAX) return false;
+    chain_append(chain, rest);
+    struct remote_object *at = chain->objects.at;
+    memmove(at + i + 2, at + i + 1, (chain->objects.n - i - 2) * sizeof *at);
+    at[i + 1] = *rest;
+    return true;
+}
+
 static bool apply_repair(struct object_chain *chain, const struct remote_object *o,
                          const struct manifest_context *c)
 {
     size_t i = is_own_upload(o, c) ? find_counterpart(chain, o) : chain->objects.n;
     if (i == chain->objects.n) return false;
     struct remote_object *old = &chain->objects.at[i];
-    if (o->first_offset != old->first_offset && (i > 0 || o->first_offset > c->log_start_offset))
-        return false;
+    if (o->first_offset > c->log_start_offset && o->first_offset != old->first_offset)
+        return o->first_offset > old->first_offset && split_object(chain, i, o);
+    if (i > 0 && o->first_offset != old->first_offset) return false;
     if (c->on_dropped != NULL) c->on_dropped(c->arg, old);
     chain->size_bytes = chain->size_bytes - old->size_bytes + o->size_bytes;
     *old = *o;

@@ -8,7 +8,8 @@ enum {
     PAUSE_MIN_MS = 100,
     PAUSE_MAX_MS = 30000,
     PAUSE_REJECTED_MS = 60000,
-    LOG_INTERVAL_MS = 10000, /* for all partitions together, because they fail together */
+    LOG_INTERVAL_MS = 10000,  /* for all partitions together, because they fail together */
+    DAMAGES_LOGGED_MAX = 100, /* of one partition; an emptied bucket has a great many */
 };
 
 static void replace_text(char **text, const char *with)
@@ -58,11 +59,16 @@ void read_error_note(struct tiered_partition *tp, const char *message)
 
 /* ---- damaged objects ---- */
 
+static struct damaged_object *find(const struct tiered_partition *tp, uint64_t nonce)
+{
+    struct damaged_object *found;
+    HASH_FIND(hh, tp->damaged, &nonce, sizeof nonce, found);
+    return found;
+}
+
 const struct damaged_object *damage_find(const struct tiered_partition *tp, uint64_t nonce)
 {
-    for (size_t i = 0; i < tp->damaged.n; i++)
-        if (tp->damaged.at[i].object.nonce == nonce) return &tp->damaged.at[i];
-    return NULL;
+    return find(tp, nonce);
 }
 
 void damage_describe(const struct tiered_partition *tp, const struct damaged_object *damage,
@@ -74,32 +80,54 @@ void damage_describe(const struct tiered_partition *tp, const struct damaged_obj
             o->end_offset - 1, damage->is_missing ? "missing" : "corrupt", key.text);
 }
 
-void damage_note(struct tiered_partition *tp, struct damaged_object damage)
+static void describe_first_damage(struct tiered_partition *tp)
 {
-    if (chain_lookup(&tp->manifest.chain, &damage.object) == NULL ||
-        damage_find(tp, damage.object.nonce) != NULL || tp->damaged.n == DAMAGED_OBJECTS_MAX)
-        return;
+    struct err text;
+    free(tp->damage_text);
+    tp->damage_text = NULL;
+    if (tp->damaged == NULL) return;
+    damage_describe(tp, tp->damaged, &text);
+    replace_text(&tp->damage_text, text.text);
+}
+
+static void log_damage(const struct tiered_partition *tp, const struct damaged_object *damage)
+{
     const struct partition_spec *spec = partition_spec(tp->partition);
     struct err text;
-    damage_describe(tp, &damage, &text);
-    replace_text(&damage.text, text.text);
-    ARRAY_APPEND(&tp->damaged, damage);
+    damage_describe(tp, damage, &text);
     TRACE_ERROR(tiered_env(tp)->trace, "remote object is damaged partition=%s-%d error=\"%s\"",
                 spec->topic, spec->id.partition, text.text);
+}
+
+bool damage_note(struct tiered_partition *tp, struct damaged_object damage)
+{
+    if (chain_lookup(&tp->manifest.chain, &damage.object) == NULL ||
+        find(tp, damage.object.nonce) != NULL)
+        return false;
+    struct damaged_object *added = malloc(sizeof *added);
+    ASSERT(added != NULL);
+    *added = damage;
+    HASH_ADD(hh, tp->damaged, object.nonce, sizeof added->object.nonce, added);
+    if (tp->damaged == added) describe_first_damage(tp);
+    if (HASH_COUNT(tp->damaged) <= DAMAGES_LOGGED_MAX) log_damage(tp, added);
     if (tp->leader != NULL) tiering_leader_wake(tp->leader);
+    return true;
 }
 
 void damage_clear(struct tiered_partition *tp, uint64_t nonce)
 {
-    const struct damaged_object *found = damage_find(tp, nonce);
+    struct damaged_object *found = find(tp, nonce);
     if (found == NULL) return;
-    size_t i = (size_t)(found - tp->damaged.at);
-    free(found->text);
-    tp->damaged.at[i] = tp->damaged.at[--tp->damaged.n];
+    bool was_first = found == tp->damaged;
+    HASH_DEL(tp->damaged, found);
+    free(found);
+    if (was_first) describe_first_damage(tp);
 }
 
 void damage_clear_all(struct tiered_partition *tp)
 {
-    for (size_t i = 0; i < tp->damaged.n; i++) free(tp->damaged.at[i].text);
-    ARRAY_FREE(&tp->damaged);
+    struct damaged_object *next = tp->damaged;
+    HASH_CLEAR(hh, tp->damaged);
+    for (struct damaged_object *d; (d = next) != NULL; free(d)) next = d->hh.next;
+    describe_first_damage(tp);
 }

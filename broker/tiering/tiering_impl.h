@@ -5,13 +5,12 @@
 #include "broker/partition/partition_extension.h"
 #include "broker/tiering/tiering_plan.h"
 #include "broker/tiering/tiering_service.h"
+#include "common/base/hash_table.h"
 #include "common/remote/object_format.h"
 
 struct janitor;
 struct tiering_leader;
 struct upload;
-
-enum { DAMAGED_OBJECTS_MAX = 1024 }; /* of one partition; further ones are not remembered */
 
 struct tiering_service {
     struct tiering_service_opts opts;
@@ -42,7 +41,7 @@ struct damaged_object {
     struct remote_object object;
     bool is_missing; /* otherwise it is corrupt */
     uint64_t offset; /* of a corrupt object: reading this offset has failed */
-    char *text;      /* set by damage_note */
+    UT_hash_handle hh;
 };
 
 /* The extension's state. */
@@ -55,8 +54,9 @@ struct tiered_partition {
     struct janitor *janitor;
     struct list leader_node;
     struct list downloads;
-    ARRAY_OF(struct damaged_object) damaged;
-    char *read_error; /* NULL if there is none */
+    struct damaged_object *damaged; /* by nonce; all are objects of the manifest's chain */
+    char *damage_text;              /* of the first one, or NULL */
+    char *read_error;               /* NULL if there is none */
     uint64_t read_error_ms;
 };
 
@@ -155,7 +155,8 @@ void failure_note(struct tiered_partition *tp, struct failure *f, enum bucket_ou
                   const char *what, const char *message);
 void failure_clear(struct failure *f);
 void read_error_note(struct tiered_partition *tp, const char *message);
-void damage_note(struct tiered_partition *tp, struct damaged_object damage);
+/* Returns whether the damage is news. */
+bool damage_note(struct tiered_partition *tp, struct damaged_object damage);
 void damage_clear(struct tiered_partition *tp, uint64_t nonce);
 void damage_clear_all(struct tiered_partition *tp);
 /* NULL if the object is not known to be damaged. */

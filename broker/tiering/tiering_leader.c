@@ -327,18 +327,14 @@ static void probe(struct tiering_leader *l)
 
 /* ---- step 1 ---- */
 
-static const struct remote_object *first_local_damage(const struct tiered_partition *tp,
-                                                      uint64_t log_start_offset)
+static const struct remote_object *first_local_damage(const struct tiered_partition *tp)
 {
-    const struct remote_object *first = NULL;
-    for (size_t i = 0; i < tp->damaged.n; i++) {
-        const struct remote_object *o = &tp->damaged.at[i].object;
-        uint64_t offset = o->first_offset > log_start_offset ? o->first_offset : log_start_offset;
-        if (offset >= tp->manifest.local_start_offset &&
-            (first == NULL || o->first_offset < first->first_offset))
-            first = o;
-    }
-    return first;
+    const struct object_chain *chain = &tp->manifest.chain;
+    if (tp->damaged == NULL) return NULL;
+    for (size_t i = chain_find(chain, partition_local_start_offset(tp->partition));
+         i < chain->objects.n; i++)
+        if (damage_find(tp, chain->objects.at[i].nonce) != NULL) return &chain->objects.at[i];
+    return NULL;
 }
 
 static uint64_t expired_offset(const struct tiered_partition *tp, const struct rlog *log,
@@ -390,7 +386,7 @@ static struct tiering_view view_of(const struct tiering_leader *l, const struct 
             wall_ms > l->failing_since_wall_ms ? (uint64_t)(wall_ms - l->failing_since_wall_ms) : 0,
         .has_probed = l->has_probed,
         .prefers_rebuild = l->prefers_rebuild,
-        .damaged = first_local_damage(tp, facts.log_start_offset),
+        .damaged = first_local_damage(tp),
     };
 }
 

@@ -64,11 +64,16 @@ static uint64_t next_generation(const struct tiering_view *v)
 }
 
 /* Uploading a range again is safe only while the log holds it as it was written. */
-static bool can_upload_again(const struct tiering_view *v, const struct remote_object *o)
+static bool can_upload_again(const struct tiering_view *v, uint64_t first_offset)
 {
-    uint64_t first_offset = max_of(o->first_offset, v->log_start_offset);
     return !v->config->is_compacted && first_offset >= local_start_offset(v) &&
            first_offset >= v->clean_offset;
+}
+
+/* Where the local part of the damaged object begins. */
+static uint64_t repair_offset(const struct tiering_view *v)
+{
+    return max_of(v->damaged->first_offset, local_start_offset(v));
 }
 
 static struct small_run find_small_run(const struct tiering_view *v)
@@ -78,14 +83,15 @@ static struct small_run find_small_run(const struct tiering_view *v)
     int64_t span_max_ms = retention_period_ms(v->config), newest_ms = 0, oldest_ms = INT64_MAX;
     for (size_t i = chain->objects.n; i-- > 0 && run.n < TIERING_MERGE_OBJECTS_MAX;) {
         const struct remote_object *o = &chain->objects.at[i];
+        uint64_t first_offset = max_of(o->first_offset, v->log_start_offset);
         if (o->max_timestamp_ms > newest_ms) newest_ms = o->max_timestamp_ms;
         if (o->max_timestamp_ms < oldest_ms) oldest_ms = o->max_timestamp_ms;
-        if (o->is_final || o->generation != chain->generation || !can_upload_again(v, o) ||
-            run.size_bytes >= v->object_bytes ||
+        if (o->is_final || o->generation != chain->generation ||
+            !can_upload_again(v, first_offset) || run.size_bytes >= v->object_bytes ||
             (span_max_ms != 0 && newest_ms - oldest_ms > span_max_ms))
             break;
         run = (struct small_run){ .n = run.n + 1,
-                                  .first_offset = max_of(o->first_offset, v->log_start_offset),
+                                  .first_offset = first_offset,
                                   .size_bytes = run.size_bytes + o->size_bytes,
                                   .span_ms = newest_ms - oldest_ms };
     }
@@ -126,7 +132,7 @@ static bool must_close_chain(const struct tiering_view *v)
     if (!has_open_chain(v) || has_remote_records(v)) return false;
     uint64_t end_offset = v->manifest->chain.end_offset;
     return v->clean_offset > end_offset ||
-           (v->damaged != NULL && !can_upload_again(v, v->damaged)) ||
+           (v->damaged != NULL && !can_upload_again(v, repair_offset(v))) ||
            (v->config->is_compacted && v->last_stable_offset > end_offset &&
             are_uploads_stalled(v));
 }
@@ -222,13 +228,13 @@ static struct tiering_step append(const struct tiering_view *v, const struct obj
 static struct tiering_step plan_repair(const struct tiering_view *v)
 {
     const struct object_chain *chain = &v->manifest->chain;
-    if (v->damaged == NULL || !has_open_chain(v) || !can_upload_again(v, v->damaged))
+    if (v->damaged == NULL || !has_open_chain(v) || !can_upload_again(v, repair_offset(v)))
         return nothing;
     uint64_t end_offset = chain_object_end(chain, chain_find(chain, v->damaged->first_offset));
     return upload((struct upload_plan){
         .kind = UPLOAD_REPAIR,
         .generation = v->damaged->generation,
-        .first_offset = max_of(v->damaged->first_offset, v->log_start_offset),
+        .first_offset = repair_offset(v),
         .end_offset_min = end_offset,
         .end_offset_max = end_offset,
         .expected_bytes = v->damaged->size_bytes,

@@ -39,7 +39,7 @@ struct tiering_view {
     uint64_t failing_ms;
     bool has_probed;      /* the last step was a probe, and it has succeeded */
     bool prefers_rebuild; /* the last upload was not for the rebuild */
-    /* The first object that is missing or corrupt and whose records are local, or NULL. */
+    /* The first object that is missing or corrupt and has records that are local, or NULL. */
     const struct remote_object *damaged;
 };
 

@@ -16,13 +16,26 @@ static const char *upload_error(const struct tiered_partition *tp, const struct 
     return tiering_leader_error(tp->leader);
 }
 
+/* A changed cluster default or a mirror's source can make a topic with remote records compacted. */
+static const char *compaction_error(const struct tiered_partition *tp, const struct topic_config *c)
+{
+    struct partition_facts facts;
+    partition_facts(tp->partition, &facts);
+    if (tp->leader == NULL || !c->is_compacted ||
+        tp->manifest.local_start_offset <= facts.log_start_offset)
+        return NULL;
+    return "compaction is paused, because some records are only in the bucket; delete those "
+           "records, or set cleanup.policy=delete";
+}
+
 static const char *error_of(const struct tiered_partition *tp, const struct topic_config *c)
 {
     const char *text = upload_error(tp, c);
-    if (text == NULL && tp->damaged.n > 0) text = tp->damaged.at[0].text;
+    if (text == NULL) text = tp->damage_text;
     if (text == NULL && env_now_ms(tiered_env(tp)) < tp->read_error_ms + READ_ERROR_SHOWN_MS)
         text = tp->read_error;
     if (text == NULL && tp->janitor != NULL) text = janitor_error(tp->janitor);
+    if (text == NULL) text = compaction_error(tp, c);
     return text != NULL ? text : "";
 }
 
@@ -47,7 +60,7 @@ struct tiering_status tiering_status(const struct partition *p)
     s.is_tiered |= m->chain.generation != 0;
     s.remote_bytes = m->chain.size_bytes + m->rebuild.size_bytes;
     s.objects_n = m->chain.objects.n;
-    s.damaged_objects_n = tp->damaged.n;
+    s.damaged_objects_n = HASH_COUNT(tp->damaged);
     if (m->chain.generation != 0) s.uploaded_end_offset = m->chain.end_offset;
     if (tp->leader != NULL)
         s.upload_lag_ms = uploads ? (int64_t)tiering_leader_lag_ms(tp->leader) : 0;

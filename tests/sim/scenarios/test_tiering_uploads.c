@@ -187,6 +187,65 @@ static void the_listing_finds_missing_objects_and_local_ones_are_uploaded_again(
     tiered_free(t);
 }
 
+static enum sim_bucket_fault fail_puts(void *arg, const struct sim_bucket_request *request)
+{
+    return request->verb == BUCKET_PUT ? SIM_BUCKET_FAIL : SIM_BUCKET_NO_FAULT;
+}
+
+static void empty_bucket(struct tiered *t)
+{
+    for (size_t i = 0; i < tiered_manifest(t)->chain.objects.n; i++)
+        sim_bucket_remove(t->bucket, key_of_object(t, i).text);
+}
+
+/* The only object has records on both sides of the local start offset. */
+static void the_local_part_of_a_missing_object_is_uploaded_again(void **state)
+{
+    struct tiered *t = tiered_new(&(struct tiered_opts){
+        .settings = { "segment.ms", "500", "local.retention.bytes", "1000" },
+        .broker_sets = { "remote.upload_every=5s", "remote.list_every=1h" } });
+    tiering_inspector_allow_missing_objects(t->inspector);
+    int64_t remote_end = tiered_produce(t, 0, 4);
+    flotilla_run(t->f, 2000);
+    int64_t end_offset = await_upload(t, tiered_produce(t, 0, 4));
+    TIERED_AWAIT(t, tiered_status(t).local_start_offset > 0);
+    assert_int_equal(tiered_status(t).local_start_offset, remote_end);
+    assert_int_equal(tiered_status(t).objects_n, 1);
+    empty_bucket(t);
+    assert_int_equal(tiered_list_offset(t, 0), KAFKA_STORAGE_ERROR - 1000);
+    assert_int_equal(tiered_set(t, "local.retention.ms", "1"), 0);
+    tiered_await_remote(t, 0);
+    assert_int_equal(tiered_consume(t, 0, remote_end, ISOLATION_UNCOMMITTED),
+                     end_offset - remote_end);
+    tiered_free(t);
+}
+
+/* A low disk then wants all uploaded records to leave at once. */
+static void a_read_that_finds_the_bucket_emptied_saves_every_local_record(void **state)
+{
+    struct tiered *t = tiered_new(&(struct tiered_opts){
+        .settings = { SHORT_LOCAL_RETENTION }, .broker_sets = { "remote.list_every=1h" } });
+    tiering_inspector_allow_missing_objects(t->inspector);
+    int64_t remote_end = tiered_produce(t, 0, 60);
+    tiered_await_remote(t, 0);
+    assert_int_equal(tiered_set(t, "local.retention.ms", "-2"), 0);
+    flotilla_run(t->f, 500);
+    int64_t end_offset = await_upload(t, tiered_produce(t, 0, 100));
+    size_t objects_n = tiered_status(t).objects_n;
+    empty_bucket(t);
+    sim_bucket_options(t->bucket)->on_request = fail_puts;
+    assert_int_equal(tiered_list_offset(t, 0), KAFKA_STORAGE_ERROR - 1000);
+    TIERED_AWAIT(t, tiered_status(t).damaged_objects_n == objects_n);
+    leave_little_room(t->f, tiered_leader(t, 0) % 3 + 1);
+    flotilla_run(t->f, 40000);
+    assert_int_equal(tiered_status(t).local_start_offset, remote_end);
+    sim_bucket_options(t->bucket)->on_request = NULL;
+    tiered_await_remote(t, 0);
+    assert_int_equal(tiered_consume(t, 0, remote_end, ISOLATION_UNCOMMITTED),
+                     end_offset - remote_end);
+    tiered_free(t);
+}
+
 /* ---- low disks ---- */
 
 static void a_low_disk_of_one_follower_moves_all_records_to_the_bucket(void **state)
@@ -362,14 +421,19 @@ static void settings_that_cannot_work_are_refused(void **state)
 
 static void objects_that_a_forced_recovery_leaves_stay_until_they_are_purged(void **state)
 {
-    struct tiered *t = tiered_new(&(struct tiered_opts){ 0 });
+    struct tiered *t = tiered_new(&(struct tiered_opts){ .settings = { SHORT_LOCAL_RETENTION } });
+    int64_t remote_end = tiered_produce(t, 0, 10);
+    for (int n = 1; n <= 3; n++)
+        TIERED_AWAIT(t, tiered_log(t, n).offset_base == (uint64_t)remote_end);
+    assert_int_equal(tiered_set(t, "local.retention.ms", "-2"), 0);
+    flotilla_run(t->f, 500);
     int64_t survived = await_upload(t, tiered_produce(t, 0, 2));
     uint64_t generation = tiered_manifest(t)->chain.generation;
     int survivor = tiered_leader(t, 0) % 3 + 1;
     flotilla_run(t->f, 500);
     flotilla_kill(t->f, BROKER(survivor), SIM_KILL);
     await_upload(t, tiered_produce(t, 0, 2));
-    struct remote_key_text precious = key_of_object(t, 1);
+    struct remote_key_text precious = key_of_object(t, tiered_status(t).objects_n - 1);
     for (int n = 1; n <= 3; n++)
         if (n != survivor) flotilla_kill(t->f, BROKER(n), SIM_KILL);
     tiering_inspector_free(t->inspector); /* the recovered log reuses indexes */
@@ -410,6 +474,8 @@ int main(void)
         cmocka_unit_test(a_restart_between_a_put_and_its_entry_leaves_an_orphan_that_goes),
         cmocka_unit_test(a_deposed_leader_deletes_no_object_of_its_successor),
         cmocka_unit_test(the_listing_finds_missing_objects_and_local_ones_are_uploaded_again),
+        cmocka_unit_test(the_local_part_of_a_missing_object_is_uploaded_again),
+        cmocka_unit_test(a_read_that_finds_the_bucket_emptied_saves_every_local_record),
         cmocka_unit_test(a_low_disk_of_one_follower_moves_all_records_to_the_bucket),
         cmocka_unit_test(a_restart_on_low_disks_without_controllers_drops_only_uploaded_records),
         cmocka_unit_test(retention_by_size_counts_each_byte_once),
