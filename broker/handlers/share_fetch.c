@@ -47,8 +47,8 @@ struct share_fetch {
 /* What one pass has found. */
 struct pass {
     struct share_budget budget;
-    size_t loads;
-    bool has_news; /* an error that the client should act on at once */
+    size_t loads, downloads; /* apart, so that a hanging bucket holds up no read from the disk */
+    bool has_news;           /* an error that the client should act on at once */
     bool needs_retry;
 };
 
@@ -267,16 +267,22 @@ static void visit(struct share_fetch *f, struct share_part *part, struct pass *p
     part->leader_id = part->leader_epoch = -1;
     if (share_budget_is_used(&pass->budget)) return;
     struct fetch_budget memory = memory_budget(f);
-    pass->budget.may_read_disk = pass->loads < LOADS_MAX && fetch_budget_admits(&memory, MIB(1));
+    bool has_room = fetch_budget_admits(&memory, MIB(1));
+    pass->budget.may_read_disk = pass->loads < LOADS_MAX && has_room;
+    pass->budget.may_download = pass->downloads < LOADS_MAX && has_room;
     enum status s = share_acquire(d, f->session_id, &pass->budget, &part->acquired);
     share_delivery_watch(d, &part->watch);
     if (part->acquired.ranges_n > 0) confirm_leadership(f, part, t.hosted);
-    pass->loads += s == STATUS_NOT_READY;
+    if (s == STATUS_NOT_READY && share_delivery_is_downloading(d))
+        pass->downloads++;
+    else
+        pass->loads += s == STATUS_NOT_READY;
     pass->needs_retry |= s == STATUS_BUSY;
     if (s == STATUS_OK || s == STATUS_NOT_READY || s == STATUS_BUSY || part->acquired.ranges_n > 0)
         return;
     part->fetch_error.code = kafka_error_of(s, false);
-    pass->has_news = true;
+    /* A failure of the bucket lasts, and members would repeat the request without a pause. */
+    pass->has_news |= s != STATUS_IO;
 }
 
 static struct pass run_pass(struct share_fetch *f, struct share_session *session)

@@ -68,7 +68,8 @@ static bool read_at(struct acquisition *a, int64_t offset, bool wants_keys)
     struct share_read read = { .offset = offset,
                                .is_read_committed = a->config->is_read_committed,
                                .wants_keys = wants_keys,
-                               .may_read_disk = a->budget->may_read_disk };
+                               .may_read_disk = a->budget->may_read_disk,
+                               .may_download = a->budget->may_download };
     a->status = a->chunks_read++ < CHUNKS_PER_CALL_MAX
                     ? share_reader_get(&a->delivery->reader, read, &a->chunk)
                     : STATUS_BUSY;

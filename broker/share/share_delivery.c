@@ -15,6 +15,11 @@ static void on_timer(struct env_timer *t);
 
 /* ---- waking ---- */
 
+bool share_delivery_is_downloading(const struct share_delivery *d)
+{
+    return share_reader_is_downloading(&d->reader);
+}
+
 void share_delivery_watch(struct share_delivery *d, struct partition_watch *w)
 {
     if (w->node.next == NULL) list_init(&w->node);

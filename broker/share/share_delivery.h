@@ -13,6 +13,8 @@ struct share_delivery;
 
 /* NULL unless this replica leads and the group has state in the partition. */
 struct share_delivery *share_delivery_find(const struct partition *p, struct slice group_id);
+/* Whether the group's next records are on their way from the bucket. */
+bool share_delivery_is_downloading(const struct share_delivery *d);
 
 /* ---- acquiring ---- */
 
@@ -20,7 +22,7 @@ struct share_delivery *share_delivery_find(const struct partition *p, struct sli
 struct share_budget {
     int64_t records, bytes;      /* the first batch of a response may exceed `bytes` */
     bool is_record_limit_strict; /* otherwise `records` may be exceeded to end at a batch */
-    bool may_read_disk;
+    bool may_read_disk, may_download;
     bool has_records; /* the response is not empty */
 };
 

@@ -7,6 +7,8 @@
  * tries again. */
 #include "broker/share/share_reader.h"
 
+#include "broker/partition/partition_remote.h"
+
 #include <stdlib.h>
 
 enum { CHUNK_BYTES = 1 << 20, IDLE_MS = 1000 };
@@ -140,13 +142,14 @@ static enum status load_start(struct share_reader *r, struct share_read wanted)
 {
     struct share_load *load = malloc(sizeof *load);
     ASSERT(load != NULL);
+    bool is_remote = (uint64_t)wanted.offset < partition_local_start_offset(r->partition);
     *load = (struct share_load){
         .reader = r,
         .jobs = r->jobs,
         .wanted = wanted,
         .read = { .offset = (uint64_t)wanted.offset,
                   .bytes_max = CHUNK_BYTES,
-                  .memory_only = !wanted.may_read_disk,
+                  .memory_only = is_remote ? !wanted.may_download : !wanted.may_read_disk,
                   .is_read_committed = wanted.is_read_committed,
                   .cb = on_read },
     };
@@ -157,6 +160,11 @@ static enum status load_start(struct share_reader *r, struct share_read wanted)
     result = index_entries(load, result);
     if (result != STATUS_NOT_READY) load_end(load);
     return result;
+}
+
+bool share_reader_is_downloading(const struct share_reader *r)
+{
+    return r->load != NULL && r->load->read.is_remote && r->load->chunk == NULL;
 }
 
 enum status share_reader_get(struct share_reader *r, struct share_read read,

@@ -33,13 +33,16 @@ void share_reader_close(struct share_reader *r);
 struct share_read {
     int64_t offset;
     bool is_read_committed, wants_keys;
-    bool may_read_disk;
+    bool may_read_disk, may_download;
 };
 
 /* With OK, *out holds the offset, and is valid until the next call. NOT_READY: on_loaded follows.
  * BUSY: the chunk cannot be read now, so try again soon. Otherwise the error of partition_read. */
 enum status share_reader_get(struct share_reader *r, struct share_read read,
                              const struct share_chunk **out);
+
+/* The running load waits for the bucket, which may take long. */
+bool share_reader_is_downloading(const struct share_reader *r);
 
 static inline bool share_reader_is_loading(const struct share_reader *r)
 {
