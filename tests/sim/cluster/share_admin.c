@@ -242,6 +242,7 @@ void share_admin_read(struct kafka *k, const char *topic, int32_t partition,
         fetch_request_encode(&w, VERSION, &q);
         ask(&a, &w);
         if (a.body != NULL) take_fetched(&reading, a.body, VERSION);
+        if (reading.offset > wanted.fetch_offset) deadline_ms = sim_now_ms(k->sim) + TIMEOUT_MS;
         buf_unref(a.body);
     }
 }

@@ -19,6 +19,7 @@
 #include "tests/sim/random/storm_disks.h"
 #include "tests/sim/random/storm_durable.h"
 #include "tests/sim/random/storm_seen.h"
+#include "tests/sim/random/storm_tiering.h"
 
 enum {
     LOOK_MS = 5,
@@ -572,7 +573,9 @@ static void what_is_acknowledged_is_on_two_disks(void *arg, const struct kafka_w
     snprintf(text, sizeof text, "%s/%" PRIu64, kafka_writer_name(w), value);
     for (int i = 1; i <= flotilla_brokers(p->s->f) && disks < 2; i++)
         disks += disks_have_value(p->s->f, BROKER(i), text);
-    if (disks < 2) BROKEN(p, "an acknowledged record is on %d disks only: %s", disks, text);
+    /* The response to a repeated batch may come after its record has left the disks. */
+    if (disks < 2 && !storm_bucket_has_value(p->s, text))
+        BROKEN(p, "an acknowledged record is on %d disks only: %s", disks, text);
 }
 
 /* ---- life ---- */

@@ -1,12 +1,13 @@
 /* Tiered storage in a randomized run. A cluster default makes every topic of the run tiered, so the
  * checkers of all other workloads read across the local start offset, which shows R2. This part adds
  * a faulty bucket, readers that start again from the beginning, and tiering_inspector.h. */
+#include "tests/sim/random/storm_tiering.h"
+
 #include <string.h>
 
 #include "broker/broker.h"
 #include "broker/tiering/tiering_status.h"
 #include "tests/sim/cluster/tiering_inspector.h"
-#include "tests/sim/random/storm.h"
 #include "tests/sim/random/storm_tally.h"
 
 enum { BASE_PERCENT = 2, REPLAYS_MAX = 8, STALL_MS = 2500, LATE_MS = 3000 };
@@ -35,6 +36,17 @@ static void set_faults(struct tiering_workload *w, enum sim_bucket_fault main_fa
     if (w->is_calm) return;
     for (size_t i = 0; i < sizeof usual / sizeof *usual; i++) chances[usual[i]] = BASE_PERCENT;
     if (main_fault != SIM_BUCKET_NO_FAULT) chances[main_fault] = percent;
+}
+
+bool storm_bucket_has_value(const struct storm *s, const char *value)
+{
+    const struct sim_object *objects = NULL;
+    size_t n = s->tiering != NULL ? sim_bucket_objects(s->tiering->bucket, "", &objects) : 0;
+    size_t value_bytes = strlen(value) + 1; /* the number of headers follows, which is 0 */
+    for (size_t i = 0; i < n; i++)
+        if (memmem(objects[i].body->bytes, objects[i].body->size_bytes, value, value_bytes) != NULL)
+            return true;
+    return false;
 }
 
 /* ---- verbs ---- */
@@ -161,7 +173,7 @@ static const struct verb verbs[] = {
 
 const struct storm_part tiering_part = {
     .verbs = { .part = "tiering", .at = verbs, .n = sizeof verbs / sizeof *verbs },
-    .broker_sets = { "remote.object_bytes=4KiB", "remote.upload_every=300ms",
+    .broker_sets = { "remote.object_bytes=8KiB", "remote.upload_every=300ms",
                      "remote.delete_after=700ms", "remote.list_every=3s" },
     .configure = configure,
     .begin = begin,

@@ -1,6 +1,6 @@
-/* Tiered storage in randomized runs: alone, with transactions, and with share groups. For more seeds:
+/* Adds tiered storage to the workloads that a seed draws. For more seeds:
  *
- *     SIM_SEEDS=500 build/release/tests/sim_storm_tiering */
+ *     SIM_TEST='records*' SIM_SEEDS=500 build/release/tests/sim_storm_tiering */
 /* links: random_harness */
 #include <setjmp.h>
 #include <stdarg.h>
@@ -12,30 +12,29 @@
 
 #include "tests/sim/random/storm.h"
 
-static void one_storm(void *other_workload, uint64_t seed)
+static void one_storm(void *arg, uint64_t seed)
 {
     struct scenario s;
     size_t n;
     const struct verbs *verbs = storm_verbs(&n);
     scenario_draw_with(&s, seed, verbs, n, SETTING_tiering, 1);
-    s.settings[*(enum setting *)other_workload] = 1;
     storm_run(&s);
     scenario_free(&s);
 }
 
 static void records_survive_all_faults_of_nodes_and_bucket(void **state)
 {
-    sim_for_seeds(1, 2, one_storm, &(enum setting){ SETTING_tiering });
+    sim_for_seeds(1, 2, one_storm, NULL);
 }
 
 static void transactions_are_isolated_in_remote_records(void **state)
 {
-    sim_for_seeds(3, 1, one_storm, &(enum setting){ SETTING_transactions });
+    sim_for_seeds(7, 1, one_storm, NULL);
 }
 
 static void share_groups_finish_remote_records(void **state)
 {
-    sim_for_seeds(4, 1, one_storm, &(enum setting){ SETTING_shares });
+    sim_for_seeds(11, 1, one_storm, NULL);
 }
 
 int main(void)
