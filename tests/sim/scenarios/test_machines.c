@@ -32,6 +32,7 @@ struct world {
     int32_t hot[HOT];                      /* partitions of "orders" */
     size_t hot_n;
     uint64_t next_batch_ms;
+    bool only_reads; /* so that no replica moves because of the disks */
 };
 
 static uint64_t now_ms(const struct world *w)
@@ -52,17 +53,34 @@ static void check_machines(const struct world *w)
     }
 }
 
-static void write_if_due(struct world *w)
+static bool write_batch(struct world *w, int32_t partition)
 {
     static const uint8_t value[BATCH_BYTES];
     const struct record record = { .timestamp_ms = env_wall_ms(w->k->env),
                                    .key = SLICE_NULL,
                                    .value = slice_of(value, sizeof value) };
+    return blocking_produce(w->k, "orders", partition,
+                            record_batch_new(NULL, &record, 1, RECORD_BATCH_PLAIN), NULL) == 0;
+}
+
+static bool read_last_batch(struct world *w, int32_t partition)
+{
+    struct arena arena;
+    struct fetch_partition_result result;
+    int64_t end = blocking_log_end(w->k, "orders", partition);
+    arena_init(&arena, MIB(1));
+    bool has_read =
+        end > 0 && blocking_fetch(w->k, "orders", partition, end - 1, &arena, &result) == 0;
+    arena_close(&arena);
+    return has_read;
+}
+
+static void make_traffic_if_due(struct world *w)
+{
     if (now_ms(w) < w->next_batch_ms) return;
     w->next_batch_ms += BATCH_EVERY_MS;
     for (size_t i = 0; i < w->hot_n; i++)
-        while (blocking_produce(w->k, "orders", w->hot[i],
-                                record_batch_new(NULL, &record, 1, RECORD_BATCH_PLAIN), NULL) != 0)
+        while (!(w->only_reads ? read_last_batch : write_batch)(w, w->hot[i]))
             flotilla_run(w->f, LOOK_MS);
 }
 
@@ -71,7 +89,7 @@ static void run(struct world *w, uint64_t ms)
     for (uint64_t until_ms = now_ms(w) + ms; now_ms(w) < until_ms;) {
         flotilla_run(w->f, LOOK_MS);
         check_machines(w);
-        write_if_due(w);
+        make_traffic_if_due(w);
     }
 }
 
@@ -267,6 +285,7 @@ static void a_rebalance_moves_leaders_at_once_and_replicas_when_the_traffic_last
     assert_in_range(most_hot_leaders(&w), 3, 4);
     assert_int_equal(newest_replica(&w), replica_before);
 
+    w.only_reads = true;
     run(&w, 295000);
     assert_true(rebalance(&w) > 0);
     WANT(w.f, 10 * most_hot_leaders(&w) * 6 <= 12 * HOT); /* M2 */
