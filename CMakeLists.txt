@@ -107,7 +107,7 @@ pkg_check_modules(CURL REQUIRED libcurl>=7.85) # only its headers: common/oauth 
 # RE2 has only a C++ interface. Its wrapper is built like the library itself, without our C warnings
 # and sanitizers, and programs are still linked by the C compiler.
 set(CMAKE_CXX_LINKER_PREFERENCE_PROPAGATES OFF)
-add_library(re2_shim STATIC broker/group/core/re2_shim.cc)
+add_library(re2_shim STATIC common/regex/re2_shim.cc)
 set_target_properties(re2_shim PROPERTIES CXX_STANDARD 17
                       COMPILE_OPTIONS "-O2;-Wall;-fstack-protector-strong")
 target_link_libraries(re2_shim PRIVATE PkgConfig::RE2)
@@ -183,6 +183,7 @@ flotilla_library(base     DIR common/base SOURCES ${mutation_runtime}  LIBS PkgC
 flotilla_library(compress DIR common/compress                          LIBS base PkgConfig::CODECS)
 flotilla_library(config   DIR common/config                            LIBS base PkgConfig::YAML)
 flotilla_library(proto    DIR proto SOURCES ${generated}               LIBS base)
+flotilla_library(regex    DIR common/regex                             LIBS re2_shim)
 flotilla_library(env      DIR common/env     NOT ^env_uv               LIBS base)
 flotilla_library(env_uv   DIR common/env     ONLY ^env_uv              LIBS env PkgConfig::UV)
 flotilla_library(net      DIR common/net     NOT ^http                 LIBS env proto)
@@ -206,7 +207,7 @@ flotilla_library(broker_forwarding     DIR broker/forwarding     LIBS broker_coo
 flotilla_library(broker_staging        DIR broker/staging        LIBS broker_forwarding)
 flotilla_library(broker_mirror         DIR broker/mirror         LIBS broker_coordinator kafka_client)
 flotilla_library(broker_transactions   DIR broker/transactions   LIBS broker_coordinator broker_agent)
-flotilla_library(broker_group_core     DIR broker/group/core     LIBS broker_partition re2_shim)
+flotilla_library(broker_group_core     DIR broker/group/core     LIBS broker_partition regex)
 flotilla_library(broker_group_classic  DIR broker/group/classic  LIBS broker_group_core)
 flotilla_library(broker_group_consumer DIR broker/group/consumer LIBS broker_group_classic broker_metadata)
 flotilla_library(broker_group_share    DIR broker/group/share    LIBS broker_group_core broker_metadata)
@@ -231,7 +232,7 @@ flotilla_library(cli_format      DIR controller/cli/format               LIBS st
 flotilla_library(cli_client      DIR controller/cli/client               LIBS cli_format)
 flotilla_library(cli_local       DIR controller/cli/commands/local       LIBS cli_client dev)
 flotilla_library(cli_security    DIR controller/cli/commands/security    LIBS cli_client)
-flotilla_library(cli_records     DIR controller/cli/commands/records     LIBS cli_client)
+flotilla_library(cli_records     DIR controller/cli/commands/records     LIBS cli_client regex)
 flotilla_library(cli_transaction DIR controller/cli/commands/transaction LIBS cli_client)
 flotilla_library(cli_operations  DIR controller/cli/commands/operations  LIBS cli_client)
 flotilla_library(cli_topic       DIR controller/cli/commands/topic       LIBS cli_operations)

@@ -2,9 +2,9 @@
 
 #include <stdlib.h>
 
-#include "broker/group/core/re2_shim.h"
 #include "common/base/assert.h"
 #include "common/base/trace.h"
+#include "common/regex/re2_shim.h"
 
 enum {
     PATTERN_BYTES_MAX = 10000,

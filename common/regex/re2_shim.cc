@@ -1,4 +1,4 @@
-#include "broker/group/core/re2_shim.h"
+#include "common/regex/re2_shim.h"
 
 #include <re2/re2.h>
 
@@ -33,4 +33,9 @@ size_t re2_shim_program_size(const re2_shim *re)
 bool re2_shim_full_match(const re2_shim *re, const char *text, size_t size_bytes)
 {
     return RE2::FullMatch(re2::StringPiece(text, size_bytes), *re);
+}
+
+bool re2_shim_partial_match(const re2_shim *re, const char *text, size_t size_bytes)
+{
+    return RE2::PartialMatch(re2::StringPiece(text, size_bytes), *re);
 }

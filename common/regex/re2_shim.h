@@ -1,7 +1,7 @@
-/* The part of RE2's C++ interface that topic_pattern needs, as C functions. RE2 has no C interface
+/* The part of RE2's C++ interface that Flotilla needs, as C functions. RE2 has no C interface
  * of its own. This header is compiled as both C and C++, so it includes none of ours. */
-#ifndef FLOTILLA_BROKER_GROUP_CORE_RE2_SHIM_H
-#define FLOTILLA_BROKER_GROUP_CORE_RE2_SHIM_H
+#ifndef FLOTILLA_REGEX_RE2_SHIM_H
+#define FLOTILLA_REGEX_RE2_SHIM_H
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -21,6 +21,8 @@ const char *re2_shim_error(const struct re2_shim *re);
 /* The number of instructions in the compiled program. */
 size_t re2_shim_program_size(const struct re2_shim *re);
 bool re2_shim_full_match(const struct re2_shim *re, const char *text, size_t size_bytes);
+/* Whether the pattern matches anywhere in the text. */
+bool re2_shim_partial_match(const struct re2_shim *re, const char *text, size_t size_bytes);
 
 #ifdef __cplusplus
 }
