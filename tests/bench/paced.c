@@ -4,6 +4,7 @@
  * 1. Each producer, on its own thread, writes one record to every partition, so that connections
  *    and producer ids exist. It then writes on schedule, whether or not the cluster keeps up.
  * 2. With --follow, a consumer starts at the log end and waits for a record of every partition.
+ *    With --groups, the only member of each of that many new consumer groups does so.
  * 3. The program prints "counting", and measures until SIGTERM arrives or --seconds have passed.
  * 4. It waits for the records that were written during step 3, so that a stall at the end counts
  *    too, and prints one line of JSON.
@@ -25,14 +26,18 @@ struct latencies {
 
 struct paced {
     const char *bootstrap, *topic_name;
-    int64_t partitions, producers, rate, bytes, seconds, linger_ms;
+    int64_t partitions, producers, rate, bytes, seconds, linger_ms, groups;
     bool keyed, follow;
 
     _Atomic uint64_t from_us, until_us; /* The measured window. UINT64_MAX until known. */
     _Atomic uint64_t producers_ready, partitions_seen;
     _Atomic uint64_t acks; /* Arrived within the window, whenever their records were written. */
     struct latencies acknowledged, received; /* Of the records written within the window. */
-    bool *seen;                              /* By partition. Only the consumer uses it. */
+};
+
+struct consumer {
+    struct paced *paced;
+    bool *seen; /* by partition */
 };
 
 struct producer {
@@ -148,28 +153,64 @@ static void producer_start(struct producer *producer, int64_t in_flight)
         die("cannot start a producer thread");
 }
 
-/* ---- the consumer ---- */
+/* ---- consumers: each runs until the process exits ---- */
+
+static uint64_t consumer_count(const struct paced *paced)
+{
+    return (uint64_t)paced->groups + paced->follow;
+}
 
 static void on_record(rd_kafka_message_t *message, void *arg)
 {
-    struct paced *paced = arg;
-    latencies_add(&paced->received, paced, message);
-    if (paced->seen[message->partition]) return;
-    paced->seen[message->partition] = true;
-    paced->partitions_seen++;
+    struct consumer *consumer = arg;
+    latencies_add(&consumer->paced->received, consumer->paced, message);
+    if (consumer->seen[message->partition]) return;
+    consumer->seen[message->partition] = true;
+    consumer->paced->partitions_seen++;
 }
 
-/* Runs until the process exits. */
-static void *consumer_run(void *arg)
+static void *follower_run(void *arg)
 {
-    struct paced *paced = arg;
+    struct paced *paced = ((struct consumer *)arg)->paced;
     rd_kafka_conf_t *conf = conf_new(paced->bootstrap);
     conf_set_consumer(conf);
     rd_kafka_t *client = client_new(RD_KAFKA_CONSUMER, conf);
     rd_kafka_queue_t *queue = consumer_start(client, topic_open(client, paced->topic_name),
                                              paced->partitions, RD_KAFKA_OFFSET_END);
-    while (rd_kafka_consume_callback_queue(queue, 1000, on_record, paced) >= 0) continue;
+    while (rd_kafka_consume_callback_queue(queue, 1000, on_record, arg) >= 0) continue;
     die("consume: %s", rd_kafka_err2str(rd_kafka_last_error()));
+}
+
+/* The group is new, so that it does not wait for the session of an earlier run's member. */
+static void *member_run(void *arg)
+{
+    struct paced *paced = ((struct consumer *)arg)->paced;
+    char group[64];
+    snprintf(group, sizeof group, "bench-%" PRIu64 "-%p", now_us(), arg);
+    rd_kafka_conf_t *conf = conf_new(paced->bootstrap);
+    conf_set_consumer(conf);
+    conf_set(conf, "group.id", group);
+    conf_set(conf, "auto.commit.interval.ms", "1000");
+    rd_kafka_t *client = client_new(RD_KAFKA_CONSUMER, conf);
+    rd_kafka_topic_partition_list_t *topics = rd_kafka_topic_partition_list_new(1);
+    rd_kafka_topic_partition_list_add(topics, paced->topic_name, RD_KAFKA_PARTITION_UA);
+    rd_kafka_resp_err_t error = rd_kafka_subscribe(client, topics);
+    if (error != RD_KAFKA_RESP_ERR_NO_ERROR) die("subscribe: %s", rd_kafka_err2str(error));
+    for (;;) {
+        rd_kafka_message_t *message = rd_kafka_consumer_poll(client, 1000);
+        if (message == NULL) continue;
+        on_record(message, arg);
+        rd_kafka_message_destroy(message);
+    }
+}
+
+static void consumer_start_thread(struct paced *paced, void *(*run)(void *arg))
+{
+    struct consumer *consumer = allocate_zeroed(1, sizeof *consumer);
+    consumer->paced = paced;
+    consumer->seen = allocate_zeroed((size_t)paced->partitions, sizeof *consumer->seen);
+    pthread_t thread;
+    if (pthread_create(&thread, NULL, run, consumer) != 0) die("cannot start a consumer thread");
 }
 
 /* ---- the measurement ---- */
@@ -177,8 +218,8 @@ static void *consumer_run(void *arg)
 static void measure(struct paced *paced, struct producer *producers)
 {
     wait_for(&paced->producers_ready, (uint64_t)paced->producers, "the producers to connect");
-    if (paced->follow)
-        wait_for(&paced->partitions_seen, (uint64_t)paced->partitions, "the consumer to start");
+    wait_for(&paced->partitions_seen, consumer_count(paced) * (uint64_t)paced->partitions,
+             "the consumers to start");
     sleep_ms(WARM_UP_MS);
 
     double cpu_before_s = cpu_seconds();
@@ -190,8 +231,8 @@ static void measure(struct paced *paced, struct producer *producers)
     double cpu_s = cpu_seconds() - cpu_before_s;
 
     for (int64_t i = 0; i < paced->producers; i++) pthread_join(producers[i].thread, NULL);
-    if (paced->follow)
-        wait_for(&paced->received.count, paced->acknowledged.count, "the consumer to catch up");
+    wait_for(&paced->received.count, consumer_count(paced) * paced->acknowledged.count,
+             "the consumers to catch up");
     double seconds = (double)(paced->until_us - paced->from_us) / 1e6;
     printf("{\"records\": %" PRIu64 ", \"seconds\": %.3f, \"records_per_s\": %.0f, \"cpu_s\": %.2f",
            paced->acks, seconds, (double)paced->acks / seconds, cpu_s);
@@ -221,22 +262,22 @@ int main(int argc, char **argv)
         { "linger-ms", .number = &paced.linger_ms, .meaning = "the producers' linger.ms" },
         { "keyed", .flag = &paced.keyed, .meaning = "partition by random keys, not in turn" },
         { "follow", .flag = &paced.follow, .meaning = "measure end-to-end latency too" },
+        { "groups", .number = &paced.groups, .meaning = "consumer groups that follow" },
     };
     options_read(argc, argv, specs, sizeof specs / sizeof *specs);
     if (paced.bootstrap == NULL || paced.topic_name == NULL || paced.partitions < 1 ||
-        paced.producers < 1 || paced.rate < 1 || paced.bytes < (int64_t)sizeof(uint64_t))
+        paced.producers < 1 || paced.rate < 1 || paced.groups < 0 ||
+        paced.bytes < (int64_t)sizeof(uint64_t))
         options_help(argv[0], specs, sizeof specs / sizeof *specs);
     setvbuf(stdout, NULL, _IOLBF, 0);
     end_on_signals();
 
     paced.acknowledged.values_us = allocate_zeroed(LATENCIES_MAX, sizeof(uint32_t));
     paced.received.values_us = allocate_zeroed(LATENCIES_MAX, sizeof(uint32_t));
-    paced.seen = allocate_zeroed((size_t)paced.partitions, sizeof *paced.seen);
     struct producer *producers = allocate_zeroed((size_t)paced.producers, sizeof *producers);
     int64_t in_flight = in_flight_limit(conf_new(paced.bootstrap), paced.topic_name);
-    pthread_t consumer;
-    if (paced.follow && pthread_create(&consumer, NULL, consumer_run, &paced) != 0)
-        die("cannot start the consumer thread");
+    if (paced.follow) consumer_start_thread(&paced, follower_run);
+    for (int64_t i = 0; i < paced.groups; i++) consumer_start_thread(&paced, member_run);
     for (int64_t i = 0; i < paced.producers; i++) {
         producers[i] = (struct producer){ .paced = &paced, .number = (uint64_t)i };
         producer_start(&producers[i], in_flight);

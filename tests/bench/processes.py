@@ -13,6 +13,10 @@ def cpu_seconds(pids: Iterable[int]) -> float:
     return sum(time.clock_gettime(~pid << 3 | 2) for pid in pids)
 
 
+def main_thread_cpu_seconds(pids: Iterable[int]) -> float:
+    return sum(int(Path(f"/proc/{pid}/task/{pid}/schedstat").read_text().split()[0]) for pid in pids) / 1e9
+
+
 def threads_named(pid: int, pattern: str) -> list[Path]:
     """The /proc directories of the threads whose names start with a match of the pattern."""
     found = []

@@ -3,7 +3,6 @@
 import time
 from typing import Any
 
-from cluster import eventually
 from wire import APIS, Connection, request_header, response_body
 
 
@@ -23,17 +22,3 @@ def timed_ask(connection: Connection, api: str, version: int, **fields: Any) -> 
     data = connection.receive()
     ms = (time.perf_counter() - begun) * 1000
     return decode(api, version, data), ms
-
-
-def create_topic(cluster: Any, name: str) -> str:
-    """Creates one partition with three replicas, and returns the address of its leader."""
-    with Connection(cluster["broker1"].address("kafka")) as c:
-        c.ask(
-            "CreateTopics", 5, timeout_ms=30000, topics=[{"name": name, "num_partitions": 1, "replication_factor": 3}]
-        )
-
-        def leader() -> int:
-            partitions = c.ask("Metadata", 9, topics=[{"name": name}])["topics"][0]["partitions"]
-            return max(0, partitions[0]["leader_id"]) if partitions else 0
-
-        return cluster[f"broker{eventually(f'{name} has a leader', leader)}"].address("kafka")

@@ -80,14 +80,20 @@ def test_the_table_shows_medians_and_spread_and_marks_every_loss():
 
 def test_targets_are_met_or_missed_by_their_limit_or_their_ratio():
     measured = {
-        "small": {"flotilla": [{"cpu_percent": 30, "p99_ms": 13}], "release": [{"cpu_percent": 99, "p99_ms": 30}]},
+        "small": {"flotilla": [{"cpu_percent": 30}], "release": [{"cpu_percent": 40}]},
+        "latency": {"flotilla": [{"p50_ms": 11.9}], "release": [{"p50_ms": 10}]},
+        "tls-latency": {"flotilla": [{"p50_ms": 11.95}]},
+        "pending": {"flotilla": [{"growth_mib": 1}]},
+        "pending-x10": {"flotilla": [{"growth_mib": 40}]},
         "gap": {"flotilla": [{"busy_ms": ms, "busy_worst_ms": ms} for ms in (100, 120, 900)]},
         "write": {"flotilla": [{"mb_per_s": 200}]},
         "machine": {"machine": [{"disk_mb_per_s": 900}]},
     }
     rows = dict(zip(((t.workload, t.key) for t in targets.TARGETS), targets.table(measured)[1:], strict=True))
-    assert rows["small", "cpu_percent"][1:] == ["30", "≤ 33", "met"]
-    assert rows["small", "p99_ms"][1:] == ["13", "≤ 12", "**missed**"]
+    assert rows["small", "cpu_percent"][1:] == ["30", "≤ 42", "met"]
+    assert rows["latency", "p50_ms"][1:] == ["11.9", "≤ 10.5", "**missed**"]
+    assert rows["tls-latency", "p50_ms"][-1] == "met"
+    assert rows["pending-x10", "growth_mib"][1:] == ["40", "≤ 32", "**missed**"]
     assert rows["gap", "busy_ms"][1:] == ["120", "≤ 150", "met"]
     assert rows["gap", "busy_worst_ms"][1:] == ["900", "≤ 500", "**missed**"]
     assert rows["write", "mb_per_s"][1:] == ["200", "≥ 240", "**missed**"]
@@ -105,6 +111,11 @@ def test_every_workload_has_a_section_on_the_benchmark_page():
     assert {f"bench-{name}" for name in [machine.NAME, *catalog.WORKLOADS]} <= shown
 
 
+def test_every_workload_that_scales_has_a_place_for_its_larger_result():
+    shown = {name for _, names in results.sections()[results.BENCHMARK_OUTPUT] for name in names}
+    assert {f"bench-{name}-x10" for name, kind in catalog.WORKLOADS.items() if kind.scales} <= shown
+
+
 @pytest.mark.full
 def test_the_load_generators_measure_a_real_cluster(tmp_path, monkeypatch):
     monkeypatch.setattr(generators, "PRESET", "dev")
@@ -120,7 +131,7 @@ def test_the_load_generators_measure_a_real_cluster(tmp_path, monkeypatch):
             eventually("more records", lambda: system.metric("log_written_entries_total") > before + 300, 120)
 
         figures = generators.run("bench_paced", system, fill_and_read, topic=topic, rate=200, producers=2, keyed=True,
-                                 follow=True)
+                                 follow=True, groups=2)
     finally:
         system.clear()
     assert 0 < figures["end_to_end_p50_ms"] <= figures["end_to_end_p99_ms"]

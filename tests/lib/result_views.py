@@ -8,7 +8,7 @@ from charts import Panel
 Result = dict[str, Any]
 Table = list[list[Any]]  # The first row is the head.
 
-RELEASE = "Previous release"  # as tests/bench/suite/systems.py titles that system
+RELEASE = "Version "  # and its number, as tests/bench/suite/systems.py titles that system
 # A target in a row's label: "(150)", "(target 1.5 L)", or the "(L)" to which other targets refer.
 TARGET = re.compile(r" \((?:(?:target )?[\d.,]+(?: L)?|L)\)")
 CODECS = "none, gzip, snappy, lz4, zstd"
@@ -17,7 +17,7 @@ ADMIN_CALLS = {"create": "creating topics", "delete": "deleting records"}
 
 def user_chart(saved: Result) -> list[Panel]:
     """The panels that still compare two systems once the earlier release is left out."""
-    panels = (panel | {"bars": [bar for bar in panel["bars"] if bar["label"] != RELEASE]}
+    panels = (panel | {"bars": [bar for bar in panel["bars"] if RELEASE not in bar["label"]]}
               for panel in saved.get("chart") or [])
     return [panel for panel in panels if len(panel["bars"]) > 1]
 

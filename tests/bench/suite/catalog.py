@@ -1,13 +1,17 @@
 """All workloads, in the order in which they run."""
 
-from suite import growth, internals, outages, partitions, traffic
+from suite import growth, internals, outages, partitions, queues, reads, security, traffic, transactions
 from suite.workload import Workload
 
-# Small is first, because its many requests warm a JVM soonest. Gap is last, because the Kafka brokers that it
-# restarts are cold.
+# Small is first, because its many requests warm a JVM soonest. Groups and transactions come after the idle
+# workloads, because Kafka keeps their internal topics. Workloads that kill brokers come last on their Kafka, because
+# a restarted JVM is cold. Those with TLS get a Kafka of their own.
 COMPARED: tuple[type[Workload], ...] = (
     traffic.Small, traffic.Keyed, traffic.Latency, traffic.Write, traffic.Backlog, traffic.Retention,
-    partitions.Wide, partitions.Rest, partitions.Large, outages.Gap,
+    partitions.Wide, partitions.Rest, partitions.Large, reads.Fanout, reads.Read,
+    transactions.Transactions, transactions.TransactionRates, queues.Share, queues.ShareRates,
+    queues.ShareFailover, queues.Deliveries, queues.Pending, transactions.TransactionFailover, outages.Gap,
+    security.TlsWrite, security.TlsRead, security.TlsLatency, security.TlsThreads, security.Logins,
 )
 OTHERS: tuple[type[Workload], ...] = (traffic.Tiny, outages.Start, internals.Sync, internals.Calls, *growth.ALL)
 WORKLOADS = {kind.name: kind for kind in (*OTHERS, *COMPARED)}

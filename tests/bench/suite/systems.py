@@ -20,7 +20,10 @@ from cluster import ClusterError, TestCluster, eventually, release_ports
 from suite import topics
 
 FLOTILLA, RELEASE, KAFKA, KAFKA_SYNC = ALL = ("flotilla", "release", "kafka", "kafka-sync")
-TITLES = {FLOTILLA: "Flotilla", RELEASE: "Previous release", KAFKA: "Kafka", KAFKA_SYNC: "Kafka, syncing"}
+FLOTILLAS = (FLOTILLA, RELEASE)
+UNSYNCED_KAFKA = (*FLOTILLAS, KAFKA)  # all but the Kafka that syncs
+RELEASE_VERSION = "0.2.0"
+TITLES = {FLOTILLA: "Flotilla", RELEASE: f"Version {RELEASE_VERSION}", KAFKA: "Kafka", KAFKA_SYNC: "Kafka, syncing"}
 
 # The flags of "Java Version" in Kafka's operations guide, with the heap of kafka-server-start.sh, because three
 # brokers share the machine. The last two keep page faults out of the measurements, and the JIT's threads alive.
@@ -31,6 +34,8 @@ KAFKA_JVM = [
     "-XX:+AlwaysPreTouch", "-XX:-UseDynamicNumberOfCompilerThreads",
 ]
 RETENTION_CHECK_MS = 1000
+GROUP_PARTITIONS = 3
+TRANSACTION_PARTITIONS = 25  # for a million ids: a partition holds about 180,000, and they do not spread evenly
 KAFKA_SETTINGS = {
     "min.insync.replicas": 2,
     # The kernel sizes the socket buffers. Kafka's fixed defaults are too small for bulk data.
@@ -41,6 +46,9 @@ KAFKA_SETTINGS = {
     "log.retention.check.interval.ms": RETENTION_CHECK_MS,
     "log.segment.delete.delay.ms": 500,
     "log.initial.task.delay.ms": 0,
+    "offsets.topic.num.partitions": GROUP_PARTITIONS,
+    "share.coordinator.state.topic.num.partitions": GROUP_PARTITIONS,
+    "transaction.state.log.num.partitions": TRANSACTION_PARTITIONS,
 }
 QUIET_STEP_S = 0.1
 QUIET_CORES = 0.3
@@ -78,6 +86,10 @@ class System(ABC):
     def restart(self, node_id: int) -> None:
         """Starts a broker that was killed, and waits until it has caught up."""
 
+    def client_options(self) -> dict[str, Any]:
+        """The options with which a load generator reaches it."""
+        return {"bootstrap": self.bootstrap}
+
     def request_topic(self, name: str, partitions: int, configs: dict[str, int] | None = None) -> str:
         """Returns the topic's real name as soon as CreateTopics has responded."""
         topics.create(self.bootstrap, name, partitions, configs or {})
@@ -91,6 +103,10 @@ class System(ABC):
 
     def cpu_s(self) -> float:
         return processes.cpu_seconds(self.pids())
+
+    def loop_cpu_s(self) -> float | None:
+        """The CPU time of the brokers' event loops, if it has such threads."""
+        return None
 
     def memory_mib(self) -> float:
         return sum(map(processes.memory_mib, self.pids()))
@@ -153,6 +169,9 @@ class Flotilla(System):
         self.broker(node_id).start()
         self.broker(node_id).wait_ready(topics.TIMEOUT_S)
         self.cluster.wait_settled(topics.TIMEOUT_S)
+
+    def loop_cpu_s(self) -> float:
+        return processes.main_thread_cpu_seconds(pid for broker in self.cluster.brokers() if (pid := broker.pid()))
 
     def metric(self, name: str) -> float:
         """The sum over all brokers."""

@@ -5,7 +5,7 @@ from dataclasses import dataclass
 from charts import number
 
 from suite import catalog, machine, report
-from suite.systems import FLOTILLA, KAFKA, RELEASE
+from suite.systems import FLOTILLA, KAFKA, RELEASE, TITLES
 from suite.topics import REPLICAS
 
 Results = dict[str, report.Samples]  # by workload
@@ -13,31 +13,45 @@ Results = dict[str, report.Samples]  # by workload
 
 @dataclass(frozen=True)
 class Target:
-    """A limit on one of Flotilla's figures: `factor` itself, or that multiple of the figure that `base` names."""
+    """A limit on one of Flotilla's figures: `factor` itself, or that multiple of the figure that `base` names.
+
+    A workload's name ends in "-x10" if the limit is for ten times its usual size."""
 
     title: str
     workload: str
     key: str
     factor: float
     base: tuple[str, str, str] | None = None  # workload, system and key
+    plus: float = 0  # added to the limit
 
 
 def _relative(title: str, workload: str, key: str, factor: float, system: str) -> Target:
     return Target(title, workload, key, factor, (workload, system, key))
 
 
+def _of_produce(title: str, workload: str, key: str, factor: float) -> Target:
+    return Target(f"{title}: {factor} times a plain Produce, ms", workload, key, factor,
+                  (workload, FLOTILLA, "produce_ms"))
+
+
+CPU_US, LOOP_CPU_US = "cpu_s_per_million", "loop_cpu_s_per_million"
+RELEASE_TITLE = TITLES[RELEASE].lower()
+
 TARGETS = (
-    _relative("100 partitions: a third of the previous release's CPU, %", "small", "cpu_percent", 1 / 3, RELEASE),
-    _relative("100 partitions: 0.4 times its p99, ms", "small", "p99_ms", 0.4, RELEASE),
+    _relative(f"Written with TLS: 0.7 times the CPU of {RELEASE_TITLE}, µs", "tls-write", CPU_US, 0.7, RELEASE),
+    _relative(f"Read with TLS: 0.8 times the CPU of {RELEASE_TITLE}, µs", "tls-read", CPU_US, 0.8, RELEASE),
+    _relative(f"Read from a backlog: 0.65 times the CPU of {RELEASE_TITLE}, µs", "read", CPU_US, 0.65, RELEASE),
+    _relative("Read from a backlog: Kafka's CPU, µs", "read", CPU_US, 1, KAFKA),
+    _relative("Read by five groups: half of Kafka's CPU, µs", "fanout", f"read_{CPU_US}", 0.5, KAFKA),
+    *(_relative(f"{title}: at most 5 % above {RELEASE_TITLE}", workload, key, 1.05, RELEASE)
+      for workload, key, title in (
+          ("write", CPU_US, "Full speed, CPU µs"), ("small", "cpu_percent", "100 partitions, CPU %"),
+          ("latency", "p50_ms", "One record at a time, p50 ms"), ("read", f"cold_{CPU_US}", "Read from disk, CPU µs"))),
     Target("1,000 partitions: 1.5 times the CPU of 100, %", "wide", "cpu_percent", 1.5,
            ("small", FLOTILLA, "cpu_percent")),
-    _relative("Full speed: half the previous release's CPU, s per million", "write", "cpu_s_per_million", 0.5, RELEASE),
     Target("Full speed: 80 % of the disk's synced rate over three replicas, MB/s", "write", "mb_per_s", 0.8 / REPLICAS,
            (machine.NAME, machine.NAME, "disk_mb_per_s")),
     Target("Full speed: bytes written per byte of payload", "write", "amplification", 3.1),
-    _relative("Reading: the previous release's CPU, s per million", "write", "read_cpu_s_per_million", 1, RELEASE),
-    _relative("One record at a time: 0.6 times the previous release's p50, ms", "latency", "p50_ms", 0.6, RELEASE),
-    _relative("One record at a time: half its p99, ms", "latency", "p99_ms", 0.5, RELEASE),
     Target("1,100 idle partitions: CPU, %", "rest", "cpu_percent", 2),
     Target("1,100 idle partitions with waiting consumers: CPU, %", "rest", "waiting_cpu_percent", 2),
     Target("10,000 idle partitions: CPU, %", "large", "cpu_percent", 5),
@@ -57,11 +71,42 @@ TARGETS = (
       for rank in ("p50", "p99")),
     _relative("50 producers: Kafka's CPU, %", "keyed", "cpu_percent", 1, KAFKA),
     _relative("Retention: Kafka's CPU, %", "retention", "cpu_percent", 1, KAFKA),
+    Target("TLS: 0.1 ms more than the p50 in plaintext, ms", "tls-latency", "p50_ms", 1,
+           ("latency", FLOTILLA, "p50_ms"), plus=0.1),
+    Target("Two I/O threads: half the event loops' CPU per record written, µs", "tls-threads", LOOP_CPU_US, 0.5,
+           ("tls-write", FLOTILLA, LOOP_CPU_US)),
+    Target("Two I/O threads: half the event loops' CPU per record read, µs", "tls-threads", f"read_{LOOP_CPU_US}", 0.5,
+           ("tls-read", FLOTILLA, LOOP_CPU_US)),
+    Target("An idle TLS connection, KiB", "logins", "idle_kib", 32),
+    Target("Certificate rotation: producers that failed", "logins", "rotation_failures", 0),
+    Target("5,000 logins at once, s", "logins-x10", "storm_s", 10),
+    Target("5,000 logins at once: elections", "logins-x10", "storm_elections", 0),
+    Target("5,000 logins at once: multiple of a producer's usual p99", "logins-x10", "storm_p99_factor", 2),
+    Target("A decision among 50,000 ACLs, µs", "logins-x10", "decision_us", 1),
+    _of_produce("EndTxn", "txn", "end_ms", 1.5),
+    _of_produce("EndTxn until a fetch returns", "txn", "visible_ms", 3),
+    _of_produce("Write and commit, KIP-890", "txn", "consecutive_ms", 6),
+    _of_produce("Write and commit, classic", "txn", "classic_ms", 6),
+    Target("CONCURRENT_TRANSACTIONS errors", "txn", "backoffs", 0),
+    Target("A commit every 100 ms: 90 % of the idempotent rate, records/s", "txn-rates", "batched_per_s", 0.9,
+           ("txn-rates", FLOTILLA, "idempotent_per_s")),
+    Target("Timeout until the last stable offset moves, ms", "txn-failover", "timeout_ms", 100),
+    Target("Coordinator killed with a million ids: median, ms", "txn-failover-x10", "commit_ms", 150),
+    Target("Coordinator killed with a million ids: longest, ms", "txn-failover-x10", "commit_worst_ms", 1000),
+    _of_produce("Acknowledgement in a share group", "share", "accept_ms", 1.5),
+    Target("Share group, records/s", "share-rates", "records_per_s", 100_000),
+    Target("Share group ordered by key, records/s", "share-rates", "ordered_per_s", 30_000),
+    Target("Share group, leader killed: median, ms", "share-failover", "accept_ms", 250),
+    Target("Share group, leader killed: longest, ms", "share-failover", "accept_worst_ms", 1500),
+    Target("Random delays: lateness p99 at 5,000 a second, ms", "deliveries", "late_p99_ms", 20),
+    Target("Random delays: deliveries/s of a backlog", "deliveries", "records_per_s", 5000),
+    Target("Ten million pending messages: memory per broker, MiB", "pending-x10", "growth_mib", 32),
+    Target("Ten million pending messages, leader killed: next delivery, ms", "pending-x10", "due_ms", 2000),
 )
 
 
 def _metric(workload: str, key: str) -> report.Metric:
-    metrics = machine.METRICS if workload == machine.NAME else catalog.WORKLOADS[workload].metrics
+    metrics = machine.METRICS if workload == machine.NAME else catalog.WORKLOADS[workload.removesuffix("-x10")].metrics
     return next(metric for metric in metrics if metric.key == key)
 
 
@@ -76,7 +121,7 @@ def _row(target: Target, results: Results) -> list[str]:
     base = _figure(results, *target.base) if target.base else 1
     if measured is None or base is None:
         return [target.title, "-" if measured is None else number(measured), "-", "not measured"]
-    limit = target.factor * base
+    limit = target.factor * base + target.plus
     is_minimum = _metric(target.workload, target.key).higher_is_better
     sign, is_met = ("≥", measured >= limit) if is_minimum else ("≤", measured <= limit)
     return [target.title, number(measured), f"{sign} {number(limit)}", "met" if is_met else "**missed**"]
@@ -88,6 +133,7 @@ def table(results: Results, only_measured: bool = False) -> report.Table:
 
 
 def notes(rows: report.Table) -> list[str]:
-    met = sum(row[-1] == "met" for row in rows)
-    return [f"Flotilla meets {met} of these {len(rows) - 1} targets. They are set for a machine with two cores.",
+    met, missed = (sum(row[-1] == result for row in rows) for result in ("met", "**missed**"))
+    return [f"Flotilla meets {met} of the {met + missed} targets that were measured.",
+            "They are set for a machine with two cores.",
             "The sections below have the figures behind each row, and the commit that they were measured on."]

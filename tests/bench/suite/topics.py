@@ -58,6 +58,14 @@ def leaders(bootstrap: str, topic: str) -> dict[int, int]:
     return {partition["index"]: partition["leader_id"] for partition in _metadata(bootstrap, topic)[1]}
 
 
+def leader_address(bootstrap: str, topic: str) -> str:
+    """Of the first partition."""
+    def find() -> str | None:
+        return next((address for address, led in _by_leader(*_metadata(bootstrap, topic)).items() if 0 in led), None)
+
+    return eventually(f"{topic} has a leader", find, TIMEOUT_S)
+
+
 def offsets(bootstrap: str, topic: str, which: int = LATEST) -> int:
     """The sum of the partitions' offsets. Returns as soon as each partition's leader has responded with one."""
     found: dict[int, int] = {}

@@ -34,6 +34,8 @@ class Workload:
     needs_own_cluster: ClassVar[bool] = False  # True if it kills brokers or depends on their settings
     needs_warm_jvm: ClassVar[bool] = True
     needs_quiet: ClassVar[bool] = True  # False if a sample leaves no work behind
+    uses_tls: ClassVar[bool] = False  # True if it runs on the systems of suite/secure_systems.py
+    scales: ClassVar[str] = ""  # what --scale multiplies; empty if the workload ignores it
 
     def __init__(self, system: System, options: Namespace) -> None:
         self.system, self.options = system, options
@@ -44,6 +46,9 @@ class Workload:
 
     def rounds(self) -> int:
         return self.options.rounds
+
+    def scaled(self, usual_size: int) -> int:
+        return usual_size * self.options.scale
 
     def wait(self) -> None:
         """Waits for the length of one measurement."""
@@ -62,6 +67,10 @@ PRODUCE_LATENCY = (
     Metric("p50_ms", "Produce latency p50, ms", charted=True),
     Metric("p99_ms", "Produce latency p99, ms", charted=True),
 )
+
+
+def result_name(workload: str, scale: int) -> str:
+    return workload if scale == 1 else f"{workload}-x{scale}"
 
 
 def prefixed(prefix: str, figures: Figures) -> Figures:

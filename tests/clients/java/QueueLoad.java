@@ -16,17 +16,17 @@ import org.apache.kafka.common.serialization.ByteArrayDeserializer;
 import org.apache.kafka.common.serialization.ByteArraySerializer;
 
 /**
- * The load of tests/bench/queues. Arguments: BOOTSTRAP TOPIC RECORDS, and one of
+ * The load of tests/bench/suite/queues.py. Arguments: BOOTSTRAP TOPIC RECORDS, and one of
  *
  * <pre>
  * share GROUP...        writes the records, lets each group finish them, and prints the last group's records per second
- * paced TARGET          stages 1,000 messages a second, and prints the 99th percentile of their lateness in ms
- * backlog TARGET SPREAD stages messages that become due within SPREAD ms, and prints the deliveries per second
+ * paced TARGET          stages 5,000 messages a second with delays of 1 to 2 s, and prints the p99 of their lateness in ms
+ * backlog TARGET        stages full batches that become due in random order within 100 ms, and prints the deliveries per second
  * pending               stages small messages that are due in a day
  * </pre>
  */
 public final class QueueLoad {
-    private static final int MEMBERS = 8, KEYS = 10_000, RECORD_BYTES = 1024;
+    private static final int MEMBERS = 8, KEYS = 10_000, RECORD_BYTES = 1024, PACED_PER_MS = 5, SPREAD_MS = 100;
     private static final Duration POLL = Duration.ofMillis(100), PASS_MAX = Duration.ofSeconds(6);
     private static String bootstrap, topic;
     private static int records;
@@ -97,9 +97,10 @@ public final class QueueLoad {
     /** The first half warms the clients up. */
     private static double paced(String target) {
         long begun = System.currentTimeMillis();
+        Random random = new Random(1);
         var sent = CompletableFuture.runAsync(() -> stage(RECORD_BYTES, 16 << 10, i -> {
-            while (System.currentTimeMillis() < begun + i) java.util.concurrent.locks.LockSupport.parkNanos(500_000);
-            return System.currentTimeMillis() + 1000;
+            while (System.currentTimeMillis() < begun + i / PACED_PER_MS) java.util.concurrent.locks.LockSupport.parkNanos(500_000);
+            return System.currentTimeMillis() + 1000 + random.nextInt(1000);
         }));
         long[] lateness = Arrays.copyOfRange(receive(target), records / 2, records);
         sent.join();
@@ -107,10 +108,10 @@ public final class QueueLoad {
         return lateness[(int) (0.99 * lateness.length)];
     }
 
-    private static double backlog(String target, int spreadMs) {
-        long firstDue = System.currentTimeMillis() + 4000 + records / 5;
+    private static double backlog(String target) {
+        long firstDue = System.currentTimeMillis() + 4000 + records / 10;
         Random random = new Random(1);
-        stage(RECORD_BYTES, 16 << 10, i -> firstDue + random.nextInt(spreadMs + 1));
+        stage(RECORD_BYTES, 512 << 10, i -> firstDue + random.nextInt(SPREAD_MS + 1));
         if (System.currentTimeMillis() > firstDue) throw new IllegalStateException("staging took longer than the delay");
         awaitDelivery(new TopicPartition(target, 0));
         return records * 1000.0 / (System.currentTimeMillis() - firstDue);
@@ -139,7 +140,7 @@ public final class QueueLoad {
         System.out.println(switch (args[3]) {
             case "share" -> share(List.of(args).subList(4, args.length));
             case "paced" -> paced(args[4]);
-            case "backlog" -> backlog(args[4], Integer.parseInt(args[5]));
+            case "backlog" -> backlog(args[4]);
             case "pending" -> pending();
             default -> throw new IllegalArgumentException(args[3]);
         });

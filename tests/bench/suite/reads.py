@@ -1,0 +1,54 @@
+"""Workloads that measure what a record costs the servers when consumers read it."""
+
+from suite import generators, systems
+from suite.generators import Figures
+from suite.traffic import END_TO_END_LATENCY, PARTITIONS
+from suite.workload import Metric, Workload, prefixed
+
+
+class Read(Workload):
+    """A consumer reads a backlog of 1 KiB records, from the page cache and from the disk."""
+
+    name = "read"
+    runs_on = systems.UNSYNCED_KAFKA
+    scales = "records"
+    metrics: tuple[Metric, ...] = (
+        Metric("cpu_s_per_million", "From the page cache: CPU µs per record", charted=True),
+        Metric("mb_per_s", "From the page cache: MB/s", higher_is_better=True, charted=True),
+        Metric("cold_cpu_s_per_million", "From the disk: CPU µs per record", charted=True),
+        Metric("cold_mb_per_s", "From the disk: MB/s", higher_is_better=True),
+    )
+    RECORDS = 500_000
+
+    def prepare(self) -> None:
+        self.load = {"topic": self.system.create_topic(self.name, PARTITIONS), "records": self.scaled(self.RECORDS)}
+        generators.run("bench_load", self.system, do="fill", **self.load)
+
+    def read(self) -> Figures:
+        return generators.run("bench_load", self.system, do="read", **self.load)
+
+    def sample(self) -> Figures:
+        self.system.evict_page_cache()
+        return prefixed("cold", self.read()) | self.read()
+
+
+class Fanout(Workload):
+    """Five consumer groups follow a producer of 10,000 records/s of 1 KiB."""
+
+    name = "fanout"
+    runs_on = systems.UNSYNCED_KAFKA
+    scales = "groups"
+    metrics = (
+        Metric("cpu_s_per_million", "CPU µs per record, written and read by all groups", charted=True),
+        Metric("read_cpu_s_per_million", "The same, less the cost of writing alone", charted=True),
+        *END_TO_END_LATENCY,
+    )
+    GROUPS = 5
+
+    def prepare(self) -> None:
+        self.load = {"topic": self.system.create_topic(self.name, PARTITIONS), "rate": 10_000}
+
+    def sample(self) -> Figures:
+        alone = generators.run("bench_paced", self.system, self.wait, **self.load)
+        figures = generators.run("bench_paced", self.system, self.wait, groups=self.scaled(self.GROUPS), **self.load)
+        return figures | {"read_cpu_s_per_million": figures["cpu_s_per_million"] - alone["cpu_s_per_million"]}
