@@ -213,6 +213,23 @@ static bool is_news(struct lane *l, const struct peer_message *m)
     return !is_same;
 }
 
+static void forget_sent_entries(struct lane *l)
+{
+    l->sent_index = 0;
+    l->is_accepting = false;
+}
+
+/* A follower without memory for entries responds too, but with the same index as before. */
+static void note_result(struct lane *l, const struct peer_rpc_append_entries_result *result)
+{
+    const struct replica *r = l->replica;
+    if (result->rejected != 0)
+        forget_sent_entries(l);
+    else if (result->last_log_index > l->heard_index && replica_is_leader(r) &&
+             result->term == raft_current_term(&r->raft))
+        l->is_accepting = true;
+}
+
 void lanes_heard(struct replica *r, int32_t node_id, const struct peer_message *m)
 {
     uint64_t soon_ms = env_now_ms(r->host->env) + REPEAT_HEARD_MS;
@@ -221,6 +238,8 @@ void lanes_heard(struct replica *r, int32_t node_id, const struct peer_message *
         struct lane *l = LIST_ENTRY(it, struct lane, of_replica);
         if (l->to != m->from_replica_id || l->peer->id.node_id != node_id) continue;
         l->awaits_response = false;
+        if (m->rpc.kind == PEER_RPC_APPEND_ENTRIES_RESULT)
+            note_result(l, &m->rpc.append_entries_result);
         if (is_news(l, m)) l->unheard_index = 0;
         if (l->repeat_at_ms > soon_ms)
             l->repeat_at_ms = soon_ms; /* it may have had no room for them */
@@ -299,6 +318,7 @@ void lanes_drop_appends(struct replica *r)
                 o->rpc.type == RAFT_TIMEOUT_NOW)
                 queue_remove(l, o);
         }
+        forget_sent_entries(l);
         l->unheard_index = 0;
         read_forget(l); /* perhaps nothing is ever sent there again */
         if (!has_something(l)) list_remove(&l->ready);
@@ -308,6 +328,7 @@ void lanes_drop_appends(struct replica *r)
 void lane_drop_all(struct lane *l)
 {
     while (l->n > 0) queue_pop(l);
+    forget_sent_entries(l);
     l->question.round = l->answer.round = 0;
     l->unheard_index = 0;
     l->awaits_response = false;
@@ -427,8 +448,23 @@ static bool is_repeated(const struct lane *l, const struct raft_append_entries *
            env_now_ms(l->replica->host->env) < l->repeat_at_ms;
 }
 
+/* libraft goes back to the last acknowledged entry whenever a follower is silent for one tick, which
+ * under load it is while it syncs. The link is ordered, so the append can start behind what was sent.
+ * A follower that has lost any of that rejects the append, and then gets all of it again. */
+static void skip_sent_entries(const struct lane *l, struct raft_append_entries *a)
+{
+    uint64_t index = l->sent_index < append_end(a) ? l->sent_index : append_end(a);
+    if (!l->is_accepting || index <= a->prev_log_index) return;
+    uint32_t term = rlog_term(l->replica->log, index);
+    if (term == 0) return; /* retention has removed it */
+    a->n_entries -= (unsigned)(index - a->prev_log_index);
+    a->prev_log_index = index;
+    a->prev_log_term = term;
+}
+
 static void note_sent(struct lane *l, uint64_t prev_log_index, uint32_t n)
 {
+    l->sent_index = prev_log_index + n;
     if (l->unheard_index == 0)
         l->repeat_ms = BEAT_MS;
     else if (prev_log_index < l->unheard_index && l->repeat_ms < REPEAT_MAX_MS)
@@ -452,6 +488,7 @@ static enum take take_append(struct lane *l, struct outgoing *o, struct frame *f
     if (!append_is_current(l, a)) return TAKE_SENT;
     if (l->is_reading) return take_beat(l, o, f);
     if (is_repeated(l, a)) a->n_entries = 0;
+    skip_sent_entries(l, a);
     if (is_needless_heartbeat(l, a)) return TAKE_SENT;
     uint32_t n = 0;
     enum status s = a->n_entries == 0 ? STATUS_OK : gather(l, a, f, &n);

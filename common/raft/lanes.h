@@ -57,6 +57,9 @@ struct lane {
      * once more, and how long after that. */
     uint64_t unheard_index, repeat_at_ms, repeat_ms;
     uint64_t heard_index; /* up to which it said last that it has stored */
+    /* For skip_sent_entries. Both start anew with each rejection and each term. */
+    uint64_t sent_index; /* the last entry that was sent */
+    bool is_accepting;   /* the follower has stored new entries */
     /* NULL unless entries are being read, or have been read and not all been sent. */
     struct lane_read *read;
 };

@@ -15,8 +15,9 @@ struct replica_key;
 /* ---- out ---- */
 
 /* Once a frame has so many bytes nothing is added: with one append behind it, it stays below
- * LIMIT_PEER_FRAME_BYTES. */
-#define FRAME_FULL_BYTES MIB(1)
+ * LIMIT_PEER_FRAME_BYTES. A batch of this size is more than half of its frame, so the follower keeps
+ * it without a copy (piece_keep). */
+#define FRAME_FULL_BYTES KIB(128)
 enum { FRAME_FULL_MESSAGES = 4096 };
 
 struct frame {
