@@ -332,6 +332,14 @@ static void size_thread_pool(void)
     mallopt(M_MXFAST, 0); /* every frame's arena would consolidate the fast bins */
 }
 
+/* By default malloc returns the buffers of batches to the kernel as soon as two of them are free, and
+ * the next ones cost a page fault every 4 KiB. env_uv_memory_trim returns what a burst leaves. */
+static void keep_freed_buffers(void)
+{
+    mallopt(M_MMAP_THRESHOLD, KEPT_BYTES_MAX / 2);
+    mallopt(M_TRIM_THRESHOLD, KEPT_BYTES_MAX);
+}
+
 /* Whoever starts a process may have closed them. Then a data file, or what uv wakes itself with, gets the
  * number of stderr, and our lines. */
 static void hold_standard_descriptors(void)
@@ -348,6 +356,7 @@ struct env_uv *env_uv_new(const struct env_uv_opts *opts)
     ASSERT(u != NULL);
     hold_standard_descriptors();
     size_thread_pool();
+    keep_freed_buffers();
     ASSERT(uv_mutex_init(&u->trace_mutex) == 0);
     u->trace = (struct trace){ .level_min = opts->trace_level_min, .write = on_trace };
     u->trace_fd = opts->trace_fd == 0 ? STDERR_FILENO : opts->trace_fd;
