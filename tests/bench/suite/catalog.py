@@ -1,6 +1,6 @@
 """All workloads, in the order in which they run."""
 
-from suite import growth, internals, outages, partitions, queues, reads, security, traffic, transactions
+from suite import growth, internals, outages, partitions, queues, reads, security, sizing, traffic, transactions
 from suite.workload import Workload
 
 # Small is first, because its many requests warm a JVM soonest. Groups and transactions come after the idle
@@ -13,5 +13,7 @@ COMPARED: tuple[type[Workload], ...] = (
     queues.ShareFailover, queues.Deliveries, queues.Pending, transactions.TransactionFailover, outages.Gap,
     security.TlsWrite, security.TlsRead, security.TlsLatency, security.TlsThreads, security.Logins,
 )
-OTHERS: tuple[type[Workload], ...] = (traffic.Tiny, outages.Start, internals.Sync, internals.Calls, *growth.ALL)
+OTHERS: tuple[type[Workload], ...] = (
+    traffic.Tiny, outages.Start, internals.Sync, internals.Calls, sizing.Sizing, sizing.TlsSizing, *growth.ALL,
+)
 WORKLOADS = {kind.name: kind for kind in (*OTHERS, *COMPARED)}
