@@ -40,7 +40,6 @@ class Fanout(Workload):
     scales = "groups"
     metrics = (
         Metric("cpu_s_per_million", "CPU µs per record, written and read by all groups", charted=True),
-        Metric("read_cpu_s_per_million", "The same, less the cost of writing alone", charted=True),
         *END_TO_END_LATENCY,
     )
     GROUPS = 5
@@ -49,6 +48,5 @@ class Fanout(Workload):
         self.load = {"topic": self.system.create_topic(self.name, PARTITIONS), "rate": 10_000}
 
     def sample(self) -> Figures:
-        alone = generators.run("bench_paced", self.system, self.wait, **self.load)
-        figures = generators.run("bench_paced", self.system, self.wait, groups=self.scaled(self.GROUPS), **self.load)
-        return figures | {"read_cpu_s_per_million": figures["cpu_s_per_million"] - alone["cpu_s_per_million"]}
+        """The cost of writing cannot be subtracted, because a busier machine writes larger batches."""
+        return generators.run("bench_paced", self.system, self.wait, groups=self.scaled(self.GROUPS), **self.load)
