@@ -25,7 +25,7 @@ struct latencies {
 };
 
 struct paced {
-    const char *bootstrap, *topic_name;
+    const char *bootstrap, *follow_at, *topic_name;
     int64_t partitions, producers, rate, bytes, seconds, linger_ms, groups;
     bool keyed, follow;
 
@@ -172,7 +172,7 @@ static void on_record(rd_kafka_message_t *message, void *arg)
 static void *follower_run(void *arg)
 {
     struct paced *paced = ((struct consumer *)arg)->paced;
-    rd_kafka_conf_t *conf = conf_new(paced->bootstrap);
+    rd_kafka_conf_t *conf = conf_new(paced->follow_at ? paced->follow_at : paced->bootstrap);
     conf_set_consumer(conf);
     rd_kafka_t *client = client_new(RD_KAFKA_CONSUMER, conf);
     rd_kafka_queue_t *queue = consumer_start(client, topic_open(client, paced->topic_name),
@@ -263,6 +263,7 @@ int main(int argc, char **argv)
         { "keyed", .flag = &paced.keyed, .meaning = "partition by random keys, not in turn" },
         { "follow", .flag = &paced.follow, .meaning = "measure end-to-end latency too" },
         { "groups", .number = &paced.groups, .meaning = "consumer groups that follow" },
+        { "follow-at", .text = &paced.follow_at, .meaning = "the consumer's cluster, if another" },
     };
     options_read(argc, argv, specs, sizeof specs / sizeof *specs);
     if (paced.bootstrap == NULL || paced.topic_name == NULL || paced.partitions < 1 ||

@@ -1,6 +1,8 @@
 """All workloads, in the order in which they run."""
 
-from suite import growth, internals, outages, partitions, queues, reads, security, sizing, traffic, transactions
+from suite import (
+    growth, internals, mirroring, outages, partitions, queues, reads, security, sizing, traffic, transactions,
+)
 from suite.workload import Workload
 
 # Small is first, because its many requests warm a JVM soonest. Groups and transactions come after the idle
@@ -9,6 +11,7 @@ from suite.workload import Workload
 COMPARED: tuple[type[Workload], ...] = (
     traffic.Small, traffic.Keyed, traffic.Latency, traffic.Write, traffic.Backlog, traffic.Retention,
     partitions.Wide, partitions.Rest, partitions.Large, reads.Fanout, reads.Read,
+    mirroring.Copy, mirroring.Lag, mirroring.Standby,
     transactions.Transactions, transactions.TransactionRates, queues.Share, queues.ShareRates,
     queues.ShareFailover, queues.Deliveries, queues.Pending, transactions.TransactionFailover, outages.Gap,
     security.TlsWrite, security.TlsRead, security.TlsLatency, security.TlsThreads, security.Logins,

@@ -67,8 +67,15 @@ def _warm_up(workload: Workload, kafka: systems.Kafka, outcome: Outcome) -> None
 
 
 def run(kind: type[Workload], candidates: Sequence[systems.System], options: Namespace) -> Outcome:
-    outcome = Outcome()
     workloads = [kind(system, options) for system in candidates if kind.supports(system)]
+    with contextlib.ExitStack() as stack:
+        for workload in workloads:
+            stack.enter_context(workload.resources)
+        return _measure(kind, workloads)
+
+
+def _measure(kind: type[Workload], workloads: Sequence[Workload]) -> Outcome:
+    outcome = Outcome()
 
     @contextlib.contextmanager
     def attempt(workload: Workload) -> Iterator[None]:

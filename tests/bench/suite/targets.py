@@ -102,6 +102,17 @@ TARGETS = (
     Target("Random delays: deliveries/s of a backlog", "deliveries", "records_per_s", 5000),
     Target("Ten million pending messages: memory per broker, MiB", "pending-x10", "growth_mib", 32),
     Target("Ten million pending messages, leader killed: next delivery, ms", "pending-x10", "due_ms", 2000),
+    Target("Mirroring a backlog: the rate of Produce, MB/s", "copy", "mirror_mb_per_s", 1,
+           ("copy", FLOTILLA, "produce_mb_per_s")),
+    Target("Mirroring a backlog: twice MirrorMaker 2's rate, MB/s", "copy", "mirror_mb_per_s", 2,
+           ("copy", FLOTILLA, "mirror_maker_mb_per_s")),
+    Target("Mirroring a backlog: a fifth of the CPU with MirrorMaker 2, s per GB", "copy", "mirror_cpu_s_per_gb", 1 / 5,
+           ("copy", FLOTILLA, "mirror_maker_cpu_s_per_gb")),
+    Target("A mirror's lag at 2,000 records/s: p99, ms", "lag", "end_to_end_p99_ms", 20),
+    Target("1,000 mirrored partitions: promotion, s", "standby", "promote_s", 12),
+    Target("1,000 mirrored partitions: failover, s", "standby", "failover_s", 2),
+    Target("1,000 idle mirrored partitions: replicas awake", "standby", "awake", 0),
+    Target("1,000 idle mirrored partitions: additional CPU, %", "standby", "extra_cpu_percent", 1),
 )
 
 

@@ -24,8 +24,8 @@ def _ask(bootstrap: str, api: str, version: int, **fields: Any) -> Message:
     raise ClusterError(f"no broker listens at {bootstrap}")
 
 
-def create(bootstrap: str, topic: str, partitions: int, configs: dict[str, int]) -> None:
-    request = {"name": topic, "num_partitions": partitions, "replication_factor": REPLICAS,
+def create(bootstrap: str, topic: str, partitions: int, configs: dict[str, int], replicas: int = REPLICAS) -> None:
+    request = {"name": topic, "num_partitions": partitions, "replication_factor": replicas,
                "configs": [{"name": name, "value": str(value)} for name, value in configs.items()]}
     result = _ask(bootstrap, "CreateTopics", 4, timeout_ms=TIMEOUT_S * 1000, topics=[request])["topics"][0]
     if result["error_code"]:
@@ -80,6 +80,30 @@ def offsets(bootstrap: str, topic: str, which: int = LATEST) -> int:
 
     eventually(f"all partitions of {topic} serve", all_have_responded, TIMEOUT_S, pause=0.05)
     return sum(found.values())
+
+
+def _ask_all_leaders(bootstrap: str, topic: str, api: str, version: int, row: Message, **fields: Any) -> None:
+    """Sends `row` for each partition to its leader, until all have succeeded."""
+    done: set[int] = set()
+
+    def all_have_succeeded() -> bool:
+        addresses, partitions = _metadata(bootstrap, topic)
+        for address, indexes in _by_leader(addresses, [p for p in partitions if p["index"] not in done]).items():
+            request = {"name": topic, "partitions": [{"index": index, **row} for index in indexes]}
+            response = _ask(address, api, version, timeout_ms=TIMEOUT_S * 1000, topics=[request], **fields)
+            done.update(result["index"] for result in response["topics"][0]["partitions"] if not result["error_code"])
+        return 0 < len(partitions) == len(done)
+
+    eventually(f"{api} succeeds on all partitions of {topic}", all_have_succeeded, TIMEOUT_S, pause=0.05)
+
+
+def produce_to_all(bootstrap: str, topic: str) -> None:
+    _ask_all_leaders(bootstrap, topic, "Produce", 7, {"records": recent_batch()}, acks=-1)
+
+
+def trim(bootstrap: str, topic: str) -> None:
+    """Deletes all records."""
+    _ask_all_leaders(bootstrap, topic, "DeleteRecords", 1, {"offset": LATEST})
 
 
 def wait_until_in_sync(bootstrap: str, topic: str) -> None:

@@ -1,5 +1,6 @@
 """What every workload has: the figures that it reports, and how it takes one sample."""
 
+import contextlib
 import statistics
 import time
 from argparse import Namespace
@@ -39,6 +40,7 @@ class Workload:
 
     def __init__(self, system: System, options: Namespace) -> None:
         self.system, self.options = system, options
+        self.resources = contextlib.ExitStack()  # closed after the last sample, also on an interruption
 
     @classmethod
     def supports(cls, system: System) -> bool:
