@@ -4,7 +4,7 @@ from dataclasses import dataclass
 
 from charts import number
 
-from suite import catalog, machine, report
+from suite import catalog, growth, machine, report
 from suite.systems import FLOTILLA, KAFKA, RELEASE, TITLES
 from suite.topics import REPLICAS
 
@@ -32,6 +32,12 @@ def _relative(title: str, workload: str, key: str, factor: float, system: str) -
 def _of_produce(title: str, workload: str, key: str, factor: float) -> Target:
     return Target(f"{title}: {factor} times a plain Produce, ms", workload, key, factor,
                   (workload, FLOTILLA, "produce_ms"))
+
+
+def _growth(title: str, kind: type[growth.Growth], step: str, factor: float) -> Target:
+    """The figures are per item, so a cost that grows with the size has a factor of 1."""
+    return Target(f"{title}: {factor} times that with {kind.usual:,}, µs", kind.name, f"{step}_{10 * kind.usual}",
+                  factor, (kind.name, FLOTILLA, f"{step}_{kind.usual}"))
 
 
 CPU_US, LOOP_CPU_US = "cpu_s_per_million", "loop_cpu_s_per_million"
@@ -102,6 +108,12 @@ TARGETS = (
     Target("Random delays: deliveries/s of a backlog", "deliveries", "records_per_s", 5000),
     Target("Ten million pending messages: memory per broker, MiB", "pending-x10", "growth_mib", 32),
     Target("Ten million pending messages, leader killed: next delivery, ms", "pending-x10", "due_ms", 2000),
+    *(Target(f"{size:,} random delays: five times the CPU of equal ones, µs", "delays", f"random_{size}", 5,
+             ("delays", FLOTILLA, f"equal_{size}")) for size in (growth.Delays.usual, 10 * growth.Delays.usual)),
+    _growth("CPU per record with 1,900 waiting members", growth.Waiters, "record", 1.2),
+    _growth("CPU per ACL with 50,000", growth.Acls, "bulk", 1.2),
+    _growth("CPU for one more ACL with 50,000", growth.Acls, "single", 1.2),
+    *(_growth(f"CPU per topic to {step} 5,000", growth.Topics, step, 1.1) for step in ("create", "restart", "delete")),
     Target("Mirroring a backlog: the rate of Produce, MB/s", "copy", "mirror_mb_per_s", 1,
            ("copy", FLOTILLA, "produce_mb_per_s")),
     Target("Mirroring a backlog: twice MirrorMaker 2's rate, MB/s", "copy", "mirror_mb_per_s", 2,
