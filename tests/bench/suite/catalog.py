@@ -1,7 +1,17 @@
 """All workloads, in the order in which they run."""
 
 from suite import (
-    growth, internals, mirroring, outages, partitions, queues, reads, security, sizing, traffic, transactions,
+    growth,
+    internals,
+    mirroring,
+    outages,
+    partitions,
+    queues,
+    reads,
+    security,
+    sizing,
+    traffic,
+    transactions,
 )
 from suite.workload import Workload
 
