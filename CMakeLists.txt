@@ -102,7 +102,7 @@ pkg_check_modules(RE2 REQUIRED IMPORTED_TARGET re2)
 pkg_check_modules(CRYPTO REQUIRED IMPORTED_TARGET libcrypto>=3.0)
 pkg_check_modules(SSL REQUIRED IMPORTED_TARGET libssl>=3.0)
 pkg_check_modules(CJOSE REQUIRED IMPORTED_TARGET cjose)
-pkg_check_modules(CURL REQUIRED libcurl>=7.85) # only its headers: common/oauth loads it when needed
+pkg_check_modules(CURL REQUIRED libcurl>=7.85) # only its headers: common/curl loads it when needed
 
 # RE2 has only a C++ interface. Its wrapper is built like the library itself, without our C warnings
 # and sanitizers, and programs are still linked by the C compiler.
@@ -195,7 +195,8 @@ flotilla_library(tls      DIR common/tls                               LIBS net 
 flotilla_library(net_http DIR common/net     ONLY ^http                LIBS net tls PkgConfig::MICROHTTPD)
 flotilla_library(rpc      DIR common/rpc                               LIBS identity net security)
 flotilla_library(kafka_client DIR common/kafka_client                  LIBS rpc)
-flotilla_library(oauth    DIR common/oauth                             LIBS security tls PkgConfig::CJOSE PkgConfig::JANSSON ${CMAKE_DL_LIBS})
+flotilla_library(curl_loader DIR common/curl                           LIBS base ${CMAKE_DL_LIBS})
+flotilla_library(oauth    DIR common/oauth                             LIBS security tls curl_loader PkgConfig::CJOSE PkgConfig::JANSSON)
 flotilla_library(node     DIR common/node                              LIBS raft rpc config oauth)
 flotilla_library(program  DIR common/program                           LIBS config env_uv net_http oauth tls)
 
@@ -227,9 +228,10 @@ flotilla_library(controller_recovery   DIR controller/recovery   LIBS controller
 flotilla_library(controller_api        DIR controller/api        LIBS controller_context)
 flotilla_library(controller            DIR controller            LIBS controller_api controller_recovery)
 flotilla_library(dev                   DIR controller/dev        LIBS base)
+flotilla_library(decode                DIR controller/decode     LIBS proto config curl_loader PkgConfig::JANSSON)
 
 flotilla_library(cli_format      DIR controller/cli/format               LIBS storage rpc tls config PkgConfig::JANSSON PkgConfig::SMARTCOLS)
-flotilla_library(cli_client      DIR controller/cli/client               LIBS cli_format)
+flotilla_library(cli_client      DIR controller/cli/client               LIBS cli_format decode)
 flotilla_library(cli_local       DIR controller/cli/commands/local       LIBS cli_client dev)
 flotilla_library(cli_security    DIR controller/cli/commands/security    LIBS cli_client)
 flotilla_library(cli_records     DIR controller/cli/commands/records     LIBS cli_client regex)

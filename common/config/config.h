@@ -125,6 +125,13 @@ struct config_broker {
     struct config_security security;
 };
 
+/* The schema registry that the console uses. An empty text means "not set". */
+struct config_schema_registry {
+    char url[CONFIG_TEXT_SIZE];
+    char credentials_file[CONFIG_TEXT_SIZE];
+    char ca[CONFIG_TEXT_SIZE];
+};
+
 struct config_controller {
     int32_t node_id;
     char data[CONFIG_TEXT_SIZE];
@@ -151,6 +158,7 @@ struct config_controller {
     int32_t default_replication;
     bool console;
     char console_hosts[CONFIG_TEXT_SIZE];
+    struct config_schema_registry schema_registry;
     unsigned authentication; /* of administrators: enum config_authentication, or-ed */
     struct config_security security;
 };

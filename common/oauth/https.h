@@ -1,7 +1,4 @@
-/* Downloads one small document over HTTPS with libcurl.
- *
- * libcurl depends on about thirty other libraries, so it is loaded only by processes that are
- * configured with a URL. This is the one network access that does not go through struct env. */
+/* Downloads one small document over HTTPS with libcurl. */
 #ifndef FLOTILLA_OAUTH_HTTPS_H
 #define FLOTILLA_OAUTH_HTTPS_H
 

@@ -8,7 +8,10 @@
 #include "controller/cli/client/loop.h"
 #include "proto/gen/relay.h"
 
+struct registry;
+
 struct cli_relay {
+    struct registry *registry; /* the console's schema registry; may be NULL */
     /* Sends one request and waits. `q` lacks the fields that identify the user. The response's body
      * is allocated in `a`. STATUS_UNREACHABLE means that the request was not delivered. */
     enum status (*send)(struct cli_relay *relay, struct relay_request *q, struct arena *a,

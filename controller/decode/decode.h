@@ -1,0 +1,51 @@
+/* Turns the key or the value of a record into text that a person can read.
+ *
+ * A decoder serves one command or one console request, on one thread. Decoding a record that names
+ * a schema blocks while the schema is downloaded and while the helper process works, so it must
+ * never run on a server's event loop. The other formats are pure. */
+#ifndef FLOTILLA_DECODE_DECODE_H
+#define FLOTILLA_DECODE_DECODE_H
+
+#include "common/base/slice.h"
+#include "controller/decode/format.h"
+#include "proto/record.h"
+
+struct decoder;
+struct registry;
+
+enum record_part { RECORD_KEY, RECORD_VALUE };
+
+struct decode_input {
+    const char *topic; /* FORMAT_AUTO recognizes the internal topics by it; may be NULL */
+    /* The whole record, because a header may name the schema, and because in an internal topic the
+     * key determines the layout of the value. */
+    const struct record *record;
+    enum record_part part;
+    enum data_format format;
+};
+
+/* Valid until the decoder decodes the same part of another record, and while the record is valid. */
+struct decoded {
+    enum data_format format; /* of `text`; never FORMAT_AUTO or FORMAT_REGISTRY */
+    /* Valid UTF-8 without a terminating NUL, or a null slice if the part is null. It may contain
+     * control characters. FORMAT_HEX is lowercase digits without separators. */
+    struct slice text;
+    /* `text` is one JSON value on one line. Its integers may need all 64 bits, or more. */
+    bool is_json;
+    /* The id or GUID of the schema that the record names, or "". */
+    char schema[40];
+    /* Why the bytes are not what was asked for, or what they appear to be; otherwise NULL. With a
+     * reason, `format` is FORMAT_HEX. It is valid UTF-8, and never names the registry's address. */
+    const char *reason;
+};
+
+/* `registry` may be NULL, and otherwise must outlive the decoder. Commands and console views call
+ * cli_decoder (controller/cli/client/decoding.h) instead. */
+struct decoder *decoder_new(struct registry *registry);
+/* Accepts NULL. */
+void decoder_free(struct decoder *d);
+
+/* Always gives a result: what cannot be decoded is returned as hex, with the reason. */
+void decoder_decode(struct decoder *d, const struct decode_input *in, struct decoded *out);
+
+#endif

@@ -1,0 +1,147 @@
+#include "controller/decode/printer.h"
+
+#include <inttypes.h>
+#include <math.h>
+#include <stdio.h>
+
+#include "controller/decode/scalar.h"
+
+void printer_reset(struct printer *p, size_t bytes_max)
+{
+    p->is_full = false;
+    p->bytes.n = 0;
+    p->bytes_max = bytes_max;
+}
+
+void printer_close(struct printer *p)
+{
+    ARRAY_FREE(&p->bytes);
+}
+
+struct slice printer_text(const struct printer *p)
+{
+    return p->bytes.n > 0 ? slice_of(p->bytes.at, p->bytes.n) : slice_of_text("");
+}
+
+bool printer_check(const struct printer *p, struct err *err)
+{
+    if (p->is_full) err_set(err, "the decoded text is larger than %zu MiB", p->bytes_max >> 20);
+    return !p->is_full;
+}
+
+/* Returns the place for `n` more bytes, or NULL if there is nothing to write. */
+static uint8_t *extend(struct printer *p, size_t n)
+{
+    p->is_full |= n > p->bytes_max - p->bytes.n;
+    if (p->is_full || n == 0) return NULL;
+    ARRAY_RESERVE(&p->bytes, p->bytes.n + n);
+    p->bytes.n += n;
+    return p->bytes.at + p->bytes.n - n;
+}
+
+void print_raw(struct printer *p, struct slice bytes)
+{
+    uint8_t *to = extend(p, bytes.n);
+    if (to != NULL) memcpy(to, bytes.at, bytes.n);
+}
+
+void print_char(struct printer *p, char c)
+{
+    print_raw(p, slice_of(&c, 1));
+}
+
+void print_hex(struct printer *p, struct slice bytes)
+{
+    static const uint8_t digits[] = "0123456789abcdef";
+    uint8_t *to = extend(p, 2 * bytes.n);
+    for (size_t i = 0; to != NULL && i < bytes.n; i++) {
+        *to++ = digits[bytes.at[i] >> 4];
+        *to++ = digits[bytes.at[i] & 15];
+    }
+}
+
+static void separate(struct printer *p)
+{
+    uint8_t last = p->bytes.n > 0 ? p->bytes.at[p->bytes.n - 1] : '[';
+    if (last != '[' && last != '{' && last != ':') print_char(p, ',');
+}
+
+void print_open(struct printer *p, char bracket)
+{
+    separate(p);
+    print_char(p, bracket);
+}
+
+void print_literal(struct printer *p, const char *text)
+{
+    separate(p);
+    print_raw(p, slice_of_text(text));
+}
+
+void print_int(struct printer *p, int64_t value)
+{
+    char text[SCALAR_TEXT_SIZE];
+    snprintf(text, sizeof text, "%" PRId64, value);
+    print_literal(p, text);
+}
+
+void print_uint(struct printer *p, uint64_t value)
+{
+    char text[SCALAR_TEXT_SIZE];
+    snprintf(text, sizeof text, "%" PRIu64, value);
+    print_literal(p, text);
+}
+
+void print_float(struct printer *p, double value, size_t width)
+{
+    char text[SCALAR_TEXT_SIZE];
+    scalar_float_text(value, width, text);
+    if (isfinite(value))
+        print_literal(p, text);
+    else
+        print_string(p, slice_of_text(text));
+}
+
+static void print_escape(struct printer *p, uint8_t c)
+{
+    static const char special[] = "\"\\\n\r\t", letters[] = "\"\\nrt";
+    const char *found = memchr(special, c, sizeof special - 1);
+    char text[8];
+    if (found != NULL)
+        snprintf(text, sizeof text, "\\%c", letters[found - special]);
+    else
+        snprintf(text, sizeof text, "\\u%04x", c < 0x80 ? c : 0xfffd);
+    print_raw(p, slice_of_text(text));
+}
+
+void print_string(struct printer *p, struct slice text)
+{
+    size_t begin = 0, i = 0;
+    print_open(p, '"');
+    while (i < text.n) {
+        uint8_t c = text.at[i];
+        size_t n = c < ' ' || c == '"' || c == '\\'
+                       ? 0
+                       : scalar_utf8_char_bytes(slice_of(text.at + i, text.n - i));
+        i += n;
+        if (n > 0) continue;
+        print_raw(p, slice_of(text.at + begin, i - begin));
+        print_escape(p, c);
+        begin = ++i;
+    }
+    if (i > begin) print_raw(p, slice_of(text.at + begin, i - begin));
+    print_char(p, '"');
+}
+
+void print_bytes(struct printer *p, struct slice bytes)
+{
+    print_literal(p, "\"0x");
+    print_hex(p, bytes);
+    print_char(p, '"');
+}
+
+void print_name(struct printer *p, struct slice name)
+{
+    print_string(p, name);
+    print_char(p, ':');
+}
