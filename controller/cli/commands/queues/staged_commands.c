@@ -238,7 +238,9 @@ static int show_message(struct offsets *topic, const struct staged *m)
 {
     struct cli *cli = topic->cli;
     struct shown shown = { .topic = topic->topic };
-    struct consume_range range = { m->partition, m->is.offset, m->is.offset + 1 };
+    struct consume_range range = { .partition = m->partition,
+                                   .position = m->is.offset,
+                                   .end = m->is.offset + 1 };
     int result = consume_ranges(topic, &range, 1, on_shown_record, &shown);
     if (result != CLI_DONE) {
         json_decref(shown.record);

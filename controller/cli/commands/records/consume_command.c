@@ -18,13 +18,16 @@
 #include "proto/kafka_error.h"
 #include "proto/record.h"
 #include "proto/transaction_filter.h"
+#include "proto/txn_marker.h"
 
 enum {
     REQUEST_MS = 10000,
-    WAIT_MS = 250, /* of one Fetch; leaders are asked in turn */
+    WAIT_MS = 250,     /* of one Fetch; leaders are asked in turn */
+    STEP_WAIT_MS = 10, /* the records exist, unless they lie beyond the last stable offset */
     PAUSE_MS = 100,
     PARTITION_BYTES = 1 << 20,
     FETCH_BYTES = 8 << 20,
+    STEP_PARTITION_BYTES_MIN = 64 << 10,
 };
 
 static const struct exchange fetch = {
@@ -46,7 +49,9 @@ struct consuming {
     int32_t partition_bytes; /* of one Fetch */
     uint32_t lanes_n;
     struct consume_range *lanes;
-    uint64_t progress_ms; /* when something came last, or nothing was missing */
+    uint64_t progress_ms;          /* when something came last, or nothing was missing */
+    struct consume_budget *budget; /* NULL except in consume_step */
+    bool has_advanced;
 };
 
 static bool is_done(const struct consuming *c, const struct consume_range *l)
@@ -54,7 +59,24 @@ static bool is_done(const struct consuming *c, const struct consume_range *l)
     return l->position >= l->end;
 }
 
+/* A step goes on until it has something to show for itself, so that repeating it comes to an end. */
+static bool is_spent(const struct consuming *c)
+{
+    const struct consume_budget *b = c->budget;
+    if (b == NULL || (!c->has_advanced && b->throttle_ms == 0)) return false;
+    return b->fetched_bytes >= b->bytes || loop_now_ms(&c->cli->loop) >= b->until_ms;
+}
+
 /* ---- records ---- */
+
+static enum consume_outcome outcome_of(const struct consume_range *l,
+                                       const struct record_batch *batch,
+                                       struct transaction_filter *filter)
+{
+    if (transaction_filter_is_aborted(filter, batch)) return CONSUME_ABORTED;
+    return l->is_unstable && record_batch_is_transactional(batch) ? CONSUME_PENDING
+                                                                  : CONSUME_COMMITTED;
+}
 
 static enum status take_records(struct consuming *c, struct consume_range *l,
                                 const struct record_batch *batch, struct slice plain)
@@ -63,9 +85,10 @@ static enum status take_records(struct consuming *c, struct consume_range *l,
     struct record r;
     record_iterator_init(&it, batch, plain);
     while (c->left > 0 && record_next(&it, &r)) {
-        if (r.offset < l->position || is_done(c, l)) continue;
+        if (r.offset < l->position) continue;
+        if (r.offset >= l->end) break;
         c->left = c->on_record(c->arg, l, &r) ? c->left - 1 : 0;
-        l->position = r.offset + 1;
+        l->position = r.offset < l->end ? r.offset + 1 : r.offset;
     }
     return it.status;
 }
@@ -76,14 +99,16 @@ static enum status take_batch(struct consuming *c, struct consume_range *l,
     struct decompressed plain = { 0 };
     enum status s = STATUS_OK;
     if (!record_batch_crc_holds(batch)) return STATUS_CORRUPT;
-    if (!transaction_filter_is_aborted(filter, batch) && (batch->attributes & BATCH_CONTROL) == 0) {
+    l->outcome = outcome_of(l, batch, filter);
+    bool is_hidden = l->outcome == CONSUME_ABORTED && c->budget == NULL;
+    if (!is_hidden && (batch->attributes & BATCH_CONTROL) == 0) {
         s = decompress(record_batch_codec(batch), batch->records, DECOMPRESS_BYTES_MAX, &plain);
         if (s == STATUS_OK) s = take_records(c, l, batch, plain.bytes);
         decompressed_close(&plain);
     }
     /* Whatever the batch's last records were, it has been read. */
-    if (s == STATUS_OK && c->left > 0 && l->position < record_batch_offset_end(batch))
-        l->position = record_batch_offset_end(batch);
+    int64_t end = record_batch_offset_end(batch) < l->end ? record_batch_offset_end(batch) : l->end;
+    if (s == STATUS_OK && c->left > 0 && l->position < end) l->position = end;
     return s;
 }
 
@@ -104,6 +129,11 @@ static int take(struct consuming *c, struct consume_range *l,
         if (s == STATUS_OK) bytes = slice_of(bytes.at + size_bytes, bytes.n - size_bytes);
     }
     if (l->position > before) c->progress_ms = loop_now_ms(&c->cli->loop);
+    c->has_advanced |= l->position > before;
+    if (c->budget != NULL) {
+        c->budget->fetched_bytes += records_piece(&p->records).slice.n;
+        l->is_unstable |= p->last_stable_offset >= 0 && l->position >= p->last_stable_offset;
+    }
     if (s == STATUS_OK) return CLI_DONE;
     return cli_fail(c->cli, CLI_FAILED, "%s-%d, at offset %" PRId64 ": %s", c->topic, l->partition,
                     l->position, status_text(s));
@@ -111,14 +141,26 @@ static int take(struct consuming *c, struct consume_range *l,
 
 /* ---- one Fetch ---- */
 
+/* Only a read_committed Fetch tells which transactions were aborted, and only a read_uncommitted one
+ * goes beyond the last stable offset. A step therefore asks a leader for its stable ranges first. */
+static bool has_stable_lane(const struct consuming *c, int32_t leader)
+{
+    for (const struct consume_range *l = c->lanes; l < c->lanes + c->lanes_n; l++)
+        if (!is_done(c, l) && !l->is_unstable &&
+            c->at->place.partitions[l->partition].leader == leader)
+            return true;
+    return false;
+}
+
 static void fetch_request_fill(struct consuming *c, int32_t leader, struct arena *a,
                                struct fetch_request *q)
 {
+    bool is_committed = c->budget != NULL ? has_stable_lane(c, leader) : c->at->is_read_committed;
     fetch_request_init(q);
     q->max_wait_ms = c->wait_ms;
     q->min_bytes = 1;
-    q->isolation_level = c->at->is_read_committed ? 1 : 0;
-    q->max_bytes = FETCH_BYTES;
+    q->isolation_level = is_committed ? 1 : 0;
+    q->max_bytes = c->budget != NULL ? c->budget->fetch_bytes : FETCH_BYTES;
     fetch_topic_array_init(&q->topics, a, 1);
     q->topics.at[0].topic_id = c->at->place.id;
     struct fetch_partition_array *partitions = &q->topics.at[0].partitions;
@@ -127,7 +169,7 @@ static void fetch_request_fill(struct consuming *c, int32_t leader, struct arena
     for (uint32_t i = 0; i < c->lanes_n; i++) {
         const struct consume_range *l = &c->lanes[i];
         const struct partition_place *at = &c->at->place.partitions[l->partition];
-        if (is_done(c, l) || at->leader != leader) continue;
+        if (is_done(c, l) || at->leader != leader || (is_committed && l->is_unstable)) continue;
         struct fetch_partition *p = &partitions->at[partitions->n++];
         p->index = l->partition;
         p->current_leader_epoch = at->leader_epoch;
@@ -148,6 +190,7 @@ static int take_answer(struct consuming *c, const struct fetch_response *r, bool
 {
     int result = CLI_DONE;
     if (r->error_code != 0) *again = true;
+    if (c->budget != NULL) c->budget->throttle_ms = r->throttle_time_ms;
     for (uint32_t t = 0; t < r->topics.n; t++) {
         for (uint32_t i = 0; i < r->topics.at[t].partitions.n && result == CLI_DONE; i++) {
             const struct fetch_partition_result *p = &r->topics.at[t].partitions.at[i];
@@ -202,7 +245,7 @@ static int round_of_leaders(struct consuming *c, bool *again)
     for (uint32_t i = 0; i < c->lanes_n && n < LIMIT_BROKERS; i++)
         if (!is_done(c, &c->lanes[i]) && !was_asked(c, i))
             leaders[n++] = c->at->place.partitions[c->lanes[i].partition].leader;
-    for (size_t i = 0; i < n && c->left > 0; i++) {
+    for (size_t i = 0; i < n && c->left > 0 && !is_spent(c); i++) {
         int failed = fetch_from(c, leaders[i], again);
         if (failed != CLI_DONE) return failed;
     }
@@ -275,16 +318,57 @@ int consume_round(struct offsets *at, struct consume_range *ranges, uint32_t n, 
     return fetch_round(&c);
 }
 
+static int fetch_all(struct consuming *c)
+{
+    int result = CLI_DONE;
+    while (result == CLI_DONE && !is_over(c) && !is_spent(c)) {
+        result = fetch_round(c);
+        if (result == CLI_DONE && !is_over(c) &&
+            loop_now_ms(&c->cli->loop) - c->progress_ms > c->cli->timeout_ms)
+            result = consume_fail_stalled(c->at);
+    }
+    return result;
+}
+
 int consume_ranges(struct offsets *at, struct consume_range *ranges, uint32_t n,
                    consume_record_cb on_record, void *arg)
 {
     struct consuming c = consuming_of(at, ranges, n, on_record, arg);
-    int result = CLI_DONE;
-    while (result == CLI_DONE && !is_over(&c)) {
-        result = fetch_round(&c);
-        if (result == CLI_DONE && !is_over(&c) &&
-            loop_now_ms(&c.cli->loop) - c.progress_ms > c.cli->timeout_ms)
-            result = consume_fail_stalled(at);
+    return fetch_all(&c);
+}
+
+int consume_step(struct offsets *at, struct consume_range *ranges, uint32_t n,
+                 struct consume_budget *budget, consume_record_cb on_record, void *arg)
+{
+    struct consuming c = consuming_of(at, ranges, n, on_record, arg);
+    c.budget = budget;
+    c.wait_ms = STEP_WAIT_MS;
+    c.partition_bytes = budget->fetch_bytes / (int32_t)(n > 0 ? n : 1);
+    if (c.partition_bytes < STEP_PARTITION_BYTES_MIN) c.partition_bytes = STEP_PARTITION_BYTES_MIN;
+    return fetch_all(&c);
+}
+
+/* ---- the end of a range ---- */
+
+int consume_limit(struct offsets *at, struct consume_range *ranges, uint32_t n,
+                  const struct start_at *until)
+{
+    for (struct consume_range *r = ranges; r < ranges + n; r++) {
+        int64_t first = 0, end = 0, at_time = 0;
+        int failed = offsets_find(at, r->partition, TIMESTAMP_LATEST, &end);
+        if (failed == CLI_DONE) failed = offsets_find(at, r->partition, TIMESTAMP_EARLIEST, &first);
+        if (failed == CLI_DONE && until->kind == START_AT_TIME)
+            failed = offsets_find(at, r->partition, until->number, &at_time);
+        if (failed != CLI_DONE) return failed;
+        int64_t limit = start_at_offset(until, first, end, at_time < 0 ? end : at_time);
+        if (limit < r->end) r->end = limit;
     }
-    return result;
+    return CLI_DONE;
+}
+
+bool consume_is_reversed(const struct start_at *from, const struct start_at *until)
+{
+    if (from->kind != until->kind) return false;
+    return from->kind == START_AT_LAST ? until->number > from->number
+                                       : until->number < from->number;
 }

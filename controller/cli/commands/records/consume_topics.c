@@ -2,9 +2,9 @@
  * consume_share.c all of the following for --share.
  *
  * 1. Find the topics. Read all of their partitions, or with --group those that the group assigns.
- * 2. Fetch one round, and print its records.
+ * 2. Fetch one round, and print its records, or those that the search accepts.
  * 3. With --group, commit what was printed, and send a heartbeat. A new assignment returns to 1.
- * 4. End when every partition is at its end, or after --count records.
+ * 4. End when every partition is at its end or at --until, or after --count records.
  *
  * Offsets are committed only after the output was flushed, so a failure can repeat records but not
  * skip them. */
@@ -16,8 +16,8 @@
 #include "controller/cli/client/membership.h"
 #include "controller/cli/commands/records/consume_share.h"
 #include "controller/cli/commands/records/record_commands.h"
-#include "controller/cli/format/record_format.h"
-#include "controller/cli/format/record_view.h"
+#include "controller/cli/commands/records/record_printer.h"
+#include "controller/cli/commands/records/record_search.h"
 
 enum { WAIT_MS = 250, PAUSE_MS = 100 };
 
@@ -33,50 +33,42 @@ struct source {
 
 struct consumer {
     struct cli *cli;
-    struct start_at from;
+    struct start_at from, until;
+    bool has_until;
     bool is_following;
-    int64_t left;           /* records still to print */
-    struct slice separator; /* null: keys are not printed */
-    struct record_format format;
+    int64_t left; /* records still to print */
+    struct record_printer printer;
+    struct record_search search;
     struct source *sources;
     size_t sources_n;
     struct membership *membership; /* NULL without --group */
     uint64_t progress_ms;
 };
 
-/* ---- printing ---- */
-
-static void print_plain(const struct consumer *c, const struct record *r, FILE *out)
+/* While it is true, --until does not stand for an offset yet. */
+static bool awaits_until(const struct consumer *c)
 {
-    if (!slice_is_null(c->separator)) {
-        if (r->key.n > 0) fwrite(r->key.at, 1, r->key.n, out);
-        fwrite(c->separator.at, 1, c->separator.n, out);
-    }
-    if (r->value.n > 0) fwrite(r->value.at, 1, r->value.n, out);
-    fputc('\n', out);
+    return c->is_following && c->has_until && c->until.kind == START_AT_TIME;
 }
+
+/* ---- printing ---- */
 
 static void print(void *arg, const char *topic, int32_t partition, const struct record *r)
 {
-    const struct consumer *c = arg;
-    FILE *out = c->cli->opts->out;
-    if (c->cli->is_json) {
-        json_t *tree = record_tree(topic, partition, r);
-        json_dumpf(tree, out, JSON_COMPACT);
-        json_decref(tree);
-        fputc('\n', out);
-    } else if (c->format.parts != NULL) {
-        record_format_print(&c->format, topic, partition, r, out);
-    } else {
-        print_plain(c, r, out);
-    }
+    record_printer_print(&((struct consumer *)arg)->printer, topic, partition, r);
 }
 
 static bool print_record(void *arg, struct consume_range *range, const struct record *r)
 {
     const struct source *s = arg;
-    print(s->consumer, s->at.topic, range->partition, r);
-    return --s->consumer->left > 0;
+    struct consumer *c = s->consumer;
+    if (awaits_until(c) && r->timestamp_ms >= c->until.number) {
+        range->end = r->offset;
+        return true;
+    }
+    if (!record_search_accepts(&c->search, s->at.topic, r)) return true;
+    print(c, s->at.topic, range->partition, r);
+    return --c->left > 0;
 }
 
 /* ---- what to read ---- */
@@ -100,6 +92,13 @@ static int begin_range(struct source *s, uint32_t i, int32_t partition, const st
     return failed;
 }
 
+static int limit_ranges(struct source *s)
+{
+    const struct consumer *c = s->consumer;
+    if (!c->has_until || awaits_until(c)) return CLI_DONE;
+    return consume_limit(&s->at, s->ranges, s->n, &c->until);
+}
+
 static int begin_all_partitions(struct source *s)
 {
     int32_t only = s->at.only;
@@ -112,7 +111,7 @@ static int begin_all_partitions(struct source *s)
     resize(s, only >= 0 ? 1 : partitions_n);
     for (uint32_t i = 0; failed == CLI_DONE && i < s->n; i++)
         failed = begin_range(s, i, only >= 0 ? only : (int32_t)i, &s->consumer->from);
-    return failed;
+    return failed == CLI_DONE ? limit_ranges(s) : failed;
 }
 
 static int resume_range(struct source *s, uint32_t i, int32_t partition)
@@ -141,7 +140,7 @@ static int begin_assigned_partitions(struct source *s)
     if (failed == CLI_DONE) failed = membership_committed(m, s->at.topic, partitions, s->committed);
     for (uint32_t i = 0; failed == CLI_DONE && i < s->n; i++)
         failed = resume_range(s, i, partitions.at[i]);
-    return failed;
+    return failed == CLI_DONE ? limit_ranges(s) : failed;
 }
 
 static int open_sources(struct consumer *c, struct brokers *b, const struct topic_set *topics)
@@ -177,9 +176,37 @@ static uint64_t position_sum(const struct source *s)
     return sum;
 }
 
+static uint64_t offsets_left(const struct consumer *c)
+{
+    uint64_t sum = 0;
+    for (const struct source *s = c->sources; s < c->sources + c->sources_n; s++)
+        for (const struct consume_range *r = s->ranges; r < s->ranges + s->n; r++)
+            if (r->position < r->end) sum += (uint64_t)(r->end - r->position);
+    return sum;
+}
+
+/* With --follow, a time ends the ranges once the clock has passed it, also those that get no
+ * more records. */
+static int stop_following_in_time(struct consumer *c)
+{
+    struct cli *cli = c->cli;
+    if (!awaits_until(c) || c->until.number > env_wall_ms(cli->loop.env)) return CLI_DONE;
+    int failed = CLI_DONE;
+    c->is_following = false;
+    for (size_t i = 0; failed == CLI_DONE && i < c->sources_n; i++) {
+        failed = offsets_look(&c->sources[i].at); /* it forgets the end offsets */
+        if (failed == CLI_DONE) failed = limit_ranges(&c->sources[i]);
+    }
+    c->progress_ms = loop_now_ms(&cli->loop);
+    return failed;
+}
+
 /* Without --follow, the topics are read one after the other. */
 static int read_round(struct consumer *c)
 {
+    int stopped = stop_following_in_time(c);
+    if (stopped != CLI_DONE) return stopped;
+    if (!c->is_following) record_search_show_progress(&c->search, offsets_left(c));
     int32_t wait_ms = (int32_t)(WAIT_MS / c->sources_n) + 1;
     for (struct source *s = c->sources; s < c->sources + c->sources_n && c->left > 0; s++) {
         if (is_finished(s)) continue;
@@ -309,6 +336,7 @@ static const char *share_conflict(const struct args *args)
     if (args_has(args, "from"))
         return "a share group keeps its own position; instead of --from, run flotilla group reset "
                "GROUP TOPIC --share --to WHERE";
+    if (args_has(args, "until")) return "--share cannot be combined with --until";
     if (args_has(args, "isolation"))
         return "instead of --isolation, set share.isolation.level with flotilla group config";
     return NULL;
@@ -317,18 +345,19 @@ static const char *share_conflict(const struct args *args)
 static int parse_options(struct consumer *c)
 {
     struct cli *cli = c->cli;
-    const char *format = record_format_option(cli);
-    struct err err;
-    c->separator = record_key_separator(cli);
-    if (format != NULL && (cli->is_json || !slice_is_null(c->separator)))
-        return cli_fail(cli, CLI_USAGE, "--format cannot be combined with --key or -o json");
-    if (format != NULL && !record_format_for_output(format, &cli->arena, &c->format, &err))
-        return cli_fail(cli, CLI_USAGE, "invalid --format '%s': %s", format, err.text);
+    if (record_printer_open(&c->printer, cli) != CLI_DONE ||
+        record_search_open(&c->search, cli, &c->printer.decoding) != CLI_DONE)
+        return CLI_USAGE;
     if (args_has(cli->args, "group") && args_has(cli->args, "partition"))
         return cli_fail(cli, CLI_USAGE, "the group assigns the partitions; remove --partition");
     if (share_conflict(cli->args) != NULL)
         return cli_fail(cli, CLI_USAGE, "%s", share_conflict(cli->args));
-    return offsets_option(cli, "from", &c->from);
+    if (offsets_option(cli, "from", &c->from) != CLI_DONE) return CLI_USAGE;
+    if (!c->has_until) return CLI_DONE;
+    if (offsets_option(cli, "until", &c->until) != CLI_DONE) return CLI_USAGE;
+    if (consume_is_reversed(&c->from, &c->until))
+        return cli_fail(cli, CLI_USAGE, "--until lies before --from");
+    return CLI_DONE;
 }
 
 static int consume(struct consumer *c)
@@ -349,10 +378,10 @@ static int consume(struct consumer *c)
 int consume_command_run(struct cli *cli, const struct args *args)
 {
     struct consumer c = { .cli = cli,
+                          .has_until = args_has(args, "until"),
                           .is_following = args_has(args, "follow"),
                           .left = args_number(args, "count", INT64_MAX) };
     sigset_t held, previous;
-    if (parse_options(&c) != CLI_DONE) return CLI_USAGE;
     /* A member that died would keep its partitions until its session expired. So these signals are
      * held until it has left, from before the first thread starts. */
     sigemptyset(&held);
@@ -361,7 +390,11 @@ int consume_command_run(struct cli *cli, const struct args *args)
         sigaddset(&held, SIGTERM);
     }
     sigprocmask(SIG_BLOCK, &held, &previous);
-    int result = consume(&c);
+    int result = parse_options(&c);
+    if (result == CLI_DONE) result = consume(&c);
+    if (result == CLI_DONE) record_search_report(&c.search);
+    record_search_close(&c.search);
+    record_printer_close(&c.printer);
     for (size_t i = 0; i < c.sources_n; i++) {
         free(c.sources[i].ranges);
         free(c.sources[i].committed);

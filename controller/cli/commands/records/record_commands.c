@@ -2,6 +2,7 @@
 
 #include "common/base/assert.h"
 #include "controller/cli/client/brokers.h"
+#include "controller/cli/client/decoding.h"
 #include "controller/cli/client/topic_set.h"
 #include "controller/cli/commands/records/staged_options.h"
 #include "controller/cli/format/partitioner.h"
@@ -90,6 +91,11 @@ static const struct option consume_options[] = {
       .kind = OPTION_TEXT,
       .value = "WHERE",
       .help = "where to start: " START_AT_HELP },
+    { .name = "until",
+      .kind = OPTION_TEXT,
+      .value = "WHERE",
+      .help = "stop each partition before this offset, or before its first record at or after "
+              "this time. Takes the same values as --from" },
     { .name = "count",
       .letter = 'n',
       .kind = OPTION_NUMBER,
@@ -137,6 +143,58 @@ static const struct option consume_options[] = {
       .choices = "accept|release|reject",
       .help = "with --share: accept finishes a record, release has it delivered again, and reject "
               "makes it a dead letter. Default: accept" },
+    { .name = "grep",
+      .kind = OPTION_TEXT,
+      .value = "TEXT",
+      .is_repeatable = 1,
+      .help =
+          "print only records whose value contains TEXT, in its bytes or when decoded. The --grep options can be combined and repeated; a record must meet all of them" },
+    { .name = "grep-regex",
+      .kind = OPTION_TEXT,
+      .value = "PATTERN",
+      .is_repeatable = 1,
+      .help = "print only records whose value contains a match of this RE2 pattern" },
+    { .name = "grep-key",
+      .kind = OPTION_TEXT,
+      .value = "KEY",
+      .is_repeatable = 1,
+      .help =
+          "print only records with this key: text, an integer, a UUID, 0x and hex digits, or what --decode prints. Every partition is searched" },
+    { .name = "grep-key-regex",
+      .kind = OPTION_TEXT,
+      .value = "PATTERN",
+      .is_repeatable = 1,
+      .help = "print only records whose key contains a match of this RE2 pattern" },
+    { .name = "grep-header",
+      .kind = OPTION_TEXT,
+      .value = "HEADER",
+      .is_repeatable = 1,
+      .help = "print only records with this header: NAME, NAME=VALUE or NAME~PATTERN" },
+    { .name = "grep-field",
+      .kind = OPTION_TEXT,
+      .value = "TEST",
+      .is_repeatable = 1,
+      .help =
+          "print only records whose decoded value has this field, as in customer.id=17, 'total>100' or 'items[0].sku~^A'. The comparisons are =, !=, <, <=, >, >= and ~" },
+    { .name = "ignore-case",
+      .letter = 'i',
+      .kind = OPTION_FLAG,
+      .help = "make the --grep options ignore case, except in the names of headers and fields" },
+    { .name = "decode",
+      .kind = OPTION_FLAG,
+      .help =
+          "detect the format of keys and values, and print them as text or JSON. What cannot be decoded is printed as hex, with a warning. The format options and --registry imply it" },
+    { .name = "key-format",
+      .kind = OPTION_CHOICE,
+      .value = "FORMAT",
+      .choices = FORMAT_CHOICES,
+      .help = "decode keys in this format. Default: auto" },
+    { .name = "value-format",
+      .kind = OPTION_CHOICE,
+      .value = "FORMAT",
+      .choices = FORMAT_CHOICES,
+      .help = "decode values in this format. Default: auto" },
+    REGISTRY_OPTIONS,
     TOPIC_SET_REGEX_OPTION,
     BROKERS_OPTIONS,
     { 0 },
@@ -165,15 +223,20 @@ const struct command record_commands[] = {
           "Prints one value per line, with its bytes unchanged, and exits at the end offsets that the\n"
           "partitions had when it started, unless --follow is given. With -o json, each line is an object\n"
           "with topic, partition, offset, timestamp_ms, key, value and headers; bytes that are not UTF-8\n"
-          "appear as key_base64 or value_base64. Compressed batches are decompressed.\n",
-      .examples = "flotilla consume orders\n"
-                  "flotilla consume orders --from -10 --partition 0\n"
-                  "flotilla consume orders --follow --from end -o json | jq -r .value\n"
-                  "flotilla consume orders --from -15m\n"
-                  "flotilla consume orders payments --group audit --follow\n"
-                  "flotilla consume orders --share workers --follow\n"
-                  "flotilla consume --regex 'orders-.*' --format '%t %o %v\\n'\n"
-                  "flotilla consume orders --from @1767225600000 --count 1 -o json\n",
+          "appear as key_base64 or value_base64. Compressed batches are decompressed. --decode adds\n"
+          "value_format and value_decoded, or value_error, and the same for the key.\n",
+      .examples =
+          "flotilla consume orders\n"
+          "flotilla consume orders --from -10 --partition 0\n"
+          "flotilla consume orders --follow --from end -o json | jq -r .value\n"
+          "flotilla consume orders --from -15m\n"
+          "flotilla consume orders --grep-key 4711 --decode -o json\n"
+          "flotilla consume orders --grep timeout -i --from -2h --until -1h\n"
+          "flotilla consume orders --grep-field 'total>100' --registry http://localhost:8081\n"
+          "flotilla consume orders payments --group audit --follow\n"
+          "flotilla consume orders --share workers --follow\n"
+          "flotilla consume --regex 'orders-.*' --format '%t %o %v\\n'\n"
+          "flotilla consume orders --from @1767225600000 --count 1 -o json\n",
       .options = consume_options,
       .run = consume_command_run },
     { 0 },

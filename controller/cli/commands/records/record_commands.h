@@ -11,11 +11,21 @@ int consume_command_run(struct cli *cli, const struct args *args);
 /* Writes records as produce does: exactly once, and to the partitions of their keys. */
 int produce_records(struct cli *cli, const char *topic, const struct record *records, size_t n);
 
+/* What is known about the transaction of a record. */
+enum consume_outcome {
+    CONSUME_COMMITTED, /* or not part of a transaction */
+    CONSUME_ABORTED,
+    CONSUME_PENDING, /* transactional, and at or after the last stable offset */
+};
+
 /* What is read of one partition. */
 struct consume_range {
     int32_t partition;
     int64_t position; /* offset of the next record */
     int64_t end;
+    /* Only consume_step sets these. */
+    enum consume_outcome outcome; /* of the record that the callback has */
+    bool is_unstable;             /* the position has reached the last stable offset */
 };
 
 /* It may lower the range's end. Returning false ends the whole read. */
@@ -29,6 +39,28 @@ int consume_ranges(struct offsets *at, struct consume_range *ranges, uint32_t n,
 /* The same with only one Fetch to each leader, which waits at most `wait_ms` for records. */
 int consume_round(struct offsets *at, struct consume_range *ranges, uint32_t n, int32_t wait_ms,
                   consume_record_cb on_record, void *arg);
+
+/* The limits of consume_step, and what it has used. */
+struct consume_budget {
+    int32_t fetch_bytes; /* of one Fetch */
+    size_t bytes;
+    uint64_t until_ms;
+    /* results */
+    size_t fetched_bytes;
+    int32_t throttle_ms; /* how long the last Fetch asked the user to wait for a quota */
+};
+
+/* As consume_ranges, but it sends no further Fetch once the budget is used. The callback also gets
+ * the records of aborted and open transactions, and finds their outcome in the range. */
+int consume_step(struct offsets *at, struct consume_range *ranges, uint32_t n,
+                 struct consume_budget *budget, consume_record_cb on_record, void *arg);
+
+/* Lowers the end of each range to `until`. A time stands for the first record at or after it. */
+int consume_limit(struct offsets *at, struct consume_range *ranges, uint32_t n,
+                  const struct start_at *until);
+/* Whether `until` lies before `from`, as far as that can be told without asking a broker. */
+bool consume_is_reversed(const struct start_at *from, const struct start_at *until);
+
 /* Reports that nothing arrived within the command's timeout. */
 int consume_fail_stalled(const struct offsets *at);
 

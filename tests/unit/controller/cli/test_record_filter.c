@@ -1,0 +1,227 @@
+/* The conditions of a search for records. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "common/base/buf.h"
+#include "controller/cli/commands/records/record_filter.h"
+
+#define BYTES(literal) slice_of(literal, sizeof(literal) - 1)
+
+struct search {
+    enum record_condition kind;
+    const char *text;
+    bool ignores_case;
+    enum data_format format; /* of the key and the value */
+};
+
+struct outcome {
+    bool is_valid, matches;
+    struct err err;
+    int64_t doubts_n;
+};
+
+static struct outcome run(struct search s, struct record record)
+{
+    struct outcome o = { 0 };
+    struct decoder *d = decoder_new(NULL);
+    struct record_filter *f = record_filter_new(&(struct record_filter_opts){
+        .decoding = { d, { s.format, s.format } }, .ignores_case = s.ignores_case });
+    o.is_valid = record_filter_add(f, s.kind, s.text, &o.err);
+    o.matches = o.is_valid && record_filter_matches(f, "t", &record);
+    o.doubts_n = record_filter_doubts(f)->n;
+    record_filter_free(f);
+    decoder_free(d);
+    return o;
+}
+
+static bool finds(struct search s, struct slice bytes)
+{
+    bool is_key = s.kind == RECORD_KEY_EQUALS || s.kind == RECORD_KEY_PATTERN;
+    struct outcome o =
+        run(s, is_key ? (struct record){ .key = bytes } : (struct record){ .value = bytes });
+    assert_true(o.is_valid);
+    return o.matches;
+}
+
+#define FINDS(condition, typed, bytes, ...)                                                        \
+    finds((struct search){ .kind = (condition), .text = (typed), __VA_ARGS__ }, bytes)
+#define HAS_KEY(typed, literal, ...) FINDS(RECORD_KEY_EQUALS, typed, BYTES(literal), __VA_ARGS__)
+#define CONTAINS(typed, literal, ...)                                                              \
+    FINDS(RECORD_VALUE_CONTAINS, typed, BYTES(literal), __VA_ARGS__)
+
+static void key_is_found_as_text_integer_uuid_or_hex(void **state)
+{
+    const char *uuid = "123E4567-e89b-42d3-a456-426614174000";
+    assert_true(HAS_KEY("299", "299"));
+    assert_true(HAS_KEY("299", "\1\x2b"));
+    assert_true(HAS_KEY("299", "\0\0\1\x2b"));
+    assert_true(HAS_KEY("299", "\0\0\0\0\0\0\1\x2b"));
+    assert_true(HAS_KEY("-2", "\xff\xff\xff\xfe"));
+    assert_true(HAS_KEY("18446744073709551615", "\xff\xff\xff\xff\xff\xff\xff\xff"));
+    assert_true(HAS_KEY("1633837924", "abcd")); /* an integer that is detected as text */
+    assert_true(HAS_KEY(uuid, "\x12\x3e\x45\x67\xe8\x9b\x42\xd3\xa4\x56\x42\x66\x14\x17\x40\0"));
+    assert_true(HAS_KEY(uuid, "123e4567-e89b-42d3-a456-426614174000"));
+    assert_true(HAS_KEY("0xff00fe", "\xff\0\xfe"));
+    assert_true(HAS_KEY("{ \"id\": 1 }", "{\"id\" :1}"));
+    assert_true(HAS_KEY("", ""));
+}
+
+static void key_must_match_as_a_whole(void **state)
+{
+    assert_false(HAS_KEY("299", "2990"));
+    assert_false(HAS_KEY("29", "\0\0\1\x2b"));
+    assert_false(HAS_KEY("12337", "01"));
+    assert_false(HAS_KEY("a.c", "abc", .ignores_case = true));
+    assert_false(HAS_KEY("user", "User"));
+    assert_true(HAS_KEY("user", "User", .ignores_case = true));
+    assert_false(FINDS(RECORD_KEY_EQUALS, "", SLICE_NULL));
+    assert_false(HAS_KEY("1633837924", "abcd", .format = FORMAT_TEXT));
+    assert_true(HAS_KEY("65", "A", .format = FORMAT_INT8));
+    assert_true(FINDS(RECORD_KEY_PATTERN, "^29", BYTES("\0\0\1\x2b")));
+}
+
+static void text_is_found_in_bytes_in_json_escapes_and_in_decoded_values(void **state)
+{
+    assert_true(CONTAINS("a+b", "\xff\0 a+b"));
+    assert_false(CONTAINS("a+b", "aab", .ignores_case = true));
+    assert_true(CONTAINS("ÄRGER", "kein ärger", .ignores_case = true));
+    assert_true(CONTAINS("René", "{\"name\": \"Ren\\u00e9\", \"n\": 1}"));
+    assert_true(CONTAINS("René", "{\"name\": \"Ren\\u00E9\", \"n\": 1}"));
+    assert_true(CONTAINS("\"n\":299", "\x81\xa1n\xcd\1\x2b")); /* MessagePack */
+    assert_false(CONTAINS("ff", "\xff\0\xfe"));
+    assert_true(CONTAINS("ff", "\xff\0\xfe", .format = FORMAT_HEX));
+    assert_false(FINDS(RECORD_VALUE_CONTAINS, "", SLICE_NULL));
+    assert_true(FINDS(RECORD_VALUE_PATTERN, "id=\\d{3}$", BYTES("\xff id=123")));
+    assert_false(FINDS(RECORD_VALUE_PATTERN, "id=\\d{3}$", BYTES("id=1234")));
+}
+
+static void header_is_found_by_name_value_or_pattern(void **state)
+{
+    static const struct {
+        const char *typed;
+        bool matches;
+    } cases[] = {
+        { "trace", true },   { "trac", false },      { "trace=a=b", true }, { "trace=a", false },
+        { "trace=2", true }, { "trace~^a.b", true }, { "trace~^b", false }, { "n=7", true },
+        { "none", true },    { "none=", false },
+    };
+    struct writer w;
+    writer_init(&w, NULL);
+    record_header_encode(&w, BYTES("trace"), BYTES("a=b"));
+    record_header_encode(&w, BYTES("trace"), BYTES("2"));
+    record_header_encode(&w, BYTES("n"), BYTES("\0\0\0\7"));
+    record_header_encode(&w, BYTES("none"), SLICE_NULL);
+    struct buf *headers = writer_finish_buf(&w);
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        struct outcome o = run((struct search){ .kind = RECORD_HAS_HEADER, .text = cases[i].typed },
+                               (struct record){ .headers = buf_slice(headers), .headers_n = 4 });
+        if (o.matches != cases[i].matches) fail_msg("%s", cases[i].typed);
+    }
+    buf_unref(headers);
+}
+
+static void field_is_found_by_path_and_comparison(void **state)
+{
+    static const char value[] =
+        "{\"id\": 9007199254740993, \"total\": 12.50, \"zip\": \"007\", \"price\": \"19.99\","
+        " \"http.status\": 404, \"$type\": \"a\", \"note\": null, \"q\\\"\": \"}\\\\\","
+        " \"at\": \"2026-01-31\", \"who\": {\"name\": \"Ren\\u00e9 \\ud83d\\ude00\"},"
+        " \"items\": [{\"sku\": \"A1\"}, {\"sku\": \"B2\"}], \"tags\": [\"x\"], \"paid\": true}";
+    static const char *const matching[] = {
+        "id=9007199254740993",
+        "$.total = 12.5",
+        ".total>12",
+        "total<=12.5",
+        "zip=007",
+        "zip == \"007\"",
+        "price>9",
+        "http.status>=400",
+        "$type=a",
+        "note=null",
+        "note",
+        "q\"=}\\",
+        "at<2026-02",
+        "who.name=René 😀",
+        "who~Ren",
+        "items.sku=B2",
+        "items[1].sku=B2",
+        "items[*].sku~^B",
+        "items[].sku!=A1",
+        "tags=x",
+        "paid=true",
+        NULL,
+    };
+    static const char *const others[] = {
+        "id=9007199254740992",
+        "total>12.5",
+        "zip=7",
+        "name",
+        "who.nam",
+        "missing!=1",
+        "note>0",
+        "note>a",
+        "items[0].sku=B2",
+        "items[2]",
+        "items[1",
+        "tags!=x",
+        "paid=TRUE",
+        "id.x",
+        NULL,
+    };
+    for (const char *const *typed = matching; *typed != NULL; typed++)
+        if (!FINDS(RECORD_HAS_FIELD, *typed, BYTES(value))) fail_msg("missed %s", *typed);
+    for (const char *const *typed = others; *typed != NULL; typed++)
+        if (FINDS(RECORD_HAS_FIELD, *typed, BYTES(value))) fail_msg("found %s", *typed);
+    assert_true(FINDS(RECORD_HAS_FIELD, "n=299", BYTES("\x81\xa1n\xcd\1\x2b")));
+    assert_true(FINDS(RECORD_HAS_FIELD, "$>298", BYTES("\0\0\1\x2b")));
+    assert_false(FINDS(RECORD_HAS_FIELD, "id", BYTES("{\"id\": 1")));
+    assert_false(FINDS(RECORD_HAS_FIELD, "id", SLICE_NULL));
+}
+
+static void record_that_cannot_be_decoded_is_counted_as_a_doubt(void **state)
+{
+    struct search s = { .kind = RECORD_HAS_FIELD, .text = "id=1", .format = FORMAT_JSON };
+    assert_int_equal(run(s, (struct record){ .value = BYTES("{") }).doubts_n, 1);
+    assert_int_equal(run(s, (struct record){ .value = BYTES("{}") }).doubts_n, 0);
+}
+
+static void invalid_condition_is_rejected_with_its_cause(void **state)
+{
+    char long_text[1026] = { 0 };
+    memset(long_text, 'a', sizeof long_text - 1);
+    const struct {
+        struct search search;
+        const char *cause;
+    } cases[] = {
+        { { .kind = RECORD_VALUE_PATTERN, .text = "(a" }, "missing )" },
+        { { .kind = RECORD_VALUE_PATTERN, .text = ".{999}.{999}" }, "too complex" },
+        { { .kind = RECORD_VALUE_CONTAINS, .text = long_text }, "1024 bytes" },
+        { { .kind = RECORD_HAS_HEADER, .text = "=1" }, "NAME=VALUE" },
+        { { .kind = RECORD_HAS_FIELD, .text = ">1" }, "a path" },
+        { { .kind = RECORD_HAS_FIELD, .text = "a~[" }, "missing ]" },
+        { { .kind = RECORD_KEY_EQUALS, .text = "x", .format = FORMAT_INT32 }, "int32" },
+    };
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        struct outcome o = run(cases[i].search, (struct record){ 0 });
+        if (o.is_valid || strstr(o.err.text, cases[i].cause) == NULL)
+            fail_msg("expected %s, got %s", cases[i].cause, o.err.text);
+    }
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(key_is_found_as_text_integer_uuid_or_hex),
+        cmocka_unit_test(key_must_match_as_a_whole),
+        cmocka_unit_test(text_is_found_in_bytes_in_json_escapes_and_in_decoded_values),
+        cmocka_unit_test(header_is_found_by_name_value_or_pattern),
+        cmocka_unit_test(field_is_found_by_path_and_comparison),
+        cmocka_unit_test(record_that_cannot_be_decoded_is_counted_as_a_doubt),
+        cmocka_unit_test(invalid_condition_is_rejected_with_its_cause),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
