@@ -19,15 +19,18 @@
 #include "controller/console/origin.h"
 #include "controller/console/runner.h"
 #include "controller/console/sign_in.h"
+#include "controller/console/view_records.h"
+#include "controller/console/views.h"
 
-enum { ACTIONS_RUNNING_MAX = 8, ACTION_WAIT_S = 10 };
+/* A search keeps a core busy, and is repeated at once. The other actions must still get their turn. */
+enum { ACTIONS_RUNNING_MAX = 8, SEARCHES_RUNNING_MAX = 2, ACTION_WAIT_S = 10 };
 
 struct console {
     struct http_site site;
     struct controller *controller;
     struct bridge *bridge;
     struct sign_in *sign_in;
-    sem_t free_runs;
+    sem_t free_runs, free_searches;
 };
 
 static const struct http_header protections[] = {
@@ -61,12 +64,27 @@ static void serve_asset(const struct http_request *request, struct http_response
     }
 }
 
-static bool take_run(struct console *c)
+static bool take_turn(struct console *c, sem_t *free_turns)
 {
     struct timespec until = { .tv_sec = env_wall_ms(c->controller->env) / 1000 + ACTION_WAIT_S };
-    while (sem_timedwait(&c->free_runs, &until) != 0)
+    while (sem_timedwait(free_turns, &until) != 0)
         if (errno != EINTR) return false;
     return true;
+}
+
+/* Returns false if the action did not get its turn in time. */
+static bool run_in_turn(struct console *c, const struct runner_opts *run,
+                        struct http_response *response)
+{
+    bool is_search = run->action->view == view_records && view_records_is_search(run->parameters);
+    if (is_search && !take_turn(c, &c->free_searches)) return false;
+    bool has_turn = take_turn(c, &c->free_runs);
+    if (has_turn) {
+        runner_run(run, response);
+        sem_post(&c->free_runs);
+    }
+    if (is_search) sem_post(&c->free_searches);
+    return has_turn;
 }
 
 static void serve_action(struct console *c, const char *name, const struct http_request *request,
@@ -84,11 +102,8 @@ static void serve_action(struct console *c, const char *name, const struct http_
         sign_in_end(c->sign_in, request, response);
     } else if (run.action == NULL) {
         console_respond_error(response, HTTP_NOT_FOUND, "there is no such action");
-    } else if (!take_run(c)) {
+    } else if (!run_in_turn(c, &run, response)) {
         console_respond_error(response, HTTP_UNAVAILABLE, "the console is busy; try again");
-    } else {
-        runner_run(&run, response);
-        sem_post(&c->free_runs);
     }
 }
 
@@ -168,6 +183,7 @@ struct console *console_new(struct controller *controller)
     c->bridge = bridge_new(controller->env);
     c->sign_in = sign_in_new(controller, c->bridge);
     sem_init(&c->free_runs, 0, ACTIONS_RUNNING_MAX);
+    sem_init(&c->free_searches, 0, SEARCHES_RUNNING_MAX);
     json_object_seed(0); /* before several threads use jansson */
     return c;
 }
@@ -186,6 +202,7 @@ void console_free(struct console *c)
 {
     if (c == NULL) return;
     sem_destroy(&c->free_runs);
+    sem_destroy(&c->free_searches);
     sign_in_free(c->sign_in);
     bridge_free(c->bridge);
     free(c);

@@ -1,227 +1,337 @@
-/* Reads one page of a topic's records, merged from its partitions in the order of their timestamps.
+/* Answers one record/read:
  *
- * 1. Find each partition's range: from the cursor or `from`, to its end. For the newest records,
- *    only the last `count` offsets of a range can matter.
- * 2. Read up to `count` records of each range, and keep the `count` oldest or newest of them all.
- * 3. Return them with a cursor, which holds the next offset of every partition. The server keeps no
- *    state between pages; live tail asks for the newest records behind the cursor again and again.
+ * 1. Take the ranges from the request, or find them from its positions. Cut off what the log does
+ *    not have, because retention goes on between the steps of a search.
+ * 2. Scan the first of them for one step (record_scan.h).
+ * 3. Decode and shorten the records that were kept, and return them with the remaining ranges.
  *
- * A read that reaches one of the limits below returns what it has, and says so in `is_partial`. */
-#include <stdlib.h>
+ * The page repeats the request to go on, and stops repeating it to cancel. */
+#include "controller/console/view_records.h"
 
 #include "common/base/assert.h"
-#include "controller/cli/commands/records/record_commands.h"
+#include "controller/cli/client/decoding.h"
 #include "controller/cli/format/record_view.h"
+#include "controller/console/record_scan.h"
 #include "controller/console/views.h"
 
 enum {
-    COUNT_MAX = 500,
-    RANGES_MAX = 250,             /* partitions with records that one page reads */
     CURSOR_PARTITIONS_MAX = 2000, /* so that a cursor fits into a request */
-    SCANNED_BYTES_MAX = 32 << 20,
-    SHOWN_BYTES_MAX = 32 << 10, /* of a key, of a value, and of all headers of a record */
-};
-
-struct kept {
-    /* The highest timestamp of its partition so far. Producers choose the timestamps, and this
-     * keeps the records of one partition in the order of their offsets. */
-    int64_t order_ms;
-    int32_t partition;
-    int64_t offset;
-    json_t *tree;
-};
-
-struct partition_state {
-    int64_t begin, end, order_ms;
-    int64_t read_n;
+    /* These two limit a key, a value, their decoded text, and all headers of a record. */
+    SHOWN_BYTES_MAX = 32 << 10,
+    WHOLE_BYTES_MAX = 16 << 20,
+    HEADERS_MAX = 10000, /* each takes hundreds of bytes as a JSON object */
+    SHOWN_HEADERS_MAX = 100,
+    DECODING_MS_MAX = 10000,
 };
 
 struct page {
     struct cli *cli;
+    const json_t *parameters;
     struct offsets at;
-    bool is_newest, is_partial;
-    int64_t count;
-    struct partition_state *partitions; /* by number */
-    uint32_t partitions_n;              /* when the read began */
-    struct consume_range *ranges;
+    struct record_decoding decoding;
+    struct record_scan scan;
+    struct scan_range *ranges; /* the scan has the first of them */
     uint32_t ranges_n;
-    size_t scanned_bytes;
-    struct kept *kept; /* oldest first */
-    int64_t kept_n;
+    int64_t offsets_n; /* in the ranges before the scan */
+    int64_t *ends;     /* by partition, before the scan; NULL if the request had ranges */
+    uint32_t partitions_n;
+    bool is_whole;
+    uint64_t decoding_until_ms;
 };
 
-/* ---- where to read ---- */
+static const char *const part_names[] = { [RECORD_KEY] = "key", [RECORD_VALUE] = "value" };
 
-static int find_begin(struct page *p, int32_t partition, const struct start_at *from,
-                      const json_t *cursor)
+static bool is_set(const struct page *p, const char *name)
 {
-    struct partition_state *s = &p->partitions[partition];
-    int64_t first = 0, at_time = 0;
-    int failed = offsets_find(&p->at, partition, TIMESTAMP_LATEST, &s->end);
-    if (failed == CLI_DONE) failed = offsets_find(&p->at, partition, TIMESTAMP_EARLIEST, &first);
-    if (failed == CLI_DONE && cursor == NULL && from->kind == START_AT_TIME)
-        failed = offsets_find(&p->at, partition, from->number, &at_time);
-    if (failed != CLI_DONE) return failed;
-    s->begin = cursor != NULL
-                   ? json_integer_value(json_array_get(cursor, (size_t)partition))
-                   : start_at_offset(from, first, s->end, at_time < 0 ? s->end : at_time);
-    if (s->begin < first) s->begin = first;
-    if (s->begin > s->end) s->begin = s->end;
-    if (p->is_newest && s->end - s->begin > p->count) s->begin = s->end - p->count;
-    return CLI_DONE;
+    return json_is_true(json_object_get(p->parameters, name));
 }
 
-static int find_ranges(struct page *p, const struct start_at *from, const json_t *cursor)
+bool view_records_is_search(const json_t *parameters)
 {
-    for (int32_t i = 0; i < (int32_t)p->partitions_n; i++) {
-        const struct partition_state *s = &p->partitions[i];
-        if (p->at.only >= 0 && i != p->at.only) continue;
-        int failed = find_begin(p, i, from, cursor);
-        if (failed != CLI_DONE) return failed;
-        if (s->begin == s->end) continue;
-        if (p->ranges_n == RANGES_MAX)
-            p->is_partial = true;
-        else
-            p->ranges[p->ranges_n++] =
-                (struct consume_range){ .partition = i, .position = s->begin, .end = s->end };
+    return json_object_size(json_object_get(parameters, "filter")) > 0;
+}
+
+/* ---- what to look for ---- */
+
+static int parse_formats(struct page *p)
+{
+    static const char *const names[] = { "key_format", "value_format" };
+    for (enum record_part part = RECORD_KEY; part <= RECORD_VALUE; part++) {
+        const char *name = json_string_value(json_object_get(p->parameters, names[part]));
+        if (name != NULL && !data_format_parse(name, &p->decoding.formats[part]))
+            return cli_fail(p->cli, CLI_USAGE, "there is no format '%.40s'", name);
     }
     return CLI_DONE;
 }
 
-/* ---- what to keep ---- */
+static int parse_filter(struct page *p)
+{
+    const json_t *filter = json_object_get(p->parameters, "filter");
+    size_t known_n = 0;
+    p->scan.filter = record_filter_new(&(struct record_filter_opts){
+        .decoding = p->decoding, .ignores_case = is_set(p, "ignore_case") });
+    for (enum record_condition kind = 0; kind < RECORD_CONDITIONS_N; kind++) {
+        const char *text = json_string_value(json_object_get(filter, record_condition_names[kind]));
+        struct err err;
+        if (text == NULL) continue;
+        if (!record_filter_add(p->scan.filter, kind, text, &err))
+            return cli_fail(p->cli, CLI_USAGE, "Cannot search for '%.80s': %s", text, err.text);
+        known_n++;
+    }
+    if (known_n == json_object_size(filter)) return CLI_DONE;
+    return cli_fail(p->cli, CLI_USAGE, "the filter has a condition that is unknown or no string");
+}
+
+static int parse_position(struct page *p, const char *name, const char *what, struct start_at *out)
+{
+    const char *text = json_string_value(json_object_get(p->parameters, name));
+    struct err err;
+    if (text == NULL || start_at_parse(text, env_wall_ms(p->cli->loop.env), out, &err))
+        return CLI_DONE;
+    return cli_fail(p->cli, CLI_USAGE, "invalid %s position: %s", what, err.text);
+}
+
+/* ---- where to read ---- */
+
+static int64_t clamped(int64_t n, int64_t min, int64_t max)
+{
+    return n < min ? min : n > max ? max : n;
+}
+
+static int find_log(struct page *p, int32_t partition, int64_t *first, int64_t *end)
+{
+    int failed = offsets_find(&p->at, partition, TIMESTAMP_LATEST, end);
+    return failed != CLI_DONE ? failed : offsets_find(&p->at, partition, TIMESTAMP_EARLIEST, first);
+}
+
+static int find_begin(struct page *p, struct consume_range *r, const struct start_at *from)
+{
+    const json_t *cursor = json_object_get(p->parameters, "cursor");
+    int64_t first = 0, at_time = 0;
+    int failed = find_log(p, r->partition, &first, &r->end);
+    if (failed == CLI_DONE && !json_is_array(cursor) && from->kind == START_AT_TIME)
+        failed = offsets_find(&p->at, r->partition, from->number, &at_time);
+    if (failed != CLI_DONE) return failed;
+    r->position = json_is_array(cursor)
+                      ? json_integer_value(json_array_get(cursor, (size_t)r->partition))
+                      : start_at_offset(from, first, r->end, at_time < 0 ? r->end : at_time);
+    r->position = clamped(r->position, first, r->end);
+    return CLI_DONE;
+}
+
+static int find_ranges(struct page *p, const struct start_at *from, const struct start_at *until)
+{
+    uint32_t n = p->at.only >= 0 ? 1 : p->partitions_n;
+    struct consume_range *found = arena_array(&p->cli->arena, n, sizeof *found);
+    p->ends = arena_array(&p->cli->arena, p->partitions_n, sizeof *p->ends);
+    ASSERT(found != NULL && p->ends != NULL);
+    int failed = CLI_DONE;
+    for (uint32_t i = 0; failed == CLI_DONE && i < n; i++) {
+        found[i].partition = p->at.only >= 0 ? p->at.only : (int32_t)i;
+        failed = find_begin(p, &found[i], from);
+    }
+    if (failed == CLI_DONE) failed = consume_limit(&p->at, found, n, until);
+    for (const struct consume_range *r = found; failed == CLI_DONE && r < found + n; r++) {
+        p->ends[r->partition] = r->end;
+        if (r->position < r->end)
+            p->ranges[p->ranges_n++] = (struct scan_range){ .partition = r->partition,
+                                                            .begin = r->position,
+                                                            .end = r->end };
+    }
+    return failed;
+}
+
+static bool is_new_partition(const struct page *p, json_int_t partition)
+{
+    if (partition < 0 || partition >= p->partitions_n) return false;
+    for (uint32_t i = 0; i < p->ranges_n; i++)
+        if (p->ranges[i].partition == partition) return false;
+    return p->at.only < 0 || partition == p->at.only;
+}
+
+static int take_ranges(struct page *p, const json_t *ranges)
+{
+    if (json_array_size(ranges) > SCAN_RANGES_MAX)
+        return cli_fail(p->cli, CLI_USAGE, "a request has at most %d ranges", SCAN_RANGES_MAX);
+    for (size_t i = 0; i < json_array_size(ranges); i++) {
+        json_int_t partition, begin, end, window;
+        int64_t first = 0, last = 0;
+        if (json_unpack(json_array_get(ranges, i), "[IIII]", &partition, &begin, &end, &window) ||
+            !is_new_partition(p, partition))
+            return cli_fail(p->cli, CLI_USAGE, "the ranges do not fit the topic; search again");
+        int failed = find_log(p, (int32_t)partition, &first, &last);
+        if (failed != CLI_DONE) return failed;
+        begin = clamped(begin, first, last);
+        p->ranges[p->ranges_n++] = (struct scan_range){ .partition = (int32_t)partition,
+                                                        .begin = begin,
+                                                        .end = clamped(end, begin, last),
+                                                        .window = window > 0 ? window : 0 };
+    }
+    return CLI_DONE;
+}
+
+/* ---- a record as JSON ---- */
 
 /* Does not split a UTF-8 sequence, so that text stays text. */
-static struct slice shortened(struct slice bytes)
+static struct slice shortened(const struct page *p, struct slice bytes, bool *is_shortened)
 {
-    if (bytes.n <= SHOWN_BYTES_MAX) return bytes;
-    size_t n = SHOWN_BYTES_MAX;
-    while (n > SHOWN_BYTES_MAX - 3 && (bytes.at[n] & 0xc0) == 0x80) n--;
+    size_t max = p->is_whole ? WHOLE_BYTES_MAX : SHOWN_BYTES_MAX, n = max;
+    if (bytes.n <= max) return bytes;
+    while (n > max - 3 && (bytes.at[n] & 0xc0) == 0x80) n--;
+    *is_shortened = true;
     return slice_of(bytes.at, n);
 }
 
-static json_t *tree_of(const struct page *p, int32_t partition, const struct record *record)
+static json_t *string_of(struct slice text)
 {
-    struct record shown = *record;
-    shown.key = shortened(record->key);
-    shown.value = shortened(record->value);
-    if (record->headers.n > SHOWN_BYTES_MAX) shown.headers.n = 0;
-    bool is_shortened = shown.key.n < record->key.n || shown.value.n < record->value.n ||
-                        shown.headers.n < record->headers.n;
-    json_t *tree = record_tree(p->at.topic, partition, &shown);
-    json_object_set_new(tree, "size_bytes",
-                        json_integer((json_int_t)record->key.n + (json_int_t)record->value.n));
-    json_object_set_new(tree, "is_shortened", json_boolean(is_shortened));
+    return json_stringn((const char *)text.at, text.n);
+}
+
+/* The page makes text, JSON and hex from the bytes, so those are not sent twice. */
+static json_t *decoded_tree(const struct page *p, const struct record *record,
+                            enum record_part part, bool *is_shortened)
+{
+    struct decoded d = { .format = FORMAT_HEX, .reason = "decoding this page took too long" };
+    if (slice_is_null(part == RECORD_KEY ? record->key : record->value)) return json_null();
+    if (loop_now_ms(&p->cli->loop) < p->decoding_until_ms)
+        record_decode(&p->decoding, p->at.topic, record, part, &d);
+    json_t *tree =
+        json_pack("{s:s, s:b}", "format", data_format_name(d.format), "is_json", d.is_json);
+    if (d.format != FORMAT_TEXT && d.format != FORMAT_JSON && d.format != FORMAT_HEX)
+        json_object_set_new(tree, "text", string_of(shortened(p, d.text, is_shortened)));
+    if (d.schema[0] != '\0') json_object_set_new(tree, "schema", json_string(d.schema));
+    if (d.reason != NULL) json_object_set_new(tree, "reason", show_text(slice_of_text(d.reason)));
     return tree;
 }
 
-static bool is_before(const struct kept *a, const struct kept *b)
+static json_t *tree_of(const struct page *p, const struct scan_record *kept)
 {
-    if (a->order_ms != b->order_ms) return a->order_ms < b->order_ms;
-    return a->partition != b->partition ? a->partition < b->partition : a->offset < b->offset;
-}
-
-/* p->kept has room for one record more than p->count. */
-static void keep(struct page *p, struct kept candidate, const struct record *record)
-{
-    int64_t at = p->kept_n;
-    while (at > 0 && is_before(&candidate, &p->kept[at - 1])) at--;
-    if (p->kept_n == p->count && at == (p->is_newest ? 0 : p->kept_n)) return;
-    candidate.tree = tree_of(p, candidate.partition, record);
-    memmove(&p->kept[at + 1], &p->kept[at], (size_t)(p->kept_n - at) * sizeof *p->kept);
-    p->kept[at] = candidate;
-    if (++p->kept_n <= p->count) return;
-    p->kept_n--;
-    json_decref(p->kept[p->is_newest ? 0 : p->kept_n].tree);
-    if (p->is_newest) memmove(&p->kept[0], &p->kept[1], (size_t)p->kept_n * sizeof *p->kept);
-}
-
-static bool on_record(void *arg, struct consume_range *range, const struct record *record)
-{
-    struct page *p = arg;
-    struct partition_state *s = &p->partitions[range->partition];
-    if (s->read_n == 0 || record->timestamp_ms > s->order_ms) s->order_ms = record->timestamp_ms;
-    keep(p,
-         (struct kept){
-             .order_ms = s->order_ms, .partition = range->partition, .offset = record->offset },
-         record);
-    if (++s->read_n == p->count) range->end = record->offset + 1;
-    p->scanned_bytes += record->key.n + record->value.n + record->headers.n;
-    p->is_partial |= p->scanned_bytes > SCANNED_BYTES_MAX;
-    return p->scanned_bytes <= SCANNED_BYTES_MAX;
+    const struct record *record = &kept->record;
+    struct record shown = *record;
+    bool is_shortened = shortened(p, record->headers, &(bool){ false }).n < record->headers.n ||
+                        record->headers_n > (p->is_whole ? HEADERS_MAX : SHOWN_HEADERS_MAX);
+    if (is_shortened) shown.headers.n = 0;
+    shown.key = shortened(p, record->key, &is_shortened);
+    shown.value = shortened(p, record->value, &is_shortened);
+    json_t *tree = record_tree(p->at.topic, kept->partition, &shown), *decoded = json_object();
+    for (enum record_part part = RECORD_KEY; part <= RECORD_VALUE; part++)
+        json_object_set_new(decoded, part_names[part],
+                            decoded_tree(p, record, part, &is_shortened));
+    json_object_set_new(tree, "decoded", decoded);
+    json_object_set_new(tree, "size_bytes",
+                        json_integer((json_int_t)record->key.n + (json_int_t)record->value.n));
+    json_object_set_new(tree, "is_shortened", json_boolean(is_shortened));
+    if (kept->outcome != CONSUME_COMMITTED)
+        json_object_set_new(tree, "transaction",
+                            json_string(kept->outcome == CONSUME_ABORTED ? "aborted" : "pending"));
+    return tree;
 }
 
 /* ---- the result ---- */
 
-/* Moves each partition's `begin` to where the next page starts. */
-static void advance(struct page *p)
+static void append_ranges(json_t *to, const struct scan_range *first, const struct scan_range *end)
 {
-    bool kept_all = p->kept_n < p->count;
-    for (uint32_t i = 0; i < p->ranges_n; i++) {
-        const struct consume_range *range = &p->ranges[i];
-        struct partition_state *s = &p->partitions[range->partition];
-        if (p->is_newest || kept_all || s->read_n == 0)
-            s->begin = range->position < s->end ? range->position : s->end;
-    }
-    for (int64_t i = 0; i < p->kept_n; i++) {
-        struct partition_state *s = &p->partitions[p->kept[i].partition];
-        if (s->begin <= p->kept[i].offset) s->begin = p->kept[i].offset + 1;
-    }
+    for (const struct scan_range *r = first; r < end; r++)
+        if (r->begin < r->end)
+            json_array_append_new(to, json_pack("[iIII]", r->partition, (json_int_t)r->begin,
+                                                (json_int_t)r->end, (json_int_t)r->window));
+}
+
+/* Those that have waited longest come first. */
+static json_t *ranges_tree(const struct page *p)
+{
+    const struct scan_range *r = p->ranges;
+    json_t *ranges = json_array();
+    append_ranges(ranges, r + p->scan.ranges_n, r + p->ranges_n);
+    append_ranges(ranges, r + p->scan.next_range, r + p->scan.ranges_n);
+    append_ranges(ranges, r, r + p->scan.next_range);
+    return ranges;
+}
+
+static json_t *cursor_tree(struct page *p)
+{
+    if (p->ends == NULL || (p->at.only < 0 && p->partitions_n > CURSOR_PARTITIONS_MAX))
+        return json_null();
+    json_t *cursor = json_array();
+    for (uint32_t i = 0; !p->scan.is_newest && i < p->ranges_n; i++)
+        p->ends[p->ranges[i].partition] = p->ranges[i].begin;
+    for (uint32_t i = 0; i < (p->at.only >= 0 ? (uint32_t)p->at.only + 1 : p->partitions_n); i++)
+        json_array_append_new(cursor, json_integer(p->ends[i]));
+    return cursor;
 }
 
 static json_t *result_of(struct page *p)
 {
-    uint32_t n = p->partitions_n;
-    uint32_t cursor_n = p->at.only >= 0 ? (uint32_t)p->at.only + 1 : n;
-    bool has_cursor = p->at.only >= 0 || n <= CURSOR_PARTITIONS_MAX, has_more = false;
-    json_t *records = json_array(), *cursor = has_cursor ? json_array() : json_null();
-    advance(p);
-    for (int64_t i = 0; i < p->kept_n; i++) json_array_append(records, p->kept[i].tree);
-    for (uint32_t i = 0; i < cursor_n; i++) {
-        has_more |= p->partitions[i].begin < p->partitions[i].end;
-        if (has_cursor) json_array_append_new(cursor, json_integer(p->partitions[i].begin));
-    }
-    return json_pack("{s:o, s:o, s:b, s:b}", "records", records, "cursor", cursor, "has_more",
-                     has_more, "is_partial", p->is_partial);
+    const struct record_scan *s = &p->scan;
+    const struct record_filter_doubts *doubts = record_filter_doubts(s->filter);
+    json_t *records = json_array(), *ranges = ranges_tree(p);
+    p->decoding_until_ms = loop_now_ms(&p->cli->loop) + DECODING_MS_MAX;
+    for (uint32_t i = 0; i < s->records_n; i++)
+        json_array_append_new(records, tree_of(p, &s->records[i]));
+    json_t *result =
+        json_pack("{s:o, s:o, s:o, s:b, s:b, s:b, s:I, s:I, s:i}", "records", records, "ranges",
+                  ranges, "cursor", cursor_tree(p), "has_more", json_array_size(ranges) > 0,
+                  "is_partial", s->is_partial || p->ranges_n > s->ranges_n, "hides_aborted",
+                  s->hides_aborted, "offsets", (json_int_t)p->offsets_n, "scanned_bytes",
+                  (json_int_t)s->scanned_bytes, "throttle_ms", s->throttle_ms);
+    if (doubts->n > 0)
+        json_object_set_new(result, "undecoded",
+                            show_text(slice_of_text(doubts->first_reason.text)));
+    return result;
 }
 
-static int read_page(struct page *p, const struct start_at *from, const json_t *cursor)
+static int read_page(struct page *p, const struct start_at *from, const struct start_at *until)
 {
-    struct arena *a = &p->cli->arena;
-    int failed = view_check_partition(p->cli, p->at.topic, p->at.only, p->at.place.partitions_n);
-    if (failed != CLI_DONE) return failed;
+    const json_t *ranges = json_object_get(p->parameters, "ranges");
     p->partitions_n = p->at.place.partitions_n;
-    p->partitions = arena_array(a, p->partitions_n, sizeof *p->partitions);
-    p->ranges = arena_array(a, RANGES_MAX, sizeof *p->ranges);
-    p->kept = arena_array(a, (size_t)p->count + 1, sizeof *p->kept);
-    ASSERT(p->partitions != NULL && p->ranges != NULL && p->kept != NULL);
-    failed = find_ranges(p, from, cursor);
-    if (failed == CLI_DONE) failed = consume_ranges(&p->at, p->ranges, p->ranges_n, on_record, p);
-    if (failed == CLI_DONE) failed = view_print(p->cli, result_of(p));
-    for (int64_t i = 0; i < p->kept_n; i++) json_decref(p->kept[i].tree);
+    int failed = view_check_partition(p->cli, p->at.topic, p->at.only, p->partitions_n);
+    if (failed != CLI_DONE) return failed;
+    p->ranges = arena_array(&p->cli->arena, p->partitions_n, sizeof *p->ranges);
+    ASSERT(p->ranges != NULL);
+    failed = json_is_array(ranges) ? take_ranges(p, ranges) : find_ranges(p, from, until);
+    if (failed != CLI_DONE) return failed;
+    for (uint32_t i = 0; i < p->ranges_n; i++)
+        p->offsets_n += p->ranges[i].end - p->ranges[i].begin;
+    p->scan.at = &p->at;
+    p->scan.ranges = p->ranges;
+    p->scan.ranges_n = p->ranges_n < SCAN_RANGES_MAX ? p->ranges_n : SCAN_RANGES_MAX;
+    failed = record_scan_step(&p->scan);
+    return failed != CLI_DONE ? failed : view_print(p->cli, result_of(p));
+}
+
+static int read_topic(struct page *p, const char *topic)
+{
+    enum cli_exit exit;
+    struct start_at from = { .kind = START_AT_BEGINNING }, until = { .kind = START_AT_END };
+    if (parse_formats(p) != CLI_DONE || parse_filter(p) != CLI_DONE ||
+        parse_position(p, "from", "start", &from) != CLI_DONE ||
+        parse_position(p, "until", "end", &until) != CLI_DONE)
+        return CLI_USAGE;
+    if (consume_is_reversed(&from, &until))
+        return cli_fail(p->cli, CLI_USAGE, "The end of the range lies before its start.");
+    struct brokers *b = cli_brokers(p->cli, &exit);
+    if (b == NULL) return exit;
+    int32_t only = (int32_t)view_number(p->parameters, "partition", -1, LIMIT_PARTITIONS_PER_TOPIC);
+    int failed = offsets_open(&p->at, p->cli, b, topic, only);
+    if (failed == CLI_DONE) failed = read_page(p, &from, &until);
+    offsets_close(&p->at);
     return failed;
 }
 
 int view_records(struct cli *cli, const json_t *parameters)
 {
-    enum cli_exit exit;
-    struct start_at from;
-    struct err err;
-    const json_t *cursor = json_object_get(parameters, "cursor");
-    const char *where = json_string_value(json_object_get(parameters, "from"));
     const char *topic = view_topic(cli, parameters);
-    struct page p = { .cli = cli,
-                      .is_newest = json_is_true(json_object_get(parameters, "newest")),
-                      .count = view_number(parameters, "count", 50, COUNT_MAX) };
+    struct page p = { .cli = cli, .parameters = parameters };
+    p.is_whole = is_set(&p, "whole");
+    p.scan.is_newest = is_set(&p, "newest");
+    p.scan.shows_aborted = is_set(&p, "aborted");
+    p.scan.count = p.is_whole ? 1 : (uint32_t)view_number(parameters, "count", 50, SCAN_COUNT_MAX);
     if (topic == NULL) return CLI_USAGE;
-    if (p.count == 0) return cli_fail(cli, CLI_USAGE, "the count must be at least 1");
-    if (!start_at_parse(where != NULL ? where : "beginning", env_wall_ms(cli->loop.env), &from,
-                        &err))
-        return cli_fail(cli, CLI_USAGE, "invalid start position: %s", err.text);
-    struct brokers *b = cli_brokers(cli, &exit);
-    if (b == NULL) return exit;
-    int32_t only = (int32_t)view_number(parameters, "partition", -1, LIMIT_PARTITIONS_PER_TOPIC);
-    int failed = offsets_open(&p.at, cli, b, topic, only);
-    if (failed == CLI_DONE) failed = read_page(&p, &from, json_is_array(cursor) ? cursor : NULL);
-    offsets_close(&p.at);
+    if (p.scan.count == 0) return cli_fail(cli, CLI_USAGE, "the count must be at least 1");
+    p.decoding.decoder = cli_decoder(cli);
+    int failed = p.decoding.decoder != NULL ? read_topic(&p, topic) : CLI_USAGE;
+    record_scan_close(&p.scan);
+    record_filter_free(p.scan.filter);
+    cli_decoder_free(cli, p.decoding.decoder);
     return failed;
 }

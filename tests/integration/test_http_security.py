@@ -136,7 +136,12 @@ def test_user_over_a_quota_gets_no_records_and_does_not_flood_the_broker(cluster
     cluster.flotilla("quota", "set", "consumer_byte_rate=10", "--for-user", "dave")
     cluster.flotilla("acl", "add", "dave", "--operation", "read", "--topic", "limited")
     before = fetches()
-    eventually("a throttled read", lambda: dave.post("record/read", {"topic": "limited"}).status == 504, 120)
+
+    def is_throttled():
+        page = dave.post("record/read", {"topic": "limited"}).json().get("result")
+        return page and page["records"] == [] and page["throttle_ms"] > 0
+
+    eventually("a throttled read", is_throttled, 120)
     assert fetches() - before < 200
 
 
