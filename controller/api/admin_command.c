@@ -43,7 +43,7 @@ void admin_command_refuse(struct admin_command *take_c, enum status why, const c
     va_start(args, format);
     vsnprintf(text, sizeof text, format, args);
     va_end(args);
-    if (why != STATUS_NOT_LEADER) audit(take_c, why, text);
+    if (why != STATUS_NOT_LEADER && !take_c->q.is_dry_run) audit(take_c, why, text);
     refuse_admin_command(take_c->request, why, text);
 }
 

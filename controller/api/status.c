@@ -255,6 +255,7 @@ static bool add_replica(struct status_answer *x, const struct wanted_partition *
         return true;
     bool is_alive = sessions_is_alive(x->controller->sessions, r->broker);
     to->state = slice_of_text(is_alive ? seen_state_name(report.state) : "away");
+    to->offset_start = (int64_t)report.offset_start;
     to->offset_end = report.offset_end;
     to->size_bytes = report.size_bytes;
     to->last_index = report.last_index;

@@ -20,7 +20,7 @@ struct report {
     struct report_key key;
     struct seen_replica seen;
     struct seen_group *group; /* NULL unless it leads */
-    uint64_t offset_end, transferred_bytes;
+    uint64_t offset_start, offset_end, transferred_bytes;
     uint32_t overdue_transaction_minutes;
     int8_t forward_wait;
     char *problem;     /* NULL: none */
@@ -389,6 +389,7 @@ static bool take_replica(struct sessions *s, struct session *x,
     };
     r->group = group_new(x, q);
     x->facts.leaderships = x->facts.leaderships + (r->group != NULL) - (before.group != NULL);
+    r->offset_start = q->offset_start;
     r->offset_end = q->offset_end;
     x->facts.size_bytes = x->facts.size_bytes - before.seen.size_bytes + q->size_bytes;
     r->transferred_bytes = q->transferred_bytes;
@@ -567,6 +568,7 @@ bool sessions_report(const struct sessions *s, int32_t node_id, uint64_t raft_gr
     const struct report *r = x == NULL ? NULL : report_find(x, raft_group, replica_id);
     if (r == NULL) return false;
     *out = (struct replica_report){ .state = r->seen.state,
+                                    .offset_start = r->offset_start,
                                     .offset_end = r->offset_end,
                                     .last_index = r->seen.last_index,
                                     .size_bytes = r->seen.size_bytes,

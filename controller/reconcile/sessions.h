@@ -79,7 +79,7 @@ void sessions_take_changes(struct sessions *s, struct group_changes *to);
 /* For people. */
 struct replica_report {
     enum seen_state state;
-    uint64_t offset_end, last_index, size_bytes;
+    uint64_t offset_start, offset_end, last_index, size_bytes;
     uint64_t transferred_bytes; /* of a snapshot that it is receiving */
     uint32_t overdue_transaction_minutes;
     int8_t forward_wait; /* enum forward_wait */

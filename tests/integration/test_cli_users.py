@@ -71,6 +71,20 @@ def test_the_owner_of_topics_manages_them_without_a_permission_on_the_cluster(cl
     cluster.flotilla("topic", "delete", "team.new", "--wait")
 
 
+def test_a_forced_deletion_without_alter_on_the_cluster_deletes_nothing(cluster):
+    cluster.flotilla("topic", "create", "forced")
+    done = User(cluster, "all topic forced").run("topic delete forced --force")
+    assert (done.returncode, cluster.topic("forced")["is_deleting"]) == (1, False)
+    assert "nothing was deleted" in done.stderr
+    User(cluster, "all topic forced", "alter cluster").do("topic delete forced --force")
+
+
+def test_an_explicit_deny_is_not_reported_as_a_missing_acl(cluster):
+    user = User(cluster, "all topic payroll")
+    cluster.flotilla("acl", "add", user.name, "--deny", "--operation", "describe", "--topic", "payroll")
+    eventually("the denial", lambda: "an ACL denies it, or none allows it" in user.run("topic offsets payroll").stderr)
+
+
 def test_listing_topics_causes_no_denial(cluster):
     owner = User(cluster, "describe topic team.")
     assert "team.orders" in owner.do("topic list").stdout

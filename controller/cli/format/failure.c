@@ -69,10 +69,14 @@ static const struct row kafka_rows[] = {
       { CLI_FAILED, "too many offsets in one commit (INVALID_COMMIT_OFFSET_SIZE)" } },
     { KAFKA_TOPIC_AUTHORIZATION_FAILED,
       false,
-      { CLI_FAILED, "no ACL allows this operation on the topic (TOPIC_AUTHORIZATION_FAILED)" } },
+      { CLI_FAILED,
+        "not authorized for this operation on the topic: an ACL denies it, or none allows it "
+        "(TOPIC_AUTHORIZATION_FAILED)" } },
     { KAFKA_GROUP_AUTHORIZATION_FAILED,
       false,
-      { CLI_FAILED, "no ACL allows this operation on the group (GROUP_AUTHORIZATION_FAILED)" } },
+      { CLI_FAILED,
+        "not authorized for this operation on the group: an ACL denies it, or none allows it "
+        "(GROUP_AUTHORIZATION_FAILED)" } },
     { KAFKA_CLUSTER_AUTHORIZATION_FAILED,
       false,
       { CLI_FAILED, "the request is not allowed for this user, address or listener "
@@ -124,7 +128,8 @@ static const struct row kafka_rows[] = {
     { KAFKA_TRANSACTIONAL_ID_AUTHORIZATION_FAILED,
       false,
       { CLI_FAILED,
-        "no ACL allows this operation on the transactional id (TRANSACTIONAL_ID_AUTHORIZATION_FAILED)" } },
+        "not authorized for this operation on the transactional id: an ACL denies it, or none allows it "
+        "(TRANSACTIONAL_ID_AUTHORIZATION_FAILED)" } },
     { KAFKA_TRANSACTIONAL_ID_NOT_FOUND,
       false,
       { CLI_NOT_FOUND, "no such transactional id (TRANSACTIONAL_ID_NOT_FOUND)" } },

@@ -223,11 +223,17 @@ const struct column status_partition_columns[] = {
 };
 
 const struct column status_replica_columns[] = {
-    { "PARTITION", "partition", COLUMN_NUMBER },   { "BROKER", "broker", COLUMN_NUMBER },
-    { "REPLICA", "replica_id", COLUMN_NUMBER },    { "ROLE", "role", COLUMN_TEXT },
-    { "WANTED", "is_wanted", COLUMN_TEXT },        { "STATE", "state", COLUMN_TEXT },
-    { "END OFFSET", "offset_end", COLUMN_NUMBER }, { "INDEX", "last_index", COLUMN_NUMBER },
-    { "PROBLEM", "problem", COLUMN_PROSE },        { 0 },
+    { "PARTITION", "partition", COLUMN_NUMBER },
+    { "BROKER", "broker", COLUMN_NUMBER },
+    { "REPLICA", "replica_id", COLUMN_NUMBER },
+    { "ROLE", "role", COLUMN_TEXT },
+    { "WANTED", "is_wanted", COLUMN_TEXT },
+    { "STATE", "state", COLUMN_TEXT },
+    { "START OFFSET", "offset_start", COLUMN_NUMBER },
+    { "END OFFSET", "offset_end", COLUMN_NUMBER },
+    { "INDEX", "last_index", COLUMN_NUMBER },
+    { "PROBLEM", "problem", COLUMN_PROSE },
+    { 0 },
 };
 
 static json_t *replica_tree(const struct cluster_status_replica *r)
@@ -238,6 +244,7 @@ static json_t *replica_tree(const struct cluster_status_replica *r)
     put(o, "role", json_string(group_role_text(r->role)));
     put(o, "is_wanted", json_boolean(r->is_wanted));
     put(o, "state", show_text(r->state));
+    put(o, "offset_start", show_id(r->offset_start));
     put(o, "offset_end", json_integer((json_int_t)r->offset_end));
     put(o, "last_index", json_integer((json_int_t)r->last_index));
     put(o, "size_bytes", json_integer((json_int_t)r->size_bytes));
@@ -425,6 +432,7 @@ const struct column status_topic_columns[] = {
     { "WORKING", "working", COLUMN_NUMBER },
     { "BLOCKED", "blocked", COLUMN_NUMBER },
     { "STATE", "state", COLUMN_TEXT },
+    { "KIND", "kind", COLUMN_PROSE },
     { 0 },
 };
 
@@ -439,6 +447,7 @@ json_t *status_topics(const struct cluster_status_response *s)
             put(o, "topic_id", show_uuid(p->topic_id));
             put(o, "is_deleting", json_boolean(p->is_deleting));
             put(o, "shares_machine", json_boolean(p->shares_machine));
+            put(o, "is_staging", json_boolean(is_staging_topic(p->topic_id)));
             put(o, "partitions", partitions = json_array());
             append(topics, o);
         }

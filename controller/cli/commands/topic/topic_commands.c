@@ -16,6 +16,7 @@
 #include "controller/cli/commands/topic/topic_adopt.h"
 #include "controller/cli/commands/topic/topic_config.h"
 #include "controller/cli/commands/topic/topic_dependents.h"
+#include "controller/cli/commands/topic/topic_offsets.h"
 #include "controller/cli/commands/topic/topic_show.h"
 #include "controller/cli/commands/topic/topic_trim.h"
 #include "controller/cli/format/status_view.h"
@@ -191,7 +192,7 @@ static const struct option delete_options[] = {
       .kind = OPTION_FLAG,
       .help = "free the name immediately, without waiting for a majority of each partition's "
               "replicas to close. Brokers that are unreachable now may still accept records for "
-              "the old topic, and those records are lost" },
+              "the old topic, and those records are lost. It needs Alter on the cluster" },
     { .name = "if-exists", .kind = OPTION_FLAG, .help = "succeed if the topic does not exist" },
     AWAIT_OPTION("wait until the name can be used again"),
     TOPIC_SET_REGEX_OPTION,
@@ -217,6 +218,25 @@ static int free_name(struct cli *cli, const char *name, struct uuid topic_id, bo
     *was_taken = status_of_code(r.error_code) != STATUS_NOT_FOUND;
     if (r.error_code == 0 || !*was_taken) return CLI_DONE;
     return cli_fail_with(cli, failure_of_code(r.error_code), name, r.error_message);
+}
+
+/* --force takes a second request, which needs more permission than the deletion. This asks for it
+ * beforehand, in a form that cannot change anything. */
+static int check_may_force(struct cli *cli)
+{
+    struct admin_command_request q;
+    struct admin_command_response r;
+    struct err err;
+    admin_command_request_init(&q);
+    q.kind = ADMIN_COMMAND_KIND_TOPIC_FREE_NAME;
+    q.is_dry_run = true;
+    q.timeout_ms = (int32_t)cli->timeout_ms;
+    enum status s =
+        admin_command(cli_controllers(cli), &q, cli_patience_ms(cli), &cli->arena, &r, &err);
+    if (s != STATUS_OK) return cli_fail_unanswered(cli, s, &err);
+    if (status_of_code(r.error_code) != STATUS_DENIED) return CLI_DONE;
+    return cli_fail_with(cli, failure_of_code(r.error_code),
+                         "nothing was deleted, because --force is not allowed", r.error_message);
 }
 
 static int deleted(struct cli *cli, const char *name, struct uuid topic_id)
@@ -322,6 +342,7 @@ static int run_delete(struct cli *cli, const struct args *args)
     bool has_internal = false;
     if (cli_controllers(cli) == NULL) return CLI_USAGE;
     int failed = topic_set_of_controllers(cli, &topics);
+    if (failed == CLI_DONE && args_has(args, "force")) failed = check_may_force(cli);
     if (failed == CLI_DONE) failed = topic_dependents_warn(cli, &topics);
     if (failed != CLI_DONE) return failed;
     for (size_t i = 0; i < topics.n; i++) has_internal |= topic_set_is_internal(topics.names[i]);
@@ -414,10 +435,10 @@ const struct command topic_commands[] = {
           "Shows each topic with its number of partitions, and how many of them have no leader, are being\n"
           "worked on, or are blocked. A topic that is being deleted is listed until its last replica has\n"
           "stopped. Without Describe on the cluster, or while no controller responds, it lists what a\n"
-          "broker reports to a Kafka client.\n",
+          "broker reports to a Kafka client. KIND marks staging topics.\n",
       .examples = "flotilla topic list\n"
                   "flotilla topic list -o json | jq -r '.[].topic'\n",
-      .options = topic_show_options,
+      .options = topic_list_options,
       .run = topic_list_run },
     { .group = "topic",
       .name = "describe",
@@ -428,11 +449,23 @@ const struct command topic_commands[] = {
           "names the obstacle, and NEXT says what the controllers will try next and when. RAFT GROUP and\n"
           "REPLICA are the ids used in log lines. A replica's directory is named "
           "TOPIC_ID-PARTITION-REPLICA.\n"
-          "Without TOPIC, all topics are shown.\n",
+          "Offsets are as of each broker's last heartbeat. Without TOPIC, all topics are shown.\n",
       .examples = "flotilla topic describe orders\n"
                   "flotilla topic describe orders -o json | jq '.topics[0].partitions[].leader'\n",
-      .options = topic_show_options,
+      .options = topic_describe_options,
       .run = topic_describe_run },
+    { .group = "topic",
+      .name = "offsets",
+      .positionals = "TOPIC...",
+      .summary = "Show the start and end offsets of a topic's partitions",
+      .help =
+          "START is the first offset that can be read, and END is the offset after the last committed\n"
+          "record. The partitions' leaders report them, so Describe on the topic is enough. AT is - if\n"
+          "every record is older than --at.\n",
+      .examples = "flotilla topic offsets orders\n"
+                  "flotilla topic offsets orders --at -1h\n",
+      .options = topic_offsets_options,
+      .run = topic_offsets_run },
     { .group = "topic",
       .name = "delete",
       .positionals = "TOPIC...",

@@ -2,12 +2,23 @@
 
 #include <stdlib.h>
 
+#include "common/config/staging_topic.h"
 #include "common/config/text.h"
 #include "controller/cli/client/topic_set.h"
 #include "controller/cli/client/topic_status.h"
 #include "controller/cli/format/status_view.h"
 
-const struct option topic_show_options[] = { TOPIC_SET_REGEX_OPTION, { 0 } };
+const struct option topic_list_options[] = { TOPIC_SET_REGEX_OPTION, { 0 } };
+const struct option topic_describe_options[] = {
+    { .name = "only",
+      .kind = OPTION_CHOICE,
+      .value = "WHICH",
+      .choices = "under-replicated|leaderless",
+      .help = "show only the partitions that are under-replicated, or leaderless, as a broker "
+              "reports them to Kafka clients" },
+    TOPIC_SET_REGEX_OPTION,
+    { 0 },
+};
 
 static bool has_topic(const struct cluster_status_response *s, const char *name)
 {
@@ -16,15 +27,46 @@ static bool has_topic(const struct cluster_status_response *s, const char *name)
     return false;
 }
 
+/* Only the brokers know which replicas are in sync. */
+static int status_of_broker(struct cli *cli, const char *topic, struct topic_status *out)
+{
+    struct err err;
+    enum cli_exit exit;
+    if (cli_brokers(cli, &exit) == NULL) return exit;
+    out->is_from_broker = true;
+    enum status s =
+        topic_status_of_broker(cli, topic, cli->timeout_ms, &cli->arena, &out->cluster, &err);
+    return s == STATUS_OK ? CLI_DONE : cli_fail_unanswered(cli, s, &err);
+}
+
+static bool is_under_replicated(const struct cluster_status_partition *p)
+{
+    for (uint32_t i = 0; i < p->replicas.n; i++)
+        if (!slice_equal_text(p->replicas.at[i].state, "in sync")) return true;
+    return false;
+}
+
+static void keep_only(const char *which, struct cluster_status_partition_array *partitions)
+{
+    uint32_t n = 0;
+    for (uint32_t i = 0; i < partitions->n; i++) {
+        const struct cluster_status_partition *p = &partitions->at[i];
+        if (strcmp(which, "leaderless") == 0 ? p->leader_broker_id < 0 : is_under_replicated(p))
+            partitions->at[n++] = *p;
+    }
+    partitions->n = n;
+}
+
 /* The status of the topics that the arguments select, or of all. */
-static int selected_status(struct cli *cli, struct topic_status *status)
+static int selected_status(struct cli *cli,
+                           int (*get)(struct cli *, const char *, struct topic_status *),
+                           struct topic_status *status)
 {
     struct cluster_status_response *s = &status->cluster;
     struct topic_set topics;
     uint32_t n = 0;
     int failed = topic_set_of_controllers(cli, &topics);
-    if (failed == CLI_DONE)
-        failed = topic_status_get(cli, topics.n == 1 ? topics.names[0] : NULL, status);
+    if (failed == CLI_DONE) failed = get(cli, topics.n == 1 ? topics.names[0] : NULL, status);
     if (failed != CLI_DONE || topics.n == 0) return failed;
     for (uint32_t i = 0; i < s->partitions.n; i++)
         if (topic_set_has(&topics, s->partitions.at[i].topic))
@@ -42,9 +84,15 @@ static int selected_status(struct cli *cli, struct topic_status *status)
 int topic_list_run(struct cli *cli, const struct args *args)
 {
     struct topic_status status;
-    int failed = selected_status(cli, &status);
+    int failed = selected_status(cli, topic_status_get, &status);
     if (failed != CLI_DONE) return failed;
-    return cli_show(cli, status_topic_rows(&status.cluster), status_topic_columns);
+    json_t *rows = status_topic_rows(&status.cluster);
+    for (size_t i = 0; !cli->is_json && i < json_array_size(rows); i++) {
+        json_t *row = json_array_get(rows, i);
+        if (json_is_true(json_object_get(row, "is_staging")))
+            json_object_set_new(row, "kind", json_string("staging"));
+    }
+    return cli_show(cli, rows, status_topic_columns);
 }
 
 static void add_table(struct config_text *text, json_t *take_rows, const struct column *columns)
@@ -78,8 +126,9 @@ static char *describe_text(struct cli *cli, const struct topic_status *status)
         char id[UUID_TEXT_SIZE];
         if (!status_is_first_of_topic(s, i)) continue;
         uuid_to_text(p->topic_id, id);
-        config_text_add(&text, "%stopic %.*s, id %s, %s\n", i > 0 ? "\n" : "", (int)p->topic.n,
-                        (const char *)p->topic.at, id, p->is_deleting ? "deleting" : "active");
+        config_text_add(&text, "%stopic %.*s, id %s, %s%s\n", i > 0 ? "\n" : "", (int)p->topic.n,
+                        (const char *)p->topic.at, id, p->is_deleting ? "deleting" : "active",
+                        is_staging_topic(p->topic_id) ? ", staging topic" : "");
         add_table(&text, status_partition_rows(s, &p->topic_id, STATUS_ALL_PARTITIONS),
                   status->is_from_broker ? client_partition_columns : behind_topic);
         add_table(&text, status_replica_rows(s, &p->topic_id),
@@ -93,8 +142,8 @@ static char *describe_text(struct cli *cli, const struct topic_status *status)
 /* What only the controllers know must not appear as zero. */
 static void clear_unknown(json_t *partition)
 {
-    static const char *const keys[] = { "replica_id", "role", "offset_end", "last_index",
-                                        "size_bytes" };
+    static const char *const keys[] = { "replica_id", "role",       "offset_start",
+                                        "offset_end", "last_index", "size_bytes" };
     size_t i;
     json_t *replica;
     json_object_set_new(partition, "raft_group", json_null());
@@ -106,8 +155,10 @@ static void clear_unknown(json_t *partition)
 int topic_describe_run(struct cli *cli, const struct args *args)
 {
     struct topic_status status;
-    int failed = selected_status(cli, &status);
+    const char *only = args_text(args, "only", NULL);
+    int failed = selected_status(cli, only != NULL ? status_of_broker : topic_status_get, &status);
     if (failed != CLI_DONE) return failed;
+    if (only != NULL) keep_only(only, &status.cluster.partitions);
     if (!cli->is_json) return cli_print(cli, describe_text(cli, &status));
     json_t *topics = status_topics(&status.cluster);
     for (size_t i = 0; status.is_from_broker && i < json_array_size(topics); i++) {

@@ -4,7 +4,7 @@
 
 #include "controller/cli/client/cli.h"
 
-extern const struct option topic_show_options[];
+extern const struct option topic_list_options[], topic_describe_options[];
 int topic_list_run(struct cli *cli, const struct args *args);
 int topic_describe_run(struct cli *cli, const struct args *args);
 
