@@ -1,0 +1,154 @@
+#include "controller/cli/commands/group/group_delete.h"
+
+#include "common/base/assert.h"
+#include "controller/cli/client/confirm.h"
+#include "controller/cli/client/groups.h"
+#include "controller/cli/commands/group/group_positions.h"
+#include "proto/gen/api.h"
+#include "proto/gen/delete_groups.h"
+#include "proto/gen/delete_share_group_offsets.h"
+#include "proto/gen/offset_delete.h"
+#include "proto/kafka_error.h"
+
+static const struct exchange delete_groups = EXCHANGE(API_DELETE_GROUPS, 2, "delete_groups");
+static const struct exchange offset_delete = EXCHANGE(API_OFFSET_DELETE, 0, "offset_delete");
+static const struct exchange delete_share_offsets =
+    EXCHANGE(API_DELETE_SHARE_GROUP_OFFSETS, 0, "delete_share_group_offsets");
+
+/* ---- the group ---- */
+
+const struct option group_delete_options[] = { CONFIRM_OPTION, BROKERS_OPTIONS, { 0 } };
+
+static int16_t deleted_code(const void *response)
+{
+    const struct delete_groups_response *r = response;
+    return r->results.n == 1 ? r->results.at[0].error_code : KAFKA_INVALID_REQUEST;
+}
+
+int group_delete_run(struct cli *cli, const struct args *args)
+{
+    const char *name = args_positional(args, 0);
+    struct slice id = slice_of_text(name);
+    enum cli_exit exit;
+    struct delete_groups_request q;
+    struct delete_groups_response r;
+    struct offset_fetch_topic_result_array offsets;
+    struct undo undo = { .cli = cli };
+    struct brokers *b = cli_brokers(cli, &exit);
+    if (b == NULL) return exit;
+    bool is_share;
+    int failed = group_positions(cli, b, name, &offsets, &is_share);
+    if (failed != CLI_DONE) return failed;
+    if (!confirm(cli, "Delete %s %s and its offsets?", group_kind(is_share), name))
+        return CLI_FAILED;
+    for (uint32_t i = 0; i < offsets.n; i++)
+        group_positions_note(&undo, name, is_share, &offsets.at[i]);
+    delete_groups_request_init(&q);
+    q.groups_names = (struct string_array){ .at = &id, .n = 1 };
+    struct group_question ask = { name, &delete_groups, &q, deleted_code };
+    failed = undo_finish(&undo, groups_ask(cli, b, &ask, &r, NULL), "To restore the offsets:");
+    if (failed != CLI_DONE) return failed;
+    return cli_done(cli, json_pack("{s:o}", "group", show_text(id)),
+                    "%s %s and its offsets deleted\n", group_kind(is_share), cli_name(cli, name));
+}
+
+/* ---- its offsets in one topic ---- */
+
+const struct option group_delete_offsets_options[] = {
+    { .name = "partition",
+      .letter = 'p',
+      .kind = OPTION_NUMBER,
+      .value = "N",
+      .min = 0,
+      .max = LIMIT_PARTITIONS_PER_TOPIC,
+      .help = "only this partition; not for a share group. Default: all partitions" },
+    CONFIRM_OPTION,
+    BROKERS_OPTIONS,
+    { 0 },
+};
+
+static int16_t offsets_deleted_code(const void *response)
+{
+    const struct offset_delete_response *r = response;
+    if (r->error_code != 0) return r->error_code;
+    if (r->topics.n != 1) return KAFKA_INVALID_REQUEST;
+    for (uint32_t i = 0; i < r->topics.at[0].partitions.n; i++)
+        if (r->topics.at[0].partitions.at[i].error_code != 0)
+            return r->topics.at[0].partitions.at[i].error_code;
+    return 0;
+}
+
+static int delete_committed(struct cli *cli, struct brokers *b, const char *group,
+                            const struct offset_fetch_topic_result *t)
+{
+    struct offset_delete_topic topic = { .name = t->name };
+    struct offset_delete_request q = { slice_of_text(group), { .at = &topic, .n = 1 } };
+    struct offset_delete_response r;
+    bool fits = offset_delete_partition_array_init(&topic.partitions, &cli->arena, t->partitions.n);
+    ASSERT(fits);
+    for (uint32_t i = 0; i < t->partitions.n; i++)
+        topic.partitions.at[i].partition_index = t->partitions.at[i].partition_index;
+    struct group_question ask = { group, &offset_delete, &q, offsets_deleted_code };
+    return groups_ask(cli, b, &ask, &r, NULL);
+}
+
+static int16_t share_deleted_code(const void *response)
+{
+    const struct delete_share_group_offsets_response *r = response;
+    if (r->error_code != 0) return r->error_code;
+    return r->topics.n == 1 ? r->topics.at[0].error_code : KAFKA_INVALID_REQUEST;
+}
+
+static int delete_shared(struct cli *cli, struct brokers *b, const char *group, struct slice name)
+{
+    struct delete_share_group_offsets_topic topic = { .name = name };
+    struct delete_share_group_offsets_request q = { slice_of_text(group),
+                                                    { .at = &topic, .n = 1 } };
+    struct delete_share_group_offsets_response r;
+    struct group_question ask = { group, &delete_share_offsets, &q, share_deleted_code };
+    return groups_ask(cli, b, &ask, &r, NULL);
+}
+
+static void keep_partition(struct offset_fetch_topic_result *t, int32_t only)
+{
+    uint32_t n = 0;
+    for (uint32_t i = 0; i < t->partitions.n; i++)
+        if (t->partitions.at[i].partition_index == only)
+            t->partitions.at[n++] = t->partitions.at[i];
+    t->partitions.n = n;
+}
+
+int group_delete_offsets_run(struct cli *cli, const struct args *args)
+{
+    const char *group = args_positional(args, 0), *topic = args_positional(args, 1);
+    bool is_share, has_partition = args_has(args, "partition");
+    struct offset_fetch_topic_result_array all;
+    struct undo undo = { .cli = cli };
+    enum cli_exit exit;
+    struct brokers *b = cli_brokers(cli, &exit);
+    if (b == NULL) return exit;
+    int failed = group_positions_require(cli, b, group, &all, &is_share);
+    if (failed != CLI_DONE) return failed;
+    if (is_share && has_partition)
+        return cli_fail(
+            cli, CLI_USAGE,
+            "a share group's offsets are deleted for a whole topic; remove --partition");
+    struct offset_fetch_topic_result t = group_positions_in(all, topic);
+    if (has_partition) keep_partition(&t, (int32_t)args_number(args, "partition", 0));
+    uint32_t n = t.partitions.n;
+    if (n == 0)
+        return cli_fail(cli, CLI_NOT_FOUND, "%s %s has no offset in %stopic %s",
+                        group_kind(is_share), cli_name(cli, group),
+                        has_partition ? "this partition of " : "", topic);
+    const char *what =
+        arena_printf(&cli->arena, "%u offset%s of %s %s in topic %s", n, n == 1 ? "" : "s",
+                     group_kind(is_share), cli_name(cli, group), topic);
+    if (!confirm(cli, "Delete %s?", what)) return CLI_FAILED;
+    group_positions_note(&undo, group, is_share, &t);
+    failed = is_share ? delete_shared(cli, b, group, t.name) : delete_committed(cli, b, group, &t);
+    if (undo_finish(&undo, failed, "To restore the offsets:") != CLI_DONE) return failed;
+    return cli_done(cli,
+                    json_pack("{s:o, s:o, s:i}", "group", show_text(slice_of_text(group)), "topic",
+                              show_text(t.name), "partitions", (int)n),
+                    "%s deleted\n", what);
+}

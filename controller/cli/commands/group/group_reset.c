@@ -1,0 +1,334 @@
+/* A reset first finds the new offsets of all its topics, so that a mistake changes nothing. It then
+ * commits them topic by topic, and prints the commands that restore those it has changed. */
+#include "controller/cli/commands/group/group_reset.h"
+
+#include <stdlib.h>
+
+#include "common/base/assert.h"
+#include "controller/cli/client/confirm.h"
+#include "controller/cli/client/groups.h"
+#include "controller/cli/client/membership.h"
+#include "controller/cli/client/offsets.h"
+#include "controller/cli/client/share_groups.h"
+#include "controller/cli/client/topic_set.h"
+#include "controller/cli/commands/group/group_positions.h"
+#include "proto/gen/api.h"
+
+static const struct exchange offset_commit = EXCHANGE(API_OFFSET_COMMIT, 8, "offset_commit");
+
+struct reset {
+    struct cli *cli;
+    struct brokers *brokers;
+    const char *group;
+    struct start_at to;
+    bool is_share;
+    struct offset_fetch_topic_result_array positions;
+    struct topic_set topics;
+    struct topic_reset {
+        struct offset_commit_topic next;
+        struct offset_fetch_topic_result previous; /* of the same partitions */
+    } *plans;                                      /* one for each topic */
+    json_t *rows;
+};
+
+const struct option group_reset_options[] = {
+    { .name = "to",
+      .kind = OPTION_TEXT,
+      .value = "WHERE",
+      .help = "the new position: " START_AT_HELP },
+    { .name = "shift-by",
+      .kind = OPTION_NUMBER,
+      .value = "N",
+      .min = -INT64_MAX,
+      .max = INT64_MAX,
+      .help = "instead of --to, move each committed offset by N, but not beyond the partition's "
+              "start or end" },
+    { .name = "all-topics",
+      .kind = OPTION_FLAG,
+      .help = "instead of TOPIC, every topic in which the group has an offset" },
+    { .name = "partition",
+      .letter = 'p',
+      .kind = OPTION_NUMBER,
+      .value = "N",
+      .min = 0,
+      .max = LIMIT_PARTITIONS_PER_TOPIC,
+      .help = "reset only this partition. Default: all partitions" },
+    { .name = "dry-run",
+      .kind = OPTION_FLAG,
+      .help = "show the new offsets without committing them" },
+    { .name = "offsets",
+      .kind = OPTION_TEXT,
+      .value = "LIST",
+      .help = "exact offsets as PARTITION=OFFSET,..., instead of --to and --partition" },
+    { .name = "share",
+      .kind = OPTION_FLAG,
+      .help = "if the group does not exist, create it as a share group" },
+    CONFIRM_OPTION,
+    BROKERS_OPTIONS,
+    { 0 },
+};
+
+static const struct column reset_columns[] = {
+    { "TOPIC", "topic", COLUMN_TEXT },
+    { "PARTITION", "partition", COLUMN_NUMBER },
+    { "OFFSET", "offset", COLUMN_NUMBER },
+    { "END", "end", COLUMN_NUMBER },
+    { "BEFORE", "previous_offset", COLUMN_NUMBER },
+    { 0 },
+};
+
+/* Without a generation, as an admin: refused while the consumer group has members. */
+static int commit(struct cli *cli, struct brokers *b, const char *group,
+                  struct offset_commit_topic *topic)
+{
+    struct offset_commit_request q;
+    struct offset_commit_response r;
+    offset_commit_request_init(&q);
+    q.group_id = slice_of_text(group);
+    q.topics = (struct offset_commit_topic_array){ .at = topic, .n = 1 };
+    struct group_question ask = { group, &offset_commit, &q, membership_commit_code };
+    return groups_ask(cli, b, &ask, &r, NULL);
+}
+
+static void add_offset(struct offset_commit_topic *topic, json_t *rows, int32_t partition,
+                       int64_t offset, int64_t end)
+{
+    struct offset_commit_partition *p = &topic->partitions.at[topic->partitions.n++];
+    p->partition_index = partition;
+    p->committed_offset = offset;
+    json_array_append_new(rows, json_pack("{s:o, s:i, s:I, s:I}", "topic", show_text(topic->name),
+                                          "partition", partition, "offset", (json_int_t)offset,
+                                          "end", (json_int_t)end));
+}
+
+static void reserve_offsets(struct cli *cli, struct offset_commit_topic *topic, uint32_t n)
+{
+    bool fits = offset_commit_partition_array_init(&topic->partitions, &cli->arena, n);
+    ASSERT(fits);
+    topic->partitions.n = 0;
+}
+
+static int find_offsets(struct offsets *o, const struct start_at *to,
+                        struct offset_commit_topic *topic, json_t *rows)
+{
+    uint32_t n = o->place.partitions_n;
+    reserve_offsets(o->cli, topic, n);
+    for (int32_t i = 0; i < (int32_t)n; i++) {
+        int64_t offset = 0, end = 0;
+        if (o->only >= 0 && i != o->only) continue;
+        int failed = offsets_begin_at(o, i, to, &offset, &end);
+        if (failed != CLI_DONE) return failed;
+        add_offset(topic, rows, i, offset, end);
+    }
+    return CLI_DONE;
+}
+
+static int find_shifted_offsets(struct offsets *o, struct offset_fetch_topic_result from,
+                                struct offset_commit_topic *topic, json_t *rows)
+{
+    int64_t shift = args_number(o->cli->args, "shift-by", 0);
+    reserve_offsets(o->cli, topic, from.partitions.n);
+    for (uint32_t i = 0; i < from.partitions.n; i++) {
+        int32_t partition = from.partitions.at[i].partition_index;
+        int64_t committed = from.partitions.at[i].committed_offset, start = 0, end = 0;
+        if (committed < 0 || (o->only >= 0 && partition != o->only)) continue;
+        int failed = offsets_find(o, partition, TIMESTAMP_EARLIEST, &start);
+        if (failed == CLI_DONE) failed = offsets_find(o, partition, TIMESTAMP_LATEST, &end);
+        if (failed != CLI_DONE) return failed;
+        int64_t offset = shift > end - committed ? end : committed + shift;
+        add_offset(topic, rows, partition, offset < start ? start : offset, end);
+    }
+    if (topic->partitions.n > 0) return CLI_DONE;
+    return cli_fail(o->cli, CLI_NOT_FOUND,
+                    "the group has no offset to shift in %stopic %s; use --to",
+                    o->only >= 0 ? "this partition of " : "", o->topic);
+}
+
+static bool parse_listed_offset(struct slice item, int32_t *partition, int64_t *offset)
+{
+    char text[32], *end;
+    if (!slice_to_text(item, text, sizeof text) || text[strspn(text, "0123456789=")] != '\0')
+        return false;
+    long long number = strtoll(text, &end, 10);
+    if (end == text || *end != '=' || number > INT32_MAX) return false;
+    const char *digits = end + 1;
+    *partition = (int32_t)number;
+    *offset = strtoll(digits, &end, 10);
+    return end != digits && *end == '\0' && *offset < INT64_MAX;
+}
+
+/* The offsets are not checked against the log, so that any earlier commit can be restored. */
+static int find_listed_offsets(struct offsets *o, struct offset_commit_topic *topic, json_t *rows)
+{
+    struct slice list = slice_of_text(args_text(o->cli->args, "offsets", NULL)), item;
+    reserve_offsets(o->cli, topic, (uint32_t)list.n / 2 + 1);
+    while (config_list_next(&list, &item)) {
+        int32_t partition;
+        int64_t offset, end = 0;
+        if (!parse_listed_offset(item, &partition, &offset))
+            return cli_fail(o->cli, CLI_USAGE,
+                            "invalid --offsets '%.*s': expected PARTITION=OFFSET", (int)item.n,
+                            (const char *)item.at);
+        if ((uint32_t)partition >= o->place.partitions_n)
+            return cli_fail(o->cli, CLI_NOT_FOUND, "topic %s has no partition %d", o->topic,
+                            partition);
+        int failed = offsets_find(o, partition, TIMESTAMP_LATEST, &end);
+        if (failed != CLI_DONE) return failed;
+        add_offset(topic, rows, partition, offset, end);
+    }
+    return topic->partitions.n > 0 ? CLI_DONE : cli_fail(o->cli, CLI_USAGE, "--offsets is empty");
+}
+
+/* Gives each row its previous offset, and returns those of the partitions that have a row. */
+static struct offset_fetch_topic_result add_previous(struct offset_fetch_topic_result t,
+                                                     json_t *rows)
+{
+    uint32_t kept = 0;
+    size_t r;
+    json_t *row;
+    json_array_foreach(rows, r, row)
+    {
+        json_int_t partition = json_integer_value(json_object_get(row, "partition"));
+        uint32_t i = kept;
+        while (i < t.partitions.n && t.partitions.at[i].partition_index != partition) i++;
+        json_object_set_new(row, "previous_offset",
+                            show_id(i < t.partitions.n ? t.partitions.at[i].committed_offset : -1));
+        if (i == t.partitions.n) continue;
+        struct offset_fetch_partition_result found = t.partitions.at[i];
+        t.partitions.at[i] = t.partitions.at[kept];
+        t.partitions.at[kept++] = found;
+    }
+    t.partitions.n = kept;
+    return t;
+}
+
+static int plan_topic(struct reset *r, const char *name, struct topic_reset *plan)
+{
+    const struct args *args = r->cli->args;
+    struct offset_fetch_topic_result positions = group_positions_in(r->positions, name);
+    struct offsets o;
+    json_t *rows = json_array();
+    offset_commit_topic_init(&plan->next);
+    plan->next.name = slice_of_text(name);
+    int failed =
+        offsets_open(&o, r->cli, r->brokers, name, (int32_t)args_number(args, "partition", -1));
+    if (failed == CLI_DONE && o.only >= (int32_t)o.place.partitions_n)
+        failed = cli_fail(r->cli, CLI_NOT_FOUND,
+                          "no such partition: topic %s has %u partitions, numbered 0 to %u", name,
+                          o.place.partitions_n, o.place.partitions_n - 1);
+    if (failed == CLI_DONE)
+        failed = args_has(args, "offsets") ? find_listed_offsets(&o, &plan->next, rows)
+                 : args_has(args, "shift-by")
+                     ? find_shifted_offsets(&o, positions, &plan->next, rows)
+                     : find_offsets(&o, &r->to, &plan->next, rows);
+    offsets_close(&o);
+    plan->previous = add_previous(positions, rows);
+    json_array_extend(r->rows, rows);
+    json_decref(rows);
+    return failed;
+}
+
+static int by_name(const void *left, const void *right)
+{
+    return strcmp(*(const char *const *)left, *(const char *const *)right);
+}
+
+static void choose_topics(struct reset *r)
+{
+    const struct args *args = r->cli->args;
+    struct topic_set *set = &r->topics;
+    set->names = arena_array(&r->cli->arena, r->positions.n + args->positionals_n, sizeof(char *));
+    ASSERT(set->names != NULL);
+    for (size_t i = 1; i < args->positionals_n; i++)
+        if (!topic_set_has(set, slice_of_text(args->positionals[i])))
+            set->names[set->n++] = args->positionals[i];
+    if (!args_has(args, "all-topics")) return;
+    for (uint32_t i = 0; i < r->positions.n; i++)
+        set->names[set->n++] = arena_text(&r->cli->arena, r->positions.at[i].name);
+    qsort(set->names, set->n, sizeof *set->names, by_name);
+}
+
+static int plan_all(struct reset *r)
+{
+    struct cli *cli = r->cli;
+    int failed =
+        args_has(cli->args, "all-topics") || args_has(cli->args, "shift-by")
+            ? group_positions_require(cli, r->brokers, r->group, &r->positions, &r->is_share)
+            : group_positions(cli, r->brokers, r->group, &r->positions, &r->is_share);
+    if (failed != CLI_DONE) return failed;
+    r->is_share |= args_has(cli->args, "share");
+    choose_topics(r);
+    r->plans = arena_array(&cli->arena, r->topics.n, sizeof *r->plans);
+    ASSERT(r->plans != NULL);
+    for (size_t i = 0; failed == CLI_DONE && i < r->topics.n; i++)
+        failed = plan_topic(r, r->topics.names[i], &r->plans[i]);
+    return failed;
+}
+
+static bool is_confirmed(const struct reset *r)
+{
+    const struct args *args = r->cli->args;
+    const char *to = args_text(args, "offsets", args_text(args, "to", "the beginning"));
+    size_t n = json_array_size(r->rows);
+    return confirm(r->cli, "Reset %zu offset%s of %s %s in %s %s %s?", n, n == 1 ? "" : "s",
+                   group_kind(r->is_share), r->group, topic_set_text(r->cli, &r->topics),
+                   args_has(args, "shift-by") ? "by" : "to", args_text(args, "shift-by", to));
+}
+
+static int commit_all(struct reset *r)
+{
+    struct undo undo = { .cli = r->cli };
+    int failed = CLI_DONE;
+    size_t done = 0;
+    while (failed == CLI_DONE && done < r->topics.n) {
+        struct topic_reset *t = &r->plans[done];
+        failed = r->is_share ? share_groups_reset(r->cli, r->brokers, r->group, &t->next)
+                             : commit(r->cli, r->brokers, r->group, &t->next);
+        if (failed == CLI_DONE || failed == CLI_TIMED_OUT)
+            group_positions_note(&undo, r->group, r->is_share, &t->previous);
+        done += failed == CLI_DONE;
+    }
+    if (failed != CLI_DONE && done > 0)
+        cli_warn(r->cli, "the reset stopped at topic %s, after it had changed %s",
+                 r->topics.names[done],
+                 topic_set_text(r->cli, &(struct topic_set){ r->topics.names, done }));
+    undo_finish(&undo, CLI_DONE, "To restore the previous offsets:");
+    return failed;
+}
+
+static const char *usage_mistake(const struct args *args)
+{
+    bool is_listed = args_has(args, "offsets"), is_all = args_has(args, "all-topics");
+    if (is_all == (args->positionals_n > 1))
+        return is_all ? "give either TOPIC or --all-topics, not both"
+                      : "missing argument: expected GROUP TOPIC, or GROUP --all-topics";
+    if (is_listed && (args_has(args, "to") || args_has(args, "partition")))
+        return "--offsets cannot be combined with --to or --partition";
+    if (args_has(args, "shift-by") && (is_listed || args_has(args, "to")))
+        return "--shift-by cannot be combined with --to or --offsets";
+    if (args->positionals_n == 2) return NULL;
+    if (is_listed || args_has(args, "partition")) return "--offsets and --partition need one TOPIC";
+    return args_has(args, "to") || args_has(args, "shift-by")
+               ? NULL
+               : "missing position: add --to WHERE or --shift-by N";
+}
+
+int group_reset_run(struct cli *cli, const struct args *args)
+{
+    struct reset r = { .cli = cli, .group = args_positional(args, 0) };
+    const char *mistake = usage_mistake(args);
+    enum cli_exit exit;
+    if (mistake != NULL) return cli_fail(cli, CLI_USAGE, "%s", mistake);
+    if (offsets_option(cli, "to", &r.to) != CLI_DONE) return CLI_USAGE;
+    r.brokers = cli_brokers(cli, &exit);
+    if (r.brokers == NULL) return exit;
+    r.rows = json_array();
+    int failed = plan_all(&r);
+    if (failed == CLI_DONE && args_has(args, "dry-run"))
+        cli_warn(cli, "dry run: no offsets were changed");
+    else if (failed == CLI_DONE)
+        failed = is_confirmed(&r) ? commit_all(&r) : CLI_FAILED;
+    if (failed == CLI_DONE) return cli_show(cli, r.rows, reset_columns);
+    json_decref(r.rows);
+    return failed;
+}
