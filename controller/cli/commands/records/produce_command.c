@@ -12,6 +12,7 @@
 #include <stdlib.h>
 
 #include "common/base/assert.h"
+#include "common/compress/recompress.h"
 #include "common/config/text.h"
 #include "common/config/unix_time.h"
 #include "controller/cli/client/brokers.h"
@@ -62,6 +63,8 @@ struct producing {
     const char *topic;
     struct record_input input;
     struct arena step_arena; /* what the records of one step need besides their lines */
+    struct slice fixed_key;  /* null without --fixed-key */
+    enum decompress_codec codec;
     bool is_raw, needs_staging_topic;
     uint64_t lines_count, keyless_count; /* read so far; those that lack the separator */
     uint64_t in_seconds_count;           /* lines whose timestamp looks like seconds */
@@ -119,10 +122,11 @@ static int find_producer_id(struct producing *p)
         int16_t code = ask_producer_id(p, &err);
         if (code == 0) return CLI_DONE;
         if (code == KAFKA_CLUSTER_AUTHORIZATION_FAILED)
-            return cli_fail(p->cli, CLI_FAILED,
-                            "%s: no ACL allows this user to write to any topic "
-                            "(CLUSTER_AUTHORIZATION_FAILED)",
-                            p->topic);
+            return cli_fail(
+                p->cli, CLI_FAILED,
+                "%s: no ACL allows this user to write to any topic, or an ACL denies it "
+                "(CLUSTER_AUTHORIZATION_FAILED)",
+                p->topic);
         if (loop_now_ms(&p->cli->loop) > until_ms)
             return cli_fail(p->cli, CLI_TIMED_OUT,
                             "cannot get a producer id within %g s; last error: %s",
@@ -227,6 +231,29 @@ static uint32_t batch_records(const struct producing *p, const struct record *re
     return n;
 }
 
+/* Records that the codec does not shrink stay uncompressed, so compression never makes a batch
+ * exceed a limit. */
+static struct buf *compress_batch(struct buf *take_batch, enum decompress_codec codec)
+{
+    struct record_batch plain;
+    struct recompressed packed;
+    enum status s = record_batch_view(buf_slice(take_batch), &plain);
+    if (s == STATUS_OK) s = recompress(codec, plain.records, SLICE_NULL, &packed);
+    if (s != STATUS_OK) return take_batch;
+    struct buf *batch = take_batch;
+    if (packed.bytes.n < plain.records.n) {
+        struct record_batch_rest rest = { .encoded = packed.bytes,
+                                          .n = (uint32_t)plain.count,
+                                          .attributes = (uint16_t)(plain.attributes | codec),
+                                          .base_timestamp_ms = plain.base_timestamp_ms,
+                                          .max_timestamp_ms = plain.max_timestamp_ms };
+        batch = record_batch_with_records(&plain, &rest);
+        buf_unref(take_batch);
+    }
+    recompressed_close(&packed);
+    return batch;
+}
+
 static int flush(struct producing *p, int32_t partition)
 {
     struct lane *lane = &p->lanes[partition];
@@ -236,6 +263,7 @@ static int flush(struct producing *p, int32_t partition)
                                                 .base_sequence = lane->sequence };
         uint32_t n = batch_records(p, lane->records + at, lane->n - at);
         struct buf *batch = record_batch_new(NULL, lane->records + at, n, options);
+        if (p->codec != DECOMPRESS_NONE) batch = compress_batch(batch, p->codec);
         struct piece piece = { .buf = batch, .slice = buf_slice(batch) };
         int result = send_batch(p, partition, piece, n);
         if (result == TOO_LARGE)
@@ -266,6 +294,7 @@ static bool sort_line(struct producing *p, struct slice line, int64_t now_ms, st
     int32_t partition = p->partition;
     enum status s = record_input_parse(&p->input, line, &p->step_arena, &record, &partition, err);
     if (s != STATUS_OK) return s == STATUS_NOT_FOUND;
+    if (slice_is_null(record.key)) record.key = p->fixed_key;
     if (!slice_is_null(p->input.separator) && slice_is_null(record.key) && p->keyless_count++ == 0)
         cli_warn(p->cli,
                  "line %" PRIu64
@@ -438,10 +467,23 @@ int produce_records(struct cli *cli, const char *topic, const struct record *rec
     return result;
 }
 
+static enum decompress_codec codec_option(const struct args *args)
+{
+    static const char *const names[] = { [DECOMPRESS_GZIP] = "gzip",
+                                         [DECOMPRESS_SNAPPY] = "snappy",
+                                         [DECOMPRESS_LZ4] = "lz4",
+                                         [DECOMPRESS_ZSTD] = "zstd" };
+    for (enum decompress_codec codec = DECOMPRESS_GZIP; codec <= DECOMPRESS_ZSTD; codec++)
+        if (strcmp(args_text(args, "compression", "none"), names[codec]) == 0) return codec;
+    return DECOMPRESS_NONE;
+}
+
 int produce_command_run(struct cli *cli, const struct args *args)
 {
     struct producing p = { .cli = cli,
                            .topic = args_positional(args, 0),
+                           .fixed_key = slice_of_text(args_text(args, "fixed-key", NULL)),
+                           .codec = codec_option(args),
                            .is_raw = args_has(args, "raw"),
                            .needs_staging_topic = staged_options_are_given(args),
                            .partition = (int32_t)args_number(args, "partition", -1),

@@ -42,6 +42,15 @@ static const struct option produce_options[] = {
       .help = "split each line into key and value at the first SEPARATOR, which may contain the "
               "escapes \\t, \\r, \\0, \\\\ and \\xNN. A line without it gets no key and causes "
               "a warning" },
+    { .name = "fixed-key",
+      .kind = OPTION_TEXT,
+      .value = "KEY",
+      .help = "the key of every record that has none of its own" },
+    { .name = "compression",
+      .kind = OPTION_CHOICE,
+      .value = "CODEC",
+      .choices = "none|gzip|snappy|lz4|zstd",
+      .help = "compress batches with gzip, snappy, lz4 or zstd. Default: none" },
     { .name = "header",
       .letter = 'H',
       .kind = OPTION_TEXT,
