@@ -20,6 +20,7 @@
 #include "controller/cli/client/order.h"
 #include "controller/cli/commands/topic/topic_config.h"
 #include "controller/cli/format/group_view.h"
+#include "controller/cli/format/habits.h"
 #include "controller/cli/format/help.h"
 #include "controller/cli/format/record_view.h"
 #include "controller/cli/format/start_at.h"
@@ -152,10 +153,16 @@ static void command_line(uint8_t more, struct slice bytes)
         argv[argc] = strdup(line + at);
     for (int i = 0; i < 2 * more; i++) argv[argc + i] = argv[argc - 1];
     arguments_parse(argc + 2 * more, argv, &server, &err);
-    if (args_parse(command_groups, argc + 2 * more, argv, &tool, &err) == STATUS_OK) {
+    struct arena arena;
+    arena_init(&arena, SIZE_MAX / 2);
+    struct line_words words =
+        habits_translate(command_groups, (struct line_words){ argv, argc + 2 * more }, &arena)
+            .words;
+    if (args_parse(command_groups, words.n, words.at, &tool, &err) == STATUS_OK) {
         ASSERT(tool.action != ARGS_RUN || tool.command != NULL);
         if (tool.action == ARGS_HELP) free(help_text(command_groups, tool.group, tool.command));
     }
+    arena_close(&arena);
     while (argc > 0) free(argv[--argc]);
     free(argv);
     free(line);

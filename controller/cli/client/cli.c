@@ -18,6 +18,7 @@
 #include "controller/cli/client/gateway.h"
 #include "controller/cli/client/profiles.h"
 #include "controller/cli/format/escape.h"
+#include "controller/cli/format/habits.h"
 #include "controller/cli/format/help.h"
 
 enum { TIMEOUT_MS = 30000, PATIENCE_MS = 1000 };
@@ -277,12 +278,17 @@ int cli_run_line(const struct cli_opts *opts, const struct command_group *groups
     struct args args;
     struct err err;
     struct cli cli;
-    enum status parsed = args_parse(groups, argc, argv, &args, &err);
+    struct arena words;
+    arena_init(&words, SIZE_MAX / 2); /* the kernel limits the command line */
+    struct translation t =
+        habits_translate(groups, (struct line_words){ (char **)argv, argc }, &words);
+    enum status parsed = args_parse(groups, t.words.n, t.words.at, &args, &err);
     int result = CLI_USAGE;
     begin(&cli, opts, &args);
-    if (parsed != STATUS_OK) {
-        cli_fail(&cli, CLI_USAGE, "%s", err.text);
+    if (t.error != NULL || parsed != STATUS_OK) {
+        cli_fail(&cli, CLI_USAGE, "%s", t.error != NULL ? t.error : err.text);
     } else {
+        if (t.warning != NULL) cli_warn(&cli, "%s", t.warning);
         switch (args.action) {
         case ARGS_RUN:
             result = profiles_select(&cli);
@@ -299,5 +305,6 @@ int cli_run_line(const struct cli_opts *opts, const struct command_group *groups
     }
     cli_progress(&cli, NULL);
     end(&cli);
+    arena_close(&words);
     return result;
 }

@@ -1,6 +1,5 @@
 #include "controller/cli/client/undo.h"
 
-#include <ctype.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -8,21 +7,9 @@
 #include "controller/cli/client/profiles.h"
 #include "controller/cli/format/escape.h"
 
-static bool needs_quotes(struct slice word)
-{
-    for (size_t i = 0; i < word.n; i++)
-        if (word.at[i] == '\0' || (!isalnum(word.at[i]) && strchr("_-.,:=/@", word.at[i]) == NULL))
-            return true;
-    return word.n == 0;
-}
-
 static void add_quoted(struct undo *u, struct slice word)
 {
-    if (!needs_quotes(word)) {
-        config_text_add(&u->text, " %.*s", (int)word.n, (const char *)word.at);
-        return;
-    }
-    char *quoted = escape_quote(word);
+    char *quoted = escape_shell_word(word);
     config_text_add(&u->text, " %s", quoted);
     free(quoted);
 }

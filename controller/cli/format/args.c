@@ -10,7 +10,6 @@
 #include "common/base/assert.h"
 #include "common/base/slice.h"
 #include "common/config/quantity.h"
-#include "controller/cli/format/aliases.h"
 
 enum { ARGUMENT_BYTES_MAX = INT16_MAX }; /* the longest string of the Kafka protocol */
 
@@ -19,7 +18,6 @@ struct parsing {
     struct err *err;
     int argc, at;
     char *const *argv;
-    struct alias_option implied; /* by the command's alias, unless the option is given */
 };
 
 __attribute__((format(printf, 2, 3))) static bool refuse(struct parsing *p, const char *format, ...)
@@ -107,33 +105,6 @@ static bool take_value(struct parsing *p, const struct option *o, const char *te
 
 /* ---- options ---- */
 
-static const struct option *option_in(const struct option *table, const char *name, size_t n,
-                                      char letter)
-{
-    for (const struct option *o = table; o != NULL && o->name != NULL; o++) {
-        if (letter != '\0' ? o->letter == letter
-                           : strlen(o->name) == n && strncmp(o->name, name, n) == 0)
-            return o;
-    }
-    return NULL;
-}
-
-static const struct option *option_find(const struct args *a, const char *name, size_t n,
-                                        char letter)
-{
-    const struct option *o =
-        option_in(a->command != NULL ? a->command->options : NULL, name, n, letter);
-    return o != NULL ? o : option_in(common_options, name, n, letter);
-}
-
-static const struct option *synonym_find(const struct args *a, struct slice name)
-{
-    for (const struct option_synonym *s = option_synonyms; s->name != NULL; s++)
-        if (slice_equal_text(name, s->name))
-            return option_find(a, s->option, strlen(s->option), '\0');
-    return NULL;
-}
-
 static bool unknown_option(struct parsing *p, const char *word, size_t n, bool is_long)
 {
     char name[64];
@@ -143,41 +114,14 @@ static bool unknown_option(struct parsing *p, const char *word, size_t n, bool i
                         : refuse(p, "unknown option %.*s", (int)n, word);
 }
 
-static bool take_word(struct parsing *p, const char *word);
-
-/* Kafka's tools name the topic and the group with options, where they are arguments here. */
-static bool is_next_argument(const struct args *a, struct slice name)
-{
-    const char *form = a->command != NULL ? a->command->positionals : NULL;
-    const char *wanted = slice_equal_text(name, "topic")   ? "TOPIC"
-                         : slice_equal_text(name, "group") ? "GROUP"
-                                                           : NULL;
-    if (form == NULL || wanted == NULL) return false;
-    for (size_t i = 0; i < a->positionals_n && strchr(form, ' ') != NULL; i++)
-        form = strchr(form, ' ') + 1;
-    return strncmp(form + (form[0] == '['), wanted, strlen(wanted)) == 0;
-}
-
-static const struct option *option_of_alias(const struct args *a, const struct alias_option *alias)
-{
-    if (alias == NULL || alias->name == NULL) return NULL;
-    return option_find(a, alias->name, strlen(alias->name), '\0');
-}
-
 static bool take_option(struct parsing *p, const char *word)
 {
     bool is_long = word[1] == '-';
     const char *name = is_long ? word + 2 : word + 1;
     size_t n = is_long ? strcspn(name, "=") : 1;
     const char *value = name[n] == '\0' ? NULL : name + n + (is_long ? 1 : 0);
-    const struct option *o = option_find(p->args, name, n, is_long ? '\0' : name[0]);
-    if (o == NULL && is_long) o = synonym_find(p->args, slice_of(name, n));
-    const struct alias_option *alias = is_long ? alias_flag(slice_of(name, n)) : NULL;
-    if (o == NULL && value == NULL && option_of_alias(p->args, alias) != NULL)
-        return take_value(p, option_of_alias(p->args, alias), alias->value);
-    if (o == NULL && is_next_argument(p->args, slice_of(name, n)) &&
-        (value != NULL || p->at < p->argc))
-        return take_word(p, value != NULL ? value : p->argv[p->at++]);
+    const struct option *o = is_long ? option_find(p->args->command, slice_of(name, n))
+                                     : option_find_letter(p->args->command, name[0]);
     if (o == NULL) return unknown_option(p, word, (size_t)(name + n - word), is_long);
     if (o->kind == OPTION_FLAG)
         return value == NULL ? take_value(p, o, "") : refuse(p, "--%s takes no value", o->name);
@@ -216,10 +160,8 @@ static bool take_word(struct parsing *p, const char *word)
         return true;
     }
     if (a->group == NULL && (a->group = command_group_find(a->groups, word)) != NULL) return true;
-    if (a->group == NULL && (a->group = alias_group(a->groups, word)) != NULL) return true;
     const struct command_group *g = a->group != NULL ? a->group : command_group_of(a->groups, word);
     a->command = g != NULL ? command_find(g, word) : NULL;
-    if (a->command == NULL) a->command = alias_command(a->groups, a->group, word, &p->implied);
     return a->command != NULL || unknown_word(p, word);
 }
 
@@ -249,9 +191,7 @@ static bool check(struct parsing *p)
     if (a->positionals_n < min)
         return refuse(p, "missing argument: expected %s", a->command->positionals);
     if (a->positionals_n > max) return refuse(p, "unexpected argument '%s'", a->positionals[max]);
-    const struct option *implied = option_of_alias(a, &p->implied);
-    return implied == NULL || args_has(a, implied->name) ||
-           take_value(p, implied, p->implied.value);
+    return true;
 }
 
 enum status args_parse(const struct command_group *groups, int argc, char *const *argv,
@@ -279,7 +219,7 @@ enum status args_parse(const struct command_group *groups, int argc, char *const
 
 static const struct args_option *given_find(const struct args *a, const char *name, size_t skip)
 {
-    ASSERT(option_find(a, name, strlen(name), '\0') != NULL);
+    ASSERT(args_has_option(a, name));
     for (size_t i = 0; i < a->options_n; i++)
         if (strcmp(a->options[i].option->name, name) == 0 && skip-- == 0) return &a->options[i];
     return NULL;
@@ -287,7 +227,7 @@ static const struct args_option *given_find(const struct args *a, const char *na
 
 bool args_has_option(const struct args *a, const char *name)
 {
-    return option_find(a, name, strlen(name), '\0') != NULL;
+    return option_find(a->command, slice_of_text(name)) != NULL;
 }
 
 bool args_has(const struct args *a, const char *name)
@@ -299,7 +239,7 @@ void args_inherit(struct args *inner, const struct args *outer)
 {
     for (size_t i = 0; i < outer->options_n && inner->options_n < ARGS_OPTIONS_MAX; i++) {
         const char *name = outer->options[i].option->name;
-        if (option_find(inner, name, strlen(name), '\0') != NULL && !args_has(inner, name))
+        if (args_has_option(inner, name) && !args_has(inner, name))
             inner->options[inner->options_n++] = outer->options[i];
     }
 }

@@ -73,24 +73,28 @@ const struct option common_options[] = {
     { 0 },
 };
 
-const struct option_synonym option_synonyms[] = {
-    { "replication-factor", "replication" },
-    { "replicas", "replication" },
-    { "bootstrap-server", "bootstrap" },
-    { "bootstrap-servers", "bootstrap" },
-    { "broker-list", "bootstrap" },
-    { "brokers", "bootstrap" },
-    { "consumer.config", "command-config" },
-    { "producer.config", "command-config" },
-    { "context", "profile" },
-    { "format", "output" },
-    { "max-messages", "count" },
-    { "num", "count" },
-    { "offset", "from" },
-    { "topic-config", "config" },
-    { "no-confirm", "yes" },
-    { 0 },
-};
+static const struct option *option_in(const struct option *table, struct slice name, char letter)
+{
+    for (const struct option *o = table; o != NULL && o->name != NULL; o++)
+        if (letter != '\0' ? o->letter == letter : slice_equal_text(name, o->name)) return o;
+    return NULL;
+}
+
+static const struct option *option_of(const struct command *c, struct slice name, char letter)
+{
+    const struct option *o = option_in(c != NULL ? c->options : NULL, name, letter);
+    return o != NULL ? o : option_in(common_options, name, letter);
+}
+
+const struct option *option_find(const struct command *c, struct slice name)
+{
+    return option_of(c, name, '\0');
+}
+
+const struct option *option_find_letter(const struct command *c, char letter)
+{
+    return option_of(c, SLICE_NULL, letter);
+}
 
 const struct command_group *command_group_find(const struct command_group *groups, const char *name)
 {

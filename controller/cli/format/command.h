@@ -6,6 +6,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "common/base/slice.h"
+
 struct args;
 struct cli;
 
@@ -51,12 +53,9 @@ struct command_group {
 /* Options of every command. */
 extern const struct option common_options[];
 
-/* Another tool's name for an option. It applies to commands that have no option of that name. */
-struct option_synonym {
-    const char *name; /* NULL ends the table */
-    const char *option;
-};
-extern const struct option_synonym option_synonyms[];
+/* An option of the command, which may be NULL, or else of all commands. NULL if there is none. */
+const struct option *option_find(const struct command *c, struct slice name);
+const struct option *option_find_letter(const struct command *c, char letter);
 
 /* `groups` ends with a group without commands. These return NULL if nothing matches. */
 const struct command_group *command_group_find(const struct command_group *groups,

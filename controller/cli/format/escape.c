@@ -1,5 +1,6 @@
 #include "controller/cli/format/escape.h"
 
+#include <ctype.h>
 #include <wchar.h>
 
 #include "common/config/text.h"
@@ -80,6 +81,20 @@ char *escape_lines(struct slice text)
 char *escape_quote(struct slice name)
 {
     return escape(name, STYLE_QUOTED);
+}
+
+char *escape_shell_word(struct slice word)
+{
+    bool is_plain = word.n > 0;
+    for (size_t i = 0; is_plain && i < word.n; i++)
+        is_plain =
+            word.at[i] != '\0' && (isalnum(word.at[i]) || strchr("_-.,:=/@", word.at[i]) != NULL);
+    if (is_plain) return escape_line(word);
+    if (!escape_is_printable(word) || (word.n > 0 && memchr(word.at, '\'', word.n) != NULL))
+        return escape_quote(word);
+    struct config_text quoted = { 0 };
+    config_text_add(&quoted, "'%.*s'", (int)word.n, word.n > 0 ? (const char *)word.at : "");
+    return config_text_take(&quoted);
 }
 
 bool escape_looks_quoted(struct slice name)

@@ -18,6 +18,8 @@ char *escape_lines(struct slice text);
 
 /* For a name: the shell's $'a\x0ab' form, which can be pasted into a command line. */
 char *escape_quote(struct slice name);
+/* For a command that the user is to run: the word itself if a shell leaves it alone, else quoted. */
+char *escape_shell_word(struct slice word);
 /* Whether `name` could be mistaken for a result of escape_quote. */
 bool escape_looks_quoted(struct slice name);
 bool escape_is_printable(struct slice text);

@@ -54,17 +54,6 @@ static void add_row(struct config_text *t, const char *left, const char *words)
     free(lines);
 }
 
-static char *option_help(const struct option *o)
-{
-    struct config_text help = { 0 };
-    size_t count = 0;
-    config_text_add(&help, "%s", o->help);
-    for (const struct option_synonym *s = option_synonyms; s->name != NULL; s++)
-        if (strcmp(s->option, o->name) == 0)
-            config_text_add(&help, "%s--%s", count++ == 0 ? ". Also accepted: " : ", ", s->name);
-    return config_text_take(&help);
-}
-
 static bool has_letter(const struct option *table, char letter)
 {
     for (const struct option *o = table; o != NULL && o->name != NULL; o++)
@@ -83,9 +72,7 @@ static void add_options(struct config_text *t, const struct option *table,
         config_text_add(&left, "%s%s--%s%s%s", is_short ? letter : "", is_short ? ", " : "    ",
                         o->name, o->value != NULL ? " " : "", o->value != NULL ? o->value : "");
         char *text = config_text_take(&left);
-        char *help = option_help(o);
-        add_row(t, text, help);
-        free(help);
+        add_row(t, text, o->help);
         free(text);
     }
 }
@@ -157,12 +144,14 @@ static void help_of_all(struct config_text *t, const struct command_group *group
     }
     config_text_add(t, "\nglobal options:\n");
     add_options(t, common_options, NULL);
-    config_text_add(t,
-                    "\n"
-                    "%s\n"
-                    "%s\n"
-                    "Run flotilla COMMAND [SUBCOMMAND] --help for details.\n",
-                    first_steps, surroundings);
+    config_text_add(
+        t,
+        "\n"
+        "%s\n"
+        "%s\n"
+        "Run flotilla COMMAND [SUBCOMMAND] --help for details. The usual options of Kafka's "
+        "scripts, rpk\nand kcat work too, or fail with the equivalent command.\n",
+        first_steps, surroundings);
 }
 
 char *help_text(const struct command_group *groups, const struct command_group *g,

@@ -83,18 +83,6 @@ static void times_have_units(void **state)
         assert_int_equal(PARSE(&a, &err, "topic", "list", "--timeout", wrong[i]), STATUS_INVALID);
 }
 
-static void option_names_of_other_tools_are_accepted(void **state)
-{
-    struct args a;
-    struct err err;
-    assert_int_equal(PARSE(&a, &err, "topic", "create", "t", "--replication-factor", "3",
-                           "--format=json"),
-                     STATUS_OK);
-    assert_int_equal(args_number(&a, "replication", 0), 3);
-    assert_string_equal(args_text(&a, "output", ""), "json");
-    assert_int_equal(PARSE(&a, &err, "topic", "list", "--replicas", "3"), STATUS_INVALID);
-}
-
 static void help_is_of_what_was_named(void **state)
 {
     struct args a;
@@ -179,7 +167,6 @@ int main(void)
         cmocka_unit_test(options_may_stand_anywhere_and_in_every_form),
         cmocka_unit_test(a_value_may_begin_with_a_dash_and_two_dashes_end_the_options),
         cmocka_unit_test(times_have_units),
-        cmocka_unit_test(option_names_of_other_tools_are_accepted),
         cmocka_unit_test(help_is_of_what_was_named),
         cmocka_unit_test(what_is_not_understood_is_said_in_one_sentence),
         cmocka_unit_test(words_have_an_end),
