@@ -1,8 +1,8 @@
 # Completion of the flotilla command for fish.
 function __flotilla_candidates
     set -l words (commandline --current-process --tokenize --cut-at-cursor)
-    set -l typed (commandline --current-token)
-    set -l candidates ($words[1] complete -- $words[2..] "$typed" 2> /dev/null)
+    set -l typed (commandline --current-token --cut-at-cursor | string unescape)
+    set -l candidates ($words[1] complete -- $words[2..] "$typed" < /dev/null 2> /dev/null)
     if set -q candidates[1]
         printf '%s\n' $candidates
     else

@@ -35,8 +35,10 @@ def as_roff(help_text: str) -> str:
 
 
 def commands(cli: Path, *words: str) -> list[tuple[str, ...]]:
+    if words and "\nusage:" in output_of(cli, *words, "--help"):
+        return [words]  # completing its arguments would ask a cluster for names
     below = [line.split("\t")[0] for line in output_of(cli, "complete", "--", *words, "").splitlines()]
-    return [command for word in below for command in commands(cli, *words, word)] or [words]
+    return [command for word in below for command in commands(cli, *words, word)]
 
 
 def page(program: Path) -> str:

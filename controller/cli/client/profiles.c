@@ -199,6 +199,13 @@ static int select_file_addresses(struct cli *cli)
     return CLI_DONE;
 }
 
+int profiles_select_checked(struct cli *cli, bool (*may_read_files)(const struct cli *cli))
+{
+    int result = select_named(cli);
+    if (result == CLI_DONE && !may_read_files(cli)) return CLI_FAILED;
+    return result == CLI_DONE ? select_file_addresses(cli) : result;
+}
+
 int profiles_select(struct cli *cli)
 {
     if (is_local(cli->args)) return CLI_DONE;

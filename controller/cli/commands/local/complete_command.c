@@ -2,6 +2,7 @@
  * fish in configs/completion never list commands or options themselves. */
 #include <string.h>
 
+#include "controller/cli/commands/local/complete_names.h"
 #include "controller/cli/commands/local/local_commands.h"
 
 struct completion {
@@ -69,7 +70,9 @@ int complete_command_run(struct cli *cli, const struct args *args)
     const struct command_group *group = NULL;
     const struct command *command = NULL;
     const struct option *pending = NULL;
-    for (size_t i = 0; i + 1 < n; i++) {
+    bool is_foreign =
+        false; /* the command is unknown, or has the name that another tool gives it */
+    for (size_t i = 0; i + 1 < n && !is_foreign; i++) {
         const char *word = args->positionals[i];
         if (pending != NULL) {
             pending = NULL;
@@ -81,10 +84,12 @@ int complete_command_run(struct cli *cli, const struct args *args)
         } else if (command == NULL) {
             if (group == NULL) group = command_group_of(args->groups, word);
             command = group != NULL ? command_find(group, word) : NULL;
-            if (command == NULL) return CLI_DONE;
+            is_foreign = command == NULL;
         }
     }
 
+    if (c.typed[0] != '-') complete_names(cli);
+    if (is_foreign) return cli_flush(cli);
     if (pending != NULL) {
         if (pending->kind == OPTION_CHOICE) offer_choices(&c, pending->choices);
     } else if (c.typed[0] == '-') {

@@ -52,7 +52,9 @@ const struct command local_commands[] = {
       .summary = "List the completions of a command line, for shells",
       .help =
           "The last word is the one being completed. Each line of the output has a candidate, a\n"
-          "tab and a description. The completion scripts for bash, zsh and fish call this.\n",
+          "tab and a description. The completion scripts for bash, zsh and fish call this.\n"
+          "The names of topics and groups come from the cluster that the words or the environment\n"
+          "name, if it responds within a second.\n",
       .examples = "flotilla complete -- topic cr\n",
       .run = complete_command_run },
     { 0 },
