@@ -2,24 +2,38 @@
 
 #include "common/base/assert.h"
 #include "controller/cli/cli_main.h"
-#include "controller/cli/format/escape.h"
-#include "controller/cli/format/partitioner.h"
 #include "controller/console/views.h"
 
 enum { WORDS_MAX = 128 };
 
-/* Never list an option that names a file or an address. */
+#define ACL_OPTIONS                                                                                \
+    "topic group transactional-id cluster operation producer consumer host prefixed deny"
+#define QUOTA_OPTIONS "for-user default-user client-id default-client-id ip default-ip"
+
+/* Never list an option that names a file, or an address to connect to. An action that a user may be
+ * denied also gets a row in view_permissions.c. */
 static const struct console_action actions[] = {
     { "cluster", .view = view_cluster },
+    { "cluster/rebalance", .group = "cluster", .command = "rebalance", .options = "dry-run",
+      .is_change = true },
+    { "cluster/cancel", .group = "cluster", .command = "cancel", .is_change = true },
+    { "broker/settings", .group = "cluster", .command = "config", .options = "broker",
+      .rejects_arguments = true },
+    { "broker/decommission", .group = "broker", .command = "decommission", .options = "dry-run",
+      .is_change = true },
+    { "permissions", .view = view_permissions },
     { "stats", .view = view_stats },
     { "topic/list", .group = "topic", .command = "list" },
     { "topic/partitions", .view = view_partitions },
+    { "topic/groups", .view = view_topic_groups },
     { "topic/settings", .group = "topic", .command = "config" },
     { "topic/create", .group = "topic", .command = "create",
       .options = "partitions replication config", .is_change = true },
     { "topic/configure", .group = "topic", .command = "config", .options = "set unset",
       .is_change = true },
     { "topic/grow", .group = "topic", .command = "grow", .is_change = true },
+    { "topic/trim", .group = "topic", .command = "trim", .options = "to partition dry-run",
+      .is_change = true },
     { "topic/delete", .group = "topic", .command = "delete", .is_change = true },
     { "record/read", .view = view_records },
     { "record/produce", .view = view_produce, .is_change = true },
@@ -30,12 +44,14 @@ static const struct console_action actions[] = {
     { "group/delete", .group = "group", .command = "delete", .is_change = true },
     { "group/pending", .group = "group", .command = "pending", .options = "count" },
     { "dlq/list", .group = "dlq", .command = "list", .options = "count" },
-    { "dlq/replay", .group = "dlq", .command = "replay", .options = "topic partition offset",
-      .is_change = true },
+    { "dlq/replay", .group = "dlq", .command = "replay",
+      .options = "topic partition offset reason from until dry-run", .is_change = true },
     { "staged/list", .group = "staged", .command = "list", .options = "count" },
     { "staged/show", .group = "staged", .command = "show" },
     { "staged/cancel", .group = "staged", .command = "cancel", .is_change = true },
     { "staged/commit", .group = "staged", .command = "commit", .is_change = true },
+    { "transaction/list", .group = "transaction", .command = "list", .options = "open" },
+    { "transaction/describe", .group = "transaction", .command = "describe" },
     { "mirror/list", .group = "mirror", .command = "list" },
     { "mirror/status", .group = "mirror", .command = "status" },
     { "mirror/pause", .group = "mirror", .command = "pause", .is_change = true },
@@ -46,7 +62,18 @@ static const struct console_action actions[] = {
     { "mirror/failover", .group = "mirror", .command = "failover", .is_change = true },
     { "mirror/delete", .group = "mirror", .command = "delete", .is_change = true },
     { "user/list", .group = "user", .command = "list" },
+    { "user/create", .view = view_user_create, .is_change = true },
+    { "user/password", .view = view_user_password, .is_change = true },
+    { "user/delete", .group = "user", .command = "delete", .is_change = true },
     { "acl/list", .group = "acl", .command = "list" },
+    { "acl/add", .group = "acl", .command = "add", .options = ACL_OPTIONS, .is_change = true },
+    { "acl/delete", .group = "acl", .command = "delete", .options = ACL_OPTIONS,
+      .is_change = true },
+    { "quota/list", .group = "quota", .command = "list" },
+    { "quota/set", .group = "quota", .command = "set", .options = QUOTA_OPTIONS,
+      .is_change = true },
+    { "quota/delete", .group = "quota", .command = "delete", .options = QUOTA_OPTIONS,
+      .is_change = true },
 };
 
 const struct console_action *console_action_find(const char *name)
@@ -54,6 +81,11 @@ const struct console_action *console_action_find(const char *name)
     for (size_t i = 0; i < sizeof actions / sizeof *actions; i++)
         if (strcmp(actions[i].name, name) == 0) return &actions[i];
     return NULL;
+}
+
+const struct console_action *console_action_at(size_t i)
+{
+    return i < sizeof actions / sizeof *actions ? &actions[i] : NULL;
 }
 
 struct words {
@@ -84,15 +116,33 @@ static bool is_listed(const char *list, const char *name)
     return false;
 }
 
-static bool add_value(struct words *w, const char *name, const json_t *value)
+const struct option *console_action_option(const struct console_action *action, const char *name)
 {
+    if (!is_listed(action->options, name)) return NULL;
+    const struct command *command =
+        command_find(command_group_find(command_groups, action->group), action->command);
+    for (const struct option *o = command->options; o != NULL && o->name != NULL; o++)
+        if (strcmp(o->name, name) == 0) return o;
+    return NULL;
+}
+
+static bool add_value(struct words *w, const struct option *option, const json_t *value)
+{
+    const char *name = option->name;
     if (json_is_null(value) || json_is_false(value)) return true;
+    /* The option would take the "--" as its value, and the arguments would become options. */
+    if (json_is_true(value) && option->kind != OPTION_FLAG) {
+        err_set(w->err, "the option %s needs a value", name);
+        return false;
+    }
     if (json_is_true(value)) return add(w, arena_printf(w->arena, "--%s", name));
     if (json_is_integer(value))
         return add(w, arena_printf(w->arena, "--%s=%" JSON_INTEGER_FORMAT, name,
                                    json_integer_value(value)));
-    if (json_is_string(value))
-        return add(w, arena_printf(w->arena, "--%s=%s", name, json_string_value(value)));
+    if (json_is_string(value)) {
+        const char *text = view_unquoted(w->arena, json_string_value(value));
+        return add(w, text != NULL ? arena_printf(w->arena, "--%s=%s", name, text) : NULL);
+    }
     err_set(w->err, "the option %s must be a string, a whole number or a boolean", name);
     return false;
 }
@@ -103,27 +153,16 @@ static bool add_options(struct words *w, const struct console_action *action, js
     const json_t *value;
     json_object_foreach(options, name, value)
     {
-        if (!is_listed(action->options, name)) {
+        const struct option *option = console_action_option(action, name);
+        if (option == NULL) {
             err_set(w->err, "%s has no option '%s'", action->name, name);
             return false;
         }
-        if (!json_is_array(value) && !add_value(w, name, value)) return false;
+        if (!json_is_array(value) && !add_value(w, option, value)) return false;
         for (size_t i = 0; i < json_array_size(value); i++)
-            if (!add_value(w, name, json_array_get(value, i))) return false;
+            if (!add_value(w, option, json_array_get(value, i))) return false;
     }
     return true;
-}
-
-/* Reverses show_text, which writes a name that is not UTF-8 as $'a\xff'. */
-static const char *unquoted(struct arena *a, const char *shown)
-{
-    struct slice name = slice_of_text(shown);
-    if (!escape_looks_quoted(name)) return shown;
-    const char *inside = arena_text(a, slice_of(shown + 2, name.n - 3));
-    uint8_t *bytes = arena_alloc(a, name.n);
-    if (inside == NULL || bytes == NULL) return NULL;
-    size_t n = separator_unescape(inside, bytes);
-    return memchr(bytes, '\0', n) == NULL ? (const char *)bytes : shown;
 }
 
 static bool add_positionals(struct words *w, const json_t *positionals)
@@ -134,7 +173,7 @@ static bool add_positionals(struct words *w, const json_t *positionals)
             err_set(w->err, "the arguments must be strings");
             return false;
         }
-        if (!add(w, unquoted(w->arena, text))) return false;
+        if (!add(w, view_unquoted(w->arena, text))) return false;
     }
     return true;
 }
@@ -144,6 +183,10 @@ enum status console_action_args(const struct console_action *action, const json_
 {
     struct words w = { .arena = a, .err = err };
     bool is_view = action->view != NULL;
+    if (action->rejects_arguments && json_array_size(json_object_get(parameters, "args")) > 0) {
+        err_set(err, "%s takes no arguments", action->name);
+        return STATUS_INVALID;
+    }
     /* A view takes only the common options, for which any command will do. */
     add(&w, "flotilla");
     add(&w, is_view ? "group" : action->group);

@@ -11,11 +11,16 @@ struct console_action {
     const char *group, *command, *options;
     /* Or a view, which prints its result with view_print and returns an enum cli_exit. */
     int (*view)(struct cli *cli, const json_t *parameters);
-    bool is_change; /* it gets more time */
+    bool is_change;         /* it gets more time */
+    bool rejects_arguments; /* they would turn the command into another one */
 };
 
 /* NULL if there is none of that name. */
 const struct console_action *console_action_find(const char *name);
+/* For tests that check every action. NULL behind the last. */
+const struct console_action *console_action_at(size_t i);
+/* The command's option of that name, or NULL unless a page may set it. */
+const struct option *console_action_option(const struct console_action *action, const char *name);
 
 /* Turns {"args": ["orders"], "options": {"partitions": 3, "config": ["a=1", "b=2"]}} into the
  * arguments of the action's command, in the arena. A value never becomes an option, whatever it

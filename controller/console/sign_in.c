@@ -129,9 +129,11 @@ static json_t *session_tree(const struct sign_in *s, const struct principal *use
 {
     const char *method = s->uses_passwords ? "password" : "token";
     if (user == NULL) return json_pack("{s:s, s:n}", "sign_in", method, "user");
-    return json_pack("{s:s, s:o, s:i, s:s, s:s}", "sign_in", method, "user",
-                     show_text(principal_name(user)), "controller", s->controller->config->node_id,
-                     "version", FLOTILLA_VERSION, "commit", version_commit());
+    bool is_super_user = users_is_super_user((struct users){ s->controller, s->bridge }, user);
+    return json_pack("{s:s, s:o, s:b, s:i, s:s, s:s}", "sign_in", method, "user",
+                     show_text(principal_name(user)), "is_super_user", is_super_user, "controller",
+                     s->controller->config->node_id, "version", FLOTILLA_VERSION, "commit",
+                     version_commit());
 }
 
 /* With the mutex held. */

@@ -2,6 +2,7 @@
 
 #include "common/base/crc32c.h"
 #include "common/rpc/gate.h"
+#include "common/security/authorizer.h"
 #include "common/security/sasl_server.h"
 
 enum { FAILURE_DELAY_MS = 100 };
@@ -123,6 +124,20 @@ enum user_verdict users_admit(struct users users, const struct principal *user,
     return ask(users, &(struct question){ .call = { .start = start_admit },
                                           .user = *user,
                                           .password_stamp = password_stamp });
+}
+
+static void start_super_user(struct bridge_call *call)
+{
+    struct question *q = question_of(call);
+    const struct authorizer *authorizer = service_authorizer(q->controller->node.service);
+    q->verdict = authorizer_is_super_user(authorizer, &q->user) ? USER_ACCEPTED : USER_REJECTED;
+    bridge_finish(call);
+}
+
+bool users_is_super_user(struct users users, const struct principal *user)
+{
+    struct question q = { .call = { .start = start_super_user }, .user = *user };
+    return ask(users, &q) == USER_ACCEPTED;
 }
 
 static void start_audit(struct bridge_call *call)

@@ -25,6 +25,7 @@ enum user_verdict users_check_password(struct users users, const struct env_ip *
 /* Whether a user who signed in earlier still has that password and is not in deny_principals. */
 enum user_verdict users_admit(struct users users, const struct principal *user,
                               uint32_t password_stamp);
+bool users_is_super_user(struct users users, const struct principal *user);
 void users_audit_token(struct users users, const struct env_ip *ip, bool is_success);
 
 #endif

@@ -3,7 +3,9 @@
 #include "common/base/assert.h"
 #include "controller/cli/client/brokers.h"
 #include "controller/cli/format/partitioner.h"
+#include "controller/cli/format/record_view.h"
 #include "controller/console/views.h"
+#include "controller/decode/encode.h"
 #include "proto/gen/api.h"
 #include "proto/gen/produce.h"
 #include "proto/record.h"
@@ -17,11 +19,27 @@ static const struct exchange produce = {
     .response = "produce_response",
 };
 
-/* Anything but a string is null. */
-static struct slice bytes_of(const json_t *object, const char *key)
+/* Reads the field `name` of a record or a header: the bytes in `name_base64`, or else the text in
+ * `name`, in the format that `name_format` gives. Anything but a string is null. */
+static int read_field(struct cli *cli, const json_t *holder, const char *name, const char *what,
+                      struct slice *out)
 {
-    const json_t *value = json_object_get(object, key);
-    return json_is_string(value) ? show_string(value) : SLICE_NULL;
+    struct arena *a = &cli->arena;
+    const json_t *text = json_object_get(holder, name);
+    const json_t *base64 = json_object_get(holder, arena_printf(a, "%s_base64", name));
+    const char *format_name =
+        json_string_value(json_object_get(holder, arena_printf(a, "%s_format", name)));
+    enum data_format format = FORMAT_TEXT;
+    struct err err;
+    if (json_is_string(base64))
+        return base64_bytes(show_string(base64), a, out)
+                   ? CLI_DONE
+                   : cli_fail(cli, CLI_USAGE, "%s is not valid base64", what);
+    if (format_name != NULL && !data_format_parse(format_name, &format))
+        return cli_fail(cli, CLI_USAGE, "%s has the unknown format '%s'", what, format_name);
+    if (!encode_typed(format, json_is_string(text) ? show_string(text) : SLICE_NULL, a, out, &err))
+        return cli_fail(cli, CLI_USAGE, "cannot encode %s: %s", what, err.text);
+    return CLI_DONE;
 }
 
 static void write_field(struct writer *w, struct slice bytes)
@@ -30,32 +48,49 @@ static void write_field(struct writer *w, struct slice bytes)
     write_raw(w, bytes);
 }
 
-static struct buf *batch_of(const json_t *parameters, int64_t timestamp_ms)
+static int read_headers(struct cli *cli, const json_t *headers, struct record *out)
 {
-    const json_t *headers = json_object_get(parameters, "headers");
-    struct record record = { .timestamp_ms = timestamp_ms,
-                             .key = bytes_of(parameters, "key"),
-                             .value = bytes_of(parameters, "value"),
-                             .headers_n = (uint32_t)json_array_size(headers) };
+    struct writer w;
+    int failed = CLI_DONE;
+    writer_init(&w, NULL);
+    out->headers_n = (uint32_t)json_array_size(headers);
+    for (uint32_t i = 0; failed == CLI_DONE && i < out->headers_n; i++) {
+        const json_t *header = json_array_get(headers, i);
+        const char *what = arena_printf(&cli->arena, "header %u", i + 1);
+        struct slice key = SLICE_NULL, value = SLICE_NULL;
+        failed = read_field(cli, header, "key", what, &key);
+        if (failed == CLI_DONE) failed = read_field(cli, header, "value", what, &value);
+        write_field(&w, slice_is_null(key) ? slice_of_text("") : key);
+        write_field(&w, value);
+    }
+    struct buf *encoded = writer_finish_buf(&w);
+    ASSERT(encoded != NULL);
+    out->headers = arena_slice(&cli->arena, buf_slice(encoded));
+    buf_unref(encoded);
+    return failed;
+}
+
+static int read_record(struct cli *cli, const json_t *parameters, struct record *out)
+{
+    *out = (struct record){ .timestamp_ms = env_wall_ms(cli->loop.env) };
+    int failed = read_field(cli, parameters, "key", "the key", &out->key);
+    if (failed == CLI_DONE) failed = read_field(cli, parameters, "value", "the value", &out->value);
+    if (failed == CLI_DONE) failed = read_headers(cli, json_object_get(parameters, "headers"), out);
+    return failed;
+}
+
+static struct buf *batch_of(const struct record *record)
+{
+    int64_t timestamp_ms = record->timestamp_ms;
+    struct record_batch origin = { .base_offset = 0 };
     struct writer w;
     writer_init(&w, NULL);
-    for (uint32_t i = 0; i < record.headers_n; i++) {
-        struct slice key = bytes_of(json_array_get(headers, i), "key");
-        write_field(&w, slice_is_null(key) ? slice_of_text("") : key);
-        write_field(&w, bytes_of(json_array_get(headers, i), "value"));
-    }
-    struct buf *encoded_headers = writer_finish_buf(&w);
-    ASSERT(encoded_headers != NULL);
-    record.headers = buf_slice(encoded_headers);
-    struct record_batch origin = { .base_offset = 0 };
-    writer_init(&w, NULL);
-    bool is_written = record_write(&w, &record, &origin, timestamp_ms);
+    bool is_written = record_write(&w, record, &origin, timestamp_ms);
     struct buf *encoded = writer_finish_buf(&w);
     ASSERT(is_written && encoded != NULL);
     struct buf *batch = record_batch_around(NULL, buf_slice(encoded), 1, timestamp_ms, timestamp_ms,
                                             RECORD_BATCH_PLAIN);
     buf_unref(encoded);
-    buf_unref(encoded_headers);
     return batch;
 }
 
@@ -101,8 +136,9 @@ int view_produce(struct cli *cli, const json_t *parameters)
 {
     enum cli_exit exit;
     struct topic_place place;
+    struct record record;
     const char *topic = view_topic(cli, parameters);
-    if (topic == NULL) return CLI_USAGE;
+    if (topic == NULL || read_record(cli, parameters, &record) != CLI_DONE) return CLI_USAGE;
     struct brokers *b = cli_brokers(cli, &exit);
     if (b == NULL) return exit;
     int32_t partition =
@@ -112,9 +148,8 @@ int view_produce(struct cli *cli, const json_t *parameters)
     if (failed == CLI_DONE)
         failed = view_check_partition(cli, topic, partition, place.partitions_n);
     if (failed != CLI_DONE) return failed;
-    if (partition < 0)
-        partition = choose_partition(cli, bytes_of(parameters, "key"), place.partitions_n);
-    struct buf *batch = batch_of(parameters, env_wall_ms(cli->loop.env));
+    if (partition < 0) partition = choose_partition(cli, record.key, place.partitions_n);
+    struct buf *batch = batch_of(&record);
     failed = send_batch(cli, b, &place, partition, batch);
     buf_unref(batch);
     return failed;

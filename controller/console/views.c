@@ -1,5 +1,8 @@
 #include "controller/console/views.h"
 
+#include "controller/cli/format/escape.h"
+#include "controller/cli/format/partitioner.h"
+
 int view_print(struct cli *cli, json_t *take_tree)
 {
     json_dumpf(take_tree, cli->opts->out, JSON_COMPACT);
@@ -12,6 +15,23 @@ int64_t view_number(const json_t *parameters, const char *name, int64_t otherwis
     const json_t *value = json_object_get(parameters, name);
     if (!json_is_integer(value) || json_integer_value(value) < 0) return otherwise;
     return json_integer_value(value) < max ? json_integer_value(value) : max;
+}
+
+const char *view_unquoted(struct arena *a, const char *shown)
+{
+    struct slice name = slice_of_text(shown);
+    if (!escape_looks_quoted(name)) return shown;
+    const char *inside = arena_text(a, slice_of(shown + 2, name.n - 3));
+    uint8_t *bytes = arena_alloc(a, name.n);
+    if (inside == NULL || bytes == NULL) return NULL;
+    size_t n = separator_unescape(inside, bytes);
+    return memchr(bytes, '\0', n) == NULL ? (const char *)bytes : shown;
+}
+
+const char *view_name(struct cli *cli, const json_t *parameters, const char *name)
+{
+    const char *shown = json_string_value(json_object_get(parameters, name));
+    return shown != NULL ? view_unquoted(&cli->arena, shown) : NULL;
 }
 
 const char *view_topic(struct cli *cli, const json_t *parameters)

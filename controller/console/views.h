@@ -13,14 +13,26 @@ int view_partitions(struct cli *cli, const json_t *parameters);
 int view_stats(struct cli *cli, const json_t *parameters);
 /* {topic, partition?, count, from | cursor, newest?}: records, and the cursor behind them. */
 int view_records(struct cli *cli, const json_t *parameters);
-/* {topic, partition?, key?, value?, headers?}: writes one record. */
+/* {topic, partition?, key?, value?, headers?: [{key, value}]}: writes one record. */
 int view_produce(struct cli *cli, const json_t *parameters);
+/* {topic}: the groups that read it. */
+int view_topic_groups(struct cli *cli, const json_t *parameters);
+/* {user?, topic?, group?}: for each action that would be denied, a permission that is missing.
+ * `user` is the name of the signed-in user, without which topic/create counts as allowed. */
+int view_permissions(struct cli *cli, const json_t *parameters);
+/* {user, password}: both wipe the password in `parameters`. */
+int view_user_create(struct cli *cli, const json_t *parameters);
+int view_user_password(struct cli *cli, const json_t *parameters);
 
 /* ---- for the views ---- */
 
 int view_print(struct cli *cli, json_t *take_tree);
 /* The parameter `name`, at most `max`. Returns `otherwise` if it is missing or negative. */
 int64_t view_number(const json_t *parameters, const char *name, int64_t otherwise, int64_t max);
+/* Reverses show_text, which writes a name that is not UTF-8 as $'a\xff'. NULL if `a` is full. */
+const char *view_unquoted(struct arena *a, const char *shown);
+/* The parameter `name`, unquoted. NULL unless it is a string. */
+const char *view_name(struct cli *cli, const json_t *parameters, const char *name);
 /* The parameter `topic`. Returns NULL after reporting that it is missing or too long. */
 const char *view_topic(struct cli *cli, const json_t *parameters);
 /* Fails unless the topic has this partition or it is negative. */

@@ -19,7 +19,9 @@ from wire import Closed, Connection, recent_batch
 
 TOPIC, PASSWORD = "orders", "password"  # the password of acl_client's users
 AUTHORIZATION_ERRORS = {29, 31}
-DENIAL = re.compile("AUTHORIZATION_FAILED|permission|authentication|log in|deny_principals")
+DENIAL = re.compile(
+    "AUTHORIZATION_FAILED|authorization failed|needs DescribeConfigs|permission|authentication|log in|deny_principals"
+)
 
 EVERYTHING = Acl("Allow", "All", "Topic", TOPIC)
 ACLS = {
@@ -261,6 +263,116 @@ def refuses_anonymous(address):
     with contextlib.suppress(Closed, ConnectionError), Connection(address) as connection:
         return bool(codes(connection.ask("DescribeNode", 0, part=1)))
     return True
+
+
+# ---- the console's other actions ----
+
+GROUP = "workers"
+RESOURCES = [("Cluster", "kafka-cluster"), ("Topic", "*"), ("Group", GROUP)]
+# The operator comes last, because it uses up what a step has prepared.
+STAFF = {
+    "stranger": [],
+    "viewer": [Acl("Allow", operation, *on) for operation in ("Describe", "DescribeConfigs") for on in RESOURCES]
+    + [Acl("Allow", "Read", "Topic", "*")],
+    "operator": [Acl("Allow", "All", *on) for on in [*RESOURCES, ("TransactionalId", "*")]],
+}
+
+
+@dataclass(frozen=True)
+class Step:
+    """A console action, and the command line that sends the same requests directly."""
+
+    action: str
+    parameters: dict
+    command: str
+    prepare: str = ""
+    audited_api: str = ""
+    is_for_viewers: bool = False
+
+
+ACL = {"args": ["dave"], "options": {"operation": "read", "topic": TOPIC}}
+ACL_WORDS = f"dave --operation read --topic {TOPIC}"
+STEPS = [
+    Step("topic/trim", {"args": ["trimmed"], "options": {"to": "end"}}, "topic trim trimmed --to end",
+         "produce trimmed", "DeleteRecords"),
+    Step("dlq/replay", {"args": [GROUP], "options": {"reason": "rejected"}}, f"dlq replay {GROUP} --reason rejected",
+         audited_api="ShareRecords"),
+    Step("user/create", {"user": "dave", "password": "p"}, "user create dave",
+         "user delete dave --if-exists", "AlterUserScramCredentials"),
+    Step("user/password", {"user": "dave", "password": "p"}, "user password dave"),
+    Step("user/delete", {"args": ["dave"]}, "user delete dave", "user create dave --if-not-exists"),
+    Step("acl/add", ACL, f"acl add {ACL_WORDS}", audited_api="CreateAcls"),
+    Step("acl/delete", ACL, f"acl delete {ACL_WORDS}", f"acl add {ACL_WORDS}", "DeleteAcls"),
+    Step("quota/set", {"args": ["request_percentage=50"], "options": {"for-user": "dave"}},
+         "quota set --for-user dave request_percentage=50", audited_api="AlterClientQuotas"),
+    Step("quota/delete", {"options": {"for-user": "dave"}}, "quota delete --for-user dave",
+         "quota set --for-user dave request_percentage=50"),
+    Step("cluster/rebalance", {}, "cluster rebalance", audited_api="AdminCommand"),
+    Step("cluster/cancel", {"args": ["999"]}, "cluster cancel 999"),
+    Step("broker/decommission", {"args": ["1"]}, "broker decommission 1"),
+    Step("quota/list", {}, "quota list", is_for_viewers=True),
+    Step("broker/settings", {"options": {"broker": 1}}, "cluster config --broker 1", is_for_viewers=True),
+]
+
+
+@pytest.fixture(scope="module")
+def consoles(cluster):
+    """A signed-in client for each of STAFF."""
+    with cluster.wire("broker1", certs=cluster.admin) as admin:
+        create_users(admin, STAFF.keys() - ACLS.keys())
+        create_acls(admin, [(user, acl) for user, acls in STAFF.items() for acl in acls])
+    cluster.flotilla("topic", "create", "trimmed", "--partitions", 1, "--wait")
+    cluster.flotilla("group", "config", GROUP, "--dead-letters=dlq.orders", "--set=share.auto.offset.reset=earliest")
+    cluster.flotilla("consume", TOPIC, "--share", GROUP, "--follow", "--count", 1, "--ack", "reject", "--timeout", "2m")
+    eventually("the dead letter is written", lambda: cluster.ask("dlq", "list", GROUP)["total"] > 0)
+    clients = {user: ConsoleClient(cluster["controller1"]) for user in STAFF}
+    assert all(client.login(user=user, password=PASSWORD).status == 200 for user, client in clients.items())
+    return clients
+
+
+def is_audited(cluster, **fields):
+    logs = (cluster[name].folder / "audit.log" for name in ("controller1", "broker1"))
+    return any(fields.items() <= json.loads(line).items() for log in logs for line in log.read_text().split("\n")[:-1])
+
+
+@pytest.mark.parametrize("step", STEPS, ids=lambda step: step.action)
+def test_a_console_action_is_decided_like_its_command_foretold_and_audited(cluster, consoles, step):
+    def allowed(attempt):
+        if step.prepare:
+            cluster.flotilla(*step.prepare.split(), stdin="p\n")
+        return {user for user in STAFF if not DENIAL.search(attempt(user))}
+
+    def directly(user):
+        login = ("-b", cluster.bootstrap, *password_of(cluster, user))
+        return cluster.run(*step.command.split(), *login, stdin="p\n").stderr
+
+    expected = {"operator", "viewer"} if step.is_for_viewers else {"operator"}
+    assert allowed(lambda user: consoles[user].post(step.action, step.parameters).json().get("error", "")) == expected
+    assert allowed(directly) == expected
+    for user in ("viewer", "operator"):
+        denied = consoles[user].call("permissions", topic="trimmed", group=GROUP)
+        assert (step.action in denied) == (user not in expected)
+    for user, outcome in {"viewer": "denied", "operator": "success"}.items() if step.audited_api else ():
+        entry = {"api": step.audited_api, "principal": f"User:{user}", "outcome": outcome}
+        audited = functools.partial(is_audited, cluster, client_id="flotilla-console", **entry)
+        eventually(f"the audit log has {entry}", audited)
+
+
+def test_the_console_lists_only_the_groups_of_a_topic_that_the_user_may_describe(cluster, consoles):
+    cluster.flotilla("group", "reset", "hidden", TOPIC)
+    found = {user: console.call("topic/groups", topic=TOPIC) for user, console in consoles.items()}
+    assert {user: [row["group"] for row in result["groups"]] for user, result in found.items()} == {
+        "stranger": [], "viewer": [GROUP], "operator": [GROUP]}
+
+
+def test_creating_topics_is_foretold_as_denied_until_an_acl_allows_some_name(cluster, consoles):
+    def is_denied():
+        return "topic/create" in consoles["viewer"].call("permissions", user="viewer")
+
+    assert is_denied()
+    cluster.flotilla("acl", "add", "viewer", "--operation", "create", "--topic", "own.", "--prefixed")
+    assert not is_denied()
+    consoles["viewer"].call("topic/create", args=["own.topic"])
 
 
 # ---- passwords ----

@@ -1,12 +1,13 @@
 /* flotilla user ...: the users that log in with SCRAM or PLAIN. Passwords are salted here, so they
  * never reach a server. */
+#include "controller/cli/commands/security/user_commands.h"
+
 #include "common/config/name_mistake.h"
 #include "common/security/principal.h"
 #include "common/security/scram.h"
 #include "controller/cli/client/access_client.h"
 #include "controller/cli/client/confirm.h"
 #include "controller/cli/commands/security/user_import.h"
-#include "controller/cli/commands/security/user_password.h"
 #include "proto/gen/alter_user_scram_credentials.h"
 #include "proto/gen/api.h"
 #include "proto/gen/describe_user_scram_credentials.h"
@@ -74,13 +75,18 @@ static int alter_user(struct cli *cli, const char *name,
 }
 
 /* Sets both mechanisms, so that no credential keeps an old password. */
-static int set_password(struct cli *cli, const char *name)
+static int set_password(struct cli *cli, const struct user_change *change)
 {
+    const char *name = change->name;
     struct user_password password;
     uint8_t salts[MECHANISMS][SCRAM_SALT_BYTES_DEFAULT], salted[MECHANISMS][SCRAM_KEY_BYTES_MAX];
     struct alter_user_scram_credentials_upsertion items[MECHANISMS];
-    uint32_t iterations = (uint32_t)args_number(cli->args, "iterations", SCRAM_ITERATIONS_DEFAULT);
-    int result = user_password_read(cli, &password);
+    uint32_t iterations = change->iterations > 0 ? change->iterations : SCRAM_ITERATIONS_DEFAULT;
+    int result = CLI_DONE;
+    if (change->password != NULL)
+        password = *change->password;
+    else
+        result = user_password_read(cli, &password);
     for (size_t i = 0; i < MECHANISMS && result == CLI_DONE; i++) {
         enum scram_mechanism mechanism = i == 0 ? SCRAM_SHA_256 : SCRAM_SHA_512;
         env_random(cli->loop.env, salts[i], sizeof salts[i]);
@@ -117,13 +123,13 @@ static int no_such_user(struct cli *cli, const char *name)
                     cli_name(cli, name));
 }
 
-static int run_create(struct cli *cli, const struct args *args)
+int user_create(struct cli *cli, const struct user_change *change)
 {
-    const char *name = args_positional(args, 0);
+    const char *name = change->name;
     struct describe_user_scram_credentials_info_array credentials = { 0 };
     int result = find_user(cli, name, &credentials);
     if (result != CLI_DONE) return result;
-    if (credentials.n > 0 && args_has(args, "if-not-exists"))
+    if (credentials.n > 0 && change->keeps_existing)
         return done(cli, name, "created", false, "already exists");
     if (credentials.n > 0)
         return cli_fail(
@@ -133,19 +139,34 @@ static int run_create(struct cli *cli, const struct args *args)
     struct err why;
     if (name_mistake_of_user(slice_of_text(name), &why) == NAME_MISTAKEN)
         cli_warn(cli, "the user's name looks like a mistake: %s", why.text);
-    result = set_password(cli, name);
+    result = set_password(cli, change);
     return result != CLI_DONE ? result : done(cli, name, "created", true, "created");
 }
 
-static int run_password(struct cli *cli, const struct args *args)
+int user_change_password(struct cli *cli, const struct user_change *change)
 {
-    const char *name = args_positional(args, 0);
+    const char *name = change->name;
     struct describe_user_scram_credentials_info_array credentials = { 0 };
     int result = find_user(cli, name, &credentials);
     if (result != CLI_DONE) return result;
     if (credentials.n == 0) return no_such_user(cli, name);
-    result = set_password(cli, name);
+    result = set_password(cli, change);
     return result != CLI_DONE ? result : done(cli, name, "changed", true, "has a new password");
+}
+
+static int run_create(struct cli *cli, const struct args *args)
+{
+    struct user_change change = { .name = args_positional(args, 0),
+                                  .iterations = (uint32_t)args_number(args, "iterations", 0),
+                                  .keeps_existing = args_has(args, "if-not-exists") };
+    return user_create(cli, &change);
+}
+
+static int run_password(struct cli *cli, const struct args *args)
+{
+    struct user_change change = { .name = args_positional(args, 0),
+                                  .iterations = (uint32_t)args_number(args, "iterations", 0) };
+    return user_change_password(cli, &change);
 }
 
 static int run_delete(struct cli *cli, const struct args *args)

@@ -1,0 +1,168 @@
+/* Tells a page which actions the user would be denied, so that it can disable their controls. This
+ * is only advice: the handlers decide. The source is the authorized_operations of Kafka's
+ * responses, so no change is tried. What is not known counts as allowed. */
+#include "common/security/acl.h"
+#include "controller/cli/client/groups.h"
+#include "controller/console/views.h"
+#include "proto/gen/api.h"
+#include "proto/gen/describe_acls.h"
+#include "proto/gen/describe_groups.h"
+#include "proto/gen/metadata.h"
+#include "proto/kafka_error.h"
+
+enum { REQUEST_MS = 3000 };
+
+#define BIT(operation) (UINT32_C(1) << (operation))
+/* An ACL that allows one of these also allows Describe. */
+#define WITH_DESCRIBE                                                                              \
+    (BIT(ACL_OP_DESCRIBE) | BIT(ACL_OP_READ) | BIT(ACL_OP_WRITE) | BIT(ACL_OP_DELETE) |            \
+     BIT(ACL_OP_ALTER))
+
+/* An action is denied if any of its rows is. */
+static const struct need {
+    const char *action;
+    enum acl_operation operation;
+    enum acl_resource_type resource;
+} needs[] = {
+    { "topic/create", ACL_OP_CREATE, ACL_RESOURCE_CLUSTER },
+    { "topic/configure", ACL_OP_ALTER_CONFIGS, ACL_RESOURCE_TOPIC },
+    { "topic/grow", ACL_OP_ALTER, ACL_RESOURCE_TOPIC },
+    { "topic/trim", ACL_OP_DELETE, ACL_RESOURCE_TOPIC },
+    { "topic/delete", ACL_OP_DELETE, ACL_RESOURCE_TOPIC },
+    { "record/read", ACL_OP_READ, ACL_RESOURCE_TOPIC },
+    { "record/produce", ACL_OP_WRITE, ACL_RESOURCE_TOPIC },
+    { "group/reset", ACL_OP_READ, ACL_RESOURCE_GROUP },
+    { "group/reset", ACL_OP_READ, ACL_RESOURCE_TOPIC },
+    { "group/delete", ACL_OP_DELETE, ACL_RESOURCE_GROUP },
+    { "dlq/replay", ACL_OP_READ, ACL_RESOURCE_GROUP },
+    { "staged/cancel", ACL_OP_WRITE, ACL_RESOURCE_TOPIC },
+    { "staged/commit", ACL_OP_WRITE, ACL_RESOURCE_TOPIC },
+    { "cluster/rebalance", ACL_OP_ALTER, ACL_RESOURCE_CLUSTER },
+    { "cluster/cancel", ACL_OP_ALTER, ACL_RESOURCE_CLUSTER },
+    { "broker/decommission", ACL_OP_ALTER, ACL_RESOURCE_CLUSTER },
+    { "mirror/pause", ACL_OP_ALTER, ACL_RESOURCE_CLUSTER },
+    { "mirror/resume", ACL_OP_ALTER, ACL_RESOURCE_CLUSTER },
+    { "mirror/promote", ACL_OP_ALTER, ACL_RESOURCE_CLUSTER },
+    { "mirror/failover", ACL_OP_ALTER, ACL_RESOURCE_CLUSTER },
+    { "mirror/delete", ACL_OP_ALTER, ACL_RESOURCE_CLUSTER },
+    { "user/create", ACL_OP_ALTER, ACL_RESOURCE_CLUSTER },
+    { "user/password", ACL_OP_ALTER, ACL_RESOURCE_CLUSTER },
+    { "user/delete", ACL_OP_ALTER, ACL_RESOURCE_CLUSTER },
+    { "acl/add", ACL_OP_ALTER, ACL_RESOURCE_CLUSTER },
+    { "acl/delete", ACL_OP_ALTER, ACL_RESOURCE_CLUSTER },
+    { "quota/set", ACL_OP_ALTER_CONFIGS, ACL_RESOURCE_CLUSTER },
+    { "quota/delete", ACL_OP_ALTER_CONFIGS, ACL_RESOURCE_CLUSTER },
+};
+
+/* Version 10 is the last that reports the operations on the cluster. */
+static const struct exchange metadata = EXCHANGE(API_METADATA, 10, "metadata");
+static const struct exchange describe_groups = EXCHANGE(API_DESCRIBE_GROUPS, 5, "describe_groups");
+static const struct exchange describe_acls = EXCHANGE(API_DESCRIBE_ACLS, 3, "describe_acls");
+
+/* The operations that the user is known to lack, as bits. */
+struct lacking {
+    uint32_t on[ACL_RESOURCE_END];
+};
+
+/* Kafka reports no operations to a user who lacks Describe, and a negative number if it does not
+ * know them. */
+static uint32_t lacking_of(enum acl_resource_type type, int32_t authorized, bool is_hidden)
+{
+    if (is_hidden) return acl_operations_of(type) & WITH_DESCRIBE;
+    return authorized < 0 ? 0 : acl_operations_of(type) & ~(uint32_t)authorized;
+}
+
+static void ask_about_cluster_and_topic(struct cli *cli, struct brokers *b, const char *topic,
+                                        struct lacking *out)
+{
+    struct metadata_topic asked = { .name = slice_of_text(topic) };
+    struct metadata_request q = { .topics = { .at = &asked, .n = topic != NULL },
+                                  .include_cluster_authorized_operations = true,
+                                  .include_topic_authorized_operations = true };
+    struct metadata_response r;
+    struct err err;
+    if (brokers_ask(b, BROKERS_ANY, &metadata, &q, REQUEST_MS, &cli->arena, &r, &err) != STATUS_OK)
+        return;
+    out->on[ACL_RESOURCE_CLUSTER] =
+        lacking_of(ACL_RESOURCE_CLUSTER, r.cluster_authorized_operations,
+                   r.cluster_authorized_operations == 0);
+    if (r.topics.n == 1)
+        out->on[ACL_RESOURCE_TOPIC] =
+            lacking_of(ACL_RESOURCE_TOPIC, r.topics.at[0].topic_authorized_operations,
+                       r.topics.at[0].error_code == KAFKA_TOPIC_AUTHORIZATION_FAILED);
+}
+
+static int16_t described_code(const void *response)
+{
+    const struct describe_groups_response *r = response;
+    return r->groups.n == 1 ? r->groups.at[0].error_code : KAFKA_INVALID_REQUEST;
+}
+
+static uint32_t ask_about_group(struct cli *cli, struct brokers *b, const char *group)
+{
+    struct slice id = slice_of_text(group);
+    struct describe_groups_request q = { .groups = { .at = &id, .n = 1 },
+                                         .include_authorized_operations = true };
+    struct describe_groups_response r;
+    struct group_question ask = { group, &describe_groups, &q, described_code };
+    if (groups_ask(cli, b, &ask, &r, NULL) != CLI_DONE) return 0;
+    return lacking_of(ACL_RESOURCE_GROUP, r.groups.at[0].authorized_operations, false);
+}
+
+/* Whether an ACL allows the principal to create some topic. Also true if that is not known. */
+static bool may_create_some_topic(struct cli *cli, struct brokers *b, const char *principal)
+{
+    struct describe_acls_request q = { .resource_type = ACL_RESOURCE_TOPIC,
+                                       .pattern_type = ACL_PATTERN_ANY,
+                                       .principal = slice_of_text(principal),
+                                       .operation = ACL_OP_ANY,
+                                       .permission = ACL_PERMISSION_ALLOW };
+    struct describe_acls_response r;
+    struct err err;
+    enum status s =
+        brokers_ask(b, BROKERS_ANY, &describe_acls, &q, REQUEST_MS, &cli->arena, &r, &err);
+    if (s != STATUS_OK || r.error_code != 0) return true;
+    for (uint32_t i = 0; i < r.resources.n; i++) {
+        const struct describe_acls_entry_array *acls = &r.resources.at[i].acls;
+        for (uint32_t j = 0; j < acls->n; j++)
+            if (acls->at[j].operation == ACL_OP_CREATE || acls->at[j].operation == ACL_OP_ALL)
+                return true;
+    }
+    return false;
+}
+
+/* Creating and deleting a topic are allowed by a permission on either the topic or the cluster.
+ * Only an ACL for all operations gives Delete on the cluster. */
+static bool has_alternative(struct cli *cli, struct brokers *b, const char *action,
+                            const struct lacking *lacking, const char *user)
+{
+    if (strcmp(action, "topic/delete") == 0) return lacking->on[ACL_RESOURCE_CLUSTER] == 0;
+    if (strcmp(action, "topic/create") != 0) return false;
+    return user == NULL || may_create_some_topic(cli, b, "User:*") ||
+           may_create_some_topic(cli, b, arena_printf(&cli->arena, "User:%s", user));
+}
+
+int view_permissions(struct cli *cli, const json_t *parameters)
+{
+    enum cli_exit exit;
+    struct lacking lacking = { { 0 } };
+    const char *user = view_name(cli, parameters, "user");
+    const char *group = view_name(cli, parameters, "group");
+    bool has_topic = json_object_get(parameters, "topic") != NULL;
+    const char *topic = has_topic ? view_topic(cli, parameters) : NULL;
+    if (has_topic && topic == NULL) return CLI_USAGE;
+    struct brokers *b = cli_brokers(cli, &exit);
+    if (b == NULL) return exit;
+    ask_about_cluster_and_topic(cli, b, topic, &lacking);
+    if (group != NULL) lacking.on[ACL_RESOURCE_GROUP] = ask_about_group(cli, b, group);
+    json_t *denied = json_object();
+    for (const struct need *n = needs; n < needs + sizeof needs / sizeof *needs; n++) {
+        if ((lacking.on[n->resource] & BIT(n->operation)) == 0 ||
+            has_alternative(cli, b, n->action, &lacking, user))
+            continue;
+        json_object_set_new(denied, n->action,
+                            json_pack("{s:s, s:s}", "operation", acl_operation_name(n->operation),
+                                      "resource", acl_resource_type_name(n->resource)));
+    }
+    return view_print(cli, denied);
+}
