@@ -1,6 +1,7 @@
 """The console's pages about mirrors, in headless Chromium."""
 
 import pytest
+from accessibility import presentation_faults
 from browser import Browser
 from console_client import sign_in_link
 from mirrors import PATIENCE, SMALL, fill, topic_status
@@ -28,6 +29,7 @@ def test_a_mirror_is_shown_paused_failed_over_and_deleted_by_clicking(start_clus
         wait_row(browser, Group=MARKUP, State="Copying", Offsets="1")
         wait_row(browser, Subject="orders")
         wait_buttons("Fail over", "Pause", "Promote")
+        assert presentation_faults(browser) == []
 
         browser.click("Pause")
         wait_row(browser, Topic="orders", State="Paused")
@@ -78,7 +80,7 @@ def test_buttons_are_disabled_with_the_reason_until_the_user_may_alter_the_clust
         browser.type("password", "a long password", within="form")
         browser.click("Sign in", within="//form")
         wait_row(browser, Topic="orders", State="Mirroring")
-        assert buttons() == [[True, True]] * 3
+        browser.wait("the buttons are disabled", lambda: buttons() == [[True, True]] * 3)
         assert "Alter permission on the cluster" in browser.text(".notices")
 
         target.flotilla("acl", "add", "support", "--operation", "alter", "--cluster")

@@ -14,6 +14,7 @@ from selenium.webdriver.chrome.service import Service
 FLAGS = ["--headless", "--disable-gpu", "--disable-quic", "--no-first-run", "--disable-background-networking",
          "--disable-component-update", "--disable-sync", "--disable-dev-shm-usage", "--hide-scrollbars"]
 WAIT_SECONDS = 120
+DESKTOP, PHONE = (1360, 860), (390, 844)
 
 # One script reads a whole table, so that a refresh of the page cannot come between two of its cells.
 READ_ROWS = """return [...document.querySelectorAll(arguments[0] + ' tbody tr')].map((row) => Object.fromEntries(
@@ -28,7 +29,7 @@ class Browser:
             options.add_argument(flag)
         options.set_capability("goog:loggingPrefs", {"browser": "ALL"})
         self.driver = webdriver.Chrome(service=Service(shutil.which("chromedriver") or "chromedriver"), options=options)
-        self.resize(1360, 860)
+        self.resize(*DESKTOP)
 
     def __enter__(self) -> "Browser":
         return self
@@ -39,6 +40,9 @@ class Browser:
     def resize(self, width: int, height: int) -> None:
         self.driver.execute_cdp_cmd("Emulation.setDeviceMetricsOverride",
                                     {"width": width, "height": height, "deviceScaleFactor": 1, "mobile": False})
+
+    def set_theme(self, theme: str) -> None:
+        self.run("document.documentElement.dataset.theme = arguments[0]", theme)
 
     def run(self, script: str, *arguments: Any) -> Any:
         return self.driver.execute_script(script, *arguments)
@@ -90,7 +94,8 @@ class Browser:
         self.click_at(f"{within}//select[@name='{name}']/option[@value='{value}']")
 
     def submit(self, label: str) -> None:
-        self.click(label, within="//dialog")
+        """Waits for the preview, if the dialog has one, because the button is disabled until then."""
+        self.click_at(f"//dialog//footer/button[normalize-space()='{label}' and not(@disabled)]")
         self.wait("the dialog closes", lambda: not self.text("dialog") or self.text("dialog .notice.bad"))
         assert not self.text("dialog .notice.bad")
 

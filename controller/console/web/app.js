@@ -13,6 +13,7 @@ import { signIn, signInFromAddress } from "./sign-in.js";
 
 let main = null;
 let view = null;
+let session = null;
 
 function match(pattern, segments) {
   const parts = pattern.split("/");
@@ -38,20 +39,39 @@ function addressSegments() {
   }
 }
 
+// The brokers report the permissions, and they may not know that the controllers treat this user as a
+// super user. Only the list of topics needs the user's name, to find out whether it may create any.
+function permissionScope(page, parameters) {
+  if (!page || session.is_super_user) return null;
+  return { topic: parameters.topic, group: parameters.group, user: page.path === "topics" ? session.user : undefined };
+}
+
+// On a narrow screen the navigation is folded behind a button.
+function showMenu(isOpen) {
+  document.querySelector("aside .menu").ariaExpanded = String(isOpen);
+}
+
 function showPage() {
   if (!main) return;
   const segments = addressSegments();
+  const page = pages.find(({ path }) => match(path, segments));
+  const parameters = page && match(page.path, segments);
+  const wasOnTab = document.activeElement?.closest(".tabs");
+  const wasInPage = main.contains(document.activeElement);
   view?.close();
-  view = new View(main);
+  view = new View(main, permissionScope(page, parameters));
+  showMenu(false);
   for (const link of document.querySelectorAll("nav.sections a")) {
     link.ariaCurrent = link.hash === `#/${segments[0]}` ? "page" : null;
   }
-  for (const page of pages) {
-    const parameters = match(page.path, segments);
-    if (parameters) return page.render(view, parameters);
+  if (page) {
+    page.render(view, parameters);
+  } else {
+    view.heading("Not found");
+    view.append(emptyState("There is no page at this address."));
   }
-  view.heading("Not found");
-  view.append(emptyState("There is no page at this address."));
+  // The link that had the keyboard focus went with the page before.
+  if (wasInPage) ((wasOnTab && main.querySelector(".tabs [aria-current]")) || main).focus({ preventScroll: true });
 }
 
 function toggleTheme() {
@@ -60,13 +80,16 @@ function toggleTheme() {
   localStorage.setItem("theme", root.dataset.theme);
 }
 
-function sidebar(session) {
+function sidebar() {
   const links = pages.filter((page) => page.nav).sort((a, b) => a.nav.order - b.nav.order);
   const tool = (label, name, onclick) =>
     h("button.icon-button", { title: label, "aria-label": label, onclick }, icon(name));
   return h("aside",
     h("a.brand", { href: "#/overview" }, h("img", { src: "logo.svg", alt: "" }), "Flotilla"),
-    h("nav.sections", links.map((page) =>
+    h("button.icon-button.menu", {
+      "aria-label": "Menu", onclick: (event) => showMenu(event.currentTarget.ariaExpanded !== "true"),
+    }, icon("menu")),
+    h("nav.sections", { "aria-label": "Sections", onclick: () => showMenu(false) }, links.map((page) =>
       h("a", { href: `#/${page.path.split("/")[0]}` }, icon(page.nav.icon), page.nav.label))),
     h("footer",
       h("div.account",
@@ -80,16 +103,15 @@ async function start() {
   view?.close();
   main = null;
   const tokenError = await signInFromAddress();
-  let session;
   try {
     session = await resumeSession();
   } catch (error) {
-    document.body.replaceChildren(h("div.sign-in", notice(error.message, "bad")));
+    document.body.replaceChildren(h("main.sign-in", notice(error.message, "bad")));
     return;
   }
   if (!session.user) session = await signIn(session, tokenError);
-  main = h("main");
-  document.body.replaceChildren(h("div.frame", sidebar(session), main));
+  main = h("main", { tabindex: -1 });
+  document.body.replaceChildren(h("div.frame", sidebar(), main));
   showPage();
 }
 

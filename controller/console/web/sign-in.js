@@ -14,7 +14,7 @@ export async function signInFromAddress() {
 
 function passwordFields() {
   return [
-    field("User", h("input", { name: "user", autocomplete: "username", required: true })),
+    field("User", h("input", { name: "user", autocomplete: "username", autocapitalize: "none", required: true })),
     field("Password", h("input", {
       name: "password", type: "password", autocomplete: "current-password", required: true,
     })),
@@ -52,7 +52,7 @@ export function signIn(server, firstError) {
       server.sign_in === "password" ? passwordFields() : tokenFields(),
       problem, submit);
     document.title = "Sign in · Flotilla";
-    document.body.replaceChildren(h("div.sign-in", form));
+    document.body.replaceChildren(h("main.sign-in", form));
     form.querySelector("input").focus();
   });
 }

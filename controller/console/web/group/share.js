@@ -1,11 +1,13 @@
 // The cards that only a share group has: its unfinished records and its dead letters.
 import { call } from "../lib/api.js";
+import { isGoneOrDenied } from "../lib/detailed-table.js";
 import { h, link } from "../lib/dom.js";
 import { dateTime, duration, number, plural, sentence } from "../lib/format.js";
 import { openDialog } from "../lib/forms.js";
-import { numberColumn, table, textColumn } from "../lib/table.js";
-import { badge, button, card, toast } from "../lib/widgets.js";
+import { actionsColumn, numberColumn, table, textColumn } from "../lib/table.js";
+import { badge, button, card, emptyState, toast } from "../lib/widgets.js";
 import { preview, recordContent } from "../topic/record-row.js";
+import { replayMany } from "./replay.js";
 
 const PENDING_MAX = 500;
 const DEAD_LETTERS_MAX = 100;
@@ -47,6 +49,7 @@ function replay(group, letter) {
   openDialog({
     title: `Replay offset ${offset} of ${topic}-${partition}`,
     action: "Replay",
+    isWide: true,
     content: [
       h("p", "Only this group gets the record again. The dead letter stays in its topic."),
       recordContent(letter),
@@ -61,6 +64,9 @@ function replay(group, letter) {
 
 function deadLettersCard(view, group) {
   const remark = h("span.remark");
+  const failure = emptyState();
+  const replayAll = view.permit(button("Replay many", () => replayMany(group)), "dlq/replay");
+  failure.hidden = replayAll.hidden = true;
   const letters = table({
     empty: "There are no dead letters.",
     pageSize: 10,
@@ -69,7 +75,7 @@ function deadLettersCard(view, group) {
       { ...textColumn("Reason", "reason"), format: words },
       { ...textColumn("Failed at", "timestamp_ms"), format: (ms) => dateTime(ms).slice(0, 19) },
       { title: "Value", cell: (row) => preview(row, "value", 40) },
-      { title: "", cell: (row) => button("Replay", () => replay(group, row), { kind: "quiet" }) },
+      actionsColumn((row) => view.permit(button("Replay", () => replay(group, row), { kind: "quiet" }), "dlq/replay")),
     ],
   });
   view.poll(async (load) => {
@@ -78,13 +84,18 @@ function deadLettersCard(view, group) {
       remark.textContent = `${plural(list.total, "dead letter")} in ${list.dead_letter_topic}` +
         (list.total > list.records.length ? `; the oldest ${list.records.length} are shown` : "");
       letters.update(list.records);
+      failure.textContent = "";
+      replayAll.hidden = list.total === 0;
     } catch (error) {
-      if (error.status !== 404 && error.status !== 422) throw error; // no topic, or not allowed
-      remark.textContent = sentence(error.message);
-      letters.update([]);
+      if (!isGoneOrDenied(error)) throw error;
+      remark.textContent = "";
+      failure.textContent = error.message;
+      replayAll.hidden = true;
     }
+    failure.hidden = failure.textContent === "";
+    letters.node.hidden = !failure.hidden;
   }, DEAD_LETTERS_EVERY_MS);
-  return card("Dead letters", letters.node, remark);
+  return card("Dead letters", [letters.node, failure], h("div.actions", remark, replayAll));
 }
 
 export function shareCards(view, group) {

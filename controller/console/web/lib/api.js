@@ -3,6 +3,10 @@
 // Cookies are shared by all ports of a host, but this storage is not.
 const CSRF_TOKEN = "csrf-token";
 
+// The controller gives up on an action after 70 s at the latest, unless it is frozen or cut off.
+const RESPONSE_MS_MAX = 75000;
+const REQUEST_BYTES_MAX = 65536;
+
 let signedOut = () => {};
 
 export class ApiError extends Error {
@@ -18,10 +22,14 @@ async function post(name, parameters, { signal, isRefresh } = {}) {
     "X-CSRF-Token": localStorage.getItem(CSRF_TOKEN) ?? "",
   };
   if (isRefresh) headers["X-Background"] = "1"; // it does not count as the user's activity
+  const body = new TextEncoder().encode(JSON.stringify(parameters));
+  if (body.length > REQUEST_BYTES_MAX) {
+    throw new ApiError("This is more than the 64 KiB that the console can send. Use the flotilla command.", 413);
+  }
+  const limits = [AbortSignal.timeout(RESPONSE_MS_MAX), signal].filter(Boolean);
   let response, text;
   try {
-    const body = JSON.stringify(parameters);
-    response = await fetch(`api/${name}`, { method: "POST", headers, body, signal });
+    response = await fetch(`api/${name}`, { method: "POST", headers, body, signal: AbortSignal.any(limits) });
     text = await response.text();
   } catch (error) {
     throw signal?.aborted ? error : new ApiError("The controller does not respond.", 0);

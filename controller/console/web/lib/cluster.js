@@ -30,7 +30,8 @@ export const diskColumn = {
 export function partitionBadge(partition) {
   const isUnknown = partition.replicas.some((replica) => replica.state === "unknown");
   if (partition.leader === null) return isUnknown ? badge("Not reported yet") : badge("No leader", "bad");
-  if (partition.verdict === "blocked") return badge("Blocked", "warn");
+  // The verdict "blocked" is about the repair. The partition has a leader, and serves.
+  if (partition.verdict === "blocked") return badge("Degraded", "warn");
   return partition.verdict === "working" ? badge("Working", "warn") : badge("Healthy", "good");
 }
 
@@ -38,7 +39,7 @@ export function partitionBadge(partition) {
 export function topicBadge(topic) {
   if (topic.state === "deleting") return badge("Deleting");
   if (topic.leaderless) return badge(`${number(topic.leaderless)} without leader`, "bad");
-  if (topic.blocked) return badge(`${number(topic.blocked)} blocked`, "warn");
+  if (topic.blocked) return badge(`${number(topic.blocked)} degraded`, "warn");
   return topic.working ? badge(`${number(topic.working)} working`, "warn") : badge("Healthy", "good");
 }
 
@@ -60,7 +61,7 @@ export function replicaChips(partition) {
 export function partitionProblem(partition) {
   if (partition.verdict === "settled") return null;
   const when = partition.next_try_ms > 0 ? `, in ${duration(partition.next_try_ms)}` : "";
-  return twoLines(sentence(partition.blocked_by ?? partition.actual),
+  return twoLines(partition.blocked_by ?? partition.actual,
     partition.next_action && `Next: ${partition.next_action}${when}`);
 }
 

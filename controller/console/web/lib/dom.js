@@ -1,11 +1,23 @@
 // Builds elements. Strings only ever become text nodes or attribute values, so no data is parsed as
 // markup; the content security policy makes the browser reject any attempt to do so.
 
+// The event handlers of each element, by type, so that patch can hand them to another element.
+const handlers = new WeakMap();
+
+function dispatch(event) {
+  return handlers.get(this)?.[event.type]?.(event);
+}
+
+function listen(element, byType) {
+  handlers.set(element, byType);
+  for (const type of Object.keys(byType)) element.addEventListener(type, dispatch);
+}
+
 function build(element, classes, content) {
   element.classList.add(...classes);
   if (content[0]?.constructor === Object) {
     for (const [name, value] of Object.entries(content.shift())) {
-      if (name.startsWith("on")) element.addEventListener(name.slice(2), value);
+      if (name.startsWith("on")) listen(element, { ...handlers.get(element), [name.slice(2)]: value });
       else if (value === true) element.setAttribute(name, "");
       else if (value !== false && value != null) element.setAttribute(name, value);
     }
@@ -30,16 +42,49 @@ export function fill(element, ...content) {
   return element;
 }
 
-// Like fill for a list of elements, but keeps those that look the same, so that a refresh does not
-// take away the focus or the selection.
-export function patch(parent, elements) {
-  const wanted = elements.filter(Boolean);
-  wanted.forEach((element, i) => {
-    const old = parent.children[i];
-    if (!old) parent.append(element);
-    else if (!old.isEqualNode(element)) old.replaceWith(element);
-  });
-  while (parent.children.length > wanted.length) parent.lastElementChild.remove();
+// Makes `nodes` the children of `parent`. Moving an element would take the keyboard focus from it, so
+// the others move around the one that has it.
+export function arrange(parent, nodes) {
+  const wanted = new Set(nodes);
+  for (const child of [...parent.childNodes]) if (!wanted.has(child)) child.remove();
+  let next = parent.firstChild;
+  for (const node of nodes) {
+    const stays = node === next || (node.parentNode === parent && node.contains(document.activeElement));
+    if (stays) next = node.nextSibling;
+    else parent.insertBefore(node, next);
+  }
+}
+
+// A focused control must never turn into another one, so its label is a part of its identity.
+function identity(node) {
+  const label = node.nodeName === "BUTTON" || node.nodeName === "A" ? node.textContent : "";
+  return `${node.nodeName} ${node.dataset?.key ?? label}`;
+}
+
+function assimilate(old, model) {
+  if (old.nodeType === Node.TEXT_NODE) {
+    if (old.data !== model.data) old.data = model.data;
+    return old;
+  }
+  for (const name of old.getAttributeNames()) if (!model.hasAttribute(name)) old.removeAttribute(name);
+  for (const { name, value } of model.attributes) if (old.getAttribute(name) !== value) old.setAttribute(name, value);
+  if (handlers.has(old) || handlers.has(model)) listen(old, handlers.get(model) ?? {});
+  patch(old, [...model.childNodes]);
+  return old;
+}
+
+// Like fill for a list of new elements, but changes the present ones to match them, so that a refresh
+// keeps the focus and the selection. A `data-key` says which elements correspond. The given elements
+// may never enter the document, so their handlers must not refer to them.
+export function patch(parent, models) {
+  const present = new Map();
+  for (const child of parent.childNodes) {
+    if (!present.get(identity(child))?.push(child)) present.set(identity(child), [child]);
+  }
+  arrange(parent, models.filter(Boolean).map((model) => {
+    const old = present.get(identity(model))?.shift();
+    return old ? assimilate(old, model) : model;
+  }));
 }
 
 export function address(...segments) {
@@ -67,6 +112,10 @@ const ICONS = {
   pause: "M8 5v14M16 5v14",
   check: "M5 12.5l4.5 4.5L19 7.5",
   alert: "M12 4l9 16H3zM12 10v4M12 17h.01",
+  cross: "M6 6l12 12M18 6L6 18",
+  menu: "M4 7h16M4 12h16M4 17h16",
+  commit: "M12 16a4 4 0 1 0 0-8 4 4 0 0 0 0 8M3 12h5M16 12h5",
+  schema: "M9 4C5 4 8 11 4 12c4 1 1 8 5 8M15 4c4 0 1 7 5 8-4 1-1 8-5 8",
   left: "M14 6l-6 6 6 6",
   right: "M10 6l6 6-6 6",
 };

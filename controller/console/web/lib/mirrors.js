@@ -9,7 +9,7 @@ import { badge, twoLines } from "./widgets.js";
  *   remedy: ?string, lost_offsets: number, uncopied_offsets: number, skipped_settings: string[]}} MirrorTopic
  * @typedef {{group: string, state: string, detail: ?string}} MirrorGroup
  * @typedef {{mirror: string, state: string, is_paused: boolean, is_held: boolean, problem: ?string,
- *   may_alter: boolean, reason: ?string, source: {bootstrap: string, user: ?string, uses_tls: boolean},
+ *   reason: ?string, source: {bootstrap: string, user: ?string, uses_tls: boolean},
  *   topic_count: number, topics_blocked: number, topics_promoted: number, size_bytes: number,
  *   lag_offsets: ?number, lag_ms: ?number, notes: string[], groups_detail: ?string,
  *   are_groups_complete: boolean, topics: MirrorTopic[], groups: MirrorGroup[]}} Mirror

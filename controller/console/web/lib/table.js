@@ -5,7 +5,7 @@
 // `format(value)` if it is not shown as it is. `isNumber` aligns it to the right.
 import { h, icon, patch } from "./dom.js";
 import { number, text } from "./format.js";
-import { emptyState } from "./widgets.js";
+import { card, emptyState, LOADING, scroller } from "./widgets.js";
 
 const collator = new Intl.Collator(undefined, { numeric: true });
 
@@ -21,6 +21,11 @@ export function numberColumn(title, key, format = number) {
 
 export function textColumn(title, key) {
   return { title, value: (row) => row[key] };
+}
+
+// The column with each row's buttons.
+export function actionsColumn(cell) {
+  return { title: "Actions", isActions: true, cell };
 }
 
 // "1–25 of 300" with its buttons. `onMove` is called after the user turned the page.
@@ -50,17 +55,19 @@ export function pager(size, onMove) {
 }
 
 // `search` is {label, text(row)}. `onShow` is called after the user chose other rows to see.
+// `key(row)` tells the rows apart, so that the keyboard focus stays with its row across a refresh.
 /**
  * @param {{columns: any[], empty?: string, search?: any, tools?: any, sortBy?: string, pageSize?: number,
- *   onShow?: () => void}} options
+ *   onShow?: () => void, key?: (row: any) => unknown}} options
  */
-export function table({ columns, empty, search, tools, sortBy, pageSize = 25, onShow }) {
+export function table({ columns, empty, search, tools, sortBy, pageSize = 25, onShow, key }) {
+  key ??= (row) => [columns[0].value?.(row), row.partition, row.offset].join();
   let rows = null;
   let order = sortBy && { column: columns.find((column) => column.title === sortBy) };
   if (order) order.isDescending = Boolean(order.column.isNumber);
   const head = h("tr");
   const body = h("tbody");
-  const nothing = emptyState("Loading…");
+  const nothing = emptyState(LOADING);
   const pages = pager(pageSize, choose);
   const filter = search && h("input", {
     type: "search", placeholder: search.label, "aria-label": search.label, oninput: restart,
@@ -83,6 +90,7 @@ export function table({ columns, empty, search, tools, sortBy, pageSize = 25, on
   }
 
   function heading(column) {
+    if (column.isActions) return h("th", { scope: "col" }, h("span.unseen", column.title));
     const direction = order?.isDescending ? "descending" : "ascending";
     return h(column.isNumber ? "th.number" : "th",
       { scope: "col", "aria-sort": order?.column === column && direction },
@@ -93,7 +101,8 @@ export function table({ columns, empty, search, tools, sortBy, pageSize = 25, on
 
   function cell(column, row) {
     const content = column.cell ? column.cell(row) : (column.format ?? text)(column.value(row));
-    return h(column.isNumber ? "td.number" : "td", { "data-column": column.title }, content);
+    const selector = column.isActions ? "td.row-actions" : column.isNumber ? "td.number" : "td";
+    return h(selector, { "data-column": column.title }, content);
   }
 
   function draw() {
@@ -107,7 +116,8 @@ export function table({ columns, empty, search, tools, sortBy, pageSize = 25, on
     }
     pages.update(found.length);
     self.shown = found.slice(pages.first, pages.first + pageSize);
-    patch(body, self.shown.map((row) => h("tr", columns.map((column) => cell(column, row)))));
+    patch(body, self.shown.map((row) =>
+      h("tr", { "data-key": key(row) }, columns.map((column) => cell(column, row)))));
     nothing.textContent = wanted ? "Nothing matches the filter." : empty;
     nothing.hidden = found.length > 0;
   }
@@ -116,7 +126,7 @@ export function table({ columns, empty, search, tools, sortBy, pageSize = 25, on
     shown: [],
     node: h("div.table",
       (filter || tools) && h("div.toolbar", filter, tools),
-      h("div.scroll", h("table", h("thead", head), body)), nothing, pages.node),
+      scroller("Table", h("table.rows", h("thead", head), body)), nothing, pages.node),
     update(newRows = rows) {
       rows = newRows;
       draw();
@@ -124,4 +134,12 @@ export function table({ columns, empty, search, tools, sortBy, pageSize = 25, on
   };
   draw();
   return self;
+}
+
+// A short table of figures, for a dialog.
+export function previewTable(rows, columns) {
+  const list = table({ pageSize: 5, columns });
+  list.node.querySelector("table").className = "preview";
+  list.update(rows);
+  return card(null, list.node);
 }

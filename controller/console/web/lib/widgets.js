@@ -1,23 +1,24 @@
 // Small parts that the pages share. A tone is "good", "warn", "bad", "info" or "plain".
 import { address, h, icon, patch } from "./dom.js";
-import { sentence } from "./format.js";
 
 const TOAST_MS = 6000;
+export const LOADING = "Loading…";
 
 export function badge(label, tone = "plain") {
   return h(`span.badge.${tone}`, label);
 }
 
+// A message may begin with a name, so its case is never changed.
 export function notice(message, tone) {
   return h(`div.notice.${tone}`, { role: tone === "bad" ? "alert" : "status" },
-    icon(tone === "good" ? "check" : "alert"), h("span", sentence(message)));
+    icon(tone === "good" ? "check" : "alert"), h("span", message));
 }
 
 export function toast(message, tone = "good") {
   const element = h("div.toast", notice(message, tone));
   document.querySelector(".toast")?.remove();
   document.body.append(element);
-  setTimeout(() => element.remove(), TOAST_MS);
+  setTimeout(() => element.remove(), tone === "good" ? TOAST_MS : 3 * TOAST_MS);
 }
 
 export function card(title, content, beside) {
@@ -28,6 +29,12 @@ export function emptyState(message) {
   return h("div.empty", message);
 }
 
+// A box that scrolls sideways if it must, also by keyboard.
+export function scroller(label, content) {
+  return h("div.scroll", { tabindex: 0, role: "group", "aria-label": label }, content);
+}
+
+/** @type {(label: any, onclick: Function, options?: {kind?: string, iconName?: string}) => any} */
 export function button(label, onclick, { kind = "plain", iconName } = {}) {
   return h(`button.${kind}`, { type: "button", onclick }, iconName && icon(iconName), label);
 }
@@ -50,12 +57,12 @@ export function figures(...labels) {
 
 export function meter(fraction, label, tone = "info") {
   const percent = Math.round(Math.min(Math.max(fraction, 0), 1) * 100);
-  return h("div.meter", h(`progress.${tone}`, { max: 100, value: percent }), h("span", label));
+  return h("div.meter", h(`progress.${tone}`, { max: 100, value: percent, "aria-label": label }), h("span", label));
 }
 
 // `labels` maps the last segment of each tab's address to its label.
 export function tabs(labels, current, ...segments) {
-  return h("nav.tabs", Object.entries(labels).map(([name, label]) =>
+  return h("nav.tabs", { "aria-label": "Parts of this page" }, Object.entries(labels).map(([name, label]) =>
     h("a", { href: address(...segments, name), "aria-current": name === current && "page" },
       label)));
 }

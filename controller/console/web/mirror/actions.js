@@ -1,15 +1,14 @@
-// The buttons that change a mirror. Each is offered only in the states in which it can succeed, and is
-// disabled for a user whom the controllers would deny.
+// The buttons that change a mirror. Each is offered only in the states in which it can succeed.
 import { call } from "../lib/api.js";
 import { address, h } from "../lib/dom.js";
 import { plural } from "../lib/format.js";
-import { confirmDeletion, field, openDialog, select } from "../lib/forms.js";
+import { confirmDeletion, field, nameConfirmation, openDialog, select } from "../lib/forms.js";
 import { button, toast } from "../lib/widgets.js";
 
 /**
  * @typedef {import("../lib/mirrors.js").Mirror} Mirror
  * @typedef {import("../lib/mirrors.js").MirrorTopic} MirrorTopic
- * @typedef {{name: string, latest: () => Mirror, onChange: () => void}} Subject
+ * @typedef {{view: import("../lib/view.js").View, name: string, latest: () => Mirror, onChange: () => void}} Subject
  */
 
 /**
@@ -22,16 +21,6 @@ async function change(subject, action, done, { topics = [], options } = {}) {
   await call(`mirror/${action}`, { args: [subject.name, ...topics], options });
   toast(done);
   subject.onChange();
-}
-
-export const DENIAL = "Changing a mirror needs the Alter permission on the cluster, which you lack.";
-
-/**
- * @param {Subject} subject
- * @param {HTMLButtonElement} element
- */
-function permitted(subject, element) {
-  return subject.latest().may_alter ? element : Object.assign(element, { disabled: true, title: DENIAL });
 }
 
 /** @param {Error} error */
@@ -55,16 +44,10 @@ function failOver(subject) {
     title: "Fail over",
     action: "Fail over",
     kind: "danger",
-    content: [
-      h("p", "The topics become writable at once. Records that have not been copied stay at the source, " +
-        `and consumers may repeat some work. The last known lag is ${lag == null ? "unknown" : plural(lag, "offset")}.`),
-      field(["Type ", h("code", subject.name), " to confirm"],
-        h("input", { name: "confirmation", autocomplete: "off", required: true })),
-    ],
-    submit(/** @type {{confirmation: string}} */ { confirmation }) {
-      if (confirmation !== subject.name) throw new Error("The name does not match.");
-      return change(subject, "failover", "The topics are writable.");
-    },
+    content: h("p", "The topics become writable at once. Records that have not been copied stay at the source, " +
+      `and consumers may repeat some work. The last known lag is ${lag == null ? "unknown" : plural(lag, "offset")}.`),
+    confirmation: nameConfirmation(subject.name),
+    submit: () => change(subject, "failover", "The topics are writable."),
   });
 }
 
@@ -83,27 +66,25 @@ function remove({ name }) {
 }
 
 /** @param {Subject} subject */
-function buttonsOfState(subject) {
+export function mirrorButtons(subject) {
   const mirror = subject.latest();
-  if (mirror.state === "promoted") return [button("Delete", () => remove(subject), { kind: "quiet-danger" })];
-  const isPromoting = mirror.state === "promoting" || mirror.topics.some((t) => t.state === "promoting");
-  const isPaused = mirror.is_paused || mirror.topics.some((t) => t.state === "paused");
+  /** @type {(label: string, action: string, onclick: () => void, kind?: string) => Element} */
+  const control = (label, action, onclick, kind) =>
+    subject.view.permit(button(label, onclick, { kind }), `mirror/${action}`);
   /** @type {(label: string, action: string, done: string, options?: object) => Element} */
   const direct = (label, action, done, options) =>
-    button(label, () => change(subject, action, done, { options }).catch(showFailure));
+    control(label, action, () => change(subject, action, done, { options }).catch(showFailure));
+  if (mirror.state === "promoted") return [control("Delete", "delete", () => remove(subject), "quiet-danger")];
+  const isPromoting = mirror.state === "promoting" || mirror.topics.some((t) => t.state === "promoting");
+  const isPaused = mirror.is_paused || mirror.topics.some((t) => t.state === "paused");
   return [
-    button("Fail over", () => failOver(subject), { kind: "quiet-danger" }),
+    control("Fail over", "failover", () => failOver(subject), "quiet-danger"),
     isPromoting && direct("Cancel promotion", "promote", "Cancelled the promotion.", { cancel: true }),
     isPaused && direct("Resume", "resume", "Resumed the mirror."),
     !mirror.is_paused && !isPromoting && direct("Pause", "pause", "Paused the mirror."),
     !isPaused && mirror.state !== "blocked" && (mirror.state !== "promoting" || mirror.is_held) &&
-      button("Promote", () => promote(subject), { kind: "primary" }),
+      control("Promote", "promote", () => promote(subject), "primary"),
   ];
-}
-
-/** @param {Subject} subject */
-export function mirrorButtons(subject) {
-  return buttonsOfState(subject).filter(Boolean).map((element) => permitted(subject, element));
 }
 
 /**
@@ -112,7 +93,7 @@ export function mirrorButtons(subject) {
  */
 export function repairButton(subject, { topic, state, reason }) {
   if (state !== "blocked" || (reason !== "diverged" && reason !== "tombstones_missed")) return null;
-  return permitted(subject, button("Repair", () => openDialog({
+  return subject.view.permit(button("Repair", () => openDialog({
     title: `Repair ${topic}`,
     action: "Repair",
     kind: "danger",
@@ -122,5 +103,5 @@ export function repairButton(subject, { topic, state, reason }) {
     ])),
     submit: (/** @type {{repair: string}} */ { repair }) =>
       change(subject, "resume", `Resumed ${topic}.`, { topics: [topic], options: { [repair]: true } }),
-  }), { kind: "quiet" }));
+  }), { kind: "quiet" }), "mirror/resume");
 }

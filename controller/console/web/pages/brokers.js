@@ -1,4 +1,5 @@
 import { brokerBadge, diskColumn, STATUS_EVERY_MS } from "../lib/cluster.js";
+import { link } from "../lib/dom.js";
 import { bytes, sentence } from "../lib/format.js";
 import { numberColumn, table, textColumn } from "../lib/table.js";
 import { clusterTraffic, pollTraffic, rateColumn } from "../lib/traffic.js";
@@ -18,7 +19,7 @@ function render(view) {
       {
         title: "Broker",
         value: (broker) => broker.node_id,
-        cell: (broker) => twoLines(`Broker ${broker.node_id}`, clientAddresses(broker)),
+        cell: (broker) => twoLines(link(`Broker ${broker.node_id}`, "brokers", broker.node_id), clientAddresses(broker)),
       },
       { title: "State", cell: brokerBadge },
       textColumn("Rack", "rack"),

@@ -1,54 +1,36 @@
 import { shareCards } from "../group/share.js";
 import { call } from "../lib/api.js";
 import { chart, remember } from "../lib/chart.js";
-import { address, fill, h, link, patch } from "../lib/dom.js";
+import { address, h, link, patch } from "../lib/dom.js";
 import { compact, number, plural, sentence } from "../lib/format.js";
 import {
   confirmDeletion, field, openDialog, optionalNumber, positionFields, select,
 } from "../lib/forms.js";
 import { groupBadge, topicsOf } from "../lib/groups.js";
-import { numberColumn, table, textColumn } from "../lib/table.js";
+import { denial } from "../lib/permissions.js";
+import { numberColumn, previewTable, table, textColumn } from "../lib/table.js";
 import { button, card, figures, notice, toast } from "../lib/widgets.js";
 
-function previewTable(group, rows) {
+function offsetsPreview(group, rows) {
   const committed = new Map(group.partitions.filter((p) => p.topic === rows[0]?.topic)
     .map((p) => [p.partition, p.committed]));
-  const preview = table({
-    pageSize: 5,
-    columns: [
-      numberColumn("Partition", "partition"),
-      numberColumn("Committed", "committed"),
-      numberColumn("New offset", "offset"),
-      numberColumn("New lag", "lag"),
-    ],
-  });
-  preview.update(rows.map((row) =>
-    ({ ...row, committed: committed.get(row.partition), lag: row.end - row.offset })));
-  return card(null, preview.node);
+  const changes = rows.map((row) => ({ ...row, committed: committed.get(row.partition), lag: row.end - row.offset }));
+  return previewTable(changes, [
+    numberColumn("Partition", "partition"),
+    numberColumn("Committed", "committed"),
+    numberColumn("New offset", "offset"),
+    numberColumn("New lag", "lag"),
+  ]);
 }
 
 function resetOffsets(group, onReset) {
   const topics = topicsOf(group);
   const position = positionFields(["beginning", "end", "offset", "time"]);
-  const preview = h("div");
-  let previews = 0;
-
-  function reset(isDryRun) {
-    const { topic, partition } = Object.fromEntries(new FormData(form));
-    return call("group/reset", {
-      args: [group.group, topic],
-      options: { to: position.value(), partition: optionalNumber(partition), "dry-run": isDryRun },
-    });
-  }
-
-  async function showPreview() {
-    const turn = ++previews;
-    const content = form.checkValidity() && await reset(true)
-      .then((rows) => previewTable(group, rows), (error) => notice(error.message, "bad"));
-    if (turn === previews) fill(preview, content);
-  }
-
-  const form = openDialog({
+  const reset = ({ topic, partition }, isDryRun) => call("group/reset", {
+    args: [group.group, topic],
+    options: { to: position.value(), partition: optionalNumber(partition), "dry-run": isDryRun },
+  });
+  openDialog({
     title: "Reset offsets",
     action: "Reset offsets",
     content: [
@@ -60,15 +42,17 @@ function resetOffsets(group, onReset) {
           : h("input", { name: "topic", required: true })),
         field("Partition", h("input", { name: "partition", type: "number", min: 0, placeholder: "All" }))),
       h("div.fields", position.nodes),
-      preview,
     ],
-    async submit() {
-      toast(`Reset the offsets of ${plural((await reset(false)).length, "partition")}.`);
+    async preview(values) {
+      const missing = (await call("permissions", { topic: values.topic }))["group/reset"];
+      if (missing) throw new Error(denial(missing));
+      return offsetsPreview(group, await reset(values, true));
+    },
+    async submit(values) {
+      toast(`Reset the offsets of ${plural((await reset(values, false)).length, "partition")}.`);
       onReset();
     },
   });
-  form.addEventListener("change", showPreview);
-  showPreview();
 }
 
 function deleteGroup(name) {
@@ -121,8 +105,9 @@ function render(view, { group: name }) {
     parent: ["Consumer groups", "groups"],
     beside: state,
     actions: [
-      button("Delete", () => deleteGroup(name), { kind: "quiet-danger" }),
-      button("Reset offsets", () => group && resetOffsets(group, refresh), { kind: "primary" }),
+      view.permit(button("Delete", () => deleteGroup(name), { kind: "quiet-danger" }), "group/delete"),
+      view.permit(button("Reset offsets", () => group && resetOffsets(group, refresh), { kind: "primary" }),
+        "group/reset"),
     ],
   });
   view.append(summary.node, lag.node, card("Members", members.node, rebalance));

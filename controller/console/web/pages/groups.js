@@ -1,10 +1,10 @@
+import { detailedTable } from "../lib/detailed-table.js";
 import { h, link } from "../lib/dom.js";
 import { groupBadge, topicsOf } from "../lib/groups.js";
 import { number, sentence } from "../lib/format.js";
-import { numberColumn, table, textColumn } from "../lib/table.js";
+import { numberColumn, textColumn } from "../lib/table.js";
 import { card } from "../lib/widgets.js";
 
-const EVERY_MS = 5000;
 const TOPICS_SHOWN = 3;
 
 function topicLinks(topics = []) {
@@ -14,13 +14,12 @@ function topicLinks(topics = []) {
 }
 
 function render(view) {
-  let groups = [];
-  const details = new Map();
-  const list = table({
-    empty: "There are no consumer groups yet.",
+  view.heading("Consumer groups");
+  view.append(card(null, detailedTable(view, {
+    name: "group",
+    empty: "There are no consumer groups that you may see.",
     search: { label: "Filter groups", text: (row) => row.group },
     sortBy: "Group",
-    onShow: () => refresh(),
     columns: [
       { ...textColumn("Group", "group"), cell: (row) => link(row.group, "groups", row.group) },
       { ...textColumn("State", "state"), cell: groupBadge },
@@ -30,31 +29,12 @@ function render(view) {
       numberColumn("Members", "members"),
       numberColumn("Lag", "lag"),
     ],
-  });
-  const show = () => list.update(groups.map((row) => ({ ...row, ...details.get(row.group) })));
-
-  // A group may have gone since it was listed, or the user may not be allowed to describe it.
-  async function describe(call, name) {
-    try {
+    list: (call) => call("group/list", { options: { "no-lag": true } }),
+    async describe(call, name) {
       const group = await call("group/describe", { args: [name] });
-      details.set(name, { members: group.members.length, lag: group.lag, topics: topicsOf(group) });
-    } catch (error) {
-      if (error.status !== 404 && error.status !== 422) throw error;
-      details.delete(name);
-    }
-  }
-
-  view.heading("Consumer groups");
-  view.append(card(null, list.node));
-  const refresh = view.poll(async (call) => {
-    // The lag takes requests for each group, so only the rows on the screen get it.
-    groups = await call("group/list", { options: { "no-lag": true } });
-    show();
-    for (const row of list.shown) {
-      await describe(call, row.group);
-      show();
-    }
-  }, EVERY_MS);
+      return { members: group.members.length, lag: group.lag, topics: topicsOf(group) };
+    },
+  })));
 }
 
 export default { path: "groups", nav: { label: "Consumer groups", icon: "people", order: 40 }, render };

@@ -1,10 +1,10 @@
 // One mirror: the state and lag of its topics, the state of its groups, and what is not copied.
 import { h, link, patch } from "../lib/dom.js";
-import { bytes, number, plural, sentence } from "../lib/format.js";
+import { bytes, number, plural } from "../lib/format.js";
 import { LAG_COLUMNS, behind, prose, stateBadge, words } from "../lib/mirrors.js";
 import { numberColumn, table, textColumn } from "../lib/table.js";
 import { card, figures, twoLines } from "../lib/widgets.js";
-import { DENIAL, mirrorButtons, repairButton } from "../mirror/actions.js";
+import { mirrorButtons, repairButton } from "../mirror/actions.js";
 
 /**
  * @typedef {import("../lib/mirrors.js").Mirror} Mirror
@@ -15,8 +15,8 @@ import { DENIAL, mirrorButtons, repairButton } from "../mirror/actions.js";
 /** @param {MirrorTopic} topic */
 function reason(topic) {
   const [first, ...rest] = [
-    topic.detail ? sentence(topic.detail) : topic.reason && words(topic.reason),
-    topic.remedy && sentence(topic.remedy),
+    topic.detail || (topic.reason && words(topic.reason)),
+    topic.remedy,
     topic.lost_offsets > 0 && `The source deleted ${plural(topic.lost_offsets, "offset")} before they were copied`,
     topic.uncopied_offsets > 0 && `The source received ${plural(topic.uncopied_offsets, "offset")} after the promotion`,
   ].filter(Boolean);
@@ -47,7 +47,7 @@ function groupsTable() {
       { ...textColumn("State", "state"), cell: stateBadge },
       numberColumn("Offsets", "offsets"),
       numberColumn("Members at the source", "source_members"),
-      { title: "Reason", cell: (/** @type {MirrorGroup} */ g) => g.detail && prose(sentence(g.detail)) },
+      { title: "Reason", cell: (/** @type {MirrorGroup} */ g) => g.detail && prose(g.detail) },
     ],
   });
 }
@@ -70,7 +70,7 @@ const needsAttention = (topic) => Number(Boolean(topic.reason) || topic.uncopied
 function render(view, { mirror: name }) {
   /** @type {Mirror} */
   let mirror;
-  const subject = { name, latest: () => mirror, onChange: () => refresh() };
+  const subject = { view, name, latest: () => mirror, onChange: () => refresh() };
   const state = h("div.line");
   const actions = h("div.actions");
   const source = h("span.remark");
@@ -97,7 +97,6 @@ function render(view, { mirror: name }) {
     patch(state, [stateBadge(mirror)]);
     patch(actions, mirrorButtons(subject));
     view.say("problem", mirror.problem, mirror.state === "blocked" || mirror.reason ? "bad" : "warn");
-    view.say("denial", !mirror.may_alter && DENIAL, "plain");
     summary.update({
       Topics: [number(mirror.topic_count),
         blocked > 0 ? `${number(blocked)} blocked` : promoted > 0 && `${number(promoted)} promoted`],

@@ -1,6 +1,5 @@
 // The list of mirrors.
 import { link } from "../lib/dom.js";
-import { sentence } from "../lib/format.js";
 import { LAG_COLUMNS, prose, stateBadge } from "../lib/mirrors.js";
 import { numberColumn, table, textColumn } from "../lib/table.js";
 import { card } from "../lib/widgets.js";
@@ -19,7 +18,7 @@ function render(view) {
       ...LAG_COLUMNS,
       {
         title: "Source",
-        cell: (/** @type {Mirror} */ m) => prose(m.source.bootstrap, m.problem && sentence(m.problem)),
+        cell: (/** @type {Mirror} */ m) => prose(m.source.bootstrap, m.problem),
       },
     ],
   });

@@ -46,7 +46,7 @@ function render(view) {
     empty: "No broker has registered yet.",
     pageSize: TOP_ROWS,
     columns: [
-      { title: "Broker", value: (b) => b.node_id, format: (id) => `Broker ${id}` },
+      { title: "Broker", value: (b) => b.node_id, format: (id) => link(`Broker ${id}`, "brokers", id) },
       { title: "State", cell: brokerBadge },
       numberColumn("Leaders", "leaders"),
       diskColumn,

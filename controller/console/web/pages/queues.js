@@ -1,41 +1,41 @@
-import { link } from "../lib/dom.js";
+import { detailedTable } from "../lib/detailed-table.js";
+import { h, link } from "../lib/dom.js";
+import { number } from "../lib/format.js";
 import { groupBadge } from "../lib/groups.js";
-import { numberColumn, table, textColumn } from "../lib/table.js";
+import { numberColumn, textColumn } from "../lib/table.js";
 import { card } from "../lib/widgets.js";
 
-const EVERY_MS = 5000;
+const PAGE_SIZE = 10;
+const RECOUNT_MS = 20000; // a count reads the whole dead-letter topic
 
-// A table whose rows on the screen get details, which take requests for each row.
-function detailedTable(view, { key, list, describe, ...options }) {
-  let rows = [];
-  const details = new Map();
-  const self = table({ ...options, pageSize: 10, onShow: () => refresh() });
-  const show = () => self.update(rows.map((row) => ({ ...row, ...details.get(row[key]) })));
-  const refresh = view.poll(async (call) => {
-    rows = await list(call);
-    show();
-    for (const { [key]: name } of self.shown) {
-      try {
-        details.set(name, await describe(call, name));
-      } catch (error) {
-        if (error.status !== 404 && error.status !== 422) throw error; // gone, or not allowed
-        details.delete(name);
-      }
-      show();
-    }
-  }, EVERY_MS);
-  return self.node;
+// Resolves to {dead_letters}, or to {why_uncounted}, which is null if the group keeps none.
+async function countDeadLetters(call, group) {
+  try {
+    return { dead_letters: (await call("dlq/list", { args: [group], options: { count: 0 } })).total };
+  } catch (error) {
+    if (!error.status) throw error;
+    return { why_uncounted: error.status === 404 ? null : error.message };
+  }
+}
+
+function deadLettersCell({ group, dead_letters: count, why_uncounted: reason }) {
+  if (count > 0) return link(number(count), "groups", group);
+  if (reason === undefined) return number(count);
+  return h("span.remark", { title: reason }, reason === null ? "Not kept" : "Unknown");
 }
 
 function shareGroups(view) {
+  const counts = new Map(); // by group: {at, result}
   return detailedTable(view, {
-    key: "group",
-    empty: "There are no share groups yet.",
+    name: "group",
+    pageSize: PAGE_SIZE,
+    empty: "There are no share groups that you may see.",
     columns: [
       { ...textColumn("Group", "group"), cell: (row) => link(row.group, "groups", row.group) },
       { ...textColumn("State", "state"), cell: groupBadge },
       numberColumn("Members", "members"),
       numberColumn("Lag", "lag"),
+      { ...numberColumn("Dead letters", "dead_letters"), cell: deadLettersCell },
     ],
     async list(call) {
       const groups = await call("group/list", { options: { "no-lag": true } });
@@ -43,15 +43,19 @@ function shareGroups(view) {
     },
     async describe(call, name) {
       const group = await call("group/describe", { args: [name] });
-      return { members: group.members.length, lag: group.lag };
+      if (!(Date.now() - counts.get(name)?.at < RECOUNT_MS)) {
+        counts.set(name, { result: await countDeadLetters(call, name), at: Date.now() });
+      }
+      return { members: group.members.length, lag: group.lag, ...counts.get(name).result };
     },
   });
 }
 
 function stagingTopics(view) {
   return detailedTable(view, {
-    key: "topic",
-    empty: "There are no staging topics yet.",
+    name: "topic",
+    pageSize: PAGE_SIZE,
+    empty: "There are no staging topics that you may see.",
     columns: [
       { ...textColumn("Topic", "topic"), cell: (row) => link(row.topic, "queues", row.topic) },
       numberColumn("Partitions", "partitions"),

@@ -2,8 +2,8 @@
 import { call } from "../lib/api.js";
 import { address, h } from "../lib/dom.js";
 import { dateTime, number, sentence } from "../lib/format.js";
-import { openDialog } from "../lib/forms.js";
-import { numberColumn, table, textColumn } from "../lib/table.js";
+import { openDialog, showDialog } from "../lib/forms.js";
+import { actionsColumn, numberColumn, table, textColumn } from "../lib/table.js";
 import { badge, button, card, figures, toast } from "../lib/widgets.js";
 import { recordContent } from "../topic/record-row.js";
 
@@ -14,6 +14,14 @@ const DECISIONS = {
   cancel: { label: "Discard", kind: "danger", done: "Discarded", effect: "It will never be delivered." },
 };
 
+async function read(topic, id) {
+  const { record, state, due_ms: dueMs } = await call("staged/show", { args: [topic, id] });
+  showDialog(`Message ${id}`, [
+    dueMs !== null && h("p", `${state === "half" ? "Its next check is" : "It is due"} at ${dateTime(dueMs)}.`),
+    record ? recordContent(record) : h("p", "Its record is no longer in the topic."),
+  ]);
+}
+
 async function decide(topic, id, name, onDecided) {
   const decision = DECISIONS[name];
   const { record } = await call("staged/show", { args: [topic, id] });
@@ -21,6 +29,7 @@ async function decide(topic, id, name, onDecided) {
     title: `${decision.label} message ${id}`,
     action: decision.label,
     kind: decision.kind,
+    isWide: true,
     content: [h("p", `${decision.effect} This cannot be undone.`), record && recordContent(record)],
     async submit() {
       await call(`staged/${name}`, { args: [topic, id] });
@@ -33,9 +42,10 @@ async function decide(topic, id, name, onDecided) {
 function render(view, { topic }) {
   const summary = figures("Delayed", "Half", "Next due");
   const remark = h("span.remark");
-  const action = (row, name) => button(DECISIONS[name].label,
-    () => decide(topic, row.id, name, refresh).catch((error) => toast(error.message, "bad")),
-    { kind: "quiet" });
+  const control = (label, action, open) => view.permit(
+    button(label, () => open().catch((error) => toast(error.message, "bad")), { kind: "quiet" }), action);
+  const decider = (row, name) =>
+    control(DECISIONS[name].label, `staged/${name}`, () => decide(topic, row.id, name, refresh));
   const messages = table({
     empty: "No message is pending.",
     search: { label: "Filter by id", text: (row) => row.id },
@@ -44,12 +54,11 @@ function render(view, { topic }) {
       { ...textColumn("State", "state"), cell: (row) => badge(sentence(row.state), TONES[row.state]) },
       { ...textColumn("Delivery or next check", "due_ms"), format: dateTime },
       numberColumn("Checks", "checks"),
-      {
-        title: "Decide",
-        isNumber: true,
-        cell: (row) =>
-          [row.state === "half" && action(row, "commit"), row.state !== "committed" && action(row, "cancel")],
-      },
+      actionsColumn((row) => [
+        control("Read", "record/read", () => read(topic, row.id)),
+        row.state === "half" && decider(row, "commit"),
+        row.state !== "committed" && decider(row, "cancel"),
+      ]),
     ],
   });
   view.heading(topic, {

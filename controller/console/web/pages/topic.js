@@ -3,18 +3,21 @@ import { h, patch } from "../lib/dom.js";
 import { byteRate, bytes, number } from "../lib/format.js";
 import { pollTraffic, topicTraffic } from "../lib/traffic.js";
 import { button, figures, tabs } from "../lib/widgets.js";
-import { deleteTopic, growTopic, produceRecord } from "../topic/dialogs.js";
+import { deleteTopic, growTopic } from "../topic/dialogs.js";
+import { groupsTab } from "../topic/groups.js";
 import { partitionsTab } from "../topic/partitions.js";
+import { produceRecord } from "../topic/produce.js";
 import { recordsTab } from "../topic/records.js";
 import { settingsTab } from "../topic/settings.js";
+import { deleteRecords } from "../topic/trim.js";
 
 // A tab is a function (view, topic, refresh) that returns its `node`, and optionally:
 //   range()               the {first, count} of the partitions that it shows
 //   onStatus(status)      the result of topic/partitions for that range
 //   onStats(stats)        the result of stats for that range
-//   onProduced()          the user has produced a record
-const TABS = { records: recordsTab, partitions: partitionsTab, settings: settingsTab };
-const LABELS = { records: "Records", partitions: "Traffic and partitions", settings: "Settings" };
+//   onProduced()          the user has produced a record, or deleted some
+const TABS = { records: recordsTab, partitions: partitionsTab, groups: groupsTab, settings: settingsTab };
+const LABELS = { records: "Records", partitions: "Traffic and partitions", groups: "Groups", settings: "Settings" };
 
 function render(view, { topic, tab: wanted }) {
   const name = Object.hasOwn(TABS, wanted) ? wanted : "records";
@@ -27,10 +30,12 @@ function render(view, { topic, tab: wanted }) {
     parent: ["Topics", "topics"],
     beside: health,
     actions: [
-      button("Delete", () => deleteTopic(topic), { kind: "quiet-danger" }),
-      button("Add partitions", () => growTopic(topic, partitions)),
-      button("Produce record", () => produceRecord(topic, tab.onProduced),
-        { kind: "primary", iconName: "plus" }),
+      view.permit(button("Delete topic", () => deleteTopic(topic), { kind: "quiet-danger" }), "topic/delete"),
+      view.permit(button("Delete records", () => deleteRecords(topic, tab.onProduced), { kind: "quiet-danger" }),
+        "topic/trim"),
+      view.permit(button("Add partitions", () => growTopic(topic, partitions)), "topic/grow"),
+      view.permit(button("Produce record", () => produceRecord(topic, tab.onProduced),
+        { kind: "primary", iconName: "plus" }), "record/produce"),
     ],
   });
   view.append(summary.node, tabs(LABELS, name, "topics", topic), tab.node);

@@ -43,7 +43,7 @@ function render(view) {
   }
 
   view.heading("Topics", {
-    actions: button("Create topic", createTopic, { kind: "primary", iconName: "plus" }),
+    actions: view.permit(button("Create topic", createTopic, { kind: "primary", iconName: "plus" }), "topic/create"),
   });
   view.append(summary.node, card(null, list.node));
   view.poll(async (call) => {

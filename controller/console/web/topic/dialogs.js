@@ -14,7 +14,7 @@ export function createTopic() {
     title: "Create topic",
     action: "Create",
     content: [
-      field("Name", h("input", { name: "topic", required: true, autocomplete: "off" }),
+      field("Name", h("input", { name: "topic", required: true, autocomplete: "off", autocapitalize: "none" }),
         "Letters, digits, dots, underscores and hyphens"),
       h("div.fields",
         field("Partitions", h("input", {
@@ -80,43 +80,6 @@ export function deleteTopic(topic) {
       await call("topic/delete", { args: [topic] });
       toast(`Deleted topic ${topic}.`);
       location.hash = address("topics");
-    },
-  });
-}
-
-function parseHeader(line) {
-  const at = line.indexOf("=");
-  if (at < 1) throw new Error(`The header "${line}" is not of the form NAME=VALUE.`);
-  return { key: line.slice(0, at), value: line.slice(at + 1) };
-}
-
-export function produceRecord(topic, onProduced) {
-  const value = h("textarea", { name: "value", rows: 7, spellcheck: "false" });
-  openDialog({
-    title: "Produce record",
-    action: "Produce",
-    content: [
-      h("div.fields",
-        field("Key", h("input", { name: "key", placeholder: "None", autocomplete: "off" })),
-        field("Partition", h("input", {
-          name: "partition", type: "number", min: 0, placeholder: "By key, or any",
-        }))),
-      field("Value", value),
-      h("label.check", h("input", {
-        type: "checkbox", onchange: (event) => (value.disabled = event.target.checked),
-      }), "Tombstone (no value)"),
-      field("Headers", h("textarea", { name: "headers", rows: 2 }), "One NAME=VALUE per line"),
-    ],
-    async submit({ key, partition, headers }) {
-      const written = await call("record/produce", {
-        topic,
-        partition: optionalNumber(partition),
-        key: key || null,
-        value: value.disabled ? null : value.value,
-        headers: nonEmptyLines(headers).map(parseHeader),
-      });
-      toast(`Produced to partition ${written.partition} at offset ${number(written.offset)}.`);
-      onProduced?.();
     },
   });
 }

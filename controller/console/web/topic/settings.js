@@ -1,29 +1,18 @@
 // The tab with a topic's settings.
 import { call } from "../lib/api.js";
 import { h } from "../lib/dom.js";
-import { bytes, duration, sentence } from "../lib/format.js";
 import { field, openDialog } from "../lib/forms.js";
-import { table, textColumn } from "../lib/table.js";
-import { badge, button, card, toast } from "../lib/widgets.js";
+import { settingsTable } from "../lib/settings.js";
+import { actionsColumn } from "../lib/table.js";
+import { button, card, toast } from "../lib/widgets.js";
 
-// The value with a unit, where that is easier to read than the number.
-function inUnits({ name, value }) {
-  const format = name.endsWith(".ms") ? duration : name.endsWith(".bytes") ? bytes : null;
-  if (!format || !/^-?\d+$/.test(value)) return null;
-  if (value === "-1" || Number(value) >= 2 ** 63) return "unlimited";
-  return Number(value) >= 1000 ? format(Number(value)) : null;
-}
+const EVERY_MS = 15000;
 
 export function settingsTab(view, topic) {
-  async function load(get) {
-    const settings = await get("topic/settings", { args: [topic] });
-    list.update(settings.sort((a, b) => (b.source === "topic") - (a.source === "topic")));
-  }
-
   async function change(options, done) {
     await call("topic/configure", { args: [topic], options });
     toast(done);
-    view.load(load);
+    refresh();
   }
 
   function edit({ name, value }) {
@@ -45,26 +34,11 @@ export function settingsTab(view, topic) {
     });
   }
 
-  const list = table({
-    search: { label: "Filter settings", text: (row) => row.name },
-    pageSize: 100,
-    columns: [
-      textColumn("Setting", "name"),
-      { title: "Value", cell: (row) => [h("code", row.value), h("span.remark", inUnits(row))] },
-      {
-        ...textColumn("Source", "source"),
-        cell: (row) => badge(sentence(row.source), row.source === "topic" ? "info" : "plain"),
-      },
-      {
-        title: "",
-        isNumber: true,
-        cell: (row) => [
-          row.source === "topic" && button("Use default", () => restore(row), { kind: "quiet" }),
-          button("Edit", () => edit(row), { kind: "quiet" }),
-        ],
-      },
-    ],
-  });
-  view.load(load);
+  const isOwn = (row) => row.source === "topic";
+  const control = (label, onclick) => view.permit(button(label, onclick, { kind: "quiet" }), "topic/configure");
+  const list = settingsTable(isOwn, [
+    actionsColumn((row) => [isOwn(row) && control("Use default", () => restore(row)), control("Edit", () => edit(row))]),
+  ]);
+  const refresh = view.poll(async (load) => list.update(await load("topic/settings", { args: [topic] })), EVERY_MS);
   return { node: card(null, list.node) };
 }

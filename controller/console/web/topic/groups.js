@@ -1,0 +1,53 @@
+// The tab with the groups that read a topic.
+import { detailedTable } from "../lib/detailed-table.js";
+import { link } from "../lib/dom.js";
+import { sentence } from "../lib/format.js";
+import { groupBadge } from "../lib/groups.js";
+import { numberColumn, textColumn } from "../lib/table.js";
+import { sum } from "../lib/traffic.js";
+import { card } from "../lib/widgets.js";
+
+/**
+ * @typedef {{group: string}} Group
+ * @typedef {{topic: string, lag: ?number}} Partition
+ */
+
+const INCOMPLETE = "Some coordinators did not respond, so groups may be missing.";
+
+/**
+ * @param {import("../lib/view.js").View} view
+ * @param {string} topic
+ */
+export function groupsTab(view, topic) {
+  const list = detailedTable(view, {
+    name: "group",
+    empty: "No group that you may see reads this topic.",
+    search: { label: "Filter groups", text: (/** @type {Group} */ row) => row.group },
+    sortBy: "Group",
+    columns: [
+      { ...textColumn("Group", "group"), cell: (/** @type {Group} */ row) => link(row.group, "groups", row.group) },
+      { ...textColumn("State", "state"), cell: groupBadge },
+      { ...textColumn("Protocol", "type"), format: sentence },
+      numberColumn("Members", "members"),
+      numberColumn("Partitions", "partitions"),
+      numberColumn("Lag in this topic", "lag"),
+    ],
+    async list(call) {
+      const found = await call("topic/groups", { topic });
+      view.say(INCOMPLETE, !found.is_complete && INCOMPLETE, "warn");
+      return found.groups;
+    },
+    async describe(call, name) {
+      const group = await call("group/describe", { args: [name] });
+      /** @type {Partition[]} */
+      const partitions = group.partitions.filter((/** @type {Partition} */ p) => p.topic === topic);
+      const isKnown = partitions.every((p) => p.lag !== null);
+      return {
+        members: group.members.length,
+        partitions: partitions.length,
+        lag: isKnown ? sum(partitions, (/** @type {Partition} */ p) => p.lag) : null,
+      };
+    },
+  });
+  return { node: card(null, list) };
+}

@@ -1,0 +1,176 @@
+// The dialog that produces a record, either a new one or an edited copy. The controller encodes
+// what is typed (controller/decode/encode.h).
+import { call } from "../lib/api.js";
+import { h, icon } from "../lib/dom.js";
+import { number } from "../lib/format.js";
+import { field, openDialog, optionalNumber, select } from "../lib/forms.js";
+import { button, notice, toast } from "../lib/widgets.js";
+
+/**
+ * @typedef {Record<string, any>} Holder a record or a header, as `flotilla consume -o json` prints it
+ * @typedef {{format: string, text: string}} Shown
+ */
+
+const NULL = "null";
+/** @type {Record<string, string>} */
+const FORMATS = {
+  text: "Text", json: "JSON", hex: "Hex", int8: "Int8", int16: "Int16", int32: "Int32", int64: "Int64",
+  uint8: "UInt8", uint16: "UInt16", uint32: "UInt32", uint64: "UInt64", float32: "Float32", float64: "Float64",
+  uuid: "UUID", msgpack: "MessagePack (from JSON)",
+};
+
+/**
+ * @param {Holder} holder
+ * @param {string} name
+ * @returns {?string} the field's bytes, one in each character
+ */
+function bytesOf(holder, name) {
+  const base64 = holder[`${name}_base64`];
+  if (base64 !== undefined) return atob(base64);
+  if (holder[name] == null) return null;
+  return Array.from(new TextEncoder().encode(holder[name]), (byte) => String.fromCharCode(byte)).join("");
+}
+
+/**
+ * How a field of the original is offered for editing. A text field would drop or change control
+ * characters, so such bytes are edited as hex.
+ * @param {Holder} holder
+ * @param {string} name
+ * @param {boolean} hasLines
+ * @param {Shown} [shown]
+ * @returns {Shown}
+ */
+function editable(holder, name, hasLines, shown) {
+  const bytes = bytesOf(holder, name);
+  if (bytes === null) return { format: NULL, text: "" };
+  const isTextual = !shown || shown.format === "text" || shown.format === "json";
+  if (shown && !isTextual && Object.hasOwn(FORMATS, shown.format)) return shown;
+  const text = holder[name];
+  if (isTextual && text !== undefined && !/\p{Cc}/u.test(text.replace(hasLines ? /[\t\n]/g : /\t/g, ""))) {
+    return { format: shown?.format ?? "text", text };
+  }
+  return { format: "hex", text: Array.from(bytes, (c) => c.charCodeAt(0).toString(16).padStart(2, "0")).join(" ") };
+}
+
+/**
+ * A text control and the choice of its format.
+ * @param {{name: string, label: string, nullLabel: string, control: HTMLInputElement, original?: Holder,
+ *   shown?: Shown, isNullIfEmpty?: boolean}} options
+ */
+function editor({ name, label, nullLabel, control, original, shown, isNullIfEmpty }) {
+  const hasLines = control.tagName === "TEXTAREA";
+  const initial = original ? editable(original, name, hasLines, shown) : { format: "text", text: "" };
+  const format = select({ name: `${control.name}_format`, "aria-label": `${label} format`, onchange: adapt },
+    [...Object.entries(FORMATS), [NULL, nullLabel]]);
+  function adapt() {
+    control.disabled = format.value === NULL;
+  }
+  format.value = initial.format;
+  control.value = initial.text;
+  const untouched = control.value;
+  adapt();
+  return {
+    control,
+    format,
+    // The parameters of record/produce. What the user left alone keeps its exact bytes.
+    parameters() {
+      if (format.value === NULL) return {};
+      if (original && format.value === initial.format && control.value === untouched) {
+        return { [`${name}_base64`]: btoa(bytesOf(original, name) ?? "") };
+      }
+      if (isNullIfEmpty && control.value === "") return {};
+      return { [name]: control.value, [`${name}_format`]: format.value };
+    },
+  };
+}
+
+/** @param {Holder[]} originals */
+function headersEditor(originals) {
+  /** @type {Map<Element, () => Holder>} */
+  const headers = new Map();
+  const rows = h("div.header-rows");
+  const adder = button("Add header", () => add().focus(), { kind: "quiet", iconName: "plus" });
+
+  /** @param {Holder} [original] */
+  function add(original) {
+    const input = (/** @type {string} */ name, /** @type {string} */ label) => h("input", {
+      name: `header_${name}`, "aria-label": `Header ${label.toLowerCase()}`, placeholder: label, autocomplete: "off",
+    });
+    const name = Object.assign(input("name", "Name"), { value: original?.key ?? "" });
+    const untouched = name.value;
+    const value = editor({ name: "value", label: "Header", nullLabel: "Null", control: input("value", "Value"), original });
+    const remover = h("button.icon-button", {
+      type: "button", "aria-label": "Remove the header", onclick() {
+        headers.delete(row);
+        row.remove();
+        adder.focus();
+      },
+    }, icon("cross"));
+    const row = h("div.header-row", name, value.control, value.format, remover);
+    headers.set(row, () => {
+      if (original && name.value === untouched) {
+        return { key_base64: btoa(bytesOf(original, "key") ?? ""), ...value.parameters() };
+      }
+      if (name.value === "") throw new Error("A header has no name. Name it or remove it.");
+      return { key: name.value, ...value.parameters() };
+    });
+    rows.append(row);
+    return name;
+  }
+
+  for (const original of originals) add(original);
+  return {
+    node: h("fieldset", h("legend", "Headers"), rows, adder),
+    parameters: () => [...headers.values()].map((read) => read()),
+  };
+}
+
+/**
+ * @param {string} topic
+ * @param {() => void} [onProduced]
+ * @param {Holder} [original] the whole record that is copied
+ * @param {{key?: Shown, value?: Shown}} [shown] how the page shows its key and value
+ */
+export function produceRecord(topic, onProduced, original, shown = {}) {
+  if (original?.is_shortened) {
+    toast("This record is too large to edit here. Use flotilla consume and flotilla produce.", "bad");
+    return;
+  }
+  const key = editor({
+    name: "key", label: "Key", nullLabel: "No key", original, shown: shown.key, isNullIfEmpty: true,
+    control: h("input", { name: "key", placeholder: "None", autocomplete: "off", spellcheck: "false" }),
+  });
+  const value = editor({
+    name: "value", label: "Value", nullLabel: "Tombstone (no value)", original, shown: shown.value,
+    control: h("textarea", { name: "value", rows: 8, spellcheck: "false" }),
+  });
+  const headers = headersEditor(original?.headers ?? []);
+  const hasSchema = [shown.key, shown.value].some((one) => one && !Object.hasOwn(FORMATS, one.format));
+  const partition = h("input", {
+    name: "partition", type: "number", min: 0, placeholder: "By key, or any", value: original?.partition,
+  });
+  openDialog({
+    title: original ? `Produce a copy of offset ${number(original.offset)}` : "Produce record",
+    action: "Produce",
+    isWide: true,
+    content: [
+      hasSchema && notice("The console cannot encode this record's format, so it is edited as bytes.", "plain"),
+      h("div.typed", field("Key", key.control), key.format),
+      h("div.typed", field("Value", value.control), value.format),
+      headers.node,
+      h("div.fields", field("Partition", partition,
+        original && "The original stays in the topic. Clear this field to choose the partition by the key.")),
+    ],
+    async submit() {
+      const written = await call("record/produce", {
+        topic,
+        partition: optionalNumber(partition.value),
+        ...key.parameters(),
+        ...value.parameters(),
+        headers: headers.parameters(),
+      });
+      toast(`Produced to partition ${written.partition} at offset ${number(written.offset)}.`);
+      onProduced?.();
+    },
+  });
+}

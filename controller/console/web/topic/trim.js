@@ -1,0 +1,60 @@
+// The dialog that deletes a topic's oldest records, after a preview.
+import { call } from "../lib/api.js";
+import { h } from "../lib/dom.js";
+import { plural } from "../lib/format.js";
+import { field, nameConfirmation, openDialog, optionalNumber, positionFields } from "../lib/forms.js";
+import { numberColumn, previewTable } from "../lib/table.js";
+import { sum } from "../lib/traffic.js";
+import { toast } from "../lib/widgets.js";
+
+/** @typedef {{partition: number, previous_start: number, start: number, end: number}} Trim */
+
+/**
+ * Offsets also count transaction markers, and records that compaction has removed.
+ * @param {Trim[]} trims
+ */
+function upTo(trims) {
+  const offsets = sum(trims, (/** @type {Trim} */ trim) => trim.start - trim.previous_start);
+  return offsets > 0 ? `up to ${plural(offsets, "record")}` : "no records";
+}
+
+/**
+ * @param {string} topic
+ * @param {() => void} [onDeleted]
+ */
+export function deleteRecords(topic, onDeleted) {
+  const position = positionFields(["offset", "time", "end"], "Delete the records before");
+  const partition = h("input", { name: "partition", type: "number", min: 0, placeholder: "All" });
+  const confirmation = nameConfirmation(topic);
+  /** @type {(isDryRun: boolean) => Promise<Trim[]>} */
+  const trim = (isDryRun) => call("topic/trim", {
+    args: [topic],
+    options: { to: position.value(), partition: optionalNumber(partition.value), "dry-run": isDryRun },
+  });
+  openDialog({
+    title: "Delete records",
+    action: "Delete records",
+    kind: "danger",
+    content: [
+      h("p", "Records are deleted from the start of a partition. This cannot be undone."),
+      h("div.fields", position.nodes, field("Partition", partition)),
+    ],
+    confirmation,
+    async preview() {
+      const trims = await trim(true);
+      return [
+        h("p", `This deletes ${upTo(trims)}.`),
+        previewTable(trims, [
+          numberColumn("Partition", "partition"),
+          numberColumn("Start offset", "previous_start"),
+          numberColumn("New start", "start"),
+          numberColumn("End offset", "end"),
+        ]),
+      ];
+    },
+    async submit() {
+      toast(`Deleted ${upTo(await trim(false))}.`);
+      onDeleted?.();
+    },
+  });
+}
