@@ -501,10 +501,13 @@ struct translation habits_translate(const struct command_group *groups, struct l
     for (size_t kind = 0; kind < HABIT_KINDS; kind++) has_habit |= r.used[kind] != NULL;
     if (!has_habit || (out.error = check_line(&r)) != NULL) return out;
     out.words = command_line_words(&line);
-    /* The caller's args_parse reports the mistakes of a line that is invalid in any case. */
-    if (args_parse(groups, out.words.n, out.words.at, &args, NULL) != STATUS_OK ||
-        args.action != ARGS_RUN)
+    if (args_parse(groups, out.words.n, out.words.at, &args, NULL) != STATUS_OK) {
+        /* A line that is valid as it was typed keeps its meaning. For any other, the caller's
+         * args_parse reports the mistake. */
+        if (args_parse(groups, typed.n, typed.at, &args, NULL) == STATUS_OK) out.words = typed;
         return out;
+    }
+    if (args.action != ARGS_RUN) return out;
     if (is_reset(&r)) check_reset(&r, &out);
     const char *ambiguous = r.used[HABIT_AMBIGUOUS], *suggested = r.used[HABIT_SUGGESTED];
     if (out.error != NULL || (ambiguous == NULL && suggested == NULL)) return out;

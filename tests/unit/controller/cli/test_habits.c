@@ -73,6 +73,7 @@ static void own_options_are_left_alone(void **state)
         "consume t -t 1.5min --format %v",
         "produce t -k : --fixed-key -C",
         "topic create t -c 1@h:1",
+        "consume -n 1 -c 1 -h",
         "dlq replay g --topic t --offset 5",
         "topic list --replicas 3",
         "complete -- topics --list -t orders",
