@@ -110,6 +110,10 @@ const struct habit_option habit_options[] = {
     { "consume", "-o", "s?@([0-9]{13})", "--from=@$1", HABIT_SUGGESTED },
     { "consume", "-o", "@([0-9]{10})", "--from=@$1000", HABIT_SUGGESTED },
     { "consume", "-o", "@(-[0-9]+[a-z]+|[0-9]{4}-[0-9-]+(T[0-9:.]+Z)?)", "--from=$1", HABIT_SUGGESTED },
+    { "consume", "-o", "e@([0-9]{13})", "--until=@$1 !--follow", HABIT_SUGGESTED },
+    { "consume", "-o", ":([0-9]+)", "--until=$1", HABIT_SUGGESTED },
+    { "consume", "-o", "([0-9]+):([0-9]+|end)", "--from=$1 --until=$2", HABIT_SUGGESTED },
+    { "consume", "-o", "@([0-9]{13}):([0-9]{13})", "--from=@$1 --until=@$2", HABIT_SUGGESTED },
     { "topic/trim", "-o", "end|[0-9]+|@.*", "--to=$0", HABIT_SUGGESTED },
     { "consume", "-f", ".*%.*", "--format=$0", HABIT_SUGGESTED },
 
