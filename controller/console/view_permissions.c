@@ -104,9 +104,15 @@ static uint32_t ask_about_group(struct cli *cli, struct brokers *b, const char *
     struct describe_groups_request q = { .groups = { .at = &id, .n = 1 },
                                          .include_authorized_operations = true };
     struct describe_groups_response r;
+    struct err err;
     struct group_question ask = { group, &describe_groups, &q, described_code };
-    if (groups_ask(cli, b, &ask, &r, NULL) != CLI_DONE) return 0;
-    return lacking_of(ACL_RESOURCE_GROUP, r.groups.at[0].authorized_operations, false);
+    if (groups_ask(cli, b, &ask, &r, NULL) == CLI_DONE)
+        return lacking_of(ACL_RESOURCE_GROUP, r.groups.at[0].authorized_operations, false);
+    /* Any broker can tell whether that failure was a denial. */
+    enum status s =
+        brokers_ask(b, BROKERS_ANY, &describe_groups, &q, REQUEST_MS, &cli->arena, &r, &err);
+    return lacking_of(ACL_RESOURCE_GROUP, -1,
+                      s == STATUS_OK && described_code(&r) == KAFKA_GROUP_AUTHORIZATION_FAILED);
 }
 
 /* Whether an ACL allows the principal to create some topic. Also true if that is not known. */

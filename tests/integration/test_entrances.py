@@ -349,9 +349,11 @@ def test_a_console_action_is_decided_like_its_command_foretold_and_audited(clust
     expected = {"operator", "viewer"} if step.is_for_viewers else {"operator"}
     assert allowed(lambda user: consoles[user].post(step.action, step.parameters).json().get("error", "")) == expected
     assert allowed(directly) == expected
-    for user in ("viewer", "operator"):
+    for user in STAFF:
+        # Without Describe on the cluster, Kafka's protocol tells nothing about its settings.
+        is_knowable = user != "stranger" or not step.action.startswith(("quota/", "broker/settings"))
         denied = consoles[user].call("permissions", topic="trimmed", group=GROUP)
-        assert (step.action in denied) == (user not in expected)
+        assert (step.action in denied) == (user not in expected and is_knowable)
     for user, outcome in {"viewer": "denied", "operator": "success"}.items() if step.audited_api else ():
         entry = {"api": step.audited_api, "principal": f"User:{user}", "outcome": outcome}
         audited = functools.partial(is_audited, cluster, client_id="flotilla-console", **entry)

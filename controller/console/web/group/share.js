@@ -99,5 +99,5 @@ function deadLettersCard(view, group) {
 }
 
 export function shareCards(view, group) {
-  return [pendingCard(view, group), deadLettersCard(view, group)];
+  return [deadLettersCard(view, group), pendingCard(view, group)];
 }

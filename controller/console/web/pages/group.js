@@ -116,7 +116,8 @@ function render(view, { group: name }) {
     group = await load("group/describe", { args: [name] });
     if (!offsets) {
       offsets = offsetsTable(group.type === "share");
-      view.append(card("Offsets", offsets.node), ...(group.type === "share" ? shareCards(view, name) : []));
+      view.append(card("Offsets", offsets.node));
+      if (group.type === "share") lag.node.after(...shareCards(view, name));
     }
     patch(state, [groupBadge(group)]);
     summary.update({

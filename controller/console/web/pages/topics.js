@@ -8,7 +8,7 @@ import { createTopic } from "../topic/dialogs.js";
 
 function render(view) {
   let topics = null;
-  let traffic = new Map();
+  let traffic = null;
   const summary = figures("Topics", "Partitions", "Records", "Size");
   const internal = h("input", { type: "checkbox", onchange: show });
   const list = table({
@@ -31,11 +31,14 @@ function render(view) {
   function show() {
     if (!topics) return;
     const rows = topics.filter((row) => internal.checked || !row.topic.startsWith("__"))
-      .map((row) => ({ ...row, ...traffic.get(row.topic) }));
+      .map((row) => ({ ...row, ...traffic?.get(row.topic) }));
     list.update(rows);
     summary.update({
       Topics: number(rows.length),
       Partitions: number(sum(rows, (row) => row.partitions)),
+    });
+    if (!traffic) return;
+    summary.update({
       Records: number(sum(rows, (row) => row.records)),
       Size: [bytes(sum(rows, (row) => row.size_bytes)),
         `${bytes(sum(rows, (row) => row.disk_bytes))} with replicas`],

@@ -23,7 +23,7 @@ function upTo(trims) {
  * @param {() => void} [onDeleted]
  */
 export function deleteRecords(topic, onDeleted) {
-  const position = positionFields(["offset", "time", "end"], "Delete the records before");
+  const position = positionFields(["offset", "time", "end"], "Delete before");
   const partition = h("input", { name: "partition", type: "number", min: 0, placeholder: "All" });
   const confirmation = nameConfirmation(topic);
   /** @type {(isDryRun: boolean) => Promise<Trim[]>} */
