@@ -1,92 +1,101 @@
-// One record as a row of a table, which opens to show all of it.
-import { h, icon } from "../lib/dom.js";
+// One record as a row of a table, which opens to show all of it and what can be done with it.
+import { address, h, icon } from "../lib/dom.js";
 import { bytes, dateTime, number } from "../lib/format.js";
-import { isJsonDocument, prettyJson } from "../lib/json.js";
-import { badge, notice } from "../lib/widgets.js";
+import { badge, button, notice, toast } from "../lib/widgets.js";
+import { produceRecord } from "./produce.js";
+import { preview, recordContent, shownOf } from "./record-content.js";
+import { copyText, exportRecords, wholeRecord } from "./record-export.js";
 
-const PREVIEW_CHARACTERS = 200;
-const HEX_COLUMNS = 16;
+export { preview, recordContent };
+
+/**
+ * @typedef {import("./record-content.js").TopicRecord} TopicRecord
+ * @typedef {{view: import("../lib/view.js").View, formats: () => object, onProduced?: () => void}} Context
+ */
+
+/** @type {Record<string, {label: string, tone: string, meaning: string}>} */
+const TRANSACTIONS = {
+  aborted: {
+    label: "Aborted", tone: "bad",
+    meaning: "This record's transaction was aborted. Consumers with read_committed never get it.",
+  },
+  pending: {
+    label: "Pending", tone: "warn",
+    meaning: "This record's transaction, or an earlier one, was still open. Consumers with read_committed wait for it.",
+  },
+};
 
 export function recordHeadings() {
   return [
-    h("th.opener"), h("th.time", "Timestamp"), h("th.number.partition", "Partition"),
+    h("th.opener", h("span.unseen", "Details")), h("th.time", "Timestamp"), h("th.number.partition", "Partition"),
     h("th.number.offset", "Offset"), h("th.key", "Key"), h("th", "Value"), h("th.number.size", "Size"),
   ];
 }
 
-// The controller sends bytes that are not UTF-8 under `name_base64` instead of `name`.
-function binary(holder, name) {
-  const encoded = holder[`${name}_base64`];
-  return encoded === undefined ? null : Uint8Array.from(atob(encoded), (c) => c.charCodeAt(0));
+/** @param {TopicRecord} record */
+const addressOf = (record) => address("topics", record.topic, "records", record.partition, record.offset);
+
+/** @param {TopicRecord} record */
+export function transactionNotice(record) {
+  const state = TRANSACTIONS[record.transaction ?? ""];
+  return state && notice(state.meaning, state.tone);
 }
 
-function hex(data) {
-  return Array.from(data, (byte) => byte.toString(16).padStart(2, "0")).join(" ");
+/** @type {(record: TopicRecord, context: Context, kind?: string) => HTMLElement[]} */
+export function recordActions(record, { view, formats, onProduced }, kind) {
+  /** @type {(label: string, run: () => Promise<void> | void) => HTMLElement} */
+  const action = (label, run) => button(label, () =>
+    Promise.resolve(run()).catch((error) => toast(error.message, "bad")), { kind });
+  return [
+    action("Copy link", () => copyText(new URL(addressOf(record), location.href).href, "Copied the link.")),
+    action("Copy value", async () =>
+      copyText(shownOf(await wholeRecord(record, formats()), "value")?.text ?? "", "Copied the value.")),
+    action("Export", () => exportRecords([record], formats())),
+    view.permit(action("Edit a copy", async () => {
+      const whole = await wholeRecord(record, formats());
+      produceRecord(record.topic, onProduced, whole, { key: shownOf(whole, "key"), value: shownOf(whole, "value") });
+    }), "record/produce"),
+  ];
 }
 
-function hexDump(data) {
-  const lines = [];
-  for (let at = 0; at < data.length; at += HEX_COLUMNS) {
-    const part = data.subarray(at, at + HEX_COLUMNS);
-    const ascii = String.fromCharCode(...part).replace(/[^ -~]/g, ".");
-    lines.push(`${at.toString(16).padStart(4, "0")}  ${hex(part).padEnd(3 * HEX_COLUMNS)} ${ascii}`);
-  }
-  return lines.join("\n");
-}
-
-export function preview(holder, name, characters = PREVIEW_CHARACTERS) {
-  const data = binary(holder, name);
-  if (data) return [badge("Binary"), " ", h("code", hex(data.subarray(0, characters / 3)))];
-  if (holder[name] === null) return h("span.remark", "null");
-  return h("code", holder[name].slice(0, characters));
-}
-
-function payload(holder, name) {
-  const data = binary(holder, name);
-  const text = holder[name];
-  if (data) return h("pre.payload", hexDump(data));
-  if (!text) return h("span.remark", text === null ? "null" : "empty");
-  return isJsonDocument(text) ? prettyJson(text) : h("pre.payload", text);
-}
-
-export function recordContent(record) {
-  return h("dl.record-content",
-    h("dt", "Key"), h("dd", payload(record, "key")),
-    h("dt", "Value"), h("dd", payload(record, "value")),
-    record.headers.length > 0 && [h("dt", "Headers"), h("dd.headers",
-      record.headers.map((header) => [h("div", preview(header, "key")), payload(header, "value")]))]);
-}
-
-function details(record) {
+/** @type {(record: TopicRecord, context: Context) => HTMLElement} */
+function details(record, context) {
   return h("tr.details", h("td", { colspan: 7 },
-    record.is_shortened &&
-      notice("Only the first 32 KiB are shown. Use flotilla consume to read all of it.", "warn"),
-    recordContent(record)));
+    transactionNotice(record),
+    record.is_shortened && notice("This record is large, so only a part of it is shown here.", "warn"),
+    recordContent(record),
+    h("div.record-actions", h("a", { href: addressOf(record) }, "Open"), recordActions(record, context, "quiet"))));
 }
 
-// Returns {elements}: the row, followed by its details while they are open.
-export function recordRow(record) {
+/**
+ * `elements` is the row, followed by its details while they are open.
+ * @type {(record: TopicRecord, context: Context) => {record: TopicRecord, elements: HTMLElement[]}}
+ */
+export function recordRow(record, context) {
+  const state = TRANSACTIONS[record.transaction ?? ""];
   const opener = h("button.icon-button",
     { type: "button", "aria-label": "Show the record", "aria-expanded": "false" }, icon("right"));
   const row = h("tr.record", { onclick: toggle },
     h("td.opener", opener),
-    h("td", dateTime(record.timestamp_ms)),
+    h("td.time", dateTime(record.timestamp_ms)),
     h("td.number", { "data-column": "Partition" }, record.partition),
-    h("td.number", { "data-column": "Offset" }, number(record.offset)),
+    h("td.number", { "data-column": "Offset" }, h("a", { href: addressOf(record) }, number(record.offset))),
     h("td", { "data-column": "Key" }, preview(record, "key")),
-    h("td", { "data-column": "Value" }, preview(record, "value")),
-    h("td.number", bytes(record.size_bytes)));
+    h("td", { "data-column": "Value" }, state && [badge(state.label, state.tone), " "], preview(record, "value")),
+    h("td.number.size", bytes(record.size_bytes)));
   const elements = [row];
 
-  function toggle() {
+  /** @param {Event} event */
+  function toggle(event) {
+    if (event.target instanceof HTMLAnchorElement) return;
     if (elements.length > 1) {
       elements.pop().remove();
     } else {
-      elements.push(details(record));
+      elements.push(details(record, context));
       row.after(elements[1]);
     }
     opener.ariaExpanded = String(elements.length > 1);
   }
 
-  return { elements };
+  return { record, elements };
 }

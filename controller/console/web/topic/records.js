@@ -1,101 +1,195 @@
-// The tab that browses a topic's records: the newest, from a position on, or live.
-import { fill, h, icon } from "../lib/dom.js";
-import { plural } from "../lib/format.js";
-import { field, optionalNumber, positionFields, select } from "../lib/forms.js";
-import { button, card, emptyState } from "../lib/widgets.js";
+// The tab that browses and searches a topic's records: the newest, from a position on, or live.
+import { arrange, fill, h, icon } from "../lib/dom.js";
+import { bytes, number, plural } from "../lib/format.js";
+import { button, card, emptyState, LOADING, notice, scroller } from "../lib/widgets.js";
+import { exportRecords } from "./record-export.js";
+import { formatFields } from "./record-formats.js";
+import { queryForm } from "./record-query.js";
+import { Reading } from "./record-reading.js";
 import { recordHeadings, recordRow } from "./record-row.js";
 
-const TAIL_EVERY_MS = 1000;
-const ROWS_MAX = 1000;
-const PARTIAL = "Not all partitions were read, because there are too many or their records are " +
-  "too large. Choose a partition to see all of its records.";
-const NO_CURSOR = "This topic has too many partitions to follow them all. Choose a partition.";
+/**
+ * @typedef {import("./record-content.js").TopicRecord} TopicRecord
+ * @typedef {import("./record-reading.js").Call} Call
+ */
 
+const TAIL_EVERY_MS = 1000;
+const ROWS_MAX = 2000;
+const PARTIAL = "Not all partitions were read yet, because there are many or their records are large. " +
+  "Load more, or choose a partition.";
+const NO_CURSOR = "This topic has too many partitions to follow them all. Choose a partition.";
+const ABORTED = "Records of aborted transactions are hidden. More options can show them.";
+
+/**
+ * What was shown when the user followed the link of a record, so that going back does not repeat a long search.
+ * @type {?{values: object, reading: Reading, records: TopicRecord[]}}
+ */
+let leftBehind = null;
+
+/** @type {(a: TopicRecord, b: TopicRecord) => number} */
+const byTime = (a, b) => a.timestamp_ms - b.timestamp_ms || a.partition - b.partition || a.offset - b.offset;
+
+/** @type {(reading: Reading, shown: number, state: string) => string} */
+function statusText(reading, shown, state) {
+  const order = `${reading.query.newest ? "newest" : "oldest"} first`;
+  if (!reading.isSearch) return `${plural(shown, "record")}, ${order}`;
+  const found = `${number(shown)} ${shown === 1 ? "match" : "matches"}${shown > 1 ? `, ${order}` : ""}`;
+  const searched = `${Math.floor(reading.progress * 100)}% (${bytes(reading.scannedBytes)})`;
+  if (reading.isDone) return `${found}. Searched everything (${bytes(reading.scannedBytes)})`;
+  return `${found}. ${state === "reading" ? "Searching:" : "Stopped at"} ${searched}`;
+}
+
+/** @type {(reading: Reading, state: string, isLive: boolean) => string} */
+function emptyText(reading, state, isLive) {
+  if (state === "failed") return "Not available. The reason is shown above.";
+  if (state === "reading") return reading.isSearch ? "Searching…" : LOADING;
+  if (isLive) return "Waiting for records…";
+  if (!reading.isDone) return "Nothing was found so far.";
+  return reading.isSearch ? "No record matches." : "There are no records here.";
+}
+
+/** @type {(view: import("../lib/view.js").View, topic: string) => {node: HTMLElement, onProduced: () => void}} */
 export function recordsTab(view, topic) {
-  let query = null; // of the records shown; responses to an earlier query are dropped
-  let cursor = null;
+  /** @type {Reading} */
+  let reading;
+  /** @type {"reading" | "resting" | "failed"} */
+  let state = "resting";
+  let run = 0; // a step of an earlier run is dropped
   let isLive = false;
-  let entries = []; // {row, text}, in the order shown
-  const position = positionFields(["newest", "beginning", "offset", "time"]);
-  const partition = h("input", { name: "partition", type: "number", min: 0, placeholder: "All" });
-  const count = select({ name: "count" }, [50, 100, 250, 500].map((n) => [n, n]));
-  const filter = h("input", { type: "search", placeholder: "Key or value", oninput: show });
-  const live = h("button", { type: "button", onclick: toggleLive });
-  const more = button("Load more", () => view.load(loadNext));
-  const body = h("tbody");
-  const nothing = emptyState("Loading…");
-  const total = h("span");
-  const form = h("form.toolbar", {
-    onsubmit(event) {
-      event.preventDefault();
-      search(false);
-    },
-    onchange: (event) => event.target !== filter && form.checkValidity() && search(false),
-  }, position.nodes, field("Partition", partition), field("Count", count),
-  field("Filter the loaded records", filter),
-  h("div.actions", h("button", { type: "submit" }, "Refresh"), live));
+  let hasOverflowed = false;
+  /** @type {ReturnType<typeof recordRow>[]} */
+  let rows = [];
+  const live = button("Live tail", toggleLive);
+  const form = queryForm([h("button.primary", { type: "submit" }, "Search"), live], () => start(false));
+  const formats = formatFields(topic, () => form.isComplete() && start(isLive));
+  const context = { view, formats: formats.parameters, onProduced };
+  const status = h("span.found", { role: "status" });
+  const progress = h("progress.info", { max: 1, "aria-label": "Progress of the search" });
+  const toggle = button("Stop", () => (state === "reading" ? stop() : view.load(readOn)));
+  const exporter = button("Export", () => exportRecords(rows.map((row) => row.record), formats.parameters()));
+  const more = button("Load more", () => state !== "reading" && view.load(readOn));
+  const remarks = h("div.remarks");
+  const body = h("tbody", { onclick: rememberOnLink });
+  const nothing = emptyState(LOADING);
+  const footer = h("div.pager", h("span"), more);
+
+  function showRemarks() {
+    const texts = [
+      isLive && reading.hasBegun && !reading.cursor && NO_CURSOR,
+      !reading.isSearch && reading.isPartial && state === "resting" && PARTIAL,
+      reading.undecoded && `Matches may be missing, because some records could not be decoded: ${reading.undecoded}`,
+      reading.hidesAborted && ABORTED,
+      reading.isThrottled && state === "reading" && "Your quota slows this down.",
+      hasOverflowed && `Only the ${number(ROWS_MAX)} records that were loaded last are kept.`,
+    ].filter(Boolean);
+    if (texts.join("") !== remarks.textContent) fill(remarks, texts.map((text) => notice(text, "plain")));
+  }
 
   function show() {
-    const wanted = filter.value.toLowerCase();
-    const rows = entries.filter((entry) => entry.text.includes(wanted)).map((entry) => entry.row);
-    fill(body, rows.map((row) => row.elements));
-    nothing.hidden = rows.length > 0;
-    if (entries.length > 0) nothing.textContent = "No loaded record matches the filter.";
-    else nothing.textContent = isLive ? "Waiting for records…" : "There are no records here.";
-    total.textContent = `${plural(rows.length, "record")}, ` +
-      `${query.newest ? "newest" : "oldest"} first${isLive ? ", live" : ""}`;
+    arrange(body, rows.flatMap((row) => row.elements));
+    Object.assign(nothing, { hidden: rows.length > 0, textContent: emptyText(reading, state, isLive) });
+    status.textContent = statusText(reading, rows.length, state) + (isLive ? ", live" : "");
+    Object.assign(progress, { hidden: !reading.isSearch || reading.isDone, value: reading.progress });
+    Object.assign(toggle, { hidden: progress.hidden, textContent: state === "reading" ? "Stop" : "Continue" });
+    exporter.disabled = rows.length === 0;
+    footer.hidden = reading.isDone || isLive || rows.length === 0;
+    more.ariaDisabled = String(state === "reading");
+    showRemarks();
   }
 
-  async function loadNext(call) {
-    const asked = query;
-    const from = cursor;
-    const page = await call("record/read", { ...asked, cursor: from });
-    if (asked !== query || from !== cursor) return;
-    const added = page.records.map((record) => ({
-      row: recordRow(record), text: `${record.key ?? ""}\n${record.value ?? ""}`.toLowerCase(),
-    }));
-    const kept = from ? entries : [];
-    entries = query.newest
-      ? [...added.reverse(), ...kept].slice(0, ROWS_MAX)
-      : [...kept, ...added].slice(-ROWS_MAX);
-    cursor = page.cursor;
-    more.hidden = query.newest || !page.has_more || !cursor;
-    view.say(body, isLive && !cursor ? NO_CURSOR : page.is_partial && PARTIAL, "warn");
-    if (added.length > 0 || !from) show();
+  /** @type {(records: TopicRecord[], place: "first" | "last") => void} */
+  function add(records, place) {
+    const added = records.map((record) => recordRow(record, context));
+    hasOverflowed ||= !isLive && rows.length + added.length > ROWS_MAX;
+    rows = place === "first" ? [...added, ...rows].slice(0, ROWS_MAX) : [...rows, ...added].slice(-ROWS_MAX);
+    // A search does not advance through all partitions at the same pace.
+    if (reading.isSearch) rows.sort((a, b) => (reading.query.newest ? -1 : 1) * byTime(a.record, b.record));
+    show();
   }
 
+  /** @param {Call} call */
+  async function readOn(call) {
+    const mine = ++run;
+    state = "reading";
+    show();
+    try {
+      await reading.readOn(call, (records) => add(records, "last"), () => run !== mine);
+      if (run === mine) state = "resting";
+    } catch (error) {
+      if (run !== mine) return;
+      state = "failed";
+      throw error;
+    } finally {
+      show();
+    }
+  }
+
+  /** @param {Call} call */
+  async function readNews(call) {
+    const followed = reading;
+    const news = new Reading({ ...followed.query, cursor: followed.cursor });
+    const isCancelled = () => reading !== followed || !isLive;
+    /** @type {TopicRecord[]} */
+    const found = [];
+    await news.readOn(call, (records) => found.push(...records), isCancelled);
+    if (isCancelled()) return;
+    followed.cursor = news.cursor;
+    if (found.length > 0) add(found, "first");
+  }
+
+  function stop() {
+    run++;
+    state = "resting";
+    show();
+  }
+
+  /** @param {boolean} value */
   function setLive(value) {
     isLive = value;
-    live.className = isLive ? "primary" : "";
     fill(live, icon(isLive ? "pause" : "play"), isLive ? "Pause" : "Live tail");
   }
 
   function toggleLive() {
-    if (!isLive) return search(true);
+    if (!isLive) return start(true);
     setLive(false);
     show();
   }
 
-  function search(goesLive) {
+  /** @param {boolean} goesLive */
+  function start(goesLive) {
     setLive(goesLive);
-    const from = goesLive ? "newest" : position.value();
-    cursor = null;
-    query = {
-      topic,
-      partition: optionalNumber(partition.value),
-      count: Number(count.value),
-      ...(from === "newest" ? { newest: true } : { from }),
-    };
-    view.load(loadNext);
+    reading = new Reading({ topic, ...form.parameters({ isLive }), ...formats.parameters() });
+    rows = [];
+    hasOverflowed = false;
+    view.load(readOn);
   }
 
-  search(false);
-  view.poll((call) => isLive && cursor && loadNext(call), TAIL_EVERY_MS);
-  more.hidden = true;
+  function onProduced() {
+    if (!isLive && !reading.isSearch && form.isComplete()) start(false);
+  }
+
+  /** @param {Event} event */
+  function rememberOnLink(event) {
+    if (event.target instanceof HTMLAnchorElement && !isLive) {
+      leftBehind = { values: form.values(), reading, records: rows.map((row) => row.record) };
+    }
+  }
+
+  if (leftBehind?.reading.query.topic === topic && leftBehind.reading.isSearch) {
+    setLive(false);
+    form.restore(leftBehind.values);
+    reading = leftBehind.reading;
+    add(leftBehind.records, "last");
+  } else {
+    start(false);
+  }
+  leftBehind = null;
+  view.poll((/** @type {Call} */ call) => isLive && reading.cursor && readNews(call), TAIL_EVERY_MS);
   return {
-    node: card(null, h("div.table", form,
-      h("div.scroll", h("table.records", h("thead", h("tr", recordHeadings())), body)),
-      nothing, h("div.pager", total, more))),
-    onProduced: () => isLive || search(false),
+    node: card(null, h("div.table", form.node,
+      h("div.results", h("div.progress", status, progress, toggle), h("div.result-tools", formats.nodes, exporter)),
+      remarks,
+      scroller("Records", h("table.records", h("thead", h("tr", recordHeadings())), body)), nothing, footer)),
+    onProduced,
   };
 }

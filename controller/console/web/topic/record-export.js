@@ -1,0 +1,171 @@
+// Copies or downloads records, whole: as JSON lines, as CSV, or as the bytes of their keys or values.
+import { call } from "../lib/api.js";
+import { fill, h } from "../lib/dom.js";
+import { bytes, plural } from "../lib/format.js";
+import { field, openDialog, select } from "../lib/forms.js";
+import { button, notice, toast } from "../lib/widgets.js";
+import { bytesOf, shownOf } from "./record-content.js";
+import { readRecord } from "./record-reading.js";
+
+/**
+ * @typedef {import("./record-content.js").TopicRecord} TopicRecord
+ * @typedef {import("./record-content.js").Part} Part
+ */
+
+const EXPORT_BYTES_MAX = 256 * 1024 * 1024;
+/** @type {Part[]} */
+const PARTS = ["key", "value"];
+
+/**
+ * @param {TopicRecord} record
+ * @param {object} formats
+ */
+export async function wholeRecord(record, formats) {
+  if (!record.is_shortened) return record;
+  const whole = await readRecord(call, record, formats);
+  const place = `The record at offset ${record.offset} of partition ${record.partition}`;
+  if (!whole) throw new Error(`${place} is no longer in the topic.`);
+  if (whole.is_shortened) throw new Error(`${place} is too large for the console. Use flotilla consume.`);
+  return whole;
+}
+
+/**
+ * As `flotilla consume -o json` prints it. Decoded JSON is inserted as text, because parsing it would round
+ * large numbers.
+ * @param {TopicRecord} record
+ * @param {Part[]} decodedParts
+ */
+function jsonLine(record, decodedParts) {
+  const { topic, partition, offset, timestamp_ms, key, key_base64, value, value_base64, headers, transaction } = record;
+  const members = [JSON.stringify({
+    topic, partition, offset, timestamp_ms, key, key_base64, value, value_base64, headers, transaction,
+  }).slice(1, -1)];
+  for (const part of decodedParts) {
+    const shown = shownOf(record, part);
+    if (!shown) continue;
+    const json = shown.is_json ? shown.text.replace(/[\r\n]/g, "") : JSON.stringify(shown.text);
+    members.push(shown.reason
+      ? `"${part}_error":${JSON.stringify(shown.reason)}`
+      : `"${part}_format":"${shown.format}","${part}_decoded":${json}`);
+    if (shown.schema) members.push(`"${part}_schema":${JSON.stringify(shown.schema)}`);
+  }
+  return `{${members.join(",")}}\n`;
+}
+
+// What a spreadsheet would take for a formula, a number, a date or a truth value, even in quotes.
+const NOT_TEXT = [
+  /^[\s\p{Cc}=+\-@'＝＋－＠]/u,
+  /^(?=.*\d)[\d\s.,:/%()eE+\-\p{Sc}]+(?:[ap]m)?$/iu,
+  /^[\d\s/-]*(?:jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec)[a-z]*[\d\s,/-]*$/i,
+  /^(?:true|false)$/i,
+];
+const CONVERTED_CHARACTERS_MAX = 400;
+
+/** @param {string} text */
+function textCell(text) {
+  const isAtRisk = NOT_TEXT.some((pattern) => pattern.test(text.slice(0, CONVERTED_CHARACTERS_MAX)));
+  return `"${isAtRisk ? "'" : ""}${text.replaceAll('"', '""')}"`;
+}
+
+const CSV_HEADINGS = "topic,partition,offset,timestamp,key,value,headers,key_format,value_format,transaction\r\n";
+
+/** @param {TopicRecord} record */
+function csvLine(record) {
+  const shown = PARTS.map((part) => shownOf(record, part));
+  return `${[
+    textCell(record.topic), record.partition, record.offset,
+    record.timestamp_ms < 0 ? "" : new Date(record.timestamp_ms).toJSON() ?? record.timestamp_ms,
+    ...shown.map((one) => (one ? textCell(one.text) : "")),
+    record.headers.length > 0 ? textCell(JSON.stringify(record.headers)) : "",
+    ...shown.map((one) => one?.format ?? ""),
+    record.transaction ?? "",
+  ].join(",")}\r\n`;
+}
+
+/** @type {(part: Part) => (records: TopicRecord[]) => any[]} */
+const raw = (part) => (records) =>
+  records.flatMap((record) => [bytesOf(record, part) ?? "", records.length > 1 ? "\n" : ""]);
+
+/** @type {Record<string, {label: string, extension: string, hint: string, pieces: (records: TopicRecord[]) => any[]}>} */
+const FORMS = {
+  json: {
+    label: "JSON lines", extension: "jsonl", pieces: (records) => records.map((record) => jsonLine(record, [])),
+    hint: "The exact bytes of each record. flotilla produce --input json can write them again.",
+  },
+  decoded: {
+    label: "JSON lines, decoded", extension: "jsonl",
+    pieces: (records) => records.map((record) => jsonLine(record, PARTS)),
+    hint: "Each line also has key_decoded and value_decoded.",
+  },
+  csv: {
+    label: "CSV", extension: "csv", pieces: (records) => ["\ufeff", CSV_HEADINGS, ...records.map(csvLine)],
+    hint: "A cell that a spreadsheet would take for a formula, a number or a date begins with an apostrophe.",
+  },
+  value: {
+    label: "Raw bytes of the value", extension: "bin", pieces: raw("value"),
+    hint: "If there are several records, a line feed follows each value.",
+  },
+  key: {
+    label: "Raw bytes of the key", extension: "key.bin", pieces: raw("key"),
+    hint: "If there are several records, a line feed follows each key.",
+  },
+};
+
+/** @type {(text: string, done: string) => Promise<void>} */
+export async function copyText(text, done) {
+  if (!navigator.clipboard) throw new Error("The browser allows copying only over HTTPS or on localhost.");
+  await navigator.clipboard.writeText(text);
+  toast(done);
+}
+
+/** @type {(blob: Blob, name: string) => void} */
+function download(blob, name) {
+  const href = URL.createObjectURL(blob);
+  h("a", { href, download: name }).click();
+  setTimeout(() => URL.revokeObjectURL(href), 60000);
+}
+
+/**
+ * @param {TopicRecord[]} records at least one
+ * @param {object} formats
+ */
+export function exportRecords(records, formats) {
+  const [{ topic, partition, offset }] = records;
+  const isOne = records.length === 1;
+  const hint = h("span", FORMS.json.hint);
+  const problem = h("div");
+  const choice = select({ name: "form", onchange: () => fill(hint, FORMS[choice.value].hint) },
+    Object.entries(FORMS).map(([name, { label }]) => [name, label]));
+
+  async function content() {
+    const size = records.reduce((sum, record) => sum + record.size_bytes, 0);
+    if (size > EXPORT_BYTES_MAX) {
+      throw new Error(`These records have ${bytes(size)}, and the console exports at most ` +
+        `${bytes(EXPORT_BYTES_MAX)}. Use flotilla consume.`);
+    }
+    const whole = [];
+    for (const record of records) whole.push(await wholeRecord(record, formats));
+    return new Blob(FORMS[choice.value].pieces(whole), { type: "application/octet-stream" });
+  }
+
+  async function copy() {
+    const data = await (await content()).arrayBuffer();
+    const text = new TextDecoder("utf-8", { ignoreBOM: choice.value !== "csv" }).decode(data);
+    const isRaw = choice.value === "key" || choice.value === "value";
+    if (isRaw && /[\0\ufffd]/.test(text)) throw new Error("These bytes are not text. Download them instead.");
+    await copyText(text, `Copied ${plural(records.length, "record")}.`);
+    form.closest("dialog").close();
+  }
+
+  const form = openDialog({
+    title: isOne ? `Export offset ${offset} of partition ${partition}` : `Export ${plural(records.length, "record")}`,
+    action: "Download",
+    content: [field("Format", choice, hint), problem],
+    async submit() {
+      fill(problem);
+      download(await content(), `${topic}${isOne ? `-${partition}-${offset}` : ""}.${FORMS[choice.value].extension}`);
+    },
+  });
+  form.querySelector("footer [type=submit]").before(
+    button("Copy", () => copy().catch((error) => fill(problem, notice(error.message, "bad")))));
+}
