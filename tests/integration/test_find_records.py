@@ -2,6 +2,7 @@
 
 import json
 import random
+import shlex
 import struct
 import time
 import uuid
@@ -11,6 +12,7 @@ from pathlib import Path
 import pytest
 from cluster import HOST, TestCluster, eventually
 from console_client import ConsoleClient
+from doc_pages import code_blocks
 from record_search import fill_topic, search, steps
 from secure_cluster import SecureCluster
 from txn_wire import RawProducer, find_coordinator
@@ -242,3 +244,17 @@ def test_search_has_the_permissions_and_the_quota_of_the_user(tmp_path):
         page = eventually("the Fetch is allowed", lambda: dave.post("record/read", query).json().get("result"), 120)
         assert page["throttle_ms"] > 0
         assert page["has_more"] and page["scanned_bytes"] < 2_000_000
+
+
+def test_commands_of_the_manual_find_their_records(start_cluster):
+    cluster = start_cluster()
+    fill_topic(cluster, "orders", [
+        {"value": "error 17", "timestamp": 1_769_862_600_000},  # 2026-01-31T12:30Z
+        {"key": struct.pack(">q", 4711), "value": "by key"},
+        {"value": "Timeout"},
+        {"value": '{"total": 120}', "headers": {"source": "shop"}},
+    ])
+    (block,) = code_blocks("docs/operations/find-a-record.md", "sh")
+    by_key, *others = (cluster.flotilla(*shlex.split(line)[1:]) for line in block.splitlines())
+    assert json.loads(by_key)["key_decoded"] == 4711
+    assert others == ["Timeout\n", '{"total": 120}\n', "error 17\n"]

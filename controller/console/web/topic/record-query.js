@@ -39,7 +39,7 @@ export function queryForm(buttons, onChange) {
   const inUse = h("span.badge.info", { hidden: true });
   const more = h("details", h("summary", "More options", inUse),
     h("div.query-fields",
-      wideField("Header", textInput("header", "name, name=value or name~pattern")),
+      wideField("Header", textInput("header", "name or name=value")),
       wideField("Field of the value", textInput("field", "customer.id=17 or total>100")),
       until.nodes,
       field("Count", select({ name: "count" }, [50, 100, 250, 500].map((n) => [n, n])))),

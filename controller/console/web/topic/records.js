@@ -31,12 +31,10 @@ const byTime = (a, b) => a.timestamp_ms - b.timestamp_ms || a.partition - b.part
 
 /** @type {(reading: Reading, shown: number, state: string) => string} */
 function statusText(reading, shown, state) {
-  const order = `${reading.query.newest ? "newest" : "oldest"} first`;
-  if (!reading.isSearch) return `${plural(shown, "record")}, ${order}`;
-  const found = `${number(shown)} ${shown === 1 ? "match" : "matches"}${shown > 1 ? `, ${order}` : ""}`;
-  const searched = `${Math.floor(reading.progress * 100)}% (${bytes(reading.scannedBytes)})`;
-  if (reading.isDone) return `${found}. Searched everything (${bytes(reading.scannedBytes)})`;
-  return `${found}. ${state === "reading" ? "Searching:" : "Stopped at"} ${searched}`;
+  if (!reading.isSearch) return `${plural(shown, "record")}, ${reading.query.newest ? "newest" : "oldest"} first`;
+  const found = `${number(shown)} ${shown === 1 ? "match" : "matches"}`;
+  if (reading.isDone) return `${found} · searched all ${bytes(reading.scannedBytes)}`;
+  return `${found} · ${state === "reading" ? "searching," : "stopped at"} ${Math.floor(reading.progress * 100)}%`;
 }
 
 /** @type {(reading: Reading, state: string, isLive: boolean) => string} */
@@ -88,7 +86,7 @@ export function recordsTab(view, topic) {
   function show() {
     arrange(body, rows.flatMap((row) => row.elements));
     Object.assign(nothing, { hidden: rows.length > 0, textContent: emptyText(reading, state, isLive) });
-    status.textContent = statusText(reading, rows.length, state) + (isLive ? ", live" : "");
+    status.textContent = statusText(reading, rows.length, state) + (isLive ? " · live" : "");
     Object.assign(progress, { hidden: !reading.isSearch || reading.isDone, value: reading.progress });
     Object.assign(toggle, { hidden: progress.hidden, textContent: state === "reading" ? "Stop" : "Continue" });
     exporter.disabled = rows.length === 0;
@@ -187,7 +185,7 @@ export function recordsTab(view, topic) {
   view.poll((/** @type {Call} */ call) => isLive && reading.cursor && readNews(call), TAIL_EVERY_MS);
   return {
     node: card(null, h("div.table", form.node,
-      h("div.results", h("div.progress", status, progress, toggle), h("div.result-tools", formats.nodes, exporter)),
+      h("div.results", h("div.progress", toggle, progress, status), h("div.result-tools", formats.nodes, exporter)),
       remarks,
       scroller("Records", h("table.records", h("thead", h("tr", recordHeadings())), body)), nothing, footer)),
     onProduced,
