@@ -99,19 +99,24 @@ pkg_check_modules(JANSSON REQUIRED IMPORTED_TARGET jansson)
 pkg_check_modules(SMARTCOLS REQUIRED IMPORTED_TARGET smartcols)
 pkg_check_modules(CODECS REQUIRED IMPORTED_TARGET liblz4 libzstd snappy zlib)
 pkg_check_modules(RE2 REQUIRED IMPORTED_TARGET re2)
+pkg_check_modules(PROTOBUF REQUIRED IMPORTED_TARGET protobuf) # only for flotilla-schema-helper
 pkg_check_modules(CRYPTO REQUIRED IMPORTED_TARGET libcrypto>=3.0)
 pkg_check_modules(SSL REQUIRED IMPORTED_TARGET libssl>=3.0)
 pkg_check_modules(CJOSE REQUIRED IMPORTED_TARGET cjose)
 pkg_check_modules(CURL REQUIRED libcurl>=7.85) # only its headers: common/curl loads it when needed
 pkg_check_modules(EXPAT REQUIRED IMPORTED_TARGET expat)
 
-# RE2 has only a C++ interface. Its wrapper is built like the library itself, without our C warnings
-# and sanitizers, and programs are still linked by the C compiler.
+# RE2 and libprotobuf have only a C++ interface. Their wrappers are built like the libraries themselves,
+# without our C warnings and sanitizers, and programs are still linked by the C compiler.
 set(CMAKE_CXX_LINKER_PREFERENCE_PROPAGATES OFF)
 add_library(re2_shim STATIC common/regex/re2_shim.cc)
 set_target_properties(re2_shim PROPERTIES CXX_STANDARD 17
                       COMPILE_OPTIONS "-O2;-Wall;-fstack-protector-strong")
 target_link_libraries(re2_shim PRIVATE PkgConfig::RE2)
+add_library(protobuf_shim STATIC controller/decode/helper/protobuf_shim.cc)
+set_target_properties(protobuf_shim PROPERTIES CXX_STANDARD 17
+                      COMPILE_OPTIONS "-O1;-Wall;-fstack-protector-strong")
+target_link_libraries(protobuf_shim PRIVATE PkgConfig::PROTOBUF)
 
 # ---------------------------------------------------------------------------------------------
 # flotilla_library(name DIR folder [ONLY regex] [NOT regex] [SOURCES ...] [LIBS ...])
@@ -234,6 +239,7 @@ flotilla_library(controller_api        DIR controller/api        LIBS controller
 flotilla_library(controller            DIR controller            LIBS controller_api controller_recovery)
 flotilla_library(dev                   DIR controller/dev        LIBS base)
 flotilla_library(decode                DIR controller/decode     LIBS proto config curl_loader PkgConfig::JANSSON)
+flotilla_library(decode_helper         DIR controller/decode/helper LIBS decode protobuf_shim)
 
 flotilla_library(cli_format      DIR controller/cli/format               LIBS storage rpc tls config PkgConfig::JANSSON PkgConfig::SMARTCOLS)
 flotilla_library(cli_client      DIR controller/cli/client               LIBS cli_format decode)
@@ -269,6 +275,8 @@ flotilla_library(console DIR controller/console SOURCES ${console_assets} LIBS c
 flotilla_program(flotilla-broker     MAIN broker/main.c         LIBS broker program)
 flotilla_program(flotilla-controller MAIN controller/main.c     LIBS controller console program)
 flotilla_program(flotilla            MAIN controller/cli/main.c LIBS cli env_uv)
+flotilla_program(flotilla-schema-helper MAIN controller/decode/helper/main.c LIBS decode_helper)
+add_dependencies(flotilla flotilla-schema-helper) # which it starts, as the controller does
 
 include(configs/package/package.cmake)
 

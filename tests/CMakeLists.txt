@@ -35,6 +35,8 @@ function(library_of folder name out)
         set(lib net_http)
     elseif(folder MATCHES "^controller/cli")
         set(lib cli)
+    elseif(folder MATCHES "^controller/decode/helper")
+        set(lib decode_helper)
     elseif(folder MATCHES "^controller/decode")
         set(lib decode)
     elseif(folder MATCHES "^lib") # tests of the tests' own helpers

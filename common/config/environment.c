@@ -32,7 +32,7 @@ static bool key_of_variable(struct slice variable, char *key, size_t size)
 static const char *const command_variables[] = {
     "FLOTILLA_BOOTSTRAP",      "FLOTILLA_CERTS",          "FLOTILLA_CA",
     "FLOTILLA_USER",           "FLOTILLA_PASSWORD_FILE",  "FLOTILLA_PROFILE",
-    "FLOTILLA_SASL_MECHANISM", "FLOTILLA_COMMAND_CONFIG",
+    "FLOTILLA_SASL_MECHANISM", "FLOTILLA_COMMAND_CONFIG", "FLOTILLA_REGISTRY",
 };
 
 static bool is_of_command(struct slice variable)

@@ -18,7 +18,7 @@ add_custom_target(find_commit
 add_library(commit OBJECT ${generated_dir}/commit.c)
 
 # DT_RPATH, unlike DT_RUNPATH, also applies to the libraries that the carried libraries need.
-foreach(program flotilla flotilla-broker flotilla-controller)
+foreach(program flotilla flotilla-broker flotilla-controller flotilla-schema-helper)
     target_link_libraries(${program} PRIVATE commit)
     set_target_properties(${program} PROPERTIES INSTALL_RPATH "$ORIGIN/../${private_libraries}")
     target_link_options(${program} PRIVATE -Wl,--disable-new-dtags)
@@ -43,6 +43,7 @@ function(carry_libraries component wanted)
     install(CODE "set(wanted [[${wanted}]])
                   set(loaded_libraries [[${ARGN}]])
                   set(programs \"$<TARGET_FILE:flotilla>;$<TARGET_FILE:flotilla-broker>;$<TARGET_FILE:flotilla-controller>\")
+                  list(APPEND programs \"$<TARGET_FILE:flotilla-schema-helper>\")
                   set(private_libraries ${private_libraries})
                   include(\"${here}/carry_libraries.cmake\")"
             COMPONENT ${component} EXCLUDE_FROM_ALL)

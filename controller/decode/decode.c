@@ -1,10 +1,14 @@
 #include "controller/decode/decode.h"
 
+#include <stdio.h>
+
 #include "common/base/assert.h"
 #include "common/config/internal_topic.h"
 #include "controller/decode/internal_records.h"
 #include "controller/decode/limits.h"
 #include "controller/decode/plain.h"
+#include "controller/decode/scalar.h"
+#include "controller/decode/schema_decoder.h"
 
 /* The memory behind the last result for keys, or for values. */
 struct result {
@@ -13,22 +17,32 @@ struct result {
 };
 
 struct decoder {
-    struct result results[2]; /* by enum record_part */
+    struct registry *registry;
+    struct schema_decoder *schemas; /* NULL without a registry */
+    struct result results[2];       /* by enum record_part */
 };
 
 struct decoder *decoder_new(struct registry *registry)
 {
     struct decoder *d = calloc(1, sizeof *d);
     ASSERT(d != NULL);
+    d->registry = registry;
+    if (registry != NULL) d->schemas = schema_decoder_new(registry);
     return d;
 }
 
 void decoder_free(struct decoder *d)
 {
     if (d == NULL) return;
+    schema_decoder_free(d->schemas);
     printer_close(&d->results[RECORD_KEY].text);
     printer_close(&d->results[RECORD_VALUE].text);
     free(d);
+}
+
+struct registry *decoder_registry(const struct decoder *d)
+{
+    return d->registry;
 }
 
 static enum data_format format_of_topic(const char *topic)
@@ -49,25 +63,83 @@ static bool decode_internal(enum data_format format, const struct decode_input *
     return true;
 }
 
+static enum status decode_framed(struct decoder *d, const struct decode_input *in,
+                                 const struct schema_frame *frame, struct decoded *out)
+{
+    struct result *r = &d->results[in->part];
+    enum status s = STATUS_NOT_FOUND;
+    snprintf(out->schema, sizeof out->schema, "%s", frame->id);
+    if (d->schemas == NULL)
+        err_set(&r->reason, "no schema registry is configured");
+    else
+        s = schema_decoder_decode(d->schemas, in->part, frame, &out->format, &r->text, &r->reason);
+    if (s == STATUS_OK && in->format > FORMAT_REGISTRY && in->format != out->format) {
+        err_set(&r->reason, "its type is %s, not %s", data_format_name(out->format),
+                data_format_name(in->format));
+        s = STATUS_INVALID;
+    }
+    if (s != STATUS_OK) err_wrap(&r->reason, "schema %s", frame->id);
+    out->text = printer_text(&r->text);
+    out->is_json = true;
+    return s;
+}
+
+/* For FORMAT_AUTO and the formats that need a registry. */
+static bool decode_by_schema(struct decoder *d, const struct decode_input *in, struct slice bytes,
+                             struct decoded *out)
+{
+    struct result *r = &d->results[in->part];
+    struct schema_frame frame;
+    switch (schema_frame_find(in->record, in->part, &frame)) {
+    case SCHEMA_FRAME_BAD_HEADER:
+        err_set(&r->reason, "the schema id in the record's header is malformed");
+        return false;
+    case SCHEMA_FRAME_NONE:
+        if (in->format == FORMAT_AUTO)
+            plain_detect(bytes, &r->text, out);
+        else
+            err_set(&r->reason, "there is no schema id before the payload or in a header");
+        return in->format == FORMAT_AUTO;
+    case SCHEMA_FRAME_FOUND: break;
+    }
+    enum status s = decode_framed(d, in, &frame, out);
+    if (s == STATUS_OK) return true;
+    if (in->format != FORMAT_AUTO) return false;
+    plain_detect(bytes, &r->text, out);
+    if (frame.is_in_header) return out->format == FORMAT_JSON; /* readable without its schema */
+    /* Many 64-bit integers and some UUIDs begin with a zero byte too. */
+    if (out->format == FORMAT_HEX || s == STATUS_UNREACHABLE) return false;
+    out->schema[0] = '\0';
+    return true;
+}
+
+/* A reason may quote a schema, and may have been cut in the middle of a character. */
+static const char *printable(char *text)
+{
+    for (struct slice rest = slice_of_text(text); rest.n > 0;) {
+        size_t n = rest.at[0] < ' ' ? 0 : scalar_utf8_char_bytes(rest);
+        if (n == 0) *(char *)rest.at = '?';
+        rest = slice_of(rest.at + n, rest.n - n);
+    }
+    return text;
+}
+
 void decoder_decode(struct decoder *d, const struct decode_input *in, struct decoded *out)
 {
     struct result *r = &d->results[in->part];
     struct slice bytes = in->part == RECORD_KEY ? in->record->key : in->record->value;
     enum data_format format = in->format == FORMAT_AUTO ? format_of_topic(in->topic) : in->format;
-    bool is_decoded = true;
+    bool is_decoded;
     *out = (struct decoded){ .format = FORMAT_TEXT };
     if (slice_is_null(bytes)) return;
     if (data_format_is_plain(format)) {
         is_decoded = plain_decode(format, bytes, &r->text, out, &r->reason);
     } else if (format == FORMAT_CONSUMER_OFFSETS || format == FORMAT_TRANSACTION_STATE) {
         is_decoded = decode_internal(format, in, r, out);
-    } else if (format == FORMAT_AUTO) {
-        plain_detect(bytes, &r->text, out);
     } else {
-        err_set(&r->reason, "no schema registry is configured");
-        is_decoded = false;
+        is_decoded = decode_by_schema(d, in, bytes, out);
     }
     if (is_decoded) return;
     plain_decode(FORMAT_HEX, bytes, &r->text, out, NULL);
-    out->reason = r->reason.text;
+    out->reason = printable(r->reason.text);
 }

@@ -44,6 +44,8 @@ struct decoded {
 struct decoder *decoder_new(struct registry *registry);
 /* Accepts NULL. */
 void decoder_free(struct decoder *d);
+/* As given to decoder_new. */
+struct registry *decoder_registry(const struct decoder *d);
 
 /* Always gives a result: what cannot be decoded is returned as hex, with the reason. */
 void decoder_decode(struct decoder *d, const struct decode_input *in, struct decoded *out);

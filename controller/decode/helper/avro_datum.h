@@ -1,0 +1,15 @@
+/* Prints a datum in Avro's binary encoding as JSON. Pure.
+ *
+ * Unlike in Avro's JSON encoding, a union is printed as its value alone, and bytes as "0x..". */
+#ifndef FLOTILLA_DECODE_HELPER_AVRO_DATUM_H
+#define FLOTILLA_DECODE_HELPER_AVRO_DATUM_H
+
+#include "controller/decode/helper/avro_schema.h"
+#include "controller/decode/printer.h"
+
+/* `payload` must hold exactly one datum. The work is bounded by the capacity of `out`, even where
+ * a few bytes announce billions of nulls. */
+bool avro_datum_to_json(const struct avro_type *type, struct slice payload, struct printer *out,
+                        struct err *err);
+
+#endif

@@ -1,0 +1,109 @@
+/* flotilla-schema-helper serves the requests of helper_protocol.h until its input ends. It confines
+ * itself first, so that a hostile schema or record can only end this process. */
+#include <stdio.h>
+#include <sys/resource.h>
+#include <sys/time.h>
+#include <unistd.h>
+
+#include "common/base/assert.h"
+#include "controller/decode/helper/loaded_schema.h"
+#include "controller/decode/helper/protobuf_shim.h"
+#include "controller/decode/limits.h"
+#include "controller/decode/scalar.h"
+#include "proto/wire.h"
+
+struct helper {
+    struct loaded_schema slots[HELPER_SCHEMAS_MAX];
+    ARRAY_OF(uint8_t) request;
+    struct printer text;
+    FILE *out;
+};
+
+/* The address space that the libraries take does not count towards the limit. */
+static rlim_t mapped_bytes(void)
+{
+    char pages[32] = "";
+    FILE *file = fopen("/proc/self/statm", "re");
+    if (file == NULL) return 0;
+    bool is_read = fgets(pages, sizeof pages, file) != NULL;
+    fclose(file);
+    return is_read ? strtoull(pages, NULL, 10) * (rlim_t)sysconf(_SC_PAGESIZE) : 0;
+}
+
+/* A lower limit that was inherited stays. */
+static void lower_limit(int resource, rlim_t value)
+{
+    struct rlimit limit;
+    int failed = getrlimit(resource, &limit);
+    if (value < limit.rlim_cur) limit.rlim_cur = value;
+    limit.rlim_max = limit.rlim_cur;
+    failed |= setrlimit(resource, &limit);
+    ASSERT(failed == 0);
+}
+
+/* Afterwards the process cannot open a file or a socket, start a process, or dump core. */
+static void confine(void)
+{
+    protobuf_shim_exit_without_memory(HELPER_EXIT_NO_MEMORY);
+    lower_limit(RLIMIT_AS, mapped_bytes() + HELPER_MEMORY_BYTES_MAX);
+    lower_limit(RLIMIT_NOFILE, 0);
+    lower_limit(RLIMIT_NPROC, 0);
+    lower_limit(RLIMIT_CORE, 0);
+}
+
+/* SIGPROF ends the process when the time is used up. */
+static void restart_cpu_timer(void)
+{
+    struct itimerval timer = { .it_value = { .tv_sec = HELPER_CPU_MS_MAX / 1000 } };
+    setitimer(ITIMER_PROF, &timer, NULL);
+}
+
+static bool receive(struct helper *h)
+{
+    uint8_t size[4];
+    if (fread(size, sizeof size, 1, stdin) != 1) return false;
+    h->request.n = scalar_unsigned(slice_of(size, sizeof size));
+    ARRAY_RESERVE(&h->request, h->request.n);
+    return fread(h->request.at, h->request.n, 1, stdin) == 1;
+}
+
+static bool respond(struct helper *h, enum helper_response response, struct slice text)
+{
+    uint8_t head[5] = { [4] = (uint8_t)response };
+    scalar_store(1 + text.n, head, 4);
+    fwrite(head, 1, sizeof head, h->out);
+    fwrite(text.at, 1, text.n, h->out);
+    return fflush(h->out) == 0;
+}
+
+static bool serve(struct helper *h)
+{
+    struct reader r = reader_of(slice_of(h->request.at, h->request.n));
+    enum helper_request request = read_uint8(&r);
+    uint32_t slot = read_uint32(&r);
+    struct slice body = read_rest(&r);
+    struct err err;
+    ASSERT(reader_ok(&r) && slot < HELPER_SCHEMAS_MAX);
+    restart_cpu_timer();
+    printer_reset(&h->text, DECODE_TEXT_BYTES_MAX);
+    bool is_done = request == HELPER_DECODE
+                       ? loaded_schema_decode(&h->slots[slot], body, &h->text, &err)
+                       : loaded_schema_parse(&h->slots[slot], request, body, &err);
+    return is_done ? respond(h, HELPER_OK, printer_text(&h->text))
+                   : respond(h, HELPER_REJECTED, slice_of_text(err.text));
+}
+
+int main(int argc, char **argv)
+{
+    if (argc != 2 || strcmp(argv[1], HELPER_PROTOCOL) != 0) {
+        fputs(HELPER_PROGRAM " decodes Avro and Protobuf records for flotilla and\n"
+                             "flotilla-controller, which start it when they need it.\n",
+              stderr);
+        return HELPER_EXIT_USAGE;
+    }
+    struct helper h = { .out = fdopen(STDIN_FILENO, "w") };
+    if (h.out == NULL) return HELPER_EXIT_USAGE;
+    confine();
+    while (receive(&h) && serve(&h)) continue;
+    _exit(0); /* freeing the schemas would only take time */
+}

@@ -1,0 +1,43 @@
+/* Starts and calls the helper process, which parses schemas and decodes records with them. Schemas
+ * come from whoever can write to the registry, and a small one can make libprotobuf take gigabytes.
+ * The helper limits its own memory and CPU time, and is killed if it does not respond.
+ *
+ * Owned by one decoder. The calls block. */
+#ifndef FLOTILLA_DECODE_HELPER_PROCESS_H
+#define FLOTILLA_DECODE_HELPER_PROCESS_H
+
+#include <sys/types.h>
+
+#include "common/base/array.h"
+#include "common/base/err.h"
+#include "common/base/slice.h"
+#include "controller/decode/helper_protocol.h"
+
+/* All zeros is a helper that has not been started. */
+struct helper_process {
+    /* private */
+    pid_t pid;
+    int fd;
+    ARRAY_OF(uint8_t) response;
+};
+
+struct helper_call {
+    enum helper_request request;
+    uint32_t slot;
+    struct slice body[2]; /* sent one after the other */
+};
+
+enum helper_result {
+    HELPER_CALL_OK,
+    HELPER_CALL_REJECTED, /* the process keeps its schemas */
+    HELPER_CALL_DIED,     /* the next call starts a new process, which has no schemas */
+    HELPER_CALL_UNAVAILABLE,
+};
+
+/* Starts the process if none runs. *text is valid until the next call. */
+enum helper_result helper_process_call(struct helper_process *h, const struct helper_call *call,
+                                       struct slice *text, struct err *err);
+/* Kills the process, if one runs. The struct can be used again. */
+void helper_process_close(struct helper_process *h);
+
+#endif

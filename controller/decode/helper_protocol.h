@@ -1,0 +1,22 @@
+/* What a decoder and its helper process exchange over the helper's standard input, a socket.
+ *
+ * Each message is an int32 size and that many bytes. Numbers are big-endian, and a `field` is an
+ * int32 size and that many bytes too.
+ *
+ *     load      int8 HELPER_LOAD_AVRO or HELPER_LOAD_PROTOBUF, int32 slot, and for each file a field
+ *               with its name and one with its text. A file follows those that it refers to.
+ *     decode    int8 HELPER_DECODE, int32 slot, the payload. A Protobuf payload begins with its
+ *               message indexes.
+ *     response  int8 HELPER_OK and the JSON, if any; or int8 HELPER_REJECTED and the reason. */
+#ifndef FLOTILLA_DECODE_HELPER_PROTOCOL_H
+#define FLOTILLA_DECODE_HELPER_PROTOCOL_H
+
+#define HELPER_PROGRAM "flotilla-schema-helper"
+/* Its only argument. A package upgrade can replace the helper under a running controller. */
+#define HELPER_PROTOCOL "--protocol=1"
+
+enum helper_request { HELPER_LOAD_AVRO = 1, HELPER_LOAD_PROTOBUF, HELPER_DECODE };
+enum helper_response { HELPER_OK, HELPER_REJECTED };
+enum helper_exit { HELPER_EXIT_USAGE = 2, HELPER_EXIT_NO_MEMORY = 3 };
+
+#endif

@@ -1,0 +1,282 @@
+#include "controller/decode/registry.h"
+
+#include <ctype.h>
+#include <errno.h>
+#include <pthread.h>
+#include <stdio.h>
+#include <strings.h>
+
+#include "common/base/assert.h"
+#include "common/curl/libcurl.h"
+#include "controller/decode/clock.h"
+#include "controller/decode/limits.h"
+#include "controller/decode/printer.h"
+#include "controller/decode/schema_cache.h"
+
+enum { FILE_BYTES_MAX = 1 << 20, SUBJECT_BYTES_MAX = 1024, PATH_SIZE = 3 * SUBJECT_BYTES_MAX + 64 };
+enum { HTTP_OK = 200, HTTP_UNAUTHORIZED = 401, HTTP_FORBIDDEN = 403, HTTP_NOT_FOUND = 404 };
+
+static const char bearer[] = "Bearer ";
+
+struct registry {
+    struct libcurl curl;
+    const char *protocol;
+    char *url;         /* without a slash at its end */
+    char *credentials; /* may be NULL */
+    char *cas;         /* may be NULL */
+    struct err problem;
+    struct schema_cache *cache;
+    atomic_bool is_canceled;
+    pthread_mutex_t lock; /* of the fields below */
+    int64_t retry_at_ms;
+    struct err outage;
+};
+
+/* ---- setting up ---- */
+
+/* Reads the file only once, because it may be a pipe. Leaves out white space at its end. */
+static bool read_text(const char *path, const char *what, char **out, struct err *err)
+{
+    if (path == NULL || path[0] == '\0') return true;
+    char *text = malloc(FILE_BYTES_MAX + 1);
+    ASSERT(text != NULL);
+    FILE *file = fopen(path, "re");
+    size_t n = file != NULL ? fread(text, 1, FILE_BYTES_MAX + 1, file) : 0;
+    int error = file == NULL || ferror(file) ? errno : (n > FILE_BYTES_MAX ? EFBIG : 0);
+    if (file != NULL) fclose(file);
+    size_t kept = n;
+    while (kept > 0 && isspace((uint8_t)text[kept - 1])) kept--;
+    if (error != 0 || kept == 0)
+        err_set(err, "cannot read the schema registry's %s file: %s", what,
+                error != 0 ? strerror(error) : "it is empty");
+    else
+        *out = strndup(text, kept);
+    explicit_bzero(text, n);
+    free(text);
+    return *out != NULL;
+}
+
+static bool is_bearer(const char *credentials)
+{
+    return strncasecmp(credentials, bearer, strlen(bearer)) == 0;
+}
+
+static bool set_url(struct registry *r, const char *url)
+{
+    size_t n = strlen(url);
+    r->protocol = strncasecmp(url, "https://", 8) == 0 ? "https" : "http";
+    if ((strncasecmp(url, "http://", 7) != 0 && strncasecmp(url, "https://", 8) != 0) ||
+        strpbrk(url, "?# ") != NULL) {
+        err_set(&r->problem, "the schema registry's address must have the form "
+                             "http://HOST:PORT or https://HOST:PORT, which a path may follow");
+        return false;
+    }
+    while (url[n - 1] == '/') n--;
+    r->url = strndup(url, n);
+    ASSERT(r->url != NULL);
+    return true;
+}
+
+static void set_up(struct registry *r, const struct registry_opts *opts)
+{
+    struct err why;
+    if (!set_url(r, opts->url) || !read_text(opts->ca_file, "CA", &r->cas, &r->problem) ||
+        !read_text(opts->credentials_file, "credentials", &r->credentials, &r->problem))
+        return;
+    const char *c = r->credentials;
+    if (c != NULL && (strpbrk(c, "\r\n") != NULL || (!is_bearer(c) && strchr(c, ':') == NULL)))
+        err_set(&r->problem, "the schema registry's credentials file must hold one line, either "
+                             "USER:PASSWORD or Bearer TOKEN");
+    else if (!libcurl_load(&r->curl, &why))
+        err_set(&r->problem, "a schema registry needs %s; install libcurl", why.text);
+}
+
+struct registry *registry_new(const struct registry_opts *opts)
+{
+    struct registry *r = calloc(1, sizeof *r);
+    ASSERT(r != NULL);
+    pthread_mutex_init(&r->lock, NULL);
+    r->cache = schema_cache_new();
+    set_up(r, opts);
+    return r;
+}
+
+const char *registry_problem(const struct registry *r)
+{
+    return r->problem.text[0] != '\0' ? r->problem.text : NULL;
+}
+
+void registry_cancel(struct registry *r)
+{
+    if (r != NULL) atomic_store(&r->is_canceled, true);
+}
+
+void registry_free(struct registry *r)
+{
+    if (r == NULL) return;
+    if (r->credentials != NULL) explicit_bzero(r->credentials, strlen(r->credentials));
+    schema_cache_free(r->cache);
+    pthread_mutex_destroy(&r->lock);
+    free(r->credentials);
+    free(r->cas);
+    free(r->url);
+    free(r);
+}
+
+struct schema_cache *registry_cache(struct registry *r)
+{
+    return r->cache;
+}
+
+/* ---- one request ---- */
+
+static size_t on_data(const char *bytes, size_t size, size_t count, void *arg)
+{
+    struct printer *body = arg;
+    print_raw(body, slice_of(bytes, size * count));
+    return body->is_full ? 0 : size * count;
+}
+
+static CURLcode download(struct registry *r, const char *path, struct printer *body, long *status)
+{
+    const struct libcurl *lib = &r->curl;
+    char *url = NULL;
+    CURL *curl = lib->easy_init();
+    int n = asprintf(&url, "%s%s", r->url, path);
+    ASSERT(curl != NULL && n > 0);
+    lib->easy_setopt(curl, CURLOPT_TIMEOUT_MS, (long)REGISTRY_TIMEOUT_MS);
+    lib->easy_setopt(curl, CURLOPT_PROXY, ""); /* the environment must not redirect credentials */
+    lib->easy_setopt(curl, CURLOPT_WRITEFUNCTION, on_data);
+    lib->easy_setopt(curl, CURLOPT_WRITEDATA, body);
+    if (r->credentials != NULL && is_bearer(r->credentials)) {
+        lib->easy_setopt(curl, CURLOPT_HTTPAUTH, CURLAUTH_BEARER);
+        lib->easy_setopt(curl, CURLOPT_XOAUTH2_BEARER, r->credentials + strlen(bearer));
+    } else if (r->credentials != NULL) {
+        /* CURLOPT_USERPWD splits at the first colon, so the password may contain more. */
+        lib->easy_setopt(curl, CURLOPT_USERPWD, r->credentials);
+    }
+    struct libcurl_transfer transfer = { .url = url,
+                                         .protocol = r->protocol,
+                                         .cas = slice_of_text(r->cas),
+                                         .is_canceled = &r->is_canceled };
+    CURLcode code =
+        libcurl_configure(lib, curl, &transfer) ? lib->easy_perform(curl) : CURLE_UNKNOWN_OPTION;
+    lib->easy_getinfo(curl, CURLINFO_RESPONSE_CODE, status);
+    lib->easy_cleanup(curl);
+    free(url);
+    return code;
+}
+
+static bool is_usable(struct registry *r, struct err *err)
+{
+    pthread_mutex_lock(&r->lock);
+    const char *why = monotonic_ms() < r->retry_at_ms ? r->outage.text : registry_problem(r);
+    if (atomic_load(&r->is_canceled)) why = "the controller is stopping";
+    if (why != NULL) err_set(err, "%s", why);
+    pthread_mutex_unlock(&r->lock);
+    return why == NULL;
+}
+
+/* libcurl's detailed message would name the host. */
+static void note_outage(struct registry *r, CURLcode code, struct err *err)
+{
+    err_set(err, "cannot reach the schema registry: %s", r->curl.easy_strerror(code));
+    pthread_mutex_lock(&r->lock);
+    r->outage = *err;
+    r->retry_at_ms = monotonic_ms() + SCHEMA_RETRY_MS;
+    pthread_mutex_unlock(&r->lock);
+}
+
+static const char *advice_for(long status)
+{
+    if (status == HTTP_UNAUTHORIZED || status == HTTP_FORBIDDEN) return "; check the credentials";
+    return status / 100 == 3 ? "; redirects are not followed, so configure the final address" : "";
+}
+
+static bool parse(struct slice body, json_type type, json_t **out)
+{
+    *out = json_loadb((const char *)body.at, body.n, JSON_ALLOW_NUL, NULL);
+    if (type == JSON_ARRAY ? json_is_array(*out) : json_is_string(json_object_get(*out, "schema")))
+        return true;
+    json_decref(*out);
+    *out = NULL;
+    return false;
+}
+
+static enum status get(struct registry *r, const char *path, json_type type, json_t **out,
+                       struct err *err)
+{
+    struct printer body = { 0 };
+    long status = 0;
+    *out = NULL;
+    if (!is_usable(r, err)) return STATUS_UNREACHABLE;
+    printer_reset(&body, REGISTRY_RESPONSE_BYTES_MAX);
+    CURLcode code = download(r, path, &body, &status);
+    if (body.is_full)
+        err_set(err, "the schema registry's response is larger than %d MiB",
+                REGISTRY_RESPONSE_BYTES_MAX >> 20);
+    else if (code != CURLE_OK)
+        note_outage(r, code, err);
+    else if (status == HTTP_NOT_FOUND)
+        err_set(err, "not found in the schema registry");
+    else if (status != HTTP_OK)
+        err_set(err, "the schema registry responded with HTTP status %ld%s", status,
+                advice_for(status));
+    else if (!parse(printer_text(&body), type, out))
+        err_set(err, "the response is not that of a schema registry; check its address");
+    printer_close(&body);
+    if (*out != NULL) return STATUS_OK;
+    return status == HTTP_NOT_FOUND ? STATUS_NOT_FOUND : STATUS_UNREACHABLE;
+}
+
+/* ---- the resources ---- */
+
+/* The subject comes from a user or from a schema, so it must stay one segment of the path. */
+static enum status get_below_subject(struct registry *r, struct slice subject, const char *rest,
+                                     json_type type, json_t **out, struct err *err)
+{
+    char path[PATH_SIZE];
+    if (subject.n == 0 || subject.n > SUBJECT_BYTES_MAX || slice_equal_text(subject, ".") ||
+        slice_equal_text(subject, "..")) {
+        *out = NULL;
+        err_set(err, "a subject's name must have 1 to %d bytes, and cannot be . or ..",
+                SUBJECT_BYTES_MAX);
+        return STATUS_NOT_FOUND;
+    }
+    char *to = stpcpy(path, "/subjects/");
+    for (size_t i = 0; i < subject.n; i++) {
+        uint8_t c = subject.at[i];
+        if (c < 0x80 && (isalnum(c) || c == '-' || c == '_' || c == '.'))
+            *to++ = (char)c;
+        else
+            to += snprintf(to, 4, "%%%02X", c);
+    }
+    snprintf(to, sizeof path - (size_t)(to - path), "%s", rest);
+    return get(r, path, type, out, err);
+}
+
+enum status registry_get_schema(struct registry *r, const char *id, json_t **out, struct err *err)
+{
+    char path[64];
+    snprintf(path, sizeof path, "/schemas/%s/%s", strchr(id, '-') != NULL ? "guids" : "ids", id);
+    return get(r, path, JSON_OBJECT, out, err);
+}
+
+enum status registry_get_version(struct registry *r, struct slice subject, int32_t version,
+                                 json_t **out, struct err *err)
+{
+    char rest[40] = "/versions/latest";
+    if (version != -1) snprintf(rest, sizeof rest, "/versions/%d?deleted=true", version);
+    return get_below_subject(r, subject, rest, JSON_OBJECT, out, err);
+}
+
+enum status registry_get_subjects(struct registry *r, json_t **out, struct err *err)
+{
+    return get(r, "/subjects", JSON_ARRAY, out, err);
+}
+
+enum status registry_get_versions(struct registry *r, struct slice subject, json_t **out,
+                                  struct err *err)
+{
+    return get_below_subject(r, subject, "/versions", JSON_ARRAY, out, err);
+}

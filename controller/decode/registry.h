@@ -1,0 +1,51 @@
+/* A client of a schema registry that has Confluent's REST API. It only reads.
+ *
+ * Owned by the console or by one command, and shared by its decoders. Any thread may use it, and
+ * its requests block. No error names the registry's address or a file, or quotes a response,
+ * because the console shows errors to its users. */
+#ifndef FLOTILLA_DECODE_REGISTRY_H
+#define FLOTILLA_DECODE_REGISTRY_H
+
+#include <jansson.h>
+
+#include "common/base/err.h"
+#include "common/base/slice.h"
+#include "common/base/status.h"
+
+struct registry;
+struct schema_cache;
+
+/* The files are optional: NULL or "" means none. */
+struct registry_opts {
+    const char *url;
+    const char *credentials_file; /* one line: USER:PASSWORD, or Bearer TOKEN */
+    const char *ca_file;
+};
+
+/* Reads the files and loads libcurl, but sends no request. If that fails, registry_problem and
+ * every request say why. */
+struct registry *registry_new(const struct registry_opts *opts);
+/* NULL if there is none. */
+const char *registry_problem(const struct registry *r);
+/* Ends the requests in flight within a second, and fails later ones. Accepts NULL. */
+void registry_cancel(struct registry *r);
+/* Accepts NULL. */
+void registry_free(struct registry *r);
+
+struct schema_cache *registry_cache(struct registry *r);
+
+/* These return STATUS_OK and the response in *out, which the caller releases; STATUS_NOT_FOUND; or
+ * STATUS_UNREACHABLE for any other failure. After the registry has failed to respond, they fail at
+ * once for SCHEMA_RETRY_MS. */
+
+/* An object whose `schema` is a string. `id` is a number or a GUID. */
+enum status registry_get_schema(struct registry *r, const char *id, json_t **out, struct err *err);
+/* The same. A `version` of -1 is the latest, and any other may have been soft-deleted. */
+enum status registry_get_version(struct registry *r, struct slice subject, int32_t version,
+                                 json_t **out, struct err *err);
+/* Arrays. */
+enum status registry_get_subjects(struct registry *r, json_t **out, struct err *err);
+enum status registry_get_versions(struct registry *r, struct slice subject, json_t **out,
+                                  struct err *err);
+
+#endif
