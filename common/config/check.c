@@ -100,6 +100,7 @@ static bool check_bound(struct config *c, bool insecure, struct err *err)
 {
     struct bound bound[BOUND_MAX];
     if (!config_complete_security(c, err) || !config_check_principals(c, err)) return false;
+    if (!config_check_schema_registry(c, err)) return false;
     size_t n = collect_bound(c, bound);
     return check_loopback(c, bound, n, insecure, err) && check_ports(c, bound, n, err);
 }

@@ -226,6 +226,17 @@ const struct config_option config_options[] = {
     { "console_hosts", OPTIONAL_TEXT, OF_CONTROLLER(console_hosts),
       .help =
           "Comma-separated host names under which browsers may reach the console, besides localhost and the hosts of http and advertised." },
+    { "schema_registry.url", OPTIONAL_TEXT, .is_private = true, OF_CONTROLLER(schema_registry.url),
+      .help = "http:// or https:// URL of the schema registry with which the console decodes Avro, "
+              "Protobuf and JSON Schema records. The schema_registry options can be set only in "
+              "the configuration file." },
+    { "schema_registry.credentials_file", OPTIONAL_TEXT, .is_private = true,
+      OF_CONTROLLER(schema_registry.credentials_file),
+      .help = "File with one line for the schema registry: USER:PASSWORD, or Bearer TOKEN. It is "
+              "read at startup." },
+    { "schema_registry.ca", OPTIONAL_TEXT, .is_private = true, OF_CONTROLLER(schema_registry.ca),
+      .help =
+          "PEM file with the CAs that verify the schema registry. Empty means the system's CAs." },
     { "log_level", CONFIG_ENUM, .names = level_names, .preset = "info", OF_BOTH(log_level),
       .help = "Lowest severity of the log lines that are written to standard error. SIGHUP and "
               "flotilla cluster log-level change it at run time." },

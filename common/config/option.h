@@ -32,6 +32,7 @@ struct config_option {
     bool or_minus_one; /* -1 is allowed beside min..max */
     bool plain_ms;     /* a duration whose name ends in .ms: a plain number is milliseconds */
     bool with_node_id; /* controllers: "1@" is not optional */
+    bool is_private;   /* config_print leaves its value out */
     const char *const *names; /* of an enum's values; NULL at the end */
     const char *preset;       /* the default, in the text form of --set; NULL: made from others */
     const char *preset_help;  /* what it is made from */

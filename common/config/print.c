@@ -36,6 +36,10 @@ static void print_origin(const struct config *c, const struct config_slot *slot,
 static void print_slot(const struct config *c, const struct config_slot *slot, const char *key,
                        enum style style, struct config_text *out)
 {
+    if (slot->option->is_private && slot->origin->source != CONFIG_FROM_DEFAULT) {
+        config_text_add(out, "# %s is set, but not shown\n", key);
+        return;
+    }
     config_text_add(out, "%s: ", key);
     config_value_print(slot->option, slot->field, out);
     if (style == STYLE_EFFECTIVE) print_origin(c, slot, out);

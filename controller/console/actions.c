@@ -2,6 +2,7 @@
 
 #include "common/base/assert.h"
 #include "controller/cli/cli_main.h"
+#include "controller/console/view_schemas.h"
 #include "controller/console/views.h"
 
 enum { WORDS_MAX = 128 };
@@ -62,6 +63,8 @@ static const struct console_action actions[] = {
     { "mirror/failover", .group = "mirror", .command = "failover", .is_change = true },
     { "mirror/delete", .group = "mirror", .command = "delete", .is_change = true },
     { "remote/status", .group = "remote", .command = "status" },
+    { "schema/subjects", .view = view_schema_subjects },
+    { "schema/version", .view = view_schema_version },
     { "user/list", .group = "user", .command = "list" },
     { "user/create", .view = view_user_create, .is_change = true },
     { "user/password", .view = view_user_password, .is_change = true },

@@ -21,6 +21,7 @@
 #include "controller/console/sign_in.h"
 #include "controller/console/view_records.h"
 #include "controller/console/views.h"
+#include "controller/decode/registry.h"
 
 /* A search keeps a core busy, and is repeated at once. The other actions must still get their turn. */
 enum { ACTIONS_RUNNING_MAX = 8, SEARCHES_RUNNING_MAX = 2, ACTION_WAIT_S = 10 };
@@ -31,6 +32,7 @@ struct console {
     struct bridge *bridge;
     struct sign_in *sign_in;
     sem_t free_runs, free_searches;
+    struct registry *registry; /* NULL if none is configured */
 };
 
 static const struct http_header protections[] = {
@@ -93,6 +95,7 @@ static void serve_action(struct console *c, const char *name, const struct http_
     struct principal user;
     struct runner_opts run = { .controller = c->controller,
                                .bridge = c->bridge,
+                               .registry = c->registry,
                                .user = &user,
                                .request = request,
                                .action = console_action_find(name),
@@ -166,6 +169,18 @@ static const char *obstacle(const struct config_controller *config)
     return NULL;
 }
 
+static struct registry *open_registry(struct controller *controller)
+{
+    const struct config_schema_registry *config = &controller->config->schema_registry;
+    if (config->url[0] == '\0') return NULL;
+    struct registry *r = registry_new(&(struct registry_opts){
+        .url = config->url, .credentials_file = config->credentials_file, .ca_file = config->ca });
+    if (registry_problem(r) != NULL)
+        TRACE_WARN(controller->env->trace, "schema registry is unusable reason=\"%s\"",
+                   registry_problem(r));
+    return r;
+}
+
 struct console *console_new(struct controller *controller)
 {
     const struct config_controller *config = controller->config;
@@ -182,6 +197,7 @@ struct console *console_new(struct controller *controller)
     c->controller = controller;
     c->bridge = bridge_new(controller->env);
     c->sign_in = sign_in_new(controller, c->bridge);
+    c->registry = open_registry(controller);
     sem_init(&c->free_runs, 0, ACTIONS_RUNNING_MAX);
     sem_init(&c->free_searches, 0, SEARCHES_RUNNING_MAX);
     json_object_seed(0); /* before several threads use jansson */
@@ -195,7 +211,9 @@ struct http_site *console_site(struct console *c)
 
 void console_stop(struct console *c)
 {
-    if (c != NULL) bridge_stop(c->bridge);
+    if (c == NULL) return;
+    registry_cancel(c->registry);
+    bridge_stop(c->bridge);
 }
 
 void console_free(struct console *c)
@@ -203,6 +221,7 @@ void console_free(struct console *c)
     if (c == NULL) return;
     sem_destroy(&c->free_runs);
     sem_destroy(&c->free_searches);
+    registry_free(c->registry);
     sign_in_free(c->sign_in);
     bridge_free(c->bridge);
     free(c);

@@ -170,7 +170,8 @@ static void ignore_stop(void *arg)
 static void run_command(const struct runner_opts *opts, const struct args *args,
                         struct http_response *response)
 {
-    struct run run = { .opts = opts, .relay = { .send = send_request } };
+    struct run run = { .opts = opts,
+                       .relay = { .send = send_request, .registry = opts->registry } };
     char *output = NULL, *messages = NULL;
     size_t output_bytes, messages_bytes;
     command_env_init(&run.env, opts->controller->env);

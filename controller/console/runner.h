@@ -11,6 +11,7 @@
 struct runner_opts {
     struct controller *controller;
     struct bridge *bridge;
+    struct registry *registry; /* may be NULL */
     const struct principal *user;
     const struct http_request *request;
     const struct console_action *action;
