@@ -1,11 +1,14 @@
 """The connection to a source, against the TLS, SASL and limits of a real Kafka."""
 
+import random
+
 import pytest
 from acl_client import Acl
-from applications import Login, produce
-from mirrors import PATIENCE
+from applications import Login, produce, read
+from cluster import eventually
+from mirrors import PATIENCE, topic_status, wait_topic
 from pki import Certificate, write_secret
-from sources import SecureSource
+from sources import TIMEOUT_S, SecureSource
 
 READER = [Acl("Allow", "Read", "Topic", "*"), Acl("Allow", "DescribeConfigs", "Topic", "*"),
           Acl("Allow", "Describe", "Group", "*"), Acl("Allow", "Describe", "Cluster", "kafka-cluster"),
@@ -55,3 +58,21 @@ def test_a_client_certificate_logs_in(source, shared_cluster, tmp_path):
            "--source-cert", write_secret(tmp_path / "cert.pem", certificate.pem),
            "--source-key", write_secret(tmp_path / "key.pem", certificate.key_pem))
     assert shared_cluster.flotilla("consume", "mtls") == "v\n"
+
+
+def test_a_batch_of_64_mib_is_copied_and_a_larger_one_blocks_until_it_is_skipped(source, shared_cluster):
+    there, here, dice = Login(source.bootstrap), Login(shared_cluster.bootstrap), random.Random(1)
+    source.create_topic("huge", configs={"max.message.bytes": 100 << 20})
+    for size in ((64 << 20) - 100, 65 << 20, 81 << 20, 10):  # The third also exceeds the limit of a response.
+        produce(there, "huge", [("k", dice.randbytes(size))])
+    mirror(shared_cluster, source, "huge")
+    for offset in (1, 2):
+        def is_blocked(offset=offset):
+            return f"batch at offset {offset} " in (topic_status(shared_cluster, "huge", "huge")["detail"] or "")
+
+        eventually(f"the mirror is blocked at offset {offset}", is_blocked, TIMEOUT_S, pause=0.5)
+        wait_topic(shared_cluster, "huge", "huge", state="blocked", reason="unreadable")
+        shared_cluster.flotilla("mirror", "resume", "huge", "huge", "--from", offset + 1)
+    wait_topic(shared_cluster, "huge", "huge", state="mirroring", lag_offsets=0)
+    original = read(there, "huge")
+    assert read(here, "huge") == {place: original[place] for place in ((0, 0), (0, 3))}
