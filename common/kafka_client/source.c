@@ -1,6 +1,7 @@
 #include "common/kafka_client/source.h"
 
 #include <stdlib.h>
+#include <strings.h>
 
 #include "common/base/assert.h"
 #include "common/net/secure.h"
@@ -124,12 +125,41 @@ static const char *tls_problem(const struct kafka_source *s)
     return NULL;
 }
 
+/* Whether any address has a prefix that contains the word, as EXTERNAL_SSL:// does. */
+static bool has_prefix_with(struct slice list, const char *word)
+{
+    size_t n = strlen(word);
+    bool has_word = false;
+    for (size_t i = 0; i < list.n; i++) {
+        const char *at = (const char *)list.at + i;
+        if (has_word && list.n - i >= 3 && memcmp(at, "://", 3) == 0) return true;
+        if (is_separator(list.at[i])) has_word = false;
+        has_word |= list.n - i >= n && strncasecmp(at, word, n) == 0;
+    }
+    return false;
+}
+
+/* A listener's name selects nothing, but one that names a protocol shows what the operator expects. */
+static const char *scheme_problem(const struct kafka_source *s)
+{
+    bool names_tls = has_prefix_with(s->bootstrap, "ssl") || has_prefix_with(s->bootstrap, "tls") ||
+                     has_prefix_with(s->bootstrap, "https");
+    if (names_tls && !s->uses_tls)
+        return "the prefix of the source's address names TLS, but does not turn it on; add "
+               "--source-ca FILE or --source-tls, or remove the prefix";
+    if (has_prefix_with(s->bootstrap, "sasl") && s->user.n == 0)
+        return "the prefix of the source's address names SASL, but there is no login; add "
+               "--source-user and --source-password-file, or remove the prefix";
+    return NULL;
+}
+
 enum status kafka_source_check_form(const struct kafka_source *source, struct err *err)
 {
     struct env_address addresses[KAFKA_SOURCE_ADDRESSES_MAX];
     if (kafka_source_addresses(source, addresses, err) == 0) return STATUS_INVALID;
     const char *problem = login_problem(source);
     if (problem == NULL) problem = tls_problem(source);
+    if (problem == NULL) problem = scheme_problem(source);
     if (problem == NULL) return STATUS_OK;
     err_set(err, "%s", problem);
     return STATUS_INVALID;
