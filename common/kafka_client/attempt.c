@@ -21,6 +21,7 @@ enum {
     PAUSE_MS = 100,
     FIND_COORDINATOR_VERSION_MAX = 3, /* the last with a single key */
     DECODED_BYTES_MAX = 256 << 20,
+    LONG_POLL_TRANSFER_MS_MAX = 3600000, /* the largest response at 23 KiB/s */
 };
 
 static struct env *env_of(const struct kafka_attempt *a)
@@ -223,11 +224,14 @@ static void on_response(struct call *request, enum status result, struct reader 
     struct arena arena;
     a->is_sent = false;
     k->sent_n--;
+    env_timer_stop(env_of(a), &a->timer);
     kafka_connection_wake(k);
     if (a->is_canceled) {
         finish(a, STATUS_CANCELED, NULL);
         return;
     }
+    if (a->has_stalled && result != STATUS_OK) result = STATUS_TIMED_OUT;
+    a->has_stalled = false;
     arena_init(&arena, DECODED_BYTES_MAX);
     arena.account = a->client->account;
     void *response = result == STATUS_OK ? decode(a, body, &arena) : NULL;
@@ -293,6 +297,39 @@ static bool encode(struct kafka_attempt *a, struct writer *w)
     return false;
 }
 
+static uint64_t timeout_us(const struct kafka_call *call)
+{
+    return (call->timeout_ms != 0 ? call->timeout_ms : TIMEOUT_DEFAULT_MS) * 1000;
+}
+
+/* A fixed deadline would make a slow link fetch the same large batch for ever. */
+static void on_stall_check(struct env_timer *timer)
+{
+    struct kafka_attempt *a = CONTAINER_OF(timer, struct kafka_attempt, timer);
+    uint64_t heard_us = link_heard_us(a->connection->link);
+    if (heard_us > a->sent_us) a->deadline_us = heard_us + timeout_us(a->call);
+    if (left_us(a) > 0) {
+        env_timer_start_us(env_of(a), &a->timer, left_us(a), on_stall_check);
+        return;
+    }
+    a->has_stalled = true;
+    link_cut(a->connection->link);
+}
+
+static void send_request(struct kafka_attempt *a, struct writer *take_w)
+{
+    uint64_t timeout_ms = left_us(a) / 1000 + 1;
+    env_timer_stop(env_of(a), &a->timer);
+    a->is_sent = true;
+    a->sent_us = env_now_us(env_of(a));
+    a->connection->sent_n++;
+    if (a->connection->is_for_long_polls) {
+        env_timer_start_us(env_of(a), &a->timer, left_us(a), on_stall_check);
+        timeout_ms = LONG_POLL_TRANSFER_MS_MAX;
+    }
+    call_send(&a->request, take_w, timeout_ms, on_response);
+}
+
 void kafka_attempt_send(struct kafka_attempt *a)
 {
     struct writer w;
@@ -305,11 +342,7 @@ void kafka_attempt_send(struct kafka_attempt *a)
     } else if (a->is_canceled) { /* by `build` */
         writer_close(&w);
     } else {
-        env_timer_stop(env_of(a), &a->timer);
-        a->is_sent = true;
-        a->sent_us = env_now_us(env_of(a));
-        a->connection->sent_n++;
-        call_send(&a->request, &w, left_us(a) / 1000 + 1, on_response);
+        send_request(a, &w);
     }
 }
 
@@ -317,14 +350,13 @@ void kafka_attempt_send(struct kafka_attempt *a)
 
 static void start(struct kafka_client *c, struct kafka_call *call, struct kafka_refresh *refresh)
 {
-    uint64_t timeout_ms = call->timeout_ms != 0 ? call->timeout_ms : TIMEOUT_DEFAULT_MS;
     ASSERT(call->attempt == NULL);
     struct kafka_attempt *a = call->attempt = calloc(1, sizeof *a);
     ASSERT(a != NULL);
     a->client = c;
     a->call = call;
     a->refresh = refresh;
-    a->deadline_us = env_now_us(c->env) + timeout_ms * 1000;
+    a->deadline_us = env_now_us(c->env) + timeout_us(call);
     list_init(&a->waiting_node);
     list_init(&a->node);
     list_push_back(&c->attempts, &a->node);

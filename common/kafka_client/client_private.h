@@ -84,10 +84,10 @@ struct kafka_attempt {
     size_t tries;       /* of "any broker" */
     struct kafka_failure failure;
     uint64_t deadline_us, sent_us;
-    struct env_timer timer; /* runs unless the request is on the link */
+    struct env_timer timer; /* runs unless the link has the request and its deadline */
     struct kafka_connection *connection;
     struct call request;
-    bool is_sent, is_canceled;
+    bool is_sent, is_canceled, has_stalled;
 };
 
 /* ---- client.c ---- */

@@ -30,7 +30,7 @@ class Source(ApacheKafka):
 
     def __init__(self, folder, brokers=1, settings=None, profile="server"):
         jvm = [*JVM, "-Dorg.slf4j.simpleLogger.showDateTime=true",
-               "-Djdk.nio.maxCachedBufferSize=1048576"]  # Otherwise each thread keeps its largest batch.
+               "-XX:MaxDirectMemorySize=1g"]  # Each thread keeps a buffer for its largest batch.
         super().__init__(folder, brokers, SMALL | (settings or {}), Path(jars(profile)).parent, jvm)
 
     def __exit__(self, *_):

@@ -447,6 +447,21 @@ static void unreadable_batch_blocks_the_copy_until_it_is_skipped(void **state)
     expect_records("0a 1b 3c 4b 6c 7b 9c 10b 12c 13b 15c");
 }
 
+static void batch_that_takes_minutes_to_arrive_is_copied(void **state)
+{
+    enum { VALUE_BYTES = 8 << 20, DELAY_US = 1000000 };
+    append("a");
+    start_mirror();
+    for (int n = 1; n <= 3; n++) /* the window of 256 KiB then limits the bandwidth */
+        sim_link_delay(source->process, flotilla_process(target.f, BROKER(n)), SIM_BOTH_WAYS,
+                       (struct sim_range){ DELAY_US, DELAY_US });
+    struct record large = { .value = slice_of(arena_alloc(&arena, VALUE_BYTES), VALUE_BYTES) };
+    uint64_t begun_ms = sim_now_ms(flotilla_sim(target.f));
+    scripted_source_append(source, 1, record_batch_new(NULL, &large, 1, RECORD_BATCH_PLAIN));
+    WANT(target.f, blocking_wait_for_end(target.client, "t", 0, 2, 5 * PATIENCE_MS));
+    assert_true(sim_now_ms(flotilla_sim(target.f)) - begun_ms > 31000); /* the timeout of a Fetch */
+}
+
 static void hole_of_more_than_2_to_the_44_offsets_is_unreadable(void **state)
 {
     append("a");
@@ -536,6 +551,7 @@ int main(void)
         TEST(retention_that_passes_a_paused_mirror_is_reported_as_lost),
         TEST(compaction_beyond_a_long_lag_blocks_the_copy),
         TEST(unreadable_batch_blocks_the_copy_until_it_is_skipped),
+        TEST(batch_that_takes_minutes_to_arrive_is_copied),
         TEST(hole_of_more_than_2_to_the_44_offsets_is_unreadable),
         TEST(denial_is_shown_and_retried),
         cmocka_unit_test_setup_teardown(rejected_login_is_shown_until_the_password_is_updated,
