@@ -7,6 +7,8 @@
 #include "broker/transactions/transaction_coordinator.h"
 #include "broker/transactions/transaction_topics.h"
 
+enum { CLIENT_VERSION_MAX = 3 };
+
 struct add_partitions {
     struct request *request;
     struct add_partitions_to_txn_request q;
@@ -84,8 +86,23 @@ static bool lay_out(struct add_partitions *x)
     return x->has_error || transaction_topics_normalize(topics, arena);
 }
 
+/* Kafka's brokers verify transactions with these versions, and Kafka refuses them to other clients.
+ * Flotilla's brokers have their own protocol. */
+static void refuse_broker_version(struct request *take_r)
+{
+    struct add_partitions_to_txn_response a;
+    add_partitions_to_txn_response_init(&a);
+    a.error_code = KAFKA_CLUSTER_AUTHORIZATION_FAILED;
+    request_count_error(take_r, a.error_code);
+    REQUEST_RESPOND(take_r, add_partitions_to_txn, &a);
+}
+
 void handle_add_partitions_to_txn(struct request *take_r)
 {
+    if (request_version(take_r) > CLIENT_VERSION_MAX) {
+        refuse_broker_version(take_r);
+        return;
+    }
     struct add_partitions *x = arena_alloc(&take_r->arena, sizeof *x);
     x->request = take_r;
     x->q = *REQUEST_DECODED(take_r, add_partitions_to_txn);

@@ -67,6 +67,15 @@ def test_tools_find_a_recent_kafka(cluster):
     assert {c["name"]: c["value"] for c in described(cluster)}["inter.broker.protocol.version"] == "4.4"
 
 
+def test_the_versions_of_add_partitions_to_txn_for_brokers_are_listed_and_refused(cluster):
+    """Without them, franz-go takes the broker for Kafka 3.5."""
+    transaction = {"transactional_id": "t", "verify_only": True, "topics": [{"name": "t", "partitions": [0]}]}
+    with Connection(cluster.bootstrap) as c:
+        assert {api["key"]: api["version_max"] for api in c.ask("ApiVersions", 0)["api_keys"]}[24] == 5
+        for version in (4, 5):
+            assert c.ask("AddPartitionsToTxn", version, transactions=[transaction])["error_code"] == 31
+
+
 def test_a_new_group_waits_for_the_initial_rebalance_delay(cluster):
     fields = {"group_id": "g", "session_timeout_ms": 30000, "rebalance_timeout_ms": 30000}
     protocols = [{"name": "range", "metadata": b""}]

@@ -200,7 +200,10 @@ static inline int16_t add_partitions(struct producer *p, int16_t version, const 
     struct question x;
     struct add_partitions_to_txn_topic t = { slice_of_text(topic), partitions };
     struct add_partitions_to_txn_request q = {
-        slice_of_text(p->id), p->producer_id, p->epoch, { .at = &t, .n = 1 }
+        .transactional_id = slice_of_text(p->id),
+        .producer_id = p->producer_id,
+        .producer_epoch = p->epoch,
+        .topics = { .at = &t, .n = 1 },
     };
     struct add_partitions_to_txn_response a;
     begin_at(&x, p, coordinator_of(p->scene), API_ADD_PARTITIONS_TO_TXN, version);
