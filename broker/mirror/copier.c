@@ -179,6 +179,7 @@ static enum status copy(struct copier *c, const struct stored_mirror *mirror,
         c->state.block_reason != MIRROR_REASON_NONE) {
         copier_stop(c);
         copier_clear_failures(c);
+        mirror_lag_forget_source(&c->lag);
         return STATUS_OK;
     }
     if (c->step != COPIER_STOPPED) return copier_append(c);

@@ -9,6 +9,13 @@ void mirror_lag_init(struct mirror_lag *lag)
                                 .target_offset = -1 };
 }
 
+void mirror_lag_forget_source(struct mirror_lag *lag)
+{
+    int64_t caught_up_ms = lag->caught_up_ms;
+    mirror_lag_init(lag);
+    lag->caught_up_ms = caught_up_ms;
+}
+
 void mirror_lag_observe(struct mirror_lag *lag, struct source_ends source, int64_t now_ms)
 {
     if (source.stable_offset >= source.end_offset)

@@ -19,6 +19,8 @@ struct mirror_lag {
 };
 
 void mirror_lag_init(struct mirror_lag *lag);
+/* The source is no longer watched, so its ends are unknown. The time behind it keeps growing. */
+void mirror_lag_forget_source(struct mirror_lag *lag);
 void mirror_lag_observe(struct mirror_lag *lag, struct source_ends source, int64_t now_ms);
 /* The source's ends were still the same at this time. */
 void mirror_lag_confirm(struct mirror_lag *lag, int64_t seen_ms);

@@ -234,7 +234,8 @@ void mirror_metrics_open(struct mirror_service *m)
                  labels, 2, read_lag_seconds, m);
     metrics_read(metrics, METRIC_GAUGE, "mirror_lag_offsets",
                  "Offsets that the source has reported and that are not copied; the sum of the "
-                 "partitions that this broker leads. Absent until the source has responded.",
+                 "partitions that this broker leads. Absent until the source has responded, "
+                 "and while the topic is paused or blocked.",
                  labels, 2, read_lag_offsets, m);
     metrics_read(metrics, METRIC_GAUGE, "mirror_partitions_blocked",
                  "Mirrored partitions that this broker leads and that wait for the operator.",

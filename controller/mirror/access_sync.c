@@ -160,6 +160,7 @@ static void audit_quotas(const struct access_sync *s, const char *verb,
 static void on_quotas_changed(struct command_op *op, enum status result)
 {
     struct access_sync *s = CONTAINER_OF(op, struct access_sync, op);
+    s->watch->are_quotas_outdated = result == STATUS_OK && op->applied.status != STATUS_OK;
     if (is_applied(s, "quotas", result)) {
         audit_quotas(s, "delete", &s->command.alter_quotas.deletions);
         audit_quotas(s, "set", &s->command.alter_quotas.upsertions);
@@ -178,6 +179,7 @@ static bool plan_quotas(struct access_sync *s, const struct describe_client_quot
         !access_plan_quotas(slice_of_text(s->watch->name), &rows, &local_tables(s)->quotas,
                             &s->arena, x, &overridden)) {
         text_list_add(&s->notes, "quotas are not copied: the source has too many");
+        s->watch->are_quotas_outdated = true;
         return false;
     }
     note_refusals(s, "quotas", &refusals);
@@ -190,6 +192,8 @@ static void on_quotas(struct kafka_call *call, enum status result, void *respons
 {
     struct access_sync *s = CONTAINER_OF(call, struct access_sync, call);
     const struct describe_client_quotas_response *a = response;
+    if (result == STATUS_OK || result == STATUS_TOO_BIG)
+        s->watch->are_quotas_outdated = a == NULL || a->error_code != 0;
     if (is_listed(s, "quotas", result, a != NULL ? a->error_code : 0,
                   a != NULL ? a->error_message : SLICE_NULL) &&
         plan_quotas(s, a))

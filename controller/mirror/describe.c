@@ -57,9 +57,14 @@ static bool describe_copy(const struct mirror_watch *w, const struct mirror_topi
                           struct arena *a, struct describe_mirrors_topic *out)
 {
     struct observed_topic t;
+    struct err why;
     if (!mirror_watch_observe(w, row, a, &t) || !status_plan_topic(&w->row.stored, &t, a, out))
         return false;
     if (out->reason == MIRROR_REASON_NONE) out->detail = describe_wait(w, &t, held_back, a);
+    if (out->reason == MIRROR_REASON_NONE && out->phase == MIRROR_PHASE_PROMOTING)
+        out->obstacle = promotion_plan_obstacle(&t, w->confirmed_ms, &why);
+    if (out->obstacle != DESCRIBE_MIRRORS_OBSTACLE_NONE)
+        out->detail = arena_slice(a, slice_of_text(why.text));
     return add_texts(&out->skipped_settings, &mirror_watch_find(w, out->name)->skipped_settings,
                      a) &&
            (!q->wants_partitions || describe_partitions(&t, a, &out->partitions));
@@ -161,6 +166,15 @@ static void count_marked_rows(const struct mirror_watch *w, struct describe_mirr
         out->quotas += slice_equal_text(tables->quotas.at[i].mirror, w->name);
 }
 
+static const char *access_problem_of(const struct mirror_watch *w)
+{
+    if (!mirror_phase_is_copying(w->row.stored.phase)) return NULL;
+    if (w->are_acls_outdated) return "the source's ACLs cannot be copied";
+    if (w->refused_denials > 0)
+        return "a Deny ACL of the source cannot be copied, so this cluster allows more";
+    return w->are_quotas_outdated ? "the source's quotas cannot be copied" : NULL;
+}
+
 static bool describe_mirror(const struct mirror_watch *w, const struct describe_mirrors_request *q,
                             struct arena *a, struct describe_mirrors_mirror *out)
 {
@@ -188,8 +202,10 @@ static bool describe_mirror(const struct mirror_watch *w, const struct describe_
     if (w->reason != MIRROR_REASON_NONE) out->detail = slice_of_text(w->detail.text);
     out->topics_compared_ms_ago = ms_ago(w, w->topics_compared_ms);
     out->access_compared_ms_ago = ms_ago(w, w->access_compared_ms);
+    out->access_problem = slice_of_text(access_problem_of(w));
     count_marked_rows(w, out);
-    return add_texts(&out->notes, &w->topic_notes, a) &&
+    return add_texts(&out->late_topics, &w->late_topics, a) &&
+           add_texts(&out->notes, &w->topic_notes, a) &&
            add_texts(&out->notes, &w->access_notes, a) && describe_topics(w, q, a, &out->topics) &&
            (!q->wants_groups || describe_groups(w, a, out));
 }
@@ -282,6 +298,11 @@ static void find_in_mirror(struct findings *f)
     if (w->are_acls_outdated && is_copying && is_shown(f))
         add_finding(f, NULL, "acls_not_copied",
                     slice_of_text("changes of the source's ACLs do not reach this cluster"));
+    for (size_t i = 0; i < w->late_topics.texts.n; i++)
+        if (is_shown(f))
+            add_finding(f, w->late_topics.texts.at[i], "source_written",
+                        slice_of_text("the source has this topic, but it was not copied before "
+                                      "the promotion"));
     for (size_t i = 0; i < w->topics.n; i++) {
         struct arena scratch;
         arena_init(&scratch, SIZE_MAX);

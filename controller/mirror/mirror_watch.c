@@ -120,6 +120,7 @@ bool mirror_watch_observe(const struct mirror_watch *w, const struct mirror_topi
         .reason = t->reason,
         .detail = t->detail,
         .is_returned = t->is_returned,
+        .is_excluded = !mirror_selects_topic(&w->row.stored.selection, name),
         .is_listed = w->reason == MIRROR_REASON_NONE && source != NULL && source->error_code == 0,
     };
     return true;
@@ -228,6 +229,7 @@ void mirror_watch_free(struct mirror_watch *w)
     }
     text_list_clear(&w->topic_notes);
     text_list_clear(&w->access_notes);
+    text_list_clear(&w->late_topics);
     arena_close(&w->rows_arena);
     free(w);
 }

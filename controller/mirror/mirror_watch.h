@@ -68,8 +68,10 @@ struct mirror_watch {
     enum mirror_reason reason;     /* why the source cannot be read */
     struct err detail;
     struct text_list topic_notes, access_notes;
+    struct text_list late_topics; /* that the source has, and that came too late to be copied */
     size_t refused_denials;
-    bool are_acls_outdated; /* the last listing was denied, or could not be stored */
+    /* The last listing was denied, or could not be stored. */
+    bool are_acls_outdated, are_quotas_outdated;
 
     /* All are times of env_now_ms, or 0. */
     uint64_t confirmed_ms; /* when the latest confirmation of a promotion was noticed */

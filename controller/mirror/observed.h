@@ -18,6 +18,7 @@ struct source_end {
     /* The end was at `offset` in a response that arrived at the first time, and still there for a
      * request that was sent at the second. */
     uint64_t since_ms, confirmed_ms;
+    bool has_moved; /* otherwise since_ms is only the first observation */
 };
 
 struct observed_topic {
@@ -30,6 +31,7 @@ struct observed_topic {
     const char *detail;
     bool is_listed;   /* the source has a topic of this name */
     bool is_returned; /* it is promoted, and a mirror of the source has copied it back since */
+    bool is_excluded; /* it is promoted, and the operator has removed it from the selection */
 };
 
 static inline struct stored_mirror_partition directives_of(const struct mirror_topic_row *row,

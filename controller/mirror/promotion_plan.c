@@ -7,6 +7,7 @@
 void source_end_observe(struct source_end *end, int64_t offset, uint64_t sent_ms, uint64_t now_ms)
 {
     if (offset != end->offset) end->since_ms = now_ms;
+    end->has_moved |= end->offset >= 0 && offset != end->offset;
     end->offset = offset;
     end->confirmed_ms = sent_ms;
 }
@@ -82,6 +83,31 @@ bool promotion_plan_is_ready(const struct observed_topic *t, uint64_t confirmed_
     for (int32_t i = 0; i < t->row->partitions; i++)
         if (!is_copied(t, i, why)) return false;
     return has_stood_still(t, why);
+}
+
+enum describe_mirrors_obstacle promotion_plan_obstacle(const struct observed_topic *t,
+                                                       uint64_t confirmed_ms, struct err *why)
+{
+    uint64_t late_ms = confirmed_ms + PROMOTION_GRACE_MS;
+    for (size_t i = 0; i < t->ends_n; i++) {
+        const struct source_end *end = &t->ends[i];
+        if (!end->has_moved || end->since_ms < late_ms ||
+            end->confirmed_ms >= end->since_ms + PROMOTION_STILL_MS)
+            continue;
+        err_set(why, "partition %zu of the source was written in the last %d s", i,
+                PROMOTION_STILL_MS / 1000);
+        return DESCRIBE_MIRRORS_OBSTACLE_SOURCE_BUSY;
+    }
+    for (size_t i = 0; i < t->ends_n; i++) {
+        const struct source_end *end = &t->ends[i];
+        if (end->confirmed_ms < late_ms || end->stable_offset < 0 ||
+            end->stable_offset >= end->offset)
+            continue;
+        err_set(why, "partition %zu has an open transaction at the source, from offset %" PRId64, i,
+                end->stable_offset);
+        return DESCRIBE_MIRRORS_OBSTACLE_OPEN_TRANSACTION;
+    }
+    return DESCRIBE_MIRRORS_OBSTACLE_NONE;
 }
 
 bool promotion_plan_has_ended(const struct observed_topic *t)

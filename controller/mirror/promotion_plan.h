@@ -4,9 +4,11 @@
 
 #include "controller/mirror/observed.h"
 #include "proto/gen/alter_mirror.h"
+#include "proto/gen/describe_mirrors.h"
 
 enum {
     PROMOTION_STILL_MS = 10000, /* how long the source's ends must have stood still */
+    PROMOTION_GRACE_MS = 5000,  /* for the last writes after the confirmation */
     PROMOTION_FRESH_MS = 3000,  /* the age up to which the last look at an end counts */
 };
 
@@ -17,6 +19,11 @@ void source_end_observe(struct source_end *end, int64_t offset, uint64_t sent_ms
  * copied completely. Otherwise `why` says what the promotion waits for. */
 bool promotion_plan_is_ready(const struct observed_topic *t, uint64_t confirmed_ms, uint64_t now_ms,
                              struct err *why);
+
+/* What the source still does, although its producers have had time to stop since `confirmed_ms`.
+ * Unless that is NONE, `why` names the partition. */
+enum describe_mirrors_obstacle promotion_plan_obstacle(const struct observed_topic *t,
+                                                       uint64_t confirmed_ms, struct err *why);
 
 /* Whether every partition has committed its end entry. */
 bool promotion_plan_has_ended(const struct observed_topic *t);

@@ -21,8 +21,13 @@ static int64_t lag_of(const struct observed_topic *t, int32_t partition)
 {
     const struct mirror_partition_report *r = t->partitions[partition].report;
     if (!mirror_phase_is_copying(t->row->stored.phase) && !t->row->stored.is_failover) return 0;
-    if (r == NULL || r->source_end_offset < 0 || r->copied_offset < 0) return -1;
-    return r->source_end_offset > r->copied_offset ? r->source_end_offset - r->copied_offset : 0;
+    if (r == NULL || r->copied_offset < 0) return -1;
+    int64_t end = r->source_end_offset;
+    /* After a failover, only the controller leader still watches the source. */
+    if (t->row->stored.is_failover && !t->is_returned && source_end_of(t, (size_t)partition) > end)
+        end = source_end_of(t, (size_t)partition);
+    if (end < 0) return -1;
+    return end > r->copied_offset ? end - r->copied_offset : 0;
 }
 
 void status_plan_partition(const struct observed_topic *t, int32_t partition,
@@ -49,7 +54,7 @@ int64_t status_plan_uncopied(const struct observed_topic *t, char *ranges, size_
     size_t used = 0;
     bool is_cut = false;
     ranges[0] = '\0';
-    if (t->row->stored.phase != MIRROR_PHASE_ENDED || t->is_returned) return 0;
+    if (t->row->stored.phase != MIRROR_PHASE_ENDED || t->is_returned || t->is_excluded) return 0;
     for (size_t i = 0; i < t->ends_n; i++) {
         /* A partition without an end entry was added to the source after the promotion. */
         int64_t from = directives_of(t->row, (int32_t)i).end_offset, to = source_end_of(t, i);
@@ -94,6 +99,24 @@ static bool is_worse(enum mirror_reason reason, enum mirror_reason than)
             (mirror_reason_blocks(reason) && !mirror_reason_blocks(than)));
 }
 
+/* An operator who knows of only one would lose the others' records with --recopy. */
+static const char *list_blocked(const struct observed_topic *t, enum mirror_reason reason,
+                                struct arena *a)
+{
+    enum { LISTED_MAX = 16, NUMBER_BYTES = 13 };
+    char list[LISTED_MAX * NUMBER_BYTES];
+    size_t used = 0;
+    int32_t n = 0;
+    for (int32_t i = 0; i < t->row->partitions; i++) {
+        const struct mirror_partition_report *r = t->partitions[i].report;
+        if (r != NULL && r->reason == reason && ++n <= LISTED_MAX)
+            used += (size_t)snprintf(list + used, sizeof list - used, "%s%d", n > 1 ? ", " : "", i);
+    }
+    if (n < 2 || !mirror_reason_blocks(reason)) return "";
+    return arena_printf(a, "%d partitions (%s%s), which `mirror status --partitions` explains; ", n,
+                        list, n > LISTED_MAX ? ", ..." : "");
+}
+
 static bool find_reason(const struct observed_topic *t, struct arena *a,
                         struct describe_mirrors_topic *out)
 {
@@ -113,8 +136,10 @@ static bool find_reason(const struct observed_topic *t, struct arena *a,
         worst = r;
     }
     if (worst == NULL) return true;
+    const char *all = list_blocked(t, out->reason, a);
+    if (all == NULL) return false;
     out->detail =
-        slice_of_text(arena_printf(a, "partition %d%s%.*s", worst->partition,
+        slice_of_text(arena_printf(a, "%spartition %d%s%.*s", all, worst->partition,
                                    worst->detail.n > 0 ? ": " : "", (int)worst->detail.n,
                                    worst->detail.n > 0 ? (const char *)worst->detail.at : ""));
     return !slice_is_null(out->detail);

@@ -6,14 +6,23 @@
 #include "proto/kafka_error.h"
 #include "proto/mirror_selection.h"
 
-bool topic_plan_wants(const struct stored_mirror *m, const struct kafka_topic *source)
+static bool is_selected(const struct stored_mirror *m, const struct kafka_topic *source)
 {
     struct slice name = slice_of_text(source->name);
-    return mirror_phase_is_copying(m->phase) &&
-           source->error_code != KAFKA_UNKNOWN_TOPIC_OR_PARTITION &&
+    return source->error_code != KAFKA_UNKNOWN_TOPIC_OR_PARTITION &&
            !mirror_topic_is_internal(name, source->is_internal) && !is_staging_topic(source->id) &&
            mirror_selects_topic(&m->selection, name) &&
            !mirror_patterns_match(&m->deleted_topics, name);
+}
+
+bool topic_plan_wants(const struct stored_mirror *m, const struct kafka_topic *source)
+{
+    return mirror_phase_is_copying(m->phase) && is_selected(m, source);
+}
+
+bool topic_plan_is_late(const struct stored_mirror *m, const struct kafka_topic *source)
+{
+    return !mirror_phase_is_copying(m->phase) && is_selected(m, source);
 }
 
 enum source_presence topic_plan_presence(const struct mirror_topic_row *copy,
@@ -94,10 +103,10 @@ find_copy(const struct describe_mirrors_mirror_array *theirs, const char *topic,
     return NULL;
 }
 
-bool topic_plan_is_returned(const struct describe_mirrors_mirror_array *theirs,
-                            const struct mirror_topic_row *copy)
+bool topic_plan_is_returned(const struct describe_mirrors_mirror_array *theirs, const char *name,
+                            struct uuid local_id)
 {
-    return find_copy(theirs, copy->name, copy->topic_id) != NULL;
+    return find_copy(theirs, name, local_id) != NULL;
 }
 
 enum status topic_plan_reverse(const struct describe_mirrors_mirror_array *theirs,

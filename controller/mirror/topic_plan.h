@@ -11,6 +11,9 @@
 /* Whether the mirror should have a copy of this topic of the source. */
 bool topic_plan_wants(const struct stored_mirror *m, const struct kafka_topic *source);
 
+/* Whether the mirror would want this topic, had its copying not ended. */
+bool topic_plan_is_late(const struct stored_mirror *m, const struct kafka_topic *source);
+
 enum source_presence {
     SOURCE_HAS_TOPIC,
     SOURCE_LACKS_TOPIC, /* it was deleted, or the name belongs to another topic now */
@@ -30,8 +33,8 @@ enum status topic_plan_settings(const struct mirror_settings *wanted,
                                 struct config_entry_array *out, struct err *err);
 
 /* Whether one of the source's mirrors, which `theirs` describes, copies this topic back. */
-bool topic_plan_is_returned(const struct describe_mirrors_mirror_array *theirs,
-                            const struct mirror_topic_row *copy);
+bool topic_plan_is_returned(const struct describe_mirrors_mirror_array *theirs, const char *name,
+                            struct uuid local_id);
 
 /* Finds where the source's own mirror of `local` has ended, so that a reverse mirror can continue
  * there. `theirs` describes the source's mirrors. Returns NOT_FOUND with the cause, or NO_MEMORY. */

@@ -169,7 +169,7 @@ static void compare_copy(struct topic_sync *s, const struct mirror_topic_row *ro
     const struct kafka_topic *source = source_of(s->watch, row->name);
     t->round = s->round;
     if (row->stored.phase == MIRROR_PHASE_ENDED && s->theirs != NULL)
-        t->is_returned |= topic_plan_is_returned(&s->theirs->mirrors, row);
+        t->is_returned |= topic_plan_is_returned(&s->theirs->mirrors, row->name, row->topic_id);
     if (!mirror_phase_is_copying(row->stored.phase)) return;
     enum source_presence presence = topic_plan_presence(row, source);
     if (presence == SOURCE_LACKS_TOPIC) {
@@ -279,6 +279,47 @@ static void note_unmatched_patterns(struct mirror_watch *w)
     }
 }
 
+static bool is_late(const struct mirror_watch *w, const struct kafka_topic *source)
+{
+    return topic_plan_is_late(&w->row.stored, source) &&
+           mirror_watch_row(w, slice_of_text(source->name)) == NULL;
+}
+
+/* The id of this cluster's topic of that name. It is zero if there is none. */
+static struct uuid namesake_id(const struct mirror_watch *w, const char *name, bool *is_mirrored)
+{
+    struct arena scratch;
+    struct topic_row local;
+    struct stored_mirror_topic *copy = NULL;
+    struct uuid id = { 0 };
+    arena_init(&scratch, SIZE_MAX);
+    if (query_topic_by_name(mirror_watch_store(w), &scratch, slice_of_text(name), &local) ==
+        STATUS_OK) {
+        id = local.topic_id;
+        ASSERT(query_mirror_topic(mirror_watch_store(w), &scratch, id, &copy) == STATUS_OK);
+    }
+    *is_mirrored = copy != NULL;
+    arena_close(&scratch);
+    return id;
+}
+
+/* A topic is not missing here if another mirror copies it, in either direction. */
+static void note_late_topics(struct topic_sync *s)
+{
+    struct mirror_watch *w = s->watch;
+    const struct kafka_metadata *metadata = kafka_client_metadata(w->client);
+    text_list_clear(&w->late_topics);
+    for (size_t i = 0; i < metadata->topics.n; i++) {
+        const char *name = metadata->topics.at[i]->name;
+        if (!is_late(w, metadata->topics.at[i])) continue;
+        bool is_mirrored;
+        struct uuid id = namesake_id(w, name, &is_mirrored);
+        bool is_returned = s->theirs != NULL && !uuid_is_zero(id) &&
+                           topic_plan_is_returned(&s->theirs->mirrors, name, id);
+        if (!is_mirrored && !is_returned) text_list_add(&w->late_topics, "%s", name);
+    }
+}
+
 static void on_changed(struct command_op *op, enum status result)
 {
     struct topic_sync *s = CONTAINER_OF(op, struct topic_sync, op);
@@ -315,6 +356,7 @@ static void compare(struct topic_sync *s)
         if (t->round != s->round) mirror_watch_forget(w, t);
     }
     note_unmatched_patterns(w);
+    note_late_topics(s);
     if (s->changes.n > 0)
         propose_changes(s);
     else
@@ -351,10 +393,21 @@ static bool has_source_grown(const struct mirror_watch *w, const struct mirror_t
 {
     const struct watched_topic *t = mirror_watch_find(w, slice_of_text(row->name));
     struct observed_topic observed = {
-        .row = row, .ends = t->ends.at, .ends_n = t->ends.n, .is_returned = t->is_returned
+        .row = row,
+        .ends = t->ends.at,
+        .ends_n = t->ends.n,
+        .is_returned = t->is_returned,
+        .is_excluded = !mirror_selects_topic(&w->row.stored.selection, slice_of_text(row->name)),
     };
     char ranges[8];
     return status_plan_uncopied(&observed, ranges, sizeof ranges) > 0;
+}
+
+static bool may_be_returned(const struct mirror_watch *w, const struct kafka_topic *source)
+{
+    bool is_mirrored;
+    return is_late(w, source) && !uuid_is_zero(namesake_id(w, source->name, &is_mirrored)) &&
+           !is_mirrored;
 }
 
 static void compare_with_their_mirrors(struct topic_sync *s)
@@ -367,6 +420,8 @@ static void compare_with_their_mirrors(struct topic_sync *s)
         has_new = is_new(w, metadata->topics.at[i]);
     for (size_t i = 0; has_mirrors && !has_grown && i < w->topics.n; i++)
         has_grown = has_source_grown(w, &w->topics.at[i]);
+    for (size_t i = 0; has_mirrors && !has_grown && i < metadata->topics.n; i++)
+        has_grown = may_be_returned(w, metadata->topics.at[i]);
     if (!has_new && !has_grown) {
         compare(s);
         return;

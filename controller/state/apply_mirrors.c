@@ -450,9 +450,9 @@ static void remember_deletion(struct editing *e, struct uuid topic_id)
     struct stored_mirror *m = &e->row.stored;
     struct topic_row topic;
     ASSERT(query_topic_by_id(e->a->s, &e->arena, topic_id, &topic) == STATUS_OK);
-    if (!mirror_phase_is_copying(m->phase) ||
-        !mirror_selects_topic(&m->selection, slice_of_text(topic.name)))
-        return;
+    if (!mirror_selects_topic(&m->selection, slice_of_text(topic.name))) return;
+    /* An ended mirror would only report the source's topic, which is no reason to refuse. */
+    if (!mirror_phase_is_copying(m->phase) && m->deleted_topics.n == MIRROR_PATTERNS_MAX) return;
     append_text(e, &m->deleted_topics, slice_of_text(topic.name));
     if (m->deleted_topics.n > MIRROR_PATTERNS_MAX)
         reject(e->a, STATUS_INVALID, KAFKA_POLICY_VIOLATION,

@@ -182,6 +182,7 @@ def test_a_secured_source_names_what_it_denies_and_its_secrets_stay_hidden(start
         read = ("mover", "--operation", "read", "--topic", "orders")
         source.flotilla("acl", "add", *read, "--operation", "describe-configs")
         target.flotilla("mirror", "create", "east", *login(PASSWORD), "--wait", *PATIENCE)
+        assert "ACLs cannot be copied" in target.run("mirror", "status", "east", "--check").stderr
         partial = target.run("mirror", "verify", "east", *login(PASSWORD), "-o", "json")
         unchecked = {row["area"] for row in json.loads(partial.stdout)["findings"] if row["kind"] == "unchecked"}
         assert (partial.returncode, unchecked) == (1, {"acls", "quotas", "users", "groups"})

@@ -8,6 +8,7 @@ import subprocess
 
 import pytest
 from cluster import HOST, TestCluster, eventually
+from confluent_kafka import Producer
 from mirrors import PATIENCE, SMALL, fill, records, topic_status, wait_copied, wait_topic, write_transactions
 from secure_cluster import SteadyProducer
 
@@ -146,6 +147,9 @@ def test_mistakes_are_refused_with_their_cause(source, target, tmp_path):
         (("mirror", "create", "m"), 2, "name the source"),
         (("mirror", "create", "m", source.bootstrap, "--source-user", "ann"), 2, "--source-password-file"),
         (("mirror", "create", "m", source.bootstrap, *login, "--source-mechanism", "PLAIN"), 2, "unencrypted"),
+        (("mirror", "create", "m", f"SASL_SSL://{source.bootstrap}", *login), 2, "--source-tls"),
+        (("migrate", f"{source.bootstrap},external_ssl://{source.bootstrap}"), 2, "--source-tls"),
+        (("mirror", "create", "m", f"SASL_PLAINTEXT://{source.bootstrap}"), 2, "--source-user"),
         (("mirror", "create", "m", source.bootstrap, "--topic", ""), 2, "--topic is empty"),
         (("mirror", "create", "m", source.bootstrap, "--rate", "fast"), 2, "--rate"),
         (("mirror", "create", "m", target.bootstrap), 1, "this cluster"),
@@ -187,7 +191,9 @@ def test_failover_makes_the_topics_writable_and_verify_names_what_stayed_behind(
     create(source, target, "f")
     assert target.run("mirror", "delete", "f").returncode == 1
     assert target.ask("mirror", "update", "f", "--rate", "1MiB")["bytes_per_second"] == 1 << 20
-    assert target.ask("mirror", "failover", "f") == [{"topic": "f", "partition": 0, "end_offset": 10, "lag_offsets": 0}]
+    (row,) = target.ask("mirror", "failover", "f")
+    assert row.pop("lag_ms") >= 0
+    assert row == {"topic": "f", "partition": 0, "end_offset": 10, "lag_offsets": 0}
     target.flotilla("produce", "f", stdin="here\n")
     assert findings(verify(target, "f"), "difference") == {}
     source.flotilla("produce", "f", stdin="there\n")
@@ -195,6 +201,61 @@ def test_failover_makes_the_topics_writable_and_verify_names_what_stayed_behind(
         ("offsets", "f/0"): "offsets 10 to 10 of the source were not copied before the promotion"}
     target.flotilla("mirror", "delete", "f")
     assert len(records(target, "f")) == 11
+
+
+def test_failover_of_a_paused_mirror_prints_what_stayed_behind(source, target):
+    fill(source, "p")
+    create(source, target, "p")
+    assert target.run("mirror", "status", "p", "--check").returncode == 0
+    target.flotilla("mirror", "pause", "p")
+    wait_topic(target, "p", "p", state="paused", lag_offsets=None)
+    source.flotilla("produce", "p", stdin="a\nb\nc\n")
+    assert re.search(r"\np +0 +10 +3 +\d+ s\n", target.flotilla("mirror", "failover", "p"))
+
+
+def test_migrate_does_not_invite_producers_while_a_transaction_hangs(source, target):
+    fill(source, "h-hanging")
+    producer = Producer({"bootstrap.servers": source.bootstrap, "transactional.id": "h",
+                         "transaction.timeout.ms": 600_000})
+    producer.init_transactions(120)
+    producer.begin_transaction()
+    producer.produce("h-hanging", "undecided")
+    assert producer.flush(120) == 0
+    words = ("migrate", source.bootstrap, "--name", "h", "--topic", "h-*", "--group", "h-*", "--skip", "users")
+    notes = findings(target.ask(*words, "--dry-run")["checks"], "note")
+    assert {("producers", "h-hanging"), ("transactions", "h-hanging")} <= notes.keys()
+
+    def refusal():
+        """On a busy machine, the timeout can also end an earlier step."""
+        done = target.run(*words, "--yes", "--timeout", "2s")
+        return done.returncode == 1 and "has not ended" in done.stderr and done.stderr
+
+    said = eventually("migrate refuses", refusal, 120)
+    assert re.search(r"partition h-hanging/0, from offset 10\..*kafka-transactions.sh", said)
+    assert topic_status(target, "h", "h-hanging")["state"] == "mirroring"
+    producer.abort_transaction(120)
+    assert re.search(r"note \(producers\): h-hanging[\s\S]*no terminal", target.run(*words, stdin="").stderr)
+
+
+@pytest.mark.full
+def test_the_remedy_that_migrate_names_for_a_busy_topic_works(source, target):
+    fill(source, "b-pings")
+    fill(source, "b-orders")
+    words = ("migrate", source.bootstrap, "--name", "b", "--topic", "b-*", "--group", "b-*", "--skip", "users", "--yes")
+    with SteadyProducer("monitor", "b-pings", {"bootstrap.servers": source.bootstrap}) as monitor:
+        monitor.wait_until_flowing()
+        target.flotilla(*words[:-1], "--no-promote")
+        target.flotilla("mirror", "promote", "b")
+        eventually("a remedy is named", lambda: topic_status(target, "b", "b-pings")["remedy"], 120)
+        said = target.run(*words, "--timeout", "3s").stderr.splitlines()[-1]
+        assert "topic b-pings is promoting: partition 0 of the source was written" in said
+        for command in re.findall(r"flotilla (mirror [^,]*)", said):
+            target.flotilla(*command.replace("MIRROR", "b").replace("TOPIC", "b-pings").split())
+        assert target.ask(*words)["is_promoted"]
+        target.flotilla("mirror", "status", "b", "--check")
+    fill(source, "b-late")
+    eventually("the late topic is reported", lambda: "b-late" in target.run("mirror", "status", "b", "--check").stderr, 120)
+    assert "came too late" in target.flotilla("mirror", "status", "b")
 
 
 @pytest.mark.full

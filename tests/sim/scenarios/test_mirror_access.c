@@ -216,11 +216,13 @@ static void denied_or_failed_listing_removes_nothing(void **state)
     EVENTUALLY(has_text(&describe()->notes, "ACLs are not copied: the source denies"));
     assert_true(has_text(&describe()->notes, "quotas are not copied: the source denies"));
     expect_words(findings(), "acls_not_copied");
+    expect_words(describe()->access_problem, "ACLs cannot be copied");
     assert_string_equal(rules(), "ann:t* ann=100* ");
 
     add_acl(SOURCE, allow(ANONYMOUS, ACL_OP_ALL, NULL));
     await_rules("ann=100* ");
     assert_int_equal(findings().n, 0);
+    EVENTUALLY(describe()->access_problem.n == 0);
 }
 
 static bool has_reason(const char *topic, enum mirror_reason reason)

@@ -51,7 +51,7 @@ static void promotion_ends_all_topics_ten_seconds_after_the_last_write(void **st
         assert_int_equal(produce_one(TARGET, "u"), KAFKA_NOT_ENOUGH_REPLICAS);
     }
     uint64_t written_ms = now_ms();
-    EVENTUALLY(topic_says("t", "partition 0 of the source has stood still for 3 of 10 s"));
+    EVENTUALLY(topic_says("t", "partition 0 of the source was written in the last 10 s"));
     assert_true(topic_says("u", "waits for the other topics"));
     EVENTUALLY(produce_one(TARGET, "u") == 0);
     assert_in_range(now_ms() - written_ms, STILL_MS, STILL_MS + 2000);
@@ -214,6 +214,42 @@ static void forgotten_producer_is_reported_until_the_mirror_is_deleted(void **st
     assert_int_equal(findings().n, 0);
 }
 
+static void topic_that_the_source_gets_after_the_promotion_is_reported(void **state)
+{
+    begin_mirroring(21, NULL);
+    promote_all();
+    assert_int_equal(kafka_delete_topic(t.target.client, "u", PATIENCE_MS, NULL), 0);
+    fill(SOURCE, "late", 1);
+    EVENTUALLY(contains(findings(), "late source_written: the source has this topic"));
+    assert_int_equal(describe()->late_topics.n, 1); /* and not the one that was deleted here */
+    fill(TARGET, "late", 1);
+    flotilla_run(t.target.f, 2 * STILL_MS);
+    assert_true(has_text(&describe()->late_topics, "late"));
+    reselect("", "late");
+    EVENTUALLY(findings().n == 0);
+}
+
+static const struct describe_mirrors_topic *status_of(const char *topic)
+{
+    return mirror_admin_topic(TARGET, topic, &arena);
+}
+
+static void busy_topic_is_named_and_can_be_left_behind(void **state)
+{
+    begin_mirroring(22, NULL);
+    steer(ALTER_MIRROR_ACTION_PROMOTE, "");
+    EVENTUALLY(produce_one(SOURCE, "u") == 0 &&
+               status_of("u")->obstacle == DESCRIBE_MIRRORS_OBSTACLE_SOURCE_BUSY);
+    expect_words(status_of("u")->detail, "partition 0 of the source was written");
+    assert_int_equal(status_of("t")->obstacle, DESCRIBE_MIRRORS_OBSTACLE_NONE);
+    steer(ALTER_MIRROR_ACTION_FAILOVER, "u");
+    reselect("", "u");
+    EVENTUALLY(produce_one(SOURCE, "u") == 0 && describe()->phase == MIRROR_PHASE_ENDED);
+    flotilla_run(t.target.f, STILL_MS);
+    assert_int_equal(findings().n, 0);
+    assert_int_equal(produce_one(TARGET, "t"), 0);
+}
+
 /* ---- failover and deletion ---- */
 
 static void failover_needs_no_source_and_keeps_the_last_known_lag(void **state)
@@ -221,7 +257,6 @@ static void failover_needs_no_source_and_keeps_the_last_known_lag(void **state)
     begin_mirroring(8, NULL);
     clusters_cut(t.source.f, t.target.f);
     flotilla_run(t.target.f, 5000);
-    steer(ALTER_MIRROR_ACTION_PAUSE, "");
     uint64_t started_ms = now_ms();
     steer(ALTER_MIRROR_ACTION_FAILOVER, "");
     EVENTUALLY(produce_one(TARGET, "t") == 0);
@@ -230,6 +265,32 @@ static void failover_needs_no_source_and_keeps_the_last_known_lag(void **state)
     assert_true(copy->is_failover && copy->lag_ms >= 5000 && describe()->are_groups_released);
     assert_int_equal(copy->lag_offsets, 0);
     EVENTUALLY(describe()->phase == MIRROR_PHASE_ENDED);
+}
+
+static void fail_over_behind_a_pause(bool is_source_lost)
+{
+    begin_mirroring(23, NULL);
+    steer(ALTER_MIRROR_ACTION_PAUSE, "");
+    EVENTUALLY(status_of("t")->lag_offsets == -1);
+    assert_int_equal(blocking_produce_values(t.source.client, "t", 0, 0, 7), 0);
+    flotilla_run(t.target.f, 5000);
+    if (is_source_lost) clusters_cut(t.source.f, t.target.f);
+    steer(ALTER_MIRROR_ACTION_FAILOVER, "");
+    await_state("t", DESCRIBE_MIRRORS_STATE_PROMOTED);
+    flotilla_run(t.target.f, 1000);
+    assert_true(status_of("t")->lag_ms >= 5000);
+}
+
+static void failover_of_a_paused_mirror_gets_its_lag_from_the_source(void **state)
+{
+    fail_over_behind_a_pause(false);
+    assert_int_equal(status_of("t")->lag_offsets, 7);
+}
+
+static void failover_of_a_paused_mirror_without_its_source_has_no_lag(void **state)
+{
+    fail_over_behind_a_pause(true);
+    assert_int_equal(status_of("t")->lag_offsets, -1);
 }
 
 static void forced_groups_reach_the_brokers_once_each_and_are_limited(void **state)
@@ -299,6 +360,8 @@ static void reverse_mirror_continues_promoted_topics_without_copying_them(void *
     await_end(SOURCE, "t", 16);
     assert_true(blocking_wait_for_end(t.source.client, "t", 2, 2, PATIENCE_MS));
     assert_true(uuid_equal(id_at_source("t"), id));
+    fill(TARGET, "new", 1);
+    await_end(SOURCE, "new", 10);
     assert_int_equal(produce_one(SOURCE, "t"), KAFKA_POLICY_VIOLATION);
 
     flotilla_run(t.target.f, 2 * STILL_MS);
@@ -441,7 +504,11 @@ int main(void)
         MIRROR_TEST(held_promotion_waits_for_its_confirmation_and_can_be_cancelled),
         MIRROR_TEST(one_topic_is_promoted_while_the_others_go_on),
         MIRROR_TEST(forgotten_producer_is_reported_until_the_mirror_is_deleted),
+        MIRROR_TEST(topic_that_the_source_gets_after_the_promotion_is_reported),
+        MIRROR_TEST(busy_topic_is_named_and_can_be_left_behind),
         MIRROR_TEST(failover_needs_no_source_and_keeps_the_last_known_lag),
+        MIRROR_TEST(failover_of_a_paused_mirror_gets_its_lag_from_the_source),
+        MIRROR_TEST(failover_of_a_paused_mirror_without_its_source_has_no_lag),
         MIRROR_TEST(forced_groups_reach_the_brokers_once_each_and_are_limited),
         MIRROR_TEST(deletion_keeps_or_deletes_unpromoted_topics_only_when_told),
         MIRROR_TEST(reverse_mirror_continues_promoted_topics_without_copying_them),

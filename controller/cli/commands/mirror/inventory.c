@@ -77,14 +77,19 @@ static bool is_pending(const struct partition_offset *item)
     return item->offset < 0 && failure_is_passing(item->error_code);
 }
 
-static void fill_list_offsets(const struct remote *r, int32_t leader, enum offset_kind kind,
+struct offset_query {
+    int64_t timestamp;
+    bool is_read_committed;
+};
+
+static void fill_list_offsets(const struct remote *r, int32_t leader, struct offset_query query,
                               const struct partition_offset *items, size_t n, struct arena *a,
                               struct list_offsets_request *q)
 {
     struct list_offsets_partition *partitions = allocate(a, n, sizeof *partitions);
     struct list_offsets_topic *topic = NULL;
-    *q =
-        (struct list_offsets_request){ .replica_id = -1, .isolation_level = kind == OFFSET_STABLE };
+    *q = (struct list_offsets_request){ .replica_id = -1,
+                                        .isolation_level = query.is_read_committed };
     q->topics.at = allocate(a, n, sizeof *q->topics.at);
     for (const struct partition_offset *item = items; item < items + n; item++) {
         if (!is_pending(item) || remote_leader(r, item->topic, item->partition) != leader) continue;
@@ -96,20 +101,20 @@ static void fill_list_offsets(const struct remote *r, int32_t leader, enum offse
         *partitions++ = (struct list_offsets_partition){
             .index = item->partition,
             .current_leader_epoch = -1,
-            .timestamp = kind == OFFSET_START ? TIMESTAMP_OF_START : TIMESTAMP_OF_END,
+            .timestamp = query.timestamp,
         };
         topic->partitions.n++;
     }
 }
 
-static void list_offsets_at(struct remote *r, int32_t leader, enum offset_kind kind,
+static void list_offsets_at(struct remote *r, int32_t leader, struct offset_query query,
                             struct partition_offset *items, size_t n)
 {
     struct list_offsets_request request;
     struct remote_request q = { API_LIST_OFFSETS, 5, leader, .request = &request };
     struct arena arena;
     arena_init(&arena, MIRROR_ARENA_BYTES);
-    fill_list_offsets(r, leader, kind, items, n, &arena, &request);
+    fill_list_offsets(r, leader, query, items, n, &arena, &request);
     if (request.topics.n > 0) remote_start(r, &q, &arena);
     remote_wait(r);
     const struct list_offsets_response *response = q.response;
@@ -118,7 +123,9 @@ static void list_offsets_at(struct remote *r, int32_t leader, enum offset_kind k
         for (uint32_t j = 0; j < t->partitions.n; j++) {
             const struct list_offsets_partition_result *p = &t->partitions.at[j];
             struct partition_offset *item = item_of(items, n, t->name, p->index);
-            if (item == NULL || (p->error_code == 0 && p->offset < 0)) continue;
+            /* Only a search by time can find nothing. */
+            if (item == NULL || (p->error_code == 0 && p->offset < 0 && query.timestamp < 0))
+                continue;
             item->error_code = p->error_code;
             item->offset = p->error_code == 0 ? p->offset : -1;
         }
@@ -126,8 +133,8 @@ static void list_offsets_at(struct remote *r, int32_t leader, enum offset_kind k
     arena_close(&arena);
 }
 
-void inventory_offsets(struct remote *r, enum offset_kind kind, struct partition_offset *items,
-                       size_t n)
+static void list_offsets(struct remote *r, struct offset_query query,
+                         struct partition_offset *items, size_t n)
 {
     struct loop *loop = &r->cli->loop;
     uint64_t until_ms = loop_now_ms(loop) + r->cli->timeout_ms;
@@ -140,7 +147,7 @@ void inventory_offsets(struct remote *r, enum offset_kind kind, struct partition
         for (size_t first = 0; first < n; first += PARTITIONS_PER_REQUEST) {
             size_t count = n - first < PARTITIONS_PER_REQUEST ? n - first : PARTITIONS_PER_REQUEST;
             for (uint32_t b = 0; b < r->metadata.brokers.n; b++)
-                list_offsets_at(r, r->metadata.brokers.at[b].node_id, kind, items + first, count);
+                list_offsets_at(r, r->metadata.brokers.at[b].node_id, query, items + first, count);
         }
         size_t answered = 0;
         while (answered < n && !is_pending(&items[answered])) answered++;
@@ -148,6 +155,22 @@ void inventory_offsets(struct remote *r, enum offset_kind kind, struct partition
         loop_sleep(loop, PAUSE_MS);
         remote_refresh(r, &ignored);
     }
+}
+
+void inventory_offsets(struct remote *r, enum offset_kind kind, struct partition_offset *items,
+                       size_t n)
+{
+    struct offset_query query = {
+        .timestamp = kind == OFFSET_START ? TIMESTAMP_OF_START : TIMESTAMP_OF_END,
+        .is_read_committed = kind == OFFSET_STABLE,
+    };
+    list_offsets(r, query, items, n);
+}
+
+void inventory_offsets_since(struct remote *r, int64_t time_ms, struct partition_offset *items,
+                             size_t n)
+{
+    list_offsets(r, (struct offset_query){ .timestamp = time_ms }, items, n);
 }
 
 static void take_sizes(const struct describe_log_dirs_result *directory,

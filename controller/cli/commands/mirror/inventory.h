@@ -30,6 +30,9 @@ enum offset_kind { OFFSET_START, OFFSET_STABLE, OFFSET_END };
 /* `items` is ordered by topic and partition. New leaders are followed until the command's timeout. */
 void inventory_offsets(struct remote *r, enum offset_kind kind, struct partition_offset *items,
                        size_t n);
+/* The same for the first record at or after a time. Without one, the offset is -1 and the error 0. */
+void inventory_offsets_since(struct remote *r, int64_t time_ms, struct partition_offset *items,
+                             size_t n);
 /* Sets each `offset` to the size of the partition's largest replica, in bytes. */
 bool inventory_sizes(struct remote *r, struct partition_offset *items, size_t n, struct err *err);
 

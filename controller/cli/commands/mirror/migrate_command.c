@@ -3,7 +3,7 @@
  * 1. Check both clusters (preflight.h). --dry-run ends here.
  * 2. Create the mirror, unless an earlier run has.
  * 3. Wait until the copy has caught up.
- * 4. Compare it with the source (verify.h).
+ * 4. Compare it with the source (verify.h), and wait for open transactions (source_activity.h).
  * 5. Hold the topics in `promoting`, where producers that have moved retry, and ask the operator.
  * 6. Confirm the promotion, and wait for it.
  *
@@ -20,6 +20,7 @@
 #include "controller/cli/commands/mirror/mirror_view.h"
 #include "controller/cli/commands/mirror/mirror_wait.h"
 #include "controller/cli/commands/mirror/preflight.h"
+#include "controller/cli/commands/mirror/source_activity.h"
 #include "controller/cli/commands/mirror/source_options.h"
 #include "controller/cli/commands/mirror/verify.h"
 #include "controller/cli/format/lines.h"
@@ -173,7 +174,9 @@ static int check(struct migration *m)
     int result = open_source(m);
     if (result == CLI_DONE) result = remote_open_local(&m->local, cli);
     if (result != CLI_DONE) return result;
-    preflight_run(cli, &(struct preflight_opts){ &m->source, &m->local, &m->creation, m->resumed },
+    preflight_run(cli,
+                  &(struct preflight_opts){ &m->source, &m->local, &m->creation, m->resumed,
+                                            .notes_activity = args_has(cli->args, "dry-run") },
                   &m->preflight);
     json_object_set_new(m->result, "checks", preflight_tree(&m->preflight));
     if (!cli->is_json) result = cli_print(cli, preflight_text(&m->preflight));
@@ -219,6 +222,28 @@ static int verify(struct migration *m)
     if (report != NULL) json_object_set_new(m->result, "verification", report);
     if (result == CLI_DONE) return result;
     return cli_fail(m->cli, (enum cli_exit)result, "remove the causes, or accept them with --skip");
+}
+
+/* Producers that have moved can only wait, so this comes before they are invited. */
+static int check_activity(struct migration *m)
+{
+    struct findings findings = findings_new();
+    struct err ignored;
+    int result = CLI_DONE;
+    remote_refresh(&m->source, &ignored);
+    if (m->stage != STAGE_HELD && !args_has(m->cli->args, "force"))
+        result = source_activity_await_transactions(&m->source, m->creation.selection);
+    if (result == CLI_DONE) source_activity_note(&m->source, m->creation.selection, &findings);
+    char *text = findings_text(&findings);
+    if (text[0] != '\0')
+        announce(m, arena_printf(&m->arena,
+                                 "%sIf a producer stays at the source, leave its topic out: "
+                                 "flotilla mirror failover %s TOPIC, and then flotilla mirror "
+                                 "update %s --exclude TOPIC",
+                                 text, m->name, m->name));
+    free(text);
+    findings_free(&findings);
+    return result;
 }
 
 enum answer { ANSWER_NONE, ANSWER_YES, ANSWER_NO };
@@ -298,7 +323,7 @@ static int conclude(struct migration *m)
     struct describe_mirrors_mirror mirror;
     struct err problem;
     enter(m, STAGE_PROMOTED);
-    int result = mirror_describe(m->cli, m->name, MIRROR_GROUPS, &m->arena, &mirror);
+    int result = mirror_describe(m->cli, m->name, MIRROR_TOPICS, &m->arena, &mirror);
     if (result != CLI_DONE) return result;
     json_object_set_new(m->result, "is_promoted", json_true());
     if (mirror_view_has_problem(&mirror, &problem))
@@ -331,6 +356,7 @@ static int migrate(struct migration *m)
         result = copy(m);
         if (result == CLI_DONE) result = verify(m);
         if (args_has(args, "no-promote")) return result;
+        if (result == CLI_DONE) result = check_activity(m);
         if (result == CLI_DONE) result = get_consent(m);
         if (result == CLI_DONE) result = promote(m);
     }
@@ -384,7 +410,8 @@ static const struct option migrate_options[] = {
       .help = "of the mirror that does the work. Default: " DEFAULT_NAME },
     { .name = "force",
       .kind = OPTION_FLAG,
-      .help = "start copying although the checks find blockers" },
+      .help =
+          "go on although the checks find blockers, or a transaction stays open at the source" },
     SOURCE_OPTIONS,
     MIRROR_COPY_OPTIONS,
     MIRROR_ACCESS_OPTIONS,

@@ -67,7 +67,7 @@ static int run_create(struct cli *cli, const struct args *args)
     if (result == CLI_DONE) result = mirror_alter(cli, &q, NULL);
     kafka_source_free(source);
     if (result == CLI_DONE && args_has(args, "wait"))
-        result = mirror_wait(cli, name, MIRROR_CAUGHT_UP, &(struct progress){ 0 });
+        result = mirror_wait(cli, name, MIRROR_COMPLETE, &(struct progress){ 0 });
     if (result != CLI_DONE) return result;
     return show_summary(cli, args_has(args, "wait")
                                  ? arena_printf(&cli->arena,
@@ -160,7 +160,7 @@ static int run_status(struct cli *cli, const struct args *args)
     unsigned details = MIRROR_GROUPS | (args_has(args, "partitions") ? MIRROR_PARTITIONS : 0);
     if (cli_controllers(cli) == NULL) return CLI_USAGE;
     int result = args_has(args, "wait")
-                     ? mirror_wait(cli, name_of(cli), MIRROR_CAUGHT_UP, &(struct progress){ 0 })
+                     ? mirror_wait(cli, name_of(cli), MIRROR_COMPLETE, &(struct progress){ 0 })
                      : CLI_DONE;
     if (result != CLI_DONE) return result;
     arena_init(&arena, MIRROR_ARENA_BYTES);
@@ -253,13 +253,54 @@ static json_t *failover_rows(const struct describe_mirrors_mirror *m,
             continue;
         for (uint32_t i = 0; i < t->partitions.n; i++) {
             const struct describe_mirrors_partition *p = &t->partitions.at[i];
-            json_array_append_new(rows, json_pack("{s:o, s:i, s:o, s:o}", "topic",
-                                                  show_text(t->name), "partition", p->partition,
-                                                  "end_offset", show_id(p->end_offset),
-                                                  "lag_offsets", show_id(p->lag_offsets)));
+            json_array_append_new(rows,
+                                  json_pack("{s:o, s:i, s:o, s:o, s:o}", "topic",
+                                            show_text(t->name), "partition", p->partition,
+                                            "end_offset", show_id(p->end_offset), "lag_offsets",
+                                            show_id(p->lag_offsets), "lag_ms",
+                                            show_id(p->report != NULL ? p->report->lag_ms : -1)));
         }
     }
     return rows;
+}
+
+static bool has_unknown_lag(const json_t *rows)
+{
+    for (size_t i = 0; i < json_array_size(rows); i++)
+        if (json_is_null(json_object_get(json_array_get(rows, i), "lag_offsets"))) return true;
+    return false;
+}
+
+/* A paused or blocked topic has no lag until the controllers have asked the source, if it responds. */
+static int read_failover_rows(struct cli *cli, const struct string_array *patterns, json_t **rows)
+{
+    enum { PATIENCE_MS = 6000, POLL_MS = 250 };
+    uint64_t until_ms = loop_now_ms(&cli->loop) + PATIENCE_MS;
+    for (;;) {
+        struct describe_mirrors_mirror m;
+        struct arena arena;
+        arena_init(&arena, MIRROR_ARENA_BYTES);
+        int result = mirror_describe(cli, name_of(cli), MIRROR_PARTITIONS, &arena, &m);
+        *rows = result == CLI_DONE ? failover_rows(&m, patterns) : NULL;
+        arena_close(&arena);
+        if (!has_unknown_lag(*rows) || m.reason != MIRROR_REASON_NONE ||
+            loop_now_ms(&cli->loop) >= until_ms)
+            return result;
+        json_decref(*rows);
+        loop_sleep(&cli->loop, POLL_MS);
+    }
+}
+
+static void add_behind_column(json_t *rows)
+{
+    for (size_t i = 0; i < json_array_size(rows); i++) {
+        json_t *row = json_array_get(rows, i), *lag_ms = json_object_get(row, "lag_ms");
+        char text[32];
+        if (json_is_integer(lag_ms))
+            json_object_set_new(row, "behind",
+                                json_string(
+                                    mirror_view_duration(json_integer_value(lag_ms), text)));
+    }
 }
 
 static int run_failover(struct cli *cli, const struct args *args)
@@ -269,23 +310,21 @@ static int run_failover(struct cli *cli, const struct args *args)
         { "PARTITION", "partition", COLUMN_NUMBER },
         { "WRITABLE FROM", "end_offset", COLUMN_NUMBER },
         { "LAST KNOWN LAG", "lag_offsets", COLUMN_NUMBER },
+        { "BEHIND", "behind", COLUMN_NUMBER },
         { 0 },
     };
     struct alter_mirror_request q = request_of(cli, ALTER_MIRROR_ACTION_FAILOVER);
-    struct describe_mirrors_mirror m;
-    struct arena arena;
+    json_t *rows = NULL;
     if (!confirm(cli, "End the copying now? Records that are not here yet will not be copied."))
         return CLI_FAILED;
     int result = mirror_alter(cli, &q, NULL);
     if (result == CLI_DONE)
         result = mirror_wait(cli, name_of(cli), MIRROR_PROMOTED,
                              &(struct progress){ .topics = q.topics });
+    if (result == CLI_DONE) result = read_failover_rows(cli, &q.topics, &rows);
     if (result != CLI_DONE) return result;
-    arena_init(&arena, MIRROR_ARENA_BYTES);
-    result = mirror_describe(cli, name_of(cli), MIRROR_PARTITIONS, &arena, &m);
-    if (result == CLI_DONE) result = cli_show(cli, failover_rows(&m, &q.topics), columns);
-    arena_close(&arena);
-    return result;
+    if (!cli->is_json) add_behind_column(rows);
+    return cli_show(cli, rows, columns);
 }
 
 /* ---- delete ---- */
@@ -498,7 +537,8 @@ const struct command mirror_commands[] = {
       .help =
           "For a source that is lost. Records that were not copied yet stay behind, and consumers\n"
           "may repeat a few seconds of work. Waits until the topics are writable, and prints each\n"
-          "partition's last known lag.\n",
+          "partition's last known lag, and under BEHIND the time since it last had everything. A\n"
+          "dash means unknown.\n",
       .examples = "flotilla mirror failover east\n",
       .options = failover_options,
       .run = run_failover },

@@ -45,8 +45,51 @@ static bool topic_has_problem(const struct describe_mirrors_topic *t, struct err
     else if (t->state == DESCRIBE_MIRRORS_STATE_PROMOTED)
         return false;
     else if (t->reason != MIRROR_REASON_NONE || t->state == DESCRIBE_MIRRORS_STATE_UNKNOWN ||
-             t->state == DESCRIBE_MIRRORS_STATE_PAUSED)
+             t->state == DESCRIBE_MIRRORS_STATE_PAUSED ||
+             t->obstacle != DESCRIBE_MIRRORS_OBSTACLE_NONE)
         mirror_view_topic_line(t, why);
+    else
+        return false;
+    return true;
+}
+
+static bool lag_is_unknown(const struct describe_mirrors_mirror *m, struct err *why)
+{
+    for (uint32_t i = 0; i < m->topics.n; i++) {
+        const struct describe_mirrors_topic *t = &m->topics.at[i];
+        if (t->phase >= MIRROR_PHASE_ENDING || (t->lag_offsets >= 0 && t->lag_ms >= 0)) continue;
+        err_set(why,
+                t->lag_offsets < 0 ? "the lag of topic %.*s is unknown"
+                                   : "topic %.*s has not caught up yet",
+                (int)t->name.n, (const char *)t->name.at);
+        return true;
+    }
+    return false;
+}
+
+static bool group_has_failed(const struct describe_mirrors_mirror *m, struct err *why)
+{
+    for (uint32_t i = 0; i < m->groups.n; i++) {
+        const struct mirror_group_report *g = &m->groups.at[i];
+        if (g->state != MIRROR_GROUP_STATE_FAILED) continue;
+        err_set(why, "the offsets of group %.*s cannot be copied: %.*s", (int)g->group_id.n,
+                g->group_id.n > 0 ? (const char *)g->group_id.at : "", (int)g->detail.n,
+                g->detail.n > 0 ? (const char *)g->detail.at : "");
+        return true;
+    }
+    return false;
+}
+
+bool mirror_view_is_incomplete(const struct describe_mirrors_mirror *m, struct err *why)
+{
+    if (m->phase >= MIRROR_PHASE_ENDING) return false;
+    if (m->topics_compared_ms_ago < 0)
+        err_set(why, "the source's topics are not listed yet");
+    else if (m->access_compared_ms_ago < 0)
+        err_set(why, "the source's ACLs and quotas are not compared yet");
+    else if (m->groups_detail.n > 0)
+        err_set(why, "groups may be missing: %.*s", (int)m->groups_detail.n,
+                (const char *)m->groups_detail.at);
     else
         return false;
     return true;
@@ -62,9 +105,31 @@ bool mirror_view_has_problem(const struct describe_mirrors_mirror *m, struct err
     }
     for (uint32_t i = 0; i < m->topics.n; i++)
         if (topic_has_problem(&m->topics.at[i], why)) return true;
-    if (is_over || (!m->is_paused && m->topics_compared_ms_ago >= 0)) return false;
-    err_set(why, m->is_paused ? "the mirror is paused" : "the source's topics are not listed yet");
+    if (m->is_paused && !is_over)
+        err_set(why, "the mirror is paused");
+    else if (m->late_topics.n > 0)
+        err_set(why, "the source has topic %.*s, which was not copied before the promotion",
+                (int)m->late_topics.at[0].n, (const char *)m->late_topics.at[0].at);
+    else if (m->access_problem.n > 0)
+        err_set(why, "%.*s", (int)m->access_problem.n, (const char *)m->access_problem.at);
+    else
+        return group_has_failed(m, why) || lag_is_unknown(m, why) ||
+               mirror_view_is_incomplete(m, why);
     return true;
+}
+
+const char *mirror_view_remedy(const struct describe_mirrors_topic *t)
+{
+    if (t->obstacle == DESCRIBE_MIRRORS_OBSTACLE_SOURCE_BUSY)
+        return "stop its producer, or leave its further records behind with flotilla mirror "
+               "failover MIRROR TOPIC, and then flotilla mirror update MIRROR --exclude TOPIC";
+    if (t->obstacle == DESCRIBE_MIRRORS_OBSTACLE_OPEN_TRANSACTION)
+        return "let its producer end it, or abort it at the source with kafka-transactions.sh "
+               "(find-hanging, abort)";
+    /* The details of the other reasons say what to do themselves. */
+    if (t->reason != MIRROR_REASON_SOURCE_DELETED) return NULL;
+    return "keep the copy with flotilla mirror failover MIRROR TOPIC, or copy a new topic "
+           "of that name with flotilla mirror resume MIRROR TOPIC --recopy";
 }
 
 /* ---- JSON ---- */
@@ -121,15 +186,6 @@ static json_t *partition_tree(const struct describe_mirrors_partition *p)
     return row;
 }
 
-/* The details of the other reasons say what to do themselves. */
-static json_t *remedy_tree(enum mirror_reason reason)
-{
-    if (reason != MIRROR_REASON_SOURCE_DELETED) return json_null();
-    return json_string(
-        "keep the copy with flotilla mirror failover MIRROR TOPIC, or copy a new topic "
-        "of that name with flotilla mirror resume MIRROR TOPIC --recopy");
-}
-
 static json_t *topic_tree(const struct describe_mirrors_topic *t)
 {
     json_t *row = json_object(), *partitions = json_array();
@@ -139,7 +195,7 @@ static json_t *topic_tree(const struct describe_mirrors_topic *t)
     set(row, "is_failover", json_boolean(t->is_failover));
     set(row, "reason", reason_tree(t->reason));
     set(row, "detail", optional_text(t->detail));
-    set(row, "remedy", remedy_tree(t->reason));
+    set(row, "remedy", optional_text(slice_of_text(mirror_view_remedy(t))));
     set(row, "partition_count", json_integer(t->partition_count));
     set(row, "unknown_partitions", json_integer(t->unknown_partitions));
     set(row, "lag_offsets", show_id(t->lag_offsets));
@@ -228,6 +284,7 @@ json_t *mirror_view_tree(const struct describe_mirrors_mirror *m)
     for (uint32_t i = 0; i < m->groups.n; i++)
         json_array_append_new(groups, group_tree(&m->groups.at[i]));
     set(tree, "notes", mirror_view_strings(&m->notes));
+    set(tree, "late_topics", mirror_view_strings(&m->late_topics));
     set(tree, "topics", topics);
     set(tree, "groups", groups);
     set(tree, "are_groups_complete", json_boolean(m->are_groups_complete));
@@ -429,6 +486,12 @@ static void add_notes(struct config_text *t, const json_t *m)
     for (size_t i = 0; i < json_array_size(notes); i++)
         json_array_append_new(rows, json_pack("{s:s, s:O}", "subject", "(mirror)", "why",
                                               json_array_get(notes, i)));
+    const json_t *late = json_object_get(m, "late_topics");
+    for (size_t i = 0; i < json_array_size(late); i++)
+        json_array_append_new(rows,
+                              json_pack("{s:O, s:s}", "subject", json_array_get(late, i), "why",
+                                        "source_written: the topic came too late for this "
+                                        "mirror; copy it with another, or exclude it"));
     if (text_of(m, "groups_detail") != NULL)
         json_array_append_new(rows, json_pack("{s:s, s:s}", "subject", "(groups)", "why",
                                               text_of(m, "groups_detail")));

@@ -10,6 +10,10 @@
 enum describe_mirrors_state mirror_view_state(const struct describe_mirrors_mirror *m);
 /* Whether the mirror needs an operator, or is not known to work. If so, `why` names one cause. */
 bool mirror_view_has_problem(const struct describe_mirrors_mirror *m, struct err *why);
+/* Whether some of the source's topics, rules or groups have not been listed. That is a problem too. */
+bool mirror_view_is_incomplete(const struct describe_mirrors_mirror *m, struct err *why);
+/* What the operator can do, with the placeholders MIRROR and TOPIC. May be NULL. */
+const char *mirror_view_remedy(const struct describe_mirrors_topic *t);
 /* "topic orders is blocked (diverged): ...", or whatever else the topic has to say. */
 void mirror_view_topic_line(const struct describe_mirrors_topic *t, struct err *out);
 

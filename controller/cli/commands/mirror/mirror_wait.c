@@ -1,6 +1,7 @@
 #include "controller/cli/commands/mirror/mirror_wait.h"
 
 #include "controller/cli/commands/mirror/mirror_client.h"
+#include "controller/cli/commands/mirror/mirror_view.h"
 
 enum { POLL_MS = 250, REST_PER_WORK = 4, REST_MS_MAX = 5000, LOG_LINE_MS = 5000 };
 
@@ -20,20 +21,33 @@ static int look(struct cli *cli, const char *name, enum mirror_goal goal, struct
     struct describe_mirrors_mirror_array found;
     struct arena arena;
     arena_init(&arena, MIRROR_ARENA_BYTES);
-    unsigned details = goal == MIRROR_CAUGHT_UP ? MIRROR_PARTITIONS : MIRROR_TOPICS;
+    unsigned details = goal == MIRROR_PROMOTED ? MIRROR_TOPICS : MIRROR_PARTITIONS;
+    if (goal == MIRROR_COMPLETE) details |= MIRROR_GROUPS;
     int result = mirrors_describe_quietly(cli, name, details, &arena, &found, line);
     uint64_t now_ms = loop_now_ms(&cli->loop);
     if (result == CLI_DONE)
-        *verdict = goal == MIRROR_CAUGHT_UP ? progress_of_copy(progress, found.at, now_ms, line)
-                                            : progress_of_promotion(progress, found.at, line);
+        *verdict = goal == MIRROR_PROMOTED ? progress_of_promotion(progress, found.at, line)
+                                           : progress_of_copy(progress, found.at, now_ms, line);
+    if (*verdict == PROGRESS_DONE && goal == MIRROR_COMPLETE &&
+        mirror_view_is_incomplete(found.at, line))
+        *verdict = PROGRESS_WAITING;
     arena_close(&arena);
     return result;
+}
+
+/* A terminal would cut the remedy off the progress line. */
+static void warn_once(struct cli *cli, struct err *warned, const char *line)
+{
+    if (cli->opts->err_width == 0 || strcmp(warned->text, line) == 0) return;
+    err_set(warned, "%s", line);
+    cli_progress(cli, NULL);
+    cli_warn(cli, "%s", line);
 }
 
 int mirror_wait(struct cli *cli, const char *name, enum mirror_goal goal, struct progress *progress)
 {
     struct ticker ticker = { 0 };
-    struct err line;
+    struct err line, warned = { 0 };
     uint64_t begun_ms = loop_now_ms(&cli->loop);
     for (;;) {
         enum progress_verdict verdict = PROGRESS_TROUBLE;
@@ -47,9 +61,10 @@ int mirror_wait(struct cli *cli, const char *name, enum mirror_goal goal, struct
             return cli_fail(cli, CLI_FAILED, "%s; see flotilla mirror status %s", line.text, name);
         if (args_has(cli->args, "timeout") && now_ms - begun_ms >= cli->timeout_ms)
             return cli_fail(cli, CLI_TIMED_OUT, "mirror %s goes on, but is not %s after %g s: %s",
-                            name, goal == MIRROR_CAUGHT_UP ? "caught up" : "promoted",
+                            name, goal == MIRROR_PROMOTED ? "promoted" : "caught up",
                             (double)cli->timeout_ms / 1000, line.text);
         if (verdict == PROGRESS_TROUBLE) err_wrap(&line, "retrying");
+        if (verdict == PROGRESS_OBSTRUCTED) warn_once(cli, &warned, line.text);
         ticker_show(cli, &ticker, line.text);
         if (rest_ms > REST_MS_MAX) rest_ms = REST_MS_MAX;
         loop_sleep(&cli->loop, rest_ms > POLL_MS ? rest_ms : POLL_MS);

@@ -14,7 +14,11 @@ struct ticker {
 /* On a terminal the line replaces the one before. Elsewhere one is printed every few seconds. */
 void ticker_show(struct cli *cli, struct ticker *t, const char *line);
 
-enum mirror_goal { MIRROR_CAUGHT_UP, MIRROR_PROMOTED };
+enum mirror_goal {
+    MIRROR_CAUGHT_UP,
+    MIRROR_COMPLETE, /* caught up, and the source's rules and groups have been listed too */
+    MIRROR_PROMOTED,
+};
 
 /* Returns CLI_DONE, or reports why the goal was not reached. It outlasts failures of the source and of
  * the controllers, and gives up only after a --timeout that the user has given. */

@@ -7,6 +7,7 @@
 #include "common/config/text.h"
 #include "controller/cli/commands/mirror/mirror_client.h"
 #include "controller/cli/commands/mirror/preflight_impl.h"
+#include "controller/cli/commands/mirror/source_activity.h"
 #include "proto/mirror_selection.h"
 
 /* ---- topics ---- */
@@ -151,6 +152,7 @@ void preflight_run(struct cli *cli, const struct preflight_opts *opts, struct pr
     check_replication(&x);
     preflight_check_groups(&x);
     preflight_check_transactions(&x);
+    if (opts->notes_activity) source_activity_note(x.source, x.creation->selection, x.findings);
     preflight_check_broker_settings(&x);
     preflight_check_access(&x);
     json_decref(x.acl_users);

@@ -24,6 +24,7 @@ struct preflight_opts {
     struct remote *source, *local;
     const struct alter_mirror_request *creation;
     const struct describe_mirrors_mirror *resumed; /* NULL if the mirror does not exist yet */
+    bool notes_activity; /* also name the topics that have producers or open transactions */
 };
 
 void preflight_run(struct cli *cli, const struct preflight_opts *opts, struct preflight *out);

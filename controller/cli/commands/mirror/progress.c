@@ -163,6 +163,12 @@ enum progress_verdict progress_of_copy(struct progress *p, const struct describe
     return PROGRESS_WAITING;
 }
 
+/* The line is about the topic that explains the wait best. */
+static int urgency_of(const struct describe_mirrors_topic *t)
+{
+    return t->obstacle != DESCRIBE_MIRRORS_OBSTACLE_NONE ? 2 : t->detail.n > 0;
+}
+
 enum progress_verdict progress_of_promotion(const struct progress *p,
                                             const struct describe_mirrors_mirror *m,
                                             struct err *line)
@@ -181,7 +187,7 @@ enum progress_verdict progress_of_promotion(const struct progress *p,
             err_set(line, "the promotion of topic %.*s was cancelled", (int)t->name.n,
                     (const char *)t->name.at);
             return PROGRESS_STUCK;
-        } else if (waiting == NULL || waiting->detail.n == 0) {
+        } else if (waiting == NULL || urgency_of(t) > urgency_of(waiting)) {
             waiting = t;
         }
     }
@@ -196,5 +202,9 @@ enum progress_verdict progress_of_promotion(const struct progress *p,
     else
         err_set(line, "finishing");
     err_wrap(line, "%u of %u topics promoted", promoted, total);
-    return PROGRESS_WAITING;
+    if (waiting == NULL || waiting->obstacle == DESCRIBE_MIRRORS_OBSTACLE_NONE)
+        return PROGRESS_WAITING;
+    struct err cause = *line;
+    err_set(line, "%s; %s", cause.text, mirror_view_remedy(waiting));
+    return PROGRESS_OBSTRUCTED;
 }

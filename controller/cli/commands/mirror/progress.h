@@ -8,8 +8,9 @@
 
 enum progress_verdict {
     PROGRESS_WAITING,
-    PROGRESS_TROUBLE, /* the mirror retries */
-    PROGRESS_STUCK,   /* nothing changes until an operator acts */
+    PROGRESS_TROUBLE,    /* the mirror retries */
+    PROGRESS_OBSTRUCTED, /* it goes on waiting, and the line says what the operator can do */
+    PROGRESS_STUCK,      /* nothing changes until an operator acts */
     PROGRESS_DONE,
 };
 

@@ -55,6 +55,7 @@ function groupsTable() {
 /** @param {Mirror} mirror */
 function omissions(mirror) {
   return [
+    ...mirror.late_topics.map((subject) => ({ subject, why: "It came too late for this mirror" })),
     ...mirror.notes.map((why) => ({ subject: "The mirror", why })),
     ...mirror.topics.flatMap((t) => t.skipped_settings.map((why) => ({ subject: t.topic, why }))),
   ];

@@ -127,6 +127,47 @@ static void a_promotion_is_awaited_until_it_ends_or_is_cancelled(void **state)
     assert_int_equal(progress_of_promotion(&f.progress, &f.mirror, &f.line), PROGRESS_DONE);
 }
 
+static void a_promotion_names_the_topic_that_delays_it_and_the_remedy(void **state)
+{
+    struct fixture f;
+    fixture_init(&f);
+    f.mirror.phase = f.topic.phase = MIRROR_PHASE_PROMOTING;
+    f.topic.state = DESCRIBE_MIRRORS_STATE_PROMOTING;
+    f.topic.detail = slice_of_text("it is ready");
+    struct describe_mirrors_topic topics[] = { f.topic, f.topic };
+    topics[1].name = slice_of_text("pings");
+    topics[1].obstacle = DESCRIBE_MIRRORS_OBSTACLE_SOURCE_BUSY;
+    f.mirror.topics = (struct describe_mirrors_topic_array){ .at = topics, .n = 2 };
+    assert_int_equal(progress_of_promotion(&f.progress, &f.mirror, &f.line), PROGRESS_OBSTRUCTED);
+    assert_non_null(strstr(f.line.text, "topic pings"));
+    assert_non_null(strstr(f.line.text, "flotilla mirror failover"));
+}
+
+#define EXPECT_PROBLEM(change, words)                                                              \
+    do {                                                                                           \
+        fixture_init(&f);                                                                          \
+        assert_false(mirror_view_has_problem(&f.mirror, &f.line));                                 \
+        change;                                                                                    \
+        assert_true(mirror_view_has_problem(&f.mirror, &f.line));                                  \
+        assert_non_null(strstr(f.line.text, words));                                               \
+    } while (0)
+
+static void the_check_fails_for_whatever_is_unknown_denied_or_failed(void **state)
+{
+    struct fixture f;
+    struct slice late = slice_of_text("late");
+    struct mirror_group_report failed = { .group_id = slice_of_text("billing"),
+                                          .state = MIRROR_GROUP_STATE_FAILED };
+    EXPECT_PROBLEM(f.topic.lag_offsets = -1, "the lag of topic orders is unknown");
+    EXPECT_PROBLEM(f.topic.lag_ms = -1, "topic orders has not caught up");
+    EXPECT_PROBLEM(f.topic.obstacle = DESCRIBE_MIRRORS_OBSTACLE_OPEN_TRANSACTION, "topic orders");
+    EXPECT_PROBLEM(f.mirror.access_problem = slice_of_text("denied"), "denied");
+    EXPECT_PROBLEM(f.mirror.access_compared_ms_ago = -1, "not compared yet");
+    EXPECT_PROBLEM(f.mirror.groups_detail = slice_of_text("not listed"), "not listed");
+    EXPECT_PROBLEM((f.mirror.groups.at = &failed, f.mirror.groups.n = 1), "group billing");
+    EXPECT_PROBLEM((f.mirror.late_topics.at = &late, f.mirror.late_topics.n = 1), "topic late");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -136,6 +177,8 @@ int main(void)
         cmocka_unit_test(a_busy_source_is_caught_up_with_once_the_copy_stays_close),
         cmocka_unit_test(a_lag_of_zero_does_not_count_while_the_source_fails),
         cmocka_unit_test(a_promotion_is_awaited_until_it_ends_or_is_cancelled),
+        cmocka_unit_test(a_promotion_names_the_topic_that_delays_it_and_the_remedy),
+        cmocka_unit_test(the_check_fails_for_whatever_is_unknown_denied_or_failed),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

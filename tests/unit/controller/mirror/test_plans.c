@@ -132,6 +132,40 @@ static void lag_is_never_negative_and_is_unknown_without_a_report(void **state)
     assert_int_equal(summary().state, DESCRIBE_MIRRORS_STATE_UNKNOWN);
 }
 
+static void every_blocked_partition_is_named(void **state)
+{
+    struct mirror_partition_report diverged = report;
+    diverged.partition = 1;
+    diverged.reason = MIRROR_REASON_DIVERGED;
+    struct reported_partition partitions[] = {
+        reported, { .report = &diverged }, reported, { .report = &diverged }
+    };
+    topic.partitions = partitions;
+    row.partitions = 2;
+    assert_string_equal(arena_text(&arena, summary().detail), "partition 1");
+    row.partitions = 4;
+    expect_words(arena_text(&arena, summary().detail), "2 partitions (1, 3)");
+}
+
+static void only_what_outlasts_the_confirmation_is_an_obstacle(void **state)
+{
+    enum { LATE_MS = CONFIRMED_MS + PROMOTION_GRACE_MS };
+    struct err why;
+    ends[0] = (struct source_end){ .offset = -1, .stable_offset = 100 };
+    source_end_observe(ends, 100, LATE_MS, LATE_MS); /* the first look shows no movement */
+    assert_int_equal(promotion_plan_obstacle(&topic, CONFIRMED_MS, &why),
+                     DESCRIBE_MIRRORS_OBSTACLE_NONE);
+    source_end_observe(ends, 101, LATE_MS + 1, LATE_MS + 1);
+    assert_int_equal(promotion_plan_obstacle(&topic, CONFIRMED_MS, &why),
+                     DESCRIBE_MIRRORS_OBSTACLE_SOURCE_BUSY);
+    assert_int_equal(promotion_plan_obstacle(&topic, LATE_MS, &why),
+                     DESCRIBE_MIRRORS_OBSTACLE_NONE);
+    source_end_observe(ends, 101, LATE_MS + 20000, LATE_MS + 20000);
+    assert_int_equal(promotion_plan_obstacle(&topic, CONFIRMED_MS, &why),
+                     DESCRIBE_MIRRORS_OBSTACLE_OPEN_TRANSACTION);
+    expect_words(why.text, "partition 0 has an open transaction at the source, from offset 100");
+}
+
 /* ---- topics and settings ---- */
 
 static void source_without_topic_ids_has_another_topic_if_it_has_fewer_partitions(void **state)
@@ -261,6 +295,8 @@ int main(void)
         PLAN_TEST(each_doubt_holds_a_promotion_back_and_is_named),
         PLAN_TEST(repair_applies_only_to_the_block_that_it_resolves),
         PLAN_TEST(lag_is_never_negative_and_is_unknown_without_a_report),
+        PLAN_TEST(every_blocked_partition_is_named),
+        PLAN_TEST(only_what_outlasts_the_confirmation_is_an_obstacle),
         PLAN_TEST(source_without_topic_ids_has_another_topic_if_it_has_fewer_partitions),
         PLAN_TEST(settings_of_other_systems_are_translated_clamped_or_listed),
         PLAN_TEST(changes_that_restrict_go_into_the_first_of_several_commands),
