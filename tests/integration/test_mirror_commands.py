@@ -254,7 +254,8 @@ def test_the_remedy_that_migrate_names_for_a_busy_topic_works(source, target):
         assert target.ask(*words)["is_promoted"]
         target.flotilla("mirror", "status", "b", "--check")
     fill(source, "b-late")
-    eventually("the late topic is reported", lambda: "b-late" in target.run("mirror", "status", "b", "--check").stderr, 120)
+    eventually("the late topic is reported",
+               lambda: "b-late" in target.run("mirror", "status", "b", "--check").stderr, 120)
     assert "came too late" in target.flotilla("mirror", "status", "b")
 
 

@@ -117,10 +117,11 @@ void preflight_check_transactions(struct inspection *x)
         remote_wait(x->source);
         const struct list_transactions_response *r = q.response;
         for (uint32_t i = 0; r != NULL && i < r->transactions.n; i++)
-            findings_add(x->findings, FINDING_WARNING, "transactions",
-                         text_of(x, r->transactions.at[i].transactional_id),
-                         "transactional ids start anew here; end their transactions at the source, "
-                         "and stop Flink jobs with a savepoint");
+            findings_add(
+                x->findings, FINDING_WARNING, "transactions",
+                text_of(x, r->transactions.at[i].transactional_id),
+                "transactional ids start anew here; end their transactions at the source, "
+                "and restore Flink jobs from a savepoint with a new uid for each Kafka sink");
     }
 }
 
