@@ -11,11 +11,10 @@
  *
  * Such an index cannot grow, so a set has a few of them, called levels, and a query visits each. New
  * bindings form a new level, together with the last levels unless those are much larger. A binding is
- * thus indexed again only a logarithmic number of times. A removed binding stays in its level without
- * any operation, until half of that level has been removed. */
+ * thus sorted once, and merged and indexed a logarithmic number of times. A removed binding stays in
+ * its level without any operation, until half of that level has been removed. */
 #include <stdlib.h>
 
-#include "common/base/array.h"
 #include "common/base/assert.h"
 #include "common/base/hash_table.h"
 #include "common/security/acl.h"
@@ -131,9 +130,19 @@ static void *zeroed(size_t count, size_t size)
     return memory;
 }
 
+static struct level *level_new(size_t count)
+{
+    struct level *level = calloc(1, sizeof *level);
+    ASSERT(level != NULL);
+    level->count = count;
+    level->bindings = zeroed(count, sizeof *level->bindings);
+    level->rules = zeroed(count, sizeof *level->rules);
+    level->rule_of = zeroed(count, sizeof *level->rule_of);
+    return level;
+}
+
 static void sort_bindings(struct level *level, const struct acl_binding *bindings)
 {
-    level->bindings = zeroed(level->count, sizeof *level->bindings);
     for (size_t i = 0; i < level->count; i++) level->bindings[i] = bindings[i];
     qsort(level->bindings, level->count, sizeof *level->bindings, compare_bindings);
 }
@@ -154,7 +163,6 @@ static uint16_t operations_of(const struct acl_binding *binding)
 
 static void sort_rules(struct level *level)
 {
-    level->rules = zeroed(level->count, sizeof *level->rules);
     for (size_t i = 0; i < level->count; i++) {
         struct rule *rule = &level->rules[i];
         struct env_ip host;
@@ -165,9 +173,22 @@ static void sort_rules(struct level *level)
         if (!rule->is_any_host) rule->host = host;
     }
     qsort(level->rules, level->count, sizeof *level->rules, compare_rules);
-    level->rule_of = zeroed(level->count, sizeof *level->rule_of);
+}
+
+static void link_rules(struct level *level)
+{
     for (uint32_t i = 0; i < level->count; i++)
         level->rule_of[level->rules[i].binding - level->bindings] = i;
+}
+
+/* A level without an index, whose texts still belong to the caller. */
+static struct level *level_sorted(const struct acl_binding *bindings, size_t count)
+{
+    struct level *level = level_new(count);
+    sort_bindings(level, bindings);
+    sort_rules(level);
+    link_rules(level);
+    return level;
 }
 
 /* Shares the bytes of `previous` if they are the same. */
@@ -272,18 +293,6 @@ static void build_index(struct level *level)
     }
 }
 
-static struct level *level_new(const struct acl_binding *bindings, size_t count)
-{
-    struct level *level = calloc(1, sizeof *level);
-    ASSERT(level != NULL);
-    level->count = count;
-    sort_bindings(level, bindings);
-    sort_rules(level);
-    copy_texts(level);
-    build_index(level);
-    return level;
-}
-
 static void level_free(struct level *level)
 {
     for (size_t i = 0; i < level->subjects_n; i++) HASH_CLEAR(hh, level->subjects[i].by_host);
@@ -305,20 +314,63 @@ static bool is_removed(const struct level *level, size_t i)
     return level->rules[level->rule_of[i]].operations == 0;
 }
 
+/* Points each rule of the two levels to the copy of its binding. */
+static void merge_bindings(struct level *merged, struct level *a, struct level *b)
+{
+    for (size_t i = 0, k = 0, n = 0; i < a->count || k < b->count;) {
+        bool a_is_next = k == b->count ||
+                         (i < a->count && compare_bindings(&a->bindings[i], &b->bindings[k]) < 0);
+        struct level *from = a_is_next ? a : b;
+        size_t at = a_is_next ? i++ : k++;
+        if (is_removed(from, at)) continue;
+        merged->bindings[n] = from->bindings[at];
+        from->rules[from->rule_of[at]].binding = &merged->bindings[n++];
+    }
+}
+
+static const struct rule *next_rule(const struct level *level, size_t *at)
+{
+    while (*at < level->count && level->rules[*at].operations == 0) ++*at;
+    return *at < level->count ? &level->rules[*at] : NULL;
+}
+
+static void merge_rules(struct level *merged, const struct level *a, const struct level *b)
+{
+    for (size_t i = 0, k = 0, n = 0; n < merged->count; n++) {
+        const struct rule *of_a = next_rule(a, &i), *of_b = next_rule(b, &k);
+        bool a_is_next = of_b == NULL || (of_a != NULL && compare_rules(of_a, of_b) < 0);
+        merged->rules[n] = a_is_next ? a->rules[i++] : b->rules[k++];
+    }
+}
+
+/* The result has no index, and borrows the texts of both levels. They are of no other use afterwards. */
+static struct level *level_merged(struct level *a, struct level *b)
+{
+    struct level *merged = level_new(a->count - a->removed_n + b->count - b->removed_n);
+    merge_bindings(merged, a, b);
+    merge_rules(merged, a, b);
+    link_rules(merged);
+    return merged;
+}
+
 /* Replaces the levels from `first` on by one, which also gets the added bindings. */
 static void merge_levels(struct acl_set *set, size_t first, const struct acl_binding *added,
                          size_t added_n)
 {
-    ARRAY_OF(struct acl_binding) all = { 0 };
-    for (size_t l = first; l < set->levels_n; l++)
-        for (size_t i = 0; i < set->levels[l]->count; i++)
-            if (!is_removed(set->levels[l], i)) ARRAY_APPEND(&all, set->levels[l]->bindings[i]);
-    for (size_t i = 0; i < added_n; i++) ARRAY_APPEND(&all, added[i]);
-    struct level *merged = all.n > 0 ? level_new(all.at, all.n) : NULL;
+    struct level *merged = level_sorted(added, added_n);
+    for (size_t l = set->levels_n; l > first; l--) {
+        struct level *smaller = merged;
+        merged = level_merged(set->levels[l - 1], smaller);
+        level_free(smaller);
+    }
+    copy_texts(merged);
+    build_index(merged);
     while (set->levels_n > first) level_free(set->levels[--set->levels_n]);
-    if (merged != NULL) set->levels[set->levels_n++] = merged;
-    set->indexed_total += all.n;
-    ARRAY_FREE(&all);
+    set->indexed_total += merged->count;
+    if (merged->count > 0)
+        set->levels[set->levels_n++] = merged;
+    else
+        level_free(merged);
 }
 
 void acl_set_add(struct acl_set *set, const struct acl_binding *bindings, size_t count)

@@ -4,6 +4,7 @@
 #include <stddef.h>
 #include <stdint.h>
 #include <stdio.h>
+#include <stdlib.h>
 
 #include <cmocka.h>
 
@@ -89,10 +90,38 @@ static void adding_and_removing_keep_decisions_and_order(void **state)
     acl_set_free(set);
 }
 
+static size_t sorted_total;
+
+static int compare_with(const void *a, const void *b, void *arg)
+{
+    int (**compare)(const void *, const void *) = arg;
+    return (*compare)(a, b);
+}
+
+/* Replaces the C library's, to count what is sorted. */
+void qsort(void *base, size_t nmemb, size_t size, int (*compar)(const void *, const void *))
+{
+    sorted_total += nmemb;
+    qsort_r(base, nmemb, size, compare_with, &compar);
+}
+
+static void each_binding_and_its_rule_are_sorted_once(void **state)
+{
+    struct acl_set *set;
+    for (size_t i = 0; i < NAMES; i++) snprintf(names[i], sizeof names[i], "%zu", i);
+    assert_int_equal(acl_set_new(NULL, 0, &set, NULL), STATUS_OK);
+    sorted_total = 0;
+    for (size_t i = 0; i < BINDINGS; i += 2)
+        acl_set_add(set, (struct acl_binding[]){ binding_of(i), binding_of(i + 1) }, 2);
+    assert_int_equal(sorted_total, 2 * BINDINGS);
+    acl_set_free(set);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(adding_and_removing_keep_decisions_and_order),
+        cmocka_unit_test(each_binding_and_its_rule_are_sorted_once),
     };
     return cmocka_run_group_tests_name("acl_set_changes", tests, NULL, NULL);
 }
