@@ -9,7 +9,8 @@
  * 4. It waits for the records that were written during step 3, so that a stall at the end counts
  *    too, and prints one line of JSON.
  *
- * A record starts with the time at which it was handed to librdkafka. Any error exits with 2. */
+ * With --deliver-to, the records are delayed messages, and the end-to-end latency is their lateness.
+ * Any error exits with 2. */
 #include <inttypes.h>
 #include <pthread.h>
 #include <stdatomic.h>
@@ -17,6 +18,13 @@
 #include "tests/bench/client.h"
 
 enum { LATENCIES_MAX = 1 << 24, WARM_UP_MS = 300, TIMEOUT_MS = 120000, POLL_MS = 5 };
+enum { DELAY_MIN_MS = 1000, DELAY_MAX_MS = 2000 };
+
+/* The start of each value. */
+struct stamp {
+    uint64_t written_us; /* when it was handed to librdkafka */
+    uint64_t due_us;
+};
 
 /* Any thread may add. `count` can exceed LATENCIES_MAX; later values are not kept. */
 struct latencies {
@@ -25,7 +33,7 @@ struct latencies {
 };
 
 struct paced {
-    const char *bootstrap, *follow_at, *topic_name;
+    const char *bootstrap, *follow_at, *topic_name, *deliver_to;
     int64_t partitions, producers, rate, bytes, seconds, linger_ms, groups;
     bool keyed, follow;
 
@@ -43,6 +51,7 @@ struct consumer {
 struct producer {
     struct paced *paced;
     uint64_t number;
+    unsigned seed;
     rd_kafka_t *client;
     rd_kafka_topic_t *topic;
     char *value;
@@ -60,12 +69,13 @@ static void latencies_add(struct latencies *latencies, const struct paced *paced
     if (message->err != RD_KAFKA_RESP_ERR_NO_ERROR)
         die("%s-%" PRId32 ": %s", paced->topic_name, message->partition,
             rd_kafka_err2str(message->err));
-    uint64_t written_us;
-    if (message->len < sizeof written_us) return;
-    memcpy(&written_us, message->payload, sizeof written_us);
-    if (!in_window(paced, written_us)) return;
-    uint64_t at = latencies->count++;
-    if (at < LATENCIES_MAX) latencies->values_us[at] = (uint32_t)(now_us() - written_us);
+    struct stamp stamp;
+    if (message->len < sizeof stamp) return;
+    memcpy(&stamp, message->payload, sizeof stamp);
+    if (!in_window(paced, stamp.written_us)) return;
+    uint64_t at = latencies->count++, now = now_us();
+    if (at < LATENCIES_MAX && now > stamp.due_us)
+        latencies->values_us[at] = (uint32_t)(now - stamp.due_us);
 }
 
 static void latencies_print(struct latencies *latencies, const char *prefix)
@@ -92,14 +102,37 @@ static void on_delivery(rd_kafka_t *client, const rd_kafka_message_t *message, v
     if (in_window(paced, now_us())) paced->acks++;
 }
 
+/* Returns the header that delays a message at random, and moves its due time accordingly. */
+static rd_kafka_headers_t *delay(struct producer *producer, struct stamp *stamp)
+{
+    struct timespec wall;
+    clock_gettime(CLOCK_REALTIME, &wall);
+    uint64_t wall_us = (uint64_t)wall.tv_sec * 1000000 + (uint64_t)wall.tv_nsec / 1000;
+    uint64_t due_ms = wall_us / 1000 + DELAY_MIN_MS +
+                      (uint64_t)rand_r(&producer->seed) % (DELAY_MAX_MS - DELAY_MIN_MS);
+    stamp->due_us += due_ms * 1000 - wall_us;
+    char text[24];
+    snprintf(text, sizeof text, "%" PRIu64, due_ms);
+    rd_kafka_headers_t *headers = rd_kafka_headers_new(1);
+    rd_kafka_header_add(headers, "flotilla-deliver-at", -1, text, -1);
+    return headers;
+}
+
 /* `key` may be NULL. Time spent waiting for space in the client's queue counts as latency. */
 static void producer_send(struct producer *producer, int32_t partition, const uint64_t *key)
 {
-    uint64_t written_us = now_us();
-    memcpy(producer->value, &written_us, sizeof written_us);
-    while (rd_kafka_produce(producer->topic, partition, RD_KAFKA_MSG_F_COPY, producer->value,
-                            (size_t)producer->paced->bytes, key, key ? sizeof *key : 0, NULL)) {
-        rd_kafka_resp_err_t error = rd_kafka_last_error();
+    uint64_t now = now_us();
+    struct stamp stamp = { now, now };
+    rd_kafka_headers_t *headers = producer->paced->deliver_to ? delay(producer, &stamp) : NULL;
+    memcpy(producer->value, &stamp, sizeof stamp);
+    for (;;) {
+        rd_kafka_resp_err_t error =
+            rd_kafka_producev(producer->client, RD_KAFKA_V_RKT(producer->topic),
+                              RD_KAFKA_V_PARTITION(partition),
+                              RD_KAFKA_V_MSGFLAGS(RD_KAFKA_MSG_F_COPY), RD_KAFKA_V_HEADERS(headers),
+                              RD_KAFKA_V_VALUE(producer->value, (size_t)producer->paced->bytes),
+                              RD_KAFKA_V_KEY(key, key ? sizeof *key : 0), RD_KAFKA_V_END);
+        if (error == RD_KAFKA_RESP_ERR_NO_ERROR) return;
         if (error != RD_KAFKA_RESP_ERR__QUEUE_FULL) die("produce: %s", rd_kafka_err2str(error));
         rd_kafka_poll(producer->client, 1);
     }
@@ -121,7 +154,9 @@ static void *producer_run(void *arg)
     paced->producers_ready++;
     wait_for(&paced->producers_ready, (uint64_t)paced->producers, "the other producers");
     uint64_t start_us = now_us(), n = producer->number;
-    for (uint64_t now = start_us; now < paced->until_us; now = now_us()) {
+    /* The load must last until the last measured message is due. */
+    uint64_t overtime_us = paced->deliver_to ? DELAY_MAX_MS * 1000 : 0;
+    for (uint64_t now = start_us; now - overtime_us < paced->until_us; now = now_us()) {
         uint64_t due_us = start_us + n * 1000000 / (uint64_t)paced->rate;
         if (due_us > now) {
             rd_kafka_poll(producer->client, (int)((due_us - now + 999) / 1000));
@@ -175,7 +210,8 @@ static void *follower_run(void *arg)
     rd_kafka_conf_t *conf = conf_new(paced->follow_at ? paced->follow_at : paced->bootstrap);
     conf_set_consumer(conf);
     rd_kafka_t *client = client_new(RD_KAFKA_CONSUMER, conf);
-    rd_kafka_queue_t *queue = consumer_start(client, topic_open(client, paced->topic_name),
+    const char *topic_name = paced->deliver_to ? paced->deliver_to : paced->topic_name;
+    rd_kafka_queue_t *queue = consumer_start(client, topic_open(client, topic_name),
                                              paced->partitions, RD_KAFKA_OFFSET_END);
     while (rd_kafka_consume_callback_queue(queue, 1000, on_record, arg) >= 0) continue;
     die("consume: %s", rd_kafka_err2str(rd_kafka_last_error()));
@@ -257,18 +293,19 @@ int main(int argc, char **argv)
         { "partitions", .number = &paced.partitions, .meaning = "of the topic" },
         { "producers", .number = &paced.producers, .meaning = "clients that share the rate" },
         { "rate", .number = &paced.rate, .meaning = "records per second, of all producers" },
-        { "bytes", .number = &paced.bytes, .meaning = "size of a value, at least 8" },
+        { "bytes", .number = &paced.bytes, .meaning = "size of a value, at least 16" },
         { "seconds", .number = &paced.seconds, .meaning = "longest time to measure" },
         { "linger-ms", .number = &paced.linger_ms, .meaning = "the producers' linger.ms" },
         { "keyed", .flag = &paced.keyed, .meaning = "partition by random keys, not in turn" },
         { "follow", .flag = &paced.follow, .meaning = "measure end-to-end latency too" },
         { "groups", .number = &paced.groups, .meaning = "consumer groups that follow" },
         { "follow-at", .text = &paced.follow_at, .meaning = "the consumer's cluster, if another" },
+        { "deliver-to", .text = &paced.deliver_to, .meaning = "the staging topic's target" },
     };
     options_read(argc, argv, specs, sizeof specs / sizeof *specs);
     if (paced.bootstrap == NULL || paced.topic_name == NULL || paced.partitions < 1 ||
         paced.producers < 1 || paced.rate < 1 || paced.groups < 0 ||
-        paced.bytes < (int64_t)sizeof(uint64_t))
+        paced.bytes < (int64_t)sizeof(struct stamp))
         options_help(argv[0], specs, sizeof specs / sizeof *specs);
     setvbuf(stdout, NULL, _IOLBF, 0);
     end_on_signals();

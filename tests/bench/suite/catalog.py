@@ -23,7 +23,8 @@ COMPARED: tuple[type[Workload], ...] = (
     partitions.Wide, partitions.Rest, partitions.Large, reads.Fanout, reads.Read,
     mirroring.Copy, mirroring.Lag, mirroring.Standby,
     transactions.Transactions, transactions.TransactionRates, queues.Share, queues.ShareRates,
-    queues.ShareFailover, queues.Deliveries, queues.Pending, transactions.TransactionFailover, outages.Gap,
+    queues.ShareFailover, queues.Lateness, queues.Deliveries, queues.Pending,
+    transactions.TransactionFailover, outages.Gap,
     security.TlsWrite, security.TlsRead, security.TlsLatency, security.TlsThreads, security.Logins,
 )
 OTHERS: tuple[type[Workload], ...] = (

@@ -184,22 +184,34 @@ class Staged(Workload):
         return f"{target}.later"
 
 
+class Lateness(Staged):
+    """5,000 messages/s of 1 KiB with random delays of 1 to 2 s."""
+
+    name = "lateness"
+    starts_empty = False
+    metrics = (Metric("end_to_end_p50_ms", "From the due time to the consumer p50, ms"),
+               Metric("end_to_end_p99_ms", "From the due time to the consumer p99, ms"))
+
+    def prepare(self) -> None:
+        self.topic = self.create_staging_topic(self.name)
+
+    def sample(self) -> Figures:
+        return generators.run("bench_paced", self.system, self.wait, topic=self.topic, deliver_to=self.name,
+                              partitions=1, rate=5000, follow=True)
+
+
 class Deliveries(Staged):
-    """Delayed messages of 1 KiB with random delays: at 5,000 a second, and as a backlog of 100,000."""
+    """A backlog of 100,000 delayed messages of 1 KiB becomes due in random order."""
 
     name = "deliveries"
     scales = "messages"
-    metrics = (Metric("late_p99_ms", "Lateness at 5,000 deliveries/s, p99 ms"),
-               Metric("records_per_s", "Deliveries/s of a backlog", higher_is_better=True))
-    PACED_MESSAGES, BACKLOG_MESSAGES = 40_000, 100_000
-
-    def run(self, mode: str, messages: int) -> float:
-        return generators.run_java("QueueLoad", self.system, self.create_staging_topic(mode), self.scaled(messages),
-                                   mode, mode)
+    metrics = (Metric("records_per_s", "Deliveries/s of a backlog", higher_is_better=True),)
+    MESSAGES = 100_000
 
     def sample(self) -> Figures:
-        return {"late_p99_ms": self.run("paced", self.PACED_MESSAGES),
-                "records_per_s": self.run("backlog", self.BACKLOG_MESSAGES)}
+        topic = self.create_staging_topic(self.name)
+        return {"records_per_s": generators.run_java("QueueLoad", self.system, topic, self.scaled(self.MESSAGES),
+                                                     "backlog", self.name)}
 
 
 class Pending(Staged):

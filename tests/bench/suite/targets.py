@@ -104,7 +104,7 @@ TARGETS = (
     Target("Share group ordered by key, records/s", "share-rates", "ordered_per_s", 30_000),
     Target("Share group, leader killed: median, ms", "share-failover", "accept_ms", 250),
     Target("Share group, leader killed: longest, ms", "share-failover", "accept_worst_ms", 1500),
-    Target("Random delays: lateness p99 at 5,000 a second, ms", "deliveries", "late_p99_ms", 20),
+    Target("Random delays: lateness p99 at 5,000 a second, ms", "lateness", "end_to_end_p99_ms", 20),
     Target("Random delays: deliveries/s of a backlog", "deliveries", "records_per_s", 5000),
     Target("Ten million pending messages: memory per broker, MiB", "pending-x10", "growth_mib", 32),
     Target("Ten million pending messages, leader killed: next delivery, ms", "pending-x10", "due_ms", 2000),

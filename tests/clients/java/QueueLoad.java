@@ -1,10 +1,8 @@
-import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
 import java.util.Random;
-import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.IntToLongFunction;
 import org.apache.kafka.clients.consumer.KafkaConsumer;
@@ -20,13 +18,12 @@ import org.apache.kafka.common.serialization.ByteArraySerializer;
  *
  * <pre>
  * share GROUP...        writes the records, lets each group finish them, and prints the last group's records per second
- * paced TARGET          stages 5,000 messages a second with delays of 1 to 2 s, and prints the p99 of their lateness in ms
  * backlog TARGET        stages full batches that become due in random order within 100 ms, and prints the deliveries per second
  * pending               stages small messages that are due in a day
  * </pre>
  */
 public final class QueueLoad {
-    private static final int MEMBERS = 8, KEYS = 10_000, RECORD_BYTES = 1024, PACED_PER_MS = 5, SPREAD_MS = 100;
+    private static final int MEMBERS = 8, KEYS = 10_000, RECORD_BYTES = 1024, SPREAD_MS = 100;
     private static final Duration POLL = Duration.ofMillis(100), PASS_MAX = Duration.ofSeconds(6);
     private static String bootstrap, topic;
     private static int records;
@@ -69,43 +66,15 @@ public final class QueueLoad {
         return rate;
     }
 
-    /** A message's value begins with its due time. */
     private static void stage(int valueBytes, int batchBytes, IntToLongFunction dueMs) {
         try (var producer = producer(batchBytes)) {
             for (int i = 0; i < records; i++) {
                 long due = dueMs.applyAsLong(i);
-                var record = new ProducerRecord<byte[], byte[]>(topic, ByteBuffer.allocate(valueBytes).putLong(due).array());
+                var record = new ProducerRecord<byte[], byte[]>(topic, new byte[valueBytes]);
                 record.headers().add("flotilla-deliver-at", Long.toString(due).getBytes());
                 producer.send(record);
             }
         }
-    }
-
-    /** Returns each message's lateness in ms, in the order of arrival. */
-    private static long[] receive(String target) {
-        long[] lateness = new long[records];
-        Map<String, Object> settings = Map.of("bootstrap.servers", bootstrap, "auto.offset.reset", "earliest");
-        try (var consumer = new KafkaConsumer<>(settings, new ByteArrayDeserializer(), new ByteArrayDeserializer())) {
-            consumer.assign(List.of(new TopicPartition(target, 0)));
-            for (int n = 0; n < records;)
-                for (var record : consumer.poll(POLL))
-                    lateness[n++] = System.currentTimeMillis() - ByteBuffer.wrap(record.value()).getLong();
-        }
-        return lateness;
-    }
-
-    /** The first half warms the clients up. */
-    private static double paced(String target) {
-        long begun = System.currentTimeMillis();
-        Random random = new Random(1);
-        var sent = CompletableFuture.runAsync(() -> stage(RECORD_BYTES, 16 << 10, i -> {
-            while (System.currentTimeMillis() < begun + i / PACED_PER_MS) java.util.concurrent.locks.LockSupport.parkNanos(500_000);
-            return System.currentTimeMillis() + 1000 + random.nextInt(1000);
-        }));
-        long[] lateness = Arrays.copyOfRange(receive(target), records / 2, records);
-        sent.join();
-        Arrays.sort(lateness);
-        return lateness[(int) (0.99 * lateness.length)];
     }
 
     private static double backlog(String target) {
@@ -139,7 +108,6 @@ public final class QueueLoad {
         records = Integer.parseInt(args[2]);
         System.out.println(switch (args[3]) {
             case "share" -> share(List.of(args).subList(4, args.length));
-            case "paced" -> paced(args[4]);
             case "backlog" -> backlog(args[4]);
             case "pending" -> pending();
             default -> throw new IllegalArgumentException(args[3]);
