@@ -2,7 +2,7 @@
 
 from suite import generators, systems
 from suite.generators import Figures
-from suite.traffic import END_TO_END_LATENCY, PARTITIONS
+from suite.traffic import PARTITIONS
 from suite.workload import Metric, Workload, prefixed
 
 
@@ -39,14 +39,20 @@ class Fanout(Workload):
     runs_on = systems.UNSYNCED_KAFKA
     scales = "groups"
     metrics = (
-        Metric("cpu_s_per_million", "CPU µs per record, written and read by all groups", charted=True),
-        *END_TO_END_LATENCY,
+        Metric("cpu_s_per_million", "linger.ms=5: CPU µs per record", charted=True),
+        Metric("end_to_end_p50_ms", "linger.ms=5: end-to-end latency p50, ms", charted=True),
+        Metric("batched_cpu_s_per_million", "linger.ms=50: CPU µs per record", charted=True),
+        Metric("batched_end_to_end_p50_ms", "linger.ms=50: end-to-end latency p50, ms"),
     )
     GROUPS = 5
 
     def prepare(self) -> None:
         self.load = {"topic": self.system.create_topic(self.name, PARTITIONS), "rate": 10_000}
 
+    def follow(self, linger_ms: int) -> Figures:
+        return generators.run("bench_paced", self.system, self.wait, groups=self.scaled(self.GROUPS),
+                              linger_ms=linger_ms, **self.load)
+
     def sample(self) -> Figures:
         """The cost of writing cannot be subtracted, because a busier machine writes larger batches."""
-        return generators.run("bench_paced", self.system, self.wait, groups=self.scaled(self.GROUPS), **self.load)
+        return self.follow(5) | prefixed("batched", self.follow(50))

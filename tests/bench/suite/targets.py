@@ -48,7 +48,8 @@ TARGETS = (
     _relative(f"Read with TLS: 0.8 times the CPU of {RELEASE_TITLE}, µs", "tls-read", CPU_US, 0.8, RELEASE),
     _relative(f"Read from a backlog: 0.65 times the CPU of {RELEASE_TITLE}, µs", "read", CPU_US, 0.65, RELEASE),
     _relative("Read from a backlog: Kafka's CPU, µs", "read", CPU_US, 1, KAFKA),
-    _relative("Written, and read by five groups: half of Kafka's CPU, µs", "fanout", CPU_US, 0.5, KAFKA),
+    *(_relative(f"Five groups, linger.ms={linger_ms}: half of Kafka's CPU, µs", "fanout", key, 0.5, KAFKA)
+      for linger_ms, key in ((5, CPU_US), (50, f"batched_{CPU_US}"))),
     *(_relative(f"{title}: at most 5 % above {RELEASE_TITLE}", workload, key, 1.05, RELEASE)
       for workload, key, title in (
           ("write", CPU_US, "Full speed, CPU µs"), ("small", "cpu_percent", "100 partitions, CPU %"),
