@@ -80,8 +80,8 @@ def test_the_table_shows_medians_and_spread_and_marks_every_loss():
 
 def test_targets_are_met_or_missed_by_their_limit_or_their_ratio():
     measured = {
-        "small": {"flotilla": [{"cpu_percent": 30}], "release": [{"cpu_percent": 40}]},
-        "latency": {"flotilla": [{"p50_ms": 11.9}], "release": [{"p50_ms": 10}]},
+        "regression": {"flotilla": [{"small_cpu_percent": 30, "latency_p50_ms": 11.9}],
+                       "release": [{"small_cpu_percent": 40, "latency_p50_ms": 10}]},
         "tls-latency": {"flotilla": [{"p50_ms": 11.95}]},
         "pending": {"flotilla": [{"growth_mib": 1}]},
         "pending-x10": {"flotilla": [{"growth_mib": 40}]},
@@ -90,8 +90,8 @@ def test_targets_are_met_or_missed_by_their_limit_or_their_ratio():
         "machine": {"machine": [{"disk_mb_per_s": 900}]},
     }
     rows = dict(zip(((t.workload, t.key) for t in targets.TARGETS), targets.table(measured)[1:], strict=True))
-    assert rows["small", "cpu_percent"][1:] == ["30", "≤ 42", "met"]
-    assert rows["latency", "p50_ms"][1:] == ["11.9", "≤ 10.5", "**missed**"]
+    assert rows["regression", "small_cpu_percent"][1:] == ["30", "≤ 42", "met"]
+    assert rows["regression", "latency_p50_ms"][1:] == ["11.9", "≤ 10.5", "**missed**"]
     assert rows["tls-latency", "p50_ms"][-1] == "met"
     assert rows["pending-x10", "growth_mib"][1:] == ["40", "≤ 32", "**missed**"]
     assert rows["gap", "busy_ms"][1:] == ["120", "≤ 150", "met"]
@@ -106,8 +106,8 @@ def test_bars_are_proportional_to_their_values():
     assert float(theirs.get("width")) == pytest.approx(5 * float(ours.get("width")))
 
 
-def test_every_workload_has_a_section_on_the_benchmark_page():
-    shown = {name for _, names in results.sections()[results.BENCHMARKS] for name in names}
+def test_every_workload_has_a_section_on_a_benchmark_page():
+    shown = {name for sections in results.sections().values() for _, names in sections for name in names}
     assert {f"bench-{name}" for name in [machine.NAME, *catalog.WORKLOADS]} <= shown
 
 

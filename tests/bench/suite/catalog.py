@@ -8,6 +8,7 @@ from suite import (
     partitions,
     queues,
     reads,
+    regression,
     security,
     sizing,
     traffic,
@@ -29,5 +30,6 @@ COMPARED: tuple[type[Workload], ...] = (
 )
 OTHERS: tuple[type[Workload], ...] = (
     traffic.Tiny, outages.Start, internals.Sync, internals.Calls, sizing.Sizing, sizing.TlsSizing, *growth.ALL,
+    regression.Regression,
 )
 WORKLOADS = {kind.name: kind for kind in (*OTHERS, *COMPARED)}

@@ -5,6 +5,7 @@ from dataclasses import dataclass
 from charts import number
 
 from suite import catalog, growth, machine, report
+from suite.regression import Regression
 from suite.systems import FLOTILLA, KAFKA, RELEASE, TITLES
 from suite.topics import REPLICAS
 
@@ -50,10 +51,9 @@ TARGETS = (
     _relative("Read from a backlog: Kafka's CPU, µs", "read", CPU_US, 1, KAFKA),
     *(_relative(f"Five groups, linger.ms={linger_ms}: half of Kafka's CPU, µs", "fanout", key, 0.5, KAFKA)
       for linger_ms, key in ((5, CPU_US), (50, f"batched_{CPU_US}"))),
-    *(_relative(f"{title}: at most 5 % above {RELEASE_TITLE}", workload, key, 1.05, RELEASE)
-      for workload, key, title in (
-          ("write", CPU_US, "Full speed, CPU µs"), ("small", "cpu_percent", "100 partitions, CPU %"),
-          ("latency", "p50_ms", "One record at a time, p50 ms"), ("read", f"cold_{CPU_US}", "Read from disk, CPU µs"))),
+    *(_relative(f"{metric.title}, within 5 % of {RELEASE_TITLE}", Regression.name, metric.key,
+                0.95 if metric.higher_is_better else 1.05, RELEASE) for metric in Regression.metrics),
+    _relative(f"Read from disk: CPU µs, within 5 % of {RELEASE_TITLE}", "read", f"cold_{CPU_US}", 1.05, RELEASE),
     Target("1,000 partitions: 1.5 times the CPU of 100, %", "wide", "cpu_percent", 1.5,
            ("small", FLOTILLA, "cpu_percent")),
     Target("Full speed: 80 % of the disk's synced rate over three replicas, MB/s", "write", "mb_per_s", 0.8 / REPLICAS,
@@ -79,7 +79,7 @@ TARGETS = (
     _relative("50 producers: Kafka's CPU, %", "keyed", "cpu_percent", 1, KAFKA),
     _relative("Retention: Kafka's CPU, %", "retention", "cpu_percent", 1, KAFKA),
     Target("TLS: 0.1 ms more than the p50 in plaintext, ms", "tls-latency", "p50_ms", 1,
-           ("latency", FLOTILLA, "p50_ms"), plus=0.1),
+           (Regression.name, FLOTILLA, "latency_p50_ms"), plus=0.1),
     Target("Two I/O threads: half the event loops' CPU per record written, µs", "tls-threads", LOOP_CPU_US, 0.5,
            ("tls-write", FLOTILLA, LOOP_CPU_US)),
     Target("Two I/O threads: half the event loops' CPU per record read, µs", "tls-threads", f"read_{LOOP_CPU_US}", 0.5,
@@ -160,4 +160,4 @@ def notes(rows: report.Table) -> list[str]:
     met, missed = (sum(row[-1] == result for row in rows) for result in ("met", "**missed**"))
     return [f"Flotilla meets {met} of the {met + missed} targets that were measured.",
             "They are set for a machine with two cores.",
-            "The sections below have the figures behind each row, and the commit that they were measured on."]
+            "The sections below have the figures behind each row, and the commit and machine that they were measured on."]
