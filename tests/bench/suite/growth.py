@@ -3,6 +3,7 @@
 import contextlib
 import random
 import time
+from argparse import Namespace
 from collections.abc import Iterator
 from typing import Any, ClassVar
 
@@ -174,11 +175,17 @@ class Topics(Growth):
     metrics = metrics_of(usual, create="per created topic", restart="per topic for a restart",
                          delete="per deleted topic")
 
+    def __init__(self, system: systems.Flotilla, options: Namespace) -> None:
+        """Uses one broker, because creating 5,000 replicated topics one by one takes about ten minutes."""
+        alone = systems.Flotilla(system.name, system.directory, system.binaries, system.settings, nodes=1)
+        super().__init__(alone, options)
+        self.resources.callback(alone.clear)
+
     def run(self, size: int) -> None:
         names = [f"topic-{i}" for i in range(size)]
         with self.step("create", size, size):
             for name in names:
-                self.system.request_topic(name, 1)
+                topics.create(self.system.bootstrap, name, 1, {}, replicas=1)
         self.system.broker(1).kill()
         with self.step("restart", size, size):
             self.system.restart(1)

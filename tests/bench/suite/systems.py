@@ -132,9 +132,11 @@ class System(ABC):
 
 
 class Flotilla(System):
-    def __init__(self, name: str, directory: Path, binaries: Path, settings: Sequence[str] = ()) -> None:
+    def __init__(self, name: str, directory: Path, binaries: Path, settings: Sequence[str] = (),
+                 nodes: int = 3) -> None:
+        """It has `nodes` controllers, and as many brokers."""
         super().__init__(name)
-        self.directory, self.binaries, self.settings = directory, binaries, settings
+        self.directory, self.binaries, self.settings, self.nodes = directory, binaries, settings, nodes
         self.cluster: Any = None
 
     @property
@@ -146,7 +148,8 @@ class Flotilla(System):
 
     def launch(self, settings: Sequence[str] = ()) -> None:
         """Starts the processes of a new cluster, and does not wait for them."""
-        self.cluster = TestCluster(self.directory, settings=[*self.settings, *settings], binaries=self.binaries)
+        self.cluster = TestCluster(self.directory, self.nodes, self.nodes, settings=[*self.settings, *settings],
+                                   binaries=self.binaries)
         self.cluster.up(wait=False)
 
     def start(self, settings: Sequence[str] = ()) -> None:
