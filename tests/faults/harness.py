@@ -30,6 +30,7 @@ from cluster import ClusterError, TestCluster, build_bin, eventually  # noqa: E4
 
 TOOLS = "release"  # the build of the C programs here, whatever is tested
 PARTITIONS, REPLICATION = 6, 3
+STALL_S_MAX = 60  # twice the longest back-off of a request to the bucket or to a mirror's source
 
 
 class Wrong(Exception):
@@ -213,6 +214,10 @@ class Stage(TestCluster):
                 change(kept / f"{number:0250}")
         return disk, journal
 
+    def workloads(self, name, folder):
+        """What a trial runs beside its own load. A stage with more features has some (features.py)."""
+        return []
+
     def get_well(self):
         """Nothing is cut, nothing ails."""
         if self.network:
@@ -354,7 +359,8 @@ class Trial:
         self.does_follow, self.load_options = does_follow, load
         self.folder = stage.folder.with_name(f"{stage.folder.name}-{name}")
         self.folder.mkdir()
-        self.loads, self.followers = [], []
+        self.loads, self.followers, self.workloads = [], [], []
+        self.stalls_s = collections.defaultdict(float)  # by workload: its longest wait after a round had healed
         self.verdict = self.said = self.result = None
         self.lost = []  # what each disk lost, of every power loss
         self.struck = None
@@ -367,7 +373,11 @@ class Trial:
             self.load = self.add_load(self.stage.bootstrap, **self.load_options)
             if self.does_follow:
                 self.add_follower(self.stage.bootstrap)
+            for workload in self.stage.workloads(self.topic, self.folder):
+                self.workloads.append(workload)
+                workload.start()
             self.load.wait_more(500)
+            self.await_workloads()
             self.load.take_gap()
         except BaseException:
             self._abandon()
@@ -383,7 +393,7 @@ class Trial:
             self._abandon()
 
     def _abandon(self):
-        for client in self.loads + self.followers:
+        for client in self.loads + self.followers + self.workloads:
             client.abandon()
 
     def add_load(self, bootstrap, **more):
@@ -401,6 +411,8 @@ class Trial:
         self.result = self.load.stop()
         for follower in self.followers:
             follower.stop()
+        for workload in self.workloads:
+            self.strikes.update(workload.finish())
         last = self.folder / "last"
         read_to_end(self.stage.bootstrap, self.topic, last)
         self.verdict, self.said = judge([client.out for client in self.loads + self.followers] + [last])
@@ -452,6 +464,20 @@ class Trial:
         self.stage.get_well()
         self.stage.start_all()
         self.load.wait_more(500)
+        self.await_workloads()
+
+    def await_workloads(self):
+        """On a healthy cluster every workload makes progress."""
+        begun, waiting = time.monotonic(), {workload: workload.progress() for workload in self.workloads}
+        while waiting:
+            waited_s = time.monotonic() - begun
+            for workload in [workload for workload, before in waiting.items() if workload.progress() > before]:
+                self.stalls_s[workload.title] = max(self.stalls_s[workload.title], round(waited_s, 1))
+                del waiting[workload]
+            if waiting and waited_s > STALL_S_MAX:
+                titles = ", ".join(workload.title for workload in waiting)
+                raise Wrong(f"no progress for {STALL_S_MAX} s on a healthy cluster: {titles}")
+            time.sleep(0.1)
 
 
 FAULTS = ("lost", "changed", "forked", "doubled", "reordered", "phantom", "risen", "vanished", "skipped", "backward",

@@ -7,6 +7,7 @@ import subprocess
 import threading
 import time
 from cluster import TestCluster, build_bin, eventually, free_ports
+import features
 import kinds_machines
 import storm
 from harness import PARTITIONS, Load, Wrong
@@ -357,6 +358,7 @@ KINDS = {
     "power-one": {"act": power_one, "stage": {"lossdisk": True}},
     **kinds_machines.KINDS,
     **storm.KINDS,
+    **features.KINDS,
 }
 # The mutants build, with a mistake made: what shows it, and what the judge must find. An idempotent producer and
 # a reader along the way give up when records are gone: the judge shall say it.

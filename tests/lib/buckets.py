@@ -163,17 +163,17 @@ def error(status: int, code: str, message: str = "") -> Response:
 class FakeStore(Store):
     """Verifies signatures, payload hashes and Content-MD5. `intercept(method, key)` may return another response."""
 
-    def __init__(self, folder: Path, tls: ssl.SSLContext | None = None) -> None:
+    def __init__(self, folder: Path, tls: ssl.SSLContext | None = None, host: str = HOST) -> None:
         super().__init__(folder)
         self.objects: dict[str, bytes] = {}
         self.secret, self.token = SECRET, ""
         self.page_size = 1000
         self.intercept: Callable[[str, str], Response | None] = lambda method, key: None
         self._tls = tls
-        self._server = http.server.ThreadingHTTPServer((HOST, 0), _Handler)
+        self._server = http.server.ThreadingHTTPServer((host, 0), _Handler)
         self._server.store = self  # type: ignore[attr-defined]
         self._server.handle_error = lambda *_: None  # type: ignore[method-assign]  # clients may disconnect
-        self.endpoint = f"{'https' if tls else 'http'}://{HOST}:{self._server.server_port}"
+        self.endpoint = f"{'https' if tls else 'http'}://{host}:{self._server.server_port}"
 
     def start(self) -> None:
         if self._tls:
