@@ -1,0 +1,64 @@
+"""tests/release goes on where it stopped, and keeps only the results that it wrote."""
+
+import os
+import subprocess
+
+from cluster import ROOT
+from resumable import Part, Run
+
+
+def shell(name, script, minutes=1, **more):
+    return Part(name, minutes, [["sh", "-c", script]], **more)
+
+
+def opened(parts, directory):
+    (directory / "results").mkdir(exist_ok=True)
+    return Run(parts, directory, directory / "state", directory / "results")
+
+
+def test_a_later_call_runs_only_the_parts_that_have_not_passed(tmp_path):
+    parts = [shell("good", "true"), shell("bad", "echo the reason; test -e fixed"), shell("untouched", "true")]
+    first = opened(parts, tmp_path)
+    assert [first.run(part, "one") for part in parts[:2]] == [True, False]
+    assert "\nthe reason\n" in first.log_of(parts[1]).read_text()
+
+    (tmp_path / "fixed").touch()
+    second = opened(parts, tmp_path)
+    assert second.remaining() == parts[1:]
+    assert all(second.run(part, "two") for part in second.remaining())
+    assert [outcome.commit for outcome in second.outcomes.values()] == ["one", "two", "two"]
+
+    second.forget(["good"])
+    assert opened(parts, tmp_path).remaining() == parts[:1]
+
+
+def test_a_part_stops_at_its_first_failing_command(tmp_path):
+    part = Part("two", 1, [["false"], ["touch", "reached"]])
+    assert not opened([part], tmp_path).run(part, "one")
+    assert not (tmp_path / "reached").exists()
+
+
+def test_a_part_that_hangs_is_stopped_and_fails(tmp_path):
+    part = Part("hangs", 0.001, [["sleep", "600"]])
+    run = opened([part], tmp_path)
+    assert not run.run(part, "one")
+    assert "was stopped" in run.log_of(part).read_text()
+
+
+def test_results_of_earlier_runs_are_neither_added_to_nor_kept(tmp_path):
+    part = shell("seeds", "echo new >> results/sums.json", adds_to=["sums"])
+    run = opened([part], tmp_path)
+    for name in ("sums", "old"):
+        (tmp_path / f"results/{name}.json").write_text("old\n")
+        os.utime(tmp_path / f"results/{name}.json", (0, 0))
+    assert run.run(part, "one")
+    assert (tmp_path / "results/sums.json").read_text() == "new\n"
+    assert run.stale_results() == [tmp_path / "results/old.json"]
+
+
+def test_without_time_no_part_starts_and_the_run_is_incomplete(tmp_path):
+    done = subprocess.run([ROOT / "tests/release", "--minutes", "0"], env=os.environ | {"TESTS_BUILD": str(tmp_path)},
+                          text=True, capture_output=True, check=False)
+    assert done.returncode == 1, done.stderr
+    assert {"full", "faults-mixed", "bench-traffic"} <= {line.split()[0] for line in done.stdout.splitlines()
+                                                         if "to run" in line}
