@@ -261,6 +261,8 @@ static enum status open_agent(struct broker *b, struct err *err)
         .catalog = b->catalog,
         .cluster = b->cluster,
         .auto_create = b->auto_create,
+        .bucket = b->node.bucket,
+        .backup_every_ms = (uint64_t)c->remote.upload_every_ms,
         .offsets_retention_ms = c->offsets_retention_minutes * INT64_C(60000),
         .session_timeout_min_ms = (int32_t)c->group_session_min_ms,
         .session_timeout_max_ms = (int32_t)c->group_session_max_ms,

@@ -22,6 +22,7 @@
 #include "controller/context/peers.h"
 #include "controller/reconcile/broker_rules.h"
 #include "controller/remote/purger.h"
+#include "controller/restore/cluster_restore.h"
 #include "controller/state/page_scrub.h"
 
 enum {
@@ -140,6 +141,7 @@ static void on_leading(void *owner, uint32_t term)
     if (!c->is_stopping) mirroring_lead(c->mirroring);
     if (!c->is_stopping) remote_purger_lead(c->remote_purger);
     bucket_set_leading(c->node.bucket, true);
+    if (!c->is_stopping) cluster_restore_lead(c->restore);
     quorum_lead(c->quorum);
     controller_update_peers(c);
 }
@@ -152,6 +154,7 @@ static void on_following(void *owner)
     mirroring_follow(c->mirroring);
     remote_purger_follow(c->remote_purger);
     bucket_set_leading(c->node.bucket, false);
+    cluster_restore_follow(c->restore);
     quorum_follow(c->quorum);
     sessions_clear(c->sessions);
     waits_end(c);
@@ -291,6 +294,15 @@ static void open_parts(struct controller *c)
         .metadata = c->metadata,
         .repeat_after_ms = (uint64_t)c->config->remote.list_every_ms,
     });
+    if (c->node.bucket != NULL)
+        c->restore = cluster_restore_new(&(struct cluster_restore_opts){
+            .env = c->env,
+            .node = &c->node,
+            .config = c->config,
+            .metadata = c->metadata,
+            .sessions = c->sessions,
+            .reconciler = c->reconciler,
+        });
     c->quorum = quorum_new(c->env, &c->node, c->metadata, &c->config->advertised);
     c->page_scrub =
         page_scrub_new(metadata_group_store(c->metadata), (uint64_t)c->config->scrub_every_ms);
@@ -485,6 +497,7 @@ static void on_replicas_closed(void *owner)
     reconciler_follow(c->reconciler);
     mirroring_follow(c->mirroring);
     remote_purger_follow(c->remote_purger);
+    cluster_restore_follow(c->restore);
     quorum_follow(c->quorum);
     waits_end(c);
     watches_close(c);
@@ -517,6 +530,7 @@ void controller_free(struct controller *c)
     mirroring_free(c->mirroring);
     remote_purger_free(c->remote_purger);
     broker_buckets_clear(&c->broker_buckets);
+    cluster_restore_free(c->restore);
     reconciler_free(c->reconciler);
     quorum_free(c->quorum);
     sessions_free(c->sessions);

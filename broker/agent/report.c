@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "broker/partition/catalog_activity.h"
+#include "broker/partition/partition_restored.h"
 #include "common/base/assert.h"
 #include "common/base/crc32c.h"
 #include "common/base/hash_table.h"
@@ -27,6 +28,7 @@ struct standing {
     int32_t state, leader_broker, members_n;
     uint32_t term, problem_crc;
     uint32_t is_leader, is_serving, is_committed, is_closing, is_closed;
+    uint32_t is_restored;
     uint64_t leader_replica, configuration_index, overdue_transaction_minutes, forward_wait;
     struct {
         uint64_t replica_id;
@@ -209,6 +211,7 @@ static void put_running(const struct filling *f, const struct partition *p,
     if (out->is_leader)
         out->overdue_transaction_minutes = overdue_transaction_minutes(f->report, p);
     out->forward_wait = (int8_t)partition_forward_wait(p);
+    out->is_restored = partition_is_restored(p);
     out->leader_broker_id = rf.leader_node;
     out->leader_replica_id = rf.leader;
     out->offset_start = pf.log_start_offset;
@@ -248,6 +251,7 @@ static uint64_t standing_of(const struct broker_heartbeat_replica *x)
     s.overdue_transaction_minutes = x->overdue_transaction_minutes;
     s.forward_wait = (uint8_t)x->forward_wait;
     s.problem_crc = slice_is_null(x->problem) ? 0 : crc32c(1, x->problem.at, x->problem.n);
+    s.is_restored = x->is_restored;
     s.is_leader = x->is_leader;
     s.is_serving = x->is_serving;
     s.is_committed = x->is_configuration_committed;

@@ -4,7 +4,9 @@
 
 #include "broker/group/consumer_group.h"
 #include "broker/group/group_mirror.h"
+#include "broker/group/offsets_bucket.h"
 #include "broker/group/share_group.h"
+#include "broker/metadata/cluster_restore.h"
 #include "common/base/assert.h"
 #include "common/config/internal_topic.h"
 
@@ -55,6 +57,10 @@ struct coordinator *coordinator_new(const struct coordinator_opts *opts)
     list_init(&c->waits);
     sweep_begin(c);
     c->mirrors = group_mirrors_new(c);
+    if (opts->bucket != NULL) {
+        c->uploader = offsets_uploader_new(c);
+        c->loader = offsets_loader_new(c);
+    }
     return c;
 }
 
@@ -64,6 +70,7 @@ void coordinator_free(struct coordinator *c)
     ASSERT(coordinator_next_desk(c, NULL) == NULL);
     ASSERT(c->topic.batches == 0);
     group_mirrors_free(c->mirrors);
+    offsets_loader_free(c->loader);
     free(c);
 }
 
@@ -125,13 +132,22 @@ enum kafka_error coordinator_desk(struct coordinator *c, struct slice group_id, 
 {
     struct coordinator_shard *s = NULL;
     enum kafka_error error = coordinator_shard_find(&c->topic, group_id, &s);
+    if (error == KAFKA_NONE && cluster_restore_id(c->opts.cluster) != 0)
+        return KAFKA_COORDINATOR_LOAD_IN_PROGRESS;
     if (error == KAFKA_NONE) *out = CONTAINER_OF(s, struct desk, shard);
     return error;
 }
 
+struct desk *coordinator_desk_numbered(const struct coordinator *c, int32_t number)
+{
+    struct desk *d = coordinator_next_desk(c, NULL);
+    while (d != NULL && d->shard.number != number) d = coordinator_next_desk(c, d);
+    return d;
+}
+
 bool coordinator_is_loading(const struct coordinator *c)
 {
-    return coordinator_topic_is_loading(&c->topic);
+    return coordinator_topic_is_loading(&c->topic) || cluster_restore_id(c->opts.cluster) != 0;
 }
 
 struct desk *coordinator_next_desk(const struct coordinator *c, const struct desk *after)
@@ -190,6 +206,9 @@ static void on_wait(struct env_timer *t)
 
 void coordinator_end(struct coordinator *c)
 {
+    offsets_uploader_free(c->uploader);
+    c->uploader = NULL;
+    offsets_loader_end(c->loader);
     coordinator_topic_end(&c->topic);
     env_timer_stop(c->opts.env, &c->wait_timer);
     sweep_end(c);

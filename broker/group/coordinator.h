@@ -20,6 +20,7 @@ struct coordinator;
 struct classic_groups;
 struct authorizer;
 struct auto_create;
+struct bucket;
 struct modern_groups;
 struct consumer_group;
 struct leader_channel;
@@ -33,6 +34,8 @@ struct coordinator_opts {
     const struct authorizer *authorizer; /* filters the topics that subscription patterns match */
     struct leader_channel *channel;      /* to the partitions of share groups */
     struct auto_create *auto_create;     /* creates __consumer_offsets for a mirror */
+    struct bucket *bucket;               /* for backups of the offsets; may be NULL */
+    uint64_t backup_every_ms;
     int64_t offsets_retention_ms;
     /* Of members of the classic protocol. */
     int32_t session_timeout_min_ms, session_timeout_max_ms;
@@ -61,12 +64,13 @@ struct desk {
     struct coordinator *coordinator;
     const struct ledger *ledger; /* of the partition */
     /* private */
-    struct consumer_group *groups;    /* that live, by id (consumer_group.h) */
-    struct share_group *share_groups; /* in memory, by id (share_group.h) */
+    struct consumer_group *groups;         /* that live, by id (consumer_group.h) */
+    struct share_group *share_groups;      /* in memory, by id (share_group.h) */
+    uint64_t backup_due_ms, backup_digest; /* offsets_upload.c; the digest is 0 before an upload */
 };
 
 /* Where this consumer group is coordinated. NONE: at *out, valid in this turn. NOT_COORDINATOR: not
- * here. COORDINATOR_LOAD_IN_PROGRESS: here, in a moment. COORDINATOR_NOT_AVAILABLE: there is no
+ * here. COORDINATOR_LOAD_IN_PROGRESS: here, in a moment or after a restore. COORDINATOR_NOT_AVAILABLE: there is no
  * __consumer_offsets yet. */
 enum kafka_error coordinator_desk(struct coordinator *c, struct slice group_id, struct desk **out);
 /* Whether this broker has won a coordinator partition that it does not serve yet. */

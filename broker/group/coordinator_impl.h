@@ -20,7 +20,12 @@ struct coordinator {
     int32_t swept; /* the desk that was looked at last */
     uint64_t offsets_expired;
     struct group_mirrors *mirrors;
+    struct offsets_uploader *uploader; /* NULL without a bucket, like the next */
+    struct offsets_loader *loader;
 };
+
+/* NULL unless this broker serves that partition of __consumer_offsets. */
+struct desk *coordinator_desk_numbered(const struct coordinator *c, int32_t number);
 
 /* coordinator_sweep.c: offsets that have outlived their use. */
 void sweep_begin(struct coordinator *c);

@@ -10,6 +10,7 @@
 #include "broker/forwarding/forward_access.h"
 #include "broker/handlers/handlers.h"
 #include "broker/handlers/target.h"
+#include "broker/metadata/cluster_restore.h"
 #include "broker/metadata/topic_traffic.h"
 #include "broker/mirror/mirror_service.h"
 #include "common/base/feature_level.h"
@@ -165,6 +166,11 @@ static void part_start(struct produce_part *part, struct piece records)
     if (t.topic != NULL && t.topic->is_internal) {
         error = KAFKA_INVALID_TOPIC;
         why = "Clients cannot produce to an internal topic.";
+    }
+    if (error == KAFKA_NONE && cluster_restore_id(p->broker->cluster) != 0) {
+        error = KAFKA_NOT_ENOUGH_REPLICAS;
+        why = "The cluster is being restored from its bucket.";
+        partition_found(t.hosted);
     }
     if (error == KAFKA_NONE) error = check_batch(p, records.slice, &batch, &why);
     if (error != KAFKA_NONE) {

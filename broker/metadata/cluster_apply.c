@@ -525,6 +525,8 @@ enum status cluster_apply(struct cluster *c, const struct cluster_image *image, 
     c->version = image->version;
     c->term = image->term;
     c->feature_level = image->feature_level;
+    c->restore_id = image->restore_id;
+    c->restore_offsets_partitions = image->restore_offsets_partitions;
     take_access(c, &d);
     cluster_mirrors_take(c, image);
     take_topics(c, &d);

@@ -40,6 +40,8 @@ struct cluster {
     uint64_t version;
     uint32_t term;
     int32_t feature_level;
+    uint64_t restore_id;
+    int32_t restore_offsets_partitions;
     struct access *access;
     struct cluster_topic *topics_by_id;
     struct cluster_topic *topics_by_name; /* active ones */

@@ -36,6 +36,7 @@ struct partition {
     void *extensions[EXTENSION_KINDS]; /* NULL where it has none */
     uint8_t extensions_leading;        /* a bit per kind, between `lead` and `resign` */
     enum forward_wait forward_wait;
+    bool is_restored;
     uint64_t high_watermark;
     uint64_t log_start_offset;
     uint64_t log_start_checkpointed; /* the local start offset, for a tiered partition */

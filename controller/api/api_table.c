@@ -118,6 +118,8 @@ const struct api_row controller_api_table[] = {
       refuse_remote_request, .rule = "Describe on Cluster" },
     { API_PURGE_REMOTE, API_METADATA_WRITE, LISTENER_CONTROL, "purge_remote", serve_purge_remote,
       refuse_remote_request, .rule = "Alter on Cluster" },
+    ROW(API_RESTORE_CLUSTER, API_METADATA_WRITE, "restore_cluster", restore_cluster,
+        "Alter on Cluster"),
 };
 
 const size_t controller_api_table_n = sizeof controller_api_table / sizeof *controller_api_table;

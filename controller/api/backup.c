@@ -4,11 +4,9 @@
  * controller can change it meanwhile. That blocks the loop for a few milliseconds per megabyte. */
 #include "proto/gen/backup.h"
 #include "common/security/access.h"
-#include "common/storage/backup_file.h"
-#include "common/storage/durable.h"
 #include "controller/api/handlers.h"
+#include "controller/state/backup.h"
 #include "controller/state/query_mirrors.h"
-#include "controller/state/snapshot.h"
 #include "proto/status_code.h"
 
 static void answer(struct request *take_r, const struct backup_response *a)
@@ -24,26 +22,6 @@ void refuse_backup(struct request *take_r, enum status why, const char *text)
     a.error_code = status_code(why);
     a.error_message = slice_of_text(text);
     answer(take_r, &a);
-}
-
-static enum status make_file(struct controller *c, struct buf **out)
-{
-    struct store *store = metadata_group_store(c->metadata);
-    const struct store_facts *facts = store_facts(store);
-    struct buf *database = NULL;
-    char path[STORAGE_PATH_SIZE];
-    path_join(path, c->config->data, "backup.tmp");
-    enum status s = snapshot_export_now(store, path);
-    if (s == STATUS_OK) s = durable_read(c->env, path, LIMIT_BACKUP_BYTES, &database);
-    durable_unlink(c->env, path);
-    if (s != STATUS_OK) return s;
-    *out = backup_file_encode(&(struct backup_body){ .cluster_id = facts->cluster_id,
-                                                     .created_ms = env_wall_ms(c->env),
-                                                     .applied_index = facts->applied_index,
-                                                     .version = facts->version,
-                                                     .database = buf_slice(database) });
-    buf_unref(database);
-    return STATUS_OK;
 }
 
 /* A backup of it would push the real ones out of any rotation. */
@@ -81,7 +59,9 @@ void serve_backup(struct request *take_r)
         return;
     }
     struct buf *file = NULL;
-    s = make_file(controller_of(take_r), &file);
+    struct controller *c = controller_of(take_r);
+    s = backup_make(metadata_group_store(c->metadata), c->config->data, SNAPSHOT_WITH_SECRETS,
+                    &file);
     request_audit_change(take_r, ACL_RESOURCE_CLUSTER, SLICE_NULL, "backup", status_code(s));
     if (s != STATUS_OK) {
         refuse_backup(take_r, s,

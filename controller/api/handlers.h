@@ -60,6 +60,8 @@ void waits_look(struct controller *c);
 /* It leads no more, or stops: everybody who waits is answered. */
 void waits_end(struct controller *c);
 
+void serve_restore_cluster(struct request *take_r);
+void refuse_restore_cluster(struct request *take_r, enum status why, const char *text);
 void serve_backup(struct request *take_r); /* 1029 */
 void refuse_backup(struct request *take_r, enum status why, const char *text);
 

@@ -15,6 +15,7 @@
 #include "controller/mirror/mirroring.h"
 #include "controller/plan/machines.h"
 #include "controller/plan/seen.h"
+#include "controller/restore/cluster_restore.h"
 #include "controller/state/query.h"
 #include "proto/gen/cluster_status.h"
 #include "proto/status_code.h"
@@ -202,6 +203,15 @@ static const char *state_of(const struct broker_row *row, const struct cluster_s
     if (row->state != BROKER_ACTIVE) return broker_state_name(row->state);
     if (!b->is_connected) return "silent";
     return slice_equal_text(b->state, "disk full") ? "disk full" : "active";
+}
+
+static void add_restore(struct status_answer *x)
+{
+    const struct cluster_restore *r = x->controller->restore;
+    if (r == NULL) return;
+    const char *detail = cluster_restore_detail(r), *error = cluster_restore_backup_error(r);
+    if (detail[0] != '\0') x->a.restore = slice_of_text(detail);
+    if (error[0] != '\0') x->a.backup_error = slice_of_text(error);
 }
 
 static bool add_brokers(struct status_answer *x)
@@ -417,5 +427,6 @@ void serve_cluster_status(struct request *take_r)
         return;
     }
     if (leads) security_report_add(x.controller, x.arena, &x.a);
+    if (leads) add_restore(&x);
     answer(take_r, &x.a);
 }

@@ -19,6 +19,7 @@ struct allow;
 struct broker_rules;
 struct console;
 struct listener;
+struct cluster_restore;
 struct mirroring;
 struct page_scrub;
 struct remote_purger;
@@ -35,6 +36,7 @@ struct controller {
     struct mirroring *mirroring;
     struct broker_buckets broker_buckets;
     struct remote_purger *remote_purger; /* NULL without a bucket */
+    struct cluster_restore *restore;     /* NULL without a bucket */
     struct quorum *quorum;
     struct access *access;         /* the reference that the service borrows */
     uint64_t access_version;       /* when the service was last told of it */

@@ -23,6 +23,7 @@ struct report {
     uint64_t offset_start, offset_end, transferred_bytes;
     uint32_t overdue_transaction_minutes;
     int8_t forward_wait;
+    bool is_restored;
     char *problem;     /* NULL: none */
     bool is_mentioned; /* in the full heartbeat that is being taken */
     UT_hash_handle hh;
@@ -395,6 +396,7 @@ static bool take_replica(struct sessions *s, struct session *x,
     r->transferred_bytes = q->transferred_bytes;
     r->overdue_transaction_minutes = q->overdue_transaction_minutes;
     r->forward_wait = q->forward_wait;
+    r->is_restored = q->is_restored;
     r->is_mentioned = true;
     if (q->term > s->highest_term) s->highest_term = q->term;
     note_leader(s, x, r);
@@ -575,6 +577,7 @@ bool sessions_report(const struct sessions *s, int32_t node_id, uint64_t raft_gr
                                     .transferred_bytes = r->transferred_bytes,
                                     .overdue_transaction_minutes = r->overdue_transaction_minutes,
                                     .forward_wait = r->forward_wait,
+                                    .is_restored = r->is_restored,
                                     .problem = r->seen.problem };
     return true;
 }

@@ -83,6 +83,7 @@ struct replica_report {
     uint64_t transferred_bytes; /* of a snapshot that it is receiving */
     uint32_t overdue_transaction_minutes;
     int8_t forward_wait; /* enum forward_wait */
+    bool is_restored;
     const char *problem;
 };
 bool sessions_report(const struct sessions *s, int32_t node_id, uint64_t raft_group,

@@ -21,12 +21,13 @@
 #include "common/base/assert.h"
 #include "common/base/host_port.h"
 #include "common/config/text.h"
-#include "common/storage/backup_file.h"
+#include "common/security/backup_cipher.h"
 #include "common/storage/durable.h"
 #include "controller/bootstrap/founding_file.h"
 #include "controller/recovery/inquiry.h"
 #include "controller/recovery/refounder.h"
 #include "controller/recovery/survey.h"
+#include "controller/state/backup.h"
 #include "controller/state/image.h"
 #include "controller/state/merge_image.h"
 #include "controller/state/refound.h"
@@ -46,6 +47,7 @@ struct restorer {
     struct arena arena;
     /* Only the cluster's id, the version and the nodes. Without a backup, only the first broker. */
     struct cluster_image backup;
+    bool lacks_secrets; /* the backup was made for a bucket, without a key */
     struct inquiry_peer peers[PEERS_MAX];
     size_t peers_n;
     struct inquiry *inquiry;
@@ -55,14 +57,6 @@ struct restorer {
     struct err err;
     struct env_deferred next;
 };
-
-static void remove_staging(struct restorer *r)
-{
-    char path[STORAGE_PATH_SIZE];
-    path_append(path, r->staging_path, "-wal");
-    durable_unlink(r->env, path);
-    durable_unlink(r->env, r->staging_path);
-}
 
 static void close_directory(struct restorer *r)
 {
@@ -79,7 +73,7 @@ static void on_failed(struct env_deferred *d)
     if (r->staging != NULL) {
         store_close(r->staging);
         r->staging = NULL;
-        remove_staging(r);
+        backup_remove(r->env, r->staging_path);
     }
     close_directory(r);
     snprintf(text, sizeof text, "Cannot restore: %s.\n", r->err.text);
@@ -200,7 +194,7 @@ static enum status merge(struct restorer *r, const struct survey_result *found)
     config_text_add(&r->report, "%u of %u brokers responded.\n", found->responded, found->brokers);
     if (found->responded < found->brokers)
         config_text_add(&r->report, "Not reached: %s.\n", found->silent.text);
-    if (found->newest == &r->backup) {
+    if (found->newest->version <= store_facts(r->staging)->version) {
         if (found->responded > 0)
             config_text_add(&r->report, "They know of no change after the backup.\n");
         return STATUS_OK;
@@ -221,9 +215,23 @@ static enum status merge(struct restorer *r, const struct survey_result *found)
             "Operations that ran at the time of the backup were cancelled: %u. Repeat a "
             "rebalance, decommission or maintenance that is still needed.\n",
             m.operations_cancelled);
-    if (m.lacks_credentials)
+    if (m.lacks_credentials && !r->lacks_secrets)
         config_text_add(&r->report, "Users and passwords are those of the backup, because brokers "
                                     "send them only over TLS or loopback.\n");
+    return s;
+}
+
+static enum status recover_secrets(struct restorer *r, const struct survey_result *found)
+{
+    bool are_merged = false;
+    if (!r->lacks_secrets) return STATUS_OK;
+    enum status s = merge_credentials(r->staging, found->newest, &are_merged, &r->err);
+    config_text_add(&r->report,
+                    "%s If a mirror cannot log in, give it its password or key again.\n",
+                    are_merged
+                        ? "The backup has no passwords, so the users are those of the brokers."
+                        : "Warning: the backup has no passwords, and no broker sent any. If "
+                          "the cluster had users, create them again.");
     return s;
 }
 
@@ -242,7 +250,8 @@ static void use_survey(struct restorer *r)
                 "Start the brokers, or add --force to accept that. Not reached: %.300s",
                 found->responded, found->brokers, found->silent.text);
         fail(r);
-    } else if (merge(r, found) != STATUS_OK || mark_directory(r) != STATUS_OK) {
+    } else if (merge(r, found) != STATUS_OK || recover_secrets(r, found) != STATUS_OK ||
+               mark_directory(r) != STATUS_OK) {
         fail(r);
     } else {
         refound(r);
@@ -335,8 +344,12 @@ static bool inquire(struct restorer *r, const struct cluster_image *image)
 
 static enum status read_backup(struct restorer *r, struct buf **file, struct backup_body *body)
 {
-    enum status s = durable_read(r->env, r->opts.path, LIMIT_BACKUP_BYTES + KIB(1), file);
+    struct buf *stored = NULL;
+    enum status s = durable_read(r->env, r->opts.path, LIMIT_BACKUP_BYTES + KIB(1), &stored);
     if (s != STATUS_OK) err_set(&r->err, "%s", status_text(s));
+    if (s == STATUS_OK)
+        s = backup_decrypt(r->env, r->opts.config->remote.backup_key_file, stored, file, &r->err);
+    buf_unref(stored);
     if (s == STATUS_OK) s = backup_file_decode(buf_slice(*file), body, &r->err);
     if (s != STATUS_OK) err_wrap(&r->err, "%s", r->opts.path);
     return s;
@@ -374,14 +387,7 @@ static enum status open_directory(struct restorer *r, struct uuid cluster_id, bo
 
 static enum status load(struct restorer *r, const struct backup_body *body)
 {
-    char path[STORAGE_PATH_SIZE];
-    path_append(path, r->staging_path, ".snapshot");
-    remove_staging(r);
-    enum status s = durable_replace_private(r->env, path, body->database);
-    if (s != STATUS_OK) err_set(&r->err, "%s: %s", path, status_text(s));
-    if (s == STATUS_OK) s = store_open(r->env, r->staging_path, &r->staging, &r->err);
-    if (s == STATUS_OK) s = snapshot_import(r->staging, path, body->applied_index, &r->err);
-    durable_unlink(r->env, path);
+    enum status s = backup_load(r->env, body, r->staging_path, &r->staging, &r->err);
     if (s != STATUS_OK) return s;
 
     cluster_image_init(&r->backup);
@@ -393,6 +399,9 @@ static enum status load(struct restorer *r, const struct backup_body *body)
     uuid_to_text(body->cluster_id, cluster);
     config_text_add(&r->report, "Restored cluster %s from metadata version %" PRIu64 ".\n", cluster,
                     r->backup.version);
+    r->lacks_secrets = body->lacks_secrets;
+    if (r->lacks_secrets)
+        r->backup.version = 0; /* so that the survey returns a broker's metadata */
     return s;
 }
 
@@ -409,7 +418,7 @@ static enum status load_nothing(struct restorer *r)
     b->listeners.at->name = slice_of_text("control");
     b->listeners.at->host = slice_of_text(first->address.host);
     b->listeners.at->port = first->address.port;
-    remove_staging(r);
+    backup_remove(r->env, r->staging_path);
     return store_open(r->env, r->staging_path, &r->staging, &r->err);
 }
 

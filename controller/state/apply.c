@@ -11,6 +11,7 @@
 #include "controller/state/applying.h"
 #include "controller/state/group_configs.h"
 #include "controller/state/remote_purges.h"
+#include "controller/state/restore_state.h"
 
 void reject(struct applying *a, enum status status, enum kafka_error code, const char *format, ...)
 {
@@ -90,6 +91,7 @@ static void dispatch(struct applying *a, const struct metadata_command *c)
     case METADATA_COMMAND_CHANGE_MIRROR_TOPICS:
         apply_change_mirror_topics(a, &c->change_mirror_topics);
         return;
+    case METADATA_COMMAND_STEP_RESTORE: apply_step_restore(a, &c->step_restore); return;
     case METADATA_COMMAND_MOVE_CONTROLLER: apply_move_controller(a, &c->move_controller); return;
     case METADATA_COMMAND_SET_FEATURE_LEVEL:
         apply_set_feature_level(a, &c->set_feature_level);
@@ -120,7 +122,7 @@ static enum status apply_decoded(struct store *s, uint64_t index, uint32_t term,
     bool has_access_delta = access_deltas_follow(s, &entry->command);
     begin_result(&a);
     store_begin(s);
-    dispatch(&a, &entry->command);
+    if (restore_admits(&a, &entry->command)) dispatch(&a, &entry->command);
     if (is_rejected(&a)) {
         store_undo(s);
         forget_results(&a);

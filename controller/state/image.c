@@ -5,6 +5,7 @@
 #include "controller/state/query.h"
 #include "controller/state/query_mirrors.h"
 #include "controller/state/query_wanted.h"
+#include "controller/state/restore_state.h"
 
 struct building {
     struct store *s;
@@ -229,6 +230,9 @@ enum status image_build(struct store *s, struct arena *a, int64_t since,
     out->version = changes.version;
     out->term = live->term;
     out->is_full = changes.is_full;
+    const struct restore_state restore = restore_state_of(s);
+    out->restore_id = restore.restore_id;
+    out->restore_offsets_partitions = restore.offsets_partitions;
     if (changes.nodes_changed) status = add_nodes(&b);
     if (status == STATUS_OK) status = add_topics(&b, &changes.topics, topics);
     if (status == STATUS_OK) status = add_deleted(&b, &changes.deleted);

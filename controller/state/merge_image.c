@@ -8,6 +8,7 @@
 #include "controller/state/group_configs.h"
 #include "controller/state/migrations.h"
 #include "controller/state/query_operations.h"
+#include "controller/state/restore_state.h"
 
 const struct merged_table merged_tables[] = {
     { "meta", TABLE_DERIVED },
@@ -36,6 +37,7 @@ const struct merged_table merged_tables[] = {
     /* feature level 3 */
     { "term_floor", TABLE_FROM_BACKUP }, /* brokers do not keep the terms of deleted partitions */
     { "remote_purges", TABLE_FROM_BACKUP },
+    { "restore_state", TABLE_DERIVED },
     { "mirrors", TABLE_FROM_IMAGE },
     { "mirror_sources", TABLE_FROM_IMAGE },
     { "mirror_topics", TABLE_FROM_IMAGE },
@@ -336,7 +338,12 @@ static void merge(struct applying *a, const struct cluster_image *image,
     out->topics_deleted = delete_missing_topics(a, image);
     for (uint32_t i = 0; i < image->topics.n; i++)
         out->topics_adopted += merge_topic(a, &image->topics.at[i]);
-    if (a->s->facts.feature_level >= FEATURE_LEVEL_3) mirrors_replace(a, image);
+    if (a->s->facts.feature_level >= FEATURE_LEVEL_3) {
+        mirrors_replace(a, image);
+        restore_state_put(a, (struct restore_state){ .restore_id = image->restore_id,
+                                                     .offsets_partitions =
+                                                         image->restore_offsets_partitions });
+    }
     if (a->s->facts.feature_level >= FEATURE_LEVEL_2) {
         out->operations_cancelled = cancel_operations(a);
         group_configs_replace(a, &image->group_configs);
@@ -377,6 +384,28 @@ enum status merge_image(struct store *s, const struct cluster_image *image,
     access_unref(access);
     uint32_t term = image->term > s->facts.applied_term ? image->term : s->facts.applied_term;
     enum status status = store_commit(s, image->version, term);
+    if (status != STATUS_OK) err_set(err, "%s: %s", store_path(s), status_text(status));
+    return status;
+}
+
+enum status merge_credentials(struct store *s, const struct cluster_image *image, bool *are_merged,
+                              struct err *err)
+{
+    struct access *access = NULL;
+    *are_merged = false;
+    if (slice_is_null(image->access)) return STATUS_OK;
+    if (access_decode(image->access, &access, err) != STATUS_OK) return STATUS_CORRUPT;
+    const struct access_tables *t = access_rows(access);
+    struct apply_result result = { .status = STATUS_OK };
+    struct applying a = {
+        .s = s, .index = s->facts.applied_index + 1, .out = &result, .principal = slice_of_text("")
+    };
+    store_begin(s);
+    apply_alter_credentials(&a, &(struct metadata_command_alter_credentials){
+                                    .secret = t->secret, .upsertions = t->credentials });
+    *are_merged = !t->are_credentials_withheld;
+    access_unref(access);
+    enum status status = store_commit(s, a.index, s->facts.applied_term);
     if (status != STATUS_OK) err_set(err, "%s: %s", store_path(s), status_text(status));
     return status;
 }

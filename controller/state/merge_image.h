@@ -35,4 +35,8 @@ extern const size_t merged_tables_n;
 enum status merge_image(struct store *s, const struct cluster_image *image,
                         struct merge_summary *out, struct err *err);
 
+/* For a backup without credentials: adds those of the image, whatever its version. */
+enum status merge_credentials(struct store *s, const struct cluster_image *image, bool *are_merged,
+                              struct err *err);
+
 #endif

@@ -136,6 +136,14 @@ static const char level_3_sql[] =
     " due_ms INTEGER NOT NULL"
     ") STRICT;"
     "CREATE INDEX remote_purges_by_due ON remote_purges (due_ms, topic_id);"
+    /* See restore_state.h. */
+    "CREATE TABLE restore_state ("
+    " id INTEGER PRIMARY KEY CHECK (id = 1),"
+    " restore_id INTEGER NOT NULL,"
+    " offsets_partitions INTEGER NOT NULL,"
+    " ended_ms INTEGER NOT NULL"
+    ") STRICT;"
+    "INSERT INTO restore_state VALUES (1, 0, 0, 0);"
 
     /* Mirrors: see query_mirrors.h. `encoded` is the struct of mirror_tables.schema. A source can be
      * large, and has a table of its own so that the frequent changes of a mirror do not rewrite it. */
@@ -165,6 +173,7 @@ static const char level_3_sql[] =
 static const struct schema_table level_3_tables[] = {
     { "term_floor", "SELECT * FROM term_floor ORDER BY id" },
     { "remote_purges", "SELECT * FROM remote_purges ORDER BY topic_id" },
+    { "restore_state", "SELECT * FROM restore_state ORDER BY id" },
     { "mirrors", "SELECT * FROM mirrors ORDER BY name" },
     { "mirror_sources", "SELECT * FROM mirror_sources ORDER BY name" },
     { "mirror_topics", "SELECT * FROM mirror_topics ORDER BY topic_id" },

@@ -20,7 +20,9 @@
 #include "common/base/assert.h"
 #include "common/base/limits.h"
 #include "common/storage/durable.h"
+#include "controller/state/query_mirrors.h"
 #include "controller/state/store_private.h"
+#include "proto/mirror_secrets.h"
 
 enum { SLICE_PAGES = 32 /* 128 KiB */, SLICE_PAUSE_US = 500 };
 
@@ -59,6 +61,7 @@ struct run {
     struct snapshot_export *x;
     sqlite3 *to;
     sqlite3_backup *backup;
+    enum snapshot_secrets secrets;
 };
 
 /* Everything that can fail by room fails here; afterwards nothing is open. */
@@ -82,14 +85,56 @@ static void end_export(struct snapshot_export *x, enum status status)
     x->cb(x, status);
 }
 
-static enum status seal(struct store *s, sqlite3 *to)
+static enum status replace_mirror_source(struct store *s, sqlite3 *to,
+                                         const struct stored_mirror *m)
+{
+    sqlite3_stmt *update = NULL;
+    struct writer w;
+    writer_init(&w, NULL);
+    mirror_source_encode(&w, 0, &m->source);
+    struct buf *encoded = writer_finish_buf(&w);
+    ASSERT(encoded != NULL);
+    int rc = sqlite3_prepare_v2(to, "UPDATE mirror_sources SET encoded = ? WHERE name = ?", -1,
+                                &update, NULL);
+    if (rc == SQLITE_OK) {
+        sqlite3_bind_blob(update, 1, buf_slice(encoded).at, (int)encoded->size_bytes,
+                          SQLITE_STATIC);
+        sqlite3_bind_text(update, 2, (const char *)m->name.at, (int)m->name.n, SQLITE_STATIC);
+        rc = sqlite3_step(update);
+    }
+    sqlite3_finalize(update);
+    buf_unref(encoded);
+    return store_result(s, to, rc);
+}
+
+/* VACUUM also drops the free pages, which may hold earlier credentials. */
+static enum status remove_secrets(struct store *s, sqlite3 *to)
+{
+    struct arena arena;
+    struct stored_mirror_array mirrors;
+    ASSERT(s->facts.feature_level >= FEATURE_LEVEL_3);
+    arena_init(&arena, SIZE_MAX); /* the limits on mirrors and their sources bound it */
+    bool is_read = query_mirrors_with_sources(s, &arena, &mirrors) == STATUS_OK &&
+                   mirrors_withhold_secrets(&mirrors, &arena);
+    ASSERT(is_read);
+    enum status status = store_exec(s, to,
+                                    "PRAGMA journal_mode = DELETE; PRAGMA secure_delete = ON;"
+                                    "DELETE FROM scram_credentials;"
+                                    "UPDATE access_state SET secret = x''");
+    for (uint32_t i = 0; status == STATUS_OK && i < mirrors.n; i++)
+        status = replace_mirror_source(s, to, &mirrors.at[i]);
+    arena_close(&arena);
+    return status == STATUS_OK ? store_exec(s, to, "VACUUM") : status;
+}
+
+static enum status seal(struct store *s, sqlite3 *to, uint64_t hash)
 {
     char text[256];
     snprintf(text, sizeof text,
              "PRAGMA journal_mode = DELETE; PRAGMA synchronous = FULL;"
              "CREATE TABLE seal (applied_index INTEGER NOT NULL, hash INTEGER NOT NULL) STRICT;"
              "INSERT INTO seal VALUES (%lld, %lld)",
-             (long long)s->facts.applied_index, (long long)store_hash(s));
+             (long long)s->facts.applied_index, (long long)hash);
     return store_exec(s, to, text);
 }
 
@@ -102,7 +147,10 @@ static enum status finish_copy(struct store *s, struct run *run, int rc)
         run->backup = NULL;
         status = store_result(s, run->to, rc);
     }
-    return status == STATUS_OK ? seal(s, run->to) : status;
+    if (status != STATUS_OK) return status;
+    if (run->secrets == SNAPSHOT_WITH_SECRETS) return seal(s, run->to, store_hash(s));
+    status = remove_secrets(s, run->to);
+    return status == STATUS_OK ? seal(s, run->to, store_hash_of(run->to)) : status;
 }
 
 static void copy_slice(struct env_timer *t)
@@ -147,10 +195,11 @@ void snapshot_export_start(struct snapshot_export *x)
     env_timer_start_us(x->store->env, &x->timer, 0, is_open ? copy_slice : fail_export);
 }
 
-enum status snapshot_export_now(struct store *s, const char *path)
+enum status snapshot_export_now(struct store *s, const char *path, enum snapshot_secrets secrets)
 {
     struct run *run = calloc(1, sizeof *run);
     ASSERT(run != NULL);
+    run->secrets = secrets;
     remove_database(s->env, path);
     enum status status = open_target(s, run, path)
                              ? finish_copy(s, run, sqlite3_backup_step(run->backup, -1))

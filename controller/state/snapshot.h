@@ -25,7 +25,8 @@ struct snapshot_export {
 };
 void snapshot_export_start(struct snapshot_export *x);
 /* The same in one blocking call, at the applied index. OK, DISK_FULL. */
-enum status snapshot_export_now(struct store *s, const char *path);
+enum snapshot_secrets { SNAPSHOT_WITH_SECRETS, SNAPSHOT_WITHOUT_SECRETS };
+enum status snapshot_export_now(struct store *s, const char *path, enum snapshot_secrets secrets);
 /* The callback does not come any more; what was written is removed. */
 void snapshot_export_cancel(struct snapshot_export *x);
 

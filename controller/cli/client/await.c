@@ -8,6 +8,7 @@
 #include "controller/cli/format/machine_view.h"
 #include "controller/cli/format/operation_view.h"
 #include "controller/cli/format/outsider_view.h"
+#include "controller/cli/format/restore_view.h"
 #include "controller/cli/format/transaction_status.h"
 #include "proto/kafka_error.h"
 #include "proto/status_code.h"
@@ -162,7 +163,8 @@ bool await_is_met(const struct await *a, const struct cluster_status_response *s
            (!a->prefers_all_nodes ||
             (await_nodes_are_healthy(s, line) &&
              !outsider_view_missing_controller(s, line, AWAIT_LINE_SIZE) && records_flow(s, line) &&
-             machine_view_is_clear(s, line, AWAIT_LINE_SIZE)));
+             machine_view_is_clear(s, line, AWAIT_LINE_SIZE) &&
+             restore_status_is_clear(s, line, AWAIT_LINE_SIZE)));
 }
 
 /* ---- asking until it is so ---- */

@@ -528,6 +528,8 @@ json_t *status_tree(const struct cluster_status_response *s)
     put(o, "brokers", status_brokers(s));
     outsider_view_put(s, o);
     remote_findings_put(s, o);
+    put(o, "restore", show_text(s->restore));
+    put(o, "backup_error", show_text(s->backup_error));
     json_object_set_new(o, "mirror_findings", mirror_findings_rows(s));
     put(o, "security", security_view_tree(s));
     put(o, "operations", operations_tree(s));

@@ -63,7 +63,7 @@ static void back_up_on_leader(void *arg)
     struct controller *c = flotilla_controller(s->f, flotilla_leader(s->f));
     struct store *store = metadata_group_store(c->metadata);
     struct buf *database = NULL;
-    assert_int_equal(snapshot_export_now(store, "data/export"), STATUS_OK);
+    assert_int_equal(snapshot_export_now(store, "data/export", SNAPSHOT_WITH_SECRETS), STATUS_OK);
     assert_int_equal(durable_read(c->env, "data/export", MIB(1), &database), STATUS_OK);
     s->backup = backup_file_encode(
         &(struct backup_body){ .cluster_id = store_facts(store)->cluster_id,

@@ -9,6 +9,7 @@
 #include "controller/cli/commands/cluster/backup_command.h"
 #include "controller/cli/commands/cluster/init_command.h"
 #include "controller/cli/commands/cluster/inspect_commands.h"
+#include "controller/cli/commands/cluster/restore_command.h"
 #include "controller/cli/commands/cluster/upgrade_command.h"
 #include "controller/cli/commands/operations/operation_commands.h"
 #include "controller/cli/format/forward_status.h"
@@ -17,6 +18,7 @@
 #include "controller/cli/format/operation_view.h"
 #include "controller/cli/format/outsider_view.h"
 #include "controller/cli/format/remote_view.h"
+#include "controller/cli/format/restore_view.h"
 #include "controller/cli/format/security_view.h"
 #include "controller/cli/format/status_view.h"
 #include "controller/cli/format/transaction_status.h"
@@ -75,6 +77,7 @@ static char *status_words(struct cli *cli, const struct cluster_status_response 
     transaction_status_add(s, &text);
     forward_status_add(s, &text);
     machine_view_add(s, &text);
+    restore_status_add(s, &text);
     mirror_findings_add(s, &text);
     remote_findings_add(s, &text);
     return config_text_take(&text);
@@ -243,5 +246,13 @@ const struct command cluster_commands[] = {
       .examples = "flotilla cluster backup /var/backups/flotilla.backup\n",
       .options = backup_command_options,
       .run = backup_command_run },
+    { .group = "cluster",
+      .name = "restore",
+      .summary = "Restore a lost cluster from its bucket",
+      .help = restore_command_help,
+      .examples = "flotilla cluster restore --dry-run\n"
+                  "flotilla cluster restore\n",
+      .options = restore_command_options,
+      .run = restore_command_run },
     { 0 },
 };

@@ -1,0 +1,360 @@
+/* Loads the offsets of a coordinator partition during a restore, once all topics have their records:
+ *
+ * 1. Download the lost cluster's backup of that partition. If its __consumer_offsets had another number
+ *    of partitions, take this partition's groups from each backup in turn.
+ * 2. Ask the leaders where the restored partitions end. No client can produce yet.
+ * 3. Write the offsets, clamped to those ends, and reset the share groups.
+ * 4. Mark the partition as restored.
+ *
+ * After a failure or a change of leader, the steps are repeated. Step 3 leaves alone what is stored
+ * already, so even a leader with outdated metadata cannot undo a client's commit. */
+#include <stdlib.h>
+
+#include "broker/coordinator/leader_channel.h"
+#include "broker/group/coordinator_impl.h"
+#include "broker/group/offsets_bucket.h"
+#include "broker/group/share_group.h"
+#include "broker/metadata/cluster_restore.h"
+#include "broker/partition/partition_restored.h"
+#include "common/base/assert.h"
+#include "common/remote/backup_keys.h"
+#include "common/storage/durable.h"
+#include "proto/gen/offsets_backup.h"
+
+enum {
+    LOOK_MS = 500,
+    CALL_TIMEOUT_MS = 5000,
+    READS_MAX = 4, /* of a backup that seems to be missing or corrupt */
+    BACKUP_BYTES_MAX = 512 << 20,
+    RECORDS_PER_WRITE = 200, /* they fit a batch even with the longest group id */
+};
+
+struct end_key {
+    struct uuid topic_id;
+    int64_t partition;
+};
+
+struct restored_end {
+    struct end_key key;
+    int64_t offset;
+    struct offsets_loader *loader;
+    struct leader_call call;
+    bool is_calling;
+    UT_hash_handle hh;
+};
+
+struct offsets_write {
+    struct offsets_loader *loader;
+    struct coordinator_write committed;
+    struct share_offsets_change share;
+};
+
+struct offsets_loader {
+    struct coordinator *coordinator;
+    struct env_timer timer;
+    bool is_ended;
+    /* The running load. */
+    int32_t number;              /* of the coordinator partition */
+    int32_t source, sources_end; /* the backups that are still to be read */
+    int reads;
+    struct bucket_request get;
+    struct buf *file;
+    struct arena arena;
+    struct offsets_backup backup;
+    struct restored_end *ends;
+    size_t waiting; /* calls or writes */
+    bool has_failed;
+};
+
+static void on_look(struct env_timer *t);
+static void download(struct offsets_loader *l);
+
+static const struct coordinator_opts *opts_of(const struct offsets_loader *l)
+{
+    return &l->coordinator->opts;
+}
+
+struct offsets_loader *offsets_loader_new(struct coordinator *c)
+{
+    struct offsets_loader *l = calloc(1, sizeof *l);
+    ASSERT(l != NULL);
+    l->coordinator = c;
+    arena_init(&l->arena, SIZE_MAX); /* in proportion to one backup */
+    env_timer_start_coarse(c->opts.env, &l->timer, LOOK_MS, on_look);
+    return l;
+}
+
+static void forget_backup(struct offsets_loader *l)
+{
+    HASH_CLEAR(hh, l->ends);
+    arena_close(&l->arena);
+    arena_init(&l->arena, SIZE_MAX);
+    buf_unref(l->file);
+    l->file = NULL;
+}
+
+void offsets_loader_end(struct offsets_loader *l)
+{
+    if (l == NULL) return;
+    l->is_ended = true;
+    for (struct restored_end *e = l->ends; e != NULL; e = e->hh.next)
+        if (e->is_calling) leader_call_cancel(&e->call);
+    bucket_cancel(&l->get);
+    env_timer_stop(opts_of(l)->env, &l->timer);
+}
+
+void offsets_loader_free(struct offsets_loader *l)
+{
+    if (l == NULL) return;
+    forget_backup(l);
+    arena_close(&l->arena);
+    free(l);
+}
+
+/* ---- 4 ---- */
+
+static void next_backup(struct offsets_loader *l)
+{
+    if (l->is_ended) return;
+    struct desk *d = coordinator_desk_numbered(l->coordinator, l->number);
+    forget_backup(l);
+    l->reads = 0;
+    if (d == NULL || l->has_failed) {
+        env_timer_start(opts_of(l)->env, &l->timer, LOOK_MS, on_look);
+    } else if (++l->source < l->sources_end) {
+        download(l);
+    } else {
+        partition_mark_restored(d->shard.partition);
+        env_timer_start(opts_of(l)->env, &l->timer, 0, on_look);
+    }
+}
+
+/* ---- 3 ---- */
+
+static struct restored_end *find_end(const struct offsets_loader *l,
+                                     const struct offsets_backup_offset *o)
+{
+    const struct end_key key = { o->topic_id, o->partition };
+    struct restored_end *e;
+    HASH_FIND(hh, l->ends, &key, sizeof key, e);
+    return e;
+}
+
+/* NULL unless the offset is valid and its partition has been restored. */
+static const struct cluster_topic *topic_of(const struct offsets_loader *l,
+                                            const struct offsets_backup_offset *o)
+{
+    const struct cluster_topic *t = cluster_topic_by_id(opts_of(l)->cluster, o->topic_id);
+    return t != NULL && o->offset >= 0 && cluster_partition(t, o->partition) != NULL ? t : NULL;
+}
+
+static int64_t clamped(const struct offsets_loader *l, const struct offsets_backup_offset *o)
+{
+    const struct restored_end *e = find_end(l, o);
+    int64_t end = e != NULL ? e->offset : 0;
+    return o->offset < end ? o->offset : end;
+}
+
+static void write_done(struct offsets_loader *l, enum kafka_error result)
+{
+    l->has_failed |= result != KAFKA_NONE;
+    if (--l->waiting == 0) next_backup(l);
+}
+
+static void on_committed(struct coordinator_write *w, enum kafka_error result)
+{
+    write_done(CONTAINER_OF(w, struct offsets_write, committed)->loader, result);
+}
+
+static void on_share_reset(struct share_wait *w, enum kafka_error result)
+{
+    write_done(CONTAINER_OF(w, struct offsets_write, share.wait)->loader, result);
+}
+
+static struct offsets_write *begin_write(struct offsets_loader *l)
+{
+    struct offsets_write *w = arena_alloc(&l->arena, sizeof *w);
+    *w = (struct offsets_write){ .loader = l,
+                                 .committed.cb = on_committed,
+                                 .share.wait.cb = on_share_reset };
+    l->waiting++;
+    return w;
+}
+
+/* The lost cluster's leader epochs mean nothing here, and would stall or rewind a Java consumer. */
+static void write_committed(struct offsets_loader *l, struct desk *d,
+                            const struct offsets_backup_group *g)
+{
+    struct offset_commit_value values[RECORDS_PER_WRITE];
+    struct stored records[RECORDS_PER_WRITE];
+    uint32_t n = 0;
+    for (const struct offsets_backup_offset *o = g->offsets.at; o < g->offsets.at + g->offsets.n;
+         o++) {
+        const struct cluster_topic *t = topic_of(l, o);
+        if (t == NULL) continue;
+        struct slice topic = slice_of_text(t->name);
+        if (ledger_offset(ledger_group(d->ledger, g->group_id), topic, o->partition) != NULL)
+            continue;
+        values[n] =
+            (struct offset_commit_value){ .offset = clamped(l, o),
+                                          .leader_epoch = -1,
+                                          .metadata = o->metadata,
+                                          .commit_timestamp_ms = env_wall_ms(opts_of(l)->env),
+                                          .expire_timestamp_ms = -1,
+                                          .topic_id = o->topic_id };
+        records[n] = (struct stored){ { COORDINATOR_KEY_OFFSET_COMMIT,
+                                        .offset_commit = { g->group_id, topic, o->partition } },
+                                      &values[n] };
+        if (++n < RECORDS_PER_WRITE) continue;
+        coordinator_write_start(d, &begin_write(l)->committed, records, n);
+        n = 0;
+    }
+    if (n > 0) coordinator_write_start(d, &begin_write(l)->committed, records, n);
+}
+
+static void reset_share_group(struct offsets_loader *l, struct desk *d,
+                              const struct offsets_backup_group *g)
+{
+    struct share_offsets_change *change = &begin_write(l)->share;
+    change->group_id = g->group_id;
+    change->items = arena_array(&l->arena, g->offsets.n, sizeof *change->items);
+    for (const struct offsets_backup_offset *o = g->offsets.at; o < g->offsets.at + g->offsets.n;
+         o++) {
+        const struct cluster_topic *t = topic_of(l, o);
+        if (t == NULL) continue;
+        change->items[change->n++] =
+            (struct share_offsets_item){ .topic = arena_slice(&l->arena, slice_of_text(t->name)),
+                                         .partition = o->partition,
+                                         .start_offset = clamped(l, o) };
+    }
+    enum kafka_error error = change->n > 0 ? share_group_reset_offsets(d, change) : KAFKA_NONE;
+    if (change->n == 0 || error != KAFKA_NONE) write_done(l, error);
+}
+
+/* A group of the other type may have taken the id before the restore began, and then keeps it. */
+static void write_groups(struct offsets_loader *l)
+{
+    struct desk *d = coordinator_desk_numbered(l->coordinator, l->number);
+    l->has_failed |= d == NULL || coordinator_writes_in_doubt(&d->shard);
+    l->waiting = 1; /* this function */
+    for (uint32_t i = 0; !l->has_failed && i < l->backup.groups.n; i++) {
+        const struct offsets_backup_group *g = &l->backup.groups.at[i];
+        if (g->is_share && ledger_group(d->ledger, g->group_id) == NULL)
+            reset_share_group(l, d, g);
+        else if (!g->is_share && !share_group_has_id(d, g->group_id))
+            write_committed(l, d, g);
+    }
+    write_done(l, KAFKA_NONE);
+}
+
+/* ---- 2 ---- */
+
+static void on_end(struct leader_call *call, enum kafka_error error, struct slice reply)
+{
+    struct restored_end *e = CONTAINER_OF(call, struct restored_end, call);
+    struct reader r = reader_of(reply);
+    e->is_calling = false;
+    e->offset = read_int64(&r);
+    e->loader->has_failed |= error != KAFKA_NONE || !reader_ok(&r);
+    if (--e->loader->waiting == 0) write_groups(e->loader);
+}
+
+static void ask_end(struct offsets_loader *l, const struct offsets_backup_offset *o)
+{
+    const struct cluster_topic *t = topic_of(l, o);
+    if (t == NULL || !t->config.is_tiered || find_end(l, o) != NULL) return;
+    struct restored_end *e = arena_alloc(&l->arena, sizeof *e);
+    *e = (struct restored_end){ .key = { o->topic_id, o->partition },
+                                .loader = l,
+                                .call = { .kind = LEADER_CALL_HIGH_WATERMARK,
+                                          .topic_id = o->topic_id,
+                                          .partition = o->partition,
+                                          .timeout_ms = CALL_TIMEOUT_MS,
+                                          .cb = on_end },
+                                .is_calling = true };
+    HASH_ADD(hh, l->ends, key, sizeof e->key, e);
+    l->waiting++;
+    leader_call_start(opts_of(l)->channel, &e->call, buf_copy(NULL, slice_of("", 0)));
+}
+
+static int32_t local_partitions(const struct offsets_loader *l)
+{
+    return (int32_t)coordinator_topic_metadata(&l->coordinator->topic)->partitions_n;
+}
+
+static void ask_ends(struct offsets_loader *l)
+{
+    struct offsets_backup_group_array *groups = &l->backup.groups;
+    uint32_t kept = 0;
+    for (uint32_t i = 0; i < groups->n; i++)
+        if (coordinator_partition(groups->at[i].group_id, local_partitions(l)) == l->number)
+            groups->at[kept++] = groups->at[i];
+    groups->n = kept;
+    for (const struct offsets_backup_group *g = groups->at; g < groups->at + kept; g++)
+        for (uint32_t i = 0; i < g->offsets.n; i++) ask_end(l, &g->offsets.at[i]);
+    if (l->waiting == 0) write_groups(l);
+}
+
+/* ---- 1 ---- */
+
+static bool decode(struct offsets_loader *l, struct buf *file)
+{
+    struct slice body = SLICE_NULL;
+    if (durable_unseal(OFFSETS_BACKUP_MAGIC, OFFSETS_BACKUP_FORMAT, buf_slice(file), &body) !=
+        STATUS_OK)
+        return false;
+    struct reader r = reader_of(body);
+    offsets_backup_decode(&r, 0, &l->arena, &l->backup);
+    if (reader_done(&r) != STATUS_OK) return false;
+    l->file = buf_ref(file);
+    return true;
+}
+
+/* A partition that never had offsets has no backup. */
+static void on_downloaded(struct bucket_request *request, const struct bucket_result *result)
+{
+    struct offsets_loader *l = CONTAINER_OF(request, struct offsets_loader, get);
+    char key[BUCKET_KEY_SIZE];
+    if (result->outcome == BUCKET_OK && decode(l, result->body)) {
+        ask_ends(l);
+        return;
+    }
+    l->has_failed = result->outcome != BUCKET_OK && result->outcome != BUCKET_NOT_FOUND;
+    if (!l->has_failed && ++l->reads < READS_MAX) {
+        download(l);
+        return;
+    }
+    if (result->outcome == BUCKET_OK)
+        TRACE_ERROR(opts_of(l)->env->trace,
+                    "backup of offsets is corrupt, so its groups start without offsets key=%s",
+                    backup_offsets_key(l->source, key));
+    next_backup(l);
+}
+
+static void download(struct offsets_loader *l)
+{
+    char key[BUCKET_KEY_SIZE];
+    l->get = (struct bucket_request){ .cb = on_downloaded, .retry_ms = BUCKET_RETRY_FOREVER };
+    bucket_get(opts_of(l)->bucket, &l->get,
+               &(struct bucket_get){ .key = backup_offsets_key(l->source, key),
+                                     .size_bytes = BACKUP_BYTES_MAX,
+                                     .is_whole = true });
+}
+
+static void on_look(struct env_timer *t)
+{
+    struct offsets_loader *l = CONTAINER_OF(t, struct offsets_loader, timer);
+    int32_t backups = cluster_restore_offsets_partitions(opts_of(l)->cluster);
+    for (struct desk *d = NULL;
+         backups > 0 && (d = coordinator_next_desk(l->coordinator, d)) != NULL;) {
+        if (partition_is_restored(d->shard.partition)) continue;
+        bool has_own_backup = backups == local_partitions(l);
+        l->number = d->shard.number;
+        l->source = has_own_backup ? l->number : 0;
+        l->sources_end = has_own_backup ? l->number + 1 : backups;
+        l->has_failed = false;
+        download(l);
+        return;
+    }
+    env_timer_start_coarse(opts_of(l)->env, t, LOOK_MS, on_look);
+}

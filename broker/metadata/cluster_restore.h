@@ -1,0 +1,13 @@
+/* What the metadata says about a restore of this cluster from its bucket. */
+#ifndef FLOTILLA_BROKER_METADATA_CLUSTER_RESTORE_H
+#define FLOTILLA_BROKER_METADATA_CLUSTER_RESTORE_H
+
+#include "broker/metadata/cluster.h"
+
+/* Not 0 while the cluster is restored. It is set before the first topic exists. Until it is 0 again,
+ * no other topic can be created, and clients can neither produce nor use groups. */
+uint64_t cluster_restore_id(const struct cluster *c);
+/* How many partitions the lost cluster's __consumer_offsets had, once they are to be loaded; else 0. */
+int32_t cluster_restore_offsets_partitions(const struct cluster *c);
+
+#endif

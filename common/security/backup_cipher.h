@@ -1,0 +1,24 @@
+/* Encrypts the backup that goes to the bucket, with AES-256-GCM.
+ *
+ * The result is the four bytes "FLB1", a random nonce of 12 bytes, the ciphertext, and a tag of 16 bytes
+ * that also covers the first four. The key is the HMAC-SHA-256 of a fixed label under the text of
+ * remote.backup_key_file, without the white space around it. Blocking; any thread. */
+#ifndef FLOTILLA_COMMON_SECURITY_BACKUP_CIPHER_H
+#define FLOTILLA_COMMON_SECURITY_BACKUP_CIPHER_H
+
+#include "common/base/buf.h"
+#include "common/base/err.h"
+#include "common/env/env.h"
+
+enum { BACKUP_KEY_TEXT_MIN = 32, BACKUP_CIPHER_OVERHEAD_BYTES = 32 };
+
+bool backup_is_encrypted(struct slice file);
+/* These read the key file each time. On failure, `err` has the cause and what to do. */
+enum status backup_encrypt(struct env *env, const char *key_file, struct slice plaintext,
+                           struct buf **out, struct err *err);
+/* A file that is not encrypted is returned as it is. `key_file` may be empty. CORRUPT: the key is
+ * wrong or the file is corrupt. */
+enum status backup_decrypt(struct env *env, const char *key_file, struct buf *file,
+                           struct buf **out, struct err *err);
+
+#endif

@@ -1,0 +1,91 @@
+/* RestoreCluster previews a restore from the bucket, begins it, and reports how far it has come. */
+#include "proto/gen/restore_cluster.h"
+#include "controller/api/handlers.h"
+#include "controller/restore/cluster_restore.h"
+#include "proto/status_code.h"
+
+struct beginning {
+    struct request *request;
+    struct command_op op;
+};
+
+static void answer(struct request *take_r, const struct restore_cluster_response *a)
+{
+    request_count_error(take_r, a->error_code);
+    REQUEST_RESPOND(take_r, restore_cluster, a);
+}
+
+void refuse_restore_cluster(struct request *take_r, enum status why, const char *text)
+{
+    struct restore_cluster_response a;
+    restore_cluster_response_init(&a);
+    a.error_code = status_code(why);
+    a.error_message = slice_of_text(text);
+    answer(take_r, &a);
+}
+
+static void on_begun(struct command_op *op, enum status result)
+{
+    struct request *r = CONTAINER_OF(op, struct beginning, op)->request;
+    struct restore_cluster_response a;
+    const char *text = result == STATUS_OK ? op->applied.text : status_text(result);
+    if (result == STATUS_OK) result = op->applied.status;
+    request_audit_change(r, ACL_RESOURCE_CLUSTER, SLICE_NULL, "restore from the bucket",
+                         status_code(result));
+    if (result != STATUS_OK) {
+        refuse_restore_cluster(r, result == STATUS_LEADERSHIP_LOST ? STATUS_NOT_LEADER : result,
+                               text);
+        return;
+    }
+    TRACE_INFO(controller_of(r)->env->trace, "restore from the bucket has begun");
+    restore_cluster_response_init(&a);
+    a.state = RESTORE_CLUSTER_STATE_RUNNING;
+    answer(r, &a);
+}
+
+static void begin(struct request *take_r)
+{
+    struct controller *c = controller_of(take_r);
+    struct beginning *x = arena_alloc(&take_r->arena, sizeof *x);
+    const struct metadata_command command = cluster_restore_begin_command(c->restore);
+    if (x == NULL) {
+        refuse_restore_cluster(take_r, STATUS_NO_MEMORY, status_text(STATUS_NO_MEMORY));
+        return;
+    }
+    *x = (struct beginning){ .request = take_r, .op.cb = on_begun };
+    command_start(c->metadata, &x->op, &command);
+}
+
+static enum status check(struct request *r, struct err *err)
+{
+    struct controller *c = controller_of(r);
+    err_set(err, "this controller is not the leader");
+    if (!controller_leads(c)) return STATUS_NOT_LEADER;
+    err_set(err, "the principal has no Alter permission on the cluster");
+    if (!request_may_cluster(r, ACL_OP_ALTER)) return STATUS_DENIED;
+    err_set(err, "the controller leader has no bucket; give every node the `remote` options of the "
+                 "lost cluster");
+    if (c->restore == NULL) return STATUS_INVALID;
+    int32_t level = store_feature_level(metadata_group_store(c->metadata));
+    return feature_level_require(level, FEATURE_LEVEL_3, "A restore", err) == STATUS_OK
+               ? STATUS_OK
+               : STATUS_INVALID;
+}
+
+void serve_restore_cluster(struct request *take_r)
+{
+    const struct restore_cluster_request *q = REQUEST_DECODED(take_r, restore_cluster);
+    struct restore_cluster_response a;
+    struct err err;
+    restore_cluster_response_init(&a);
+    enum status s = check(take_r, &err);
+    if (s == STATUS_OK)
+        s = cluster_restore_describe(controller_of(take_r)->restore, q, &take_r->arena, &a, &err);
+    if (s != STATUS_OK)
+        refuse_restore_cluster(take_r, s, err.text);
+    else if (q->action == RESTORE_CLUSTER_ACTION_START && a.preview != NULL &&
+             slice_is_null(a.preview->obstacle))
+        begin(take_r);
+    else
+        answer(take_r, &a);
+}

@@ -1,0 +1,141 @@
+#include "controller/cli/commands/cluster/restore_command.h"
+
+#include "controller/cli/client/confirm.h"
+#include "controller/cli/format/restore_view.h"
+#include "proto/gen/api.h"
+#include "proto/status_code.h"
+
+enum { PAUSE_MS = 200 };
+
+const char restore_command_help[] =
+    "Run it on a new cluster without topics whose nodes have the `remote` options of the lost one. It\n"
+    "brings back the topics, their uploaded records, the settings, users, ACLs, quotas and the groups'\n"
+    "offsets. This cluster takes the bucket over, so the old one can no longer write to it.\n"
+    "\n"
+    "The command waits until clients can connect. The restore goes on without it; run it again to\n"
+    "follow the progress. If only the controllers were lost, use flotilla-controller --restore.\n";
+
+const struct option restore_command_options[] = {
+    { .name = "dry-run",
+      .kind = OPTION_FLAG,
+      .help = "print what each topic would lose, and change nothing" },
+    CONFIRM_OPTION,
+    { 0 },
+};
+
+static bool is_not_leading(const void *response)
+{
+    enum status s = status_of_code(((const struct restore_cluster_response *)response)->error_code);
+    return s == STATUS_NOT_LEADER || s == STATUS_NOT_READY;
+}
+
+static const struct exchange restore_exchange = {
+    .api_key = API_RESTORE_CLUSTER,
+    .request = "restore_cluster_request",
+    .response = "restore_cluster_response",
+    .is_idempotent = true,
+    .is_not_leading = is_not_leading,
+};
+
+struct conversation {
+    struct cli *cli;
+    struct restore_cluster_request request;
+    struct arena arena; /* of the last response */
+    struct restore_cluster_response response;
+    char progress[512];
+};
+
+static int ask(struct conversation *c)
+{
+    struct err err;
+    arena_close(&c->arena);
+    arena_init(&c->arena, LIMIT_REQUEST_ARENA_BYTES);
+    enum status s = controllers_ask(cli_controllers(c->cli), &restore_exchange, &c->request,
+                                    c->cli->timeout_ms, &c->arena, &c->response, &err);
+    if (s != STATUS_OK) return cli_fail_unanswered(c->cli, s, &err);
+    if (c->response.error_code == 0) return CLI_DONE;
+    return cli_fail_with(c->cli, failure_of_code(c->response.error_code), "cluster",
+                         c->response.error_message);
+}
+
+static int ask_while(struct conversation *c, enum restore_cluster_action action,
+                     enum restore_cluster_state state)
+{
+    c->request.action = action;
+    int failed = ask(c);
+    for (; failed == CLI_DONE && c->response.state == state; failed = ask(c)) {
+        if (!slice_equal_text(c->response.detail, c->progress)) {
+            slice_to_text(c->response.detail, c->progress, sizeof c->progress);
+            cli_progress(c->cli, c->progress);
+        }
+        loop_sleep(&c->cli->loop, PAUSE_MS);
+    }
+    cli_progress(c->cli, NULL);
+    return failed;
+}
+
+static int fail_if_blocked(const struct conversation *c)
+{
+    const struct restore_cluster_preview *p = c->response.preview;
+    if (p == NULL || slice_is_null(p->obstacle)) return CLI_DONE;
+    return cli_fail(c->cli, CLI_FAILED, "cannot restore: %.*s", (int)p->obstacle.n,
+                    (const char *)p->obstacle.at);
+}
+
+static int dry_run(const struct conversation *c)
+{
+    const struct restore_cluster_preview *p = c->response.preview;
+    if (p == NULL)
+        return cli_fail(c->cli, CLI_FAILED, "this cluster %s from its bucket",
+                        c->response.state == RESTORE_CLUSTER_STATE_DONE
+                            ? "has already been restored"
+                            : "is being restored");
+    int failed = c->cli->is_json ? cli_show(c->cli, restore_preview_tree(p), NULL)
+                                 : cli_print(c->cli, restore_preview_text(p));
+    return failed == CLI_DONE ? fail_if_blocked(c) : failed;
+}
+
+static int begin(struct conversation *c)
+{
+    int failed =
+        c->cli->is_json ? CLI_DONE : cli_print(c->cli, restore_preview_text(c->response.preview));
+    if (failed == CLI_DONE) failed = fail_if_blocked(c);
+    if (failed != CLI_DONE) return failed;
+    if (!confirm(c->cli, "Restore it here? If that cluster still runs, it loses its bucket."))
+        return CLI_FAILED;
+    failed = ask_while(c, RESTORE_CLUSTER_ACTION_START, RESTORE_CLUSTER_STATE_READING);
+    return failed == CLI_DONE ? fail_if_blocked(c) : failed;
+}
+
+static int restore(struct conversation *c)
+{
+    const struct restore_cluster_preview *p = c->response.preview;
+    bool was_done = c->response.state == RESTORE_CLUSTER_STATE_DONE;
+    json_t *tree = json_pack("{s:b, s:o}", "changed", !was_done, "preview",
+                             p != NULL ? restore_preview_tree(p) : json_null());
+    int failed = p != NULL ? begin(c) : CLI_DONE;
+    if (failed == CLI_DONE)
+        failed = ask_while(c, RESTORE_CLUSTER_ACTION_STATUS, RESTORE_CLUSTER_STATE_RUNNING);
+    if (failed == CLI_DONE && c->response.state != RESTORE_CLUSTER_STATE_DONE)
+        failed = cli_fail(c->cli, CLI_FAILED, "the restore has not begun; run the command again");
+    if (failed != CLI_DONE) {
+        json_decref(tree);
+        return failed;
+    }
+    json_object_set_new(tree, "ended", show_time(c->response.ended_ms));
+    return cli_done(c->cli, tree, "%s",
+                    was_done ? "This cluster has already been restored."
+                             : "The cluster is restored. Restart its clients.");
+}
+
+int restore_command_run(struct cli *cli, const struct args *args)
+{
+    struct conversation c = { .cli = cli };
+    if (cli_controllers(cli) == NULL) return CLI_USAGE;
+    arena_init(&c.arena, LIMIT_REQUEST_ARENA_BYTES);
+    env_random(cli->opts->env, &c.request.token, sizeof c.request.token);
+    int failed = ask_while(&c, RESTORE_CLUSTER_ACTION_PREVIEW, RESTORE_CLUSTER_STATE_READING);
+    if (failed == CLI_DONE) failed = args_has(args, "dry-run") ? dry_run(&c) : restore(&c);
+    arena_close(&c.arena);
+    return failed;
+}

@@ -1,0 +1,18 @@
+/* A restore from the bucket: its preview, and its part of a ClusterStatus response. Pure. */
+#ifndef FLOTILLA_CONTROLLER_CLI_FORMAT_RESTORE_VIEW_H
+#define FLOTILLA_CONTROLLER_CLI_FORMAT_RESTORE_VIEW_H
+
+#include "common/config/text.h"
+#include "controller/cli/format/show.h"
+#include "proto/gen/cluster_status.h"
+#include "proto/gen/restore_cluster.h"
+
+json_t *restore_preview_tree(const struct restore_cluster_preview *p);
+/* Text from malloc. */
+char *restore_preview_text(const struct restore_cluster_preview *p);
+
+void restore_status_add(const struct cluster_status_response *s, struct config_text *text);
+/* For --check: false, with the reason in `line`, while a restore runs. */
+bool restore_status_is_clear(const struct cluster_status_response *s, char *line, size_t size);
+
+#endif

@@ -1,0 +1,42 @@
+/* Runs on the leading controller of a cluster with a bucket. It keeps a backup of the metadata there,
+ * and restores a lost cluster into this one. It remembers nothing that another leader would need.
+ *
+ * Owned by struct controller and used only on the event loop. */
+#ifndef FLOTILLA_CONTROLLER_RESTORE_CLUSTER_RESTORE_H
+#define FLOTILLA_CONTROLLER_RESTORE_CLUSTER_RESTORE_H
+
+#include "controller/reconcile/reconciler.h"
+#include "proto/gen/restore_cluster.h"
+
+struct cluster_restore;
+struct config_controller;
+
+struct cluster_restore_opts {
+    struct env *env;
+    struct node *node; /* has a bucket */
+    const struct config_controller *config;
+    struct metadata_group *metadata;
+    struct sessions *sessions;
+    struct reconciler *reconciler;
+};
+
+struct cluster_restore *cluster_restore_new(const struct cluster_restore_opts *opts);
+/* These three accept NULL. Call cluster_restore_follow before cluster_restore_free. */
+void cluster_restore_lead(struct cluster_restore *r);
+void cluster_restore_follow(struct cluster_restore *r);
+void cluster_restore_free(struct cluster_restore *r);
+
+/* Sets the response's state, detail and preview, which borrow until the next event-loop iteration.
+ * Except for the action `status`, it reads the bucket if no restore runs or has run. Any result but OK
+ * comes with its cause. */
+enum status cluster_restore_describe(struct cluster_restore *r,
+                                     const struct restore_cluster_request *q, struct arena *arena,
+                                     struct restore_cluster_response *out, struct err *err);
+/* The command that begins the restore, after cluster_restore_describe has given the state `ready`. */
+struct metadata_command cluster_restore_begin_command(const struct cluster_restore *r);
+/* What a running restore is doing, and why the last backup of the metadata failed. Each is "" if
+ * there is nothing to say. */
+const char *cluster_restore_detail(const struct cluster_restore *r);
+const char *cluster_restore_backup_error(const struct cluster_restore *r);
+
+#endif

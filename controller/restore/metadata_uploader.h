@@ -1,0 +1,26 @@
+/* Uploads a backup of the metadata from the leading controller when it has changed, at most once in
+ * remote.upload_every. Nothing is uploaded during a restore, or by a cluster that has had no topic, so
+ * that the backup of a lost cluster cannot be replaced by an empty one.
+ *
+ * Owned by struct cluster_restore and used only on the event loop. */
+#ifndef FLOTILLA_CONTROLLER_RESTORE_METADATA_UPLOADER_H
+#define FLOTILLA_CONTROLLER_RESTORE_METADATA_UPLOADER_H
+
+#include "common/config/config.h"
+#include "common/node/node.h"
+#include "controller/state/metadata_group.h"
+
+struct metadata_uploader;
+
+struct metadata_uploader *metadata_uploader_new(struct env *env, struct node *node,
+                                                struct metadata_group *metadata,
+                                                const struct config_controller *config);
+/* Call it about once a second while this controller leads. */
+void metadata_uploader_step(struct metadata_uploader *u);
+/* This controller no longer leads. */
+void metadata_uploader_stop(struct metadata_uploader *u);
+void metadata_uploader_free(struct metadata_uploader *u);
+/* Why the last backup failed; "" if it did not. */
+const char *metadata_uploader_error(const struct metadata_uploader *u);
+
+#endif

@@ -1,0 +1,175 @@
+#include "controller/restore/restore_commands.h"
+
+#include "common/base/assert.h"
+#include "proto/gen/access_tables.h"
+
+enum { ROWS_PER_COMMAND = 256 };
+
+struct making {
+    const struct restore_source *source;
+    const struct access_tables *access;
+    const struct restore_target *target;
+    size_t *row; /* the next one of the table */
+    struct arena *arena;
+    struct metadata_command *out;
+    struct err *why;
+};
+
+/* Each of these returns COMPLETE when its table has no more rows. */
+
+static enum restore_next next_cluster_configs(const struct making *m)
+{
+    if ((*m->row)++ > 0 || m->source->cluster_configs.n == 0) return RESTORE_COMPLETE;
+    *m->out = (struct metadata_command){ .kind = METADATA_COMMAND_SET_CLUSTER_CONFIGS };
+    m->out->set_cluster_configs.configs = m->source->cluster_configs;
+    m->out->set_cluster_configs.is_restored = true;
+    return RESTORE_COMMAND;
+}
+
+static enum restore_next next_group_configs(const struct making *m)
+{
+    if (*m->row == m->source->group_configs.n) return RESTORE_COMPLETE;
+    const struct cluster_image_group *g = &m->source->group_configs.at[(*m->row)++];
+    *m->out = (struct metadata_command){ .kind = METADATA_COMMAND_SET_GROUP_CONFIGS };
+    m->out->set_group_configs.group_id = g->group_id;
+    m->out->set_group_configs.configs = g->configs;
+    return RESTORE_COMMAND;
+}
+
+static bool exists_here(const struct making *m, struct slice user)
+{
+    const struct access *here = store_access(m->target->store);
+    return access_credential(here, user, SCRAM_SHA_256) != NULL ||
+           access_credential(here, user, SCRAM_SHA_512) != NULL;
+}
+
+/* A user that exists here keeps its password. A user's credentials share a command. */
+static enum restore_next next_users(const struct making *m)
+{
+    const struct stored_credential_array *all = &m->access->credentials;
+    struct stored_credential_array rows = { .at = arena_array(m->arena, ROWS_PER_COMMAND + 1,
+                                                              sizeof *rows.at) };
+    for (; *m->row < all->n; ++*m->row) {
+        const struct stored_credential *row = &all->at[*m->row];
+        if (rows.n >= ROWS_PER_COMMAND && !slice_equal(row->user, row[-1].user)) break;
+        if (!exists_here(m, row->user)) rows.at[rows.n++] = *row;
+    }
+    *m->out = (struct metadata_command){ .kind = METADATA_COMMAND_ALTER_CREDENTIALS };
+    m->out->alter_credentials.secret = m->access->secret;
+    m->out->alter_credentials.upsertions = rows;
+    return rows.n > 0 ? RESTORE_COMMAND : RESTORE_COMPLETE;
+}
+
+/* Mirrors are not restored, so the rows that they copied become ordinary ones. */
+static enum restore_next next_acls(const struct making *m)
+{
+    struct stored_acl_array rows = { .at =
+                                         arena_array(m->arena, ROWS_PER_COMMAND, sizeof *rows.at) };
+    for (; *m->row < m->access->acls.n && rows.n < ROWS_PER_COMMAND; rows.n++) {
+        rows.at[rows.n] = m->access->acls.at[(*m->row)++];
+        rows.at[rows.n].mirror = slice_of_text("");
+    }
+    *m->out = (struct metadata_command){ .kind = METADATA_COMMAND_ALTER_ACLS };
+    m->out->alter_acls.creations = rows;
+    return rows.n > 0 ? RESTORE_COMMAND : RESTORE_COMPLETE;
+}
+
+static enum restore_next next_quotas(const struct making *m)
+{
+    struct stored_quota_array rows = { .at = arena_array(m->arena, ROWS_PER_COMMAND,
+                                                         sizeof *rows.at) };
+    for (; *m->row < m->access->quotas.n && rows.n < ROWS_PER_COMMAND; rows.n++) {
+        rows.at[rows.n] = m->access->quotas.at[(*m->row)++];
+        rows.at[rows.n].mirror = slice_of_text("");
+    }
+    *m->out = (struct metadata_command){ .kind = METADATA_COMMAND_ALTER_QUOTAS };
+    m->out->alter_quotas.upsertions = rows;
+    return rows.n > 0 ? RESTORE_COMMAND : RESTORE_COMPLETE;
+}
+
+static enum restore_next next_revocation(const struct making *m)
+{
+    if (*m->row == m->access->revocations.n) return RESTORE_COMPLETE;
+    const struct stored_revocation *row = &m->access->revocations.at[(*m->row)++];
+    *m->out = (struct metadata_command){ .kind = METADATA_COMMAND_REVOKE_CERTIFICATE };
+    m->out->revoke_certificate.fingerprint = row->fingerprint;
+    m->out->revoke_certificate.note = row->note;
+    m->out->revoke_certificate.revoked_ms = row->revoked_ms;
+    return RESTORE_COMMAND;
+}
+
+bool restore_can_place(const struct source_topic *t, size_t usable_brokers, struct err *why)
+{
+    int needed = t->row.replication_wish == REPLICATION_WISH ? 1 : t->row.replication_wish;
+    if (t->summary.kind == RESTORE_CLUSTER_TOPIC_KIND_DELETED || usable_brokers >= (size_t)needed)
+        return true;
+    err_set(why, "topic %s needs %d broker%s, and %zu %s online", t->row.name, needed,
+            needed == 1 ? "" : "s", usable_brokers, usable_brokers == 1 ? "is" : "are");
+    return false;
+}
+
+static struct command_placement_array place(const struct making *m, const struct topic_row *row)
+{
+    const struct restore_target *target = m->target;
+    struct command_placement_array places;
+    int replication = placement_replication(row->replication_wish,
+                                            placement_usable(target->brokers, target->brokers_n));
+    bool fits = command_placement_array_init(&places, m->arena, (uint32_t)row->partitions);
+    ASSERT(fits);
+    placement_begin_topic(target->brokers, target->brokers_n);
+    for (uint32_t i = 0; i < places.n; i++) {
+        struct placement *p = arena_alloc(m->arena, sizeof *p);
+        placement_choose(target->brokers, target->brokers_n, replication, p);
+        places.at[i].brokers = (struct int32_array){ .at = p->brokers, .n = (uint32_t)p->n };
+    }
+    return places;
+}
+
+/* Only __consumer_offsets can have its name taken: a client may have caused its creation here. */
+static bool is_still_to_create(const struct making *m, const struct source_topic *t)
+{
+    struct topic_row here;
+    return t->summary.kind != RESTORE_CLUSTER_TOPIC_KIND_DELETED &&
+           query_topic_by_name(m->target->store, m->arena, t->summary.name, &here) != STATUS_OK;
+}
+
+static enum restore_next next_topic(const struct making *m)
+{
+    const struct restore_source *s = m->source;
+    while (*m->row < s->topics_n && !is_still_to_create(m, &s->topics[*m->row])) ++*m->row;
+    if (*m->row == s->topics_n) return RESTORE_COMPLETE;
+    const struct source_topic *t = &s->topics[*m->row];
+    if (!restore_can_place(t, placement_usable(m->target->brokers, m->target->brokers_n), m->why))
+        return RESTORE_BLOCKED;
+    ++*m->row;
+    *m->out = (struct metadata_command){ .kind = METADATA_COMMAND_CREATE_TOPIC };
+    struct metadata_command_create_topic *x = &m->out->create_topic;
+    metadata_command_create_topic_init(x);
+    x->topic_id = t->row.topic_id;
+    x->name = t->summary.name;
+    x->created_ms = t->row.created_ms;
+    x->is_internal = t->row.is_internal;
+    x->replication_wish = t->row.replication_wish;
+    x->configs = t->configs;
+    x->partitions = place(m, &t->row);
+    x->is_restored = true;
+    return RESTORE_COMMAND;
+}
+
+enum restore_next restore_next_command(const struct restore_source *source,
+                                       const struct restore_target *target,
+                                       struct restore_cursor *cursor, struct arena *arena,
+                                       struct metadata_command *out, struct err *why)
+{
+    static enum restore_next (*const tables[])(const struct making *m) = {
+        next_cluster_configs, next_group_configs, next_users, next_acls,
+        next_quotas,          next_revocation,    next_topic,
+    };
+    const struct making m = { source, access_rows(source->access), target, &cursor->row, arena, out,
+                              why };
+    for (; cursor->table < sizeof tables / sizeof *tables; cursor->table++, cursor->row = 0) {
+        enum restore_next next = tables[cursor->table](&m);
+        if (next != RESTORE_COMPLETE) return next;
+    }
+    return RESTORE_COMPLETE;
+}

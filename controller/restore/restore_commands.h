@@ -1,0 +1,33 @@
+/* Turns a lost cluster's metadata into the commands that recreate it, one at a time: settings, users,
+ * ACLs, quotas and revocations first, so that no topic is ever unprotected, and then the topics.
+ *
+ * Every command may be repeated, so a new controller leader starts from a zeroed cursor. */
+#ifndef FLOTILLA_CONTROLLER_RESTORE_RESTORE_COMMANDS_H
+#define FLOTILLA_CONTROLLER_RESTORE_RESTORE_COMMANDS_H
+
+#include "controller/plan/placement.h"
+#include "controller/restore/restore_source.h"
+#include "proto/gen/metadata_commands.h"
+
+struct restore_cursor {
+    size_t table, row;
+};
+
+struct restore_target {
+    struct store *store;
+    struct placement_broker *brokers; /* each new topic is counted in */
+    size_t brokers_n;
+};
+
+enum restore_next { RESTORE_COMMAND, RESTORE_BLOCKED, RESTORE_COMPLETE };
+
+/* COMMAND: `out` is set, borrows from the source and the arena, and the cursor has advanced. BLOCKED: a
+ * topic needs more brokers, and `why` says so. The arena must have no limit. */
+enum restore_next restore_next_command(const struct restore_source *source,
+                                       const struct restore_target *target,
+                                       struct restore_cursor *cursor, struct arena *arena,
+                                       struct metadata_command *out, struct err *why);
+/* False, with the reason, if the usable brokers are too few for the topic's replicas. */
+bool restore_can_place(const struct source_topic *t, size_t usable_brokers, struct err *why);
+
+#endif

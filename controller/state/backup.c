@@ -1,0 +1,48 @@
+#include "controller/state/backup.h"
+
+#include "common/base/limits.h"
+#include "common/storage/durable.h"
+#include "controller/state/store_private.h"
+
+enum status backup_make(struct store *s, const char *directory, enum snapshot_secrets secrets,
+                        struct buf **out)
+{
+    struct buf *database = NULL;
+    char path[STORAGE_PATH_SIZE];
+    path_join(path, directory, "backup.tmp");
+    enum status status = snapshot_export_now(s, path, secrets);
+    if (status == STATUS_OK) status = durable_read(s->env, path, LIMIT_BACKUP_BYTES, &database);
+    durable_unlink(s->env, path);
+    if (status != STATUS_OK) return status;
+    *out = backup_file_encode(
+        &(struct backup_body){ .cluster_id = s->facts.cluster_id,
+                               .created_ms = env_wall_ms(s->env),
+                               .applied_index = s->facts.applied_index,
+                               .version = s->facts.version,
+                               .database = buf_slice(database),
+                               .lacks_secrets = secrets == SNAPSHOT_WITHOUT_SECRETS });
+    buf_unref(database);
+    return STATUS_OK;
+}
+
+void backup_remove(struct env *env, const char *path)
+{
+    char wal[STORAGE_PATH_SIZE];
+    path_append(wal, path, "-wal");
+    durable_unlink(env, wal);
+    durable_unlink(env, path);
+}
+
+enum status backup_load(struct env *env, const struct backup_body *body, const char *path,
+                        struct store **out, struct err *err)
+{
+    char snapshot[STORAGE_PATH_SIZE];
+    path_append(snapshot, path, ".snapshot");
+    backup_remove(env, path);
+    enum status s = durable_replace_private(env, snapshot, body->database);
+    if (s != STATUS_OK) err_set(err, "%s: %s", snapshot, status_text(s));
+    if (s == STATUS_OK) s = store_open(env, path, out, err);
+    if (s == STATUS_OK) s = snapshot_import(*out, snapshot, body->applied_index, err);
+    durable_unlink(env, snapshot);
+    return s;
+}

@@ -1,0 +1,452 @@
+/* Restores of a whole cluster from a copy of its bucket, taken at any moment. The invariants:
+ *
+ * R1  Each tiered partition is a prefix of what was written, at the same offsets. It is complete if the
+ *     lost cluster had been quiet.
+ * R2  A compacted partition has the keys and values of some earlier moment.
+ * R3  A group resumes at an offset that it had committed, or at the restored end if that is lower.
+ * R4  No client writes before the restore has ended, and the backup stays as it is until then. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+#include "broker/broker.h"
+#include "broker/group/coordinator.h"
+#include "broker/metadata/cluster_restore.h"
+#include "common/remote/backup_keys.h"
+#include "controller/controller.h"
+#include "controller/state/restore_state.h"
+#include "proto/gen/alter_share_group_offsets.h"
+#include "proto/gen/describe_share_group_offsets.h"
+#include "proto/gen/find_coordinator.h"
+#include "proto/gen/offset_commit.h"
+#include "proto/gen/offset_fetch.h"
+#include "proto/gen/restore_cluster.h"
+#include "proto/status_code.h"
+#include "tests/sim/cluster/consumed_log.h"
+#include "tests/sim/cluster/mirror_story.h"
+#include "tests/sim/cluster/sim_bucket.h"
+
+enum { PATIENCE_MS = 600000, KEYS = 7, QUIET_MS = 8000 };
+
+#define TIERED "remote.storage.enable", "true"
+
+static struct sim_bucket *bucket;
+static struct served_cluster here;
+
+/* ---- clusters ---- */
+
+static void start_cluster(uint64_t seed, int controllers, int brokers, const char *offsets_option)
+{
+    const struct flotilla_opts opts = {
+        .controllers = controllers,
+        .brokers = brokers,
+        .bucket = bucket,
+        .controller_sets = { "remote.upload_every=1s" },
+        .broker_sets = { "remote.upload_every=1s", "remote.delete_after=3s", offsets_option },
+    };
+    here = served_cluster_start(flotilla_new(seed, &opts));
+}
+
+static void begin_lost_cluster(uint64_t seed, int brokers)
+{
+    arena_init(&arena, SIZE_MAX);
+    bucket = sim_bucket_new(seed);
+    start_cluster(seed, 1, brokers, "offsets.topic.num.partitions=3");
+    flotilla_run(here.f, 2000); /* until the brokers have reported their bucket */
+}
+
+static void lose_cluster(uint64_t seed)
+{
+    struct sim_bucket *copy = sim_bucket_copy(bucket, seed);
+    served_cluster_free(&here);
+    sim_bucket_free(bucket);
+    bucket = copy;
+}
+
+static void end_world(void)
+{
+    served_cluster_free(&here);
+    sim_bucket_free(bucket);
+    arena_close(&arena);
+}
+
+static void create_with(const char *topic, int32_t partitions, const char *const *settings)
+{
+    char why[256] = "";
+    if (kafka_create_configured(here.client, topic, partitions, settings, 20000, why) != 0)
+        fail_msg("%s: %s", topic, why);
+}
+
+static void make_bucket_faulty(void)
+{
+    struct sim_bucket_opts *opts = sim_bucket_options(bucket);
+    opts->percent[SIM_BUCKET_FAIL] = 8;
+    opts->percent[SIM_BUCKET_LOSE_RESPONSE] = opts->percent[SIM_BUCKET_LATE] = 3;
+    opts->percent[SIM_BUCKET_CORRUPT] = opts->percent[SIM_BUCKET_FALSE_404] = 3;
+    opts->page_size = 7;
+}
+
+static uint64_t draw(uint64_t below)
+{
+    return sim_random(flotilla_sim(here.f), below);
+}
+
+static void crash_a_node(bool may_be_controller)
+{
+    int node = may_be_controller && draw(2) == 0 && flotilla_leader(here.f) != 0
+                   ? CONTROLLER(flotilla_leader(here.f))
+                   : BROKER(1 + (int)draw((uint64_t)flotilla_brokers(here.f)));
+    flotilla_kill(here.f, node, SIM_POWER_LOSS);
+    flotilla_run(here.f, draw(1500));
+    flotilla_start(here.f, node);
+}
+
+/* ---- groups ---- */
+
+static int coordinator_of(const char *group)
+{
+    for (int attempt = 0; attempt < 600; attempt++) {
+        struct find_coordinator_request q = { .key = slice_of_text(group) };
+        struct find_coordinator_response a;
+        struct desk *d;
+        for (int n = 1; n <= flotilla_brokers(here.f); n++)
+            if (coordinator_desk(flotilla_broker(here.f, n)->coordinator, q.key, &d) == KAFKA_NONE)
+                return n;
+        CALL(&here, 1, API_FIND_COORDINATOR, find_coordinator, 3, &q, &a);
+        flotilla_run(here.f, 100);
+    }
+    fail_msg("%s has no coordinator", group);
+    return 0;
+}
+
+static void commit(const char *group, const char *topic, int64_t offset)
+{
+    struct offset_commit_partition p = { .committed_offset = offset,
+                                         .committed_leader_epoch = 50,
+                                         .committed_metadata = slice_of_text("note") };
+    struct offset_commit_topic row = { .name = slice_of_text(topic),
+                                       .partitions = { .at = &p, .n = 1 } };
+    struct offset_commit_request q;
+    struct offset_commit_response a;
+    offset_commit_request_init(&q);
+    q.group_id = slice_of_text(group);
+    q.topics = (struct offset_commit_topic_array){ .at = &row, .n = 1 };
+    CALL(&here, coordinator_of(group), API_OFFSET_COMMIT, offset_commit, 8, &q, &a);
+    assert_int_equal(a.topics.at->partitions.at->error_code, 0);
+}
+
+static int64_t committed(const char *group, const char *topic)
+{
+    int32_t partition = 0;
+    struct offset_fetch_topic row = { .name = slice_of_text(topic),
+                                      .partition_indexes = { .at = &partition, .n = 1 } };
+    struct offset_fetch_request q = { .group_id = slice_of_text(group),
+                                      .topics = { .at = &row, .n = 1 } };
+    struct offset_fetch_response a;
+    CALL(&here, coordinator_of(group), API_OFFSET_FETCH, offset_fetch, 7, &q, &a);
+    assert_int_equal(a.error_code, 0);
+    const struct offset_fetch_partition_result *p = a.topics.at->partitions.at;
+    assert_int_equal(p->committed_leader_epoch, -1);
+    assert_true(p->committed_offset < 0 || slice_equal_text(p->metadata, "note"));
+    return p->committed_offset;
+}
+
+static void set_share_start(const char *group, const char *topic, int64_t offset)
+{
+    struct alter_share_group_offsets_partition p = { .start_offset = offset };
+    struct alter_share_group_offsets_topic row = { .name = slice_of_text(topic),
+                                                   .partitions = { .at = &p, .n = 1 } };
+    struct alter_share_group_offsets_request q = { .group_id = slice_of_text(group),
+                                                   .topics = { .at = &row, .n = 1 } };
+    struct alter_share_group_offsets_response a;
+    CALL(&here, coordinator_of(group), API_ALTER_SHARE_GROUP_OFFSETS, alter_share_group_offsets, 0,
+         &q, &a);
+    assert_int_equal(a.error_code, 0);
+}
+
+static int64_t share_start(const char *group)
+{
+    struct describe_share_group_offsets_group row = { .group_id = slice_of_text(group),
+                                                      .topics.is_null = true };
+    struct describe_share_group_offsets_request q = { .groups = { .at = &row, .n = 1 } };
+    struct describe_share_group_offsets_response a;
+    CALL(&here, coordinator_of(group), API_DESCRIBE_SHARE_GROUP_OFFSETS,
+         describe_share_group_offsets, 1, &q, &a);
+    return a.groups.at->topics.n == 1 ? a.groups.at->topics.at->partitions.at->start_offset : -1;
+}
+
+/* ---- the operator ---- */
+
+static struct restore_cluster_response ask(enum restore_cluster_action action, uint64_t token)
+{
+    const struct restore_cluster_request q = { .action = action, .token = token };
+    struct restore_cluster_response a;
+    for (uint64_t until_ms = sim_now_ms(flotilla_sim(here.f)) + PATIENCE_MS;;
+         flotilla_run(here.f, 100)) {
+        struct story_ask x;
+        struct writer w;
+        WANT(here.f, sim_now_ms(flotilla_sim(here.f)) < until_ms);
+        writer_init(&w, NULL);
+        restore_cluster_request_encode(&w, 0, &q);
+        story_ask_start(&x, &here, API_RESTORE_CLUSTER, 0, &w);
+        while (!x.is_done) flotilla_run(here.f, 5);
+        if (slice_is_null(x.response)) continue;
+        struct reader r = reader_of(x.response);
+        restore_cluster_response_decode(&r, 0, &arena, &a);
+        if (status_of_code(a.error_code) != STATUS_NOT_LEADER &&
+            a.state != RESTORE_CLUSTER_STATE_READING)
+            return a;
+    }
+}
+
+static void start_restore(void)
+{
+    for (uint64_t token = 1;
+         ask(RESTORE_CLUSTER_ACTION_START, token).state < RESTORE_CLUSTER_STATE_RUNNING; token++)
+        WANT(here.f, token < 20);
+}
+
+static bool says(struct slice text, const char *words)
+{
+    return text.n > 0 && memmem(text.at, text.n, words, strlen(words)) != NULL;
+}
+
+static bool is_restoring(void)
+{
+    int leader = flotilla_leader(here.f);
+    return leader == 0 ||
+           restore_state_of(metadata_group_store(flotilla_controller(here.f, leader)->metadata))
+                   .restore_id != 0;
+}
+
+/* R4 */
+static void await_restore(int crashes)
+{
+    struct buf *backup = buf_ref(sim_bucket_find(bucket, BACKUP_METADATA_KEY));
+    for (int looks = 0; is_restoring(); looks++) {
+        WANT(here.f, looks < PATIENCE_MS / 50);
+        if (flotilla_leader(here.f) != 0)
+            WANT(here.f, sim_bucket_find(bucket, BACKUP_METADATA_KEY) == backup);
+        flotilla_run(here.f, 50);
+        if (draw(20) == 0 && is_restoring() && crashes-- > 0) crash_a_node(true);
+    }
+    buf_unref(backup);
+    assert_int_equal(ask(RESTORE_CLUSTER_ACTION_STATUS, 0).state, RESTORE_CLUSTER_STATE_DONE);
+    sim_bucket_heal(bucket);
+    flotilla_settle(here.f, PATIENCE_MS);
+    WANT(here.f, sysadmin_settle(here.admin, PATIENCE_MS));
+}
+
+/* ---- at any moment ---- */
+
+/* R1 and R2. A writer's value n is at offset n, and has the key n % KEYS. Returns the end. */
+static int64_t check_records(const char *topic, const char *writer, bool is_compacted)
+{
+    struct consumed_log log = consumed_log_read(here.client, topic, 0, ISOLATION_COMMITTED);
+    int64_t end = blocking_log_end(here.client, topic, 0);
+    int64_t dense_from = !is_compacted ? 0 : end > KEYS ? end - KEYS : 0, expected = dense_from;
+    for (const struct consumed_record *r = log.records.at; r < log.records.at + log.records.n;
+         r++) {
+        char value[32];
+        snprintf(value, sizeof value, "%s/%lld", writer, (long long)r->offset);
+        assert_string_equal(r->value, value);
+        if (r->offset >= dense_from) WANT(here.f, r->offset == expected++);
+    }
+    WANT(here.f, expected == end);
+    consumed_log_close(&log);
+    return end;
+}
+
+static void lose_and_restore(void *arg, uint64_t seed)
+{
+    static const char *const offsets_options[] = { "offsets.topic.num.partitions=3",
+                                                   "offsets.topic.num.partitions=2" };
+    bool is_quiet = seed % 3 == 0;
+    begin_lost_cluster(seed, 3);
+    create_with("events", 2,
+                (const char *[]){ TIERED, "local.retention.ms", "2000", "segment.ms", "1000",
+                                  NULL });
+    create_with("table", 1,
+                (const char *[]){ TIERED, "cleanup.policy", "compact", "segment.ms", "500",
+                                  "max.compaction.lag.ms", "2000", "min.cleanable.dirty.ratio",
+                                  "0.01", NULL });
+    create_with("plain", 1, (const char *[]){ NULL });
+    struct kafka_writer *events = kafka_writer_new(here.client, "e", "events", 0, brisk);
+    struct kafka_writer *table = kafka_writer_new(here.client, "t", "table", 0, brisk);
+    kafka_writer_keys(table, KEYS);
+    WANT(here.f, kafka_writer_run(events, 10, PATIENCE_MS));
+    commit("behind", "events", 5);
+    commit("behind", "plain", 9);
+    commit("ahead", "events", INT32_MAX);
+    set_share_start("workers", "events", 7);
+    flotilla_run(here.f, QUIET_MS);
+
+    if (!is_quiet) make_bucket_faulty();
+    for (uint64_t rounds = 1 + draw(3); rounds > 0; rounds--) {
+        crash_a_node(false);
+        flotilla_run(here.f, draw(4000));
+    }
+    if (is_quiet) {
+        kafka_writer_stop(events);
+        kafka_writer_stop(table);
+        flotilla_run(here.f, 2 * QUIET_MS);
+    }
+    int64_t events_end = kafka_writer_end(events), table_end = kafka_writer_end(table);
+    lose_cluster(seed);
+
+    start_cluster(seed + 1, 3, 3 + (int)(seed % 2), offsets_options[seed / 2 % 2]);
+    if (seed / 2 % 2 == 1) coordinator_of("early"); /* a client creates __consumer_offsets */
+    make_bucket_faulty();
+    start_restore();
+    struct kafka_writer *impatient = kafka_writer_new(here.client, "i", "plain", 0, brisk);
+    await_restore(2);
+
+    int64_t end = check_records("events", "e", false);
+    int64_t keys_end = check_records("table", "t", true);
+    WANT(here.f, is_quiet ? end == events_end && keys_end == table_end : end >= 10 && keys_end > 0);
+    WANT(here.f,
+         committed("behind", "events") == 5 && committed("ahead", "events") == end); /* R3 */
+    WANT(here.f, committed("behind", "plain") == 0 && share_start("workers") == 7);
+
+    struct kafka_writer *later = kafka_writer_new(here.client, "later", "events", 0, brisk);
+    WANT(here.f, kafka_writer_run(later, 3, PATIENCE_MS) && kafka_writer_offset(later, 0) == end);
+    WANT(here.f, kafka_writer_run(impatient, 3, PATIENCE_MS));
+    end_world();
+}
+
+static void a_restore_at_any_moment_yields_prefixes_and_resumes_the_groups(void **state)
+{
+    sim_for_seeds(1, 4, lose_and_restore, NULL);
+}
+
+/* ---- scripted ---- */
+
+static void fill_small_cluster(void)
+{
+    begin_lost_cluster(1, 1);
+    create_with("events", 1, (const char *[]){ TIERED, NULL });
+    for (uint32_t i = 0; i < 3; i++) {
+        assert_int_equal(blocking_produce_values(here.client, "events", 0, 10 * i, 10), 0);
+        flotilla_run(here.f, 3000);
+    }
+    commit("g", "events", 25);
+    flotilla_run(here.f, 3000);
+}
+
+static enum sim_bucket_fault hold_offsets(void *arg, const struct sim_bucket_request *request)
+{
+    return strstr(request->key, "offsets-") != NULL ? SIM_BUCKET_FAIL : SIM_BUCKET_NO_FAULT;
+}
+
+static void clients_wait_until_the_offsets_are_loaded(void **state)
+{
+    struct desk *d;
+    char why[256];
+    fill_small_cluster();
+    lose_cluster(1);
+    start_cluster(2, 1, 1, NULL);
+    sim_bucket_options(bucket)->on_request = hold_offsets;
+    start_restore();
+    flotilla_run(here.f, 20000);
+    assert_true(says(ask(RESTORE_CLUSTER_ACTION_STATUS, 0).detail, "the groups' offsets: 0 of 3"));
+    assert_int_equal(blocking_produce_values(here.client, "events", 0, 30, 1),
+                     KAFKA_NOT_ENOUGH_REPLICAS); /* R4 */
+    assert_int_equal(coordinator_desk(flotilla_broker(here.f, 1)->coordinator, slice_of_text("g"),
+                                      &d),
+                     KAFKA_COORDINATOR_LOAD_IN_PROGRESS);
+    assert_int_equal(kafka_create_topic(here.client, "other", 1, 1, 5000, why),
+                     KAFKA_POLICY_VIOLATION);
+    assert_int_equal(kafka_delete_topic(here.client, "events", 5000, why), KAFKA_POLICY_VIOLATION);
+
+    sim_bucket_options(bucket)->on_request = NULL;
+    await_restore(0);
+    assert_int_equal(committed("g", "events"), 25);
+    end_world();
+}
+
+static void a_restored_cluster_can_be_lost_and_restored_again(void **state)
+{
+    fill_small_cluster();
+    for (uint32_t round = 0; round < 2; round++) {
+        lose_cluster(1);
+        start_cluster(2 + round, 1, 1, NULL);
+        start_restore();
+        await_restore(0);
+        assert_int_equal(check_records("events", "v", false), 30 + 10 * round);
+        assert_int_equal(committed("g", "events"), 25 + 10 * round);
+        assert_int_equal(blocking_produce_values(here.client, "events", 0, 30 + 10 * round, 10), 0);
+        commit("g", "events", 35);
+        flotilla_run(here.f, 10000);
+    }
+    end_world();
+}
+
+static void a_missing_object_is_previewed_and_ends_its_partition(void **state)
+{
+    const struct sim_object *objects = NULL;
+    fill_small_cluster();
+    lose_cluster(1);
+    size_t n = sim_bucket_objects(bucket, "", &objects), i = 0;
+    while (i < n && strstr(objects[i].key, "0010-0") == NULL) i++;
+    assert_true(i < n);
+    sim_bucket_remove(bucket, arena_text(&arena, slice_of_text(objects[i].key)));
+    start_cluster(2, 1, 1, NULL);
+
+    const struct restore_cluster_topic *topic =
+        ask(RESTORE_CLUSTER_ACTION_PREVIEW, 1).preview->topics.at;
+    assert_int_equal(topic->offsets, 10);
+    assert_int_equal(topic->gap_first_offset, 10);
+    assert_int_equal(topic->gap_end_offset, 30);
+    assert_int_equal(sim_bucket_counts(bucket).requests[BUCKET_PUT], 0);
+    start_restore();
+    await_restore(0);
+    assert_int_equal(check_records("events", "v", false), 10);
+    assert_int_equal(committed("g", "events"), 10);
+    end_world();
+}
+
+static bool is_blocked_by(const char *words)
+{
+    static uint64_t token;
+    struct restore_cluster_response a = ask(RESTORE_CLUSTER_ACTION_START, ++token);
+    return !is_restoring() &&
+           says(a.preview != NULL ? a.preview->obstacle : a.error_message, words);
+}
+
+static void a_restore_that_cannot_succeed_says_why_and_changes_nothing(void **state)
+{
+    begin_lost_cluster(1, 3);
+    assert_true(is_blocked_by("there is no such object"));
+    create(here.client, "wide", 1, 3);
+    flotilla_run(here.f, 5000);
+    assert_true(is_blocked_by("this cluster's own"));
+
+    lose_cluster(1);
+    start_cluster(2, 1, 1, NULL);
+    assert_true(is_blocked_by("topic wide needs 3 brokers, and 1 is online"));
+    create(here.client, "mine", 1, 1);
+    flotilla_run(here.f, 5000);
+    assert_true(is_blocked_by("this cluster has 1 topic"));
+    sim_bucket_find(bucket, BACKUP_METADATA_KEY)->bytes[100] ^= 1;
+    assert_true(is_blocked_by("corrupt"));
+    assert_int_equal(sim_bucket_counts(bucket).requests[BUCKET_PUT], 0);
+    end_world();
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_restore_at_any_moment_yields_prefixes_and_resumes_the_groups),
+        cmocka_unit_test(clients_wait_until_the_offsets_are_loaded),
+        cmocka_unit_test(a_restored_cluster_can_be_lost_and_restored_again),
+        cmocka_unit_test(a_missing_object_is_previewed_and_ends_its_partition),
+        cmocka_unit_test(a_restore_that_cannot_succeed_says_why_and_changes_nothing),
+    };
+    cmocka_set_test_filter(getenv("SIM_TEST"));
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
