@@ -2,6 +2,7 @@
 
 #include <stdlib.h>
 
+#include "broker/partition/partition_remote.h"
 #include "common/base/assert.h"
 #include "common/base/feature_level.h"
 #include "common/rpc/call.h"
@@ -56,6 +57,10 @@ static void serve_high_watermark(void *owner, struct partition *p, struct slice 
                                  struct leader_caller caller)
 {
     struct writer w;
+    if (partition_is_restoring(p)) {
+        leader_reply(caller, LEADER_REPLY_RETRY, NULL);
+        return;
+    }
     writer_init(&w, NULL);
     write_int64(&w, (int64_t)partition_high_watermark(p));
     leader_reply(caller, KAFKA_NONE, writer_finish_buf(&w));

@@ -19,6 +19,7 @@
 #include "broker/handlers/nearest.h"
 #include "broker/handlers/target.h"
 #include "broker/metadata/topic_traffic.h"
+#include "broker/partition/partition_remote.h"
 #include "common/rpc/throttle.h"
 #include "proto/gen/fetch.h"
 #include "proto/txn_marker.h"
@@ -465,6 +466,11 @@ static bool part_read(struct fetch_part *part)
     }
     if (t.error != KAFKA_NONE) {
         if (!is_sent_to_leader(part, &t)) part_fail(part, t.error, &t);
+        return true;
+    }
+    if (partition_is_restoring(part->partition)) {
+        f->served++;
+        part_fail(part, KAFKA_NOT_LEADER_OR_FOLLOWER, &(struct target){ .error = KAFKA_NONE });
         return true;
     }
     /* The source of a mirror may have the offset. */

@@ -9,6 +9,7 @@
 #include "broker/handlers/handlers.h"
 #include "broker/handlers/target.h"
 #include "broker/partition/partition_find.h"
+#include "broker/partition/partition_remote.h"
 #include "broker/tiering/tiering_status.h"
 
 enum special_timestamp {
@@ -171,7 +172,7 @@ static void part_look(struct list_part *part)
 static void on_confirmed(struct partition_confirm *confirm, enum status result)
 {
     struct list_part *part = CONTAINER_OF(confirm, struct list_part, confirm);
-    if (result == STATUS_OK)
+    if (result == STATUS_OK && !partition_is_restoring(part->partition))
         part_look(part);
     else
         part->result->error_code = KAFKA_NOT_LEADER_OR_FOLLOWER; /* the client looks who does */

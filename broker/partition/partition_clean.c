@@ -130,7 +130,7 @@ void partition_retain(struct partition *p, int64_t wall_ms)
     void *state;
     const struct remote_log *remote = remote_log_of(p, &state);
     if (remote != NULL) remote->on_retention_check(state);
-    if (!p->is_serving || p->is_retaining) return;
+    if (!p->is_serving || p->is_retaining || partition_is_restoring(p)) return;
     uint64_t start = wanted_log_start(p, log, wall_ms);
     if (start <= p->log_start_offset) return;
     TRACE_INFO(p->shard->env->trace,

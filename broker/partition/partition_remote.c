@@ -25,6 +25,13 @@ uint64_t partition_first_locally_needed_offset(const struct partition *p)
     return extensions_are_importing(p) ? UINT64_MAX : extensions_first_needed_offset(p);
 }
 
+bool partition_is_restoring(const struct partition *p)
+{
+    const struct extension_type *type = extension_type_of(p, EXTENSION_TIERING);
+    return type != NULL &&
+           type->remote_log->is_restoring(p->shard->extensions[EXTENSION_TIERING].owner, p);
+}
+
 /* ---- waiting for a download ---- */
 
 static void on_wait_over(struct env_timer *t)

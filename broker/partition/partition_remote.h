@@ -29,12 +29,16 @@ struct remote_log {
     /* Compaction may rewrite the segments that end at or below this offset. 0 pauses it. */
     uint64_t (*compaction_end_offset)(const void *state);
     void (*on_retention_check)(void *state);
+    /* It is also called for partitions without a state. */
+    bool (*is_restoring)(void *owner, const struct partition *p);
 };
 
 /* At least the log start offset. */
 uint64_t partition_local_start_offset(const struct partition *p);
 /* The offset that the local start offset must not pass, because an extension will read from it. */
 uint64_t partition_first_locally_needed_offset(const struct partition *p);
+/* The partition is being restored from the bucket, so its offsets are not known yet. */
+bool partition_is_restoring(const struct partition *p);
 /* Calls every partition_watch. */
 void partition_wake(struct partition *p);
 

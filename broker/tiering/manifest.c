@@ -108,7 +108,10 @@ static void add_fence(struct manifest *m, struct tiering_fence fence)
 
 bool manifest_needs_recovery(const struct manifest *m, uint32_t term)
 {
-    return m->newest_generation != 0 && term > m->term && term - m->term > REFOUND_TERMS_MISSED_MAX;
+    bool is_restoring =
+        m->restore.phase == RESTORE_PHASE_ADOPTING || m->restore.phase == RESTORE_PHASE_IMPORTING;
+    return m->newest_generation != 0 && !is_restoring && term > m->term &&
+           term - m->term > REFOUND_TERMS_MISSED_MAX;
 }
 
 bool manifest_is_orphan(const struct manifest *m, const struct remote_object *key, uint32_t term)
@@ -250,6 +253,7 @@ static bool apply_release(struct manifest *m, uint64_t generation)
 {
     for (size_t i = 0; i < m->fences_n; i++)
         if (m->fences[i].generation <= generation) m->fences[i].offset = UINT64_MAX;
+    m->restore.lost_end_offset = 0;
     return m->fences_n > 0;
 }
 
@@ -277,6 +281,65 @@ static bool apply_recover(struct manifest *m, const struct tiering_entry_recover
     return true;
 }
 
+/* ---- entries of a restore ---- */
+
+static bool apply_restore(struct manifest *m, const struct tiering_entry_restore *e,
+                          const struct manifest_context *c)
+{
+    bool is_fresh = m->newest_generation == 0 || m->restore.phase == RESTORE_PHASE_ADOPTING;
+    if (!is_fresh || c->entry_offset != 0 || e->generation == 0) return false;
+    manifest_close(m);
+    *m = (struct manifest){ .restore = { .phase = RESTORE_PHASE_ADOPTING,
+                                         .first_offset = e->first_offset,
+                                         .lost_end_offset = e->lost_end_offset } };
+    (void)begin_chain(m, &m->chain, e->generation, e->metadata_version, c);
+    m->chain.end_offset = e->first_offset;
+    return true;
+}
+
+static bool is_valid_chain(const struct tiering_chain *chain);
+
+static bool apply_adopt(struct manifest *m, const struct tiering_entry_adopt *e)
+{
+    struct object_chain *chain = &m->chain;
+    struct tiering_chain part = { .generation = chain->generation,
+                                  .end_offset = e->end_offset,
+                                  .objects = e->objects };
+    uint64_t first_offset = e->objects.n > 0 ? e->objects.at[0].first_offset : e->end_offset;
+    bool continues = first_offset == chain->end_offset ||
+                     (chain->objects.n == 0 && first_offset < chain->end_offset);
+    if (m->restore.phase != RESTORE_PHASE_ADOPTING || !continues || !is_valid_chain(&part) ||
+        e->end_offset < chain->end_offset || chain->objects.n + e->objects.n > CHAIN_OBJECTS_MAX)
+        return false;
+    for (uint32_t i = 0; i < e->objects.n; i++) chain_append(chain, &e->objects.at[i]);
+    chain->end_offset = e->end_offset;
+    if (e->is_last) m->restore.phase = RESTORE_PHASE_IMPORTING;
+    return true;
+}
+
+/* An import that a damaged object has ended leaves the rest of the chain in the bucket. */
+static bool apply_restored(struct manifest *m, bool is_remote, const struct manifest_context *c)
+{
+    struct object_chain *chain = &m->chain;
+    uint64_t end_offset = c->entry_offset;
+    if (m->restore.phase != RESTORE_PHASE_IMPORTING || end_offset > chain->end_offset) return false;
+    if (end_offset < chain->end_offset) {
+        size_t kept = chain_find(chain, end_offset);
+        kept += kept < chain->objects.n && chain->objects.at[kept].first_offset < end_offset;
+        if (m->restore.lost_end_offset == 0) m->restore.lost_end_offset = chain->end_offset;
+        chain_drop(chain, kept, chain->objects.n, NULL);
+        chain->end_offset = end_offset;
+    }
+    chain->first_offset = m->fences[0].offset = m->rebuild_end_offset = end_offset;
+    if (is_remote) m->local_start_offset = end_offset;
+    m->restore.phase = RESTORE_PHASE_DONE;
+    m->restore.end_offset = end_offset;
+    m->restore.term = c->term;
+    return true;
+}
+
+/* ---- any entry ---- */
+
 static bool apply_kind(struct manifest *m, const struct tiering_entry *e,
                        const struct manifest_context *c)
 {
@@ -291,6 +354,9 @@ static bool apply_kind(struct manifest *m, const struct tiering_entry *e,
     case TIERING_ENTRY_ABANDON: return apply_abandon(m, e->abandon.closes_chain, c);
     case TIERING_ENTRY_DISABLE: return apply_disable(m, e->disable.metadata_version, c);
     case TIERING_ENTRY_RELEASE: return apply_release(m, e->release.generation);
+    case TIERING_ENTRY_RESTORE: return apply_restore(m, &e->restore, c);
+    case TIERING_ENTRY_ADOPT: return apply_adopt(m, &e->adopt);
+    case TIERING_ENTRY_RESTORED: return apply_restored(m, e->restored.is_remote, c);
     case TIERING_ENTRY_RECOVER: return apply_recover(m, &e->recover, c);
     }
     UNREACHABLE();
@@ -367,6 +433,7 @@ struct buf *manifest_save(const struct manifest *m)
                                 .rebuild_term = m->rebuild_term,
                                 .rebuild_end_offset = m->rebuild_end_offset,
                                 .fences = { .at = fences, .n = (uint32_t)m->fences_n },
+                                .restore = m->restore,
                             });
     struct buf *bytes = writer_finish_buf(&w);
     ASSERT(bytes != NULL);
@@ -405,7 +472,8 @@ enum status manifest_load(struct manifest *m, struct slice bytes)
                                 .is_closed = s.is_closed,
                                 .rebuild_term = s.rebuild_term,
                                 .rebuild_end_offset = s.rebuild_end_offset,
-                                .fences_n = s.fences.n };
+                                .fences_n = s.fences.n,
+                                .restore = s.restore };
         memcpy(m->fences, s.fences.at, s.fences.n * sizeof *m->fences);
     }
     arena_close(&arena);

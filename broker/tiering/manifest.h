@@ -37,6 +37,7 @@ struct manifest {
     uint64_t rebuild_end_offset;
     struct tiering_fence fences[MANIFEST_FENCES_MAX]; /* oldest first */
     size_t fences_n;
+    struct tiering_restore restore; /* from the bucket of a lost cluster */
 };
 
 struct manifest_context {

@@ -35,6 +35,13 @@ static void copy_batches(const struct tiered_partition *tp, struct slice batches
                                                  .batch_crc = b.crc,
                                                  .piece = { buf_ref(copy), b.bytes } };
     ASSERT(out->n == n);
+    /* The lost cluster's leader epochs mean nothing here, and may be higher than this one's. */
+    const struct tiering_restore *restore = &tp->manifest.restore;
+    for (struct entry *e = out->entries; e < out->entries + n && e->offset < restore->end_offset;
+         e++) {
+        e->term = restore->term;
+        record_batch_stamp(copy, e->piece.slice, (int64_t)e->offset, e->term);
+    }
     buf_unref(copy);
 }
 
@@ -78,7 +85,9 @@ static void take_aborted(const struct remote_footer *footer, uint64_t end_offset
 static void prefetch(struct tiered_partition *tp, uint64_t offset, unsigned ranges)
 {
     const struct object_chain *chain = &tp->manifest.chain;
-    for (; ranges > 0 && offset < tp->manifest.local_start_offset; ranges--) {
+    uint64_t end_offset =
+        tp->restorer != NULL ? chain->end_offset : tp->manifest.local_start_offset;
+    for (; ranges > 0 && offset < end_offset; ranges--) {
         struct downloaded_range range;
         size_t i = chain_find(chain, offset);
         (void)download_range(tp, &chain->objects.at[i], offset, DOWNLOAD_PREFETCH, &range);

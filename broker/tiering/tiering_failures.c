@@ -57,6 +57,20 @@ void read_error_note(struct tiered_partition *tp, const char *message)
     tp->read_error_ms = env_now_ms(tiered_env(tp));
 }
 
+void restore_loss_update(struct tiered_partition *tp)
+{
+    const struct tiering_restore *restore = &tp->manifest.restore;
+    struct err text;
+    free(tp->restore_loss);
+    tp->restore_loss = NULL;
+    if (restore->phase != RESTORE_PHASE_DONE || restore->lost_end_offset == 0) return;
+    err_set(&text,
+            "the restore lost the offsets %" PRIu64 " to %" PRIu64 ", because an object is missing "
+            "or corrupt; `flotilla remote purge` deletes the later objects and clears this message",
+            restore->end_offset, restore->lost_end_offset - 1);
+    replace_text(&tp->restore_loss, text.text);
+}
+
 /* ---- damaged objects ---- */
 
 static struct damaged_object *find(const struct tiered_partition *tp, uint64_t nonce)

@@ -9,6 +9,7 @@
 #include "common/remote/object_format.h"
 
 struct janitor;
+struct restorer;
 struct tiering_leader;
 struct upload;
 
@@ -52,12 +53,14 @@ struct tiered_partition {
     /* The rest is this replica's own. */
     struct tiering_leader *leader; /* NULL unless it leads; likewise the janitor */
     struct janitor *janitor;
+    struct restorer *restorer; /* NULL unless it leads during a restore */
     struct list leader_node;
     struct list downloads;
     struct damaged_object *damaged; /* by nonce; all are objects of the manifest's chain */
     char *damage_text;              /* of the first one, or NULL */
     char *read_error;               /* NULL if there is none */
     uint64_t read_error_ms;
+    char *restore_loss; /* what the manifest says was lost in a restore, or NULL */
 };
 
 /* Exponential backoff after a failed request, with the reason. All zeros means no failure. */
@@ -80,6 +83,9 @@ static inline struct remote_partition tiered_id(const struct tiered_partition *t
 /* tiering_service.c */
 /* NULL unless the metadata names this replica's Raft group, and allows it to use the bucket. */
 const struct cluster_topic *tiered_topic(const struct tiered_partition *tp);
+/* The results are those of partition_propose. */
+enum status tiered_propose(struct tiered_partition *tp, const struct tiering_entry *entry,
+                           struct proposal *proposal);
 void tiering_service_end_operation(struct tiering_service *s);
 
 /* tiering_leader.c */
@@ -128,6 +134,13 @@ void janitor_on_chain_changed(struct janitor *j, uint64_t offset);
 void janitor_list_soon(struct janitor *j);
 const char *janitor_error(const struct janitor *j);
 
+/* restorer.c */
+bool tiering_is_restoring(void *service, const struct partition *p);
+/* Starts the leader's restorer if the partition is to be restored. */
+void restorer_follow(struct tiered_partition *tp);
+void restorer_stop(struct tiered_partition *tp);
+const char *restorer_error(const struct restorer *r);
+
 /* download.c. The results are OK, NOT_READY (the partition will be woken) and IO. What they fill
  * is valid until the next call. */
 enum download_need { DOWNLOAD_DEMAND, DOWNLOAD_PREFETCH };
@@ -155,6 +168,8 @@ void failure_note(struct tiered_partition *tp, struct failure *f, enum bucket_ou
                   const char *what, const char *message);
 void failure_clear(struct failure *f);
 void read_error_note(struct tiered_partition *tp, const char *message);
+/* Call it when the manifest's `restore` may have changed. */
+void restore_loss_update(struct tiered_partition *tp);
 /* Returns whether the damage is news. */
 bool damage_note(struct tiered_partition *tp, struct damaged_object damage);
 void damage_clear(struct tiered_partition *tp, uint64_t nonce);

@@ -247,15 +247,8 @@ static enum status submit(struct tiering_leader *l)
     enum status s = STATUS_OK;
     if (l->entry.kind == TIERING_ENTRY_DISABLE)
         s = partition_import_log_start(p, partition_local_start_offset(p));
-    if (s != STATUS_OK) return s;
-    struct writer w;
-    writer_init(&w, NULL);
-    tiering_entry_encode(&w, 0, &l->entry);
-    struct buf *payload = writer_finish_buf(&w);
     l->proposal.cb = on_proposal_ended;
-    s = partition_propose(p, EXTENSION_TIERING, buf_slice(payload), &l->proposal);
-    buf_unref(payload);
-    return s;
+    return s == STATUS_OK ? tiered_propose(l->tp, &l->entry, &l->proposal) : s;
 }
 
 /* Only an object is worth keeping for another attempt. Any other entry is planned again. */

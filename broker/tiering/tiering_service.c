@@ -20,8 +20,22 @@ const struct cluster_topic *tiered_topic(const struct tiered_partition *tp)
     const struct rlog_id *id = &partition_spec(tp->partition)->id;
     const struct cluster_topic *t = cluster_topic_by_id(cluster, id->topic_id);
     const struct cluster_partition *cp = t != NULL ? cluster_partition(t, id->partition) : NULL;
-    bool is_current = cp != NULL && cp->raft_group == id->raft_group && !t->is_deleting;
+    bool is_current = cp != NULL && cp->raft_group == id->raft_group && !t->is_deleting &&
+                      !tiering_is_restoring(tp->service, tp->partition);
     return is_current && cluster_feature_level(cluster) >= FEATURE_LEVEL_3 ? t : NULL;
+}
+
+enum status tiered_propose(struct tiered_partition *tp, const struct tiering_entry *entry,
+                           struct proposal *proposal)
+{
+    struct writer w;
+    writer_init(&w, NULL);
+    tiering_entry_encode(&w, 0, entry);
+    struct buf *payload = writer_finish_buf(&w);
+    enum status s =
+        partition_propose(tp->partition, EXTENSION_TIERING, buf_slice(payload), proposal);
+    buf_unref(payload);
+    return s;
 }
 
 /* ---- every replica ---- */
@@ -45,6 +59,7 @@ static void destroy(void *state)
     manifest_close(&tp->manifest);
     damage_clear_all(tp);
     free(tp->read_error);
+    free(tp->restore_loss);
     free(tp);
 }
 
@@ -70,16 +85,12 @@ static void tell_janitor(struct janitor *j, const struct tiering_entry *e)
     janitor_wake(j);
 }
 
-static enum status apply_entry(void *state, const struct internal_batch *b, uint64_t index)
+static void apply_decoded(struct tiered_partition *tp, const struct tiering_entry *entry,
+                          const struct internal_batch *b)
 {
-    struct tiered_partition *tp = state;
-    struct tiering_entry entry;
-    struct reader r = reader_of(b->payload);
-    tiering_entry_decode(&r, 0, NULL, &entry);
-    if (reader_done(&r) != STATUS_OK) return reader_done(&r);
     struct partition_facts facts;
     partition_facts(tp->partition, &facts);
-    bool had_effect = manifest_apply(&tp->manifest, &entry,
+    bool had_effect = manifest_apply(&tp->manifest, entry,
                                      &(struct manifest_context){
                                          .term = b->term,
                                          .entry_offset = (uint64_t)b->offset,
@@ -87,11 +98,35 @@ static enum status apply_entry(void *state, const struct internal_batch *b, uint
                                          .on_dropped = on_dropped,
                                          .arg = tp,
                                      });
-    if (entry.kind == TIERING_ENTRY_RECOVER) damage_clear_all(tp);
-    if (tp->leader == NULL) return STATUS_OK;
+    if (entry->kind == TIERING_ENTRY_RECOVER || entry->kind == TIERING_ENTRY_RESTORED)
+        damage_clear_all(tp);
+    restore_loss_update(tp);
+    if (tp->leader == NULL) return;
     tiering_leader_on_entry(tp->leader, had_effect);
-    tell_janitor(tp->janitor, &entry);
-    return STATUS_OK;
+    tell_janitor(tp->janitor, entry);
+}
+
+static enum status apply_entry(void *state, const struct internal_batch *b, uint64_t index)
+{
+    struct tiering_entry entry;
+    struct arena arena;
+    struct reader r = reader_of(b->payload);
+    arena_init(&arena, LIMIT_REQUEST_ARENA_BYTES);
+    tiering_entry_decode(&r, 0, &arena, &entry);
+    if (reader_done(&r) == STATUS_OK) apply_decoded(state, &entry, b);
+    arena_close(&arena);
+    return reader_done(&r);
+}
+
+static bool is_importing(const void *state)
+{
+    return ((const struct tiered_partition *)state)->manifest.restore.phase ==
+           RESTORE_PHASE_IMPORTING;
+}
+
+static enum status check_writable(void *service, const struct partition *p)
+{
+    return tiering_is_restoring(service, p) ? STATUS_UNREACHABLE : STATUS_OK;
 }
 
 static enum status apply_batch(void *state, const struct record_batch *b)
@@ -130,7 +165,10 @@ static struct buf *save_frozen(void *take_frozen)
 
 static enum status load(void *state, struct slice bytes)
 {
-    return manifest_load(&((struct tiered_partition *)state)->manifest, bytes);
+    struct tiered_partition *tp = state;
+    enum status s = manifest_load(&tp->manifest, bytes);
+    restore_loss_update(tp);
+    return s;
 }
 
 /* ---- retention and compaction ---- */
@@ -217,12 +255,14 @@ static void lead(void *state)
     list_push_back(&s->leaders, &tp->leader_node);
     janitor_start(tp);
     tiering_leader_start(tp);
+    restorer_follow(tp);
 }
 
 static void resign(void *state)
 {
     struct tiered_partition *tp = state;
     struct tiering_service *s = tp->service;
+    restorer_stop(tp);
     tiering_leader_stop(tp);
     janitor_stop(tp);
     list_remove(&tp->leader_node);
@@ -241,6 +281,7 @@ static const struct remote_log remote_log = {
     .add_objects = add_objects,
     .compaction_end_offset = compaction_end_offset,
     .on_retention_check = on_retention_check,
+    .is_restoring = tiering_is_restoring,
 };
 
 static const struct extension_type tiering_extension = {
@@ -257,6 +298,8 @@ static const struct extension_type tiering_extension = {
     .lead = lead,
     .resign = resign,
     .applied = applied,
+    .is_importing = is_importing,
+    .check_writable = check_writable,
     .remote_log = &remote_log,
 };
 
@@ -290,6 +333,7 @@ static void follow_settings(void *service, struct partition *p)
     tiering_service_on_leadership(service, p);
     struct tiered_partition *tp = partition_extension(p, EXTENSION_TIERING);
     if (tp == NULL || tp->leader == NULL) return;
+    restorer_follow(tp);
     tiering_leader_wake(tp->leader);
     janitor_wake(tp->janitor);
 }

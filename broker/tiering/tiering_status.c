@@ -30,12 +30,13 @@ static const char *compaction_error(const struct tiered_partition *tp, const str
 
 static const char *error_of(const struct tiered_partition *tp, const struct topic_config *c)
 {
-    const char *text = upload_error(tp, c);
+    const char *text = tp->restorer != NULL ? restorer_error(tp->restorer) : upload_error(tp, c);
     if (text == NULL) text = tp->damage_text;
     if (text == NULL && env_now_ms(tiered_env(tp)) < tp->read_error_ms + READ_ERROR_SHOWN_MS)
         text = tp->read_error;
     if (text == NULL && tp->janitor != NULL) text = janitor_error(tp->janitor);
     if (text == NULL) text = compaction_error(tp, c);
+    if (text == NULL) text = tp->restore_loss;
     return text != NULL ? text : "";
 }
 

@@ -1,0 +1,337 @@
+/* The leader's part of a cluster restore. It makes an empty partition continue the objects that the
+ * lost cluster has left:
+ *
+ * 1. List the partition, and choose the chain (restore_chain.h).
+ * 2. Put its objects into the manifest, with as many entries as that takes.
+ * 3. Advance the log to the chain's end: with fillers if the records may stay in the bucket, and for
+ *    a compacted topic by downloading and importing them.
+ * 4. Commit the log start offset and the entry that ends the restore, and tell the controllers.
+ *
+ * A new leader starts again at step 1 until step 2 is complete, and later continues at the log's
+ * end. Failed requests are repeated. An object that stays missing or corrupt ends the log there. */
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "broker/metadata/cluster_restore.h"
+#include "broker/partition/partition_import.h"
+#include "broker/partition/partition_restored.h"
+#include "broker/tiering/tiering_impl.h"
+#include "proto/txn_marker.h"
+
+enum {
+    OBJECTS_PER_ENTRY = 4096,
+    IMPORT_BYTES = 4 << 20, /* that wait for their commit at one time */
+    RETRY_MS = 100,
+    DAMAGE_TIMEOUT_MS = 30000,
+};
+
+struct restorer {
+    struct tiered_partition *tp;
+    struct env_deferred wake;
+    struct env_timer timer;
+    struct partition_watch watch;
+    struct bucket_request request;
+    struct failure failure;
+    struct restore_listing listing;
+    char after[BUCKET_KEY_SIZE];
+    bool is_listed, has_begun;
+    struct restore_chain chain;
+    struct proposal proposal;
+    bool is_proposing;
+    uint64_t damaged_since_ms; /* 0 unless the next object to import is damaged */
+};
+
+static void advance(struct restorer *r);
+
+static void on_wake(struct env_deferred *d)
+{
+    advance(CONTAINER_OF(d, struct restorer, wake));
+}
+
+static void wake(struct restorer *r)
+{
+    env_defer(tiered_env(r->tp), &r->wake, on_wake);
+}
+
+static void on_timer(struct env_timer *t)
+{
+    advance(CONTAINER_OF(t, struct restorer, timer));
+}
+
+static void on_change(struct partition_watch *w)
+{
+    wake(CONTAINER_OF(w, struct restorer, watch));
+}
+
+/* A commit or a download ends the wait sooner. */
+static void wait_a_moment(struct restorer *r)
+{
+    partition_watch(r->tp->partition, &r->watch);
+    env_timer_start(tiered_env(r->tp), &r->timer, RETRY_MS, on_timer);
+}
+
+static void on_proposal_ended(struct proposal *proposal, enum status result)
+{
+    struct restorer *r = CONTAINER_OF(proposal, struct restorer, proposal);
+    r->is_proposing = false;
+    wait_a_moment(r);
+    if (result == STATUS_OK) wake(r);
+}
+
+static bool propose(struct restorer *r, const struct tiering_entry *entry)
+{
+    r->proposal.cb = on_proposal_ended;
+    r->is_proposing = tiered_propose(r->tp, entry, &r->proposal) == STATUS_OK;
+    if (!r->is_proposing) wait_a_moment(r);
+    return r->is_proposing;
+}
+
+/* ---- step 1 ---- */
+
+static void on_listed(struct bucket_request *request, const struct bucket_result *result)
+{
+    struct restorer *r = CONTAINER_OF(request, struct restorer, request);
+    bool has_room = true;
+    wake(r);
+    if (result->outcome != BUCKET_OK) {
+        failure_note(r->tp, &r->failure, result->outcome, "cannot list the objects to restore",
+                     result->message);
+        return;
+    }
+    for (size_t i = 0; i < result->objects_n && has_room; i++)
+        has_room = restore_listing_add(&r->listing, tiered_id(r->tp), &result->objects[i]);
+    if (!has_room) {
+        restore_listing_close(&r->listing);
+        r->after[0] = '\0';
+        failure_note(r->tp, &r->failure, BUCKET_REJECTED, "cannot list the objects to restore",
+                     "the partition has more than 1,000,000 keys");
+        return;
+    }
+    failure_clear(&r->failure);
+    if (result->has_more) {
+        snprintf(r->after, sizeof r->after, "%s", result->objects[result->objects_n - 1].key);
+        return;
+    }
+    r->chain = restore_chain_choose(&r->listing);
+    restore_listing_close(&r->listing);
+    r->is_listed = true;
+}
+
+static void list_page(struct restorer *r)
+{
+    struct env *env = tiered_env(r->tp);
+    struct remote_key_text prefix = remote_key_prefix(tiered_id(r->tp));
+    if (env_now_ms(env) < r->failure.until_ms) {
+        env_timer_start(env, &r->timer, r->failure.until_ms - env_now_ms(env), on_timer);
+    } else if (r->tp->service->opts.bucket == NULL) {
+        failure_note(r->tp, &r->failure, BUCKET_REJECTED, "cannot restore the partition",
+                     "the leader's broker has no remote.bucket");
+    } else {
+        r->request.cb = on_listed;
+        bucket_list(r->tp->service->opts.bucket, &r->request,
+                    &(struct bucket_list){ .prefix = prefix.text,
+                                           .start_after = r->after[0] != '\0' ? r->after : NULL });
+    }
+}
+
+/* ---- step 2 ---- */
+
+static void begin_adoption(struct restorer *r)
+{
+    const struct restore_chain *c = &r->chain;
+    int64_t wall_ms = env_wall_ms(tiered_env(r->tp));
+    uint64_t newest = r->tp->manifest.newest_generation;
+    if (c->newest_generation > newest) newest = c->newest_generation;
+    r->has_begun =
+        propose(r,
+                &(struct tiering_entry){
+                    .kind = TIERING_ENTRY_RESTORE,
+                    .restore = { .generation = wall_ms > 0 && (uint64_t)wall_ms > newest
+                                                   ? (uint64_t)wall_ms
+                                                   : newest + 1,
+                                 .metadata_version = cluster_version(r->tp->service->opts.cluster),
+                                 .first_offset = c->first_offset,
+                                 .lost_end_offset = c->lost_end_offset } });
+}
+
+static void adopt_next(struct restorer *r)
+{
+    const struct restore_chain *c = &r->chain;
+    size_t done = r->tp->manifest.chain.objects.n, left = c->objects.n - done;
+    size_t n = left < OBJECTS_PER_ENTRY ? left : OBJECTS_PER_ENTRY;
+    (void)propose(r, &(struct tiering_entry){
+                         .kind = TIERING_ENTRY_ADOPT,
+                         .adopt = { .objects = { .at = n > 0 ? c->objects.at + done : NULL,
+                                                 .n = (uint32_t)n },
+                                    .end_offset = n < left ? c->objects.at[done + n].first_offset
+                                                           : c->end_offset,
+                                    .is_last = n == left } });
+}
+
+/* ---- steps 3 and 4 ---- */
+
+static void finish(struct restorer *r, uint64_t end_offset, bool is_remote)
+{
+    struct partition *p = r->tp->partition;
+    uint64_t first_offset = r->tp->manifest.restore.first_offset;
+    enum status s = partition_import_fill(p, end_offset);
+    if (s == STATUS_OK && first_offset > 0) s = partition_import_log_start(p, first_offset);
+    if (s != STATUS_OK) {
+        wait_a_moment(r);
+        return;
+    }
+    (void)propose(r, &(struct tiering_entry){ .kind = TIERING_ENTRY_RESTORED,
+                                              .restored.is_remote = is_remote });
+}
+
+/* Imported batches bypass the aborted-transaction index, so the aborted ones are left out. */
+static bool is_worth_importing(const struct partition_read *read, const struct entry *e)
+{
+    struct record_batch b;
+    enum status s = record_batch_view(e->piece.slice, &b);
+    ASSERT(s == STATUS_OK);
+    if (b.count == 0 || record_batch_is_marker(&b)) return false;
+    for (size_t i = 0; i < read->aborted.n && record_batch_is_transactional(&b); i++) {
+        const struct aborted_txn *row = &read->aborted.rows[i];
+        if (row->producer_id == b.producer_id && row->first_offset <= e->offset &&
+            e->offset < row->marker_offset)
+            return false;
+    }
+    return true;
+}
+
+static void import_batches(struct partition *p, const struct partition_read *read)
+{
+    enum status s = STATUS_OK;
+    for (size_t i = 0; i < read->entries.n && s == STATUS_OK; i++) {
+        const struct entry *e = &read->entries.entries[i];
+        if (e->offset >= partition_import_end(p) && is_worth_importing(read, e))
+            s = partition_import_batch(p, e->piece);
+    }
+    if (s == STATUS_OK)
+        (void)partition_import_fill(p,
+                                    entry_offset_end(&read->entries.entries[read->entries.n - 1]));
+}
+
+static bool has_given_up(struct restorer *r, uint64_t offset)
+{
+    const struct object_chain *chain = &r->tp->manifest.chain;
+    uint64_t now_ms = env_now_ms(tiered_env(r->tp));
+    if (damage_find(r->tp, chain->objects.at[chain_find(chain, offset)].nonce) == NULL)
+        return false;
+    if (r->damaged_since_ms == 0) r->damaged_since_ms = now_ms;
+    return now_ms - r->damaged_since_ms >= DAMAGE_TIMEOUT_MS;
+}
+
+static void import_next(struct restorer *r)
+{
+    struct partition *p = r->tp->partition;
+    const struct manifest *m = &r->tp->manifest;
+    uint64_t log_end = partition_import_end(p);
+    struct partition_read read = {
+        .offset = log_end > m->restore.first_offset ? log_end : m->restore.first_offset,
+        .bytes_max = IMPORT_BYTES,
+        .is_read_committed = true,
+    };
+    if (read.offset >= m->chain.end_offset) {
+        finish(r, m->chain.end_offset, false);
+        return;
+    }
+    enum status s = log_end > partition_high_watermark(p) ? STATUS_BUSY : remote_read(r->tp, &read);
+    if (s == STATUS_IO && has_given_up(r, read.offset)) {
+        finish(r, read.offset, false);
+        return;
+    }
+    if (s == STATUS_OK) {
+        r->damaged_since_ms = 0;
+        import_batches(p, &read);
+    }
+    partition_read_close(&read);
+    wait_a_moment(r);
+}
+
+/* ---- choosing the next step ---- */
+
+static void advance(struct restorer *r)
+{
+    struct tiered_partition *tp = r->tp;
+    const struct manifest *m = &tp->manifest;
+    if (r->is_proposing || bucket_request_is_running(&r->request)) return;
+    if (m->restore.phase == RESTORE_PHASE_DONE) {
+        const struct partition_spec *spec = partition_spec(tp->partition);
+        TRACE_INFO(tiered_env(tp)->trace, "partition restored partition=%s-%d end_offset=%" PRIu64,
+                   spec->topic, spec->id.partition, m->restore.end_offset);
+        if (m->restore.lost_end_offset != 0)
+            TRACE_ERROR(tiered_env(tp)->trace,
+                        "restore stopped at a missing or corrupt object partition=%s-%d "
+                        "lost_from_offset=%" PRIu64 " lost_end_offset=%" PRIu64,
+                        spec->topic, spec->id.partition, m->restore.end_offset,
+                        m->restore.lost_end_offset);
+        restorer_stop(tp);
+        restorer_follow(tp);
+        tiering_leader_wake(tp->leader);
+        janitor_wake(tp->janitor);
+    } else if (m->restore.phase == RESTORE_PHASE_IMPORTING) {
+        restore_chain_close(&r->chain);
+        if (partition_spec(tp->partition)->config.is_compacted)
+            import_next(r);
+        else
+            finish(r, m->chain.end_offset, true);
+    } else if (!r->is_listed) {
+        list_page(r);
+    } else if (!r->has_begun) {
+        begin_adoption(r);
+    } else if (m->restore.phase == RESTORE_PHASE_ADOPTING) {
+        adopt_next(r);
+    }
+}
+
+/* ---- the interface ---- */
+
+bool tiering_is_restoring(void *service, const struct partition *p)
+{
+    const struct tiering_service *s = service;
+    const struct manifest *m = tiering_manifest(p);
+    if (m != NULL && m->restore.phase != RESTORE_PHASE_NONE)
+        return m->restore.phase != RESTORE_PHASE_DONE;
+    if (cluster_restore_id(s->opts.cluster) == 0 || partition_high_watermark(p) > 0) return false;
+    const struct cluster_topic *topic =
+        cluster_topic_by_id(s->opts.cluster, partition_spec(p)->id.topic_id);
+    return topic != NULL && topic->config.is_tiered;
+}
+
+void restorer_follow(struct tiered_partition *tp)
+{
+    const struct cluster *cluster = tp->service->opts.cluster;
+    if (tp->restorer != NULL) return;
+    if (tp->manifest.restore.phase == RESTORE_PHASE_DONE && cluster_restore_id(cluster) != 0)
+        partition_mark_restored(tp->partition);
+    if (!tiering_is_restoring(tp->service, tp->partition) ||
+        cluster_topic_by_id(cluster, tiered_id(tp).topic_id) == NULL)
+        return;
+    tp->restorer = malloc(sizeof *tp->restorer);
+    ASSERT(tp->restorer != NULL);
+    *tp->restorer = (struct restorer){ .tp = tp, .watch.cb = on_change };
+    wake(tp->restorer);
+}
+
+void restorer_stop(struct tiered_partition *tp)
+{
+    struct restorer *r = tp->restorer;
+    if (r == NULL) return;
+    bucket_cancel(&r->request);
+    proposal_forget(&r->proposal);
+    partition_unwatch(&r->watch);
+    env_defer_cancel(&r->wake);
+    env_timer_stop(tiered_env(tp), &r->timer);
+    failure_clear(&r->failure);
+    restore_listing_close(&r->listing);
+    restore_chain_close(&r->chain);
+    free(r);
+    tp->restorer = NULL;
+}
+
+const char *restorer_error(const struct restorer *r)
+{
+    return r->failure.text;
+}
