@@ -19,6 +19,7 @@
 #include "broker/handlers/fetch_session.h"
 #include "broker/handlers/handlers.h"
 #include "broker/metadata/auto_create.h"
+#include "broker/metadata/cluster_restore.h"
 #include "broker/metadata/topic_traffic.h"
 #include "broker/mirror/mirror_service.h"
 #include "broker/partition/compactor.h"
@@ -70,8 +71,11 @@ static void on_state(void *owner, struct partition *p)
 
 static void on_metadata(void *owner)
 {
-    mirror_service_on_metadata(((struct broker *)owner)->mirrors);
-    tiering_service_on_metadata(((struct broker *)owner)->tiering);
+    struct broker *b = owner;
+    mirror_service_on_metadata(b->mirrors);
+    tiering_service_on_metadata(b->tiering);
+    if (b->agent != NULL)
+        producer_ids_follow_restore(agent_producer_ids(b->agent), cluster_restore_id(b->cluster));
 }
 
 static void add_to_heartbeat(void *owner, struct arena *a, struct broker_heartbeat_request *q)

@@ -182,6 +182,7 @@ static void on_changed(void *owner)
     reconciler_poke(c->reconciler);
     mirroring_poke(c->mirroring);
     remote_purger_poke(c->remote_purger);
+    cluster_restore_on_change(c->restore);
     quorum_poke(c->quorum);
     waits_look(c);
     watches_look(c);
@@ -302,6 +303,7 @@ static void open_parts(struct controller *c)
             .metadata = c->metadata,
             .sessions = c->sessions,
             .reconciler = c->reconciler,
+            .broker_buckets = &c->broker_buckets,
         });
     c->quorum = quorum_new(c->env, &c->node, c->metadata, &c->config->advertised);
     c->page_scrub =

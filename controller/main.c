@@ -68,14 +68,17 @@ static void *recover(struct env *env, const struct config *config,
 {
     struct recovery *r = calloc(1, sizeof *r);
     ASSERT(r != NULL);
-    if (arguments->backup_file != NULL || config_address_is_set(&arguments->restore_broker.address))
-        r->restorer = restorer_start(&(struct restorer_opts){ .env = env,
-                                                              .config = config_controller(config),
-                                                              .path = arguments->backup_file,
-                                                              .broker = arguments->restore_broker,
-                                                              .is_forced = arguments->is_forced,
-                                                              .on_done = on_done,
-                                                              .owner = arg });
+    if (arguments->backup_file != NULL || arguments->is_backup_in_bucket ||
+        config_address_is_set(&arguments->restore_broker.address))
+        r->restorer = restorer_start(
+            &(struct restorer_opts){ .env = env,
+                                     .config = config_controller(config),
+                                     .path = arguments->backup_file,
+                                     .is_backup_in_bucket = arguments->is_backup_in_bucket,
+                                     .broker = arguments->restore_broker,
+                                     .is_forced = arguments->is_forced,
+                                     .on_done = on_done,
+                                     .owner = arg });
     else
         r->refounder = refounder_start(&(struct refounder_opts){
             .env = env, .config = config_controller(config), .on_done = on_done, .owner = arg });

@@ -45,6 +45,8 @@ struct producer_ids {
     struct marked later;     /* being written */
     int64_t next;            /* of now.block */
     struct id_block fetched; /* not in the file yet */
+    uint64_t restore_id;     /* the last one seen */
+    bool are_blocks_stale;
     struct list waits;
     bool is_started, is_held, is_asking, is_writing, is_closed;
     struct ask ask;
@@ -169,6 +171,14 @@ void producer_ids_hold(struct producer_ids *ids, bool is_held)
 {
     ids->is_held = is_held;
     if (!list_is_empty(&ids->waits)) env_defer(ids->env, &ids->turn, on_turn);
+}
+
+void producer_ids_follow_restore(struct producer_ids *ids, uint64_t restore_id)
+{
+    if (restore_id == 0 || restore_id == ids->restore_id) return;
+    ids->restore_id = restore_id;
+    ids->are_blocks_stale = true;
+    env_defer(ids->env, &ids->turn, on_turn);
 }
 
 static void on_timeout(struct env_timer *t)
@@ -336,6 +346,12 @@ static void on_again(struct env_timer *t)
 static void on_turn(struct env_deferred *d)
 {
     struct producer_ids *ids = CONTAINER_OF(d, struct producer_ids, turn);
+    if (ids->are_blocks_stale && !ids->is_writing && !ids->is_asking) {
+        ids->now = (struct marked){ .mark = 0 };
+        ids->fetched = (struct id_block){ 0, 0 };
+        ids->next = 0;
+        ids->are_blocks_stale = false;
+    }
     serve_waits(ids);
     if (ids->on_closed != NULL) {
         if (ids->is_writing || ids->is_asking || ids->is_closed) return;

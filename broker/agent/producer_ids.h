@@ -37,6 +37,9 @@ enum status producer_ids_open(struct env *env, const char *data_folder, int32_t 
 void producer_ids_start(struct producer_ids *ids);
 /* While they are held none is handed out, and who wants one waits. */
 void producer_ids_hold(struct producer_ids *ids, bool is_held);
+/* Gives up the present blocks when a restore from the bucket has begun, because producers of the lost
+ * cluster may still use those ids. `restore_id` is that of the metadata. */
+void producer_ids_follow_restore(struct producer_ids *ids, uint64_t restore_id);
 /* Waiters are called back with CLOSED. */
 void producer_ids_close(struct producer_ids *ids, void (*on_closed)(void *arg), void *arg);
 void producer_ids_free(struct producer_ids *ids);

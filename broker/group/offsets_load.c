@@ -18,6 +18,7 @@
 #include "broker/partition/partition_restored.h"
 #include "common/base/assert.h"
 #include "common/remote/backup_keys.h"
+#include "common/remote/bucket_node.h"
 #include "common/storage/durable.h"
 #include "proto/gen/offsets_backup.h"
 
@@ -345,8 +346,10 @@ static void on_look(struct env_timer *t)
 {
     struct offsets_loader *l = CONTAINER_OF(t, struct offsets_loader, timer);
     int32_t backups = cluster_restore_offsets_partitions(opts_of(l)->cluster);
+    bool may_load = cluster_restore_id(opts_of(l)->cluster) != 0 &&
+                    bucket_confirm_ownership(opts_of(l)->bucket) && backups > 0;
     for (struct desk *d = NULL;
-         backups > 0 && (d = coordinator_next_desk(l->coordinator, d)) != NULL;) {
+         may_load && (d = coordinator_next_desk(l->coordinator, d)) != NULL;) {
         if (partition_is_restored(d->shard.partition)) continue;
         bool has_own_backup = backups == local_partitions(l);
         l->number = d->shard.number;

@@ -16,6 +16,7 @@
 #include "broker/partition/partition_import.h"
 #include "broker/partition/partition_restored.h"
 #include "broker/tiering/tiering_impl.h"
+#include "common/remote/bucket_node.h"
 #include "proto/txn_marker.h"
 
 enum {
@@ -74,6 +75,7 @@ static void on_proposal_ended(struct proposal *proposal, enum status result)
 {
     struct restorer *r = CONTAINER_OF(proposal, struct restorer, proposal);
     r->is_proposing = false;
+    r->has_begun &= result == STATUS_OK;
     wait_a_moment(r);
     if (result == STATUS_OK) wake(r);
 }
@@ -126,6 +128,8 @@ static void list_page(struct restorer *r)
     } else if (r->tp->service->opts.bucket == NULL) {
         failure_note(r->tp, &r->failure, BUCKET_REJECTED, "cannot restore the partition",
                      "the leader's broker has no remote.bucket");
+    } else if (!bucket_confirm_ownership(r->tp->service->opts.bucket)) {
+        env_timer_start(env, &r->timer, RETRY_MS, on_timer);
     } else {
         r->request.cb = on_listed;
         bucket_list(r->tp->service->opts.bucket, &r->request,

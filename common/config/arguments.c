@@ -33,12 +33,14 @@ static const struct word words[] = {
       "Fill an empty data directory from a file of flotilla cluster backup and exit. Use only "
       "when the data of all controllers is lost. Keep the brokers running: changes made after the "
       "backup, such as new topics, are adopted from them." },
+    { "--restore-from-bucket", false, ARGUMENTS_RECOVER, "--restore-from-bucket",
+      "Like --restore, but with the backup that the cluster keeps in its bucket." },
     { "--restore-from-brokers", true, ARGUMENTS_RECOVER, "--restore-from-brokers ID@HOST:PORT",
       "Like --restore, but without a backup: fill an empty data directory from the metadata that "
       "the running brokers have cached, and exit. Give the node id and the control listener of any "
       "one broker." },
     { "--force", false, ARGUMENTS_RECOVER, "--force",
-      "With either restore, go on although half of the brokers or more do not respond." },
+      "With any restore, go on although half of the brokers or more do not respond." },
     { "--version", false, ARGUMENTS_VERSION, "--version", "Print the version and exit." },
     { "--help", false, ARGUMENTS_HELP, "--help", "Print this help and exit." },
     { "-h", false, ARGUMENTS_HELP, NULL, NULL },
@@ -126,12 +128,15 @@ static bool parse(int argc, char *const *argv, struct arguments *a, struct err *
         if (w->with_value && !take_value(a, w, value != NULL ? value : argv[++i], err))
             return false;
         a->is_forced |= strcmp(w->name, "--force") == 0;
+        a->is_backup_in_bucket |= strcmp(w->name, "--restore-from-bucket") == 0;
         take_action(a, w->action);
     }
     bool has_broker = config_address_is_set(&a->restore_broker.address);
     if (has_broker && a->backup_file != NULL)
         return refuse(err, "--restore-from-brokers", "cannot be combined with --restore");
-    if (a->is_forced && a->backup_file == NULL && !has_broker)
+    if (a->is_backup_in_bucket && (has_broker || a->backup_file != NULL))
+        return refuse(err, "--restore-from-bucket", "cannot be combined with another restore");
+    if (a->is_forced && a->backup_file == NULL && !has_broker && !a->is_backup_in_bucket)
         return refuse(err, "--force", "needs --restore");
     return true;
 }

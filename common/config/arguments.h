@@ -29,6 +29,7 @@ struct arguments {
     const char *backup_file; /* of --restore, whose action is RECOVER */
     /* Of --restore-from-brokers, whose action is also RECOVER; the address is not set without it. */
     struct config_controller_address restore_broker;
+    bool is_backup_in_bucket; /* --restore-from-bucket */
     bool is_forced;
 };
 

@@ -9,6 +9,7 @@
 #include "common/oauth/oauth.h"
 #include "common/program/reloader.h"
 #include "common/s3/s3_store.h"
+#include "common/security/backup_cipher.h"
 #include "common/tls/tls.h"
 
 static void print_warning(void *program, const char *text)
@@ -56,6 +57,9 @@ bool check_files(enum config_program program, const struct config *config)
         s = oauth_check(env, security->oauth.jwks, security->oauth.jwks_ca, &err);
     if (s == STATUS_OK && config_remote_is_set(config_remote(config)))
         s = s3_store_check(env, config_remote(config), &err);
+    const char *key_file = config_remote(config)->backup_key_file;
+    if (s == STATUS_OK && program == CONFIG_CONTROLLER && key_file[0] != '\0')
+        s = backup_key_check(env, key_file, &err);
     env_uv_free(uv);
     if (s != STATUS_OK) fprintf(stderr, "%s: %s\n", config_program_name(program), err.text);
     return s == STATUS_OK;

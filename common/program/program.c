@@ -210,14 +210,20 @@ static int recover(struct running *r, const struct config *config)
     struct recovering x = { .uv = r->uv };
     struct err err;
     r->is_recovering = true;
-    if (reloader_open(&r->command_line, &r->reloader, &err) != STATUS_OK) {
+    enum status s = reloader_open(&r->command_line, &r->reloader, &err);
+    if (s == STATUS_OK && arguments.is_backup_in_bucket &&
+        config_remote_is_set(config_remote(config)))
+        s = s3_store_open(r->env, config_remote(config), &r->env->object_store, &err);
+    if (s != STATUS_OK) {
         fprintf(stderr, "%s: %s\n", config_program_name(r->program->which), err.text);
+        if (r->reloader != NULL) close_reloader(r);
         return 1;
     }
     void *recovery = r->program->recover(r->env, config, &arguments, on_recovered, &x);
     env_uv_run(r->uv);
     close_reloader(r);
     r->program->recover_free(recovery);
+    s3_store_free(r->env->object_store);
     return x.is_done ? 0 : 1;
 }
 

@@ -7,11 +7,15 @@
 #include "common/remote/bucket.h"
 
 #define BACKUP_METADATA_KEY "backup/metadata"
+#define BACKUP_OFFSETS_PREFIX "backup/offsets-"
+
+#define BACKUP_IS_MISSING                                                                          \
+    "there is no such object. Check that remote.bucket and remote.prefix are those of the lost cluster"
 
 /* Of one partition of __consumer_offsets. Returns `out`. */
 static inline const char *backup_offsets_key(int32_t partition, char out[BUCKET_KEY_SIZE])
 {
-    snprintf(out, BUCKET_KEY_SIZE, "backup/offsets-%d", (int)partition);
+    snprintf(out, BUCKET_KEY_SIZE, BACKUP_OFFSETS_PREFIX "%d", (int)partition);
     return out;
 }
 

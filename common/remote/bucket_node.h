@@ -47,6 +47,10 @@ struct bucket_owner {
 void bucket_set_leading(struct bucket *b, bool is_leading);
 /* As of the latest check, which runs every minute and before deletions. */
 struct bucket_owner bucket_owner(const struct bucket *b);
+/* Whether this cluster is known to own the prefix. If another one did a moment ago, it checks again.
+ * A restore reads only after that, because a mistyped bucket would look like one without records.
+ * Accepts NULL. */
+bool bucket_confirm_ownership(struct bucket *b);
 
 /* Takes the prefix over from its present owner, whose nodes stop writing within two minutes and stop
  * deleting within BUCKET_DELETE_FENCE_MS. It succeeds without a write if this cluster is the owner.

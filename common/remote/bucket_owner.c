@@ -23,6 +23,7 @@ enum {
     BACKOFF_MAX_MS = 20000,
     PUT_PERMIT_MS = 2 * CHECK_EVERY_MS,
     FENCED_VERDICT_MS = 5000, /* after a restore, the new owner's other nodes wait so long */
+    CONFIRM_EVERY_MS = 400,
     OWNER_BYTES_MAX = 256,
 };
 
@@ -242,6 +243,16 @@ void bucket_set_leading(struct bucket *b, bool is_leading)
 struct bucket_owner bucket_owner(const struct bucket *b)
 {
     return b->owner.known;
+}
+
+bool bucket_confirm_ownership(struct bucket *b)
+{
+    if (b == NULL) return false;
+    const struct owner_check *c = &b->owner;
+    if (c->known.ownership == BUCKET_OWNER_OTHER && c->backoff_ms == 0 &&
+        env_now_ms(b->opts.env) - c->checked_ms >= CONFIRM_EVERY_MS)
+        owner_check_start(b);
+    return c->known.ownership == BUCKET_OWNER_SELF;
 }
 
 void bucket_claim(struct bucket *b,

@@ -18,7 +18,7 @@ static_assert(HEAD_BYTES + TAG_BYTES == BACKUP_CIPHER_OVERHEAD_BYTES, "the heade
 
 enum direction { DECRYPT, ENCRYPT }; /* as EVP_CipherInit_ex numbers them */
 
-bool backup_is_encrypted(struct slice file)
+static bool is_encrypted(struct slice file)
 {
     return file.n >= MAGIC_BYTES && memcmp(file.at, MAGIC, MAGIC_BYTES) == 0;
 }
@@ -42,6 +42,15 @@ static enum status read_key(struct env *env, const char *path, uint8_t key[KEY_B
         ASSERT(done != NULL);
     }
     small_file_close(&file);
+    return s;
+}
+
+enum status backup_key_check(struct env *env, const char *key_file, struct err *err)
+{
+    uint8_t key[KEY_BYTES];
+    enum status s = read_key(env, key_file, key, err);
+    OPENSSL_cleanse(key, sizeof key);
+    if (s != STATUS_OK) err_wrap(err, "remote.backup_key_file");
     return s;
 }
 
@@ -89,7 +98,7 @@ enum status backup_decrypt(struct env *env, const char *key_file, struct buf *fi
     const struct slice all = buf_slice(file);
     uint8_t key[KEY_BYTES], tag[TAG_BYTES];
     *out = NULL;
-    if (!backup_is_encrypted(all)) {
+    if (!is_encrypted(all)) {
         *out = buf_ref(file);
         return STATUS_OK;
     }
@@ -115,4 +124,16 @@ enum status backup_decrypt(struct env *env, const char *key_file, struct buf *fi
     }
     *out = plaintext;
     return STATUS_OK;
+}
+
+enum status backup_decrypt_object(struct env *env, const char *key_file, struct buf *object,
+                                  struct buf **out, struct err *err)
+{
+    if (key_file[0] == '\0' || is_encrypted(buf_slice(object)))
+        return backup_decrypt(env, key_file, object, out, err);
+    *out = NULL;
+    err_set(
+        err,
+        "it is not encrypted, although remote.backup_key_file is set. If the lost cluster had no key, remove that option until the restore has ended");
+    return STATUS_CORRUPT;
 }

@@ -12,13 +12,17 @@
 
 enum { BACKUP_KEY_TEXT_MIN = 32, BACKUP_CIPHER_OVERHEAD_BYTES = 32 };
 
-bool backup_is_encrypted(struct slice file);
 /* These read the key file each time. On failure, `err` has the cause and what to do. */
+enum status backup_key_check(struct env *env, const char *key_file, struct err *err);
 enum status backup_encrypt(struct env *env, const char *key_file, struct slice plaintext,
                            struct buf **out, struct err *err);
 /* A file that is not encrypted is returned as it is. `key_file` may be empty. CORRUPT: the key is
  * wrong or the file is corrupt. */
 enum status backup_decrypt(struct env *env, const char *key_file, struct buf *file,
                            struct buf **out, struct err *err);
+/* The same for the bucket's object, but with a key it must be encrypted. Otherwise anyone who can write
+ * to the bucket could add users and ACLs. */
+enum status backup_decrypt_object(struct env *env, const char *key_file, struct buf *object,
+                                  struct buf **out, struct err *err);
 
 #endif

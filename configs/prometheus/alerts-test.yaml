@@ -158,6 +158,8 @@ tests:
         values: 0 1+0x19
       - series: remote_objects_damaged{job="flotilla", topic="uploaded-again"}
         values: 0 1 0+0x18
+      - series: remote_backup_lag_seconds{job="flotilla", instance="leader"}
+        values: 1500+60x20
       - series: remote_bucket_failing{job="flotilla", instance="denied"}
         values: 1+0x20
       - series: remote_bucket_failing{job="flotilla", instance="recovered"}
@@ -168,4 +170,5 @@ tests:
         exp_samples:
           - {labels: '{alertname="FlotillaUploadsBehind", topic="stuck"}', value: 1}
           - {labels: '{alertname="FlotillaRemoteObjectsDamaged", topic="lost"}', value: 1}
+          - {labels: '{alertname="FlotillaMetadataBackupBehind"}', value: 1}
           - {labels: '{alertname="FlotillaBucketFailing", instance="denied"}', value: 1}

@@ -208,6 +208,13 @@ groups:
         annotations:
           summary: "Objects of {{ $labels.topic }} are missing or corrupt in the bucket"
           description: "Consumers cannot read past them. `flotilla remote status TOPIC` names the key and the offsets."
+      - alert: FlotillaMetadataBackupBehind
+        expr: max(remote_backup_lag_seconds{job=~"flotilla.*"}) > 1800
+        for: 5m
+        labels: {severity: ticket}
+        annotations:
+          summary: "The bucket's backup of the metadata is more than 30 minutes behind"
+          description: "A restore would lose the newer topics and users. `flotilla cluster status` says why."
       - alert: FlotillaBucketFailing
         expr: remote_bucket_failing{job=~"flotilla.*"} > 0
         for: 10m

@@ -1,6 +1,8 @@
 /* RestoreCluster previews a restore from the bucket, begins it, and reports how far it has come. */
 #include "proto/gen/restore_cluster.h"
+#include "controller/api/admin.h"
 #include "controller/api/handlers.h"
+#include "controller/api/remote_agreement.h"
 #include "controller/restore/cluster_restore.h"
 #include "proto/status_code.h"
 
@@ -53,7 +55,7 @@ static void begin(struct request *take_r)
         return;
     }
     *x = (struct beginning){ .request = take_r, .op.cb = on_begun };
-    command_start(c->metadata, &x->op, &command);
+    admin_propose(take_r, &x->op, &command);
 }
 
 static enum status check(struct request *r, struct err *err)
@@ -81,6 +83,9 @@ void serve_restore_cluster(struct request *take_r)
     enum status s = check(take_r, &err);
     if (s == STATUS_OK)
         s = cluster_restore_describe(controller_of(take_r)->restore, q, &take_r->arena, &a, &err);
+    if (s == STATUS_OK && a.preview != NULL && slice_is_null(a.preview->obstacle) &&
+        !remote_buckets_agree(controller_of(take_r), &err))
+        a.preview->obstacle = slice_of_text(err.text);
     if (s != STATUS_OK)
         refuse_restore_cluster(take_r, s, err.text);
     else if (q->action == RESTORE_CLUSTER_ACTION_START && a.preview != NULL &&

@@ -1,6 +1,6 @@
 /* A restore has these steps:
  *
- * 1. Verify the backup, and load it into a staging database in the empty data directory.
+ * 1. Read or download the backup, verify it, and load it into a staging database in the empty data directory.
  * 2. Ask the other controllers. If one still has the cluster's metadata, stop.
  * 3. Ask the brokers for their cached metadata. If it names further controllers, repeat step 2.
  *    Then merge the newest into the staging database.
@@ -21,9 +21,11 @@
 #include "common/base/assert.h"
 #include "common/base/host_port.h"
 #include "common/config/text.h"
+#include "common/remote/backup_keys.h"
 #include "common/security/backup_cipher.h"
 #include "common/storage/durable.h"
 #include "controller/bootstrap/founding_file.h"
+#include "controller/recovery/backup_download.h"
 #include "controller/recovery/inquiry.h"
 #include "controller/recovery/refounder.h"
 #include "controller/recovery/survey.h"
@@ -50,6 +52,7 @@ struct restorer {
     bool lacks_secrets; /* the backup was made for a bucket, without a key */
     struct inquiry_peer peers[PEERS_MAX];
     size_t peers_n;
+    struct backup_download *download;
     struct inquiry *inquiry;
     struct survey *survey;
     struct refounder *refounder;
@@ -342,14 +345,13 @@ static bool inquire(struct restorer *r, const struct cluster_image *image)
 
 /* ---- 1 ---- */
 
-static enum status read_backup(struct restorer *r, struct buf **file, struct backup_body *body)
+static enum status open_backup(struct restorer *r, struct buf *stored, struct buf **file,
+                               struct backup_body *body)
 {
-    struct buf *stored = NULL;
-    enum status s = durable_read(r->env, r->opts.path, LIMIT_BACKUP_BYTES + KIB(1), &stored);
-    if (s != STATUS_OK) err_set(&r->err, "%s", status_text(s));
-    if (s == STATUS_OK)
-        s = backup_decrypt(r->env, r->opts.config->remote.backup_key_file, stored, file, &r->err);
-    buf_unref(stored);
+    const char *key_file = r->opts.config->remote.backup_key_file;
+    enum status s = r->opts.is_backup_in_bucket
+                        ? backup_decrypt_object(r->env, key_file, stored, file, &r->err)
+                        : backup_decrypt(r->env, key_file, stored, file, &r->err);
     if (s == STATUS_OK) s = backup_file_decode(buf_slice(*file), body, &r->err);
     if (s != STATUS_OK) err_wrap(&r->err, "%s", r->opts.path);
     return s;
@@ -422,21 +424,13 @@ static enum status load_nothing(struct restorer *r)
     return store_open(r->env, r->staging_path, &r->staging, &r->err);
 }
 
-struct restorer *restorer_start(const struct restorer_opts *opts)
+/* `stored` is NULL without a backup. */
+static void begin(struct restorer *r, struct buf *stored)
 {
-    struct restorer *r = calloc(1, sizeof *r);
-    ASSERT(r != NULL);
-    r->opts = *opts;
-    r->env = opts->env;
-    account_init(&r->account, (size_t)opts->config->memory_bytes);
-    arena_init(&r->arena, LIMIT_REQUEST_ARENA_BYTES);
-    path_join(r->staging_path, opts->config->data, "restore.db");
-    path_join(r->database_path, opts->config->data, "metadata.db");
-
     struct buf *file = NULL;
     struct backup_body body = { 0 };
-    bool has_backup = opts->path != NULL, is_resumed = false;
-    enum status s = has_backup ? read_backup(r, &file, &body) : STATUS_OK;
+    bool has_backup = stored != NULL, is_resumed = false;
+    enum status s = has_backup ? open_backup(r, stored, &file, &body) : STATUS_OK;
     if (s == STATUS_OK) s = open_directory(r, body.cluster_id, &is_resumed);
     if (s == STATUS_OK && !is_resumed) s = has_backup ? load(r, &body) : load_nothing(r);
     buf_unref(file);
@@ -448,12 +442,65 @@ struct restorer *restorer_start(const struct restorer_opts *opts)
         (void)inquire(r, &r->backup);
     else
         survey(r);
+}
+
+static void on_backup_read(void *owner, struct buf *stored, const char *why)
+{
+    struct restorer *r = owner;
+    if (stored != NULL) {
+        begin(r, stored);
+        return;
+    }
+    err_set(&r->err, "%s: %s", r->opts.path, why);
+    fail(r);
+}
+
+static void read_file(struct restorer *r)
+{
+    struct buf *stored = NULL;
+    enum status s = durable_read(r->env, r->opts.path, LIMIT_BACKUP_BYTES + KIB(1), &stored);
+    on_backup_read(r, s == STATUS_OK ? stored : NULL, status_text(s));
+    buf_unref(stored);
+}
+
+static void download(struct restorer *r)
+{
+    const struct config_remote *remote = &r->opts.config->remote;
+    char location[CONFIG_REMOTE_LOCATION_SIZE];
+    if (!config_remote_is_set(remote)) {
+        err_set(&r->err, "the configuration has no remote.bucket");
+        fail(r);
+        return;
+    }
+    config_remote_location(remote, location);
+    r->opts.path = arena_printf(&r->arena, "%s/" BACKUP_METADATA_KEY, location);
+    r->download = backup_download_start(r->env, remote, on_backup_read, r);
+}
+
+struct restorer *restorer_start(const struct restorer_opts *opts)
+{
+    struct restorer *r = calloc(1, sizeof *r);
+    ASSERT(r != NULL);
+    r->opts = *opts;
+    r->env = opts->env;
+    account_init(&r->account, (size_t)opts->config->memory_bytes);
+    arena_init(&r->arena, LIMIT_REQUEST_ARENA_BYTES);
+    path_join(r->staging_path, opts->config->data, "restore.db");
+    path_join(r->database_path, opts->config->data, "metadata.db");
+
+    if (opts->is_backup_in_bucket)
+        download(r);
+    else if (opts->path != NULL)
+        read_file(r);
+    else
+        begin(r, NULL);
     return r;
 }
 
 void restorer_free(struct restorer *r)
 {
     if (r->refounder != NULL) refounder_free(r->refounder);
+    backup_download_free(r->download);
     survey_free(r->survey);
     inquiry_free(r->inquiry);
     if (r->staging != NULL) store_end(r->staging);

@@ -1,4 +1,4 @@
-/* flotilla-controller --restore and --restore-from-brokers: makes an empty data directory the only
+/* flotilla-controller --restore and its two variants: makes an empty data directory the only
  * controller of a cluster that has lost all its controllers. It ends then, and the controller is
  * started as usual.
  *
@@ -16,6 +16,7 @@ struct restorer_opts {
     struct env *env;
     const struct config_controller *config;
     const char *path;                        /* of the backup; NULL: there is none */
+    bool is_backup_in_bucket;                /* instead of `path` */
     struct config_controller_address broker; /* without a backup: the broker that is asked first */
     bool is_forced; /* go on although half of the brokers or more do not respond */
     /* `text` says in whole lines what was restored, or why nothing was. */

@@ -99,6 +99,14 @@ void cluster_restore_follow(struct cluster_restore *r)
     r->detail.text[0] = '\0';
 }
 
+/* A follower would otherwise report for up to a minute that another cluster owns the bucket. */
+void cluster_restore_on_change(struct cluster_restore *r)
+{
+    if (r != NULL && bucket_owner(r->opts.node->bucket).ownership == BUCKET_OWNER_OTHER &&
+        restore_state_of(store_of(r)).restore_id != 0)
+        (void)bucket_confirm_ownership(r->opts.node->bucket);
+}
+
 void cluster_restore_free(struct cluster_restore *r)
 {
     if (r == NULL) return;
@@ -210,6 +218,23 @@ static bool is_restored(const struct cluster_restore *r, const struct wanted_par
     return false;
 }
 
+/* Adds what a broker of the partition has reported about its bucket, if anything. */
+static void explain_delay(struct cluster_restore *r, const struct wanted_partition *p)
+{
+    for (const struct wanted_replica *x = p->replicas; x < p->replicas + p->n; x++) {
+        const struct broker_bucket *b = broker_buckets_find(r->opts.broker_buckets, x->broker);
+        if (b == NULL && !sessions_is_alive(r->opts.sessions, x->broker)) continue;
+        struct slice why = b == NULL           ? slice_of_text("it has no bucket")
+                           : b->problems_n > 0 ? b->problems[0].detail
+                                               : b->report.message;
+        if (why.n == 0) continue;
+        const struct err step = r->detail;
+        err_set(&r->detail, "%s (broker %d: %.*s)", step.text, (int)x->broker, (int)why.n,
+                (const char *)why.at);
+        return;
+    }
+}
+
 /* Whether all tiered partitions, or all of __consumer_offsets, have reported. */
 static bool have_reported(struct cluster_restore *r, enum internal_topic internal)
 {
@@ -230,11 +255,12 @@ static bool have_reported(struct cluster_restore *r, enum internal_topic interna
         else if (waiting == NULL)
             waiting = p;
     }
-    if (waiting != NULL)
-        err_set(&r->detail, "restoring %s: %zu of %zu partitions are done, and %s-%d is not",
-                internal == INTERNAL_TOPIC_NONE ? "records" : "the groups' offsets", done, total,
-                waiting->topic, (int)waiting->partition);
-    return waiting == NULL;
+    if (waiting == NULL) return true;
+    err_set(&r->detail, "restoring %s: %zu of %zu partitions are done, and %s-%d is not",
+            internal == INTERNAL_TOPIC_NONE ? "records" : "the groups' offsets", done, total,
+            waiting->topic, (int)waiting->partition);
+    explain_delay(r, waiting);
+    return false;
 }
 
 static void await_brokers(struct cluster_restore *r, struct restore_state state)
@@ -269,6 +295,13 @@ static void advance(struct cluster_restore *r, struct restore_state state)
     }
 }
 
+static void forget_restore(struct cluster_restore *r)
+{
+    if (r->has_claimed) drop_source(r);
+    r->has_claimed = false;
+    r->detail.text[0] = '\0';
+}
+
 static void on_timer(struct env_timer *t)
 {
     struct cluster_restore *r = CONTAINER_OF(t, struct cluster_restore, timer);
@@ -279,9 +312,8 @@ static void on_timer(struct env_timer *t)
         return;
     }
     env_timer_start_coarse(r->env, t, IDLE_MS, on_timer);
-    if (r->has_claimed || env_now_ms(r->env) >= r->preview_until_ms) drop_source(r);
-    r->has_claimed = false;
-    r->detail.text[0] = '\0';
+    forget_restore(r);
+    if (env_now_ms(r->env) >= r->preview_until_ms) drop_source(r);
     metadata_uploader_step(r->uploader);
 }
 
@@ -298,6 +330,11 @@ const char *cluster_restore_backup_error(const struct cluster_restore *r)
     return metadata_uploader_error(r->uploader);
 }
 
+static bool is_own_backup(const struct cluster_restore *r)
+{
+    return uuid_equal(r->source->preview.cluster_id, store_facts(store_of(r))->cluster_id);
+}
+
 static bool find_obstacle(struct cluster_restore *r, struct err *why)
 {
     struct arena arena;
@@ -306,7 +343,7 @@ static bool find_obstacle(struct cluster_restore *r, struct err *why)
     size_t usable = placement_usable(target.brokers, target.brokers_n);
     size_t topics = restore_topics_in_the_way(store_of(r));
     arena_close(&arena);
-    if (uuid_equal(r->source->preview.cluster_id, store_facts(store_of(r))->cluster_id)) {
+    if (is_own_backup(r)) {
         err_set(why, "the backup is this cluster's own, and a restore needs a new cluster");
         return true;
     }
@@ -342,6 +379,7 @@ static struct restore_cluster_preview *preview_of(struct cluster_restore *r, str
     for (size_t i = 0; i < s->topics_n; i++)
         if (!s->topics[i].row.is_internal) topics[p->topics.n++] = s->topics[i].summary;
     qsort(topics, p->topics.n, sizeof *topics, by_name);
+    p->is_own = is_own_backup(r);
     p->obstacle = SLICE_NULL;
     if (!find_obstacle(r, &why)) return p;
     p->obstacle = arena_slice(arena, slice_of_text(why.text));
@@ -351,6 +389,7 @@ static struct restore_cluster_preview *preview_of(struct cluster_restore *r, str
 static enum status read_for_preview(struct cluster_restore *r, uint64_t token, struct arena *arena,
                                     struct restore_cluster_response *out, struct err *err)
 {
+    forget_restore(r);
     /* Two callers share a reading that is under way, or they would restart each other's for ever. */
     if (r->source != NULL && r->source->state != SOURCE_READING && token != r->preview_token)
         drop_source(r);
@@ -384,9 +423,11 @@ enum status cluster_restore_describe(struct cluster_restore *r,
     out->state = state.restore_id != 0 ? RESTORE_CLUSTER_STATE_RUNNING
                  : state.ended_ms != 0 ? RESTORE_CLUSTER_STATE_DONE
                                        : RESTORE_CLUSTER_STATE_NONE;
-    if (out->state != RESTORE_CLUSTER_STATE_NONE || q->action == RESTORE_CLUSTER_ACTION_STATUS)
-        return STATUS_OK;
-    return read_for_preview(r, q->token, arena, out, err);
+    bool reads =
+        q->action == RESTORE_CLUSTER_ACTION_PREVIEW
+            ? out->state != RESTORE_CLUSTER_STATE_RUNNING
+            : q->action == RESTORE_CLUSTER_ACTION_START && out->state == RESTORE_CLUSTER_STATE_NONE;
+    return reads ? read_for_preview(r, q->token, arena, out, err) : STATUS_OK;
 }
 
 struct metadata_command cluster_restore_begin_command(const struct cluster_restore *r)

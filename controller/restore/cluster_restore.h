@@ -6,6 +6,7 @@
 #define FLOTILLA_CONTROLLER_RESTORE_CLUSTER_RESTORE_H
 
 #include "controller/reconcile/reconciler.h"
+#include "controller/remote/broker_buckets.h"
 #include "proto/gen/restore_cluster.h"
 
 struct cluster_restore;
@@ -18,17 +19,19 @@ struct cluster_restore_opts {
     struct metadata_group *metadata;
     struct sessions *sessions;
     struct reconciler *reconciler;
+    const struct broker_buckets *broker_buckets;
 };
 
 struct cluster_restore *cluster_restore_new(const struct cluster_restore_opts *opts);
-/* These three accept NULL. Call cluster_restore_follow before cluster_restore_free. */
+/* These four accept NULL. Call cluster_restore_follow before cluster_restore_free. */
 void cluster_restore_lead(struct cluster_restore *r);
 void cluster_restore_follow(struct cluster_restore *r);
+void cluster_restore_on_change(struct cluster_restore *r); /* of the metadata, also on a follower */
 void cluster_restore_free(struct cluster_restore *r);
 
 /* Sets the response's state, detail and preview, which borrow until the next event-loop iteration.
- * Except for the action `status`, it reads the bucket if no restore runs or has run. Any result but OK
- * comes with its cause. */
+ * Unless a restore runs, `preview` reads the bucket, and so does `start` if none has run. Any result but
+ * OK comes with its cause. */
 enum status cluster_restore_describe(struct cluster_restore *r,
                                      const struct restore_cluster_request *q, struct arena *arena,
                                      struct restore_cluster_response *out, struct err *err);

@@ -9,7 +9,11 @@
 #include "controller/state/query.h"
 #include "controller/state/restore_state.h"
 
-enum { RETRY_MS = 30000 };
+enum {
+    RETRY_MS = 30000,
+    /* After a restore, a former owner that still runs can overwrite the backup for so long. */
+    FORMER_OWNER_MS = 3 * 60 * 1000,
+};
 
 struct metadata_uploader {
     struct env *env;
@@ -19,6 +23,7 @@ struct metadata_uploader {
     struct bucket_request put;
     uint64_t uploaded_version, uploading_version; /* of the metadata; 0: none by this leader */
     uint64_t due_ms;
+    bool is_contested;   /* the last upload began within FORMER_OWNER_MS of a restore */
     uint64_t changed_ms; /* when a change that is not uploaded was first seen; 0: there is none */
     struct err err;
 };
@@ -76,6 +81,7 @@ static void on_put(struct bucket_request *request, const struct bucket_result *r
 {
     struct metadata_uploader *u = CONTAINER_OF(request, struct metadata_uploader, put);
     if (result->outcome != BUCKET_OK) {
+        u->is_contested = true; /* so that a repetition is not forgotten */
         fail(u, result->message);
         return;
     }
@@ -104,8 +110,10 @@ void metadata_uploader_step(struct metadata_uploader *u)
     struct store *store = metadata_group_store(u->metadata);
     uint64_t version = store_facts(store)->version, now_ms = env_now_ms(u->env);
     struct err err;
-    if (version == u->uploaded_version || store_feature_level(store) < FEATURE_LEVEL_3 ||
-        restore_state_of(store).restore_id != 0 ||
+    const struct restore_state restore = restore_state_of(store);
+    bool is_contested = env_wall_ms(u->env) < restore.ended_ms + FORMER_OWNER_MS;
+    if ((version == u->uploaded_version && is_contested == u->is_contested) ||
+        store_feature_level(store) < FEATURE_LEVEL_3 ||
         (u->uploaded_version == 0 && query_topic_count(store) == 0))
         return;
     if (u->changed_ms == 0) u->changed_ms = now_ms;
@@ -118,6 +126,7 @@ void metadata_uploader_step(struct metadata_uploader *u)
     }
     const struct piece piece = { .buf = file, .slice = buf_slice(file) };
     u->uploading_version = version;
+    u->is_contested = is_contested;
     u->put = (struct bucket_request){ .cb = on_put, .retry_ms = RETRY_MS };
     bucket_put(u->bucket, &u->put,
                &(struct bucket_put){ .key = BACKUP_METADATA_KEY, .pieces = &piece, .pieces_n = 1 });

@@ -15,7 +15,7 @@ struct metadata_uploader;
 struct metadata_uploader *metadata_uploader_new(struct env *env, struct node *node,
                                                 struct metadata_group *metadata,
                                                 const struct config_controller *config);
-/* Call it about once a second while this controller leads. */
+/* Call it about once a second while this controller leads and no restore runs. */
 void metadata_uploader_step(struct metadata_uploader *u);
 /* This controller no longer leads. */
 void metadata_uploader_stop(struct metadata_uploader *u);

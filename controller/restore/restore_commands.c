@@ -1,6 +1,7 @@
 #include "controller/restore/restore_commands.h"
 
 #include "common/base/assert.h"
+#include "controller/state/remote_purges.h"
 #include "proto/gen/access_tables.h"
 
 enum { ROWS_PER_COMMAND = 256 };
@@ -156,6 +157,17 @@ static enum restore_next next_topic(const struct making *m)
     return RESTORE_COMMAND;
 }
 
+/* The lost cluster may not have finished these. They leave room in the table, which rejects commands
+ * when it is full. */
+static enum restore_next next_purge(const struct making *m)
+{
+    if (*m->row == m->source->deleted_topics.n || *m->row == REMOTE_PURGES_MAX / 2)
+        return RESTORE_COMPLETE;
+    *m->out = (struct metadata_command){ .kind = METADATA_COMMAND_SET_REMOTE_PURGE };
+    m->out->set_remote_purge.topic_id = m->source->deleted_topics.at[(*m->row)++];
+    return RESTORE_COMMAND;
+}
+
 enum restore_next restore_next_command(const struct restore_source *source,
                                        const struct restore_target *target,
                                        struct restore_cursor *cursor, struct arena *arena,
@@ -163,7 +175,7 @@ enum restore_next restore_next_command(const struct restore_source *source,
 {
     static enum restore_next (*const tables[])(const struct making *m) = {
         next_cluster_configs, next_group_configs, next_users, next_acls,
-        next_quotas,          next_revocation,    next_topic,
+        next_quotas,          next_revocation,    next_topic, next_purge,
     };
     const struct making m = { source, access_rows(source->access), target, &cursor->row, arena, out,
                               why };

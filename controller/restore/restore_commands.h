@@ -1,5 +1,6 @@
 /* Turns a lost cluster's metadata into the commands that recreate it, one at a time: settings, users,
- * ACLs, quotas and revocations first, so that no topic is ever unprotected, and then the topics.
+ * ACLs, quotas and revocations first, so that no topic is ever unprotected, then the topics, and then
+ * the purges of deleted topics.
  *
  * Every command may be repeated, so a new controller leader starts from a zeroed cursor. */
 #ifndef FLOTILLA_CONTROLLER_RESTORE_RESTORE_COMMANDS_H

@@ -16,6 +16,7 @@
 #include "controller/state/backup.h"
 #include "controller/state/group_configs.h"
 #include "controller/state/query_mirrors.h"
+#include "controller/state/remote_purges.h"
 #include "controller/state/restore_state.h"
 #include "proto/gen/access_tables.h"
 
@@ -41,6 +42,7 @@ void restore_source_free(struct restore_source *s)
     if (s == NULL) return;
     bucket_cancel(&s->request);
     restore_listing_close(&s->listing);
+    ARRAY_FREE(&s->deleted_topics);
     access_unref(s->access);
     arena_close(&s->arena);
     free(s);
@@ -72,6 +74,14 @@ static void add_chain(struct restore_cluster_topic *t, int32_t partition,
     t->gap_end_offset = chain->lost_end_offset;
 }
 
+static uint64_t expired_offsets(const struct restore_chain *chain, int64_t older_than_ms)
+{
+    size_t n = 0;
+    while (n < chain->objects.n && chain->objects.at[n].max_timestamp_ms < older_than_ms) n++;
+    uint64_t offset = n < chain->objects.n ? chain->objects.at[n].first_offset : chain->end_offset;
+    return offset > chain->first_offset ? offset - chain->first_offset : 0;
+}
+
 static void finish_partition(struct restore_source *s)
 {
     struct source_topic *t = restore_source_topic(s, s->listed.topic_id);
@@ -81,6 +91,9 @@ static void finish_partition(struct restore_source *s)
             t->summary.partitions = t->row.partitions = s->listed.partition + 1;
         struct restore_chain chain = restore_chain_choose(&s->listing);
         add_chain(&t->summary, s->listed.partition, &chain);
+        if (t->retention_ms >= 0)
+            t->summary.expired_offsets +=
+                expired_offsets(&chain, env_wall_ms(s->env) - t->retention_ms);
         restore_chain_close(&chain);
     }
     restore_listing_close(&s->listing);
@@ -92,6 +105,8 @@ static void take_key(struct restore_source *s, const struct bucket_object *objec
     const char *slash = strchr(object->key, '/');
     struct remote_partition p = { .partition = 0 };
     char id[UUID_TEXT_SIZE], *end = NULL;
+    if (strncmp(object->key, BACKUP_OFFSETS_PREFIX, strlen(BACKUP_OFFSETS_PREFIX)) == 0)
+        s->preview.lacks_offsets = false;
     if (slash == NULL || (size_t)(slash - object->key) != sizeof id - 1) return;
     slice_to_text(slice_of(object->key, sizeof id - 1), id, sizeof id);
     if (!uuid_from_text(id, &p.topic_id)) return;
@@ -102,6 +117,7 @@ static void take_key(struct restore_source *s, const struct bucket_object *objec
                                                          .kind = RESTORE_CLUSTER_TOPIC_KIND_DELETED,
                                                          .partitions = t->row.partitions,
                                                          .newest_ms = -1 };
+        ARRAY_APPEND(&s->deleted_topics, p.topic_id);
         s->preview.unknown_topics -= uuid_equal(s->last_unknown, p.topic_id);
         return;
     }
@@ -116,8 +132,8 @@ static void take_key(struct restore_source *s, const struct bucket_object *objec
     if (!uuid_equal(p.topic_id, s->listed.topic_id) || p.partition != s->listed.partition)
         finish_partition(s);
     s->listed = p;
-    (void)restore_listing_add(&s->listing, p,
-                              object); /* the partition's leader has the same limit */
+    /* The partition's leader reports a listing that is too long. */
+    (void)restore_listing_add(&s->listing, p, object);
 }
 
 static void on_listed(struct bucket_request *request, const struct bucket_result *result)
@@ -173,15 +189,24 @@ static void apply_configs(struct topic_config *config, const struct config_entry
     }
 }
 
-static enum restore_cluster_topic_kind kind_of(const struct restore_source *s,
-                                               const struct source_topic *t)
+static void summarize(struct restore_source *s, struct source_topic *t)
 {
     struct topic_config config = topic_config_default();
-    if (is_staging_topic(t->row.topic_id)) return RESTORE_CLUSTER_TOPIC_KIND_STAGING;
+    config.retention_ms = INT64_MIN; /* the default is in the brokers' configuration files */
     apply_configs(&config, &s->cluster_configs);
     apply_configs(&config, &t->configs);
-    return config.is_tiered && !t->row.is_internal ? RESTORE_CLUSTER_TOPIC_KIND_TIERED
-                                                   : RESTORE_CLUSTER_TOPIC_KIND_UNTIERED;
+    t->retention_ms = config.is_deleted ? config.retention_ms : -1;
+    t->summary =
+        (struct restore_cluster_topic){ .name = arena_slice(&s->arena, slice_of_text(t->row.name)),
+                                        .kind = RESTORE_CLUSTER_TOPIC_KIND_UNTIERED,
+                                        .partitions = t->row.partitions,
+                                        .newest_ms = -1 };
+    if (is_staging_topic(t->row.topic_id)) {
+        t->summary.kind = RESTORE_CLUSTER_TOPIC_KIND_STAGING;
+    } else if (config.is_tiered && !t->row.is_internal) {
+        t->summary.kind = RESTORE_CLUSTER_TOPIC_KIND_TIERED;
+        s->preview.default_retention_topics += t->retention_ms == INT64_MIN;
+    }
 }
 
 static bool read_topics(struct restore_source *s, struct store *store)
@@ -191,6 +216,8 @@ static bool read_topics(struct restore_source *s, struct store *store)
     if (query_topics(store, &s->arena, &rows) != STATUS_OK) return false;
     s->topics = arena_array(&s->arena, rows.n, sizeof *s->topics);
     for (const struct topic_row *row = rows.at; row < rows.at + rows.n; row++) {
+        if (row->state != TOPIC_ACTIVE && !row->is_internal)
+            ARRAY_APPEND(&s->deleted_topics, row->topic_id);
         if (row->state != TOPIC_ACTIVE || (row->is_internal && internal_topic_of(row->topic_id) !=
                                                                    INTERNAL_TOPIC_CONSUMER_OFFSETS))
             continue;
@@ -198,10 +225,7 @@ static bool read_topics(struct restore_source *s, struct store *store)
             return false;
         struct source_topic *t = &s->topics[s->topics_n++];
         *t = (struct source_topic){ .row = *row, .configs = entries_of(s, &configs) };
-        t->summary = (struct restore_cluster_topic){ .name = slice_of_text(row->name),
-                                                     .kind = kind_of(s, t),
-                                                     .partitions = row->partitions,
-                                                     .newest_ms = -1 };
+        summarize(s, t);
     }
     qsort(s->topics, s->topics_n, sizeof *s->topics, by_id);
     for (size_t i = 0; i < s->topics_n; i++)
@@ -219,6 +243,11 @@ static void read_tables(struct restore_source *s, struct store *store)
            group_configs_all(store, &s->arena, &s->group_configs) == STATUS_OK &&
            query_mirrors(store, &s->arena, &mirrors) == STATUS_OK;
     ASSERT(fits);
+    struct remote_purge_row purge;
+    for (bool is_found = query_next_remote_purge(store, NULL, &purge); is_found;
+         is_found = query_next_remote_purge(store, &purge, &purge))
+        ARRAY_APPEND(&s->deleted_topics, purge.topic_id);
+    s->preview.lacks_offsets = s->consumer_offsets != NULL;
     s->next_producer_id = restore_next_producer_id(store);
     s->access = access_ref(store_access(store));
     const struct access_tables *tables = access_rows(s->access);
@@ -238,7 +267,7 @@ static enum status read_backup(struct restore_source *s, struct buf *object, str
     char path[STORAGE_PATH_SIZE];
     path_join(path, s->config->data, "lost-cluster.db");
     enum status status =
-        backup_decrypt(s->env, s->config->remote.backup_key_file, object, &file, err);
+        backup_decrypt_object(s->env, s->config->remote.backup_key_file, object, &file, err);
     if (status == STATUS_OK) status = backup_file_decode(buf_slice(file), &body, err);
     if (status == STATUS_OK) status = backup_load(s->env, &body, path, &store, err);
     if (status == STATUS_OK) {
@@ -259,10 +288,7 @@ static void on_downloaded(struct bucket_request *request, const struct bucket_re
     char location[CONFIG_REMOTE_LOCATION_SIZE];
     struct err err;
     bool is_missing = result->outcome == BUCKET_NOT_FOUND;
-    err_set(&err, "%s",
-            is_missing ? "there is no such object. Check that remote.bucket and remote.prefix are "
-                         "those of the lost cluster"
-                       : result->message);
+    err_set(&err, "%s", is_missing ? BACKUP_IS_MISSING : result->message);
     enum status status =
         result->outcome == BUCKET_OK ? read_backup(s, result->body, &err) : STATUS_IO;
     if (status == STATUS_OK) {

@@ -16,6 +16,7 @@
 struct source_topic {
     struct topic_row row;
     struct config_entry_array configs;
+    int64_t retention_ms; /* negative if there is none, or if the metadata does not have it */
     struct restore_cluster_topic summary;
 };
 
@@ -33,6 +34,7 @@ struct restore_source {
     struct cluster_image_group_array group_configs;
     struct access *access;
     uint64_t next_producer_id;
+    ARRAY_OF(struct uuid) deleted_topics; /* whose objects may still be in the bucket */
     /* private */
     struct env *env;
     struct bucket *bucket;

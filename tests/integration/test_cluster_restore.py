@@ -1,18 +1,21 @@
 """`flotilla cluster restore` on real processes, by docs/operations/restore-cluster.md."""
 
+import gzip
+import re
 import secrets
 import threading
 
 import pytest
-from buckets import NO_SEAWEEDFS, BucketCluster, FakeStore, SeaweedFS, find_weed
+from buckets import KEY_ID, NO_SEAWEEDFS, SECRET, BucketCluster, FakeStore, SeaweedFS, find_weed
 from cluster import eventually
 from confluent_kafka import Consumer, Producer, TopicPartition
-from doc_pages import code_blocks
-from test_backup import restore
-from test_manual import lose_disks
+from secure_cluster import SecureCluster
+from test_backup import restore, run_controller
+from test_manual import Page, lose_disks
 
 TIERED = ("--config", "remote.storage.enable=true")
 RECORDS = "".join(f"{number}\n" for number in range(50))
+PASSWORD = "a long password"
 PATIENCE_S = 180
 
 
@@ -38,44 +41,77 @@ def access_of(cluster):
     return [cluster.ask(kind, "list") for kind in ("user", "acl", "quota")]
 
 
+class SecureBucketCluster(BucketCluster, SecureCluster):
+    pass
+
+
+def fill_secure_cluster(lost):
+    for topic, settings in (("orders", [*TIERED, "--config", "retention.ms=86400000"]), ("scratch", [])):
+        lost.flotilla("topic", "create", topic, *settings, "--wait")
+        lost.flotilla("produce", topic, stdin=RECORDS)
+    lost.flotilla("user", "create", "billing-service", stdin=f"{PASSWORD}\n")
+    lost.flotilla("acl", "add", "billing-service", "--producer", "--topic", "orders")
+    lost.flotilla("group", "reset", "billing", "orders", "--to", "20", "--yes")
+    await_backup(lost, lost.store)
+
+    def is_in_the_bucket():
+        preview = lost.ask("cluster", "restore", "--dry-run")
+        return preview["topics"][0]["offsets"] == 50 and not preview["lacks_offsets"]
+
+    eventually("the records and offsets are uploaded", is_in_the_bucket, PATIENCE_S)
+
+
+def assert_only_alter_on_the_cluster_may_restore(new, audit):
+    visitor = new.issue_user("visitor")
+    new.flotilla("acl", "add", "visitor", "--cluster", "--operation", "describe")
+    for words in ([], ["--dry-run"]):
+        assert "no Alter permission" in new.run("cluster", "restore", *words, "--certs", visitor).stderr
+    eventually("the denial is audited", lambda: re.search(r"User:visitor.*RestoreCluster", audit.read_text()))
+    new.flotilla("acl", "delete", "visitor", "--cluster", "--operation", "describe", "--yes")
+
+
 def test_a_lost_cluster_returns_with_its_records_settings_users_and_offsets(tmp_path):
-    key = key_file(tmp_path / "key")
+    key, audit = tmp_path / "backup.key", tmp_path / "audit.log"
+    remote = {"upload_every": "200ms", "backup_key_file": str(key)}
     with FakeStore(tmp_path / "store") as store:
-        with start(tmp_path / "lost", store, backup_key_file=key) as lost:
-            lost.flotilla("topic", "create", "orders", *TIERED, "--config", "retention.ms=86400000", "--wait")
-            lost.flotilla("topic", "create", "scratch", "--wait")
-            lost.flotilla("user", "create", "billing-service", stdin="a long password\n")
-            lost.flotilla("acl", "add", "billing-service", "--producer", "--topic", "orders")
-            for topic in ("orders", "scratch"):
-                lost.flotilla("produce", topic, stdin=RECORDS)
-            lost.flotilla("group", "reset", "billing", "orders", "--to", "20", "--yes")
-            await_backup(lost, store)
-            eventually("the offsets are backed up", lambda: store.keys("backup/offsets-"), PATIENCE_S)
-            eventually("the records are uploaded", lambda: any("0050-" in key for key in store.keys()), PATIENCE_S)
+        lost = SecureBucketCluster(tmp_path / "lost", store, remote=remote)
+        page = Page("restore-cluster", lost)
+        page.run("openssl rand", prelude=f"cd {tmp_path}")
+        key_text = key.read_text().strip()
+        with lost:
+            fill_secure_cluster(lost)
+            assert "this cluster" in page.run("--dry-run", prelude=f"export FLOTILLA_CERTS={lost.admin}")
             access, settings = access_of(lost), lost.ask("topic", "config", "orders")
             topic_id = lost.topic("orders")["topic_id"]
         assert b"billing-service" not in store.objects["backup/metadata"]
 
-        # The same key, as a Windows editor saves it.
-        key_file(tmp_path / "copy", "\ufeff" + (tmp_path / "key").read_text().strip() + "\r\n\r\n")
-        with start(tmp_path / "new", store, backup_key_file=key_file(tmp_path / "wrong")) as new:
-            assert "encrypted with another key" in new.run("cluster", "restore").stderr
-            (tmp_path / "copy").rename(tmp_path / "wrong")
-            preview, begin = (block.split()[1:] for block in code_blocks("docs/operations/restore-cluster.md", "sh")[1:3])
+        key_file(key)
+        with SecureBucketCluster(tmp_path / "new", store, remote=remote,
+                                 settings=[f"controllers:audit_file={audit}", "log_level=debug"]) as new, page:
+            page.cluster, as_admin = new, f"export FLOTILLA_CERTS={new.admin}"
             before = dict(store.objects)
-            assert "all records: it was not tiered" in new.flotilla(*preview)
-            rows = new.ask(*preview)["topics"]
-            assert [(row["topic"], row["offsets"]) for row in rows] == [("orders", 50), ("scratch", 0)]
+            assert "encrypted with another key" in new.run("cluster", "restore").stderr
+            key_file(key, f"\ufeff{key_text}\r\n\r\n")  # as a Windows editor saves it
+            assert_only_alter_on_the_cluster_may_restore(new, audit)
+            assert "all records: it was not tiered" in page.run("--dry-run", prelude=as_admin)
             assert store.objects == before
 
-            assert "The cluster is restored" in new.flotilla(*begin)
-            assert new.flotilla("consume", "orders") == RECORDS
-            assert new.flotilla("consume", "scratch") == ""
+            assert "The cluster is restored" in page.run("cluster restore", prelude=as_admin)
+            eventually("the restore is audited", lambda: re.search("Admin:admin.*restore from", audit.read_text()))
+            assert (new.flotilla("consume", "orders"), new.flotilla("consume", "scratch")) == (RECORDS, "")
             assert (access_of(new), new.ask("topic", "config", "orders")) == (access, settings)
             assert new.topic("orders")["topic_id"] == topic_id
             assert [row["committed"] for row in new.ask("group", "describe", "billing")["partitions"]] == [20]
-            assert "has already been restored" in new.flotilla(*begin)
-            new.flotilla("cluster", "status", "--wait", "--check")
+            login = ("--ca", new.ca, "--user", "billing-service", "--password-file", key_file(tmp_path / "p", PASSWORD))
+            new.flotilla("produce", "orders", *login, stdin="new\n")
+            assert new.run("consume", "orders", *login).returncode != 0
+            assert "has already been restored" in new.flotilla("cluster", "restore")
+            assert new.cluster_status()["remote_findings"] == []
+
+            new.flotilla("debug", "bundle", tmp_path / "bundle.tar.gz")
+            shown = gzip.decompress((tmp_path / "bundle.tar.gz").read_bytes()).decode() + audit.read_text()
+            shown += "".join(node.log.read_text() for node in new.nodes.values())
+            assert not [secret for secret in (key_text, KEY_ID, SECRET, PASSWORD) if secret in shown]
 
 
 def test_without_a_key_the_backup_has_no_credentials_and_still_restores_the_controllers(tmp_path):
@@ -91,8 +127,14 @@ def test_without_a_key_the_backup_has_no_credentials_and_still_restores_the_cont
 
         (controller,) = cluster.controllers()
         lose_disks(controller)
-        (tmp_path / "backup").write_bytes(backup)
-        assert "the users are those of the brokers" in restore(controller, tmp_path / "backup").stdout
+        options = cluster.remote["controller1"]
+        for changed, expected in (({"prefix": "typo"}, "typo/backup/metadata: there is no such object"),
+                                  ({"backup_key_file": key_file(tmp_path / "key")}, "it is not encrypted"),
+                                  ({}, "the users are those of the brokers")):
+            cluster.check_config("controller1", options | changed)
+            done = run_controller(controller, "--restore-from-bucket")
+            assert expected in (done.stderr if changed else done.stdout)
+            assert done.returncode == bool(changed)
         controller.start()
         controller.wait_ready()
         assert cluster.ask("user", "list") == users
@@ -111,6 +153,7 @@ def test_an_encrypted_backup_restores_the_controllers_and_a_bad_key_file_stops_b
         controller.start()
         controller.wait_ready()
         key_file(tmp_path / "key", "too short")
+        assert "remote.backup_key_file" in cluster.check_config("controller1").stderr
         cluster.flotilla("topic", "create", "later", "--wait")
         eventually("the status has the reason", lambda: "fewer than 32" in cluster.flotilla("cluster", "status"))
         assert b"orders" not in store.objects["backup/metadata"]
@@ -134,7 +177,9 @@ class Load(threading.Thread):
             for number in range(number + 1, number + 21):  # noqa: B020
                 self.producer.produce(self.topic, b"%0200d" % number, partition=number % 4, on_delivery=self.on_delivery)
             self.producer.poll(0)
+        self.producer.purge()
         self.producer.flush(PATIENCE_S)
+        del self.producer  # It would create its topic in the next cluster that has these ports.
 
 
 def read(cluster, group, count, topic="orders"):
@@ -187,7 +232,6 @@ def test_after_kills_and_the_loss_of_every_disk_each_partition_is_a_prefix_and_g
             for node in lost.nodes.values():
                 node.kill()
             load.stop.set()
-            load.producer.purge()
             load.join()
             for node in lost.nodes.values():
                 node.wipe()

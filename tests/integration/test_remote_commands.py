@@ -1,12 +1,18 @@
 """`flotilla remote`, the status and the user page, against a fake store and against SeaweedFS."""
 
+import contextlib
 import json
+import os
 import re
+import subprocess
+import time
 
 import pytest
 import yaml
 from buckets import BUCKET, NO_SEAWEEDFS, BucketCluster, FakeStore, SeaweedFS, find_weed
 from cluster import ROOT, eventually
+from confluent_kafka import OFFSET_BEGINNING, Consumer, Producer, TopicPartition
+from console_client import ConsoleClient
 from test_manual import Page
 
 FAST = {"upload_every": "200ms", "list_every": "2s", "prefix": "a/b"}
@@ -60,6 +66,10 @@ def test_records_are_read_from_the_bucket_shown_with_their_sizes_and_deleted_wit
     status = fill_tiered(cluster, "events")
     assert status["remote_bytes"] > len(RECORDS) and status["error"] is None
     assert cluster.flotilla("consume", "events") == RECORDS
+    kcat = ["kcat", "-C", "-b", cluster.bootstrap, "-t", "events", "-e", "-q", "-X", "check.crcs=true"]
+    assert subprocess.run(kcat, capture_output=True, text=True, timeout=120, check=True).stdout == RECORDS
+    page = ConsoleClient.with_token(cluster["controller1"]).call("record/read", topic="events", count=3)
+    assert [record["value"] for record in page["records"]] == RECORDS.split()[:3]
 
     topic = cluster.topic("events")
     assert topic["remote"]["partitions"][0]["uploaded_end_offset"] == 3000
@@ -73,8 +83,32 @@ def test_records_are_read_from_the_bucket_shown_with_their_sizes_and_deleted_wit
     eventually("no object is left", lambda: cluster.store.keys(f"a/b/{topic['topic_id']}/") == [], 120)
 
 
+def test_a_read_committed_consumer_skips_aborted_remote_records_and_finds_one_by_time(cluster):
+    cluster.flotilla("topic", "create", "payments", "--wait", "--config", "remote.storage.enable=true",
+                     "--config", "segment.bytes=1048576", "--config", "local.retention.bytes=1")
+    producer = Producer({"bootstrap.servers": cluster.bootstrap, "transactional.id": "payer"})
+    producer.init_transactions(120)
+    first_ms = int(time.time() * 1000) - 10_000
+    for number, value in enumerate(("first", "aborted", "third")):
+        producer.begin_transaction()
+        producer.produce("payments", value, timestamp=first_ms + 1000 * number)
+        producer.flush(120)
+        (producer.abort_transaction if value == "aborted" else producer.commit_transaction)(120)
+    cluster.flotilla("produce", "payments", stdin=RECORDS)
+    eventually("the transactions have left the disk", lambda: cluster.ask(
+        "remote", "status", "payments")["topics"][0]["partitions"][0]["local_start_offset"] > 5, 120)
+
+    consumer = Consumer({"bootstrap.servers": cluster.bootstrap, "group.id": "unused", "enable.auto.commit": False,
+                         "isolation.level": "read_committed"})
+    with contextlib.closing(consumer):
+        consumer.assign([TopicPartition("payments", 0, OFFSET_BEGINNING)])
+        assert [message.value() for message in consumer.consume(2, 120)] == [b"first", b"third"]
+        assert consumer.offsets_for_times([TopicPartition("payments", 0, first_ms)], 120)[0].offset == 0
+
+
 def test_purge_removes_more_than_a_page_of_an_unknown_topic_and_refuses_an_existing_one(cluster):
-    store_objects(cluster.store, "a/b/AAAAAAAAAAAAAAAAAAAAAQ/", 1010)
+    cluster.store.page_size = 7  # of the fake store
+    store_objects(cluster.store, "a/b/AAAAAAAAAAAAAAAAAAAAAQ/", 1010 if os.environ.get("TESTS_TIER") == "full" else 30)
     store_objects(cluster.store, "a/b/AAAAAAAAAAAAAAAAAAAAAg/", 1)
     cluster.flotilla("remote", "purge", "--topic-id", "AAAAAAAAAAAAAAAAAAAAAQ")
     eventually("the first purge has ended", lambda: cluster.ask("remote", "status")["purge_count"] == 0, 240)

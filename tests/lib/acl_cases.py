@@ -610,6 +610,7 @@ CASES = [
     Case("DescribeRemote", on(CLUSTER, "Describe", error=DENIED), lambda s: {}),
     Case("CheckRemote", on(CLUSTER, "Describe", error=DENIED), lambda s: {}),
     Case("PurgeRemote", on(CLUSTER, "Alter", error=DENIED), lambda s: {"topic": "absent"}),
+    Case("RestoreCluster", on(CLUSTER, "Alter", error=DENIED), lambda s: {"action": "status"}),
     Case("Backup", on(CLUSTER, "Alter", error=DENIED), lambda s: {"timeout_ms": 60000}),
     Case(
         "AlterMirror",

@@ -14,7 +14,12 @@ static json_t *loss_of(const struct restore_cluster_topic *t)
     case RESTORE_CLUSTER_TOPIC_KIND_DELETED: return json_string("the topic: it was deleted");
     case RESTORE_CLUSTER_TOPIC_KIND_TIERED: break;
     }
-    if (t->gaps == 0) return json_string("records that were not uploaded yet");
+    if (t->gaps == 0 && t->offsets == 0) return json_string("all records: none is in the bucket");
+    if (t->gaps == 0 && t->expired_offsets > 0)
+        return json_sprintf("newer records, and the oldest %" PRIu64 " offsets, which are beyond "
+                            "retention.ms",
+                            t->expired_offsets);
+    if (t->gaps == 0) return json_string("newer records, which were not uploaded");
     return json_sprintf("offsets %" PRIu64 " to %" PRIu64 " of partition %d, because an object is "
                         "missing (%d partition%s a gap)",
                         t->gap_first_offset, t->gap_end_offset - 1, t->gap_partition, t->gaps,
@@ -27,27 +32,26 @@ static json_t *topic_rows(const struct restore_cluster_preview *p)
     for (const struct restore_cluster_topic *t = p->topics.at; t < p->topics.at + p->topics.n;
          t++) {
         char size[16];
-        json_array_append_new(rows,
-                              json_pack("{s:o, s:s, s:i, s:I, s:I, s:s, s:o, s:i, s:o}", "topic",
-                                        show_text(t->name), "kind",
-                                        restore_cluster_topic_kind_text(t->kind), "partitions",
-                                        t->partitions, "offsets", (json_int_t)t->offsets,
-                                        "size_bytes", (json_int_t)t->size_bytes, "size",
-                                        show_bytes(t->size_bytes, size), "newest_record",
-                                        show_time(t->newest_ms), "partitions_with_gaps", t->gaps,
-                                        "loses", loss_of(t)));
+        json_array_append_new(
+            rows, json_pack("{s:o, s:s, s:i, s:I, s:I, s:I, s:s, s:o, s:i, s:o}", "topic",
+                            show_text(t->name), "kind", restore_cluster_topic_kind_text(t->kind),
+                            "partitions", t->partitions, "offsets", (json_int_t)t->offsets,
+                            "expired_offsets", (json_int_t)t->expired_offsets, "size_bytes",
+                            (json_int_t)t->size_bytes, "size", show_bytes(t->size_bytes, size),
+                            "newest_record", show_time(t->newest_ms), "partitions_with_gaps",
+                            t->gaps, "loses", loss_of(t)));
     }
     return rows;
 }
 
 json_t *restore_preview_tree(const struct restore_cluster_preview *p)
 {
-    return json_pack("{s:o, s:o, s:b, s:i, s:i, s:i, s:i, s:i, s:o, s:o}", "cluster_id",
+    return json_pack("{s:o, s:o, s:b, s:b, s:i, s:i, s:i, s:i, s:i, s:o, s:o}", "cluster_id",
                      show_uuid(p->cluster_id), "backup_time", show_time(p->backup_ms),
-                     "has_passwords", !p->lacks_secrets, "users", p->users, "acls", p->acls,
-                     "quotas", p->quotas, "mirrors", p->mirrors, "unknown_topics",
-                     p->unknown_topics, "blocked_by", show_text(p->obstacle), "topics",
-                     topic_rows(p));
+                     "has_passwords", !p->lacks_secrets, "lacks_offsets", p->lacks_offsets, "users",
+                     p->users, "acls", p->acls, "quotas", p->quotas, "mirrors", p->mirrors,
+                     "unknown_topics", p->unknown_topics, "blocked_by", show_text(p->obstacle),
+                     "topics", topic_rows(p));
 }
 
 char *restore_preview_text(const struct restore_cluster_preview *p)
@@ -66,15 +70,23 @@ char *restore_preview_text(const struct restore_cluster_preview *p)
     json_t *time = show_time(p->backup_ms);
     uuid_to_text(p->cluster_id, id);
     config_text_add(&text,
-                    "The bucket has cluster %s, with its metadata as of %s.\n"
+                    "The bucket has %s %s, with its metadata as of %s.\n"
                     "Topics: %" PRIu32 ". Users: %d. ACLs: %d. Quotas: %d.\n",
-                    id, json_is_string(time) ? json_string_value(time) : "an unknown time",
-                    p->topics.n, p->users, p->acls, p->quotas);
+                    p->is_own ? "this cluster," : "cluster", id,
+                    json_is_string(time) ? json_string_value(time) : "an unknown time", p->topics.n,
+                    p->users, p->acls, p->quotas);
     json_decref(time);
     status_add_table(&text, topic_rows(p), columns);
     if (p->lacks_secrets)
         config_text_add(&text, "\nThe backup has no users, because remote.backup_key_file was not "
                                "set. If there were any, create them again.\n");
+    if (p->lacks_offsets) config_text_add(&text, "\nThe bucket has no offsets of groups.\n");
+    if (p->default_retention_topics > 0)
+        config_text_add(
+            &text,
+            "\nTiered topics without their own retention.ms (%d) get log.retention.ms of "
+            "the new brokers. If that is shorter than before, older records are deleted.\n",
+            p->default_retention_topics);
     if (p->mirrors > 0)
         config_text_add(&text,
                         "\nMirrors are not restored (%d). Their topics become ordinary ones.\n",

@@ -115,7 +115,8 @@ static void apply_write(struct call *c)
     } else if (old != NULL && c->if_absent) {
         c->outcome = BUCKET_EXISTS;
     } else {
-        b->counts.overwrites += old != NULL && !slice_equal(buf_slice(old), buf_slice(c->body));
+        b->counts.overwrites += old != NULL && strstr(c->key, "backup/") == NULL &&
+                                !slice_equal(buf_slice(old), buf_slice(c->body));
         sim_bucket_store(b, c->key, buf_slice(c->body));
         if (b->opts.on_write != NULL) b->opts.on_write(b->opts.arg, c->verb, c->key);
     }

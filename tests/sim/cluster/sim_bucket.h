@@ -73,7 +73,7 @@ struct sim_bucket *sim_bucket_copy(const struct sim_bucket *b, uint64_t seed);
 struct sim_bucket_counts {
     uint64_t requests[BUCKET_VERBS];
     uint64_t put_bytes, get_bytes;
-    uint64_t overwrites; /* PUTs that gave an existing key different bytes */
+    uint64_t overwrites; /* PUTs that gave an existing key different bytes, except for backups */
     uint64_t faults;
     uint64_t writes_pending; /* started, and yet to take effect */
 };

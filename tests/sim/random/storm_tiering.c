@@ -8,6 +8,7 @@
 #include "broker/broker.h"
 #include "broker/tiering/tiering_status.h"
 #include "tests/sim/cluster/tiering_inspector.h"
+#include "tests/sim/random/storm_restore.h"
 #include "tests/sim/random/storm_tally.h"
 
 enum { BASE_PERCENT = 2, REPLAYS_MAX = 8, STALL_MS = 2500, LATE_MS = 3000 };
@@ -20,6 +21,7 @@ struct replay {
 struct tiering_workload {
     struct sim_bucket *bucket;
     struct tiering_inspector *inspector;
+    struct restore_checker *restore;
     struct replay replays[REPLAYS_MAX];
     size_t replays_n;
     bool is_calm;
@@ -104,6 +106,7 @@ static void begin(struct storm *s)
     set_default(s, "log.local.retention.ms", s->scenario->world % 3 == 0 ? "2500" : "400");
     set_default(s, "log.remote.storage.enable", "true");
     s->tiering->inspector = tiering_inspector_new(s->k, s->tiering->bucket, &s->revenant);
+    s->tiering->restore = restore_checker_new(s, s->tiering->bucket);
     set_faults(s->tiering, SIM_BUCKET_NO_FAULT, 0);
 }
 
@@ -138,6 +141,7 @@ static void judge(struct storm *s)
 {
     struct tiering_workload *w = s->tiering;
     struct kafka_writer *writers[STORM_WRITERS];
+    restore_checker_note_writers(w->restore);
     if (!flotilla_run_until(s->f, is_all_remote, s, STORM_CALM_MS))
         storm_fail(s, "without faults, records stay on the disks beyond their local retention");
     for (int32_t p = 0; p < STORM_PARTITIONS; p++)
@@ -156,6 +160,7 @@ static void judge(struct storm *s)
 
 static void release(struct storm *s)
 {
+    restore_checker_finish(s->tiering->restore);
     sim_bucket_free(s->tiering->bucket);
     free(s->tiering);
 }
@@ -175,6 +180,7 @@ const struct storm_part tiering_part = {
     .verbs = { .part = "tiering", .at = verbs, .n = sizeof verbs / sizeof *verbs },
     .broker_sets = { "remote.object_bytes=8KiB", "remote.upload_every=300ms",
                      "remote.delete_after=700ms", "remote.list_every=3s" },
+    .controller_sets = { "remote.upload_every=2s" },
     .configure = configure,
     .begin = begin,
     .calm = calm,

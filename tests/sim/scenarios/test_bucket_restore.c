@@ -1,10 +1,11 @@
-/* Restores of a whole cluster from a copy of its bucket, taken at any moment. The invariants:
+/* Restores of a whole cluster from a copy of its bucket, taken at any moment. B1 and B2 are
+ * invariant R4 of tiered storage.
  *
- * R1  Each tiered partition is a prefix of what was written, at the same offsets. It is complete if the
+ * B1  Each tiered partition is a prefix of what was written, at the same offsets. It is complete if the
  *     lost cluster had been quiet.
- * R2  A compacted partition has the keys and values of some earlier moment.
- * R3  A group resumes at an offset that it had committed, or at the restored end if that is lower.
- * R4  No client writes before the restore has ended, and the backup stays as it is until then. */
+ * B2  A compacted partition has the keys and values of some earlier moment.
+ * B3  A group resumes at an offset that it had committed, or at the restored end if that is lower.
+ * B4  No client writes before the restore has ended, and the backup stays as it is until then. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -17,21 +18,25 @@
 #include "broker/broker.h"
 #include "broker/group/coordinator.h"
 #include "broker/metadata/cluster_restore.h"
+#include "common/config/staging_topic.h"
+#include "common/config/topic.h"
 #include "common/remote/backup_keys.h"
+#include "common/remote/bucket_node.h"
 #include "controller/controller.h"
-#include "controller/state/restore_state.h"
+#include "controller/state/query.h"
 #include "proto/gen/alter_share_group_offsets.h"
 #include "proto/gen/describe_share_group_offsets.h"
 #include "proto/gen/find_coordinator.h"
 #include "proto/gen/offset_commit.h"
 #include "proto/gen/offset_fetch.h"
 #include "proto/gen/restore_cluster.h"
-#include "proto/status_code.h"
+#include "proto/record.h"
 #include "tests/sim/cluster/consumed_log.h"
 #include "tests/sim/cluster/mirror_story.h"
+#include "tests/sim/cluster/restore_admin.h"
 #include "tests/sim/cluster/sim_bucket.h"
 
-enum { PATIENCE_MS = 600000, KEYS = 7, QUIET_MS = 8000 };
+enum { KEYS = 7, QUIET_MS = 8000 };
 
 #define TIERED "remote.storage.enable", "true"
 
@@ -182,69 +187,30 @@ static int64_t share_start(const char *group)
 
 /* ---- the operator ---- */
 
-static struct restore_cluster_response ask(enum restore_cluster_action action, uint64_t token)
+static struct restore_cluster_response ask(enum restore_cluster_action action)
 {
-    const struct restore_cluster_request q = { .action = action, .token = token };
-    struct restore_cluster_response a;
-    for (uint64_t until_ms = sim_now_ms(flotilla_sim(here.f)) + PATIENCE_MS;;
-         flotilla_run(here.f, 100)) {
-        struct story_ask x;
-        struct writer w;
-        WANT(here.f, sim_now_ms(flotilla_sim(here.f)) < until_ms);
-        writer_init(&w, NULL);
-        restore_cluster_request_encode(&w, 0, &q);
-        story_ask_start(&x, &here, API_RESTORE_CLUSTER, 0, &w);
-        while (!x.is_done) flotilla_run(here.f, 5);
-        if (slice_is_null(x.response)) continue;
-        struct reader r = reader_of(x.response);
-        restore_cluster_response_decode(&r, 0, &arena, &a);
-        if (status_of_code(a.error_code) != STATUS_NOT_LEADER &&
-            a.state != RESTORE_CLUSTER_STATE_READING)
-            return a;
-    }
+    return restore_admin_ask(&here, action, &arena);
 }
 
-static void start_restore(void)
-{
-    for (uint64_t token = 1;
-         ask(RESTORE_CLUSTER_ACTION_START, token).state < RESTORE_CLUSTER_STATE_RUNNING; token++)
-        WANT(here.f, token < 20);
-}
-
-static bool says(struct slice text, const char *words)
-{
-    return text.n > 0 && memmem(text.at, text.n, words, strlen(words)) != NULL;
-}
-
-static bool is_restoring(void)
-{
-    int leader = flotilla_leader(here.f);
-    return leader == 0 ||
-           restore_state_of(metadata_group_store(flotilla_controller(here.f, leader)->metadata))
-                   .restore_id != 0;
-}
-
-/* R4 */
+/* B4 */
 static void await_restore(int crashes)
 {
     struct buf *backup = buf_ref(sim_bucket_find(bucket, BACKUP_METADATA_KEY));
-    for (int looks = 0; is_restoring(); looks++) {
-        WANT(here.f, looks < PATIENCE_MS / 50);
+    for (int looks = 0; restore_admin_is_running(&here); looks++) {
+        WANT(here.f, looks < RESTORE_WAIT_MS / 50);
         if (flotilla_leader(here.f) != 0)
             WANT(here.f, sim_bucket_find(bucket, BACKUP_METADATA_KEY) == backup);
         flotilla_run(here.f, 50);
-        if (draw(20) == 0 && is_restoring() && crashes-- > 0) crash_a_node(true);
+        if (draw(20) == 0 && restore_admin_is_running(&here) && crashes-- > 0) crash_a_node(true);
     }
     buf_unref(backup);
-    assert_int_equal(ask(RESTORE_CLUSTER_ACTION_STATUS, 0).state, RESTORE_CLUSTER_STATE_DONE);
     sim_bucket_heal(bucket);
-    flotilla_settle(here.f, PATIENCE_MS);
-    WANT(here.f, sysadmin_settle(here.admin, PATIENCE_MS));
+    restore_admin_await(&here);
 }
 
 /* ---- at any moment ---- */
 
-/* R1 and R2. A writer's value n is at offset n, and has the key n % KEYS. Returns the end. */
+/* B1 and B2. A writer's value n is at offset n, and has the key n % KEYS. Returns the end. */
 static int64_t check_records(const char *topic, const char *writer, bool is_compacted)
 {
     struct consumed_log log = consumed_log_read(here.client, topic, 0, ISOLATION_COMMITTED);
@@ -279,7 +245,7 @@ static void lose_and_restore(void *arg, uint64_t seed)
     struct kafka_writer *events = kafka_writer_new(here.client, "e", "events", 0, brisk);
     struct kafka_writer *table = kafka_writer_new(here.client, "t", "table", 0, brisk);
     kafka_writer_keys(table, KEYS);
-    WANT(here.f, kafka_writer_run(events, 10, PATIENCE_MS));
+    WANT(here.f, kafka_writer_run(events, 10, RESTORE_WAIT_MS));
     commit("behind", "events", 5);
     commit("behind", "plain", 9);
     commit("ahead", "events", INT32_MAX);
@@ -302,7 +268,7 @@ static void lose_and_restore(void *arg, uint64_t seed)
     start_cluster(seed + 1, 3, 3 + (int)(seed % 2), offsets_options[seed / 2 % 2]);
     if (seed / 2 % 2 == 1) coordinator_of("early"); /* a client creates __consumer_offsets */
     make_bucket_faulty();
-    start_restore();
+    restore_admin_start(&here);
     struct kafka_writer *impatient = kafka_writer_new(here.client, "i", "plain", 0, brisk);
     await_restore(2);
 
@@ -310,12 +276,13 @@ static void lose_and_restore(void *arg, uint64_t seed)
     int64_t keys_end = check_records("table", "t", true);
     WANT(here.f, is_quiet ? end == events_end && keys_end == table_end : end >= 10 && keys_end > 0);
     WANT(here.f,
-         committed("behind", "events") == 5 && committed("ahead", "events") == end); /* R3 */
+         committed("behind", "events") == 5 && committed("ahead", "events") == end); /* B3 */
     WANT(here.f, committed("behind", "plain") == 0 && share_start("workers") == 7);
 
     struct kafka_writer *later = kafka_writer_new(here.client, "later", "events", 0, brisk);
-    WANT(here.f, kafka_writer_run(later, 3, PATIENCE_MS) && kafka_writer_offset(later, 0) == end);
-    WANT(here.f, kafka_writer_run(impatient, 3, PATIENCE_MS));
+    WANT(here.f,
+         kafka_writer_run(later, 3, RESTORE_WAIT_MS) && kafka_writer_offset(later, 0) == end);
+    WANT(here.f, kafka_writer_run(impatient, 3, RESTORE_WAIT_MS));
     end_world();
 }
 
@@ -351,11 +318,11 @@ static void clients_wait_until_the_offsets_are_loaded(void **state)
     lose_cluster(1);
     start_cluster(2, 1, 1, NULL);
     sim_bucket_options(bucket)->on_request = hold_offsets;
-    start_restore();
+    restore_admin_start(&here);
     flotilla_run(here.f, 20000);
-    assert_true(says(ask(RESTORE_CLUSTER_ACTION_STATUS, 0).detail, "the groups' offsets: 0 of 3"));
+    assert_true(contains(ask(RESTORE_CLUSTER_ACTION_STATUS).detail, "the groups' offsets: 0 of 3"));
     assert_int_equal(blocking_produce_values(here.client, "events", 0, 30, 1),
-                     KAFKA_NOT_ENOUGH_REPLICAS); /* R4 */
+                     KAFKA_NOT_ENOUGH_REPLICAS); /* B4 */
     assert_int_equal(coordinator_desk(flotilla_broker(here.f, 1)->coordinator, slice_of_text("g"),
                                       &d),
                      KAFKA_COORDINATOR_LOAD_IN_PROGRESS);
@@ -375,7 +342,7 @@ static void a_restored_cluster_can_be_lost_and_restored_again(void **state)
     for (uint32_t round = 0; round < 2; round++) {
         lose_cluster(1);
         start_cluster(2 + round, 1, 1, NULL);
-        start_restore();
+        restore_admin_start(&here);
         await_restore(0);
         assert_int_equal(check_records("events", "v", false), 30 + 10 * round);
         assert_int_equal(committed("g", "events"), 25 + 10 * round);
@@ -398,24 +365,225 @@ static void a_missing_object_is_previewed_and_ends_its_partition(void **state)
     start_cluster(2, 1, 1, NULL);
 
     const struct restore_cluster_topic *topic =
-        ask(RESTORE_CLUSTER_ACTION_PREVIEW, 1).preview->topics.at;
+        ask(RESTORE_CLUSTER_ACTION_PREVIEW).preview->topics.at;
     assert_int_equal(topic->offsets, 10);
     assert_int_equal(topic->gap_first_offset, 10);
     assert_int_equal(topic->gap_end_offset, 30);
     assert_int_equal(sim_bucket_counts(bucket).requests[BUCKET_PUT], 0);
-    start_restore();
+    restore_admin_start(&here);
     await_restore(0);
     assert_int_equal(check_records("events", "v", false), 10);
     assert_int_equal(committed("g", "events"), 10);
     end_world();
 }
 
+static void restore_small_cluster(void)
+{
+    lose_cluster(1);
+    start_cluster(2, 1, 1, NULL);
+    restore_admin_start(&here);
+    await_restore(0);
+}
+
+/* Returns the offset of the batch. */
+static int64_t produce_numbered(int64_t producer_id, int32_t sequence, const char *topic)
+{
+    const struct record record = { .timestamp_ms = env_wall_ms(flotilla_broker(here.f, 1)->env),
+                                   .key = slice_of_text("key"),
+                                   .value = slice_of_text("value") };
+    const struct record_batch_options options = { producer_id, .base_sequence = sequence };
+    int64_t offset = -1;
+    assert_int_equal(blocking_produce(here.client, topic, 0,
+                                      record_batch_new(NULL, &record, 1, options), &offset),
+                     0);
+    return offset;
+}
+
+/* Redpanda 15054: a new producer got the id of a restored one, and its first batches were dropped as
+ * duplicates. */
+static void an_idempotent_producer_loses_nothing_after_a_restore(void **state)
+{
+    static const char *const topics[] = { "events", "table" };
+    begin_lost_cluster(1, 1);
+    create_with("events", 1, (const char *[]){ TIERED, NULL });
+    create_with("table", 1, (const char *[]){ TIERED, "cleanup.policy", "compact", NULL });
+    int64_t old_id = kafka_init_producer(here.client, RESTORE_WAIT_MS);
+    for (int i = 0; i < 6; i++)
+        assert_int_equal(produce_numbered(old_id, i / 2, topics[i % 2]), i / 2);
+    flotilla_run(here.f, QUIET_MS);
+    restore_small_cluster();
+
+    int64_t new_id = kafka_init_producer(here.client, RESTORE_WAIT_MS);
+    assert_true(new_id > old_id);
+    for (int i = 0; i < 2; i++) {
+        assert_int_equal(produce_numbered(new_id, 0, topics[i]), 3);
+        assert_int_equal(produce_numbered(new_id, 0, topics[i]), 3); /* a retry */
+        /* The restored batches are in no producer table. */
+        assert_int_equal(produce_numbered(old_id, 0, topics[i]), 4);
+    }
+    end_world();
+}
+
+/* A legal value that is not the default, where there is one. */
+static const char *unusual_value(const struct topic_option *o)
+{
+    static const char *const chosen[][2] = {
+        { "cleanup.policy", "compact,delete" },
+        { "compression.gzip.level", "9" },
+        { "compression.type", "zstd" },
+        { "follower.replication.throttled.replicas", "0:1,1:2" },
+        { "leader.replication.throttled.replicas", "*" },
+        { "message.timestamp.type", "LogAppendTime" },
+        { "min.cleanable.dirty.ratio", "1e-2" },
+        { "min.compaction.lag.ms", "1" },
+        { "remote.log.copy.disable", "false" },
+        { "retention.bytes", "-9223372036854775808" },
+        { "retention.ms", "-1" },
+        { "unclean.leader.election.enable", "false" },
+    };
+    for (size_t i = 0; i < sizeof chosen / sizeof *chosen; i++)
+        if (strcmp(o->name, chosen[i][0]) == 0) return chosen[i][1];
+    if (o->type == TOPIC_OPTION_BOOLEAN) return "true";
+    return arena_printf(&arena, "%lld", (long long)o->max - 1);
+}
+
+/* As "name=value" lines, from the controllers' database. */
+static const char *stored_settings(const char *topic)
+{
+    struct store *store = metadata_group_store(flotilla_controller(here.f, 1)->metadata);
+    struct topic_row row;
+    struct config_rows rows;
+    const char *text = "";
+    assert_int_equal(query_topic_by_name(store, &arena, slice_of_text(topic), &row), STATUS_OK);
+    assert_int_equal(query_topic_configs(store, &arena, row.topic_id, &rows), STATUS_OK);
+    for (size_t i = 0; i < rows.n; i++)
+        text = arena_printf(&arena, "%s%s=%s\n", text, rows.at[i].name, rows.at[i].value);
+    return text;
+}
+
+/* Redpanda 13727: a topic with certain settings could not be restored. */
+static void every_topic_setting_is_restored(void **state)
+{
+    begin_lost_cluster(1, 1);
+    create_with("all", 1, (const char *[]){ "retention.ms", "-1", NULL });
+    for (size_t i = 0; i < topic_options_count(); i++) {
+        const struct topic_option *o = topic_option(i);
+        if (sysadmin_set(here.admin, SYSADMIN_TOPIC, "all", o->name, unusual_value(o)) != 0)
+            fail_msg("%s cannot be set to %s", o->name, unusual_value(o));
+    }
+    create_with("timers", 1,
+                (const char *[]){ STAGING_DELIVER_TO, "all", STAGING_CHECK_MAX, "3", NULL });
+    assert_int_equal(sysadmin_set(here.admin, SYSADMIN_BROKER, "", "log.retention.ms", "777000"),
+                     0);
+    assert_int_equal(produce_numbered(-1, -1, "all"), 0);
+    flotilla_run(here.f, QUIET_MS);
+    const char *all = stored_settings("all"), *timers = stored_settings("timers");
+    restore_small_cluster();
+
+    assert_string_equal(stored_settings("all"), all);
+    assert_string_equal(stored_settings("timers"), timers);
+    assert_int_equal(cluster_topic_defaults(flotilla_broker(here.f, 1)->cluster)->retention_ms,
+                     777000);
+    assert_int_equal(produce_numbered(-1, -1, "all"), 1);
+    end_world();
+}
+
+static enum sim_bucket_fault refuse_deletions(void *arg, const struct sim_bucket_request *request)
+{
+    bool is_held = request->verb == BUCKET_DELETE || (arg != NULL && strstr(request->key, arg));
+    return is_held ? SIM_BUCKET_FAIL : SIM_BUCKET_NO_FAULT;
+}
+
+static void a_deleted_topic_does_not_return_and_its_purge_is_finished(void **state)
+{
+    static char held[][20] = { BACKUP_METADATA_KEY, "/deleted" }; /* only the other one tells */
+    for (size_t i = 0; i < 2; i++) {
+        char why[256], prefix[UUID_TEXT_SIZE];
+        fill_small_cluster();
+        const struct cluster *cluster = flotilla_broker(here.f, 1)->cluster;
+        uuid_to_text(cluster_topic_by_name(cluster, slice_of_text("events"))->topic_id, prefix);
+        sim_bucket_options(bucket)->on_request = refuse_deletions;
+        sim_bucket_options(bucket)->arg = held[i];
+        assert_int_equal(kafka_delete_topic(here.client, "events", 5000, why), 0);
+        flotilla_run(here.f, QUIET_MS);
+        assert_true(sim_bucket_objects(bucket, prefix, NULL) > 1);
+        restore_small_cluster();
+
+        flotilla_run(here.f, QUIET_MS);
+        cluster = flotilla_broker(here.f, 1)->cluster;
+        assert_null(cluster_topic_by_name(cluster, slice_of_text("events")));
+        assert_int_equal(sim_bucket_objects(bucket, prefix, NULL), 1); /* the marker */
+        end_world();
+    }
+}
+
+/* To that broker, the partitions have no objects and the groups no offsets. */
+static void a_broker_with_another_bucket_delays_the_restore_and_loses_nothing(void **state)
+{
+    fill_small_cluster();
+    lose_cluster(1);
+    start_cluster(2, 1, 1, NULL);
+    struct sim_bucket *other = sim_bucket_new(1);
+    restore_admin_start(&here);
+    flotilla_kill(here.f, BROKER(1), SIM_POWER_LOSS);
+    flotilla_start(here.f, BROKER(1));
+    sim_bucket_attach(other, flotilla_process(here.f, BROKER(1)));
+    flotilla_run(here.f, 30000);
+    expect_words(ask(RESTORE_CLUSTER_ACTION_STATUS).detail, "events-0 is not (broker 1: ");
+
+    flotilla_kill(here.f, BROKER(1), SIM_POWER_LOSS);
+    flotilla_start(here.f, BROKER(1));
+    await_restore(0);
+    assert_int_equal(check_records("events", "v", false), 30);
+    assert_int_equal(committed("g", "events"), 25);
+    end_world();
+    sim_bucket_free(other);
+}
+
+static void a_former_owner_that_still_runs_is_fenced_and_its_last_backup_is_replaced(void **state)
+{
+    fill_small_cluster();
+    struct served_cluster former = here;
+    const struct flotilla_opts opts = { ONE_BROKER, .bucket = bucket,
+                                        .controller_sets = { "remote.upload_every=1s" },
+                                        .broker_sets = { "remote.upload_every=1s" } };
+    here = served_cluster_start(flotilla_new_beside(former.f, "new-", &opts));
+    restore_admin_start(&here);
+    restore_admin_await(&here);
+    assert_int_equal(blocking_produce_values(here.client, "events", 0, 30, 5), 0);
+    flotilla_run(here.f, 3000);
+    assert_int_equal(blocking_produce_values(former.client, "events", 0, 900, 20), 0);
+    create(former.client, "late", 1, 1);
+    flotilla_run(here.f, 200000);
+    assert_int_equal(bucket_health(flotilla_broker(former.f, 1)->node.bucket).outcome,
+                     BUCKET_FENCED);
+    assert_true(ask(RESTORE_CLUSTER_ACTION_PREVIEW).preview->is_own);
+    served_cluster_free(&former);
+
+    restore_small_cluster();
+    assert_int_equal(check_records("events", "v", false), 35);
+    end_world();
+}
+
+static void the_preview_counts_what_retention_will_delete(void **state)
+{
+    fill_small_cluster();
+    assert_int_equal(ask(RESTORE_CLUSTER_ACTION_PREVIEW).preview->default_retention_topics, 1);
+    assert_int_equal(sysadmin_set(here.admin, SYSADMIN_TOPIC, "events", "retention.ms", "60000"),
+                     0);
+    flotilla_run(here.f, 3000);
+    assert_int_equal(ask(RESTORE_CLUSTER_ACTION_PREVIEW).preview->topics.at->expired_offsets, 0);
+    flotilla_kill(here.f, BROKER(1), SIM_POWER_LOSS);
+    flotilla_run(here.f, 60000);
+    assert_int_equal(ask(RESTORE_CLUSTER_ACTION_PREVIEW).preview->topics.at->expired_offsets, 30);
+    end_world();
+}
+
 static bool is_blocked_by(const char *words)
 {
-    static uint64_t token;
-    struct restore_cluster_response a = ask(RESTORE_CLUSTER_ACTION_START, ++token);
-    return !is_restoring() &&
-           says(a.preview != NULL ? a.preview->obstacle : a.error_message, words);
+    struct restore_cluster_response a = ask(RESTORE_CLUSTER_ACTION_START);
+    return !restore_admin_is_running(&here) &&
+           contains(a.preview != NULL ? a.preview->obstacle : a.error_message, words);
 }
 
 static void a_restore_that_cannot_succeed_says_why_and_changes_nothing(void **state)
@@ -445,6 +613,12 @@ int main(void)
         cmocka_unit_test(clients_wait_until_the_offsets_are_loaded),
         cmocka_unit_test(a_restored_cluster_can_be_lost_and_restored_again),
         cmocka_unit_test(a_missing_object_is_previewed_and_ends_its_partition),
+        cmocka_unit_test(an_idempotent_producer_loses_nothing_after_a_restore),
+        cmocka_unit_test(every_topic_setting_is_restored),
+        cmocka_unit_test(a_deleted_topic_does_not_return_and_its_purge_is_finished),
+        cmocka_unit_test(a_broker_with_another_bucket_delays_the_restore_and_loses_nothing),
+        cmocka_unit_test(a_former_owner_that_still_runs_is_fenced_and_its_last_backup_is_replaced),
+        cmocka_unit_test(the_preview_counts_what_retention_will_delete),
         cmocka_unit_test(a_restore_that_cannot_succeed_says_why_and_changes_nothing),
     };
     cmocka_set_test_filter(getenv("SIM_TEST"));

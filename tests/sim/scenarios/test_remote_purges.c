@@ -143,7 +143,7 @@ static void undeletable_object_is_reported_and_blocks_no_other_topic(void **stat
     delete_topic("locked");
     delete_topic("other");
     WANT(w.f, flotilla_run_until(w.f, has_only_marker, other, 60000));
-    WANT(w.f, status_says((void *)"deleted topic locked"));
+    WANT(w.f, flotilla_run_until(w.f, status_says, (void *)"deleted topic locked", 20000));
     sim_bucket_options(w.bucket)->on_request = NULL;
     WANT(w.f, flotilla_run_until(w.f, has_only_marker, locked, 60000));
     flotilla_run(w.f, 1000);

@@ -11,9 +11,11 @@ const char restore_command_help[] =
     "Run it on a new cluster without topics whose nodes have the `remote` options of the lost one. It\n"
     "brings back the topics, their uploaded records, the settings, users, ACLs, quotas and the groups'\n"
     "offsets. This cluster takes the bucket over, so the old one can no longer write to it.\n"
+    "On the cluster that owns the bucket, --dry-run shows what a restore would bring back now.\n"
     "\n"
     "The command waits until clients can connect. The restore goes on without it; run it again to\n"
-    "follow the progress. If only the controllers were lost, use flotilla-controller --restore.\n";
+    "follow the progress. If only the controllers were lost, use\n"
+    "flotilla-controller --restore-from-bucket instead, which loses nothing.\n";
 
 const struct option restore_command_options[] = {
     { .name = "dry-run",
@@ -86,13 +88,11 @@ static int dry_run(const struct conversation *c)
 {
     const struct restore_cluster_preview *p = c->response.preview;
     if (p == NULL)
-        return cli_fail(c->cli, CLI_FAILED, "this cluster %s from its bucket",
-                        c->response.state == RESTORE_CLUSTER_STATE_DONE
-                            ? "has already been restored"
-                            : "is being restored");
+        return cli_fail(c->cli, CLI_FAILED,
+                        "a restore is running; follow it with `flotilla cluster restore`");
     int failed = c->cli->is_json ? cli_show(c->cli, restore_preview_tree(p), NULL)
                                  : cli_print(c->cli, restore_preview_text(p));
-    return failed == CLI_DONE ? fail_if_blocked(c) : failed;
+    return failed == CLI_DONE && !p->is_own ? fail_if_blocked(c) : failed;
 }
 
 static int begin(struct conversation *c)
@@ -134,8 +134,12 @@ int restore_command_run(struct cli *cli, const struct args *args)
     if (cli_controllers(cli) == NULL) return CLI_USAGE;
     arena_init(&c.arena, LIMIT_REQUEST_ARENA_BYTES);
     env_random(cli->opts->env, &c.request.token, sizeof c.request.token);
-    int failed = ask_while(&c, RESTORE_CLUSTER_ACTION_PREVIEW, RESTORE_CLUSTER_STATE_READING);
-    if (failed == CLI_DONE) failed = args_has(args, "dry-run") ? dry_run(&c) : restore(&c);
+    bool is_dry_run = args_has(args, "dry-run");
+    c.request.action = RESTORE_CLUSTER_ACTION_STATUS;
+    int failed = ask(&c);
+    if (failed == CLI_DONE && (is_dry_run || c.response.state == RESTORE_CLUSTER_STATE_NONE))
+        failed = ask_while(&c, RESTORE_CLUSTER_ACTION_PREVIEW, RESTORE_CLUSTER_STATE_READING);
+    if (failed == CLI_DONE) failed = is_dry_run ? dry_run(&c) : restore(&c);
     arena_close(&c.arena);
     return failed;
 }

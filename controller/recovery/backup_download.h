@@ -1,0 +1,21 @@
+/* Downloads the backup of the metadata for --restore-from-bucket, when no node runs. It writes nothing
+ * to the bucket.
+ *
+ * Owned by struct restorer and used only on the event loop. */
+#ifndef FLOTILLA_CONTROLLER_RECOVERY_BACKUP_DOWNLOAD_H
+#define FLOTILLA_CONTROLLER_RECOVERY_BACKUP_DOWNLOAD_H
+
+#include "common/config/remote.h"
+#include "common/env/env.h"
+
+struct backup_download;
+
+/* `env` has an object_store. The callback runs once, and never from inside this function. `object` is
+ * NULL after a failure, which `why` describes. */
+struct backup_download *
+backup_download_start(struct env *env, const struct config_remote *config,
+                      void (*cb)(void *owner, struct buf *object, const char *why), void *owner);
+/* Call it after the callback. Accepts NULL. */
+void backup_download_free(struct backup_download *d);
+
+#endif
