@@ -1,14 +1,17 @@
 """`flotilla cluster restore` on real processes, by docs/operations/restore-cluster.md."""
 
+import contextlib
 import gzip
+import itertools
 import re
 import secrets
+import subprocess
 import threading
 
 import pytest
 from buckets import KEY_ID, NO_SEAWEEDFS, SECRET, BucketCluster, FakeStore, SeaweedFS, find_weed
-from cluster import eventually
-from confluent_kafka import Consumer, Producer, TopicPartition
+from cluster import build_bin, eventually
+from confluent_kafka import Consumer, Producer
 from secure_cluster import SecureCluster
 from test_backup import restore, run_controller
 from test_manual import Page, lose_disks
@@ -17,6 +20,7 @@ TIERED = ("--config", "remote.storage.enable=true")
 RECORDS = "".join(f"{number}\n" for number in range(50))
 PASSWORD = "a long password"
 PATIENCE_S = 180
+PARTITIONS, KEYS = 4, 50
 
 
 def key_file(path, text=None):
@@ -160,32 +164,38 @@ def test_an_encrypted_backup_restores_the_controllers_and_a_bad_key_file_stops_b
 
 
 class Load(threading.Thread):
-    """Produces numbers, and records which one each offset was acknowledged with."""
+    """Produces numbers to `orders` and, under a few keys, to `balances`. Records what was acknowledged."""
 
-    def __init__(self, cluster, topic):
+    def __init__(self, cluster):
         super().__init__(daemon=True)
-        self.producer = Producer({"bootstrap.servers": cluster.bootstrap, "enable.idempotence": True})
-        self.topic, self.acked, self.stop = topic, {}, threading.Event()
+        self.producer = Producer({"bootstrap.servers": cluster.bootstrap, "enable.idempotence": True, "log_level": 0})
+        self.acked, self.stop = {"orders": {}, "balances": {}}, threading.Event()
 
     def on_delivery(self, error, message):
         if error is None:
-            self.acked[message.partition(), message.offset()] = message.value()
+            self.acked[message.topic()][message.partition(), message.offset()] = message.value()
 
     def run(self):
-        number = 0
-        while not self.stop.wait(0.01):
-            for number in range(number + 1, number + 21):  # noqa: B020
-                self.producer.produce(self.topic, b"%0200d" % number, partition=number % 4, on_delivery=self.on_delivery)
+        for number in itertools.count():
+            value = b"%0200d" % number
+            self.producer.produce("orders", value, partition=number % PARTITIONS, on_delivery=self.on_delivery)
+            self.producer.produce("balances", value, str(number % KEYS), on_delivery=self.on_delivery)
             self.producer.poll(0)
+            if number % 10 == 0 and self.stop.wait(0.01):
+                break
         self.producer.purge()
         self.producer.flush(PATIENCE_S)
-        del self.producer  # It would create its topic in the next cluster that has these ports.
+        del self.producer  # It would create its topics in the next cluster that has these ports.
+
+    def await_progress(self):
+        acked = len(self.acked["orders"])
+        eventually("writes go on", lambda: len(self.acked["orders"]) > acked + 1000, PATIENCE_S)
 
 
-def read(cluster, group, count, topic="orders"):
+def read(cluster, group, count):
+    """Continues at the group's offsets, and commits."""
     consumer = Consumer({"bootstrap.servers": cluster.bootstrap, "group.id": group, "enable.auto.commit": False,
                          "auto.offset.reset": "earliest"})
-    consumer.assign([TopicPartition(topic, partition) for partition in range(4)])
     found = {}
 
     def has_all():
@@ -193,42 +203,62 @@ def read(cluster, group, count, topic="orders"):
         found.update({(m.partition(), m.offset()): m.value() for m in messages if not m.error()})
         return len(found) == count
 
-    eventually(f"{group} reads {count} records", has_all, PATIENCE_S, pause=0)
-    consumer.commit(asynchronous=False)
-    consumer.close()
+    with contextlib.closing(consumer):
+        consumer.subscribe(["orders"])
+        eventually(f"{group} reads {count} records", has_all, PATIENCE_S, pause=0)
+        consumer.commit(asynchronous=False)
     return found
+
+
+def has_uploaded(cluster, topic, records):
+    rows = cluster.ask("remote", "status", topic)["topics"][0]["partitions"]
+    ends = {row["partition"]: row["uploaded_end_offset"] or 0 for row in rows}
+    return all(offset < ends.get(partition, 0) for partition, offset in records)
+
+
+def kill_brokers_and_the_store(cluster, load):
+    for broker in cluster.brokers():
+        broker.kill()
+        load.await_progress()
+        broker.start()
+        broker.wait_ready(PATIENCE_S)
+    cluster.store.kill()
+    load.await_progress()
+    cluster.store.start()
+
+
+def restore_despite_kills(cluster):
+    """The command, the controller leader and a broker die while the restore runs."""
+    with subprocess.Popen([build_bin() / "flotilla", "cluster", "restore", "--controllers",
+                           cluster.controller_addresses], stdin=subprocess.DEVNULL) as command:
+        eventually("the restore has begun", lambda: command.poll() == 0 or cluster.cluster_status()["restore"],
+                   PATIENCE_S)
+        command.kill()
+    for node in (cluster.leading_controller(), cluster["broker1"]):
+        node.kill()
+        node.start()
+    cluster.flotilla("cluster", "restore", "--timeout", f"{PATIENCE_S}s", seconds=PATIENCE_S)
 
 
 @pytest.mark.full
 @pytest.mark.skipif(find_weed() is None, reason=NO_SEAWEEDFS)
 def test_after_kills_and_the_loss_of_every_disk_each_partition_is_a_prefix_and_groups_resume(tmp_path):
-    remote = {"upload_every": "1s"}
+    options = {"remote": {"upload_every": "1s"}, "settings": ["broker:log.retention.check.interval.ms=500"]}
+    tiered = (*TIERED, "--config", "segment.ms=1000", "--wait")
     with SeaweedFS(tmp_path / "store") as store:
-        with BucketCluster(tmp_path / "lost", store, 3, 3, remote) as lost:
-            lost.flotilla("topic", "create", "orders", "--partitions", 4, *TIERED, "--config", "segment.ms=1000",
-                          "--config", "local.retention.ms=1000", "--wait")
-            load = Load(lost, "orders")
+        with BucketCluster(tmp_path / "lost", store, 3, 3, **options) as lost:
+            lost.flotilla("topic", "create", "orders", "--partitions", PARTITIONS, *tiered,
+                          "--config", "local.retention.ms=1000")
+            lost.flotilla("topic", "create", "balances", "--partitions", 1, *tiered,
+                          "--config", "cleanup.policy=compact")
+            load = Load(lost)
             load.start()
             early = read(lost, "billing", 500)
             eventually("the offsets are backed up", lambda: store.keys("backup/offsets-"), PATIENCE_S)
-
-            def await_progress():
-                acked = len(load.acked)
-                eventually("writes go on", lambda: len(load.acked) > acked + 2000, PATIENCE_S)
-
-            for broker in lost.brokers():
-                broker.kill()
-                await_progress()
-                broker.start()
-                broker.wait_ready()
-            store.kill()
-            await_progress()
-            store.start()
-            before_the_end = dict(load.acked)
-            eventually("uploads have caught up with the outage", lambda: all(
-                max(int(key.split("/")[3].split("-")[1]) for key in store.keys() if f"/{p}/" in key
-                    and key.split("/")[-1][0].isdigit()) > max(o for q, o in before_the_end if q == p)
-                for p in range(4)), PATIENCE_S, pause=1)
+            kill_brokers_and_the_store(lost, load)
+            safe = {topic: dict(records) for topic, records in load.acked.items()}
+            eventually("the uploads have caught up with the outage",
+                       lambda: all(has_uploaded(lost, *item) for item in safe.items()), PATIENCE_S, pause=1)
             for node in lost.nodes.values():
                 node.kill()
             load.stop.set()
@@ -236,11 +266,19 @@ def test_after_kills_and_the_loss_of_every_disk_each_partition_is_a_prefix_and_g
             for node in lost.nodes.values():
                 node.wipe()
 
-        with BucketCluster(tmp_path / "new", store, 3, 3, remote) as new:
-            (row,) = new.ask("cluster", "restore", "--dry-run")["topics"]
-            new.flotilla("cluster", "restore", seconds=PATIENCE_S)
-            restored = read(new, "audit", row["offsets"])
-            assert before_the_end.items() <= restored.items()
-            assert all(load.acked.get(place, value) == value for place, value in restored.items())
-            assert all(offset == 0 or (partition, offset - 1) in restored for partition, offset in restored)
-            assert read(new, "billing", len(restored) - len(early)).keys() == restored.keys() - early.keys()
+        with BucketCluster(tmp_path / "new", store, 3, 3, **options) as new:
+            preview = {row["topic"]: row for row in new.ask("cluster", "restore", "--dry-run")["topics"]}
+            restore_despite_kills(new)
+
+            # A record may have been uploaded although its acknowledgement was lost with the brokers.
+            orders = read(new, "audit", preview["orders"]["offsets"])
+            assert safe["orders"].items() <= orders.items()
+            assert all(int(value) == offset * PARTITIONS + partition for (partition, offset), value in orders.items())
+            assert all(offset == 0 or (partition, offset - 1) in orders for partition, offset in orders)
+            assert read(new, "billing", len(orders) - len(early)).keys() == orders.keys() - early.keys()
+
+            end = preview["balances"]["offsets"]
+            balances = {int(value) % KEYS: int(value) for value in new.flotilla("consume", "balances").split()}
+            assert end >= len(safe["balances"])
+            assert sorted(balances.values()) == list(range(end - KEYS, end))
+            new.flotilla("produce", "orders", stdin="after the restore\n")

@@ -14,6 +14,7 @@
 #include "tests/sim/random/storm_tally.h"
 
 enum { KEYS_LOG = STORM_PARTITIONS, LOGS };
+enum { LISTING_PAGE_KEYS = 3 };
 
 struct acked_value {
     char text[sizeof((struct consumed_record *)NULL)->value]; /* empty if none was acknowledged */
@@ -184,6 +185,7 @@ static void check_restore(const struct restore_checker *c, struct served_cluster
 void restore_checker_finish(struct restore_checker *take_c)
 {
     if (take_c->copy != NULL) {
+        sim_bucket_options(take_c->copy)->page_size = LISTING_PAGE_KEYS;
         const struct flotilla_opts opts = { .controllers = 1,
                                             .brokers = take_c->brokers,
                                             .bucket = take_c->copy };
