@@ -1,0 +1,122 @@
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "common/remote/restore_chain.h"
+
+enum { OLD = 1000, NEW = 2000, OBJECT_BYTES = 500 };
+
+static struct restore_listing listing;
+static struct restore_chain chain;
+
+static void list(struct remote_key key)
+{
+    const struct remote_partition p = { .topic_id = { { 1 } } };
+    const struct remote_key_text text = remote_key_text(p, &key);
+    assert_true(
+        restore_listing_add(&listing, p, &(struct bucket_object){ text.text, OBJECT_BYTES }));
+}
+
+static void object(uint64_t generation, uint64_t first_offset, uint64_t end_offset)
+{
+    list((struct remote_key){ .kind = REMOTE_KEY_OBJECT,
+                              .object = { generation, first_offset, end_offset, .term = 1,
+                                          .nonce = listing.objects.n + 1 } });
+}
+
+static void marker(uint64_t generation, uint64_t log_start_offset, uint64_t first_offset)
+{
+    list((struct remote_key){ .kind = REMOTE_KEY_MARKER,
+                              .marker = { generation, log_start_offset, first_offset } });
+}
+
+static void expect(uint64_t first_offset, uint64_t end_offset, size_t objects,
+                   uint64_t lost_end_offset)
+{
+    chain = restore_chain_choose(&listing);
+    assert_int_equal(chain.first_offset, first_offset);
+    assert_int_equal(chain.end_offset, end_offset);
+    assert_int_equal(chain.objects.n, objects);
+    assert_int_equal(chain.lost_end_offset, lost_end_offset);
+}
+
+static int tear_down(void **state)
+{
+    restore_chain_close(&chain);
+    restore_listing_close(&listing);
+    return 0;
+}
+
+static void a_merged_object_is_preferred_to_the_remains_of_its_parts(void **state)
+{
+    marker(OLD, 0, 0);
+    object(OLD, 0, 10);
+    object(OLD, 0, 30);
+    object(OLD, 20, 30);
+    object(OLD, 30, 40);
+    expect(0, 40, 2, 0);
+}
+
+static void the_chain_begins_at_the_newest_marker_of_the_log_start(void **state)
+{
+    marker(OLD, 25, 0);
+    marker(OLD, 0, 0);
+    object(OLD, 0, 10);
+    object(OLD, 20, 30);
+    expect(25, 30, 1, 0);
+}
+
+static void an_unfinished_generation_is_ignored_but_its_number_is_not_reused(void **state)
+{
+    marker(OLD, 0, 0);
+    object(OLD, 0, 30);
+    object(NEW, 0, 50);
+    expect(0, 30, 1, 0);
+    assert_int_equal(chain.newest_generation, NEW);
+}
+
+static void a_generation_counts_only_below_its_successor(void **state)
+{
+    marker(OLD, 0, 0);
+    object(OLD, 0, 30);
+    object(OLD, 30, 90);
+    marker(NEW, 0, 20);
+    object(NEW, 20, 25);
+    expect(0, 25, 2, 0);
+    assert_int_equal(chain.objects.at[1].generation, NEW);
+}
+
+static void a_gap_ends_the_chain_also_before_a_later_generation(void **state)
+{
+    marker(OLD, 0, 0);
+    object(OLD, 0, 10);
+    marker(NEW, 0, 20);
+    object(NEW, 20, 35);
+    expect(0, 10, 1, 35);
+    assert_int_equal(chain.missing_end_offset, 20);
+}
+
+static void a_partition_without_records_keeps_its_log_start(void **state)
+{
+    marker(OLD, 70, 0);
+    expect(70, 70, 0, 0);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_teardown(a_merged_object_is_preferred_to_the_remains_of_its_parts,
+                                  tear_down),
+        cmocka_unit_test_teardown(the_chain_begins_at_the_newest_marker_of_the_log_start,
+                                  tear_down),
+        cmocka_unit_test_teardown(an_unfinished_generation_is_ignored_but_its_number_is_not_reused,
+                                  tear_down),
+        cmocka_unit_test_teardown(a_generation_counts_only_below_its_successor, tear_down),
+        cmocka_unit_test_teardown(a_gap_ends_the_chain_also_before_a_later_generation, tear_down),
+        cmocka_unit_test_teardown(a_partition_without_records_keeps_its_log_start, tear_down),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
