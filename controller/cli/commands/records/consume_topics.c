@@ -19,7 +19,7 @@
 #include "controller/cli/commands/records/record_printer.h"
 #include "controller/cli/commands/records/record_search.h"
 
-enum { WAIT_MS = 250, PAUSE_MS = 100 };
+enum { WAIT_MS = 250, PAUSE_MS = 100, LOOK_MS = 2000 };
 
 struct consumer;
 
@@ -229,10 +229,48 @@ static bool is_over(const struct consumer *c)
     return true;
 }
 
+/* The first range that has ended at a last stable offset with records behind it, or NULL. The high
+ * watermark is asked for first, so that a record that arrives in between is not taken for one. */
+static const struct consume_range *find_held_range(const struct source *s)
+{
+    const struct consume_range *held = NULL;
+    struct offsets all, stable;
+    struct cli *cli = s->at.cli;
+    uint64_t until_ms = loop_now_ms(&cli->loop) + LOOK_MS;
+    offsets_see(&all, cli, s->at.brokers, s->at.topic, until_ms);
+    offsets_see(&stable, cli, s->at.brokers, s->at.topic, until_ms);
+    stable.is_read_committed = true;
+    for (const struct consume_range *r = s->ranges; held == NULL && r < s->ranges + s->n; r++) {
+        int64_t high_watermark = -1, last_stable = -1;
+        if (loop_now_ms(&cli->loop) > until_ms) break;
+        offsets_ask(&all, r->partition, TIMESTAMP_LATEST, &high_watermark);
+        offsets_ask(&stable, r->partition, TIMESTAMP_LATEST, &last_stable);
+        if (last_stable == r->end && high_watermark > last_stable) held = r;
+    }
+    offsets_close(&all);
+    offsets_close(&stable);
+    return held;
+}
+
+/* Without this warning, a search would report a record as absent that it has not reached. */
+static void warn_of_open_transactions(const struct consumer *c)
+{
+    for (const struct source *s = c->sources; s < c->sources + c->sources_n; s++) {
+        const struct consume_range *held = s->at.is_read_committed ? find_held_range(s) : NULL;
+        if (held == NULL) continue;
+        cli_progress(c->cli, NULL);
+        cli_warn(c->cli,
+                 "%s-%d was searched only up to an open transaction at offset %" PRId64
+                 "; add --isolation uncommitted to search the rest",
+                 s->at.topic, held->partition, held->end);
+    }
+}
+
 static int read_alone(struct consumer *c)
 {
     int failed = CLI_DONE;
     while (failed == CLI_DONE && !is_over(c)) failed = read_round(c);
+    if (failed == CLI_DONE && c->search.filter != NULL && c->left > 0) warn_of_open_transactions(c);
     return failed;
 }
 
