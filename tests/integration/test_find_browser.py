@@ -61,8 +61,10 @@ class RecordsPage(Browser):
     def clipboard(self):
         return self.driver.execute_async_script("navigator.clipboard.readText().then(arguments[0])")
 
-    def download(self, form, within):
+    def download(self, form, within, scope=None):
         self.click("Export", within=within)
+        if scope:
+            self.choose("scope", scope)
         self.choose("form", form)
         self.submit("Download")
         path = self.wait("the download", lambda: next(
@@ -90,12 +92,14 @@ def page(signed_in):
     assert signed_in.script_errors() == []
 
 
-def test_one_record_is_found_among_a_million_and_its_link_leads_to_it(cluster, page):
-    cluster.flotilla("topic", "create", "million", "--partitions", 4, "--wait")
-    cluster.flotilla("produce", "million", "--key", "|", seconds=600,
-                     stdin="".join(f"{i}|{'needle' if i == 123456 else 'hay'}\n" for i in range(1_000_000)))
-    page.go("topics", "million")
-    page.search(key="123456")
+@pytest.mark.parametrize("count", [10_000, pytest.param(1_000_000, marks=pytest.mark.full)])
+def test_one_record_is_found_among_many_and_its_link_leads_to_it(cluster, page, count):
+    topic = f"hay-{count}"
+    cluster.flotilla("topic", "create", topic, "--partitions", 4, "--wait")
+    cluster.flotilla("produce", topic, "--key", "|", seconds=600,
+                     stdin="".join(f"{i}|{'needle' if i == 1234 else 'hay'}\n" for i in range(count)))
+    page.go("topics", topic)
+    page.search(key="1234")
     page.wait_text(".found", "1 match · searched all")
     page.wait_values(["needle"])
     page.click("Show the record")
@@ -109,11 +113,12 @@ def test_one_record_is_found_among_a_million_and_its_link_leads_to_it(cluster, p
     page.wait_values(["needle"])
     page.driver.get(link)
     page.driver.refresh()
-    page.wait_text(".record-page [data-part=key]", "123456")
-    page.go("topics", "million", "records", "0", "999999")
+    page.wait_text(".record-page [data-part=key]", "1234")
+    page.go("topics", topic, "records", "0", "999999")
     page.wait_text(".record-page", "There is no record at this offset")
 
 
+@pytest.mark.full
 def test_search_shows_matches_as_they_come_and_is_stopped_and_continued(cluster, page):
     cluster.flotilla("topic", "create", "slow", "--wait")
     filler = ("x" * 1000 + "\n") * 4000
@@ -140,6 +145,7 @@ def test_search_shows_matches_as_they_come_and_is_stopped_and_continued(cluster,
     page.wait_values(["needle 1", "needle 2"])
 
 
+@pytest.mark.full
 def test_header_field_pattern_and_range_narrow_the_search(cluster, page):
     values = [json.dumps({"n": i}) for i in range(60)]
     fill_topic(cluster, "narrowed",
@@ -262,6 +268,31 @@ def test_records_are_copied_and_downloaded_whole(cluster, page):
     assert json.loads(page.clipboard()) == printed()[12]
 
 
+def test_whole_result_is_exported_in_the_order_of_the_offsets(cluster, page):
+    values = [f"{i} {'odd' if i % 2 else 'even'}" for i in range(1300)]
+    fill_topic(cluster, "halved", [{"value": value} for value in values])
+    page.go("topics", "halved")
+    page.search(text="odd")
+    page.wait_text(".found", "50 matches · stopped")
+    results = "//div[@class='results']"
+    assert page.download("value", results).decode().splitlines() == values[1::2][-50:]
+    assert page.download("value", results, scope="all").decode().splitlines() == values[1::2]
+
+
+@pytest.mark.full
+def test_export_beyond_the_limit_fails_instead_of_being_cut_short(cluster, page):
+    cluster.flotilla("topic", "create", "endless", "--wait")
+    cluster.flotilla("produce", "endless", stdin="x\n" * 100_001)
+    page.go("topics", "endless")
+    page.wait_text(".found", "50 records")
+    page.click("Export")
+    page.choose("scope", "all")
+    assert presentation_faults(page) == []
+    page.click("Download", within="//dialog")
+    page.wait_text("dialog .notice", "at most 100,000 records")
+    assert list(page.downloads.iterdir()) == []
+
+
 def test_edited_copy_keeps_the_format_of_its_original(cluster, page):
     fill_topic(cluster, "edited", [{"key": struct.pack(">q", 299), "value": "old", "headers": {"h": "1"}}])
     page.go("topics", "edited")
@@ -272,6 +303,22 @@ def test_edited_copy_keeps_the_format_of_its_original(cluster, page):
     page.submit("Produce")
     page.wait_cells("Key", [("Int64", "300"), ("Int64", "299")])
     assert cluster.flotilla("consume", "edited", "--format", "%v %h\\n") == "old h=1\nnew h=1\n"
+
+
+def test_copy_with_another_key_goes_to_the_partition_of_that_key(cluster, page):
+    fill_topic(cluster, "rekeyed", [], partitions=3)
+    cluster.flotilla("produce", "rekeyed", "--key", "=", stdin="b=sibling\n")
+    cluster.flotilla("produce", "rekeyed", "--key", "=", stdin=f"a={'x' * 50_000}\n")
+    page.go("topics", "rekeyed")
+    page.click("Show the record", within="//tr[td='a']")
+    page.click("Edit a copy")
+    page.wait_text("dialog .notice", "this record is larger")
+    page.type("key", "b")
+    page.type("value", "copy")
+    page.submit("Produce")
+    partitions = {record["value"][:7]: record["partition"] for record in map(
+        json.loads, cluster.flotilla("consume", "rekeyed", "-o", "json").splitlines())}
+    assert partitions["copy"] == partitions["sibling"] != partitions["xxxxxxx"]
 
 
 def test_hostile_records_stay_text_and_the_pages_stay_usable(cluster, registry, page):
@@ -297,3 +344,14 @@ def test_hostile_records_stay_text_and_the_pages_stay_usable(cluster, registry, 
     page.go("topics", "hostile", "records", "0", "3")
     page.wait_text(".json-key", "<img")
     assert_only_text()
+
+
+@pytest.mark.full
+def test_pages_of_the_schema_registry_have_no_serious_violation(page):
+    page.go("schemas")
+    page.wait("the subjects", page.rows)
+    assert presentation_faults(page) == []
+    for subject in ("protobuf-value", "avro-value"):
+        page.go("schemas", subject)
+        page.wait("the schema", lambda: page.text("pre.schema"))
+        assert presentation_faults(page) == []

@@ -37,7 +37,10 @@ export class View {
   close() {
     clearInterval(this.#clock);
     this.#abort.abort();
-    for (const dialog of document.querySelectorAll("dialog")) dialog.remove();
+    for (const dialog of document.querySelectorAll("dialog")) {
+      dialog.close(); // ends what the dialog is doing
+      dialog.remove();
+    }
   }
 
   // `parent` is the [label, path] of the list that the page belongs to.

@@ -12,6 +12,10 @@ import { button, notice, toast } from "../lib/widgets.js";
  */
 
 const NULL = "null";
+// A request has 64 KiB, and what the user leaves alone is sent in base64.
+const COPIED_BYTES_MAX = 47 * 1024;
+const TOO_LARGE = "The console can send only about 47 KiB, and this record is larger. Shorten it, or use " +
+  "flotilla consume and flotilla produce.";
 /** @type {Record<string, string>} */
 const FORMATS = {
   text: "Text", json: "JSON", hex: "Hex", int8: "Int8", int16: "Int16", int32: "Int32", int64: "Int64",
@@ -149,17 +153,21 @@ export function produceRecord(topic, onProduced, original, shown = {}) {
   const partition = h("input", {
     name: "partition", type: "number", min: 0, placeholder: "By key, or any", value: original?.partition,
   });
+  // Another key usually belongs in another partition.
+  const forgetPartition = () => partition.value === String(original?.partition) && (partition.value = "");
+  for (const control of [key.control, key.format]) control.addEventListener("input", forgetPartition, { once: true });
   openDialog({
     title: original ? `Produce a copy of offset ${number(original.offset)}` : "Produce record",
     action: "Produce",
     isWide: true,
     content: [
+      original?.size_bytes > COPIED_BYTES_MAX && notice(TOO_LARGE, "warn"),
       hasSchema && notice("The console cannot encode this record's format, so it is edited as bytes.", "plain"),
       h("div.typed", field("Key", key.control), key.format),
       h("div.typed", field("Value", value.control), value.format),
       headers.node,
       h("div.fields", field("Partition", partition,
-        original && "The original stays in the topic. Clear this field to choose the partition by the key.")),
+        original && "The original stays in the topic. Editing the key clears this field, so that the new key decides.")),
     ],
     async submit() {
       const written = await call("record/produce", {

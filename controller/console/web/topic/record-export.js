@@ -1,11 +1,11 @@
 // Copies or downloads records, whole: as JSON lines, as CSV, or as the bytes of their keys or values.
 import { call } from "../lib/api.js";
 import { fill, h } from "../lib/dom.js";
-import { bytes, plural } from "../lib/format.js";
+import { bytes, number, plural } from "../lib/format.js";
 import { field, openDialog, select } from "../lib/forms.js";
 import { button, notice, toast } from "../lib/widgets.js";
 import { bytesOf, shownOf } from "./record-content.js";
-import { readRecord } from "./record-reading.js";
+import { Reading, readRecord } from "./record-reading.js";
 
 /**
  * @typedef {import("./record-content.js").TopicRecord} TopicRecord
@@ -13,6 +13,8 @@ import { readRecord } from "./record-reading.js";
  */
 
 const EXPORT_BYTES_MAX = 256 * 1024 * 1024;
+const EXPORT_RECORDS_MAX = 100_000;
+const RECORDS_PER_STEP = 500;
 /** @type {Part[]} */
 const PARTS = ["key", "value"];
 
@@ -27,6 +29,39 @@ export async function wholeRecord(record, formats) {
   if (!whole) throw new Error(`${place} is no longer in the topic.`);
   if (whole.is_shortened) throw new Error(`${place} is too large for the console. Use flotilla consume.`);
   return whole;
+}
+
+/** @param {TopicRecord[]} records */
+const sizeOf = (records) =>
+  records.reduce((sum, record) => sum + record.size_bytes + JSON.stringify(record.headers).length, 0);
+
+/** @type {(count: number, size: number) => void} */
+function checkLimits(count, size) {
+  if (count <= EXPORT_RECORDS_MAX && size <= EXPORT_BYTES_MAX) return;
+  throw new Error(`The console exports at most ${number(EXPORT_RECORDS_MAX)} records and ${bytes(EXPORT_BYTES_MAX)}. ` +
+    "Narrow the search or the range, or use flotilla consume.");
+}
+
+/**
+ * Repeats the query from its start to its end.
+ * @param {import("./record-reading.js").Query} query
+ * @param {AbortSignal} signal
+ * @param {(count: number, progress: number) => void} onProgress
+ */
+async function allRecords(query, signal, onProgress) {
+  const reading = new Reading({ ...query, count: RECORDS_PER_STEP, newest: false });
+  /** @type {TopicRecord[]} */
+  const found = [];
+  let size = 0;
+  while (!reading.isDone) {
+    await reading.readOn((action, parameters) => call(action, parameters, { signal }), (records) => {
+      found.push(...records);
+      size += sizeOf(records);
+      checkLimits(found.length, size);
+      onProgress(found.length, reading.progress);
+    }, () => false);
+  }
+  return found;
 }
 
 /**
@@ -128,44 +163,58 @@ function download(blob, name) {
 /**
  * @param {TopicRecord[]} records at least one
  * @param {object} formats
+ * @param {import("./record-reading.js").Query} [query] if `records` are only a part of its result
  */
-export function exportRecords(records, formats) {
+export function exportRecords(records, formats, query) {
   const [{ topic, partition, offset }] = records;
-  const isOne = records.length === 1;
+  const isOne = records.length === 1 && !query;
+  const closing = new AbortController();
+  const progress = h("span", { role: "status" }, "The list is only a part of the result.");
+  const scope = select({ name: "scope" }, [
+    ["listed", `The ${plural(records.length, "record")} in the list`], ["all", "The whole result"],
+  ]);
   const hint = h("span", FORMS.json.hint);
   const problem = h("div");
   const choice = select({ name: "form", onchange: () => fill(hint, FORMS[choice.value].hint) },
     Object.entries(FORMS).map(([name, { label }]) => [name, label]));
 
   async function content() {
-    const size = records.reduce((sum, record) => sum + record.size_bytes, 0);
-    if (size > EXPORT_BYTES_MAX) {
-      throw new Error(`These records have ${bytes(size)}, and the console exports at most ` +
-        `${bytes(EXPORT_BYTES_MAX)}. Use flotilla consume.`);
-    }
+    const chosen = query && scope.value === "all"
+      ? await allRecords(query, closing.signal, (count, share) =>
+        fill(progress, `${plural(count, "record")} at ${Math.floor(share * 100)}%`))
+      : records;
+    checkLimits(chosen.length, sizeOf(chosen));
     const whole = [];
-    for (const record of records) whole.push(await wholeRecord(record, formats));
-    return new Blob(FORMS[choice.value].pieces(whole), { type: "application/octet-stream" });
+    for (const record of chosen) {
+      whole.push(await wholeRecord(record, formats));
+      closing.signal.throwIfAborted();
+    }
+    // Whatever order the list has, producing the file again must keep the order within each partition.
+    whole.sort((a, b) => a.partition - b.partition || a.offset - b.offset);
+    return { count: whole.length, blob: new Blob(FORMS[choice.value].pieces(whole), { type: "application/octet-stream" }) };
   }
 
   async function copy() {
-    const data = await (await content()).arrayBuffer();
-    const text = new TextDecoder("utf-8", { ignoreBOM: choice.value !== "csv" }).decode(data);
+    const { count, blob } = await content();
+    const text = new TextDecoder("utf-8", { ignoreBOM: choice.value !== "csv" }).decode(await blob.arrayBuffer());
     const isRaw = choice.value === "key" || choice.value === "value";
     if (isRaw && /[\0\ufffd]/.test(text)) throw new Error("These bytes are not text. Download them instead.");
-    await copyText(text, `Copied ${plural(records.length, "record")}.`);
+    await copyText(text, `Copied ${plural(count, "record")}.`);
     form.closest("dialog").close();
   }
 
   const form = openDialog({
-    title: isOne ? `Export offset ${offset} of partition ${partition}` : `Export ${plural(records.length, "record")}`,
+    title: isOne ? `Export offset ${offset} of partition ${partition}`
+      : `Export ${query ? "records" : plural(records.length, "record")}`,
     action: "Download",
-    content: [field("Format", choice, hint), problem],
+    content: [query && field("Records", scope, progress), field("Format", choice, hint), problem],
     async submit() {
       fill(problem);
-      download(await content(), `${topic}${isOne ? `-${partition}-${offset}` : ""}.${FORMS[choice.value].extension}`);
+      const { blob } = await content();
+      download(blob, `${topic}${isOne ? `-${partition}-${offset}` : ""}.${FORMS[choice.value].extension}`);
     },
   });
+  form.closest("dialog").addEventListener("close", () => closing.abort());
   form.querySelector("footer [type=submit]").before(
     button("Copy", () => copy().catch((error) => fill(problem, notice(error.message, "bad")))));
 }

@@ -64,7 +64,8 @@ export function recordsTab(view, topic) {
   const status = h("span.found", { role: "status" });
   const progress = h("progress.info", { max: 1, "aria-label": "Progress of the search" });
   const toggle = button("Stop", () => (state === "reading" ? stop() : view.load(readOn)));
-  const exporter = button("Export", () => exportRecords(rows.map((row) => row.record), formats.parameters()));
+  const exporter = button("Export", () => exportRecords(rows.map((row) => row.record), formats.parameters(),
+    reading.isDone && !hasOverflowed ? undefined : reading.query));
   const more = button("Load more", () => state !== "reading" && view.load(readOn));
   const remarks = h("div.remarks");
   const body = h("tbody", { onclick: rememberOnLink });
