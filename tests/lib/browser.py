@@ -27,6 +27,9 @@ class Browser:
         options.binary_location = shutil.which("chromium") or "chromium"
         for flag in [*FLAGS, f"--user-data-dir={profile}", *(["--no-sandbox"] if os.geteuid() == 0 else [])]:
             options.add_argument(flag)
+        # Otherwise the first command waits for Chromium's page for a new tab, which is slow on a busy machine.
+        options.add_experimental_option("prefs", {"session.restore_on_startup": 4,
+                                                  "session.startup_urls": ["about:blank"]})
         options.set_capability("goog:loggingPrefs", {"browser": "ALL"})
         self.driver = webdriver.Chrome(service=Service(shutil.which("chromedriver") or "chromedriver"), options=options)
         self.resize(*DESKTOP)
