@@ -56,6 +56,15 @@ def test_each_machine_gets_a_valid_configuration_and_only_its_own_keys(root):
     assert configuration(root, "fd00::3", "broker")["listeners"]["kafka"]["advertised"] == "[fd00::3]:9092"
 
 
+def test_common_options_reach_every_node_and_survive_an_update(root):
+    remote = {"endpoint": "https://s3.example", "bucket": "records", "credentials_file": "/etc/flotilla/credentials"}
+    root.mkdir()
+    (root / "common.yaml").write_text(yaml.safe_dump({"remote": remote}))
+    assert init(root, *THREE).returncode == 0
+    assert init(root, "--update", *THREE, "d.example", "--allow", "10.0.0.0/24").returncode == 0
+    assert [yaml.safe_load(path.read_text())["remote"] for path in root.glob("*/*.yaml")] == [remote] * 7
+
+
 @pytest.mark.parametrize(
     ("words", "reason"),
     [

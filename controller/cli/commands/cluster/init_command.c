@@ -4,6 +4,8 @@
  *   DIR/certs/         what `flotilla cert init` writes, and metrics-token
  *   DIR/HOST/          what one machine needs: configuration, copies from certs/, and install.sh
  *
+ * DIR/common.yaml is the operator's. If it exists, every node's configuration ends with its text.
+ *
  * machines.txt is written first, and a file that exists in certs/ is kept. So --update can finish a run
  * that was interrupted, and a machine never changes its node id. */
 #include "controller/cli/commands/cluster/init_command.h"
@@ -15,6 +17,7 @@
 #include "controller/cli/commands/cluster/deployment.h"
 
 #define CERTS_DIRECTORY "certs"
+#define COMMON_FILE "common.yaml"
 #define MACHINES_FILE "machines.txt"
 #define TOKEN_FILE "metrics-token"
 #define DAY_MS INT64_C(86400000)
@@ -28,7 +31,9 @@ const char cluster_init_help[] =
     "clients must authenticate, and ACLs are enforced.\n"
     "\n"
     "DIR gets one directory for each machine. Copy it there and run its install.sh as root.\n"
-    "DIR/certs has the CA and the administrator's certificate, and belongs on none of the machines.\n";
+    "DIR/certs has the CA and the administrator's certificate, and belongs on none of the machines.\n"
+    "If you create DIR/common.yaml, its options are added to every broker and controller. Put the\n"
+    "`remote` section of a bucket there, so that --update keeps it.\n";
 
 const char cluster_init_examples[] =
     "flotilla cluster init cluster node1 node2 node3 --allow 10.0.0.0/24\n"
@@ -75,6 +80,7 @@ struct init {
     const char *root;
     struct deployment deployment;
     struct cert_directory certs;
+    const char *common_yaml; /* NULL if there is no such file */
     enum status status;
     struct err err;
 };
@@ -149,7 +155,8 @@ static int check_names(struct init *x)
 {
     for (size_t i = 0; i < x->deployment.machines_n; i++) {
         const char *host = x->deployment.machines[i].hosts[0];
-        if (strcmp(host, CERTS_DIRECTORY) == 0 || strcmp(host, MACHINES_FILE) == 0)
+        if (strcmp(host, CERTS_DIRECTORY) == 0 || strcmp(host, MACHINES_FILE) == 0 ||
+            strcmp(host, COMMON_FILE) == 0)
             return cli_fail(x->cli, CLI_USAGE,
                             "%s/%s has another use; give that machine's full name or its address",
                             x->root, host);
@@ -190,6 +197,18 @@ static int check_update(struct init *x)
     if (has_issued && !cert_directory_has(&x->certs, CERT_CA_FILE))
         return cli_fail(x->cli, CLI_NOT_FOUND, "%s/%s is missing; restore the cluster's CA",
                         x->certs.path, CERT_CA_FILE);
+    return CLI_DONE;
+}
+
+static int read_common_yaml(struct init *x)
+{
+    const char *path = join(x, x->root, COMMON_FILE);
+    struct small_file file;
+    if (env_path_exists(x->env, path) != STATUS_OK) return CLI_DONE;
+    if (small_file_read(x->env, path, SMALL_FILE_PUBLIC, &file, &x->err) != STATUS_OK)
+        return cli_fail(x->cli, CLI_FAILED, "%s", x->err.text);
+    x->common_yaml = arena_printf(&x->cli->arena, "%s", file.text);
+    small_file_close(&file);
     return CLI_DONE;
 }
 
@@ -243,6 +262,16 @@ static void ensure_shared_secrets(struct init *x)
 
 /* ---- the machines' directories ---- */
 
+static char *node_yaml(const struct init *x, const struct deployment_node *node)
+{
+    char *own = deployment_node_yaml(&x->deployment, node);
+    if (x->common_yaml == NULL) return own;
+    struct config_text text = { 0 };
+    config_text_add(&text, "%s# From " COMMON_FILE ":\n%s", own, x->common_yaml);
+    free(own);
+    return config_text_take(&text);
+}
+
 static void write_node(struct init *x, struct deployment_node node, const char *directory)
 {
     const struct deployment_machine *machine = &x->deployment.machines[node.machine];
@@ -259,7 +288,7 @@ static void write_node(struct init *x, struct deployment_node node, const char *
     copy_file(x, issued, tls, "cert.pem", SMALL_FILE_PUBLIC);
     copy_file(x, issued, tls, "key.pem", SMALL_FILE_SECRET);
     write_public(x, directory, arena_printf(&x->cli->arena, "%s.yaml", node.name),
-                 deployment_node_yaml(&x->deployment, &node));
+                 node_yaml(x, &node));
 }
 
 static void write_machine(struct init *x, size_t machine, const char *directory)
@@ -346,6 +375,7 @@ int cluster_init_run(struct cli *cli, const struct args *args)
     if (failed == CLI_DONE) failed = args_has(args, "update") ? check_update(&x) : check_new(&x);
     if (failed == CLI_DONE) failed = check_quorum_kept(&x);
     if (failed == CLI_DONE) failed = check_brokers_kept(&x);
+    if (failed == CLI_DONE) failed = read_common_yaml(&x);
     if (failed != CLI_DONE) return failed;
 
     make_directory(&x, x.root);
