@@ -20,7 +20,11 @@
 #include "controller/state/restore_state.h"
 #include "proto/gen/access_tables.h"
 
-enum { RETRY_MS = 10000, READS_MAX = 3 /* of a backup that seems to be missing or corrupt */ };
+enum {
+    RETRY_MS = 10000,
+    READS_MAX = 3, /* of a backup that seems to be missing or corrupt */
+    UNKNOWN_TOPICS_LOGGED_MAX = 100,
+};
 
 static void download(struct restore_source *s);
 static void list_next(struct restore_source *s);
@@ -99,6 +103,15 @@ static void finish_partition(struct restore_source *s)
     restore_listing_close(&s->listing);
 }
 
+/* `flotilla remote purge --topic-id` needs the id, and the preview has only a count. */
+static void note_unknown_topic(struct restore_source *s, struct uuid topic_id, const char *text)
+{
+    if (uuid_equal(s->last_unknown, topic_id)) return;
+    s->last_unknown = topic_id;
+    if (s->preview.unknown_topics++ < UNKNOWN_TOPICS_LOGGED_MAX)
+        TRACE_INFO(s->env->trace, "bucket has a topic that the backup lacks topic_id=%s", text);
+}
+
 /* A key begins with "<topic id>/", and goes on with "<partition>/" or is the topic's deletion marker. */
 static void take_key(struct restore_source *s, const struct bucket_object *object)
 {
@@ -125,8 +138,7 @@ static void take_key(struct restore_source *s, const struct bucket_object *objec
     if (*end != '/' || partition < 0 || partition >= LIMIT_PARTITIONS_PER_TOPIC) return;
     p.partition = (int32_t)partition;
     if (t == NULL) {
-        s->preview.unknown_topics += !uuid_equal(s->last_unknown, p.topic_id);
-        s->last_unknown = p.topic_id;
+        note_unknown_topic(s, p.topic_id, id);
         return;
     }
     if (!uuid_equal(p.topic_id, s->listed.topic_id) || p.partition != s->listed.partition)

@@ -26,4 +26,6 @@ def test_sizes_and_the_stores_message_are_shown_as_text(tmp_path):
         wait_row(browser, Node="broker 1", State="Rejected", Detail="HTTP 403 AccessDenied: <b>No</b>")
         browser.click("Overview", within="//nav")
         browser.wait("the overview has a notice", lambda: "<b>No</b>" in browser.text("main"))
+        cluster.flotilla("topic", "create", "later", "--wait")
+        browser.wait("the overview reports the backup", lambda: "metadata is not backed up" in browser.text("main"))
         assert browser.script_errors() == []

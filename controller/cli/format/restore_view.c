@@ -94,7 +94,7 @@ char *restore_preview_text(const struct restore_cluster_preview *p)
     if (p->unknown_topics > 0)
         config_text_add(&text,
                         "\nTopics that are newer than the backup are not restored (%d). Their "
-                        "objects stay in the bucket.\n",
+                        "objects stay in the bucket, and the controller leader logs their ids.\n",
                         p->unknown_topics);
     return config_text_take(&text);
 }

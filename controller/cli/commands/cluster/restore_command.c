@@ -123,7 +123,7 @@ static int restore(struct conversation *c)
         return failed;
     }
     json_object_set_new(tree, "ended", show_time(c->response.ended_ms));
-    return cli_done(c->cli, tree, "%s",
+    return cli_done(c->cli, tree, "%s\n",
                     was_done ? "This cluster has already been restored."
                              : "The cluster is restored. Restart its clients.");
 }

@@ -73,6 +73,10 @@ function render(view) {
     const [bucket] = status.remote_findings;
     patch(problem, [status.problem && notice(status.problem, "warn"),
       bucket && notice(`Tiered storage has a problem on ${bucket.node}: ${bucket.detail}`, "warn")]);
+    view.say("restore", status.restore &&
+      `The cluster is being restored from its bucket, and takes no writes: ${status.restore}`, "warn");
+    view.say("backup", status.backup_error &&
+      `The metadata is not backed up to the bucket: ${status.backup_error}`, "warn");
     view.say("mirrors", mirrorProblem(status.mirror_findings), "warn");
     identity.textContent = `Cluster ${status.cluster_id}`;
     summary.update(statusFigures(status));
