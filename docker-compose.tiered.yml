@@ -44,29 +44,32 @@ services:
           upload_every: 5s
         END
         done
-        echo '{"identities": [{"name": "flotilla", "actions": ["Admin", "Read", "Write", "List"],
-          "credentials": [{"accessKey": "example-key-id", "secretKey": "example-secret"}]}]}' > s3.json
         printf '%s\n' 'aws_access_key_id = example-key-id' 'aws_secret_access_key = example-secret' > credentials
         chmod 600 credentials
         chown flotilla: credentials
     volumes: [tiered:/tiered]
 
   bucket:
-    image: chrislusf/seaweedfs:4.18
+    image: ${SEAWEEDFS_IMAGE:-chrislusf/seaweedfs:4.18}
+    entrypoint: [weed] # The image's own script would preallocate several GiB.
     command: [server, -dir=/data, -ip=127.0.0.1, -ip.bind=127.0.0.1, -master.telemetry=false, -master.peers=none,
-              -master.volumeSizeLimitMB=1024, -volume.max=100, -s3, -s3.ip.bind=0.0.0.0, -s3.config=/tiered/s3.json]
+              -master.volumeSizeLimitMB=1024, -volume.max=100, -s3, -s3.ip.bind=0.0.0.0]
+    environment:
+      AWS_ACCESS_KEY_ID: example-key-id
+      AWS_SECRET_ACCESS_KEY: example-secret
     # Creates the bucket, and succeeds once it exists.
     healthcheck:
-      test: [CMD, sh, -c, "printf 's3.bucket.create -name records\\n' | weed shell -master 127.0.0.1:9333;
-             printf 's3.bucket.list\\n' | weed shell -master 127.0.0.1:9333 | grep -q records"]
-      interval: 1m
-      start_period: 2m
-      start_interval: 2s
-    depends_on:
-      setup: {condition: service_completed_successfully}
-    volumes: [bucket:/data, "tiered:/tiered:ro"]
+      test:
+        - CMD-SHELL
+        - |
+          test -e /tmp/has-bucket && exit
+          printf 's3.bucket.create -name records\ns3.bucket.list\n' | weed shell | grep 'records.*size' &&
+            touch /tmp/has-bucket
+      interval: 2s
+      retries: 90
+    volumes: [bucket:/data]
 
-  # Fills the topic "demo", then stays up for the flotilla command.
+  # Fills the topic "demo", waits until its first records have left the disks, and stays up for the flotilla command.
   admin:
     image: flotilla
     pull_policy: never
@@ -81,8 +84,9 @@ services:
         flotilla cluster status --wait --check --timeout 2m
         until flotilla remote check; do sleep 2; done
         flotilla topic create demo --if-not-exists --wait --config remote.storage.enable=true \
-          --config segment.bytes=1048576 --config local.retention.bytes=1048576
+          --config segment.bytes=1MiB --config local.retention.bytes=1MiB
         seq -f 'record %0100.0f' 100000 | flotilla produce demo
+        until flotilla remote status demo -o json | grep -q '"local_start_offset": *[1-9]'; do sleep 1; done
         touch filled
         exec sleep infinity
     healthcheck:
