@@ -38,6 +38,11 @@ jobs:
           path: ~/.cache
           key: full-${{ github.run_id }}
           restore-keys: full-
+      - name: Install micromamba, with which the tests install SeaweedFS
+        uses: mamba-org/setup-micromamba@v2
+        with:
+          micromamba-binary-path: /usr/local/bin/micromamba
+          init-shell: none
       - name: Run the full tier
         env:
           # The zeros keep the seeds of two runs apart.

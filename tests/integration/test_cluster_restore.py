@@ -210,6 +210,12 @@ def read(cluster, group, count):
     return found
 
 
+def metadata_of(cluster):
+    settings = [cluster.ask("topic", "config", topic) for topic in ("orders", "balances", "scratch")]
+    defaults = [row for row in cluster.ask("cluster", "config") if row["is_dynamic"]]
+    return [*access_of(cluster), defaults, *settings]
+
+
 def has_uploaded(cluster, topic, records):
     rows = cluster.ask("remote", "status", topic)["topics"][0]["partitions"]
     ends = {row["partition"]: row["uploaded_end_offset"] or 0 for row in rows}
@@ -243,7 +249,8 @@ def restore_despite_kills(cluster):
 @pytest.mark.full
 @pytest.mark.skipif(find_weed() is None, reason=NO_SEAWEEDFS)
 def test_after_kills_and_the_loss_of_every_disk_each_partition_is_a_prefix_and_groups_resume(tmp_path):
-    options = {"remote": {"upload_every": "1s"}, "settings": ["broker:log.retention.check.interval.ms=500"]}
+    options = {"remote": {"upload_every": "1s", "backup_key_file": key_file(tmp_path / "key")},
+               "settings": ["broker:log.retention.check.interval.ms=500"]}
     tiered = (*TIERED, "--config", "segment.ms=1000", "--wait")
     with SeaweedFS(tmp_path / "store") as store:
         with BucketCluster(tmp_path / "lost", store, 3, 3, **options) as lost:
@@ -251,6 +258,14 @@ def test_after_kills_and_the_loss_of_every_disk_each_partition_is_a_prefix_and_g
                           "--config", "local.retention.ms=1000")
             lost.flotilla("topic", "create", "balances", "--partitions", 1, *tiered,
                           "--config", "cleanup.policy=compact")
+            lost.flotilla("topic", "create", "scratch", "--wait")
+            lost.flotilla("produce", "scratch", stdin=RECORDS)
+            lost.flotilla("user", "create", "billing-service", stdin=f"{PASSWORD}\n")
+            lost.flotilla("acl", "add", "billing-service", "--producer", "--topic", "orders")
+            lost.flotilla("quota", "set", "--for-user", "billing-service", "producer_byte_rate=1MiB")
+            lost.flotilla("cluster", "config", "--set", "log.retention.ms=30d")
+            metadata = metadata_of(lost)
+            assert all(metadata)
             load = Load(lost)
             load.start()
             early = read(lost, "billing", 500)
@@ -259,6 +274,9 @@ def test_after_kills_and_the_loss_of_every_disk_each_partition_is_a_prefix_and_g
             safe = {topic: dict(records) for topic, records in load.acked.items()}
             eventually("the uploads have caught up with the outage",
                        lambda: all(has_uploaded(lost, *item) for item in safe.items()), PATIENCE_S, pause=1)
+            eventually("every partition has records that are only in the bucket", lambda: all(
+                row["local_start_offset"] for row in lost.ask("remote", "status", "orders")["topics"][0]["partitions"]),
+                PATIENCE_S, pause=1)
             for node in lost.nodes.values():
                 node.kill()
             load.stop.set()
@@ -268,11 +286,16 @@ def test_after_kills_and_the_loss_of_every_disk_each_partition_is_a_prefix_and_g
 
         with BucketCluster(tmp_path / "new", store, 3, 3, **options) as new:
             preview = {row["topic"]: row for row in new.ask("cluster", "restore", "--dry-run")["topics"]}
+            newer = "newer records, which were not uploaded"
+            assert {topic: row["loses"] for topic, row in preview.items()} == {
+                "balances": newer, "orders": newer, "scratch": "all records: it was not tiered"}
             restore_despite_kills(new)
+            assert metadata_of(new) == metadata
 
             # A record may have been uploaded although its acknowledgement was lost with the brokers.
             orders = read(new, "audit", preview["orders"]["offsets"])
             assert safe["orders"].items() <= orders.items()
+            assert all(load.acked["orders"].get(place, value) == value for place, value in orders.items())
             assert all(int(value) == offset * PARTITIONS + partition for (partition, offset), value in orders.items())
             assert all(offset == 0 or (partition, offset - 1) in orders for partition, offset in orders)
             assert read(new, "billing", len(orders) - len(early)).keys() == orders.keys() - early.keys()
@@ -281,4 +304,6 @@ def test_after_kills_and_the_loss_of_every_disk_each_partition_is_a_prefix_and_g
             balances = {int(value) % KEYS: int(value) for value in new.flotilla("consume", "balances").split()}
             assert end >= len(safe["balances"])
             assert sorted(balances.values()) == list(range(end - KEYS, end))
-            new.flotilla("produce", "orders", stdin="after the restore\n")
+            new.flotilla("produce", "orders", "--partition", 0, stdin="after the restore\n")
+            last = new.flotilla("consume", "orders", "--partition", 0, "--from", "-1", "--format", "%o %v")
+            assert last == f"{sum(partition == 0 for partition, _ in orders)} after the restore"

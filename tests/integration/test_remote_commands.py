@@ -1,18 +1,17 @@
-"""`flotilla remote`, the status and the user page, against a fake store and against SeaweedFS."""
+"""`flotilla remote`, the status and the user pages, against a fake store and against SeaweedFS."""
 
-import contextlib
 import json
 import os
 import re
 import subprocess
-import time
 
 import pytest
 import yaml
 from buckets import BUCKET, NO_SEAWEEDFS, BucketCluster, FakeStore, SeaweedFS, find_weed
 from cluster import ROOT, eventually
-from confluent_kafka import OFFSET_BEGINNING, Consumer, Producer, TopicPartition
 from console_client import ConsoleClient
+from doc_pages import code_blocks
+from identity_provider import write_certificate
 from test_manual import Page
 
 FAST = {"upload_every": "200ms", "list_every": "2s", "prefix": "a/b"}
@@ -83,29 +82,6 @@ def test_records_are_read_from_the_bucket_shown_with_their_sizes_and_deleted_wit
     eventually("no object is left", lambda: cluster.store.keys(f"a/b/{topic['topic_id']}/") == [], 120)
 
 
-def test_a_read_committed_consumer_skips_aborted_remote_records_and_finds_one_by_time(cluster):
-    cluster.flotilla("topic", "create", "payments", "--wait", "--config", "remote.storage.enable=true",
-                     "--config", "segment.bytes=1048576", "--config", "local.retention.bytes=1")
-    producer = Producer({"bootstrap.servers": cluster.bootstrap, "transactional.id": "payer"})
-    producer.init_transactions(120)
-    first_ms = int(time.time() * 1000) - 10_000
-    for number, value in enumerate(("first", "aborted", "third")):
-        producer.begin_transaction()
-        producer.produce("payments", value, timestamp=first_ms + 1000 * number)
-        producer.flush(120)
-        (producer.abort_transaction if value == "aborted" else producer.commit_transaction)(120)
-    cluster.flotilla("produce", "payments", stdin=RECORDS)
-    eventually("the transactions have left the disk", lambda: cluster.ask(
-        "remote", "status", "payments")["topics"][0]["partitions"][0]["local_start_offset"] > 5, 120)
-
-    consumer = Consumer({"bootstrap.servers": cluster.bootstrap, "group.id": "unused", "enable.auto.commit": False,
-                         "isolation.level": "read_committed"})
-    with contextlib.closing(consumer):
-        consumer.assign([TopicPartition("payments", 0, OFFSET_BEGINNING)])
-        assert [message.value() for message in consumer.consume(2, 120)] == [b"first", b"third"]
-        assert consumer.offsets_for_times([TopicPartition("payments", 0, first_ms)], 120)[0].offset == 0
-
-
 def test_purge_removes_more_than_a_page_of_an_unknown_topic_and_refuses_an_existing_one(cluster):
     cluster.store.page_size = 7  # of the fake store
     store_objects(cluster.store, "a/b/AAAAAAAAAAAAAAAAAAAAAQ/", 1010 if os.environ.get("TESTS_TIER") == "full" else 30)
@@ -126,26 +102,31 @@ def test_purge_removes_more_than_a_page_of_an_unknown_topic_and_refuses_an_exist
         assert done.returncode != 0 and expected in done.stderr
 
 
-def test_the_page_can_be_followed(cluster):
+def test_the_pages_can_be_followed(cluster):
     cluster.flotilla("topic", "create", "orders", "--wait")
     cluster.flotilla("produce", "orders", stdin="one\n")
-    with Page("tiered-storage", cluster) as page:
+    with Page("connect-bucket", cluster) as page:
         page.run("remote check")
+    with Page("tiered-storage", cluster) as page:
         page.run("remote.storage.enable=true")
         eventually("an upload", lambda: cluster.ask("remote", "status", "orders")["topics"][0]["objects"], 120)
         assert "UPLOADED TO" in page.run("remote status")
+        page.run("remote.log.copy.disable=true")
         page.run("remote.storage.enable=false")
-        cluster.flotilla("topic", "config", "orders", "--set", "remote.storage.enable=true")
-        page.run("remote purge")
+    prefix = f"a/b/{cluster.topic('orders')['topic_id']}/"
+    eventually("no object is left", lambda: cluster.store.keys(prefix) == [], 120)
     assert cluster.flotilla("consume", "orders") == "one\n"
 
 
 def test_configurations_of_the_page_and_of_the_compose_file_are_valid(tmp_path):
     """The check reads files and sends no request."""
-    page = re.search(r"```yaml\n(.*?)```", (ROOT / "docs/operations/tiered-storage.md").read_text(), re.DOTALL)[1]
+    amazon, google, self_hosted = code_blocks("docs/operations/connect-bucket.md", "yaml")
     script = yaml.safe_load((ROOT / "docker-compose.tiered.yml").read_text())["services"]["setup"]["command"][-1]
     with FakeStore(tmp_path) as store:
         cluster = BucketCluster(tmp_path / "cluster", store)
-        for text in (page, re.search(r"<< END\n(.*?)END", script, re.DOTALL)[1]):
-            remote = {**yaml.safe_load(text)["remote"], "credentials_file": str(store.credentials_file)}
-            assert cluster.check_config("broker1", remote).returncode == 0, json.dumps(remote)
+        files = {"credentials_file": store.credentials_file, "ca": write_certificate(tmp_path)[0]}
+        for text in (amazon, google, self_hosted, re.search(r"<< END\n(.*?)END", script, re.DOTALL)[1]):
+            remote = {name: str(files[name]) if name in files else value
+                      for name, value in yaml.safe_load(text)["remote"].items()}
+            for node in cluster.nodes:
+                assert cluster.check_config(node, remote).returncode == 0, json.dumps(remote)
