@@ -25,6 +25,9 @@ enum {
     PROTECTED_MS = 2000,
     FAILURE_KEPT_MS = 1000,
     IDLE_MS = 30000,
+    /* A Fetch that has local records does not wait for its download, and the consumer's next one
+     * may take max.poll.interval.ms. */
+    UNREAD_IDLE_MS = 600000,
     SWEEP_MS = 1000,
     SWEEP_WHILE_WAITING_MS = 50,
 };
@@ -114,7 +117,8 @@ static bool is_expired(const struct download *d)
 {
     uint64_t now = now_ms(d->service);
     if (d->state == DOWNLOAD_FAILED) return now >= d->ended_ms + FAILURE_KEPT_MS;
-    return !is_running(d) && now >= d->used_ms + IDLE_MS;
+    bool is_unread = d->state == DOWNLOAD_READY && !d->is_spent;
+    return !is_running(d) && now >= d->used_ms + (is_unread ? UNREAD_IDLE_MS : IDLE_MS);
 }
 
 static bool make_room(struct tiering_service *s, size_t bytes)

@@ -138,7 +138,8 @@ static void write_marker(struct janitor *j)
         remote_key_text(tiered_id(j->tp),
                         &(struct remote_key){ .kind = REMOTE_KEY_MARKER, .marker = j->marking });
     j->request.cb = on_marked;
-    bucket_put(j->tp->service->opts.bucket, &j->request, &(struct bucket_put){ .key = key.text });
+    bucket_put(j->tp->service->opts.bucket, &j->request,
+               &(struct bucket_put){ .key = key.text, .is_marker = true });
 }
 
 /* ---- step 2 ---- */

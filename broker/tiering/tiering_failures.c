@@ -8,6 +8,8 @@ enum {
     PAUSE_MIN_MS = 100,
     PAUSE_MAX_MS = 30000,
     PAUSE_REJECTED_MS = 60000,
+    OUTAGE_KEPT_MS = 180000,
+    OUTAGE_REST_MS = 5000,
     LOG_INTERVAL_MS = 10000,  /* for all partitions together, because they fail together */
     DAMAGES_LOGGED_MAX = 100, /* of one partition; an emptied bucket has a great many */
 };
@@ -29,6 +31,11 @@ static void log_failure(struct tiered_partition *tp, const char *text)
                spec->topic, spec->id.partition, text);
 }
 
+static bool is_rejection(enum bucket_outcome outcome)
+{
+    return outcome == BUCKET_REJECTED || outcome == BUCKET_FENCED;
+}
+
 void failure_note(struct tiered_partition *tp, struct failure *f, enum bucket_outcome outcome,
                   const char *what, const char *message)
 {
@@ -38,14 +45,35 @@ void failure_note(struct tiered_partition *tp, struct failure *f, enum bucket_ou
     replace_text(&f->text, text.text);
     f->pause_ms = f->pause_ms == 0 ? PAUSE_MIN_MS : 2 * f->pause_ms;
     if (f->pause_ms > PAUSE_MAX_MS) f->pause_ms = PAUSE_MAX_MS;
-    bool is_rejected = outcome == BUCKET_REJECTED || outcome == BUCKET_FENCED;
-    f->until_ms = env_now_ms(tiered_env(tp)) + (is_rejected ? PAUSE_REJECTED_MS : f->pause_ms);
+    f->until_ms =
+        env_now_ms(tiered_env(tp)) + (is_rejection(outcome) ? PAUSE_REJECTED_MS : f->pause_ms);
 }
 
 void failure_clear(struct failure *f)
 {
     free(f->text);
     *f = (struct failure){ .text = NULL };
+}
+
+const struct upload_outage *outage_find(const struct tiering_service *s)
+{
+    return env_now_ms(s->opts.env) < s->outage.end_ms ? &s->outage : NULL;
+}
+
+/* A rejection comes at once. Without a rest, a broker with many partitions would read and hash one
+ * object after another for as long as the outage lasts. */
+void outage_note(struct tiering_service *s, enum bucket_outcome outcome, const char *text)
+{
+    uint64_t now_ms = env_now_ms(s->opts.env);
+    if (outage_find(s) == NULL) s->outage.since_wall_ms = env_wall_ms(s->opts.env);
+    err_set(&s->outage.error, "%s", text);
+    s->outage.end_ms = now_ms + OUTAGE_KEPT_MS;
+    if (is_rejection(outcome)) s->outage.rests_until_ms = now_ms + OUTAGE_REST_MS;
+}
+
+void outage_clear(struct tiering_service *s)
+{
+    s->outage.end_ms = s->outage.rests_until_ms = 0;
 }
 
 void read_error_note(struct tiered_partition *tp, const char *message)

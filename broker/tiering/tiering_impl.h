@@ -13,6 +13,14 @@ struct restorer;
 struct tiering_leader;
 struct upload;
 
+/* The broker's uploads fail. A partition that waits for its turn cannot find that out by itself. */
+struct upload_outage {
+    struct err error; /* of the latest failure */
+    int64_t since_wall_ms;
+    uint64_t end_ms;         /* it is forgotten then, unless another upload fails */
+    uint64_t rests_until_ms; /* no object is built before it */
+};
+
 struct tiering_service {
     struct tiering_service_opts opts;
     size_t object_bytes, block_bytes, cache_bytes_max;
@@ -23,6 +31,8 @@ struct tiering_service {
     struct list uploads_waiting;
     size_t uploads_running, upload_bytes;
     struct env_deferred upload_turn;
+    struct env_timer upload_timer;
+    struct upload_outage outage;
     /* janitor.c */
     struct list janitors_waiting;
     size_t janitors_running;
@@ -117,6 +127,8 @@ struct upload *upload_start(struct tiered_partition *tp, const struct upload_pla
                             uint32_t term, void (*cb)(void *arg, const struct upload_result *r),
                             void *arg);
 void upload_cancel(struct upload *take_u);
+/* It has not begun to read the log, so canceling it wastes no work. */
+bool upload_is_queued(const struct upload *u);
 uint64_t upload_nonce(const struct upload *u);
 /* Of the object's first batch; -1 while that is not known. */
 int64_t upload_first_timestamp_ms(const struct upload *u);
@@ -167,6 +179,10 @@ enum status remote_find(void *state, struct remote_search search, struct rlog_re
 void failure_note(struct tiered_partition *tp, struct failure *f, enum bucket_outcome outcome,
                   const char *what, const char *message);
 void failure_clear(struct failure *f);
+void outage_note(struct tiering_service *s, enum bucket_outcome outcome, const char *text);
+void outage_clear(struct tiering_service *s);
+/* NULL unless the broker's latest upload has failed, and that is recent. */
+const struct upload_outage *outage_find(const struct tiering_service *s);
 void read_error_note(struct tiered_partition *tp, const char *message);
 /* Call it when the manifest's `restore` may have changed. */
 void restore_loss_update(struct tiered_partition *tp);

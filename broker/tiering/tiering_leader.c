@@ -5,7 +5,10 @@
  * 3. Propose the entry, wait until it is applied, and plan again.
  *
  * After a failed upload it backs off, and the janitor deletes the object in case it has arrived. A
- * leader that is deposed between steps 2 and 3 leaves an orphan, which its successor finds. */
+ * leader that is deposed between steps 2 and 3 leaves an orphan, which its successor finds.
+ *
+ * During an outage, an upload or a probe can wait for hours behind those of other partitions. The
+ * leader keeps planning meanwhile, and gives it up for a step that cannot wait. */
 #include <inttypes.h>
 #include <string.h>
 
@@ -266,11 +269,16 @@ static void propose(struct tiering_leader *l)
 
 /* ---- step 2 ---- */
 
-static void note_failure(struct tiering_leader *l, enum bucket_outcome outcome, const char *what,
-                         const char *message)
+static void note_failure(struct tiering_leader *l, enum bucket_outcome outcome, const char *message)
 {
     if (l->failure.text == NULL) l->failing_since_wall_ms = env_wall_ms(tiered_env(l->tp));
-    failure_note(l->tp, &l->failure, outcome, what, message);
+    failure_note(l->tp, &l->failure, outcome, "cannot upload records", message);
+}
+
+static void note_success(struct tiering_leader *l)
+{
+    failure_clear(&l->failure);
+    outage_clear(l->tp->service);
 }
 
 static void on_uploaded(void *arg, const struct upload_result *r)
@@ -279,7 +287,7 @@ static void on_uploaded(void *arg, const struct upload_result *r)
     if (l->marks_n > 0) l->marks[0].since_ms = waiting_since_ms(l);
     l->upload = NULL;
     if (r->status == STATUS_OK) {
-        failure_clear(&l->failure);
+        note_success(l);
         l->entry = l->upload_kind == UPLOAD_REPAIR
                        ? (struct tiering_entry){ .kind = TIERING_ENTRY_REPAIR,
                                                  .repair.object = *r->object }
@@ -292,7 +300,9 @@ static void on_uploaded(void *arg, const struct upload_result *r)
     if (r->status == STATUS_OUT_OF_RANGE || r->status == STATUS_NOT_LEADER)
         l->rests_until_ms = (uint64_t)now_ms(l) + PROPOSAL_RETRY_MS;
     else
-        note_failure(l, r->outcome, "cannot upload records", r->message);
+        note_failure(l, r->outcome, r->message);
+    /* Without an object, the failure is that of this partition's log. */
+    if (r->object != NULL) outage_note(l->tp->service, r->outcome, l->failure.text);
     become_idle(l);
 }
 
@@ -301,10 +311,11 @@ static void on_probed(struct bucket_request *request, const struct bucket_result
     struct tiering_leader *l = CONTAINER_OF(request, struct tiering_leader, probe);
     l->has_probed = result->outcome == BUCKET_OK;
     if (l->has_probed) {
-        failure_clear(&l->failure);
+        note_success(l);
         janitor_discard(l->tp->janitor, &(struct remote_key){ .kind = REMOTE_KEY_PROBE });
     } else {
-        note_failure(l, result->outcome, "cannot upload records", result->message);
+        note_failure(l, result->outcome, result->message);
+        outage_note(l->tp->service, result->outcome, l->failure.text);
     }
     become_idle(l);
 }
@@ -343,6 +354,17 @@ static uint64_t expired_offset(const struct tiered_partition *tp, const struct r
     return offset;
 }
 
+static bool is_waiting_for_turn(const struct tiering_leader *l)
+{
+    return l->state == LEADER_PROBING || (l->upload != NULL && upload_is_queued(l->upload));
+}
+
+/* The failures of other partitions count for one that has not had its turn. */
+static const struct upload_outage *outage_ahead(const struct tiering_leader *l)
+{
+    return l->failure.text == NULL && is_waiting_for_turn(l) ? outage_find(l->tp->service) : NULL;
+}
+
 static struct tiering_view view_of(const struct tiering_leader *l, const struct rlog *log,
                                    const struct topic_config *config)
 {
@@ -352,7 +374,9 @@ static struct tiering_view view_of(const struct tiering_leader *l, const struct 
     struct rlog_facts log_facts;
     partition_facts(tp->partition, &facts);
     rlog_facts(log, &log_facts);
+    const struct upload_outage *outage = outage_ahead(l);
     int64_t wall_ms = env_wall_ms(s->opts.env);
+    int64_t failing_since_ms = outage != NULL ? outage->since_wall_ms : l->failing_since_wall_ms;
     return (struct tiering_view){
         .manifest = &tp->manifest,
         .config = config,
@@ -374,9 +398,8 @@ static struct tiering_view view_of(const struct tiering_leader *l, const struct 
         .has_inherited_backlog = uploaded_end_offset(l) < l->inherited_end_offset,
         .has_bucket = s->opts.bucket != NULL,
         .is_backing_off = (uint64_t)now_ms(l) < l->failure.until_ms,
-        .is_failing = l->failure.text != NULL,
-        .failing_ms =
-            wall_ms > l->failing_since_wall_ms ? (uint64_t)(wall_ms - l->failing_since_wall_ms) : 0,
+        .is_failing = l->failure.text != NULL || outage != NULL,
+        .failing_ms = wall_ms > failing_since_ms ? (uint64_t)(wall_ms - failing_since_ms) : 0,
         .has_probed = l->has_probed,
         .prefers_rebuild = l->prefers_rebuild,
         .damaged = first_local_damage(tp),
@@ -420,6 +443,22 @@ static void take_step(struct tiering_leader *l, const struct tiering_view *v)
     }
 }
 
+/* Local retention alone can wait, because a canceled upload loses its place in the queue. */
+static bool must_give_up_turn(const struct tiering_view *v)
+{
+    struct tiering_step step = tiering_plan(v);
+    if (step.kind != TIERING_PROPOSE) return step.kind == TIERING_WAIT;
+    return step.entry.kind != TIERING_ENTRY_LOCAL_START || v->is_disk_low;
+}
+
+static void cancel_request(struct tiering_leader *l)
+{
+    if (l->upload != NULL) upload_cancel(l->upload);
+    bucket_cancel(&l->probe);
+    l->upload = NULL;
+    l->state = LEADER_IDLE;
+}
+
 static void advance(struct tiering_leader *l)
 {
     struct env *env = tiered_env(l->tp);
@@ -431,18 +470,19 @@ static void advance(struct tiering_leader *l)
     }
     const struct cluster_topic *topic = tiered_topic(l->tp);
     const struct rlog *log = replica_log(partition_replica(l->tp->partition));
-    if (topic == NULL && l->state == LEADER_UPLOADING) {
-        upload_cancel(l->upload);
-        l->upload = NULL;
-        l->state = LEADER_IDLE;
-    }
-    if (l->state != LEADER_IDLE || topic == NULL || log == NULL) return;
+    if (topic == NULL && l->state == LEADER_UPLOADING) cancel_request(l);
+    if ((l->state != LEADER_IDLE && !is_waiting_for_turn(l)) || topic == NULL || log == NULL)
+        return;
     l->unplanned_bytes = 0;
     if (env_now_ms(env) < l->rests_until_ms) {
         env_timer_start(env, &l->timer, l->rests_until_ms - env_now_ms(env), on_timer);
         return;
     }
     struct tiering_view view = view_of(l, log, &topic->config);
+    if (is_waiting_for_turn(l)) {
+        if (!must_give_up_turn(&view)) return;
+        cancel_request(l);
+    }
     /* A failure no longer matters once there is nothing left to upload. */
     if (!view.is_backing_off && l->marks_n == 0 && view.damaged == NULL &&
         tiering_plan(&view).kind == TIERING_WAIT)
@@ -468,6 +508,7 @@ bool tiering_leader_is_adding(const struct tiering_leader *l, uint64_t nonce)
 const char *tiering_leader_error(const struct tiering_leader *l)
 {
     if (l->failure.text != NULL) return l->failure.text;
+    if (outage_ahead(l) != NULL) return outage_ahead(l)->error.text;
     const char *attempt = l->upload != NULL ? upload_failure(l->upload) : "";
     return attempt[0] != '\0' ? attempt : NULL;
 }
@@ -486,8 +527,7 @@ void tiering_leader_start(struct tiered_partition *tp)
 void tiering_leader_stop(struct tiered_partition *tp)
 {
     struct tiering_leader *l = tp->leader;
-    if (l->upload != NULL) upload_cancel(l->upload);
-    bucket_cancel(&l->probe);
+    cancel_request(l);
     proposal_forget(&l->proposal);
     env_defer_cancel(&l->wake);
     env_timer_stop(tiered_env(tp), &l->timer);

@@ -412,6 +412,7 @@ void tiering_service_free(struct tiering_service *s)
     if (s == NULL) return;
     env_timer_stop(s->opts.env, &s->metadata_timer);
     env_timer_stop(s->opts.env, &s->cache_timer);
+    env_timer_stop(s->opts.env, &s->upload_timer);
     env_defer_cancel(&s->upload_turn);
     free(s);
 }

@@ -1,6 +1,6 @@
 /* One upload turns a range of committed batches into an object:
  *
- * 1. Wait for a share of the upload memory.
+ * 1. Wait for a share of the upload memory, and for a while after the bucket has rejected an upload.
  * 2. Read about one block as a read_committed consumer would, and copy it in a job. Repeat until
  *    the object is full, or has reached the last stable offset.
  * 3. Send it with one PUT, which the bucket retries for a while.
@@ -41,9 +41,22 @@ static void read_next(struct upload *u);
 
 /* ---- step 1 ---- */
 
+static void on_turn(struct env_deferred *d);
+
+static void on_rested(struct env_timer *t)
+{
+    on_turn(&CONTAINER_OF(t, struct tiering_service, upload_timer)->upload_turn);
+}
+
 static void on_turn(struct env_deferred *d)
 {
     struct tiering_service *s = CONTAINER_OF(d, struct tiering_service, upload_turn);
+    uint64_t now_ms = env_now_ms(s->opts.env);
+    if (now_ms < s->outage.rests_until_ms) {
+        env_timer_start(s->opts.env, &s->upload_timer, s->outage.rests_until_ms - now_ms,
+                        on_rested);
+        return;
+    }
     while (!list_is_empty(&s->uploads_waiting) && s->uploads_running < UPLOADS_RUNNING_MAX) {
         struct upload *u = LIST_ENTRY(s->uploads_waiting.next, struct upload, node);
         if (s->upload_bytes + u->bytes_max > 2 * s->object_bytes) return;
@@ -269,6 +282,11 @@ void upload_cancel(struct upload *take_u)
 {
     take_u->cb = NULL;
     if (take_u->state != UPLOAD_BUILDING) upload_free(take_u);
+}
+
+bool upload_is_queued(const struct upload *u)
+{
+    return u->state == UPLOAD_WAITING;
 }
 
 uint64_t upload_nonce(const struct upload *u)

@@ -1,0 +1,160 @@
+/* Many tiered partitions share their broker's uploads, listings and cache. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+#include "broker/broker.h"
+#include "tests/sim/cluster/flotilla_story.h"
+#include "tests/sim/cluster/tiered_cluster.h"
+
+enum { PARTITIONS = 30 };
+
+static struct tiering_status status_of(struct tiered *t, int32_t partition)
+{
+    return tiering_status(tiered_replica(t, 1, partition));
+}
+
+static void upload_one_batch_each(struct tiered *t)
+{
+    for (int32_t p = 0; p < PARTITIONS; p++)
+        tiered_append(t, (struct tiered_batch){ .partition = p, .key = "k" });
+    for (int32_t p = 0; p < PARTITIONS; p++)
+        TIERED_AWAIT(t, status_of(t, p).uploaded_end_offset == TIERED_BATCH_RECORDS);
+}
+
+/* Every partition then has one batch in the bucket, and one that waits. Partition 0 is the last. */
+static void queue_uploads_behind(struct tiered *t, enum sim_bucket_fault fault)
+{
+    upload_one_batch_each(t);
+    tiered_fail_bucket(t, fault);
+    for (int32_t p = PARTITIONS; p-- > 0;)
+        tiered_append(t, (struct tiered_batch){ .partition = p, .key = "k" });
+    flotilla_run(t->f, 2000);
+}
+
+static void a_queued_upload_does_not_keep_uploaded_records_on_a_low_disk(void **state)
+{
+    struct tiered *t = tiered_new(&(struct tiered_opts){ .brokers = 1, .partitions = PARTITIONS });
+    queue_uploads_behind(t, SIM_BUCKET_HANG);
+    leave_little_room(t->f, 1);
+    flotilla_run(t->f, 20000);
+    assert_int_equal(tiered_status(t).local_start_offset, TIERED_BATCH_RECORDS);
+    sim_bucket_heal(t->bucket);
+    tiered_await_remote(t, 0);
+    assert_int_equal(tiered_consume(t, 0, 0, ISOLATION_UNCOMMITTED), 2 * TIERED_BATCH_RECORDS);
+    tiered_free(t);
+}
+
+static void a_queued_upload_shows_the_outage_and_lets_a_low_disk_be_compacted(void **state)
+{
+    struct tiered *t = tiered_new(&(struct tiered_opts){
+        .brokers = 1, .partitions = PARTITIONS, .settings = { "cleanup.policy", "compact" } });
+    queue_uploads_behind(t, SIM_BUCKET_HANG);
+    TIERED_AWAIT(t, strstr(status_of(t, PARTITIONS - 1).error, "cannot upload") != NULL);
+    assert_string_equal(tiered_status(t).error, status_of(t, PARTITIONS - 1).error);
+    assert_false(tiered_manifest(t)->is_closed);
+    leave_little_room(t->f, 1);
+    flotilla_run(t->f, 20000);
+    assert_true(tiered_manifest(t)->is_closed);
+    tiered_free(t);
+}
+
+static void a_queued_upload_does_not_start_after_copying_is_disabled(void **state)
+{
+    struct tiered *t = tiered_new(&(struct tiered_opts){ .brokers = 1, .partitions = PARTITIONS });
+    queue_uploads_behind(t, SIM_BUCKET_HANG);
+    assert_int_equal(tiered_set(t, "remote.log.copy.disable", "true"), 0);
+    sim_bucket_heal(t->bucket);
+    flotilla_run(t->f, 60000);
+    assert_int_equal(tiered_status(t).uploaded_end_offset, TIERED_BATCH_RECORDS);
+    tiered_free(t);
+}
+
+/* Each attempt reads and hashes a whole object. */
+static void rejected_uploads_are_not_built_for_every_partition_at_once(void **state)
+{
+    struct tiered *t = tiered_new(&(struct tiered_opts){ .brokers = 1, .partitions = PARTITIONS });
+    queue_uploads_behind(t, SIM_BUCKET_REJECT);
+    assert_in_range(sim_bucket_counts(t->bucket).faults, 1, PARTITIONS / 2);
+    assert_non_null(strstr(tiered_status(t).error, "403"));
+    sim_bucket_heal(t->bucket);
+    for (int32_t p = 0; p < PARTITIONS; p++)
+        TIERED_AWAIT(t, status_of(t, p).uploaded_end_offset > TIERED_BATCH_RECORDS &&
+                            status_of(t, p).error[0] == '\0');
+    tiered_free(t);
+}
+
+/* A restore ignores a generation until it has a marker. */
+static void a_marker_does_not_wait_for_the_upload_rate(void **state)
+{
+    struct tiered *t = tiered_new(&(struct tiered_opts){
+        .brokers = 1, .partitions = 2, .broker_sets = { "remote.upload_rate=100" } });
+    tiered_produce(t, 1, 100);
+    TIERED_AWAIT(t, status_of(t, 1).uploaded_end_offset > 0);
+    tiered_produce(t, 0, 1);
+    flotilla_run(t->f, 2000);
+    assert_int_equal(tiered_count_keys(t, REMOTE_KEY_MARKER), 1);
+    tiered_free(t);
+}
+
+static void a_new_leader_lists_five_partitions_a_second(void **state)
+{
+    struct tiered *t = tiered_new(&(struct tiered_opts){
+        .brokers = 1, .partitions = PARTITIONS, .broker_sets = { "remote.list_every=1h" } });
+    upload_one_batch_each(t);
+    flotilla_kill(t->f, BROKER(1), SIM_KILL);
+    uint64_t before = sim_bucket_counts(t->bucket).requests[BUCKET_LIST];
+    flotilla_start(t->f, BROKER(1));
+    TIERED_AWAIT(t, sim_bucket_counts(t->bucket).requests[BUCKET_LIST] > before);
+    flotilla_run(t->f, 1900);
+    assert_in_range(sim_bucket_counts(t->bucket).requests[BUCKET_LIST] - before, 1, 10);
+    flotilla_run(t->f, 20000);
+    assert_int_equal(sim_bucket_counts(t->bucket).requests[BUCKET_LIST] - before, PARTITIONS);
+    tiered_free(t);
+}
+
+/* The local partition ends each Fetch before the download for the remote one has ended. */
+static void a_consumer_that_fetches_every_four_minutes_gets_its_remote_partition(void **state)
+{
+    struct tiered *t = tiered_new(&(struct tiered_opts){
+        .brokers = 1, .partitions = 2, .settings = { "local.retention.ms", "500" } });
+    tiered_produce(t, 1, 20);
+    tiered_await_remote(t, 1);
+    assert_int_equal(tiered_set(t, "local.retention.ms", "-2"), 0);
+    flotilla_run(t->f, 500);
+    tiered_produce(t, 0, 1);
+    for (int fetches = 1;; fetches++) {
+        struct arena arena;
+        arena_init(&arena, MIB(4));
+        const struct fetch_partition_result *results =
+            tiered_fetch(t,
+                         (struct tiered_fetch){ .partitions = 2, .offsets = (int64_t[]){ 0, 0 } },
+                         &arena);
+        size_t remote_bytes = records_size_bytes(&results[1].records);
+        arena_close(&arena);
+        if (remote_bytes > 0) break;
+        assert_in_range(fetches, 1, 2); /* for the footer, and for the blocks */
+        flotilla_run(t->f, 4 * 60 * 1000);
+    }
+    tiered_free(t);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_queued_upload_does_not_keep_uploaded_records_on_a_low_disk),
+        cmocka_unit_test(a_queued_upload_shows_the_outage_and_lets_a_low_disk_be_compacted),
+        cmocka_unit_test(a_queued_upload_does_not_start_after_copying_is_disabled),
+        cmocka_unit_test(rejected_uploads_are_not_built_for_every_partition_at_once),
+        cmocka_unit_test(a_marker_does_not_wait_for_the_upload_rate),
+        cmocka_unit_test(a_new_leader_lists_five_partitions_a_second),
+        cmocka_unit_test(a_consumer_that_fetches_every_four_minutes_gets_its_remote_partition),
+    };
+    cmocka_set_test_filter(getenv("SIM_TEST"));
+    return cmocka_run_group_tests_name("tiering_sharing", tests, NULL, NULL);
+}
