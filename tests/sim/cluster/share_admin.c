@@ -201,7 +201,8 @@ static void take_fetched(struct reading *reading, const struct buf *body, int16_
     fetch_response_decode(&r, version, &arena, &response);
     ASSERT(reader_ok(&r) && response.topics.n == 1);
     const struct fetch_partition_result *result = response.topics.at->partitions.at;
-    if (result->error_code == KAFKA_NONE) reading->end_offset = result->high_watermark;
+    if (result->error_code == KAFKA_NONE && reading->end_offset < 0)
+        reading->end_offset = result->high_watermark;
     struct record_batch b;
     for (struct slice rest = records_piece(&result->records).slice;
          record_batch_view(rest, &b) == STATUS_OK;
@@ -218,8 +219,14 @@ static void take_fetched(struct reading *reading, const struct buf *body, int16_
 void share_admin_read(struct kafka *k, const char *topic, int32_t partition,
                       void (*each)(void *arg, const struct record *r), void *arg)
 {
+    (void)share_admin_read_from(k, topic, partition, 0, each, arg);
+}
+
+int64_t share_admin_read_from(struct kafka *k, const char *topic, int32_t partition, int64_t offset,
+                              void (*each)(void *arg, const struct record *r), void *arg)
+{
     enum { VERSION = 12 };
-    struct reading reading = { .each = each, .arg = arg, .end_offset = -1 };
+    struct reading reading = { .each = each, .arg = arg, .offset = offset, .end_offset = -1 };
     uint64_t deadline_ms = sim_now_ms(k->sim) + TIMEOUT_MS;
     while (reading.end_offset < 0 || reading.offset < reading.end_offset) {
         if (sim_now_ms(k->sim) > deadline_ms) kafka_fail(k, "%s is not readable", topic);
@@ -245,6 +252,7 @@ void share_admin_read(struct kafka *k, const char *topic, int32_t partition,
         if (reading.offset > wanted.fetch_offset) deadline_ms = sim_now_ms(k->sim) + TIMEOUT_MS;
         buf_unref(a.body);
     }
+    return reading.offset;
 }
 
 const char *share_admin_header(const struct record *r, const char *key, char out[64])

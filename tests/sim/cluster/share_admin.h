@@ -21,10 +21,13 @@ int16_t share_admin_call(struct kafka *k, const char *topic, int32_t partition,
 /* Every sync of every broker takes so much longer, so nothing commits sooner. 0 ends that. */
 void share_admin_delay_commits(struct kafka *k, uint64_t delay_ms);
 
-/* Calls `each` for the records of a partition from offset 0 to its end. */
+/* Calls `each` for the records of a partition from offset 0 to its present end. */
 struct record;
 void share_admin_read(struct kafka *k, const char *topic, int32_t partition,
                       void (*each)(void *arg, const struct record *r), void *arg);
+/* Begins at `offset`, where a batch must begin. Returns the offset after the last record. */
+int64_t share_admin_read_from(struct kafka *k, const char *topic, int32_t partition, int64_t offset,
+                              void (*each)(void *arg, const struct record *r), void *arg);
 /* The value of the record's last header with that key as text; "" if it has none. */
 const char *share_admin_header(const struct record *r, const char *key, char out[64]);
 

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "common/config/internal_topic.h"
+#include "tests/sim/cluster/blocking_client.h"
 #include "tests/sim/cluster/share_admin.h"
 #include "tests/sim/cluster/share_workload.h"
 #include "tests/sim/random/storm.h"
@@ -34,19 +35,18 @@ static void count_if_of_jobs(void *count, const struct record *r)
         ++*(size_t *)count;
 }
 
-static size_t dead_jobs(struct storm *s)
-{
-    size_t count = 0;
-    share_admin_read(s->k, SHARE_DEAD_TOPIC, 0, count_if_of_jobs, &count);
-    return count;
-}
-
+/* It skips the earlier dead letters, which may come from the bucket no faster than new ones arrive. */
 static void expect_dead_letters(struct storm *s)
 {
     uint64_t end_ms = sim_now_ms(s->sim) + STORM_CALM_MS;
-    for (size_t before = dead_jobs(s); dead_jobs(s) == before; flotilla_run(s->f, 500))
+    int64_t offset = -1;
+    for (size_t count = 0; count == 0; flotilla_run(s->f, 500)) {
+        offset = offset < 0 ? blocking_log_end(s->k, SHARE_DEAD_TOPIC, 0)
+                            : share_admin_read_from(s->k, SHARE_DEAD_TOPIC, 0, offset,
+                                                    count_if_of_jobs, &count);
         if (sim_now_ms(s->sim) > end_ms)
             storm_fail(s, "no dead letter arrives while a link is lost");
+    }
 }
 
 static void judge(struct storm *s)
