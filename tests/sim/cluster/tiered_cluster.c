@@ -265,6 +265,7 @@ struct fetch_partition_result *tiered_fetch(struct tiered *t, struct tiered_fetc
         topic.partitions.at[i].index = fetch.first_partition + (int32_t)i;
         topic.partitions.at[i].fetch_offset = fetch.offsets[i];
         topic.partitions.at[i].max_bytes = KIB(256);
+        if (fetch.last_epoch != 0) topic.partitions.at[i].last_fetched_epoch = fetch.last_epoch;
     }
     request.isolation_level = (int8_t)fetch.isolation;
     request.max_wait_ms = FETCH_WAIT_MS;
@@ -295,10 +296,12 @@ static int64_t check_records(struct tiered *t, const struct record_batch *b, int
     return count;
 }
 
-/* Returns the number of records, and moves the offset behind them. */
+/* Returns the number of records, and moves the offset and the epoch behind them. */
 static int64_t consume_response(struct tiered *t, const struct fetch_partition_result *result,
-                                int64_t *offset)
+                                int64_t *offset, int32_t *epoch)
 {
+    if (result->diverging_epoch.epoch >= 0)
+        kafka_fail(t->k, "a consumer is told of a truncation at offset %" PRId64, *offset);
     struct transaction_filter filter = transaction_filter_of(result->aborted_transactions);
     struct slice bytes = records_piece(&result->records).slice;
     int64_t count = 0;
@@ -307,7 +310,9 @@ static int64_t consume_response(struct tiered *t, const struct fetch_partition_r
         if (!record_batch_crc_holds(&b)) kafka_fail(t->k, "a consumer gets a corrupt batch");
         if (!transaction_filter_is_aborted(&filter, &b) && !record_batch_is_marker(&b))
             count += check_records(t, &b, *offset);
+        if (b.leader_epoch < *epoch) kafka_fail(t->k, "a consumer sees the leader epoch fall");
         *offset = record_batch_offset_end(&b);
+        *epoch = b.leader_epoch;
     }
     return count;
 }
@@ -319,17 +324,21 @@ int64_t tiered_consume(struct tiered *t, int broker, int64_t offset, enum isolat
     uint64_t end_offset =
         isolation == ISOLATION_COMMITTED ? facts.last_stable_offset : facts.high_watermark;
     int64_t count = 0;
+    int32_t epoch = 0;
     for (uint64_t end_ms = sim_now_ms(t->k->sim) + TIERED_WAIT_MS; (uint64_t)offset < end_offset;) {
         struct arena arena;
         arena_init(&arena, MIB(4));
-        const struct fetch_partition_result *result = tiered_fetch(
-            t, (struct tiered_fetch){ broker, .offsets = &offset, .isolation = isolation }, &arena);
+        const struct fetch_partition_result *result =
+            tiered_fetch(t,
+                         (struct tiered_fetch){ broker, .offsets = &offset, .isolation = isolation,
+                                                .last_epoch = epoch },
+                         &arena);
         if (result->error_code != 0) flotilla_run(t->f, KAFKA_RETRY_MS);
         if ((result->error_code != 0 && !kafka_may_repeat(result->error_code)) ||
             sim_now_ms(t->k->sim) > end_ms)
             kafka_fail(t->k, "the consumer stops at offset %" PRId64 " with error %d", offset,
                        result->error_code);
-        count += consume_response(t, result, &offset);
+        count += consume_response(t, result, &offset, &epoch);
         arena_close(&arena);
     }
     return count;

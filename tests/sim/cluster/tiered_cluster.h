@@ -90,12 +90,13 @@ struct tiered_fetch {
     int32_t first_partition, partitions; /* 0 partitions means 1 */
     const int64_t *offsets;
     enum isolation isolation;
+    int32_t last_epoch; /* of the batch before the offset; 0 if it is not known */
 };
 /* One Fetch that waits up to half a second. The results are in the arena. */
 struct fetch_partition_result *tiered_fetch(struct tiered *t, struct tiered_fetch fetch,
                                             struct arena *arena);
-/* Reads partition 0 from the offset to its end as a consumer would, and checks every value. Retriable
- * errors are retried. Returns the number of records. `broker` is as above. */
+/* Reads partition 0 from the offset to its end as a consumer would, and checks every value and
+ * leader epoch. Retriable errors are retried. Returns the number of records. `broker` is as above. */
 int64_t tiered_consume(struct tiered *t, int broker, int64_t offset, enum isolation isolation);
 /* ListOffsets for partition 0. Returns the offset, or the error code minus 1000. */
 int64_t tiered_list_offset(struct tiered *t, int64_t timestamp);

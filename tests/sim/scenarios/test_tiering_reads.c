@@ -10,6 +10,7 @@
 
 #include "broker/broker.h"
 #include "broker/partition/partition_find.h"
+#include "common/raft/sleep.h"
 #include "tests/sim/cluster/tiered_cluster.h"
 
 #define SHORT_LOCAL_RETENTION "local.retention.ms", "500"
@@ -150,26 +151,55 @@ static void a_transaction_aborted_across_the_local_start_stays_hidden(void **sta
     tiered_free(t);
 }
 
-/* KAFKA-16073 */
-static void a_local_read_that_the_local_start_overtakes_is_not_out_of_range(void **state)
+/* Reads the first batch again and again, so that a read is under way at every moment. */
+struct rereader {
+    struct partition_read read;
+    struct partition *partition;
+    bool began_locally, was_overtaken, is_done;
+    int faults;
+};
+
+static void reread(struct rereader *r);
+
+static void on_reread(struct partition_read *read, enum status result)
+{
+    struct rereader *r = CONTAINER_OF(read, struct rereader, read);
+    r->faults += result != STATUS_OK || read->entries.n == 0 || read->aborted.n != 1;
+    r->was_overtaken = r->began_locally && read->is_remote;
+    r->is_done = read->is_remote || r->faults > 0;
+    partition_read_close(read);
+    if (!r->is_done) reread(r);
+}
+
+static void reread(struct rereader *r)
+{
+    enum status result;
+    r->read = (struct partition_read){ .bytes_max = 1, .is_read_committed = true, .cb = on_reread };
+    bool has_ended = partition_read_start(r->partition, &r->read, &result);
+    ASSERT(!has_ended); /* it has to wait for the disk or the bucket */
+    r->began_locally = !r->read.is_remote;
+}
+
+/* KAFKA-16073. The local start also takes the aborted transaction out of the local index. */
+static void a_local_read_that_the_local_start_overtakes_begins_again_remotely(void **state)
 {
     struct tiered *t = tiered_new(&(struct tiered_opts){ 0 });
+    tiered_append(t, (struct tiered_batch){ .transaction = 7 });
+    tiered_end_transaction(t, 7, TXN_ABORT);
     int64_t end = tiered_produce(t, 0, 20);
     TIERED_AWAIT(t, tiered_status(t).uploaded_end_offset == (uint64_t)end);
     tiered_restart_brokers(t, SIM_KILL); /* so that reads go to the disk */
-    struct kafka_reader *readers[40];
+    TIERED_AWAIT(t, tiered_list_offset(t, -1) == end);
+    struct rereader r = { .partition = tiered_replica(t, tiered_leader(t, 0), 0) };
+    reread(&r);
     assert_int_equal(tiered_set(t, "local.retention.ms", "1"), 0);
-    for (size_t i = 0; i < 40; i++) {
-        readers[i] = kafka_reader_new(t->k, TIERED_TOPIC, 0);
-        flotilla_run(t->f, 50);
-    }
-    tiered_await_remote(t, 0);
-    for (size_t i = 0; i < 40; i++)
-        TIERED_AWAIT(t, kafka_reader_offset(readers[i]) == (uint64_t)end);
+    TIERED_AWAIT(t, r.is_done);
+    assert_int_equal(r.faults, 0);
+    assert_true(r.was_overtaken);
     tiered_free(t);
 }
 
-static void move_partition(struct tiered *t, int32_t *brokers)
+static void start_move(struct tiered *t, int32_t *brokers)
 {
     char text[512];
     struct admin_command_request q = sysadmin_request(ADMIN_COMMAND_KIND_PARTITION_REASSIGN);
@@ -177,24 +207,76 @@ static void move_partition(struct tiered *t, int32_t *brokers)
     q.partition = 0;
     q.brokers = (struct int32_array){ .at = brokers, .n = 3 };
     assert_int_equal(sysadmin_command(t->admin, &q, 20000, text), 0);
-    assert_true(sysadmin_settle(t->admin, TIERED_WAIT_MS));
 }
 
-/* Aiven's plugin 663 */
-static void a_moved_replica_copies_only_local_records_and_resets_no_consumer(void **state)
+static int32_t broker_without_replica(struct tiered *t)
+{
+    int32_t broker = 1;
+    while (tiered_replica(t, broker, 0) != NULL) broker++;
+    return broker;
+}
+
+static void a_moved_replica_copies_only_local_records_and_downloads_nothing(void **state)
 {
     struct tiered *t =
         tiered_new(&(struct tiered_opts){ .brokers = 4, .settings = { SHORT_LOCAL_RETENTION } });
     int64_t end = tiered_produce(t, 0, 100);
     tiered_await_remote(t, 0);
     TIERED_AWAIT(t, tiered_log(t, tiered_leader(t, 0)).offset_base == (uint64_t)end);
-    int32_t new_broker = 1;
-    while (tiered_replica(t, new_broker, 0) != NULL) new_broker++;
+    int32_t new_broker = broker_without_replica(t);
     uint64_t get_bytes = sim_bucket_counts(t->bucket).get_bytes;
-    move_partition(t, (int32_t[]){ new_broker, new_broker % 4 + 1, (new_broker + 1) % 4 + 1 });
+    start_move(t, (int32_t[]){ new_broker, new_broker % 4 + 1, (new_broker + 1) % 4 + 1 });
+    assert_true(sysadmin_settle(t->admin, TIERED_WAIT_MS));
     assert_int_equal(sim_bucket_counts(t->bucket).get_bytes, get_bytes);
     assert_int_equal(tiered_log(t, new_broker).offset_base, end);
     assert_int_equal(tiered_consume(t, new_broker, 7, ISOLATION_UNCOMMITTED), end - 7);
+    tiered_free(t);
+}
+
+/* Aiven's plugin 663. The records have three leader epochs, and the leader's replica is moved. */
+static void a_consumer_that_lags_during_a_move_sees_no_reset_and_no_truncation(void **state)
+{
+    struct tiered *t =
+        tiered_new(&(struct tiered_opts){ .brokers = 4, .settings = { SHORT_LOCAL_RETENTION } });
+    int64_t end = 0;
+    for (int epoch = 0; epoch < 3; epoch++) {
+        end = tiered_produce(t, 0, 40);
+        tiered_await_remote(t, 0);
+        tiered_restart_brokers(t, SIM_KILL);
+        TIERED_AWAIT(t, tiered_list_offset(t, -1) == end);
+    }
+    struct sim_bucket_opts *bucket = sim_bucket_options(t->bucket);
+    bucket->latency_ms_min = bucket->latency_ms_max = 2000;
+    int32_t old = tiered_leader(t, 0);
+    start_move(t, (int32_t[]){ old % 4 + 1, (old + 1) % 4 + 1, (old + 2) % 4 + 1 });
+    assert_int_equal(tiered_leader(t, 0), old);
+    assert_int_equal(tiered_consume(t, 0, 0, ISOLATION_COMMITTED), end);
+    assert_int_not_equal(tiered_leader(t, 0), old);
+    tiered_free(t);
+}
+
+static bool is_asleep(struct tiered *t, int broker)
+{
+    return replica_is_asleep(partition_replica(tiered_replica(t, broker, 0)));
+}
+
+static void a_sleeping_partition_uploads_and_a_remote_read_does_not_wake_it(void **state)
+{
+    struct tiered *t = tiered_new(&(struct tiered_opts){
+        .settings = { SHORT_LOCAL_RETENTION }, .broker_sets = { "remote.upload_every=30s" } });
+    int64_t end = tiered_produce(t, 0, 1);
+    tiered_await_remote(t, 0);
+    int leader = tiered_leader(t, 0);
+    tiered_produce(t, 0, 1);
+    TIERED_AWAIT(t, is_asleep(t, leader));
+    assert_int_equal(tiered_status(t).uploaded_end_offset, end);
+    tiered_await_remote(t, 0);
+    flotilla_run(t->f, 5000);
+    for (int n = 1; n <= 3; n++) TIERED_AWAIT(t, is_asleep(t, n));
+    for (int n = 1; n <= 3; n++) {
+        assert_int_equal(tiered_consume(t, n, 0, ISOLATION_COMMITTED), 2 * end);
+        assert_true(is_asleep(t, n) && is_asleep(t, leader));
+    }
     tiered_free(t);
 }
 
@@ -361,8 +443,10 @@ int main(void)
         cmocka_unit_test(list_offsets_names_the_boundaries_of_both_tiers),
         cmocka_unit_test(searches_by_time_find_the_exact_record_in_either_tier),
         cmocka_unit_test(a_transaction_aborted_across_the_local_start_stays_hidden),
-        cmocka_unit_test(a_local_read_that_the_local_start_overtakes_is_not_out_of_range),
-        cmocka_unit_test(a_moved_replica_copies_only_local_records_and_resets_no_consumer),
+        cmocka_unit_test(a_local_read_that_the_local_start_overtakes_begins_again_remotely),
+        cmocka_unit_test(a_moved_replica_copies_only_local_records_and_downloads_nothing),
+        cmocka_unit_test(a_consumer_that_lags_during_a_move_sees_no_reset_and_no_truncation),
+        cmocka_unit_test(a_sleeping_partition_uploads_and_a_remote_read_does_not_wake_it),
         cmocka_unit_test(one_fetch_of_fifty_remote_partitions_progresses_in_all),
         cmocka_unit_test(a_hanging_bucket_holds_up_no_produce_and_no_local_read_or_search),
         cmocka_unit_test(a_failing_bucket_gives_a_retriable_error_with_its_message_in_the_status),

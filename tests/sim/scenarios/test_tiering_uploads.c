@@ -363,6 +363,30 @@ static void uploads_resume_at_a_log_start_that_has_passed_them(void **state)
     tiered_free(t);
 }
 
+/* Redpanda 26052. The late object lies wholly below the log start when its PUT is acknowledged. */
+static void retention_passes_an_upload_that_is_under_way(void **state)
+{
+    struct tiered *t = tiered_new(&(struct tiered_opts){ .settings = { "retention.ms", "6000" } });
+    int64_t uploaded = await_upload(t, tiered_produce(t, 0, 2));
+    struct sim_bucket_opts *bucket = sim_bucket_options(t->bucket), usual = *bucket;
+    bucket->latency_ms_min = bucket->latency_ms_max = 15000;
+    int64_t start = tiered_produce(t, 0, 10);
+    flotilla_run(t->f, 2000);
+    *bucket = usual;
+    assert_int_equal(tiered_status(t).uploaded_end_offset, uploaded);
+    flotilla_run(t->f, 8000);
+    assert_int_equal(blocking_log_start(t->k, TIERED_TOPIC, 0), start);
+
+    assert_int_equal(tiered_set(t, "retention.ms", "-1"), 0);
+    assert_int_equal(tiered_set(t, "local.retention.ms", "1"), 0);
+    int64_t end_offset = tiered_produce(t, 0, 2);
+    tiered_await_remote(t, 0);
+    assert_int_equal(tiered_manifest(t)->chain.objects.at[0].first_offset, start);
+    assert_int_equal(tiered_consume(t, 0, start, ISOLATION_UNCOMMITTED), end_offset - start);
+    await_tidy_bucket(t);
+    tiered_free(t);
+}
+
 /* ---- turning it off, and forced recovery ---- */
 
 static void turning_tiering_off_deletes_the_remote_records_and_it_can_begin_again(void **state)
@@ -482,6 +506,7 @@ int main(void)
         cmocka_unit_test(retention_by_time_empties_the_bucket),
         cmocka_unit_test(deleted_records_leave_the_bucket_only_after_the_marker_and_a_delay),
         cmocka_unit_test(uploads_resume_at_a_log_start_that_has_passed_them),
+        cmocka_unit_test(retention_passes_an_upload_that_is_under_way),
         cmocka_unit_test(turning_tiering_off_deletes_the_remote_records_and_it_can_begin_again),
         cmocka_unit_test(settings_that_cannot_work_are_refused),
         cmocka_unit_test(objects_that_a_forced_recovery_leaves_stay_until_they_are_purged),
