@@ -6,11 +6,12 @@ import subprocess
 import time
 
 import pytest
+from buckets import FakeStore
 from cluster import ROOT, eventually
 from confluent_kafka import Consumer, Producer, TopicPartition
 from console_client import http_request, sign_in_link
 from mirrors import fill
-from secure_cluster import SecureCluster
+from test_cluster_restore import SecureBucketCluster
 from test_manual import Page
 
 PROMETHEUS = ROOT / "configs/prometheus"
@@ -93,8 +94,9 @@ def mirror_one_topic_and_fail_on_another(cluster, source):
 
 def test_rules_and_dashboard_use_only_metrics_and_labels_that_exist(start_cluster, tmp_path):
     settings = ["broker:offsets.topic.num.partitions=1", "broker:transaction.state.log.num.partitions=1"]
-    with SecureCluster(tmp_path / "cluster", settings=settings) as cluster:
-        cluster.flotilla("topic", "create", "t", "--wait")
+    with FakeStore(tmp_path / "store") as store, \
+            SecureBucketCluster(tmp_path / "cluster", store, settings=settings) as cluster:
+        cluster.flotilla("topic", "create", "t", "--wait", "--config", "remote.storage.enable=true")
         cluster.flotilla("produce", "t", stdin="x\n")
         cluster.flotilla("group", "reset", "g", "t")
         cluster.run("topic", "create", "t")  # for a series of request_errors_total

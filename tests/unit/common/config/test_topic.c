@@ -67,7 +67,7 @@ static void an_invalid_value_is_rejected_with_what_is_expected(void **state)
         "Invalid value '1000' for segment.bytes: expected a whole number from 1048576 to 2147483647.");
     assert_non_null(
         strstr(parse("compression.type", "none"), "one of producer, uncompressed, gzip"));
-    assert_non_null(strstr(parse("remote.storage.enable", "TRUE"), "no tiered storage"));
+    assert_non_null(strstr(parse("unclean.leader.election.enable", "TRUE"), "Raft never elects"));
     assert_non_null(strstr(parse("retention.ms", too_long), "limit of 1024 bytes"));
     struct topic_value value;
     assert_int_equal(topic_value_parse(option_of("segment.ms"), slice_of("1\0 2", 4), &value, NULL),
