@@ -91,11 +91,22 @@ static bool clamp(const struct topic_option *option, struct slice input, struct 
     return true;
 }
 
+/* Redpanda turns these periods off with -1. The nearest value would mean the opposite. */
+static bool is_endless(const struct topic_option *option, struct slice input)
+{
+    return slice_equal_text(input, "-1") && (strcmp(option->name, "delete.retention.ms") == 0 ||
+                                             strcmp(option->name, "segment.ms") == 0);
+}
+
 static bool parse(struct planning *p, const struct topic_option *option,
                   const struct source_setting *s, struct topic_value *out)
 {
     struct err err;
     if (topic_value_parse(option, s->value, out, &err) == STATUS_OK) return true;
+    if (is_endless(option, s->value)) {
+        snprintf(out->text, sizeof out->text, "%" PRId64, option->max);
+        return true;
+    }
     bool is_clamped = clamp(option, s->value, out);
     if (is_clamped) err_set(&err, "copied as %.24s, the nearest value that is allowed", out->text);
     skip(p, s, err.text);

@@ -18,7 +18,7 @@ struct source_end {
     /* The end was at `offset` in a response that arrived at the first time, and still there for a
      * request that was sent at the second. */
     uint64_t since_ms, confirmed_ms;
-    bool has_moved; /* otherwise since_ms is only the first observation */
+    uint64_t moved_after_ms; /* when it was last confirmed at another offset, or 0 */
 };
 
 struct observed_topic {

@@ -6,8 +6,10 @@
 
 void source_end_observe(struct source_end *end, int64_t offset, uint64_t sent_ms, uint64_t now_ms)
 {
-    if (offset != end->offset) end->since_ms = now_ms;
-    end->has_moved |= end->offset >= 0 && offset != end->offset;
+    if (offset != end->offset) {
+        end->moved_after_ms = end->confirmed_ms;
+        end->since_ms = now_ms;
+    }
     end->offset = offset;
     end->confirmed_ms = sent_ms;
 }
@@ -91,7 +93,7 @@ enum describe_mirrors_obstacle promotion_plan_obstacle(const struct observed_top
     uint64_t late_ms = confirmed_ms + PROMOTION_GRACE_MS;
     for (size_t i = 0; i < t->ends_n; i++) {
         const struct source_end *end = &t->ends[i];
-        if (!end->has_moved || end->since_ms < late_ms ||
+        if (end->moved_after_ms < late_ms ||
             end->confirmed_ms >= end->since_ms + PROMOTION_STILL_MS)
             continue;
         err_set(why, "partition %zu of the source was written in the last %d s", i,

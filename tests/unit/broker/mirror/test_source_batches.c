@@ -124,6 +124,21 @@ static void an_abort_marker_below_the_fetch_offset_ends_its_transaction(void **s
     expect(&r, SOURCE_BATCH_COPY, 3);
 }
 
+/* Redpanda begins a transaction with a batch that takes an offset, but that Fetch does not return. */
+static void an_aborted_transaction_may_begin_in_a_hole(void **state)
+{
+    struct response r = { .aborted = { { PRODUCER, 0 } }, .aborted_n = 1 };
+    add(&r, 1, transactional(2));
+    add(&r, 3, marker(TXN_ABORT));
+    add(&r, 5, transactional(1));
+    add(&r, 6, marker(TXN_COMMIT));
+    start(&r, 0, 7);
+    expect(&r, SOURCE_BATCH_SKIP, 3);
+    expect(&r, SOURCE_BATCH_COPY, 4);
+    expect(&r, SOURCE_BATCH_COPY, 6);
+    expect(&r, SOURCE_BATCH_COPY, 7);
+}
+
 static void holes_and_thinned_or_empty_batches_show_compaction(void **state)
 {
     struct response r = { 0 };
@@ -311,6 +326,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(aborted_batches_are_skipped_and_markers_are_copied),
         cmocka_unit_test(an_abort_marker_below_the_fetch_offset_ends_its_transaction),
+        cmocka_unit_test(an_aborted_transaction_may_begin_in_a_hole),
         cmocka_unit_test(holes_and_thinned_or_empty_batches_show_compaction),
         cmocka_unit_test(a_gap_batch_of_flotilla_is_a_hole),
         cmocka_unit_test(undecided_and_cut_off_batches_wait_for_the_next_response),

@@ -166,6 +166,20 @@ static void only_what_outlasts_the_confirmation_is_an_obstacle(void **state)
     expect_words(why.text, "partition 0 has an open transaction at the source, from offset 100");
 }
 
+static void write_that_is_seen_late_because_of_an_outage_is_no_obstacle(void **state)
+{
+    enum { LATE_MS = CONFIRMED_MS + PROMOTION_GRACE_MS };
+    struct err why;
+    ends[0] = (struct source_end){ .offset = -1, .stable_offset = 101 };
+    source_end_observe(ends, 100, CONFIRMED_MS - 1, CONFIRMED_MS - 1);
+    source_end_observe(ends, 101, LATE_MS + 4000, LATE_MS + 4000);
+    assert_int_equal(promotion_plan_obstacle(&topic, CONFIRMED_MS, &why),
+                     DESCRIBE_MIRRORS_OBSTACLE_NONE);
+    source_end_observe(ends, 102, LATE_MS + 4200, LATE_MS + 4200);
+    assert_int_equal(promotion_plan_obstacle(&topic, CONFIRMED_MS, &why),
+                     DESCRIBE_MIRRORS_OBSTACLE_SOURCE_BUSY);
+}
+
 /* ---- topics and settings ---- */
 
 static void source_without_topic_ids_has_another_topic_if_it_has_fewer_partitions(void **state)
@@ -182,6 +196,29 @@ static void source_without_topic_ids_has_another_topic_if_it_has_fewer_partition
     assert_int_equal(topic_plan_presence(&row, &source), SOURCE_LACKS_TOPIC);
 }
 
+struct planned_settings {
+    const char *copied, *skipped;
+    size_t skipped_n;
+};
+
+static struct planned_settings plan_settings(const char *const given[][2], size_t n)
+{
+    struct source_setting *source = arena_array(&arena, n, sizeof *source);
+    struct topic_config defaults = topic_config_default();
+    struct mirror_settings plan;
+    for (size_t i = 0; i < n; i++)
+        source[i] = (struct source_setting){ slice_of_text(given[i][0]), slice_of_text(given[i][1]),
+                                             .is_default = false };
+    assert_true(mirror_settings_plan(source, n, &defaults, &arena, &plan));
+    struct planned_settings out = { "", "", plan.skipped_n };
+    for (size_t i = 0; i < plan.copied_n; i++)
+        out.copied = arena_printf(&arena, "%s%s=%s ", out.copied, plan.copied[i].option->name,
+                                  plan.copied[i].value);
+    for (size_t i = 0; i < plan.skipped_n; i++)
+        out.skipped = arena_printf(&arena, "%s%s\n", out.skipped, plan.skipped[i]);
+    return out;
+}
+
 static void settings_of_other_systems_are_translated_clamped_or_listed(void **state)
 {
     static const char *const given[][2] = {
@@ -191,27 +228,27 @@ static void settings_of_other_systems_are_translated_clamped_or_listed(void **st
         { "compression.type", "brotli" },
         { "redpanda.remote.read", "true\n" },
     };
-    enum { GIVEN = sizeof given / sizeof *given };
-    struct source_setting source[GIVEN];
-    struct topic_config defaults = topic_config_default();
-    struct mirror_settings plan;
-    const char *copied = "", *skipped = "";
-    for (size_t i = 0; i < GIVEN; i++)
-        source[i] = (struct source_setting){ slice_of_text(given[i][0]), slice_of_text(given[i][1]),
-                                             .is_default = false };
-    assert_true(mirror_settings_plan(source, GIVEN, &defaults, &arena, &plan));
-    for (size_t i = 0; i < plan.copied_n; i++)
-        copied = arena_printf(&arena, "%s%s=%s ", copied, plan.copied[i].option->name,
-                              plan.copied[i].value);
-    for (size_t i = 0; i < plan.skipped_n; i++)
-        skipped = arena_printf(&arena, "%s%s\n", skipped, plan.skipped[i]);
-    assert_string_equal(copied, "message.timestamp.after.max.ms=5000 "
-                                "message.timestamp.before.max.ms=5000 segment.bytes=1048576 ");
+    struct planned_settings plan = plan_settings(given, sizeof given / sizeof *given);
+    assert_string_equal(plan.copied, "message.timestamp.after.max.ms=5000 "
+                                     "message.timestamp.before.max.ms=5000 segment.bytes=1048576 ");
     assert_int_equal(plan.skipped_n, 4);
-    expect_words(skipped, "remote.storage.enable=true: tiering");
-    expect_words(skipped, "segment.bytes=100: copied as 1048576");
-    expect_words(skipped, "compression.type=brotli: ");
-    expect_words(skipped, "redpanda.remote.read=true?: Flotilla has no such setting");
+    expect_words(plan.skipped, "remote.storage.enable=true: tiering");
+    expect_words(plan.skipped, "segment.bytes=100: copied as 1048576");
+    expect_words(plan.skipped, "compression.type=brotli: ");
+    expect_words(plan.skipped, "redpanda.remote.read=true?: Flotilla has no such setting");
+}
+
+static void periods_that_redpanda_turns_off_with_minus_one_become_endless(void **state)
+{
+    static const char *const given[][2] = {
+        { "delete.retention.ms", "-1" },
+        { "retention.ms", "-1" },
+        { "segment.ms", "-1" },
+    };
+    struct planned_settings plan = plan_settings(given, sizeof given / sizeof *given);
+    assert_string_equal(plan.copied, "delete.retention.ms=9223372036854775807 retention.ms=-1 "
+                                     "segment.ms=9223372036854775807 ");
+    assert_int_equal(plan.skipped_n, 0);
 }
 
 /* ---- ACLs ---- */
@@ -297,8 +334,10 @@ int main(void)
         PLAN_TEST(lag_is_never_negative_and_is_unknown_without_a_report),
         PLAN_TEST(every_blocked_partition_is_named),
         PLAN_TEST(only_what_outlasts_the_confirmation_is_an_obstacle),
+        PLAN_TEST(write_that_is_seen_late_because_of_an_outage_is_no_obstacle),
         PLAN_TEST(source_without_topic_ids_has_another_topic_if_it_has_fewer_partitions),
         PLAN_TEST(settings_of_other_systems_are_translated_clamped_or_listed),
+        PLAN_TEST(periods_that_redpanda_turns_off_with_minus_one_become_endless),
         PLAN_TEST(changes_that_restrict_go_into_the_first_of_several_commands),
         PLAN_TEST(excluded_prefix_keeps_its_acl_only_if_it_covers_a_promoted_topic),
         PLAN_TEST(deny_acl_that_cannot_be_stored_is_counted),
