@@ -1,4 +1,4 @@
-"""A Flink job with an exactly-once sink moves from Kafka by a savepoint."""
+"""A Flink job with an exactly-once sink moves from Kafka by a savepoint, while both brokers are killed."""
 
 import contextlib
 import itertools
@@ -7,6 +7,7 @@ import subprocess
 from apache_kafka import JVM, jars
 from applications import Login, Writer, read
 from cluster import ROOT, eventually
+from mirrors import PATIENCE
 from programs import built
 from sources import TIMEOUT_S, Source
 
@@ -40,6 +41,15 @@ def wait_for_output(process, login, count):
     eventually(f"the job has committed {count} records", has_written, TIMEOUT_S, pause=1)
 
 
+def kill_and_restart(*clusters):
+    for cluster in clusters:
+        cluster["broker1"].kill()
+    for cluster in clusters:
+        cluster["broker1"].start()
+    for cluster in clusters:
+        cluster.wait_settled(TIMEOUT_S)
+
+
 def test_a_job_that_is_restored_with_a_new_sink_writes_each_record_once(tmp_path, start_cluster):
     target, class_path = start_cluster(), compile_job()
     with Source(tmp_path / "kafka") as source:
@@ -49,8 +59,10 @@ def test_a_job_that_is_restored_with_a_new_sink_writes_each_record_once(tmp_path
         writer = Writer(there, "in", ((b"k", b"%d" % n) for n in itertools.count())).start()
         with job(class_path, source.bootstrap, "sink", tmp_path) as flink:
             wait_for_output(flink, there, 1)
+            target.flotilla("mirror", "create", "migration", source.bootstrap, "--wait", *PATIENCE)
             savepoint = flink.communicate(timeout=TIMEOUT_S)[0].splitlines()[-1]
             assert flink.returncode == 0
+        kill_and_restart(source, target)
         writer.wait_for_progress()
         writer.stop()
         assert len(values(there, "out")) < writer.count()
