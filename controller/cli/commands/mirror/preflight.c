@@ -95,9 +95,6 @@ static void check_settings(struct inspection *x)
         ASSERT(fits);
         for (size_t i = 0; i < plan.skipped_n; i++)
             findings_add(x->findings, FINDING_WARNING, "settings", name, "%s", plan.skipped[i]);
-        if (slice_equal_text(inventory_setting(t, "remote.storage.enable"), "true"))
-            findings_add(x->findings, FINDING_WARNING, "disks", name,
-                         "tiered records are copied too, but are missing from the size below");
     }
 }
 

@@ -46,6 +46,21 @@ static void measure(struct inspection *x)
     }
 }
 
+/* A source reports only the bytes on its own disks. Returns whether any topic is tiered. */
+static bool warn_of_tiered_topics(struct inspection *x)
+{
+    bool has_any = false;
+    for (const struct topic_settings *t = x->topics; t < x->topics + x->topics_n; t++) {
+        if (!slice_equal_text(inventory_setting(t, "remote.storage.enable"), "true") &&
+            !slice_equal_text(inventory_setting(t, "redpanda.remote.read"), "true"))
+            continue;
+        has_any = true;
+        findings_add(x->findings, FINDING_WARNING, "disks", text_of(x, t->topic),
+                     "tiered records are copied too, but are missing from the size below");
+    }
+    return has_any;
+}
+
 /* The controllers tell their default when they validate a topic. */
 static int32_t default_replication(struct inspection *x, int32_t brokers)
 {
@@ -73,6 +88,7 @@ void preflight_check_disks(struct inspection *x)
     struct preflight *p = x->out;
     int64_t copied_bytes = 0, free_bytes = 0, usable_bytes = 0;
     int32_t brokers = 0, roomy_brokers = 0;
+    bool is_size_partial = warn_of_tiered_topics(x);
     measure(x);
     for (uint32_t i = 0; x->resumed != NULL && i < x->resumed->topics.n; i++)
         copied_bytes += (int64_t)x->resumed->topics.at[i].size_bytes;
@@ -95,7 +111,8 @@ void preflight_check_disks(struct inspection *x)
                      "too few brokers here report their free space; see flotilla cluster status");
     } else if (p->bytes >= 0) {
         bool fits = usable_bytes >= p->needed_bytes && roomy_brokers >= p->replication;
-        p->disks = fits ? DISKS_LARGE_ENOUGH : DISKS_TOO_SMALL;
+        if (!fits) p->disks = DISKS_TOO_SMALL;
+        if (fits && !is_size_partial) p->disks = DISKS_LARGE_ENOUGH;
     }
     if (p->disks == DISKS_TOO_SMALL)
         findings_add(x->findings, FINDING_BLOCKER, "disks", NULL,
