@@ -144,6 +144,7 @@ static void configure(struct dev_cluster *d)
     const struct dev_cluster_opts *o = d->opts;
     const char *log_level = o->is_verbose ? "info" : "error";
     struct server *c = &d->controller;
+    c->config_file = o->controller_config_file;
     server_set(c, "data=%s/controller", o->directory);
     server_set(c, "listen=127.0.0.1:%u", d->ports[PORT_CONTROLLER]);
     server_set(c, "http=127.0.0.1:%u", d->ports[PORT_CONSOLE]);

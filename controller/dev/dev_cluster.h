@@ -26,6 +26,7 @@ struct dev_cluster_opts {
     const char *advertised, *advertised_file;
     const char *const *broker_settings; /* KEY=VALUE */
     size_t broker_settings_n;
+    const char *controller_config_file; /* may be NULL */
     bool is_verbose;
     char *const *environment;
     void (*on_waiting)(void *arg, const char *what);

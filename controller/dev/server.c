@@ -114,12 +114,17 @@ bool server_start(struct server *s, char *const *environment, struct err *err)
     char path[PATH_MAX];
     char notify_variable[NOTIFY_VARIABLE_SIZE];
     char set_flag[] = "--set";
-    char *argv[(2 * SERVER_SETTINGS_MAX) + 2] = { path };
+    char config_flag[] = "--config";
+    char *argv[(2 * SERVER_SETTINGS_MAX) + 4] = { path };
     if (!find_program(s->program, path, err) || !open_notify_socket(s, notify_variable, err))
         return false;
     for (size_t i = 0; i < s->settings_n; i++) {
         argv[(2 * i) + 1] = set_flag;
         argv[(2 * i) + 2] = s->settings[i];
+    }
+    if (s->config_file != NULL) {
+        argv[(2 * s->settings_n) + 1] = config_flag;
+        argv[(2 * s->settings_n) + 2] = (char *)s->config_file;
     }
     char **variables = child_environment(environment, notify_variable);
     pid_t parent = getpid();

@@ -15,7 +15,8 @@
 enum { SERVER_SETTINGS_MAX = 288 };
 
 struct server {
-    const char *program; /* "flotilla-broker" */
+    const char *program;     /* "flotilla-broker" */
+    const char *config_file; /* may be NULL; the settings override it */
     char *settings[SERVER_SETTINGS_MAX];
     size_t settings_n;
     pid_t pid;     /* 0 unless it runs */

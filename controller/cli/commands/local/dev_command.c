@@ -78,6 +78,7 @@ int dev_command_run(struct cli *cli, const struct args *args)
         .advertised = args_text(args, "advertise", NULL),
         .advertised_file = args_text(args, "advertise-file", NULL),
         .broker_settings = settings,
+        .controller_config_file = args_text(args, "controller-config", NULL),
         .is_verbose = args_has(args, "verbose"),
         .environment = cli->opts->environment,
         .on_waiting = on_waiting,

@@ -32,6 +32,10 @@ static const struct option dev_options[] = {
       .value = "KEY=VALUE",
       .is_repeatable = true,
       .help = "a broker option; see flotilla-broker --help" },
+    { .name = "controller-config",
+      .kind = OPTION_TEXT,
+      .value = "FILE",
+      .help = "a YAML file with further options for the controller, such as schema_registry.url" },
     { 0 },
 };
 
