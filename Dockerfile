@@ -15,7 +15,7 @@ RUN ctest --test-dir /build -L '^unit$' --no-tests=error --output-on-failure -j 
 RUN DESTDIR=/out cmake --install /build --prefix /usr/local --strip \
  && tests/lib/deps --runtime /out/usr/local/bin/* > /out/packages
 
-# libcurl is loaded at run time, and only for a bucket or an OAuth key set at a URL.
+# libcurl is loaded at run time, and only for a bucket, a schema registry or an OAuth key set at a URL.
 FROM debian:trixie-slim
 COPY --from=build /out/packages /tmp/packages
 RUN apt-get update \

@@ -7,7 +7,7 @@
 set(here ${CMAKE_CURRENT_LIST_DIR})
 set(private_libraries lib/flotilla)
 
-# Only the programs link the commit, so a new commit compiles one file and links three.
+# Only the programs link the commit, so a new commit compiles one file and links four.
 set(FLOTILLA_COMMIT "" CACHE STRING "The commit of the sources, if neither git nor the archive names it")
 set(generated_dir ${PROJECT_BINARY_DIR}/gen)
 add_custom_target(find_commit
@@ -75,7 +75,7 @@ set(CPACK_DEBIAN_FILE_NAME DEB-DEFAULT)
 set(CPACK_DEBIAN_PACKAGE_SECTION database)
 set(CPACK_DEBIAN_PACKAGE_DESCRIPTION "It contains the broker, the controller and the flotilla command.")
 set(CPACK_DEBIAN_PACKAGE_DEPENDS passwd)
-set(CPACK_DEBIAN_PACKAGE_RECOMMENDS "libcurl4, ca-certificates") # loaded only for a bucket or a JWKS URL
+set(CPACK_DEBIAN_PACKAGE_RECOMMENDS "libcurl4, ca-certificates") # for a bucket, a JWKS URL or a schema registry
 set(CPACK_DEBIAN_PACKAGE_SHLIBDEPS ON)
 set(CPACK_DEBIAN_PACKAGE_CONTROL_EXTRA ${here}/postinst ${here}/prerm ${here}/conffiles)
 set(CPACK_DEBIAN_PACKAGE_CONTROL_STRICT_PERMISSION ON)

@@ -107,8 +107,11 @@ static bool decode_by_schema(struct decoder *d, const struct decode_input *in, s
     if (in->format != FORMAT_AUTO) return false;
     plain_detect(bytes, &r->text, out);
     if (frame.is_in_header) return out->format == FORMAT_JSON; /* readable without its schema */
-    /* Many 64-bit integers and some UUIDs begin with a zero byte too. */
-    if (out->format == FORMAT_HEX || s == STATUS_UNREACHABLE) return false;
+    /* Many 64-bit integers and some UUIDs begin with a zero byte too. A second one is rare in a UUID,
+     * and usual in a schema id. */
+    if (out->format == FORMAT_HEX || (out->format == FORMAT_UUID && bytes.at[1] == 0) ||
+        s == STATUS_UNREACHABLE)
+        return false;
     out->schema[0] = '\0';
     return true;
 }

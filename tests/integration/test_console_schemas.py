@@ -1,14 +1,20 @@
 """The console's schema registry: its configuration, who sees which subjects, and the Schemas page."""
 
+import json
+import os
 import subprocess
 import tarfile
+from types import SimpleNamespace
 
 import pytest
+from accessibility import presentation_faults
 from browser import Browser
 from cluster import TestCluster, build_bin, eventually
 from console_client import ConsoleClient, sign_in_link
+from dev_cluster import dev_process, read_addresses
 from pki import write_secret
-from schema_registry import SchemaRegistry, configure_controller
+from record_search import fill_topic, search
+from schema_registry import SchemaRegistry, configure_controller, framed, recorded_records
 from secure_cluster import SecureCluster
 
 MARKUP = '<img src=x onerror="document.title=1"><b class=injected>/?#%'
@@ -58,6 +64,34 @@ def test_a_wrong_configuration_is_rejected_without_quoting_it(tmp_path, text, mo
     done = subprocess.run([build_bin() / "flotilla-controller", "--config", tmp_path / "controller.yaml",
                            "--check-config", *more], capture_output=True, text=True, timeout=60, check=False)
     assert done.returncode == 2 and error in done.stderr and "planted" not in done.stderr
+
+
+def test_the_environment_cannot_name_the_registry():
+    done = subprocess.run([build_bin() / "flotilla-controller", "--check-config"], capture_output=True, text=True,
+                          env=os.environ | {"FLOTILLA_SCHEMA_REGISTRY__URL": "http://a"}, timeout=60, check=False)
+    assert done.returncode == 2 and "only in the configuration file" in done.stderr
+
+
+def test_flotilla_dev_takes_the_registry_from_a_file(tmp_path):
+    with SchemaRegistry() as registry:
+        registry.load_recording()
+        (tmp_path / "controller.yaml").write_text(f"schema_registry:\n  url: {registry.url}\n")
+        with dev_process([build_bin() / "flotilla"], "--port", 0, "--dir", tmp_path,
+                         "--controller-config", tmp_path / "controller.yaml") as dev:
+            address, _, token = read_addresses(dev)["console"].removeprefix("http://").partition("/console/#token=")
+            console = ConsoleClient(SimpleNamespace(address=lambda _: address))
+            assert console.login(token=token).status == 200
+            assert {"name": "avro-value", "topic": None} in console.call("schema/subjects")["subjects"]
+
+
+def test_a_request_cannot_name_another_registry_and_leaves_no_helper(cluster, registry):
+    record = recorded_records()["protobuf"]
+    fill_topic(cluster, "elsewhere", [{"value": record["value"]}])
+    with SchemaRegistry() as other:
+        (found,) = search(ConsoleClient.with_token(cluster["controller1"]), topic="elsewhere", registry=other.url)
+    assert json.loads(found["decoded"]["value"]["text"]) == record["shown"] and other.requests == []
+    eventually("the controller has no child", lambda: subprocess.run(
+        ["pgrep", "--parent", str(cluster["controller1"].pid())], check=False).returncode == 1)
 
 
 def test_without_a_registry_the_page_is_told_so(shared_cluster):
@@ -115,9 +149,11 @@ def test_a_user_sees_only_the_subjects_of_readable_topics(tmp_path, registry):
 def test_the_page_leads_from_subjects_to_a_schema_and_its_references(browser):
     browser.go("schemas")
     browser.wait("the subjects", lambda: {"Subject": "protobuf-value", "Topic": "protobuf"} in browser.rows())
+    assert presentation_faults(browser) == []
     browser.click("protobuf-value")
     browser.wait("the schema", lambda: "message Shipment" in browser.text("pre.schema"))
     assert (browser.figure("Type"), browser.figure("Schema id")) == ("Protobuf", "8")
+    assert presentation_faults(browser) == []
     browser.click("customer.proto")
     browser.wait("the reference", lambda: "message Customer" in browser.text("pre.schema"))
     browser.go("schemas", "missing")
@@ -134,3 +170,28 @@ def test_hostile_subjects_and_schemas_stay_text_in_every_version(browser):
     browser.click_at("//main//option[@value='1']")
     browser.wait("the first version", lambda: "<b class" in browser.text("pre.schema .json-string:last-of-type"))
     assert browser.run("return document.querySelector('main img, .injected')") is None
+    assert presentation_faults(browser) == []
+
+
+def test_hostile_schemas_and_payloads_of_each_type_stay_text_among_the_records(cluster, registry, browser):
+    text, proto3 = MARKUP.encode(), 'syntax = "proto3";'
+    avro = registry.add("shown", {"type": "record", "name": "R", "fields": [{"name": MARKUP, "type": "string"}]})
+    protobuf = registry.add("shown", proto3 + "message M { string s = 1; }", "PROTOBUF")
+    json_schema = registry.add("shown", {"title": MARKUP}, "JSON")
+    invalid = registry.add("shown", f"syntax = '{MARKUP}';", "PROTOBUF")
+    nested = registry.add("shown", proto3 + "message M{" * 20_000 + "}" * 20_000, "PROTOBUF")
+    fill_topic(cluster, "hostile", [{"value": value} for value in (
+        framed(avro, bytes([2 * len(text)]) + text), framed(protobuf, b"\0\n" + bytes([len(text)]) + text),
+        framed(json_schema, json.dumps({MARKUP: MARKUP}).encode()), framed(invalid, b"\0"), framed(nested, b"\0"))])
+
+    def shown(offset, facts, selector):
+        browser.go("topics", "hostile", "records", "0", str(offset))
+        browser.wait(facts, lambda: browser.text("[data-part=value] .facts").startswith(facts))
+        assert browser.run("return document.querySelector('main img, .injected')") is None
+        return browser.text(f"[data-part=value] {selector}")
+
+    assert json.loads(shown(0, f"Avro · schema {avro}", ".payload")) == {MARKUP: MARKUP}
+    assert json.loads(shown(1, f"Protobuf · schema {protobuf}", ".payload")) == {"s": MARKUP}
+    assert json.loads(shown(2, f"JSON Schema · schema {json_schema}", ".payload")) == {MARKUP: MARKUP}
+    assert MARKUP in shown(3, f"Hex · schema {invalid}", ".reason")
+    assert "nests deeper than 100 levels" in shown(4, f"Hex · schema {nested}", ".reason")

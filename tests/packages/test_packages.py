@@ -3,6 +3,7 @@
 tests/parts/60-packages builds the packages and runs this file."""
 
 import contextlib
+import json
 import os
 import re
 import shutil
@@ -12,8 +13,9 @@ from pathlib import Path
 
 import pytest
 from cluster import ROOT, build_bin, eventually, free_ports
-from dev_cluster import assert_round_trip, dev_process, read_addresses
+from dev_cluster import assert_round_trip, dev_process, read_addresses, run_against
 from doc_pages import dead_links
+from schema_registry import SchemaRegistry, produce, recorded_records
 
 PACKAGES = build_bin("release").parent / "packages"
 CODENAME = re.search(r"^VERSION_CODENAME=(\w+)", Path("/etc/os-release").read_text(), re.M)[1]
@@ -24,9 +26,22 @@ def run(*command, **options):
     return subprocess.run(list(map(str, command)), check=True, text=True, stdout=subprocess.PIPE, **options).stdout
 
 
+def assert_protobuf_is_decoded(flotilla, addresses):
+    """That needs the helper program, libprotobuf and libcurl."""
+    record = recorded_records()["protobuf"]
+    run_against(flotilla, addresses, "topic", "create", "orders", "--wait")
+    produce({"bootstrap.servers": addresses["bootstrap"]}, "orders", [record])
+    with SchemaRegistry() as registry:
+        registry.load_recording()
+        decoded = run_against(flotilla, addresses, "consume", "orders", "--registry", registry.url)
+    assert json.loads(decoded) == record["shown"]
+
+
 def assert_dev_works(flotilla, directory):
     with dev_process(flotilla, "--port", 0, "--dir", directory) as dev:
-        assert_round_trip(flotilla, read_addresses(dev))
+        addresses = read_addresses(dev)
+        assert_round_trip(flotilla, addresses)
+        assert_protobuf_is_decoded(flotilla, addresses)
     assert dev.returncode == 0
 
 
@@ -79,7 +94,7 @@ def test_the_tarball_needs_only_glibc_and_can_be_moved(debian):
     (tarball,) = PACKAGES.glob("*.tar.gz")
     (debian.root / "opt/some where").mkdir()
     run("tar", "-xzf", tarball, "--strip-components=1", "-C", debian.root / "opt/some where")
-    for program in ("flotilla", "flotilla-broker", "flotilla-controller"):
+    for program in ("flotilla", "flotilla-broker", "flotilla-controller", "flotilla-schema-helper"):
         from_system = re.findall(r"(\S+) => /(?!opt/)", debian.run("ldd", f"/opt/some where/bin/{program}"))
         assert set(from_system) <= {"libc.so.6", "libm.so.6"}
     assert (debian.root / "opt/some where/share/doc/flotilla/licences/libuv1").exists() or \
@@ -110,6 +125,9 @@ def test_the_deb_installs_runs_as_its_units_say_and_keeps_the_data_when_purged(d
                  "doc/flotilla/examples/queues/outbox.py"):
         assert (debian.root / "usr/share" / path).is_file()
     assert dead_links(debian.root / "usr/share/doc/flotilla") == []
+
+    assert "libprotobuf.so" in (libraries := debian.run("ldd", "/usr/bin/flotilla-schema-helper"))
+    assert "not found" not in libraries
 
     _, version, _, commit = debian.run("flotilla", "--version").rstrip(")\n").split()
     status = debian.run("dpkg", "--status", "flotilla")
@@ -157,9 +175,11 @@ def system_calls_in(group):
 
 def test_the_units_allow_every_system_call_that_the_servers_make(tmp_path):
     flotilla, trace = build_bin("release") / "flotilla", tmp_path / "trace"
-    assert_dev_works(["strace", "--daemonize", "--follow-forks", "--output", trace, flotilla], tmp_path / "dev")
-    used = set(re.findall(r"^\d+ +(\w+)\(", trace.read_text(), re.M))
-    assert {"fdatasync", "accept4"} <= used
+    # The commands are traced too, because the console runs their code, and starts the helper as they do.
+    assert_dev_works(["strace", "--daemonize", "--follow-forks", "--output-separately", "--output", trace, flotilla],
+                     tmp_path / "dev")
+    used = {call for file in tmp_path.glob("trace.*") for call in re.findall(r"^(\w+)\(", file.read_text(), re.M)}
+    assert {"fdatasync", "accept4", "setitimer"} <= used
     assert used - (system_calls_in("@system-service") - system_calls_in("@privileged")) == set()
 
 

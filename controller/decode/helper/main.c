@@ -41,9 +41,19 @@ static void lower_limit(int resource, rlim_t value)
     ASSERT(failed == 0);
 }
 
+/* If the machine runs out of memory, the kernel should end this process rather than a server. */
+static void volunteer_for_oom_kill(void)
+{
+    FILE *file = fopen("/proc/self/oom_score_adj", "we");
+    if (file == NULL) return;
+    fputs("1000", file);
+    fclose(file);
+}
+
 /* Afterwards the process cannot open a file or a socket, start a process, or dump core. */
 static void confine(void)
 {
+    volunteer_for_oom_kill();
     protobuf_shim_exit_without_memory(HELPER_EXIT_NO_MEMORY);
     lower_limit(RLIMIT_AS, mapped_bytes() + HELPER_MEMORY_BYTES_MAX);
     lower_limit(RLIMIT_NOFILE, 0);

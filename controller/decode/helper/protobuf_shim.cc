@@ -68,6 +68,19 @@ bool parse(protobuf_shim *s, const std::string &source, pb::FileDescriptorProto 
     return is_shallow(s, source) && parser.Parse(&tokens, file);
 }
 
+// A field whose type is a placeholder would be shown as empty.
+bool has_all_types(protobuf_shim *s, const pb::Descriptor *type)
+{
+    for (int i = 0; i < type->field_count(); i++) {
+        const pb::Descriptor *inner = type->field(i)->message_type();
+        if (inner != nullptr && inner->is_placeholder())
+            return s->fail("the type " + inner->full_name() + " is not defined");
+    }
+    for (int i = 0; i < type->nested_type_count(); i++)
+        if (!has_all_types(s, type->nested_type(i))) return false;
+    return true;
+}
+
 bool build(protobuf_shim *s, const std::string &name, pb::FileDescriptorProto *file);
 
 // An import that is not known becomes a placeholder, which serves if it only defines options.
@@ -91,7 +104,10 @@ bool build(protobuf_shim *s, const std::string &name, pb::FileDescriptorProto *f
     file->set_name(name);
     s->last = s->pool.FindFileByName(name);
     if (s->last == nullptr) s->last = s->pool.BuildFileCollectingErrors(*file, s);
-    return s->last != nullptr;
+    if (s->last == nullptr) return false;
+    for (int i = 0; i < s->last->message_type_count(); i++)
+        if (!has_all_types(s, s->last->message_type(i))) return false;
+    return true;
 }
 
 // Some serializers count the entry types that map fields imply, and others do not. An entry type is

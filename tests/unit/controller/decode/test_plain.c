@@ -80,6 +80,15 @@ static void detection_finds_the_likeliest_format(void **state)
         assert_string_equal(shown(FORMAT_AUTO, cases[i].bytes), cases[i].expected);
 }
 
+static void a_record_with_a_schema_id_is_not_taken_for_a_uuid(void **state)
+{
+    assert_non_null(strstr(shown(FORMAT_AUTO, BYTES("\0\0\0\0\7\x14Z\xc3\xbcrich HB")),
+                           "schema 7: no schema registry is configured"));
+    assert_string_equal(
+        shown(FORMAT_AUTO, BYTES("\0\x3e\x45\x67\xe8\x9b\x12\xd3\xa4\x56\x42\x66\x14\x17\x40\0")),
+        "uuid 003e4567-e89b-12d3-a456-426614174000");
+}
+
 static void a_null_part_stays_null_in_every_format(void **state)
 {
     struct decoder *d = decoder_new(NULL);
@@ -215,6 +224,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(detection_finds_the_likeliest_format),
+        cmocka_unit_test(a_record_with_a_schema_id_is_not_taken_for_a_uuid),
         cmocka_unit_test(a_null_part_stays_null_in_every_format),
         cmocka_unit_test(bytes_that_do_not_fit_the_chosen_format_are_hex_with_a_reason),
         cmocka_unit_test(deep_nesting_is_rejected),
