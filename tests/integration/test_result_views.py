@@ -7,9 +7,9 @@ LOGINS_HEAD = ["client", "version", "PLAIN", "OAUTHBEARER"]
 
 
 def test_a_benchmark_loses_its_targets_and_the_release_but_keeps_its_losses():
-    bars = [{"label": label} for label in ("Flotilla", "Previous release", "Kafka")]
+    bars = [{"label": label} for label in ("Flotilla", "Version 0.2.0", "Kafka")]
     shown = result_views.for_users({
-        "table": [["", "Flotilla", "Previous release", "Kafka", "÷ Previous release", "÷ Kafka"],
+        "table": [["", "Flotilla", "Version 0.2.0", "Kafka", "÷ Version 0.2.0", "÷ Kafka"],
                   ["Commit (KIP-890), ms (target 1.5 L)", "4 (3-5)", "8", "2", "0.50", "**2.00, worse**"]],
         "chart": [{"bars": bars}, {"bars": bars[:2]}]})
     assert shown["table"] == [["", "Flotilla", "Kafka", "÷ Kafka"],
@@ -27,3 +27,13 @@ def test_the_client_table_claims_only_what_passed():
         "| a | 1 | Basics, creating topics, all logins but OAUTHBEARER (not in the client) |",
         "| b | 2 | Failed its last test |",
         "| c | 3 | Basics, with only the codecs none, gzip |"]
+
+
+def test_the_sizing_table_gives_the_rates_that_take_half_an_event_loop():
+    def result(*times_ms):
+        return {"command": "run --only sizing",
+                "samples": {"flotilla": [dict.fromkeys(result_views.SIZING_ROWS, ms) for ms in times_ms]}}
+
+    shown = result_views.sizing(result(9, 0.25, 0.1), result(3))
+    assert shown["table"][1][1:] == ["0.250", "3", "2,000", "170"]
+    assert shown["command"] == "run --only sizing,tls-sizing"

@@ -1,9 +1,10 @@
 """Reduces saved results to what a user of the manual needs. results.py writes the pages."""
 
 import re
+import statistics
 from typing import Any
 
-from charts import Panel
+from charts import Panel, number
 
 Result = dict[str, Any]
 Table = list[list[Any]]  # The first row is the head.
@@ -13,6 +14,9 @@ RELEASE = "Version "  # and its number, as tests/bench/suite/systems.py titles t
 TARGET = re.compile(r" \((?:(?:target )?[\d.,]+(?: L)?|L)\)")
 CODECS = "none, gzip, snappy, lz4, zstd"
 ADMIN_CALLS = {"create": "creating topics", "delete": "deleting records"}
+SIZING_ROWS = {"produce_ms": "A Produce request, on three replicas", "written_ms": "A MiB written, on three replicas",
+               "fetch_ms": "A Fetch request", "read_ms": "A MiB read"}
+HALF_A_LOOP_MS = 500  # per second
 
 
 def user_chart(saved: Result) -> list[Panel]:
@@ -56,3 +60,14 @@ def client_table(clients: Table, security: Table, apps: Table) -> str:
         rows.append((match[1], match[2], f"Keeps running through broker failures ({match[3]})"))
     lines = ["| Client | Version | What works |", "|---|---|---|", *(f"| {' | '.join(row)} |" for row in rows)]
     return "\n".join(lines)
+
+
+def sizing(plaintext: Result, tls: Result) -> Result:
+    """The event loops' time for each kind of work, and the rate per broker at which that work takes half a loop."""
+    table = [["", "Event loops, ms", "With TLS", "Per broker and second", "With TLS"]]
+    for key, title in SIZING_ROWS.items():
+        times_ms = [statistics.median(sample[key] for sample in saved["samples"]["flotilla"])
+                    for saved in (plaintext, tls)]
+        rates = [float(f"{HALF_A_LOOP_MS / ms:.2g}") for ms in times_ms]
+        table.append([title, *map(number, [*times_ms, *rates])])
+    return plaintext | {"command": plaintext["command"].replace("sizing", "sizing,tls-sizing"), "table": table}

@@ -34,6 +34,7 @@ CHARTS = ROOT / "docs/charts"
 BENCHMARKS = "docs/benchmarks.md"
 BENCHMARK_OUTPUT = "tests/bench/results.md"  # the only page with targets and the comparison with a release
 CLIENTS = "docs/reference/clients.md"
+SIZING = "docs/operations/sizing.md"
 BENCHMARK_SECTIONS = ROOT / "tests/bench/sections.md"
 SHOWN = {  # {page: [(text that precedes the tables, names of the results)]}
     "docs/development/test-results.md": [
@@ -155,6 +156,8 @@ def generated_files():
         files[ROOT / page] = filled(ROOT / page, blocks)
     clients = result_views.client_table(*(found[name]["table"] for name in ("clients", "client-security", "apps")))
     files[ROOT / CLIENTS] = filled(ROOT / CLIENTS, [clients])
+    sizing = result_views.sizing(found["bench-sizing"], found["bench-tls-sizing"])
+    files[ROOT / SIZING] = filled(ROOT / SIZING, [markdown("bench-sizing", sizing)])
     return files
 
 
