@@ -160,4 +160,4 @@ def notes(rows: report.Table) -> list[str]:
     met, missed = (sum(row[-1] == result for row in rows) for result in ("met", "**missed**"))
     return [f"Flotilla meets {met} of the {met + missed} targets that were measured.",
             "They are set for a machine with two cores.",
-            "The sections below have the figures behind each row, and the commit and machine that they were measured on."]
+            "The sections below have the figures behind each row, with their commit and machine."]
