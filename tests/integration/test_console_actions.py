@@ -202,7 +202,7 @@ def test_a_record_is_produced_in_each_format_that_the_dialog_offers(cluster, bro
     cluster.flotilla("topic", "create", "typed", "--partitions", 1, "--wait")
     browser.go("topics", "typed")
     browser.click("Produce record")
-    offered = browser.run("return [...document.querySelector('[name=value_format]').options].map((o) => o.value)")
+    offered = browser.run("return [...document.querySelectorAll('dialog [name=value_format] *')].map((o) => o.value)")
     assert offered == [*ENCODINGS, "null"]
     browser.choose("key_format", "int64")
     browser.type("key", "twelve")

@@ -19,7 +19,7 @@ const TOO_LARGE = "The console can send only about 47 KiB, and this record is la
 /** @type {Record<string, string>} */
 const FORMATS = {
   text: "Text", json: "JSON", hex: "Hex", int8: "Int8", int16: "Int16", int32: "Int32", int64: "Int64",
-  uint8: "UInt8", uint16: "UInt16", uint32: "UInt32", uint64: "UInt64", float32: "Float32", float64: "Float64",
+  uint8: "Uint8", uint16: "Uint16", uint32: "Uint32", uint64: "Uint64", float32: "Float32", float64: "Float64",
   uuid: "UUID", msgpack: "MessagePack (from JSON)",
 };
 
@@ -41,7 +41,7 @@ function bytesOf(holder, name) {
  * @param {Holder} holder
  * @param {string} name
  * @param {boolean} hasLines
- * @param {Shown} [shown]
+ * @param {?Shown} [shown]
  * @returns {Shown}
  */
 function editable(holder, name, hasLines, shown) {
@@ -59,7 +59,7 @@ function editable(holder, name, hasLines, shown) {
 /**
  * A text control and the choice of its format.
  * @param {{name: string, label: string, nullLabel: string, control: HTMLInputElement, original?: Holder,
- *   shown?: Shown, isNullIfEmpty?: boolean}} options
+ *   shown?: ?Shown, isNullIfEmpty?: boolean}} options
  */
 function editor({ name, label, nullLabel, control, original, shown, isNullIfEmpty }) {
   const hasLines = control.tagName === "TEXTAREA";
@@ -133,7 +133,7 @@ function headersEditor(originals) {
  * @param {string} topic
  * @param {() => void} [onProduced]
  * @param {Holder} [original] the whole record that is copied
- * @param {{key?: Shown, value?: Shown}} [shown] how the page shows its key and value
+ * @param {{key?: ?Shown, value?: ?Shown}} [shown] how the page shows its key and value
  */
 export function produceRecord(topic, onProduced, original, shown = {}) {
   if (original?.is_shortened) {
