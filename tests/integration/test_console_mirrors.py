@@ -24,6 +24,7 @@ def test_a_mirror_is_shown_paused_failed_over_and_deleted_by_clicking(start_clus
         browser.open(sign_in_link(target["controller1"]))
         browser.click("Mirrors", within="//nav")
         wait_row(browser, Mirror="east", State="Mirroring", Topics="1", Lag="0")
+        assert presentation_faults(browser) == []
         browser.click("east")
         wait_row(browser, Topic="orders", State="Mirroring", Lag="0")
         wait_row(browser, Group=MARKUP, State="Copying", Offsets="1")
@@ -45,6 +46,7 @@ def test_a_mirror_is_shown_paused_failed_over_and_deleted_by_clicking(start_clus
         wait_row(browser, Topic="taken", State="Blocked")
         wait_figure(browser, "Topics", "2")
         assert "topic_exists" in browser.text(".notice.bad")
+        assert presentation_faults(browser) == []
         browser.go("overview")
         browser.wait("the overview warns", lambda: "Mirror east, topic taken" in browser.text(".notices"))
         browser.go("mirrors", "east")
@@ -52,6 +54,7 @@ def test_a_mirror_is_shown_paused_failed_over_and_deleted_by_clicking(start_clus
 
         browser.click("Fail over")
         browser.type("confirmation", "east")
+        assert presentation_faults(browser) == []
         browser.submit("Fail over")
         assert topic_status(target, "east", "orders")["state"] == "promoted"
         wait_buttons("Delete")

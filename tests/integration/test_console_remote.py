@@ -1,6 +1,7 @@
 """The console's pages about tiered storage, in headless Chromium."""
 
 import pytest
+from accessibility import presentation_faults
 from browser import Browser
 from buckets import BucketCluster, FakeStore, error
 from console_client import sign_in_link
@@ -19,11 +20,13 @@ def test_sizes_and_the_stores_message_are_shown_as_text(tmp_path):
         wait_row(browser, Topic="events", Partitions="1", **{"Upload lag": "0 s"})
         browser.click("events")
         wait_row(browser, Partition="0", **{"Uploaded to": "3,000"})
+        assert presentation_faults(browser) == []
 
         store.intercept = lambda method, key: error(403, "AccessDenied", "<b>No</b>")
         cluster.flotilla("produce", "events", stdin="more\n")
         browser.click("Tiered storage", within="//nav")
         wait_row(browser, Node="broker 1", State="Rejected", Detail="HTTP 403 AccessDenied: <b>No</b>")
+        assert presentation_faults(browser) == []
         browser.click("Overview", within="//nav")
         browser.wait("the overview has a notice", lambda: "<b>No</b>" in browser.text("main"))
         cluster.flotilla("topic", "create", "later", "--wait")
