@@ -9,6 +9,7 @@ from suite import (
     queues,
     reads,
     regression,
+    search,
     security,
     sizing,
     traffic,
@@ -30,6 +31,6 @@ COMPARED: tuple[type[Workload], ...] = (
 )
 OTHERS: tuple[type[Workload], ...] = (
     traffic.Tiny, outages.Start, internals.Sync, internals.Calls, sizing.Sizing, sizing.TlsSizing, *growth.ALL,
-    regression.Regression,
+    search.Search, regression.Regression,
 )
 WORKLOADS = {kind.name: kind for kind in (*OTHERS, *COMPARED)}

@@ -1,5 +1,7 @@
 """How fast the CLI and the console search a topic, and what a search costs a producer and the controller."""
 
+import subprocess
+import tempfile
 import time
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
@@ -56,9 +58,14 @@ class Search(Workload):
         self.written_topic = self.system.create_topic(f"{self.name}-writes", 1)
         lines = "".join(document(number, "paid") for number in range(self.PER_COMMAND))
         commands = self.scaled(self.RECORDS) // self.PER_COMMAND
-        for i in range(commands):
-            needle = document(0, NEEDLE) if i == commands // 2 else ""
-            self.cluster.flotilla("produce", self.topic, stdin=lines + needle)
+        produce = [self.cluster.binary("flotilla"), "produce", self.topic, "--bootstrap", self.cluster.bootstrap]
+        with tempfile.TemporaryFile(buffering=0) as file:  # Python would feed a pipe in small, slow pieces.
+            file.write(lines.encode())
+            for i in range(commands):
+                file.seek(0)
+                subprocess.run(produce, stdin=file, capture_output=True, check=True)
+                if i == commands // 2:
+                    self.cluster.flotilla("produce", self.topic, stdin=document(0, NEEDLE))
         self.size_mb = commands * len(lines) / 1e6
         self.controller = self.cluster.leading_controller()
         self.console = ConsoleClient.with_token(self.controller)
@@ -76,7 +83,8 @@ class Search(Workload):
         return self.size_mb / (time.monotonic() - began)
 
     def produce_p99_ms(self) -> float:
-        return generators.run("bench_load", self.system, self.wait, do="ask", topic=self.written_topic)["p99_ms"]
+        figures = generators.run("bench_load", self.system, self.wait, do="ask", topic=self.written_topic, partitions=1)
+        return figures["p99_ms"]
 
     def produce_p99_ms_while_searching(self) -> float:
         is_over = Event()
