@@ -12,6 +12,7 @@ from suite import (
     search,
     security,
     sizing,
+    tiering,
     traffic,
     transactions,
 )
@@ -31,6 +32,6 @@ COMPARED: tuple[type[Workload], ...] = (
 )
 OTHERS: tuple[type[Workload], ...] = (
     traffic.Tiny, outages.Start, internals.Sync, internals.Calls, sizing.Sizing, sizing.TlsSizing, *growth.ALL,
-    search.Search, regression.Regression,
+    search.Search, *tiering.ALL, regression.Regression,
 )
 WORKLOADS = {kind.name: kind for kind in (*OTHERS, *COMPARED)}

@@ -41,6 +41,24 @@ def _growth(title: str, kind: type[growth.Growth], step: str, factor: float) -> 
                   factor, (kind.name, FLOTILLA, f"{step}_{kind.usual}"))
 
 
+def _tiering(suffix: str, size: str, restored: int, idle: int) -> tuple[Target, ...]:
+    """A restore may take 60 s per 1,000 partitions."""
+    tiered = f"tiered{suffix}"
+    return (
+        Target(f"{size}: 90 % of an untiered topic's Produce rate, MB/s", tiered, "tiered_mb_per_s", 0.9,
+               (tiered, FLOTILLA, "plain_mb_per_s")),
+        Target(f"{size}: reading, MB/s", tiered, "read_mb_per_s", 100),
+        Target(f"{size}: the first record, ms", tiered, "first_record_ms", 200),
+        Target(f"{size}: a new replica, within 10 % of an untiered one, s", tiered, "tiered_replace_s", 1.1,
+               (tiered, FLOTILLA, "plain_replace_s")),
+        Target(f"{size}: downloads for a new replica, MiB", tiered, "replace_download_mib", 0),
+        Target(f"Restoring {restored:,} tiered partitions, s", f"restore{suffix}", "restore_s", 60 * restored / 1000),
+        *(_relative(f"No bucket, {idle:,} idle partitions: {title}, within 5 % of {RELEASE_TITLE}",
+                    f"no-bucket{suffix}", key, 1.05, RELEASE)
+          for title, key in (("CPU %", "cpu_percent"), ("MiB", "memory_mib"))),
+    )
+
+
 CPU_US, LOOP_CPU_US = "cpu_s_per_million", "loop_cpu_s_per_million"
 RELEASE_TITLE = TITLES[RELEASE].lower()
 
@@ -126,6 +144,8 @@ TARGETS = (
     Target("1,000 mirrored partitions: failover, s", "standby", "failover_s", 2),
     Target("1,000 idle mirrored partitions: replicas awake", "standby", "awake", 0),
     Target("1,000 idle mirrored partitions: additional CPU, %", "standby", "extra_cpu_percent", 1),
+    *_tiering("", "256 MiB remote", 1000, 100),
+    *_tiering("-x10", "2.5 GiB remote", 10_000, 1000),
 )
 
 
