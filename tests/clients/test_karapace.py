@@ -14,6 +14,7 @@ import urllib.request
 from urllib.parse import quote
 
 from cluster import TestCluster, eventually, free_ports
+from confluent_kafka.admin import AdminClient, NewTopic
 from console_client import ConsoleClient
 from schema_registry import RECORDING, configure_controller, produce, recorded_records
 
@@ -82,6 +83,8 @@ def test_karapace_serves_the_decoder_and_keeps_its_ids_through_a_migration(tmp_p
             ids[schema["id"].to_bytes(4, "big")] = ids[bytes.fromhex(schema["guid"].replace("-", ""))] = new_id
         records = [with_ids(record, ids) for record in recorded_records().values()
                    if record["format"] in ("avro", "protobuf", "json-schema")]
+        admin = AdminClient({"bootstrap.servers": source})
+        admin.create_topics([NewTopic("orders", 1, 1)])["orders"].result()
         produce({"bootstrap.servers": source}, "orders", records)
         subjects = call(f"{url}/subjects")
 

@@ -29,10 +29,11 @@ def recorded_records() -> dict[str, dict[str, Any]]:
 def produce(settings: dict[str, Any], topic: str, records: list[Any]) -> None:
     """Writes values, or records as recorded_records returns them, to the first partition."""
     producer = Producer({**settings, "enable.idempotence": True})
+    errors = []
     for record in records:
         value, headers = (record, []) if isinstance(record, bytes) else (record["value"], record["headers"])
-        producer.produce(topic, value, partition=0, headers=headers)
-    assert producer.flush(120) == 0
+        producer.produce(topic, value, partition=0, headers=headers, on_delivery=lambda error, _: errors.append(error))
+    assert producer.flush(120) == 0 and errors == [None] * len(records)
 
 
 def configure_controller(node: Any, **options: Any) -> None:
