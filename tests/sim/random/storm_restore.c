@@ -98,7 +98,9 @@ static void note_writer(struct expected_log *log, const struct kafka_writer *w)
         while (log->values.n <= (size_t)offset)
             ARRAY_APPEND(&log->values, (struct acked_value){ "" });
         struct acked_value *value = &log->values.at[offset];
-        snprintf(value->text, sizeof value->text, "%s/%" PRIu64, kafka_writer_name(w), n);
+        int length =
+            snprintf(value->text, sizeof value->text, "%s/%" PRIu64, kafka_writer_name(w), n);
+        ASSERT(length > 0 && (size_t)length < sizeof value->text);
     }
 }
 
