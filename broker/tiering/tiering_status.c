@@ -16,7 +16,7 @@ static const char *upload_error(const struct tiered_partition *tp, const struct 
     return tiering_leader_error(tp->leader);
 }
 
-/* A changed cluster default or a mirror's source can make a topic with remote records compacted. */
+/* Concurrent changes or a mirror's source can make a topic with remote records compacted. */
 static const char *compaction_error(const struct tiered_partition *tp, const struct topic_config *c)
 {
     struct partition_facts facts;

@@ -1,6 +1,7 @@
 #include "controller/api/topic_tiering.h"
 
 #include <inttypes.h>
+#include <string.h>
 
 #include "common/config/internal_topic.h"
 #include "common/config/staging_topic.h"
@@ -56,20 +57,109 @@ static struct admin_outcome check_change(struct admin_call *c, const struct topi
     return admin_fine();
 }
 
+static bool is_never_tiered(const struct topic_settings *s, struct slice name)
+{
+    return internal_topic_named(name) != INTERNAL_TOPIC_NONE || sets_itself(s, STAGING_DELIVER_TO);
+}
+
+/* Replaces the topic's own settings. They point into `rows`. */
+static void use_topic_rows(struct topic_settings *s, const struct config_rows *rows)
+{
+    for (size_t i = 0; i < topic_options_count_with_staging(); i++) {
+        s->topic[i] = NULL;
+        for (size_t j = 0; j < rows->n; j++)
+            if (strcmp(rows->at[j].name, topic_option(i)->name) == 0)
+                s->topic[i] = rows->at[j].value;
+    }
+}
+
+/* `stored` has the topic's settings and the defaults in force, and `changed` the new defaults. */
+static struct admin_outcome check_inheritor(const struct topic_settings *stored,
+                                            const struct topic_settings *changed)
+{
+    struct admin_call *c = stored->call;
+    struct topic_settings next = *stored;
+    next.cluster = changed->cluster;
+    struct topic_config before = topic_settings_config(stored);
+    struct topic_config after = topic_settings_config(&next);
+    struct admin_outcome o = check_change(c, &before, &after);
+    if (o.code != 0 || !after.is_tiered) return o;
+    /* Limits that already contradict each other do not block a change of the defaults. */
+    if (before.is_tiered && check_local_limits(c, &before).code != 0) return admin_fine();
+    return check_local_limits(c, &after);
+}
+
+/* A change of the defaults is a change of every topic that inherits them. */
+static struct admin_outcome check_inheritors(const struct topic_settings *changed)
+{
+    struct admin_call *c = changed->call;
+    struct store *store = metadata_group_store(c->controller->metadata);
+    struct topic_settings stored;
+    struct topic_rows topics = { 0 };
+    struct arena arena; /* the topics of a large cluster would exceed the request's budget */
+    arena_init(&arena, SIZE_MAX);
+    struct admin_outcome o = topic_settings_load(&stored, c, NULL);
+    if (o.code == 0 && query_topics(store, &arena, &topics) != STATUS_OK) o = admin_out_of_memory();
+    for (size_t i = 0; o.code == 0 && i < topics.n; i++) {
+        const struct topic_row *t = &topics.at[i];
+        struct config_rows rows;
+        if (t->state != TOPIC_ACTIVE) continue;
+        if (query_topic_configs(store, &arena, t->topic_id, &rows) != STATUS_OK) {
+            o = admin_out_of_memory();
+            break;
+        }
+        use_topic_rows(&stored, &rows);
+        if (is_never_tiered(&stored, slice_of_text(t->name))) continue;
+        o = check_inheritor(&stored, changed);
+        if (o.code != 0)
+            o = admin_fail(c, o.code, "Topic '%s' inherits this default. %.*s", t->name,
+                           (int)o.text.n, (const char *)o.text.at);
+    }
+    arena_close(&arena);
+    return o;
+}
+
+static bool differ_for_tiering(const struct topic_config *a, const struct topic_config *b)
+{
+    return a->is_tiered != b->is_tiered || a->is_compacted != b->is_compacted ||
+           a->retention_ms != b->retention_ms || a->retention_bytes != b->retention_bytes ||
+           a->local_retention_ms != b->local_retention_ms ||
+           a->local_retention_bytes != b->local_retention_bytes;
+}
+
+/* Concurrent changes of a topic and of the default are checked without each other, so a topic that
+ * inherits remote.storage.enable=false may still have records that are only in the bucket. */
+static struct admin_outcome check_consent(const struct topic_settings *s,
+                                          const struct topic_config *before,
+                                          const struct topic_config *after)
+{
+    if (before->is_tiered || after->is_tiered || before->deletes_on_disable ||
+        !after->deletes_on_disable || sets_itself(s, "remote.storage.enable") ||
+        s->call->controller->node.bucket == NULL)
+        return admin_fine();
+    return admin_fail(s->call, KAFKA_INVALID_CONFIG,
+                      "The topic is not tiered, so remote.log.delete.on.disable=true would at once "
+                      "delete any records that it has only in the bucket. To do that, also set "
+                      "remote.storage.enable=false.");
+}
+
 struct admin_outcome topic_tiering_check(const struct topic_settings *s,
                                          const struct topic_config *before, struct slice name)
 {
     struct topic_config after = topic_settings_config(s);
     bool is_topic = !slice_is_null(name);
-    if (is_topic &&
-        (internal_topic_named(name) != INTERNAL_TOPIC_NONE || sets_itself(s, STAGING_DELIVER_TO))) {
+    if (is_topic && is_never_tiered(s, name)) {
         if (!after.is_tiered || !sets_itself(s, "remote.storage.enable")) return admin_fine();
         return admin_fail(s->call, KAFKA_INVALID_CONFIG,
                           "remote.storage.enable cannot be set for internal and staging topics.");
     }
-    /* The topics that inherit a default keep their remote records when it is turned off. */
-    after.deletes_on_disable |= !is_topic;
-    struct admin_outcome o = before != NULL ? check_change(s->call, before, &after) : admin_fine();
+    struct admin_outcome o = admin_fine();
+    if (before != NULL && is_topic) {
+        o = check_change(s->call, before, &after);
+        if (o.code == 0) o = check_consent(s, before, &after);
+    } else if (before != NULL && differ_for_tiering(before, &after)) {
+        o = check_inheritors(s);
+    }
     if (o.code != 0 || !after.is_tiered) return o;
     struct err err;
     if ((before == NULL || !before->is_tiered) && !remote_buckets_agree(s->call->controller, &err))

@@ -278,7 +278,7 @@ static void a_missing_object_is_replaced_by_a_new_chain(void **state)
     tiered_free(t);
 }
 
-static void a_default_that_compacts_a_topic_with_remote_records_is_reported(void **state)
+static void a_compacted_topic_with_remote_records_is_reported(void **state)
 {
     struct tiered *t = tiered_new(&(struct tiered_opts){
         .settings = { "segment.ms", "500", "min.cleanable.dirty.ratio", "0", "delete.retention.ms",
@@ -286,7 +286,15 @@ static void a_default_that_compacts_a_topic_with_remote_records_is_reported(void
     int64_t remote_end = put(t, 'a', 1);
     tiered_await_remote(t, 0);
     assert_int_equal(sysadmin_set(t->admin, SYSADMIN_BROKER, "", "log.cleanup.policy", "compact"),
-                     0);
+                     KAFKA_INVALID_CONFIG);
+
+    /* The brokers miss that tiering was off, so they keep the remote records. */
+    for (int n = 1; n <= 3; n++) flotilla_kill(t->f, BROKER(n), SIM_KILL);
+    assert_int_equal(tiered_set(t, "remote.log.delete.on.disable", "true"), 0);
+    assert_int_equal(tiered_set(t, "remote.storage.enable", "false"), 0);
+    assert_int_equal(tiered_set(t, "cleanup.policy", "compact"), 0);
+    assert_int_equal(tiered_set(t, "remote.storage.enable", "true"), 0);
+    for (int n = 1; n <= 3; n++) flotilla_start(t->f, BROKER(n));
     TIERED_AWAIT(t, strstr(tiered_status(t).error, "compaction is paused") != NULL);
     int64_t end = delete_key(t, 'a');
     flotilla_run(t->f, 10000);
@@ -311,7 +319,7 @@ int main(void)
         cmocka_unit_test(compaction_continues_after_an_outage_of_an_hour),
         cmocka_unit_test(compaction_continues_during_an_outage_when_a_disk_is_low),
         cmocka_unit_test(a_missing_object_is_replaced_by_a_new_chain),
-        cmocka_unit_test(a_default_that_compacts_a_topic_with_remote_records_is_reported),
+        cmocka_unit_test(a_compacted_topic_with_remote_records_is_reported),
     };
     cmocka_set_test_filter(getenv("SIM_TEST"));
     return cmocka_run_group_tests_name("tiering_compacted", tests, NULL, NULL);

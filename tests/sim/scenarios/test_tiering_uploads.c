@@ -415,6 +415,36 @@ static void turning_tiering_off_deletes_the_remote_records_and_it_can_begin_agai
     tiered_free(t);
 }
 
+static int set_default(struct tiered *t, const char *name, const char *value)
+{
+    return sysadmin_set(t->admin, SYSADMIN_BROKER, "", name, value);
+}
+
+static void a_default_passes_the_checks_of_the_topics_that_inherit_it(void **state)
+{
+    struct tiered *t = tiered_new(&(struct tiered_opts){ .settings = { SHORT_LOCAL_RETENTION } });
+    const char *enable = "log.remote.storage.enable";
+    int64_t end_offset = tiered_produce(t, 0, 10);
+    tiered_await_remote(t, 0);
+    assert_int_equal(set_default(t, enable, "true"), 0);
+    assert_int_equal(set_default(t, enable, "false"), 0); /* the topic has its own setting */
+    assert_int_equal(set_default(t, enable, "true"), 0);
+    assert_int_equal(tiered_set(t, "remote.storage.enable", NULL), 0);
+    assert_int_equal(set_default(t, enable, "false"), KAFKA_INVALID_CONFIG);
+    assert_int_equal(set_default(t, enable, NULL), KAFKA_INVALID_CONFIG);
+    assert_int_equal(set_default(t, "log.cleanup.policy", "compact"), KAFKA_INVALID_CONFIG);
+    assert_int_equal(tiered_set(t, "local.retention.bytes", "2000000"), 0);
+    assert_int_equal(set_default(t, "log.retention.bytes", "1000000"), KAFKA_INVALID_CONFIG);
+
+    assert_int_equal(tiered_set(t, "remote.log.delete.on.disable", "true"), 0);
+    flotilla_run(t->f, 2000);
+    assert_int_equal(tiered_consume(t, 0, 0, ISOLATION_UNCOMMITTED), end_offset);
+    assert_int_equal(set_default(t, enable, "false"), 0);
+    assert_int_equal(tiered_set(t, "remote.log.delete.on.disable", NULL), 0);
+    assert_int_equal(tiered_set(t, "remote.log.delete.on.disable", "true"), KAFKA_INVALID_CONFIG);
+    tiered_free(t);
+}
+
 static void settings_that_cannot_work_are_refused(void **state)
 {
     struct tiered *t = tiered_new(&(struct tiered_opts){ .settings = { "retention.ms", "60000" } });
@@ -508,6 +538,7 @@ int main(void)
         cmocka_unit_test(uploads_resume_at_a_log_start_that_has_passed_them),
         cmocka_unit_test(retention_passes_an_upload_that_is_under_way),
         cmocka_unit_test(turning_tiering_off_deletes_the_remote_records_and_it_can_begin_again),
+        cmocka_unit_test(a_default_passes_the_checks_of_the_topics_that_inherit_it),
         cmocka_unit_test(settings_that_cannot_work_are_refused),
         cmocka_unit_test(objects_that_a_forced_recovery_leaves_stay_until_they_are_purged),
     };
