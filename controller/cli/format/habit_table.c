@@ -4,6 +4,7 @@
 
 #define ANY ".*"
 #define NUMBER "[0-9]+"
+#define HOST "([^:,]+)"
 #define RECORDS "consume produce"
 #define RESET "group/reset"
 #define TOPIC_VIEWS "topic/list topic/describe"
@@ -124,6 +125,9 @@ const struct habit_option habit_options[] = {
 
     /* Connecting, and output */
     { NULL, "--bootstrap-server --bootstrap-servers --broker-list --brokers", ANY, "--bootstrap=$0", HABIT_RELEASED },
+    { "kcat", "-b", HOST, "--bootstrap=$1:9092" },
+    { "kcat", "-b", HOST "," HOST, "--bootstrap=$1:9092,$2:9092" },
+    { "kcat", "-b", HOST "," HOST "," HOST, "--bootstrap=$1:9092,$2:9092,$3:9092" },
     { NULL, "--consumer.config --producer.config", ANY, "--command-config=$0" },
     { NULL, "--context", ANY, "--profile=$0", HABIT_RELEASED },
     { NULL, "--format", ANY, "--output=$0", HABIT_RELEASED },
@@ -210,6 +214,9 @@ const struct habit_option habit_options[] = {
     /* Records */
     { NULL, "--max-messages --num", ANY, "--count=$0", HABIT_RELEASED },
     { "consume", "--offset", "start|oldest", "--from=beginning" },
+    { "consume", "--offset", "@(-[0-9]+[a-z]+):end", "--from=$1" },
+    { "consume", "--use-schema-registry", NULL, "use --registry URL", HABIT_REFUSED },
+    { "kcat", "-s", "(key=|value=)?avro", "use --registry URL instead of -s and -r", HABIT_REFUSED },
     { NULL, "--offset", ANY, "--from=$0", HABIT_RELEASED },
     { NULL, "--from-beginning", NULL, "--from=beginning", HABIT_RELEASED },
     { NULL, "--to-earliest", NULL, "--to=beginning", HABIT_RELEASED },

@@ -380,6 +380,18 @@ static const char *share_conflict(const struct args *args)
     return NULL;
 }
 
+/* A smaller number, such as a time in seconds, is a plausible offset. */
+static int position_option(struct cli *cli, const char *name, struct start_at *out)
+{
+    const int64_t year_2001_ms = INT64_C(1000000000000);
+    if (offsets_option(cli, name, out) != CLI_DONE) return CLI_USAGE;
+    if (out->kind == START_AT_OFFSET && out->number >= year_2001_ms &&
+        out->number < 10 * year_2001_ms)
+        cli_warn(cli, "--%s %lld is read as an offset, but looks like a time; did you mean @%lld?",
+                 name, (long long)out->number, (long long)out->number);
+    return CLI_DONE;
+}
+
 static int parse_options(struct consumer *c)
 {
     struct cli *cli = c->cli;
@@ -390,9 +402,9 @@ static int parse_options(struct consumer *c)
         return cli_fail(cli, CLI_USAGE, "the group assigns the partitions; remove --partition");
     if (share_conflict(cli->args) != NULL)
         return cli_fail(cli, CLI_USAGE, "%s", share_conflict(cli->args));
-    if (offsets_option(cli, "from", &c->from) != CLI_DONE) return CLI_USAGE;
+    if (position_option(cli, "from", &c->from) != CLI_DONE) return CLI_USAGE;
     if (!c->has_until) return CLI_DONE;
-    if (offsets_option(cli, "until", &c->until) != CLI_DONE) return CLI_USAGE;
+    if (position_option(cli, "until", &c->until) != CLI_DONE) return CLI_USAGE;
     if (consume_is_reversed(&c->from, &c->until))
         return cli_fail(cli, CLI_USAGE, "--until lies before --from");
     return CLI_DONE;

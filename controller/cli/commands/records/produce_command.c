@@ -68,8 +68,9 @@ struct producing {
     bool is_raw, needs_staging_topic;
     uint64_t lines_count, keyless_count; /* read so far; those that lack the separator */
     uint64_t in_seconds_count;           /* lines whose timestamp looks like seconds */
-    int32_t partition;                   /* -1: by key, else in turn */
-    struct arena arena;                  /* of place */
+    uint64_t moved_count; /* JSON lines that came from another partition of this topic */
+    int32_t partition;    /* -1: by key, else in turn */
+    struct arena arena;   /* of place */
     struct topic_place place;
     uint32_t lanes_n;
     struct lane *lanes;
@@ -305,7 +306,8 @@ static bool sort_line(struct producing *p, struct slice line, int64_t now_ms, st
                  "the timestamp in line %" PRIu64 " looks like seconds, but is written as "
                  "milliseconds; retention may delete so old a record at once",
                  p->lines_count);
-    if (p->partition >= 0) partition = p->partition;
+    int32_t original = p->input.is_json && p->partition < 0 ? partition : -1;
+    if (p->partition >= 0 || p->input.is_json) partition = p->partition;
     if (partition < 0)
         partition = !slice_is_null(record.key) ? partition_of_key(record.key, p->lanes_n)
                                                : (int32_t)(p->turn % p->lanes_n);
@@ -313,6 +315,11 @@ static bool sort_line(struct producing *p, struct slice line, int64_t now_ms, st
         err_set(err, "topic %s has no partition %d", p->topic, partition);
         return false;
     }
+    if (original >= 0 && original != partition && p->moved_count++ == 0)
+        cli_warn(p->cli,
+                 "line %" PRIu64 " came from partition %d, but is written to partition %d; to keep "
+                 "records in their partition, consume and produce with --partition %d",
+                 p->lines_count, original, partition, original);
     lane_add(&p->lanes[partition], &record);
     return true;
 }

@@ -2,15 +2,19 @@
 
 #include <ctype.h>
 #include <stdlib.h>
+#include <strings.h>
 
 #include "common/base/assert.h"
 #include "common/base/limits.h"
+#include "common/config/unix_time.h"
 #include "controller/cli/commands/records/json_field.h"
 #include "controller/cli/commands/records/text_matcher.h"
+#include "controller/cli/format/start_at.h"
 #include "controller/decode/encode.h"
 #include "controller/decode/limits.h"
+#include "controller/decode/schema_frame.h"
 
-enum { ENCODINGS_MAX = 6, NUMBER_BYTES_MAX = 64, UUID_BYTES = 16 };
+enum { ENCODINGS_MAX = 6, NUMBER_BYTES_MAX = 64, TIME_BYTES_MAX = 64, UUID_BYTES = 16 };
 
 const char *const record_condition_names[RECORD_CONDITIONS_N] = {
     [RECORD_VALUE_CONTAINS] = "grep",    [RECORD_VALUE_PATTERN] = "grep-regex",
@@ -33,6 +37,11 @@ static const struct relation relations[] = {
     { "~", 0 },
 };
 
+struct instant {
+    int64_t ms; /* since 1970 */
+    int ns;     /* within that millisecond */
+};
+
 struct condition {
     enum record_condition kind;
     struct slice name;               /* of a header, or the path of a field */
@@ -42,6 +51,8 @@ struct condition {
     struct slice encodings[ENCODINGS_MAX];
     size_t encodings_n;
     struct slice compact_json; /* null unless a key was typed as an object or an array */
+    bool has_instant;          /* the operand of a field test is a time */
+    struct instant instant;
 };
 
 struct record_filter {
@@ -164,6 +175,66 @@ static bool parse_key(struct record_filter *f, struct condition *c, struct err *
     return true;
 }
 
+/* Reads an ISO 8601 date or time as --from does. That gives 0 for all times before 1970, so those
+ * remain text. */
+static bool instant_of(struct slice s, struct instant *out)
+{
+    char text[TIME_BYTES_MAX];
+    struct start_at at;
+    struct err ignored;
+    if (s.n < strlen("2026-01-31") || s.at[4] != '-' || !isdigit(s.at[0])) return false;
+    if (!slice_to_text(s, text, sizeof text) || !start_at_parse(text, 0, &at, &ignored))
+        return false;
+    *out = (struct instant){ .ms = at.number };
+    const char *point = strpbrk(text, ".,");
+    size_t digits = point != NULL ? strspn(point + 1, "0123456789") : 0;
+    for (size_t i = 4; i <= 9; i++) out->ns = out->ns * 10 + (i <= digits ? point[i] - '0' : 0);
+    return at.number > 0;
+}
+
+static bool unix_instant_of(struct slice s, struct instant *out)
+{
+    char text[NUMBER_BYTES_MAX], *end;
+    if (s.n == 0 || !slice_to_text(s, text, sizeof text)) return false;
+    *out = (struct instant){ .ms = strtoll(text, &end, 10) };
+    return *end == '\0' && unix_time_guess(out->ms) == UNIX_TIME_MILLISECONDS;
+}
+
+static bool contains(struct slice s, const char *word)
+{
+    size_t n = strlen(word);
+    for (size_t i = 0; i + n <= s.n; i++)
+        if (strncasecmp((const char *)s.at + i, word, n) == 0) return true;
+    return false;
+}
+
+/* The operand of a="x" && b="y" begins and ends with a quote, but is not one quoted text. */
+static bool joins_tests(struct slice path, struct slice operand)
+{
+    struct slice inner = without_quotes(operand);
+    if (contains(path, "&&") || contains(path, "||")) return true;
+    if (inner.n < operand.n && memchr(inner.at, operand.at[0], inner.n) == NULL) return false;
+    return contains(operand, "&&") || contains(operand, "||") || contains(operand, " and ") ||
+           contains(operand, " or ");
+}
+
+static bool parse_field(struct condition *c, const char *text, struct err *err)
+{
+    split(c, text, "=~!<>");
+    struct slice operand = c->relation != NULL ? trimmed(c->matcher.text) : slice_of_text("");
+    c->name = trimmed(c->name);
+    c->matcher.text = without_quotes(operand);
+    c->has_instant =
+        instant_of(c->matcher.text, &c->instant) || unix_instant_of(c->matcher.text, &c->instant);
+    if (joins_tests(c->name, operand)) {
+        err_set(err, "a field test has one comparison; repeat --grep-field in the CLI for tests "
+                     "that must all pass, or put the operand in quotes if it is one text");
+        return false;
+    }
+    err_set(err, "expected a path and a comparison, such as customer.id=17");
+    return c->name.n > 0;
+}
+
 static bool parse(struct record_filter *f, struct condition *c, const char *text, struct err *err)
 {
     switch (c->kind) {
@@ -174,12 +245,7 @@ static bool parse(struct record_filter *f, struct condition *c, const char *text
         if (c->relation != NULL && c->matcher.how == TEXT_EQUALS) guess_encodings(f, c);
         err_set(err, "expected NAME, NAME=VALUE or NAME~PATTERN");
         return c->name.n > 0;
-    case RECORD_HAS_FIELD:
-        split(c, text, "=~!<>");
-        c->name = trimmed(c->name);
-        c->matcher.text = without_quotes(trimmed(c->matcher.text));
-        err_set(err, "expected a path and a comparison, as in customer.id=17 or total>100");
-        return c->name.n > 0;
+    case RECORD_HAS_FIELD: return parse_field(c, text, err);
     default: c->matcher.how = TEXT_PATTERN; return true;
     }
 }
@@ -215,6 +281,12 @@ static bool number_of(struct slice s, long double *out)
     return end == text + s.n;
 }
 
+static unsigned compare_instants(struct instant a, struct instant b)
+{
+    if (a.ms != b.ms) return a.ms < b.ms ? LESS : GREATER;
+    return a.ns < b.ns ? LESS : a.ns > b.ns ? GREATER : EQUAL;
+}
+
 /* A string is ordered as a number if it holds one, because Protobuf's JSON quotes 64-bit integers
  * and Avro's decimals are strings. It is equal only to the same text, so 007 is not 7. */
 static bool field_is_accepted(void *arg, struct slice text, bool is_string)
@@ -224,6 +296,10 @@ static bool field_is_accepted(void *arg, struct slice text, bool is_string)
     if (c->relation == NULL) return true;
     unsigned accepted = c->relation->accepted;
     if (accepted == 0) return text_matcher_matches(&c->matcher, text);
+    struct instant instant;
+    if (c->has_instant &&
+        (is_string ? instant_of(text, &instant) : unix_instant_of(text, &instant)))
+        return (accepted & compare_instants(instant, c->instant)) != 0;
     bool is_numeric = number_of(c->matcher.text, &operand);
     bool are_numbers = is_numeric && number_of(text, &field);
     if (accepted == EQUAL || accepted == (LESS | GREATER)) {
@@ -287,6 +363,18 @@ static bool bytes_match(const struct condition *c, struct slice bytes)
     return text_matcher_matches(&c->matcher, bytes);
 }
 
+/* A short key with a schema id may have the size of an integer or a UUID, and is decoded as one if
+ * there is no registry. That misleads only a search for something else. */
+static bool key_may_need_registry(const struct candidate *r, const struct condition *c)
+{
+    const struct record_decoding *d = &r->filter->opts.decoding;
+    struct schema_frame frame;
+    return c->encodings_n == 0 && d->formats[RECORD_KEY] == FORMAT_AUTO &&
+           decoder_registry(d->decoder) == NULL &&
+           schema_frame_find(r->record, RECORD_KEY, &frame) == SCHEMA_FRAME_FOUND &&
+           !frame.is_in_header && strcmp(frame.id, "0") != 0;
+}
+
 static bool part_matches(struct candidate *r, const struct condition *c, enum record_part part)
 {
     struct slice bytes = part == RECORD_KEY ? r->record->key : r->record->value;
@@ -295,6 +383,9 @@ static bool part_matches(struct candidate *r, const struct condition *c, enum re
     if (!is_typed_as_json && needs_no_decoding(r, part, bytes)) return false;
     const struct decoded *d = decoded_part(r, part);
     if (d->reason != NULL || d->text.at == bytes.at) return false;
+    if (part == RECORD_KEY && (d->format == FORMAT_INT64 || d->format == FORMAT_UUID) &&
+        key_may_need_registry(r, c))
+        r->reason = "the key may begin with a schema id, but no schema registry is configured";
     /* Any few digits occur in the hex of some large value. */
     if (d->format == FORMAT_HEX && part == RECORD_VALUE &&
         r->filter->opts.decoding.formats[part] != FORMAT_HEX)

@@ -36,6 +36,7 @@ int record_input_init(struct record_input *in, struct cli *cli)
     const char *format = record_format_option(cli), *text;
     struct err err;
     *in = (struct record_input){
+        .topic = args_positional(cli->args, 0),
         .is_json = strcmp(args_text(cli->args, "input", "lines"), "json") == 0,
         .separator = record_key_separator(cli),
     };
@@ -95,6 +96,16 @@ static bool headers_of(const struct record_input *in, const json_t *array, struc
     return true;
 }
 
+static bool is_added_by_decode(const char *key)
+{
+    static const char *const names[] = { "key_format",   "key_decoded",  "key_schema",
+                                         "key_error",    "value_format", "value_decoded",
+                                         "value_schema", "value_error" };
+    for (size_t i = 0; i < sizeof names / sizeof *names; i++)
+        if (strcmp(names[i], key) == 0) return true;
+    return false;
+}
+
 /* A misspelled key must not silently drop a part of the record. */
 static bool check_keys(json_t *object, struct err *err)
 {
@@ -109,7 +120,10 @@ static bool check_keys(json_t *object, struct err *err)
         const char *const *name = known;
         while (*name != NULL && strcmp(*name, key) != 0) name++;
         if (*name != NULL) continue;
-        err_set(err, "unknown key \"%s\"; to send JSON lines as values, omit --input json", key);
+        err_set(err, "unknown key \"%s\"; %s", key,
+                is_added_by_decode(key)
+                    ? "omit --decode from the consume command that wrote this line"
+                    : "to send JSON lines as values, omit --input json");
         return false;
     }
     err_set(err, "expected an object with \"value\" or \"value_base64\"");
@@ -125,8 +139,17 @@ static bool timestamp_of(const json_t *timestamp, struct record *record, struct 
     return json_is_integer(timestamp) && record->timestamp_ms >= -1; /* -1: none */
 }
 
+static void partition_of(const struct record_input *in, const json_t *object, int32_t *partition)
+{
+    const char *topic = json_string_value(json_object_get(object, "topic"));
+    const json_t *number = json_object_get(object, "partition");
+    json_int_t n = json_is_integer(number) ? json_integer_value(number) : -1;
+    if (topic != NULL && strcmp(topic, in->topic) == 0 && n >= 0 && n <= INT32_MAX)
+        *partition = (int32_t)n;
+}
+
 static bool parse_json(const struct record_input *in, struct slice line, struct arena *a,
-                       struct record *record, struct err *err)
+                       struct record *record, int32_t *partition, struct err *err)
 {
     json_error_t syntax;
     json_t *object =
@@ -137,6 +160,7 @@ static bool parse_json(const struct record_input *in, struct slice line, struct 
                     bytes_of(object, "value", a, &record->value, err) &&
                     timestamp_of(json_object_get(object, "timestamp_ms"), record, err) &&
                     headers_of(in, json_object_get(object, "headers"), a, record, err);
+    if (is_valid) partition_of(in, object, partition);
     json_decref(object);
     return is_valid;
 }
@@ -152,7 +176,8 @@ enum status record_input_parse(const struct record_input *in, struct slice line,
                                struct record *record, int32_t *partition, struct err *err)
 {
     if (in->is_json && is_blank(line)) return STATUS_NOT_FOUND;
-    if (in->is_json) return parse_json(in, line, a, record, err) ? STATUS_OK : STATUS_INVALID;
+    if (in->is_json)
+        return parse_json(in, line, a, record, partition, err) ? STATUS_OK : STATUS_INVALID;
     record->headers_n = in->headers_n;
     record->headers = encode_headers(in->headers, in->headers_n, a);
     if (in->format.parts != NULL) {

@@ -7,6 +7,7 @@
 
 /* Lives in the command's arena. */
 struct record_input {
+    const char *topic;
     bool is_json;
     struct slice separator; /* null without --key */
     struct record_format format;
@@ -20,7 +21,8 @@ int record_input_init(struct record_input *in, struct cli *cli);
 void record_input_add_header(struct record_input *in, struct cli *cli, struct record_header header);
 
 /* The record points into the line and into `a`. Its timestamp and *partition keep their values
- * unless the line has them. NOT_FOUND: the line holds no record. INVALID: err says why. */
+ * unless the line has them. A JSON line has a partition only if it names the same topic.
+ * NOT_FOUND: the line holds no record. INVALID: err says why. */
 enum status record_input_parse(const struct record_input *in, struct slice line, struct arena *a,
                                struct record *record, int32_t *partition, struct err *err);
 

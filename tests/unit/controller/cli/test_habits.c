@@ -66,6 +66,26 @@ static void lines_of_released_versions_keep_their_meaning(void **state)
     for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) assert_becomes(rows[i][0], rows[i][1]);
 }
 
+static void kcat_and_rpk_lines_get_advice_that_works(void **state)
+{
+    static const char *const rows[][2] = {
+        { "-C -b localhost -t orders -J -e", "--bootstrap localhost:9092 " },
+        { "-C -b a,b -t orders -J", "--bootstrap a:9092,b:9092 " },
+        { "-C -b a:1 -t orders -J", "--bootstrap a:1 " },
+        { "-C -t av -s value=avro -r http://h", "--registry URL" },
+        { "topic consume av --use-schema-registry", "--registry URL" },
+    };
+    struct arena a;
+    arena_init(&a, SIZE_MAX / 2);
+    for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
+        const char *error = translate(rows[i][0], &a).error;
+        if (error == NULL || strstr(error, rows[i][1]) == NULL)
+            fail_msg("%s: %s", rows[i][0], error != NULL ? error : "no error");
+    }
+    arena_close(&a);
+    assert_becomes("topic consume t --offset @-1h:end", "consume t --from -1h");
+}
+
 static void own_options_are_left_alone(void **state)
 {
     static const char *const lines[] = {
@@ -125,6 +145,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(lines_of_released_versions_keep_their_meaning),
+        cmocka_unit_test(kcat_and_rpk_lines_get_advice_that_works),
         cmocka_unit_test(own_options_are_left_alone),
         cmocka_unit_test(a_list_cannot_grow_a_line_without_bound),
         cmocka_unit_test(every_row_is_well_formed),

@@ -182,6 +182,57 @@ static void field_is_found_by_path_and_comparison(void **state)
     assert_false(FINDS(RECORD_HAS_FIELD, "id", SLICE_NULL));
 }
 
+static void times_are_compared_as_instants(void **state)
+{
+    static const char value[] =
+        "{\"at\": \"2026-12-28T09:00:00.250Z\", \"ms\": 1798448400250,"
+        " \"fine\": \"2026-12-28T09:00:00.000002Z\", \"born\": \"1950-01-01\"}";
+    static const struct {
+        const char *typed;
+        bool matches;
+    } cases[] = {
+        { "at>=2026-12-28T09:00:00Z", true },
+        { "at<2026-12-28T09:00:00Z", false },
+        { "at>2026-12-28T09:30+01:00", true },
+        { "at=2026-12-28T10:00:00.25+01:00", true },
+        { "at>1798448400000", true },
+        { "at>1798448400250", false },
+        { "ms>2026-12-28T09:00:00Z", true },
+        { "ms<2026-12-28", false },
+        { "fine>2026-12-28T09:00:00.000001999Z", true },
+        { "fine=2026-12-28T09:00:00Z", false },
+        { "born<1960-01-01", true },
+        { "born=1960-01-01", false },
+    };
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++)
+        if (FINDS(RECORD_HAS_FIELD, cases[i].typed, BYTES(value)) != cases[i].matches)
+            fail_msg("%s", cases[i].typed);
+}
+
+static void joined_field_tests_are_rejected_unless_quoted(void **state)
+{
+    static const char *const joined[] = { "a>1 && b=2",   "a>1||a<0", "a>1 or a<0",
+                                          "a!=x AND b>0", "a && b>0", "a=\"x\" && b=\"y\"" };
+    for (size_t i = 0; i < sizeof joined / sizeof *joined; i++) {
+        struct outcome o = run((struct search){ .kind = RECORD_HAS_FIELD, .text = joined[i] },
+                               (struct record){ 0 });
+        if (o.is_valid || strstr(o.err.text, "repeat --grep-field") == NULL)
+            fail_msg("%s", joined[i]);
+    }
+    assert_true(FINDS(RECORD_HAS_FIELD, "a='x and y'", BYTES("{\"a\": \"x and y\"}")));
+    assert_true(FINDS(RECORD_HAS_FIELD, "x or y", BYTES("{\"x or y\": 1}")));
+}
+
+static void key_with_a_schema_id_and_the_size_of_an_integer_is_a_doubt(void **state)
+{
+    struct search text = { .kind = RECORD_KEY_EQUALS, .text = "k1" };
+    struct search number = { .kind = RECORD_KEY_EQUALS, .text = "7" };
+    struct record avro = { .key = BYTES("\0\0\0\0\1\4k1") };
+    assert_int_equal(run(text, avro).doubts_n, 1);
+    assert_int_equal(run(number, avro).doubts_n, 0);
+    assert_int_equal(run(text, (struct record){ .key = BYTES("\0\0\0\0\0\0\1\x2b") }).doubts_n, 0);
+}
+
 static void record_that_cannot_be_decoded_is_counted_as_a_doubt(void **state)
 {
     struct search s = { .kind = RECORD_HAS_FIELD, .text = "id=1", .format = FORMAT_JSON };
@@ -220,6 +271,9 @@ int main(void)
         cmocka_unit_test(text_is_found_in_bytes_in_json_escapes_and_in_decoded_values),
         cmocka_unit_test(header_is_found_by_name_value_or_pattern),
         cmocka_unit_test(field_is_found_by_path_and_comparison),
+        cmocka_unit_test(times_are_compared_as_instants),
+        cmocka_unit_test(joined_field_tests_are_rejected_unless_quoted),
+        cmocka_unit_test(key_with_a_schema_id_and_the_size_of_an_integer_is_a_doubt),
         cmocka_unit_test(record_that_cannot_be_decoded_is_counted_as_a_doubt),
         cmocka_unit_test(invalid_condition_is_rejected_with_its_cause),
     };

@@ -392,6 +392,43 @@ static void damaged_records_are_not_shown(void **state)
     assert_string_equal(s->fake.out, "");
 }
 
+static void offset_that_looks_like_a_time_causes_a_warning(void **state)
+{
+    struct story *s = *state;
+    fill(s);
+    assert_int_equal(run(s, "consume orders -p 0 --until 1798448400000", ""), CLI_DONE);
+    assert_says(s->fake.err, "did you mean @1798448400000?");
+    assert_int_equal(run(s, "consume orders -p 0 --from 1798448400000", ""), CLI_FAILED);
+    assert_says(s->fake.err, "did you mean @1798448400000?");
+    assert_int_equal(run(s, "consume orders -p 0 --until 2000000000", ""), CLI_DONE);
+    assert_string_equal(s->fake.err, "");
+}
+
+#define LINE_FROM(topic, partition)                                                                \
+    "{\"topic\":\"" topic "\",\"partition\":" #partition ",\"key\":\"k\",\"value\":\"v\"}\n"
+
+static void json_line_that_changes_its_partition_causes_one_warning(void **state)
+{
+    struct story *s = *state;
+    const char *own = LINE_FROM("orders", 0) LINE_FROM("orders", 1) LINE_FROM("orders", 7);
+    assert_int_equal(run(s, "produce orders --input json", own), CLI_DONE);
+    assert_says(s->fake.out, "offsets 0-2");
+    assert_says(s->fake.err, "consume and produce with --partition");
+    assert_null(strstr(s->fake.err, "line 3"));
+    assert_int_equal(run(s, "produce orders --input json -p 1", own), CLI_DONE);
+    assert_string_equal(s->fake.err, "");
+    assert_int_equal(run(s, "produce orders --input json", LINE_FROM("other", 7)), CLI_DONE);
+    assert_string_equal(s->fake.err, "");
+}
+
+static void decoded_json_line_is_rejected_with_advice(void **state)
+{
+    struct story *s = *state;
+    assert_int_equal(run(s, "produce orders --input json", "{\"key_format\":\"text\"}\n"),
+                     CLI_FAILED);
+    assert_says(s->fake.err, "omit --decode");
+}
+
 int main(void)
 {
 #define STORY(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
@@ -409,6 +446,9 @@ int main(void)
         STORY(a_partition_is_written_and_read_though_another_has_no_leader),
         STORY(every_record_is_a_line_of_json),
         STORY(damaged_records_are_not_shown),
+        STORY(offset_that_looks_like_a_time_causes_a_warning),
+        STORY(json_line_that_changes_its_partition_causes_one_warning),
+        STORY(decoded_json_line_is_rejected_with_advice),
     };
 #undef STORY
     return cmocka_run_group_tests(tests, NULL, NULL);
