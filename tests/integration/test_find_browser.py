@@ -305,6 +305,32 @@ def test_edited_copy_keeps_the_format_of_its_original(cluster, page):
     assert cluster.flotilla("consume", "edited", "--format", "%v %h\\n") == "old h=1\nnew h=1\n"
 
 
+def test_dialogs_explain_hex_and_rejected_rules_in_their_own_terms(cluster, page):
+    page.go("access", "acls")
+    page.click("Add ACLs")
+    page.type("principal", "alice")
+    page.type("resource_name", "orders*")
+    page.click_at("//dialog//input[@value='Read']")
+    page.click("Add", within="//dialog")
+    page.wait_text("dialog .notice", 'set Name to orders and Match to "A prefix"')
+    assert "--" not in page.text("dialog .notice")
+    page.click("Cancel", within="//dialog")
+
+    page.go("access", "quotas")
+    page.click("Set quota")
+    page.type("user", "*")
+    page.type("limit", "10MB")
+    page.click("Set quota", within="//dialog")
+    page.wait_text("dialog .notice", "for the default, leave the field empty")
+    page.click("Cancel", within="//dialog")
+
+    fill_topic(cluster, "crlf", [{"value": "line one\r\nline two"}])
+    page.go("topics", "crlf")
+    page.click("Show the record")
+    page.click("Edit a copy")
+    page.wait_text("dialog .notice", "Text with carriage returns")
+
+
 def test_copy_with_another_key_goes_to_the_partition_of_that_key(cluster, page):
     fill_topic(cluster, "rekeyed", [], partitions=3)
     cluster.flotilla("produce", "rekeyed", "--key", "=", stdin="b=sibling\n")

@@ -6,6 +6,7 @@ import { plural, sentence } from "../lib/format.js";
 import { change, field, openDialog, select } from "../lib/forms.js";
 import { actionsColumn, textColumn } from "../lib/table.js";
 import { badge, button, toast } from "../lib/widgets.js";
+import { rethrowForForm } from "./advice.js";
 
 /**
  * @typedef {{principal: string, permission: string, operation: string, resource_type: string,
@@ -116,7 +117,7 @@ function editAcl(onChange, old) {
       let warning = "";
       /** @type {Acl[]} */
       const added = await call("acl/add", parametersOf(typed, operations),
-        { onWarning: (/** @type {string} */ text) => (warning = text) });
+        { onWarning: (/** @type {string} */ text) => (warning = text) }).catch(rethrowForForm);
       try {
         if (old && !added.map(identity).includes(identity(old))) await call("acl/delete", parametersOf(old));
       } catch (error) {

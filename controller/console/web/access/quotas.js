@@ -4,6 +4,7 @@ import { byteRate } from "../lib/format.js";
 import { change, field, openDialog, select } from "../lib/forms.js";
 import { actionsColumn, textColumn } from "../lib/table.js";
 import { button } from "../lib/widgets.js";
+import { rethrowForForm } from "./advice.js";
 
 /**
  * @typedef {"user" | "client_id" | "ip"} PartKey
@@ -82,7 +83,8 @@ function addQuota(onChange) {
     async submit() {
       const options = Object.fromEntries(parts.filter((part) => !part.node.hidden).map(({ input, named, byDefault }) =>
         (input.value === "" ? [byDefault, true] : [named, input.value])));
-      await change("quota/set", { args: [`${kind.value}=${limit.value.trim()}`], options }, "Set the quota.");
+      await change("quota/set", { args: [`${kind.value}=${limit.value.trim()}`], options }, "Set the quota.")
+        .catch(rethrowForForm);
       onChange();
     },
   });

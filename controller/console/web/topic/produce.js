@@ -16,6 +16,8 @@ const NULL = "null";
 const COPIED_BYTES_MAX = 47 * 1024;
 const TOO_LARGE = "The console can send only about 47 KiB, and this record is larger. Shorten it, or use " +
   "flotilla consume and flotilla produce.";
+const TEXT_AS_HEX = "Text with carriage returns or other control characters is edited as hex, because a text field " +
+  "would change them. Choosing another format does not convert the digits.";
 /** @type {Record<string, string>} */
 const FORMATS = {
   text: "Text", json: "JSON", hex: "Hex", int8: "Int8", int16: "Int16", int32: "Int32", int64: "Int64",
@@ -76,6 +78,7 @@ function editor({ name, label, nullLabel, control, original, shown, isNullIfEmpt
   return {
     control,
     format,
+    isTextAsHex: initial.format === "hex" && (shown?.format === "text" || shown?.format === "json"),
     // The parameters of record/produce. What the user left alone keeps its exact bytes.
     parameters() {
       if (format.value === NULL) return {};
@@ -163,6 +166,7 @@ export function produceRecord(topic, onProduced, original, shown = {}) {
     content: [
       original?.size_bytes > COPIED_BYTES_MAX && notice(TOO_LARGE, "warn"),
       hasSchema && notice("The console cannot encode this record's format, so it is edited as bytes.", "plain"),
+      (key.isTextAsHex || value.isTextAsHex) && notice(TEXT_AS_HEX, "plain"),
       h("div.typed", field("Key", key.control), key.format),
       h("div.typed", field("Value", value.control), value.format),
       headers.node,

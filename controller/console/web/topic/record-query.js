@@ -40,7 +40,7 @@ export function queryForm(buttons, onChange) {
   const more = h("details", h("summary", "More options", inUse),
     h("div.query-fields",
       wideField("Header", textInput("header", "name or name=value")),
-      wideField("Field of the value", textInput("field", "customer.id=17 or total>100")),
+      wideField("Field of the value", textInput("field", "One test, such as total>100")),
       until.nodes,
       field("Count", select({ name: "count" }, [50, 100, 250, 500].map((n) => [n, n])))),
     h("div.query-checks",
