@@ -144,6 +144,8 @@ TARGETS = (
     Target("1,000 mirrored partitions: failover, s", "standby", "failover_s", 2),
     Target("1,000 idle mirrored partitions: replicas awake", "standby", "awake", 0),
     Target("1,000 idle mirrored partitions: additional CPU, %", "standby", "extra_cpu_percent", 1),
+    Target("Text search in the CLI, MB/s", "search", "cli_text", 200),
+    Target("Text search in the console, MB/s", "search", "console_text", 200),
     *_tiering("", "256 MiB remote", 1000, 100),
     *_tiering("-x10", "2.5 GiB remote", 10_000, 1000),
 )
