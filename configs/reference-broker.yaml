@@ -342,6 +342,78 @@ log.cleaner.backoff.ms: 15s
 # Allowed: 0ms to 365d, in ms, s, m, h or d.
 scrub_every: 7d
 
+# URL of the S3-compatible store for tiered storage, such as https://s3.eu-west-1.amazonaws.com.
+# Use the same endpoint, bucket and prefix on all nodes. They can be set only in the
+# configuration file.
+# Allowed: text of 0 to 200 bytes.
+remote.endpoint: ""
+
+# Region for which requests to the bucket are signed.
+# Allowed: text of 1 to 63 bytes.
+remote.region: us-east-1
+
+# Name of the bucket, which must exist. Empty disables tiered storage.
+# Allowed: text of 0 to 63 bytes.
+remote.bucket: ""
+
+# Start of the keys of this cluster's objects. Clusters that share a bucket need different
+# prefixes, none of which lies inside another.
+# Allowed: text of 0 to 200 bytes.
+remote.prefix: ""
+
+# Put the bucket's name into the path of the URL instead of into its host name.
+# Allowed: true or false. Default: false for Amazon S3 unless the bucket's name has a dot, otherwise true.
+remote.path_style: false
+
+# PEM file with the CAs that verify the store. Empty means the system's CAs.
+# Allowed: text of 0 to 511 bytes.
+remote.ca: ""
+
+# Allow an http:// endpoint other than loopback. Anyone who can read that network traffic can
+# then read the records.
+# Allowed: true or false.
+remote.insecure: false
+
+# File with aws_access_key_id, aws_secret_access_key and optionally aws_session_token, one name
+# = value on each line. It must not be world-readable. Changes take effect without a restart. No
+# other source of credentials is used.
+# Allowed: text of 0 to 511 bytes.
+remote.credentials_file: ""
+
+# File with the secret that encrypts the metadata backups in the bucket. Without it, they omit
+# the users' credentials. Keep a copy outside the cluster.
+# Allowed: text of 0 to 511 bytes.
+remote.backup_key_file: ""
+
+# Bytes per second that this node uploads at most, on average. 0 means no limit.
+# Allowed: 0 to 1TiB, with a unit such as KiB, MiB, GiB, MB or GB.
+remote.upload_rate: 0
+
+# Longest time for which records, offsets and metadata wait for their upload. A restore loses
+# about this much. A shorter time costs more requests.
+# Allowed: 100ms to 1d, in ms, s, m, h or d.
+remote.upload_every: 5m
+
+# Interval at which a partition's leader lists its objects, to delete orphans and to find
+# missing ones. The objects of a deleted topic are purged again after this time.
+# Allowed: 1s to 365d, in ms, s, m, h or d.
+remote.list_every: 1d
+
+# Size of a partition's waiting records at which an upload starts. Each object is built in
+# remote.memory.
+# Allowed: 4KiB to 256MiB, with a unit such as KiB, MiB, GiB, MB or GB.
+remote.object_bytes: 64MiB
+
+# How long an object that is no longer needed stays in the bucket for reads that are in
+# progress.
+# Allowed: 100ms to 365d, in ms, s, m, h or d.
+remote.delete_after: 10m
+
+# Memory budget for uploads and for the cache of remote records. It is allocated only when it is
+# needed.
+# Allowed: 16MiB to 1TiB, with a unit such as KiB, MiB, GiB, MB or GB.
+remote.memory: 256MiB
+
 # Number of partitions of __consumer_offsets, over whose leaders the consumer groups are spread.
 # The topic is created with the first consumer group, and the number cannot be changed
 # afterwards.

@@ -165,6 +165,21 @@ console: true
 # Allowed: text of 0 to 511 bytes.
 console_hosts: ""
 
+# http:// or https:// URL of the schema registry with which the console decodes Avro, Protobuf
+# and JSON Schema records. The schema_registry options can be set only in the configuration
+# file.
+# Allowed: text of 0 to 511 bytes.
+schema_registry.url: ""
+
+# File with one line for the schema registry: USER:PASSWORD, or Bearer TOKEN. It is read at
+# startup.
+# Allowed: text of 0 to 511 bytes.
+schema_registry.credentials_file: ""
+
+# PEM file with the CAs that verify the schema registry. Empty means the system's CAs.
+# Allowed: text of 0 to 511 bytes.
+schema_registry.ca: ""
+
 # Lowest severity of the log lines that are written to standard error. SIGHUP and flotilla
 # cluster log-level change it at run time.
 # Allowed: debug, info, warn or error.
@@ -249,3 +264,60 @@ default.replication.factor: -1
 # per second, to find corruption before the data is needed. 0 disables the scrub.
 # Allowed: 0ms to 365d, in ms, s, m, h or d.
 scrub_every: 7d
+
+# URL of the S3-compatible store for tiered storage, such as https://s3.eu-west-1.amazonaws.com.
+# Use the same endpoint, bucket and prefix on all nodes. They can be set only in the
+# configuration file.
+# Allowed: text of 0 to 200 bytes.
+remote.endpoint: ""
+
+# Region for which requests to the bucket are signed.
+# Allowed: text of 1 to 63 bytes.
+remote.region: us-east-1
+
+# Name of the bucket, which must exist. Empty disables tiered storage.
+# Allowed: text of 0 to 63 bytes.
+remote.bucket: ""
+
+# Start of the keys of this cluster's objects. Clusters that share a bucket need different
+# prefixes, none of which lies inside another.
+# Allowed: text of 0 to 200 bytes.
+remote.prefix: ""
+
+# Put the bucket's name into the path of the URL instead of into its host name.
+# Allowed: true or false. Default: false for Amazon S3 unless the bucket's name has a dot, otherwise true.
+remote.path_style: false
+
+# PEM file with the CAs that verify the store. Empty means the system's CAs.
+# Allowed: text of 0 to 511 bytes.
+remote.ca: ""
+
+# Allow an http:// endpoint other than loopback. Anyone who can read that network traffic can
+# then read the records.
+# Allowed: true or false.
+remote.insecure: false
+
+# File with aws_access_key_id, aws_secret_access_key and optionally aws_session_token, one name
+# = value on each line. It must not be world-readable. Changes take effect without a restart. No
+# other source of credentials is used.
+# Allowed: text of 0 to 511 bytes.
+remote.credentials_file: ""
+
+# File with the secret that encrypts the metadata backups in the bucket. Without it, they omit
+# the users' credentials. Keep a copy outside the cluster.
+# Allowed: text of 0 to 511 bytes.
+remote.backup_key_file: ""
+
+# Bytes per second that this node uploads at most, on average. 0 means no limit.
+# Allowed: 0 to 1TiB, with a unit such as KiB, MiB, GiB, MB or GB.
+remote.upload_rate: 0
+
+# Longest time for which records, offsets and metadata wait for their upload. A restore loses
+# about this much. A shorter time costs more requests.
+# Allowed: 100ms to 1d, in ms, s, m, h or d.
+remote.upload_every: 5m
+
+# Interval at which a partition's leader lists its objects, to delete orphans and to find
+# missing ones. The objects of a deleted topic are purged again after this time.
+# Allowed: 1s to 365d, in ms, s, m, h or d.
+remote.list_every: 1d
