@@ -63,8 +63,8 @@ struct tiering_status tiering_status(const struct partition *p)
     s.objects_n = m->chain.objects.n;
     s.damaged_objects_n = HASH_COUNT(tp->damaged);
     if (m->chain.generation != 0) s.uploaded_end_offset = m->chain.end_offset;
-    if (tp->leader != NULL)
-        s.upload_lag_ms = uploads ? (int64_t)tiering_leader_lag_ms(tp->leader) : 0;
+    /* While uploads are off, a lag of 0 would claim that the bucket has every record. */
+    if (tp->leader != NULL && uploads) s.upload_lag_ms = (int64_t)tiering_leader_lag_ms(tp->leader);
     s.error = error_of(tp, config);
     return s;
 }
@@ -72,7 +72,7 @@ struct tiering_status tiering_status(const struct partition *p)
 /* ---- metrics ---- */
 
 struct topic_totals {
-    bool is_hosted, is_led;
+    bool is_hosted, is_led, has_lag;
     double lag_seconds, remote_bytes, damaged_objects;
 };
 
@@ -87,14 +87,16 @@ struct reading {
 static void add_partition(void *arg, struct partition *p)
 {
     struct topic_totals *totals = arg;
-    if (partition_extension(p, EXTENSION_TIERING) == NULL) return;
+    const struct tiered_partition *tp = partition_extension(p, EXTENSION_TIERING);
+    if (tp == NULL) return;
     struct tiering_status s = tiering_status(p);
     if (!s.is_tiered) return;
     totals->is_hosted = true;
     totals->damaged_objects += (double)s.damaged_objects_n;
-    if (s.upload_lag_ms < 0) return;
+    if (tp->leader == NULL) return;
     double lag_seconds = (double)s.upload_lag_ms / 1000;
     totals->is_led = true;
+    totals->has_lag |= s.upload_lag_ms >= 0;
     totals->remote_bytes += (double)s.remote_bytes;
     if (lag_seconds > totals->lag_seconds) totals->lag_seconds = lag_seconds;
 }
@@ -107,7 +109,7 @@ static void read_topic(void *arg, const struct cluster_topic *t)
     catalog_each_of_topic(r->service->opts.catalog, t->topic_id, add_partition, &totals);
     if (r->metric == METRIC_DAMAGED && totals.is_hosted)
         metrics_emit(r->into, labels, totals.damaged_objects);
-    else if (totals.is_led)
+    else if (r->metric == METRIC_LAG ? totals.has_lag : totals.is_led)
         metrics_emit(r->into, labels,
                      r->metric == METRIC_LAG ? totals.lag_seconds : totals.remote_bytes);
 }

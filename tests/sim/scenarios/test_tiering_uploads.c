@@ -353,6 +353,7 @@ static void uploads_resume_at_a_log_start_that_has_passed_them(void **state)
     int64_t end_offset = tiered_produce(t, 0, 10);
     flotilla_run(t->f, 3000);
     assert_int_equal(tiered_status(t).uploaded_end_offset, 10);
+    assert_int_equal(tiered_status(t).upload_lag_ms, -1);
     assert_int_equal(blocking_delete_records(t->k, TIERED_TOPIC, 0, 33), 0);
     assert_int_equal(tiered_set(t, "remote.log.copy.disable", "false"), 0);
     assert_int_equal(tiered_set(t, "local.retention.ms", "1"), 0);
