@@ -235,9 +235,10 @@ static void on_leaders_purged(struct remote_survey *s)
     if (all.n > 0)
         finish_purge(s->call, STATUS_OK, NULL, all);
     else
-        refuse_purge(s->call, STATUS_CONFLICT,
-                     "No leader has accepted the purge: the topic was never tiered, or it has no "
-                     "leader now.");
+        refuse_purge(
+            s->call, STATUS_CONFLICT,
+            "No leader has accepted the purge: the topic was never tiered in this cluster, or it has no "
+            "leader now. Objects from before a restore are removed when the topic is deleted.");
 }
 
 static void purge_preserved(struct admin_call *take_c, const struct purge_remote_request *q)

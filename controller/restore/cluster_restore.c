@@ -218,15 +218,21 @@ static bool is_restored(const struct cluster_restore *r, const struct wanted_par
     return false;
 }
 
+static struct slice problem_of(const struct broker_bucket *b, const struct wanted_partition *p)
+{
+    for (const struct remote_problem *x = b->problems; x < b->problems + b->problems_n; x++)
+        if (x->partition == p->partition && slice_compare(x->topic, slice_of_text(p->topic)) == 0)
+            return x->detail;
+    return b->report.message;
+}
+
 /* Adds what a broker of the partition has reported about its bucket, if anything. */
 static void explain_delay(struct cluster_restore *r, const struct wanted_partition *p)
 {
     for (const struct wanted_replica *x = p->replicas; x < p->replicas + p->n; x++) {
         const struct broker_bucket *b = broker_buckets_find(r->opts.broker_buckets, x->broker);
         if (b == NULL && !sessions_is_alive(r->opts.sessions, x->broker)) continue;
-        struct slice why = b == NULL           ? slice_of_text("it has no bucket")
-                           : b->problems_n > 0 ? b->problems[0].detail
-                                               : b->report.message;
+        struct slice why = b == NULL ? slice_of_text("it has no bucket") : problem_of(b, p);
         if (why.n == 0) continue;
         const struct err step = r->detail;
         err_set(&r->detail, "%s (broker %d: %.*s)", step.text, (int)x->broker, (int)why.n,

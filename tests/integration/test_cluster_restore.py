@@ -118,6 +118,45 @@ def test_a_lost_cluster_returns_with_its_records_settings_users_and_offsets(tmp_
             assert not [secret for secret in (key_text, KEY_ID, SECRET, PASSWORD) if secret in shown]
 
 
+def upload_records(cluster, topic, end_offset):
+    cluster.flotilla("produce", topic, stdin=RECORDS)
+
+    def is_uploaded():
+        rows = cluster.ask("cluster", "restore", "--dry-run")["topics"]
+        return any(row["topic"] == topic and row["offsets"] == end_offset for row in rows)
+
+    eventually("the records are uploaded", is_uploaded, PATIENCE_S)
+
+
+def test_a_restore_ends_with_its_losses_and_deleting_an_untiered_topic_removes_its_objects(tmp_path):
+    with FakeStore(tmp_path / "store") as store:
+        with start(tmp_path / "lost", store) as lost:
+            for topic in ("orders", "off"):
+                lost.flotilla("topic", "create", topic, "--partitions", 1, *TIERED, "--wait")
+            await_backup(lost, store)
+            for topic, end_offset in (("off", 50), ("orders", 50), ("orders", 100), ("orders", 150)):
+                upload_records(lost, topic, end_offset)
+            lost.flotilla("group", "reset", "billing", "orders", "--to", "20", "--yes")
+            lost.flotilla("topic", "config", "off", "--set", "remote.storage.enable=false",
+                          "--set", "remote.log.delete.on.disable=true")
+            await_backup(lost, store)
+            orders, off = (lost.topic(topic)["topic_id"] + "/" for topic in ("orders", "off"))
+        del store.objects[min(key for key in store.keys(orders) if "0050-0" in key)]
+
+        with start(tmp_path / "new", store) as new:
+            done = new.run("cluster", "restore")
+            assert done.returncode == 0
+            last_line = done.stdout.splitlines()[-1]
+            assert re.match(r"Warning: topic orders: the restore lost .*offsets \d+ to 149", last_line)
+            assert "the restore lost" not in done.stderr
+            assert list(new.ask("cluster", "restore")["problems"]) == ["orders"]
+
+            assert store.keys(off)
+            assert "when the topic is deleted" in new.run("remote", "purge", "off").stderr
+            new.flotilla("topic", "delete", "off", "--yes")
+            eventually("the objects are gone", lambda: set(store.keys(off)) <= {off + "deleted"}, PATIENCE_S)
+
+
 def test_without_a_key_the_backup_has_no_credentials_and_still_restores_the_controllers(tmp_path):
     with FakeStore(tmp_path / "store") as store, start(tmp_path / "cluster", store) as cluster:
         cluster.flotilla("topic", "create", "orders", "--wait")

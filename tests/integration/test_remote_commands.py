@@ -86,7 +86,8 @@ def test_purge_removes_more_than_a_page_of_an_unknown_topic_and_refuses_an_exist
     cluster.store.page_size = 7  # of the fake store
     store_objects(cluster.store, "a/b/AAAAAAAAAAAAAAAAAAAAAQ/", 1010 if os.environ.get("TESTS_TIER") == "full" else 30)
     store_objects(cluster.store, "a/b/AAAAAAAAAAAAAAAAAAAAAg/", 1)
-    cluster.flotilla("remote", "purge", "--topic-id", "AAAAAAAAAAAAAAAAAAAAAQ")
+    said = cluster.flotilla("remote", "purge", "--topic-id", "AAAAAAAAAAAAAAAAAAAAAQ")
+    assert "if the bucket has any" in said and said.endswith("\n")
     eventually("the first purge has ended", lambda: cluster.ask("remote", "status")["purge_count"] == 0, 240)
     assert set(cluster.store.keys("a/b/AAAAAAAAAAAAAAAAAAAAAQ/")) <= {"a/b/AAAAAAAAAAAAAAAAAAAAAQ/deleted"}
     assert len(cluster.store.keys("a/b/AAAAAAAAAAAAAAAAAAAAAg/")) == 1

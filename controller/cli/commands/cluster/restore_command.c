@@ -1,6 +1,7 @@
 #include "controller/cli/commands/cluster/restore_command.h"
 
 #include "controller/cli/client/confirm.h"
+#include "controller/cli/client/remote_client.h"
 #include "controller/cli/format/restore_view.h"
 #include "proto/gen/api.h"
 #include "proto/status_code.h"
@@ -107,6 +108,52 @@ static int begin(struct conversation *c)
     return failed == CLI_DONE ? fail_if_blocked(c) : failed;
 }
 
+/* Returns an object with a text for each affected topic. Only the brokers find corrupt objects, and
+ * only the preview covers the partitions whose leaders do not report. `preview` may be JSON null. */
+static json_t *problems_of(const json_t *preview, const struct describe_remote_response *remote)
+{
+    json_t *problems = json_object();
+    const json_t *rows = json_object_get(preview, "topics");
+    for (uint32_t i = 0; i < remote->topics.n; i++) {
+        const struct describe_remote_topic *t = &remote->topics.at[i];
+        if (t->total.error.n == 0) continue;
+        json_t *name = show_text(t->name);
+        json_object_set_new(problems, json_string_value(name), show_text(t->total.error));
+        json_decref(name);
+    }
+    for (size_t i = 0; i < json_array_size(rows); i++) {
+        const json_t *row = json_array_get(rows, i);
+        const char *name = json_string_value(json_object_get(row, "topic"));
+        if (json_integer_value(json_object_get(row, "partitions_with_gaps")) > 0 &&
+            json_object_get(problems, name) == NULL)
+            json_object_set_new(problems, name,
+                                json_sprintf("the restore lost %s",
+                                             json_string_value(json_object_get(row, "loses"))));
+    }
+    return problems;
+}
+
+static int show_result(struct cli *cli, json_t *take_tree, const char *headline)
+{
+    struct describe_remote_response remote;
+    int failed = remote_describe(cli, NULL, &remote);
+    if (failed != CLI_DONE) {
+        json_decref(take_tree);
+        cli_progress(cli, "The restore has ended. Run the command again to see its losses.");
+        return failed;
+    }
+    json_t *problems = problems_of(json_object_get(take_tree, "preview"), &remote);
+    json_object_set_new(take_tree, "problems", problems);
+    if (cli->is_json) return cli_show(cli, take_tree, NULL);
+    struct config_text text = { 0 };
+    config_text_add(&text, "%s\n", headline);
+    for (void *i = json_object_iter(problems); i != NULL; i = json_object_iter_next(problems, i))
+        config_text_add(&text, "Warning: topic %s: %s\n", json_object_iter_key(i),
+                        json_string_value(json_object_iter_value(i)));
+    json_decref(take_tree);
+    return cli_print(cli, config_text_take(&text));
+}
+
 static int restore(struct conversation *c)
 {
     const struct restore_cluster_preview *p = c->response.preview;
@@ -123,9 +170,9 @@ static int restore(struct conversation *c)
         return failed;
     }
     json_object_set_new(tree, "ended", show_time(c->response.ended_ms));
-    return cli_done(c->cli, tree, "%s\n",
-                    was_done ? "This cluster has already been restored."
-                             : "The cluster is restored. Restart its clients.");
+    return show_result(c->cli, tree,
+                       was_done ? "This cluster has already been restored."
+                                : "The cluster is restored. Restart its clients.");
 }
 
 int restore_command_run(struct cli *cli, const struct args *args)

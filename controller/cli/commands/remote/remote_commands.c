@@ -51,7 +51,8 @@ static int purge_prefix(struct cli *cli, const char *id)
     int failed = remote_purge(cli, &q, &r);
     if (failed != CLI_DONE) return failed;
     return cli_done(cli, json_pack("{s:s}", "topic_id", id),
-                    "The objects of topic id %s are being deleted; see flotilla remote status.",
+                    "Objects of topic id %s, if the bucket has any, are being deleted; see "
+                    "flotilla remote status.\n",
                     id);
 }
 
@@ -71,7 +72,7 @@ static int purge_preserved(struct cli *cli, const char *topic, int32_t partition
         json_array_append_new(partitions, json_integer(r.partitions.at[i]));
     return cli_done(cli,
                     json_pack("{s:o, s:o}", "topic", show_text(q.topic), "partitions", partitions),
-                    "The leaders of %u partition%s of %s will delete the unreferenced objects.",
+                    "The leaders of %u partition%s of %s will delete the unreferenced objects.\n",
                     r.partitions.n, r.partitions.n == 1 ? "" : "s", cli_name(cli, topic));
 }
 
