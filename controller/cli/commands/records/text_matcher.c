@@ -20,7 +20,9 @@ static void spell_as_json(struct text_matcher *m, struct arena *a)
     struct slice inside = slice_of(quoted + 1, strlen(quoted) - 2);
     if (!slice_equal(inside, m->text)) m->in_json[0] = arena_slice(a, inside);
     for (char *at = quoted; *at != '\0'; at++) {
-        if (*at != '\\' || *++at != 'u') continue;
+        if (*at != '\\') continue;
+        at++;
+        if (*at != 'u') continue;
         for (int i = 1; i <= 4; i++) at[i] = (char)tolower((unsigned char)at[i]);
     }
     if (!slice_is_null(m->in_json[0]) && !slice_equal(inside, m->in_json[0]))
