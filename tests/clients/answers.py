@@ -86,6 +86,8 @@ DECIDED = [
     # every default is listed as a synonym, and a new cluster has no min.insync.replicas of its own
     *((f"setting_defaults/{name}/synonyms", ANYTHING) for name in (
         "flush.ms", "min.insync.replicas", "retention.ms", "segment.jitter.ms", "segment.ms")),
+    # Kafka has no cluster-wide default for it
+    ("setting_defaults/remote.storage.enable/synonyms", ANYTHING),
     ("setting_spellings/*, described/*.ms/synonyms", ANYTHING),
     ("setting_defaults/min.insync.replicas/source", 5),
 ]

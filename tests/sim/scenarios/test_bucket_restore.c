@@ -465,7 +465,8 @@ static const char *stored_settings(const char *topic)
 static void every_topic_setting_is_restored(void **state)
 {
     begin_lost_cluster(1, 1);
-    create_with("all", 1, (const char *[]){ "retention.ms", "-1", NULL });
+    create_with("all", 1,
+                (const char *[]){ "retention.ms", "-1", "remote.storage.enable", "false", NULL });
     for (size_t i = 0; i < topic_options_count(); i++) {
         const struct topic_option *o = topic_option(i);
         if (sysadmin_set(here.admin, SYSADMIN_TOPIC, "all", o->name, unusual_value(o)) != 0)
