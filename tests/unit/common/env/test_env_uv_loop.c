@@ -219,11 +219,20 @@ static void work_quickly(struct env_job *job)
     CONTAINER_OF(job, struct quick, job)->worked_on = pthread_self();
 }
 
+static int count_inside(struct gate *g)
+{
+    pthread_mutex_lock(&g->mutex);
+    int inside = g->inside;
+    pthread_mutex_unlock(&g->mutex);
+    return inside;
+}
+
 static void on_quick(struct env_job *job)
 {
     struct quick *q = CONTAINER_OF(job, struct quick, job);
     q->done_on = pthread_self();
-    usleep(20000); /* time for every thread that has a job to be inside */
+    for (int ms = 0; ms < 30000 && count_inside(q->gate) < 17; ms++) usleep(1000);
+    usleep(20000); /* An eighteenth job would enter meanwhile. */
     pthread_mutex_lock(&q->gate->mutex);
     q->inside_seen = q->gate->inside;
     q->gate->is_open = true;
