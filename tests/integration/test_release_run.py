@@ -1,6 +1,7 @@
 """tests/release goes on where it stopped, and keeps only the results that it wrote."""
 
 import os
+import shutil
 import subprocess
 
 from cluster import ROOT
@@ -13,7 +14,7 @@ def shell(name, script, minutes=1, **more):
 
 def opened(parts, directory):
     (directory / "results").mkdir(exist_ok=True)
-    return Run(parts, directory, directory / "state", directory / "results")
+    return Run(parts, directory, directory / "logs", directory / "results")
 
 
 def test_a_later_call_runs_only_the_parts_that_have_not_passed(tmp_path):
@@ -30,6 +31,14 @@ def test_a_later_call_runs_only_the_parts_that_have_not_passed(tmp_path):
 
     second.forget(["good"])
     assert opened(parts, tmp_path).remaining() == parts[:1]
+
+
+def test_two_runs_at_once_keep_each_others_outcomes_and_need_only_the_results_directory(tmp_path):
+    parts = [shell("one", "true"), shell("other", "true")]
+    first, second = opened(parts, tmp_path), opened(parts, tmp_path)
+    assert first.run(parts[0], "commit") and second.run(parts[1], "commit")
+    shutil.copytree(tmp_path / "results", tmp_path / "clone/results")
+    assert opened(parts, tmp_path / "clone").remaining() == []
 
 
 def test_a_part_stops_at_its_first_failing_command(tmp_path):
@@ -56,9 +65,12 @@ def test_results_of_earlier_runs_are_neither_added_to_nor_kept(tmp_path):
     assert run.stale_results() == [tmp_path / "results/old.json"]
 
 
-def test_without_time_no_part_starts_and_the_run_is_incomplete(tmp_path):
-    done = subprocess.run([ROOT / "tests/release", "--minutes", "0"], env=os.environ | {"TESTS_BUILD": str(tmp_path)},
-                          text=True, capture_output=True, check=False)
-    assert done.returncode == 1, done.stderr
-    assert {"full", "faults-mixed", "bench-traffic"} <= {line.split()[0] for line in done.stdout.splitlines()
-                                                         if "to run" in line}
+def test_without_time_no_part_starts(tmp_path):
+    done = subprocess.run([ROOT / "tests/release", "--minutes", "0", "--only", "full", "faults-mixed", "seeds"],
+                          env=os.environ | {"TESTS_BUILD": str(tmp_path)}, text=True, capture_output=True, check=False)
+    assert (done.stdout, done.stderr, list(tmp_path.iterdir())) == ("", "", [])
+
+
+def test_the_list_has_the_faults_and_the_benchmarks_of_both_sizes():
+    listed = subprocess.run([ROOT / "tests/release", "--list"], text=True, capture_output=True, check=True).stdout
+    assert {"full", "faults-mixed", "bench-traffic", "bench-tiered-x10"} <= {row.split()[0] for row in listed.splitlines()}

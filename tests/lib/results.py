@@ -13,7 +13,9 @@ SHOWN says which page has the table; for the benchmarks, tests/bench/sections.md
 if they exist: `notes` is a list of sentences, and `chart` is a list of panels for charts.py. result_views.py decides
 what the manual shows of a result.
 """
+import contextlib
 import datetime
+import fcntl
 import hashlib
 import json
 import os
@@ -22,6 +24,7 @@ import shutil
 import subprocess
 import sys
 import time
+from collections.abc import Iterator
 from pathlib import Path
 
 sys.dont_write_bytecode = True
@@ -85,8 +88,20 @@ def save(name, command, begun, table, **more):
                "date": datetime.datetime.now(datetime.UTC).strftime("%Y-%m-%d"),
                "minutes": round((time.monotonic() - begun) / 60, 1), "machine": machine(), "table": table, **more}
     FOLDER.mkdir(exist_ok=True)
-    (FOLDER / f"{name}.json").write_text(json.dumps(content, indent=1, ensure_ascii=False) + "\n", encoding="utf-8")
-    write()
+    with locked():
+        (FOLDER / f"{name}.json").write_text(json.dumps(content, indent=1, ensure_ascii=False) + "\n", encoding="utf-8")
+        write()
+
+
+@contextlib.contextmanager
+def locked() -> Iterator[None]:
+    """Runs that save at the same time would otherwise read each other's half-written files."""
+    descriptor = os.open(FOLDER, os.O_RDONLY)
+    try:
+        fcntl.flock(descriptor, fcntl.LOCK_EX)
+        yield
+    finally:
+        os.close(descriptor)
 
 
 def load(name):

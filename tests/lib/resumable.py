@@ -1,6 +1,7 @@
 """Runs a list of long parts one after the other, and remembers which have passed, so that a later call goes on."""
 
 import dataclasses
+import enum
 import json
 import os
 import signal
@@ -13,12 +14,21 @@ STOP_S = 30
 OVERRUN_MAX = 3  # a part that takes this many times its estimate has hung
 
 
+class Sharing(enum.Enum):
+    """How a part shares the machine."""
+
+    ALONE = enum.auto()  # It measures speed, or uses all cores itself.
+    IN_FRONT = enum.auto()  # It mostly waits for real processes.
+    BEHIND = enum.auto()  # It uses no real clock, so it runs at low priority beside the parts in front.
+
+
 @dataclasses.dataclass(frozen=True)
 class Part:
     name: str
     minutes: float  # an estimate for two cores
     commands: Sequence[Sequence[str]]
     adds_to: Sequence[str] = ()  # results that its commands would add to; they are removed first
+    sharing: Sharing = Sharing.ALONE
 
 
 @dataclasses.dataclass(frozen=True)
@@ -30,23 +40,29 @@ class Outcome:
 
 
 class Run:
-    """`directory` holds the outcomes and the logs. The parts run in `root`, and write their figures to `results`."""
+    """The parts run in `root`, log to `logs`, and write their figures to `results`.
 
-    def __init__(self, parts: Sequence[Part], root: Path, directory: Path, results: Path) -> None:
-        self.parts, self.root, self.directory, self.results = parts, root, directory, results
-        self._file = directory / "outcomes.json"
-        saved = json.loads(self._file.read_text(encoding="utf-8")) if self._file.exists() else {}
-        self.outcomes = {part.name: Outcome(**saved[part.name]) for part in parts if part.name in saved}
+    Each outcome is a file in `results`/release. It is committed with the figures, so a run can go on in another
+    checkout, and several processes can run different parts at once."""
+
+    def __init__(self, parts: Sequence[Part], root: Path, logs: Path, results: Path) -> None:
+        self.parts, self.root, self.logs, self.results = parts, root, logs, results
+
+    @property
+    def outcomes(self) -> dict[str, Outcome]:
+        files = {part.name: self._outcome_file(part.name) for part in self.parts}
+        return {name: Outcome(**json.loads(file.read_bytes())) for name, file in files.items() if file.exists()}
 
     def log_of(self, part: Part) -> Path:
-        return self.directory / f"{part.name}.log"
+        return self.logs / f"{part.name}.log"
 
     def remaining(self) -> list[Part]:
-        return [part for part in self.parts if not (part.name in self.outcomes and self.outcomes[part.name].has_passed)]
+        passed = {name for name, outcome in self.outcomes.items() if outcome.has_passed}
+        return [part for part in self.parts if part.name not in passed]
 
     def forget(self, names: Sequence[str]) -> None:
-        self.outcomes = {name: outcome for name, outcome in self.outcomes.items() if name not in names}
-        self._save()
+        for name in names:
+            self._outcome_file(name).unlink(missing_ok=True)
 
     def run(self, part: Part, commit: str) -> bool:
         """A part that is interrupted counts as not run."""
@@ -55,11 +71,11 @@ class Run:
             (self.results / f"{name}.json").unlink(missing_ok=True)
         before, begun = self._result_times(), time.monotonic()
         deadline = begun + OVERRUN_MAX * part.minutes * 60
+        self.logs.mkdir(parents=True, exist_ok=True)
         self.log_of(part).write_bytes(b"")
         has_passed = all(self._execute(command, self.log_of(part), deadline) for command in part.commands)
         written = sorted(name for name, _ in self._result_times().items() - before.items())
-        self.outcomes[part.name] = Outcome(has_passed, commit, round((time.monotonic() - begun) / 60, 1), written)
-        self._save()
+        self._save(part.name, Outcome(has_passed, commit, round((time.monotonic() - begun) / 60, 1), written))
         return has_passed
 
     def stale_results(self) -> list[Path]:
@@ -84,11 +100,14 @@ class Run:
             finally:
                 _stop(process)
 
-    def _save(self) -> None:
-        self.directory.mkdir(parents=True, exist_ok=True)
-        new = self._file.with_suffix(".new")
-        new.write_text(json.dumps({name: dataclasses.asdict(o) for name, o in self.outcomes.items()}, indent=1))
-        new.rename(self._file)
+    def _outcome_file(self, name: str) -> Path:
+        return self.results / "release" / f"{name}.json"
+
+    def _save(self, name: str, outcome: Outcome) -> None:
+        new = self._outcome_file(name).with_suffix(".new")
+        new.parent.mkdir(exist_ok=True)
+        new.write_text(json.dumps(dataclasses.asdict(outcome)) + "\n", encoding="utf-8")
+        new.rename(self._outcome_file(name))
 
 
 def _stop(process: subprocess.Popen[bytes]) -> None:
