@@ -72,8 +72,10 @@ static void latencies_add(struct latencies *latencies, const struct paced *paced
     struct stamp stamp;
     if (message->len < sizeof stamp) return;
     memcpy(&stamp, message->payload, sizeof stamp);
-    if (!in_window(paced, stamp.written_us)) return;
-    uint64_t at = latencies->count++, now = now_us();
+    uint64_t now = now_us();
+    /* Another program's record has arbitrary bytes in place of the stamp. */
+    if (!in_window(paced, stamp.written_us) || stamp.written_us > now) return;
+    uint64_t at = latencies->count++;
     if (at < LATENCIES_MAX && now > stamp.due_us)
         latencies->values_us[at] = (uint32_t)(now - stamp.due_us);
 }
