@@ -27,8 +27,10 @@ class Migration:
         self.log = log
         self.terminal, inner = pty.openpty()
         with log.open("w") as output:
+            # A shell that runs the tests in the background makes its children ignore SIGINT.
             self.process = subprocess.Popen(
-                [target.binary("flotilla"), "migrate", "-c", target.controller_addresses, *map(str, words)],
+                ["env", "--default-signal=INT",
+                 target.binary("flotilla"), "migrate", "-c", target.controller_addresses, *map(str, words)],
                 stdin=inner, stdout=output, stderr=output)
         os.close(inner)
 
