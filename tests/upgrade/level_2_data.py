@@ -49,25 +49,25 @@ class Producer(RawProducer):
         return eventually(f"{api} has a final result", attempt, 100)
 
 
-def _run(cluster: TestCluster, line: str, stdin: str | None = None) -> list[str]:
+def run(cluster: TestCluster, line: str, stdin: str | None = None) -> list[str]:
     return cluster.flotilla(*line.split(), *PATIENCE, stdin=stdin).splitlines()
 
 
 def _create(cluster: TestCluster, topics_and_options: str) -> None:
-    _run(cluster, f"topic create {topics_and_options} --partitions 1 --config retention.ms=-1 --wait")
+    run(cluster, f"topic create {topics_and_options} --partitions 1 --config retention.ms=-1 --wait")
 
 
 # ---- writing ----
 
 
 def _write_security(cluster: TestCluster) -> None:
-    _run(cluster, "user create alice", PASSWORD)
-    _run(cluster, "acl add alice --consumer --topic pay --prefixed --group auditors")
-    _run(cluster, "acl add alice --deny --operation read --topic payroll")
-    _run(cluster, "quota set --for-user alice consumer_byte_rate=5MiB")
-    _run(cluster, f"cert revoke {REVOKED_FINGERPRINT} --note lost")
+    run(cluster, "user create alice", PASSWORD)
+    run(cluster, "acl add alice --consumer --topic pay --prefixed --group auditors")
+    run(cluster, "acl add alice --deny --operation read --topic payroll")
+    run(cluster, "quota set --for-user alice consumer_byte_rate=5MiB")
+    run(cluster, f"cert revoke {REVOKED_FINGERPRINT} --note lost")
     _create(cluster, "payroll")
-    _run(cluster, "produce payroll", "secret\n")
+    run(cluster, "produce payroll", "secret\n")
 
 
 def _write_transactions(cluster: TestCluster) -> dict[str, int]:
@@ -90,21 +90,21 @@ def _write_transactions(cluster: TestCluster) -> dict[str, int]:
 
 def _write_share_group(cluster: TestCluster) -> None:
     _create(cluster, "jobs dlq.jobs")
-    _run(cluster, "produce jobs", "accepted\nrejected\nreleased\nwaiting\n")
+    run(cluster, "produce jobs", "accepted\nrejected\nreleased\nwaiting\n")
     backoff = "--set share.retry.backoff.ms=1d --set share.retry.backoff.max.ms=1d"
-    _run(cluster, f"group config workers --dead-letters dlq.jobs --set share.auto.offset.reset=earliest {backoff}")
+    run(cluster, f"group config workers --dead-letters dlq.jobs --set share.auto.offset.reset=earliest {backoff}")
     for acknowledgement in ("accept", "reject", "release"):
-        _run(cluster, f"consume jobs --share workers --follow --count 1 --ack {acknowledgement}")
-    _run(cluster, "consume dlq.jobs --follow --count 1")
+        run(cluster, f"consume jobs --share workers --follow --count 1 --ack {acknowledgement}")
+    run(cluster, "consume dlq.jobs --follow --count 1")
 
 
 def _write_staged_messages(cluster: TestCluster) -> None:
     _create(cluster, "mail mail.checks")
     _create(cluster, "mail.later --deliver-to mail --check-topic mail.checks --config flotilla.check.after.ms=86400000")
-    _run(cluster, "produce mail.later --half senders", "half\n")
-    _run(cluster, "produce mail.later --delay 30d", "delayed\n")
-    _run(cluster, "produce mail.later --delay 1ms", "delivered\n")
-    _run(cluster, "consume mail --follow --count 1")
+    run(cluster, "produce mail.later --half senders", "half\n")
+    run(cluster, "produce mail.later --delay 30d", "delayed\n")
+    run(cluster, "produce mail.later --delay 1ms", "delivered\n")
+    run(cluster, "consume mail --follow --count 1")
 
 
 def write(cluster: TestCluster) -> dict[str, Any]:
@@ -113,8 +113,8 @@ def write(cluster: TestCluster) -> dict[str, Any]:
     _write_share_group(cluster)
     _write_staged_messages(cluster)
     _create(cluster, "journaled")
-    _run(cluster, "cluster throttle 100MiB")
-    _run(cluster, "cluster config set log.retention.ms 36500d")
+    run(cluster, "cluster throttle 100MiB")
+    run(cluster, "cluster config set log.retention.ms 36500d")
     return {"open_transaction": _write_transactions(cluster)}
 
 
@@ -123,7 +123,7 @@ def crash_with_a_record_in_the_journal(cluster: TestCluster, attempts: int = 1) 
     written: list[str] = []
     while True:
         written.append(JOURNALED + "." * len(written))
-        _run(cluster, "produce journaled", f"{written[-1]}\n")
+        run(cluster, "produce journaled", f"{written[-1]}\n")
         for broker in cluster.brokers():
             broker.kill()
         holders = [path for path in cluster.folder.glob("broker*/data/**/*") if _holds(path, written[-1])]
@@ -140,7 +140,7 @@ def _holds(path: Path, text: str) -> bool:
 # ---- reading ----
 
 
-def _columns(rows: list[dict[str, Any]], keys: str) -> list[list[Any]]:
+def columns(rows: list[dict[str, Any]], keys: str) -> list[list[Any]]:
     """Only these keys, because a later version may print more."""
     return sorted(([row[key] for key in keys.split()] for row in rows), key=str)
 
@@ -150,26 +150,26 @@ def observe(cluster: TestCluster) -> dict[str, Any]:
         return cluster.ask(*line.split(), *PATIENCE)
 
     return {
-        "users": _columns(ask("user list"), "user mechanisms iterations"),
-        "acls": _columns(ask("acl list"), "principal permission operation resource_type resource_name pattern_type"),
-        "quotas": _columns(ask("quota list"), "user quota value"),
-        "revoked": _columns(ask("cert revoked"), "fingerprint revoked revoked_by note"),
+        "users": columns(ask("user list"), "user mechanisms iterations"),
+        "acls": columns(ask("acl list"), "principal permission operation resource_type resource_name pattern_type"),
+        "quotas": columns(ask("quota list"), "user quota value"),
+        "revoked": columns(ask("cert revoked"), "fingerprint revoked revoked_by note"),
         "throttle": ask("cluster throttle")["bytes_per_second"],
         "retention": [row["value"] for row in ask("cluster config") if row["name"] == "log.retention.ms"],
-        "transactions": _columns(ask("transaction list"), "transactional_id state producer_id"),
-        "read_committed": _run(cluster, "consume ledger --isolation committed"),
-        "read_uncommitted": _run(cluster, "consume ledger --isolation uncommitted"),
+        "transactions": columns(ask("transaction list"), "transactional_id state producer_id"),
+        "read_committed": run(cluster, "consume ledger --isolation committed"),
+        "read_uncommitted": run(cluster, "consume ledger --isolation uncommitted"),
         "group_settings": {s["name"]: s["value"] for s in ask("group config workers") if s["source"] == "group"},
-        "share_records": _columns(ask("group pending workers"), "offset status attempts"),
-        "dead_letters": _columns(ask("dlq list workers")["records"], "topic offset value attempts reason"),
-        "staged": _columns(ask("staged list mail.later")["messages"], "id state due_ms checks"),
-        "delivered": _run(cluster, "consume mail"),
+        "share_records": columns(ask("group pending workers"), "offset status attempts"),
+        "dead_letters": columns(ask("dlq list workers")["records"], "topic offset value attempts reason"),
+        "staged": columns(ask("staged list mail.later")["messages"], "id state due_ms checks"),
+        "delivered": run(cluster, "consume mail"),
     }
 
 
 def assert_usable(cluster: TestCluster, journaled: list[str] | None = None) -> None:
     """The journal was replayed, and the brokers apply the stored password and ACLs."""
-    assert _run(cluster, "consume journaled") == (journaled or [JOURNALED])
+    assert run(cluster, "consume journaled") == (journaled or [JOURNALED])
 
     password_file = cluster.folder / "password"
     password_file.touch(0o600)
@@ -185,7 +185,7 @@ def resume(cluster: TestCluster, manifest: dict[str, Any]) -> None:
     producer = Producer(cluster, "unfinished")
     producer.adopt({"error_code": 0, **manifest["open_transaction"]})
     assert producer.end(commit=True) == 0
-    assert _run(cluster, "consume ledger --isolation committed --follow --count 2") == ["committed", "open"]
+    assert run(cluster, "consume ledger --isolation committed --follow --count 2") == ["committed", "open"]
 
     def committed_offsets() -> list[int]:
         response = workload.ask_ok(cluster, "OffsetFetch", 7, group_id="bookkeepers", topics=None)
@@ -193,7 +193,7 @@ def resume(cluster: TestCluster, manifest: dict[str, Any]) -> None:
 
     eventually("the transaction's offset is committed", lambda: committed_offsets() == [1], 100)
 
-    assert _run(cluster, "consume jobs --share workers --follow --count 1") == ["waiting"]
+    assert run(cluster, "consume jobs --share workers --follow --count 1") == ["waiting"]
 
-    _run(cluster, "staged commit mail.later 0-0")
-    assert _run(cluster, "consume mail --follow --count 2") == ["delivered", "half"]
+    run(cluster, "staged commit mail.later 0-0")
+    assert run(cluster, "consume mail --follow --count 2") == ["delivered", "half"]

@@ -5,6 +5,7 @@
 
 Run it for a new release, or after extending release_data.py or release_interface.py, and commit the result.
 Recording data needs the target `ailing` of the dev build.
+The version of this checkout is recorded from its release build.
 """
 
 import argparse
@@ -16,14 +17,14 @@ sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "lib"))
 
 import release_data  # noqa: E402
 import release_interface  # noqa: E402
-from release import RELEASES  # noqa: E402
+from release import RECORDED  # noqa: E402
 
 RECORDERS = {"data": release_data.record, "interface": release_interface.record}
 
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    releases = {release.version: release for release in RELEASES}
+    releases = {release.version: release for release in RECORDED}
     parser.add_argument("version", choices=releases)
     parser.add_argument("parts", nargs="+", choices=RECORDERS)
     options = parser.parse_args()

@@ -7,7 +7,7 @@ import subprocess
 from dataclasses import dataclass
 from pathlib import Path
 
-from cluster import ROOT
+from cluster import ROOT, build_bin
 
 PROGRAMS = ("flotilla", "flotilla-broker", "flotilla-controller")
 
@@ -15,7 +15,7 @@ PROGRAMS = ("flotilla", "flotilla-broker", "flotilla-controller")
 @dataclass(frozen=True)
 class Release:
     version: str
-    commit: str
+    commit: str  # empty for the version of this build
     feature_level: int
 
     def __str__(self) -> str:
@@ -29,7 +29,9 @@ class Release:
 
 V0_1 = Release("0.1.0", "a702a08e", feature_level=1)
 V0_2 = Release("0.2.0", "5b90ed31", feature_level=2)
-RELEASES = (V0_1, V0_2)
+V0_3 = Release("0.3.0", "", feature_level=3)
+RELEASES = (V0_1, V0_2)  # those before this build
+RECORDED = (*RELEASES, V0_3)
 NEWEST_LEVEL = 3  # of this build
 
 
@@ -43,7 +45,7 @@ def _run(*command: str | Path) -> None:
         raise ReleaseError(f"{' '.join(map(str, command))} failed:\n{done.stdout[-4000:]}")
 
 
-def _build(commit: str, directory: Path, build_type: str) -> None:
+def _build(commit: str, directory: Path, build_type: str, with_package: bool) -> None:
     work = directory / "work"
     shutil.rmtree(work, ignore_errors=True)
     (work / "source").mkdir(parents=True)
@@ -54,22 +56,27 @@ def _build(commit: str, directory: Path, build_type: str) -> None:
     _run("tar", "-xf", work / "source.tar", "-C", work / "source")
     _run("cmake", "-S", work / "source", "-B", work / "build", "-G", "Ninja", f"-DCMAKE_BUILD_TYPE={build_type}")
     _run("cmake", "--build", work / "build", "-j", os.environ.get("TESTS_JOBS", "2"), "--target", *PROGRAMS)
+    if with_package:
+        _run("cpack", "--config", work / "build/CPackConfig.cmake", "-G", "DEB")
+        next((work / "build/packages").glob("*.deb")).rename(directory / "flotilla.deb")
     (work / "build/bin").rename(directory / "bin")
     shutil.rmtree(work)
 
 
-def _cached_build(commit: str, name: str, build_type: str) -> Path:
+def _cached_build(commit: str, name: str, build_type: str, with_package: bool = False) -> Path:
     directory = Path(os.environ.get("TESTS_BUILD", ROOT / "build")).absolute() / name
     directory.mkdir(parents=True, exist_ok=True)
     with open(directory / "lock", "w") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
         if not (directory / "bin").exists():
-            _build(commit, directory, build_type)
+            _build(commit, directory, build_type, with_package)
     return directory / "bin"
 
 
 def binaries(release: Release = V0_1) -> Path:
     """The directory of the release's programs: a cached build from git history."""
+    if not release.commit:
+        return Path(build_bin("release"))
     # Without optimization the build takes a fraction of the time, and the formats are the same.
     return _cached_build(release.commit, f"release-{release.commit}", "None")
 
@@ -77,3 +84,9 @@ def binaries(release: Release = V0_1) -> Path:
 def optimized_binaries(release: Release) -> Path:
     """The release's programs as they are installed, for benchmarks: a cached build from git history."""
     return _cached_build(release.commit, f"release-{release.commit}-optimized", "Release")
+
+
+def debian_package(release: Release) -> Path:
+    """The release's .deb: a cached build from git history. There is none of 0.1.0."""
+    programs = _cached_build(release.commit, f"release-{release.commit}-deb", "None", with_package=True)
+    return programs.parent / "flotilla.deb"

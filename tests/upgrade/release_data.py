@@ -2,7 +2,9 @@
 
 fixtures/VERSION/data.tar.xz holds the data directories of one controller and three brokers. data.json
 holds the producers and the group members, and what `observe` returned on the release. record.py
-writes both. Nothing in the data expires, and it can be started on any ports and in any directory.
+writes both. From feature level 3 on, the archive also has the objects of the cluster's bucket.
+
+Nothing in the data expires, and it can be started on any ports and in any directory.
 """
 
 import json
@@ -15,6 +17,7 @@ from pathlib import Path
 from typing import Any
 
 import level_2_data
+import level_3_data
 import workload
 from cluster import TestCluster, build_bin
 from release import V0_1, Release, binaries
@@ -25,7 +28,7 @@ CENTURY_MS = 100 * 365 * 24 * 3600 * 1000
 COMPACTED_SEGMENT = re.compile(r"\d+\.\d+\.log")
 # The metadata remembers the nodes' addresses, and restored nodes dial those until they learn the new
 # ones. These ports lie between those that tests listen on and the ephemeral range.
-RECORDING_PORT = 32100
+RECORDING_PORT, MIRROR_SOURCE_PORT = 32100, 32500
 # No setting keeps a transactional id for more than 25 days, so the servers record with a clock that is ahead.
 CLOCK_AHEAD_MS = CENTURY_MS // 2
 
@@ -89,6 +92,7 @@ def observe(cluster: TestCluster, release: Release) -> dict[str, Any]:
         "consumer_group": _consumer_group(cluster, "shipping"),
         "group_without_members": _offsets(cluster, "audit"),
         **(level_2_data.observe(cluster) if release.feature_level >= 2 else {}),
+        **(level_3_data.observe(cluster) if release.feature_level >= 3 else {}),
     }
 
 
@@ -96,9 +100,13 @@ def manifest_of(release: Release) -> dict[str, Any]:
     return json.loads((release.fixtures / "data.json").read_text())
 
 
+def cluster_class(release: Release) -> type[TestCluster]:
+    return level_3_data.ClusterWithStore if release.feature_level >= 3 else TestCluster
+
+
 def restore(directory: Path, release: Release = V0_1) -> TestCluster:
     """A cluster of this build on a copy of the data. It is not started yet."""
-    cluster = TestCluster(directory, CONTROLLERS, BROKERS, workload.GROUP_SETTINGS)
+    cluster = cluster_class(release)(directory, CONTROLLERS, BROKERS, settings=workload.GROUP_SETTINGS)
     if release.feature_level >= 2:
         level_2_data.configure(cluster)
     subprocess.run(["tar", "-xJf", release.fixtures / "data.tar.xz", "-C", cluster.folder], check=True)
@@ -180,13 +188,18 @@ def _set_clock_ahead(cluster: TestCluster) -> None:
 
 def record(directory: Path, release: Release) -> None:
     settings = (*workload.GROUP_SETTINGS, "brokers:log.cleaner.backoff.ms=100", "brokers:erase_grace=0ms")
-    cluster = TestCluster(directory, CONTROLLERS, BROKERS, settings, binaries(release), RECORDING_PORT)
+    cluster = cluster_class(release)(directory / "cluster", CONTROLLERS, BROKERS, settings=settings,
+                                     binaries=binaries(release), port=RECORDING_PORT)
     has_level_2 = release.feature_level >= 2
     if has_level_2:
         level_2_data.configure(cluster)
         _set_clock_ahead(cluster)
     with cluster:
         manifest = _write(cluster) | (level_2_data.write(cluster) if has_level_2 else {})
+        if release.feature_level >= 3:
+            with level_3_data.new_source(directory / "source", binaries(release), MIRROR_SOURCE_PORT) as source:
+                level_3_data.write(cluster, source)
+            level_3_data.move_archive_off_the_disk(cluster)
         manifest["observed"] = observe(cluster, release)
         if has_level_2:
             level_2_data.crash_with_a_record_in_the_journal(cluster)
@@ -195,6 +208,8 @@ def record(directory: Path, release: Release) -> None:
     with tarfile.open(release.fixtures / "data.tar.xz", "w:xz") as archive:
         for node in cluster.nodes.values():
             archive.add(node.data, node.data.relative_to(cluster.folder), filter=_anonymous)
+        if release.feature_level >= 3:
+            archive.add(cluster.folder / level_3_data.OBJECTS_FILE, level_3_data.OBJECTS_FILE, filter=_anonymous)
     text = json.dumps(manifest, indent=1)
     one_record_per_line = re.sub(r"\n {6,}|\n {5}(?=[]}])", "", text)
     (release.fixtures / "data.json").write_text(one_record_per_line + "\n")

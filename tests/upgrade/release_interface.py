@@ -21,19 +21,23 @@ from pathlib import Path
 from typing import Any
 
 import level_2_data
+import level_3_data
 import workload
 from cluster import HOST, TestCluster, eventually
 from release import Release
 from release import binaries as binaries_of
+from release_data import cluster_class
 from wire import Connection
 
 SERVERS = ("flotilla-broker", "flotilla-controller")
 # JSON keys whose values are enumerations.
 ENUMERATED = {"role", "state", "verdict", "type", "protocol", "source"}
 # Metrics whose label values depend on timing or the version, or name internals. Only their label names are recorded.
-VARIABLE_METRICS = re.compile(r"flotilla_build_info|request_errors_total|raft_guard_hits_total|\w+_bucket|\w+_sum")
+VARIABLE_METRICS = re.compile(
+    r"flotilla_build_info|request_errors_total|raft_guard_hits_total|remote_requests_total|\w+_bucket|\w+_sum"
+)
 # Metrics whose series disappear when a partition changes its leader. Only their names and types are recorded.
-LEADER_METRICS = ("share_", "staged_", "dead_letters_", "forward_")
+LEADER_METRICS = ("share_", "staged_", "dead_letters_", "forward_", "mirror_")
 
 Facts = set[str]
 
@@ -69,8 +73,8 @@ def json_facts(value: Any, path: str = "") -> Iterator[str]:
         yield f"{path}: {type(value).__name__}"
 
 
-def command_facts(cluster: TestCluster, line: str) -> Facts:
-    words = line.replace("$DIR", str(cluster.folder)).split()
+def command_facts(cluster: TestCluster, line: str, source: str = "") -> Facts:
+    words = line.replace("$DIR", str(cluster.folder)).replace("$SOURCE", source).split()
     done = cluster.run(*words, "-o", "json", "--timeout", "90s", stdin="key:value\n")
     documents = done.stdout.splitlines() if words[0] == "consume" else [done.stdout]
     keys = {fact for text in documents if text for fact in json_facts(json.loads(text))}
@@ -232,6 +236,31 @@ LEVEL_2_FINAL_COMMANDS = (
     "acl delete bob --all",
     "user delete bob",
 )
+# Those of feature level 3 run on the data of level_3_data.py. $SOURCE is the address of the mirror's source.
+LEVEL_3_SETUP_COMMANDS = (
+    "mirror update old --rate 2MiB",
+    "mirror resume old",
+    "remote check",
+    "remote purge archive --yes",
+)
+LEVEL_3_READING_COMMANDS = (
+    "mirror list",
+    "mirror status old",
+    "mirror verify old --skip acls,quotas,users",
+    "migrate $SOURCE --dry-run",
+    "remote status",
+    "remote status archive",
+    "cluster restore --dry-run",
+    "topic offsets archive",
+    "topic describe archive",
+    "acl paths",
+    "consume archive --grep archived",
+    # Failures, for their exit codes.
+    "mirror create old $SOURCE",
+    "mirror status missing",
+    "remote status missing",
+)
+LEVEL_3_FINAL_COMMANDS = ("mirror pause old", "mirror failover old --yes", "mirror delete old --yes")
 
 
 def probes(cluster: TestCluster, release: Release) -> Iterator[tuple[str, Callable[[], Facts]]]:
@@ -241,8 +270,8 @@ def probes(cluster: TestCluster, release: Release) -> Iterator[tuple[str, Callab
         facts = eventually(f"flotilla {line}", lambda: "exit 0" in (seen := command_facts(cluster, line)) and seen, 60)
         return f"flotilla {line}", lambda: facts
 
-    def repeatable(line: str) -> tuple[str, Callable[[], Facts]]:
-        return f"flotilla {line}", lambda: command_facts(cluster, line)
+    def repeatable(line: str, source: str = "") -> tuple[str, Callable[[], Facts]]:
+        return f"flotilla {line}", lambda: command_facts(cluster, line, source)
 
     yield from map(once, SETUP_COMMANDS)
     workload.commit(cluster, workload.join_classic(cluster, "billing", "orders", [0, 1]), "orders", [1, 0])
@@ -256,6 +285,12 @@ def probes(cluster: TestCluster, release: Release) -> Iterator[tuple[str, Callab
         yield from map(repeatable, LEVEL_2_READING_COMMANDS)
         yield from map(once, LEVEL_2_FINAL_COMMANDS)
         yield "HTTP routes of the console", lambda: {f"/console/ {_http_get(cluster, 'controller1', '/console/')[0]}"}
+    if release.feature_level >= 3:
+        with level_3_data.new_source(cluster.folder / "source", cluster.binaries) as source:
+            level_3_data.write(cluster, source)
+            yield from map(once, LEVEL_3_SETUP_COMMANDS)
+            yield from (repeatable(line, source.bootstrap) for line in LEVEL_3_READING_COMMANDS)
+            yield from map(once, LEVEL_3_FINAL_COMMANDS)
     yield "environment of flotilla", lambda: environment_facts(cluster)
     yield "topic settings", lambda: topic_config_facts(cluster)
     yield "APIs of a broker", lambda: api_facts(cluster, "broker1", "kafka")
@@ -265,9 +300,9 @@ def probes(cluster: TestCluster, release: Release) -> Iterator[tuple[str, Callab
         yield f"metrics of a {role}", lambda role=role: metric_facts(cluster, role)
 
 
-def new_cluster(directory: Path, binaries: Path | None = None) -> TestCluster:
+def new_cluster(directory: Path, release: Release, binaries: Path | None = None) -> TestCluster:
     settings = (*workload.GROUP_SETTINGS, "brokers:transaction.state.log.num.partitions=2")
-    return TestCluster(directory, 1, 3, settings, binaries)
+    return cluster_class(release)(directory, 1, 3, settings=settings, binaries=binaries)
 
 
 # ---- recording ----
@@ -277,10 +312,13 @@ SAMPLE_VALUES = {"TIME": "1s", "DURATION": "1s", "FORM": "json", "FORMAT": "json
 SAMPLES_BY_OPTION = {
     "--ack": "accept",
     "--by": "topic",
+    "--compression": "gzip",
     "--isolation": "committed",
     "--iterations": "4096",
+    "--only": "leaderless",
     "--reason": "rejected",
     "--sasl-mechanism": "SCRAM-SHA-256",
+    "--source-mechanism": "PLAIN",
 }
 HELP_OPTION = re.compile(r"^  (?:(-\w), |    )(--[a-z-]+)(?: ([A-Z=]+)\b)?", re.M)
 
@@ -289,7 +327,7 @@ def _commands(binaries: Path) -> Iterator[str]:
     overview = run_program(binaries, "flotilla", "--help").stdout
     for group, lines in re.findall(r"^(\w+) -- .*\n((?:  .*\n)+)", overview, re.M):
         for name in re.findall(r"^  ([\w-]+)", lines, re.M):
-            yield name if group in ("records", "local") else f"{group} {name}"
+            yield name if group in ("records", "migration", "local") else f"{group} {name}"
 
 
 def _sample(option: str, placeholder: str) -> str:
@@ -328,7 +366,7 @@ def record(directory: Path, release: Release, runs: int = 5) -> None:
     binaries = binaries_of(release)
     facts: dict[str, Facts] = {}
     for run in range(runs):
-        with new_cluster(directory / f"run{run}", binaries) as cluster:
+        with new_cluster(directory / f"run{run}", release, binaries) as cluster:
             for name, probe in probes(cluster, release):
                 seen = probe()
                 facts[name] = facts.get(name, seen) & seen

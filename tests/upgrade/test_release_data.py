@@ -1,11 +1,14 @@
 """This build opens the data that each release wrote (release_data.py), before and after finalizing."""
 
+import subprocess
+
 import level_2_data
+import level_3_data
 import pytest
 import release_data
 import workload
 from cluster import eventually
-from release import NEWEST_LEVEL, RELEASES
+from release import NEWEST_LEVEL, RECORDED, V0_3
 from release_data import PAYMENTS
 
 
@@ -31,7 +34,7 @@ def assert_intact(cluster, release):
     assert workload.ask_ok(cluster, "ConsumerGroupHeartbeat", 1, **fields)["member_epoch"] == consumer["epoch"]
 
 
-@pytest.mark.parametrize("release", RELEASES, ids=str)
+@pytest.mark.parametrize("release", RECORDED, ids=str)
 def test_data_of_the_release_is_read_back_before_and_after_finalizing(tmp_path, release):
     manifest, level = release_data.manifest_of(release), release.feature_level
     with release_data.restore(tmp_path / "cluster", release) as cluster:
@@ -42,7 +45,7 @@ def test_data_of_the_release_is_read_back_before_and_after_finalizing(tmp_path, 
 
         after = eventually("the upgrade is finalized", lambda: cluster.ask("cluster", "upgrade", "--finalize"), 90)
         assert after["feature_level"] == NEWEST_LEVEL
-        assert [change["level"] for change in after["history"]] == [level, NEWEST_LEVEL]
+        assert [change["level"] for change in after["history"]] == sorted({level, NEWEST_LEVEL})
 
         assert cluster.down() == []
         cluster.up()
@@ -52,3 +55,16 @@ def test_data_of_the_release_is_read_back_before_and_after_finalizing(tmp_path, 
         assert workload.new_producer_id(cluster) != manifest["producer_id"]
         if level >= 2:
             level_2_data.resume(cluster, manifest)
+        if level >= 3:
+            level_3_data.resume(cluster)
+
+
+def test_a_new_cluster_is_restored_from_the_bucket_of_the_release(tmp_path):
+    observed = release_data.manifest_of(V0_3)["observed"]
+    cluster = level_3_data.ClusterWithStore(tmp_path / "cluster", 1, 3, settings=workload.GROUP_SETTINGS)
+    subprocess.run(["tar", "-xJf", V0_3.fixtures / "data.tar.xz", "-C", cluster.folder, level_3_data.OBJECTS_FILE],
+                   check=True)
+    with cluster:
+        cluster.flotilla("cluster", "restore")
+        assert level_3_data.observe_bucket(cluster).items() <= observed.items()
+        assert [row["user"] for row in cluster.ask("user", "list")] == [row[0] for row in observed["users"]]

@@ -5,10 +5,10 @@ import time
 import pytest
 import release_interface
 from cluster import build_bin
-from release import RELEASES
+from release import RECORDED
 from release_interface import SERVERS, environment_variable, recorded, run_program
 
-each_release = pytest.mark.parametrize("release", RELEASES, ids=str)
+each_release = pytest.mark.parametrize("release", RECORDED, ids=str)
 
 
 def assert_accepted(*words, **variables):
@@ -52,12 +52,12 @@ def test_unknown_flags_and_config_keys_are_reported(server):
 def test_exit_codes_json_keys_metrics_routes_and_api_versions_of_the_releases_are_there(tmp_path):
     """One run serves all releases, because the probes of the latest include those of the earlier ones."""
     expected = {}
-    for release in RELEASES:
+    for release in RECORDED:
         for name, facts in recorded(release)["facts"].items():
             expected.setdefault(name, set()).update(facts)
 
-    with release_interface.new_cluster(tmp_path / "cluster") as cluster:
-        for name, probe in release_interface.probes(cluster, RELEASES[-1]):
+    with release_interface.new_cluster(tmp_path / "cluster", RECORDED[-1]) as cluster:
+        for name, probe in release_interface.probes(cluster, RECORDED[-1]):
             facts, deadline = expected.pop(name), time.monotonic() + 60
             while (missing := facts - probe()) and time.monotonic() < deadline:
                 time.sleep(0.5)  # a partition may be between two leaders
