@@ -73,4 +73,5 @@ def test_without_time_no_part_starts(tmp_path):
 
 def test_the_list_has_the_faults_and_the_benchmarks_of_both_sizes():
     listed = subprocess.run([ROOT / "tests/release", "--list"], text=True, capture_output=True, check=True).stdout
-    assert {"full", "faults-mixed", "bench-traffic", "bench-tiered-x10"} <= {row.split()[0] for row in listed.splitlines()}
+    names = {row.split()[0] for row in listed.splitlines()}
+    assert {"full", "faults-mixed", "bench-traffic", "bench-tiered-x10"} <= names
