@@ -4,21 +4,21 @@ tests/parts/60-packages builds the packages and runs this file."""
 
 import contextlib
 import json
-import os
 import re
 import shutil
 import socket
 import subprocess
-from pathlib import Path
 
+import bare_debian
 import pytest
+import release
 from cluster import ROOT, build_bin, eventually, free_ports
 from dev_cluster import assert_round_trip, dev_process, read_addresses, run_against
 from doc_pages import dead_links
 from schema_registry import SchemaRegistry, produce, recorded_records
 
 PACKAGES = build_bin("release").parent / "packages"
-CODENAME = re.search(r"^VERSION_CODENAME=(\w+)", Path("/etc/os-release").read_text(), re.M)[1]
+CODENAME = bare_debian.HOST_CODENAME
 UNITS = ("flotilla-broker.service", "flotilla-controller.service")
 
 
@@ -45,27 +45,10 @@ def assert_dev_works(flotilla, directory):
     assert dev.returncode == 0
 
 
-class Debian:
-    """A minimal Debian in a directory."""
-
-    def __init__(self, root):
-        self.root = root
-        # A private mount namespace: /proc disappears with the command.
-        self.prefix = ["unshare", "--mount", f"--mount-proc={root}/proc", "chroot", root]
-
-    def run(self, *command):
-        return run(*self.prefix, *command, env={**os.environ, "DEBIAN_FRONTEND": "noninteractive", "TMPDIR": "/tmp",
-                                                "LC_ALL": "C.UTF-8"})
-
-
-@contextlib.contextmanager
 def bootstrapped(root, codename, *options):
-    if subprocess.run(["unshare", "--mount", "true"], check=False).returncode != 0:
+    if not bare_debian.is_possible():
         pytest.skip("a chroot needs root")
-    mirror = run("apt-get", "indextargets", "--format", "$(REPO_URI)", "Origin: Debian", f"Codename: {CODENAME}")
-    run("debootstrap", "--variant=minbase", *options, codename, root, mirror.split()[0])
-    yield Debian(root)
-    shutil.rmtree(root)
+    return bare_debian.bootstrapped(root, codename, *options)
 
 
 @pytest.fixture(scope="module")
@@ -111,11 +94,39 @@ def test_the_tarball_uses_https_where_the_systems_libcurl_needs_a_newer_openssl(
         assert_key_set_is_requested(trixie, "/opt/bin/flotilla-controller")
 
 
-def test_the_deb_installs_runs_as_its_units_say_and_keeps_the_data_when_purged(debian):
-    (deb,) = PACKAGES.glob("*.deb")
+def install(debian, deb):
     shutil.copy(deb, debian.root / "tmp/flotilla.deb")
     debian.run("apt-get", "update")
-    debian.run("apt-get", "install", "--yes", "--no-install-recommends", "/tmp/flotilla.deb")
+    return debian.run("apt-get", "install", "--yes", "--no-install-recommends", "/tmp/flotilla.deb")
+
+
+@contextlib.contextmanager
+def services(debian, port):
+    """Runs the commands of the installed units as their user."""
+    controller = f"127.0.0.1:{port}"
+    settings = {UNITS[0]: [f"controllers={controller}", f"listeners.kafka.bind=127.0.0.1:{port + 1}",
+                           f"listeners.control.bind=127.0.0.1:{port + 2}", f"http=127.0.0.1:{port + 3}"],
+                UNITS[1]: [f"listen={controller}", f"http=127.0.0.1:{port + 4}"]}
+    servers = []
+    try:
+        for unit in UNITS:
+            text = (debian.root / "usr/lib/systemd/system" / unit).read_text()
+            user, start = (re.search(rf"^{key}=(.*)", text, re.M)[1] for key in ("User", "ExecStart"))
+            servers.append(subprocess.Popen([*debian.prefix, "setpriv", f"--reuid={user}", f"--regid={user}",
+                                             "--clear-groups", *start.split(),
+                                             *(word for s in settings[unit] for word in ("--set", s))]))
+        check = ["flotilla", "cluster", "status", "--check", "-c", controller]
+        eventually("a healthy cluster", lambda: debian.run(*check), seconds=120)
+        yield {"controllers": controller}
+    finally:
+        for server in servers:
+            server.terminate()
+        assert [server.wait(120) for server in servers] == [0, 0]
+
+
+def test_the_deb_installs_runs_as_its_units_say_and_keeps_the_data_when_purged(debian):
+    (deb,) = PACKAGES.glob("*.deb")
+    install(debian, deb)
     for path in ("man/man1/flotilla.1.gz", "man/man8/flotilla-broker.8.gz", "man/man8/flotilla-controller.8.gz"):
         assert subprocess.run(["man", "--warnings", "-l", debian.root / "usr/share" / path], check=True,
                               capture_output=True, text=True).stderr == ""
@@ -133,30 +144,36 @@ def test_the_deb_installs_runs_as_its_units_say_and_keeps_the_data_when_purged(d
     status = debian.run("dpkg", "--status", "flotilla")
     assert f"\nVersion: {version.replace('-', '~')}" in status and f"commit {commit}." in status
 
-    port = free_ports()
-    controller = f"127.0.0.1:{port}"
-    settings = {UNITS[0]: [f"controllers={controller}", f"listeners.kafka.bind=127.0.0.1:{port + 1}",
-                           f"listeners.control.bind=127.0.0.1:{port + 2}", f"http=127.0.0.1:{port + 3}"],
-                UNITS[1]: [f"listen={controller}", f"http=127.0.0.1:{port + 4}"]}
-    servers = []
-    try:
-        for unit in UNITS:
-            text = (debian.root / "usr/lib/systemd/system" / unit).read_text()
-            user, start = (re.search(rf"^{key}=(.*)", text, re.M)[1] for key in ("User", "ExecStart"))
-            servers.append(subprocess.Popen([*debian.prefix, "setpriv", f"--reuid={user}", f"--regid={user}",
-                                             "--clear-groups", *start.split(),
-                                             *(word for s in settings[unit] for word in ("--set", s))]))
-        check = ["flotilla", "cluster", "status", "--check", "-c", controller]
-        eventually("a healthy cluster", lambda: debian.run(*check), seconds=120)
-        assert_round_trip([*debian.prefix, "flotilla"], {"controllers": controller})
-    finally:
-        for server in servers:
-            server.terminate()
-        assert [server.wait(120) for server in servers] == [0, 0]
+    with services(debian, free_ports()) as addresses:
+        assert_round_trip([*debian.prefix, "flotilla"], addresses)
 
     debian.run("apt-get", "purge", "--yes", "flotilla")
     assert not (debian.root / "usr/bin/flotilla").exists()
     assert any((debian.root / "var/lib/flotilla/broker").iterdir())
+
+
+def test_the_deb_replaces_that_of_the_last_release_and_keeps_its_data_and_configuration(tmp_path):
+    (deb,), port = PACKAGES.glob("*.deb"), free_ports()
+    with bootstrapped(tmp_path / "root", CODENAME) as debian:
+        flotilla = [*debian.prefix, "flotilla"]
+        install(debian, release.debian_package(release.RELEASES[-1]))
+        configuration = debian.root / "etc/flotilla/broker.yaml"
+        configuration.write_text(edited := configuration.read_text() + "rack: edited\n")
+        with services(debian, port) as addresses:
+            assert_round_trip(flotilla, addresses)
+            run_against(flotilla, addresses, "group", "reset", "readers", "greetings", "--to", "end")
+            assert "keep the old version until they are restarted" in install(debian, deb)
+            run_against(flotilla, addresses, "produce", "greetings", stdin="during\n")
+        assert configuration.read_text() == edited
+
+        with services(debian, port) as addresses:
+            finalize = ("cluster", "upgrade", "--finalize", "-o", "json")
+            levels = json.loads(eventually("finalizing", lambda: run_against(flotilla, addresses, *finalize), 120))
+            assert [change["level"] for change in levels["history"]] == [2, release.NEWEST_LEVEL]
+            run_against(flotilla, addresses, "produce", "greetings", stdin="after\n")
+            assert run_against(flotilla, addresses, "consume", "greetings") == "hello\nduring\nafter\n"
+            group = json.loads(run_against(flotilla, addresses, "group", "describe", "readers", "-o", "json"))
+            assert [row["committed"] for row in group["partitions"]] == [1]
 
 
 @pytest.mark.parametrize("unit", [*UNITS, "flotilla-broker@.service"])
