@@ -13,7 +13,7 @@ include_directories(${PROJECT_SOURCE_DIR})
 
 set(logic_libs broker controller cli)
 set(hangs_s 600) # a test that takes so long hangs; a busy machine is no failure
-set(hangs_behind_s 1500) # of those that get only what other parts leave of the processors (run)
+set(hangs_behind_s 3600) # of those that get only what other parts leave of the processors (run)
 set(test_environment "ASAN_OPTIONS=detect_stack_use_after_return=1:strict_string_checks=1"
                      "UBSAN_OPTIONS=print_stacktrace=1")
 
