@@ -98,6 +98,9 @@ void sim_for_seeds(uint64_t first, uint64_t count, void (*run)(void *arg, uint64
 {
     bool is_one = number_of("SIM_SEED", &first), is_many = number_of("SIM_SEEDS", &count);
     if (is_one && !is_many) count = 1;
+    uint64_t count_max = count; /* lowered where a seed is expensive, as under the sanitizers */
+    number_of("SIM_SEEDS_MAX", &count_max);
+    if (count > count_max) count = count_max;
     watch();
     say_seed();                /* of an earlier test that failed, before this one's are counted */
     if (now.is_apart) exit(1); /* that was all that this process is for */
