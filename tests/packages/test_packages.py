@@ -152,6 +152,7 @@ def test_the_deb_installs_runs_as_its_units_say_and_keeps_the_data_when_purged(d
     assert any((debian.root / "var/lib/flotilla/broker").iterdir())
 
 
+@pytest.mark.timeout(1500)  # It builds the release.
 def test_the_deb_replaces_that_of_the_last_release_and_keeps_its_data_and_configuration(tmp_path):
     (deb,), port = PACKAGES.glob("*.deb"), free_ports()
     with bootstrapped(tmp_path / "root", CODENAME) as debian:
@@ -200,6 +201,7 @@ def test_the_units_allow_every_system_call_that_the_servers_make(tmp_path):
     assert used - (system_calls_in("@system-service") - system_calls_in("@privileged")) == set()
 
 
+@pytest.mark.timeout(1500)
 def test_a_source_archive_builds_and_installs(tmp_path):
     source, prefix = tmp_path / "source", tmp_path / "prefix"
     run("git", "-C", ROOT, "archive", "--prefix", "source/", "--output", tmp_path / "source.tar", "HEAD")
