@@ -189,8 +189,8 @@ static void write_committed(struct offsets_loader *l, struct desk *d,
     struct offset_commit_value values[RECORDS_PER_WRITE];
     struct stored records[RECORDS_PER_WRITE];
     uint32_t n = 0;
-    for (const struct offsets_backup_offset *o = g->offsets.at; o < g->offsets.at + g->offsets.n;
-         o++) {
+    for (size_t i = 0; i < g->offsets.n; i++) {
+        const struct offsets_backup_offset *o = &g->offsets.at[i];
         const struct cluster_topic *t = topic_of(l, o);
         if (t == NULL) continue;
         struct slice topic = slice_of_text(t->name);
@@ -219,8 +219,8 @@ static void reset_share_group(struct offsets_loader *l, struct desk *d,
     struct share_offsets_change *change = &begin_write(l)->share;
     change->group_id = g->group_id;
     change->items = arena_array(&l->arena, g->offsets.n, sizeof *change->items);
-    for (const struct offsets_backup_offset *o = g->offsets.at; o < g->offsets.at + g->offsets.n;
-         o++) {
+    for (size_t i = 0; i < g->offsets.n; i++) {
+        const struct offsets_backup_offset *o = &g->offsets.at[i];
         const struct cluster_topic *t = topic_of(l, o);
         if (t == NULL) continue;
         change->items[change->n++] =

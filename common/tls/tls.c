@@ -283,7 +283,8 @@ static void emit_expiries(void *arg, struct metrics_reading *into)
 {
     const struct tls *t = arg;
     struct expiries all = expiries_of(t->contexts);
-    for (const struct expiry *e = all.at; e < all.at + all.n; e++) {
+    for (size_t i = 0; i < all.n; i++) {
+        const struct expiry *e = &all.at[i];
         int64_t left_seconds = (e->expires_ms - env_wall_ms(t->opts.env)) / 1000;
         metrics_emit(into, (const char *const[]){ e->certificate, e->listener },
                      (double)left_seconds);

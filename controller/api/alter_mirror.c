@@ -225,7 +225,8 @@ static bool replicates_in_plaintext(const struct alteration *x)
     struct controller_rows rows;
     if (secure_mode_of(c->env) >= SECURE_DIAL) return false;
     if (query_controllers(store_of(x), x->call->arena, &rows) != STATUS_OK) return true;
-    for (const struct controller_row *row = rows.at; row < rows.at + rows.n; row++) {
+    for (size_t i = 0; i < rows.n; i++) {
+        const struct controller_row *row = &rows.at[i];
         struct config_address address = { .port = 0 };
         snprintf(address.host, sizeof address.host, "%s", row->host);
         if (row->node_id != c->config->node_id && !config_address_is_loopback(&address))
@@ -281,7 +282,8 @@ static void create(struct alteration *take_x, bool exists)
 static const struct slice *find_unmatched(const struct string_array *patterns,
                                           const struct mirror_topic_rows *topics)
 {
-    for (const struct slice *p = patterns->at; p < patterns->at + patterns->n; p++) {
+    for (size_t j = 0; j < patterns->n; j++) {
+        const struct slice *p = &patterns->at[j];
         size_t i = 0;
         while (i < topics->n && !mirror_pattern_matches(*p, slice_of_text(topics->at[i].name))) i++;
         if (i == topics->n) return p;
@@ -318,7 +320,8 @@ static void steer(struct alteration *take_x, enum command_mirror_step step)
         fail(x, STATUS_CONFLICT, "The whole mirror is paused. Resume it first.");
         return;
     }
-    for (struct mirror_topic_row *t = topics.at; t < topics.at + topics.n; t++) {
+    for (size_t i = 0; i < topics.n; i++) {
+        struct mirror_topic_row *t = &topics.at[i];
         if (!mirror_steer_topic(&t->stored, slice_of_text(t->name), &command.steer_mirror))
             continue;
         if (is_promotion && t->stored.is_paused) {

@@ -58,7 +58,8 @@ struct admin_outcome mirror_check_dead_letters(struct admin_call *c,
                                                const struct config_entry_array *changes)
 {
     const char *setting = copy_path_type(COPY_PATH_DEAD_LETTERS)->setting;
-    for (const struct config_entry *e = changes->at; e < changes->at + changes->n; e++) {
+    for (size_t i = 0; i < changes->n; i++) {
+        const struct config_entry *e = &changes->at[i];
         struct topic_row topic;
         if (slice_equal_text(e->name, setting) && e->value.n > 0 &&
             topic_find(c, e->value, (struct uuid){ { 0 } }, &topic).code == 0)

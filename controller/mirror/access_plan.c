@@ -27,19 +27,23 @@ static bool copy_text(struct arena *a, struct slice *text)
 
 static bool copy_acl_texts(struct arena *a, struct stored_acl_array *rows)
 {
-    for (struct stored_acl *row = rows->at; row < rows->at + rows->n; row++)
+    for (size_t i = 0; i < rows->n; i++) {
+        struct stored_acl *row = &rows->at[i];
         if (!copy_text(a, &row->resource_name) || !copy_text(a, &row->principal) ||
             !copy_text(a, &row->host) || !copy_text(a, &row->mirror))
             return false;
+    }
     return true;
 }
 
 static bool copy_quota_texts(struct arena *a, struct stored_quota_array *rows)
 {
-    for (struct stored_quota *row = rows->at; row < rows->at + rows->n; row++)
+    for (size_t i = 0; i < rows->n; i++) {
+        struct stored_quota *row = &rows->at[i];
         if (!copy_text(a, &row->user) || !copy_text(a, &row->client_id) ||
             !copy_text(a, &row->ip) || !copy_text(a, &row->key) || !copy_text(a, &row->mirror))
             return false;
+    }
     return true;
 }
 

@@ -142,7 +142,8 @@ static bool is_applied(struct access_sync *s, const char *what, enum status resu
 static void audit_quotas(const struct access_sync *s, const char *verb,
                          const struct stored_quota_array *rows)
 {
-    for (const struct stored_quota *q = rows->at; q < rows->at + rows->n; q++) {
+    for (size_t i = 0; i < rows->n; i++) {
+        const struct stored_quota *q = &rows->at[i];
         char key[64], user[QUOTA_NAME_MAX + 1], client_id[QUOTA_NAME_MAX + 1], ip[64], detail[768];
         slice_to_text(q->key, key, sizeof key);
         slice_to_text(q->user, user, sizeof user);

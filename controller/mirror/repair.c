@@ -17,8 +17,8 @@ static enum status plan_topics(const struct mirror_watch *w, const struct alter_
                                struct metadata_command_changed_topic_array *changes,
                                struct string_array *names, struct err *err)
 {
-    for (const struct mirror_topic_row *row = w->topics.at; row < w->topics.at + w->topics.n;
-         row++) {
+    for (size_t i = 0; i < w->topics.n; i++) {
+        const struct mirror_topic_row *row = &w->topics.at[i];
         struct slice name = slice_of_text(row->name);
         struct observed_topic t;
         if (q->topics.n > 0 && !mirror_patterns_match(&q->topics, name)) continue;

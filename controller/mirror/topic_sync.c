@@ -265,7 +265,8 @@ static void note_unmatched_patterns(struct mirror_watch *w)
     const struct string_array *patterns = &w->row.stored.selection.topics;
     text_list_clear(&w->topic_notes);
     if (!mirror_phase_is_copying(w->row.stored.phase)) return;
-    for (const struct slice *p = patterns->at; p < patterns->at + patterns->n; p++) {
+    for (size_t i = 0; i < patterns->n; i++) {
+        const struct slice *p = &patterns->at[i];
         bool is_matched = mirror_watch_find(w, *p) != NULL;
         bool is_prefix = p->at[p->n - 1] == '*';
         for (const struct watched_topic *t = w->watched; is_prefix && !is_matched && t != NULL;
@@ -473,7 +474,8 @@ static void on_listed(struct kafka_refresh *refresh, enum status result)
     struct topic_sync *s = CONTAINER_OF(refresh, struct topic_sync, refresh);
     struct mirror_watch *w = s->watch;
     if (!is_refreshed(s, result)) return;
-    for (const struct mirror_topic_row *t = w->topics.at; t < w->topics.at + w->topics.n; t++) {
+    for (size_t i = 0; i < w->topics.n; i++) {
+        const struct mirror_topic_row *t = &w->topics.at[i];
         if (!mirror_phase_is_copying(t->stored.phase) || source_of(w, t->name) != NULL) continue;
         const char *name = keep(s, t->name);
         if (name != NULL) ARRAY_APPEND(&s->unlisted, slice_of_text(name));

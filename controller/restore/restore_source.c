@@ -232,7 +232,8 @@ static bool read_topics(struct restore_source *s, struct store *store)
     struct config_rows configs;
     if (query_topics(store, &s->arena, &rows) != STATUS_OK) return false;
     s->topics = arena_array(&s->arena, rows.n, sizeof *s->topics);
-    for (const struct topic_row *row = rows.at; row < rows.at + rows.n; row++) {
+    for (size_t j = 0; j < rows.n; j++) {
+        const struct topic_row *row = &rows.at[j];
         if (row->state != TOPIC_ACTIVE && !row->is_internal)
             ARRAY_APPEND(&s->deleted_topics, row->topic_id);
         if (row->state != TOPIC_ACTIVE || (row->is_internal && internal_topic_of(row->topic_id) !=

@@ -30,8 +30,8 @@ static json_t *loss_of(const struct restore_cluster_topic *t)
 static json_t *topic_rows(const struct restore_cluster_preview *p)
 {
     json_t *rows = json_array();
-    for (const struct restore_cluster_topic *t = p->topics.at; t < p->topics.at + p->topics.n;
-         t++) {
+    for (size_t j = 0; j < p->topics.n; j++) {
+        const struct restore_cluster_topic *t = &p->topics.at[j];
         char size[16];
         json_array_append_new(
             rows, json_pack("{s:o, s:s, s:i, s:I, s:I, s:I, s:s, s:o, s:i, s:o}", "topic",

@@ -247,8 +247,8 @@ static json_t *failover_rows(const struct describe_mirrors_mirror *m,
                              const struct string_array *patterns)
 {
     json_t *rows = json_array();
-    for (const struct describe_mirrors_topic *t = m->topics.at; t < m->topics.at + m->topics.n;
-         t++) {
+    for (size_t j = 0; j < m->topics.n; j++) {
+        const struct describe_mirrors_topic *t = &m->topics.at[j];
         if (!t->is_failover || (patterns->n > 0 && !mirror_patterns_match(patterns, t->name)))
             continue;
         for (uint32_t i = 0; i < t->partitions.n; i++) {

@@ -223,8 +223,8 @@ static void add_totals(json_t *row, const struct describe_mirrors_mirror *m)
 {
     bool is_known = m->topics_compared_ms_ago >= 0, is_time_known = is_known;
     int64_t lag_offsets = 0, lag_ms = 0, size_bytes = 0, blocked = 0, promoted = 0;
-    for (const struct describe_mirrors_topic *t = m->topics.at; t < m->topics.at + m->topics.n;
-         t++) {
+    for (size_t i = 0; i < m->topics.n; i++) {
+        const struct describe_mirrors_topic *t = &m->topics.at[i];
         size_bytes += (int64_t)t->size_bytes;
         blocked += t->state == DESCRIBE_MIRRORS_STATE_BLOCKED;
         promoted += t->state == DESCRIBE_MIRRORS_STATE_PROMOTED;

@@ -96,7 +96,8 @@ void preflight_check_groups(struct inspection *x)
                      err.text);
         return;
     }
-    for (const struct listed_group *g = groups.at; g < groups.at + groups.n; g++) {
+    for (size_t i = 0; i < groups.n; i++) {
+        const struct listed_group *g = &groups.at[i];
         if (!mirror_selects_group(x->creation->selection, g->id)) continue;
         x->out->groups++;
         check_group(x, g, &local);

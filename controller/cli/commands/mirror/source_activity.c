@@ -26,7 +26,8 @@ static void partitions_init(struct partitions *p, const struct remote *source,
     const struct metadata_topic_result_array *topics = &source->metadata.topics;
     *p = (struct partitions){ 0 };
     arena_init(&p->names, SIZE_MAX / 2);
-    for (const struct metadata_topic_result *t = topics->at; t < topics->at + topics->n; t++) {
+    for (size_t j = 0; j < topics->n; j++) {
+        const struct metadata_topic_result *t = &topics->at[j];
         if (!inventory_is_copied(selection, t)) continue;
         struct slice name = arena_slice(&p->names, t->name);
         for (uint32_t i = 0; i < t->partitions.n; i++)

@@ -33,7 +33,8 @@ int verify_opts_read(struct cli *cli, struct verify_opts *out)
         .last = args_number(cli->args, "last", 0),
         .catch_up_ms = (uint64_t)args_number(cli->args, "catch-up", CATCH_UP_MS),
     };
-    for (const struct slice *name = skipped.at; name < skipped.at + skipped.n; name++) {
+    for (size_t i = 0; i < skipped.n; i++) {
+        const struct slice *name = &skipped.at[i];
         size_t area = VERIFY_SETTINGS;
         while (area < VERIFY_AREAS && !slice_equal_text(*name, areas[area].name)) area++;
         if (area == VERIFY_AREAS)

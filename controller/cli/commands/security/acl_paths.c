@@ -225,7 +225,8 @@ static json_t *principals_where(const struct acl_set *set, const struct path *p,
 {
     json_t *names = json_array();
     struct slice last = SLICE_NULL;
-    for (const struct client *c = clients->at; c < clients->at + clients->n; c++) {
+    for (size_t i = 0; i < clients->n; i++) {
+        const struct client *c = &clients->at[i];
         if (slice_equal(c->principal, last) || !holds(set, p, c)) continue;
         json_array_append_new(names, show_text(c->principal));
         last = c->principal;

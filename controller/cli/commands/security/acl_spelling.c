@@ -96,7 +96,8 @@ void acl_spelling_warn(struct cli *cli, const struct acl_list *acls)
         admin_cluster_status(cli_controllers(cli), NULL, LOOKUP_MS, &cli->arena, &status, &err) !=
             STATUS_OK)
         return;
-    for (const struct acl_binding *acl = acls->at; acl < acls->at + acls->n; acl++) {
+    for (size_t i = 0; i < acls->n; i++) {
+        const struct acl_binding *acl = &acls->at[i];
         if (acl->resource_type != ACL_RESOURCE_TOPIC || slice_equal(acl->resource_name, previous))
             continue;
         previous = acl->resource_name;
