@@ -76,7 +76,9 @@ endforeach()
 
 # Each of these takes over ten seconds, so the quick tier leaves them to the default tier.
 set_tests_properties(broker/handlers/offsets common/raft/changes common/raft/compaction common/raft/host
-                     common/raft/install common/raft/replica common/storage/rlog_crash controller/controller
+                     common/raft/install common/raft/lag common/raft/replica common/storage/rlog_crash
+                     common/storage/rlog_every_crash common/storage/rlog_faults controller/api/topics
+                     controller/controller controller/state/snapshot controller/state/store
                      PROPERTIES LABELS "unit;long")
 
 file(GLOB sim_tests CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR}/sim sim/*/test_*.c)
