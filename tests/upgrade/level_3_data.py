@@ -60,7 +60,7 @@ def new_source(directory: Path, binaries: Path | None, port: int | None = None) 
 
 
 def fill_source(source: TestCluster) -> None:
-    for topic in COPIED_TOPICS:
+    for topic in (*COPIED_TOPICS, "uncopied"):
         mirrors.fill(source, topic, 10, "--config", "retention.ms=-1")
     run(source, "group reset copied.readers copied.paused --to 4")
     run(source, "acl add carol --operation read --topic copied.paused")

@@ -38,6 +38,8 @@ VARIABLE_METRICS = re.compile(
 )
 # Metrics whose series disappear when a partition changes its leader. Only their names and types are recorded.
 LEADER_METRICS = ("share_", "staged_", "dead_letters_", "forward_", "mirror_")
+# Values that are null at some moments, such as just after a leader change. Only their keys are recorded.
+SOMETIMES_NULL = re.compile(r".*\.(\w*lag_\w+|problem|\w+_ago): \w+")
 
 Facts = set[str]
 
@@ -244,10 +246,11 @@ LEVEL_3_SETUP_COMMANDS = (
     "remote purge archive --yes",
 )
 LEVEL_3_READING_COMMANDS = (
+    "mirror status old --wait",
     "mirror list",
-    "mirror status old",
+    "mirror status old --partitions",
     "mirror verify old --skip acls,quotas,users",
-    "migrate $SOURCE --dry-run",
+    "migrate $SOURCE --dry-run --topic uncopied --group none",
     "remote status",
     "remote status archive",
     "cluster restore --dry-run",
@@ -256,6 +259,7 @@ LEVEL_3_READING_COMMANDS = (
     "acl paths",
     "consume archive --grep archived",
     # Failures, for their exit codes.
+    "migrate $SOURCE --dry-run",
     "mirror create old $SOURCE",
     "mirror status missing",
     "remote status missing",
@@ -368,7 +372,7 @@ def record(directory: Path, release: Release, runs: int = 5) -> None:
     for run in range(runs):
         with new_cluster(directory / f"run{run}", release, binaries) as cluster:
             for name, probe in probes(cluster, release):
-                seen = probe()
+                seen = {fact for fact in probe() if not SOMETIMES_NULL.fullmatch(fact)}
                 facts[name] = facts.get(name, seen) & seen
     accepted = {
         "command_lines": list(_command_lines(binaries)),
