@@ -1,9 +1,12 @@
 """tests/release goes on where it stopped, and keeps only the results that it wrote."""
 
 import os
+import runpy
 import shutil
 import subprocess
+import sys
 
+import results
 from cluster import ROOT
 from resumable import Part, Run
 
@@ -65,10 +68,13 @@ def test_results_of_earlier_runs_are_neither_added_to_nor_kept(tmp_path):
     assert run.stale_results() == [tmp_path / "results/old.json"]
 
 
-def test_without_time_no_part_starts(tmp_path):
-    done = subprocess.run([ROOT / "tests/release", "--minutes", "0", "--only", "full", "faults-mixed", "seeds"],
-                          env=os.environ | {"TESTS_BUILD": str(tmp_path)}, text=True, capture_output=True, check=False)
-    assert (done.stdout, done.stderr, list(tmp_path.iterdir())) == ("", "", [])
+def test_only_the_parts_that_fit_into_the_time_start(tmp_path, monkeypatch):
+    monkeypatch.setattr(results, "commit", lambda: "one")
+    monkeypatch.setattr(sys, "path", sys.path.copy())
+    parts = [shell("long", "true", minutes=20), shell("short", "true", minutes=1)]
+    run = opened(parts, tmp_path)
+    runpy.run_path(str(ROOT / "tests/release"))["run_parts"](run, parts, minutes=10)
+    assert run.remaining() == parts[:1]
 
 
 def test_the_list_has_the_faults_and_the_benchmarks_of_both_sizes():

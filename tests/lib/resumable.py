@@ -12,6 +12,7 @@ from pathlib import Path
 
 STOP_S = 30
 OVERRUN_MAX = 3  # a part that takes this many times its estimate has hung
+BEHIND_OVERRUN_MAX = 10  # such a part may get little of the processors for as long as the parts in front run
 
 
 class Sharing(enum.Enum):
@@ -19,7 +20,7 @@ class Sharing(enum.Enum):
 
     ALONE = enum.auto()  # It measures speed, or uses all cores itself.
     IN_FRONT = enum.auto()  # It mostly waits for real processes.
-    BEHIND = enum.auto()  # It uses no real clock, so it runs at low priority beside the parts in front.
+    BEHIND = enum.auto()  # No check depends on its speed, so it runs at low priority beside the parts in front.
 
 
 @dataclasses.dataclass(frozen=True)
@@ -70,7 +71,7 @@ class Run:
         for name in part.adds_to:
             (self.results / f"{name}.json").unlink(missing_ok=True)
         before, begun = self._result_times(), time.monotonic()
-        deadline = begun + OVERRUN_MAX * part.minutes * 60
+        deadline = begun + (BEHIND_OVERRUN_MAX if part.sharing is Sharing.BEHIND else OVERRUN_MAX) * part.minutes * 60
         self.logs.mkdir(parents=True, exist_ok=True)
         self.log_of(part).write_bytes(b"")
         has_passed = all(self._execute(command, self.log_of(part), deadline) for command in part.commands)
@@ -95,7 +96,7 @@ class Run:
             try:
                 return process.wait(max(0.0, deadline - time.monotonic())) == 0
             except subprocess.TimeoutExpired:
-                print(f"The part took {OVERRUN_MAX} times its estimate, and was stopped.", file=log)
+                print("The part took several times its estimate, and was stopped.", file=log)
                 return False
             finally:
                 _stop(process)
