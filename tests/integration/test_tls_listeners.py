@@ -53,6 +53,7 @@ def installed(cluster, outcome="certificates loaded", **files):
 def connect(cluster):
     """As alice, who trusts only the root."""
     context = ssl.create_default_context(cadata=ROOT.pem)
+    context.verify_flags &= ~ssl.VERIFY_X509_STRICT  # Python 3.13 would demand extensions that pki.py leaves out.
     context.load_cert_chain(write_secret(cluster.folder / "alice.pem", ALICE.pem + ALICE.key_pem))
     connection = Connection(cluster.public)
     connection.socket = context.wrap_socket(connection.socket, server_hostname=HOST)

@@ -170,7 +170,8 @@ def test_the_deb_replaces_that_of_the_last_release_and_keeps_its_data_and_config
         with services(debian, port) as addresses:
             finalize = ("cluster", "upgrade", "--finalize", "-o", "json")
             levels = json.loads(eventually("finalizing", lambda: run_against(flotilla, addresses, *finalize), 120))
-            assert [change["level"] for change in levels["history"]] == [2, release.NEWEST_LEVEL]
+            history = [change["level"] for change in levels["history"]]
+            assert history == sorted({release.RELEASES[-1].feature_level, release.NEWEST_LEVEL})
             run_against(flotilla, addresses, "produce", "greetings", stdin="after\n")
             assert run_against(flotilla, addresses, "consume", "greetings") == "hello\nduring\nafter\n"
             group = json.loads(run_against(flotilla, addresses, "group", "describe", "readers", "-o", "json"))
