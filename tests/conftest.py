@@ -1,10 +1,30 @@
 """Fixtures for the pytest suites, which run real processes of the dev build (or of $TESTS_DEV)."""
 
 import contextlib
+import gc
 import itertools
+from pathlib import Path
 
 import pytest
 from cluster import TestCluster
+
+
+def librdkafka_clients():
+    count = 0
+    for name in Path("/proc/self/task").glob("*/comm"):
+        with contextlib.suppress(OSError):  # The thread has just ended.
+            count += name.read_text() == "rdk:main\n"
+    return count
+
+
+@pytest.fixture(scope="module", autouse=True)
+def no_client_outlives_its_file():
+    """A producer cannot be closed. Until it is freed, it connects to its brokers' ports, which later clusters reuse."""
+    before = librdkafka_clients()
+    yield
+    if librdkafka_clients() > before:
+        gc.collect()
+    assert librdkafka_clients() <= before, "a client of confluent_kafka is still referenced"
 
 
 @pytest.fixture

@@ -113,6 +113,11 @@ class SteadyProducer:
         return self
 
     def __exit__(self, *_: object) -> None:
+        self._stop()
+        if hasattr(self, "_producer"):
+            del self._producer  # Pending delivery callbacks refer to this object, in a cycle that gc cannot see.
+
+    def _stop(self) -> None:
         self._stopping.set()
         self._thread.join()
 
@@ -138,7 +143,7 @@ class SteadyProducer:
 
     def finish(self) -> list[str]:
         """Checks that no record failed, closes the connections, and returns the records."""
-        self.__exit__()
+        self._stop()
         assert self._producer.flush(120) == 0
         assert (self.errors, self.acknowledged) == ([], self.sent)
         del self._producer
