@@ -98,7 +98,8 @@ pkg_check_modules(MICROHTTPD REQUIRED IMPORTED_TARGET libmicrohttpd)
 pkg_check_modules(JANSSON REQUIRED IMPORTED_TARGET jansson)
 pkg_check_modules(SMARTCOLS REQUIRED IMPORTED_TARGET smartcols)
 pkg_check_modules(CODECS REQUIRED IMPORTED_TARGET liblz4 libzstd snappy zlib)
-pkg_check_modules(RE2 REQUIRED IMPORTED_TARGET re2)
+# Not through pkg-config, which needs seconds for each query where RE2 depends on Abseil.
+find_library(RE2_LIBRARY re2 REQUIRED)
 pkg_check_modules(PROTOBUF REQUIRED IMPORTED_TARGET protobuf) # only for flotilla-schema-helper
 pkg_check_modules(CRYPTO REQUIRED IMPORTED_TARGET libcrypto>=3.0)
 pkg_check_modules(SSL REQUIRED IMPORTED_TARGET libssl>=3.0)
@@ -112,7 +113,7 @@ set(CMAKE_CXX_LINKER_PREFERENCE_PROPAGATES OFF)
 add_library(re2_shim STATIC common/regex/re2_shim.cc)
 set_target_properties(re2_shim PROPERTIES CXX_STANDARD 17
                       COMPILE_OPTIONS "-O2;-Wall;-fstack-protector-strong")
-target_link_libraries(re2_shim PRIVATE PkgConfig::RE2)
+target_link_libraries(re2_shim PRIVATE ${RE2_LIBRARY})
 add_library(protobuf_shim STATIC controller/decode/helper/protobuf_shim.cc)
 set_target_properties(protobuf_shim PROPERTIES CXX_STANDARD 17
                       COMPILE_OPTIONS "-O1;-Wall;-fstack-protector-strong")
