@@ -137,6 +137,8 @@ bool sim_process_is_paused(const struct sim_process *p);
 void sim_process_stall(struct sim_process *p, uint64_t ms);
 /* So long it takes still, whatever it waits for: what its loop does itself on a slow disk, too. */
 uint64_t sim_process_stalled_ms(const struct sim_process *p);
+/* Until the last of its running jobs ends. A job pays for a slow disk in advance, so it can outlast the fault. */
+uint64_t sim_process_jobs_left_ms(const struct sim_process *p);
 /* From now on each of its turns also takes the CPU time that it really uses. The run then no longer
  * repeats from its seed, so this is only for measurements. */
 void sim_process_charge_cpu(struct sim_process *p);

@@ -155,6 +155,18 @@ bool sim_jobs_any(const struct sim_env *e)
     return !list_is_empty(&e->jobs);
 }
 
+uint64_t sim_process_jobs_left_ms(const struct sim_process *p)
+{
+    uint64_t end_us = p->sim->now_us;
+    if (p->env->life != SIM_ALIVE) return 0;
+    LIST_FOR_EACH(it, &p->env->jobs)
+    {
+        const struct sim_job *j = LIST_ENTRY(it, struct sim_job, node);
+        if (j->end_us > end_us) end_us = j->end_us;
+    }
+    return (end_us - p->sim->now_us) / 1000;
+}
+
 void sim_jobs_end(struct sim_env *e, bool run_some)
 {
     struct rng *dice = &e->sim->dice_sched;

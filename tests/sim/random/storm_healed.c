@@ -97,6 +97,17 @@ static bool all_goes_on(void *arg)
     return waiting_writer(arg) == NULL && lagging_voter(arg) == NULL;
 }
 
+static uint64_t longest_job_left_ms(struct storm *s)
+{
+    uint64_t longest_ms = 0;
+    for (int i = 1; i <= FLOTILLA_NODES; i++) {
+        if (storm_node(s, i) == 0) continue;
+        uint64_t left_ms = sim_process_jobs_left_ms(flotilla_process(s->f, i));
+        if (left_ms > longest_ms) longest_ms = left_ms;
+    }
+    return longest_ms;
+}
+
 /* I17, P15 */
 void promises_healed(struct promises *p)
 {
@@ -105,7 +116,8 @@ void promises_healed(struct promises *p)
     for (struct known_group *g = p->groups; g != NULL; g = g->hh.next)
         g->healed_end = g->committed_end;
     who_has_a_majority_has_a_leader(p);
-    if (flotilla_run_until(p->s->f, all_goes_on, p, 10 * ELECTION_MS)) return;
+    uint64_t limit_ms = longest_job_left_ms(p->s) + 10 * ELECTION_MS;
+    if (flotilla_run_until(p->s->f, all_goes_on, p, limit_ms)) return;
     if (waiting_writer(p) != NULL)
         BROKEN(p, "all is whole again, and writing does not go on: %s waits",
                kafka_writer_name(waiting_writer(p)));
