@@ -41,7 +41,7 @@ static bool set_value(struct slice value, char *out, size_t size)
         value = slice_of(value.at + 1, value.n - 2);
     for (size_t i = 0; i < value.n; i++)
         if (value.at[i] <= ' ' || value.at[i] > '~') return false;
-    return slice_to_text(value, out, size);
+    return value.n < size && slice_to_text(value, out, size);
 }
 
 static bool read_assignment(struct slice line, struct s3_credentials *c, struct err *err)
