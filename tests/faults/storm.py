@@ -190,9 +190,9 @@ def prepare(now):
 def wipe(now):
     """A new disk, which has room: empty, or with the old copy."""
     now.victim.kill()
-    now.stage.wipe(now.victim)
-    if now.victim.role == "broker":
+    if now.victim.role == "broker":  # First, because a wipe undoes the unsynced writes, which takes space.
         now.ballast(now.victim).unlink(missing_ok=True)
+    now.stage.wipe(now.victim)
     if now.copy.exists():
         shutil.move(now.copy, now.victim.data)
     now.said = len(list(now.stage.log_lines(now.victim.name)))
