@@ -80,4 +80,4 @@ def test_only_the_parts_that_fit_into_the_time_start(tmp_path, monkeypatch):
 def test_the_list_has_the_faults_and_the_benchmarks_of_both_sizes():
     listed = subprocess.run([ROOT / "tests/release", "--list"], text=True, capture_output=True, check=True).stdout
     names = {row.split()[0] for row in listed.splitlines()}
-    assert {"full", "faults-mixed", "bench-traffic", "bench-tiered-x10"} <= names
+    assert {"full", "faults-features", "bench-traffic", "bench-tiered-x10"} <= names
