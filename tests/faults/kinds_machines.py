@@ -8,7 +8,7 @@ import re
 import shutil
 from cluster import eventually
 from harness import Wrong
-from world import CLIENTS
+from world import CLIENTS, CLOCK_JUMP_MAX_S
 
 # ---- the network --------------------------------------------------------------------------------------
 
@@ -213,7 +213,7 @@ def clock(trial):
     before, stalls = _terms(trial), trial.stage.stalls()
     for _ in range(trial.dice.randint(1, 20)):
         for node in trial.dice.sample(list(trial.stage.nodes.values()), 2):
-            trial.stage.ills[node.name].ahead_ms = trial.dice.randint(-3000, 3000) * 1000
+            trial.stage.ills[node.name].ahead_ms = trial.dice.randint(-CLOCK_JUMP_MAX_S, CLOCK_JUMP_MAX_S) * 1000
         trial.a_while(0, 0.3)
     trial.load.wait_more(300)
     if _terms(trial) != before and trial.stage.stalls() == stalls:

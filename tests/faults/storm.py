@@ -21,7 +21,7 @@ import time
 from cluster import ClusterError, eventually
 from harness import Wrong
 from kinds_machines import OLD_COPY, SYNCS, ends, fill
-from world import CLIENTS, byte_at
+from world import CLIENTS, CLOCK_JUMP_MAX_S, byte_at
 
 
 class Round:
@@ -112,7 +112,7 @@ def join(now):
 
 
 def clock(now):
-    now.ills(now.dice.choice(now.nodes)).ahead_ms = now.dice.randint(-3000, 3000) * 1000
+    now.ills(now.dice.choice(now.nodes)).ahead_ms = now.dice.randint(-CLOCK_JUMP_MAX_S, CLOCK_JUMP_MAX_S) * 1000
     return True
 
 

@@ -18,6 +18,7 @@ from typing import Any
 from cluster import eventually
 from confluent_kafka import Consumer, KafkaError, KafkaException, Producer, TopicPartition
 from harness import PARTITIONS, REPLICATION, Wrong
+from world import CLOCK_JUMP_MAX_S
 
 PATIENCE_S = 120
 
@@ -218,8 +219,12 @@ class DelayedMessages(SteadyProducer):
         return int(self.stage.end_offsets(self.target))
 
     def check(self) -> dict[str, int]:
+        # No message is due before its append time, which a clock that was ahead may have put into the future.
+        for broker in self.stage.brokers():
+            self.stage.ills[broker.name].ahead_ms = CLOCK_JUMP_MAX_S * 1000
         eventually("every acknowledged delayed message has arrived",
                    lambda: self.acknowledged <= set(read_keys(self.stage, self.target)), PATIENCE_S, 1)
+        self.stage.get_well()
         arrivals = collections.Counter(read_keys(self.stage, self.target))
         refuse("delayed messages arrived twice", (key for key, times in arrivals.items() if times > 1))
         self.stage.drop_topic(self.name)

@@ -18,6 +18,7 @@ import sys
 
 NET = "10.77.0.0/24"
 CLIENTS = 254
+CLOCK_JUMP_MAX_S = 3000
 NOWHERE = "02:00:00:00:00:01"  # nobody's hardware address: packets vanish without a word to their sender
 INSIDE = "FAULTS_AREINSIDE"
 
