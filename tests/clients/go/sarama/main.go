@@ -80,8 +80,13 @@ func (c *client) Setup(sarama.ConsumerGroupSession) error   { return nil }
 func (c *client) Cleanup(sarama.ConsumerGroupSession) error { return nil }
 
 func (c *client) ConsumeClaim(session sarama.ConsumerGroupSession, claim sarama.ConsumerGroupClaim) error {
+	// Commit makes one attempt, which fails while the coordinator moves. It sends nothing if all is committed.
+	retry := time.NewTicker(500 * time.Millisecond)
+	defer retry.Stop()
 	for {
 		select {
+		case <-retry.C:
+			session.Commit()
 		case m, more := <-claim.Messages():
 			if !more {
 				return nil
