@@ -7,12 +7,13 @@
 #include "broker/transactions/transaction_coordinator.h"
 #include "broker/transactions/transaction_topics.h"
 
-enum { CLIENT_VERSION_MAX = 3 };
+enum { VERSION_BATCHED = 4 };
 
 struct add_partitions {
     struct request *request;
-    struct add_partitions_to_txn_request q;
+    struct add_partitions_to_txn_transaction q;
     struct add_partitions_to_txn_response a;
+    struct add_partitions_to_txn_transaction_result batched; /* the same result, from version 4 */
     struct transaction_request enrolment;
     bool may_use_id, has_error;
 };
@@ -28,6 +29,10 @@ static void answer(struct add_partitions *x, enum kafka_error error)
             request_count_error(r, *code);
         }
     }
+    x->batched.transactional_id = x->q.transactional_id;
+    x->batched.topics = x->a.topics;
+    x->a.transactions.at = &x->batched;
+    x->a.transactions.n = 1;
     REQUEST_RESPOND(r, add_partitions_to_txn, &x->a);
 }
 
@@ -86,9 +91,25 @@ static bool lay_out(struct add_partitions *x)
     return x->has_error || transaction_topics_normalize(topics, arena);
 }
 
-/* Kafka's brokers verify transactions with these versions, and Kafka refuses them to other clients.
- * Flotilla's brokers have their own protocol. */
-static void refuse_broker_version(struct request *take_r)
+/* The batched versions were made for Kafka's brokers, but some producers use the newest version that is
+ * listed. Returns false for what only a broker sends: several transactions, or a verification. */
+static bool find_transaction(struct request *r, struct add_partitions_to_txn_transaction *out)
+{
+    const struct add_partitions_to_txn_request *q = REQUEST_DECODED(r, add_partitions_to_txn);
+    if (request_version(r) >= VERSION_BATCHED) {
+        if (q->transactions.n != 1) return false;
+        *out = q->transactions.at[0];
+        return !out->verify_only;
+    }
+    *out = (struct add_partitions_to_txn_transaction){ .transactional_id = q->transactional_id,
+                                                       .producer_id = q->producer_id,
+                                                       .producer_epoch = q->producer_epoch,
+                                                       .topics = q->topics };
+    return true;
+}
+
+/* Flotilla's brokers have their own protocol. */
+static void refuse_broker_request(struct request *take_r)
 {
     struct add_partitions_to_txn_response a;
     add_partitions_to_txn_response_init(&a);
@@ -99,13 +120,12 @@ static void refuse_broker_version(struct request *take_r)
 
 void handle_add_partitions_to_txn(struct request *take_r)
 {
-    if (request_version(take_r) > CLIENT_VERSION_MAX) {
-        refuse_broker_version(take_r);
-        return;
-    }
     struct add_partitions *x = arena_alloc(&take_r->arena, sizeof *x);
     x->request = take_r;
-    x->q = *REQUEST_DECODED(take_r, add_partitions_to_txn);
+    if (!find_transaction(take_r, &x->q)) {
+        refuse_broker_request(take_r);
+        return;
+    }
     x->may_use_id = request_may_transactional_id(take_r, ACL_OP_WRITE, x->q.transactional_id);
     x->enrolment.event = (struct transaction_event){ .kind = TRANSACTION_EVENT_ENROL,
                                                      .producer_id = x->q.producer_id,

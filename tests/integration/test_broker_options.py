@@ -5,7 +5,7 @@ import time
 
 import pytest
 from cluster import TestCluster, eventually
-from txn_wire import find_coordinator
+from txn_wire import RawProducer, find_coordinator
 from wire import ROOT, Connection
 
 INITIAL_DELAY_MS = 1000
@@ -67,13 +67,28 @@ def test_tools_find_a_recent_kafka(cluster):
     assert {c["name"]: c["value"] for c in described(cluster)}["inter.broker.protocol.version"] == "4.4"
 
 
-def test_the_versions_of_add_partitions_to_txn_for_brokers_are_listed_and_refused(cluster):
+@pytest.mark.parametrize("version", [4, 5])
+def test_a_producer_enrols_with_a_batched_version_of_add_partitions_to_txn(cluster, version):
+    """@platformatic/kafka uses the newest version that is listed."""
+    name = f"batched-{version}"
+    cluster.flotilla("topic", "create", name, "--partitions", 1, "--wait")
+    zombie, producer = (RawProducer(find_coordinator(cluster.bootstrap, name), name) for _ in range(2))
+    assert (zombie.init(), producer.init()) == (0, 0)
+    assert zombie.add_partition(name, version=version) == 90
+    assert producer.add_partition(name, version=version) == 0
+    assert (producer.produce(name, b"enrolled", version=9), producer.end(True, version=3)) == (0, 0)
+    eventually("the record is committed",
+               lambda: cluster.flotilla("consume", name, "--isolation", "committed").split() == ["enrolled"])
+
+
+def test_the_versions_of_add_partitions_to_txn_for_brokers_are_listed_but_verify_nothing(cluster):
     """Without them, franz-go takes the broker for Kafka 3.5."""
     transaction = {"transactional_id": "t", "verify_only": True, "topics": [{"name": "t", "partitions": [0]}]}
     with Connection(cluster.bootstrap) as c:
         assert {api["key"]: api["version_max"] for api in c.ask("ApiVersions", 0)["api_keys"]}[24] == 5
         for version in (4, 5):
-            assert c.ask("AddPartitionsToTxn", version, transactions=[transaction])["error_code"] == 31
+            for transactions in [transaction], [], [transaction | {"verify_only": False}] * 2:
+                assert c.ask("AddPartitionsToTxn", version, transactions=transactions)["error_code"] == 31
 
 
 def test_a_new_group_waits_for_the_initial_rebalance_delay(cluster):

@@ -486,7 +486,7 @@ CASES = [
     Case(
         "AddPartitionsToTxn",
         on(TRANSACTIONAL_ID, "Write") + on(TOPIC, "Write"),
-        versions=range(4),  # The later ones are for Kafka's brokers, and are always refused.
+        versions=range(4),  # For the later ones, Kafka needs ClusterAction instead.
         changes=True,
         prepare=init_producer,
         request=lambda s: {**s.prepared, "topics": named_topics(s, 0)},

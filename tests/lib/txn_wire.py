@@ -25,6 +25,7 @@ def find_coordinator(bootstrap: str, key: str, key_type: int = 1) -> str:
 
 def first_error(answer: dict[str, Any]) -> int:
     """The error code of a response about one partition, or of a whole response."""
+    answer = (answer.get("transactions") or [answer])[0]
     return answer["topics"][0]["partitions"][0]["error_code"] if "topics" in answer else answer["error_code"]
 
 
@@ -64,7 +65,9 @@ class RawProducer:
 
     def add_partition(self, topic: str, partition: int = 0, version: int = 3) -> int:
         topics = [{"name": topic, "partitions": [partition]}]
-        return first_error(self.ask("AddPartitionsToTxn", version, topics=topics, **self.identity()))
+        fields = {"topics": topics, **self.identity()}
+        batched = [{"transactional_id": self.transactional_id, **fields}]
+        return first_error(self.ask("AddPartitionsToTxn", version, transactions=batched, **fields))
 
     def add_offsets(self, group: str, version: int = 3) -> int:
         return first_error(self.ask("AddOffsetsToTxn", version, group_id=group, **self.identity()))
