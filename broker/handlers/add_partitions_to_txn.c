@@ -29,10 +29,12 @@ static void answer(struct add_partitions *x, enum kafka_error error)
             request_count_error(r, *code);
         }
     }
-    x->batched.transactional_id = x->q.transactional_id;
-    x->batched.topics = x->a.topics;
-    x->a.transactions.at = &x->batched;
-    x->a.transactions.n = 1;
+    if (request_version(r) >= VERSION_BATCHED) {
+        x->batched.transactional_id = x->q.transactional_id;
+        x->batched.topics = x->a.topics;
+        x->a = (struct add_partitions_to_txn_response){ .transactions = { .at = &x->batched,
+                                                                          .n = 1 } };
+    }
     REQUEST_RESPOND(r, add_partitions_to_txn, &x->a);
 }
 
