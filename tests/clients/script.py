@@ -7,6 +7,7 @@ import os
 import queue
 import signal
 import subprocess
+import sys
 import threading
 import time
 from cluster import ClusterError, TestCluster, eventually
@@ -125,6 +126,8 @@ class Script:
             self.weather.give_up()
             for process in self.processes:
                 process.say_where()
+                lines = (self.folder / f"{process.name}.log").read_text(errors="replace").splitlines()
+                print(f"--- {self.client.name}, the end of {process.name}'s log:", *lines[-25:], sep="\n", file=sys.stderr)
         finally:
             for process in self.processes:
                 process.crash()
