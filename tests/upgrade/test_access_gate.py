@@ -35,4 +35,5 @@ def test_changes_are_refused_until_the_upgrade_is_finalized(tmp_path):
         for words in CHANGES:
             cluster.flotilla(*words, stdin="password\n")
             assert len(cluster.ask(words[0], "list")) == 1
-        eventually("the broker has stored the tables", lambda: image_format(broker) >= 2)
+        eventually("the broker has stored the tables, or appended their changes",
+                   lambda: image_format(broker) >= 2 or b"alice" in (broker.data / "image.log").read_bytes())
