@@ -34,6 +34,14 @@ async function read (stream) {
   }
 }
 
+// A Fetch whose partitions have moved to different leaders is retried at the old broker, until the stream fails.
+async function subscribe (topic) {
+  read(await member.consume({ topics: [topic], mode: 'committed', fallbackMode: 'earliest' })).catch(error => {
+    console.error(`the stream failed: ${error.message}`)
+    if (!member.closed) return subscribe(topic)
+  })
+}
+
 await serve({
   async create (topic, count, replicas) {
     await admin.createTopics({ topics: [topic], partitions: partitions = +count, replicas: +replicas })
@@ -50,7 +58,7 @@ await serve({
 
   async consume (groupId, topic) {
     member = reader({ groupId, sessionTimeout: 6000, heartbeatInterval: 500, rebalanceTimeout: 10000 })
-    read(await member.consume({ topics: [topic], mode: 'committed', fallbackMode: 'earliest' }))
+    await subscribe(topic)
   },
 
   async leave () {
