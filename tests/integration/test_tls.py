@@ -5,6 +5,7 @@ import socket
 import ssl
 import subprocess
 import sys
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 from cluster import HOST, ROOT, build_bin, eventually, free_ports
@@ -53,7 +54,10 @@ def wait_disconnected(connection):
             return True
         return False
 
-    eventually("the broker closes the connection", is_disconnected, 60)
+    # OpenSSL answers the EOF with an alert. Python 3.13 leaves that write's EPIPE in the thread's error queue, and
+    # raises it at the next read of another connection.
+    with ThreadPoolExecutor(1) as pool:
+        pool.submit(eventually, "the broker closes the connection", is_disconnected, 60).result()
 
 
 @contextlib.contextmanager
