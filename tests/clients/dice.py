@@ -24,7 +24,7 @@ def topic_id(name):
 
 
 def epoch(delta):
-    return Own(f"epoch{delta:+}", lambda side: side.k.create("full")[1] + delta)
+    return Own(f"epoch{delta:+}", lambda side: side.epoch() + delta)
 
 
 def generation(delta):

@@ -36,6 +36,7 @@ class Side:
         self.k.tag, self.k.topics = ALL + tag, {}
         self.group, self.members, self.ids = "", {}, {}
         self.who, self.beats = "", {}
+        self.topic, self.partition, self.epochs = "", 0, {}
         filled(self.k)
         self.k.create("three", 3)
         self.k.create("log")
@@ -63,6 +64,17 @@ class Side:
         """What the member that the request is about was last told in the new protocol."""
         return self.beats.get((self.group, self.who), {})
 
+    def epoch(self):
+        """Of the partition that the request is about, or of another if there is no such partition.
+
+        Flotilla's first epochs differ, because they are above those of all topics that were deleted before."""
+        name = next((self.k.name(topic) for topic, (topic_id, _) in self.k.topics.items() if topic_id == self.topic), self.topic)
+        if (name, self.partition) not in self.epochs and str(name).startswith(self.k.tag):
+            with Connection(self.k.address) as c:
+                row = c.ask("Metadata", 9, topics=[{"name": name}], allow_auto_topic_creation=False)["topics"][0]
+            self.epochs |= {(name, p["index"]): p["leader_epoch"] for p in row["partitions"] if not p["error_code"]}
+        return self.epochs.get((name, self.partition), self.k.create("full")[1])
+
     # -- one request --
 
     def resolved(self, value):
@@ -74,6 +86,10 @@ class Side:
                     self.group = out[name]
                 if name == "member_id":
                     self.who = out[name]
+                if name in ("name", "topic_id"):
+                    self.topic = out[name]
+                if name == "index":
+                    self.partition = out[name]
             return out
         if isinstance(value, list):
             return [self.resolved(v) for v in value]
