@@ -233,8 +233,9 @@ static void retention_takes_only_what_is_due(struct promises *p, const struct se
     size_t n;
     uint64_t left_bytes = 0;
     struct rlog_segment_facts *all = rlog_all_segments(x->log, &n);
-    for (size_t i = 0; i < n; i++)
-        if (all[i].offset_end > x->log_start_offset) left_bytes += all[i].size_bytes;
+    for (size_t i = 0; i < n; i++) /* A segment can hold only the entries of share groups. */
+        if (all[i].offset_end > x->log_start_offset || all[i].offset_base == x->log_start_offset)
+            left_bytes += all[i].size_bytes;
     free(all);
     const struct partition *partition = x->replica->spec.machine_arg;
     if (x->facts.id.raft_group != METADATA_RAFT_GROUP)
