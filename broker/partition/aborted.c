@@ -115,7 +115,7 @@ void aborted_index_add(struct aborted_index *ix, struct aborted_txn row)
     rows_add(&ix->recent, row);
 }
 
-void aborted_index_forget_parts_below(struct aborted_index *ix, uint64_t offset)
+static void forget_parts_below(struct aborted_index *ix, uint64_t offset)
 {
     size_t n = parts_below(ix, offset);
     if (n == 0) return;
@@ -126,7 +126,7 @@ void aborted_index_forget_parts_below(struct aborted_index *ix, uint64_t offset)
 void aborted_index_forget_below(struct aborted_index *ix, uint64_t log_start_offset)
 {
     drop_recent(ix, recent_below(ix, log_start_offset));
-    aborted_index_forget_parts_below(ix, log_start_offset);
+    forget_parts_below(ix, log_start_offset);
 }
 
 /* ---- entries ---- */

@@ -6,8 +6,8 @@
  * part stays in memory. Rows and parts go when the log start offset passes their markers.
  *
  * Owned by struct partition and used only on the event loop. It changes only while committed entries
- * are applied, so it is equal on all replicas at one index, except for parts that one of them has
- * compacted. Nothing here has effects. */
+ * are applied, so it is equal on all replicas at one index. Nothing here has
+ * effects. */
 #ifndef FLOTILLA_BROKER_PARTITION_ABORTED_H
 #define FLOTILLA_BROKER_PARTITION_ABORTED_H
 
@@ -41,10 +41,9 @@ size_t aborted_index_memory_bytes(const struct aborted_index *ix);
 
 /* The marker must be above all earlier ones. */
 void aborted_index_add(struct aborted_index *ix, struct aborted_txn row);
+/* Compaction forgets nothing here. A follower that has compacted less can get this index with a
+ * snapshot, and keep its own log. */
 void aborted_index_forget_below(struct aborted_index *ix, uint64_t log_start_offset);
-/* Drops the summaries of parts that this replica has compacted. Rows in memory stay, because a
- * leader builds the next part from them, also for followers that have compacted less. */
-void aborted_index_forget_parts_below(struct aborted_index *ix, uint64_t offset);
 
 /* The payload of an ENTRY_ABORTED with the n oldest rows in memory. */
 struct buf *aborted_index_encode_part(const struct aborted_index *ix, size_t n);

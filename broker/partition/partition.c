@@ -272,13 +272,6 @@ static enum status apply_level(struct partition *p, const struct entry *e,
 static enum status apply_aborted(struct partition *p, const struct entry *e,
                                  const struct internal_batch *b)
 {
-    /* The log start offset of a topic that is only compacted never advances. */
-    struct rlog *log = p->replica != NULL ? replica_log(p->replica) : NULL;
-    if (log != NULL && p->spec.config.is_compacted) {
-        struct rlog_facts facts;
-        rlog_facts(log, &facts);
-        aborted_index_forget_parts_below(p->aborted, facts.offset_at_base);
-    }
     return aborted_index_apply_part(p->aborted, e->index, b->payload);
 }
 

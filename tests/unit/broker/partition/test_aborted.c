@@ -106,22 +106,6 @@ static void truncated_bytes_are_malformed_and_leave_the_index_empty(void **state
     fixture_close(&f);
 }
 
-static void compaction_releases_parts_and_keeps_the_rows_in_memory(void **state)
-{
-    struct fixture f;
-    fill(&f);
-    struct aborted_range all = { 0, UINT64_MAX };
-    size_t recent = aborted_index_recent_count(f.ix);
-    uint64_t first_end = aborted_index_find_part(f.ix, all)->last_marker_offset;
-    aborted_index_forget_parts_below(f.ix, first_end);
-    assert_int_equal(aborted_index_find_part(f.ix, all)->last_marker_offset, first_end);
-    aborted_index_forget_parts_below(f.ix, UINT64_MAX);
-    assert_null(aborted_index_find_part(f.ix, all));
-    assert_true(recent > 0);
-    assert_int_equal(aborted_index_recent_count(f.ix), recent);
-    fixture_close(&f);
-}
-
 static void ten_million_aborts_take_less_than_a_mebibyte(void **state)
 {
     struct aborted_index *ix = aborted_index_new();
@@ -149,7 +133,6 @@ int main(void)
         cmocka_unit_test(a_query_finds_exactly_the_overlapping_rows_also_after_a_reload_and_a_trim),
         cmocka_unit_test(an_entry_whose_rows_were_trimmed_meanwhile_adds_no_part),
         cmocka_unit_test(truncated_bytes_are_malformed_and_leave_the_index_empty),
-        cmocka_unit_test(compaction_releases_parts_and_keeps_the_rows_in_memory),
         cmocka_unit_test(ten_million_aborts_take_less_than_a_mebibyte),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -314,6 +314,31 @@ static void a_follower_that_was_away_while_markers_were_compacted_can_lead(void 
     txn_free(x);
 }
 
+/* The follower keeps its own uncompacted entries, but gets the leader's index with the snapshot. */
+static void a_snapshot_from_a_leader_that_compacted_more_hides_aborted_records(void **state)
+{
+    struct txn_trio *x = txn_new(3, SMALL_SEGMENT_BYTES, true);
+    char committed[4096] = "", later[4096] = "";
+    int away = x->leader % 3 + 1;
+    mostly_abort(x, 200, committed);
+    trio_run(x->t, 300);
+    trio_stop(x->t, away);
+    /* A follower whose log ends exactly where the leader's begins needs a snapshot. */
+    uint64_t end_index = log_facts(x, x->leader).last_index;
+    rlog_roll(replica_log(x->t->node[x->leader]->replica));
+    assert_int_equal(txn_write(x, BATCH(9, .key = "a"), 1), STATUS_OK); /* compaction stops here */
+    mostly_abort(x, 200, later);
+    for (int run = 0; run < 3 && log_facts(x, x->leader).base_index < end_index; run++)
+        compact(x, x->leader, SIZE_MAX);
+    assert_int_equal(log_facts(x, x->leader).base_index, end_index);
+    mostly_abort(x, 20, later);
+    txn_start(x, away);
+    trio_run(x->t, 5000);
+    assert_true(log_facts(x, away).offset_at_base < log_facts(x, x->leader).offset_at_base);
+    txn_expect_seen(x, committed);
+    txn_free(x);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -325,6 +350,7 @@ int main(void)
         cmocka_unit_test(a_read_that_compaction_overtakes_starts_again),
         cmocka_unit_test(a_purge_waits_for_open_transactions_and_then_drops_aborted_batches),
         cmocka_unit_test(a_follower_that_was_away_while_markers_were_compacted_can_lead),
+        cmocka_unit_test(a_snapshot_from_a_leader_that_compacted_more_hides_aborted_records),
     };
     if (getenv("SIM_TEST") != NULL) cmocka_set_test_filter(getenv("SIM_TEST"));
     return cmocka_run_group_tests(tests, NULL, NULL);
