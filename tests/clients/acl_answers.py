@@ -59,7 +59,7 @@ def main() -> None:
         with kafka, Connection(sasl, seconds=120) as admin:
             admin.ask("SaslHandshake", 1, mechanism="PLAIN")
             admin.ask("SaslAuthenticate", 2, auth_bytes=b"\0root\0root")
-            chosen = [case for case in CASES if APIS[case.api].key < FIRST_CONTROL_KEY and case.variant != "staging"]
+            chosen = [case for case in CASES if APIS[case.api].key < FIRST_CONTROL_KEY and case.is_like_kafka]
             results = acl_matrix.Matrix(admin).run(chosen, sasl, anonymous)
     acl_matrix.write_answers(
         acl_matrix.answers_of(results),

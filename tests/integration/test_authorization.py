@@ -130,7 +130,7 @@ def test_broker_requires_the_declared_permissions_for_control_apis(secured):
 
 
 def test_broker_answers_like_kafka(broker_results):
-    comparable = [r for r in broker_results if r.case.variant != "staging"]  # Kafka has no staging topics
+    comparable = [r for r in broker_results if r.case.is_like_kafka]
     ours, kafkas = acl_matrix.answers_of(comparable), acl_matrix.read_answers()
     for role in ("denied-Read:Topic", "without-Read:Topic"):  # Kafka reveals the id of the forbidden topic
         kafkas["AlterShareGroupOffsets", role, 0] = "errors=29"

@@ -58,6 +58,7 @@ class Case:
     changes: bool = False  # when it is allowed, acl_matrix.snapshot shows its effect
     prepare: Callable[[Connection, Scene], Any] | None = None  # runs as a super user; the result is Scene.prepared
     alternatives: tuple[str, ...] = ()  # other operations on the same resource that would also do
+    is_like_kafka: bool = True  # otherwise Kafka lacks the feature, or needs other permissions
 
     @property
     def name(self) -> str:
@@ -345,7 +346,14 @@ CASES = [
     Case("DescribeTopicPartitions", on(TOPIC, "Describe", error=FILTERED), lambda s: {}, "all"),
     CREATE_TOPICS,
     replace(CREATE_TOPICS, variant="by-cluster", needs=on(CLUSTER, "Create", error=29), versions=range(7, 100)),
-    Case("CreateTopics", on(TOPIC, "Create", "Read", "Write"), staging_creation, "staging", range(7, 100)),
+    Case(
+        "CreateTopics",
+        on(TOPIC, "Create", "Read", "Write"),
+        staging_creation,
+        "staging",
+        range(7, 100),
+        is_like_kafka=False,
+    ),
     Case(
         "CreateTopics",
         on(TOPIC, "Create", "DescribeConfigs"),
@@ -486,10 +494,20 @@ CASES = [
     Case(
         "AddPartitionsToTxn",
         on(TRANSACTIONAL_ID, "Write") + on(TOPIC, "Write"),
-        versions=range(4),  # For the later ones, Kafka needs ClusterAction instead.
+        versions=range(4),
         changes=True,
         prepare=init_producer,
         request=lambda s: {**s.prepared, "topics": named_topics(s, 0)},
+    ),
+    Case(
+        "AddPartitionsToTxn",
+        on(TRANSACTIONAL_ID, "Write") + on(TOPIC, "Write"),
+        variant="batched",
+        versions=range(4, 100),
+        is_like_kafka=False,  # Kafka needs ClusterAction instead.
+        changes=True,
+        prepare=init_producer,
+        request=lambda s: {"transactions": [{**s.prepared, "topics": named_topics(s, 0)}]},
     ),
     Case(
         "AddOffsetsToTxn",
