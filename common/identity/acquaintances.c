@@ -107,7 +107,7 @@ static enum status judge_start(struct folder_memory *m, const struct greeting *g
     if (g->boot < known->boot) {
         err_set(
             err,
-            "%s %d rejected: its data directory is an outdated copy (start counter %llu, but %llu was already seen). Restart it with an empty data directory",
+            "%s %d rejected: its data directory is an outdated copy (start counter %llu, but %llu was already seen). If this repeats, restart it with an empty data directory; a single delayed handshake from before a restart is harmless",
             role_text(g), g->process.node_id, (unsigned long long)g->boot,
             (unsigned long long)known->boot);
         return STATUS_FENCED;

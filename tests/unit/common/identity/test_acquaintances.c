@@ -64,6 +64,7 @@ static void a_lower_boot_is_an_old_copy_of_the_folder(void **state)
     judge(*state, hello(6, 60), &news, &err);
     assert_int_equal(judge(*state, hello(5, 50), &news, &err), STATUS_FENCED);
     assert_non_null(strstr(err.text, "outdated copy (start counter 5, but 6 was already seen)"));
+    assert_non_null(strstr(err.text, "If this repeats, restart it with an empty data directory"));
     assert_int_equal(acquaintances_find(*state, hello(0, 0).process)->boot, 6);
 }
 
