@@ -81,3 +81,14 @@ def test_the_list_has_the_faults_and_the_benchmarks_of_both_sizes():
     listed = subprocess.run([ROOT / "tests/release", "--list"], text=True, capture_output=True, check=True).stdout
     names = {row.split()[0] for row in listed.splitlines()}
     assert {"full", "faults-features", "bench-traffic", "bench-tiered-x10"} <= names
+
+
+def test_every_saved_benchmark_is_measured_again(monkeypatch):
+    """A finished run deletes the results that no part wrote."""
+    monkeypatch.setattr(sys, "path", sys.path.copy())
+    measured = set()
+    for part in runpy.run_path(str(ROOT / "tests/release"))["PARTS"]:
+        for command in (command for command in part.commands if command[0] == "tests/bench/run"):
+            size = "-x10" if "--scale" in command else ""
+            measured |= {f"bench-{name}{size}" for name in command[command.index("--only") + 1].split(",")}
+    assert measured == {path.stem for path in results.FOLDER.glob("bench-*.json")}
