@@ -237,8 +237,13 @@ static enum status look(struct cli *cli, const struct await *a, uint64_t timeout
 
 int await_cluster(struct cli *cli, const struct await *a)
 {
+    return await_cluster_until(cli, a, loop_now_ms(&cli->loop) + cli->timeout_ms);
+}
+
+int await_cluster_until(struct cli *cli, const struct await *a, uint64_t until)
+{
     char line[AWAIT_LINE_SIZE], said[AWAIT_LINE_SIZE] = "";
-    uint64_t now = loop_now_ms(&cli->loop), until = now + cli->timeout_ms;
+    uint64_t now = loop_now_ms(&cli->loop);
     bool is_met = false, is_client = a->topic != NULL && topic_status_is_restricted(cli);
     while (now < until) {
         struct err err = { { 0 } };

@@ -28,6 +28,8 @@ bool await_is_met(const struct await *a, const struct cluster_status_response *s
 bool await_nodes_are_healthy(const struct cluster_status_response *s, char line[AWAIT_LINE_SIZE]);
 /* CLI_DONE, CLI_TIMED_OUT with what is missing, or why the status cannot be had. */
 int await_cluster(struct cli *cli, const struct await *a);
+/* The same with a deadline on the loop's clock, for a command that waits more than once. */
+int await_cluster_until(struct cli *cli, const struct await *a, uint64_t until);
 
 /* Option --wait of the commands that have it. */
 #define AWAIT_OPTION(what) { .name = "wait", .letter = 'w', .kind = OPTION_FLAG, .help = what }

@@ -107,6 +107,21 @@ static int status_when_known(struct cli *cli, struct cluster_status_response *s)
     return failed == CLI_DONE ? cli_status(cli, NULL, s) : failed;
 }
 
+/* A node can drop out between the end of the wait and the status that --check examines. */
+static int status_after_waiting(struct cli *cli, const struct await *a,
+                                struct cluster_status_response *s)
+{
+    uint64_t until_ms = loop_now_ms(&cli->loop) + cli->timeout_ms;
+    char problem[AWAIT_LINE_SIZE];
+    int failed;
+    do {
+        failed = await_cluster_until(cli, a, until_ms);
+        if (failed == CLI_DONE) failed = status_when_known(cli, s);
+    } while (failed == CLI_DONE && a->prefers_all_nodes && !await_is_met(a, s, problem) &&
+             loop_now_ms(&cli->loop) < until_ms);
+    return failed;
+}
+
 static int run_status(struct cli *cli, const struct args *args)
 {
     struct cluster_status_response s;
@@ -115,8 +130,8 @@ static int run_status(struct cli *cli, const struct args *args)
     a.needs_broker = true;
     a.prefers_all_nodes = args_has(args, "check");
     if (cli_controllers(cli) == NULL) return CLI_USAGE;
-    int failed = args_has(args, "wait") ? await_cluster(cli, &a) : CLI_DONE;
-    if (failed == CLI_DONE) failed = status_when_known(cli, &s);
+    int failed =
+        args_has(args, "wait") ? status_after_waiting(cli, &a, &s) : status_when_known(cli, &s);
     if (failed != CLI_DONE) return failed;
     failed =
         cli->is_json ? cli_show(cli, status_tree(&s), NULL) : cli_print(cli, status_words(cli, &s));

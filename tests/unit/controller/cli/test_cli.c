@@ -28,7 +28,8 @@ struct story {
     const char *blocked_by;   /* NULL: a broker is away */
     bool is_gone;
     bool is_broker_gone, is_without_brokers, is_controller_gone;
-    bool is_led; /* also what is not settled */
+    int look_without_controllers; /* the only look at which the followers are not connected */
+    bool is_led;                  /* also what is not settled */
     bool is_second_led;
     int page_n; /* partitions on a page, 0 = all */
     /* AdminCommand */
@@ -147,7 +148,8 @@ static void fill_nodes(struct story *s, struct cluster_status_response *a)
         a->controllers.at[i].host = slice_of_text("127.0.0.1");
         a->controllers.at[i].port = fake_port(&s->fake, i);
         a->controllers.at[i].role = GROUP_ROLE_VOTER;
-        a->controllers.at[i].is_connected = i == 1 || !s->is_controller_gone;
+        a->controllers.at[i].is_connected =
+            i == 1 || !(s->is_controller_gone || s->looks + 1 == s->look_without_controllers);
     }
     if (s->is_without_brokers) return;
     cluster_status_broker_array_init(&a->brokers, arena, 1);
@@ -606,6 +608,17 @@ static void a_controller_that_is_away_is_no_cluster_that_is_well(void **state)
     assert_int_equal(flotilla(&s->fake, "cluster status --check"), CLI_DONE);
 }
 
+static void wait_with_check_goes_on_if_a_node_drops_out_before_the_status_is_shown(void **state)
+{
+    struct story *s = *state;
+    s->look_without_controllers = 2;
+    assert_int_equal(flotilla(&s->fake, "cluster status --wait --check"), CLI_DONE);
+    assert_int_equal(s->looks, 4);
+    s->is_controller_gone = true;
+    assert_int_equal(flotilla(&s->fake, "cluster status --wait --check -t 700ms"), CLI_FAILED);
+    assert_says(s->fake.err, "check failed: controller 1: it is not connected");
+}
+
 /* A broker was away: ten partitions that served were explained, and not the one that did not. */
 static void what_nobody_leads_is_explained_first(void **state)
 {
@@ -759,6 +772,7 @@ int main(void)
         STORY(a_name_that_is_free_already_needs_no_force),
         STORY(the_status_shows_nodes_and_what_is_not_settled),
         STORY(a_controller_that_is_away_is_no_cluster_that_is_well),
+        STORY(wait_with_check_goes_on_if_a_node_drops_out_before_the_status_is_shown),
         STORY(what_nobody_leads_is_explained_first),
         STORY(every_controller_says_its_own_word),
         STORY(orders_say_what_they_mean),
