@@ -37,3 +37,12 @@ def test_the_sizing_table_gives_the_rates_that_take_half_an_event_loop():
     shown = result_views.sizing(result(9, 0.25, 0.1), result(3))
     assert shown["table"][1][1:] == ["0.250", "3", "2,000", "170"]
     assert shown["command"] == "run --only sizing,tls-sizing"
+
+
+def test_the_headlines_are_flotillas_medians():
+    rows = [[label, "9 (8-10)", f"1,{number:03} (1-2,000)"] for number, label in
+            enumerate(label for _, _, labels, _ in result_views.HEADLINES for label in labels)]
+    saved = {"table": [["", "Kafka", "Flotilla"], *rows]}
+    lines = result_views.headline_table({name: saved for _, name, _, _ in result_views.HEADLINES}).splitlines()
+    assert lines[2] == "| Produce, 1 KiB records | 1,000 MB/s |"
+    assert lines[4] == "| Produce latency, p50 and p99 | 1,002 and 1,003 ms |"

@@ -37,6 +37,7 @@ CHARTS = ROOT / "docs/charts"
 BENCHMARKS = "docs/benchmarks.md"
 BENCHMARK_OUTPUT = "tests/bench/results.md"  # the only page with targets and the comparison with a release
 CLIENTS = "docs/reference/clients.md"
+README = "README.md"
 SIZING = "docs/operations/sizing.md"
 BENCHMARK_SECTIONS = ROOT / "tests/bench/sections.md"
 SHOWN = {  # {page: [(text that precedes the tables, names of the results)]}
@@ -173,6 +174,7 @@ def generated_files():
     files[ROOT / CLIENTS] = filled(ROOT / CLIENTS, [clients])
     sizing = result_views.sizing(found["bench-sizing"], found["bench-tls-sizing"])
     files[ROOT / SIZING] = filled(ROOT / SIZING, [markdown("bench-sizing", sizing)])
+    files[ROOT / README] = filled(ROOT / README, [result_views.headline_table(found)])
     return files
 
 
