@@ -41,6 +41,9 @@ class Idle(Workload):
 
     def prepare(self) -> None:
         self.topic = self.system.create_topic(self.name, self.partitions)
+        if isinstance(self.system, systems.Flotilla):
+            # Some partitions start with another leader than the preferred one, and each return is an election.
+            self.system.cluster.wait_settled(topics.TIMEOUT_S)
         self.settled_at = time.monotonic() + SETTLE_S
 
     def elections(self) -> float | None:
