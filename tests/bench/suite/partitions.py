@@ -41,9 +41,6 @@ class Idle(Workload):
 
     def prepare(self) -> None:
         self.topic = self.system.create_topic(self.name, self.partitions)
-        if isinstance(self.system, systems.Flotilla):
-            # Some partitions start with another leader than the preferred one, and each return is an election.
-            self.system.cluster.wait_settled(topics.TIMEOUT_S)
         self.settled_at = time.monotonic() + SETTLE_S
 
     def elections(self) -> float | None:
@@ -87,6 +84,14 @@ class Large(Idle):
                Metric("stop_s", "SIGTERM until the broker has exited, s"),
                Metric("restart_s", "Start after kill -9 until the broker is ready, s"))
     samples_taken = 0
+
+    def prepare(self) -> None:
+        """Some partitions start with another leader than the preferred one, and each return is an election.
+
+        `cluster status --wait` does not wait for a return that busy brokers have refused twice."""
+        super().prepare()
+        topics.wait_until_preferred_replicas_lead(self.system.bootstrap, self.topic)
+        self.settled_at = time.monotonic() + SETTLE_S
 
     def rounds(self) -> int:
         """All idle samples come first, because the cluster would have to settle again after a restart."""

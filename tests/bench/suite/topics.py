@@ -113,6 +113,13 @@ def wait_until_in_sync(bootstrap: str, topic: str) -> None:
     eventually(f"all replicas of {topic} are in sync", is_in_sync, TIMEOUT_S)
 
 
+def wait_until_preferred_replicas_lead(bootstrap: str, topic: str) -> None:
+    def all_lead() -> bool:
+        return all(row["leader_id"] == row["replica_nodes"][0] for row in _metadata(bootstrap, topic)[1])
+
+    eventually(f"the preferred replicas lead {topic}", all_lead, TIMEOUT_S)
+
+
 def produce_until_acknowledged(bootstrap: str, topic: str, partition: int) -> None:
     """Offers one record to each broker in turn, without the backoff of a client library."""
     request = [{"name": topic, "partitions": [{"index": partition, "records": recent_batch()}]}]
