@@ -37,7 +37,7 @@ class Fanout(Workload):
 
     name = "fanout"
     runs_on = systems.UNSYNCED_KAFKA
-    scales = "groups"
+    scales = "groups, and divides the rate likewise"
     metrics = (
         Metric("cpu_s_per_million", "linger.ms=5: CPU µs per record", charted=True),
         Metric("end_to_end_p50_ms", "linger.ms=5: end-to-end latency p50, ms", charted=True),
@@ -45,9 +45,11 @@ class Fanout(Workload):
         Metric("batched_end_to_end_p50_ms", "linger.ms=50: end-to-end latency p50, ms"),
     )
     GROUPS = 5
+    RATE = 10_000
 
     def prepare(self) -> None:
-        self.load = {"topic": self.system.create_topic(self.name, PARTITIONS), "rate": 10_000}
+        # The groups together read as many records at each scale. More would starve the generator's producer of CPU.
+        self.load = {"topic": self.system.create_topic(self.name, PARTITIONS), "rate": self.RATE // self.options.scale}
 
     def follow(self, linger_ms: int) -> Figures:
         return generators.run("bench_paced", self.system, self.wait, groups=self.scaled(self.GROUPS),
