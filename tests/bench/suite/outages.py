@@ -27,6 +27,7 @@ class Gap(Workload):
     metrics = (
         Metric("busy_ms", "Busy partitions: median gap, ms", charted=True),
         Metric("busy_worst_ms", "Busy partitions: longest gap, ms", charted=True, summarize=max),
+        Metric("busy_raw_worst_ms", "Busy partitions: longest gap of a raw Produce, ms", summarize=max),
         Metric("idle_ms", "Idle partition: median gap, ms"),
         Metric("idle_worst_ms", "Idle partition: longest gap, ms", summarize=max),
     )
@@ -61,9 +62,9 @@ class Gap(Workload):
 
     def kill_a_leader(self, load: harness.Load) -> Figures:
         bootstrap = self.system.bootstrap
-        busy_leaders = list(topics.leaders(bootstrap, self.busy).values())
+        busy_leaders = topics.leaders(bootstrap, self.busy)
         idle_partition_of = {leader: partition for partition, leader in topics.leaders(bootstrap, self.idle).items()}
-        self.victim = max(busy_leaders, key=lambda leader: leader in idle_partition_of)
+        self.victim = max(busy_leaders.values(), key=lambda leader: leader in idle_partition_of)
         load.take_gap()
         killed_at = time.monotonic()
 
@@ -75,6 +76,9 @@ class Gap(Workload):
         if self.victim in idle_partition_of:
             topics.produce_until_acknowledged(bootstrap, self.idle, idle_partition_of[self.victim])
             figures["idle_ms"] = figures["idle_worst_ms"] = elapsed_ms()
+        for partition in (partition for partition, leader in busy_leaders.items() if leader == self.victim):
+            topics.produce_until_acknowledged(bootstrap, self.busy, partition)
+        figures["busy_raw_worst_ms"] = elapsed_ms()
         eventually("all busy partitions acknowledge again",
                    lambda: load.gap_longest and load.silent_ms + PROGRESS_AGE_MS < elapsed_ms(),
                    topics.TIMEOUT_S, pause=0.01)
