@@ -8,6 +8,7 @@ import re
 import shutil
 from cluster import eventually
 from harness import Wrong
+from wire import Connection
 from world import CLIENTS, CLOCK_JUMP_MAX_S
 
 # ---- the network --------------------------------------------------------------------------------------
@@ -216,8 +217,18 @@ def clock(trial):
             trial.stage.ills[node.name].ahead_ms = trial.dice.randint(-CLOCK_JUMP_MAX_S, CLOCK_JUMP_MAX_S) * 1000
         trial.a_while(0, 0.3)
     trial.load.wait_more(300)
-    if _terms(trial) != before and trial.stage.stalls() == stalls:
-        raise Wrong(f"clocks jumped, and leaders changed from {before} to {_terms(trial)}")
+    after = _terms(trial)
+    # After an earlier fault, a partition may still return to its preferred leader, which takes one term.
+    is_elected = any(new != old and (old[0] == preferred or new != (preferred, old[1] + 1))
+                     for old, new, preferred in zip(before, after, _preferred_leaders(trial), strict=True))
+    if is_elected and trial.stage.stalls() == stalls:
+        raise Wrong(f"clocks jumped, and leaders changed from {before} to {after}")
+
+
+def _preferred_leaders(trial):
+    with Connection(trial.stage.bootstrap.split(",")[0]) as connection:
+        partitions = connection.ask("Metadata", 9, topics=[{"name": trial.topic}])["topics"][0]["partitions"]
+    return [row["replica_nodes"][0] for row in sorted(partitions, key=lambda row: row["index"])]
 
 
 def _terms(trial):
