@@ -2,8 +2,8 @@
  * acks=all: without a producer id, a retry could write it twice. */
 #include "common/base/assert.h"
 #include "controller/cli/client/brokers.h"
-#include "controller/cli/format/partitioner.h"
-#include "controller/cli/format/record_view.h"
+#include "controller/cli/records/partitioner.h"
+#include "controller/cli/records/record_view.h"
 #include "controller/console/views.h"
 #include "controller/decode/encode.h"
 #include "proto/gen/api.h"

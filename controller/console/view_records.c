@@ -10,7 +10,7 @@
 
 #include "common/base/assert.h"
 #include "controller/cli/client/decoding.h"
-#include "controller/cli/format/record_view.h"
+#include "controller/cli/records/record_view.h"
 #include "controller/console/record_scan.h"
 #include "controller/console/views.h"
 

@@ -1,7 +1,7 @@
 /* The views that show parts of the cluster status. */
 #include "common/base/assert.h"
 #include "controller/cli/client/await.h"
-#include "controller/cli/format/status_view.h"
+#include "controller/cli/views/status_view.h"
 #include "controller/console/views.h"
 
 enum { UNHEALTHY_MAX = 100, PAGE_MAX = 500 };

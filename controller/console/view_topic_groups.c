@@ -5,7 +5,7 @@
 #include "common/config/internal_topic.h"
 #include "controller/cli/client/brokers.h"
 #include "controller/cli/client/scratch.h"
-#include "controller/cli/format/group_view.h"
+#include "controller/cli/views/group_view.h"
 #include "controller/console/views.h"
 #include "proto/gen/api.h"
 #include "proto/gen/list_groups.h"

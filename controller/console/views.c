@@ -1,7 +1,7 @@
 #include "controller/console/views.h"
 
 #include "controller/cli/format/escape.h"
-#include "controller/cli/format/partitioner.h"
+#include "controller/cli/records/partitioner.h"
 
 int view_print(struct cli *cli, json_t *take_tree)
 {

@@ -4,12 +4,12 @@
 
 #include "controller/cli/client/admin.h"
 #include "controller/cli/client/topic_status.h"
-#include "controller/cli/format/forward_status.h"
-#include "controller/cli/format/machine_view.h"
-#include "controller/cli/format/operation_view.h"
-#include "controller/cli/format/outsider_view.h"
-#include "controller/cli/format/restore_view.h"
-#include "controller/cli/format/transaction_status.h"
+#include "controller/cli/views/forward_status.h"
+#include "controller/cli/views/machine_view.h"
+#include "controller/cli/views/operation_view.h"
+#include "controller/cli/views/outsider_view.h"
+#include "controller/cli/views/restore_view.h"
+#include "controller/cli/views/transaction_status.h"
 #include "proto/kafka_error.h"
 #include "proto/status_code.h"
 

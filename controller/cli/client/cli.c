@@ -10,6 +10,8 @@
 #include "common/base/version.h"
 #include "common/config/config.h"
 #include "common/config/text.h"
+#include "controller/cli/arguments/habits.h"
+#include "controller/cli/arguments/help.h"
 #include "controller/cli/client/admin.h"
 #include "controller/cli/client/brokers.h"
 #include "controller/cli/client/certs.h"
@@ -18,8 +20,6 @@
 #include "controller/cli/client/gateway.h"
 #include "controller/cli/client/profiles.h"
 #include "controller/cli/format/escape.h"
-#include "controller/cli/format/habits.h"
-#include "controller/cli/format/help.h"
 
 enum { TIMEOUT_MS = 30000, PATIENCE_MS = 1000 };
 

@@ -11,9 +11,9 @@
 #include <stdio.h>
 
 #include "common/base/arena.h"
+#include "controller/cli/arguments/args.h"
 #include "controller/cli/client/controllers.h"
 #include "controller/cli/client/loop.h"
-#include "controller/cli/format/args.h"
 #include "controller/cli/format/failure.h"
 #include "controller/cli/format/show.h"
 

@@ -6,8 +6,8 @@
 #include <unistd.h>
 
 #include "common/base/assert.h"
+#include "controller/cli/files/lines.h"
 #include "controller/cli/format/escape.h"
-#include "controller/cli/format/lines.h"
 
 static bool is_interactive(const struct cli *cli)
 {

@@ -4,8 +4,8 @@
 #ifndef FLOTILLA_CLI_OFFSETS_H
 #define FLOTILLA_CLI_OFFSETS_H
 
+#include "controller/cli/arguments/start_at.h"
 #include "controller/cli/client/brokers.h"
-#include "controller/cli/format/start_at.h"
 
 enum { TIMESTAMP_LATEST = -1, TIMESTAMP_EARLIEST = -2 };
 

@@ -6,7 +6,7 @@
 #include "common/base/feature_level.h"
 #include "controller/cli/client/admin.h"
 #include "controller/cli/client/confirm.h"
-#include "controller/cli/format/operation_view.h"
+#include "controller/cli/views/operation_view.h"
 #include "proto/status_code.h"
 
 enum {

@@ -7,7 +7,7 @@
 #include "common/base/assert.h"
 #include "common/env/small_file.h"
 #include "controller/cli/client/command_config.h"
-#include "controller/cli/format/output_file.h"
+#include "controller/cli/files/output_file.h"
 
 const struct profile_setting profile_settings[] = {
     { "bootstrap", "FLOTILLA_BOOTSTRAP", .is_path = false },

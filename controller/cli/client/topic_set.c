@@ -8,7 +8,7 @@
 #include "common/config/text.h"
 #include "controller/cli/client/gateway.h"
 #include "controller/cli/client/topic_status.h"
-#include "controller/cli/format/status_view.h"
+#include "controller/cli/views/status_view.h"
 #include "proto/gen/api.h"
 #include "proto/gen/metadata.h"
 

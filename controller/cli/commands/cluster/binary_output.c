@@ -3,7 +3,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "controller/cli/format/output_file.h"
+#include "controller/cli/files/output_file.h"
 
 bool binary_output_is_stdout(const char *path)
 {

@@ -15,7 +15,7 @@
 #include "common/config/text.h"
 #include "controller/cli/client/nodes.h"
 #include "controller/cli/commands/cluster/binary_output.h"
-#include "controller/cli/format/tar.h"
+#include "controller/cli/files/tar.h"
 #include "proto/gen/describe_node.h"
 
 enum { TIMEOUT_MS = 5000, NAME_SIZE = 100 };

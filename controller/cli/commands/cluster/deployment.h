@@ -9,8 +9,8 @@
 #include "common/base/arena.h"
 #include "common/base/err.h"
 #include "common/config/address.h"
+#include "controller/cli/arguments/args.h"
 #include "controller/cli/commands/security/cert_directory.h"
-#include "controller/cli/format/args.h"
 
 enum { DEPLOYMENT_SLOT_STEP = 100, DEPLOYMENT_SLOTS_MAX = 32, DEPLOYMENT_NAME_SIZE = 24 };
 

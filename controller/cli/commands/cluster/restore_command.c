@@ -2,7 +2,7 @@
 
 #include "controller/cli/client/confirm.h"
 #include "controller/cli/client/remote_client.h"
-#include "controller/cli/format/restore_view.h"
+#include "controller/cli/views/restore_view.h"
 #include "proto/gen/api.h"
 #include "proto/status_code.h"
 

@@ -2,7 +2,7 @@
 #ifndef FLOTILLA_CONTROLLER_CLI_COMMANDS_CLUSTER_RESTORE_COMMAND_H
 #define FLOTILLA_CONTROLLER_CLI_COMMANDS_CLUSTER_RESTORE_COMMAND_H
 
-#include "controller/cli/format/command.h"
+#include "controller/cli/arguments/command.h"
 
 extern const char restore_command_help[];
 extern const struct option restore_command_options[];

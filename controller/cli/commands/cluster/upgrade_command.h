@@ -3,7 +3,7 @@
 #ifndef FLOTILLA_CLI_UPGRADE_COMMAND_H
 #define FLOTILLA_CLI_UPGRADE_COMMAND_H
 
-#include "controller/cli/format/command.h"
+#include "controller/cli/arguments/command.h"
 
 extern const char upgrade_command_help[];
 extern const char upgrade_command_examples[];

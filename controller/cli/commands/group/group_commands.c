@@ -15,7 +15,7 @@
 #include "controller/cli/commands/group/group_positions.h"
 #include "controller/cli/commands/group/group_reset.h"
 #include "controller/cli/format/escape.h"
-#include "controller/cli/format/group_view.h"
+#include "controller/cli/views/group_view.h"
 #include "proto/gen/api.h"
 #include "proto/gen/consumer_group_describe.h"
 #include "proto/gen/list_groups.h"

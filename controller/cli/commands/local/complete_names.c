@@ -3,10 +3,10 @@
 #include <string.h>
 #include <sys/stat.h>
 
+#include "controller/cli/arguments/habits.h"
 #include "controller/cli/client/brokers.h"
 #include "controller/cli/client/profiles.h"
 #include "controller/cli/format/escape.h"
-#include "controller/cli/format/habits.h"
 #include "proto/gen/api.h"
 #include "proto/gen/list_groups.h"
 #include "proto/gen/metadata.h"

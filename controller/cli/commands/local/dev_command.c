@@ -1,4 +1,4 @@
-/* flotilla dev: its command line and its output. controller/dev runs the processes. */
+/* flotilla dev: its command line and its output. controller/cli/dev runs the processes. */
 #include <arpa/inet.h>
 #include <stdlib.h>
 #include <string.h>
@@ -6,7 +6,7 @@
 #include "common/config/address.h"
 #include "common/config/text.h"
 #include "controller/cli/commands/local/local_commands.h"
-#include "controller/dev/dev_cluster.h"
+#include "controller/cli/dev/dev_cluster.h"
 
 static const char *directory_of(const struct cli *cli)
 {

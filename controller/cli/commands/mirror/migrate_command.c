@@ -23,7 +23,7 @@
 #include "controller/cli/commands/mirror/source_activity.h"
 #include "controller/cli/commands/mirror/source_options.h"
 #include "controller/cli/commands/mirror/verify.h"
-#include "controller/cli/format/lines.h"
+#include "controller/cli/files/lines.h"
 
 #define DEFAULT_NAME "migration"
 

@@ -3,7 +3,7 @@
 #include "controller/cli/client/confirm.h"
 #include "controller/cli/client/operation.h"
 #include "controller/cli/client/order.h"
-#include "controller/cli/format/status_view.h"
+#include "controller/cli/views/status_view.h"
 
 static int run_list(struct cli *cli, const struct args *args)
 {

@@ -6,8 +6,8 @@
 #include "controller/cli/client/admin.h"
 #include "controller/cli/client/confirm.h"
 #include "controller/cli/client/order.h"
-#include "controller/cli/format/outsider_view.h"
-#include "controller/cli/format/status_view.h"
+#include "controller/cli/views/outsider_view.h"
+#include "controller/cli/views/status_view.h"
 
 enum { EACH_MS = 4000 };
 

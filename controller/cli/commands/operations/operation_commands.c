@@ -9,8 +9,8 @@
 #include "controller/cli/client/await.h"
 #include "controller/cli/client/confirm.h"
 #include "controller/cli/client/operation.h"
-#include "controller/cli/format/operation_view.h"
-#include "controller/cli/format/status_view.h"
+#include "controller/cli/views/operation_view.h"
+#include "controller/cli/views/status_view.h"
 
 static bool parse_count(const char *text, int64_t max, int64_t *out)
 {

@@ -2,7 +2,7 @@
 #ifndef FLOTILLA_CLI_OPERATION_COMMANDS_H
 #define FLOTILLA_CLI_OPERATION_COMMANDS_H
 
-#include "controller/cli/format/command.h"
+#include "controller/cli/arguments/command.h"
 
 extern const struct option cluster_rebalance_options[];
 int cluster_rebalance_run(struct cli *cli, const struct args *args);

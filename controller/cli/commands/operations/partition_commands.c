@@ -6,7 +6,7 @@
 #include "controller/cli/client/confirm.h"
 #include "controller/cli/client/operation.h"
 #include "controller/cli/client/order.h"
-#include "controller/cli/format/operation_view.h"
+#include "controller/cli/views/operation_view.h"
 
 enum { BROKER_LIST_SIZE = LIMIT_REPLICATION * 12 + 1 };
 

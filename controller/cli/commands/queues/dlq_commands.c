@@ -9,7 +9,7 @@
 #include "controller/cli/client/share_groups.h"
 #include "controller/cli/commands/queues/dead_letters.h"
 #include "controller/cli/commands/records/record_commands.h"
-#include "controller/cli/format/record_view.h"
+#include "controller/cli/records/record_view.h"
 
 enum {
     COUNT_DEFAULT = 1000,

@@ -10,8 +10,8 @@
 #include "controller/cli/client/scratch.h"
 #include "controller/cli/commands/records/record_commands.h"
 #include "controller/cli/commands/records/staged_options.h"
-#include "controller/cli/format/record_view.h"
-#include "controller/cli/format/status_view.h"
+#include "controller/cli/records/record_view.h"
+#include "controller/cli/views/status_view.h"
 #include "proto/gen/api.h"
 #include "proto/gen/staged_messages.h"
 

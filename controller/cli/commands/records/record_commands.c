@@ -1,12 +1,12 @@
 #include "controller/cli/commands/records/record_commands.h"
 
 #include "common/base/assert.h"
+#include "controller/cli/arguments/start_at.h"
 #include "controller/cli/client/brokers.h"
 #include "controller/cli/client/decoding.h"
 #include "controller/cli/client/topic_set.h"
 #include "controller/cli/commands/records/staged_options.h"
-#include "controller/cli/format/partitioner.h"
-#include "controller/cli/format/start_at.h"
+#include "controller/cli/records/partitioner.h"
 
 struct slice record_key_separator(struct cli *cli)
 {

@@ -4,8 +4,8 @@
 
 #include "common/base/assert.h"
 #include "controller/cli/commands/records/record_commands.h"
-#include "controller/cli/format/partitioner.h"
-#include "controller/cli/format/record_view.h"
+#include "controller/cli/records/partitioner.h"
+#include "controller/cli/records/record_view.h"
 
 static struct slice encode_headers(const struct record_header *headers, uint32_t n, struct arena *a)
 {

@@ -3,7 +3,7 @@
 #define FLOTILLA_CLI_RECORD_INPUT_H
 
 #include "controller/cli/client/cli.h"
-#include "controller/cli/format/record_format.h"
+#include "controller/cli/records/record_format.h"
 
 /* Lives in the command's arena. */
 struct record_input {

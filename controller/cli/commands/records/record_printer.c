@@ -6,7 +6,7 @@
 #include "controller/cli/client/decoding.h"
 #include "controller/cli/commands/records/record_commands.h"
 #include "controller/cli/commands/records/record_search.h"
-#include "controller/cli/format/record_view.h"
+#include "controller/cli/records/record_view.h"
 
 enum { WARNINGS_MAX = 10 };
 

@@ -5,7 +5,7 @@
 
 #include "controller/cli/client/cli.h"
 #include "controller/cli/commands/records/record_filter.h"
-#include "controller/cli/format/record_format.h"
+#include "controller/cli/records/record_format.h"
 
 struct record_printer {
     struct record_decoding decoding; /* its decoder is NULL unless an option needs one */

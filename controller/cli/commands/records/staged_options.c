@@ -2,7 +2,7 @@
 
 #include <inttypes.h>
 
-#include "controller/cli/format/start_at.h"
+#include "controller/cli/arguments/start_at.h"
 
 static int count_given(const struct args *args)
 {

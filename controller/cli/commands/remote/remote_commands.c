@@ -1,6 +1,6 @@
 #include "controller/cli/client/confirm.h"
 #include "controller/cli/client/remote_client.h"
-#include "controller/cli/format/remote_view.h"
+#include "controller/cli/views/remote_view.h"
 
 static int run_check(struct cli *cli, const struct args *args)
 {

@@ -6,7 +6,7 @@
 #include "controller/cli/commands/security/acl_options.h"
 #include "controller/cli/commands/security/acl_paths.h"
 #include "controller/cli/commands/security/acl_spelling.h"
-#include "controller/cli/format/dead_rule.h"
+#include "controller/cli/views/dead_rule.h"
 #include "proto/gen/api.h"
 #include "proto/gen/create_acls.h"
 #include "proto/gen/delete_acls.h"

@@ -3,7 +3,7 @@
 #include <strings.h>
 
 #include "controller/cli/client/admin.h"
-#include "controller/cli/format/dead_rule.h"
+#include "controller/cli/views/dead_rule.h"
 #include "proto/gen/api.h"
 #include "proto/gen/describe_user_scram_credentials.h"
 #include "proto/kafka_error.h"

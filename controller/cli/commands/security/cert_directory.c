@@ -5,7 +5,7 @@
 #include <stdlib.h>
 
 #include "common/config/text.h"
-#include "controller/cli/format/output_file.h"
+#include "controller/cli/files/output_file.h"
 
 /* A path that does not fit becomes empty, so that using it fails. */
 static const char *join(const char *directory, const char *name, char out[CERT_PATH_SIZE])

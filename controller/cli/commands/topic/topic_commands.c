@@ -19,7 +19,7 @@
 #include "controller/cli/commands/topic/topic_offsets.h"
 #include "controller/cli/commands/topic/topic_show.h"
 #include "controller/cli/commands/topic/topic_trim.h"
-#include "controller/cli/format/status_view.h"
+#include "controller/cli/views/status_view.h"
 #include "proto/kafka_error.h"
 #include "proto/status_code.h"
 

@@ -7,8 +7,8 @@
 #include "controller/cli/client/remote_client.h"
 #include "controller/cli/client/topic_set.h"
 #include "controller/cli/client/topic_status.h"
-#include "controller/cli/format/remote_view.h"
-#include "controller/cli/format/status_view.h"
+#include "controller/cli/views/remote_view.h"
+#include "controller/cli/views/status_view.h"
 
 const struct option topic_list_options[] = { TOPIC_SET_REGEX_OPTION, { 0 } };
 const struct option topic_describe_options[] = {

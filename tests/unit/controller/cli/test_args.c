@@ -8,8 +8,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "controller/cli/arguments/args.h"
 #include "controller/cli/cli_main.h"
-#include "controller/cli/format/args.h"
 
 static enum status parse(const char *const *words, struct args *out, struct err *err)
 {

@@ -5,8 +5,8 @@
 
 #include <cmocka.h>
 
-#include "controller/cli/format/dead_rule.h"
-#include "controller/cli/format/quota_value.h"
+#include "controller/cli/arguments/quota_value.h"
+#include "controller/cli/views/dead_rule.h"
 
 /* `advice` is a part of the explanation, or NULL if the rule is fine. */
 struct example {

@@ -10,9 +10,9 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "controller/cli/arguments/habit_table.h"
+#include "controller/cli/arguments/habits.h"
 #include "controller/cli/cli_main.h"
-#include "controller/cli/format/habit_table.h"
-#include "controller/cli/format/habits.h"
 
 enum { WORDS_MAX = 32 };
 

@@ -9,9 +9,9 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "controller/cli/arguments/args.h"
+#include "controller/cli/arguments/help.h"
 #include "controller/cli/cli_main.h"
-#include "controller/cli/format/args.h"
-#include "controller/cli/format/help.h"
 
 /* Every command of every group. */
 static size_t all_commands(const struct command *out[], size_t max)

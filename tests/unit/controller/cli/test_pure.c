@@ -12,11 +12,11 @@
 #include <unistd.h>
 
 #include "common/base/limits.h"
+#include "controller/cli/arguments/start_at.h"
+#include "controller/cli/files/lines.h"
 #include "controller/cli/format/failure.h"
-#include "controller/cli/format/lines.h"
-#include "controller/cli/format/partitioner.h"
-#include "controller/cli/format/record_view.h"
-#include "controller/cli/format/start_at.h"
+#include "controller/cli/records/partitioner.h"
+#include "controller/cli/records/record_view.h"
 #include "proto/kafka_error.h"
 #include "proto/status_code.h"
 

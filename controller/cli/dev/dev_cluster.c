@@ -1,0 +1,255 @@
+/* flotilla dev runs a cluster in these steps:
+ *
+ * 1. Choose the ports, and wait for the advertised address if a file supplies it.
+ * 2. Start the controller and wait until it is ready; then do the same for the broker.
+ * 3. Wait for a signal.
+ * 4. Stop the broker, then the controller.
+ *
+ * A signal, or the exit of a server, skips to step 4. A second signal kills both servers. */
+#include "controller/cli/dev/dev_cluster.h"
+
+#include <arpa/inet.h>
+#include <errno.h>
+#include <limits.h>
+#include <poll.h>
+#include <signal.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/signalfd.h>
+#include <sys/socket.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "controller/cli/dev/server.h"
+
+enum port_use { PORT_KAFKA, PORT_CONTROL, PORT_BROKER_HTTP, PORT_CONTROLLER, PORT_CONSOLE, PORTS };
+enum { FILE_CHECK_MS = 20, SLOW_START_MS = 3000 };
+
+struct dev_cluster {
+    const struct dev_cluster_opts *opts;
+    struct server controller, broker;
+    uint16_t ports[PORTS];
+    /* Bound but not listening: the servers can bind the ports, and the kernel gives them to no one else. */
+    int reservations[PORTS];
+    size_t reservations_n;
+    struct dev_addresses addresses;
+    char advertised[DEV_ADDRESS_SIZE];
+    int signal_fd;
+    unsigned stop_signals;
+};
+
+/* Binds a loopback port, or any free one for 0. Returns the socket, or -1 and errno. */
+static int reserve_port(uint16_t *port)
+{
+    struct sockaddr_in address = { .sin_family = AF_INET,
+                                   .sin_port = htons(*port),
+                                   .sin_addr.s_addr = htonl(INADDR_LOOPBACK) };
+    socklen_t address_bytes = sizeof address;
+    int on = 1;
+    int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    if (fd < 0) return -1;
+    if (setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on) != 0 ||
+        bind(fd, (struct sockaddr *)&address, sizeof address) != 0 ||
+        getsockname(fd, (struct sockaddr *)&address, &address_bytes) != 0) {
+        int error = errno;
+        close(fd);
+        errno = error;
+        return -1;
+    }
+    *port = ntohs(address.sin_port);
+    return fd;
+}
+
+/* Only the cluster on Kafka's default port takes the other default ports, so several can run at once. */
+static bool choose_ports(struct dev_cluster *d, struct err *err)
+{
+    static const uint16_t defaults[PORTS] = { DEV_KAFKA_PORT, 9093, 9644, DEV_CONTROLLER_PORT,
+                                              9645 };
+    for (size_t i = 0; i < PORTS; i++) {
+        d->ports[i] = d->opts->port == DEV_KAFKA_PORT ? defaults[i] : 0;
+        if (i == PORT_KAFKA) d->ports[i] = d->opts->port;
+        int fd = reserve_port(&d->ports[i]);
+        if (fd < 0 && i != PORT_KAFKA) {
+            d->ports[i] = 0;
+            fd = reserve_port(&d->ports[i]);
+        }
+        if (fd < 0) {
+            err_set(err, "cannot listen on port %u: %s; choose another port with --port",
+                    d->ports[i], strerror(errno));
+            return false;
+        }
+        d->reservations[d->reservations_n++] = fd;
+    }
+    return true;
+}
+
+/* Waits for a signal or a status message, and applies it. Returns false if the time passes first. */
+static bool wait_for_event(struct dev_cluster *d, int timeout_ms)
+{
+    struct pollfd fds[] = { { .fd = d->signal_fd, .events = POLLIN },
+                            { .fd = d->controller.notify_fd, .events = POLLIN },
+                            { .fd = d->broker.notify_fd, .events = POLLIN } };
+    struct signalfd_siginfo info;
+    int events = poll(fds, sizeof fds / sizeof *fds, timeout_ms);
+    while (read(d->signal_fd, &info, sizeof info) == sizeof info)
+        if (info.ssi_signo != SIGCHLD) d->stop_signals++;
+    server_read_status(&d->controller);
+    server_read_status(&d->broker);
+    server_reap(&d->controller);
+    server_reap(&d->broker);
+    return events != 0;
+}
+
+/* The newline shows that the writer has finished. */
+static bool read_first_line(const char *path, char line[DEV_ADDRESS_SIZE])
+{
+    FILE *f = fopen(path, "re");
+    if (f == NULL) return false;
+    bool is_complete = fgets(line, DEV_ADDRESS_SIZE, f) != NULL && strchr(line, '\n') != NULL;
+    fclose(f);
+    if (is_complete) line[strcspn(line, "\r\n")] = '\0';
+    return is_complete;
+}
+
+static void choose_bootstrap_address(struct dev_cluster *d)
+{
+    const struct dev_cluster_opts *o = d->opts;
+    char *address = d->addresses.bootstrap;
+    if (o->advertised != NULL) {
+        snprintf(address, DEV_ADDRESS_SIZE, "%s", o->advertised);
+    } else if (o->advertised_file == NULL) {
+        /* Not by name, because clients would try ::1 first and log that failure. */
+        snprintf(d->advertised, DEV_ADDRESS_SIZE, "127.0.0.1:%u", d->ports[PORT_KAFKA]);
+        snprintf(address, DEV_ADDRESS_SIZE, "localhost:%u", d->ports[PORT_KAFKA]);
+        return;
+    } else if (!read_first_line(o->advertised_file, address)) {
+        o->on_waiting(o->arg, "a line with HOST:PORT in the file of --advertise-file");
+        while (d->stop_signals == 0 && !read_first_line(o->advertised_file, address))
+            wait_for_event(d, FILE_CHECK_MS);
+    }
+    memcpy(d->advertised, address, DEV_ADDRESS_SIZE);
+}
+
+static void read_console_link(struct dev_cluster *d)
+{
+    char path[PATH_MAX];
+    snprintf(path, sizeof path, "%s/controller/console-url", d->opts->directory);
+    if (!read_first_line(path, d->addresses.console))
+        snprintf(d->addresses.console, DEV_ADDRESS_SIZE, "http://127.0.0.1:%u/console/",
+                 d->ports[PORT_CONSOLE]);
+}
+
+static void configure(struct dev_cluster *d)
+{
+    const struct dev_cluster_opts *o = d->opts;
+    const char *log_level = o->is_verbose ? "info" : "error";
+    struct server *c = &d->controller;
+    c->config_file = o->controller_config_file;
+    server_set(c, "data=%s/controller", o->directory);
+    server_set(c, "listen=127.0.0.1:%u", d->ports[PORT_CONTROLLER]);
+    server_set(c, "http=127.0.0.1:%u", d->ports[PORT_CONSOLE]);
+    server_set(c, "log_level=%s", log_level);
+
+    struct server *b = &d->broker;
+    bool is_ipv6 = strchr(o->bind_host, ':') != NULL;
+    server_set(b, "data=%s/broker", o->directory);
+    server_set(b, "controllers=127.0.0.1:%u", d->ports[PORT_CONTROLLER]);
+    server_set(b, "listeners.kafka.bind=%s%s%s:%u", is_ipv6 ? "[" : "", o->bind_host,
+               is_ipv6 ? "]" : "", d->ports[PORT_KAFKA]);
+    server_set(b, "listeners.kafka.advertised=%s", d->advertised);
+    server_set(b, "listeners.control.bind=127.0.0.1:%u", d->ports[PORT_CONTROL]);
+    server_set(b, "http=127.0.0.1:%u", d->ports[PORT_BROKER_HTTP]);
+    server_set(b, "log_level=%s", log_level);
+    if (strcmp(o->bind_host, "127.0.0.1") != 0) server_set(b, "insecure=true");
+    /* One broker has nothing to spread the coordinators over. */
+    server_set(b, "offsets.topic.num.partitions=1");
+    server_set(b, "transaction.state.log.num.partitions=1");
+    for (size_t i = 0; i < o->broker_settings_n; i++) server_set(b, "%s", o->broker_settings[i]);
+}
+
+static bool start_until_ready(struct dev_cluster *d, struct server *s, struct err *err)
+{
+    bool has_reported = false;
+    if (d->stop_signals > 0 || !server_start(s, d->opts->environment, err)) return false;
+    while (d->stop_signals == 0 && s->pid != 0 && d->controller.pid != 0 && !server_is_ready(s)) {
+        if (wait_for_event(d, SLOW_START_MS) || has_reported) continue;
+        char what[sizeof s->status + 32];
+        snprintf(what, sizeof what, "%s: %s", s->program,
+                 s->status[0] != '\0' ? s->status : "starting");
+        d->opts->on_waiting(d->opts->arg, what);
+        has_reported = true;
+    }
+    return server_is_ready(s);
+}
+
+static void serve(struct dev_cluster *d, struct err *err)
+{
+    if (!choose_ports(d, err)) return;
+    choose_bootstrap_address(d);
+    configure(d);
+    if (!start_until_ready(d, &d->controller, err) || !start_until_ready(d, &d->broker, err))
+        return;
+    d->addresses.controller_port = d->ports[PORT_CONTROLLER];
+    read_console_link(d);
+    d->addresses.broker_http_port = d->ports[PORT_BROKER_HTTP];
+    d->opts->on_ready(d->opts->arg, &d->addresses);
+    while (d->stop_signals == 0 && d->controller.pid != 0 && d->broker.pid != 0)
+        wait_for_event(d, -1);
+}
+
+static void stop(struct dev_cluster *d, struct server *s)
+{
+    if (s->pid != 0) kill(s->pid, SIGTERM);
+    while (s->pid != 0) {
+        if (d->stop_signals > 1) kill(s->pid, SIGKILL);
+        wait_for_event(d, -1);
+    }
+}
+
+/* SIGTERM itself ends a server that has not installed its signal handlers yet. */
+static void report_failure(const struct server *s, struct err *err)
+{
+    int status = s->wait_status;
+    if (err->text[0] != '\0') return;
+    if (WIFEXITED(status) && WEXITSTATUS(status) != 0)
+        err_set(err, "%s exited with status %d; its message is above", s->program,
+                WEXITSTATUS(status));
+    else if (WIFSIGNALED(status) && WTERMSIG(status) != SIGTERM)
+        err_set(err, "%s was ended by a signal (%s)", s->program, strsignal(WTERMSIG(status)));
+}
+
+bool dev_cluster_run(const struct dev_cluster_opts *opts, struct err *err)
+{
+    struct dev_cluster d = { .opts = opts };
+    sigset_t signals;
+    err->text[0] = '\0';
+    sigemptyset(&signals);
+    sigaddset(&signals, SIGINT);
+    sigaddset(&signals, SIGTERM);
+    sigaddset(&signals, SIGHUP);
+    sigaddset(&signals, SIGCHLD);
+    signal(SIGCHLD, SIG_DFL); /* if it were ignored, the exit statuses would be lost */
+    sigprocmask(SIG_BLOCK, &signals, NULL);
+    d.signal_fd = signalfd(-1, &signals, SFD_CLOEXEC | SFD_NONBLOCK);
+    if (d.signal_fd < 0) {
+        err_set(err, "cannot wait for signals: %s", strerror(errno));
+        return false;
+    }
+    server_init(&d.controller, "flotilla-controller");
+    server_init(&d.broker, "flotilla-broker");
+
+    serve(&d, err);
+    bool was_asked_to_stop = d.stop_signals > 0;
+    stop(&d, &d.broker);
+    stop(&d, &d.controller);
+
+    report_failure(&d.controller, err);
+    report_failure(&d.broker, err);
+    if (!was_asked_to_stop && err->text[0] == '\0')
+        err_set(err, "the controller or the broker was stopped by another process");
+    server_close(&d.controller);
+    server_close(&d.broker);
+    close(d.signal_fd);
+    for (size_t i = 0; i < d.reservations_n; i++) close(d.reservations[i]);
+    return err->text[0] == '\0';
+}

@@ -1,0 +1,97 @@
+#include "controller/cli/files/lines.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+#include "common/base/array.h"
+#include "common/base/assert.h"
+#include "common/base/limits.h"
+
+#define FIRST_BYTES KIB(256)
+enum { MARK_BYTES = 4 }; /* of the longest byte order mark */
+
+void lines_init(struct lines *l, int fd)
+{
+    *l = (struct lines){ .fd = fd, .capacity = FIRST_BYTES, .bytes = malloc(FIRST_BYTES) };
+    ASSERT(l->bytes != NULL);
+}
+
+void lines_close(struct lines *l)
+{
+    free(l->bytes);
+}
+
+static void make_room(struct lines *l)
+{
+    memmove(l->bytes, l->bytes + l->begin, l->end - l->begin);
+    l->end -= l->begin;
+    l->begin = 0;
+    l->bytes = array_reserve(l->bytes, &l->capacity, l->end + 2 * sizeof l->undecoded, 1);
+}
+
+static enum status read_some(struct lines *l, uint8_t *to, size_t room, size_t *filled)
+{
+    ssize_t n;
+    do n = read(l->fd, to + *filled, room - *filled);
+    while (n < 0 && errno == EINTR);
+    if (n < 0) return STATUS_IO;
+    *filled += (size_t)n;
+    l->is_over = n == 0;
+    return STATUS_OK;
+}
+
+/* Moves the complete characters of `undecoded` to the end of the lines. */
+static enum status decode(struct lines *l)
+{
+    struct slice in = slice_of(l->undecoded, l->undecoded_n);
+    size_t n = in.n;
+    if (!l->is_encoding_known && in.n > 0 && in.n < MARK_BYTES && in.at[0] >= 0xfe && !l->is_over)
+        return STATUS_OK; /* it may be the start of a byte order mark */
+    if (!l->is_encoding_known) l->encoding = text_encoding_declared(in);
+    l->is_encoding_known = true;
+    if (l->encoding == TEXT_UTF8) {
+        memcpy(l->bytes + l->end, in.at, n);
+        in.n = 0;
+    } else if (l->encoding == TEXT_UTF32 ||
+               !text_utf16_to_utf8(l->encoding, &in, l->bytes + l->end, &n)) {
+        return STATUS_MALFORMED;
+    }
+    l->end += n;
+    memmove(l->undecoded, in.at, in.n);
+    l->undecoded_n = in.n;
+    return l->is_over && in.n > 0 ? STATUS_MALFORMED : STATUS_OK;
+}
+
+static enum status read_more(struct lines *l)
+{
+    if (!l->converts_utf16 || (l->is_encoding_known && l->encoding == TEXT_UTF8))
+        return read_some(l, l->bytes, l->capacity, &l->end);
+    enum status s = read_some(l, l->undecoded, sizeof l->undecoded, &l->undecoded_n);
+    return s == STATUS_OK ? decode(l) : s;
+}
+
+enum status lines_fill(struct lines *l)
+{
+    for (;;) {
+        make_room(l);
+        if (l->end > LIMIT_BATCH_BYTES) return STATUS_TOO_BIG;
+        size_t before = l->end;
+        enum status s = read_more(l);
+        if (s != STATUS_OK) return s;
+        if (memchr(l->bytes + before, '\n', l->end - before) != NULL) return STATUS_OK;
+        if (l->is_over) return l->end > 0 ? STATUS_OK : STATUS_NOT_FOUND;
+    }
+}
+
+bool lines_next(struct lines *l, struct slice *line)
+{
+    const uint8_t *at = l->bytes + l->begin;
+    size_t left = l->end - l->begin;
+    const uint8_t *newline = left > 0 ? memchr(at, '\n', left) : NULL;
+    if (newline == NULL && (!l->is_over || left == 0)) return false;
+    size_t n = newline != NULL ? (size_t)(newline - at) : left;
+    *line = slice_of(at, n);
+    l->begin += n + (newline != NULL);
+    return true;
+}

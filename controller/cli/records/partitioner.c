@@ -1,0 +1,73 @@
+#include "controller/cli/records/partitioner.h"
+
+#include <ctype.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "common/base/assert.h"
+
+/* MurmurHash2, 32 bits, with the seed that Kafka's DefaultPartitioner uses. */
+uint32_t murmur2(struct slice bytes)
+{
+    const uint32_t m = 0x5bd1e995, seed = 0x9747b28c;
+    uint32_t h = seed ^ (uint32_t)bytes.n;
+    size_t i = 0;
+    for (; i + 4 <= bytes.n; i += 4) {
+        uint32_t k = (uint32_t)bytes.at[i] | (uint32_t)bytes.at[i + 1] << 8 |
+                     (uint32_t)bytes.at[i + 2] << 16 | (uint32_t)bytes.at[i + 3] << 24;
+        k *= m;
+        k ^= k >> 24;
+        h = (h * m) ^ (k * m);
+    }
+    if (i < bytes.n) {
+        for (size_t j = bytes.n; j-- > i;) h ^= (uint32_t)bytes.at[j] << (8 * (j - i));
+        h *= m;
+    }
+    h ^= h >> 13;
+    h *= m;
+    return h ^ h >> 15;
+}
+
+int32_t partition_of_key(struct slice key, uint32_t partitions)
+{
+    ASSERT(partitions > 0);
+    return (int32_t)((murmur2(key) & INT32_MAX) % partitions);
+}
+
+void line_split(struct slice line, struct slice separator, struct slice *key, struct slice *value)
+{
+    size_t n = separator.n;
+    const uint8_t *at = n > 0 ? memmem(line.at, line.n, separator.at, n) : NULL;
+    *key = at != NULL ? slice_of(line.at, (size_t)(at - line.at)) : SLICE_NULL;
+    *value = at != NULL ? slice_of(at + n, line.n - key->n - n) : line;
+}
+
+size_t separator_unescape(const char *text, uint8_t *out)
+{
+    static const char letters[] = "tnr0\\", bytes[] = { '\t', '\n', '\r', '\0', '\\' };
+    size_t n = 0;
+    while (*text != '\0') {
+        bool is_escape = text[0] == '\\' && text[1] != '\0';
+        const char *letter = is_escape ? strchr(letters, text[1]) : NULL;
+        if (letter != NULL) {
+            out[n++] = (uint8_t)bytes[letter - letters];
+            text += 2;
+        } else if (is_escape && text[1] == 'x' && isxdigit((unsigned char)text[2]) &&
+                   isxdigit((unsigned char)text[3])) {
+            out[n++] = (uint8_t)strtoul((char[]){ text[2], text[3], '\0' }, NULL, 16);
+            text += 4;
+        } else {
+            out[n++] = (uint8_t)*text++;
+        }
+    }
+    return n;
+}
+
+struct slice line_strip(struct slice line)
+{
+    /* Concatenated files have a byte order mark in the middle, so every line is checked. */
+    if (line.n >= 3 && memcmp(line.at, "\xef\xbb\xbf", 3) == 0)
+        line = slice_of(line.at + 3, line.n - 3);
+    if (line.n > 0 && line.at[line.n - 1] == '\r') line.n--;
+    return line;
+}

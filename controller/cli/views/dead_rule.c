@@ -1,0 +1,164 @@
+#include "controller/cli/views/dead_rule.h"
+
+#include <strings.h>
+
+#include "common/config/name_mistake.h"
+#include "common/config/topic.h"
+#include "common/security/access_rows.h"
+#include "common/security/principal.h"
+
+#define SHOWN(slice) (int)(slice).n, (const char *)(slice).at
+
+static bool dead(struct err *why, const char *text)
+{
+    err_set(why, "%s", text);
+    return true;
+}
+
+static bool has(struct slice text, char c)
+{
+    return text.n > 0 && memchr(text.at, c, text.n) != NULL;
+}
+
+/* Takes `prefix` off *text if it is there. */
+static bool take(struct slice *text, const char *prefix)
+{
+    size_t n = strlen(prefix);
+    if (text->n < n || memcmp(text->at, prefix, n) != 0) return false;
+    *text = slice_of(text->at + n, text->n - n);
+    return true;
+}
+
+bool principal_has_known_type(struct slice principal)
+{
+    return take(&principal, "User:") || take(&principal, "Admin:") || take(&principal, "Node:");
+}
+
+static bool is_dead_user(struct slice name, struct err *why)
+{
+    if (name_mistake_of_user(name, why) != NAME_PLAUSIBLE) return true;
+    return !principal_name_is_valid(name) &&
+           dead(why, "the name of a user is UTF-8 without control characters");
+}
+
+/* No connection comes from an unspecified, multicast or broadcast address. */
+static bool is_dead_address(struct slice text, const char *for_every_address, struct err *why)
+{
+    static const uint8_t ipv4[12] = { [10] = 0xff, 0xff }, zeros[16] = { 0 };
+    struct env_ip ip;
+    if (!ip_parse(text, &ip)) return false; /* the servers reject it */
+    bool is_dead = memcmp(ip.bytes, ipv4, sizeof ipv4) == 0
+                       ? ip.bytes[12] == 0 || (ip.bytes[12] & 0xf0) == 0xe0 || ip.bytes[12] == 0xff
+                       : ip.bytes[0] == 0xff || memcmp(ip.bytes, zeros, sizeof zeros) == 0;
+    err_set(why, "no client connects from %.*s; for every address, %s", SHOWN(text),
+            for_every_address);
+    return is_dead;
+}
+
+/* ---- ACLs ---- */
+
+static bool is_dead_principal(struct slice principal, struct err *why)
+{
+    struct slice name = principal;
+    if (slice_equal_text(principal, ACL_ANY_USER)) return false;
+    if (take(&name, "User:")) return is_dead_user(name, why);
+    if (principal_has_known_type(principal))
+        return dead(why, "administrators and nodes are super users, to which no ACL applies; lock "
+                         "one out with deny_principals or flotilla cert revoke");
+    if (name_has_stray_characters(principal, why)) return true;
+    if (take(&name, "Group:") || take(&name, "Role:"))
+        return dead(why, "principals have no groups or roles; name each user");
+    if (name.n > 5 && strncasecmp((const char *)name.at, "User:", 5) == 0)
+        name = slice_of(name.at + 5, name.n - 5);
+    err_set(why, "every client's principal begins with User:; write User:%.*s", SHOWN(name));
+    return true;
+}
+
+/* In a glob "orders.*" the dot is part of the prefix, and in a regular expression it is not. The
+ * first is the usual meaning, unless another separator precedes the dot. */
+static bool suggest_prefix(struct slice name, const char *option, struct err *why)
+{
+    (void)take(&name, "^");
+    if (name.n > 0 && name.at[name.n - 1] == '$') name.n--;
+    bool ends_with_star = name.n > 0 && name.at[name.n - 1] == '*';
+    while (name.n > 0 && name.at[name.n - 1] == '*') name.n--;
+    if (name.n > 0 && name.at[name.n - 1] == '.' &&
+        (name.n == 1 || has(slice_of_text("-_."), (char)name.at[name.n - 2])))
+        name.n--;
+    if (name.n == 0)
+        err_set(why, "for every name, write --%s '*' without --prefixed", option);
+    else if (ends_with_star && !has(name, '*') && !has(name, '\\'))
+        err_set(why, "* is a wildcard only on its own; write --%s %.*s --prefixed", option,
+                SHOWN(name));
+    else
+        err_set(why,
+                "* is a wildcard only on its own; give the start of the names with --prefixed");
+    return true;
+}
+
+static bool is_dead_name(const struct acl_binding *acl, const char *option, struct err *why)
+{
+    struct slice name = acl->resource_name;
+    bool is_prefixed = acl->pattern_type == ACL_PATTERN_PREFIXED;
+    if (!is_prefixed && slice_equal_text(name, ACL_WILDCARD)) return false;
+    if (name_has_stray_characters(name, why)) return true;
+    if (has(name, '*')) return suggest_prefix(name, option, why);
+    if (has(name, ',')) {
+        err_set(why, "this is one name, not a list; repeat --%s for each", option);
+        return true;
+    }
+    bool is_dots = slice_equal_text(name, ".") || slice_equal_text(name, "..");
+    if (acl->resource_type != ACL_RESOURCE_TOPIC || topic_name_is_valid(name) ||
+        (is_prefixed && is_dots))
+        return false;
+    return dead(why, "the name of a topic has 1 to 249 letters, digits, dots, underscores and "
+                     "hyphens");
+}
+
+static bool is_dead_resource(const struct acl_binding *acl, struct err *why)
+{
+    switch (acl->resource_type) {
+    case ACL_RESOURCE_TOPIC: return is_dead_name(acl, "topic", why);
+    case ACL_RESOURCE_GROUP: return is_dead_name(acl, "group", why);
+    case ACL_RESOURCE_TRANSACTIONAL_ID: return is_dead_name(acl, "transactional-id", why);
+    case ACL_RESOURCE_CLUSTER: return false;
+    default: return dead(why, "this type of resource is for delegation tokens, which do not exist");
+    }
+}
+
+static bool is_dead_operation(const struct acl_binding *acl, struct err *why)
+{
+    uint32_t checked = acl_operations_of(acl->resource_type) | 1U << ACL_OP_ALL;
+    /* DeleteTopics accepts it, although Kafka does not list it among the cluster's operations. */
+    if (acl->resource_type == ACL_RESOURCE_CLUSTER) checked |= 1U << ACL_OP_DELETE;
+    err_set(why, "no request needs %s on a %s", acl_operation_name(acl->operation),
+            acl_resource_type_name(acl->resource_type));
+    return (unsigned)acl->operation >= ACL_OP_END || (checked & 1U << acl->operation) == 0;
+}
+
+bool dead_rule_acl(const struct acl_binding *acl, struct err *why)
+{
+    return is_dead_principal(acl->principal, why) || is_dead_resource(acl, why) ||
+           is_dead_operation(acl, why) || is_dead_address(acl->host, "omit --host", why);
+}
+
+/* ---- quotas ---- */
+
+bool dead_rule_quota(struct slice type, struct slice name, struct err *why)
+{
+    if (slice_is_null(name)) return false;
+    if (slice_equal_text(name, "*") || slice_equal_text(name, "<default>")) {
+        err_set(why, "this name is taken literally; for the default, use --default-%.*s",
+                SHOWN(type));
+        return true;
+    }
+    if (slice_equal_text(type, ACCESS_ENTITY_IP))
+        return is_dead_address(name, "use --default-ip", why);
+    if (slice_equal_text(type, ACCESS_ENTITY_CLIENT_ID))
+        return name_has_stray_characters(name, why) ||
+               (has(name, '*') && dead(why, "* is no wildcard in a client id; name each one")) ||
+               (has(name, ',') && dead(why, "this is one client id, not a list; name each one"));
+    if (take(&name, "Node:")) return dead(why, "the cluster's own nodes are exempt from quotas");
+    (void)take(&name, "Admin:");
+    return is_dead_user(name, why);
+}

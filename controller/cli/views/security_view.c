@@ -1,0 +1,96 @@
+#include "controller/cli/views/security_view.h"
+
+#include <stdlib.h>
+
+#include "common/tls/pem.h"
+#include "common/tls/tls.h"
+
+enum { DAY_MS = 86400000 };
+
+static const struct column columns[] = {
+    { "NODE", "node", COLUMN_TEXT },
+    { "CLUSTER TLS", "tls_cluster", COLUMN_TEXT },
+    { "AUTHORIZATION", "authorization", COLUMN_TEXT },
+    { "PLAINTEXT LINKS", "plaintext_links", COLUMN_NUMBER },
+    { "PLAINTEXT CLIENTS", "plaintext_clients", COLUMN_NUMBER },
+    { "CERTIFICATE EXPIRES", "certificate_expires", COLUMN_TEXT },
+    { 0 },
+};
+
+static const char *authorization_name(uint8_t mode)
+{
+    static const char *const names[] = { "off", "audit", "enforce" };
+    return mode < sizeof names / sizeof *names ? names[mode] : "unknown";
+}
+
+static const char *node_name(const struct cluster_status_process_security *p,
+                             char out[SECURE_PEER_TEXT_SIZE])
+{
+    struct secure_peer node =
+        secure_peer_of_process((struct process_id){ p->node_id, (enum process_role)p->role });
+    return secure_peer_text(&node, out);
+}
+
+static json_t *process_tree(const struct cluster_status_process_security *p)
+{
+    char name[SECURE_PEER_TEXT_SIZE], when[PEM_TIME_SIZE];
+    return json_pack(
+        "{s:s, s:s, s:s, s:o, s:o, s:s?, s:b}", "node", node_name(p, name), "tls_cluster",
+        p->tls_mode <= SECURE_REQUIRE ? secure_mode_name(p->tls_mode) : "unknown", "authorization",
+        authorization_name(p->authorization), "plaintext_links",
+        show_id(p->is_configured ? p->plaintext_node_connections : -1), "plaintext_clients",
+        show_id(p->is_configured ? p->plaintext_client_connections : -1), "certificate_expires",
+        p->certificate_expires_ms != 0 ? pem_time_text(p->certificate_expires_ms, when) : NULL,
+        "has_reload_failed", p->has_reload_failed);
+}
+
+json_t *security_view_tree(const struct cluster_status_response *s)
+{
+    json_t *all = json_array();
+    for (uint32_t i = 0; i < s->security.n; i++)
+        json_array_append_new(all, process_tree(&s->security.at[i]));
+    return all;
+}
+
+static bool expires_soon(int64_t expires_ms, int64_t now_ms)
+{
+    return expires_ms != 0 && expires_ms < now_ms + (int64_t)TLS_EXPIRY_WARNING_DAYS * DAY_MS;
+}
+
+static void add_warnings(const struct cluster_status_process_security *p, int64_t now_ms,
+                         struct config_text *out)
+{
+    char name[SECURE_PEER_TEXT_SIZE], when[PEM_TIME_SIZE];
+    int64_t expires_ms = p->certificate_expires_ms;
+    if (p->has_reload_failed)
+        config_text_add(
+            out, "warning: %s cannot load its certificate files and uses older ones; see its log\n",
+            node_name(p, name));
+    if (expires_soon(expires_ms, now_ms))
+        config_text_add(
+            out,
+            "warning: a certificate of %s %s at %s; its metric tls_certificate_expiry_seconds shows which one to renew\n",
+            node_name(p, name), expires_ms <= now_ms ? "expired" : "expires",
+            pem_time_text(expires_ms, when));
+}
+
+void security_view_add(const struct cluster_status_response *s, int64_t now_ms,
+                       struct config_text *out)
+{
+    if (s->security.n == 0) return;
+    json_t *rows = security_view_tree(s);
+    char *table = show_table(rows, columns);
+    config_text_add(out, "\n%s", table);
+    free(table);
+    json_decref(rows);
+    for (uint32_t i = 0; i < s->security.n; i++) add_warnings(&s->security.at[i], now_ms, out);
+}
+
+void security_view_add_own_expiry(const struct secure *own, int64_t now_ms, struct config_text *out)
+{
+    char when[PEM_TIME_SIZE];
+    if (expires_soon(own->expires_ms, now_ms))
+        config_text_add(out,
+                        "warning: a certificate in this command's --certs or --ca expires at %s\n",
+                        pem_time_text(own->expires_ms, when));
+}
