@@ -54,7 +54,7 @@ endfunction()
 
 # Helpers see the seams and the formats, not the programs, so that a test of storage builds
 # while the broker does not.
-flotilla_library(testlib DIR tests/lib NOT "^(lossdisk|ailing)" LIBS env proto)
+flotilla_library(testlib DIR tests/lib/c LIBS env proto)
 flotilla_library(sim DIR tests/sim/env NOT ^test_ LIBS testlib)
 flotilla_library(raft_harness DIR tests/sim/raft NOT ^test_ LIBS sim raft)
 flotilla_library(cluster_harness DIR tests/sim/cluster NOT ^test_ LIBS sim broker controller)
@@ -135,7 +135,7 @@ endforeach()
 
 # Preloaded into the programs: they must not bring a sanitizer's runtime along.
 foreach(preloaded lossdisk ailing)
-    file(GLOB sources CONFIGURE_DEPENDS lib/${preloaded}*.c)
+    file(GLOB sources CONFIGURE_DEPENDS lib/preload/${preloaded}*.c)
     add_library(${preloaded} MODULE ${sources})
     target_compile_options(${preloaded} PRIVATE -fno-sanitize=all)
     target_link_options(${preloaded} PRIVATE -fno-sanitize=all)

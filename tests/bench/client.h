@@ -4,7 +4,7 @@
 #ifndef FLOTILLA_TESTS_BENCH_CLIENT_H
 #define FLOTILLA_TESTS_BENCH_CLIENT_H
 
-#include "tests/lib/kafka_client.h"
+#include "tests/lib/c/kafka_client.h"
 
 enum { CALL_MS = 10000, IN_FLIGHT_MAX = 5, BROKERS_MAX = 100 };
 

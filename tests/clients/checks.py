@@ -4,8 +4,8 @@ import subprocess
 from pathlib import Path
 
 import programs
-from apache_kafka import jars
 from cluster import ClusterError
+from servers.apache_kafka import jars
 
 HERE = Path(__file__).resolve().parent
 Command = list[str | Path]

@@ -9,7 +9,7 @@ import shutil
 import subprocess
 from dataclasses import dataclass, field
 from pathlib import Path
-from apache_kafka import jars
+from servers.apache_kafka import jars
 from cluster import build_bin
 
 HERE = Path(__file__).resolve().parent

@@ -6,7 +6,7 @@
 #include <poll.h>
 #include <unistd.h>
 
-#include "tests/lib/kafka_client.h"
+#include "tests/lib/c/kafka_client.h"
 
 enum { WORDS_MAX = 6, PATIENCE_MS = 30000, PAUSE_MS = 50, COMMIT_AFTER = 100 };
 

@@ -6,7 +6,7 @@
  * to some KiB, all byte values. Exit: 0 as written; 1 says what is not. */
 #include <inttypes.h>
 
-#include "tests/lib/kafka_client.h"
+#include "tests/lib/c/kafka_client.h"
 
 enum { VALUE_MAX = 4096, HEADERS_MAX = 3, TIMESTAMP_FIRST = 1600000000 };
 

@@ -15,8 +15,8 @@ from urllib.parse import quote
 
 from cluster import TestCluster, eventually, free_ports
 from confluent_kafka.admin import AdminClient, NewTopic
-from console_client import ConsoleClient
-from schema_registry import RECORDING, configure_controller, produce, recorded_records
+from servers.schema_registry import RECORDING, configure_controller, produce, recorded_records
+from web.console_client import ConsoleClient
 
 SCHEMAS = json.loads(RECORDING.read_text())["schemas"]
 

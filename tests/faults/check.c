@@ -1,10 +1,10 @@
 /* check -- judges histories: faults_check [--json] FILE...
- * All files together are one history (tests/lib/history.h). Exit: 0 right, 1 wrong, 2 no history. */
+ * All files together are one history (tests/lib/c/history.h). Exit: 0 right, 1 wrong, 2 no history. */
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
 
-#include "tests/lib/history_check.h"
+#include "tests/lib/c/history_check.h"
 
 static void say(void *arg, enum history_fault kind, const char *text)
 {

@@ -13,10 +13,10 @@ from typing import Any
 import storm
 import workloads
 import world
-from buckets import FakeStore
 from cluster import TestCluster, eventually
 from confluent_kafka import Consumer, KafkaException, TopicPartition
 from harness import PARTITIONS, STALL_S_MAX, Stage
+from servers.buckets import FakeStore
 
 OUTSIDE = world.address(world.CLIENTS)
 STAGE = storm.STAGE | {"settings": (

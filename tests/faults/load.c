@@ -2,7 +2,7 @@
 /* load -- writes unique records at a steady rate, spread evenly over partitions, and keeps what it is
  * told about each of them.
  *
- * One history file (tests/lib/history.h), one line a record: acked, refused or unknown. To stdout,
+ * One history file (tests/lib/c/history.h), one line a record: acked, refused or unknown. To stdout,
  * for who steers it: `progress ACKED MS` ten times a second (for so long the most silent partition has
  * acknowledged nothing), `gap MS` when one partition's
  * acknowledgements come again after a silence, at the end one line of JSON. SIGTERM ends the writing;
@@ -17,8 +17,8 @@
 #include <inttypes.h>
 #include <stdatomic.h>
 
-#include "tests/lib/history.h"
-#include "tests/lib/kafka_client.h"
+#include "tests/lib/c/history.h"
+#include "tests/lib/c/kafka_client.h"
 
 enum { PRODUCERS_MAX = 64, PARTITIONS_MAX = 1000, GAP_MS = 20, PROGRESS_MS = 100 };
 

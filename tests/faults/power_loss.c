@@ -9,7 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "tests/lib/power_loss.h"
+#include "tests/lib/c/power_loss.h"
 
 struct order {
     const char *root, *journal, *disk;

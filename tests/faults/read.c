@@ -6,8 +6,8 @@
  * SIGTERM. Offsets that a leader calls out of range are an error (4), never a reason to begin anew. */
 #include <inttypes.h>
 
-#include "tests/lib/history.h"
-#include "tests/lib/kafka_client.h"
+#include "tests/lib/c/history.h"
+#include "tests/lib/c/kafka_client.h"
 
 enum { BATCH = 1000, QUERY_MS = 2000 };
 

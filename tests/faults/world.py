@@ -121,7 +121,7 @@ def byte_at(path, position, flip=0):
 
 
 class Ills:
-    """What ails one process, which has tests/lib/ailing.c preloaded. All is well at the beginning."""
+    """What ails one process, which has tests/lib/preload/ailing.c preloaded. All is well at the beginning."""
 
     AILS = ("sync_ms", "errors", "errors_at_syncfs", "ahead_ms")
     HITS = ("fdatasync_delayed", "fdatasync_failed", "syncfs_delayed", "syncfs_failed", "clock_wrong")

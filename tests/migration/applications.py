@@ -7,10 +7,10 @@ import threading
 from dataclasses import dataclass
 from pathlib import Path
 
-from apache_kafka import JVM, jars
 from cluster import ROOT, eventually
 from confluent_kafka import OFFSET_BEGINNING, Consumer, KafkaError, KafkaException, Producer, TopicPartition
 from programs import built
+from servers.apache_kafka import JVM, jars
 from sources import TIMEOUT_S, write_properties
 
 RECORD_BYTES_MAX = 100 << 20

@@ -6,10 +6,10 @@ import os
 import subprocess
 from pathlib import Path
 
-from acl_cases import codes
-from apache_kafka import CONTROLLER_PORTS, JVM, ApacheKafka, Broker, jars
+from access.acl_cases import codes
+from access.pki import Certificate, write_secret
 from cluster import HOST, ClusterError, eventually
-from pki import Certificate, write_secret
+from servers.apache_kafka import CONTROLLER_PORTS, JVM, ApacheKafka, Broker, jars
 from wire import Connection, WireError
 
 TIMEOUT_S = 240

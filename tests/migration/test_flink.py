@@ -4,11 +4,11 @@ import contextlib
 import itertools
 import subprocess
 
-from apache_kafka import JVM, jars
 from applications import Login, Writer, read
 from cluster import ROOT, eventually
-from mirrors import PATIENCE
 from programs import built
+from servers.apache_kafka import JVM, jars
+from servers.mirrors import PATIENCE
 from sources import TIMEOUT_S, Source
 
 

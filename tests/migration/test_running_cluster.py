@@ -9,12 +9,12 @@ import shutil
 import time
 
 import pytest
-from acl_client import Acl
+from access.acl_client import Acl
 from applications import JavaReader, Login, Reader, TransactionalWriter, WordCount, Writer, produce, read
 from cluster import eventually
 from confluent_kafka import TIMESTAMP_LOG_APPEND_TIME, KafkaException
 from migration import Migration
-from secure_cluster import SecureCluster
+from servers.secure_cluster import SecureCluster
 from sources import TIMEOUT_S, SecureSource, write_properties
 
 DAY_MS = 86_400_000

@@ -3,11 +3,11 @@
 import random
 
 import pytest
-from acl_client import Acl
+from access.acl_client import Acl
+from access.pki import Certificate, write_secret
 from applications import Login, produce, read
 from cluster import eventually
-from mirrors import PATIENCE, topic_status, wait_topic
-from pki import Certificate, write_secret
+from servers.mirrors import PATIENCE, topic_status, wait_topic
 from sources import TIMEOUT_S, SecureSource
 
 READER = [Acl("Allow", "Read", "Topic", "*"), Acl("Allow", "DescribeConfigs", "Topic", "*"),

@@ -7,7 +7,7 @@ import sys
 import pytest
 import yaml
 from cluster import ROOT, build_bin
-from doc_pages import code_blocks
+from manual.doc_pages import code_blocks
 
 MANIFESTS = ROOT / "configs/kubernetes"
 VALIDATOR = "kubernetes-validate==1.37.0"

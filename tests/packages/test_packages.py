@@ -9,13 +9,13 @@ import shutil
 import socket
 import subprocess
 
-import bare_debian
 import pytest
 import release
 from cluster import ROOT, build_bin, eventually, free_ports
-from dev_cluster import assert_round_trip, dev_process, read_addresses, run_against
-from doc_pages import dead_links
-from schema_registry import SchemaRegistry, produce, recorded_records
+from hosts import bare_debian
+from manual.doc_pages import dead_links
+from servers.dev_cluster import assert_round_trip, dev_process, read_addresses, run_against
+from servers.schema_registry import SchemaRegistry, produce, recorded_records
 
 PACKAGES = build_bin("release").parent / "packages"
 CODENAME = bare_debian.HOST_CODENAME

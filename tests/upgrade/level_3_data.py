@@ -8,10 +8,10 @@ import json
 from pathlib import Path
 from typing import Any
 
-import mirrors
-from buckets import BucketCluster, FakeStore
 from cluster import TestCluster, eventually
 from level_2_data import PATIENCE, Producer, columns, run
+from servers import mirrors
+from servers.buckets import BucketCluster, FakeStore
 
 BACKUP_KEY = "3c" * 32
 OBJECTS_FILE = "bucket.json"

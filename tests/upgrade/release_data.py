@@ -180,7 +180,7 @@ def _anonymous(entry: tarfile.TarInfo) -> tarfile.TarInfo | None:
 
 
 def _set_clock_ahead(cluster: TestCluster) -> None:
-    ills = cluster.folder / "ills"  # struct ills of tests/lib/ailing.c
+    ills = cluster.folder / "ills"  # struct ills of tests/lib/preload/ailing.c
     ills.write_bytes(struct.pack("=4q", 0, 0, 0, CLOCK_AHEAD_MS).ljust(4096, b"\0"))
     library = (build_bin().parent / "lib/ailing.so").resolve(strict=True)
     cluster.environment = {"LD_PRELOAD": str(library), "AILING": str(ills)}

@@ -2,7 +2,7 @@
 
 import pytest
 from cluster import build_bin, eventually
-from cpu_quota import cpu_quota
+from hosts.cpu_quota import cpu_quota
 from release import RELEASES, binaries
 
 pytestmark = pytest.mark.full

@@ -6,9 +6,9 @@ import signal
 import pytest
 import release
 from cluster import HOST, TestCluster, build_bin, eventually
-from doc_pages import code_blocks
-from secure_cluster import SecureCluster, SteadyProducer
-from security_pages import SecurityPage
+from manual.doc_pages import code_blocks
+from manual.security_pages import SecurityPage
+from servers.secure_cluster import SecureCluster, SteadyProducer
 
 pytestmark = pytest.mark.full
 

@@ -8,8 +8,8 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import Any
 
-import apache_kafka
 from cluster import ROOT, ClusterError, build_bin
+from servers import apache_kafka
 
 from suite.systems import System
 

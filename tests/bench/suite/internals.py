@@ -2,7 +2,7 @@
 
 import time
 
-import system_calls
+from hosts import system_calls
 
 from suite import generators, systems, topics
 from suite.generators import Figures

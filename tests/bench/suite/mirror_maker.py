@@ -5,7 +5,7 @@ import subprocess
 from pathlib import Path
 
 import processes
-from apache_kafka import jars
+from servers.apache_kafka import jars
 
 from suite import systems
 

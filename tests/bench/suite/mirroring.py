@@ -7,8 +7,8 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import Any
 
-from apache_kafka import ApacheKafka
 from cluster import TestCluster, eventually
+from servers.apache_kafka import ApacheKafka
 
 from suite import generators, mirror_maker, partitions, systems, topics, traffic
 from suite.generators import Figures

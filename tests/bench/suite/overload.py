@@ -1,6 +1,6 @@
 """A failover among brokers that are short of CPU time."""
 
-import starved_failover
+from loads import starved_failover
 
 from suite import systems
 from suite.generators import Figures

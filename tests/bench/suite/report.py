@@ -3,7 +3,7 @@
 from collections.abc import Sequence
 from typing import Any
 
-from charts import number
+from publishing.charts import number
 
 from suite import systems
 from suite.generators import Figures
@@ -49,7 +49,7 @@ def table(metrics: Sequence[Metric], samples: Samples) -> Table:
 
 
 def chart(metrics: Sequence[Metric], samples: Samples) -> list[dict[str, Any]]:
-    """The panels for tests/lib/charts.py."""
+    """The panels for tests/lib/publishing/charts.py."""
     panels = []
     for metric in metrics:
         bars = [{"label": systems.TITLES[name], "value": metric.summarize(found),

@@ -10,8 +10,8 @@ from typing import Any
 
 import processes
 from cluster import ClusterError
-from console_client import ConsoleClient
-from record_search import search
+from web.console_client import ConsoleClient
+from web.record_search import search
 
 from suite import generators, systems
 from suite.generators import Figures

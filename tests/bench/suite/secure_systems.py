@@ -5,9 +5,9 @@ from collections.abc import Sequence
 from pathlib import Path
 from typing import Any
 
-import apache_kafka
 from cluster import HOST
-from secure_cluster import SecureCluster
+from servers import apache_kafka
+from servers.secure_cluster import SecureCluster
 
 from suite import systems, topics
 

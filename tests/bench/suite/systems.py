@@ -14,8 +14,8 @@ from pathlib import Path
 from typing import Any
 
 import processes
-from apache_kafka import ApacheKafka
 from cluster import ClusterError, TestCluster, eventually, release_ports
+from servers.apache_kafka import ApacheKafka
 
 from suite import topics
 

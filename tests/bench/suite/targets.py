@@ -2,7 +2,7 @@
 
 from dataclasses import dataclass
 
-from charts import number
+from publishing.charts import number
 
 from suite import catalog, growth, machine, overload, report
 from suite.regression import Regression

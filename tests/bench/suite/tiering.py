@@ -12,8 +12,8 @@ from pathlib import Path
 from typing import Any, ClassVar
 
 import processes
-from buckets import BucketCluster, SeaweedFS, find_weed
 from cluster import ClusterError, eventually
+from servers.buckets import BucketCluster, SeaweedFS, find_weed
 from wire import Connection
 
 from suite import generators, partitions, systems, topics

@@ -30,7 +30,7 @@ from confluent_kafka.schema_registry.json_schema import JSONSerializer
 from confluent_kafka.schema_registry.protobuf import ProtobufSerializer
 from google.protobuf import json_format
 from grpc_tools import protoc
-from schema_registry import RECORDING, SchemaRegistry, framed
+from servers.schema_registry import RECORDING, SchemaRegistry, framed
 
 HERE = Path(__file__).resolve().parent
 TOPIC_NAMES = {"subject.name.strategy.type": "TOPIC"}

@@ -8,7 +8,7 @@
 #include "proto/gen/fetch.h"
 #include "proto/kafka_error.h"
 #include "proto/record.h"
-#include "tests/lib/read_committed.h"
+#include "tests/lib/c/read_committed.h"
 #include "tests/sim/cluster/txn_workload_private.h"
 
 enum { FETCH_VERSION = 12, ANY_REPLICA = -2, WAIT_MS = 30, PAUSE_MS = 40, ANSWER_MS = 1000 };

@@ -5,7 +5,7 @@
 
 #include <cmocka.h>
 
-#include "tests/lib/history.h"
+#include "tests/lib/c/history.h"
 
 static bool add(struct history *h, const char *text, char *why, size_t size)
 {

@@ -6,7 +6,7 @@
 
 #include <cmocka.h>
 
-#include "tests/lib/history_check.h"
+#include "tests/lib/c/history_check.h"
 
 /* Partition 0 of topic a; producer 0 is idempotent, producer 1 is not. */
 #define GIVEN "topic 0 a\nproducer 0 idempotent\nproducer 1 plain\n"

@@ -21,7 +21,7 @@
 #include <unistd.h>
 
 #include "common/base/assert.h"
-#include "tests/lib/power_loss.h"
+#include "tests/lib/c/power_loss.h"
 
 /* ---- what victims do, in their disk's folder ---- */
 

@@ -7,7 +7,7 @@
 
 #include "broker/partition/partition_impl.h"
 #include "broker/partition/partition_marker.h"
-#include "tests/lib/read_committed.h"
+#include "tests/lib/c/read_committed.h"
 
 enum { ASKED_MAX = 8, SEEN_MAX = 2048 };
 

@@ -1,4 +1,4 @@
-/* The translation itself. tests/integration/test_cli_habits.py checks what the lines do. */
+/* The translation itself. tests/integration/cli/test_cli_habits.py checks what the lines do. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

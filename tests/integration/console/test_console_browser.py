@@ -1,0 +1,256 @@
+"""The web console in headless Chromium."""
+
+import json
+
+import pytest
+from cluster import TestCluster
+from confluent_kafka import Consumer
+from web.browser import Browser
+from web.console_client import sign_in_link
+
+MARKUP = '<img src=x onerror="document.title=1"><b class=injected>'
+
+
+@pytest.fixture(scope="module")
+def cluster(tmp_path_factory):
+    settings = ["broker:offsets.topic.num.partitions=1", f"broker:rack={MARKUP}"]
+    with TestCluster(tmp_path_factory.mktemp("console") / "cluster", 1, 1, settings) as started:
+        started.wait_settled()
+        yield started
+
+
+@pytest.fixture(scope="module")
+def signed_in(cluster, tmp_path_factory):
+    with Browser(tmp_path_factory.mktemp("profile")) as browser:
+        browser.open(sign_in_link(cluster["controller1"]))
+        assert "token" not in browser.driver.current_url
+        yield browser
+
+
+@pytest.fixture
+def browser(signed_in):
+    yield signed_in
+    assert signed_in.script_errors() == []
+    origin = signed_in.run("return location.origin")
+    requested = signed_in.run("return performance.getEntriesByType('resource').map((entry) => entry.name)")
+    assert all(url.startswith(origin) for url in requested)
+
+
+def wait_row(browser, **cells):
+    """Waits for a row of the page with these cells, by the columns' titles."""
+    wanted = {title.replace("_", " "): text for title, text in cells.items()}
+    browser.wait(f"a row with {wanted}", lambda: any(wanted.items() <= row.items() for row in browser.rows()))
+
+
+def wait_figure(browser, label, text):
+    browser.wait(f"{label} is {text}", lambda: browser.figure(label) == text)
+
+
+def wait_column(browser, title, texts):
+    browser.wait(f"{title} is {texts}", lambda: [row.get(title) for row in browser.rows()] == texts)
+
+
+def test_numbers_match_those_of_the_cli(cluster, browser):
+    cluster.flotilla("topic", "create", "counted", "--partitions", 2, "--wait")
+    cluster.flotilla("produce", "counted", "--partition", 1, stdin="x\n" * 1234)
+    cluster.flotilla("group", "reset", "counters", "counted", "--to", "-234")
+    cluster.wait_settled()
+    topics, group = cluster.ask("topic", "list"), cluster.ask("group", "describe", "counters")
+    (broker,) = cluster.ask("broker", "list")
+    assert group["lag"] == 234
+
+    browser.go("overview")
+    wait_figure(browser, "Topics", str(len(topics)))
+    wait_figure(browser, "Partitions", str(sum(topic["partitions"] for topic in topics)))
+    browser.wait("a healthy cluster", lambda: browser.text("header .badge") == "Healthy")
+    browser.go("brokers")
+    wait_row(browser, State="Online", Replicas=str(broker["replicas"]), Leaders=str(broker["leaders"]))
+    browser.go("topics")
+    wait_row(browser, Topic="counted", Partitions="2", Replicas="1", Records="1,234")
+    browser.go("topics", "counted", "partitions")
+    wait_row(browser, Partition="1", Leader="Broker 1", Start_offset="0", End_offset="1,234")
+    browser.go("groups")
+    wait_row(browser, Group="counters", State="Empty", Members="0", Lag="234")
+    browser.go("groups", "counters")
+    wait_row(browser, Topic="counted", Partition="1", Committed="1,000", End_offset="1,234", Lag="234")
+    browser.wait("the lag chart", lambda: browser.text(".legend strong") == "234")
+
+
+def test_topic_is_created_configured_written_and_deleted_by_clicking(cluster, browser):
+    def retention():
+        return next(row for row in cluster.ask("topic", "config", "clicked") if row["name"] == "retention.ms")["value"]
+
+    browser.go("topics")
+    browser.click("Create topic")
+    browser.type("topic", "not valid")
+    browser.click("Create", within="//dialog")
+    browser.wait("the server's reason", lambda: "not valid" in browser.text("dialog .notice").lower())
+    browser.type("topic", "clicked")
+    browser.type("partitions", "3")
+    browser.type("retention", "2d")
+    browser.click("Create", within="//dialog")
+    browser.wait("the topic's page", lambda: browser.text("h1") == "clicked")
+    assert (len(cluster.topic("clicked")["partitions"]), retention()) == (3, "172800000")
+
+    browser.click("Produce record")
+    browser.type("key", "k")
+    browser.type("value", '{"id":12345678901234567890}')
+    browser.submit("Produce")
+    assert cluster.flotilla("consume", "clicked", "--key", "=") == 'k={"id":12345678901234567890}\n'
+    wait_row(browser, Key="k")
+    browser.click("Show the record")
+    assert browser.text("dd:last-of-type .payload") == '{\n  "id": 12345678901234567890\n}'
+
+    browser.click("Settings")
+    browser.click("Edit", within="//tr[td='retention.ms']")
+    browser.type("value", "1h")
+    browser.submit("Save")
+    assert retention() == "3600000"
+
+    browser.click("Delete topic")
+    browser.type("confirmation", "clicked")
+    browser.submit("Delete")
+    cluster.wait_settled()
+    assert "clicked" not in [row["topic"] for row in cluster.ask("topic", "list") if row["state"] == "active"]
+
+
+def test_hostile_names_and_payloads_stay_text(cluster, browser):
+    def assert_no_markup():
+        assert browser.run("return document.querySelectorAll('main img, .injected').length") == 0
+
+    group = f"../{MARKUP}#%"
+    value = json.dumps({MARKUP: MARKUP})
+    cluster.flotilla("topic", "create", "hostile", "--wait")
+    cluster.flotilla("produce", "hostile", "--key", "|", stdin=f"{MARKUP}|{value}\n")
+    consumer = Consumer({"bootstrap.servers": cluster.bootstrap, "group.id": group, "client.id": MARKUP})
+    try:
+        consumer.subscribe(["hostile"])
+        browser.wait("the consumer joins", lambda: (consumer.poll(0.2), consumer.assignment())[1])
+        browser.go("groups")
+        wait_row(browser, Group=group)
+        assert_no_markup()
+        browser.click_at("//td[@data-column='Group']/a[starts-with(., '../')]")
+        wait_row(browser, Client=MARKUP)
+        assert browser.text("h1") == group
+        assert_no_markup()
+    finally:
+        consumer.close()
+    browser.go("topics", "hostile")
+    wait_row(browser, Key=MARKUP, Value=value)
+    browser.click("Show the record")
+    assert browser.text(".json-key") == json.dumps(MARKUP)
+    assert_no_markup()
+    browser.go("brokers")
+    wait_row(browser, Rack=MARKUP)
+    assert_no_markup()
+    browser.go("topics", MARKUP)
+    browser.wait("an error that quotes the name", lambda: MARKUP in browser.text(".notices"))
+    assert_no_markup()
+
+
+@pytest.mark.full
+def test_records_are_browsed_by_offset_and_followed_live(cluster, browser):
+    cluster.flotilla("topic", "create", "browsed", "--wait")
+    cluster.flotilla("produce", "browsed", stdin="".join(f"{i}\n" for i in range(70)))
+    browser.go("topics", "browsed")
+    wait_column(browser, "Value", [str(i) for i in range(69, 19, -1)])
+    browser.choose("position", "offset", within="//main")
+    browser.type("offset", "5\n", within="main")
+    wait_column(browser, "Value", [str(i) for i in range(5, 55)])
+    browser.click("Load more")
+    wait_column(browser, "Value", [str(i) for i in range(5, 70)])
+    browser.click("Live tail")
+    wait_column(browser, "Value", [str(i) for i in range(69, 19, -1)])
+    cluster.flotilla("produce", "browsed", stdin="70\n")
+    wait_column(browser, "Value", [str(i) for i in range(70, 19, -1)])
+    browser.click("Traffic and partitions")
+    browser.wait("a chart with traffic", lambda: cluster.flotilla("produce", "browsed", stdin="x\n") is not None
+                 and browser.text(".legend strong")[:1] in tuple("123456789"))
+
+
+def test_staged_messages_are_listed_and_decided_by_clicking(cluster, browser):
+    cluster.flotilla("topic", "create", "due", "checks", "--partitions", 1, "--wait")
+    cluster.flotilla("topic", "create", "held", "--deliver-to", "due", "--check-topic", "checks", "--wait")
+    cluster.flotilla("produce", "held", "--delay", "1d", stdin="tomorrow\n")
+    cluster.flotilla("produce", "held", "--half", "shop", stdin=MARKUP + "\n")
+    browser.go("queues")
+    wait_row(browser, Topic="held", Delayed="1", Half="1")
+    browser.go("queues", "held")
+    wait_row(browser, Id="0-1", State="Half")
+    browser.click("Commit")
+    browser.wait("the message", lambda: MARKUP in browser.text("dialog"))
+    browser.submit("Commit")
+    assert cluster.flotilla("consume", "due", "--follow", "--count", 1, "--timeout", "2m") == MARKUP + "\n"
+    wait_column(browser, "Id", ["0-0"])
+    browser.click("Discard")
+    browser.wait("the message", lambda: "tomorrow" in browser.text("dialog"))
+    browser.submit("Discard")
+    assert cluster.ask("staged", "list", "held")["messages"] == []
+
+
+def test_pending_and_dead_records_are_listed_and_replayed_by_clicking(cluster, browser):
+    def work(outcome):
+        words = ["--share", "workers", "--follow", "--count", 1, "--ack", outcome, "--timeout", "2m"]
+        return cluster.flotilla("consume", "jobs", *words)
+
+    cluster.flotilla("topic", "create", "jobs", "--partitions", 1, "--wait")
+    cluster.flotilla("produce", "jobs", stdin="<b class=injected>\nslow\n")
+    settings = ["share.auto.offset.reset=earliest", "share.retry.backoff.ms=1h", "share.retry.backoff.max.ms=1h"]
+    cluster.flotilla("group", "config", "workers", "--dead-letters", "dlq.jobs", *(f"--set={s}" for s in settings))
+    work("reject")
+    work("release")
+    browser.go("queues")
+    wait_row(browser, Group="workers", Lag="1")
+    browser.go("groups", "workers")
+    wait_row(browser, Offset="1", Attempts="1", Status="Backing off")
+    wait_row(browser, Offset="0", Reason="Rejected", Value="<b class=injected>")
+    browser.click("Replay")
+    browser.submit("Replay")
+    assert work("accept") == "<b class=injected>\n"
+
+
+@pytest.mark.full
+def test_offsets_are_previewed_and_reset_by_clicking(cluster, browser):
+    cluster.flotilla("topic", "create", "replayed", "--wait")
+    cluster.flotilla("produce", "replayed", stdin="x\n" * 9)
+    cluster.flotilla("group", "reset", "replayers", "replayed", "--to", "4")
+    browser.go("groups", "replayers")
+    wait_figure(browser, "Lag", "5")
+    browser.click("Reset offsets")
+    browser.choose("position", "end")
+    preview = [{"Partition": "0", "Committed": "4", "New offset": "9", "New lag": "0"}]
+    browser.wait("the preview", lambda: browser.rows("dialog") == preview)
+    assert cluster.ask("group", "describe", "replayers")["lag"] == 5
+    browser.submit("Reset offsets")
+    assert cluster.ask("group", "describe", "replayers")["lag"] == 0
+
+
+@pytest.mark.full
+def test_users_acls_and_long_lists_are_shown(cluster, browser):
+    cluster.flotilla("user", "create", MARKUP, stdin="a long password\n")
+    cluster.flotilla("acl", "add", "alice", "--operation", "read", "--group", MARKUP)
+    cluster.flotilla("topic", "create", "wide", "--partitions", 27)
+    browser.go("access")
+    wait_row(browser, User=MARKUP)
+    browser.click("ACLs")
+    wait_row(browser, Principal="User:alice", Permission="Allow", Operation="Read", Name=MARKUP)
+    browser.go("topics", "wide", "partitions")
+    wait_column(browser, "Partition", [str(i) for i in range(25)])
+    browser.click_at("//div[@class='pager' and not(@hidden)]/button[@aria-label='Next page']")
+    wait_column(browser, "Partition", ["25", "26"])
+
+
+@pytest.mark.full
+def test_operation_is_shown_with_the_state_that_the_cli_gives(cluster, browser):
+    cluster.flotilla("broker", "maintenance", 1)
+    browser.go("operations")
+    wait_figure(browser, "In progress", "1")
+
+    def rows_agree():
+        (operation,) = cluster.ask("cluster", "operations")
+        return any(row.get("State") == operation["state"].capitalize()
+                   and row["Operation"].lower().startswith(operation["description"]) for row in browser.rows())
+
+    browser.wait("the operation's row", rows_agree)
+    browser.go("brokers")
+    wait_row(browser, State="Maintenance")

@@ -1,0 +1,118 @@
+"""Follows docs/operations/deployment.md on machines that are namespaces, with the servers as the service user."""
+
+import json
+import re
+
+import pytest
+from cluster import eventually
+from hosts import machines
+from manual.doc_pages import code_blocks
+
+SET_UP, CHECK, ADD_CONTROLLERS = code_blocks("docs/operations/deployment.md", "sh")
+INSTALL_PACKAGE = "touch flotilla_test.deb; apt install ./flotilla_test.deb"
+PATIENCE_S = 120
+
+
+@pytest.fixture
+def network(tmp_path):
+    if not machines.are_available():
+        pytest.skip("namespaces need root")
+    with machines.Network(tmp_path, 3) as started:
+        (started.admin.home / "flotilla_test.deb").touch()
+        yield started
+
+
+def ask(network, line):
+    return json.loads(network.admin.run(f"flotilla {line} --timeout 2m -o json"))
+
+
+def assert_survives_the_loss_of_the_first_machine(network, records):
+    def has_three_replicas():
+        partitions = ask(network, "topic describe orders")["topics"][0]["partitions"]
+        return all(len(partition["replicas"]) == 3 for partition in partitions)
+
+    eventually("the topic has three replicas", has_three_replicas, PATIENCE_S)
+    network.admin.run(CHECK)
+    assert len(ask(network, "controller list")) == 3
+    network.nodes[0].power_off()
+    network.admin.run("echo later | flotilla produce orders --timeout 2m")
+    assert network.admin.run("flotilla consume orders --timeout 2m").split() == [*records, "later"]
+    network.admin.run("flotilla topic create later --replication 1 --timeout 2m")
+
+
+@pytest.mark.full
+def test_the_page_sets_up_a_secure_cluster_of_three_machines(network):
+    admin, node = network.admin, network.nodes[1]
+    admin.run(SET_UP)
+    admin.run(CHECK)
+
+    security = ask(network, "cluster status")["security"]
+    assert [(process["tls_cluster"], process["authorization"]) for process in security] == [("require", "enforce")] * 6
+    assert node.run("ps -o user= -C flotilla-broker,flotilla-controller").split() == ["flotilla"] * 2
+    secrets = "/etc/flotilla/metrics-token /etc/flotilla/tls/*/key.pem"
+    assert node.run(f"stat -c %U:%G:%a {secrets}").split() == ["root:flotilla:640"] * 3
+    assert [path.name for path in node.home.iterdir()] == ["flotilla_test.deb"]
+
+    admin.run("flotilla topic create orders --wait --timeout 2m; echo first | flotilla produce orders --timeout 2m")
+    anonymous = admin.attempt("flotilla consume orders -b node1.example:9092 --ca cluster/certs/ca.pem --timeout 1s")
+    assert (anonymous.returncode != 0, anonymous.stdout) == (True, "")
+    assert_survives_the_loss_of_the_first_machine(network, ["first"])
+
+
+def start_packaged_node(node):
+    node.run(f"{INSTALL_PACKAGE}; systemctl enable --now flotilla-controller flotilla-broker")
+    node.run("flotilla cluster status --wait --check --timeout 2m")
+
+
+@pytest.mark.full
+def test_the_packaged_one_node_cluster_grows_to_three_machines(network):
+    start_packaged_node(network.nodes[0])
+    network.nodes[0].run("flotilla topic create orders --wait -t 2m; echo first | flotilla produce orders -t 2m")
+    network.nodes[0].run("flotilla group reset billing orders --to end --yes -t 2m")
+
+    network.admin.run(SET_UP)
+    network.admin.run(ADD_CONTROLLERS)
+    assert [row["committed"] for row in ask(network, "group describe billing")["partitions"]] == [1]
+    assert_survives_the_loss_of_the_first_machine(network, ["first"])
+
+
+@pytest.mark.full
+def test_a_secure_one_node_cluster_grows_to_three_machines(network):
+    one_machine = re.sub(r"[ ,]node[23]\.example(:9190)?", "", SET_UP)
+    network.admin.run(one_machine.replace("production", "small"))
+    network.admin.run(CHECK)
+    network.admin.run("flotilla topic create orders --wait -t 2m; echo first | flotilla produce orders -t 2m")
+
+    network.admin.run(SET_UP.replace("cluster init", "cluster init --update"))
+    network.admin.run(ADD_CONTROLLERS)
+    assert_survives_the_loss_of_the_first_machine(network, ["first"])
+
+
+@pytest.mark.parametrize("leftover", ["true", "groupadd --system flotilla", "useradd --system --gid root flotilla"])
+def test_the_package_creates_the_service_user_and_group_if_either_is_missing(network, leftover):
+    node = network.nodes[0]
+    node.run(f"{leftover}; {INSTALL_PACKAGE}")
+    assert node.run("stat -c %U:%G /var/lib/flotilla") == "flotilla:flotilla\n"
+
+
+def test_the_install_script_changes_nothing_that_would_lose_data_or_not_start(network):
+    node = network.nodes[1]
+    node.run("flotilla cluster init cluster node1.example node2.example node3.example")
+
+    def refusal(host):
+        before = {path: path.read_bytes() for path in node.etc.glob("flotilla/*.yaml*")}
+        done = node.attempt(f"sh cluster/{host}/install.sh")
+        assert done.returncode == 1
+        assert {path: path.read_bytes() for path in node.etc.glob("flotilla/*.yaml*")} == before
+        return done.stderr
+
+    assert "Install the Debian package first" in refusal("node2.example")
+
+    node.run(f"{INSTALL_PACKAGE}; mkdir /var/lib/flotilla/broker; touch /var/lib/flotilla/broker/identity")
+    assert "holds the data of broker 1, but this directory is for broker 2" in refusal("node2.example")
+
+    node.run("echo 'no_such_option: 1' >> cluster/node1.example/broker.yaml")
+    assert "broker.yaml is not valid on this machine" in refusal("node1.example")
+
+    node.run("mv /var/lib/flotilla/broker /var/lib/big; sed -i 's|/flotilla/broker$|/big|' /etc/flotilla/broker.yaml")
+    assert "keeps its data in /var/lib/big" in refusal("node1.example")

@@ -1,0 +1,139 @@
+"""The comparison benchmark: how it takes turns, what it reports, and that its workloads still run."""
+
+import itertools
+import sys
+from argparse import Namespace
+from types import SimpleNamespace
+from xml.etree import ElementTree
+
+import pytest
+import results
+from cluster import ROOT, ClusterError, build_bin, eventually
+from publishing import charts
+
+sys.path += [str(ROOT / "tests/bench"), str(ROOT / "tests/faults")]
+from suite import catalog, generators, machine, report, runner, systems, targets, traffic  # noqa: E402
+from suite.workload import CPU, RATE, Workload  # noqa: E402
+
+OPTIONS = Namespace(rounds=3, seconds=1, warm_up=1000)
+
+
+class FakeKafka(systems.Kafka):
+    def __init__(self):
+        super().__init__(systems.KAFKA, SimpleNamespace(bootstrap="", folder=ROOT, brokers=[]))
+
+    def wait_until_quiet(self):
+        pass
+
+
+def fake_system(name):
+    return SimpleNamespace(name=name, directory=ROOT, start=lambda _: None, clear=lambda: None,
+                           wait_until_quiet=lambda: None)
+
+
+def workload_of(take_sample):
+    class Fake(Workload):
+        metrics = (RATE,)
+
+        def sample(self):
+            return {RATE.key: take_sample(self.system.name)}
+
+    return Fake
+
+
+def rates(outcome, system):
+    return report.values(outcome.samples[system], RATE)
+
+
+def test_systems_take_turns_in_an_order_that_rotates():
+    turns = itertools.count()
+    outcome = runner.run(workload_of(lambda _: next(turns)), [fake_system("flotilla"), fake_system("release")], OPTIONS)
+    assert (rates(outcome, "flotilla"), rates(outcome, "release")) == ([0, 3, 4], [1, 2, 5])
+
+
+def test_samples_of_kafka_count_only_after_its_rate_has_stopped_rising():
+    rising = iter([10, 50, 90, 92, 93, 94, 95])
+    outcome = runner.run(workload_of(lambda _: next(rising)), [FakeKafka()], OPTIONS)
+    assert outcome.is_steady
+    assert rates(outcome, "kafka") == [93, 94, 95]
+
+
+def test_a_system_that_fails_is_reported_and_the_others_continue():
+    def sample(name):
+        if name == "release":
+            raise ClusterError("it did not come up")
+        return 1
+
+    outcome = runner.run(workload_of(sample), [fake_system("flotilla"), fake_system("release")], OPTIONS)
+    assert outcome.errors == {"release": "it did not come up"}
+    assert rates(outcome, "flotilla") == [1, 1, 1]
+
+
+def test_the_table_shows_medians_and_spread_and_marks_every_loss():
+    samples = {"flotilla": [{CPU.key: cpu, RATE.key: 500} for cpu in (30, 10, 20)],
+               "release": [{CPU.key: 10, RATE.key: 250}], "kafka": [{CPU.key: 40, RATE.key: 1000}]}
+    assert report.table([CPU, RATE], samples)[1:] == [
+        [CPU.title, "20 (10–30)", "10", "40", "**2.00, worse**", "0.50"],
+        [RATE.title, "500 (500–500)", "250", "1,000", "2.00", "**0.50, worse**"],
+    ]
+
+
+def test_targets_are_met_or_missed_by_their_limit_or_their_ratio():
+    measured = {
+        "regression": {"flotilla": [{"small_cpu_percent": 30, "latency_p50_ms": 11.9}],
+                       "release": [{"small_cpu_percent": 40, "latency_p50_ms": 10}]},
+        "tls-latency": {"flotilla": [{"p50_ms": 11.95}]},
+        "pending": {"flotilla": [{"growth_mib": 1}]},
+        "pending-x10": {"flotilla": [{"growth_mib": 40}]},
+        "gap": {"flotilla": [{"busy_ms": ms, "busy_worst_ms": ms} for ms in (100, 120, 900)]},
+        "write": {"flotilla": [{"mb_per_s": 200}]},
+        "machine": {"machine": [{"disk_mb_per_s": 900}]},
+    }
+    rows = dict(zip(((t.workload, t.key) for t in targets.TARGETS), targets.table(measured)[1:], strict=True))
+    assert rows["regression", "small_cpu_percent"][1:] == ["30", "≤ 42", "met"]
+    assert rows["regression", "latency_p50_ms"][1:] == ["11.9", "≤ 10.5", "**missed**"]
+    assert rows["tls-latency", "p50_ms"][-1] == "met"
+    assert rows["pending-x10", "growth_mib"][1:] == ["40", "≤ 32", "**missed**"]
+    assert rows["gap", "busy_ms"][1:] == ["120", "≤ 150", "met"]
+    assert rows["gap", "busy_worst_ms"][1:] == ["900", "≤ 500", "**missed**"]
+    assert rows["write", "mb_per_s"][1:] == ["200", "≥ 240", "**missed**"]
+    assert rows["large", "stop_s"][1:] == ["-", "-", "not measured"]
+
+
+def test_bars_are_proportional_to_their_values():
+    panels = report.chart([CPU], {"flotilla": [{CPU.key: 10}], "kafka": [{CPU.key: 50}]})
+    _, ours, theirs = ElementTree.fromstring(charts.svg(panels)).findall("{*}rect")
+    assert float(theirs.get("width")) == pytest.approx(5 * float(ours.get("width")))
+
+
+def test_every_workload_has_a_section_on_a_benchmark_page():
+    shown = {name for sections in results.sections().values() for _, names in sections for name in names}
+    assert {f"bench-{name}" for name in [machine.NAME, *catalog.WORKLOADS]} <= shown
+
+
+def test_every_workload_that_scales_has_a_place_for_its_larger_result():
+    shown = {name for _, names in results.sections()[results.BENCHMARK_OUTPUT] for name in names}
+    assert {f"bench-{name}-x10" for name, kind in catalog.WORKLOADS.items() if kind.scales} <= shown
+
+
+@pytest.mark.full
+def test_the_load_generators_measure_a_real_cluster(tmp_path, monkeypatch):
+    monkeypatch.setattr(generators, "PRESET", "dev")
+    system = systems.Flotilla(systems.FLOTILLA, tmp_path / "cluster", build_bin())
+    try:
+        system.start()
+        topic = system.create_topic("measured", traffic.PARTITIONS)
+
+        def fill_and_read():
+            for action in ("fill", "read"):
+                assert generators.run("bench_load", system, do=action, topic=topic, records=1000)["records"] >= 1000
+            before = system.metric("log_written_entries_total")
+            eventually("more records", lambda: system.metric("log_written_entries_total") > before + 300, 120)
+
+        figures = generators.run("bench_paced", system, fill_and_read, topic=topic, rate=200, producers=2, keyed=True,
+                                 follow=True, groups=2)
+    finally:
+        system.clear()
+    assert 0 < figures["end_to_end_p50_ms"] <= figures["end_to_end_p99_ms"]
+    assert 0 < figures["p50_ms"] <= figures["p99_ms"]
+    assert figures["cpu_percent"] > 0

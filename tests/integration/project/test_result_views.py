@@ -1,0 +1,48 @@
+"""What the manual shows of the saved results."""
+
+from publishing import result_views
+
+CLIENTS_HEAD = ["client", "version", "codecs", "missing calls", "result"]
+LOGINS_HEAD = ["client", "version", "PLAIN", "OAUTHBEARER"]
+
+
+def test_a_benchmark_loses_its_targets_and_the_release_but_keeps_its_losses():
+    bars = [{"label": label} for label in ("Flotilla", "Version 0.2.0", "Kafka")]
+    shown = result_views.for_users({
+        "table": [["", "Flotilla", "Version 0.2.0", "Kafka", "÷ Version 0.2.0", "÷ Kafka"],
+                  ["Commit (KIP-890), ms (target 1.5 L)", "4 (3-5)", "8", "2", "0.50", "**2.00, worse**"]],
+        "chart": [{"bars": bars}, {"bars": bars[:2]}]})
+    assert shown["table"] == [["", "Flotilla", "Kafka", "÷ Kafka"],
+                              ["Commit (KIP-890), ms", "4 (3-5)", "2", "**2.00, worse**"]]
+    assert shown["chart"] == [{"bars": [bars[0], bars[2]]}]
+
+
+def test_the_client_table_claims_only_what_passed():
+    table = result_views.client_table(
+        [CLIENTS_HEAD, ["a", "1", result_views.CODECS, "delete", "passed"], ["b", "2", "none", "-", "timed out"],
+         ["c", "3", "none, gzip", "create, delete", "passed"]],
+        [LOGINS_HEAD, ["a", "1", "passed", "no: not in the client"], ["b", "2", "passed", "passed"]],
+        [["application"]])
+    assert table.splitlines()[2:] == [
+        "| a | 1 | Basics, creating topics, all logins but OAUTHBEARER (not in the client) |",
+        "| b | 2 | Failed its last test |",
+        "| c | 3 | Basics, with only the codecs none, gzip |"]
+
+
+def test_the_sizing_table_gives_the_rates_that_take_half_an_event_loop():
+    def result(*times_ms):
+        return {"command": "run --only sizing",
+                "samples": {"flotilla": [dict.fromkeys(result_views.SIZING_ROWS, ms) for ms in times_ms]}}
+
+    shown = result_views.sizing(result(9, 0.25, 0.1), result(3))
+    assert shown["table"][1][1:] == ["0.250", "3", "2,000", "170"]
+    assert shown["command"] == "run --only sizing,tls-sizing"
+
+
+def test_the_headlines_are_flotillas_medians():
+    rows = [[label, "9 (8-10)", f"1,{number:03} (1-2,000)"] for number, label in
+            enumerate(label for _, _, labels, _ in result_views.HEADLINES for label in labels)]
+    saved = {"table": [["", "Kafka", "Flotilla"], *rows]}
+    lines = result_views.headline_table({name: saved for _, name, _, _ in result_views.HEADLINES}).splitlines()
+    assert lines[2] == "| Produce, 1 KiB records | 1,000 MB/s |"
+    assert lines[4] == "| Produce latency, p50 and p99 | 1,002 and 1,003 ms |"

@@ -1,0 +1,1 @@
+"""Certificates, ACLs and the authorization matrix."""

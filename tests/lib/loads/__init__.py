@@ -1,0 +1,1 @@
+"""Clients that keep a cluster busy and check what it acknowledged."""

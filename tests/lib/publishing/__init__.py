@@ -1,0 +1,1 @@
+"""Turns saved results into the tables and charts of the docs."""

@@ -1,0 +1,93 @@
+"""Reduces saved results to what a user of the manual needs. results.py writes the pages."""
+
+import re
+import statistics
+from typing import Any
+
+from publishing.charts import Panel, number
+
+Result = dict[str, Any]
+Table = list[list[Any]]  # The first row is the head.
+
+RELEASE = "Version "  # and its number, as tests/bench/suite/systems.py titles that system
+# A target in a row's label: "(150)", "(target 1.5 L)", or the "(L)" to which other targets refer.
+TARGET = re.compile(r" \((?:(?:target )?[\d.,]+(?: L)?|L)\)")
+CODECS = "none, gzip, snappy, lz4, zstd"
+ADMIN_CALLS = {"create": "creating topics", "delete": "deleting records"}
+SIZING_ROWS = {"produce_ms": "A Produce request, on three replicas", "written_ms": "A MiB written, on three replicas",
+               "fetch_ms": "A Fetch request", "read_ms": "A MiB read"}
+HALF_A_LOOP_MS = 500  # per second
+# The README's figures: a title, a benchmark, the rows of its table, and their unit.
+HEADLINES = (
+    ("Produce, 1 KiB records", "bench-write", ("Write, MB/s",), "MB/s"),
+    ("Consume, 1 KiB records", "bench-write", ("Read, MB/s",), "MB/s"),
+    ("Produce latency, p50 and p99", "bench-latency", ("Produce latency p50, ms", "Produce latency p99, ms"), "ms"),
+    ("Writes resume after `kill -9` of a leader, median and longest", "bench-gap",
+     ("Busy partitions: median gap, ms", "Busy partitions: longest gap, ms"), "ms"),
+    ("Share group on one partition, 1 KiB records", "bench-share-rates", ("Records/s",), "records/s"),
+    ("Memory of all six processes with 1,100 idle partitions", "bench-rest", ("Idle: resident memory, MiB",), "MiB"),
+)
+
+
+def user_chart(saved: Result) -> list[Panel]:
+    """The panels that still compare two systems once the earlier release is left out."""
+    panels = (panel | {"bars": [bar for bar in panel["bars"] if RELEASE not in bar["label"]]}
+              for panel in saved.get("chart") or [])
+    return [panel for panel in panels if len(panel["bars"]) > 1]
+
+
+def for_users(saved: Result) -> Result:
+    """A benchmark's result without targets and without the earlier release. Every row stays."""
+    kept = [column for column, title in enumerate(saved["table"][0]) if column > 0 and RELEASE not in title]
+    table = [[TARGET.sub("", row[0]), *(row[column] for column in kept)] for row in saved["table"]]
+    return saved | {"table": table, "chart": user_chart(saved)}
+
+
+def _by_client(table: Table) -> dict[tuple[str, str], dict[str, Any]]:
+    head, *rows = table
+    return {(row[0], row[1]): dict(zip(head[2:], row[2:], strict=True)) for row in rows}
+
+
+def _what_works(run: dict[str, Any], logins: dict[str, str]) -> str:
+    if run["result"] != "passed":
+        return "Failed its last test"
+    works = ["Basics" if run["codecs"] == CODECS else f"Basics, with only the codecs {run['codecs']}"]
+    works += [text for call, text in ADMIN_CALLS.items() if call not in run["missing calls"]]
+    if logins:
+        missing = [f"{name} ({result.removeprefix('no: ')})" for name, result in logins.items() if result != "passed"]
+        works.append(f"all logins but {', '.join(missing)}" if missing else "all logins")
+    return ", ".join(works)
+
+
+def client_table(clients: Table, security: Table, apps: Table) -> str:
+    """One Markdown table from the results of tests/clients/run, security and apps."""
+    logins = _by_client(security)
+    rows = [(*client, _what_works(run, logins.get(client, {}))) for client, run in _by_client(clients).items()]
+    for title, *_ in apps[1:]:  # "Kafka Streams 4.3, word count"; the results are saved only if all applications pass
+        match = re.fullmatch(r"(.+?) (?:of )?(\d+\.[\d.]+), (.+)", title)
+        if not match:
+            raise ValueError(f"the application's title {title!r} is not 'NAME VERSION, WORK'")
+        rows.append((match[1], match[2], f"Keeps running through broker failures ({match[3]})"))
+    lines = ["| Client | Version | What works |", "|---|---|---|", *(f"| {' | '.join(row)} |" for row in rows)]
+    return "\n".join(lines)
+
+
+def headline_table(found: dict[str, Result]) -> str:
+    """Flotilla's main figures as a Markdown table, without their ranges."""
+    lines = ["| Measure | Result |", "|---|---:|"]
+    for title, name, labels, unit in HEADLINES:
+        head, *rows = found[name]["table"]
+        figures = {row[0]: row[head.index("Flotilla")].partition(" (")[0] for row in rows}
+        lines.append(f"| {title} | {' and '.join(figures[label] for label in labels)} {unit} |")
+    return "\n".join(lines)
+
+
+def sizing(plaintext: Result, tls: Result) -> Result:
+    """The event loops' time for each kind of work, and the rate per broker at which that work takes half a loop."""
+    table = [["", "Event loops, ms", "With TLS", "Per broker and second", "With TLS"]]
+    for key, title in SIZING_ROWS.items():
+        times_ms = [statistics.median(sample[key] for sample in saved["samples"]["flotilla"])
+                    for saved in (plaintext, tls)]
+        rates = [float(f"{HALF_A_LOOP_MS / ms:.2g}") for ms in times_ms]
+        table.append([title, *map(number, [*times_ms, *rates])])
+    return plaintext | {"command": plaintext["command"].replace("sizing", "sizing,tls-sizing"), "table": table}

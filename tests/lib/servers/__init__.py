@@ -1,0 +1,1 @@
+"""Special clusters, and the other servers that tests start on loopback."""

@@ -1,0 +1,1 @@
+"""Clients of the console: over HTTP, and in a browser."""
