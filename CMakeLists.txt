@@ -1,6 +1,6 @@
 # The whole build in one file: it reads like the dependency picture in ARCHITECTURE.md.
 #
-#   cmake --preset dev && cmake --build --preset dev && ctest --preset dev
+#   cmake --preset release && cmake --build --preset release --target programs
 #
 # Sources are found by file list: a new .c file in a folder joins that folder's library, a new
 # tests/unit/**/test_*.c becomes a test. Nobody edits this file to add either.
@@ -57,16 +57,16 @@ endif()
 if(FLOTILLA_SANITIZE)
     add_compile_options(-fsanitize=${FLOTILLA_SANITIZE} -fno-sanitize-recover=all)
     add_link_options(-fsanitize=${FLOTILLA_SANITIZE})
-    find_program(MOLD mold) # links the many test programs several times faster
-    if(MOLD AND CMAKE_C_COMPILER_ID STREQUAL GNU AND NOT FLOTILLA_SANITIZE MATCHES thread)
-        add_link_options(-fuse-ld=mold)
-    endif()
 else()
     add_compile_options(-fstack-protector-strong)
     add_link_options(-Wl,-z,relro,-z,now)
     if(CMAKE_BUILD_TYPE STREQUAL Release)
         add_compile_options(-U_FORTIFY_SOURCE -D_FORTIFY_SOURCE=2)
     endif()
+endif()
+find_program(MOLD mold) # links several times faster
+if(MOLD AND CMAKE_C_COMPILER_ID STREQUAL GNU AND NOT CMAKE_CROSSCOMPILING AND NOT FLOTILLA_SANITIZE MATCHES thread)
+    add_link_options(-fuse-ld=mold)
 endif()
 if(FLOTILLA_FUZZ)
     if(NOT CMAKE_C_COMPILER_ID MATCHES Clang)
@@ -146,6 +146,7 @@ function(flotilla_library name)
         set_target_properties(${name} PROPERTIES OUTPUT_NAME flotilla_${name}
                               ARCHIVE_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/lib)
         target_link_libraries(${name} PUBLIC ${arg_LIBS})
+        set_property(GLOBAL APPEND PROPERTY FLOTILLA_LIBRARIES ${name})
     else()
         add_library(${name} INTERFACE)
         target_link_libraries(${name} INTERFACE ${arg_LIBS})
@@ -283,6 +284,8 @@ flotilla_program(flotilla-controller MAIN controller/main.c     LIBS controller 
 flotilla_program(flotilla            MAIN controller/cli/main.c LIBS cli env_uv)
 flotilla_program(flotilla-schema-helper MAIN controller/decode/helper/main.c LIBS decode_helper)
 add_dependencies(flotilla flotilla-schema-helper) # which it starts, as the controller does
+add_custom_target(programs)
+add_dependencies(programs flotilla flotilla-broker flotilla-controller)
 
 include(configs/package/package.cmake)
 

@@ -1038,11 +1038,10 @@ def messages_source(schemas):
 # ---- main ---------------------------------------------------------------------------------------
 
 def write_if_changed(path, text):
-    """An unchanged file keeps its content and gets a new time, which is what the build looks at."""
+    """An unchanged file keeps its time, so that the build does not compile its users again."""
     if os.path.exists(path):
         with open(path, encoding="utf-8") as f:
             if f.read() == text:
-                os.utime(path)
                 return
     with open(path, "w", encoding="utf-8") as f:
         f.write(text)

@@ -1,15 +1,17 @@
 # Tests are found by file list (see docs/development/testing.md):
-#   unit/<folder>/test_x.c    program test_<folder>_x, linked with the library of <folder>
-#   sim/<folder>/test_x.c     program sim_x, linked with the cluster harness
+#   unit/<folder>/test_x.c    program test_<folder>_x
+#   sim/<folder>/test_x.c     program sim_x
 #   fuzz/fuzz_x.c             program fuzz_x, corpus in fuzz/corpus/x/; a slow one says /* runs: 200 */
 #   bench|clients|faults/x.c  program bench_x, clients_x, faults_x: tools of scripts, no tests of ctest
-#   lib/*.c, sim/<folder>/*.c helpers: libraries testlib, sim and the three harnesses
+#   lib/c, sim/<folder>/*.c   helpers: libraries testlib, sim and the three harnesses
 #   fuzz/x.c                  helpers of fuzz targets: library inventor
 #   ../examples/x.c           program x
-# A file that needs another library says so in one comment line:   /* links: rpc rdkafka */
+# Test programs link one shared library. Tools, and fuzz targets under libFuzzer, are linked
+# statically and name their libraries in one comment line: /* links: rpc rdkafka */
 pkg_check_modules(CMOCKA REQUIRED IMPORTED_TARGET cmocka)
 pkg_check_modules(RDKAFKA IMPORTED_TARGET rdkafka)
 include_directories(${PROJECT_SOURCE_DIR})
+string(REPLACE " -g" "" CMAKE_C_FLAGS_RELEASE "${CMAKE_C_FLAGS_RELEASE}") # tests need only line numbers
 
 set(logic_libs broker controller cli)
 set(hangs_s 600) # a test that takes so long hangs; a busy machine is no failure
@@ -27,54 +29,58 @@ function(links_of source out)
     set(${out} ${libs} PARENT_SCOPE)
 endfunction()
 
-# The library a unit test's folder mirrors.
-function(library_of folder name out)
-    if(folder STREQUAL common/env AND name MATCHES ^env_uv)
-        set(lib env_uv)
-    elseif(folder STREQUAL common/net AND name MATCHES ^http)
-        set(lib net_http)
-    elseif(folder MATCHES "^controller/cli")
-        set(lib cli)
-    elseif(folder MATCHES "^controller/decode/helper")
-        set(lib decode_helper)
-    elseif(folder MATCHES "^controller/decode")
-        set(lib decode)
-    elseif(folder MATCHES "^lib") # tests of the tests' own helpers
-        set(lib testlib)
-    elseif(folder MATCHES "^common/([^/]+)")
-        set(lib ${CMAKE_MATCH_1})
-    elseif(folder MATCHES "^([^/]+)")
-        set(lib ${CMAKE_MATCH_1})
-    endif()
-    if(NOT TARGET ${lib})
-        message(FATAL_ERROR "tests/unit/${folder} mirrors no library")
-    endif()
-    set(${out} ${lib} PARENT_SCOPE)
-endfunction()
-
-# Helpers see the seams and the formats, not the programs, so that a test of storage builds
-# while the broker does not.
-flotilla_library(testlib DIR tests/lib/c LIBS env proto)
+flotilla_library(testlib DIR tests/lib/c NOT "^test\\.c" LIBS env proto)
 flotilla_library(sim DIR tests/sim/env NOT ^test_ LIBS testlib)
 flotilla_library(raft_harness DIR tests/sim/raft NOT ^test_ LIBS sim raft)
 flotilla_library(cluster_harness DIR tests/sim/cluster NOT ^test_ LIBS sim broker controller)
 flotilla_library(random_harness DIR tests/sim/random NOT ^test_ LIBS cluster_harness cli)
+
+# The product and the harnesses, for all test programs. An edit links this library again, but none of
+# the programs.
+get_property(archives GLOBAL PROPERTY FLOTILLA_LIBRARIES)
+list(REMOVE_ITEM archives random_harness decode_helper) # few programs need them
+add_library(flotilla_tests SHARED)
+foreach(archive ${archives})
+    target_sources(flotilla_tests PRIVATE $<TARGET_OBJECTS:${archive}>)
+    get_target_property(used ${archive} LINK_LIBRARIES)
+    list(REMOVE_ITEM used ${archives} re2_shim)
+    target_link_libraries(flotilla_tests PUBLIC ${used})
+endforeach()
+target_link_libraries(flotilla_tests PUBLIC PkgConfig::CMOCKA PRIVATE re2_shim stdc++)
+target_link_options(flotilla_tests PRIVATE -Wl,-Bsymbolic-functions)
+set_target_properties(flotilla_tests PROPERTIES LINKER_LANGUAGE C LIBRARY_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/lib)
+set(CMAKE_LINK_DEPENDS_NO_SHARED ON)
+
+add_library(test_main OBJECT lib/c/test.c)
+
+function(test_program program source group)
+    add_executable(${program} ${source})
+    target_link_libraries(${program} PRIVATE test_main flotilla_tests)
+    # Most lines of a test run once, so optimizing them costs more than it saves.
+    target_compile_options(${program} PRIVATE -O0 -Wp,-U_FORTIFY_SOURCE)
+    add_dependencies(${group} ${program})
+    if(source MATCHES "^sim/random/")
+        target_link_libraries(${program} PRIVATE random_harness)
+    elseif(source MATCHES "^unit/controller/decode/")
+        target_link_libraries(${program} PRIVATE decode_helper)
+    endif()
+endfunction()
+
+foreach(group unit_tests simulation_tests fuzz_targets tools)
+    add_custom_target(${group})
+endforeach()
 
 file(GLOB_RECURSE unit_tests CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR}/unit unit/test_*.c)
 foreach(test ${unit_tests})
     get_filename_component(folder ${test} DIRECTORY)
     string(REGEX REPLACE "^.*test_(.*)\\.c$" "\\1" name ${test})
     string(REPLACE "/" "_" program test_${folder}_${name})
-    library_of(${folder} ${name} lib)
-    links_of(${CMAKE_CURRENT_SOURCE_DIR}/unit/${test} more)
-    add_executable(${program} unit/${test})
-    target_compile_options(${program} PRIVATE $<$<CONFIG:Debug>:-O0>) # each line runs once: optimising it takes longer
-    target_link_libraries(${program} PRIVATE ${more} testlib ${lib} PkgConfig::CMOCKA)
+    test_program(${program} unit/${test} unit_tests)
     add_test(NAME ${folder}/${name} COMMAND ${program} WORKING_DIRECTORY ${PROJECT_SOURCE_DIR})
     set_tests_properties(${folder}/${name} PROPERTIES LABELS unit TIMEOUT ${hangs_s} ENVIRONMENT "${test_environment}")
 endforeach()
 
-# Each of these takes over ten seconds, so the quick tier leaves them to the default tier.
+# Each of these takes over ten seconds with sanitizers, and too long under emulation.
 set_tests_properties(broker/handlers/offsets common/raft/changes common/raft/compaction common/raft/host
                      common/raft/install common/raft/lag common/raft/replica common/storage/rlog_crash
                      common/storage/rlog_every_crash common/storage/rlog_faults controller/api/topics
@@ -82,16 +88,9 @@ set_tests_properties(broker/handlers/offsets common/raft/changes common/raft/com
                      PROPERTIES LABELS "unit;long")
 
 file(GLOB sim_tests CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR}/sim sim/*/test_*.c)
-add_custom_target(simulation_tests)
 foreach(test ${sim_tests})
     string(REGEX REPLACE "^.*/test_(.*)\\.c$" "\\1" name ${test})
-    links_of(${CMAKE_CURRENT_SOURCE_DIR}/sim/${test} only)
-    if(NOT only)
-        set(only cluster_harness cli)
-    endif()
-    add_executable(sim_${name} sim/${test})
-    target_link_libraries(sim_${name} PRIVATE ${only} PkgConfig::CMOCKA)
-    add_dependencies(simulation_tests sim_${name})
+    test_program(sim_${name} sim/${test} simulation_tests)
     add_test(NAME sim/${name} COMMAND sim_${name} WORKING_DIRECTORY ${PROJECT_SOURCE_DIR})
     set_tests_properties(sim/${name} PROPERTIES LABELS "sim;slow" TIMEOUT ${hangs_behind_s} ENVIRONMENT "${test_environment}")
 endforeach()
@@ -108,6 +107,8 @@ if(FLOTILLA_FUZZ) # the product's branches lead the fuzzer, not those of the wor
     endforeach()
 endif()
 
+add_library(fuzz_driver OBJECT fuzz/driver.c)
+target_compile_options(fuzz_driver PRIVATE -Wno-missing-prototypes)
 file(GLOB fuzz_targets CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR}/fuzz fuzz/fuzz_*.c)
 foreach(target ${fuzz_targets})
     string(REGEX REPLACE "^fuzz_(.*)\\.c$" "\\1" name ${target})
@@ -117,11 +118,13 @@ foreach(target ${fuzz_targets})
     endif()
     add_executable(fuzz_${name} fuzz/${target})
     target_compile_options(fuzz_${name} PRIVATE -Wno-missing-prototypes)
-    target_link_libraries(fuzz_${name} PRIVATE testlib ${only} PkgConfig::CMOCKA)
+    add_dependencies(fuzz_targets fuzz_${name})
     if(FLOTILLA_FUZZ)
+        target_link_libraries(fuzz_${name} PRIVATE testlib ${only} PkgConfig::CMOCKA)
         target_link_options(fuzz_${name} PRIVATE -fsanitize=fuzzer)
     else()
-        target_sources(fuzz_${name} PRIVATE fuzz/driver.c)
+        list(REMOVE_ITEM only ${archives})
+        target_link_libraries(fuzz_${name} PRIVATE fuzz_driver flotilla_tests ${only})
         file(STRINGS fuzz/${target} runs REGEX "^/\\* runs: [0-9]+ \\*/" LIMIT_COUNT 1)
         string(REGEX REPLACE "[^0-9]" "" runs "${runs}")
         if(NOT runs)
@@ -141,7 +144,9 @@ foreach(preloaded lossdisk ailing)
     target_link_options(${preloaded} PRIVATE -fno-sanitize=all)
     set_target_properties(${preloaded} PROPERTIES PREFIX "" LIBRARY_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/lib)
     target_link_libraries(${preloaded} PRIVATE ${CMAKE_DL_LIBS})
+    add_dependencies(tools ${preloaded})
 endforeach()
+add_dependencies(test_lib_lossdisk lossdisk)
 
 # Programs without a test of their own: tools and examples that scripts run.
 function(tool program source)
@@ -153,6 +158,7 @@ function(tool program source)
     endif()
     add_executable(${program} ${source})
     target_link_libraries(${program} PRIVATE ${more} ${arg_LIBS})
+    add_dependencies(tools ${program})
     set_target_properties(${program} PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/bin)
 endfunction()
 

@@ -19,7 +19,6 @@ static struct arena arena;
 #define SOURCE (&t.source)
 #define TARGET (&t.target)
 #define ONE_BROKER .controllers = 1, .brokers = 1
-#define MIRROR_TEST(name) cmocka_unit_test_teardown(name, mirror_story_end)
 
 #define EVENTUALLY(fact)                                                                           \
     do {                                                                                           \

@@ -1,14 +1,9 @@
-/* links: sim */
 /* The simulated world itself: what it promises to the tests that live in it. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include <cmocka.h>
-
+#include "tests/lib/c/test.h"
 #include "tests/sim/env/env_sim.h"
 
 /* ---- a small echo service and its client ---- */
@@ -183,7 +178,7 @@ static void ticker_cb(struct env_timer *timer)
     if (t->n < 3) env_timer_start(t->env, timer, 10, ticker_cb);
 }
 
-static void timers_come_in_time_and_deferred_work_ends_the_turn(void **state)
+TEST(timers_come_in_time_and_deferred_work_ends_the_turn)
 {
     (void)state;
     struct sim_single s = sim_single_new(1, NULL, NULL);
@@ -201,7 +196,7 @@ static void timers_come_in_time_and_deferred_work_ends_the_turn(void **state)
     sim_single_free(&s);
 }
 
-static void a_stopped_timer_is_not_called(void **state)
+TEST(a_stopped_timer_is_not_called)
 {
     (void)state;
     struct sim_single s = sim_single_new(1, NULL, NULL);
@@ -213,7 +208,7 @@ static void a_stopped_timer_is_not_called(void **state)
     sim_single_free(&s);
 }
 
-static void wall_clock_jumps_and_the_monotonic_one_does_not(void **state)
+TEST(wall_clock_jumps_and_the_monotonic_one_does_not)
 {
     (void)state;
     struct sim_single s = sim_single_new(1, NULL, NULL);
@@ -253,7 +248,7 @@ static void work_done(struct env_job *job)
     w->done_us = env_now_us(w->env);
 }
 
-static void the_hard_state_jobs_run_one_at_a_time_in_order(void **state)
+TEST(the_hard_state_jobs_run_one_at_a_time_in_order)
 {
     (void)state;
     struct sim_single s = sim_single_new(7, NULL, NULL);
@@ -273,7 +268,7 @@ static void the_hard_state_jobs_run_one_at_a_time_in_order(void **state)
     sim_single_free(&s);
 }
 
-static void jobs_of_a_wide_class_may_overtake_each_other(void **state)
+TEST(jobs_of_a_wide_class_may_overtake_each_other)
 {
     (void)state;
     struct sim_single s = sim_single_new(7, NULL, NULL);
@@ -321,7 +316,7 @@ static struct env_file *file_made(struct env *env, const char *path)
     return f;
 }
 
-static void a_hanging_disk_holds_the_job_and_is_seen_by_the_clock(void **state)
+TEST(a_hanging_disk_holds_the_job_and_is_seen_by_the_clock)
 {
     (void)state;
     struct sim_single s = sim_single_new(3, NULL, NULL);
@@ -377,7 +372,7 @@ static uint64_t noisy_run(uint64_t seed, struct noise *n)
     return hash;
 }
 
-static void the_same_seed_gives_the_same_run_and_another_seed_another(void **state)
+TEST(the_same_seed_gives_the_same_run_and_another_seed_another)
 {
     (void)state;
     struct noise n;
@@ -388,7 +383,7 @@ static void the_same_seed_gives_the_same_run_and_another_seed_another(void **sta
 
 /* ---- streams ---- */
 
-static void bytes_arrive_in_order_whatever_their_pieces(void **state)
+TEST(bytes_arrive_in_order_whatever_their_pieces)
 {
     (void)state;
     for (uint64_t seed = 1; seed <= 20; seed++) {
@@ -422,7 +417,7 @@ static void write_counted(struct peer *p, size_t slot, struct slice piece)
     env_stream_write(p->stream, &p->writes[slot], &piece, 1, count_written);
 }
 
-static void a_reader_that_stops_holds_the_writer_back(void **state)
+TEST(a_reader_that_stops_holds_the_writer_back)
 {
     (void)state;
     struct pair w = pair_connected(4);
@@ -440,7 +435,7 @@ static void a_reader_that_stops_holds_the_writer_back(void **state)
     sim_free(w.sim);
 }
 
-static void a_close_calls_running_writes_back_and_the_other_side_hears_the_end(void **state)
+TEST(a_close_calls_running_writes_back_and_the_other_side_hears_the_end)
 {
     (void)state;
     struct pair w = pair_connected(4);
@@ -464,7 +459,7 @@ static void a_close_calls_running_writes_back_and_the_other_side_hears_the_end(v
     sim_free(w.sim);
 }
 
-static void peers_know_each_other_s_address(void **state)
+TEST(peers_know_each_other_s_address)
 {
     (void)state;
     struct pair w = pair_connected(4);
@@ -480,7 +475,7 @@ static void peers_know_each_other_s_address(void **state)
     sim_free(w.sim);
 }
 
-static void a_dial_is_refused_where_nobody_listens_and_finds_no_unknown_name(void **state)
+TEST(a_dial_is_refused_where_nobody_listens_and_finds_no_unknown_name)
 {
     (void)state;
     struct pair w = pair_new(5, NULL);
@@ -501,7 +496,7 @@ static void a_dial_is_refused_where_nobody_listens_and_finds_no_unknown_name(voi
     sim_free(w.sim);
 }
 
-static void a_dial_over_a_cut_times_out_and_a_canceled_one_says_so(void **state)
+TEST(a_dial_over_a_cut_times_out_and_a_canceled_one_says_so)
 {
     (void)state;
     struct pair w = pair_new(5, NULL);
@@ -520,7 +515,7 @@ static void a_dial_over_a_cut_times_out_and_a_canceled_one_says_so(void **state)
     sim_free(w.sim);
 }
 
-static void a_cut_stalls_a_stream_and_the_heal_delivers_what_was_said(void **state)
+TEST(a_cut_stalls_a_stream_and_the_heal_delivers_what_was_said)
 {
     (void)state;
     struct pair w = pair_connected(6);
@@ -541,7 +536,7 @@ static void a_cut_stalls_a_stream_and_the_heal_delivers_what_was_said(void **sta
     sim_free(w.sim);
 }
 
-static void a_stream_over_a_cut_that_stays_is_given_up(void **state)
+TEST(a_stream_over_a_cut_that_stays_is_given_up)
 {
     (void)state;
     struct pair w = pair_connected(6);
@@ -557,7 +552,7 @@ static void a_stream_over_a_cut_that_stays_is_given_up(void **state)
     sim_free(w.sim);
 }
 
-static void a_reset_ends_both_sides_and_a_lost_stream_neither(void **state)
+TEST(a_reset_ends_both_sides_and_a_lost_stream_neither)
 {
     (void)state;
     struct pair w = pair_connected(6);
@@ -574,7 +569,7 @@ static void a_reset_ends_both_sides_and_a_lost_stream_neither(void **state)
     sim_free(w.sim);
 }
 
-static void a_link_that_resets_ends_its_streams_alone(void **state)
+TEST(a_link_that_resets_ends_its_streams_alone)
 {
     (void)state;
     struct pair w = pair_connected(6);
@@ -598,7 +593,7 @@ static void a_link_that_resets_ends_its_streams_alone(void **state)
     sim_free(w.sim);
 }
 
-static void a_listener_that_closes_takes_nobody_any_more(void **state)
+TEST(a_listener_that_closes_takes_nobody_any_more)
 {
     (void)state;
     struct pair w = pair_new(8, NULL);
@@ -640,7 +635,7 @@ static void on_resolved(struct env_resolve *r, enum status result, const struct 
     if (n > 0) l->ip = ips[0];
 }
 
-static void names_resolve_to_addresses_that_may_change(void **state)
+TEST(names_resolve_to_addresses_that_may_change)
 {
     (void)state;
     struct pair w = pair_new(8, NULL);
@@ -662,7 +657,7 @@ static void names_resolve_to_addresses_that_may_change(void **state)
 
 /* ---- the end of a process ---- */
 
-static void a_killed_process_ends_its_streams_and_refuses(void **state)
+TEST(a_killed_process_ends_its_streams_and_refuses)
 {
     (void)state;
     struct pair w = pair_connected(9);
@@ -685,7 +680,7 @@ static void a_killed_process_ends_its_streams_and_refuses(void **state)
     sim_free(w.sim);
 }
 
-static void a_host_without_power_is_silent_until_it_is_back(void **state)
+TEST(a_host_without_power_is_silent_until_it_is_back)
 {
     (void)state;
     struct pair w = pair_connected(9);
@@ -705,7 +700,7 @@ static void a_host_without_power_is_silent_until_it_is_back(void **state)
     sim_free(w.sim);
 }
 
-static void a_paused_process_does_nothing_while_its_kernel_takes_bytes(void **state)
+TEST(a_paused_process_does_nothing_while_its_kernel_takes_bytes)
 {
     (void)state;
     struct pair w = pair_connected(9);
@@ -729,7 +724,7 @@ static void a_paused_process_does_nothing_while_its_kernel_takes_bytes(void **st
     sim_free(w.sim);
 }
 
-static void nothing_is_called_back_after_a_crash(void **state)
+TEST(nothing_is_called_back_after_a_crash)
 {
     (void)state;
     for (uint64_t seed = 1; seed <= 20; seed++) {
@@ -774,7 +769,7 @@ static void fails(void *arg)
     env_fatal(p->env, "disk %s lies", "sda");
 }
 
-static void a_fatal_ends_the_process_and_never_returns(void **state)
+TEST(a_fatal_ends_the_process_and_never_returns)
 {
     (void)state;
     struct pair w = pair_connected(9);
@@ -806,7 +801,7 @@ static void fatal_timer(struct env_timer *t)
     env_fatal(CONTAINER_OF(t, struct ticker, timer)->env, "enough");
 }
 
-static void a_process_that_ends_itself_is_reported_once(void **state)
+TEST(a_process_that_ends_itself_is_reported_once)
 {
     (void)state;
     struct deaths deaths = { 0 };
@@ -827,7 +822,7 @@ static void a_process_that_ends_itself_is_reported_once(void **state)
     sim_single_free(&s);
 }
 
-static void an_exit_counts_what_was_left_behind(void **state)
+TEST(an_exit_counts_what_was_left_behind)
 {
     (void)state;
     struct pair w = pair_connected(9);
@@ -843,37 +838,4 @@ static void an_exit_counts_what_was_left_behind(void **state)
     assert_int_equal(sim_process_exit(w.server_process), 0);
     free(p);
     sim_free(w.sim);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(timers_come_in_time_and_deferred_work_ends_the_turn),
-        cmocka_unit_test(a_stopped_timer_is_not_called),
-        cmocka_unit_test(wall_clock_jumps_and_the_monotonic_one_does_not),
-        cmocka_unit_test(the_hard_state_jobs_run_one_at_a_time_in_order),
-        cmocka_unit_test(jobs_of_a_wide_class_may_overtake_each_other),
-        cmocka_unit_test(a_hanging_disk_holds_the_job_and_is_seen_by_the_clock),
-        cmocka_unit_test(the_same_seed_gives_the_same_run_and_another_seed_another),
-        cmocka_unit_test(bytes_arrive_in_order_whatever_their_pieces),
-        cmocka_unit_test(a_reader_that_stops_holds_the_writer_back),
-        cmocka_unit_test(a_close_calls_running_writes_back_and_the_other_side_hears_the_end),
-        cmocka_unit_test(peers_know_each_other_s_address),
-        cmocka_unit_test(a_dial_is_refused_where_nobody_listens_and_finds_no_unknown_name),
-        cmocka_unit_test(a_dial_over_a_cut_times_out_and_a_canceled_one_says_so),
-        cmocka_unit_test(a_cut_stalls_a_stream_and_the_heal_delivers_what_was_said),
-        cmocka_unit_test(a_stream_over_a_cut_that_stays_is_given_up),
-        cmocka_unit_test(a_reset_ends_both_sides_and_a_lost_stream_neither),
-        cmocka_unit_test(a_link_that_resets_ends_its_streams_alone),
-        cmocka_unit_test(a_listener_that_closes_takes_nobody_any_more),
-        cmocka_unit_test(names_resolve_to_addresses_that_may_change),
-        cmocka_unit_test(a_killed_process_ends_its_streams_and_refuses),
-        cmocka_unit_test(a_host_without_power_is_silent_until_it_is_back),
-        cmocka_unit_test(a_paused_process_does_nothing_while_its_kernel_takes_bytes),
-        cmocka_unit_test(nothing_is_called_back_after_a_crash),
-        cmocka_unit_test(a_fatal_ends_the_process_and_never_returns),
-        cmocka_unit_test(a_process_that_ends_itself_is_reported_once),
-        cmocka_unit_test(an_exit_counts_what_was_left_behind),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

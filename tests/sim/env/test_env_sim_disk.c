@@ -1,14 +1,9 @@
-/* links: sim */
 /* The simulated disk: what it keeps, what it may lose, how it fails. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include <cmocka.h>
-
+#include "tests/lib/c/test.h"
 #include "tests/sim/env/env_sim.h"
 
 enum { SEEDS = 60 };
@@ -78,7 +73,7 @@ static bool holds_durably(const struct sim_disk *d, const char *path, const char
 
 /* ---- files as they should be ---- */
 
-static void what_is_written_is_read_and_listed(void **state)
+TEST(what_is_written_is_read_and_listed)
 {
     (void)state;
     struct sim_single s = single(1, SIM_LOSS_ALL);
@@ -122,7 +117,7 @@ static void note_name(void *arg, const char *name, bool is_folder)
     strcat(all, is_folder ? "/ " : " ");
 }
 
-static void names_are_listed_in_order(void **state)
+TEST(names_are_listed_in_order)
 {
     (void)state;
     struct sim_single s = single(1, SIM_LOSS_ALL);
@@ -137,7 +132,7 @@ static void names_are_listed_in_order(void **state)
 
 /* ---- power ---- */
 
-static void unsynced_bytes_are_lost_at_a_power_loss_and_not_at_a_kill(void **state)
+TEST(unsynced_bytes_are_lost_at_a_power_loss_and_not_at_a_kill)
 {
     (void)state;
     struct sim_single s = single(1, SIM_LOSS_ALL);
@@ -152,7 +147,7 @@ static void unsynced_bytes_are_lost_at_a_power_loss_and_not_at_a_kill(void **sta
     sim_single_free(&s);
 }
 
-static void synced_bytes_survive_whatever_the_dice_say(void **state)
+TEST(synced_bytes_survive_whatever_the_dice_say)
 {
     (void)state;
     for (uint64_t seed = 1; seed <= SEEDS; seed++) {
@@ -173,7 +168,7 @@ static void synced_bytes_survive_whatever_the_dice_say(void **state)
     }
 }
 
-static void a_power_loss_tears_writes_by_sector(void **state)
+TEST(a_power_loss_tears_writes_by_sector)
 {
     (void)state;
     size_t mixed = 0, older = 0;
@@ -203,7 +198,7 @@ static void a_power_loss_tears_writes_by_sector(void **state)
     assert_true(older > SEEDS / 4);
 }
 
-static void sizes_and_contents_survive_apart(void **state)
+TEST(sizes_and_contents_survive_apart)
 {
     (void)state;
     size_t long_without_content = 0, shorter = 0, garbage = 0;
@@ -254,7 +249,7 @@ static bool accepts_a_mixture(uint64_t seed, bool cut_is_synced)
     return mixture;
 }
 
-static void a_cut_that_was_not_synced_may_leave_a_new_head_on_an_old_body(void **state)
+TEST(a_cut_that_was_not_synced_may_leave_a_new_head_on_an_old_body)
 {
     (void)state;
     size_t mixtures = 0;
@@ -265,7 +260,7 @@ static void a_cut_that_was_not_synced_may_leave_a_new_head_on_an_old_body(void *
     assert_true(mixtures > 0);
 }
 
-static void the_kernel_may_write_back_one_page_and_not_its_neighbour(void **state)
+TEST(the_kernel_may_write_back_one_page_and_not_its_neighbour)
 {
     (void)state;
     struct sim_single s = single(1, SIM_LOSS_ALL);
@@ -379,7 +374,7 @@ static void model_run(void *arg, uint64_t seed)
     sim_single_free(&s);
 }
 
-static void a_power_loss_invents_nothing(void **state)
+TEST(a_power_loss_invents_nothing)
 {
     (void)state;
     size_t losses = 0;
@@ -389,7 +384,7 @@ static void a_power_loss_invents_nothing(void **state)
 
 /* ---- entries ---- */
 
-static void a_new_file_needs_its_folder_synced(void **state)
+TEST(a_new_file_needs_its_folder_synced)
 {
     (void)state;
     struct sim_single s = single(1, SIM_LOSS_ALL);
@@ -406,7 +401,7 @@ static void a_new_file_needs_its_folder_synced(void **state)
     sim_single_free(&s);
 }
 
-static void a_rename_without_its_folder_synced_is_there_or_not_but_never_half(void **state)
+TEST(a_rename_without_its_folder_synced_is_there_or_not_but_never_half)
 {
     (void)state;
     size_t kept = 0, lost = 0;
@@ -442,14 +437,14 @@ static size_t runs_with_b_and_not_a(enum sim_loss_of_entries how)
     return found;
 }
 
-static void entries_of_a_folder_become_durable_in_their_order_unless_told_otherwise(void **state)
+TEST(entries_of_a_folder_become_durable_in_their_order_unless_told_otherwise)
 {
     (void)state;
     assert_int_equal(runs_with_b_and_not_a(SIM_ENTRIES_PREFIX), 0);
     assert_true(runs_with_b_and_not_a(SIM_ENTRIES_ANY_SUBSET) > 5);
 }
 
-static void an_unlink_may_come_back_and_a_folder_takes_its_content_along(void **state)
+TEST(an_unlink_may_come_back_and_a_folder_takes_its_content_along)
 {
     (void)state;
     struct sim_single s = single(1, SIM_LOSS_ALL);
@@ -464,7 +459,7 @@ static void an_unlink_may_come_back_and_a_folder_takes_its_content_along(void **
     sim_single_free(&s);
 }
 
-static void a_rename_between_folders_is_one_change(void **state)
+TEST(a_rename_between_folders_is_one_change)
 {
     (void)state;
     for (uint64_t seed = 1; seed <= SEEDS; seed++) {
@@ -483,7 +478,7 @@ static void a_rename_between_folders_is_one_change(void **state)
 
 /* ---- errors of syncs ---- */
 
-static void after_a_failed_sync_the_cache_is_new_the_disk_old_and_the_next_sync_ok(void **state)
+TEST(after_a_failed_sync_the_cache_is_new_the_disk_old_and_the_next_sync_ok)
 {
     (void)state;
     struct sim_single s = single(1, SIM_LOSS_NONE);
@@ -504,7 +499,7 @@ static void after_a_failed_sync_the_cache_is_new_the_disk_old_and_the_next_sync_
     sim_single_free(&s);
 }
 
-static void bytes_lost_in_a_failed_sync_are_durable_once_written_again(void **state)
+TEST(bytes_lost_in_a_failed_sync_are_durable_once_written_again)
 {
     (void)state;
     struct sim_single s = single(1, SIM_LOSS_ALL);
@@ -519,7 +514,7 @@ static void bytes_lost_in_a_failed_sync_are_durable_once_written_again(void **st
     sim_single_free(&s);
 }
 
-static void a_failed_writeback_is_told_once_to_each_descriptor(void **state)
+TEST(a_failed_writeback_is_told_once_to_each_descriptor)
 {
     (void)state;
     struct sim_single s = single(1, SIM_LOSS_ALL);
@@ -538,7 +533,7 @@ static void a_failed_writeback_is_told_once_to_each_descriptor(void **state)
     sim_single_free(&s);
 }
 
-static void syncfs_syncs_everything_and_on_other_file_systems_hides_errors(void **state)
+TEST(syncfs_syncs_everything_and_on_other_file_systems_hides_errors)
 {
     (void)state;
     struct sim_single s = single(1, SIM_LOSS_ALL);
@@ -569,7 +564,7 @@ static void syncfs_syncs_everything_and_on_other_file_systems_hides_errors(void 
     sim_single_free(&s);
 }
 
-static void a_disk_that_lies_says_ok_and_forgets(void **state)
+TEST(a_disk_that_lies_says_ok_and_forgets)
 {
     (void)state;
     struct sim_single s = single(1, SIM_LOSS_NONE);
@@ -585,7 +580,7 @@ static void a_disk_that_lies_says_ok_and_forgets(void **state)
 
 /* ---- space ---- */
 
-static void a_full_disk_writes_what_fits_and_recovers_when_there_is_room(void **state)
+TEST(a_full_disk_writes_what_fits_and_recovers_when_there_is_room)
 {
     (void)state;
     struct sim_disk_opts opts = sim_disk_opts_default();
@@ -616,7 +611,7 @@ static void a_full_disk_writes_what_fits_and_recovers_when_there_is_room(void **
 
 /* ---- rot and misbehaviour ---- */
 
-static void faults_of_reads_and_writes_do_what_they_say(void **state)
+TEST(faults_of_reads_and_writes_do_what_they_say)
 {
     (void)state;
     struct sim_single s = single(1, SIM_LOSS_ALL);
@@ -653,7 +648,7 @@ static void faults_of_reads_and_writes_do_what_they_say(void **state)
     sim_single_free(&s);
 }
 
-static void a_lock_excludes_another_process_until_its_holder_dies(void **state)
+TEST(a_lock_excludes_another_process_until_its_holder_dies)
 {
     (void)state;
     struct sim_single s = single(1, SIM_LOSS_ALL);
@@ -668,7 +663,7 @@ static void a_lock_excludes_another_process_until_its_holder_dies(void **state)
     sim_single_free(&s);
 }
 
-static void a_clone_is_equal_and_goes_its_own_way(void **state)
+TEST(a_clone_is_equal_and_goes_its_own_way)
 {
     (void)state;
     struct sim_single s = single(1, SIM_LOSS_ALL);
@@ -732,8 +727,7 @@ static bool survives(uint64_t seed, uint64_t crash_at, bool syncs_content, bool 
     return is_new || (is_old && !r.said_done);
 }
 
-static void
-a_right_replacement_survives_a_crash_at_every_operation_and_a_wrong_one_does_not(void **state)
+TEST(a_right_replacement_survives_a_crash_at_every_operation_and_a_wrong_one_does_not)
 {
     (void)state;
     size_t wrong = 0, points = 0;
@@ -748,7 +742,7 @@ a_right_replacement_survives_a_crash_at_every_operation_and_a_wrong_one_does_not
     assert_true(wrong > 0);
 }
 
-static void every_operation_can_fail(void **state)
+TEST(every_operation_can_fail)
 {
     (void)state;
     for (uint32_t n = 1; n <= 5; n++) {
@@ -788,7 +782,7 @@ static void steps_done(struct env_job *job)
     w->done_ms = env_now_ms(w->env);
 }
 
-static void a_disk_that_is_stuck_answers_all_at_one_moment(void **state)
+TEST(a_disk_that_is_stuck_answers_all_at_one_moment)
 {
     (void)state;
     struct sim_single s = single(1, SIM_LOSS_NONE);
@@ -805,7 +799,7 @@ static void a_disk_that_is_stuck_answers_all_at_one_moment(void **state)
     sim_single_free(&s);
 }
 
-static void a_crash_may_come_in_the_middle_of_a_job_s_work(void **state)
+TEST(a_crash_may_come_in_the_middle_of_a_job_s_work)
 {
     (void)state;
     size_t seen[5] = { 0 };
@@ -821,39 +815,4 @@ static void a_crash_may_come_in_the_middle_of_a_job_s_work(void **state)
         sim_single_free(&s);
     }
     for (size_t n = 0; n <= 4; n++) assert_true(seen[n] > 0);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(what_is_written_is_read_and_listed),
-        cmocka_unit_test(names_are_listed_in_order),
-        cmocka_unit_test(unsynced_bytes_are_lost_at_a_power_loss_and_not_at_a_kill),
-        cmocka_unit_test(synced_bytes_survive_whatever_the_dice_say),
-        cmocka_unit_test(a_power_loss_tears_writes_by_sector),
-        cmocka_unit_test(sizes_and_contents_survive_apart),
-        cmocka_unit_test(a_cut_that_was_not_synced_may_leave_a_new_head_on_an_old_body),
-        cmocka_unit_test(the_kernel_may_write_back_one_page_and_not_its_neighbour),
-        cmocka_unit_test(a_power_loss_invents_nothing),
-        cmocka_unit_test(a_new_file_needs_its_folder_synced),
-        cmocka_unit_test(a_rename_without_its_folder_synced_is_there_or_not_but_never_half),
-        cmocka_unit_test(entries_of_a_folder_become_durable_in_their_order_unless_told_otherwise),
-        cmocka_unit_test(an_unlink_may_come_back_and_a_folder_takes_its_content_along),
-        cmocka_unit_test(a_rename_between_folders_is_one_change),
-        cmocka_unit_test(after_a_failed_sync_the_cache_is_new_the_disk_old_and_the_next_sync_ok),
-        cmocka_unit_test(bytes_lost_in_a_failed_sync_are_durable_once_written_again),
-        cmocka_unit_test(a_failed_writeback_is_told_once_to_each_descriptor),
-        cmocka_unit_test(syncfs_syncs_everything_and_on_other_file_systems_hides_errors),
-        cmocka_unit_test(a_disk_that_lies_says_ok_and_forgets),
-        cmocka_unit_test(a_full_disk_writes_what_fits_and_recovers_when_there_is_room),
-        cmocka_unit_test(faults_of_reads_and_writes_do_what_they_say),
-        cmocka_unit_test(a_lock_excludes_another_process_until_its_holder_dies),
-        cmocka_unit_test(a_clone_is_equal_and_goes_its_own_way),
-        cmocka_unit_test(
-            a_right_replacement_survives_a_crash_at_every_operation_and_a_wrong_one_does_not),
-        cmocka_unit_test(every_operation_can_fail),
-        cmocka_unit_test(a_disk_that_is_stuck_answers_all_at_one_moment),
-        cmocka_unit_test(a_crash_may_come_in_the_middle_of_a_job_s_work),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,17 +1,13 @@
-/* links: raft_harness */
 /* One raft group under everything at once: crashes that lose unsynced bytes, cuts, slow links, slow
  * disks, pauses, transfers, members that come and go, checkpoints that drop segments. The cluster's
  * oracle checks each step; at the end all faults stop, and it must become even.
  * SIM_SEED=n runs one seed, SIM_SEEDS=n that many, SIM_PRINT=1 shows the traces. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 
-#include <cmocka.h>
-
 #include "common/base/assert.h"
 #include "common/base/rng.h"
+#include "tests/lib/c/test.h"
 #include "tests/sim/raft/raft_cluster.h"
 
 enum { RUN_MS = 40000, HEAL_MS = 60000, FOR_LONG_MS = 3600000, SEEDS = 12 };
@@ -375,23 +371,14 @@ static void run(void *arg, uint64_t seed)
     raft_cluster_free(s.c);
 }
 
-static void a_storm_loses_nothing_and_ends_even(void **state)
+TEST(a_storm_loses_nothing_and_ends_even)
 {
     sim_for_seeds(1, SEEDS, run, NULL);
 }
 
-static void a_storm_over_a_sleeping_group_loses_nothing_and_ends_even(void **state)
+TEST(a_storm_over_a_sleeping_group_loses_nothing_and_ends_even)
 {
     size_t rounds_asleep = 0;
     sim_for_seeds(1, SEEDS, run, &rounds_asleep);
     assert_true(rounds_asleep > 0 || getenv("SIM_SEED") != NULL);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_storm_loses_nothing_and_ends_even),
-        cmocka_unit_test(a_storm_over_a_sleeping_group_loses_nothing_and_ends_even),
-    };
-    return cmocka_run_group_tests_name("raft", tests, NULL, NULL);
 }

@@ -5,18 +5,13 @@
  *     SIM_SEED=48 SIM_PRINT=1 build/release/tests/sim_storm      one of them, with all that was said
  *     SIM_SCENARIO=FILE build/release/tests/sim_storm            that one alone
  *     SIM_SCENARIO=- SIM_SEED=48 build/release/tests/sim_storm   what seed 48 is, as a scenario */
-/* links: random_harness */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include <cmocka.h>
 #include <glob.h>
 
+#include "tests/lib/c/test.h"
 #include "tests/sim/cluster/flotilla_crew.h"
 #include "tests/sim/random/storm.h"
 
@@ -30,7 +25,7 @@ static void one_storm(void *arg, uint64_t seed)
     scenario_free(&s);
 }
 
-static void nothing_acknowledged_is_lost_doubled_or_moved_in_a_storm(void **state)
+TEST(nothing_acknowledged_is_lost_doubled_or_moved_in_a_storm)
 {
     sim_for_seeds(1, 6, one_storm, NULL);
 }
@@ -74,7 +69,7 @@ static void crew_storm(void *arg, uint64_t seed)
     scenario_free(&s);
 }
 
-static void a_consumer_group_shares_its_partitions_and_loses_no_position(void **state)
+TEST(a_consumer_group_shares_its_partitions_and_loses_no_position)
 {
     sim_for_seeds(1, 4, crew_storm, NULL);
 }
@@ -99,7 +94,7 @@ static void controllers_storm(void *arg, uint64_t seed)
     scenario_free(&s);
 }
 
-static void a_lost_controller_is_replaced_in_any_weather(void **state)
+TEST(a_lost_controller_is_replaced_in_any_weather)
 {
     sim_for_seeds(1, 4, controllers_storm, NULL);
 }
@@ -128,7 +123,7 @@ static void kept_storm(void *arg, uint64_t world)
     scenario_free(&s);
 }
 
-static void what_was_once_cut_short_ends_well(void **state)
+TEST(what_was_once_cut_short_ends_well)
 {
     glob_t found;
     assert_int_equal(glob("tests/golden/storms/*.txt", 0, NULL, &found), 0);
@@ -161,15 +156,8 @@ static int one_scenario(char *path)
     return 0;
 }
 
-int main(void)
+int main(int argc, char **argv)
 {
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(nothing_acknowledged_is_lost_doubled_or_moved_in_a_storm),
-        cmocka_unit_test(a_consumer_group_shares_its_partitions_and_loses_no_position),
-        cmocka_unit_test(a_lost_controller_is_replaced_in_any_weather),
-        cmocka_unit_test(what_was_once_cut_short_ends_well),
-    };
     if (getenv("SIM_SCENARIO") != NULL) return one_scenario(getenv("SIM_SCENARIO"));
-    cmocka_set_test_filter(getenv("SIM_TEST"));
-    return cmocka_run_group_tests_name("storm", tests, NULL, NULL);
+    return test_main(argc, argv);
 }

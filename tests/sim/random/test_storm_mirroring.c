@@ -1,16 +1,10 @@
 /* Mirroring in randomized runs (storm_mirroring.c). For more seeds:
  *
  *     SIM_TEST='*all_faults' SIM_SEEDS=500 build/release/tests/sim_storm_mirroring */
-/* links: random_harness */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include <cmocka.h>
-
+#include "tests/lib/c/test.h"
 #include "tests/sim/random/storm.h"
 
 static void one_storm(void *arg, uint64_t seed)
@@ -23,7 +17,7 @@ static void one_storm(void *arg, uint64_t seed)
     scenario_free(&s);
 }
 
-static void migration_keeps_its_invariants_under_all_faults(void **state)
+TEST(migration_keeps_its_invariants_under_all_faults)
 {
     sim_for_seeds(1, 1, one_storm, NULL);
 }
@@ -44,34 +38,22 @@ static void run_script(void *lines, uint64_t seed)
     scenario_free(&s);
 }
 
-static void source_that_outgrows_the_copy_after_a_recovery_is_diverged(void **state)
+TEST(source_that_outgrows_the_copy_after_a_recovery_is_diverged)
 {
     char lines[] = "100 source-recover 2000 15000\n";
     sim_for_seeds(1, 1, run_script, lines);
 }
 
 /* The groups move while the source's faults hold partitions back. */
-static void groups_that_move_before_the_promotion_consume_each_record_once(void **state)
+TEST(groups_that_move_before_the_promotion_consume_each_record_once)
 {
     char lines[] = "3000 mirror-move-group 0\n"
                    "8000 mirror-move-group 1\n";
     sim_for_seeds(1, 1, run_script, lines);
 }
 
-static void failover_separates_the_records_of_both_clusters(void **state)
+TEST(failover_separates_the_records_of_both_clusters)
 {
     char lines[] = "1000 mirror-failover\n";
     sim_for_seeds(1, 1, run_script, lines);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(migration_keeps_its_invariants_under_all_faults),
-        cmocka_unit_test(source_that_outgrows_the_copy_after_a_recovery_is_diverged),
-        cmocka_unit_test(groups_that_move_before_the_promotion_consume_each_record_once),
-        cmocka_unit_test(failover_separates_the_records_of_both_clusters),
-    };
-    cmocka_set_test_filter(getenv("SIM_TEST"));
-    return cmocka_run_group_tests_name("storm_mirroring", tests, NULL, NULL);
 }

@@ -1,15 +1,9 @@
 /* Share groups in randomized runs, and without controllers. For more seeds:
  *
  *     SIM_SEEDS=500 build/release/tests/sim_storm_shares */
-/* links: random_harness */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdlib.h>
 
-#include <cmocka.h>
-
+#include "tests/lib/c/test.h"
 #include "tests/sim/cluster/share_workload.h"
 #include "tests/sim/random/storm.h"
 
@@ -25,7 +19,7 @@ static void one_storm(void *arg, uint64_t seed)
     scenario_free(&s);
 }
 
-static void every_record_is_finished_or_dead_lettered_once_under_all_faults(void **state)
+TEST(every_record_is_finished_or_dead_lettered_once_under_all_faults)
 {
     sim_for_seeds(1, 1, one_storm, NULL);
 }
@@ -60,17 +54,7 @@ static void crash_without_controllers(void *arg, uint64_t seed)
     flotilla_free(f);
 }
 
-static void share_groups_survive_crashes_without_controllers(void **state)
+TEST(share_groups_survive_crashes_without_controllers)
 {
     sim_for_seeds(1, 1, crash_without_controllers, NULL);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(share_groups_survive_crashes_without_controllers),
-        cmocka_unit_test(every_record_is_finished_or_dead_lettered_once_under_all_faults),
-    };
-    cmocka_set_test_filter(getenv("SIM_TEST"));
-    return cmocka_run_group_tests_name("storm_shares", tests, NULL, NULL);
 }

@@ -1,17 +1,11 @@
 /* Delayed and half messages in randomized runs, and while their leaders fail. For more seeds:
  *
  *     SIM_SEEDS=500 build/release/tests/sim_storm_staging */
-/* links: random_harness */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdlib.h>
-
-#include <cmocka.h>
 
 #include "broker/broker.h"
 #include "broker/partition/partition_extension.h"
+#include "tests/lib/c/test.h"
 #include "tests/sim/cluster/staging_workload.h"
 #include "tests/sim/random/storm.h"
 
@@ -27,7 +21,7 @@ static void one_storm(void *arg, uint64_t seed)
     scenario_free(&s);
 }
 
-static void staged_messages_arrive_once_and_never_early_under_all_faults(void **state)
+TEST(staged_messages_arrive_once_and_never_early_under_all_faults)
 {
     sim_for_seeds(1, 1, one_storm, NULL);
 }
@@ -88,17 +82,7 @@ static void failovers(void *arg, uint64_t seed)
     flotilla_free(f);
 }
 
-static void a_new_leader_repeats_open_intents_without_duplicates(void **state)
+TEST(a_new_leader_repeats_open_intents_without_duplicates)
 {
     sim_for_seeds(1, 1, failovers, NULL);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_new_leader_repeats_open_intents_without_duplicates),
-        cmocka_unit_test(staged_messages_arrive_once_and_never_early_under_all_faults),
-    };
-    cmocka_set_test_filter(getenv("SIM_TEST"));
-    return cmocka_run_group_tests_name("storm_staging", tests, NULL, NULL);
 }

@@ -1,16 +1,10 @@
 /* Transactions in randomized runs, and across the raise of the feature level. For more seeds:
  *
  *     SIM_SEEDS=500 build/release/tests/sim_storm_transactions */
-/* links: random_harness */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdlib.h>
 
-#include <cmocka.h>
-
 #include "controller/controller.h"
+#include "tests/lib/c/test.h"
 #include "tests/sim/cluster/flotilla_story.h"
 #include "tests/sim/cluster/txn_workload.h"
 #include "tests/sim/random/storm.h"
@@ -27,7 +21,7 @@ static void one_storm(void *arg, uint64_t seed)
     scenario_free(&s);
 }
 
-static void transactions_are_atomic_and_exactly_once_under_all_faults(void **state)
+TEST(transactions_are_atomic_and_exactly_once_under_all_faults)
 {
     sim_for_seeds(2, 1, one_storm, NULL);
 }
@@ -87,17 +81,7 @@ static void upgrade(void *arg, uint64_t seed)
     end(f, k);
 }
 
-static void transactions_begin_at_feature_level_2_and_survive_a_rolling_restart(void **state)
+TEST(transactions_begin_at_feature_level_2_and_survive_a_rolling_restart)
 {
     sim_for_seeds(1, 1, upgrade, NULL);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(transactions_begin_at_feature_level_2_and_survive_a_rolling_restart),
-        cmocka_unit_test(transactions_are_atomic_and_exactly_once_under_all_faults),
-    };
-    cmocka_set_test_filter(getenv("SIM_TEST"));
-    return cmocka_run_group_tests_name("storm_transactions", tests, NULL, NULL);
 }

@@ -1,13 +1,7 @@
 /* Which workloads the seeds draw, and each workload while a link between two brokers is lost. */
-/* links: random_harness */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdlib.h>
 
-#include <cmocka.h>
-
+#include "tests/lib/c/test.h"
 #include "tests/sim/random/storm.h"
 
 /* ---- drawing ---- */
@@ -42,13 +36,13 @@ static bool is_drawn(unsigned wanted, unsigned compared, uint64_t seeds)
     return false;
 }
 
-static void a_hundred_seeds_draw_every_workload_alone(void **state)
+TEST(a_hundred_seeds_draw_every_workload_alone)
 {
     for (int i = 0; i < WORKLOADS; i++)
         if (!is_drawn(1u << i, ~0u, 100)) fail_msg("workload %d is never drawn alone", i);
 }
 
-static void successive_seeds_draw_all_workloads_together(void **state)
+TEST(successive_seeds_draw_all_workloads_together)
 {
     unsigned all = (1u << WORKLOADS) - 1;
     assert_true(is_drawn(all, all, (uint64_t)SCENARIO_COMBINED_EVERY << WORKLOADS));
@@ -61,7 +55,7 @@ static bool has_deed(const struct scenario *s, const struct verb *verb)
     return false;
 }
 
-static void every_verb_is_drawn_but_only_with_its_workload(void **state)
+TEST(every_verb_is_drawn_but_only_with_its_workload)
 {
     size_t n;
     const struct verbs *all = storm_verbs(&n);
@@ -80,7 +74,7 @@ static void every_verb_is_drawn_but_only_with_its_workload(void **state)
 }
 
 /* The tests with fixed seeds use these, and choose their workload themselves. */
-static void the_first_six_seeds_draw_no_workload(void **state)
+TEST(the_first_six_seeds_draw_no_workload)
 {
     for (uint64_t seed = 1; seed <= 6; seed++) assert_int_equal(workloads_of(seed), 0);
 }
@@ -105,35 +99,20 @@ static void run_without_a_link(void *arg, uint64_t seed)
     storm_run(&s);
 }
 
-static void transactions_commit_while_a_link_is_lost(void **state)
+TEST(transactions_commit_while_a_link_is_lost)
 {
     sim_for_seeds(1, 1, run_without_a_link,
                   &(struct lost_link_case){ SETTING_transactions, LOST_LINK_DROPS });
 }
 
-static void staged_messages_arrive_while_a_link_is_lost(void **state)
+TEST(staged_messages_arrive_while_a_link_is_lost)
 {
     sim_for_seeds(1, 1, run_without_a_link,
                   &(struct lost_link_case){ SETTING_staging, LOST_LINK_RESETS });
 }
 
-static void dead_letters_arrive_while_a_link_is_lost(void **state)
+TEST(dead_letters_arrive_while_a_link_is_lost)
 {
     sim_for_seeds(1, 1, run_without_a_link,
                   &(struct lost_link_case){ SETTING_shares, LOST_LINK_DROPS });
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_hundred_seeds_draw_every_workload_alone),
-        cmocka_unit_test(successive_seeds_draw_all_workloads_together),
-        cmocka_unit_test(every_verb_is_drawn_but_only_with_its_workload),
-        cmocka_unit_test(the_first_six_seeds_draw_no_workload),
-        cmocka_unit_test(transactions_commit_while_a_link_is_lost),
-        cmocka_unit_test(staged_messages_arrive_while_a_link_is_lost),
-        cmocka_unit_test(dead_letters_arrive_while_a_link_is_lost),
-    };
-    cmocka_set_test_filter(getenv("SIM_TEST"));
-    return cmocka_run_group_tests_name("storm_workloads", tests, NULL, NULL);
 }

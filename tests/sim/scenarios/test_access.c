@@ -4,13 +4,7 @@
  * change forbids, also after a power loss. It still allows what was granted and never revoked. The
  * checker asks each broker's own authorizer and authenticator after every millisecond of a request
  * and every tenth of a pause. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdlib.h>
-
-#include <cmocka.h>
 
 #include "broker/broker.h"
 #include "common/rpc/gate.h"
@@ -20,6 +14,7 @@
 #include "controller/controller.h"
 #include "proto/gen/api.h"
 #include "proto/gen/describe_node.h"
+#include "tests/lib/c/test.h"
 #include "tests/sim/cluster/flotilla_kafka_private.h"
 #include "tests/sim/cluster/flotilla_story.h"
 #include "tests/sim/cluster/sim_secure.h"
@@ -363,12 +358,12 @@ static void change_under_faults(void *arg, uint64_t seed)
     end(s.f, s.k);
 }
 
-static void no_broker_allows_what_a_reported_change_forbids(void **state)
+TEST(no_broker_allows_what_a_reported_change_forbids)
 {
     sim_for_seeds(1, 3, change_under_faults, NULL);
 }
 
-static void a_change_is_acknowledged_when_all_live_brokers_have_reported_it(void **state)
+TEST(a_change_is_acknowledged_when_all_live_brokers_have_reported_it)
 {
     struct story s;
     begin_secured(&s, 1);
@@ -382,7 +377,7 @@ static void a_change_is_acknowledged_when_all_live_brokers_have_reported_it(void
     end(s.f, s.k);
 }
 
-static void a_broker_with_a_full_disk_enforces_a_change_but_does_not_report_it(void **state)
+TEST(a_broker_with_a_full_disk_enforces_a_change_but_does_not_report_it)
 {
     struct story s;
     begin_secured(&s, 1);
@@ -424,7 +419,7 @@ static bool answers_describe_node(struct story *s, int broker)
     return response != NULL;
 }
 
-static void a_broker_without_a_readable_image_closes_connections_until_it_has_one(void **state)
+TEST(a_broker_without_a_readable_image_closes_connections_until_it_has_one)
 {
     struct story s;
     story_begin(&s, 1, SECURE_REQUIRE, NULL);
@@ -452,7 +447,7 @@ static bool knows_users(void *broker)
     return !access_lacks_credentials(cluster_access(((struct broker *)broker)->cluster));
 }
 
-static void credentials_cross_a_network_only_with_tls(void **state)
+TEST(credentials_cross_a_network_only_with_tls)
 {
     struct story s;
     story_begin(&s, 1, SECURE_ACCEPT, "super_users=User:ANONYMOUS");
@@ -478,7 +473,7 @@ static bool controller_1_leads(void *f)
     return flotilla_leader(f) == 1;
 }
 
-static void recovery_from_one_controller_keeps_every_grant_and_revocation(void **state)
+TEST(recovery_from_one_controller_keeps_every_grant_and_revocation)
 {
     struct story s;
     char text[2048];
@@ -498,18 +493,4 @@ static void recovery_from_one_controller_keeps_every_grant_and_revocation(void *
     for (size_t i = 0; i < s.grants_n; i++)
         assert_int_equal(allows(flotilla_broker(s.f, 2), &s.grants[i]), !s.grants[i].is_revoking);
     end(s.f, s.k);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(no_broker_allows_what_a_reported_change_forbids),
-        cmocka_unit_test(a_change_is_acknowledged_when_all_live_brokers_have_reported_it),
-        cmocka_unit_test(a_broker_with_a_full_disk_enforces_a_change_but_does_not_report_it),
-        cmocka_unit_test(a_broker_without_a_readable_image_closes_connections_until_it_has_one),
-        cmocka_unit_test(credentials_cross_a_network_only_with_tls),
-        cmocka_unit_test(recovery_from_one_controller_keeps_every_grant_and_revocation),
-    };
-    if (getenv("SIM_TEST") != NULL) cmocka_set_test_filter(getenv("SIM_TEST"));
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

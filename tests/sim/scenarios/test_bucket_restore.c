@@ -6,14 +6,8 @@
  * B2  A compacted partition has the keys and values of some earlier moment.
  * B3  A group resumes at an offset that it had committed, or at the restored end if that is lower.
  * B4  No client writes before the restore has ended, and the backup stays as it is until then. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdlib.h>
 #include <string.h>
-
-#include <cmocka.h>
 
 #include "broker/broker.h"
 #include "broker/group/coordinator.h"
@@ -31,6 +25,7 @@
 #include "proto/gen/offset_fetch.h"
 #include "proto/gen/restore_cluster.h"
 #include "proto/record.h"
+#include "tests/lib/c/test.h"
 #include "tests/sim/cluster/consumed_log.h"
 #include "tests/sim/cluster/mirror_story.h"
 #include "tests/sim/cluster/restore_admin.h"
@@ -286,7 +281,7 @@ static void lose_and_restore(void *arg, uint64_t seed)
     end_world();
 }
 
-static void a_restore_at_any_moment_yields_prefixes_and_resumes_the_groups(void **state)
+TEST(a_restore_at_any_moment_yields_prefixes_and_resumes_the_groups)
 {
     sim_for_seeds(1, 4, lose_and_restore, NULL);
 }
@@ -310,7 +305,7 @@ static enum sim_bucket_fault hold_offsets(void *arg, const struct sim_bucket_req
     return strstr(request->key, "offsets-") != NULL ? SIM_BUCKET_FAIL : SIM_BUCKET_NO_FAULT;
 }
 
-static void clients_wait_until_the_offsets_are_loaded(void **state)
+TEST(clients_wait_until_the_offsets_are_loaded)
 {
     struct desk *d;
     char why[256];
@@ -336,7 +331,7 @@ static void clients_wait_until_the_offsets_are_loaded(void **state)
     end_world();
 }
 
-static void a_restored_cluster_can_be_lost_and_restored_again(void **state)
+TEST(a_restored_cluster_can_be_lost_and_restored_again)
 {
     fill_small_cluster();
     for (uint32_t round = 0; round < 2; round++) {
@@ -353,7 +348,7 @@ static void a_restored_cluster_can_be_lost_and_restored_again(void **state)
     end_world();
 }
 
-static void a_missing_object_is_previewed_and_ends_its_partition(void **state)
+TEST(a_missing_object_is_previewed_and_ends_its_partition)
 {
     const struct sim_object *objects = NULL;
     fill_small_cluster();
@@ -401,7 +396,7 @@ static int64_t produce_numbered(int64_t producer_id, int32_t sequence, const cha
 
 /* Redpanda 15054: a new producer got the id of a restored one, and its first batches were dropped as
  * duplicates. */
-static void an_idempotent_producer_loses_nothing_after_a_restore(void **state)
+TEST(an_idempotent_producer_loses_nothing_after_a_restore)
 {
     static const char *const topics[] = { "events", "table" };
     begin_lost_cluster(1, 1);
@@ -462,7 +457,7 @@ static const char *stored_settings(const char *topic)
 }
 
 /* Redpanda 13727: a topic with certain settings could not be restored. */
-static void every_topic_setting_is_restored(void **state)
+TEST(every_topic_setting_is_restored)
 {
     begin_lost_cluster(1, 1);
     create_with("all", 1,
@@ -495,7 +490,7 @@ static enum sim_bucket_fault refuse_deletions(void *arg, const struct sim_bucket
     return is_held ? SIM_BUCKET_FAIL : SIM_BUCKET_NO_FAULT;
 }
 
-static void a_deleted_topic_does_not_return_and_its_purge_is_finished(void **state)
+TEST(a_deleted_topic_does_not_return_and_its_purge_is_finished)
 {
     static char held[][20] = { BACKUP_METADATA_KEY, "/deleted" }; /* only the other one tells */
     for (size_t i = 0; i < 2; i++) {
@@ -519,7 +514,7 @@ static void a_deleted_topic_does_not_return_and_its_purge_is_finished(void **sta
 }
 
 /* To that broker, the partitions have no objects and the groups no offsets. */
-static void a_broker_with_another_bucket_delays_the_restore_and_loses_nothing(void **state)
+TEST(a_broker_with_another_bucket_delays_the_restore_and_loses_nothing)
 {
     fill_small_cluster();
     lose_cluster(1);
@@ -541,7 +536,7 @@ static void a_broker_with_another_bucket_delays_the_restore_and_loses_nothing(vo
     sim_bucket_free(other);
 }
 
-static void a_former_owner_that_still_runs_is_fenced_and_its_last_backup_is_replaced(void **state)
+TEST(a_former_owner_that_still_runs_is_fenced_and_its_last_backup_is_replaced)
 {
     fill_small_cluster();
     struct served_cluster former = here;
@@ -566,7 +561,7 @@ static void a_former_owner_that_still_runs_is_fenced_and_its_last_backup_is_repl
     end_world();
 }
 
-static void the_preview_counts_what_retention_will_delete(void **state)
+TEST(the_preview_counts_what_retention_will_delete)
 {
     fill_small_cluster();
     assert_int_equal(ask(RESTORE_CLUSTER_ACTION_PREVIEW).preview->default_retention_topics, 1);
@@ -580,7 +575,7 @@ static void the_preview_counts_what_retention_will_delete(void **state)
     end_world();
 }
 
-static void the_preview_counts_what_the_default_retention_of_new_brokers_will_delete(void **state)
+TEST(the_preview_counts_what_the_default_retention_of_new_brokers_will_delete)
 {
     fill_small_cluster();
     assert_int_equal(ask(RESTORE_CLUSTER_ACTION_PREVIEW).preview->topics.at->expired_offsets, 0);
@@ -598,7 +593,7 @@ static bool is_blocked_by(const char *words)
            contains(a.preview != NULL ? a.preview->obstacle : a.error_message, words);
 }
 
-static void a_restore_that_cannot_succeed_says_why_and_changes_nothing(void **state)
+TEST(a_restore_that_cannot_succeed_says_why_and_changes_nothing)
 {
     begin_lost_cluster(1, 3);
     assert_true(is_blocked_by("there is no such object"));
@@ -616,24 +611,4 @@ static void a_restore_that_cannot_succeed_says_why_and_changes_nothing(void **st
     assert_true(is_blocked_by("corrupt"));
     assert_int_equal(sim_bucket_counts(bucket).requests[BUCKET_PUT], 0);
     end_world();
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_restore_at_any_moment_yields_prefixes_and_resumes_the_groups),
-        cmocka_unit_test(clients_wait_until_the_offsets_are_loaded),
-        cmocka_unit_test(a_restored_cluster_can_be_lost_and_restored_again),
-        cmocka_unit_test(a_missing_object_is_previewed_and_ends_its_partition),
-        cmocka_unit_test(an_idempotent_producer_loses_nothing_after_a_restore),
-        cmocka_unit_test(every_topic_setting_is_restored),
-        cmocka_unit_test(a_deleted_topic_does_not_return_and_its_purge_is_finished),
-        cmocka_unit_test(a_broker_with_another_bucket_delays_the_restore_and_loses_nothing),
-        cmocka_unit_test(a_former_owner_that_still_runs_is_fenced_and_its_last_backup_is_replaced),
-        cmocka_unit_test(the_preview_counts_what_retention_will_delete),
-        cmocka_unit_test(the_preview_counts_what_the_default_retention_of_new_brokers_will_delete),
-        cmocka_unit_test(a_restore_that_cannot_succeed_says_why_and_changes_nothing),
-    };
-    cmocka_set_test_filter(getenv("SIM_TEST"));
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

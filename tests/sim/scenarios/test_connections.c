@@ -1,16 +1,11 @@
 /* Which processes a broker accepts on its control listener. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdlib.h>
-
-#include <cmocka.h>
 
 #include "common/node/node.h"
 #include "proto/gen/api.h"
 #include "proto/gen/hello.h"
 #include "proto/status_code.h"
+#include "tests/lib/c/test.h"
 #include "tests/sim/cluster/flotilla_story.h"
 #include "tests/unit/common/rpc/raw.h"
 
@@ -64,7 +59,7 @@ static struct greeting_facts facts_of(struct flotilla *f, int broker)
     return hello_facts(&flotilla_node(f, BROKER(broker))->identity);
 }
 
-static void brokers_accept_each_other_from_their_registered_addresses(void **state)
+TEST(brokers_accept_each_other_from_their_registered_addresses)
 {
     struct flotilla *f = start_without_allow_on_brokers();
     struct kafka *k = kafka_new(f, "client", (int[]){ 1, 2, 3, 0 });
@@ -80,7 +75,7 @@ static void brokers_accept_each_other_from_their_registered_addresses(void **sta
     end(f, k);
 }
 
-static void hello_with_a_brokers_facts_from_another_address_is_rejected(void **state)
+TEST(hello_with_a_brokers_facts_from_another_address_is_rejected)
 {
     struct flotilla *f = start_without_allow_on_brokers();
     struct sim *sim = flotilla_sim(f);
@@ -97,7 +92,7 @@ static void hello_with_a_brokers_facts_from_another_address_is_rejected(void **s
     flotilla_free(f);
 }
 
-static void rejected_hello_reveals_no_facts(void **state)
+TEST(rejected_hello_reveals_no_facts)
 {
     struct flotilla *f = start_without_allow_on_brokers();
     struct greeting_facts claimed = facts_of(f, 2);
@@ -109,15 +104,4 @@ static void rejected_hello_reveals_no_facts(void **state)
     assert_int_equal(response.me.node_id, -1);
     assert_int_equal(response.me.boot | response.me.draw | response.me.age, 0);
     flotilla_free(f);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(brokers_accept_each_other_from_their_registered_addresses),
-        cmocka_unit_test(hello_with_a_brokers_facts_from_another_address_is_rejected),
-        cmocka_unit_test(rejected_hello_reveals_no_facts),
-    };
-    cmocka_set_test_filter(getenv("SIM_TEST"));
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

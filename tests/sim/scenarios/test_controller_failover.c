@@ -1,16 +1,11 @@
 /* A new controller leader knows nothing about the brokers until they report to it.
  *
  * Invariant: until then it neither reports a healthy partition as unavailable, nor acts as if it were. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include <cmocka.h>
-
 #include "controller/controller.h"
+#include "tests/lib/c/test.h"
 #include "tests/sim/cluster/flotilla_kafka.h"
 #include "tests/sim/cluster/flotilla_sysadmin.h"
 
@@ -80,7 +75,7 @@ static void report_unknown_then_offline(void *arg, uint64_t seed)
     end(&s);
 }
 
-static void a_broker_is_unknown_until_it_reports_or_is_known_to_be_offline(void **state)
+TEST(a_broker_is_unknown_until_it_reports_or_is_known_to_be_offline)
 {
     sim_for_seeds(1, 2, report_unknown_then_offline, NULL);
 }
@@ -101,17 +96,7 @@ static void recover_a_healthy_partition(void *arg, uint64_t seed)
     end(&s);
 }
 
-static void a_forced_recovery_waits_for_the_reports_of_the_brokers(void **state)
+TEST(a_forced_recovery_waits_for_the_reports_of_the_brokers)
 {
     sim_for_seeds(1, 2, recover_a_healthy_partition, NULL);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_broker_is_unknown_until_it_reports_or_is_known_to_be_offline),
-        cmocka_unit_test(a_forced_recovery_waits_for_the_reports_of_the_brokers),
-    };
-    cmocka_set_test_filter(getenv("SIM_TEST"));
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,18 +1,13 @@
 /* Records leave the disk of every replica soon after their deadline, however quiet the topic is.
  * Each test writes a marked value, waits in virtual time, and searches all files for it. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdlib.h>
-
-#include <cmocka.h>
 
 #include "broker/broker.h"
 #include "broker/partition/compactor.h"
 #include "proto/gen/api.h"
 #include "proto/gen/create_topics.h"
 #include "proto/record.h"
+#include "tests/lib/c/test.h"
 #include "tests/sim/cluster/flotilla_kafka_private.h"
 #include "tests/sim/cluster/flotilla_story.h"
 
@@ -240,7 +235,7 @@ static void world_free(struct world *w)
 
 /* ---- retention ---- */
 
-static void expired_records_of_a_quiet_topic_leave_every_disk(void **state)
+TEST(expired_records_of_a_quiet_topic_leave_every_disk)
 {
     struct world w = WORLD("retention.ms", "5000");
     put(&w, "k", SECRET);
@@ -250,7 +245,7 @@ static void expired_records_of_a_quiet_topic_leave_every_disk(void **state)
     world_free(&w);
 }
 
-static void a_trickle_of_writes_does_not_keep_expired_records(void **state)
+TEST(a_trickle_of_writes_does_not_keep_expired_records)
 {
     struct world w = WORLD("retention.ms", "4000");
     put(&w, "k", SECRET);
@@ -262,7 +257,7 @@ static void a_trickle_of_writes_does_not_keep_expired_records(void **state)
     end(w.f, w.k);
 }
 
-static void records_without_a_timestamp_expire_despite_restarts(void **state)
+TEST(records_without_a_timestamp_expire_despite_restarts)
 {
     struct world w = WORLD("retention.ms", "20000");
     put_untimed(&w, "k", SECRET);
@@ -275,7 +270,7 @@ static void records_without_a_timestamp_expire_despite_restarts(void **state)
     world_free(&w);
 }
 
-static void compaction_keeps_the_age_of_records_without_a_timestamp(void **state)
+TEST(compaction_keeps_the_age_of_records_without_a_timestamp)
 {
     struct world w = WORLD("cleanup.policy", "compact,delete", "retention.ms", "20000");
     put_untimed(&w, "k", SECRET);
@@ -286,7 +281,7 @@ static void compaction_keeps_the_age_of_records_without_a_timestamp(void **state
     world_free(&w);
 }
 
-static void compaction_does_not_merge_expiring_records_with_new_ones(void **state)
+TEST(compaction_does_not_merge_expiring_records_with_new_ones)
 {
     struct world w = WORLD("cleanup.policy", "compact,delete", "retention.ms", "12000",
                            "max.compaction.lag.ms", "1000");
@@ -303,7 +298,7 @@ static void compaction_does_not_merge_expiring_records_with_new_ones(void **stat
 
 /* The leader's retention check runs first. The followers then roll their segments after its padding,
  * and have to ask for more. */
-static void deleting_all_records_erases_them(void **state)
+TEST(deleting_all_records_erases_them)
 {
     struct world w = WORLD("retention.ms", "-1");
     put(&w, "k", SECRET);
@@ -313,7 +308,7 @@ static void deleting_all_records_erases_them(void **state)
     world_free(&w);
 }
 
-static void deleting_part_of_a_batch_erases_only_that_part(void **state)
+TEST(deleting_part_of_a_batch_erases_only_that_part)
 {
     struct world w = WORLD("retention.ms", "-1");
     put(&w, "k", SECRET);
@@ -331,7 +326,7 @@ static void deleting_part_of_a_batch_erases_only_that_part(void **state)
     world_free(&w);
 }
 
-static void a_follower_that_was_down_erases_deleted_records(void **state)
+TEST(a_follower_that_was_down_erases_deleted_records)
 {
     struct world w = WORLD("retention.ms", "-1");
     int follower = BROKER(leader(&w) % BROKERS + 1);
@@ -349,7 +344,7 @@ static void a_follower_that_was_down_erases_deleted_records(void **state)
 
 /* ---- compaction ---- */
 
-static void a_deleted_value_is_erased_after_the_maximum_compaction_lag(void **state)
+TEST(a_deleted_value_is_erased_after_the_maximum_compaction_lag)
 {
     struct world w = WORLD("cleanup.policy", "compact", "max.compaction.lag.ms", "1000");
     put(&w, "user", SECRET);
@@ -360,7 +355,7 @@ static void a_deleted_value_is_erased_after_the_maximum_compaction_lag(void **st
     world_free(&w);
 }
 
-static void the_maximum_compaction_lag_holds_without_timestamps(void **state)
+TEST(the_maximum_compaction_lag_holds_without_timestamps)
 {
     struct world w = WORLD("cleanup.policy", "compact", "max.compaction.lag.ms", "1000",
                            "min.cleanable.dirty.ratio", "1");
@@ -370,7 +365,7 @@ static void the_maximum_compaction_lag_holds_without_timestamps(void **state)
     world_free(&w);
 }
 
-static void segment_ms_lets_a_quiet_topic_be_compacted(void **state)
+TEST(segment_ms_lets_a_quiet_topic_be_compacted)
 {
     struct world w = WORLD("cleanup.policy", "compact", "segment.ms", "1000");
     put(&w, "user", SECRET);
@@ -379,7 +374,7 @@ static void segment_ms_lets_a_quiet_topic_be_compacted(void **state)
     world_free(&w);
 }
 
-static void an_offline_follower_does_not_postpone_compaction(void **state)
+TEST(an_offline_follower_does_not_postpone_compaction)
 {
     struct world w = WORLD("cleanup.policy", "compact", "max.compaction.lag.ms", "1000");
     int follower = BROKER(leader(&w) % BROKERS + 1);
@@ -397,7 +392,7 @@ static void an_offline_follower_does_not_postpone_compaction(void **state)
     world_free(&w);
 }
 
-static void a_tombstone_is_erased_after_delete_retention_despite_a_restart(void **state)
+TEST(a_tombstone_is_erased_after_delete_retention_despite_a_restart)
 {
     struct world w = WORLD("cleanup.policy", "compact", "max.compaction.lag.ms", "1000",
                            "delete.retention.ms", "20000");
@@ -412,25 +407,4 @@ static void a_tombstone_is_erased_after_delete_retention_despite_a_restart(void 
     const struct compactor *compactor = flotilla_broker(w.f, 1)->compactor;
     assert_int_equal(compactor_facts(compactor).runs, 1);
     world_free(&w);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(expired_records_of_a_quiet_topic_leave_every_disk),
-        cmocka_unit_test(a_trickle_of_writes_does_not_keep_expired_records),
-        cmocka_unit_test(records_without_a_timestamp_expire_despite_restarts),
-        cmocka_unit_test(compaction_keeps_the_age_of_records_without_a_timestamp),
-        cmocka_unit_test(compaction_does_not_merge_expiring_records_with_new_ones),
-        cmocka_unit_test(deleting_all_records_erases_them),
-        cmocka_unit_test(deleting_part_of_a_batch_erases_only_that_part),
-        cmocka_unit_test(a_follower_that_was_down_erases_deleted_records),
-        cmocka_unit_test(a_deleted_value_is_erased_after_the_maximum_compaction_lag),
-        cmocka_unit_test(the_maximum_compaction_lag_holds_without_timestamps),
-        cmocka_unit_test(segment_ms_lets_a_quiet_topic_be_compacted),
-        cmocka_unit_test(an_offline_follower_does_not_postpone_compaction),
-        cmocka_unit_test(a_tombstone_is_erased_after_delete_retention_despite_a_restart),
-    };
-    cmocka_set_test_filter(getenv("SIM_TEST"));
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

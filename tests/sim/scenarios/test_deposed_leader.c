@@ -1,14 +1,7 @@
 /* A firewall answers the peers of a leader with resets. They take its process for dead and elect a
  * successor at once, while it still believes that it leads and clients still reach it. Each test
  * changes something at the successor, and then asks the deposed leader. */
-/* links: cluster_harness */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdlib.h>
-
-#include <cmocka.h>
 
 #include "broker/broker.h"
 #include "proto/gen/api.h"
@@ -17,6 +10,7 @@
 #include "proto/gen/share_fetch.h"
 #include "proto/gen/share_records.h"
 #include "proto/kafka_error.h"
+#include "tests/lib/c/test.h"
 #include "tests/sim/cluster/flotilla_story.h"
 #include "tests/sim/cluster/share_admin.h"
 
@@ -184,7 +178,7 @@ static void share_fetch_at_deposed(void *arg, uint64_t seed)
     world_end(&w);
 }
 
-static void an_accepted_record_is_not_delivered_again(void **state)
+TEST(an_accepted_record_is_not_delivered_again)
 {
     sim_for_seeds(1, 1, share_fetch_at_deposed, NULL);
 }
@@ -206,7 +200,7 @@ static void describe_at_deposed(void *arg, uint64_t seed)
     world_end(&w);
 }
 
-static void an_outdated_start_offset_of_a_share_group_is_not_reported(void **state)
+TEST(an_outdated_start_offset_of_a_share_group_is_not_reported)
 {
     sim_for_seeds(1, 1, describe_at_deposed, NULL);
 }
@@ -241,7 +235,7 @@ static void fetch_at_deposed(void *arg, uint64_t seed)
     world_end(&w);
 }
 
-static void an_offset_of_the_successor_is_not_out_of_range(void **state)
+TEST(an_offset_of_the_successor_is_not_out_of_range)
 {
     sim_for_seeds(1, 1, fetch_at_deposed, NULL);
 }
@@ -265,19 +259,7 @@ static void delete_records_at_deposed(void *arg, uint64_t seed)
     world_end(&w);
 }
 
-static void deleting_all_records_of_an_outdated_empty_log_does_not_succeed(void **state)
+TEST(deleting_all_records_of_an_outdated_empty_log_does_not_succeed)
 {
     sim_for_seeds(1, 1, delete_records_at_deposed, NULL);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(an_accepted_record_is_not_delivered_again),
-        cmocka_unit_test(an_outdated_start_offset_of_a_share_group_is_not_reported),
-        cmocka_unit_test(an_offset_of_the_successor_is_not_out_of_range),
-        cmocka_unit_test(deleting_all_records_of_an_outdated_empty_log_does_not_succeed),
-    };
-    cmocka_set_test_filter(getenv("SIM_TEST"));
-    return cmocka_run_group_tests_name("deposed_leader", tests, NULL, NULL);
 }

@@ -1,14 +1,9 @@
 /* How long an idle cluster takes, in simulated time, to replace all leaders of a lost broker. Each
  * broker has a whole core. The limits are what it took without graces and the election queue, plus
  * a tenth. SIM_PRINT_FAILOVER=1 prints the times. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdlib.h>
 
-#include <cmocka.h>
-
+#include "tests/lib/c/test.h"
 #include "tests/sim/cluster/flotilla_story.h"
 
 enum { BROKERS = 3, WHOLE_CORE_PPM = 1000000, PATIENCE_MS = 60000, IDLE_MS = 3000, STEP_MS = 2 };
@@ -69,24 +64,14 @@ static void expect_failover(struct loss loss)
     assert_in_range(sum_ms, 1, loss.mean_ms_max * loss.seeds);
 }
 
-static void a_killed_broker_is_replaced_within_a_few_round_trips(void **state)
+TEST(a_killed_broker_is_replaced_within_a_few_round_trips)
 {
     expect_failover((struct loss){ 3, SIM_KILL, .seeds = 4, .mean_ms_max = 42 });
     expect_failover((struct loss){ 900, SIM_KILL, .seeds = 1, .mean_ms_max = 63 });
 }
 
-static void a_broker_that_loses_power_is_replaced_after_one_election_timeout(void **state)
+TEST(a_broker_that_loses_power_is_replaced_after_one_election_timeout)
 {
     expect_failover((struct loss){ 3, SIM_POWER_LOSS, .seeds = 4, .mean_ms_max = 880 });
     expect_failover((struct loss){ 900, SIM_POWER_LOSS, .seeds = 1, .mean_ms_max = 1600 });
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_killed_broker_is_replaced_within_a_few_round_trips),
-        cmocka_unit_test(a_broker_that_loses_power_is_replaced_after_one_election_timeout),
-    };
-    cmocka_set_test_filter(getenv("SIM_TEST"));
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

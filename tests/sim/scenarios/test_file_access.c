@@ -1,14 +1,9 @@
 /* Brokers that cannot open, rename or overwrite files as they like: few descriptors, missing
  * permissions, overlayfs, and a full copy-on-write file system. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdlib.h>
 
-#include <cmocka.h>
-
 #include "broker/broker.h"
+#include "tests/lib/c/test.h"
 #include "tests/sim/cluster/flotilla_story.h"
 #include "tests/sim/cluster/flotilla_sysadmin.h"
 
@@ -78,13 +73,13 @@ static void write_with_few_descriptors(void *arg, uint64_t seed)
     end(f, k);
 }
 
-static void more_partitions_than_descriptors_lose_nothing(void **state)
+TEST(more_partitions_than_descriptors_lose_nothing)
 {
     sim_for_seeds(1, 2, write_with_few_descriptors, NULL);
 }
 
 /* Without a roll or a restart, only the closing of the file can sync its index. */
-static void an_index_is_synced_before_it_is_closed(void **state)
+TEST(an_index_is_synced_before_it_is_closed)
 {
     struct flotilla_opts opts = { .controllers = 1, .brokers = 1, .broker_sets = { "sync=file" } };
     struct flotilla *f = flotilla_new(1, &opts);
@@ -136,17 +131,17 @@ static void deny_at_start(int brokers, const char *pattern)
     end(f, k);
 }
 
-static void an_unreadable_segment_is_reported_without_destructive_advice(void **state)
+TEST(an_unreadable_segment_is_reported_without_destructive_advice)
 {
     deny_at_start(1, "data/partitions/*.log");
 }
 
-static void an_unreadable_replica_directory_is_not_replaced(void **state)
+TEST(an_unreadable_replica_directory_is_not_replaced)
 {
     deny_at_start(3, "data/partitions/*");
 }
 
-static void a_directory_that_becomes_read_only_does_not_end_the_broker(void **state)
+TEST(a_directory_that_becomes_read_only_does_not_end_the_broker)
 {
     struct flotilla *f = start_cluster(1, 1);
     struct kafka *k = kafka_new(f, "client", (int[]){ 1, 0 });
@@ -173,7 +168,7 @@ static void await_no_folders(struct flotilla *f)
     WANT(f, flotilla_folders(f, 1) == 0);
 }
 
-static void a_directory_that_cannot_be_renamed_is_erased_despite_a_restart(void **state)
+TEST(a_directory_that_cannot_be_renamed_is_erased_despite_a_restart)
 {
     struct flotilla *f = start_cluster(1, 1);
     struct kafka *k = kafka_new(f, "client", (int[]){ 1, 0 });
@@ -191,7 +186,7 @@ static void a_directory_that_cannot_be_renamed_is_erased_despite_a_restart(void 
     end(f, k);
 }
 
-static void a_failed_erase_is_reported_until_it_succeeds(void **state)
+TEST(a_failed_erase_is_reported_until_it_succeeds)
 {
     struct flotilla *f = start_cluster(1, 1);
     struct kafka *k = kafka_new(f, "client", (int[]){ 1, 0 });
@@ -212,7 +207,7 @@ static void a_failed_erase_is_reported_until_it_succeeds(void **state)
 
 /* ---- a full copy-on-write file system ---- */
 
-static void failing_overwrites_and_truncations_do_not_end_a_broker(void **state)
+TEST(failing_overwrites_and_truncations_do_not_end_a_broker)
 {
     struct flotilla *f = start_cluster(1, 3);
     struct kafka *k = kafka_new(f, "client", (int[]){ 1, 2, 3, 0 });
@@ -227,20 +222,4 @@ static void failing_overwrites_and_truncations_do_not_end_a_broker(void **state)
     flotilla_settle(f, 20000);
     read_and_check(f, k, "orders", w, NULL);
     end(f, k);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(an_index_is_synced_before_it_is_closed),
-        cmocka_unit_test(an_unreadable_segment_is_reported_without_destructive_advice),
-        cmocka_unit_test(an_unreadable_replica_directory_is_not_replaced),
-        cmocka_unit_test(a_directory_that_becomes_read_only_does_not_end_the_broker),
-        cmocka_unit_test(a_directory_that_cannot_be_renamed_is_erased_despite_a_restart),
-        cmocka_unit_test(a_failed_erase_is_reported_until_it_succeeds),
-        cmocka_unit_test(failing_overwrites_and_truncations_do_not_end_a_broker),
-        cmocka_unit_test(more_partitions_than_descriptors_lose_nothing),
-    };
-    cmocka_set_test_filter(getenv("SIM_TEST"));
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,17 +1,12 @@
 /* The whole cluster on virtual time. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include <cmocka.h>
-
 #include "broker/broker.h"
 #include "broker/handlers/topic_view.h"
 #include "controller/controller.h"
+#include "tests/lib/c/test.h"
 #include "tests/sim/cluster/flotilla.h"
 #include "tests/sim/cluster/flotilla_crew.h"
 #include "tests/sim/cluster/flotilla_kafka.h"
@@ -50,12 +45,12 @@ static void the_story(void *arg, uint64_t seed)
     flotilla_free(f);
 }
 
-static void what_was_acknowledged_survives_the_leader_and_the_power(void **state)
+TEST(what_was_acknowledged_survives_the_leader_and_the_power)
 {
     sim_for_seeds(1, 5, the_story, NULL);
 }
 
-static void the_same_seed_is_the_same_run_to_the_last_event(void **state)
+TEST(the_same_seed_is_the_same_run_to_the_last_event)
 {
     uint64_t first = 0, again = 0, other = 0;
     the_story(&first, 7);
@@ -127,7 +122,7 @@ static void with_all_controllers_gone(void *arg, uint64_t seed)
     end(f, k);
 }
 
-static void with_all_controllers_gone_writing_goes_on_and_new_clients_come(void **state)
+TEST(with_all_controllers_gone_writing_goes_on_and_new_clients_come)
 {
     sim_for_seeds(1, 3, with_all_controllers_gone, NULL);
 }
@@ -179,7 +174,7 @@ static void rotten_everywhere(void *arg, uint64_t seed)
     end(f, k);
 }
 
-static void a_reader_gets_what_rotted_at_the_leader_from_another_replica(void **state)
+TEST(a_reader_gets_what_rotted_at_the_leader_from_another_replica)
 {
     sim_for_seeds(1, 3, rotten_everywhere, NULL);
 }
@@ -208,7 +203,7 @@ static void one_controller_missing(void *arg, uint64_t seed)
     end(f, k);
 }
 
-static void a_fresh_cluster_waits_for_a_missing_controller_and_says_for_whom(void **state)
+TEST(a_fresh_cluster_waits_for_a_missing_controller_and_says_for_whom)
 {
     sim_for_seeds(1, 3, one_controller_missing, NULL);
 }
@@ -234,7 +229,7 @@ static void founding_in_bad_weather(void *arg, uint64_t seed)
     flotilla_free(f);
 }
 
-static void a_cluster_is_founded_once_whoever_dies_meanwhile(void **state)
+TEST(a_cluster_is_founded_once_whoever_dies_meanwhile)
 {
     sim_for_seeds(1, 25, founding_in_bad_weather, NULL);
 }
@@ -256,7 +251,7 @@ static void one_and_one(void *arg, uint64_t seed)
     end(f, k);
 }
 
-static void one_controller_and_one_broker_are_a_cluster(void **state)
+TEST(one_controller_and_one_broker_are_a_cluster)
 {
     sim_for_seeds(1, 3, one_and_one, NULL);
 }
@@ -288,14 +283,14 @@ static void created_by_two(void *arg, uint64_t seed)
     end(f, k);
 }
 
-static void a_topic_is_waited_for_though_the_leading_controller_dies(void **state)
+TEST(a_topic_is_waited_for_though_the_leading_controller_dies)
 {
     sim_for_seeds(1, 4, created_by_two, NULL);
 }
 
 /* ---- consumer groups ---- */
 
-static void a_coordinator_with_room_commits_though_its_followers_have_none(void **state)
+TEST(a_coordinator_with_room_commits_though_its_followers_have_none)
 {
     struct flotilla_opts o = { .controllers = 1,
                                .brokers = 3,
@@ -321,7 +316,7 @@ static void a_coordinator_with_room_commits_though_its_followers_have_none(void 
 
 /* ---- P10, for one broker ---- */
 
-static void a_leader_that_only_the_controllers_miss_is_still_named(void **state)
+TEST(a_leader_that_only_the_controllers_miss_is_still_named)
 {
     struct flotilla *f = three_and_three(1);
     struct kafka *k = kafka_new(f, "client", (int[]){ 1, 2, 3, 0 });
@@ -383,7 +378,7 @@ static void leader_asleep(void *arg, uint64_t seed)
     end(f, k);
 }
 
-static void a_leader_that_slept_and_wakes_up_cut_off_answers_nothing(void **state)
+TEST(a_leader_that_slept_and_wakes_up_cut_off_answers_nothing)
 {
     sim_for_seeds(1, 20, leader_asleep, NULL); /* in some of them answers are on their way */
 }
@@ -440,7 +435,7 @@ static void deleted_and_made_again(void *arg, uint64_t seed)
     end(f, k);
 }
 
-static void a_topic_deleted_with_a_majority_away_frees_its_name_when_they_are_back(void **state)
+TEST(a_topic_deleted_with_a_majority_away_frees_its_name_when_they_are_back)
 {
     sim_for_seeds(1, 3, deleted_and_made_again, NULL);
 }
@@ -475,28 +470,7 @@ static void stopped_one_after_the_other(void *arg, uint64_t seed)
     flotilla_free(f);
 }
 
-static void everything_can_be_stopped_in_order_and_leaves_nothing_behind(void **state)
+TEST(everything_can_be_stopped_in_order_and_leaves_nothing_behind)
 {
     sim_for_seeds(1, 3, stopped_one_after_the_other, NULL);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(what_was_acknowledged_survives_the_leader_and_the_power),
-        cmocka_unit_test(the_same_seed_is_the_same_run_to_the_last_event),
-        cmocka_unit_test(a_reader_gets_what_rotted_at_the_leader_from_another_replica),
-        cmocka_unit_test(with_all_controllers_gone_writing_goes_on_and_new_clients_come),
-        cmocka_unit_test(a_fresh_cluster_waits_for_a_missing_controller_and_says_for_whom),
-        cmocka_unit_test(a_cluster_is_founded_once_whoever_dies_meanwhile),
-        cmocka_unit_test(one_controller_and_one_broker_are_a_cluster),
-        cmocka_unit_test(a_topic_is_waited_for_though_the_leading_controller_dies),
-        cmocka_unit_test(a_coordinator_with_room_commits_though_its_followers_have_none),
-        cmocka_unit_test(a_leader_that_only_the_controllers_miss_is_still_named),
-        cmocka_unit_test(a_leader_that_slept_and_wakes_up_cut_off_answers_nothing),
-        cmocka_unit_test(a_topic_deleted_with_a_majority_away_frees_its_name_when_they_are_back),
-        cmocka_unit_test(everything_can_be_stopped_in_order_and_leaves_nothing_behind),
-    };
-    cmocka_set_test_filter(getenv("SIM_TEST"));
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

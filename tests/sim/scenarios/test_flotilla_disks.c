@@ -1,14 +1,9 @@
 /* P9: whole clusters whose disks are low, or full. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include <cmocka.h>
-
+#include "tests/lib/c/test.h"
 #include "tests/sim/cluster/flotilla_crew.h"
 #include "tests/sim/cluster/flotilla_story.h"
 #include "tests/sim/cluster/flotilla_sysadmin.h"
@@ -45,13 +40,13 @@ static void restarted_full(void *arg, uint64_t seed)
     end(f, k);
 }
 
-static void who_restarts_on_a_full_disk_can_delete_topics(void **state)
+TEST(who_restarts_on_a_full_disk_can_delete_topics)
 {
     sim_for_seeds(1, 4, restarted_full, NULL);
 }
 
 /* P9: a deletion is written down before it frees anything. */
-static void who_runs_on_a_full_disk_can_delete_topics(void **state)
+TEST(who_runs_on_a_full_disk_can_delete_topics)
 {
     struct flotilla *f = begin(1, 1, 1);
     struct sim_disk *d = flotilla_disk(f, BROKER(1));
@@ -69,7 +64,7 @@ static void who_runs_on_a_full_disk_can_delete_topics(void **state)
 }
 
 /* Nobody can write there, and all partitions are settled: it is the broker that has something to say. */
-static void a_broker_without_room_says_so_in_the_status(void **state)
+TEST(a_broker_without_room_says_so_in_the_status)
 {
     struct flotilla *f = three_and_three(1);
     struct sysadmin *o = sysadmin_new(f, "desk");
@@ -95,7 +90,7 @@ static void then_it_stays_with(struct flotilla *f, const char *topic, int32_t pa
     }
 }
 
-static void a_leader_without_room_hands_over_to_those_who_have_some(void **state)
+TEST(a_leader_without_room_hands_over_to_those_who_have_some)
 {
     struct flotilla *f = three_and_three(1);
     struct kafka *k = kafka_new(f, "client", (int[]){ 1, 2, 3, 0 });
@@ -110,7 +105,7 @@ static void a_leader_without_room_hands_over_to_those_who_have_some(void **state
     end(f, k);
 }
 
-static void a_preferred_leader_without_room_is_not_given_a_new_partition_again(void **state)
+TEST(a_preferred_leader_without_room_is_not_given_a_new_partition_again)
 {
     struct flotilla *f = three_and_three(1);
     struct kafka *k = kafka_new(f, "client", (int[]){ 1, 2, 3, 0 });
@@ -126,7 +121,7 @@ static void a_preferred_leader_without_room_is_not_given_a_new_partition_again(v
 }
 
 /* Filled to the last byte they would leave the partition without a majority, and so without readers. */
-static void followers_without_room_are_not_filled_up_by_a_leader_that_has_some(void **state)
+TEST(followers_without_room_are_not_filled_up_by_a_leader_that_has_some)
 {
     struct flotilla *f = three_and_three(1);
     struct kafka *k = kafka_new(f, "client", (int[]){ 1, 2, 3, 0 });
@@ -144,7 +139,7 @@ static void followers_without_room_are_not_filled_up_by_a_leader_that_has_some(v
     end(f, k);
 }
 
-static void a_coordinator_without_room_hands_over_to_the_only_one_that_has_some(void **state)
+TEST(a_coordinator_without_room_hands_over_to_the_only_one_that_has_some)
 {
     struct flotilla_opts o = { .controllers = 1,
                                .brokers = 3,
@@ -170,7 +165,7 @@ static void a_coordinator_without_room_hands_over_to_the_only_one_that_has_some(
     end(f, k);
 }
 
-static void new_replicas_go_where_there_is_room(void **state)
+TEST(new_replicas_go_where_there_is_room)
 {
     struct flotilla *f = three_and_three(1);
     struct kafka *k = kafka_new(f, "client", (int[]){ 1, 2, 3, 0 });
@@ -181,7 +176,7 @@ static void new_replicas_go_where_there_is_room(void **state)
     end(f, k);
 }
 
-static void a_lone_broker_without_room_is_relieved_by_two_that_have_some(void **state)
+TEST(a_lone_broker_without_room_is_relieved_by_two_that_have_some)
 {
     struct flotilla *f = flotilla_new(1, &(struct flotilla_opts){ .controllers = 1, .brokers = 3 });
     flotilla_start(f, CONTROLLER(1));
@@ -211,7 +206,7 @@ static void restart_without_a_byte(struct flotilla *f, bool is_possible)
 }
 
 /* P9 */
-static void the_reserve_is_room_for_one_start_and_is_made_again(void **state)
+TEST(the_reserve_is_room_for_one_start_and_is_made_again)
 {
     struct flotilla *f = three_and_three(1);
     for (int i = 0; i < 2; i++) {
@@ -223,22 +218,4 @@ static void the_reserve_is_room_for_one_start_and_is_made_again(void **state)
         flotilla_settle(f, 20000);
     }
     flotilla_free(f);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(the_reserve_is_room_for_one_start_and_is_made_again),
-        cmocka_unit_test(who_restarts_on_a_full_disk_can_delete_topics),
-        cmocka_unit_test(who_runs_on_a_full_disk_can_delete_topics),
-        cmocka_unit_test(a_broker_without_room_says_so_in_the_status),
-        cmocka_unit_test(a_leader_without_room_hands_over_to_those_who_have_some),
-        cmocka_unit_test(a_preferred_leader_without_room_is_not_given_a_new_partition_again),
-        cmocka_unit_test(followers_without_room_are_not_filled_up_by_a_leader_that_has_some),
-        cmocka_unit_test(a_coordinator_without_room_hands_over_to_the_only_one_that_has_some),
-        cmocka_unit_test(new_replicas_go_where_there_is_room),
-        cmocka_unit_test(a_lone_broker_without_room_is_relieved_by_two_that_have_some),
-    };
-    cmocka_set_test_filter(getenv("SIM_TEST"));
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

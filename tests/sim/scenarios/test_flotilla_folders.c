@@ -1,15 +1,10 @@
 /* Whole clusters in which a data folder is not the one it was: wiped, a namesake's, or an old copy (P6). */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include <cmocka.h>
-
 #include "controller/controller.h"
+#include "tests/lib/c/test.h"
 #include "tests/sim/cluster/flotilla.h"
 #include "tests/sim/cluster/flotilla_kafka.h"
 #include "tests/sim/cluster/flotilla_story.h"
@@ -66,7 +61,7 @@ static void controller_wiped(void *arg, uint64_t seed)
     end(f, k);
 }
 
-static void a_wiped_controller_waits_to_be_added_and_does_not_vote_before(void **state)
+TEST(a_wiped_controller_waits_to_be_added_and_does_not_vote_before)
 {
     sim_for_seeds(1, 3, controller_wiped, NULL);
 }
@@ -90,7 +85,7 @@ static void one_of_five_wiped(void *arg, uint64_t seed)
     flotilla_free(f);
 }
 
-static void each_of_five_controllers_can_be_replaced(void **state)
+TEST(each_of_five_controllers_can_be_replaced)
 {
     sim_for_seeds(1, 2, one_of_five_wiped, NULL);
 }
@@ -166,12 +161,12 @@ static void away_meanwhile(void *arg, uint64_t seed)
     flotilla_free(f);
 }
 
-static void who_was_away_hears_a_leader_that_joined_meanwhile(void **state)
+TEST(who_was_away_hears_a_leader_that_joined_meanwhile)
 {
     sim_for_seeds(1, 2, away_meanwhile, NULL);
 }
 
-static void a_newcomer_hears_a_leader_that_it_was_never_told_of(void **state)
+TEST(a_newcomer_hears_a_leader_that_it_was_never_told_of)
 {
     sim_for_seeds(1, 2, added_and_away, NULL);
 }
@@ -225,7 +220,7 @@ static void broker_wiped(void *arg, uint64_t seed)
     end(f, k);
 }
 
-static void a_wiped_broker_is_held_and_does_not_vote_under_its_old_id(void **state)
+TEST(a_wiped_broker_is_held_and_does_not_vote_under_its_old_id)
 {
     sim_for_seeds(1, 3, broker_wiped, NULL);
 }
@@ -263,7 +258,7 @@ static void successor_hangs(void *arg, uint64_t seed)
     end(f, k);
 }
 
-static void a_successor_that_hangs_stops_no_writer(void **state)
+TEST(a_successor_that_hangs_stops_no_writer)
 {
     sim_for_seeds(1, 3, successor_hangs, NULL);
 }
@@ -308,7 +303,7 @@ static void late_words_of_a_wiped_one(void *arg, uint64_t seed)
     end(f, k);
 }
 
-static void the_last_words_of_a_wiped_broker_silence_nobody(void **state)
+TEST(the_last_words_of_a_wiped_broker_silence_nobody)
 {
     sim_for_seeds(1, 4, late_words_of_a_wiped_one, NULL);
 }
@@ -330,7 +325,7 @@ static void wiped_while_it_is_told_to_start(void *arg, uint64_t seed)
     end(f, k);
 }
 
-static void a_start_that_waited_for_a_broker_is_not_for_its_new_folder(void **state)
+TEST(a_start_that_waited_for_a_broker_is_not_for_its_new_folder)
 {
     sim_for_seeds(11, 6, wiped_while_it_is_told_to_start, NULL); /* 11 and 16 have found it */
 }
@@ -360,7 +355,7 @@ static void namesake(void *arg, uint64_t seed)
     end(f, k);
 }
 
-static void a_namesake_takes_no_brokers_place(void **state)
+TEST(a_namesake_takes_no_brokers_place)
 {
     sim_for_seeds(1, 6, namesake, NULL);
 }
@@ -392,7 +387,7 @@ static void namesake_stays(void *arg, uint64_t seed)
     end(f, k);
 }
 
-static void who_comes_back_is_let_in_though_a_namesake_stays(void **state)
+TEST(who_comes_back_is_let_in_though_a_namesake_stays)
 {
     sim_for_seeds(1, 6, namesake_stays, NULL);
 }
@@ -467,25 +462,25 @@ static void broker_restored(void *arg, uint64_t seed)
     end(f, k);
 }
 
-static void a_folder_from_an_old_copy_votes_no_more(void **state)
+TEST(a_folder_from_an_old_copy_votes_no_more)
 {
     sim_for_seeds(1, 3, broker_restored, &(enum restored){ AT_ONCE });
     sim_for_seeds(1, 3, broker_restored, &(enum restored){ AFTER_AN_EMPTY_ONE });
 }
 
-static void nor_when_it_has_run_where_nobody_heard_it(void **state)
+TEST(nor_when_it_has_run_where_nobody_heard_it)
 {
     sim_for_seeds(1, 2, broker_restored, &(enum restored){ AFTER_A_RUN_ALONE });
 }
 
 /* Those that follow have not heard its age since their link came up, and say yes. */
-static void nor_when_only_the_leading_controller_has_refused_it(void **state)
+TEST(nor_when_only_the_leading_controller_has_refused_it)
 {
     sim_for_seeds(1, 2, broker_restored, &(enum restored){ AFTER_A_RUN_AMONG_CONTROLLERS });
 }
 
 /* The first batch of who got such an id would be taken for a repeat: acknowledged, and never written. */
-static void nor_does_it_hand_out_producer_ids_once_more(void **state)
+TEST(nor_does_it_hand_out_producer_ids_once_more)
 {
     struct flotilla *f = three_and_three(1);
     struct sim_disk *backup = sim_disk_new(flotilla_sim(f), NULL);
@@ -503,26 +498,4 @@ static void nor_does_it_hand_out_producer_ids_once_more(void **state)
     flotilla_start(f, BROKER(1));
     assert_int_not_equal(kafka_init_producer(k, 20000), id);
     end(f, k);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_wiped_controller_waits_to_be_added_and_does_not_vote_before),
-        cmocka_unit_test(each_of_five_controllers_can_be_replaced),
-        cmocka_unit_test(who_was_away_hears_a_leader_that_joined_meanwhile),
-        cmocka_unit_test(a_newcomer_hears_a_leader_that_it_was_never_told_of),
-        cmocka_unit_test(a_wiped_broker_is_held_and_does_not_vote_under_its_old_id),
-        cmocka_unit_test(a_successor_that_hangs_stops_no_writer),
-        cmocka_unit_test(the_last_words_of_a_wiped_broker_silence_nobody),
-        cmocka_unit_test(a_start_that_waited_for_a_broker_is_not_for_its_new_folder),
-        cmocka_unit_test(a_namesake_takes_no_brokers_place),
-        cmocka_unit_test(who_comes_back_is_let_in_though_a_namesake_stays),
-        cmocka_unit_test(a_folder_from_an_old_copy_votes_no_more),
-        cmocka_unit_test(nor_when_it_has_run_where_nobody_heard_it),
-        cmocka_unit_test(nor_when_only_the_leading_controller_has_refused_it),
-        cmocka_unit_test(nor_does_it_hand_out_producer_ids_once_more),
-    };
-    cmocka_set_test_filter(getenv("SIM_TEST"));
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,17 +1,13 @@
 /* Whole clusters in corners that storms do not come to, or not with all that it takes to do harm. Above each
  * story stands the mistake that it sees (tests/mutants/pairs); tests/mutants/run holds it to that. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include <cmocka.h>
 #include <fnmatch.h>
 
 #include "common/storage/index.h"
+#include "tests/lib/c/test.h"
 #include "tests/sim/cluster/flotilla_story.h"
 #include "tests/sim/cluster/flotilla_sysadmin.h"
 
@@ -90,7 +86,7 @@ static void rotten_beside_one_who_lags(void *arg, uint64_t seed)
 }
 
 /* sees SEAL_IS_A_PREFIX */
-static void who_has_rotted_makes_no_majority_with_one_who_lags(void **state)
+TEST(who_has_rotted_makes_no_majority_with_one_who_lags)
 {
     sim_for_seeds(1, 3, rotten_beside_one_who_lags, NULL);
 }
@@ -122,7 +118,7 @@ static void leaders_hang(void *arg, uint64_t seed)
 }
 
 /* sees OLD_LEADER_BELIEVED */
-static void the_controllers_believe_the_successor_of_a_leader_that_hangs(void **state)
+TEST(the_controllers_believe_the_successor_of_a_leader_that_hangs)
 {
     sim_for_seeds(1, 3, leaders_hang, NULL);
 }
@@ -142,7 +138,7 @@ static int reassign(struct sysadmin *o, int32_t *brokers, uint32_t n, char text[
 /* A partition without a leader is sent to and fro, and nobody can leave. That there are too many replicas is
  * seen when they stand in the tables. */
 /* sees REJECTED_HALF_DONE */
-static void a_move_that_is_refused_does_not_happen(void **state)
+TEST(a_move_that_is_refused_does_not_happen)
 {
     char text[512] = "";
     int32_t sides[2][3] = { { 1, 2, 3 }, { 4, 5, 6 } };
@@ -169,7 +165,7 @@ static void a_move_that_is_refused_does_not_happen(void **state)
 
 /* P16. Of the two that are to stay one is down: with them alone there would be no majority, nor a way back. */
 /* sees MOVED_TOO_EARLY */
-static void a_replica_leaves_no_partition_that_would_stand_still_without_it(void **state)
+TEST(a_replica_leaves_no_partition_that_would_stand_still_without_it)
 {
     char text[512] = "";
     struct flotilla *f = three_and_three(1);
@@ -200,7 +196,7 @@ static void a_replica_leaves_no_partition_that_would_stand_still_without_it(void
 
 /* P11. Somebody has mixed up two folders while their broker was down, and then one's topic is deleted. */
 /* sees FOREIGN_FOLDER_ERASED */
-static void a_tombstone_takes_no_other_log_that_lies_under_its_name(void **state)
+TEST(a_tombstone_takes_no_other_log_that_lies_under_its_name)
 {
     struct flotilla *f = three_and_three(1);
     struct kafka *k = kafka_new(f, "client", (int[]){ 1, 2, 3, 0 });
@@ -225,17 +221,4 @@ static void a_tombstone_takes_no_other_log_that_lies_under_its_name(void **state
     struct search left = the_file(d, "data/partitions/*/partition.meta");
     WANT(f, strncmp(left.path, drafts.path, strlen(drafts.path)) == 0);
     end(f, k);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(who_has_rotted_makes_no_majority_with_one_who_lags),
-        cmocka_unit_test(the_controllers_believe_the_successor_of_a_leader_that_hangs),
-        cmocka_unit_test(a_move_that_is_refused_does_not_happen),
-        cmocka_unit_test(a_replica_leaves_no_partition_that_would_stand_still_without_it),
-        cmocka_unit_test(a_tombstone_takes_no_other_log_that_lies_under_its_name),
-    };
-    cmocka_set_test_filter(getenv("SIM_TEST"));
-    return cmocka_run_group_tests_name("flotilla, rare", tests, NULL, NULL);
 }

@@ -6,20 +6,15 @@
  *   SIM_UNREPLICATED             how many of the topics have one replica, which saves memory
  *   SIM_CHARGE_CPU               event-loop iterations take the CPU time that they really use, so
  *                                that a controller that is busy for too long loses its leadership */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdlib.h>
 #include <sys/resource.h>
 #include <time.h>
-
-#include <cmocka.h>
 
 #include "broker/broker.h"
 #include "common/raft/host_private.h"
 #include "controller/controller.h"
 #include "controller/reconcile/reconciler_private.h"
+#include "tests/lib/c/test.h"
 #include "tests/sim/cluster/flotilla_story.h"
 #include "tests/sim/cluster/flotilla_sysadmin.h"
 
@@ -308,7 +303,7 @@ static void lose_controller(struct scene *s)
                      reads[flotilla_leader(s->f)]);
 }
 
-static void a_large_cluster_serves_and_survives_the_loss_of_a_broker(void **state)
+TEST(a_large_cluster_serves_and_survives_the_loss_of_a_broker)
 {
     char name[32];
     struct scene s = { .brokers = setting("SIM_BROKERS", 20),
@@ -543,7 +538,7 @@ static void add_broker(struct stand_ins *x)
     await_unsteady(x, 0);
 }
 
-static void controllers_survive_the_loss_of_a_broker_and_of_their_leader(void **state)
+TEST(controllers_survive_the_loss_of_a_broker_and_of_their_leader)
 {
     const struct topic_range all = { 0, TOPICS };
     struct scene s = { .stopped_brokers = setting("SIM_BROKERS", 20) + 1,
@@ -594,14 +589,4 @@ static void controllers_survive_the_loss_of_a_broker_and_of_their_leader(void **
     add_broker(&x);
     step_done(&s, "add a broker");
     end(s.f, s.k);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_large_cluster_serves_and_survives_the_loss_of_a_broker),
-        cmocka_unit_test(controllers_survive_the_loss_of_a_broker_and_of_their_leader),
-    };
-    cmocka_set_test_filter(getenv("SIM_TEST"));
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

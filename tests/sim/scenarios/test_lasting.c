@@ -3,20 +3,15 @@
  * timeout; the other brokers reach each other. All may restart meanwhile, and a consumer group may live through it.
  * Through each of the others a new client must then be served (P10); clients reach every broker.
  * The idea is TigerBeetle's "liveness mode". */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-
-#include <cmocka.h>
 
 #include "broker/broker.h"
 #include "broker/handlers/topic_view.h"
 #include "common/base/rng.h"
 #include "common/config/internal_topic.h"
+#include "tests/lib/c/test.h"
 #include "tests/sim/cluster/flotilla_crew.h"
 #include "tests/sim/cluster/flotilla_kafka.h"
 
@@ -212,15 +207,7 @@ static void siege(void *arg, uint64_t seed)
     flotilla_free(s.f);
 }
 
-static void a_majority_of_brokers_serves_though_nothing_is_healed(void **state)
+TEST(a_majority_of_brokers_serves_though_nothing_is_healed)
 {
     sim_for_seeds(1, 4, siege, NULL);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_majority_of_brokers_serves_though_nothing_is_healed),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,13 +1,8 @@
 /* Rolling restarts of whole clusters: the ISR, the status gate, and where leadership ends up. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdlib.h>
 
-#include <cmocka.h>
-
 #include "broker/handlers/topic_view.h"
+#include "tests/lib/c/test.h"
 #include "tests/sim/cluster/flotilla_story.h"
 #include "tests/sim/cluster/flotilla_sysadmin.h"
 
@@ -65,7 +60,7 @@ static uint32_t isr_size_at(struct flotilla *f, int broker)
     return view.isr.n;
 }
 
-static void a_restarted_broker_is_neither_in_sync_nor_settled_until_it_has_the_log(void **state)
+TEST(a_restarted_broker_is_neither_in_sync_nor_settled_until_it_has_the_log)
 {
     char why[512];
     struct world w = world_begin(1, NULL);
@@ -101,7 +96,7 @@ static void a_restarted_broker_is_neither_in_sync_nor_settled_until_it_has_the_l
     world_end(&w);
 }
 
-static void a_rolling_restart_spreads_hand_overs_and_restores_the_balance(void **state)
+TEST(a_rolling_restart_spreads_hand_overs_and_restores_the_balance)
 {
     struct world w = world_begin(PARTITIONS, NULL);
     struct kafka_writer *writer = kafka_writer_new(w.k, "w", "orders", 0, brisk);
@@ -118,7 +113,7 @@ static void a_rolling_restart_spreads_hand_overs_and_restores_the_balance(void *
     world_end(&w);
 }
 
-static void leadership_stays_where_it_went_when_rebalancing_is_off(void **state)
+TEST(leadership_stays_where_it_went_when_rebalancing_is_off)
 {
     struct world w = world_begin(PARTITIONS, "auto.leader.rebalance.enable=false");
     flotilla_stop(w.f, BROKER(1));
@@ -129,7 +124,7 @@ static void leadership_stays_where_it_went_when_rebalancing_is_off(void **state)
     world_end(&w);
 }
 
-static void a_broker_that_keeps_crashing_stops_getting_leadership(void **state)
+TEST(a_broker_that_keeps_crashing_stops_getting_leadership)
 {
     struct world w = world_begin(1, NULL);
     int sick = flotilla_partition_leader(w.f, "orders", 0), returns = 0;
@@ -144,7 +139,7 @@ static void a_broker_that_keeps_crashing_stops_getting_leadership(void **state)
     world_end(&w);
 }
 
-static void only_the_partitions_that_a_topic_was_created_with_hold_it_back(void **state)
+TEST(only_the_partitions_that_a_topic_was_created_with_hold_it_back)
 {
     struct world w = world_begin(1, NULL);
     struct flotilla *f = w.f;
@@ -160,17 +155,4 @@ static void only_the_partitions_that_a_topic_was_created_with_hold_it_back(void 
     WANT(f, sysadmin_settle(w.admin, SETTLE_MS));
     assert_false(cluster_topic_awaits_leaders(topic_at(f, 1, "fresh")));
     world_end(&w);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_restarted_broker_is_neither_in_sync_nor_settled_until_it_has_the_log),
-        cmocka_unit_test(a_rolling_restart_spreads_hand_overs_and_restores_the_balance),
-        cmocka_unit_test(leadership_stays_where_it_went_when_rebalancing_is_off),
-        cmocka_unit_test(a_broker_that_keeps_crashing_stops_getting_leadership),
-        cmocka_unit_test(only_the_partitions_that_a_topic_was_created_with_hold_it_back),
-    };
-    cmocka_set_test_filter(getenv("SIM_TEST"));
-    return cmocka_run_group_tests_name("leadership", tests, NULL, NULL);
 }

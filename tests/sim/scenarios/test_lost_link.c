@@ -1,16 +1,10 @@
 /* Calls from a broker to a partition's leader that it cannot reach. The partition has one replica, so
  * no follower can name its leader. test_storm_workloads.c runs whole workloads without a link. */
-/* links: cluster_harness */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdlib.h>
-
-#include <cmocka.h>
 
 #include "broker/broker.h"
 #include "broker/group/ends.h"
+#include "tests/lib/c/test.h"
 #include "tests/sim/cluster/flotilla_story.h"
 
 #define TOPIC "orders"
@@ -66,15 +60,7 @@ static void ask_without_a_link(void *arg, uint64_t seed)
     end(f, k);
 }
 
-static void a_coordinator_learns_an_end_offset_through_the_one_relay_that_works(void **state)
+TEST(a_coordinator_learns_an_end_offset_through_the_one_relay_that_works)
 {
     sim_for_seeds(1, 4, ask_without_a_link, NULL);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_coordinator_learns_an_end_offset_through_the_one_relay_that_works),
-    };
-    return cmocka_run_group_tests_name("lost_link", tests, NULL, NULL);
 }

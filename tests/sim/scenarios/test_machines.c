@@ -4,17 +4,12 @@
  *     open broker has none.
  * M2  After a rebalance, no broker serves more than 1.2 times the mean traffic.
  * M3  A steady load then causes no further move. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include <cmocka.h>
-
 #include "controller/controller.h"
 #include "controller/plan/seen.h"
+#include "tests/lib/c/test.h"
 #include "tests/sim/cluster/blocking_client.h"
 #include "tests/sim/cluster/flotilla_story.h"
 #include "tests/sim/cluster/flotilla_sysadmin.h"
@@ -214,12 +209,12 @@ static void grow_from_two_machines(void *arg, uint64_t seed)
     world_end(&w);
 }
 
-static void replicas_spread_over_machines_and_survive_the_loss_of_one(void **state)
+TEST(replicas_spread_over_machines_and_survive_the_loss_of_one)
 {
     sim_for_seeds(1, 2, grow_from_two_machines, NULL);
 }
 
-static void a_machine_that_was_set_before_the_upgrade_counts_once_it_is_finalized(void **state)
+TEST(a_machine_that_was_set_before_the_upgrade_counts_once_it_is_finalized)
 {
     const struct flotilla_opts opts = { .controllers = 3, .brokers = 1, .machines = "a" };
     struct world w = { .f = flotilla_new(1, &opts) };
@@ -268,7 +263,7 @@ static uint64_t newest_replica(const struct world *w)
 }
 
 /* Some of the six brokers have no replica of a hot partition, so leaderships alone cannot even them. */
-static void a_rebalance_moves_leaders_at_once_and_replicas_when_the_traffic_lasts(void **state)
+TEST(a_rebalance_moves_leaders_at_once_and_replicas_when_the_traffic_lasts)
 {
     struct world w;
     world_begin(&w, 1, &(struct flotilla_opts){ .controllers = 1, .brokers = 6 }, 6);
@@ -294,15 +289,4 @@ static void a_rebalance_moves_leaders_at_once_and_replicas_when_the_traffic_last
         WANT(w.f, rebalance(&w) == 0); /* M3 */
     }
     world_end(&w);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(replicas_spread_over_machines_and_survive_the_loss_of_one),
-        cmocka_unit_test(a_machine_that_was_set_before_the_upgrade_counts_once_it_is_finalized),
-        cmocka_unit_test(a_rebalance_moves_leaders_at_once_and_replicas_when_the_traffic_lasts),
-    };
-    cmocka_set_test_filter(getenv("SIM_TEST"));
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,16 +1,11 @@
 /* Replicas that start or stop together share messages and syncs, and lose no safety by it. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdlib.h>
-
-#include <cmocka.h>
 
 #include "broker/broker.h"
 #include "common/raft/host_private.h"
 #include "common/storage/durable.h"
 #include "controller/controller.h"
+#include "tests/lib/c/test.h"
 #include "tests/sim/cluster/flotilla_story.h"
 
 enum { FEW = 20, MANY = 400, LAST_CHECKPOINTS = 64, AWAKE_MAX = 1024, SETTLING_MS = 3000 };
@@ -84,7 +79,7 @@ static void delete_all(struct scene *s)
     WANT(s->f, flotilla_run_until(s->f, has_no_replica, s, 60000));
 }
 
-static void many_replicas_share_messages_and_syncs_and_keep_their_log_lines(void **state)
+TEST(many_replicas_share_messages_and_syncs_and_keep_their_log_lines)
 {
     struct scene s = scene_new(1, MANY);
     uint64_t syncs = sim_disk_ops(disk_of(&s), SYNCS);
@@ -105,7 +100,7 @@ static void many_replicas_share_messages_and_syncs_and_keep_their_log_lines(void
     end(s.f, s.k);
 }
 
-static void below_feature_level_2_each_command_travels_alone(void **state)
+TEST(below_feature_level_2_each_command_travels_alone)
 {
     struct flotilla *f = flotilla_new(1, &(struct flotilla_opts){ .controllers = 3, .brokers = 1 });
     flotilla_start_all(f);
@@ -132,7 +127,7 @@ static bool all_serve_with_few_awake(void *arg)
     return all_serve(arg);
 }
 
-static void a_huge_topic_starts_in_portions_and_a_stop_ends_the_wait(void **state)
+TEST(a_huge_topic_starts_in_portions_and_a_stop_ends_the_wait)
 {
     char why[256];
     struct scene s = scene_new(1, AWAKE_MAX + 300);
@@ -183,8 +178,7 @@ static bool crash_during_creation(uint64_t nth, enum sim_crash how)
     return has_crashed;
 }
 
-static void
-a_crash_during_a_batch_is_repaired_and_no_replica_runs_before_it_is_durable(void **state)
+TEST(a_crash_during_a_batch_is_repaired_and_no_replica_runs_before_it_is_durable)
 {
     uint64_t nth = 1;
     while (crash_during_creation(nth, SIM_KILL) && crash_during_creation(nth, SIM_POWER_LOSS))
@@ -207,7 +201,7 @@ static uint64_t checkpoint_offset(const struct scene *s, int32_t partition)
     return facts.checkpoint.offset;
 }
 
-static void a_stop_checkpoints_busy_replicas_and_only_some_idle_ones(void **state)
+TEST(a_stop_checkpoints_busy_replicas_and_only_some_idle_ones)
 {
     struct scene s = scene_new(1, MANY);
     create(s.k, "t", MANY, 1);
@@ -230,18 +224,4 @@ static void a_stop_checkpoints_busy_replicas_and_only_some_idle_ones(void **stat
     assert_in_range(sim_disk_ops(disk_of(&s), SIM_OP_SYNC_FOLDER) - syncs, 1, MANY / 10);
     assert_int_equal(checkpoint_offset(&s, MANY - 1), kafka_writer_acked(w));
     end(s.f, s.k);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(many_replicas_share_messages_and_syncs_and_keep_their_log_lines),
-        cmocka_unit_test(below_feature_level_2_each_command_travels_alone),
-        cmocka_unit_test(a_huge_topic_starts_in_portions_and_a_stop_ends_the_wait),
-        cmocka_unit_test(
-            a_crash_during_a_batch_is_repaired_and_no_replica_runs_before_it_is_durable),
-        cmocka_unit_test(a_stop_checkpoints_busy_replicas_and_only_some_idle_ones),
-    };
-    cmocka_set_test_filter(getenv("SIM_TEST"));
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

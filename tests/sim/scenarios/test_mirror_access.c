@@ -1,11 +1,5 @@
 /* The ACLs and quotas that a mirror copies, who may use mirrors, and where their secrets go. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdlib.h>
-
-#include <cmocka.h>
 
 #include "common/security/access.h"
 #include "common/security/authorizer.h"
@@ -15,6 +9,7 @@
 #include "proto/gen/backup.h"
 #include "proto/gen/create_acls.h"
 #include "proto/gen/delete_acls.h"
+#include "tests/lib/c/test.h"
 #include "tests/sim/cluster/mirror_story.h"
 #include "tests/sim/cluster/sim_secure.h"
 
@@ -96,7 +91,7 @@ static void await_rules(const char *expected)
     assert_string_equal(rules(), expected);
 }
 
-static void rules_follow_the_source_and_local_ones_are_left_alone(void **state)
+TEST(rules_follow_the_source_and_local_ones_are_left_alone)
 {
     mirror_story_begin(1, NULL, NULL);
     add_acl(SOURCE, allow("User:ann", ACL_OP_READ, "t"));
@@ -122,7 +117,7 @@ static void rules_follow_the_source_and_local_ones_are_left_alone(void **state)
     await_rules("bob:t* both:t here:t both=300 ");
 }
 
-static void copied_rule_is_deleted_here_only_after_the_operator_has_taken_it_over(void **state)
+TEST(copied_rule_is_deleted_here_only_after_the_operator_has_taken_it_over)
 {
     mirror_story_begin(2, NULL, NULL);
     add_acl(SOURCE, allow("User:ann", ACL_OP_READ, "t"));
@@ -142,7 +137,7 @@ static void copied_rule_is_deleted_here_only_after_the_operator_has_taken_it_ove
     await_rules("ann:t bob:t ann=500 ");
 }
 
-static void promotion_takes_the_latest_rules_and_no_later_ones(void **state)
+TEST(promotion_takes_the_latest_rules_and_no_later_ones)
 {
     mirror_story_begin(3, NULL, NULL);
     fill(SOURCE, "t", 1);
@@ -159,7 +154,7 @@ static void promotion_takes_the_latest_rules_and_no_later_ones(void **state)
     assert_string_equal(rules(), "bob:t* ");
 }
 
-static void excluding_a_promoted_topic_keeps_its_acls_and_a_namesake_loses_them(void **state)
+TEST(excluding_a_promoted_topic_keeps_its_acls_and_a_namesake_loses_them)
 {
     mirror_story_begin(4, NULL, NULL);
     fill(SOURCE, "moved", 1);
@@ -174,7 +169,7 @@ static void excluding_a_promoted_topic_keeps_its_acls_and_a_namesake_loses_them(
     await_rules("ann:moved ");
 }
 
-static void mirror_can_leave_out_acls_and_quotas(void **state)
+TEST(mirror_can_leave_out_acls_and_quotas)
 {
     mirror_story_begin(5, NULL, NULL);
     add_acl(SOURCE, allow("User:ann", ACL_OP_READ, "t"));
@@ -200,7 +195,7 @@ static void begin_with_enforcing_source(uint64_t seed)
     add_acl(SOURCE, allow(ANONYMOUS, ACL_OP_ALL, NULL));
 }
 
-static void denied_or_failed_listing_removes_nothing(void **state)
+TEST(denied_or_failed_listing_removes_nothing)
 {
     begin_with_enforcing_source(6);
     add_acl(SOURCE, allow("User:ann", ACL_OP_READ, "t"));
@@ -231,7 +226,7 @@ static bool has_reason(const char *topic, enum mirror_reason reason)
     return found != NULL && found->reason == reason;
 }
 
-static void denied_topic_is_neither_deleted_nor_created_with_local_defaults(void **state)
+TEST(denied_topic_is_neither_deleted_nor_created_with_local_defaults)
 {
     struct create_acls_creation hiding = allow(ANONYMOUS, ACL_OP_DESCRIBE, "hidden");
     struct create_acls_creation muting = allow(ANONYMOUS, ACL_OP_DESCRIBE_CONFIGS, "mute");
@@ -300,7 +295,7 @@ static void set_controller_mode(enum authorizer_mode mode)
     authorizer_set_mode(service_authorizer(flotilla_controller(t.target.f, 1)->node.service), mode);
 }
 
-static void changes_need_alter_and_the_status_needs_describe(void **state)
+TEST(changes_need_alter_and_the_status_needs_describe)
 {
     mirror_story_begin(8, NULL,
                        &(struct flotilla_opts){ ONE_BROKER,
@@ -328,7 +323,7 @@ static void changes_need_alter_and_the_status_needs_describe(void **state)
     steer(ALTER_MIRROR_ACTION_DELETE, "");
 }
 
-static void operators_and_the_mirrors_own_changes_are_audited(void **state)
+TEST(operators_and_the_mirrors_own_changes_are_audited)
 {
     mirror_story_begin(9, NULL,
                        &(struct flotilla_opts){
@@ -420,7 +415,7 @@ static struct backup_response back_up(void)
     return a;
 }
 
-static void password_never_leaves_a_controller_over_plaintext(void **state)
+TEST(password_never_leaves_a_controller_over_plaintext)
 {
     static size_t sent;
     char text[2048];
@@ -454,7 +449,7 @@ static void password_never_leaves_a_controller_over_plaintext(void **state)
     assert_true(backup.file.n > 0 && !contains(backup.file, PASSWORD));
 }
 
-static void controllers_that_replicate_in_plaintext_accept_no_password(void **state)
+TEST(controllers_that_replicate_in_plaintext_accept_no_password)
 {
     begin_with_scram_source(11, &(struct flotilla_opts){ .controllers = 3, .brokers = 1 });
     expect_refusal(with_password(ALTER_MIRROR_ACTION_CREATE, PASSWORD), STATUS_INVALID,
@@ -464,7 +459,7 @@ static void controllers_that_replicate_in_plaintext_accept_no_password(void **st
                    "between the controllers unencrypted");
 }
 
-static void new_address_or_password_must_be_complete_and_reach_the_same_cluster(void **state)
+TEST(new_address_or_password_must_be_complete_and_reach_the_same_cluster)
 {
     begin_with_scram_source(12, &(struct flotilla_opts){ .controllers = 3,
                                                          .brokers = 1,
@@ -492,22 +487,4 @@ static void new_address_or_password_must_be_complete_and_reach_the_same_cluster(
     EVENTUALLY(findings().n == 0);
 }
 
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        MIRROR_TEST(rules_follow_the_source_and_local_ones_are_left_alone),
-        MIRROR_TEST(copied_rule_is_deleted_here_only_after_the_operator_has_taken_it_over),
-        MIRROR_TEST(promotion_takes_the_latest_rules_and_no_later_ones),
-        MIRROR_TEST(excluding_a_promoted_topic_keeps_its_acls_and_a_namesake_loses_them),
-        MIRROR_TEST(mirror_can_leave_out_acls_and_quotas),
-        MIRROR_TEST(denied_or_failed_listing_removes_nothing),
-        MIRROR_TEST(denied_topic_is_neither_deleted_nor_created_with_local_defaults),
-        MIRROR_TEST(changes_need_alter_and_the_status_needs_describe),
-        MIRROR_TEST(operators_and_the_mirrors_own_changes_are_audited),
-        MIRROR_TEST(password_never_leaves_a_controller_over_plaintext),
-        MIRROR_TEST(controllers_that_replicate_in_plaintext_accept_no_password),
-        MIRROR_TEST(new_address_or_password_must_be_complete_and_reach_the_same_cluster),
-    };
-    if (getenv("SIM_TEST") != NULL) cmocka_set_test_filter(getenv("SIM_TEST"));
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}
+TEST_FIXTURE(NULL, mirror_story_end)

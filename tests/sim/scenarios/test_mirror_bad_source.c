@@ -1,14 +1,9 @@
 /* Mirrors of sources that have unusual logs or misbehave. The source is scripted_source.h. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdlib.h>
-
-#include <cmocka.h>
 
 #include "proto/bytes.h"
 #include "proto/kafka_error.h"
+#include "tests/lib/c/test.h"
 #include "tests/sim/cluster/consumed_log.h"
 #include "tests/sim/cluster/flotilla_story.h"
 #include "tests/sim/cluster/mirror_admin.h"
@@ -166,7 +161,7 @@ static void replace_leader(void)
 
 /* ---- unusual logs ---- */
 
-static void holes_and_empty_or_thinned_batches_keep_the_offsets(void **state)
+TEST(holes_and_empty_or_thinned_batches_keep_the_offsets)
 {
     append("ab");
     struct buf *thinned = append_at(5, "c");
@@ -183,7 +178,7 @@ static void holes_and_empty_or_thinned_batches_keep_the_offsets(void **state)
     expect_records("0a 1b 5c 5000000000d");
 }
 
-static void topic_that_starts_at_five_billion_survives_restarts_and_promotion(void **state)
+TEST(topic_that_starts_at_five_billion_survives_restarts_and_promotion)
 {
     int64_t offset;
     source->start_offset = source->end_offset = FIVE_BILLION;
@@ -208,7 +203,7 @@ static void topic_that_starts_at_five_billion_survives_restarts_and_promotion(vo
     expect_records_from(FIVE_BILLION, "0a 1b 2c 3d");
 }
 
-static void local_compaction_keeps_the_offsets_around_a_long_hole(void **state)
+TEST(local_compaction_keeps_the_offsets_around_a_long_hole)
 {
     source->cleanup_policy = "compact";
     append("ab");
@@ -222,7 +217,7 @@ static void local_compaction_keeps_the_offsets_around_a_long_hole(void **state)
     expect_records("1b 5000000000a 5000000002c");
 }
 
-static void batch_above_the_topic_limit_is_copied(void **state)
+TEST(batch_above_the_topic_limit_is_copied)
 {
     enum { VALUE_BYTES = 5 << 20 };
     struct record large = { .value = slice_of(arena_alloc(&arena, VALUE_BYTES), VALUE_BYTES) };
@@ -232,7 +227,7 @@ static void batch_above_the_topic_limit_is_copied(void **state)
     expect_records("0 1a");
 }
 
-static void batch_that_begins_below_the_log_end_adds_its_remaining_records(void **state)
+TEST(batch_that_begins_below_the_log_end_adds_its_remaining_records)
 {
     append("abc");
     start_mirror();
@@ -242,7 +237,7 @@ static void batch_that_begins_below_the_log_end_adds_its_remaining_records(void 
     expect_records("0a 1b 2c 3d 4e");
 }
 
-static void topic_that_starts_inside_a_batch_gets_its_remaining_records(void **state)
+TEST(topic_that_starts_inside_a_batch_gets_its_remaining_records)
 {
     append("abc");
     source->start_offset = 1;
@@ -254,7 +249,7 @@ static void topic_that_starts_inside_a_batch_gets_its_remaining_records(void **s
 }
 
 /* KAFKA-17076 */
-static void log_whose_last_batch_was_compacted_away_can_be_promoted(void **state)
+TEST(log_whose_last_batch_was_compacted_away_can_be_promoted)
 {
     source->cleanup_policy = "compact";
     append("ab");
@@ -269,7 +264,7 @@ static void log_whose_last_batch_was_compacted_away_can_be_promoted(void **state
 }
 
 /* A Java consumer stalls if a batch's epoch is above the leader's (KIP-1279). */
-static void batches_get_the_local_term_whatever_the_source_epoch(void **state)
+TEST(batches_get_the_local_term_whatever_the_source_epoch)
 {
     struct fetch_partition_result result;
     struct record_batch copy;
@@ -286,7 +281,7 @@ static void batches_get_the_local_term_whatever_the_source_epoch(void **state)
 
 /* ---- truncation ---- */
 
-static void truncated_source_blocks_the_copy_until_the_operator_keeps_it(void **state)
+TEST(truncated_source_blocks_the_copy_until_the_operator_keeps_it)
 {
     append("ab");
     append("cd");
@@ -310,7 +305,7 @@ static void truncated_source_blocks_the_copy_until_the_operator_keeps_it(void **
     expect_records("0a 1b 2c 3d 4z 5w");
 }
 
-static void source_without_the_copied_epoch_is_copied_again_on_request(void **state)
+TEST(source_without_the_copied_epoch_is_copied_again_on_request)
 {
     append("ab");
     source->epoch = 1;
@@ -327,7 +322,7 @@ static void source_without_the_copied_epoch_is_copied_again_on_request(void **st
 }
 
 /* As after a restore from a backup, or a new topic of the same name. */
-static void other_records_with_the_same_epoch_are_diverged(void **state)
+TEST(other_records_with_the_same_epoch_are_diverged)
 {
     append("ab");
     append("cd");
@@ -341,7 +336,7 @@ static void other_records_with_the_same_epoch_are_diverged(void **state)
     expect_records("0a 1b 2c 3d");
 }
 
-static void source_that_shrinks_without_a_new_epoch_is_diverged(void **state)
+TEST(source_that_shrinks_without_a_new_epoch_is_diverged)
 {
     append("ab");
     append("cd");
@@ -353,7 +348,7 @@ static void source_that_shrinks_without_a_new_epoch_is_diverged(void **state)
 
 /* ---- retention and compaction ---- */
 
-static void retention_that_passes_a_paused_mirror_is_reported_as_lost(void **state)
+TEST(retention_that_passes_a_paused_mirror_is_reported_as_lost)
 {
     append("ab");
     start_mirror();
@@ -369,7 +364,7 @@ static void retention_that_passes_a_paused_mirror_is_reported_as_lost(void **sta
     expect_records("5f");
 }
 
-static void compaction_beyond_a_long_lag_blocks_the_copy(void **state)
+TEST(compaction_beyond_a_long_lag_blocks_the_copy)
 {
     source->cleanup_policy = "compact";
     source->delete_retention_ms = "10000";
@@ -420,7 +415,7 @@ static void append_long_response(void)
     append("x");
 }
 
-static void unreadable_batch_blocks_the_copy_until_it_is_skipped(void **state)
+TEST(unreadable_batch_blocks_the_copy_until_it_is_skipped)
 {
     static const struct {
         void (*append)(void);
@@ -447,7 +442,7 @@ static void unreadable_batch_blocks_the_copy_until_it_is_skipped(void **state)
     expect_records("0a 1b 3c 4b 6c 7b 9c 10b 12c 13b 15c");
 }
 
-static void batch_that_takes_minutes_to_arrive_is_copied(void **state)
+TEST(batch_that_takes_minutes_to_arrive_is_copied)
 {
     enum { VALUE_BYTES = 8 << 20, DELAY_US = 1000000 };
     append("a");
@@ -462,7 +457,7 @@ static void batch_that_takes_minutes_to_arrive_is_copied(void **state)
     assert_true(sim_now_ms(flotilla_sim(target.f)) - begun_ms > 31000); /* the timeout of a Fetch */
 }
 
-static void hole_of_more_than_2_to_the_44_offsets_is_unreadable(void **state)
+TEST(hole_of_more_than_2_to_the_44_offsets_is_unreadable)
 {
     append("a");
     start_mirror();
@@ -473,7 +468,7 @@ static void hole_of_more_than_2_to_the_44_offsets_is_unreadable(void **state)
 
 /* ---- refusals ---- */
 
-static void denial_is_shown_and_retried(void **state)
+TEST(denial_is_shown_and_retried)
 {
     append("a");
     start_mirror();
@@ -494,7 +489,7 @@ static struct mirror_source login_with(const char *password)
                                    .allows_cleartext_password = true };
 }
 
-static void rejected_login_is_shown_until_the_password_is_updated(void **state)
+TEST_WITH(rejected_login_is_shown_until_the_password_is_updated, set_up_with_tls, tear_down)
 {
     append("a");
     mirror_admin_create_from(&target, login_with("secret"));
@@ -513,14 +508,14 @@ static void rejected_login_is_shown_until_the_password_is_updated(void **state)
     WANT(target.f, blocking_wait_for_end(target.client, "t", 0, 2, 2000));
 }
 
-static void broker_without_cluster_tls_says_that_it_lacks_the_password(void **state)
+TEST(broker_without_cluster_tls_says_that_it_lacks_the_password)
 {
     append("a");
     mirror_admin_create_from(&target, login_with("secret"));
     await_status(DESCRIBE_MIRRORS_STATE_MIRRORING, MIRROR_REASON_SECRETS_WITHHELD, "cluster TLS");
 }
 
-static void another_cluster_at_the_same_address_is_not_copied(void **state)
+TEST(another_cluster_at_the_same_address_is_not_copied)
 {
     append("a");
     start_mirror();
@@ -531,34 +526,4 @@ static void another_cluster_at_the_same_address_is_not_copied(void **state)
     expect_records("0a");
 }
 
-#define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TEST(holes_and_empty_or_thinned_batches_keep_the_offsets),
-        TEST(topic_that_starts_at_five_billion_survives_restarts_and_promotion),
-        TEST(local_compaction_keeps_the_offsets_around_a_long_hole),
-        TEST(batch_above_the_topic_limit_is_copied),
-        TEST(batch_that_begins_below_the_log_end_adds_its_remaining_records),
-        TEST(topic_that_starts_inside_a_batch_gets_its_remaining_records),
-        TEST(log_whose_last_batch_was_compacted_away_can_be_promoted),
-        TEST(batches_get_the_local_term_whatever_the_source_epoch),
-        TEST(truncated_source_blocks_the_copy_until_the_operator_keeps_it),
-        TEST(source_without_the_copied_epoch_is_copied_again_on_request),
-        TEST(other_records_with_the_same_epoch_are_diverged),
-        TEST(source_that_shrinks_without_a_new_epoch_is_diverged),
-        TEST(retention_that_passes_a_paused_mirror_is_reported_as_lost),
-        TEST(compaction_beyond_a_long_lag_blocks_the_copy),
-        TEST(unreadable_batch_blocks_the_copy_until_it_is_skipped),
-        TEST(batch_that_takes_minutes_to_arrive_is_copied),
-        TEST(hole_of_more_than_2_to_the_44_offsets_is_unreadable),
-        TEST(denial_is_shown_and_retried),
-        cmocka_unit_test_setup_teardown(rejected_login_is_shown_until_the_password_is_updated,
-                                        set_up_with_tls, tear_down),
-        TEST(broker_without_cluster_tls_says_that_it_lacks_the_password),
-        TEST(another_cluster_at_the_same_address_is_not_copied),
-    };
-    cmocka_set_test_filter(getenv("SIM_TEST"));
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}
+TEST_FIXTURE(set_up, tear_down)

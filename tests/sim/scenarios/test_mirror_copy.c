@@ -1,11 +1,5 @@
 /* Copying partitions between simulated clusters. The numbers in comments are other systems' bugs. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdlib.h>
-
-#include <cmocka.h>
 
 #include "broker/broker.h"
 #include "broker/mirror/mirror_impl.h"
@@ -17,6 +11,7 @@
 #include "proto/gen/offset_commit.h"
 #include "proto/kafka_error.h"
 #include "proto/txn_marker.h"
+#include "tests/lib/c/test.h"
 #include "tests/sim/cluster/consumed_log.h"
 #include "tests/sim/cluster/flotilla_story.h"
 #include "tests/sim/cluster/mirror_admin.h"
@@ -205,7 +200,7 @@ static double metric(const char *family)
 
 /* ---- transactions and compaction ---- */
 
-static void aborted_records_are_left_out_and_an_open_transaction_is_reported(void **state)
+TEST(aborted_records_are_left_out_and_an_open_transaction_is_reported)
 {
     create(t.source.client, "t", 1, BROKERS);
     mirror_admin_create(TARGET, SOURCE_BOOTSTRAP);
@@ -226,7 +221,7 @@ static void aborted_records_are_left_out_and_an_open_transaction_is_reported(voi
     assert_int_equal(expect_mirrored(), 3);
 }
 
-static void compacted_transactional_topic_is_copied_and_compacted_alike(void **state)
+TEST(compacted_transactional_topic_is_copied_and_compacted_alike)
 {
     static const char *const settings[] = {
         "cleanup.policy",      "compact", "segment.ms", "500", "min.cleanable.dirty.ratio", "0.01",
@@ -249,7 +244,7 @@ static void compacted_transactional_topic_is_copied_and_compacted_alike(void **s
 }
 
 /* Redpanda 31659, 28295 */
-static void after_a_failover_the_source_producer_ids_are_free(void **state)
+TEST(after_a_failover_the_source_producer_ids_are_free)
 {
     int64_t offset;
     create(t.source.client, "t", 1, BROKERS);
@@ -283,7 +278,7 @@ static void expect_refusals(int16_t produce_error)
                      KAFKA_OFFSET_NOT_AVAILABLE);
 }
 
-static void copy_refuses_writers_and_continues_after_a_restart_without_controllers(void **state)
+TEST(copy_refuses_writers_and_continues_after_a_restart_without_controllers)
 {
     mirror_ten_records();
     expect_refusals(KAFKA_POLICY_VIOLATION);
@@ -300,7 +295,7 @@ static void copy_refuses_writers_and_continues_after_a_restart_without_controlle
     expect_refusals(KAFKA_NOT_ENOUGH_REPLICAS);
 }
 
-static void local_transaction_that_enrolls_the_copy_takes_no_offset(void **state)
+TEST(local_transaction_that_enrolls_the_copy_takes_no_offset)
 {
     int32_t partition = 0;
     mirror_ten_records();
@@ -322,7 +317,7 @@ static void local_transaction_that_enrolls_the_copy_takes_no_offset(void **state
     assert_int_equal(expect_mirrored(), 12);
 }
 
-static void staged_message_waits_until_its_target_is_writable(void **state)
+TEST(staged_message_waits_until_its_target_is_writable)
 {
     static const char *const settings[] = { STAGING_DELIVER_TO, "t", NULL };
     struct staged_record staged = { .value = "staged", .headers = { { HEADER_DELAY_MS, "0" } } };
@@ -347,7 +342,7 @@ static void staged_message_waits_until_its_target_is_writable(void **state)
 }
 
 /* Redpanda 28825 */
-static void deleting_the_mirror_while_it_fetches_leaves_a_writable_prefix(void **state)
+TEST(deleting_the_mirror_while_it_fetches_leaves_a_writable_prefix)
 {
     mirror_ten_records();
     struct kafka_writer *w = kafka_writer_new(t.source.client, "w", "t", 0, brisk);
@@ -374,7 +369,7 @@ static void deleting_the_mirror_while_it_fetches_leaves_a_writable_prefix(void *
 /* ---- leaders and replicas ---- */
 
 /* Redpanda 30785, 30996, 27565 */
-static void log_start_follows_trims_while_idle_and_around_leader_changes(void **state)
+TEST(log_start_follows_trims_while_idle_and_around_leader_changes)
 {
     mirror_ten_records();
     run(3000);
@@ -394,7 +389,7 @@ static void log_start_follows_trims_while_idle_and_around_leader_changes(void **
     assert_int_equal(await(DESCRIBE_MIRRORS_STATE_MIRRORING, MIRROR_REASON_NONE)->lost_offsets, 0);
 }
 
-static void copy_follows_a_new_source_leader_while_the_old_one_hangs(void **state)
+TEST(copy_follows_a_new_source_leader_while_the_old_one_hangs)
 {
     mirror_ten_records();
     sim_process_pause(flotilla_process(t.source.f, leader_of(SOURCE)));
@@ -403,7 +398,7 @@ static void copy_follows_a_new_source_leader_while_the_old_one_hangs(void **stat
     WANT(t.target.f, blocking_wait_for_end(t.target.client, "t", 0, 11, 25000));
 }
 
-static void replica_that_was_copied_from_a_trimmed_log_leads_the_mirror(void **state)
+TEST(replica_that_was_copied_from_a_trimmed_log_leads_the_mirror)
 {
     static const char *const settings[] = { "segment.ms", "500", NULL };
     char text[512];
@@ -435,7 +430,7 @@ static void replica_that_was_copied_from_a_trimmed_log_leads_the_mirror(void **s
 }
 
 /* KIP-1279 */
-static void mirror_of_a_mirror_continues_after_the_middle_cluster_fails_over(void **state)
+TEST(mirror_of_a_mirror_continues_after_the_middle_cluster_fails_over)
 {
     struct served_cluster last =
         served_cluster_start(flotilla_new_beside(t.target.f, "last-", &usual));
@@ -458,7 +453,7 @@ static void mirror_of_a_mirror_continues_after_the_middle_cluster_fails_over(voi
 /* ---- events at the source ---- */
 
 /* KAFKA-4668; Kafka's pull request 23091 */
-static void new_partition_is_copied_whole_and_a_recreated_topic_is_not(void **state)
+TEST(new_partition_is_copied_whole_and_a_recreated_topic_is_not)
 {
     mirror_ten_records();
     assert_int_equal(kafka_grow_topic(t.source.client, "t", 2, PATIENCE_MS, NULL), 0);
@@ -477,7 +472,7 @@ static void new_partition_is_copied_whole_and_a_recreated_topic_is_not(void **st
     assert_int_equal(expect_mirrored(), 30);
 }
 
-static void unreachable_source_is_reported_while_the_lag_grows(void **state)
+TEST(unreachable_source_is_reported_while_the_lag_grows)
 {
     mirror_ten_records();
     clusters_cut(t.source.f, t.target.f);
@@ -492,7 +487,7 @@ static void unreachable_source_is_reported_while_the_lag_grows(void **state)
     assert_true(metric("mirror_lag_seconds") < 2);
 }
 
-static void status_lists_the_copied_groups(void **state)
+TEST(status_lists_the_copied_groups)
 {
     struct offset_commit_partition p = { .committed_offset = 4 };
     struct offset_commit_topic row = { .name = slice_of_text("t"),
@@ -523,7 +518,7 @@ static bool target_sleeps(void *arg)
     return true;
 }
 
-static void idle_partitions_sleep_and_report_no_lag(void **state)
+TEST(idle_partitions_sleep_and_report_no_lag)
 {
     enum { PARTITIONS = 12 };
     create(t.source.client, "t", PARTITIONS, BROKERS);
@@ -540,7 +535,7 @@ static void idle_partitions_sleep_and_report_no_lag(void **state)
     WANT(t.target.f, blocking_wait_for_end(t.target.client, "t", PARTITIONS - 1, 1, 100));
 }
 
-static void an_idle_partition_reports_no_lag_after_a_pause(void **state)
+TEST(an_idle_partition_reports_no_lag_after_a_pause)
 {
     create(t.source.client, "t", 1, BROKERS);
     write_to(SOURCE, 0, 1);
@@ -576,7 +571,7 @@ static bool holds_too_much(void *peak_bytes)
     return false;
 }
 
-static void backlog_takes_at_most_a_quarter_of_the_memory_on_slow_links(void **state)
+TEST(backlog_takes_at_most_a_quarter_of_the_memory_on_slow_links)
 {
     enum { BATCHES = 180 };
     size_t peak_bytes = 0;
@@ -595,7 +590,7 @@ static void backlog_takes_at_most_a_quarter_of_the_memory_on_slow_links(void **s
     assert_true(metric("mirror_bytes_total") >= (double)BATCHES * BACKLOG_BATCH_BYTES);
 }
 
-static void rate_limits_each_broker(void **state)
+TEST(rate_limits_each_broker)
 {
     enum { BATCHES = 30, RATE = 200000 };
     create(t.source.client, "t", 1, BROKERS);
@@ -615,7 +610,7 @@ static void rate_limits_each_broker(void **state)
     assert_in_range(blocking_log_end(t.target.client, "t", 0), 16, 22); /* four a second */
 }
 
-static void low_disks_stop_the_copy_with_an_explanation(void **state)
+TEST(low_disks_stop_the_copy_with_an_explanation)
 {
     char detail[512];
     mirror_ten_records();
@@ -631,31 +626,4 @@ static void low_disks_stop_the_copy_with_an_explanation(void **state)
     assert_int_equal(expect_mirrored(), 15);
 }
 
-#define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TEST(aborted_records_are_left_out_and_an_open_transaction_is_reported),
-        TEST(compacted_transactional_topic_is_copied_and_compacted_alike),
-        TEST(after_a_failover_the_source_producer_ids_are_free),
-        TEST(copy_refuses_writers_and_continues_after_a_restart_without_controllers),
-        TEST(local_transaction_that_enrolls_the_copy_takes_no_offset),
-        TEST(staged_message_waits_until_its_target_is_writable),
-        TEST(deleting_the_mirror_while_it_fetches_leaves_a_writable_prefix),
-        TEST(log_start_follows_trims_while_idle_and_around_leader_changes),
-        TEST(copy_follows_a_new_source_leader_while_the_old_one_hangs),
-        TEST(replica_that_was_copied_from_a_trimmed_log_leads_the_mirror),
-        TEST(mirror_of_a_mirror_continues_after_the_middle_cluster_fails_over),
-        TEST(new_partition_is_copied_whole_and_a_recreated_topic_is_not),
-        TEST(unreachable_source_is_reported_while_the_lag_grows),
-        TEST(status_lists_the_copied_groups),
-        TEST(idle_partitions_sleep_and_report_no_lag),
-        TEST(an_idle_partition_reports_no_lag_after_a_pause),
-        TEST(backlog_takes_at_most_a_quarter_of_the_memory_on_slow_links),
-        TEST(rate_limits_each_broker),
-        TEST(low_disks_stop_the_copy_with_an_explanation),
-    };
-    cmocka_set_test_filter(getenv("SIM_TEST"));
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}
+TEST_FIXTURE(set_up, tear_down)

@@ -1,13 +1,6 @@
 /* Copying and taking over groups, between two simulated clusters. The tests stop the target's
  * controller and put the mirror into its brokers' metadata themselves. The records are written to both
  * clusters beforehand, so each test decides exactly where the local ends are. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
 #include "broker/broker.h"
 #include "broker/group/group_mirror.h"
 #include "broker/group/share_group.h"
@@ -21,6 +14,7 @@
 #include "proto/gen/offset_commit.h"
 #include "proto/gen/offset_fetch.h"
 #include "proto/gen/share_group_heartbeat.h"
+#include "tests/lib/c/test.h"
 #include "tests/sim/cluster/flotilla_story.h"
 #include "tests/sim/cluster/two_clusters.h"
 
@@ -289,7 +283,7 @@ static void publish_and_copy(void)
 
 /* ---- tests ---- */
 
-static void selected_offsets_are_copied_clamped_and_without_epoch(void **state)
+TEST(selected_offsets_are_copied_clamped_and_without_epoch)
 {
     struct slice excluded = slice_of_text("skip*");
     mirror.selection.excludes = (struct string_array){ .at = &excluded, .n = 1 };
@@ -318,7 +312,7 @@ static void selected_offsets_are_copied_clamped_and_without_epoch(void **state)
     flotilla_stop(t.target.f, BROKER(coordinator_of(TARGET, "g")));
 }
 
-static void every_entrance_waits_for_the_source_members_and_gets_their_last_offset(void **state)
+TEST(every_entrance_waits_for_the_source_members_and_gets_their_last_offset)
 {
     int16_t (*const entrances[])(const char *) = { join_as_classic, join_as_consumer, commit_one };
     const char *const groups[] = { "classic", "consumer", "committer" };
@@ -338,7 +332,7 @@ static void every_entrance_waits_for_the_source_members_and_gets_their_last_offs
     }
 }
 
-static void takeover_outlives_the_coordinator_and_the_deletion_of_the_group(void **state)
+TEST(takeover_outlives_the_coordinator_and_the_deletion_of_the_group)
 {
     struct slice id = slice_of_text("g");
     struct delete_groups_request q = { .groups_names = { .at = &id, .n = 1 } };
@@ -362,7 +356,7 @@ static void takeover_outlives_the_coordinator_and_the_deletion_of_the_group(void
 }
 
 /* KAFKA-12468. After the promotion, records beyond the end entry are not the source's. */
-static void group_ahead_of_the_copy_waits_and_stops_at_the_end_entry(void **state)
+TEST(group_ahead_of_the_copy_waits_and_stops_at_the_end_entry)
 {
     struct stored_mirror_partition p;
     assert_int_equal(commit(SOURCE, "g", "t", LOCAL_END + 5), 0);
@@ -378,7 +372,7 @@ static void group_ahead_of_the_copy_waits_and_stops_at_the_end_entry(void **stat
     assert_int_equal(fetch_offset("g"), LOCAL_END - 2);
 }
 
-static void lost_source_holds_groups_until_they_are_forced_or_released(void **state)
+TEST(lost_source_holds_groups_until_they_are_forced_or_released)
 {
     struct slice forced = slice_of_text("forced");
     assert_int_equal(commit(SOURCE, "forced", "t", 3), 0);
@@ -402,7 +396,7 @@ static void lost_source_holds_groups_until_they_are_forced_or_released(void **st
 }
 
 /* Redpanda 28825 */
-static void deleting_the_mirror_during_a_takeover_releases_the_group(void **state)
+TEST(deleting_the_mirror_during_a_takeover_releases_the_group)
 {
     assert_int_equal(commit(SOURCE, "g", "t", 3), 0);
     publish_and_copy();
@@ -416,7 +410,7 @@ static void deleting_the_mirror_during_a_takeover_releases_the_group(void **stat
     assert_int_equal(ledger_marks(desk_of("g")->ledger)->bytes, 0);
 }
 
-static void local_and_new_groups_get_no_copies(void **state)
+TEST(local_and_new_groups_get_no_copies)
 {
     assert_int_equal(commit(TARGET, "g", "other", 2), 0);
     assert_int_equal(commit(SOURCE, "g", "t", 3), 0);
@@ -429,7 +423,7 @@ static void local_and_new_groups_get_no_copies(void **state)
     assert_int_equal(state_of("new"), -1);
 }
 
-static void reverse_mirror_replaces_the_offsets_at_which_a_group_left(void **state)
+TEST(reverse_mirror_replaces_the_offsets_at_which_a_group_left)
 {
     assert_int_equal(commit(TARGET, "g", "t", 2), 0);
     assert_int_equal(commit(SOURCE, "g", "t", 8), 0);
@@ -438,7 +432,7 @@ static void reverse_mirror_replaces_the_offsets_at_which_a_group_left(void **sta
     assert_int_equal(stored("g", "t")->offset, 8);
 }
 
-static void share_group_gets_its_start_offset_and_waits_for_the_source_members(void **state)
+TEST(share_group_gets_its_start_offset_and_waits_for_the_source_members)
 {
     assert_int_equal(share_reset(SOURCE, "s", 3), 0);
     assert_int_equal(share_beat(SOURCE, "s", 0), 0);
@@ -452,7 +446,7 @@ static void share_group_gets_its_start_offset_and_waits_for_the_source_members(v
     assert_int_equal(share_start("s"), 6);
 }
 
-static void many_groups_are_copied_in_few_batches(void **state)
+TEST(many_groups_are_copied_in_few_batches)
 {
     enum { GROUPS = 1500 };
     char id[16];
@@ -472,21 +466,4 @@ static void many_groups_are_copied_in_few_batches(void **state)
     assert_in_range(batches, 1, GROUPS / 20);
 }
 
-#define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TEST(selected_offsets_are_copied_clamped_and_without_epoch),
-        TEST(every_entrance_waits_for_the_source_members_and_gets_their_last_offset),
-        TEST(takeover_outlives_the_coordinator_and_the_deletion_of_the_group),
-        TEST(group_ahead_of_the_copy_waits_and_stops_at_the_end_entry),
-        TEST(lost_source_holds_groups_until_they_are_forced_or_released),
-        TEST(deleting_the_mirror_during_a_takeover_releases_the_group),
-        TEST(local_and_new_groups_get_no_copies),
-        TEST(reverse_mirror_replaces_the_offsets_at_which_a_group_left),
-        TEST(share_group_gets_its_start_offset_and_waits_for_the_source_members),
-        TEST(many_groups_are_copied_in_few_batches),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}
+TEST_FIXTURE(set_up, tear_down)

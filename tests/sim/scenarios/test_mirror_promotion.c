@@ -1,16 +1,11 @@
 /* Promotion, failover, deletion and the way back, also while the controllers fail. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdlib.h>
-
-#include <cmocka.h>
 
 #include "broker/metadata/cluster_mirrors.h"
 #include "proto/gen/find_coordinator.h"
 #include "proto/gen/init_producer_id.h"
 #include "proto/mirror_selection.h"
+#include "tests/lib/c/test.h"
 #include "tests/sim/cluster/mirror_story.h"
 
 enum { STILL_MS = 10000 };
@@ -41,7 +36,7 @@ static struct alter_mirror_request deletion(enum alter_mirror_unpromoted_topics 
 
 /* ---- promotion ---- */
 
-static void promotion_ends_all_topics_ten_seconds_after_the_last_write(void **state)
+TEST(promotion_ends_all_topics_ten_seconds_after_the_last_write)
 {
     begin_mirroring(1, NULL);
     steer(ALTER_MIRROR_ACTION_PROMOTE, "");
@@ -60,7 +55,7 @@ static void promotion_ends_all_topics_ten_seconds_after_the_last_write(void **st
     assert_int_equal(blocking_log_end(t.target.client, "t", 0), 15);
 }
 
-static void promotion_waits_for_a_leader_that_cannot_reach_the_source(void **state)
+TEST(promotion_waits_for_a_leader_that_cannot_reach_the_source)
 {
     begin_mirroring(2, NULL);
     struct sim_process *leader = flotilla_process(t.target.f, BROKER(1));
@@ -76,7 +71,7 @@ static void promotion_waits_for_a_leader_that_cannot_reach_the_source(void **sta
     kafka_log_free(log);
 }
 
-static void silent_source_does_not_count_as_standing_still(void **state)
+TEST(silent_source_does_not_count_as_standing_still)
 {
     begin_mirroring(3, NULL);
     steer(ALTER_MIRROR_ACTION_PROMOTE, "");
@@ -101,7 +96,7 @@ static bool has_producer_id(struct init_producer_id_response *a)
     return a->error_code == 0;
 }
 
-static void open_transaction_holds_the_promotion_back_until_it_times_out(void **state)
+TEST(open_transaction_holds_the_promotion_back_until_it_times_out)
 {
     struct init_producer_id_response id;
     struct record record = { .value = slice_of_text("undecided") };
@@ -124,7 +119,7 @@ static void open_transaction_holds_the_promotion_back_until_it_times_out(void **
                      12);
 }
 
-static void promotion_follows_the_new_leaders_of_both_clusters(void **state)
+TEST(promotion_follows_the_new_leaders_of_both_clusters)
 {
     static const struct flotilla_opts opts = { .controllers = 1, .brokers = 3 };
     mirror_story_begin(16, &opts, &opts);
@@ -140,7 +135,7 @@ static void promotion_follows_the_new_leaders_of_both_clusters(void **state)
                      11);
 }
 
-static void topic_and_partition_that_appear_late_in_a_promotion_come_along(void **state)
+TEST(topic_and_partition_that_appear_late_in_a_promotion_come_along)
 {
     begin_mirroring(4, NULL);
     steer(ALTER_MIRROR_ACTION_HOLD, "");
@@ -155,7 +150,7 @@ static void topic_and_partition_that_appear_late_in_a_promotion_come_along(void 
     assert_int_equal(blocking_log_end(t.target.client, "u", 1), 3);
 }
 
-static void held_promotion_waits_for_its_confirmation_and_can_be_cancelled(void **state)
+TEST(held_promotion_waits_for_its_confirmation_and_can_be_cancelled)
 {
     begin_mirroring(5, NULL);
     steer(ALTER_MIRROR_ACTION_HOLD, "");
@@ -178,7 +173,7 @@ static void held_promotion_waits_for_its_confirmation_and_can_be_cancelled(void 
                    "no longer be cancelled");
 }
 
-static void one_topic_is_promoted_while_the_others_go_on(void **state)
+TEST(one_topic_is_promoted_while_the_others_go_on)
 {
     begin_mirroring(6, NULL);
     steer(ALTER_MIRROR_ACTION_PROMOTE, "t");
@@ -193,7 +188,7 @@ static void one_topic_is_promoted_while_the_others_go_on(void **state)
                    "no longer be cancelled");
 }
 
-static void forgotten_producer_is_reported_until_the_mirror_is_deleted(void **state)
+TEST(forgotten_producer_is_reported_until_the_mirror_is_deleted)
 {
     begin_mirroring(7, NULL);
     promote_all();
@@ -214,7 +209,7 @@ static void forgotten_producer_is_reported_until_the_mirror_is_deleted(void **st
     assert_int_equal(findings().n, 0);
 }
 
-static void topic_that_the_source_gets_after_the_promotion_is_reported(void **state)
+TEST(topic_that_the_source_gets_after_the_promotion_is_reported)
 {
     begin_mirroring(21, NULL);
     promote_all();
@@ -234,7 +229,7 @@ static const struct describe_mirrors_topic *status_of(const char *topic)
     return mirror_admin_topic(TARGET, topic, &arena);
 }
 
-static void busy_topic_is_named_and_can_be_left_behind(void **state)
+TEST(busy_topic_is_named_and_can_be_left_behind)
 {
     begin_mirroring(22, NULL);
     steer(ALTER_MIRROR_ACTION_PROMOTE, "");
@@ -252,7 +247,7 @@ static void busy_topic_is_named_and_can_be_left_behind(void **state)
 
 /* ---- failover and deletion ---- */
 
-static void failover_needs_no_source_and_keeps_the_last_known_lag(void **state)
+TEST(failover_needs_no_source_and_keeps_the_last_known_lag)
 {
     begin_mirroring(8, NULL);
     clusters_cut(t.source.f, t.target.f);
@@ -281,19 +276,19 @@ static void fail_over_behind_a_pause(bool is_source_lost)
     assert_true(status_of("t")->lag_ms >= 5000);
 }
 
-static void failover_of_a_paused_mirror_gets_its_lag_from_the_source(void **state)
+TEST(failover_of_a_paused_mirror_gets_its_lag_from_the_source)
 {
     fail_over_behind_a_pause(false);
     assert_int_equal(status_of("t")->lag_offsets, 7);
 }
 
-static void failover_of_a_paused_mirror_without_its_source_has_no_lag(void **state)
+TEST(failover_of_a_paused_mirror_without_its_source_has_no_lag)
 {
     fail_over_behind_a_pause(true);
     assert_int_equal(status_of("t")->lag_offsets, -1);
 }
 
-static void forced_groups_reach_the_brokers_once_each_and_are_limited(void **state)
+TEST(forced_groups_reach_the_brokers_once_each_and_are_limited)
 {
     struct alter_mirror_request q = mirror_admin_request(ALTER_MIRROR_ACTION_TAKE_OVER_GROUPS);
     begin_mirroring(17, NULL);
@@ -310,7 +305,7 @@ static void forced_groups_reach_the_brokers_once_each_and_are_limited(void **sta
     assert_int_equal(describe()->forced_groups.n, 2);
 }
 
-static void deletion_keeps_or_deletes_unpromoted_topics_only_when_told(void **state)
+TEST(deletion_keeps_or_deletes_unpromoted_topics_only_when_told)
 {
     struct alter_mirror_request deleting = deletion(ALTER_MIRROR_UNPROMOTED_TOPICS_DELETE);
     struct alter_mirror_request keeping = deletion(ALTER_MIRROR_UNPROMOTED_TOPICS_KEEP);
@@ -345,7 +340,7 @@ static struct uuid id_at_source(const char *topic)
         ->topic_id;
 }
 
-static void reverse_mirror_continues_promoted_topics_without_copying_them(void **state)
+TEST(reverse_mirror_continues_promoted_topics_without_copying_them)
 {
     struct alter_mirror_request promotion = mirror_admin_request(ALTER_MIRROR_ACTION_PROMOTE);
     begin_mirroring(10, NULL);
@@ -371,7 +366,7 @@ static void reverse_mirror_continues_promoted_topics_without_copying_them(void *
     assert_int_equal(blocking_log_end(t.source.client, "t", 0), 17);
 }
 
-static void reverse_mirror_after_a_failover_blocks_the_topic_that_is_ahead(void **state)
+TEST(reverse_mirror_after_a_failover_blocks_the_topic_that_is_ahead)
 {
     struct alter_mirror_request recopy = mirror_admin_request(ALTER_MIRROR_ACTION_RESUME);
     recopy.repair = ALTER_MIRROR_REPAIR_RECOPY;
@@ -392,7 +387,7 @@ static void reverse_mirror_after_a_failover_blocks_the_topic_that_is_ahead(void 
     await_end(SOURCE, "t", 18);
 }
 
-static void reverse_mirror_leaves_an_unrelated_topic_of_the_same_name_alone(void **state)
+TEST(reverse_mirror_leaves_an_unrelated_topic_of_the_same_name_alone)
 {
     mirror_story_begin(12, NULL, NULL);
     fill(SOURCE, "t", 1);
@@ -442,12 +437,12 @@ static void lose_leaders(void *arg, uint64_t seed)
     mirror_story_end(NULL);
 }
 
-static void new_controller_leader_completes_a_creation_and_a_promotion(void **state)
+TEST(new_controller_leader_completes_a_creation_and_a_promotion)
 {
     sim_for_seeds(1, 4, lose_leaders, NULL);
 }
 
-static void controller_stops_cleanly_while_it_waits_for_a_silent_source(void **state)
+TEST(controller_stops_cleanly_while_it_waits_for_a_silent_source)
 {
     struct writer w;
     begin_mirroring(13, NULL);
@@ -467,7 +462,7 @@ static void controller_stops_cleanly_while_it_waits_for_a_silent_source(void **s
     EVENTUALLY(x.is_done);
 }
 
-static void restore_from_the_brokers_keeps_every_phase(void **state)
+TEST(restore_from_the_brokers_keeps_every_phase)
 {
     char text[2048];
     begin_mirroring(14, NULL);
@@ -492,32 +487,4 @@ static void restore_from_the_brokers_keeps_every_phase(void **state)
     assert_int_equal(produce_one(TARGET, "u"), 0);
 }
 
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        MIRROR_TEST(promotion_ends_all_topics_ten_seconds_after_the_last_write),
-        MIRROR_TEST(promotion_waits_for_a_leader_that_cannot_reach_the_source),
-        MIRROR_TEST(silent_source_does_not_count_as_standing_still),
-        MIRROR_TEST(open_transaction_holds_the_promotion_back_until_it_times_out),
-        MIRROR_TEST(promotion_follows_the_new_leaders_of_both_clusters),
-        MIRROR_TEST(topic_and_partition_that_appear_late_in_a_promotion_come_along),
-        MIRROR_TEST(held_promotion_waits_for_its_confirmation_and_can_be_cancelled),
-        MIRROR_TEST(one_topic_is_promoted_while_the_others_go_on),
-        MIRROR_TEST(forgotten_producer_is_reported_until_the_mirror_is_deleted),
-        MIRROR_TEST(topic_that_the_source_gets_after_the_promotion_is_reported),
-        MIRROR_TEST(busy_topic_is_named_and_can_be_left_behind),
-        MIRROR_TEST(failover_needs_no_source_and_keeps_the_last_known_lag),
-        MIRROR_TEST(failover_of_a_paused_mirror_gets_its_lag_from_the_source),
-        MIRROR_TEST(failover_of_a_paused_mirror_without_its_source_has_no_lag),
-        MIRROR_TEST(forced_groups_reach_the_brokers_once_each_and_are_limited),
-        MIRROR_TEST(deletion_keeps_or_deletes_unpromoted_topics_only_when_told),
-        MIRROR_TEST(reverse_mirror_continues_promoted_topics_without_copying_them),
-        MIRROR_TEST(reverse_mirror_after_a_failover_blocks_the_topic_that_is_ahead),
-        MIRROR_TEST(reverse_mirror_leaves_an_unrelated_topic_of_the_same_name_alone),
-        MIRROR_TEST(new_controller_leader_completes_a_creation_and_a_promotion),
-        MIRROR_TEST(controller_stops_cleanly_while_it_waits_for_a_silent_source),
-        MIRROR_TEST(restore_from_the_brokers_keeps_every_phase),
-    };
-    if (getenv("SIM_TEST") != NULL) cmocka_set_test_filter(getenv("SIM_TEST"));
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}
+TEST_FIXTURE(NULL, mirror_story_end)

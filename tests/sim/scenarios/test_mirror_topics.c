@@ -1,11 +1,5 @@
 /* Which topics a mirror creates, with which settings, and what it refuses until their promotion. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdlib.h>
-
-#include <cmocka.h>
 
 #include "common/config/staging_topic.h"
 #include "controller/plan/mirror_steps.h"
@@ -15,6 +9,7 @@
 #include "proto/gen/delete_topics.h"
 #include "proto/gen/incremental_alter_configs.h"
 #include "proto/mirror_selection.h"
+#include "tests/lib/c/test.h"
 #include "tests/sim/cluster/mirror_story.h"
 
 enum { RESOURCE_TOPIC = 2, RESOURCE_GROUP = 32 };
@@ -36,7 +31,7 @@ static void delete_topic(struct served_cluster *c, const char *topic)
 
 /* ---- selection ---- */
 
-static void selection_takes_names_and_prefixes_but_no_internal_or_staging_topic(void **state)
+TEST(selection_takes_names_and_prefixes_but_no_internal_or_staging_topic)
 {
     static const char *const staging[] = { STAGING_DELIVER_TO, "app.a", NULL };
     static const char *const names[] = { "app.a", "app.b",    "app.skip.1",
@@ -61,7 +56,7 @@ static void selection_takes_names_and_prefixes_but_no_internal_or_staging_topic(
     assert_int_equal(findings().n, 0);
 }
 
-static void new_topics_and_partitions_get_new_ids_and_the_local_replication(void **state)
+TEST(new_topics_and_partitions_get_new_ids_and_the_local_replication)
 {
     mirror_story_begin(2, NULL, &(struct flotilla_opts){ .controllers = 1, .brokers = 3 });
     start_mirror("", "");
@@ -75,7 +70,7 @@ static void new_topics_and_partitions_get_new_ids_and_the_local_replication(void
     for (size_t i = 0; i < 5; i++) assert_int_equal(local_topic("t")->partitions[i].replicas_n, 3);
 }
 
-static void more_topics_than_one_batch_holds_are_all_created(void **state)
+TEST(more_topics_than_one_batch_holds_are_all_created)
 {
     enum { TOPICS = 130 };
     struct create_topics_request q = { .timeout_ms = 10000 };
@@ -94,7 +89,7 @@ static void more_topics_than_one_batch_holds_are_all_created(void **state)
         assert_non_null(local_topic(arena_printf(&arena, "t%03u", i)));
 }
 
-static void pause_stops_records_and_new_topics_until_the_resumption(void **state)
+TEST(pause_stops_records_and_new_topics_until_the_resumption)
 {
     mirror_story_begin(4, NULL, NULL);
     fill(SOURCE, "a", 1);
@@ -123,7 +118,7 @@ static void pause_stops_records_and_new_topics_until_the_resumption(void **state
 
 /* ---- topics that cannot be copied ---- */
 
-static void local_topic_of_the_same_name_stays_untouched_until_it_is_deleted(void **state)
+TEST(local_topic_of_the_same_name_stays_untouched_until_it_is_deleted)
 {
     mirror_story_begin(5, NULL, NULL);
     fill(SOURCE, "t", 1);
@@ -138,7 +133,7 @@ static void local_topic_of_the_same_name_stays_untouched_until_it_is_deleted(voi
     assert_int_equal(findings().n, 0);
 }
 
-static void topic_that_cannot_be_created_holds_the_promotion_back_until_it_is_excluded(void **state)
+TEST(topic_that_cannot_be_created_holds_the_promotion_back_until_it_is_excluded)
 {
     mirror_story_begin(6, NULL, NULL);
     fill(SOURCE, "a.b", 1);
@@ -153,7 +148,7 @@ static void topic_that_cannot_be_created_holds_the_promotion_back_until_it_is_ex
     await_state("t", DESCRIBE_MIRRORS_STATE_PROMOTED);
 }
 
-static void too_few_brokers_for_the_default_replication_are_named(void **state)
+TEST(too_few_brokers_for_the_default_replication_are_named)
 {
     mirror_story_begin(7, NULL,
                        &(struct flotilla_opts){
@@ -163,7 +158,7 @@ static void too_few_brokers_for_the_default_replication_are_named(void **state)
     await_blocked(TARGET, "t", MIRROR_REASON_TOPIC_REFUSED, "eplication factor");
 }
 
-static void copy_of_a_deleted_topic_stays_and_is_replaced_only_on_request(void **state)
+TEST(copy_of_a_deleted_topic_stays_and_is_replaced_only_on_request)
 {
     struct alter_mirror_request recopy = mirror_admin_request(ALTER_MIRROR_ACTION_RESUME);
     recopy.repair = ALTER_MIRROR_REPAIR_RECOPY;
@@ -190,7 +185,7 @@ static void copy_of_a_deleted_topic_stays_and_is_replaced_only_on_request(void *
     assert_true(uuid_equal(local_topic("healthy")->topic_id, healthy_id));
 }
 
-static void promoted_topic_that_is_deleted_here_is_not_copied_again(void **state)
+TEST(promoted_topic_that_is_deleted_here_is_not_copied_again)
 {
     mirror_story_begin(9, NULL, NULL);
     fill(SOURCE, "t", 1);
@@ -228,7 +223,7 @@ static void set(struct served_cluster *c, enum sysadmin_resource type, const cha
     assert_int_equal(sysadmin_set(c->admin, type, name, key, value), 0);
 }
 
-static void effective_settings_arrive_with_the_topic_and_follow_the_source(void **state)
+TEST(effective_settings_arrive_with_the_topic_and_follow_the_source)
 {
     static const char *const settings[] = { "max.message.bytes", "5000000", "min.insync.replicas",
                                             "2", NULL };
@@ -383,7 +378,7 @@ static void expect_every_change_refused(int16_t for_producers)
     assert_int_equal(produce_one(TARGET, "t"), for_producers);
 }
 
-static void every_change_is_refused_at_both_entrances_until_the_promotion(void **state)
+TEST(every_change_is_refused_at_both_entrances_until_the_promotion)
 {
     mirror_story_begin(11, NULL, NULL);
     fill(SOURCE, "t", 1);
@@ -406,7 +401,7 @@ static void every_change_is_refused_at_both_entrances_until_the_promotion(void *
 
 /* ---- requests that make no mirror ---- */
 
-static void mistaken_requests_name_their_cause_and_change_nothing(void **state)
+TEST(mistaken_requests_name_their_cause_and_change_nothing)
 {
     mirror_story_begin(12, NULL, NULL);
     fill(SOURCE, "t", 1);
@@ -439,7 +434,7 @@ static void mistaken_requests_name_their_cause_and_change_nothing(void **state)
     assert_int_equal(produce_one(TARGET, "t"), KAFKA_POLICY_VIOLATION);
 }
 
-static void sixteen_mirrors_fit_and_only_one_of_them_gets_a_topic(void **state)
+TEST(sixteen_mirrors_fit_and_only_one_of_them_gets_a_topic)
 {
     mirror_story_begin(13, NULL, NULL);
     fill(SOURCE, "t", 1);
@@ -455,7 +450,7 @@ static void sixteen_mirrors_fit_and_only_one_of_them_gets_a_topic(void **state)
     expect_refusal(q, STATUS_INVALID, "at most 16 mirrors");
 }
 
-static void mirror_needs_feature_level_3(void **state)
+TEST(mirror_needs_feature_level_3)
 {
     const struct flotilla_opts opts = { ONE_BROKER };
     struct flotilla *f =
@@ -474,24 +469,4 @@ static void mirror_needs_feature_level_3(void **state)
     delete_topic(TARGET, "t");
 }
 
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        MIRROR_TEST(selection_takes_names_and_prefixes_but_no_internal_or_staging_topic),
-        MIRROR_TEST(new_topics_and_partitions_get_new_ids_and_the_local_replication),
-        MIRROR_TEST(more_topics_than_one_batch_holds_are_all_created),
-        MIRROR_TEST(pause_stops_records_and_new_topics_until_the_resumption),
-        MIRROR_TEST(local_topic_of_the_same_name_stays_untouched_until_it_is_deleted),
-        MIRROR_TEST(topic_that_cannot_be_created_holds_the_promotion_back_until_it_is_excluded),
-        MIRROR_TEST(too_few_brokers_for_the_default_replication_are_named),
-        MIRROR_TEST(copy_of_a_deleted_topic_stays_and_is_replaced_only_on_request),
-        MIRROR_TEST(promoted_topic_that_is_deleted_here_is_not_copied_again),
-        MIRROR_TEST(effective_settings_arrive_with_the_topic_and_follow_the_source),
-        MIRROR_TEST(every_change_is_refused_at_both_entrances_until_the_promotion),
-        MIRROR_TEST(mistaken_requests_name_their_cause_and_change_nothing),
-        MIRROR_TEST(sixteen_mirrors_fit_and_only_one_of_them_gets_a_topic),
-        MIRROR_TEST(mirror_needs_feature_level_3),
-    };
-    if (getenv("SIM_TEST") != NULL) cmocka_set_test_filter(getenv("SIM_TEST"));
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}
+TEST_FIXTURE(NULL, mirror_story_end)

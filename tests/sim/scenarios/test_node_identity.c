@@ -1,15 +1,9 @@
-/* links: cluster_harness */
 /* The three checks between nodes, and the migration to TLS, with simulated certificates. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdlib.h>
-
-#include <cmocka.h>
 
 #include "broker/broker.h"
 #include "controller/controller.h"
+#include "tests/lib/c/test.h"
 #include "tests/sim/cluster/flotilla_story.h"
 #include "tests/sim/cluster/sim_secure.h"
 
@@ -135,7 +129,7 @@ static void assert_rejected(struct flotilla *f, struct sim_process *host, int no
                      flotilla_node(f, BROKER(2))->identity.boot);
 }
 
-static void hello_that_passes_all_three_checks_is_accepted(void **state)
+TEST(hello_that_passes_all_three_checks_is_accepted)
 {
     struct flotilla *f = start(1, SECURE_REQUIRE);
     assert_true(claim_to_be_broker2(f, flotilla_process(f, BROKER(2)), BROKER(1),
@@ -143,7 +137,7 @@ static void hello_that_passes_all_three_checks_is_accepted(void **state)
     flotilla_free(f);
 }
 
-static void hello_from_another_address_is_rejected_despite_its_certificate(void **state)
+TEST(hello_from_another_address_is_rejected_despite_its_certificate)
 {
     struct flotilla *f = start(1, SECURE_REQUIRE);
     int before = (int)flotilla_node(f, BROKER(1))->failed_checks[NODE_CHECK_ADDRESS];
@@ -157,7 +151,7 @@ static void hello_from_another_address_is_rejected_despite_its_certificate(void 
     flotilla_free(f);
 }
 
-static void hello_without_a_node_certificate_of_the_cluster_is_rejected(void **state)
+TEST(hello_without_a_node_certificate_of_the_cluster_is_rejected)
 {
     static const int targets[] = { BROKER(1), CONTROLLER(1) };
     struct flotilla *f = start(1, SECURE_REQUIRE);
@@ -175,7 +169,7 @@ static void hello_without_a_node_certificate_of_the_cluster_is_rejected(void **s
     flotilla_free(f);
 }
 
-static void hello_with_the_certificate_of_another_node_is_rejected(void **state)
+TEST(hello_with_the_certificate_of_another_node_is_rejected)
 {
     static const int targets[] = { BROKER(1), CONTROLLER(1) };
     struct flotilla *f = start(1, SECURE_REQUIRE);
@@ -191,7 +185,7 @@ static void hello_with_the_certificate_of_another_node_is_rejected(void **state)
     flotilla_free(f);
 }
 
-static void dialer_sends_nothing_to_another_nodes_certificate_and_proves_no_death(void **state)
+TEST(dialer_sends_nothing_to_another_nodes_certificate_and_proves_no_death)
 {
     struct flotilla *f = start(1, SECURE_REQUIRE);
     struct process_id broker2 = { 2, PROCESS_BROKER };
@@ -265,12 +259,12 @@ static void migrate(void *arg, uint64_t seed)
     end(f, k);
 }
 
-static void migration_to_tls_repeats_no_produce_and_leaves_no_plaintext_link(void **state)
+TEST(migration_to_tls_repeats_no_produce_and_leaves_no_plaintext_link)
 {
     sim_for_seeds(1, 2, migrate, NULL);
 }
 
-static void reload_with_require_closes_the_plaintext_links(void **state)
+TEST(reload_with_require_closes_the_plaintext_links)
 {
     struct flotilla *f = start(1, SECURE_ACCEPT);
     assert_true(plaintext_links_to(f, BROKER(1)) > 0);
@@ -306,23 +300,7 @@ static void suffer_faults(void *arg, uint64_t seed)
     end(f, k);
 }
 
-static void cluster_with_tls_keeps_its_records_under_faults(void **state)
+TEST(cluster_with_tls_keeps_its_records_under_faults)
 {
     sim_for_seeds(1, 2, suffer_faults, NULL);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(hello_that_passes_all_three_checks_is_accepted),
-        cmocka_unit_test(hello_from_another_address_is_rejected_despite_its_certificate),
-        cmocka_unit_test(hello_without_a_node_certificate_of_the_cluster_is_rejected),
-        cmocka_unit_test(hello_with_the_certificate_of_another_node_is_rejected),
-        cmocka_unit_test(dialer_sends_nothing_to_another_nodes_certificate_and_proves_no_death),
-        cmocka_unit_test(migration_to_tls_repeats_no_produce_and_leaves_no_plaintext_link),
-        cmocka_unit_test(reload_with_require_closes_the_plaintext_links),
-        cmocka_unit_test(cluster_with_tls_keeps_its_records_under_faults),
-    };
-    cmocka_set_test_filter(getenv("SIM_TEST"));
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -6,16 +6,11 @@
  * O3  A removed broker has no replica.
  *
  * Every test ends by checking that each acknowledged record is in the log once. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdlib.h>
-
-#include <cmocka.h>
 
 #include "controller/controller.h"
 #include "controller/plan/seen.h"
+#include "tests/lib/c/test.h"
 #include "tests/sim/cluster/flotilla_story.h"
 #include "tests/sim/cluster/flotilla_sysadmin.h"
 
@@ -271,7 +266,7 @@ static void grow_and_shrink(void *arg, uint64_t seed)
     world_end(&w);
 }
 
-static void operations_finish_under_faults(void **state)
+TEST(operations_finish_under_faults)
 {
     sim_for_seeds(1, 3, grow_and_shrink, NULL);
 }
@@ -295,14 +290,14 @@ static void move_and_cancel(void *arg, uint64_t seed)
     world_end(&w);
 }
 
-static void a_cancellation_at_any_step_restores_the_original_replicas(void **state)
+TEST(a_cancellation_at_any_step_restores_the_original_replicas)
 {
     sim_for_seeds(1, 3, move_and_cancel, NULL);
 }
 
 /* ---- scripted ---- */
 
-static void a_decommission_closes_the_broker_and_recommission_returns_its_replicas(void **state)
+TEST(a_decommission_closes_the_broker_and_recommission_returns_its_replicas)
 {
     struct world w;
     world_begin(&w, 1, &(struct flotilla_opts){ .controllers = 1, .brokers = 4 }, 3);
@@ -322,7 +317,7 @@ static void a_decommission_closes_the_broker_and_recommission_returns_its_replic
     world_end(&w);
 }
 
-static void a_blocked_decommission_says_why_and_goes_on_when_it_can(void **state)
+TEST(a_blocked_decommission_says_why_and_goes_on_when_it_can)
 {
     struct world w;
     world_begin(&w, 1, &(struct flotilla_opts){ .controllers = 1, .brokers = 4 }, 2);
@@ -338,7 +333,7 @@ static void a_blocked_decommission_says_why_and_goes_on_when_it_can(void **state
     world_end(&w);
 }
 
-static void a_cancellation_returns_nothing_to_a_broker_that_is_being_decommissioned(void **state)
+TEST(a_cancellation_returns_nothing_to_a_broker_that_is_being_decommissioned)
 {
     struct world w;
     char text[512];
@@ -358,7 +353,7 @@ static void a_cancellation_returns_nothing_to_a_broker_that_is_being_decommissio
     world_end(&w);
 }
 
-static void maintenance_keeps_leadership_away_across_restarts_and_then_returns_it(void **state)
+TEST(maintenance_keeps_leadership_away_across_restarts_and_then_returns_it)
 {
     struct world w;
     world_begin(&w, 1, &(struct flotilla_opts){ .controllers = 1, .brokers = 3 }, 6);
@@ -380,7 +375,7 @@ static void maintenance_keeps_leadership_away_across_restarts_and_then_returns_i
     world_end(&w);
 }
 
-static void auto_rebalance_fills_a_new_broker_and_replaces_one_that_stays_away(void **state)
+TEST(auto_rebalance_fills_a_new_broker_and_replaces_one_that_stays_away)
 {
     struct world w;
     struct flotilla_opts o = { .controllers = 1,
@@ -408,7 +403,7 @@ static void auto_rebalance_fills_a_new_broker_and_replaces_one_that_stays_away(v
     world_end(&w);
 }
 
-static void nothing_moves_unless_auto_rebalance_is_set(void **state)
+TEST(nothing_moves_unless_auto_rebalance_is_set)
 {
     struct world w;
     struct flotilla_opts o = { .controllers = 1,
@@ -438,7 +433,7 @@ static uint64_t time_move_ms(struct world *w, int32_t to, uint64_t size_bytes)
     return now_ms - start_ms;
 }
 
-static void each_throttle_paces_the_transfers_that_it_names(void **state)
+TEST(each_throttle_paces_the_transfers_that_it_names)
 {
     struct world w;
     char rate[32];
@@ -455,21 +450,4 @@ static void each_throttle_paces_the_transfers_that_it_names(void **state)
     set(&w, SYSADMIN_TOPIC, "orders", "leader.replication.throttled.replicas", "0:2,0:1");
     assert_in_range(time_move_ms(&w, 4, size), 10000, 16000);
     world_end(&w);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(operations_finish_under_faults),
-        cmocka_unit_test(a_cancellation_at_any_step_restores_the_original_replicas),
-        cmocka_unit_test(a_decommission_closes_the_broker_and_recommission_returns_its_replicas),
-        cmocka_unit_test(a_blocked_decommission_says_why_and_goes_on_when_it_can),
-        cmocka_unit_test(a_cancellation_returns_nothing_to_a_broker_that_is_being_decommissioned),
-        cmocka_unit_test(maintenance_keeps_leadership_away_across_restarts_and_then_returns_it),
-        cmocka_unit_test(auto_rebalance_fills_a_new_broker_and_replaces_one_that_stays_away),
-        cmocka_unit_test(nothing_moves_unless_auto_rebalance_is_set),
-        cmocka_unit_test(each_throttle_paces_the_transfers_that_it_names),
-    };
-    cmocka_set_test_filter(getenv("SIM_TEST"));
-    return cmocka_run_group_tests_name("operations", tests, NULL, NULL);
 }

@@ -6,18 +6,13 @@
  * V4  Offered three times what it can take, it keeps 90 % of its best throughput and holds no election.
  *
  * OVERLOAD_PARTITIONS and OVERLOAD_CORE_PPM run the loss of a broker at another size. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdlib.h>
-
-#include <cmocka.h>
 
 #include "broker/agent/agent_impl.h"
 #include "broker/broker.h"
 #include "common/raft/replica_private.h"
 #include "controller/controller.h"
+#include "tests/lib/c/test.h"
 #include "tests/sim/cluster/flotilla_story.h"
 #include "tests/sim/cluster/flotilla_sysadmin.h"
 
@@ -129,13 +124,13 @@ static void lose_a_broker(void *arg, uint64_t seed)
     scene_end(&s);
 }
 
-static void starved_brokers_replace_only_the_lost_leaders_and_become_healthy(void **state)
+TEST(starved_brokers_replace_only_the_lost_leaders_and_become_healthy)
 {
     sim_for_seeds(1, 1, lose_a_broker, NULL);
 }
 
 /* The loss of a broker wakes all groups, and a broker examines awake replicas for each heartbeat. */
-static void a_starved_broker_rests_between_examinations_of_its_replicas(void **state)
+TEST(a_starved_broker_rests_between_examinations_of_its_replicas)
 {
     enum { PARTITIONS = 300, WATCHED_S = 15 };
     struct scene s = scene_new(1, PARTITIONS);
@@ -199,7 +194,7 @@ static uint64_t records_per_s(uint64_t gap_ms)
     return rate;
 }
 
-static void threefold_load_keeps_the_throughput_and_holds_no_election(void **state)
+TEST(threefold_load_keeps_the_throughput_and_holds_no_election)
 {
     /* The first two loads lie on either side of the cluster's capacity. */
     enum { BELOW_GAP_MS = 800, ABOVE_GAP_MS = 450, THREEFOLD_GAP_MS = 175 };
@@ -209,15 +204,4 @@ static void threefold_load_keeps_the_throughput_and_holds_no_election(void **sta
     assert_true(above < offered_per_s(ABOVE_GAP_MS) * 85 / 100);
     assert_true(offered_per_s(THREEFOLD_GAP_MS) >= 3 * best);
     assert_in_range(records_per_s(THREEFOLD_GAP_MS), best * 9 / 10, UINT64_MAX);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(starved_brokers_replace_only_the_lost_leaders_and_become_healthy),
-        cmocka_unit_test(a_starved_broker_rests_between_examinations_of_its_replicas),
-        cmocka_unit_test(threefold_load_keeps_the_throughput_and_holds_no_election),
-    };
-    cmocka_set_test_filter(getenv("SIM_TEST"));
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

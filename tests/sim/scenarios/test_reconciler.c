@@ -1,14 +1,8 @@
 /* What the controllers plan, carried out by real brokers: topics come, grow, move and go while processes
  * join, stop, die and lose their folders; and what a person tells the controllers. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-
-#include <cmocka.h>
 
 #include "common/rpc/client.h"
 #include "controller/controller.h"
@@ -17,6 +11,7 @@
 #include "proto/gen/api.h"
 #include "proto/kafka_error.h"
 #include "proto/status_code.h"
+#include "tests/lib/c/test.h"
 #include "tests/sim/cluster/flotilla_kafka.h"
 
 struct scene {
@@ -265,7 +260,7 @@ static void stop(struct scene *s, int node)
     flotilla_stop(s->f, node); /* asserts that nothing is left behind */
 }
 
-static void a_rolling_restart_loses_nothing_and_leaves_nothing_open(void **state)
+TEST(a_rolling_restart_loses_nothing_and_leaves_nothing_open)
 {
     struct scene s;
     begin_with(&s, 3, 3);
@@ -291,7 +286,7 @@ static void a_rolling_restart_loses_nothing_and_leaves_nothing_open(void **state
     end(&s);
 }
 
-static void a_wish_is_raised_as_brokers_join(void **state)
+TEST(a_wish_is_raised_as_brokers_join)
 {
     static const char *const expected[] = { "1", "1", "1 2 3", "1 2 3" };
     struct scene s;
@@ -310,7 +305,7 @@ static void a_wish_is_raised_as_brokers_join(void **state)
 }
 
 /* Two have no majority without one of them, four have one without one, and none without two. */
-static void even_replication_stands_still_without_a_majority_and_goes_on_with_one(void **state)
+TEST(even_replication_stands_still_without_a_majority_and_goes_on_with_one)
 {
     struct scene s;
     begin_with(&s, 4, 4);
@@ -348,7 +343,7 @@ static uint64_t newest_replica(struct scene *s)
 }
 
 /* The others have founded the raft group long before its folder is made. */
-static void a_broker_with_a_slow_disk_is_waited_for_and_not_given_more_to_do(void **state)
+TEST(a_broker_with_a_slow_disk_is_waited_for_and_not_given_more_to_do)
 {
     struct scene s;
     begin_with(&s, 3, 3);
@@ -363,7 +358,7 @@ static void a_broker_with_a_slow_disk_is_waited_for_and_not_given_more_to_do(voi
 
 /* ---- a lost folder ---- */
 
-static void a_wiped_broker_is_held_until_a_person_gives_its_folder_up(void **state)
+TEST(a_wiped_broker_is_held_until_a_person_gives_its_folder_up)
 {
     struct scene s;
     char text[512];
@@ -390,7 +385,7 @@ static void a_wiped_broker_is_held_until_a_person_gives_its_folder_up(void **sta
 }
 
 /* The time begins anew with another leading controller. */
-static void a_wiped_broker_is_replaced_after_a_while_if_nobody_comes(void **state)
+TEST(a_wiped_broker_is_replaced_after_a_while_if_nobody_comes)
 {
     struct scene s;
     begin_unattended(&s, 4, "replace_after=30s");
@@ -423,7 +418,7 @@ static void find_log(void *arg, const char *path, size_t n)
         snprintf(arg, 256, "%.*s", (int)(strrchr(path, '/') - path), path);
 }
 
-static void a_replica_whose_folder_is_gone_is_replaced_after_a_while(void **state)
+TEST(a_replica_whose_folder_is_gone_is_replaced_after_a_while)
 {
     struct scene s;
     char folder[256] = "";
@@ -446,7 +441,7 @@ static void a_replica_whose_folder_is_gone_is_replaced_after_a_while(void **stat
 
 /* With two replicas every acknowledged record is on both: nobody mends it alone, however long it takes,
  * and nothing is lost. */
-static void a_lost_majority_is_recovered_on_command(void **state)
+TEST(a_lost_majority_is_recovered_on_command)
 {
     struct scene s;
     char text[512];
@@ -474,7 +469,7 @@ static void a_lost_majority_is_recovered_on_command(void **state)
 }
 
 /* It was to be moved to brokers that never came; then one of the two that have it is lost. */
-static void who_was_on_its_way_out_may_be_the_survivor(void **state)
+TEST(who_was_on_its_way_out_may_be_the_survivor)
 {
     struct scene s;
     char text[512] = "";
@@ -505,7 +500,7 @@ static void who_was_on_its_way_out_may_be_the_survivor(void **state)
 
 /* The only replica is lost with its folder, and the new one that came for it has nothing: a recovery from
  * that could never end, and the topic could not be deleted any more. */
-static void a_log_that_nobody_has_is_not_recovered_and_its_topic_can_be_deleted(void **state)
+TEST(a_log_that_nobody_has_is_not_recovered_and_its_topic_can_be_deleted)
 {
     struct scene s;
     char text[512];
@@ -531,7 +526,7 @@ static void a_log_that_nobody_has_is_not_recovered_and_its_topic_can_be_deleted(
     end(&s);
 }
 
-static void the_only_log_is_not_given_up_by_mistake(void **state)
+TEST(the_only_log_is_not_given_up_by_mistake)
 {
     struct scene s;
     char text[512];
@@ -569,7 +564,7 @@ static void rot_log(void *arg, const char *path, size_t n)
 
 /* The person points at a log that is damaged in its middle, which nobody knows before it is read; then
  * the brokers come back that were gone for good. */
-static void a_recovery_from_a_damaged_log_gives_nobody_up(void **state)
+TEST(a_recovery_from_a_damaged_log_gives_nobody_up)
 {
     struct scene s;
     char text[512];
@@ -602,7 +597,7 @@ static void a_recovery_from_a_damaged_log_gives_nobody_up(void **state)
 
 /* A large log takes longer to copy than anybody waits for, and the person points at another one. Of the two
  * that are being made only one may ever be the raft group. */
-static void a_recovery_that_takes_long_ends_when_another_log_is_chosen(void **state)
+TEST(a_recovery_that_takes_long_ends_when_another_log_is_chosen)
 {
     struct scene s;
     char text[512];
@@ -637,7 +632,7 @@ static void a_recovery_that_takes_long_ends_when_another_log_is_chosen(void **st
 }
 
 /* The broker whose log it was to be died before it was done, and another leading controller knows of no try. */
-static void a_recovery_whose_broker_is_lost_is_begun_from_another_log(void **state)
+TEST(a_recovery_whose_broker_is_lost_is_begun_from_another_log)
 {
     struct scene s;
     char text[512];
@@ -667,7 +662,7 @@ static void a_recovery_whose_broker_is_lost_is_begun_from_another_log(void **sta
 }
 
 /* It died before it was done, and came back with an empty folder; a person gave the old one up. */
-static void a_recovery_whose_log_is_lost_is_begun_from_another_log(void **state)
+TEST(a_recovery_whose_log_is_lost_is_begun_from_another_log)
 {
     for (int is_replaced = 0; is_replaced <= 1; is_replaced++) {
         struct scene s;
@@ -702,7 +697,7 @@ static void a_recovery_whose_log_is_lost_is_begun_from_another_log(void **state)
 
 /* ---- moving ---- */
 
-static void a_partition_moves_to_other_brokers_while_it_is_written(void **state)
+TEST(a_partition_moves_to_other_brokers_while_it_is_written)
 {
     struct scene s;
     begin_with(&s, 6, 6);
@@ -731,7 +726,7 @@ static void a_partition_moves_to_other_brokers_while_it_is_written(void **state)
 }
 
 /* Controllers 2 and 3 were added since; the brokers' files know nothing of them. */
-static void brokers_follow_controllers_that_their_files_do_not_name(void **state)
+TEST(brokers_follow_controllers_that_their_files_do_not_name)
 {
     struct scene s;
     struct flotilla_opts o = { .controllers = 3, .brokers = 3 };
@@ -751,7 +746,7 @@ static void brokers_follow_controllers_that_their_files_do_not_name(void **state
 }
 
 /* A firewall forgot all streams between them, and each side waits for the other. */
-static void brokers_hear_of_a_topic_though_their_streams_were_lost(void **state)
+TEST(brokers_hear_of_a_topic_though_their_streams_were_lost)
 {
     struct scene s;
     begin_with(&s, 3, 3);
@@ -771,7 +766,7 @@ static void brokers_hear_of_a_topic_though_their_streams_were_lost(void **state)
 }
 
 /* The commonest slip of who sets up a second machine. */
-static void a_broker_that_tells_a_wrong_address_is_told_which(void **state)
+TEST(a_broker_that_tells_a_wrong_address_is_told_which)
 {
     struct scene s;
     struct flotilla_opts o = { .controllers = 3, .brokers = 1 };
@@ -785,7 +780,7 @@ static void a_broker_that_tells_a_wrong_address_is_told_which(void **state)
 
 /* Its file was copied from the other's: it lives, and nobody can give it any of the many partitions that it
  * was to have. */
-static void a_broker_that_is_not_reached_holds_up_nobody_else(void **state)
+TEST(a_broker_that_is_not_reached_holds_up_nobody_else)
 {
     struct scene s;
     struct flotilla_opts o = { .controllers = 3, .brokers = 2 };
@@ -803,7 +798,7 @@ static void a_broker_that_is_not_reached_holds_up_nobody_else(void **state)
 
 /* Two of three replicas behind a cut are a majority, and know nothing of the deletion: as long as they
  * could acknowledge writes, nobody else gets the name. */
-static void a_name_is_not_given_away_while_an_old_majority_could_acknowledge(void **state)
+TEST(a_name_is_not_given_away_while_an_old_majority_could_acknowledge)
 {
     struct scene s;
     char why[256];
@@ -906,37 +901,7 @@ static void create_move_delete(void *arg, uint64_t seed)
     end(&s);
 }
 
-static void whatever_was_begun_is_done_though_the_controller_dies_between_two_steps(void **state)
+TEST(whatever_was_begun_is_done_though_the_controller_dies_between_two_steps)
 {
     sim_for_seeds(1, 12, create_move_delete, NULL);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_rolling_restart_loses_nothing_and_leaves_nothing_open),
-        cmocka_unit_test(a_wish_is_raised_as_brokers_join),
-        cmocka_unit_test(even_replication_stands_still_without_a_majority_and_goes_on_with_one),
-        cmocka_unit_test(a_broker_with_a_slow_disk_is_waited_for_and_not_given_more_to_do),
-        cmocka_unit_test(a_wiped_broker_is_held_until_a_person_gives_its_folder_up),
-        cmocka_unit_test(a_wiped_broker_is_replaced_after_a_while_if_nobody_comes),
-        cmocka_unit_test(a_replica_whose_folder_is_gone_is_replaced_after_a_while),
-        cmocka_unit_test(a_lost_majority_is_recovered_on_command),
-        cmocka_unit_test(who_was_on_its_way_out_may_be_the_survivor),
-        cmocka_unit_test(a_log_that_nobody_has_is_not_recovered_and_its_topic_can_be_deleted),
-        cmocka_unit_test(the_only_log_is_not_given_up_by_mistake),
-        cmocka_unit_test(a_recovery_from_a_damaged_log_gives_nobody_up),
-        cmocka_unit_test(a_recovery_that_takes_long_ends_when_another_log_is_chosen),
-        cmocka_unit_test(a_recovery_whose_log_is_lost_is_begun_from_another_log),
-        cmocka_unit_test(a_recovery_whose_broker_is_lost_is_begun_from_another_log),
-        cmocka_unit_test(a_partition_moves_to_other_brokers_while_it_is_written),
-        cmocka_unit_test(brokers_follow_controllers_that_their_files_do_not_name),
-        cmocka_unit_test(brokers_hear_of_a_topic_though_their_streams_were_lost),
-        cmocka_unit_test(a_broker_that_tells_a_wrong_address_is_told_which),
-        cmocka_unit_test(a_broker_that_is_not_reached_holds_up_nobody_else),
-        cmocka_unit_test(a_name_is_not_given_away_while_an_old_majority_could_acknowledge),
-        cmocka_unit_test(whatever_was_begun_is_done_though_the_controller_dies_between_two_steps),
-    };
-    cmocka_set_test_filter(getenv("SIM_TEST"));
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,16 +1,11 @@
 /* A majority of the controllers' data folders is lost, and the metadata goes on from one of them. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include <cmocka.h>
-
 #include "broker/broker.h"
 #include "controller/controller.h"
+#include "tests/lib/c/test.h"
 #include "tests/sim/cluster/flotilla_kafka.h"
 #include "tests/sim/cluster/flotilla_sysadmin.h"
 
@@ -149,7 +144,7 @@ static void the_story(void *arg, uint64_t seed)
     end(&s);
 }
 
-static void a_lost_majority_of_controllers_is_founded_anew_from_one_folder(void **state)
+TEST(a_lost_majority_of_controllers_is_founded_anew_from_one_folder)
 {
     sim_for_seeds(1, 3, the_story, NULL);
 }
@@ -210,7 +205,7 @@ static void old_majority_returns(void *arg, uint64_t seed)
     end(&s);
 }
 
-static void the_others_may_come_back_and_lead_nobody(void **state)
+TEST(the_others_may_come_back_and_lead_nobody)
 {
     sim_for_seeds(1, 3, old_majority_returns, NULL);
 }
@@ -230,7 +225,7 @@ static void broker_slept_through(void *arg, uint64_t seed)
     end(&s);
 }
 
-static void a_broker_that_slept_through_a_recovery_leaves_the_old_ones(void **state)
+TEST(a_broker_that_slept_through_a_recovery_leaves_the_old_ones)
 {
     sim_for_seeds(1, 3, broker_slept_through, NULL);
 }
@@ -259,7 +254,7 @@ static void one_old_one_returns(void *arg, uint64_t seed)
     end(&s);
 }
 
-static void an_old_controller_that_comes_back_disturbs_nobody(void **state)
+TEST(an_old_controller_that_comes_back_disturbs_nobody)
 {
     sim_for_seeds(1, 3, one_old_one_returns, NULL);
 }
@@ -290,20 +285,7 @@ static void power_lost_while_recovering(void *arg, uint64_t seed)
     end(&s);
 }
 
-static void a_recovery_goes_on_after_each_loss_of_power(void **state)
+TEST(a_recovery_goes_on_after_each_loss_of_power)
 {
     sim_for_seeds(1, 5, power_lost_while_recovering, NULL);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_lost_majority_of_controllers_is_founded_anew_from_one_folder),
-        cmocka_unit_test(the_others_may_come_back_and_lead_nobody),
-        cmocka_unit_test(a_broker_that_slept_through_a_recovery_leaves_the_old_ones),
-        cmocka_unit_test(an_old_controller_that_comes_back_disturbs_nobody),
-        cmocka_unit_test(a_recovery_goes_on_after_each_loss_of_power),
-    };
-    cmocka_set_test_filter(getenv("SIM_TEST"));
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,13 +1,7 @@
 /* librdkafka ignores a leader whose epoch is below the highest that it has seen for that topic name
  * and partition, so a topic that is created again must continue above the old epochs. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
 #include "broker/context/context.h"
+#include "tests/lib/c/test.h"
 #include "tests/sim/cluster/flotilla_story.h"
 
 static const struct cluster_partition *partition_of(struct flotilla *f, int32_t index)
@@ -49,21 +43,12 @@ static void recreate(int16_t replication)
     end(f, k);
 }
 
-static void replicated_partition_starts_above_the_epochs_of_its_namesake(void **state)
+TEST(replicated_partition_starts_above_the_epochs_of_its_namesake)
 {
     recreate(3);
 }
 
-static void single_replica_starts_above_the_epochs_of_its_namesake(void **state)
+TEST(single_replica_starts_above_the_epochs_of_its_namesake)
 {
     recreate(1);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(replicated_partition_starts_above_the_epochs_of_its_namesake),
-        cmocka_unit_test(single_replica_starts_above_the_epochs_of_its_namesake),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -2,13 +2,7 @@
  *
  * Every request must get exactly one result, within its timeout. A user without permissions must
  * never be served, whichever node leads and however many hops the request takes. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdlib.h>
-
-#include <cmocka.h>
 
 #include "common/base/feature_level.h"
 #include "common/base/rng.h"
@@ -16,6 +10,7 @@
 #include "proto/gen/api.h"
 #include "proto/message_type.h"
 #include "proto/status_code.h"
+#include "tests/lib/c/test.h"
 #include "tests/sim/cluster/flotilla_story.h"
 
 enum { NODES = 3, STEPS = 30, PER_STEP = 8, TIMEOUT_MS = 2000, SEEDS = 3 };
@@ -145,12 +140,12 @@ static void run_with_faults(void *arg, uint64_t seed)
     free(attempts);
 }
 
-static void each_request_gets_one_result_and_only_its_users_permissions(void **state)
+TEST(each_request_gets_one_result_and_only_its_users_permissions)
 {
     sim_for_seeds(1, SEEDS, run_with_faults, NULL);
 }
 
-static void a_relayed_request_cannot_act_as_a_node(void **state)
+TEST(a_relayed_request_cannot_act_as_a_node)
 {
     static struct sent attempts[] = {
         { .principal = "Node:broker/1", .target = RELAY_TARGET_ANY_BROKER },
@@ -171,7 +166,7 @@ static void a_relayed_request_cannot_act_as_a_node(void **state)
 }
 
 /* An older program would close the link on which it got a Relay request. */
-static void nothing_is_relayed_below_feature_level_2(void **state)
+TEST(nothing_is_relayed_below_feature_level_2)
 {
     struct flotilla *f = flotilla_new(1, &(struct flotilla_opts){ .controllers = 3, .brokers = 1 });
     struct sent sent = { .principal = "User:root", .target = RELAY_TARGET_ANY_BROKER };
@@ -184,15 +179,4 @@ static void nothing_is_relayed_below_feature_level_2(void **state)
     assert_int_equal(sent.delivery, STATUS_UNSUPPORTED_VERSION);
     assert_non_null(strstr(sent.route.err.text, "flotilla cluster upgrade --finalize"));
     flotilla_free(f);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(each_request_gets_one_result_and_only_its_users_permissions),
-        cmocka_unit_test(a_relayed_request_cannot_act_as_a_node),
-        cmocka_unit_test(nothing_is_relayed_below_feature_level_2),
-    };
-    cmocka_set_test_filter(getenv("SIM_TEST"));
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

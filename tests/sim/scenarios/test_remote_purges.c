@@ -1,12 +1,6 @@
 /* The controllers' part of tiered storage: topic deletion, and brokers with another bucket. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
 #include "proto/kafka_error.h"
+#include "tests/lib/c/test.h"
 #include "tests/sim/cluster/flotilla_story.h"
 #include "tests/sim/cluster/flotilla_sysadmin.h"
 #include "tests/sim/cluster/sim_bucket.h"
@@ -121,7 +115,7 @@ static void purge_with_faults(void *arg, uint64_t seed)
     stop();
 }
 
-static void deleted_topic_is_purged_twice_despite_faults_and_a_new_leader(void **state)
+TEST(deleted_topic_is_purged_twice_despite_faults_and_a_new_leader)
 {
     sim_for_seeds(1, 3, purge_with_faults, NULL);
 }
@@ -132,7 +126,7 @@ static enum sim_bucket_fault lock_objects(void *id, const struct sim_bucket_requ
     return is_locked ? SIM_BUCKET_REJECT : SIM_BUCKET_NO_FAULT;
 }
 
-static void undeletable_object_is_reported_and_blocks_no_other_topic(void **state)
+TEST(undeletable_object_is_reported_and_blocks_no_other_topic)
 {
     char locked[UUID_TEXT_SIZE], other[UUID_TEXT_SIZE];
     start(1, (struct flotilla_opts){ 0 });
@@ -151,7 +145,7 @@ static void undeletable_object_is_reported_and_blocks_no_other_topic(void **stat
     stop();
 }
 
-static void tiering_is_refused_while_a_live_broker_has_no_bucket(void **state)
+TEST(tiering_is_refused_while_a_live_broker_has_no_bucket)
 {
     start(1, (struct flotilla_opts){ .nodes_without_bucket = 1U << BROKER(2) });
     create(w.k, "t", 1, 1);
@@ -168,22 +162,11 @@ static void tiering_is_refused_while_a_live_broker_has_no_bucket(void **state)
     stop();
 }
 
-static void brokers_do_not_write_to_a_bucket_that_the_controllers_do_not_have(void **state)
+TEST(brokers_do_not_write_to_a_bucket_that_the_controllers_do_not_have)
 {
     start(1, (struct flotilla_opts){ .nodes_without_bucket = 1U << 1 | 1U << 2 | 1U << 3 });
     flotilla_run(w.f, 20000);
     assert_int_equal(sim_bucket_objects(w.bucket, "", NULL), 0);
     WANT(w.f, status_says((void *)"has not marked this bucket"));
     stop();
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(deleted_topic_is_purged_twice_despite_faults_and_a_new_leader),
-        cmocka_unit_test(undeletable_object_is_reported_and_blocks_no_other_topic),
-        cmocka_unit_test(tiering_is_refused_while_a_live_broker_has_no_bucket),
-        cmocka_unit_test(brokers_do_not_write_to_a_bucket_that_the_controllers_do_not_have),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

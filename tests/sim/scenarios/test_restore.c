@@ -3,20 +3,15 @@
  *
  * Invariant: after a restore, every record that was acknowledged is readable, also in topics that were
  * created, moved or recreated after the backup, and no deleted topic returns. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-
-#include <cmocka.h>
 
 #include "common/storage/backup_file.h"
 #include "common/storage/durable.h"
 #include "controller/controller.h"
 #include "controller/state/snapshot.h"
+#include "tests/lib/c/test.h"
 #include "tests/sim/cluster/flotilla_kafka.h"
 #include "tests/sim/cluster/flotilla_sysadmin.h"
 
@@ -163,7 +158,7 @@ static void restore_twice(void *arg, uint64_t seed)
     check_and_end(&s);
 }
 
-static void the_same_backup_can_be_restored_twice_without_losing_later_changes(void **state)
+TEST(the_same_backup_can_be_restored_twice_without_losing_later_changes)
 {
     sim_for_seeds(1, 2, restore_twice, NULL);
 }
@@ -197,7 +192,7 @@ static void restore_under_faults(void *arg, uint64_t seed)
     check_and_end(&s);
 }
 
-static void a_restore_waits_for_brokers_and_survives_power_losses(void **state)
+TEST(a_restore_waits_for_brokers_and_survives_power_losses)
 {
     sim_for_seeds(1, 2, restore_under_faults, NULL);
 }
@@ -248,7 +243,7 @@ static void rebuild_after_a_wrong_bootstrap(void *arg, uint64_t seed)
     check_and_end(&s);
 }
 
-static void the_brokers_alone_rebuild_controllers_that_bootstrapped_an_empty_cluster(void **state)
+TEST(the_brokers_alone_rebuild_controllers_that_bootstrapped_an_empty_cluster)
 {
     sim_for_seeds(1, 2, rebuild_after_a_wrong_bootstrap, NULL);
 }
@@ -270,7 +265,7 @@ static void rebuild_under_power_losses(void *arg, uint64_t seed)
     check_and_end(&s);
 }
 
-static void a_rebuild_from_the_brokers_survives_power_losses(void **state)
+TEST(a_rebuild_from_the_brokers_survives_power_losses)
 {
     sim_for_seeds(1, 1, rebuild_under_power_losses, NULL);
 }
@@ -307,7 +302,7 @@ static void restore_during_forced_recovery(void *has_backup, uint64_t seed)
     check_and_end(&s);
 }
 
-static void a_forced_recovery_finishes_after_a_restore(void **state)
+TEST(a_forced_recovery_finishes_after_a_restore)
 {
     sim_for_seeds(1, 1, restore_during_forced_recovery, &(bool){ true });
     sim_for_seeds(1, 1, restore_during_forced_recovery, &(bool){ false });
@@ -381,21 +376,7 @@ static void adopt_after_a_forced_restore(void *arg, uint64_t seed)
     check_and_end(&s);
 }
 
-static void topics_and_partitions_that_a_forced_restore_missed_can_be_adopted(void **state)
+TEST(topics_and_partitions_that_a_forced_restore_missed_can_be_adopted)
 {
     sim_for_seeds(1, 1, adopt_after_a_forced_restore, NULL);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(the_same_backup_can_be_restored_twice_without_losing_later_changes),
-        cmocka_unit_test(a_restore_waits_for_brokers_and_survives_power_losses),
-        cmocka_unit_test(the_brokers_alone_rebuild_controllers_that_bootstrapped_an_empty_cluster),
-        cmocka_unit_test(a_rebuild_from_the_brokers_survives_power_losses),
-        cmocka_unit_test(a_forced_recovery_finishes_after_a_restore),
-        cmocka_unit_test(topics_and_partitions_that_a_forced_restore_missed_can_be_adopted),
-    };
-    cmocka_set_test_filter(getenv("SIM_TEST"));
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

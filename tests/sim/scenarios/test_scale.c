@@ -1,13 +1,7 @@
 /* The work of brokers and controllers grows with what changes, not with what exists. These tests
  * count the replicas and partitions that are examined, which is independent of the machine. They
  * also check when a restarted broker calls itself ready. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdlib.h>
-
-#include <cmocka.h>
 
 #include "broker/agent/agent_impl.h"
 #include "broker/broker.h"
@@ -15,6 +9,7 @@
 #include "common/raft/host_private.h"
 #include "controller/controller.h"
 #include "controller/reconcile/reconciler_private.h"
+#include "tests/lib/c/test.h"
 #include "tests/sim/cluster/flotilla_story.h"
 #include "tests/sim/cluster/flotilla_sysadmin.h"
 
@@ -92,7 +87,7 @@ static void delete_and_wait(struct scene *s, const char *topic, size_t left)
     WANT(s->f, flotilla_run_until(s->f, is_erased, s, 60000));
 }
 
-static void a_large_topic_is_created_and_deleted_with_linear_work(void **state)
+TEST(a_large_topic_is_created_and_deleted_with_linear_work)
 {
     struct scene s = scene_new(1);
     struct work before = work_now(&s);
@@ -105,7 +100,7 @@ static void a_large_topic_is_created_and_deleted_with_linear_work(void **state)
     end(s.f, s.k);
 }
 
-static void small_topics_cost_the_same_beside_a_large_one(void **state)
+TEST(small_topics_cost_the_same_beside_a_large_one)
 {
     char name[32];
     struct scene s = scene_new(1);
@@ -123,7 +118,7 @@ static void small_topics_cost_the_same_beside_a_large_one(void **state)
     end(s.f, s.k);
 }
 
-static void the_cluster_status_visits_each_partition_a_few_times(void **state)
+TEST(the_cluster_status_visits_each_partition_a_few_times)
 {
     struct scene s = scene_new(1);
     struct sysadmin *admin = sysadmin_new(s.f, "admin");
@@ -137,7 +132,7 @@ static void the_cluster_status_visits_each_partition_a_few_times(void **state)
     end(s.f, s.k);
 }
 
-static void sleeping_replicas_are_rarely_examined(void **state)
+TEST(sleeping_replicas_are_rarely_examined)
 {
     enum { IDLE = 1000, SECONDS = 30 };
     struct scene s = scene_new(1);
@@ -151,7 +146,7 @@ static void sleeping_replicas_are_rarely_examined(void **state)
 }
 
 /* P16: a comparison of the changed partitions alone would find none that needs the broker. */
-static void a_held_broker_with_the_only_replica_is_kept_while_other_topics_change(void **state)
+TEST(a_held_broker_with_the_only_replica_is_kept_while_other_topics_change)
 {
     char name[32];
     struct flotilla_opts opts = { .controllers = 1,
@@ -184,7 +179,7 @@ static void count_serving(void *arg, struct partition *p)
     *(size_t *)arg += facts.is_serving;
 }
 
-static void a_restarted_broker_is_ready_when_all_its_sole_voters_serve(void **state)
+TEST(a_restarted_broker_is_ready_when_all_its_sole_voters_serve)
 {
     size_t serving = 0;
     struct scene s = scene_new(1);
@@ -201,7 +196,7 @@ static void a_restarted_broker_is_ready_when_all_its_sole_voters_serve(void **st
     end(s.f, s.k);
 }
 
-static void a_broker_becomes_ready_while_all_other_processes_are_down(void **state)
+TEST(a_broker_becomes_ready_while_all_other_processes_are_down)
 {
     struct scene s = scene_new(3);
     create(s.k, "replicated", FEW, 3);
@@ -212,19 +207,4 @@ static void a_broker_becomes_ready_while_all_other_processes_are_down(void **sta
     WANT(s.f, flotilla_run_until(s.f, broker_1_is_ready, s.f, 10000));
     assert_int_equal(catalog_count(flotilla_broker(s.f, 1)->catalog), FEW);
     end(s.f, s.k);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_large_topic_is_created_and_deleted_with_linear_work),
-        cmocka_unit_test(small_topics_cost_the_same_beside_a_large_one),
-        cmocka_unit_test(the_cluster_status_visits_each_partition_a_few_times),
-        cmocka_unit_test(sleeping_replicas_are_rarely_examined),
-        cmocka_unit_test(a_held_broker_with_the_only_replica_is_kept_while_other_topics_change),
-        cmocka_unit_test(a_restarted_broker_is_ready_when_all_its_sole_voters_serve),
-        cmocka_unit_test(a_broker_becomes_ready_while_all_other_processes_are_down),
-    };
-    cmocka_set_test_filter(getenv("SIM_TEST"));
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

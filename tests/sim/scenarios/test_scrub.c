@@ -1,16 +1,11 @@
 /* Rot on a disk is found before anybody needs those bytes, at the pace that was asked for. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include <cmocka.h>
-
 #include "broker/broker.h"
 #include "common/node/node.h"
+#include "tests/lib/c/test.h"
 #include "tests/sim/cluster/flotilla_kafka.h"
 
 enum { BROKERS = 3, MINUTE = 60000 };
@@ -56,7 +51,7 @@ static bool second_has_found_some(void *arg)
     return facts_of(arg, 2).damages > 0;
 }
 
-static void rot_is_found_and_mended_though_nobody_reads(void **state)
+TEST(rot_is_found_and_mended_though_nobody_reads)
 {
     struct flotilla *f = at_rest("scrub_every=2m");
     struct sim_disk *disk = flotilla_disk(f, BROKER(2));
@@ -96,7 +91,7 @@ static void note_largest_log(void *arg, const char *path, size_t n)
     x->n = n;
 }
 
-static void who_runs_on_with_damage_that_stays_is_replaced(void **state)
+TEST(who_runs_on_with_damage_that_stays_is_replaced)
 {
     struct flotilla_opts o = { .controllers = 1,
                                .brokers = BROKERS,
@@ -170,7 +165,7 @@ static size_t marks_on(const struct sim_disk *disk)
 }
 
 /* P16: a start does not read old files, and the scrub comes by in a week. Meanwhile the others might leave. */
-static void a_restart_does_not_forget_damage_that_stays(void **state)
+TEST(a_restart_does_not_forget_damage_that_stays)
 {
     struct largest log;
     struct flotilla *f = at_rest_with_a_full_file(&log);
@@ -189,7 +184,7 @@ static void a_restart_does_not_forget_damage_that_stays(void **state)
     flotilla_free(f);
 }
 
-static void damage_that_cannot_be_marked_is_said_once_and_marked_later(void **state)
+TEST(damage_that_cannot_be_marked_is_said_once_and_marked_later)
 {
     struct largest log;
     struct flotilla *f = at_rest_with_a_full_file(&log);
@@ -218,7 +213,7 @@ static void damage_that_cannot_be_marked_is_said_once_and_marked_later(void **st
 }
 
 /* Nobody else has it, so it stays: and each look at it costs a rest. */
-static void a_file_that_is_gone_keeps_the_scrub_from_no_other_log(void **state)
+TEST(a_file_that_is_gone_keeps_the_scrub_from_no_other_log)
 {
     struct flotilla_opts o = { .controllers = 1,
                                .brokers = 1,
@@ -254,7 +249,7 @@ static void add_log(void *arg, const char *path, size_t n)
         *(uint64_t *)arg += n;
 }
 
-static void everything_is_read_once_in_the_time_given(void **state)
+TEST(everything_is_read_once_in_the_time_given)
 {
     struct flotilla *f = at_rest("scrub_every=2m");
     uint64_t bytes = 0;
@@ -268,7 +263,7 @@ static void everything_is_read_once_in_the_time_given(void **state)
     flotilla_free(f);
 }
 
-static void by_default_a_broker_at_rest_reads_next_to_nothing(void **state)
+TEST(by_default_a_broker_at_rest_reads_next_to_nothing)
 {
     struct flotilla *f = at_rest(NULL);
     flotilla_run(f, 10 * MINUTE);
@@ -294,7 +289,7 @@ static size_t said(struct flotilla *f, int controller, const char *what)
     return sim_process_trace_count(flotilla_process(f, CONTROLLER(controller)), what);
 }
 
-static void rot_at_a_majority_of_controllers_is_mended_before_they_restart(void **state)
+TEST(rot_at_a_majority_of_controllers_is_mended_before_they_restart)
 {
     struct flotilla *f = at_rest_with(&(struct flotilla_opts){
         .controllers = 3, .brokers = BROKERS, .controller_sets = { "scrub_every=10s" } });
@@ -318,20 +313,4 @@ static void rot_at_a_majority_of_controllers_is_mended_before_they_restart(void 
     flotilla_run(f, 2000); /* the follower hears what is committed */
     assert_true(flotilla_metadata_is_even(f));
     flotilla_free(f);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(rot_is_found_and_mended_though_nobody_reads),
-        cmocka_unit_test(who_runs_on_with_damage_that_stays_is_replaced),
-        cmocka_unit_test(a_restart_does_not_forget_damage_that_stays),
-        cmocka_unit_test(damage_that_cannot_be_marked_is_said_once_and_marked_later),
-        cmocka_unit_test(a_file_that_is_gone_keeps_the_scrub_from_no_other_log),
-        cmocka_unit_test(everything_is_read_once_in_the_time_given),
-        cmocka_unit_test(by_default_a_broker_at_rest_reads_next_to_nothing),
-        cmocka_unit_test(rot_at_a_majority_of_controllers_is_mended_before_they_restart),
-    };
-    cmocka_set_test_filter(getenv("SIM_TEST"));
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -7,14 +7,9 @@
  * G3  An acknowledged reset stays in effect until the next reset or deletion.
  * G4  After an acknowledged deletion, no partition has state of the group.
  * G5  Without faults, the members' assignments cover all partitions. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdio.h>
 
-#include <cmocka.h>
-
+#include "tests/lib/c/test.h"
 #include "tests/unit/broker/handlers/share_group_fixture.h"
 
 enum { MEMBERS = 4, ROUNDS = 14, RETRY_MS = 100, ALL = (1 << PARTITIONS) - 1 };
@@ -163,13 +158,7 @@ static void run_seed(void *arg, uint64_t seed)
     scene_end(&s);
 }
 
-static void acknowledged_changes_survive_faults(void **state)
+TEST(acknowledged_changes_survive_faults)
 {
     sim_for_seeds(1, 3, run_seed, NULL);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = { cmocka_unit_test(acknowledged_changes_survive_faults) };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,15 +1,10 @@
 /* Sleeping Raft groups in whole clusters: the feature level, and failures that hit them asleep. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdlib.h>
-
-#include <cmocka.h>
 
 #include "broker/broker.h"
 #include "common/raft/host_private.h"
 #include "controller/controller.h"
+#include "tests/lib/c/test.h"
 #include "tests/sim/cluster/flotilla_story.h"
 #include "tests/sim/cluster/flotilla_sysadmin.h"
 
@@ -34,7 +29,7 @@ static uint64_t elections(struct flotilla *f)
     return sum;
 }
 
-static void groups_sleep_only_after_the_upgrade_is_finalized(void **state)
+TEST(groups_sleep_only_after_the_upgrade_is_finalized)
 {
     char text[512];
     struct flotilla *f =
@@ -106,7 +101,7 @@ static void run_outages(void *arg, uint64_t seed)
     end(f, k);
 }
 
-static void sleeping_groups_replace_a_killed_and_a_hung_broker(void **state)
+TEST(sleeping_groups_replace_a_killed_and_a_hung_broker)
 {
     sim_for_seeds(1, 2, run_outages, NULL);
 }
@@ -126,7 +121,7 @@ static bool all_records_are_deleted(void *f)
     return released == BROKERS;
 }
 
-static void retention_deletes_the_records_of_a_sleeping_group_on_every_replica(void **state)
+TEST(retention_deletes_the_records_of_a_sleeping_group_on_every_replica)
 {
     struct flotilla *f =
         flotilla_new(1, &(struct flotilla_opts){
@@ -146,15 +141,4 @@ static void retention_deletes_the_records_of_a_sleeping_group_on_every_replica(v
     WANT(f, flotilla_run_until(f, all_records_are_deleted, f, SETTLE_MS));
     WANT(f, flotilla_run_until(f, all_sleep, f, SETTLE_MS));
     end(f, k);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(groups_sleep_only_after_the_upgrade_is_finalized),
-        cmocka_unit_test(retention_deletes_the_records_of_a_sleeping_group_on_every_replica),
-        cmocka_unit_test(sleeping_groups_replace_a_killed_and_a_hung_broker),
-    };
-    cmocka_set_test_filter(getenv("SIM_TEST"));
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

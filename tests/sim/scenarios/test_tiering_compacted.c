@@ -1,15 +1,10 @@
 /* The bucket as the backup of a compacted topic. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include <cmocka.h>
-
 #include "broker/tiering/tiering_plan.h"
 #include "common/remote/object_format.h"
+#include "tests/lib/c/test.h"
 #include "tests/sim/cluster/flotilla_story.h"
 #include "tests/sim/cluster/tiered_cluster.h"
 
@@ -105,7 +100,7 @@ static void await_tidy_bucket(struct tiered *t)
                         tiered_count_keys(t, REMOTE_KEY_PROBE) == 0);
 }
 
-static void records_stay_on_the_disks_and_fetch_never_reads_the_bucket(void **state)
+TEST(records_stay_on_the_disks_and_fetch_never_reads_the_bucket)
 {
     struct tiered *t = compacted_topic();
     for (int i = 0; i < KEYS; i++) put(t, (char)('a' + i), 1);
@@ -120,7 +115,7 @@ static void records_stay_on_the_disks_and_fetch_never_reads_the_bucket(void **st
     tiered_free(t);
 }
 
-static void compaction_waits_for_the_upload_of_a_tombstone(void **state)
+TEST(compaction_waits_for_the_upload_of_a_tombstone)
 {
     struct tiered *t = compacted_topic();
     put(t, 'a', 1);
@@ -138,7 +133,7 @@ static void compaction_waits_for_the_upload_of_a_tombstone(void **state)
     tiered_free(t);
 }
 
-static void a_chain_that_outgrows_the_log_is_replaced(void **state)
+TEST(a_chain_that_outgrows_the_log_is_replaced)
 {
     struct tiered *t = compacted_topic();
     put(t, 'z', 1);
@@ -159,7 +154,7 @@ static void a_chain_that_outgrows_the_log_is_replaced(void **state)
     tiered_free(t);
 }
 
-static void a_deleted_key_leaves_the_bucket_after_a_week(void **state)
+TEST(a_deleted_key_leaves_the_bucket_after_a_week)
 {
     struct tiered *t = compacted_topic();
     put(t, 'a', 1);
@@ -191,7 +186,7 @@ static enum sim_bucket_fault fail_rebuild(void *arg, const struct sim_bucket_req
     return is_rebuilt && request->verb == BUCKET_GET ? SIM_BUCKET_FAIL : SIM_BUCKET_NO_FAULT;
 }
 
-static void a_rebuild_pauses_compaction_and_a_new_leader_abandons_it(void **state)
+TEST(a_rebuild_pauses_compaction_and_a_new_leader_abandons_it)
 {
     struct tiered *t = compacted_topic();
     put(t, 'a', 1);
@@ -254,17 +249,17 @@ static void fill_a_followers_disk(struct tiered *t)
     leave_little_room(t->f, tiered_leader(t, 0) % 3 + 1);
 }
 
-static void compaction_continues_after_an_outage_of_an_hour(void **state)
+TEST(compaction_continues_after_an_outage_of_an_hour)
 {
     check_that_compaction_continues(compacted_topic(), let_an_hour_pass);
 }
 
-static void compaction_continues_during_an_outage_when_a_disk_is_low(void **state)
+TEST(compaction_continues_during_an_outage_when_a_disk_is_low)
 {
     check_that_compaction_continues(compacted_topic(), fill_a_followers_disk);
 }
 
-static void a_missing_object_is_replaced_by_a_new_chain(void **state)
+TEST(a_missing_object_is_replaced_by_a_new_chain)
 {
     struct tiered *t = compacted_topic();
     tiering_inspector_allow_missing_objects(t->inspector);
@@ -278,7 +273,7 @@ static void a_missing_object_is_replaced_by_a_new_chain(void **state)
     tiered_free(t);
 }
 
-static void a_compacted_topic_with_remote_records_is_reported(void **state)
+TEST(a_compacted_topic_with_remote_records_is_reported)
 {
     struct tiered *t = tiered_new(&(struct tiered_opts){
         .settings = { "segment.ms", "500", "min.cleanable.dirty.ratio", "0", "delete.retention.ms",
@@ -306,21 +301,4 @@ static void a_compacted_topic_with_remote_records_is_reported(void **state)
     await_compaction(t, end);
     assert_string_equal(tiered_status(t).error, "");
     tiered_free(t);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(records_stay_on_the_disks_and_fetch_never_reads_the_bucket),
-        cmocka_unit_test(compaction_waits_for_the_upload_of_a_tombstone),
-        cmocka_unit_test(a_chain_that_outgrows_the_log_is_replaced),
-        cmocka_unit_test(a_deleted_key_leaves_the_bucket_after_a_week),
-        cmocka_unit_test(a_rebuild_pauses_compaction_and_a_new_leader_abandons_it),
-        cmocka_unit_test(compaction_continues_after_an_outage_of_an_hour),
-        cmocka_unit_test(compaction_continues_during_an_outage_when_a_disk_is_low),
-        cmocka_unit_test(a_missing_object_is_replaced_by_a_new_chain),
-        cmocka_unit_test(a_compacted_topic_with_remote_records_is_reported),
-    };
-    cmocka_set_test_filter(getenv("SIM_TEST"));
-    return cmocka_run_group_tests_name("tiering_compacted", tests, NULL, NULL);
 }

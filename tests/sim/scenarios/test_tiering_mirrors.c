@@ -1,13 +1,8 @@
 /* Mirrors whose source or whose copy is tiered. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdlib.h>
 
-#include <cmocka.h>
-
 #include "broker/tiering/tiering_status.h"
+#include "tests/lib/c/test.h"
 #include "tests/sim/cluster/consumed_log.h"
 #include "tests/sim/cluster/mirror_story.h"
 #include "tests/sim/cluster/tiering_inspector.h"
@@ -69,7 +64,7 @@ static void expect_equal_copy(int64_t start_offset, int64_t end_offset)
     consumed_log_close(&copy);
 }
 
-static void a_mirror_copies_the_remote_records_of_its_source_after_an_outage(void **state)
+TEST(a_mirror_copies_the_remote_records_of_its_source_after_an_outage)
 {
     begin_with_bucket(SOURCE);
     fill(SOURCE, "t", 1);
@@ -87,7 +82,7 @@ static void a_mirror_copies_the_remote_records_of_its_source_after_an_outage(voi
 }
 
 /* The source's log begins far above 0, so the copy begins with fillers. */
-static void a_tiered_copy_follows_its_source_and_takes_writes_after_the_promotion(void **state)
+TEST(a_tiered_copy_follows_its_source_and_takes_writes_after_the_promotion)
 {
     begin_with_bucket(TARGET);
     fill(SOURCE, "t", 1);
@@ -118,14 +113,4 @@ static void a_tiered_copy_follows_its_source_and_takes_writes_after_the_promotio
     expect_equal_copy(700, end_offset);
 }
 
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test_teardown(a_mirror_copies_the_remote_records_of_its_source_after_an_outage,
-                                  tear_down),
-        cmocka_unit_test_teardown(
-            a_tiered_copy_follows_its_source_and_takes_writes_after_the_promotion, tear_down),
-    };
-    cmocka_set_test_filter(getenv("SIM_TEST"));
-    return cmocka_run_group_tests_name("tiering_mirrors", tests, NULL, NULL);
-}
+TEST_FIXTURE(NULL, tear_down)

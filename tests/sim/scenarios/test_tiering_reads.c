@@ -1,16 +1,11 @@
 /* Reading records that are only in the bucket. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdlib.h>
 #include <string.h>
-
-#include <cmocka.h>
 
 #include "broker/broker.h"
 #include "broker/partition/partition_find.h"
 #include "common/raft/sleep.h"
+#include "tests/lib/c/test.h"
 #include "tests/sim/cluster/tiered_cluster.h"
 
 #define SHORT_LOCAL_RETENTION "local.retention.ms", "500"
@@ -33,7 +28,7 @@ static int16_t fetch_error(struct tiered *t, int64_t offset, size_t *size_bytes)
     return error;
 }
 
-static void records_leave_every_disk_and_are_read_from_every_replica(void **state)
+TEST(records_leave_every_disk_and_are_read_from_every_replica)
 {
     struct tiered *t = with_short_local_retention();
     int64_t end = tiered_produce(t, 0, 100);
@@ -53,7 +48,7 @@ static void records_leave_every_disk_and_are_read_from_every_replica(void **stat
     tiered_free(t);
 }
 
-static void list_offsets_names_the_boundaries_of_both_tiers(void **state)
+TEST(list_offsets_names_the_boundaries_of_both_tiers)
 {
     struct tiered *t = with_short_local_retention();
     tiered_fail_bucket(t, SIM_BUCKET_FAIL);
@@ -73,7 +68,7 @@ static void list_offsets_names_the_boundaries_of_both_tiers(void **state)
     tiered_free(t);
 }
 
-static void searches_by_time_find_the_exact_record_in_either_tier(void **state)
+TEST(searches_by_time_find_the_exact_record_in_either_tier)
 {
     struct tiered *t = with_short_local_retention();
     int64_t base_ms = tiered_wall_ms(t) - 100000;
@@ -107,7 +102,7 @@ static enum sim_bucket_fault count_gets(void *count, const struct sim_bucket_req
 }
 
 /* Redpanda 7819, KAFKA-16780 */
-static void a_transaction_aborted_across_the_local_start_stays_hidden(void **state)
+TEST(a_transaction_aborted_across_the_local_start_stays_hidden)
 {
     struct tiered *t = with_short_local_retention();
     int64_t first = tiered_append(t, (struct tiered_batch){ .transaction = 7 }) - 5;
@@ -181,7 +176,7 @@ static void reread(struct rereader *r)
 }
 
 /* KAFKA-16073. The local start also takes the aborted transaction out of the local index. */
-static void a_local_read_that_the_local_start_overtakes_begins_again_remotely(void **state)
+TEST(a_local_read_that_the_local_start_overtakes_begins_again_remotely)
 {
     struct tiered *t = tiered_new(&(struct tiered_opts){ 0 });
     tiered_append(t, (struct tiered_batch){ .transaction = 7 });
@@ -216,7 +211,7 @@ static int32_t broker_without_replica(struct tiered *t)
     return broker;
 }
 
-static void a_moved_replica_copies_only_local_records_and_downloads_nothing(void **state)
+TEST(a_moved_replica_copies_only_local_records_and_downloads_nothing)
 {
     struct tiered *t =
         tiered_new(&(struct tiered_opts){ .brokers = 4, .settings = { SHORT_LOCAL_RETENTION } });
@@ -234,7 +229,7 @@ static void a_moved_replica_copies_only_local_records_and_downloads_nothing(void
 }
 
 /* Aiven's plugin 663. The records have three leader epochs, and the leader's replica is moved. */
-static void a_consumer_that_lags_during_a_move_sees_no_reset_and_no_truncation(void **state)
+TEST(a_consumer_that_lags_during_a_move_sees_no_reset_and_no_truncation)
 {
     struct tiered *t =
         tiered_new(&(struct tiered_opts){ .brokers = 4, .settings = { SHORT_LOCAL_RETENTION } });
@@ -260,7 +255,7 @@ static bool is_asleep(struct tiered *t, int broker)
     return replica_is_asleep(partition_replica(tiered_replica(t, broker, 0)));
 }
 
-static void a_sleeping_partition_uploads_and_a_remote_read_does_not_wake_it(void **state)
+TEST(a_sleeping_partition_uploads_and_a_remote_read_does_not_wake_it)
 {
     struct tiered *t = tiered_new(&(struct tiered_opts){
         .settings = { SHORT_LOCAL_RETENTION }, .broker_sets = { "remote.upload_every=30s" } });
@@ -281,7 +276,7 @@ static void a_sleeping_partition_uploads_and_a_remote_read_does_not_wake_it(void
 }
 
 /* KAFKA-14915. The partitions' data is larger than the cache. */
-static void one_fetch_of_fifty_remote_partitions_progresses_in_all(void **state)
+TEST(one_fetch_of_fifty_remote_partitions_progresses_in_all)
 {
     enum { PARTITIONS = 50, RECORDS = 2500 };
     struct tiered *t = tiered_new(&(struct tiered_opts){
@@ -328,7 +323,7 @@ static void on_found(struct partition_find *f, enum status result)
 }
 
 /* KAFKA-15859 */
-static void a_hanging_bucket_holds_up_no_produce_and_no_local_read_or_search(void **state)
+TEST(a_hanging_bucket_holds_up_no_produce_and_no_local_read_or_search)
 {
     struct tiered *t = tiered_new(&(struct tiered_opts){
         .brokers = 1, .partitions = 2, .settings = { SHORT_LOCAL_RETENTION } });
@@ -360,7 +355,7 @@ static void a_hanging_bucket_holds_up_no_produce_and_no_local_read_or_search(voi
     tiered_free(t);
 }
 
-static void a_failing_bucket_gives_a_retriable_error_with_its_message_in_the_status(void **state)
+TEST(a_failing_bucket_gives_a_retriable_error_with_its_message_in_the_status)
 {
     static const enum sim_bucket_fault faults[] = { SIM_BUCKET_FAIL, SIM_BUCKET_REJECT,
                                                     SIM_BUCKET_FALSE_404, SIM_BUCKET_CORRUPT };
@@ -384,7 +379,7 @@ static void a_failing_bucket_gives_a_retriable_error_with_its_message_in_the_sta
 }
 
 /* The leader epoch of a batch is outside the batch's own checksum. */
-static void a_corrupt_object_is_reported_with_its_key_and_never_served_or_skipped(void **state)
+TEST(a_corrupt_object_is_reported_with_its_key_and_never_served_or_skipped)
 {
     struct tiered *t = with_short_local_retention();
     int64_t end = tiered_produce(t, 0, 60);
@@ -413,7 +408,7 @@ static void a_corrupt_object_is_reported_with_its_key_and_never_served_or_skippe
 }
 
 /* KAFKA-15388. Compaction leaves holes, and an open transaction makes an object end in one. */
-static void a_consumer_reads_across_a_hole_that_ends_an_object(void **state)
+TEST(a_consumer_reads_across_a_hole_that_ends_an_object)
 {
     struct tiered *t = tiered_new(&(struct tiered_opts){
         .settings = { "cleanup.policy", "compact", "segment.ms", "500", "min.cleanable.dirty.ratio",
@@ -434,25 +429,4 @@ static void a_consumer_reads_across_a_hole_that_ends_an_object(void **state)
     assert_int_equal(tiered_consume(t, 0, 0, ISOLATION_UNCOMMITTED), 2);
     assert_int_equal(tiered_consume(t, 0, 50, ISOLATION_COMMITTED), 1);
     tiered_free(t);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(records_leave_every_disk_and_are_read_from_every_replica),
-        cmocka_unit_test(list_offsets_names_the_boundaries_of_both_tiers),
-        cmocka_unit_test(searches_by_time_find_the_exact_record_in_either_tier),
-        cmocka_unit_test(a_transaction_aborted_across_the_local_start_stays_hidden),
-        cmocka_unit_test(a_local_read_that_the_local_start_overtakes_begins_again_remotely),
-        cmocka_unit_test(a_moved_replica_copies_only_local_records_and_downloads_nothing),
-        cmocka_unit_test(a_consumer_that_lags_during_a_move_sees_no_reset_and_no_truncation),
-        cmocka_unit_test(a_sleeping_partition_uploads_and_a_remote_read_does_not_wake_it),
-        cmocka_unit_test(one_fetch_of_fifty_remote_partitions_progresses_in_all),
-        cmocka_unit_test(a_hanging_bucket_holds_up_no_produce_and_no_local_read_or_search),
-        cmocka_unit_test(a_failing_bucket_gives_a_retriable_error_with_its_message_in_the_status),
-        cmocka_unit_test(a_corrupt_object_is_reported_with_its_key_and_never_served_or_skipped),
-        cmocka_unit_test(a_consumer_reads_across_a_hole_that_ends_an_object),
-    };
-    cmocka_set_test_filter(getenv("SIM_TEST"));
-    return cmocka_run_group_tests_name("tiering_reads", tests, NULL, NULL);
 }

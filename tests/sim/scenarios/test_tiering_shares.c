@@ -1,13 +1,8 @@
 /* Share groups whose records are only in the bucket. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdio.h>
 
-#include <cmocka.h>
-
 #include "broker/tiering/tiering_status.h"
+#include "tests/lib/c/test.h"
 #include "tests/sim/cluster/sim_bucket.h"
 #include "tests/unit/broker/handlers/share_fixture.h"
 
@@ -79,7 +74,7 @@ static struct share_member patient_member(struct scene *s)
     return m;
 }
 
-static void remote_records_are_delivered_retried_and_found_by_time(void **state)
+TEST(remote_records_are_delivered_retried_and_found_by_time)
 {
     struct scene *s = *state;
     struct share_member a = patient_member(s);
@@ -109,7 +104,7 @@ static void print_value(void *text, const struct record *r)
     strncat(text, (const char *)r->value.at, r->value.n);
 }
 
-static void a_dead_letter_waits_for_its_original_in_the_bucket(void **state)
+TEST(a_dead_letter_waits_for_its_original_in_the_bucket)
 {
     struct scene *s = *state;
     struct share_member a = patient_member(s);
@@ -132,7 +127,7 @@ static void a_dead_letter_waits_for_its_original_in_the_bucket(void **state)
     assert_string_equal(values, "bd");
 }
 
-static void a_failing_bucket_skips_no_record_and_causes_no_busy_loop(void **state)
+TEST(a_failing_bucket_skips_no_record_and_causes_no_busy_loop)
 {
     struct scene *s = *state;
     struct share_member a = patient_member(s);
@@ -178,7 +173,7 @@ static unsigned take_from_all(struct scene *s)
     return acquired;
 }
 
-static void a_hanging_bucket_holds_up_no_partition_that_is_on_the_disk(void **state)
+TEST(a_hanging_bucket_holds_up_no_partition_that_is_on_the_disk)
 {
     struct scene *s = *state;
     for (int32_t i = 0; i < MANY - 1; i++) append_batch(s, i, batch_of(s, "a", CODEC_NONE));
@@ -191,16 +186,4 @@ static void a_hanging_bucket_holds_up_no_partition_that_is_on_the_disk(void **st
     assert_int_equal(take_from_all(s), 1u << (MANY - 1));
 }
 
-#define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TEST(remote_records_are_delivered_retried_and_found_by_time),
-        TEST(a_dead_letter_waits_for_its_original_in_the_bucket),
-        TEST(a_failing_bucket_skips_no_record_and_causes_no_busy_loop),
-        TEST(a_hanging_bucket_holds_up_no_partition_that_is_on_the_disk),
-    };
-    cmocka_set_test_filter(getenv("SIM_TEST"));
-    return cmocka_run_group_tests_name("tiering_shares", tests, NULL, NULL);
-}
+TEST_FIXTURE(set_up, tear_down)

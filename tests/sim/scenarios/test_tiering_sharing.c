@@ -1,14 +1,9 @@
 /* Many tiered partitions share their broker's uploads, listings and cache. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include <cmocka.h>
-
 #include "broker/broker.h"
+#include "tests/lib/c/test.h"
 #include "tests/sim/cluster/flotilla_story.h"
 #include "tests/sim/cluster/tiered_cluster.h"
 
@@ -37,7 +32,7 @@ static void queue_uploads_behind(struct tiered *t, enum sim_bucket_fault fault)
     flotilla_run(t->f, 2000);
 }
 
-static void a_queued_upload_does_not_keep_uploaded_records_on_a_low_disk(void **state)
+TEST(a_queued_upload_does_not_keep_uploaded_records_on_a_low_disk)
 {
     struct tiered *t = tiered_new(&(struct tiered_opts){ .brokers = 1, .partitions = PARTITIONS });
     queue_uploads_behind(t, SIM_BUCKET_HANG);
@@ -50,7 +45,7 @@ static void a_queued_upload_does_not_keep_uploaded_records_on_a_low_disk(void **
     tiered_free(t);
 }
 
-static void a_queued_upload_shows_the_outage_and_lets_a_low_disk_be_compacted(void **state)
+TEST(a_queued_upload_shows_the_outage_and_lets_a_low_disk_be_compacted)
 {
     struct tiered *t = tiered_new(&(struct tiered_opts){
         .brokers = 1, .partitions = PARTITIONS, .settings = { "cleanup.policy", "compact" } });
@@ -64,7 +59,7 @@ static void a_queued_upload_shows_the_outage_and_lets_a_low_disk_be_compacted(vo
     tiered_free(t);
 }
 
-static void a_queued_upload_does_not_start_after_copying_is_disabled(void **state)
+TEST(a_queued_upload_does_not_start_after_copying_is_disabled)
 {
     struct tiered *t = tiered_new(&(struct tiered_opts){ .brokers = 1, .partitions = PARTITIONS });
     queue_uploads_behind(t, SIM_BUCKET_HANG);
@@ -76,7 +71,7 @@ static void a_queued_upload_does_not_start_after_copying_is_disabled(void **stat
 }
 
 /* Each attempt reads and hashes a whole object. */
-static void rejected_uploads_are_not_built_for_every_partition_at_once(void **state)
+TEST(rejected_uploads_are_not_built_for_every_partition_at_once)
 {
     struct tiered *t = tiered_new(&(struct tiered_opts){ .brokers = 1, .partitions = PARTITIONS });
     queue_uploads_behind(t, SIM_BUCKET_REJECT);
@@ -90,7 +85,7 @@ static void rejected_uploads_are_not_built_for_every_partition_at_once(void **st
 }
 
 /* A restore ignores a generation until it has a marker. */
-static void a_marker_does_not_wait_for_the_upload_rate(void **state)
+TEST(a_marker_does_not_wait_for_the_upload_rate)
 {
     struct tiered *t = tiered_new(&(struct tiered_opts){
         .brokers = 1, .partitions = 2, .broker_sets = { "remote.upload_rate=100" } });
@@ -102,7 +97,7 @@ static void a_marker_does_not_wait_for_the_upload_rate(void **state)
     tiered_free(t);
 }
 
-static void a_new_leader_lists_five_partitions_a_second(void **state)
+TEST(a_new_leader_lists_five_partitions_a_second)
 {
     struct tiered *t = tiered_new(&(struct tiered_opts){
         .brokers = 1, .partitions = PARTITIONS, .broker_sets = { "remote.list_every=1h" } });
@@ -119,7 +114,7 @@ static void a_new_leader_lists_five_partitions_a_second(void **state)
 }
 
 /* The local partition ends each Fetch before the download for the remote one has ended. */
-static void a_consumer_that_fetches_every_four_minutes_gets_its_remote_partition(void **state)
+TEST(a_consumer_that_fetches_every_four_minutes_gets_its_remote_partition)
 {
     struct tiered *t = tiered_new(&(struct tiered_opts){
         .brokers = 1, .partitions = 2, .settings = { "local.retention.ms", "500" } });
@@ -142,19 +137,4 @@ static void a_consumer_that_fetches_every_four_minutes_gets_its_remote_partition
         flotilla_run(t->f, 4 * 60 * 1000);
     }
     tiered_free(t);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_queued_upload_does_not_keep_uploaded_records_on_a_low_disk),
-        cmocka_unit_test(a_queued_upload_shows_the_outage_and_lets_a_low_disk_be_compacted),
-        cmocka_unit_test(a_queued_upload_does_not_start_after_copying_is_disabled),
-        cmocka_unit_test(rejected_uploads_are_not_built_for_every_partition_at_once),
-        cmocka_unit_test(a_marker_does_not_wait_for_the_upload_rate),
-        cmocka_unit_test(a_new_leader_lists_five_partitions_a_second),
-        cmocka_unit_test(a_consumer_that_fetches_every_four_minutes_gets_its_remote_partition),
-    };
-    cmocka_set_test_filter(getenv("SIM_TEST"));
-    return cmocka_run_group_tests_name("tiering_sharing", tests, NULL, NULL);
 }

@@ -1,14 +1,8 @@
 /* Clusters that do not use tiered storage, or may not use it yet. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
 #include "broker/broker.h"
 #include "broker/tiering/tiering_impl.h"
 #include "controller/controller.h"
+#include "tests/lib/c/test.h"
 #include "tests/sim/cluster/flotilla_story.h"
 #include "tests/sim/cluster/tiered_cluster.h"
 
@@ -75,7 +69,7 @@ static void expect_no_trace_of_tiering(void)
     assert_int_equal(tiered_list_offset(&t, -6), -1);
 }
 
-static void a_cluster_without_a_bucket_has_no_state_and_no_timer_for_it(void **state)
+TEST(a_cluster_without_a_bucket_has_no_state_and_no_timer_for_it)
 {
     start(NULL, FEATURE_LEVEL_NEWEST);
     const struct broker *b = flotilla_broker(t.f, 1);
@@ -86,7 +80,7 @@ static void a_cluster_without_a_bucket_has_no_state_and_no_timer_for_it(void **s
     expect_no_trace_of_tiering();
 }
 
-static void nothing_is_tiered_until_feature_level_3_is_finalized(void **state)
+TEST(nothing_is_tiered_until_feature_level_3_is_finalized)
 {
     start(sim_bucket_new(1), FEATURE_LEVEL_2);
     expect_tiering_refused();
@@ -104,13 +98,4 @@ static void nothing_is_tiered_until_feature_level_3_is_finalized(void **state)
     assert_int_equal(tiered_consume(&t, 0, 0, ISOLATION_UNCOMMITTED), 3 * TIERED_BATCH_RECORDS);
 }
 
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test_teardown(a_cluster_without_a_bucket_has_no_state_and_no_timer_for_it,
-                                  tear_down),
-        cmocka_unit_test_teardown(nothing_is_tiered_until_feature_level_3_is_finalized, tear_down),
-    };
-    cmocka_set_test_filter(getenv("SIM_TEST"));
-    return cmocka_run_group_tests_name("tiering_unused", tests, NULL, NULL);
-}
+TEST_FIXTURE(NULL, tear_down)

@@ -1,14 +1,9 @@
 /* Uploads, retention and the cleanup of the bucket. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include <cmocka.h>
-
 #include "broker/broker.h"
+#include "tests/lib/c/test.h"
 #include "tests/sim/cluster/flotilla_story.h"
 #include "tests/sim/cluster/tiered_cluster.h"
 
@@ -36,7 +31,7 @@ static struct remote_key_text key_of_object(struct tiered *t, size_t i)
 
 /* ---- uploads ---- */
 
-static void an_upload_starts_by_size_or_by_age_and_an_idle_partition_only_lists(void **state)
+TEST(an_upload_starts_by_size_or_by_age_and_an_idle_partition_only_lists)
 {
     struct tiered *t =
         tiered_new(&(struct tiered_opts){ .broker_sets = { "remote.upload_every=8s" } });
@@ -70,7 +65,7 @@ static void an_upload_starts_by_size_or_by_age_and_an_idle_partition_only_lists(
 }
 
 /* Uploading 200,000 objects would take too long, so the manifest only claims to have them. */
-static void the_status_says_that_a_full_manifest_pauses_uploads(void **state)
+TEST(the_status_says_that_a_full_manifest_pauses_uploads)
 {
     struct tiered *t = tiered_new(&(struct tiered_opts){ 0 });
     await_upload(t, tiered_produce(t, 0, 1));
@@ -86,7 +81,7 @@ static void the_status_says_that_a_full_manifest_pauses_uploads(void **state)
 }
 
 /* Redpanda 9404: the merged object repeats the content of those that are then deleted. */
-static void small_objects_are_merged_before_their_records_leave_the_disks(void **state)
+TEST(small_objects_are_merged_before_their_records_leave_the_disks)
 {
     struct tiered *t = tiered_new(&(struct tiered_opts){ 0 });
     int64_t end_offset = 0;
@@ -100,7 +95,7 @@ static void small_objects_are_merged_before_their_records_leave_the_disks(void *
     tiered_free(t);
 }
 
-static void nothing_leaves_the_disks_during_an_outage_and_the_status_says_why(void **state)
+TEST(nothing_leaves_the_disks_during_an_outage_and_the_status_says_why)
 {
     struct tiered *t = tiered_new(&(struct tiered_opts){ .settings = { SHORT_LOCAL_RETENTION } });
     tiered_fail_bucket(t, SIM_BUCKET_REJECT);
@@ -127,7 +122,7 @@ static void lose_object(void *arg, enum bucket_verb verb, const char *key)
     if (verb == BUCKET_PUT && strstr(key, "start-") == NULL) sim_bucket_remove(t->bucket, key);
 }
 
-static void a_bucket_that_acknowledges_and_loses_objects_costs_no_record(void **state)
+TEST(a_bucket_that_acknowledges_and_loses_objects_costs_no_record)
 {
     struct tiered *t = tiered_new(&(struct tiered_opts){ .settings = { SHORT_LOCAL_RETENTION } });
     sim_bucket_options(t->bucket)->on_write = lose_object;
@@ -140,7 +135,7 @@ static void a_bucket_that_acknowledges_and_loses_objects_costs_no_record(void **
 }
 
 /* Redpanda 8959 */
-static void a_restart_between_a_put_and_its_entry_leaves_an_orphan_that_goes(void **state)
+TEST(a_restart_between_a_put_and_its_entry_leaves_an_orphan_that_goes)
 {
     struct tiered *t = tiered_new(&(struct tiered_opts){ .settings = { SHORT_LOCAL_RETENTION } });
     await_upload(t, tiered_produce(t, 0, 1));
@@ -155,7 +150,7 @@ static void a_restart_between_a_put_and_its_entry_leaves_an_orphan_that_goes(voi
     tiered_free(t);
 }
 
-static void a_deposed_leader_deletes_no_object_of_its_successor(void **state)
+TEST(a_deposed_leader_deletes_no_object_of_its_successor)
 {
     struct tiered *t = tiered_new(&(struct tiered_opts){ 0 });
     await_upload(t, tiered_produce(t, 0, 1));
@@ -177,7 +172,7 @@ static void a_deposed_leader_deletes_no_object_of_its_successor(void **state)
     tiered_free(t);
 }
 
-static void the_listing_finds_missing_objects_and_local_ones_are_uploaded_again(void **state)
+TEST(the_listing_finds_missing_objects_and_local_ones_are_uploaded_again)
 {
     struct tiered *t = tiered_new(&(struct tiered_opts){ .settings = { SHORT_LOCAL_RETENTION } });
     tiering_inspector_allow_missing_objects(t->inspector);
@@ -215,7 +210,7 @@ static void empty_bucket(struct tiered *t)
 }
 
 /* The only object has records on both sides of the local start offset. */
-static void the_local_part_of_a_missing_object_is_uploaded_again(void **state)
+TEST(the_local_part_of_a_missing_object_is_uploaded_again)
 {
     struct tiered *t = tiered_new(&(struct tiered_opts){
         .settings = { "segment.ms", "500", "local.retention.bytes", "1000" },
@@ -237,7 +232,7 @@ static void the_local_part_of_a_missing_object_is_uploaded_again(void **state)
 }
 
 /* A low disk then wants all uploaded records to leave at once. */
-static void a_read_that_finds_the_bucket_emptied_saves_every_local_record(void **state)
+TEST(a_read_that_finds_the_bucket_emptied_saves_every_local_record)
 {
     struct tiered *t = tiered_new(&(struct tiered_opts){
         .settings = { SHORT_LOCAL_RETENTION }, .broker_sets = { "remote.list_every=1h" } });
@@ -264,7 +259,7 @@ static void a_read_that_finds_the_bucket_emptied_saves_every_local_record(void *
 
 /* ---- low disks ---- */
 
-static void a_low_disk_of_one_follower_moves_all_records_to_the_bucket(void **state)
+TEST(a_low_disk_of_one_follower_moves_all_records_to_the_bucket)
 {
     struct tiered *t =
         tiered_new(&(struct tiered_opts){ .broker_sets = { "remote.upload_every=1h" } });
@@ -278,7 +273,7 @@ static void a_low_disk_of_one_follower_moves_all_records_to_the_bucket(void **st
 }
 
 /* Redpanda 29674, 14340 */
-static void a_restart_on_low_disks_without_controllers_drops_only_uploaded_records(void **state)
+TEST(a_restart_on_low_disks_without_controllers_drops_only_uploaded_records)
 {
     struct tiered *t = tiered_new(&(struct tiered_opts){ 0 });
     int64_t uploaded = await_upload(t, tiered_produce(t, 0, 10));
@@ -298,7 +293,7 @@ static void a_restart_on_low_disks_without_controllers_drops_only_uploaded_recor
 
 /* ---- retention ---- */
 
-static void retention_by_size_counts_each_byte_once(void **state)
+TEST(retention_by_size_counts_each_byte_once)
 {
     struct tiered *t =
         tiered_new(&(struct tiered_opts){ .settings = { "retention.bytes", "60000" } });
@@ -315,7 +310,7 @@ static void retention_by_size_counts_each_byte_once(void **state)
     tiered_free(t);
 }
 
-static void retention_by_time_empties_the_bucket(void **state)
+TEST(retention_by_time_empties_the_bucket)
 {
     struct tiered *t = tiered_new(
         &(struct tiered_opts){ .settings = { "retention.ms", "10000", SHORT_LOCAL_RETENTION } });
@@ -334,7 +329,7 @@ static enum sim_bucket_fault fail_markers(void *arg, const struct sim_bucket_req
     return strstr(request->key, "start-") != NULL ? SIM_BUCKET_FAIL : SIM_BUCKET_NO_FAULT;
 }
 
-static void deleted_records_leave_the_bucket_only_after_the_marker_and_a_delay(void **state)
+TEST(deleted_records_leave_the_bucket_only_after_the_marker_and_a_delay)
 {
     struct tiered *t = tiered_new(&(struct tiered_opts){ .settings = { SHORT_LOCAL_RETENTION } });
     int64_t end_offset = tiered_produce(t, 0, 100);
@@ -360,7 +355,7 @@ static void deleted_records_leave_the_bucket_only_after_the_marker_and_a_delay(v
 }
 
 /* Redpanda 26052 */
-static void uploads_resume_at_a_log_start_that_has_passed_them(void **state)
+TEST(uploads_resume_at_a_log_start_that_has_passed_them)
 {
     struct tiered *t = tiered_new(&(struct tiered_opts){ 0 });
     await_upload(t, tiered_produce(t, 0, 2));
@@ -381,7 +376,7 @@ static void uploads_resume_at_a_log_start_that_has_passed_them(void **state)
 }
 
 /* Redpanda 26052. The late object lies wholly below the log start when its PUT is acknowledged. */
-static void retention_passes_an_upload_that_is_under_way(void **state)
+TEST(retention_passes_an_upload_that_is_under_way)
 {
     struct tiered *t = tiered_new(&(struct tiered_opts){ .settings = { "retention.ms", "6000" } });
     int64_t uploaded = await_upload(t, tiered_produce(t, 0, 2));
@@ -406,7 +401,7 @@ static void retention_passes_an_upload_that_is_under_way(void **state)
 
 /* ---- turning it off, and forced recovery ---- */
 
-static void turning_tiering_off_deletes_the_remote_records_and_it_can_begin_again(void **state)
+TEST(turning_tiering_off_deletes_the_remote_records_and_it_can_begin_again)
 {
     struct tiered *t = tiered_new(&(struct tiered_opts){ .settings = { SHORT_LOCAL_RETENTION } });
     int64_t remote_end = tiered_produce(t, 0, 40);
@@ -437,7 +432,7 @@ static int set_default(struct tiered *t, const char *name, const char *value)
     return sysadmin_set(t->admin, SYSADMIN_BROKER, "", name, value);
 }
 
-static void a_default_passes_the_checks_of_the_topics_that_inherit_it(void **state)
+TEST(a_default_passes_the_checks_of_the_topics_that_inherit_it)
 {
     struct tiered *t = tiered_new(&(struct tiered_opts){ .settings = { SHORT_LOCAL_RETENTION } });
     const char *enable = "log.remote.storage.enable";
@@ -462,7 +457,7 @@ static void a_default_passes_the_checks_of_the_topics_that_inherit_it(void **sta
     tiered_free(t);
 }
 
-static void settings_that_cannot_work_are_refused(void **state)
+TEST(settings_that_cannot_work_are_refused)
 {
     struct tiered *t = tiered_new(&(struct tiered_opts){ .settings = { "retention.ms", "60000" } });
     char why[256];
@@ -490,7 +485,7 @@ static void settings_that_cannot_work_are_refused(void **state)
     tiered_free(t);
 }
 
-static void objects_that_a_forced_recovery_leaves_stay_until_they_are_purged(void **state)
+TEST(objects_that_a_forced_recovery_leaves_stay_until_they_are_purged)
 {
     struct tiered *t = tiered_new(&(struct tiered_opts){ .settings = { SHORT_LOCAL_RETENTION } });
     int64_t remote_end = tiered_produce(t, 0, 10);
@@ -535,33 +530,4 @@ static void objects_that_a_forced_recovery_leaves_stay_until_they_are_purged(voi
     await_tidy_bucket(t);
     assert_int_equal(tiered_consume(t, 0, 0, ISOLATION_UNCOMMITTED), end_offset);
     tiered_free(t);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(an_upload_starts_by_size_or_by_age_and_an_idle_partition_only_lists),
-        cmocka_unit_test(the_status_says_that_a_full_manifest_pauses_uploads),
-        cmocka_unit_test(small_objects_are_merged_before_their_records_leave_the_disks),
-        cmocka_unit_test(nothing_leaves_the_disks_during_an_outage_and_the_status_says_why),
-        cmocka_unit_test(a_bucket_that_acknowledges_and_loses_objects_costs_no_record),
-        cmocka_unit_test(a_restart_between_a_put_and_its_entry_leaves_an_orphan_that_goes),
-        cmocka_unit_test(a_deposed_leader_deletes_no_object_of_its_successor),
-        cmocka_unit_test(the_listing_finds_missing_objects_and_local_ones_are_uploaded_again),
-        cmocka_unit_test(the_local_part_of_a_missing_object_is_uploaded_again),
-        cmocka_unit_test(a_read_that_finds_the_bucket_emptied_saves_every_local_record),
-        cmocka_unit_test(a_low_disk_of_one_follower_moves_all_records_to_the_bucket),
-        cmocka_unit_test(a_restart_on_low_disks_without_controllers_drops_only_uploaded_records),
-        cmocka_unit_test(retention_by_size_counts_each_byte_once),
-        cmocka_unit_test(retention_by_time_empties_the_bucket),
-        cmocka_unit_test(deleted_records_leave_the_bucket_only_after_the_marker_and_a_delay),
-        cmocka_unit_test(uploads_resume_at_a_log_start_that_has_passed_them),
-        cmocka_unit_test(retention_passes_an_upload_that_is_under_way),
-        cmocka_unit_test(turning_tiering_off_deletes_the_remote_records_and_it_can_begin_again),
-        cmocka_unit_test(a_default_passes_the_checks_of_the_topics_that_inherit_it),
-        cmocka_unit_test(settings_that_cannot_work_are_refused),
-        cmocka_unit_test(objects_that_a_forced_recovery_leaves_stay_until_they_are_purged),
-    };
-    cmocka_set_test_filter(getenv("SIM_TEST"));
-    return cmocka_run_group_tests_name("tiering_uploads", tests, NULL, NULL);
 }

@@ -1,11 +1,5 @@
 /* The harness that runs two clusters in one world. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
+#include "tests/lib/c/test.h"
 #include "tests/sim/cluster/flotilla_story.h"
 #include "tests/sim/cluster/two_clusters.h"
 
@@ -35,15 +29,7 @@ static uint64_t write_to_both(uint64_t seed)
     return hash;
 }
 
-static void two_clusters_are_independent_and_repeat_from_one_seed(void **state)
+TEST(two_clusters_are_independent_and_repeat_from_one_seed)
 {
     assert_int_equal(write_to_both(1), write_to_both(1));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(two_clusters_are_independent_and_repeat_from_one_seed),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

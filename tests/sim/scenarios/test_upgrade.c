@@ -1,12 +1,6 @@
 /* Raising the feature level under faults. A node plays an older program by announcing a lower level as
  * its highest; tests/upgrade runs the real releases. The tests run once for each older level. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdlib.h>
-
-#include <cmocka.h>
 
 #include "broker/broker.h"
 #include "controller/controller.h"
@@ -15,6 +9,7 @@
 #include "proto/gen/update_features.h"
 #include "proto/kafka_error.h"
 #include "proto/status_code.h"
+#include "tests/lib/c/test.h"
 #include "tests/sim/cluster/flotilla_story.h"
 #include "tests/sim/cluster/flotilla_sysadmin.h"
 #include "tests/unit/broker/handlers/question.h"
@@ -146,7 +141,7 @@ static int a_follower(struct scenario *s)
 
 /* ---- bootstrap ---- */
 
-static void a_new_cluster_starts_at_the_highest_level_of_all_its_controllers(void **state)
+TEST(a_new_cluster_starts_at_the_highest_level_of_all_its_controllers)
 {
     for (int old = 0; old <= CONTROLLERS; old++) {
         struct scenario s;
@@ -159,7 +154,7 @@ static void a_new_cluster_starts_at_the_highest_level_of_all_its_controllers(voi
 
 /* ---- the check ---- */
 
-static void finalizing_names_each_process_that_is_too_old_or_down(void **state)
+TEST(finalizing_names_each_process_that_is_too_old_or_down)
 {
     struct scenario s;
     bootstrap(&s, 1, 2);
@@ -201,7 +196,7 @@ static uint64_t leaders_last_index(struct scenario *s)
     return facts.last_index;
 }
 
-static void an_older_broker_that_registers_during_the_check_stops_the_upgrade(void **state)
+TEST(an_older_broker_that_registers_during_the_check_stops_the_upgrade)
 {
     struct scenario s;
     begin_upgraded(&s, 1);
@@ -217,7 +212,7 @@ static void an_older_broker_that_registers_during_the_check_stops_the_upgrade(vo
     finish(&s);
 }
 
-static void an_older_broker_is_rejected_after_finalizing(void **state)
+TEST(an_older_broker_is_rejected_after_finalizing)
 {
     struct scenario s;
     begin_upgraded(&s, 1);
@@ -264,21 +259,21 @@ static bool crash_while_finalizing(enum victim which, enum sim_crash how, uint64
     return has_crashed;
 }
 
-static void a_leader_that_is_killed_at_any_point_of_the_migration_recovers(void **state)
+TEST(a_leader_that_is_killed_at_any_point_of_the_migration_recovers)
 {
     uint64_t nth = 1;
     while (crash_while_finalizing(VICTIM_LEADER, SIM_KILL, nth)) nth++;
     assert_true(nth > 5);
 }
 
-static void a_follower_that_loses_power_at_any_point_of_the_migration_recovers(void **state)
+TEST(a_follower_that_loses_power_at_any_point_of_the_migration_recovers)
 {
     uint64_t nth = 1;
     while (crash_while_finalizing(VICTIM_FOLLOWER, SIM_POWER_LOSS, nth)) nth++;
     assert_true(nth > 5);
 }
 
-static void a_migration_that_all_controllers_lose_in_a_power_failure_is_repeated(void **state)
+TEST(a_migration_that_all_controllers_lose_in_a_power_failure_is_repeated)
 {
     struct scenario s;
     begin_upgraded(&s, 1);
@@ -306,7 +301,7 @@ static int finalize_without_a_follower(struct scenario *s)
     return follower;
 }
 
-static void a_lagging_controller_migrates_when_it_catches_up_from_the_log(void **state)
+TEST(a_lagging_controller_migrates_when_it_catches_up_from_the_log)
 {
     struct scenario s;
     begin_upgraded(&s, 1);
@@ -358,7 +353,7 @@ static void truncate_metadata_log(struct scenario *s)
     }
 }
 
-static void a_lagging_controller_installs_a_snapshot_of_the_new_level(void **state)
+TEST(a_lagging_controller_installs_a_snapshot_of_the_new_level)
 {
     struct scenario s;
     begin_upgraded(&s, 1);
@@ -390,7 +385,7 @@ static int32_t level_after_recovery(struct scenario *s)
     return store_feature_level(store_of(s, 1));
 }
 
-static void forced_recovery_keeps_the_level(void **state)
+TEST(forced_recovery_keeps_the_level)
 {
     struct scenario s;
     begin_upgraded(&s, 1);
@@ -426,7 +421,7 @@ static int update_features(struct scenario *s, int16_t level, enum update_mode m
     return a.error_code;
 }
 
-static void update_features_raises_the_level_and_never_lowers_it(void **state)
+TEST(update_features_raises_the_level_and_never_lowers_it)
 {
     struct scenario s;
     begin_upgraded(&s, 1);
@@ -444,7 +439,7 @@ static void update_features_raises_the_level_and_never_lowers_it(void **state)
     finish(&s);
 }
 
-static void update_features_names_a_stopped_broker(void **state)
+TEST(update_features_names_a_stopped_broker)
 {
     struct scenario s;
     begin_upgraded(&s, 1);
@@ -461,25 +456,12 @@ static void update_features_names_a_stopped_broker(void **state)
     finish(&s);
 }
 
-int main(void)
+int main(int argc, char **argv)
 {
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_new_cluster_starts_at_the_highest_level_of_all_its_controllers),
-        cmocka_unit_test(finalizing_names_each_process_that_is_too_old_or_down),
-        cmocka_unit_test(an_older_broker_that_registers_during_the_check_stops_the_upgrade),
-        cmocka_unit_test(an_older_broker_is_rejected_after_finalizing),
-        cmocka_unit_test(a_leader_that_is_killed_at_any_point_of_the_migration_recovers),
-        cmocka_unit_test(a_follower_that_loses_power_at_any_point_of_the_migration_recovers),
-        cmocka_unit_test(a_migration_that_all_controllers_lose_in_a_power_failure_is_repeated),
-        cmocka_unit_test(a_lagging_controller_migrates_when_it_catches_up_from_the_log),
-        cmocka_unit_test(a_lagging_controller_installs_a_snapshot_of_the_new_level),
-        cmocka_unit_test(forced_recovery_keeps_the_level),
-        cmocka_unit_test(update_features_raises_the_level_and_never_lowers_it),
-        cmocka_unit_test(update_features_names_a_stopped_broker),
-    };
-    cmocka_set_test_filter(getenv("SIM_TEST"));
     int failed = 0;
-    for (old_level = FEATURE_LEVEL_OLDEST; old_level < FEATURE_LEVEL_NEWEST; old_level++)
-        failed += cmocka_run_group_tests_name(with_old_level("from level #"), tests, NULL, NULL);
+    for (old_level = FEATURE_LEVEL_OLDEST; old_level < FEATURE_LEVEL_NEWEST; old_level++) {
+        print_error("%s\n", with_old_level("from level #"));
+        failed += test_main(argc, argv);
+    }
     return failed;
 }

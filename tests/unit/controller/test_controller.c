@@ -1,11 +1,11 @@
-/* links: sim */
 /* Whole controllers on virtual time: how they become a cluster, and remain one. */
+#include "tests/lib/c/test.h"
 #include "tests/unit/controller/council.h"
 #include "tests/unit/controller/state/fixture.h"
 
 /* ---- birth ---- */
 
-static void one_alone_is_a_cluster_at_once(void **state)
+TEST(one_alone_is_a_cluster_at_once)
 {
     struct council c;
     council_new(&c, 1, 1);
@@ -18,7 +18,7 @@ static void one_alone_is_a_cluster_at_once(void **state)
     council_free(&c);
 }
 
-static void three_become_one_cluster_whoever_starts_last(void **state)
+TEST(three_become_one_cluster_whoever_starts_last)
 {
     for (int last = 1; last <= 3; last++) {
         struct council c;
@@ -36,7 +36,7 @@ static void three_become_one_cluster_whoever_starts_last(void **state)
     }
 }
 
-static void a_missing_one_is_named_once_and_waited_for(void **state)
+TEST(a_missing_one_is_named_once_and_waited_for)
 {
     struct council c;
     char why[256];
@@ -55,7 +55,7 @@ static void a_missing_one_is_named_once_and_waited_for(void **state)
     council_free(&c);
 }
 
-static void two_lists_that_differ_found_nothing(void **state)
+TEST(two_lists_that_differ_found_nothing)
 {
     struct council c;
     char why[256];
@@ -93,14 +93,14 @@ static void crash_while_founding(uint64_t seed, int victim, uint64_t operation)
     council_free(&c);
 }
 
-static void a_power_loss_at_any_step_of_founding_is_resumed(void **state)
+TEST(a_power_loss_at_any_step_of_founding_is_resumed)
 {
     for (int victim = 1; victim <= 3; victim++)
         for (uint64_t operation = 1; operation <= 60; operation += 1 + (uint64_t)victim)
             crash_while_founding(100 * (uint64_t)victim + operation, victim, operation);
 }
 
-static void all_lose_their_power_and_go_on(void **state)
+TEST(all_lose_their_power_and_go_on)
 {
     struct council c;
     council_new(&c, 1, 3);
@@ -115,7 +115,7 @@ static void all_lose_their_power_and_go_on(void **state)
     council_free(&c);
 }
 
-static void the_leader_dies_and_another_leads(void **state)
+TEST(the_leader_dies_and_another_leads)
 {
     struct council c;
     council_new(&c, 1, 3);
@@ -131,7 +131,7 @@ static void the_leader_dies_and_another_leads(void **state)
     council_free(&c);
 }
 
-static void an_orderly_end_leaves_nothing_open_and_another_leads_at_once(void **state)
+TEST(an_orderly_end_leaves_nothing_open_and_another_leads_at_once)
 {
     struct council c;
     council_new(&c, 1, 3);
@@ -147,7 +147,7 @@ static void an_orderly_end_leaves_nothing_open_and_another_leads_at_once(void **
     council_free(&c);
 }
 
-static void all_are_moved_and_find_each_other_where_their_files_say(void **state)
+TEST(all_are_moved_and_find_each_other_where_their_files_say)
 {
     struct council c;
     struct controller_rows rows;
@@ -172,7 +172,7 @@ static void all_are_moved_and_find_each_other_where_their_files_say(void **state
     council_free(&c);
 }
 
-static void one_without_a_majority_says_whom_it_cannot_reach(void **state)
+TEST(one_without_a_majority_says_whom_it_cannot_reach)
 {
     struct council c;
     council_new(&c, 1, 3);
@@ -189,7 +189,7 @@ static void one_without_a_majority_says_whom_it_cannot_reach(void **state)
     council_free(&c);
 }
 
-static void one_whose_disk_was_full_is_ready_again_by_itself(void **state)
+TEST(one_whose_disk_was_full_is_ready_again_by_itself)
 {
     struct council c;
     struct admin_command_request q;
@@ -213,7 +213,7 @@ static void one_whose_disk_was_full_is_ready_again_by_itself(void **state)
 }
 
 /* Its log may have room for longer than its database: so nobody else would take over by himself. */
-static void one_whose_database_has_no_room_lets_another_lead(void **state)
+TEST(one_whose_database_has_no_room_lets_another_lead)
 {
     struct council c;
     struct admin_command_request q;
@@ -246,7 +246,7 @@ static void one_whose_database_has_no_room_lets_another_lead(void **state)
 
 /* ---- who lost its folder ---- */
 
-static void a_wiped_one_waits_and_joins_under_a_new_id(void **state)
+TEST(a_wiped_one_waits_and_joins_under_a_new_id)
 {
     struct council c;
     char why[256];
@@ -271,7 +271,7 @@ static void a_wiped_one_waits_and_joins_under_a_new_id(void **state)
     council_free(&c);
 }
 
-static void one_whose_metadata_alone_is_gone_does_not_begin(void **state)
+TEST(one_whose_metadata_alone_is_gone_does_not_begin)
 {
     struct council c;
     council_new(&c, 1, 3);
@@ -286,7 +286,7 @@ static void one_whose_metadata_alone_is_gone_does_not_begin(void **state)
 
 enum harm { HARM_GONE, HARM_ROT, HARM_UNREADABLE, HARMS };
 
-static void one_that_forgot_how_it_was_founded_goes_on(void **state)
+TEST(one_that_forgot_how_it_was_founded_goes_on)
 {
     for (int harm = 0; harm < HARMS; harm++) {
         struct council c;
@@ -308,7 +308,7 @@ static void one_that_forgot_how_it_was_founded_goes_on(void **state)
 }
 
 /* As after an answer that was lost: whoever repeats the command has what he wanted. */
-static void a_member_that_is_added_again_stays_what_it_is(void **state)
+TEST(a_member_that_is_added_again_stays_what_it_is)
 {
     struct council c;
     char text[512];
@@ -327,7 +327,7 @@ static void a_member_that_is_added_again_stays_what_it_is(void **state)
     council_free(&c);
 }
 
-static void a_folder_that_was_a_member_is_not_added_again(void **state)
+TEST(a_folder_that_was_a_member_is_not_added_again)
 {
     struct council c;
     struct admin_command_request q;
@@ -383,13 +383,13 @@ static void restore_after(int runs, const char *said_by_others)
     council_free(&c);
 }
 
-static void an_old_copy_of_a_folder_does_not_vote(void **state)
+TEST(an_old_copy_of_a_folder_does_not_vote)
 {
     restore_after(2, "runs twice from copies of one data directory");
     restore_after(3, "its data directory is an outdated copy");
 }
 
-static void nobody_can_be_added_who_does_not_answer(void **state)
+TEST(nobody_can_be_added_who_does_not_answer)
 {
     struct council c;
     council_new(&c, 1, 4);
@@ -403,7 +403,7 @@ static void nobody_can_be_added_who_does_not_answer(void **state)
     council_free(&c);
 }
 
-static void whoever_answers_instead_of_a_newcomer_is_named(void **state)
+TEST(whoever_answers_instead_of_a_newcomer_is_named)
 {
     struct council c;
     struct admin_command_request q;
@@ -427,7 +427,7 @@ static void whoever_answers_instead_of_a_newcomer_is_named(void **state)
 
 /* ---- growing ---- */
 
-static void one_grows_to_three_though_the_newcomers_started_first(void **state)
+TEST(one_grows_to_three_though_the_newcomers_started_first)
 {
     struct council c;
     council_new(&c, 1, 3);
@@ -450,7 +450,7 @@ static void one_grows_to_three_though_the_newcomers_started_first(void **state)
     council_free(&c);
 }
 
-static void one_that_is_removed_votes_no_more(void **state)
+TEST(one_that_is_removed_votes_no_more)
 {
     struct council c;
     struct admin_command_request q;
@@ -475,7 +475,7 @@ static void one_that_is_removed_votes_no_more(void **state)
 }
 
 /* Its process says hello. With it as one of two voters nobody led ever again. */
-static void nobody_is_removed_on_account_of_one_whose_replica_is_faulty(void **state)
+TEST(nobody_is_removed_on_account_of_one_whose_replica_is_faulty)
 {
     struct council c;
     struct admin_command_request q;
@@ -498,7 +498,7 @@ static void nobody_is_removed_on_account_of_one_whose_replica_is_faulty(void **s
 
 /* Removed before it began, and added again, while one controller hears neither: what that one says of its
  * folder is of the past. */
-static void a_newcomer_that_was_removed_and_added_again_joins_under_its_last_id(void **state)
+TEST(a_newcomer_that_was_removed_and_added_again_joins_under_its_last_id)
 {
     struct council c;
     struct admin_command_request q;
@@ -567,7 +567,7 @@ static void propose_a_broker(void *arg)
     command_start(b->c->seats[council_leader(b->c)].controller->metadata, &b->op[0], &command);
 }
 
-static void proposals_in_flight_together_never_take_the_same_id(void **state)
+TEST(proposals_in_flight_together_never_take_the_same_id)
 {
     struct council c;
     struct burst b = { .c = &c };
@@ -588,7 +588,7 @@ static void proposals_in_flight_together_never_take_the_same_id(void **state)
 
 /* ---- who leads ---- */
 
-static void who_was_away_makes_a_majority_with_a_newcomer_that_its_file_names(void **state)
+TEST(who_was_away_makes_a_majority_with_a_newcomer_that_its_file_names)
 {
     struct council c;
     struct burst b = { .c = &c };
@@ -622,7 +622,7 @@ static void who_was_away_makes_a_majority_with_a_newcomer_that_its_file_names(vo
     council_free(&c);
 }
 
-static void a_majority_confirms_who_leads(void **state)
+TEST(a_majority_confirms_who_leads)
 {
     struct council c;
     council_new(&c, 1, 3);
@@ -639,7 +639,7 @@ static void a_majority_confirms_who_leads(void **state)
     council_free(&c);
 }
 
-static void a_leader_that_is_cut_off_does_not_say_that_it_leads(void **state)
+TEST(a_leader_that_is_cut_off_does_not_say_that_it_leads)
 {
     struct council c;
     council_new(&c, 1, 3);
@@ -657,7 +657,7 @@ static void a_leader_that_is_cut_off_does_not_say_that_it_leads(void **state)
     council_free(&c);
 }
 
-static void everybody_answers_who_the_controllers_are(void **state)
+TEST(everybody_answers_who_the_controllers_are)
 {
     struct council c;
     council_new(&c, 1, 3);
@@ -679,40 +679,4 @@ static void everybody_answers_who_the_controllers_are(void **state)
     assert_int_equal(a.controllers.n, 3);
     assert_int_equal(a.leader_id, council_leader(&c));
     council_free(&c);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(one_alone_is_a_cluster_at_once),
-        cmocka_unit_test(three_become_one_cluster_whoever_starts_last),
-        cmocka_unit_test(a_missing_one_is_named_once_and_waited_for),
-        cmocka_unit_test(two_lists_that_differ_found_nothing),
-        cmocka_unit_test(a_power_loss_at_any_step_of_founding_is_resumed),
-        cmocka_unit_test(all_lose_their_power_and_go_on),
-        cmocka_unit_test(the_leader_dies_and_another_leads),
-        cmocka_unit_test(an_orderly_end_leaves_nothing_open_and_another_leads_at_once),
-        cmocka_unit_test(all_are_moved_and_find_each_other_where_their_files_say),
-        cmocka_unit_test(one_without_a_majority_says_whom_it_cannot_reach),
-        cmocka_unit_test(one_whose_disk_was_full_is_ready_again_by_itself),
-        cmocka_unit_test(one_whose_database_has_no_room_lets_another_lead),
-        cmocka_unit_test(a_wiped_one_waits_and_joins_under_a_new_id),
-        cmocka_unit_test(one_whose_metadata_alone_is_gone_does_not_begin),
-        cmocka_unit_test(one_that_forgot_how_it_was_founded_goes_on),
-        cmocka_unit_test(a_member_that_is_added_again_stays_what_it_is),
-        cmocka_unit_test(a_folder_that_was_a_member_is_not_added_again),
-        cmocka_unit_test(an_old_copy_of_a_folder_does_not_vote),
-        cmocka_unit_test(nobody_can_be_added_who_does_not_answer),
-        cmocka_unit_test(whoever_answers_instead_of_a_newcomer_is_named),
-        cmocka_unit_test(one_grows_to_three_though_the_newcomers_started_first),
-        cmocka_unit_test(one_that_is_removed_votes_no_more),
-        cmocka_unit_test(nobody_is_removed_on_account_of_one_whose_replica_is_faulty),
-        cmocka_unit_test(a_newcomer_that_was_removed_and_added_again_joins_under_its_last_id),
-        cmocka_unit_test(who_was_away_makes_a_majority_with_a_newcomer_that_its_file_names),
-        cmocka_unit_test(proposals_in_flight_together_never_take_the_same_id),
-        cmocka_unit_test(a_majority_confirms_who_leads),
-        cmocka_unit_test(a_leader_that_is_cut_off_does_not_say_that_it_leads),
-        cmocka_unit_test(everybody_answers_who_the_controllers_are),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,11 +1,8 @@
 /* The text of histories: what is understood, what is refused and where. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <string.h>
 
-#include <cmocka.h>
-
 #include "tests/lib/c/history.h"
+#include "tests/lib/c/test.h"
 
 static bool add(struct history *h, const char *text, char *why, size_t size)
 {
@@ -26,7 +23,7 @@ static void expect_refused(const char *text, const char *why)
     history_close(&h);
 }
 
-static void every_event_is_understood(void **state)
+TEST(every_event_is_understood)
 {
     struct history h;
     char why[200];
@@ -63,7 +60,7 @@ static void every_event_is_understood(void **state)
     history_close(&h);
 }
 
-static void numbers_belong_to_their_file_and_topics_to_all(void **state)
+TEST(numbers_belong_to_their_file_and_topics_to_all)
 {
     struct history h;
     char why[200];
@@ -76,7 +73,7 @@ static void numbers_belong_to_their_file_and_topics_to_all(void **state)
     history_close(&h);
 }
 
-static void a_reader_that_is_named_again_begins_a_new_run(void **state)
+TEST(a_reader_that_is_named_again_begins_a_new_run)
 {
     struct history h;
     char why[200];
@@ -91,7 +88,7 @@ static void a_reader_that_is_named_again_begins_a_new_run(void **state)
     history_close(&h);
 }
 
-static void what_is_not_a_history_is_refused_with_its_line(void **state)
+TEST(what_is_not_a_history_is_refused_with_its_line)
 {
     expect_refused("topic 0 a\nhello\n", "line 2: no event is called so");
     expect_refused("acked 0 0 0 1 1 0\n", "line 1: no producer has this number");
@@ -108,21 +105,9 @@ static void what_is_not_a_history_is_refused_with_its_line(void **state)
     expect_refused("end 0 1\n", "line 1: no reader has this number");
 }
 
-static void a_hash_tells_key_and_value_apart(void **state)
+TEST(a_hash_tells_key_and_value_apart)
 {
     assert_true(history_hash("ab", 2, "c", 1) != history_hash("a", 1, "bc", 2));
     assert_true(history_hash("", 0, "a", 1) != history_hash("a", 1, "", 0));
     assert_true(history_hash("k", 1, "v", 1) == history_hash("k", 1, "v", 1));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(every_event_is_understood),
-        cmocka_unit_test(numbers_belong_to_their_file_and_topics_to_all),
-        cmocka_unit_test(a_reader_that_is_named_again_begins_a_new_run),
-        cmocka_unit_test(what_is_not_a_history_is_refused_with_its_line),
-        cmocka_unit_test(a_hash_tells_key_and_value_apart),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,12 +1,9 @@
 /* The judge, before it judges a cluster: each kind of wrong history is seen, and named as what it is;
  * right ones pass, odd as they may look. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <string.h>
 
-#include <cmocka.h>
-
 #include "tests/lib/c/history_check.h"
+#include "tests/lib/c/test.h"
 
 /* Partition 0 of topic a; producer 0 is idempotent, producer 1 is not. */
 #define GIVEN "topic 0 a\nproducer 0 idempotent\nproducer 1 plain\n"
@@ -69,14 +66,14 @@ static void expect_also(enum history_fault kind, size_t n, const char *text)
     assert_int_equal(judged(text, said).counts[kind], n);
 }
 
-static void what_was_acknowledged_and_is_read_is_right(void **state)
+TEST(what_was_acknowledged_and_is_read_is_right)
 {
     expect_right(THREE READER "read 0 0 a1\nread 0 1 a2\nread 0 2 a3\nend 0 3\n");
     expect_right(GIVEN READER "end 0 0\n");
     expect_right("");
 }
 
-static void an_unknown_outcome_may_be_there_or_not(void **state)
+TEST(an_unknown_outcome_may_be_there_or_not)
 {
     expect_right(THREE "unknown 0 0 0 4 a4\n" READER
                        "read 0 0 a1\nread 0 1 a2\nread 0 2 a3\nread 0 3 a4\nend 0 4\n");
@@ -84,30 +81,30 @@ static void an_unknown_outcome_may_be_there_or_not(void **state)
                        "read 0 0 a1\nread 0 1 a2\nread 0 2 a3\nend 0 3\n");
 }
 
-static void a_refused_record_that_is_not_there_is_right(void **state)
+TEST(a_refused_record_that_is_not_there_is_right)
 {
     expect_right(THREE "refused 0 0 0 4 a4\n" READER
                        "read 0 0 a1\nread 0 1 a2\nread 0 2 a3\nend 0 3\n");
 }
 
-static void a_reader_may_begin_in_the_middle_and_again(void **state)
+TEST(a_reader_may_begin_in_the_middle_and_again)
 {
     expect_right(THREE "reader 0 0 0 1\nread 0 1 a2\n"
                        "reader 0 0 0 0\nread 0 0 a1\nread 0 1 a2\nread 0 2 a3\nend 0 3\n");
 }
 
-static void what_lies_before_the_start_of_the_log_is_not_lost(void **state)
+TEST(what_lies_before_the_start_of_the_log_is_not_lost)
 {
     expect_right(THREE "reader 0 0 0 2\nread 0 2 a3\nend 0 3\n");
 }
 
-static void a_plain_producer_may_repeat_itself_and_overtake_itself(void **state)
+TEST(a_plain_producer_may_repeat_itself_and_overtake_itself)
 {
     expect_right(GIVEN "acked 0 0 1 1 b1 1\nacked 0 0 1 2 b2 0\n" READER
                        "read 0 0 b2\nread 0 1 b1\nread 0 2 b2\nend 0 3\n");
 }
 
-static void order_is_demanded_within_a_producer_and_a_partition_only(void **state)
+TEST(order_is_demanded_within_a_producer_and_a_partition_only)
 {
     expect_right("topic 0 a\nproducer 0 idempotent\nproducer 1 idempotent\n"
                  "acked 0 0 0 5 a5 0\nacked 0 1 0 4 a4 0\nacked 0 0 1 1 b1 1\nacked 0 0 0 6 a6 2\n"
@@ -115,24 +112,24 @@ static void order_is_demanded_within_a_producer_and_a_partition_only(void **stat
                  "reader 1 0 1 0\nread 1 0 a4\nend 1 1\n");
 }
 
-static void an_acknowledgement_without_an_offset_is_content_with_any_place(void **state)
+TEST(an_acknowledgement_without_an_offset_is_content_with_any_place)
 {
     expect_right(GIVEN "acked 0 0 0 1 a1 -1\n" READER "read 0 0 a1\nend 0 1\n");
 }
 
-static void a_record_that_readers_are_led_past_is_lost(void **state)
+TEST(a_record_that_readers_are_led_past_is_lost)
 {
     expect_also(HISTORY_LOST, 1, THREE READER "read 0 0 a1\nread 0 2 a3\nend 0 3\n");
     expect_also(HISTORY_SKIPPED, 1, THREE READER "read 0 0 a1\nread 0 2 a3\nend 0 3\n");
 }
 
-static void a_record_beyond_the_end_of_the_log_is_lost(void **state)
+TEST(a_record_beyond_the_end_of_the_log_is_lost)
 {
     expect_only(HISTORY_LOST, 2, THREE READER "read 0 0 a1\nend 0 1\n");
     expect_only(HISTORY_LOST, 3, THREE READER "end 0 0\n");
 }
 
-static void a_record_that_only_an_early_reader_saw_is_lost_all_the_same(void **state)
+TEST(a_record_that_only_an_early_reader_saw_is_lost_all_the_same)
 {
     const char *text = THREE READER "read 0 0 a1\nread 0 1 a2\nread 0 2 a3\n"
                                     "reader 1 0 0 0\nread 1 0 a1\nread 1 1 a2\nend 1 2\n";
@@ -140,27 +137,27 @@ static void a_record_that_only_an_early_reader_saw_is_lost_all_the_same(void **s
     expect_also(HISTORY_VANISHED, 1, text);
 }
 
-static void without_an_end_a_record_below_the_highest_one_read_is_lost(void **state)
+TEST(without_an_end_a_record_below_the_highest_one_read_is_lost)
 {
     expect_also(HISTORY_LOST, 1,
                 GIVEN "acked 0 0 0 1 a1 0\nacked 0 0 0 2 a2 1\nunknown 0 0 0 3 a3\n" READER
                       "read 0 0 a1\nread 0 2 a3\n");
 }
 
-static void a_record_without_an_offset_that_is_nowhere_is_lost(void **state)
+TEST(a_record_without_an_offset_that_is_nowhere_is_lost)
 {
     expect_only(HISTORY_LOST, 1,
                 GIVEN "acked 0 0 0 1 a1 -1\nacked 0 0 0 2 a2 0\n" READER "read 0 0 a2\nend 0 1\n");
 }
 
-static void another_value_at_an_acknowledged_offset_is_a_change(void **state)
+TEST(another_value_at_an_acknowledged_offset_is_a_change)
 {
     expect_only(HISTORY_CHANGED, 1,
                 THREE "unknown 0 0 0 4 a4\n" READER
                       "read 0 0 a1\nread 0 1 a2\nread 0 2 a4\nend 0 3\n");
 }
 
-static void two_readers_with_two_values_are_a_fork(void **state)
+TEST(two_readers_with_two_values_are_a_fork)
 {
     expect_only(HISTORY_FORKED, 1,
                 THREE "unknown 0 0 0 4 a4\n" READER
@@ -168,14 +165,14 @@ static void two_readers_with_two_values_are_a_fork(void **state)
                       "read 0 0 a1\nread 0 1 a2\nread 0 2 a3\nend 0 3\n");
 }
 
-static void two_acknowledgements_of_one_offset_are_a_fork(void **state)
+TEST(two_acknowledgements_of_one_offset_are_a_fork)
 {
     expect_only(HISTORY_FORKED, 1,
                 THREE "acked 0 0 1 1 b1 2\n" READER
                       "read 0 0 a1\nread 0 1 a2\nread 0 2 a3\nend 0 3\n");
 }
 
-static void a_record_that_stands_twice_is_doubled(void **state)
+TEST(a_record_that_stands_twice_is_doubled)
 {
     expect_only(HISTORY_DOUBLED, 1,
                 THREE READER "read 0 0 a1\nread 0 1 a2\nread 0 2 a3\nread 0 3 a3\nend 0 4\n");
@@ -189,34 +186,34 @@ static void a_record_that_stands_twice_is_doubled(void **state)
                              "end 0 5\n");
 }
 
-static void records_in_another_order_than_sent_are_reordered(void **state)
+TEST(records_in_another_order_than_sent_are_reordered)
 {
     expect_only(HISTORY_REORDERED, 1,
                 GIVEN "acked 0 0 0 1 a1 1\nacked 0 0 0 2 a2 0\n" READER
                       "read 0 0 a2\nread 0 1 a1\nend 0 2\n");
 }
 
-static void a_value_that_nobody_sent_is_a_phantom(void **state)
+TEST(a_value_that_nobody_sent_is_a_phantom)
 {
     expect_only(HISTORY_PHANTOM, 1,
                 THREE READER "read 0 0 a1\nread 0 1 a2\nread 0 2 a3\nread 0 3 ff\nend 0 4\n");
 }
 
-static void a_value_from_another_partition_is_a_phantom(void **state)
+TEST(a_value_from_another_partition_is_a_phantom)
 {
     expect_only(HISTORY_PHANTOM, 1,
                 THREE "unknown 0 1 0 4 a4\n" READER
                       "read 0 0 a1\nread 0 1 a2\nread 0 2 a3\nread 0 3 a4\nend 0 4\n");
 }
 
-static void a_refused_record_that_is_read_has_risen(void **state)
+TEST(a_refused_record_that_is_read_has_risen)
 {
     expect_only(HISTORY_RISEN, 1,
                 THREE "refused 0 0 0 4 a4\n" READER
                       "read 0 0 a1\nread 0 1 a2\nread 0 2 a3\nread 0 3 a4\nend 0 4\n");
 }
 
-static void what_was_read_and_is_cut_off_has_vanished(void **state)
+TEST(what_was_read_and_is_cut_off_has_vanished)
 {
     expect_only(HISTORY_VANISHED, 1,
                 THREE "unknown 0 0 0 4 a4\n" READER
@@ -224,7 +221,7 @@ static void what_was_read_and_is_cut_off_has_vanished(void **state)
                       "reader 1 0 0 0\nread 1 0 a1\nread 1 1 a2\nread 1 2 a3\nend 1 3\n");
 }
 
-static void a_hole_is_a_skip(void **state)
+TEST(a_hole_is_a_skip)
 {
     expect_only(HISTORY_SKIPPED, 1,
                 GIVEN "acked 0 0 0 1 a1 0\nacked 0 0 0 2 a2 2\n" READER
@@ -234,20 +231,20 @@ static void a_hole_is_a_skip(void **state)
     expect_only(HISTORY_SKIPPED, 1, GIVEN "acked 0 0 0 1 a1 0\n" READER "read 0 0 a1\nend 0 2\n");
 }
 
-static void an_offset_that_comes_again_is_a_step_back(void **state)
+TEST(an_offset_that_comes_again_is_a_step_back)
 {
     expect_only(HISTORY_BACKWARD, 1,
                 THREE READER "read 0 0 a1\nread 0 1 a2\nread 0 1 a2\nread 0 2 a3\nend 0 3\n");
 }
 
-static void a_hash_that_was_sent_twice_cannot_be_judged(void **state)
+TEST(a_hash_that_was_sent_twice_cannot_be_judged)
 {
     expect_also(HISTORY_TWICE_SENT, 1,
                 THREE "unknown 0 0 0 4 a3\n" READER
                       "read 0 0 a1\nread 0 1 a2\nread 0 2 a3\nend 0 3\n");
 }
 
-static void an_acknowledgement_that_nobody_looked_for_is_unjudged(void **state)
+TEST(an_acknowledgement_that_nobody_looked_for_is_unjudged)
 {
     expect_only(HISTORY_UNJUDGED, 3, THREE);
     expect_only(HISTORY_UNJUDGED, 1, THREE READER "read 0 0 a1\nread 0 1 a2\n");
@@ -256,7 +253,7 @@ static void an_acknowledgement_that_nobody_looked_for_is_unjudged(void **state)
                       "read 0 0 a1\nread 0 1 a2\nread 0 2 a3\nend 0 3\n");
 }
 
-static void all_is_counted_and_the_first_few_are_said(void **state)
+TEST(all_is_counted_and_the_first_few_are_said)
 {
     char said[512] = "";
     struct history_verdict verdict =
@@ -270,38 +267,4 @@ static void all_is_counted_and_the_first_few_are_said(void **state)
 
     judged(THREE READER "read 0 0 a1\nread 0 1 a2\nend 0 2\n", said);
     assert_string_equal(said, "a-0 at 2: acknowledged, and the log ends at 2");
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(what_was_acknowledged_and_is_read_is_right),
-        cmocka_unit_test(an_unknown_outcome_may_be_there_or_not),
-        cmocka_unit_test(a_refused_record_that_is_not_there_is_right),
-        cmocka_unit_test(a_reader_may_begin_in_the_middle_and_again),
-        cmocka_unit_test(what_lies_before_the_start_of_the_log_is_not_lost),
-        cmocka_unit_test(a_plain_producer_may_repeat_itself_and_overtake_itself),
-        cmocka_unit_test(order_is_demanded_within_a_producer_and_a_partition_only),
-        cmocka_unit_test(an_acknowledgement_without_an_offset_is_content_with_any_place),
-        cmocka_unit_test(a_record_that_readers_are_led_past_is_lost),
-        cmocka_unit_test(a_record_beyond_the_end_of_the_log_is_lost),
-        cmocka_unit_test(a_record_that_only_an_early_reader_saw_is_lost_all_the_same),
-        cmocka_unit_test(without_an_end_a_record_below_the_highest_one_read_is_lost),
-        cmocka_unit_test(a_record_without_an_offset_that_is_nowhere_is_lost),
-        cmocka_unit_test(another_value_at_an_acknowledged_offset_is_a_change),
-        cmocka_unit_test(two_readers_with_two_values_are_a_fork),
-        cmocka_unit_test(two_acknowledgements_of_one_offset_are_a_fork),
-        cmocka_unit_test(a_record_that_stands_twice_is_doubled),
-        cmocka_unit_test(records_in_another_order_than_sent_are_reordered),
-        cmocka_unit_test(a_value_that_nobody_sent_is_a_phantom),
-        cmocka_unit_test(a_value_from_another_partition_is_a_phantom),
-        cmocka_unit_test(a_refused_record_that_is_read_has_risen),
-        cmocka_unit_test(what_was_read_and_is_cut_off_has_vanished),
-        cmocka_unit_test(a_hole_is_a_skip),
-        cmocka_unit_test(an_offset_that_comes_again_is_a_step_back),
-        cmocka_unit_test(a_hash_that_was_sent_twice_cannot_be_judged),
-        cmocka_unit_test(an_acknowledgement_that_nobody_looked_for_is_unjudged),
-        cmocka_unit_test(all_is_counted_and_the_first_few_are_said),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,11 +1,5 @@
 /* A disk that forgets: this program runs itself again as the victim, with lossdisk preloaded; the
  * victim works on its files and kills itself; then the power fails, and what is left is compared. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-
-#include <cmocka.h>
-
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -22,6 +16,7 @@
 
 #include "common/base/assert.h"
 #include "tests/lib/c/power_loss.h"
+#include "tests/lib/c/test.h"
 
 /* ---- what victims do, in their disk's folder ---- */
 
@@ -509,52 +504,52 @@ static void expect(const char *name, const char *before, const char *after)
 
 /* ---- the promises ---- */
 
-static void what_was_not_synced_is_gone(void **state)
+TEST(what_was_not_synced_is_gone)
 {
     expect("writes_nothing", "a=old b=other", "a=old b=other");
     expect("writes", "a=NEW and longer b=other", "a=old b=other");
     expect("writes_each_way", "a=123453453459 b=otherendEND", "a=old b=other");
 }
 
-static void what_was_synced_stays(void **state)
+TEST(what_was_synced_stays)
 {
     expect("writes_and_syncs", "a=NEW and longer b=other", "a=NEW and longer b=other");
     expect("cuts_and_syncs", "a=o b=other", "a=o b=other");
 }
 
-static void a_sync_of_one_file_is_none_of_another(void **state)
+TEST(a_sync_of_one_file_is_none_of_another)
 {
     expect("writes_two_and_syncs_one", "a=AAA b=BBBer", "a=old b=BBBer");
 }
 
-static void a_sync_covers_what_was_written_before_it(void **state)
+TEST(a_sync_covers_what_was_written_before_it)
 {
     expect("writes_after_a_sync", "a=xyytwothree b=other", "a=onetwo b=other");
 }
 
-static void syncfs_covers_files_and_names(void **state)
+TEST(syncfs_covers_files_and_names)
 {
     expect("syncs_all_and_goes_on", "a=AAA b=BBBer c=CCC d=DDD", "a=AAA b=other c=CCC");
 }
 
-static void who_gets_the_number_of_a_listed_folder_is_no_file(void **state)
+TEST(who_gets_the_number_of_a_listed_folder_is_no_file)
 {
     expect("lists_and_writes_to_a_pipe", "a=old b=other", "a=old b=other");
 }
 
-static void nothing_comes_back_into_a_folder_that_is_gone(void **state)
+TEST(nothing_comes_back_into_a_folder_that_is_gone)
 {
     expect("removes_a_folder_durably_and_not_its_file", "a=old b=other", "a=old b=other");
 }
 
-static void sizes_come_back(void **state)
+TEST(sizes_come_back)
 {
     expect("cuts", "a=ozzzz b=other000000000000000", "a=old b=other");
     expect("allocates", "a=4096 bytes b=other", "a=old b=other");
     expect("empties_at_opening", "a=n b=", "a=old b=other");
 }
 
-static void a_name_is_durable_when_its_folder_is(void **state)
+TEST(a_name_is_durable_when_its_folder_is)
 {
     expect("creates", "a=old b=other c=new", "a=old b=other");
     expect("creates_durably", "a=old b=other c=new", "a=old b=other c=new");
@@ -564,7 +559,7 @@ static void a_name_is_durable_when_its_folder_is(void **state)
     expect("links", "a=AAA b=other c=AAA", "a=old b=other");
 }
 
-static void a_rename_is_durable_when_a_folder_of_it_is(void **state)
+TEST(a_rename_is_durable_when_a_folder_of_it_is)
 {
     expect("replaces", "a=newer b=other", "a=old b=other");
     expect("replaces_durably", "a=newer b=other", "a=newer b=other");
@@ -572,7 +567,7 @@ static void a_rename_is_durable_when_a_folder_of_it_is(void **state)
     expect("moves_between_folders_durably", "b=other f/ f/a=old", "b=other f/ f/a=old");
 }
 
-static void what_was_removed_comes_back(void **state)
+TEST(what_was_removed_comes_back)
 {
     expect("removes", "b=another file", "a=old b=other");
     expect("removes_durably", "b=other", "b=other");
@@ -580,7 +575,7 @@ static void what_was_removed_comes_back(void **state)
     expect("moves_a_folder_with_a_file", "a=old b=other trash/", "a=old b=other f/ f/c=c");
 }
 
-static void a_later_process_syncs_what_an_earlier_one_wrote(void **state)
+TEST(a_later_process_syncs_what_an_earlier_one_wrote)
 {
     struct world *w = world_new();
     run(w, "writes");
@@ -590,7 +585,7 @@ static void a_later_process_syncs_what_an_earlier_one_wrote(void **state)
     world_free(w);
 }
 
-static void after_a_power_loss_all_is_durable_and_it_begins_anew(void **state)
+TEST(after_a_power_loss_all_is_durable_and_it_begins_anew)
 {
     struct world *w = world_new();
     run(w, "creates_the_name_only");
@@ -604,7 +599,7 @@ static void after_a_power_loss_all_is_durable_and_it_begins_anew(void **state)
     world_free(w);
 }
 
-static void a_disk_is_not_another_disk(void **state)
+TEST(a_disk_is_not_another_disk)
 {
     struct world *w = world_new();
     int status = run_in(w, w->other, "creates");
@@ -618,7 +613,7 @@ static void a_disk_is_not_another_disk(void **state)
     world_free(w);
 }
 
-static void beside_the_disks_nothing_is_noted(void **state)
+TEST(beside_the_disks_nothing_is_noted)
 {
     struct world *w = world_new();
     int status = run_in(w, w->base, "writes");
@@ -629,7 +624,7 @@ static void beside_the_disks_nothing_is_noted(void **state)
     world_free(w);
 }
 
-static void what_is_not_modelled_ends_the_process(void **state)
+TEST(what_is_not_modelled_ends_the_process)
 {
     struct world *w = world_new();
     int status = run_in(w, w->disk, "writes_through_a_map");
@@ -637,7 +632,7 @@ static void what_is_not_modelled_ends_the_process(void **state)
     world_free(w);
 }
 
-static void a_record_that_the_kill_cut_short_never_happened(void **state)
+TEST(a_record_that_the_kill_cut_short_never_happened)
 {
     struct world *w = world_new();
     char path[120];
@@ -655,7 +650,7 @@ static void a_record_that_the_kill_cut_short_never_happened(void **state)
 
 /* ---- dice ---- */
 
-static void with_dice_each_sector_is_old_or_new_and_both_occur(void **state)
+TEST(with_dice_each_sector_is_old_or_new_and_both_occur)
 {
     size_t all_old = 0, all_new = 0, mixed = 0;
     for (uint64_t seed = 1; seed <= 30; seed++) {
@@ -686,7 +681,7 @@ static void with_dice_each_sector_is_old_or_new_and_both_occur(void **state)
     assert_true(all_old > 0 && all_new > 0 && mixed > 0);
 }
 
-static void with_dice_the_first_names_survive(void **state)
+TEST(with_dice_the_first_names_survive)
 {
     size_t survivors[9] = { 0 }, lengths = 0;
     for (uint64_t seed = 1; seed <= 12; seed++) {
@@ -708,7 +703,7 @@ static void with_dice_the_first_names_survive(void **state)
     assert_true(lengths >= 3);
 }
 
-static void with_dice_what_was_synced_stays(void **state)
+TEST(with_dice_what_was_synced_stays)
 {
     for (uint64_t seed = 1; seed <= 12; seed++) {
         struct world *w = world_new();
@@ -724,7 +719,7 @@ static void with_dice_what_was_synced_stays(void **state)
     }
 }
 
-static void the_same_seed_loses_the_same(void **state)
+TEST(the_same_seed_loses_the_same)
 {
     char found[2][4096] = { "", "" };
     struct power_loss_report reports[2];
@@ -745,28 +740,5 @@ static void the_same_seed_loses_the_same(void **state)
 int main(int argc, char **argv)
 {
     if (argc == 4 && strcmp(argv[1], "--victim") == 0) return be_victim(argv[2], argv[3]);
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(what_was_not_synced_is_gone),
-        cmocka_unit_test(what_was_synced_stays),
-        cmocka_unit_test(a_sync_of_one_file_is_none_of_another),
-        cmocka_unit_test(a_sync_covers_what_was_written_before_it),
-        cmocka_unit_test(syncfs_covers_files_and_names),
-        cmocka_unit_test(who_gets_the_number_of_a_listed_folder_is_no_file),
-        cmocka_unit_test(nothing_comes_back_into_a_folder_that_is_gone),
-        cmocka_unit_test(sizes_come_back),
-        cmocka_unit_test(a_name_is_durable_when_its_folder_is),
-        cmocka_unit_test(a_rename_is_durable_when_a_folder_of_it_is),
-        cmocka_unit_test(what_was_removed_comes_back),
-        cmocka_unit_test(a_later_process_syncs_what_an_earlier_one_wrote),
-        cmocka_unit_test(after_a_power_loss_all_is_durable_and_it_begins_anew),
-        cmocka_unit_test(a_disk_is_not_another_disk),
-        cmocka_unit_test(beside_the_disks_nothing_is_noted),
-        cmocka_unit_test(what_is_not_modelled_ends_the_process),
-        cmocka_unit_test(a_record_that_the_kill_cut_short_never_happened),
-        cmocka_unit_test(with_dice_each_sector_is_old_or_new_and_both_occur),
-        cmocka_unit_test(with_dice_the_first_names_survive),
-        cmocka_unit_test(with_dice_what_was_synced_stays),
-        cmocka_unit_test(the_same_seed_loses_the_same),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return test_main(argc, argv);
 }

@@ -1,15 +1,9 @@
 /* What Kafka's own classes wrote is read as they meant it, and written as they wrote it. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
 #include "common/base/limits.h"
 #include "proto/gen/api.h"
 #include "proto/gen/messages.h"
 #include "proto/header.h"
+#include "tests/lib/c/test.h"
 #include "tests/unit/proto/golden.h"
 
 struct example {
@@ -77,7 +71,7 @@ static void assert_values_equal(const struct example *e)
     arena_close(&a);
 }
 
-static void the_values_are_those_that_kafka_wrote(void **state)
+TEST(the_values_are_those_that_kafka_wrote)
 {
     size_t n = each_example(assert_values_equal);
     assert_true(n > 300);
@@ -99,7 +93,7 @@ static void assert_bytes_equal(const struct example *e)
     arena_close(&a);
 }
 
-static void the_bytes_are_those_that_kafka_wrote(void **state)
+TEST(the_bytes_are_those_that_kafka_wrote)
 {
     each_example(assert_bytes_equal);
 }
@@ -117,7 +111,7 @@ static void assert_cut_is_refused(const struct example *e)
     }
 }
 
-static void a_message_cut_at_any_byte_is_refused(void **state)
+TEST(a_message_cut_at_any_byte_is_refused)
 {
     each_example(assert_cut_is_refused);
 }
@@ -134,7 +128,7 @@ static void assert_longer_is_refused(const struct example *e)
     buf_unref(longer);
 }
 
-static void a_message_with_a_byte_too_many_is_refused(void **state)
+TEST(a_message_with_a_byte_too_many_is_refused)
 {
     each_example(assert_longer_is_refused);
 }
@@ -153,7 +147,7 @@ static void assert_unknown_tag_is_skipped(const struct example *e)
     buf_unref(tagged);
 }
 
-static void a_tagged_field_from_the_future_is_skipped(void **state)
+TEST(a_tagged_field_from_the_future_is_skipped)
 {
     each_example(assert_unknown_tag_is_skipped);
 }
@@ -165,7 +159,7 @@ static void note(const struct example *e)
     seen[e->type - message_types][e->version][strcmp(e->variant, "full") == 0] = true;
 }
 
-static void every_kafka_message_that_is_spoken_has_examples(void **state)
+TEST(every_kafka_message_that_is_spoken_has_examples)
 {
     each_example(note);
     for (size_t i = 0; i < MESSAGE_TYPE_COUNT; i++) {
@@ -176,7 +170,7 @@ static void every_kafka_message_that_is_spoken_has_examples(void **state)
     }
 }
 
-static void request_headers_are_those_of_kafka(void **state)
+TEST(request_headers_are_those_of_kafka)
 {
     struct golden g;
     golden_open(&g, "header");
@@ -209,7 +203,7 @@ static void request_headers_are_those_of_kafka(void **state)
     assert_true(count > 150);
 }
 
-static void what_real_clients_write_is_read_and_would_be_written_so(void **state)
+TEST(what_real_clients_write_is_read_and_would_be_written_so)
 {
     struct golden g;
     golden_open(&g, "captured");
@@ -229,19 +223,4 @@ static void what_real_clients_write_is_read_and_would_be_written_so(void **state
     }
     golden_close(&g);
     assert_true(count > 200);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(the_values_are_those_that_kafka_wrote),
-        cmocka_unit_test(the_bytes_are_those_that_kafka_wrote),
-        cmocka_unit_test(a_message_cut_at_any_byte_is_refused),
-        cmocka_unit_test(a_message_with_a_byte_too_many_is_refused),
-        cmocka_unit_test(a_tagged_field_from_the_future_is_skipped),
-        cmocka_unit_test(every_kafka_message_that_is_spoken_has_examples),
-        cmocka_unit_test(request_headers_are_those_of_kafka),
-        cmocka_unit_test(what_real_clients_write_is_read_and_would_be_written_so),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

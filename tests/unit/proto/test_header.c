@@ -1,18 +1,12 @@
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
 #include "proto/gen/api.h"
 #include "proto/gen/hello.h"
 #include "proto/header.h"
 #include "proto/status_code.h"
+#include "tests/lib/c/test.h"
 
 #define HEADER(literal) reader_of(slice_of(literal, sizeof(literal) - 1))
 
-static void an_unknown_key_is_named_with_its_correlation_id(void **state)
+TEST(an_unknown_key_is_named_with_its_correlation_id)
 {
     struct reader r = HEADER("\x7f\x00\x00\x01\x00\x00\x00\x2a\xff\xff");
     struct request_header h;
@@ -22,7 +16,7 @@ static void an_unknown_key_is_named_with_its_correlation_id(void **state)
     assert_int_equal(h.correlation_id, 42);
 }
 
-static void a_version_that_is_advertised_but_not_served_is_refused(void **state)
+TEST(a_version_that_is_advertised_but_not_served_is_refused)
 {
     struct reader r = HEADER("\x00\x00\x00\x02\x00\x00\x00\x2a\xff\xff");
     struct request_header h;
@@ -33,7 +27,7 @@ static void a_version_that_is_advertised_but_not_served_is_refused(void **state)
     assert_int_equal(produce->version_max, 13);
 }
 
-static void api_versions_from_the_future_is_read_so_that_it_can_be_answered(void **state)
+TEST(api_versions_from_the_future_is_read_so_that_it_can_be_answered)
 {
     struct reader r = HEADER("\x00\x12\x00\x63\x00\x00\x00\x07\x00\x01x\x00rest");
     struct request_header h;
@@ -43,14 +37,14 @@ static void api_versions_from_the_future_is_read_so_that_it_can_be_answered(void
     assert_true(slice_equal_text(read_rest(&r), "rest"));
 }
 
-static void negative_versions_are_refused(void **state)
+TEST(negative_versions_are_refused)
 {
     struct reader r = HEADER("\x00\x12\xff\xff\x00\x00\x00\x07\xff\xff");
     struct request_header h;
     assert_int_equal(request_header_decode(&r, &h), STATUS_UNSUPPORTED_VERSION);
 }
 
-static void a_short_header_is_malformed(void **state)
+TEST(a_short_header_is_malformed)
 {
     static const uint8_t whole[] = { 0, 3, 0, 12, 0, 0, 0, 1, 0, 1, 'c', 1, 5, 2, 'a', 'b' };
     struct request_header h;
@@ -65,7 +59,7 @@ static void a_short_header_is_malformed(void **state)
     assert_int_equal(reader_left(&r), 0);
 }
 
-static void a_frame_of_ours_is_length_header_body(void **state)
+TEST(a_frame_of_ours_is_length_header_body)
 {
     struct hello_request hello;
     hello_request_init(&hello);
@@ -94,7 +88,7 @@ static void a_frame_of_ours_is_length_header_body(void **state)
     buf_unref(b);
 }
 
-static void the_table_of_apis_is_sorted_and_found(void **state)
+TEST(the_table_of_apis_is_sorted_and_found)
 {
     for (size_t i = 0; i < API_COUNT; i++) {
         assert_true(i == 0 || api_table[i - 1].key < api_table[i].key);
@@ -106,26 +100,11 @@ static void the_table_of_apis_is_sorted_and_found(void **state)
     assert_null(api_find(INT16_MAX));
 }
 
-static void every_status_has_a_number_of_its_own(void **state)
+TEST(every_status_has_a_number_of_its_own)
 {
     assert_int_equal(status_code(STATUS_OK), 0);
     for (int s = 0; s < STATUS_COUNT; s++)
         assert_int_equal(status_of_code(status_code((enum status)s)), s);
     assert_int_equal(status_of_code(12345), STATUS_UNSUPPORTED_VERSION);
     assert_int_equal(status_of_code(-1), STATUS_UNSUPPORTED_VERSION);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(an_unknown_key_is_named_with_its_correlation_id),
-        cmocka_unit_test(a_version_that_is_advertised_but_not_served_is_refused),
-        cmocka_unit_test(api_versions_from_the_future_is_read_so_that_it_can_be_answered),
-        cmocka_unit_test(negative_versions_are_refused),
-        cmocka_unit_test(a_short_header_is_malformed),
-        cmocka_unit_test(a_frame_of_ours_is_length_header_body),
-        cmocka_unit_test(the_table_of_apis_is_sorted_and_found),
-        cmocka_unit_test(every_status_has_a_number_of_its_own),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,13 +1,7 @@
 /* Every message of our own, at every version: whatever decodes, encodes to bytes that decode to the
  * same. Bytes are drawn with a bias to small numbers, so that counts, kinds and lengths often fit;
  * each message must succeed often enough, and each command and raft message must be among them. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdlib.h>
-
-#include <cmocka.h>
 
 #include "common/base/limits.h"
 #include "common/base/rng.h"
@@ -15,6 +9,7 @@
 #include "proto/gen/metadata_commands.h"
 #include "proto/gen/peer.h"
 #include "proto/gen/produce.h"
+#include "tests/lib/c/test.h"
 
 enum { DRAWN_BYTES = 600, TRIES = 4000, SUCCESSES_MIN = 20 };
 
@@ -133,7 +128,7 @@ static bool begins_with_a_magic(const struct message_type *type)
     return is_magic;
 }
 
-static void every_message_comes_back_and_is_refused_when_cut(void **state)
+TEST(every_message_comes_back_and_is_refused_when_cut)
 {
     for (size_t i = 0; i < MESSAGE_TYPE_COUNT; i++) {
         const struct message_type *type = &message_types[i];
@@ -154,7 +149,7 @@ static void note_rpc(const void *x)
     rpcs_seen[((const struct peer_rpc *)x)->kind] = true;
 }
 
-static void every_command_and_every_raft_message_comes_back(void **state)
+TEST(every_command_and_every_raft_message_comes_back)
 {
     struct rng rng = { .state = 7 };
     uint8_t bytes[DRAWN_BYTES];
@@ -185,7 +180,7 @@ static void every_command_and_every_raft_message_comes_back(void **state)
         if (!rpcs_seen[kind]) fail_msg("raft message %d never decoded", kind);
 }
 
-static void a_metadata_entry_begins_with_magic_and_version(void **state)
+TEST(a_metadata_entry_begins_with_magic_and_version)
 {
     struct metadata_entry entry;
     metadata_entry_init(&entry);
@@ -207,7 +202,7 @@ static void a_metadata_entry_begins_with_magic_and_version(void **state)
     buf_unref(b);
 }
 
-static void defaults_are_those_of_the_schema(void **state)
+TEST(defaults_are_those_of_the_schema)
 {
     struct arena a;
     arena_init(&a, KIB(64));
@@ -224,7 +219,7 @@ static void defaults_are_those_of_the_schema(void **state)
     arena_close(&a);
 }
 
-static void a_value_that_the_version_cannot_say_is_not_dropped_silently(void **state)
+TEST(a_value_that_the_version_cannot_say_is_not_dropped_silently)
 {
     struct produce_request x;
     produce_request_init(&x);
@@ -251,16 +246,4 @@ static void a_value_that_the_version_cannot_say_is_not_dropped_silently(void **s
     assert_null(writer_finish_buf(&w));
     assert_int_equal(w.status, STATUS_UNSUPPORTED_VERSION);
     free(request);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(every_message_comes_back_and_is_refused_when_cut),
-        cmocka_unit_test(every_command_and_every_raft_message_comes_back),
-        cmocka_unit_test(a_metadata_entry_begins_with_magic_and_version),
-        cmocka_unit_test(defaults_are_those_of_the_schema),
-        cmocka_unit_test(a_value_that_the_version_cannot_say_is_not_dropped_silently),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,14 +1,8 @@
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
 #include "common/base/crc32c.h"
 #include "common/base/limits.h"
 #include "proto/bytes.h"
 #include "proto/peer_frame.h"
+#include "tests/lib/c/test.h"
 
 enum { HEADER_BYTES = 32, CRC_AT = 4, VERSION_AT = 8, FLAGS_AT = 10, COUNT_AT = 24 };
 
@@ -68,7 +62,7 @@ static void reseal(struct buf *b)
     bytes_put_u32(b->bytes + CRC_AT, crc32c(0, b->bytes + 8, HEADER_BYTES - 8 + descriptors));
 }
 
-static void a_frame_comes_back_with_its_payload_by_reference(void **state)
+TEST(a_frame_comes_back_with_its_payload_by_reference)
 {
     struct buf *b = frame_new();
     struct arena a;
@@ -92,7 +86,7 @@ static void a_frame_comes_back_with_its_payload_by_reference(void **state)
     buf_unref(b);
 }
 
-static void every_flipped_bit_of_header_and_descriptors_is_seen(void **state)
+TEST(every_flipped_bit_of_header_and_descriptors_is_seen)
 {
     struct buf *b = frame_new();
     for (size_t bit = 0; bit < (b->size_bytes - 1503) * 8; bit++) {
@@ -104,7 +98,7 @@ static void every_flipped_bit_of_header_and_descriptors_is_seen(void **state)
     buf_unref(b);
 }
 
-static void a_frame_cut_anywhere_is_refused(void **state)
+TEST(a_frame_cut_anywhere_is_refused)
 {
     struct buf *b = frame_new();
     for (size_t n = 0; n < b->size_bytes; n++) {
@@ -115,7 +109,7 @@ static void a_frame_cut_anywhere_is_refused(void **state)
     buf_unref(b);
 }
 
-static void payload_that_no_entry_announced_is_refused(void **state)
+TEST(payload_that_no_entry_announced_is_refused)
 {
     struct buf *b = frame_new(), *longer = buf_new(NULL, b->size_bytes + 1);
     memcpy(longer->bytes, b->bytes, b->size_bytes);
@@ -125,7 +119,7 @@ static void payload_that_no_entry_announced_is_refused(void **state)
     buf_unref(b);
 }
 
-static void a_count_of_messages_beyond_the_bytes_is_refused(void **state)
+TEST(a_count_of_messages_beyond_the_bytes_is_refused)
 {
     struct buf *b = frame_new();
     bytes_put_u32(b->bytes + COUNT_AT, 0x7fffffff);
@@ -134,7 +128,7 @@ static void a_count_of_messages_beyond_the_bytes_is_refused(void **state)
     buf_unref(b);
 }
 
-static void versions_flags_and_messages_from_the_future_are_named_as_such(void **state)
+TEST(versions_flags_and_messages_from_the_future_are_named_as_such)
 {
     struct buf *b = frame_new();
     b->bytes[VERSION_AT + 1] = 2;
@@ -151,24 +145,10 @@ static void versions_flags_and_messages_from_the_future_are_named_as_such(void *
     buf_unref(b);
 }
 
-static void something_else_on_the_port_is_refused(void **state)
+TEST(something_else_on_the_port_is_refused)
 {
     static const char http[] = "GET / HTTP/1.1\r\nHost: flotilla.example\r\nAccept: */*\r\n\r\n";
     struct buf *b = buf_copy(NULL, slice_of(http, sizeof http - 1));
     assert_int_equal(decode_only(b), STATUS_UNSUPPORTED_VERSION);
     buf_unref(b);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_frame_comes_back_with_its_payload_by_reference),
-        cmocka_unit_test(every_flipped_bit_of_header_and_descriptors_is_seen),
-        cmocka_unit_test(a_frame_cut_anywhere_is_refused),
-        cmocka_unit_test(payload_that_no_entry_announced_is_refused),
-        cmocka_unit_test(a_count_of_messages_beyond_the_bytes_is_refused),
-        cmocka_unit_test(versions_flags_and_messages_from_the_future_are_named_as_such),
-        cmocka_unit_test(something_else_on_the_port_is_refused),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,13 +1,7 @@
 /* Records inside batches: those that Kafka's classes wrote, and damaged ones. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
 #include "proto/dump.h"
 #include "proto/record.h"
+#include "tests/lib/c/test.h"
 #include "tests/unit/proto/golden.h"
 
 static void dump_record(struct dump *d, const struct record *record)
@@ -48,7 +42,7 @@ static void without_quote_before_equals(char *text)
     for (char *at; (at = strstr(text, "\"=")) != NULL;) memmove(at, at + 1, strlen(at));
 }
 
-static void batches_of_kafka_are_read_as_kafka_meant_them(void **state)
+TEST(batches_of_kafka_are_read_as_kafka_meant_them)
 {
     struct golden g;
     golden_open(&g, "batches");
@@ -80,7 +74,7 @@ static void batches_of_kafka_are_read_as_kafka_meant_them(void **state)
 }
 
 /* The same records, built by us, are Kafka's bytes. */
-static void a_batch_built_here_is_the_one_that_kafka_builds(void **state)
+TEST(a_batch_built_here_is_the_one_that_kafka_builds)
 {
     struct golden g;
     golden_open(&g, "batches");
@@ -101,7 +95,7 @@ static void a_batch_built_here_is_the_one_that_kafka_builds(void **state)
     golden_close(&g);
 }
 
-static void the_first_record_at_or_after_a_time_is_found(void **state)
+TEST(the_first_record_at_or_after_a_time_is_found)
 {
     struct record in[3] = { { .timestamp_ms = 1000 },
                             { .timestamp_ms = 3000 },
@@ -130,7 +124,7 @@ static size_t iterate(const struct record_batch *b, struct slice plain, enum sta
     return n;
 }
 
-static void records_cut_anywhere_are_malformed(void **state)
+TEST(records_cut_anywhere_are_malformed)
 {
     struct golden g;
     golden_open(&g, "batches");
@@ -153,7 +147,7 @@ static void records_cut_anywhere_are_malformed(void **state)
     golden_close(&g);
 }
 
-static void a_record_that_lies_about_its_inside_is_malformed(void **state)
+TEST(a_record_that_lies_about_its_inside_is_malformed)
 {
     static const struct {
         const char *bytes;
@@ -187,7 +181,7 @@ static void a_record_that_lies_about_its_inside_is_malformed(void **state)
     buf_unref(buf);
 }
 
-static void times_and_offsets_that_overflow_are_malformed(void **state)
+TEST(times_and_offsets_that_overflow_are_malformed)
 {
     struct record two[2] = { { .timestamp_ms = 1 }, { .timestamp_ms = 2 } };
     struct buf *buf = record_batch_new(NULL, two, 2, RECORD_BATCH_PLAIN);
@@ -202,17 +196,4 @@ static void times_and_offsets_that_overflow_are_malformed(void **state)
     assert_int_equal(iterate(&b, b.records, &status), 1);
     assert_int_equal(status, STATUS_MALFORMED);
     buf_unref(buf);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(batches_of_kafka_are_read_as_kafka_meant_them),
-        cmocka_unit_test(a_batch_built_here_is_the_one_that_kafka_builds),
-        cmocka_unit_test(the_first_record_at_or_after_a_time_is_found),
-        cmocka_unit_test(records_cut_anywhere_are_malformed),
-        cmocka_unit_test(a_record_that_lies_about_its_inside_is_malformed),
-        cmocka_unit_test(times_and_offsets_that_overflow_are_malformed),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

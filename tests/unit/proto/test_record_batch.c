@@ -1,13 +1,7 @@
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
 #include "common/base/limits.h"
 #include "proto/internal_batch.h"
 #include "proto/record.h"
+#include "tests/lib/c/test.h"
 
 static struct buf *three_records(void)
 {
@@ -37,7 +31,7 @@ static enum batch_fault check_with(size_t at, const void *bytes, size_t n)
 }
 #define CHECK_WITH(at, literal) check_with(at, literal, sizeof(literal) - 1)
 
-static void a_batch_shows_its_header(void **state)
+TEST(a_batch_shows_its_header)
 {
     struct buf *b = three_records();
     record_batch_stamp(b, buf_slice(b), 77, 5);
@@ -55,7 +49,7 @@ static void a_batch_shows_its_header(void **state)
     buf_unref(b);
 }
 
-static void offset_and_term_are_stamped_without_touching_the_crc(void **state)
+TEST(offset_and_term_are_stamped_without_touching_the_crc)
 {
     struct buf *b = three_records();
     struct buf *before = buf_copy(NULL, buf_slice(b));
@@ -67,7 +61,7 @@ static void offset_and_term_are_stamped_without_touching_the_crc(void **state)
     buf_unref(b);
 }
 
-static void the_logs_time_is_stamped_with_a_new_crc(void **state)
+TEST(the_logs_time_is_stamped_with_a_new_crc)
 {
     struct buf *b = three_records();
     record_batch_stamp_append_time(b, buf_slice(b), 5555);
@@ -82,7 +76,7 @@ static void the_logs_time_is_stamped_with_a_new_crc(void **state)
     buf_unref(b);
 }
 
-static void every_flipped_bit_behind_the_crc_is_seen(void **state)
+TEST(every_flipped_bit_behind_the_crc_is_seen)
 {
     struct buf *b = three_records();
     for (size_t bit = 17 * 8; bit < b->size_bytes * 8; bit++) {
@@ -94,7 +88,7 @@ static void every_flipped_bit_behind_the_crc_is_seen(void **state)
     buf_unref(b);
 }
 
-static void a_batch_cut_anywhere_is_not_taken(void **state)
+TEST(a_batch_cut_anywhere_is_not_taken)
 {
     struct buf *b = three_records();
     for (size_t n = 1; n < b->size_bytes; n++) {
@@ -105,7 +99,7 @@ static void a_batch_cut_anywhere_is_not_taken(void **state)
     buf_unref(b);
 }
 
-static void exactly_one_batch_is_taken(void **state)
+TEST(exactly_one_batch_is_taken)
 {
     struct record_batch view;
     assert_int_equal(record_batch_check(slice_of("", 0), &view), BATCH_NOT_ONE);
@@ -121,7 +115,7 @@ static void exactly_one_batch_is_taken(void **state)
     buf_unref(b);
 }
 
-static void faults_are_told_apart(void **state)
+TEST(faults_are_told_apart)
 {
     assert_int_equal(CHECK_WITH(16, "\x01"), BATCH_OLD_MAGIC);
     assert_int_equal(CHECK_WITH(16, "\x7f"), BATCH_OLD_MAGIC);
@@ -136,7 +130,7 @@ static void faults_are_told_apart(void **state)
     assert_int_equal(CHECK_WITH(8, "\x00\x00\x00\x30"), BATCH_SHORT);
 }
 
-static void bytes_cannot_claim_more_offsets_than_ever_come_out_of_them(void **state)
+TEST(bytes_cannot_claim_more_offsets_than_ever_come_out_of_them)
 {
     static const uint8_t records[20];
     static const uint16_t codecs[] = { CODEC_NONE, CODEC_GZIP };
@@ -157,7 +151,7 @@ static void bytes_cannot_claim_more_offsets_than_ever_come_out_of_them(void **st
 
 /* ---- internal batches ------------------------------------------------------------------------ */
 
-static void an_internal_batch_keeps_type_term_offset_and_payload(void **state)
+TEST(an_internal_batch_keeps_type_term_offset_and_payload)
 {
     struct buf *b = internal_batch_new(NULL, INTERNAL_COMMAND, slice_of_text("payload"), 123);
     record_batch_stamp(b, buf_slice(b), 99, 7);
@@ -175,7 +169,7 @@ static void an_internal_batch_keeps_type_term_offset_and_payload(void **state)
     buf_unref(b);
 }
 
-static void an_internal_batch_guards_every_bit_of_itself(void **state)
+TEST(an_internal_batch_guards_every_bit_of_itself)
 {
     struct buf *b = internal_batch_new(NULL, INTERNAL_BARRIER, slice_of("", 0), 123);
     record_batch_stamp(b, buf_slice(b), 99, 7);
@@ -189,7 +183,7 @@ static void an_internal_batch_guards_every_bit_of_itself(void **state)
     buf_unref(b);
 }
 
-static void a_type_from_the_future_is_named_as_such(void **state)
+TEST(a_type_from_the_future_is_named_as_such)
 {
     struct buf *b = internal_batch_new(NULL, (enum internal_type)15, slice_of("", 0), 0);
     struct internal_batch i;
@@ -200,7 +194,7 @@ static void a_type_from_the_future_is_named_as_such(void **state)
     buf_unref(b);
 }
 
-static void payloads_with_a_form_come_back(void **state)
+TEST(payloads_with_a_form_come_back)
 {
     struct internal_batch i;
     struct buf *b = internal_batch_log_start(NULL, 4242, 1);
@@ -227,23 +221,4 @@ static void payloads_with_a_form_come_back(void **state)
     assert_int_equal(internal_batch_parse_closing(&i, &back), STATUS_OK);
     assert_true(uuid_equal(id, back));
     buf_unref(b);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_batch_shows_its_header),
-        cmocka_unit_test(offset_and_term_are_stamped_without_touching_the_crc),
-        cmocka_unit_test(the_logs_time_is_stamped_with_a_new_crc),
-        cmocka_unit_test(every_flipped_bit_behind_the_crc_is_seen),
-        cmocka_unit_test(a_batch_cut_anywhere_is_not_taken),
-        cmocka_unit_test(exactly_one_batch_is_taken),
-        cmocka_unit_test(faults_are_told_apart),
-        cmocka_unit_test(bytes_cannot_claim_more_offsets_than_ever_come_out_of_them),
-        cmocka_unit_test(an_internal_batch_keeps_type_term_offset_and_payload),
-        cmocka_unit_test(an_internal_batch_guards_every_bit_of_itself),
-        cmocka_unit_test(a_type_from_the_future_is_named_as_such),
-        cmocka_unit_test(payloads_with_a_form_come_back),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

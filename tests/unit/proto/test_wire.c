@@ -1,13 +1,8 @@
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdlib.h>
-
-#include <cmocka.h>
 
 #include "common/base/limits.h"
 #include "proto/wire.h"
+#include "tests/lib/c/test.h"
 
 static struct reader reader_over(const char *bytes, size_t n)
 {
@@ -27,7 +22,7 @@ static void assert_wrote(struct writer *w, const char *bytes, size_t n)
 
 /* ---- integers -------------------------------------------------------------------------------- */
 
-static void integers_are_big_endian_both_ways(void **state)
+TEST(integers_are_big_endian_both_ways)
 {
     struct writer w;
     writer_init(&w, NULL);
@@ -55,7 +50,7 @@ static void integers_are_big_endian_both_ways(void **state)
     buf_unref(b);
 }
 
-static void varints_are_shortest_and_read_back(void **state)
+TEST(varints_are_shortest_and_read_back)
 {
     static const int64_t values[] = { 0,   -1,        1,         63,        -64,       64,
                                       300, INT32_MAX, INT32_MIN, INT64_MAX, INT64_MIN, 1 << 20 };
@@ -76,7 +71,7 @@ static void varints_are_shortest_and_read_back(void **state)
     }
 }
 
-static void an_unsigned_varint_takes_all_32_bits(void **state)
+TEST(an_unsigned_varint_takes_all_32_bits)
 {
     struct writer w;
     writer_init(&w, NULL);
@@ -86,7 +81,7 @@ static void an_unsigned_varint_takes_all_32_bits(void **state)
     assert_true(read_uvarint(&r) == UINT32_MAX);
 }
 
-static void a_varint_with_bits_beyond_its_type_is_malformed(void **state)
+TEST(a_varint_with_bits_beyond_its_type_is_malformed)
 {
     struct reader r = READER("\xff\xff\xff\xff\x1f");
     read_uvarint(&r);
@@ -104,7 +99,7 @@ static void a_varint_with_bits_beyond_its_type_is_malformed(void **state)
 
 /* ---- errors ---------------------------------------------------------------------------------- */
 
-static void the_first_error_sticks_and_later_reads_answer_zero(void **state)
+TEST(the_first_error_sticks_and_later_reads_answer_zero)
 {
     struct reader r = READER("\x01\x02\x03");
     assert_int_equal(read_int32(&r), 0);
@@ -116,7 +111,7 @@ static void the_first_error_sticks_and_later_reads_answer_zero(void **state)
     assert_int_equal(reader_done(&r), STATUS_MALFORMED);
 }
 
-static void bytes_left_over_are_malformed(void **state)
+TEST(bytes_left_over_are_malformed)
 {
     struct reader r = READER("\x01\x02");
     read_int8(&r);
@@ -125,7 +120,7 @@ static void bytes_left_over_are_malformed(void **state)
     assert_int_equal(reader_done(&r), STATUS_OK);
 }
 
-static void a_null_slice_reads_as_nothing(void **state)
+TEST(a_null_slice_reads_as_nothing)
 {
     struct reader r = reader_of(SLICE_NULL);
     assert_int_equal(reader_done(&r), STATUS_OK);
@@ -135,7 +130,7 @@ static void a_null_slice_reads_as_nothing(void **state)
 
 /* ---- strings and bytes ----------------------------------------------------------------------- */
 
-static void strings_have_both_forms_and_null(void **state)
+TEST(strings_have_both_forms_and_null)
 {
     struct writer w;
     writer_init(&w, NULL);
@@ -162,7 +157,7 @@ static void strings_have_both_forms_and_null(void **state)
     assert_int_equal(reader_done(&r), STATUS_OK);
 }
 
-static void null_where_it_is_not_allowed_is_malformed(void **state)
+TEST(null_where_it_is_not_allowed_is_malformed)
 {
     struct reader r = READER("\xff\xff");
     read_string(&r, WIRE_CLASSIC);
@@ -178,7 +173,7 @@ static void null_where_it_is_not_allowed_is_malformed(void **state)
     assert_int_equal(r.status, STATUS_MALFORMED);
 }
 
-static void a_length_beyond_the_bytes_is_malformed(void **state)
+TEST(a_length_beyond_the_bytes_is_malformed)
 {
     struct reader r = READER("\x00\x03"
                              "ab");
@@ -192,7 +187,7 @@ static void a_length_beyond_the_bytes_is_malformed(void **state)
     assert_int_equal(r.status, STATUS_MALFORMED);
 }
 
-static void a_compact_string_is_not_longer_than_a_classic_one_could_be(void **state)
+TEST(a_compact_string_is_not_longer_than_a_classic_one_could_be)
 {
     size_t n = INT16_MAX + 1;
     uint8_t *bytes = calloc(1, n + 3);
@@ -210,7 +205,7 @@ static void a_compact_string_is_not_longer_than_a_classic_one_could_be(void **st
 
 /* ---- arrays ---------------------------------------------------------------------------------- */
 
-static void a_count_that_the_bytes_cannot_hold_is_malformed(void **state)
+TEST(a_count_that_the_bytes_cannot_hold_is_malformed)
 {
     struct reader r = READER("\x00\x00\x00\x03\x01\x02\x03\x04\x05");
     assert_int_equal(read_count(&r, WIRE_CLASSIC, 2), 0);
@@ -219,7 +214,7 @@ static void a_count_that_the_bytes_cannot_hold_is_malformed(void **state)
     assert_int_equal(read_count(&r, WIRE_CLASSIC, 2), 2);
 }
 
-static void a_count_above_the_limit_is_too_big(void **state)
+TEST(a_count_above_the_limit_is_too_big)
 {
     size_t n = LIMIT_ARRAY_ELEMENTS + 1;
     uint8_t *bytes = calloc(1, n + 4);
@@ -230,7 +225,7 @@ static void a_count_above_the_limit_is_too_big(void **state)
     free(bytes);
 }
 
-static void a_long_array_grows_and_keeps_its_elements(void **state)
+TEST(a_long_array_grows_and_keeps_its_elements)
 {
     uint32_t n = 5 * ARRAY_ROOM_FIRST + 7;
     struct int32_array in = { .at = calloc(n, sizeof *in.at), .n = n };
@@ -251,7 +246,7 @@ static void a_long_array_grows_and_keeps_its_elements(void **state)
     free(in.at);
 }
 
-static void an_array_that_the_arena_cannot_hold_is_too_big(void **state)
+TEST(an_array_that_the_arena_cannot_hold_is_too_big)
 {
     uint8_t bytes[4 + 64] = { 0, 0, 0, 32 };
     struct arena a;
@@ -263,7 +258,7 @@ static void an_array_that_the_arena_cannot_hold_is_too_big(void **state)
     arena_close(&a);
 }
 
-static void a_null_array_is_not_an_empty_one(void **state)
+TEST(a_null_array_is_not_an_empty_one)
 {
     struct writer w;
     writer_init(&w, NULL);
@@ -283,7 +278,7 @@ static void a_null_array_is_not_an_empty_one(void **state)
 
 /* ---- tagged fields --------------------------------------------------------------------------- */
 
-static void unknown_tags_are_skipped(void **state)
+TEST(unknown_tags_are_skipped)
 {
     struct reader r = READER("\x02\x07\x03"
                              "abc\x80\x01\x00\x2a");
@@ -292,7 +287,7 @@ static void unknown_tags_are_skipped(void **state)
     assert_int_equal(reader_done(&r), STATUS_OK);
 }
 
-static void a_known_tag_must_use_exactly_its_bytes(void **state)
+TEST(a_known_tag_must_use_exactly_its_bytes)
 {
     struct reader r = READER("\x01\x00\x04\x00\x00\x00\x01"), field;
     assert_int_equal(read_tag_count(&r), 1);
@@ -302,7 +297,7 @@ static void a_known_tag_must_use_exactly_its_bytes(void **state)
     assert_int_equal(reader_done(&r), STATUS_MALFORMED);
 }
 
-static void too_many_tags_are_refused(void **state)
+TEST(too_many_tags_are_refused)
 {
     struct reader r = READER("\x91\x4e"); /* 10,001 */
     read_unknown_tags(&r);
@@ -311,7 +306,7 @@ static void too_many_tags_are_refused(void **state)
 
 /* ---- the writer's memory --------------------------------------------------------------------- */
 
-static void large_records_are_spliced_by_reference(void **state)
+TEST(large_records_are_spliced_by_reference)
 {
     struct buf *source = buf_new(NULL, 10000);
     memset(source->bytes, 'r', source->size_bytes);
@@ -341,7 +336,7 @@ static void large_records_are_spliced_by_reference(void **state)
     buf_unref(source);
 }
 
-static void decoded_records_know_their_buf(void **state)
+TEST(decoded_records_know_their_buf)
 {
     struct buf *b = buf_copy(NULL, slice_of("\x00\x00\x00\x02xy", 6));
     struct arena a;
@@ -357,7 +352,7 @@ static void decoded_records_know_their_buf(void **state)
     buf_unref(b);
 }
 
-static void every_byte_is_accounted_for_and_given_back(void **state)
+TEST(every_byte_is_accounted_for_and_given_back)
 {
     struct account account;
     account_init(&account, MIB(1));
@@ -378,7 +373,7 @@ static void every_byte_is_accounted_for_and_given_back(void **state)
     assert_int_equal(account.used_bytes, 0);
 }
 
-static void beyond_its_bound_a_writer_keeps_nothing(void **state)
+TEST(beyond_its_bound_a_writer_keeps_nothing)
 {
     static const uint8_t bytes[1000];
     struct account account;
@@ -400,7 +395,7 @@ static void beyond_its_bound_a_writer_keeps_nothing(void **state)
     assert_int_equal(account.used_bytes, 0);
 }
 
-static void bytes_that_cross_blocks_stay_whole(void **state)
+TEST(bytes_that_cross_blocks_stay_whole)
 {
     uint8_t *bytes = malloc(200000);
     for (size_t i = 0; i < 200000; i++) bytes[i] = (uint8_t)(i * 7 + i / 256);
@@ -415,7 +410,7 @@ static void bytes_that_cross_blocks_stay_whole(void **state)
     free(bytes);
 }
 
-static void a_counting_writer_measures_and_keeps_nothing(void **state)
+TEST(a_counting_writer_measures_and_keeps_nothing)
 {
     struct buf *source = buf_new(NULL, 5000);
     struct piece piece = { source, buf_slice(source) };
@@ -426,36 +421,4 @@ static void a_counting_writer_measures_and_keeps_nothing(void **state)
     assert_int_equal(count.size_bytes, 2 + 5000 + 16);
     assert_int_equal(source->refs, 1);
     buf_unref(source);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(integers_are_big_endian_both_ways),
-        cmocka_unit_test(varints_are_shortest_and_read_back),
-        cmocka_unit_test(an_unsigned_varint_takes_all_32_bits),
-        cmocka_unit_test(a_varint_with_bits_beyond_its_type_is_malformed),
-        cmocka_unit_test(the_first_error_sticks_and_later_reads_answer_zero),
-        cmocka_unit_test(bytes_left_over_are_malformed),
-        cmocka_unit_test(a_null_slice_reads_as_nothing),
-        cmocka_unit_test(strings_have_both_forms_and_null),
-        cmocka_unit_test(null_where_it_is_not_allowed_is_malformed),
-        cmocka_unit_test(a_length_beyond_the_bytes_is_malformed),
-        cmocka_unit_test(a_compact_string_is_not_longer_than_a_classic_one_could_be),
-        cmocka_unit_test(a_count_that_the_bytes_cannot_hold_is_malformed),
-        cmocka_unit_test(a_count_above_the_limit_is_too_big),
-        cmocka_unit_test(a_long_array_grows_and_keeps_its_elements),
-        cmocka_unit_test(an_array_that_the_arena_cannot_hold_is_too_big),
-        cmocka_unit_test(a_null_array_is_not_an_empty_one),
-        cmocka_unit_test(unknown_tags_are_skipped),
-        cmocka_unit_test(a_known_tag_must_use_exactly_its_bytes),
-        cmocka_unit_test(too_many_tags_are_refused),
-        cmocka_unit_test(large_records_are_spliced_by_reference),
-        cmocka_unit_test(decoded_records_know_their_buf),
-        cmocka_unit_test(every_byte_is_accounted_for_and_given_back),
-        cmocka_unit_test(beyond_its_bound_a_writer_keeps_nothing),
-        cmocka_unit_test(bytes_that_cross_blocks_stay_whole),
-        cmocka_unit_test(a_counting_writer_measures_and_keeps_nothing),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

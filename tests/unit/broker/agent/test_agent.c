@@ -1,13 +1,7 @@
-/* links: sim */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <string.h>
 
-#include <cmocka.h>
-
 #include "proto/gen/announce_leaders.h"
+#include "tests/lib/c/test.h"
 #include "tests/unit/broker/agent/agent_fixture.h"
 
 static int setup(void **state)
@@ -58,7 +52,7 @@ static bool is_served(const struct one_broker *b)
 
 /* ---- the session ---- */
 
-static void a_new_broker_registers_and_keeps_the_clusters_id(void **state)
+TEST(a_new_broker_registers_and_keeps_the_clusters_id)
 {
     struct world *x = *state;
     struct one_broker *b = &x->brokers[0];
@@ -73,7 +67,7 @@ static void a_new_broker_registers_and_keeps_the_clusters_id(void **state)
     assert_int_equal(b->heard_folder_boot, 2);
 }
 
-static void heartbeats_come_at_the_interval_that_was_told(void **state)
+TEST(heartbeats_come_at_the_interval_that_was_told)
 {
     struct world *x = *state;
     struct one_broker *b = &x->brokers[0];
@@ -82,7 +76,7 @@ static void heartbeats_come_at_the_interval_that_was_told(void **state)
     assert_in_range(b->heartbeats - before, 17, 21);
 }
 
-static void metadata_is_followed_and_known_after_a_restart_without_controllers(void **state)
+TEST(metadata_is_followed_and_known_after_a_restart_without_controllers)
 {
     struct world *x = *state;
     struct one_broker *b = &x->brokers[0];
@@ -108,7 +102,7 @@ static void metadata_is_followed_and_known_after_a_restart_without_controllers(v
     assert_true(agent_is_registered(b->b->agent));
 }
 
-static void a_broker_waits_for_a_controller_and_says_so_once(void **state)
+TEST(a_broker_waits_for_a_controller_and_says_so_once)
 {
     struct world *x = *state;
     struct one_broker *b = &x->brokers[0];
@@ -129,7 +123,7 @@ static void a_broker_waits_for_a_controller_and_says_so_once(void **state)
 }
 
 /* What a full report leaves out counts as lost. */
-static void nothing_is_reported_before_all_folders_were_looked_at(void **state)
+TEST(nothing_is_reported_before_all_folders_were_looked_at)
 {
     struct world *x = *state;
     struct one_broker *b = &x->brokers[0];
@@ -145,7 +139,7 @@ static void nothing_is_reported_before_all_folders_were_looked_at(void **state)
     assert_non_null(reported(b, 7));
 }
 
-static void a_session_that_ended_is_begun_anew_with_a_full_report(void **state)
+TEST(a_session_that_ended_is_begun_anew_with_a_full_report)
 {
     struct world *x = *state;
     struct one_broker *b = &x->brokers[0];
@@ -160,7 +154,7 @@ static void a_session_that_ended_is_begun_anew_with_a_full_report(void **state)
     assert_non_null(reported(b, 7));
 }
 
-static void another_clusters_controllers_are_refused_and_that_is_said(void **state)
+TEST(another_clusters_controllers_are_refused_and_that_is_said)
 {
     struct world *x = *state;
     struct one_broker *b = &x->brokers[0];
@@ -177,7 +171,7 @@ static void another_clusters_controllers_are_refused_and_that_is_said(void **sta
     controller_up(x);
 }
 
-static void a_refused_registration_is_said_once_and_tried_again(void **state)
+TEST_WITH(a_refused_registration_is_said_once_and_tried_again, setup_none, teardown)
 {
     struct world *x = *state;
     struct one_broker *b = &x->brokers[0];
@@ -193,7 +187,7 @@ static void a_refused_registration_is_said_once_and_tried_again(void **state)
 }
 
 /* Else who upgrades one broker after the other goes on with the next. */
-static void a_broker_that_the_controllers_refuse_is_not_ready(void **state)
+TEST(a_broker_that_the_controllers_refuse_is_not_ready)
 {
     struct world *x = *state;
     struct one_broker *b = &x->brokers[0];
@@ -221,7 +215,7 @@ static void a_broker_that_the_controllers_refuse_is_not_ready(void **state)
     assert_true(agent_is_ready(b->b->agent, reason));
 }
 
-static void a_held_broker_says_so_until_its_folder_is_accepted(void **state)
+TEST_WITH(a_held_broker_says_so_until_its_folder_is_accepted, setup_none, teardown)
 {
     struct world *x = *state;
     struct one_broker *b = &x->brokers[0];
@@ -251,7 +245,7 @@ static void a_held_broker_says_so_until_its_folder_is_accepted(void **state)
     assert_true(agent_is_ready(b->b->agent, reason));
 }
 
-static void a_removed_broker_is_not_ready_even_after_a_restart_without_controllers(void **state)
+TEST(a_removed_broker_is_not_ready_even_after_a_restart_without_controllers)
 {
     struct world *x = *state;
     struct one_broker *b = &x->brokers[0];
@@ -267,7 +261,7 @@ static void a_removed_broker_is_not_ready_even_after_a_restart_without_controlle
     assert_non_null(strstr(reason, "broker 1 was removed"));
 }
 
-static void a_broker_is_not_ready_until_the_logs_on_its_disk_are_open(void **state)
+TEST(a_broker_is_not_ready_until_the_logs_on_its_disk_are_open)
 {
     struct world *x = *state;
     struct one_broker *b = &x->brokers[0];
@@ -286,7 +280,7 @@ static void a_broker_is_not_ready_until_the_logs_on_its_disk_are_open(void **sta
     assert_true(is_served(b));
 }
 
-static void a_clean_stop_says_farewell(void **state)
+TEST(a_clean_stop_says_farewell)
 {
     struct world *x = *state;
     struct one_broker *b = &x->brokers[0];
@@ -294,7 +288,7 @@ static void a_clean_stop_says_farewell(void **state)
     assert_int_equal(b->farewells, 1);
 }
 
-static void a_stop_without_controllers_takes_no_time(void **state)
+TEST(a_stop_without_controllers_takes_no_time)
 {
     struct world *x = *state;
     struct one_broker *b = &x->brokers[0];
@@ -305,7 +299,7 @@ static void a_stop_without_controllers_takes_no_time(void **state)
     assert_int_equal(b->farewells, 0);
 }
 
-static void an_image_that_contradicts_itself_is_said_and_asked_for_anew(void **state)
+TEST(an_image_that_contradicts_itself_is_said_and_asked_for_anew)
 {
     struct world *x = *state;
     struct one_broker *b = &x->brokers[0];
@@ -321,7 +315,7 @@ static void an_image_that_contradicts_itself_is_said_and_asked_for_anew(void **s
 
 /* ---- Start ---- */
 
-static void a_started_raft_group_is_said_durable_running_and_reported(void **state)
+TEST(a_started_raft_group_is_said_durable_running_and_reported)
 {
     struct world *x = *state;
     struct one_broker *b = &x->brokers[0];
@@ -348,7 +342,7 @@ static void a_started_raft_group_is_said_durable_running_and_reported(void **sta
     assert_non_null(catalog_replica(b->b->catalog, 1001, 7));
 }
 
-static void a_repeated_start_succeeds_and_another_founding_does_not(void **state)
+TEST(a_repeated_start_succeeds_and_another_founding_does_not)
 {
     struct world *x = *state;
     struct one_broker *b = &x->brokers[0];
@@ -370,7 +364,7 @@ static void a_repeated_start_succeeds_and_another_founding_does_not(void **state
     assert_string_equal(a.text, "Raft group already running");
 }
 
-static void a_replica_that_joins_may_stand_beside_the_one_it_replaces(void **state)
+TEST(a_replica_that_joins_may_stand_beside_the_one_it_replaces)
 {
     struct world *x = *state;
     assert_true(start_replica(x, 1, 7).is_success);
@@ -380,7 +374,7 @@ static void a_replica_that_joins_may_stand_beside_the_one_it_replaces(void **sta
     assert_int_equal(catalog_count(x->brokers[0].b->catalog), 2);
 }
 
-static void what_makes_no_sense_is_refused_by_name(void **state)
+TEST(what_makes_no_sense_is_refused_by_name)
 {
     struct world *x = *state;
     struct start_partition_raft_group_request q = start_request(x, 1, 7);
@@ -418,7 +412,7 @@ static void what_makes_no_sense_is_refused_by_name(void **state)
 }
 
 /* Answers of a connection come in order: one that takes long must not cost the link its life. */
-static void a_start_that_takes_long_is_answered_in_time_and_done_all_the_same(void **state)
+TEST(a_start_that_takes_long_is_answered_in_time_and_done_all_the_same)
 {
     struct world *x = *state;
     struct one_broker *b = &x->brokers[0];
@@ -438,7 +432,7 @@ static void a_start_that_takes_long_is_answered_in_time_and_done_all_the_same(vo
 
 /* ---- the fence ---- */
 
-static void a_stale_command_is_refused_also_after_a_restart(void **state)
+TEST(a_stale_command_is_refused_also_after_a_restart)
 {
     struct world *x = *state;
     struct start_partition_raft_group_request stale = start_request(x, 1, 7);
@@ -460,7 +454,7 @@ static void a_stale_command_is_refused_also_after_a_restart(void **state)
 }
 
 /* It stood still, and wakes up without having heard that another leads; nobody else has commanded yet. */
-static void a_deposed_controller_commands_nobody_who_registered_with_the_next(void **state)
+TEST(a_deposed_controller_commands_nobody_who_registered_with_the_next)
 {
     struct world *x = *state;
     struct start_partition_raft_group_request stale = start_request(x, 1, 7);
@@ -469,7 +463,7 @@ static void a_deposed_controller_commands_nobody_who_registered_with_the_next(vo
     assert_true(start_replica(x, 1, 8).is_success);
 }
 
-static void another_clusters_command_is_refused(void **state)
+TEST(another_clusters_command_is_refused)
 {
     struct world *x = *state;
     struct start_partition_raft_group_request q = start_request(x, 1, 7);
@@ -477,7 +471,7 @@ static void another_clusters_command_is_refused(void **state)
     assert_int_equal(send_start(x, 1, &q).error_code, STATUS_CONFLICT);
 }
 
-static void without_room_for_the_fence_a_command_is_not_obeyed(void **state)
+TEST(without_room_for_the_fence_a_command_is_not_obeyed)
 {
     struct world *x = *state;
     struct one_broker *b = &x->brokers[0];
@@ -490,7 +484,7 @@ static void without_room_for_the_fence_a_command_is_not_obeyed(void **state)
 
 /* ---- Stop and erase ---- */
 
-static void a_stop_keeps_the_folder_and_says_so_when_nothing_runs(void **state)
+TEST(a_stop_keeps_the_folder_and_says_so_when_nothing_runs)
 {
     struct world *x = *state;
     struct one_broker *b = &x->brokers[0];
@@ -513,7 +507,7 @@ static void a_stop_keeps_the_folder_and_says_so_when_nothing_runs(void **state)
     assert_true(send_start(x, 1, &q).is_success);
 }
 
-static void an_erased_replica_is_reported_and_never_comes_back(void **state)
+TEST(an_erased_replica_is_reported_and_never_comes_back)
 {
     struct world *x = *state;
     struct one_broker *b = &x->brokers[0];
@@ -535,7 +529,7 @@ static void an_erased_replica_is_reported_and_never_comes_back(void **state)
     assert_int_equal(b->erased_n, 1); /* said once it was heard */
 }
 
-static void the_last_folder_that_nobody_knew_is_said_to_be_gone(void **state)
+TEST(the_last_folder_that_nobody_knew_is_said_to_be_gone)
 {
     struct world *x = *state;
     struct one_broker *b = &x->brokers[0];
@@ -554,7 +548,7 @@ static void the_last_folder_that_nobody_knew_is_said_to_be_gone(void **state)
 }
 
 /* A tombstone that was obeyed is durable before the folder moves, whatever the moment of the crash. */
-static void a_crash_while_erasing_never_brings_the_replica_back(void **state)
+TEST(a_crash_while_erasing_never_brings_the_replica_back)
 {
     struct world *x = *state;
     struct one_broker *b = &x->brokers[0];
@@ -588,7 +582,7 @@ static void a_crash_while_erasing_never_brings_the_replica_back(void **state)
 
 /* ---- a raft group without its majority ---- */
 
-static void a_survivor_goes_on_under_a_new_id_and_never_again_under_the_old(void **state)
+TEST(a_survivor_goes_on_under_a_new_id_and_never_again_under_the_old)
 {
     struct world *x = *state;
     struct one_broker *b = &x->brokers[0];
@@ -624,7 +618,7 @@ static void a_survivor_goes_on_under_a_new_id_and_never_again_under_the_old(void
 
 /* Those that are gone had elected leaders while it was away; everybody has heard of them, in terms that it
  * does not know. */
-static void a_survivor_that_missed_elections_is_known_to_lead_all_the_same(void **state)
+TEST(a_survivor_that_missed_elections_is_known_to_lead_all_the_same)
 {
     struct world *x = *state;
     struct one_broker *b = &x->brokers[0];
@@ -644,7 +638,7 @@ static void a_survivor_that_missed_elections_is_known_to_lead_all_the_same(void 
 
 /* ---- ChangeReplica ---- */
 
-static void a_change_is_obeyed_by_the_leader_alone_and_under_its_conditions(void **state)
+TEST(a_change_is_obeyed_by_the_leader_alone_and_under_its_conditions)
 {
     struct world *x = *state;
     struct change_replica_request q = change_request(x, CHANGE_REPLICA_KIND_ADD_STANDBY, 2, 9);
@@ -687,7 +681,7 @@ static void a_change_is_obeyed_by_the_leader_alone_and_under_its_conditions(void
     assert_int_equal(send_change(x, 1, &q).error_code, STATUS_CONFLICT);
 }
 
-static void a_closed_topic_is_reported_as_closed_and_closing_again_is_fine(void **state)
+TEST(a_closed_topic_is_reported_as_closed_and_closing_again_is_fine)
 {
     struct world *x = *state;
     struct one_broker *b = &x->brokers[0];
@@ -723,7 +717,7 @@ static const struct cluster_partition *seen_by(struct one_broker *b)
     return cluster_raft_group(b->b->cluster, 1001, NULL);
 }
 
-static void a_leader_is_announced_to_the_other_brokers_without_controllers(void **state)
+TEST_WITH(a_leader_is_announced_to_the_other_brokers_without_controllers, setup_two, teardown)
 {
     struct world *x = *state;
     struct cluster_image image = image_with_topic(x, 10);
@@ -751,7 +745,7 @@ static void a_leader_is_announced_to_the_other_brokers_without_controllers(void 
     assert_int_equal(seen_by(&x->brokers[1])->leader_broker, 1);
 }
 
-static void a_leadership_moves_as_told_and_everybody_hears(void **state)
+TEST_WITH(a_leadership_moves_as_told_and_everybody_hears, setup_two, teardown)
 {
     struct world *x = *state;
     struct cluster_image image = image_with_topic(x, 10);
@@ -780,7 +774,7 @@ static void a_leadership_moves_as_told_and_everybody_hears(void **state)
     assert_int_equal(seen_by(&x->brokers[1])->leader_broker, other);
 }
 
-static void a_leader_that_stops_is_no_leader_for_the_others(void **state)
+TEST_WITH(a_leader_that_stops_is_no_leader_for_the_others, setup_two, teardown)
 {
     struct world *x = *state;
     struct cluster_image image = image_with_topic(x, 10);
@@ -802,7 +796,7 @@ static uint64_t announcements_heard(const struct one_broker *b)
     return *metric_counter(requests, (const char *const[]){ "AnnounceLeaders" });
 }
 
-static void a_newcomer_is_not_told_without_end_of_leaderships_that_are_forgotten(void **state)
+TEST_WITH(a_newcomer_is_not_told_without_end_of_leaderships_that_are_forgotten, setup_two, teardown)
 {
     struct world *x = *state;
     struct cluster_image image = image_with_topic(x, 10);
@@ -817,7 +811,7 @@ static void a_newcomer_is_not_told_without_end_of_leaderships_that_are_forgotten
     assert_int_equal(announcements_heard(&x->brokers[1]), 1); /* a link's first: no rows */
 }
 
-static void brokers_that_left_the_image_are_not_dialed_any_more(void **state)
+TEST_WITH(brokers_that_left_the_image_are_not_dialed_any_more, setup_two, teardown)
 {
     struct world *x = *state;
     struct process_id two = { 2, PROCESS_BROKER };
@@ -839,7 +833,7 @@ static void on_announced(struct call *c, enum status result, struct reader *body
     s->answer.result = result;
 }
 
-static void a_broker_speaks_for_itself_alone(void **state)
+TEST_WITH(a_broker_speaks_for_itself_alone, setup_two, teardown)
 {
     struct world *x = *state;
     struct cluster_image image = image_with_topic(x, 10);
@@ -868,49 +862,4 @@ static void a_broker_speaks_for_itself_alone(void **state)
     assert_int_equal(seen_by(&x->brokers[0])->leader_term, term);
 }
 
-int main(void)
-{
-#define TEST(name, how) cmocka_unit_test_setup_teardown(name, how, teardown)
-    const struct CMUnitTest tests[] = {
-        TEST(a_new_broker_registers_and_keeps_the_clusters_id, setup),
-        TEST(heartbeats_come_at_the_interval_that_was_told, setup),
-        TEST(metadata_is_followed_and_known_after_a_restart_without_controllers, setup),
-        TEST(a_broker_waits_for_a_controller_and_says_so_once, setup),
-        TEST(nothing_is_reported_before_all_folders_were_looked_at, setup),
-        TEST(a_session_that_ended_is_begun_anew_with_a_full_report, setup),
-        TEST(another_clusters_controllers_are_refused_and_that_is_said, setup),
-        TEST(a_refused_registration_is_said_once_and_tried_again, setup_none),
-        TEST(a_broker_that_the_controllers_refuse_is_not_ready, setup),
-        TEST(a_held_broker_says_so_until_its_folder_is_accepted, setup_none),
-        TEST(a_removed_broker_is_not_ready_even_after_a_restart_without_controllers, setup),
-        TEST(a_broker_is_not_ready_until_the_logs_on_its_disk_are_open, setup),
-        TEST(a_clean_stop_says_farewell, setup),
-        TEST(a_stop_without_controllers_takes_no_time, setup),
-        TEST(an_image_that_contradicts_itself_is_said_and_asked_for_anew, setup),
-        TEST(a_started_raft_group_is_said_durable_running_and_reported, setup),
-        TEST(a_repeated_start_succeeds_and_another_founding_does_not, setup),
-        TEST(a_replica_that_joins_may_stand_beside_the_one_it_replaces, setup),
-        TEST(what_makes_no_sense_is_refused_by_name, setup),
-        TEST(a_start_that_takes_long_is_answered_in_time_and_done_all_the_same, setup),
-        TEST(a_stale_command_is_refused_also_after_a_restart, setup),
-        TEST(another_clusters_command_is_refused, setup),
-        TEST(a_deposed_controller_commands_nobody_who_registered_with_the_next, setup),
-        TEST(without_room_for_the_fence_a_command_is_not_obeyed, setup),
-        TEST(a_stop_keeps_the_folder_and_says_so_when_nothing_runs, setup),
-        TEST(an_erased_replica_is_reported_and_never_comes_back, setup),
-        TEST(the_last_folder_that_nobody_knew_is_said_to_be_gone, setup),
-        TEST(a_crash_while_erasing_never_brings_the_replica_back, setup),
-        TEST(a_survivor_goes_on_under_a_new_id_and_never_again_under_the_old, setup),
-        TEST(a_survivor_that_missed_elections_is_known_to_lead_all_the_same, setup),
-        TEST(a_change_is_obeyed_by_the_leader_alone_and_under_its_conditions, setup),
-        TEST(a_closed_topic_is_reported_as_closed_and_closing_again_is_fine, setup),
-        TEST(a_leader_is_announced_to_the_other_brokers_without_controllers, setup_two),
-        TEST(a_leadership_moves_as_told_and_everybody_hears, setup_two),
-        TEST(a_leader_that_stops_is_no_leader_for_the_others, setup_two),
-        TEST(a_newcomer_is_not_told_without_end_of_leaderships_that_are_forgotten, setup_two),
-        TEST(brokers_that_left_the_image_are_not_dialed_any_more, setup_two),
-        TEST(a_broker_speaks_for_itself_alone, setup_two),
-    };
-#undef TEST
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}
+TEST_FIXTURE(setup, teardown)

@@ -1,15 +1,9 @@
-/* links: sim */
 /* A broker's handling of start and stop commands that arrive in one message. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <string.h>
-
-#include <cmocka.h>
 
 #include "proto/gen/start_partition_raft_groups.h"
 #include "proto/gen/stop_partition_raft_groups.h"
+#include "tests/lib/c/test.h"
 #include "tests/unit/broker/agent/agent_fixture.h"
 
 enum { COMMANDS = 5 };
@@ -83,7 +77,7 @@ static void send_starts(struct world *x, struct exchange *e,
     await_response(x, e, &w);
 }
 
-static void each_command_of_a_batch_has_its_own_result(void **state)
+TEST(each_command_of_a_batch_has_its_own_result)
 {
     struct world *x = *state;
     struct exchange e;
@@ -113,7 +107,7 @@ static void each_command_of_a_batch_has_its_own_result(void **state)
     assert_int_equal(catalog_count(x->brokers[0].b->catalog), 2);
 }
 
-static void a_slow_batch_is_answered_in_time_and_completed_afterwards(void **state)
+TEST(a_slow_batch_is_answered_in_time_and_completed_afterwards)
 {
     struct world *x = *state;
     struct exchange e;
@@ -129,7 +123,7 @@ static void a_slow_batch_is_answered_in_time_and_completed_afterwards(void **sta
     assert_int_equal(catalog_count(x->brokers[0].b->catalog), COMMANDS - 1);
 }
 
-static void an_empty_batch_succeeds_and_an_oversized_one_starts_nothing(void **state)
+TEST(an_empty_batch_succeeds_and_an_oversized_one_starts_nothing)
 {
     static struct start_partition_raft_group_request starts[LIMIT_COMMAND_BATCH + 1];
     struct world *x = *state;
@@ -143,15 +137,4 @@ static void an_empty_batch_succeeds_and_an_oversized_one_starts_nothing(void **s
     assert_int_equal(catalog_count(x->brokers[0].b->catalog), 0);
 }
 
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(each_command_of_a_batch_has_its_own_result, setup,
-                                        teardown),
-        cmocka_unit_test_setup_teardown(a_slow_batch_is_answered_in_time_and_completed_afterwards,
-                                        setup, teardown),
-        cmocka_unit_test_setup_teardown(an_empty_batch_succeeds_and_an_oversized_one_starts_nothing,
-                                        setup, teardown),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}
+TEST_FIXTURE(setup, teardown)

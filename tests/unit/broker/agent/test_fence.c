@@ -1,14 +1,8 @@
-/* links: sim */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include <cmocka.h>
-
 #include "broker/agent/fence.h"
+#include "tests/lib/c/test.h"
 #include "tests/sim/env/env_sim.h"
 
 static const struct uuid cluster = { { 0xc1 } };
@@ -95,7 +89,7 @@ static void pass(struct fixture *x, uint32_t term, uint64_t index)
     assert_int_equal(p.result, STATUS_OK);
 }
 
-static void what_is_older_than_the_newest_obeyed_is_refused(void **state)
+TEST(what_is_older_than_the_newest_obeyed_is_refused)
 {
     struct fixture *x = *state;
     pass(x, 3, 50);
@@ -107,7 +101,7 @@ static void what_is_older_than_the_newest_obeyed_is_refused(void **state)
     assert_non_null(strstr(x->err.text, "term 3, index 50"));
 }
 
-static void another_clusters_command_is_refused(void **state)
+TEST(another_clusters_command_is_refused)
 {
     struct fixture *x = *state;
     struct fence place = { .cluster_id = { { 0xc2 } }, .term = 9, .applied_index = 9 };
@@ -115,7 +109,7 @@ static void another_clusters_command_is_refused(void **state)
     assert_int_equal(fence_check(x->f, (struct uuid){ { 0 } }, &place, &x->err), STATUS_CONFLICT);
 }
 
-static void what_was_seen_is_refused_before_it_is_durable(void **state)
+TEST(what_was_seen_is_refused_before_it_is_durable)
 {
     struct fixture *x = *state;
     struct pass p = { 0 };
@@ -124,7 +118,7 @@ static void what_was_seen_is_refused_before_it_is_durable(void **state)
     sim_single_settle(&x->s);
 }
 
-static void an_obeyed_place_and_its_tombstone_survive_a_power_loss(void **state)
+TEST(an_obeyed_place_and_its_tombstone_survive_a_power_loss)
 {
     struct fixture *x = *state;
     struct pass p = { 0 };
@@ -138,7 +132,7 @@ static void an_obeyed_place_and_its_tombstone_survive_a_power_loss(void **state)
     assert_false(fence_is_tombstoned(x->f, 1002, 7));
 }
 
-static void a_tombstone_at_a_place_that_is_durable_already_is_written_too(void **state)
+TEST(a_tombstone_at_a_place_that_is_durable_already_is_written_too)
 {
     struct fixture *x = *state;
     struct pass p = { 0 };
@@ -151,7 +145,7 @@ static void a_tombstone_at_a_place_that_is_durable_already_is_written_too(void *
 }
 
 /* Whatever the moment of the crash: if the broker was told to obey, it remembers. */
-static void a_crash_at_any_moment_forgets_nothing_that_was_obeyed(void **state)
+TEST(a_crash_at_any_moment_forgets_nothing_that_was_obeyed)
 {
     struct fixture *x = *state;
     int obeyed = 0, crashed = 0;
@@ -175,7 +169,7 @@ static void a_crash_at_any_moment_forgets_nothing_that_was_obeyed(void **state)
     assert_true(crashed > 0);
 }
 
-static void passes_of_one_turn_share_a_write(void **state)
+TEST(passes_of_one_turn_share_a_write)
 {
     struct fixture *x = *state;
     struct pass p[5] = { 0 };
@@ -186,7 +180,7 @@ static void passes_of_one_turn_share_a_write(void **state)
     assert_int_equal(sim_disk_ops(x->s.disk, SIM_OP_SYNC) - syncs, 2); /* its twin's, too */
 }
 
-static void deletions_share_the_writes_of_a_large_file_but_a_start_does_not_wait(void **state)
+TEST(deletions_share_the_writes_of_a_large_file_but_a_start_does_not_wait)
 {
     enum { TOMBSTONES = 4000, LATER = 20, APART_MS = 20 };
     struct fixture *x = *state;
@@ -207,7 +201,7 @@ static void deletions_share_the_writes_of_a_large_file_but_a_start_does_not_wait
     free(p);
 }
 
-static void a_place_that_is_durable_already_passes_without_a_write(void **state)
+TEST(a_place_that_is_durable_already_passes_without_a_write)
 {
     struct fixture *x = *state;
     pass(x, 3, 50);
@@ -216,7 +210,7 @@ static void a_place_that_is_durable_already_passes_without_a_write(void **state)
     assert_int_equal(sim_disk_ops(x->s.disk, SIM_OPS_CHANGING), writes);
 }
 
-static void without_room_nothing_is_obeyed_until_there_is_some(void **state)
+TEST(without_room_nothing_is_obeyed_until_there_is_some)
 {
     struct fixture *x = *state;
     struct pass p = { 0 }, q = { 0 };
@@ -232,7 +226,7 @@ static void without_room_nothing_is_obeyed_until_there_is_some(void **state)
     assert_true(fence_is_tombstoned(x->f, 1001, 7));
 }
 
-static void a_failed_sync_ends_the_process(void **state)
+TEST(a_failed_sync_ends_the_process)
 {
     struct fixture *x = *state;
     struct pass p = { 0 };
@@ -245,7 +239,7 @@ static void a_failed_sync_ends_the_process(void **state)
 }
 
 /* Else one sector would cost the whole data folder. */
-static void a_damaged_file_is_written_anew_from_its_twin(void **state)
+TEST(a_damaged_file_is_written_anew_from_its_twin)
 {
     struct fixture *x = *state;
     struct pass p = { 0 };
@@ -260,7 +254,7 @@ static void a_damaged_file_is_written_anew_from_its_twin(void **state)
     }
 }
 
-static void every_damaged_byte_of_the_file_is_refused(void **state)
+TEST(every_damaged_byte_of_the_file_is_refused)
 {
     struct fixture *x = *state;
     struct pass p = { 0 };
@@ -286,7 +280,7 @@ static void every_damaged_byte_of_the_file_is_refused(void **state)
     }
 }
 
-static void tombstones_of_erased_folders_are_kept_to_a_bound_others_always(void **state)
+TEST(tombstones_of_erased_folders_are_kept_to_a_bound_others_always)
 {
     struct fixture *x = *state;
     enum { MORE = 50 };
@@ -306,7 +300,7 @@ static void tombstones_of_erased_folders_are_kept_to_a_bound_others_always(void 
 }
 
 /* The controllers do not ask for them again: nobody would find out later. */
-static void what_is_gone_from_the_disk_is_gone_also_to_the_next_start(void **state)
+TEST(what_is_gone_from_the_disk_is_gone_also_to_the_next_start)
 {
     struct fixture *x = *state;
     static struct pass p[FENCE_ERASED_KEPT];
@@ -329,7 +323,7 @@ static void set_flag(void *arg)
     *(bool *)arg = true;
 }
 
-static void closing_waits_for_the_running_write(void **state)
+TEST(closing_waits_for_the_running_write)
 {
     struct fixture *x = *state;
     struct pass p = { 0 };
@@ -342,27 +336,4 @@ static void closing_waits_for_the_running_write(void **state)
     assert_int_equal(p.result, STATUS_OK);
 }
 
-int main(void)
-{
-#define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
-    const struct CMUnitTest tests[] = {
-        TEST(what_is_older_than_the_newest_obeyed_is_refused),
-        TEST(another_clusters_command_is_refused),
-        TEST(what_was_seen_is_refused_before_it_is_durable),
-        TEST(an_obeyed_place_and_its_tombstone_survive_a_power_loss),
-        TEST(a_tombstone_at_a_place_that_is_durable_already_is_written_too),
-        TEST(a_crash_at_any_moment_forgets_nothing_that_was_obeyed),
-        TEST(passes_of_one_turn_share_a_write),
-        TEST(deletions_share_the_writes_of_a_large_file_but_a_start_does_not_wait),
-        TEST(a_place_that_is_durable_already_passes_without_a_write),
-        TEST(without_room_nothing_is_obeyed_until_there_is_some),
-        TEST(a_failed_sync_ends_the_process),
-        TEST(a_damaged_file_is_written_anew_from_its_twin),
-        TEST(every_damaged_byte_of_the_file_is_refused),
-        TEST(tombstones_of_erased_folders_are_kept_to_a_bound_others_always),
-        TEST(what_is_gone_from_the_disk_is_gone_also_to_the_next_start),
-        TEST(closing_waits_for_the_running_write),
-    };
-#undef TEST
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}
+TEST_FIXTURE(setup, teardown)

@@ -1,16 +1,10 @@
-/* links: sim */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdlib.h>
 #include <string.h>
-
-#include <cmocka.h>
 
 #include "broker/agent/producer_ids.h"
 #include "proto/gen/allocate_producer_ids.h"
 #include "proto/status_code.h"
+#include "tests/lib/c/test.h"
 #include "tests/unit/broker/agent/fake_controller.h"
 
 enum { BLOCK = 10000 };
@@ -126,7 +120,7 @@ static int64_t take(struct fixture *x)
     return -1;
 }
 
-static void ids_are_handed_out_once_each_in_order(void **state)
+TEST(ids_are_handed_out_once_each_in_order)
 {
     struct fixture *x = *state;
     int64_t before = take(x);
@@ -139,7 +133,7 @@ static void ids_are_handed_out_once_each_in_order(void **state)
     assert_true(x->asked >= 4);
 }
 
-static void the_next_block_is_asked_for_when_half_is_used(void **state)
+TEST(the_next_block_is_asked_for_when_half_is_used)
 {
     struct fixture *x = *state;
     for (int i = 0; i < BLOCK / 2 - 2 * PRODUCER_IDS_STEP; i++) take(x);
@@ -150,7 +144,7 @@ static void the_next_block_is_asked_for_when_half_is_used(void **state)
     assert_int_equal(x->asked, 2);
 }
 
-static void a_restart_skips_the_rest_of_a_step_and_needs_no_controller(void **state)
+TEST(a_restart_skips_the_rest_of_a_step_and_needs_no_controller)
 {
     struct fixture *x = *state;
     int64_t last = -1;
@@ -165,7 +159,7 @@ static void a_restart_skips_the_rest_of_a_step_and_needs_no_controller(void **st
 }
 
 /* Whatever the moment: an id that was handed out never comes again. */
-static void a_crash_at_any_moment_repeats_no_id(void **state)
+TEST(a_crash_at_any_moment_repeats_no_id)
 {
     struct fixture *x = *state;
     int64_t last = -1;
@@ -214,7 +208,7 @@ static void wait_start(struct fixture *x, struct waiter *w, uint64_t timeout_ms)
     assert_int_equal(w->called, 0);
 }
 
-static void waiters_are_served_in_order_when_the_block_comes(void **state)
+TEST(waiters_are_served_in_order_when_the_block_comes)
 {
     struct fixture *x = *state;
     struct waiter w[3] = { 0 };
@@ -231,7 +225,7 @@ static void waiters_are_served_in_order_when_the_block_comes(void **state)
     }
 }
 
-static void a_waiter_hears_that_its_time_is_over(void **state)
+TEST(a_waiter_hears_that_its_time_is_over)
 {
     struct fixture *x = *state;
     struct waiter w = { 0 };
@@ -242,7 +236,7 @@ static void a_waiter_hears_that_its_time_is_over(void **state)
     assert_int_equal(w.result, STATUS_TIMED_OUT);
 }
 
-static void a_forgotten_waiter_takes_no_id(void **state)
+TEST(a_forgotten_waiter_takes_no_id)
 {
     struct fixture *x = *state;
     struct waiter w[2] = { 0 };
@@ -254,7 +248,7 @@ static void a_forgotten_waiter_takes_no_id(void **state)
     assert_int_equal(w[1].id, 0);
 }
 
-static void without_room_ids_below_the_mark_are_still_handed_out(void **state)
+TEST(without_room_ids_below_the_mark_are_still_handed_out)
 {
     struct fixture *x = *state;
     int64_t first = take(x), id;
@@ -269,7 +263,7 @@ static void without_room_ids_below_the_mark_are_still_handed_out(void **state)
     assert_int_equal(take(x), first + PRODUCER_IDS_STEP);
 }
 
-static void of_a_damaged_file_no_id_is_used(void **state)
+TEST(of_a_damaged_file_no_id_is_used)
 {
     struct fixture *x = *state;
     size_t n;
@@ -291,7 +285,7 @@ static void of_a_damaged_file_no_id_is_used(void **state)
     }
 }
 
-static void of_a_file_that_the_disk_does_not_read_no_id_is_used(void **state)
+TEST(of_a_file_that_the_disk_does_not_read_no_id_is_used)
 {
     struct fixture *x = *state;
     take(x);
@@ -305,21 +299,4 @@ static void of_a_file_that_the_disk_does_not_read_no_id_is_used(void **state)
     assert_int_equal(take(x), block);
 }
 
-int main(void)
-{
-#define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
-    const struct CMUnitTest tests[] = {
-        TEST(ids_are_handed_out_once_each_in_order),
-        TEST(the_next_block_is_asked_for_when_half_is_used),
-        TEST(a_restart_skips_the_rest_of_a_step_and_needs_no_controller),
-        TEST(a_crash_at_any_moment_repeats_no_id),
-        TEST(waiters_are_served_in_order_when_the_block_comes),
-        TEST(a_waiter_hears_that_its_time_is_over),
-        TEST(a_forgotten_waiter_takes_no_id),
-        TEST(without_room_ids_below_the_mark_are_still_handed_out),
-        TEST(of_a_damaged_file_no_id_is_used),
-        TEST(of_a_file_that_the_disk_does_not_read_no_id_is_used),
-    };
-#undef TEST
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}
+TEST_FIXTURE(setup, teardown)

@@ -1,14 +1,7 @@
-/* links: cluster_harness */
 /* What a heartbeat examines when one topic comes or goes among many replicas. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
 #include "broker/agent/report.h"
 #include "broker/broker.h"
+#include "tests/lib/c/test.h"
 #include "tests/sim/cluster/flotilla_story.h"
 
 enum { SETTLE_MS = 20000, REPLICAS = 600 };
@@ -31,7 +24,7 @@ static struct told tell(struct report *r)
     return (struct told){ report_examined(r) - before, q.replicas.n, q.gone.n };
 }
 
-static void a_created_or_deleted_topic_is_reported_without_a_scan(void **state)
+TEST(a_created_or_deleted_topic_is_reported_without_a_scan)
 {
     struct flotilla *f = begin(1, 1, 1);
     struct kafka *k = kafka_new(f, "client", (int[]){ 1, 0 });
@@ -51,12 +44,4 @@ static void a_created_or_deleted_topic_is_reported_without_a_scan(void **state)
     assert_in_range(told.examined, 1, 10);
     report_free(r);
     end(f, k);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_created_or_deleted_topic_is_reported_without_a_scan),
-    };
-    return cmocka_run_group_tests_name("report_growth", tests, NULL, NULL);
 }

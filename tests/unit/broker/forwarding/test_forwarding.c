@@ -1,14 +1,9 @@
 /* The pure parts of forwarding: sequence numbers at the source, batches, and the target's table. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdlib.h>
-
-#include <cmocka.h>
 
 #include "broker/forwarding/forward_part.h"
 #include "common/compress/decompress.h"
+#include "tests/lib/c/test.h"
 
 #define ID (FORWARDER_ID_MIN + 5)
 
@@ -27,8 +22,7 @@ static struct open_intent *open_with(struct forward_state *s, const char *target
     return forward_state_find(s, stored.target);
 }
 
-static void
-numbers_continue_across_leaders_and_restores_but_not_across_a_forced_recovery(void **state)
+TEST(numbers_continue_across_leaders_and_restores_but_not_across_a_forced_recovery)
 {
     struct forward_item at[3] = { { .offset = 9 }, { .offset = 4 }, { .offset = 6 } };
     struct forward_item_array items = { .at = at, .n = 3 };
@@ -89,7 +83,7 @@ static void expect_part(struct forward_part *part, int32_t sequence, const char 
     part->from = end;
 }
 
-static void a_part_keeps_the_item_order_and_ends_at_a_missing_record_or_the_size_limit(void **state)
+TEST(a_part_keeps_the_item_order_and_ends_at_a_missing_record_or_the_size_limit)
 {
     struct forward_item at[] = { { .offset = 2 }, { .offset = 13 }, { .offset = 10 },
                                  { .offset = 3 }, { .offset = 12 }, { .offset = 11 },
@@ -130,7 +124,7 @@ static enum producers_verdict verdict_of(struct producers *p, uint64_t number, u
     return producers_check(p, &b, &offset, &index);
 }
 
-static void the_target_takes_any_overlap_for_a_repeat_and_allows_gaps(void **state)
+TEST(the_target_takes_any_overlap_for_a_repeat_and_allows_gaps)
 {
     const uint64_t first = INT32_MAX - 4; /* the batch crosses into the next epoch */
     struct producers *p = producers_new(PRODUCER_EXPIRATION_MS);
@@ -147,7 +141,7 @@ static void the_target_takes_any_overlap_for_a_repeat_and_allows_gaps(void **sta
     producers_free(p);
 }
 
-static void a_forwarder_outlives_the_expiry_of_other_producers_and_a_restore(void **state)
+TEST(a_forwarder_outlives_the_expiry_of_other_producers_and_a_restore)
 {
     struct producers *p = producers_new(1);
     struct producer_batch b = forwarded(0, 10, 1);
@@ -164,17 +158,4 @@ static void a_forwarder_outlives_the_expiry_of_other_producers_and_a_restore(voi
     assert_int_equal(verdict_of(p, 0, 10), PRODUCERS_REPEAT);
     buf_unref(saved);
     producers_free(p);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(
-            numbers_continue_across_leaders_and_restores_but_not_across_a_forced_recovery),
-        cmocka_unit_test(
-            a_part_keeps_the_item_order_and_ends_at_a_missing_record_or_the_size_limit),
-        cmocka_unit_test(the_target_takes_any_overlap_for_a_repeat_and_allows_gaps),
-        cmocka_unit_test(a_forwarder_outlives_the_expiry_of_other_producers_and_a_restore),
-    };
-    return cmocka_run_group_tests_name("forwarding", tests, NULL, NULL);
 }

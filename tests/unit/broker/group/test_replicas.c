@@ -1,6 +1,6 @@
-/* links: sim */
 /* The ledger as a partition keeps it: the same on every replica, through restarts and copies. */
 #include "broker/group/core/ledger.h"
+#include "tests/lib/c/test.h"
 #include "tests/unit/broker/group/core/records.h"
 #include "tests/unit/broker/partition/trio.h"
 
@@ -66,7 +66,7 @@ static void assert_even(struct trio *t, size_t offsets)
     buf_unref(first);
 }
 
-static void every_replica_has_what_was_committed(void **state)
+TEST(every_replica_has_what_was_committed)
 {
     struct trio *t = *state;
     for (int i = 0; i < 60; i++) commit(t, i % PARTITIONS, i);
@@ -74,7 +74,7 @@ static void every_replica_has_what_was_committed(void **state)
     assert_even(t, PARTITIONS - 1);
 }
 
-static void a_ledger_survives_the_power_of_all(void **state)
+TEST(a_ledger_survives_the_power_of_all)
 {
     struct trio *t = *state;
     for (int i = 0; i < 60; i++) commit(t, i % PARTITIONS, i);
@@ -105,7 +105,7 @@ static void drop_the_log(struct trio *t)
     assert_int_equal(x.result, STATUS_OK);
 }
 
-static void what_the_log_has_dropped_is_in_the_checkpoint(void **state)
+TEST(what_the_log_has_dropped_is_in_the_checkpoint)
 {
     struct trio *t = *state;
     for (int i = 0; i < 900; i++) commit(t, i % PARTITIONS, i);
@@ -121,7 +121,7 @@ static void what_the_log_has_dropped_is_in_the_checkpoint(void **state)
     assert_even(t, PARTITIONS);
 }
 
-static void a_replica_far_behind_gets_the_ledger_with_its_copy(void **state)
+TEST(a_replica_far_behind_gets_the_ledger_with_its_copy)
 {
     struct trio *t = *state;
     int behind = trio_leader(t) == 1 ? 2 : 1;
@@ -137,15 +137,4 @@ static void a_replica_far_behind_gets_the_ledger_with_its_copy(void **state)
     assert_even(t, PARTITIONS);
 }
 
-#define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TEST(every_replica_has_what_was_committed),
-        TEST(a_ledger_survives_the_power_of_all),
-        TEST(what_the_log_has_dropped_is_in_the_checkpoint),
-        TEST(a_replica_far_behind_gets_the_ledger_with_its_copy),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}
+TEST_FIXTURE(setup, teardown)

@@ -1,16 +1,10 @@
-/* links: cluster_harness */
 /* What a broker writes for one more ACL, and what it knows after a restart without controllers. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdlib.h>
-
-#include <cmocka.h>
 
 #include "broker/broker.h"
 #include "common/security/access_responses.h"
 #include "proto/gen/api.h"
+#include "tests/lib/c/test.h"
 #include "tests/sim/cluster/env_counts.h"
 #include "tests/sim/cluster/flotilla_story.h"
 #include "tests/unit/broker/handlers/question.h"
@@ -87,7 +81,7 @@ static void expect_all_acls_after_power_loss(struct scene *s)
     flotilla_settle(s->f, SETTLE_MS);
 }
 
-static void one_more_acl_writes_a_few_bytes_and_survives_a_power_loss(void **state)
+TEST(one_more_acl_writes_a_few_bytes_and_survives_a_power_loss)
 {
     struct scene *s = *state;
     create_acls(s, 1);
@@ -102,7 +96,7 @@ static void one_more_acl_writes_a_few_bytes_and_survives_a_power_loss(void **sta
     expect_all_acls_after_power_loss(s);
 }
 
-static void the_log_also_has_the_topics_that_came_before_the_acl(void **state)
+TEST(the_log_also_has_the_topics_that_came_before_the_acl)
 {
     struct scene *s = *state;
     create(s->k, "t", 1, 1);
@@ -113,7 +107,7 @@ static void the_log_also_has_the_topics_that_came_before_the_acl(void **state)
     assert_non_null(cluster_topic_by_name(c, slice_of_text("t")));
 }
 
-static void a_log_that_outgrows_the_image_is_folded_into_it(void **state)
+TEST(a_log_that_outgrows_the_image_is_folded_into_it)
 {
     struct scene *s = *state;
     size_t log_bytes = 0, image_bytes = 0;
@@ -124,7 +118,7 @@ static void a_log_that_outgrows_the_image_is_folded_into_it(void **state)
     expect_all_acls_after_power_loss(s);
 }
 
-static void a_corrupt_log_leaves_the_broker_without_rules_instead_of_with_old_ones(void **state)
+TEST(a_corrupt_log_leaves_the_broker_without_rules_instead_of_with_old_ones)
 {
     struct scene *s = *state;
     create_acls(s, 1);
@@ -136,7 +130,7 @@ static void a_corrupt_log_leaves_the_broker_without_rules_instead_of_with_old_on
     expect_all_acls_after_power_loss(s);
 }
 
-static void a_failed_append_is_made_up_for_by_a_whole_image(void **state)
+TEST(a_failed_append_is_made_up_for_by_a_whole_image)
 {
     struct scene *s = *state;
     create_acls(s, 1);
@@ -147,16 +141,4 @@ static void a_failed_append_is_made_up_for_by_a_whole_image(void **state)
     expect_all_acls_after_power_loss(s);
 }
 
-#define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TEST(one_more_acl_writes_a_few_bytes_and_survives_a_power_loss),
-        TEST(the_log_also_has_the_topics_that_came_before_the_acl),
-        TEST(a_log_that_outgrows_the_image_is_folded_into_it),
-        TEST(a_corrupt_log_leaves_the_broker_without_rules_instead_of_with_old_ones),
-        TEST(a_failed_append_is_made_up_for_by_a_whole_image),
-    };
-    return cmocka_run_group_tests_name("access_log", tests, NULL, NULL);
-}
+TEST_FIXTURE(setup, teardown)

@@ -1,14 +1,7 @@
-/* links: cluster_harness */
 /* What Kafka's admin tools ask of a cluster, asked of a broker: three of them, with their controller, on
  * virtual time. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
-
-#include <cmocka.h>
 
 #include "proto/gen/alter_configs.h"
 #include "proto/gen/alter_partition_reassignments.h"
@@ -23,6 +16,7 @@
 #include "proto/gen/metadata.h"
 #include "proto/gen/unregister_broker.h"
 #include "proto/kafka_error.h"
+#include "tests/lib/c/test.h"
 #include "tests/unit/broker/handlers/question.h"
 
 enum { BROKERS = 3, TYPE_TOPIC = 2, TYPE_BROKER = 4 };
@@ -139,7 +133,7 @@ static int32_t other_than(struct scene *s, int32_t broker)
     return -1;
 }
 
-static void a_replica_moves_and_the_list_says_so_until_it_is_there(void **state)
+TEST(a_replica_moves_and_the_list_says_so_until_it_is_there)
 {
     struct scene *s = *state;
     create(s, "t", 1, 1);
@@ -155,7 +149,7 @@ static void a_replica_moves_and_the_list_says_so_until_it_is_there(void **state)
     assert_int_equal(flotilla_partition_leader(s->f, "t", 0), to);
 }
 
-static void a_move_that_waits_for_a_broker_can_be_stopped(void **state)
+TEST(a_move_that_waits_for_a_broker_can_be_stopped)
 {
     struct scene *s = *state;
     create(s, "t", 1, 1);
@@ -172,7 +166,7 @@ static void a_move_that_waits_for_a_broker_can_be_stopped(void **state)
     assert_int_equal(flotilla_partition_leader(s->f, "t", 0), from);
 }
 
-static void a_move_that_is_cancelled_half_way_returns_to_the_original_replica(void **state)
+TEST(a_move_that_is_cancelled_half_way_returns_to_the_original_replica)
 {
     struct scene *s = *state;
     create(s, "t", 1, 1);
@@ -191,7 +185,7 @@ static void a_move_that_is_cancelled_half_way_returns_to_the_original_replica(vo
 }
 
 /* Clients were told of a leader that is no replica, and of nobody in sync. */
-static void who_leaves_is_a_replica_and_in_sync_until_it_has_left(void **state)
+TEST(who_leaves_is_a_replica_and_in_sync_until_it_has_left)
 {
     struct scene *s = *state;
     struct question x;
@@ -215,7 +209,7 @@ static void who_leaves_is_a_replica_and_in_sync_until_it_has_left(void **state)
     question_end(&x);
 }
 
-static void a_partition_that_was_moved_in_a_small_cluster_still_grows_with_it(void **state)
+TEST(a_partition_that_was_moved_in_a_small_cluster_still_grows_with_it)
 {
     struct scene s = { .f = flotilla_new(1, &(struct flotilla_opts){ .controllers = 1,
                                                                      .brokers = BROKERS }) };
@@ -235,7 +229,7 @@ static void a_partition_that_was_moved_in_a_small_cluster_still_grows_with_it(vo
     flotilla_free(s.f);
 }
 
-static void an_assignment_that_cannot_be_is_refused_with_kafkas_code(void **state)
+TEST(an_assignment_that_cannot_be_is_refused_with_kafkas_code)
 {
     struct scene *s = *state;
     create(s, "t", 1, 1);
@@ -255,7 +249,7 @@ static size_t bytes_of(uint32_t n)
 }
 
 /* Decoded it fits into a request's memory to the last bytes, so that nothing is left to do it with. */
-static void a_request_that_leaves_no_memory_ends_its_connection_alone(void **state)
+TEST(a_request_that_leaves_no_memory_ends_its_connection_alone)
 {
     enum { TOPICS = 1000000 };
     struct scene *s = *state;
@@ -317,7 +311,7 @@ static int elected(struct scene *s, int8_t election_type, int32_t partition)
     return error;
 }
 
-static void the_preferred_replica_leads_when_the_answer_comes(void **state)
+TEST(the_preferred_replica_leads_when_the_answer_comes)
 {
     struct scene *s = *state;
     create(s, "t", 1, 3);
@@ -333,7 +327,7 @@ static void the_preferred_replica_leads_when_the_answer_comes(void **state)
     assert_int_equal(elected(s, 0, 5), KAFKA_UNKNOWN_TOPIC_OR_PARTITION);
 }
 
-static void a_preferred_replica_without_room_is_not_elected_until_it_has_some(void **state)
+TEST(a_preferred_replica_without_room_is_not_elected_until_it_has_some)
 {
     struct scene *s = *state;
     struct question x;
@@ -356,7 +350,7 @@ static void a_preferred_replica_without_room_is_not_elected_until_it_has_some(vo
     assert_int_equal(flotilla_partition_leader(s->f, "t", 0), order[0]);
 }
 
-static void an_unclean_election_is_refused_and_says_what_there_is_instead(void **state)
+TEST(an_unclean_election_is_refused_and_says_what_there_is_instead)
 {
     struct scene *s = *state;
     struct question x;
@@ -372,7 +366,7 @@ static void an_unclean_election_is_refused_and_says_what_there_is_instead(void *
 
 /* ---- who is there ---- */
 
-static void the_quorum_has_its_voters_and_the_brokers_that_follow(void **state)
+TEST(the_quorum_has_its_voters_and_the_brokers_that_follow)
 {
     struct scene *s = *state;
     struct question x;
@@ -416,7 +410,7 @@ static int unregister(struct scene *s, int32_t broker)
     return error;
 }
 
-static void a_broker_without_replicas_is_forgotten(void **state)
+TEST(a_broker_without_replicas_is_forgotten)
 {
     struct scene *s = *state;
     create(s, "t", 1, 3);
@@ -431,7 +425,7 @@ static void a_broker_without_replicas_is_forgotten(void **state)
 
 /* ---- the data folder ---- */
 
-static void the_data_folder_says_what_lies_in_it(void **state)
+TEST(the_data_folder_says_what_lies_in_it)
 {
     struct scene *s = *state;
     struct question x;
@@ -524,7 +518,7 @@ static int alter_whole(struct scene *s, int8_t type, const char *resource, const
     return error;
 }
 
-static void what_the_old_request_does_not_name_goes_back_to_its_default(void **state)
+TEST(what_the_old_request_does_not_name_goes_back_to_its_default)
 {
     struct scene *s = *state;
     create(s, "t", 1, 1);
@@ -537,7 +531,7 @@ static void what_the_old_request_does_not_name_goes_back_to_its_default(void **s
     assert_value(s, TYPE_TOPIC, "t", "retention.bytes", "77777777", 1);
 }
 
-static void what_is_set_for_all_brokers_holds_for_topics_that_say_nothing(void **state)
+TEST(what_is_set_for_all_brokers_holds_for_topics_that_say_nothing)
 {
     struct scene *s = *state;
     create(s, "t", 1, 1);
@@ -574,7 +568,7 @@ static int delete_config(struct scene *s, int8_t type, const char *resource, con
 }
 
 /* As kafka-reassign-partitions does after each move. */
-static void throttles_that_nobody_has_are_cleared(void **state)
+TEST(throttles_that_nobody_has_are_cleared)
 {
     struct scene *s = *state;
     create(s, "t", 1, 1);
@@ -602,7 +596,7 @@ static uint32_t resources(struct scene *s, int16_t version, int8_t type)
     return n;
 }
 
-static void what_can_be_configured_is_listed_by_kind(void **state)
+TEST(what_can_be_configured_is_listed_by_kind)
 {
     struct scene *s = *state;
     create(s, "t", 1, 1);
@@ -679,7 +673,7 @@ static void while_it_stops(struct scene *s, int node, struct changer *x)
     assert_true(x->done > before);
 }
 
-static void a_broker_that_stops_passes_changes_on_for_as_long_as_it_is_there(void **state)
+TEST(a_broker_that_stops_passes_changes_on_for_as_long_as_it_is_there)
 {
     struct scene *s = *state;
     struct changer x = { .at = 0 };
@@ -688,7 +682,7 @@ static void a_broker_that_stops_passes_changes_on_for_as_long_as_it_is_there(voi
     assert_string_equal(x.complaint, "");
 }
 
-static void changes_go_on_while_the_leading_controller_stops(void **state)
+TEST_WITH(changes_go_on_while_the_leading_controller_stops, NULL, NULL)
 {
     struct scene s = { .f = flotilla_new(1, &(struct flotilla_opts){ .controllers = 3,
                                                                      .brokers = BROKERS }) };
@@ -703,10 +697,8 @@ static void changes_go_on_while_the_leading_controller_stops(void **state)
     flotilla_free(s.f);
 }
 
-#define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
-
 /* Two brokers are asked at once, as by the first members of the first consumer group: one of them is later. */
-static void who_makes_a_topic_that_another_has_just_made_does_not_complain(void **state)
+TEST(who_makes_a_topic_that_another_has_just_made_does_not_complain)
 {
     struct scene *s = *state;
     struct question x[2];
@@ -738,29 +730,4 @@ static void who_makes_a_topic_that_another_has_just_made_does_not_complain(void 
                          0);
 }
 
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TEST(a_replica_moves_and_the_list_says_so_until_it_is_there),
-        TEST(a_move_that_waits_for_a_broker_can_be_stopped),
-        TEST(a_move_that_is_cancelled_half_way_returns_to_the_original_replica),
-        TEST(who_leaves_is_a_replica_and_in_sync_until_it_has_left),
-        TEST(a_partition_that_was_moved_in_a_small_cluster_still_grows_with_it),
-        TEST(an_assignment_that_cannot_be_is_refused_with_kafkas_code),
-        TEST(a_request_that_leaves_no_memory_ends_its_connection_alone),
-        TEST(the_preferred_replica_leads_when_the_answer_comes),
-        TEST(a_preferred_replica_without_room_is_not_elected_until_it_has_some),
-        TEST(an_unclean_election_is_refused_and_says_what_there_is_instead),
-        TEST(the_quorum_has_its_voters_and_the_brokers_that_follow),
-        TEST(a_broker_without_replicas_is_forgotten),
-        TEST(the_data_folder_says_what_lies_in_it),
-        TEST(what_the_old_request_does_not_name_goes_back_to_its_default),
-        TEST(what_is_set_for_all_brokers_holds_for_topics_that_say_nothing),
-        TEST(throttles_that_nobody_has_are_cleared),
-        TEST(what_can_be_configured_is_listed_by_kind),
-        TEST(who_makes_a_topic_that_another_has_just_made_does_not_complain),
-        TEST(a_broker_that_stops_passes_changes_on_for_as_long_as_it_is_there),
-        cmocka_unit_test(changes_go_on_while_the_leading_controller_stops),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}
+TEST_FIXTURE(setup, teardown)

@@ -1,6 +1,6 @@
-/* links: cluster_harness */
 /* When a Fetch is answered, and with how much: a broker with its controller on virtual time. */
 #include "broker/broker.h"
+#include "tests/lib/c/test.h"
 #include "tests/unit/broker/handlers/fetch_fixture.h"
 
 static int setup(void **state)
@@ -11,13 +11,13 @@ static int setup(void **state)
     return 0;
 }
 
-static void at_the_end_it_waits(void **state)
+TEST(at_the_end_it_waits)
 {
     want(*state, ((struct scene *)*state)->full, 3);
     assert_true(fetch(*state).has_waited);
 }
 
-static void more_than_the_answer_may_hold_is_not_waited_for(void **state)
+TEST(more_than_the_answer_may_hold_is_not_waited_for)
 {
     struct scene *s = *state;
     want(s, s->full, 0);
@@ -29,7 +29,7 @@ static void more_than_the_answer_may_hold_is_not_waited_for(void **state)
 }
 
 /* fetch.min.bytes as large as a partition's share, and batches that do not fill it to the byte. */
-static void a_share_that_the_next_batch_does_not_fit_into_is_full(void **state)
+TEST(a_share_that_the_next_batch_does_not_fit_into_is_full)
 {
     struct scene *s = *state;
     want(s, s->full, 0)->max_bytes = 2500;
@@ -40,7 +40,7 @@ static void a_share_that_the_next_batch_does_not_fit_into_is_full(void **state)
 }
 
 /* There is no room for its records: all the more it must hear that it will never get any. */
-static void an_offset_out_of_range_is_told_in_a_full_answer_too(void **state)
+TEST(an_offset_out_of_range_is_told_in_a_full_answer_too)
 {
     struct scene *s = *state;
     want(s, s->full, 0);
@@ -51,12 +51,12 @@ static void an_offset_out_of_range_is_told_in_a_full_answer_too(void **state)
     assert_int_equal(seen.errors[1], KAFKA_OFFSET_OUT_OF_RANGE);
 }
 
-static void who_asks_for_nothing_is_answered_at_once(void **state)
+TEST(who_asks_for_nothing_is_answered_at_once)
 {
     assert_false(fetch(*state).has_waited);
 }
 
-static void a_topic_that_is_gone_lets_the_others_wait(void **state)
+TEST(a_topic_that_is_gone_lets_the_others_wait)
 {
     struct scene *s = *state;
     want(s, s->unknown, 0);
@@ -72,7 +72,7 @@ static void a_topic_that_is_gone_lets_the_others_wait(void **state)
 }
 
 /* It names nothing any more, and waits for what it named before. */
-static void a_session_waits_for_what_it_was_told_once(void **state)
+TEST(a_session_waits_for_what_it_was_told_once)
 {
     struct scene *s = *state;
     want(s, s->full, 3);
@@ -94,7 +94,7 @@ static void a_session_waits_for_what_it_was_told_once(void **state)
 }
 
 /* The older one has no field in which to say that a log has diverged. */
-static void a_session_goes_on_in_an_older_version(void **state)
+TEST(a_session_goes_on_in_an_older_version)
 {
     struct scene *s = *state;
     want(s, s->full, 7)->last_fetched_epoch = 0;
@@ -111,7 +111,7 @@ static void a_session_goes_on_in_an_older_version(void **state)
 }
 
 /* With each batch that comes it looks again at all that there are: that must not use up its memory. */
-static void many_small_batches_are_there_when_the_wait_is_over(void **state)
+TEST(many_small_batches_are_there_when_the_wait_is_over)
 {
     enum { BATCHES = 12000, MORE = 200 };
     struct scene *s = *state;
@@ -150,7 +150,7 @@ static struct kafka *begin_on_disk(struct scene *s, struct question *x)
     return other;
 }
 
-static void what_is_written_while_another_partition_is_read_ends_the_wait(void **state)
+TEST(what_is_written_while_another_partition_is_read_ends_the_wait)
 {
     struct scene *s = *state;
     struct question x;
@@ -164,7 +164,7 @@ static void what_is_written_while_another_partition_is_read_ends_the_wait(void *
     assert_false(seen.has_waited);
 }
 
-static void a_topic_may_go_while_another_is_read(void **state)
+TEST(a_topic_may_go_while_another_is_read)
 {
     struct scene *s = *state;
     struct question x;
@@ -203,7 +203,7 @@ static void use_memory(struct account *a, size_t bytes)
     account_subtract(a, a->used_bytes - bytes);
 }
 
-static void response_is_sized_to_the_free_memory(void **state)
+TEST(response_is_sized_to_the_free_memory)
 {
     struct scene *s = *state;
     write_batches(s, s->full, 60, 10000);
@@ -217,7 +217,7 @@ static void response_is_sized_to_the_free_memory(void **state)
     assert_false(seen.has_waited);
 }
 
-static void new_consumer_reads_from_disk_while_others_hold_the_unreserved_memory(void **state)
+TEST(new_consumer_reads_from_disk_while_others_hold_the_unreserved_memory)
 {
     struct scene *s = *state;
     put_on_disk(s);
@@ -229,7 +229,7 @@ static void new_consumer_reads_from_disk_while_others_hold_the_unreserved_memory
     assert_false(seen.has_waited);
 }
 
-static void fetch_without_memory_waits_and_continues_when_memory_is_freed(void **state)
+TEST(fetch_without_memory_waits_and_continues_when_memory_is_freed)
 {
     struct scene *s = *state;
     struct question x;
@@ -247,7 +247,7 @@ static void fetch_without_memory_waits_and_continues_when_memory_is_freed(void *
     assert_false(seen.has_waited);
 }
 
-static void batch_that_does_not_fit_is_read_once_until_memory_is_freed(void **state)
+TEST(batch_that_does_not_fit_is_read_once_until_memory_is_freed)
 {
     struct scene *s = *state;
     struct question x;
@@ -269,7 +269,7 @@ static void batch_that_does_not_fit_is_read_once_until_memory_is_freed(void **st
 }
 
 /* fetch.min.bytes may be large, and fetch.max.wait.ms minutes. */
-static void fetch_that_waits_for_more_records_holds_none(void **state)
+TEST(fetch_that_waits_for_more_records_holds_none)
 {
     struct scene *s = *state;
     struct question x;
@@ -288,7 +288,7 @@ static void fetch_that_waits_for_more_records_holds_none(void **state)
 }
 
 /* Some room is always left, and a read brings one batch at least. */
-static void a_full_answer_does_not_read_all_other_partitions_in_vain(void **state)
+TEST(a_full_answer_does_not_read_all_other_partitions_in_vain)
 {
     struct scene *s = *state;
     struct fetch_partition many[50];
@@ -326,7 +326,7 @@ static int new_leader(struct scene *s)
 }
 
 /* Another partition has records, so nobody waits for this one. */
-static void new_leader_without_a_commit_reports_no_high_watermark(void **state)
+TEST_WITH(new_leader_without_a_commit_reports_no_high_watermark, setup_three, teardown)
 {
     struct scene *s = *state;
     struct uuid alone[4] = { { { 0 } } };
@@ -347,7 +347,7 @@ static void new_leader_without_a_commit_reports_no_high_watermark(void **state)
 }
 
 /* Its readers would ask again and again, and hear each time that there is nothing new (seed 73475). */
-static void who_does_not_serve_in_time_is_no_leader(void **state)
+TEST_WITH(who_does_not_serve_in_time_is_no_leader, setup_three, teardown)
 {
     struct scene *s = *state;
     int dies = flotilla_partition_leader(s->f, "full", 0);
@@ -366,7 +366,7 @@ static void who_does_not_serve_in_time_is_no_leader(void **state)
 }
 
 /* The brokers' addresses come anew whenever one of them starts, ends or moves: so just when leaders change. */
-static void who_leads_elsewhere_is_told_though_brokers_change_meanwhile(void **state)
+TEST_WITH(who_leads_elsewhere_is_told_though_brokers_change_meanwhile, setup_three, teardown)
 {
     struct scene *s = *state;
     struct uuid alone[4] = { { { 0 } } };
@@ -390,34 +390,4 @@ static void who_leads_elsewhere_is_told_though_brokers_change_meanwhile(void **s
     assert_int_equal(seen.endpoint, 2);
 }
 
-int main(void)
-{
-#define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
-    const struct CMUnitTest tests[] = {
-        TEST(at_the_end_it_waits),
-        TEST(more_than_the_answer_may_hold_is_not_waited_for),
-        TEST(a_share_that_the_next_batch_does_not_fit_into_is_full),
-        TEST(an_offset_out_of_range_is_told_in_a_full_answer_too),
-        TEST(who_asks_for_nothing_is_answered_at_once),
-        TEST(a_topic_that_is_gone_lets_the_others_wait),
-        TEST(a_session_waits_for_what_it_was_told_once),
-        TEST(a_session_goes_on_in_an_older_version),
-        TEST(many_small_batches_are_there_when_the_wait_is_over),
-        TEST(what_is_written_while_another_partition_is_read_ends_the_wait),
-        TEST(a_topic_may_go_while_another_is_read),
-        TEST(response_is_sized_to_the_free_memory),
-        TEST(new_consumer_reads_from_disk_while_others_hold_the_unreserved_memory),
-        TEST(fetch_without_memory_waits_and_continues_when_memory_is_freed),
-        TEST(batch_that_does_not_fit_is_read_once_until_memory_is_freed),
-        TEST(fetch_that_waits_for_more_records_holds_none),
-        TEST(a_full_answer_does_not_read_all_other_partitions_in_vain),
-        cmocka_unit_test_setup_teardown(new_leader_without_a_commit_reports_no_high_watermark,
-                                        setup_three, teardown),
-        cmocka_unit_test_setup_teardown(who_does_not_serve_in_time_is_no_leader, setup_three,
-                                        teardown),
-        cmocka_unit_test_setup_teardown(who_leads_elsewhere_is_told_though_brokers_change_meanwhile,
-                                        setup_three, teardown),
-    };
-#undef TEST
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}
+TEST_FIXTURE(setup, teardown)

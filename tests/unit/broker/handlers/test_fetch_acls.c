@@ -1,7 +1,7 @@
 /* A Fetch returns no records once the broker knows that its permission was revoked. */
-/* links: cluster_harness */
 #include "broker/context/context.h"
 #include "common/security/authorizer.h"
+#include "tests/lib/c/test.h"
 #include "tests/unit/broker/handlers/fetch_fixture.h"
 #include "tests/unit/common/security/acls.h"
 
@@ -27,7 +27,7 @@ static void assert_denied(struct seen seen)
     assert_int_equal(seen.high_watermark, -1);
 }
 
-static void parked_fetch_is_denied_after_a_revocation(void **state)
+TEST(parked_fetch_is_denied_after_a_revocation)
 {
     struct scene *s = *state;
     struct question x;
@@ -41,7 +41,7 @@ static void parked_fetch_is_denied_after_a_revocation(void **state)
     assert_denied(fetch_see(s, &x));
 }
 
-static void incremental_fetch_is_denied_for_a_topic_that_it_does_not_name(void **state)
+TEST(incremental_fetch_is_denied_for_a_topic_that_it_does_not_name)
 {
     struct scene *s = *state;
     use_acls(s, may_read);
@@ -56,7 +56,7 @@ static void incremental_fetch_is_denied_for_a_topic_that_it_does_not_name(void *
     assert_denied(fetch(s));
 }
 
-static void records_read_from_disk_during_a_revocation_are_withheld(void **state)
+TEST(records_read_from_disk_during_a_revocation_are_withheld)
 {
     struct scene *s = *state;
     struct question x;
@@ -73,17 +73,13 @@ static void records_read_from_disk_during_a_revocation_are_withheld(void **state
     assert_denied(fetch_see(s, &x));
 }
 
-int main(void)
+TEST_FIXTURE(setup, teardown)
+
+int main(int argc, char **argv)
 {
-#define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
-    const struct CMUnitTest tests[] = {
-        TEST(parked_fetch_is_denied_after_a_revocation),
-        TEST(incremental_fetch_is_denied_for_a_topic_that_it_does_not_name),
-        TEST(records_read_from_disk_during_a_revocation_are_withheld),
-    };
     may_read = ACL_SET(ALLOW("User:ANONYMOUS", READ, "full"));
     may_describe = ACL_SET(ALLOW("User:ANONYMOUS", DESCRIBE, "full"));
-    int failed = cmocka_run_group_tests(tests, NULL, NULL);
+    int failed = test_main(argc, argv);
     acl_set_free(may_read);
     acl_set_free(may_describe);
     return failed;

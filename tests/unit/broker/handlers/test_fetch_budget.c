@@ -1,12 +1,6 @@
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
 #include "broker/handlers/fetch_budget.h"
 #include "common/base/limits.h"
+#include "tests/lib/c/test.h"
 
 enum { FAST_MS = 10, SLOW_MS = 5000 };
 
@@ -36,7 +30,7 @@ static size_t hold(int consumers, uint64_t drain_ms, size_t batch_bytes)
     return used_bytes;
 }
 
-static void any_number_of_slow_consumers_leaves_room_for_new_and_fast_ones(void **state)
+TEST(any_number_of_slow_consumers_leaves_room_for_new_and_fast_ones)
 {
     for (size_t batch_bytes = KIB(1); batch_bytes <= MIB(64); batch_bytes *= 2) {
         size_t used_bytes = hold(10000, SLOW_MS, batch_bytes);
@@ -45,19 +39,19 @@ static void any_number_of_slow_consumers_leaves_room_for_new_and_fast_ones(void 
     }
 }
 
-static void any_number_of_new_consumers_leaves_room_for_fast_ones(void **state)
+TEST(any_number_of_new_consumers_leaves_room_for_fast_ones)
 {
     for (size_t batch_bytes = KIB(1); batch_bytes <= MIB(64); batch_bytes *= 2)
         assert_true(admits(hold(10000, UINT64_MAX, batch_bytes), FAST_MS, MIB(16)));
 }
 
-static void consumers_never_fill_the_budget(void **state)
+TEST(consumers_never_fill_the_budget)
 {
     for (size_t batch_bytes = KIB(1); batch_bytes <= MIB(64); batch_bytes *= 2)
         assert_true(hold(10000, FAST_MS, batch_bytes) < MIB(256));
 }
 
-static void largest_batch_is_admitted_even_if_it_exceeds_the_budget(void **state)
+TEST(largest_batch_is_admitted_even_if_it_exceeds_the_budget)
 {
     struct fetch_budget small = { .limit_bytes = MIB(16),
                                   .used_bytes = MIB(5),
@@ -65,23 +59,11 @@ static void largest_batch_is_admitted_even_if_it_exceeds_the_budget(void **state
     assert_true(fetch_budget_admits(&small, MIB(64)));
 }
 
-static void connection_with_its_share_unsent_reads_nothing_more(void **state)
+TEST(connection_with_its_share_unsent_reads_nothing_more)
 {
     struct fetch_budget budget = budget_of(MIB(12), FAST_MS);
     budget.unsent_bytes = MIB(12);
     assert_false(fetch_budget_admits(&budget, 0));
     budget.unsent_bytes = MIB(1);
     assert_true(fetch_budget_admits(&budget, 0));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(any_number_of_slow_consumers_leaves_room_for_new_and_fast_ones),
-        cmocka_unit_test(any_number_of_new_consumers_leaves_room_for_fast_ones),
-        cmocka_unit_test(consumers_never_fill_the_budget),
-        cmocka_unit_test(largest_batch_is_admitted_even_if_it_exceeds_the_budget),
-        cmocka_unit_test(connection_with_its_share_unsent_reads_nothing_more),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

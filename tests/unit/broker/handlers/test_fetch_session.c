@@ -1,17 +1,12 @@
 /* What a reader need not say again, and what it is not told again. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include <cmocka.h>
-
 #include "broker/handlers/fetch_session.h"
 #include "common/base/limits.h"
 #include "common/base/rng.h"
+#include "tests/lib/c/test.h"
 
 enum { VERSION = 12, TOPICS = 3, PARTS = 4, ALL = TOPICS * PARTS };
 
@@ -153,7 +148,7 @@ static void want(struct reader_of_parts *r, int part)
     r->parts[part].is_wanted = true;
 }
 
-static void once_all_is_told_nothing_is_said(void **state)
+TEST(once_all_is_told_nothing_is_said)
 {
     struct reader_of_parts r = { .sessions = fetch_sessions_new(1, MIB(1)) };
     for (int i = 0; i < ALL; i++) want(&r, i);
@@ -174,7 +169,7 @@ static void once_all_is_told_nothing_is_said(void **state)
 
 /* Whatever happens, a reader that believes the last news of each partition knows how it is; and where
  * only one partition fits into an answer, each gets its turn. */
-static void who_hears_only_news_knows_all(void **state)
+TEST(who_hears_only_news_knows_all)
 {
     struct rng rng = { 7 };
     struct reader_of_parts r = { .sessions = fetch_sessions_new(1, MIB(1)) };
@@ -204,7 +199,7 @@ static void who_hears_only_news_knows_all(void **state)
     fetch_sessions_free(r.sessions);
 }
 
-static void who_is_not_where_its_session_is_begins_anew(void **state)
+TEST(who_is_not_where_its_session_is_begins_anew)
 {
     struct reader_of_parts r = { .sessions = fetch_sessions_new(1, MIB(1)) };
     want(&r, 0);
@@ -221,7 +216,7 @@ static void who_is_not_where_its_session_is_begins_anew(void **state)
     fetch_sessions_free(r.sessions);
 }
 
-static void silent_readers_make_room_and_busy_ones_do_not(void **state)
+TEST(silent_readers_make_room_and_busy_ones_do_not)
 {
     enum { READERS = 40 };
     struct fetch_sessions *s = fetch_sessions_new(1, KIB(64));
@@ -248,7 +243,7 @@ static void silent_readers_make_room_and_busy_ones_do_not(void **state)
     fetch_sessions_free(s);
 }
 
-static void a_name_that_is_none_is_not_remembered(void **state)
+TEST(a_name_that_is_none_is_not_remembered)
 {
     char name[300];
     struct arena a;
@@ -270,7 +265,7 @@ static void a_name_that_is_none_is_not_remembered(void **state)
     fetch_sessions_free(s);
 }
 
-static void another_principal_can_neither_use_nor_end_a_session(void **state)
+TEST(another_principal_can_neither_use_nor_end_a_session)
 {
     struct reader_of_parts owner = { .sessions = fetch_sessions_new(1, MIB(1)) };
     assert_true(principal_init(&owner.principal, PRINCIPAL_USER, slice_of_text("alice")));
@@ -284,17 +279,4 @@ static void another_principal_can_neither_use_nor_end_a_session(void **state)
     assert_int_equal(fetch(&owner), KAFKA_NONE);
     assert_int_equal(owner.answered, 0);
     fetch_sessions_free(owner.sessions);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(once_all_is_told_nothing_is_said),
-        cmocka_unit_test(who_hears_only_news_knows_all),
-        cmocka_unit_test(who_is_not_where_its_session_is_begins_anew),
-        cmocka_unit_test(silent_readers_make_room_and_busy_ones_do_not),
-        cmocka_unit_test(a_name_that_is_none_is_not_remembered),
-        cmocka_unit_test(another_principal_can_neither_use_nor_end_a_session),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,12 +1,4 @@
-/* links: cluster_harness */
 /* A broker that lacks metadata, or knows that it lacks some, does not deny that anything exists. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
 #include "proto/gen/api.h"
 #include "proto/gen/api_versions.h"
 #include "proto/gen/describe_acls.h"
@@ -16,6 +8,7 @@
 #include "proto/gen/metadata.h"
 #include "proto/gen/produce.h"
 #include "proto/kafka_error.h"
+#include "tests/lib/c/test.h"
 #include "tests/sim/cluster/flotilla_story.h"
 #include "tests/unit/broker/handlers/question.h"
 
@@ -188,7 +181,7 @@ static void restart_controller(struct scene *s)
     flotilla_run(s->f, 10000);
 }
 
-static void broker_without_metadata_disconnects_clients_until_it_has_some(void **state)
+TEST(broker_without_metadata_disconnects_clients_until_it_has_some)
 {
     struct scene *s = *state;
     create(s->admin, "orders", 1, 1);
@@ -207,7 +200,7 @@ static void broker_without_metadata_disconnects_clients_until_it_has_some(void *
     assert_is_denied(s, "absent");
 }
 
-static void broker_that_missed_a_topic_does_not_deny_it(void **state)
+TEST(broker_that_missed_a_topic_does_not_deny_it)
 {
     struct scene *s = *state;
     create(s->admin, "old", 1, 1);
@@ -226,7 +219,7 @@ static void broker_that_missed_a_topic_does_not_deny_it(void **state)
     assert_is_denied(s, "absent");
 }
 
-static void restarted_broker_trusts_its_metadata_once_no_controller_responds(void **state)
+TEST(restarted_broker_trusts_its_metadata_once_no_controller_responds)
 {
     struct scene *s = *state;
     create(s->admin, "old", 1, 1);
@@ -238,7 +231,7 @@ static void restarted_broker_trusts_its_metadata_once_no_controller_responds(voi
     assert_is_denied(s, "absent");
 }
 
-static void running_broker_trusts_its_metadata_when_the_controllers_fail(void **state)
+TEST(running_broker_trusts_its_metadata_when_the_controllers_fail)
 {
     struct scene *s = *state;
     create(s->admin, "old", 1, 1);
@@ -248,14 +241,4 @@ static void running_broker_trusts_its_metadata_when_the_controllers_fail(void **
     assert_is_denied(s, "absent");
 }
 
-int main(void)
-{
-#define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
-    const struct CMUnitTest tests[] = {
-        TEST(broker_without_metadata_disconnects_clients_until_it_has_some),
-        TEST(broker_that_missed_a_topic_does_not_deny_it),
-        TEST(restarted_broker_trusts_its_metadata_once_no_controller_responds),
-        TEST(running_broker_trusts_its_metadata_when_the_controllers_fail),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}
+TEST_FIXTURE(setup, teardown)

@@ -1,16 +1,10 @@
-/* links: cluster_harness */
 /* Where a partition ends, said by a leader that others may have replaced: brokers on virtual time. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdlib.h>
-
-#include <cmocka.h>
 
 #include "proto/gen/api.h"
 #include "proto/gen/list_offsets.h"
 #include "proto/kafka_error.h"
+#include "tests/lib/c/test.h"
 #include "tests/sim/cluster/flotilla_kafka_private.h"
 
 struct question {
@@ -57,7 +51,7 @@ static struct question latest_of(struct kafka *k, int broker)
     return x;
 }
 
-static void a_leader_that_is_cut_off_says_no_latest_offset(void **state)
+TEST(a_leader_that_is_cut_off_says_no_latest_offset)
 {
     struct flotilla *f = flotilla_new(1, &(struct flotilla_opts){ .controllers = 1, .brokers = 3 });
     flotilla_start_all(f);
@@ -81,12 +75,4 @@ static void a_leader_that_is_cut_off_says_no_latest_offset(void **state)
     sim_heal_all(k->sim);
     kafka_free(k);
     flotilla_free(f);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_leader_that_is_cut_off_says_no_latest_offset),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,6 +1,6 @@
-/* links: cluster_harness */
 /* JoinGroup, SyncGroup, Heartbeat, LeaveGroup over the wire: three brokers with their controller on virtual
  * time. What a consumer group decides is tested in unit/broker/group. */
+#include "tests/lib/c/test.h"
 #include "tests/unit/broker/handlers/members_fixture.h"
 
 #include "broker/broker.h"
@@ -10,7 +10,7 @@
 
 /* ---- what clients see ---- */
 
-static void a_member_comes_works_and_goes_in_every_version(void **state)
+TEST(a_member_comes_works_and_goes_in_every_version)
 {
     struct scene *s = *state;
     for (int16_t version = 0; version <= 9; version++) {
@@ -45,7 +45,7 @@ static void two_members(struct scene *s, struct consumer *a, struct consumer *b)
     assert_string_equal(b->assignment, "second");
 }
 
-static void members_go_on_when_their_coordinator_dies(void **state)
+TEST(members_go_on_when_their_coordinator_dies)
 {
     struct scene *s = *state;
     struct consumer *a = member_new(s, "a"), *b = member_new(s, "b");
@@ -67,7 +67,7 @@ static void members_go_on_when_their_coordinator_dies(void **state)
 }
 
 /* As virtual machines are for a snapshot. Whatever members have said meanwhile lies in the sockets. */
-static void members_stay_when_all_brokers_stood_still(void **state)
+TEST(members_stay_when_all_brokers_stood_still)
 {
     struct scene *s = *state;
     struct consumer *a = member_new(s, "a"), *b = member_new(s, "b");
@@ -87,7 +87,7 @@ static void members_stay_when_all_brokers_stood_still(void **state)
     member_free(b);
 }
 
-static void a_heartbeat_does_not_hear_that_its_coordinator_is_loading(void **state)
+TEST(a_heartbeat_does_not_hear_that_its_coordinator_is_loading)
 {
     struct scene *s = *state;
     struct consumer *m = member_new(s, "consumer");
@@ -105,7 +105,7 @@ static void a_heartbeat_does_not_hear_that_its_coordinator_is_loading(void **sta
 }
 
 /* Java's client and aiokafka take that for the end, too: they know it as an answer to JoinGroup alone. */
-static void who_wants_its_partitions_does_not_hear_that_its_coordinator_is_loading(void **state)
+TEST(who_wants_its_partitions_does_not_hear_that_its_coordinator_is_loading)
 {
     struct scene *s = *state;
     struct consumer *m = member_new(s, "consumer");
@@ -122,7 +122,7 @@ static void who_wants_its_partitions_does_not_hear_that_its_coordinator_is_loadi
     member_free(m);
 }
 
-static void who_waits_at_a_coordinator_that_stops_is_sent_on(void **state)
+TEST(who_waits_at_a_coordinator_that_stops_is_sent_on)
 {
     struct scene *s = *state;
     struct consumer *a = member_new(s, "a"), *b = member_new(s, "b"), *c = member_new(s, "c");
@@ -138,7 +138,7 @@ static void who_waits_at_a_coordinator_that_stops_is_sent_on(void **state)
     member_free(c);
 }
 
-static void a_member_whose_connection_ends_while_it_waits_is_forgotten(void **state)
+TEST(a_member_whose_connection_ends_while_it_waits_is_forgotten)
 {
     struct scene *s = *state;
     struct consumer *a = member_new(s, "a"), *b = member_new(s, "b"), *c = member_new(s, "c");
@@ -157,7 +157,7 @@ static void a_member_whose_connection_ends_while_it_waits_is_forgotten(void **st
     member_free(c);
 }
 
-static void another_broker_sends_members_to_their_coordinator(void **state)
+TEST(another_broker_sends_members_to_their_coordinator)
 {
     struct scene *s = *state;
     struct consumer *m = member_new(s, "consumer");
@@ -235,7 +235,7 @@ static void assert_why(struct scene *s, struct consumer *asks, const char *reaso
     assert_string_equal(seen, why);
 }
 
-static void a_consumer_group_says_why_it_rebalanced(void **state)
+TEST(a_consumer_group_says_why_it_rebalanced)
 {
     struct scene *s = *state;
     struct consumer *a = member_new(s, "a"), *b = member_new(s, "b");
@@ -247,7 +247,7 @@ static void a_consumer_group_says_why_it_rebalanced(void **state)
     member_free(b);
 }
 
-static void a_consumer_group_is_shown_with_its_members(void **state)
+TEST(a_consumer_group_is_shown_with_its_members)
 {
     struct scene *s = *state;
     struct question x;
@@ -277,7 +277,7 @@ static void a_consumer_group_is_shown_with_its_members(void **state)
 }
 
 /* It might have been deposed, and its consumer groups have changed elsewhere. */
-static void a_coordinator_that_hears_nobody_shows_no_consumer_group(void **state)
+TEST(a_coordinator_that_hears_nobody_shows_no_consumer_group)
 {
     struct scene *s = *state;
     struct question x;
@@ -297,7 +297,7 @@ static void a_coordinator_that_hears_nobody_shows_no_consumer_group(void **state
     member_free(m);
 }
 
-static void a_consumer_group_is_deleted_when_its_last_member_has_left(void **state)
+TEST(a_consumer_group_is_deleted_when_its_last_member_has_left)
 {
     struct scene *s = *state;
     struct question x;
@@ -355,7 +355,7 @@ static int delete_offset(struct scene *s, struct kafka *k, const char *topic)
     return error;
 }
 
-static void offsets_of_what_a_member_reads_are_not_deleted(void **state)
+TEST(offsets_of_what_a_member_reads_are_not_deleted)
 {
     struct scene *s = *state;
     struct consumer *m = member_new(s, "consumer");
@@ -374,7 +374,7 @@ static void offsets_of_what_a_member_reads_are_not_deleted(void **state)
     member_free(m);
 }
 
-static void group_without_members_stays_empty_after_its_last_offset_is_deleted(void **state)
+TEST(group_without_members_stays_empty_after_its_last_offset_is_deleted)
 {
     struct scene *s = *state;
     struct question x;
@@ -399,7 +399,7 @@ static bool is_loading_group(struct scene *s, int broker)
                             &desk) == KAFKA_COORDINATOR_LOAD_IN_PROGRESS;
 }
 
-static void list_groups_waits_for_a_partition_that_is_loading(void **state)
+TEST(list_groups_waits_for_a_partition_that_is_loading)
 {
     struct scene *s = *state;
     struct consumer *m = member_new(s, "consumer");
@@ -417,25 +417,4 @@ static void list_groups_waits_for_a_partition_that_is_loading(void **state)
     member_free(m);
 }
 
-int main(void)
-{
-#define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
-    const struct CMUnitTest tests[] = {
-        TEST(a_member_comes_works_and_goes_in_every_version),
-        TEST(members_go_on_when_their_coordinator_dies),
-        TEST(members_stay_when_all_brokers_stood_still),
-        TEST(a_heartbeat_does_not_hear_that_its_coordinator_is_loading),
-        TEST(who_wants_its_partitions_does_not_hear_that_its_coordinator_is_loading),
-        TEST(who_waits_at_a_coordinator_that_stops_is_sent_on),
-        TEST(a_member_whose_connection_ends_while_it_waits_is_forgotten),
-        TEST(another_broker_sends_members_to_their_coordinator),
-        TEST(a_consumer_group_says_why_it_rebalanced),
-        TEST(a_consumer_group_is_shown_with_its_members),
-        TEST(a_coordinator_that_hears_nobody_shows_no_consumer_group),
-        TEST(a_consumer_group_is_deleted_when_its_last_member_has_left),
-        TEST(offsets_of_what_a_member_reads_are_not_deleted),
-        TEST(list_groups_waits_for_a_partition_that_is_loading),
-        TEST(group_without_members_stays_empty_after_its_last_offset_is_deleted),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}
+TEST_FIXTURE(setup, teardown)

@@ -1,15 +1,9 @@
-/* links: sim */
 /* What clients, and operators, are told when a cluster is born and when a broker dies. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <string.h>
-
-#include <cmocka.h>
 
 #include "proto/gen/metadata.h"
 #include "proto/kafka_error_map.h"
+#include "tests/lib/c/test.h"
 #include "tests/unit/broker/agent/agent_fixture.h"
 
 /* A client on the controller's host. */
@@ -86,7 +80,7 @@ static void asker_close(struct asker *k)
     arena_close(&k->arena);
 }
 
-static void broker_that_is_missing_from_its_metadata_lists_itself(void **state)
+TEST(broker_that_is_missing_from_its_metadata_lists_itself)
 {
     struct world *x = world_new(1);
     struct asker k;
@@ -113,7 +107,7 @@ static bool is_listed(struct world *x, int32_t at, int32_t broker)
     return is;
 }
 
-static void a_dead_broker_is_listed_until_clients_have_tried_it(void **state)
+TEST(a_dead_broker_is_listed_until_clients_have_tried_it)
 {
     struct world *x = world_new(2);
     struct cluster_image image = image_with_topic(x, 5);
@@ -131,7 +125,7 @@ static void a_dead_broker_is_listed_until_clients_have_tried_it(void **state)
 
 /* librdkafka 2.16 asks for all topics with 7 bytes, of which 4 mean something: Kafka does not look at the rest.
  * So do list_topics() and consumers that subscribe to a pattern. */
-static void what_stands_behind_a_request_is_left_aside(void **state)
+TEST(what_stands_behind_a_request_is_left_aside)
 {
     static const uint8_t all_topics[] = { 0, 0, 0, 0, 1, 0, 0 };
     struct world *x = world_new(1);
@@ -163,7 +157,7 @@ static uint32_t count_all_topics(struct world *x)
     return n;
 }
 
-static void new_topic_is_left_out_of_the_list_until_it_has_leaders(void **state)
+TEST(new_topic_is_left_out_of_the_list_until_it_has_leaders)
 {
     struct world *x = world_new(1);
     struct asker k;
@@ -180,7 +174,7 @@ static void new_topic_is_left_out_of_the_list_until_it_has_leaders(void **state)
     world_free(x);
 }
 
-static void a_leader_that_has_just_died_is_not_named(void **state)
+TEST(a_leader_that_has_just_died_is_not_named)
 {
     struct world *x = world_new(2);
     struct asker k;
@@ -217,7 +211,7 @@ static bool measures(const struct one_broker *b, const char *line)
     return found;
 }
 
-static void a_partition_whose_follower_is_away_is_under_replicated_at_once(void **state)
+TEST(a_partition_whose_follower_is_away_is_under_replicated_at_once)
 {
     struct world *x = world_new(2);
     struct cluster_image image = image_with_topic(x, 10);
@@ -245,7 +239,7 @@ static void a_partition_whose_follower_is_away_is_under_replicated_at_once(void 
     world_free(x);
 }
 
-static void a_replica_that_is_too_damaged_to_begin_is_counted(void **state)
+TEST(a_replica_that_is_too_damaged_to_begin_is_counted)
 {
     struct world *x = world_new(1);
     struct cluster_image image = image_with_topic(x, 10);
@@ -261,18 +255,4 @@ static void a_replica_that_is_too_damaged_to_begin_is_counted(void **state)
     broker_restart(&x->brokers[0], SIM_KILL);
     assert_true(measures(&x->brokers[0], "\npartitions_stopped 1\n"));
     world_free(x);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(broker_that_is_missing_from_its_metadata_lists_itself),
-        cmocka_unit_test(a_dead_broker_is_listed_until_clients_have_tried_it),
-        cmocka_unit_test(what_stands_behind_a_request_is_left_aside),
-        cmocka_unit_test(new_topic_is_left_out_of_the_list_until_it_has_leaders),
-        cmocka_unit_test(a_leader_that_has_just_died_is_not_named),
-        cmocka_unit_test(a_partition_whose_follower_is_away_is_under_replicated_at_once),
-        cmocka_unit_test(a_replica_that_is_too_damaged_to_begin_is_counted),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,6 +1,6 @@
-/* links: cluster_harness */
 /* ConsumerGroupHeartbeat, ConsumerGroupDescribe over the wire, and consumer groups whose members change from
  * one protocol to the other while they work. What is decided is tested in unit/broker/group. */
+#include "tests/lib/c/test.h"
 #include "tests/unit/broker/handlers/members_fixture.h"
 
 #include "broker/broker.h"
@@ -127,7 +127,7 @@ static void assert_described(struct scene *s, struct kafka *k, const char *as)
     assert_string_equal(seen, as);
 }
 
-static void a_consumer_has_its_partitions_with_the_first_answer_and_keeps_them(void **state)
+TEST(a_consumer_has_its_partitions_with_the_first_answer_and_keeps_them)
 {
     struct scene *s = *state;
     struct modern a;
@@ -149,7 +149,7 @@ static void a_consumer_has_its_partitions_with_the_first_answer_and_keeps_them(v
 
 /* A classic one comes while the last modern one leaves. Java's consumer knows REBALANCE_IN_PROGRESS as no answer to
  * a heartbeat of the new protocol: it could never subscribe again. */
-static void who_leaves_as_a_classic_member_comes_hears_nothing_that_ends_it(void **state)
+TEST(who_leaves_as_a_classic_member_comes_hears_nothing_that_ends_it)
 {
     struct scene *s = *state;
     struct modern a;
@@ -170,7 +170,7 @@ static void who_leaves_as_a_classic_member_comes_hears_nothing_that_ends_it(void
 
 /* A laptop that was closed for a minute. Java's consumer takes "no such consumer group" for the end; as a member
  * that is unknown it comes again. */
-static void who_slept_is_unknown_also_where_nobody_has_committed(void **state)
+TEST(who_slept_is_unknown_also_where_nobody_has_committed)
 {
     struct scene *s = *state;
     struct modern a;
@@ -185,7 +185,7 @@ static void who_slept_is_unknown_also_where_nobody_has_committed(void **state)
     kafka_free(a.k);
 }
 
-static void a_coordinator_that_hears_nobody_describes_no_consumer_group(void **state)
+TEST(a_coordinator_that_hears_nobody_describes_no_consumer_group)
 {
     struct scene *s = *state;
     struct modern a;
@@ -289,7 +289,7 @@ static int64_t committed(struct scene *s, struct kafka *k)
     return offset;
 }
 
-static void who_is_no_member_hears_so_when_it_asks_for_offsets(void **state)
+TEST(who_is_no_member_hears_so_when_it_asks_for_offsets)
 {
     struct scene *s = *state;
     struct modern a;
@@ -310,7 +310,7 @@ static void who_is_no_member_hears_so_when_it_asks_for_offsets(void **state)
     kafka_free(a.k);
 }
 
-static void clients_change_to_the_new_protocol_and_back_one_by_one(void **state)
+TEST(clients_change_to_the_new_protocol_and_back_one_by_one)
 {
     struct scene *s = *state;
     struct consumer *old = member_new(s, "old");
@@ -355,7 +355,7 @@ static void clients_change_to_the_new_protocol_and_back_one_by_one(void **state)
 }
 
 /* A rolling upgrade: a process stops, and is back with the new protocol before the others have come again. */
-static void who_left_before_the_first_modern_one_came_keeps_nothing(void **state)
+TEST(who_left_before_the_first_modern_one_came_keeps_nothing)
 {
     struct scene *s = *state;
     struct consumer *stays = member_new(s, "stays"), *leaves = member_new(s, "leaves");
@@ -390,7 +390,7 @@ static void who_left_before_the_first_modern_one_came_keeps_nothing(void **state
 
 /* Each time its process stops without a word, or says that it will be back, and the next one speaks the other
  * protocol. Expired offsets are looked for meanwhile, and a coordinator is lost. */
-static void a_static_member_changes_its_protocol_and_keeps_its_partitions(void **state)
+TEST(a_static_member_changes_its_protocol_and_keeps_its_partitions)
 {
     struct scene *s = *state;
     struct consumer *old = member_new(s, "old");
@@ -427,7 +427,7 @@ static void a_static_member_changes_its_protocol_and_keeps_its_partitions(void *
 
 /* What it stored was still on its way when somebody came who speaks the old protocol, and arrived after all: a
  * new coordinator would take the consumer group for one of the new protocol, with a member that is gone. */
-static void who_was_there_for_a_moment_does_not_come_back(void **state)
+TEST(who_was_there_for_a_moment_does_not_come_back)
 {
     struct scene *s = *state;
     struct consumer *old = member_new(s, "old");
@@ -457,7 +457,7 @@ static void who_was_there_for_a_moment_does_not_come_back(void **state)
     kafka_free(b.k);
 }
 
-static void offsets_are_kept_for_their_time_after_the_last_member_has_left(void **state)
+TEST(offsets_are_kept_for_their_time_after_the_last_member_has_left)
 {
     enum {
         DAY_MS = 86400000,
@@ -506,7 +506,7 @@ static void make_batches_small(struct scene *s, struct kafka *k, const char *byt
 }
 
 /* All come while the first is being stored: the rest is one store, of more than a batch can hold. */
-static void members_that_are_too_much_together_leave_the_others_in_peace(void **state)
+TEST(members_that_are_too_much_together_leave_the_others_in_peace)
 {
     enum { CROWD = 4 };
     static const char *const ids[CROWD] = { "one", "two", "three", "four" };
@@ -535,7 +535,7 @@ static void members_that_are_too_much_together_leave_the_others_in_peace(void **
 }
 
 /* The same consumer group, so often that its members do not fit into one request's memory. */
-static void an_answer_that_would_be_too_large_ends_the_connection_alone(void **state)
+TEST(an_answer_that_would_be_too_large_ends_the_connection_alone)
 {
     enum { TIMES = 1000 };
     struct scene *s = *state;
@@ -560,8 +560,6 @@ static void an_answer_that_would_be_too_large_ends_the_connection_alone(void **s
     assert_true(flotilla_is_alive(s->f, BROKER(s->coordinator)));
     kafka_free(a.k);
 }
-
-#define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
 static const char perl_pattern[] = "(?!_)t";
 
@@ -591,7 +589,7 @@ static void store_perl_pattern(void *arg)
     coordinator_write_start(desk, w, &record, 1);
 }
 
-static void stored_perl_pattern_is_accepted_only_from_its_member(void **state)
+TEST(stored_perl_pattern_is_accepted_only_from_its_member)
 {
     struct scene *s = *state;
     struct modern a, b;
@@ -613,22 +611,4 @@ static void stored_perl_pattern_is_accepted_only_from_its_member(void **state)
     kafka_free(b.k);
 }
 
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TEST(a_consumer_has_its_partitions_with_the_first_answer_and_keeps_them),
-        TEST(who_leaves_as_a_classic_member_comes_hears_nothing_that_ends_it),
-        TEST(who_slept_is_unknown_also_where_nobody_has_committed),
-        TEST(a_coordinator_that_hears_nobody_describes_no_consumer_group),
-        TEST(who_is_no_member_hears_so_when_it_asks_for_offsets),
-        TEST(clients_change_to_the_new_protocol_and_back_one_by_one),
-        TEST(who_left_before_the_first_modern_one_came_keeps_nothing),
-        TEST(a_static_member_changes_its_protocol_and_keeps_its_partitions),
-        TEST(who_was_there_for_a_moment_does_not_come_back),
-        TEST(offsets_are_kept_for_their_time_after_the_last_member_has_left),
-        TEST(members_that_are_too_much_together_leave_the_others_in_peace),
-        TEST(stored_perl_pattern_is_accepted_only_from_its_member),
-        TEST(an_answer_that_would_be_too_large_ends_the_connection_alone),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}
+TEST_FIXTURE(setup, teardown)

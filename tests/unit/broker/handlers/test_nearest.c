@@ -1,7 +1,7 @@
-/* links: cluster_harness */
 /* Readers that say where they stand, and followers that serve them: three brokers in three racks. */
 #include "broker/broker.h"
 #include "proto/gen/alter_partition_reassignments.h"
+#include "tests/lib/c/test.h"
 #include "tests/unit/broker/handlers/fetch_fixture.h"
 
 static int setup(void **state)
@@ -36,7 +36,7 @@ static struct seen fetch_in_rack(struct scene *s, int rack)
     return seen;
 }
 
-static void a_leader_names_the_replica_in_the_readers_rack(void **state)
+TEST(a_leader_names_the_replica_in_the_readers_rack)
 {
     struct scene *s = *state;
     want(s, s->full, 0);
@@ -51,7 +51,7 @@ static void a_leader_names_the_replica_in_the_readers_rack(void **state)
     assert_int_equal(fetch_in_rack(s, 9).batches, 3); /* nobody stands there */
 }
 
-static void who_is_away_is_not_named(void **state)
+TEST(who_is_away_is_not_named)
 {
     struct scene *s = *state;
     int follower = follower_of(s);
@@ -65,7 +65,7 @@ static void who_is_away_is_not_named(void **state)
 
 /* It has what the reader wants, but sends everybody away until it has nearly caught up: whoever is sent there
  * comes back, and is sent there again. */
-static void who_is_far_behind_is_not_named(void **state)
+TEST(who_is_far_behind_is_not_named)
 {
     struct scene *s = *state;
     size_t leader = s->at;
@@ -114,7 +114,7 @@ static void assign(struct scene *s, const char *topic, int32_t first, int32_t se
 
 /* Metadata do not name it any more, and Java's consumer goes to nobody whom they do not name: it asks the
  * leader again, for as long as the move takes. */
-static void who_is_being_moved_away_is_not_named(void **state)
+TEST(who_is_being_moved_away_is_not_named)
 {
     struct scene *s = *state;
     s->replication = 2;
@@ -136,7 +136,7 @@ static void who_is_being_moved_away_is_not_named(void **state)
 }
 
 /* Metadata do not name it on this listener: the reader could not go there, and would ask again. */
-static void who_has_no_listener_for_the_reader_is_not_named(void **state)
+TEST(who_has_no_listener_for_the_reader_is_not_named)
 {
     struct scene *s = *state;
     int follower = follower_of(s);
@@ -149,7 +149,7 @@ static void who_has_no_listener_for_the_reader_is_not_named(void **state)
     assert_int_equal(seen.batches, 3);
 }
 
-static void a_follower_serves_what_is_committed_and_wakes_who_waits(void **state)
+TEST(a_follower_serves_what_is_committed_and_wakes_who_waits)
 {
     struct scene *s = *state;
     struct fetch_partition *part = want(s, s->full, 0);
@@ -174,7 +174,7 @@ static void a_follower_serves_what_is_committed_and_wakes_who_waits(void **state
 }
 
 /* Whom the leader sends here has read up to its end, and says in which epoch: that goes on there. */
-static void a_follower_that_is_a_moment_behind_tells_nobody_that_the_log_was_cut(void **state)
+TEST(a_follower_that_is_a_moment_behind_tells_nobody_that_the_log_was_cut)
 {
     struct scene *s = *state;
     struct fetch_partition *part = want(s, s->full, 4);
@@ -192,7 +192,7 @@ static void a_follower_that_is_a_moment_behind_tells_nobody_that_the_log_was_cut
     assert_true(seen.has_waited);
 }
 
-static void a_follower_that_does_not_hear_its_leader_sends_readers_away(void **state)
+TEST(a_follower_that_does_not_hear_its_leader_sends_readers_away)
 {
     struct scene *s = *state;
     int follower = follower_of(s);
@@ -209,7 +209,7 @@ static void a_follower_that_does_not_hear_its_leader_sends_readers_away(void **s
 }
 
 /* Who takes it for the leader would read on here, and take the end of its log for the partition's. */
-static void a_follower_sends_away_who_did_not_ask_for_the_nearest(void **state)
+TEST(a_follower_sends_away_who_did_not_ask_for_the_nearest)
 {
     struct scene *s = *state;
     want(s, s->full, 0);
@@ -217,7 +217,7 @@ static void a_follower_sends_away_who_did_not_ask_for_the_nearest(void **state)
     assert_int_equal(fetch(s).errors[0], KAFKA_NOT_LEADER_OR_FOLLOWER);
 }
 
-static void follower_serves_the_replica_verification_tool(void **state)
+TEST(follower_serves_the_replica_verification_tool)
 {
     struct scene *s = *state;
     want(s, s->full, 0);
@@ -231,7 +231,7 @@ static void follower_serves_the_replica_verification_tool(void **state)
 }
 
 /* It reads from where it was sent until it is sent elsewhere: errors do not move it. */
-static void kafkajs_is_sent_back_to_the_leader(void **state)
+TEST(kafkajs_is_sent_back_to_the_leader)
 {
     struct scene *s = *state;
     s->replication = 2;
@@ -256,22 +256,4 @@ static void kafkajs_is_sent_back_to_the_leader(void **state)
     assert_int_equal(fetch_in_rack(s, leaves).batches, 1);
 }
 
-int main(void)
-{
-#define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
-    const struct CMUnitTest tests[] = {
-        TEST(a_leader_names_the_replica_in_the_readers_rack),
-        TEST(who_is_away_is_not_named),
-        TEST(who_is_far_behind_is_not_named),
-        TEST(who_is_being_moved_away_is_not_named),
-        TEST(who_has_no_listener_for_the_reader_is_not_named),
-        TEST(a_follower_serves_what_is_committed_and_wakes_who_waits),
-        TEST(a_follower_that_is_a_moment_behind_tells_nobody_that_the_log_was_cut),
-        TEST(a_follower_that_does_not_hear_its_leader_sends_readers_away),
-        TEST(a_follower_sends_away_who_did_not_ask_for_the_nearest),
-        TEST(follower_serves_the_replica_verification_tool),
-        TEST(kafkajs_is_sent_back_to_the_leader),
-    };
-#undef TEST
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}
+TEST_FIXTURE(setup, teardown)

@@ -1,13 +1,6 @@
-/* links: cluster_harness */
 /* Committed offsets, as clients ask for them: three brokers with their controller on virtual time. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
-
-#include <cmocka.h>
 
 #include "broker/broker.h"
 #include "broker/group/consumer_group.h"
@@ -23,6 +16,7 @@
 #include "proto/gen/offset_commit.h"
 #include "proto/gen/offset_fetch.h"
 #include "proto/kafka_error.h"
+#include "tests/lib/c/test.h"
 #include "tests/unit/broker/group/core/records.h"
 #include "tests/unit/broker/handlers/question.h"
 
@@ -106,7 +100,7 @@ static int find(struct scene *s, const char *group, int16_t version, int8_t key_
     return error != 0 ? -error : node;
 }
 
-static void the_first_consumer_group_makes_the_topic_and_waits_for_its_coordinator(void **state)
+TEST(the_first_consumer_group_makes_the_topic_and_waits_for_its_coordinator)
 {
     struct scene *s = *state;
     assert_true(uuid_is_zero(id_of(s, CONSUMER_OFFSETS_TOPIC)));
@@ -139,7 +133,8 @@ static void find_many_send(struct question *x, struct kafka *k, size_t at, uint3
 
 /* Each look took some of the memory that all requests share: of 64 consumer groups half a MiB until it was told,
  * and then whoever else asked for much was hung up on. */
-static void who_waits_for_a_coordinator_takes_no_more_memory_the_longer_it_waits(void **state)
+TEST_WITH(who_waits_for_a_coordinator_takes_no_more_memory_the_longer_it_waits, setup_small,
+          teardown)
 {
     enum { WAITING = 75, KEYS = 64 };
     struct scene *s = *state;
@@ -178,7 +173,7 @@ static void on_called(struct coordinator_wait *w)
     ++*CONTAINER_OF(w, struct waiting, wait)->called;
 }
 
-static void very_many_who_wait_look_again_in_turns(void **state)
+TEST(very_many_who_wait_look_again_in_turns)
 {
     enum { MANY = 10000 };
     struct scene *s = *state;
@@ -195,14 +190,14 @@ static void very_many_who_wait_look_again_in_turns(void **state)
     free(x);
 }
 
-static void other_kinds_of_coordinators_are_refused(void **state)
+TEST(other_kinds_of_coordinators_are_refused)
 {
     struct scene *s = *state;
     assert_int_equal(find(s, "a share group", 6, 2), -KAFKA_INVALID_REQUEST);
 }
 
 /* Numbers from Java: "...".hashCode(). */
-static void consumer_groups_fall_where_kafka_puts_them(void **state)
+TEST_WITH(consumer_groups_fall_where_kafka_puts_them, NULL, NULL)
 {
     assert_int_equal(coordinator_partition(slice_of_text(""), 50), 0);
     assert_int_equal(coordinator_partition(slice_of_text("my-group"), 50), 12);
@@ -340,7 +335,7 @@ static struct found fetch_t(struct scene *s, int broker, const char *group, int3
     return fetch(s, broker, NEWEST, group, "t", s->topic_id, partition);
 }
 
-static void a_committed_offset_is_found_in_every_version(void **state)
+TEST(a_committed_offset_is_found_in_every_version)
 {
     struct scene *s = *state;
     int at = find(s, "g", 4, 0);
@@ -366,7 +361,7 @@ static void a_committed_offset_is_found_in_every_version(void **state)
     }
 }
 
-static void what_cannot_be_committed_is_said_for_each_partition(void **state)
+TEST(what_cannot_be_committed_is_said_for_each_partition)
 {
     struct scene *s = *state;
     int at = find(s, "g", 4, 0);
@@ -397,7 +392,7 @@ static void what_cannot_be_committed_is_said_for_each_partition(void **state)
                      KAFKA_UNKNOWN_TOPIC_ID);
 }
 
-static void who_does_not_coordinate_says_so(void **state)
+TEST(who_does_not_coordinate_says_so)
 {
     struct scene *s = *state;
     assert_int_equal(commit(s, 1, 8, a_commit(s, "g", 0, 1)), KAFKA_COORDINATOR_NOT_AVAILABLE);
@@ -412,7 +407,7 @@ static void who_does_not_coordinate_says_so(void **state)
 }
 
 /* Clients wait 100 ms and more when whom they were sent to refuses them. */
-static void who_is_named_as_coordinator_serves_already(void **state)
+TEST(who_is_named_as_coordinator_serves_already)
 {
     struct scene *s = *state;
     int at = find(s, "g0", 4, 0);
@@ -427,7 +422,7 @@ static void who_is_named_as_coordinator_serves_already(void **state)
     }
 }
 
-static void a_new_coordinator_has_what_was_committed(void **state)
+TEST(a_new_coordinator_has_what_was_committed)
 {
     struct scene *s = *state;
     int at = find(s, "g", 4, 0);
@@ -481,7 +476,7 @@ static int delete_group(struct scene *s, int broker, const char *group)
     return error;
 }
 
-static void a_deleted_consumer_group_is_gone_for_all(void **state)
+TEST(a_deleted_consumer_group_is_gone_for_all)
 {
     struct scene *s = *state;
     int at = find(s, "g", 4, 0), other = at % BROKERS + 1;
@@ -523,7 +518,7 @@ static void write_them(void *arg)
     coordinator_write_start(desk, &m->write, m->records, m->n);
 }
 
-static void a_consumer_group_with_many_offsets_is_deleted_whole(void **state)
+TEST(a_consumer_group_with_many_offsets_is_deleted_whole)
 {
     static struct stored records[MANY];
     static const struct offset_commit_value value = { .expire_timestamp_ms = -1 };
@@ -552,7 +547,7 @@ static void a_consumer_group_with_many_offsets_is_deleted_whole(void **state)
 enum { NOTE_BYTES = 4096 };
 
 /* As long as a client likes: its name stands in each record. */
-static void a_consumer_group_with_a_long_name_is_deleted_too(void **state)
+TEST(a_consumer_group_with_a_long_name_is_deleted_too)
 {
     enum { NAME = 30000, EACH = 300, ALL = 1200 };
     static struct stored records[EACH];
@@ -610,7 +605,7 @@ static void open_with_a_later_version(void *arg)
     consumer_groups_open(desk);
 }
 
-static void a_consumer_group_that_cannot_be_read_is_said_and_keeps_its_offsets(void **state)
+TEST(a_consumer_group_that_cannot_be_read_is_said_and_keeps_its_offsets)
 {
     struct scene *s = *state;
     int at = find(s, "g", 4, 0);
@@ -623,7 +618,7 @@ static void a_consumer_group_that_cannot_be_read_is_said_and_keeps_its_offsets(v
 }
 
 /* Whoever has committed before goes on, whoever filled it. */
-static void a_full_ledger_takes_only_what_makes_it_no_larger(void **state)
+TEST(a_full_ledger_takes_only_what_makes_it_no_larger)
 {
     struct scene *s = *state;
     int at = find(s, "g", 4, 0);
@@ -641,7 +636,7 @@ static void a_full_ledger_takes_only_what_makes_it_no_larger(void **state)
 }
 
 /* Else its last member could not leave, and nobody could delete the group that filled it. */
-static void a_full_ledger_takes_the_note_that_a_consumer_group_is_empty(void **state)
+TEST(a_full_ledger_takes_the_note_that_a_consumer_group_is_empty)
 {
     struct scene *s = *state;
     struct consumer_group_value value;
@@ -692,7 +687,7 @@ static void write_much_more(void *arg)
     }
 }
 
-static void what_is_on_its_way_into_a_ledger_counts(void **state)
+TEST(what_is_on_its_way_into_a_ledger_counts)
 {
     struct scene *s = *state;
     static struct crowd c;
@@ -711,7 +706,7 @@ static void what_is_on_its_way_into_a_ledger_counts(void **state)
     assert_in_range(ledger_bytes(desk->ledger), MIB(44), MIB(48));
 }
 
-static void expiry_log_line_escapes_the_group_id(void **state)
+TEST(expiry_log_line_escapes_the_group_id)
 {
     static const char id[] = "g\n\x1b[2J";
     struct scene *s = *state;
@@ -724,7 +719,7 @@ static void expiry_log_line_escapes_the_group_id(void **state)
                      1);
 }
 
-static void offsets_expire_and_take_the_consumer_group_along(void **state)
+TEST(offsets_expire_and_take_the_consumer_group_along)
 {
     enum { DAY_MS = 86400000 };
     struct scene *s = *state;
@@ -740,7 +735,7 @@ static void offsets_expire_and_take_the_consumer_group_along(void **state)
 }
 
 /* The one before has expired, and is looked at while the next is on its way to the others: half of the time. */
-static void what_is_committed_while_offsets_expire_stays(void **state)
+TEST(what_is_committed_while_offsets_expire_stays)
 {
     enum { STAYS_MS = 150, FOR_MS = 60000 };
     struct scene *s = *state;
@@ -760,7 +755,7 @@ static void what_is_committed_while_offsets_expire_stays(void **state)
     }
 }
 
-static void so_does_what_was_committed_after_its_client_gave_up(void **state)
+TEST(so_does_what_was_committed_after_its_client_gave_up)
 {
     struct scene *s = *state;
     int at = find(s, "g", 4, 0);
@@ -778,7 +773,7 @@ static void so_does_what_was_committed_after_its_client_gave_up(void **state)
     assert_int_equal(fetch_t(s, find(s, "g", 4, 0), "g", 0).offset, 2);
 }
 
-static void an_offset_may_be_kept_for_ever(void **state)
+TEST(an_offset_may_be_kept_for_ever)
 {
     struct scene *s = *state;
     int at = find(s, "g", 4, 0);
@@ -790,7 +785,7 @@ static void an_offset_may_be_kept_for_ever(void **state)
     assert_int_equal(fetch_t(s, at, "g", 0).offset, 5);
 }
 
-static void a_topic_made_again_has_no_offsets(void **state)
+TEST(a_topic_made_again_has_no_offsets)
 {
     struct scene *s = *state;
     int at = find(s, "g", 4, 0);
@@ -805,7 +800,7 @@ static void a_topic_made_again_has_no_offsets(void **state)
 
 /* Committed where more was known of the cluster; the broker that coordinates now has not heard that "t" was
  * made again. */
-static void a_topic_that_is_newer_than_the_coordinators_image_has_its_offsets(void **state)
+TEST(a_topic_that_is_newer_than_the_coordinators_image_has_its_offsets)
 {
     struct scene *s = *state;
     struct offset_commit_value value = { .offset = 7,
@@ -840,7 +835,7 @@ static void sum_lag(void *arg, const char *group, const char *topic, int64_t rec
     *(int64_t *)arg += records;
 }
 
-static void lag_is_counted_wherever_the_partitions_lie(void **state)
+TEST(lag_is_counted_wherever_the_partitions_lie)
 {
     enum { PARTITIONS = 6, WRITTEN = 20 };
     struct scene *s = *state;
@@ -901,7 +896,7 @@ static void write_groups(struct scene *s, int at, uint32_t n)
     assert_int_equal(m.result, KAFKA_NONE);
 }
 
-static void a_thousand_consumer_groups_have_their_own_lag_and_the_rest_is_other(void **state)
+TEST(a_thousand_consumer_groups_have_their_own_lag_and_the_rest_is_other)
 {
     enum { GROUPS = LAG_NAMES_MAX + 50 };
     struct scene *s = *state;
@@ -920,7 +915,7 @@ static void a_thousand_consumer_groups_have_their_own_lag_and_the_rest_is_other(
     assert_int_equal(lag_lines(s, at, "", &all), LAG_NAMES_MAX + 1);
 }
 
-static void groups_with_non_ascii_ids_have_their_own_lag_series(void **state)
+TEST(groups_with_non_ascii_ids_have_their_own_lag_series)
 {
     static const char *const ids[] = { "grüße", "größe", "gr\xff", "gr\xfe" };
     static const char *const labels[] = { "grüße", "größe", "gr\\\\xff", "gr\\\\xfe" };
@@ -935,7 +930,7 @@ static void groups_with_non_ascii_ids_have_their_own_lag_series(void **state)
     for (int i = 0; i < 4; i++) assert_int_equal(lag_lines(s, at[i], labels[i], &lag), 1);
 }
 
-static void an_offset_below_zero_has_no_lag(void **state)
+TEST(an_offset_below_zero_has_no_lag)
 {
     struct scene *s = *state;
     int64_t lag;
@@ -948,7 +943,7 @@ static void an_offset_below_zero_has_no_lag(void **state)
 }
 
 /* It may have been deposed, and somebody else have taken newer commits. */
-static void a_coordinator_that_hears_nobody_hands_out_no_offset(void **state)
+TEST(a_coordinator_that_hears_nobody_hands_out_no_offset)
 {
     struct scene *s = *state;
     int at = find(s, "g", 4, 0);
@@ -962,7 +957,7 @@ static void a_coordinator_that_hears_nobody_hands_out_no_offset(void **state)
 }
 
 /* What arrives in one turn of the coordinator's loop is one batch, one entry, one sync. */
-static void commits_that_come_together_share_a_batch(void **state)
+TEST(commits_that_come_together_share_a_batch)
 {
     enum { COMMITS = 100 };
     struct scene *s = *state;
@@ -990,43 +985,4 @@ static void commits_that_come_together_share_a_batch(void **state)
     assert_int_equal(fetch_t(s, at, "g", 0).offset, COMMITS - 1);
 }
 
-#define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(consumer_groups_fall_where_kafka_puts_them),
-        TEST(the_first_consumer_group_makes_the_topic_and_waits_for_its_coordinator),
-        cmocka_unit_test_setup_teardown(
-            who_waits_for_a_coordinator_takes_no_more_memory_the_longer_it_waits, setup_small,
-            teardown),
-        TEST(very_many_who_wait_look_again_in_turns),
-        TEST(other_kinds_of_coordinators_are_refused),
-        TEST(a_committed_offset_is_found_in_every_version),
-        TEST(what_cannot_be_committed_is_said_for_each_partition),
-        TEST(who_does_not_coordinate_says_so),
-        TEST(a_deleted_consumer_group_is_gone_for_all),
-        TEST(a_consumer_group_with_many_offsets_is_deleted_whole),
-        TEST(a_consumer_group_with_a_long_name_is_deleted_too),
-        TEST(a_full_ledger_takes_only_what_makes_it_no_larger),
-        TEST(a_full_ledger_takes_the_note_that_a_consumer_group_is_empty),
-        TEST(what_is_on_its_way_into_a_ledger_counts),
-        TEST(expiry_log_line_escapes_the_group_id),
-        TEST(offsets_expire_and_take_the_consumer_group_along),
-        TEST(what_is_committed_while_offsets_expire_stays),
-        TEST(so_does_what_was_committed_after_its_client_gave_up),
-        TEST(an_offset_may_be_kept_for_ever),
-        TEST(a_topic_made_again_has_no_offsets),
-        TEST(a_topic_that_is_newer_than_the_coordinators_image_has_its_offsets),
-        TEST(lag_is_counted_wherever_the_partitions_lie),
-        TEST(groups_with_non_ascii_ids_have_their_own_lag_series),
-        TEST(an_offset_below_zero_has_no_lag),
-        TEST(a_thousand_consumer_groups_have_their_own_lag_and_the_rest_is_other),
-        TEST(who_is_named_as_coordinator_serves_already),
-        TEST(a_new_coordinator_has_what_was_committed),
-        TEST(a_consumer_group_that_cannot_be_read_is_said_and_keeps_its_offsets),
-        TEST(a_coordinator_that_hears_nobody_hands_out_no_offset),
-        TEST(commits_that_come_together_share_a_batch),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}
+TEST_FIXTURE(setup, teardown)

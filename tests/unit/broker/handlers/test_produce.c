@@ -1,6 +1,6 @@
-/* links: cluster_harness */
 /* What a Produce hears that is for several partitions: three brokers, and a client that writes to one. */
 #include "broker/broker.h"
+#include "tests/lib/c/test.h"
 #include "tests/unit/broker/handlers/fetch_fixture.h"
 
 static int setup(void **state)
@@ -10,7 +10,7 @@ static int setup(void **state)
 }
 
 /* The brokers' addresses come anew whenever one of them starts, ends or moves: so just when leaders change. */
-static void who_leads_elsewhere_is_told_though_brokers_change_meanwhile(void **state)
+TEST(who_leads_elsewhere_is_told_though_brokers_change_meanwhile)
 {
     struct scene *s = *state;
     struct uuid alone[4] = { { { 0 } } };
@@ -60,7 +60,7 @@ static void who_leads_elsewhere_is_told_though_brokers_change_meanwhile(void **s
 
 /* Each comes in a buffer of 64 KiB, and the newest stay in memory for readers: until their bytes, not those
  * buffers, are a quarter of it. */
-static void batches_of_9_kb_one_after_the_other_leave_memory_for_others(void **state)
+TEST(batches_of_9_kb_one_after_the_other_leave_memory_for_others)
 {
     struct scene *s = *state;
     for (int i = 0; i < 1200; i++) write_batches(s, s->full, 1, 9000);
@@ -69,7 +69,7 @@ static void batches_of_9_kb_one_after_the_other_leave_memory_for_others(void **s
 }
 
 /* Any other error ends an idempotent producer of Java's before 3.4, which each is by itself. */
-static void who_cannot_have_a_producer_id_yet_is_told_to_ask_again(void **state)
+TEST(who_cannot_have_a_producer_id_yet_is_told_to_ask_again)
 {
     struct scene *s = *state;
     struct question x = { 0 };
@@ -121,7 +121,7 @@ static int16_t error_of(struct question *x)
 }
 
 /* It stood still for less than an election, and doubts for a moment that it leads. */
-static void no_batch_overtakes_one_that_a_waking_leader_refused(void **state)
+TEST(no_batch_overtakes_one_that_a_waking_leader_refused)
 {
     struct scene *s = *state;
     struct question first = { 0 }, second = { 0 };
@@ -135,15 +135,4 @@ static void no_batch_overtakes_one_that_a_waking_leader_refused(void **state)
     assert_int_equal(error_of(&second), KAFKA_NOT_LEADER_OR_FOLLOWER);
 }
 
-int main(void)
-{
-#define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
-    const struct CMUnitTest tests[] = {
-        TEST(who_leads_elsewhere_is_told_though_brokers_change_meanwhile),
-        TEST(who_cannot_have_a_producer_id_yet_is_told_to_ask_again),
-        TEST(no_batch_overtakes_one_that_a_waking_leader_refused),
-        TEST(batches_of_9_kb_one_after_the_other_leave_memory_for_others),
-    };
-#undef TEST
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}
+TEST_FIXTURE(setup, teardown)

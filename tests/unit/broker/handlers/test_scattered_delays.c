@@ -1,18 +1,12 @@
-/* links: cluster_harness */
 /* What a broker reads to deliver messages whose order of delivery is not their order in the log. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
-
-#include <cmocka.h>
 
 #include "broker/broker.h"
 #include "broker/forwarding/batch_map.h"
 #include "proto/gen/api.h"
 #include "proto/gen/produce.h"
+#include "tests/lib/c/test.h"
 #include "tests/sim/cluster/env_counts.h"
 #include "tests/sim/cluster/flotilla_story.h"
 #include "tests/sim/cluster/staging_client.h"
@@ -151,7 +145,7 @@ static struct env_counts count_delivery(const struct scene *s)
     return *counts;
 }
 
-static void a_message_in_a_large_batch_costs_one_block(void **state)
+TEST(a_message_in_a_large_batch_costs_one_block)
 {
     struct scene *s = *state;
     stage_all(s, 1000);
@@ -162,7 +156,7 @@ static void a_message_in_a_large_batch_costs_one_block(void **state)
     expect_each_once_in_order(s);
 }
 
-static void messages_in_small_batches_share_their_jobs(void **state)
+TEST(messages_in_small_batches_share_their_jobs)
 {
     struct scene *s = *state;
     stage_all(s, 10);
@@ -171,7 +165,7 @@ static void messages_in_small_batches_share_their_jobs(void **state)
     expect_each_once_in_order(s);
 }
 
-static void messages_in_memory_are_punctual_and_share_their_intents(void **state)
+TEST(messages_in_memory_are_punctual_and_share_their_intents)
 {
     struct scene *s = *state;
     struct sim_disk_opts *disk = sim_disk_options(flotilla_disk(s->f, BROKER(1)));
@@ -181,7 +175,7 @@ static void messages_in_memory_are_punctual_and_share_their_intents(void **state
     assert_in_range(expect_each_once_in_order(s), 0, MESSAGES / 100);
 }
 
-static void a_block_that_is_read_wrongly_is_not_delivered(void **state)
+TEST(a_block_that_is_read_wrongly_is_not_delivered)
 {
     struct scene *s = *state;
     struct sim_disk *disk = flotilla_disk(s->f, BROKER(1));
@@ -208,7 +202,7 @@ static struct batch_map *map_at(uint64_t offset)
     return map;
 }
 
-static void partitions_share_a_budget_and_lose_the_map_that_was_used_longest_ago(void **state)
+TEST_WITH(partitions_share_a_budget_and_lose_the_map_that_was_used_longest_ago, NULL, NULL)
 {
     struct batch_map_budget budget;
     struct batch_maps a = { .budget = &budget }, b = { .budget = &budget };
@@ -228,16 +222,4 @@ static void partitions_share_a_budget_and_lose_the_map_that_was_used_longest_ago
     assert_int_equal(budget.used_bytes, 0);
 }
 
-#define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TEST(a_message_in_a_large_batch_costs_one_block),
-        TEST(messages_in_small_batches_share_their_jobs),
-        TEST(messages_in_memory_are_punctual_and_share_their_intents),
-        TEST(a_block_that_is_read_wrongly_is_not_delivered),
-        cmocka_unit_test(partitions_share_a_budget_and_lose_the_map_that_was_used_longest_ago),
-    };
-    return cmocka_run_group_tests_name("scattered_delays", tests, NULL, NULL);
-}
+TEST_FIXTURE(setup, teardown)

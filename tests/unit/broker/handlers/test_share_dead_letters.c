@@ -1,13 +1,7 @@
-/* links: cluster_harness */
 /* The dead letters of share groups as clients see them, on virtual time. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdio.h>
 
-#include <cmocka.h>
-
+#include "tests/lib/c/test.h"
 #include "tests/sim/cluster/staging_client.h"
 #include "tests/unit/broker/handlers/share_fixture.h"
 
@@ -46,7 +40,7 @@ static void create_topic(struct scene *s, const char *topic)
     assert_int_equal(kafka_create_topic(s->k, topic, 1, 3, SETTLE_MS, NULL), 0);
 }
 
-static void rejected_and_exhausted_records_are_copied_with_error_headers(void **state)
+TEST(rejected_and_exhausted_records_are_copied_with_error_headers)
 {
     struct scene *s = *state;
     struct share_member a = member_of(s, "a");
@@ -65,7 +59,7 @@ static void rejected_and_exhausted_records_are_copied_with_error_headers(void **
     assert_metric(s, "dead_letters_total", "reason=\"delivery_limit\"} 1\n");
 }
 
-static void dead_letter_has_only_error_headers_by_default(void **state)
+TEST(dead_letter_has_only_error_headers_by_default)
 {
     struct scene *s = *state;
     struct share_member a = member_of(s, "a");
@@ -76,7 +70,7 @@ static void dead_letter_has_only_error_headers_by_default(void **state)
     assert_dead_letters(s, "dlq.t", "=|t|0|0|g|1|" REJECTED "\n");
 }
 
-static void records_wait_for_their_topic_across_a_failover_and_retention(void **state)
+TEST(records_wait_for_their_topic_across_a_failover_and_retention)
 {
     struct scene *s = *state;
     struct share_member a = member_of(s, "a");
@@ -102,7 +96,7 @@ static enum forward_wait reported_wait(struct scene *s)
     return partition_forward_wait(catalog_find(b->catalog, s->topic_id, 0, CATALOG_ANY_RAFT_GROUP));
 }
 
-static void topic_without_the_prefix_gets_nothing_and_the_leader_says_why(void **state)
+TEST(topic_without_the_prefix_gets_nothing_and_the_leader_says_why)
 {
     struct scene *s = *state;
     struct share_member a = member_of(s, "a");
@@ -123,7 +117,7 @@ static void topic_without_the_prefix_gets_nothing_and_the_leader_says_why(void *
     assert_int_equal(reported_wait(s), FORWARD_WAIT_NONE);
 }
 
-static void leader_with_outdated_settings_keeps_archiving_records(void **state)
+TEST(leader_with_outdated_settings_keeps_archiving_records)
 {
     struct scene *s = *state;
     struct share_member a = member_of(s, "a");
@@ -155,7 +149,7 @@ static void leader_with_outdated_settings_keeps_archiving_records(void **state)
 }
 
 /* The leader dies at each moment between the reject and the closing of its intent. */
-static void dead_letter_is_written_once_whenever_the_leader_dies(void **state)
+TEST(dead_letter_is_written_once_whenever_the_leader_dies)
 {
     struct scene *s = *state;
     char expected[1024] = "";
@@ -208,7 +202,7 @@ static void reject_in(struct scene *s, const char *group, const char *topic,
     assert_int_equal(reply.unfinished, 0);
 }
 
-static void group_that_reads_its_own_dead_letter_topic_adds_no_copy(void **state)
+TEST(group_that_reads_its_own_dead_letter_topic_adds_no_copy)
 {
     struct scene *s = *state;
     create_dead_letter_topic(s, "dlq.a");
@@ -218,7 +212,7 @@ static void group_that_reads_its_own_dead_letter_topic_adds_no_copy(void **state
     assert_dead_letters(s, "dlq.a", "=|t|0|0|g|1|" REJECTED "\n");
 }
 
-static void record_passes_through_each_topic_of_a_cycle_once(void **state)
+TEST(record_passes_through_each_topic_of_a_cycle_once)
 {
     struct scene *s = *state;
     create_dead_letter_topic(s, "dlq.a");
@@ -235,7 +229,7 @@ static void record_passes_through_each_topic_of_a_cycle_once(void **state)
 }
 
 /* It would return every dead letter to the group. */
-static void staging_topic_takes_no_dead_letters(void **state)
+TEST(staging_topic_takes_no_dead_letters)
 {
     struct scene *s = *state;
     struct share_member a = member_of(s, "a");
@@ -251,21 +245,4 @@ static void staging_topic_takes_no_dead_letters(void **state)
     assert_int_equal(reported_wait(s), FORWARD_WAIT_TARGET_REFUSES);
 }
 
-#define SCENE(test) cmocka_unit_test_setup_teardown(test, share_setup, scene_teardown)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        SCENE(rejected_and_exhausted_records_are_copied_with_error_headers),
-        SCENE(dead_letter_has_only_error_headers_by_default),
-        SCENE(records_wait_for_their_topic_across_a_failover_and_retention),
-        SCENE(topic_without_the_prefix_gets_nothing_and_the_leader_says_why),
-        SCENE(leader_with_outdated_settings_keeps_archiving_records),
-        SCENE(dead_letter_is_written_once_whenever_the_leader_dies),
-        SCENE(group_that_reads_its_own_dead_letter_topic_adds_no_copy),
-        SCENE(record_passes_through_each_topic_of_a_cycle_once),
-        SCENE(staging_topic_takes_no_dead_letters),
-    };
-    cmocka_set_test_filter(getenv("SIM_TEST"));
-    return cmocka_run_group_tests_name("share_dead_letters", tests, NULL, NULL);
-}
+TEST_FIXTURE(share_setup, scene_teardown)

@@ -1,20 +1,14 @@
-/* links: cluster_harness */
 /* ShareFetch, ShareAcknowledge and ShareRecords as clients see them, on virtual time. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdio.h>
-
-#include <cmocka.h>
 
 #include "controller/controller.h"
 #include "proto/gen/alter_client_quotas.h"
+#include "tests/lib/c/test.h"
 #include "tests/unit/broker/handlers/share_fixture.h"
 
 /* ---- acquiring and acknowledging ---- */
 
-static void members_get_disjoint_records_and_accepted_ones_never_return(void **state)
+TEST(members_get_disjoint_records_and_accepted_ones_never_return)
 {
     struct scene *s = *state;
     struct share_member a = member_of(s, "a"), b = member_of(s, "b");
@@ -37,7 +31,7 @@ static void members_get_disjoint_records_and_accepted_ones_never_return(void **s
     assert_string_equal(take(&b), "1x2 4-5x1");
 }
 
-static void batch_optimized_mode_ends_at_a_batch_and_small_parts_are_trimmed(void **state)
+TEST(batch_optimized_mode_ends_at_a_batch_and_small_parts_are_trimmed)
 {
     struct scene *s = *state;
     struct share_member a = member_of(s, "a");
@@ -57,7 +51,7 @@ static void batch_optimized_mode_ends_at_a_batch_and_small_parts_are_trimmed(voi
     assert_int_equal(a.records_sent, 26);
 }
 
-static void waiting_fetch_is_woken_by_a_produce_and_by_a_release(void **state)
+TEST(waiting_fetch_is_woken_by_a_produce_and_by_a_release)
 {
     struct scene *s = *state;
     struct share_member a = member_of(s, "a"), b = member_of(s, "b");
@@ -80,7 +74,7 @@ static void waiting_fetch_is_woken_by_a_produce_and_by_a_release(void **state)
     kafka_free(other);
 }
 
-static void fetch_carries_acknowledgements_and_reports_their_error_apart(void **state)
+TEST(fetch_carries_acknowledgements_and_reports_their_error_apart)
 {
     struct scene *s = *state;
     struct share_member a = member_of(s, "a");
@@ -102,7 +96,7 @@ static void fetch_carries_acknowledgements_and_reports_their_error_apart(void **
     assert_int_equal(a.error, KAFKA_INVALID_REQUEST);
 }
 
-static void malformed_acknowledgements_change_nothing(void **state)
+TEST(malformed_acknowledgements_change_nothing)
 {
     struct scene *s = *state;
     struct share_member a = member_of(s, "a");
@@ -120,7 +114,7 @@ static void malformed_acknowledgements_change_nothing(void **state)
     assert_pending(s, "0:acquired:1:a");
 }
 
-static void follower_names_the_leader(void **state)
+TEST(follower_names_the_leader)
 {
     struct scene *s = *state;
     struct share_member a = member_of(s, "a");
@@ -153,7 +147,7 @@ static void set_consumer_byte_rate(struct scene *s, double rate)
     flotilla_run(s->f, 500);
 }
 
-static void member_over_its_quota_acquires_nothing(void **state)
+TEST(member_over_its_quota_acquires_nothing)
 {
     struct scene *s = *state;
     struct share_member a = member_of(s, "a"), b = member_of(s, "b");
@@ -167,7 +161,7 @@ static void member_over_its_quota_acquires_nothing(void **state)
     kafka_free(b.k);
 }
 
-static void requests_are_refused_at_feature_level_1(void **state)
+TEST_WITH(requests_are_refused_at_feature_level_1, NULL, NULL)
 {
     struct scene s = { .f = flotilla_new(1, &(struct flotilla_opts){ .controllers = 3,
                                                                      .brokers = 1 }) };
@@ -191,7 +185,7 @@ static void requests_are_refused_at_feature_level_1(void **state)
 
 /* ---- locks and retries ---- */
 
-static void lock_expires_unless_it_is_renewed(void **state)
+TEST(lock_expires_unless_it_is_renewed)
 {
     struct scene *s = *state;
     struct share_member a = member_of(s, "a"), b = member_of(s, "b");
@@ -210,7 +204,7 @@ static void lock_expires_unless_it_is_renewed(void **state)
     ack(&a, 1, "A");
 }
 
-static void backoff_grows_and_survives_a_failover(void **state)
+TEST(backoff_grows_and_survives_a_failover)
 {
     struct scene *s = *state;
     struct share_member a = member_of(s, "a");
@@ -233,7 +227,7 @@ static void backoff_grows_and_survives_a_failover(void **state)
     assert_string_equal(take(&a), "0x3");
 }
 
-static void slow_clock_of_a_new_leader_does_not_prolong_the_backoff(void **state)
+TEST(slow_clock_of_a_new_leader_does_not_prolong_the_backoff)
 {
     struct scene *s = *state;
     struct share_member a = member_of(s, "a");
@@ -247,7 +241,7 @@ static void slow_clock_of_a_new_leader_does_not_prolong_the_backoff(void **state
     assert_string_equal(take(&a), "0x2");
 }
 
-static void last_attempt_is_delivered_alone_and_then_archived(void **state)
+TEST(last_attempt_is_delivered_alone_and_then_archived)
 {
     struct scene *s = *state;
     struct share_member a = member_of(s, "a");
@@ -265,7 +259,7 @@ static void last_attempt_is_delivered_alone_and_then_archived(void **state)
     assert_metric(s, "share_records_discarded_total", "} 1\n");
 }
 
-static void stuck_record_does_not_stall_the_partition(void **state)
+TEST(stuck_record_does_not_stall_the_partition)
 {
     struct scene *s = *state;
     struct share_member stuck = member_of(s, "stuck"), a = member_of(s, "a");
@@ -285,7 +279,7 @@ static void stuck_record_does_not_stall_the_partition(void **state)
 
 /* ---- sessions ---- */
 
-static void session_checks_its_epoch(void **state)
+TEST(session_checks_its_epoch)
 {
     struct scene *s = *state;
     struct share_member a = member_of(s, "a");
@@ -308,7 +302,7 @@ static void session_checks_its_epoch(void **state)
 }
 
 /* The counts are those of Kafka 4.4. */
-static void record_that_makes_each_worker_close_reaches_the_delivery_limit(void **state)
+TEST(record_that_makes_each_worker_close_reaches_the_delivery_limit)
 {
     static const char *const deliveries[] = { "0x1", "0x2", "0x3", "0x4", "0x5", "" };
     struct scene *s = *state;
@@ -322,7 +316,7 @@ static void record_that_makes_each_worker_close_reaches_the_delivery_limit(void 
     assert_int_equal(describe_state(s).start_offset, 1);
 }
 
-static void group_can_exempt_closing_but_not_a_lost_connection_from_the_count(void **state)
+TEST(group_can_exempt_closing_but_not_a_lost_connection_from_the_count)
 {
     struct scene *s = *state;
     struct share_member a = member_of(s, "a"), b = member_of(s, "b");
@@ -340,7 +334,7 @@ static void group_can_exempt_closing_but_not_a_lost_connection_from_the_count(vo
 
 /* ---- ordering by key ---- */
 
-static void key_waits_for_its_predecessor_while_other_keys_proceed(void **state)
+TEST(key_waits_for_its_predecessor_while_other_keys_proceed)
 {
     struct scene *s = *state;
     struct share_member a = member_of(s, "a");
@@ -358,7 +352,7 @@ static void key_waits_for_its_predecessor_while_other_keys_proceed(void **state)
     assert_string_equal(take(&a), "6x1");
 }
 
-static void new_records_stop_at_the_limit_of_unfinished_ones(void **state)
+TEST(new_records_stop_at_the_limit_of_unfinished_ones)
 {
     struct scene *s = *state;
     struct share_member a = member_of(s, "a");
@@ -373,7 +367,7 @@ static void new_records_stop_at_the_limit_of_unfinished_ones(void **state)
     assert_string_equal(take(&a), "1x1 65536x1");
 }
 
-static void groups_of_a_partition_share_one_limit_of_unfinished_records(void **state)
+TEST(groups_of_a_partition_share_one_limit_of_unfinished_records)
 {
     static const char *const groups[] = { "g", "1", "2", "3", "4", "5", "6" };
     enum { FULL_GROUPS = SHARE_PARTITION_UNFINISHED_MAX / SHARE_UNFINISHED_MAX };
@@ -394,7 +388,7 @@ static void groups_of_a_partition_share_one_limit_of_unfinished_records(void **s
 
 /* ---- what the broker archives ---- */
 
-static void read_committed_skips_aborted_records_and_markers(void **state)
+TEST(read_committed_skips_aborted_records_and_markers)
 {
     struct scene *s = *state;
     struct share_member a = member_of(s, "a");
@@ -416,7 +410,7 @@ static void read_committed_skips_aborted_records_and_markers(void **state)
     assert_int_equal(describe_state(s).lag, 0);
 }
 
-static void records_below_the_log_start_expire(void **state)
+TEST(records_below_the_log_start_expire)
 {
     struct scene *s = *state;
     struct share_member a = member_of(s, "a");
@@ -432,7 +426,7 @@ static void records_below_the_log_start_expire(void **state)
     assert_metric(s, "share_records_expired_total", "} 4\n");
 }
 
-static void holes_left_by_compaction_are_archived(void **state)
+TEST(holes_left_by_compaction_are_archived)
 {
     struct scene *s = *state;
     struct share_member a = member_of(s, "a");
@@ -456,7 +450,7 @@ static void holes_left_by_compaction_are_archived(void **state)
 
 /* ---- the coordinator's calls ---- */
 
-static void state_epoch_fences_delayed_calls(void **state)
+TEST(state_epoch_fences_delayed_calls)
 {
     struct scene *s = *state;
     struct share_member a = member_of(s, "a");
@@ -481,7 +475,7 @@ static void state_epoch_fences_delayed_calls(void **state)
     assert_int_equal(describe_state(s).start_offset, 4);
 }
 
-static void leader_reports_work_only_while_a_record_can_be_acquired(void **state)
+TEST(leader_reports_work_only_while_a_record_can_be_acquired)
 {
     struct scene *s = *state;
     struct share_member a = member_of(s, "a");
@@ -494,7 +488,7 @@ static void leader_reports_work_only_while_a_record_can_be_acquired(void **state
     assert_true(describe_state(s).has_work);
 }
 
-static void group_can_start_at_a_time(void **state)
+TEST(group_can_start_at_a_time)
 {
     struct scene *s = *state;
     struct share_reply reply;
@@ -513,7 +507,7 @@ static void group_can_start_at_a_time(void **state)
     assert_int_equal(reply.start_offset, 5);
 }
 
-static void replay_makes_finished_records_available_to_one_group(void **state)
+TEST(replay_makes_finished_records_available_to_one_group)
 {
     struct scene *s = *state;
     struct share_member a = member_of(s, "a"), other = member_of(s, "o");
@@ -544,7 +538,7 @@ static void replay_makes_finished_records_available_to_one_group(void **state)
     assert_string_equal(take(&a), "1x1 3-4x1");
 }
 
-static void repeated_replay_is_not_answered_before_the_first_has_committed(void **state)
+TEST(repeated_replay_is_not_answered_before_the_first_has_committed)
 {
     enum { COMMIT_DELAY_MS = 400, ATTEMPTS = 2 };
     struct scene *s = *state;
@@ -589,7 +583,7 @@ static const struct share_partition *state_at(struct scene *s, int broker, int32
                                EXTENSION_SHARE);
 }
 
-static void state_survives_checkpoints_restarts_and_a_snapshot_transfer(void **state)
+TEST(state_survives_checkpoints_restarts_and_a_snapshot_transfer)
 {
     struct scene *s = *state;
     struct share_member a = member_of(s, "a");
@@ -620,7 +614,7 @@ static void state_survives_checkpoints_restarts_and_a_snapshot_transfer(void **s
     assert_string_equal(take(&a), "5x2 7x2");
 }
 
-static void broker_stops_cleanly_with_requests_and_reads_in_flight(void **state)
+TEST(broker_stops_cleanly_with_requests_and_reads_in_flight)
 {
     struct scene *s = *state;
     struct share_member a = member_of(s, "a");
@@ -637,41 +631,4 @@ static void broker_stops_cleanly_with_requests_and_reads_in_flight(void **state)
     assert_int_equal(kafka_delete_topic(s->k, "t", SETTLE_MS, NULL), 0);
 }
 
-#define SCENE(test) cmocka_unit_test_setup_teardown(test, share_setup, scene_teardown)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        SCENE(members_get_disjoint_records_and_accepted_ones_never_return),
-        SCENE(batch_optimized_mode_ends_at_a_batch_and_small_parts_are_trimmed),
-        SCENE(waiting_fetch_is_woken_by_a_produce_and_by_a_release),
-        SCENE(fetch_carries_acknowledgements_and_reports_their_error_apart),
-        SCENE(malformed_acknowledgements_change_nothing),
-        SCENE(follower_names_the_leader),
-        SCENE(member_over_its_quota_acquires_nothing),
-        cmocka_unit_test(requests_are_refused_at_feature_level_1),
-        SCENE(lock_expires_unless_it_is_renewed),
-        SCENE(backoff_grows_and_survives_a_failover),
-        SCENE(slow_clock_of_a_new_leader_does_not_prolong_the_backoff),
-        SCENE(last_attempt_is_delivered_alone_and_then_archived),
-        SCENE(stuck_record_does_not_stall_the_partition),
-        SCENE(session_checks_its_epoch),
-        SCENE(record_that_makes_each_worker_close_reaches_the_delivery_limit),
-        SCENE(group_can_exempt_closing_but_not_a_lost_connection_from_the_count),
-        SCENE(key_waits_for_its_predecessor_while_other_keys_proceed),
-        SCENE(new_records_stop_at_the_limit_of_unfinished_ones),
-        SCENE(groups_of_a_partition_share_one_limit_of_unfinished_records),
-        SCENE(read_committed_skips_aborted_records_and_markers),
-        SCENE(records_below_the_log_start_expire),
-        SCENE(holes_left_by_compaction_are_archived),
-        SCENE(state_epoch_fences_delayed_calls),
-        SCENE(leader_reports_work_only_while_a_record_can_be_acquired),
-        SCENE(group_can_start_at_a_time),
-        SCENE(replay_makes_finished_records_available_to_one_group),
-        SCENE(repeated_replay_is_not_answered_before_the_first_has_committed),
-        SCENE(state_survives_checkpoints_restarts_and_a_snapshot_transfer),
-        SCENE(broker_stops_cleanly_with_requests_and_reads_in_flight),
-    };
-    cmocka_set_test_filter(getenv("SIM_TEST"));
-    return cmocka_run_group_tests_name("share_fetch", tests, NULL, NULL);
-}
+TEST_FIXTURE(share_setup, scene_teardown)

@@ -1,12 +1,5 @@
-/* links: cluster_harness */
 /* The coordinator of share groups and the settings of groups as clients see them, on virtual time. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdio.h>
-
-#include <cmocka.h>
 
 #include "broker/share/share_limits.h"
 #include "controller/controller.h"
@@ -19,6 +12,7 @@
 #include "proto/gen/list_groups.h"
 #include "proto/gen/offset_commit.h"
 #include "proto/gen/share_group_describe.h"
+#include "tests/lib/c/test.h"
 #include "tests/unit/broker/handlers/share_group_fixture.h"
 
 #define SETTINGS(...) ((const char *const[]){ __VA_ARGS__, NULL })
@@ -93,7 +87,7 @@ static int create_unreplicated(struct scene *s, char name[8])
 
 /* ---- members ---- */
 
-static void members_divide_the_partitions_and_surplus_members_share_them(void **state)
+TEST(members_divide_the_partitions_and_surplus_members_share_them)
 {
     struct scene *s = *state;
     struct consumer m[6] = { join(s, "a", "t") };
@@ -127,7 +121,7 @@ static void members_divide_the_partitions_and_surplus_members_share_them(void **
     assert_int_equal(g.members.at->assignment.topic_partitions.at->partitions.n, PARTITIONS);
 }
 
-static void invalid_heartbeats_get_kafkas_errors_and_a_lost_response_is_repeated(void **state)
+TEST(invalid_heartbeats_get_kafkas_errors_and_a_lost_response_is_repeated)
 {
     struct scene *s = *state;
     assert_int_equal(heartbeat(s, &(struct consumer){ .id = "a", .epoch = 1 }, NULL),
@@ -152,7 +146,7 @@ static void invalid_heartbeats_get_kafkas_errors_and_a_lost_response_is_repeated
     assert_int_equal(__builtin_popcount(a.partitions), 1);
 }
 
-static void a_large_group_assigns_once_a_second_and_ends_at_group_max_size(void **state)
+TEST(a_large_group_assigns_once_a_second_and_ends_at_group_max_size)
 {
     struct scene *s = *state;
     char ids[40][8];
@@ -170,7 +164,7 @@ static void a_large_group_assigns_once_a_second_and_ends_at_group_max_size(void 
     assert_int_equal(__builtin_popcount(last.partitions), 1);
 }
 
-static void a_new_coordinator_keeps_members_and_expires_the_silent_one(void **state)
+TEST(a_new_coordinator_keeps_members_and_expires_the_silent_one)
 {
     struct scene *s = *state;
     share_admin_configure_group(s->k, "g",
@@ -192,7 +186,7 @@ static void a_new_coordinator_keeps_members_and_expires_the_silent_one(void **st
     assert_int_equal(heartbeat(s, &b, NULL), KAFKA_UNKNOWN_MEMBER_ID);
 }
 
-static void added_partitions_start_at_their_beginning_and_deleted_topics_are_dropped(void **state)
+TEST(added_partitions_start_at_their_beginning_and_deleted_topics_are_dropped)
 {
     struct scene *s = *state;
     struct consumer m = join(s, "a", "later");
@@ -216,7 +210,7 @@ static void added_partitions_start_at_their_beginning_and_deleted_topics_are_dro
     assert_int_equal(m.partitions, ALL);
 }
 
-static void a_partition_without_a_leader_is_assigned_once_it_has_its_state(void **state)
+TEST(a_partition_without_a_leader_is_assigned_once_it_has_its_state)
 {
     struct scene *s = *state;
     char topic[8];
@@ -240,7 +234,7 @@ static void expect_no_response_before_the_commit(struct scene *s)
     share_admin_delay_commits(s->k, 0);
 }
 
-static void a_member_gets_its_epoch_only_after_its_record_has_committed(void **state)
+TEST(a_member_gets_its_epoch_only_after_its_record_has_committed)
 {
     struct scene *s = *state;
     join(s, "a", "t"); /* so that the next member waits for no partition */
@@ -251,7 +245,7 @@ static void a_member_gets_its_epoch_only_after_its_record_has_committed(void **s
 
 /* ---- offsets and deletion ---- */
 
-static void the_start_follows_share_auto_offset_reset(void **state)
+TEST(the_start_follows_share_auto_offset_reset)
 {
     struct scene *s = *state;
     share_admin_configure_group(s->k, "g", SETTINGS("share.auto.offset.reset", "earliest"));
@@ -269,7 +263,7 @@ static void the_start_follows_share_auto_offset_reset(void **state)
     assert_int_equal(start_offset(s, "t", 0), old_end);
 }
 
-static void offsets_of_an_empty_group_are_reset_described_and_deleted(void **state)
+TEST(offsets_of_an_empty_group_are_reset_described_and_deleted)
 {
     struct scene *s = *state;
     assert_int_equal(delete_offsets(s, "t"), KAFKA_GROUP_ID_NOT_FOUND);
@@ -294,7 +288,7 @@ static void offsets_of_an_empty_group_are_reset_described_and_deleted(void **sta
     assert_int_equal(delete_offsets(s, "t"), KAFKA_UNKNOWN_TOPIC_OR_PARTITION);
 }
 
-static void a_deleted_group_leaves_no_state_and_its_successor_starts_afresh(void **state)
+TEST(a_deleted_group_leaves_no_state_and_its_successor_starts_afresh)
 {
     struct scene *s = *state;
     assert_int_equal(reset(s, "t", 0, 3), 0);
@@ -306,7 +300,7 @@ static void a_deleted_group_leaves_no_state_and_its_successor_starts_afresh(void
     assert_true(start_offset(s, "t", 0) >= RECORDS);
 }
 
-static void each_reset_replaces_the_one_before(void **state)
+TEST(each_reset_replaces_the_one_before)
 {
     struct scene *s = *state;
     for (int64_t offset = 3; offset > 0; offset--) {
@@ -324,7 +318,7 @@ static void restart_coordinator_and_leader(struct scene *s, int leader)
     flotilla_run(s->f, 8000);
 }
 
-static void an_unconfirmed_deletion_is_finished_by_the_next_coordinator(void **state)
+TEST(an_unconfirmed_deletion_is_finished_by_the_next_coordinator)
 {
     struct scene *s = *state;
     char topic[8];
@@ -336,7 +330,7 @@ static void an_unconfirmed_deletion_is_finished_by_the_next_coordinator(void **s
     assert_int_equal(start_offset(s, topic, 0), -1);
 }
 
-static void an_unconfirmed_reset_is_finished_by_the_next_coordinator(void **state)
+TEST(an_unconfirmed_reset_is_finished_by_the_next_coordinator)
 {
     struct scene *s = *state;
     char topic[8];
@@ -349,7 +343,7 @@ static void an_unconfirmed_reset_is_finished_by_the_next_coordinator(void **stat
 }
 
 /* Each partition that a request names costs a call to its leader, with a copy of the group id. */
-static void describing_offsets_stops_at_the_memory_limit_of_a_request(void **state)
+TEST(describing_offsets_stops_at_the_memory_limit_of_a_request)
 {
     enum { ID_BYTES = 32000, PARTITIONS_MAX = LIMIT_REQUEST_ARENA_BYTES / ID_BYTES };
     struct scene *s = *state;
@@ -376,7 +370,7 @@ static void describing_offsets_stops_at_the_memory_limit_of_a_request(void **sta
     free(text);
 }
 
-static void a_group_stays_until_every_partition_has_deleted_its_state(void **state)
+TEST(a_group_stays_until_every_partition_has_deleted_its_state)
 {
     struct scene *s = *state;
     char topic[8];
@@ -391,7 +385,7 @@ static void a_group_stays_until_every_partition_has_deleted_its_state(void **sta
 }
 
 /* A forced recovery of __consumer_offsets leaves partitions with epochs above the coordinator's. */
-static void a_reset_takes_effect_in_a_partition_with_a_higher_state_epoch(void **state)
+TEST(a_reset_takes_effect_in_a_partition_with_a_higher_state_epoch)
 {
     struct scene *s = *state;
     struct share_call call = { .action = SHARE_ACTION_RESET,
@@ -404,7 +398,7 @@ static void a_reset_takes_effect_in_a_partition_with_a_higher_state_epoch(void *
     assert_int_equal(start_offset(s, "t", 0), 2);
 }
 
-static void a_group_expires_only_when_it_has_neither_members_nor_state(void **state)
+TEST(a_group_expires_only_when_it_has_neither_members_nor_state)
 {
     struct scene *s = *state;
     assert_int_equal(reset(s, "t", 0, 3), 0);
@@ -416,7 +410,7 @@ static void a_group_expires_only_when_it_has_neither_members_nor_state(void **st
     assert_int_equal(describe(s).error_code, KAFKA_GROUP_ID_NOT_FOUND);
 }
 
-static void a_change_that_exceeds_a_batch_fails_and_leaves_the_group_working(void **state)
+TEST(a_change_that_exceeds_a_batch_fails_and_leaves_the_group_working)
 {
     enum { NAMES = 100, NAME_BYTES = 240 };
     struct scene *s = *state;
@@ -487,7 +481,7 @@ static int16_t join_as_classic(struct scene *s)
     return a.error_code;
 }
 
-static void an_id_belongs_either_to_a_share_group_or_to_a_consumer_group(void **state)
+TEST(an_id_belongs_either_to_a_share_group_or_to_a_consumer_group)
 {
     struct scene *s = *state;
     struct list_groups_response listed;
@@ -537,7 +531,7 @@ static void assert_setting(struct scene *s, const char *name, const char *value,
     assert_int_equal(a.results.at->configs.at->source, source);
 }
 
-static void settings_are_checked_and_outlive_a_restart_without_controllers(void **state)
+TEST(settings_are_checked_and_outlive_a_restart_without_controllers)
 {
     struct scene *s = *state;
     assert_int_equal(set(s, "share.nonsense", "1").error_code, KAFKA_INVALID_CONFIG);
@@ -559,7 +553,7 @@ static void settings_are_checked_and_outlive_a_restart_without_controllers(void 
     assert_int_equal(cluster_group_config(cached, slice_of_text("h"))->delivery_count_limit, 5);
 }
 
-static void a_consumer_protocol_group_uses_its_own_timeouts(void **state)
+TEST(a_consumer_protocol_group_uses_its_own_timeouts)
 {
     struct scene *s = *state;
     assert_int_equal(set(s, "consumer.session.timeout.ms", "3000").error_code, 0);
@@ -580,7 +574,7 @@ static bool names_the_upgrade(struct slice message)
            strstr(text, "flotilla cluster upgrade --finalize") != NULL;
 }
 
-static void share_groups_and_settings_are_refused_below_feature_level_2(void **state)
+TEST_WITH(share_groups_and_settings_are_refused_below_feature_level_2, NULL, NULL)
 {
     struct scene s = { .coordinator = 1 };
     s.f = flotilla_new(1, &(struct flotilla_opts){ .controllers = 3, .brokers = 1 });
@@ -612,7 +606,7 @@ static void call_partition_1(struct scene *s, enum share_action action, int grou
     assert_int_equal(share_admin_call(s->k, "t", 1, &call, NULL), KAFKA_NONE);
 }
 
-static void a_group_gets_an_error_until_a_full_partition_has_room_for_it(void **state)
+TEST(a_group_gets_an_error_until_a_full_partition_has_room_for_it)
 {
     struct scene *s = *state;
     struct consumer m = { .id = "a" };
@@ -626,35 +620,4 @@ static void a_group_gets_an_error_until_a_full_partition_has_room_for_it(void **
     assert_int_equal(join(s, "a", "t").partitions, ALL);
 }
 
-#define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TEST(members_divide_the_partitions_and_surplus_members_share_them),
-        TEST(invalid_heartbeats_get_kafkas_errors_and_a_lost_response_is_repeated),
-        TEST(a_large_group_assigns_once_a_second_and_ends_at_group_max_size),
-        TEST(a_new_coordinator_keeps_members_and_expires_the_silent_one),
-        TEST(added_partitions_start_at_their_beginning_and_deleted_topics_are_dropped),
-        TEST(a_partition_without_a_leader_is_assigned_once_it_has_its_state),
-        TEST(a_member_gets_its_epoch_only_after_its_record_has_committed),
-        TEST(the_start_follows_share_auto_offset_reset),
-        TEST(offsets_of_an_empty_group_are_reset_described_and_deleted),
-        TEST(a_deleted_group_leaves_no_state_and_its_successor_starts_afresh),
-        TEST(each_reset_replaces_the_one_before),
-        TEST(an_unconfirmed_deletion_is_finished_by_the_next_coordinator),
-        TEST(an_unconfirmed_reset_is_finished_by_the_next_coordinator),
-        TEST(describing_offsets_stops_at_the_memory_limit_of_a_request),
-        TEST(a_group_stays_until_every_partition_has_deleted_its_state),
-        TEST(a_reset_takes_effect_in_a_partition_with_a_higher_state_epoch),
-        TEST(a_group_expires_only_when_it_has_neither_members_nor_state),
-        TEST(a_change_that_exceeds_a_batch_fails_and_leaves_the_group_working),
-        TEST(a_group_gets_an_error_until_a_full_partition_has_room_for_it),
-        TEST(an_id_belongs_either_to_a_share_group_or_to_a_consumer_group),
-        TEST(settings_are_checked_and_outlive_a_restart_without_controllers),
-        TEST(a_consumer_protocol_group_uses_its_own_timeouts),
-        cmocka_unit_test(share_groups_and_settings_are_refused_below_feature_level_2),
-    };
-    if (getenv("SIM_TEST") != NULL) cmocka_set_test_filter(getenv("SIM_TEST"));
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}
+TEST_FIXTURE(setup, teardown)

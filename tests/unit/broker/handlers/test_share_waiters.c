@@ -1,13 +1,7 @@
-/* links: cluster_harness */
 /* Many members of a share group wait for the records of one partition. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdio.h>
 
-#include <cmocka.h>
-
+#include "tests/lib/c/test.h"
 #include "tests/sim/cluster/env_counts.h"
 #include "tests/unit/broker/handlers/share_fixture.h"
 
@@ -63,7 +57,7 @@ static uint64_t clock_reads_for_one_record(struct scene *s, const struct crowd *
     return counts->clock_reads;
 }
 
-static void a_record_costs_the_same_however_many_members_wait(void **state)
+TEST(a_record_costs_the_same_however_many_members_wait)
 {
     struct scene *s = *state;
     struct crowd *c = crowd_new(s);
@@ -78,7 +72,7 @@ static void a_record_costs_the_same_however_many_members_wait(void **state)
     crowd_free(c);
 }
 
-static void a_batch_reaches_as_many_members_as_it_has_records_oldest_first(void **state)
+TEST(a_batch_reaches_as_many_members_as_it_has_records_oldest_first)
 {
     struct scene *s = *state;
     struct crowd *c = crowd_new(s);
@@ -92,13 +86,4 @@ static void a_batch_reaches_as_many_members_as_it_has_records_oldest_first(void 
     crowd_free(c);
 }
 
-#define SCENE(test) cmocka_unit_test_setup_teardown(test, share_setup, scene_teardown)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        SCENE(a_record_costs_the_same_however_many_members_wait),
-        SCENE(a_batch_reaches_as_many_members_as_it_has_records_oldest_first),
-    };
-    return cmocka_run_group_tests_name("share_waiters", tests, NULL, NULL);
-}
+TEST_FIXTURE(share_setup, scene_teardown)

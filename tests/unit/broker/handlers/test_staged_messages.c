@@ -1,12 +1,5 @@
-/* links: cluster_harness */
 /* A staging topic in a simulated cluster whose target is on another broker, which fails. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdlib.h>
-
-#include <cmocka.h>
 
 #include "broker/broker.h"
 #include "broker/partition/catalog_activity.h"
@@ -19,6 +12,7 @@
 #include "proto/gen/produce.h"
 #include "proto/gen/staged_messages.h"
 #include "proto/kafka_error.h"
+#include "tests/lib/c/test.h"
 #include "tests/sim/cluster/flotilla_story.h"
 #include "tests/sim/cluster/staging_client.h"
 #include "tests/unit/broker/handlers/question.h"
@@ -133,7 +127,7 @@ static void expect_delivered(const struct scene *s, const char *values)
     free(copies);
 }
 
-static void the_log_start_follows_the_oldest_pending_message_whatever_the_retention(void **state)
+TEST(the_log_start_follows_the_oldest_pending_message_whatever_the_retention)
 {
     struct scene *s = *state;
     stage(s, "a", "0");
@@ -147,7 +141,7 @@ static void the_log_start_follows_the_oldest_pending_message_whatever_the_retent
     expect_delivered(s, "acb");
 }
 
-static void records_wait_for_a_full_target_and_the_source_says_why(void **state)
+TEST(records_wait_for_a_full_target_and_the_source_says_why)
 {
     struct scene *s = *state;
     leave_little_room(s->f, s->target);
@@ -174,7 +168,7 @@ static size_t active_replicas(const struct scene *s)
     return n;
 }
 
-static void a_new_reason_to_wait_makes_an_idle_source_part_of_the_next_report(void **state)
+TEST(a_new_reason_to_wait_makes_an_idle_source_part_of_the_next_report)
 {
     struct scene *s = *state;
     stage(s, "a", "0");
@@ -185,7 +179,7 @@ static void a_new_reason_to_wait_makes_an_idle_source_part_of_the_next_report(vo
     assert_int_equal(active_replicas(s), idle + 1);
 }
 
-static void an_open_intent_survives_a_clean_stop_and_skips_purged_messages(void **state)
+TEST(an_open_intent_survives_a_clean_stop_and_skips_purged_messages)
 {
     struct scene *s = *state;
     flotilla_kill(s->f, BROKER(s->target), SIM_KILL);
@@ -202,7 +196,7 @@ static void an_open_intent_survives_a_clean_stop_and_skips_purged_messages(void 
     expect_delivered(s, "b");
 }
 
-static void a_bad_staged_messages_request_gets_an_error(void **state)
+TEST(a_bad_staged_messages_request_gets_an_error)
 {
     struct scene *s = *state;
     int64_t offset = 0;
@@ -221,7 +215,7 @@ static void a_bad_staged_messages_request_gets_an_error(void **state)
     assert_int_equal(ask(s, s->target, &q), KAFKA_INVALID_TOPIC);
 }
 
-static void a_staging_topic_is_refused_below_feature_level_2(void **state)
+TEST_WITH(a_staging_topic_is_refused_below_feature_level_2, NULL, NULL)
 {
     char why[256] = "";
     struct flotilla *f = flotilla_new(1, &(struct flotilla_opts){ .controllers = 3, .brokers = 1 });
@@ -258,24 +252,10 @@ static bool keeps_early_commits_at(int32_t feature_level)
     return keeps;
 }
 
-static void the_leader_writes_the_rules_entry_only_from_feature_level_3(void **state)
+TEST_WITH(the_leader_writes_the_rules_entry_only_from_feature_level_3, NULL, NULL)
 {
     assert_false(keeps_early_commits_at(FEATURE_LEVEL_2));
     assert_true(keeps_early_commits_at(FEATURE_LEVEL_3));
 }
 
-#define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TEST(the_log_start_follows_the_oldest_pending_message_whatever_the_retention),
-        TEST(records_wait_for_a_full_target_and_the_source_says_why),
-        TEST(a_new_reason_to_wait_makes_an_idle_source_part_of_the_next_report),
-        TEST(an_open_intent_survives_a_clean_stop_and_skips_purged_messages),
-        TEST(a_bad_staged_messages_request_gets_an_error),
-        cmocka_unit_test(a_staging_topic_is_refused_below_feature_level_2),
-        cmocka_unit_test(the_leader_writes_the_rules_entry_only_from_feature_level_3),
-    };
-    return cmocka_run_group_tests_name("staged_messages", tests, NULL, NULL);
-}
+TEST_FIXTURE(setup, teardown)

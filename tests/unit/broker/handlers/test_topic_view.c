@@ -1,20 +1,14 @@
-/* links: cluster_harness */
 /* Who is said to lead, and to be there, by brokers that hear it no more: three of them, a partition, and a
  * client that reaches them all. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
-
-#include <cmocka.h>
 
 #include "proto/gen/api.h"
 #include "proto/gen/describe_cluster.h"
 #include "proto/gen/find_coordinator.h"
 #include "proto/gen/metadata.h"
 #include "proto/kafka_error.h"
+#include "tests/lib/c/test.h"
 #include "tests/unit/broker/handlers/question.h"
 
 enum { BROKERS = 3 };
@@ -86,7 +80,7 @@ static void deafen(struct scene *s, int broker)
         if (n != broker) sim_cut(flotilla_process(s->f, BROKER(n)), p, SIM_ONE_WAY);
 }
 
-static void a_leader_that_is_cut_off_sends_clients_to_those_whom_it_does_not_hear(void **state)
+TEST(a_leader_that_is_cut_off_sends_clients_to_those_whom_it_does_not_hear)
 {
     struct scene *s = *state;
     bool is_named[BROKERS + 1] = { false };
@@ -108,7 +102,7 @@ static void a_leader_that_is_cut_off_sends_clients_to_those_whom_it_does_not_hea
     assert_int_equal(leader_by(s, s->leader), flotilla_partition_leader(s->f, "t", 0));
 }
 
-static void a_leader_whose_followers_are_dead_sends_nobody_to_them(void **state)
+TEST(a_leader_whose_followers_are_dead_sends_nobody_to_them)
 {
     struct scene *s = *state;
     for (int i = 0; i < 2; i++) flotilla_kill(s->f, BROKER(s->other[i]), SIM_KILL);
@@ -120,7 +114,7 @@ static void a_leader_whose_followers_are_dead_sends_nobody_to_them(void **state)
 }
 
 /* A client that asks one, then another, is not to hear of two leaders in one epoch. */
-static void a_leader_that_hangs_is_named_until_another_is_elected(void **state)
+TEST(a_leader_that_hangs_is_named_until_another_is_elected)
 {
     struct scene *s = *state;
     sim_process_pause(flotilla_process(s->f, BROKER(s->leader)));
@@ -133,7 +127,7 @@ static void a_leader_that_hangs_is_named_until_another_is_elected(void **state)
     sim_process_resume(flotilla_process(s->f, BROKER(s->leader)));
 }
 
-static void a_follower_that_is_cut_off_names_its_leader_again(void **state)
+TEST(a_follower_that_is_cut_off_names_its_leader_again)
 {
     struct scene *s = *state;
     deafen(s, s->other[0]);
@@ -160,7 +154,7 @@ static void let_lead(struct scene *s, int broker)
     assert_int_equal(flotilla_partition_leader(s->f, "t", 0), broker);
 }
 
-static void what_a_follower_said_ends_with_its_process(void **state)
+TEST_WITH(what_a_follower_said_ends_with_its_process, setup_two_replicas, teardown)
 {
     struct scene *s = *state;
     flotilla_kill(s->f, BROKER(s->leader), SIM_POWER_LOSS);
@@ -170,7 +164,8 @@ static void what_a_follower_said_ends_with_its_process(void **state)
     assert_int_equal(leader_by(s, s->other[1]), -1);
 }
 
-static void what_a_follower_took_back_behind_a_cut_is_not_believed_after_it(void **state)
+TEST_WITH(what_a_follower_took_back_behind_a_cut_is_not_believed_after_it, setup_two_replicas,
+          teardown)
 {
     struct scene *s = *state;
     cut(s, BROKER(s->other[0]), BROKER(s->other[1]));
@@ -182,7 +177,7 @@ static void what_a_follower_took_back_behind_a_cut_is_not_believed_after_it(void
     assert_int_equal(leader_by(s, s->other[1]), -1);
 }
 
-static void who_was_proven_dead_and_leads_again_behind_a_cut_is_named(void **state)
+TEST_WITH(who_was_proven_dead_and_leads_again_behind_a_cut_is_named, setup_two_replicas, teardown)
 {
     struct scene *s = *state;
     flotilla_kill(s->f, BROKER(s->leader), SIM_KILL);
@@ -253,7 +248,7 @@ static int32_t coordinator_by(struct scene *s, int broker)
     return a.node_id;
 }
 
-static void a_coordinator_that_only_its_follower_hears_is_listed_while_it_lives(void **state)
+TEST(a_coordinator_that_only_its_follower_hears_is_listed_while_it_lives)
 {
     struct scene *s = *state;
     coordinator_by(s, 1); /* its topic is made */
@@ -270,7 +265,7 @@ static void a_coordinator_that_only_its_follower_hears_is_listed_while_it_lives(
     assert_false(is_listed(s, asked, coordinator));
 }
 
-static void who_was_dropped_is_listed_again_when_somebody_follows_it(void **state)
+TEST_WITH(who_was_dropped_is_listed_again_when_somebody_follows_it, setup_two_replicas, teardown)
 {
     struct scene *s = *state;
     cut(s, BROKER(s->leader), CONTROLLER(1));
@@ -287,7 +282,7 @@ static void who_was_dropped_is_listed_again_when_somebody_follows_it(void **stat
     assert_true(is_listed(s, s->other[1], s->leader));
 }
 
-static void describe_cluster_drops_a_dead_broker_when_metadata_does(void **state)
+TEST(describe_cluster_drops_a_dead_broker_when_metadata_does)
 {
     struct scene *s = *state;
     flotilla_kill(s->f, BROKER(s->leader), SIM_KILL);
@@ -297,21 +292,4 @@ static void describe_cluster_drops_a_dead_broker_when_metadata_does(void **state
     assert_false(is_listed(s, s->other[0], s->leader));
 }
 
-#define TEST(name, setup) cmocka_unit_test_setup_teardown(name, setup, teardown)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TEST(a_leader_that_is_cut_off_sends_clients_to_those_whom_it_does_not_hear, setup),
-        TEST(a_leader_whose_followers_are_dead_sends_nobody_to_them, setup),
-        TEST(a_leader_that_hangs_is_named_until_another_is_elected, setup),
-        TEST(a_follower_that_is_cut_off_names_its_leader_again, setup),
-        TEST(what_a_follower_said_ends_with_its_process, setup_two_replicas),
-        TEST(what_a_follower_took_back_behind_a_cut_is_not_believed_after_it, setup_two_replicas),
-        TEST(who_was_proven_dead_and_leads_again_behind_a_cut_is_named, setup_two_replicas),
-        TEST(a_coordinator_that_only_its_follower_hears_is_listed_while_it_lives, setup),
-        TEST(who_was_dropped_is_listed_again_when_somebody_follows_it, setup_two_replicas),
-        TEST(describe_cluster_drops_a_dead_broker_when_metadata_does, setup),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}
+TEST_FIXTURE(setup, teardown)

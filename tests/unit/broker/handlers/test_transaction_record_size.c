@@ -1,14 +1,8 @@
-/* links: cluster_harness */
 /* The record that ends a transaction is larger than the one that began it, and both must fit
  * max.message.bytes of __transaction_state. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdio.h>
 
-#include <cmocka.h>
-
+#include "tests/lib/c/test.h"
 #include "tests/unit/broker/handlers/transactions_fixture.h"
 
 struct size_limit {
@@ -30,7 +24,7 @@ static void limit_records(struct scene *s, int32_t size_bytes)
     sim_process_call(flotilla_process(s->f, BROKER(coordinator_of(s))), configure, &limit);
 }
 
-static void a_transaction_that_barely_fits_the_record_size_limit_can_end(void **state)
+TEST(a_transaction_that_barely_fits_the_record_size_limit_can_end)
 {
     enum { TOO_SMALL_BYTES = 140, ENOUGH_BYTES = 400, STEP_BYTES = 8 };
     struct scene *s = *state;
@@ -48,12 +42,4 @@ static void a_transaction_that_barely_fits_the_record_size_limit_can_end(void **
     assert_stable_log(s, 0, "a+");
 }
 
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(
-            a_transaction_that_barely_fits_the_record_size_limit_can_end, scene_setup,
-            scene_teardown),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}
+TEST_FIXTURE(scene_setup, scene_teardown)

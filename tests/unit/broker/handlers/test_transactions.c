@@ -1,21 +1,15 @@
-/* links: cluster_harness */
 /* The transaction coordinator as clients see it, on virtual time. Tests that name an issue of another
  * system script the situation in which that system failed. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdio.h>
-
-#include <cmocka.h>
 
 #include "broker/transactions/transaction_limits.h"
 #include "proto/gen/delete_groups.h"
+#include "tests/lib/c/test.h"
 #include "tests/unit/broker/handlers/transactions_fixture.h"
 
 /* ---- without faults ---- */
 
-static void both_protocols_commit_and_abort_in_all_partitions(void **state)
+TEST(both_protocols_commit_and_abort_in_all_partitions)
 {
     struct scene *s = *state;
     for (enum protocol protocol = CLASSIC; protocol <= KIP890; protocol++) {
@@ -32,7 +26,7 @@ static void both_protocols_commit_and_abort_in_all_partitions(void **state)
     for (int32_t i = 0; i < PARTITIONS; i++) assert_stable_log(s, i, "a+b-a+b-");
 }
 
-static void consecutive_transactions_take_two_state_writes_and_no_retry(void **state)
+TEST(consecutive_transactions_take_two_state_writes_and_no_retry)
 {
     enum { TRANSACTIONS = 20 };
     struct scene *s = *state;
@@ -51,7 +45,7 @@ static void consecutive_transactions_take_two_state_writes_and_no_retry(void **s
                     2 * TRANSACTIONS + TRANSACTIONS / 2);
 }
 
-static void a_new_producer_aborts_the_transaction_and_fences_the_old_one(void **state)
+TEST(a_new_producer_aborts_the_transaction_and_fences_the_old_one)
 {
     struct scene *s = *state;
     struct producer zombie = producer_new(s, "a", CLASSIC);
@@ -73,7 +67,7 @@ static void a_new_producer_aborts_the_transaction_and_fences_the_old_one(void **
     assert_stable_log(s, 0, "z-a+");
 }
 
-static void invalid_requests_get_kafkas_errors_and_change_nothing(void **state)
+TEST(invalid_requests_get_kafkas_errors_and_change_nothing)
 {
     struct scene *s = *state;
     struct producer p = uninitialized(s, "", CLASSIC);
@@ -103,7 +97,7 @@ static void invalid_requests_get_kafkas_errors_and_change_nothing(void **state)
     assert_int_equal(end_wait(&x, &p), KAFKA_NOT_COORDINATOR);
 }
 
-static void a_transaction_times_out_on_time_and_its_producer_can_recover(void **state)
+TEST(a_transaction_times_out_on_time_and_its_producer_can_recover)
 {
     struct scene *s = *state;
     struct producer p = uninitialized(s, "a", CLASSIC);
@@ -121,7 +115,7 @@ static void a_transaction_times_out_on_time_and_its_producer_can_recover(void **
     assert_stable_log(s, 0, "a-b+");
 }
 
-static void an_idle_id_expires_but_one_with_an_open_transaction_does_not(void **state)
+TEST(an_idle_id_expires_but_one_with_an_open_transaction_does_not)
 {
     struct scene *s = *state;
     struct producer open = producer_new(s, "open", KIP890);
@@ -139,7 +133,7 @@ static void an_idle_id_expires_but_one_with_an_open_transaction_does_not(void **
 }
 
 /* Flink's sink stores the producer id and epoch, and commits after a restart. */
-static void another_process_can_repeat_a_commit_in_either_version(void **state)
+TEST(another_process_can_repeat_a_commit_in_either_version)
 {
     struct scene *s = *state;
     for (int16_t first = 4; first <= 5; first++) {
@@ -157,7 +151,7 @@ static void another_process_can_repeat_a_commit_in_either_version(void **state)
 
 /* ---- offsets ---- */
 
-static void offsets_are_pending_until_the_marker(void **state)
+TEST(offsets_are_pending_until_the_marker)
 {
     struct scene *s = *state;
     for (enum protocol protocol = CLASSIC; protocol <= KIP890; protocol++) {
@@ -174,7 +168,7 @@ static void offsets_are_pending_until_the_marker(void **state)
     }
 }
 
-static void offsets_of_a_consumer_that_is_no_member_are_rejected(void **state)
+TEST(offsets_of_a_consumer_that_is_no_member_are_rejected)
 {
     struct scene *s = *state;
     struct producer p = producer_new(s, "a", KIP890);
@@ -187,7 +181,7 @@ static void offsets_of_a_consumer_that_is_no_member_are_rejected(void **state)
     assert_int_equal(fetch_offset(s, STABLE_OFFSET), 2);
 }
 
-static void deleting_a_group_erases_its_pending_offsets(void **state)
+TEST(deleting_a_group_erases_its_pending_offsets)
 {
     struct scene *s = *state;
     struct producer p = producer_new(s, "a", KIP890);
@@ -208,7 +202,7 @@ static void deleting_a_group_erases_its_pending_offsets(void **state)
 }
 
 /* Redpanda 6423 */
-static void abandoned_offsets_survive_a_failover_and_go_at_the_timeout(void **state)
+TEST(abandoned_offsets_survive_a_failover_and_go_at_the_timeout)
 {
     struct scene *s = *state;
     struct producer p = uninitialized(s, "a", CLASSIC);
@@ -225,7 +219,7 @@ static void abandoned_offsets_survive_a_failover_and_go_at_the_timeout(void **st
 /* ---- delayed requests ---- */
 
 /* KAFKA-17754 */
-static void a_delayed_end_does_not_end_the_next_kip890_transaction(void **state)
+TEST(a_delayed_end_does_not_end_the_next_kip890_transaction)
 {
     struct scene *s = *state;
     struct producer p = producer_new(s, "a", KIP890);
@@ -240,7 +234,7 @@ static void a_delayed_end_does_not_end_the_next_kip890_transaction(void **state)
 }
 
 /* KAFKA-17754 */
-static void a_classic_end_on_an_abandoned_connection_closes_it(void **state)
+TEST(a_classic_end_on_an_abandoned_connection_closes_it)
 {
     struct scene *s = *state;
     struct producer p = producer_new(s, "a", CLASSIC);
@@ -281,7 +275,7 @@ static int32_t commit_with_a_stuck_marker(struct scene *s, struct producer *p)
 }
 
 /* Redpanda 17827 */
-static void the_next_coordinator_finishes_a_prepared_commit(void **state)
+TEST(the_next_coordinator_finishes_a_prepared_commit)
 {
     struct scene *s = *state;
     struct producer p = producer_new(s, "a", KIP890), retry = p;
@@ -293,7 +287,7 @@ static void the_next_coordinator_finishes_a_prepared_commit(void **state)
     assert_int_equal(retry.epoch, p.epoch);
 }
 
-static void a_request_behind_stuck_markers_gets_concurrent_transactions(void **state)
+TEST(a_request_behind_stuck_markers_gets_concurrent_transactions)
 {
     struct scene *s = *state;
     struct producer p = producer_new(s, "a", CLASSIC);
@@ -304,7 +298,7 @@ static void a_request_behind_stuck_markers_gets_concurrent_transactions(void **s
     assert_stable_log(s, partition, "a+");
 }
 
-static void a_broker_stops_cleanly_with_markers_and_requests_in_flight(void **state)
+TEST(a_broker_stops_cleanly_with_markers_and_requests_in_flight)
 {
     struct scene *s = *state;
     struct producer p = producer_new(s, "a", KIP890);
@@ -321,7 +315,7 @@ static void a_broker_stops_cleanly_with_markers_and_requests_in_flight(void **st
 }
 
 /* Redpanda 6018 */
-static void a_transaction_survives_new_leaders_of_its_partition_and_coordinator(void **state)
+TEST(a_transaction_survives_new_leaders_of_its_partition_and_coordinator)
 {
     struct scene *s = *state;
     struct producer p = producer_new(s, "a", CLASSIC);
@@ -334,7 +328,7 @@ static void a_transaction_survives_new_leaders_of_its_partition_and_coordinator(
 }
 
 /* KAFKA-16386 */
-static void a_verification_follows_the_coordinator_to_its_successor(void **state)
+TEST(a_verification_follows_the_coordinator_to_its_successor)
 {
     struct scene *s = *state;
     struct producer p = producer_new(s, "a", KIP890);
@@ -351,7 +345,7 @@ static void a_verification_follows_the_coordinator_to_its_successor(void **state
 }
 
 /* KAFKA-14904 */
-static void concurrent_enrolments_all_succeed(void **state)
+TEST(concurrent_enrolments_all_succeed)
 {
     struct scene *s = *state;
     struct producer p = producer_new(s, "a", KIP890);
@@ -363,7 +357,7 @@ static void concurrent_enrolments_all_succeed(void **state)
 }
 
 /* KAFKA-5202 */
-static void a_commit_completes_although_one_of_its_topics_is_deleted(void **state)
+TEST(a_commit_completes_although_one_of_its_topics_is_deleted)
 {
     struct scene *s = *state;
     struct producer p = producer_new(s, "a", CLASSIC);
@@ -383,7 +377,7 @@ static void on_enrolled(struct transaction_request *r)
     assert_int_equal(r->result.error, KAFKA_NONE);
 }
 
-static void a_topic_that_the_coordinator_never_saw_counts_as_deleted_once_it_should(void **state)
+TEST(a_topic_that_the_coordinator_never_saw_counts_as_deleted_once_it_should)
 {
     struct scene *s = *state;
     struct producer p = producer_new(s, "a", CLASSIC);
@@ -409,7 +403,7 @@ static void a_topic_that_the_coordinator_never_saw_counts_as_deleted_once_it_sho
     await_state(s, "a", TRANSACTION_COMPLETE_COMMIT);
 }
 
-static void a_deposed_coordinator_gives_no_fatal_error(void **state)
+TEST(a_deposed_coordinator_gives_no_fatal_error)
 {
     struct scene *s = *state;
     struct producer p = producer_new(s, "a", KIP890);
@@ -424,7 +418,7 @@ static void a_deposed_coordinator_gives_no_fatal_error(void **state)
     assert_int_equal(end_wait(&x, &p), KAFKA_NOT_COORDINATOR);
 }
 
-static void transactions_work_without_controllers_even_after_a_failover(void **state)
+TEST(transactions_work_without_controllers_even_after_a_failover)
 {
     struct scene *s = *state;
     flotilla_kill(s->f, CONTROLLER(1), SIM_KILL);
@@ -476,7 +470,7 @@ static void forge(struct scene *s, const char *id, struct transaction_value valu
     while (!x.is_written) flotilla_run(s->f, 1);
 }
 
-static void a_commit_at_the_last_epoch_continues_with_a_new_producer_id(void **state)
+TEST(a_commit_at_the_last_epoch_continues_with_a_new_producer_id)
 {
     struct scene *s = *state;
     struct producer p = producer_new(s, "a", KIP890);
@@ -513,13 +507,13 @@ static void expect_full_at(struct scene *s, size_t limit_bytes)
     assert_stable_log(s, 0, "a+");
 }
 
-static void a_full_store_rejects_new_ids_and_serves_the_others(void **state)
+TEST(a_full_store_rejects_new_ids_and_serves_the_others)
 {
     expect_full_at(*state, LIMIT_TRANSACTION_STORE_BYTES);
 }
 
 /* The store is far above its limit, as it is after an upgrade or a reassignment. */
-static void the_partitions_on_a_broker_divide_its_memory_for_ids(void **state)
+TEST_WITH(the_partitions_on_a_broker_divide_its_memory_for_ids, NULL, scene_teardown)
 {
     enum { STATE_PARTITIONS = 64 };
     scene_setup_with(state, "transaction.state.log.num.partitions=64");
@@ -529,39 +523,4 @@ static void the_partitions_on_a_broker_divide_its_memory_for_ids(void **state)
     expect_full_at(s, 2 * TRANSACTION_BROKER_BYTES_MAX / STATE_PARTITIONS);
 }
 
-#define TEST(name) cmocka_unit_test_setup_teardown(name, scene_setup, scene_teardown)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TEST(both_protocols_commit_and_abort_in_all_partitions),
-        TEST(consecutive_transactions_take_two_state_writes_and_no_retry),
-        TEST(a_new_producer_aborts_the_transaction_and_fences_the_old_one),
-        TEST(invalid_requests_get_kafkas_errors_and_change_nothing),
-        TEST(a_transaction_times_out_on_time_and_its_producer_can_recover),
-        TEST(an_idle_id_expires_but_one_with_an_open_transaction_does_not),
-        TEST(another_process_can_repeat_a_commit_in_either_version),
-        TEST(offsets_are_pending_until_the_marker),
-        TEST(offsets_of_a_consumer_that_is_no_member_are_rejected),
-        TEST(deleting_a_group_erases_its_pending_offsets),
-        TEST(abandoned_offsets_survive_a_failover_and_go_at_the_timeout),
-        TEST(a_delayed_end_does_not_end_the_next_kip890_transaction),
-        TEST(a_classic_end_on_an_abandoned_connection_closes_it),
-        TEST(the_next_coordinator_finishes_a_prepared_commit),
-        TEST(a_request_behind_stuck_markers_gets_concurrent_transactions),
-        TEST(a_broker_stops_cleanly_with_markers_and_requests_in_flight),
-        TEST(a_transaction_survives_new_leaders_of_its_partition_and_coordinator),
-        TEST(a_verification_follows_the_coordinator_to_its_successor),
-        TEST(concurrent_enrolments_all_succeed),
-        TEST(a_commit_completes_although_one_of_its_topics_is_deleted),
-        TEST(a_topic_that_the_coordinator_never_saw_counts_as_deleted_once_it_should),
-        TEST(a_deposed_coordinator_gives_no_fatal_error),
-        TEST(transactions_work_without_controllers_even_after_a_failover),
-        TEST(a_commit_at_the_last_epoch_continues_with_a_new_producer_id),
-        TEST(a_full_store_rejects_new_ids_and_serves_the_others),
-        cmocka_unit_test_teardown(the_partitions_on_a_broker_divide_its_memory_for_ids,
-                                  scene_teardown),
-    };
-    if (getenv("SIM_TEST") != NULL) cmocka_set_test_filter(getenv("SIM_TEST"));
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}
+TEST_FIXTURE(scene_setup, scene_teardown)

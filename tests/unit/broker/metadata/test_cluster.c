@@ -1,12 +1,7 @@
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdlib.h>
 
-#include <cmocka.h>
-
 #include "broker/metadata/cluster_impl.h"
+#include "tests/lib/c/test.h"
 #include "tests/unit/broker/metadata/images.h"
 
 struct fixture {
@@ -86,7 +81,7 @@ static void add_name(void *arg, const struct cluster_topic *t)
     strcat(arg, t->name);
 }
 
-static void a_full_image_can_be_looked_up_by_name_id_and_raft_group(void **state)
+TEST(a_full_image_can_be_looked_up_by_name_id_and_raft_group)
 {
     struct fixture *f = *state;
     begin(f);
@@ -112,7 +107,7 @@ static void a_full_image_can_be_looked_up_by_name_id_and_raft_group(void **state
     assert_int_equal(cluster_version(f->c), 10);
 }
 
-static void changes_alter_what_they_name_and_leave_the_rest(void **state)
+TEST(changes_alter_what_they_name_and_leave_the_rest)
 {
     struct fixture *f = *state;
     begin(f);
@@ -130,7 +125,7 @@ static void changes_alter_what_they_name_and_leave_the_rest(void **state)
     assert_int_equal(group(f, 1020)->partition, 3);
 }
 
-static void brokers_are_replaced_only_when_the_image_has_all_of_them(void **state)
+TEST(brokers_are_replaced_only_when_the_image_has_all_of_them)
 {
     struct fixture *f = *state;
     begin(f);
@@ -150,7 +145,7 @@ static void brokers_are_replaced_only_when_the_image_has_all_of_them(void **stat
     assert_true(cluster_broker(f->c, 2)->is_active);
 }
 
-static void a_held_broker_is_not_active(void **state)
+TEST(a_held_broker_is_not_active)
 {
     struct fixture *f = *state;
     struct cluster_image x = images_full(&f->arena, 1);
@@ -161,7 +156,7 @@ static void a_held_broker_is_not_active(void **state)
     assert_false(cluster_broker(f->c, 2)->is_active);
 }
 
-static void hearsay_lasts_while_somebody_says_it(void **state)
+TEST(hearsay_lasts_while_somebody_says_it)
 {
     struct fixture *f = *state;
     begin(f);
@@ -179,7 +174,7 @@ static void hearsay_lasts_while_somebody_says_it(void **state)
     assert_int_equal(p->hearsay.witnesses_n, LIMIT_REPLICATION);
 }
 
-static void an_announced_isr_survives_a_new_image_of_its_topic(void **state)
+TEST(an_announced_isr_survives_a_new_image_of_its_topic)
 {
     struct fixture *f = *state;
     const struct cluster_out_of_sync one = { .is_known = true, .n = 1, .replica_ids = { 77 } };
@@ -194,7 +189,7 @@ static void an_announced_isr_survives_a_new_image_of_its_topic(void **state)
     assert_null(group(f, 1001)->out_of_sync);
 }
 
-static void raft_groups_that_share_a_bucket_are_found_and_removed(void **state)
+TEST(raft_groups_that_share_a_bucket_are_found_and_removed)
 {
     enum { N = 40, STRIDE = 1024 };
     struct cluster_partition all[N];
@@ -210,7 +205,7 @@ static void raft_groups_that_share_a_bucket_are_found_and_removed(void **state)
     assert_null(partition_index_find(&x, all[1].raft_group));
 }
 
-static void an_older_image_is_refused_and_changes_nothing(void **state)
+TEST(an_older_image_is_refused_and_changes_nothing)
 {
     struct fixture *f = *state;
     begin(f);
@@ -228,7 +223,7 @@ static void an_older_image_is_refused_and_changes_nothing(void **state)
     buf_unref(after);
 }
 
-static void an_image_of_another_cluster_is_refused(void **state)
+TEST(an_image_of_another_cluster_is_refused)
 {
     struct fixture *f = *state;
     begin(f);
@@ -239,7 +234,7 @@ static void an_image_of_another_cluster_is_refused(void **state)
     assert_non_null(topic(f, "a"));
 }
 
-static void changes_to_nothing_are_refused(void **state)
+TEST(changes_to_nothing_are_refused)
 {
     struct fixture *f = *state;
     struct cluster_image x = images_delta(5);
@@ -325,7 +320,7 @@ static void broker_twice(struct cluster_image *x, struct arena *a)
     x->brokers.at[2].node_id = 1;
 }
 
-static void an_image_that_contradicts_itself_or_the_view_changes_nothing(void **state)
+TEST(an_image_that_contradicts_itself_or_the_view_changes_nothing)
 {
     struct fixture *f = *state;
     static const spoil ways[] = {
@@ -367,7 +362,7 @@ static void an_image_that_contradicts_itself_or_the_view_changes_nothing(void **
     assert_int_equal(apply(f, &good), STATUS_OK);
 }
 
-static void a_deleted_topics_name_is_free_for_another_id_in_the_same_image(void **state)
+TEST(a_deleted_topics_name_is_free_for_another_id_in_the_same_image)
 {
     struct fixture *f = *state;
     begin(f);
@@ -383,7 +378,7 @@ static void a_deleted_topics_name_is_free_for_another_id_in_the_same_image(void 
     assert_false(cluster_is_deleted(f->c, images_uuid(5)));
 }
 
-static void a_topic_that_is_being_deleted_is_known_by_id_alone(void **state)
+TEST(a_topic_that_is_being_deleted_is_known_by_id_alone)
 {
     struct fixture *f = *state;
     begin(f);
@@ -398,7 +393,7 @@ static void a_topic_that_is_being_deleted_is_known_by_id_alone(void **state)
     assert_int_equal(cluster_topics(f->c), 1);
 }
 
-static void what_a_full_image_leaves_out_is_deleted(void **state)
+TEST(what_a_full_image_leaves_out_is_deleted)
 {
     struct fixture *f = *state;
     begin(f);
@@ -411,7 +406,7 @@ static void what_a_full_image_leaves_out_is_deleted(void **state)
 }
 
 /* They went on from a folder that had missed a deletion, and the growth of a topic. */
-static void the_image_of_recovered_controllers_is_taken_though_it_knows_less(void **state)
+TEST(the_image_of_recovered_controllers_is_taken_though_it_knows_less)
 {
     struct fixture *f = *state;
     begin(f);
@@ -426,7 +421,7 @@ static void the_image_of_recovered_controllers_is_taken_though_it_knows_less(voi
     assert_false(cluster_is_deleted(f->c, images_uuid(2)));
 }
 
-static void the_higher_term_wins_whoever_said_it(void **state)
+TEST(the_higher_term_wins_whoever_said_it)
 {
     struct fixture *f = *state;
     begin(f);
@@ -450,7 +445,7 @@ static void the_higher_term_wins_whoever_said_it(void **state)
     assert_int_equal(group(f, 1001)->leader_term, 6);
 }
 
-static void in_one_term_the_leaders_own_word_beats_the_controllers(void **state)
+TEST(in_one_term_the_leaders_own_word_beats_the_controllers)
 {
     struct fixture *f = *state;
     begin(f);
@@ -465,7 +460,7 @@ static void in_one_term_the_leaders_own_word_beats_the_controllers(void **state)
     assert_int_equal(group(f, 1001)->leader_broker, 2);
 }
 
-static void a_late_announcement_does_not_bind_the_controllers(void **state)
+TEST(a_late_announcement_does_not_bind_the_controllers)
 {
     struct fixture *f = *state;
     begin(f);
@@ -481,7 +476,7 @@ static void a_late_announcement_does_not_bind_the_controllers(void **state)
     assert_int_equal(group(f, 1001)->leader_broker, -1);
 }
 
-static void a_leader_that_stepped_down_does_not_come_back_in_its_term(void **state)
+TEST(a_leader_that_stepped_down_does_not_come_back_in_its_term)
 {
     struct fixture *f = *state;
     begin(f);
@@ -493,7 +488,7 @@ static void a_leader_that_stepped_down_does_not_come_back_in_its_term(void **sta
     assert_int_equal(group(f, 1001)->leader_broker, 2);
 }
 
-static void an_announcement_that_overtakes_its_image_is_kept(void **state)
+TEST(an_announcement_that_overtakes_its_image_is_kept)
 {
     struct fixture *f = *state;
     assert_true(cluster_announce(f->c, 1002, 7, 3));
@@ -505,7 +500,7 @@ static void an_announcement_that_overtakes_its_image_is_kept(void **state)
 }
 
 /* Those of raft groups that are gone already never get an image. */
-static void announcements_that_wait_for_ever_do_not_shut_out_the_newest(void **state)
+TEST(announcements_that_wait_for_ever_do_not_shut_out_the_newest)
 {
     struct fixture *f = *state;
     assert_false(cluster_announce(f->c, 500000, 7, -1));
@@ -515,7 +510,7 @@ static void announcements_that_wait_for_ever_do_not_shut_out_the_newest(void **s
     assert_int_equal(group(f, 1002)->leader_broker, 3);
 }
 
-static void a_leader_survives_an_image_of_its_topic(void **state)
+TEST(a_leader_survives_an_image_of_its_topic)
 {
     struct fixture *f = *state;
     begin(f);
@@ -526,7 +521,7 @@ static void a_leader_survives_an_image_of_its_topic(void **state)
     assert_int_equal(group(f, 1001)->leader_broker, 2);
 }
 
-static void configurations_stand_over_the_clusters_which_stand_over_the_brokers(void **state)
+TEST(configurations_stand_over_the_clusters_which_stand_over_the_brokers)
 {
     struct fixture *f = *state;
     struct cluster_image x = images_full(&f->arena, 1);
@@ -547,7 +542,7 @@ static void configurations_stand_over_the_clusters_which_stand_over_the_brokers(
     assert_int_equal(topic(f, "b")->config.retention_ms, topic_config_default().retention_ms);
 }
 
-static void a_configuration_that_nobody_here_knows_is_kept_and_not_obeyed(void **state)
+TEST(a_configuration_that_nobody_here_knows_is_kept_and_not_obeyed)
 {
     struct fixture *f = *state;
     struct cluster_image x = images_full(&f->arena, 1);
@@ -557,7 +552,7 @@ static void a_configuration_that_nobody_here_knows_is_kept_and_not_obeyed(void *
     assert_string_equal(topic(f, "a")->configs[0].name, "of.the.future");
 }
 
-static void the_view_as_an_image_makes_the_same_view(void **state)
+TEST(the_view_as_an_image_makes_the_same_view)
 {
     struct fixture *f = *state;
     struct topic_config defaults = topic_config_default();
@@ -587,36 +582,4 @@ static void the_view_as_an_image_makes_the_same_view(void **state)
     buf_unref(b);
 }
 
-int main(void)
-{
-#define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
-    const struct CMUnitTest tests[] = {
-        TEST(a_full_image_can_be_looked_up_by_name_id_and_raft_group),
-        TEST(changes_alter_what_they_name_and_leave_the_rest),
-        TEST(brokers_are_replaced_only_when_the_image_has_all_of_them),
-        TEST(a_held_broker_is_not_active),
-        TEST(hearsay_lasts_while_somebody_says_it),
-        TEST(an_announced_isr_survives_a_new_image_of_its_topic),
-        TEST(raft_groups_that_share_a_bucket_are_found_and_removed),
-        TEST(an_older_image_is_refused_and_changes_nothing),
-        TEST(an_image_of_another_cluster_is_refused),
-        TEST(changes_to_nothing_are_refused),
-        TEST(an_image_that_contradicts_itself_or_the_view_changes_nothing),
-        TEST(a_deleted_topics_name_is_free_for_another_id_in_the_same_image),
-        TEST(a_topic_that_is_being_deleted_is_known_by_id_alone),
-        TEST(what_a_full_image_leaves_out_is_deleted),
-        TEST(the_image_of_recovered_controllers_is_taken_though_it_knows_less),
-        TEST(the_higher_term_wins_whoever_said_it),
-        TEST(in_one_term_the_leaders_own_word_beats_the_controllers),
-        TEST(a_late_announcement_does_not_bind_the_controllers),
-        TEST(a_leader_that_stepped_down_does_not_come_back_in_its_term),
-        TEST(an_announcement_that_overtakes_its_image_is_kept),
-        TEST(announcements_that_wait_for_ever_do_not_shut_out_the_newest),
-        TEST(a_leader_survives_an_image_of_its_topic),
-        TEST(configurations_stand_over_the_clusters_which_stand_over_the_brokers),
-        TEST(a_configuration_that_nobody_here_knows_is_kept_and_not_obeyed),
-        TEST(the_view_as_an_image_makes_the_same_view),
-    };
-#undef TEST
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}
+TEST_FIXTURE(setup, teardown)

@@ -1,14 +1,8 @@
-/* links: sim */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include <cmocka.h>
-
 #include "broker/metadata/image_file.h"
+#include "tests/lib/c/test.h"
 #include "tests/sim/env/env_sim.h"
 #include "tests/unit/broker/metadata/images.h"
 
@@ -69,13 +63,13 @@ static void apply(struct fixture *x, uint64_t version)
     image_file_changed(x->f, 100);
 }
 
-static void a_new_broker_has_no_image(void **state)
+TEST(a_new_broker_has_no_image)
 {
     struct fixture *x = *state;
     assert_int_equal(image_file_load(x->f, &x->err), STATUS_NOT_FOUND);
 }
 
-static void a_view_comes_back_after_a_power_loss(void **state)
+TEST(a_view_comes_back_after_a_power_loss)
 {
     struct fixture *x = *state;
     apply(x, 10);
@@ -91,7 +85,7 @@ static void a_view_comes_back_after_a_power_loss(void **state)
     assert_int_equal(cluster_raft_group(x->c, 1002, NULL)->leader_term, 7);
 }
 
-static void a_burst_of_changes_is_written_once(void **state)
+TEST(a_burst_of_changes_is_written_once)
 {
     struct fixture *x = *state;
     uint64_t syncs = sim_disk_ops(x->s.disk, SIM_OP_SYNC);
@@ -104,7 +98,7 @@ static void a_burst_of_changes_is_written_once(void **state)
     assert_int_equal(image_file_version(x->f), 29);
 }
 
-static void an_urgent_change_is_not_held_up_by_a_patient_one(void **state)
+TEST(an_urgent_change_is_not_held_up_by_a_patient_one)
 {
     struct fixture *x = *state;
     apply(x, 10);
@@ -117,7 +111,7 @@ static void an_urgent_change_is_not_held_up_by_a_patient_one(void **state)
 }
 
 /* Whatever the moment of the crash, some whole image is there, never older than the one before. */
-static void a_crash_at_any_moment_leaves_a_whole_image(void **state)
+TEST(a_crash_at_any_moment_leaves_a_whole_image)
 {
     struct fixture *x = *state;
     apply(x, 10);
@@ -137,7 +131,7 @@ static void a_crash_at_any_moment_leaves_a_whole_image(void **state)
     assert_true(news > 0);
 }
 
-static void every_damaged_byte_of_the_file_is_refused(void **state)
+TEST(every_damaged_byte_of_the_file_is_refused)
 {
     struct fixture *x = *state;
     struct topic_config defaults = topic_config_default();
@@ -161,7 +155,7 @@ static void every_damaged_byte_of_the_file_is_refused(void **state)
 }
 
 /* It is a copy of what the controllers have: no reason not to start. */
-static void a_file_that_the_disk_does_not_read_is_a_damaged_one(void **state)
+TEST(a_file_that_the_disk_does_not_read_is_a_damaged_one)
 {
     struct fixture *x = *state;
     struct topic_config defaults = topic_config_default();
@@ -178,7 +172,7 @@ static void a_file_that_the_disk_does_not_read_is_a_damaged_one(void **state)
     assert_int_equal(image_file_load(x->f, &x->err), STATUS_OK);
 }
 
-static void without_room_the_old_image_stays_and_it_is_tried_again(void **state)
+TEST(without_room_the_old_image_stays_and_it_is_tried_again)
 {
     struct fixture *x = *state;
     apply(x, 10);
@@ -197,7 +191,7 @@ static void set_flag(void *arg)
     *(bool *)arg = true;
 }
 
-static void closing_writes_what_is_not_written_yet(void **state)
+TEST(closing_writes_what_is_not_written_yet)
 {
     struct fixture *x = *state;
     bool closed = false;
@@ -208,20 +202,4 @@ static void closing_writes_what_is_not_written_yet(void **state)
     assert_int_equal(image_file_version(x->f), 10);
 }
 
-int main(void)
-{
-#define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
-    const struct CMUnitTest tests[] = {
-        TEST(a_new_broker_has_no_image),
-        TEST(a_view_comes_back_after_a_power_loss),
-        TEST(a_burst_of_changes_is_written_once),
-        TEST(an_urgent_change_is_not_held_up_by_a_patient_one),
-        TEST(a_crash_at_any_moment_leaves_a_whole_image),
-        TEST(every_damaged_byte_of_the_file_is_refused),
-        TEST(a_file_that_the_disk_does_not_read_is_a_damaged_one),
-        TEST(without_room_the_old_image_stays_and_it_is_tried_again),
-        TEST(closing_writes_what_is_not_written_yet),
-    };
-#undef TEST
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}
+TEST_FIXTURE(setup, teardown)

@@ -1,13 +1,8 @@
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 
-#include <cmocka.h>
-
 #include "broker/metadata/topic_traffic.h"
+#include "tests/lib/c/test.h"
 #include "tests/unit/broker/metadata/images.h"
 
 enum { TOPICS = TOPIC_TRAFFIC_SERIES_MAX + 2 };
@@ -65,7 +60,7 @@ static void fetch(struct fixture *f, uint32_t topic, uint64_t size_bytes)
                       (struct traffic){ .fetched_bytes = size_bytes });
 }
 
-static void traffic_by_name_and_by_id_adds_up(void **state)
+TEST(traffic_by_name_and_by_id_adds_up)
 {
     struct fixture *f = *state;
     struct traffic batch = { .produced_bytes = 100, .produced_records = 3 };
@@ -78,7 +73,7 @@ static void traffic_by_name_and_by_id_adds_up(void **state)
     assert_null(topic_traffic_of(f->traffic, id_of(8)));
 }
 
-static void topics_beyond_the_cap_share_counters_until_a_series_is_freed(void **state)
+TEST(topics_beyond_the_cap_share_counters_until_a_series_is_freed)
 {
     struct fixture *f = *state;
     const uint32_t beyond = TOPIC_TRAFFIC_SERIES_MAX;
@@ -94,13 +89,4 @@ static void topics_beyond_the_cap_share_counters_until_a_series_is_freed(void **
     assert_true(topic_traffic_has_series(f->traffic, id_of(beyond + 1)));
 }
 
-#define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TEST(traffic_by_name_and_by_id_adds_up),
-        TEST(topics_beyond_the_cap_share_counters_until_a_series_is_freed),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}
+TEST_FIXTURE(setup, teardown)

@@ -1,13 +1,7 @@
 /* The replicated state of a mirrored partition, and a leader's view of its lag. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
 #include "broker/mirror/mirror_lag.h"
 #include "broker/mirror/mirror_state.h"
+#include "tests/lib/c/test.h"
 
 #define APPLY(s, offset, name, ...)                                                                \
     mirror_state_apply(s, &(struct mirror_entry){ .kind = MIRROR_ENTRY_##name, __VA_ARGS__ },      \
@@ -23,7 +17,7 @@ static struct mirror_state begun(void)
     return s;
 }
 
-static void an_epoch_counts_only_once_the_log_has_an_offset_of_it(void **state)
+TEST(an_epoch_counts_only_once_the_log_has_an_offset_of_it)
 {
     struct mirror_state s = begun();
     APPLY(&s, 0, EPOCH, .epoch = { 3 });
@@ -34,7 +28,7 @@ static void an_epoch_counts_only_once_the_log_has_an_offset_of_it(void **state)
     assert_int_equal(mirror_state_last_epoch(&s, 11), 6);
 }
 
-static void a_lost_range_that_two_leaders_find_counts_once(void **state)
+TEST(a_lost_range_that_two_leaders_find_counts_once)
 {
     struct mirror_state s = begun();
     APPLY(&s, 10, LOST, .lost = { 50 });
@@ -47,8 +41,7 @@ static void a_lost_range_that_two_leaders_find_counts_once(void **state)
     assert_int_equal(s.lost_to_offset, 101);
 }
 
-static void
-keeping_a_divergence_forgets_the_epoch_but_keeping_missed_tombstones_does_not(void **state)
+TEST(keeping_a_divergence_forgets_the_epoch_but_keeping_missed_tombstones_does_not)
 {
     struct mirror_state s = begun();
     APPLY(&s, 0, EPOCH, .epoch = { 3 });
@@ -63,7 +56,7 @@ keeping_a_divergence_forgets_the_epoch_but_keeping_missed_tombstones_does_not(vo
     assert_true(s.may_be_ahead);
 }
 
-static void a_second_begin_entry_starts_afresh(void **state)
+TEST(a_second_begin_entry_starts_afresh)
 {
     struct mirror_state s = begun();
     APPLY(&s, 0, LOST, .lost = { 5 });
@@ -82,7 +75,7 @@ static void see_end(struct mirror_lag *lag, int64_t end, int64_t now_ms, int64_t
     mirror_lag_advance(lag, committed);
 }
 
-static void lag_is_unknown_until_an_end_is_reached_and_then_follows_earlier_ends(void **state)
+TEST(lag_is_unknown_until_an_end_is_reached_and_then_follows_earlier_ends)
 {
     struct mirror_lag lag;
     mirror_lag_init(&lag);
@@ -100,7 +93,7 @@ static void lag_is_unknown_until_an_end_is_reached_and_then_follows_earlier_ends
     assert_int_equal(lag.caught_up_ms, 9000);
 }
 
-static void a_stable_offset_stands_still_only_while_it_is_below_the_end(void **state)
+TEST(a_stable_offset_stands_still_only_while_it_is_below_the_end)
 {
     struct mirror_lag lag;
     mirror_lag_init(&lag);
@@ -111,18 +104,4 @@ static void a_stable_offset_stands_still_only_while_it_is_below_the_end(void **s
     assert_int_equal(lag.stable_since_ms, 2000);
     mirror_lag_observe(&lag, (struct source_ends){ 0, 40, 50 }, 4000);
     assert_int_equal(lag.stable_since_ms, 4000);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(an_epoch_counts_only_once_the_log_has_an_offset_of_it),
-        cmocka_unit_test(a_lost_range_that_two_leaders_find_counts_once),
-        cmocka_unit_test(
-            keeping_a_divergence_forgets_the_epoch_but_keeping_missed_tombstones_does_not),
-        cmocka_unit_test(a_second_begin_entry_starts_afresh),
-        cmocka_unit_test(lag_is_unknown_until_an_end_is_reached_and_then_follows_earlier_ends),
-        cmocka_unit_test(a_stable_offset_stands_still_only_while_it_is_below_the_end),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

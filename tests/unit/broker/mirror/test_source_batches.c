@@ -1,17 +1,11 @@
 /* Which of a source's batches are copied, skipped, trimmed or refused. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
 #include "broker/mirror/mirror_state.h"
 #include "broker/mirror/source_batches.h"
 #include "common/compress/recompress.h"
 #include "proto/bytes.h"
 #include "proto/record.h"
 #include "proto/txn_marker.h"
+#include "tests/lib/c/test.h"
 
 enum { MAGIC_AT = 16, ATTRIBUTES_AT = 21, LAST_OFFSET_DELTA_AT = 23, COUNT_AT = 57 };
 enum { PRODUCER = 7, RECORDS_MAX = 8 };
@@ -96,7 +90,7 @@ static struct source_batch expect(struct response *r, enum source_batch_action a
     return b;
 }
 
-static void aborted_batches_are_skipped_and_markers_are_copied(void **state)
+TEST(aborted_batches_are_skipped_and_markers_are_copied)
 {
     struct response r = { .aborted = { { PRODUCER, 0 } }, .aborted_n = 1 };
     add(&r, 0, transactional(2));
@@ -115,7 +109,7 @@ static void aborted_batches_are_skipped_and_markers_are_copied(void **state)
     expect(&r, SOURCE_BATCH_NONE, 9);
 }
 
-static void an_abort_marker_below_the_fetch_offset_ends_its_transaction(void **state)
+TEST(an_abort_marker_below_the_fetch_offset_ends_its_transaction)
 {
     struct response r = { .aborted = { { PRODUCER, 0 } }, .aborted_n = 1 };
     add(&r, 1, marker(TXN_ABORT));
@@ -125,7 +119,7 @@ static void an_abort_marker_below_the_fetch_offset_ends_its_transaction(void **s
 }
 
 /* Redpanda begins a transaction with a batch that takes an offset, but that Fetch does not return. */
-static void an_aborted_transaction_may_begin_in_a_hole(void **state)
+TEST(an_aborted_transaction_may_begin_in_a_hole)
 {
     struct response r = { .aborted = { { PRODUCER, 0 } }, .aborted_n = 1 };
     add(&r, 1, transactional(2));
@@ -139,7 +133,7 @@ static void an_aborted_transaction_may_begin_in_a_hole(void **state)
     expect(&r, SOURCE_BATCH_COPY, 7);
 }
 
-static void holes_and_thinned_or_empty_batches_show_compaction(void **state)
+TEST(holes_and_thinned_or_empty_batches_show_compaction)
 {
     struct response r = { 0 };
     add(&r, 0, plain(2));
@@ -153,7 +147,7 @@ static void holes_and_thinned_or_empty_batches_show_compaction(void **state)
     assert_true(expect(&r, SOURCE_BATCH_SKIP, 25).shows_compaction);
 }
 
-static void a_gap_batch_of_flotilla_is_a_hole(void **state)
+TEST(a_gap_batch_of_flotilla_is_a_hole)
 {
     struct response r = { 0 };
     add(&r, -1, txn_marker_gap_batch(0, 1000000000, 3));
@@ -161,7 +155,7 @@ static void a_gap_batch_of_flotilla_is_a_hole(void **state)
     expect(&r, SOURCE_BATCH_SKIP, 1000000000);
 }
 
-static void undecided_and_cut_off_batches_wait_for_the_next_response(void **state)
+TEST(undecided_and_cut_off_batches_wait_for_the_next_response)
 {
     struct response r = { 0 };
     add(&r, 0, plain(2));
@@ -184,7 +178,7 @@ static void expect_unreadable(struct response *r, const char *words)
     *r = (struct response){ 0 };
 }
 
-static void malformed_batches_are_unreadable_with_their_cause(void **state)
+TEST(malformed_batches_are_unreadable_with_their_cause)
 {
     struct response r = { 0 };
     add(&r, 0, plain(2));
@@ -250,12 +244,12 @@ static void check_trimmed(enum batch_codec codec)
     buf_unref(trimmed);
 }
 
-static void a_batch_that_begins_below_the_log_end_keeps_its_remaining_records(void **state)
+TEST(a_batch_that_begins_below_the_log_end_keeps_its_remaining_records)
 {
     for (enum batch_codec codec = CODEC_NONE; codec < CODEC_COUNT; codec++) check_trimmed(codec);
 }
 
-static void trimming_may_leave_no_record_or_fail(void **state)
+TEST(trimming_may_leave_no_record_or_fail)
 {
     struct response r = { 0 };
     struct buf *trimmed;
@@ -297,7 +291,7 @@ static struct buf *idempotent(int64_t producer_id, int32_t sequence, uint32_t n)
                                                       .base_sequence = sequence });
 }
 
-static void other_records_at_a_copied_offset_differ(void **state)
+TEST(other_records_at_a_copied_offset_differ)
 {
     assert_int_equal(match_of(one_record("a", 5), 10, one_record("b", 5)), SOURCE_MATCH_DIFFERS);
     assert_int_equal(match_of(plain(3), 11, one_record("a", 1001)), SOURCE_MATCH_DIFFERS);
@@ -305,7 +299,7 @@ static void other_records_at_a_copied_offset_differ(void **state)
     assert_int_equal(match_of(idempotent(1, 4, 3), 10, idempotent(1, 0, 2)), SOURCE_MATCH_DIFFERS);
 }
 
-static void compacted_or_recut_batches_do_not_differ(void **state)
+TEST(compacted_or_recut_batches_do_not_differ)
 {
     struct buf *const found[] = {
         plain(3),
@@ -319,22 +313,4 @@ static void compacted_or_recut_batches_do_not_differ(void **state)
     assert_int_equal(match_of(plain(3), 13, one_record("a", 2000)), SOURCE_MATCH_PLAUSIBLE);
     assert_int_equal(match_of(with_u32(plain(1), LAST_OFFSET_DELTA_AT, 2), 10, plain(3)),
                      SOURCE_MATCH_PLAUSIBLE);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(aborted_batches_are_skipped_and_markers_are_copied),
-        cmocka_unit_test(an_abort_marker_below_the_fetch_offset_ends_its_transaction),
-        cmocka_unit_test(an_aborted_transaction_may_begin_in_a_hole),
-        cmocka_unit_test(holes_and_thinned_or_empty_batches_show_compaction),
-        cmocka_unit_test(a_gap_batch_of_flotilla_is_a_hole),
-        cmocka_unit_test(undecided_and_cut_off_batches_wait_for_the_next_response),
-        cmocka_unit_test(malformed_batches_are_unreadable_with_their_cause),
-        cmocka_unit_test(a_batch_that_begins_below_the_log_end_keeps_its_remaining_records),
-        cmocka_unit_test(trimming_may_leave_no_record_or_fail),
-        cmocka_unit_test(other_records_at_a_copied_offset_differ),
-        cmocka_unit_test(compacted_or_recut_batches_do_not_differ),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

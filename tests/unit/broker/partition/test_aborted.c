@@ -1,13 +1,8 @@
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdlib.h>
-
-#include <cmocka.h>
 
 #include "broker/partition/aborted.h"
 #include "common/base/rng.h"
+#include "tests/lib/c/test.h"
 
 enum { ROWS = 300, PART_ROWS = 16, PARTS = ROWS / PART_ROWS };
 
@@ -60,7 +55,7 @@ static void expect_range(const struct fixture *f, uint64_t from, uint64_t end)
     free(rows.at);
 }
 
-static void a_query_finds_exactly_the_overlapping_rows_also_after_a_reload_and_a_trim(void **state)
+TEST(a_query_finds_exactly_the_overlapping_rows_also_after_a_reload_and_a_trim)
 {
     struct fixture f;
     fill(&f);
@@ -78,7 +73,7 @@ static void a_query_finds_exactly_the_overlapping_rows_also_after_a_reload_and_a
     fixture_close(&f);
 }
 
-static void an_entry_whose_rows_were_trimmed_meanwhile_adds_no_part(void **state)
+TEST(an_entry_whose_rows_were_trimmed_meanwhile_adds_no_part)
 {
     struct aborted_index *ix = aborted_index_new();
     aborted_index_add(ix, (struct aborted_txn){ 1, 0, 1 });
@@ -92,7 +87,7 @@ static void an_entry_whose_rows_were_trimmed_meanwhile_adds_no_part(void **state
     aborted_index_free(ix);
 }
 
-static void truncated_bytes_are_malformed_and_leave_the_index_empty(void **state)
+TEST(truncated_bytes_are_malformed_and_leave_the_index_empty)
 {
     struct fixture f;
     fill(&f);
@@ -106,7 +101,7 @@ static void truncated_bytes_are_malformed_and_leave_the_index_empty(void **state
     fixture_close(&f);
 }
 
-static void ten_million_aborts_take_less_than_a_mebibyte(void **state)
+TEST(ten_million_aborts_take_less_than_a_mebibyte)
 {
     struct aborted_index *ix = aborted_index_new();
     struct aborted_index *source = aborted_index_new();
@@ -125,15 +120,4 @@ static void ten_million_aborts_take_less_than_a_mebibyte(void **state)
     assert_int_equal(aborted_index_end_of_parts(ix, 0, 2), 2 * 2 * 4096);
     aborted_index_free(source);
     aborted_index_free(ix);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_query_finds_exactly_the_overlapping_rows_also_after_a_reload_and_a_trim),
-        cmocka_unit_test(an_entry_whose_rows_were_trimmed_meanwhile_adds_no_part),
-        cmocka_unit_test(truncated_bytes_are_malformed_and_leave_the_index_empty),
-        cmocka_unit_test(ten_million_aborts_take_less_than_a_mebibyte),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

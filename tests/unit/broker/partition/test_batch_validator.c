@@ -1,14 +1,9 @@
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdlib.h>
-
-#include <cmocka.h>
 
 #include "broker/partition/batch_validator.h"
 #include "common/compress/recompress.h"
 #include "proto/record.h"
+#include "tests/lib/c/test.h"
 
 static const int64_t now_ms = INT64_C(1700000000000), hour_ms = 3600000;
 
@@ -53,7 +48,7 @@ static struct batch_verdict validate(struct buf *take_batch, const struct topic_
     return verdict;
 }
 
-static void default_settings_leave_every_codec_closed(void **state)
+TEST(default_settings_leave_every_codec_closed)
 {
     struct topic_config config = topic_config_default();
     struct record r = keyed(now_ms);
@@ -65,7 +60,7 @@ static void default_settings_leave_every_codec_closed(void **state)
     }
 }
 
-static void keyless_records_for_a_compacted_topic_are_named_in_every_codec(void **state)
+TEST(keyless_records_for_a_compacted_topic_are_named_in_every_codec)
 {
     struct topic_config config = topic_config_default();
     struct record records[] = { keyed(now_ms), keyed(now_ms), keyed(now_ms), keyed(now_ms) };
@@ -81,7 +76,7 @@ static void keyless_records_for_a_compacted_topic_are_named_in_every_codec(void 
     }
 }
 
-static void the_list_of_rejected_records_is_bounded(void **state)
+TEST(the_list_of_rejected_records_is_bounded)
 {
     static struct record records[RECORD_FAULTS_MAX + 1];
     struct topic_config config = topic_config_default();
@@ -91,7 +86,7 @@ static void the_list_of_rejected_records_is_bounded(void **state)
     free(v.faults);
 }
 
-static void a_timestamp_outside_the_limits_is_found_inside_a_compressed_batch(void **state)
+TEST(a_timestamp_outside_the_limits_is_found_inside_a_compressed_batch)
 {
     struct topic_config config = topic_config_default();
     config.timestamp_before_max_ms = hour_ms;
@@ -105,7 +100,7 @@ static void a_timestamp_outside_the_limits_is_found_inside_a_compressed_batch(vo
     free(v.faults);
 }
 
-static void recompression_keeps_the_records_and_the_producer(void **state)
+TEST(recompression_keeps_the_records_and_the_producer)
 {
     struct record records[] = { keyed(now_ms), keyed(now_ms + 9), keyed(now_ms + 5) };
     struct buf *expected = records_encode(NULL, records, 3);
@@ -143,7 +138,7 @@ static size_t stored_bytes(const char *type, const char *level_name, const char 
     return n;
 }
 
-static void a_higher_compression_level_stores_fewer_bytes(void **state)
+TEST(a_higher_compression_level_stores_fewer_bytes)
 {
     assert_true(stored_bytes("gzip", "compression.gzip.level", "9") <
                 stored_bytes("gzip", "compression.gzip.level", "1"));
@@ -153,7 +148,7 @@ static void a_higher_compression_level_stores_fewer_bytes(void **state)
                 stored_bytes("zstd", "compression.zstd.level", "-131072"));
 }
 
-static void size_limits_apply_to_decompressed_records(void **state)
+TEST(size_limits_apply_to_decompressed_records)
 {
     static const char zeros[2000];
     struct record r = { .timestamp_ms = now_ms, .value = slice_of(zeros, sizeof zeros) };
@@ -164,18 +159,4 @@ static void size_limits_apply_to_decompressed_records(void **state)
     config.compression = TOPIC_COMPRESSION_NONE;
     config.max_message_bytes = 1000;
     assert_int_equal(validate(batch_of(CODEC_GZIP, &r, 1), &config).result, STATUS_TOO_BIG);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(default_settings_leave_every_codec_closed),
-        cmocka_unit_test(keyless_records_for_a_compacted_topic_are_named_in_every_codec),
-        cmocka_unit_test(the_list_of_rejected_records_is_bounded),
-        cmocka_unit_test(a_timestamp_outside_the_limits_is_found_inside_a_compressed_batch),
-        cmocka_unit_test(recompression_keeps_the_records_and_the_producer),
-        cmocka_unit_test(a_higher_compression_level_stores_fewer_bytes),
-        cmocka_unit_test(size_limits_apply_to_decompressed_records),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

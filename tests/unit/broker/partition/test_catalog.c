@@ -1,9 +1,9 @@
-/* links: sim */
+#include "tests/lib/c/test.h"
 #include "tests/unit/broker/partition/lone_catalog.h"
 
 /* ---- starting ---- */
 
-static void a_founder_runs_and_leads(void **state)
+TEST(a_founder_runs_and_leads)
 {
     struct fixture *x = *state;
     struct partition_facts f;
@@ -20,7 +20,7 @@ static void a_founder_runs_and_leads(void **state)
     assert_int_equal(catalog_count(x->c), 1);
 }
 
-static void what_was_started_is_there_after_a_power_loss(void **state)
+TEST(what_was_started_is_there_after_a_power_loss)
 {
     struct fixture *x = *state;
     lose_everything_unsynced(x);
@@ -34,7 +34,7 @@ static void what_was_started_is_there_after_a_power_loss(void **state)
     assert_non_null(catalog_leader(x->c, 1001));
 }
 
-static void the_same_start_again_says_that_it_runs(void **state)
+TEST(the_same_start_again_says_that_it_runs)
 {
     struct fixture *x = *state;
     struct start s, t;
@@ -51,7 +51,7 @@ static void the_same_start_again_says_that_it_runs(void **state)
     assert_int_equal(catalog_count(x->c), 1);
 }
 
-static void a_newcomer_is_made_empty_and_waits_for_its_leader(void **state)
+TEST(a_newcomer_is_made_empty_and_waits_for_its_leader)
 {
     struct fixture *x = *state;
     struct start s;
@@ -65,7 +65,7 @@ static void a_newcomer_is_made_empty_and_waits_for_its_leader(void **state)
     assert_int_equal(f.role, REPLICA_FOLLOWER);
 }
 
-static void before_the_folders_were_looked_at_nothing_is_started_or_stopped(void **state)
+TEST(before_the_folders_were_looked_at_nothing_is_started_or_stopped)
 {
     struct fixture *x = *state;
     struct start s;
@@ -75,7 +75,7 @@ static void before_the_folders_were_looked_at_nothing_is_started_or_stopped(void
     assert_int_equal(stop(x, 7, true), STATUS_NOT_READY);
 }
 
-static void a_folder_of_another_birth_is_refused(void **state)
+TEST(a_folder_of_another_birth_is_refused)
 {
     struct fixture *x = *state;
     struct start s;
@@ -91,7 +91,7 @@ static void a_folder_of_another_birth_is_refused(void **state)
     assert_int_equal(start(x, &s), STATUS_OK);
 }
 
-static void a_replica_of_another_topic_is_refused(void **state)
+TEST(a_replica_of_another_topic_is_refused)
 {
     struct fixture *x = *state;
     struct start s;
@@ -102,7 +102,7 @@ static void a_replica_of_another_topic_is_refused(void **state)
     assert_int_equal(start(x, &s), STATUS_CONFLICT);
 }
 
-static void a_stopped_replica_whose_folder_is_gone_does_not_begin_empty(void **state)
+TEST(a_stopped_replica_whose_folder_is_gone_does_not_begin_empty)
 {
     struct fixture *x = *state;
     struct start s;
@@ -117,7 +117,7 @@ static void a_stopped_replica_whose_folder_is_gone_does_not_begin_empty(void **s
     assert_false(is_in(x, 7, "partitions"));
 }
 
-static void a_wiped_folder_of_one_that_voted_is_faulty_after_a_restart(void **state)
+TEST(a_wiped_folder_of_one_that_voted_is_faulty_after_a_restart)
 {
     struct fixture *x = *state;
     struct start s;
@@ -133,7 +133,7 @@ static void a_wiped_folder_of_one_that_voted_is_faulty_after_a_restart(void **st
     assert_int_equal(start(x, &s), STATUS_FAULTY);
 }
 
-static void without_room_nothing_is_left_behind_and_it_works_later(void **state)
+TEST(without_room_nothing_is_left_behind_and_it_works_later)
 {
     struct fixture *x = *state;
     struct start s;
@@ -152,7 +152,7 @@ static void without_room_nothing_is_left_behind_and_it_works_later(void **state)
 }
 
 /* Whatever the moment: what was said to run is there; and if not, the next start succeeds. */
-static void a_crash_at_any_moment_of_a_start_can_be_repeated(void **state)
+TEST(a_crash_at_any_moment_of_a_start_can_be_repeated)
 {
     struct fixture *x = *state;
     int said = 0, crashed = 0;
@@ -184,7 +184,7 @@ static void a_crash_at_any_moment_of_a_start_can_be_repeated(void **state)
 
 /* ---- stopping ---- */
 
-static void a_stop_keeps_the_folder_and_a_start_goes_on_from_it(void **state)
+TEST(a_stop_keeps_the_folder_and_a_start_goes_on_from_it)
 {
     struct fixture *x = *state;
     struct start s;
@@ -210,7 +210,7 @@ static void a_stop_keeps_the_folder_and_a_start_goes_on_from_it(void **state)
     assert_true(f.term > term);
 }
 
-static void a_stopped_replica_is_still_hosted(void **state)
+TEST(a_stopped_replica_is_still_hosted)
 {
     struct fixture *x = *state;
     open_all(x);
@@ -232,7 +232,7 @@ static size_t erased(struct fixture *x, uint64_t *replica_id)
     return n;
 }
 
-static void an_erased_folder_goes_to_trash_and_after_the_grace_away(void **state)
+TEST(an_erased_folder_goes_to_trash_and_after_the_grace_away)
 {
     struct fixture *x = *state;
     uint64_t replica_id = 0;
@@ -255,7 +255,7 @@ static void an_erased_folder_goes_to_trash_and_after_the_grace_away(void **state
 }
 
 /* Somebody removed it, or a crash came right behind it. Its votes had a place for ever. */
-static void who_is_erased_without_a_folder_leaves_no_votes_behind(void **state)
+TEST(who_is_erased_without_a_folder_leaves_no_votes_behind)
 {
     struct fixture *x = *state;
     struct hard_state_value v;
@@ -270,7 +270,7 @@ static void who_is_erased_without_a_folder_leaves_no_votes_behind(void **state)
     assert_int_equal(hard_state_get(votes, 1001, 7, &v), STATUS_NOT_FOUND);
 }
 
-static void a_restart_goes_on_with_the_trash(void **state)
+TEST(a_restart_goes_on_with_the_trash)
 {
     struct fixture *x = *state;
     uint64_t replica_id = 0;
@@ -288,7 +288,7 @@ static void a_restart_goes_on_with_the_trash(void **state)
     assert_int_equal(replica_id, 7);
 }
 
-static void a_folder_of_another_raft_group_is_not_erased(void **state)
+TEST(a_folder_of_another_raft_group_is_not_erased)
 {
     struct fixture *x = *state;
     open_all(x);
@@ -302,7 +302,7 @@ static void a_folder_of_another_raft_group_is_not_erased(void **state)
     assert_true(is_in(x, 7, "partitions"));
 }
 
-static void a_crash_at_any_moment_of_an_erase_leaves_one_folder_and_can_be_repeated(void **state)
+TEST(a_crash_at_any_moment_of_an_erase_leaves_one_folder_and_can_be_repeated)
 {
     struct fixture *x = *state;
     int crashed = 0;
@@ -338,7 +338,7 @@ static size_t strangers(struct fixture *x)
     return catalog_strangers(x->c, &names);
 }
 
-static void a_tombstoned_replica_is_kept_named_and_never_started(void **state)
+TEST(a_tombstoned_replica_is_kept_named_and_never_started)
 {
     struct fixture *x = *state;
     struct start s;
@@ -357,7 +357,7 @@ static void a_tombstoned_replica_is_kept_named_and_never_started(void **state)
     assert_true(is_in(x, 7, "trash"));
 }
 
-static void folders_that_are_not_ours_are_kept_and_named(void **state)
+TEST(folders_that_are_not_ours_are_kept_and_named)
 {
     struct fixture *x = *state;
     char path[256], file[300];
@@ -384,7 +384,7 @@ static void folders_that_are_not_ours_are_kept_and_named(void **state)
     assert_true(is_in(x, 9, "partitions"));
 }
 
-static void a_damaged_folder_is_named_and_not_started(void **state)
+TEST(a_damaged_folder_is_named_and_not_started)
 {
     struct fixture *x = *state;
     char path[256], file[300];
@@ -431,7 +431,7 @@ static void then_all_of_them_run(struct fixture *x)
         assert_non_null(catalog_find(x->c, topic, i, CATALOG_ANY_RAFT_GROUP));
 }
 
-static void many_folders_are_all_started(void **state)
+TEST(many_folders_are_all_started)
 {
     given_many_folders(*state);
     open_all(*state);
@@ -439,7 +439,7 @@ static void many_folders_are_all_started(void **state)
 }
 
 /* Else they would be replaced, whole as they are. */
-static void folders_for_which_descriptors_do_not_last_are_not_called_damaged(void **state)
+TEST(folders_for_which_descriptors_do_not_last_are_not_called_damaged)
 {
     struct fixture *x = *state;
     given_many_folders(x);
@@ -451,7 +451,7 @@ static void folders_for_which_descriptors_do_not_last_are_not_called_damaged(voi
 
 /* ---- who serves ---- */
 
-static void a_topic_is_served_only_while_the_cluster_names_it(void **state)
+TEST(a_topic_is_served_only_while_the_cluster_names_it)
 {
     struct fixture *x = *state;
     open_all(x);
@@ -464,7 +464,7 @@ static void a_topic_is_served_only_while_the_cluster_names_it(void **state)
     assert_non_null(catalog_replica(x->c, 1001, 7)); /* it runs on */
 }
 
-static void of_two_replicas_of_one_raft_group_the_leader_serves_else_the_newer(void **state)
+TEST(of_two_replicas_of_one_raft_group_the_leader_serves_else_the_newer)
 {
     struct fixture *x = *state;
     struct start s;
@@ -482,7 +482,7 @@ static void of_two_replicas_of_one_raft_group_the_leader_serves_else_the_newer(v
     assert_non_null(found(x));
 }
 
-static void a_configuration_reaches_the_partitions_of_its_topic(void **state)
+TEST(a_configuration_reaches_the_partitions_of_its_topic)
 {
     struct fixture *x = *state;
     struct topic_config config = topic_config_default();
@@ -497,7 +497,7 @@ static void a_configuration_reaches_the_partitions_of_its_topic(void **state)
 }
 
 /* As when a topic is altered right after it was created. */
-static void a_configuration_that_changes_while_its_partition_is_made_counts(void **state)
+TEST(a_configuration_that_changes_while_its_partition_is_made_counts)
 {
     struct fixture *x = *state;
     struct topic_config config = topic_config_default();
@@ -517,7 +517,7 @@ static void a_configuration_that_changes_while_its_partition_is_made_counts(void
 
 /* ---- the disk ---- */
 
-static void room_on_a_low_disk_is_noticed_within_two_seconds(void **state)
+TEST(room_on_a_low_disk_is_noticed_within_two_seconds)
 {
     struct fixture *x = *state;
     open_all(x);
@@ -528,7 +528,7 @@ static void room_on_a_low_disk_is_noticed_within_two_seconds(void **state)
     assert_false(catalog_disk_is_low(x->c));
 }
 
-static void a_disk_is_low_until_a_quarter_more_is_free(void **state)
+TEST(a_disk_is_low_until_a_quarter_more_is_free)
 {
     struct fixture *x = *state;
     uint64_t free_bytes, total_bytes;
@@ -550,7 +550,7 @@ static void a_disk_is_low_until_a_quarter_more_is_free(void **state)
 
 /* The last file never goes: it must end before its records can. Both come with one look, which is minutes from
  * the next. */
-static void records_that_are_too_old_go_also_from_the_last_file(void **state)
+TEST(records_that_are_too_old_go_also_from_the_last_file)
 {
     struct fixture *x = *state;
     struct topic_config config = topic_config_default();
@@ -569,7 +569,7 @@ static void records_that_are_too_old_go_also_from_the_last_file(void **state)
 }
 
 /* Its image was damaged, and no controller answers: the broker's defaults are not the topic's. */
-static void nothing_goes_of_a_topic_whose_settings_are_not_known(void **state)
+TEST(nothing_goes_of_a_topic_whose_settings_are_not_known)
 {
     struct fixture *x = *state;
     open_all(x);
@@ -587,7 +587,7 @@ static void nothing_goes_of_a_topic_whose_settings_are_not_known(void **state)
     assert_int_equal(facts(x, 7).log_start_offset, 5);
 }
 
-static void a_partition_is_not_served_from_another_raft_group_than_the_image_names(void **state)
+TEST(a_partition_is_not_served_from_another_raft_group_than_the_image_names)
 {
     struct fixture *x = *state;
     open_all(x);
@@ -608,7 +608,7 @@ static size_t segments(struct fixture *x)
 
 /* Of a terabyte: meanwhile logs that are written to need new files, by the same few threads, and a process
  * that is to end does not wait for it. */
-static void a_large_folder_goes_away_in_portions(void **state)
+TEST(a_large_folder_goes_away_in_portions)
 {
     struct fixture *x = *state;
     struct topic_config config = topic_config_default();
@@ -633,7 +633,7 @@ static void a_large_folder_goes_away_in_portions(void **state)
     assert_false(is_in(x, 7, "trash"));
 }
 
-static void a_topics_segment_ms_ends_a_file_that_is_not_full(void **state)
+TEST(a_topics_segment_ms_ends_a_file_that_is_not_full)
 {
     struct fixture *x = *state;
     struct topic_config config = topic_config_default();
@@ -651,7 +651,7 @@ static void a_topics_segment_ms_ends_a_file_that_is_not_full(void **state)
     assert_int_equal(facts(x, 7).log_start_offset, 0);
 }
 
-static void a_segment_size_that_changes_while_a_log_is_opened_counts(void **state)
+TEST(a_segment_size_that_changes_while_a_log_is_opened_counts)
 {
     struct fixture *x = *state;
     struct topic_config config = topic_config_default();
@@ -671,7 +671,7 @@ static void a_segment_size_that_changes_while_a_log_is_opened_counts(void **stat
 }
 
 /* One that nobody fills, on a broker that never runs for so long. */
-static void a_file_grows_old_over_restarts(void **state)
+TEST(a_file_grows_old_over_restarts)
 {
     struct fixture *x = *state;
     struct topic_config config = topic_config_default();
@@ -693,7 +693,7 @@ static void a_file_grows_old_over_restarts(void **state)
 }
 
 /* As of a topic that is copied from elsewhere; a wall clock that jumps makes such records, too. */
-static void records_with_old_times_end_one_file_and_no_more(void **state)
+TEST(records_with_old_times_end_one_file_and_no_more)
 {
     struct fixture *x = *state;
     struct topic_config config = topic_config_default();
@@ -712,48 +712,4 @@ static void records_with_old_times_end_one_file_and_no_more(void **state)
     assert_int_equal(segments(x), before + 1);
 }
 
-int main(void)
-{
-#define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
-    const struct CMUnitTest tests[] = {
-        TEST(a_founder_runs_and_leads),
-        TEST(what_was_started_is_there_after_a_power_loss),
-        TEST(the_same_start_again_says_that_it_runs),
-        TEST(a_newcomer_is_made_empty_and_waits_for_its_leader),
-        TEST(before_the_folders_were_looked_at_nothing_is_started_or_stopped),
-        TEST(a_folder_of_another_birth_is_refused),
-        TEST(a_replica_of_another_topic_is_refused),
-        TEST(a_stopped_replica_whose_folder_is_gone_does_not_begin_empty),
-        TEST(a_wiped_folder_of_one_that_voted_is_faulty_after_a_restart),
-        TEST(without_room_nothing_is_left_behind_and_it_works_later),
-        TEST(a_crash_at_any_moment_of_a_start_can_be_repeated),
-        TEST(a_stop_keeps_the_folder_and_a_start_goes_on_from_it),
-        TEST(a_stopped_replica_is_still_hosted),
-        TEST(an_erased_folder_goes_to_trash_and_after_the_grace_away),
-        TEST(who_is_erased_without_a_folder_leaves_no_votes_behind),
-        TEST(a_large_folder_goes_away_in_portions),
-        TEST(a_restart_goes_on_with_the_trash),
-        TEST(a_folder_of_another_raft_group_is_not_erased),
-        TEST(a_crash_at_any_moment_of_an_erase_leaves_one_folder_and_can_be_repeated),
-        TEST(a_tombstoned_replica_is_kept_named_and_never_started),
-        TEST(folders_that_are_not_ours_are_kept_and_named),
-        TEST(a_damaged_folder_is_named_and_not_started),
-        TEST(many_folders_are_all_started),
-        TEST(folders_for_which_descriptors_do_not_last_are_not_called_damaged),
-        TEST(a_topic_is_served_only_while_the_cluster_names_it),
-        TEST(of_two_replicas_of_one_raft_group_the_leader_serves_else_the_newer),
-        TEST(a_configuration_reaches_the_partitions_of_its_topic),
-        TEST(a_configuration_that_changes_while_its_partition_is_made_counts),
-        TEST(room_on_a_low_disk_is_noticed_within_two_seconds),
-        TEST(a_disk_is_low_until_a_quarter_more_is_free),
-        TEST(records_that_are_too_old_go_also_from_the_last_file),
-        TEST(nothing_goes_of_a_topic_whose_settings_are_not_known),
-        TEST(a_partition_is_not_served_from_another_raft_group_than_the_image_names),
-        TEST(a_topics_segment_ms_ends_a_file_that_is_not_full),
-        TEST(a_segment_size_that_changes_while_a_log_is_opened_counts),
-        TEST(a_file_grows_old_over_restarts),
-        TEST(records_with_old_times_end_one_file_and_no_more),
-    };
-#undef TEST
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}
+TEST_FIXTURE(setup, teardown)

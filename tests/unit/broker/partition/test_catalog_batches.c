@@ -1,5 +1,5 @@
-/* links: sim */
 /* Replicas that are erased together share the syncs of the two parent directories. */
+#include "tests/lib/c/test.h"
 #include "tests/unit/broker/partition/lone_catalog.h"
 
 enum { REPLICAS = 8 };
@@ -18,7 +18,7 @@ static void erase_all(struct fixture *x, struct stop stops[REPLICAS + 1])
     }
 }
 
-static void moves_to_the_trash_share_their_syncs_and_are_durable(void **state)
+TEST(moves_to_the_trash_share_their_syncs_and_are_durable)
 {
     struct fixture *x = *state;
     struct stop stops[REPLICAS + 1];
@@ -35,7 +35,7 @@ static void moves_to_the_trash_share_their_syncs_and_are_durable(void **state)
     for (uint64_t id = 1; id <= REPLICAS; id++) assert_true(is_in(x, id, "trash"));
 }
 
-static void a_shutdown_answers_the_erasures_that_wait(void **state)
+TEST(a_shutdown_answers_the_erasures_that_wait)
 {
     struct fixture *x = *state;
     struct stop stops[REPLICAS + 1];
@@ -51,12 +51,4 @@ static void a_shutdown_answers_the_erasures_that_wait(void **state)
     assert_true(is_in(x, REPLICAS, "partitions"));
 }
 
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(moves_to_the_trash_share_their_syncs_and_are_durable, setup,
-                                        teardown),
-        cmocka_unit_test_setup_teardown(a_shutdown_answers_the_erasures_that_wait, setup, teardown),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}
+TEST_FIXTURE(setup, teardown)

@@ -1,6 +1,6 @@
-/* links: sim */
 /* A log goes on under a new id. */
 #include "broker/partition/compactor.h"
+#include "tests/lib/c/test.h"
 #include "tests/unit/broker/partition/lone_catalog.h"
 
 struct refound {
@@ -45,7 +45,7 @@ static enum status take_over(struct fixture *x, uint64_t from, uint64_t to)
     return start(x, &s);
 }
 
-static void a_survivors_log_goes_on_under_a_new_id_with_a_vote_of_its_own(void **state)
+TEST(a_survivors_log_goes_on_under_a_new_id_with_a_vote_of_its_own)
 {
     struct fixture *x = *state;
     lose_everything_unsynced(x);
@@ -81,7 +81,7 @@ static void a_survivors_log_goes_on_under_a_new_id_with_a_vote_of_its_own(void *
 }
 
 /* One of two: it cannot lead any more, whatever it does. */
-static void a_raft_group_without_a_majority_lives_again(void **state)
+TEST(a_raft_group_without_a_majority_lives_again)
 {
     struct fixture *x = *state;
     struct start s;
@@ -100,7 +100,7 @@ static void a_raft_group_without_a_majority_lives_again(void **state)
     write_batches(x, 20, 3);
 }
 
-static void a_refounding_that_is_repeated_changes_nothing(void **state)
+TEST(a_refounding_that_is_repeated_changes_nothing)
 {
     struct fixture *x = *state;
     open_all(x);
@@ -129,7 +129,7 @@ static struct rlog_segment_facts compacted_part(struct fixture *x)
     return sum;
 }
 
-static void what_compaction_left_goes_on_too(void **state)
+TEST(what_compaction_left_goes_on_too)
 {
     struct fixture *x = *state;
     struct topic_config config = topic_config_default();
@@ -162,7 +162,7 @@ static void what_compaction_left_goes_on_too(void **state)
 }
 
 /* cleanup.policy=compact,delete */
-static void what_is_too_old_goes_and_the_rest_is_compacted(void **state)
+TEST(what_is_too_old_goes_and_the_rest_is_compacted)
 {
     struct fixture *x = *state;
     struct topic_config config = topic_config_default();
@@ -191,7 +191,7 @@ static void what_is_too_old_goes_and_the_rest_is_compacted(void **state)
     compactor_free(compactor);
 }
 
-static void while_a_log_is_copied_neither_replica_is_touched(void **state)
+TEST(while_a_log_is_copied_neither_replica_is_touched)
 {
     struct fixture *x = *state;
     struct refound r, twice;
@@ -213,7 +213,7 @@ static void while_a_log_is_copied_neither_replica_is_touched(void **state)
 }
 
 /* A new leader of the controllers may say both at once. */
-static void a_survivor_that_is_being_started_is_not_copied(void **state)
+TEST(a_survivor_that_is_being_started_is_not_copied)
 {
     struct fixture *x = *state;
     struct refound r;
@@ -230,7 +230,7 @@ static void a_survivor_that_is_being_started_is_not_copied(void **state)
 }
 
 /* It is tried again and again, and each time nobody else could write. */
-static void a_refounding_that_cannot_fit_says_so_and_fills_no_disk(void **state)
+TEST(a_refounding_that_cannot_fit_says_so_and_fills_no_disk)
 {
     struct fixture *x = *state;
     struct refound r;
@@ -249,7 +249,7 @@ static void a_refounding_that_cannot_fit_says_so_and_fills_no_disk(void **state)
     assert_true(needed_bytes > LIMIT_DISK_HEADROOM_BYTES + 5 * BATCH_HEADER_BYTES);
 }
 
-static void what_has_no_log_is_no_survivor(void **state)
+TEST(what_has_no_log_is_no_survivor)
 {
     struct fixture *x = *state;
     struct start s;
@@ -266,7 +266,7 @@ static void count_half_made(void *arg, const char *path, size_t n)
     *(size_t *)arg += strstr(path, "refound/") != NULL && strstr(path, "/incoming/") != NULL;
 }
 
-static void without_room_a_refounding_is_given_up_and_the_survivor_runs_on(void **state)
+TEST(without_room_a_refounding_is_given_up_and_the_survivor_runs_on)
 {
     struct fixture *x = *state;
     struct start s;
@@ -291,7 +291,7 @@ static void without_room_a_refounding_is_given_up_and_the_survivor_runs_on(void 
 }
 
 /* Whatever the moment: either the survivor is as it was, or the new one has everything. */
-static void a_crash_at_any_moment_of_a_refounding_loses_nothing(void **state)
+TEST(a_crash_at_any_moment_of_a_refounding_loses_nothing)
 {
     struct fixture *x = *state;
     int crashed = 0, ready = 0;
@@ -341,22 +341,4 @@ static void a_crash_at_any_moment_of_a_refounding_loses_nothing(void **state)
     }
 }
 
-int main(void)
-{
-#define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
-    const struct CMUnitTest tests[] = {
-        TEST(a_survivors_log_goes_on_under_a_new_id_with_a_vote_of_its_own),
-        TEST(a_raft_group_without_a_majority_lives_again),
-        TEST(a_refounding_that_is_repeated_changes_nothing),
-        TEST(what_compaction_left_goes_on_too),
-        TEST(what_is_too_old_goes_and_the_rest_is_compacted),
-        TEST(while_a_log_is_copied_neither_replica_is_touched),
-        TEST(a_survivor_that_is_being_started_is_not_copied),
-        TEST(a_refounding_that_cannot_fit_says_so_and_fills_no_disk),
-        TEST(what_has_no_log_is_no_survivor),
-        TEST(without_room_a_refounding_is_given_up_and_the_survivor_runs_on),
-        TEST(a_crash_at_any_moment_of_a_refounding_loses_nothing),
-    };
-#undef TEST
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}
+TEST_FIXTURE(setup, teardown)

@@ -1,11 +1,5 @@
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
 #include "broker/partition/cleaning.h"
+#include "tests/lib/c/test.h"
 
 enum { N = 6 };
 
@@ -46,7 +40,7 @@ static struct cleaning plan(const struct given *g)
     return cleaning_plan(&g->log, &g->config, 10000);
 }
 
-static void a_log_is_due_when_enough_of_it_is_new(void **state)
+TEST(a_log_is_due_when_enough_of_it_is_new)
 {
     struct given g;
     given(&g);
@@ -59,7 +53,7 @@ static void a_log_is_due_when_enough_of_it_is_new(void **state)
     assert_int_equal(plan(&g).below_index, 0); /* nothing is new */
 }
 
-static void what_raft_still_needs_waits_for_its_checkpoint(void **state)
+TEST(what_raft_still_needs_waits_for_its_checkpoint)
 {
     struct given g;
     given(&g);
@@ -73,7 +67,7 @@ static void what_raft_still_needs_waits_for_its_checkpoint(void **state)
     assert_int_equal(plan(&g).below_index, 0);
 }
 
-static void what_is_young_or_not_committed_stays(void **state)
+TEST(what_is_young_or_not_committed_stays)
 {
     struct given g;
     given(&g);
@@ -85,7 +79,7 @@ static void what_is_young_or_not_committed_stays(void **state)
     assert_int_equal(plan(&g).below_index, 301);
 }
 
-static void what_is_late_is_due_however_little_it_is(void **state)
+TEST(what_is_late_is_due_however_little_it_is)
 {
     struct given g;
     given(&g);
@@ -98,7 +92,7 @@ static void what_is_late_is_due_however_little_it_is(void **state)
 }
 
 /* A map that was too small: what was written anew is not clean yet. */
-static void what_a_run_did_not_get_to_is_new_still(void **state)
+TEST(what_a_run_did_not_get_to_is_new_still)
 {
     struct given g;
     given(&g);
@@ -108,7 +102,7 @@ static void what_a_run_did_not_get_to_is_new_still(void **state)
     assert_int_equal(plan(&g).below_index, 13);
 }
 
-static void a_future_timestamp_does_not_postpone_the_maximum_lag(void **state)
+TEST(a_future_timestamp_does_not_postpone_the_maximum_lag)
 {
     struct given g;
     given(&g);
@@ -120,7 +114,7 @@ static void a_future_timestamp_does_not_postpone_the_maximum_lag(void **state)
     assert_int_equal(plan(&g).below_index, 501);
 }
 
-static void an_expired_tombstone_makes_a_clean_log_due(void **state)
+TEST(an_expired_tombstone_makes_a_clean_log_due)
 {
     struct given g;
     given(&g);
@@ -131,7 +125,7 @@ static void an_expired_tombstone_makes_a_clean_log_due(void **state)
     assert_int_equal(plan(&g).below_index, 13);
 }
 
-static void a_purge_takes_the_segment_with_the_offset_under_any_policy(void **state)
+TEST(a_purge_takes_the_segment_with_the_offset_under_any_policy)
 {
     struct given g;
     given(&g);
@@ -144,19 +138,4 @@ static void a_purge_takes_the_segment_with_the_offset_under_any_policy(void **st
     g.log.below_index = 400;
     assert_int_equal(plan(&g).below_index, 0);
     assert_int_equal(plan(&g).release_index, 401);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_log_is_due_when_enough_of_it_is_new),
-        cmocka_unit_test(what_raft_still_needs_waits_for_its_checkpoint),
-        cmocka_unit_test(what_is_young_or_not_committed_stays),
-        cmocka_unit_test(what_is_late_is_due_however_little_it_is),
-        cmocka_unit_test(what_a_run_did_not_get_to_is_new_still),
-        cmocka_unit_test(a_future_timestamp_does_not_postpone_the_maximum_lag),
-        cmocka_unit_test(an_expired_tombstone_makes_a_clean_log_due),
-        cmocka_unit_test(a_purge_takes_the_segment_with_the_offset_under_any_policy),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

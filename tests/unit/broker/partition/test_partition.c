@@ -1,4 +1,4 @@
-/* links: sim */
+#include "tests/lib/c/test.h"
 #include "tests/unit/broker/partition/trio.h"
 
 static int setup_one(void **state)
@@ -23,7 +23,7 @@ static int teardown(void **state)
 
 /* ---- append, commit, read ---- */
 
-static void offsets_are_dense_from_zero_and_read_back(void **state)
+TEST(offsets_are_dense_from_zero_and_read_back)
 {
     struct trio *t = *state;
     uint64_t offset;
@@ -43,7 +43,7 @@ static void offsets_are_dense_from_zero_and_read_back(void **state)
     partition_read_close(&r.read);
 }
 
-static void the_batch_comes_back_as_it_was_sent_but_for_offset_and_epoch(void **state)
+TEST(the_batch_comes_back_as_it_was_sent_but_for_offset_and_epoch)
 {
     struct trio *t = *state;
     struct trio_append *a = &t->append[0];
@@ -66,7 +66,7 @@ static void the_batch_comes_back_as_it_was_sent_but_for_offset_and_epoch(void **
     buf_unref(copy);
 }
 
-static void reading_outside_the_log_says_so_and_at_its_end_finds_nothing(void **state)
+TEST(reading_outside_the_log_says_so_and_at_its_end_finds_nothing)
 {
     struct trio *t = *state;
     struct trio_read r;
@@ -77,7 +77,7 @@ static void reading_outside_the_log_says_so_and_at_its_end_finds_nothing(void **
     assert_int_equal(trio_read(t, 1, &r, 6, 100), STATUS_OUT_OF_RANGE);
 }
 
-static void nothing_is_read_above_the_high_watermark(void **state)
+TEST_WITH(nothing_is_read_above_the_high_watermark, setup_three, teardown)
 {
     struct trio *t = *state;
     struct trio_append *a = &t->append[0];
@@ -109,7 +109,7 @@ static void on_watch(struct partition_watch *w)
     woken++;
 }
 
-static void a_watch_is_called_when_more_can_be_read(void **state)
+TEST(a_watch_is_called_when_more_can_be_read)
 {
     struct trio *t = *state;
     struct partition_watch w = { .cb = on_watch };
@@ -130,7 +130,7 @@ static void a_watch_is_called_when_more_can_be_read(void **state)
 
 /* ---- what is refused ---- */
 
-static void a_batch_above_the_topics_limit_is_refused_and_nothing_is_appended(void **state)
+TEST(a_batch_above_the_topics_limit_is_refused_and_nothing_is_appended)
 {
     struct trio *t = *state;
     struct topic_config c = t->config;
@@ -141,7 +141,7 @@ static void a_batch_above_the_topics_limit_is_refused_and_nothing_is_appended(vo
     assert_int_equal(trio_facts(t, 1).offset_end, 1);
 }
 
-static void times_too_far_from_now_are_refused(void **state)
+TEST(times_too_far_from_now_are_refused)
 {
     struct trio *t = *state;
     struct topic_config c = t->config;
@@ -164,7 +164,7 @@ static void times_too_far_from_now_are_refused(void **state)
 }
 
 /* Readers would take the batch's largest time for that of every record. */
-static void a_clients_log_append_time_flag_is_cleared_in_a_create_time_topic(void **state)
+TEST(a_clients_log_append_time_flag_is_cleared_in_a_create_time_topic)
 {
     struct trio *t = *state;
     struct record_batch_options o = RECORD_BATCH_PLAIN;
@@ -182,7 +182,7 @@ static void a_clients_log_append_time_flag_is_cleared_in_a_create_time_topic(voi
     partition_read_close(&r.read);
 }
 
-static void log_append_time_is_stamped_and_told(void **state)
+TEST(log_append_time_is_stamped_and_told)
 {
     struct trio *t = *state;
     struct topic_config c = t->config;
@@ -204,7 +204,7 @@ static void log_append_time_is_stamped_and_told(void **state)
     partition_read_close(&r.read);
 }
 
-static void a_disk_that_is_low_takes_no_records_and_still_trims(void **state)
+TEST(a_disk_that_is_low_takes_no_records_and_still_trims)
 {
     struct trio *t = *state;
     trio_write(t, 1, 5, 10, NULL);
@@ -214,7 +214,7 @@ static void a_disk_that_is_low_takes_no_records_and_still_trims(void **state)
     assert_int_equal(trio_write(t, 1, 1, 10, NULL), STATUS_OK);
 }
 
-static void one_that_follows_takes_nothing_and_reads_while_it_hears_its_leader(void **state)
+TEST_WITH(one_that_follows_takes_nothing_and_reads_while_it_hears_its_leader, setup_three, teardown)
 {
     struct trio *t = *state;
     struct trio_read r;
@@ -235,7 +235,7 @@ static void one_that_follows_takes_nothing_and_reads_while_it_hears_its_leader(v
 
 /* What was committed by the others, and found no room here, is known here and not there for a moment. A
  * reader that is told "out of range" begins anew somewhere else. */
-static void a_full_disk_sends_no_reader_away_from_where_it_was(void **state)
+TEST_WITH(a_full_disk_sends_no_reader_away_from_where_it_was, setup_three, teardown)
 {
     struct trio *t = *state;
     struct trio_read r;
@@ -262,7 +262,7 @@ static void a_full_disk_sends_no_reader_away_from_where_it_was(void **state)
 
 /* ---- idempotence ---- */
 
-static void a_repeat_of_a_batch_in_flight_joins_it(void **state)
+TEST(a_repeat_of_a_batch_in_flight_joins_it)
 {
     struct trio *t = *state;
     struct trio_append *first = &t->append[0], *repeat = &t->append[1], *next = &t->append[2];
@@ -282,7 +282,7 @@ static void a_repeat_of_a_batch_in_flight_joins_it(void **state)
     assert_int_equal(trio_read_all(t, 1, 0), 9);
 }
 
-static void one_of_two_that_wait_for_the_same_entry_may_leave(void **state)
+TEST(one_of_two_that_wait_for_the_same_entry_may_leave)
 {
     struct trio *t = *state;
     struct trio_append *first = &t->append[0], *repeat = &t->append[1];
@@ -296,7 +296,7 @@ static void one_of_two_that_wait_for_the_same_entry_may_leave(void **state)
 }
 
 /* A client sends its batches ahead: the first may come before this replica serves, the next after. */
-static void what_was_sent_behind_a_refused_batch_is_refused_alike(void **state)
+TEST(what_was_sent_behind_a_refused_batch_is_refused_alike)
 {
     struct trio *t = *state;
     struct trio_append *a = &t->append[0];
@@ -316,7 +316,7 @@ static void what_was_sent_behind_a_refused_batch_is_refused_alike(void **state)
 }
 
 /* The same where its topic was not known to this broker when the first came. */
-static void what_was_sent_before_its_topic_was_known_is_waited_for(void **state)
+TEST(what_was_sent_before_its_topic_was_known_is_waited_for)
 {
     struct trio *t = *state;
     struct trio_append *a = &t->append[0];
@@ -329,7 +329,7 @@ static void what_was_sent_before_its_topic_was_known_is_waited_for(void **state)
 }
 
 /* And where there was no room for the first, and there is for the next. */
-static void what_was_sent_behind_one_that_found_no_room_is_refused_alike(void **state)
+TEST(what_was_sent_behind_one_that_found_no_room_is_refused_alike)
 {
     struct trio *t = *state;
     struct trio_append *first = &t->append[0], *next = &t->append[1];
@@ -349,7 +349,7 @@ static void what_was_sent_behind_one_that_found_no_room_is_refused_alike(void **
     assert_int_equal(next->result, STATUS_OK);
 }
 
-static void a_gap_and_an_old_epoch_are_refused(void **state)
+TEST(a_gap_and_an_old_epoch_are_refused)
 {
     struct trio *t = *state;
     struct trio_append *a = &t->append[0];
@@ -366,7 +366,7 @@ static void a_gap_and_an_old_epoch_are_refused(void **state)
     assert_int_equal(trio_facts(t, 1).offset_end, 3);
 }
 
-static void a_repeat_after_a_kill_is_known_from_the_log(void **state)
+TEST(a_repeat_after_a_kill_is_known_from_the_log)
 {
     struct trio *t = *state;
     struct trio_append *a = &t->append[0];
@@ -385,7 +385,7 @@ static void a_repeat_after_a_kill_is_known_from_the_log(void **state)
 }
 
 /* The state file: what was applied below the checkpoint is not read from the log again. */
-static void a_repeat_after_a_clean_restart_is_known_from_the_state_file(void **state)
+TEST(a_repeat_after_a_clean_restart_is_known_from_the_state_file)
 {
     struct trio *t = *state;
     struct trio_append *a = &t->append[0];
@@ -420,7 +420,7 @@ static void find_state(void *arg, const char *path, size_t n)
     if (strstr(path, "/state-") != NULL) snprintf(f->path, sizeof f->path, "%s", path);
 }
 
-static void a_damaged_state_file_makes_the_replica_faulty_and_is_named(void **state)
+TEST(a_damaged_state_file_makes_the_replica_faulty_and_is_named)
 {
     struct trio *t = *state;
     struct found_state found = { { 0 } };
@@ -445,7 +445,7 @@ static void a_damaged_state_file_makes_the_replica_faulty_and_is_named(void **st
 }
 
 /* What is in the page cache, and what is on the disk, nobody knows then: P8. */
-static void a_state_file_that_cannot_be_written_ends_the_process(void **state)
+TEST(a_state_file_that_cannot_be_written_ends_the_process)
 {
     struct trio *t = *state;
     trio_write(t, 1, 4, 10, NULL);
@@ -456,7 +456,7 @@ static void a_state_file_that_cannot_be_written_ends_the_process(void **state)
     assert_non_null(strstr(sim_process_fatal(t->process[1]), "write"));
 }
 
-static void a_state_file_that_finds_no_room_leaves_what_there_is_to_others(void **state)
+TEST(a_state_file_that_finds_no_room_leaves_what_there_is_to_others)
 {
     struct trio *t = *state;
     struct found_state found = { { 0 } };
@@ -474,7 +474,8 @@ static void a_state_file_that_finds_no_room_leaves_what_there_is_to_others(void 
 
 /* ---- leaders change ---- */
 
-static void what_waits_when_leadership_is_lost_hears_that_its_outcome_is_unknown(void **state)
+TEST_WITH(what_waits_when_leadership_is_lost_hears_that_its_outcome_is_unknown, setup_three,
+          teardown)
 {
     struct trio *t = *state;
     struct trio_append *a = &t->append[0];
@@ -497,7 +498,7 @@ static void what_waits_when_leadership_is_lost_hears_that_its_outcome_is_unknown
     assert_int_equal(trio_read_all(t, next, 0), 7); /* the three are gone, nothing has a hole */
 }
 
-static void a_repeat_at_the_new_leader_is_answered_with_the_first_offset(void **state)
+TEST_WITH(a_repeat_at_the_new_leader_is_answered_with_the_first_offset, setup_three, teardown)
 {
     struct trio *t = *state;
     struct trio_append *a = &t->append[0];
@@ -519,7 +520,7 @@ static void a_repeat_at_the_new_leader_is_answered_with_the_first_offset(void **
 }
 
 /* The followers' last words wait in its sockets: it takes them for new, and itself for the leader. */
-static void a_leader_that_slept_calls_nobody_out_of_order(void **state)
+TEST_WITH(a_leader_that_slept_calls_nobody_out_of_order, setup_three, teardown)
 {
     struct trio *t = *state;
     int32_t sequence = 0;
@@ -547,7 +548,7 @@ static void a_leader_that_slept_calls_nobody_out_of_order(void **state)
 
 /* Its client sent one to the leader before, which hangs, and the next to this one: to call that out of order
  * ends an idempotent producer of librdkafka if it gave the first up in the meantime. */
-static void what_was_sent_behind_a_batch_that_hangs_elsewhere_waits_for_it(void **state)
+TEST_WITH(what_was_sent_behind_a_batch_that_hangs_elsewhere_waits_for_it, setup_three, teardown)
 {
     struct trio *t = *state;
     struct trio_append *a = &t->append[0];
@@ -570,7 +571,8 @@ static void what_was_sent_behind_a_batch_that_hangs_elsewhere_waits_for_it(void 
     trio_run(t, 2000);
 }
 
-static void a_batch_lost_with_its_leadership_is_taken_when_that_leader_leads_again(void **state)
+TEST_WITH(a_batch_lost_with_its_leadership_is_taken_when_that_leader_leads_again, setup_three,
+          teardown)
 {
     struct trio *t = *state;
     struct trio_append *a = &t->append[0];
@@ -596,7 +598,7 @@ static void a_batch_lost_with_its_leadership_is_taken_when_that_leader_leads_aga
     assert_int_equal(a->append.base_offset, 5);
 }
 
-static void terms_and_offsets_say_where_two_logs_part(void **state)
+TEST_WITH(terms_and_offsets_say_where_two_logs_part, setup_three, teardown)
 {
     struct trio *t = *state;
     uint32_t found;
@@ -623,7 +625,7 @@ static void terms_and_offsets_say_where_two_logs_part(void **state)
 }
 
 /* A leader of this moment has no own-term commit yet while its followers are away. */
-static void an_append_waits_for_serving_at_most_half_a_second(void **state)
+TEST_WITH(an_append_waits_for_serving_at_most_half_a_second, setup_three, teardown)
 {
     struct trio *t = *state;
     struct trio_append *a = &t->append[0];
@@ -653,7 +655,7 @@ static void an_append_waits_for_serving_at_most_half_a_second(void **state)
 }
 
 /* What it holds may be more than it knows as committed: it says nothing, least of all "out of range". */
-static void a_leader_without_a_commit_of_its_own_answers_no_read(void **state)
+TEST_WITH(a_leader_without_a_commit_of_its_own_answers_no_read, setup_three, teardown)
 {
     struct trio *t = *state;
     struct trio_read r;
@@ -676,7 +678,7 @@ static void a_leader_without_a_commit_of_its_own_answers_no_read(void **state)
     assert_int_equal(trio_read_all(t, next, 0), 5);
 }
 
-static void an_append_that_waits_is_taken_when_the_leader_serves(void **state)
+TEST_WITH(an_append_that_waits_is_taken_when_the_leader_serves, setup_three, teardown)
 {
     struct trio *t = *state;
     struct trio_append *a = &t->append[0];
@@ -699,7 +701,7 @@ static void an_append_that_waits_is_taken_when_the_leader_serves(void **state)
     assert_int_equal(a->append.base_offset, 3);
 }
 
-static void a_deadline_in_flight_leaves_the_entry_where_it_is(void **state)
+TEST_WITH(a_deadline_in_flight_leaves_the_entry_where_it_is, setup_three, teardown)
 {
     struct trio *t = *state;
     struct trio_append *a = &t->append[0];
@@ -732,7 +734,7 @@ static void on_transferred(struct replica_transfer *op, enum status result)
     x->result = result;
 }
 
-static void a_transfer_that_fails_lets_the_appends_go_on_that_it_held_up(void **state)
+TEST_WITH(a_transfer_that_fails_lets_the_appends_go_on_that_it_held_up, setup_three, teardown)
 {
     struct trio *t = *state;
     struct trio_append *a = &t->append[0];
@@ -753,7 +755,7 @@ static void a_transfer_that_fails_lets_the_appends_go_on_that_it_held_up(void **
 }
 
 /* Its client sends it again, and what came behind it, too: in their order. */
-static void what_was_sent_behind_one_that_waited_in_vain_is_refused_alike(void **state)
+TEST_WITH(what_was_sent_behind_one_that_waited_in_vain_is_refused_alike, setup_three, teardown)
 {
     struct trio *t = *state;
     struct trio_append *first = &t->append[0], *next = &t->append[1];
@@ -797,7 +799,7 @@ static enum status trim(struct trio *t, int i, uint64_t offset)
     return x.result;
 }
 
-static void the_log_start_moves_on_every_replica_and_survives_a_restart(void **state)
+TEST_WITH(the_log_start_moves_on_every_replica_and_survives_a_restart, setup_three, teardown)
 {
     struct trio *t = *state;
     struct trio_read r;
@@ -820,7 +822,7 @@ static void the_log_start_moves_on_every_replica_and_survives_a_restart(void **s
     }
 }
 
-static void the_log_start_stays_until_its_move_is_committed(void **state)
+TEST_WITH(the_log_start_stays_until_its_move_is_committed, setup_three, teardown)
 {
     struct trio *t = *state;
     struct trim x = { .op = { .offset = 4, .cb = on_trim } };
@@ -838,7 +840,7 @@ static void the_log_start_stays_until_its_move_is_committed(void **state)
 }
 
 /* It lay in the last file of each, and nobody writes any more. */
-static void a_log_that_was_emptied_gives_its_room_back_on_every_replica(void **state)
+TEST_WITH(a_log_that_was_emptied_gives_its_room_back_on_every_replica, setup_three, teardown)
 {
     struct trio *t = *state;
     int leader = trio_leader(t);
@@ -864,7 +866,7 @@ static int setup_small_segments(void **state)
     return 0;
 }
 
-static void retention_by_size_moves_the_start_and_drops_segments(void **state)
+TEST_WITH(retention_by_size_moves_the_start_and_drops_segments, setup_small_segments, teardown)
 {
     struct trio *t = *state;
     for (int i = 0; i < 600; i++) assert_int_equal(trio_write(t, 1, 1, 500, NULL), STATUS_OK);
@@ -880,7 +882,8 @@ static void retention_by_size_moves_the_start_and_drops_segments(void **state)
 }
 
 /* Followers may lack the newest entries of a log, so a checkpoint keeps some hundred, however large. */
-static void what_is_deleted_gives_its_room_back_though_nobody_writes_any_more(void **state)
+TEST_WITH(what_is_deleted_gives_its_room_back_though_nobody_writes_any_more, setup_small_segments,
+          teardown)
 {
     struct trio *t = *state;
     struct trim x = { .op = { .offset = 39, .cb = on_trim } };
@@ -894,7 +897,7 @@ static void what_is_deleted_gives_its_room_back_though_nobody_writes_any_more(vo
     assert_int_equal(trio_read_all(t, 1, 39), 40);
 }
 
-static void retention_by_time_asks_the_records(void **state)
+TEST_WITH(retention_by_time_asks_the_records, setup_small_segments, teardown)
 {
     struct trio *t = *state;
     struct topic_config c = t->config;
@@ -911,7 +914,7 @@ static void retention_by_time_asks_the_records(void **state)
 }
 
 /* Where a file ended says how old they are at least; also to whoever starts later. */
-static void records_without_a_time_go_when_their_file_is_old(void **state)
+TEST_WITH(records_without_a_time_go_when_their_file_is_old, setup_small_segments, teardown)
 {
     struct trio *t = *state;
     struct topic_config c = t->config;
@@ -951,7 +954,7 @@ static void on_closing(struct partition_closing *op, enum status result)
     x->result = result;
 }
 
-static void after_the_closing_batch_nothing_is_appended_by_anybody_ever(void **state)
+TEST_WITH(after_the_closing_batch_nothing_is_appended_by_anybody_ever, setup_three, teardown)
 {
     struct trio *t = *state;
     struct closing x = { .op = { .cb = on_closing } };
@@ -976,7 +979,7 @@ static void after_the_closing_batch_nothing_is_appended_by_anybody_ever(void **s
 
 /* ---- the end of the process ---- */
 
-static void an_end_answers_what_waits_in_line(void **state)
+TEST_WITH(an_end_answers_what_waits_in_line, setup_three, teardown)
 {
     struct trio *t = *state;
     struct trio_append *a = &t->append[0], *b = &t->append[1];
@@ -991,57 +994,4 @@ static void an_end_answers_what_waits_in_line(void **state)
     assert_false(trio_facts(t, leader).is_serving);
 }
 
-#define ONE(name) cmocka_unit_test_setup_teardown(name, setup_one, teardown)
-#define THREE(name) cmocka_unit_test_setup_teardown(name, setup_three, teardown)
-#define SMALL(name) cmocka_unit_test_setup_teardown(name, setup_small_segments, teardown)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        ONE(offsets_are_dense_from_zero_and_read_back),
-        ONE(the_batch_comes_back_as_it_was_sent_but_for_offset_and_epoch),
-        ONE(reading_outside_the_log_says_so_and_at_its_end_finds_nothing),
-        THREE(nothing_is_read_above_the_high_watermark),
-        ONE(a_watch_is_called_when_more_can_be_read),
-        ONE(a_batch_above_the_topics_limit_is_refused_and_nothing_is_appended),
-        ONE(times_too_far_from_now_are_refused),
-        ONE(a_clients_log_append_time_flag_is_cleared_in_a_create_time_topic),
-        ONE(log_append_time_is_stamped_and_told),
-        ONE(a_disk_that_is_low_takes_no_records_and_still_trims),
-        THREE(one_that_follows_takes_nothing_and_reads_while_it_hears_its_leader),
-        THREE(a_full_disk_sends_no_reader_away_from_where_it_was),
-        ONE(a_repeat_of_a_batch_in_flight_joins_it),
-        ONE(one_of_two_that_wait_for_the_same_entry_may_leave),
-        ONE(what_was_sent_behind_a_refused_batch_is_refused_alike),
-        ONE(what_was_sent_before_its_topic_was_known_is_waited_for),
-        ONE(what_was_sent_behind_one_that_found_no_room_is_refused_alike),
-        ONE(a_gap_and_an_old_epoch_are_refused),
-        ONE(a_repeat_after_a_kill_is_known_from_the_log),
-        ONE(a_repeat_after_a_clean_restart_is_known_from_the_state_file),
-        ONE(a_damaged_state_file_makes_the_replica_faulty_and_is_named),
-        ONE(a_state_file_that_cannot_be_written_ends_the_process),
-        ONE(a_state_file_that_finds_no_room_leaves_what_there_is_to_others),
-        THREE(what_waits_when_leadership_is_lost_hears_that_its_outcome_is_unknown),
-        THREE(a_repeat_at_the_new_leader_is_answered_with_the_first_offset),
-        THREE(a_leader_that_slept_calls_nobody_out_of_order),
-        THREE(what_was_sent_behind_a_batch_that_hangs_elsewhere_waits_for_it),
-        THREE(a_batch_lost_with_its_leadership_is_taken_when_that_leader_leads_again),
-        THREE(terms_and_offsets_say_where_two_logs_part),
-        THREE(an_append_waits_for_serving_at_most_half_a_second),
-        THREE(a_leader_without_a_commit_of_its_own_answers_no_read),
-        THREE(an_append_that_waits_is_taken_when_the_leader_serves),
-        THREE(a_deadline_in_flight_leaves_the_entry_where_it_is),
-        THREE(a_transfer_that_fails_lets_the_appends_go_on_that_it_held_up),
-        THREE(what_was_sent_behind_one_that_waited_in_vain_is_refused_alike),
-        THREE(the_log_start_moves_on_every_replica_and_survives_a_restart),
-        THREE(the_log_start_stays_until_its_move_is_committed),
-        THREE(a_log_that_was_emptied_gives_its_room_back_on_every_replica),
-        SMALL(retention_by_size_moves_the_start_and_drops_segments),
-        SMALL(what_is_deleted_gives_its_room_back_though_nobody_writes_any_more),
-        SMALL(retention_by_time_asks_the_records),
-        SMALL(records_without_a_time_go_when_their_file_is_old),
-        THREE(after_the_closing_batch_nothing_is_appended_by_anybody_ever),
-        THREE(an_end_answers_what_waits_in_line),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}
+TEST_FIXTURE(setup_one, teardown)

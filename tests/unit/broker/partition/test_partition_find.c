@@ -1,5 +1,5 @@
-/* links: sim */
 /* A record by its time, among what a reader can still see. */
+#include "tests/lib/c/test.h"
 #include "tests/unit/broker/partition/trio.h"
 
 #include "broker/partition/partition_find.h"
@@ -68,7 +68,7 @@ static void on_trimmed(struct partition_trim *op, enum status result)
     assert_int_equal(result, STATUS_OK);
 }
 
-static void the_first_record_late_enough_is_found_inside_its_batch(void **state)
+TEST(the_first_record_late_enough_is_found_inside_its_batch)
 {
     write_at(*state, (int64_t[]){ 10, 30, 20 }, 3, 30);
     write_at(*state, (int64_t[]){ 40, 50 }, 2, 50);
@@ -80,7 +80,7 @@ static void the_first_record_late_enough_is_found_inside_its_batch(void **state)
     assert_int_equal(find(*state, LATEST), 4);
 }
 
-static void what_was_deleted_from_a_batch_does_not_hide_the_next_one(void **state)
+TEST(what_was_deleted_from_a_batch_does_not_hide_the_next_one)
 {
     struct trio *t = *state;
     struct partition_trim trim = { .offset = 1, .cb = on_trimmed };
@@ -93,7 +93,7 @@ static void what_was_deleted_from_a_batch_does_not_hide_the_next_one(void **stat
     assert_int_equal(find(t, 60), -1);
 }
 
-static void a_header_that_promises_too_much_does_not_hide_the_next_batch(void **state)
+TEST(a_header_that_promises_too_much_does_not_hide_the_next_batch)
 {
     write_at(*state, (int64_t[]){ 10, 20 }, 2, 1000);
     write_at(*state, (int64_t[]){ 30 }, 1, 30);
@@ -103,7 +103,7 @@ static void a_header_that_promises_too_much_does_not_hide_the_next_batch(void **
 
 /* Some client compressed it wrongly, or better than anybody here opens: its records are not seen, and may be
  * meant. */
-static void a_batch_that_cannot_be_opened_is_found_as_a_whole(void **state)
+TEST(a_batch_that_cannot_be_opened_is_found_as_a_whole)
 {
     struct trio *t = *state;
     struct record_batch_options options = RECORD_BATCH_PLAIN;
@@ -121,7 +121,7 @@ static void a_batch_that_cannot_be_opened_is_found_as_a_whole(void **state)
 }
 
 /* Sarama before 1.45.1 says -1. */
-static void a_largest_time_that_is_left_out_is_put_in(void **state)
+TEST(a_largest_time_that_is_left_out_is_put_in)
 {
     struct trio *t = *state;
     struct trio_read r;
@@ -136,7 +136,7 @@ static void a_largest_time_that_is_left_out_is_put_in(void **state)
     partition_read_close(&r.read);
 }
 
-static void times_that_no_clock_tells_are_compared_without_overflow(void **state)
+TEST(times_that_no_clock_tells_are_compared_without_overflow)
 {
     ((struct trio *)*state)->is_client = true;
     assert_int_equal(write_at(*state, (int64_t[]){ INT64_MAX }, 1, INT64_MAX),
@@ -147,7 +147,7 @@ static void times_that_no_clock_tells_are_compared_without_overflow(void **state
 }
 
 /* Each holds a batch: a request may ask for thousands. */
-static void only_some_run_at_once_and_all_come_to_their_end(void **state)
+TEST(only_some_run_at_once_and_all_come_to_their_end)
 {
     enum { FINDS = 50 };
     static struct finding x[FINDS];
@@ -165,18 +165,4 @@ static void only_some_run_at_once_and_all_come_to_their_end(void **state)
     assert_int_equal(t->node[1]->shard.finds_running, 0);
 }
 
-int main(void)
-{
-#define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
-    const struct CMUnitTest tests[] = {
-        TEST(the_first_record_late_enough_is_found_inside_its_batch),
-        TEST(what_was_deleted_from_a_batch_does_not_hide_the_next_one),
-        TEST(a_header_that_promises_too_much_does_not_hide_the_next_batch),
-        TEST(a_batch_that_cannot_be_opened_is_found_as_a_whole),
-        TEST(a_largest_time_that_is_left_out_is_put_in),
-        TEST(times_that_no_clock_tells_are_compared_without_overflow),
-        TEST(only_some_run_at_once_and_all_come_to_their_end),
-    };
-#undef TEST
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}
+TEST_FIXTURE(setup, teardown)

@@ -1,5 +1,5 @@
-/* links: sim */
 /* read_committed across restarts, snapshot transfers, retention and compaction. */
+#include "tests/lib/c/test.h"
 #include "tests/unit/broker/partition/txn_trio.h"
 
 #define BATCH(...) ((struct txn_batch){ .producer = __VA_ARGS__ })
@@ -138,7 +138,7 @@ static void on_moved(struct replica_transfer *transfer, enum status result)
 /* ---- tests ---- */
 
 /* Redpanda 3036 and 10671 */
-static void readers_stop_at_the_oldest_open_transaction_also_after_an_election(void **state)
+TEST(readers_stop_at_the_oldest_open_transaction_also_after_an_election)
 {
     struct txn_trio *x = txn_new(3, 0, false);
     assert_int_equal(txn_write(x, BATCH(1, .is_plain = true), 0), STATUS_OK);
@@ -159,7 +159,7 @@ static void readers_stop_at_the_oldest_open_transaction_also_after_an_election(v
     txn_free(x);
 }
 
-static void old_index_rows_leave_memory_and_are_read_back_after_a_restart_or_crash(void **state)
+TEST(old_index_rows_leave_memory_and_are_read_back_after_a_restart_or_crash)
 {
     struct txn_trio *x = txn_new(3, SMALL_SEGMENT_BYTES, false);
     char committed[512] = "";
@@ -176,7 +176,7 @@ static void old_index_rows_leave_memory_and_are_read_back_after_a_restart_or_cra
     txn_free(x);
 }
 
-static void retention_stops_at_the_last_stable_offset_but_delete_records_does_not(void **state)
+TEST(retention_stops_at_the_last_stable_offset_but_delete_records_does_not)
 {
     struct txn_trio *x = txn_new(1, SMALL_SEGMENT_BYTES, false);
     char committed[512] = "";
@@ -197,7 +197,7 @@ static void retention_stops_at_the_last_stable_offset_but_delete_records_does_no
 }
 
 /* KAFKA-14055 */
-static void compaction_lets_neither_an_aborted_record_nor_a_marker_replace_a_value(void **state)
+TEST(compaction_lets_neither_an_aborted_record_nor_a_marker_replace_a_value)
 {
     struct txn_trio *x = txn_new(1, SMALL_SEGMENT_BYTES, true);
     char committed[512] = "0 4 ";
@@ -222,7 +222,7 @@ static void compaction_lets_neither_an_aborted_record_nor_a_marker_replace_a_val
 }
 
 /* KAFKA-13727 and Redpanda 7819 */
-static void compaction_that_stops_between_data_and_marker_hides_no_later_commit(void **state)
+TEST(compaction_that_stops_between_data_and_marker_hides_no_later_commit)
 {
     struct txn_trio *x = txn_new(1, SMALL_SEGMENT_BYTES, true);
     char committed[4096] = "";
@@ -243,7 +243,7 @@ static void compaction_that_stops_between_data_and_marker_hides_no_later_commit(
     txn_free(x);
 }
 
-static void a_read_that_compaction_overtakes_starts_again(void **state)
+TEST(a_read_that_compaction_overtakes_starts_again)
 {
     struct txn_trio *x = txn_new(1, SMALL_SEGMENT_BYTES, true);
     char committed[4096] = "";
@@ -265,7 +265,7 @@ static void a_read_that_compaction_overtakes_starts_again(void **state)
     txn_free(x);
 }
 
-static void a_purge_waits_for_open_transactions_and_then_drops_aborted_batches(void **state)
+TEST(a_purge_waits_for_open_transactions_and_then_drops_aborted_batches)
 {
     struct txn_trio *x = txn_new(1, SMALL_SEGMENT_BYTES, false);
     struct partition *p = txn_partition(x, 1);
@@ -285,7 +285,7 @@ static void a_purge_waits_for_open_transactions_and_then_drops_aborted_batches(v
 }
 
 /* Redpanda's report on Kafka's compaction: a replica that missed the markers must not guess. */
-static void a_follower_that_was_away_while_markers_were_compacted_can_lead(void **state)
+TEST(a_follower_that_was_away_while_markers_were_compacted_can_lead)
 {
     struct txn_trio *x = txn_new(3, SMALL_SEGMENT_BYTES, true);
     char committed[4096] = "1 ";
@@ -315,7 +315,7 @@ static void a_follower_that_was_away_while_markers_were_compacted_can_lead(void 
 }
 
 /* The follower keeps its own uncompacted entries, but gets the leader's index with the snapshot. */
-static void a_snapshot_from_a_leader_that_compacted_more_hides_aborted_records(void **state)
+TEST(a_snapshot_from_a_leader_that_compacted_more_hides_aborted_records)
 {
     struct txn_trio *x = txn_new(3, SMALL_SEGMENT_BYTES, true);
     char committed[4096] = "", later[4096] = "";
@@ -337,21 +337,4 @@ static void a_snapshot_from_a_leader_that_compacted_more_hides_aborted_records(v
     assert_true(log_facts(x, away).offset_at_base < log_facts(x, x->leader).offset_at_base);
     txn_expect_seen(x, committed);
     txn_free(x);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(readers_stop_at_the_oldest_open_transaction_also_after_an_election),
-        cmocka_unit_test(old_index_rows_leave_memory_and_are_read_back_after_a_restart_or_crash),
-        cmocka_unit_test(retention_stops_at_the_last_stable_offset_but_delete_records_does_not),
-        cmocka_unit_test(compaction_lets_neither_an_aborted_record_nor_a_marker_replace_a_value),
-        cmocka_unit_test(compaction_that_stops_between_data_and_marker_hides_no_later_commit),
-        cmocka_unit_test(a_read_that_compaction_overtakes_starts_again),
-        cmocka_unit_test(a_purge_waits_for_open_transactions_and_then_drops_aborted_batches),
-        cmocka_unit_test(a_follower_that_was_away_while_markers_were_compacted_can_lead),
-        cmocka_unit_test(a_snapshot_from_a_leader_that_compacted_more_hides_aborted_records),
-    };
-    if (getenv("SIM_TEST") != NULL) cmocka_set_test_filter(getenv("SIM_TEST"));
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,5 +1,5 @@
-/* links: sim */
 /* Appends under compression.type and min.insync.replicas, and the bound on producer state. */
+#include "tests/lib/c/test.h"
 #include "tests/unit/broker/partition/trio.h"
 
 #include "broker/partition/partition_impl.h"
@@ -23,7 +23,7 @@ static int follower_of(int leader)
 
 /* ---- recompression ---- */
 
-static void recompressed_batches_keep_their_order_and_are_deduplicated(void **state)
+TEST(recompressed_batches_keep_their_order_and_are_deduplicated)
 {
     struct trio *t = start(3, "compression.type", "zstd");
     int leader = trio_leader(t);
@@ -46,7 +46,7 @@ static void recompressed_batches_keep_their_order_and_are_deduplicated(void **st
     trio_free(t);
 }
 
-static void a_batch_that_needs_no_job_waits_behind_one_that_does(void **state)
+TEST(a_batch_that_needs_no_job_waits_behind_one_that_does)
 {
     struct trio *t = start(1, "compression.type", "uncompressed");
     struct record_batch_options gzip = RECORD_BATCH_PLAIN;
@@ -61,7 +61,7 @@ static void a_batch_that_needs_no_job_waits_behind_one_that_does(void **state)
     trio_free(t);
 }
 
-static void an_append_that_fails_during_its_job_is_answered_once_after_it(void **state)
+TEST(an_append_that_fails_during_its_job_is_answered_once_after_it)
 {
     struct trio *t = start(1, "compression.type", "gzip");
     trio_append(t, 1, &t->append[0], 1, 10);
@@ -77,7 +77,7 @@ static void an_append_that_fails_during_its_job_is_answered_once_after_it(void *
     trio_free(t);
 }
 
-static void a_repeat_is_told_the_log_append_time_of_the_original(void **state)
+TEST(a_repeat_is_told_the_log_append_time_of_the_original)
 {
     struct trio *t = start(1, "message.timestamp.type", "LogAppendTime");
     for (int i = 0; i < 3; i++) {
@@ -92,7 +92,7 @@ static void a_repeat_is_told_the_log_append_time_of_the_original(void **state)
 
 /* ---- min.insync.replicas ---- */
 
-static void acks_all_waits_for_as_many_replicas_as_the_topic_demands(void **state)
+TEST(acks_all_waits_for_as_many_replicas_as_the_topic_demands)
 {
     struct trio *t = start(3, "min.insync.replicas", "3");
     int leader = trio_leader(t);
@@ -113,7 +113,7 @@ static void acks_all_waits_for_as_many_replicas_as_the_topic_demands(void **stat
     trio_free(t);
 }
 
-static void acks_all_is_rejected_while_the_isr_is_too_small(void **state)
+TEST(acks_all_is_rejected_while_the_isr_is_too_small)
 {
     struct trio *t = start(3, "min.insync.replicas", "3");
     int leader = trio_leader(t);
@@ -139,7 +139,7 @@ static int32_t level_1(void *arg)
     return FEATURE_LEVEL_1;
 }
 
-static void value_stored_by_the_release_fails_no_write_during_a_rolling_upgrade(void **state)
+TEST(value_stored_by_the_release_fails_no_write_during_a_rolling_upgrade)
 {
     struct trio *t = start(3, "min.insync.replicas", "3");
     int leader = trio_leader(t);
@@ -150,7 +150,7 @@ static void value_stored_by_the_release_fails_no_write_during_a_rolling_upgrade(
     trio_free(t);
 }
 
-static void min_insync_replicas_is_capped_at_the_replication_factor(void **state)
+TEST(min_insync_replicas_is_capped_at_the_replication_factor)
 {
     struct trio *t = start(3, "min.insync.replicas", "100");
     assert_int_equal(trio_write(t, trio_leader(t), 1, 10, NULL), STATUS_OK);
@@ -186,7 +186,7 @@ static void assert_same_producers(struct trio *t, int one, int other)
     buf_unref(b);
 }
 
-static void all_replicas_forget_the_same_producers_when_memory_is_short(void **state)
+TEST(all_replicas_forget_the_same_producers_when_memory_is_short)
 {
     struct trio *t = start(3, "retention.ms", "-1");
     int leader = trio_leader(t), follower = follower_of(leader);
@@ -205,7 +205,7 @@ static void all_replicas_forget_the_same_producers_when_memory_is_short(void **s
     trio_free(t);
 }
 
-static void below_feature_level_2_producers_are_bounded_without_a_log_entry(void **state)
+TEST(below_feature_level_2_producers_are_bounded_without_a_log_entry)
 {
     struct trio *t = start(1, "retention.ms", "-1");
     struct replica_facts before, after;
@@ -216,21 +216,4 @@ static void below_feature_level_2_producers_are_bounded_without_a_log_entry(void
     assert_in_range(t->node[1]->shard.producers.count, ENTRIES_MAX,
                     2 * ENTRIES_MAX + ENTRIES_MAX / 16);
     trio_free(t);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(recompressed_batches_keep_their_order_and_are_deduplicated),
-        cmocka_unit_test(a_batch_that_needs_no_job_waits_behind_one_that_does),
-        cmocka_unit_test(an_append_that_fails_during_its_job_is_answered_once_after_it),
-        cmocka_unit_test(a_repeat_is_told_the_log_append_time_of_the_original),
-        cmocka_unit_test(acks_all_waits_for_as_many_replicas_as_the_topic_demands),
-        cmocka_unit_test(acks_all_is_rejected_while_the_isr_is_too_small),
-        cmocka_unit_test(value_stored_by_the_release_fails_no_write_during_a_rolling_upgrade),
-        cmocka_unit_test(min_insync_replicas_is_capped_at_the_replication_factor),
-        cmocka_unit_test(all_replicas_forget_the_same_producers_when_memory_is_short),
-        cmocka_unit_test(below_feature_level_2_producers_are_bounded_without_a_log_entry),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

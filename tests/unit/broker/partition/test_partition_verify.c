@@ -1,5 +1,5 @@
-/* links: sim */
 /* Verification and markers, with the races that left transactions hanging in other systems. */
+#include "tests/lib/c/test.h"
 #include "tests/unit/broker/partition/txn_trio.h"
 
 #define BATCH(...) ((struct txn_batch){ .producer = __VA_ARGS__ })
@@ -12,8 +12,7 @@ static void expect_refused(struct txn_trio *x, const struct trio_append *a,
     assert_false(a->append.was_appended);
 }
 
-static void
-batches_wait_in_order_behind_one_verification_while_other_producers_proceed(void **state)
+TEST(batches_wait_in_order_behind_one_verification_while_other_producers_proceed)
 {
     struct txn_trio *x = txn_new(3, 0, false);
     for (int32_t i = 0; i < 3; i++) txn_send(x, (size_t)i, BATCH(7, .sequence = i));
@@ -35,7 +34,7 @@ batches_wait_in_order_behind_one_verification_while_other_producers_proceed(void
 }
 
 /* KAFKA-16386 */
-static void an_unavailable_coordinator_fails_the_queue_and_no_batch_overtakes(void **state)
+TEST(an_unavailable_coordinator_fails_the_queue_and_no_batch_overtakes)
 {
     struct txn_trio *x = txn_new(1, 0, false);
     for (int32_t i = 0; i < 2; i++) txn_send(x, (size_t)i, BATCH(7, .sequence = i));
@@ -47,7 +46,7 @@ static void an_unavailable_coordinator_fails_the_queue_and_no_batch_overtakes(vo
     txn_free(x);
 }
 
-static void a_silent_coordinator_fails_the_queue_at_the_first_deadline(void **state)
+TEST(a_silent_coordinator_fails_the_queue_at_the_first_deadline)
 {
     struct txn_trio *x = txn_new(1, 0, false);
     txn_send(x, 0, BATCH(7));
@@ -59,7 +58,7 @@ static void a_silent_coordinator_fails_the_queue_at_the_first_deadline(void **st
     txn_free(x);
 }
 
-static void a_verification_is_canceled_with_its_last_client_or_the_leadership(void **state)
+TEST(a_verification_is_canceled_with_its_last_client_or_the_leadership)
 {
     struct txn_trio *x = txn_new(3, 0, false);
     partition_append_forget(&txn_send(x, 0, BATCH(7))->append);
@@ -73,7 +72,7 @@ static void a_verification_is_canceled_with_its_last_client_or_the_leadership(vo
 }
 
 /* KIP-890 */
-static void a_batch_that_arrives_after_its_abort_marker_opens_nothing(void **state)
+TEST(a_batch_that_arrives_after_its_abort_marker_opens_nothing)
 {
     struct txn_trio *x = txn_new(1, 0, false);
     assert_int_equal(txn_write(x, BATCH(7), 1), STATUS_OK);
@@ -88,7 +87,7 @@ static void a_batch_that_arrives_after_its_abort_marker_opens_nothing(void **sta
     txn_free(x);
 }
 
-static void a_verification_that_is_answered_after_the_marker_opens_nothing(void **state)
+TEST(a_verification_that_is_answered_after_the_marker_opens_nothing)
 {
     struct txn_trio *x = txn_new(1, 0, false);
     struct trio_append *late = txn_send(x, 0, BATCH(7));
@@ -102,7 +101,7 @@ static void a_verification_that_is_answered_after_the_marker_opens_nothing(void 
     txn_free(x);
 }
 
-static void an_append_that_its_caller_verified_is_refused_after_the_marker(void **state)
+TEST(an_append_that_its_caller_verified_is_refused_after_the_marker)
 {
     struct txn_trio *x = txn_new(1, 0, false);
     assert_int_equal(txn_end(x, 7, 0, TXN_ABORT, 1), STATUS_OK);
@@ -123,7 +122,7 @@ static void an_append_that_its_caller_verified_is_refused_after_the_marker(void 
 }
 
 /* KIP-1228 */
-static void a_duplicate_marker_does_not_end_the_next_transaction(void **state)
+TEST(a_duplicate_marker_does_not_end_the_next_transaction)
 {
     struct txn_trio *x = txn_new(3, 0, false);
     struct txn_mark first, again;
@@ -143,7 +142,7 @@ static void a_duplicate_marker_does_not_end_the_next_transaction(void **state)
     txn_free(x);
 }
 
-static void a_marker_with_a_higher_epoch_fences_the_old_one_and_restarts_the_sequence(void **state)
+TEST(a_marker_with_a_higher_epoch_fences_the_old_one_and_restarts_the_sequence)
 {
     struct txn_trio *x = txn_new(1, 0, false);
     assert_int_equal(txn_write(x, BATCH(7, .sequence = 5, .may_enrol = true), 1),
@@ -159,7 +158,7 @@ static void a_marker_with_a_higher_epoch_fences_the_old_one_and_restarts_the_seq
     txn_free(x);
 }
 
-static void an_operator_aborts_only_an_open_transaction_of_the_named_epoch(void **state)
+TEST(an_operator_aborts_only_an_open_transaction_of_the_named_epoch)
 {
     struct txn_trio *x = txn_new(1, 0, false);
     assert_int_equal(txn_end(x, 7, 2, TXN_ABORT, TXN_NUMBER_NONE), STATUS_CONFLICT);
@@ -171,7 +170,7 @@ static void an_operator_aborts_only_an_open_transaction_of_the_named_epoch(void 
     txn_free(x);
 }
 
-static void a_marker_is_written_on_a_low_disk(void **state)
+TEST(a_marker_is_written_on_a_low_disk)
 {
     struct txn_trio *x = txn_new(1, 0, false);
     assert_int_equal(txn_write(x, BATCH(7), 1), STATUS_OK);
@@ -187,7 +186,7 @@ static void on_closed(struct partition_closing *closing, enum status result)
 }
 
 /* KAFKA-5202 */
-static void a_marker_for_a_deleted_topic_counts_only_once_the_closing_has_committed(void **state)
+TEST(a_marker_for_a_deleted_topic_counts_only_once_the_closing_has_committed)
 {
     struct txn_trio *x = txn_new(3, 0, false);
     struct partition_closing closing = { .cb = on_closed };
@@ -216,7 +215,7 @@ static uint16_t state_file_version(struct txn_trio *x)
     return (uint16_t)(head[4] << 8 | head[5]);
 }
 
-static void below_feature_level_2_nothing_transactional_is_written(void **state)
+TEST(below_feature_level_2_nothing_transactional_is_written)
 {
     struct txn_trio *x = txn_new(1, 0, false);
     assert_int_equal(txn_write(x, BATCH(8, .is_plain = true), 0), STATUS_OK);
@@ -232,7 +231,7 @@ static void below_feature_level_2_nothing_transactional_is_written(void **state)
 }
 
 /* KAFKA-9144 */
-static void eviction_takes_producers_that_ended_with_a_marker_but_no_open_one(void **state)
+TEST(eviction_takes_producers_that_ended_with_a_marker_but_no_open_one)
 {
     struct txn_trio *x = txn_new(1, 0, false);
     struct producer_state found;
@@ -249,7 +248,7 @@ static void eviction_takes_producers_that_ended_with_a_marker_but_no_open_one(vo
     txn_free(x);
 }
 
-static void a_transaction_beyond_the_limit_of_open_ones_gets_a_retriable_error(void **state)
+TEST(a_transaction_beyond_the_limit_of_open_ones_gets_a_retriable_error)
 {
     struct txn_trio *x = txn_new(1, 0, false);
     assert_int_equal(txn_write(x, BATCH(0), 1), STATUS_OK);
@@ -260,28 +259,4 @@ static void a_transaction_beyond_the_limit_of_open_ones_gets_a_retriable_error(v
     expect_refused(x, txn_send(x, 0, BATCH(OPEN_TRANSACTIONS_MAX)), TXN_UNAVAILABLE);
     assert_int_equal(txn_write(x, BATCH(0, .sequence = 1), 1), STATUS_OK);
     txn_free(x);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(
-            batches_wait_in_order_behind_one_verification_while_other_producers_proceed),
-        cmocka_unit_test(an_unavailable_coordinator_fails_the_queue_and_no_batch_overtakes),
-        cmocka_unit_test(a_silent_coordinator_fails_the_queue_at_the_first_deadline),
-        cmocka_unit_test(a_verification_is_canceled_with_its_last_client_or_the_leadership),
-        cmocka_unit_test(a_batch_that_arrives_after_its_abort_marker_opens_nothing),
-        cmocka_unit_test(a_verification_that_is_answered_after_the_marker_opens_nothing),
-        cmocka_unit_test(an_append_that_its_caller_verified_is_refused_after_the_marker),
-        cmocka_unit_test(a_duplicate_marker_does_not_end_the_next_transaction),
-        cmocka_unit_test(a_marker_with_a_higher_epoch_fences_the_old_one_and_restarts_the_sequence),
-        cmocka_unit_test(an_operator_aborts_only_an_open_transaction_of_the_named_epoch),
-        cmocka_unit_test(a_marker_is_written_on_a_low_disk),
-        cmocka_unit_test(a_marker_for_a_deleted_topic_counts_only_once_the_closing_has_committed),
-        cmocka_unit_test(below_feature_level_2_nothing_transactional_is_written),
-        cmocka_unit_test(eviction_takes_producers_that_ended_with_a_marker_but_no_open_one),
-        cmocka_unit_test(a_transaction_beyond_the_limit_of_open_ones_gets_a_retriable_error),
-    };
-    if (getenv("SIM_TEST") != NULL) cmocka_set_test_filter(getenv("SIM_TEST"));
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

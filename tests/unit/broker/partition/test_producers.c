@@ -1,11 +1,5 @@
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
 #include "broker/partition/producers.h"
+#include "tests/lib/c/test.h"
 
 enum { DAY_MS = 86400000 };
 
@@ -58,13 +52,13 @@ static void commit(struct fixture *f, struct producer_batch b)
     producers_commit(f->p, &b);
 }
 
-static void an_unknown_producer_may_start_at_any_sequence(void **state)
+TEST(an_unknown_producer_may_start_at_any_sequence)
 {
     uint64_t offset;
     assert_int_equal(check(*state, batch(1, 0, 77, 3), &offset), PRODUCERS_MIDDLE);
 }
 
-static void an_exact_repeat_gets_the_offset_of_the_original(void **state)
+TEST(an_exact_repeat_gets_the_offset_of_the_original)
 {
     struct fixture *f = *state;
     uint64_t offset;
@@ -77,7 +71,7 @@ static void an_exact_repeat_gets_the_offset_of_the_original(void **state)
     assert_int_equal(check(f, batch(1, 0, 5, 1), &offset), PRODUCERS_APPEND);
 }
 
-static void a_gap_a_partial_overlap_and_what_is_too_old_are_out_of_order(void **state)
+TEST(a_gap_a_partial_overlap_and_what_is_too_old_are_out_of_order)
 {
     struct fixture *f = *state;
     uint64_t offset;
@@ -88,7 +82,7 @@ static void a_gap_a_partial_overlap_and_what_is_too_old_are_out_of_order(void **
     assert_int_equal(check(f, batch(1, 0, 2, 1), &offset), PRODUCERS_REPEAT);
 }
 
-static void a_repeat_of_what_is_in_flight_joins_it_until_leadership_ends(void **state)
+TEST(a_repeat_of_what_is_in_flight_joins_it_until_leadership_ends)
 {
     struct fixture *f = *state;
     uint64_t offset, index = 0;
@@ -103,7 +97,7 @@ static void a_repeat_of_what_is_in_flight_joins_it_until_leadership_ends(void **
     assert_int_equal(check(f, batch(1, 0, 0, 3), &offset), PRODUCERS_APPEND);
 }
 
-static void dropping_what_is_pending_keeps_what_is_committed(void **state)
+TEST(dropping_what_is_pending_keeps_what_is_committed)
 {
     struct fixture *f = *state;
     uint64_t offset;
@@ -116,7 +110,7 @@ static void dropping_what_is_pending_keeps_what_is_committed(void **state)
     assert_int_equal(check(f, batch(1, 0, 1, 1), &offset), PRODUCERS_APPEND);
 }
 
-static void a_pending_batch_that_commits_is_a_repeat_from_then_on(void **state)
+TEST(a_pending_batch_that_commits_is_a_repeat_from_then_on)
 {
     struct fixture *f = *state;
     uint64_t offset;
@@ -126,7 +120,7 @@ static void a_pending_batch_that_commits_is_a_repeat_from_then_on(void **state)
     assert_int_equal(check(f, batch(1, 0, 0, 3), &offset), PRODUCERS_REPEAT);
 }
 
-static void an_older_epoch_is_fenced_and_a_newer_one_starts_at_zero(void **state)
+TEST(an_older_epoch_is_fenced_and_a_newer_one_starts_at_zero)
 {
     struct fixture *f = *state;
     uint64_t offset;
@@ -140,7 +134,7 @@ static void an_older_epoch_is_fenced_and_a_newer_one_starts_at_zero(void **state
     assert_int_equal(check(f, batch(1, 4, 0, 1), &offset), PRODUCERS_FENCED);
 }
 
-static void sequences_wrap_to_zero_after_the_largest(void **state)
+TEST(sequences_wrap_to_zero_after_the_largest)
 {
     struct fixture *f = *state;
     uint64_t offset;
@@ -158,7 +152,7 @@ static struct producer_batch batch_at(int64_t id, int32_t sequence, int64_t time
     return b;
 }
 
-static void a_producer_is_forgotten_by_the_logs_time_alone(void **state)
+TEST(a_producer_is_forgotten_by_the_logs_time_alone)
 {
     struct fixture *f = *state;
     uint64_t offset;
@@ -172,7 +166,7 @@ static void a_producer_is_forgotten_by_the_logs_time_alone(void **state)
 }
 
 /* P4. Old records are copied into a log that others write to now. */
-static void who_writes_old_records_is_remembered_like_the_others(void **state)
+TEST(who_writes_old_records_is_remembered_like_the_others)
 {
     struct fixture *f = *state;
     uint64_t offset;
@@ -186,7 +180,7 @@ static void who_writes_old_records_is_remembered_like_the_others(void **state)
     assert_int_equal(check(f, batch(2, 0, 1, 1), &offset), PRODUCERS_REPEAT);
 }
 
-static void the_first_batch_of_today_does_not_end_who_wrote_before_it(void **state)
+TEST(the_first_batch_of_today_does_not_end_who_wrote_before_it)
 {
     struct fixture *f = *state;
     uint64_t offset;
@@ -195,7 +189,7 @@ static void the_first_batch_of_today_does_not_end_who_wrote_before_it(void **sta
     assert_int_equal(check(f, batch(1, 0, 0, 1), &offset), PRODUCERS_REPEAT);
 }
 
-static void the_number_of_producers_is_bounded(void **state)
+TEST(the_number_of_producers_is_bounded)
 {
     struct fixture *f = *state;
     for (int64_t id = 0; id < PRODUCERS_MAX + 10; id++) commit(f, batch(id, 0, 0, 1));
@@ -205,7 +199,7 @@ static void the_number_of_producers_is_bounded(void **state)
     assert_int_equal(check(f, batch(10, 0, 0, 1), &offset), PRODUCERS_REPEAT);
 }
 
-static void a_snapshot_carries_the_committed_part_and_no_other(void **state)
+TEST(a_snapshot_carries_the_committed_part_and_no_other)
 {
     struct fixture *f = *state;
     uint64_t offset;
@@ -239,7 +233,7 @@ static void forget_selected(void *owner, uint64_t below_offset)
     producers_forget_below(((struct fixture *)owner)->p, below_offset);
 }
 
-static void a_pool_selects_the_longest_unused_of_all_tables_and_spares_the_newest(void **state)
+TEST(a_pool_selects_the_longest_unused_of_all_tables_and_spares_the_newest)
 {
     struct producer_pool pool = { 0 };
     struct fixture quiet = { .p = producers_new(DAY_MS) }, busy = { .p = producers_new(DAY_MS) };
@@ -261,25 +255,4 @@ static void a_pool_selects_the_longest_unused_of_all_tables_and_spares_the_newes
     assert_int_equal(pool.count, 0);
 }
 
-#define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TEST(an_unknown_producer_may_start_at_any_sequence),
-        TEST(an_exact_repeat_gets_the_offset_of_the_original),
-        TEST(a_gap_a_partial_overlap_and_what_is_too_old_are_out_of_order),
-        TEST(a_repeat_of_what_is_in_flight_joins_it_until_leadership_ends),
-        TEST(dropping_what_is_pending_keeps_what_is_committed),
-        TEST(a_pending_batch_that_commits_is_a_repeat_from_then_on),
-        TEST(an_older_epoch_is_fenced_and_a_newer_one_starts_at_zero),
-        TEST(sequences_wrap_to_zero_after_the_largest),
-        TEST(a_producer_is_forgotten_by_the_logs_time_alone),
-        TEST(who_writes_old_records_is_remembered_like_the_others),
-        TEST(the_first_batch_of_today_does_not_end_who_wrote_before_it),
-        TEST(the_number_of_producers_is_bounded),
-        TEST(a_pool_selects_the_longest_unused_of_all_tables_and_spares_the_newest),
-        TEST(a_snapshot_carries_the_committed_part_and_no_other),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}
+TEST_FIXTURE(setup, teardown)

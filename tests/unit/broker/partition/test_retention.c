@@ -1,11 +1,5 @@
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
 #include "broker/partition/retention.h"
+#include "tests/lib/c/test.h"
 
 enum { N = 4 };
 
@@ -30,12 +24,12 @@ static uint64_t start(int64_t retention_ms, int64_t retention_bytes, uint64_t lo
     return retention_log_start(s, N, &c, log_start, high_watermark, now_ms);
 }
 
-static void nothing_goes_without_limits(void **state)
+TEST(nothing_goes_without_limits)
 {
     assert_int_equal(start(-1, -1, 0, 400, INT64_MAX / 2), 0);
 }
 
-static void segments_older_than_the_limit_go_but_never_the_last(void **state)
+TEST(segments_older_than_the_limit_go_but_never_the_last)
 {
     assert_int_equal(start(500, -1, 0, 400, 1500), 0);
     assert_int_equal(start(500, -1, 0, 400, 1501), 100);
@@ -43,26 +37,26 @@ static void segments_older_than_the_limit_go_but_never_the_last(void **state)
     assert_int_equal(start(0, -1, 0, 400, 1000000), 300);
 }
 
-static void a_segment_goes_when_the_rest_still_has_the_bytes(void **state)
+TEST(a_segment_goes_when_the_rest_still_has_the_bytes)
 {
     assert_int_equal(start(-1, 3001, 0, 400, 0), 0);
     assert_int_equal(start(-1, 3000, 0, 400, 0), 100);
     assert_int_equal(start(-1, 0, 0, 400, 0), 300);
 }
 
-static void nothing_above_the_high_watermark_goes(void **state)
+TEST(nothing_above_the_high_watermark_goes)
 {
     assert_int_equal(start(0, -1, 0, 150, 1000000), 100);
 }
 
-static void what_was_deleted_by_hand_counts_as_gone(void **state)
+TEST(what_was_deleted_by_hand_counts_as_gone)
 {
     assert_int_equal(start(500, -1, 150, 400, 2600), 200);
     assert_int_equal(start(-1, -1, 150, 400, 0), 150);
 }
 
 /* Else one file of them would keep for ever all that came after it. */
-static void records_without_a_time_go_with_those_behind_them(void **state)
+TEST(records_without_a_time_go_with_those_behind_them)
 {
     struct rlog_segment_facts s[N];
     struct topic_config c = topic_config_default();
@@ -74,7 +68,7 @@ static void records_without_a_time_go_with_those_behind_them(void **state)
     assert_int_equal(retention_log_start(s, N, &c, 0, 400, 1000000), 200);
 }
 
-static void a_large_segment_is_purged_later_and_not_just_before_it_expires(void **state)
+TEST(a_large_segment_is_purged_later_and_not_just_before_it_expires)
 {
     struct topic_config c = topic_config_default();
     struct rlog_segment_facts s = { .size_bytes = MIB(16), .timestamp_max_ms = 1000 };
@@ -86,7 +80,7 @@ static void a_large_segment_is_purged_later_and_not_just_before_it_expires(void 
     assert_false(retention_purge_is_due(&s, &c, 4096, 1901));
 }
 
-static void padding_does_not_count_towards_retention_bytes(void **state)
+TEST(padding_does_not_count_towards_retention_bytes)
 {
     struct rlog_segment_facts s[N];
     struct topic_config c = topic_config_default();
@@ -94,19 +88,4 @@ static void padding_does_not_count_towards_retention_bytes(void **state)
     s[N - 1].barrier_bytes = 1000;
     c.retention_bytes = 2000;
     assert_int_equal(retention_log_start(s, N, &c, 0, 400, 0), 100);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(nothing_goes_without_limits),
-        cmocka_unit_test(segments_older_than_the_limit_go_but_never_the_last),
-        cmocka_unit_test(a_segment_goes_when_the_rest_still_has_the_bytes),
-        cmocka_unit_test(nothing_above_the_high_watermark_goes),
-        cmocka_unit_test(what_was_deleted_by_hand_counts_as_gone),
-        cmocka_unit_test(records_without_a_time_go_with_those_behind_them),
-        cmocka_unit_test(a_large_segment_is_purged_later_and_not_just_before_it_expires),
-        cmocka_unit_test(padding_does_not_count_towards_retention_bytes),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,5 +1,5 @@
-/* links: sim */
 /* The order of a producer's batches while its transaction coordinator is slow. */
+#include "tests/lib/c/test.h"
 #include "tests/unit/broker/partition/txn_trio.h"
 
 enum { PRODUCER = 7, SLOW_MS = 2000 };
@@ -20,27 +20,18 @@ static void expect_successor_to_be_retried(struct txn_trio *x, int32_t sequence,
     assert_int_equal(txn_write(x, second, number), STATUS_OK);
 }
 
-static void a_new_producers_batch_does_not_overtake_a_rejected_one(void **state)
+TEST(a_new_producers_batch_does_not_overtake_a_rejected_one)
 {
     struct txn_trio *x = txn_new(1, 0, false);
     expect_successor_to_be_retried(x, 0, 1);
     txn_free(x);
 }
 
-static void a_known_producers_batch_behind_a_rejected_one_is_not_out_of_order(void **state)
+TEST(a_known_producers_batch_behind_a_rejected_one_is_not_out_of_order)
 {
     struct txn_trio *x = txn_new(1, 0, false);
     assert_int_equal(txn_write(x, (struct txn_batch){ .producer = PRODUCER }, 1), STATUS_OK);
     assert_int_equal(txn_end(x, PRODUCER, 0, TXN_COMMIT, 1), STATUS_OK);
     expect_successor_to_be_retried(x, 1, 2);
     txn_free(x);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_new_producers_batch_does_not_overtake_a_rejected_one),
-        cmocka_unit_test(a_known_producers_batch_behind_a_rejected_one_is_not_out_of_order),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

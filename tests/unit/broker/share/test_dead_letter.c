@@ -1,13 +1,8 @@
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdio.h>
-
-#include <cmocka.h>
 
 #include "broker/share/dead_letter.h"
 #include "broker/share/share_limits.h"
+#include "tests/lib/c/test.h"
 
 #define PATH "__dlq.errors.path"
 
@@ -37,7 +32,7 @@ static const char *next_path(const char *topic, const char *path, const char *ta
     return has_copy ? text : NULL;
 }
 
-static void path_ends_before_a_topic_that_it_contains(void **state)
+TEST(path_ends_before_a_topic_that_it_contains)
 {
     assert_null(next_path("c", "a,b,c", "a"));
     assert_null(next_path("c", "a,b,c", "b"));
@@ -46,14 +41,14 @@ static void path_ends_before_a_topic_that_it_contains(void **state)
 }
 
 /* An application has written it to "t" with its old headers, directly or through a staging topic. */
-static void resubmitted_record_gets_a_dead_letter_again(void **state)
+TEST(resubmitted_record_gets_a_dead_letter_again)
 {
     assert_string_equal(next_path("t", "a,b", "a"), "t,a");
     assert_string_equal(next_path("t", "a,at", "a"), "t,a");
     assert_string_equal(next_path("t", NULL, "a"), "t,a");
 }
 
-static void path_has_a_limited_length(void **state)
+TEST(path_has_a_limited_length)
 {
     char path[1024] = "0,1", topic[16] = "1", target[16];
     for (int topics = 2; topics < SHARE_DEAD_LETTER_PATH_MAX; topics++) {
@@ -64,14 +59,4 @@ static void path_has_a_limited_length(void **state)
         memcpy(topic, target, sizeof topic);
     }
     assert_null(next_path(topic, path, "another"));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(path_ends_before_a_topic_that_it_contains),
-        cmocka_unit_test(resubmitted_record_gets_a_dead_letter_again),
-        cmocka_unit_test(path_has_a_limited_length),
-    };
-    return cmocka_run_group_tests_name("dead_letter", tests, NULL, NULL);
 }

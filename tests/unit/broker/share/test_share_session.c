@@ -1,15 +1,9 @@
-/* links: broker_share */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 
-#include <cmocka.h>
-
 #include "broker/share/share_limits.h"
 #include "broker/share/share_session.h"
+#include "tests/lib/c/test.h"
 
 static void count_lost(void *owner, const struct share_session *session, enum share_session_end how)
 {
@@ -28,7 +22,7 @@ static enum kafka_error enter(struct share_sessions *t, int member, int32_t epoc
     return share_sessions_enter(t, &request, out);
 }
 
-static void full_table_refuses_only_new_members(void **state)
+TEST(full_table_refuses_only_new_members)
 {
     int lost = 0;
     struct share_session *session;
@@ -43,7 +37,7 @@ static void full_table_refuses_only_new_members(void **state)
     share_sessions_free(t);
 }
 
-static void session_follows_its_member_to_a_new_connection(void **state)
+TEST(session_follows_its_member_to_a_new_connection)
 {
     int lost = 0;
     struct share_session *first, *second;
@@ -57,7 +51,7 @@ static void session_follows_its_member_to_a_new_connection(void **state)
     share_sessions_free(t);
 }
 
-static void partitions_are_limited_in_each_session_and_in_all(void **state)
+TEST(partitions_are_limited_in_each_session_and_in_all)
 {
     enum {
         MAX = SHARE_SESSION_PARTITIONS_MAX,
@@ -77,14 +71,4 @@ static void partitions_are_limited_in_each_session_and_in_all(void **state)
     assert_true(share_sessions_set_partitions(t, session, partitions, MAX));
     free(partitions);
     share_sessions_free(t);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(full_table_refuses_only_new_members),
-        cmocka_unit_test(session_follows_its_member_to_a_new_connection),
-        cmocka_unit_test(partitions_are_limited_in_each_session_and_in_all),
-    };
-    return cmocka_run_group_tests_name("share_session", tests, NULL, NULL);
 }

@@ -1,15 +1,9 @@
-/* links: broker_share */
 /* The replicated share state, compared with a table that has a row for every offset. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdio.h>
-
-#include <cmocka.h>
 
 #include "broker/share/share_state.h"
 #include "common/base/rng.h"
+#include "tests/lib/c/test.h"
 
 enum { OFFSETS = 200, HOUR_MS = 3600 * 1000 };
 
@@ -68,7 +62,7 @@ static uint32_t draw_ranges(struct rng *dice, int64_t end_offset, struct share_r
     return n;
 }
 
-static void random_updates_match_the_model_also_after_a_reload(void **state)
+TEST(random_updates_match_the_model_also_after_a_reload)
 {
     struct rng dice = { 1 };
     struct share_state s = { 0 };
@@ -93,7 +87,7 @@ static void random_updates_match_the_model_also_after_a_reload(void **state)
     share_state_close(&s);
 }
 
-static void update_from_before_a_reset_is_ignored(void **state)
+TEST(update_from_before_a_reset_is_ignored)
 {
     struct share_state s = { 0 };
     struct share_range accepted = { .end_offset = 5 };
@@ -107,7 +101,7 @@ static void update_from_before_a_reset_is_ignored(void **state)
     share_state_close(&s);
 }
 
-static void deleted_groups_give_way_to_new_ones_at_the_limit_and_after_an_hour(void **state)
+TEST(deleted_groups_give_way_to_new_ones_at_the_limit_and_after_an_hour)
 {
     struct share_state s = { 0 };
     for (int i = 0; i < SHARE_GROUPS_MAX; i++) {
@@ -127,7 +121,7 @@ static void deleted_groups_give_way_to_new_ones_at_the_limit_and_after_an_hour(v
     share_state_close(&s);
 }
 
-static void truncated_section_is_malformed_and_leaves_the_state_empty(void **state)
+TEST(truncated_section_is_malformed_and_leaves_the_state_empty)
 {
     struct share_state s = { 0 };
     struct share_range accepted = { .first_offset = 4, .end_offset = 5 };
@@ -139,15 +133,4 @@ static void truncated_section_is_malformed_and_leaves_the_state_empty(void **sta
         assert_null(share_state_next(&s, NULL));
     }
     buf_unref(saved);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(random_updates_match_the_model_also_after_a_reload),
-        cmocka_unit_test(update_from_before_a_reset_is_ignored),
-        cmocka_unit_test(deleted_groups_give_way_to_new_ones_at_the_limit_and_after_an_hour),
-        cmocka_unit_test(truncated_section_is_malformed_and_leaves_the_state_empty),
-    };
-    return cmocka_run_group_tests_name("share_state", tests, NULL, NULL);
 }

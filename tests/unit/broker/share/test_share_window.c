@@ -1,14 +1,7 @@
-/* links: broker_share */
 /* The leader's window under random operations, compared with a search of all its rows. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
 #include "broker/share/share_window.h"
 #include "common/base/rng.h"
+#include "tests/lib/c/test.h"
 
 /* Every fifth record has no key. */
 static uint64_t key_of(int64_t offset)
@@ -56,7 +49,7 @@ static void advance_one(struct share_window *w, struct rng *dice)
     share_window_tidy(w);
 }
 
-static void first_ready_record_is_the_lowest_without_an_unfinished_predecessor(void **state)
+TEST(first_ready_record_is_the_lowest_without_an_unfinished_predecessor)
 {
     struct rng dice = { 1 };
     size_t total = 0;
@@ -76,12 +69,4 @@ static void first_ready_record_is_the_lowest_without_an_unfinished_predecessor(v
         assert_true(w.n <= 2 * total);
     }
     share_window_close(&w);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(first_ready_record_is_the_lowest_without_an_unfinished_predecessor),
-    };
-    return cmocka_run_group_tests_name("share_window", tests, NULL, NULL);
 }

@@ -1,16 +1,10 @@
-/* links: cluster_harness */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
-
-#include <cmocka.h>
 
 #include "broker/staging/staging_admit.h"
 #include "common/base/rng.h"
 #include "proto/txn_marker.h"
+#include "tests/lib/c/test.h"
 #include "tests/sim/cluster/staging_client.h"
 
 enum { NOW_MS = 1000000, PRODUCER = 7, RUNS_MAX = 64 };
@@ -141,7 +135,7 @@ static void restore(struct replica_model *m)
 
 /* ---- the state ---- */
 
-static void a_message_is_due_at_its_delay_and_not_a_millisecond_earlier(void **state)
+TEST(a_message_is_due_at_its_delay_and_not_a_millisecond_earlier)
 {
     struct replica_model *m = *state;
     put(m, HEADER_DELAY_MS, "500");
@@ -157,7 +151,7 @@ static void a_message_is_due_at_its_delay_and_not_a_millisecond_earlier(void **s
     assert_int_equal(staging_state_bytes(&m->s), 0);
 }
 
-static void a_cancellation_that_precedes_the_intent_in_the_log_wins(void **state)
+TEST(a_cancellation_that_precedes_the_intent_in_the_log_wins)
 {
     struct replica_model *m = *state;
     struct timer_pick p;
@@ -172,7 +166,7 @@ static void a_cancellation_that_precedes_the_intent_in_the_log_wins(void **state
     assert_int_equal(m->s.finished[OUTCOME_DELIVERED], 1);
 }
 
-static void the_first_decision_about_a_half_message_is_final(void **state)
+TEST(the_first_decision_about_a_half_message_is_final)
 {
     struct replica_model *m = *state;
     put(m, HEADER_HALF, "shop");
@@ -190,7 +184,7 @@ static void the_first_decision_about_a_half_message_is_final(void **state)
     assert_int_equal(staging_state_bytes(&m->s), 0);
 }
 
-static void check_intervals_double_from_five_seconds_up_to_the_maximum(void **state)
+TEST(check_intervals_double_from_five_seconds_up_to_the_maximum)
 {
     static const int64_t intervals_ms[] = { 700, 5000, 10000, 20000, 30000, 30000 };
     struct replica_model *m = *state;
@@ -205,7 +199,7 @@ static void check_intervals_double_from_five_seconds_up_to_the_maximum(void **st
     }
 }
 
-static void transactional_records_take_effect_only_at_a_commit_marker(void **state)
+TEST(transactional_records_take_effect_only_at_a_commit_marker)
 {
     struct replica_model *m = *state;
     put(m, HEADER_HALF, "shop");
@@ -236,7 +230,7 @@ static void keep_early_commits(struct replica_model *m)
     buf_unref(payload);
 }
 
-static void a_commit_that_overtakes_the_marker_is_final_and_waits_for_it(void **state)
+TEST(a_commit_that_overtakes_the_marker_is_final_and_waits_for_it)
 {
     struct replica_model *m = *state;
     keep_early_commits(m);
@@ -260,7 +254,7 @@ static void a_commit_that_overtakes_the_marker_is_final_and_waits_for_it(void **
     }
 }
 
-static void the_marker_of_a_commit_may_overtake_that_of_its_half_message(void **state)
+TEST(the_marker_of_a_commit_may_overtake_that_of_its_half_message)
 {
     struct replica_model *m = *state;
     struct staged_record half = { .headers = { { HEADER_HALF, "shop" } } };
@@ -275,7 +269,7 @@ static void the_marker_of_a_commit_may_overtake_that_of_its_half_message(void **
     assert_int_equal(forward_due(m, QUEUE_DELIVERY, NOW_MS), 1);
 }
 
-static void an_early_commit_changes_neither_a_delayed_nor_a_canceled_message(void **state)
+TEST(an_early_commit_changes_neither_a_delayed_nor_a_canceled_message)
 {
     struct replica_model *m = *state;
     keep_early_commits(m);
@@ -290,7 +284,7 @@ static void an_early_commit_changes_neither_a_delayed_nor_a_canceled_message(voi
 }
 
 /* Replicas of 0.2.0 apply the same log. */
-static void before_the_rules_entry_an_early_commit_is_ignored(void **state)
+TEST(before_the_rules_entry_an_early_commit_is_ignored)
 {
     struct replica_model *m = *state;
     put_in_transaction(m, NULL, NULL);
@@ -317,7 +311,7 @@ static void put_random_delays(struct replica_model *m, struct rng *dice, uint32_
     free(delays);
 }
 
-static void runs_and_the_buffer_merge_by_due_time_then_offset_across_restores(void **state)
+TEST(runs_and_the_buffer_merge_by_due_time_then_offset_across_restores)
 {
     enum { RUN = 3000, RUNS = 6, MESSAGES = RUNS * RUN + 500 };
     struct replica_model *m = *state;
@@ -346,7 +340,7 @@ static void runs_and_the_buffer_merge_by_due_time_then_offset_across_restores(vo
     assert_int_equal(staging_state_bytes(&m->s), 0);
 }
 
-static void spilled_messages_take_less_than_a_byte_each(void **state)
+TEST(spilled_messages_take_less_than_a_byte_each)
 {
     enum { RUNS = 8 };
     struct replica_model *m = *state;
@@ -359,7 +353,7 @@ static void spilled_messages_take_less_than_a_byte_each(void **state)
     assert_in_range(staging_state_bytes(&m->s), 1, RUNS * RUN_TIMERS_MAX * 2 / 3);
 }
 
-static void a_new_log_start_purges_the_messages_and_runs_below_it(void **state)
+TEST(a_new_log_start_purges_the_messages_and_runs_below_it)
 {
     struct replica_model *m = *state;
     struct rng dice = { 3 };
@@ -404,7 +398,7 @@ static enum status admit(const struct door *d, struct staged_record r, const cha
     return v.result;
 }
 
-static void a_bad_record_is_refused_with_its_index_and_the_cause(void **state)
+TEST(a_bad_record_is_refused_with_its_index_and_the_cause)
 {
     static const struct {
         struct staged_record record;
@@ -456,7 +450,7 @@ static void a_bad_record_is_refused_with_its_index_and_the_cause(void **state)
         assert_int_equal(admit(&d, harmless[i], NULL), STATUS_OK);
 }
 
-static void a_record_that_the_target_would_refuse_is_refused(void **state)
+TEST(a_record_that_the_target_would_refuse_is_refused)
 {
     struct door d;
     door_init(&d, *state);
@@ -471,7 +465,7 @@ static void a_record_that_the_target_would_refuse_is_refused(void **state)
                      STATUS_OK);
 }
 
-static void a_full_partition_refuses_messages_but_takes_commands(void **state)
+TEST(a_full_partition_refuses_messages_but_takes_commands)
 {
     struct replica_model *m = *state;
     struct door d;
@@ -488,26 +482,4 @@ static void a_full_partition_refuses_messages_but_takes_commands(void **state)
     assert_int_equal(admit(&d, (struct staged_record){ .value = "v" }, NULL), STATUS_BUSY);
 }
 
-#define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TEST(a_message_is_due_at_its_delay_and_not_a_millisecond_earlier),
-        TEST(a_cancellation_that_precedes_the_intent_in_the_log_wins),
-        TEST(the_first_decision_about_a_half_message_is_final),
-        TEST(check_intervals_double_from_five_seconds_up_to_the_maximum),
-        TEST(transactional_records_take_effect_only_at_a_commit_marker),
-        TEST(a_commit_that_overtakes_the_marker_is_final_and_waits_for_it),
-        TEST(the_marker_of_a_commit_may_overtake_that_of_its_half_message),
-        TEST(an_early_commit_changes_neither_a_delayed_nor_a_canceled_message),
-        TEST(before_the_rules_entry_an_early_commit_is_ignored),
-        TEST(runs_and_the_buffer_merge_by_due_time_then_offset_across_restores),
-        TEST(spilled_messages_take_less_than_a_byte_each),
-        TEST(a_new_log_start_purges_the_messages_and_runs_below_it),
-        TEST(a_bad_record_is_refused_with_its_index_and_the_cause),
-        TEST(a_record_that_the_target_would_refuse_is_refused),
-        TEST(a_full_partition_refuses_messages_but_takes_commands),
-    };
-    return cmocka_run_group_tests_name("staging_state", tests, NULL, NULL);
-}
+TEST_FIXTURE(setup, teardown)

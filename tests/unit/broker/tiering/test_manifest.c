@@ -1,13 +1,7 @@
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
 #include "broker/tiering/manifest.h"
 #include "common/base/rng.h"
 #include "common/raft/host.h"
+#include "tests/lib/c/test.h"
 
 enum { GENERATION = 1000, TERM = 5, OBJECT_BYTES = 100 };
 
@@ -96,7 +90,7 @@ static int tear_down(void **state)
     return 0;
 }
 
-static void an_object_that_does_not_continue_the_chain_changes_nothing(void **state)
+TEST(an_object_that_does_not_continue_the_chain_changes_nothing)
 {
     struct remote_object of_old_leader = object(GENERATION, 30, 40);
     of_old_leader.term--;
@@ -111,7 +105,7 @@ static void an_object_that_does_not_continue_the_chain_changes_nothing(void **st
     assert_int_equal(dropped_n, 0);
 }
 
-static void a_merged_object_replaces_the_trailing_ones(void **state)
+TEST(a_merged_object_replaces_the_trailing_ones)
 {
     assert_true(add(10, 35));
     assert_int_equal(dropped_n, 2);
@@ -121,7 +115,7 @@ static void a_merged_object_replaces_the_trailing_ones(void **state)
     assert_int_equal(chain_find(&m.chain, 35), 2);
 }
 
-static void the_local_start_only_rises_and_never_passes_the_uploaded_end(void **state)
+TEST(the_local_start_only_rises_and_never_passes_the_uploaded_end)
 {
     assert_false(move_local_start(31));
     assert_true(move_local_start(25));
@@ -129,7 +123,7 @@ static void the_local_start_only_rises_and_never_passes_the_uploaded_end(void **
     assert_int_equal(m.local_start_offset, 25);
 }
 
-static void the_log_start_drops_whole_objects_and_may_pass_the_chain(void **state)
+TEST(the_log_start_drops_whole_objects_and_may_pass_the_chain)
 {
     move_log_start(19);
     assert_int_equal(dropped_n, 1);
@@ -140,7 +134,7 @@ static void the_log_start_drops_whole_objects_and_may_pass_the_chain(void **stat
     assert_true(add(30, 60)); /* its upload began before the log start moved */
 }
 
-static void a_repair_replaces_an_object_or_its_last_part(void **state)
+TEST(a_repair_replaces_an_object_or_its_last_part)
 {
     assert_false(repair(10, 19));
     assert_false(repair(5, 20));
@@ -155,7 +149,7 @@ static void a_repair_replaces_an_object_or_its_last_part(void **state)
     assert_false(manifest_is_orphan(&m, &m.chain.objects.at[1], TERM));
 }
 
-static void a_rebuild_completes_only_in_its_term_and_at_the_end_of_the_log(void **state)
+TEST(a_rebuild_completes_only_in_its_term_and_at_the_end_of_the_log)
 {
     assert_true(rebuild(GENERATION + 1));
     assert_false(move_local_start(10));
@@ -170,7 +164,7 @@ static void a_rebuild_completes_only_in_its_term_and_at_the_end_of_the_log(void 
     assert_int_equal(m.chain.generation, GENERATION + 1);
 }
 
-static void no_entry_drops_records_that_are_only_in_the_bucket(void **state)
+TEST(no_entry_drops_records_that_are_only_in_the_bucket)
 {
     assert_true(move_local_start(15));
     assert_false(rebuild(GENERATION + 1));
@@ -182,7 +176,7 @@ static void no_entry_drops_records_that_are_only_in_the_bucket(void **state)
     assert_int_equal(dropped_n, 3);
 }
 
-static void only_unreferenced_objects_up_to_the_own_term_are_orphans(void **state)
+TEST(only_unreferenced_objects_up_to_the_own_term_are_orphans)
 {
     struct remote_object key = object(GENERATION, 30, 40);
     assert_true(manifest_is_orphan(&m, &key, TERM));
@@ -193,7 +187,7 @@ static void only_unreferenced_objects_up_to_the_own_term_are_orphans(void **stat
     assert_false(manifest_is_orphan(&m, &key, TERM));
 }
 
-static void a_forced_recovery_preserves_later_objects_until_their_release(void **state)
+TEST(a_forced_recovery_preserves_later_objects_until_their_release)
 {
     struct remote_object lost = object(GENERATION, 30, 40), abandoned = object(GENERATION, 0, 10);
     context.term += REFOUND_TERMS_MISSED_MAX + 1;
@@ -230,7 +224,7 @@ static void check_round_trip(void)
     manifest_close(&loaded);
 }
 
-static void a_full_manifest_takes_no_further_object_and_can_be_saved(void **state)
+TEST(a_full_manifest_takes_no_further_object_and_can_be_saved)
 {
     context.entry_offset = UINT32_MAX;
     while (m.chain.objects.n < CHAIN_OBJECTS_MAX)
@@ -265,7 +259,7 @@ static void apply_any_entry(struct rng *dice)
     apply(entries[rng_below(dice, sizeof entries / sizeof *entries)]);
 }
 
-static void entries_in_any_order_leave_every_remote_offset_in_an_object(void **state)
+TEST(entries_in_any_order_leave_every_remote_offset_in_an_object)
 {
     struct rng dice = { 1 };
     size_t remote_offsets = 0;
@@ -286,22 +280,4 @@ static void entries_in_any_order_leave_every_remote_offset_in_an_object(void **s
     assert_true(remote_offsets > 1000);
 }
 
-#define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TEST(an_object_that_does_not_continue_the_chain_changes_nothing),
-        TEST(a_merged_object_replaces_the_trailing_ones),
-        TEST(the_local_start_only_rises_and_never_passes_the_uploaded_end),
-        TEST(the_log_start_drops_whole_objects_and_may_pass_the_chain),
-        TEST(a_repair_replaces_an_object_or_its_last_part),
-        TEST(a_rebuild_completes_only_in_its_term_and_at_the_end_of_the_log),
-        TEST(no_entry_drops_records_that_are_only_in_the_bucket),
-        TEST(only_unreferenced_objects_up_to_the_own_term_are_orphans),
-        TEST(a_forced_recovery_preserves_later_objects_until_their_release),
-        TEST(a_full_manifest_takes_no_further_object_and_can_be_saved),
-        TEST(entries_in_any_order_leave_every_remote_offset_in_an_object),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}
+TEST_FIXTURE(set_up, tear_down)

@@ -1,11 +1,5 @@
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
 #include "broker/tiering/manifest.h"
+#include "tests/lib/c/test.h"
 
 enum { LOST_GENERATION = 1000, GENERATION = 2000, LOST_TERM = 90, TERM = 2 };
 
@@ -61,7 +55,7 @@ static int tear_down(void **state)
     return 0;
 }
 
-static void entries_out_of_order_change_nothing(void **state)
+TEST(entries_out_of_order_change_nothing)
 {
     assert_false(adopt(10) || adopt(30) || finish(0, true));
     assert_true(adopt(20));
@@ -72,7 +66,7 @@ static void entries_out_of_order_change_nothing(void **state)
     assert_false(begin() || finish(30, true));
 }
 
-static void a_new_leader_begins_an_unfinished_adoption_again(void **state)
+TEST(a_new_leader_begins_an_unfinished_adoption_again)
 {
     context.term++;
     assert_true(begin());
@@ -80,7 +74,7 @@ static void a_new_leader_begins_an_unfinished_adoption_again(void **state)
     assert_true(adopt(0));
 }
 
-static void objects_behind_a_damaged_one_are_reported_and_kept_until_a_purge(void **state)
+TEST(objects_behind_a_damaged_one_are_reported_and_kept_until_a_purge)
 {
     const struct remote_object behind = object(20);
     assert_true(adopt(20) && finish(10, false));
@@ -98,7 +92,7 @@ static void objects_behind_a_damaged_one_are_reported_and_kept_until_a_purge(voi
     assert_true(manifest_is_orphan(&m, &behind, TERM));
 }
 
-static void a_purge_of_an_empty_manifest_releases_only_the_generations_before_it(void **state)
+TEST(a_purge_of_an_empty_manifest_releases_only_the_generations_before_it)
 {
     struct remote_object earlier = object(20), later = object(20);
     earlier.term = later.term = TERM + 5;
@@ -113,17 +107,4 @@ static void a_purge_of_an_empty_manifest_releases_only_the_generations_before_it
     assert_false(manifest_is_orphan(&m, &later, TERM));
 }
 
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(entries_out_of_order_change_nothing, set_up, tear_down),
-        cmocka_unit_test_setup_teardown(a_new_leader_begins_an_unfinished_adoption_again, set_up,
-                                        tear_down),
-        cmocka_unit_test_setup_teardown(
-            objects_behind_a_damaged_one_are_reported_and_kept_until_a_purge, set_up, tear_down),
-        cmocka_unit_test_setup_teardown(
-            a_purge_of_an_empty_manifest_releases_only_the_generations_before_it, set_up,
-            tear_down),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}
+TEST_FIXTURE(set_up, tear_down)

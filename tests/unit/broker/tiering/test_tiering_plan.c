@@ -1,12 +1,6 @@
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
 #include "broker/tiering/tiering_plan.h"
 #include "common/raft/host.h"
+#include "tests/lib/c/test.h"
 
 enum { GENERATION = 1000, TERM = 5, FULL_BYTES = 1000, EVERY_MS = 300000, SMALL_BYTES = 1 };
 
@@ -74,7 +68,7 @@ static struct tiering_entry expect_entry(unsigned kind)
     return step.entry;
 }
 
-static void a_generation_is_above_its_predecessor_even_if_the_clock_went_back(void **state)
+TEST(a_generation_is_above_its_predecessor_even_if_the_clock_went_back)
 {
     m.chain.generation = 0;
     assert_int_equal(expect_entry(TIERING_ENTRY_BEGIN).begin.generation, GENERATION + 50);
@@ -84,7 +78,7 @@ static void a_generation_is_above_its_predecessor_even_if_the_clock_went_back(vo
     expect_wait();
 }
 
-static void an_upload_starts_by_size_or_by_age_and_sooner_on_a_low_disk(void **state)
+TEST(an_upload_starts_by_size_or_by_age_and_sooner_on_a_low_disk)
 {
     v.waiting_bytes = FULL_BYTES - 1;
     v.lag_ms = EVERY_MS - 1;
@@ -100,7 +94,7 @@ static void an_upload_starts_by_size_or_by_age_and_sooner_on_a_low_disk(void **s
     expect_upload(UPLOAD_APPEND, 0);
 }
 
-static void nothing_is_uploaded_while_paused_backing_off_or_without_a_bucket(void **state)
+TEST(nothing_is_uploaded_while_paused_backing_off_or_without_a_bucket)
 {
     bool *obstacles[] = { &config.is_upload_disabled, &v.is_backing_off };
     v.lag_ms = EVERY_MS;
@@ -113,7 +107,7 @@ static void nothing_is_uploaded_while_paused_backing_off_or_without_a_bucket(voi
     expect_wait();
 }
 
-static void small_objects_are_merged_when_full_numerous_or_about_to_leave_the_disks(void **state)
+TEST(small_objects_are_merged_when_full_numerous_or_about_to_leave_the_disks)
 {
     add_object(10, FULL_BYTES);
     add_object(20, 300);
@@ -133,7 +127,7 @@ static void small_objects_are_merged_when_full_numerous_or_about_to_leave_the_di
     expect_upload(UPLOAD_MERGE, 10);
 }
 
-static void a_merge_spans_at_most_a_quarter_of_the_retention(void **state)
+TEST(a_merge_spans_at_most_a_quarter_of_the_retention)
 {
     config.retention_ms = 4000;
     for (int64_t i = 0; i < 4; i++) {
@@ -143,7 +137,7 @@ static void a_merge_spans_at_most_a_quarter_of_the_retention(void **state)
     assert_int_equal(expect_upload(UPLOAD_MERGE, 10).span_ms, 1000);
 }
 
-static void the_local_start_passes_nothing_that_is_not_uploaded_or_still_needed(void **state)
+TEST(the_local_start_passes_nothing_that_is_not_uploaded_or_still_needed)
 {
     add_object(40, FULL_BYTES);
     v.expired_offset = 90;
@@ -158,7 +152,7 @@ static void the_local_start_passes_nothing_that_is_not_uploaded_or_still_needed(
     expect_wait();
 }
 
-static void a_damaged_object_holds_the_local_start_until_its_local_part_is_repaired(void **state)
+TEST(a_damaged_object_holds_the_local_start_until_its_local_part_is_repaired)
 {
     add_object(40, FULL_BYTES);
     add_object(80, FULL_BYTES);
@@ -170,7 +164,7 @@ static void a_damaged_object_holds_the_local_start_until_its_local_part_is_repai
     expect_wait();
 }
 
-static void tiering_ends_only_with_consent_and_never_on_older_settings(void **state)
+TEST(tiering_ends_only_with_consent_and_never_on_older_settings)
 {
     add_object(40, FULL_BYTES);
     v.expired_offset = 40;
@@ -182,7 +176,7 @@ static void tiering_ends_only_with_consent_and_never_on_older_settings(void **st
     expect_wait();
 }
 
-static void a_forced_recovery_uploads_the_small_objects_again(void **state)
+TEST(a_forced_recovery_uploads_the_small_objects_again)
 {
     add_object(10, FULL_BYTES);
     add_object(20, SMALL_BYTES);
@@ -190,7 +184,7 @@ static void a_forced_recovery_uploads_the_small_objects_again(void **state)
     assert_int_equal(expect_entry(TIERING_ENTRY_RECOVER).recover.first_offset, 10);
 }
 
-static void a_compacted_chain_is_rebuilt_by_size_or_by_age_after_a_probe(void **state)
+TEST(a_compacted_chain_is_rebuilt_by_size_or_by_age_after_a_probe)
 {
     config.is_compacted = true;
     v.local_bytes = 2000;
@@ -207,7 +201,7 @@ static void a_compacted_chain_is_rebuilt_by_size_or_by_age_after_a_probe(void **
     expect_wait();
 }
 
-static void a_rebuild_completes_when_it_has_caught_up_and_a_new_leader_abandons_it(void **state)
+TEST(a_rebuild_completes_when_it_has_caught_up_and_a_new_leader_abandons_it)
 {
     config.is_compacted = true;
     add_object(100, FULL_BYTES);
@@ -221,7 +215,7 @@ static void a_rebuild_completes_when_it_has_caught_up_and_a_new_leader_abandons_
     assert_false(expect_entry(TIERING_ENTRY_ABANDON).abandon.closes_chain);
 }
 
-static void a_compacted_chain_is_closed_when_it_would_hold_compaction_back_too_long(void **state)
+TEST(a_compacted_chain_is_closed_when_it_would_hold_compaction_back_too_long)
 {
     config.is_compacted = true;
     add_object(50, FULL_BYTES);
@@ -235,23 +229,4 @@ static void a_compacted_chain_is_closed_when_it_would_hold_compaction_back_too_l
     assert_true(expect_entry(TIERING_ENTRY_ABANDON).abandon.closes_chain);
 }
 
-#define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TEST(a_generation_is_above_its_predecessor_even_if_the_clock_went_back),
-        TEST(an_upload_starts_by_size_or_by_age_and_sooner_on_a_low_disk),
-        TEST(nothing_is_uploaded_while_paused_backing_off_or_without_a_bucket),
-        TEST(small_objects_are_merged_when_full_numerous_or_about_to_leave_the_disks),
-        TEST(a_merge_spans_at_most_a_quarter_of_the_retention),
-        TEST(the_local_start_passes_nothing_that_is_not_uploaded_or_still_needed),
-        TEST(a_damaged_object_holds_the_local_start_until_its_local_part_is_repaired),
-        TEST(tiering_ends_only_with_consent_and_never_on_older_settings),
-        TEST(a_forced_recovery_uploads_the_small_objects_again),
-        TEST(a_compacted_chain_is_rebuilt_by_size_or_by_age_after_a_probe),
-        TEST(a_rebuild_completes_when_it_has_caught_up_and_a_new_leader_abandons_it),
-        TEST(a_compacted_chain_is_closed_when_it_would_hold_compaction_back_too_long),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}
+TEST_FIXTURE(set_up, tear_down)

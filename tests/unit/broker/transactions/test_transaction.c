@@ -1,13 +1,8 @@
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdlib.h>
-
-#include <cmocka.h>
 
 #include "broker/transactions/transaction.h"
 #include "broker/transactions/transaction_topics.h"
+#include "tests/lib/c/test.h"
 
 enum { TIMEOUT_MS = 1000, LAST_EPOCH = TRANSACTION_EPOCH_EXHAUSTED - 1, FIRST_ID = 100 };
 enum end_flags { ABORT = 0, COMMIT = 1, KIP890 = 2 };
@@ -137,7 +132,7 @@ static struct identity begin_at_epoch(struct machine *m, int16_t epoch)
     return p;
 }
 
-static void init_gives_epoch_0_to_a_new_id_and_the_next_epoch_afterwards(void **state)
+TEST(init_gives_epoch_0_to_a_new_id_and_the_next_epoch_afterwards)
 {
     struct machine *m = *state;
     init(m, nobody);
@@ -147,7 +142,7 @@ static void init_gives_epoch_0_to_a_new_id_and_the_next_epoch_afterwards(void **
     assert_int_equal(init(m, (struct identity){ FIRST_ID, 0 }), KAFKA_PRODUCER_FENCED);
 }
 
-static void a_repeated_bump_gets_the_same_epoch(void **state)
+TEST(a_repeated_bump_gets_the_same_epoch)
 {
     struct machine *m = *state;
     struct identity p = begin_at_epoch(m, 4);
@@ -160,7 +155,7 @@ static void a_repeated_bump_gets_the_same_epoch(void **state)
     assert_int_equal(init(m, p), KAFKA_PRODUCER_FENCED);
 }
 
-static void a_repeated_init_after_expiry_gets_the_same_identity(void **state)
+TEST(a_repeated_init_after_expiry_gets_the_same_identity)
 {
     struct machine *m = *state;
     for (int i = 0; i < 2; i++) {
@@ -169,13 +164,13 @@ static void a_repeated_init_after_expiry_gets_the_same_identity(void **state)
     }
 }
 
-static void two_producers_that_both_name_identity_0_do_not_share_an_epoch(void **state)
+TEST(two_producers_that_both_name_identity_0_do_not_share_an_epoch)
 {
     assert_int_equal(init(*state, (struct identity){ 0, 0 }), KAFKA_NONE);
     assert_int_equal(init(*state, (struct identity){ 0, 0 }), KAFKA_PRODUCER_FENCED);
 }
 
-static void the_number_rises_with_each_transaction_and_not_with_each_partition(void **state)
+TEST(the_number_rises_with_each_transaction_and_not_with_each_partition)
 {
     struct machine *m = *state;
     struct identity p = begin_at_epoch(m, 0);
@@ -192,7 +187,7 @@ static void the_number_rises_with_each_transaction_and_not_with_each_partition(v
     assert_int_equal(m->last.result.number, 3);
 }
 
-static void only_a_partition_of_an_ongoing_transaction_is_verified(void **state)
+TEST(only_a_partition_of_an_ongoing_transaction_is_verified)
 {
     struct machine *m = *state;
     struct identity p = begin_at_epoch(m, 3);
@@ -204,7 +199,7 @@ static void only_a_partition_of_an_ongoing_transaction_is_verified(void **state)
     assert_int_equal(verify(m, p, 0), KAFKA_INVALID_TXN_STATE);
 }
 
-static void a_repeated_end_succeeds_only_with_the_same_outcome(void **state)
+TEST(a_repeated_end_succeeds_only_with_the_same_outcome)
 {
     struct machine *m = *state;
     for (unsigned flags = 0; flags <= (COMMIT | KIP890); flags++) {
@@ -219,7 +214,7 @@ static void a_repeated_end_succeeds_only_with_the_same_outcome(void **state)
     }
 }
 
-static void without_a_transaction_only_a_kip890_abort_succeeds(void **state)
+TEST(without_a_transaction_only_a_kip890_abort_succeeds)
 {
     struct machine *m = *state;
     init(m, nobody);
@@ -237,7 +232,7 @@ static void without_a_transaction_only_a_kip890_abort_succeeds(void **state)
     assert_int_equal(end(m, answered(m), COMMIT | KIP890), KAFKA_INVALID_TXN_STATE);
 }
 
-static void after_a_timeout_the_producer_can_abort_and_bump_but_not_commit(void **state)
+TEST(after_a_timeout_the_producer_can_abort_and_bump_but_not_commit)
 {
     struct machine *m = *state;
     struct identity p = begin_at_epoch(m, 0);
@@ -250,7 +245,7 @@ static void after_a_timeout_the_producer_can_abort_and_bump_but_not_commit(void 
     assert_answered(m, FIRST_ID, 1);
 }
 
-static void a_commit_at_the_last_epoch_keeps_the_old_id_for_its_markers(void **state)
+TEST(a_commit_at_the_last_epoch_keeps_the_old_id_for_its_markers)
 {
     struct machine *m = *state;
     struct identity p = begin_at_epoch(m, LAST_EPOCH);
@@ -267,7 +262,7 @@ static void a_commit_at_the_last_epoch_keeps_the_old_id_for_its_markers(void **s
     assert_int_equal(enrol(m, p, 0), KAFKA_PRODUCER_FENCED);
 }
 
-static void fencing_at_the_last_epoch_gives_a_new_id(void **state)
+TEST(fencing_at_the_last_epoch_gives_a_new_id)
 {
     struct machine *m = *state;
     struct identity zombie = begin_at_epoch(m, LAST_EPOCH);
@@ -277,7 +272,7 @@ static void fencing_at_the_last_epoch_gives_a_new_id(void **state)
     assert_int_equal(init(m, zombie), KAFKA_PRODUCER_FENCED);
 }
 
-static void a_timeout_at_the_last_epoch_needs_no_new_id_until_the_producer_returns(void **state)
+TEST(a_timeout_at_the_last_epoch_needs_no_new_id_until_the_producer_returns)
 {
     struct machine *m = *state;
     for (int by_init = 0; by_init < 2; by_init++) {
@@ -296,7 +291,7 @@ static void a_timeout_at_the_last_epoch_needs_no_new_id_until_the_producer_retur
     }
 }
 
-static void the_time_left_is_between_zero_and_the_timeout_for_any_clock(void **state)
+TEST(the_time_left_is_between_zero_and_the_timeout_for_any_clock)
 {
     struct transaction_value v = { .start_time_ms = 5000, .timeout_ms = TIMEOUT_MS };
     assert_int_equal(transaction_time_left_ms(&v, 0), TIMEOUT_MS);
@@ -304,7 +299,7 @@ static void the_time_left_is_between_zero_and_the_timeout_for_any_clock(void **s
     assert_int_equal(transaction_time_left_ms(&v, INT64_MAX), 0);
 }
 
-static void topics_are_sorted_and_merged_without_repeats(void **state)
+TEST(topics_are_sorted_and_merged_without_repeats)
 {
     struct machine *m = *state;
     struct transaction_topic given[] = {
@@ -327,25 +322,4 @@ static void topics_are_sorted_and_merged_without_repeats(void **state)
     assert_true(transaction_topics_include(&both, &a) && transaction_topics_include(&both, &b));
 }
 
-#define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TEST(init_gives_epoch_0_to_a_new_id_and_the_next_epoch_afterwards),
-        TEST(a_repeated_bump_gets_the_same_epoch),
-        TEST(a_repeated_init_after_expiry_gets_the_same_identity),
-        TEST(two_producers_that_both_name_identity_0_do_not_share_an_epoch),
-        TEST(the_number_rises_with_each_transaction_and_not_with_each_partition),
-        TEST(only_a_partition_of_an_ongoing_transaction_is_verified),
-        TEST(a_repeated_end_succeeds_only_with_the_same_outcome),
-        TEST(without_a_transaction_only_a_kip890_abort_succeeds),
-        TEST(after_a_timeout_the_producer_can_abort_and_bump_but_not_commit),
-        TEST(a_commit_at_the_last_epoch_keeps_the_old_id_for_its_markers),
-        TEST(fencing_at_the_last_epoch_gives_a_new_id),
-        TEST(a_timeout_at_the_last_epoch_needs_no_new_id_until_the_producer_returns),
-        TEST(the_time_left_is_between_zero_and_the_timeout_for_any_clock),
-        TEST(topics_are_sorted_and_merged_without_repeats),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}
+TEST_FIXTURE(setup, teardown)

@@ -1,12 +1,6 @@
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
 #include "broker/transactions/transaction_store.h"
 #include "proto/record.h"
+#include "tests/lib/c/test.h"
 
 static const struct extension_type *const content = &transaction_store_content;
 
@@ -51,7 +45,7 @@ static enum status put(struct transaction_store *store, const char *id, int stat
     return result;
 }
 
-static void the_last_record_counts_and_a_tombstone_frees_the_id(void **state)
+TEST(the_last_record_counts_and_a_tombstone_frees_the_id)
 {
     struct transaction_store *store = *state;
     put(store, "a", TRANSACTION_ONGOING);
@@ -67,7 +61,7 @@ static void the_last_record_counts_and_a_tombstone_frees_the_id(void **state)
     assert_int_equal(transaction_store_bytes(store), 0);
 }
 
-static void a_checkpoint_restores_the_store_as_it_was_frozen(void **state)
+TEST(a_checkpoint_restores_the_store_as_it_was_frozen)
 {
     struct transaction_store *store = *state, *restored = content->create(NULL, NULL);
     put(store, "a", TRANSACTION_ONGOING);
@@ -90,20 +84,10 @@ static void a_checkpoint_restores_the_store_as_it_was_frozen(void **state)
     content->destroy(restored);
 }
 
-static void an_unknown_version_or_state_is_rejected(void **state)
+TEST(an_unknown_version_or_state_is_rejected)
 {
     assert_int_equal(apply(*state, "a", slice_of("\0\2", 2)), STATUS_UNSUPPORTED_VERSION);
     assert_int_equal(put(*state, "a", TRANSACTION_STATES), STATUS_MALFORMED);
 }
 
-#define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TEST(the_last_record_counts_and_a_tombstone_frees_the_id),
-        TEST(a_checkpoint_restores_the_store_as_it_was_frozen),
-        TEST(an_unknown_version_or_state_is_rejected),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}
+TEST_FIXTURE(setup, teardown)

@@ -1,13 +1,7 @@
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
 #include "common/base/array.h"
+#include "tests/lib/c/test.h"
 
-static void appending_keeps_the_elements_and_grows_geometrically(void **state)
+TEST(appending_keeps_the_elements_and_grows_geometrically)
 {
     ARRAY_OF(size_t) numbers = { 0 };
     size_t growths = 0;
@@ -23,7 +17,7 @@ static void appending_keeps_the_elements_and_grows_geometrically(void **state)
     assert_true(numbers.at == NULL && numbers.n == 0 && numbers.capacity == 0);
 }
 
-static void reserving_makes_room_without_changing_the_length(void **state)
+TEST(reserving_makes_room_without_changing_the_length)
 {
     ARRAY_OF(const char *) words = { 0 };
     ARRAY_APPEND(&words, "kept");
@@ -32,13 +26,4 @@ static void reserving_makes_room_without_changing_the_length(void **state)
     assert_int_equal(words.n, 1);
     assert_string_equal(words.at[0], "kept");
     ARRAY_FREE(&words);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(appending_keeps_the_elements_and_grows_geometrically),
-        cmocka_unit_test(reserving_makes_room_without_changing_the_length),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

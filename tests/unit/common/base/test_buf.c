@@ -1,11 +1,5 @@
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
 #include "common/base/buf.h"
+#include "tests/lib/c/test.h"
 
 struct reader {
     struct account_waiter waiter;
@@ -21,7 +15,7 @@ static void on_room(struct account_waiter *w)
     if (r->waits_again-- > 0) account_wait(r->account, &r->waiter);
 }
 
-static void the_last_reference_gives_the_bytes_back_to_the_account(void **state)
+TEST(the_last_reference_gives_the_bytes_back_to_the_account)
 {
     struct account a;
     account_init(&a, 100);
@@ -33,7 +27,7 @@ static void the_last_reference_gives_the_bytes_back_to_the_account(void **state)
     assert_int_equal(a.used_bytes, 0);
 }
 
-static void what_is_kept_takes_at_most_twice_its_bytes(void **state)
+TEST(what_is_kept_takes_at_most_twice_its_bytes)
 {
     struct account a;
     account_init(&a, 1000);
@@ -48,7 +42,7 @@ static void what_is_kept_takes_at_most_twice_its_bytes(void **state)
     }
 }
 
-static void who_waits_for_room_is_called_once_below_three_quarters(void **state)
+TEST(who_waits_for_room_is_called_once_below_three_quarters)
 {
     struct account a;
     struct reader r = { .waiter.on_room = on_room, .account = &a };
@@ -67,7 +61,7 @@ static void who_waits_for_room_is_called_once_below_three_quarters(void **state)
     assert_int_equal(r.woken, 1);
 }
 
-static void one_who_waits_again_inside_its_call_is_not_called_for_ever(void **state)
+TEST(one_who_waits_again_inside_its_call_is_not_called_for_ever)
 {
     struct account a;
     struct reader r = { .waiter.on_room = on_room, .account = &a, .waits_again = 1 };
@@ -77,15 +71,4 @@ static void one_who_waits_again_inside_its_call_is_not_called_for_ever(void **st
     buf_unref(b);
     assert_int_equal(r.woken, 1);
     account_forget(&r.waiter);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(the_last_reference_gives_the_bytes_back_to_the_account),
-        cmocka_unit_test(what_is_kept_takes_at_most_twice_its_bytes),
-        cmocka_unit_test(who_waits_for_room_is_called_once_below_three_quarters),
-        cmocka_unit_test(one_who_waits_again_inside_its_call_is_not_called_for_ever),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,14 +1,8 @@
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
 #include "common/base/deadlines.h"
 #include "common/base/rng.h"
+#include "tests/lib/c/test.h"
 
-static void the_earliest_comes_first_whatever_the_order_of_arming(void **state)
+TEST(the_earliest_comes_first_whatever_the_order_of_arming)
 {
     struct deadlines d;
     struct deadline nodes[500] = { 0 };
@@ -29,7 +23,7 @@ static void the_earliest_comes_first_whatever_the_order_of_arming(void **state)
     deadlines_close(&d);
 }
 
-static void equal_times_keep_the_order_of_arming(void **state)
+TEST(equal_times_keep_the_order_of_arming)
 {
     struct deadlines d;
     struct deadline nodes[10] = { 0 };
@@ -43,7 +37,7 @@ static void equal_times_keep_the_order_of_arming(void **state)
     deadlines_close(&d);
 }
 
-static void disarming_twice_or_what_was_never_armed_is_harmless(void **state)
+TEST(disarming_twice_or_what_was_never_armed_is_harmless)
 {
     struct deadlines d;
     struct deadline node = { 0 };
@@ -55,14 +49,4 @@ static void disarming_twice_or_what_was_never_armed_is_harmless(void **state)
     deadlines_disarm(&d, &node);
     assert_false(deadline_is_armed(&node));
     deadlines_close(&d);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(the_earliest_comes_first_whatever_the_order_of_arming),
-        cmocka_unit_test(equal_times_keep_the_order_of_arming),
-        cmocka_unit_test(disarming_twice_or_what_was_never_armed_is_harmless),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

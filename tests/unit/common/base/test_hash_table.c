@@ -1,11 +1,5 @@
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
 #include "common/base/hash_table.h"
+#include "tests/lib/c/test.h"
 
 enum { KEY_COUNT = 2000, COLLIDING_BITS = 127, CHAIN_LENGTH_MAX = 40 };
 
@@ -38,7 +32,7 @@ static unsigned longest_chain(struct item items[KEY_COUNT])
     return longest;
 }
 
-static void keys_chosen_to_collide_spread_out_under_another_secret(void **state)
+TEST(keys_chosen_to_collide_spread_out_under_another_secret)
 {
     static struct item items[KEY_COUNT];
     hash_table_set_secret((struct siphash_secret){ 1, 2 });
@@ -46,12 +40,4 @@ static void keys_chosen_to_collide_spread_out_under_another_secret(void **state)
     assert_int_equal(longest_chain(items), KEY_COUNT);
     hash_table_set_secret((struct siphash_secret){ 3, 4 });
     assert_in_range(longest_chain(items), 1, CHAIN_LENGTH_MAX);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(keys_chosen_to_collide_spread_out_under_another_secret),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,13 +1,7 @@
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
 #include "common/base/histogram.h"
+#include "tests/lib/c/test.h"
 
-static void a_value_falls_into_the_first_range_that_holds_it(void **state)
+TEST(a_value_falls_into_the_first_range_that_holds_it)
 {
     struct histogram h;
     histogram_init(&h, &histogram_latency_us);
@@ -24,17 +18,8 @@ static void a_value_falls_into_the_first_range_that_holds_it(void **state)
     assert_int_equal(h.sum, 60000203);
 }
 
-static void the_standard_bounds_ascend(void **state)
+TEST(the_standard_bounds_ascend)
 {
     for (size_t i = 1; i < histogram_latency_us.count; i++)
         assert_true(histogram_latency_us.upper[i - 1] < histogram_latency_us.upper[i]);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_value_falls_into_the_first_range_that_holds_it),
-        cmocka_unit_test(the_standard_bounds_ascend),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,15 +1,10 @@
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "common/base/diagnostics.h"
 #include "common/base/log_history.h"
 #include "common/base/log_line.h"
+#include "tests/lib/c/test.h"
 
 static void assert_formats(struct log_line line, enum trace_format format, const char *expected)
 {
@@ -18,13 +13,13 @@ static void assert_formats(struct log_line line, enum trace_format format, const
     assert_string_equal(out, expected);
 }
 
-static void text_line_with_a_line_feed_stays_one_line(void **state)
+TEST(text_line_with_a_line_feed_stays_one_line)
 {
     assert_formats((struct log_line){ 1500, TRACE_WARN, "a\nb", 2 }, TRACE_FORMAT_TEXT,
                    "1970-01-01T00:00:01.500Z [WARN] a b dropped_lines=2\n");
 }
 
-static void json_line_escapes_its_text_and_keeps_the_first_field_of_a_name(void **state)
+TEST(json_line_escapes_its_text_and_keeps_the_first_field_of_a_name)
 {
     assert_formats((struct log_line){ 0, TRACE_INFO, "\xff\xc3\xa9\n a=\"x y\" a=2 b=\\", 0 },
                    TRACE_FORMAT_JSON,
@@ -33,7 +28,7 @@ static void json_line_escapes_its_text_and_keeps_the_first_field_of_a_name(void 
                    "\"fields\":{\"a\":\"x y\",\"b\":\"\\\\\"}}\n");
 }
 
-static void json_line_of_the_longest_escaped_text_fits(void **state)
+TEST(json_line_of_the_longest_escaped_text_fits)
 {
     char text[2 * TRACE_LINE_SIZE] = "k=", out[LOG_LINE_SIZE];
     memset(text + 2, 1, sizeof text - 3);
@@ -42,7 +37,7 @@ static void json_line_of_the_longest_escaped_text_fits(void **state)
     assert_memory_equal(out + n - 2, "}\n", 2);
 }
 
-static void full_history_keeps_whole_recent_lines(void **state)
+TEST(full_history_keeps_whole_recent_lines)
 {
     struct log_history h = { 0 };
     for (size_t i = 0; i < LOG_HISTORY_BYTES / 3; i++)
@@ -56,21 +51,9 @@ static void full_history_keeps_whole_recent_lines(void **state)
     log_history_close(&h);
 }
 
-static void redaction_removes_the_user_and_query_of_every_url(void **state)
+TEST(redaction_removes_the_user_and_query_of_every_url)
 {
     char text[] = "a=\"https://u:p/w@h/k?t=s\" b=http://h:1/x c=http://h?mail=s@s\nhttp://u:s?s@h";
     diagnostics_redact(text);
     assert_string_equal(text, "a=\"https://h/k\" b=http://h:1/x c=http://\nhttp://");
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(text_line_with_a_line_feed_stays_one_line),
-        cmocka_unit_test(json_line_escapes_its_text_and_keeps_the_first_field_of_a_name),
-        cmocka_unit_test(json_line_of_the_longest_escaped_text_fits),
-        cmocka_unit_test(full_history_keeps_whole_recent_lines),
-        cmocka_unit_test(redaction_removes_the_user_and_query_of_every_url),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

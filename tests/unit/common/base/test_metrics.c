@@ -1,13 +1,8 @@
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
 #include <stdio.h>
 #include <string.h>
 
 #include "common/base/metrics.h"
+#include "tests/lib/c/test.h"
 
 static int setup(void **state)
 {
@@ -35,7 +30,7 @@ static double read_gauge(void *arg)
     return *(double *)arg;
 }
 
-static void counters_and_gauges_are_rendered_with_help_and_type(void **state)
+TEST(counters_and_gauges_are_rendered_with_help_and_type)
 {
     struct metrics *m = *state;
     double value = 0.25;
@@ -58,7 +53,7 @@ static void counters_and_gauges_are_rendered_with_help_and_type(void **state)
                 "load 0.25\n");
 }
 
-static void a_histogram_is_cumulative_and_shown_in_its_unit(void **state)
+TEST(a_histogram_is_cumulative_and_shown_in_its_unit)
 {
     struct metrics *m = *state;
     static const uint64_t upper[] = { 1000, 500000, 2000000 };
@@ -80,7 +75,7 @@ static void a_histogram_is_cumulative_and_shown_in_its_unit(void **state)
                    "request_duration_seconds_count{type=\"x\"} 3\n");
 }
 
-static void label_values_are_escaped(void **state)
+TEST(label_values_are_escaped)
 {
     struct metrics *m = *state;
     static const char *const names[] = { "topic" }, *const values[] = { "a\"b\\c\nd" };
@@ -90,7 +85,7 @@ static void label_values_are_escaped(void **state)
                    "n_total{topic=\"a\\\"b\\\\c\\nd\"} 1\n");
 }
 
-static void the_same_name_is_the_same_family_and_series(void **state)
+TEST(the_same_name_is_the_same_family_and_series)
 {
     struct metrics *m = *state;
     struct metric_family *f = metrics_counters(m, "n_total", "N.", NULL, 0);
@@ -98,7 +93,7 @@ static void the_same_name_is_the_same_family_and_series(void **state)
     assert_ptr_equal(metric_counter(f, NULL), metric_counter(f, NULL));
 }
 
-static void too_many_label_sets_are_counted_as_other(void **state)
+TEST(too_many_label_sets_are_counted_as_other)
 {
     struct metrics *m = *state;
     static const char *const names[] = { "topic" };
@@ -128,7 +123,7 @@ static void read_too_many(void *arg, struct metrics_reading *into)
     }
 }
 
-static void what_is_kept_elsewhere_is_asked_for_when_somebody_looks(void **state)
+TEST(what_is_kept_elsewhere_is_asked_for_when_somebody_looks)
 {
     struct metrics *m = *state;
     static const char *const names[] = { "topic" };
@@ -137,7 +132,7 @@ static void what_is_kept_elsewhere_is_asked_for_when_somebody_looks(void **state
                    "bytes_total{topic=\"a\"} 7\nbytes_total{topic=\"b\"} 1e+18\n");
 }
 
-static void a_reading_has_an_end_too(void **state)
+TEST(a_reading_has_an_end_too)
 {
     struct metrics *m = *state;
     static const char *const names[] = { "topic" };
@@ -150,7 +145,7 @@ static void a_reading_has_an_end_too(void **state)
     metrics_text_free(&text);
 }
 
-static void one_family_can_be_read_alone(void **state)
+TEST(one_family_can_be_read_alone)
 {
     struct metrics *m = *state;
     struct metrics_text text = { 0 };
@@ -163,18 +158,4 @@ static void one_family_can_be_read_alone(void **state)
     metrics_text_free(&text);
 }
 
-int main(void)
-{
-#define TEST(t) cmocka_unit_test_setup_teardown(t, setup, teardown)
-    const struct CMUnitTest tests[] = {
-        TEST(counters_and_gauges_are_rendered_with_help_and_type),
-        TEST(a_histogram_is_cumulative_and_shown_in_its_unit),
-        TEST(label_values_are_escaped),
-        TEST(the_same_name_is_the_same_family_and_series),
-        TEST(too_many_label_sets_are_counted_as_other),
-        TEST(what_is_kept_elsewhere_is_asked_for_when_somebody_looks),
-        TEST(a_reading_has_an_end_too),
-        TEST(one_family_can_be_read_alone),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}
+TEST_FIXTURE(setup, teardown)

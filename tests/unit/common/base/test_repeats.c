@@ -1,20 +1,15 @@
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdio.h>
-
-#include <cmocka.h>
 
 #include "common/base/limits.h"
 #include "common/base/repeats.h"
+#include "tests/lib/c/test.h"
 
 struct item {
     int number;
     struct slice name;
 };
 
-static void each_item_knows_the_first_of_its_name(void **state)
+TEST(each_item_knows_the_first_of_its_name)
 {
     static const char *const texts[] = { "b", "a", "", "b", "aa", "b", NULL };
     enum { N = sizeof texts / sizeof *texts };
@@ -37,7 +32,7 @@ static void each_item_knows_the_first_of_its_name(void **state)
     arena_close(&a);
 }
 
-static void a_million_names_take_no_longer_than_they_must(void **state)
+TEST(a_million_names_take_no_longer_than_they_must)
 {
     enum { N = 1000000 };
     static char texts[N][8];
@@ -55,7 +50,7 @@ static void a_million_names_take_no_longer_than_they_must(void **state)
     arena_close(&a);
 }
 
-static void nothing_has_no_repeats_and_an_arena_has_its_limit(void **state)
+TEST(nothing_has_no_repeats_and_an_arena_has_its_limit)
 {
     static struct slice names[100];
     struct {
@@ -68,14 +63,4 @@ static void nothing_has_no_repeats_and_an_arena_has_its_limit(void **state)
     assert_true(repeats_find(&r, &a, NAMES_OF(empty, name)));
     assert_false(repeats_find(&r, &a, (struct names){ names, sizeof *names, 100 }));
     arena_close(&a);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(each_item_knows_the_first_of_its_name),
-        cmocka_unit_test(a_million_names_take_no_longer_than_they_must),
-        cmocka_unit_test(nothing_has_no_repeats_and_an_arena_has_its_limit),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,15 +1,9 @@
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
 #include "common/base/siphash.h"
+#include "tests/lib/c/test.h"
 
 /* As the reference implementation's vectors (vectors_sip128): the secret is 0, 1, .. 15, the input the
  * first n of 0, 1, 2 ... */
-static void fingerprints_are_those_of_the_reference(void **state)
+TEST(fingerprints_are_those_of_the_reference)
 {
     static const struct siphash_secret secret = { UINT64_C(0x0706050403020100),
                                                   UINT64_C(0x0f0e0d0c0b0a0908) };
@@ -31,7 +25,7 @@ static void fingerprints_are_those_of_the_reference(void **state)
 }
 
 /* The expected values are hash(bytes(range(n))) of CPython 3.11 with PYTHONHASHSEED=0. */
-static void siphash13_matches_cpython(void **state)
+TEST(siphash13_matches_cpython)
 {
     static const struct siphash_secret zero;
     uint8_t bytes[16];
@@ -39,13 +33,4 @@ static void siphash13_matches_cpython(void **state)
     assert_int_equal(siphash13(&zero, slice_of(bytes, 1)), UINT64_C(0x68a914128e01e473));
     assert_int_equal(siphash13(&zero, slice_of(bytes, 8)), UINT64_C(0xead411e67ebe2eea));
     assert_int_equal(siphash13(&zero, slice_of(bytes, 15)), UINT64_C(0xf30eb725bb91c9ea));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(fingerprints_are_those_of_the_reference),
-        cmocka_unit_test(siphash13_matches_cpython),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

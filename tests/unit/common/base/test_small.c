@@ -1,11 +1,5 @@
 /* The small nouns of base that need no file of their own: arena, uuid, crc32c, trace, err, status. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <string.h>
-
-#include <cmocka.h>
 
 #include "common/base/arena.h"
 #include "common/base/crc32c.h"
@@ -14,8 +8,9 @@
 #include "common/base/status.h"
 #include "common/base/trace.h"
 #include "common/base/uuid.h"
+#include "tests/lib/c/test.h"
 
-static void an_arena_refuses_beyond_its_limit_and_overflowing_products(void **state)
+TEST(an_arena_refuses_beyond_its_limit_and_overflowing_products)
 {
     struct arena a;
     arena_init(&a, 10000);
@@ -26,7 +21,7 @@ static void an_arena_refuses_beyond_its_limit_and_overflowing_products(void **st
     arena_close(&a);
 }
 
-static void arena_memory_is_zero_and_aligned(void **state)
+TEST(arena_memory_is_zero_and_aligned)
 {
     struct arena a;
     arena_init(&a, 1 << 20);
@@ -39,7 +34,7 @@ static void arena_memory_is_zero_and_aligned(void **state)
     arena_close(&a);
 }
 
-static void arena_texts_are_copies_and_null_stays_null(void **state)
+TEST(arena_texts_are_copies_and_null_stays_null)
 {
     struct arena a;
     arena_init(&a, 1000);
@@ -49,14 +44,14 @@ static void arena_texts_are_copies_and_null_stays_null(void **state)
     arena_close(&a);
 }
 
-static void crc32c_has_the_value_of_rfc_3720(void **state)
+TEST(crc32c_has_the_value_of_rfc_3720)
 {
     assert_int_equal(crc32c(0, "123456789", 9), 0xe3069283);
     assert_int_equal(crc32c(crc32c(0, "1234", 4), "56789", 5), 0xe3069283);
     assert_int_equal(crc32c(0, "", 0), 0);
 }
 
-static void a_uuid_survives_its_text_form_and_bad_texts_are_refused(void **state)
+TEST(a_uuid_survives_its_text_form_and_bad_texts_are_refused)
 {
     struct uuid u, back;
     for (size_t i = 0; i < 16; i++) u.bytes[i] = (uint8_t)(i * 17);
@@ -70,7 +65,7 @@ static void a_uuid_survives_its_text_form_and_bad_texts_are_refused(void **state
     assert_false(uuid_from_text("ABEiM0RVZneImaq7zN3u_x", &back)); /* bits beyond the 128th */
 }
 
-static void an_address_is_said_as_it_may_be_typed(void **state)
+TEST(an_address_is_said_as_it_may_be_typed)
 {
     char text[LIMIT_ADDRESS];
     assert_string_equal(host_port_text("broker1", 9092, text), "broker1:9092");
@@ -79,7 +74,7 @@ static void an_address_is_said_as_it_may_be_typed(void **state)
     assert_string_equal(host_port_of_slice(SLICE_NULL, 0, text), ":0");
 }
 
-static void text_of_clients_is_escaped_and_cut(void **state)
+TEST(text_of_clients_is_escaped_and_cut)
 {
     char out[TRACE_ESCAPED_SIZE];
     assert_string_equal(trace_escape(slice_of_text("a\nb\\\x1b[31m"), out),
@@ -91,7 +86,7 @@ static void text_of_clients_is_escaped_and_cut(void **state)
     assert_string_equal(out + 64 * 4, "...");
 }
 
-static void lines_that_strangers_cause_are_rationed_and_the_rest_is_counted(void **state)
+TEST(lines_that_strangers_cause_are_rationed_and_the_rest_is_counted)
 {
     struct trace_ration r = { 0 };
     char left_out[TRACE_LEFT_OUT_SIZE];
@@ -108,7 +103,7 @@ static void lines_that_strangers_cause_are_rationed_and_the_rest_is_counted(void
     assert_string_equal(left_out, "");
 }
 
-static void errors_are_wrapped_on_the_way_up_and_never_overflow(void **state)
+TEST(errors_are_wrapped_on_the_way_up_and_never_overflow)
 {
     struct err err = { { 0 } };
     err_set(&err, "'%s' is not host:port", "b:x");
@@ -120,28 +115,11 @@ static void errors_are_wrapped_on_the_way_up_and_never_overflow(void **state)
     err_set(NULL, "nobody reads");
 }
 
-static void each_status_has_a_name_and_a_text(void **state)
+TEST(each_status_has_a_name_and_a_text)
 {
     for (enum status s = STATUS_OK; s < STATUS_COUNT; s++) {
         assert_true(strlen(status_name(s)) > 1);
         assert_true(strlen(status_text(s)) > 1);
     }
     assert_string_equal(status_name(STATUS_NOT_LEADER), "NOT_LEADER");
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(an_arena_refuses_beyond_its_limit_and_overflowing_products),
-        cmocka_unit_test(arena_memory_is_zero_and_aligned),
-        cmocka_unit_test(arena_texts_are_copies_and_null_stays_null),
-        cmocka_unit_test(crc32c_has_the_value_of_rfc_3720),
-        cmocka_unit_test(a_uuid_survives_its_text_form_and_bad_texts_are_refused),
-        cmocka_unit_test(an_address_is_said_as_it_may_be_typed),
-        cmocka_unit_test(text_of_clients_is_escaped_and_cut),
-        cmocka_unit_test(lines_that_strangers_cause_are_rationed_and_the_rest_is_counted),
-        cmocka_unit_test(errors_are_wrapped_on_the_way_up_and_never_overflow),
-        cmocka_unit_test(each_status_has_a_name_and_a_text),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,10 +1,3 @@
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
 #include <lz4frame.h>
 #include <snappy-c.h>
 #include <stdbool.h>
@@ -16,6 +9,7 @@
 
 #include "common/base/rng.h"
 #include "common/compress/decompress.h"
+#include "tests/lib/c/test.h"
 
 /* ---- what producers make -------------------------------------------------------------------- */
 
@@ -150,7 +144,7 @@ static void assert_gives(unsigned codec, struct slice in, size_t limit_bytes, st
 
 /* ---- what is right -------------------------------------------------------------------------- */
 
-static void every_form_gives_back_what_went_in(void **state)
+TEST(every_form_gives_back_what_went_in)
 {
     static const size_t sizes[] = { 1, 2, 100, 4095, 4096, 4097, 32768, 65537, 1 << 20, 3000001 };
     for (enum form form = 0; form < FORMS; form++)
@@ -162,7 +156,7 @@ static void every_form_gives_back_what_went_in(void **state)
         }
 }
 
-static void nothing_is_something_in_every_form(void **state)
+TEST(nothing_is_something_in_every_form)
 {
     for (enum form form = 0; form < FORMS; form++) {
         struct bytes packed = make(form, slice_of("", 0));
@@ -174,7 +168,7 @@ static void nothing_is_something_in_every_form(void **state)
 
 /* Bytes that no library linked here made: Python's gzip, the lz4 and zstd commands on a pipe (no
  * length in their headers, a checksum at the end), and snappy-java's framing as it is described. */
-static void foreign_bytes_are_understood(void **state)
+TEST(foreign_bytes_are_understood)
 {
     static const uint8_t gzip[] = { 0x1f, 0x8b, 0x08, 0x00, 0x00, 0x00, 0x00, 0x00, 0x02,
                                     0x03, 0xcb, 0x48, 0xcd, 0xc9, 0xc9, 0x07, 0x00, 0x86,
@@ -195,7 +189,7 @@ static void foreign_bytes_are_understood(void **state)
     assert_gives(DECOMPRESS_ZSTD, slice_of(zstd, sizeof zstd), 5, hello);
 }
 
-static void frames_one_after_the_other_are_one_content(void **state)
+TEST(frames_one_after_the_other_are_one_content)
 {
     static const enum form forms[] = { FORM_GZIP, FORM_LZ4, FORM_ZSTD };
     for (size_t i = 0; i < 3; i++) {
@@ -213,7 +207,7 @@ static void frames_one_after_the_other_are_one_content(void **state)
     }
 }
 
-static void without_a_codec_the_input_is_the_output(void **state)
+TEST(without_a_codec_the_input_is_the_output)
 {
     struct slice in = slice_of_text("plain");
     struct decompressed d;
@@ -223,7 +217,7 @@ static void without_a_codec_the_input_is_the_output(void **state)
     assert_refused(DECOMPRESS_NONE, in, 4, STATUS_TOO_BIG);
 }
 
-static void an_unknown_codec_is_said_to_be_one(void **state)
+TEST(an_unknown_codec_is_said_to_be_one)
 {
     for (unsigned codec = 5; codec < 9; codec++)
         assert_refused(codec, slice_of_text("hello"), 100, STATUS_INVALID);
@@ -231,7 +225,7 @@ static void an_unknown_codec_is_said_to_be_one(void **state)
 
 /* ---- the limit ------------------------------------------------------------------------------ */
 
-static void output_up_to_the_limit_is_given_and_one_byte_more_is_not(void **state)
+TEST(output_up_to_the_limit_is_given_and_one_byte_more_is_not)
 {
     static const size_t sizes[] = { 1, 4095, 4096, 4097, 8192, 32768, 100000 };
     for (enum form form = 0; form < FORMS; form++)
@@ -280,7 +274,7 @@ static void assert_bomb_is_refused(unsigned codec, struct bytes bomb)
     free(bomb.at);
 }
 
-static void bombs_are_refused_at_the_limit(void **state)
+TEST(bombs_are_refused_at_the_limit)
 {
     assert_bomb_is_refused(DECOMPRESS_ZSTD, zstd_bomb(1 << 20)); /* 4 MiB would be 128 GiB */
     assert_bomb_is_refused(DECOMPRESS_GZIP, repeated_bomb(FORM_GZIP, 64));
@@ -290,7 +284,7 @@ static void bombs_are_refused_at_the_limit(void **state)
 
 /* ---- headers that lie ----------------------------------------------------------------------- */
 
-static void a_claimed_length_costs_nothing(void **state)
+TEST(a_claimed_length_costs_nothing)
 {
     /* 4 GiB - 1 from nothing; 64 MiB from three bytes; 127 bytes from one */
     static const uint8_t snappy[][8] = { { 0xff, 0xff, 0xff, 0xff, 0x0f },
@@ -306,7 +300,7 @@ static void a_claimed_length_costs_nothing(void **state)
     assert_refused(DECOMPRESS_ZSTD, slice_of(zstd, sizeof zstd), SIZE_MAX, STATUS_CORRUPT);
 }
 
-static void a_zstd_frame_is_opened_whatever_window_it_declares(void **state)
+TEST(a_zstd_frame_is_opened_whatever_window_it_declares)
 {
     /* exponent 13 is 8 MiB, 13 and an eighth is more, 21 is what --ultra --long=31 writes */
     uint8_t frame[] = {
@@ -319,7 +313,7 @@ static void a_zstd_frame_is_opened_whatever_window_it_declares(void **state)
     assert_gives(DECOMPRESS_ZSTD, slice_of(frame, sizeof frame), 100, slice_of_text("hello"));
 }
 
-static void a_xerial_block_longer_than_the_rest_is_refused(void **state)
+TEST(a_xerial_block_longer_than_the_rest_is_refused)
 {
     uint8_t in[] = { 0x82, 'S', 'N', 'A', 'P', 'P', 'Y', 0,    0,   0,   0,   1,   0,  0,
                      0,    1,   0,   0,   0,   7,   5,   0x10, 'h', 'e', 'l', 'l', 'o' };
@@ -336,7 +330,7 @@ static void a_xerial_block_longer_than_the_rest_is_refused(void **state)
 
 /* ---- damage --------------------------------------------------------------------------------- */
 
-static void what_is_cut_short_is_corrupt_at_every_length(void **state)
+TEST(what_is_cut_short_is_corrupt_at_every_length)
 {
     for (enum form form = 0; form < FORMS; form++) {
         struct bytes plain = sample(3000, 5), packed = make(form, slice(plain));
@@ -354,7 +348,7 @@ static void what_is_cut_short_is_corrupt_at_every_length(void **state)
     }
 }
 
-static void what_follows_the_end_is_corrupt(void **state)
+TEST(what_follows_the_end_is_corrupt)
 {
     for (enum form form = 0; form < FORMS; form++) {
         struct bytes plain = sample(3000, 5), packed = make(form, slice(plain));
@@ -369,7 +363,7 @@ static void what_follows_the_end_is_corrupt(void **state)
 }
 
 /* Some forms have no checksum: what comes out may be wrong, but is never more than the limit. */
-static void damage_and_noise_end_in_a_status(void **state)
+TEST(damage_and_noise_end_in_a_status)
 {
     struct rng rng = { 20260131 };
     for (int round = 0; round < 4000; round++) {
@@ -388,25 +382,4 @@ static void damage_and_noise_end_in_a_status(void **state)
         free(plain.at);
         free(packed.at);
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(every_form_gives_back_what_went_in),
-        cmocka_unit_test(nothing_is_something_in_every_form),
-        cmocka_unit_test(foreign_bytes_are_understood),
-        cmocka_unit_test(frames_one_after_the_other_are_one_content),
-        cmocka_unit_test(without_a_codec_the_input_is_the_output),
-        cmocka_unit_test(an_unknown_codec_is_said_to_be_one),
-        cmocka_unit_test(output_up_to_the_limit_is_given_and_one_byte_more_is_not),
-        cmocka_unit_test(bombs_are_refused_at_the_limit),
-        cmocka_unit_test(a_claimed_length_costs_nothing),
-        cmocka_unit_test(a_zstd_frame_is_opened_whatever_window_it_declares),
-        cmocka_unit_test(a_xerial_block_longer_than_the_rest_is_refused),
-        cmocka_unit_test(what_is_cut_short_is_corrupt_at_every_length),
-        cmocka_unit_test(what_follows_the_end_is_corrupt),
-        cmocka_unit_test(damage_and_noise_end_in_a_status),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

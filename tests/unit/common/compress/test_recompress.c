@@ -1,10 +1,3 @@
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
 #include <lz4frame.h>
 #include <stdlib.h>
 #include <string.h>
@@ -12,6 +5,7 @@
 #include "common/base/rng.h"
 #include "common/compress/recompress.h"
 #include "common/compress/xerial.h"
+#include "tests/lib/c/test.h"
 
 /* Half words that repeat, half noise. */
 static uint8_t *sample(size_t n)
@@ -31,7 +25,7 @@ static struct recompressed squeeze(unsigned codec, struct slice in, struct slice
     return c;
 }
 
-static void what_was_compressed_comes_back(void **state)
+TEST(what_was_compressed_comes_back)
 {
     static const size_t sizes[] = { 1, 100, 32768, 32769, 3000000 };
     struct slice xerial = slice_of(xerial_header, sizeof xerial_header);
@@ -52,7 +46,7 @@ static void what_was_compressed_comes_back(void **state)
     }
 }
 
-static void snappy_keeps_the_frames_that_it_came_in(void **state)
+TEST(snappy_keeps_the_frames_that_it_came_in)
 {
     struct slice in = slice_of_text("some records"), like = slice_of(xerial_header, 16);
     struct recompressed raw = squeeze(DECOMPRESS_SNAPPY, in, slice_of_text("raw"));
@@ -64,7 +58,7 @@ static void snappy_keeps_the_frames_that_it_came_in(void **state)
 }
 
 /* Java's client refuses blocks that refer to the ones before. */
-static void lz4_blocks_stand_alone(void **state)
+TEST(lz4_blocks_stand_alone)
 {
     uint8_t *plain = sample(300000);
     struct recompressed c = squeeze(DECOMPRESS_LZ4, slice_of(plain, 300000), SLICE_NULL);
@@ -79,22 +73,11 @@ static void lz4_blocks_stand_alone(void **state)
     free(plain);
 }
 
-static void what_nobody_could_open_is_not_made(void **state)
+TEST(what_nobody_could_open_is_not_made)
 {
     struct recompressed c;
     assert_int_equal(recompress(5, slice_of_text("x"), SLICE_NULL, &c), STATUS_INVALID);
     assert_int_equal(recompress(DECOMPRESS_ZSTD, slice_of("", DECOMPRESS_BYTES_MAX + 1), SLICE_NULL,
                                 &c),
                      STATUS_TOO_BIG);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(what_was_compressed_comes_back),
-        cmocka_unit_test(snappy_keeps_the_frames_that_it_came_in),
-        cmocka_unit_test(lz4_blocks_stand_alone),
-        cmocka_unit_test(what_nobody_could_open_is_not_made),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,3 +1,4 @@
+#include "tests/lib/c/test.h"
 #include "tests/unit/common/config/load.h"
 
 #include <string.h>
@@ -10,7 +11,7 @@ static struct config_address address(const char *text)
     return a;
 }
 
-static void an_address_is_a_host_and_a_port_and_prints_as_it_was(void **state)
+TEST(an_address_is_a_host_and_a_port_and_prints_as_it_was)
 {
     static const struct {
         const char *text, *host;
@@ -33,7 +34,7 @@ static void an_address_is_a_host_and_a_port_and_prints_as_it_was(void **state)
     }
 }
 
-static void what_is_no_address_says_why(void **state)
+TEST(what_is_no_address_says_why)
 {
     static const char *const cases[][2] = {
         { "", "has no host (0.0.0.0 listens on all interfaces)" },
@@ -75,7 +76,7 @@ static void what_is_no_address_says_why(void **state)
     }
 }
 
-static void hosts_at_the_limit_of_length_and_with_a_nul_do_not_overflow(void **state)
+TEST(hosts_at_the_limit_of_length_and_with_a_nul_do_not_overflow)
 {
     struct config_address a;
     const char *why;
@@ -92,7 +93,7 @@ static void hosts_at_the_limit_of_length_and_with_a_nul_do_not_overflow(void **s
     assert_false(config_address_parse(slice_of("a\0b:1", 5), &a, &why));
 }
 
-static void a_controller_may_have_its_node_id_in_front(void **state)
+TEST(a_controller_may_have_its_node_id_in_front)
 {
     struct config_controller_address c;
     const char *why;
@@ -112,7 +113,7 @@ static void a_controller_may_have_its_node_id_in_front(void **state)
     assert_false(config_controller_address_parse(slice_of_text("1@"), &c, &why));
 }
 
-static void loopback_and_wildcard_are_told_by_value(void **state)
+TEST(loopback_and_wildcard_are_told_by_value)
 {
     static const struct {
         const char *text;
@@ -139,7 +140,7 @@ static void loopback_and_wildcard_are_told_by_value(void **state)
     }
 }
 
-static void sockets_collide_when_the_second_could_not_be_bound(void **state)
+TEST(sockets_collide_when_the_second_could_not_be_bound)
 {
     static const struct {
         const char *a, *b;
@@ -159,7 +160,7 @@ static void sockets_collide_when_the_second_could_not_be_bound(void **state)
     }
 }
 
-static void a_network_is_an_address_with_a_prefix(void **state)
+TEST(a_network_is_an_address_with_a_prefix)
 {
     static const struct {
         const char *text, *again;
@@ -201,18 +202,4 @@ static void a_network_is_an_address_with_a_prefix(void **state)
     }
     for (size_t i = 0; i < sizeof wrong / sizeof wrong[0]; i++)
         assert_false(config_network_parse(slice_of_text(wrong[i]), &n, &why));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(an_address_is_a_host_and_a_port_and_prints_as_it_was),
-        cmocka_unit_test(what_is_no_address_says_why),
-        cmocka_unit_test(hosts_at_the_limit_of_length_and_with_a_nul_do_not_overflow),
-        cmocka_unit_test(a_controller_may_have_its_node_id_in_front),
-        cmocka_unit_test(loopback_and_wildcard_are_told_by_value),
-        cmocka_unit_test(sockets_collide_when_the_second_could_not_be_bound),
-        cmocka_unit_test(a_network_is_an_address_with_a_prefix),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

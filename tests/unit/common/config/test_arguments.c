@@ -1,3 +1,4 @@
+#include "tests/lib/c/test.h"
 #include "tests/unit/common/config/load.h"
 
 #include <stdio.h>
@@ -21,7 +22,7 @@ static enum status parse(const char *const *words, struct arguments *out, struct
 
 #define WORDS(...) ((const char *const[]){ __VA_ARGS__, NULL })
 
-static void without_words_the_program_runs(void **state)
+TEST(without_words_the_program_runs)
 {
     struct arguments a;
     struct err err;
@@ -32,7 +33,7 @@ static void without_words_the_program_runs(void **state)
     assert_int_equal(a.sets_count, 0);
 }
 
-static void a_value_follows_its_word_or_an_equals_sign(void **state)
+TEST(a_value_follows_its_word_or_an_equals_sign)
 {
     struct arguments a;
     struct err err;
@@ -47,7 +48,7 @@ static void a_value_follows_its_word_or_an_equals_sign(void **state)
     assert_string_equal(a.config_file, "f=g.yaml");
 }
 
-static void help_wins_over_version_over_everything_else(void **state)
+TEST(help_wins_over_version_over_everything_else)
 {
     struct arguments a;
     struct err err;
@@ -61,7 +62,7 @@ static void help_wins_over_version_over_everything_else(void **state)
     assert_int_equal(a.action, ARGUMENTS_HELP);
 }
 
-static void what_is_not_understood_is_refused(void **state)
+TEST(what_is_not_understood_is_refused)
 {
     static const struct {
         const char *words[3], *expected;
@@ -89,7 +90,7 @@ static void what_is_not_understood_is_refused(void **state)
     }
 }
 
-static void the_sets_have_an_end(void **state)
+TEST(the_sets_have_an_end)
 {
     const char *words[ARGUMENTS_SETS_MAX + 2] = { NULL };
     struct arguments a;
@@ -102,7 +103,7 @@ static void the_sets_have_an_end(void **state)
                         "--set: given too many times; use a configuration file; see --help");
 }
 
-static void help_names_every_option_of_its_program_and_none_of_the_other(void **state)
+TEST(help_names_every_option_of_its_program_and_none_of_the_other)
 {
     for (int program = 0; program < CONFIG_PROGRAMS; program++) {
         char *help = arguments_help(program);
@@ -126,17 +127,4 @@ static void help_names_every_option_of_its_program_and_none_of_the_other(void **
         }
         free(help);
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(without_words_the_program_runs),
-        cmocka_unit_test(a_value_follows_its_word_or_an_equals_sign),
-        cmocka_unit_test(help_wins_over_version_over_everything_else),
-        cmocka_unit_test(what_is_not_understood_is_refused),
-        cmocka_unit_test(the_sets_have_an_end),
-        cmocka_unit_test(help_names_every_option_of_its_program_and_none_of_the_other),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

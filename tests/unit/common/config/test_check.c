@@ -1,11 +1,12 @@
 #include <stdio.h>
 
+#include "tests/lib/c/test.h"
 #include "tests/unit/common/config/load.h"
 
 #define LISTENERS(kafka, control)                                                                  \
     "listeners:\n  k: {bind: '" kafka "'}\n  c: {kind: control, bind: '" control "'}\n"
 
-static void a_listener_beyond_loopback_needs_to_be_told_insecure(void **state)
+TEST(a_listener_beyond_loopback_needs_to_be_told_insecure)
 {
     static const char why[] =
         "is not a loopback address, and connections are not both encrypted and authenticated. Use a loopback address";
@@ -39,7 +40,7 @@ static void a_listener_beyond_loopback_needs_to_be_told_insecure(void **state)
         "true");
 }
 
-static void a_wildcard_needs_an_address_that_others_are_told(void **state)
+TEST(a_wildcard_needs_an_address_that_others_are_told)
 {
     assert_broker_file_refused("insecure: true\n" LISTENERS("0.0.0.0:1", "127.0.0.1:2"),
                                "c.yaml:3:13: listeners.k.bind: '0.0.0.0:1' is a wildcard "
@@ -64,7 +65,7 @@ static void a_wildcard_needs_an_address_that_others_are_told(void **state)
                                "controllers, each HOST:PORT or ID@HOST:PORT");
 }
 
-static void sessions_that_no_consumer_can_have_are_refused(void **state)
+TEST(sessions_that_no_consumer_can_have_are_refused)
 {
     assert_broker_file_refused("group.max.session.timeout.ms: 5s\n",
                                "c.yaml:1:31: group.max.session.timeout.ms: '5000ms' is below "
@@ -74,7 +75,7 @@ static void sessions_that_no_consumer_can_have_are_refused(void **state)
                                "group.max.session.timeout.ms");
 }
 
-static void two_sockets_on_one_port_are_refused(void **state)
+TEST(two_sockets_on_one_port_are_refused)
 {
     assert_broker_file_refused(LISTENERS("127.0.0.1:1", "127.0.0.1:1"),
                                "c.yaml:3:28: listeners.c.bind: '127.0.0.1:1' is already used by "
@@ -95,7 +96,7 @@ static void two_sockets_on_one_port_are_refused(void **state)
         loaded(CONFIG_BROKER, LISTENERS("127.0.0.1:1", "127.0.0.2:1"), NO_ENVIRONMENT, NO_SETS));
 }
 
-static void a_broker_has_one_control_listener_and_at_least_one_for_kafka(void **state)
+TEST(a_broker_has_one_control_listener_and_at_least_one_for_kafka)
 {
     const char *const sets[] = { "listeners.more.kind=control", "listeners.more.bind=127.0.0.1:1",
                                  NULL };
@@ -114,7 +115,7 @@ static void a_broker_has_one_control_listener_and_at_least_one_for_kafka(void **
                    "kind kafka, so clients could not connect; add one");
 }
 
-static void clients_have_no_listener_called_control(void **state)
+TEST(clients_have_no_listener_called_control)
 {
     assert_broker_file_refused("listeners:\n"
                                "  peers: {kind: control, bind: 127.0.0.1:2}\n"
@@ -123,7 +124,7 @@ static void clients_have_no_listener_called_control(void **state)
                                "reserved for kind control; rename it or set kind: control");
 }
 
-static void a_listener_without_an_address_is_refused_where_it_is_named(void **state)
+TEST(a_listener_without_an_address_is_refused_where_it_is_named)
 {
     const char *const sets[] = { "listeners.more.kind=kafka", NULL };
     assert_broker_file_refused("listeners:\n  k:\n    kind: kafka\n",
@@ -133,7 +134,7 @@ static void a_listener_without_an_address_is_refused_where_it_is_named(void **st
                    "--set: listeners.more: has no bind address; add bind: HOST:PORT");
 }
 
-static void a_controller_is_one_of_its_list_or_a_newcomer_that_says_so(void **state)
+TEST(a_controller_is_one_of_its_list_or_a_newcomer_that_says_so)
 {
     static const char list[] = "controllers: [1@127.0.0.1:9190, 2@c2:1, 3@c3:1]\n";
     const char *const four[] = { "node_id=4", NULL };
@@ -159,7 +160,7 @@ static void a_controller_is_one_of_its_list_or_a_newcomer_that_says_so(void **st
                    "remove advertised or correct the list");
 }
 
-static void a_controller_without_a_list_is_all_of_them(void **state)
+TEST(a_controller_without_a_list_is_all_of_them)
 {
     const char *const sets[] = { "node_id=5", "insecure=true", "listen=[::]:1", "advertised=c5:1",
                                  NULL };
@@ -169,20 +170,4 @@ static void a_controller_without_a_list_is_all_of_them(void **state)
     assert_int_equal(k->controllers.item[0].node_id, 5);
     assert_string_equal(k->controllers.item[0].address.host, "c5");
     config_free(c);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_listener_beyond_loopback_needs_to_be_told_insecure),
-        cmocka_unit_test(a_wildcard_needs_an_address_that_others_are_told),
-        cmocka_unit_test(sessions_that_no_consumer_can_have_are_refused),
-        cmocka_unit_test(two_sockets_on_one_port_are_refused),
-        cmocka_unit_test(a_broker_has_one_control_listener_and_at_least_one_for_kafka),
-        cmocka_unit_test(clients_have_no_listener_called_control),
-        cmocka_unit_test(a_listener_without_an_address_is_refused_where_it_is_named),
-        cmocka_unit_test(a_controller_is_one_of_its_list_or_a_newcomer_that_says_so),
-        cmocka_unit_test(a_controller_without_a_list_is_all_of_them),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,11 +1,5 @@
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
 #include "common/config/client_properties.h"
+#include "tests/lib/c/test.h"
 
 #define SASL "security.protocol=SASL_SSL\nsasl.mechanism=PLAIN\n"
 #define JAAS(options) SASL "sasl.jaas.config=a.b.PlainLoginModule required " options "\n"
@@ -19,7 +13,7 @@ static struct client_properties parsed(const char *text)
     return p;
 }
 
-static void passwords_are_read_as_each_client_reads_them(void **state)
+TEST(passwords_are_read_as_each_client_reads_them)
 {
     static const char *const cases[][2] = {
         { JAAS("username=\"ana\" password=\"a b;c=#d\";"), "a b;c=#d" },
@@ -42,7 +36,7 @@ static void passwords_are_read_as_each_client_reads_them(void **state)
     }
 }
 
-static void the_other_keys_decide_whether_a_shared_key_has_escapes(void **state)
+TEST(the_other_keys_decide_whether_a_shared_key_has_escapes)
 {
 #define KEYSTORE                                                                                   \
     "security.protocol=ssl\nssl.keystore.location=k.p12\nssl.keystore.password=a\\\\b\n"
@@ -56,7 +50,7 @@ static void the_other_keys_decide_whether_a_shared_key_has_escapes(void **state)
     client_properties_close(&kcat);
 }
 
-static void settings_without_effect_cause_a_warning(void **state)
+TEST(settings_without_effect_cause_a_warning)
 {
     static const char *const cases[][2] = {
         { "sasl.username=ana\nsecurity_protocol=SASL_SSL", "login is not used" },
@@ -70,7 +64,7 @@ static void settings_without_effect_cause_a_warning(void **state)
     }
 }
 
-static void a_refusal_names_the_setting_and_no_secret(void **state)
+TEST(a_refusal_names_the_setting_and_no_secret)
 {
     static const char *const cases[][2] = {
         { "hunter2", "no setting such as bootstrap.servers" },
@@ -94,15 +88,4 @@ static void a_refusal_names_the_setting_and_no_secret(void **state)
         if (strstr(err.text, cases[i][1]) == NULL || strstr(err.text, "hunter2") != NULL)
             fail_msg("case %zu: %s", i, err.text);
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(passwords_are_read_as_each_client_reads_them),
-        cmocka_unit_test(the_other_keys_decide_whether_a_shared_key_has_escapes),
-        cmocka_unit_test(settings_without_effect_cause_a_warning),
-        cmocka_unit_test(a_refusal_names_the_setting_and_no_secret),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,3 +1,4 @@
+#include "tests/lib/c/test.h"
 #include "tests/unit/common/config/load.h"
 
 #include <stdlib.h>
@@ -5,7 +6,7 @@
 
 /* ---- defaults ------------------------------------------------------------------------------- */
 
-static void without_any_source_a_broker_is_on_loopback_beside_one_controller(void **state)
+TEST(without_any_source_a_broker_is_on_loopback_beside_one_controller)
 {
     struct config *c = loaded(CONFIG_BROKER, NULL, NO_ENVIRONMENT, NO_SETS);
     const struct config_broker *b = config_broker(c);
@@ -29,7 +30,7 @@ static void without_any_source_a_broker_is_on_loopback_beside_one_controller(voi
     config_free(c);
 }
 
-static void without_any_source_a_controller_is_where_that_broker_looks_for_it(void **state)
+TEST(without_any_source_a_controller_is_where_that_broker_looks_for_it)
 {
     struct config *b = loaded(CONFIG_BROKER, NULL, NO_ENVIRONMENT, NO_SETS);
     struct config *c = loaded(CONFIG_CONTROLLER, NULL, NO_ENVIRONMENT, NO_SETS);
@@ -44,7 +45,7 @@ static void without_any_source_a_controller_is_where_that_broker_looks_for_it(vo
     config_free(c);
 }
 
-static void an_empty_file_changes_nothing(void **state)
+TEST(an_empty_file_changes_nothing)
 {
     static const char *const empty[] = { "", "\n", "# nothing\n", "---\n", "--- ~\n", "{}" };
     for (size_t i = 0; i < sizeof empty / sizeof empty[0]; i++) {
@@ -56,7 +57,7 @@ static void an_empty_file_changes_nothing(void **state)
 
 /* ---- a file ---------------------------------------------------------------------------------- */
 
-static void a_file_fills_every_kind_of_field(void **state)
+TEST(a_file_fills_every_kind_of_field)
 {
     struct config *c = loaded(CONFIG_BROKER,
                               "node_id: 7\n"
@@ -107,7 +108,7 @@ static void a_file_fills_every_kind_of_field(void **state)
     config_free(c);
 }
 
-static void nesting_and_dots_are_the_same(void **state)
+TEST(nesting_and_dots_are_the_same)
 {
     struct config *c = loaded(CONFIG_BROKER,
                               "log:\n"
@@ -125,7 +126,7 @@ static void nesting_and_dots_are_the_same(void **state)
     config_free(c);
 }
 
-static void a_file_of_listeners_replaces_the_default_ones(void **state)
+TEST(a_file_of_listeners_replaces_the_default_ones)
 {
     struct config *c = loaded(CONFIG_BROKER,
                               "listeners:\n"
@@ -137,7 +138,7 @@ static void a_file_of_listeners_replaces_the_default_ones(void **state)
     config_free(c);
 }
 
-static void a_data_folder_is_named_after_the_node_unless_it_is_given(void **state)
+TEST(a_data_folder_is_named_after_the_node_unless_it_is_given)
 {
     const char *const node[] = { "node_id=9", NULL };
     const char *const both[] = { "data=/d", "node_id=9", NULL };
@@ -151,7 +152,7 @@ static void a_data_folder_is_named_after_the_node_unless_it_is_given(void **stat
 
 /* ---- which source wins ------------------------------------------------------------------------ */
 
-static void set_wins_over_environment_over_file_over_default(void **state)
+TEST(set_wins_over_environment_over_file_over_default)
 {
     static const char *const environment[] = { "PATH=/bin", "FLOTILLA_RACK=env",
                                                "FLOTILLA_NUM__PARTITIONS=5", NULL };
@@ -165,7 +166,7 @@ static void set_wins_over_environment_over_file_over_default(void **state)
     config_free(c);
 }
 
-static void a_list_of_a_later_source_replaces_the_whole_list(void **state)
+TEST(a_list_of_a_later_source_replaces_the_whole_list)
 {
     static const char *const environment[] = { "FLOTILLA_CONTROLLERS=1@a:1, 2@b:2 ,3@c:3", NULL };
     const char *const sets[] = { "allow=", NULL };
@@ -179,7 +180,7 @@ static void a_list_of_a_later_source_replaces_the_whole_list(void **state)
 }
 
 /* As in a pod beside a Service that is called flotilla. */
-static void what_kubernetes_says_of_services_is_passed_over(void **state)
+TEST(what_kubernetes_says_of_services_is_passed_over)
 {
     static const char *const environment[] = { "FLOTILLA_SERVICE_HOST=10.0.0.1",
                                                "FLOTILLA_SERVICE_PORT=9092",
@@ -199,7 +200,7 @@ static void what_kubernetes_says_of_services_is_passed_over(void **state)
 }
 
 /* A shell may still have what was exported for the flotilla command. */
-static void what_comes_from_the_environment_is_known(void **state)
+TEST(what_comes_from_the_environment_is_known)
 {
     static const char *const environment[] = { "FLOTILLA_CONTROLLERS=127.0.0.1:19401", "PATH=/bin",
                                                "FLOTILLA_BOOTSTRAP=a:1", "FLOTILLA_RACK=a", NULL };
@@ -212,7 +213,7 @@ static void what_comes_from_the_environment_is_known(void **state)
     config_free(c);
 }
 
-static void environment_and_set_change_and_add_single_listeners(void **state)
+TEST(environment_and_set_change_and_add_single_listeners)
 {
     static const char *const environment[] = { "FLOTILLA_LISTENERS__KAFKA__BIND=127.0.0.1:1001",
                                                NULL };
@@ -228,7 +229,7 @@ static void environment_and_set_change_and_add_single_listeners(void **state)
     config_free(c);
 }
 
-static void a_variable_of_another_program_is_passed_over(void **state)
+TEST(a_variable_of_another_program_is_passed_over)
 {
     static const char *const environment[] = { "FLOTILLA_RACK=a", "FLOTILLA_COMMAND_TIMEOUT=5s",
                                                "FLOTILLA_LISTENERS__KAFKA__BIND=127.0.0.1:1",
@@ -243,7 +244,7 @@ static void a_variable_of_another_program_is_passed_over(void **state)
 
 /* ---- refusals by source ------------------------------------------------------------------------ */
 
-static void an_unknown_key_is_refused_where_it_stands_with_what_was_meant(void **state)
+TEST(an_unknown_key_is_refused_where_it_stands_with_what_was_meant)
 {
     static const char *const cases[][2] = {
         { "rack: a\nnodeid: 2\n", "c.yaml:2:1: nodeid: unknown key; did you mean node_id?" },
@@ -269,7 +270,7 @@ static void an_unknown_key_is_refused_where_it_stands_with_what_was_meant(void *
         "use listen");
 }
 
-static void a_key_given_twice_is_refused_with_the_line_of_the_first(void **state)
+TEST(a_key_given_twice_is_refused_with_the_line_of_the_first)
 {
     static const char *const cases[][2] = {
         { "node_id: 1\nrack: a\nnode_id: 1\n",
@@ -285,7 +286,7 @@ static void a_key_given_twice_is_refused_with_the_line_of_the_first(void **state
         assert_broker_file_refused(cases[i][0], cases[i][1]);
 }
 
-static void a_value_of_the_wrong_type_is_refused_where_it_stands(void **state)
+TEST(a_value_of_the_wrong_type_is_refused_where_it_stands)
 {
     static const char *const cases[][2] = {
         { "node_id: one\n",
@@ -310,7 +311,7 @@ static void a_value_of_the_wrong_type_is_refused_where_it_stands(void **state)
         assert_broker_file_refused(cases[i][0], cases[i][1]);
 }
 
-static void an_impossible_value_is_refused_with_what_is_allowed(void **state)
+TEST(an_impossible_value_is_refused_with_what_is_allowed)
 {
     static const char *const cases[][2] = {
         { "node_id: -1\n", "c.yaml:1:10: node_id: '-1' is out of range; allowed: 0 to 2147483647" },
@@ -367,7 +368,7 @@ static void an_impossible_value_is_refused_with_what_is_allowed(void **state)
         "controllers, each ID@HOST:PORT, as in 1@10.0.0.1:9190");
 }
 
-static void a_value_is_shown_escaped_and_cut(void **state)
+TEST(a_value_is_shown_escaped_and_cut)
 {
     assert_broker_file_refused(
         "rack: \"a\\nb\"\n",
@@ -381,7 +382,7 @@ static void a_value_is_shown_escaped_and_cut(void **state)
     assert_non_null(strstr(err.text, "xxx...' is not a whole number; allowed: 0 to 2147483647"));
 }
 
-static void a_refusal_names_the_variable_or_the_set(void **state)
+TEST(a_refusal_names_the_variable_or_the_set)
 {
     static const char *const variables[][2] = {
         { "FLOTILLA_NUM__PARTITIONS=0", "environment FLOTILLA_NUM__PARTITIONS: num.partitions: '0' "
@@ -410,7 +411,7 @@ static void a_refusal_names_the_variable_or_the_set(void **state)
     }
 }
 
-static void a_file_too_large_to_be_one_is_refused_unread(void **state)
+TEST(a_file_too_large_to_be_one_is_refused_unread)
 {
     char *text = malloc(CONFIG_FILE_BYTES_MAX + 2);
     memset(text, '#', CONFIG_FILE_BYTES_MAX + 1);
@@ -418,31 +419,4 @@ static void a_file_too_large_to_be_one_is_refused_unread(void **state)
     assert_broker_file_refused(text, "c.yaml: the file is larger than the limit of 1 MiB; check "
                                      "that it is a configuration file");
     free(text);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(without_any_source_a_broker_is_on_loopback_beside_one_controller),
-        cmocka_unit_test(without_any_source_a_controller_is_where_that_broker_looks_for_it),
-        cmocka_unit_test(an_empty_file_changes_nothing),
-        cmocka_unit_test(a_file_fills_every_kind_of_field),
-        cmocka_unit_test(nesting_and_dots_are_the_same),
-        cmocka_unit_test(a_file_of_listeners_replaces_the_default_ones),
-        cmocka_unit_test(a_data_folder_is_named_after_the_node_unless_it_is_given),
-        cmocka_unit_test(set_wins_over_environment_over_file_over_default),
-        cmocka_unit_test(a_list_of_a_later_source_replaces_the_whole_list),
-        cmocka_unit_test(what_kubernetes_says_of_services_is_passed_over),
-        cmocka_unit_test(what_comes_from_the_environment_is_known),
-        cmocka_unit_test(environment_and_set_change_and_add_single_listeners),
-        cmocka_unit_test(a_variable_of_another_program_is_passed_over),
-        cmocka_unit_test(an_unknown_key_is_refused_where_it_stands_with_what_was_meant),
-        cmocka_unit_test(a_key_given_twice_is_refused_with_the_line_of_the_first),
-        cmocka_unit_test(a_value_of_the_wrong_type_is_refused_where_it_stands),
-        cmocka_unit_test(an_impossible_value_is_refused_with_what_is_allowed),
-        cmocka_unit_test(a_value_is_shown_escaped_and_cut),
-        cmocka_unit_test(a_refusal_names_the_variable_or_the_set),
-        cmocka_unit_test(a_file_too_large_to_be_one_is_refused_unread),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,5 +1,6 @@
 #include <stdio.h>
 
+#include "tests/lib/c/test.h"
 #include "tests/unit/common/config/load.h"
 
 #include <dirent.h>
@@ -34,7 +35,7 @@ static void update_reference(enum config_program program, const char *text)
     assert_int_equal(fclose(f), 0);
 }
 
-static void the_references_are_what_the_table_says(void **state)
+TEST(the_references_are_what_the_table_says)
 {
     for (int program = 0; program < CONFIG_PROGRAMS; program++) {
         char *expected = config_reference(program);
@@ -46,7 +47,7 @@ static void the_references_are_what_the_table_says(void **state)
     }
 }
 
-static void a_reference_loads_as_the_defaults(void **state)
+TEST(a_reference_loads_as_the_defaults)
 {
     struct config *c[2];
     for (int program = 0; program < CONFIG_PROGRAMS; program++) {
@@ -89,7 +90,7 @@ static struct config *loaded_from(const char *path)
     return c;
 }
 
-static void every_file_loads(void **state)
+TEST(every_file_loads)
 {
     DIR *folder = opendir("configs");
     size_t files = 0;
@@ -141,7 +142,7 @@ static void add_all(struct socket_list *all, const char *const *controllers,
     }
 }
 
-static void three_and_three_and_the_defaults_run_side_by_side(void **state)
+TEST(three_and_three_and_the_defaults_run_side_by_side)
 {
     static const char *const controllers[] = { "configs/controller1.yaml",
                                                "configs/controller2.yaml",
@@ -164,7 +165,7 @@ static void three_and_three_and_the_defaults_run_side_by_side(void **state)
     free(all);
 }
 
-static void the_three_know_each_other(void **state)
+TEST(the_three_know_each_other)
 {
     static const char *const files[] = { "configs/controller1.yaml", "configs/controller2.yaml",
                                          "configs/controller3.yaml" };
@@ -185,16 +186,4 @@ static void the_three_know_each_other(void **state)
         config_free(c);
     }
     config_free(first);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(the_references_are_what_the_table_says),
-        cmocka_unit_test(a_reference_loads_as_the_defaults),
-        cmocka_unit_test(every_file_loads),
-        cmocka_unit_test(three_and_three_and_the_defaults_run_side_by_side),
-        cmocka_unit_test(the_three_know_each_other),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

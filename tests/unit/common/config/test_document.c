@@ -1,3 +1,4 @@
+#include "tests/lib/c/test.h"
 #include "tests/unit/common/config/load.h"
 
 #include <stdio.h>
@@ -6,7 +7,7 @@
 
 /* The walk is seen through config_load, whose keys it walks. */
 
-static void what_is_no_yaml_is_refused_where_it_breaks(void **state)
+TEST(what_is_no_yaml_is_refused_where_it_breaks)
 {
     static const char *const cases[][2] = {
         { "rack: a: b\n",
@@ -26,7 +27,7 @@ static void what_is_no_yaml_is_refused_where_it_breaks(void **state)
         assert_broker_file_refused(cases[i][0], cases[i][1]);
 }
 
-static void what_yaml_has_beyond_plain_data_is_refused_by_name(void **state)
+TEST(what_yaml_has_beyond_plain_data_is_refused_by_name)
 {
     static const char *const cases[][2] = {
         { "rack: &a x\n",
@@ -51,7 +52,7 @@ static void what_yaml_has_beyond_plain_data_is_refused_by_name(void **state)
         assert_broker_file_refused(cases[i][0], cases[i][1]);
 }
 
-static void a_key_longer_than_any_is_refused(void **state)
+TEST(a_key_longer_than_any_is_refused)
 {
     char text[600];
     struct config *c;
@@ -63,14 +64,14 @@ static void a_key_longer_than_any_is_refused(void **state)
     assert_non_null(strstr(err.text, "...: unknown key"));
 }
 
-static void columns_count_characters_not_bytes(void **state)
+TEST(columns_count_characters_not_bytes)
 {
     assert_broker_file_refused("{rack: \xc3\xa4\xc3\xb6, node_id: x}\n",
                                "c.yaml:1:21: node_id: 'x' is not a whole number; allowed: 0 to "
                                "2147483647");
 }
 
-static void nesting_without_end_is_refused_at_once(void **state)
+TEST(nesting_without_end_is_refused_at_once)
 {
     size_t n = 500000;
     char *text = malloc(n + 8);
@@ -79,16 +80,4 @@ static void nesting_without_end_is_refused_at_once(void **state)
     text[n + 7] = '\0';
     assert_broker_file_refused(text, "c.yaml:1:9: allow: expected a single value");
     free(text);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(what_is_no_yaml_is_refused_where_it_breaks),
-        cmocka_unit_test(what_yaml_has_beyond_plain_data_is_refused_by_name),
-        cmocka_unit_test(a_key_longer_than_any_is_refused),
-        cmocka_unit_test(columns_count_characters_not_bytes),
-        cmocka_unit_test(nesting_without_end_is_refused_at_once),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

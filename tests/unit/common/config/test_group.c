@@ -1,11 +1,5 @@
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
 #include "common/config/group.h"
+#include "tests/lib/c/test.h"
 
 static bool accepts(const char *name, const char *value)
 {
@@ -20,7 +14,7 @@ static void apply(struct group_config *c, const char *name, const char *value)
     group_config_apply(c, slice_of_text(name), slice_of_text(value));
 }
 
-static void the_table_is_sorted_and_its_defaults_are_valid(void **state)
+TEST(the_table_is_sorted_and_its_defaults_are_valid)
 {
     struct group_config c = group_config_default();
     for (size_t i = 0; i < group_options_count(); i++) {
@@ -34,7 +28,7 @@ static void the_table_is_sorted_and_its_defaults_are_valid(void **state)
     assert_true(c.is_renew_enabled && !c.is_ordered_by_key && c.offset_reset == SHARE_RESET_LATEST);
 }
 
-static void invalid_values_are_rejected(void **state)
+TEST(invalid_values_are_rejected)
 {
     static const char *const cases[][2] = {
         { "share.delivery.count.limit", "0" },
@@ -58,7 +52,7 @@ static void invalid_values_are_rejected(void **state)
         if (accepts(cases[i][0], cases[i][1])) fail_msg("%s=%s", cases[i][0], cases[i][1]);
 }
 
-static void by_duration_takes_an_iso_8601_duration(void **state)
+TEST(by_duration_takes_an_iso_8601_duration)
 {
     struct group_config c = group_config_default();
     apply(&c, "share.auto.offset.reset", "by_duration:P1DT2H3M4.56S");
@@ -68,7 +62,7 @@ static void by_duration_takes_an_iso_8601_duration(void **state)
     assert_int_equal(c.offset_reset_duration_ms, 90 * 60000);
 }
 
-static void the_backoff_grows_by_its_multiplier_up_to_the_maximum(void **state)
+TEST(the_backoff_grows_by_its_multiplier_up_to_the_maximum)
 {
     struct group_config c = group_config_default();
     assert_int_equal(group_config_backoff_ms(&c, 3), 0);
@@ -79,15 +73,4 @@ static void the_backoff_grows_by_its_multiplier_up_to_the_maximum(void **state)
     assert_int_equal(group_config_backoff_ms(&c, 1000), 30000);
     apply(&c, "share.retry.backoff.ms", "30001");
     assert_int_equal(group_config_check(&c, NULL), STATUS_INVALID);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(the_table_is_sorted_and_its_defaults_are_valid),
-        cmocka_unit_test(invalid_values_are_rejected),
-        cmocka_unit_test(by_duration_takes_an_iso_8601_duration),
-        cmocka_unit_test(the_backoff_grows_by_its_multiplier_up_to_the_maximum),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,3 +1,4 @@
+#include "tests/lib/c/test.h"
 #include "tests/unit/common/config/load.h"
 
 #include <string.h>
@@ -25,7 +26,7 @@ static size_t size_of_type(enum config_type type)
     return 0;
 }
 
-static void every_row_fits_its_field(void **state)
+TEST(every_row_fits_its_field)
 {
     assert_in_range(config_options_count, 20, CONFIG_OPTIONS_MAX);
     for (size_t i = 0; i < config_options_count; i++) {
@@ -40,7 +41,7 @@ static void every_row_fits_its_field(void **state)
     }
 }
 
-static void every_row_can_be_understood_without_the_code(void **state)
+TEST(every_row_can_be_understood_without_the_code)
 {
     for (size_t i = 0; i < config_options_count; i++) {
         const struct config_option *o = &config_options[i];
@@ -52,7 +53,7 @@ static void every_row_can_be_understood_without_the_code(void **state)
     }
 }
 
-static void no_two_fields_of_a_program_share_bytes_and_none_is_without_a_row(void **state)
+TEST(no_two_fields_of_a_program_share_bytes_and_none_is_without_a_row)
 {
     static const size_t sizes[] = { sizeof(struct config_broker),
                                     sizeof(struct config_controller) };
@@ -72,7 +73,7 @@ static void no_two_fields_of_a_program_share_bytes_and_none_is_without_a_row(voi
     }
 }
 
-static void a_key_is_found_in_its_own_program_only(void **state)
+TEST(a_key_is_found_in_its_own_program_only)
 {
     assert_non_null(config_option_find(CONFIG_BROKER, "rack"));
     assert_null(config_option_find(CONFIG_CONTROLLER, "rack"));
@@ -89,7 +90,7 @@ static void a_key_is_found_in_its_own_program_only(void **state)
     assert_null(config_option_find(CONFIG_BROKER, "log"));
 }
 
-static void sections_are_the_true_beginnings_of_keys(void **state)
+TEST(sections_are_the_true_beginnings_of_keys)
 {
     static const char *const yes[] = { "log",       "log.retention", "log.retention.check",
                                        "listeners", "listeners.x",   "auto.create" };
@@ -103,7 +104,7 @@ static void sections_are_the_true_beginnings_of_keys(void **state)
     assert_false(config_option_is_section(CONFIG_CONTROLLER, "listeners"));
 }
 
-static void a_guess_is_made_only_when_it_is_near(void **state)
+TEST(a_guess_is_made_only_when_it_is_near)
 {
     static const char *const near[][2] = {
         { "node.id", "node_id" },
@@ -125,17 +126,4 @@ static void a_guess_is_made_only_when_it_is_near(void **state)
     }
     for (size_t i = 0; i < sizeof far / sizeof far[0]; i++)
         assert_false(config_option_suggest(CONFIG_BROKER, far[i], out, sizeof out));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(every_row_fits_its_field),
-        cmocka_unit_test(every_row_can_be_understood_without_the_code),
-        cmocka_unit_test(no_two_fields_of_a_program_share_bytes_and_none_is_without_a_row),
-        cmocka_unit_test(a_key_is_found_in_its_own_program_only),
-        cmocka_unit_test(sections_are_the_true_beginnings_of_keys),
-        cmocka_unit_test(a_guess_is_made_only_when_it_is_near),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

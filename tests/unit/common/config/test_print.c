@@ -1,3 +1,4 @@
+#include "tests/lib/c/test.h"
 #include "tests/unit/common/config/load.h"
 
 #include <stdlib.h>
@@ -22,7 +23,7 @@ static void assert_same_when_loaded_again(enum config_program program, const cha
     free(printed_again);
 }
 
-static void what_is_printed_loads_again_as_the_same_values(void **state)
+TEST(what_is_printed_loads_again_as_the_same_values)
 {
     const char *const sets[] = { "rack=a \"b\" \\ #: c",
                                  "insecure=true",
@@ -43,7 +44,7 @@ static void what_is_printed_loads_again_as_the_same_values(void **state)
     assert_same_when_loaded_again(CONFIG_CONTROLLER, NULL, newcomer);
 }
 
-static void every_value_has_its_source_beside_it(void **state)
+TEST(every_value_has_its_source_beside_it)
 {
     const char *const environment[] = { "FLOTILLA_LISTENERS__KAFKA__BIND=127.0.0.1:7", NULL };
     const char *const sets[] = { "rack=r", NULL };
@@ -64,7 +65,7 @@ static void every_value_has_its_source_beside_it(void **state)
     config_free(c);
 }
 
-static void a_file_name_cannot_break_the_comments(void **state)
+TEST(a_file_name_cannot_break_the_comments)
 {
     struct config_sources from = { .program = CONFIG_BROKER,
                                    .file_name = "a\nrack: b",
@@ -76,14 +77,4 @@ static void a_file_name_cannot_break_the_comments(void **state)
     assert_non_null(strstr(printed, "# a?rack: b:1:10\n"));
     free(printed);
     config_free(c);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(what_is_printed_loads_again_as_the_same_values),
-        cmocka_unit_test(every_value_has_its_source_beside_it),
-        cmocka_unit_test(a_file_name_cannot_break_the_comments),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

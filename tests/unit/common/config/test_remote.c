@@ -1,12 +1,13 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "tests/lib/c/test.h"
 #include "tests/unit/common/config/load.h"
 
 #define REMOTE(options) "remote: {credentials_file: keys, " options "}\n"
 #define AT(endpoint) REMOTE("bucket: b, endpoint: '" endpoint "'")
 
-static void spellings_of_one_bucket_have_one_location(void **state)
+TEST(spellings_of_one_bucket_have_one_location)
 {
     static const char *const texts[] = {
         REMOTE("endpoint: 'https://s3.test', bucket: b, prefix: x/y"),
@@ -21,7 +22,7 @@ static void spellings_of_one_bucket_have_one_location(void **state)
     }
 }
 
-static void path_style_is_the_default_except_for_amazon(void **state)
+TEST(path_style_is_the_default_except_for_amazon)
 {
     static const struct {
         const char *text;
@@ -48,7 +49,7 @@ static void assert_error(const char *text, const char *const *sets, const char *
     assert_null(strstr(err.text, "hunter2"));
 }
 
-static void mistakes_are_named(void **state)
+TEST(mistakes_are_named)
 {
     assert_error(AT("s3.test"), NO_SETS, "starts with https://");
     assert_error(AT("https://s3.test/b"), NO_SETS, "belongs in remote.bucket");
@@ -62,14 +63,4 @@ static void mistakes_are_named(void **state)
     assert_error("remote: {bucket: b}\n", NO_SETS, "needs remote.endpoint");
     assert_error(AT("https://s3.test"), (const char *const[]){ "remote.bucket=other", NULL },
                  "only in the configuration file");
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(spellings_of_one_bucket_have_one_location),
-        cmocka_unit_test(path_style_is_the_default_except_for_amazon),
-        cmocka_unit_test(mistakes_are_named),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

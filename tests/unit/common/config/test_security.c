@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "tests/lib/c/test.h"
 #include "tests/unit/common/config/load.h"
 
 #define NODE_TLS "tls: {ca: ca.pem, cert: cert.pem, key: key.pem}\n"
@@ -23,7 +24,7 @@ static void assert_error_has(enum config_program program, const char *text, cons
     if (strstr(err.text, expected) == NULL) fail_msg("'%s' is not in: %s", expected, err.text);
 }
 
-static void node_certificate_and_authentication_imply_tls_and_enforcement(void **state)
+TEST(node_certificate_and_authentication_imply_tls_and_enforcement)
 {
     struct config *c = broker(NODE_TLS KAFKA("authentication: [mtls, scram-sha-512]"));
     const struct config_listener *l = &config_broker(c)->listeners.item[0];
@@ -42,14 +43,14 @@ static void node_certificate_and_authentication_imply_tls_and_enforcement(void *
     config_free(c);
 }
 
-static void node_certificate_leaves_a_listener_without_authentication_plaintext(void **state)
+TEST(node_certificate_leaves_a_listener_without_authentication_plaintext)
 {
     struct config *c = broker(NODE_TLS KAFKA("insecure: true"));
     assert_false(config_broker(c)->listeners.item[0].tls.enabled);
     config_free(c);
 }
 
-static void plain_without_tls_is_accepted_by_choice_with_a_warning(void **state)
+TEST(plain_without_tls_is_accepted_by_choice_with_a_warning)
 {
     struct config *c =
         broker(KAFKA("insecure: true, authentication: PLAIN, insecure_cleartext_passwords: true"));
@@ -57,7 +58,7 @@ static void plain_without_tls_is_accepted_by_choice_with_a_warning(void **state)
     config_free(c);
 }
 
-static void exposed_or_incomplete_settings_are_rejected(void **state)
+TEST(exposed_or_incomplete_settings_are_rejected)
 {
     static const char *const rows[][2] = {
         { NODE_TLS KAFKA("tls.enabled: true"), "give the listener tls and authentication" },
@@ -104,7 +105,7 @@ static void exposed_or_incomplete_settings_are_rejected(void **state)
                      "must include mtls");
 }
 
-static void principal_lists_keep_the_commas_of_distinguished_names(void **state)
+TEST(principal_lists_keep_the_commas_of_distinguished_names)
 {
     struct config *c =
         loaded(CONFIG_BROKER, "super_users: ['User:CN=a,O=b', Admin:c]", NO_ENVIRONMENT,
@@ -118,7 +119,7 @@ static void principal_lists_keep_the_commas_of_distinguished_names(void **state)
     config_free(c);
 }
 
-static void printed_security_options_load_as_the_same_values(void **state)
+TEST(printed_security_options_load_as_the_same_values)
 {
     struct config *c = broker(NODE_TLS KAFKA(
         "authentication: [PLAIN, mtls]") "super_users: ['User:CN=a,O=\"b\"', 'User:it''s']\nmax.connections.per.ip: 5\nmax.connections: 50");
@@ -131,7 +132,7 @@ static void printed_security_options_load_as_the_same_values(void **state)
     config_free(again);
 }
 
-static void reload_changes_only_what_can_change_and_names_the_rest(void **state)
+TEST(reload_changes_only_what_can_change_and_names_the_rest)
 {
     struct config *running = broker(NODE_TLS KAFKA("authentication: mtls"));
     struct config *fresh = broker(NODE_TLS KAFKA(
@@ -148,7 +149,7 @@ static void reload_changes_only_what_can_change_and_names_the_rest(void **state)
     config_free(plaintext);
 }
 
-static void first_certificate_of_a_controller_takes_effect_only_after_a_restart(void **state)
+TEST(first_certificate_of_a_controller_takes_effect_only_after_a_restart)
 {
     struct config *running = loaded(CONFIG_CONTROLLER, "node_id: 1\n", NO_ENVIRONMENT, NO_SETS);
     struct config *fresh = loaded(CONFIG_CONTROLLER, NODE_TLS, NO_ENVIRONMENT, NO_SETS);
@@ -158,19 +159,4 @@ static void first_certificate_of_a_controller_takes_effect_only_after_a_restart(
     assert_non_null(config_first_difference(running, fresh));
     config_free(running);
     config_free(fresh);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(node_certificate_and_authentication_imply_tls_and_enforcement),
-        cmocka_unit_test(node_certificate_leaves_a_listener_without_authentication_plaintext),
-        cmocka_unit_test(exposed_or_incomplete_settings_are_rejected),
-        cmocka_unit_test(plain_without_tls_is_accepted_by_choice_with_a_warning),
-        cmocka_unit_test(principal_lists_keep_the_commas_of_distinguished_names),
-        cmocka_unit_test(printed_security_options_load_as_the_same_values),
-        cmocka_unit_test(reload_changes_only_what_can_change_and_names_the_rest),
-        cmocka_unit_test(first_certificate_of_a_controller_takes_effect_only_after_a_restart),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,3 +1,4 @@
+#include "tests/lib/c/test.h"
 #include "tests/unit/common/config/load.h"
 
 #include <stdlib.h>
@@ -48,7 +49,7 @@ static void assert_answer(enum config_start got, enum config_start expected, cha
     free(text);
 }
 
-static void a_program_runs_with_file_and_environment(void **state)
+TEST(a_program_runs_with_file_and_environment)
 {
     struct config *config;
     char *text;
@@ -61,7 +62,7 @@ static void a_program_runs_with_file_and_environment(void **state)
     config_free(config);
 }
 
-static void what_only_asks_is_answered_without_a_configuration(void **state)
+TEST(what_only_asks_is_answered_without_a_configuration)
 {
     struct config *config;
     char *text;
@@ -82,7 +83,7 @@ static void what_only_asks_is_answered_without_a_configuration(void **state)
     free(text);
 }
 
-static void what_is_wrong_is_said_with_the_programs_name(void **state)
+TEST(what_is_wrong_is_said_with_the_programs_name)
 {
     struct config *config;
     char *text;
@@ -95,14 +96,4 @@ static void what_is_wrong_is_said_with_the_programs_name(void **state)
     assert_answer(s, CONFIG_START_REFUSED, text,
                   "flotilla-broker: --sett: unknown option; see --help\n");
     assert_null(config);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_program_runs_with_file_and_environment),
-        cmocka_unit_test(what_only_asks_is_answered_without_a_configuration),
-        cmocka_unit_test(what_is_wrong_is_said_with_the_programs_name),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

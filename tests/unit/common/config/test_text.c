@@ -1,3 +1,4 @@
+#include "tests/lib/c/test.h"
 #include "tests/unit/common/config/load.h"
 
 #include <stdlib.h>
@@ -5,7 +6,7 @@
 
 #include "common/config/text.h"
 
-static void words_are_wrapped_and_none_is_lost(void **state)
+TEST(words_are_wrapped_and_none_is_lost)
 {
     struct config_text t = { 0 };
     config_text_wrap(&t, "# ", 10, "one two  three verylongword x");
@@ -14,7 +15,7 @@ static void words_are_wrapped_and_none_is_lost(void **state)
     free(text);
 }
 
-static void padding_counts_from_the_start_of_the_line(void **state)
+TEST(padding_counts_from_the_start_of_the_line)
 {
     struct config_text t = { 0 };
     config_text_add(&t, "a long first line\nab");
@@ -27,7 +28,7 @@ static void padding_counts_from_the_start_of_the_line(void **state)
     free(text);
 }
 
-static void it_grows_and_starts_empty_again(void **state)
+TEST(it_grows_and_starts_empty_again)
 {
     struct config_text t = { 0 };
     for (int i = 0; i < 5000; i++) config_text_add(&t, "%d,", i % 10);
@@ -38,14 +39,4 @@ static void it_grows_and_starts_empty_again(void **state)
     text = config_text_take(&t);
     assert_string_equal(text, "");
     free(text);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(words_are_wrapped_and_none_is_lost),
-        cmocka_unit_test(padding_counts_from_the_start_of_the_line),
-        cmocka_unit_test(it_grows_and_starts_empty_again),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,14 +1,9 @@
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdio.h>
 #include <string.h>
 
-#include <cmocka.h>
-
 #include "common/base/feature_level.h"
 #include "common/config/topic.h"
+#include "tests/lib/c/test.h"
 
 static const struct topic_option *option_of(const char *name)
 {
@@ -34,7 +29,7 @@ static struct topic_config config_with(const char *name, const char *value)
     return c;
 }
 
-static void every_default_is_valid_and_equals_the_default_config(void **state)
+TEST(every_default_is_valid_and_equals_the_default_config)
 {
     struct topic_config c = topic_config_default();
     assert_int_equal(topic_options_count(), 37);
@@ -49,7 +44,7 @@ static void every_default_is_valid_and_equals_the_default_config(void **state)
     }
 }
 
-static void values_are_stored_in_their_order_and_spelling(void **state)
+TEST(values_are_stored_in_their_order_and_spelling)
 {
     assert_string_equal(parse("cleanup.policy", " delete , compact,delete"), "delete,compact");
     assert_string_equal(parse("min.cleanable.dirty.ratio", "1.0"), "1.0");
@@ -58,7 +53,7 @@ static void values_are_stored_in_their_order_and_spelling(void **state)
     assert_string_equal(parse("unclean.leader.election.enable", "False"), "false");
 }
 
-static void an_invalid_value_is_rejected_with_what_is_expected(void **state)
+TEST(an_invalid_value_is_rejected_with_what_is_expected)
 {
     static char too_long[TOPIC_VALUE_BYTES_MAX + 2];
     memset(too_long, '1', sizeof too_long - 1);
@@ -74,7 +69,7 @@ static void an_invalid_value_is_rejected_with_what_is_expected(void **state)
                      STATUS_INVALID);
 }
 
-static void policies_that_only_feature_level_1_accepted_still_apply(void **state)
+TEST(policies_that_only_feature_level_1_accepted_still_apply)
 {
     struct topic_config c = config_with("cleanup.policy", "compact delete");
     assert_true(c.is_compacted && c.is_deleted);
@@ -82,12 +77,12 @@ static void policies_that_only_feature_level_1_accepted_still_apply(void **state
     assert_true(c.is_compacted && !c.is_deleted);
 }
 
-static void any_negative_retention_bytes_means_no_limit(void **state)
+TEST(any_negative_retention_bytes_means_no_limit)
 {
     assert_int_equal(config_with("retention.bytes", "-5").retention_bytes, -1);
 }
 
-static void a_value_that_level_1_would_ignore_needs_level_2(void **state)
+TEST(a_value_that_level_1_would_ignore_needs_level_2)
 {
     static const struct {
         const char *name, *old_value, *new_value;
@@ -105,7 +100,7 @@ static void a_value_that_level_1_would_ignore_needs_level_2(void **state)
     }
 }
 
-static void the_reference_page_has_the_row_of_every_setting_in_its_section(void **state)
+TEST(the_reference_page_has_the_row_of_every_setting_in_its_section)
 {
     static const char *const headings[] = {
         [TOPIC_OPTION_HONOURED] = "\n## Settings that are honoured\n",
@@ -139,7 +134,7 @@ static void the_reference_page_has_the_row_of_every_setting_in_its_section(void 
     assert_int_equal(rows, topic_options_count());
 }
 
-static void topic_names_follow_kafkas_rules(void **state)
+TEST(topic_names_follow_kafkas_rules)
 {
     char longest[251];
     memset(longest, 'a', 250);
@@ -153,19 +148,4 @@ static void topic_names_follow_kafkas_rules(void **state)
     assert_false(topic_name_is_valid(slice_of_text("")));
     assert_false(topic_name_is_valid(slice_of_text("a/b")));
     assert_false(topic_name_is_valid(slice_of_text("\xc3\xa4")));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(every_default_is_valid_and_equals_the_default_config),
-        cmocka_unit_test(values_are_stored_in_their_order_and_spelling),
-        cmocka_unit_test(an_invalid_value_is_rejected_with_what_is_expected),
-        cmocka_unit_test(policies_that_only_feature_level_1_accepted_still_apply),
-        cmocka_unit_test(any_negative_retention_bytes_means_no_limit),
-        cmocka_unit_test(a_value_that_level_1_would_ignore_needs_level_2),
-        cmocka_unit_test(the_reference_page_has_the_row_of_every_setting_in_its_section),
-        cmocka_unit_test(topic_names_follow_kafkas_rules),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,5 +1,6 @@
 /* Configuration as people and their tools write it: each spelling gives the result of the plain
  * one, or an error that names the cause. */
+#include "tests/lib/c/test.h"
 #include "tests/unit/common/config/load.h"
 
 #include <stdio.h>
@@ -34,7 +35,7 @@ static void assert_only_warning_has(const struct config *c, const char *text)
         fail_msg("'%s' lacks '%s'", config_warning(c, 0), text);
 }
 
-static void other_spellings_in_a_file_give_the_same_values(void **state)
+TEST(other_spellings_in_a_file_give_the_same_values)
 {
     static const char *const rows[][2] = {
         { "\xef\xbb\xbfnode_id: 2\nrack: a\n", "node_id: 2\nrack: a\n" },
@@ -73,7 +74,7 @@ static void other_spellings_in_a_file_give_the_same_values(void **state)
         assert_same_broker(loaded(CONFIG_BROKER, rows[i][0], NO_ENVIRONMENT, NO_SETS), rows[i][1]);
 }
 
-static void other_spellings_in_variables_and_sets_give_the_same_values(void **state)
+TEST(other_spellings_in_variables_and_sets_give_the_same_values)
 {
     assert_same_broker(
         loaded(CONFIG_BROKER, "log.retention.ms: 5",
@@ -82,7 +83,7 @@ static void other_spellings_in_variables_and_sets_give_the_same_values(void **st
         "{log.retention.ms: 2h, node_id: 3, controllers: [a:1, b:2, c:3], memory: 1GiB}");
 }
 
-static void a_mistake_in_a_file_is_reported_with_its_cause(void **state)
+TEST(a_mistake_in_a_file_is_reported_with_its_cause)
 {
     static const char *const rows[][2] = {
         { "log:\n\tretention.ms: 1d\n", "c.yaml:2:1: this line is indented with a tab" },
@@ -131,7 +132,7 @@ static void a_mistake_in_a_file_is_reported_with_its_cause(void **state)
                      "use listen");
 }
 
-static void a_host_name_keeps_its_final_dot(void **state)
+TEST(a_host_name_keeps_its_final_dot)
 {
     struct config *c =
         loaded(CONFIG_CONTROLLER, "controllers: [1@c.example.:1]\nadvertised: c.example:1",
@@ -140,7 +141,7 @@ static void a_host_name_keeps_its_final_dot(void **state)
     config_free(c);
 }
 
-static void the_data_directory_expands_the_tilde_and_variables(void **state)
+TEST(the_data_directory_expands_the_tilde_and_variables)
 {
     static const char *const rows[][2] = {
         { "data: ~/x", "data: /home/a/x" },
@@ -161,7 +162,7 @@ static bool every_directory_exists(const char *path)
     return true;
 }
 
-static void an_existing_data_directory_of_the_literal_name_stays_in_use(void **state)
+TEST(an_existing_data_directory_of_the_literal_name_stays_in_use)
 {
     static const char *const sets[] = { "data=~/x", "data=$HOME/x", "data=/a,/b" };
     for (size_t i = 0; i < COUNT(sets); i++) {
@@ -178,7 +179,7 @@ static void an_existing_data_directory_of_the_literal_name_stays_in_use(void **s
     }
 }
 
-static void a_variable_that_is_no_option_causes_a_warning_only(void **state)
+TEST(a_variable_that_is_no_option_causes_a_warning_only)
 {
     static const char *const rows[][2] = {
         { "FLOTILLA_WEATHER=1", "unknown environment variable name=FLOTILLA_WEATHER" },
@@ -200,7 +201,7 @@ static void a_variable_that_is_no_option_causes_a_warning_only(void **state)
     }
 }
 
-static void a_set_wins_over_an_invalid_variable(void **state)
+TEST(a_set_wins_over_an_invalid_variable)
 {
     struct config *c =
         loaded(CONFIG_CONTROLLER, NULL, LIST("FLOTILLA_CONTROLLERS=a:1", "FLOTILLA_NODE_ID=x"),
@@ -209,7 +210,7 @@ static void a_set_wins_over_an_invalid_variable(void **state)
     config_free(c);
 }
 
-static void a_controller_ignores_the_controller_list_of_the_command(void **state)
+TEST(a_controller_ignores_the_controller_list_of_the_command)
 {
     const char *const *three = LIST("FLOTILLA_CONTROLLERS=127.0.0.1:9190,b:1,c:1");
     struct config *c =
@@ -223,7 +224,7 @@ static void a_controller_ignores_the_controller_list_of_the_command(void **state
     assert_error_has(CONFIG_CONTROLLER, NULL, three, "a cluster of its own");
 }
 
-static void the_number_of_warnings_is_bounded(void **state)
+TEST(the_number_of_warnings_is_bounded)
 {
     const char *environment[101] = { NULL };
     for (size_t i = 0; i < 100; i++) environment[i] = "KAFKA_X=1";
@@ -231,21 +232,4 @@ static void the_number_of_warnings_is_bounded(void **state)
     assert_string_equal(config_warning(c, 63), "further configuration warnings are not shown");
     assert_null(config_warning(c, 64));
     config_free(c);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(other_spellings_in_a_file_give_the_same_values),
-        cmocka_unit_test(other_spellings_in_variables_and_sets_give_the_same_values),
-        cmocka_unit_test(a_mistake_in_a_file_is_reported_with_its_cause),
-        cmocka_unit_test(a_host_name_keeps_its_final_dot),
-        cmocka_unit_test(the_data_directory_expands_the_tilde_and_variables),
-        cmocka_unit_test(an_existing_data_directory_of_the_literal_name_stays_in_use),
-        cmocka_unit_test(a_variable_that_is_no_option_causes_a_warning_only),
-        cmocka_unit_test(a_set_wins_over_an_invalid_variable),
-        cmocka_unit_test(a_controller_ignores_the_controller_list_of_the_command),
-        cmocka_unit_test(the_number_of_warnings_is_bounded),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,3 +1,4 @@
+#include "tests/lib/c/test.h"
 #include "tests/unit/common/config/load.h"
 
 #include <stdlib.h>
@@ -29,7 +30,7 @@ static void assert_value(const struct config_option *o, const char *text, int64_
     assert_int_equal(value, expected);
 }
 
-static void units_multiply(void **state)
+TEST(units_multiply)
 {
     assert_value(&bytes, "0", 0);
     assert_value(&bytes, "7", 7);
@@ -50,7 +51,7 @@ static void units_multiply(void **state)
     assert_value(&number, "2147483647", INT32_MAX);
 }
 
-static void what_is_no_number_is_not_taken_for_one(void **state)
+TEST(what_is_no_number_is_not_taken_for_one)
 {
     static const char *const never[] = { "",    "-",   "+1",  "1x",  "x1",  " 1",  "1 ", "010",
                                          "0x1", "1_0", "1e3", "1.5", "--1", "1,0", "-0x" };
@@ -76,7 +77,7 @@ static void what_is_no_number_is_not_taken_for_one(void **state)
     assert_false(parses(&number, "4294967297", &value));
 }
 
-static void a_refused_value_leaves_the_field_alone(void **state)
+TEST(a_refused_value_leaves_the_field_alone)
 {
     int64_t value = 42;
     const char *why;
@@ -98,7 +99,7 @@ static void assert_printed(const struct config_option *o, const void *field, con
     free(text);
 }
 
-static void a_value_is_printed_in_the_largest_unit_that_divides_it(void **state)
+TEST(a_value_is_printed_in_the_largest_unit_that_divides_it)
 {
     static const struct {
         int64_t value;
@@ -120,7 +121,7 @@ static void a_value_is_printed_in_the_largest_unit_that_divides_it(void **state)
     }
 }
 
-static void a_text_is_quoted_when_yaml_would_read_something_else(void **state)
+TEST(a_text_is_quoted_when_yaml_would_read_something_else)
 {
     static const char *const cases[][2] = {
         { "cellar-3", "cellar-3" },
@@ -140,7 +141,7 @@ static void a_text_is_quoted_when_yaml_would_read_something_else(void **state)
         assert_printed(&o, cases[i][0], cases[i][1]);
 }
 
-static void a_text_is_utf8_that_can_be_shown(void **state)
+TEST(a_text_is_utf8_that_can_be_shown)
 {
     static const char *const good[] = { "a", "\xc3\xa4", "\xe2\x82\xac", "\xf0\x9f\x90\xa2", " " };
     static const struct {
@@ -171,17 +172,4 @@ static void a_text_is_utf8_that_can_be_shown(void **state)
         assert_false(config_value_parse(&o, slice_of_text(bad[i].text), field, &why));
         assert_string_equal(why, bad[i].why);
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(units_multiply),
-        cmocka_unit_test(what_is_no_number_is_not_taken_for_one),
-        cmocka_unit_test(a_refused_value_leaves_the_field_alone),
-        cmocka_unit_test(a_value_is_printed_in_the_largest_unit_that_divides_it),
-        cmocka_unit_test(a_text_is_utf8_that_can_be_shown),
-        cmocka_unit_test(a_text_is_quoted_when_yaml_would_read_something_else),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -5,6 +5,7 @@
 #include <malloc.h>
 #include <sys/resource.h>
 
+#include "tests/lib/c/test.h"
 #include "tests/unit/common/env/env_uv_fixture.h"
 
 enum { BUFFER_BYTES = 1000000, BUFFERS = 8, ROUNDS = 20, PAGE_BYTES = 4096 };
@@ -40,7 +41,7 @@ static long page_faults_of_a_round(void)
     return after.ru_minflt - before.ru_minflt;
 }
 
-static void freed_buffers_of_batches_are_reused_without_page_faults(void **state)
+TEST(freed_buffers_of_batches_are_reused_without_page_faults)
 {
     long faults = 0;
     (void)page_faults_of_a_round();
@@ -48,11 +49,4 @@ static void freed_buffers_of_batches_are_reused_without_page_faults(void **state
     assert_in_range(faults, 0, BUFFER_BYTES / PAGE_BYTES);
 }
 
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(freed_buffers_of_batches_are_reused_without_page_faults,
-                                        fixture_setup, fixture_teardown),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}
+TEST_FIXTURE(fixture_setup, fixture_teardown)

@@ -2,6 +2,7 @@
 #include <sched.h>
 
 #include "common/env/env_uv_loop.h"
+#include "tests/lib/c/test.h"
 #include "tests/unit/common/env/env_uv_fixture.h"
 
 static void put(struct fixture *f, const char *name, const char *text)
@@ -18,7 +19,7 @@ static unsigned cores_as_member_of(struct fixture *f, const char *cgroups)
     return env_uv_cgroup_cores(fixture_path(f, "membership"), f->folder);
 }
 
-static void smallest_quota_on_the_way_to_the_root_counts(void **state)
+TEST(smallest_quota_on_the_way_to_the_root_counts)
 {
     struct fixture *f = *state;
     assert_int_equal(env_path_make_folder(f->env, fixture_path(f, "pod")), STATUS_OK);
@@ -35,7 +36,7 @@ static void smallest_quota_on_the_way_to_the_root_counts(void **state)
     assert_int_equal(env_path_unlink(f->env, fixture_path(f, "pod/cpu.max")), STATUS_OK);
 }
 
-static void quota_of_cgroup_version_1_counts(void **state)
+TEST(quota_of_cgroup_version_1_counts)
 {
     struct fixture *f = *state;
     assert_int_equal(env_path_make_folder(f->env, fixture_path(f, "cpu")), STATUS_OK);
@@ -49,7 +50,7 @@ static void quota_of_cgroup_version_1_counts(void **state)
     assert_int_equal(env_path_unlink(f->env, fixture_path(f, "cpu/cpu.cfs_period_us")), STATUS_OK);
 }
 
-static void affinity_mask_limits_the_cores(void **state)
+TEST(affinity_mask_limits_the_cores)
 {
     cpu_set_t before, one;
     assert_int_equal(sched_getaffinity(0, sizeof before, &before), 0);
@@ -60,21 +61,11 @@ static void affinity_mask_limits_the_cores(void **state)
     assert_int_equal(sched_setaffinity(0, sizeof before, &before), 0);
 }
 
-static void default_is_half_of_the_cores_but_none_on_two(void **state)
+TEST(default_is_half_of_the_cores_but_none_on_two)
 {
     static const unsigned threads[][2] = { { 1, 0 }, { 2, 0 }, { 3, 1 }, { 8, 4 }, { 96, 8 } };
     for (size_t i = 0; i < sizeof threads / sizeof *threads; i++)
         assert_int_equal(env_uv_default_io_threads(threads[i][0]), threads[i][1]);
 }
 
-int main(void)
-{
-#define TEST(t) cmocka_unit_test_setup_teardown(t, fixture_setup, fixture_teardown)
-    const struct CMUnitTest tests[] = {
-        TEST(smallest_quota_on_the_way_to_the_root_counts),
-        TEST(quota_of_cgroup_version_1_counts),
-        TEST(affinity_mask_limits_the_cores),
-        TEST(default_is_half_of_the_cores_but_none_on_two),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}
+TEST_FIXTURE(fixture_setup, fixture_teardown)

@@ -4,6 +4,7 @@
 #include <sys/vfs.h>
 
 #include "common/env/env_uv_loop.h"
+#include "tests/lib/c/test.h"
 #include "tests/unit/common/env/env_uv_fixture.h"
 
 static void assert_explained(struct fixture *f, enum status status, const char *expected)
@@ -13,7 +14,7 @@ static void assert_explained(struct fixture *f, enum status status, const char *
     assert_string_equal(err.text, expected);
 }
 
-static void failed_open_is_explained_with_file_error_and_remedy(void **state)
+TEST(failed_open_is_explained_with_file_error_and_remedy)
 {
     struct fixture *f = *state;
     struct env_file *file;
@@ -30,7 +31,7 @@ static void failed_open_is_explained_with_file_error_and_remedy(void **state)
         "cannot open /dev/null: Too many open files; raise the file descriptor limit (ulimit -n, LimitNOFILE=)");
 }
 
-static void errors_with_one_status_keep_their_own_reasons(void **state)
+TEST(errors_with_one_status_keep_their_own_reasons)
 {
     struct fixture *f = *state;
     assert_explained(f, env_uv_fail(EACCES, "open", "a"),
@@ -39,7 +40,7 @@ static void errors_with_one_status_keep_their_own_reasons(void **state)
                         "Read-only file system");
 }
 
-static void failure_with_another_status_is_not_blamed(void **state)
+TEST(failure_with_another_status_is_not_blamed)
 {
     struct fixture *f = *state;
     assert_int_equal(env_uv_fail(EACCES, "open", "a"), STATUS_DENIED);
@@ -69,7 +70,7 @@ static void on_written(struct env_job *job)
     fixture_stop(w->fixture);
 }
 
-static void failure_in_a_job_is_visible_in_its_callback(void **state)
+TEST(failure_in_a_job_is_visible_in_its_callback)
 {
     struct write_job w = { .fixture = *state };
     env_spawn(w.fixture->env, &w.job, ENV_JOB_OTHER, write_to_full_device, on_written);
@@ -77,7 +78,7 @@ static void failure_in_a_job_is_visible_in_its_callback(void **state)
     assert_string_equal(w.explanation.text, "cannot write /dev/full: No space left on device");
 }
 
-static void disk_without_free_inodes_has_no_usable_space(void **state)
+TEST(disk_without_free_inodes_has_no_usable_space)
 {
     struct statfs fs = { .f_bsize = 4096, .f_blocks = 100, .f_bavail = 50, .f_files = 1000 };
     struct env_disk disk;
@@ -90,7 +91,7 @@ static void disk_without_free_inodes_has_no_usable_space(void **state)
     assert_int_equal(disk.free_bytes, 50 * 4096);
 }
 
-static void file_system_without_a_size_is_not_full(void **state)
+TEST(file_system_without_a_size_is_not_full)
 {
     struct env_disk disk;
     env_uv_disk_space(&(struct statfs){ .f_bsize = 4096 }, &disk);
@@ -98,16 +99,4 @@ static void file_system_without_a_size_is_not_full(void **state)
     assert_int_equal(disk.free_bytes, ENV_DISK_UNKNOWN_BYTES);
 }
 
-int main(void)
-{
-#define TEST(t) cmocka_unit_test_setup_teardown(t, fixture_setup, fixture_teardown)
-    const struct CMUnitTest tests[] = {
-        TEST(failed_open_is_explained_with_file_error_and_remedy),
-        TEST(errors_with_one_status_keep_their_own_reasons),
-        TEST(failure_with_another_status_is_not_blamed),
-        TEST(failure_in_a_job_is_visible_in_its_callback),
-        TEST(disk_without_free_inodes_has_no_usable_space),
-        TEST(file_system_without_a_size_is_not_full),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}
+TEST_FIXTURE(fixture_setup, fixture_teardown)

@@ -5,6 +5,7 @@
 #include <sys/wait.h>
 
 #include "common/env/env_uv_loop.h"
+#include "tests/lib/c/test.h"
 #include "tests/unit/common/env/env_uv_fixture.h"
 
 static struct env_file *create(struct fixture *f, const char *name)
@@ -16,7 +17,7 @@ static struct env_file *create(struct fixture *f, const char *name)
     return file;
 }
 
-static void what_is_written_is_read_back_and_the_end_is_short(void **state)
+TEST(what_is_written_is_read_back_and_the_end_is_short)
 {
     struct fixture *f = *state;
     struct env_file *file = create(f, "a");
@@ -36,7 +37,7 @@ static void what_is_written_is_read_back_and_the_end_is_short(void **state)
     env_file_close(file);
 }
 
-static void any_number_of_pieces_is_written_in_order(void **state)
+TEST(any_number_of_pieces_is_written_in_order)
 {
     struct fixture *f = *state;
     enum { PIECES = 1500 };
@@ -62,7 +63,7 @@ static void any_number_of_pieces_is_written_in_order(void **state)
     env_file_close(file);
 }
 
-static void direct_writes_mix_with_cached_writes_and_reads(void **state)
+TEST(direct_writes_mix_with_cached_writes_and_reads)
 {
     enum { BLOCK = ENV_DIRECT_ALIGNMENT, SIZE = 3 * BLOCK + 10 };
     static _Alignas(BLOCK) uint8_t bytes[SIZE];
@@ -80,7 +81,7 @@ static void direct_writes_mix_with_cached_writes_and_reads(void **state)
     env_file_close(file);
 }
 
-static void open_tells_what_is_there_from_what_is_not(void **state)
+TEST(open_tells_what_is_there_from_what_is_not)
 {
     struct fixture *f = *state;
     struct env_file *file;
@@ -102,7 +103,7 @@ static void open_tells_what_is_there_from_what_is_not(void **state)
     env_file_close(file);
 }
 
-static void truncate_cuts_and_lengthens(void **state)
+TEST(truncate_cuts_and_lengthens)
 {
     struct fixture *f = *state;
     struct env_file *file = create(f, "a");
@@ -137,7 +138,7 @@ int fsync(int fd)
     return (int)syscall(SYS_fsync, fd);
 }
 
-static void syncs_of_file_file_system_and_folder_reach_the_kernel(void **state)
+TEST(syncs_of_file_file_system_and_folder_reach_the_kernel)
 {
     struct fixture *f = *state;
     memset(syncs, 0, sizeof syncs);
@@ -151,7 +152,7 @@ static void syncs_of_file_file_system_and_folder_reach_the_kernel(void **state)
     env_file_close(file);
 }
 
-static void a_full_disk_is_told_from_a_broken_one(void **state)
+TEST(a_full_disk_is_told_from_a_broken_one)
 {
     struct fixture *f = *state;
     struct env_file *file;
@@ -160,7 +161,7 @@ static void a_full_disk_is_told_from_a_broken_one(void **state)
     env_file_close(file);
 }
 
-static void too_many_descriptors_is_denied(void **state)
+TEST(too_many_descriptors_is_denied)
 {
     struct fixture *f = *state;
     struct env_file *file;
@@ -175,7 +176,7 @@ static void too_many_descriptors_is_denied(void **state)
 }
 
 /* A log that cannot open its folder to sync it ends the process. */
-static void files_do_not_get_the_descriptors_that_folders_need(void **state)
+TEST(files_do_not_get_the_descriptors_that_folders_need)
 {
     enum { FILES = 200 };
     struct fixture *f = *state;
@@ -208,7 +209,7 @@ static void *give_descriptors_back(void *arg)
 }
 
 /* Callers of the health page may have the last ones, for seconds, or another process those of the machine. */
-static void a_folder_waits_for_a_descriptor_to_be_synced(void **state)
+TEST(a_folder_waits_for_a_descriptor_to_be_synced)
 {
     struct fixture *f = *state;
     pthread_t other;
@@ -221,7 +222,7 @@ static void a_folder_waits_for_a_descriptor_to_be_synced(void **state)
     assert_int_equal(synced, STATUS_OK);
 }
 
-static void a_lock_keeps_other_processes_and_other_opens_out_until_it_is_closed(void **state)
+TEST(a_lock_keeps_other_processes_and_other_opens_out_until_it_is_closed)
 {
     struct fixture *f = *state;
     struct env_file *mine = create(f, "lock"), *other;
@@ -241,7 +242,7 @@ static void a_lock_keeps_other_processes_and_other_opens_out_until_it_is_closed(
     env_file_close(other);
 }
 
-static void a_killed_process_leaves_no_lock_behind(void **state)
+TEST(a_killed_process_leaves_no_lock_behind)
 {
     struct fixture *f = *state;
     struct env_file *file = create(f, "lock");
@@ -272,7 +273,7 @@ static void on_entry(void *arg, const char *name, bool is_folder)
     strcat(arg, is_folder ? "/ " : " ");
 }
 
-static void a_list_is_sorted_and_knows_folders(void **state)
+TEST(a_list_is_sorted_and_knows_folders)
 {
     struct fixture *f = *state;
     char seen[256] = "";
@@ -285,7 +286,7 @@ static void a_list_is_sorted_and_knows_folders(void **state)
                      STATUS_NOT_FOUND);
 }
 
-static void folders_and_names_answer_as_promised(void **state)
+TEST(folders_and_names_answer_as_promised)
 {
     struct fixture *f = *state;
     struct env *env = f->env;
@@ -305,7 +306,7 @@ static void folders_and_names_answer_as_promised(void **state)
     assert_int_equal(env_path_remove_folder(env, f->path), STATUS_NOT_FOUND);
 }
 
-static void the_disk_says_its_size_and_kind(void **state)
+TEST(the_disk_says_its_size_and_kind)
 {
     struct fixture *f = *state;
     struct env_disk disk, proc;
@@ -330,7 +331,7 @@ static void write_options(struct fixture *f, const char *text)
     env_file_close(file);
 }
 
-static void an_ext4_that_orders_no_data_is_known(void **state)
+TEST(an_ext4_that_orders_no_data_is_known)
 {
     struct fixture *f = *state;
     write_options(f, "rw\nbarrier\ndata=ordered\ndelalloc\n");
@@ -342,26 +343,4 @@ static void an_ext4_that_orders_no_data_is_known(void **state)
     assert_false(env_uv_orders_no_data("/nowhere"));
 }
 
-int main(void)
-{
-#define TEST(t) cmocka_unit_test_setup_teardown(t, fixture_setup, fixture_teardown)
-    const struct CMUnitTest tests[] = {
-        TEST(what_is_written_is_read_back_and_the_end_is_short),
-        TEST(any_number_of_pieces_is_written_in_order),
-        TEST(direct_writes_mix_with_cached_writes_and_reads),
-        TEST(open_tells_what_is_there_from_what_is_not),
-        TEST(truncate_cuts_and_lengthens),
-        TEST(syncs_of_file_file_system_and_folder_reach_the_kernel),
-        TEST(a_full_disk_is_told_from_a_broken_one),
-        TEST(too_many_descriptors_is_denied),
-        TEST(files_do_not_get_the_descriptors_that_folders_need),
-        TEST(a_folder_waits_for_a_descriptor_to_be_synced),
-        TEST(a_lock_keeps_other_processes_and_other_opens_out_until_it_is_closed),
-        TEST(a_killed_process_leaves_no_lock_behind),
-        TEST(a_list_is_sorted_and_knows_folders),
-        TEST(folders_and_names_answer_as_promised),
-        TEST(the_disk_says_its_size_and_kind),
-        TEST(an_ext4_that_orders_no_data_is_known),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}
+TEST_FIXTURE(fixture_setup, fixture_teardown)

@@ -1,10 +1,10 @@
-/* links: net */
 /* Frames over real sockets, with and without I/O threads, and with and without a codec. */
 #include <sys/socket.h>
 
 #include "common/base/rng.h"
 #include "common/env/env_uv_loop.h"
 #include "common/net/framed.h"
+#include "tests/lib/c/test.h"
 #include "tests/unit/common/env/env_uv_fixture.h"
 
 enum { FRAME_BYTES_MAX = 400 << 10, DEADLINE_MS = 120000, PAIRS_MAX = 24 };
@@ -366,22 +366,22 @@ static int tear_down(void **state)
     return fixture_teardown(state);
 }
 
-int main(void)
+int main(int argc, char **argv)
 {
     static struct variant plain = { 0, false }, coded = { 0, true };
     static struct variant plain_threads = { 2, false }, coded_threads = { 2, true };
-#define TEST(t, variant) { #t " (" #variant ")", t, set_up, tear_down, &(variant) }
-#define ALL(t) TEST(t, plain), TEST(t, coded), TEST(t, plain_threads), TEST(t, coded_threads)
+#define WITH(t, variant) { #t " (" #variant ")", t, set_up, tear_down, &(variant) }
+#define ALL(t) WITH(t, plain), WITH(t, coded), WITH(t, plain_threads), WITH(t, coded_threads)
     const struct CMUnitTest tests[] = {
         ALL(frames_arrive_in_order_in_both_directions_despite_pauses),
         ALL(stream_that_never_stops_writing_still_reads),
         ALL(stopped_reader_holds_the_writer_back_and_memory_stays_bounded),
         ALL(closing_at_any_moment_frees_everything_and_ends_the_peer),
         ALL(write_just_before_a_close_is_sent),
-        TEST(aborted_stream_ends_while_it_is_busy_or_stopped, coded),
-        TEST(aborted_stream_ends_while_it_is_busy_or_stopped, coded_threads),
-        TEST(small_frames_stay_on_the_event_loop_until_a_turn_has_many, coded_threads),
+        WITH(aborted_stream_ends_while_it_is_busy_or_stopped, coded),
+        WITH(aborted_stream_ends_while_it_is_busy_or_stopped, coded_threads),
+        WITH(small_frames_stay_on_the_event_loop_until_a_turn_has_many, coded_threads),
     };
-    cmocka_set_test_filter(getenv("SIM_TEST"));
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    for (size_t i = 0; i < sizeof tests / sizeof *tests; i++) test_register(tests[i]);
+    return test_main(argc, argv);
 }

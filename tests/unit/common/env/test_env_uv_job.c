@@ -4,6 +4,7 @@
 #include <unistd.h>
 
 #include "common/env/env_uv_loop.h"
+#include "tests/lib/c/test.h"
 #include "tests/unit/common/env/env_uv_fixture.h"
 
 enum { JOBS = 40, FAILING_JOB = 20, DEADLINE_MS = 60000 };
@@ -55,7 +56,7 @@ static void spawn_all(struct run *run, size_t finished_max, unsigned expected)
     assert_int_equal(run->called, 0);
 }
 
-static void queued_jobs_run_without_the_loop_and_keep_their_failures(void **state)
+TEST(queued_jobs_run_without_the_loop_and_keep_their_failures)
 {
     struct run run = { .fixture = *state };
     spawn_all(&run, JOBS, JOBS);
@@ -64,7 +65,7 @@ static void queued_jobs_run_without_the_loop_and_keep_their_failures(void **stat
     assert_int_equal(run.jobs[FAILING_JOB].error, EROFS);
 }
 
-static void workers_stop_when_too_many_callbacks_are_outstanding(void **state)
+TEST(workers_stop_when_too_many_callbacks_are_outstanding)
 {
     struct run run = { .fixture = *state };
     spawn_all(&run, 5, WIDTH_OTHER + 5);
@@ -72,12 +73,4 @@ static void workers_stop_when_too_many_callbacks_are_outstanding(void **state)
     for (size_t i = 0; i < JOBS; i++) assert_int_equal(run.jobs[i].callbacks, 1);
 }
 
-int main(void)
-{
-#define TEST(t) cmocka_unit_test_setup_teardown(t, fixture_setup, fixture_teardown)
-    const struct CMUnitTest tests[] = {
-        TEST(queued_jobs_run_without_the_loop_and_keep_their_failures),
-        TEST(workers_stop_when_too_many_callbacks_are_outstanding),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}
+TEST_FIXTURE(fixture_setup, fixture_teardown)

@@ -6,6 +6,7 @@
 #include <sys/wait.h>
 #include <time.h>
 
+#include "tests/lib/c/test.h"
 #include "tests/unit/common/env/env_uv_fixture.h"
 
 enum { LATE_MS = 600 };
@@ -80,7 +81,7 @@ static void resolve(struct fixture *f, struct lookup *l, const char *host, bool 
 }
 
 /* A peer that is gone is dialed again and again, each time for less long than its name takes. */
-static void a_name_that_nobody_answers_for_does_not_hold_up_others(void **state)
+TEST(a_name_that_nobody_answers_for_does_not_hold_up_others)
 {
     struct fixture *f = *state;
     struct lookup late[4], other;
@@ -100,7 +101,7 @@ static void a_name_that_nobody_answers_for_does_not_hold_up_others(void **state)
 }
 
 /* As when the machines of some brokers and controllers are gone, and their names with them. */
-static void nor_do_some_such_names(void **state)
+TEST(nor_do_some_such_names)
 {
     static const char *const names[] = { "late1", "late2", "late3", "late4" };
     struct fixture *f = *state;
@@ -115,7 +116,7 @@ static void nor_do_some_such_names(void **state)
 }
 
 /* Links that a network cut are made again, though the name server is behind it. */
-static void what_a_name_meant_last_is_taken_while_no_server_answers(void **state)
+TEST(what_a_name_meant_last_is_taken_while_no_server_answers)
 {
     static const char *const names[] = { "failing", "waiting" };
     struct fixture *f = *state;
@@ -136,7 +137,7 @@ static void what_a_name_meant_last_is_taken_while_no_server_answers(void **state
     }
 }
 
-static void a_process_does_not_wait_for_a_name_to_end(void **state)
+TEST(a_process_does_not_wait_for_a_name_to_end)
 {
     struct fixture *f = *state;
     int status;
@@ -177,7 +178,7 @@ static void on_accept(void *owner, struct env_stream *take_stream)
 }
 
 /* Which is where everybody looks who was told nothing. */
-static void who_listens_at_localhost_is_found_at_127_0_0_1(void **state)
+TEST(who_listens_at_localhost_is_found_at_127_0_0_1)
 {
     struct fixture *f = *state;
     struct env_listener *l;
@@ -197,18 +198,4 @@ static void who_listens_at_localhost_is_found_at_127_0_0_1(void **state)
     env_listener_close(l);
 }
 
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(a_name_that_nobody_answers_for_does_not_hold_up_others,
-                                        fixture_setup, fixture_teardown),
-        cmocka_unit_test_setup_teardown(nor_do_some_such_names, fixture_setup, fixture_teardown),
-        cmocka_unit_test_setup_teardown(what_a_name_meant_last_is_taken_while_no_server_answers,
-                                        fixture_setup, fixture_teardown),
-        cmocka_unit_test_setup_teardown(who_listens_at_localhost_is_found_at_127_0_0_1,
-                                        fixture_setup, fixture_teardown),
-        cmocka_unit_test_setup_teardown(a_process_does_not_wait_for_a_name_to_end, fixture_setup,
-                                        fixture_teardown),
-    };
-    return cmocka_run_group_tests_name("env_uv_lookup", tests, NULL, NULL);
-}
+TEST_FIXTURE(fixture_setup, fixture_teardown)

@@ -3,6 +3,7 @@
 #include <sys/stat.h>
 #include <sys/wait.h>
 
+#include "tests/lib/c/test.h"
 #include "tests/unit/common/env/env_uv_fixture.h"
 
 /* ---- timers ---- */
@@ -30,7 +31,7 @@ static void ring_start(struct fixture *f, struct ring *r, char name, uint64_t de
     env_timer_start_us(f->env, &r->timer, delay_us, on_ring);
 }
 
-static void timers_ring_in_the_order_of_their_deadlines_and_never_early(void **state)
+TEST(timers_ring_in_the_order_of_their_deadlines_and_never_early)
 {
     struct fixture *f = *state;
     struct ring r[5];
@@ -49,7 +50,7 @@ static void timers_ring_in_the_order_of_their_deadlines_and_never_early(void **s
     }
 }
 
-static void coarse_timers_share_steps_of_the_clock_unless_their_delay_is_short(void **state)
+TEST(coarse_timers_share_steps_of_the_clock_unless_their_delay_is_short)
 {
     struct fixture *f = *state;
     struct env_timer timer = { 0 };
@@ -67,7 +68,7 @@ static void coarse_timers_share_steps_of_the_clock_unless_their_delay_is_short(v
     env_timer_stop(f->env, &timer);
 }
 
-static void a_timer_that_is_started_again_moves(void **state)
+TEST(a_timer_that_is_started_again_moves)
 {
     struct fixture *f = *state;
     struct ring r[2];
@@ -100,7 +101,7 @@ static void on_repeat(struct env_timer *t)
         env_timer_start(r->f->env, &r->timer, 0, on_repeat);
 }
 
-static void time_stands_still_in_a_turn_and_a_zero_delay_is_the_next_turn(void **state)
+TEST(time_stands_still_in_a_turn_and_a_zero_delay_is_the_next_turn)
 {
     struct fixture *f = *state;
     struct repeat r = { .f = f };
@@ -143,7 +144,7 @@ static void on_late_timer(struct env_timer *t)
     strcat(l->said, "T");
 }
 
-static void deferred_work_runs_once_at_the_end_of_the_turn_with_what_it_defers(void **state)
+TEST(deferred_work_runs_once_at_the_end_of_the_turn_with_what_it_defers)
 {
     struct fixture *f = *state;
     struct late l = { .f = f };
@@ -152,7 +153,7 @@ static void deferred_work_runs_once_at_the_end_of_the_turn_with_what_it_defers(v
     assert_string_equal(l.said, "tTdm");
 }
 
-static void the_loop_does_not_sleep_on_deferred_work(void **state)
+TEST(the_loop_does_not_sleep_on_deferred_work)
 {
     struct fixture *f = *state;
     struct late l = { .f = f };
@@ -163,7 +164,7 @@ static void the_loop_does_not_sleep_on_deferred_work(void **state)
     assert_true(env_clock_us(f->env) - begin_us < 1000000);
 }
 
-static void a_canceled_deferral_never_comes(void **state)
+TEST(a_canceled_deferral_never_comes)
 {
     struct fixture *f = *state;
     struct late l = { .f = f };
@@ -241,7 +242,7 @@ static void on_quick(struct env_job *job)
 }
 
 /* 17 syncs run, three wait; a vote passes them all. */
-static void no_job_waits_behind_another_class_and_a_class_keeps_its_width(void **state)
+TEST(no_job_waits_behind_another_class_and_a_class_keeps_its_width)
 {
     struct fixture *f = *state;
     struct gate gate = { .mutex = PTHREAD_MUTEX_INITIALIZER, .opened = PTHREAD_COND_INITIALIZER };
@@ -279,7 +280,7 @@ static void on_chain(struct env_job *job)
         env_spawn(c->f->env, job, ENV_JOB_HARD_STATE, work_nothing, on_chain);
 }
 
-static void a_job_may_be_spawned_again_from_its_own_done(void **state)
+TEST(a_job_may_be_spawned_again_from_its_own_done)
 {
     struct fixture *f = *state;
     struct chain c = { .f = f, .left = 50 };
@@ -307,7 +308,7 @@ static int setup_with_signals(void **state)
     return fixture_setup_with(state, (struct env_uv_opts){ .on_signal = on_signal });
 }
 
-static void the_first_signal_and_the_second_are_told_apart(void **state)
+TEST_WITH(the_first_signal_and_the_second_are_told_apart, setup_with_signals, fixture_teardown)
 {
     signal_fixture = *state;
     raise(SIGTERM);
@@ -317,7 +318,7 @@ static void the_first_signal_and_the_second_are_told_apart(void **state)
     assert_int_equal(counts[2], SIGINT);
 }
 
-static void a_line_has_utc_time_level_and_text_and_stays_one_line(void **state)
+TEST(a_line_has_utc_time_level_and_text_and_stays_one_line)
 {
     struct fixture *f = *state;
     int year, month, day, hour, minute, second, ms, end = 0;
@@ -331,7 +332,7 @@ static void a_line_has_utc_time_level_and_text_and_stays_one_line(void **state)
 }
 
 /* As a pager, a terminal, or what keeps a container's lines may do. */
-static void who_stops_reading_lines_does_not_hold_up_the_loop(void **state)
+TEST(who_stops_reading_lines_does_not_hold_up_the_loop)
 {
     struct fixture *f = *state;
     static char lines[1 << 20];
@@ -362,7 +363,7 @@ static void who_stops_reading_lines_does_not_hold_up_the_loop(void **state)
 }
 
 /* What is opened next would get the number of stderr, and our lines. */
-static void who_is_started_without_stderr_writes_its_lines_nowhere_else(void **state)
+TEST(who_is_started_without_stderr_writes_its_lines_nowhere_else)
 {
     int status;
     pid_t child = fork();
@@ -379,7 +380,7 @@ static void who_is_started_without_stderr_writes_its_lines_nowhere_else(void **s
     assert_int_equal(status, 0);
 }
 
-static void fatal_says_why_and_ends_the_process_at_once(void **state)
+TEST(fatal_says_why_and_ends_the_process_at_once)
 {
     struct fixture *f = *state;
     int status;
@@ -402,7 +403,7 @@ static void on_hang(struct env_timer *t)
     sleep(60); /* as a write to a disk that hangs */
 }
 
-static void a_loop_that_stands_still_for_good_says_so_and_ends(void **state)
+TEST_WITH(a_loop_that_stands_still_for_good_says_so_and_ends, setup_with_watch, fixture_teardown)
 {
     struct fixture *f = *state;
     int status;
@@ -428,14 +429,14 @@ static void a_loop_that_stands_still_for_good_says_so_and_ends(void **state)
                "[ERROR] fatal: event loop is stalled; check for a hung disk stalled_ms=600"));
 }
 
-static void a_stop_before_the_run_is_kept(void **state)
+TEST(a_stop_before_the_run_is_kept)
 {
     struct fixture *f = *state;
     env_uv_stop(f->u);
     env_uv_run(f->u);
 }
 
-static void random_bytes_differ_and_the_wall_clock_is_of_this_century(void **state)
+TEST(random_bytes_differ_and_the_wall_clock_is_of_this_century)
 {
     struct fixture *f = *state;
     uint8_t a[16] = { 0 }, b[16] = { 0 };
@@ -445,7 +446,7 @@ static void random_bytes_differ_and_the_wall_clock_is_of_this_century(void **sta
     assert_true(env_wall_ms(f->env) > INT64_C(1700000000000));
 }
 
-static void a_descriptor_limit_that_stays_too_low_is_said(void **state)
+TEST(a_descriptor_limit_that_stays_too_low_is_said)
 {
     struct fixture *f = *state;
     int status;
@@ -469,7 +470,7 @@ static uint64_t cpu_us(void)
 }
 
 /* The loop does it for each look at the metrics or the health page. */
-static void counting_descriptors_costs_little_however_many_are_open(void **state)
+TEST(counting_descriptors_costs_little_however_many_are_open)
 {
     enum { MANY = 800, LOOKS = 100 };
     struct stat st;
@@ -488,31 +489,4 @@ static void counting_descriptors_costs_little_however_many_are_open(void **state
     assert_true(many_us < 5 * few_us + 1000);
 }
 
-int main(void)
-{
-#define TEST(t) cmocka_unit_test_setup_teardown(t, fixture_setup, fixture_teardown)
-    const struct CMUnitTest tests[] = {
-        TEST(timers_ring_in_the_order_of_their_deadlines_and_never_early),
-        TEST(coarse_timers_share_steps_of_the_clock_unless_their_delay_is_short),
-        TEST(a_timer_that_is_started_again_moves),
-        TEST(time_stands_still_in_a_turn_and_a_zero_delay_is_the_next_turn),
-        TEST(deferred_work_runs_once_at_the_end_of_the_turn_with_what_it_defers),
-        TEST(the_loop_does_not_sleep_on_deferred_work),
-        TEST(a_canceled_deferral_never_comes),
-        TEST(no_job_waits_behind_another_class_and_a_class_keeps_its_width),
-        TEST(a_job_may_be_spawned_again_from_its_own_done),
-        cmocka_unit_test_setup_teardown(the_first_signal_and_the_second_are_told_apart,
-                                        setup_with_signals, fixture_teardown),
-        TEST(a_line_has_utc_time_level_and_text_and_stays_one_line),
-        TEST(who_stops_reading_lines_does_not_hold_up_the_loop),
-        TEST(who_is_started_without_stderr_writes_its_lines_nowhere_else),
-        TEST(fatal_says_why_and_ends_the_process_at_once),
-        cmocka_unit_test_setup_teardown(a_loop_that_stands_still_for_good_says_so_and_ends,
-                                        setup_with_watch, fixture_teardown),
-        TEST(a_stop_before_the_run_is_kept),
-        TEST(random_bytes_differ_and_the_wall_clock_is_of_this_century),
-        TEST(a_descriptor_limit_that_stays_too_low_is_said),
-        TEST(counting_descriptors_costs_little_however_many_are_open),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}
+TEST_FIXTURE(fixture_setup, fixture_teardown)

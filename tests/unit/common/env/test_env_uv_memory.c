@@ -4,6 +4,7 @@
 #include <sys/mman.h>
 
 #include "common/base/hash_table.h"
+#include "tests/lib/c/test.h"
 #include "tests/unit/common/env/env_uv_fixture.h"
 
 #define BURST_BYTES MIB(64)
@@ -33,7 +34,7 @@ static void burst(void)
     memset(kept_pages, 1, BURST_BYTES);
 }
 
-static void memory_of_a_burst_between_two_checks_is_returned_once(void **state)
+TEST(memory_of_a_burst_between_two_checks_is_returned_once)
 {
     struct fixture *f = *state;
     for (int i = 0; i < 2; i++) env_uv_memory_trim(f->u);
@@ -44,7 +45,7 @@ static void memory_of_a_burst_between_two_checks_is_returned_once(void **state)
     assert_int_equal(trim_count, 1);
 }
 
-static void hash_tables_have_a_secret(void **state)
+TEST(hash_tables_have_a_secret)
 {
     static const struct siphash_secret zero;
     unsigned unkeyed = 0;
@@ -54,12 +55,4 @@ static void hash_tables_have_a_secret(void **state)
     assert_true(unkeyed < 4);
 }
 
-int main(void)
-{
-#define TEST(t) cmocka_unit_test_setup_teardown(t, fixture_setup, fixture_teardown)
-    const struct CMUnitTest tests[] = {
-        TEST(memory_of_a_burst_between_two_checks_is_returned_once),
-        TEST(hash_tables_have_a_secret),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}
+TEST_FIXTURE(fixture_setup, fixture_teardown)

@@ -4,6 +4,7 @@
 #include <sys/socket.h>
 
 #include "common/env/env_uv_loop.h"
+#include "tests/lib/c/test.h"
 #include "tests/unit/common/env/env_uv_fixture.h"
 
 /* One side of a conversation: reads into `in` until `want`, then stops the loop. */
@@ -150,7 +151,7 @@ static void send_text(struct env_stream *to, struct sent *s, const char *text)
 
 /* ---- conversations ---- */
 
-static void both_sides_hear_each_other_and_know_their_peer(void **state)
+TEST(both_sides_hear_each_other_and_know_their_peer)
 {
     struct pair p;
     struct sent x, y;
@@ -174,7 +175,7 @@ static void both_sides_hear_each_other_and_know_their_peer(void **state)
     pair_close(&p);
 }
 
-static void ipv6_works_where_the_machine_has_it(void **state)
+TEST(ipv6_works_where_the_machine_has_it)
 {
     struct fixture *f = *state;
     struct pair p = { .f = f };
@@ -193,7 +194,7 @@ static void ipv6_works_where_the_machine_has_it(void **state)
 
 enum { BIG = 12 << 20, PIECES = 300 };
 
-static void a_large_message_of_many_pieces_arrives_whole_though_its_reader_pauses(void **state)
+TEST(a_large_message_of_many_pieces_arrives_whole_though_its_reader_pauses)
 {
     struct pair p;
     struct sent x = { 0 }, y;
@@ -224,7 +225,7 @@ static void a_large_message_of_many_pieces_arrives_whole_though_its_reader_pause
     pair_close(&p);
 }
 
-static void closing_calls_running_writes_back_with_a_failure(void **state)
+TEST(closing_calls_running_writes_back_with_a_failure)
 {
     struct pair p;
     struct sent x = { 0 };
@@ -241,7 +242,7 @@ static void closing_calls_running_writes_back_with_a_failure(void **state)
     pair_close(&p);
 }
 
-static void the_end_of_the_other_side_is_told_once(void **state)
+TEST(the_end_of_the_other_side_is_told_once)
 {
     struct pair p;
     pair_open(*state, &p, "127.0.0.1", "127.0.0.1", 8);
@@ -257,7 +258,7 @@ static void the_end_of_the_other_side_is_told_once(void **state)
     pair_close(&p);
 }
 
-static void a_write_to_a_peer_that_is_gone_fails_and_kills_nobody(void **state)
+TEST(a_write_to_a_peer_that_is_gone_fails_and_kills_nobody)
 {
     struct pair p;
     struct sent x, y;
@@ -275,7 +276,7 @@ static void a_write_to_a_peer_that_is_gone_fails_and_kills_nobody(void **state)
 }
 
 /* Last words survive a close although the other side had sent what we did not read. */
-static void what_was_written_before_a_close_arrives(void **state)
+TEST(what_was_written_before_a_close_arrives)
 {
     struct pair p;
     struct sent x, y;
@@ -308,7 +309,7 @@ static uint16_t port_nobody_has(struct fixture *f)
     return port;
 }
 
-static void a_port_without_listener_refuses_by_address_and_by_name(void **state)
+TEST(a_port_without_listener_refuses_by_address_and_by_name)
 {
     struct fixture *f = *state;
     struct pair p = { .f = f };
@@ -323,7 +324,7 @@ static void a_port_without_listener_refuses_by_address_and_by_name(void **state)
 
 /* As of a process that dies: the kernel made the connection, and reset it before the loop looked. A link
  * goes on asking then, until a refusal proves the death; after UNREACHABLE it would not. */
-static void a_dial_whose_listener_goes_meanwhile_is_closed(void **state)
+TEST(a_dial_whose_listener_goes_meanwhile_is_closed)
 {
     struct pair p = { .f = *state };
     struct env_listener *l;
@@ -337,7 +338,7 @@ static void a_dial_whose_listener_goes_meanwhile_is_closed(void **state)
     assert_int_equal(p.dialed, STATUS_CLOSED);
 }
 
-static void a_name_that_does_not_exist_is_no_refusal(void **state)
+TEST(a_name_that_does_not_exist_is_no_refusal)
 {
     struct pair p = { .f = *state };
     pair_dial(&p, "no-such-host.invalid", 1, 4000);
@@ -363,7 +364,7 @@ static int open_deaf_port(uint16_t *port, int callers[8])
     return fd;
 }
 
-static void a_dial_ends_at_its_timeout_or_when_it_is_canceled(void **state)
+TEST(a_dial_ends_at_its_timeout_or_when_it_is_canceled)
 {
     struct fixture *f = *state;
     struct pair p = { .f = f };
@@ -394,7 +395,7 @@ static void a_dial_ends_at_its_timeout_or_when_it_is_canceled(void **state)
 
 /* ---- listening ---- */
 
-static void an_address_in_use_and_an_address_of_another_machine_are_told_apart(void **state)
+TEST(an_address_in_use_and_an_address_of_another_machine_are_told_apart)
 {
     struct fixture *f = *state;
     struct env_listener *l, *other;
@@ -410,7 +411,7 @@ static void an_address_in_use_and_an_address_of_another_machine_are_told_apart(v
     env_listener_close(l);
 }
 
-static void at_the_descriptor_limit_callers_wait_and_one_line_says_so(void **state)
+TEST(at_the_descriptor_limit_callers_wait_and_one_line_says_so)
 {
     struct pair p = { .f = *state };
     struct fixture *f = p.f;
@@ -440,7 +441,7 @@ static void at_the_descriptor_limit_callers_wait_and_one_line_says_so(void **sta
     close(caller);
 }
 
-static void callers_do_not_get_the_descriptors_that_files_need(void **state)
+TEST(callers_do_not_get_the_descriptors_that_files_need)
 {
     struct pair p = { .f = *state };
     struct fixture *f = p.f;
@@ -492,7 +493,7 @@ static void on_resolved(struct env_resolve *r, enum status result, const struct 
     fixture_stop(l->f);
 }
 
-static void a_name_is_resolved_to_its_addresses_each_once(void **state)
+TEST(a_name_is_resolved_to_its_addresses_each_once)
 {
     struct fixture *f = *state;
     struct lookup l[5];
@@ -523,7 +524,7 @@ static int tcp_option(struct env_stream *stream, int option)
 }
 
 /* The kernel resets an idle connection when the user timeout has passed and a probe is unanswered. */
-static void several_keepalive_probes_fit_into_the_user_timeout(void **state)
+TEST(several_keepalive_probes_fit_into_the_user_timeout)
 {
     struct pair p;
     pair_open(*state, &p, "127.0.0.1", "127.0.0.1", 1);
@@ -536,26 +537,4 @@ static void several_keepalive_probes_fit_into_the_user_timeout(void **state)
     pair_close(&p);
 }
 
-int main(void)
-{
-#define TEST(t) cmocka_unit_test_setup_teardown(t, fixture_setup, fixture_teardown)
-    const struct CMUnitTest tests[] = {
-        TEST(both_sides_hear_each_other_and_know_their_peer),
-        TEST(ipv6_works_where_the_machine_has_it),
-        TEST(a_large_message_of_many_pieces_arrives_whole_though_its_reader_pauses),
-        TEST(closing_calls_running_writes_back_with_a_failure),
-        TEST(the_end_of_the_other_side_is_told_once),
-        TEST(a_write_to_a_peer_that_is_gone_fails_and_kills_nobody),
-        TEST(what_was_written_before_a_close_arrives),
-        TEST(a_port_without_listener_refuses_by_address_and_by_name),
-        TEST(a_dial_whose_listener_goes_meanwhile_is_closed),
-        TEST(a_name_that_does_not_exist_is_no_refusal),
-        TEST(a_dial_ends_at_its_timeout_or_when_it_is_canceled),
-        TEST(an_address_in_use_and_an_address_of_another_machine_are_told_apart),
-        TEST(at_the_descriptor_limit_callers_wait_and_one_line_says_so),
-        TEST(callers_do_not_get_the_descriptors_that_files_need),
-        TEST(a_name_is_resolved_to_its_addresses_each_once),
-        TEST(several_keepalive_probes_fit_into_the_user_timeout),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}
+TEST_FIXTURE(fixture_setup, fixture_teardown)

@@ -1,5 +1,5 @@
-/* links: env_uv */
 #include "common/env/small_file.h"
+#include "tests/lib/c/test.h"
 #include "tests/unit/common/env/env_uv_fixture.h"
 
 #define BYTES(literal) slice_of(literal, sizeof(literal) - 1)
@@ -22,7 +22,7 @@ static void assert_reads_as(struct fixture *f, struct slice content, struct slic
     small_file_close(&file);
 }
 
-static void every_way_of_saving_text_gives_utf8_with_line_feeds(void **state)
+TEST(every_way_of_saving_text_gives_utf8_with_line_feeds)
 {
     const struct slice saved[] = {
         BYTES("ab\nü€😀\n"),
@@ -41,14 +41,14 @@ static void every_way_of_saving_text_gives_utf8_with_line_feeds(void **state)
     assert_reads_as(*state, BYTES(" a\rb \n"), BYTES(" a\rb \n"));
 }
 
-static void a_binary_file_is_unchanged(void **state)
+TEST(a_binary_file_is_unchanged)
 {
     struct slice der = BYTES("\x30\x82\r\n\x02\x01\r"), jks = BYTES("\xfe\xed\xfe\xed\0\0\0\2\r\n");
     assert_reads_as(*state, der, der);
     assert_reads_as(*state, jks, jks);
 }
 
-static void utf32_and_broken_utf16_are_refused_by_name(void **state)
+TEST(utf32_and_broken_utf16_are_refused_by_name)
 {
     const struct {
         struct slice content;
@@ -69,7 +69,7 @@ static void utf32_and_broken_utf16_are_refused_by_name(void **state)
     }
 }
 
-static void a_pipe_gives_the_same_content_each_time(void **state)
+TEST(a_pipe_gives_the_same_content_each_time)
 {
     int ends[2];
     char path[32];
@@ -87,7 +87,7 @@ static void a_pipe_gives_the_same_content_each_time(void **state)
     close(ends[0]);
 }
 
-static void an_endless_stream_is_refused_at_the_limit(void **state)
+TEST(an_endless_stream_is_refused_at_the_limit)
 {
     struct small_file file;
     struct err err;
@@ -96,16 +96,4 @@ static void an_endless_stream_is_refused_at_the_limit(void **state)
     assert_string_equal(err.text, "/dev/zero is larger than the limit of 1 MiB");
 }
 
-#define TEST(name) cmocka_unit_test_setup_teardown(name, fixture_setup, fixture_teardown)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TEST(every_way_of_saving_text_gives_utf8_with_line_feeds),
-        TEST(a_binary_file_is_unchanged),
-        TEST(utf32_and_broken_utf16_are_refused_by_name),
-        TEST(a_pipe_gives_the_same_content_each_time),
-        TEST(an_endless_stream_is_refused_at_the_limit),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}
+TEST_FIXTURE(fixture_setup, fixture_teardown)

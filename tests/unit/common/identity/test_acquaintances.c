@@ -1,13 +1,7 @@
-/* links: sim */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <string.h>
 
-#include <cmocka.h>
-
 #include "common/identity/acquaintances.h"
+#include "tests/lib/c/test.h"
 #include "tests/sim/env/env_sim.h"
 
 static struct sim_single world; /* for its time */
@@ -45,7 +39,7 @@ static enum status judge(struct acquaintances *a, struct greeting g, enum greeti
     return acquaintances_judge(a, cluster, &g, news, err);
 }
 
-static void the_first_the_same_and_the_rebooted_are_told_apart(void **state)
+TEST(the_first_the_same_and_the_rebooted_are_told_apart)
 {
     enum greeting_news news;
     struct err err;
@@ -57,7 +51,7 @@ static void the_first_the_same_and_the_rebooted_are_told_apart(void **state)
     assert_int_equal(news, GREETING_REBOOTED);
 }
 
-static void a_lower_boot_is_an_old_copy_of_the_folder(void **state)
+TEST(a_lower_boot_is_an_old_copy_of_the_folder)
 {
     enum greeting_news news;
     struct err err;
@@ -68,7 +62,7 @@ static void a_lower_boot_is_an_old_copy_of_the_folder(void **state)
     assert_int_equal(acquaintances_find(*state, hello(0, 0).process)->boot, 6);
 }
 
-static void one_boot_with_two_draws_is_one_folder_copied(void **state)
+TEST(one_boot_with_two_draws_is_one_folder_copied)
 {
     enum greeting_news news;
     struct err err;
@@ -77,7 +71,7 @@ static void one_boot_with_two_draws_is_one_folder_copied(void **state)
     assert_non_null(strstr(err.text, "runs twice from copies of one data directory"));
 }
 
-static void a_second_folder_is_refused_while_the_first_is_alive(void **state)
+TEST(a_second_folder_is_refused_while_the_first_is_alive)
 {
     enum greeting_news news;
     struct err err;
@@ -93,7 +87,7 @@ static void a_second_folder_is_refused_while_the_first_is_alive(void **state)
 }
 
 /* Its disk was lost, the broker came with an empty one, and now a backup is put back. */
-static void an_old_copy_is_known_though_another_folder_came_between(void **state)
+TEST(an_old_copy_is_known_though_another_folder_came_between)
 {
     enum greeting_news news;
     struct err err;
@@ -114,7 +108,7 @@ static void an_old_copy_is_known_though_another_folder_came_between(void **state
 }
 
 /* It counts to the same boot, and whoever starts it again and again makes it older than it was. */
-static void an_old_copy_of_the_last_boot_stays_one_however_often_it_starts(void **state)
+TEST(an_old_copy_of_the_last_boot_stays_one_however_often_it_starts)
 {
     enum greeting_news news;
     struct err err;
@@ -131,7 +125,7 @@ static void an_old_copy_of_the_last_boot_stays_one_however_often_it_starts(void 
     }
 }
 
-static void a_connection_on_which_nobody_speaks_keeps_nobody_alive(void **state)
+TEST(a_connection_on_which_nobody_speaks_keeps_nobody_alive)
 {
     enum greeting_news news;
     struct err err;
@@ -148,7 +142,7 @@ static void a_connection_on_which_nobody_speaks_keeps_nobody_alive(void **state)
     assert_int_equal(news, GREETING_OTHER_FOLDER);
 }
 
-static void connections_of_an_earlier_boot_keep_nobody_alive(void **state)
+TEST(connections_of_an_earlier_boot_keep_nobody_alive)
 {
     enum greeting_news news;
     struct err err;
@@ -161,7 +155,7 @@ static void connections_of_an_earlier_boot_keep_nobody_alive(void **state)
     assert_int_equal(judge(*state, second, &news, &err), STATUS_OK);
 }
 
-static void a_foreign_cluster_is_refused_and_an_unborn_one_is_not(void **state)
+TEST(a_foreign_cluster_is_refused_and_an_unborn_one_is_not)
 {
     enum greeting_news news;
     struct err err;
@@ -173,7 +167,7 @@ static void a_foreign_cluster_is_refused_and_an_unborn_one_is_not(void **state)
     assert_int_equal(judge(*state, g, &news, &err), STATUS_OK);
 }
 
-static void a_controller_and_a_broker_may_have_one_number(void **state)
+TEST(a_controller_and_a_broker_may_have_one_number)
 {
     enum greeting_news news;
     struct err err;
@@ -184,21 +178,4 @@ static void a_controller_and_a_broker_may_have_one_number(void **state)
     assert_int_equal(news, GREETING_FIRST);
 }
 
-#define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TEST(the_first_the_same_and_the_rebooted_are_told_apart),
-        TEST(a_lower_boot_is_an_old_copy_of_the_folder),
-        TEST(one_boot_with_two_draws_is_one_folder_copied),
-        TEST(a_second_folder_is_refused_while_the_first_is_alive),
-        TEST(an_old_copy_is_known_though_another_folder_came_between),
-        TEST(an_old_copy_of_the_last_boot_stays_one_however_often_it_starts),
-        TEST(a_connection_on_which_nobody_speaks_keeps_nobody_alive),
-        TEST(connections_of_an_earlier_boot_keep_nobody_alive),
-        TEST(a_foreign_cluster_is_refused_and_an_unborn_one_is_not),
-        TEST(a_controller_and_a_broker_may_have_one_number),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}
+TEST_FIXTURE(setup, teardown)

@@ -1,14 +1,8 @@
-/* links: sim */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <string.h>
-
-#include <cmocka.h>
 
 #include "common/identity/identity.h"
 #include "common/identity/reserve.h"
+#include "tests/lib/c/test.h"
 #include "tests/sim/env/env_sim.h"
 
 static const struct process_id broker1 = { .node_id = 1, .role = PROCESS_BROKER };
@@ -23,7 +17,7 @@ static void create_file(struct env *env, const char *path, uint64_t size_bytes)
     env_file_close(file);
 }
 
-static void new_data_directory_may_hold_hidden_and_file_server_entries(void **state)
+TEST(new_data_directory_may_hold_hidden_and_file_server_entries)
 {
     struct sim_single world = sim_single_new(1, NULL, NULL);
     struct identity id;
@@ -36,7 +30,7 @@ static void new_data_directory_may_hold_hidden_and_file_server_entries(void **st
     sim_single_free(&world);
 }
 
-static void directory_without_identity_is_rejected_with_the_name_of_its_file(void **state)
+TEST(directory_without_identity_is_rejected_with_the_name_of_its_file)
 {
     struct sim_single world = sim_single_new(1, NULL, NULL);
     struct identity id;
@@ -52,7 +46,7 @@ static void on_reserve_closed(void *arg)
 {
 }
 
-static void zero_filled_reserve_is_rewritten_where_the_file_system_may_compress(void **state)
+TEST(zero_filled_reserve_is_rewritten_where_the_file_system_may_compress)
 {
     struct sim_single world = sim_single_new(1, NULL, NULL);
     struct reserve reserve;
@@ -68,14 +62,4 @@ static void zero_filled_reserve_is_rewritten_where_the_file_system_may_compress(
     reserve_close(&reserve, on_reserve_closed, NULL);
     sim_run_for(world.sim, 10);
     sim_single_free(&world);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(new_data_directory_may_hold_hidden_and_file_server_entries),
-        cmocka_unit_test(directory_without_identity_is_rejected_with_the_name_of_its_file),
-        cmocka_unit_test(zero_filled_reserve_is_rewritten_where_the_file_system_may_compress),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

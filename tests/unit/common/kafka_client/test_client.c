@@ -1,9 +1,9 @@
-/* links: cluster_harness */
 #include "common/kafka_client/client.h"
 #include "proto/gen/api_versions.h"
 #include "proto/gen/fetch.h"
 #include "proto/gen/find_coordinator.h"
 #include "proto/gen/metadata.h"
+#include "tests/lib/c/test.h"
 #include "tests/sim/cluster/sim_secure.h"
 #include "tests/unit/common/rpc/secured.h"
 
@@ -174,7 +174,7 @@ static void on_refreshed(struct kafka_refresh *refresh, enum status result)
     f.result = result;
 }
 
-static void refresh_skips_dead_addresses_and_fills_the_cache(void **state)
+TEST(refresh_skips_dead_addresses_and_fills_the_cache)
 {
     struct kafka_refresh refresh = { .wants_all_topics = true, .cb = on_refreshed };
     open_client("nowhere, server:1,PLAINTEXT://server:19092", NULL);
@@ -187,7 +187,7 @@ static void refresh_skips_dead_addresses_and_fills_the_cache(void **state)
     assert_int_equal(kafka_client_state(f.client), KAFKA_CLIENT_CONNECTED);
 }
 
-static void calls_find_their_broker_and_version_or_say_why_not(void **state)
+TEST(calls_find_their_broker_and_version_or_say_why_not)
 {
     open_client("server:19092", NULL);
     assert_int_equal(fetch(kafka_broker(1)), STATUS_OK);
@@ -201,7 +201,7 @@ static void calls_find_their_broker_and_version_or_say_why_not(void **state)
     assert_int_equal(await_result(), STATUS_UNSUPPORTED_VERSION);
 }
 
-static void long_poll_delays_no_other_call_and_is_canceled_by_close(void **state)
+TEST(long_poll_delays_no_other_call_and_is_canceled_by_close)
 {
     struct fetch_request request = { .replica_id = -1,
                                      .replica_state = { -1, -1 },
@@ -221,7 +221,7 @@ static void long_poll_delays_no_other_call_and_is_canceled_by_close(void **state
     assert_int_equal(await_result(), STATUS_CANCELED);
 }
 
-static void broker_of_another_cluster_is_refused_with_a_back_off(void **state)
+TEST(broker_of_another_cluster_is_refused_with_a_back_off)
 {
     open_client("server:19092", NULL);
     assert_int_equal(fetch(kafka_broker(1)), STATUS_OK);
@@ -238,7 +238,7 @@ static void broker_of_another_cluster_is_refused_with_a_back_off(void **state)
     assert_int_equal(fetch(kafka_broker(1)), STATUS_OK);
 }
 
-static void silent_source_times_out_and_is_used_again_when_it_responds(void **state)
+TEST(silent_source_times_out_and_is_used_again_when_it_responds)
 {
     open_client("server:19092", NULL);
     assert_int_equal(fetch(kafka_broker(1)), STATUS_OK);
@@ -248,7 +248,7 @@ static void silent_source_times_out_and_is_used_again_when_it_responds(void **st
     assert_int_equal(fetch(kafka_broker(1)), STATUS_OK);
 }
 
-static void login_finds_the_mechanism_and_outlives_its_sessions(void **state)
+TEST(login_finds_the_mechanism_and_outlives_its_sessions)
 {
     open_client("server:19093", PASSWORD);
     for (int i = 0; i < 12; i++) {
@@ -257,7 +257,7 @@ static void login_finds_the_mechanism_and_outlives_its_sessions(void **state)
     }
 }
 
-static void failed_login_is_explained_in_the_words_of_the_source(void **state)
+TEST(failed_login_is_explained_in_the_words_of_the_source)
 {
     open_client("server:19093,server:1", "guess");
     assert_int_equal(fetch(kafka_broker(1)), STATUS_DENIED);
@@ -268,7 +268,7 @@ static void failed_login_is_explained_in_the_words_of_the_source(void **state)
     assert_non_null(strstr(f.call.err.text, "requires a user"));
 }
 
-static void close_waits_for_the_key_derivation(void **state)
+TEST(close_waits_for_the_key_derivation)
 {
     sim_options(f.w->sim)->job_us[ENV_JOB_CRYPTO] = (struct sim_range){ 1000000, 1000000 };
     open_client("server:19093", PASSWORD);
@@ -277,7 +277,7 @@ static void close_waits_for_the_key_derivation(void **state)
     assert_true(kafka_call_is_running(&f.call));
 }
 
-static void tls_trusts_only_the_ca_of_the_source(void **state)
+TEST(tls_trusts_only_the_ca_of_the_source)
 {
     static struct sim_secure server = { .certificate.ca = 7, .tls_listener = "tls" };
     static struct sim_secure client = { .certificate.ca = 7 };
@@ -298,7 +298,7 @@ static void tls_trusts_only_the_ca_of_the_source(void **state)
     assert_int_equal(fetch((struct kafka_target){ 0 }), STATUS_OK);
 }
 
-static void connection_closed_in_the_tls_handshake_is_no_rejection(void **state)
+TEST(connection_closed_in_the_tls_handshake_is_no_rejection)
 {
     static struct sim_secure client = { .certificate.ca = 7 };
     sim_secure_install(&client, sim_process_env(f.w->remote));
@@ -309,7 +309,7 @@ static void connection_closed_in_the_tls_handshake_is_no_rejection(void **state)
     assert_non_null(strstr(f.call.err.text, "closed the connection"));
 }
 
-static void invalid_source_fails_calls_without_connecting(void **state)
+TEST(invalid_source_fails_calls_without_connecting)
 {
     static const char *const addresses[] = {
         "", "a:0", "a:65536", "a:x", "::1:9", "[::1", "u:p@a"
@@ -327,22 +327,4 @@ static void invalid_source_fails_calls_without_connecting(void **state)
     assert_int_equal(f.connections, 0);
 }
 
-#define TEST(name) cmocka_unit_test_setup_teardown(name, setup, stop)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TEST(refresh_skips_dead_addresses_and_fills_the_cache),
-        TEST(calls_find_their_broker_and_version_or_say_why_not),
-        TEST(long_poll_delays_no_other_call_and_is_canceled_by_close),
-        TEST(broker_of_another_cluster_is_refused_with_a_back_off),
-        TEST(silent_source_times_out_and_is_used_again_when_it_responds),
-        TEST(login_finds_the_mechanism_and_outlives_its_sessions),
-        TEST(failed_login_is_explained_in_the_words_of_the_source),
-        TEST(close_waits_for_the_key_derivation),
-        TEST(tls_trusts_only_the_ca_of_the_source),
-        TEST(connection_closed_in_the_tls_handshake_is_no_rejection),
-        TEST(invalid_source_fails_calls_without_connecting),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}
+TEST_FIXTURE(setup, stop)

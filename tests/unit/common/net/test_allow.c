@@ -1,5 +1,5 @@
-/* links: env_uv */
 #include "common/net/allow.h"
+#include "tests/lib/c/test.h"
 #include "tests/unit/common/net/net_fixture.h"
 
 static struct env_ip ip(const char *text)
@@ -31,7 +31,7 @@ static void close_and_wait(struct fixture *f, struct allow *a)
     RUN_UNTIL(f, is_closed);
 }
 
-static void addresses_and_networks_of_both_families_are_matched_bit_by_bit(void **state)
+TEST(addresses_and_networks_of_both_families_are_matched_bit_by_bit)
 {
     struct fixture *f = *state;
     static const char *const entries[] = { "10.1.2.3", "192.168.16.0/20", "::1", "fd00::/8",
@@ -55,7 +55,7 @@ static void addresses_and_networks_of_both_families_are_matched_bit_by_bit(void 
     close_and_wait(f, a);
 }
 
-static void a_network_of_all_addresses_is_of_its_family(void **state)
+TEST(a_network_of_all_addresses_is_of_its_family)
 {
     struct fixture *f = *state;
     static const char *const entries[] = { "0.0.0.0/0" };
@@ -67,7 +67,7 @@ static void a_network_of_all_addresses_is_of_its_family(void **state)
     close_and_wait(f, a);
 }
 
-static void an_empty_list_allows_nobody(void **state)
+TEST(an_empty_list_allows_nobody)
 {
     struct fixture *f = *state;
     struct allow *a;
@@ -76,7 +76,7 @@ static void an_empty_list_allows_nobody(void **state)
     close_and_wait(f, a);
 }
 
-static void a_name_lets_its_addresses_in_once_it_was_looked_up(void **state)
+TEST(a_name_lets_its_addresses_in_once_it_was_looked_up)
 {
     struct fixture *f = *state;
     static const char *const entries[] = { "localhost" };
@@ -91,7 +91,7 @@ static void a_name_lets_its_addresses_in_once_it_was_looked_up(void **state)
     close_and_wait(f, a);
 }
 
-static void entries_may_be_added_and_closing_ends_a_look_up_that_runs(void **state)
+TEST(entries_may_be_added_and_closing_ends_a_look_up_that_runs)
 {
     struct fixture *f = *state;
     struct allow *a;
@@ -106,7 +106,7 @@ static void entries_may_be_added_and_closing_ends_a_look_up_that_runs(void **sta
     close_and_wait(f, a);
 }
 
-static void slips_are_refused_with_what_is_allowed(void **state)
+TEST(slips_are_refused_with_what_is_allowed)
 {
     static const struct {
         const char *entry, *text;
@@ -135,7 +135,7 @@ static void slips_are_refused_with_what_is_allowed(void **state)
     assert_null(a);
 }
 
-static void loopback_is_told_from_the_rest(void **state)
+TEST(loopback_is_told_from_the_rest)
 {
     static const char *const loopback[] = { "127.0.0.1", "127.255.1.2", "::1" };
     static const char *const other[] = { "128.0.0.1", "0.0.0.0", "::", "::127.0.0.1", "fe80::1" };
@@ -149,17 +149,4 @@ static void loopback_is_told_from_the_rest(void **state)
     }
 }
 
-int main(void)
-{
-#define TEST(t) cmocka_unit_test_setup_teardown(t, fixture_setup, fixture_teardown)
-    const struct CMUnitTest tests[] = {
-        TEST(addresses_and_networks_of_both_families_are_matched_bit_by_bit),
-        TEST(a_network_of_all_addresses_is_of_its_family),
-        TEST(an_empty_list_allows_nobody),
-        TEST(a_name_lets_its_addresses_in_once_it_was_looked_up),
-        TEST(entries_may_be_added_and_closing_ends_a_look_up_that_runs),
-        TEST(slips_are_refused_with_what_is_allowed),
-        TEST(loopback_is_told_from_the_rest),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}
+TEST_FIXTURE(fixture_setup, fixture_teardown)

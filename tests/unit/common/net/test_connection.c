@@ -1,5 +1,5 @@
-/* links: env_uv */
 #include "common/net/listener.h"
+#include "tests/lib/c/test.h"
 #include "tests/unit/common/net/net_fixture.h"
 
 enum { SLOTS_MAX = 256 };
@@ -128,7 +128,7 @@ static void server_close(struct server *s)
 
 /* ---- order ---- */
 
-static void answers_leave_in_the_order_of_the_requests(void **state)
+TEST(answers_leave_in_the_order_of_the_requests)
 {
     struct server s;
     server_open(&s, *state, (struct connection_limits){ 0 });
@@ -155,7 +155,7 @@ static void answers_leave_in_the_order_of_the_requests(void **state)
     close(fd);
 }
 
-static void a_request_that_wants_no_answer_holds_nobody_up(void **state)
+TEST(a_request_that_wants_no_answer_holds_nobody_up)
 {
     struct server s;
     server_open(&s, *state, (struct connection_limits){ 0 });
@@ -176,7 +176,7 @@ static void a_request_that_wants_no_answer_holds_nobody_up(void **state)
     close(fd);
 }
 
-static void a_request_that_lets_others_pass_is_answered_when_it_can_be(void **state)
+TEST(a_request_that_lets_others_pass_is_answered_when_it_can_be)
 {
     struct server s;
     server_open(&s, *state, (struct connection_limits){ 0 });
@@ -203,7 +203,7 @@ static void a_request_that_lets_others_pass_is_answered_when_it_can_be(void **st
 
 /* ---- ends ---- */
 
-static void who_holds_a_slot_is_told_that_nobody_waits_any_more(void **state)
+TEST(who_holds_a_slot_is_told_that_nobody_waits_any_more)
 {
     struct server s;
     server_open(&s, *state, (struct connection_limits){ 0 });
@@ -219,7 +219,7 @@ static void who_holds_a_slot_is_told_that_nobody_waits_any_more(void **state)
     server_close(&s);
 }
 
-static void a_connection_may_be_closed_from_inside_on_frame(void **state)
+TEST(a_connection_may_be_closed_from_inside_on_frame)
 {
     struct server s;
     server_open(&s, *state, (struct connection_limits){ 0 });
@@ -235,7 +235,7 @@ static void a_connection_may_be_closed_from_inside_on_frame(void **state)
     close(fd);
 }
 
-static void a_drained_connection_answers_what_it_has_and_closes(void **state)
+TEST(a_drained_connection_answers_what_it_has_and_closes)
 {
     struct server s;
     server_open(&s, *state, (struct connection_limits){ 0 });
@@ -258,7 +258,7 @@ static void a_drained_connection_answers_what_it_has_and_closes(void **state)
 
 /* ---- limits ---- */
 
-static void at_the_limit_of_requests_reading_stops_until_one_is_answered(void **state)
+TEST(at_the_limit_of_requests_reading_stops_until_one_is_answered)
 {
     struct server s;
     server_open(&s, *state, (struct connection_limits){ .requests_max = 3 });
@@ -280,7 +280,7 @@ static void at_the_limit_of_requests_reading_stops_until_one_is_answered(void **
     close(fd);
 }
 
-static void who_takes_no_answers_is_not_read(void **state)
+TEST(who_takes_no_answers_is_not_read)
 {
     struct server s;
     enum { ANSWER = 4 << 20 };
@@ -307,7 +307,7 @@ static void who_takes_no_answers_is_not_read(void **state)
     close(fd);
 }
 
-static void when_memory_is_short_reading_stops_between_frames_and_goes_on_by_itself(void **state)
+TEST(when_memory_is_short_reading_stops_between_frames_and_goes_on_by_itself)
 {
     struct server s;
     static char frame[40000];
@@ -330,7 +330,7 @@ static void when_memory_is_short_reading_stops_between_frames_and_goes_on_by_its
     close(fd);
 }
 
-static void while_there_is_far_too_little_memory_whole_requests_wait_too(void **state)
+TEST(while_there_is_far_too_little_memory_whole_requests_wait_too)
 {
     struct server s;
     server_open(&s, *state, (struct connection_limits){ 0 });
@@ -349,7 +349,7 @@ static void while_there_is_far_too_little_memory_whole_requests_wait_too(void **
 }
 
 /* Found by CI: who had sent all of it was cut, because strangers who had not held the memory. */
-static void a_whole_request_is_served_in_the_end_though_the_memory_stays_full(void **state)
+TEST(a_whole_request_is_served_in_the_end_though_the_memory_stays_full)
 {
     struct server s;
     server_open(&s, *state, (struct connection_limits){ .progress_short_ms = 60 });
@@ -372,7 +372,7 @@ static void a_whole_request_is_served_in_the_end_though_the_memory_stays_full(vo
 }
 
 /* Who waits is woken below three quarters only, and others are served above that. */
-static void who_was_paused_goes_on_though_the_memory_stays_short(void **state)
+TEST(who_was_paused_goes_on_though_the_memory_stays_short)
 {
     struct server s;
     server_open(&s, *state, (struct connection_limits){ .progress_short_ms = 500 });
@@ -393,7 +393,7 @@ static void who_was_paused_goes_on_though_the_memory_stays_short(void **state)
 }
 
 /* Many producers of large requests flood the memory with nothing but room for them. */
-static void a_large_frame_that_has_its_room_is_read_to_its_end_and_served(void **state)
+TEST(a_large_frame_that_has_its_room_is_read_to_its_end_and_served)
 {
     enum { PART = 20000, PARTS = 6 };
     static char part[PART];
@@ -428,7 +428,7 @@ static void on_look(struct env_timer *t)
     l->taken = l->server->n;
 }
 
-static void whose_answers_are_large_has_one_in_a_turn(void **state)
+TEST(whose_answers_are_large_has_one_in_a_turn)
 {
     enum { ANSWER = 2 << 20 };
     static char big[ANSWER];
@@ -446,7 +446,7 @@ static void whose_answers_are_large_has_one_in_a_turn(void **state)
     close(fd);
 }
 
-static void a_frame_larger_than_the_limit_ends_the_connection(void **state)
+TEST(a_frame_larger_than_the_limit_ends_the_connection)
 {
     struct server s;
     server_open(&s, *state, (struct connection_limits){ .frame_bytes_max = 1000 });
@@ -461,7 +461,7 @@ static void a_frame_larger_than_the_limit_ends_the_connection(void **state)
 }
 
 /* The read that finds the end is given room like any other. */
-static void many_that_hang_up_at_once_take_no_memory(void **state)
+TEST(many_that_hang_up_at_once_take_no_memory)
 {
     enum { MANY = 100 };
     struct server s;
@@ -476,7 +476,7 @@ static void many_that_hang_up_at_once_take_no_memory(void **state)
 
 /* ---- standing still ---- */
 
-static void a_frame_that_does_not_go_on_ends_the_connection(void **state)
+TEST(a_frame_that_does_not_go_on_ends_the_connection)
 {
     struct server s;
     server_open(&s, *state, (struct connection_limits){ .progress_ms = 60 });
@@ -496,7 +496,7 @@ static void a_frame_that_does_not_go_on_ends_the_connection(void **state)
     close(fd);
 }
 
-static void a_slow_frame_that_makes_progress_is_waited_for(void **state)
+TEST(a_slow_frame_that_makes_progress_is_waited_for)
 {
     struct server s;
     enum { STEP = 20 << 10, STEPS = 7 };
@@ -515,7 +515,7 @@ static void a_slow_frame_that_makes_progress_is_waited_for(void **state)
     close(fd);
 }
 
-static void a_connection_with_nothing_in_flight_ends_after_a_while(void **state)
+TEST(a_connection_with_nothing_in_flight_ends_after_a_while)
 {
     struct server s;
     server_open(&s, *state, (struct connection_limits){ .idle_ms = 80 });
@@ -536,7 +536,7 @@ static void a_connection_with_nothing_in_flight_ends_after_a_while(void **state)
     close(fd);
 }
 
-static void who_takes_no_bytes_at_all_is_cut(void **state)
+TEST(who_takes_no_bytes_at_all_is_cut)
 {
     struct server s;
     enum { ANSWER = 32 << 20 };
@@ -557,7 +557,7 @@ static void who_takes_no_bytes_at_all_is_cut(void **state)
 }
 
 /* A consumer far away: its line takes an answer for as long as others are given to take something. */
-static void who_takes_bytes_slowly_is_not_cut_though_memory_is_short(void **state)
+TEST(who_takes_bytes_slowly_is_not_cut_though_memory_is_short)
 {
     struct server s;
     enum { ANSWER = 32 << 20, LITTLE = 64 << 10 };
@@ -583,7 +583,7 @@ static void who_takes_bytes_slowly_is_not_cut_though_memory_is_short(void **stat
     free(big);
 }
 
-static void while_memory_is_short_nobody_may_hold_any_and_stand_still(void **state)
+TEST(while_memory_is_short_nobody_may_hold_any_and_stand_still)
 {
     struct server s;
     server_open(&s, *state, (struct connection_limits){ .progress_short_ms = 60 });
@@ -598,7 +598,7 @@ static void while_memory_is_short_nobody_may_hold_any_and_stand_still(void **sta
     close(fd);
 }
 
-static void frames_that_are_half_there_do_not_wait_for_each_other_for_ever(void **state)
+TEST(frames_that_are_half_there_do_not_wait_for_each_other_for_ever)
 {
     struct server s;
     enum { HALF = 100000 };
@@ -623,7 +623,7 @@ static void frames_that_are_half_there_do_not_wait_for_each_other_for_ever(void 
 
 /* ---- strangers ---- */
 
-static void foreign_bytes_get_one_line_and_a_clean_close(void **state)
+TEST(foreign_bytes_get_one_line_and_a_clean_close)
 {
     static const struct {
         const char *bytes;
@@ -661,7 +661,7 @@ static void foreign_bytes_get_one_line_and_a_clean_close(void **state)
     server_close(&s);
 }
 
-static void a_frame_that_its_owner_cannot_read_and_one_cut_short_get_one_line_each(void **state)
+TEST(a_frame_that_its_owner_cannot_read_and_one_cut_short_get_one_line_each)
 {
     struct server s;
     server_open(&s, *state, (struct connection_limits){ 0 });
@@ -682,7 +682,7 @@ static void a_frame_that_its_owner_cannot_read_and_one_cut_short_get_one_line_ea
     close(fd);
 }
 
-static void a_flood_of_strangers_is_no_flood_of_lines(void **state)
+TEST(a_flood_of_strangers_is_no_flood_of_lines)
 {
     struct server s;
     server_open(&s, *state, (struct connection_limits){ 0 });
@@ -698,36 +698,4 @@ static void a_flood_of_strangers_is_no_flood_of_lines(void **state)
     server_close(&s);
 }
 
-int main(void)
-{
-#define TEST(t) cmocka_unit_test_setup_teardown(t, fixture_setup, fixture_teardown)
-    const struct CMUnitTest tests[] = {
-        TEST(answers_leave_in_the_order_of_the_requests),
-        TEST(a_request_that_wants_no_answer_holds_nobody_up),
-        TEST(a_request_that_lets_others_pass_is_answered_when_it_can_be),
-        TEST(who_holds_a_slot_is_told_that_nobody_waits_any_more),
-        TEST(a_connection_may_be_closed_from_inside_on_frame),
-        TEST(a_drained_connection_answers_what_it_has_and_closes),
-        TEST(at_the_limit_of_requests_reading_stops_until_one_is_answered),
-        TEST(who_takes_no_answers_is_not_read),
-        TEST(when_memory_is_short_reading_stops_between_frames_and_goes_on_by_itself),
-        TEST(while_there_is_far_too_little_memory_whole_requests_wait_too),
-        TEST(a_whole_request_is_served_in_the_end_though_the_memory_stays_full),
-        TEST(who_was_paused_goes_on_though_the_memory_stays_short),
-        TEST(a_large_frame_that_has_its_room_is_read_to_its_end_and_served),
-        TEST(whose_answers_are_large_has_one_in_a_turn),
-        TEST(a_frame_larger_than_the_limit_ends_the_connection),
-        TEST(many_that_hang_up_at_once_take_no_memory),
-        TEST(a_frame_that_does_not_go_on_ends_the_connection),
-        TEST(a_slow_frame_that_makes_progress_is_waited_for),
-        TEST(a_connection_with_nothing_in_flight_ends_after_a_while),
-        TEST(who_takes_no_bytes_at_all_is_cut),
-        TEST(who_takes_bytes_slowly_is_not_cut_though_memory_is_short),
-        TEST(while_memory_is_short_nobody_may_hold_any_and_stand_still),
-        TEST(frames_that_are_half_there_do_not_wait_for_each_other_for_ever),
-        TEST(foreign_bytes_get_one_line_and_a_clean_close),
-        TEST(a_frame_that_its_owner_cannot_read_and_one_cut_short_get_one_line_each),
-        TEST(a_flood_of_strangers_is_no_flood_of_lines),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}
+TEST_FIXTURE(fixture_setup, fixture_teardown)

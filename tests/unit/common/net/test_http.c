@@ -1,8 +1,8 @@
-/* links: env_uv */
 #include <netdb.h>
 #include <poll.h>
 
 #include "common/net/http.h"
+#include "tests/lib/c/test.h"
 #include "tests/unit/common/net/net_fixture.h"
 
 struct server {
@@ -73,7 +73,7 @@ static void expect(struct server *s, const char *request, const char *status, co
         fail_msg("asked: %s\ngot: %s", request, got);
 }
 
-static void the_three_pages_answer(void **state)
+TEST(the_three_pages_answer)
 {
     struct server s;
     server_open(&s, *state, 0);
@@ -85,7 +85,7 @@ static void the_three_pages_answer(void **state)
     server_close(&s);
 }
 
-static void who_is_not_ready_says_why(void **state)
+TEST(who_is_not_ready_says_why)
 {
     struct server s;
     server_open(&s, *state, 0);
@@ -95,7 +95,7 @@ static void who_is_not_ready_says_why(void **state)
     server_close(&s);
 }
 
-static void head_has_no_body_and_other_methods_and_pages_are_refused(void **state)
+TEST(head_has_no_body_and_other_methods_and_pages_are_refused)
 {
     struct server s;
     server_open(&s, *state, 0);
@@ -112,7 +112,7 @@ static void head_has_no_body_and_other_methods_and_pages_are_refused(void **stat
 }
 
 /* HAProxy's checks say so since 2.2. */
-static void a_request_that_says_it_has_no_body_is_answered(void **state)
+TEST(a_request_that_says_it_has_no_body_is_answered)
 {
     struct server s;
     server_open(&s, *state, 0);
@@ -121,7 +121,7 @@ static void a_request_that_says_it_has_no_body_is_answered(void **state)
     server_close(&s);
 }
 
-static void bad_requests_are_refused_or_closed_and_hurt_nobody(void **state)
+TEST(bad_requests_are_refused_or_closed_and_hurt_nobody)
 {
     struct server s;
     server_open(&s, *state, 0);
@@ -136,7 +136,7 @@ static void bad_requests_are_refused_or_closed_and_hurt_nobody(void **state)
 }
 
 /* Nothing is rendered while nobody asks. */
-static void the_loop_publishes_only_when_asked(void **state)
+TEST(the_loop_publishes_only_when_asked)
 {
     struct server s;
     server_open(&s, *state, 0);
@@ -148,7 +148,7 @@ static void the_loop_publishes_only_when_asked(void **state)
     server_close(&s);
 }
 
-static void a_loop_that_hangs_is_not_healthy(void **state)
+TEST(a_loop_that_hangs_is_not_healthy)
 {
     struct server s;
     server_open(&s, *state, 50);
@@ -167,7 +167,7 @@ static void a_loop_that_hangs_is_not_healthy(void **state)
     server_close(&s);
 }
 
-static void metrics_wait_for_a_loop_that_is_too_slow_to_be_healthy(void **state)
+TEST(metrics_wait_for_a_loop_that_is_too_slow_to_be_healthy)
 {
     struct server s;
     server_open(&s, *state, 1000);
@@ -186,7 +186,7 @@ static void metrics_wait_for_a_loop_that_is_too_slow_to_be_healthy(void **state)
     server_close(&s);
 }
 
-static void closing_does_not_wait_for_who_waits(void **state)
+TEST(closing_does_not_wait_for_who_waits)
 {
     struct server s;
     server_open(&s, *state, 60000);
@@ -200,7 +200,7 @@ static void closing_does_not_wait_for_who_waits(void **state)
     close(fd);
 }
 
-static void a_port_in_use_is_said(void **state)
+TEST(a_port_in_use_is_said)
 {
     struct server s;
     struct err err;
@@ -216,7 +216,7 @@ static void a_port_in_use_is_said(void **state)
     server_close(&s);
 }
 
-static void a_name_of_this_machine_is_an_address_as_good_as_any(void **state)
+TEST(a_name_of_this_machine_is_an_address_as_good_as_any)
 {
     struct fixture *f = *state;
     struct http *h;
@@ -231,7 +231,7 @@ static void a_name_of_this_machine_is_an_address_as_good_as_any(void **state)
 }
 
 /* As the listeners beside it: a probe comes by whichever family it knows. */
-static void all_addresses_are_those_of_both_families(void **state)
+TEST(all_addresses_are_those_of_both_families)
 {
     struct fixture *f = *state;
     struct http *h;
@@ -243,22 +243,4 @@ static void all_addresses_are_those_of_both_families(void **state)
     http_close(h);
 }
 
-int main(void)
-{
-#define TEST(t) cmocka_unit_test_setup_teardown(t, fixture_setup, fixture_teardown)
-    const struct CMUnitTest tests[] = {
-        TEST(the_three_pages_answer),
-        TEST(who_is_not_ready_says_why),
-        TEST(head_has_no_body_and_other_methods_and_pages_are_refused),
-        TEST(a_request_that_says_it_has_no_body_is_answered),
-        TEST(bad_requests_are_refused_or_closed_and_hurt_nobody),
-        TEST(the_loop_publishes_only_when_asked),
-        TEST(a_loop_that_hangs_is_not_healthy),
-        TEST(metrics_wait_for_a_loop_that_is_too_slow_to_be_healthy),
-        TEST(closing_does_not_wait_for_who_waits),
-        TEST(a_port_in_use_is_said),
-        TEST(a_name_of_this_machine_is_an_address_as_good_as_any),
-        TEST(all_addresses_are_those_of_both_families),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}
+TEST_FIXTURE(fixture_setup, fixture_teardown)

@@ -1,6 +1,6 @@
-/* links: env_uv */
 #include "common/base/rng.h"
 #include "common/net/inbox.h"
+#include "tests/lib/c/test.h"
 #include "tests/unit/common/net/net_fixture.h"
 
 static void feed(struct inbox *in, const void *bytes, size_t n)
@@ -32,7 +32,7 @@ static void expect_frame(struct inbox *in, const void *bytes, size_t n)
     buf_unref(frame.buf);
 }
 
-static void a_frame_that_comes_byte_by_byte_is_whole_with_its_last_one(void **state)
+TEST(a_frame_that_comes_byte_by_byte_is_whole_with_its_last_one)
 {
     struct inbox in;
     struct piece frame;
@@ -47,7 +47,7 @@ static void a_frame_that_comes_byte_by_byte_is_whole_with_its_last_one(void **st
     inbox_close(&in);
 }
 
-static void lengths_outside_the_bounds_are_refused(void **state)
+TEST(lengths_outside_the_bounds_are_refused)
 {
     static const int32_t bad[] = { -1, INT32_MIN, 0, 7, 1001, INT32_MAX, 0x47455420 /* GET */ };
     for (size_t i = 0; i < sizeof bad / sizeof bad[0]; i++) {
@@ -61,7 +61,7 @@ static void lengths_outside_the_bounds_are_refused(void **state)
     }
 }
 
-static void an_announced_length_allocates_nothing(void **state)
+TEST(an_announced_length_allocates_nothing)
 {
     struct account a;
     struct inbox in;
@@ -76,7 +76,7 @@ static void an_announced_length_allocates_nothing(void **state)
     assert_int_equal(a.used_bytes, 0);
 }
 
-static void a_buf_is_never_more_than_twice_what_has_arrived(void **state)
+TEST(a_buf_is_never_more_than_twice_what_has_arrived)
 {
     enum { SIZE = 3 << 20 };
     struct account a;
@@ -97,7 +97,7 @@ static void a_buf_is_never_more_than_twice_what_has_arrived(void **state)
 }
 
 /* Who has sent a megabyte is believed the next one: it is read into its place, copied nowhere. */
-static void the_second_large_frame_is_read_in_place(void **state)
+TEST(the_second_large_frame_is_read_in_place)
 {
     enum { SIZE = 1 << 20 };
     struct inbox in;
@@ -117,7 +117,7 @@ static void the_second_large_frame_is_read_in_place(void **state)
     inbox_close(&in);
 }
 
-static void a_small_frame_does_not_pin_a_large_buf(void **state)
+TEST(a_small_frame_does_not_pin_a_large_buf)
 {
     struct account a;
     struct inbox in;
@@ -134,7 +134,7 @@ static void a_small_frame_does_not_pin_a_large_buf(void **state)
 }
 
 /* Whatever the pieces in which they come, the same frames; seeded. */
-static void frames_of_any_size_survive_any_cutting(void **state)
+TEST(frames_of_any_size_survive_any_cutting)
 {
     enum { FRAMES = 400, BYTES_MAX = 200000 };
     static uint8_t bytes[BYTES_MAX + 4];
@@ -173,7 +173,7 @@ static void frames_of_any_size_survive_any_cutting(void **state)
     assert_int_equal(a.used_bytes, 0);
 }
 
-static void lent_room_stays_in_place_while_frames_are_taken(void **state)
+TEST(lent_room_stays_in_place_while_frames_are_taken)
 {
     struct inbox in;
     struct piece frame;
@@ -191,7 +191,7 @@ static void lent_room_stays_in_place_while_frames_are_taken(void **state)
     assert_null(in.buf);
 }
 
-static void stream_of_small_frames_is_lent_a_larger_room_unless_memory_is_short(void **state)
+TEST(stream_of_small_frames_is_lent_a_larger_room_unless_memory_is_short)
 {
     enum { FRAME_BYTES = 10000, READ_BYTES = 64 << 10 };
     static uint8_t bytes[READ_BYTES];
@@ -210,7 +210,7 @@ static void stream_of_small_frames_is_lent_a_larger_room_unless_memory_is_short(
     }
 }
 
-static void full_buf_of_frames_that_were_not_taken_still_gives_room(void **state)
+TEST(full_buf_of_frames_that_were_not_taken_still_gives_room)
 {
     enum { FRAMES = 30000 };
     struct inbox in;
@@ -218,21 +218,4 @@ static void full_buf_of_frames_that_were_not_taken_still_gives_room(void **state
     for (int i = 0; i < FRAMES; i++) feed(&in, "\0\0\0\1a", 5);
     for (int i = 0; i < FRAMES; i++) expect_frame(&in, "a", 1);
     inbox_close(&in);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_frame_that_comes_byte_by_byte_is_whole_with_its_last_one),
-        cmocka_unit_test(lengths_outside_the_bounds_are_refused),
-        cmocka_unit_test(an_announced_length_allocates_nothing),
-        cmocka_unit_test(a_buf_is_never_more_than_twice_what_has_arrived),
-        cmocka_unit_test(the_second_large_frame_is_read_in_place),
-        cmocka_unit_test(a_small_frame_does_not_pin_a_large_buf),
-        cmocka_unit_test(frames_of_any_size_survive_any_cutting),
-        cmocka_unit_test(lent_room_stays_in_place_while_frames_are_taken),
-        cmocka_unit_test(stream_of_small_frames_is_lent_a_larger_room_unless_memory_is_short),
-        cmocka_unit_test(full_buf_of_frames_that_were_not_taken_still_gives_room),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,5 +1,5 @@
-/* links: env_uv */
 #include "common/net/link.h"
+#include "tests/lib/c/test.h"
 #include "tests/unit/common/net/net_fixture.h"
 
 /* Our end of a link and, as plain sockets, the peer's. What the link told is kept as words. */
@@ -193,7 +193,7 @@ static void peer_says(struct world *w, int32_t id, const char *text)
     plain_send_frame(w->peer, bytes, 4 + strlen(text));
 }
 
-static void a_link_that_is_up_asks_and_hears_each_answer_once(void **state)
+TEST(a_link_that_is_up_asks_and_hears_each_answer_once)
 {
     struct world w;
     struct ask a, b;
@@ -216,7 +216,7 @@ static void a_link_that_is_up_asks_and_hears_each_answer_once(void **state)
     assert_int_equal(w.why, STATUS_CANCELED);
 }
 
-static void a_late_answer_is_nobodys_and_harms_nobody(void **state)
+TEST(a_late_answer_is_nobodys_and_harms_nobody)
 {
     struct world w;
     struct ask a, b;
@@ -234,7 +234,7 @@ static void a_late_answer_is_nobodys_and_harms_nobody(void **state)
     world_close(&w);
 }
 
-static void a_canceled_request_is_called_back_once_with_canceled(void **state)
+TEST(a_canceled_request_is_called_back_once_with_canceled)
 {
     struct world w;
     struct ask a;
@@ -250,7 +250,7 @@ static void a_canceled_request_is_called_back_once_with_canceled(void **state)
     assert_int_equal(a.calls, 1);
 }
 
-static void requests_end_with_their_link(void **state)
+TEST(requests_end_with_their_link)
 {
     struct world w;
     struct ask a, b;
@@ -269,7 +269,7 @@ static void requests_end_with_their_link(void **state)
     assert_int_equal(b.result, STATUS_CANCELED);
 }
 
-static void what_is_asked_before_the_link_is_up_waits_for_it(void **state)
+TEST(what_is_asked_before_the_link_is_up_waits_for_it)
 {
     struct world w;
     struct ask a;
@@ -295,7 +295,7 @@ static void what_is_asked_before_the_link_is_up_waits_for_it(void **state)
     world_close(&w);
 }
 
-static void beyond_its_bounds_a_link_is_busy(void **state)
+TEST(beyond_its_bounds_a_link_is_busy)
 {
     struct world w;
     struct ask a, b;
@@ -326,7 +326,7 @@ static void beyond_its_bounds_a_link_is_busy(void **state)
 
 /* ---- up and down ---- */
 
-static void a_hello_that_is_refused_is_no_link(void **state)
+TEST(a_hello_that_is_refused_is_no_link)
 {
     struct world w;
     world_init(&w, *state);
@@ -345,7 +345,7 @@ static void a_hello_that_is_refused_is_no_link(void **state)
     world_close(&w);
 }
 
-static void a_hello_that_is_not_answered_ends_at_its_deadline(void **state)
+TEST(a_hello_that_is_not_answered_ends_at_its_deadline)
 {
     struct world w;
     world_init(&w, *state);
@@ -359,7 +359,7 @@ static void a_hello_that_is_not_answered_ends_at_its_deadline(void **state)
     world_close(&w);
 }
 
-static void a_refused_dial_is_tried_again_later_and_proves_nothing(void **state)
+TEST(a_refused_dial_is_tried_again_later_and_proves_nothing)
 {
     struct world w;
     struct ask a;
@@ -381,7 +381,7 @@ static void a_refused_dial_is_tried_again_later_and_proves_nothing(void **state)
     world_close(&w);
 }
 
-static void an_end_and_a_refusal_at_once_prove_the_process_dead(void **state)
+TEST(an_end_and_a_refusal_at_once_prove_the_process_dead)
 {
     struct world w;
     open_and_come_up(&w, *state);
@@ -397,7 +397,7 @@ static void an_end_and_a_refusal_at_once_prove_the_process_dead(void **state)
     world_close(&w);
 }
 
-static void an_end_and_a_redial_that_succeeds_prove_nothing(void **state)
+TEST(an_end_and_a_redial_that_succeeds_prove_nothing)
 {
     struct world w;
     open_and_come_up(&w, *state);
@@ -412,7 +412,7 @@ static void an_end_and_a_redial_that_succeeds_prove_nothing(void **state)
 }
 
 /* The kernel takes connections for a dying process until its listener is closed. */
-static void a_redial_that_nobody_answers_before_the_refusal_proves_it_too(void **state)
+TEST(a_redial_that_nobody_answers_before_the_refusal_proves_it_too)
 {
     struct world w;
     open_and_come_up(&w, *state);
@@ -428,7 +428,7 @@ static void a_redial_that_nobody_answers_before_the_refusal_proves_it_too(void *
 }
 
 /* As if its listener were closed while the dial arrives: a full queue drops it, too. */
-static void a_redial_that_the_kernel_drops_is_repeated_and_proves_it_too(void **state)
+TEST(a_redial_that_the_kernel_drops_is_repeated_and_proves_it_too)
 {
     struct world w;
     open_and_come_up(&w, *state);
@@ -446,7 +446,7 @@ static void a_redial_that_the_kernel_drops_is_repeated_and_proves_it_too(void **
     world_close(&w);
 }
 
-static void a_link_that_we_cut_proves_nothing(void **state)
+TEST(a_link_that_we_cut_proves_nothing)
 {
     struct world w;
     open_and_come_up(&w, *state);
@@ -460,7 +460,7 @@ static void a_link_that_we_cut_proves_nothing(void **state)
     world_close(&w);
 }
 
-static void a_peer_that_drops_each_link_is_not_redialed_without_pause(void **state)
+TEST(a_peer_that_drops_each_link_is_not_redialed_without_pause)
 {
     struct world w;
     open_and_come_up(&w, *state);
@@ -474,7 +474,7 @@ static void a_peer_that_drops_each_link_is_not_redialed_without_pause(void **sta
     world_close(&w);
 }
 
-static void a_moved_peer_is_dialed_at_its_new_address(void **state)
+TEST(a_moved_peer_is_dialed_at_its_new_address)
 {
     struct world w;
     open_and_come_up(&w, *state);
@@ -500,7 +500,7 @@ static void a_moved_peer_is_dialed_at_its_new_address(void **state)
     world_close(&w);
 }
 
-static void a_link_on_demand_dials_when_it_is_asked(void **state)
+TEST(a_link_on_demand_dials_when_it_is_asked)
 {
     struct world w;
     struct ask a, b;
@@ -529,7 +529,7 @@ static void a_link_on_demand_dials_when_it_is_asked(void **state)
     world_close(&w);
 }
 
-static void redial_now_does_not_wait_for_the_back_off(void **state)
+TEST(redial_now_does_not_wait_for_the_back_off)
 {
     struct world w;
     world_init(&w, *state);
@@ -548,7 +548,7 @@ static void redial_now_does_not_wait_for_the_back_off(void **state)
 
 /* ---- peers that misbehave ---- */
 
-static void a_peer_that_says_nothing_for_long_is_cut(void **state)
+TEST(a_peer_that_says_nothing_for_long_is_cut)
 {
     struct world w;
     struct ask a, b;
@@ -565,7 +565,7 @@ static void a_peer_that_says_nothing_for_long_is_cut(void **state)
     world_close(&w);
 }
 
-static void a_peer_that_answers_others_is_not_cut_for_one_slow_request(void **state)
+TEST(a_peer_that_answers_others_is_not_cut_for_one_slow_request)
 {
     struct world w;
     struct ask slow, a;
@@ -584,7 +584,7 @@ static void a_peer_that_answers_others_is_not_cut_for_one_slow_request(void **st
     world_close(&w);
 }
 
-static void a_peer_that_takes_no_bytes_is_cut(void **state)
+TEST(a_peer_that_takes_no_bytes_is_cut)
 {
     struct world w;
     enum { BIG = 12 << 20 };
@@ -599,7 +599,7 @@ static void a_peer_that_takes_no_bytes_is_cut(void **state)
     free(big);
 }
 
-static void bytes_that_are_no_frame_cut_the_link_with_one_line(void **state)
+TEST(bytes_that_are_no_frame_cut_the_link_with_one_line)
 {
     struct world w;
     open_and_come_up(&w, *state);
@@ -611,7 +611,7 @@ static void bytes_that_are_no_frame_cut_the_link_with_one_line(void **state)
     world_close(&w);
 }
 
-static void an_answer_to_nothing_is_a_frame_or_an_end(void **state)
+TEST(an_answer_to_nothing_is_a_frame_or_an_end)
 {
     static const struct link_events deaf = { .on_down = on_down };
     struct world w;
@@ -633,7 +633,7 @@ static void an_answer_to_nothing_is_a_frame_or_an_end(void **state)
     world_close(&w);
 }
 
-static void on_a_link_of_frames_only_every_frame_is_the_owners(void **state)
+TEST(on_a_link_of_frames_only_every_frame_is_the_owners)
 {
     struct world w;
     world_init(&w, *state);
@@ -648,7 +648,7 @@ static void on_a_link_of_frames_only_every_frame_is_the_owners(void **state)
     world_close(&w);
 }
 
-static void frames_leave_in_order_and_only_while_up(void **state)
+TEST(frames_leave_in_order_and_only_while_up)
 {
     struct world w;
     world_init(&w, *state);
@@ -673,7 +673,7 @@ static void frames_leave_in_order_and_only_while_up(void **state)
     world_close(&w);
 }
 
-static void closing_while_dialing_ends_well(void **state)
+TEST(closing_while_dialing_ends_well)
 {
     struct world w;
     struct ask a;
@@ -684,36 +684,4 @@ static void closing_while_dialing_ends_well(void **state)
     assert_int_equal(a.result, STATUS_CANCELED);
 }
 
-int main(void)
-{
-#define TEST(t) cmocka_unit_test_setup_teardown(t, fixture_setup, fixture_teardown)
-    const struct CMUnitTest tests[] = {
-        TEST(a_link_that_is_up_asks_and_hears_each_answer_once),
-        TEST(a_late_answer_is_nobodys_and_harms_nobody),
-        TEST(a_canceled_request_is_called_back_once_with_canceled),
-        TEST(requests_end_with_their_link),
-        TEST(what_is_asked_before_the_link_is_up_waits_for_it),
-        TEST(beyond_its_bounds_a_link_is_busy),
-        TEST(a_hello_that_is_refused_is_no_link),
-        TEST(a_hello_that_is_not_answered_ends_at_its_deadline),
-        TEST(a_refused_dial_is_tried_again_later_and_proves_nothing),
-        TEST(an_end_and_a_refusal_at_once_prove_the_process_dead),
-        TEST(an_end_and_a_redial_that_succeeds_prove_nothing),
-        TEST(a_redial_that_nobody_answers_before_the_refusal_proves_it_too),
-        TEST(a_redial_that_the_kernel_drops_is_repeated_and_proves_it_too),
-        TEST(a_link_that_we_cut_proves_nothing),
-        TEST(a_peer_that_drops_each_link_is_not_redialed_without_pause),
-        TEST(a_moved_peer_is_dialed_at_its_new_address),
-        TEST(a_link_on_demand_dials_when_it_is_asked),
-        TEST(redial_now_does_not_wait_for_the_back_off),
-        TEST(a_peer_that_says_nothing_for_long_is_cut),
-        TEST(a_peer_that_answers_others_is_not_cut_for_one_slow_request),
-        TEST(a_peer_that_takes_no_bytes_is_cut),
-        TEST(bytes_that_are_no_frame_cut_the_link_with_one_line),
-        TEST(an_answer_to_nothing_is_a_frame_or_an_end),
-        TEST(on_a_link_of_frames_only_every_frame_is_the_owners),
-        TEST(frames_leave_in_order_and_only_while_up),
-        TEST(closing_while_dialing_ends_well),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}
+TEST_FIXTURE(fixture_setup, fixture_teardown)

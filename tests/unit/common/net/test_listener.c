@@ -1,5 +1,5 @@
-/* links: env_uv */
 #include "common/net/listener.h"
+#include "tests/lib/c/test.h"
 #include "tests/unit/common/net/net_fixture.h"
 
 struct server {
@@ -84,7 +84,7 @@ static int connect_from(struct server *s, const char *ip)
     return fd;
 }
 
-static void an_address_in_use_is_named_with_the_reason(void **state)
+TEST(an_address_in_use_is_named_with_the_reason)
 {
     struct server s, other = { .f = *state };
     struct err err;
@@ -101,7 +101,7 @@ static void an_address_in_use_is_named_with_the_reason(void **state)
     server_close(&s);
 }
 
-static void closing_ends_every_connection_and_calls_back_after_the_last(void **state)
+TEST(closing_ends_every_connection_and_calls_back_after_the_last)
 {
     struct server s;
     server_open(&s, *state, 0, 0);
@@ -115,7 +115,7 @@ static void closing_ends_every_connection_and_calls_back_after_the_last(void **s
     close(b);
 }
 
-static void beyond_the_bounds_the_newest_is_turned_away(void **state)
+TEST(beyond_the_bounds_the_newest_is_turned_away)
 {
     struct server s;
     server_open(&s, *state, 3, 2);
@@ -138,7 +138,7 @@ static void beyond_the_bounds_the_newest_is_turned_away(void **state)
     for (int i = 0; i < 5; i++) close(all[i]);
 }
 
-static void draining_refuses_newcomers_and_lets_requests_finish(void **state)
+TEST(draining_refuses_newcomers_and_lets_requests_finish)
 {
     struct server s;
     server_open(&s, *state, 0, 0);
@@ -165,14 +165,4 @@ static void draining_refuses_newcomers_and_lets_requests_finish(void **state)
     close(late);
 }
 
-int main(void)
-{
-#define TEST(t) cmocka_unit_test_setup_teardown(t, fixture_setup, fixture_teardown)
-    const struct CMUnitTest tests[] = {
-        TEST(an_address_in_use_is_named_with_the_reason),
-        TEST(closing_ends_every_connection_and_calls_back_after_the_last),
-        TEST(beyond_the_bounds_the_newest_is_turned_away),
-        TEST(draining_refuses_newcomers_and_lets_requests_finish),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}
+TEST_FIXTURE(fixture_setup, fixture_teardown)

@@ -1,6 +1,6 @@
-/* links: env_uv */
 #include "common/base/rng.h"
 #include "common/net/outbox.h"
+#include "tests/lib/c/test.h"
 #include "tests/unit/common/net/net_fixture.h"
 
 enum { BIG = 3 * OUTBOX_WRITE_BYTES + 17 };
@@ -20,7 +20,7 @@ static size_t write_portion(struct outbox *o, uint8_t *out, size_t *pieces_out)
     return bytes;
 }
 
-static void frames_leave_in_order_each_with_its_length(void **state)
+TEST(frames_leave_in_order_each_with_its_length)
 {
     struct outbox o;
     uint8_t out[64];
@@ -40,7 +40,7 @@ static void frames_leave_in_order_each_with_its_length(void **state)
     outbox_close(&o);
 }
 
-static void a_large_frame_leaves_in_portions(void **state)
+TEST(a_large_frame_leaves_in_portions)
 {
     static uint8_t bytes[BIG], out[BIG + 4 + 5];
     struct outbox o;
@@ -62,7 +62,7 @@ static void a_large_frame_leaves_in_portions(void **state)
     outbox_close(&o);
 }
 
-static void more_pieces_than_one_write_takes_leave_in_several(void **state)
+TEST(more_pieces_than_one_write_takes_leave_in_several)
 {
     enum { FRAMES = 300 };
     static uint8_t out[FRAMES * 6];
@@ -88,7 +88,7 @@ static void more_pieces_than_one_write_takes_leave_in_several(void **state)
     outbox_close(&o);
 }
 
-static void what_never_left_gives_its_bytes_back(void **state)
+TEST(what_never_left_gives_its_bytes_back)
 {
     struct account account;
     struct outbox o;
@@ -103,15 +103,4 @@ static void what_never_left_gives_its_bytes_back(void **state)
     assert_true(account.used_bytes > 0);
     outbox_close(&o);
     assert_int_equal(account.used_bytes, 0);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(frames_leave_in_order_each_with_its_length),
-        cmocka_unit_test(a_large_frame_leaves_in_portions),
-        cmocka_unit_test(more_pieces_than_one_write_takes_leave_in_several),
-        cmocka_unit_test(what_never_left_gives_its_bytes_back),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

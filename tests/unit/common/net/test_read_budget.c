@@ -1,5 +1,5 @@
-/* links: env_uv */
 #include "common/net/listener.h"
+#include "tests/lib/c/test.h"
 #include "tests/unit/common/net/net_fixture.h"
 
 enum { CLIENTS = 100, FRAME_BYTES = 1 << 20 };
@@ -75,22 +75,14 @@ static uint64_t pauses_in_a_burst(struct fixture *f, struct connection_limits li
     return pauses;
 }
 
-static void a_burst_of_large_client_frames_is_read_over_several_turns(void **state)
+TEST(a_burst_of_large_client_frames_is_read_over_several_turns)
 {
     assert_true(pauses_in_a_burst(*state, (struct connection_limits){ .never_waits = false }) > 0);
 }
 
-static void frames_of_the_clusters_own_nodes_are_not_delayed(void **state)
+TEST(frames_of_the_clusters_own_nodes_are_not_delayed)
 {
     assert_true(pauses_in_a_burst(*state, (struct connection_limits){ .never_waits = true }) == 0);
 }
 
-int main(void)
-{
-#define TEST(t) cmocka_unit_test_setup_teardown(t, fixture_setup, fixture_teardown)
-    const struct CMUnitTest tests[] = {
-        TEST(a_burst_of_large_client_frames_is_read_over_several_turns),
-        TEST(frames_of_the_clusters_own_nodes_are_not_delayed),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}
+TEST_FIXTURE(fixture_setup, fixture_teardown)

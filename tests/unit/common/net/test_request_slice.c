@@ -1,5 +1,5 @@
-/* links: env_uv */
 #include "common/net/listener.h"
+#include "tests/lib/c/test.h"
 #include "tests/unit/common/net/net_fixture.h"
 
 enum {
@@ -44,7 +44,7 @@ static void on_listener_closed(void *arg)
     ((struct server *)arg)->is_closed = true;
 }
 
-static void a_burst_of_costly_requests_is_spread_over_event_loop_iterations(void **state)
+TEST(a_burst_of_costly_requests_is_spread_over_event_loop_iterations)
 {
     static const struct listener_events events = {
         .on_open = on_open,
@@ -76,12 +76,4 @@ static void a_burst_of_costly_requests_is_spread_over_event_loop_iterations(void
     for (int i = 0; i < CLIENTS; i++) close(clients[i]);
 }
 
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(
-            a_burst_of_costly_requests_is_spread_over_event_loop_iterations, fixture_setup,
-            fixture_teardown),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}
+TEST_FIXTURE(fixture_setup, fixture_teardown)

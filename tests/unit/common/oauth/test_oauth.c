@@ -1,12 +1,5 @@
-/* links: sim */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
 #include "common/oauth/oauth.h"
+#include "tests/lib/c/test.h"
 #include "tests/sim/env/env_sim.h"
 #include "tests/unit/common/oauth/signer.h"
 
@@ -46,7 +39,7 @@ static void assert_reason(struct token_claims claims, const char *part)
     if (strstr(claims.reason, part) == NULL) fail_msg("'%s' lacks '%s'", claims.reason, part);
 }
 
-static void valid_token_yields_its_user_and_lifetime(void **state)
+TEST(valid_token_yields_its_user_and_lifetime)
 {
     struct token_claims claims = judge_claims(CLAIMS(",\"exp\":1060"));
     assert_string_equal(principal_text(&claims.principal), "User:alice");
@@ -57,7 +50,7 @@ static void valid_token_yields_its_user_and_lifetime(void **state)
             .reason);
 }
 
-static void validity_allows_thirty_seconds_of_skew(void **state)
+TEST(validity_allows_thirty_seconds_of_skew)
 {
     assert_int_equal(judge_claims(CLAIMS(",\"exp\":971")).lifetime_ms, 1000);
     assert_reason(judge_claims(CLAIMS(",\"exp\":970")), "expired");
@@ -68,7 +61,7 @@ static void validity_allows_thirty_seconds_of_skew(void **state)
     assert_reason(judge_claims(CLAIMS(",\"exp\":\"2000\"")), "not a number");
 }
 
-static void wrong_missing_or_ambiguous_claims_are_rejected(void **state)
+TEST(wrong_missing_or_ambiguous_claims_are_rejected)
 {
     static const char *const bad[] = {
         "{\"iss\":\"issuer2\",\"aud\":\"kafka\",\"sub\":\"a\",\"exp\":2000}",
@@ -88,7 +81,7 @@ static void wrong_missing_or_ambiguous_claims_are_rejected(void **state)
         assert_non_null(judge_claims(bad[i]).reason);
 }
 
-static void unusual_values_in_unused_claims_are_ignored(void **state)
+TEST(unusual_values_in_unused_claims_are_ignored)
 {
     static const char *const payloads[] = {
         CLAIMS(",\"id\":18446744073709551557,\"exp\":2000"),
@@ -114,7 +107,7 @@ static struct token_claims judge_audience(const struct jwt_policy *policy, const
     return judge_by(policy, sign(HEADER, slice_of_text(claims)));
 }
 
-static void token_needs_one_of_the_configured_audiences(void **state)
+TEST(token_needs_one_of_the_configured_audiences)
 {
     struct jwt_policy policy = { "issuer", "kafka , api://kafka,", "sub", false };
     assert_null(judge_audience(&policy, "\"aud\":\"kafka\",").reason);
@@ -124,7 +117,7 @@ static void token_needs_one_of_the_configured_audiences(void **state)
     assert_reason(judge_audience(&policy, "\"aud\":\"\","), "another audience");
 }
 
-static void token_without_an_audience_is_accepted_only_by_choice(void **state)
+TEST(token_without_an_audience_is_accepted_only_by_choice)
 {
     struct jwt_policy policy = { "issuer", "", "sub", true };
     assert_reason(judge_audience(&SIGNER_POLICY, ""), "oauth.allow_missing_audience");
@@ -132,12 +125,12 @@ static void token_without_an_audience_is_accepted_only_by_choice(void **state)
     assert_reason(judge_audience(&policy, "\"aud\":\"other\","), "another audience");
 }
 
-static void issuer_that_differs_in_a_slash_is_rejected_with_that_reason(void **state)
+TEST(issuer_that_differs_in_a_slash_is_rejected_with_that_reason)
 {
     assert_reason(judge_claims("{\"iss\":\"issuer/\"}"), "trailing slash");
 }
 
-static void document_that_is_no_key_set_is_named(void **state)
+TEST(document_that_is_no_key_set_is_named)
 {
     static const char *const rows[][2] = {
         { "{\"issuer\":\"a\",\"jwks_uri\":\"https://a/keys\"}",
@@ -157,7 +150,7 @@ static void document_that_is_no_key_set_is_named(void **state)
     }
 }
 
-static void unsigned_hmac_critical_and_altered_tokens_are_rejected(void **state)
+TEST(unsigned_hmac_critical_and_altered_tokens_are_rejected)
 {
     struct slice claims = slice_of_text(LASTING);
     assert_reason(judge(strdup("eyJhbGciOiJub25lIn0.e30.")), "not a signed");
@@ -176,7 +169,7 @@ static void unsigned_hmac_critical_and_altered_tokens_are_rejected(void **state)
     assert_reason(judge(token), "signature");
 }
 
-static void key_set_without_a_usable_signing_key_is_refused(void **state)
+TEST(key_set_without_a_usable_signing_key_is_refused)
 {
     static const char *const bad[] = {
         "",
@@ -223,7 +216,7 @@ static void on_closed(void *arg)
     *(bool *)arg = true;
 }
 
-static void keys_refresh_hourly_and_for_unknown_ids(void **state)
+TEST(keys_refresh_hourly_and_for_unknown_ids)
 {
     struct sim_single s = sim_single_new(1, NULL, NULL);
     struct oauth_opts opts = { s.env, metrics_new(), "jwks", "", SIGNER_POLICY, "." };
@@ -253,7 +246,7 @@ static void keys_refresh_hourly_and_for_unknown_ids(void **state)
     sim_single_free(&s);
 }
 
-static void key_is_rejected_as_unknown_only_by_a_fresh_key_set(void **state)
+TEST(key_is_rejected_as_unknown_only_by_a_fresh_key_set)
 {
     struct sim_single s = sim_single_new(1, NULL, NULL);
     struct oauth_opts opts = { s.env, metrics_new(), "jwks", "", SIGNER_POLICY, "." };
@@ -272,23 +265,4 @@ static void key_is_rejected_as_unknown_only_by_a_fresh_key_set(void **state)
     v->free(v);
     metrics_free(opts.metrics);
     sim_single_free(&s);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(valid_token_yields_its_user_and_lifetime),
-        cmocka_unit_test(validity_allows_thirty_seconds_of_skew),
-        cmocka_unit_test(wrong_missing_or_ambiguous_claims_are_rejected),
-        cmocka_unit_test(unsigned_hmac_critical_and_altered_tokens_are_rejected),
-        cmocka_unit_test(key_set_without_a_usable_signing_key_is_refused),
-        cmocka_unit_test(keys_refresh_hourly_and_for_unknown_ids),
-        cmocka_unit_test(unusual_values_in_unused_claims_are_ignored),
-        cmocka_unit_test(token_needs_one_of_the_configured_audiences),
-        cmocka_unit_test(token_without_an_audience_is_accepted_only_by_choice),
-        cmocka_unit_test(issuer_that_differs_in_a_slash_is_rejected_with_that_reason),
-        cmocka_unit_test(document_that_is_no_key_set_is_named),
-        cmocka_unit_test(key_is_rejected_as_unknown_only_by_a_fresh_key_set),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,5 +1,5 @@
-/* links: raft_harness */
 /* Members come and go, leadership moves. */
+#include "tests/lib/c/test.h"
 #include "tests/unit/common/raft/cluster_fixture.h"
 
 static void when_added_and_promoted(struct cluster *c, int node, uint64_t id)
@@ -25,7 +25,7 @@ static enum member_role role_of(struct cluster *c, uint64_t in, uint64_t id)
 
 /* ---- members ---- */
 
-static void a_newcomer_is_added_catches_up_is_promoted_and_another_removed(void **state)
+TEST(a_newcomer_is_added_catches_up_is_promoted_and_another_removed)
 {
     struct cluster *c = given_three(1);
     uint64_t leader = then_somebody_leads(c);
@@ -47,7 +47,7 @@ static void a_newcomer_is_added_catches_up_is_promoted_and_another_removed(void 
     raft_cluster_free(c);
 }
 
-static void a_removed_replica_disturbs_nobody(void **state)
+TEST(a_removed_replica_disturbs_nobody)
 {
     struct cluster *c = given_three(2);
     uint64_t leader = then_somebody_leads(c), gone = other_than(leader, 0);
@@ -61,7 +61,7 @@ static void a_removed_replica_disturbs_nobody(void **state)
     raft_cluster_free(c);
 }
 
-static void the_vote_of_a_removed_replica_makes_no_leader(void **state)
+TEST(the_vote_of_a_removed_replica_makes_no_leader)
 {
     struct cluster *c = given_three(23);
     uint64_t leader = then_somebody_leads(c), gone = other_than(leader, 0);
@@ -80,7 +80,7 @@ static void the_vote_of_a_removed_replica_makes_no_leader(void **state)
     raft_cluster_free(c);
 }
 
-static void the_leader_is_not_removed_or_demoted_before_it_was_transferred(void **state)
+TEST(the_leader_is_not_removed_or_demoted_before_it_was_transferred)
 {
     struct cluster *c = given_three(3);
     uint64_t leader = then_somebody_leads(c);
@@ -94,7 +94,7 @@ static void the_leader_is_not_removed_or_demoted_before_it_was_transferred(void 
     raft_cluster_free(c);
 }
 
-static void one_of_two_voters_is_removed_and_not_demoted(void **state)
+TEST(one_of_two_voters_is_removed_and_not_demoted)
 {
     struct cluster *c = raft_cluster_new(3, &(struct cluster_opts){ .voters = 2 });
     uint64_t leader = then_somebody_leads(c), other = 3 - leader;
@@ -105,7 +105,7 @@ static void one_of_two_voters_is_removed_and_not_demoted(void **state)
     raft_cluster_free(c);
 }
 
-static void changes_that_make_no_sense_are_refused_with_the_reason(void **state)
+TEST(changes_that_make_no_sense_are_refused_with_the_reason)
 {
     struct cluster *c = given_three(4);
     uint64_t leader = then_somebody_leads(c), other = other_than(leader, 0);
@@ -116,7 +116,7 @@ static void changes_that_make_no_sense_are_refused_with_the_reason(void **state)
     raft_cluster_free(c);
 }
 
-static void a_stand_by_that_is_behind_is_not_promoted(void **state)
+TEST(a_stand_by_that_is_behind_is_not_promoted)
 {
     struct cluster *c = given_three(5);
     uint64_t leader = then_somebody_leads(c);
@@ -128,7 +128,7 @@ static void a_stand_by_that_is_behind_is_not_promoted(void **state)
 }
 
 /* Very many clients, each with a batch under way: the end of the log is always far ahead of everybody. */
-static void under_load_a_stand_by_that_keeps_up_is_promoted(void **state)
+TEST(under_load_a_stand_by_that_keeps_up_is_promoted)
 {
     enum { UNDER_WAY = 1000 };
     struct cluster *c = given_three(6);
@@ -146,7 +146,7 @@ static void under_load_a_stand_by_that_keeps_up_is_promoted(void **state)
     raft_cluster_free(c);
 }
 
-static void a_change_that_is_not_committed_is_rolled_back_with_its_leader(void **state)
+TEST(a_change_that_is_not_committed_is_rolled_back_with_its_leader)
 {
     struct cluster *c = given_three(6);
     uint64_t leader = then_somebody_leads(c);
@@ -170,7 +170,7 @@ static void a_change_that_is_not_committed_is_rolled_back_with_its_leader(void *
 }
 
 /* The first promotion of 1 -> 3: its leader falls when it alone has the entry. */
-static void a_promotion_that_only_its_leader_has_does_not_stop_the_group_for_good(void **state)
+TEST(a_promotion_that_only_its_leader_has_does_not_stop_the_group_for_good)
 {
     struct cluster *c = given(7, (struct cluster_opts){ .voters = 1 });
     uint64_t leader = then_somebody_leads(c);
@@ -195,7 +195,7 @@ static void a_promotion_that_only_its_leader_has_does_not_stop_the_group_for_goo
     raft_cluster_free(c);
 }
 
-static void replication_grows_from_one_to_three_and_survives_the_first(void **state)
+TEST(replication_grows_from_one_to_three_and_survives_the_first)
 {
     struct cluster *c = given(8, (struct cluster_opts){ .voters = 1, .has_state_files = true });
     uint64_t leader = then_somebody_leads(c);
@@ -214,7 +214,7 @@ static void replication_grows_from_one_to_three_and_survives_the_first(void **st
 }
 
 /* A lone voter with a stand-by loses its unsynced tail: nothing gets two contents. */
-static void a_lone_voter_with_a_stand_by_never_writes_one_index_twice_in_a_term(void **state)
+TEST(a_lone_voter_with_a_stand_by_never_writes_one_index_twice_in_a_term)
 {
     struct cluster *c = given(9, (struct cluster_opts){ .voters = 1 });
     uint64_t leader = then_somebody_leads(c);
@@ -236,7 +236,7 @@ static void a_lone_voter_with_a_stand_by_never_writes_one_index_twice_in_a_term(
     raft_cluster_free(c);
 }
 
-static void the_old_and_the_new_replica_of_a_group_live_on_one_process(void **state)
+TEST(the_old_and_the_new_replica_of_a_group_live_on_one_process)
 {
     struct cluster *c = given_three(10);
     uint64_t leader = then_somebody_leads(c);
@@ -256,7 +256,7 @@ static void the_old_and_the_new_replica_of_a_group_live_on_one_process(void **st
 
 /* ---- leadership ---- */
 
-static void leadership_moves_to_the_named_voter_within_milliseconds(void **state)
+TEST(leadership_moves_to_the_named_voter_within_milliseconds)
 {
     struct cluster *c = given_three(11);
     uint64_t leader = then_somebody_leads(c), to = other_than(leader, 0);
@@ -269,7 +269,7 @@ static void leadership_moves_to_the_named_voter_within_milliseconds(void **state
     raft_cluster_free(c);
 }
 
-static void a_transfer_waits_until_the_target_has_everything(void **state)
+TEST(a_transfer_waits_until_the_target_has_everything)
 {
     struct cluster *c = given_three(12);
     uint64_t leader = then_somebody_leads(c), to = other_than(leader, 0);
@@ -286,7 +286,7 @@ static void a_transfer_waits_until_the_target_has_everything(void **state)
     raft_cluster_free(c);
 }
 
-static void a_transfer_to_a_dead_target_is_given_up_and_the_leader_serves_on(void **state)
+TEST(a_transfer_to_a_dead_target_is_given_up_and_the_leader_serves_on)
 {
     struct cluster *c = given_three(13);
     uint64_t leader = then_somebody_leads(c), to = other_than(leader, 0);
@@ -302,7 +302,7 @@ static void a_transfer_to_a_dead_target_is_given_up_and_the_leader_serves_on(voi
 }
 
 /* The controllers want it back at the preferred leader before they know that its machine is cut off. */
-static void a_transfer_to_one_that_is_not_heard_holds_nobody_up(void **state)
+TEST(a_transfer_to_one_that_is_not_heard_holds_nobody_up)
 {
     struct cluster *c = given_three(15);
     uint64_t gone = then_somebody_leads(c), leader = gone;
@@ -353,7 +353,7 @@ static void ask_for_the_first(void *arg)
     replica_transfer_start(two->replica, &two->first);
 }
 
-static void a_transfer_asked_for_as_another_is_given_up_ends_too(void **state)
+TEST(a_transfer_asked_for_as_another_is_given_up_ends_too)
 {
     struct cluster *c = given_three(16);
     uint64_t leader = then_somebody_leads(c), slow = other_than(leader, 0);
@@ -376,7 +376,7 @@ static void a_transfer_asked_for_as_another_is_given_up_ends_too(void **state)
     raft_cluster_free(c);
 }
 
-static void a_transfer_to_no_voter_or_by_no_leader_is_refused(void **state)
+TEST(a_transfer_to_no_voter_or_by_no_leader_is_refused)
 {
     struct cluster *c = given_three(14);
     uint64_t leader = then_somebody_leads(c), other = other_than(leader, 0);
@@ -386,30 +386,4 @@ static void a_transfer_to_no_voter_or_by_no_leader_is_refused(void **state)
     cluster_transfer_begin(c, leader, other);
     assert_int_equal(cluster_transfer(c, leader, other, 1000), STATUS_BUSY);
     raft_cluster_free(c);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_newcomer_is_added_catches_up_is_promoted_and_another_removed),
-        cmocka_unit_test(a_removed_replica_disturbs_nobody),
-        cmocka_unit_test(the_vote_of_a_removed_replica_makes_no_leader),
-        cmocka_unit_test(the_leader_is_not_removed_or_demoted_before_it_was_transferred),
-        cmocka_unit_test(one_of_two_voters_is_removed_and_not_demoted),
-        cmocka_unit_test(changes_that_make_no_sense_are_refused_with_the_reason),
-        cmocka_unit_test(a_stand_by_that_is_behind_is_not_promoted),
-        cmocka_unit_test(under_load_a_stand_by_that_keeps_up_is_promoted),
-        cmocka_unit_test(a_change_that_is_not_committed_is_rolled_back_with_its_leader),
-        cmocka_unit_test(a_promotion_that_only_its_leader_has_does_not_stop_the_group_for_good),
-        cmocka_unit_test(replication_grows_from_one_to_three_and_survives_the_first),
-        cmocka_unit_test(a_lone_voter_with_a_stand_by_never_writes_one_index_twice_in_a_term),
-        cmocka_unit_test(the_old_and_the_new_replica_of_a_group_live_on_one_process),
-        cmocka_unit_test(leadership_moves_to_the_named_voter_within_milliseconds),
-        cmocka_unit_test(a_transfer_waits_until_the_target_has_everything),
-        cmocka_unit_test(a_transfer_to_a_dead_target_is_given_up_and_the_leader_serves_on),
-        cmocka_unit_test(a_transfer_to_one_that_is_not_heard_holds_nobody_up),
-        cmocka_unit_test(a_transfer_asked_for_as_another_is_given_up_ends_too),
-        cmocka_unit_test(a_transfer_to_no_voter_or_by_no_leader_is_refused),
-    };
-    return cmocka_run_group_tests_name("changes", tests, NULL, NULL);
 }

@@ -1,6 +1,6 @@
-/* links: raft_harness */
 /* Compaction among followers that are away, newcomers and copies: who reads the log of any replica gets
  * the last value of every key. */
+#include "tests/lib/c/test.h"
 #include "tests/unit/common/raft/cluster_fixture.h"
 
 enum { HOUR_MS = 3600000 };
@@ -36,7 +36,7 @@ static void then_values_are_right(struct cluster *c)
         if (cluster_replica(c, id) != NULL) cluster_check_values(c, id);
 }
 
-static void each_replica_compacts_by_itself_and_all_say_the_same(void **state)
+TEST(each_replica_compacts_by_itself_and_all_say_the_same)
 {
     uint64_t leader;
     struct cluster *c = given_a_long_log(1, &leader);
@@ -55,7 +55,7 @@ static void each_replica_compacts_by_itself_and_all_say_the_same(void **state)
     raft_cluster_free(c);
 }
 
-static void a_newcomer_gets_what_compaction_left(void **state)
+TEST(a_newcomer_gets_what_compaction_left)
 {
     uint64_t leader;
     struct cluster *c = given_a_long_log(2, &leader);
@@ -73,7 +73,7 @@ static void a_newcomer_gets_what_compaction_left(void **state)
 }
 
 /* What it lacks is kept for it, as long as it may come back. */
-static void who_was_away_for_a_moment_goes_on_where_it_was(void **state)
+TEST(who_was_away_for_a_moment_goes_on_where_it_was)
 {
     uint64_t leader;
     struct cluster *c = given_a_long_log(3, &leader);
@@ -93,7 +93,7 @@ static void who_was_away_for_a_moment_goes_on_where_it_was(void **state)
 }
 
 /* Tombstones that it never saw are gone, and what they deleted is still in its log: it takes all anew. */
-static void who_was_away_for_long_copies_and_keeps_nothing_that_was_deleted(void **state)
+TEST(who_was_away_for_long_copies_and_keeps_nothing_that_was_deleted)
 {
     uint64_t leader;
     struct cluster *c = given_a_long_log(4, &leader);
@@ -116,7 +116,7 @@ static void who_was_away_for_long_copies_and_keeps_nothing_that_was_deleted(void
 }
 
 /* It copies only what comes behind its own log, of whose first terms the leader knows nothing any more. */
-static void a_log_that_is_gone_on_with_by_a_copy_keeps_its_own_terms(void **state)
+TEST(a_log_that_is_gone_on_with_by_a_copy_keeps_its_own_terms)
 {
     uint64_t leader;
     struct cluster *c = given_a_long_log(7, &leader);
@@ -162,7 +162,7 @@ static void a_log_that_is_gone_on_with_by_a_copy_keeps_its_own_terms(void **stat
 }
 
 /* Half of it from before and half from after could lack a tombstone and have what it deleted. */
-static void what_is_being_copied_is_not_compacted(void **state)
+TEST(what_is_being_copied_is_not_compacted)
 {
     uint64_t leader;
     struct cluster *c = given_a_long_log(5, &leader);
@@ -180,7 +180,7 @@ static void what_is_being_copied_is_not_compacted(void **state)
 }
 
 /* It answers, and needs no entry: it has to copy anyway, and the more the longer the leader waits. */
-static void who_cannot_copy_holds_up_no_compaction_for_ever(void **state)
+TEST(who_cannot_copy_holds_up_no_compaction_for_ever)
 {
     uint64_t leader;
     struct cluster *c = given_a_long_log(5, &leader);
@@ -200,7 +200,7 @@ static void who_cannot_copy_holds_up_no_compaction_for_ever(void **state)
 }
 
 /* As when a copy ends that held back both. Libraft can be told once for each checkpoint where the log begins. */
-static void a_compaction_that_begins_while_more_is_dropped_leaves_no_follower_behind(void **state)
+TEST(a_compaction_that_begins_while_more_is_dropped_leaves_no_follower_behind)
 {
     uint64_t leader;
     struct cluster *c = given_a_long_log(5, &leader);
@@ -221,7 +221,7 @@ static void a_compaction_that_begins_while_more_is_dropped_leaves_no_follower_be
     raft_cluster_free(c);
 }
 
-static void a_replica_that_is_stopped_ends_its_compaction(void **state)
+TEST(a_replica_that_is_stopped_ends_its_compaction)
 {
     uint64_t leader;
     struct cluster *c = given_a_long_log(6, &leader);
@@ -305,7 +305,7 @@ static enum status when_somebody_reads(struct cluster *c, uint64_t replica)
 }
 
 /* By one that took the same records away, and by one that took none. */
-static void a_damaged_batch_that_compaction_left_comes_from_another_replica(void **state)
+TEST(a_damaged_batch_that_compaction_left_comes_from_another_replica)
 {
     for (int both = 0; both < 2; both++) {
         uint64_t leader;
@@ -372,7 +372,7 @@ static uint64_t when_a_batch_rots_that_is_left(struct cluster *c, uint64_t repli
 }
 
 /* They have left the raft logs of all others, where they had an index. */
-static void a_damaged_entry_comes_from_replicas_that_have_compacted_theirs(void **state)
+TEST(a_damaged_entry_comes_from_replicas_that_have_compacted_theirs)
 {
     uint64_t leader;
     struct cluster *c = given_a_long_log(9, &leader);
@@ -393,7 +393,7 @@ static void a_damaged_entry_comes_from_replicas_that_have_compacted_theirs(void 
 
 /* Nobody else has just these bytes. Whoever needs the log copies it from its leader: so that is another
  * one by then. */
-static void a_leader_with_damage_that_stays_hands_over_to_one_whose_log_is_whole(void **state)
+TEST(a_leader_with_damage_that_stays_hands_over_to_one_whose_log_is_whole)
 {
     uint64_t leader;
     struct cluster *c = given_a_long_log(8, &leader);
@@ -408,23 +408,4 @@ static void a_leader_with_damage_that_stays_hands_over_to_one_whose_log_is_whole
     assert_non_null(cluster_facts(c, leader).problem);
     cluster_check_values(c, 4);
     raft_cluster_free(c);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(each_replica_compacts_by_itself_and_all_say_the_same),
-        cmocka_unit_test(a_newcomer_gets_what_compaction_left),
-        cmocka_unit_test(who_was_away_for_a_moment_goes_on_where_it_was),
-        cmocka_unit_test(who_was_away_for_long_copies_and_keeps_nothing_that_was_deleted),
-        cmocka_unit_test(a_log_that_is_gone_on_with_by_a_copy_keeps_its_own_terms),
-        cmocka_unit_test(what_is_being_copied_is_not_compacted),
-        cmocka_unit_test(who_cannot_copy_holds_up_no_compaction_for_ever),
-        cmocka_unit_test(a_compaction_that_begins_while_more_is_dropped_leaves_no_follower_behind),
-        cmocka_unit_test(a_replica_that_is_stopped_ends_its_compaction),
-        cmocka_unit_test(a_damaged_batch_that_compaction_left_comes_from_another_replica),
-        cmocka_unit_test(a_damaged_entry_comes_from_replicas_that_have_compacted_theirs),
-        cmocka_unit_test(a_leader_with_damage_that_stays_hands_over_to_one_whose_log_is_whole),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,6 +1,6 @@
-/* links: raft_harness */
 /* A leader that says that it still leads, and one that does not any more. That a confirmed read is not
  * old is checked by the cluster itself (raft_cluster.h). */
+#include "tests/lib/c/test.h"
 #include "tests/unit/common/raft/cluster_fixture.h"
 
 static uint64_t ms(struct cluster *c)
@@ -32,7 +32,7 @@ static uint64_t given_a_deposed_leader(struct cluster *c)
     return old;
 }
 
-static void a_leader_that_leads_says_so_after_a_round_trip(void **state)
+TEST(a_leader_that_leads_says_so_after_a_round_trip)
 {
     struct cluster *c = given(1, (struct cluster_opts){ .voters = 3, .link_ms = { 5, 5 } });
     uint64_t leader = then_somebody_leads(c);
@@ -43,7 +43,7 @@ static void a_leader_that_leads_says_so_after_a_round_trip(void **state)
     raft_cluster_free(c);
 }
 
-static void who_does_not_lead_says_so_at_once(void **state)
+TEST(who_does_not_lead_says_so_at_once)
 {
     struct cluster *c = given_three(2);
     uint64_t leader = then_somebody_leads(c), began = ms(c);
@@ -52,7 +52,7 @@ static void who_does_not_lead_says_so_at_once(void **state)
     raft_cluster_free(c);
 }
 
-static void a_lone_voter_asks_nobody(void **state)
+TEST(a_lone_voter_asks_nobody)
 {
     struct cluster *c = given(3, (struct cluster_opts){ .voters = 1 });
     uint64_t leader = then_somebody_leads(c), began = ms(c);
@@ -61,7 +61,7 @@ static void a_lone_voter_asks_nobody(void **state)
     raft_cluster_free(c);
 }
 
-static void a_new_leader_answers_when_it_has_committed_its_own(void **state)
+TEST(a_new_leader_answers_when_it_has_committed_its_own)
 {
     struct cluster *c = given(4, (struct cluster_opts){ .voters = 3, .link_ms = { 20, 20 } });
     for (int i = 0; i < 5000 && cluster_facts(c, 1).role != REPLICA_LEADER; i++) cluster_run(c, 1);
@@ -71,7 +71,7 @@ static void a_new_leader_answers_when_it_has_committed_its_own(void **state)
     raft_cluster_free(c);
 }
 
-static void a_deposed_leader_behind_a_partition_never_confirms(void **state)
+TEST(a_deposed_leader_behind_a_partition_never_confirms)
 {
     for (uint64_t seed = 1; seed <= 10; seed++) {
         struct cluster *c = given_three(seed);
@@ -88,7 +88,7 @@ static void a_deposed_leader_behind_a_partition_never_confirms(void **state)
 }
 
 /* Its question still reaches a voter, but that one voted for another since. */
-static void a_voter_that_gave_its_vote_to_another_confirms_nothing(void **state)
+TEST(a_voter_that_gave_its_vote_to_another_confirms_nothing)
 {
     struct cluster *c = given_three(5);
     uint64_t old = given_a_deposed_leader(c);
@@ -99,7 +99,7 @@ static void a_voter_that_gave_its_vote_to_another_confirms_nothing(void **state)
 }
 
 /* Answers that take as long as an election: good for the read that asked, and for no later one. */
-static void an_answer_confirms_no_read_that_came_after_its_question(void **state)
+TEST(an_answer_confirms_no_read_that_came_after_its_question)
 {
     struct cluster *c = given_three(6);
     uint64_t old = then_somebody_leads(c);
@@ -119,7 +119,7 @@ static void an_answer_confirms_no_read_that_came_after_its_question(void **state
     raft_cluster_free(c);
 }
 
-static void a_stand_by_does_not_count(void **state)
+TEST(a_stand_by_does_not_count)
 {
     struct cluster *c = given_three(7);
     uint64_t leader = then_somebody_leads(c);
@@ -133,7 +133,7 @@ static void a_stand_by_does_not_count(void **state)
 }
 
 /* Two of three were asked in vain; the third came while the question ran, and has to be asked, too. */
-static void who_becomes_a_voter_meanwhile_is_asked_too(void **state)
+TEST(who_becomes_a_voter_meanwhile_is_asked_too)
 {
     struct cluster *c = given(8, (struct cluster_opts){ .voters = 2 });
     uint64_t leader = then_somebody_leads(c);
@@ -151,7 +151,7 @@ static void who_becomes_a_voter_meanwhile_is_asked_too(void **state)
     raft_cluster_free(c);
 }
 
-static void a_lost_question_is_asked_again(void **state)
+TEST(a_lost_question_is_asked_again)
 {
     struct cluster *c = given_three(9);
     uint64_t leader = then_somebody_leads(c);
@@ -175,7 +175,7 @@ static void when_answered(struct cluster *c, uint64_t from, uint64_t to, uint32_
     cluster_run(c, 1);
 }
 
-static void only_a_voters_answer_to_this_very_question_counts(void **state)
+TEST(only_a_voters_answer_to_this_very_question_counts)
 {
     struct cluster *c = given_three(11);
     uint64_t leader = then_somebody_leads(c), voter = other_than(leader, 0);
@@ -196,7 +196,7 @@ static void only_a_voters_answer_to_this_very_question_counts(void **state)
     raft_cluster_free(c);
 }
 
-static void reads_that_come_together_share_a_question(void **state)
+TEST(reads_that_come_together_share_a_question)
 {
     struct cluster *c = given(10, (struct cluster_opts){ .voters = 3, .link_ms = { 5, 5 } });
     uint64_t leader = then_somebody_leads(c);
@@ -211,23 +211,4 @@ static void reads_that_come_together_share_a_question(void **state)
     assert_int_equal(ms(c) - began, 20);
     assert_int_equal(cluster_frames(c, here, there) - frames, 2);
     raft_cluster_free(c);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_leader_that_leads_says_so_after_a_round_trip),
-        cmocka_unit_test(who_does_not_lead_says_so_at_once),
-        cmocka_unit_test(a_lone_voter_asks_nobody),
-        cmocka_unit_test(a_new_leader_answers_when_it_has_committed_its_own),
-        cmocka_unit_test(a_deposed_leader_behind_a_partition_never_confirms),
-        cmocka_unit_test(a_voter_that_gave_its_vote_to_another_confirms_nothing),
-        cmocka_unit_test(an_answer_confirms_no_read_that_came_after_its_question),
-        cmocka_unit_test(a_stand_by_does_not_count),
-        cmocka_unit_test(who_becomes_a_voter_meanwhile_is_asked_too),
-        cmocka_unit_test(a_lost_question_is_asked_again),
-        cmocka_unit_test(only_a_voters_answer_to_this_very_question_counts),
-        cmocka_unit_test(reads_that_come_together_share_a_question),
-    };
-    return cmocka_run_group_tests_name("confirm", tests, NULL, NULL);
 }

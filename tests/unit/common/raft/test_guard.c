@@ -1,12 +1,9 @@
 /* One scripted test for each row of GUARD_RULES, over the real raft_step and no engine. */
 #include "common/raft/guard.h"
+#include "tests/lib/c/test.h"
 
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
-
-#include <cmocka.h>
 
 #include "common/base/assert.h"
 
@@ -255,12 +252,12 @@ static const struct raft_message *sent(const struct engine *e, uint64_t to,
 
 /* ---- the library ---- */
 
-static void the_library_that_runs_is_the_one_the_rules_were_made_for(void **state)
+TEST(the_library_that_runs_is_the_one_the_rules_were_made_for)
 {
     assert_true(guard_library_is_known());
 }
 
-static void every_rule_has_a_number_a_name_and_a_text(void **state)
+TEST(every_rule_has_a_number_a_name_and_a_text)
 {
     for (int i = 0; i < GUARD_RULE_COUNT; i++) {
         assert_int_equal(guard_rule_number(i)[0], 'L');
@@ -271,7 +268,7 @@ static void every_rule_has_a_number_a_name_and_a_text(void **state)
 
 /* ---- every message ---- */
 
-static void a_message_without_a_sender_or_from_ourselves_is_dropped(void **state)
+TEST(a_message_without_a_sender_or_from_ourselves_is_dropped)
 {
     struct engine e;
     given_follower(&e, "1v 2v 3v", 1, "");
@@ -285,7 +282,7 @@ static void a_message_without_a_sender_or_from_ourselves_is_dropped(void **state
     engine_close(&e);
 }
 
-static void a_term_that_would_brick_the_group_is_dropped(void **state)
+TEST(a_term_that_would_brick_the_group_is_dropped)
 {
     struct engine e;
     given_follower(&e, "1v 2v 3v", 5, "");
@@ -299,7 +296,7 @@ static void a_term_that_would_brick_the_group_is_dropped(void **state)
     engine_close(&e);
 }
 
-static void a_term_beyond_31_bits_is_dropped_also_when_we_are_near_it(void **state)
+TEST(a_term_beyond_31_bits_is_dropped_also_when_we_are_near_it)
 {
     struct engine e;
     given_follower(&e, "1v 2v 3v", INT32_MAX - 1, "");
@@ -308,7 +305,7 @@ static void a_term_beyond_31_bits_is_dropped_also_when_we_are_near_it(void **sta
     engine_close(&e);
 }
 
-static void an_unknown_message_type_is_dropped(void **state)
+TEST(an_unknown_message_type_is_dropped)
 {
     struct engine e;
     given_follower(&e, "1v 2v 3v", 1, "");
@@ -320,7 +317,7 @@ static void an_unknown_message_type_is_dropped(void **state)
 
 /* ---- votes ---- */
 
-static void a_vote_asked_for_somebody_else_is_dropped(void **state)
+TEST(a_vote_asked_for_somebody_else_is_dropped)
 {
     struct engine e;
     given_follower(&e, "1v 2v 3v", 1, "");
@@ -331,7 +328,7 @@ static void a_vote_asked_for_somebody_else_is_dropped(void **state)
     engine_close(&e);
 }
 
-static void who_votes_in_a_transfer_follows_nobody_in_the_new_term_yet(void **state)
+TEST(who_votes_in_a_transfer_follows_nobody_in_the_new_term_yet)
 {
     struct engine e;
     const char *address;
@@ -346,7 +343,7 @@ static void who_votes_in_a_transfer_follows_nobody_in_the_new_term_yet(void **st
     engine_close(&e);
 }
 
-static void a_candidate_with_an_impossible_log_is_dropped(void **state)
+TEST(a_candidate_with_an_impossible_log_is_dropped)
 {
     struct engine e;
     given_follower(&e, "1v 2v 3v", 1, "");
@@ -356,7 +353,7 @@ static void a_candidate_with_an_impossible_log_is_dropped(void **state)
     engine_close(&e);
 }
 
-static void a_vote_that_nobody_waits_for_changes_nothing(void **state)
+TEST(a_vote_that_nobody_waits_for_changes_nothing)
 {
     struct engine e;
     given_follower(&e, "1v 2v 3v", 1, "");
@@ -369,7 +366,7 @@ static void a_vote_that_nobody_waits_for_changes_nothing(void **state)
     engine_close(&e);
 }
 
-static void a_pre_vote_granted_beyond_the_next_term_does_not_bump_ours(void **state)
+TEST(a_pre_vote_granted_beyond_the_next_term_does_not_bump_ours)
 {
     struct engine e;
     given_candidate(&e, "1v 2v 3v", 1, "");
@@ -378,7 +375,7 @@ static void a_pre_vote_granted_beyond_the_next_term_does_not_bump_ours(void **st
     engine_close(&e);
 }
 
-static void a_candidate_that_nobody_hears_does_not_raise_its_term_for_ever(void **state)
+TEST(a_candidate_that_nobody_hears_does_not_raise_its_term_for_ever)
 {
     struct engine e;
     given_candidate(&e, "1v 2v 3v", 1, "");
@@ -395,7 +392,7 @@ static void a_candidate_that_nobody_hears_does_not_raise_its_term_for_ever(void 
     engine_close(&e);
 }
 
-static void who_asks_for_a_pre_vote_below_our_term_hears_of_it(void **state)
+TEST(who_asks_for_a_pre_vote_below_our_term_hears_of_it)
 {
     struct engine e;
     given_follower(&e, "1v 2v 3v", 5, "");
@@ -412,7 +409,7 @@ static void who_asks_for_a_pre_vote_below_our_term_hears_of_it(void **state)
     engine_close(&e);
 }
 
-static void a_stand_by_votes_since_it_may_be_promoted_already(void **state)
+TEST(a_stand_by_votes_since_it_may_be_promoted_already)
 {
     struct engine e;
     given_follower(&e, "1s 2v", 1, "1");
@@ -429,7 +426,7 @@ static void a_stand_by_votes_since_it_may_be_promoted_already(void **state)
     engine_close(&e);
 }
 
-static void a_stand_by_forgets_a_leader_that_fell_silent_and_votes(void **state)
+TEST(a_stand_by_forgets_a_leader_that_fell_silent_and_votes)
 {
     struct engine e;
     given_follower(&e, "1s 2v 3v", 1, "1");
@@ -445,7 +442,7 @@ static void a_stand_by_forgets_a_leader_that_fell_silent_and_votes(void **state)
     engine_close(&e);
 }
 
-static void an_append_from_below_our_log_begins_behind_what_is_committed(void **state)
+TEST(an_append_from_below_our_log_begins_behind_what_is_committed)
 {
     struct engine e;
     engine_new(&e, 1);
@@ -469,7 +466,7 @@ static void an_append_from_below_our_log_begins_behind_what_is_committed(void **
 }
 
 /* A full disk cost the end of its log; what was committed is remembered all the same. */
-static void an_append_from_below_our_log_begins_at_its_end_where_more_was_committed(void **state)
+TEST(an_append_from_below_our_log_begins_at_its_end_where_more_was_committed)
 {
     struct engine e;
     engine_new(&e, 1);
@@ -485,7 +482,7 @@ static void an_append_from_below_our_log_begins_at_its_end_where_more_was_commit
     engine_close(&e);
 }
 
-static void a_lone_voter_does_not_start_in_the_term_it_had(void **state)
+TEST(a_lone_voter_does_not_start_in_the_term_it_had)
 {
     struct engine e;
     engine_new(&e, 1);
@@ -500,7 +497,7 @@ static void a_lone_voter_does_not_start_in_the_term_it_had(void **state)
     engine_close(&e);
 }
 
-static void a_lone_voter_never_elects_itself_by_timeout(void **state)
+TEST(a_lone_voter_never_elects_itself_by_timeout)
 {
     struct engine e;
     given_follower(&e, "1v 2v", 1, "");
@@ -521,7 +518,7 @@ static void a_lone_voter_never_elects_itself_by_timeout(void **state)
 
 /* ---- appends and snapshots from a leader ---- */
 
-static void another_leader_in_our_own_term_stops_the_replica(void **state)
+TEST(another_leader_in_our_own_term_stops_the_replica)
 {
     struct engine e;
     given_leader(&e, "1v 2v 3v", 1, "1");
@@ -531,7 +528,7 @@ static void another_leader_in_our_own_term_stops_the_replica(void **state)
     engine_close(&e);
 }
 
-static void a_previous_index_and_term_that_do_not_go_together_are_dropped(void **state)
+TEST(a_previous_index_and_term_that_do_not_go_together_are_dropped)
 {
     struct engine e;
     given_follower(&e, "1v 2v 3v", 1, "");
@@ -541,7 +538,7 @@ static void a_previous_index_and_term_that_do_not_go_together_are_dropped(void *
     engine_close(&e);
 }
 
-static void entries_from_one_on_are_dropped_where_the_log_begins_later(void **state)
+TEST(entries_from_one_on_are_dropped_where_the_log_begins_later)
 {
     struct engine e;
     given_follower(&e, "1v 2v 3v", 1, "");
@@ -550,7 +547,7 @@ static void entries_from_one_on_are_dropped_where_the_log_begins_later(void **st
     engine_close(&e);
 }
 
-static void entry_terms_that_fall_or_exceed_are_dropped(void **state)
+TEST(entry_terms_that_fall_or_exceed_are_dropped)
 {
     static const char *const broken[] = { "0", "2 1", "1", "4" };
     struct engine e;
@@ -561,7 +558,7 @@ static void entry_terms_that_fall_or_exceed_are_dropped(void **state)
     engine_close(&e);
 }
 
-static void an_entry_type_that_libraft_does_not_know_is_dropped(void **state)
+TEST(an_entry_type_that_libraft_does_not_know_is_dropped)
 {
     struct engine e;
     given_follower(&e, "1v 2v 3v", 1, "");
@@ -573,7 +570,7 @@ static void an_entry_type_that_libraft_does_not_know_is_dropped(void **state)
     engine_close(&e);
 }
 
-static void a_configuration_that_does_not_decode_is_dropped(void **state)
+TEST(a_configuration_that_does_not_decode_is_dropped)
 {
     struct engine e;
     given_follower(&e, "1v 2v 3v", 1, "");
@@ -590,7 +587,7 @@ static void a_configuration_that_does_not_decode_is_dropped(void **state)
     engine_close(&e);
 }
 
-static void a_change_that_is_not_first_is_dropped_and_split_puts_it_first(void **state)
+TEST(a_change_that_is_not_first_is_dropped_and_split_puts_it_first)
 {
     struct engine e;
     given_follower(&e, "1v 2v 3v", 1, "");
@@ -608,7 +605,7 @@ static void a_change_that_is_not_first_is_dropped_and_split_puts_it_first(void *
     engine_close(&e);
 }
 
-static void a_second_change_waits_until_the_first_is_confirmed(void **state)
+TEST(a_second_change_waits_until_the_first_is_confirmed)
 {
     struct engine e;
     given_follower(&e, "1v 2v 3v", 1, "");
@@ -628,7 +625,7 @@ static void a_second_change_waits_until_the_first_is_confirmed(void **state)
     engine_close(&e);
 }
 
-static void a_second_change_that_is_dropped_confirms_nothing(void **state)
+TEST(a_second_change_that_is_dropped_confirms_nothing)
 {
     struct engine e;
     given_follower(&e, "1v 2v 3v", 1, "");
@@ -646,7 +643,7 @@ static void a_second_change_that_is_dropped_confirms_nothing(void **state)
     engine_close(&e);
 }
 
-static void a_change_that_replaces_the_unconfirmed_one_rolls_it_back(void **state)
+TEST(a_change_that_replaces_the_unconfirmed_one_rolls_it_back)
 {
     struct engine e;
     given_follower(&e, "1v 2v 3v", 1, "");
@@ -663,7 +660,7 @@ static void a_change_that_replaces_the_unconfirmed_one_rolls_it_back(void **stat
     engine_close(&e);
 }
 
-static void a_leader_that_contradicts_what_is_committed_here_stops_the_replica(void **state)
+TEST(a_leader_that_contradicts_what_is_committed_here_stops_the_replica)
 {
     struct engine e;
     given_follower(&e, "1v 2v 3v", 2, "1 1 2");
@@ -678,7 +675,7 @@ static void a_leader_that_contradicts_what_is_committed_here_stops_the_replica(v
     engine_close(&e);
 }
 
-static void a_commit_index_does_not_fall_by_an_append_that_proves_less(void **state)
+TEST(a_commit_index_does_not_fall_by_an_append_that_proves_less)
 {
     struct engine e;
     given_follower(&e, "1v 2v 3v", 1, "1 1 1 1");
@@ -694,7 +691,7 @@ static void a_commit_index_does_not_fall_by_an_append_that_proves_less(void **st
     engine_close(&e);
 }
 
-static void a_snapshot_with_nonsense_is_dropped(void **state)
+TEST(a_snapshot_with_nonsense_is_dropped)
 {
     struct engine e;
     given_follower(&e, "1v 2v 3v", 2, "");
@@ -710,7 +707,7 @@ static void a_snapshot_with_nonsense_is_dropped(void **state)
     engine_close(&e);
 }
 
-static void a_snapshot_is_taken_from_the_leader_of_this_term_only(void **state)
+TEST(a_snapshot_is_taken_from_the_leader_of_this_term_only)
 {
     struct engine e;
     given_follower(&e, "1v 2v 3v", 2, "");
@@ -722,7 +719,7 @@ static void a_snapshot_is_taken_from_the_leader_of_this_term_only(void **state)
     engine_close(&e);
 }
 
-static void a_snapshot_is_held_while_the_replica_keeps_its_log_and_votes(void **state)
+TEST(a_snapshot_is_held_while_the_replica_keeps_its_log_and_votes)
 {
     struct engine e;
     given_follower(&e, "1v 2v 3v", 2, "1 1");
@@ -734,7 +731,7 @@ static void a_snapshot_is_held_while_the_replica_keeps_its_log_and_votes(void **
     engine_close(&e);
 }
 
-static void a_snapshot_that_we_have_is_answered_at_once(void **state)
+TEST(a_snapshot_that_we_have_is_answered_at_once)
 {
     struct engine e;
     given_follower(&e, "1v 2v 3v", 2, "1 1");
@@ -747,7 +744,7 @@ static void a_snapshot_that_we_have_is_answered_at_once(void **state)
     engine_close(&e);
 }
 
-static void the_answer_to_a_stale_leader_is_never_a_success(void **state)
+TEST(the_answer_to_a_stale_leader_is_never_a_success)
 {
     struct engine e;
     given_follower(&e, "1v 2v 3v", 5, "1 1");
@@ -770,7 +767,7 @@ static void the_answer_to_a_stale_leader_is_never_a_success(void **state)
 
 /* ---- results at a leader ---- */
 
-static void a_peer_that_rejects_what_it_acknowledged_does_not_wedge_the_leader(void **state)
+TEST(a_peer_that_rejects_what_it_acknowledged_does_not_wedge_the_leader)
 {
     struct engine e;
     given_leader(&e, "1v 2v 3v", 1, "1");
@@ -784,7 +781,7 @@ static void a_peer_that_rejects_what_it_acknowledged_does_not_wedge_the_leader(v
     engine_close(&e);
 }
 
-static void a_peer_cannot_acknowledge_what_was_never_appended(void **state)
+TEST(a_peer_cannot_acknowledge_what_was_never_appended)
 {
     struct engine e;
     given_leader(&e, "1v 2v 3v", 1, "1");
@@ -799,7 +796,7 @@ static uint64_t snapshot_sent(const struct engine *e, uint64_t to)
     return m == NULL ? 0 : m->install_snapshot.last_index;
 }
 
-static void a_snapshot_pointer_follows_when_the_leaders_checkpoint_moves_on(void **state)
+TEST(a_snapshot_pointer_follows_when_the_leaders_checkpoint_moves_on)
 {
     struct engine e;
     given_leader(&e, "1v 2v 3v", 1, "1");
@@ -827,7 +824,7 @@ static void a_snapshot_pointer_follows_when_the_leaders_checkpoint_moves_on(void
 
 /* ---- our own calls ---- */
 
-static void time_never_falls_within_an_instance(void **state)
+TEST(time_never_falls_within_an_instance)
 {
     struct engine e;
     given_leader(&e, "1v 2v 3v", 1, "1");
@@ -841,7 +838,7 @@ static void time_never_falls_within_an_instance(void **state)
     engine_close(&e);
 }
 
-static void a_start_that_the_disk_does_not_support_is_refused(void **state)
+TEST(a_start_that_the_disk_does_not_support_is_refused)
 {
     struct engine e;
     engine_new(&e, 1);
@@ -863,7 +860,7 @@ static void a_start_that_the_disk_does_not_support_is_refused(void **state)
     engine_close(&e);
 }
 
-static void a_checkpoint_starts_only_with_the_windows_entries_below_it(void **state)
+TEST(a_checkpoint_starts_only_with_the_windows_entries_below_it)
 {
     struct engine e;
     engine_new(&e, 1);
@@ -881,7 +878,7 @@ static void a_checkpoint_starts_only_with_the_windows_entries_below_it(void **st
 }
 
 /* Some years of small batches. */
-static void a_log_of_a_billion_entries_starts_from_its_terms(void **state)
+TEST(a_log_of_a_billion_entries_starts_from_its_terms)
 {
     struct engine e;
     enum { BILLION = 1000 * 1000 * 1000 };
@@ -910,7 +907,7 @@ static void a_log_of_a_billion_entries_starts_from_its_terms(void **state)
 }
 
 /* More than libraft can count: it knows the later ones. */
-static void a_log_of_five_billion_entries_ends_where_it_ends(void **state)
+TEST(a_log_of_five_billion_entries_ends_where_it_ends)
 {
     struct engine e;
     const uint64_t many = UINT64_C(5000000000);
@@ -944,7 +941,7 @@ static void a_log_of_five_billion_entries_ends_where_it_ends(void **state)
     engine_close(&e);
 }
 
-static void a_write_that_was_truncated_meanwhile_acknowledges_nothing_new(void **state)
+TEST(a_write_that_was_truncated_meanwhile_acknowledges_nothing_new)
 {
     struct engine e;
     given_follower(&e, "1v 2v 3v", 1, "1");
@@ -957,7 +954,7 @@ static void a_write_that_was_truncated_meanwhile_acknowledges_nothing_new(void *
     engine_close(&e);
 }
 
-static void a_completion_beyond_the_logs_end_is_clipped(void **state)
+TEST(a_completion_beyond_the_logs_end_is_clipped)
 {
     struct engine e;
     given_follower(&e, "1v 2v 3v", 1, "");
@@ -968,7 +965,7 @@ static void a_completion_beyond_the_logs_end_is_clipped(void **state)
     engine_close(&e);
 }
 
-static void a_candidate_has_nothing_in_flight(void **state)
+TEST(a_candidate_has_nothing_in_flight)
 {
     struct engine e;
     given_candidate(&e, "1v 2v 3v", 1, "1");
@@ -976,7 +973,7 @@ static void a_candidate_has_nothing_in_flight(void **state)
     engine_close(&e);
 }
 
-static void nothing_is_submitted_without_leading_or_during_a_transfer(void **state)
+TEST(nothing_is_submitted_without_leading_or_during_a_transfer)
 {
     struct engine e;
     given_follower(&e, "1v 2v 3v", 1, "");
@@ -989,7 +986,7 @@ static void nothing_is_submitted_without_leading_or_during_a_transfer(void **sta
     engine_close(&e);
 }
 
-static void a_submitted_entry_has_the_leaders_own_term(void **state)
+TEST(a_submitted_entry_has_the_leaders_own_term)
 {
     struct engine e;
     given_serving_leader(&e, "1v 2v 3v");
@@ -1006,7 +1003,7 @@ static enum guard_verdict submit_change(struct engine *e, const char *who)
     return guard_submit(&e->guard, ++e->now, RAFT_CHANGE, change_bytes(e, who), &e->u);
 }
 
-static void no_change_before_an_own_term_commit(void **state)
+TEST(no_change_before_an_own_term_commit)
 {
     struct engine e;
     given_leader(&e, "1v 2v 3v", 1, "1");
@@ -1017,7 +1014,7 @@ static void no_change_before_an_own_term_commit(void **state)
 }
 
 /* libraft appends no barrier where nothing is uncommitted: then its commit index is of another term */
-static void no_change_either_where_libraft_wrote_no_barrier(void **state)
+TEST(no_change_either_where_libraft_wrote_no_barrier)
 {
     struct engine e;
     given_leader(&e, "1v 2v 3v", 1, "");
@@ -1026,7 +1023,7 @@ static void no_change_either_where_libraft_wrote_no_barrier(void **state)
     engine_close(&e);
 }
 
-static void one_change_at_a_time_until_it_is_confirmed(void **state)
+TEST(one_change_at_a_time_until_it_is_confirmed)
 {
     struct engine e;
     given_serving_leader(&e, "1v 2v 3v");
@@ -1040,7 +1037,7 @@ static void one_change_at_a_time_until_it_is_confirmed(void **state)
     engine_close(&e);
 }
 
-static void a_change_alters_one_member_and_keeps_the_order(void **state)
+TEST(a_change_alters_one_member_and_keeps_the_order)
 {
     static const char *const refused[] = {
         "1v 2v 4v",    /* one replaced in place: it would inherit the other's match index */
@@ -1061,7 +1058,7 @@ static void a_change_alters_one_member_and_keeps_the_order(void **state)
     engine_close(&e);
 }
 
-static void only_the_configuration_that_waits_is_confirmed(void **state)
+TEST(only_the_configuration_that_waits_is_confirmed)
 {
     struct engine e;
     given_serving_leader(&e, "1v 2v 3v");
@@ -1072,7 +1069,7 @@ static void only_the_configuration_that_waits_is_confirmed(void **state)
     engine_close(&e);
 }
 
-static void the_log_is_trimmed_only_within_commit_storage_and_window(void **state)
+TEST(the_log_is_trimmed_only_within_commit_storage_and_window)
 {
     struct engine e;
     given_leader(&e, "1v 2v 3v", 1, "1");
@@ -1097,7 +1094,7 @@ static void the_log_is_trimmed_only_within_commit_storage_and_window(void **stat
     engine_close(&e);
 }
 
-static void leadership_goes_only_to_a_voter_that_has_everything(void **state)
+TEST(leadership_goes_only_to_a_voter_that_has_everything)
 {
     struct engine e;
     given_serving_leader(&e, "1v 2v 3v 4s");
@@ -1111,7 +1108,7 @@ static void leadership_goes_only_to_a_voter_that_has_everything(void **state)
 
 /* ---- what libraft does right and the engine relies on ---- */
 
-static void a_newcomer_starts_empty_and_stays_silent(void **state)
+TEST(a_newcomer_starts_empty_and_stays_silent)
 {
     struct engine e;
     engine_new(&e, 4);
@@ -1123,76 +1120,11 @@ static void a_newcomer_starts_empty_and_stays_silent(void **state)
     engine_close(&e);
 }
 
-static void a_barriers_bytes_are_freed_by_the_guard(void **state)
+TEST(a_barriers_bytes_are_freed_by_the_guard)
 {
     struct engine e;
     given_leader(&e, "1v 2v 3v", 1, "1");
     assert_int_equal(guard_last_index(&e.guard), 4); /* the barrier; LSan sees the rest */
     assert_null(e.raft.barrier.buf.base);
     engine_close(&e);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(the_library_that_runs_is_the_one_the_rules_were_made_for),
-        cmocka_unit_test(every_rule_has_a_number_a_name_and_a_text),
-        cmocka_unit_test(a_message_without_a_sender_or_from_ourselves_is_dropped),
-        cmocka_unit_test(a_term_that_would_brick_the_group_is_dropped),
-        cmocka_unit_test(a_term_beyond_31_bits_is_dropped_also_when_we_are_near_it),
-        cmocka_unit_test(an_unknown_message_type_is_dropped),
-        cmocka_unit_test(a_vote_asked_for_somebody_else_is_dropped),
-        cmocka_unit_test(who_votes_in_a_transfer_follows_nobody_in_the_new_term_yet),
-        cmocka_unit_test(a_candidate_with_an_impossible_log_is_dropped),
-        cmocka_unit_test(a_vote_that_nobody_waits_for_changes_nothing),
-        cmocka_unit_test(a_pre_vote_granted_beyond_the_next_term_does_not_bump_ours),
-        cmocka_unit_test(a_candidate_that_nobody_hears_does_not_raise_its_term_for_ever),
-        cmocka_unit_test(who_asks_for_a_pre_vote_below_our_term_hears_of_it),
-        cmocka_unit_test(a_stand_by_votes_since_it_may_be_promoted_already),
-        cmocka_unit_test(a_stand_by_forgets_a_leader_that_fell_silent_and_votes),
-        cmocka_unit_test(an_append_from_below_our_log_begins_behind_what_is_committed),
-        cmocka_unit_test(an_append_from_below_our_log_begins_at_its_end_where_more_was_committed),
-        cmocka_unit_test(a_lone_voter_does_not_start_in_the_term_it_had),
-        cmocka_unit_test(a_lone_voter_never_elects_itself_by_timeout),
-        cmocka_unit_test(another_leader_in_our_own_term_stops_the_replica),
-        cmocka_unit_test(a_previous_index_and_term_that_do_not_go_together_are_dropped),
-        cmocka_unit_test(entries_from_one_on_are_dropped_where_the_log_begins_later),
-        cmocka_unit_test(entry_terms_that_fall_or_exceed_are_dropped),
-        cmocka_unit_test(an_entry_type_that_libraft_does_not_know_is_dropped),
-        cmocka_unit_test(a_configuration_that_does_not_decode_is_dropped),
-        cmocka_unit_test(a_change_that_is_not_first_is_dropped_and_split_puts_it_first),
-        cmocka_unit_test(a_second_change_waits_until_the_first_is_confirmed),
-        cmocka_unit_test(a_second_change_that_is_dropped_confirms_nothing),
-        cmocka_unit_test(a_change_that_replaces_the_unconfirmed_one_rolls_it_back),
-        cmocka_unit_test(a_leader_that_contradicts_what_is_committed_here_stops_the_replica),
-        cmocka_unit_test(a_commit_index_does_not_fall_by_an_append_that_proves_less),
-        cmocka_unit_test(a_snapshot_with_nonsense_is_dropped),
-        cmocka_unit_test(a_snapshot_is_taken_from_the_leader_of_this_term_only),
-        cmocka_unit_test(a_snapshot_is_held_while_the_replica_keeps_its_log_and_votes),
-        cmocka_unit_test(a_snapshot_that_we_have_is_answered_at_once),
-        cmocka_unit_test(the_answer_to_a_stale_leader_is_never_a_success),
-        cmocka_unit_test(a_peer_that_rejects_what_it_acknowledged_does_not_wedge_the_leader),
-        cmocka_unit_test(a_peer_cannot_acknowledge_what_was_never_appended),
-        cmocka_unit_test(a_snapshot_pointer_follows_when_the_leaders_checkpoint_moves_on),
-        cmocka_unit_test(time_never_falls_within_an_instance),
-        cmocka_unit_test(a_start_that_the_disk_does_not_support_is_refused),
-        cmocka_unit_test(a_checkpoint_starts_only_with_the_windows_entries_below_it),
-        cmocka_unit_test(a_log_of_a_billion_entries_starts_from_its_terms),
-        cmocka_unit_test(a_log_of_five_billion_entries_ends_where_it_ends),
-        cmocka_unit_test(a_write_that_was_truncated_meanwhile_acknowledges_nothing_new),
-        cmocka_unit_test(a_completion_beyond_the_logs_end_is_clipped),
-        cmocka_unit_test(a_candidate_has_nothing_in_flight),
-        cmocka_unit_test(nothing_is_submitted_without_leading_or_during_a_transfer),
-        cmocka_unit_test(a_submitted_entry_has_the_leaders_own_term),
-        cmocka_unit_test(no_change_before_an_own_term_commit),
-        cmocka_unit_test(no_change_either_where_libraft_wrote_no_barrier),
-        cmocka_unit_test(one_change_at_a_time_until_it_is_confirmed),
-        cmocka_unit_test(a_change_alters_one_member_and_keeps_the_order),
-        cmocka_unit_test(only_the_configuration_that_waits_is_confirmed),
-        cmocka_unit_test(the_log_is_trimmed_only_within_commit_storage_and_window),
-        cmocka_unit_test(leadership_goes_only_to_a_voter_that_has_everything),
-        cmocka_unit_test(a_newcomer_starts_empty_and_stays_silent),
-        cmocka_unit_test(a_barriers_bytes_are_freed_by_the_guard),
-    };
-    return cmocka_run_group_tests_name("guard", tests, NULL, NULL);
 }

@@ -1,5 +1,5 @@
-/* links: raft_harness */
 /* What replicas of one process share: time, links, hints, the end. */
+#include "tests/lib/c/test.h"
 #include "tests/unit/common/raft/cluster_fixture.h"
 
 static uint64_t ms(struct cluster *c)
@@ -20,7 +20,7 @@ static uint64_t until_next_leader(struct cluster *c, uint64_t not_this, uint64_t
 
 /* ---- where nobody leads for certain ---- */
 
-static void the_first_voter_of_a_new_raft_group_leads_it_at_once(void **state)
+TEST(the_first_voter_of_a_new_raft_group_leads_it_at_once)
 {
     for (uint64_t seed = 1; seed <= 10; seed++) {
         struct cluster *c = given_three(seed);
@@ -30,7 +30,7 @@ static void the_first_voter_of_a_new_raft_group_leads_it_at_once(void **state)
     }
 }
 
-static void without_its_first_voter_a_new_raft_group_elects_another(void **state)
+TEST(without_its_first_voter_a_new_raft_group_elects_another)
 {
     struct cluster *c = given_three(1);
     cluster_isolate(c, 1);
@@ -38,7 +38,7 @@ static void without_its_first_voter_a_new_raft_group_elects_another(void **state
     raft_cluster_free(c);
 }
 
-static void a_proven_death_elects_in_a_tenth_of_a_second(void **state)
+TEST(a_proven_death_elects_in_a_tenth_of_a_second)
 {
     uint64_t sum = 0;
     for (uint64_t seed = 1; seed <= 10; seed++) {
@@ -54,7 +54,7 @@ static void a_proven_death_elects_in_a_tenth_of_a_second(void **state)
     assert_true(sum / 10 < 250);
 }
 
-static void without_a_proof_an_election_takes_its_timeouts(void **state)
+TEST(without_a_proof_an_election_takes_its_timeouts)
 {
     struct cluster *c = given_three(2);
     uint64_t leader = then_somebody_leads(c);
@@ -64,7 +64,7 @@ static void without_a_proof_an_election_takes_its_timeouts(void **state)
     raft_cluster_free(c);
 }
 
-static void the_silence_of_a_leader_is_noticed_by_all_at_one_time(void **state)
+TEST(the_silence_of_a_leader_is_noticed_by_all_at_one_time)
 {
     uint64_t sum = 0;
     for (uint64_t seed = 1; seed <= 20; seed++) {
@@ -80,7 +80,7 @@ static void the_silence_of_a_leader_is_noticed_by_all_at_one_time(void **state)
     assert_true(sum / 20 < CLUSTER_ELECTION_MS + 100);
 }
 
-static void a_hint_at_one_of_two_waits_for_the_other(void **state)
+TEST(a_hint_at_one_of_two_waits_for_the_other)
 {
     struct cluster *c = given_three(3);
     uint64_t leader = then_somebody_leads(c), a = other_than(leader, 0);
@@ -91,7 +91,7 @@ static void a_hint_at_one_of_two_waits_for_the_other(void **state)
     raft_cluster_free(c);
 }
 
-static void a_false_hint_at_one_deposes_nobody(void **state)
+TEST(a_false_hint_at_one_deposes_nobody)
 {
     struct cluster *c = given_three(4);
     uint64_t leader = then_somebody_leads(c), a = other_than(leader, 0);
@@ -107,7 +107,7 @@ static void a_false_hint_at_one_deposes_nobody(void **state)
     raft_cluster_free(c);
 }
 
-static void a_false_hint_at_all_costs_at_most_an_election(void **state)
+TEST(a_false_hint_at_all_costs_at_most_an_election)
 {
     struct cluster *c = given_three(5);
     uint64_t leader = then_somebody_leads(c);
@@ -123,7 +123,7 @@ static void a_false_hint_at_all_costs_at_most_an_election(void **state)
     raft_cluster_free(c);
 }
 
-static void a_reset_proves_nothing(void **state)
+TEST(a_reset_proves_nothing)
 {
     struct cluster *c = given_three(6);
     uint64_t leader = then_somebody_leads(c);
@@ -139,7 +139,7 @@ static void a_reset_proves_nothing(void **state)
     raft_cluster_free(c);
 }
 
-static void a_survivor_that_wins_by_a_hint_keeps_leading_past_its_first_ticks(void **state)
+TEST(a_survivor_that_wins_by_a_hint_keeps_leading_past_its_first_ticks)
 {
     for (uint64_t seed = 20; seed < 30; seed++) {
         struct cluster *c = given(seed, (struct cluster_opts){ .voters = 3, .hints = true });
@@ -156,7 +156,7 @@ static void a_survivor_that_wins_by_a_hint_keeps_leading_past_its_first_ticks(vo
     }
 }
 
-static void a_slow_network_where_nobody_wins_in_fifty_ms_elects_when_the_hint_ends(void **state)
+TEST(a_slow_network_where_nobody_wins_in_fifty_ms_elects_when_the_hint_ends)
 {
     struct cluster *c =
         given(7, (struct cluster_opts){ .voters = 3, .hints = true, .link_ms = { 60, 60 } });
@@ -169,7 +169,7 @@ static void a_slow_network_where_nobody_wins_in_fifty_ms_elects_when_the_hint_en
 
 /* On links this slow the two that are left often ask at one time, and each has its own vote alone. They
  * must not stay in step, nor take each other for slow disks (storm seed 748: no leader for 11 s). */
-static void a_split_vote_is_followed_soon_by_one_that_is_not(void **state)
+TEST(a_split_vote_is_followed_soon_by_one_that_is_not)
 {
     int split = 0;
     for (uint64_t seed = 1; seed <= 60; seed++) {
@@ -191,7 +191,7 @@ static void a_split_vote_is_followed_soon_by_one_that_is_not(void **state)
 
 /* ---- who may answer ---- */
 
-static void a_leader_without_a_majority_answers_no_read_after_an_election_timeout(void **state)
+TEST(a_leader_without_a_majority_answers_no_read_after_an_election_timeout)
 {
     struct cluster *c = given_three(8);
     uint64_t leader = then_somebody_leads(c);
@@ -210,7 +210,7 @@ static void a_leader_without_a_majority_answers_no_read_after_an_election_timeou
     raft_cluster_free(c);
 }
 
-static void one_of_two_followers_is_enough_to_answer(void **state)
+TEST(one_of_two_followers_is_enough_to_answer)
 {
     struct cluster *c = given_three(9);
     uint64_t leader = then_somebody_leads(c);
@@ -220,7 +220,7 @@ static void one_of_two_followers_is_enough_to_answer(void **state)
     raft_cluster_free(c);
 }
 
-static void a_loop_that_stood_still_answers_nothing_before_it_read_what_waited(void **state)
+TEST(a_loop_that_stood_still_answers_nothing_before_it_read_what_waited)
 {
     struct cluster *c = given_three(10);
     uint64_t leader = then_somebody_leads(c);
@@ -258,7 +258,7 @@ static void stand_still_in_the_middle_of_a_turn(void *arg)
 }
 
 /* As when SIGSTOP strikes between two requests of one turn. */
-static void the_rest_of_a_turn_that_stood_still_answers_nothing(void **state)
+TEST(the_rest_of_a_turn_that_stood_still_answers_nothing)
 {
     struct cluster *c = given_three(21);
     struct slow_turn t = { .c = c, .leader = then_somebody_leads(c) };
@@ -271,7 +271,7 @@ static void the_rest_of_a_turn_that_stood_still_answers_nothing(void **state)
     raft_cluster_free(c);
 }
 
-static void a_short_stall_of_all_costs_no_election(void **state)
+TEST(a_short_stall_of_all_costs_no_election)
 {
     struct cluster *c = given_three(11);
     uint64_t leader = then_somebody_leads(c);
@@ -288,7 +288,7 @@ static void a_short_stall_of_all_costs_no_election(void **state)
 
 /* ---- links ---- */
 
-static void a_full_link_holds_descriptors_and_catches_up_when_it_is_writable(void **state)
+TEST(a_full_link_holds_descriptors_and_catches_up_when_it_is_writable)
 {
     struct cluster *c = given_three(12);
     uint64_t leader = then_somebody_leads(c), a = other_than(leader, 0);
@@ -304,7 +304,7 @@ static void a_full_link_holds_descriptors_and_catches_up_when_it_is_writable(voi
 }
 
 /* Only it can acknowledge anything: the leader must go on hearing it while it reads what it lacks. */
-static void a_disk_that_reads_slowly_for_the_only_follower_deposes_nobody(void **state)
+TEST(a_disk_that_reads_slowly_for_the_only_follower_deposes_nobody)
 {
     struct cluster *c = given(39, (struct cluster_opts){ .voters = 3, .tail_bytes = KIB(1) });
     uint64_t leader = then_somebody_leads(c), behind = other_than(leader, 0);
@@ -323,7 +323,7 @@ static void a_disk_that_reads_slowly_for_the_only_follower_deposes_nobody(void *
     raft_cluster_free(c);
 }
 
-static void wanted_peers_are_the_other_members_of_all_replicas(void **state)
+TEST(wanted_peers_are_the_other_members_of_all_replicas)
 {
     struct cluster *c = given_three(13);
     struct process_id out[8];
@@ -342,7 +342,7 @@ static void when_the_hard_states_disk_hangs(struct cluster *c, int node, uint64_
                        for_ms);
 }
 
-static void a_leader_whose_disk_hangs_gives_its_leadership_away(void **state)
+TEST(a_leader_whose_disk_hangs_gives_its_leadership_away)
 {
     struct cluster *c = given_three(17);
     uint64_t leader = then_somebody_leads(c);
@@ -355,7 +355,7 @@ static void a_leader_whose_disk_hangs_gives_its_leadership_away(void **state)
     raft_cluster_free(c);
 }
 
-static void a_slow_disk_moves_nothing(void **state)
+TEST(a_slow_disk_moves_nothing)
 {
     struct cluster *c = given_three(18);
     uint64_t leader = then_somebody_leads(c);
@@ -366,7 +366,7 @@ static void a_slow_disk_moves_nothing(void **state)
     raft_cluster_free(c);
 }
 
-static void a_low_disk_moves_nothing_while_no_majority_has_room(void **state)
+TEST(a_low_disk_moves_nothing_while_no_majority_has_room)
 {
     struct cluster *c = given_three(18);
     uint64_t leader = then_somebody_leads(c);
@@ -382,7 +382,7 @@ static void a_low_disk_moves_nothing_while_no_majority_has_room(void **state)
     raft_cluster_free(c);
 }
 
-static void leadership_goes_to_a_voter_with_room_rather(void **state)
+TEST(leadership_goes_to_a_voter_with_room_rather)
 {
     for (int step = 0; step < 2; step++) {
         struct cluster *c = given_three(18);
@@ -396,7 +396,7 @@ static void leadership_goes_to_a_voter_with_room_rather(void **state)
     }
 }
 
-static void room_makes_no_heir_of_who_is_behind(void **state)
+TEST(room_makes_no_heir_of_who_is_behind)
 {
     struct cluster *c = given_three(18);
     uint64_t leader = then_somebody_leads(c), behind = other_than(leader, 0);
@@ -411,7 +411,7 @@ static void room_makes_no_heir_of_who_is_behind(void **state)
     raft_cluster_free(c);
 }
 
-static void a_new_leader_counts_on_the_room_of_who_has_not_answered_yet(void **state)
+TEST(a_new_leader_counts_on_the_room_of_who_has_not_answered_yet)
 {
     struct cluster *c = given_three(18);
     uint64_t low = then_somebody_leads(c), next = other_than(low, 0);
@@ -426,7 +426,7 @@ static void a_new_leader_counts_on_the_room_of_who_has_not_answered_yet(void **s
 }
 
 /* Of the two that are left either may ask for votes, and each vote takes a sync. */
-static void a_slow_disk_elects_though_a_vote_takes_longer_than_a_candidate_waits(void **state)
+TEST(a_slow_disk_elects_though_a_vote_takes_longer_than_a_candidate_waits)
 {
     for (uint64_t seed = 1; seed <= 4; seed++) {
         struct cluster *c = given_three(seed);
@@ -441,7 +441,7 @@ static void a_slow_disk_elects_though_a_vote_takes_longer_than_a_candidate_waits
     }
 }
 
-static void a_disk_that_syncs_votes_and_no_records_is_named(void **state)
+TEST(a_disk_that_syncs_votes_and_no_records_is_named)
 {
     struct cluster *c = given_three(20);
     uint64_t leader = then_somebody_leads(c);
@@ -454,7 +454,7 @@ static void a_disk_that_syncs_votes_and_no_records_is_named(void **state)
     raft_cluster_free(c);
 }
 
-static void a_leader_whose_read_hangs_lets_another_feed_who_is_behind(void **state)
+TEST(a_leader_whose_read_hangs_lets_another_feed_who_is_behind)
 {
     struct cluster *c = given(39, (struct cluster_opts){ .voters = 3, .tail_bytes = KIB(1) });
     uint64_t leader = then_somebody_leads(c), behind = other_than(leader, 0);
@@ -471,7 +471,7 @@ static void a_leader_whose_read_hangs_lets_another_feed_who_is_behind(void **sta
     raft_cluster_free(c);
 }
 
-static void a_disk_that_hangs_for_ever_ends_the_process(void **state)
+TEST(a_disk_that_hangs_for_ever_ends_the_process)
 {
     struct cluster *c = given(19, (struct cluster_opts){ .voters = 3, .may_die = true });
     uint64_t leader = then_somebody_leads(c);
@@ -605,7 +605,7 @@ static struct many *given_many(struct cluster *c)
     return m;
 }
 
-static void heartbeats_of_all_groups_between_two_processes_travel_together(void **state)
+TEST(heartbeats_of_all_groups_between_two_processes_travel_together)
 {
     struct cluster *c = given_three(14);
     struct many *m = given_many(c);
@@ -619,7 +619,7 @@ static void heartbeats_of_all_groups_between_two_processes_travel_together(void 
 }
 
 /* Somebody else's dirty data: the one call that syncs all takes that long. */
-static void a_syncfs_that_takes_long_costs_no_election_and_no_process(void **state)
+TEST(a_syncfs_that_takes_long_costs_no_election_and_no_process)
 {
     struct cluster *c = given_three(22);
     struct many *m = given_many(c);
@@ -659,7 +659,7 @@ static void many_write_much_here(void *arg)
 
 /* All lag, and all are read for at one moment: what is read counts, and at the account's end clients are
  * not heard. */
-static void who_comes_back_to_many_groups_is_fed_some_at_a_time(void **state)
+TEST(who_comes_back_to_many_groups_is_fed_some_at_a_time)
 {
     struct cluster *c = given(18, (struct cluster_opts){ .voters = 3, .tail_bytes = KIB(64) });
     struct many *m = given_many(c);
@@ -728,7 +728,7 @@ static void many_add_here(void *arg)
 }
 
 /* As where a broker takes the place of another. */
-static void who_is_new_in_many_groups_copies_some_at_a_time(void **state)
+TEST(who_is_new_in_many_groups_copies_some_at_a_time)
 {
     struct cluster *c = given(19, (struct cluster_opts){ .voters = 3, .tail_bytes = KIB(64) });
     struct many *m = given_many(c), new = { .c = c, .node = 4 };
@@ -775,7 +775,7 @@ static void many_start_again_here(void *arg)
 }
 
 /* What was committed since the last checkpoint is applied again: of all at one moment, after a crash. */
-static void who_applies_many_logs_again_reads_some_at_a_time(void **state)
+TEST(who_applies_many_logs_again_reads_some_at_a_time)
 {
     struct cluster *c = given(20, (struct cluster_opts){ .voters = 3, .tail_bytes = KIB(64) });
     struct many *m = given_many(c);
@@ -806,7 +806,7 @@ static void who_applies_many_logs_again_reads_some_at_a_time(void **state)
 }
 
 /* Its promise of the new term lasts, and the leader sends the same again and again meanwhile (seed 74747). */
-static void who_waits_for_its_disk_keeps_no_more_than_it_has_memory_for(void **state)
+TEST(who_waits_for_its_disk_keeps_no_more_than_it_has_memory_for)
 {
     struct cluster *c = given_three(21);
     uint64_t leader = then_somebody_leads(c), heir = leader % 3 + 1, waits = heir % 3 + 1;
@@ -838,7 +838,7 @@ static bool is_counted(void *arg, int from, int to, struct slice frame)
 }
 
 /* It takes what it is sent, and never answers. */
-static void who_waits_for_its_disk_is_not_sent_the_same_at_every_tick(void **state)
+TEST(who_waits_for_its_disk_is_not_sent_the_same_at_every_tick)
 {
     struct cluster *c = given_three(22);
     uint64_t leader = then_somebody_leads(c), waits = leader % 3 + 1;
@@ -854,7 +854,7 @@ static void who_waits_for_its_disk_is_not_sent_the_same_at_every_tick(void **sta
 }
 
 /* The others commit without it, so nothing holds its leaders back. It answers, and only its log waits. */
-static void a_slow_follower_takes_what_it_has_memory_for_and_is_not_flooded(void **state)
+TEST(a_slow_follower_takes_what_it_has_memory_for_and_is_not_flooded)
 {
     struct cluster *c = given_three(23);
     uint64_t leader = then_somebody_leads(c);
@@ -875,7 +875,7 @@ static void a_slow_follower_takes_what_it_has_memory_for_and_is_not_flooded(void
     raft_cluster_free(c);
 }
 
-static void a_dead_process_hints_all_its_groups_at_once(void **state)
+TEST(a_dead_process_hints_all_its_groups_at_once)
 {
     struct cluster *c = given(15, (struct cluster_opts){ .voters = 3, .hints = true });
     struct many *m = given_many(c);
@@ -893,7 +893,7 @@ static void a_dead_process_hints_all_its_groups_at_once(void **state)
     free(m);
 }
 
-static void a_host_that_ends_moves_its_leaderships_away_first(void **state)
+TEST(a_host_that_ends_moves_its_leaderships_away_first)
 {
     struct cluster *c = given_three(16);
     struct many *m = given_many(c);
@@ -906,51 +906,4 @@ static void a_host_that_ends_moves_its_leaderships_away_first(void **state)
     assert_true(ms(c) - began < 200); /* no election had to time out */
     raft_cluster_free(c);
     free(m);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(the_first_voter_of_a_new_raft_group_leads_it_at_once),
-        cmocka_unit_test(without_its_first_voter_a_new_raft_group_elects_another),
-        cmocka_unit_test(a_proven_death_elects_in_a_tenth_of_a_second),
-        cmocka_unit_test(without_a_proof_an_election_takes_its_timeouts),
-        cmocka_unit_test(the_silence_of_a_leader_is_noticed_by_all_at_one_time),
-        cmocka_unit_test(a_hint_at_one_of_two_waits_for_the_other),
-        cmocka_unit_test(a_false_hint_at_one_deposes_nobody),
-        cmocka_unit_test(a_false_hint_at_all_costs_at_most_an_election),
-        cmocka_unit_test(a_reset_proves_nothing),
-        cmocka_unit_test(a_survivor_that_wins_by_a_hint_keeps_leading_past_its_first_ticks),
-        cmocka_unit_test(a_slow_network_where_nobody_wins_in_fifty_ms_elects_when_the_hint_ends),
-        cmocka_unit_test(a_leader_without_a_majority_answers_no_read_after_an_election_timeout),
-        cmocka_unit_test(one_of_two_followers_is_enough_to_answer),
-        cmocka_unit_test(a_loop_that_stood_still_answers_nothing_before_it_read_what_waited),
-        cmocka_unit_test(the_rest_of_a_turn_that_stood_still_answers_nothing),
-        cmocka_unit_test(a_short_stall_of_all_costs_no_election),
-        cmocka_unit_test(a_full_link_holds_descriptors_and_catches_up_when_it_is_writable),
-        cmocka_unit_test(a_disk_that_reads_slowly_for_the_only_follower_deposes_nobody),
-        cmocka_unit_test(wanted_peers_are_the_other_members_of_all_replicas),
-        cmocka_unit_test(a_leader_whose_disk_hangs_gives_its_leadership_away),
-        cmocka_unit_test(a_split_vote_is_followed_soon_by_one_that_is_not),
-        cmocka_unit_test(a_slow_disk_moves_nothing),
-        cmocka_unit_test(a_low_disk_moves_nothing_while_no_majority_has_room),
-        cmocka_unit_test(leadership_goes_to_a_voter_with_room_rather),
-        cmocka_unit_test(room_makes_no_heir_of_who_is_behind),
-        cmocka_unit_test(a_new_leader_counts_on_the_room_of_who_has_not_answered_yet),
-        cmocka_unit_test(a_leader_whose_read_hangs_lets_another_feed_who_is_behind),
-        cmocka_unit_test(a_slow_disk_elects_though_a_vote_takes_longer_than_a_candidate_waits),
-        cmocka_unit_test(a_disk_that_syncs_votes_and_no_records_is_named),
-        cmocka_unit_test(a_disk_that_hangs_for_ever_ends_the_process),
-        cmocka_unit_test(heartbeats_of_all_groups_between_two_processes_travel_together),
-        cmocka_unit_test(a_syncfs_that_takes_long_costs_no_election_and_no_process),
-        cmocka_unit_test(who_comes_back_to_many_groups_is_fed_some_at_a_time),
-        cmocka_unit_test(who_is_new_in_many_groups_copies_some_at_a_time),
-        cmocka_unit_test(who_applies_many_logs_again_reads_some_at_a_time),
-        cmocka_unit_test(who_waits_for_its_disk_keeps_no_more_than_it_has_memory_for),
-        cmocka_unit_test(who_waits_for_its_disk_is_not_sent_the_same_at_every_tick),
-        cmocka_unit_test(a_slow_follower_takes_what_it_has_memory_for_and_is_not_flooded),
-        cmocka_unit_test(a_dead_process_hints_all_its_groups_at_once),
-        cmocka_unit_test(a_host_that_ends_moves_its_leaderships_away_first),
-    };
-    return cmocka_run_group_tests_name("host", tests, NULL, NULL);
 }

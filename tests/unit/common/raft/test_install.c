@@ -1,6 +1,6 @@
-/* links: raft_harness */
 /* A replica that is far behind copies the log: install.c, and lease.c at its leader. */
 #include "common/raft/replica_private.h"
+#include "tests/lib/c/test.h"
 #include "tests/unit/common/raft/cluster_fixture.h"
 
 static void drop_all_segments(struct cluster *c, uint64_t not_this)
@@ -49,7 +49,7 @@ static size_t copies_begun(struct cluster *c, uint64_t id)
                                    "snapshot transfer started");
 }
 
-static void a_replica_behind_the_start_of_the_log_copies_and_goes_on(void **state)
+TEST(a_replica_behind_the_start_of_the_log_copies_and_goes_on)
 {
     uint64_t leader, behind;
     struct cluster *c = given_one_far_behind(15, &leader, &behind);
@@ -64,7 +64,7 @@ static void a_replica_behind_the_start_of_the_log_copies_and_goes_on(void **stat
     raft_cluster_free(c);
 }
 
-static void entries_that_a_deposed_leader_alone_has_do_not_survive_a_copy(void **state)
+TEST(entries_that_a_deposed_leader_alone_has_do_not_survive_a_copy)
 {
     struct cluster *c =
         given(31, (struct cluster_opts){
@@ -88,7 +88,7 @@ static void entries_that_a_deposed_leader_alone_has_do_not_survive_a_copy(void *
     raft_cluster_free(c);
 }
 
-static void a_replica_that_falls_behind_again_copies_again(void **state)
+TEST(a_replica_that_falls_behind_again_copies_again)
 {
     uint64_t leader, behind;
     struct cluster *c = given_one_far_behind(20, &leader, &behind);
@@ -121,7 +121,7 @@ static struct cluster *given_a_log_that_begins_late(uint64_t seed, uint64_t *lea
     return c;
 }
 
-static void two_newcomers_at_once_get_their_copies_in_turn(void **state)
+TEST(two_newcomers_at_once_get_their_copies_in_turn)
 {
     uint64_t leader;
     struct cluster *c = given_a_log_that_begins_late(24, &leader);
@@ -137,7 +137,7 @@ static void two_newcomers_at_once_get_their_copies_in_turn(void **state)
 }
 
 /* It comes in chunks of a MiB. */
-static void a_state_of_any_size_is_copied_at_the_first_try(void **state)
+TEST(a_state_of_any_size_is_copied_at_the_first_try)
 {
     const size_t sizes[] = { MIB(1) - 1, MIB(1), MIB(1) + 1, MIB(3) };
     for (size_t i = 0; i < sizeof sizes / sizeof *sizes; i++) {
@@ -151,7 +151,7 @@ static void a_state_of_any_size_is_copied_at_the_first_try(void **state)
 }
 
 /* As on a broker to which much is being moved, and which was away for a while. */
-static void stand_bys_that_copy_leave_a_place_for_a_voter(void **state)
+TEST(stand_bys_that_copy_leave_a_place_for_a_voter)
 {
     enum { STAND_BYS = 8 };
     uint64_t leader, behind;
@@ -181,7 +181,7 @@ static void stand_bys_that_copy_leave_a_place_for_a_voter(void **state)
 }
 
 /* A large state on a slow disk: who asks has given up long before. */
-static void an_export_that_takes_longer_than_its_question_serves_the_next(void **state)
+TEST(an_export_that_takes_longer_than_its_question_serves_the_next)
 {
     uint64_t leader;
     struct cluster *c = given_a_log_that_begins_late(25, &leader);
@@ -195,7 +195,7 @@ static void an_export_that_takes_longer_than_its_question_serves_the_next(void *
 }
 
 /* Each time it writes until nothing is left, and so do all its other partitions. */
-static void a_leader_without_room_for_its_state_is_asked_now_and_then(void **state)
+TEST(a_leader_without_room_for_its_state_is_asked_now_and_then)
 {
     uint64_t leader;
     struct cluster *c = given_a_log_that_begins_late(26, &leader);
@@ -210,7 +210,7 @@ static void a_leader_without_room_for_its_state_is_asked_now_and_then(void **sta
     raft_cluster_free(c);
 }
 
-static void who_copies_keeps_voting_with_its_old_log(void **state)
+TEST(who_copies_keeps_voting_with_its_old_log)
 {
     uint64_t leader, behind;
     struct cluster *c = given_one_far_behind(16, &leader, &behind);
@@ -234,7 +234,7 @@ static void who_copies_keeps_voting_with_its_old_log(void **state)
     raft_cluster_free(c);
 }
 
-static void a_copy_is_pinned_while_segments_would_go(void **state)
+TEST(a_copy_is_pinned_while_segments_would_go)
 {
     uint64_t leader, behind;
     struct cluster *c = given_one_far_behind(17, &leader, &behind);
@@ -254,7 +254,7 @@ static void a_copy_is_pinned_while_segments_would_go(void **state)
     raft_cluster_free(c);
 }
 
-static void on_a_low_disk_a_copy_holds_nothing_back_and_begins_anew(void **state)
+TEST(on_a_low_disk_a_copy_holds_nothing_back_and_begins_anew)
 {
     uint64_t leader, behind;
     struct cluster *c = given_one_far_behind(17, &leader, &behind);
@@ -273,7 +273,7 @@ static void on_a_low_disk_a_copy_holds_nothing_back_and_begins_anew(void **state
     raft_cluster_free(c);
 }
 
-static void a_kill_at_any_moment_of_a_copy_leaves_a_replica_that_starts(void **state)
+TEST(a_kill_at_any_moment_of_a_copy_leaves_a_replica_that_starts)
 {
     for (uint64_t op = 1; op < 120; op += 7) {
         uint64_t leader, behind;
@@ -289,7 +289,7 @@ static void a_kill_at_any_moment_of_a_copy_leaves_a_replica_that_starts(void **s
     }
 }
 
-static void a_full_disk_during_a_copy_leaves_the_old_log_and_it_copies_later(void **state)
+TEST(a_full_disk_during_a_copy_leaves_the_old_log_and_it_copies_later)
 {
     uint64_t leader, behind;
     struct cluster *c = given_one_far_behind(19, &leader, &behind);
@@ -307,7 +307,7 @@ static void a_full_disk_during_a_copy_leaves_the_old_log_and_it_copies_later(voi
 
 /* Each try fills the disk for all who write there, and its lease keeps the leader from dropping and compacting
  * what it has. */
-static void a_copy_that_finds_no_room_is_begun_ever_more_rarely(void **state)
+TEST(a_copy_that_finds_no_room_is_begun_ever_more_rarely)
 {
     uint64_t leader, behind;
     struct cluster *c = given_one_far_behind(43, &leader, &behind);
@@ -328,7 +328,7 @@ static void a_copy_that_finds_no_room_is_begun_ever_more_rarely(void **state)
 }
 
 /* Nothing trims its old log, and only its replacement gives that room back. */
-static void who_finds_no_room_beside_a_useless_log_says_so(void **state)
+TEST(who_finds_no_room_beside_a_useless_log_says_so)
 {
     uint64_t leader, behind;
     struct cluster *c = given_one_far_behind(43, &leader, &behind);
@@ -349,7 +349,7 @@ static void rot_each_log(void *arg, const char *path, size_t n)
     if (strstr(path, ".log") != NULL && n > KIB(8)) sim_disk_flip(arg, path, KIB(8), 1);
 }
 
-static void a_copy_that_meets_lasting_damage_rests_and_lets_retention_take_it(void **state)
+TEST(a_copy_that_meets_lasting_damage_rests_and_lets_retention_take_it)
 {
     struct cluster *c =
         given(45, (struct cluster_opts){ .voters = 1, .segment_bytes = KIB(16), .tail_bytes = 1 });
@@ -368,7 +368,7 @@ static void a_copy_that_meets_lasting_damage_rests_and_lets_retention_take_it(vo
 }
 
 /* Or those who only want to write a little would find none. */
-static void a_copy_leaves_room_for_others_who_write(void **state)
+TEST(a_copy_leaves_room_for_others_who_write)
 {
     uint64_t leader, behind;
     struct cluster *c = given_one_far_behind(44, &leader, &behind);
@@ -390,7 +390,7 @@ static void count_copied(void *arg, const char *path, size_t n)
 }
 
 /* There may be as much of it as of the log itself. */
-static void a_copy_that_is_given_up_goes_at_once(void **state)
+TEST(a_copy_that_is_given_up_goes_at_once)
 {
     uint64_t leader, behind;
     size_t files = 0;
@@ -414,7 +414,7 @@ static void a_copy_that_is_given_up_goes_at_once(void **state)
 
 /* What it knows as committed reaches further than what its disk took, and the others drop it meanwhile:
  * that is no second history. */
-static void who_had_a_full_disk_for_long_copies_and_goes_on(void **state)
+TEST(who_had_a_full_disk_for_long_copies_and_goes_on)
 {
     struct cluster *c =
         given(21, (struct cluster_opts){
@@ -443,7 +443,7 @@ static void who_had_a_full_disk_for_long_copies_and_goes_on(void **state)
 
 /* It led while its disk hung, and has applied what its log never got. Who leads now began anew at a
  * checkpoint from before that, and cannot commit anything without this copy. */
-static void a_copy_that_ends_below_what_was_applied_takes_nothing_back(void **state)
+TEST(a_copy_that_ends_below_what_was_applied_takes_nothing_back)
 {
     struct cluster *c =
         given(33, (struct cluster_opts){
@@ -478,7 +478,7 @@ static void a_copy_that_ends_below_what_was_applied_takes_nothing_back(void **st
 }
 
 /* Another leader, that has dropped less, feeds it meanwhile, and it drops what it would have copied. */
-static void a_copy_that_everything_has_overtaken_is_not_adopted(void **state)
+TEST(a_copy_that_everything_has_overtaken_is_not_adopted)
 {
     struct cluster *c =
         given(32, (struct cluster_opts){
@@ -524,7 +524,7 @@ static void count_exports(void *arg, const char *path, size_t n)
     *exports += strstr(path, "export") != NULL;
 }
 
-static void a_leader_that_dies_while_it_is_copied_from_leaves_no_file_behind(void **state)
+TEST(a_leader_that_dies_while_it_is_copied_from_leaves_no_file_behind)
 {
     uint64_t leader, behind;
     size_t exports = 0;
@@ -574,12 +574,12 @@ static void when_an_export_is_harmed(void (*harm)(void *disk, const char *path, 
     raft_cluster_free(c);
 }
 
-static void an_export_that_has_rotted_is_given_to_nobody(void **state)
+TEST(an_export_that_has_rotted_is_given_to_nobody)
 {
     when_an_export_is_harmed(flip_export);
 }
 
-static void an_export_that_cannot_be_read_is_made_anew(void **state)
+TEST(an_export_that_cannot_be_read_is_made_anew)
 {
     when_an_export_is_harmed(break_export);
 }
@@ -598,7 +598,7 @@ static struct cluster *given_a_copy_that_is_interrupted(uint64_t *leader, uint64
 }
 
 /* Else one that takes longer than a link lasts would never end. */
-static void a_copy_goes_on_where_a_cut_has_stopped_it(void **state)
+TEST(a_copy_goes_on_where_a_cut_has_stopped_it)
 {
     uint64_t leader, behind;
     struct cluster *c = given_a_copy_that_is_interrupted(&leader, &behind);
@@ -608,7 +608,7 @@ static void a_copy_goes_on_where_a_cut_has_stopped_it(void **state)
     raft_cluster_free(c);
 }
 
-static void an_interrupted_copy_waits_for_no_leader_that_was(void **state)
+TEST(an_interrupted_copy_waits_for_no_leader_that_was)
 {
     uint64_t leader, behind;
     struct cluster *c = given_a_copy_that_is_interrupted(&leader, &behind);
@@ -619,7 +619,7 @@ static void an_interrupted_copy_waits_for_no_leader_that_was(void **state)
     raft_cluster_free(c);
 }
 
-static void an_interrupted_copy_leaves_its_turn_to_others_and_ends_with_its_lease(void **state)
+TEST(an_interrupted_copy_leaves_its_turn_to_others_and_ends_with_its_lease)
 {
     uint64_t leader, behind;
     struct cluster *c = given_a_copy_that_is_interrupted(&leader, &behind);
@@ -636,38 +636,4 @@ static void an_interrupted_copy_leaves_its_turn_to_others_and_ends_with_its_leas
     then_all_is_even(c);
     assert_int_equal(cluster_host(c, node)->copies + cluster_host(c, node)->copies_interrupted, 0);
     raft_cluster_free(c);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_replica_behind_the_start_of_the_log_copies_and_goes_on),
-        cmocka_unit_test(entries_that_a_deposed_leader_alone_has_do_not_survive_a_copy),
-        cmocka_unit_test(a_replica_that_falls_behind_again_copies_again),
-        cmocka_unit_test(two_newcomers_at_once_get_their_copies_in_turn),
-        cmocka_unit_test(a_state_of_any_size_is_copied_at_the_first_try),
-        cmocka_unit_test(stand_bys_that_copy_leave_a_place_for_a_voter),
-        cmocka_unit_test(an_export_that_takes_longer_than_its_question_serves_the_next),
-        cmocka_unit_test(a_leader_without_room_for_its_state_is_asked_now_and_then),
-        cmocka_unit_test(who_copies_keeps_voting_with_its_old_log),
-        cmocka_unit_test(a_copy_is_pinned_while_segments_would_go),
-        cmocka_unit_test(on_a_low_disk_a_copy_holds_nothing_back_and_begins_anew),
-        cmocka_unit_test(a_kill_at_any_moment_of_a_copy_leaves_a_replica_that_starts),
-        cmocka_unit_test(a_full_disk_during_a_copy_leaves_the_old_log_and_it_copies_later),
-        cmocka_unit_test(a_copy_that_finds_no_room_is_begun_ever_more_rarely),
-        cmocka_unit_test(who_finds_no_room_beside_a_useless_log_says_so),
-        cmocka_unit_test(a_copy_that_meets_lasting_damage_rests_and_lets_retention_take_it),
-        cmocka_unit_test(a_copy_leaves_room_for_others_who_write),
-        cmocka_unit_test(a_copy_that_is_given_up_goes_at_once),
-        cmocka_unit_test(who_had_a_full_disk_for_long_copies_and_goes_on),
-        cmocka_unit_test(a_copy_that_ends_below_what_was_applied_takes_nothing_back),
-        cmocka_unit_test(a_copy_that_everything_has_overtaken_is_not_adopted),
-        cmocka_unit_test(a_leader_that_dies_while_it_is_copied_from_leaves_no_file_behind),
-        cmocka_unit_test(an_export_that_has_rotted_is_given_to_nobody),
-        cmocka_unit_test(an_export_that_cannot_be_read_is_made_anew),
-        cmocka_unit_test(a_copy_goes_on_where_a_cut_has_stopped_it),
-        cmocka_unit_test(an_interrupted_copy_waits_for_no_leader_that_was),
-        cmocka_unit_test(an_interrupted_copy_leaves_its_turn_to_others_and_ends_with_its_lease),
-    };
-    return cmocka_run_group_tests_name("install", tests, NULL, NULL);
 }

@@ -1,6 +1,6 @@
 /* A slow process is told from a failed one, and its grace is bounded and never extends a read. */
-/* links: raft_harness */
 #include "common/raft/replica_private.h"
+#include "tests/lib/c/test.h"
 #include "tests/unit/common/raft/cluster_fixture.h"
 
 enum { T = CLUSTER_ELECTION_MS, SLOW_TURN_MS = 2 * T, STEP_MS = 5, SEEDS = 3 };
@@ -74,7 +74,7 @@ static uint64_t ms_until_replaced(struct scene *s)
     return ms;
 }
 
-static void lag_counts_only_if_it_repeats_and_ends_when_the_process_is_fast_again(void **state)
+TEST(lag_counts_only_if_it_repeats_and_ends_when_the_process_is_fast_again)
 {
     struct lag lag = { 0 };
     for (int tick = 0; tick < 100; tick++) lag_sample(&lag, 20);
@@ -105,17 +105,17 @@ static void expect_no_election(bool is_leader_slow)
     }
 }
 
-static void a_slow_leader_keeps_its_leadership(void **state)
+TEST(a_slow_leader_keeps_its_leadership)
 {
     expect_no_election(true);
 }
 
-static void a_leader_with_slow_followers_keeps_its_leadership(void **state)
+TEST(a_leader_with_slow_followers_keeps_its_leadership)
 {
     expect_no_election(false);
 }
 
-static void a_leader_within_its_grace_answers_no_read_after_the_election_timeout(void **state)
+TEST(a_leader_within_its_grace_answers_no_read_after_the_election_timeout)
 {
     struct scene s;
     begin(&s, 1, false);
@@ -144,13 +144,13 @@ static uint64_t slow_leader_failover_ms(uint64_t seed, uint64_t turn_ms, bool is
     return ms;
 }
 
-static void a_slow_leader_that_exits_is_replaced_at_once(void **state)
+TEST(a_slow_leader_that_exits_is_replaced_at_once)
 {
     for (uint64_t seed = 1; seed <= SEEDS; seed++)
         assert_in_range(slow_leader_failover_ms(seed, SLOW_TURN_MS, true), 0, 200);
 }
 
-static void a_slow_leader_that_hangs_is_replaced_in_a_time_that_its_lag_bounds(void **state)
+TEST(a_slow_leader_that_hangs_is_replaced_in_a_time_that_its_lag_bounds)
 {
     for (uint64_t seed = 1; seed <= SEEDS; seed++) {
         assert_in_range(slow_leader_failover_ms(seed, 150, false), 0, 3 * T);
@@ -158,7 +158,7 @@ static void a_slow_leader_that_hangs_is_replaced_in_a_time_that_its_lag_bounds(v
     }
 }
 
-static void a_slow_follower_gets_the_leadership_that_is_transferred_to_it(void **state)
+TEST(a_slow_follower_gets_the_leadership_that_is_transferred_to_it)
 {
     for (uint64_t seed = 1; seed <= 2 * SEEDS; seed++) {
         struct scene s;
@@ -174,7 +174,7 @@ static void a_slow_follower_gets_the_leadership_that_is_transferred_to_it(void *
     }
 }
 
-static void a_slow_follower_rejoins_the_isr_while_the_leader_takes_writes(void **state)
+TEST(a_slow_follower_rejoins_the_isr_while_the_leader_takes_writes)
 {
     struct scene s;
     begin(&s, 1, false);
@@ -192,20 +192,4 @@ static void a_slow_follower_rejoins_the_isr_while_the_leader_takes_writes(void *
         run(&s, 50);
     }
     raft_cluster_free(s.c);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(lag_counts_only_if_it_repeats_and_ends_when_the_process_is_fast_again),
-        cmocka_unit_test(a_slow_leader_keeps_its_leadership),
-        cmocka_unit_test(a_leader_with_slow_followers_keeps_its_leadership),
-        cmocka_unit_test(a_leader_within_its_grace_answers_no_read_after_the_election_timeout),
-        cmocka_unit_test(a_slow_leader_that_exits_is_replaced_at_once),
-        cmocka_unit_test(a_slow_leader_that_hangs_is_replaced_in_a_time_that_its_lag_bounds),
-        cmocka_unit_test(a_slow_follower_gets_the_leadership_that_is_transferred_to_it),
-        cmocka_unit_test(a_slow_follower_rejoins_the_isr_while_the_leader_takes_writes),
-    };
-    cmocka_set_test_filter(getenv("SIM_TEST"));
-    return cmocka_run_group_tests_name("lag", tests, NULL, NULL);
 }

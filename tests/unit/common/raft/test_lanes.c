@@ -1,6 +1,6 @@
-/* links: raft_harness */
 /* Messages of one replica on their way out. */
 #include "common/raft/replica_private.h"
+#include "tests/lib/c/test.h"
 #include "tests/unit/common/raft/cluster_fixture.h"
 
 static size_t lanes_of(struct cluster *c, uint64_t id)
@@ -23,7 +23,7 @@ static void when_strangers_ask(struct cluster *c, int node, uint64_t id, uint64_
     }
 }
 
-static void a_process_that_invents_replicas_gets_no_lane_for_each(void **state)
+TEST(a_process_that_invents_replicas_gets_no_lane_for_each)
 {
     struct cluster *c = given_three(1);
     uint64_t leader = then_somebody_leads(c);
@@ -34,7 +34,7 @@ static void a_process_that_invents_replicas_gets_no_lane_for_each(void **state)
     raft_cluster_free(c);
 }
 
-static void who_used_the_id_of_a_later_member_keeps_nothing_from_it(void **state)
+TEST(who_used_the_id_of_a_later_member_keeps_nothing_from_it)
 {
     struct cluster *c = given_three(2);
     uint64_t leader = then_somebody_leads(c);
@@ -50,13 +50,4 @@ static void who_used_the_id_of_a_later_member_keeps_nothing_from_it(void **state
     assert_true(cluster_write(c, leader, 10, 10));
     then_all_is_even(c);
     raft_cluster_free(c);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(who_used_the_id_of_a_later_member_keeps_nothing_from_it),
-        cmocka_unit_test(a_process_that_invents_replicas_gets_no_lane_for_each),
-    };
-    return cmocka_run_group_tests_name("lanes", tests, NULL, NULL);
 }

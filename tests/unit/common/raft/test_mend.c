@@ -1,7 +1,7 @@
-/* links: raft_harness */
 /* Damage on disk, and what the other replicas do about it. */
 #include "common/storage/index.h"
 #include "common/storage/segment.h"
+#include "tests/lib/c/test.h"
 #include "tests/unit/common/raft/cluster_fixture.h"
 
 enum { VALUE_BYTES = 300, FIRST_INDEX = 3 };
@@ -72,7 +72,7 @@ static void then_it_goes_on(struct cluster *c)
     then_all_is_even(c);
 }
 
-static void who_applies_a_damaged_entry_gets_it_from_another_replica(void **state)
+TEST(who_applies_a_damaged_entry_gets_it_from_another_replica)
 {
     struct cluster *c = given_written(1, 0);
     cluster_crash(c, 2, SIM_POWER_LOSS);
@@ -88,7 +88,7 @@ static void who_applies_a_damaged_entry_gets_it_from_another_replica(void **stat
     raft_cluster_free(c);
 }
 
-static void two_of_three_that_are_damaged_at_different_places_mend_each_other(void **state)
+TEST(two_of_three_that_are_damaged_at_different_places_mend_each_other)
 {
     struct cluster *c = given_written(2, 0);
     for (int i = 1; i <= 3; i++) cluster_crash(c, i, SIM_POWER_LOSS);
@@ -107,7 +107,7 @@ static void two_of_three_that_are_damaged_at_different_places_mend_each_other(vo
 
 /* Who applies it is faulty and says so; the last one hears of no leader any more. With one good copy
  * restored from a backup all come back by themselves. */
-static void what_no_replica_has_whole_stays_damaged_until_one_has_it(void **state)
+TEST(what_no_replica_has_whole_stays_damaged_until_one_has_it)
 {
     struct cluster *c = given_written(3, 0);
     uint64_t faulty = 0;
@@ -135,7 +135,7 @@ static void what_no_replica_has_whole_stays_damaged_until_one_has_it(void **stat
     raft_cluster_free(c);
 }
 
-static void a_configuration_that_a_start_cannot_read_is_mended_before_it(void **state)
+TEST(a_configuration_that_a_start_cannot_read_is_mended_before_it)
 {
     struct cluster *c = given_written(4, 0);
     uint64_t leader = then_somebody_leads(c);
@@ -157,7 +157,7 @@ static void a_configuration_that_a_start_cannot_read_is_mended_before_it(void **
     raft_cluster_free(c);
 }
 
-static void a_crash_at_any_moment_of_mending_leaves_it_to_the_next_start(void **state)
+TEST(a_crash_at_any_moment_of_mending_leaves_it_to_the_next_start)
 {
     struct cluster *c = given_written(5, 0);
     bool was_half_done = false, was_done = false;
@@ -218,7 +218,7 @@ static enum status when_somebody_reads(struct cluster *c, uint64_t replica, uint
     return rd.result;
 }
 
-static void a_leader_mends_what_a_reader_met_and_leads_on(void **state)
+TEST(a_leader_mends_what_a_reader_met_and_leads_on)
 {
     struct cluster *c = given_written(6, KIB(1));
     uint64_t leader = then_somebody_leads(c);
@@ -234,7 +234,7 @@ static void a_leader_mends_what_a_reader_met_and_leads_on(void **state)
     raft_cluster_free(c);
 }
 
-static void a_leader_mends_what_a_slow_follower_needs_and_leads_on(void **state)
+TEST(a_leader_mends_what_a_slow_follower_needs_and_leads_on)
 {
     struct cluster *c = given_written(8, KIB(1));
     uint64_t leader = then_somebody_leads(c), slow = other_than(leader, 0);
@@ -254,7 +254,7 @@ static void a_leader_mends_what_a_slow_follower_needs_and_leads_on(void **state)
 }
 
 /* Its commit waited for the mending, and the mending for its commit. */
-static void a_leader_that_cannot_read_what_it_alone_has_makes_way(void **state)
+TEST(a_leader_that_cannot_read_what_it_alone_has_makes_way)
 {
     struct cluster *c = given_written(15, KIB(1));
     uint64_t old = then_somebody_leads(c), second = other_than(old, 0);
@@ -276,7 +276,7 @@ static void a_leader_that_cannot_read_what_it_alone_has_makes_way(void **state)
 }
 
 /* The scrub comes by once a week. */
-static void all_that_was_met_while_nobody_answered_is_mended_later(void **state)
+TEST(all_that_was_met_while_nobody_answered_is_mended_later)
 {
     struct cluster *c = given_written(16, KIB(1));
     uint64_t id = other_than(then_somebody_leads(c), 0);
@@ -293,7 +293,7 @@ static void all_that_was_met_while_nobody_answered_is_mended_later(void **state)
     raft_cluster_free(c);
 }
 
-static void damage_that_stays_is_not_forgotten_over_some_that_is_mended(void **state)
+TEST(damage_that_stays_is_not_forgotten_over_some_that_is_mended)
 {
     struct cluster *c = given_written(17, KIB(1));
     uint64_t id = other_than(then_somebody_leads(c), 0);
@@ -323,7 +323,7 @@ static void when_a_block_breaks(struct cluster *c, uint64_t replica, uint64_t in
                    record_of(c, replica, index).position, 1);
 }
 
-static void what_the_disk_refuses_to_read_is_written_anew_while_the_log_is_open(void **state)
+TEST(what_the_disk_refuses_to_read_is_written_anew_while_the_log_is_open)
 {
     struct cluster *c = given_written(9, KIB(1));
     uint64_t leader = then_somebody_leads(c);
@@ -339,7 +339,7 @@ static void what_the_disk_refuses_to_read_is_written_anew_while_the_log_is_open(
 }
 
 /* An append into that block would end the process. */
-static void a_log_whose_end_cannot_be_read_is_closed_mended_and_goes_on(void **state)
+TEST(a_log_whose_end_cannot_be_read_is_closed_mended_and_goes_on)
 {
     struct cluster *c = given_written(10, 0);
     uint64_t leader = then_somebody_leads(c), follower = other_than(leader, 0);
@@ -353,7 +353,7 @@ static void a_log_whose_end_cannot_be_read_is_closed_mended_and_goes_on(void **s
     raft_cluster_free(c);
 }
 
-static void the_only_replica_says_where_its_readers_can_go_on(void **state)
+TEST(the_only_replica_says_where_its_readers_can_go_on)
 {
     char where[64];
     struct cluster *c = given(14, (struct cluster_opts){ .voters = 1, .tail_bytes = KIB(1) });
@@ -369,7 +369,7 @@ static void the_only_replica_says_where_its_readers_can_go_on(void **state)
     raft_cluster_free(c);
 }
 
-static void who_runs_on_with_damage_that_stays_says_so_until_it_is_gone(void **state)
+TEST(who_runs_on_with_damage_that_stays_says_so_until_it_is_gone)
 {
     struct cluster *c =
         given(11,
@@ -397,7 +397,7 @@ static void who_runs_on_with_damage_that_stays_says_so_until_it_is_gone(void **s
 }
 
 /* The next start would meet it again, and end again. */
-static void a_disk_that_takes_no_batch_back_ends_no_process(void **state)
+TEST(a_disk_that_takes_no_batch_back_ends_no_process)
 {
     struct cluster *c =
         given(13,
@@ -421,7 +421,7 @@ static void a_disk_that_takes_no_batch_back_ends_no_process(void **state)
 }
 
 /* The process still leads, and would for months. */
-static void who_misses_a_file_says_so_and_hands_over(void **state)
+TEST(who_misses_a_file_says_so_and_hands_over)
 {
     struct cluster *c =
         given(12,
@@ -443,7 +443,7 @@ static void who_misses_a_file_says_so_and_hands_over(void **state)
 }
 
 /* Stopped while it asks and while it rests: nothing is left behind. */
-static void one_that_mends_can_be_stopped(void **state)
+TEST(one_that_mends_can_be_stopped)
 {
     for (uint64_t ms = 0; ms < 40; ms += 3) {
         struct cluster *c = given_written(7, KIB(1));
@@ -457,28 +457,4 @@ static void one_that_mends_can_be_stopped(void **state)
         assert_true(cluster_stop(c, cluster_node_of(c, leader), 0));
         raft_cluster_free(c);
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(who_applies_a_damaged_entry_gets_it_from_another_replica),
-        cmocka_unit_test(two_of_three_that_are_damaged_at_different_places_mend_each_other),
-        cmocka_unit_test(what_no_replica_has_whole_stays_damaged_until_one_has_it),
-        cmocka_unit_test(a_configuration_that_a_start_cannot_read_is_mended_before_it),
-        cmocka_unit_test(a_crash_at_any_moment_of_mending_leaves_it_to_the_next_start),
-        cmocka_unit_test(a_leader_mends_what_a_reader_met_and_leads_on),
-        cmocka_unit_test(a_leader_mends_what_a_slow_follower_needs_and_leads_on),
-        cmocka_unit_test(a_leader_that_cannot_read_what_it_alone_has_makes_way),
-        cmocka_unit_test(all_that_was_met_while_nobody_answered_is_mended_later),
-        cmocka_unit_test(damage_that_stays_is_not_forgotten_over_some_that_is_mended),
-        cmocka_unit_test(what_the_disk_refuses_to_read_is_written_anew_while_the_log_is_open),
-        cmocka_unit_test(a_log_whose_end_cannot_be_read_is_closed_mended_and_goes_on),
-        cmocka_unit_test(the_only_replica_says_where_its_readers_can_go_on),
-        cmocka_unit_test(who_runs_on_with_damage_that_stays_says_so_until_it_is_gone),
-        cmocka_unit_test(a_disk_that_takes_no_batch_back_ends_no_process),
-        cmocka_unit_test(who_misses_a_file_says_so_and_hands_over),
-        cmocka_unit_test(one_that_mends_can_be_stopped),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,13 +1,13 @@
-/* links: raft_harness */
 /* One raft group over simulated disks and links: leading, losing the lead, coming back. */
 #include "common/base/crc32c.h"
 #include "common/raft/replica_private.h"
 #include "proto/record.h"
+#include "tests/lib/c/test.h"
 #include "tests/unit/common/raft/cluster_fixture.h"
 
 /* ---- the plain way ---- */
 
-static void three_hosts_elect_one_leader_that_serves(void **state)
+TEST(three_hosts_elect_one_leader_that_serves)
 {
     struct cluster *c = given_three(1);
     uint64_t leader = then_somebody_leads(c);
@@ -17,7 +17,7 @@ static void three_hosts_elect_one_leader_that_serves(void **state)
     raft_cluster_free(c);
 }
 
-static void what_is_proposed_is_committed_and_applied_everywhere(void **state)
+TEST(what_is_proposed_is_committed_and_applied_everywhere)
 {
     struct cluster *c = given_three(2);
     uint64_t leader = then_somebody_leads(c);
@@ -26,7 +26,7 @@ static void what_is_proposed_is_committed_and_applied_everywhere(void **state)
     raft_cluster_free(c);
 }
 
-static void a_commit_takes_a_round_trip_and_a_sync_not_a_heartbeat(void **state)
+TEST(a_commit_takes_a_round_trip_and_a_sync_not_a_heartbeat)
 {
     struct cluster *c = given_three(3);
     uint64_t leader = then_somebody_leads(c);
@@ -41,7 +41,7 @@ static void a_commit_takes_a_round_trip_and_a_sync_not_a_heartbeat(void **state)
     raft_cluster_free(c);
 }
 
-static void all_three_lose_power_and_nothing_acknowledged_is_lost(void **state)
+TEST(all_three_lose_power_and_nothing_acknowledged_is_lost)
 {
     struct cluster *c = given_three(4);
     uint64_t leader = then_somebody_leads(c);
@@ -55,7 +55,7 @@ static void all_three_lose_power_and_nothing_acknowledged_is_lost(void **state)
     raft_cluster_free(c);
 }
 
-static void a_leader_with_nothing_uncommitted_still_commits_a_barrier_first(void **state)
+TEST(a_leader_with_nothing_uncommitted_still_commits_a_barrier_first)
 {
     struct cluster *c = given_three(5);
     uint64_t leader = then_somebody_leads(c);
@@ -71,7 +71,7 @@ static void a_leader_with_nothing_uncommitted_still_commits_a_barrier_first(void
 
 /* ---- the leader goes ---- */
 
-static void a_killed_leader_is_followed_by_another_that_has_everything(void **state)
+TEST(a_killed_leader_is_followed_by_another_that_has_everything)
 {
     struct cluster *c = given_three(6);
     uint64_t leader = then_somebody_leads(c);
@@ -85,8 +85,7 @@ static void a_killed_leader_is_followed_by_another_that_has_everything(void **st
     raft_cluster_free(c);
 }
 
-static void
-an_isolated_leaders_entries_are_cut_and_its_writers_told_that_nothing_is_known(void **state)
+TEST(an_isolated_leaders_entries_are_cut_and_its_writers_told_that_nothing_is_known)
 {
     struct cluster *c = given_three(7);
     uint64_t leader = then_somebody_leads(c);
@@ -113,7 +112,7 @@ an_isolated_leaders_entries_are_cut_and_its_writers_told_that_nothing_is_known(v
 }
 
 /* Its disk hangs: entries are cut while their write is under way. */
-static void a_cut_with_writes_in_flight_acknowledges_only_what_is_on_disk(void **state)
+TEST(a_cut_with_writes_in_flight_acknowledges_only_what_is_on_disk)
 {
     struct cluster *c = given_three(8);
     uint64_t leader = then_somebody_leads(c);
@@ -141,7 +140,7 @@ static void a_cut_with_writes_in_flight_acknowledges_only_what_is_on_disk(void *
 }
 
 /* What was durable and is cut is not missed afterwards, whenever the power fails. */
-static void a_cut_and_a_power_loss_of_all_accuse_nobody(void **state)
+TEST(a_cut_and_a_power_loss_of_all_accuse_nobody)
 {
     for (uint64_t after_ms = 0; after_ms < 40; after_ms += 3) {
         struct cluster *c = given_three(30 + after_ms);
@@ -168,7 +167,7 @@ static void a_cut_and_a_power_loss_of_all_accuse_nobody(void **state)
     }
 }
 
-static void who_was_cut_off_for_a_minute_comes_back_without_an_election(void **state)
+TEST(who_was_cut_off_for_a_minute_comes_back_without_an_election)
 {
     struct cluster *c = given_three(31);
     uint64_t leader = then_somebody_leads(c), away = other_than(leader, 0);
@@ -184,7 +183,7 @@ static void who_was_cut_off_for_a_minute_comes_back_without_an_election(void **s
     raft_cluster_free(c);
 }
 
-static void proposals_are_refused_without_a_leaders_own_commit(void **state)
+TEST(proposals_are_refused_without_a_leaders_own_commit)
 {
     struct cluster *c = given_three(9);
     uint64_t leader = then_somebody_leads(c);
@@ -197,7 +196,7 @@ static void proposals_are_refused_without_a_leaders_own_commit(void **state)
     raft_cluster_free(c);
 }
 
-static void too_much_uncommitted_is_refused_as_busy(void **state)
+TEST(too_much_uncommitted_is_refused_as_busy)
 {
     struct cluster *c = given_three(10);
     uint64_t leader = then_somebody_leads(c);
@@ -238,7 +237,7 @@ static bool count_votes(void *arg, int from, int to, struct slice frame)
     return true;
 }
 
-static void nothing_of_a_step_leaves_before_its_promise_is_durable(void **state)
+TEST(nothing_of_a_step_leaves_before_its_promise_is_durable)
 {
     struct cluster *c = given_three(11);
     uint64_t leader = then_somebody_leads(c);
@@ -272,7 +271,7 @@ static struct crafted craft_vote_request(uint64_t from, uint64_t to, uint32_t te
     return a;
 }
 
-static void who_has_voted_votes_for_nobody_else_in_that_term_after_a_restart(void **state)
+TEST(who_has_voted_votes_for_nobody_else_in_that_term_after_a_restart)
 {
     struct cluster *c = given_three(30);
     uint64_t leader = then_somebody_leads(c), a = other_than(leader, 0), b = other_than(leader, a);
@@ -299,7 +298,7 @@ static void who_has_voted_votes_for_nobody_else_in_that_term_after_a_restart(voi
 
 /* ---- what others say ---- */
 
-static void a_batch_at_another_offset_is_two_histories_and_stops_the_replica(void **state)
+TEST(a_batch_at_another_offset_is_two_histories_and_stops_the_replica)
 {
     struct cluster *c = given_three(12);
     uint64_t leader = then_somebody_leads(c), follower = other_than(leader, 0);
@@ -318,7 +317,7 @@ static void a_batch_at_another_offset_is_two_histories_and_stops_the_replica(voi
     raft_cluster_free(c);
 }
 
-static void a_second_leader_of_one_term_stops_the_replica_that_hears_it(void **state)
+TEST(a_second_leader_of_one_term_stops_the_replica_that_hears_it)
 {
     struct cluster *c = given_three(13);
     uint64_t leader = then_somebody_leads(c);
@@ -334,7 +333,7 @@ static void a_second_leader_of_one_term_stops_the_replica_that_hears_it(void **s
     raft_cluster_free(c);
 }
 
-static void a_frame_is_dropped_unless_its_sender_belongs_to_that_process(void **state)
+TEST(a_frame_is_dropped_unless_its_sender_belongs_to_that_process)
 {
     struct cluster *c = given_three(14);
     uint64_t leader = then_somebody_leads(c);
@@ -358,7 +357,7 @@ static void a_frame_is_dropped_unless_its_sender_belongs_to_that_process(void **
     raft_cluster_free(c);
 }
 
-static void a_frame_of_an_older_connection_or_boot_is_dropped(void **state)
+TEST(a_frame_of_an_older_connection_or_boot_is_dropped)
 {
     struct cluster *c = given_three(15);
     uint64_t leader = then_somebody_leads(c), a = other_than(leader, 0);
@@ -382,7 +381,7 @@ static void a_frame_of_an_older_connection_or_boot_is_dropped(void **state)
     raft_cluster_free(c);
 }
 
-static void damaged_frames_are_refused_and_change_nothing(void **state)
+TEST(damaged_frames_are_refused_and_change_nothing)
 {
     struct cluster *c = given_three(16);
     uint64_t leader = then_somebody_leads(c), a = other_than(leader, 0);
@@ -427,7 +426,7 @@ static bool rots(void *arg, int from, int to, struct slice frame)
     return true;
 }
 
-static void an_entry_that_rots_in_its_leaders_memory_costs_no_link(void **state)
+TEST(an_entry_that_rots_in_its_leaders_memory_costs_no_link)
 {
     struct cluster *c = given_three(43);
     uint64_t leader = then_somebody_leads(c);
@@ -458,7 +457,7 @@ static struct buf *batch_of_too_many(uint32_t term, uint64_t offset)
     return b;
 }
 
-static void a_batch_that_no_log_can_hold_is_refused_at_the_door(void **state)
+TEST(a_batch_that_no_log_can_hold_is_refused_at_the_door)
 {
     struct cluster *c = given_three(33);
     uint64_t leader = then_somebody_leads(c), a = other_than(leader, 0);
@@ -491,7 +490,7 @@ static void node_comes_back(struct cluster *c, int node, uint64_t replica, const
     assert_int_equal(cluster_facts(c, replica).role, REPLICA_FOLLOWER);
 }
 
-static void a_replica_without_its_folder_does_not_start_under_its_id(void **state)
+TEST(a_replica_without_its_folder_does_not_start_under_its_id)
 {
     struct cluster *c = given_three(17);
     uint64_t leader = then_somebody_leads(c), a = other_than(leader, 0);
@@ -505,7 +504,7 @@ static void a_replica_without_its_folder_does_not_start_under_its_id(void **stat
     raft_cluster_free(c);
 }
 
-static void a_replica_whose_vote_is_lost_does_not_start_under_its_id(void **state)
+TEST(a_replica_whose_vote_is_lost_does_not_start_under_its_id)
 {
     struct cluster *c = given_three(18);
     uint64_t leader = then_somebody_leads(c), a = other_than(leader, 0);
@@ -518,7 +517,7 @@ static void a_replica_whose_vote_is_lost_does_not_start_under_its_id(void **stat
     raft_cluster_free(c);
 }
 
-static void a_folder_restored_from_an_old_copy_does_not_start_under_its_id(void **state)
+TEST(a_folder_restored_from_an_old_copy_does_not_start_under_its_id)
 {
     struct cluster *c = given_three(19);
     uint64_t leader = then_somebody_leads(c), a = other_than(leader, 0);
@@ -544,7 +543,7 @@ static void a_folder_restored_from_an_old_copy_does_not_start_under_its_id(void 
 /* ---- two of three, and one of them knows a later term ---- */
 
 /* It has voted for somebody who fell before he led. The other one alone may lead, for its log is longer. */
-static void who_may_lead_hears_of_a_later_term(void **state)
+TEST(who_may_lead_hears_of_a_later_term)
 {
     struct cluster *c = given_three(38);
     uint64_t longer = then_somebody_leads(c), later = other_than(longer, 0),
@@ -571,7 +570,7 @@ static void who_may_lead_hears_of_a_later_term(void **state)
 
 /* ---- a full disk ---- */
 
-static void a_follower_with_a_full_disk_comes_back_when_there_is_room(void **state)
+TEST(a_follower_with_a_full_disk_comes_back_when_there_is_room)
 {
     struct cluster *c = given_three(20);
     uint64_t leader = then_somebody_leads(c), a = other_than(leader, 0);
@@ -590,7 +589,7 @@ static void a_follower_with_a_full_disk_comes_back_when_there_is_room(void **sta
     raft_cluster_free(c);
 }
 
-static void a_replica_that_waits_for_room_is_stopped_without_it(void **state)
+TEST(a_replica_that_waits_for_room_is_stopped_without_it)
 {
     struct cluster *c = given_three(20);
     uint64_t leader = then_somebody_leads(c), a = other_than(leader, 0);
@@ -607,7 +606,7 @@ static void a_replica_that_waits_for_room_is_stopped_without_it(void **state)
     raft_cluster_free(c);
 }
 
-static void a_leader_with_a_full_disk_yields_and_comes_back(void **state)
+TEST(a_leader_with_a_full_disk_yields_and_comes_back)
 {
     struct cluster *c = given_three(21);
     uint64_t leader = then_somebody_leads(c);
@@ -628,7 +627,7 @@ static void a_leader_with_a_full_disk_yields_and_comes_back(void **state)
 }
 
 /* As where callers have taken every descriptor. */
-static void a_replica_that_finds_no_descriptor_is_opened_when_there_is_one(void **state)
+TEST(a_replica_that_finds_no_descriptor_is_opened_when_there_is_one)
 {
     struct cluster *c = given_three(32);
     uint64_t leader = then_somebody_leads(c), a = other_than(leader, 0);
@@ -647,7 +646,7 @@ static void a_replica_that_finds_no_descriptor_is_opened_when_there_is_one(void 
 }
 
 /* Whichever file it was: to look at the log, or to read what is to be applied. */
-static void one_open_that_finds_no_descriptor_makes_no_replica_faulty(void **state)
+TEST(one_open_that_finds_no_descriptor_makes_no_replica_faulty)
 {
     struct cluster *c = given(36, (struct cluster_opts){ .voters = 3, .tail_bytes = KIB(1) });
     uint64_t leader = then_somebody_leads(c), a = other_than(leader, 0);
@@ -666,7 +665,7 @@ static void one_open_that_finds_no_descriptor_makes_no_replica_faulty(void **sta
 }
 
 /* A worn block that is mapped elsewhere takes the next write. One that stays bad costs this replica alone. */
-static void a_disk_that_refuses_a_start_once_costs_no_replica(void **state)
+TEST(a_disk_that_refuses_a_start_once_costs_no_replica)
 {
     struct cluster *c = given_three(38);
     uint64_t leader = then_somebody_leads(c), a = other_than(leader, 0);
@@ -687,7 +686,7 @@ static void a_disk_that_refuses_a_start_once_costs_no_replica(void **state)
     raft_cluster_free(c);
 }
 
-static void a_leader_without_descriptors_to_read_with_leads_on(void **state)
+TEST(a_leader_without_descriptors_to_read_with_leads_on)
 {
     struct cluster *c = given(37, (struct cluster_opts){ .voters = 3, .tail_bytes = KIB(1) });
     uint64_t leader = then_somebody_leads(c), slow = other_than(leader, 0);
@@ -705,7 +704,7 @@ static void a_leader_without_descriptors_to_read_with_leads_on(void **state)
 }
 
 /* A machine that keeps its state elsewhere needs room to take it in. */
-static void a_state_that_finds_no_room_is_taken_in_when_there_is_some(void **state)
+TEST(a_state_that_finds_no_room_is_taken_in_when_there_is_some)
 {
     struct cluster *c = given(35, (struct cluster_opts){ .voters = 3, .has_state_files = true });
     uint64_t leader = then_somebody_leads(c), a = other_than(leader, 0);
@@ -730,7 +729,7 @@ static struct rlog_facts log_of(struct cluster *c, uint64_t id)
     return f;
 }
 
-static void a_checkpoint_without_room_is_tried_later_not_at_once(void **state)
+TEST(a_checkpoint_without_room_is_tried_later_not_at_once)
 {
     struct cluster *c =
         given(27, (struct cluster_opts){
@@ -754,7 +753,7 @@ static void count_state_file(void *arg, const char *path, size_t n)
 }
 
 /* They would take the room that it waits for. */
-static void checkpoints_without_room_leave_no_files_behind(void **state)
+TEST(checkpoints_without_room_leave_no_files_behind)
 {
     static const char *const without_room[] = { "*/state-*", "*/partition.meta.tmp" };
     for (size_t i = 0; i < 2; i++) {
@@ -782,7 +781,7 @@ static void checkpoints_without_room_leave_no_files_behind(void **state)
 }
 
 /* Their bytes alone would not make one due for long, and a start takes memory and time for each. */
-static void many_small_entries_make_a_checkpoint_due(void **state)
+TEST(many_small_entries_make_a_checkpoint_due)
 {
     struct cluster *c = given(39, (struct cluster_opts){ .voters = 1 });
     uint64_t leader = then_somebody_leads(c);
@@ -794,7 +793,7 @@ static void many_small_entries_make_a_checkpoint_due(void **state)
 }
 
 /* All that a process hosts is read again after a kill, before anybody is served. */
-static void what_a_start_applies_again_is_little_however_large_segments_are(void **state)
+TEST(what_a_start_applies_again_is_little_however_large_segments_are)
 {
     struct cluster *c = given(44, (struct cluster_opts){ .voters = 1, .segment_bytes = MIB(1024) });
     uint64_t leader = then_somebody_leads(c);
@@ -806,7 +805,7 @@ static void what_a_start_applies_again_is_little_however_large_segments_are(void
 }
 
 /* Its followers commit what it has not synced: what it had applied never was on its own disk. */
-static void a_leader_with_the_slowest_disk_checkpoints_under_steady_load(void **state)
+TEST(a_leader_with_the_slowest_disk_checkpoints_under_steady_load)
 {
     struct cluster *c = given(45, (struct cluster_opts){ .voters = 3 });
     uint64_t leader = then_somebody_leads(c), x = log_of(c, leader).checkpoint.index;
@@ -822,7 +821,7 @@ static void a_leader_with_the_slowest_disk_checkpoints_under_steady_load(void **
     raft_cluster_free(c);
 }
 
-static void writers_do_not_wait_for_a_checkpoint_behind_a_sync_that_hangs(void **state)
+TEST(writers_do_not_wait_for_a_checkpoint_behind_a_sync_that_hangs)
 {
     struct cluster *c = given_three(46);
     uint64_t leader = then_somebody_leads(c);
@@ -839,7 +838,7 @@ static void writers_do_not_wait_for_a_checkpoint_behind_a_sync_that_hangs(void *
 }
 
 /* None of them has enough for a checkpoint of its own accord. */
-static void what_a_start_applies_again_is_little_however_many_replicas_there_are(void **state)
+TEST(what_a_start_applies_again_is_little_however_many_replicas_there_are)
 {
     struct cluster *c = given(45, (struct cluster_opts){ .voters = 1, .has_state_files = true });
     uint64_t leader = then_somebody_leads(c);
@@ -857,7 +856,7 @@ static void what_a_start_applies_again_is_little_however_many_replicas_there_are
 }
 
 /* As when the retention of a large topic is shortened because its disk is full: nobody writes then. */
-static void whatever_lies_below_the_log_start_goes_at_once(void **state)
+TEST(whatever_lies_below_the_log_start_goes_at_once)
 {
     struct cluster *c = given(40, (struct cluster_opts){ .voters = 1, .segment_bytes = 1000 });
     uint64_t leader = then_somebody_leads(c);
@@ -872,7 +871,7 @@ static void whatever_lies_below_the_log_start_goes_at_once(void **state)
 }
 
 /* A lost closing entry must not close the partition. */
-static void a_closing_entry_that_a_full_disk_lost_closes_nothing(void **state)
+TEST(a_closing_entry_that_a_full_disk_lost_closes_nothing)
 {
     struct cluster *c = given_three(28);
     uint64_t leader = then_somebody_leads(c);
@@ -898,7 +897,7 @@ static void a_closing_entry_that_a_full_disk_lost_closes_nothing(void **state)
 
 /* ---- closing ---- */
 
-static void after_a_closing_entry_only_barriers_follow_until_a_cut_lifts_it(void **state)
+TEST(after_a_closing_entry_only_barriers_follow_until_a_cut_lifts_it)
 {
     struct cluster *c = given_three(22);
     uint64_t leader = then_somebody_leads(c);
@@ -931,7 +930,7 @@ static void after_a_closing_entry_only_barriers_follow_until_a_cut_lifts_it(void
 
 /* ---- checkpoints and cold logs ---- */
 
-static void a_restart_goes_on_from_its_checkpoint_with_the_windows_entries_below(void **state)
+TEST(a_restart_goes_on_from_its_checkpoint_with_the_windows_entries_below)
 {
     struct cluster *c =
         given(23, (struct cluster_opts){
@@ -959,7 +958,7 @@ static void a_restart_goes_on_from_its_checkpoint_with_the_windows_entries_below
 }
 
 /* Nothing was applied since the last checkpoint: its state file is the one that meta names. */
-static void a_crash_in_a_second_checkpoint_at_the_same_index_damages_nothing(void **state)
+TEST(a_crash_in_a_second_checkpoint_at_the_same_index_damages_nothing)
 {
     struct cluster *c = given(29, (struct cluster_opts){ .voters = 3, .has_state_files = true });
     uint64_t leader = then_somebody_leads(c), a = other_than(leader, 0);
@@ -981,7 +980,7 @@ static void a_crash_in_a_second_checkpoint_at_the_same_index_damages_nothing(voi
     raft_cluster_free(c);
 }
 
-static void a_slow_follower_is_fed_from_disk(void **state)
+TEST(a_slow_follower_is_fed_from_disk)
 {
     struct cluster *c = given(24, (struct cluster_opts){ .voters = 3, .tail_bytes = KIB(8) });
     uint64_t leader = then_somebody_leads(c), a = other_than(leader, 0);
@@ -1014,7 +1013,7 @@ static uint64_t given_a_read_under_way(struct cluster *c, uint64_t *slow)
 }
 
 /* It may never again have anything to say to that one. */
-static void who_leads_no_more_holds_nothing_that_it_read_for_others(void **state)
+TEST(who_leads_no_more_holds_nothing_that_it_read_for_others)
 {
     struct cluster *c = given(38, (struct cluster_opts){ .voters = 3, .tail_bytes = KIB(8) });
     uint64_t slow, leader = given_a_read_under_way(c, &slow), next = other_than(leader, slow);
@@ -1026,7 +1025,7 @@ static void who_leads_no_more_holds_nothing_that_it_read_for_others(void **state
     raft_cluster_free(c);
 }
 
-static void nothing_is_held_for_a_process_that_is_away(void **state)
+TEST(nothing_is_held_for_a_process_that_is_away)
 {
     struct cluster *c = given(39, (struct cluster_opts){ .voters = 3, .tail_bytes = KIB(8) });
     uint64_t slow, leader = given_a_read_under_way(c, &slow);
@@ -1039,7 +1038,7 @@ static void nothing_is_held_for_a_process_that_is_away(void **state)
     raft_cluster_free(c);
 }
 
-static void a_lone_voter_starts_in_a_new_term_after_every_restart(void **state)
+TEST(a_lone_voter_starts_in_a_new_term_after_every_restart)
 {
     struct cluster *c = given(25, (struct cluster_opts){ .voters = 1 });
     uint32_t term = 0;
@@ -1058,7 +1057,7 @@ static void a_lone_voter_starts_in_a_new_term_after_every_restart(void **state)
     raft_cluster_free(c);
 }
 
-static void a_stopped_replica_leaves_nothing_behind_and_starts_again(void **state)
+TEST(a_stopped_replica_leaves_nothing_behind_and_starts_again)
 {
     struct cluster *c = given_three(26);
     uint64_t leader = then_somebody_leads(c);
@@ -1069,62 +1068,4 @@ static void a_stopped_replica_leaves_nothing_behind_and_starts_again(void **stat
     assert_true(cluster_write(c, leader, 5, 100));
     then_all_is_even(c);
     raft_cluster_free(c);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(three_hosts_elect_one_leader_that_serves),
-        cmocka_unit_test(what_is_proposed_is_committed_and_applied_everywhere),
-        cmocka_unit_test(a_commit_takes_a_round_trip_and_a_sync_not_a_heartbeat),
-        cmocka_unit_test(all_three_lose_power_and_nothing_acknowledged_is_lost),
-        cmocka_unit_test(a_leader_with_nothing_uncommitted_still_commits_a_barrier_first),
-        cmocka_unit_test(a_killed_leader_is_followed_by_another_that_has_everything),
-        cmocka_unit_test(
-            an_isolated_leaders_entries_are_cut_and_its_writers_told_that_nothing_is_known),
-        cmocka_unit_test(a_cut_with_writes_in_flight_acknowledges_only_what_is_on_disk),
-        cmocka_unit_test(a_cut_and_a_power_loss_of_all_accuse_nobody),
-        cmocka_unit_test(who_was_cut_off_for_a_minute_comes_back_without_an_election),
-        cmocka_unit_test(proposals_are_refused_without_a_leaders_own_commit),
-        cmocka_unit_test(too_much_uncommitted_is_refused_as_busy),
-        cmocka_unit_test(nothing_of_a_step_leaves_before_its_promise_is_durable),
-        cmocka_unit_test(who_has_voted_votes_for_nobody_else_in_that_term_after_a_restart),
-        cmocka_unit_test(a_batch_at_another_offset_is_two_histories_and_stops_the_replica),
-        cmocka_unit_test(a_second_leader_of_one_term_stops_the_replica_that_hears_it),
-        cmocka_unit_test(a_frame_is_dropped_unless_its_sender_belongs_to_that_process),
-        cmocka_unit_test(a_frame_of_an_older_connection_or_boot_is_dropped),
-        cmocka_unit_test(damaged_frames_are_refused_and_change_nothing),
-        cmocka_unit_test(an_entry_that_rots_in_its_leaders_memory_costs_no_link),
-        cmocka_unit_test(a_batch_that_no_log_can_hold_is_refused_at_the_door),
-        cmocka_unit_test(a_replica_without_its_folder_does_not_start_under_its_id),
-        cmocka_unit_test(a_replica_whose_vote_is_lost_does_not_start_under_its_id),
-        cmocka_unit_test(a_folder_restored_from_an_old_copy_does_not_start_under_its_id),
-        cmocka_unit_test(who_may_lead_hears_of_a_later_term),
-        cmocka_unit_test(a_follower_with_a_full_disk_comes_back_when_there_is_room),
-        cmocka_unit_test(a_replica_that_waits_for_room_is_stopped_without_it),
-        cmocka_unit_test(a_leader_with_a_full_disk_yields_and_comes_back),
-        cmocka_unit_test(a_replica_that_finds_no_descriptor_is_opened_when_there_is_one),
-        cmocka_unit_test(one_open_that_finds_no_descriptor_makes_no_replica_faulty),
-        cmocka_unit_test(a_disk_that_refuses_a_start_once_costs_no_replica),
-        cmocka_unit_test(a_leader_without_descriptors_to_read_with_leads_on),
-        cmocka_unit_test(a_state_that_finds_no_room_is_taken_in_when_there_is_some),
-        cmocka_unit_test(a_checkpoint_without_room_is_tried_later_not_at_once),
-        cmocka_unit_test(checkpoints_without_room_leave_no_files_behind),
-        cmocka_unit_test(many_small_entries_make_a_checkpoint_due),
-        cmocka_unit_test(what_a_start_applies_again_is_little_however_large_segments_are),
-        cmocka_unit_test(a_leader_with_the_slowest_disk_checkpoints_under_steady_load),
-        cmocka_unit_test(writers_do_not_wait_for_a_checkpoint_behind_a_sync_that_hangs),
-        cmocka_unit_test(what_a_start_applies_again_is_little_however_many_replicas_there_are),
-        cmocka_unit_test(whatever_lies_below_the_log_start_goes_at_once),
-        cmocka_unit_test(a_closing_entry_that_a_full_disk_lost_closes_nothing),
-        cmocka_unit_test(after_a_closing_entry_only_barriers_follow_until_a_cut_lifts_it),
-        cmocka_unit_test(a_restart_goes_on_from_its_checkpoint_with_the_windows_entries_below),
-        cmocka_unit_test(a_crash_in_a_second_checkpoint_at_the_same_index_damages_nothing),
-        cmocka_unit_test(a_slow_follower_is_fed_from_disk),
-        cmocka_unit_test(who_leads_no_more_holds_nothing_that_it_read_for_others),
-        cmocka_unit_test(nothing_is_held_for_a_process_that_is_away),
-        cmocka_unit_test(a_lone_voter_starts_in_a_new_term_after_every_restart),
-        cmocka_unit_test(a_stopped_replica_leaves_nothing_behind_and_starts_again),
-    };
-    return cmocka_run_group_tests_name("replica", tests, NULL, NULL);
 }

@@ -1,5 +1,5 @@
 /* The in-sync replica set, and leadership while followers are slow or shutting down. */
-/* links: raft_harness */
+#include "tests/lib/c/test.h"
 #include "tests/unit/common/raft/cluster_fixture.h"
 
 static void stall_log_syncs(struct cluster *c, uint64_t replica_id, uint64_t ms)
@@ -19,7 +19,7 @@ static enum member_sync sync_of(struct cluster *c, uint64_t leader, uint64_t mem
     return cluster_facts(c, leader).sync[member - 1];
 }
 
-static void a_new_leader_counts_its_connected_followers_from_the_start(void **state)
+TEST(a_new_leader_counts_its_connected_followers_from_the_start)
 {
     struct cluster *c = given_three(1);
     uint64_t old = then_somebody_leads(c), leader = other_than(old, 0);
@@ -31,7 +31,7 @@ static void a_new_leader_counts_its_connected_followers_from_the_start(void **st
     raft_cluster_free(c);
 }
 
-static void a_follower_one_entry_behind_leaves_the_isr_after_the_lag_time(void **state)
+TEST(a_follower_one_entry_behind_leaves_the_isr_after_the_lag_time)
 {
     struct cluster *c = given_three(2);
     uint64_t leader = then_somebody_leads(c), slow = other_than(leader, 0);
@@ -50,7 +50,7 @@ static void a_follower_one_entry_behind_leaves_the_isr_after_the_lag_time(void *
     raft_cluster_free(c);
 }
 
-static void a_restarted_follower_rejoins_the_isr_only_with_the_committed_entries(void **state)
+TEST(a_restarted_follower_rejoins_the_isr_only_with_the_committed_entries)
 {
     struct cluster *c = given_three(3);
     uint64_t leader = then_somebody_leads(c), away = other_than(leader, 0);
@@ -67,7 +67,7 @@ static void a_restarted_follower_rejoins_the_isr_only_with_the_committed_entries
     raft_cluster_free(c);
 }
 
-static void a_follower_that_always_trails_a_little_stays_caught_up(void **state)
+TEST(a_follower_that_always_trails_a_little_stays_caught_up)
 {
     struct cluster *c = given_three(4);
     uint64_t leader = then_somebody_leads(c), far = other_than(leader, 0);
@@ -80,7 +80,7 @@ static void a_follower_that_always_trails_a_little_stays_caught_up(void **state)
     raft_cluster_free(c);
 }
 
-static void a_stopped_replica_of_an_idle_partition_leaves_the_isr(void **state)
+TEST(a_stopped_replica_of_an_idle_partition_leaves_the_isr)
 {
     struct cluster *c = given_three(5);
     uint64_t leader = then_somebody_leads(c), stopped = other_than(leader, 0);
@@ -93,7 +93,7 @@ static void a_stopped_replica_of_an_idle_partition_leaves_the_isr(void **state)
     raft_cluster_free(c);
 }
 
-static void a_transfer_waits_for_the_commit_of_what_the_leader_accepted(void **state)
+TEST(a_transfer_waits_for_the_commit_of_what_the_leader_accepted)
 {
     struct cluster *c = given_three(7);
     uint64_t leader = then_somebody_leads(c), to = other_than(leader, 0);
@@ -106,7 +106,7 @@ static void a_transfer_waits_for_the_commit_of_what_the_leader_accepted(void **s
     raft_cluster_free(c);
 }
 
-static void a_stopping_follower_does_not_take_leadership(void **state)
+TEST(a_stopping_follower_does_not_take_leadership)
 {
     struct cluster *c = given_three(8);
     uint64_t leader = then_somebody_leads(c), stopping = other_than(leader, 0);
@@ -120,7 +120,7 @@ static void a_stopping_follower_does_not_take_leadership(void **state)
     raft_cluster_free(c);
 }
 
-static void a_leader_stops_at_once_when_all_followers_are_stopping(void **state)
+TEST(a_leader_stops_at_once_when_all_followers_are_stopping)
 {
     struct cluster *c = given_three(9);
     uint64_t leader = then_somebody_leads(c), first = other_than(leader, 0);
@@ -133,19 +133,4 @@ static void a_leader_stops_at_once_when_all_followers_are_stopping(void **state)
     cluster_run(c, 3000);
     assert_int_equal(cluster_facts(c, first).term, term);
     raft_cluster_free(c);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_new_leader_counts_its_connected_followers_from_the_start),
-        cmocka_unit_test(a_follower_one_entry_behind_leaves_the_isr_after_the_lag_time),
-        cmocka_unit_test(a_restarted_follower_rejoins_the_isr_only_with_the_committed_entries),
-        cmocka_unit_test(a_follower_that_always_trails_a_little_stays_caught_up),
-        cmocka_unit_test(a_stopped_replica_of_an_idle_partition_leaves_the_isr),
-        cmocka_unit_test(a_transfer_waits_for_the_commit_of_what_the_leader_accepted),
-        cmocka_unit_test(a_stopping_follower_does_not_take_leadership),
-        cmocka_unit_test(a_leader_stops_at_once_when_all_followers_are_stopping),
-    };
-    return cmocka_run_group_tests_name("replica sync", tests, NULL, NULL);
 }

@@ -1,5 +1,5 @@
-/* links: raft_harness */
 /* What replication sends and copies, in bytes. */
+#include "tests/lib/c/test.h"
 #include "tests/unit/common/raft/cluster_fixture.h"
 
 enum { BATCH_BYTES = 200 << 10, BATCHES = 100 };
@@ -43,7 +43,7 @@ static void when_batches_are_written(struct cluster *c, uint64_t leader, uint64_
     then_all_is_even(c);
 }
 
-static void late_follower_gets_each_batch_once(void **state)
+TEST(late_follower_gets_each_batch_once)
 {
     uint64_t leader;
     struct traffic t = { 0 };
@@ -54,7 +54,7 @@ static void late_follower_gets_each_batch_once(void **state)
     raft_cluster_free(c);
 }
 
-static void late_follower_that_lost_batches_gets_them_again(void **state)
+TEST(late_follower_that_lost_batches_gets_them_again)
 {
     uint64_t leader;
     struct traffic t = { .frames_to_lose = BATCHES + 10 };
@@ -66,7 +66,7 @@ static void late_follower_that_lost_batches_gets_them_again(void **state)
 }
 
 /* piece_keep copies a batch that is less than half of its frame. */
-static void large_batches_of_one_turn_get_a_frame_each(void **state)
+TEST(large_batches_of_one_turn_get_a_frame_each)
 {
     uint64_t leader;
     struct traffic t = { 0 };
@@ -74,14 +74,4 @@ static void large_batches_of_one_turn_get_a_frame_each(void **state)
     when_batches_are_written(c, leader, 0);
     assert_in_range(t.largest_frame_bytes, BATCH_BYTES, 2 * BATCH_BYTES - 1);
     raft_cluster_free(c);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(late_follower_gets_each_batch_once),
-        cmocka_unit_test(late_follower_that_lost_batches_gets_them_again),
-        cmocka_unit_test(large_batches_of_one_turn_get_a_frame_each),
-    };
-    return cmocka_run_group_tests_name("replication cost", tests, NULL, NULL);
 }

@@ -1,8 +1,8 @@
 /* Idle groups sleep, and notice every failure that a group with heartbeats would. */
-/* links: raft_harness */
 #include "common/raft/replica_private.h"
 #include "common/raft/sleep.h"
 #include "proto/peer_frame.h"
+#include "tests/lib/c/test.h"
 #include "tests/unit/common/raft/cluster_fixture.h"
 
 enum { SETTLE_MS = 5000, T = CLUSTER_ELECTION_MS };
@@ -63,7 +63,7 @@ static uint64_t ms_until_replaced(struct cluster *c, uint64_t old)
     return ms;
 }
 
-static void a_sleeping_group_sends_only_pulses_and_keeps_serving(void **state)
+TEST(a_sleeping_group_sends_only_pulses_and_keeps_serving)
 {
     uint64_t leader;
     struct cluster *c = given_a_group(true, 1, &leader);
@@ -94,7 +94,7 @@ static void a_sleeping_group_sends_only_pulses_and_keeps_serving(void **state)
     raft_cluster_free(c);
 }
 
-static void without_permission_no_message_of_level_2_is_sent(void **state)
+TEST(without_permission_no_message_of_level_2_is_sent)
 {
     uint64_t leader;
     struct cluster *c = given_a_group(false, 2, &leader);
@@ -125,7 +125,7 @@ static uint64_t failover_ms(enum failure failure, bool sleeps, uint64_t seed)
     return ms;
 }
 
-static void a_failed_leader_is_replaced_as_fast_asleep_as_awake(void **state)
+TEST(a_failed_leader_is_replaced_as_fast_asleep_as_awake)
 {
     enum { SEEDS = 8 };
     /* After DEAF and STOPPED the leader's process is still heard, so the timeout is T to 2T. */
@@ -142,7 +142,7 @@ static void a_failed_leader_is_replaced_as_fast_asleep_as_awake(void **state)
     }
 }
 
-static void the_survivors_of_a_killed_leader_do_not_split_the_vote(void **state)
+TEST(the_survivors_of_a_killed_leader_do_not_split_the_vote)
 {
     for (uint64_t seed = 1; seed <= 20; seed++) {
         uint64_t leader;
@@ -156,7 +156,7 @@ static void the_survivors_of_a_killed_leader_do_not_split_the_vote(void **state)
     }
 }
 
-static void a_late_heartbeat_of_a_killed_leader_does_not_slow_the_election(void **state)
+TEST(a_late_heartbeat_of_a_killed_leader_does_not_slow_the_election)
 {
     for (uint64_t seed = 1; seed <= 10; seed++) {
         uint64_t leader;
@@ -173,7 +173,7 @@ static void a_late_heartbeat_of_a_killed_leader_does_not_slow_the_election(void 
     }
 }
 
-static void a_leader_that_hears_no_pulses_stops_serving_within_the_timeout(void **state)
+TEST(a_leader_that_hears_no_pulses_stops_serving_within_the_timeout)
 {
     uint64_t leader;
     struct cluster *c = given_a_group(true, 3, &leader);
@@ -186,7 +186,7 @@ static void a_leader_that_hears_no_pulses_stops_serving_within_the_timeout(void 
     raft_cluster_free(c);
 }
 
-static void a_stopped_follower_leaves_the_isr_even_if_its_wake_is_lost(void **state)
+TEST(a_stopped_follower_leaves_the_isr_even_if_its_wake_is_lost)
 {
     for (int is_lost = 0; is_lost <= 1; is_lost++) {
         uint64_t leader;
@@ -202,7 +202,7 @@ static void a_stopped_follower_leaves_the_isr_even_if_its_wake_is_lost(void **st
     }
 }
 
-static void a_majority_sleeps_without_an_offline_follower_until_it_returns(void **state)
+TEST(a_majority_sleeps_without_an_offline_follower_until_it_returns)
 {
     uint64_t leader;
     struct cluster *c = given_a_group(true, 5, &leader);
@@ -222,7 +222,7 @@ static void a_majority_sleeps_without_an_offline_follower_until_it_returns(void 
     raft_cluster_free(c);
 }
 
-static void a_follower_with_a_low_disk_wakes_its_group_to_report_it(void **state)
+TEST(a_follower_with_a_low_disk_wakes_its_group_to_report_it)
 {
     uint64_t leader;
     struct cluster *c = given_a_group(true, 6, &leader);
@@ -232,7 +232,7 @@ static void a_follower_with_a_low_disk_wakes_its_group_to_report_it(void **state
     raft_cluster_free(c);
 }
 
-static void a_sleeping_leader_hands_over_at_once(void **state)
+TEST(a_sleeping_leader_hands_over_at_once)
 {
     uint64_t leader;
     struct cluster *c = given_a_group(true, 7, &leader);
@@ -243,7 +243,7 @@ static void a_sleeping_leader_hands_over_at_once(void **state)
     raft_cluster_free(c);
 }
 
-static void a_group_sleeps_after_one_replica_has_installed_a_snapshot(void **state)
+TEST(a_group_sleeps_after_one_replica_has_installed_a_snapshot)
 {
     struct cluster *c =
         raft_cluster_new(15, &(struct cluster_opts){
@@ -270,7 +270,7 @@ static void crowd_hosts(struct cluster *c)
     for (int node = 1; node <= 3; node++) cluster_host(c, node)->leaders_per_tick = 0;
 }
 
-static void a_crowded_host_sends_fewer_heartbeats_and_keeps_its_leaders(void **state)
+TEST(a_crowded_host_sends_fewer_heartbeats_and_keeps_its_leaders)
 {
     enum { RUN_MS = 20000, FOLLOWERS = 2 };
     uint64_t leader;
@@ -289,7 +289,7 @@ static void a_crowded_host_sends_fewer_heartbeats_and_keeps_its_leaders(void **s
     raft_cluster_free(c);
 }
 
-static void a_group_on_crowded_hosts_wakes_and_sleeps_without_an_election(void **state)
+TEST(a_group_on_crowded_hosts_wakes_and_sleeps_without_an_election)
 {
     uint64_t leader;
     struct cluster *c = given_a_group(true, 1, &leader);
@@ -301,24 +301,4 @@ static void a_group_on_crowded_hosts_wakes_and_sleeps_without_an_election(void *
     assert_int_equal(sleepers(c), 3);
     assert_int_equal(cluster_facts(c, leader).term, term);
     raft_cluster_free(c);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_sleeping_group_sends_only_pulses_and_keeps_serving),
-        cmocka_unit_test(without_permission_no_message_of_level_2_is_sent),
-        cmocka_unit_test(a_failed_leader_is_replaced_as_fast_asleep_as_awake),
-        cmocka_unit_test(the_survivors_of_a_killed_leader_do_not_split_the_vote),
-        cmocka_unit_test(a_late_heartbeat_of_a_killed_leader_does_not_slow_the_election),
-        cmocka_unit_test(a_leader_that_hears_no_pulses_stops_serving_within_the_timeout),
-        cmocka_unit_test(a_stopped_follower_leaves_the_isr_even_if_its_wake_is_lost),
-        cmocka_unit_test(a_majority_sleeps_without_an_offline_follower_until_it_returns),
-        cmocka_unit_test(a_follower_with_a_low_disk_wakes_its_group_to_report_it),
-        cmocka_unit_test(a_sleeping_leader_hands_over_at_once),
-        cmocka_unit_test(a_group_sleeps_after_one_replica_has_installed_a_snapshot),
-        cmocka_unit_test(a_crowded_host_sends_fewer_heartbeats_and_keeps_its_leaders),
-        cmocka_unit_test(a_group_on_crowded_hosts_wakes_and_sleeps_without_an_election),
-    };
-    return cmocka_run_group_tests_name("sleep", tests, NULL, NULL);
 }

@@ -1,13 +1,8 @@
-/* links: cluster_harness */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stdint.h>
 #include <stdio.h>
 #include <string.h>
 
-#include <cmocka.h>
-
 #include "common/remote/bucket_node.h"
+#include "tests/lib/c/test.h"
 #include "tests/sim/cluster/sim_bucket.h"
 
 enum { MINUTE_MS = 60000 };
@@ -139,7 +134,7 @@ static uint64_t requests(enum bucket_verb verb)
     return sim_bucket_counts(f.store).requests[verb];
 }
 
-static void requests_use_the_prefix_and_listings_hide_it(void **state)
+TEST(requests_use_the_prefix_and_listings_hide_it)
 {
     struct call c;
     sim_bucket_options(f.store)->page_size = 2;
@@ -168,7 +163,7 @@ static void requests_use_the_prefix_and_listings_hide_it(void **state)
     assert_int_equal(await(&c), BUCKET_NOT_FOUND);
 }
 
-static void outage_is_retried_with_a_back_off_and_shown_until_it_ends(void **state)
+TEST(outage_is_retried_with_a_back_off_and_shown_until_it_ends)
 {
     struct call c;
     always(SIM_BUCKET_FAIL);
@@ -189,7 +184,7 @@ static enum sim_bucket_fault reject_puts(void *arg, const struct sim_bucket_requ
     return r->verb == BUCKET_PUT ? SIM_BUCKET_REJECT : SIM_BUCKET_NO_FAULT;
 }
 
-static void rejected_upload_is_retried_every_minute_and_not_hidden_by_reads(void **state)
+TEST(rejected_upload_is_retried_every_minute_and_not_hidden_by_reads)
 {
     struct call c;
     sim_bucket_options(f.store)->on_request = reject_puts;
@@ -207,7 +202,7 @@ static enum sim_bucket_fault hang_puts(void *arg, const struct sim_bucket_reques
     return r->verb == BUCKET_PUT ? SIM_BUCKET_HANG : SIM_BUCKET_NO_FAULT;
 }
 
-static void hanging_uploads_delay_no_read_and_end_with_cancel_or_close(void **state)
+TEST(hanging_uploads_delay_no_read_and_end_with_cancel_or_close)
 {
     struct call puts[20], get;
     sim_bucket_options(f.store)->on_request = hang_puts;
@@ -221,7 +216,7 @@ static void hanging_uploads_delay_no_read_and_end_with_cancel_or_close(void **st
     for (size_t i = 0; i < 20; i++) assert_int_equal(puts[i].is_done, i % 2);
 }
 
-static void late_put_arrives_after_its_sender_has_given_up(void **state)
+TEST(late_put_arrives_after_its_sender_has_given_up)
 {
     always(SIM_BUCKET_LATE);
     assert_int_equal(put(&f.a, "k", "value"), BUCKET_UNAVAILABLE);
@@ -231,7 +226,7 @@ static void late_put_arrives_after_its_sender_has_given_up(void **state)
     assert_non_null(sim_bucket_find(f.store, "p/k"));
 }
 
-static void uploads_keep_to_the_rate(void **state)
+TEST(uploads_keep_to_the_rate)
 {
     struct call puts[11];
     f.a.config.upload_rate_bytes = 5;
@@ -247,7 +242,7 @@ static void on_claimed(void *call, enum bucket_outcome outcome, const char *mess
     ((struct call *)call)->outcome = outcome;
 }
 
-static void second_cluster_is_fenced_until_it_claims_and_then_fences_the_first(void **state)
+TEST(second_cluster_is_fenced_until_it_claims_and_then_fences_the_first)
 {
     struct call c;
     open_member(&f.b, "b");
@@ -267,7 +262,7 @@ static void second_cluster_is_fenced_until_it_claims_and_then_fences_the_first(v
     assert_int_equal(put(&f.b, "l", "b"), BUCKET_OK);
 }
 
-static void idle_node_notices_a_new_owner_within_a_minute(void **state)
+TEST(idle_node_notices_a_new_owner_within_a_minute)
 {
     struct call c = { 0 };
     open_member(&f.b, "b");
@@ -281,7 +276,7 @@ static enum sim_bucket_fault fail_gets(void *arg, const struct sim_bucket_reques
     return r->verb == BUCKET_GET ? SIM_BUCKET_FAIL : SIM_BUCKET_NO_FAULT;
 }
 
-static void nothing_is_deleted_while_the_owner_cannot_be_checked(void **state)
+TEST(nothing_is_deleted_while_the_owner_cannot_be_checked)
 {
     struct call c;
     sim_run_for(f.sim, BUCKET_DELETE_FENCE_MS);
@@ -291,7 +286,7 @@ static void nothing_is_deleted_while_the_owner_cannot_be_checked(void **state)
     assert_int_equal(requests(BUCKET_DELETE), 0);
 }
 
-static void corrupt_reads_never_name_another_owner(void **state)
+TEST(corrupt_reads_never_name_another_owner)
 {
     close_member(&f.a);
     always(SIM_BUCKET_CORRUPT);
@@ -302,21 +297,4 @@ static void corrupt_reads_never_name_another_owner(void **state)
     assert_int_equal(put(&f.a, "k", "v"), BUCKET_OK);
 }
 
-#define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TEST(requests_use_the_prefix_and_listings_hide_it),
-        TEST(outage_is_retried_with_a_back_off_and_shown_until_it_ends),
-        TEST(rejected_upload_is_retried_every_minute_and_not_hidden_by_reads),
-        TEST(hanging_uploads_delay_no_read_and_end_with_cancel_or_close),
-        TEST(late_put_arrives_after_its_sender_has_given_up),
-        TEST(uploads_keep_to_the_rate),
-        TEST(second_cluster_is_fenced_until_it_claims_and_then_fences_the_first),
-        TEST(idle_node_notices_a_new_owner_within_a_minute),
-        TEST(nothing_is_deleted_while_the_owner_cannot_be_checked),
-        TEST(corrupt_reads_never_name_another_owner),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}
+TEST_FIXTURE(setup, teardown)

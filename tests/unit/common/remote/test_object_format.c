@@ -1,14 +1,9 @@
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdio.h>
 #include <string.h>
 
-#include <cmocka.h>
-
 #include "common/remote/object_format.h"
 #include "proto/record.h"
+#include "tests/lib/c/test.h"
 
 /* The fuzz target reads the same object. It must stay readable, because buckets outlive releases. */
 #define STORED_OBJECT "tests/fuzz/corpus/remote_object/two-blocks"
@@ -74,7 +69,7 @@ static enum status read_all(struct slice all, struct remote_footer *footer)
     return object_blocks_verify(footer, 0, footer->blocks.n, slice_of(all.at, all.n - tail_bytes));
 }
 
-static void the_footer_locates_offsets_and_lists_each_overlapping_abort_once(void **state)
+TEST(the_footer_locates_offsets_and_lists_each_overlapping_abort_once)
 {
     struct remote_footer f;
     assert_int_equal(read_all(buf_slice(bytes), &f), STATUS_OK);
@@ -88,7 +83,7 @@ static void the_footer_locates_offsets_and_lists_each_overlapping_abort_once(voi
     assert_int_equal(f.aborted.at[1].producer_id, 8);
 }
 
-static void the_format_equals_that_of_a_stored_object(void **state)
+TEST(the_format_equals_that_of_a_stored_object)
 {
     uint8_t stored[1024];
     FILE *file = fopen(STORED_OBJECT, "rb");
@@ -98,7 +93,7 @@ static void the_format_equals_that_of_a_stored_object(void **state)
     assert_true(slice_equal(slice_of(stored, n), buf_slice(bytes)));
 }
 
-static void every_flipped_bit_and_every_truncation_is_detected(void **state)
+TEST(every_flipped_bit_and_every_truncation_is_detected)
 {
     struct remote_footer f;
     for (size_t bit = 0; bit < 8 * bytes->size_bytes; bit++) {
@@ -110,7 +105,7 @@ static void every_flipped_bit_and_every_truncation_is_detected(void **state)
         assert_int_equal(read_all(slice_of(bytes->bytes, n), &f), STATUS_CORRUPT);
 }
 
-static void the_bytes_of_another_object_or_block_are_rejected(void **state)
+TEST(the_bytes_of_another_object_or_block_are_rejected)
 {
     struct remote_footer f;
     struct remote_object others[4] = { object, object, object, object };
@@ -130,7 +125,7 @@ static void the_bytes_of_another_object_or_block_are_rejected(void **state)
     assert_int_equal(object_blocks_verify(&f, 1, 2, first), STATUS_CORRUPT);
 }
 
-static void only_the_exact_text_of_a_key_is_parsed(void **state)
+TEST(only_the_exact_text_of_a_key_is_parsed)
 {
     static const char *const foreign[] = {
         "",
@@ -153,16 +148,4 @@ static void only_the_exact_text_of_a_key_is_parsed(void **state)
     }
 }
 
-#define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TEST(the_footer_locates_offsets_and_lists_each_overlapping_abort_once),
-        TEST(the_format_equals_that_of_a_stored_object),
-        TEST(every_flipped_bit_and_every_truncation_is_detected),
-        TEST(the_bytes_of_another_object_or_block_are_rejected),
-        TEST(only_the_exact_text_of_a_key_is_parsed),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}
+TEST_FIXTURE(set_up, tear_down)

@@ -1,13 +1,7 @@
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
 #include "common/remote/remote_usage.h"
+#include "tests/lib/c/test.h"
 
-static void partition_counts_once_with_its_newest_leader_and_any_replicas_error(void **state)
+TEST(partition_counts_once_with_its_newest_leader_and_any_replicas_error)
 {
     struct remote_usage at[] = {
         { .partition = 1, .upload_lag_ms = -1 },
@@ -39,12 +33,4 @@ static void partition_counts_once_with_its_newest_leader_and_any_replicas_error(
     assert_int_equal(sum.damaged_objects, 2);
     assert_true(slice_equal_text(sum.error, "corrupt"));
     assert_int_equal(remote_usage_sum(at + 2, 2).reported_partitions, 5);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(partition_counts_once_with_its_newest_leader_and_any_replicas_error),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

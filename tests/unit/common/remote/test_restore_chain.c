@@ -1,11 +1,5 @@
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
 #include "common/remote/restore_chain.h"
+#include "tests/lib/c/test.h"
 
 enum { OLD = 1000, NEW = 2000, OBJECT_BYTES = 500 };
 
@@ -50,7 +44,7 @@ static int tear_down(void **state)
     return 0;
 }
 
-static void a_merged_object_is_preferred_to_the_remains_of_its_parts(void **state)
+TEST(a_merged_object_is_preferred_to_the_remains_of_its_parts)
 {
     marker(OLD, 0, 0);
     object(OLD, 0, 10);
@@ -60,7 +54,7 @@ static void a_merged_object_is_preferred_to_the_remains_of_its_parts(void **stat
     expect(0, 40, 2, 0);
 }
 
-static void the_chain_begins_at_the_newest_marker_of_the_log_start(void **state)
+TEST(the_chain_begins_at_the_newest_marker_of_the_log_start)
 {
     marker(OLD, 25, 0);
     marker(OLD, 0, 0);
@@ -69,7 +63,7 @@ static void the_chain_begins_at_the_newest_marker_of_the_log_start(void **state)
     expect(25, 30, 1, 0);
 }
 
-static void an_unfinished_generation_is_ignored_but_its_number_is_not_reused(void **state)
+TEST(an_unfinished_generation_is_ignored_but_its_number_is_not_reused)
 {
     marker(OLD, 0, 0);
     object(OLD, 0, 30);
@@ -78,7 +72,7 @@ static void an_unfinished_generation_is_ignored_but_its_number_is_not_reused(voi
     assert_int_equal(chain.newest_generation, NEW);
 }
 
-static void a_generation_counts_only_below_its_successor(void **state)
+TEST(a_generation_counts_only_below_its_successor)
 {
     marker(OLD, 0, 0);
     object(OLD, 0, 30);
@@ -89,7 +83,7 @@ static void a_generation_counts_only_below_its_successor(void **state)
     assert_int_equal(chain.objects.at[1].generation, NEW);
 }
 
-static void a_gap_ends_the_chain_also_before_a_later_generation(void **state)
+TEST(a_gap_ends_the_chain_also_before_a_later_generation)
 {
     marker(OLD, 0, 0);
     object(OLD, 0, 10);
@@ -99,13 +93,13 @@ static void a_gap_ends_the_chain_also_before_a_later_generation(void **state)
     assert_int_equal(chain.missing_end_offset, 20);
 }
 
-static void a_partition_without_records_keeps_its_log_start(void **state)
+TEST(a_partition_without_records_keeps_its_log_start)
 {
     marker(OLD, 70, 0);
     expect(70, 70, 0, 0);
 }
 
-static void objects_without_any_marker_are_reported_as_lost(void **state)
+TEST(objects_without_any_marker_are_reported_as_lost)
 {
     object(OLD, 0, 10);
     object(OLD, 10, 30);
@@ -113,19 +107,4 @@ static void objects_without_any_marker_are_reported_as_lost(void **state)
     assert_true(chain.missing_end_offset > chain.end_offset);
 }
 
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test_teardown(a_merged_object_is_preferred_to_the_remains_of_its_parts,
-                                  tear_down),
-        cmocka_unit_test_teardown(the_chain_begins_at_the_newest_marker_of_the_log_start,
-                                  tear_down),
-        cmocka_unit_test_teardown(an_unfinished_generation_is_ignored_but_its_number_is_not_reused,
-                                  tear_down),
-        cmocka_unit_test_teardown(a_generation_counts_only_below_its_successor, tear_down),
-        cmocka_unit_test_teardown(a_gap_ends_the_chain_also_before_a_later_generation, tear_down),
-        cmocka_unit_test_teardown(a_partition_without_records_keeps_its_log_start, tear_down),
-        cmocka_unit_test_teardown(objects_without_any_marker_are_reported_as_lost, tear_down),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}
+TEST_FIXTURE(NULL, tear_down)

@@ -1,5 +1,5 @@
-/* links: sim */
 #include "common/rpc/client.h"
+#include "tests/lib/c/test.h"
 #include "tests/unit/common/rpc/party.h"
 
 /* Three controllers that answer "I lead" or "ask N" to BrokerRegister, in two numbers of this test, and
@@ -192,7 +192,7 @@ static size_t executed(const struct asker *s)
 
 /* ---- stories ---- */
 
-static void the_leader_is_found_by_the_hint_of_one_that_follows(void **state)
+TEST(the_leader_is_found_by_the_hint_of_one_that_follows)
 {
     struct asker *s = *state;
     struct question q, again;
@@ -214,7 +214,7 @@ static void the_leader_is_found_by_the_hint_of_one_that_follows(void **state)
 }
 
 /* As one that a recovery has left behind: its old members follow it, and it says that it leads. */
-static void one_that_is_refused_is_not_asked_any_more(void **state)
+TEST(one_that_is_refused_is_not_asked_any_more)
 {
     struct asker *s = *state;
     struct question q, again;
@@ -234,7 +234,7 @@ static void one_that_is_refused_is_not_asked_any_more(void **state)
     assert_int_equal(s->executed[1], 1);
 }
 
-static void one_that_says_no_hello_asks_around(void **state)
+TEST(one_that_says_no_hello_asks_around)
 {
     struct asker *s = *state;
     struct question q;
@@ -247,7 +247,7 @@ static void one_that_says_no_hello_asks_around(void **state)
     assert_int_equal(s->w->party[1]->greetings, 0);
 }
 
-static void a_dead_leader_is_left_for_the_next(void **state)
+TEST(a_dead_leader_is_left_for_the_next)
 {
     struct asker *s = *state;
     struct question q;
@@ -265,7 +265,7 @@ static void a_dead_leader_is_left_for_the_next(void **state)
 }
 
 /* It is none of those that were given, and seven others came and went before. */
-static void a_leader_that_joined_later_is_found(void **state)
+TEST(a_leader_that_joined_later_is_found)
 {
     struct asker *s = *state;
     struct question q;
@@ -287,7 +287,7 @@ static void a_leader_that_joined_later_is_found(void **state)
 }
 
 /* Others name it by its id, and two links have met a controller of that id. */
-static void a_leader_that_was_moved_is_found_at_its_new_address(void **state)
+TEST(a_leader_that_was_moved_is_found_at_its_new_address)
 {
     struct asker *s = *state;
     struct question q;
@@ -307,7 +307,7 @@ static void a_leader_that_was_moved_is_found_at_its_new_address(void **state)
     assert_int_equal(q.answered_by, 4);
 }
 
-static void while_none_leads_it_backs_off_and_finds_the_new_one(void **state)
+TEST(while_none_leads_it_backs_off_and_finds_the_new_one)
 {
     struct asker *s = *state;
     struct question q;
@@ -323,7 +323,7 @@ static void while_none_leads_it_backs_off_and_finds_the_new_one(void **state)
     assert_int_equal(q.answered_by, 2);
 }
 
-static void the_deadline_ends_it_and_says_what_was_tried(void **state)
+TEST(the_deadline_ends_it_and_says_what_was_tried)
 {
     struct asker *s = *state;
     struct question q;
@@ -338,7 +338,7 @@ static void the_deadline_ends_it_and_says_what_was_tried(void **state)
     assert_non_null(strstr(q.ask.err.text, "is not the controller leader"));
 }
 
-static void with_all_away_the_deadline_names_one_of_them(void **state)
+TEST(with_all_away_the_deadline_names_one_of_them)
 {
     struct asker *s = *state;
     struct question q;
@@ -350,7 +350,7 @@ static void with_all_away_the_deadline_names_one_of_them(void **state)
     assert_non_null(strstr(q.ask.err.text, ":9093: "));
 }
 
-static void a_misspelt_name_is_said_to_be_one(void **state)
+TEST(a_misspelt_name_is_said_to_be_one)
 {
     struct asker *s = *state;
     struct question q;
@@ -362,7 +362,7 @@ static void a_misspelt_name_is_said_to_be_one(void **state)
     assert_non_null(strstr(q.ask.err.text, "unknown host name"));
 }
 
-static void what_may_have_been_executed_is_not_repeated(void **state)
+TEST(what_may_have_been_executed_is_not_repeated)
 {
     struct asker *s = *state;
     struct question q;
@@ -378,7 +378,7 @@ static void what_may_have_been_executed_is_not_repeated(void **state)
 }
 
 /* The leader lost its power and is back; our stream to its former life is open as far as we know. */
-static void what_must_not_be_repeated_is_not_sent_on_a_stream_that_was_long_silent(void **state)
+TEST(what_must_not_be_repeated_is_not_sent_on_a_stream_that_was_long_silent)
 {
     struct asker *s = *state;
     struct question q;
@@ -396,7 +396,7 @@ static void what_must_not_be_repeated_is_not_sent_on_a_stream_that_was_long_sile
     assert_int_equal(executed(s), 1);
 }
 
-static void what_may_be_repeated_goes_to_the_next(void **state)
+TEST(what_may_be_repeated_goes_to_the_next)
 {
     struct asker *s = *state;
     struct question q;
@@ -412,7 +412,7 @@ static void what_may_be_repeated_goes_to_the_next(void **state)
     assert_int_equal(q.encoded, 2);
 }
 
-static void one_that_never_answers_costs_one_try(void **state)
+TEST(one_that_never_answers_costs_one_try)
 {
     struct asker *s = *state;
     struct question q;
@@ -427,7 +427,7 @@ static void one_that_never_answers_costs_one_try(void **state)
 }
 
 /* As the command line asks: one try may take all the time there is. */
-static void one_that_hangs_is_left_and_one_that_is_slow_is_not(void **state)
+TEST(one_that_hangs_is_left_and_one_that_is_slow_is_not)
 {
     struct asker *s = *state;
     struct question q;
@@ -451,7 +451,7 @@ static void one_that_hangs_is_left_and_one_that_is_slow_is_not(void **state)
 }
 
 /* A firewall that forgot the stream: the leader lives, and nothing that is sent to it arrives. */
-static void a_link_that_swallows_everything_costs_one_try_too(void **state)
+TEST(a_link_that_swallows_everything_costs_one_try_too)
 {
     struct asker *s = *state;
     struct question q;
@@ -468,7 +468,7 @@ static void a_link_that_swallows_everything_costs_one_try_too(void **state)
 
 /* The same a moment after the hello, with the question under way (seed 50197: a broker registered with
  * nobody for 15 s, and no client was sent to it). */
-static void a_link_that_swallows_all_but_the_hello_costs_one_try_too(void **state)
+TEST(a_link_that_swallows_all_but_the_hello_costs_one_try_too)
 {
     struct asker *s = *state;
     struct question q;
@@ -484,7 +484,7 @@ static void a_link_that_swallows_all_but_the_hello_costs_one_try_too(void **stat
     assert_int_equal(q.answered_by, 1);
 }
 
-static void a_question_that_ends_before_its_try_leaves_no_dead_link_to_the_next(void **state)
+TEST(a_question_that_ends_before_its_try_leaves_no_dead_link_to_the_next)
 {
     struct asker *s = *state;
     struct question q;
@@ -501,7 +501,7 @@ static void a_question_that_ends_before_its_try_leaves_no_dead_link_to_the_next(
     assert_int_equal(q.result, STATUS_OK);
 }
 
-static void a_question_for_any_is_answered_by_one_that_follows(void **state)
+TEST(a_question_for_any_is_answered_by_one_that_follows)
 {
     struct asker *s = *state;
     struct question q;
@@ -515,7 +515,7 @@ static void a_question_for_any_is_answered_by_one_that_follows(void **state)
     assert_int_equal(client_leader(s->client), -1);
 }
 
-static void a_canceled_question_is_called_back_once(void **state)
+TEST(a_canceled_question_is_called_back_once)
 {
     struct asker *s = *state;
     struct question in_flight, pausing;
@@ -539,7 +539,7 @@ static void a_canceled_question_is_called_back_once(void **state)
     assert_int_equal(pausing.result, STATUS_CANCELED);
 }
 
-static void closing_cancels_every_question_first(void **state)
+TEST(closing_cancels_every_question_first)
 {
     struct asker *s = *state;
     struct question q[2];
@@ -561,7 +561,7 @@ static void closing_cancels_every_question_first(void **state)
     }
 }
 
-static void a_broker_where_a_controller_should_be_is_not_asked(void **state)
+TEST(a_broker_where_a_controller_should_be_is_not_asked)
 {
     struct asker *s = *state;
     struct question q;
@@ -582,33 +582,4 @@ static void a_broker_where_a_controller_should_be_is_not_asked(void **state)
         sim_process_trace_count(w->outside, "that address belongs to a broker, not a controller"));
 }
 
-#define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TEST(the_leader_is_found_by_the_hint_of_one_that_follows),
-        TEST(one_that_is_refused_is_not_asked_any_more),
-        TEST(one_that_says_no_hello_asks_around),
-        TEST(a_dead_leader_is_left_for_the_next),
-        TEST(a_leader_that_joined_later_is_found),
-        TEST(a_leader_that_was_moved_is_found_at_its_new_address),
-        TEST(while_none_leads_it_backs_off_and_finds_the_new_one),
-        TEST(the_deadline_ends_it_and_says_what_was_tried),
-        TEST(with_all_away_the_deadline_names_one_of_them),
-        TEST(a_misspelt_name_is_said_to_be_one),
-        TEST(what_may_have_been_executed_is_not_repeated),
-        TEST(what_must_not_be_repeated_is_not_sent_on_a_stream_that_was_long_silent),
-        TEST(what_may_be_repeated_goes_to_the_next),
-        TEST(one_that_never_answers_costs_one_try),
-        TEST(one_that_hangs_is_left_and_one_that_is_slow_is_not),
-        TEST(a_link_that_swallows_everything_costs_one_try_too),
-        TEST(a_link_that_swallows_all_but_the_hello_costs_one_try_too),
-        TEST(a_question_that_ends_before_its_try_leaves_no_dead_link_to_the_next),
-        TEST(a_question_for_any_is_answered_by_one_that_follows),
-        TEST(a_canceled_question_is_called_back_once),
-        TEST(closing_cancels_every_question_first),
-        TEST(a_broker_where_a_controller_should_be_is_not_asked),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}
+TEST_FIXTURE(setup, teardown)

@@ -1,5 +1,5 @@
-/* links: sim */
 #include "common/rpc/login.h"
+#include "tests/lib/c/test.h"
 #include "tests/unit/common/rpc/secured.h"
 
 static const char *const USERS[] = { "a,b=c", "alice", "bob" };
@@ -56,7 +56,7 @@ static void assert_rejected(struct world *w, struct sasl_authenticate_response r
 
 /* ---- mechanisms ---- */
 
-static void scram_authenticates_both_sides_with_either_hash(void **state)
+TEST(scram_authenticates_both_sides_with_either_hash)
 {
     struct world *w = *state;
     struct scram_exchange x;
@@ -72,7 +72,7 @@ static void scram_authenticates_both_sides_with_either_hash(void **state)
         metric(w, "authentications_total{mechanism=\"SCRAM-SHA-512\",outcome=\"success\"}") == 1);
 }
 
-static void wrong_password_is_rejected_after_a_delay(void **state)
+TEST(wrong_password_is_rejected_after_a_delay)
 {
     struct world *w = *state;
     struct scram_exchange x;
@@ -86,7 +86,7 @@ static void wrong_password_is_rejected_after_a_delay(void **state)
     assert_rejected(w, log_in(w, "alice", "guess"));
 }
 
-static void replayed_scram_exchange_is_rejected(void **state)
+TEST(replayed_scram_exchange_is_rejected)
 {
     struct world *w = *state;
     struct scram_exchange recorded, again;
@@ -106,7 +106,7 @@ static const char *salt_of(struct world *w, const char *user)
     return strstr(arena_text(&w->arena, challenge), ",s=");
 }
 
-static void unknown_user_gets_a_stable_salt_and_the_same_error(void **state)
+TEST(unknown_user_gets_a_stable_salt_and_the_same_error)
 {
     struct world *w = *state;
     const char *first = salt_of(w, "carol");
@@ -116,7 +116,7 @@ static void unknown_user_gets_a_stable_salt_and_the_same_error(void **state)
     assert_rejected(w, log_in(w, "carol", PASSWORD));
 }
 
-static void password_change_during_a_login_rejects_the_old_password(void **state)
+TEST(password_change_during_a_login_rejects_the_old_password)
 {
     struct world *w = *state;
     struct scram_exchange x;
@@ -125,7 +125,7 @@ static void password_change_during_a_login_rejects_the_old_password(void **state
     assert_rejected(w, authenticate(w, x.reply));
 }
 
-static void remembered_password_needs_no_job_until_it_changes(void **state)
+TEST(remembered_password_needs_no_job_until_it_changes)
 {
     struct world *w = *state;
     sim_options(w->sim)->job_us[ENV_JOB_CRYPTO] = (struct sim_range){ 500000, 500000 };
@@ -141,7 +141,7 @@ static void remembered_password_needs_no_job_until_it_changes(void **state)
     assert_rejected(w, log_in(w, "alice", PASSWORD));
 }
 
-static void plain_rejects_another_authorization_id(void **state)
+TEST(plain_rejects_another_authorization_id)
 {
     static const char token[] = "bob\0alice\0" PASSWORD;
     struct world *w = *state;
@@ -149,7 +149,7 @@ static void plain_rejects_another_authorization_id(void **state)
     assert_rejected(w, authenticate(w, slice_of(token, sizeof token - 1)));
 }
 
-static void plain_is_not_offered_over_an_unencrypted_network(void **state)
+TEST(plain_is_not_offered_over_an_unencrypted_network)
 {
     struct world *w = *state;
     raw_close(&w->raw);
@@ -159,7 +159,7 @@ static void plain_is_not_offered_over_an_unencrypted_network(void **state)
     assert_true(is_disconnected(w));
 }
 
-static void listener_that_allows_cleartext_passwords_offers_plain_but_not_tokens(void **state)
+TEST(listener_that_allows_cleartext_passwords_offers_plain_but_not_tokens)
 {
     enum { CLEARTEXT_PORT = 9095 };
     struct world *w = *state;
@@ -179,7 +179,7 @@ static void listener_that_allows_cleartext_passwords_offers_plain_but_not_tokens
     assert_int_equal(handshake(w, "OAUTHBEARER", 1), KAFKA_UNSUPPORTED_SASL_MECHANISM);
 }
 
-static void stored_user_with_a_reserved_name_cannot_log_in(void **state)
+TEST(stored_user_with_a_reserved_name_cannot_log_in)
 {
     static const char *const names[] = { "*", "ANONYMOUS" };
     struct world *w = *state;
@@ -190,7 +190,7 @@ static void stored_user_with_a_reserved_name_cannot_log_in(void **state)
     }
 }
 
-static void version_0_exchanges_bare_tokens_of_any_size(void **state)
+TEST(version_0_exchanges_bare_tokens_of_any_size)
 {
     struct world *w = *state;
     set_users(w, USERS + 2, 1, "x");
@@ -205,7 +205,7 @@ static void version_0_exchanges_bare_tokens_of_any_size(void **state)
     assert_true(slice_is_null(await_frame(w)));
 }
 
-static void token_gives_the_principal_and_the_session_lifetime(void **state)
+TEST(token_gives_the_principal_and_the_session_lifetime)
 {
     struct world *w = *state;
     assert_int_equal(present_token(w, "", "good-carol").session_lifetime_ms, 60000);
@@ -223,7 +223,7 @@ static void deliver_key(void *arg)
     ((struct world *)arg)->is_key_pending = false;
 }
 
-static void token_waits_for_its_key_until_the_deadline(void **state)
+TEST(token_waits_for_its_key_until_the_deadline)
 {
     struct world *w = *state;
     w->is_key_pending = true;
@@ -235,7 +235,7 @@ static void token_waits_for_its_key_until_the_deadline(void **state)
 
 /* ---- sequence ---- */
 
-static void only_api_versions_is_served_before_authentication(void **state)
+TEST(only_api_versions_is_served_before_authentication)
 {
     struct world *w = *state;
     raw_send(&w->raw, API_API_VERSIONS, 0, "");
@@ -247,7 +247,7 @@ static void only_api_versions_is_served_before_authentication(void **state)
     assert_int_equal(w->handled, 1);
 }
 
-static void wrong_mechanism_or_sequence_gets_its_error_code(void **state)
+TEST(wrong_mechanism_or_sequence_gets_its_error_code)
 {
     struct world *w = *state;
     assert_int_equal(handshake(w, "GSSAPI", 1), KAFKA_UNSUPPORTED_SASL_MECHANISM);
@@ -264,7 +264,7 @@ static void wrong_mechanism_or_sequence_gets_its_error_code(void **state)
     assert_string_equal(who_am_i(w), "User:ANONYMOUS");
 }
 
-static void hello_authenticates_a_node_on_the_control_listener(void **state)
+TEST(hello_authenticates_a_node_on_the_control_listener)
 {
     struct world *w = *state;
     connect_to(w, CONTROL_PORT);
@@ -276,7 +276,7 @@ static void hello_authenticates_a_node_on_the_control_listener(void **state)
     assert_memory_equal(who_am_i(w), "Node:", 5);
 }
 
-static void reauthentication_extends_the_session(void **state)
+TEST_WITH(reauthentication_extends_the_session, setup_short_sessions, teardown)
 {
     struct world *w = *state;
     for (int i = 0; i < 3; i++) {
@@ -289,7 +289,7 @@ static void reauthentication_extends_the_session(void **state)
     assert_true(metric(w, "sessions_closed_total{reason=\"expired\"}") == 1);
 }
 
-static void expired_version_0_session_is_closed(void **state)
+TEST_WITH(expired_version_0_session_is_closed, setup_short_sessions, teardown)
 {
     struct world *w = *state;
     assert_int_equal(handshake(w, "PLAIN", 0), KAFKA_NONE);
@@ -300,7 +300,7 @@ static void expired_version_0_session_is_closed(void **state)
     assert_string_equal(who_am_i(w), "disconnected");
 }
 
-static void reauthentication_keeps_principal_and_mechanism_and_is_rate_limited(void **state)
+TEST(reauthentication_keeps_principal_and_mechanism_and_is_rate_limited)
 {
     struct world *w = *state;
     log_in(w, "alice", PASSWORD);
@@ -317,7 +317,7 @@ static void reauthentication_keeps_principal_and_mechanism_and_is_rate_limited(v
 
 /* ---- revocation ---- */
 
-static void deleting_a_user_closes_only_its_connections(void **state)
+TEST(deleting_a_user_closes_only_its_connections)
 {
     struct world *w = *state;
     log_in(w, "alice", PASSWORD);
@@ -329,7 +329,7 @@ static void deleting_a_user_closes_only_its_connections(void **state)
     assert_rejected(w, log_in(w, "alice", PASSWORD));
 }
 
-static void denied_principal_is_disconnected_and_cannot_log_in(void **state)
+TEST(denied_principal_is_disconnected_and_cannot_log_in)
 {
     struct world *w = *state;
     present_token(w, "", "good-alice");
@@ -345,8 +345,7 @@ static void denied_principal_is_disconnected_and_cannot_log_in(void **state)
     assert_int_equal(log_in(w, "alice", PASSWORD).error_code, KAFKA_NONE);
 }
 
-static void
-denied_anonymous_client_is_disconnected_from_the_control_listener_but_a_node_is_not(void **state)
+TEST(denied_anonymous_client_is_disconnected_from_the_control_listener_but_a_node_is_not)
 {
     enum { OPEN_CONTROL_PORT = 9095 };
     struct world *w = *state;
@@ -365,7 +364,7 @@ denied_anonymous_client_is_disconnected_from_the_control_listener_but_a_node_is_
     assert_memory_equal(who_am_i(w), "Node:", 5);
 }
 
-static void without_users_connections_are_closed_without_a_fatal_error(void **state)
+TEST(without_users_connections_are_closed_without_a_fatal_error)
 {
     struct world *w = *state;
     set_tables(w, &(struct access_tables){ .are_credentials_withheld = true });
@@ -378,7 +377,7 @@ static void without_users_connections_are_closed_without_a_fatal_error(void **st
 
 /* ---- limits ---- */
 
-static void login_deadline_ignores_progress(void **state)
+TEST(login_deadline_ignores_progress)
 {
     struct world *w = *state;
     for (int s = 0; s < 9; s++) {
@@ -419,7 +418,7 @@ static void accept_slowly(struct secure *s, struct secure_handshake *h,
     env_timer_start(slow->env, &slow->timer, 6000, on_slow_handshake_over);
 }
 
-static void login_deadline_includes_the_tls_handshake(void **state)
+TEST(login_deadline_includes_the_tls_handshake)
 {
     static const struct secure_ops ops = { .has_listener = has_every_listener,
                                            .accept = accept_slowly };
@@ -435,7 +434,7 @@ static void login_deadline_includes_the_tls_handshake(void **state)
     assert_true(is_disconnected(w));
 }
 
-static void frame_limit_rises_at_authentication(void **state)
+TEST(frame_limit_rises_at_authentication)
 {
     static char large[(64 << 10) + 1];
     struct world *w = *state;
@@ -448,7 +447,7 @@ static void frame_limit_rises_at_authentication(void **state)
     assert_false(slice_is_null(await_frame(w)));
 }
 
-static void announced_length_takes_no_memory_before_authentication(void **state)
+TEST(announced_length_takes_no_memory_before_authentication)
 {
     struct world *w = *state;
     raw_send_bytes(&w->raw, "\0\0\xff\xff\0\x24", 6);
@@ -475,7 +474,7 @@ static void fill_listener_from_the_remote_address(struct world *w)
     sim_run_for(w->sim, 200);
 }
 
-static void full_listener_evicts_a_silent_login_or_refuses_the_newcomer(void **state)
+TEST(full_listener_evicts_a_silent_login_or_refuses_the_newcomer)
 {
     struct world *w = *state;
     fill_listener_from_the_remote_address(w);
@@ -491,7 +490,7 @@ static void full_listener_evicts_a_silent_login_or_refuses_the_newcomer(void **s
     sim_process_crash(w->remote, SIM_KILL);
 }
 
-static void one_address_cannot_hold_all_pending_logins(void **state)
+TEST(one_address_cannot_hold_all_pending_logins)
 {
     struct world *w = *state;
     fill_listener_from_the_remote_address(w);
@@ -509,7 +508,7 @@ static uint64_t login_ms(struct world *w)
     return sim_now_ms(w->sim) - begun_ms;
 }
 
-static void ten_failures_delay_an_address_for_a_minute(void **state)
+TEST(ten_failures_delay_an_address_for_a_minute)
 {
     struct world *w = *state;
     for (int i = 0; i < 10; i++) {
@@ -523,7 +522,7 @@ static void ten_failures_delay_an_address_for_a_minute(void **state)
 }
 
 /* The teardown looks for the password in the log. */
-static void malformed_frames_with_a_password_are_not_logged(void **state)
+TEST(malformed_frames_with_a_password_are_not_logged)
 {
     struct world *w = *state;
     send_frame(w, slice_of("", 0), plain_token(w, "alice", PASSWORD));
@@ -534,7 +533,7 @@ static void malformed_frames_with_a_password_are_not_logged(void **state)
     assert_int_equal(sim_process_trace_count(w->server, "bad input"), 2);
 }
 
-static void service_closes_while_a_password_is_being_checked(void **state)
+TEST(service_closes_while_a_password_is_being_checked)
 {
     struct world *w = *state;
     sim_options(w->sim)->job_us[ENV_JOB_CRYPTO] = (struct sim_range){ 500000, 500000 };
@@ -602,7 +601,7 @@ static void run_random_logins(void *arg, uint64_t seed)
     teardown((void **)&w);
 }
 
-static void no_request_of_an_unproved_deleted_or_denied_user_reaches_a_handler(void **state)
+TEST_WITH(no_request_of_an_unproved_deleted_or_denied_user_reaches_a_handler, NULL, NULL)
 {
     size_t handled = 0;
     sim_for_seeds(1, 4, run_random_logins, &handled);
@@ -632,7 +631,7 @@ static bool link_comes_up(struct world *w, uint16_t port, struct credentials *cr
     return is_up;
 }
 
-static void login_switches_to_the_offered_hash_and_sends_a_wrong_password_once(void **state)
+TEST(login_switches_to_the_offered_hash_and_sends_a_wrong_password_once)
 {
     struct world *w = *state;
     struct credentials c = { .user = slice_of_text("alice"),
@@ -649,46 +648,4 @@ static void login_switches_to_the_offered_hash_and_sends_a_wrong_password_once(v
         metric(w, "authentications_total{mechanism=\"SCRAM-SHA-256\",outcome=\"failure\"}") == 1);
 }
 
-#define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
-#define SHORT_SESSIONS(name) cmocka_unit_test_setup_teardown(name, setup_short_sessions, teardown)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TEST(scram_authenticates_both_sides_with_either_hash),
-        TEST(wrong_password_is_rejected_after_a_delay),
-        TEST(replayed_scram_exchange_is_rejected),
-        TEST(unknown_user_gets_a_stable_salt_and_the_same_error),
-        TEST(password_change_during_a_login_rejects_the_old_password),
-        TEST(remembered_password_needs_no_job_until_it_changes),
-        TEST(plain_rejects_another_authorization_id),
-        TEST(plain_is_not_offered_over_an_unencrypted_network),
-        TEST(listener_that_allows_cleartext_passwords_offers_plain_but_not_tokens),
-        TEST(stored_user_with_a_reserved_name_cannot_log_in),
-        TEST(version_0_exchanges_bare_tokens_of_any_size),
-        TEST(token_gives_the_principal_and_the_session_lifetime),
-        TEST(token_waits_for_its_key_until_the_deadline),
-        TEST(only_api_versions_is_served_before_authentication),
-        TEST(wrong_mechanism_or_sequence_gets_its_error_code),
-        TEST(hello_authenticates_a_node_on_the_control_listener),
-        SHORT_SESSIONS(reauthentication_extends_the_session),
-        SHORT_SESSIONS(expired_version_0_session_is_closed),
-        TEST(reauthentication_keeps_principal_and_mechanism_and_is_rate_limited),
-        TEST(deleting_a_user_closes_only_its_connections),
-        TEST(denied_principal_is_disconnected_and_cannot_log_in),
-        TEST(denied_anonymous_client_is_disconnected_from_the_control_listener_but_a_node_is_not),
-        TEST(without_users_connections_are_closed_without_a_fatal_error),
-        TEST(login_deadline_ignores_progress),
-        TEST(login_deadline_includes_the_tls_handshake),
-        TEST(frame_limit_rises_at_authentication),
-        TEST(announced_length_takes_no_memory_before_authentication),
-        TEST(full_listener_evicts_a_silent_login_or_refuses_the_newcomer),
-        TEST(one_address_cannot_hold_all_pending_logins),
-        TEST(ten_failures_delay_an_address_for_a_minute),
-        TEST(malformed_frames_with_a_password_are_not_logged),
-        TEST(service_closes_while_a_password_is_being_checked),
-        cmocka_unit_test(no_request_of_an_unproved_deleted_or_denied_user_reaches_a_handler),
-        TEST(login_switches_to_the_offered_hash_and_sends_a_wrong_password_once),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}
+TEST_FIXTURE(setup, teardown)

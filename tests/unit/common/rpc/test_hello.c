@@ -1,7 +1,7 @@
-/* links: sim */
 #include "common/rpc/hello.h"
 #include "proto/gen/hello.h"
 #include "proto/status_code.h"
+#include "tests/lib/c/test.h"
 #include "tests/unit/common/rpc/party.h"
 
 /* One hello from a party that calls another over a link of its own. */
@@ -89,7 +89,7 @@ static int teardown(void **state)
 
 /* ---- stories ---- */
 
-static void two_processes_tell_each_other_who_they_are(void **state)
+TEST(two_processes_tell_each_other_who_they_are)
 {
     struct world *w = *state;
     struct call_out c;
@@ -112,7 +112,7 @@ static void two_processes_tell_each_other_who_they_are(void **state)
     hang_up(&c, w);
 }
 
-static void one_without_a_cluster_may_greet_one_that_has_one(void **state)
+TEST(one_without_a_cluster_may_greet_one_that_has_one)
 {
     struct world *w = *state;
     struct call_out c;
@@ -123,7 +123,7 @@ static void one_without_a_cluster_may_greet_one_that_has_one(void **state)
     hang_up(&c, w);
 }
 
-static void a_foreign_cluster_is_refused_by_name(void **state)
+TEST(a_foreign_cluster_is_refused_by_name)
 {
     struct world *w = *state;
     struct call_out c;
@@ -138,7 +138,7 @@ static void a_foreign_cluster_is_refused_by_name(void **state)
     hang_up(&c, w);
 }
 
-static void a_restarted_process_is_news_and_still_the_same_folder(void **state)
+TEST(a_restarted_process_is_news_and_still_the_same_folder)
 {
     struct world *w = *state;
     struct call_out c;
@@ -154,7 +154,7 @@ static void a_restarted_process_is_news_and_still_the_same_folder(void **state)
 }
 
 /* A folder restored from a copy: it has counted less. */
-static void a_lower_boot_is_refused(void **state)
+TEST(a_lower_boot_is_refused)
 {
     struct world *w = *state;
     struct call_out c;
@@ -190,7 +190,7 @@ static enum status comes_again(struct world *w, uint64_t age_at_start, struct er
 }
 
 /* A folder restored from a copy that is as old as its last run: it has counted as much, and promised less. */
-static void a_younger_folder_is_refused_and_does_not_grow_out_of_it(void **state)
+TEST(a_younger_folder_is_refused_and_does_not_grow_out_of_it)
 {
     struct world *w = *state;
     struct err err;
@@ -208,7 +208,7 @@ static void a_younger_folder_is_refused_and_does_not_grow_out_of_it(void **state
 }
 
 /* Two processes from copies of one folder, or a restored one that has caught up: same boot. */
-static void an_equal_boot_with_another_draw_is_refused(void **state)
+TEST(an_equal_boot_with_another_draw_is_refused)
 {
     struct world *w = *state;
     struct call_out c;
@@ -232,7 +232,7 @@ static void an_equal_boot_with_another_draw_is_refused(void **state)
     hang_up(&again, w);
 }
 
-static void a_second_folder_is_refused_while_the_first_is_alive(void **state)
+TEST(a_second_folder_is_refused_while_the_first_is_alive)
 {
     struct world *w = *state;
     struct call_out first, second;
@@ -250,7 +250,7 @@ static void a_second_folder_is_refused_while_the_first_is_alive(void **state)
     hang_up(&second, w);
 }
 
-static void the_program_has_a_word_too_and_then_nothing_is_remembered(void **state)
+TEST(the_program_has_a_word_too_and_then_nothing_is_remembered)
 {
     struct world *w = *state;
     struct call_out c;
@@ -266,7 +266,7 @@ static void the_program_has_a_word_too_and_then_nothing_is_remembered(void **sta
     hang_up(&c, w);
 }
 
-static void the_caller_judges_the_answer_as_strictly(void **state)
+TEST(the_caller_judges_the_answer_as_strictly)
 {
     struct world *w = *state;
     struct call_out c;
@@ -288,7 +288,7 @@ static void the_caller_judges_the_answer_as_strictly(void **state)
 }
 
 /* Whoever asks again must not hear that it is done: the next start would belong to no cluster. */
-static void a_cluster_that_found_no_room_on_the_disk_is_written_with_the_next_try(void **state)
+TEST(a_cluster_that_found_no_room_on_the_disk_is_written_with_the_next_try)
 {
     struct world *w = *state;
     struct party *p = w->party[1];
@@ -301,7 +301,7 @@ static void a_cluster_that_found_no_room_on_the_disk_is_written_with_the_next_tr
 }
 
 /* A sector of it is not worth a data folder. */
-static void a_damaged_identity_is_taken_from_its_twin(void **state)
+TEST(a_damaged_identity_is_taken_from_its_twin)
 {
     struct world *w = *state;
     joins(w->party[1], one_cluster);
@@ -320,7 +320,7 @@ static void a_damaged_identity_is_taken_from_its_twin(void **state)
     assert_int_equal(party_start(w, 1)->identity.boot, 5);
 }
 
-static void a_file_in_the_place_of_the_data_folder_is_named_as_such(void **state)
+TEST(a_file_in_the_place_of_the_data_folder_is_named_as_such)
 {
     struct world *w = *state;
     struct identity id;
@@ -373,7 +373,7 @@ static int16_t answered(struct raw *r)
     return a.error_code;
 }
 
-static void versions_that_do_not_meet_are_refused_by_both_numbers(void **state)
+TEST(versions_that_do_not_meet_are_refused_by_both_numbers)
 {
     struct world *w = *state;
     struct raw r;
@@ -388,7 +388,7 @@ static void versions_that_do_not_meet_are_refused_by_both_numbers(void **state)
     raw_close(&r);
 }
 
-static void a_hello_that_does_not_decode_ends_the_connection(void **state)
+TEST(a_hello_that_does_not_decode_ends_the_connection)
 {
     struct world *w = *state;
     struct raw r;
@@ -401,7 +401,7 @@ static void a_hello_that_does_not_decode_ends_the_connection(void **state)
 
 /* A connection belongs to who greeted on it first: otherwise who is alive would be counted wrong, and
  * a frame's sender could change between two frames. */
-static void a_connection_cannot_change_its_process(void **state)
+TEST(a_connection_cannot_change_its_process)
 {
     struct world *w = *state;
     struct raw r;
@@ -419,27 +419,4 @@ static void a_connection_cannot_change_its_process(void **state)
     raw_close(&r);
 }
 
-#define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TEST(two_processes_tell_each_other_who_they_are),
-        TEST(one_without_a_cluster_may_greet_one_that_has_one),
-        TEST(a_foreign_cluster_is_refused_by_name),
-        TEST(a_restarted_process_is_news_and_still_the_same_folder),
-        TEST(a_lower_boot_is_refused),
-        TEST(a_younger_folder_is_refused_and_does_not_grow_out_of_it),
-        TEST(an_equal_boot_with_another_draw_is_refused),
-        TEST(a_second_folder_is_refused_while_the_first_is_alive),
-        TEST(the_program_has_a_word_too_and_then_nothing_is_remembered),
-        TEST(the_caller_judges_the_answer_as_strictly),
-        TEST(a_damaged_identity_is_taken_from_its_twin),
-        TEST(a_file_in_the_place_of_the_data_folder_is_named_as_such),
-        TEST(a_cluster_that_found_no_room_on_the_disk_is_written_with_the_next_try),
-        TEST(versions_that_do_not_meet_are_refused_by_both_numbers),
-        TEST(a_hello_that_does_not_decode_ends_the_connection),
-        TEST(a_connection_cannot_change_its_process),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}
+TEST_FIXTURE(setup, teardown)

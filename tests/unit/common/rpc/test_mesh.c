@@ -1,6 +1,6 @@
-/* links: sim */
 #include "common/rpc/mesh.h"
 #include "proto/gen/controller_verify.h"
+#include "tests/lib/c/test.h"
 #include "tests/unit/common/rpc/party.h"
 
 static int setup(void **state)
@@ -46,7 +46,7 @@ static enum status send_frame(struct world *w, int from, int to, const char *tex
 
 /* ---- stories ---- */
 
-static void who_is_wanted_is_greeted_and_kept(void **state)
+TEST(who_is_wanted_is_greeted_and_kept)
 {
     struct world *w = *state;
     party_want(w, 1, 2);
@@ -61,14 +61,14 @@ static void who_is_wanted_is_greeted_and_kept(void **state)
     assert_string_equal(mesh_name(w->party[1]->mesh, party_id(w, 3), name), "broker 3");
 }
 
-static void nobody_keeps_a_link_to_itself(void **state)
+TEST(nobody_keeps_a_link_to_itself)
 {
     struct world *w = *state;
     party_want(w, 1, 1);
     assert_null(mesh_link(w->party[1]->mesh, party_id(w, 1)));
 }
 
-static void one_that_is_not_there_yet_is_met_when_it_comes(void **state)
+TEST(one_that_is_not_there_yet_is_met_when_it_comes)
 {
     struct world *w = *state;
     party_kill(w, 2);
@@ -80,7 +80,7 @@ static void one_that_is_not_there_yet_is_met_when_it_comes(void **state)
     assert_string_equal(told(w, 1), "up 2");
 }
 
-static void a_killed_process_is_proven_dead(void **state)
+TEST(a_killed_process_is_proven_dead)
 {
     struct world *w = *state;
     meet(w);
@@ -90,7 +90,7 @@ static void a_killed_process_is_proven_dead(void **state)
     assert_int_equal(sim_process_trace_count(w->process[1], "refuses a new one peer=p2:9093"), 1);
 }
 
-static void one_that_is_back_before_the_redial_is_known_by_its_boot(void **state)
+TEST(one_that_is_back_before_the_redial_is_known_by_its_boot)
 {
     struct world *w = *state;
     meet(w);
@@ -100,7 +100,7 @@ static void one_that_is_back_before_the_redial_is_known_by_its_boot(void **state
     assert_string_equal(told(w, 1), "down 2 dead 2 up 2");
 }
 
-static void a_reset_alone_proves_nothing(void **state)
+TEST(a_reset_alone_proves_nothing)
 {
     struct world *w = *state;
     meet(w);
@@ -110,7 +110,7 @@ static void a_reset_alone_proves_nothing(void **state)
     assert_string_equal(told(w, 2), "down 1 up 1");
 }
 
-static void a_host_that_vanishes_is_not_proven_dead(void **state)
+TEST(a_host_that_vanishes_is_not_proven_dead)
 {
     struct world *w = *state;
     meet(w);
@@ -119,7 +119,7 @@ static void a_host_that_vanishes_is_not_proven_dead(void **state)
     assert_string_equal(told(w, 1), "down 2");
 }
 
-static void the_dead_are_missed_until_they_are_back_and_the_silent_for_a_moment(void **state)
+TEST(the_dead_are_missed_until_they_are_back_and_the_silent_for_a_moment)
 {
     struct world *w = *state;
     struct mesh *m = w->party[1]->mesh;
@@ -143,7 +143,7 @@ static void the_dead_are_missed_until_they_are_back_and_the_silent_for_a_moment(
     assert_false(mesh_is_missed(m, party_id(w, 2)));
 }
 
-static void who_hangs_is_silent_and_the_dead_are_not(void **state)
+TEST(who_hangs_is_silent_and_the_dead_are_not)
 {
     struct world *w = *state;
     struct mesh *m = w->party[1]->mesh;
@@ -167,7 +167,7 @@ static void who_hangs_is_silent_and_the_dead_are_not(void **state)
 }
 
 /* A firewall that forgot the stream: both sides think it is open. */
-static void a_link_that_swallows_everything_is_cut_after_a_ping(void **state)
+TEST(a_link_that_swallows_everything_is_cut_after_a_ping)
 {
     struct world *w = *state;
     meet(w);
@@ -179,7 +179,7 @@ static void a_link_that_swallows_everything_is_cut_after_a_ping(void **state)
     assert_int_equal(sim_process_trace_count(w->process[1], "the peer is not responding"), 1);
 }
 
-static void a_silent_link_that_lives_is_left_alone(void **state)
+TEST(a_silent_link_that_lives_is_left_alone)
 {
     struct world *w = *state;
     meet(w);
@@ -221,7 +221,7 @@ static void on_answered(struct call *c, enum status result, struct reader *body)
     assert_int_equal(result, STATUS_OK);
 }
 
-static void one_that_answers_slowly_one_after_the_other_is_left_alone(void **state)
+TEST(one_that_answers_slowly_one_after_the_other_is_left_alone)
 {
     const struct api_row rows[] = {
         { API_CONTROLLER_VERIFY, API_METADATA_READ, LISTENER_CONTROL, NULL, handle_slowly, NULL,
@@ -271,7 +271,7 @@ static void on_any_answer(struct call *c, enum status result, struct reader *bod
 }
 
 /* No more may wait on one link, and its sign of life comes every five seconds. */
-static void as_many_questions_as_may_wait_leave_room_for_a_sign_of_life(void **state)
+TEST(as_many_questions_as_may_wait_leave_room_for_a_sign_of_life)
 {
     enum { QUESTIONS = 1100 };
     const struct api_row rows[] = {
@@ -308,7 +308,7 @@ static void as_many_questions_as_may_wait_leave_room_for_a_sign_of_life(void **s
     free(calls);
 }
 
-static void another_node_at_the_address_is_not_taken_for_it(void **state)
+TEST(another_node_at_the_address_is_not_taken_for_it)
 {
     struct world *w = *state;
     struct env_address three = { .host = "p3", .port = PARTY_PORT };
@@ -319,7 +319,7 @@ static void another_node_at_the_address_is_not_taken_for_it(void **state)
                                         "peer=p3:9093 reason=\"that address belongs to broker 3"));
 }
 
-static void another_address_moves_the_link(void **state)
+TEST(another_address_moves_the_link)
 {
     struct world *w = *state;
     struct env_address three = { .host = "p3", .port = PARTY_PORT };
@@ -333,7 +333,7 @@ static void another_address_moves_the_link(void **state)
     assert_string_equal(told(w, 1), "up 2");
 }
 
-static void a_link_at_its_other_address_stays_until_it_is_wanted_somewhere_new(void **state)
+TEST(a_link_at_its_other_address_stays_until_it_is_wanted_somewhere_new)
 {
     struct world *w = *state;
     struct env_address two = { .host = "p2", .port = PARTY_PORT },
@@ -351,7 +351,7 @@ static void a_link_at_its_other_address_stays_until_it_is_wanted_somewhere_new(v
     assert_string_equal(link_address(mesh_link(m, party_id(w, 2)))->host, "p3");
 }
 
-static void who_is_not_wanted_any_more_is_hung_up_on_without_a_word(void **state)
+TEST(who_is_not_wanted_any_more_is_hung_up_on_without_a_word)
 {
     struct world *w = *state;
     meet(w);
@@ -363,7 +363,7 @@ static void who_is_not_wanted_any_more_is_hung_up_on_without_a_word(void **state
     assert_int_equal(send_frame(w, 1, 2, "x", 1), STATUS_CLOSED);
 }
 
-static void one_that_refuses_us_is_tried_again_with_back_off(void **state)
+TEST(one_that_refuses_us_is_tried_again_with_back_off)
 {
     struct world *w = *state;
     w->party[2]->refuses = "I do not know you (yet)";
@@ -379,7 +379,7 @@ static void one_that_refuses_us_is_tried_again_with_back_off(void **state)
 
 /* ---- frames ---- */
 
-static void frames_arrive_in_order_and_nothing_leaves_a_link_that_is_down(void **state)
+TEST(frames_arrive_in_order_and_nothing_leaves_a_link_that_is_down)
 {
     struct world *w = *state;
     party_want(w, 1, 2);
@@ -392,7 +392,7 @@ static void frames_arrive_in_order_and_nothing_leaves_a_link_that_is_down(void *
     assert_string_equal(w->party[2]->frames, "one two three");
 }
 
-static void one_that_does_not_read_makes_us_busy_and_later_writable(void **state)
+TEST(one_that_does_not_read_makes_us_busy_and_later_writable)
 {
     struct world *w = *state;
     char *bytes = calloc(1, MIB(1));
@@ -416,7 +416,7 @@ static void one_that_does_not_read_makes_us_busy_and_later_writable(void **state
 }
 
 /* A sign of life waits for seconds behind what replicas are sent. */
-static void a_slow_link_with_much_to_carry_is_left_alone(void **state)
+TEST(a_slow_link_with_much_to_carry_is_left_alone)
 {
     struct world *w = *state;
     struct mesh *m = w->party[1]->mesh;
@@ -444,7 +444,7 @@ static void a_slow_link_with_much_to_carry_is_left_alone(void **state)
 
 /* ---- who is alive ---- */
 
-static void alive_is_who_has_a_connection_and_nobody_else(void **state)
+TEST(alive_is_who_has_a_connection_and_nobody_else)
 {
     struct world *w = *state;
     struct greeting wiped = { .process = party_id(w, 2), .folder_id = { { 9 } }, .boot = 1 };
@@ -474,7 +474,7 @@ static void on_closed(void *arg)
     ++*(int *)arg;
 }
 
-static void an_end_in_the_middle_of_everything_is_called_back_once(void **state)
+TEST(an_end_in_the_middle_of_everything_is_called_back_once)
 {
     struct world *w = *state;
     int closed = 0;
@@ -498,34 +498,4 @@ static void an_end_in_the_middle_of_everything_is_called_back_once(void **state)
                                             .owner = p });
 }
 
-#define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TEST(who_is_wanted_is_greeted_and_kept),
-        TEST(nobody_keeps_a_link_to_itself),
-        TEST(one_that_is_not_there_yet_is_met_when_it_comes),
-        TEST(a_killed_process_is_proven_dead),
-        TEST(one_that_is_back_before_the_redial_is_known_by_its_boot),
-        TEST(a_reset_alone_proves_nothing),
-        TEST(a_host_that_vanishes_is_not_proven_dead),
-        TEST(the_dead_are_missed_until_they_are_back_and_the_silent_for_a_moment),
-        TEST(who_hangs_is_silent_and_the_dead_are_not),
-        TEST(a_link_that_swallows_everything_is_cut_after_a_ping),
-        TEST(a_silent_link_that_lives_is_left_alone),
-        TEST(one_that_answers_slowly_one_after_the_other_is_left_alone),
-        TEST(as_many_questions_as_may_wait_leave_room_for_a_sign_of_life),
-        TEST(another_node_at_the_address_is_not_taken_for_it),
-        TEST(another_address_moves_the_link),
-        TEST(a_link_at_its_other_address_stays_until_it_is_wanted_somewhere_new),
-        TEST(who_is_not_wanted_any_more_is_hung_up_on_without_a_word),
-        TEST(one_that_refuses_us_is_tried_again_with_back_off),
-        TEST(frames_arrive_in_order_and_nothing_leaves_a_link_that_is_down),
-        TEST(one_that_does_not_read_makes_us_busy_and_later_writable),
-        TEST(a_slow_link_with_much_to_carry_is_left_alone),
-        TEST(alive_is_who_has_a_connection_and_nobody_else),
-        TEST(an_end_in_the_middle_of_everything_is_called_back_once),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}
+TEST_FIXTURE(setup, teardown)

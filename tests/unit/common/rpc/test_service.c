@@ -1,6 +1,6 @@
-/* links: sim */
 #include "common/rpc/service.h"
 #include "proto/gen/api.h"
+#include "tests/lib/c/test.h"
 #include "tests/unit/common/rpc/raw.h"
 
 enum { KAFKA_PORT = 9092, CONTROL_PORT = 9093, KEPT_MAX = 16 };
@@ -187,7 +187,7 @@ static bool metric_says(struct world *w, const char *line)
 
 /* ---- what it promises ---- */
 
-static void a_request_finds_the_row_of_its_key(void **state)
+TEST(a_request_finds_the_row_of_its_key)
 {
     struct world *w = *state;
     raw_send(&w->raw, API_CONTROLLER_DISCOVER, 0, "who leads?");
@@ -203,7 +203,7 @@ static void a_request_finds_the_row_of_its_key(void **state)
     assert_true(metric_says(w, "request_duration_seconds_count{api=\"ControllerDiscover\"} 1"));
 }
 
-static void answers_leave_in_the_order_of_the_requests(void **state)
+TEST(answers_leave_in_the_order_of_the_requests)
 {
     struct world *w = *state;
     for (int i = 0; i < 3; i++) raw_send(&w->raw, API_PRODUCE, 3, "");
@@ -228,7 +228,7 @@ static void answer_kept(struct world *w, size_t i)
     run(w);
 }
 
-static void request_starts_when_all_earlier_ones_are_answered(void **state)
+TEST(request_starts_when_all_earlier_ones_are_answered)
 {
     struct world *w = *state;
     raw_send(&w->raw, API_PRODUCE, 3, "");
@@ -248,7 +248,7 @@ static void request_starts_when_all_earlier_ones_are_answered(void **state)
     assert_int_equal(w->program.handled, 5);
 }
 
-static void requests_overlap_after_a_hello(void **state)
+TEST(requests_overlap_after_a_hello)
 {
     struct world *w = *state;
     raw_send(&w->raw, API_HELLO, 0, "");
@@ -262,7 +262,7 @@ static void requests_overlap_after_a_hello(void **state)
 }
 
 /* A producer with acks=0 may close its connection as soon as it has sent everything. */
-static void waiting_request_starts_although_the_client_has_closed(void **state)
+TEST(waiting_request_starts_although_the_client_has_closed)
 {
     struct world *w = *state;
     raw_send(&w->raw, API_CONTROLLER_DISCOVER, 0, "");
@@ -274,7 +274,7 @@ static void waiting_request_starts_although_the_client_has_closed(void **state)
     assert_int_equal(w->program.handled, 2);
 }
 
-static void waiting_request_holds_little_memory_and_survives_a_shortage(void **state)
+TEST(waiting_request_holds_little_memory_and_survives_a_shortage)
 {
     struct world *w = *state;
     raw_send(&w->raw, API_CONTROLLER_DISCOVER, 0, "");
@@ -288,7 +288,7 @@ static void waiting_request_holds_little_memory_and_survives_a_shortage(void **s
     assert_false(w->raw.has_ended);
 }
 
-static void connection_behind_an_endless_request_is_closed_at_the_idle_limit(void **state)
+TEST(connection_behind_an_endless_request_is_closed_at_the_idle_limit)
 {
     struct world *w = *state;
     raw_send(&w->raw, API_CONTROLLER_DISCOVER, 0, "");
@@ -299,7 +299,7 @@ static void connection_behind_an_endless_request_is_closed_at_the_idle_limit(voi
     assert_int_equal(w->program.gone, 1);
 }
 
-static void large_waiting_request_gets_the_long_timeout_while_memory_is_short(void **state)
+TEST(large_waiting_request_gets_the_long_timeout_while_memory_is_short)
 {
     struct world *w = *state;
     char body[KIB(8)] = { 0 };
@@ -314,7 +314,7 @@ static void large_waiting_request_gets_the_long_timeout_while_memory_is_short(vo
     assert_true(w->raw.has_ended);
 }
 
-static void a_listener_with_memory_of_its_own_is_read_when_there_is_no_other(void **state)
+TEST(a_listener_with_memory_of_its_own_is_read_when_there_is_no_other)
 {
     struct world *w = *state;
     w->program.account.limit_bytes = 0;
@@ -324,7 +324,7 @@ static void a_listener_with_memory_of_its_own_is_read_when_there_is_no_other(voi
 }
 
 /* A name said again and again in a request may stand for much. */
-static void an_answer_larger_than_any_frame_ends_the_connection(void **state)
+TEST(an_answer_larger_than_any_frame_ends_the_connection)
 {
     struct world *w = *state;
     struct writer out;
@@ -341,7 +341,7 @@ static void an_answer_larger_than_any_frame_ends_the_connection(void **state)
     assert_true(w->raw.has_ended);
 }
 
-static void while_requests_that_wait_hold_much_other_clients_get_little(void **state)
+TEST(while_requests_that_wait_hold_much_other_clients_get_little)
 {
     struct world *w = *state;
     struct program *p = &w->program;
@@ -369,7 +369,7 @@ static void while_requests_that_wait_hold_much_other_clients_get_little(void **s
     raw_close(&external);
 }
 
-static void a_request_without_an_answer_does_not_hold_up_the_next(void **state)
+TEST(a_request_without_an_answer_does_not_hold_up_the_next)
 {
     struct world *w = *state;
     raw_send(&w->raw, API_PRODUCE, 3, "one way");
@@ -382,7 +382,7 @@ static void a_request_without_an_answer_does_not_hold_up_the_next(void **state)
     assert_string_equal(next_answer(w), "2:second");
 }
 
-static void the_class_decides_who_may_and_the_row_refuses_in_its_own_words(void **state)
+TEST(the_class_decides_who_may_and_the_row_refuses_in_its_own_words)
 {
     struct world *w = *state;
     w->program.denies[API_CONTROLLER] = true;
@@ -404,7 +404,7 @@ static void the_class_decides_who_may_and_the_row_refuses_in_its_own_words(void 
                      1);
 }
 
-static void a_flood_of_refusals_is_no_flood_of_lines(void **state)
+TEST(a_flood_of_refusals_is_no_flood_of_lines)
 {
     struct world *w = *state;
     w->program.denies[API_CONTROLLER] = true;
@@ -417,7 +417,7 @@ static void a_flood_of_refusals_is_no_flood_of_lines(void **state)
     assert_in_range(sim_process_trace_count(w->server, " refused: unauthorized"), 20, 30);
 }
 
-static void a_row_that_has_no_form_of_no_ends_the_connection(void **state)
+TEST(a_row_that_has_no_form_of_no_ends_the_connection)
 {
     struct world *w = *state;
     w->program.denies[API_INTER_BROKER] = true;
@@ -428,7 +428,7 @@ static void a_row_that_has_no_form_of_no_ends_the_connection(void **state)
     assert_int_equal(w->raw.got_n, 0);
 }
 
-static void a_key_is_served_only_where_its_row_says(void **state)
+TEST(a_key_is_served_only_where_its_row_says)
 {
     struct world *w = *state;
     struct raw external;
@@ -444,7 +444,7 @@ static void a_key_is_served_only_where_its_row_says(void **state)
     raw_close(&external);
 }
 
-static void what_is_not_spoken_is_answered_if_the_program_can(void **state)
+TEST(what_is_not_spoken_is_answered_if_the_program_can)
 {
     struct world *w = *state;
     w->program.answers_unsupported = true;
@@ -457,7 +457,7 @@ static void what_is_not_spoken_is_answered_if_the_program_can(void **state)
     assert_false(w->raw.has_ended);
 }
 
-static void what_is_not_spoken_ends_the_connection_if_nobody_answers(void **state)
+TEST(what_is_not_spoken_ends_the_connection_if_nobody_answers)
 {
     struct world *w = *state;
     raw_send_bytes(&w->raw, "\0\0\0\12\0\143\0\0\0\0\0\7\377\377", 14); /* key 99 */
@@ -467,7 +467,7 @@ static void what_is_not_spoken_ends_the_connection_if_nobody_answers(void **stat
                      1);
 }
 
-static void bytes_without_a_header_end_the_connection_with_one_line(void **state)
+TEST(bytes_without_a_header_end_the_connection_with_one_line)
 {
     struct world *w = *state;
     raw_send_bytes(&w->raw, "\0\0\0\3abc", 7);
@@ -477,7 +477,7 @@ static void bytes_without_a_header_end_the_connection_with_one_line(void **state
     assert_int_equal(service_requests(w->program.service), 0);
 }
 
-static void a_caller_that_leaves_is_told_to_who_still_works_for_it(void **state)
+TEST(a_caller_that_leaves_is_told_to_who_still_works_for_it)
 {
     struct world *w = *state;
     int of_the_connection;
@@ -498,7 +498,7 @@ static void a_caller_that_leaves_is_told_to_who_still_works_for_it(void **state)
     assert_int_equal(service_requests(w->program.service), 0);
 }
 
-static void an_answer_that_does_not_encode_ends_the_connection(void **state)
+TEST(an_answer_that_does_not_encode_ends_the_connection)
 {
     struct world *w = *state;
     raw_send(&w->raw, API_CONTROLLER_DISCOVER, 0, "");
@@ -513,7 +513,7 @@ static void an_answer_that_does_not_encode_ends_the_connection(void **state)
     assert_int_equal(w->raw.got_n, 0);
 }
 
-static void a_process_that_greets_anew_ends_the_connections_of_its_earlier_run(void **state)
+TEST(a_process_that_greets_anew_ends_the_connections_of_its_earlier_run)
 {
     struct world *w = *state;
     struct raw other;
@@ -535,7 +535,7 @@ static void a_process_that_greets_anew_ends_the_connections_of_its_earlier_run(v
     run(w);
 }
 
-static void draining_answers_what_came_and_takes_nothing_new(void **state)
+TEST(draining_answers_what_came_and_takes_nothing_new)
 {
     struct world *w = *state;
     raw_send(&w->raw, API_CONTROLLER_DISCOVER, 0, "before");
@@ -553,7 +553,7 @@ static void draining_answers_what_came_and_takes_nothing_new(void **state)
     assert_true(w->raw.has_ended);
 }
 
-static void closing_comes_back_after_the_last_connection_has_gone(void **state)
+TEST(closing_comes_back_after_the_last_connection_has_gone)
 {
     struct world *w = *state;
     raw_send(&w->raw, API_CONTROLLER_DISCOVER, 0, "");
@@ -567,7 +567,7 @@ static void closing_comes_back_after_the_last_connection_has_gone(void **state)
     assert_true(w->raw.has_ended);
 }
 
-static void api_versions_are_told_from_the_table_by_listener(void **state)
+TEST(api_versions_are_told_from_the_table_by_listener)
 {
     struct world *w = *state;
     const struct api *out[8];
@@ -577,9 +577,7 @@ static void api_versions_are_told_from_the_table_by_listener(void **state)
     assert_int_equal(service_apis(w->program.service, LISTENER_CONTROL, out, 8), 4);
 }
 
-#define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
-
-static void a_request_that_fills_the_arena_leaves_room_for_its_handler(void **state)
+TEST_WITH(a_request_that_fills_the_arena_leaves_room_for_its_handler, NULL, NULL)
 {
     static const uint8_t two_empty_group_ids[] = { 0, 0, 0, 2, 0, 0, 0, 0 };
     struct reader body = reader_of(slice_of(two_empty_group_ids, sizeof two_empty_group_ids));
@@ -596,35 +594,4 @@ static void a_request_that_fills_the_arena_leaves_room_for_its_handler(void **st
     assert_in_range(decoded_n, 1, 255);
 }
 
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_request_that_fills_the_arena_leaves_room_for_its_handler),
-        TEST(a_request_finds_the_row_of_its_key),
-        TEST(answers_leave_in_the_order_of_the_requests),
-        TEST(request_starts_when_all_earlier_ones_are_answered),
-        TEST(requests_overlap_after_a_hello),
-        TEST(waiting_request_starts_although_the_client_has_closed),
-        TEST(waiting_request_holds_little_memory_and_survives_a_shortage),
-        TEST(connection_behind_an_endless_request_is_closed_at_the_idle_limit),
-        TEST(large_waiting_request_gets_the_long_timeout_while_memory_is_short),
-        TEST(a_listener_with_memory_of_its_own_is_read_when_there_is_no_other),
-        TEST(an_answer_larger_than_any_frame_ends_the_connection),
-        TEST(while_requests_that_wait_hold_much_other_clients_get_little),
-        TEST(a_request_without_an_answer_does_not_hold_up_the_next),
-        TEST(the_class_decides_who_may_and_the_row_refuses_in_its_own_words),
-        TEST(a_flood_of_refusals_is_no_flood_of_lines),
-        TEST(a_row_that_has_no_form_of_no_ends_the_connection),
-        TEST(a_key_is_served_only_where_its_row_says),
-        TEST(what_is_not_spoken_is_answered_if_the_program_can),
-        TEST(what_is_not_spoken_ends_the_connection_if_nobody_answers),
-        TEST(bytes_without_a_header_end_the_connection_with_one_line),
-        TEST(a_caller_that_leaves_is_told_to_who_still_works_for_it),
-        TEST(an_answer_that_does_not_encode_ends_the_connection),
-        TEST(a_process_that_greets_anew_ends_the_connections_of_its_earlier_run),
-        TEST(draining_answers_what_came_and_takes_nothing_new),
-        TEST(closing_comes_back_after_the_last_connection_has_gone),
-        TEST(api_versions_are_told_from_the_table_by_listener),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}
+TEST_FIXTURE(setup, teardown)

@@ -1,4 +1,4 @@
-/* links: sim */
+#include "tests/lib/c/test.h"
 #include "tests/unit/common/rpc/secured.h"
 
 enum { RATE = 10000, BURST = 10 * RATE };
@@ -50,7 +50,7 @@ static void assert_within_a_tenth(double value, double expected)
 }
 
 /* The client neither waits for responses nor looks at them, like one with acks=0. */
-static void producer_at_ten_times_its_quota_is_held_within_a_tenth(void **state)
+TEST(producer_at_ten_times_its_quota_is_held_within_a_tenth)
 {
     struct world *w = *state;
     set_quota(w, "producer_byte_rate", RATE);
@@ -62,7 +62,7 @@ static void producer_at_ten_times_its_quota_is_held_within_a_tenth(void **state)
     assert_within_a_tenth((double)(w->handled_bytes - BURST) / 200, RATE);
 }
 
-static void response_comes_at_once_and_the_next_request_waits(void **state)
+TEST(response_comes_at_once_and_the_next_request_waits)
 {
     struct world *w = *state;
     set_quota(w, "producer_byte_rate", RATE);
@@ -76,7 +76,7 @@ static void response_comes_at_once_and_the_next_request_waits(void **state)
                           "principal=\"User:ANONYMOUS\"}") == 1);
 }
 
-static void muted_time_is_not_a_stall_even_if_memory_is_short(void **state)
+TEST(muted_time_is_not_a_stall_even_if_memory_is_short)
 {
     struct world *w = *state;
     set_quota(w, "producer_byte_rate", 1000);
@@ -89,7 +89,7 @@ static void muted_time_is_not_a_stall_even_if_memory_is_short(void **state)
     assert_false(slice_is_null(await_frame(w)));
 }
 
-static void raising_a_quota_ends_the_wait(void **state)
+TEST(raising_a_quota_ends_the_wait)
 {
     struct world *w = *state;
     set_quota(w, "producer_byte_rate", 1);
@@ -108,7 +108,7 @@ static size_t fetch(struct world *w, int32_t *throttle_ms)
     return reader_left(&r);
 }
 
-static void consumer_is_held_to_its_quota_and_reconnecting_gains_nothing(void **state)
+TEST(consumer_is_held_to_its_quota_and_reconnecting_gains_nothing)
 {
     struct world *w = *state;
     int32_t throttle_ms = 0;
@@ -131,7 +131,7 @@ static bool create_15_partitions(struct world *w, int16_t version, int32_t *thro
     return read_bool(&r);
 }
 
-static void mutations_are_rejected_in_debt_unless_the_version_predates_the_error(void **state)
+TEST(mutations_are_rejected_in_debt_unless_the_version_predates_the_error)
 {
     struct world *w = *state;
     int32_t throttle_ms;
@@ -146,7 +146,7 @@ static void mutations_are_rejected_in_debt_unless_the_version_predates_the_error
     assert_true(create_15_partitions(w, 6, &throttle_ms));
 }
 
-static void connections_beyond_the_creation_rate_are_closed(void **state)
+TEST(connections_beyond_the_creation_rate_are_closed)
 {
     struct world *w = *state;
     set_quota(w, "connection_creation_rate", 1);
@@ -161,7 +161,7 @@ static void connections_beyond_the_creation_rate_are_closed(void **state)
     assert_false(is_disconnected(w));
 }
 
-static void nodes_are_exempt(void **state)
+TEST(nodes_are_exempt)
 {
     struct world *w = *state;
     set_quota(w, "producer_byte_rate", 1);
@@ -171,19 +171,4 @@ static void nodes_are_exempt(void **state)
     assert_int_equal(produce(w, BURST), 0);
 }
 
-#define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TEST(producer_at_ten_times_its_quota_is_held_within_a_tenth),
-        TEST(response_comes_at_once_and_the_next_request_waits),
-        TEST(muted_time_is_not_a_stall_even_if_memory_is_short),
-        TEST(raising_a_quota_ends_the_wait),
-        TEST(consumer_is_held_to_its_quota_and_reconnecting_gains_nothing),
-        TEST(mutations_are_rejected_in_debt_unless_the_version_predates_the_error),
-        TEST(connections_beyond_the_creation_rate_are_closed),
-        TEST(nodes_are_exempt),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}
+TEST_FIXTURE(setup, teardown)

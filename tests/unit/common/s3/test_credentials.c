@@ -1,15 +1,9 @@
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
 #include "common/s3/credentials.h"
+#include "tests/lib/c/test.h"
 
 static struct s3_credentials c;
 
-static void files_are_read_as_people_write_them(void **state)
+TEST(files_are_read_as_people_write_them)
 {
     static const char *const texts[] = {
         "aws_access_key_id = id\naws_secret_access_key = a/b=",
@@ -25,7 +19,7 @@ static void files_are_read_as_people_write_them(void **state)
     }
 }
 
-static void errors_name_the_cause_and_no_value(void **state)
+TEST(errors_name_the_cause_and_no_value)
 {
     static const char *const cases[][2] = {
         { "hunter2:hunter2\n", "no line `aws_access_key_id" },
@@ -42,20 +36,10 @@ static void errors_name_the_cause_and_no_value(void **state)
     }
 }
 
-static void stores_message_loses_credentials_and_control_characters(void **state)
+TEST(stores_message_loses_credentials_and_control_characters)
 {
     char line[100];
     c = (struct s3_credentials){ "AKID", "secretsecret", "a-very-long-token" };
     s3_credentials_redact(&c, "\"AKID\"\n\x1b secretsecret\xff a-very-long", line, sizeof line);
     assert_string_equal(line, "'[redacted]'   [redacted]? [redacted]");
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(files_are_read_as_people_write_them),
-        cmocka_unit_test(errors_name_the_cause_and_no_value),
-        cmocka_unit_test(stores_message_loses_credentials_and_control_characters),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,14 +1,8 @@
 /* The expected signatures are those of the four examples in Amazon's S3 API reference, "Signature
  * Calculations for the Authorization Header: Transferring Payload in a Single Chunk". */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
 #include "common/s3/s3_request.h"
 #include "common/s3/sigv4.h"
+#include "tests/lib/c/test.h"
 
 #define EMPTY_HASH "e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855"
 #define WELCOME_HASH "44ce7dd67c959e0d3524ffac1771dfbba87d2b6b4b4e99e42034a8b803f8b072"
@@ -43,7 +37,7 @@ static const char *signature(struct sigv4_request r)
     return strrchr(sigv4_authorization(&arena, &r, &example), '=') + 1;
 }
 
-static void ranged_get_is_signed_as_in_amazons_example(void **state)
+TEST(ranged_get_is_signed_as_in_amazons_example)
 {
     struct object_attempt get = { .verb = BUCKET_GET, .key = "test.txt", .size_bytes = 10 };
     struct s3_request r = build(
@@ -56,7 +50,7 @@ static void ranged_get_is_signed_as_in_amazons_example(void **state)
         "Signature=f0e8bdb87c964420e857bd35b5d6ed310bd44f0170aba48dd91039c6036bdb41");
 }
 
-static void put_is_signed_as_in_amazons_example(void **state)
+TEST(put_is_signed_as_in_amazons_example)
 {
     const struct sigv4_header headers[] = { { "date", "Fri, 24 May 2013 00:00:00 GMT" },
                                             { "host", HOST },
@@ -73,7 +67,7 @@ static void put_is_signed_as_in_amazons_example(void **state)
                         "98ad721746da40c64f1a55b78f14c238d841ea1380cd77a1b5971af0ece108bd");
 }
 
-static void queries_are_signed_as_in_amazons_examples(void **state)
+TEST(queries_are_signed_as_in_amazons_examples)
 {
     const struct sigv4_header headers[] = { { "host", HOST },
                                             { "x-amz-content-sha256", EMPTY_HASH },
@@ -89,7 +83,7 @@ static void queries_are_signed_as_in_amazons_examples(void **state)
                         "34b48302e7b5fa45bde8084f4b7868a86f0a534bc59db6670ed5711ef69dc6f7");
 }
 
-static void put_hashes_all_pieces_and_signs_its_condition_and_token(void **state)
+TEST(put_hashes_all_pieces_and_signs_its_condition_and_token)
 {
     const struct piece pieces[] = { { .slice = slice_of_text("Welcome to ") },
                                     { .slice = slice_of_text("Amazon S3.") } };
@@ -107,7 +101,7 @@ static void put_hashes_all_pieces_and_signs_its_condition_and_token(void **state
                            "x-amz-security-token,"));
 }
 
-static void listing_encodes_its_query_in_sorted_order(void **state)
+TEST(listing_encodes_its_query_in_sorted_order)
 {
     struct config_remote local = {
         .endpoint = "http://[::1]:9", .region = "r", .bucket = "b", .path_style = true
@@ -123,17 +117,10 @@ static void listing_encodes_its_query_in_sorted_order(void **state)
         "http://[::1]:9/b?continuation-token=a%2Bb%3D&list-type=2&max-keys=1000&prefix=p%2F");
 }
 
-int main(void)
+int main(int argc, char **argv)
 {
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(ranged_get_is_signed_as_in_amazons_example),
-        cmocka_unit_test(put_is_signed_as_in_amazons_example),
-        cmocka_unit_test(queries_are_signed_as_in_amazons_examples),
-        cmocka_unit_test(put_hashes_all_pieces_and_signs_its_condition_and_token),
-        cmocka_unit_test(listing_encodes_its_query_in_sorted_order),
-    };
     arena_init(&arena, SIZE_MAX);
-    int failures = cmocka_run_group_tests(tests, NULL, NULL);
+    int failures = test_main(argc, argv);
     arena_close(&arena);
     return failures;
 }

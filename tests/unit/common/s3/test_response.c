@@ -1,12 +1,6 @@
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
 #include "common/s3/s3_response.h"
 #include "common/s3/s3_xml.h"
+#include "tests/lib/c/test.h"
 
 #define ERROR(code) "<Error><Code>" code "</Code><Message>Why.</Message></Error>"
 #define LISTING(contents) "<ListBucketResult>" contents "</ListBucketResult>"
@@ -14,7 +8,7 @@
 
 static char failure[S3_FAILURE_SIZE];
 
-static void errors_are_classified_by_status_and_code(void **state)
+TEST(errors_are_classified_by_status_and_code)
 {
     static const struct {
         enum bucket_verb verb;
@@ -56,7 +50,7 @@ static enum bucket_outcome ranged(long status, const char *range, const char *bo
     return s3_response_outcome(&a, &r, failure);
 }
 
-static void ranged_get_accepts_only_its_range(void **state)
+TEST(ranged_get_accepts_only_its_range)
 {
     assert_int_equal(ranged(206, "bytes 2-4/9", "abc"), BUCKET_OK);
     assert_int_equal(ranged(200, "bytes 2-4/9", "abc"), BUCKET_UNAVAILABLE);
@@ -65,7 +59,7 @@ static void ranged_get_accepts_only_its_range(void **state)
     assert_int_equal(ranged(206, NULL, "abc"), BUCKET_UNAVAILABLE);
 }
 
-static void listing_yields_keys_sizes_and_the_token(void **state)
+TEST(listing_yields_keys_sizes_and_the_token)
 {
     struct arena arena;
     struct s3_listing l;
@@ -85,7 +79,7 @@ static void listing_yields_keys_sizes_and_the_token(void **state)
     arena_close(&arena);
 }
 
-static void incomplete_listing_is_not_taken_for_an_empty_one(void **state)
+TEST(incomplete_listing_is_not_taken_for_an_empty_one)
 {
     static const char *const texts[] = {
         "",
@@ -104,15 +98,4 @@ static void incomplete_listing_is_not_taken_for_an_empty_one(void **state)
         if (s3_xml_parse_listing(slice_of_text(texts[i]), &arena, &l)) fail_msg("%s", texts[i]);
         arena_close(&arena);
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(errors_are_classified_by_status_and_code),
-        cmocka_unit_test(ranged_get_accepts_only_its_range),
-        cmocka_unit_test(listing_yields_keys_sizes_and_the_token),
-        cmocka_unit_test(incomplete_listing_is_not_taken_for_an_empty_one),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

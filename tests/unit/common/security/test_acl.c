@@ -1,11 +1,5 @@
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
 #include "common/base/rng.h"
+#include "tests/lib/c/test.h"
 #include "tests/unit/common/security/acls.h"
 
 #define COUNT(array) (sizeof(array) / sizeof *(array))
@@ -27,7 +21,7 @@ static bool alice_may(const struct acl_set *set, enum acl_operation operation, c
     return acl_set_decide(set, &query).is_allowed;
 }
 
-static void empty_set_denies_without_a_rule(void **state)
+TEST(empty_set_denies_without_a_rule)
 {
     struct acl_query query = query_of("User:alice", "::1", ACL_OP_READ, "orders");
     struct acl_set *empty = acl_set_of(NULL, 0);
@@ -38,7 +32,7 @@ static void empty_set_denies_without_a_rule(void **state)
     acl_set_free(empty);
 }
 
-static void deny_of_a_short_prefix_beats_a_literal_allow_and_is_named(void **state)
+TEST(deny_of_a_short_prefix_beats_a_literal_allow_and_is_named)
 {
     struct acl_set *set =
         ACL_SET(ALLOW("User:alice", READ, "orders"), DENY(ACL_ANY_USER, ALL, "or+"));
@@ -51,7 +45,7 @@ static void deny_of_a_short_prefix_beats_a_literal_allow_and_is_named(void **sta
     acl_set_free(set);
 }
 
-static void allow_implies_describe_and_deny_does_not(void **state)
+TEST(allow_implies_describe_and_deny_does_not)
 {
     struct acl_set *set =
         ACL_SET(ALLOW("User:alice", WRITE, "a"), DENY("User:alice", READ, "a"),
@@ -64,7 +58,7 @@ static void allow_implies_describe_and_deny_does_not(void **state)
     acl_set_free(set);
 }
 
-static void host_matches_in_any_spelling_of_its_address(void **state)
+TEST(host_matches_in_any_spelling_of_its_address)
 {
     struct acl_binding binding = ALLOW("User:alice", READ, "*");
     binding.host = slice_of_text("0:0:0:0:0:0:0:1"); /* as Java prints it */
@@ -83,7 +77,7 @@ static bool alice_may_write_any(struct acl_set *take_set)
     return is_allowed;
 }
 
-static void any_resource_needs_an_allow_that_no_deny_covers(void **state)
+TEST(any_resource_needs_an_allow_that_no_deny_covers)
 {
     const char *alice = "User:alice";
     assert_true(alice_may_write_any(ACL_SET(ALLOW(alice, WRITE, "a"))));
@@ -142,7 +136,7 @@ static void compare_with_search(const struct acl_set *set, const struct acl_bind
     if (decision.rule != NULL) assert_true(concerns_alice_reading(decision.rule, topic));
 }
 
-static void index_decides_like_a_linear_search(void **state)
+TEST(index_decides_like_a_linear_search)
 {
     static const char *const others[] = { "", "!", "aac", "abab", "abc", "ac", "c" };
     struct rng rng = { 1 };
@@ -162,7 +156,7 @@ static void index_decides_like_a_linear_search(void **state)
 
 /* ---- filters and validation ---- */
 
-static void filter_matches_patterns_exactly_unless_it_says_match(void **state)
+TEST(filter_matches_patterns_exactly_unless_it_says_match)
 {
     struct acl_binding prefix = ALLOW("User:alice", READ, "or+"), all = DENY("User:bob", ALL, "*");
     struct acl_filter filter = { .resource_type = ACL_RESOURCE_ANY,
@@ -190,7 +184,7 @@ static void assert_invalid(struct acl_binding binding, const char *cause)
     assert_non_null(strstr(err.text, cause));
 }
 
-static void invalid_bindings_are_rejected_with_the_cause(void **state)
+TEST(invalid_bindings_are_rejected_with_the_cause)
 {
     static const uint8_t long_name[ACL_NAME_BYTES_MAX + 1];
     assert_invalid(ALLOW("alice", READ, "a"), "such as User:alice");
@@ -216,7 +210,7 @@ static void invalid_bindings_are_rejected_with_the_cause(void **state)
     assert_invalid(b, "pattern type");
 }
 
-static void operation_names_parse_in_every_usual_spelling(void **state)
+TEST(operation_names_parse_in_every_usual_spelling)
 {
     enum acl_operation operation = ACL_OP_ANY;
     assert_true(acl_operation_parse("describe-configs", &operation));
@@ -226,20 +220,4 @@ static void operation_names_parse_in_every_usual_spelling(void **state)
     assert_false(acl_operation_parse("reads", &operation));
     assert_false(acl_operation_parse("", &operation));
     assert_string_equal(acl_operation_name(ACL_OP_END), "Unknown");
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(empty_set_denies_without_a_rule),
-        cmocka_unit_test(deny_of_a_short_prefix_beats_a_literal_allow_and_is_named),
-        cmocka_unit_test(allow_implies_describe_and_deny_does_not),
-        cmocka_unit_test(host_matches_in_any_spelling_of_its_address),
-        cmocka_unit_test(any_resource_needs_an_allow_that_no_deny_covers),
-        cmocka_unit_test(index_decides_like_a_linear_search),
-        cmocka_unit_test(filter_matches_patterns_exactly_unless_it_says_match),
-        cmocka_unit_test(invalid_bindings_are_rejected_with_the_cause),
-        cmocka_unit_test(operation_names_parse_in_every_usual_spelling),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,15 +1,10 @@
 /* A set of ACLs that has been changed many times behaves like one that was built at once. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 
-#include <cmocka.h>
-
 #include "common/base/rng.h"
 #include "common/security/acl.h"
+#include "tests/lib/c/test.h"
 
 enum { NAMES = 150, BINDINGS = NAMES * 8 };
 
@@ -71,7 +66,7 @@ static void expect_same(const struct acl_set *set, const bool is_in[BINDINGS], s
     acl_set_free(fresh);
 }
 
-static void adding_and_removing_keep_decisions_and_order(void **state)
+TEST(adding_and_removing_keep_decisions_and_order)
 {
     bool is_in[BINDINGS] = { false };
     struct acl_set *set;
@@ -105,7 +100,7 @@ void qsort(void *base, size_t nmemb, size_t size, int (*compar)(const void *, co
     qsort_r(base, nmemb, size, compare_with, &compar);
 }
 
-static void each_binding_and_its_rule_are_sorted_once(void **state)
+TEST(each_binding_and_its_rule_are_sorted_once)
 {
     struct acl_set *set;
     for (size_t i = 0; i < NAMES; i++) snprintf(names[i], sizeof names[i], "%zu", i);
@@ -115,13 +110,4 @@ static void each_binding_and_its_rule_are_sorted_once(void **state)
         acl_set_add(set, (struct acl_binding[]){ binding_of(i), binding_of(i + 1) }, 2);
     assert_int_equal(sorted_total, 2 * BINDINGS);
     acl_set_free(set);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(adding_and_removing_keep_decisions_and_order),
-        cmocka_unit_test(each_binding_and_its_rule_are_sorted_once),
-    };
-    return cmocka_run_group_tests_name("acl_set_changes", tests, NULL, NULL);
 }

@@ -1,14 +1,8 @@
-/* links: sim */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 
-#include <cmocka.h>
-
 #include "common/security/audit.h"
+#include "tests/lib/c/test.h"
 #include "tests/sim/env/env_sim.h"
 
 struct world {
@@ -84,7 +78,7 @@ static void record(struct world *w, enum audit_kind kind, const char *resource)
                                                   .resource = slice_of_text(resource) });
 }
 
-static void client_text_cannot_break_out_of_its_json_string(void **state)
+TEST(client_text_cannot_break_out_of_its_json_string)
 {
     struct world *w = *state;
     record(w, AUDIT_AUTHORIZATION, "a\"}\n\\\xff\xc3\xa9");
@@ -94,7 +88,7 @@ static void client_text_cannot_break_out_of_its_json_string(void **state)
                "\"denied\",\"resource\":\"a\\\"}\\u000a\\\\\\u00ff\xc3\xa9\",\"count\":1}\n"));
 }
 
-static void repeats_become_one_line_a_minute_but_changes_do_not(void **state)
+TEST(repeats_become_one_line_a_minute_but_changes_do_not)
 {
     struct world *w = *state;
     for (int i = 0; i < 100; i++) record(w, AUDIT_AUTHORIZATION, "t");
@@ -106,7 +100,7 @@ static void repeats_become_one_line_a_minute_but_changes_do_not(void **state)
     assert_int_equal(lines(w, "logs/audit"), 5);
 }
 
-static void closing_writes_the_pending_repeats(void **state)
+TEST(closing_writes_the_pending_repeats)
 {
     struct world *w = *state;
     for (int i = 0; i < 3; i++) record(w, AUDIT_AUTHORIZATION, "t");
@@ -114,7 +108,7 @@ static void closing_writes_the_pending_repeats(void **state)
     assert_non_null(strstr(contents(w, "logs/audit"), "\"count\":2}"));
 }
 
-static void reopening_follows_a_rotation(void **state)
+TEST(reopening_follows_a_rotation)
 {
     struct world *w = *state;
     record(w, AUDIT_CHANGE, "before");
@@ -126,7 +120,7 @@ static void reopening_follows_a_rotation(void **state)
     assert_int_equal(lines(w, "logs/audit"), 1);
 }
 
-static void overflow_drops_events_and_states_the_gap(void **state)
+TEST(overflow_drops_events_and_states_the_gap)
 {
     enum { EVENTS = 3000 };
     struct world *w = *state;
@@ -140,7 +134,7 @@ static void overflow_drops_events_and_states_the_gap(void **state)
     assert_int_equal(sim_process_trace_count(w->s.process, "the audit log has a gap"), 1);
 }
 
-static void unwritable_file_is_reported_once_and_the_log_resumes(void **state)
+TEST(unwritable_file_is_reported_once_and_the_log_resumes)
 {
     struct world *w = *state;
     assert_int_equal(env_path_rename(w->s.env, "logs", "moved"), STATUS_OK);
@@ -152,17 +146,4 @@ static void unwritable_file_is_reported_once_and_the_log_resumes(void **state)
     assert_non_null(strstr(contents(w, "logs/audit"), "\"event\":\"gap\",\"count\":1}"));
 }
 
-#define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TEST(client_text_cannot_break_out_of_its_json_string),
-        TEST(repeats_become_one_line_a_minute_but_changes_do_not),
-        TEST(closing_writes_the_pending_repeats),
-        TEST(reopening_follows_a_rotation),
-        TEST(overflow_drops_events_and_states_the_gap),
-        TEST(unwritable_file_is_reported_once_and_the_log_resumes),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}
+TEST_FIXTURE(setup, teardown)

@@ -1,12 +1,6 @@
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
 #include "common/base/metrics.h"
 #include "common/security/authorizer.h"
+#include "tests/lib/c/test.h"
 #include "tests/unit/common/security/acls.h"
 
 struct fixture {
@@ -54,7 +48,7 @@ static enum authorizer_verdict read_as(const struct fixture *f, const char *prin
     return forwarded_read(f, principal, (struct authorizer_origin){ .mode = AUTHORIZER_OFF });
 }
 
-static void mode_decides_what_a_missing_acl_means(void **state)
+TEST(mode_decides_what_a_missing_acl_means)
 {
     struct fixture *f = *state;
     assert_int_equal(read_as(f, "User:bob"), AUTHORIZER_GRANTED);
@@ -67,7 +61,7 @@ static void mode_decides_what_a_missing_acl_means(void **state)
     assert_int_equal(read_as(f, "User:alice"), AUTHORIZER_GRANTED);
 }
 
-static void super_users_pass_a_deny_and_cannot_be_imitated(void **state)
+TEST(super_users_pass_a_deny_and_cannot_be_imitated)
 {
     struct fixture *f = *state;
     authorizer_set_mode(f->authorizer, AUTHORIZER_ENFORCE);
@@ -79,7 +73,7 @@ static void super_users_pass_a_deny_and_cannot_be_imitated(void **state)
     assert_int_equal(read_as(f, "User:*"), AUTHORIZER_DENIED);
 }
 
-static void without_loaded_acls_only_super_users_pass(void **state)
+TEST(without_loaded_acls_only_super_users_pass)
 {
     struct fixture *f = *state;
     authorizer_set_mode(f->authorizer, AUTHORIZER_ENFORCE);
@@ -88,7 +82,7 @@ static void without_loaded_acls_only_super_users_pass(void **state)
     assert_int_equal(read_as(f, "User:root"), AUTHORIZER_GRANTED);
 }
 
-static void forwarded_request_gets_the_stricter_mode(void **state)
+TEST(forwarded_request_gets_the_stricter_mode)
 {
     struct fixture *f = *state;
     struct authorizer_origin broker = { .mode = AUTHORIZER_ENFORCE };
@@ -100,14 +94,4 @@ static void forwarded_request_gets_the_stricter_mode(void **state)
     assert_int_equal(forwarded_read(f, "User:bob", broker), AUTHORIZER_GRANTED);
 }
 
-int main(void)
-{
-#define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
-    const struct CMUnitTest tests[] = {
-        TEST(mode_decides_what_a_missing_acl_means),
-        TEST(super_users_pass_a_deny_and_cannot_be_imitated),
-        TEST(without_loaded_acls_only_super_users_pass),
-        TEST(forwarded_request_gets_the_stricter_mode),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}
+TEST_FIXTURE(setup, teardown)

@@ -1,19 +1,12 @@
-/* links: sim */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
 #include "common/security/principal.h"
 #include "common/security/quota_meter.h"
+#include "tests/lib/c/test.h"
 #include "tests/sim/env/env_sim.h"
 
 #define NAMED(text) { QUOTA_NAMED, slice_of_text(text) }
 #define DEFAULT { .match = QUOTA_DEFAULT }
 
-static void each_more_specific_row_takes_precedence(void **state)
+TEST(each_more_specific_row_takes_precedence)
 {
     const struct quota_entity rising[] = {
         { .client_id = DEFAULT },
@@ -43,7 +36,7 @@ static void each_more_specific_row_takes_precedence(void **state)
     quota_table_free(t);
 }
 
-static void address_matches_in_any_spelling_before_the_default(void **state)
+TEST(address_matches_in_any_spelling_before_the_default)
 {
     struct quota_table *t = quota_table_new();
     struct env_ip ip;
@@ -66,7 +59,7 @@ static uint64_t charge(struct quota_meter *m, const char *user, uint32_t client,
     return quota_meter_charge_us(m, &usage, amount) / 1000000;
 }
 
-static void bucket_holds_ten_seconds_however_long_it_was_idle(void **state)
+TEST(bucket_holds_ten_seconds_however_long_it_was_idle)
 {
     struct sim_single s = sim_single_new(1, NULL, NULL);
     struct quota_meter *m = quota_meter_new(s.env);
@@ -80,7 +73,7 @@ static void bucket_holds_ten_seconds_however_long_it_was_idle(void **state)
     sim_single_free(&s);
 }
 
-static void beyond_the_bucket_limit_client_ids_share_their_users_bucket(void **state)
+TEST(beyond_the_bucket_limit_client_ids_share_their_users_bucket)
 {
     struct sim_single s = sim_single_new(1, NULL, NULL);
     struct quota_meter *m = quota_meter_new(s.env);
@@ -95,15 +88,4 @@ static void beyond_the_bucket_limit_client_ids_share_their_users_bucket(void **s
     assert_true(quota_meter_buckets(m) < QUOTA_BUCKETS_MAX - 200);
     quota_meter_free(m);
     sim_single_free(&s);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(each_more_specific_row_takes_precedence),
-        cmocka_unit_test(address_matches_in_any_spelling_before_the_default),
-        cmocka_unit_test(bucket_holds_ten_seconds_however_long_it_was_idle),
-        cmocka_unit_test(beyond_the_bucket_limit_client_ids_share_their_users_bucket),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

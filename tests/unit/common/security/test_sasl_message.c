@@ -1,12 +1,7 @@
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdio.h>
 
-#include <cmocka.h>
-
 #include "common/security/scram_exchange.h"
+#include "tests/lib/c/test.h"
 
 #define BYTES(literal) slice_of(literal, sizeof(literal) - 1)
 
@@ -16,7 +11,7 @@
 static const uint8_t CLIENT_RANDOM[SCRAM_RANDOM_BYTES] = { 1 };
 static const uint8_t SERVER_RANDOM[SCRAM_RANDOM_BYTES] = { 2 };
 
-static void client_proof_and_server_signature_match_rfc_7677(void **state)
+TEST(client_proof_and_server_signature_match_rfc_7677)
 {
     static const char first[] = "n,,n=user,r=rOprNGfwEbeRWgbNEkqO";
     struct scram_exchange x = { .n = sizeof first - 1, .signed_from = 3 };
@@ -56,7 +51,7 @@ static const char *verify_final(const char *header, const char *before, const ch
     return scram_server_verify(&server, slice_of_text(final));
 }
 
-static void final_nonce_is_ours_or_has_the_prefix_of_old_librdkafka(void **state)
+TEST(final_nonce_is_ours_or_has_the_prefix_of_old_librdkafka)
 {
     assert_null(verify_final("biws", "", ""));
     assert_null(verify_final("biws", "mine", ""));
@@ -66,7 +61,7 @@ static void final_nonce_is_ours_or_has_the_prefix_of_old_librdkafka(void **state
     assert_non_null(verify_final("eSws", "", ""));
 }
 
-static void client_rejects_a_foreign_nonce_and_a_weak_or_huge_iteration_count(void **state)
+TEST(client_rejects_a_foreign_nonce_and_a_weak_or_huge_iteration_count)
 {
     static const char *const endings[] = { "x,s=c2FsdA==,i=4095", "x,s=c2FsdA==,i=99999999999",
                                            ",s=c2FsdA==,i=4096", "x,s=c2FsdA=,i=4096" };
@@ -83,7 +78,7 @@ static void client_rejects_a_foreign_nonce_and_a_weak_or_huge_iteration_count(vo
     }
 }
 
-static void first_scram_message_is_parsed_strictly(void **state)
+TEST(first_scram_message_is_parsed_strictly)
 {
     static const char *const bad[] = {
         "",
@@ -107,7 +102,7 @@ static void first_scram_message_is_parsed_strictly(void **state)
     assert_non_null(scram_client_first_parse(BYTES("n,,n=root\0x,r=x"), &first));
 }
 
-static void plain_message_has_exactly_three_fields(void **state)
+TEST(plain_message_has_exactly_three_fields)
 {
     struct plain_message m;
     assert_null(plain_message_parse(BYTES("u\0u\0p"), &m));
@@ -116,7 +111,7 @@ static void plain_message_has_exactly_three_fields(void **state)
     assert_non_null(plain_message_parse(BYTES("\0u\0p\0"), &m));
 }
 
-static void oauthbearer_message_has_one_token_and_may_have_extensions(void **state)
+TEST(oauthbearer_message_has_one_token_and_may_have_extensions)
 {
     static const char *const bad[] = {
         "\1",
@@ -134,7 +129,7 @@ static void oauthbearer_message_has_one_token_and_may_have_extensions(void **sta
         assert_non_null(oauthbearer_message_parse(slice_of_text(bad[i]), &m));
 }
 
-static void user_name_cannot_imitate_an_administrator(void **state)
+TEST(user_name_cannot_imitate_an_administrator)
 {
     struct principal user, parsed;
     assert_true(principal_init(&user, PRINCIPAL_USER, BYTES("Admin:root")));
@@ -142,18 +137,4 @@ static void user_name_cannot_imitate_an_administrator(void **state)
     assert_int_equal(parsed.kind, PRINCIPAL_USER);
     assert_false(principal_parse(&parsed, BYTES("Group:x")));
     assert_string_equal(principal_text(&parsed), "User:ANONYMOUS");
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(client_proof_and_server_signature_match_rfc_7677),
-        cmocka_unit_test(final_nonce_is_ours_or_has_the_prefix_of_old_librdkafka),
-        cmocka_unit_test(client_rejects_a_foreign_nonce_and_a_weak_or_huge_iteration_count),
-        cmocka_unit_test(first_scram_message_is_parsed_strictly),
-        cmocka_unit_test(plain_message_has_exactly_three_fields),
-        cmocka_unit_test(oauthbearer_message_has_one_token_and_may_have_extensions),
-        cmocka_unit_test(user_name_cannot_imitate_an_administrator),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,5 +1,5 @@
-/* links: sim */
 #include "common/storage/direct_append.h"
+#include "tests/lib/c/test.h"
 #include "tests/unit/common/storage/fixture.h"
 
 /* A file in memory that counts how its bytes were written. */
@@ -35,7 +35,7 @@ static enum status write_direct(struct env_file *file, const void *at, size_t n,
     return put(f, slice_of(at, n), position);
 }
 
-static void only_whole_blocks_of_large_appends_are_written_directly(void **state)
+TEST(only_whole_blocks_of_large_appends_are_written_directly)
 {
     enum { TOTAL_BYTES = 8 << 20 };
     static const struct env_file_ops ops = { .writev = write_cached, .write_direct = write_direct };
@@ -71,7 +71,7 @@ static void only_whole_blocks_of_large_appends_are_written_directly(void **state
     free(f.bytes);
 }
 
-static void cold_log_survives_a_power_loss_or_a_full_disk_at_every_write(void **state)
+TEST(cold_log_survives_a_power_loss_or_a_full_disk_at_every_write)
 {
     enum { OPERATIONS = 4 }; /* first block, whole blocks, last block, sync */
     for (uint32_t k = 0; k < 2 * OPERATIONS; k++) {
@@ -92,13 +92,4 @@ static void cold_log_survives_a_power_loss_or_a_full_disk_at_every_write(void **
         expect_found(w);
         world_free(w);
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(only_whole_blocks_of_large_appends_are_written_directly),
-        cmocka_unit_test(cold_log_survives_a_power_loss_or_a_full_disk_at_every_write),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

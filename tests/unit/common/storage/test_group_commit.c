@@ -1,14 +1,9 @@
-/* links: sim */
 /* One sync round for all files that have bytes to write. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
 #include <stdio.h>
 #include <stdlib.h>
 
-#include <cmocka.h>
-
 #include "common/storage/group_commit.h"
+#include "tests/lib/c/test.h"
 #include "tests/sim/env/env_sim.h"
 
 enum { MEMBERS = 40 };
@@ -136,7 +131,7 @@ static void settle(struct fixture *f)
 
 /* ---- */
 
-static void members_of_one_turn_share_a_round_and_hear_in_order(void **state)
+TEST(members_of_one_turn_share_a_round_and_hear_in_order)
 {
     struct fixture *f = fixture_new(SYNC_AUTO, true);
     add(f, 3, 1);
@@ -155,7 +150,7 @@ static void members_of_one_turn_share_a_round_and_hear_in_order(void **state)
     fixture_free(f);
 }
 
-static void what_was_told_is_durable(void **state)
+TEST(what_was_told_is_durable)
 {
     for (int mode = SYNC_AUTO; mode <= SYNC_FILESYSTEM; mode++) {
         for (size_t n = 1; n <= MEMBERS; n += 13) {
@@ -175,7 +170,7 @@ static void what_was_told_is_durable(void **state)
     }
 }
 
-static void one_file_is_synced_by_itself_and_many_by_one_call(void **state)
+TEST(one_file_is_synced_by_itself_and_many_by_one_call)
 {
     struct fixture *f = fixture_new(SYNC_AUTO, true);
     add(f, 0, 1);
@@ -193,7 +188,7 @@ static void one_file_is_synced_by_itself_and_many_by_one_call(void **state)
 }
 
 /* A mount or a link below the data folder: the one call says OK and does nothing for them. */
-static void files_on_another_disk_are_synced_by_themselves(void **state)
+TEST(files_on_another_disk_are_synced_by_themselves)
 {
     struct fixture *f = fixture_new(SYNC_AUTO, true);
     f->members[3].m.is_elsewhere = f->members[7].m.is_elsewhere = true;
@@ -204,7 +199,7 @@ static void files_on_another_disk_are_synced_by_themselves(void **state)
     fixture_free(f);
 }
 
-static void syncfs_is_not_used_where_it_may_hide_errors(void **state)
+TEST(syncfs_is_not_used_where_it_may_hide_errors)
 {
     for (int mode = SYNC_AUTO; mode <= SYNC_FILESYSTEM; mode++) {
         struct fixture *f = fixture_new((enum sync_mode)mode, false);
@@ -224,7 +219,7 @@ static void syncfs_is_not_used_where_it_may_hide_errors(void **state)
     fixture_free(f);
 }
 
-static void a_failed_syncfs_is_asked_of_each_file_once(void **state)
+TEST(a_failed_syncfs_is_asked_of_each_file_once)
 {
     /* of somebody else's file: ours are sound, life goes on */
     struct fixture *f = fixture_new(SYNC_AUTO, true);
@@ -247,7 +242,7 @@ static void a_failed_syncfs_is_asked_of_each_file_once(void **state)
     fixture_free(f);
 }
 
-static void any_failed_fdatasync_of_a_round_is_the_end(void **state)
+TEST(any_failed_fdatasync_of_a_round_is_the_end)
 {
     for (uint32_t nth = 1; nth <= 30; nth++) {
         struct fixture *f = fixture_new(SYNC_FILE, true);
@@ -260,7 +255,7 @@ static void any_failed_fdatasync_of_a_round_is_the_end(void **state)
     }
 }
 
-static void no_room_is_told_to_its_member_alone(void **state)
+TEST(no_room_is_told_to_its_member_alone)
 {
     struct fixture *f = fixture_new(SYNC_AUTO, true);
     sim_disk_fail_next(f->s.disk, SIM_OP_WRITE, "file03", 1, SIM_FAULT_FULL, 0);
@@ -271,7 +266,7 @@ static void no_room_is_told_to_its_member_alone(void **state)
     fixture_free(f);
 }
 
-static void a_member_may_add_itself_when_it_is_done(void **state)
+TEST(a_member_may_add_itself_when_it_is_done)
 {
     struct fixture *f = fixture_new(SYNC_AUTO, true);
     f->members[0].again = true;
@@ -289,7 +284,7 @@ static void remove_call(void *arg)
     group_commit_remove(&f->members[1].m);
 }
 
-static void a_member_taken_out_of_the_gathering_round_is_not_asked(void **state)
+TEST(a_member_taken_out_of_the_gathering_round_is_not_asked)
 {
     struct fixture *f = fixture_new(SYNC_AUTO, true);
     add(f, 0, 1);
@@ -301,7 +296,7 @@ static void a_member_taken_out_of_the_gathering_round_is_not_asked(void **state)
     fixture_free(f);
 }
 
-static void a_round_far_beyond_its_usual_time_turns_syncfs_off_for_a_minute(void **state)
+TEST(a_round_far_beyond_its_usual_time_turns_syncfs_off_for_a_minute)
 {
     struct fixture *f = fixture_new(SYNC_AUTO, true);
     for (int i = 0; i < 20; i++) {
@@ -324,7 +319,7 @@ static void a_round_far_beyond_its_usual_time_turns_syncfs_off_for_a_minute(void
     fixture_free(f);
 }
 
-static void a_stamp_is_covered_by_a_later_syncfs_and_not_after_a_failed_one(void **state)
+TEST(a_stamp_is_covered_by_a_later_syncfs_and_not_after_a_failed_one)
 {
     struct fixture *f = fixture_new(SYNC_AUTO, true);
     add(f, 0, 4);
@@ -346,23 +341,4 @@ static void a_stamp_is_covered_by_a_later_syncfs_and_not_after_a_failed_one(void
     settle(f);
     assert_false(group_commit_covers(f->gc, stamp)); /* whose page it was nobody knows */
     fixture_free(f);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(members_of_one_turn_share_a_round_and_hear_in_order),
-        cmocka_unit_test(what_was_told_is_durable),
-        cmocka_unit_test(one_file_is_synced_by_itself_and_many_by_one_call),
-        cmocka_unit_test(files_on_another_disk_are_synced_by_themselves),
-        cmocka_unit_test(syncfs_is_not_used_where_it_may_hide_errors),
-        cmocka_unit_test(a_failed_syncfs_is_asked_of_each_file_once),
-        cmocka_unit_test(any_failed_fdatasync_of_a_round_is_the_end),
-        cmocka_unit_test(no_room_is_told_to_its_member_alone),
-        cmocka_unit_test(a_member_may_add_itself_when_it_is_done),
-        cmocka_unit_test(a_member_taken_out_of_the_gathering_round_is_not_asked),
-        cmocka_unit_test(a_round_far_beyond_its_usual_time_turns_syncfs_off_for_a_minute),
-        cmocka_unit_test(a_stamp_is_covered_by_a_later_syncfs_and_not_after_a_failed_one),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

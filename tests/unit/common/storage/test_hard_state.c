@@ -1,14 +1,9 @@
-/* links: sim */
 /* Terms, votes and durable ends of all replicas of a process, in one file. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
 #include <stdio.h>
 #include <stdlib.h>
 
-#include <cmocka.h>
-
 #include "common/storage/hard_state.h"
+#include "tests/lib/c/test.h"
 #include "tests/sim/env/env_sim.h"
 #include "tests/unit/common/storage/flips.h"
 
@@ -115,7 +110,7 @@ static uint32_t term_of(struct fixture *f, uint64_t replica)
     return value.term;
 }
 
-static void what_was_told_is_there_after_a_power_loss(void **state)
+TEST(what_was_told_is_there_after_a_power_loss)
 {
     for (uint64_t seed = 0; seed < 20; seed++) {
         struct fixture *f = fixture_new(seed);
@@ -132,7 +127,7 @@ static void what_was_told_is_there_after_a_power_loss(void **state)
     }
 }
 
-static void a_thousand_elections_cost_one_sync_or_two(void **state)
+TEST(a_thousand_elections_cost_one_sync_or_two)
 {
     struct fixture *f = fixture_new(1);
     for (uint64_t i = 0; i < 1000; i++) put(f, i, 1);
@@ -151,7 +146,7 @@ static void a_thousand_elections_cost_one_sync_or_two(void **state)
     fixture_free(f);
 }
 
-static void puts_of_one_replica_become_durable_in_order(void **state)
+TEST(puts_of_one_replica_become_durable_in_order)
 {
     /* crash at every operation: the term found is at least the last one told, and one that was put */
     for (uint64_t seed = 0; seed < 12; seed++) {
@@ -176,7 +171,7 @@ static void puts_of_one_replica_become_durable_in_order(void **state)
     }
 }
 
-static void more_replicas_than_the_file_has_room_for_make_it_grow(void **state)
+TEST(more_replicas_than_the_file_has_room_for_make_it_grow)
 {
     struct fixture *f = fixture_new(1);
     for (uint64_t i = 0; i < 3000; i++) put(f, i, 3);
@@ -205,7 +200,7 @@ static void pulses(struct fixture *f, int n, void (*call)(void *arg))
     }
 }
 
-static void its_age_never_falls(void **state)
+TEST(its_age_never_falls)
 {
     struct fixture *f = fixture_new(1);
     assert_true(hard_state_age(f->hs) > 0);
@@ -225,7 +220,7 @@ static void its_age_never_falls(void **state)
     fixture_free(f);
 }
 
-static void an_age_is_told_when_both_twins_have_it(void **state)
+TEST(an_age_is_told_when_both_twins_have_it)
 {
     for (uint64_t twin = 0; twin < 2; twin++) {
         struct fixture *f = fixture_new(1);
@@ -242,7 +237,7 @@ static void an_age_is_told_when_both_twins_have_it(void **state)
     }
 }
 
-static void it_ages_while_votes_keep_the_disk_busy(void **state)
+TEST(it_ages_while_votes_keep_the_disk_busy)
 {
     struct fixture *f = fixture_new(1);
     uint64_t age = hard_state_age(f->hs);
@@ -257,7 +252,7 @@ static void it_ages_while_votes_keep_the_disk_busy(void **state)
     fixture_free(f);
 }
 
-static void neither_starts_nor_votes_nor_other_pulses_make_it_older(void **state)
+TEST(neither_starts_nor_votes_nor_other_pulses_make_it_older)
 {
     struct fixture *f = fixture_new(1);
     uint64_t age = hard_state_age(f->hs);
@@ -270,7 +265,7 @@ static void neither_starts_nor_votes_nor_other_pulses_make_it_older(void **state
     fixture_free(f);
 }
 
-static void a_file_that_cannot_grow_lets_the_others_vote(void **state)
+TEST(a_file_that_cannot_grow_lets_the_others_vote)
 {
     struct fixture *f = fixture_new(1);
     for (uint64_t i = 0; i < 447; i++) put(f, i, 3); /* what the first file holds */
@@ -303,7 +298,7 @@ static void forget_call(void *arg)
     hard_state_forget(call->f->hs, 1000 + call->replica, call->replica);
 }
 
-static void a_forgotten_replicas_room_is_used_again(void **state)
+TEST(a_forgotten_replicas_room_is_used_again)
 {
     struct fixture *f = fixture_new(1);
     for (uint64_t i = 0; i < 300; i++) put(f, i, 1);
@@ -324,7 +319,7 @@ static void a_forgotten_replicas_room_is_used_again(void **state)
     fixture_free(f);
 }
 
-static void a_failed_sync_ends_the_process_and_the_next_start_writes_anew(void **state)
+TEST(a_failed_sync_ends_the_process_and_the_next_start_writes_anew)
 {
     for (uint64_t kept = 1; kept <= 3; kept++) {
         struct fixture *f = fixture_new(kept);
@@ -345,7 +340,7 @@ static void a_failed_sync_ends_the_process_and_the_next_start_writes_anew(void *
     }
 }
 
-static void a_start_may_crash_anywhere(void **state)
+TEST(a_start_may_crash_anywhere)
 {
     for (uint64_t seed = 0; seed < 10; seed++) {
         for (uint64_t n = 1; n < 8; n++) {
@@ -381,7 +376,7 @@ static void expect_no_loss(const uint8_t *bytes, size_t n, size_t flipped)
     fixture_free(g);
 }
 
-static void any_flipped_byte_of_one_twin_is_no_loss(void **state)
+TEST(any_flipped_byte_of_one_twin_is_no_loss)
 {
     struct fixture *f = fixture_new(1);
     for (uint64_t i = 0; i < 150; i++) put(f, i, 4); /* two blocks */
@@ -401,7 +396,7 @@ static void any_flipped_byte_of_one_twin_is_no_loss(void **state)
     fixture_free(f);
 }
 
-static void both_twins_get_a_vote_though_others_vote_without_a_pause(void **state)
+TEST(both_twins_get_a_vote_though_others_vote_without_a_pause)
 {
     for (uint64_t twin = 0; twin < 2; twin++) {
         struct fixture *f = fixture_new(1);
@@ -421,7 +416,7 @@ static void both_twins_get_a_vote_though_others_vote_without_a_pause(void **stat
     }
 }
 
-static void a_block_with_no_whole_twin_makes_unknown_replicas_faulty_for_good(void **state)
+TEST(a_block_with_no_whole_twin_makes_unknown_replicas_faulty_for_good)
 {
     struct fixture *f = fixture_new(1);
     struct hard_state_value value;
@@ -444,7 +439,7 @@ static void a_block_with_no_whole_twin_makes_unknown_replicas_faulty_for_good(vo
     fixture_free(f);
 }
 
-static void a_twin_that_cannot_be_read_is_no_loss(void **state)
+TEST(a_twin_that_cannot_be_read_is_no_loss)
 {
     struct fixture *f = fixture_new(1);
     struct hard_state_value value;
@@ -465,7 +460,7 @@ static void a_twin_that_cannot_be_read_is_no_loss(void **state)
     fixture_free(f);
 }
 
-static void a_file_that_is_not_there_or_cut_short_is_no_fresh_start(void **state)
+TEST(a_file_that_is_not_there_or_cut_short_is_no_fresh_start)
 {
     struct fixture *f = fixture_new(1);
     struct hard_state_value value;
@@ -488,7 +483,7 @@ static void a_file_that_is_not_there_or_cut_short_is_no_fresh_start(void **state
     fixture_free(f);
 }
 
-static void a_probe_syncs_even_when_nobody_votes(void **state)
+TEST(a_probe_syncs_even_when_nobody_votes)
 {
     struct fixture *f = fixture_new(1);
     put(f, 1, 4);
@@ -519,7 +514,7 @@ static void end_call(void *arg)
 }
 
 /* The watchdog's pulse is on the disk while the last replica ends: its memory and file are still in use. */
-static void it_ends_when_nothing_is_being_written_any_more(void **state)
+TEST(it_ends_when_nothing_is_being_written_any_more)
 {
     struct fixture *f = fixture_new(1);
     put(f, 1, 4);
@@ -539,7 +534,7 @@ static void it_ends_when_nothing_is_being_written_any_more(void **state)
     fixture_free(f);
 }
 
-static void a_put_waits_while_a_copy_on_write_disk_is_full(void **state)
+TEST(a_put_waits_while_a_copy_on_write_disk_is_full)
 {
     struct fixture *f = fixture_new(1);
     sim_disk_fail_always(f->s.disk, SIM_OP_WRITE, PATH, SIM_FAULT_FULL, 0);
@@ -560,7 +555,7 @@ static bool pretend_to_make_room(struct env *env, const char *folder)
     return true;
 }
 
-static void a_put_uses_the_reserve_when_an_overwrite_finds_no_space(void **state)
+TEST(a_put_uses_the_reserve_when_an_overwrite_finds_no_space)
 {
     struct fixture *f = fixture_new(1);
     hard_state_on_disk_full(f->hs, pretend_to_make_room);
@@ -569,32 +564,4 @@ static void a_put_uses_the_reserve_when_an_overwrite_finds_no_space(void **state
     sim_run_for(f->s.sim, 500);
     assert_int_equal(f->told_n, 1);
     fixture_free(f);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(what_was_told_is_there_after_a_power_loss),
-        cmocka_unit_test(a_thousand_elections_cost_one_sync_or_two),
-        cmocka_unit_test(puts_of_one_replica_become_durable_in_order),
-        cmocka_unit_test(more_replicas_than_the_file_has_room_for_make_it_grow),
-        cmocka_unit_test(its_age_never_falls),
-        cmocka_unit_test(an_age_is_told_when_both_twins_have_it),
-        cmocka_unit_test(it_ages_while_votes_keep_the_disk_busy),
-        cmocka_unit_test(neither_starts_nor_votes_nor_other_pulses_make_it_older),
-        cmocka_unit_test(a_file_that_cannot_grow_lets_the_others_vote),
-        cmocka_unit_test(a_forgotten_replicas_room_is_used_again),
-        cmocka_unit_test(a_failed_sync_ends_the_process_and_the_next_start_writes_anew),
-        cmocka_unit_test(a_start_may_crash_anywhere),
-        cmocka_unit_test(any_flipped_byte_of_one_twin_is_no_loss),
-        cmocka_unit_test(both_twins_get_a_vote_though_others_vote_without_a_pause),
-        cmocka_unit_test(a_block_with_no_whole_twin_makes_unknown_replicas_faulty_for_good),
-        cmocka_unit_test(a_twin_that_cannot_be_read_is_no_loss),
-        cmocka_unit_test(a_file_that_is_not_there_or_cut_short_is_no_fresh_start),
-        cmocka_unit_test(a_probe_syncs_even_when_nobody_votes),
-        cmocka_unit_test(it_ends_when_nothing_is_being_written_any_more),
-        cmocka_unit_test(a_put_waits_while_a_copy_on_write_disk_is_full),
-        cmocka_unit_test(a_put_uses_the_reserve_when_an_overwrite_finds_no_space),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

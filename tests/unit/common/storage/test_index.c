@@ -1,11 +1,6 @@
 /* The bytes of an index. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-
-#include <cmocka.h>
-
 #include "common/storage/index.h"
+#include "tests/lib/c/test.h"
 
 static const struct index_head head = { .raft_group = 1001,
                                         .replica_id = 7,
@@ -31,7 +26,7 @@ static bool same(const struct index_record *a, const struct index_record *b)
 }
 
 /* On disk for ever: these bytes were written by the first version. */
-static void a_record_is_forty_bytes_as_they_always_were(void **state)
+TEST(a_record_is_forty_bytes_as_they_always_were)
 {
     static const uint8_t golden[INDEX_RECORD_BYTES - 4] = {
         0xff, 0xff, 0xff, 0xf0, 0,    0,    0,    61,   0x11, 0x22, 0x33, 0x44,
@@ -46,7 +41,7 @@ static void a_record_is_forty_bytes_as_they_always_were(void **state)
     assert_true(same(&back, &record));
 }
 
-static void a_record_belongs_to_one_entry_of_one_raft_group(void **state)
+TEST(a_record_belongs_to_one_entry_of_one_raft_group)
 {
     uint8_t bytes[INDEX_RECORD_BYTES], zeros[INDEX_RECORD_BYTES] = { 0 };
     struct index_record back;
@@ -56,7 +51,7 @@ static void a_record_belongs_to_one_entry_of_one_raft_group(void **state)
     assert_false(index_record_decode(1001, 42, zeros, &back));
 }
 
-static void no_flipped_bit_of_a_record_or_header_goes_unseen(void **state)
+TEST(no_flipped_bit_of_a_record_or_header_goes_unseen)
 {
     uint8_t bytes[INDEX_HEAD_BYTES];
     struct index_record back;
@@ -82,7 +77,7 @@ static void no_flipped_bit_of_a_record_or_header_goes_unseen(void **state)
     assert_int_equal(head_back.timestamp_max_before, head.timestamp_max_before);
 }
 
-static void an_entrys_place_follows_from_arithmetic(void **state)
+TEST(an_entrys_place_follows_from_arithmetic)
 {
     assert_int_equal(index_position(3, 3), 64);
     assert_int_equal(index_position(3, 13), 64 + 400);
@@ -91,15 +86,4 @@ static void an_entrys_place_follows_from_arithmetic(void **state)
     assert_int_equal(e.index, 42);
     assert_null(e.piece.buf);
     assert_true(same(&back, &record));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_record_is_forty_bytes_as_they_always_were),
-        cmocka_unit_test(a_record_belongs_to_one_entry_of_one_raft_group),
-        cmocka_unit_test(no_flipped_bit_of_a_record_or_header_goes_unseen),
-        cmocka_unit_test(an_entrys_place_follows_from_arithmetic),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,7 +1,7 @@
-/* links: sim */
 /* The journal under one log. The crash, fault and random tests of the log also run through it, and
  * the storms cover many logs. */
 #include "common/storage/journal_inside.h"
+#include "tests/lib/c/test.h"
 #include "tests/unit/common/storage/damage.h"
 
 #define SEGMENT FIRST ".log"
@@ -80,7 +80,7 @@ static void fill_segment_disk(struct world *w)
 
 /* ---- writing ---- */
 
-static void small_append_costs_one_write_and_one_sync_and_survives_a_power_loss(void **state)
+TEST(small_append_costs_one_write_and_one_sync_and_survives_a_power_loss)
 {
     struct world *w = journaled_world(1);
     uint64_t before = sim_disk_ops(w->s.disk, SIM_OPS_CHANGING);
@@ -93,7 +93,7 @@ static void small_append_costs_one_write_and_one_sync_and_survives_a_power_loss(
     world_free(w);
 }
 
-static void large_append_bypasses_the_journal_and_takes_earlier_entries_along(void **state)
+TEST(large_append_bypasses_the_journal_and_takes_earlier_entries_along)
 {
     struct world *w = journaled_world(3);
     uint64_t frames = journal_stats(w->shard.journal).frames;
@@ -106,7 +106,7 @@ static void large_append_bypasses_the_journal_and_takes_earlier_entries_along(vo
     world_free(w);
 }
 
-static void journal_is_written_only_once_the_level_is_raised(void **state)
+TEST(journal_is_written_only_once_the_level_is_raised)
 {
     struct hard_state_value value;
     struct world *w = world_at_level(FEATURE_LEVEL_1);
@@ -122,7 +122,7 @@ static void journal_is_written_only_once_the_level_is_raised(void **state)
     world_free(w);
 }
 
-static void files_are_recycled_within_their_size(void **state)
+TEST(files_are_recycled_within_their_size)
 {
     struct world *w = journaled_world(0);
     for (int i = 0; i < 200; i++) {
@@ -134,7 +134,7 @@ static void files_are_recycled_within_their_size(void **state)
     world_free(w);
 }
 
-static void clean_stop_and_idleness_leave_no_journal(void **state)
+TEST(clean_stop_and_idleness_leave_no_journal)
 {
     struct world *w = journaled_world(3);
     run_ms(w, IDLE_MS);
@@ -162,7 +162,7 @@ static bool journal_holds(struct world *w, struct slice bytes)
     return is_found;
 }
 
-static void old_records_leave_the_files_under_a_trickle_of_writes(void **state)
+TEST(old_records_leave_the_files_under_a_trickle_of_writes)
 {
     struct world *w = journaled_world(12);
     struct slice old = model_entry(model(w), model_last(w))->piece.slice;
@@ -175,7 +175,7 @@ static void old_records_leave_the_files_under_a_trickle_of_writes(void **state)
     world_free(w);
 }
 
-static void checkpoint_waits_until_the_segment_has_its_entry(void **state)
+TEST(checkpoint_waits_until_the_segment_has_its_entry)
 {
     struct world *w = journaled_world(3);
     assert_int_equal(checkpoint(w, model_last(w), 0, ""), STATUS_OK);
@@ -183,7 +183,7 @@ static void checkpoint_waits_until_the_segment_has_its_entry(void **state)
     world_free(w);
 }
 
-static void failed_sync_stops_the_process_and_acknowledges_nothing(void **state)
+TEST(failed_sync_stops_the_process_and_acknowledges_nothing)
 {
     struct world *w = journaled_world(2);
     sim_disk_fail_next(w->s.disk, SIM_OP_SYNC, JOURNAL_FILES_PATTERN, 1, SIM_FAULT_IO, 1);
@@ -200,7 +200,7 @@ static void failed_sync_stops_the_process_and_acknowledges_nothing(void **state)
 
 /* ---- cuts ---- */
 
-static void replay_does_not_continue_a_new_entry_with_those_that_were_cut(void **state)
+TEST(replay_does_not_continue_a_new_entry_with_those_that_were_cut)
 {
     for (int is_large = 0; is_large < 2; is_large++) {
         struct world *w = journaled_world(4);
@@ -217,7 +217,7 @@ static void replay_does_not_continue_a_new_entry_with_those_that_were_cut(void *
 }
 
 /* A later leader can bring entries of an older term, so the terms alone need not rise. */
-static void replay_checks_the_term_of_the_previous_entry(void **state)
+TEST(replay_checks_the_term_of_the_previous_entry)
 {
     struct world *w = journaled_world(1);
     w->term = 5;
@@ -232,7 +232,7 @@ static void replay_checks_the_term_of_the_previous_entry(void **state)
     world_free(w);
 }
 
-static void frame_that_ends_after_a_cut_does_not_count_for_new_entries(void **state)
+TEST(frame_that_ends_after_a_cut_does_not_count_for_new_entries)
 {
     struct world *w = journaled_world(1);
     new_term(w);
@@ -285,7 +285,7 @@ static void flip_and_start(struct world *from, const char *path, size_t position
     world_free(w);
 }
 
-static void flipped_bit_loses_nothing_or_marks_the_replica(void **state)
+TEST(flipped_bit_loses_nothing_or_marks_the_replica)
 {
     struct world *from = crashed_world(1500);
     assert_int_equal(each_byte(from, "journal.0", flip_and_start), 1);
@@ -299,7 +299,7 @@ static void flip_in_frame(struct world *w, uint64_t sequence)
     sim_disk_flip(w->s.disk, "data/journal.0", (sequence - 1) * JOURNAL_BLOCK_BYTES + 70, 0);
 }
 
-static void corrupt_frame_is_noticed_by_its_successor_before_the_anchor_knows_it(void **state)
+TEST(corrupt_frame_is_noticed_by_its_successor_before_the_anchor_knows_it)
 {
     struct world *w = crashed_world(0);
     flip_in_frame(w, 3);
@@ -307,7 +307,7 @@ static void corrupt_frame_is_noticed_by_its_successor_before_the_anchor_knows_it
     world_free(w);
 }
 
-static void corrupt_last_frame_is_a_torn_write_only_within_a_second(void **state)
+TEST(corrupt_last_frame_is_a_torn_write_only_within_a_second)
 {
     struct world *w = crashed_world(0);
     flip_in_frame(w, 4);
@@ -321,7 +321,7 @@ static void corrupt_last_frame_is_a_torn_write_only_within_a_second(void **state
     world_free(w);
 }
 
-static void missing_journal_marks_the_replica_for_good_except_for_forced_recovery(void **state)
+TEST(missing_journal_marks_the_replica_for_good_except_for_forced_recovery)
 {
     struct world *w = crashed_world(0);
     sim_disk_remove(w->s.disk, "data/journal.0");
@@ -334,7 +334,7 @@ static void missing_journal_marks_the_replica_for_good_except_for_forced_recover
     world_free(w);
 }
 
-static void unreadable_journal_fails_the_start_and_marks_nothing(void **state)
+TEST(unreadable_journal_fails_the_start_and_marks_nothing)
 {
     struct world *w = crashed_world(0);
     sim_disk_fail_always(w->s.disk, SIM_OP_READ, JOURNAL_FILES_PATTERN, SIM_FAULT_IO, 0);
@@ -346,7 +346,7 @@ static void unreadable_journal_fails_the_start_and_marks_nothing(void **state)
 }
 
 /* After the loss of a block, the hard state cannot tell whether it ever had an anchor. */
-static void crash_during_the_first_start_after_a_lost_hard_state_block_marks_nothing(void **state)
+TEST(crash_during_the_first_start_after_a_lost_hard_state_block_marks_nothing)
 {
     bool has_crashed = true;
     for (uint64_t n = 1; has_crashed; n++) {
@@ -371,7 +371,7 @@ static void crash_during_the_first_start_after_a_lost_hard_state_block_marks_not
 
 /* ---- a full disk ---- */
 
-static void log_stays_open_while_its_flush_finds_no_space(void **state)
+TEST(log_stays_open_while_its_flush_finds_no_space)
 {
     struct world *w = journaled_world(3);
     fill_segment_disk(w);
@@ -386,7 +386,7 @@ static void log_stays_open_while_its_flush_finds_no_space(void **state)
     world_free(w);
 }
 
-static void log_stays_open_if_its_flush_finds_no_space_while_a_frame_is_synced(void **state)
+TEST(log_stays_open_if_its_flush_finds_no_space_while_a_frame_is_synced)
 {
     struct world *w = journaled_world(3);
     fill_segment_disk(w);
@@ -403,7 +403,7 @@ static void log_stays_open_if_its_flush_finds_no_space_while_a_frame_is_synced(v
     world_free(w);
 }
 
-static void journal_is_not_recycled_before_the_segment_has_its_entries(void **state)
+TEST(journal_is_not_recycled_before_the_segment_has_its_entries)
 {
     struct world *w = journaled_world(3);
     fill_segment_disk(w);
@@ -423,7 +423,7 @@ static struct world *world_with_backlog(void)
     return w;
 }
 
-static void backlog_returns_when_the_log_is_opened_again(void **state)
+TEST(backlog_returns_when_the_log_is_opened_again)
 {
     struct world *w = world_with_backlog();
     assert_int_equal(world_reopen(w), STATUS_DISK_FULL);
@@ -434,7 +434,7 @@ static void backlog_returns_when_the_log_is_opened_again(void **state)
     world_free(w);
 }
 
-static void backlog_survives_a_crash_at_every_operation_of_rotations_and_restarts(void **state)
+TEST(backlog_survives_a_crash_at_every_operation_of_rotations_and_restarts)
 {
     bool has_crashed = true;
     for (uint64_t n = 1; has_crashed; n++) {
@@ -452,7 +452,7 @@ static void backlog_survives_a_crash_at_every_operation_of_rotations_and_restart
     }
 }
 
-static void backlog_survives_one_failed_read_of_the_replica_id(void **state)
+TEST(backlog_survives_one_failed_read_of_the_replica_id)
 {
     struct world *w = world_with_backlog();
     sim_disk_heal(w->s.disk);
@@ -463,7 +463,7 @@ static void backlog_survives_one_failed_read_of_the_replica_id(void **state)
     world_free(w);
 }
 
-static void backlog_survives_a_clean_stop(void **state)
+TEST(backlog_survives_a_clean_stop)
 {
     struct world *w = world_with_backlog();
     world_stop(w);
@@ -477,7 +477,7 @@ static void forget_call(void *arg)
     hard_state_forget(((struct world *)arg)->shard.hard_state, GROUP, REPLICA);
 }
 
-static void backlog_of_an_erased_replica_is_dropped(void **state)
+TEST(backlog_of_an_erased_replica_is_dropped)
 {
     struct world *w = world_with_backlog();
     assert_true(sim_process_call(w->s.process, forget_call, w));
@@ -487,7 +487,7 @@ static void backlog_of_an_erased_replica_is_dropped(void **state)
     world_free(w);
 }
 
-static void full_journal_falls_back_to_the_segment_and_resumes(void **state)
+TEST(full_journal_falls_back_to_the_segment_and_resumes)
 {
     struct world *w = journaled_world(3);
     sim_disk_fail_always(w->s.disk, SIM_OP_WRITE, JOURNAL_FILES_PATTERN, SIM_FAULT_FULL, 0);
@@ -502,7 +502,7 @@ static void full_journal_falls_back_to_the_segment_and_resumes(void **state)
     world_free(w);
 }
 
-static void journal_leaves_the_last_free_space_to_the_logs(void **state)
+TEST(journal_leaves_the_last_free_space_to_the_logs)
 {
     struct world *w = world_at_level(FEATURE_LEVEL_2);
     sim_disk_set_others(w->s.disk,
@@ -511,38 +511,4 @@ static void journal_leaves_the_last_free_space_to_the_logs(void **state)
     assert_int_equal(entries_in_segment(w), 5);
     assert_int_equal(journal_bytes(w), 0);
     world_free(w);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(small_append_costs_one_write_and_one_sync_and_survives_a_power_loss),
-        cmocka_unit_test(large_append_bypasses_the_journal_and_takes_earlier_entries_along),
-        cmocka_unit_test(journal_is_written_only_once_the_level_is_raised),
-        cmocka_unit_test(files_are_recycled_within_their_size),
-        cmocka_unit_test(clean_stop_and_idleness_leave_no_journal),
-        cmocka_unit_test(old_records_leave_the_files_under_a_trickle_of_writes),
-        cmocka_unit_test(checkpoint_waits_until_the_segment_has_its_entry),
-        cmocka_unit_test(failed_sync_stops_the_process_and_acknowledges_nothing),
-        cmocka_unit_test(replay_does_not_continue_a_new_entry_with_those_that_were_cut),
-        cmocka_unit_test(replay_checks_the_term_of_the_previous_entry),
-        cmocka_unit_test(frame_that_ends_after_a_cut_does_not_count_for_new_entries),
-        cmocka_unit_test(flipped_bit_loses_nothing_or_marks_the_replica),
-        cmocka_unit_test(corrupt_frame_is_noticed_by_its_successor_before_the_anchor_knows_it),
-        cmocka_unit_test(corrupt_last_frame_is_a_torn_write_only_within_a_second),
-        cmocka_unit_test(missing_journal_marks_the_replica_for_good_except_for_forced_recovery),
-        cmocka_unit_test(unreadable_journal_fails_the_start_and_marks_nothing),
-        cmocka_unit_test(crash_during_the_first_start_after_a_lost_hard_state_block_marks_nothing),
-        cmocka_unit_test(log_stays_open_while_its_flush_finds_no_space),
-        cmocka_unit_test(log_stays_open_if_its_flush_finds_no_space_while_a_frame_is_synced),
-        cmocka_unit_test(journal_is_not_recycled_before_the_segment_has_its_entries),
-        cmocka_unit_test(backlog_returns_when_the_log_is_opened_again),
-        cmocka_unit_test(backlog_survives_a_crash_at_every_operation_of_rotations_and_restarts),
-        cmocka_unit_test(backlog_survives_one_failed_read_of_the_replica_id),
-        cmocka_unit_test(backlog_survives_a_clean_stop),
-        cmocka_unit_test(backlog_of_an_erased_replica_is_dropped),
-        cmocka_unit_test(full_journal_falls_back_to_the_segment_and_resumes),
-        cmocka_unit_test(journal_leaves_the_last_free_space_to_the_logs),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

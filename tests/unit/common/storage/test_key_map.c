@@ -1,20 +1,14 @@
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
 #include <stdio.h>
 
 #include "common/storage/key_map.h"
+#include "tests/lib/c/test.h"
 
 static struct slice key(char text[32], int i)
 {
     return slice_of(text, (size_t)snprintf(text, 32, "key %d", i));
 }
 
-static void the_last_offset_of_a_key_is_found(void **state)
+TEST(the_last_offset_of_a_key_is_found)
 {
     enum { KEYS = 50000 };
     struct key_map *m = key_map_new((struct siphash_secret){ 1, 2 }, KEYS);
@@ -35,7 +29,7 @@ static void the_last_offset_of_a_key_is_found(void **state)
     key_map_free(m);
 }
 
-static void a_full_map_takes_known_keys_and_no_others(void **state)
+TEST(a_full_map_takes_known_keys_and_no_others)
 {
     struct key_map *m = key_map_new((struct siphash_secret){ 1, 2 }, 2);
     uint64_t found;
@@ -47,13 +41,4 @@ static void a_full_map_takes_known_keys_and_no_others(void **state)
     assert_int_equal(found, 3);
     assert_false(key_map_find(m, slice_of_text("c"), &found));
     key_map_free(m);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(the_last_offset_of_a_key_is_found),
-        cmocka_unit_test(a_full_map_takes_known_keys_and_no_others),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

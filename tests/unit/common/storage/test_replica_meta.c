@@ -1,14 +1,10 @@
 /* partition.meta and adopt as bytes, and the annals that they carry. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include <cmocka.h>
-
 #include "common/storage/replica_meta.h"
+#include "tests/lib/c/test.h"
 
 static void example(struct replica_meta *m)
 {
@@ -30,7 +26,7 @@ static void example(struct replica_meta *m)
     annals_add_configuration(&m->annals, 50, slice_of_text("fifty"));
 }
 
-static void what_was_encoded_is_decoded_up_to_the_checkpoint(void **state)
+TEST(what_was_encoded_is_decoded_up_to_the_checkpoint)
 {
     struct replica_meta m, back;
     struct err err;
@@ -56,7 +52,7 @@ static void what_was_encoded_is_decoded_up_to_the_checkpoint(void **state)
     replica_meta_close(&back);
 }
 
-static void any_bit_or_length_that_is_wrong_is_seen(void **state)
+TEST(any_bit_or_length_that_is_wrong_is_seen)
 {
     struct replica_meta m, back;
     struct err err;
@@ -74,7 +70,7 @@ static void any_bit_or_length_that_is_wrong_is_seen(void **state)
     replica_meta_close(&m);
 }
 
-static void an_adoption_carries_its_files_and_its_meta(void **state)
+TEST(an_adoption_carries_its_files_and_its_meta)
 {
     struct adoption a = { .keep_to = 12, .files_n = 2 }, back;
     struct err err;
@@ -99,7 +95,7 @@ static void an_adoption_carries_its_files_and_its_meta(void **state)
     adoption_close(&a);
 }
 
-static void more_terms_than_a_file_takes_are_seen_before_it_is_written(void **state)
+TEST(more_terms_than_a_file_takes_are_seen_before_it_is_written)
 {
     struct replica_meta m;
     example(&m);
@@ -117,7 +113,7 @@ static void more_terms_than_a_file_takes_are_seen_before_it_is_written(void **st
     replica_meta_close(&m);
 }
 
-static void runs_and_configurations_answer_for_an_index(void **state)
+TEST(runs_and_configurations_answer_for_an_index)
 {
     struct replica_meta m;
     example(&m);
@@ -139,7 +135,7 @@ static void runs_and_configurations_answer_for_an_index(void **state)
     replica_meta_close(&m);
 }
 
-static void annals_that_do_not_reach_from_base_to_checkpoint_are_not_sane(void **state)
+TEST(annals_that_do_not_reach_from_base_to_checkpoint_are_not_sane)
 {
     struct replica_meta m;
     example(&m);
@@ -155,17 +151,4 @@ static void annals_that_do_not_reach_from_base_to_checkpoint_are_not_sane(void *
     annals_cut(&m.annals, 0);
     assert_false(replica_meta_is_sane(&m));
     replica_meta_close(&m);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(what_was_encoded_is_decoded_up_to_the_checkpoint),
-        cmocka_unit_test(any_bit_or_length_that_is_wrong_is_seen),
-        cmocka_unit_test(an_adoption_carries_its_files_and_its_meta),
-        cmocka_unit_test(more_terms_than_a_file_takes_are_seen_before_it_is_written),
-        cmocka_unit_test(runs_and_configurations_answer_for_an_index),
-        cmocka_unit_test(annals_that_do_not_reach_from_base_to_checkpoint_are_not_sane),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

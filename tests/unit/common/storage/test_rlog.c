@@ -1,5 +1,5 @@
-/* links: sim */
 /* The log's daily life: append, durable, read, roll, cut, checkpoint, close. */
+#include "tests/lib/c/test.h"
 #include "tests/unit/common/storage/stories.h"
 
 static size_t read_from_index(struct world *w, uint64_t index, size_t bytes_max,
@@ -54,7 +54,7 @@ static struct world *small_segments(uint64_t seed, size_t tail_bytes)
     return w;
 }
 
-static void an_appended_entry_becomes_durable_and_is_there_after_a_power_loss(void **state)
+TEST(an_appended_entry_becomes_durable_and_is_there_after_a_power_loss)
 {
     struct world *w = world_new(1);
     append_records(w, 3, 10);
@@ -68,7 +68,7 @@ static void an_appended_entry_becomes_durable_and_is_there_after_a_power_loss(vo
     world_free(w);
 }
 
-static void a_clean_stop_leaves_nothing_behind_and_finds_everything_again(void **state)
+TEST(a_clean_stop_leaves_nothing_behind_and_finds_everything_again)
 {
     struct world *w = world_new(1);
     for (int i = 0; i < 50; i++) append_records(w, 2, 100);
@@ -79,7 +79,7 @@ static void a_clean_stop_leaves_nothing_behind_and_finds_everything_again(void *
     world_free(w);
 }
 
-static void reads_are_the_same_from_memory_and_from_disk(void **state)
+TEST(reads_are_the_same_from_memory_and_from_disk)
 {
     struct world *w = small_segments(3, 0);
     struct read_call call;
@@ -106,7 +106,7 @@ static void reads_are_the_same_from_memory_and_from_disk(void **state)
 }
 
 /* For who checks the disk: memory would hide what is wrong there. */
-static void a_read_from_disk_finds_damage_that_memory_hides(void **state)
+TEST(a_read_from_disk_finds_damage_that_memory_hides)
 {
     struct world *w = small_segments(3, MIB(1));
     struct read_call call = {
@@ -129,7 +129,7 @@ static void a_read_from_disk_finds_damage_that_memory_hides(void **state)
     world_free(w);
 }
 
-static void only_a_large_read_that_leaves_entries_behind_prefetches_the_next(void **state)
+TEST(only_a_large_read_that_leaves_entries_behind_prefetches_the_next)
 {
     enum { ENTRIES = 8 };
     struct world *w = malloc(sizeof *w);
@@ -151,7 +151,7 @@ static void only_a_large_read_that_leaves_entries_behind_prefetches_the_next(voi
     world_free(w);
 }
 
-static void an_offset_finds_the_entry_that_holds_it(void **state)
+TEST(an_offset_finds_the_entry_that_holds_it)
 {
     struct world *w = small_segments(3, 0);
     struct read_call call;
@@ -180,7 +180,7 @@ static void an_offset_finds_the_entry_that_holds_it(void **state)
     world_free(w);
 }
 
-static void two_segments_with_internal_batches_only_are_kept_apart(void **state)
+TEST(two_segments_with_internal_batches_only_are_kept_apart)
 {
     struct world *w = small_segments(5, 0);
     struct read_call call;
@@ -214,7 +214,7 @@ static void expect_same_segment(const struct rlog_segment_facts *a,
     assert_int_equal(a->timestamp_max_ms, b->timestamp_max_ms);
 }
 
-static void a_segment_ends_at_its_size_and_the_next_goes_on(void **state)
+TEST(a_segment_ends_at_its_size_and_the_next_goes_on)
 {
     struct world *w = small_segments(5, 0);
     for (int i = 0; i < 31; i++) append_records(w, 2, 150);
@@ -242,7 +242,7 @@ static void a_segment_ends_at_its_size_and_the_next_goes_on(void **state)
 }
 
 /* segment.bytes of a topic, where log.segment.bytes of its broker is less. */
-static void what_a_topic_says_of_its_segments_counts_whatever_others_get(void **state)
+TEST(what_a_topic_says_of_its_segments_counts_whatever_others_get)
 {
     struct world *w = world_new(5);
     struct rlog_segment_facts facts[32];
@@ -262,7 +262,7 @@ static void roll_call(void *arg)
     rlog_roll(((struct world *)arg)->log);
 }
 
-static void a_segment_ends_when_it_is_told_to(void **state)
+TEST(a_segment_ends_when_it_is_told_to)
 {
     struct world *w = world_new(5);
     struct rlog_segment_facts facts[4];
@@ -280,7 +280,7 @@ static void a_segment_ends_when_it_is_told_to(void **state)
     world_free(w);
 }
 
-static void terms_and_configurations_follow_appends_and_cuts(void **state)
+TEST(terms_and_configurations_follow_appends_and_cuts)
 {
     struct world *w = small_segments(7, 1 << 20);
     const struct rlog_term_run *runs;
@@ -324,7 +324,7 @@ static void terms_and_configurations_follow_appends_and_cuts(void **state)
     world_free(w);
 }
 
-static void a_write_that_was_cut_off_is_never_told_as_durable(void **state)
+TEST(a_write_that_was_cut_off_is_never_told_as_durable)
 {
     /* the cut comes at some moment of the round: all of them are tried */
     for (uint64_t ms = 0; ms < 8; ms++) {
@@ -348,7 +348,7 @@ static void a_write_that_was_cut_off_is_never_told_as_durable(void **state)
     }
 }
 
-static void a_cut_deeper_than_memory_finds_its_place_on_disk(void **state)
+TEST(a_cut_deeper_than_memory_finds_its_place_on_disk)
 {
     struct world *w = small_segments(7, 0);
     for (int i = 0; i < 20; i++) append_records(w, 1, 250);
@@ -365,7 +365,7 @@ static void a_cut_deeper_than_memory_finds_its_place_on_disk(void **state)
     world_free(w);
 }
 
-static void a_read_under_way_does_not_serve_what_a_cut_took(void **state)
+TEST(a_read_under_way_does_not_serve_what_a_cut_took)
 {
     /* the read meets the disk at some moment: all of them are tried */
     for (uint64_t seed = 0; seed < 30; seed++) {
@@ -409,7 +409,7 @@ static bool is_there(struct world *w, const char *path)
     return at != NULL;
 }
 
-static void a_checkpoint_moves_the_base_and_drops_whole_segments(void **state)
+TEST(a_checkpoint_moves_the_base_and_drops_whole_segments)
 {
     struct world *w = small_segments(11, 0);
     struct rlog_facts facts;
@@ -453,7 +453,7 @@ static void a_checkpoint_moves_the_base_and_drops_whole_segments(void **state)
     world_free(w);
 }
 
-static void terms_that_ended_below_the_base_are_forgotten(void **state)
+TEST(terms_that_ended_below_the_base_are_forgotten)
 {
     struct world *w = small_segments(11, 0);
     struct rlog_facts facts;
@@ -477,7 +477,7 @@ static void terms_that_ended_below_the_base_are_forgotten(void **state)
     world_free(w);
 }
 
-static void the_state_file_before_goes_when_the_next_is_named(void **state)
+TEST(the_state_file_before_goes_when_the_next_is_named)
 {
     struct world *w = world_new(11);
     for (int i = 0; i < 4; i++) append_records(w, 1, 250);
@@ -498,7 +498,7 @@ static void the_state_file_before_goes_when_the_next_is_named(void **state)
     world_free(w);
 }
 
-static void a_checkpoint_without_its_state_file_is_refused(void **state)
+TEST(a_checkpoint_without_its_state_file_is_refused)
 {
     struct world *w = world_new(11);
     append_records(w, 1, 250);
@@ -510,7 +510,7 @@ static void a_checkpoint_without_its_state_file_is_refused(void **state)
     world_free(w);
 }
 
-static void segments_are_not_unlinked_under_a_reader(void **state)
+TEST(segments_are_not_unlinked_under_a_reader)
 {
     struct world *w = small_segments(13, 0);
     for (int i = 0; i < 30; i++) append_records(w, 1, 250);
@@ -536,7 +536,7 @@ static void segments_are_not_unlinked_under_a_reader(void **state)
 }
 
 /* Many who begin in the same moment must see each other. */
-static void bytes_on_their_way_from_disk_count_before_they_are_there(void **state)
+TEST(bytes_on_their_way_from_disk_count_before_they_are_there)
 {
     struct account account;
     account_init(&account, 1000);
@@ -608,7 +608,7 @@ static uint64_t find(struct world *w, int64_t timestamp_ms, uint64_t from_offset
     return call.op.entry.index;
 }
 
-static void a_time_finds_the_first_entry_that_is_not_older(void **state)
+TEST(a_time_finds_the_first_entry_that_is_not_older)
 {
     struct world *w = small_segments(17, 0);
     /* times as producers send them: not in order; one entry of two records each */
@@ -637,7 +637,7 @@ static void a_time_finds_the_first_entry_that_is_not_older(void **state)
 }
 
 /* Times rise, mostly, and the indexes of a large log are gigabytes. */
-static void the_newest_time_is_found_without_reading_every_index(void **state)
+TEST(the_newest_time_is_found_without_reading_every_index)
 {
     struct world *w = small_segments(17, 0);
     struct rlog_segment_facts files[64];
@@ -654,7 +654,7 @@ static void the_newest_time_is_found_without_reading_every_index(void **state)
 }
 
 /* The copied log's first file cannot say how new the records are that stood before it. */
-static void what_a_replica_kept_before_a_copy_is_found_by_its_time_and_grows_old(void **state)
+TEST(what_a_replica_kept_before_a_copy_is_found_by_its_time_and_grows_old)
 {
     const struct story *copy = &stories[ADOPT_BEHIND_A_COMMON_PREFIX];
     struct rlog_segment_facts facts[30];
@@ -672,7 +672,7 @@ static void what_a_replica_kept_before_a_copy_is_found_by_its_time_and_grows_old
 
 /* ---- folders ---- */
 
-static void a_folder_is_created_once_and_for_one_replica(void **state)
+TEST(a_folder_is_created_once_and_for_one_replica)
 {
     struct world *w = world_new(1);
     struct rlog_birth birth = world_birth();
@@ -695,7 +695,7 @@ static void a_folder_is_created_once_and_for_one_replica(void **state)
     world_free(w);
 }
 
-static void a_newcomers_log_begins_at_one(void **state)
+TEST(a_newcomers_log_begins_at_one)
 {
     struct world *w = world_new(1);
     struct rlog_birth birth = world_birth();
@@ -720,7 +720,7 @@ static size_t index_bytes(struct world *w, bool durable)
     return n;
 }
 
-static void index_records_follow_within_a_second_and_are_synced_within_ten(void **state)
+TEST(index_records_follow_within_a_second_and_are_synced_within_ten)
 {
     struct world *w = world_new(1);
     append_records(w, 1, 10);
@@ -740,7 +740,7 @@ static void index_records_follow_within_a_second_and_are_synced_within_ten(void 
     world_free(w);
 }
 
-static void records_that_were_cut_off_are_not_waited_for(void **state)
+TEST(records_that_were_cut_off_are_not_waited_for)
 {
     struct world *w = world_new(31);
     append_records(w, 1, 100);
@@ -753,7 +753,7 @@ static void records_that_were_cut_off_are_not_waited_for(void **state)
     world_free(w);
 }
 
-static void eight_megabytes_are_sealed_at_once(void **state)
+TEST(eight_megabytes_are_sealed_at_once)
 {
     struct world *w = malloc(sizeof *w);
     world_init(w, 1, NULL);
@@ -767,7 +767,7 @@ static void eight_megabytes_are_sealed_at_once(void **state)
     world_free(w);
 }
 
-static void memory_for_readers_stays_within_the_budget(void **state)
+TEST(memory_for_readers_stays_within_the_budget)
 {
     struct world *w = malloc(sizeof *w);
     struct entry e;
@@ -790,7 +790,7 @@ static void memory_for_readers_stays_within_the_budget(void **state)
     world_free(w);
 }
 
-static void what_its_owner_has_not_released_stays_in_memory(void **state)
+TEST(what_its_owner_has_not_released_stays_in_memory)
 {
     struct world *w = malloc(sizeof *w);
     struct entry e;
@@ -810,7 +810,7 @@ static void what_its_owner_has_not_released_stays_in_memory(void **state)
 }
 
 /* The commit that would release it comes over connections that are read only while there is memory. */
-static void unless_it_is_durable_and_holds_the_memory_that_peers_are_read_into(void **state)
+TEST(unless_it_is_durable_and_holds_the_memory_that_peers_are_read_into)
 {
     struct world *w = malloc(sizeof *w);
     struct account peers;
@@ -870,7 +870,7 @@ static void others_call(void *arg)
 }
 
 /* Partitions of terabytes, whose retention was shortened: logs that are written to need new files. */
-static void whoever_needs_a_new_file_does_not_wait_until_all_old_ones_are_gone(void **state)
+TEST(whoever_needs_a_new_file_does_not_wait_until_all_old_ones_are_gone)
 {
     struct world *w = world_new(61);
     w->segment_bytes = 1000;
@@ -891,43 +891,4 @@ static void whoever_needs_a_new_file_does_not_wait_until_all_old_ones_are_gone(v
     assert_true(others.at[3].is_done);
     run_ms(w, 60000);
     world_free(w);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(an_appended_entry_becomes_durable_and_is_there_after_a_power_loss),
-        cmocka_unit_test(a_clean_stop_leaves_nothing_behind_and_finds_everything_again),
-        cmocka_unit_test(reads_are_the_same_from_memory_and_from_disk),
-        cmocka_unit_test(a_read_from_disk_finds_damage_that_memory_hides),
-        cmocka_unit_test(only_a_large_read_that_leaves_entries_behind_prefetches_the_next),
-        cmocka_unit_test(an_offset_finds_the_entry_that_holds_it),
-        cmocka_unit_test(two_segments_with_internal_batches_only_are_kept_apart),
-        cmocka_unit_test(a_segment_ends_at_its_size_and_the_next_goes_on),
-        cmocka_unit_test(what_a_topic_says_of_its_segments_counts_whatever_others_get),
-        cmocka_unit_test(a_segment_ends_when_it_is_told_to),
-        cmocka_unit_test(terms_and_configurations_follow_appends_and_cuts),
-        cmocka_unit_test(a_write_that_was_cut_off_is_never_told_as_durable),
-        cmocka_unit_test(a_cut_deeper_than_memory_finds_its_place_on_disk),
-        cmocka_unit_test(a_read_under_way_does_not_serve_what_a_cut_took),
-        cmocka_unit_test(a_checkpoint_moves_the_base_and_drops_whole_segments),
-        cmocka_unit_test(terms_that_ended_below_the_base_are_forgotten),
-        cmocka_unit_test(the_state_file_before_goes_when_the_next_is_named),
-        cmocka_unit_test(a_checkpoint_without_its_state_file_is_refused),
-        cmocka_unit_test(segments_are_not_unlinked_under_a_reader),
-        cmocka_unit_test(bytes_on_their_way_from_disk_count_before_they_are_there),
-        cmocka_unit_test(a_time_finds_the_first_entry_that_is_not_older),
-        cmocka_unit_test(the_newest_time_is_found_without_reading_every_index),
-        cmocka_unit_test(what_a_replica_kept_before_a_copy_is_found_by_its_time_and_grows_old),
-        cmocka_unit_test(a_folder_is_created_once_and_for_one_replica),
-        cmocka_unit_test(a_newcomers_log_begins_at_one),
-        cmocka_unit_test(index_records_follow_within_a_second_and_are_synced_within_ten),
-        cmocka_unit_test(records_that_were_cut_off_are_not_waited_for),
-        cmocka_unit_test(eight_megabytes_are_sealed_at_once),
-        cmocka_unit_test(memory_for_readers_stays_within_the_budget),
-        cmocka_unit_test(what_its_owner_has_not_released_stays_in_memory),
-        cmocka_unit_test(unless_it_is_durable_and_holds_the_memory_that_peers_are_read_into),
-        cmocka_unit_test(whoever_needs_a_new_file_does_not_wait_until_all_old_ones_are_gone),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,6 +1,6 @@
-/* links: sim */
 /* A log after compactions, as its readers find it; and what may come between. Crashes, failed syncs and
  * full disks at every operation are test_rlog_crash's and test_rlog_faults'. */
+#include "tests/lib/c/test.h"
 #include "tests/unit/common/storage/stories.h"
 
 static struct world *world_with_keys(void)
@@ -42,7 +42,7 @@ static size_t expect_clean(struct world *w)
     return kept;
 }
 
-static void the_last_value_of_every_key_is_there_and_nothing_that_it_replaced(void **state)
+TEST(the_last_value_of_every_key_is_there_and_nothing_that_it_replaced)
 {
     struct world *w = world_with_keys();
     struct rlog_facts before = facts_now(w);
@@ -63,7 +63,7 @@ static void the_last_value_of_every_key_is_there_and_nothing_that_it_replaced(vo
 }
 
 /* Each run learns three keys and goes on where the one before ended. */
-static void a_small_map_takes_more_runs_to_the_same_end(void **state)
+TEST(a_small_map_takes_more_runs_to_the_same_end)
 {
     struct world *w = world_with_keys();
     uint64_t clean_offset = 0;
@@ -79,7 +79,7 @@ static void a_small_map_takes_more_runs_to_the_same_end(void **state)
     world_free(w);
 }
 
-static void small_files_become_one(void **state)
+TEST(small_files_become_one)
 {
     struct world *w = world_with_keys();
     struct rlog_segment_facts segments[32];
@@ -92,7 +92,7 @@ static void small_files_become_one(void **state)
     world_free(w);
 }
 
-static void tombstones_go_when_their_time_is_over_and_take_nothing_back(void **state)
+TEST(tombstones_go_when_their_time_is_over_and_take_nothing_back)
 {
     struct world *w = world_with_keys();
     assert_int_equal(compact(w, BASE + 26, 1000), STATUS_OK);
@@ -132,7 +132,7 @@ static struct names names_of(struct world *w)
 }
 
 /* Each file that is written anew has a name of its own. */
-static void a_file_that_loses_nothing_is_not_written_anew(void **state)
+TEST(a_file_that_loses_nothing_is_not_written_anew)
 {
     struct world *w = world_with_keys();
     assert_int_equal(compact(w, BASE + 26, 1000), STATUS_OK);
@@ -152,7 +152,7 @@ static void a_file_that_loses_nothing_is_not_written_anew(void **state)
 /* ---- what may come between ---- */
 
 /* The file that it reads is replaced meanwhile, and goes only when it has ended. */
-static void a_reader_in_an_old_file_is_not_disturbed(void **state)
+TEST(a_reader_in_an_old_file_is_not_disturbed)
 {
     struct world *w = world_with_keys();
     struct read_call call = {
@@ -175,7 +175,7 @@ static void a_reader_in_an_old_file_is_not_disturbed(void **state)
     world_free(w);
 }
 
-static void an_owner_who_says_no_ends_it_and_nothing_has_changed(void **state)
+TEST(an_owner_who_says_no_ends_it_and_nothing_has_changed)
 {
     struct world *w = world_with_keys();
     struct rlog_facts before = facts_now(w);
@@ -201,7 +201,7 @@ static void compact_once_call(void *arg)
     call->op.may_replace = may_replace_once;
 }
 
-static void what_a_run_that_ended_on_the_way_has_not_done_the_next_one_does(void **state)
+TEST(what_a_run_that_ended_on_the_way_has_not_done_the_next_one_does)
 {
     struct world *w = world_with_keys();
     struct compact_call call = compact_call_of(w, BASE + 26, 1000);
@@ -216,7 +216,7 @@ static void what_a_run_that_ended_on_the_way_has_not_done_the_next_one_does(void
     world_free(w);
 }
 
-static void a_log_that_closes_does_not_wait_for_it(void **state)
+TEST(a_log_that_closes_does_not_wait_for_it)
 {
     struct world *w = world_with_keys();
     struct compact_call call = compact_call_of(w, BASE + 26, 1000);
@@ -234,7 +234,7 @@ static void stop_call(void *arg)
 }
 
 /* A snapshot cannot be installed until the compaction has ended. */
-static void stopped_compaction_does_not_finish_its_pause_after_a_slow_job(void **state)
+TEST(stopped_compaction_does_not_finish_its_pause_after_a_slow_job)
 {
     enum { OUTAGE_MS = 20000 };
     struct world *w = world_with_keys();
@@ -251,7 +251,7 @@ static void stopped_compaction_does_not_finish_its_pause_after_a_slow_job(void *
 }
 
 /* Retention may take what is being written anew. */
-static void what_is_dropped_meanwhile_stays_dropped(void **state)
+TEST(what_is_dropped_meanwhile_stays_dropped)
 {
     struct world *w = world_with_keys();
     struct compact_call call = compact_call_of(w, BASE + 20, 1000);
@@ -265,7 +265,7 @@ static void what_is_dropped_meanwhile_stays_dropped(void **state)
 }
 
 /* Of a large log retention takes a segment more often than all keys can be learned. */
-static void what_is_dropped_while_keys_are_learned_ends_no_run(void **state)
+TEST(what_is_dropped_while_keys_are_learned_ends_no_run)
 {
     struct world *w = world_with_keys();
     struct compact_call call = compact_call_of(w, model_last(w) - 1, 1000);
@@ -301,14 +301,14 @@ static bool drop_a_file_after(size_t events)
 }
 
 /* P1. The file that is made of several numbers its few batches from the first index of the first of them on. */
-static void what_is_merged_with_a_dropped_file_at_any_moment_stays(void **state)
+TEST(what_is_merged_with_a_dropped_file_at_any_moment_stays)
 {
     size_t events = 0;
     while (drop_a_file_after(events)) events++;
     assert_true(events > 3);
 }
 
-static void retention_drops_what_was_compacted_too(void **state)
+TEST(retention_drops_what_was_compacted_too)
 {
     struct world *w = world_with_keys();
     assert_int_equal(compact(w, BASE + 12, 1000), STATUS_OK);
@@ -342,7 +342,7 @@ static void find_call(void *arg)
     rlog_find_start(call->w->log, &call->op);
 }
 
-static void a_time_is_found_among_what_is_left(void **state)
+TEST(a_time_is_found_among_what_is_left)
 {
     struct world *w = world_with_keys();
     assert_int_equal(compact(w, BASE + 26, 1000), STATUS_OK);
@@ -402,7 +402,7 @@ static struct world *world_with_a_place_kept(void)
 }
 
 /* Its time is that of a record that has gone. */
-static void a_batch_that_only_keeps_its_place_has_no_time(void **state)
+TEST(a_batch_that_only_keeps_its_place_has_no_time)
 {
     struct world *w = world_with_a_place_kept();
     struct find_call call = {
@@ -417,7 +417,7 @@ static void a_batch_that_only_keeps_its_place_has_no_time(void **state)
 }
 
 /* python3-kafka ends with an IndexError otherwise. */
-static void a_reader_gets_more_than_places_that_are_kept(void **state)
+TEST(a_reader_gets_more_than_places_that_are_kept)
 {
     struct world *w = world_with_a_place_kept();
     struct read_call read = { .op = { .from_offset = 1,
@@ -446,7 +446,7 @@ static bool is_done_watched(void *arg)
     return x->call.is_done;
 }
 
-static void a_compaction_leaves_room_for_others_who_write(void **state)
+TEST(a_compaction_leaves_room_for_others_who_write)
 {
     struct world *w = malloc(sizeof *w);
     world_init(w, 1, NULL);
@@ -476,7 +476,7 @@ static void a_compaction_leaves_room_for_others_who_write(void **state)
 }
 
 /* Who checks the disk gets over all of it, by numbers that only mean something there. */
-static void every_byte_can_be_checked(void **state)
+TEST(every_byte_can_be_checked)
 {
     struct world *w = world_with_keys();
     assert_int_equal(compact(w, BASE + 12, 1000), STATUS_OK);
@@ -496,30 +496,4 @@ static void every_byte_can_be_checked(void **state)
     }
     assert_int_equal(bytes, facts.size_bytes);
     world_free(w);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(the_last_value_of_every_key_is_there_and_nothing_that_it_replaced),
-        cmocka_unit_test(a_small_map_takes_more_runs_to_the_same_end),
-        cmocka_unit_test(small_files_become_one),
-        cmocka_unit_test(tombstones_go_when_their_time_is_over_and_take_nothing_back),
-        cmocka_unit_test(a_file_that_loses_nothing_is_not_written_anew),
-        cmocka_unit_test(a_reader_in_an_old_file_is_not_disturbed),
-        cmocka_unit_test(an_owner_who_says_no_ends_it_and_nothing_has_changed),
-        cmocka_unit_test(what_a_run_that_ended_on_the_way_has_not_done_the_next_one_does),
-        cmocka_unit_test(a_log_that_closes_does_not_wait_for_it),
-        cmocka_unit_test(stopped_compaction_does_not_finish_its_pause_after_a_slow_job),
-        cmocka_unit_test(what_is_dropped_meanwhile_stays_dropped),
-        cmocka_unit_test(what_is_dropped_while_keys_are_learned_ends_no_run),
-        cmocka_unit_test(what_is_merged_with_a_dropped_file_at_any_moment_stays),
-        cmocka_unit_test(retention_drops_what_was_compacted_too),
-        cmocka_unit_test(a_time_is_found_among_what_is_left),
-        cmocka_unit_test(a_batch_that_only_keeps_its_place_has_no_time),
-        cmocka_unit_test(a_reader_gets_more_than_places_that_are_kept),
-        cmocka_unit_test(a_compaction_leaves_room_for_others_who_write),
-        cmocka_unit_test(every_byte_can_be_checked),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

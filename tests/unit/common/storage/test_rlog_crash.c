@@ -1,8 +1,8 @@
-/* links: sim */
 /* Crashes at every disk operation of every procedure, each with several things that a power loss may
  * leave, and then again during the start that follows. A start never finds the log faulty after a
  * mere crash, finds all that was durable, and nothing that never was. */
 #include "common/storage/index.h"
+#include "tests/lib/c/test.h"
 #include "tests/unit/common/storage/stories.h"
 
 enum { OUTCOMES = 6, JOURNAL_OUTCOMES = 2 };
@@ -78,36 +78,36 @@ static bool killed_while_the_folder_is_made(uint64_t n)
     return was_killed;
 }
 
-static void a_folder_that_was_made_but_not_synced_is_there_after_a_power_loss(void **state)
+TEST(a_folder_that_was_made_but_not_synced_is_there_after_a_power_loss)
 {
     uint64_t n = 1;
     while (killed_while_the_folder_is_made(n)) n++;
     assert_true(n > 10);
 }
 
-static void crash_at_every_operation_of_the_first_entry(void **state)
+TEST(crash_at_every_operation_of_the_first_entry)
 {
     crash_everywhere(&stories[FIRST_ENTRY]);
 }
 
-static void crash_at_every_operation_of_append_and_roll(void **state)
+TEST(crash_at_every_operation_of_append_and_roll)
 {
     crash_everywhere(&stories[APPEND_AND_ROLL]);
 }
 
-static void crash_at_every_operation_of_a_cut(void **state)
+TEST(crash_at_every_operation_of_a_cut)
 {
     crash_everywhere(&stories[CUT_WITHIN_THE_LAST_SEGMENT]);
     crash_everywhere(&stories[CUT_TWO_SEGMENTS_AWAY]);
     crash_everywhere(&stories[CUT_AT_A_SEGMENTS_FIRST_ENTRY]);
 }
 
-static void crash_at_every_operation_of_cuts_among_writes(void **state)
+TEST(crash_at_every_operation_of_cuts_among_writes)
 {
     crash_everywhere(&stories[CUT_WHILE_WRITING_AND_AGAIN_DEEPER]);
 }
 
-static void no_new_header_is_ever_accepted_before_an_old_entry(void **state)
+TEST(no_new_header_is_ever_accepted_before_an_old_entry)
 {
     crash_everywhere(&stories[CUT_AND_APPEND_THE_SAME_IN_AN_OLDER_TERM]);
 }
@@ -119,7 +119,7 @@ static void probe_call(void *arg)
 }
 
 /* The vote's durable end is below the cut already, in memory; the disk still has the one above it. */
-static void a_cut_waits_for_a_vote_that_is_on_its_way_to_the_disk(void **state)
+TEST(a_cut_waits_for_a_vote_that_is_on_its_way_to_the_disk)
 {
     struct world *w = world_new(1);
     for (int i = 0; i < 6; i++) append_records(w, 1, 100);
@@ -141,18 +141,18 @@ static void a_cut_waits_for_a_vote_that_is_on_its_way_to_the_disk(void **state)
     world_free(w);
 }
 
-static void crash_at_every_operation_of_a_checkpoint(void **state)
+TEST(crash_at_every_operation_of_a_checkpoint)
 {
     crash_everywhere(&stories[CHECKPOINT]);
 }
 
-static void crash_at_every_operation_of_a_compaction(void **state)
+TEST(crash_at_every_operation_of_a_compaction)
 {
     crash_everywhere(&stories[COMPACTION]);
 }
 
 /* A leader out of its mind is refused, and the old log stays. */
-static void a_copy_whose_terms_fall_is_not_adopted(void **state)
+TEST(a_copy_whose_terms_fall_is_not_adopted)
 {
     struct world *w = world_before(&stories[ADOPT_BEHIND_A_COMMON_PREFIX], 1);
     struct adopt_call call;
@@ -176,7 +176,7 @@ static void note_index_bytes(void *arg, const char *path, size_t n)
 }
 
 /* The copy is never adopted, for its terms fall. */
-static void a_copy_keeps_no_index_records_in_memory(void **state)
+TEST(a_copy_keeps_no_index_records_in_memory)
 {
     struct world *w = world_before(&stories[ADOPT_BEHIND_A_COMMON_PREFIX], 1);
     struct adopt_call call;
@@ -213,7 +213,7 @@ static size_t segments_of_a_copy(size_t entries, struct rlog_options options)
 }
 
 /* Else a week's records lie in one file, and retention takes none of them for another week. */
-static void the_files_of_a_copy_end_as_its_topic_says(void **state)
+TEST(the_files_of_a_copy_end_as_its_topic_says)
 {
     assert_int_equal(segments_of_a_copy(20, (struct rlog_options){ .segment_ms = 0 }), 1);
     assert_int_equal(segments_of_a_copy(20, (struct rlog_options){ .segment_ms = 5 * 60000 }), 4);
@@ -221,36 +221,15 @@ static void the_files_of_a_copy_end_as_its_topic_says(void **state)
 }
 
 /* P13: clients choose the times. */
-static void a_copy_makes_a_thousand_small_files_at_most(void **state)
+TEST(a_copy_makes_a_thousand_small_files_at_most)
 {
     assert_int_equal(segments_of_a_copy(1010, (struct rlog_options){ .segment_ms = 1 }), 1000);
 }
 
-static void crash_at_every_operation_of_an_adoption(void **state)
+TEST(crash_at_every_operation_of_an_adoption)
 {
     crash_everywhere(&stories[ADOPT_BEHIND_A_COMMON_PREFIX]);
     crash_everywhere(&stories[ADOPT_A_LOG_THAT_BEGINS_LATER]);
     crash_everywhere(&stories[ADOPT_A_SHORTER_LOG]);
     crash_everywhere(&stories[ADOPT_AN_EMPTY_LOG]);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_folder_that_was_made_but_not_synced_is_there_after_a_power_loss),
-        cmocka_unit_test(crash_at_every_operation_of_the_first_entry),
-        cmocka_unit_test(crash_at_every_operation_of_append_and_roll),
-        cmocka_unit_test(crash_at_every_operation_of_a_cut),
-        cmocka_unit_test(crash_at_every_operation_of_cuts_among_writes),
-        cmocka_unit_test(no_new_header_is_ever_accepted_before_an_old_entry),
-        cmocka_unit_test(a_cut_waits_for_a_vote_that_is_on_its_way_to_the_disk),
-        cmocka_unit_test(crash_at_every_operation_of_a_checkpoint),
-        cmocka_unit_test(crash_at_every_operation_of_a_compaction),
-        cmocka_unit_test(a_copy_whose_terms_fall_is_not_adopted),
-        cmocka_unit_test(a_copy_keeps_no_index_records_in_memory),
-        cmocka_unit_test(the_files_of_a_copy_end_as_its_topic_says),
-        cmocka_unit_test(a_copy_makes_a_thousand_small_files_at_most),
-        cmocka_unit_test(crash_at_every_operation_of_an_adoption),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,17 +1,11 @@
-/* links: sim */
 /* Creating many directories with shared syncs: a crash before each disk operation, and a failure of
  * each, must leave every directory either unfinished or identical to one from rlog_create. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 
-#include <cmocka.h>
-
 #include "common/storage/rlog_create.h"
 #include "common/storage/rlog_inside.h"
+#include "tests/lib/c/test.h"
 #include "tests/sim/env/env_sim.h"
 
 enum { LOGS = 4, SYNCS = SIM_OP_SYNC | SIM_OP_SYNCFS | SIM_OP_SYNC_FOLDER };
@@ -70,7 +64,7 @@ static void lose_power(struct scene *x, enum sim_loss loss)
     sim_single_reboot(&x->s, SIM_POWER_LOSS);
 }
 
-static void a_batch_writes_the_same_files_with_two_syncs(void **state)
+TEST(a_batch_writes_the_same_files_with_two_syncs)
 {
     struct scene x;
     scene_init(&x, 1);
@@ -100,7 +94,7 @@ static bool crash_and_repeat(uint64_t seed, enum sim_loss loss, uint64_t nth, ui
     return has_crashed;
 }
 
-static void a_power_loss_before_any_operation_leaves_no_corrupt_directory(void **state)
+TEST(a_power_loss_before_any_operation_leaves_no_corrupt_directory)
 {
     static const enum sim_loss losses[] = { SIM_LOSS_ALL,  SIM_LOSS_NONE, SIM_LOSS_DATA,
                                             SIM_LOSS_DICE, SIM_LOSS_DICE, SIM_LOSS_DICE,
@@ -133,7 +127,7 @@ static bool fail_and_repeat(unsigned ops, enum sim_fault fault, uint32_t nth, ui
     return has_failed;
 }
 
-static void after_any_failure_a_directory_is_durable_or_absent(void **state)
+TEST(after_any_failure_a_directory_is_durable_or_absent)
 {
     static const struct {
         unsigned ops;
@@ -152,7 +146,7 @@ static void after_any_failure_a_directory_is_durable_or_absent(void **state)
     }
 }
 
-static void an_existing_directory_is_left_alone(void **state)
+TEST(an_existing_directory_is_left_alone)
 {
     struct scene x;
     size_t size_bytes;
@@ -210,7 +204,7 @@ static void assert_same_state(const struct rlog *a, const struct rlog *b)
     assert_int_equal(a->writing->is_made, b->writing->is_made);
 }
 
-static void a_created_log_opens_without_io_in_the_state_that_recovery_finds(void **state)
+TEST(a_created_log_opens_without_io_in_the_state_that_recovery_finds)
 {
     struct scene x;
     struct err err;
@@ -233,16 +227,4 @@ static void a_created_log_opens_without_io_in_the_state_that_recovery_finds(void
     group_commit_free(shard.group_commit);
     tail_budget_free(shard.tail);
     sim_single_free(&x.s);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_batch_writes_the_same_files_with_two_syncs),
-        cmocka_unit_test(a_power_loss_before_any_operation_leaves_no_corrupt_directory),
-        cmocka_unit_test(after_any_failure_a_directory_is_durable_or_absent),
-        cmocka_unit_test(an_existing_directory_is_left_alone),
-        cmocka_unit_test(a_created_log_opens_without_io_in_the_state_that_recovery_finds),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,6 +1,6 @@
-/* links: sim */
 /* Damage of what is sealed is found and named, never served and never cut away. */
 #include "common/storage/index.h"
+#include "tests/lib/c/test.h"
 #include "tests/unit/common/storage/damage.h"
 
 /* ---- flips ---- */
@@ -19,7 +19,7 @@ static void flip_log(struct world *from, const char *path, size_t position)
     world_free(flipped);
 }
 
-static void every_flipped_byte_of_a_sealed_segment_is_found_and_not_served(void **state)
+TEST(every_flipped_byte_of_a_sealed_segment_is_found_and_not_served)
 {
     struct world *w = sealed_world(0);
     assert_true(each_byte(w, ".log", flip_log) >= 3);
@@ -47,7 +47,7 @@ static void flip_index(struct world *from, const char *path, size_t position)
     world_free(w);
 }
 
-static void every_flipped_byte_of_an_index_is_mended_from_the_data_or_found(void **state)
+TEST(every_flipped_byte_of_an_index_is_mended_from_the_data_or_found)
 {
     struct world *w = sealed_world(0);
     index_repairs = 0;
@@ -68,7 +68,7 @@ static void flip_meta(struct world *from, const char *path, size_t position)
     world_free(w);
 }
 
-static void every_flipped_byte_of_meta_and_state_file_makes_the_replica_faulty(void **state)
+TEST(every_flipped_byte_of_meta_and_state_file_makes_the_replica_faulty)
 {
     struct world *w = sealed_world(BASE + 9);
     assert_int_equal(each_byte(w, "partition.meta", flip_meta), 1);
@@ -114,7 +114,7 @@ static void flip_tail(struct world *from, const char *path, size_t position)
     world_free(w);
 }
 
-static void a_flip_behind_the_seal_ends_the_log_there_and_is_not_served(void **state)
+TEST(a_flip_behind_the_seal_ends_the_log_there_and_is_not_served)
 {
     struct world *w = unsealed_world(false);
     each_byte(w, ".log", flip_tail);
@@ -131,7 +131,7 @@ static void flip_promised(struct world *from, const char *path, size_t position)
     world_free(w);
 }
 
-static void what_the_hard_state_knows_as_durable_is_missed(void **state)
+TEST(what_the_hard_state_knows_as_durable_is_missed)
 {
     struct world *w = unsealed_world(true);
     each_byte(w, ".log", flip_promised);
@@ -153,8 +153,7 @@ static struct world *long_index_world(void)
     return w;
 }
 
-static void
-an_index_with_its_second_page_and_without_its_first_is_filled_from_the_data(void **state)
+TEST(an_index_with_its_second_page_and_without_its_first_is_filled_from_the_data)
 {
     struct world *w = long_index_world();
     static const uint8_t zeros[4096 - 64];
@@ -169,7 +168,7 @@ an_index_with_its_second_page_and_without_its_first_is_filled_from_the_data(void
     world_free(w);
 }
 
-static void a_hole_in_the_index_over_a_hole_in_the_data_is_faulty(void **state)
+TEST(a_hole_in_the_index_over_a_hole_in_the_data_is_faulty)
 {
     struct world *w = long_index_world();
     static const uint8_t zeros[40];
@@ -183,7 +182,7 @@ static void a_hole_in_the_index_over_a_hole_in_the_data_is_faulty(void **state)
     world_free(w);
 }
 
-static void a_record_of_another_place_or_group_is_no_record(void **state)
+TEST(a_record_of_another_place_or_group_is_no_record)
 {
     struct world *w = long_index_world();
     size_t n;
@@ -199,7 +198,7 @@ static void a_record_of_another_place_or_group_is_no_record(void **state)
 }
 
 /* Without its record the last entry could pass for a torn tail; but the index has room for it. */
-static void a_last_entry_damaged_in_record_and_batch_is_not_cut_away(void **state)
+TEST(a_last_entry_damaged_in_record_and_batch_is_not_cut_away)
 {
     struct world *from = sealed_world(0), *w = copy_of(from);
     size_t n, m;
@@ -216,7 +215,7 @@ static void a_last_entry_damaged_in_record_and_batch_is_not_cut_away(void **stat
     world_free(from);
 }
 
-static void a_missing_index_is_rebuilt_if_all_the_data_fit(void **state)
+TEST(a_missing_index_is_rebuilt_if_all_the_data_fit)
 {
     for (int which = 0; which < 2; which++) {
         struct world *from = sealed_world(which == 0 ? 0 : BASE + 5);
@@ -231,7 +230,7 @@ static void a_missing_index_is_rebuilt_if_all_the_data_fit(void **state)
     }
 }
 
-static void a_missing_index_over_data_that_do_not_fit_is_faulty_even_at_the_end(void **state)
+TEST(a_missing_index_over_data_that_do_not_fit_is_faulty_even_at_the_end)
 {
     struct world *w = unsealed_world(false);
     sim_disk_remove(w->s.disk, FIRST ".index");
@@ -253,7 +252,7 @@ static bool all_zero(const uint8_t *at, size_t n)
 }
 
 /* The kernel wrote the second page of records back on its own, then the power failed. */
-static void an_index_of_which_only_the_second_page_is_on_disk_is_filled_from_the_data(void **state)
+TEST(an_index_of_which_only_the_second_page_is_on_disk_is_filled_from_the_data)
 {
     struct world *w = world_new(1);
     for (int i = 0; i < 250; i++) append_records(w, 1, 5);
@@ -272,7 +271,7 @@ static void an_index_of_which_only_the_second_page_is_on_disk_is_filled_from_the
     world_free(w);
 }
 
-static void a_short_index_of_a_full_segment_is_rebuilt(void **state)
+TEST(a_short_index_of_a_full_segment_is_rebuilt)
 {
     struct world *from = sealed_world(0);
     for (uint64_t size = 0; size < 64 + 3 * 40; size += 13) {
@@ -285,7 +284,7 @@ static void a_short_index_of_a_full_segment_is_rebuilt(void **state)
     world_free(from);
 }
 
-static void a_log_shorter_than_its_seal_is_faulty(void **state)
+TEST(a_log_shorter_than_its_seal_is_faulty)
 {
     struct world *from = sealed_world(0);
     struct world *w = copy_of(from);
@@ -307,7 +306,7 @@ static void a_log_shorter_than_its_seal_is_faulty(void **state)
     world_free(from);
 }
 
-static void an_end_that_was_lost_whole_is_missed_by_the_hard_state(void **state)
+TEST(an_end_that_was_lost_whole_is_missed_by_the_hard_state)
 {
     struct world *from = unsealed_world(true);
     struct world *w = copy_of(from);
@@ -352,17 +351,17 @@ static void is_found_when_it_is_read(enum sim_fault of_a_write)
     world_free(w);
 }
 
-static void a_write_that_landed_elsewhere_is_found_when_it_is_read(void **state)
+TEST(a_write_that_landed_elsewhere_is_found_when_it_is_read)
 {
     is_found_when_it_is_read(SIM_FAULT_MISDIRECT);
 }
 
-static void a_write_that_was_kept_as_zeros_is_found_when_it_is_read(void **state)
+TEST(a_write_that_was_kept_as_zeros_is_found_when_it_is_read)
 {
     is_found_when_it_is_read(SIM_FAULT_ZERO);
 }
 
-static void damage_that_a_read_meets_names_file_and_position(void **state)
+TEST(damage_that_a_read_meets_names_file_and_position)
 {
     struct world *w = sealed_world(0);
     w->s.env = sim_process_restart(w->s.process);
@@ -389,7 +388,7 @@ static void expect_read(struct world *w, uint64_t from, enum status s, size_t n)
 }
 
 /* Where nobody else has the records a reader gets all that can be had, and sees where it cannot go on. */
-static void what_stands_before_damage_and_behind_it_is_read(void **state)
+TEST(what_stands_before_damage_and_behind_it_is_read)
 {
     struct world *whole = world_new(1);
     for (int i = 0; i < 8; i++) append_records(whole, 2, 100);
@@ -410,7 +409,7 @@ static void what_stands_before_damage_and_behind_it_is_read(void **state)
     world_free(whole);
 }
 
-static void an_entry_of_an_unknown_type_stops_the_replica_and_is_not_cut_away(void **state)
+TEST(an_entry_of_an_unknown_type_stops_the_replica_and_is_not_cut_away)
 {
     struct world *from = unsealed_world(false);
     struct world *w = copy_of(from);
@@ -424,32 +423,4 @@ static void an_entry_of_an_unknown_type_stops_the_replica_and_is_not_cut_away(vo
     buf_unref(batch);
     world_free(w);
     world_free(from);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(every_flipped_byte_of_a_sealed_segment_is_found_and_not_served),
-        cmocka_unit_test(every_flipped_byte_of_an_index_is_mended_from_the_data_or_found),
-        cmocka_unit_test(every_flipped_byte_of_meta_and_state_file_makes_the_replica_faulty),
-        cmocka_unit_test(a_flip_behind_the_seal_ends_the_log_there_and_is_not_served),
-        cmocka_unit_test(what_the_hard_state_knows_as_durable_is_missed),
-        cmocka_unit_test(
-            an_index_with_its_second_page_and_without_its_first_is_filled_from_the_data),
-        cmocka_unit_test(a_hole_in_the_index_over_a_hole_in_the_data_is_faulty),
-        cmocka_unit_test(a_record_of_another_place_or_group_is_no_record),
-        cmocka_unit_test(a_last_entry_damaged_in_record_and_batch_is_not_cut_away),
-        cmocka_unit_test(a_missing_index_is_rebuilt_if_all_the_data_fit),
-        cmocka_unit_test(a_missing_index_over_data_that_do_not_fit_is_faulty_even_at_the_end),
-        cmocka_unit_test(an_index_of_which_only_the_second_page_is_on_disk_is_filled_from_the_data),
-        cmocka_unit_test(a_short_index_of_a_full_segment_is_rebuilt),
-        cmocka_unit_test(a_log_shorter_than_its_seal_is_faulty),
-        cmocka_unit_test(an_end_that_was_lost_whole_is_missed_by_the_hard_state),
-        cmocka_unit_test(a_write_that_landed_elsewhere_is_found_when_it_is_read),
-        cmocka_unit_test(a_write_that_was_kept_as_zeros_is_found_when_it_is_read),
-        cmocka_unit_test(damage_that_a_read_meets_names_file_and_position),
-        cmocka_unit_test(what_stands_before_damage_and_behind_it_is_read),
-        cmocka_unit_test(an_entry_of_an_unknown_type_stops_the_replica_and_is_not_cut_away),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

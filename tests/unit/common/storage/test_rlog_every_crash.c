@@ -1,4 +1,3 @@
-/* links: sim */
 /* One long life of a log: appends, cuts, rolls, checkpoints, compactions, restarts, failed syncs. Before each operation
  * that changes the disk the power fails, in every way that the disk's model has (512-byte sectors, sizes and
  * folder entries that are not synced are there or not; a sector that never was holds zeros, or garbage), and
@@ -13,6 +12,7 @@
 #include <uthash.h>
 
 #include "common/base/rng.h"
+#include "tests/lib/c/test.h"
 #include "tests/unit/common/storage/fixture.h"
 
 enum { QUICK_STEPS = 60, QUICK_OUTCOMES = 64 };
@@ -371,7 +371,7 @@ static void live(uint64_t seed, uint64_t steps, size_t outcomes)
     free(l);
 }
 
-static void whatever_a_power_loss_leaves_starts_with_all_that_was_durable(void **state)
+TEST(whatever_a_power_loss_leaves_starts_with_all_that_was_durable)
 {
     uint64_t steps = number_of("CRASH_STEPS", QUICK_STEPS);
     uint64_t outcomes = number_of("CRASH_OUTCOMES", QUICK_OUTCOMES);
@@ -381,12 +381,4 @@ static void whatever_a_power_loss_leaves_starts_with_all_that_was_durable(void *
         return;
     }
     for (seed = 1; seed <= 5; seed++) live(seed, steps, outcomes);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(whatever_a_power_loss_leaves_starts_with_all_that_was_durable),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,6 +1,6 @@
-/* links: sim */
 /* A failed sync ends the process; what follows is as safe as if it had never happened. No room is no
  * such failure: the replica stops, the others go on, it comes back by itself. */
+#include "tests/lib/c/test.h"
 #include "tests/unit/common/storage/stories.h"
 
 static uint64_t operations_of(const struct story *story, uint64_t seed, unsigned ops)
@@ -34,7 +34,7 @@ static bool fail_sync(const struct story *story, uint64_t seed, uint64_t n, uint
     return died;
 }
 
-static void after_any_failed_sync_nothing_that_is_acknowledged_later_is_lost(void **state)
+TEST(after_any_failed_sync_nothing_that_is_acknowledged_later_is_lost)
 {
     uint64_t died = 0, all = 0;
     for (size_t s = 0; s < STORIES; s++) {
@@ -49,7 +49,7 @@ static void after_any_failed_sync_nothing_that_is_acknowledged_later_is_lost(voi
     assert_true(died > all * 9 / 10);
 }
 
-static void a_page_that_the_kernel_failed_to_write_back_is_noticed_by_the_sync(void **state)
+TEST(a_page_that_the_kernel_failed_to_write_back_is_noticed_by_the_sync)
 {
     struct world *w = world_new(1);
     append_records(w, 1, 100);
@@ -64,7 +64,7 @@ static void a_page_that_the_kernel_failed_to_write_back_is_noticed_by_the_sync(v
     world_free(w);
 }
 
-static void a_failed_write_ends_the_process(void **state)
+TEST(a_failed_write_ends_the_process)
 {
     struct world *w = world_new(1);
     sim_disk_fail_next(w->s.disk, SIM_OP_WRITE, "*.log", 1, SIM_FAULT_IO, 0);
@@ -78,7 +78,7 @@ static void a_failed_write_ends_the_process(void **state)
 }
 
 /* Its blocks are worn out, those of all other logs are not: each start would end there. */
-static void a_log_that_takes_no_writes_at_a_start_ends_no_process(void **state)
+TEST(a_log_that_takes_no_writes_at_a_start_ends_no_process)
 {
     static const char *const files[] = { "*.log", "*.index" };
     static const unsigned ops[] = { SIM_OP_WRITE, SIM_OP_SYNC };
@@ -103,7 +103,7 @@ static void a_log_that_takes_no_writes_at_a_start_ends_no_process(void **state)
 
 /* A failed sync of the index leaves its records in the cache alone, page by page. They are written again
  * before a checkpoint or a roll relies on them. */
-static void index_records_that_a_failed_sync_lost_are_written_again(void **state)
+TEST(index_records_that_a_failed_sync_lost_are_written_again)
 {
     struct world *w = malloc(sizeof *w);
     world_init(w, 2, NULL);
@@ -127,7 +127,7 @@ static void index_records_that_a_failed_sync_lost_are_written_again(void **state
 }
 
 /* The tests see a sync that is missing: with a disk that lies they must fail. */
-static void a_disk_that_lies_about_the_logs_syncs_loses_what_was_acknowledged(void **state)
+TEST(a_disk_that_lies_about_the_logs_syncs_loses_what_was_acknowledged)
 {
     struct world *w = world_new(1);
     struct rlog_facts facts;
@@ -173,7 +173,7 @@ static void fill_at(const struct story *story, uint64_t seed, uint64_t n)
     world_free(w);
 }
 
-static void no_room_at_any_write_stops_the_replica_and_loses_nothing(void **state)
+TEST(no_room_at_any_write_stops_the_replica_and_loses_nothing)
 {
     for (size_t s = 0; s < STORIES; s++) {
         for (uint64_t k = 1; k <= 4; k++) {
@@ -184,7 +184,7 @@ static void no_room_at_any_write_stops_the_replica_and_loses_nothing(void **stat
     }
 }
 
-static void a_full_disk_tells_the_owner_once_and_the_log_comes_back(void **state)
+TEST(a_full_disk_tells_the_owner_once_and_the_log_comes_back)
 {
     struct world *w = world_new(1);
     append_records(w, 1, 3000);
@@ -210,7 +210,7 @@ static void a_full_disk_tells_the_owner_once_and_the_log_comes_back(void **state
 }
 
 /* To truncate a file behind its end makes it longer, and an index is believed as far as it goes. */
-static void a_cut_of_what_found_no_room_seals_nothing(void **state)
+TEST(a_cut_of_what_found_no_room_seals_nothing)
 {
     struct world *w = world_new(1);
     sim_disk_fail_next(w->s.disk, SIM_OP_WRITE, "*.log", 1, SIM_FAULT_HANG, 100);
@@ -229,7 +229,7 @@ static void a_cut_of_what_found_no_room_seals_nothing(void **state)
 }
 
 /* Its records wait while there is no room, and do not keep the processor busy with it. */
-static void an_index_without_room_is_tried_again_in_a_second_not_at_once(void **state)
+TEST(an_index_without_room_is_tried_again_in_a_second_not_at_once)
 {
     struct world *w = world_new(1);
     sim_disk_fail_always(w->s.disk, SIM_OP_WRITE, "*.index", SIM_FAULT_FULL, 0);
@@ -246,7 +246,7 @@ static void an_index_without_room_is_tried_again_in_a_second_not_at_once(void **
     world_free(w);
 }
 
-static void votes_are_taken_on_a_full_disk(void **state)
+TEST(votes_are_taken_on_a_full_disk)
 {
     struct world *w = world_new(1);
     sim_disk_set_others(w->s.disk, sim_disk_options(w->s.disk)->size_bytes);
@@ -262,7 +262,7 @@ static void votes_are_taken_on_a_full_disk(void **state)
     world_free(w);
 }
 
-static void no_room_from_a_sync_is_a_disk_error(void **state)
+TEST(no_room_from_a_sync_is_a_disk_error)
 {
     struct world *w = world_new(1);
     sim_disk_fail_next(w->s.disk, SIM_OP_SYNC, "*.log", 1, SIM_FAULT_FULL, 0);
@@ -273,7 +273,7 @@ static void no_room_from_a_sync_is_a_disk_error(void **state)
     world_free(w);
 }
 
-static void a_birth_without_room_leaves_nothing_behind(void **state)
+TEST(a_birth_without_room_leaves_nothing_behind)
 {
     for (uint32_t n = 1; n < 8; n++) {
         struct sim_single s = sim_single_new(1, NULL, NULL);
@@ -291,7 +291,7 @@ static void a_birth_without_room_leaves_nothing_behind(void **state)
     }
 }
 
-static void a_birth_may_crash_anywhere_and_is_repeated(void **state)
+TEST(a_birth_may_crash_anywhere_and_is_repeated)
 {
     for (uint64_t seed = 0; seed < 6; seed++) {
         for (uint64_t n = 1; n < 40; n++) {
@@ -310,7 +310,7 @@ static void a_birth_may_crash_anywhere_and_is_repeated(void **state)
 
 /* ---- hangs ---- */
 
-static void a_hanging_disk_shows_in_the_age_of_the_hard_states_sync(void **state)
+TEST(a_hanging_disk_shows_in_the_age_of_the_hard_states_sync)
 {
     struct world *w = world_new(1);
     assert_int_equal(hard_state_sync_age_us(w->shard.hard_state), 0);
@@ -326,7 +326,7 @@ static void a_hanging_disk_shows_in_the_age_of_the_hard_states_sync(void **state
 }
 
 /* A copy-on-write file system needs free space to shorten a file. */
-static void a_truncation_without_space_stops_the_log_and_not_the_process(void **state)
+TEST(a_truncation_without_space_stops_the_log_and_not_the_process)
 {
     struct world *w = world_new(1);
     for (int i = 0; i < 3; i++) append_records(w, 1, 100);
@@ -342,27 +342,4 @@ static void a_truncation_without_space_stops_the_log_and_not_the_process(void **
     assert_int_equal(world_reopen(w), STATUS_OK);
     expect_found(w);
     world_free(w);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(after_any_failed_sync_nothing_that_is_acknowledged_later_is_lost),
-        cmocka_unit_test(a_log_that_takes_no_writes_at_a_start_ends_no_process),
-        cmocka_unit_test(index_records_that_a_failed_sync_lost_are_written_again),
-        cmocka_unit_test(a_page_that_the_kernel_failed_to_write_back_is_noticed_by_the_sync),
-        cmocka_unit_test(a_failed_write_ends_the_process),
-        cmocka_unit_test(a_disk_that_lies_about_the_logs_syncs_loses_what_was_acknowledged),
-        cmocka_unit_test(no_room_at_any_write_stops_the_replica_and_loses_nothing),
-        cmocka_unit_test(a_full_disk_tells_the_owner_once_and_the_log_comes_back),
-        cmocka_unit_test(a_cut_of_what_found_no_room_seals_nothing),
-        cmocka_unit_test(an_index_without_room_is_tried_again_in_a_second_not_at_once),
-        cmocka_unit_test(votes_are_taken_on_a_full_disk),
-        cmocka_unit_test(a_truncation_without_space_stops_the_log_and_not_the_process),
-        cmocka_unit_test(no_room_from_a_sync_is_a_disk_error),
-        cmocka_unit_test(a_birth_without_room_leaves_nothing_behind),
-        cmocka_unit_test(a_birth_may_crash_anywhere_and_is_repeated),
-        cmocka_unit_test(a_hanging_disk_shows_in_the_age_of_the_hard_states_sync),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,6 +1,6 @@
-/* links: sim */
 /* Damage of what is sealed is undone with what another replica has. */
 #include "common/storage/index.h"
+#include "tests/lib/c/test.h"
 #include "tests/unit/common/storage/damage.h"
 
 /* What one replica that met damage does with another that has the entries. */
@@ -82,7 +82,7 @@ static void mend_flip(struct world *from, const char *path, size_t position)
     world_free(w);
 }
 
-static void every_flipped_byte_of_a_sealed_segment_is_mended_by_another_replica(void **state)
+TEST(every_flipped_byte_of_a_sealed_segment_is_mended_by_another_replica)
 {
     struct world *w = sealed_world(0);
     lender = copy_of(w);
@@ -91,7 +91,7 @@ static void every_flipped_byte_of_a_sealed_segment_is_mended_by_another_replica(
     world_free(w);
 }
 
-static void a_record_below_the_checkpoint_is_written_anew_beside_the_open_log(void **state)
+TEST(a_record_below_the_checkpoint_is_written_anew_beside_the_open_log)
 {
     struct world *from = sealed_world(BASE + 9), *w = copy_of(from);
     sim_disk_flip(w->s.disk, FIRST ".index", 64 + 40 + 5, 1);
@@ -107,7 +107,7 @@ static void a_record_below_the_checkpoint_is_written_anew_beside_the_open_log(vo
 }
 
 /* A quiet partition may never begin another segment, and its process may run for months. */
-static void records_of_the_segment_that_grows_are_written_anew_beside_it(void **state)
+TEST(records_of_the_segment_that_grows_are_written_anew_beside_it)
 {
     for (uint64_t at = BASE + 1; at <= BASE + 4; at++) {
         struct world *w = world_new(1);
@@ -133,7 +133,7 @@ static void records_of_the_segment_that_grows_are_written_anew_beside_it(void **
 }
 
 /* A search by offset lands anywhere in a bad sector. */
-static void a_run_of_bad_records_is_mended_wherever_it_is_met(void **state)
+TEST(a_run_of_bad_records_is_mended_wherever_it_is_met)
 {
     static const uint8_t zeros[3 * INDEX_RECORD_BYTES];
     struct world *w = world_new(1);
@@ -149,7 +149,7 @@ static void a_run_of_bad_records_is_mended_wherever_it_is_met(void **state)
     world_free(w);
 }
 
-static void records_that_share_a_bad_sector_with_their_header_are_written_anew(void **state)
+TEST(records_that_share_a_bad_sector_with_their_header_are_written_anew)
 {
     static const uint8_t zeros[INDEX_HEAD_BYTES + 2 * INDEX_RECORD_BYTES];
     struct world *from = sealed_world(BASE + 9), *w = copy_of(from);
@@ -165,7 +165,7 @@ static void records_that_share_a_bad_sector_with_their_header_are_written_anew(v
     world_free(from);
 }
 
-static void what_is_damaged_in_record_and_batch_or_was_cut_short_is_left_as_it_is(void **state)
+TEST(what_is_damaged_in_record_and_batch_or_was_cut_short_is_left_as_it_is)
 {
     struct world *from = sealed_world(BASE + 9);
     for (int which = 0; which < 2; which++) {
@@ -189,7 +189,7 @@ static void what_is_damaged_in_record_and_batch_or_was_cut_short_is_left_as_it_i
 }
 
 /* A disk brings back the record of an entry that was cut off; another replica may still have it. */
-static void an_old_record_does_not_bring_back_what_was_cut(void **state)
+TEST(an_old_record_does_not_bring_back_what_was_cut)
 {
     struct world *w = world_new(1);
     append_records(w, 1, 50);
@@ -222,7 +222,7 @@ const char *__asan_default_options(void) /* as fuzzers have it: a larger one end
 }
 #endif
 
-static void a_record_that_claims_more_than_the_file_has_takes_no_memory(void **state)
+TEST(a_record_that_claims_more_than_the_file_has_takes_no_memory)
 {
     struct world *w = world_new(1);
     append_records(w, 1, 50);
@@ -317,7 +317,7 @@ static void break_log(struct world *from, const char *path, size_t position)
     world_free(w);
 }
 
-static void a_block_that_cannot_be_read_is_written_anew_whole_with_its_neighbours(void **state)
+TEST(a_block_that_cannot_be_read_is_written_anew_whole_with_its_neighbours)
 {
     struct world *w = wide_world();
     lender = copy_of(w);
@@ -326,7 +326,7 @@ static void a_block_that_cannot_be_read_is_written_anew_whole_with_its_neighbour
     world_free(w);
 }
 
-static void all_of_a_segment_that_cannot_be_read_is_written_anew(void **state)
+TEST(all_of_a_segment_that_cannot_be_read_is_written_anew)
 {
     struct world *from = wide_world(), *w = copy_of(from);
     lender = copy_of(from);
@@ -342,7 +342,7 @@ static void all_of_a_segment_that_cannot_be_read_is_written_anew(void **state)
     world_free(from);
 }
 
-static void a_crash_at_any_moment_of_it_leaves_it_damaged_or_whole(void **state)
+TEST(a_crash_at_any_moment_of_it_leaves_it_damaged_or_whole)
 {
     struct world *from = wide_world();
     size_t n;
@@ -369,7 +369,7 @@ static void a_crash_at_any_moment_of_it_leaves_it_damaged_or_whole(void **state)
 }
 
 /* Nobody has it: the disk may give it back yet. */
-static void what_is_not_at_hand_is_not_written_over(void **state)
+TEST(what_is_not_at_hand_is_not_written_over)
 {
     struct world *from = wide_world(), *w = copy_of(from);
     lender = copy_of(from);
@@ -386,7 +386,7 @@ static void what_is_not_at_hand_is_not_written_over(void **state)
     world_free(from);
 }
 
-static void a_disk_that_does_not_take_it_back_ends_nothing_but_the_mending(void **state)
+TEST(a_disk_that_does_not_take_it_back_ends_nothing_but_the_mending)
 {
     struct world *from = wide_world(), *w = copy_of(from);
     sim_disk_break(w->s.disk, FIRST ".log", BLOCK, 1);
@@ -405,7 +405,7 @@ static void a_disk_that_does_not_take_it_back_ends_nothing_but_the_mending(void 
 }
 
 /* The same of bytes that can be read, and are wrong: each start would meet them again. */
-static void nor_does_one_that_does_not_take_a_batch(void **state)
+TEST(nor_does_one_that_does_not_take_a_batch)
 {
     static const unsigned ops[] = { SIM_OP_WRITE, SIM_OP_SYNC };
     struct world *from = wide_world();
@@ -432,7 +432,7 @@ static void nor_does_one_that_does_not_take_a_batch(void **state)
     world_free(from);
 }
 
-static void nor_does_one_that_does_not_take_an_index_record(void **state)
+TEST(nor_does_one_that_does_not_take_an_index_record)
 {
     struct world *from = sealed_world(BASE + 9), *w = copy_of(from);
     sim_disk_flip(w->s.disk, FIRST ".index", 64 + 40 + 5, 1);
@@ -450,7 +450,7 @@ static void nor_does_one_that_does_not_take_an_index_record(void **state)
 }
 
 /* Where entries are still appended, and what stands there may be cut. */
-static void the_end_of_a_log_is_mended_while_it_is_closed(void **state)
+TEST(the_end_of_a_log_is_mended_while_it_is_closed)
 {
     struct world *w = world_new(1);
     w->tail_bytes = 0;
@@ -473,7 +473,7 @@ static void the_end_of_a_log_is_mended_while_it_is_closed(void **state)
     world_free(lender);
 }
 
-static void an_index_that_cannot_be_read_is_filled_from_the_data(void **state)
+TEST(an_index_that_cannot_be_read_is_filled_from_the_data)
 {
     struct world *from = world_new(1);
     for (int i = 0; i < 250; i++) append_records(from, 1, 5);
@@ -494,7 +494,7 @@ static void an_index_that_cannot_be_read_is_filled_from_the_data(void **state)
 }
 
 /* It is closed for just that, and after a kill its close writes the index once more. */
-static void closing_a_log_whose_index_cannot_be_read_ends_no_process(void **state)
+TEST(closing_a_log_whose_index_cannot_be_read_ends_no_process)
 {
     for (size_t at = 0; at < 3 * BLOCK; at += BLOCK) {
         struct world *w = world_new(1);
@@ -509,7 +509,7 @@ static void closing_a_log_whose_index_cannot_be_read_ends_no_process(void **stat
     }
 }
 
-static void a_tail_that_cannot_be_read_is_no_torn_one(void **state)
+TEST(a_tail_that_cannot_be_read_is_no_torn_one)
 {
     struct world *w = world_new(1);
     for (int i = 0; i < 5; i++) append_records(w, 1, 2000);
@@ -520,30 +520,4 @@ static void a_tail_that_cannot_be_read_is_no_torn_one(void **state)
     assert_int_equal(world_start(w), STATUS_FAULTY);
     assert_non_null(strstr(w->why, "cannot be read"));
     world_free(w);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(every_flipped_byte_of_a_sealed_segment_is_mended_by_another_replica),
-        cmocka_unit_test(a_record_below_the_checkpoint_is_written_anew_beside_the_open_log),
-        cmocka_unit_test(records_of_the_segment_that_grows_are_written_anew_beside_it),
-        cmocka_unit_test(a_run_of_bad_records_is_mended_wherever_it_is_met),
-        cmocka_unit_test(records_that_share_a_bad_sector_with_their_header_are_written_anew),
-        cmocka_unit_test(what_is_damaged_in_record_and_batch_or_was_cut_short_is_left_as_it_is),
-        cmocka_unit_test(an_old_record_does_not_bring_back_what_was_cut),
-        cmocka_unit_test(a_record_that_claims_more_than_the_file_has_takes_no_memory),
-        cmocka_unit_test(a_block_that_cannot_be_read_is_written_anew_whole_with_its_neighbours),
-        cmocka_unit_test(all_of_a_segment_that_cannot_be_read_is_written_anew),
-        cmocka_unit_test(a_crash_at_any_moment_of_it_leaves_it_damaged_or_whole),
-        cmocka_unit_test(what_is_not_at_hand_is_not_written_over),
-        cmocka_unit_test(a_disk_that_does_not_take_it_back_ends_nothing_but_the_mending),
-        cmocka_unit_test(nor_does_one_that_does_not_take_a_batch),
-        cmocka_unit_test(nor_does_one_that_does_not_take_an_index_record),
-        cmocka_unit_test(the_end_of_a_log_is_mended_while_it_is_closed),
-        cmocka_unit_test(an_index_that_cannot_be_read_is_filled_from_the_data),
-        cmocka_unit_test(closing_a_log_whose_index_cannot_be_read_ends_no_process),
-        cmocka_unit_test(a_tail_that_cannot_be_read_is_no_torn_one),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

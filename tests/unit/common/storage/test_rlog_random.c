@@ -1,7 +1,7 @@
-/* links: sim */
 /* A log's life by dice: appends of all kinds, cuts, new terms, reads, checkpoints with retention, rolls,
  * closes, kills and power losses, with the model watching. A seed that fails is printed; it fails
  * again. */
+#include "tests/lib/c/test.h"
 #include "tests/unit/common/storage/fixture.h"
 
 enum { SEEDS_WITHOUT_JOURNAL = 150, SEEDS = 250, STEPS = 60 };
@@ -155,7 +155,7 @@ static void live(uint64_t seed)
 
 static uint64_t seed_at_work;
 
-static void whatever_happens_the_log_holds_what_it_told(void **state)
+TEST(whatever_happens_the_log_holds_what_it_told)
 {
     const char *one = getenv("SEED");
     if (one != NULL) {
@@ -172,10 +172,4 @@ static int print_seed(void **state)
     return 0;
 }
 
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test_teardown(whatever_happens_the_log_holds_what_it_told, print_seed),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}
+TEST_FIXTURE(NULL, print_seed)

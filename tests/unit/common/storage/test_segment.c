@@ -1,17 +1,13 @@
 /* Names of segments, and batches as entries. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
 #include <stdlib.h>
 #include <string.h>
-
-#include <cmocka.h>
 
 #include "common/storage/segment.h"
 #include "proto/internal_batch.h"
 #include "proto/record.h"
+#include "tests/lib/c/test.h"
 
-static void a_name_says_first_index_and_part(void **state)
+TEST(a_name_says_first_index_and_part)
 {
     char path[STORAGE_PATH_SIZE];
     uint64_t first;
@@ -39,7 +35,7 @@ static enum status facts_of(struct buf *batch, struct entry *e)
     return entry_of_batch(&b, 42, e);
 }
 
-static void a_batch_of_records_takes_its_offsets(void **state)
+TEST(a_batch_of_records_takes_its_offsets)
 {
     struct record r[3] = { { .timestamp_ms = 7 }, { .timestamp_ms = 9 }, { .timestamp_ms = 8 } };
     struct buf *batch = record_batch_new(NULL, r, 3, RECORD_BATCH_PLAIN);
@@ -59,7 +55,7 @@ static void a_batch_of_records_takes_its_offsets(void **state)
     buf_unref(batch);
 }
 
-static void an_internal_batch_takes_none(void **state)
+TEST(an_internal_batch_takes_none)
 {
     struct buf *batch = internal_batch_new(NULL, INTERNAL_CLOSING, slice_of_text("x"), 3);
     struct entry e;
@@ -74,7 +70,7 @@ static void an_internal_batch_takes_none(void **state)
     buf_unref(batch);
 }
 
-static void a_run_of_records_is_dense(void **state)
+TEST(a_run_of_records_is_dense)
 {
     struct record_run run = { 0 };
     struct index_record record = { .type = ENTRY_BATCH, .term = 1 }, back;
@@ -87,15 +83,4 @@ static void a_run_of_records_is_dense(void **state)
     assert_true(index_record_decode(1, 777, run.bytes + (777 - 100) * INDEX_RECORD_BYTES, &back));
     assert_int_equal(back.position, 777);
     record_run_close(&run);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_name_says_first_index_and_part),
-        cmocka_unit_test(a_batch_of_records_takes_its_offsets),
-        cmocka_unit_test(an_internal_batch_takes_none),
-        cmocka_unit_test(a_run_of_records_is_dense),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

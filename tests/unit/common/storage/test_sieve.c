@@ -1,12 +1,5 @@
 /* One batch through a compaction. The last test throws dice over contents, codecs and times, and asks a
  * model which records must be there. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
 #include <lz4frame.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -16,6 +9,7 @@
 #include "common/compress/recompress.h"
 #include "common/storage/sieve.h"
 #include "proto/record.h"
+#include "tests/lib/c/test.h"
 
 enum { RECORDS_MAX = 64, HOUR_MS = 3600000 };
 
@@ -127,7 +121,7 @@ static const struct lines abac = {
     { { 'a', '1', 10 }, { 'b', '2', 20 }, { 'a', '3', 30 }, { 'c', '4', 5 } }, 4
 };
 
-static void the_last_value_of_a_key_stays_where_it_was(void **state)
+TEST(the_last_value_of_a_key_stays_where_it_was)
 {
     for (uint16_t codec = CODEC_NONE; codec < CODEC_COUNT; codec++) {
         struct buf *b = sift(batch_of(&abac, 100, codec), 0, SIEVED_LESS);
@@ -144,20 +138,20 @@ static void the_last_value_of_a_key_stays_where_it_was(void **state)
     }
 }
 
-static void nothing_to_do_leaves_every_byte(void **state)
+TEST(nothing_to_do_leaves_every_byte)
 {
     struct lines l = { { { 'a', '1', 10 }, { 0, '2', 20 }, { 0, '3', 20 } }, 3 };
     expect(sift(batch_of(&l, 0, CODEC_ZSTD), 0, SIEVED_WHOLE), "0a110 1-220 2-320 ");
 }
 
-static void the_logs_time_stays_the_time_of_every_record(void **state)
+TEST(the_logs_time_stays_the_time_of_every_record)
 {
     struct buf *b = batch_of(&abac, 0, CODEC_LZ4);
     record_batch_stamp_append_time(b, buf_slice(b), 777);
     expect(sift(b, 0, SIEVED_LESS), "1b2777 2a3777 3c4777 ");
 }
 
-static void a_tombstone_stays_until_its_time_is_over(void **state)
+TEST(a_tombstone_stays_until_its_time_is_over)
 {
     struct lines l = { { { 'a', '1', 10 }, { 'a', 0, 20 }, { 'b', '2', 30 } }, 3 };
     struct buf *b = sift(batch_of(&l, 0, CODEC_NONE), 1000, SIEVED_LESS);
@@ -171,7 +165,7 @@ static void a_tombstone_stays_until_its_time_is_over(void **state)
     expect(sift(b, 1000 + HOUR_MS, SIEVED_LESS), "2b230 ");
 }
 
-static void an_empty_batch_keeps_the_place_if_it_must(void **state)
+TEST(an_empty_batch_keeps_the_place_if_it_must)
 {
     struct lines old = { { { 'a', '1', 10 }, { 'b', '1', 10 } }, 2 };
     struct lines new = { { { 'b', '2', 20 }, { 'a', '2', 20 } }, 2 };
@@ -202,7 +196,7 @@ static void an_empty_batch_keeps_the_place_if_it_must(void **state)
 }
 
 /* Its records may be anything: none of its keys counts, and it stays as it is. */
-static void what_cannot_be_opened_stays_and_replaces_nothing(void **state)
+TEST(what_cannot_be_opened_stays_and_replaces_nothing)
 {
     struct lines l = { { { 'a', '1', 10 } }, 1 };
     struct buf *b = batch_of(&abac, 0, CODEC_NONE), *old = batch_of(&l, 0, CODEC_NONE);
@@ -240,7 +234,7 @@ static enum sieved_kind later_tombstone(struct sieve *s)
 }
 
 /* Clients may be able to open it, and would find what was deleted. */
-static void a_tombstone_stays_while_an_older_batch_may_have_its_key(void **state)
+TEST(a_tombstone_stays_while_an_older_batch_may_have_its_key)
 {
     struct buf *b = batch_of(&abac, 0, CODEC_ZSTD);
     struct key_map *keys = key_map_new((struct siphash_secret){ 3, 4 }, 10);
@@ -307,7 +301,7 @@ static struct buf *value_of_words(size_t size_bytes, uint64_t words)
     return b;
 }
 
-static void what_repeats_from_afar_is_found_again(void **state)
+TEST(what_repeats_from_afar_is_found_again)
 {
     struct buf *value = value_of_words(MIB(4), UINT64_MAX);
     struct buf *b = sift(batch_of_large(buf_slice(value), 6, CODEC_ZSTD, zstd_that_looks_far_back),
@@ -318,7 +312,7 @@ static void what_repeats_from_afar_is_found_again(void **state)
 }
 
 /* Else no compaction of that partition would ever come to its end. */
-static void a_batch_that_would_outgrow_all_batches_stays_whole(void **state)
+TEST(a_batch_that_would_outgrow_all_batches_stays_whole)
 {
     struct buf *value = value_of_words(MIB(24), 4096);
     buf_unref(
@@ -327,7 +321,7 @@ static void a_batch_that_would_outgrow_all_batches_stays_whole(void **state)
 }
 
 /* The run that could not close it knew that its first record was replaced. Those behind it do not. */
-static void what_such_a_batch_kept_is_not_brought_back(void **state)
+TEST(what_such_a_batch_kept_is_not_brought_back)
 {
     struct buf *value = value_of_words(MIB(24), 4096);
     struct buf *b = batch_of_large(buf_slice(value), 1, CODEC_LZ4, lz4_that_tries_hard);
@@ -343,7 +337,7 @@ static void what_such_a_batch_kept_is_not_brought_back(void **state)
     buf_unref(value);
 }
 
-static void nor_when_the_rest_of_it_would_fit_later(void **state)
+TEST(nor_when_the_rest_of_it_would_fit_later)
 {
     struct buf *value = value_of_words(MIB(12), 4096);
     struct buf *b = batch_of_large(buf_slice(value), 2, CODEC_LZ4, lz4_that_tries_hard);
@@ -359,7 +353,7 @@ static void nor_when_the_rest_of_it_would_fit_later(void **state)
     buf_unref(value);
 }
 
-static void a_marker_goes_unless_it_ends_the_file(void **state)
+TEST(a_marker_goes_unless_it_ends_the_file)
 {
     struct lines l = { { { 'a', 0, 10 }, { 'a', 0, 10 } }, 2 };
     struct buf *b = batch_of(&l, 0, BATCH_CONTROL | BATCH_TRANSACTIONAL);
@@ -373,7 +367,7 @@ static void a_marker_goes_unless_it_ends_the_file(void **state)
     buf_unref(b);
 }
 
-static void a_full_map_says_how_far_it_goes(void **state)
+TEST(a_full_map_says_how_far_it_goes)
 {
     struct buf *b = batch_of(&abac, 50, CODEC_NONE);
     struct record_batch batch = view_of(b);
@@ -390,7 +384,7 @@ static void a_full_map_says_how_far_it_goes(void **state)
 }
 
 /* What it deletes is still there, and may be read until both go at once. */
-static void the_time_of_a_tombstone_behind_the_map_does_not_begin(void **state)
+TEST(the_time_of_a_tombstone_behind_the_map_does_not_begin)
 {
     struct buf *b = batch_of(&(struct lines){ { { 'a', 0, 10 } }, 1 }, 50, CODEC_NONE);
     struct record_batch batch = view_of(b);
@@ -427,7 +421,7 @@ static bool is_last(const struct lines *l, uint32_t i, uint32_t end)
     return true;
 }
 
-static void whatever_a_batch_holds_the_last_value_of_each_key_stays(void **state)
+TEST(whatever_a_batch_holds_the_last_value_of_each_key_stays)
 {
     for (uint64_t seed = 1; seed <= 400; seed++) {
         struct rng dice = { seed };
@@ -458,26 +452,4 @@ static void whatever_a_batch_holds_the_last_value_of_each_key_stays(void **state
         buf_unref(b);
         key_map_free(keys);
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(the_last_value_of_a_key_stays_where_it_was),
-        cmocka_unit_test(nothing_to_do_leaves_every_byte),
-        cmocka_unit_test(the_logs_time_stays_the_time_of_every_record),
-        cmocka_unit_test(a_tombstone_stays_until_its_time_is_over),
-        cmocka_unit_test(an_empty_batch_keeps_the_place_if_it_must),
-        cmocka_unit_test(what_cannot_be_opened_stays_and_replaces_nothing),
-        cmocka_unit_test(a_tombstone_stays_while_an_older_batch_may_have_its_key),
-        cmocka_unit_test(what_repeats_from_afar_is_found_again),
-        cmocka_unit_test(a_batch_that_would_outgrow_all_batches_stays_whole),
-        cmocka_unit_test(what_such_a_batch_kept_is_not_brought_back),
-        cmocka_unit_test(nor_when_the_rest_of_it_would_fit_later),
-        cmocka_unit_test(a_marker_goes_unless_it_ends_the_file),
-        cmocka_unit_test(a_full_map_says_how_far_it_goes),
-        cmocka_unit_test(the_time_of_a_tombstone_behind_the_map_does_not_begin),
-        cmocka_unit_test(whatever_a_batch_holds_the_last_value_of_each_key_stays),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,14 +1,10 @@
 /* The newest entries in memory, and the budget that many logs share. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
 #include <stdlib.h>
-
-#include <cmocka.h>
 
 #include "common/base/rng.h"
 #include "common/storage/rlog.h"
 #include "common/storage/tail.h"
+#include "tests/lib/c/test.h"
 
 /* Entry `index` has the two offsets from 10 * index on, and a piece of `bytes` (0: none). */
 static void push(struct tail *t, uint64_t index, size_t bytes)
@@ -22,7 +18,7 @@ static void push(struct tail *t, uint64_t index, size_t bytes)
     buf_unref(e.piece.buf);
 }
 
-static void what_is_pushed_is_found_by_index_and_by_offset(void **state)
+TEST(what_is_pushed_is_found_by_index_and_by_offset)
 {
     struct tail t;
     tail_init(&t, 5);
@@ -41,7 +37,7 @@ static void what_is_pushed_is_found_by_index_and_by_offset(void **state)
     tail_close(&t);
 }
 
-static void a_cut_and_a_drop_shorten_it_at_its_ends(void **state)
+TEST(a_cut_and_a_drop_shorten_it_at_its_ends)
 {
     struct tail t;
     tail_init(&t, 1);
@@ -62,7 +58,7 @@ static void a_cut_and_a_drop_shorten_it_at_its_ends(void **state)
     tail_close(&t);
 }
 
-static void a_log_that_was_busy_once_keeps_no_large_ring(void **state)
+TEST(a_log_that_was_busy_once_keeps_no_large_ring)
 {
     struct tail t;
     tail_init(&t, 1);
@@ -73,7 +69,7 @@ static void a_log_that_was_busy_once_keeps_no_large_ring(void **state)
     tail_close(&t);
 }
 
-static void pieces_are_known_from_some_index_on(void **state)
+TEST(pieces_are_known_from_some_index_on)
 {
     struct tail t;
     tail_init(&t, 1);
@@ -89,7 +85,7 @@ static void pieces_are_known_from_some_index_on(void **state)
 }
 
 /* Against an array, for a while. */
-static void it_behaves_like_an_array(void **state)
+TEST(it_behaves_like_an_array)
 {
     struct rng dice = { 1 };
     struct tail t;
@@ -134,7 +130,7 @@ static bool drop(struct tail_member *m)
     return true;
 }
 
-static void over_its_budget_the_logs_drop_in_turn(void **state)
+TEST(over_its_budget_the_logs_drop_in_turn)
 {
     struct tail_budget *b = tail_budget_new(100);
     struct member members[3];
@@ -157,17 +153,4 @@ static void over_its_budget_the_logs_drop_in_turn(void **state)
     assert_int_equal(b->used_bytes, 500);
     for (size_t i = 0; i < 3; i++) tail_member_close(&members[i].m);
     tail_budget_free(b);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(what_is_pushed_is_found_by_index_and_by_offset),
-        cmocka_unit_test(a_cut_and_a_drop_shorten_it_at_its_ends),
-        cmocka_unit_test(a_log_that_was_busy_once_keeps_no_large_ring),
-        cmocka_unit_test(pieces_are_known_from_some_index_on),
-        cmocka_unit_test(it_behaves_like_an_array),
-        cmocka_unit_test(over_its_budget_the_logs_drop_in_turn),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,17 +1,13 @@
 /* The user names of `tls.principal: dn`, and rules that have the spelling of version 0.2.0. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdio.h>
 
-#include <cmocka.h>
 #include <openssl/x509.h>
 
 #include "common/security/acl.h"
 #include "common/security/distinguished_name.h"
 #include "common/security/quota.h"
 #include "common/tls/identity.h"
+#include "tests/lib/c/test.h"
 
 #define JAVA "1.2.840.113549.1.9.1=#1603614062,CN=alice"
 #define FORMER "emailAddress=a@b,CN=alice"
@@ -54,7 +50,7 @@ static void check_name(const X509_NAME *subject, const char *name)
     assert_string_equal(peer.name, name);
 }
 
-static void user_name_is_that_of_java(void **state)
+TEST(user_name_is_that_of_java)
 {
     for_each_answer_of_java(check_name);
 }
@@ -77,12 +73,12 @@ static void check_former_name(const X509_NAME *subject, const char *name)
     assert_false(principal_matches(&user, "User:CN=alice"));
 }
 
-static void former_spelling_of_every_subject_matches_its_user(void **state)
+TEST(former_spelling_of_every_subject_matches_its_user)
 {
     for_each_answer_of_java(check_former_name);
 }
 
-static void subject_that_is_too_long_in_hexadecimal_keeps_its_former_name(void **state)
+TEST(subject_that_is_too_long_in_hexadecimal_keeps_its_former_name)
 {
     uint8_t address[121] = { 0 };
     memset(address, 'a', sizeof address - 1);
@@ -94,7 +90,7 @@ static void subject_that_is_too_long_in_hexadecimal_keeps_its_former_name(void *
     X509_NAME_free(subject);
 }
 
-static void name_that_java_does_not_write_has_no_former_spelling(void **state)
+TEST(name_that_java_does_not_write_has_no_former_spelling)
 {
     static const char *const names[] = { "1.2.3=#",    "1.2.3=#0c0",      "1.2.3=#0c05aa",
                                          "1.2.3=#zz",  "CN=a\\",          "=#",
@@ -130,7 +126,7 @@ static bool may_read(const char *allowed, const char *denied)
     return is_allowed;
 }
 
-static void acls_apply_in_both_spellings_and_a_deny_in_either_wins(void **state)
+TEST(acls_apply_in_both_spellings_and_a_deny_in_either_wins)
 {
     assert_true(may_read("User:" JAVA, "User:bob"));
     assert_true(may_read("User:" FORMER, "User:bob"));
@@ -138,7 +134,7 @@ static void acls_apply_in_both_spellings_and_a_deny_in_either_wins(void **state)
     assert_false(may_read("User:" FORMER, "User:" JAVA));
 }
 
-static void quota_in_the_former_spelling_precedes_the_default(void **state)
+TEST(quota_in_the_former_spelling_precedes_the_default)
 {
     struct quota_table *table = quota_table_new();
     struct quota quota;
@@ -150,17 +146,4 @@ static void quota_in_the_former_spelling_precedes_the_default(void **state)
                                  slice_of_text("client"), &quota));
     assert_int_equal((int)quota.value, 20);
     quota_table_free(table);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(user_name_is_that_of_java),
-        cmocka_unit_test(former_spelling_of_every_subject_matches_its_user),
-        cmocka_unit_test(subject_that_is_too_long_in_hexadecimal_keeps_its_former_name),
-        cmocka_unit_test(name_that_java_does_not_write_has_no_former_spelling),
-        cmocka_unit_test(acls_apply_in_both_spellings_and_a_deny_in_either_wins),
-        cmocka_unit_test(quota_in_the_former_spelling_precedes_the_default),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

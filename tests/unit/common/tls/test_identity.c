@@ -1,12 +1,7 @@
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
 #include <openssl/x509v3.h>
 
 #include "common/tls/identity.h"
+#include "tests/lib/c/test.h"
 
 #define TEXT(literal) slice_of(literal, sizeof(literal) - 1)
 
@@ -65,7 +60,7 @@ static void assert_rejected(X509 *take_certificate, enum tls_user_name form, con
     X509_free(take_certificate);
 }
 
-static void uri_names_a_node_or_an_administrator_instead_of_the_common_name(void **state)
+TEST(uri_names_a_node_or_an_administrator_instead_of_the_common_name)
 {
     assert_names(with_uri(TEXT("spiffe://flotilla/broker/0")), TLS_USER_NAME_CN, "broker 0");
     assert_names(with_uri(TEXT("spiffe://flotilla/controller/2147483647")), TLS_USER_NAME_DN,
@@ -73,7 +68,7 @@ static void uri_names_a_node_or_an_administrator_instead_of_the_common_name(void
     assert_names(with_uri(TEXT("spiffe://flotilla/admin/ops.1")), TLS_USER_NAME_CN, "Admin:ops.1");
 }
 
-static void foreign_uri_or_imitating_common_name_yields_a_plain_user(void **state)
+TEST(foreign_uri_or_imitating_common_name_yields_a_plain_user)
 {
     assert_names(with_uri(TEXT("spiffe://flotilla.example/admin/x")), TLS_USER_NAME_CN,
                  "User:alice");
@@ -82,7 +77,7 @@ static void foreign_uri_or_imitating_common_name_yields_a_plain_user(void **stat
                  "User:spiffe://flotilla/broker/1");
 }
 
-static void malformed_uri_is_rejected(void **state)
+TEST(malformed_uri_is_rejected)
 {
     static const char *const rests[] = { "",
                                          "broker/",
@@ -108,14 +103,14 @@ static void malformed_uri_is_rejected(void **state)
                     "URI names no");
 }
 
-static void second_uri_or_second_extension_is_rejected(void **state)
+TEST(second_uri_or_second_extension_is_rejected)
 {
     struct slice uris[] = { TEXT("https://example.com"), TEXT("spiffe://flotilla/broker/1") };
     assert_rejected(with_uris(X509_new(), uris, 2), TLS_USER_NAME_CN, "more than one URI");
     assert_rejected(with_uris(with_uri(uris[0]), uris + 1, 1), TLS_USER_NAME_CN, "repeated");
 }
 
-static void missing_or_repeated_common_name_is_rejected(void **state)
+TEST(missing_or_repeated_common_name_is_rejected)
 {
     X509 *twice = with_common_name(TEXT("alice"));
     add_field(twice, NID_commonName, TEXT("root"), NEW_RDN);
@@ -124,7 +119,7 @@ static void missing_or_repeated_common_name_is_rejected(void **state)
     assert_rejected(X509_new(), TLS_USER_NAME_DN, "1 to 255 bytes");
 }
 
-static void control_characters_and_an_ambiguous_common_name_are_rejected(void **state)
+TEST(control_characters_and_an_ambiguous_common_name_are_rejected)
 {
     X509 *multi = with_common_name(TEXT("alice"));
     add_field(multi, NID_organizationName, TEXT("acme"), SAME_RDN);
@@ -135,31 +130,16 @@ static void control_characters_and_an_ambiguous_common_name_are_rejected(void **
     }
 }
 
-static void names_with_a_meaning_in_acls_are_rejected(void **state)
+TEST(names_with_a_meaning_in_acls_are_rejected)
 {
     assert_rejected(with_common_name(TEXT("*")), TLS_USER_NAME_CN, "special meaning");
     assert_rejected(with_common_name(TEXT("ANONYMOUS")), TLS_USER_NAME_CN, "special meaning");
 }
 
-static void distinguished_name_has_the_rfc_2253_form(void **state)
+TEST(distinguished_name_has_the_rfc_2253_form)
 {
     X509 *certificate = X509_new();
     add_field(certificate, NID_organizationName, TEXT("Acme, Inc"), NEW_RDN);
     add_field(certificate, NID_commonName, TEXT("J\xc3\xbcrgen"), NEW_RDN);
     assert_names(certificate, TLS_USER_NAME_DN, "User:CN=J\xc3\xbcrgen,O=Acme\\, Inc");
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(uri_names_a_node_or_an_administrator_instead_of_the_common_name),
-        cmocka_unit_test(foreign_uri_or_imitating_common_name_yields_a_plain_user),
-        cmocka_unit_test(malformed_uri_is_rejected),
-        cmocka_unit_test(second_uri_or_second_extension_is_rejected),
-        cmocka_unit_test(missing_or_repeated_common_name_is_rejected),
-        cmocka_unit_test(control_characters_and_an_ambiguous_common_name_are_rejected),
-        cmocka_unit_test(names_with_a_meaning_in_acls_are_rejected),
-        cmocka_unit_test(distinguished_name_has_the_rfc_2253_form),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,17 +1,11 @@
-/* links: sim */
 /* OpenSSL between two simulated processes: a broker with the Kafka listener "kafka", and a client. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
-
-#include <cmocka.h>
 
 #include "common/net/handshakes.h"
 #include "common/tls/issue.h"
 #include "common/tls/state.h"
+#include "tests/lib/c/test.h"
 #include "tests/sim/env/env_sim.h"
 
 #define DAY_MS INT64_C(86400000)
@@ -274,7 +268,7 @@ static void count_sent(void *total, const struct sim_sent *sent)
     *(size_t *)total += sent->bytes.n;
 }
 
-static void write_is_packed_into_full_records_and_charged_until_it_has_left(void **state)
+TEST(write_is_packed_into_full_records_and_charged_until_it_has_left)
 {
     enum { RECORDS = (DATA_BYTES + 16383) / 16384, RECORD_OVERHEAD_BYTES = 22 };
     size_t sent_bytes = 0;
@@ -291,7 +285,7 @@ static void write_is_packed_into_full_records_and_charged_until_it_has_left(void
     assert_int_equal(w.client.account.used_bytes + w.server.account.used_bytes, 0);
 }
 
-static void reader_that_pauses_gets_all_bytes_before_the_end(void **state)
+TEST(reader_that_pauses_gets_all_bytes_before_the_end)
 {
     w.server.room_bytes = 5000;
     w.server.stops_after_each_read = true;
@@ -312,14 +306,14 @@ static void reader_that_pauses_gets_all_bytes_before_the_end(void **state)
 
 /* ---- handshakes ---- */
 
-static void server_with_another_host_name_is_rejected(void **state)
+TEST(server_with_another_host_name_is_rejected)
 {
     connect_to("elsewhere");
     assert_null(w.client.stream);
     assert_non_null(strstr(w.handshake.reason, "another host name"));
 }
 
-static void client_of_an_untrusted_ca_is_rejected_and_told(void **state)
+TEST(client_of_an_untrusted_ca_is_rejected_and_told)
 {
     issue(&w.client, "other", alice, 1);
     connect_to("server");
@@ -329,7 +323,7 @@ static void client_of_an_untrusted_ca_is_rejected_and_told(void **state)
                            "does not trust the CA"));
 }
 
-static void client_ca_of_a_listener_cannot_issue_an_administrator(void **state)
+TEST(client_ca_of_a_listener_cannot_issue_an_administrator)
 {
     strcpy(w.server.settings.listeners[0].files.ca, "other.pem");
     issue(&w.client, "other", root, 1);
@@ -338,7 +332,7 @@ static void client_ca_of_a_listener_cannot_issue_an_administrator(void **state)
     assert_server_logged("not issued by a trusted CA");
 }
 
-static void administrator_of_the_cluster_is_accepted_beside_another_client_ca(void **state)
+TEST(administrator_of_the_cluster_is_accepted_beside_another_client_ca)
 {
     strcpy(w.server.settings.listeners[0].files.ca, "other.pem");
     issue(&w.client, "ca", root, 1);
@@ -346,7 +340,7 @@ static void administrator_of_the_cluster_is_accepted_beside_another_client_ca(vo
     assert_int_equal(secure_peer_of(w.server.stream)->kind, SECURE_PEER_ADMIN);
 }
 
-static void node_certificate_is_rejected_on_a_kafka_listener(void **state)
+TEST(node_certificate_is_rejected_on_a_kafka_listener)
 {
     issue(&w.client, "ca", broker1, 1);
     connect_to("server");
@@ -354,7 +348,7 @@ static void node_certificate_is_rejected_on_a_kafka_listener(void **state)
     assert_server_logged("do not accept node certificates");
 }
 
-static void missing_certificate_is_rejected_where_one_is_required(void **state)
+TEST(missing_certificate_is_rejected_where_one_is_required)
 {
     w.server.settings.listeners[0].requires_certificate = true;
     w.client.settings.cluster = (struct tls_files){ .ca = "ca.pem" };
@@ -363,7 +357,7 @@ static void missing_certificate_is_rejected_where_one_is_required(void **state)
     assert_server_logged("sent no certificate");
 }
 
-static void revoked_certificate_is_rejected(void **state)
+TEST(revoked_certificate_is_rejected)
 {
     w.revokes_all = true;
     connect_to("server");
@@ -371,7 +365,7 @@ static void revoked_certificate_is_rejected(void **state)
     assert_server_logged("User:alice is revoked");
 }
 
-static void silent_client_is_disconnected_at_the_deadline(void **state)
+TEST(silent_client_is_disconnected_at_the_deadline)
 {
     connect_to(NULL);
     assert_int_equal(w.handshakes.count, 1);
@@ -397,8 +391,7 @@ static void dial_silently(struct silent_client *c)
     env_dial_start(w.client.env, &c->dial);
 }
 
-static void
-at_the_limit_a_client_is_evicted_for_another_address_or_after_a_silent_second(void **state)
+TEST(at_the_limit_a_client_is_evicted_for_another_address_or_after_a_silent_second)
 {
     static struct silent_client clients[HANDSHAKES_MAX];
     struct env_ip other_ip = { { 0 } };
@@ -426,7 +419,7 @@ static bool has_waiting_openings(void *arg)
     return !list_is_empty(&w.server.tls->openings);
 }
 
-static void first_flights_of_a_crowd_wait_their_turn_or_are_canceled(void **state)
+TEST(first_flights_of_a_crowd_wait_their_turn_or_are_canceled)
 {
     enum { CROWD = 100 };
     static struct silent_client clients[2 * CROWD];
@@ -451,7 +444,7 @@ static bool has_server_input(void *arg)
     return w.server.account.used_bytes > 0;
 }
 
-static void handshake_canceled_during_its_job_leaves_nothing(void **state)
+TEST(handshake_canceled_during_its_job_leaves_nothing)
 {
     start_connecting("server");
     assert_true(sim_run_until(w.sim, has_server_input, NULL, 1000));
@@ -471,7 +464,7 @@ static void assert_disconnected(const char *reason)
     assert_server_logged(reason);
 }
 
-static void connection_ends_when_its_certificate_expires_even_if_it_is_paused(void **state)
+TEST(connection_ends_when_its_certificate_expires_even_if_it_is_paused)
 {
     connect_to("server");
     env_stream_read_stop(w.server.stream);
@@ -479,14 +472,14 @@ static void connection_ends_when_its_certificate_expires_even_if_it_is_paused(vo
     assert_disconnected("has expired");
 }
 
-static void connection_ends_when_its_certificate_is_revoked(void **state)
+TEST(connection_ends_when_its_certificate_is_revoked)
 {
     connect_to("server");
     w.revokes_all = true;
     assert_disconnected("is revoked");
 }
 
-static void connection_ends_when_its_ca_is_removed(void **state)
+TEST(connection_ends_when_its_ca_is_removed)
 {
     connect_to("server");
     strcpy(w.server.settings.listeners[0].files.ca, "other.pem");
@@ -494,7 +487,7 @@ static void connection_ends_when_its_ca_is_removed(void **state)
     assert_disconnected("no longer trusted");
 }
 
-static void changed_files_are_loaded_and_connections_continue(void **state)
+TEST(changed_files_are_loaded_and_connections_continue)
 {
     connect_to("server");
     sim_run_for(w.sim, 25000);
@@ -508,7 +501,7 @@ static void changed_files_are_loaded_and_connections_continue(void **state)
     assert_int_equal(w.server.received_n, DATA_BYTES);
 }
 
-static void failed_reload_is_logged_once_and_keeps_the_old_files_until_corrected(void **state)
+TEST(failed_reload_is_logged_once_and_keeps_the_old_files_until_corrected)
 {
     connect_to("server");
     int64_t expires_ms = w.server.env->secure->expires_ms;
@@ -523,7 +516,7 @@ static void failed_reload_is_logged_once_and_keeps_the_old_files_until_corrected
     assert_false(w.server.env->secure->has_reload_failed);
 }
 
-static void broken_listener_does_not_hold_up_the_renewal_of_the_node_certificate(void **state)
+TEST(broken_listener_does_not_hold_up_the_renewal_of_the_node_certificate)
 {
     connect_to("server");
     strcpy(w.server.settings.listeners[0].files.cert, "absent.pem");
@@ -538,7 +531,7 @@ static void broken_listener_does_not_hold_up_the_renewal_of_the_node_certificate
     assert_int_equal(w.server.end, STATUS_OK);
 }
 
-static void broken_node_certificate_does_not_hold_up_the_removal_of_a_client_ca(void **state)
+TEST(broken_node_certificate_does_not_hold_up_the_removal_of_a_client_ca)
 {
     connect_to("server");
     strcpy(w.server.settings.cluster.cert, "absent.pem");
@@ -549,7 +542,7 @@ static void broken_node_certificate_does_not_hold_up_the_removal_of_a_client_ca(
     assert_int_equal(w.server.env->secure->mode, SECURE_REQUIRE);
 }
 
-static void expired_node_certificate_does_not_stop_a_node_that_dials_plaintext(void **state)
+TEST(expired_node_certificate_does_not_stop_a_node_that_dials_plaintext)
 {
     w.server.settings.mode = SECURE_ACCEPT;
     sim_wall_jump(w.sim, 60 * DAY_MS);
@@ -557,7 +550,7 @@ static void expired_node_certificate_does_not_stop_a_node_that_dials_plaintext(v
     assert_server_logged("listener=control reason=\"the certificate in cert.pem expired");
 }
 
-static void connection_ends_when_its_ca_expires(void **state)
+TEST(connection_ends_when_its_ca_expires)
 {
     connect_to("server");
     struct tls_stream *s = (struct tls_stream *)w.server.stream->codec;
@@ -573,7 +566,7 @@ static void count_key_update(int is_sent, int version, int type, const void *byt
         !is_sent && type == SSL3_RT_HANDSHAKE && *(const uint8_t *)bytes == SSL3_MT_KEY_UPDATE;
 }
 
-static void worn_key_is_updated_once_and_the_data_arrives(void **state)
+TEST(worn_key_is_updated_once_and_the_data_arrives)
 {
     static int updates;
     connect_to("server");
@@ -594,7 +587,7 @@ static void assert_start_fails(const char *text)
     if (strstr(err.text, text) == NULL) fail_msg("'%s' is not in: %s", text, err.text);
 }
 
-static void unusable_files_are_reported_with_file_and_cause(void **state)
+TEST(unusable_files_are_reported_with_file_and_cause)
 {
     struct tls_settings *s = &w.server.settings;
     strcpy(s->listeners[0].files.key, "ca.key");
@@ -617,36 +610,4 @@ static void unusable_files_are_reported_with_file_and_cause(void **state)
     assert_start_fails("absent.pem does not exist");
 }
 
-#define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TEST(write_is_packed_into_full_records_and_charged_until_it_has_left),
-        TEST(reader_that_pauses_gets_all_bytes_before_the_end),
-        TEST(server_with_another_host_name_is_rejected),
-        TEST(client_of_an_untrusted_ca_is_rejected_and_told),
-        TEST(client_ca_of_a_listener_cannot_issue_an_administrator),
-        TEST(administrator_of_the_cluster_is_accepted_beside_another_client_ca),
-        TEST(node_certificate_is_rejected_on_a_kafka_listener),
-        TEST(missing_certificate_is_rejected_where_one_is_required),
-        TEST(revoked_certificate_is_rejected),
-        TEST(silent_client_is_disconnected_at_the_deadline),
-        TEST(at_the_limit_a_client_is_evicted_for_another_address_or_after_a_silent_second),
-        TEST(first_flights_of_a_crowd_wait_their_turn_or_are_canceled),
-        TEST(handshake_canceled_during_its_job_leaves_nothing),
-        TEST(connection_ends_when_its_certificate_expires_even_if_it_is_paused),
-        TEST(connection_ends_when_its_certificate_is_revoked),
-        TEST(connection_ends_when_its_ca_is_removed),
-        TEST(changed_files_are_loaded_and_connections_continue),
-        TEST(failed_reload_is_logged_once_and_keeps_the_old_files_until_corrected),
-        TEST(broken_listener_does_not_hold_up_the_renewal_of_the_node_certificate),
-        TEST(broken_node_certificate_does_not_hold_up_the_removal_of_a_client_ca),
-        TEST(expired_node_certificate_does_not_stop_a_node_that_dials_plaintext),
-        TEST(connection_ends_when_its_ca_expires),
-        TEST(worn_key_is_updated_once_and_the_data_arrives),
-        TEST(unusable_files_are_reported_with_file_and_cause),
-    };
-    cmocka_set_test_filter(getenv("SIM_TEST"));
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}
+TEST_FIXTURE(set_up, tear_down)

@@ -1,11 +1,5 @@
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
 #include "controller/api/authority.h"
+#include "tests/lib/c/test.h"
 
 static const struct authority_caller stranger = { .is_loopback = false };
 static const struct authority_caller beside = { .is_loopback = true };
@@ -24,7 +18,7 @@ static bool may(enum api_class api_class, struct authority_caller c)
     return authority_may(api_class, &c);
 }
 
-static void admin_requests_come_from_loopback_the_list_or_a_controller(void **state)
+TEST(admin_requests_come_from_loopback_the_list_or_a_controller)
 {
     static const enum api_class admin[] = { API_METADATA_READ, API_METADATA_WRITE };
     for (size_t i = 0; i < 2; i++) {
@@ -36,7 +30,7 @@ static void admin_requests_come_from_loopback_the_list_or_a_controller(void **st
     }
 }
 
-static void what_controllers_say_to_each_other_needs_a_controllers_hello(void **state)
+TEST(what_controllers_say_to_each_other_needs_a_controllers_hello)
 {
     assert_true(may(API_CONTROLLER, greeted(at_a_controller, PROCESS_CONTROLLER)));
     assert_true(may(API_CONTROLLER, greeted(allowed, PROCESS_CONTROLLER)));
@@ -44,13 +38,13 @@ static void what_controllers_say_to_each_other_needs_a_controllers_hello(void **
     assert_false(may(API_CONTROLLER, greeted(at_a_controller, PROCESS_BROKER)));
 }
 
-static void loopback_alone_makes_no_controller(void **state)
+TEST(loopback_alone_makes_no_controller)
 {
     assert_false(may(API_CONTROLLER, greeted(beside, PROCESS_CONTROLLER)));
     assert_false(may(API_CONTROLLER, greeted(stranger, PROCESS_CONTROLLER)));
 }
 
-static void brokers_report_after_a_brokers_hello(void **state)
+TEST(brokers_report_after_a_brokers_hello)
 {
     assert_true(may(API_INTER_BROKER, greeted(beside, PROCESS_BROKER)));
     assert_true(may(API_INTER_BROKER, greeted(allowed, PROCESS_BROKER)));
@@ -59,12 +53,12 @@ static void brokers_report_after_a_brokers_hello(void **state)
     assert_false(may(API_INTER_BROKER, greeted(stranger, PROCESS_BROKER)));
 }
 
-static void there_are_no_records_here(void **state)
+TEST(there_are_no_records_here)
 {
     assert_false(may(API_DATA, greeted(allowed, PROCESS_BROKER)));
 }
 
-static void a_hello_of_an_unknown_controller_is_refused(void **state)
+TEST(a_hello_of_an_unknown_controller_is_refused)
 {
     assert_null(authority_may_greet(PROCESS_CONTROLLER, true, &at_a_controller));
     assert_string_equal(
@@ -74,30 +68,15 @@ static void a_hello_of_an_unknown_controller_is_refused(void **state)
                         "the address is neither a controller's nor in `allow`");
 }
 
-static void a_hello_of_a_broker_needs_only_its_address(void **state)
+TEST(a_hello_of_a_broker_needs_only_its_address)
 {
     assert_null(authority_may_greet(PROCESS_BROKER, false, &beside));
     assert_null(authority_may_greet(PROCESS_BROKER, false, &allowed));
     assert_non_null(authority_may_greet(PROCESS_BROKER, false, &stranger));
 }
 
-static void a_tool_says_no_hello(void **state)
+TEST(a_tool_says_no_hello)
 {
     enum { CLIENT = 3 };
     assert_non_null(authority_may_greet((enum process_role)CLIENT, true, &allowed));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(admin_requests_come_from_loopback_the_list_or_a_controller),
-        cmocka_unit_test(what_controllers_say_to_each_other_needs_a_controllers_hello),
-        cmocka_unit_test(loopback_alone_makes_no_controller),
-        cmocka_unit_test(brokers_report_after_a_brokers_hello),
-        cmocka_unit_test(there_are_no_records_here),
-        cmocka_unit_test(a_hello_of_an_unknown_controller_is_refused),
-        cmocka_unit_test(a_hello_of_a_broker_needs_only_its_address),
-        cmocka_unit_test(a_tool_says_no_hello),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,5 +1,5 @@
-/* links: sim */
 /* Requests that name very many things, at a controller that has to hear others meanwhile. */
+#include "tests/lib/c/test.h"
 #include "tests/unit/controller/api/scene.h"
 
 #include "controller/state/query.h"
@@ -42,7 +42,7 @@ static void assert_only_the_last_topic_is_invalid(struct scene *s, uint32_t topi
         assert_int_equal(a.topics.at[i].error_code, i + 1 < topics ? 0 : KAFKA_POLICY_VIOLATION);
 }
 
-static void topics_beyond_the_limit_are_not_valid_either(void **state)
+TEST(topics_beyond_the_limit_are_not_valid_either)
 {
     struct scene s;
     begin(&s);
@@ -50,7 +50,7 @@ static void topics_beyond_the_limit_are_not_valid_either(void **state)
     end(&s);
 }
 
-static void validation_counts_existing_and_requested_topics_towards_their_limit(void **state)
+TEST(validation_counts_existing_and_requested_topics_towards_their_limit)
 {
     struct scene s;
     begin(&s);
@@ -88,7 +88,7 @@ static void make_topic(struct scene *s, const char *name, int32_t partitions)
     assert_int_equal(a.topics.at[0].error_code, KAFKA_REQUEST_TIMED_OUT); /* nobody runs it */
 }
 
-static void partitions_beyond_the_limit_are_not_valid_either(void **state)
+TEST(partitions_beyond_the_limit_are_not_valid_either)
 {
     struct scene s;
     struct create_partitions_request q;
@@ -149,7 +149,7 @@ static uint32_t reassign_all(struct scene *s, const char *name, int32_t partitio
     return taken;
 }
 
-static void all_partitions_of_a_large_topic_are_reassigned_at_once(void **state)
+TEST(all_partitions_of_a_large_topic_are_reassigned_at_once)
 {
     enum { BROKERS = 100, PARTITIONS = 3000 };
     struct scene s;
@@ -164,7 +164,7 @@ static void all_partitions_of_a_large_topic_are_reassigned_at_once(void **state)
     end(&s);
 }
 
-static void more_partitions_than_commands_in_flight_are_reassigned_at_once(void **state)
+TEST(more_partitions_than_commands_in_flight_are_reassigned_at_once)
 {
     enum { PARTITIONS = LIMIT_UNCOMMITTED_ENTRIES + 100 };
     struct scene s;
@@ -175,7 +175,7 @@ static void more_partitions_than_commands_in_flight_are_reassigned_at_once(void 
     end(&s);
 }
 
-static void what_waits_for_others_is_answered_when_the_leadership_is_lost(void **state)
+TEST(what_waits_for_others_is_answered_when_the_leadership_is_lost)
 {
     enum { PARTITIONS = LIMIT_UNCOMMITTED_ENTRIES + 100 };
     struct scene s;
@@ -190,7 +190,7 @@ static void what_waits_for_others_is_answered_when_the_leadership_is_lost(void *
 }
 
 /* As in Kafka. Each time would be another look at all replicas there are. */
-static void the_quorum_is_described_once_in_a_request(void **state)
+TEST(the_quorum_is_described_once_in_a_request)
 {
     struct scene s;
     struct describe_quorum_request q;
@@ -214,7 +214,7 @@ static void the_quorum_is_described_once_in_a_request(void **state)
     end(&s);
 }
 
-static void a_heartbeat_waits_for_the_rest_after_a_large_one(void **state)
+TEST(a_heartbeat_waits_for_the_rest_after_a_large_one)
 {
     enum { REPLICAS = 30000, REST_MS = 30 };
     struct scene s;
@@ -227,19 +227,4 @@ static void a_heartbeat_waits_for_the_rest_after_a_large_one(void **state)
     assert_true(sessions_find(sessions, 3, &next));
     assert_in_range(next.heard_ms - large.heard_ms, REST_MS, 2 * REST_MS);
     end(&s);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(topics_beyond_the_limit_are_not_valid_either),
-        cmocka_unit_test(validation_counts_existing_and_requested_topics_towards_their_limit),
-        cmocka_unit_test(a_heartbeat_waits_for_the_rest_after_a_large_one),
-        cmocka_unit_test(partitions_beyond_the_limit_are_not_valid_either),
-        cmocka_unit_test(all_partitions_of_a_large_topic_are_reassigned_at_once),
-        cmocka_unit_test(more_partitions_than_commands_in_flight_are_reassigned_at_once),
-        cmocka_unit_test(what_waits_for_others_is_answered_when_the_leadership_is_lost),
-        cmocka_unit_test(the_quorum_is_described_once_in_a_request),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,5 +1,5 @@
-/* links: sim */
 /* GetTopicMetadata: when brokers are told what. */
+#include "tests/lib/c/test.h"
 #include "tests/unit/controller/api/scene.h"
 #include "tests/unit/controller/state/fixture.h"
 
@@ -75,7 +75,7 @@ static void create_topic(struct scene *s, uint32_t partitions)
     sim_run_for(s->c.sim, 100);
 }
 
-static void what_is_new_is_told_at_once(void **state)
+TEST(what_is_new_is_told_at_once)
 {
     struct scene s;
     begin(&s);
@@ -94,7 +94,7 @@ static void what_is_new_is_told_at_once(void **state)
     end(&s);
 }
 
-static void without_news_the_wait_ends_with_nothing(void **state)
+TEST(without_news_the_wait_ends_with_nothing)
 {
     struct scene s;
     begin(&s);
@@ -109,7 +109,7 @@ static void without_news_the_wait_ends_with_nothing(void **state)
     end(&s);
 }
 
-static void a_broker_that_falls_silent_is_news(void **state)
+TEST(a_broker_that_falls_silent_is_news)
 {
     struct scene s;
     begin(&s);
@@ -125,7 +125,7 @@ static void a_broker_that_falls_silent_is_news(void **state)
     end(&s);
 }
 
-static void who_leads_no_more_sends_away_who_waits(void **state)
+TEST(who_leads_no_more_sends_away_who_waits)
 {
     struct scene s;
     begin_with(&s, 3);
@@ -141,7 +141,7 @@ static void who_leads_no_more_sends_away_who_waits(void **state)
 }
 
 /* Each step of a large topic is news for every broker: the leader must be able to do something else. */
-static void after_a_large_answer_the_next_waits_a_little(void **state)
+TEST(after_a_large_answer_the_next_waits_a_little)
 {
     enum { PARTITIONS = 10000, REST_MS = 20, TIMES = 4 };
     struct scene s;
@@ -186,7 +186,7 @@ static uint64_t told_after_ms(struct scene *s, struct metadata_command command, 
     return now_ms(s) - before_ms;
 }
 
-static void a_large_topic_is_not_resent_at_once_but_other_news_is_sent(void **state)
+TEST(a_large_topic_is_not_resent_at_once_but_other_news_is_sent)
 {
     enum { PARTITIONS = 2500, RESEND_MS = 500 };
     struct scene s;
@@ -208,7 +208,7 @@ static void a_large_topic_is_not_resent_at_once_but_other_news_is_sent(void **st
 }
 
 /* Of hundreds of brokers each wants to know of each that comes or goes. */
-static void of_many_brokers_one_is_told_after_the_other(void **state)
+TEST(of_many_brokers_one_is_told_after_the_other)
 {
     enum { BROKERS = 300, REST_MS = 3, ASKING = 21 };
     struct scene s;
@@ -226,18 +226,4 @@ static void of_many_brokers_one_is_told_after_the_other(void **state)
     }
     assert_in_range(now_ms(&s) - before_ms, (ASKING - 1) * REST_MS, 1000);
     end(&s);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(what_is_new_is_told_at_once),
-        cmocka_unit_test(without_news_the_wait_ends_with_nothing),
-        cmocka_unit_test(a_broker_that_falls_silent_is_news),
-        cmocka_unit_test(who_leads_no_more_sends_away_who_waits),
-        cmocka_unit_test(after_a_large_answer_the_next_waits_a_little),
-        cmocka_unit_test(a_large_topic_is_not_resent_at_once_but_other_news_is_sent),
-        cmocka_unit_test(of_many_brokers_one_is_told_after_the_other),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,5 +1,5 @@
-/* links: sim */
 /* Who may not: seen in the answer, in the log, in the metric. */
+#include "tests/lib/c/test.h"
 #include "tests/unit/controller/council.h"
 
 #include "proto/gen/broker_heartbeat.h"
@@ -63,7 +63,7 @@ static void assert_refused(const struct scene *s, int seat, int16_t code, struct
 
 /* ---- from an address that nobody named ---- */
 
-static void a_stranger_discovers_nothing(void **state)
+TEST(a_stranger_discovers_nothing)
 {
     struct scene s;
     begin(&s);
@@ -75,7 +75,7 @@ static void a_stranger_discovers_nothing(void **state)
     end(&s);
 }
 
-static void a_stranger_commands_nothing(void **state)
+TEST(a_stranger_commands_nothing)
 {
     struct scene s;
     struct admin_command_request q;
@@ -95,7 +95,7 @@ static void a_stranger_commands_nothing(void **state)
     end(&s);
 }
 
-static void kafkas_admin_requests_are_refused_topic_by_topic(void **state)
+TEST(kafkas_admin_requests_are_refused_topic_by_topic)
 {
     struct scene s;
     struct create_topics_request q;
@@ -121,7 +121,7 @@ static void kafkas_admin_requests_are_refused_topic_by_topic(void **state)
 
 /* ---- without a hello ---- */
 
-static void a_heartbeat_without_a_hello_is_refused(void **state)
+TEST(a_heartbeat_without_a_hello_is_refused)
 {
     struct scene s;
     struct broker_heartbeat_request q;
@@ -138,7 +138,7 @@ static void a_heartbeat_without_a_hello_is_refused(void **state)
     end(&s);
 }
 
-static void a_raft_frame_without_a_hello_ends_the_connection(void **state)
+TEST(a_raft_frame_without_a_hello_ends_the_connection)
 {
     struct scene s;
     struct peer_frame_request q;
@@ -219,7 +219,7 @@ static void assert_hello_refused(struct scene *s, struct hello_response a, enum 
     if (strstr(text_of(a.error_message), why) == NULL) fail_msg("%s", text_of(a.error_message));
 }
 
-static void a_controller_from_another_address_is_refused(void **state)
+TEST(a_controller_from_another_address_is_refused)
 {
     struct scene s;
     begin(&s);
@@ -228,7 +228,7 @@ static void a_controller_from_another_address_is_refused(void **state)
     end(&s);
 }
 
-static void a_controller_with_an_unknown_node_id_is_refused(void **state)
+TEST(a_controller_with_an_unknown_node_id_is_refused)
 {
     struct scene s;
     begin(&s);
@@ -237,7 +237,7 @@ static void a_controller_with_an_unknown_node_id_is_refused(void **state)
     end(&s);
 }
 
-static void a_second_process_under_a_living_node_id_is_refused(void **state)
+TEST(a_second_process_under_a_living_node_id_is_refused)
 {
     struct scene s;
     begin(&s);
@@ -246,7 +246,7 @@ static void a_second_process_under_a_living_node_id_is_refused(void **state)
     end(&s);
 }
 
-static void a_process_of_another_cluster_is_refused(void **state)
+TEST(a_process_of_another_cluster_is_refused)
 {
     struct scene s;
     begin(&s);
@@ -257,7 +257,7 @@ static void a_process_of_another_cluster_is_refused(void **state)
     end(&s);
 }
 
-static void a_broker_may_not_found_clusters(void **state)
+TEST(a_broker_may_not_found_clusters)
 {
     struct scene s;
     begin(&s);
@@ -266,7 +266,7 @@ static void a_broker_may_not_found_clusters(void **state)
     end(&s);
 }
 
-static void a_genesis_after_the_founding_is_refused(void **state)
+TEST(a_genesis_after_the_founding_is_refused)
 {
     struct scene s;
     begin(&s);
@@ -306,7 +306,7 @@ static void register_broker(struct scene *s, int32_t node_id, uint64_t boot)
     sim_run_for(s->council.sim, 1000); /* the others have applied it */
 }
 
-static void every_controller_refuses_an_old_copy_of_a_brokers_folder(void **state)
+TEST(every_controller_refuses_an_old_copy_of_a_brokers_folder)
 {
     struct scene s;
     begin(&s);
@@ -317,7 +317,7 @@ static void every_controller_refuses_an_old_copy_of_a_brokers_folder(void **stat
     end(&s);
 }
 
-static void every_controller_refuses_a_second_process_on_a_copy(void **state)
+TEST(every_controller_refuses_a_second_process_on_a_copy)
 {
     struct scene s;
     struct greeting_facts twin = a_broker(4, 6);
@@ -351,7 +351,7 @@ static void propose_a_topic(void *arg)
 }
 
 /* Whoever restores a backup must not push out the one that waits to be accepted. */
-static void an_old_copy_is_refused_while_a_new_folder_is_held(void **state)
+TEST(an_old_copy_is_refused_while_a_new_folder_is_held)
 {
     struct scene s;
     struct proposal_of_a_topic x = { .scene = &s };
@@ -373,7 +373,7 @@ static void an_old_copy_is_refused_while_a_new_folder_is_held(void **state)
     end(&s);
 }
 
-static void a_registration_must_name_who_said_hello(void **state)
+TEST(a_registration_must_name_who_said_hello)
 {
     struct scene s;
     begin(&s);
@@ -383,7 +383,7 @@ static void a_registration_must_name_who_said_hello(void **state)
     end(&s);
 }
 
-static void who_does_not_lead_says_who_does(void **state)
+TEST(who_does_not_lead_says_who_does)
 {
     struct scene s;
     begin(&s);
@@ -393,27 +393,4 @@ static void who_does_not_lead_says_who_does(void **state)
     assert_int_equal(a.error_code, status_code(STATUS_NOT_LEADER));
     assert_int_equal(a.leader_id, leader);
     end(&s);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_stranger_discovers_nothing),
-        cmocka_unit_test(a_stranger_commands_nothing),
-        cmocka_unit_test(kafkas_admin_requests_are_refused_topic_by_topic),
-        cmocka_unit_test(a_heartbeat_without_a_hello_is_refused),
-        cmocka_unit_test(a_raft_frame_without_a_hello_ends_the_connection),
-        cmocka_unit_test(a_controller_from_another_address_is_refused),
-        cmocka_unit_test(a_controller_with_an_unknown_node_id_is_refused),
-        cmocka_unit_test(a_second_process_under_a_living_node_id_is_refused),
-        cmocka_unit_test(a_process_of_another_cluster_is_refused),
-        cmocka_unit_test(a_broker_may_not_found_clusters),
-        cmocka_unit_test(a_genesis_after_the_founding_is_refused),
-        cmocka_unit_test(every_controller_refuses_an_old_copy_of_a_brokers_folder),
-        cmocka_unit_test(every_controller_refuses_a_second_process_on_a_copy),
-        cmocka_unit_test(an_old_copy_is_refused_while_a_new_folder_is_held),
-        cmocka_unit_test(a_registration_must_name_who_said_hello),
-        cmocka_unit_test(who_does_not_lead_says_who_does),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

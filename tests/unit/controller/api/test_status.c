@@ -1,5 +1,5 @@
-/* links: sim */
 /* ClusterStatus: what people are told beside what the tables say. */
+#include "tests/lib/c/test.h"
 #include "tests/unit/controller/api/scene.h"
 
 #include "proto/gen/cluster_status.h"
@@ -43,7 +43,7 @@ static struct cluster_status_response status(struct council *c)
     return a;
 }
 
-static void what_no_table_knows_is_told_with_its_broker(void **state)
+TEST(what_no_table_knows_is_told_with_its_broker)
 {
     struct scene s;
     begin(&s);
@@ -58,7 +58,7 @@ static void what_no_table_knows_is_told_with_its_broker(void **state)
 }
 
 /* They said hello when there was no cluster yet, and are its members since. */
-static void who_founded_the_cluster_is_connected_from_the_first_look_on(void **state)
+TEST(who_founded_the_cluster_is_connected_from_the_first_look_on)
 {
     struct council c;
     council_new(&c, 1, 3);
@@ -71,7 +71,7 @@ static void who_founded_the_cluster_is_connected_from_the_first_look_on(void **s
 }
 
 /* The command that helps stands where a person looks, and helps. */
-static void of_a_wiped_controller_it_says_how_it_is_taken_in(void **state)
+TEST(of_a_wiped_controller_it_says_how_it_is_taken_in)
 {
     struct council c;
     char wanted[128], problem[256];
@@ -93,7 +93,7 @@ static void of_a_wiped_controller_it_says_how_it_is_taken_in(void **state)
 }
 
 /* It spoke of its data folder, and somebody went to look at a disk. */
-static void of_a_controller_that_ended_it_says_that_nobody_is_there(void **state)
+TEST(of_a_controller_that_ended_it_says_that_nobody_is_there)
 {
     struct council c;
     council_new(&c, 1, 3);
@@ -107,15 +107,4 @@ static void of_a_controller_that_ended_it_says_that_nobody_is_there(void **state
     assert_true(
         slice_equal_text(a.controllers.at[ended->n - 1].problem, status_text(STATUS_REFUSED)));
     council_free(&c);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(what_no_table_knows_is_told_with_its_broker),
-        cmocka_unit_test(who_founded_the_cluster_is_connected_from_the_first_look_on),
-        cmocka_unit_test(of_a_wiped_controller_it_says_how_it_is_taken_in),
-        cmocka_unit_test(of_a_controller_that_ended_it_says_that_nobody_is_there),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

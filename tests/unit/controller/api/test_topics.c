@@ -1,5 +1,5 @@
-/* links: sim */
 /* Kafka's admin requests at a controller, with three brokers that registered and run nothing. */
+#include "tests/lib/c/test.h"
 #include "tests/unit/controller/api/scene.h"
 
 #include "common/config/internal_topic.h"
@@ -81,7 +81,7 @@ static bool topic_exists(struct scene *s, const char *name)
                                &s->c.arena, slice_of_text(name), &row) == STATUS_OK;
 }
 
-static void a_topic_that_does_not_run_in_time_exists_and_says_so(void **state)
+TEST(a_topic_that_does_not_run_in_time_exists_and_says_so)
 {
     struct scene s;
     begin(&s);
@@ -94,7 +94,7 @@ static void a_topic_that_does_not_run_in_time_exists_and_says_so(void **state)
     end(&s);
 }
 
-static void validate_only_makes_nothing_and_tells_what_would_be(void **state)
+TEST(validate_only_makes_nothing_and_tells_what_would_be)
 {
     struct scene s;
     begin(&s);
@@ -115,7 +115,7 @@ static void validate_only_makes_nothing_and_tells_what_would_be(void **state)
     end(&s);
 }
 
-static void names_follow_kafkas_rules(void **state)
+TEST(names_follow_kafkas_rules)
 {
     static const char *const bad[] = { "", ".", "..", "a b", "a/b", "\xc3\xa4" };
     struct scene s;
@@ -150,7 +150,7 @@ static uint32_t order_many(struct scene *s, int first, uint32_t n)
     return made;
 }
 
-static void many_topics_are_made_at_once_where_there_are_many(void **state)
+TEST(many_topics_are_made_at_once_where_there_are_many)
 {
     struct scene s;
     begin(&s);
@@ -159,7 +159,7 @@ static void many_topics_are_made_at_once_where_there_are_many(void **state)
     end(&s);
 }
 
-static void numbers_that_cannot_be_are_refused_with_the_reason(void **state)
+TEST(numbers_that_cannot_be_are_refused_with_the_reason)
 {
     struct scene s;
     begin(&s);
@@ -176,7 +176,7 @@ static void numbers_that_cannot_be_are_refused_with_the_reason(void **state)
     end(&s);
 }
 
-static void settings_that_cannot_be_honoured_are_refused_with_the_reason(void **state)
+TEST(settings_that_cannot_be_honoured_are_refused_with_the_reason)
 {
     struct scene s;
     begin(&s);
@@ -194,7 +194,7 @@ static void settings_that_cannot_be_honoured_are_refused_with_the_reason(void **
     end(&s);
 }
 
-static void assignments_by_hand_are_checked(void **state)
+TEST(assignments_by_hand_are_checked)
 {
     static const int32_t one_two[] = { 1, 2 }, one_one[] = { 1, 1 }, nobody[] = { 1, 9 };
     struct scene s;
@@ -224,7 +224,7 @@ static void assignments_by_hand_are_checked(void **state)
     end(&s);
 }
 
-static void an_internal_topic_is_made_as_brokers_need_it(void **state)
+TEST(an_internal_topic_is_made_as_brokers_need_it)
 {
     struct scene s;
     begin(&s);
@@ -248,7 +248,7 @@ static void an_internal_topic_is_made_as_brokers_need_it(void **state)
     end(&s);
 }
 
-static void the_same_topic_twice_in_one_request_is_refused_both_times(void **state)
+TEST(the_same_topic_twice_in_one_request_is_refused_both_times)
 {
     struct scene s;
     begin(&s);
@@ -263,7 +263,7 @@ static void the_same_topic_twice_in_one_request_is_refused_both_times(void **sta
     end(&s);
 }
 
-static void who_does_not_lead_says_so_and_who_does(void **state)
+TEST(who_does_not_lead_says_so_and_who_does)
 {
     struct scene s;
     begin_with(&s, 3);
@@ -277,7 +277,7 @@ static void who_does_not_lead_says_so_and_who_does(void **state)
     end(&s);
 }
 
-static void a_broker_that_is_away_is_taken_where_a_majority_runs_without_it(void **state)
+TEST(a_broker_that_is_away_is_taken_where_a_majority_runs_without_it)
 {
     struct scene s;
     begin(&s);
@@ -319,7 +319,7 @@ static struct delete_topics_response delete(struct scene *s, const char *name, s
 
 static const struct uuid none;
 
-static void a_deleted_name_is_not_free_before_a_majority_has_closed(void **state)
+TEST(a_deleted_name_is_not_free_before_a_majority_has_closed)
 {
     struct scene s;
     begin(&s);
@@ -338,7 +338,7 @@ static void look_again_and_again(void *arg)
 }
 
 /* The controller looks with each change of anything, for as long as the client has patience. */
-static void who_waits_long_for_deleted_names_fills_no_memory(void **state)
+TEST(who_waits_long_for_deleted_names_fills_no_memory)
 {
     enum { TOPICS = 250 };
     struct scene s;
@@ -371,7 +371,7 @@ static void who_waits_long_for_deleted_names_fills_no_memory(void **state)
     end(&s);
 }
 
-static void a_topic_is_deleted_by_its_id_too(void **state)
+TEST(a_topic_is_deleted_by_its_id_too)
 {
     struct scene s;
     begin(&s);
@@ -413,7 +413,7 @@ static int grow(struct scene *s, const char *name, int32_t count)
     return a.results.at[0].error_code;
 }
 
-static void a_topic_only_grows(void **state)
+TEST(a_topic_only_grows)
 {
     struct scene s;
     struct topic_row row;
@@ -434,7 +434,7 @@ static void a_topic_only_grows(void **state)
 }
 
 /* Where a consumer group is stored follows from their number: with another one, each would begin anew. */
-static void the_topic_of_consumer_groups_does_not_grow(void **state)
+TEST(the_topic_of_consumer_groups_does_not_grow)
 {
     struct scene s;
     begin(&s);
@@ -498,7 +498,7 @@ static const char *describe(struct scene *s, const char *topic, const char *name
 
 enum { SET, DELETE, APPEND, SUBTRACT, TOPIC = 2, BROKER = 4, FROM_TOPIC = 1, FROM_DEFAULT = 5 };
 
-static void a_setting_is_set_described_and_taken_back(void **state)
+TEST(a_setting_is_set_described_and_taken_back)
 {
     struct scene s;
     int8_t source;
@@ -514,7 +514,7 @@ static void a_setting_is_set_described_and_taken_back(void **state)
     end(&s);
 }
 
-static void what_cannot_be_configured_is_refused(void **state)
+TEST(what_cannot_be_configured_is_refused)
 {
     struct scene s;
     begin(&s);
@@ -533,7 +533,7 @@ static void what_cannot_be_configured_is_refused(void **state)
     end(&s);
 }
 
-static void a_list_is_appended_to_and_subtracted_from(void **state)
+TEST(a_list_is_appended_to_and_subtracted_from)
 {
     static const struct {
         int operation;
@@ -620,7 +620,7 @@ static int forwarded_order_answer(struct scene *s)
     return a.topics.at[0].error_code;
 }
 
-static void a_forwarded_request_is_answered_alike(void **state)
+TEST(a_forwarded_request_is_answered_alike)
 {
     struct scene s;
     begin(&s);
@@ -631,7 +631,7 @@ static void a_forwarded_request_is_answered_alike(void **state)
     end(&s);
 }
 
-static void a_topic_that_does_not_come_to_run_holds_up_nobody_behind_it(void **state)
+TEST(a_topic_that_does_not_come_to_run_holds_up_nobody_behind_it)
 {
     struct scene s;
     begin(&s);
@@ -646,7 +646,7 @@ static void a_topic_that_does_not_come_to_run_holds_up_nobody_behind_it(void **s
 }
 
 /* All clients of a broker, on one connection: each waits for as long as it likes. */
-static void very_many_that_do_not_come_to_run_hold_up_nobody_either(void **state)
+TEST(very_many_that_do_not_come_to_run_hold_up_nobody_either)
 {
     struct scene s;
     begin(&s);
@@ -662,7 +662,7 @@ static void very_many_that_do_not_come_to_run_hold_up_nobody_either(void **state
     end(&s);
 }
 
-static void who_asks_again_with_the_same_id_goes_on_with_what_was_made(void **state)
+TEST(who_asks_again_with_the_same_id_goes_on_with_what_was_made)
 {
     struct scene s;
     begin(&s);
@@ -677,7 +677,7 @@ static void who_asks_again_with_the_same_id_goes_on_with_what_was_made(void **st
     end(&s);
 }
 
-static void who_waits_for_a_topic_is_sent_on_when_the_leadership_is_lost(void **state)
+TEST(who_waits_for_a_topic_is_sent_on_when_the_leadership_is_lost)
 {
     struct scene s;
     begin_with(&s, 3);
@@ -731,7 +731,7 @@ static void report_replica(struct scene *s, int seat, int32_t node_id)
     assert_int_equal(a.error_code, 0);
 }
 
-static void who_waits_for_an_election_is_sent_on_when_the_leadership_is_lost(void **state)
+TEST(who_waits_for_an_election_is_sent_on_when_the_leadership_is_lost)
 {
     enum { VERSION = 2 };
     static const int32_t brokers[] = { 1, 2 };
@@ -758,7 +758,7 @@ static void who_waits_for_an_election_is_sent_on_when_the_leadership_is_lost(voi
     end(&s);
 }
 
-static void what_is_forwarded_must_decode_and_be_an_admin_request(void **state)
+TEST(what_is_forwarded_must_decode_and_be_an_admin_request)
 {
     struct scene s;
     struct writer w;
@@ -776,7 +776,7 @@ static void what_is_forwarded_must_decode_and_be_an_admin_request(void **state)
     end(&s);
 }
 
-static void a_broker_is_sent_on_to_the_leader(void **state)
+TEST(a_broker_is_sent_on_to_the_leader)
 {
     struct scene s;
     struct writer w;
@@ -787,38 +787,4 @@ static void a_broker_is_sent_on_to_the_leader(void **state)
     assert_int_equal(f.error_code, status_code(STATUS_NOT_LEADER));
     assert_int_equal(f.leader_id, leader);
     end(&s);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_topic_that_does_not_run_in_time_exists_and_says_so),
-        cmocka_unit_test(validate_only_makes_nothing_and_tells_what_would_be),
-        cmocka_unit_test(names_follow_kafkas_rules),
-        cmocka_unit_test(many_topics_are_made_at_once_where_there_are_many),
-        cmocka_unit_test(numbers_that_cannot_be_are_refused_with_the_reason),
-        cmocka_unit_test(settings_that_cannot_be_honoured_are_refused_with_the_reason),
-        cmocka_unit_test(assignments_by_hand_are_checked),
-        cmocka_unit_test(an_internal_topic_is_made_as_brokers_need_it),
-        cmocka_unit_test(the_same_topic_twice_in_one_request_is_refused_both_times),
-        cmocka_unit_test(who_does_not_lead_says_so_and_who_does),
-        cmocka_unit_test(a_broker_that_is_away_is_taken_where_a_majority_runs_without_it),
-        cmocka_unit_test(a_deleted_name_is_not_free_before_a_majority_has_closed),
-        cmocka_unit_test(who_waits_long_for_deleted_names_fills_no_memory),
-        cmocka_unit_test(a_topic_is_deleted_by_its_id_too),
-        cmocka_unit_test(a_topic_only_grows),
-        cmocka_unit_test(the_topic_of_consumer_groups_does_not_grow),
-        cmocka_unit_test(a_setting_is_set_described_and_taken_back),
-        cmocka_unit_test(a_list_is_appended_to_and_subtracted_from),
-        cmocka_unit_test(what_cannot_be_configured_is_refused),
-        cmocka_unit_test(a_forwarded_request_is_answered_alike),
-        cmocka_unit_test(a_topic_that_does_not_come_to_run_holds_up_nobody_behind_it),
-        cmocka_unit_test(very_many_that_do_not_come_to_run_hold_up_nobody_either),
-        cmocka_unit_test(who_asks_again_with_the_same_id_goes_on_with_what_was_made),
-        cmocka_unit_test(who_waits_for_a_topic_is_sent_on_when_the_leadership_is_lost),
-        cmocka_unit_test(who_waits_for_an_election_is_sent_on_when_the_leadership_is_lost),
-        cmocka_unit_test(what_is_forwarded_must_decode_and_be_an_admin_request),
-        cmocka_unit_test(a_broker_is_sent_on_to_the_leader),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,5 +1,5 @@
-/* links: sim */
 #include "controller/api/waits.h"
+#include "tests/lib/c/test.h"
 #include "tests/unit/controller/api/scene.h"
 
 struct waiting {
@@ -30,7 +30,7 @@ static void start(void *arg)
 }
 
 /* The command that it follows was committed in the same turn in which the leadership was lost. */
-static void who_begins_to_wait_at_one_that_leads_no_more_is_sent_on(void **state)
+TEST(who_begins_to_wait_at_one_that_leads_no_more_is_sent_on)
 {
     struct scene s;
     begin_with(&s, 3);
@@ -41,12 +41,4 @@ static void who_begins_to_wait_at_one_that_leads_no_more_is_sent_on(void **state
     assert_true(x.has_ended);
     assert_int_equal(x.result, STATUS_NOT_LEADER);
     end(&s);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(who_begins_to_wait_at_one_that_leads_no_more_is_sent_on),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,13 +1,8 @@
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <string.h>
-
-#include <cmocka.h>
 
 #include "common/base/rng.h"
 #include "controller/bootstrap/founding.h"
+#include "tests/lib/c/test.h"
 
 static struct uuid uuid_n(uint8_t n)
 {
@@ -48,7 +43,7 @@ static enum founding_step decide(struct scene *s)
 
 /* ---- waiting ---- */
 
-static void one_that_is_missing_is_waited_for_by_name(void **state)
+TEST(one_that_is_missing_is_waited_for_by_name)
 {
     struct scene s;
     scene_init(&s, 1);
@@ -59,7 +54,7 @@ static void one_that_is_missing_is_waited_for_by_name(void **state)
     assert_int_equal(s.said.waits[0].why, FOUNDING_NO_ANSWER);
 }
 
-static void one_with_another_list_is_waited_for(void **state)
+TEST(one_with_another_list_is_waited_for)
 {
     struct scene s;
     scene_init(&s, 1);
@@ -69,7 +64,7 @@ static void one_with_another_list_is_waited_for(void **state)
     assert_int_equal(s.said.waits[0].why, FOUNDING_OTHER_LIST);
 }
 
-static void a_stored_genesis_is_not_declared_while_one_is_missing(void **state)
+TEST(a_stored_genesis_is_not_declared_while_one_is_missing)
 {
     struct scene s;
     scene_init(&s, 1);
@@ -79,7 +74,7 @@ static void a_stored_genesis_is_not_declared_while_one_is_missing(void **state)
     assert_int_equal(decide(&s), FOUNDING_WAIT);
 }
 
-static void whoever_is_not_the_lowest_waits_for_the_lowest(void **state)
+TEST(whoever_is_not_the_lowest_waits_for_the_lowest)
 {
     struct scene s;
     scene_init(&s, 3);
@@ -88,7 +83,7 @@ static void whoever_is_not_the_lowest_waits_for_the_lowest(void **state)
     assert_int_equal(s.said.waits[0].why, FOUNDING_NO_GENESIS);
 }
 
-static void one_outside_its_own_list_makes_no_genesis(void **state)
+TEST(one_outside_its_own_list_makes_no_genesis)
 {
     struct scene s;
     scene_init(&s, 1);
@@ -99,7 +94,7 @@ static void one_outside_its_own_list_makes_no_genesis(void **state)
 
 /* ---- founding ---- */
 
-static void a_single_controller_founds_alone(void **state)
+TEST(a_single_controller_founds_alone)
 {
     struct scene s;
     scene_init(&s, 1);
@@ -113,7 +108,7 @@ static void a_single_controller_founds_alone(void **state)
     assert_int_equal(decide(&s), FOUNDING_START);
 }
 
-static void the_lowest_sends_its_genesis_until_all_have_it(void **state)
+TEST(the_lowest_sends_its_genesis_until_all_have_it)
 {
     struct scene s;
     scene_init(&s, 1);
@@ -129,7 +124,7 @@ static void the_lowest_sends_its_genesis_until_all_have_it(void **state)
     assert_int_equal(decide(&s), FOUNDING_DECLARE);
 }
 
-static void somebody_elses_unfounded_genesis_counts_as_none(void **state)
+TEST(somebody_elses_unfounded_genesis_counts_as_none)
 {
     struct scene s;
     scene_init(&s, 1);
@@ -138,7 +133,7 @@ static void somebody_elses_unfounded_genesis_counts_as_none(void **state)
     assert_int_equal(decide(&s), FOUNDING_PROPOSE);
 }
 
-static void an_unfounded_genesis_of_others_counts_as_empty(void **state)
+TEST(an_unfounded_genesis_of_others_counts_as_empty)
 {
     struct scene s;
     scene_init(&s, 1);
@@ -146,7 +141,7 @@ static void an_unfounded_genesis_of_others_counts_as_empty(void **state)
     assert_int_equal(decide(&s), FOUNDING_PROPOSE);
 }
 
-static void it_is_founded_too_when_a_founded_peer_has_its_genesis(void **state)
+TEST(it_is_founded_too_when_a_founded_peer_has_its_genesis)
 {
     struct scene s;
     scene_init(&s, 3);
@@ -160,7 +155,7 @@ static void it_is_founded_too_when_a_founded_peer_has_its_genesis(void **state)
 
 /* ---- newcomers ---- */
 
-static void an_empty_one_that_finds_a_cluster_is_a_newcomer(void **state)
+TEST(an_empty_one_that_finds_a_cluster_is_a_newcomer)
 {
     struct scene s;
     scene_init(&s, 1);
@@ -171,7 +166,7 @@ static void an_empty_one_that_finds_a_cluster_is_a_newcomer(void **state)
     assert_true(uuid_equal(s.said.cluster, uuid_n(5)));
 }
 
-static void another_genesis_does_not_make_it_a_member(void **state)
+TEST(another_genesis_does_not_make_it_a_member)
 {
     struct scene s;
     scene_init(&s, 3);
@@ -182,7 +177,7 @@ static void another_genesis_does_not_make_it_a_member(void **state)
     assert_int_equal(decide(&s), FOUNDING_JOIN);
 }
 
-static void a_folder_that_belongs_to_a_cluster_founds_no_other(void **state)
+TEST(a_folder_that_belongs_to_a_cluster_founds_no_other)
 {
     struct scene s;
     scene_init(&s, 1);
@@ -191,7 +186,7 @@ static void a_folder_that_belongs_to_a_cluster_founds_no_other(void **state)
     assert_true(uuid_equal(s.said.cluster, uuid_n(5)));
 }
 
-static void one_that_only_remembers_a_cluster_stops_a_founding(void **state)
+TEST(one_that_only_remembers_a_cluster_stops_a_founding)
 {
     struct scene s;
     scene_init(&s, 1);
@@ -348,35 +343,12 @@ static size_t run_model(uint64_t seed, bool wipes)
     return founded;
 }
 
-static void one_list_never_becomes_two_clusters(void **state)
+TEST(one_list_never_becomes_two_clusters)
 {
     for (uint64_t seed = 1; seed <= 3000; seed++) run_model(seed, true);
 }
 
-static void without_wipes_all_become_members(void **state)
+TEST(without_wipes_all_become_members)
 {
     for (uint64_t seed = 1; seed <= 500; seed++) assert_int_equal(run_model(seed, false), NODES);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(one_that_is_missing_is_waited_for_by_name),
-        cmocka_unit_test(one_with_another_list_is_waited_for),
-        cmocka_unit_test(a_stored_genesis_is_not_declared_while_one_is_missing),
-        cmocka_unit_test(whoever_is_not_the_lowest_waits_for_the_lowest),
-        cmocka_unit_test(one_outside_its_own_list_makes_no_genesis),
-        cmocka_unit_test(a_single_controller_founds_alone),
-        cmocka_unit_test(the_lowest_sends_its_genesis_until_all_have_it),
-        cmocka_unit_test(somebody_elses_unfounded_genesis_counts_as_none),
-        cmocka_unit_test(an_unfounded_genesis_of_others_counts_as_empty),
-        cmocka_unit_test(it_is_founded_too_when_a_founded_peer_has_its_genesis),
-        cmocka_unit_test(an_empty_one_that_finds_a_cluster_is_a_newcomer),
-        cmocka_unit_test(another_genesis_does_not_make_it_a_member),
-        cmocka_unit_test(a_folder_that_belongs_to_a_cluster_founds_no_other),
-        cmocka_unit_test(one_that_only_remembers_a_cluster_stops_a_founding),
-        cmocka_unit_test(one_list_never_becomes_two_clusters),
-        cmocka_unit_test(without_wipes_all_become_members),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,15 +1,9 @@
-/* links: sim */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include <cmocka.h>
-
 #include "controller/bootstrap/founding_file.h"
+#include "tests/lib/c/test.h"
 #include "tests/sim/env/env_sim.h"
 
 static struct sim_single a_folder(void)
@@ -55,7 +49,7 @@ static void assert_same(const struct founding_state *a, const struct founding_st
     }
 }
 
-static void no_file_means_empty(void **state)
+TEST(no_file_means_empty)
 {
     struct sim_single s = a_folder();
     struct founding_state x;
@@ -66,7 +60,7 @@ static void no_file_means_empty(void **state)
     sim_single_free(&s);
 }
 
-static void what_was_written_survives_a_power_loss(void **state)
+TEST(what_was_written_survives_a_power_loss)
 {
     struct sim_single s = a_folder();
     for (int phase = FOUNDING_STORED; phase <= FOUNDING_STARTED; phase++) {
@@ -81,7 +75,7 @@ static void what_was_written_survives_a_power_loss(void **state)
 }
 
 /* Else one sector would cost the whole data folder. */
-static void the_twin_of_a_damaged_file_is_taken(void **state)
+TEST(the_twin_of_a_damaged_file_is_taken)
 {
     static const char *const twins[] = { "data/founding", "data/founding.twin" };
     for (size_t i = 0; i < 2; i++) {
@@ -114,7 +108,7 @@ static void write_next(void *arg)
     founding_file_write(s->env, "data", &next, &err);
 }
 
-static void every_bit_that_rots_is_found(void **state)
+TEST(every_bit_that_rots_is_found)
 {
     struct sim_single s = a_folder();
     struct founding_state x = a_state(FOUNDING_FOUNDED), read;
@@ -131,7 +125,7 @@ static void every_bit_that_rots_is_found(void **state)
     sim_single_free(&s);
 }
 
-static void every_cut_is_found(void **state)
+TEST(every_cut_is_found)
 {
     struct sim_single s = a_folder();
     struct founding_state x = a_state(FOUNDING_FOUNDED), read;
@@ -146,7 +140,7 @@ static void every_cut_is_found(void **state)
 }
 
 /* At each of its steps: what is found afterwards is the old or the new state, whole. */
-static void a_crash_leaves_the_old_or_the_new_state(void **state)
+TEST(a_crash_leaves_the_old_or_the_new_state)
 {
     for (uint64_t step = 1; step <= 8; step++) {
         struct sim_single s = a_folder();
@@ -164,7 +158,7 @@ static void a_crash_leaves_the_old_or_the_new_state(void **state)
     }
 }
 
-static void a_full_disk_leaves_the_old_state(void **state)
+TEST(a_full_disk_leaves_the_old_state)
 {
     struct sim_single s = a_folder();
     struct founding_state old = a_state(FOUNDING_STORED), next = a_state(FOUNDING_FOUNDED), read;
@@ -175,18 +169,4 @@ static void a_full_disk_leaves_the_old_state(void **state)
     assert_int_equal(founding_file_read(s.env, "data", &read, &err), STATUS_OK);
     assert_same(&read, &old);
     sim_single_free(&s);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(no_file_means_empty),
-        cmocka_unit_test(what_was_written_survives_a_power_loss),
-        cmocka_unit_test(the_twin_of_a_damaged_file_is_taken),
-        cmocka_unit_test(every_bit_that_rots_is_found),
-        cmocka_unit_test(every_cut_is_found),
-        cmocka_unit_test(a_crash_leaves_the_old_or_the_new_state),
-        cmocka_unit_test(a_full_disk_leaves_the_old_state),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

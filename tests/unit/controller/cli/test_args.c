@@ -1,15 +1,9 @@
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
 #include <stdio.h>
 #include <string.h>
 
 #include "controller/cli/arguments/args.h"
 #include "controller/cli/cli_main.h"
+#include "tests/lib/c/test.h"
 
 static enum status parse(const char *const *words, struct args *out, struct err *err)
 {
@@ -22,7 +16,7 @@ static enum status parse(const char *const *words, struct args *out, struct err 
 
 #define PARSE(out, err, ...) parse((const char *const[]){ __VA_ARGS__, NULL }, out, err)
 
-static void a_command_is_found_by_its_words(void **state)
+TEST(a_command_is_found_by_its_words)
 {
     struct args a;
     struct err err;
@@ -36,7 +30,7 @@ static void a_command_is_found_by_its_words(void **state)
     assert_string_equal(a.command->name, "produce");
 }
 
-static void options_may_stand_anywhere_and_in_every_form(void **state)
+TEST(options_may_stand_anywhere_and_in_every_form)
 {
     struct args a;
     struct err err;
@@ -55,7 +49,7 @@ static void options_may_stand_anywhere_and_in_every_form(void **state)
     assert_string_equal(args_positional(&a, 0), "orders");
 }
 
-static void a_value_may_begin_with_a_dash_and_two_dashes_end_the_options(void **state)
+TEST(a_value_may_begin_with_a_dash_and_two_dashes_end_the_options)
 {
     struct args a;
     struct err err;
@@ -65,7 +59,7 @@ static void a_value_may_begin_with_a_dash_and_two_dashes_end_the_options(void **
     assert_string_equal(args_positional(&a, 0), "--orders");
 }
 
-static void times_have_units(void **state)
+TEST(times_have_units)
 {
     static const struct {
         const char *text;
@@ -83,7 +77,7 @@ static void times_have_units(void **state)
         assert_int_equal(PARSE(&a, &err, "topic", "list", "--timeout", wrong[i]), STATUS_INVALID);
 }
 
-static void help_is_of_what_was_named(void **state)
+TEST(help_is_of_what_was_named)
 {
     struct args a;
     struct err err;
@@ -101,7 +95,7 @@ static void help_is_of_what_was_named(void **state)
     assert_int_equal(a.action, ARGS_VERSION);
 }
 
-static void what_is_not_understood_is_said_in_one_sentence(void **state)
+TEST(what_is_not_understood_is_said_in_one_sentence)
 {
     static const struct {
         const char *words[6];
@@ -147,7 +141,7 @@ static void what_is_not_understood_is_said_in_one_sentence(void **state)
     }
 }
 
-static void words_have_an_end(void **state)
+TEST(words_have_an_end)
 {
     char *argv[ARGS_OPTIONS_MAX + 8] = { (char *)"flotilla", (char *)"topic", (char *)"create",
                                          (char *)"t" };
@@ -158,18 +152,4 @@ static void words_have_an_end(void **state)
     assert_int_equal(args_parse(command_groups, argc, argv, &a, &err), STATUS_OK);
     argv[argc++] = (char *)"--config=a=b";
     assert_int_equal(args_parse(command_groups, argc, argv, &a, &err), STATUS_INVALID);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_command_is_found_by_its_words),
-        cmocka_unit_test(options_may_stand_anywhere_and_in_every_form),
-        cmocka_unit_test(a_value_may_begin_with_a_dash_and_two_dashes_end_the_options),
-        cmocka_unit_test(times_have_units),
-        cmocka_unit_test(help_is_of_what_was_named),
-        cmocka_unit_test(what_is_not_understood_is_said_in_one_sentence),
-        cmocka_unit_test(words_have_an_end),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,4 +1,4 @@
-/* links: env_uv */
+#include "tests/lib/c/test.h"
 #include "tests/unit/controller/cli/cli_fixture.h"
 
 #include "proto/gen/admin_command.h"
@@ -258,7 +258,7 @@ static int teardown(void **state)
 
 /* ---- finding the leader ---- */
 
-static void the_leader_that_discovery_names_is_asked_at_once(void **state)
+TEST(the_leader_that_discovery_names_is_asked_at_once)
 {
     struct story *s = *state;
     assert_int_equal(flotilla(&s->fake, "topic create orders"), CLI_DONE);
@@ -266,7 +266,7 @@ static void the_leader_that_discovery_names_is_asked_at_once(void **state)
     assert_int_equal(asked(&s->fake, 0, API_CREATE_TOPICS), 0);
 }
 
-static void a_leader_that_discovery_does_not_know_is_found_by_asking_round(void **state)
+TEST(a_leader_that_discovery_does_not_know_is_found_by_asking_round)
 {
     struct story *s = *state;
     s->is_leader_unknown = true;
@@ -275,7 +275,7 @@ static void a_leader_that_discovery_does_not_know_is_found_by_asking_round(void 
     assert_int_equal(asked(&s->fake, 1, API_CREATE_TOPICS), 1);
 }
 
-static void one_address_that_does_not_lead_is_enough(void **state)
+TEST(one_address_that_does_not_lead_is_enough)
 {
     struct story *s = *state;
     char words[128];
@@ -284,7 +284,7 @@ static void one_address_that_does_not_lead_is_enough(void **state)
     assert_int_equal(asked(&s->fake, 1, API_CREATE_TOPICS), 1);
 }
 
-static void nobody_there_is_said_with_the_last_try(void **state)
+TEST(nobody_there_is_said_with_the_last_try)
 {
     struct story *s = *state;
     assert_int_equal(flotilla(&s->fake, "topic list -c 127.0.0.1:1 -t 300ms"), CLI_TIMED_OUT);
@@ -293,7 +293,7 @@ static void nobody_there_is_said_with_the_last_try(void **state)
     assert_string_equal(s->fake.out, "");
 }
 
-static void without_controllers_records_are_still_asked_for_at_a_broker(void **state)
+TEST(without_controllers_records_are_still_asked_for_at_a_broker)
 {
     struct story *s = *state;
     assert_int_equal(flotilla(&s->fake, "consume orders -c 127.0.0.1:1 -t 300ms"), CLI_TIMED_OUT);
@@ -301,7 +301,7 @@ static void without_controllers_records_are_still_asked_for_at_a_broker(void **s
 }
 
 /* A broker's port, for example. */
-static void who_hangs_up_may_be_no_controller(void **state)
+TEST(who_hangs_up_may_be_no_controller)
 {
     struct story *s = *state;
     s->is_no_controller = true;
@@ -310,7 +310,7 @@ static void who_hangs_up_may_be_no_controller(void **state)
 }
 
 /* The last that was heard of it, days ago, is that it was stopping. */
-static void a_broker_that_was_stopped_is_silent_in_the_end(void **state)
+TEST(a_broker_that_was_stopped_is_silent_in_the_end)
 {
     struct story *s = *state;
     s->is_broker_gone = true;
@@ -318,7 +318,7 @@ static void a_broker_that_was_stopped_is_silent_in_the_end(void **state)
     assert_says(s->fake.out, "offline");
 }
 
-static void a_cluster_that_is_not_founded_is_said_so(void **state)
+TEST(a_cluster_that_is_not_founded_is_said_so)
 {
     struct story *s = *state;
     s->is_unfounded = true;
@@ -326,7 +326,7 @@ static void a_cluster_that_is_not_founded_is_said_so(void **state)
     assert_says(s->fake.err, "is waiting for the cluster to be bootstrapped");
 }
 
-static void a_controller_that_refuses_is_not_asked_again(void **state)
+TEST(a_controller_that_refuses_is_not_asked_again)
 {
     struct story *s = *state;
     s->is_refusing = true;
@@ -334,14 +334,14 @@ static void a_controller_that_refuses_is_not_asked_again(void **state)
     assert_says(s->fake.err, "a controller rejected the request: not from there");
 }
 
-static void a_newcomer_among_the_controllers_is_passed_over(void **state)
+TEST(a_newcomer_among_the_controllers_is_passed_over)
 {
     struct story *s = *state;
     s->is_first_new = true;
     assert_int_equal(flotilla(&s->fake, "topic list -t 5s"), CLI_DONE);
 }
 
-static void right_after_the_founding_the_members_are_waited_for(void **state)
+TEST(right_after_the_founding_the_members_are_waited_for)
 {
     struct story *s = *state;
     char line[64];
@@ -350,7 +350,7 @@ static void right_after_the_founding_the_members_are_waited_for(void **state)
     assert_int_equal(flotilla(&s->fake, line), CLI_DONE);
 }
 
-static void addresses_that_make_no_sense_are_refused(void **state)
+TEST(addresses_that_make_no_sense_are_refused)
 {
     struct story *s = *state;
     assert_int_equal(flotilla(&s->fake, "topic list -c nowhere"), CLI_USAGE);
@@ -360,7 +360,7 @@ static void addresses_that_make_no_sense_are_refused(void **state)
 
 /* ---- topics ---- */
 
-static void what_was_asked_for_is_what_is_sent(void **state)
+TEST(what_was_asked_for_is_what_is_sent)
 {
     struct story *s = *state;
     assert_int_equal(flotilla(&s->fake, "topic create orders -p 6 -r 3 --config a=b=c -t 20s"),
@@ -384,7 +384,7 @@ static void what_was_asked_for_is_what_is_sent(void **state)
     assert_int_equal(flotilla(&s->fake, "topic create orders --place 1 -p 1"), CLI_USAGE);
 }
 
-static void creating_says_what_was_made_in_words_and_in_json(void **state)
+TEST(creating_says_what_was_made_in_words_and_in_json)
 {
     struct story *s = *state;
     assert_int_equal(flotilla(&s->fake, "topic create orders"), CLI_DONE);
@@ -398,7 +398,7 @@ static void creating_says_what_was_made_in_words_and_in_json(void **state)
     json_decref(tree);
 }
 
-static void refusals_carry_the_controllers_words_and_an_exit_status(void **state)
+TEST(refusals_carry_the_controllers_words_and_an_exit_status)
 {
     static const struct {
         int16_t code;
@@ -428,7 +428,7 @@ static void refusals_carry_the_controllers_words_and_an_exit_status(void **state
     assert_int_equal(flotilla(&s->fake, "topic delete orders --if-exists"), CLI_DONE);
 }
 
-static void an_answer_that_is_lost_is_not_asked_for_twice_and_said_to_be_unknown(void **state)
+TEST(an_answer_that_is_lost_is_not_asked_for_twice_and_said_to_be_unknown)
 {
     struct story *s = *state;
     s->is_answer_lost = true;
@@ -437,7 +437,7 @@ static void an_answer_that_is_lost_is_not_asked_for_twice_and_said_to_be_unknown
     assert_int_equal(asked(&s->fake, -1, API_DELETE_TOPICS), 1);
 }
 
-static void a_creation_whose_answer_is_lost_is_asked_for_again_as_the_same(void **state)
+TEST(a_creation_whose_answer_is_lost_is_asked_for_again_as_the_same)
 {
     struct story *s = *state;
     s->is_answer_lost = true;
@@ -448,7 +448,7 @@ static void a_creation_whose_answer_is_lost_is_asked_for_again_as_the_same(void 
     assert_false(uuid_equal(s->created.request_id, s->lost));
 }
 
-static void a_topic_is_described_with_what_blocks_it(void **state)
+TEST(a_topic_is_described_with_what_blocks_it)
 {
     struct story *s = *state;
     s->settled_after = 100;
@@ -476,7 +476,7 @@ static void a_topic_is_described_with_what_blocks_it(void **state)
     json_decref(tree);
 }
 
-static void pages_of_the_status_are_put_together(void **state)
+TEST(pages_of_the_status_are_put_together)
 {
     struct story *s = *state;
     s->page_n = 1;
@@ -492,7 +492,7 @@ static void pages_of_the_status_are_put_together(void **state)
 
 /* ---- waiting ---- */
 
-static void wait_ends_when_it_is_so_and_says_meanwhile_what_is_missing(void **state)
+TEST(wait_ends_when_it_is_so_and_says_meanwhile_what_is_missing)
 {
     struct story *s = *state;
     s->settled_after = 3;
@@ -503,7 +503,7 @@ static void wait_ends_when_it_is_so_and_says_meanwhile_what_is_missing(void **st
     assert_says(s->fake.out, "topic orders created");
 }
 
-static void wait_says_all_of_what_is_in_the_way(void **state)
+TEST(wait_says_all_of_what_is_in_the_way)
 {
     struct story *s = *state;
     char text[1000];
@@ -514,7 +514,7 @@ static void wait_says_all_of_what_is_in_the_way(void **state)
     assert_says(s->fake.err, "flotilla partition recover orders-1 --from 2\n");
 }
 
-static void wait_gives_up_with_what_is_missing(void **state)
+TEST(wait_gives_up_with_what_is_missing)
 {
     struct story *s = *state;
     s->settled_after = 1000;
@@ -524,7 +524,7 @@ static void wait_gives_up_with_what_is_missing(void **state)
     assert_string_equal(s->fake.out, "");
 }
 
-static void a_cluster_without_brokers_is_not_settled(void **state)
+TEST(a_cluster_without_brokers_is_not_settled)
 {
     struct story *s = *state;
     s->is_gone = s->is_without_brokers = true;
@@ -535,7 +535,7 @@ static void a_cluster_without_brokers_is_not_settled(void **state)
     assert_int_equal(flotilla(&s->fake, "cluster status --wait"), CLI_DONE);
 }
 
-static void deletion_is_waited_for_until_nothing_is_left(void **state)
+TEST(deletion_is_waited_for_until_nothing_is_left)
 {
     struct story *s = *state;
     assert_int_equal(flotilla(&s->fake, "topic delete orders --wait -t 500ms"), CLI_TIMED_OUT);
@@ -546,7 +546,7 @@ static void deletion_is_waited_for_until_nothing_is_left(void **state)
 }
 
 /* Two of three brokers are gone: the name stays taken, and the first delete is over. */
-static void a_name_can_be_freed_after_the_topic_was_deleted(void **state)
+TEST(a_name_can_be_freed_after_the_topic_was_deleted)
 {
     struct story *s = *state;
     s->topic_code = KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
@@ -558,7 +558,7 @@ static void a_name_can_be_freed_after_the_topic_was_deleted(void **state)
     assert_int_equal(flotilla(&s->fake, "topic delete orders --force"), CLI_NOT_FOUND);
 }
 
-static void a_name_that_is_free_already_needs_no_force(void **state)
+TEST(a_name_that_is_free_already_needs_no_force)
 {
     struct story *s = *state;
     s->command_code = status_code(STATUS_NOT_FOUND);
@@ -569,7 +569,7 @@ static void a_name_that_is_free_already_needs_no_force(void **state)
 
 /* ---- the cluster ---- */
 
-static void the_status_shows_nodes_and_what_is_not_settled(void **state)
+TEST(the_status_shows_nodes_and_what_is_not_settled)
 {
     struct story *s = *state;
     s->settled_after = 100;
@@ -599,7 +599,7 @@ static void the_status_shows_nodes_and_what_is_not_settled(void **state)
 }
 
 /* Nothing else tells whoever watches: all partitions serve, until the next controller ends. */
-static void a_controller_that_is_away_is_no_cluster_that_is_well(void **state)
+TEST(a_controller_that_is_away_is_no_cluster_that_is_well)
 {
     struct story *s = *state;
     s->is_controller_gone = true;
@@ -608,7 +608,7 @@ static void a_controller_that_is_away_is_no_cluster_that_is_well(void **state)
     assert_int_equal(flotilla(&s->fake, "cluster status --check"), CLI_DONE);
 }
 
-static void wait_with_check_goes_on_if_a_node_drops_out_before_the_status_is_shown(void **state)
+TEST(wait_with_check_goes_on_if_a_node_drops_out_before_the_status_is_shown)
 {
     struct story *s = *state;
     s->look_without_controllers = 2;
@@ -620,7 +620,7 @@ static void wait_with_check_goes_on_if_a_node_drops_out_before_the_status_is_sho
 }
 
 /* A broker was away: ten partitions that served were explained, and not the one that did not. */
-static void what_nobody_leads_is_explained_first(void **state)
+TEST(what_nobody_leads_is_explained_first)
 {
     struct story *s = *state;
     s->settled_after = 100;
@@ -633,7 +633,7 @@ static void what_nobody_leads_is_explained_first(void **state)
     assert_true(not_served < served);
 }
 
-static void every_controller_says_its_own_word(void **state)
+TEST(every_controller_says_its_own_word)
 {
     struct story *s = *state;
     assert_int_equal(flotilla(&s->fake, "controller verify -o json"), CLI_DONE);
@@ -653,7 +653,7 @@ static void every_controller_says_its_own_word(void **state)
 
 /* ---- orders ---- */
 
-static void orders_say_what_they_mean(void **state)
+TEST(orders_say_what_they_mean)
 {
     struct story *s = *state;
     s->command_message = "it is on its way";
@@ -688,7 +688,7 @@ static void orders_say_what_they_mean(void **state)
     assert_int_equal(s->command.port, 9190);
 }
 
-static void orders_that_make_no_sense_are_not_sent(void **state)
+TEST(orders_that_make_no_sense_are_not_sent)
 {
     static const char *const wrong[] = {
         "partition elect orders",
@@ -715,7 +715,7 @@ static void orders_that_make_no_sense_are_not_sent(void **state)
     }
 }
 
-static void an_order_that_is_refused_is_said_with_the_reason(void **state)
+TEST(an_order_that_is_refused_is_said_with_the_reason)
 {
     struct story *s = *state;
     s->command_code = status_code(STATUS_NOT_FOUND);
@@ -724,7 +724,7 @@ static void an_order_that_is_refused_is_said_with_the_reason(void **state)
     assert_string_equal(s->fake.err, "flotilla: broker 7: Broker 7 is not known.\n");
 }
 
-static void output_that_nobody_wants_is_no_news_and_a_full_disk_is(void **state)
+TEST(output_that_nobody_wants_is_no_news_and_a_full_disk_is)
 {
     struct story *s = *state;
     int ends[2];
@@ -740,46 +740,4 @@ static void output_that_nobody_wants_is_no_news_and_a_full_disk_is(void **state)
     fclose(s->fake.to);
 }
 
-int main(void)
-{
-#define STORY(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
-    const struct CMUnitTest tests[] = {
-        STORY(the_leader_that_discovery_names_is_asked_at_once),
-        STORY(a_leader_that_discovery_does_not_know_is_found_by_asking_round),
-        STORY(one_address_that_does_not_lead_is_enough),
-        STORY(nobody_there_is_said_with_the_last_try),
-        STORY(without_controllers_records_are_still_asked_for_at_a_broker),
-        STORY(who_hangs_up_may_be_no_controller),
-        STORY(a_broker_that_was_stopped_is_silent_in_the_end),
-        STORY(a_cluster_that_is_not_founded_is_said_so),
-        STORY(a_controller_that_refuses_is_not_asked_again),
-        STORY(a_newcomer_among_the_controllers_is_passed_over),
-        STORY(right_after_the_founding_the_members_are_waited_for),
-        STORY(addresses_that_make_no_sense_are_refused),
-        STORY(what_was_asked_for_is_what_is_sent),
-        STORY(creating_says_what_was_made_in_words_and_in_json),
-        STORY(refusals_carry_the_controllers_words_and_an_exit_status),
-        STORY(an_answer_that_is_lost_is_not_asked_for_twice_and_said_to_be_unknown),
-        STORY(a_creation_whose_answer_is_lost_is_asked_for_again_as_the_same),
-        STORY(a_topic_is_described_with_what_blocks_it),
-        STORY(pages_of_the_status_are_put_together),
-        STORY(wait_ends_when_it_is_so_and_says_meanwhile_what_is_missing),
-        STORY(wait_says_all_of_what_is_in_the_way),
-        STORY(wait_gives_up_with_what_is_missing),
-        STORY(a_cluster_without_brokers_is_not_settled),
-        STORY(deletion_is_waited_for_until_nothing_is_left),
-        STORY(a_name_can_be_freed_after_the_topic_was_deleted),
-        STORY(a_name_that_is_free_already_needs_no_force),
-        STORY(the_status_shows_nodes_and_what_is_not_settled),
-        STORY(a_controller_that_is_away_is_no_cluster_that_is_well),
-        STORY(wait_with_check_goes_on_if_a_node_drops_out_before_the_status_is_shown),
-        STORY(what_nobody_leads_is_explained_first),
-        STORY(every_controller_says_its_own_word),
-        STORY(orders_say_what_they_mean),
-        STORY(output_that_nobody_wants_is_no_news_and_a_full_disk_is),
-        STORY(orders_that_make_no_sense_are_not_sent),
-        STORY(an_order_that_is_refused_is_said_with_the_reason),
-    };
-#undef STORY
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}
+TEST_FIXTURE(setup, teardown)

@@ -1,6 +1,6 @@
-/* links: env_uv */
 /* When `flotilla consume --share` exits without --follow, against a scripted broker. Topic "jobs" has
  * two partitions, and its only record is in partition 1. */
+#include "tests/lib/c/test.h"
 #include "tests/unit/controller/cli/cli_fixture.h"
 
 #include "proto/gen/find_coordinator.h"
@@ -165,7 +165,7 @@ static int consume(struct script *s, const char *timeout)
     return flotilla(&s->fake, line);
 }
 
-static void consume_waits_for_a_partition_that_no_member_has_yet(void **state)
+TEST(consume_waits_for_a_partition_that_no_member_has_yet)
 {
     struct script *s = *state;
     s->partial_heartbeats = 2;
@@ -174,7 +174,7 @@ static void consume_waits_for_a_partition_that_no_member_has_yet(void **state)
     assert_string_equal(s->fake.err, "");
 }
 
-static void consume_fetches_again_while_the_leader_has_a_record(void **state)
+TEST(consume_fetches_again_while_the_leader_has_a_record)
 {
     struct script *s = *state;
     s->empty_fetches = 2;
@@ -182,14 +182,14 @@ static void consume_fetches_again_while_the_leader_has_a_record(void **state)
     assert_string_equal(s->fake.out, "job\n");
 }
 
-static void consume_times_out_if_an_available_record_never_arrives(void **state)
+TEST(consume_times_out_if_an_available_record_never_arrives)
 {
     struct script *s = *state;
     s->empty_fetches = INT32_MAX;
     assert_int_equal(consume(s, "300ms"), CLI_TIMED_OUT);
 }
 
-static void consume_warns_of_partitions_that_belong_to_other_members(void **state)
+TEST(consume_warns_of_partitions_that_belong_to_other_members)
 {
     struct script *s = *state;
     s->has_other_member = true;
@@ -197,15 +197,4 @@ static void consume_warns_of_partitions_that_belong_to_other_members(void **stat
     assert_says(s->fake.err, "assigns 1 of the partitions only to other members");
 }
 
-#define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TEST(consume_waits_for_a_partition_that_no_member_has_yet),
-        TEST(consume_fetches_again_while_the_leader_has_a_record),
-        TEST(consume_times_out_if_an_available_record_never_arrives),
-        TEST(consume_warns_of_partitions_that_belong_to_other_members),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}
+TEST_FIXTURE(setup, teardown)

@@ -1,12 +1,6 @@
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
 #include "controller/cli/arguments/quota_value.h"
 #include "controller/cli/views/dead_rule.h"
+#include "tests/lib/c/test.h"
 
 /* `advice` is a part of the explanation, or NULL if the rule is fine. */
 struct example {
@@ -43,7 +37,7 @@ static void assert_acls(struct acl_binding *acl, struct slice *field, const stru
     }
 }
 
-static void a_mistyped_principal_gets_the_right_spelling(void **state)
+TEST(a_mistyped_principal_gets_the_right_spelling)
 {
     struct acl_binding acl = deny(ACL_RESOURCE_TOPIC);
     assert_acls(&acl, &acl.principal,
@@ -74,7 +68,7 @@ static void a_mistyped_principal_gets_the_right_spelling(void **state)
                 });
 }
 
-static void a_pattern_or_list_as_a_name_gets_the_right_options(void **state)
+TEST(a_pattern_or_list_as_a_name_gets_the_right_options)
 {
     struct acl_binding acl = deny(ACL_RESOURCE_TOPIC);
     assert_acls(&acl, &acl.resource_name,
@@ -102,7 +96,7 @@ static void a_pattern_or_list_as_a_name_gets_the_right_options(void **state)
                 });
 }
 
-static void an_address_or_operation_that_no_request_has_is_dead(void **state)
+TEST(an_address_or_operation_that_no_request_has_is_dead)
 {
     struct acl_binding acl = deny(ACL_RESOURCE_GROUP);
     struct err why;
@@ -122,7 +116,7 @@ static void an_address_or_operation_that_no_request_has_is_dead(void **state)
                 });
 }
 
-static void a_quota_for_a_mistyped_client_is_dead(void **state)
+TEST(a_quota_for_a_mistyped_client_is_dead)
 {
     static const struct {
         const char *type;
@@ -147,7 +141,7 @@ static void a_quota_for_a_mistyped_client_is_dead(void **state)
     assert_false(dead_rule_quota(slice_of_text("user"), SLICE_NULL, &why));
 }
 
-static void a_byte_rate_may_be_a_java_double_but_nothing_ambiguous(void **state)
+TEST(a_byte_rate_may_be_a_java_double_but_nothing_ambiguous)
 {
     static const struct example values[] = {
         { "10485760", NULL },        { "10485760.0", NULL },
@@ -165,16 +159,4 @@ static void a_byte_rate_may_be_a_java_double_but_nothing_ambiguous(void **state)
         assert_verdict(e, !is_valid, &why);
         assert_true(!is_valid || value == 10485760);
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_mistyped_principal_gets_the_right_spelling),
-        cmocka_unit_test(a_pattern_or_list_as_a_name_gets_the_right_options),
-        cmocka_unit_test(an_address_or_operation_that_no_request_has_is_dead),
-        cmocka_unit_test(a_quota_for_a_mistyped_client_is_dead),
-        cmocka_unit_test(a_byte_rate_may_be_a_java_double_but_nothing_ambiguous),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

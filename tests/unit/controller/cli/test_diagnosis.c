@@ -1,9 +1,9 @@
-/* links: env_uv */
 /* The CLI against servers that close the connection instead of responding. */
 #include "proto/gen/api_versions.h"
 #include "proto/gen/metadata.h"
 #include "proto/gen/sasl_handshake.h"
 #include "proto/kafka_error.h"
+#include "tests/lib/c/test.h"
 #include "tests/unit/controller/cli/cli_fixture.h"
 
 enum server_kind { KAFKA, KAFKA_WITH_LOGIN, FIRST_FLOTILLA };
@@ -58,14 +58,14 @@ static void assert_outcome(enum server_kind kind, const char *command, int exit,
     fake_close(&f);
 }
 
-static void a_missing_login_is_named_at_once(void **state)
+TEST(a_missing_login_is_named_at_once)
 {
     static const char text[] = "requires a login with SCRAM-SHA-512; pass --user";
     assert_outcome(KAFKA_WITH_LOGIN, "topic list", CLI_USAGE, text);
     assert_outcome(KAFKA_WITH_LOGIN, "produce orders", CLI_FAILED, text);
 }
 
-static void kafka_is_told_from_the_first_release_at_once(void **state)
+TEST(kafka_is_told_from_the_first_release_at_once)
 {
     assert_outcome(KAFKA, "cluster status", CLI_FAILED, "is not Flotilla");
     assert_outcome(KAFKA, "cluster rebalance", CLI_FAILED, "is not Flotilla");
@@ -75,18 +75,8 @@ static void kafka_is_told_from_the_first_release_at_once(void **state)
                    "0.1.0, which needs --controllers");
 }
 
-static void topics_are_listed_from_any_kafka_broker(void **state)
+TEST(topics_are_listed_from_any_kafka_broker)
 {
     assert_outcome(KAFKA, "topic list", CLI_DONE, "orders");
     assert_outcome(KAFKA, "topic describe orders", CLI_DONE, "out of sync");
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_missing_login_is_named_at_once),
-        cmocka_unit_test(kafka_is_told_from_the_first_release_at_once),
-        cmocka_unit_test(topics_are_listed_from_any_kafka_broker),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,4 +1,4 @@
-/* links: env_uv */
+#include "tests/lib/c/test.h"
 #include "tests/unit/controller/cli/cli_fixture.h"
 
 #include "proto/gen/consumer_assignment.h"
@@ -265,7 +265,7 @@ static int run(struct story *s, const char *words)
     return flotilla(&s->fake, line);
 }
 
-static void all_brokers_are_asked_for_their_consumer_groups(void **state)
+TEST(all_brokers_are_asked_for_their_consumer_groups)
 {
     struct story *s = *state;
     assert_int_equal(run(s, "group list"), CLI_DONE);
@@ -275,7 +275,7 @@ static void all_brokers_are_asked_for_their_consumer_groups(void **state)
 }
 
 /* Two of three brokers were away, and the list was empty. */
-static void a_list_without_those_that_nobody_coordinates_now_is_none(void **state)
+TEST(a_list_without_those_that_nobody_coordinates_now_is_none)
 {
     struct story *s = *state;
     s->leaderless = 2;
@@ -294,7 +294,7 @@ static void a_list_without_those_that_nobody_coordinates_now_is_none(void **stat
     assert_string_equal(s->fake.out, "");
 }
 
-static void what_is_read_and_what_is_assigned_stand_side_by_side(void **state)
+TEST(what_is_read_and_what_is_assigned_stand_side_by_side)
 {
     struct story *s = *state;
     assert_int_equal(run(s, "group describe billing"), CLI_DONE);
@@ -309,7 +309,7 @@ static void what_is_read_and_what_is_assigned_stand_side_by_side(void **state)
                                      "orders         1         - 100 100 m-1\n");
 }
 
-static void what_is_deleted_is_no_lag(void **state)
+TEST(what_is_deleted_is_no_lag)
 {
     struct story *s = *state;
     s->first = 45;
@@ -319,7 +319,7 @@ static void what_is_deleted_is_no_lag(void **state)
 }
 
 /* One of its partitions was without a leader, or of a topic just deleted, and nothing was shown of the others. */
-static void a_partition_that_nobody_leads_hides_nothing_else(void **state)
+TEST(a_partition_that_nobody_leads_hides_nothing_else)
 {
     struct story *s = *state;
     s->leaderless = 1000;
@@ -330,7 +330,7 @@ static void a_partition_that_nobody_leads_hides_nothing_else(void **state)
     assert_says(s->fake.out, "\"lag\": null");
 }
 
-static void both_protocols_look_alike(void **state)
+TEST(both_protocols_look_alike)
 {
     struct story *s = *state;
     assert_int_equal(run(s, "group describe stocks"), CLI_DONE);
@@ -345,7 +345,7 @@ static void both_protocols_look_alike(void **state)
                                      "orders         0        30  50  20 m-2\n");
 }
 
-static void a_coordinator_that_has_moved_is_looked_for_again(void **state)
+TEST(a_coordinator_that_has_moved_is_looked_for_again)
 {
     struct story *s = *state;
     s->moves = 3;
@@ -356,7 +356,7 @@ static void a_coordinator_that_has_moved_is_looked_for_again(void **state)
     assert_says(s->fake.err, "consumer group nobody: no such consumer group");
 }
 
-static void a_reset_commits_what_it_shows(void **state)
+TEST(a_reset_commits_what_it_shows)
 {
     struct story *s = *state;
     assert_int_equal(run(s, "group reset billing orders --to -10 --dry-run"), CLI_DONE);
@@ -377,7 +377,7 @@ static void a_reset_commits_what_it_shows(void **state)
                 "offset 70 is out of range; the start offset is 0 and the end offset is 50");
 }
 
-static void what_has_members_is_left_alone(void **state)
+TEST(what_has_members_is_left_alone)
 {
     struct story *s = *state;
     s->code = KAFKA_UNKNOWN_MEMBER_ID;
@@ -391,20 +391,4 @@ static void what_has_members_is_left_alone(void **state)
     assert_string_equal(s->fake.out, "consumer group billing and its offsets deleted\n");
 }
 
-#define STORY(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        STORY(all_brokers_are_asked_for_their_consumer_groups),
-        STORY(a_list_without_those_that_nobody_coordinates_now_is_none),
-        STORY(what_is_read_and_what_is_assigned_stand_side_by_side),
-        STORY(what_is_deleted_is_no_lag),
-        STORY(a_partition_that_nobody_leads_hides_nothing_else),
-        STORY(both_protocols_look_alike),
-        STORY(a_coordinator_that_has_moved_is_looked_for_again),
-        STORY(a_reset_commits_what_it_shows),
-        STORY(what_has_members_is_left_alone),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}
+TEST_FIXTURE(setup, teardown)

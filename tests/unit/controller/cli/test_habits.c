@@ -1,11 +1,4 @@
 /* The translation itself. tests/integration/cli/test_cli_habits.py checks what the lines do. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
 #include <regex.h>
 #include <stdio.h>
 #include <string.h>
@@ -13,6 +6,7 @@
 #include "controller/cli/arguments/habit_table.h"
 #include "controller/cli/arguments/habits.h"
 #include "controller/cli/cli_main.h"
+#include "tests/lib/c/test.h"
 
 enum { WORDS_MAX = 32 };
 
@@ -38,7 +32,7 @@ static void assert_becomes(const char *line, const char *expected)
     arena_close(&a);
 }
 
-static void lines_of_released_versions_keep_their_meaning(void **state)
+TEST(lines_of_released_versions_keep_their_meaning)
 {
     static const char *const rows[][2] = {
         { "topic create t --replication-factor 3 --format=json",
@@ -66,7 +60,7 @@ static void lines_of_released_versions_keep_their_meaning(void **state)
     for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) assert_becomes(rows[i][0], rows[i][1]);
 }
 
-static void kcat_and_rpk_lines_get_advice_that_works(void **state)
+TEST(kcat_and_rpk_lines_get_advice_that_works)
 {
     static const char *const rows[][2] = {
         { "-C -b localhost -t orders -J -e", "--bootstrap localhost:9092 " },
@@ -86,7 +80,7 @@ static void kcat_and_rpk_lines_get_advice_that_works(void **state)
     assert_becomes("topic consume t --offset @-1h:end", "consume t --from -1h");
 }
 
-static void own_options_are_left_alone(void **state)
+TEST(own_options_are_left_alone)
 {
     static const char *const lines[] = {
         "consume t -t 5m -o json -c h:1 -f -1h -k :",
@@ -103,7 +97,7 @@ static void own_options_are_left_alone(void **state)
     for (size_t i = 0; i < sizeof lines / sizeof *lines; i++) assert_becomes(lines[i], lines[i]);
 }
 
-static void a_list_cannot_grow_a_line_without_bound(void **state)
+TEST(a_list_cannot_grow_a_line_without_bound)
 {
     struct arena a;
     char topics[2 * LINE_PARTS_MAX + 1] = "";
@@ -115,7 +109,7 @@ static void a_list_cannot_grow_a_line_without_bound(void **state)
 }
 
 /* A row's pattern is compiled, and its commands are looked up, only when a line uses the row. */
-static void every_row_is_well_formed(void **state)
+TEST(every_row_is_well_formed)
 {
     struct arena a;
     arena_init(&a, SIZE_MAX / 2);
@@ -139,16 +133,4 @@ static void every_row_is_well_formed(void **state)
         assert_non_null(strstr(row->command, args.command->name));
     }
     arena_close(&a);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(lines_of_released_versions_keep_their_meaning),
-        cmocka_unit_test(kcat_and_rpk_lines_get_advice_that_works),
-        cmocka_unit_test(own_options_are_left_alone),
-        cmocka_unit_test(a_list_cannot_grow_a_line_without_bound),
-        cmocka_unit_test(every_row_is_well_formed),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

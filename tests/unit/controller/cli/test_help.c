@@ -1,10 +1,3 @@
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -12,6 +5,7 @@
 #include "controller/cli/arguments/args.h"
 #include "controller/cli/arguments/help.h"
 #include "controller/cli/cli_main.h"
+#include "tests/lib/c/test.h"
 
 /* Every command of every group. */
 static size_t all_commands(const struct command *out[], size_t max)
@@ -69,7 +63,7 @@ static size_t each_example(const char *examples, void (*each)(char *line))
     return n;
 }
 
-static void every_example_is_a_command_line_that_is_understood(void **state)
+TEST(every_example_is_a_command_line_that_is_understood)
 {
     const struct command *commands[128];
     size_t n = all_commands(commands, 128), examples = 0;
@@ -81,7 +75,7 @@ static void every_example_is_a_command_line_that_is_understood(void **state)
     assert_true(examples > 30);
 }
 
-static void an_example_that_is_wrong_would_be_seen(void **state)
+TEST(an_example_that_is_wrong_would_be_seen)
 {
     char wrong[] = "echo x | flotilla topic create orders --partition 3 # no such option";
     char *argv[64];
@@ -92,7 +86,7 @@ static void an_example_that_is_wrong_would_be_seen(void **state)
     assert_int_equal(args_parse(command_groups, argc, argv, &a, &err), STATUS_INVALID);
 }
 
-static void every_command_teaches(void **state)
+TEST(every_command_teaches)
 {
     const struct command *commands[128];
     size_t n = all_commands(commands, 128);
@@ -112,7 +106,7 @@ static void every_command_teaches(void **state)
     }
 }
 
-static void no_option_hides_one_of_all_commands(void **state)
+TEST(no_option_hides_one_of_all_commands)
 {
     const struct command *commands[128];
     size_t n = all_commands(commands, 128);
@@ -128,7 +122,7 @@ static void no_option_hides_one_of_all_commands(void **state)
             }
 }
 
-static void the_whole_names_every_command_variable_and_exit_status(void **state)
+TEST(the_whole_names_every_command_variable_and_exit_status)
 {
     const struct command *commands[128];
     size_t n = all_commands(commands, 128);
@@ -149,7 +143,7 @@ static void the_whole_names_every_command_variable_and_exit_status(void **state)
     free(help);
 }
 
-static void a_group_names_its_commands(void **state)
+TEST(a_group_names_its_commands)
 {
     char *help = help_text(command_groups, command_group_find(command_groups, "partition"), NULL);
     assert_non_null(strstr(help, "reassign TOPIC-PARTITION"));
@@ -157,7 +151,7 @@ static void a_group_names_its_commands(void **state)
     free(help);
 }
 
-static void the_nearest_word_is_near(void **state)
+TEST(the_nearest_word_is_near)
 {
     assert_string_equal(command_nearest(command_groups, NULL, "brokr"), "broker");
     assert_string_equal(command_nearest(command_groups, NULL, "consum"), "consume");
@@ -169,18 +163,4 @@ static void the_nearest_word_is_near(void **state)
     assert_null(command_nearest(command_groups, NULL, "x"));
     assert_null(
         command_nearest(command_groups, NULL, "a-word-that-is-longer-than-any-command-of-ours"));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(every_example_is_a_command_line_that_is_understood),
-        cmocka_unit_test(an_example_that_is_wrong_would_be_seen),
-        cmocka_unit_test(every_command_teaches),
-        cmocka_unit_test(no_option_hides_one_of_all_commands),
-        cmocka_unit_test(the_whole_names_every_command_variable_and_exit_status),
-        cmocka_unit_test(a_group_names_its_commands),
-        cmocka_unit_test(the_nearest_word_is_near),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

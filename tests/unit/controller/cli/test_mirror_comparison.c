@@ -1,17 +1,11 @@
 /* The comparison of a partition's records for flotilla mirror verify, against scripted logs. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
 #include <stdio.h>
 
 #include "common/base/array.h"
 #include "controller/cli/commands/mirror/comparison.h"
 #include "proto/record.h"
 #include "proto/txn_marker.h"
+#include "tests/lib/c/test.h"
 
 enum { BATCHES_MAX = 64, PRODUCER = 7, KEYS = 100 };
 
@@ -143,14 +137,14 @@ static void expect(struct comparison_opts opts, const char *source, const char *
 
 static const struct comparison_opts plain = { 0 }, compacted = { .is_compacted = true };
 
-static void equal_records_agree_however_they_are_batched(void **state)
+TEST(equal_records_agree_however_they_are_batched)
 {
     expect(plain, "0:a=1,b=2 2:c=3 9:x", "0:a=1,b=2 2:c=3 9:x", "equal 4");
     expect(plain, "0:a=1,b=2 2:c=3 3:d=4", "0:a=1 1:b=2,c=3 3:d=4", "equal 4");
     expect(plain, "", "", "equal 0");
 }
 
-static void each_kind_of_difference_is_counted_with_its_first_offset(void **state)
+TEST(each_kind_of_difference_is_counted_with_its_first_offset)
 {
     expect(plain, "0:a=1 1:b=2,c=3 3:d=4", "0:a=1 3:d=4", "equal 2 missing 2@1");
     expect(plain, "0:a=1 3:d=4", "0:a=1 2:c=3 3:d=4", "equal 2 extra 1@2");
@@ -160,13 +154,13 @@ static void each_kind_of_difference_is_counted_with_its_first_offset(void **stat
     expect(compacted, "0:a=1 1:a=2", "0:a=7 1:a=2", "equal 1 changed 1@0");
 }
 
-static void aborted_records_and_markers_are_not_compared(void **state)
+TEST(aborted_records_and_markers_are_not_compared)
 {
     expect(plain, "0:a=1 1!b=2,c=3 3/ 4:d=4", "0:a=1 3/ 4:d=4", "equal 2");
     expect(plain, "0:a=1 1!b=2 2/ 3:d=4", "0:a=1 1:b=2 3:d=4", "equal 2 extra 1@1");
 }
 
-static void only_the_range_is_compared_even_inside_a_batch(void **state)
+TEST(only_the_range_is_compared_even_inside_a_batch)
 {
     expect((struct comparison_opts){ .start = { 1, 0 }, .end = { 3, 3 } }, "0:x=1,b=2,c=3,y=4",
            "0:a=1,b=2,c=3,d=4", "equal 2");
@@ -174,14 +168,14 @@ static void only_the_range_is_compared_even_inside_a_batch(void **state)
            "equal 1 missing 1@0");
 }
 
-static void a_shorter_copy_differs_only_if_records_lie_beyond_it(void **state)
+TEST(a_shorter_copy_differs_only_if_records_lie_beyond_it)
 {
     struct comparison_opts shorter = { .end[SIDE_LOCAL] = 1 };
     expect(shorter, "0:a=1 1!b=2 2/", "0:a=1", "equal 1");
     expect(shorter, "0:a=1 1!b=2 2/ 3:c=3 4:d=4", "0:a=1", "equal 1 uncopied 1@3");
 }
 
-static void sides_that_were_compacted_at_different_times_agree(void **state)
+TEST(sides_that_were_compacted_at_different_times_agree)
 {
     expect(compacted, "0:a=1,b=1 2:a=2 3:b=2", "2:a=2 3:b=2", "equal 2");
     expect(compacted, "1:b=1 2:a=2 3:b=2", "0:a=1 2:a=2 3:b=2", "equal 2");
@@ -190,7 +184,7 @@ static void sides_that_were_compacted_at_different_times_agree(void **state)
     expect(compacted, "0:keyless 1:b=1", "1:b=1", "equal 1");
 }
 
-static void a_record_written_after_the_range_explains_a_removal(void **state)
+TEST(a_record_written_after_the_range_explains_a_removal)
 {
     struct comparison_opts live = { .is_compacted = true, .end = { 2, 2 } };
     expect(live, "1:b=1 2:c=1 3:a=2", "0:a=1 1:b=1", "equal 1");
@@ -198,7 +192,7 @@ static void a_record_written_after_the_range_explains_a_removal(void **state)
     expect(live, "1:b=1 2:c=1", "0:a=1 1:b=1", "equal 1 stale 1@0");
 }
 
-static void a_lost_value_or_tombstone_of_a_compacted_topic_differs(void **state)
+TEST(a_lost_value_or_tombstone_of_a_compacted_topic_differs)
 {
     expect(compacted, "0:a=1 1:a=2 2:b=1", "0:a=1 2:b=1", "equal 2 stale 1@1");
     expect(compacted, "0:a=1 1:a= 2:b=1", "0:a=1 2:b=1", "equal 2 stale 1@0");
@@ -206,7 +200,7 @@ static void a_lost_value_or_tombstone_of_a_compacted_topic_differs(void **state)
     expect(compacted, "2:b=1", "0:a=1 2:b=1", "equal 1 stale 1@0");
 }
 
-static void too_many_suspect_keys_fail_the_comparison(void **state)
+TEST(too_many_suspect_keys_fail_the_comparison)
 {
     size_t keys_left = 1;
     expect((struct comparison_opts){ .is_compacted = true, .keys_left = &keys_left },
@@ -214,7 +208,7 @@ static void too_many_suspect_keys_fail_the_comparison(void **state)
     assert_int_equal(keys_left, 1);
 }
 
-static void a_start_that_moves_meanwhile_is_no_difference(void **state)
+TEST(a_start_that_moves_meanwhile_is_no_difference)
 {
     struct log logs[SIDES] = { log_of("0:a=1 1:b=2 2:c=3"), log_of("2:c=3") };
     size_t keys_left = KEYS;
@@ -230,7 +224,7 @@ static void a_start_that_moves_meanwhile_is_no_difference(void **state)
     log_close(&logs[SIDE_LOCAL]);
 }
 
-static void a_corrupt_batch_fails_even_if_both_sides_have_it(void **state)
+TEST(a_corrupt_batch_fails_even_if_both_sides_have_it)
 {
     struct log log = log_of("0:a=1");
     struct slice bytes = buf_slice(log.batches[0]);
@@ -242,22 +236,4 @@ static void a_corrupt_batch_fails_even_if_both_sides_have_it(void **state)
     assert_string_equal(result.failure.text,
                         "cannot read offset 0 at the source: the batch's checksum is wrong");
     log_close(&log);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(equal_records_agree_however_they_are_batched),
-        cmocka_unit_test(each_kind_of_difference_is_counted_with_its_first_offset),
-        cmocka_unit_test(aborted_records_and_markers_are_not_compared),
-        cmocka_unit_test(only_the_range_is_compared_even_inside_a_batch),
-        cmocka_unit_test(a_shorter_copy_differs_only_if_records_lie_beyond_it),
-        cmocka_unit_test(sides_that_were_compacted_at_different_times_agree),
-        cmocka_unit_test(a_record_written_after_the_range_explains_a_removal),
-        cmocka_unit_test(a_lost_value_or_tombstone_of_a_compacted_topic_differs),
-        cmocka_unit_test(too_many_suspect_keys_fail_the_comparison),
-        cmocka_unit_test(a_start_that_moves_meanwhile_is_no_difference),
-        cmocka_unit_test(a_corrupt_batch_fails_even_if_both_sides_have_it),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

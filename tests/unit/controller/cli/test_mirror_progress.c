@@ -1,13 +1,7 @@
 /* When flotilla migrate takes a mirror for caught up or promoted, and what it says meanwhile. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
 #include "controller/cli/commands/mirror/mirror_view.h"
 #include "controller/cli/commands/mirror/progress.h"
+#include "tests/lib/c/test.h"
 
 /* One topic with one partition, which has copied 1,024 of 11,264 offsets of 1 KiB each. */
 struct fixture {
@@ -49,7 +43,7 @@ static void expect(struct fixture *f, uint64_t seconds, enum progress_verdict ve
     if (line != NULL) assert_string_equal(f->line.text, line);
 }
 
-static void the_estimate_follows_the_shrinking_backlog(void **state)
+TEST(the_estimate_follows_the_shrinking_backlog)
 {
     struct fixture f;
     fixture_init(&f);
@@ -61,7 +55,7 @@ static void the_estimate_follows_the_shrinking_backlog(void **state)
     expect(&f, 12, PROGRESS_DONE, NULL);
 }
 
-static void bytes_left_come_from_the_source_or_are_not_claimed(void **state)
+TEST(bytes_left_come_from_the_source_or_are_not_claimed)
 {
     struct fixture f;
     fixture_init(&f);
@@ -73,7 +67,7 @@ static void bytes_left_come_from_the_source_or_are_not_claimed(void **state)
     json_decref(sizes);
 }
 
-static void what_is_not_known_has_not_caught_up(void **state)
+TEST(what_is_not_known_has_not_caught_up)
 {
     struct fixture f;
     struct err why;
@@ -88,7 +82,7 @@ static void what_is_not_known_has_not_caught_up(void **state)
     assert_true(mirror_view_has_problem(&f.mirror, &why));
 }
 
-static void a_busy_source_is_caught_up_with_once_the_copy_stays_close(void **state)
+TEST(a_busy_source_is_caught_up_with_once_the_copy_stays_close)
 {
     struct fixture f;
     fixture_init(&f);
@@ -101,7 +95,7 @@ static void a_busy_source_is_caught_up_with_once_the_copy_stays_close(void **sta
     expect(&f, 9, PROGRESS_DONE, NULL);
 }
 
-static void a_lag_of_zero_does_not_count_while_the_source_fails(void **state)
+TEST(a_lag_of_zero_does_not_count_while_the_source_fails)
 {
     struct fixture f;
     fixture_init(&f);
@@ -114,7 +108,7 @@ static void a_lag_of_zero_does_not_count_while_the_source_fails(void **state)
     expect(&f, 2, PROGRESS_STUCK, "topic orders is blocked (diverged): at 5");
 }
 
-static void a_promotion_is_awaited_until_it_ends_or_is_cancelled(void **state)
+TEST(a_promotion_is_awaited_until_it_ends_or_is_cancelled)
 {
     struct fixture f;
     fixture_init(&f);
@@ -127,7 +121,7 @@ static void a_promotion_is_awaited_until_it_ends_or_is_cancelled(void **state)
     assert_int_equal(progress_of_promotion(&f.progress, &f.mirror, &f.line), PROGRESS_DONE);
 }
 
-static void a_promotion_names_the_topic_that_delays_it_and_the_remedy(void **state)
+TEST(a_promotion_names_the_topic_that_delays_it_and_the_remedy)
 {
     struct fixture f;
     fixture_init(&f);
@@ -152,7 +146,7 @@ static void a_promotion_names_the_topic_that_delays_it_and_the_remedy(void **sta
         assert_non_null(strstr(f.line.text, words));                                               \
     } while (0)
 
-static void the_check_fails_for_whatever_is_unknown_denied_or_failed(void **state)
+TEST(the_check_fails_for_whatever_is_unknown_denied_or_failed)
 {
     struct fixture f;
     struct slice late = slice_of_text("late");
@@ -166,19 +160,4 @@ static void the_check_fails_for_whatever_is_unknown_denied_or_failed(void **stat
     EXPECT_PROBLEM(f.mirror.groups_detail = slice_of_text("not listed"), "not listed");
     EXPECT_PROBLEM((f.mirror.groups.at = &failed, f.mirror.groups.n = 1), "group billing");
     EXPECT_PROBLEM((f.mirror.late_topics.at = &late, f.mirror.late_topics.n = 1), "topic late");
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(the_estimate_follows_the_shrinking_backlog),
-        cmocka_unit_test(bytes_left_come_from_the_source_or_are_not_claimed),
-        cmocka_unit_test(what_is_not_known_has_not_caught_up),
-        cmocka_unit_test(a_busy_source_is_caught_up_with_once_the_copy_stays_close),
-        cmocka_unit_test(a_lag_of_zero_does_not_count_while_the_source_fails),
-        cmocka_unit_test(a_promotion_is_awaited_until_it_ends_or_is_cancelled),
-        cmocka_unit_test(a_promotion_names_the_topic_that_delays_it_and_the_remedy),
-        cmocka_unit_test(the_check_fails_for_whatever_is_unknown_denied_or_failed),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

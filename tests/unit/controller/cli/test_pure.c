@@ -1,12 +1,5 @@
 /* The small pure parts of the flotilla command: where consume begins, keys, lines, records as JSON,
  * words for failures. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -19,6 +12,7 @@
 #include "controller/cli/records/record_view.h"
 #include "proto/kafka_error.h"
 #include "proto/status_code.h"
+#include "tests/lib/c/test.h"
 
 /* ---- start_at ---- */
 
@@ -29,7 +23,7 @@ static int64_t begins_at(const char *text, int64_t first, int64_t end, int64_t a
     return start_at_offset(&s, first, end, at_time);
 }
 
-static void consume_begins_where_it_is_told(void **state)
+TEST(consume_begins_where_it_is_told)
 {
     assert_int_equal(begins_at("beginning", 10, 100, 0), 10);
     assert_int_equal(begins_at("end", 10, 100, 0), 100);
@@ -41,7 +35,7 @@ static void consume_begins_where_it_is_told(void **state)
     assert_int_equal(begins_at("0", 10, 100, 0), 0); /* outside: the caller says so */
 }
 
-static void consume_refuses_other_places(void **state)
+TEST(consume_refuses_other_places)
 {
     static const char *const wrong[] = { "",    "start", "-",   "@",  "1x",
                                          "--5", "-x",    "@-1", "+1", "99999999999999999999" };
@@ -50,7 +44,7 @@ static void consume_refuses_other_places(void **state)
         assert_false(start_at_parse(wrong[i], 0, &s, NULL));
 }
 
-static void times_are_read_as_milliseconds_since_1970(void **state)
+TEST(times_are_read_as_milliseconds_since_1970)
 {
     const int64_t new_year_ms = 1767225600000;
     static const struct {
@@ -84,7 +78,7 @@ static void times_are_read_as_milliseconds_since_1970(void **state)
 
 /* ---- keys ---- */
 
-static void a_separator_takes_escapes_and_keeps_other_backslashes(void **state)
+TEST(a_separator_takes_escapes_and_keeps_other_backslashes)
 {
     static const char expected[] = "\t\0\x1f\\t\\|\\x1\\";
     uint8_t out[32];
@@ -93,7 +87,7 @@ static void a_separator_takes_escapes_and_keeps_other_backslashes(void **state)
 }
 
 /* Values of Kafka's own tests (org.apache.kafka.common.utils.UtilsTest). */
-static void keys_are_hashed_as_kafkas_producers_do(void **state)
+TEST(keys_are_hashed_as_kafkas_producers_do)
 {
     static const struct {
         const char *key;
@@ -111,7 +105,7 @@ static void keys_are_hashed_as_kafkas_producers_do(void **state)
     assert_int_equal(partition_of_key(slice_of_text("21"), 7), (-973932308 & INT32_MAX) % 7);
 }
 
-static void a_line_is_split_at_its_first_separator(void **state)
+TEST(a_line_is_split_at_its_first_separator)
 {
     struct slice key, value;
     line_split(slice_of_text("k::v::w"), slice_of_text("::"), &key, &value);
@@ -153,7 +147,7 @@ static void put(struct lines_test *t, const char *text)
     assert_int_equal(write(t->ends[1], text, strlen(text)), strlen(text));
 }
 
-static void lines_are_handed_out_as_they_come(void **state)
+TEST(lines_are_handed_out_as_they_come)
 {
     struct lines_test t;
     struct slice line;
@@ -178,7 +172,7 @@ static void lines_are_handed_out_as_they_come(void **state)
     lines_test_close(&t);
 }
 
-static void a_line_may_be_long_but_not_endless(void **state)
+TEST(a_line_may_be_long_but_not_endless)
 {
     char path[] = "/tmp/flotilla-lines-XXXXXX";
     int fd = mkstemp(path);
@@ -208,7 +202,7 @@ static void a_line_may_be_long_but_not_endless(void **state)
 
 /* ---- records as JSON ---- */
 
-static void base64_is_as_the_rfc_has_it(void **state)
+TEST(base64_is_as_the_rfc_has_it)
 {
     static const char *const rows[][2] = { { "", "" },
                                            { "f", "Zg==" },
@@ -224,7 +218,7 @@ static void base64_is_as_the_rfc_has_it(void **state)
     }
 }
 
-static void a_record_keeps_every_byte_in_json(void **state)
+TEST(a_record_keeps_every_byte_in_json)
 {
     /* one header: key "h", value null */
     static const uint8_t headers[] = { 2, 'h', 1 };
@@ -246,7 +240,7 @@ static void a_record_keeps_every_byte_in_json(void **state)
 
 /* ---- failures ---- */
 
-static void failures_have_words_and_an_exit_status(void **state)
+TEST(failures_have_words_and_an_exit_status)
 {
     assert_int_equal(failure_of_kafka(KAFKA_UNKNOWN_TOPIC_OR_PARTITION).exit, CLI_NOT_FOUND);
     assert_int_equal(failure_of_kafka(KAFKA_TOPIC_ALREADY_EXISTS).exit, CLI_EXISTS);
@@ -261,30 +255,11 @@ static void failures_have_words_and_an_exit_status(void **state)
     assert_int_equal(failure_of_code(12345).exit, CLI_FAILED);
 }
 
-static void what_passes_is_tried_again_and_what_does_not_is_not(void **state)
+TEST(what_passes_is_tried_again_and_what_does_not_is_not)
 {
     assert_true(failure_is_passing(KAFKA_NOT_LEADER_OR_FOLLOWER));
     assert_true(failure_is_passing(KAFKA_NOT_ENOUGH_REPLICAS_AFTER_APPEND));
     assert_false(failure_is_passing(KAFKA_MESSAGE_TOO_LARGE));
     assert_false(failure_is_passing(KAFKA_OUT_OF_ORDER_SEQUENCE));
     assert_false(failure_is_passing(9999));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(consume_begins_where_it_is_told),
-        cmocka_unit_test(consume_refuses_other_places),
-        cmocka_unit_test(times_are_read_as_milliseconds_since_1970),
-        cmocka_unit_test(a_separator_takes_escapes_and_keeps_other_backslashes),
-        cmocka_unit_test(keys_are_hashed_as_kafkas_producers_do),
-        cmocka_unit_test(a_line_is_split_at_its_first_separator),
-        cmocka_unit_test(lines_are_handed_out_as_they_come),
-        cmocka_unit_test(a_line_may_be_long_but_not_endless),
-        cmocka_unit_test(base64_is_as_the_rfc_has_it),
-        cmocka_unit_test(a_record_keeps_every_byte_in_json),
-        cmocka_unit_test(failures_have_words_and_an_exit_status),
-        cmocka_unit_test(what_passes_is_tried_again_and_what_does_not_is_not),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

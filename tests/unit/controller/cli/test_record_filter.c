@@ -1,13 +1,7 @@
 /* The conditions of a search for records. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
 #include "common/base/buf.h"
 #include "controller/cli/commands/records/record_filter.h"
+#include "tests/lib/c/test.h"
 
 #define BYTES(literal) slice_of(literal, sizeof(literal) - 1)
 
@@ -53,7 +47,7 @@ static bool finds(struct search s, struct slice bytes)
 #define CONTAINS(typed, literal, ...)                                                              \
     FINDS(RECORD_VALUE_CONTAINS, typed, BYTES(literal), __VA_ARGS__)
 
-static void key_is_found_as_text_integer_uuid_or_hex(void **state)
+TEST(key_is_found_as_text_integer_uuid_or_hex)
 {
     const char *uuid = "123E4567-e89b-42d3-a456-426614174000";
     assert_true(HAS_KEY("299", "299"));
@@ -70,7 +64,7 @@ static void key_is_found_as_text_integer_uuid_or_hex(void **state)
     assert_true(HAS_KEY("", ""));
 }
 
-static void key_must_match_as_a_whole(void **state)
+TEST(key_must_match_as_a_whole)
 {
     assert_false(HAS_KEY("299", "2990"));
     assert_false(HAS_KEY("29", "\0\0\1\x2b"));
@@ -84,7 +78,7 @@ static void key_must_match_as_a_whole(void **state)
     assert_true(FINDS(RECORD_KEY_PATTERN, "^29", BYTES("\0\0\1\x2b")));
 }
 
-static void text_is_found_in_bytes_in_json_escapes_and_in_decoded_values(void **state)
+TEST(text_is_found_in_bytes_in_json_escapes_and_in_decoded_values)
 {
     assert_true(CONTAINS("a+b", "\xff\0 a+b"));
     assert_false(CONTAINS("a+b", "aab", .ignores_case = true));
@@ -99,7 +93,7 @@ static void text_is_found_in_bytes_in_json_escapes_and_in_decoded_values(void **
     assert_false(FINDS(RECORD_VALUE_PATTERN, "id=\\d{3}$", BYTES("id=1234")));
 }
 
-static void header_is_found_by_name_value_or_pattern(void **state)
+TEST(header_is_found_by_name_value_or_pattern)
 {
     static const struct {
         const char *typed;
@@ -124,7 +118,7 @@ static void header_is_found_by_name_value_or_pattern(void **state)
     buf_unref(headers);
 }
 
-static void field_is_found_by_path_and_comparison(void **state)
+TEST(field_is_found_by_path_and_comparison)
 {
     static const char value[] =
         "{\"id\": 9007199254740993, \"total\": 12.50, \"zip\": \"007\", \"price\": \"19.99\","
@@ -182,7 +176,7 @@ static void field_is_found_by_path_and_comparison(void **state)
     assert_false(FINDS(RECORD_HAS_FIELD, "id", SLICE_NULL));
 }
 
-static void times_are_compared_as_instants(void **state)
+TEST(times_are_compared_as_instants)
 {
     static const char value[] =
         "{\"at\": \"2026-12-28T09:00:00.250Z\", \"ms\": 1798448400250,"
@@ -209,7 +203,7 @@ static void times_are_compared_as_instants(void **state)
             fail_msg("%s", cases[i].typed);
 }
 
-static void joined_field_tests_are_rejected_unless_quoted(void **state)
+TEST(joined_field_tests_are_rejected_unless_quoted)
 {
     static const char *const joined[] = { "a>1 && b=2",   "a>1||a<0", "a>1 or a<0",
                                           "a!=x AND b>0", "a && b>0", "a=\"x\" && b=\"y\"" };
@@ -223,7 +217,7 @@ static void joined_field_tests_are_rejected_unless_quoted(void **state)
     assert_true(FINDS(RECORD_HAS_FIELD, "x or y", BYTES("{\"x or y\": 1}")));
 }
 
-static void key_with_a_schema_id_and_the_size_of_an_integer_is_a_doubt(void **state)
+TEST(key_with_a_schema_id_and_the_size_of_an_integer_is_a_doubt)
 {
     struct search text = { .kind = RECORD_KEY_EQUALS, .text = "k1" };
     struct search number = { .kind = RECORD_KEY_EQUALS, .text = "7" };
@@ -233,14 +227,14 @@ static void key_with_a_schema_id_and_the_size_of_an_integer_is_a_doubt(void **st
     assert_int_equal(run(text, (struct record){ .key = BYTES("\0\0\0\0\0\0\1\x2b") }).doubts_n, 0);
 }
 
-static void record_that_cannot_be_decoded_is_counted_as_a_doubt(void **state)
+TEST(record_that_cannot_be_decoded_is_counted_as_a_doubt)
 {
     struct search s = { .kind = RECORD_HAS_FIELD, .text = "id=1", .format = FORMAT_JSON };
     assert_int_equal(run(s, (struct record){ .value = BYTES("{") }).doubts_n, 1);
     assert_int_equal(run(s, (struct record){ .value = BYTES("{}") }).doubts_n, 0);
 }
 
-static void invalid_condition_is_rejected_with_its_cause(void **state)
+TEST(invalid_condition_is_rejected_with_its_cause)
 {
     char long_text[1026] = { 0 };
     memset(long_text, 'a', sizeof long_text - 1);
@@ -261,21 +255,4 @@ static void invalid_condition_is_rejected_with_its_cause(void **state)
         if (o.is_valid || strstr(o.err.text, cases[i].cause) == NULL)
             fail_msg("expected %s, got %s", cases[i].cause, o.err.text);
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(key_is_found_as_text_integer_uuid_or_hex),
-        cmocka_unit_test(key_must_match_as_a_whole),
-        cmocka_unit_test(text_is_found_in_bytes_in_json_escapes_and_in_decoded_values),
-        cmocka_unit_test(header_is_found_by_name_value_or_pattern),
-        cmocka_unit_test(field_is_found_by_path_and_comparison),
-        cmocka_unit_test(times_are_compared_as_instants),
-        cmocka_unit_test(joined_field_tests_are_rejected_unless_quoted),
-        cmocka_unit_test(key_with_a_schema_id_and_the_size_of_an_integer_is_a_doubt),
-        cmocka_unit_test(record_that_cannot_be_decoded_is_counted_as_a_doubt),
-        cmocka_unit_test(invalid_condition_is_rejected_with_its_cause),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,4 +1,4 @@
-/* links: env_uv */
+#include "tests/lib/c/test.h"
 #include "tests/unit/controller/cli/cli_fixture.h"
 
 #include "proto/gen/fetch.h"
@@ -224,7 +224,7 @@ static int run(struct story *s, const char *words, const char *in)
 
 /* ---- produce ---- */
 
-static void lines_become_records_and_offsets_are_told(void **state)
+TEST(lines_become_records_and_offsets_are_told)
 {
     struct story *s = *state;
     assert_int_equal(run(s, "produce orders -p 1", "one\ntwo\n\nlast"), CLI_DONE);
@@ -238,7 +238,7 @@ static void lines_become_records_and_offsets_are_told(void **state)
     assert_string_equal(s->fake.out, "one\ntwo\n\nlast\nfive\n");
 }
 
-static void another_leader_is_followed_with_the_same_batch(void **state)
+TEST(another_leader_is_followed_with_the_same_batch)
 {
     struct story *s = *state;
     s->refuse_n = 3;
@@ -247,7 +247,7 @@ static void another_leader_is_followed_with_the_same_batch(void **state)
     assert_int_equal(s->logs[0].end, 2);
 }
 
-static void a_lost_answer_is_asked_for_again_and_nothing_is_written_twice(void **state)
+TEST(a_lost_answer_is_asked_for_again_and_nothing_is_written_twice)
 {
     struct story *s = *state;
     s->lose_n = 2;
@@ -257,7 +257,7 @@ static void a_lost_answer_is_asked_for_again_and_nothing_is_written_twice(void *
     assert_int_equal(s->logs[0].end, 2);
 }
 
-static void what_the_broker_refuses_for_good_ends_it(void **state)
+TEST(what_the_broker_refuses_for_good_ends_it)
 {
     struct story *s = *state;
     s->produce_code = KAFKA_MESSAGE_TOO_LARGE;
@@ -269,7 +269,7 @@ static void what_the_broker_refuses_for_good_ends_it(void **state)
 }
 
 /* As a topic with a small max.message.bytes has it; and 256 KiB of lines of a byte are a batch of over a MiB. */
-static void lines_that_are_too_much_for_one_batch_go_in_several(void **state)
+TEST(lines_that_are_too_much_for_one_batch_go_in_several)
 {
     struct story *s = *state;
     s->most_bytes = 80;
@@ -279,7 +279,7 @@ static void lines_that_are_too_much_for_one_batch_go_in_several(void **state)
     assert_string_equal(s->fake.out, "7\n8\n9\n");
 }
 
-static void what_passes_is_tried_until_the_time_is_over(void **state)
+TEST(what_passes_is_tried_until_the_time_is_over)
 {
     struct story *s = *state;
     s->refuse_n = 1000;
@@ -288,7 +288,7 @@ static void what_passes_is_tried_until_the_time_is_over(void **state)
     assert_true(asked(&s->fake, -1, API_PRODUCE) >= 2);
 }
 
-static void keys_decide_on_the_partition(void **state)
+TEST(keys_decide_on_the_partition)
 {
     struct story *s = *state;
     assert_int_equal(run(s, "produce orders --key :", "a:1\nb:2\nc:3\na:4\n"), CLI_DONE);
@@ -300,7 +300,7 @@ static void keys_decide_on_the_partition(void **state)
     assert_true(first < second); /* one key, one partition, one order */
 }
 
-static void a_topic_may_become_known_a_moment_later(void **state)
+TEST(a_topic_may_become_known_a_moment_later)
 {
     struct story *s = *state;
     s->unknown_topic = 3;
@@ -312,7 +312,7 @@ static void a_topic_may_become_known_a_moment_later(void **state)
                              "orders");
 }
 
-static void a_partition_that_does_not_exist_is_said_so(void **state)
+TEST(a_partition_that_does_not_exist_is_said_so)
 {
     struct story *s = *state;
     assert_int_equal(run(s, "produce orders -p 2", "x\n"), CLI_NOT_FOUND);
@@ -328,7 +328,7 @@ static void fill(struct story *s)
     assert_int_equal(run(s, "produce orders -p 0", "d\ne\n"), CLI_DONE);
 }
 
-static void reading_begins_and_ends_where_it_is_told(void **state)
+TEST(reading_begins_and_ends_where_it_is_told)
 {
     static const char *const rows[][2] = {
         { "consume orders -p 0", "a\nb\nc\nd\ne\n" },
@@ -354,7 +354,7 @@ static void reading_begins_and_ends_where_it_is_told(void **state)
     assert_int_equal(run(s, "consume orders -p 0 --from x", ""), CLI_USAGE);
 }
 
-static void a_partition_is_written_and_read_though_another_has_no_leader(void **state)
+TEST(a_partition_is_written_and_read_though_another_has_no_leader)
 {
     struct story *s = *state;
     s->logs[1].leader = -1;
@@ -365,7 +365,7 @@ static void a_partition_is_written_and_read_though_another_has_no_leader(void **
     assert_says(s->fake.err, "partition 1 has no leader");
 }
 
-static void every_record_is_a_line_of_json(void **state)
+TEST(every_record_is_a_line_of_json)
 {
     struct story *s = *state;
     assert_int_equal(run(s, "produce orders -p 0 --key :", "k:v\n\xff\n"), CLI_DONE);
@@ -382,7 +382,7 @@ static void every_record_is_a_line_of_json(void **state)
     json_decref(second);
 }
 
-static void damaged_records_are_not_shown(void **state)
+TEST(damaged_records_are_not_shown)
 {
     struct story *s = *state;
     fill(s);
@@ -392,7 +392,7 @@ static void damaged_records_are_not_shown(void **state)
     assert_string_equal(s->fake.out, "");
 }
 
-static void offset_that_looks_like_a_time_causes_a_warning(void **state)
+TEST(offset_that_looks_like_a_time_causes_a_warning)
 {
     struct story *s = *state;
     fill(s);
@@ -407,7 +407,7 @@ static void offset_that_looks_like_a_time_causes_a_warning(void **state)
 #define LINE_FROM(topic, partition)                                                                \
     "{\"topic\":\"" topic "\",\"partition\":" #partition ",\"key\":\"k\",\"value\":\"v\"}\n"
 
-static void json_line_that_changes_its_partition_causes_one_warning(void **state)
+TEST(json_line_that_changes_its_partition_causes_one_warning)
 {
     struct story *s = *state;
     const char *own = LINE_FROM("orders", 0) LINE_FROM("orders", 1) LINE_FROM("orders", 7);
@@ -421,7 +421,7 @@ static void json_line_that_changes_its_partition_causes_one_warning(void **state
     assert_string_equal(s->fake.err, "");
 }
 
-static void decoded_json_line_is_rejected_with_advice(void **state)
+TEST(decoded_json_line_is_rejected_with_advice)
 {
     struct story *s = *state;
     assert_int_equal(run(s, "produce orders --input json", "{\"key_format\":\"text\"}\n"),
@@ -429,27 +429,4 @@ static void decoded_json_line_is_rejected_with_advice(void **state)
     assert_says(s->fake.err, "omit --decode");
 }
 
-int main(void)
-{
-#define STORY(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
-    const struct CMUnitTest tests[] = {
-        STORY(lines_become_records_and_offsets_are_told),
-        STORY(another_leader_is_followed_with_the_same_batch),
-        STORY(a_lost_answer_is_asked_for_again_and_nothing_is_written_twice),
-        STORY(what_the_broker_refuses_for_good_ends_it),
-        STORY(lines_that_are_too_much_for_one_batch_go_in_several),
-        STORY(what_passes_is_tried_until_the_time_is_over),
-        STORY(keys_decide_on_the_partition),
-        STORY(a_topic_may_become_known_a_moment_later),
-        STORY(a_partition_that_does_not_exist_is_said_so),
-        STORY(reading_begins_and_ends_where_it_is_told),
-        STORY(a_partition_is_written_and_read_though_another_has_no_leader),
-        STORY(every_record_is_a_line_of_json),
-        STORY(damaged_records_are_not_shown),
-        STORY(offset_that_looks_like_a_time_causes_a_warning),
-        STORY(json_line_that_changes_its_partition_causes_one_warning),
-        STORY(decoded_json_line_is_rejected_with_advice),
-    };
-#undef STORY
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}
+TEST_FIXTURE(setup, teardown)

@@ -1,13 +1,7 @@
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
 #include <stdlib.h>
 
 #include "controller/cli/format/show.h"
+#include "tests/lib/c/test.h"
 
 static const struct column columns[] = {
     { "NAME", "name", COLUMN_TEXT },      { "N", "n", COLUMN_NUMBER },
@@ -15,7 +9,7 @@ static const struct column columns[] = {
     { "SILENT", "silent", COLUMN_PROSE }, { 0 },
 };
 
-static void a_table_shows_chosen_keys_and_leaves_out_silent_columns(void **state)
+TEST(a_table_shows_chosen_keys_and_leaves_out_silent_columns)
 {
     json_t *rows = json_pack("[{s:s, s:i, s:n, s:[i,i,i], s:s}, {s:s, s:i, s:s, s:[]}, {s:b}]",
                              "name", "a", "n", 1, "words", "list", 1, 2, 3, "silent", "", "name",
@@ -30,7 +24,7 @@ static void a_table_shows_chosen_keys_and_leaves_out_silent_columns(void **state
     json_decref(rows);
 }
 
-static void a_table_without_rows_is_nothing(void **state)
+TEST(a_table_without_rows_is_nothing)
 {
     json_t *rows = json_array();
     char *text = show_table(rows, columns);
@@ -39,7 +33,7 @@ static void a_table_without_rows_is_nothing(void **state)
     json_decref(rows);
 }
 
-static void what_is_no_text_cannot_break_json(void **state)
+TEST(what_is_no_text_cannot_break_json)
 {
     json_t *o = json_pack("{s:o, s:o, s:o, s:o}", "bad", show_text(slice_of("a\xff\n", 3)), "null",
                           show_text(SLICE_NULL), "none", show_id(-1), "zero",
@@ -51,7 +45,7 @@ static void what_is_no_text_cannot_break_json(void **state)
     json_decref(o);
 }
 
-static void a_table_aligns_wide_characters_and_quotes_unprintable_ones(void **state)
+TEST(a_table_aligns_wide_characters_and_quotes_unprintable_ones)
 {
     json_t *rows = json_pack("[{s:s, s:i}, {s:s, s:i}, {s:s, s:i, s:s}]", "name", "grüße", "n", 1,
                              "name", "日本", "n", 2, "name", "\n", "n", 3, "words", "a\033b");
@@ -64,7 +58,7 @@ static void a_table_aligns_wide_characters_and_quotes_unprintable_ones(void **st
     json_decref(rows);
 }
 
-static void a_table_ends_whatever_character_is_in_it(void **state)
+TEST(a_table_ends_whatever_character_is_in_it)
 {
     json_t *rows = json_array();
     size_t lines = 0;
@@ -80,7 +74,7 @@ static void a_table_ends_whatever_character_is_in_it(void **state)
     json_decref(rows);
 }
 
-static void bytes_are_told_in_units(void **state)
+TEST(bytes_are_told_in_units)
 {
     static const struct {
         uint64_t bytes;
@@ -90,17 +84,4 @@ static void bytes_are_told_in_units(void **state)
     char text[16];
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++)
         assert_string_equal(show_bytes(rows[i].bytes, text), rows[i].text);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_table_shows_chosen_keys_and_leaves_out_silent_columns),
-        cmocka_unit_test(a_table_without_rows_is_nothing),
-        cmocka_unit_test(a_table_aligns_wide_characters_and_quotes_unprintable_ones),
-        cmocka_unit_test(a_table_ends_whatever_character_is_in_it),
-        cmocka_unit_test(what_is_no_text_cannot_break_json),
-        cmocka_unit_test(bytes_are_told_in_units),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,15 +1,9 @@
-/* links: console */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 
-#include <cmocka.h>
-
 #include "controller/cli/cli_main.h"
 #include "controller/console/actions.h"
+#include "tests/lib/c/test.h"
 
 struct parsed {
     struct arena arena;
@@ -39,7 +33,7 @@ static bool names_a_file_or_server(const char *placeholder)
     return false;
 }
 
-static void every_listed_option_exists_and_nothing_names_a_file_or_server(void **state)
+TEST(every_listed_option_exists_and_nothing_names_a_file_or_server)
 {
     const struct console_action *action;
     for (size_t i = 0; (action = console_action_at(i)) != NULL; i++) {
@@ -58,7 +52,7 @@ static void every_listed_option_exists_and_nothing_names_a_file_or_server(void *
     }
 }
 
-static void no_value_of_an_option_turns_an_argument_into_an_option(void **state)
+TEST(no_value_of_an_option_turns_an_argument_into_an_option)
 {
     const char *values[] = { "true", "[true]", "\"\"", "\"--\"", "1", "null", "\"--certs=/etc\"" };
     const struct console_action *action;
@@ -78,7 +72,7 @@ static void no_value_of_an_option_turns_an_argument_into_an_option(void **state)
     }
 }
 
-static void a_quoted_name_in_an_option_becomes_its_bytes(void **state)
+TEST(a_quoted_name_in_an_option_becomes_its_bytes)
 {
     struct parsed p;
     json_t *parameters =
@@ -88,21 +82,10 @@ static void a_quoted_name_in_an_option_becomes_its_bytes(void **state)
     arena_close(&p.arena);
 }
 
-static void showing_a_brokers_settings_cannot_change_one(void **state)
+TEST(showing_a_brokers_settings_cannot_change_one)
 {
     struct parsed p;
     json_t *parameters = json_pack("{s:[s, s]}", "args", "set", "log.retention.ms=1");
     assert_int_equal(parse(&p, console_action_find("broker/settings"), parameters), STATUS_INVALID);
     arena_close(&p.arena);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(every_listed_option_exists_and_nothing_names_a_file_or_server),
-        cmocka_unit_test(no_value_of_an_option_turns_an_argument_into_an_option),
-        cmocka_unit_test(a_quoted_name_in_an_option_becomes_its_bytes),
-        cmocka_unit_test(showing_a_brokers_settings_cannot_change_one),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

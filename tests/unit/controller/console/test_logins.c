@@ -1,14 +1,8 @@
-/* links: console */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 
-#include <cmocka.h>
-
 #include "controller/console/logins.h"
+#include "tests/lib/c/test.h"
 
 struct fixture {
     struct env env;
@@ -43,7 +37,7 @@ static int teardown(void **state)
     return 0;
 }
 
-static void only_the_whole_cookie_finds_a_session(void **state)
+TEST(only_the_whole_cookie_finds_a_session)
 {
     struct fixture *f = *state;
     struct login *stored = logins_add(&f->all, &f->env, &f->alice, 0);
@@ -57,7 +51,7 @@ static void only_the_whole_cookie_finds_a_session(void **state)
     assert_null(logins_find(&f->all, copy.cookie, 1));
 }
 
-static void an_idle_session_ends_after_thirty_minutes(void **state)
+TEST(an_idle_session_ends_after_thirty_minutes)
 {
     struct fixture *f = *state;
     struct login *login = logins_add(&f->all, &f->env, &f->alice, 1000);
@@ -65,7 +59,7 @@ static void an_idle_session_ends_after_thirty_minutes(void **state)
     assert_null(logins_find(&f->all, login->cookie, 1000 + 30 * 60000));
 }
 
-static void an_active_session_ends_after_twelve_hours(void **state)
+TEST(an_active_session_ends_after_twelve_hours)
 {
     struct fixture *f = *state;
     const uint64_t end_ms = UINT64_C(12) * 3600000;
@@ -75,7 +69,7 @@ static void an_active_session_ends_after_twelve_hours(void **state)
     assert_null(logins_find(&f->all, login->cookie, end_ms));
 }
 
-static void a_user_who_fills_the_table_ends_only_their_own_sessions(void **state)
+TEST(a_user_who_fills_the_table_ends_only_their_own_sessions)
 {
     struct fixture *f = *state;
     struct login of_bob = *logins_add(&f->all, &f->env, &f->bob, 0);
@@ -85,15 +79,4 @@ static void a_user_who_fills_the_table_ends_only_their_own_sessions(void **state
     assert_null(logins_find(&f->all, first_of_alice.cookie, 1000));
 }
 
-#define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TEST(only_the_whole_cookie_finds_a_session),
-        TEST(an_idle_session_ends_after_thirty_minutes),
-        TEST(an_active_session_ends_after_twelve_hours),
-        TEST(a_user_who_fills_the_table_ends_only_their_own_sessions),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}
+TEST_FIXTURE(setup, teardown)

@@ -1,14 +1,8 @@
-/* links: console */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 
-#include <cmocka.h>
-
 #include "controller/console/origin.h"
+#include "tests/lib/c/test.h"
 
 static const struct config_controller config = {
     .http = { .host = "0.0.0.0", .port = 9645 },
@@ -16,7 +10,7 @@ static const struct config_controller config = {
     .console_hosts = "console.example, 10.0.0.7",
 };
 
-static void configured_hosts_are_known_with_any_port_and_case(void **state)
+TEST(configured_hosts_are_known_with_any_port_and_case)
 {
     const char *hosts[] = { "localhost",       "LOCALHOST:1",     "127.0.0.1:9645", "[::1]:9645",
                             "c1.example:9645", "console.example", "10.0.0.7:443" };
@@ -24,7 +18,7 @@ static void configured_hosts_are_known_with_any_port_and_case(void **state)
         if (!origin_host_is_known(&config, hosts[i])) fail_msg("rejected %s", hosts[i]);
 }
 
-static void similar_and_malformed_hosts_are_unknown(void **state)
+TEST(similar_and_malformed_hosts_are_unknown)
 {
     const char *hosts[] = { "",
                             ":9645",
@@ -40,7 +34,7 @@ static void similar_and_malformed_hosts_are_unknown(void **state)
     assert_false(origin_host_is_known(&config, NULL));
 }
 
-static void an_origin_must_have_the_host_and_port_of_the_request(void **state)
+TEST(an_origin_must_have_the_host_and_port_of_the_request)
 {
     const char *foreign[] = { NULL,
                               "",
@@ -53,14 +47,4 @@ static void an_origin_must_have_the_host_and_port_of_the_request(void **state)
     assert_int_equal(origin_scheme_of("https://c1.example", "c1.example"), ORIGIN_HTTPS);
     for (size_t i = 0; i < sizeof foreign / sizeof *foreign; i++)
         assert_int_equal(origin_scheme_of(foreign[i], "localhost:9645"), ORIGIN_FOREIGN);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(configured_hosts_are_known_with_any_port_and_case),
-        cmocka_unit_test(similar_and_malformed_hosts_are_unknown),
-        cmocka_unit_test(an_origin_must_have_the_host_and_port_of_the_request),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

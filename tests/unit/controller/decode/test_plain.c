@@ -1,13 +1,8 @@
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdio.h>
-
-#include <cmocka.h>
 
 #include "controller/decode/decode.h"
 #include "controller/decode/encode.h"
+#include "tests/lib/c/test.h"
 
 #define BYTES(literal) slice_of(literal, sizeof(literal) - 1)
 
@@ -48,7 +43,7 @@ static const char *encoded(enum data_format format, const char *typed, enum data
     return result;
 }
 
-static void detection_finds_the_likeliest_format(void **state)
+TEST(detection_finds_the_likeliest_format)
 {
     const struct {
         struct slice bytes;
@@ -80,7 +75,7 @@ static void detection_finds_the_likeliest_format(void **state)
         assert_string_equal(shown(FORMAT_AUTO, cases[i].bytes), cases[i].expected);
 }
 
-static void a_record_with_a_schema_id_is_not_taken_for_a_uuid(void **state)
+TEST(a_record_with_a_schema_id_is_not_taken_for_a_uuid)
 {
     assert_non_null(strstr(shown(FORMAT_AUTO, BYTES("\0\0\0\0\7\x14Z\xc3\xbcrich HB")),
                            "schema 7: no schema registry is configured"));
@@ -89,7 +84,7 @@ static void a_record_with_a_schema_id_is_not_taken_for_a_uuid(void **state)
         "uuid 003e4567-e89b-12d3-a456-426614174000");
 }
 
-static void a_null_part_stays_null_in_every_format(void **state)
+TEST(a_null_part_stays_null_in_every_format)
 {
     struct decoder *d = decoder_new(NULL);
     struct record record = { 0 };
@@ -102,7 +97,7 @@ static void a_null_part_stays_null_in_every_format(void **state)
     decoder_free(d);
 }
 
-static void bytes_that_do_not_fit_the_chosen_format_are_hex_with_a_reason(void **state)
+TEST(bytes_that_do_not_fit_the_chosen_format_are_hex_with_a_reason)
 {
     assert_string_equal(shown(FORMAT_INT32, BYTES("abc")),
                         "hex 616263 (int32 needs 4 bytes, not 3)");
@@ -117,7 +112,7 @@ static void bytes_that_do_not_fit_the_chosen_format_are_hex_with_a_reason(void *
     assert_non_null(strstr(shown(FORMAT_MSGPACK, BYTES("\1\1")), "more bytes follow"));
 }
 
-static void deep_nesting_is_rejected(void **state)
+TEST(deep_nesting_is_rejected)
 {
     uint8_t bytes[200];
     memset(bytes, '[', sizeof bytes);
@@ -126,7 +121,7 @@ static void deep_nesting_is_rejected(void **state)
     assert_non_null(strstr(shown(FORMAT_MSGPACK, slice_of(bytes, sizeof bytes)), "too deeply"));
 }
 
-static void msgpack_types_that_json_lacks_become_strings(void **state)
+TEST(msgpack_types_that_json_lacks_become_strings)
 {
     assert_string_equal(shown(FORMAT_MSGPACK,
                               BYTES("\x84\x07\xc4\2\0\xff\xc4\1\1\xd6\xff\x69\x55\xb9\0"
@@ -135,7 +130,7 @@ static void msgpack_types_that_json_lacks_become_strings(void **state)
                         "\"\\\"\\n\":{\"ext\":5,\"data\":\"0x10\"},\"null\":18446744073709551615}");
 }
 
-static void typed_text_is_encoded_and_decodes_to_itself(void **state)
+TEST(typed_text_is_encoded_and_decodes_to_itself)
 {
     const struct {
         enum data_format format;
@@ -165,7 +160,7 @@ static void typed_text_is_encoded_and_decodes_to_itself(void **state)
     assert_string_equal(encoded(FORMAT_INT16, " +010 ", FORMAT_HEX), "000a");
 }
 
-static void mistyped_text_is_rejected_with_what_is_expected(void **state)
+TEST(mistyped_text_is_rejected_with_what_is_expected)
 {
     const struct {
         enum data_format format;
@@ -191,7 +186,7 @@ static void mistyped_text_is_rejected_with_what_is_expected(void **state)
             strstr(encoded(cases[i].format, cases[i].typed, FORMAT_HEX), cases[i].error));
 }
 
-static void internal_topics_are_recognized_by_name(void **state)
+TEST(internal_topics_are_recognized_by_name)
 {
     struct record commit = { .key = BYTES("\0\1\0\4g\"\xc3\xa9\0\1t\0\0\0\2"),
                              .value = BYTES("\0\3\0\0\0\0\0\0\0\x2a\0\0\0\5\0\0\0\0\0\0\0\0\0\7") };
@@ -209,7 +204,7 @@ static void internal_topics_are_recognized_by_name(void **state)
                "hex 0009 (the value has version 9"));
 }
 
-static void the_choices_list_every_format_in_order(void **state)
+TEST(the_choices_list_every_format_in_order)
 {
     char choices[] = FORMAT_CHOICES, *rest = choices;
     enum data_format parsed;
@@ -218,21 +213,4 @@ static void the_choices_list_every_format_in_order(void **state)
         assert_int_equal(parsed, f);
     }
     assert_null(rest);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(detection_finds_the_likeliest_format),
-        cmocka_unit_test(a_record_with_a_schema_id_is_not_taken_for_a_uuid),
-        cmocka_unit_test(a_null_part_stays_null_in_every_format),
-        cmocka_unit_test(bytes_that_do_not_fit_the_chosen_format_are_hex_with_a_reason),
-        cmocka_unit_test(deep_nesting_is_rejected),
-        cmocka_unit_test(msgpack_types_that_json_lacks_become_strings),
-        cmocka_unit_test(typed_text_is_encoded_and_decodes_to_itself),
-        cmocka_unit_test(mistyped_text_is_rejected_with_what_is_expected),
-        cmocka_unit_test(internal_topics_are_recognized_by_name),
-        cmocka_unit_test(the_choices_list_every_format_in_order),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

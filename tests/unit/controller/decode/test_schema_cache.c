@@ -1,14 +1,9 @@
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 
-#include <cmocka.h>
-
 #include "controller/decode/limits.h"
 #include "controller/decode/schema_cache.h"
+#include "tests/lib/c/test.h"
 
 static bool has(struct schema_cache *c, const char *id, int64_t now_ms)
 {
@@ -18,7 +13,7 @@ static bool has(struct schema_cache *c, const char *id, int64_t now_ms)
     return is_found;
 }
 
-static void the_oldest_schemas_make_room(void **state)
+TEST(the_oldest_schemas_make_room)
 {
     static uint8_t megabyte[1 << 20];
     struct schema_cache *c = schema_cache_new();
@@ -34,7 +29,7 @@ static void the_oldest_schemas_make_room(void **state)
     schema_cache_free(c);
 }
 
-static void a_failed_download_expires_sooner_than_a_schema(void **state)
+TEST(a_failed_download_expires_sooner_than_a_schema)
 {
     struct schema_cache *c = schema_cache_new();
     struct schema_source source = schema_source_failure(STATUS_NOT_FOUND, "not found");
@@ -47,13 +42,4 @@ static void a_failed_download_expires_sooner_than_a_schema(void **state)
     assert_false(has(c, "2", SCHEMA_CACHE_MS));
     free(source.bytes);
     schema_cache_free(c);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(the_oldest_schemas_make_room),
-        cmocka_unit_test(a_failed_download_expires_sooner_than_a_schema),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,11 +1,5 @@
 /* The pure decisions, for what a simulated Flotilla source never reports. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <string.h>
-
-#include <cmocka.h>
 
 #include "common/security/acl.h"
 #include "common/security/mirror_access.h"
@@ -14,6 +8,7 @@
 #include "controller/mirror/status_plan.h"
 #include "controller/mirror/topic_plan.h"
 #include "proto/kafka_error.h"
+#include "tests/lib/c/test.h"
 
 enum { CONFIRMED_MS = 20000, NOW_MS = 21000 };
 
@@ -49,8 +44,6 @@ static int tear_down(void **state)
     return 0;
 }
 
-#define PLAN_TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
-
 static void expect_words(const char *text, const char *words)
 {
     if (strstr(text, words) == NULL) fail_msg("'%s' is not in: %s", words, text);
@@ -68,7 +61,7 @@ static void expect_words(const char *text, const char *words)
         expect_words(why.text, words);                                                             \
     } while (0)
 
-static void each_doubt_holds_a_promotion_back_and_is_named(void **state)
+TEST(each_doubt_holds_a_promotion_back_and_is_named)
 {
     EXPECT_WAIT(ends[0].stable_offset = 90, "open transaction at the source, from offset 90");
     EXPECT_WAIT(ends[0].stable_offset = -1, "has not reported the end");
@@ -92,7 +85,7 @@ static enum status repair(enum alter_mirror_repair how, int64_t offset,
     return promotion_plan_repair(&topic, &q, &arena, out, &err);
 }
 
-static void repair_applies_only_to_the_block_that_it_resolves(void **state)
+TEST(repair_applies_only_to_the_block_that_it_resolves)
 {
     struct metadata_command_changed_topic change;
     topic.is_listed = true;
@@ -120,7 +113,7 @@ static struct describe_mirrors_topic summary(void)
     return out;
 }
 
-static void lag_is_never_negative_and_is_unknown_without_a_report(void **state)
+TEST(lag_is_never_negative_and_is_unknown_without_a_report)
 {
     report.source_end_offset = 130;
     reported.age_ms = 700;
@@ -132,7 +125,7 @@ static void lag_is_never_negative_and_is_unknown_without_a_report(void **state)
     assert_int_equal(summary().state, DESCRIBE_MIRRORS_STATE_UNKNOWN);
 }
 
-static void every_blocked_partition_is_named(void **state)
+TEST(every_blocked_partition_is_named)
 {
     struct mirror_partition_report diverged = report;
     diverged.partition = 1;
@@ -147,7 +140,7 @@ static void every_blocked_partition_is_named(void **state)
     expect_words(arena_text(&arena, summary().detail), "2 partitions (1, 3)");
 }
 
-static void only_what_outlasts_the_confirmation_is_an_obstacle(void **state)
+TEST(only_what_outlasts_the_confirmation_is_an_obstacle)
 {
     enum { LATE_MS = CONFIRMED_MS + PROMOTION_GRACE_MS };
     struct err why;
@@ -166,7 +159,7 @@ static void only_what_outlasts_the_confirmation_is_an_obstacle(void **state)
     expect_words(why.text, "partition 0 has an open transaction at the source, from offset 100");
 }
 
-static void write_that_is_seen_late_because_of_an_outage_is_no_obstacle(void **state)
+TEST(write_that_is_seen_late_because_of_an_outage_is_no_obstacle)
 {
     enum { LATE_MS = CONFIRMED_MS + PROMOTION_GRACE_MS };
     struct err why;
@@ -182,7 +175,7 @@ static void write_that_is_seen_late_because_of_an_outage_is_no_obstacle(void **s
 
 /* ---- topics and settings ---- */
 
-static void source_without_topic_ids_has_another_topic_if_it_has_fewer_partitions(void **state)
+TEST(source_without_topic_ids_has_another_topic_if_it_has_fewer_partitions)
 {
     struct kafka_topic source = { .name = "t", .partitions_n = 3 };
     row.partitions = 3;
@@ -219,7 +212,7 @@ static struct planned_settings plan_settings(const char *const given[][2], size_
     return out;
 }
 
-static void settings_of_other_systems_are_translated_clamped_or_listed(void **state)
+TEST(settings_of_other_systems_are_translated_clamped_or_listed)
 {
     static const char *const given[][2] = {
         { "message.timestamp.difference.max.ms", "5000" },
@@ -238,7 +231,7 @@ static void settings_of_other_systems_are_translated_clamped_or_listed(void **st
     expect_words(plan.skipped, "redpanda.remote.read=true?: Flotilla has no such setting");
 }
 
-static void periods_that_redpanda_turns_off_with_minus_one_become_endless(void **state)
+TEST(periods_that_redpanda_turns_off_with_minus_one_become_endless)
 {
     static const char *const given[][2] = {
         { "delete.retention.ms", "-1" },
@@ -274,7 +267,7 @@ static struct metadata_command_alter_acls plan_acls(struct stored_acl_array sour
     return plan;
 }
 
-static void changes_that_restrict_go_into_the_first_of_several_commands(void **state)
+TEST(changes_that_restrict_go_into_the_first_of_several_commands)
 {
     struct stored_acl_array source;
     struct stored_acl local[] = { acl("old-allow", ACL_PERMISSION_ALLOW, "m"),
@@ -292,7 +285,7 @@ static void changes_that_restrict_go_into_the_first_of_several_commands(void **s
     assert_int_equal(plan.creations.at->permission, ACL_PERMISSION_DENY);
 }
 
-static void excluded_prefix_keeps_its_acl_only_if_it_covers_a_promoted_topic(void **state)
+TEST(excluded_prefix_keeps_its_acl_only_if_it_covers_a_promoted_topic)
 {
     struct slice excludes[] = { slice_of_text("o*"), slice_of_text("p*") };
     struct stored_acl local[] = { acl("ord", ACL_PERMISSION_DENY, "m"),
@@ -306,7 +299,7 @@ static void excluded_prefix_keeps_its_acl_only_if_it_covers_a_promoted_topic(voi
     assert_true(plan.deletions.n == 1 && slice_equal_text(plan.deletions.at->resource_name, "pay"));
 }
 
-static void deny_acl_that_cannot_be_stored_is_counted(void **state)
+TEST(deny_acl_that_cannot_be_stored_is_counted)
 {
     struct describe_acls_entry entries[] = {
         { slice_of_text("User:ann"), slice_of_text("*"), ACL_OP_READ, ACL_PERMISSION_ALLOW },
@@ -326,21 +319,4 @@ static void deny_acl_that_cannot_be_stored_is_counted(void **state)
     expect_words(refusals.texts[0], "no-type");
 }
 
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        PLAN_TEST(each_doubt_holds_a_promotion_back_and_is_named),
-        PLAN_TEST(repair_applies_only_to_the_block_that_it_resolves),
-        PLAN_TEST(lag_is_never_negative_and_is_unknown_without_a_report),
-        PLAN_TEST(every_blocked_partition_is_named),
-        PLAN_TEST(only_what_outlasts_the_confirmation_is_an_obstacle),
-        PLAN_TEST(write_that_is_seen_late_because_of_an_outage_is_no_obstacle),
-        PLAN_TEST(source_without_topic_ids_has_another_topic_if_it_has_fewer_partitions),
-        PLAN_TEST(settings_of_other_systems_are_translated_clamped_or_listed),
-        PLAN_TEST(periods_that_redpanda_turns_off_with_minus_one_become_endless),
-        PLAN_TEST(changes_that_restrict_go_into_the_first_of_several_commands),
-        PLAN_TEST(excluded_prefix_keeps_its_acl_only_if_it_covers_a_promoted_topic),
-        PLAN_TEST(deny_acl_that_cannot_be_stored_is_counted),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}
+TEST_FIXTURE(set_up, tear_down)

@@ -1,15 +1,9 @@
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
 #include "controller/plan/attempts.h"
+#include "tests/lib/c/test.h"
 
 static const struct attempt_key key = { 1001, 7, 0 };
 
-static void what_was_never_tried_is_due(void **state)
+TEST(what_was_never_tried_is_due)
 {
     struct attempts a;
     attempts_init(&a);
@@ -19,7 +13,7 @@ static void what_was_never_tried_is_due(void **state)
     attempts_close(&a);
 }
 
-static void what_runs_is_not_started_again(void **state)
+TEST(what_runs_is_not_started_again)
 {
     struct attempts a;
     attempts_init(&a);
@@ -30,7 +24,7 @@ static void what_runs_is_not_started_again(void **state)
     attempts_close(&a);
 }
 
-static void failures_back_off_doubling_to_thirty_seconds(void **state)
+TEST(failures_back_off_doubling_to_thirty_seconds)
 {
     static const uint64_t waits[] = {
         250, 500, 1000, 2000, 4000, 8000, 16000, 30000, 30000, 30000
@@ -51,7 +45,7 @@ static void failures_back_off_doubling_to_thirty_seconds(void **state)
     attempts_close(&a);
 }
 
-static void a_success_ends_the_row_of_failures(void **state)
+TEST(a_success_ends_the_row_of_failures)
 {
     struct attempts a;
     attempts_init(&a);
@@ -64,7 +58,7 @@ static void a_success_ends_the_row_of_failures(void **state)
     attempts_close(&a);
 }
 
-static void a_success_is_believed_for_a_while_or_until_its_basis_changes(void **state)
+TEST(a_success_is_believed_for_a_while_or_until_its_basis_changes)
 {
     struct attempts a;
     attempts_init(&a);
@@ -77,7 +71,7 @@ static void a_success_is_believed_for_a_while_or_until_its_basis_changes(void **
     attempts_close(&a);
 }
 
-static void no_answer_within_the_deadline_is_a_failure_and_its_late_answer_is_ignored(void **state)
+TEST(no_answer_within_the_deadline_is_a_failure_and_its_late_answer_is_ignored)
 {
     struct attempts a;
     attempts_init(&a);
@@ -94,7 +88,7 @@ static void no_answer_within_the_deadline_is_a_failure_and_its_late_answer_is_ig
     attempts_close(&a);
 }
 
-static void what_is_old_is_forgotten(void **state)
+TEST(what_is_old_is_forgotten)
 {
     struct attempts a;
     attempts_init(&a);
@@ -109,7 +103,7 @@ static void what_is_old_is_forgotten(void **state)
     attempts_close(&a);
 }
 
-static void a_start_or_an_end_brings_the_next_expiry_forward(void **state)
+TEST(a_start_or_an_end_brings_the_next_expiry_forward)
 {
     struct attempts a;
     uint64_t next;
@@ -127,7 +121,7 @@ static void a_start_or_an_end_brings_the_next_expiry_forward(void **state)
     attempts_close(&a);
 }
 
-static void many_keys_are_kept_apart(void **state)
+TEST(many_keys_are_kept_apart)
 {
     struct attempts a;
     attempts_init(&a);
@@ -139,20 +133,4 @@ static void many_keys_are_kept_apart(void **state)
         assert_int_equal(attempts_find(&a, k)->started_ms, i);
     }
     attempts_close(&a);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(what_was_never_tried_is_due),
-        cmocka_unit_test(what_runs_is_not_started_again),
-        cmocka_unit_test(failures_back_off_doubling_to_thirty_seconds),
-        cmocka_unit_test(a_success_ends_the_row_of_failures),
-        cmocka_unit_test(a_success_is_believed_for_a_while_or_until_its_basis_changes),
-        cmocka_unit_test(no_answer_within_the_deadline_is_a_failure_and_its_late_answer_is_ignored),
-        cmocka_unit_test(what_is_old_is_forgotten),
-        cmocka_unit_test(a_start_or_an_end_brings_the_next_expiry_forward),
-        cmocka_unit_test(many_keys_are_kept_apart),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

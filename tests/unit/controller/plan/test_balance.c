@@ -1,14 +1,9 @@
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include <cmocka.h>
-
 #include "common/base/rng.h"
 #include "controller/plan/balance.h"
+#include "tests/lib/c/test.h"
 
 enum { BROKERS_MAX = 12 };
 
@@ -94,7 +89,7 @@ static void carry_out_and_plan_again(struct balance *b)
     balance_plan(b);
 }
 
-static void two_new_brokers_get_their_share_of_each_topic_with_the_fewest_copies(void **state)
+TEST(two_new_brokers_get_their_share_of_each_topic_with_the_fewest_copies)
 {
     struct balance b = cluster_of("-----", 30);
     add_topic_on_three(&b, 0, 15);
@@ -111,7 +106,7 @@ static void two_new_brokers_get_their_share_of_each_topic_with_the_fewest_copies
     cluster_free(&b);
 }
 
-static void a_partition_in_one_rack_is_spread_although_the_counts_are_even(void **state)
+TEST(a_partition_in_one_rack_is_spread_although_the_counts_are_even)
 {
     struct balance b = cluster_of("aabb", 2);
     add(&b, "12", 100);
@@ -123,7 +118,7 @@ static void a_partition_in_one_rack_is_spread_although_the_counts_are_even(void 
     cluster_free(&b);
 }
 
-static void racks_outrank_even_counts(void **state)
+TEST(racks_outrank_even_counts)
 {
     struct balance b = cluster_of("abccc", 6);
     add_topic_on_three(&b, 0, 6);
@@ -132,7 +127,7 @@ static void racks_outrank_even_counts(void **state)
     cluster_free(&b);
 }
 
-static void large_replicas_are_exchanged_for_small_ones_until_disks_are_even(void **state)
+TEST(large_replicas_are_exchanged_for_small_ones_until_disks_are_even)
 {
     struct balance b = cluster_of("--", 8);
     for (int i = 0; i < 4; i++) add(&b, "1", 1000);
@@ -147,7 +142,7 @@ static void large_replicas_are_exchanged_for_small_ones_until_disks_are_even(voi
     cluster_free(&b);
 }
 
-static void a_larger_disk_gets_the_larger_replicas(void **state)
+TEST(a_larger_disk_gets_the_larger_replicas)
 {
     struct balance b = cluster_of("--", 4);
     b.brokers[0].capacity_bytes = 10000;
@@ -158,7 +153,7 @@ static void a_larger_disk_gets_the_larger_replicas(void **state)
     cluster_free(&b);
 }
 
-static void a_broker_receives_no_more_than_it_has_room_for(void **state)
+TEST(a_broker_receives_no_more_than_it_has_room_for)
 {
     struct balance b = cluster_of("----", 12);
     add_topic_on_three(&b, 0, 12);
@@ -168,7 +163,7 @@ static void a_broker_receives_no_more_than_it_has_room_for(void **state)
     cluster_free(&b);
 }
 
-static void leadership_passes_along_a_chain_of_partitions_without_copying(void **state)
+TEST(leadership_passes_along_a_chain_of_partitions_without_copying)
 {
     struct balance b = cluster_of("---", 3);
     add(&b, "12", 0);
@@ -183,7 +178,7 @@ static void leadership_passes_along_a_chain_of_partitions_without_copying(void *
     cluster_free(&b);
 }
 
-static void draining_moves_only_that_brokers_replicas_and_only_to_open_brokers(void **state)
+TEST(draining_moves_only_that_brokers_replicas_and_only_to_open_brokers)
 {
     struct balance b = cluster_of("abcabc", 7);
     add_topic_on_three(&b, 0, 6);
@@ -204,7 +199,7 @@ static void draining_moves_only_that_brokers_replicas_and_only_to_open_brokers(v
     cluster_free(&b);
 }
 
-static void replication_grows_into_other_racks_and_shrinks_around_the_leader(void **state)
+TEST(replication_grows_into_other_racks_and_shrinks_around_the_leader)
 {
     struct balance b = cluster_of("aabbc", 3);
     b.evens_out = false;
@@ -251,7 +246,7 @@ static size_t fewest_copies(const struct balance *b)
     return copies;
 }
 
-static void random_clusters_end_even_with_the_fewest_copies_and_then_stay(void **state)
+TEST(random_clusters_end_even_with_the_fewest_copies_and_then_stay)
 {
     struct rng rng = { 1 };
     for (int i = 0; i < 200; i++) {
@@ -266,7 +261,7 @@ static void random_clusters_end_even_with_the_fewest_copies_and_then_stay(void *
     }
 }
 
-static void random_clusters_with_racks_never_lose_a_rack_and_come_to_rest(void **state)
+TEST(random_clusters_with_racks_never_lose_a_rack_and_come_to_rest)
 {
     struct rng rng = { 2 };
     for (int i = 0; i < 200; i++) {
@@ -280,7 +275,7 @@ static void random_clusters_with_racks_never_lose_a_rack_and_come_to_rest(void *
     }
 }
 
-static void a_large_cluster_is_balanced_in_a_few_bounded_plans(void **state)
+TEST(a_large_cluster_is_balanced_in_a_few_bounded_plans)
 {
     enum { PARTITIONS = 50000 };
     struct balance b = cluster_of("---------", PARTITIONS);
@@ -290,23 +285,4 @@ static void a_large_cluster_is_balanced_in_a_few_bounded_plans(void **state)
     for (int round = 0; round < 10 && b.is_partial; round++) carry_out_and_plan_again(&b);
     assert_even(&b);
     cluster_free(&b);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(two_new_brokers_get_their_share_of_each_topic_with_the_fewest_copies),
-        cmocka_unit_test(a_partition_in_one_rack_is_spread_although_the_counts_are_even),
-        cmocka_unit_test(racks_outrank_even_counts),
-        cmocka_unit_test(large_replicas_are_exchanged_for_small_ones_until_disks_are_even),
-        cmocka_unit_test(a_larger_disk_gets_the_larger_replicas),
-        cmocka_unit_test(a_broker_receives_no_more_than_it_has_room_for),
-        cmocka_unit_test(leadership_passes_along_a_chain_of_partitions_without_copying),
-        cmocka_unit_test(draining_moves_only_that_brokers_replicas_and_only_to_open_brokers),
-        cmocka_unit_test(replication_grows_into_other_racks_and_shrinks_around_the_leader),
-        cmocka_unit_test(random_clusters_end_even_with_the_fewest_copies_and_then_stay),
-        cmocka_unit_test(random_clusters_with_racks_never_lose_a_rack_and_come_to_rest),
-        cmocka_unit_test(a_large_cluster_is_balanced_in_a_few_bounded_plans),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

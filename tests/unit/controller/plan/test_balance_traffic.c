@@ -1,14 +1,9 @@
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include <cmocka.h>
-
 #include "common/base/rng.h"
 #include "controller/plan/balance.h"
+#include "tests/lib/c/test.h"
 
 enum { BROKERS_MAX = 10, PARTITIONS = 300, HOT = 10, HOT_RATE = 10 << 20, COLD_RATE = 2 << 10 };
 
@@ -102,7 +97,7 @@ static void assert_counts_are_even(const struct balance *b)
 }
 
 /* With 3 to 6 or 10 brokers, the best spread of ten partitions is within 1.2 times the mean. */
-static void ten_hot_partitions_get_the_best_spread_and_then_nothing_moves(void **state)
+TEST(ten_hot_partitions_get_the_best_spread_and_then_nothing_moves)
 {
     for (size_t brokers = 3; brokers <= BROKERS_MAX; brokers++)
         for (uint64_t seed = 0; seed < 8; seed++) {
@@ -119,7 +114,7 @@ static void ten_hot_partitions_get_the_best_spread_and_then_nothing_moves(void *
         }
 }
 
-static void a_burst_moves_leaderships_but_copies_nothing(void **state)
+TEST(a_burst_moves_leaderships_but_copies_nothing)
 {
     for (size_t brokers = 3; brokers <= BROKERS_MAX; brokers++) {
         struct cluster *c = cluster_new(brokers, 0);
@@ -131,7 +126,7 @@ static void a_burst_moves_leaderships_but_copies_nothing(void **state)
     }
 }
 
-static void nothing_is_copied_if_leaderships_suffice(void **state)
+TEST(nothing_is_copied_if_leaderships_suffice)
 {
     struct cluster *c = cluster_new(3, 0);
     size_t copies;
@@ -140,8 +135,7 @@ static void nothing_is_copied_if_leaderships_suffice(void **state)
     free(c);
 }
 
-static void
-a_leadership_passes_through_a_third_broker_if_two_have_no_partition_in_common(void **state)
+TEST(a_leadership_passes_through_a_third_broker_if_two_have_no_partition_in_common)
 {
     struct cluster *c = cluster_new(3, 1);
     static const struct placement assignments[] = {
@@ -163,7 +157,7 @@ a_leadership_passes_through_a_third_broker_if_two_have_no_partition_in_common(vo
     free(c);
 }
 
-static void traffic_below_the_tolerance_moves_nothing(void **state)
+TEST(traffic_below_the_tolerance_moves_nothing)
 {
     struct cluster *c = cluster_new(5, 0);
     size_t copies;
@@ -172,7 +166,7 @@ static void traffic_below_the_tolerance_moves_nothing(void **state)
     free(c);
 }
 
-static void a_replica_that_is_too_large_for_its_traffic_is_not_copied(void **state)
+TEST(a_replica_that_is_too_large_for_its_traffic_is_not_copied)
 {
     struct cluster *c = cluster_new(6, 0);
     size_t copies;
@@ -182,7 +176,7 @@ static void a_replica_that_is_too_large_for_its_traffic_is_not_copied(void **sta
     free(c);
 }
 
-static void even_disks_and_even_traffic_do_not_undo_each_other(void **state)
+TEST(even_disks_and_even_traffic_do_not_undo_each_other)
 {
     for (uint64_t seed = 0; seed < 12; seed++) {
         struct cluster *c = cluster_new(4 + seed % 3, seed);
@@ -197,7 +191,7 @@ static void even_disks_and_even_traffic_do_not_undo_each_other(void **state)
     }
 }
 
-static void a_broker_that_is_low_on_disk_gets_no_leadership(void **state)
+TEST(a_broker_that_is_low_on_disk_gets_no_leadership)
 {
     struct cluster *c = cluster_new(3, 0);
     size_t copies;
@@ -206,20 +200,4 @@ static void a_broker_that_is_low_on_disk_gets_no_leadership(void **state)
     assert_int_equal(most_hot(c, 1), HOT / 2);
     assert_true(c->brokers[2].after.traffic[BALANCE_SERVED_RECENTLY] < HOT_RATE);
     free(c);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(ten_hot_partitions_get_the_best_spread_and_then_nothing_moves),
-        cmocka_unit_test(a_burst_moves_leaderships_but_copies_nothing),
-        cmocka_unit_test(nothing_is_copied_if_leaderships_suffice),
-        cmocka_unit_test(
-            a_leadership_passes_through_a_third_broker_if_two_have_no_partition_in_common),
-        cmocka_unit_test(traffic_below_the_tolerance_moves_nothing),
-        cmocka_unit_test(a_replica_that_is_too_large_for_its_traffic_is_not_copied),
-        cmocka_unit_test(even_disks_and_even_traffic_do_not_undo_each_other),
-        cmocka_unit_test(a_broker_that_is_low_on_disk_gets_no_leadership),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

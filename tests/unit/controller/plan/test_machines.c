@@ -1,14 +1,9 @@
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include <cmocka.h>
-
 #include "controller/plan/balance.h"
 #include "controller/plan/machines.h"
+#include "tests/lib/c/test.h"
 
 enum { BROKERS_MAX = 8, PARTITIONS = 24 };
 
@@ -37,7 +32,7 @@ static size_t distinct(const char *names, const struct placement *p)
     return n;
 }
 
-static void new_partitions_use_as_many_machines_as_there_are(void **state)
+TEST(new_partitions_use_as_many_machines_as_there_are)
 {
     static const struct {
         const char *machines, *racks;
@@ -60,7 +55,7 @@ static void new_partitions_use_as_many_machines_as_there_are(void **state)
     }
 }
 
-static void a_third_machine_in_one_rack_comes_before_a_second_broker_in_another(void **state)
+TEST(a_third_machine_in_one_rack_comes_before_a_second_broker_in_another)
 {
     struct placement_broker brokers[BROKERS_MAX];
     size_t n = brokers_of("11234", "aabbb", brokers);
@@ -90,7 +85,7 @@ static void cluster_init(struct cluster *c, const char *machines, struct placeme
     for (size_t i = 0; i < PARTITIONS; i++) c->partitions[i].from = from;
 }
 
-static void a_rebalance_separates_replicas_and_fills_every_broker(void **state)
+TEST(a_rebalance_separates_replicas_and_fills_every_broker)
 {
     struct cluster c;
     cluster_init(&c, "112233", (struct placement){ { 1, 2, 3 }, 3 });
@@ -101,7 +96,7 @@ static void a_rebalance_separates_replicas_and_fills_every_broker(void **state)
     for (size_t i = 0; i < 6; i++) assert_int_equal(c.brokers[i].after.replicas, PARTITIONS / 2);
 }
 
-static void a_rebalance_on_one_machine_still_evens_out_the_brokers(void **state)
+TEST(a_rebalance_on_one_machine_still_evens_out_the_brokers)
 {
     struct cluster c;
     cluster_init(&c, "1111", (struct placement){ { 1, 2, 3 }, 3 });
@@ -111,7 +106,7 @@ static void a_rebalance_on_one_machine_still_evens_out_the_brokers(void **state)
         assert_int_equal(c.brokers[i].after.replicas, 3 * PARTITIONS / 4);
 }
 
-static void a_decommission_prefers_a_free_machine_to_an_empty_broker(void **state)
+TEST(a_decommission_prefers_a_free_machine_to_an_empty_broker)
 {
     struct cluster c;
     cluster_init(&c, "112233", (struct placement){ { 1, 3, 5 }, 3 });
@@ -136,7 +131,7 @@ static bool is_shared(const char *machines, int32_t closed, struct placement ass
     return machines_are_shared(&w, machines_count(&w), &p);
 }
 
-static void a_shared_machine_is_reported_only_if_another_could_take_the_replica(void **state)
+TEST(a_shared_machine_is_reported_only_if_another_could_take_the_replica)
 {
     const struct placement first_three = { { 1, 2, 3 }, 3 };
     assert_true(is_shared("1123", -1, first_three));
@@ -145,17 +140,4 @@ static void a_shared_machine_is_reported_only_if_another_could_take_the_replica(
     assert_false(is_shared("1122", -1, first_three));
     assert_false(is_shared("1111", -1, first_three));
     assert_false(is_shared("1234", -1, first_three));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(new_partitions_use_as_many_machines_as_there_are),
-        cmocka_unit_test(a_third_machine_in_one_rack_comes_before_a_second_broker_in_another),
-        cmocka_unit_test(a_rebalance_separates_replicas_and_fills_every_broker),
-        cmocka_unit_test(a_rebalance_on_one_machine_still_evens_out_the_brokers),
-        cmocka_unit_test(a_decommission_prefers_a_free_machine_to_an_empty_broker),
-        cmocka_unit_test(a_shared_machine_is_reported_only_if_another_could_take_the_replica),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,15 +1,10 @@
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include <cmocka.h>
-
 #include "common/base/rng.h"
 #include "controller/plan/membership.h"
+#include "tests/lib/c/test.h"
 
 /* A story is told in words:
  *   rows     "1 2 3- 4x 5?"   replica ids, each on the node of its last digit; it runs, unless
@@ -92,13 +87,13 @@ static void expect(const struct story *stories, size_t n)
     expect((const struct story[]){ __VA_ARGS__ },                                                  \
            sizeof((const struct story[]){ __VA_ARGS__ }) / sizeof(struct story))
 
-static void what_is_as_it_should_be_is_left_alone(void **state)
+TEST(what_is_as_it_should_be_is_left_alone)
 {
     EXPECT({ "1 2 3", "1v 2v 3v", "settled" }, { "1", "1v", "settled" },
            { "1 2", "2v 1v", "settled" }, { "1 2 3? 4 5", "1v 2v 3v 4v 5v", "settled" });
 }
 
-static void a_new_replica_is_added_caught_up_and_promoted(void **state)
+TEST(a_new_replica_is_added_caught_up_and_promoted)
 {
     EXPECT({ "1 2 3 4", "1v 2v 3v", "add 4" },
            { "1 2 3 4", "1v 2v 3v 4s~",
@@ -106,13 +101,13 @@ static void a_new_replica_is_added_caught_up_and_promoted(void **state)
            { "1 2 3 4", "1v 2v 3v 4s", "promote 4" }, { "1 2 3 4", "1v 2v 3v 4v", "settled" });
 }
 
-static void a_replica_that_does_not_run_is_not_added_and_is_named(void **state)
+TEST(a_replica_that_does_not_run_is_not_added_and_is_named)
 {
     EXPECT({ "1 2 3?", "1v 2v", "waits: wait for replica 3 on node 3 to start" },
            { "1 2 3?", "1v 2v 3s", "waits: wait for standby replica 3 on node 3 to start" });
 }
 
-static void one_grows_to_three_only_when_both_have_caught_up(void **state)
+TEST(one_grows_to_three_only_when_both_have_caught_up)
 {
     EXPECT({ "1 2 3", "1v", "add 2" }, { "1 2 3", "1v 2s", "add 3" },
            { "1 2 3", "1v 2s 3s~", "waits: wait for standby replica 3 on node 3 to catch up (900" },
@@ -121,12 +116,12 @@ static void one_grows_to_three_only_when_both_have_caught_up(void **state)
            { "1 2 3", "1v 2v 3v", "settled" });
 }
 
-static void one_grows_to_two_on_request(void **state)
+TEST(one_grows_to_two_on_request)
 {
     EXPECT({ "1 2", "1v 2s~", "waits" }, { "1 2", "1v 2s", "promote 2" });
 }
 
-static void a_dead_voter_is_removed_when_its_successor_has_caught_up(void **state)
+TEST(a_dead_voter_is_removed_when_its_successor_has_caught_up)
 {
     EXPECT({ "1 2 3x 4", "1v 2v 3v", "add 4" },
            { "1 2 3x 4", "1v 2v 3v 4s~", "waits: wait for standby replica 4" },
@@ -137,26 +132,26 @@ static void a_dead_voter_is_removed_when_its_successor_has_caught_up(void **stat
 }
 
 /* P1: that it does not run is only what the controller hears. One voter alone would acknowledge. */
-static void nobody_makes_way_if_a_majority_is_fewer_then(void **state)
+TEST(nobody_makes_way_if_a_majority_is_fewer_then)
 {
     EXPECT({ "1 2! 3", "1v 2v 3s", "promote 3" }, { "1 2 3 4! 5", "1v 2v 3v 4v 5s", "promote 5" },
            { "1 2 3 4x 5x 6 7", "1v 2v 3v 4v 5v 6s 7s", "remove 4" });
 }
 
 /* "flotilla partition replace" of one that runs with damage, while another is gone for good. */
-static void a_voter_that_was_given_up_counts_while_it_runs(void **state)
+TEST(a_voter_that_was_given_up_counts_while_it_runs)
 {
     EXPECT({ "1 2o 3x 4 5", "1v 2v 3v 4s 5s", "remove 3" },
            { "1 2o 4 5", "1v 2v 4s 5s", "promote 4" }, { "1 2o 4 5", "1v 2v 4v 5s", "promote 5" },
            { "1 2o 4 5", "1v 2v 4v 5v", "remove 2" });
 }
 
-static void a_moved_voter_is_removed_after_its_successor_votes(void **state)
+TEST(a_moved_voter_is_removed_after_its_successor_votes)
 {
     EXPECT({ "1- 2 3 4", "2v 1v 3v", "add 4" }, { "1- 2 3 4", "2v 1v 3v 4v", "remove 1" });
 }
 
-static void a_leader_that_leaves_gives_its_leadership_away_first(void **state)
+TEST(a_leader_that_leaves_gives_its_leadership_away_first)
 {
     EXPECT({ "1- 2 3 4", "1v 2v 3v 4v", "transfer 2" },
            { "1- 2_ 3 4", "1v 2v 3v 4v", "transfer 3" }, { "2_ 1-", "1v 2v", "transfer 2" },
@@ -165,12 +160,12 @@ static void a_leader_that_leaves_gives_its_leadership_away_first(void **state)
            { "2 1-", "2v", "settled" });
 }
 
-static void a_leader_that_leaves_waits_for_an_heir(void **state)
+TEST(a_leader_that_leaves_waits_for_an_heir)
 {
     EXPECT({ "2? 1-", "1v 2v", "waits: the leader on node 1 cannot be removed" });
 }
 
-static void all_three_move_in_turns_and_never_below_three(void **state)
+TEST(all_three_move_in_turns_and_never_below_three)
 {
     EXPECT({ "4 5 6 1- 2- 3-", "1v 2v 3v", "add 4" },
            { "4 5 6 1- 2- 3-", "1v 2v 3v 4s 5s 6s", "promote 4" },
@@ -182,7 +177,7 @@ static void all_three_move_in_turns_and_never_below_three(void **state)
 }
 
 /* P1: with old and new on one disk, two votes of three were one disk (seed 70527). */
-static void who_comes_back_to_a_node_takes_the_place_of_who_is_still_there(void **state)
+TEST(who_comes_back_to_a_node_takes_the_place_of_who_is_still_there)
 {
     EXPECT({ "1- 2- 3- 12 13 4", "3v 1v 2v 12v 13s", "remove 2" },
            { "1! 2- 3- 12 13 4", "3v 1v 2v 12v 13s", "remove 2" },
@@ -192,13 +187,13 @@ static void who_comes_back_to_a_node_takes_the_place_of_who_is_still_there(void 
 }
 
 /* Who is double leaves first, but holds nobody up who can leave now. */
-static void one_that_is_dead_leaves_before_a_double_that_is_needed(void **state)
+TEST(one_that_is_dead_leaves_before_a_double_that_is_needed)
 {
     EXPECT({ "1x 2x 3- 13 4 11 12", "13v 1v 2v 3v 4v 11s 12s", "remove 1" });
 }
 
 /* It waited for ever for others who had not been let in. */
-static void who_cannot_leave_yet_holds_nobody_up(void **state)
+TEST(who_cannot_leave_yet_holds_nobody_up)
 {
     EXPECT({ "1- 2- 3? 4? 5o 11 15", "5v 1v 2v 3v 4v", "add 11" },
            { "1- 2- 3? 4? 5o 11 15", "5v 1v 2v 3v 4v 11s 15s", "promote 11" },
@@ -381,13 +376,13 @@ static void walk(uint64_t seed, int32_t replication)
     assert_int_equal(w.leader.members_n, replication);
 }
 
-static void however_often_a_partition_is_moved_no_disk_has_a_majority(void **state)
+TEST(however_often_a_partition_is_moved_no_disk_has_a_majority)
 {
     for (uint64_t seed = 1; seed <= WALKS; seed++) walk(seed, 1 + (int32_t)(seed % 5));
 }
 
 /* It was to take the place of one that was given up, and its own log was damaged on the way. */
-static void a_newcomer_that_does_not_vote_yet_can_be_replaced(void **state)
+TEST(a_newcomer_that_does_not_vote_yet_can_be_replaced)
 {
     struct membership_row rows[PLAN_REPLICAS_MAX];
     uint64_t preferred;
@@ -399,39 +394,39 @@ static void a_newcomer_that_does_not_vote_yet_can_be_replaced(void **state)
     assert_false(membership_can_spare(rows, n, &leader, 2));
 }
 
-static void shrinking_removes_one_at_a_time(void **state)
+TEST(shrinking_removes_one_at_a_time)
 {
     EXPECT({ "1 2- 3-", "1v 2v 3v", "remove 2" }, { "1 3-", "1v 3v", "remove 3" },
            { "1 2- 3!", "1v 2v 3v", "remove 3" });
 }
 
-static void a_voter_is_not_removed_when_the_rest_would_have_no_sound_majority(void **state)
+TEST(a_voter_is_not_removed_when_the_rest_would_have_no_sound_majority)
 {
     EXPECT({ "1 2? 3? 4-", "1v 2v 3v 4v", "waits: remove replica 4 on node 4 once a majority" },
            { "1 2 3 4-", "1v 2v~ 3v~ 4v", "waits: remove replica 4 on node 4 once a majority" },
            { "1 2 3? 4-", "1v 2v 3v 4v", "remove 4" });
 }
 
-static void a_standby_is_not_promoted_into_a_majority_that_is_down(void **state)
+TEST(a_standby_is_not_promoted_into_a_majority_that_is_down)
 {
     EXPECT({ "1 2? 3? 4 5", "1v 2v 3v 4s 5v", "promote 4" }, /* five voters, three of them sound */
            { "1 2? 3? 4", "1v 2v 3v 4s", "waits: promote standby replica 4 on node 4 once" });
 }
 
-static void members_that_no_row_knows_are_removed(void **state)
+TEST(members_that_no_row_knows_are_removed)
 {
     EXPECT({ "1 2 3", "1v 2v 3v 9s", "remove 9" }, { "1 2 3", "1v 2v 3v 9v", "remove 9" },
            { "1 2 3 4-", "1v 2v 3v 4s", "remove 4" });
 }
 
-static void the_preferred_leader_is_elected_only_on_request_and_only_if_fit(void **state)
+TEST(the_preferred_leader_is_elected_only_on_request_and_only_if_fit)
 {
     EXPECT({ "2 1 3", "1v 2v 3v", "settled" }, { "2* 1 3", "1v 2v 3v", "transfer 2" },
            { "2* 1 3", "2v 1v 3v", "settled" }, { "2* 1 3", "1v 2v~ 3v", "settled" },
            { "2+ 1 3", "1v 2v 3v", "settled" });
 }
 
-static void nothing_is_changed_while_a_change_is_uncommitted_or_the_leader_is_new(void **state)
+TEST(nothing_is_changed_while_a_change_is_uncommitted_or_the_leader_is_new)
 {
     struct membership_row rows[PLAN_REPLICAS_MAX];
     uint64_t preferred = 0;
@@ -447,34 +442,4 @@ static void nothing_is_changed_while_a_change_is_uncommitted_or_the_leader_is_ne
     membership_next(rows, n, &leader, 0, &step);
     assert_int_equal(step.kind, MEMBERSHIP_WAITS);
     assert_non_null(strstr(step.why, "commit an entry in term 5"));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(what_is_as_it_should_be_is_left_alone),
-        cmocka_unit_test(a_new_replica_is_added_caught_up_and_promoted),
-        cmocka_unit_test(a_replica_that_does_not_run_is_not_added_and_is_named),
-        cmocka_unit_test(one_grows_to_three_only_when_both_have_caught_up),
-        cmocka_unit_test(one_grows_to_two_on_request),
-        cmocka_unit_test(a_dead_voter_is_removed_when_its_successor_has_caught_up),
-        cmocka_unit_test(nobody_makes_way_if_a_majority_is_fewer_then),
-        cmocka_unit_test(a_voter_that_was_given_up_counts_while_it_runs),
-        cmocka_unit_test(a_moved_voter_is_removed_after_its_successor_votes),
-        cmocka_unit_test(a_leader_that_leaves_gives_its_leadership_away_first),
-        cmocka_unit_test(a_leader_that_leaves_waits_for_an_heir),
-        cmocka_unit_test(all_three_move_in_turns_and_never_below_three),
-        cmocka_unit_test(who_comes_back_to_a_node_takes_the_place_of_who_is_still_there),
-        cmocka_unit_test(one_that_is_dead_leaves_before_a_double_that_is_needed),
-        cmocka_unit_test(who_cannot_leave_yet_holds_nobody_up),
-        cmocka_unit_test(however_often_a_partition_is_moved_no_disk_has_a_majority),
-        cmocka_unit_test(a_newcomer_that_does_not_vote_yet_can_be_replaced),
-        cmocka_unit_test(shrinking_removes_one_at_a_time),
-        cmocka_unit_test(a_voter_is_not_removed_when_the_rest_would_have_no_sound_majority),
-        cmocka_unit_test(a_standby_is_not_promoted_into_a_majority_that_is_down),
-        cmocka_unit_test(members_that_no_row_knows_are_removed),
-        cmocka_unit_test(the_preferred_leader_is_elected_only_on_request_and_only_if_fit),
-        cmocka_unit_test(nothing_is_changed_while_a_change_is_uncommitted_or_the_leader_is_new),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

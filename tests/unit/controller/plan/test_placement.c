@@ -1,13 +1,8 @@
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <string.h>
 #include <time.h>
 
-#include <cmocka.h>
-
 #include "controller/plan/placement.h"
+#include "tests/lib/c/test.h"
 
 /* n brokers 1..n; racks: one character each, '-' = none. */
 static size_t brokers_in(const char *racks, struct placement_broker out[])
@@ -31,7 +26,7 @@ static void assert_placement(const struct placement *p, size_t n, const int32_t 
     assert_placement(p, sizeof((int32_t[]){ __VA_ARGS__ }) / sizeof(int32_t),                      \
                      (int32_t[]){ __VA_ARGS__ })
 
-static void different_racks_come_before_fewer_replicas(void **state)
+TEST(different_racks_come_before_fewer_replicas)
 {
     struct placement_broker b[4];
     size_t n = brokers_in("aabb", b);
@@ -41,7 +36,7 @@ static void different_racks_come_before_fewer_replicas(void **state)
     EXPECT(&p, 1, 3);
 }
 
-static void within_one_rack_the_emptiest_broker_is_taken(void **state)
+TEST(within_one_rack_the_emptiest_broker_is_taken)
 {
     struct placement_broker b[4];
     size_t n = brokers_in("aaaa", b);
@@ -51,7 +46,7 @@ static void within_one_rack_the_emptiest_broker_is_taken(void **state)
     EXPECT(&p, 4, 2, 3);
 }
 
-static void a_rack_is_used_twice_only_when_all_are_used_once(void **state)
+TEST(a_rack_is_used_twice_only_when_all_are_used_once)
 {
     struct placement_broker b[5];
     size_t n = brokers_in("aaabc", b);
@@ -60,7 +55,7 @@ static void a_rack_is_used_twice_only_when_all_are_used_once(void **state)
     EXPECT(&p, 1, 4, 5, 2, 3);
 }
 
-static void brokers_without_a_rack_count_as_racks_of_their_own(void **state)
+TEST(brokers_without_a_rack_count_as_racks_of_their_own)
 {
     struct placement_broker b[4];
     size_t n = brokers_in("a--a", b);
@@ -69,7 +64,7 @@ static void brokers_without_a_rack_count_as_racks_of_their_own(void **state)
     EXPECT(&p, 1, 2, 3);
 }
 
-static void leaders_and_replicas_are_spread_over_many_partitions(void **state)
+TEST(leaders_and_replicas_are_spread_over_many_partitions)
 {
     struct placement_broker b[5];
     size_t n = brokers_in("-----", b);
@@ -81,7 +76,7 @@ static void leaders_and_replicas_are_spread_over_many_partitions(void **state)
     }
 }
 
-static void leaders_are_spread_although_every_broker_has_every_partition(void **state)
+TEST(leaders_are_spread_although_every_broker_has_every_partition)
 {
     struct placement_broker b[3];
     size_t n = brokers_in("abc", b);
@@ -108,7 +103,7 @@ static void assert_topic_is_spread(struct placement_broker *b, size_t n, int rep
     for (size_t i = 1; i <= n; i++) assert_int_equal(led[i], 4);
 }
 
-static void a_topics_leaders_are_spread_although_one_broker_is_empty(void **state)
+TEST(a_topics_leaders_are_spread_although_one_broker_is_empty)
 {
     for (size_t n = 3; n <= 7; n++)
         for (int replication = 1; replication <= 3; replication++) {
@@ -119,7 +114,7 @@ static void a_topics_leaders_are_spread_although_one_broker_is_empty(void **stat
         }
 }
 
-static void an_added_partition_is_led_by_a_broker_that_leads_least_of_its_topic(void **state)
+TEST(an_added_partition_is_led_by_a_broker_that_leads_least_of_its_topic)
 {
     struct placement_broker b[3];
     size_t n = brokers_in("---", b);
@@ -131,7 +126,7 @@ static void an_added_partition_is_led_by_a_broker_that_leads_least_of_its_topic(
 }
 
 /* Whoever places them hears nobody meanwhile, and leads no more after an election timeout. */
-static void the_largest_topic_is_placed_on_very_many_brokers_in_no_time(void **state)
+TEST(the_largest_topic_is_placed_on_very_many_brokers_in_no_time)
 {
     enum { BROKERS = 400 };
     static const char *const racks[] = { "a", "b", "c" };
@@ -144,7 +139,7 @@ static void the_largest_topic_is_placed_on_very_many_brokers_in_no_time(void **s
     assert_true(clock() - begun < 4 * CLOCKS_PER_SEC); /* sanitizers take most of it */
 }
 
-static void brokers_that_are_away_take_nothing(void **state)
+TEST(brokers_that_are_away_take_nothing)
 {
     struct placement_broker b[3];
     size_t n = brokers_in("abc", b);
@@ -155,7 +150,7 @@ static void brokers_that_are_away_take_nothing(void **state)
     assert_int_equal(b[0].replicas, 0);
 }
 
-static void extending_keeps_what_stands_and_its_racks_in_mind(void **state)
+TEST(extending_keeps_what_stands_and_its_racks_in_mind)
 {
     struct placement_broker b[4];
     size_t n = brokers_in("aabb", b);
@@ -164,7 +159,7 @@ static void extending_keeps_what_stands_and_its_racks_in_mind(void **state)
     EXPECT(&p, 2, 3, 1);
 }
 
-static void extending_stops_short_when_brokers_run_out(void **state)
+TEST(extending_stops_short_when_brokers_run_out)
 {
     struct placement_broker b[2];
     size_t n = brokers_in("ab", b);
@@ -173,7 +168,7 @@ static void extending_stops_short_when_brokers_run_out(void **state)
     EXPECT(&p, 1, 2);
 }
 
-static void the_wish_is_the_largest_odd_number_up_to_three(void **state)
+TEST(the_wish_is_the_largest_odd_number_up_to_three)
 {
     assert_int_equal(placement_replication(-1, 0), 0);
     assert_int_equal(placement_replication(-1, 1), 1);
@@ -184,7 +179,7 @@ static void the_wish_is_the_largest_odd_number_up_to_three(void **state)
     assert_int_equal(placement_replication(4, 9), 4);
 }
 
-static void impossible_numbers_are_refused_with_kafkas_codes(void **state)
+TEST(impossible_numbers_are_refused_with_kafkas_codes)
 {
     static const struct {
         int partitions, wish;
@@ -216,7 +211,7 @@ static void impossible_numbers_are_refused_with_kafkas_codes(void **state)
     }
 }
 
-static void an_assignment_by_hand_names_known_brokers_once(void **state)
+TEST(an_assignment_by_hand_names_known_brokers_once)
 {
     struct placement_broker b[3];
     size_t n = brokers_in("abc", b);
@@ -233,26 +228,4 @@ static void an_assignment_by_hand_names_known_brokers_once(void **state)
                      PLACEMENT_INVALID_ASSIGNMENT);
     assert_non_null(strstr(why.text, "not available"));
     assert_int_equal(placement_check_assignment(NULL, 0, b, n, &why), PLACEMENT_INVALID_ASSIGNMENT);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(different_racks_come_before_fewer_replicas),
-        cmocka_unit_test(within_one_rack_the_emptiest_broker_is_taken),
-        cmocka_unit_test(a_rack_is_used_twice_only_when_all_are_used_once),
-        cmocka_unit_test(brokers_without_a_rack_count_as_racks_of_their_own),
-        cmocka_unit_test(leaders_and_replicas_are_spread_over_many_partitions),
-        cmocka_unit_test(leaders_are_spread_although_every_broker_has_every_partition),
-        cmocka_unit_test(the_largest_topic_is_placed_on_very_many_brokers_in_no_time),
-        cmocka_unit_test(a_topics_leaders_are_spread_although_one_broker_is_empty),
-        cmocka_unit_test(an_added_partition_is_led_by_a_broker_that_leads_least_of_its_topic),
-        cmocka_unit_test(brokers_that_are_away_take_nothing),
-        cmocka_unit_test(extending_keeps_what_stands_and_its_racks_in_mind),
-        cmocka_unit_test(extending_stops_short_when_brokers_run_out),
-        cmocka_unit_test(the_wish_is_the_largest_odd_number_up_to_three),
-        cmocka_unit_test(impossible_numbers_are_refused_with_kafkas_codes),
-        cmocka_unit_test(an_assignment_by_hand_names_known_brokers_once),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,10 +1,4 @@
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
+#include "tests/lib/c/test.h"
 #include "tests/unit/controller/plan/scene.h"
 
 #define EXPECT(s, expected)                                                                        \
@@ -20,7 +14,7 @@ static void assert_says(const char *text, const char *part)
 
 /* ---- create ---- */
 
-static void a_new_partition_is_started_at_all_its_founding_voters(void **state)
+TEST(a_new_partition_is_started_at_all_its_founding_voters)
 {
     struct scene s;
     scene_init(&s, 3);
@@ -30,7 +24,7 @@ static void a_new_partition_is_started_at_all_its_founding_voters(void **state)
     scene_close(&s);
 }
 
-static void an_answer_or_a_report_of_creation_is_recorded_and_not_asked_for_again(void **state)
+TEST(an_answer_or_a_report_of_creation_is_recorded_and_not_asked_for_again)
 {
     struct scene s;
     scene_init(&s, 3);
@@ -42,7 +36,7 @@ static void an_answer_or_a_report_of_creation_is_recorded_and_not_asked_for_agai
     scene_close(&s);
 }
 
-static void a_start_that_failed_waits_for_its_back_off_and_says_so(void **state)
+TEST(a_start_that_failed_waits_for_its_back_off_and_says_so)
 {
     struct scene s;
     scene_init(&s, 1);
@@ -60,7 +54,7 @@ static void a_start_that_failed_waits_for_its_back_off_and_says_so(void **state)
     scene_close(&s);
 }
 
-static void a_leader_with_an_own_entry_is_recorded_as_founded(void **state)
+TEST(a_leader_with_an_own_entry_is_recorded_as_founded)
 {
     struct scene s;
     scene_init(&s, 3);
@@ -73,7 +67,7 @@ static void a_leader_with_an_own_entry_is_recorded_as_founded(void **state)
     scene_close(&s);
 }
 
-static void after_founding_nobody_gets_join_false_a_latecomer_comes_under_a_new_id(void **state)
+TEST(after_founding_nobody_gets_join_false_a_latecomer_comes_under_a_new_id)
 {
     struct scene s;
     scene_init(&s, 3);
@@ -84,7 +78,7 @@ static void after_founding_nobody_gets_join_false_a_latecomer_comes_under_a_new_
     scene_close(&s);
 }
 
-static void a_latecomer_that_was_started_after_all_is_only_recorded(void **state)
+TEST(a_latecomer_that_was_started_after_all_is_only_recorded)
 {
     struct scene s;
     scene_init(&s, 3);
@@ -95,7 +89,7 @@ static void a_latecomer_that_was_started_after_all_is_only_recorded(void **state
     scene_close(&s);
 }
 
-static void a_latecomer_whose_start_is_not_answered_is_waited_for(void **state)
+TEST(a_latecomer_whose_start_is_not_answered_is_waited_for)
 {
     struct scene s;
     scene_init(&s, 3);
@@ -114,7 +108,7 @@ static void a_latecomer_whose_start_is_not_answered_is_waited_for(void **state)
 }
 
 /* The connection ended before the answer: only a report says what came of it. */
-static void a_latecomer_is_not_replaced_before_its_broker_has_reported_again(void **state)
+TEST(a_latecomer_is_not_replaced_before_its_broker_has_reported_again)
 {
     struct scene s;
     scene_init(&s, 3);
@@ -130,7 +124,7 @@ static void a_latecomer_is_not_replaced_before_its_broker_has_reported_again(voi
     scene_close(&s);
 }
 
-static void founders_that_leave_are_still_founded_with_the_same_set(void **state)
+TEST(founders_that_leave_are_still_founded_with_the_same_set)
 {
     struct scene s;
     scene_init(&s, 3);
@@ -142,7 +136,7 @@ static void founders_that_leave_are_still_founded_with_the_same_set(void **state
     scene_close(&s);
 }
 
-static void the_founding_set_has_one_order_whatever_is_preferred_by_now(void **state)
+TEST(the_founding_set_has_one_order_whatever_is_preferred_by_now)
 {
     struct scene s;
     scene_init(&s, 3);
@@ -154,7 +148,7 @@ static void the_founding_set_has_one_order_whatever_is_preferred_by_now(void **s
 
 /* ---- running ---- */
 
-static void what_is_as_it_should_be_needs_nothing_and_says_so(void **state)
+TEST(what_is_as_it_should_be_needs_nothing_and_says_so)
 {
     struct scene s;
     scene_init(&s, 3);
@@ -173,7 +167,7 @@ static void what_is_as_it_should_be_needs_nothing_and_says_so(void **state)
     scene_close(&s);
 }
 
-static void a_stopped_replica_is_started_from_its_own_folder(void **state)
+TEST(a_stopped_replica_is_started_from_its_own_folder)
 {
     struct scene s;
     scene_init(&s, 3);
@@ -184,7 +178,7 @@ static void a_stopped_replica_is_started_from_its_own_folder(void **state)
     scene_close(&s);
 }
 
-static void a_lost_folder_is_never_started_again_and_waits_for_a_person(void **state)
+TEST(a_lost_folder_is_never_started_again_and_waits_for_a_person)
 {
     struct scene s;
     scene_init(&s, 3);
@@ -202,7 +196,7 @@ static void a_lost_folder_is_never_started_again_and_waits_for_a_person(void **s
     scene_close(&s);
 }
 
-static void a_founding_voter_lost_before_the_founding_is_not_made_anew(void **state)
+TEST(a_founding_voter_lost_before_the_founding_is_not_made_anew)
 {
     struct scene s;
     scene_init(&s, 1);
@@ -216,7 +210,7 @@ static void a_founding_voter_lost_before_the_founding_is_not_made_anew(void **st
     scene_close(&s);
 }
 
-static void a_faulty_replica_is_named_and_left_alone(void **state)
+TEST(a_faulty_replica_is_named_and_left_alone)
 {
     struct scene s;
     scene_init(&s, 3);
@@ -232,7 +226,7 @@ static void a_faulty_replica_is_named_and_left_alone(void **state)
     scene_close(&s);
 }
 
-static void a_broker_that_is_away_or_held_is_named_and_not_asked(void **state)
+TEST(a_broker_that_is_away_or_held_is_named_and_not_asked)
 {
     struct scene s;
     scene_init(&s, 3);
@@ -249,7 +243,7 @@ static void a_broker_that_is_away_or_held_is_named_and_not_asked(void **state)
     scene_close(&s);
 }
 
-static void without_a_majority_nothing_acts_alone(void **state)
+TEST(without_a_majority_nothing_acts_alone)
 {
     struct scene s;
     scene_init(&s, 2);
@@ -265,7 +259,7 @@ static void without_a_majority_nothing_acts_alone(void **state)
     scene_close(&s);
 }
 
-static void of_those_that_are_left_the_longest_log_is_proposed(void **state)
+TEST(of_those_that_are_left_the_longest_log_is_proposed)
 {
     struct scene s;
     struct verdict v;
@@ -280,7 +274,7 @@ static void of_those_that_are_left_the_longest_log_is_proposed(void **state)
 }
 
 /* There was one replica and its folder is gone, or it came anew and has nothing: no log, no recovery. */
-static void where_no_log_is_left_only_a_new_topic_is_proposed(void **state)
+TEST(where_no_log_is_left_only_a_new_topic_is_proposed)
 {
     struct scene s;
     struct verdict v;
@@ -307,7 +301,7 @@ static void where_no_log_is_left_only_a_new_topic_is_proposed(void **state)
 }
 
 /* Damaged, but the only one: whoever replaces it has nothing to copy from. */
-static void the_only_log_is_not_proposed_to_be_given_up(void **state)
+TEST(the_only_log_is_not_proposed_to_be_given_up)
 {
     struct scene s;
     struct verdict v;
@@ -323,7 +317,7 @@ static void the_only_log_is_not_proposed_to_be_given_up(void **state)
     scene_close(&s);
 }
 
-static void what_cannot_close_says_how_its_name_is_freed(void **state)
+TEST(what_cannot_close_says_how_its_name_is_freed)
 {
     struct scene s;
     struct verdict v;
@@ -336,7 +330,7 @@ static void what_cannot_close_says_how_its_name_is_freed(void **state)
     scene_close(&s);
 }
 
-static void of_two_that_say_they_lead_the_higher_term_counts(void **state)
+TEST(of_two_that_say_they_lead_the_higher_term_counts)
 {
     struct scene s;
     scene_init(&s, 4);
@@ -359,7 +353,7 @@ static void of_two_that_say_they_lead_the_higher_term_counts(void **state)
 /* ---- grow, move ---- */
 
 /* It says what was so before the members changed: whoever came since would be erased on its word. */
-static void a_leader_that_was_succeeded_has_no_say_while_its_successor_is_away(void **state)
+TEST(a_leader_that_was_succeeded_has_no_say_while_its_successor_is_away)
 {
     struct scene s;
     scene_init(&s, 5);
@@ -372,7 +366,7 @@ static void a_leader_that_was_succeeded_has_no_say_while_its_successor_is_away(v
     scene_close(&s);
 }
 
-static void a_new_replica_is_started_added_promoted_and_recorded(void **state)
+TEST(a_new_replica_is_started_added_promoted_and_recorded)
 {
     struct scene s;
     scene_init(&s, 4);
@@ -396,7 +390,7 @@ static void a_new_replica_is_started_added_promoted_and_recorded(void **state)
     scene_close(&s);
 }
 
-static void a_replica_that_leaves_is_removed_then_gets_its_tombstone(void **state)
+TEST(a_replica_that_leaves_is_removed_then_gets_its_tombstone)
 {
     struct scene s;
     scene_init(&s, 4);
@@ -413,7 +407,7 @@ static void a_replica_that_leaves_is_removed_then_gets_its_tombstone(void **stat
 }
 
 /* Whoever cancels the move meanwhile gets the voters of the table, and would be left with two. */
-static void one_that_made_way_keeps_its_row_until_its_successor_votes(void **state)
+TEST(one_that_made_way_keeps_its_row_until_its_successor_votes)
 {
     struct scene s;
     scene_init(&s, 4);
@@ -431,7 +425,7 @@ static void one_that_made_way_keeps_its_row_until_its_successor_votes(void **sta
     scene_close(&s);
 }
 
-static void one_change_of_members_runs_at_a_time_and_the_next_follows_the_report(void **state)
+TEST(one_change_of_members_runs_at_a_time_and_the_next_follows_the_report)
 {
     struct scene s;
     scene_init(&s, 5);
@@ -451,7 +445,7 @@ static void one_change_of_members_runs_at_a_time_and_the_next_follows_the_report
     scene_close(&s);
 }
 
-static void a_success_is_not_repeated_until_the_report_could_show_it(void **state)
+TEST(a_success_is_not_repeated_until_the_report_could_show_it)
 {
     struct scene s;
     scene_init(&s, 4);
@@ -465,7 +459,7 @@ static void a_success_is_not_repeated_until_the_report_could_show_it(void **stat
     scene_close(&s);
 }
 
-static void the_leadership_leaves_before_its_holder_does(void **state)
+TEST(the_leadership_leaves_before_its_holder_does)
 {
     struct scene s;
     scene_init(&s, 4);
@@ -476,7 +470,7 @@ static void the_leadership_leaves_before_its_holder_does(void **state)
     scene_close(&s);
 }
 
-static void the_preferred_leader_is_elected_on_request(void **state)
+TEST(the_preferred_leader_is_elected_on_request)
 {
     struct scene s;
     scene_init(&s, 3);
@@ -491,7 +485,7 @@ static void the_preferred_leader_is_elected_on_request(void **state)
     scene_close(&s);
 }
 
-static void an_unfulfilled_wish_is_raised_when_brokers_have_joined(void **state)
+TEST(an_unfulfilled_wish_is_raised_when_brokers_have_joined)
 {
     struct scene s;
     scene_init(&s, 3);
@@ -508,7 +502,7 @@ static void an_unfulfilled_wish_is_raised_when_brokers_have_joined(void **state)
     scene_close(&s);
 }
 
-static void wishes_raised_together_are_spread_over_the_brokers(void **state)
+TEST(wishes_raised_together_are_spread_over_the_brokers)
 {
     struct scene s;
     scene_init(&s, 5);
@@ -531,7 +525,7 @@ static struct wanted_partition *deleting(struct scene *s, const char *rows)
     return p;
 }
 
-static void deleting_closes_then_frees_the_name_when_every_partition_has_closed(void **state)
+TEST(deleting_closes_then_frees_the_name_when_every_partition_has_closed)
 {
     struct scene s;
     scene_init(&s, 3);
@@ -553,7 +547,7 @@ static void deleting_closes_then_frees_the_name_when_every_partition_has_closed(
     scene_close(&s);
 }
 
-static void a_closing_batch_that_is_lost_with_its_leader_is_written_again(void **state)
+TEST(a_closing_batch_that_is_lost_with_its_leader_is_written_again)
 {
     struct scene s;
     scene_init(&s, 3);
@@ -566,7 +560,7 @@ static void a_closing_batch_that_is_lost_with_its_leader_is_written_again(void *
     scene_close(&s);
 }
 
-static void the_name_is_not_free_while_a_majority_is_away(void **state)
+TEST(the_name_is_not_free_while_a_majority_is_away)
 {
     struct scene s;
     scene_init(&s, 3);
@@ -581,7 +575,7 @@ static void the_name_is_not_free_while_a_majority_is_away(void **state)
     scene_close(&s);
 }
 
-static void a_replica_that_was_given_up_holds_no_name(void **state)
+TEST(a_replica_that_was_given_up_holds_no_name)
 {
     struct scene s;
     scene_init(&s, 1);
@@ -592,7 +586,7 @@ static void a_replica_that_was_given_up_holds_no_name(void **state)
 }
 
 /* As one with damage that stays, which is being replaced: two of them are a majority. */
-static void one_that_was_given_up_and_still_runs_has_to_close_too(void **state)
+TEST(one_that_was_given_up_and_still_runs_has_to_close_too)
 {
     struct scene s;
     scene_init(&s, 3);
@@ -605,7 +599,7 @@ static void one_that_was_given_up_and_still_runs_has_to_close_too(void **state)
 }
 
 /* A person had two of three replaced, whose brokers are only cut off: they elect a leader over there. */
-static void those_that_were_given_up_while_away_may_still_be_a_majority(void **state)
+TEST(those_that_were_given_up_while_away_may_still_be_a_majority)
 {
     struct scene s;
     scene_init(&s, 3);
@@ -619,7 +613,7 @@ static void those_that_were_given_up_while_away_may_still_be_a_majority(void **s
     scene_close(&s);
 }
 
-static void one_that_was_given_up_and_is_being_opened_will_run(void **state)
+TEST(one_that_was_given_up_and_is_being_opened_will_run)
 {
     struct scene s;
     scene_init(&s, 1);
@@ -632,7 +626,7 @@ static void one_that_was_given_up_and_is_being_opened_will_run(void **state)
     scene_close(&s);
 }
 
-static void what_a_broker_said_before_it_left_still_counts_as_closed(void **state)
+TEST(what_a_broker_said_before_it_left_still_counts_as_closed)
 {
     struct scene s;
     scene_init(&s, 3);
@@ -643,7 +637,7 @@ static void what_a_broker_said_before_it_left_still_counts_as_closed(void **stat
     scene_close(&s);
 }
 
-static void a_topic_deleted_before_it_was_founded_is_founded_to_be_closed(void **state)
+TEST(a_topic_deleted_before_it_was_founded_is_founded_to_be_closed)
 {
     struct scene s;
     scene_init(&s, 3);
@@ -656,7 +650,7 @@ static void a_topic_deleted_before_it_was_founded_is_founded_to_be_closed(void *
 
 /* ---- erase ---- */
 
-static void a_tombstone_stops_then_erases_then_is_forgotten(void **state)
+TEST(a_tombstone_stops_then_erases_then_is_forgotten)
 {
     struct scene s;
     scene_init(&s, 1);
@@ -670,7 +664,7 @@ static void a_tombstone_stops_then_erases_then_is_forgotten(void **state)
     scene_close(&s);
 }
 
-static void a_broker_that_reports_nothing_is_told_of_the_tombstone_all_the_same(void **state)
+TEST(a_broker_that_reports_nothing_is_told_of_the_tombstone_all_the_same)
 {
     struct scene s;
     scene_init(&s, 1);
@@ -682,7 +676,7 @@ static void a_broker_that_reports_nothing_is_told_of_the_tombstone_all_the_same(
     scene_close(&s);
 }
 
-static void an_erasing_that_did_not_help_is_tried_again(void **state)
+TEST(an_erasing_that_did_not_help_is_tried_again)
 {
     struct scene s;
     scene_init(&s, 1);
@@ -696,7 +690,7 @@ static void an_erasing_that_did_not_help_is_tried_again(void **state)
     scene_close(&s);
 }
 
-static void nobody_is_asked_to_erase_while_away_or_held(void **state)
+TEST(nobody_is_asked_to_erase_while_away_or_held)
 {
     struct scene s;
     scene_init(&s, 2);
@@ -708,7 +702,7 @@ static void nobody_is_asked_to_erase_while_away_or_held(void **state)
     scene_close(&s);
 }
 
-static void whom_a_person_gave_up_is_stopped_and_kept_until_the_raft_group_lives_again(void **state)
+TEST(whom_a_person_gave_up_is_stopped_and_kept_until_the_raft_group_lives_again)
 {
     struct scene s;
     scene_init(&s, 3);
@@ -723,7 +717,7 @@ static void whom_a_person_gave_up_is_stopped_and_kept_until_the_raft_group_lives
     scene_close(&s);
 }
 
-static void replicas_that_nobody_knows_are_reported_and_left_alone(void **state)
+TEST(replicas_that_nobody_knows_are_reported_and_left_alone)
 {
     struct scene s;
     scene_init(&s, 1);
@@ -741,7 +735,7 @@ static void replicas_that_nobody_knows_are_reported_and_left_alone(void **state)
 
 /* ---- recover ---- */
 
-static void recovering_refounds_from_the_survivor_then_grows(void **state)
+TEST(recovering_refounds_from_the_survivor_then_grows)
 {
     struct scene s;
     scene_init(&s, 3);
@@ -761,7 +755,7 @@ static void recovering_refounds_from_the_survivor_then_grows(void **state)
     scene_close(&s);
 }
 
-static void a_recovery_whose_log_is_lost_proposes_another_one(void **state)
+TEST(a_recovery_whose_log_is_lost_proposes_another_one)
 {
     struct scene s;
     struct verdict v;
@@ -774,7 +768,7 @@ static void a_recovery_whose_log_is_lost_proposes_another_one(void **state)
     scene_close(&s);
 }
 
-static void what_an_old_replica_leads_founds_nothing(void **state)
+TEST(what_an_old_replica_leads_founds_nothing)
 {
     struct scene s;
     scene_init(&s, 2);
@@ -787,7 +781,7 @@ static void what_an_old_replica_leads_founds_nothing(void **state)
 }
 
 /* Its founder is moved away before it runs; the log that it was to go on from is whole. */
-static void who_waits_for_a_recovery_is_not_told_to_delete_the_topic(void **state)
+TEST(who_waits_for_a_recovery_is_not_told_to_delete_the_topic)
 {
     struct scene s;
     struct verdict v;
@@ -811,7 +805,7 @@ static void third_is_lost(struct scene *s)
     scene_leads(s, 4, "1v 2v 3v");
 }
 
-static void a_damaged_replica_is_replaced_after_a_while_and_the_status_says_when(void **state)
+TEST(a_damaged_replica_is_replaced_after_a_while_and_the_status_says_when)
 {
     struct scene s;
     struct verdict v;
@@ -833,7 +827,7 @@ static void a_damaged_replica_is_replaced_after_a_while_and_the_status_says_when
     scene_close(&s);
 }
 
-static void one_that_runs_on_with_damage_is_replaced_if_the_others_are_a_majority(void **state)
+TEST(one_that_runs_on_with_damage_is_replaced_if_the_others_are_a_majority)
 {
     struct scene s;
     struct verdict v;
@@ -853,7 +847,7 @@ static void one_that_runs_on_with_damage_is_replaced_if_the_others_are_a_majorit
 }
 
 /* A new leading controller begins the clocks of all at one moment. */
-static void of_several_damaged_replicas_one_is_given_up_and_only_beside_a_whole_one(void **state)
+TEST(of_several_damaged_replicas_one_is_given_up_and_only_beside_a_whole_one)
 {
     struct scene s;
     scene_init(&s, 3);
@@ -867,7 +861,7 @@ static void of_several_damaged_replicas_one_is_given_up_and_only_beside_a_whole_
     scene_close(&s);
 }
 
-static void the_last_whole_copy_does_not_leave(void **state)
+TEST(the_last_whole_copy_does_not_leave)
 {
     struct scene s;
     struct verdict v;
@@ -883,7 +877,7 @@ static void the_last_whole_copy_does_not_leave(void **state)
 }
 
 /* Its successor is made on the same disk, which may have no room for both. */
-static void a_faulty_voter_goes_first_where_the_others_are_needed_anyway(void **state)
+TEST(a_faulty_voter_goes_first_where_the_others_are_needed_anyway)
 {
     struct scene s;
     scene_init(&s, 3);
@@ -902,7 +896,7 @@ static void a_faulty_voter_goes_first_where_the_others_are_needed_anyway(void **
 }
 
 /* To make it anew from others was what the status advised, and the copy waited at the damage for ever. */
-static void the_only_replica_is_not_replaced_whatever_its_damage(void **state)
+TEST(the_only_replica_is_not_replaced_whatever_its_damage)
 {
     struct scene s;
     struct verdict v;
@@ -918,7 +912,7 @@ static void the_only_replica_is_not_replaced_whatever_its_damage(void **state)
     scene_close(&s);
 }
 
-static void a_lost_folder_is_replaced_after_a_while(void **state)
+TEST(a_lost_folder_is_replaced_after_a_while)
 {
     struct scene s;
     third_is_lost(&s);
@@ -929,7 +923,7 @@ static void a_lost_folder_is_replaced_after_a_while(void **state)
     scene_close(&s);
 }
 
-static void nobody_is_replaced_without_a_person_if_that_is_not_wanted(void **state)
+TEST(nobody_is_replaced_without_a_person_if_that_is_not_wanted)
 {
     struct scene s;
     third_is_lost(&s);
@@ -940,7 +934,7 @@ static void nobody_is_replaced_without_a_person_if_that_is_not_wanted(void **sta
     scene_close(&s);
 }
 
-static void what_was_well_meanwhile_is_counted_anew(void **state)
+TEST(what_was_well_meanwhile_is_counted_anew)
 {
     struct scene s;
     third_is_lost(&s);
@@ -956,7 +950,7 @@ static void what_was_well_meanwhile_is_counted_anew(void **state)
     scene_close(&s);
 }
 
-static void a_broker_that_is_away_for_a_moment_makes_nothing_well(void **state)
+TEST(a_broker_that_is_away_for_a_moment_makes_nothing_well)
 {
     struct scene s;
     third_is_lost(&s);
@@ -972,7 +966,7 @@ static void a_broker_that_is_away_for_a_moment_makes_nothing_well(void **state)
 }
 
 /* Of three, one is damaged and one is behind: the leader alone has everything. */
-static void nobody_is_replaced_where_the_others_are_not_well(void **state)
+TEST(nobody_is_replaced_where_the_others_are_not_well)
 {
     struct scene s;
     struct verdict v;
@@ -992,7 +986,7 @@ static void nobody_is_replaced_where_the_others_are_not_well(void **state)
     scene_close(&s);
 }
 
-static void a_held_broker_is_replaced_once_every_partition_can_do_without_it(void **state)
+TEST(a_held_broker_is_replaced_once_every_partition_can_do_without_it)
 {
     struct scene s;
     struct verdict v;
@@ -1020,7 +1014,7 @@ static void a_held_broker_is_replaced_once_every_partition_can_do_without_it(voi
 
 /* ---- bounds ---- */
 
-static void more_actions_than_room_come_with_the_next_comparison(void **state)
+TEST(more_actions_than_room_come_with_the_next_comparison)
 {
     struct scene s;
     scene_init(&s, 3);
@@ -1032,7 +1026,7 @@ static void more_actions_than_room_come_with_the_next_comparison(void **state)
     scene_close(&s);
 }
 
-static void a_broker_that_does_not_answer_leaves_room_for_requests_to_others(void **state)
+TEST(a_broker_that_does_not_answer_leaves_room_for_requests_to_others)
 {
     struct scene s;
     struct verdict v;
@@ -1050,7 +1044,7 @@ static void a_broker_that_does_not_answer_leaves_room_for_requests_to_others(voi
     scene_close(&s);
 }
 
-static void asked_twice_it_answers_the_same(void **state)
+TEST(asked_twice_it_answers_the_same)
 {
     struct scene s;
     scene_init(&s, 3);
@@ -1059,78 +1053,4 @@ static void asked_twice_it_answers_the_same(void **state)
     char first[4096], second[4096];
     assert_string_equal(scene_tell(&s, first, sizeof first), scene_tell(&s, second, sizeof second));
     scene_close(&s);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_new_partition_is_started_at_all_its_founding_voters),
-        cmocka_unit_test(an_answer_or_a_report_of_creation_is_recorded_and_not_asked_for_again),
-        cmocka_unit_test(a_start_that_failed_waits_for_its_back_off_and_says_so),
-        cmocka_unit_test(a_leader_with_an_own_entry_is_recorded_as_founded),
-        cmocka_unit_test(after_founding_nobody_gets_join_false_a_latecomer_comes_under_a_new_id),
-        cmocka_unit_test(a_latecomer_that_was_started_after_all_is_only_recorded),
-        cmocka_unit_test(a_latecomer_whose_start_is_not_answered_is_waited_for),
-        cmocka_unit_test(a_latecomer_is_not_replaced_before_its_broker_has_reported_again),
-        cmocka_unit_test(founders_that_leave_are_still_founded_with_the_same_set),
-        cmocka_unit_test(the_founding_set_has_one_order_whatever_is_preferred_by_now),
-        cmocka_unit_test(what_is_as_it_should_be_needs_nothing_and_says_so),
-        cmocka_unit_test(a_stopped_replica_is_started_from_its_own_folder),
-        cmocka_unit_test(a_lost_folder_is_never_started_again_and_waits_for_a_person),
-        cmocka_unit_test(a_founding_voter_lost_before_the_founding_is_not_made_anew),
-        cmocka_unit_test(a_faulty_replica_is_named_and_left_alone),
-        cmocka_unit_test(a_broker_that_is_away_or_held_is_named_and_not_asked),
-        cmocka_unit_test(without_a_majority_nothing_acts_alone),
-        cmocka_unit_test(of_those_that_are_left_the_longest_log_is_proposed),
-        cmocka_unit_test(where_no_log_is_left_only_a_new_topic_is_proposed),
-        cmocka_unit_test(the_only_log_is_not_proposed_to_be_given_up),
-        cmocka_unit_test(what_cannot_close_says_how_its_name_is_freed),
-        cmocka_unit_test(of_two_that_say_they_lead_the_higher_term_counts),
-        cmocka_unit_test(a_leader_that_was_succeeded_has_no_say_while_its_successor_is_away),
-        cmocka_unit_test(a_new_replica_is_started_added_promoted_and_recorded),
-        cmocka_unit_test(a_replica_that_leaves_is_removed_then_gets_its_tombstone),
-        cmocka_unit_test(one_that_made_way_keeps_its_row_until_its_successor_votes),
-        cmocka_unit_test(one_change_of_members_runs_at_a_time_and_the_next_follows_the_report),
-        cmocka_unit_test(a_success_is_not_repeated_until_the_report_could_show_it),
-        cmocka_unit_test(the_leadership_leaves_before_its_holder_does),
-        cmocka_unit_test(the_preferred_leader_is_elected_on_request),
-        cmocka_unit_test(an_unfulfilled_wish_is_raised_when_brokers_have_joined),
-        cmocka_unit_test(wishes_raised_together_are_spread_over_the_brokers),
-        cmocka_unit_test(deleting_closes_then_frees_the_name_when_every_partition_has_closed),
-        cmocka_unit_test(a_closing_batch_that_is_lost_with_its_leader_is_written_again),
-        cmocka_unit_test(the_name_is_not_free_while_a_majority_is_away),
-        cmocka_unit_test(a_replica_that_was_given_up_holds_no_name),
-        cmocka_unit_test(one_that_was_given_up_and_still_runs_has_to_close_too),
-        cmocka_unit_test(those_that_were_given_up_while_away_may_still_be_a_majority),
-        cmocka_unit_test(one_that_was_given_up_and_is_being_opened_will_run),
-        cmocka_unit_test(what_a_broker_said_before_it_left_still_counts_as_closed),
-        cmocka_unit_test(a_topic_deleted_before_it_was_founded_is_founded_to_be_closed),
-        cmocka_unit_test(a_tombstone_stops_then_erases_then_is_forgotten),
-        cmocka_unit_test(a_broker_that_reports_nothing_is_told_of_the_tombstone_all_the_same),
-        cmocka_unit_test(an_erasing_that_did_not_help_is_tried_again),
-        cmocka_unit_test(nobody_is_asked_to_erase_while_away_or_held),
-        cmocka_unit_test(
-            whom_a_person_gave_up_is_stopped_and_kept_until_the_raft_group_lives_again),
-        cmocka_unit_test(replicas_that_nobody_knows_are_reported_and_left_alone),
-        cmocka_unit_test(recovering_refounds_from_the_survivor_then_grows),
-        cmocka_unit_test(a_recovery_whose_log_is_lost_proposes_another_one),
-        cmocka_unit_test(what_an_old_replica_leads_founds_nothing),
-        cmocka_unit_test(who_waits_for_a_recovery_is_not_told_to_delete_the_topic),
-        cmocka_unit_test(a_damaged_replica_is_replaced_after_a_while_and_the_status_says_when),
-        cmocka_unit_test(one_that_runs_on_with_damage_is_replaced_if_the_others_are_a_majority),
-        cmocka_unit_test(of_several_damaged_replicas_one_is_given_up_and_only_beside_a_whole_one),
-        cmocka_unit_test(the_last_whole_copy_does_not_leave),
-        cmocka_unit_test(a_faulty_voter_goes_first_where_the_others_are_needed_anyway),
-        cmocka_unit_test(the_only_replica_is_not_replaced_whatever_its_damage),
-        cmocka_unit_test(a_lost_folder_is_replaced_after_a_while),
-        cmocka_unit_test(nobody_is_replaced_without_a_person_if_that_is_not_wanted),
-        cmocka_unit_test(what_was_well_meanwhile_is_counted_anew),
-        cmocka_unit_test(a_broker_that_is_away_for_a_moment_makes_nothing_well),
-        cmocka_unit_test(nobody_is_replaced_where_the_others_are_not_well),
-        cmocka_unit_test(a_held_broker_is_replaced_once_every_partition_can_do_without_it),
-        cmocka_unit_test(more_actions_than_room_come_with_the_next_comparison),
-        cmocka_unit_test(a_broker_that_does_not_answer_leaves_room_for_requests_to_others),
-        cmocka_unit_test(asked_twice_it_answers_the_same),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

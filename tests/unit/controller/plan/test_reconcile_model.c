@@ -1,9 +1,9 @@
-/* links: sim */
 /* The planner against the real tables and a toy cluster, for many seeds: whatever is lost, late or
  * down, nothing happens that must not (toy_cluster.h asserts it), and once everything is up again it
  * converges: what runs is what should run, and nothing is left over. */
 #include "controller/plan/placement.h"
 #include "controller/state/query_wanted.h"
+#include "tests/lib/c/test.h"
 #include "tests/unit/controller/plan/toy_cluster.h"
 #include "tests/unit/controller/state/fixture.h"
 
@@ -533,7 +533,7 @@ static void run_seed(uint64_t seed, uint64_t totals[ACTION_KINDS], uint64_t *wip
     free(m);
 }
 
-static void whatever_happens_it_converges_and_nothing_forbidden_is_done(void **state)
+TEST(whatever_happens_it_converges_and_nothing_forbidden_is_done)
 {
     uint64_t totals[ACTION_KINDS] = { 0 }, wiped = 0;
     for (uint64_t seed = 1; seed <= SEEDS; seed++) run_seed(seed, totals, &wiped);
@@ -543,12 +543,4 @@ static void whatever_happens_it_converges_and_nothing_forbidden_is_done(void **s
         assert_true(totals[k] > 0); /* each was needed somewhere */
     }
     assert_true(wiped > 0);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(whatever_happens_it_converges_and_nothing_forbidden_is_done),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,11 +1,5 @@
 /* When a partition counts as settled, and when leadership returns to the preferred replica. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
+#include "tests/lib/c/test.h"
 #include "tests/unit/controller/plan/scene.h"
 
 struct fixture {
@@ -56,7 +50,7 @@ static struct verdict verdict_of(struct scene *s)
 
 /* ---- settled ---- */
 
-static void a_voter_behind_in_time_is_working_however_few_entries_it_lacks(void **state)
+TEST(a_voter_behind_in_time_is_working_however_few_entries_it_lacks)
 {
     struct scene *s = *state;
     assert_int_equal(verdict_of(s).kind, VERDICT_SETTLED);
@@ -69,7 +63,7 @@ static void a_voter_behind_in_time_is_working_however_few_entries_it_lacks(void 
                         "wait for replica 1 on broker 1 to catch up (3 entries behind)");
 }
 
-static void a_leader_of_an_older_version_is_judged_by_entries(void **state)
+TEST(a_leader_of_an_older_version_is_judged_by_entries)
 {
     struct scene *s = *state;
     first_replica(s)->sync = SEEN_SYNC_UNREPORTED;
@@ -78,7 +72,7 @@ static void a_leader_of_an_older_version_is_judged_by_entries(void **state)
     assert_int_equal(verdict_of(s).kind, VERDICT_WORKING);
 }
 
-static void a_report_from_before_a_restart_does_not_settle_the_partition(void **state)
+TEST(a_report_from_before_a_restart_does_not_settle_the_partition)
 {
     struct scene *s = *state;
     s->seen_brokers[0].connected_ms = s->now_ms + 1;
@@ -87,14 +81,14 @@ static void a_report_from_before_a_restart_does_not_settle_the_partition(void **
     assert_int_equal(verdict_of(s).kind, VERDICT_SETTLED);
 }
 
-static void a_replica_that_loads_its_log_is_not_settled(void **state)
+TEST(a_replica_that_loads_its_log_is_not_settled)
 {
     struct scene *s = *state;
     s->replicas[0][0].state = SEEN_OPENING;
     assert_int_equal(verdict_of(s).kind, VERDICT_WORKING);
 }
 
-static void a_running_replica_that_the_leader_cannot_reach_is_blocked(void **state)
+TEST(a_running_replica_that_the_leader_cannot_reach_is_blocked)
 {
     struct scene *s = *state;
     first_replica(s)->sync = SEEN_SYNC_UNRESPONSIVE;
@@ -103,7 +97,7 @@ static void a_running_replica_that_the_leader_cannot_reach_is_blocked(void **sta
     assert_int_equal(verdict_of(s).kind, VERDICT_WORKING);
 }
 
-static void a_standby_that_is_catching_up_is_working(void **state)
+TEST(a_standby_that_is_catching_up_is_working)
 {
     struct scene *s = *state;
     s->partitions[0].replicas[2] =
@@ -112,7 +106,7 @@ static void a_standby_that_is_catching_up_is_working(void **state)
     assert_int_equal(verdict_of(s).kind, VERDICT_WORKING);
 }
 
-static void no_destructive_command_is_advised_while_the_logs_are_intact(void **state)
+TEST(no_destructive_command_is_advised_while_the_logs_are_intact)
 {
     static const enum seen_state states[] = { SEEN_OPENING, SEEN_STOPPED, SEEN_FULL };
     struct scene *s = *state;
@@ -159,7 +153,7 @@ static void return_and_lose(struct fixture *f, uint32_t *term, uint64_t lasts_ms
     elect(&f->scene, ++*term, "2v 1v 3v");
 }
 
-static void a_pending_return_is_working_even_before_the_next_comparison(void **state)
+TEST(a_pending_return_is_working_even_before_the_next_comparison)
 {
     struct fixture *f = *state;
     f->scene.seen.rebalance = &f->rebalance;
@@ -167,7 +161,7 @@ static void a_pending_return_is_working_even_before_the_next_comparison(void **s
     assert_int_equal(seconds_until_transfer(f), 1);
 }
 
-static void leadership_does_not_return_to_a_replica_that_is_unfit(void **state)
+TEST(leadership_does_not_return_to_a_replica_that_is_unfit)
 {
     struct fixture *f = *state;
     struct scene *s = &f->scene;
@@ -184,7 +178,7 @@ static void leadership_does_not_return_to_a_replica_that_is_unfit(void **state)
     assert_int_equal(seconds_until_transfer(f), -1);
 }
 
-static void returns_that_do_not_last_back_off_until_one_does(void **state)
+TEST(returns_that_do_not_last_back_off_until_one_does)
 {
     static const int delays[] = { 1, 5, 25, 125, 300, 300 };
     struct fixture *f = *state;
@@ -200,7 +194,7 @@ static void returns_that_do_not_last_back_off_until_one_does(void **state)
     assert_int_equal(seconds_until_transfer(f), 1);
 }
 
-static void a_failed_transfer_backs_off(void **state)
+TEST(a_failed_transfer_backs_off)
 {
     struct fixture *f = *state;
     assert_int_equal(seconds_until_transfer(f), 1);
@@ -210,7 +204,7 @@ static void a_failed_transfer_backs_off(void **state)
     assert_int_equal(seconds_until_transfer(f), 25);
 }
 
-static void a_clean_restart_does_not_back_off(void **state)
+TEST(a_clean_restart_does_not_back_off)
 {
     struct fixture *f = *state;
     uint32_t term = 2;
@@ -222,7 +216,7 @@ static void a_clean_restart_does_not_back_off(void **state)
     assert_int_equal(seconds_until_transfer(f), 1);
 }
 
-static void a_requested_election_ignores_the_back_off(void **state)
+TEST(a_requested_election_ignores_the_back_off)
 {
     struct fixture *f = *state;
     uint32_t term = 2;
@@ -232,24 +226,4 @@ static void a_requested_election_ignores_the_back_off(void **state)
     assert_int_equal(seconds_until_transfer(f), 0);
 }
 
-#define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TEST(a_voter_behind_in_time_is_working_however_few_entries_it_lacks),
-        TEST(a_leader_of_an_older_version_is_judged_by_entries),
-        TEST(a_report_from_before_a_restart_does_not_settle_the_partition),
-        TEST(a_replica_that_loads_its_log_is_not_settled),
-        TEST(a_running_replica_that_the_leader_cannot_reach_is_blocked),
-        TEST(a_standby_that_is_catching_up_is_working),
-        TEST(no_destructive_command_is_advised_while_the_logs_are_intact),
-        TEST(a_pending_return_is_working_even_before_the_next_comparison),
-        TEST(leadership_does_not_return_to_a_replica_that_is_unfit),
-        TEST(returns_that_do_not_last_back_off_until_one_does),
-        TEST(a_failed_transfer_backs_off),
-        TEST(a_clean_restart_does_not_back_off),
-        TEST(a_requested_election_ignores_the_back_off),
-    };
-    return cmocka_run_group_tests_name("sync", tests, NULL, NULL);
-}
+TEST_FIXTURE(setup, teardown)

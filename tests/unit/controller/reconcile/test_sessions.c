@@ -1,15 +1,9 @@
-/* links: sim */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdio.h>
 #include <string.h>
 
-#include <cmocka.h>
-
 #include "controller/plan/seen.h"
 #include "controller/reconcile/sessions.h"
+#include "tests/lib/c/test.h"
 #include "tests/sim/env/env_sim.h"
 
 enum { TIMEOUT_MS = 9000 };
@@ -123,7 +117,7 @@ static const struct seen_broker *seen(struct fixture *f, int32_t node_id)
 
 /* ---- being there ---- */
 
-static void a_broker_that_never_registered_is_asked_to(void **state)
+TEST(a_broker_that_never_registered_is_asked_to)
 {
     struct fixture f;
     struct beat b;
@@ -134,7 +128,7 @@ static void a_broker_that_never_registered_is_asked_to(void **state)
     end(&f);
 }
 
-static void a_replica_that_runs_with_a_problem_is_damaged(void **state)
+TEST(a_replica_that_runs_with_a_problem_is_damaged)
 {
     struct fixture f;
     struct beat b;
@@ -152,7 +146,7 @@ static void a_replica_that_runs_with_a_problem_is_damaged(void **state)
     end(&f);
 }
 
-static void it_is_alive_only_once_it_has_reported_everything(void **state)
+TEST(it_is_alive_only_once_it_has_reported_everything)
 {
     struct fixture f;
     struct beat b;
@@ -171,7 +165,7 @@ static void it_is_alive_only_once_it_has_reported_everything(void **state)
 }
 
 /* A topic may be put there at once: its report is a matter of a moment. */
-static void one_that_has_just_registered_is_expected_for_a_while(void **state)
+TEST(one_that_has_just_registered_is_expected_for_a_while)
 {
     struct fixture f;
     struct session_facts facts;
@@ -185,7 +179,7 @@ static void one_that_has_just_registered_is_expected_for_a_while(void **state)
     end(&f);
 }
 
-static void silence_for_the_timeout_ends_its_life_and_a_heartbeat_renews_it(void **state)
+TEST(silence_for_the_timeout_ends_its_life_and_a_heartbeat_renews_it)
 {
     struct fixture f;
     begin(&f);
@@ -202,7 +196,7 @@ static void silence_for_the_timeout_ends_its_life_and_a_heartbeat_renews_it(void
     end(&f);
 }
 
-static void a_proven_death_needs_no_silence(void **state)
+TEST(a_proven_death_needs_no_silence)
 {
     struct fixture f;
     struct beat b;
@@ -220,7 +214,7 @@ static void a_proven_death_needs_no_silence(void **state)
 }
 
 /* Its leaderships have just moved away: one that was moved back would wait for its next start. */
-static void one_that_is_stopping_is_given_nothing_more(void **state)
+TEST(one_that_is_stopping_is_given_nothing_more)
 {
     struct fixture f;
     struct beat b;
@@ -241,7 +235,7 @@ static void one_that_is_stopping_is_given_nothing_more(void **state)
     end(&f);
 }
 
-static void an_earlier_run_is_fenced_and_a_later_one_must_register(void **state)
+TEST(an_earlier_run_is_fenced_and_a_later_one_must_register)
 {
     struct fixture f;
     struct beat b;
@@ -255,7 +249,7 @@ static void an_earlier_run_is_fenced_and_a_later_one_must_register(void **state)
     end(&f);
 }
 
-static void another_leader_begins_with_nobody(void **state)
+TEST(another_leader_begins_with_nobody)
 {
     struct fixture f;
     struct beat b;
@@ -272,7 +266,7 @@ static void another_leader_begins_with_nobody(void **state)
 
 /* ---- what it hosts ---- */
 
-static void replicas_are_sorted_for_the_planner(void **state)
+TEST(replicas_are_sorted_for_the_planner)
 {
     struct fixture f;
     struct beat b;
@@ -293,7 +287,7 @@ static void replicas_are_sorted_for_the_planner(void **state)
     end(&f);
 }
 
-static void a_delta_changes_adds_and_takes_away(void **state)
+TEST(a_delta_changes_adds_and_takes_away)
 {
     struct fixture f;
     struct beat b;
@@ -321,7 +315,7 @@ static void a_delta_changes_adds_and_takes_away(void **state)
 }
 
 /* With traffic every heartbeat tells of indexes, and a look at 50,000 partitions takes 70 ms. */
-static void records_that_are_written_are_no_news_for_the_planner(void **state)
+TEST(records_that_are_written_are_no_news_for_the_planner)
 {
     struct fixture f;
     struct beat b;
@@ -347,7 +341,7 @@ static void records_that_are_written_are_no_news_for_the_planner(void **state)
     end(&f);
 }
 
-static void a_delta_out_of_sequence_changes_nothing_and_asks_for_all(void **state)
+TEST(a_delta_out_of_sequence_changes_nothing_and_asks_for_all)
 {
     struct fixture f;
     struct beat b;
@@ -366,7 +360,7 @@ static void a_delta_out_of_sequence_changes_nothing_and_asks_for_all(void **stat
 }
 
 /* What was done since the last report is not in it yet, and not undone either. */
-static void a_heartbeat_that_tells_nothing_is_no_report(void **state)
+TEST(a_heartbeat_that_tells_nothing_is_no_report)
 {
     struct fixture f;
     struct beat b;
@@ -387,7 +381,7 @@ static void a_heartbeat_that_tells_nothing_is_no_report(void **state)
 }
 
 /* Its answer was late: so it is sent again, with the number that it had. */
-static void a_delta_that_comes_twice_is_no_gap(void **state)
+TEST(a_delta_that_comes_twice_is_no_gap)
 {
     struct fixture f;
     struct beat b;
@@ -409,7 +403,7 @@ static void a_delta_that_comes_twice_is_no_gap(void **state)
 }
 
 /* A connection that was given up may still be read: its last words are older than the next one's first. */
-static void a_full_report_that_comes_late_changes_nothing(void **state)
+TEST(a_full_report_that_comes_late_changes_nothing)
 {
     struct fixture f;
     struct beat old, b;
@@ -426,7 +420,7 @@ static void a_full_report_that_comes_late_changes_nothing(void **state)
     end(&f);
 }
 
-static void a_full_report_forgets_what_it_does_not_name(void **state)
+TEST(a_full_report_forgets_what_it_does_not_name)
 {
     struct fixture f;
     struct beat b;
@@ -445,7 +439,7 @@ static void a_full_report_forgets_what_it_does_not_name(void **state)
     end(&f);
 }
 
-static void a_new_run_begins_with_nothing(void **state)
+TEST(a_new_run_begins_with_nothing)
 {
     struct fixture f;
     struct beat b;
@@ -464,7 +458,7 @@ static void a_new_run_begins_with_nothing(void **state)
 
 /* ---- who leads ---- */
 
-static void the_higher_term_leads(void **state)
+TEST(the_higher_term_leads)
 {
     struct fixture f;
     struct beat b;
@@ -493,7 +487,7 @@ static void the_higher_term_leads(void **state)
 }
 
 /* Very many clients, each with a batch under way: the end of the log is always far ahead of everybody. */
-static void under_load_who_keeps_up_has_caught_up(void **state)
+TEST(under_load_who_keeps_up_has_caught_up)
 {
     const struct membership_row rows[] = {
         { .replica_id = 1, .node_id = 1, .created = true, .runs = true },
@@ -521,7 +515,7 @@ static void under_load_who_keeps_up_has_caught_up(void **state)
     end(&f);
 }
 
-static void a_leader_without_an_entry_of_its_term_is_none_yet(void **state)
+TEST(a_leader_without_an_entry_of_its_term_is_none_yet)
 {
     struct fixture f;
     struct beat b;
@@ -539,7 +533,7 @@ static void a_leader_without_an_entry_of_its_term_is_none_yet(void **state)
     end(&f);
 }
 
-static void who_steps_down_leads_no_more(void **state)
+TEST(who_steps_down_leads_no_more)
 {
     struct fixture f;
     struct beat b;
@@ -559,7 +553,7 @@ static void who_steps_down_leads_no_more(void **state)
 }
 
 /* One that leads is replaced by another on the same broker: until that one has copied all, it leads on. */
-static void a_replica_beside_the_leader_on_its_broker_takes_nothing_from_it(void **state)
+TEST(a_replica_beside_the_leader_on_its_broker_takes_nothing_from_it)
 {
     struct fixture f;
     struct beat b;
@@ -585,7 +579,7 @@ static void a_replica_beside_the_leader_on_its_broker_takes_nothing_from_it(void
 }
 
 /* Its folder may be another by now: what it led before it does not lead because of that. */
-static void a_new_run_leads_nothing_yet(void **state)
+TEST(a_new_run_leads_nothing_yet)
 {
     struct fixture f;
     struct beat b;
@@ -604,7 +598,7 @@ static void a_new_run_leads_nothing_yet(void **state)
 
 /* ---- what it can run with ---- */
 
-static void a_session_keeps_the_feature_level_of_its_registration(void **state)
+TEST(a_session_keeps_the_feature_level_of_its_registration)
 {
     struct fixture f;
     struct session_facts facts;
@@ -615,36 +609,4 @@ static void a_session_keeps_the_feature_level_of_its_registration(void **state)
     assert_true(sessions_find(f.sessions, 2, &facts));
     assert_int_equal(facts.feature_level_max, 3);
     end(&f);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_broker_that_never_registered_is_asked_to),
-        cmocka_unit_test(a_replica_that_runs_with_a_problem_is_damaged),
-        cmocka_unit_test(it_is_alive_only_once_it_has_reported_everything),
-        cmocka_unit_test(one_that_has_just_registered_is_expected_for_a_while),
-        cmocka_unit_test(silence_for_the_timeout_ends_its_life_and_a_heartbeat_renews_it),
-        cmocka_unit_test(a_proven_death_needs_no_silence),
-        cmocka_unit_test(one_that_is_stopping_is_given_nothing_more),
-        cmocka_unit_test(an_earlier_run_is_fenced_and_a_later_one_must_register),
-        cmocka_unit_test(another_leader_begins_with_nobody),
-        cmocka_unit_test(replicas_are_sorted_for_the_planner),
-        cmocka_unit_test(a_delta_changes_adds_and_takes_away),
-        cmocka_unit_test(records_that_are_written_are_no_news_for_the_planner),
-        cmocka_unit_test(a_delta_out_of_sequence_changes_nothing_and_asks_for_all),
-        cmocka_unit_test(a_heartbeat_that_tells_nothing_is_no_report),
-        cmocka_unit_test(a_delta_that_comes_twice_is_no_gap),
-        cmocka_unit_test(a_full_report_that_comes_late_changes_nothing),
-        cmocka_unit_test(a_full_report_forgets_what_it_does_not_name),
-        cmocka_unit_test(a_new_run_begins_with_nothing),
-        cmocka_unit_test(the_higher_term_leads),
-        cmocka_unit_test(under_load_who_keeps_up_has_caught_up),
-        cmocka_unit_test(a_leader_without_an_entry_of_its_term_is_none_yet),
-        cmocka_unit_test(who_steps_down_leads_no_more),
-        cmocka_unit_test(a_replica_beside_the_leader_on_its_broker_takes_nothing_from_it),
-        cmocka_unit_test(a_new_run_leads_nothing_yet),
-        cmocka_unit_test(a_session_keeps_the_feature_level_of_its_registration),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,13 +1,8 @@
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include <cmocka.h>
-
 #include "controller/reconcile/traffic.h"
+#include "tests/lib/c/test.h"
 
 enum { GROUP = 7, START_MS = 123456, REPORT_MS = 5300, MINUTE_MS = 60000 };
 
@@ -43,7 +38,7 @@ static void assert_rate(const struct fixture *f, enum balance_measure measure, u
     assert_in_range(rates[measure], expected * 99 / 100, expected * 101 / 100);
 }
 
-static void a_steady_rate_is_exact_although_reports_straddle_the_buckets(void **state)
+TEST(a_steady_rate_is_exact_although_reports_straddle_the_buckets)
 {
     struct fixture f = fixture_of();
     run(&f, 20000, 1000);
@@ -58,7 +53,7 @@ static void a_steady_rate_is_exact_although_reports_straddle_the_buckets(void **
     traffic_history_restart(&f.history, 0);
 }
 
-static void a_burst_is_recent_but_not_lasting(void **state)
+TEST(a_burst_is_recent_but_not_lasting)
 {
     struct fixture f = fixture_of();
     run(&f, 6 * MINUTE_MS, 1000);
@@ -70,7 +65,7 @@ static void a_burst_is_recent_but_not_lasting(void **state)
     traffic_history_restart(&f.history, 0);
 }
 
-static void a_silent_partition_falls_to_zero_and_is_forgotten(void **state)
+TEST(a_silent_partition_falls_to_zero_and_is_forgotten)
 {
     struct fixture f = fixture_of();
     run(&f, 6 * MINUTE_MS, 1000);
@@ -81,7 +76,7 @@ static void a_silent_partition_falls_to_zero_and_is_forgotten(void **state)
     assert_null(f.history.by_raft_group);
 }
 
-static void a_report_from_before_this_leader_counts_only_its_share(void **state)
+TEST(a_report_from_before_this_leader_counts_only_its_share)
 {
     struct fixture f = fixture_of();
     f.now_ms += 30000;
@@ -89,15 +84,4 @@ static void a_report_from_before_this_leader_counts_only_its_share(void **state)
                         &(struct broker_heartbeat_traffic){ GROUP, 3600000, 0 });
     assert_rate(&f, BALANCE_SERVED_RECENTLY, 1000);
     traffic_history_restart(&f.history, 0);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_steady_rate_is_exact_although_reports_straddle_the_buckets),
-        cmocka_unit_test(a_burst_is_recent_but_not_lasting),
-        cmocka_unit_test(a_silent_partition_falls_to_zero_and_is_forgotten),
-        cmocka_unit_test(a_report_from_before_this_leader_counts_only_its_share),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,4 +1,4 @@
-/* links: sim */
+#include "tests/lib/c/test.h"
 #include "tests/unit/controller/state/fixture.h"
 
 #include "controller/reconcile/wanted_cache.h"
@@ -75,7 +75,7 @@ static void expect(struct scene *s, uint64_t reads, const char *changed)
     group_changes_clear(&s->changes);
 }
 
-static void a_refresh_reads_only_the_topics_that_changed(void **state)
+TEST(a_refresh_reads_only_the_topics_that_changed)
 {
     struct scene *s = *state;
     expect(s, 0, "");
@@ -89,7 +89,7 @@ static void a_refresh_reads_only_the_topics_that_changed(void **state)
     expect(s, 0, "1002 1003 1004");
 }
 
-static void a_command_about_one_partition_reads_only_that_one(void **state)
+TEST(a_command_about_one_partition_reads_only_that_one)
 {
     struct scene *s = *state;
     assert_int_equal(record(&s->f, 1003, 5, "cf"), STATUS_OK);
@@ -97,7 +97,7 @@ static void a_command_about_one_partition_reads_only_that_one(void **state)
     expect(s, 2, "1005 1003");
 }
 
-static void a_command_about_the_whole_topic_is_not_missed_beside_it(void **state)
+TEST(a_command_about_the_whole_topic_is_not_missed_beside_it)
 {
     struct scene *s = *state;
     assert_int_equal(delete_topic(&s->f, 2), STATUS_OK);
@@ -105,7 +105,7 @@ static void a_command_about_the_whole_topic_is_not_missed_beside_it(void **state
     expect(s, 3, "1002 1003 1004");
 }
 
-static void a_change_that_the_store_no_longer_lists_reads_its_topic(void **state)
+TEST(a_change_that_the_store_no_longer_lists_reads_its_topic)
 {
     struct scene *s = *state;
     struct touches *touches = (struct touches *)store_touches(s->f.store);
@@ -117,7 +117,7 @@ static void a_change_that_the_store_no_longer_lists_reads_its_topic(void **state
     expect(s, 1, "1002");
 }
 
-static void a_new_broker_reads_no_partition(void **state)
+TEST(a_new_broker_reads_no_partition)
 {
     struct scene *s = *state;
     assert_int_equal(join(&s->f, 5), STATUS_OK);
@@ -125,14 +125,14 @@ static void a_new_broker_reads_no_partition(void **state)
     assert_non_null(wanted_cache_broker_row(s->cache, 5));
 }
 
-static void a_changed_broker_touches_only_its_partitions(void **state)
+TEST(a_changed_broker_touches_only_its_partitions)
 {
     struct scene *s = *state;
     group_set_add(&s->changes.brokers, 2);
     expect(s, 0, "1003 1001");
 }
 
-static void listing_in_turn_reaches_every_group_while_topics_are_dropped(void **state)
+TEST(listing_in_turn_reaches_every_group_while_topics_are_dropped)
 {
     struct scene *s = *state;
     uint64_t groups[4];
@@ -144,7 +144,7 @@ static void listing_in_turn_reaches_every_group_while_topics_are_dropped(void **
     assert_int_equal(groups[0], 1001);
 }
 
-static void a_topic_that_came_and_went_between_refreshes_leaves_tombstones(void **state)
+TEST(a_topic_that_came_and_went_between_refreshes_leaves_tombstones)
 {
     struct scene *s = *state;
     assert_int_equal(create(&s->f, 3, "brief", "1"), STATUS_OK);
@@ -165,7 +165,7 @@ static struct wanted select_two(struct scene *s, uint64_t first, uint64_t second
 }
 
 /* P11: with fewer, the planner would free the name before all partitions have closed. */
-static void a_selection_has_all_partitions_of_a_topic_being_deleted(void **state)
+TEST(a_selection_has_all_partitions_of_a_topic_being_deleted)
 {
     struct scene *s = *state;
     struct wanted w = select_two(s, 1004, 1002);
@@ -181,20 +181,4 @@ static void a_selection_has_all_partitions_of_a_topic_being_deleted(void **state
     assert_int_equal(w.tombstones[0].replica_id, 6);
 }
 
-#define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TEST(a_refresh_reads_only_the_topics_that_changed),
-        TEST(a_command_about_one_partition_reads_only_that_one),
-        TEST(a_command_about_the_whole_topic_is_not_missed_beside_it),
-        TEST(a_change_that_the_store_no_longer_lists_reads_its_topic),
-        TEST(a_new_broker_reads_no_partition),
-        TEST(a_changed_broker_touches_only_its_partitions),
-        TEST(listing_in_turn_reaches_every_group_while_topics_are_dropped),
-        TEST(a_topic_that_came_and_went_between_refreshes_leaves_tombstones),
-        TEST(a_selection_has_all_partitions_of_a_topic_being_deleted),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}
+TEST_FIXTURE(setup, teardown)

@@ -1,5 +1,5 @@
-/* links: sim */
 /* Controllers alone, of which a majority has lost its data folders: --recover, and what it refuses. */
+#include "tests/lib/c/test.h"
 #include "tests/unit/controller/council.h"
 #include "tests/unit/controller/state/fixture.h"
 
@@ -30,7 +30,7 @@ static void start_alone(struct scene *s, int left)
 
 /* ---- what it does ---- */
 
-static void the_one_that_is_left_leads_alone_and_grows(void **state)
+TEST(the_one_that_is_left_leads_alone_and_grows)
 {
     struct scene s;
     one_of_three_is_left(&s, 2);
@@ -45,7 +45,7 @@ static void the_one_that_is_left_leads_alone_and_grows(void **state)
     council_free(&s.c);
 }
 
-static void a_second_time_changes_nothing(void **state)
+TEST(a_second_time_changes_nothing)
 {
     struct scene s;
     one_of_three_is_left(&s, 3);
@@ -65,7 +65,7 @@ static void a_second_time_changes_nothing(void **state)
 
 /* What the log has and the tables do not, as after a crash, is kept: here the tables are those of a start
  * without an entry. */
-static void a_power_loss_at_any_step_leaves_the_old_folder_or_a_recovery_that_goes_on(void **state)
+TEST(a_power_loss_at_any_step_leaves_the_old_folder_or_a_recovery_that_goes_on)
 {
     struct scene s;
     bool was_whole = false;
@@ -96,7 +96,7 @@ static void a_power_loss_at_any_step_leaves_the_old_folder_or_a_recovery_that_go
     council_free(&s.c);
 }
 
-static void a_log_that_cannot_be_read_costs_its_end_alone(void **state)
+TEST(a_log_that_cannot_be_read_costs_its_end_alone)
 {
     struct scene s;
     one_of_three_is_left(&s, 1);
@@ -111,7 +111,7 @@ static void a_log_that_cannot_be_read_costs_its_end_alone(void **state)
 }
 
 /* It founded an empty cluster, and removed the log that had everything. */
-static void a_database_that_is_gone_is_made_anew_from_the_log(void **state)
+TEST(a_database_that_is_gone_is_made_anew_from_the_log)
 {
     struct scene s;
     one_of_three_is_left(&s, 1);
@@ -127,7 +127,7 @@ static void a_database_that_is_gone_is_made_anew_from_the_log(void **state)
     council_free(&s.c);
 }
 
-static void without_a_database_a_damaged_log_is_refused_and_stays(void **state)
+TEST(without_a_database_a_damaged_log_is_refused_and_stays)
 {
     static const char log[] = "data/metadata/00000000000000000003.log";
     struct scene s;
@@ -142,7 +142,7 @@ static void without_a_database_a_damaged_log_is_refused_and_stays(void **state)
 }
 
 /* Nobody can mend it, and it was told that there is nothing to recover. */
-static void the_only_controller_is_recovered_from_what_damage_has_left(void **state)
+TEST(the_only_controller_is_recovered_from_what_damage_has_left)
 {
     for (int what = 0; what < 3; what++) {
         struct scene s;
@@ -164,7 +164,7 @@ static void the_only_controller_is_recovered_from_what_damage_has_left(void **st
 
 /* ---- what it refuses ---- */
 
-static void where_a_majority_can_be_reached_nothing_is_done(void **state)
+TEST(where_a_majority_can_be_reached_nothing_is_done)
 {
     struct scene s;
     one_of_three_is_left(&s, 1);
@@ -186,7 +186,7 @@ static void where_a_majority_can_be_reached_nothing_is_done(void **state)
     council_free(&s.c);
 }
 
-static void a_folder_of_no_cluster_is_refused_and_not_made(void **state)
+TEST(a_folder_of_no_cluster_is_refused_and_not_made)
 {
     struct scene s;
     size_t n;
@@ -197,7 +197,7 @@ static void a_folder_of_no_cluster_is_refused_and_not_made(void **state)
     council_free(&s.c);
 }
 
-static void a_folder_in_use_is_refused(void **state)
+TEST(a_folder_in_use_is_refused)
 {
     struct scene s;
     council_new(&s.c, 1, 1);
@@ -209,21 +209,4 @@ static void a_folder_in_use_is_refused(void **state)
     assert_false(seat_recover(&beside, s.text));
     assert_non_null(strstr(s.text, "another process uses this data directory"));
     council_free(&s.c);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(the_one_that_is_left_leads_alone_and_grows),
-        cmocka_unit_test(a_second_time_changes_nothing),
-        cmocka_unit_test(a_power_loss_at_any_step_leaves_the_old_folder_or_a_recovery_that_goes_on),
-        cmocka_unit_test(a_log_that_cannot_be_read_costs_its_end_alone),
-        cmocka_unit_test(a_database_that_is_gone_is_made_anew_from_the_log),
-        cmocka_unit_test(without_a_database_a_damaged_log_is_refused_and_stays),
-        cmocka_unit_test(the_only_controller_is_recovered_from_what_damage_has_left),
-        cmocka_unit_test(where_a_majority_can_be_reached_nothing_is_done),
-        cmocka_unit_test(a_folder_of_no_cluster_is_refused_and_not_made),
-        cmocka_unit_test(a_folder_in_use_is_refused),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,11 +1,5 @@
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
 #include "controller/recovery/refounding.h"
+#include "tests/lib/c/test.h"
 
 /* One of five controllers, of which nobody else answers. */
 struct scene {
@@ -32,14 +26,14 @@ static enum refounding_verdict decide(struct scene *s)
     return s->said.verdict;
 }
 
-static void one_of_three_that_hears_nobody_founds_anew(void **state)
+TEST(one_of_three_that_hears_nobody_founds_anew)
 {
     struct scene s;
     scene_init(&s, 2);
     assert_int_equal(decide(&s), REFOUNDING_GOES);
 }
 
-static void with_one_that_answers_two_of_three_are_a_majority(void **state)
+TEST(with_one_that_answers_two_of_three_are_a_majority)
 {
     struct scene s;
     scene_init(&s, 2);
@@ -48,7 +42,7 @@ static void with_one_that_answers_two_of_three_are_a_majority(void **state)
     assert_int_equal(s.said.peer, 1);
 }
 
-static void two_of_five_are_none_and_three_are(void **state)
+TEST(two_of_five_are_none_and_three_are)
 {
     struct scene s;
     scene_init(&s, 4);
@@ -59,7 +53,7 @@ static void two_of_five_are_none_and_three_are(void **state)
 }
 
 /* As after a recovery from another folder: a minority of what this one knows, and the cluster all the same. */
-static void nothing_is_founded_beside_a_leader(void **state)
+TEST(nothing_is_founded_beside_a_leader)
 {
     struct scene s;
     scene_init(&s, 4);
@@ -69,7 +63,7 @@ static void nothing_is_founded_beside_a_leader(void **state)
     assert_int_equal(s.said.peer, 3);
 }
 
-static void one_that_joined_later_than_this_folder_knows_may_vote(void **state)
+TEST(one_that_joined_later_than_this_folder_knows_may_vote)
 {
     struct scene s;
     scene_init(&s, 2);
@@ -79,14 +73,14 @@ static void one_that_joined_later_than_this_folder_knows_may_vote(void **state)
     assert_int_equal(decide(&s), REFOUNDING_HAS_MAJORITY);
 }
 
-static void who_is_alone_has_nothing_to_recover(void **state)
+TEST(who_is_alone_has_nothing_to_recover)
 {
     struct scene s;
     scene_init(&s, 0);
     assert_int_equal(decide(&s), REFOUNDING_ALONE);
 }
 
-static void what_was_begun_goes_on_whoever_answers(void **state)
+TEST(what_was_begun_goes_on_whoever_answers)
 {
     struct scene s;
     scene_init(&s, 2);
@@ -95,7 +89,7 @@ static void what_was_begun_goes_on_whoever_answers(void **state)
     assert_int_equal(decide(&s), REFOUNDING_GOES_ON);
 }
 
-static void a_folder_without_metadata_founds_nothing(void **state)
+TEST(a_folder_without_metadata_founds_nothing)
 {
     struct scene s;
     scene_init(&s, 2);
@@ -105,19 +99,4 @@ static void a_folder_without_metadata_founds_nothing(void **state)
         s.facts.phase = (enum founding_phase)phase;
         assert_int_equal(decide(&s), REFOUNDING_NOT_FOUNDED);
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(one_of_three_that_hears_nobody_founds_anew),
-        cmocka_unit_test(with_one_that_answers_two_of_three_are_a_majority),
-        cmocka_unit_test(two_of_five_are_none_and_three_are),
-        cmocka_unit_test(nothing_is_founded_beside_a_leader),
-        cmocka_unit_test(one_that_joined_later_than_this_folder_knows_may_vote),
-        cmocka_unit_test(who_is_alone_has_nothing_to_recover),
-        cmocka_unit_test(what_was_begun_goes_on_whoever_answers),
-        cmocka_unit_test(a_folder_without_metadata_founds_nothing),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,4 +1,3 @@
-/* links: sim controller_mirror */
 #include <stdio.h>
 
 #include "common/base/rng.h"
@@ -6,6 +5,7 @@
 #include "controller/mirror/access_plan.h"
 #include "controller/state/access_deltas.h"
 #include "controller/state/store_private.h"
+#include "tests/lib/c/test.h"
 #include "tests/unit/controller/state/fixture.h"
 
 static const uint8_t key[64] = { 1 };
@@ -107,7 +107,7 @@ static void change_anything(struct fixture *f, struct rng *rng)
     }
 }
 
-static void deltas_give_the_same_tables_as_reading_them_whole(void **state)
+TEST(deltas_give_the_same_tables_as_reading_them_whole)
 {
     struct fixture f;
     struct rng rng = { 1 };
@@ -130,7 +130,7 @@ static void deltas_give_the_same_tables_as_reading_them_whole(void **state)
     fixture_close(&f);
 }
 
-static void bad_deltas_change_nothing(void **state)
+TEST(bad_deltas_change_nothing)
 {
     struct fixture f;
     struct err err;
@@ -183,7 +183,7 @@ static struct cost cost_of_100_more(uint32_t acls, uint32_t users)
     return cost;
 }
 
-static void one_more_acl_or_user_costs_the_same_with_ten_times_as_many(void **state)
+TEST(one_more_acl_or_user_costs_the_same_with_ten_times_as_many)
 {
     struct cost few = cost_of_100_more(1000, 30), many = cost_of_100_more(10000, 300);
     assert_in_range(many.sql_steps, 1, few.sql_steps * 11 / 10);
@@ -191,7 +191,7 @@ static void one_more_acl_or_user_costs_the_same_with_ten_times_as_many(void **st
     assert_in_range(many.indexed, 1, few.indexed);
 }
 
-static void whole_tables_go_below_level_3_and_to_a_broker_that_is_far_behind(void **state)
+TEST(whole_tables_go_below_level_3_and_to_a_broker_that_is_far_behind)
 {
     struct fixture f;
     begin_at(&f, FEATURE_LEVEL_2);
@@ -205,7 +205,7 @@ static void whole_tables_go_below_level_3_and_to_a_broker_that_is_far_behind(voi
     fixture_close(&f);
 }
 
-static void no_delta_carries_credentials_to_a_broker_that_may_not_have_them(void **state)
+TEST(no_delta_carries_credentials_to_a_broker_that_may_not_have_them)
 {
     struct fixture f;
     begin_at(&f, FEATURE_LEVEL_3);
@@ -242,7 +242,7 @@ static void copy_from_source(struct fixture *f, struct stored_acl_array acls,
     assert_int_equal(apply(f, &q), STATUS_OK);
 }
 
-static void deltas_carry_the_mark_of_a_mirror_and_its_plans_own_their_rows(void **state)
+TEST(deltas_carry_the_mark_of_a_mirror_and_its_plans_own_their_rows)
 {
     struct fixture f;
     begin_at(&f, FEATURE_LEVEL_3);
@@ -267,17 +267,4 @@ static void deltas_carry_the_mark_of_a_mirror_and_its_plans_own_their_rows(void 
     assert_int_equal(rows->acls.n, 1);
     assert_int_equal(rows->quotas.n, 0);
     fixture_close(&f);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(deltas_give_the_same_tables_as_reading_them_whole),
-        cmocka_unit_test(bad_deltas_change_nothing),
-        cmocka_unit_test(one_more_acl_or_user_costs_the_same_with_ten_times_as_many),
-        cmocka_unit_test(whole_tables_go_below_level_3_and_to_a_broker_that_is_far_behind),
-        cmocka_unit_test(no_delta_carries_credentials_to_a_broker_that_may_not_have_them),
-        cmocka_unit_test(deltas_carry_the_mark_of_a_mirror_and_its_plans_own_their_rows),
-    };
-    return cmocka_run_group_tests_name("access_deltas", tests, NULL, NULL);
 }

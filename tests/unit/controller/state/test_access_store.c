@@ -1,9 +1,9 @@
-/* links: sim */
 #include "common/security/access_rows.h"
 #include "controller/state/refound.h"
 #include "controller/state/snapshot.h"
 #include "controller/state/store_private.h"
 #include "proto/kafka_error.h"
+#include "tests/lib/c/test.h"
 #include "tests/unit/controller/state/fixture.h"
 
 static const uint8_t key[32] = { 1 }, other_key[32] = { 2 };
@@ -113,7 +113,7 @@ static void assert_all_kept(struct store *s, const struct stored_acl *kept, size
 
 /* Kafka once lost the other ACLs of a resource in this way (CVE-2024-27309). Each of the others
  * differs from the deleted one in a single field. */
-static void deleting_one_acl_keeps_the_others_across_restart_snapshot_and_recovery(void **state)
+TEST(deleting_one_acl_keeps_the_others_across_restart_snapshot_and_recovery)
 {
     enum { ACLS = 8 };
     struct fixture f;
@@ -156,7 +156,7 @@ static void deleting_one_acl_keeps_the_others_across_restart_snapshot_and_recove
     fixture_close(&f);
 }
 
-static void only_a_real_change_raises_the_version(void **state)
+TEST(only_a_real_change_raises_the_version)
 {
     struct fixture f;
     struct stored_acl acl = acl_of("orders"), another = acl_of("payments");
@@ -173,7 +173,7 @@ static void only_a_real_change_raises_the_version(void **state)
     fixture_close(&f);
 }
 
-static void every_change_is_rejected_below_feature_level_2(void **state)
+TEST(every_change_is_rejected_below_feature_level_2)
 {
     struct fixture f;
     struct stored_acl acl = acl_of("orders");
@@ -204,7 +204,7 @@ static void assert_over_limit(const struct fixture *f, enum status status, const
     ASSERT_SAYS(f->result.text, text);
 }
 
-static void a_change_beyond_a_limit_is_rejected_as_a_whole(void **state)
+TEST(a_change_beyond_a_limit_is_rejected_as_a_whole)
 {
     struct fixture f;
     struct stored_acl acls[] = { acl_of("a"), acl_of("b") };
@@ -228,7 +228,7 @@ static void a_change_beyond_a_limit_is_rejected_as_a_whole(void **state)
     fixture_close(&f);
 }
 
-static void a_row_records_the_principal_of_its_entry(void **state)
+TEST(a_row_records_the_principal_of_its_entry)
 {
     struct fixture f;
     struct stored_acl acl = acl_of("orders");
@@ -249,7 +249,7 @@ static void a_row_records_the_principal_of_its_entry(void **state)
     fixture_close(&f);
 }
 
-static void truncated_unordered_or_invalid_tables_are_refused(void **state)
+TEST(truncated_unordered_or_invalid_tables_are_refused)
 {
     struct stored_credential users[] = { credential_of("alice"), credential_of("bob") };
     struct stored_acl acl = acl_of("orders");
@@ -272,17 +272,4 @@ static void truncated_unordered_or_invalid_tables_are_refused(void **state)
     users[1] = credential_of("bob");
     acl.permission = ACL_PERMISSION_ANY;
     assert_int_equal(access_new(&tables, &refused, &err), STATUS_INVALID);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(deleting_one_acl_keeps_the_others_across_restart_snapshot_and_recovery),
-        cmocka_unit_test(only_a_real_change_raises_the_version),
-        cmocka_unit_test(every_change_is_rejected_below_feature_level_2),
-        cmocka_unit_test(a_change_beyond_a_limit_is_rejected_as_a_whole),
-        cmocka_unit_test(a_row_records_the_principal_of_its_entry),
-        cmocka_unit_test(truncated_unordered_or_invalid_tables_are_refused),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,11 +1,11 @@
-/* links: sim */
 #include "controller/state/query_wanted.h"
 #include "controller/state/sql.h"
+#include "tests/lib/c/test.h"
 #include "tests/unit/controller/state/fixture.h"
 
 /* ---- the frame around every command ---- */
 
-static void an_index_that_is_known_already_changes_nothing(void **state)
+TEST(an_index_that_is_known_already_changes_nothing)
 {
     struct fixture f;
     fixture_cluster(&f, 3);
@@ -23,7 +23,7 @@ static void an_index_that_is_known_already_changes_nothing(void **state)
     fixture_close(&f);
 }
 
-static void a_rejected_command_moves_the_applied_index_and_nothing_else(void **state)
+TEST(a_rejected_command_moves_the_applied_index_and_nothing_else)
 {
     struct fixture f;
     fixture_cluster(&f, 3);
@@ -45,7 +45,7 @@ static void a_rejected_command_moves_the_applied_index_and_nothing_else(void **s
     fixture_close(&f);
 }
 
-static void bytes_that_are_no_command_are_not_skipped(void **state)
+TEST(bytes_that_are_no_command_are_not_skipped)
 {
     struct fixture f;
     fixture_cluster(&f, 1);
@@ -68,7 +68,7 @@ static void bytes_that_are_no_command_are_not_skipped(void **state)
     fixture_close(&f);
 }
 
-static void entries_without_a_command_move_the_index_too(void **state)
+TEST(entries_without_a_command_move_the_index_too)
 {
     struct fixture f;
     fixture_init(&f);
@@ -81,7 +81,7 @@ static void entries_without_a_command_move_the_index_too(void **state)
 
 /* ---- birth ---- */
 
-static void a_cluster_is_founded_once(void **state)
+TEST(a_cluster_is_founded_once)
 {
     struct fixture f;
     fixture_init(&f);
@@ -96,7 +96,7 @@ static void a_cluster_is_founded_once(void **state)
     fixture_close(&f);
 }
 
-static void founders_with_one_replica_id_are_rejected(void **state)
+TEST(founders_with_one_replica_id_are_rejected)
 {
     struct fixture f;
     fixture_init(&f);
@@ -109,7 +109,7 @@ static void founders_with_one_replica_id_are_rejected(void **state)
 
 /* ---- topics ---- */
 
-static void a_topic_gets_ids_from_counters_that_never_go_back(void **state)
+TEST(a_topic_gets_ids_from_counters_that_never_go_back)
 {
     struct fixture f;
     fixture_cluster(&f, 3);
@@ -125,7 +125,7 @@ static void a_topic_gets_ids_from_counters_that_never_go_back(void **state)
     fixture_close(&f);
 }
 
-static void names_follow_kafkas_rules(void **state)
+TEST(names_follow_kafkas_rules)
 {
     struct fixture f;
     fixture_cluster(&f, 1);
@@ -146,7 +146,7 @@ static void names_follow_kafkas_rules(void **state)
     fixture_close(&f);
 }
 
-static void a_name_is_taken_until_its_deletion_is_finished(void **state)
+TEST(a_name_is_taken_until_its_deletion_is_finished)
 {
     struct fixture f;
     fixture_cluster(&f, 1);
@@ -165,7 +165,7 @@ static void a_name_is_taken_until_its_deletion_is_finished(void **state)
     fixture_close(&f);
 }
 
-static void an_id_that_was_used_is_not_used_again(void **state)
+TEST(an_id_that_was_used_is_not_used_again)
 {
     struct fixture f;
     fixture_cluster(&f, 1);
@@ -176,7 +176,7 @@ static void an_id_that_was_used_is_not_used_again(void **state)
     fixture_close(&f);
 }
 
-static void impossible_topics_are_rejected(void **state)
+TEST(impossible_topics_are_rejected)
 {
     struct fixture f;
     fixture_cluster(&f, 6);
@@ -215,7 +215,7 @@ static enum status create_many(struct fixture *f, uint8_t id, uint32_t partition
     return f->result.status;
 }
 
-static void more_partitions_than_controllers_can_watch_are_refused(void **state)
+TEST(more_partitions_than_controllers_can_watch_are_refused)
 {
     struct fixture f;
     fixture_cluster(&f, 1);
@@ -252,7 +252,7 @@ static void insert_filler(struct fixture *f, const char *literal, int n)
     assert_int_equal(sql_run(&q), n);
 }
 
-static void feature_level_2_raises_the_limit_on_partitions(void **state)
+TEST(feature_level_2_raises_the_limit_on_partitions)
 {
     struct fixture f;
     fixture_cluster(&f, 1);
@@ -271,7 +271,7 @@ static void feature_level_2_raises_the_limit_on_partitions(void **state)
     fixture_close(&f);
 }
 
-static void more_topics_than_the_limit_are_refused(void **state)
+TEST(more_topics_than_the_limit_are_refused)
 {
     struct fixture f;
     fixture_cluster(&f, 1);
@@ -291,7 +291,7 @@ static void more_topics_than_the_limit_are_refused(void **state)
 }
 
 /* Nobody says that anything is erased. */
-static void nothing_is_created_while_a_broker_has_too_much_to_erase(void **state)
+TEST(nothing_is_created_while_a_broker_has_too_much_to_erase)
 {
     struct fixture f;
     fixture_cluster(&f, 1);
@@ -306,7 +306,7 @@ static void nothing_is_created_while_a_broker_has_too_much_to_erase(void **state
     fixture_close(&f);
 }
 
-static void partitions_are_added_only_to_the_number_that_was_seen(void **state)
+TEST(partitions_are_added_only_to_the_number_that_was_seen)
 {
     struct fixture f;
     fixture_cluster(&f, 3);
@@ -323,7 +323,7 @@ static void partitions_are_added_only_to_the_number_that_was_seen(void **state)
     fixture_close(&f);
 }
 
-static void configs_are_set_changed_and_reset(void **state)
+TEST(configs_are_set_changed_and_reset)
 {
     struct fixture f;
     fixture_cluster(&f, 1);
@@ -354,7 +354,7 @@ static void configs_are_set_changed_and_reset(void **state)
 
 /* ---- replicas ---- */
 
-static void an_assignment_keeps_who_stays_adds_who_comes_and_marks_who_leaves(void **state)
+TEST(an_assignment_keeps_who_stays_adds_who_comes_and_marks_who_leaves)
 {
     struct fixture f;
     fixture_orders(&f, 4);
@@ -364,7 +364,7 @@ static void an_assignment_keeps_who_stays_adds_who_comes_and_marks_who_leaves(vo
     fixture_close(&f);
 }
 
-static void who_left_and_comes_back_comes_under_a_new_id(void **state)
+TEST(who_left_and_comes_back_comes_under_a_new_id)
 {
     struct fixture f;
     fixture_orders(&f, 4);
@@ -374,7 +374,7 @@ static void who_left_and_comes_back_comes_under_a_new_id(void **state)
     fixture_close(&f);
 }
 
-static void an_order_alone_changes_the_preferred_leader(void **state)
+TEST(an_order_alone_changes_the_preferred_leader)
 {
     struct fixture f;
     fixture_orders(&f, 3);
@@ -401,7 +401,7 @@ static void create_with_a_wish(struct fixture *f, uint8_t id, const char *name, 
 }
 
 /* Both were proposed in the same moment. */
-static void a_raise_does_not_undo_what_a_person_assigned(void **state)
+TEST(a_raise_does_not_undo_what_a_person_assigned)
 {
     struct fixture f;
     fixture_cluster(&f, 4);
@@ -417,7 +417,7 @@ static void a_raise_does_not_undo_what_a_person_assigned(void **state)
     fixture_close(&f);
 }
 
-static void too_many_on_their_way_out_are_too_many(void **state)
+TEST(too_many_on_their_way_out_are_too_many)
 {
     struct fixture f;
     fixture_orders(&f, 5);
@@ -434,7 +434,7 @@ static void too_many_on_their_way_out_are_too_many(void **state)
     fixture_close(&f);
 }
 
-static void what_was_seen_is_recorded_once_and_of_strangers_nothing(void **state)
+TEST(what_was_seen_is_recorded_once_and_of_strangers_nothing)
 {
     struct fixture f;
     fixture_cluster(&f, 3);
@@ -465,7 +465,7 @@ static enum status replace(struct fixture *f, uint64_t raft_group, uint64_t repl
     return apply(f, &c);
 }
 
-static void a_lost_replica_is_replaced_on_its_broker_under_a_new_id(void **state)
+TEST(a_lost_replica_is_replaced_on_its_broker_under_a_new_id)
 {
     struct fixture f;
     fixture_orders(&f, 3);
@@ -478,7 +478,7 @@ static void a_lost_replica_is_replaced_on_its_broker_under_a_new_id(void **state
     fixture_close(&f);
 }
 
-static void a_founding_voter_is_not_replaced_before_the_founding(void **state)
+TEST(a_founding_voter_is_not_replaced_before_the_founding)
 {
     struct fixture f;
     fixture_cluster(&f, 3);
@@ -488,7 +488,7 @@ static void a_founding_voter_is_not_replaced_before_the_founding(void **state)
     fixture_close(&f);
 }
 
-static void lost_rows_never_outgrow_a_start_request(void **state)
+TEST(lost_rows_never_outgrow_a_start_request)
 {
     struct fixture f;
     fixture_orders(&f, 3);
@@ -504,7 +504,7 @@ static void lost_rows_never_outgrow_a_start_request(void **state)
     fixture_close(&f);
 }
 
-static void only_who_leaves_gets_a_tombstone_and_keeps_it_until_it_is_erased(void **state)
+TEST(only_who_leaves_gets_a_tombstone_and_keeps_it_until_it_is_erased)
 {
     struct fixture f;
     fixture_orders(&f, 4);
@@ -522,7 +522,7 @@ static void only_who_leaves_gets_a_tombstone_and_keeps_it_until_it_is_erased(voi
     fixture_close(&f);
 }
 
-static void a_founder_keeps_its_row_until_the_raft_group_is_founded(void **state)
+TEST(a_founder_keeps_its_row_until_the_raft_group_is_founded)
 {
     struct fixture f;
     fixture_cluster(&f, 3);
@@ -541,7 +541,7 @@ static enum status recover(struct fixture *f, uint64_t survivor)
     return apply(f, &c);
 }
 
-static void recovering_founds_anew_from_the_survivor_after_burying_the_dead(void **state)
+TEST(recovering_founds_anew_from_the_survivor_after_burying_the_dead)
 {
     struct fixture f;
     fixture_orders(&f, 3);
@@ -556,7 +556,7 @@ static void recovering_founds_anew_from_the_survivor_after_burying_the_dead(void
     fixture_close(&f);
 }
 
-static void whom_a_damaged_survivor_replaced_may_survive_instead(void **state)
+TEST(whom_a_damaged_survivor_replaced_may_survive_instead)
 {
     struct fixture f;
     fixture_orders(&f, 3);
@@ -572,7 +572,7 @@ static void whom_a_damaged_survivor_replaced_may_survive_instead(void **state)
 }
 
 /* It was on its way out before, and a tombstone was on its way into the log. */
-static void a_survivor_is_not_buried_before_its_log_lives_on(void **state)
+TEST(a_survivor_is_not_buried_before_its_log_lives_on)
 {
     struct fixture f;
     fixture_orders(&f, 3);
@@ -586,7 +586,7 @@ static void a_survivor_is_not_buried_before_its_log_lives_on(void **state)
     fixture_close(&f);
 }
 
-static void a_lost_replica_is_no_survivor(void **state)
+TEST(a_lost_replica_is_no_survivor)
 {
     struct fixture f;
     fixture_orders(&f, 3);
@@ -612,7 +612,7 @@ static struct broker_row broker(struct fixture *f, int32_t node_id)
     return row;
 }
 
-static void a_folder_of_the_past_and_a_copy_are_refused_by_name(void **state)
+TEST(a_folder_of_the_past_and_a_copy_are_refused_by_name)
 {
     struct fixture f;
     fixture_cluster(&f, 0);
@@ -628,7 +628,7 @@ static void a_folder_of_the_past_and_a_copy_are_refused_by_name(void **state)
     fixture_close(&f);
 }
 
-static void registration_keeps_the_newest_listeners_and_rack(void **state)
+TEST(registration_keeps_the_newest_listeners_and_rack)
 {
     struct fixture f;
     fixture_cluster(&f, 0);
@@ -645,7 +645,7 @@ static void registration_keeps_the_newest_listeners_and_rack(void **state)
     fixture_close(&f);
 }
 
-static void a_new_folder_of_a_broker_with_replicas_is_held(void **state)
+TEST(a_new_folder_of_a_broker_with_replicas_is_held)
 {
     struct fixture f;
     fixture_orders(&f, 3);
@@ -660,7 +660,7 @@ static void a_new_folder_of_a_broker_with_replicas_is_held(void **state)
     fixture_close(&f);
 }
 
-static void the_old_folder_mounted_again_ends_the_hold(void **state)
+TEST(the_old_folder_mounted_again_ends_the_hold)
 {
     struct fixture f;
     fixture_orders(&f, 3);
@@ -672,7 +672,7 @@ static void the_old_folder_mounted_again_ends_the_hold(void **state)
     fixture_close(&f);
 }
 
-static void a_new_folder_of_a_broker_that_hosts_nothing_is_taken(void **state)
+TEST(a_new_folder_of_a_broker_that_hosts_nothing_is_taken)
 {
     struct fixture f;
     fixture_cluster(&f, 1);
@@ -690,7 +690,7 @@ static enum status replace_broker(struct fixture *f, int32_t node_id, uint8_t fo
     return apply(f, &c);
 }
 
-static void replacing_a_broker_makes_all_its_replicas_anew(void **state)
+TEST(replacing_a_broker_makes_all_its_replicas_anew)
 {
     struct fixture f;
     fixture_orders(&f, 4);
@@ -711,7 +711,7 @@ static void replacing_a_broker_makes_all_its_replicas_anew(void **state)
 }
 
 /* Moved to and fro while it could not be founded; then a founder's broker lost its folder. */
-static void rows_do_not_outgrow_a_start_request_before_the_founding_either(void **state)
+TEST(rows_do_not_outgrow_a_start_request_before_the_founding_either)
 {
     struct fixture f;
     struct wanted wanted;
@@ -734,7 +734,7 @@ static enum status remove_broker(struct fixture *f, int32_t node_id)
     return apply(f, &c);
 }
 
-static void a_broker_is_removed_when_it_hosts_nothing_and_its_folder_stays_out(void **state)
+TEST(a_broker_is_removed_when_it_hosts_nothing_and_its_folder_stays_out)
 {
     struct fixture f;
     fixture_orders(&f, 4);
@@ -749,7 +749,7 @@ static void a_broker_is_removed_when_it_hosts_nothing_and_its_folder_stays_out(v
     fixture_close(&f);
 }
 
-static void a_removed_broker_makes_room_for_another(void **state)
+TEST(a_removed_broker_makes_room_for_another)
 {
     struct fixture f;
     fixture_cluster(&f, 1);
@@ -773,7 +773,7 @@ static enum status allocate(struct fixture *f, int32_t broker_id, uint64_t boot,
     return apply(f, &c);
 }
 
-static void producer_ids_are_given_once_to_the_newest_start_of_a_broker(void **state)
+TEST(producer_ids_are_given_once_to_the_newest_start_of_a_broker)
 {
     struct fixture f;
     fixture_cluster(&f, 2);
@@ -833,7 +833,7 @@ static enum status record_controller(struct fixture *f, uint64_t replica_id, boo
     return apply(f, &c);
 }
 
-static void a_wiped_controller_comes_back_under_a_new_id_and_its_old_one_goes(void **state)
+TEST(a_wiped_controller_comes_back_under_a_new_id_and_its_old_one_goes)
 {
     struct fixture f;
     fixture_cluster(&f, 0);
@@ -850,7 +850,7 @@ static void a_wiped_controller_comes_back_under_a_new_id_and_its_old_one_goes(vo
 }
 
 /* Its first answer was lost, and whoever asked asked again. */
-static void a_controller_that_is_added_twice_is_one_member(void **state)
+TEST(a_controller_that_is_added_twice_is_one_member)
 {
     struct fixture f;
     fixture_cluster(&f, 0);
@@ -863,7 +863,7 @@ static void a_controller_that_is_added_twice_is_one_member(void **state)
     fixture_close(&f);
 }
 
-static void controllers_are_one_to_five(void **state)
+TEST(controllers_are_one_to_five)
 {
     struct fixture f;
     fixture_cluster(&f, 0);
@@ -883,7 +883,7 @@ static void controllers_are_one_to_five(void **state)
     fixture_close(&f);
 }
 
-static void the_feature_level_only_rises(void **state)
+TEST(the_feature_level_only_rises)
 {
     struct fixture f;
     fixture_init(&f);
@@ -898,7 +898,7 @@ static void the_feature_level_only_rises(void **state)
 }
 
 /* What a newer program makes of a command from then on an older one cannot know. */
-static void nothing_is_applied_beyond_the_highest_feature_level_known(void **state)
+TEST(nothing_is_applied_beyond_the_highest_feature_level_known)
 {
     struct fixture f;
     struct apply_result result;
@@ -915,58 +915,4 @@ static void nothing_is_applied_beyond_the_highest_feature_level_known(void **sta
     assert_int_equal(store_facts(f.store)->applied_index, 1);
     assert_int_equal(store_feature_level(f.store), FEATURE_LEVEL_1);
     fixture_close(&f);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(an_index_that_is_known_already_changes_nothing),
-        cmocka_unit_test(a_rejected_command_moves_the_applied_index_and_nothing_else),
-        cmocka_unit_test(bytes_that_are_no_command_are_not_skipped),
-        cmocka_unit_test(entries_without_a_command_move_the_index_too),
-        cmocka_unit_test(a_cluster_is_founded_once),
-        cmocka_unit_test(founders_with_one_replica_id_are_rejected),
-        cmocka_unit_test(a_topic_gets_ids_from_counters_that_never_go_back),
-        cmocka_unit_test(names_follow_kafkas_rules),
-        cmocka_unit_test(a_name_is_taken_until_its_deletion_is_finished),
-        cmocka_unit_test(an_id_that_was_used_is_not_used_again),
-        cmocka_unit_test(impossible_topics_are_rejected),
-        cmocka_unit_test(more_partitions_than_controllers_can_watch_are_refused),
-        cmocka_unit_test(feature_level_2_raises_the_limit_on_partitions),
-        cmocka_unit_test(more_topics_than_the_limit_are_refused),
-        cmocka_unit_test(nothing_is_created_while_a_broker_has_too_much_to_erase),
-        cmocka_unit_test(partitions_are_added_only_to_the_number_that_was_seen),
-        cmocka_unit_test(configs_are_set_changed_and_reset),
-        cmocka_unit_test(an_assignment_keeps_who_stays_adds_who_comes_and_marks_who_leaves),
-        cmocka_unit_test(who_left_and_comes_back_comes_under_a_new_id),
-        cmocka_unit_test(an_order_alone_changes_the_preferred_leader),
-        cmocka_unit_test(a_raise_does_not_undo_what_a_person_assigned),
-        cmocka_unit_test(too_many_on_their_way_out_are_too_many),
-        cmocka_unit_test(what_was_seen_is_recorded_once_and_of_strangers_nothing),
-        cmocka_unit_test(a_lost_replica_is_replaced_on_its_broker_under_a_new_id),
-        cmocka_unit_test(a_founding_voter_is_not_replaced_before_the_founding),
-        cmocka_unit_test(lost_rows_never_outgrow_a_start_request),
-        cmocka_unit_test(only_who_leaves_gets_a_tombstone_and_keeps_it_until_it_is_erased),
-        cmocka_unit_test(a_founder_keeps_its_row_until_the_raft_group_is_founded),
-        cmocka_unit_test(recovering_founds_anew_from_the_survivor_after_burying_the_dead),
-        cmocka_unit_test(whom_a_damaged_survivor_replaced_may_survive_instead),
-        cmocka_unit_test(a_survivor_is_not_buried_before_its_log_lives_on),
-        cmocka_unit_test(a_lost_replica_is_no_survivor),
-        cmocka_unit_test(a_folder_of_the_past_and_a_copy_are_refused_by_name),
-        cmocka_unit_test(registration_keeps_the_newest_listeners_and_rack),
-        cmocka_unit_test(a_new_folder_of_a_broker_with_replicas_is_held),
-        cmocka_unit_test(the_old_folder_mounted_again_ends_the_hold),
-        cmocka_unit_test(a_new_folder_of_a_broker_that_hosts_nothing_is_taken),
-        cmocka_unit_test(replacing_a_broker_makes_all_its_replicas_anew),
-        cmocka_unit_test(rows_do_not_outgrow_a_start_request_before_the_founding_either),
-        cmocka_unit_test(a_broker_is_removed_when_it_hosts_nothing_and_its_folder_stays_out),
-        cmocka_unit_test(a_removed_broker_makes_room_for_another),
-        cmocka_unit_test(producer_ids_are_given_once_to_the_newest_start_of_a_broker),
-        cmocka_unit_test(a_wiped_controller_comes_back_under_a_new_id_and_its_old_one_goes),
-        cmocka_unit_test(a_controller_that_is_added_twice_is_one_member),
-        cmocka_unit_test(controllers_are_one_to_five),
-        cmocka_unit_test(the_feature_level_only_rises),
-        cmocka_unit_test(nothing_is_applied_beyond_the_highest_feature_level_known),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

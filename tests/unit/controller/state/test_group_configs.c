@@ -1,9 +1,9 @@
-/* links: sim */
 #include "common/base/limits.h"
 #include "controller/state/group_configs.h"
 #include "controller/state/image.h"
 #include "controller/state/merge_image.h"
 #include "proto/kafka_error.h"
+#include "tests/lib/c/test.h"
 #include "tests/unit/controller/state/fixture.h"
 
 static void begin(struct fixture *f, int32_t feature_level)
@@ -32,7 +32,7 @@ static struct cluster_image image_since(struct fixture *f, int64_t since)
     return image;
 }
 
-static void an_image_has_all_group_settings_exactly_when_one_has_changed(void **state)
+TEST(an_image_has_all_group_settings_exactly_when_one_has_changed)
 {
     struct fixture f;
     begin(&f, FEATURE_LEVEL_2);
@@ -49,7 +49,7 @@ static void an_image_has_all_group_settings_exactly_when_one_has_changed(void **
     fixture_close(&f);
 }
 
-static void a_setting_is_rejected_at_level_1(void **state)
+TEST(a_setting_is_rejected_at_level_1)
 {
     struct fixture f;
     begin(&f, FEATURE_LEVEL_1);
@@ -58,7 +58,7 @@ static void a_setting_is_rejected_at_level_1(void **state)
     fixture_close(&f);
 }
 
-static void a_restore_takes_the_brokers_settings_and_the_limit_holds(void **state)
+TEST(a_restore_takes_the_brokers_settings_and_the_limit_holds)
 {
     struct fixture f;
     struct merge_summary summary;
@@ -85,14 +85,4 @@ static void a_restore_takes_the_brokers_settings_and_the_limit_holds(void **stat
     assert_int_equal(f.result.kafka_error, KAFKA_POLICY_VIOLATION);
     assert_int_equal(set_ordering(&f, "g7", "none"), STATUS_OK);
     fixture_close(&f);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(an_image_has_all_group_settings_exactly_when_one_has_changed),
-        cmocka_unit_test(a_setting_is_rejected_at_level_1),
-        cmocka_unit_test(a_restore_takes_the_brokers_settings_and_the_limit_holds),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

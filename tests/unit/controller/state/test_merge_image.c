@@ -1,5 +1,5 @@
-/* links: sim */
 /* A restore loses the rows of any table that merge_image forgets. */
+#include "tests/lib/c/test.h"
 #include "tests/unit/controller/state/fixture.h"
 
 #include "common/security/access.h"
@@ -116,7 +116,7 @@ static bool is_merged(const char *table)
     return false;
 }
 
-static void every_table_of_the_newest_schema_is_known_to_the_merge(void **state)
+TEST(every_table_of_the_newest_schema_is_known_to_the_merge)
 {
     struct fixture f;
     sqlite3_stmt *tables = NULL;
@@ -135,7 +135,7 @@ static void every_table_of_the_newest_schema_is_known_to_the_merge(void **state)
     fixture_close(&f);
 }
 
-static void an_empty_database_gets_the_rows_of_every_table_that_brokers_have(void **state)
+TEST(an_empty_database_gets_the_rows_of_every_table_that_brokers_have)
 {
     struct fixture f;
     struct cluster_image image;
@@ -160,13 +160,4 @@ static void an_empty_database_gets_the_rows_of_every_table_that_brokers_have(voi
     assert_true(uuid_equal(store_facts(rebuilt)->cluster_id, store_facts(f.store)->cluster_id));
     store_close(rebuilt);
     fixture_close(&f);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(every_table_of_the_newest_schema_is_known_to_the_merge),
-        cmocka_unit_test(an_empty_database_gets_the_rows_of_every_table_that_brokers_have),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

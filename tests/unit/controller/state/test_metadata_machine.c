@@ -1,6 +1,6 @@
-/* links: sim */
 #include "controller/state/metadata_machine.h"
 #include "proto/internal_batch.h"
+#include "tests/lib/c/test.h"
 #include "tests/unit/controller/state/fixture.h"
 
 struct machine {
@@ -98,7 +98,7 @@ static uint64_t applied_index(struct machine *x)
 
 /* ---- apply ---- */
 
-static void entries_of_every_kind_are_applied_in_order(void **state)
+TEST(entries_of_every_kind_are_applied_in_order)
 {
     struct machine x;
     machine_init(&x);
@@ -112,7 +112,7 @@ static void entries_of_every_kind_are_applied_in_order(void **state)
     machine_close(&x);
 }
 
-static void what_comes_again_after_a_restart_is_skipped(void **state)
+TEST(what_comes_again_after_a_restart_is_skipped)
 {
     struct machine x;
     machine_init(&x);
@@ -124,7 +124,7 @@ static void what_comes_again_after_a_restart_is_skipped(void **state)
     machine_close(&x);
 }
 
-static void roles_and_service_are_passed_on(void **state)
+TEST(roles_and_service_are_passed_on)
 {
     struct machine x;
     machine_init(&x);
@@ -138,7 +138,7 @@ static void roles_and_service_are_passed_on(void **state)
     machine_close(&x);
 }
 
-static void the_proposer_gets_its_own_result(void **state)
+TEST(the_proposer_gets_its_own_result)
 {
     struct machine x;
     machine_init(&x);
@@ -182,7 +182,7 @@ static void commit_bytes(void *arg)
     metadata_machine_table.apply(b->x->m, &e);
 }
 
-static void a_command_of_a_newer_program_stops_this_controller(void **state)
+TEST(a_command_of_a_newer_program_stops_this_controller)
 {
     struct machine x;
     machine_init(&x);
@@ -198,7 +198,7 @@ static void a_command_of_a_newer_program_stops_this_controller(void **state)
 
 /* ---- no room ---- */
 
-static void without_room_entries_wait_and_are_applied_in_order_later(void **state)
+TEST(without_room_entries_wait_and_are_applied_in_order_later)
 {
     struct machine x;
     machine_init(&x);
@@ -230,7 +230,7 @@ static void without_room_entries_wait_and_are_applied_in_order_later(void **stat
 }
 
 /* A new leader, whose log goes on where its database has stopped. */
-static void nobody_serves_before_what_waits_for_room_is_applied(void **state)
+TEST(nobody_serves_before_what_waits_for_room_is_applied)
 {
     struct machine x;
     machine_init(&x);
@@ -251,7 +251,7 @@ static void nobody_serves_before_what_waits_for_room_is_applied(void **state)
     machine_close(&x);
 }
 
-static void who_was_succeeded_while_it_waited_for_room_does_not_serve(void **state)
+TEST(who_was_succeeded_while_it_waited_for_room_does_not_serve)
 {
     struct machine x;
     machine_init(&x);
@@ -268,7 +268,7 @@ static void who_was_succeeded_while_it_waited_for_room_does_not_serve(void **sta
     machine_close(&x);
 }
 
-static void what_waits_is_freed_with_the_machine(void **state)
+TEST(what_waits_is_freed_with_the_machine)
 {
     struct machine x;
     machine_init(&x);
@@ -342,7 +342,7 @@ static void run(struct machine *x, struct answer *a, void (*start)(void *arg))
     assert_int_equal(a->calls, 1);
 }
 
-static void a_checkpoint_holds_what_was_applied_and_names_no_file(void **state)
+TEST(a_checkpoint_holds_what_was_applied_and_names_no_file)
 {
     struct machine x;
     machine_init(&x);
@@ -377,7 +377,7 @@ static void machine_anew(struct machine *x)
     metadata_machine_new(x->f.sim.env, x->f.store, &events, x, &x->m);
 }
 
-static void a_controller_that_begins_with_nothing_takes_over_an_export(void **state)
+TEST(a_controller_that_begins_with_nothing_takes_over_an_export)
 {
     struct machine x;
     machine_init(&x);
@@ -404,7 +404,7 @@ static void a_controller_that_begins_with_nothing_takes_over_an_export(void **st
     machine_close(&x);
 }
 
-static void a_state_that_is_gone_or_damaged_is_faulty_not_empty(void **state)
+TEST(a_state_that_is_gone_or_damaged_is_faulty_not_empty)
 {
     struct machine x;
     machine_init(&x);
@@ -424,7 +424,7 @@ static void a_state_that_is_gone_or_damaged_is_faulty_not_empty(void **state)
     machine_close(&x);
 }
 
-static void an_import_drops_what_waited_for_room_below_it(void **state)
+TEST(an_import_drops_what_waited_for_room_below_it)
 {
     struct machine x;
     machine_init(&x);
@@ -446,24 +446,4 @@ static void an_import_drops_what_waited_for_room_below_it(void **state)
     sim_run_for(x.f.sim.sim, 3 * METADATA_RETRY_MS);
     assert_int_equal(applied_index(&x), 5);
     machine_close(&x);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(entries_of_every_kind_are_applied_in_order),
-        cmocka_unit_test(what_comes_again_after_a_restart_is_skipped),
-        cmocka_unit_test(roles_and_service_are_passed_on),
-        cmocka_unit_test(the_proposer_gets_its_own_result),
-        cmocka_unit_test(a_command_of_a_newer_program_stops_this_controller),
-        cmocka_unit_test(without_room_entries_wait_and_are_applied_in_order_later),
-        cmocka_unit_test(nobody_serves_before_what_waits_for_room_is_applied),
-        cmocka_unit_test(who_was_succeeded_while_it_waited_for_room_does_not_serve),
-        cmocka_unit_test(what_waits_is_freed_with_the_machine),
-        cmocka_unit_test(a_checkpoint_holds_what_was_applied_and_names_no_file),
-        cmocka_unit_test(a_controller_that_begins_with_nothing_takes_over_an_export),
-        cmocka_unit_test(a_state_that_is_gone_or_damaged_is_faulty_not_empty),
-        cmocka_unit_test(an_import_drops_what_waited_for_room_below_it),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

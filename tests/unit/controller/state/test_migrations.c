@@ -1,7 +1,7 @@
-/* links: sim */
 #include "controller/state/refound.h"
 #include "controller/state/snapshot.h"
 #include "controller/state/store_private.h"
+#include "tests/lib/c/test.h"
 #include "tests/unit/controller/state/fixture.h"
 
 #define EXPORT_PATH "data/state.db"
@@ -45,7 +45,7 @@ static void assert_upgraded(struct store *s)
 
 /* ---- applying ---- */
 
-static void a_cluster_at_level_1_has_only_the_tables_of_the_release(void **state)
+TEST(a_cluster_at_level_1_has_only_the_tables_of_the_release)
 {
     struct fixture f;
     struct feature_level_history history;
@@ -56,7 +56,7 @@ static void a_cluster_at_level_1_has_only_the_tables_of_the_release(void **state
     fixture_close(&f);
 }
 
-static void a_cluster_bootstrapped_at_level_2_is_migrated_at_once(void **state)
+TEST(a_cluster_bootstrapped_at_level_2_is_migrated_at_once)
 {
     struct fixture f;
     struct feature_level_history history;
@@ -71,7 +71,7 @@ static void a_cluster_bootstrapped_at_level_2_is_migrated_at_once(void **state)
     fixture_close(&f);
 }
 
-static void raising_the_level_migrates_once_and_keeps_the_rows(void **state)
+TEST(raising_the_level_migrates_once_and_keeps_the_rows)
 {
     struct fixture f;
     fixture_orders(&f, 3);
@@ -86,7 +86,7 @@ static void raising_the_level_migrates_once_and_keeps_the_rows(void **state)
     fixture_close(&f);
 }
 
-static void the_newest_level_is_reached_in_one_step_or_level_by_level(void **state)
+TEST(the_newest_level_is_reached_in_one_step_or_level_by_level)
 {
     for (int32_t first = FEATURE_LEVEL_2; first <= FEATURE_LEVEL_NEWEST; first++) {
         struct fixture f;
@@ -110,7 +110,7 @@ static void the_newest_level_is_reached_in_one_step_or_level_by_level(void **sta
     }
 }
 
-static void the_level_is_not_raised_if_a_broker_registered_after_the_check(void **state)
+TEST(the_level_is_not_raised_if_a_broker_registered_after_the_check)
 {
     struct fixture f;
     fixture_cluster(&f, 3);
@@ -126,7 +126,7 @@ static void the_level_is_not_raised_if_a_broker_registered_after_the_check(void 
     fixture_close(&f);
 }
 
-static void an_older_program_cannot_join_after_the_level_was_raised(void **state)
+TEST(an_older_program_cannot_join_after_the_level_was_raised)
 {
     struct fixture f;
     fixture_cluster(&f, 3);
@@ -148,7 +148,7 @@ static void an_older_program_cannot_join_after_the_level_was_raised(void **state
     fixture_close(&f);
 }
 
-static void a_migration_that_finds_the_disk_full_is_rolled_back_and_can_be_repeated(void **state)
+TEST(a_migration_that_finds_the_disk_full_is_rolled_back_and_can_be_repeated)
 {
     enum status status = STATUS_DISK_FULL;
     uint32_t nth = 0;
@@ -186,7 +186,7 @@ static void assert_corrupt_after(struct fixture *f, const char *sql, const char 
     ASSERT_SAYS(err.text, message);
 }
 
-static void each_level_is_verified_against_its_own_schema(void **state)
+TEST(each_level_is_verified_against_its_own_schema)
 {
     struct fixture f;
     fixture_orders(&f, 3);
@@ -243,7 +243,7 @@ static struct store *open_follower_at_level_1(struct fixture *f)
     return follower;
 }
 
-static void a_level_2_snapshot_is_installed_on_a_level_1_follower(void **state)
+TEST(a_level_2_snapshot_is_installed_on_a_level_1_follower)
 {
     struct fixture f;
     struct exporting e;
@@ -258,7 +258,7 @@ static void a_level_2_snapshot_is_installed_on_a_level_1_follower(void **state)
     fixture_close(&f);
 }
 
-static void a_snapshot_that_is_being_exported_during_a_migration_includes_it(void **state)
+TEST(a_snapshot_that_is_being_exported_during_a_migration_includes_it)
 {
     struct fixture f;
     struct exporting e;
@@ -279,7 +279,7 @@ static void a_snapshot_that_is_being_exported_during_a_migration_includes_it(voi
     fixture_close(&f);
 }
 
-static void the_checksum_of_a_snapshot_covers_the_tables_of_level_2(void **state)
+TEST(the_checksum_of_a_snapshot_covers_the_tables_of_level_2)
 {
     struct fixture f;
     struct exporting e;
@@ -315,7 +315,7 @@ static void recover_and_reopen(struct fixture *f, int32_t bootstrap_level)
     fixture_open_store(f);
 }
 
-static void recovery_keeps_the_stored_level(void **state)
+TEST(recovery_keeps_the_stored_level)
 {
     struct fixture f;
     fixture_orders(&f, 3);
@@ -330,7 +330,7 @@ static void recovery_keeps_the_stored_level(void **state)
     fixture_close(&f);
 }
 
-static void recovery_of_an_empty_database_migrates_to_the_bootstrap_level(void **state)
+TEST(recovery_of_an_empty_database_migrates_to_the_bootstrap_level)
 {
     struct fixture f;
     fixture_init(&f);
@@ -338,24 +338,4 @@ static void recovery_of_an_empty_database_migrates_to_the_bootstrap_level(void *
     assert_int_equal(store_feature_level(f.store), FEATURE_LEVEL_2);
     assert_true(has_history_table(f.store));
     fixture_close(&f);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_cluster_at_level_1_has_only_the_tables_of_the_release),
-        cmocka_unit_test(a_cluster_bootstrapped_at_level_2_is_migrated_at_once),
-        cmocka_unit_test(raising_the_level_migrates_once_and_keeps_the_rows),
-        cmocka_unit_test(the_newest_level_is_reached_in_one_step_or_level_by_level),
-        cmocka_unit_test(the_level_is_not_raised_if_a_broker_registered_after_the_check),
-        cmocka_unit_test(an_older_program_cannot_join_after_the_level_was_raised),
-        cmocka_unit_test(a_migration_that_finds_the_disk_full_is_rolled_back_and_can_be_repeated),
-        cmocka_unit_test(each_level_is_verified_against_its_own_schema),
-        cmocka_unit_test(a_level_2_snapshot_is_installed_on_a_level_1_follower),
-        cmocka_unit_test(a_snapshot_that_is_being_exported_during_a_migration_includes_it),
-        cmocka_unit_test(the_checksum_of_a_snapshot_covers_the_tables_of_level_2),
-        cmocka_unit_test(recovery_keeps_the_stored_level),
-        cmocka_unit_test(recovery_of_an_empty_database_migrates_to_the_bootstrap_level),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

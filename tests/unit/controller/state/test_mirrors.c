@@ -1,5 +1,5 @@
-/* links: sim */
 /* The commands of mirrors, in the orders that only a race between two of them produces. */
+#include "tests/lib/c/test.h"
 #include "tests/unit/controller/state/fixture.h"
 
 #include "common/security/access.h"
@@ -103,7 +103,7 @@ static bool has_topic(struct fixture *f, const char *name)
            row.state != TOPIC_DELETING;
 }
 
-static void level_and_limit_are_checked_when_the_command_is_applied(void **state)
+TEST(level_and_limit_are_checked_when_the_command_is_applied)
 {
     struct fixture f;
     fixture_cluster(&f, 1);
@@ -120,7 +120,7 @@ static void level_and_limit_are_checked_when_the_command_is_applied(void **state
     fixture_close(&f);
 }
 
-static void whichever_of_a_cancellation_and_the_ending_comes_second_is_rejected(void **state)
+TEST(whichever_of_a_cancellation_and_the_ending_comes_second_is_rejected)
 {
     struct fixture f;
     begin(&f);
@@ -139,7 +139,7 @@ static void whichever_of_a_cancellation_and_the_ending_comes_second_is_rejected(
     fixture_close(&f);
 }
 
-static void ending_and_a_new_topic_or_partition_exclude_each_other(void **state)
+TEST(ending_and_a_new_topic_or_partition_exclude_each_other)
 {
     struct fixture f;
     begin(&f);
@@ -158,7 +158,7 @@ static void ending_and_a_new_topic_or_partition_exclude_each_other(void **state)
     fixture_close(&f);
 }
 
-static void topic_is_not_created_for_a_mirror_that_has_excluded_it_or_was_replaced(void **state)
+TEST(topic_is_not_created_for_a_mirror_that_has_excluded_it_or_was_replaced)
 {
     struct fixture f;
     struct slice excluded = slice_of_text("u");
@@ -176,7 +176,7 @@ static void topic_is_not_created_for_a_mirror_that_has_excluded_it_or_was_replac
     fixture_close(&f);
 }
 
-static void deletion_that_passed_the_leaders_check_spares_a_mirror_topic(void **state)
+TEST(deletion_that_passed_the_leaders_check_spares_a_mirror_topic)
 {
     struct fixture f;
     begin(&f);
@@ -185,7 +185,7 @@ static void deletion_that_passed_the_leaders_check_spares_a_mirror_topic(void **
     fixture_close(&f);
 }
 
-static void acl_of_a_deleted_mirror_is_not_stored(void **state)
+TEST(acl_of_a_deleted_mirror_is_not_stored)
 {
     struct fixture f;
     struct stored_acl acl = { .resource_type = ACL_RESOURCE_TOPIC,
@@ -224,7 +224,7 @@ static const char *restored_password(struct fixture *backup, struct fixture *now
     return arena_text(&backup->arena, source.password);
 }
 
-static void restore_uses_the_backups_password_only_for_the_same_source(void **state)
+TEST(restore_uses_the_backups_password_only_for_the_same_source)
 {
     struct fixture backup, now;
     struct mirror_source moved;
@@ -250,18 +250,4 @@ static void restore_uses_the_backups_password_only_for_the_same_source(void **st
     assert_null(topic);
     fixture_close(&backup);
     fixture_close(&now);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(level_and_limit_are_checked_when_the_command_is_applied),
-        cmocka_unit_test(whichever_of_a_cancellation_and_the_ending_comes_second_is_rejected),
-        cmocka_unit_test(ending_and_a_new_topic_or_partition_exclude_each_other),
-        cmocka_unit_test(topic_is_not_created_for_a_mirror_that_has_excluded_it_or_was_replaced),
-        cmocka_unit_test(deletion_that_passed_the_leaders_check_spares_a_mirror_topic),
-        cmocka_unit_test(acl_of_a_deleted_mirror_is_not_stored),
-        cmocka_unit_test(restore_uses_the_backups_password_only_for_the_same_source),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

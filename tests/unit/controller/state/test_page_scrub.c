@@ -1,7 +1,7 @@
-/* links: sim */
 #include "controller/state/page_scrub.h"
 #include "controller/state/snapshot.h"
 #include "controller/state/store_private.h"
+#include "tests/lib/c/test.h"
 #include "tests/unit/controller/state/fixture.h"
 
 enum { EVERY_MS = 10000 };
@@ -57,7 +57,7 @@ static void assert_starts_after_a_power_loss(struct fixture *f, uint64_t hash)
     assert_int_equal(store_hash(f->store), hash);
 }
 
-static void each_page_is_read_once_in_the_time_given_and_few_at_a_time(void **state)
+TEST(each_page_is_read_once_in_the_time_given_and_few_at_a_time)
 {
     struct fixture f;
     at_rest(&f, 2000);
@@ -76,7 +76,7 @@ static void each_page_is_read_once_in_the_time_given_and_few_at_a_time(void **st
     fixture_close(&f);
 }
 
-static void rot_in_every_page_is_mended_from_memory(void **state)
+TEST(rot_in_every_page_is_mended_from_memory)
 {
     struct fixture f;
     at_rest(&f, 10);
@@ -90,7 +90,7 @@ static void rot_in_every_page_is_mended_from_memory(void **state)
     fixture_close(&f);
 }
 
-static void a_page_of_zeros_and_one_that_cannot_be_read_are_mended(void **state)
+TEST(a_page_of_zeros_and_one_that_cannot_be_read_are_mended)
 {
     static const uint8_t zeros[VFS_PAGE_BYTES];
     struct fixture f;
@@ -103,7 +103,7 @@ static void a_page_of_zeros_and_one_that_cannot_be_read_are_mended(void **state)
     fixture_close(&f);
 }
 
-static void what_was_applied_since_the_start_is_mended_as_it_is_now(void **state)
+TEST(what_was_applied_since_the_start_is_mended_as_it_is_now)
 {
     struct fixture f;
     at_rest(&f, 10);
@@ -120,7 +120,7 @@ static void what_was_applied_since_the_start_is_mended_as_it_is_now(void **state
     fixture_close(&f);
 }
 
-static void a_page_that_memory_has_not_either_is_said_with_what_to_do(void **state)
+TEST(a_page_that_memory_has_not_either_is_said_with_what_to_do)
 {
     struct fixture f;
     at_rest(&f, 10);
@@ -136,7 +136,7 @@ static void a_page_that_memory_has_not_either_is_said_with_what_to_do(void **sta
     fixture_close(&f);
 }
 
-static void a_page_that_the_disk_does_not_keep_is_not_called_mended(void **state)
+TEST(a_page_that_the_disk_does_not_keep_is_not_called_mended)
 {
     struct fixture f;
     at_rest(&f, 10);
@@ -174,7 +174,7 @@ static void mending_survives(enum sim_disk_op op, enum sim_fault fault)
     fixture_close(&f);
 }
 
-static void a_write_or_sync_that_fails_while_mending_ends_nothing(void **state)
+TEST(a_write_or_sync_that_fails_while_mending_ends_nothing)
 {
     mending_survives(SIM_OP_WRITE, SIM_FAULT_FULL);
     mending_survives(SIM_OP_WRITE, SIM_FAULT_IO);
@@ -182,7 +182,7 @@ static void a_write_or_sync_that_fails_while_mending_ends_nothing(void **state)
     mending_survives(SIM_OP_SYNC, SIM_FAULT_IO);
 }
 
-static void a_page_that_is_neither_in_memory_nor_readable_is_said_and_ends_nothing(void **state)
+TEST(a_page_that_is_neither_in_memory_nor_readable_is_said_and_ends_nothing)
 {
     struct fixture f;
     at_rest(&f, 10);
@@ -201,7 +201,7 @@ static int cache_bytes(struct fixture *f)
     return bytes;
 }
 
-static void mending_pushes_no_page_out_of_a_full_cache(void **state)
+TEST(mending_pushes_no_page_out_of_a_full_cache)
 {
     struct fixture f;
     at_rest(&f, 2000);
@@ -221,7 +221,7 @@ static void mending_pushes_no_page_out_of_a_full_cache(void **state)
     fixture_close(&f);
 }
 
-static void a_database_that_grows_shrinks_and_finds_no_room_raises_no_alarm(void **state)
+TEST(a_database_that_grows_shrinks_and_finds_no_room_raises_no_alarm)
 {
     struct fixture f;
     at_rest(&f, 10);
@@ -241,21 +241,4 @@ static void a_database_that_grows_shrinks_and_finds_no_room_raises_no_alarm(void
     assert_int_equal(page_scrub_facts(p).mended + page_scrub_facts(p).damaged, 0);
     page_scrub_free(p);
     fixture_close(&f);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(each_page_is_read_once_in_the_time_given_and_few_at_a_time),
-        cmocka_unit_test(rot_in_every_page_is_mended_from_memory),
-        cmocka_unit_test(a_page_of_zeros_and_one_that_cannot_be_read_are_mended),
-        cmocka_unit_test(what_was_applied_since_the_start_is_mended_as_it_is_now),
-        cmocka_unit_test(a_page_that_memory_has_not_either_is_said_with_what_to_do),
-        cmocka_unit_test(a_page_that_the_disk_does_not_keep_is_not_called_mended),
-        cmocka_unit_test(a_write_or_sync_that_fails_while_mending_ends_nothing),
-        cmocka_unit_test(a_page_that_is_neither_in_memory_nor_readable_is_said_and_ends_nothing),
-        cmocka_unit_test(mending_pushes_no_page_out_of_a_full_cache),
-        cmocka_unit_test(a_database_that_grows_shrinks_and_finds_no_room_raises_no_alarm),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

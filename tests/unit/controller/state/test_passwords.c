@@ -1,7 +1,7 @@
 /* Which of a user's two SCRAM credentials PLAIN and the console check. */
-/* links: sim */
 #include "common/security/access.h"
 #include "common/security/authenticator.h"
+#include "tests/lib/c/test.h"
 #include "tests/unit/controller/state/fixture.h"
 
 enum { SHA_256 = 1 << SCRAM_SHA_256, SHA_512 = 1 << SCRAM_SHA_512, NONE = 0 };
@@ -56,7 +56,7 @@ static unsigned checked_by_plain(struct fixture *f, unsigned offered)
     return c != NULL ? 1U << c->mechanism : NONE;
 }
 
-static void plain_checks_the_credential_that_was_set_last(void **state)
+TEST(plain_checks_the_credential_that_was_set_last)
 {
     static const struct {
         unsigned set, deleted, checked;
@@ -82,7 +82,7 @@ static void plain_checks_the_credential_that_was_set_last(void **state)
     fixture_close(&f);
 }
 
-static void below_level_3_plain_follows_the_only_scram_mechanism_on_offer(void **state)
+TEST(below_level_3_plain_follows_the_only_scram_mechanism_on_offer)
 {
     struct fixture f;
     begin_at(&f, FEATURE_LEVEL_2);
@@ -91,13 +91,4 @@ static void below_level_3_plain_follows_the_only_scram_mechanism_on_offer(void *
     assert_int_equal(checked_by_plain(&f, AUTH_SASL_BITS), SHA_256);
     assert_int_equal(checked_by_plain(&f, AUTH_BIT(AUTH_SCRAM_SHA_512)), SHA_512);
     fixture_close(&f);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(plain_checks_the_credential_that_was_set_last),
-        cmocka_unit_test(below_level_3_plain_follows_the_only_scram_mechanism_on_offer),
-    };
-    return cmocka_run_group_tests_name("passwords", tests, NULL, NULL);
 }

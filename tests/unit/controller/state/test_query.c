@@ -1,13 +1,13 @@
-/* links: sim */
 #include <time.h>
 
 #include "controller/state/image.h"
 #include "controller/state/query_wanted.h"
+#include "tests/lib/c/test.h"
 #include "tests/unit/controller/state/fixture.h"
 
 /* ---- topics ---- */
 
-static void topics_are_told_by_name_and_by_id(void **state)
+TEST(topics_are_told_by_name_and_by_id)
 {
     struct fixture f;
     fixture_cluster(&f, 3);
@@ -30,7 +30,7 @@ static void topics_are_told_by_name_and_by_id(void **state)
     fixture_close(&f);
 }
 
-static void partitions_come_in_pages(void **state)
+TEST(partitions_come_in_pages)
 {
     struct fixture f;
     fixture_cluster(&f, 1);
@@ -46,7 +46,7 @@ static void partitions_come_in_pages(void **state)
     fixture_close(&f);
 }
 
-static void a_small_arena_is_said_not_overrun(void **state)
+TEST(a_small_arena_is_said_not_overrun)
 {
     struct fixture f;
     fixture_cluster(&f, 3);
@@ -75,7 +75,7 @@ static void a_small_arena_is_said_not_overrun(void **state)
 
 /* ---- brokers ---- */
 
-static void brokers_are_told_with_listeners_and_load(void **state)
+TEST(brokers_are_told_with_listeners_and_load)
 {
     struct fixture f;
     fixture_cluster(&f, 3);
@@ -125,7 +125,7 @@ static struct cluster_image image_since(struct fixture *f, int64_t since)
     return image;
 }
 
-static void a_full_image_has_everything(void **state)
+TEST(a_full_image_has_everything)
 {
     struct fixture f;
     fixture_orders(&f, 3);
@@ -152,7 +152,7 @@ static void a_full_image_has_everything(void **state)
     fixture_close(&f);
 }
 
-static void an_image_since_a_version_has_what_changed(void **state)
+TEST(an_image_since_a_version_has_what_changed)
 {
     struct fixture f;
     fixture_orders(&f, 3);
@@ -183,7 +183,7 @@ static void an_image_since_a_version_has_what_changed(void **state)
     fixture_close(&f);
 }
 
-static void applying_changes_to_an_image_step_by_step_is_the_full_image(void **state)
+TEST(applying_changes_to_an_image_step_by_step_is_the_full_image)
 {
     struct fixture f;
     fixture_cluster(&f, 3);
@@ -212,7 +212,7 @@ static void applying_changes_to_an_image_step_by_step_is_the_full_image(void **s
     fixture_close(&f);
 }
 
-static void who_is_too_far_behind_or_from_elsewhere_gets_everything(void **state)
+TEST(who_is_too_far_behind_or_from_elsewhere_gets_everything)
 {
     struct fixture f;
     fixture_cluster(&f, 1);
@@ -237,7 +237,7 @@ static void who_is_too_far_behind_or_from_elsewhere_gets_everything(void **state
     fixture_close(&f);
 }
 
-static void an_image_of_some_topics_has_those(void **state)
+TEST(an_image_of_some_topics_has_those)
 {
     struct fixture f;
     fixture_cluster(&f, 1);
@@ -255,7 +255,7 @@ static void an_image_of_some_topics_has_those(void **state)
 }
 
 /* A new broker needs it at once. The other half is for their settings. */
-static void an_image_of_as_many_topics_as_there_may_be_takes_half_a_request(void **state)
+TEST(an_image_of_as_many_topics_as_there_may_be_takes_half_a_request)
 {
     enum { TOPICS = 129 }; /* room for rows has just been doubled */
     struct fixture f;
@@ -279,7 +279,7 @@ static void an_image_of_as_many_topics_as_there_may_be_takes_half_a_request(void
 /* ---- wanted ---- */
 
 /* Each broker is told when one comes or goes, and the leading controller hears nobody meanwhile. */
-static void who_is_there_is_told_without_a_look_at_all_replicas(void **state)
+TEST(who_is_there_is_told_without_a_look_at_all_replicas)
 {
     enum { TIMES = 500 };
     struct fixture f;
@@ -303,7 +303,7 @@ static void who_is_there_is_told_without_a_look_at_all_replicas(void **state)
 }
 
 /* By each broker after each change. */
-static void what_changed_is_found_without_a_look_at_all_topics(void **state)
+TEST(what_changed_is_found_without_a_look_at_all_topics)
 {
     enum { TOPICS = 2000, TIMES = 5000 };
     struct fixture f;
@@ -326,7 +326,7 @@ static void what_changed_is_found_without_a_look_at_all_topics(void **state)
     fixture_close(&f);
 }
 
-static void the_planner_gets_what_the_tables_say(void **state)
+TEST(the_planner_gets_what_the_tables_say)
 {
     struct fixture f;
     fixture_orders(&f, 4);
@@ -356,24 +356,4 @@ static void the_planner_gets_what_the_tables_say(void **state)
     assert_int_equal(query_wanted(f.store, &f.arena, &w), STATUS_OK);
     assert_int_equal(w.brokers_n, 4);
     fixture_close(&f);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(topics_are_told_by_name_and_by_id),
-        cmocka_unit_test(partitions_come_in_pages),
-        cmocka_unit_test(a_small_arena_is_said_not_overrun),
-        cmocka_unit_test(brokers_are_told_with_listeners_and_load),
-        cmocka_unit_test(a_full_image_has_everything),
-        cmocka_unit_test(an_image_since_a_version_has_what_changed),
-        cmocka_unit_test(applying_changes_to_an_image_step_by_step_is_the_full_image),
-        cmocka_unit_test(who_is_too_far_behind_or_from_elsewhere_gets_everything),
-        cmocka_unit_test(an_image_of_some_topics_has_those),
-        cmocka_unit_test(an_image_of_as_many_topics_as_there_may_be_takes_half_a_request),
-        cmocka_unit_test(who_is_there_is_told_without_a_look_at_all_replicas),
-        cmocka_unit_test(what_changed_is_found_without_a_look_at_all_topics),
-        cmocka_unit_test(the_planner_gets_what_the_tables_say),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,4 +1,4 @@
-/* links: sim */
+#include "tests/lib/c/test.h"
 #include "tests/unit/controller/state/fixture.h"
 
 #include "controller/state/remote_purges.h"
@@ -25,7 +25,7 @@ static void remove_topic(struct fixture *f, uint8_t id)
     assert_int_equal(finish_delete(f, id), STATUS_OK);
 }
 
-static void below_level_3_nothing_is_stored(void **state)
+TEST(below_level_3_nothing_is_stored)
 {
     struct fixture f;
     struct remote_purge_row row;
@@ -36,7 +36,7 @@ static void below_level_3_nothing_is_stored(void **state)
     fixture_close(&f);
 }
 
-static void leader_without_a_bucket_records_only_a_tiered_topic(void **state)
+TEST(leader_without_a_bucket_records_only_a_tiered_topic)
 {
     struct fixture f;
     struct remote_purge_row row;
@@ -53,7 +53,7 @@ static void leader_without_a_bucket_records_only_a_tiered_topic(void **state)
     fixture_close(&f);
 }
 
-static void id_of_an_existing_topic_is_never_purged(void **state)
+TEST(id_of_an_existing_topic_is_never_purged)
 {
     struct fixture f;
     struct remote_purge_row row;
@@ -65,7 +65,7 @@ static void id_of_an_existing_topic_is_never_purged(void **state)
     fixture_close(&f);
 }
 
-static void full_table_gives_up_a_repetition_before_it_refuses_topics(void **state)
+TEST(full_table_gives_up_a_repetition_before_it_refuses_topics)
 {
     struct fixture f;
     begin_at_level_3(&f);
@@ -84,15 +84,4 @@ static void full_table_gives_up_a_repetition_before_it_refuses_topics(void **sta
     assert_int_equal(set_purge(&f, 8, -1), STATUS_OK);
     assert_int_equal(create(&f, 3, "accepted", "1 2 3"), STATUS_OK);
     fixture_close(&f);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(below_level_3_nothing_is_stored),
-        cmocka_unit_test(leader_without_a_bucket_records_only_a_tiered_topic),
-        cmocka_unit_test(id_of_an_existing_topic_is_never_purged),
-        cmocka_unit_test(full_table_gives_up_a_repetition_before_it_refuses_topics),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

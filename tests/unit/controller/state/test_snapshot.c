@@ -1,6 +1,6 @@
-/* links: sim */
 #include "controller/state/snapshot.h"
 #include "controller/state/store_private.h"
+#include "tests/lib/c/test.h"
 #include "tests/unit/controller/state/fixture.h"
 
 #define EXPORT_PATH "data/state.db"
@@ -8,7 +8,7 @@
 
 /* ---- checkpoint ---- */
 
-static void after_a_checkpoint_the_database_alone_has_everything(void **state)
+TEST(after_a_checkpoint_the_database_alone_has_everything)
 {
     struct fixture f;
     fixture_orders(&f, 3);
@@ -26,7 +26,7 @@ static void after_a_checkpoint_the_database_alone_has_everything(void **state)
     fixture_close(&f);
 }
 
-static void a_checkpoint_without_room_changes_nothing(void **state)
+TEST(a_checkpoint_without_room_changes_nothing)
 {
     struct fixture f;
     fixture_orders(&f, 3);
@@ -82,7 +82,7 @@ static struct store *open_other(struct fixture *f)
     return other;
 }
 
-static void an_export_imported_elsewhere_is_the_same_state(void **state)
+TEST(an_export_imported_elsewhere_is_the_same_state)
 {
     struct fixture f;
     fixture_orders(&f, 3);
@@ -124,7 +124,7 @@ static void create_many(struct fixture *f, int from, int to)
     }
 }
 
-static void what_is_applied_while_an_export_runs_is_in_it(void **state)
+TEST(what_is_applied_while_an_export_runs_is_in_it)
 {
     struct fixture f;
     fixture_orders(&f, 3);
@@ -151,7 +151,7 @@ static void what_is_applied_while_an_export_runs_is_in_it(void **state)
 }
 
 /* Its pages reach the file before the header does that says that they have checksums. */
-static void an_export_larger_than_the_cache_is_whole(void **state)
+TEST(an_export_larger_than_the_cache_is_whole)
 {
     struct fixture f;
     struct exporting e;
@@ -171,7 +171,7 @@ static void an_export_larger_than_the_cache_is_whole(void **state)
     fixture_close(&f);
 }
 
-static void an_export_without_room_says_so_and_leaves_nothing(void **state)
+TEST(an_export_without_room_says_so_and_leaves_nothing)
 {
     for (uint32_t nth = 1; nth < 400; nth += 9) {
         struct fixture f;
@@ -197,7 +197,7 @@ static void an_export_without_room_says_so_and_leaves_nothing(void **state)
     fail_msg("the export never ended");
 }
 
-static void a_cancelled_export_calls_nobody_and_leaves_nothing(void **state)
+TEST(a_cancelled_export_calls_nobody_and_leaves_nothing)
 {
     struct fixture f;
     fixture_orders(&f, 3);
@@ -225,7 +225,7 @@ static struct store *exported(struct fixture *f, struct exporting *e)
     return open_other(f);
 }
 
-static void a_file_that_knows_no_more_is_not_taken(void **state)
+TEST(a_file_that_knows_no_more_is_not_taken)
 {
     struct fixture f;
     struct exporting e;
@@ -239,7 +239,7 @@ static void a_file_that_knows_no_more_is_not_taken(void **state)
     fixture_close(&f);
 }
 
-static void a_damaged_file_is_refused_and_the_store_stays_as_it_was(void **state)
+TEST(a_damaged_file_is_refused_and_the_store_stays_as_it_was)
 {
     struct fixture f;
     struct exporting e;
@@ -269,7 +269,7 @@ static void a_damaged_file_is_refused_and_the_store_stays_as_it_was(void **state
     fixture_close(&f);
 }
 
-static void a_file_of_another_index_or_without_a_seal_is_refused(void **state)
+TEST(a_file_of_another_index_or_without_a_seal_is_refused)
 {
     struct fixture f;
     struct exporting e;
@@ -349,7 +349,7 @@ static bool crash_import_at(uint64_t n, uint64_t seed, size_t *old, size_t *new)
     return !lives;
 }
 
-static void a_crash_anywhere_in_an_import_leaves_the_old_state_or_the_new(void **state)
+TEST(a_crash_anywhere_in_an_import_leaves_the_old_state_or_the_new)
 {
     size_t old = 0, new = 0;
     uint64_t n = 1;
@@ -362,7 +362,7 @@ static void a_crash_anywhere_in_an_import_leaves_the_old_state_or_the_new(void *
     assert_true(new > 10);
 }
 
-static void a_disk_error_in_an_import_ends_the_process_and_damages_nothing(void **state)
+TEST(a_disk_error_in_an_import_ends_the_process_and_damages_nothing)
 {
     static const unsigned ops[] = { SIM_OP_WRITE, SIM_OP_SYNC };
     for (size_t at = 0; at < sizeof ops / sizeof *ops; at++) {
@@ -384,7 +384,7 @@ static void a_disk_error_in_an_import_ends_the_process_and_damages_nothing(void 
     }
 }
 
-static void an_import_that_is_done_survives_a_power_loss(void **state)
+TEST(an_import_that_is_done_survives_a_power_loss)
 {
     struct importing i;
     importing_init(&i, 1);
@@ -403,24 +403,4 @@ static void an_import_that_is_done_survives_a_power_loss(void **state)
     assert_int_equal(store_hash(i.other), hash);
     store_close(i.other);
     fixture_close(&i.f);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(after_a_checkpoint_the_database_alone_has_everything),
-        cmocka_unit_test(a_checkpoint_without_room_changes_nothing),
-        cmocka_unit_test(an_export_imported_elsewhere_is_the_same_state),
-        cmocka_unit_test(what_is_applied_while_an_export_runs_is_in_it),
-        cmocka_unit_test(an_export_larger_than_the_cache_is_whole),
-        cmocka_unit_test(an_export_without_room_says_so_and_leaves_nothing),
-        cmocka_unit_test(a_cancelled_export_calls_nobody_and_leaves_nothing),
-        cmocka_unit_test(a_file_that_knows_no_more_is_not_taken),
-        cmocka_unit_test(a_damaged_file_is_refused_and_the_store_stays_as_it_was),
-        cmocka_unit_test(a_file_of_another_index_or_without_a_seal_is_refused),
-        cmocka_unit_test(a_crash_anywhere_in_an_import_leaves_the_old_state_or_the_new),
-        cmocka_unit_test(a_disk_error_in_an_import_ends_the_process_and_damages_nothing),
-        cmocka_unit_test(an_import_that_is_done_survives_a_power_loss),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,12 +1,12 @@
-/* links: sim */
 #include "controller/state/schema.h"
 #include "controller/state/snapshot.h"
 #include "controller/state/store_private.h"
+#include "tests/lib/c/test.h"
 #include "tests/unit/controller/state/fixture.h"
 
 /* ---- life ---- */
 
-static void a_new_store_knows_nothing(void **state)
+TEST(a_new_store_knows_nothing)
 {
     struct fixture f;
     fixture_init(&f);
@@ -17,7 +17,7 @@ static void a_new_store_knows_nothing(void **state)
     fixture_close(&f);
 }
 
-static void its_files_are_the_database_and_the_wal_and_nothing_else(void **state)
+TEST(its_files_are_the_database_and_the_wal_and_nothing_else)
 {
     struct fixture f;
     fixture_orders(&f, 3);
@@ -31,7 +31,7 @@ static void its_files_are_the_database_and_the_wal_and_nothing_else(void **state
     fixture_close(&f);
 }
 
-static void what_was_applied_is_there_after_reopening(void **state)
+TEST(what_was_applied_is_there_after_reopening)
 {
     struct fixture f;
     fixture_orders(&f, 3);
@@ -47,7 +47,7 @@ static void what_was_applied_is_there_after_reopening(void **state)
 
 /* ---- content hash ---- */
 
-static void two_stores_that_applied_the_same_have_the_same_hash(void **state)
+TEST(two_stores_that_applied_the_same_have_the_same_hash)
 {
     struct fixture a, b;
     fixture_orders(&a, 3);
@@ -58,7 +58,7 @@ static void two_stores_that_applied_the_same_have_the_same_hash(void **state)
     fixture_close(&b);
 }
 
-static void every_command_changes_the_hash(void **state)
+TEST(every_command_changes_the_hash)
 {
     struct fixture f;
     fixture_cluster(&f, 3);
@@ -76,7 +76,7 @@ static void every_command_changes_the_hash(void **state)
 
 /* ---- refusing ---- */
 
-static void damage_is_named_and_not_opened(void **state)
+TEST(damage_is_named_and_not_opened)
 {
     struct fixture f;
     fixture_orders(&f, 3);
@@ -107,7 +107,7 @@ static void damage_is_named_and_not_opened(void **state)
 }
 
 /* For SQLite that is a whole row. One bit in a replica's fate, and the reconciler would erase it. */
-static void a_value_in_which_a_bit_has_turned_is_never_believed(void **state)
+TEST(a_value_in_which_a_bit_has_turned_is_never_believed)
 {
     struct fixture f;
     struct err err;
@@ -130,7 +130,7 @@ static void close_store(void *arg)
 }
 
 /* SQLite looks at the checksums of its WAL at a start only. */
-static void rot_in_the_wal_never_reaches_the_database(void **state)
+TEST(rot_in_the_wal_never_reaches_the_database)
 {
     struct fixture f;
     size_t n;
@@ -146,7 +146,7 @@ static void rot_in_the_wal_never_reaches_the_database(void **state)
     fixture_close(&f);
 }
 
-static void a_last_page_that_is_cut_short_is_damage(void **state)
+TEST(a_last_page_that_is_cut_short_is_damage)
 {
     struct fixture f;
     struct err err;
@@ -159,7 +159,7 @@ static void a_last_page_that_is_cut_short_is_damage(void **state)
     fixture_close(&f);
 }
 
-static void a_database_without_checksums_goes_on_as_it_is(void **state)
+TEST(a_database_without_checksums_goes_on_as_it_is)
 {
     static const char path[] = "data/old.db";
     struct fixture f;
@@ -194,7 +194,7 @@ static void overwrite_sealed(struct fixture *f, size_t position, const void *wit
 }
 
 /* One letter of what the file says of its tables: whole for SQLite, and the process ended at each start. */
-static void a_column_that_got_another_name_is_damage(void **state)
+TEST(a_column_that_got_another_name_is_damage)
 {
     static const char column[] = "applied_term";
     struct fixture f;
@@ -213,7 +213,7 @@ static void a_column_that_got_another_name_is_damage(void **state)
     fixture_close(&f);
 }
 
-static void another_format_or_another_program_s_file_is_refused(void **state)
+TEST(another_format_or_another_program_s_file_is_refused)
 {
     struct fixture f;
     fixture_init(&f);
@@ -233,7 +233,7 @@ static void another_format_or_another_program_s_file_is_refused(void **state)
     fixture_close(&f);
 }
 
-static void a_cluster_that_is_beyond_this_program_is_left_alone(void **state)
+TEST(a_cluster_that_is_beyond_this_program_is_left_alone)
 {
     struct fixture f;
     struct err err;
@@ -373,7 +373,7 @@ static void assert_story_goes_on(struct story *s, const uint64_t hashes[STORY_ST
     assert_int_equal(store_hash(s->f.store), hashes[STORY_STEPS]);
 }
 
-static void after_a_power_loss_at_any_operation_the_state_is_whole_and_goes_on(void **state)
+TEST(after_a_power_loss_at_any_operation_the_state_is_whole_and_goes_on)
 {
     uint64_t hashes[STORY_STEPS + 1], operations, partial = 0;
     story_without_accidents(hashes, &operations);
@@ -391,7 +391,7 @@ static void after_a_power_loss_at_any_operation_the_state_is_whole_and_goes_on(v
     assert_true(partial > 10);
 }
 
-static void after_a_kill_at_any_operation_nothing_that_was_committed_is_gone(void **state)
+TEST(after_a_kill_at_any_operation_nothing_that_was_committed_is_gone)
 {
     uint64_t hashes[STORY_STEPS + 1], operations;
     story_without_accidents(hashes, &operations);
@@ -408,7 +408,7 @@ static void after_a_kill_at_any_operation_nothing_that_was_committed_is_gone(voi
     }
 }
 
-static void an_io_error_at_any_operation_ends_the_process_and_loses_nothing_promised(void **state)
+TEST(an_io_error_at_any_operation_ends_the_process_and_loses_nothing_promised)
 {
     uint64_t hashes[STORY_STEPS + 1], operations;
     story_without_accidents(hashes, &operations);
@@ -437,7 +437,7 @@ static void an_io_error_at_any_operation_ends_the_process_and_loses_nothing_prom
         }
 }
 
-static void without_room_at_any_write_nothing_happens_and_the_same_works_later(void **state)
+TEST(without_room_at_any_write_nothing_happens_and_the_same_works_later)
 {
     uint64_t hashes[STORY_STEPS + 1], operations;
     story_without_accidents(hashes, &operations);
@@ -466,7 +466,7 @@ static void without_room_at_any_write_nothing_happens_and_the_same_works_later(v
     assert_true(met > 10);
 }
 
-static void a_disk_that_stays_full_is_said_each_time(void **state)
+TEST(a_disk_that_stays_full_is_said_each_time)
 {
     struct fixture f;
     fixture_orders(&f, 3);
@@ -486,7 +486,7 @@ static void a_disk_that_stays_full_is_said_each_time(void **state)
     fixture_close(&f);
 }
 
-static void a_command_larger_than_the_cache_finds_no_room_half_way_and_leaves_nothing(void **state)
+TEST(a_command_larger_than_the_cache_finds_no_room_half_way_and_leaves_nothing)
 {
     enum { MANY = 5000 };
     struct fixture f;
@@ -511,38 +511,11 @@ static void a_command_larger_than_the_cache_finds_no_room_half_way_and_leaves_no
     fixture_close(&f);
 }
 
-static void memory_is_freed_after_the_env_has_ended(void **state)
+TEST(memory_is_freed_after_the_env_has_ended)
 {
     struct fixture f;
     fixture_orders(&f, 3);
     sim_process_crash(f.sim.process, SIM_POWER_LOSS);
     store_end(f.store);
     fixture_close(&f);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_new_store_knows_nothing),
-        cmocka_unit_test(its_files_are_the_database_and_the_wal_and_nothing_else),
-        cmocka_unit_test(what_was_applied_is_there_after_reopening),
-        cmocka_unit_test(two_stores_that_applied_the_same_have_the_same_hash),
-        cmocka_unit_test(every_command_changes_the_hash),
-        cmocka_unit_test(damage_is_named_and_not_opened),
-        cmocka_unit_test(a_value_in_which_a_bit_has_turned_is_never_believed),
-        cmocka_unit_test(rot_in_the_wal_never_reaches_the_database),
-        cmocka_unit_test(a_last_page_that_is_cut_short_is_damage),
-        cmocka_unit_test(a_database_without_checksums_goes_on_as_it_is),
-        cmocka_unit_test(a_column_that_got_another_name_is_damage),
-        cmocka_unit_test(another_format_or_another_program_s_file_is_refused),
-        cmocka_unit_test(a_cluster_that_is_beyond_this_program_is_left_alone),
-        cmocka_unit_test(after_a_power_loss_at_any_operation_the_state_is_whole_and_goes_on),
-        cmocka_unit_test(after_a_kill_at_any_operation_nothing_that_was_committed_is_gone),
-        cmocka_unit_test(an_io_error_at_any_operation_ends_the_process_and_loses_nothing_promised),
-        cmocka_unit_test(without_room_at_any_write_nothing_happens_and_the_same_works_later),
-        cmocka_unit_test(a_disk_that_stays_full_is_said_each_time),
-        cmocka_unit_test(a_command_larger_than_the_cache_finds_no_room_half_way_and_leaves_nothing),
-        cmocka_unit_test(memory_is_freed_after_the_env_has_ended),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,9 +1,10 @@
 /* Generations: how they begin, what ends them, who is in them. */
+#include "tests/lib/c/test.h"
 #include "tests/unit/broker/group/classic/classic_crowd.h"
 
 /* ---- the first one ---- */
 
-static void a_new_consumer_group_waits_for_a_moment_of_quiet(void **state)
+TEST(a_new_consumer_group_waits_for_a_moment_of_quiet)
 {
     struct crowd *f = *state;
     struct consumer *a = consumer(f, "a");
@@ -17,7 +18,7 @@ static void a_new_consumer_group_waits_for_a_moment_of_quiet(void **state)
     assert_true(a->is_leader);
 }
 
-static void each_who_comes_renews_the_quiet_but_not_for_ever(void **state)
+TEST(each_who_comes_renews_the_quiet_but_not_for_ever)
 {
     struct crowd *f = *state;
     struct consumer *many[CROWD + 1];
@@ -32,7 +33,7 @@ static void each_who_comes_renews_the_quiet_but_not_for_ever(void **state)
     assert_int_equal(many[0]->sees_n, CROWD); /* the last one came too late */
 }
 
-static void initial_delay_restarts_with_each_member(void **state)
+TEST(initial_delay_restarts_with_each_member)
 {
     struct crowd *f = *state;
     struct consumer *a = consumer(f, "a"), *b = consumer(f, "b");
@@ -48,7 +49,7 @@ static void initial_delay_restarts_with_each_member(void **state)
     assert_int_equal(a->sees_n, 2);
 }
 
-static void initial_delay_ends_with_the_rebalance_timeout(void **state)
+TEST(initial_delay_ends_with_the_rebalance_timeout)
 {
     struct crowd *f = *state;
     struct consumer *a = consumer(f, "a");
@@ -60,7 +61,7 @@ static void initial_delay_ends_with_the_rebalance_timeout(void **state)
     assert_int_equal(a->joined, KAFKA_NONE);
 }
 
-static void who_got_an_id_in_the_quiet_is_waited_for(void **state)
+TEST(who_got_an_id_in_the_quiet_is_waited_for)
 {
     struct crowd *f = *state;
     struct consumer *a = consumer(f, "a"), *b = consumer(f, "b");
@@ -73,7 +74,7 @@ static void who_got_an_id_in_the_quiet_is_waited_for(void **state)
     assert_int_equal(a->sees_n, 2);
 }
 
-static void who_got_an_id_and_does_not_come_costs_the_others_a_third_of_a_second(void **state)
+TEST(who_got_an_id_and_does_not_come_costs_the_others_a_third_of_a_second)
 {
     struct crowd *f = *state;
     struct consumer *a = consumer(f, "a"), *b = consumer(f, "b");
@@ -85,7 +86,7 @@ static void who_got_an_id_and_does_not_come_costs_the_others_a_third_of_a_second
     assert_int_equal(a->sees_n, 1);
 }
 
-static void the_first_member_leads_and_it_alone_sees_all(void **state)
+TEST(the_first_member_leads_and_it_alone_sees_all)
 {
     struct crowd *f = *state;
     struct consumer *a = consumer(f, "a"), *b = consumer(f, "b");
@@ -99,7 +100,7 @@ static void the_first_member_leads_and_it_alone_sees_all(void **state)
 
 /* ---- the protocol ---- */
 
-static void the_protocol_is_the_one_that_most_like_best_of_those_that_all_know(void **state)
+TEST(the_protocol_is_the_one_that_most_like_best_of_those_that_all_know)
 {
     struct crowd *f = *state;
     struct consumer *a = consumer(f, "a"), *b = consumer(f, "b"), *c = consumer(f, "c");
@@ -110,7 +111,7 @@ static void the_protocol_is_the_one_that_most_like_best_of_those_that_all_know(v
     assert_string_equal(a->protocol, "sticky");
 }
 
-static void as_many_votes_are_settled_by_the_oldest_member(void **state)
+TEST(as_many_votes_are_settled_by_the_oldest_member)
 {
     struct crowd *f = *state;
     struct consumer *a = consumer(f, "a"), *b = consumer(f, "b");
@@ -120,7 +121,7 @@ static void as_many_votes_are_settled_by_the_oldest_member(void **state)
     assert_string_equal(b->protocol, "range");
 }
 
-static void what_one_member_does_not_know_is_not_elected(void **state)
+TEST(what_one_member_does_not_know_is_not_elected)
 {
     struct crowd *f = *state;
     struct consumer *a = consumer(f, "a"), *b = consumer(f, "b"), *c = consumer(f, "c");
@@ -131,7 +132,7 @@ static void what_one_member_does_not_know_is_not_elected(void **state)
     assert_string_equal(a->protocol, "range");
 }
 
-static void who_has_no_protocol_in_common_with_all_stays_out(void **state)
+TEST(who_has_no_protocol_in_common_with_all_stays_out)
 {
     struct crowd *f = *state;
     struct consumer *a = consumer(f, "a"), *b = consumer(f, "b"), *c = consumer(f, "c");
@@ -144,7 +145,7 @@ static void who_has_no_protocol_in_common_with_all_stays_out(void **state)
     assert_int_equal(heartbeat(f, a), KAFKA_NONE);
 }
 
-static void without_a_protocol_nobody_comes_in(void **state)
+TEST(without_a_protocol_nobody_comes_in)
 {
     struct crowd *f = *state;
     struct consumer *a = consumer(f, "a"), *b = consumer(f, "b"), *c = consumer(f, "c");
@@ -159,7 +160,7 @@ static void without_a_protocol_nobody_comes_in(void **state)
 
 /* ---- rebalances ---- */
 
-static void who_comes_later_makes_all_come_again(void **state)
+TEST(who_comes_later_makes_all_come_again)
 {
     struct crowd *f = *state;
     struct consumer *a = consumer(f, "a"), *b = consumer(f, "b");
@@ -174,7 +175,7 @@ static void who_comes_later_makes_all_come_again(void **state)
     assert_int_equal(a->sees_n, 2);
 }
 
-static void who_does_not_come_again_in_time_is_out(void **state)
+TEST(who_does_not_come_again_in_time_is_out)
 {
     struct crowd *f = *state;
     struct consumer *a = consumer(f, "a"), *b = consumer(f, "b"), *c = consumer(f, "c");
@@ -193,7 +194,7 @@ static void who_does_not_come_again_in_time_is_out(void **state)
     assert_int_equal(heartbeat(f, b), KAFKA_UNKNOWN_MEMBER_ID);
 }
 
-static void a_leader_that_does_not_come_again_is_replaced(void **state)
+TEST(a_leader_that_does_not_come_again_is_replaced)
 {
     struct crowd *f = *state;
     struct consumer *a = consumer(f, "a"), *b = consumer(f, "b"), *c = consumer(f, "c");
@@ -207,7 +208,7 @@ static void a_leader_that_does_not_come_again_is_replaced(void **state)
     assert_string_equal(c->leader, b->id);
 }
 
-static void a_silent_member_is_out_after_its_session(void **state)
+TEST(a_silent_member_is_out_after_its_session)
 {
     struct crowd *f = *state;
     struct consumer *a = consumer(f, "a"), *b = consumer(f, "b");
@@ -222,7 +223,7 @@ static void a_silent_member_is_out_after_its_session(void **state)
     assert_int_equal(a->sees_n, 1);
 }
 
-static void heartbeats_and_commits_keep_a_member(void **state)
+TEST(heartbeats_and_commits_keep_a_member)
 {
     struct crowd *f = *state;
     struct consumer *a = consumer(f, "a");
@@ -235,7 +236,7 @@ static void heartbeats_and_commits_keep_a_member(void **state)
     assert_int_equal(facts(f).members, 0);
 }
 
-static void who_waits_for_us_is_not_silent(void **state)
+TEST(who_waits_for_us_is_not_silent)
 {
     struct crowd *f = *state;
     struct consumer *a = consumer(f, "a"), *b = consumer(f, "b"), *c = consumer(f, "c");
@@ -259,7 +260,7 @@ static void who_waits_for_us_is_not_silent(void **state)
     assert_int_equal(heartbeat(f, b), KAFKA_REBALANCE_IN_PROGRESS); /* c is gone, b is not */
 }
 
-static void a_new_member_waits_for_five_minutes_at_most(void **state)
+TEST(a_new_member_waits_for_five_minutes_at_most)
 {
     struct crowd *f = *state;
     struct consumer *a = consumer(f, "a"), *b = consumer(f, "b");
@@ -274,7 +275,7 @@ static void a_new_member_waits_for_five_minutes_at_most(void **state)
     assert_int_equal(b->joined, KAFKA_UNKNOWN_MEMBER_ID);
 }
 
-static void who_leaves_makes_the_others_come_again(void **state)
+TEST(who_leaves_makes_the_others_come_again)
 {
     struct crowd *f = *state;
     struct consumer *a = consumer(f, "a"), *b = consumer(f, "b");
@@ -286,7 +287,7 @@ static void who_leaves_makes_the_others_come_again(void **state)
     assert_int_equal(b->sees_n, 1);
 }
 
-static void who_is_waited_for_and_leaves_is_not_waited_for(void **state)
+TEST(who_is_waited_for_and_leaves_is_not_waited_for)
 {
     struct crowd *f = *state;
     struct consumer *a = consumer(f, "a"), *b = consumer(f, "b"), *c = consumer(f, "c"),
@@ -302,7 +303,7 @@ static void who_is_waited_for_and_leaves_is_not_waited_for(void **state)
     assert_int_equal(a->sees_n, 2);
 }
 
-static void who_got_an_id_and_leaves_disturbs_nobody(void **state)
+TEST(who_got_an_id_and_leaves_disturbs_nobody)
 {
     struct crowd *f = *state;
     struct consumer *a = consumer(f, "a"), *b = consumer(f, "b");
@@ -312,7 +313,7 @@ static void who_got_an_id_and_leaves_disturbs_nobody(void **state)
     assert_int_equal(heartbeat(f, a), KAFKA_NONE);
 }
 
-static void who_fetches_no_assignment_keeps_it_from_nobody_for_long(void **state)
+TEST(who_fetches_no_assignment_keeps_it_from_nobody_for_long)
 {
     struct crowd *f = *state;
     struct consumer *a = consumer(f, "a"), *b = consumer(f, "b");
@@ -330,7 +331,7 @@ static void who_fetches_no_assignment_keeps_it_from_nobody_for_long(void **state
     assert_int_equal(a->sees_n, 1);
 }
 
-static void a_leader_that_dies_while_it_assigns_is_replaced(void **state)
+TEST(a_leader_that_dies_while_it_assigns_is_replaced)
 {
     struct crowd *f = *state;
     struct consumer *a = consumer(f, "a"), *b = consumer(f, "b");
@@ -346,7 +347,7 @@ static void a_leader_that_dies_while_it_assigns_is_replaced(void **state)
     assert_string_equal(b->assignment, "0@2");
 }
 
-static void the_last_one_leaves_an_empty_generation(void **state)
+TEST(the_last_one_leaves_an_empty_generation)
 {
     struct crowd *f = *state;
     struct consumer *a = consumer(f, "a"), *b = consumer(f, "b");
@@ -361,7 +362,7 @@ static void the_last_one_leaves_an_empty_generation(void **state)
     assert_int_equal(b->generation, 3);
 }
 
-static void members_that_all_die_leave_nothing_behind(void **state)
+TEST(members_that_all_die_leave_nothing_behind)
 {
     struct crowd *f = *state;
     struct consumer *a = consumer(f, "a"), *b = consumer(f, "b"), *c = consumer(f, "c");
@@ -376,7 +377,7 @@ static void members_that_all_die_leave_nothing_behind(void **state)
 
 /* Both are due when the loop comes to look: the others waited long enough for a member, and it was silent too
  * long. */
-static void a_generation_names_nobody_who_is_gone_before_it_is_told(void **state)
+TEST(a_generation_names_nobody_who_is_gone_before_it_is_told)
 {
     struct crowd *f = *state;
     struct consumer *a = consumer(f, "a"), *away = static_consumer(f, "away"),
@@ -397,7 +398,7 @@ static void a_generation_names_nobody_who_is_gone_before_it_is_told(void **state
     assert_int_equal(a->sees_n, 2);
 }
 
-static void it_says_why_it_rebalances(void **state)
+TEST(it_says_why_it_rebalances)
 {
     struct crowd *f = *state;
     struct consumer *a = consumer(f, "a"), *b = consumer(f, "b\n");
@@ -415,7 +416,7 @@ static void it_says_why_it_rebalances(void **state)
     assert_int_equal(f->all.rebalances[CLASSIC_MEMBER_LEFT], 1);
 }
 
-static void a_generation_is_one_line(void **state)
+TEST(a_generation_is_one_line)
 {
     struct crowd *f = *state;
     struct consumer *a = consumer(f, "a");
@@ -484,7 +485,7 @@ static void check_owners(struct crowd *f)
 
 /* Each request is answered once (on_joined, on_synced), nobody waits for ever, and the members of a
  * generation have different partitions. */
-static void whatever_happens_each_request_is_answered_and_nobody_shares(void **state)
+TEST_WITH(whatever_happens_each_request_is_answered_and_nobody_shares, NULL, NULL)
 {
     uint64_t rebalances[CLASSIC_REASONS] = { 0 };
     for (uint64_t seed = 1; seed <= 30; seed++) {
@@ -513,40 +514,4 @@ static void whatever_happens_each_request_is_answered_and_nobody_shares(void **s
     for (int i = 0; i < CLASSIC_TOO_MANY_MEMBERS; i++) assert_int_not_equal(rebalances[i], 0);
 }
 
-int main(void)
-{
-#define TEST(name) cmocka_unit_test_setup_teardown(name, crowd_setup, crowd_teardown)
-    const struct CMUnitTest tests[] = {
-        TEST(a_new_consumer_group_waits_for_a_moment_of_quiet),
-        TEST(each_who_comes_renews_the_quiet_but_not_for_ever),
-        TEST(initial_delay_restarts_with_each_member),
-        TEST(initial_delay_ends_with_the_rebalance_timeout),
-        TEST(who_got_an_id_in_the_quiet_is_waited_for),
-        TEST(who_got_an_id_and_does_not_come_costs_the_others_a_third_of_a_second),
-        TEST(the_first_member_leads_and_it_alone_sees_all),
-        TEST(the_protocol_is_the_one_that_most_like_best_of_those_that_all_know),
-        TEST(as_many_votes_are_settled_by_the_oldest_member),
-        TEST(what_one_member_does_not_know_is_not_elected),
-        TEST(who_has_no_protocol_in_common_with_all_stays_out),
-        TEST(without_a_protocol_nobody_comes_in),
-        TEST(who_comes_later_makes_all_come_again),
-        TEST(who_does_not_come_again_in_time_is_out),
-        TEST(a_leader_that_does_not_come_again_is_replaced),
-        TEST(a_silent_member_is_out_after_its_session),
-        TEST(heartbeats_and_commits_keep_a_member),
-        TEST(who_waits_for_us_is_not_silent),
-        TEST(a_new_member_waits_for_five_minutes_at_most),
-        TEST(who_leaves_makes_the_others_come_again),
-        TEST(who_is_waited_for_and_leaves_is_not_waited_for),
-        TEST(who_got_an_id_and_leaves_disturbs_nobody),
-        TEST(who_fetches_no_assignment_keeps_it_from_nobody_for_long),
-        TEST(a_leader_that_dies_while_it_assigns_is_replaced),
-        TEST(the_last_one_leaves_an_empty_generation),
-        TEST(members_that_all_die_leave_nothing_behind),
-        TEST(a_generation_names_nobody_who_is_gone_before_it_is_told),
-        TEST(it_says_why_it_rebalances),
-        TEST(a_generation_is_one_line),
-        cmocka_unit_test(whatever_happens_each_request_is_answered_and_nobody_shares),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}
+TEST_FIXTURE(crowd_setup, crowd_teardown)

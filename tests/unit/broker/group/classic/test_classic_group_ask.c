@@ -1,9 +1,10 @@
 /* What members ask, and what they are refused. */
+#include "tests/lib/c/test.h"
 #include "tests/unit/broker/group/classic/classic_crowd.h"
 
 /* ---- who they are ---- */
 
-static void a_new_member_gets_an_id_and_comes_again_with_it(void **state)
+TEST(a_new_member_gets_an_id_and_comes_again_with_it)
 {
     struct crowd *f = *state;
     struct consumer *a = consumer(f, "a");
@@ -14,7 +15,7 @@ static void a_new_member_gets_an_id_and_comes_again_with_it(void **state)
     assert_int_equal(join_once(f, a), WAITS);
 }
 
-static void before_version_4_a_new_member_is_let_in_at_once(void **state)
+TEST(before_version_4_a_new_member_is_let_in_at_once)
 {
     struct crowd *f = *state;
     struct consumer *a = consumer(f, "a");
@@ -27,7 +28,7 @@ static void before_version_4_a_new_member_is_let_in_at_once(void **state)
     assert_int_equal(f->value.members.at[0].rebalance_timeout_ms, SESSION_MS);
 }
 
-static void an_id_is_good_for_one_session(void **state)
+TEST(an_id_is_good_for_one_session)
 {
     struct crowd *f = *state;
     struct consumer *a = consumer(f, "a"), *stranger = consumer(f, "stranger");
@@ -38,7 +39,7 @@ static void an_id_is_good_for_one_session(void **state)
     assert_int_equal(join_once(f, stranger), KAFKA_UNKNOWN_MEMBER_ID);
 }
 
-static void of_a_long_name_an_id_has_whole_characters(void **state)
+TEST(of_a_long_name_an_id_has_whole_characters)
 {
     struct crowd *f = *state;
     char name[1001] = "x";
@@ -50,7 +51,7 @@ static void of_a_long_name_an_id_has_whole_characters(void **state)
     assert_int_equal(join_once(f, a), WAITS);
 }
 
-static void a_session_timeout_out_of_bounds_is_refused(void **state)
+TEST(a_session_timeout_out_of_bounds_is_refused)
 {
     struct crowd *f = *state;
     struct consumer *a = consumer(f, "a");
@@ -64,7 +65,7 @@ static void a_session_timeout_out_of_bounds_is_refused(void **state)
 
 /* ---- coming again ---- */
 
-static void a_follower_that_missed_the_answer_gets_its_generation(void **state)
+TEST(a_follower_that_missed_the_answer_gets_its_generation)
 {
     struct crowd *f = *state;
     struct consumer *a = consumer(f, "a"), *b = consumer(f, "b");
@@ -76,7 +77,7 @@ static void a_follower_that_missed_the_answer_gets_its_generation(void **state)
     assert_int_equal(heartbeat(f, a), KAFKA_NONE);
 }
 
-static void a_leader_that_missed_the_answer_sees_the_members_again(void **state)
+TEST(a_leader_that_missed_the_answer_sees_the_members_again)
 {
     struct crowd *f = *state;
     struct consumer *a = consumer(f, "a"), *b = consumer(f, "b");
@@ -89,7 +90,7 @@ static void a_leader_that_missed_the_answer_sees_the_members_again(void **state)
     assert_int_equal(a->sees_n, 2);
 }
 
-static void a_leader_that_comes_again_has_a_reason(void **state)
+TEST(a_leader_that_comes_again_has_a_reason)
 {
     struct crowd *f = *state;
     struct consumer *a = consumer(f, "a"), *b = consumer(f, "b");
@@ -99,7 +100,7 @@ static void a_leader_that_comes_again_has_a_reason(void **state)
     assert_int_equal(heartbeat(f, b), KAFKA_REBALANCE_IN_PROGRESS);
 }
 
-static void who_wants_something_else_makes_all_come_again(void **state)
+TEST(who_wants_something_else_makes_all_come_again)
 {
     struct crowd *f = *state;
     struct consumer *a = consumer(f, "a"), *b = consumer(f, "b");
@@ -116,7 +117,7 @@ static void who_wants_something_else_makes_all_come_again(void **state)
 }
 
 /* The client gave up an answer and asks on a new connection before the old one has ended. */
-static void of_two_requests_of_one_member_the_later_counts(void **state)
+TEST(of_two_requests_of_one_member_the_later_counts)
 {
     struct crowd *f = *state;
     struct consumer *a = consumer(f, "a"), *b = consumer(f, "b");
@@ -137,7 +138,7 @@ static void of_two_requests_of_one_member_the_later_counts(void **state)
 
 /* ---- SyncGroup, Heartbeat, OffsetCommit ---- */
 
-static void whom_the_leader_leaves_out_gets_nothing(void **state)
+TEST(whom_the_leader_leaves_out_gets_nothing)
 {
     struct crowd *f = *state;
     struct consumer *a = consumer(f, "a"), *b = consumer(f, "b");
@@ -152,7 +153,7 @@ static void whom_the_leader_leaves_out_gets_nothing(void **state)
     assert_string_equal(b->assignment, "");
 }
 
-static void another_generation_is_refused(void **state)
+TEST(another_generation_is_refused)
 {
     struct crowd *f = *state;
     struct consumer *a = consumer(f, "a");
@@ -165,7 +166,7 @@ static void another_generation_is_refused(void **state)
     assert_int_equal(heartbeat(f, a), KAFKA_ILLEGAL_GENERATION);
 }
 
-static void a_stranger_is_refused(void **state)
+TEST(a_stranger_is_refused)
 {
     struct crowd *f = *state;
     struct consumer *a = consumer(f, "a"), *b = consumer(f, "b");
@@ -181,7 +182,7 @@ static void a_stranger_is_refused(void **state)
     assert_int_equal(heartbeat(f, a), KAFKA_NONE);
 }
 
-static void who_thinks_of_another_protocol_gets_no_assignment(void **state)
+TEST(who_thinks_of_another_protocol_gets_no_assignment)
 {
     struct crowd *f = *state;
     struct consumer *a = consumer(f, "a");
@@ -199,7 +200,7 @@ static void who_thinks_of_another_protocol_gets_no_assignment(void **state)
     assert_true(slice_equal_text(s.a.protocol_type, "consumer"));
 }
 
-static void a_client_without_a_membership_commits_while_there_are_no_members(void **state)
+TEST(a_client_without_a_membership_commits_while_there_are_no_members)
 {
     struct crowd *f = *state;
     struct consumer *simple = consumer(f, "simple"), *a = consumer(f, "a");
@@ -212,7 +213,7 @@ static void a_client_without_a_membership_commits_while_there_are_no_members(voi
     assert_int_equal(commit(f, simple), KAFKA_UNKNOWN_MEMBER_ID);
 }
 
-static void a_member_commits_until_it_has_come_again(void **state)
+TEST(a_member_commits_until_it_has_come_again)
 {
     struct crowd *f = *state;
     struct consumer *a = consumer(f, "a"), *b = consumer(f, "b");
@@ -227,7 +228,7 @@ static void a_member_commits_until_it_has_come_again(void **state)
 
 /* ---- static members ---- */
 
-static void a_static_member_needs_no_second_request(void **state)
+TEST(a_static_member_needs_no_second_request)
 {
     struct crowd *f = *state;
     struct consumer *a = static_consumer(f, "pod-0");
@@ -237,7 +238,7 @@ static void a_static_member_needs_no_second_request(void **state)
     assert_memory_equal(a->id, "pod-0-", 6);
 }
 
-static void a_static_member_that_is_back_has_its_partitions_and_nobody_notices(void **state)
+TEST(a_static_member_that_is_back_has_its_partitions_and_nobody_notices)
 {
     struct crowd *f = *state;
     struct consumer *a = consumer(f, "a"), *b = static_consumer(f, "b");
@@ -253,7 +254,7 @@ static void a_static_member_that_is_back_has_its_partitions_and_nobody_notices(v
     assert_true(slice_equal_text(f->value.members.at[1].member_id, again->id));
 }
 
-static void who_had_the_instance_before_is_fenced(void **state)
+TEST(who_had_the_instance_before_is_fenced)
 {
     struct crowd *f = *state;
     struct consumer *a = consumer(f, "a"), *b = static_consumer(f, "b"), *c = consumer(f, "c");
@@ -277,7 +278,7 @@ static void who_had_the_instance_before_is_fenced(void **state)
     assert_int_equal(heartbeat(f, a), KAFKA_REBALANCE_IN_PROGRESS); /* it assigned to the third */
 }
 
-static void a_static_leader_that_is_back_assigns_nothing(void **state)
+TEST(a_static_leader_that_is_back_assigns_nothing)
 {
     struct crowd *f = *state;
     struct consumer *a = static_consumer(f, "a"), *b = consumer(f, "b");
@@ -298,7 +299,7 @@ static void a_static_leader_that_is_back_assigns_nothing(void **state)
     assert_string_equal(old->assignment, "0@1");
 }
 
-static void a_static_member_that_is_back_for_other_topics_gets_them(void **state)
+TEST(a_static_member_that_is_back_for_other_topics_gets_them)
 {
     struct crowd *f = *state;
     struct consumer *a = consumer(f, "a"), *b = static_consumer(f, "b");
@@ -313,7 +314,7 @@ static void a_static_member_that_is_back_for_other_topics_gets_them(void **state
     assert_int_equal(heartbeat(f, a), KAFKA_REBALANCE_IN_PROGRESS);
 }
 
-static void a_static_member_alone_may_come_back_with_another_protocol(void **state)
+TEST(a_static_member_alone_may_come_back_with_another_protocol)
 {
     struct crowd *f = *state;
     struct consumer *a = static_consumer(f, "a");
@@ -325,7 +326,7 @@ static void a_static_member_alone_may_come_back_with_another_protocol(void **sta
     assert_string_equal(again->protocol, "sticky");
 }
 
-static void a_static_member_that_is_away_stays_in_the_next_generation(void **state)
+TEST(a_static_member_that_is_away_stays_in_the_next_generation)
 {
     struct crowd *f = *state;
     struct consumer *a = consumer(f, "a"), *b = static_consumer(f, "b"), *c = consumer(f, "c");
@@ -343,7 +344,7 @@ static void a_static_member_that_is_away_stays_in_the_next_generation(void **sta
     assert_string_equal(again->assignment, "1@2");
 }
 
-static void a_static_leader_that_is_away_does_not_lead(void **state)
+TEST(a_static_leader_that_is_away_does_not_lead)
 {
     struct crowd *f = *state;
     struct consumer *a = static_consumer(f, "a"), *b = consumer(f, "b"), *c = consumer(f, "c");
@@ -357,7 +358,7 @@ static void a_static_leader_that_is_away_does_not_lead(void **state)
     assert_int_equal(b->sees_n, 3);
 }
 
-static void while_all_static_members_are_away_nothing_begins(void **state)
+TEST(while_all_static_members_are_away_nothing_begins)
 {
     struct crowd *f = *state;
     struct consumer *a = static_consumer(f, "a"), *b = consumer(f, "b");
@@ -373,7 +374,7 @@ static void while_all_static_members_are_away_nothing_begins(void **state)
 
 /* ---- leaving ---- */
 
-static void several_leave_at_once_each_with_its_own_answer(void **state)
+TEST(several_leave_at_once_each_with_its_own_answer)
 {
     struct crowd *f = *state;
     struct consumer *a = consumer(f, "a"), *b = static_consumer(f, "b"),
@@ -400,7 +401,7 @@ static void several_leave_at_once_each_with_its_own_answer(void **state)
     assert_int_equal(facts(f).members, 1);
 }
 
-static void who_is_sent_away_while_it_waits_hears_so(void **state)
+TEST(who_is_sent_away_while_it_waits_hears_so)
 {
     struct crowd *f = *state;
     struct consumer *a = consumer(f, "a"), *b = static_consumer(f, "b"),
@@ -421,7 +422,7 @@ static void who_is_sent_away_while_it_waits_hears_so(void **state)
 
 /* ---- connections that end ---- */
 
-static void who_has_an_id_is_the_same_member_on_its_next_connection(void **state)
+TEST(who_has_an_id_is_the_same_member_on_its_next_connection)
 {
     struct crowd *f = *state;
     struct consumer *a = consumer(f, "a"), *b = consumer(f, "b");
@@ -438,7 +439,7 @@ static void who_has_an_id_is_the_same_member_on_its_next_connection(void **state
     assert_string_equal(b->assignment, "1@2");
 }
 
-static void who_does_not_come_back_is_silent(void **state)
+TEST(who_does_not_come_back_is_silent)
 {
     struct crowd *f = *state;
     struct consumer *a = consumer(f, "a"), *b = consumer(f, "b");
@@ -451,7 +452,7 @@ static void who_does_not_come_back_is_silent(void **state)
     assert_int_equal(a->sees_n, 1);
 }
 
-static void who_never_heard_its_id_is_not_waited_for(void **state)
+TEST(who_never_heard_its_id_is_not_waited_for)
 {
     struct crowd *f = *state;
     struct consumer *a = consumer(f, "a"), *b = consumer(f, "b");
@@ -465,7 +466,7 @@ static void who_never_heard_its_id_is_not_waited_for(void **state)
 
 /* ---- limits ---- */
 
-static void a_full_consumer_group_takes_nobody_in_but_loses_nobody(void **state)
+TEST(a_full_consumer_group_takes_nobody_in_but_loses_nobody)
 {
     struct crowd *f = *state;
     struct consumer *a = consumer(f, "a"), *b = static_consumer(f, "b"), *c = consumer(f, "c");
@@ -478,7 +479,7 @@ static void a_full_consumer_group_takes_nobody_in_but_loses_nobody(void **state)
     assert_int_equal(heartbeat(f, a), KAFKA_NONE);
 }
 
-static void who_comes_when_it_is_full_by_now_is_not_waited_for(void **state)
+TEST(who_comes_when_it_is_full_by_now_is_not_waited_for)
 {
     struct crowd *f = *state;
     struct consumer *a = consumer(f, "a"), *b = consumer(f, "b"), *c = consumer(f, "c");
@@ -492,7 +493,7 @@ static void who_comes_when_it_is_full_by_now_is_not_waited_for(void **state)
     assert_int_equal(b->joined, KAFKA_NONE);
 }
 
-static void without_memory_members_stay_and_nobody_new_comes(void **state)
+TEST(without_memory_members_stay_and_nobody_new_comes)
 {
     struct crowd *f = *state;
     struct consumer *a = consumer(f, "a"), *b = consumer(f, "b");
@@ -506,7 +507,7 @@ static void without_memory_members_stay_and_nobody_new_comes(void **state)
     assert_int_equal(f->account.used_bytes, before + strlen("consumer")); /* of which type it was */
 }
 
-static void with_far_too_little_memory_nobody_says_more_than_before(void **state)
+TEST(with_far_too_little_memory_nobody_says_more_than_before)
 {
     static const uint8_t much[5000];
     struct crowd *f = *state;
@@ -523,7 +524,7 @@ static void with_far_too_little_memory_nobody_says_more_than_before(void **state
 }
 
 /* As sticky assignors do in each generation: what they had. */
-static void with_far_too_little_memory_one_may_say_something_else(void **state)
+TEST(with_far_too_little_memory_one_may_say_something_else)
 {
     struct crowd *f = *state;
     struct consumer *a = consumer(f, "a"), *b = consumer(f, "b");
@@ -535,7 +536,7 @@ static void with_far_too_little_memory_one_may_say_something_else(void **state)
     assert_int_equal(b->joined, KAFKA_NONE);
 }
 
-static void what_a_member_had_that_is_turned_away_goes_to_the_others(void **state)
+TEST(what_a_member_had_that_is_turned_away_goes_to_the_others)
 {
     static const uint8_t much[5000];
     struct crowd *f = *state;
@@ -549,7 +550,7 @@ static void what_a_member_had_that_is_turned_away_goes_to_the_others(void **stat
     assert_int_equal(a->sees_n, 1);
 }
 
-static void a_name_counts_however_long(void **state)
+TEST(a_name_counts_however_long)
 {
     static const uint8_t name[30000];
     struct crowd *f = *state;
@@ -560,7 +561,7 @@ static void a_name_counts_however_long(void **state)
     assert_int_equal(f->account.used_bytes, before);
 }
 
-static void ids_that_nobody_takes_have_an_end(void **state)
+TEST(ids_that_nobody_takes_have_an_end)
 {
     struct crowd *f = *state;
     struct consumer *a = consumer(f, "a");
@@ -573,7 +574,7 @@ static void ids_that_nobody_takes_have_an_end(void **state)
     assert_int_equal(join_once(f, a), WAITS); /* who has one may come */
 }
 
-static void timeouts_of_nothing_do_no_harm(void **state)
+TEST(timeouts_of_nothing_do_no_harm)
 {
     struct crowd *f = *state;
     struct consumer *a = consumer(f, "a"), *b = consumer(f, "b");
@@ -587,49 +588,4 @@ static void timeouts_of_nothing_do_no_harm(void **state)
     assert_true(classic_group_is_idle(f->g));
 }
 
-int main(void)
-{
-#define TEST(name) cmocka_unit_test_setup_teardown(name, crowd_setup, crowd_teardown)
-    const struct CMUnitTest tests[] = {
-        TEST(a_new_member_gets_an_id_and_comes_again_with_it),
-        TEST(before_version_4_a_new_member_is_let_in_at_once),
-        TEST(an_id_is_good_for_one_session),
-        TEST(of_a_long_name_an_id_has_whole_characters),
-        TEST(a_session_timeout_out_of_bounds_is_refused),
-        TEST(a_follower_that_missed_the_answer_gets_its_generation),
-        TEST(a_leader_that_missed_the_answer_sees_the_members_again),
-        TEST(a_leader_that_comes_again_has_a_reason),
-        TEST(who_wants_something_else_makes_all_come_again),
-        TEST(of_two_requests_of_one_member_the_later_counts),
-        TEST(whom_the_leader_leaves_out_gets_nothing),
-        TEST(another_generation_is_refused),
-        TEST(a_stranger_is_refused),
-        TEST(who_thinks_of_another_protocol_gets_no_assignment),
-        TEST(a_client_without_a_membership_commits_while_there_are_no_members),
-        TEST(a_member_commits_until_it_has_come_again),
-        TEST(a_static_member_needs_no_second_request),
-        TEST(a_static_member_that_is_back_has_its_partitions_and_nobody_notices),
-        TEST(who_had_the_instance_before_is_fenced),
-        TEST(a_static_leader_that_is_back_assigns_nothing),
-        TEST(a_static_member_that_is_back_for_other_topics_gets_them),
-        TEST(a_static_member_alone_may_come_back_with_another_protocol),
-        TEST(a_static_member_that_is_away_stays_in_the_next_generation),
-        TEST(a_static_leader_that_is_away_does_not_lead),
-        TEST(while_all_static_members_are_away_nothing_begins),
-        TEST(several_leave_at_once_each_with_its_own_answer),
-        TEST(who_is_sent_away_while_it_waits_hears_so),
-        TEST(who_has_an_id_is_the_same_member_on_its_next_connection),
-        TEST(who_does_not_come_back_is_silent),
-        TEST(who_never_heard_its_id_is_not_waited_for),
-        TEST(a_full_consumer_group_takes_nobody_in_but_loses_nobody),
-        TEST(who_comes_when_it_is_full_by_now_is_not_waited_for),
-        TEST(without_memory_members_stay_and_nobody_new_comes),
-        TEST(with_far_too_little_memory_nobody_says_more_than_before),
-        TEST(with_far_too_little_memory_one_may_say_something_else),
-        TEST(what_a_member_had_that_is_turned_away_goes_to_the_others),
-        TEST(a_name_counts_however_long),
-        TEST(ids_that_nobody_takes_have_an_end),
-        TEST(timeouts_of_nothing_do_no_harm),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}
+TEST_FIXTURE(crowd_setup, crowd_teardown)

@@ -1,4 +1,5 @@
 /* What a new coordinator knows, and who hears what before that is committed. */
+#include "tests/lib/c/test.h"
 #include "tests/unit/broker/group/classic/classic_crowd.h"
 
 /* The coordinator is gone; another begins with what was stored last. */
@@ -12,7 +13,7 @@ static void fail_over(struct crowd *f)
     settle(f);
 }
 
-static void nobody_hears_of_an_assignment_before_it_is_stored(void **state)
+TEST(nobody_hears_of_an_assignment_before_it_is_stored)
 {
     struct crowd *f = *state;
     struct consumer *a = consumer(f, "a"), *b = consumer(f, "b");
@@ -29,7 +30,7 @@ static void nobody_hears_of_an_assignment_before_it_is_stored(void **state)
     assert_int_equal(f->stores, 1);
 }
 
-static void what_is_stored_is_the_generation_with_its_members(void **state)
+TEST(what_is_stored_is_the_generation_with_its_members)
 {
     struct crowd *f = *state;
     struct consumer *a = consumer(f, "a"), *b = static_consumer(f, "b");
@@ -50,7 +51,7 @@ static void what_is_stored_is_the_generation_with_its_members(void **state)
     assert_true(slice_equal_text(m->assignment, "1@1"));
 }
 
-static void under_a_new_coordinator_nobody_notices_anything(void **state)
+TEST(under_a_new_coordinator_nobody_notices_anything)
 {
     struct crowd *f = *state;
     struct consumer *a = consumer(f, "a"), *b = static_consumer(f, "b"), *c = consumer(f, "c");
@@ -69,7 +70,7 @@ static void under_a_new_coordinator_nobody_notices_anything(void **state)
     assert_true(a->is_leader);
 }
 
-static void under_a_new_coordinator_the_silent_are_out_after_a_session(void **state)
+TEST(under_a_new_coordinator_the_silent_are_out_after_a_session)
 {
     struct crowd *f = *state;
     struct consumer *a = consumer(f, "a"), *b = consumer(f, "b");
@@ -83,7 +84,7 @@ static void under_a_new_coordinator_the_silent_are_out_after_a_session(void **st
     assert_int_equal(a->sees_n, 1);
 }
 
-static void who_was_fenced_stays_so_under_a_new_coordinator(void **state)
+TEST(who_was_fenced_stays_so_under_a_new_coordinator)
 {
     struct crowd *f = *state;
     struct consumer *a = static_consumer(f, "a");
@@ -98,7 +99,7 @@ static void who_was_fenced_stays_so_under_a_new_coordinator(void **state)
     assert_string_equal(third->assignment, "0@1");
 }
 
-static void a_rebalance_that_its_coordinator_did_not_finish_never_was(void **state)
+TEST(a_rebalance_that_its_coordinator_did_not_finish_never_was)
 {
     struct crowd *f = *state;
     struct consumer *a = consumer(f, "a"), *b = consumer(f, "b");
@@ -117,7 +118,7 @@ static void a_rebalance_that_its_coordinator_did_not_finish_never_was(void **sta
     assert_int_equal(heartbeat(f, a), KAFKA_NONE);
 }
 
-static void an_empty_consumer_group_keeps_its_generation(void **state)
+TEST(an_empty_consumer_group_keeps_its_generation)
 {
     struct crowd *f = *state;
     struct consumer *a = consumer(f, "a"), *b = consumer(f, "b");
@@ -129,7 +130,7 @@ static void an_empty_consumer_group_keeps_its_generation(void **state)
     assert_int_equal(b->generation, 3);
 }
 
-static void if_the_limit_is_lower_now_who_comes_first_stays(void **state)
+TEST(if_the_limit_is_lower_now_who_comes_first_stays)
 {
     struct crowd *f = *state;
     struct consumer *a = consumer(f, "a"), *b = consumer(f, "b"), *c = consumer(f, "c");
@@ -144,7 +145,7 @@ static void if_the_limit_is_lower_now_who_comes_first_stays(void **state)
     assert_int_equal(facts(f).members, 2);
 }
 
-static void who_leaves_last_hears_it_when_that_is_stored(void **state)
+TEST(who_leaves_last_hears_it_when_that_is_stored)
 {
     struct crowd *f = *state;
     struct consumer *a = consumer(f, "a");
@@ -160,7 +161,7 @@ static void who_leaves_last_hears_it_when_that_is_stored(void **state)
     assert_int_equal(l.leave.error, KAFKA_NONE);
 }
 
-static void who_leaves_a_coordinator_that_is_deposed_asks_the_next(void **state)
+TEST(who_leaves_a_coordinator_that_is_deposed_asks_the_next)
 {
     struct crowd *f = *state;
     struct consumer *a = consumer(f, "a");
@@ -175,7 +176,7 @@ static void who_leaves_a_coordinator_that_is_deposed_asks_the_next(void **state)
     assert_int_equal(l.leave.error, KAFKA_NOT_COORDINATOR);
 }
 
-static void an_assignment_that_cannot_be_stored_is_nobodys(void **state)
+TEST(an_assignment_that_cannot_be_stored_is_nobodys)
 {
     struct crowd *f = *state;
     struct consumer *a = consumer(f, "a"), *b = consumer(f, "b");
@@ -196,7 +197,7 @@ static void an_assignment_that_cannot_be_stored_is_nobodys(void **state)
     assert_string_equal(a->assignment, "0@2");
 }
 
-static void an_assignment_that_is_old_when_it_is_stored_is_nobodys(void **state)
+TEST(an_assignment_that_is_old_when_it_is_stored_is_nobodys)
 {
     struct crowd *f = *state;
     struct consumer *a = consumer(f, "a"), *b = consumer(f, "b"), *c = consumer(f, "c");
@@ -217,7 +218,7 @@ static void an_assignment_that_is_old_when_it_is_stored_is_nobodys(void **state)
     assert_int_equal(facts(f).state, CLASSIC_COMPLETING);
 }
 
-static void a_leader_that_repeats_itself_while_it_is_stored_waits_for_the_same(void **state)
+TEST(a_leader_that_repeats_itself_while_it_is_stored_waits_for_the_same)
 {
     struct crowd *f = *state;
     struct consumer *a = consumer(f, "a");
@@ -232,7 +233,7 @@ static void a_leader_that_repeats_itself_while_it_is_stored_waits_for_the_same(v
     assert_string_equal(a->assignment, "0@1");
 }
 
-static void a_static_member_is_back_when_that_is_stored(void **state)
+TEST(a_static_member_is_back_when_that_is_stored)
 {
     struct crowd *f = *state;
     struct consumer *a = consumer(f, "a"), *b = static_consumer(f, "b");
@@ -249,7 +250,7 @@ static void a_static_member_is_back_when_that_is_stored(void **state)
     assert_int_equal(third->generation, 1);
 }
 
-static void static_members_that_return_during_a_store_share_the_next(void **state)
+TEST(static_members_that_return_during_a_store_share_the_next)
 {
     struct crowd *f = *state;
     struct consumer *a = static_consumer(f, "a"), *b = static_consumer(f, "b");
@@ -270,7 +271,7 @@ static void static_members_that_return_during_a_store_share_the_next(void **stat
     assert_int_equal(c->joined, KAFKA_NONE);
 }
 
-static void a_static_member_that_is_back_in_a_rebalance_has_come_to_it(void **state)
+TEST(a_static_member_that_is_back_in_a_rebalance_has_come_to_it)
 {
     struct crowd *f = *state;
     struct consumer *a = consumer(f, "a"), *b = static_consumer(f, "b"), *c = consumer(f, "c");
@@ -287,7 +288,7 @@ static void a_static_member_that_is_back_in_a_rebalance_has_come_to_it(void **st
 }
 
 /* Else the next coordinator, or the next member, would wait for the dead. */
-static void that_nobody_is_left_is_stored_until_it_is(void **state)
+TEST(that_nobody_is_left_is_stored_until_it_is)
 {
     struct crowd *f = *state;
     struct consumer *a = consumer(f, "a");
@@ -313,7 +314,7 @@ static bool may_read(const struct classic_group *g, struct slice topic)
     return may;
 }
 
-static void what_members_read_is_known_from_what_they_said(void **state)
+TEST(what_members_read_is_known_from_what_they_said)
 {
     struct crowd *f = *state;
     struct consumer *a = consumer(f, "a"), *b = consumer(f, "b");
@@ -328,7 +329,7 @@ static void what_members_read_is_known_from_what_they_said(void **state)
     assert_true(may_read(f->g, slice_of_text("u")));
 }
 
-static void what_members_of_another_type_read_is_not_our_concern(void **state)
+TEST(what_members_of_another_type_read_is_not_our_concern)
 {
     struct crowd *f = *state;
     struct consumer *a = consumer(f, "a");
@@ -337,29 +338,4 @@ static void what_members_of_another_type_read_is_not_our_concern(void **state)
     assert_false(may_read(f->g, slice_of_text("t")));
 }
 
-int main(void)
-{
-#define TEST(name) cmocka_unit_test_setup_teardown(name, crowd_setup, crowd_teardown)
-    const struct CMUnitTest tests[] = {
-        TEST(nobody_hears_of_an_assignment_before_it_is_stored),
-        TEST(what_is_stored_is_the_generation_with_its_members),
-        TEST(under_a_new_coordinator_nobody_notices_anything),
-        TEST(under_a_new_coordinator_the_silent_are_out_after_a_session),
-        TEST(who_was_fenced_stays_so_under_a_new_coordinator),
-        TEST(a_rebalance_that_its_coordinator_did_not_finish_never_was),
-        TEST(an_empty_consumer_group_keeps_its_generation),
-        TEST(if_the_limit_is_lower_now_who_comes_first_stays),
-        TEST(who_leaves_last_hears_it_when_that_is_stored),
-        TEST(who_leaves_a_coordinator_that_is_deposed_asks_the_next),
-        TEST(an_assignment_that_cannot_be_stored_is_nobodys),
-        TEST(an_assignment_that_is_old_when_it_is_stored_is_nobodys),
-        TEST(a_leader_that_repeats_itself_while_it_is_stored_waits_for_the_same),
-        TEST(a_static_member_is_back_when_that_is_stored),
-        TEST(static_members_that_return_during_a_store_share_the_next),
-        TEST(a_static_member_that_is_back_in_a_rebalance_has_come_to_it),
-        TEST(that_nobody_is_left_is_stored_until_it_is),
-        TEST(what_members_read_is_known_from_what_they_said),
-        TEST(what_members_of_another_type_read_is_not_our_concern),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}
+TEST_FIXTURE(crowd_setup, crowd_teardown)

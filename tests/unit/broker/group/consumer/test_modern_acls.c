@@ -1,5 +1,6 @@
 /* A subscription pattern matches only the topics that its member's principal may describe. */
 #include "common/base/metrics.h"
+#include "tests/lib/c/test.h"
 #include "tests/unit/broker/group/consumer/modern_crowd.h"
 #include "tests/unit/common/security/acls.h"
 
@@ -57,7 +58,7 @@ static uint32_t payroll_partitions(const struct crowd *f, const struct consumer 
     return n;
 }
 
-static void members_with_one_pattern_get_only_their_own_topics(void **state)
+TEST(members_with_one_pattern_get_only_their_own_topics)
 {
     struct crowd *f = *state;
     struct consumer *bob = join_with_pattern(f, "bob");
@@ -67,7 +68,7 @@ static void members_with_one_pattern_get_only_their_own_topics(void **state)
     assert_int_equal(payroll_partitions(f, bob), 0);
 }
 
-static void acl_changes_move_partitions_without_a_new_subscription(void **state)
+TEST(acl_changes_move_partitions_without_a_new_subscription)
 {
     struct crowd *f = *state;
     struct consumer *bob = join_with_pattern(f, "bob");
@@ -86,7 +87,7 @@ static void acl_changes_move_partitions_without_a_new_subscription(void **state)
     assert_int_equal(bob->uses_n, PAYROLL_PARTITIONS / 2);
 }
 
-static void pattern_is_filtered_when_audit_mode_ends(void **state)
+TEST(pattern_is_filtered_when_audit_mode_ends)
 {
     struct crowd *f = *state;
     authorizer_set_mode(authorizer, AUTHORIZER_AUDIT);
@@ -97,7 +98,7 @@ static void pattern_is_filtered_when_audit_mode_ends(void **state)
     assert_int_equal(payroll_partitions(f, bob), 0);
 }
 
-static void new_coordinator_keeps_assignments_before_it_knows_the_principals(void **state)
+TEST(new_coordinator_keeps_assignments_before_it_knows_the_principals)
 {
     struct crowd *f = *state;
     struct consumer *bob = join_with_pattern(f, "bob"), *alice = join_with_pattern(f, "alice");
@@ -110,14 +111,4 @@ static void new_coordinator_keeps_assignments_before_it_knows_the_principals(voi
     assert_int_equal(payroll_partitions(f, bob), 0);
 }
 
-int main(void)
-{
-#define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
-    const struct CMUnitTest tests[] = {
-        TEST(members_with_one_pattern_get_only_their_own_topics),
-        TEST(acl_changes_move_partitions_without_a_new_subscription),
-        TEST(pattern_is_filtered_when_audit_mode_ends),
-        TEST(new_coordinator_keeps_assignments_before_it_knows_the_principals),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}
+TEST_FIXTURE(setup, teardown)

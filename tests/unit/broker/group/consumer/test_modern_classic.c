@@ -1,5 +1,6 @@
 /* Members of the classic protocol among modern ones: with whom they can be, and what they are when they are left
  * to themselves. How clients change over is tested in unit/broker/handlers/test_modern_members.c. */
+#include "tests/lib/c/test.h"
 #include "tests/unit/broker/group/consumer/modern_crowd.h"
 
 struct classic {
@@ -54,7 +55,7 @@ static int join_classic(struct crowd *f, struct classic *c, const char *id, cons
     return c->heard;
 }
 
-static void all_know_a_protocol_in_common(void **state)
+TEST(all_know_a_protocol_in_common)
 {
     struct crowd *f = *state;
     struct classic a, b, c;
@@ -67,7 +68,7 @@ static void all_know_a_protocol_in_common(void **state)
                      KAFKA_NONE); /* it alone has to agree */
 }
 
-static void left_to_themselves_they_go_on_by_it_in_the_generation_that_they_know(void **state)
+TEST(left_to_themselves_they_go_on_by_it_in_the_generation_that_they_know)
 {
     struct crowd *f = *state;
     struct consumer *modern = consumer(f, "modern");
@@ -103,7 +104,7 @@ static int hear_classic(struct crowd *f, const struct classic *c)
 }
 
 /* It cannot tell them that topic's name: who came again would lose it. */
-static void a_new_coordinator_that_has_not_heard_of_a_topic_calls_nobody_again(void **state)
+TEST(a_new_coordinator_that_has_not_heard_of_a_topic_calls_nobody_again)
 {
     static const struct topic_config defaults;
     struct crowd *f = *state;
@@ -127,14 +128,4 @@ static void a_new_coordinator_that_has_not_heard_of_a_topic_calls_nobody_again(v
     assert_int_equal(hear_classic(f, &a), KAFKA_REBALANCE_IN_PROGRESS);
 }
 
-#define TEST(name) cmocka_unit_test_setup_teardown(name, crowd_setup, crowd_teardown)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TEST(all_know_a_protocol_in_common),
-        TEST(left_to_themselves_they_go_on_by_it_in_the_generation_that_they_know),
-        TEST(a_new_coordinator_that_has_not_heard_of_a_topic_calls_nobody_again),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}
+TEST_FIXTURE(crowd_setup, crowd_teardown)

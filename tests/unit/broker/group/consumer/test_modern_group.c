@@ -1,4 +1,5 @@
 /* Consumer groups whose partitions the coordinator assigns (KIP-848): who has what, and when. */
+#include "tests/lib/c/test.h"
 #include "tests/unit/broker/group/consumer/modern_crowd.h"
 
 #include "broker/group/consumer/modern_group_impl.h"
@@ -6,7 +7,7 @@
 
 /* ---- coming and going ---- */
 
-static void the_first_member_has_everything_with_its_first_answer(void **state)
+TEST(the_first_member_has_everything_with_its_first_answer)
 {
     struct crowd *f = *state;
     struct consumer *a = consumer(f, "a");
@@ -16,7 +17,7 @@ static void the_first_member_has_everything_with_its_first_answer(void **state)
     assert_string_equal(facts(f).state, "Stable");
 }
 
-static void a_partition_goes_over_only_when_its_owner_has_let_go(void **state)
+TEST(a_partition_goes_over_only_when_its_owner_has_let_go)
 {
     struct crowd *f = *state;
     struct consumer *a = consumer(f, "a"), *b = consumer(f, "b");
@@ -42,7 +43,7 @@ static void a_partition_goes_over_only_when_its_owner_has_let_go(void **state)
     assert_string_equal(facts(f).state, "Stable");
 }
 
-static void what_a_member_leaves_behind_goes_to_the_others(void **state)
+TEST(what_a_member_leaves_behind_goes_to_the_others)
 {
     struct crowd *f = *state;
     struct consumer *a = consumer(f, "a"), *b = consumer(f, "b");
@@ -61,7 +62,7 @@ static void what_a_member_leaves_behind_goes_to_the_others(void **state)
     assert_true(modern_group_is_idle(f->g));
 }
 
-static void who_is_silent_for_a_session_is_out(void **state)
+TEST(who_is_silent_for_a_session_is_out)
 {
     struct crowd *f = *state;
     struct consumer *a = consumer(f, "a"), *b = consumer(f, "b");
@@ -78,7 +79,7 @@ static void who_is_silent_for_a_session_is_out(void **state)
     assert_int_equal(beat(f, a), KAFKA_UNKNOWN_MEMBER_ID);
 }
 
-static void who_does_not_let_go_in_its_time_is_out(void **state)
+TEST(who_does_not_let_go_in_its_time_is_out)
 {
     struct crowd *f = *state;
     struct consumer *a = consumer(f, "a"), *b = consumer(f, "b");
@@ -97,7 +98,7 @@ static void who_does_not_let_go_in_its_time_is_out(void **state)
 
 /* ---- epochs ---- */
 
-static void an_epoch_that_is_not_its_own_is_fenced(void **state)
+TEST(an_epoch_that_is_not_its_own_is_fenced)
 {
     struct crowd *f = *state;
     struct consumer *a = consumer(f, "a");
@@ -111,7 +112,7 @@ static void an_epoch_that_is_not_its_own_is_fenced(void **state)
     assert_int_equal(a->epoch, epoch);
 }
 
-static void an_answer_that_was_lost_does_no_harm(void **state)
+TEST(an_answer_that_was_lost_does_no_harm)
 {
     struct crowd *f = *state;
     struct consumer *a = consumer(f, "a"), *b = consumer(f, "b");
@@ -128,7 +129,7 @@ static void an_answer_that_was_lost_does_no_harm(void **state)
     assert_int_equal(crowd_ask(f, a, before), KAFKA_FENCED_MEMBER_EPOCH);
 }
 
-static void offsets_are_committed_in_the_members_epoch_alone(void **state)
+TEST(offsets_are_committed_in_the_members_epoch_alone)
 {
     struct crowd *f = *state;
     struct consumer *a = consumer(f, "a");
@@ -141,7 +142,7 @@ static void offsets_are_committed_in_the_members_epoch_alone(void **state)
 }
 
 /* KIP-1251. `a` has two of four partitions from its first epoch on, `b` got the others in its second. */
-static void a_commit_counts_in_each_epoch_since_its_partition_came(void **state)
+TEST(a_commit_counts_in_each_epoch_since_its_partition_came)
 {
     struct crowd *f = *state;
     struct consumer *a = consumer(f, "a"), *b = consumer(f, "b");
@@ -171,7 +172,7 @@ static void a_commit_counts_in_each_epoch_since_its_partition_came(void **state)
     assert_false(modern_group_had(f->g, id_a, first - 1, a->uses[0]));
 }
 
-static void a_member_that_says_too_much_is_refused(void **state)
+TEST(a_member_that_says_too_much_is_refused)
 {
     enum { TOPICS = 70000 };
     static struct slice names[TOPICS];
@@ -191,7 +192,7 @@ static void a_member_that_says_too_much_is_refused(void **state)
     arena_close(&a);
 }
 
-static void what_members_hold_counts_against_the_memory_that_there_is(void **state)
+TEST(what_members_hold_counts_against_the_memory_that_there_is)
 {
     struct crowd *f = *state;
     struct consumer *a = consumer(f, "a");
@@ -214,7 +215,7 @@ static void what_members_hold_counts_against_the_memory_that_there_is(void **sta
 }
 
 /* A deletion of many records may end halfway. */
-static void what_is_left_of_a_member_that_was_half_erased_goes(void **state)
+TEST(what_is_left_of_a_member_that_was_half_erased_goes)
 {
     struct crowd *f = *state;
     struct consumer *a = consumer(f, "a"), *b = consumer(f, "b");
@@ -239,7 +240,7 @@ static void what_is_left_of_a_member_that_was_half_erased_goes(void **state)
     modern_group_free(g);
 }
 
-static void a_member_whose_record_cannot_be_read_comes_again_and_that_is_said(void **state)
+TEST(a_member_whose_record_cannot_be_read_comes_again_and_that_is_said)
 {
     const struct slice values[] = {
         slice_of("\0\0\0\0\0\2\0\0\0\0\0\2", 12),     /* cut short */
@@ -264,7 +265,7 @@ static void a_member_whose_record_cannot_be_read_comes_again_and_that_is_said(vo
     }
 }
 
-static void an_epoch_that_cannot_be_read_does_not_go_back(void **state)
+TEST(an_epoch_that_cannot_be_read_does_not_go_back)
 {
     const struct coordinator_key key = { .kind = COORDINATOR_KEY_CONSUMER_GROUP,
                                          .consumer_group = { slice_of_text("g") } };
@@ -282,7 +283,7 @@ static void an_epoch_that_cannot_be_read_does_not_go_back(void **state)
 
 /* Each that comes has the target made anew. If that looked for all members' matches again, this would take
  * hours. */
-static void a_hard_pattern_is_looked_at_once_however_many_say_it(void **state)
+TEST(a_hard_pattern_is_looked_at_once_however_many_say_it)
 {
     enum { MEMBERS = 200, TOPICS = 80 };
     struct crowd *f = *state;
@@ -304,7 +305,7 @@ static void a_hard_pattern_is_looked_at_once_however_many_say_it(void **state)
 
 /* ---- static members ---- */
 
-static void a_static_member_finds_its_partitions_when_it_is_back(void **state)
+TEST(a_static_member_finds_its_partitions_when_it_is_back)
 {
     struct crowd *f = *state;
     struct consumer *a = consumer(f, "a"), *b = consumer(f, "b"), *again = consumer(f, "a2");
@@ -326,7 +327,7 @@ static void a_static_member_finds_its_partitions_when_it_is_back(void **state)
     a->epoch = 0;
 }
 
-static void a_static_member_cannot_come_back_under_the_id_of_another(void **state)
+TEST(a_static_member_cannot_come_back_under_the_id_of_another)
 {
     struct crowd *f = *state;
     struct consumer *a = consumer(f, "a"), *b = consumer(f, "b"), *again = consumer(f, "b");
@@ -339,7 +340,7 @@ static void a_static_member_cannot_come_back_under_the_id_of_another(void **stat
     a->epoch = 0;
 }
 
-static void a_static_member_that_does_not_come_back_is_out_after_its_session(void **state)
+TEST(a_static_member_that_does_not_come_back_is_out_after_its_session)
 {
     struct crowd *f = *state;
     struct consumer *a = consumer(f, "a");
@@ -352,7 +353,7 @@ static void a_static_member_that_does_not_come_back_is_out_after_its_session(voi
 
 /* ---- topics ---- */
 
-static void partitions_that_a_topic_gets_are_assigned_with_the_next_heartbeat(void **state)
+TEST(partitions_that_a_topic_gets_are_assigned_with_the_next_heartbeat)
 {
     struct crowd *f = *state;
     struct consumer *a = consumer(f, "a");
@@ -367,7 +368,7 @@ static void partitions_that_a_topic_gets_are_assigned_with_the_next_heartbeat(vo
     assert_non_null(strstr(f->traced, "reason=topics_changed"));
 }
 
-static void an_assignment_for_which_there_was_no_memory_is_told_the_next_time(void **state)
+TEST(an_assignment_for_which_there_was_no_memory_is_told_the_next_time)
 {
     struct crowd *f = *state;
     struct consumer *a = consumer(f, "a");
@@ -380,7 +381,7 @@ static void an_assignment_for_which_there_was_no_memory_is_told_the_next_time(vo
     assert_int_equal(a->uses_n, 250);
 }
 
-static void a_pattern_reads_topics_that_come_later(void **state)
+TEST(a_pattern_reads_topics_that_come_later)
 {
     struct crowd *f = *state;
     struct consumer *a = consumer(f, "a");
@@ -396,7 +397,7 @@ static void a_pattern_reads_topics_that_come_later(void **state)
     assert_false(modern_group_patterns_may_match(f->g, slice_of_text("my-bills-7")));
 }
 
-static void who_reads_something_else_gets_something_else(void **state)
+TEST(who_reads_something_else_gets_something_else)
 {
     struct crowd *f = *state;
     struct consumer *a = consumer(f, "a");
@@ -410,7 +411,7 @@ static void who_reads_something_else_gets_something_else(void **state)
 }
 
 /* Kafka 4.4 does not wait for the one before the other either. */
-static void who_reads_less_while_it_lets_go_lets_go_of_that_too(void **state)
+TEST(who_reads_less_while_it_lets_go_lets_go_of_that_too)
 {
     struct crowd *f = *state;
     struct consumer *a = consumer(f, "a"), *b = consumer(f, "b");
@@ -432,7 +433,7 @@ static void who_reads_less_while_it_lets_go_lets_go_of_that_too(void **state)
 }
 
 /* Its coordinator looks for what it matches once more, and ends before anybody else does. */
-static void who_changes_its_pattern_while_it_lets_go_ends_no_coordinator(void **state)
+TEST(who_changes_its_pattern_while_it_lets_go_ends_no_coordinator)
 {
     struct crowd *f = *state;
     struct consumer *a = consumer(f, "a"), *b = consumer(f, "b");
@@ -449,7 +450,7 @@ static void who_changes_its_pattern_while_it_lets_go_ends_no_coordinator(void **
     assert_int_equal(facts(f).members, 2);
 }
 
-static void who_reads_nothing_disturbs_nobody(void **state)
+TEST(who_reads_nothing_disturbs_nobody)
 {
     struct crowd *f = *state;
     struct consumer *a = consumer(f, "a"), *b = consumer(f, "b");
@@ -465,7 +466,7 @@ static void who_reads_nothing_disturbs_nobody(void **state)
     assert_int_equal(b->epoch, epoch + 1);
 }
 
-static void members_choose_the_assignor_by_majority(void **state)
+TEST(members_choose_the_assignor_by_majority)
 {
     struct crowd *f = *state;
     struct consumer *a = consumer(f, "a"), *b = consumer(f, "b"), *c = consumer(f, "c");
@@ -481,7 +482,7 @@ static void members_choose_the_assignor_by_majority(void **state)
 
 /* ---- stores ---- */
 
-static void an_answer_waits_until_what_it_tells_is_stored(void **state)
+TEST(an_answer_waits_until_what_it_tells_is_stored)
 {
     struct crowd *f = *state;
     struct consumer *a = consumer(f, "a"), *b = consumer(f, "b");
@@ -496,7 +497,7 @@ static void an_answer_waits_until_what_it_tells_is_stored(void **state)
     assert_int_equal(f->stores, 2);
 }
 
-static void a_store_that_failed_is_made_good_by_the_next(void **state)
+TEST(a_store_that_failed_is_made_good_by_the_next)
 {
     struct crowd *f = *state;
     struct consumer *a = consumer(f, "a"), *b = consumer(f, "b");
@@ -515,7 +516,7 @@ static void a_store_that_failed_is_made_good_by_the_next(void **state)
 }
 
 /* All there is may be more than a batch can hold: then no store would ever go well again. */
-static void after_a_store_that_failed_no_more_is_stored_than_was_in_it(void **state)
+TEST(after_a_store_that_failed_no_more_is_stored_than_was_in_it)
 {
     struct crowd *f = *state;
     struct consumer *last = NULL;
@@ -539,7 +540,7 @@ static void after_a_store_that_failed_no_more_is_stored_than_was_in_it(void **st
     assert_nobody_shares(f);
 }
 
-static void a_new_coordinator_goes_on_and_nobody_notices(void **state)
+TEST(a_new_coordinator_goes_on_and_nobody_notices)
 {
     struct crowd *f = *state;
     struct consumer *a = consumer(f, "a"), *b = consumer(f, "b");
@@ -597,20 +598,18 @@ static void walk_at_random(struct crowd *f, uint64_t seed, bool stores_fail)
     assert_int_equal(used, 4);
 }
 
-static void whatever_they_do_nobody_shares_a_partition(void **state)
+TEST(whatever_they_do_nobody_shares_a_partition)
 {
     walk_at_random(*state, 848, false);
 }
 
-static void stores_that_fail_make_nobody_share_a_partition(void **state)
+TEST(stores_that_fail_make_nobody_share_a_partition)
 {
     walk_at_random(*state, 849, true);
 }
 
-#define TEST(name) cmocka_unit_test_setup_teardown(name, crowd_setup, crowd_teardown)
-
 /* Versions before this one could leave that behind, and then each new coordinator ended its broker. */
-static void who_has_what_another_has_in_the_ledger_comes_again(void **state)
+TEST(who_has_what_another_has_in_the_ledger_comes_again)
 {
     struct crowd *f = *state;
     struct consumer *a = consumer(f, "a");
@@ -643,7 +642,7 @@ static void who_has_what_another_has_in_the_ledger_comes_again(void **state)
 }
 
 /* It is cut off from the controllers, or has just started, and another coordinated before. */
-static void a_new_coordinator_that_has_not_heard_of_a_topic_takes_it_from_nobody(void **state)
+TEST(a_new_coordinator_that_has_not_heard_of_a_topic_takes_it_from_nobody)
 {
     static const struct topic_config defaults;
     struct crowd *f = *state;
@@ -673,7 +672,7 @@ static void a_new_coordinator_that_has_not_heard_of_a_topic_takes_it_from_nobody
 }
 
 /* Each new target is a look at all that all of them read: a thousand took 13 s of the loop. */
-static void many_that_come_at_once_to_many_topics_share_a_target(void **state)
+TEST(many_that_come_at_once_to_many_topics_share_a_target)
 {
     enum { TOPICS = 1000, MEMBERS = 40 };
     static struct consumer *members[MEMBERS];
@@ -708,7 +707,7 @@ static void many_that_come_at_once_to_many_topics_share_a_target(void **state)
 }
 
 /* They are looked for all the same: 500 members that named 8,000 took 25 s of the loop. */
-static void many_that_name_topics_that_do_not_exist_share_a_target_too(void **state)
+TEST(many_that_name_topics_that_do_not_exist_share_a_target_too)
 {
     enum { MEMBERS = 40, NAMES = 1000 };
     struct crowd *f = *state;
@@ -727,45 +726,4 @@ static void many_that_name_topics_that_do_not_exist_share_a_target_too(void **st
     assert_int_equal(facts(f).target_epoch, facts(f).epoch);
 }
 
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TEST(the_first_member_has_everything_with_its_first_answer),
-        TEST(a_partition_goes_over_only_when_its_owner_has_let_go),
-        TEST(what_a_member_leaves_behind_goes_to_the_others),
-        TEST(who_is_silent_for_a_session_is_out),
-        TEST(who_does_not_let_go_in_its_time_is_out),
-        TEST(an_epoch_that_is_not_its_own_is_fenced),
-        TEST(an_answer_that_was_lost_does_no_harm),
-        TEST(offsets_are_committed_in_the_members_epoch_alone),
-        TEST(a_commit_counts_in_each_epoch_since_its_partition_came),
-        TEST(a_member_that_says_too_much_is_refused),
-        TEST(what_members_hold_counts_against_the_memory_that_there_is),
-        TEST(what_is_left_of_a_member_that_was_half_erased_goes),
-        TEST(a_member_whose_record_cannot_be_read_comes_again_and_that_is_said),
-        TEST(an_epoch_that_cannot_be_read_does_not_go_back),
-        TEST(who_has_what_another_has_in_the_ledger_comes_again),
-        TEST(a_hard_pattern_is_looked_at_once_however_many_say_it),
-        TEST(a_static_member_finds_its_partitions_when_it_is_back),
-        TEST(a_static_member_cannot_come_back_under_the_id_of_another),
-        TEST(a_static_member_that_does_not_come_back_is_out_after_its_session),
-        TEST(partitions_that_a_topic_gets_are_assigned_with_the_next_heartbeat),
-        TEST(an_assignment_for_which_there_was_no_memory_is_told_the_next_time),
-        TEST(a_pattern_reads_topics_that_come_later),
-        TEST(who_reads_something_else_gets_something_else),
-        TEST(who_reads_less_while_it_lets_go_lets_go_of_that_too),
-        TEST(who_changes_its_pattern_while_it_lets_go_ends_no_coordinator),
-        TEST(who_reads_nothing_disturbs_nobody),
-        TEST(members_choose_the_assignor_by_majority),
-        TEST(an_answer_waits_until_what_it_tells_is_stored),
-        TEST(a_store_that_failed_is_made_good_by_the_next),
-        TEST(after_a_store_that_failed_no_more_is_stored_than_was_in_it),
-        TEST(a_new_coordinator_goes_on_and_nobody_notices),
-        TEST(a_new_coordinator_that_has_not_heard_of_a_topic_takes_it_from_nobody),
-        TEST(many_that_come_at_once_to_many_topics_share_a_target),
-        TEST(many_that_name_topics_that_do_not_exist_share_a_target_too),
-        TEST(whatever_they_do_nobody_shares_a_partition),
-        TEST(stores_that_fail_make_nobody_share_a_partition),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}
+TEST_FIXTURE(crowd_setup, crowd_teardown)

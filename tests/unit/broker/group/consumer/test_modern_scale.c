@@ -1,4 +1,5 @@
 /* The work that large groups and expensive patterns cause. It is counted, never timed. */
+#include "tests/lib/c/test.h"
 #include "tests/unit/broker/group/consumer/modern_crowd.h"
 
 enum { LARGE = 40 };
@@ -33,7 +34,7 @@ static uint32_t partitions_in_use(const struct crowd *f)
     return n;
 }
 
-static void burst_of_joins_computes_a_bounded_number_of_targets(void **state)
+TEST(burst_of_joins_computes_a_bounded_number_of_targets)
 {
     struct crowd *f = *state;
     assert_in_range(join_many(f, 500), 1, LARGE);
@@ -41,7 +42,7 @@ static void burst_of_joins_computes_a_bounded_number_of_targets(void **state)
     assert_int_equal(partitions_in_use(f), 4);
 }
 
-static void leaves_between_heartbeats_share_a_target(void **state)
+TEST(leaves_between_heartbeats_share_a_target)
 {
     struct crowd *f = *state;
     join_many(f, 200);
@@ -60,7 +61,7 @@ static void leaves_between_heartbeats_share_a_target(void **state)
     assert_int_equal(partitions_in_use(f), 4);
 }
 
-static void subscription_changes_share_a_target_but_take_effect_at_once(void **state)
+TEST(subscription_changes_share_a_target_but_take_effect_at_once)
 {
     struct crowd *f = *state;
     crowd_topic(f, "other", 2, 6);
@@ -77,7 +78,7 @@ static void subscription_changes_share_a_target_but_take_effect_at_once(void **s
     assert_int_equal(partitions_in_use(f), 6);
 }
 
-static void store_needs_memory_only_for_the_members_that_changed(void **state)
+TEST(store_needs_memory_only_for_the_members_that_changed)
 {
     struct crowd *f = *state;
     struct stored *records;
@@ -111,7 +112,7 @@ static void add_long_topics(struct crowd *f, int first_id, int n)
     }
 }
 
-static void pattern_keeps_its_topics_when_many_unrelated_topics_appear(void **state)
+TEST(pattern_keeps_its_topics_when_many_unrelated_topics_appear)
 {
     struct crowd *f = *state;
     struct consumer *a = pattern_consumer(f, "a", "([a-z0-9]+-?)+\\.events");
@@ -129,7 +130,7 @@ static int run_alarms_until_assigned(struct crowd *f)
     return steps;
 }
 
-static void expensive_pattern_is_matched_in_steps_while_members_keep_their_partitions(void **state)
+TEST(expensive_pattern_is_matched_in_steps_while_members_keep_their_partitions)
 {
     struct crowd *f = *state;
     struct consumer *a = pattern_consumer(f, "a", "x{1000}y{1000}z{1000}|orders|late");
@@ -169,7 +170,7 @@ static void store_pattern(struct crowd *f, const struct consumer *c, const char 
     buf_unref(bytes);
 }
 
-static void stored_perl_pattern_keeps_its_topics_and_logs_a_warning(void **state)
+TEST(stored_perl_pattern_keeps_its_topics_and_logs_a_warning)
 {
     struct crowd *f = *state;
     struct consumer *a = pattern_consumer(f, "a", "ord.*"), *b = pattern_consumer(f, "b", "ord.*");
@@ -188,18 +189,4 @@ static void stored_perl_pattern_keeps_its_topics_and_logs_a_warning(void **state
     assert_int_equal(a->uses_n, 4);
 }
 
-int main(void)
-{
-#define TEST(name) cmocka_unit_test_setup_teardown(name, crowd_setup, crowd_teardown)
-    const struct CMUnitTest tests[] = {
-        TEST(burst_of_joins_computes_a_bounded_number_of_targets),
-        TEST(leaves_between_heartbeats_share_a_target),
-        TEST(subscription_changes_share_a_target_but_take_effect_at_once),
-        TEST(store_needs_memory_only_for_the_members_that_changed),
-        TEST(pattern_keeps_its_topics_when_many_unrelated_topics_appear),
-        TEST(expensive_pattern_is_matched_in_steps_while_members_keep_their_partitions),
-        TEST(stored_perl_pattern_keeps_its_topics_and_logs_a_warning),
-    };
-#undef TEST
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}
+TEST_FIXTURE(crowd_setup, crowd_teardown)

@@ -1,16 +1,11 @@
 /* Who of a consumer group reads which partition. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include <cmocka.h>
-
 #include "broker/group/core/assignor.h"
 #include "common/base/rng.h"
+#include "tests/lib/c/test.h"
 
 enum { TOPICS = 8, MEMBERS = 12, PARTITIONS = 40 };
 
@@ -99,7 +94,7 @@ static void assert_is_even(const struct crowd *c)
 
 /* ---- range ---- */
 
-static void range_gives_neighbours_and_the_first_ones_get_one_more(void **state)
+TEST(range_gives_neighbours_and_the_first_ones_get_one_more)
 {
     struct crowd c = { 0 };
     topic(&c, 7);
@@ -108,7 +103,7 @@ static void range_gives_neighbours_and_the_first_ones_get_one_more(void **state)
     assert_memory_equal(c.owners[0], ((int32_t[]){ 0, 0, 0, 1, 1, 2, 2 }), 7 * sizeof(int32_t));
 }
 
-static void range_gives_the_same_partitions_of_like_topics_to_one_member(void **state)
+TEST(range_gives_the_same_partitions_of_like_topics_to_one_member)
 {
     struct crowd c = { 0 };
     topic(&c, 10);
@@ -120,7 +115,7 @@ static void range_gives_the_same_partitions_of_like_topics_to_one_member(void **
 
 /* ---- uniform ---- */
 
-static void uniform_counts_all_topics_together(void **state)
+TEST(uniform_counts_all_topics_together)
 {
     struct crowd c = { 0 };
     for (int i = 0; i < 6; i++) topic(&c, 1);
@@ -129,7 +124,7 @@ static void uniform_counts_all_topics_together(void **state)
     for (uint32_t m = 0; m < 3; m++) assert_int_equal(load(&c, m), 2);
 }
 
-static void who_comes_takes_its_share_and_nothing_else_moves(void **state)
+TEST(who_comes_takes_its_share_and_nothing_else_moves)
 {
     struct crowd c = { 0 }, before;
     topic(&c, 30);
@@ -144,7 +139,7 @@ static void who_comes_takes_its_share_and_nothing_else_moves(void **state)
     assert_int_equal(load(&c, 4), 12);
 }
 
-static void what_a_member_leaves_behind_is_all_that_moves(void **state)
+TEST(what_a_member_leaves_behind_is_all_that_moves)
 {
     struct crowd c = { 0 }, before;
     topic(&c, 30);
@@ -159,7 +154,7 @@ static void what_a_member_leaves_behind_is_all_that_moves(void **state)
     assert_int_equal(moved(&c, &before), 6);
 }
 
-static void whatever_they_read_it_is_even_complete_and_stays(void **state)
+TEST(whatever_they_read_it_is_even_complete_and_stays)
 {
     struct rng rng = { 848 };
     for (int round = 0; round < 2000; round++) {
@@ -183,7 +178,7 @@ static void whatever_they_read_it_is_even_complete_and_stays(void **state)
 }
 
 /* An assignor that scans all members for each partition would need 10^11 steps, and time out. */
-static void uniform_spreads_a_huge_topic_from_one_owner_over_a_huge_group(void **state)
+TEST(uniform_spreads_a_huge_topic_from_one_owner_over_a_huge_group)
 {
     enum { SIZE = 100000 };
     static const uint32_t only_topic = 0;
@@ -201,23 +196,8 @@ static void uniform_spreads_a_huge_topic_from_one_owner_over_a_huge_group(void *
     free(topic.owners);
 }
 
-static void an_assignor_is_found_by_its_name(void **state)
+TEST(an_assignor_is_found_by_its_name)
 {
     assert_string_equal(assignors[0].name, "uniform");
     assert_null(assignor_find(slice_of_text("sticky")));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(range_gives_neighbours_and_the_first_ones_get_one_more),
-        cmocka_unit_test(range_gives_the_same_partitions_of_like_topics_to_one_member),
-        cmocka_unit_test(uniform_counts_all_topics_together),
-        cmocka_unit_test(who_comes_takes_its_share_and_nothing_else_moves),
-        cmocka_unit_test(what_a_member_leaves_behind_is_all_that_moves),
-        cmocka_unit_test(whatever_they_read_it_is_even_complete_and_stays),
-        cmocka_unit_test(uniform_spreads_a_huge_topic_from_one_owner_over_a_huge_group),
-        cmocka_unit_test(an_assignor_is_found_by_its_name),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,11 +1,5 @@
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
 #include "broker/group/core/expiry.h"
+#include "tests/lib/c/test.h"
 
 enum { DAY = 86400000, KEPT = 7 * DAY };
 
@@ -38,14 +32,14 @@ static const struct ledger_offset on_day_10 = { .commit_ms = 10 * (int64_t)DAY,
                                                 .expire_ms = -1,
                                                 .topic_id = { { 2 } } };
 
-static void without_a_consumer_group_the_commit_counts(void **state)
+TEST(without_a_consumer_group_the_commit_counts)
 {
     struct expiry e = { .empty_since_ms = -1 };
     assert_false(expires(16, e, on_day_10, "t"));
     assert_true(expires(17, e, on_day_10, "t"));
 }
 
-static void an_empty_consumer_group_keeps_its_offsets_from_when_the_last_member_left(void **state)
+TEST(an_empty_consumer_group_keeps_its_offsets_from_when_the_last_member_left)
 {
     struct expiry e = { .empty_since_ms = 20 * (int64_t)DAY };
     assert_false(expires(26, e, on_day_10, "t"));
@@ -54,7 +48,7 @@ static void an_empty_consumer_group_keeps_its_offsets_from_when_the_last_member_
     assert_false(expires(16, e, on_day_10, "t"));
 }
 
-static void where_members_are_only_what_none_of_them_reads_expires(void **state)
+TEST(where_members_are_only_what_none_of_them_reads_expires)
 {
     struct expiry e = { .has_members = true, .empty_since_ms = -1 };
     assert_false(expires(400, e, on_day_10, "read"));
@@ -62,7 +56,7 @@ static void where_members_are_only_what_none_of_them_reads_expires(void **state)
     assert_true(expires(17, e, on_day_10, "dropped"));
 }
 
-static void a_client_that_gave_a_date_is_taken_at_its_word(void **state)
+TEST(a_client_that_gave_a_date_is_taken_at_its_word)
 {
     struct expiry e = { .empty_since_ms = -1 };
     struct ledger_offset o = on_day_10;
@@ -73,7 +67,7 @@ static void a_client_that_gave_a_date_is_taken_at_its_word(void **state)
     assert_false(expires(99, e, o, "t"));
 }
 
-static void a_deleted_topic_takes_its_offsets_along(void **state)
+TEST(a_deleted_topic_takes_its_offsets_along)
 {
     struct expiry e = { .has_members = true };
     struct ledger_offset o = on_day_10;
@@ -85,23 +79,10 @@ static void a_deleted_topic_takes_its_offsets_along(void **state)
 
 /* That looks at what each member reads: with many of them, and many topics that none reads any more, a sweep
  * held up its broker for seconds. */
-static void nobody_is_asked_what_he_reads_while_an_offset_is_young(void **state)
+TEST(nobody_is_asked_what_he_reads_while_an_offset_is_young)
 {
     struct expiry e = { .has_members = true };
     times_asked = 0;
     assert_false(expires(16, e, on_day_10, "dropped"));
     assert_int_equal(times_asked, 0);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(without_a_consumer_group_the_commit_counts),
-        cmocka_unit_test(an_empty_consumer_group_keeps_its_offsets_from_when_the_last_member_left),
-        cmocka_unit_test(where_members_are_only_what_none_of_them_reads_expires),
-        cmocka_unit_test(nobody_is_asked_what_he_reads_while_an_offset_is_young),
-        cmocka_unit_test(a_client_that_gave_a_date_is_taken_at_its_word),
-        cmocka_unit_test(a_deleted_topic_takes_its_offsets_along),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

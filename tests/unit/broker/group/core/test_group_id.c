@@ -1,11 +1,5 @@
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
 #include "broker/group/core/group_id.h"
+#include "tests/lib/c/test.h"
 
 static void assert_label(struct slice id, const char *expected)
 {
@@ -14,7 +8,7 @@ static void assert_label(struct slice id, const char *expected)
     assert_string_equal(label, expected);
 }
 
-static void label_keeps_valid_text(void **state)
+TEST(label_keeps_valid_text)
 {
     static const char *const ids[] = {
         "", "orders app", "grüße", "订单", "😀", "\ufffd", "a\\b\""
@@ -23,7 +17,7 @@ static void label_keeps_valid_text(void **state)
         assert_label(slice_of_text(ids[i]), ids[i]);
 }
 
-static void label_escapes_invalid_bytes_and_control_characters(void **state)
+TEST(label_escapes_invalid_bytes_and_control_characters)
 {
     assert_label(slice_of("a\0b", 3), "a\\x00b");
     assert_label(slice_of_text("\n\x1b[2J\x7f"), "\\x0a\\x1b[2J\\x7f");
@@ -32,12 +26,12 @@ static void label_escapes_invalid_bytes_and_control_characters(void **state)
     assert_label(slice_of_text("\xed\xa0\x80"), "\\xed\\xa0\\x80"); /* a surrogate */
 }
 
-static void label_of_an_id_that_looks_escaped_is_distinct(void **state)
+TEST(label_of_an_id_that_looks_escaped_is_distinct)
 {
     assert_label(slice_of_text("\\xff"), "\\x5cxff");
 }
 
-static void labels_of_long_ids_with_the_same_start_are_distinct(void **state)
+TEST(labels_of_long_ids_with_the_same_start_are_distinct)
 {
     char id[1000], first[GROUP_ID_LABEL_SIZE], second[GROUP_ID_LABEL_SIZE];
     memset(id, 0xff, sizeof id);
@@ -45,15 +39,4 @@ static void labels_of_long_ids_with_the_same_start_are_distinct(void **state)
     id[sizeof id - 1] = 'a';
     group_id_label(slice_of(id, sizeof id), second);
     assert_string_not_equal(first, second);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(label_keeps_valid_text),
-        cmocka_unit_test(label_escapes_invalid_bytes_and_control_characters),
-        cmocka_unit_test(label_of_an_id_that_looks_escaped_is_distinct),
-        cmocka_unit_test(labels_of_long_ids_with_the_same_start_are_distinct),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,13 +1,8 @@
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdio.h>
-
-#include <cmocka.h>
 
 #include "broker/group/core/ledger.h"
 #include "broker/group/erasure.h"
+#include "tests/lib/c/test.h"
 #include "tests/unit/broker/group/core/records.h"
 
 static int setup(void **state)
@@ -58,7 +53,7 @@ static int64_t committed(const struct ledger *l, const char *group, const char *
     return o != NULL ? o->offset : -1;
 }
 
-static void the_last_commit_of_a_partition_counts(void **state)
+TEST(the_last_commit_of_a_partition_counts)
 {
     struct ledger *l = *state;
     assert_int_equal(committed(l, "g", "t", 0), -1);
@@ -83,7 +78,7 @@ static void the_last_commit_of_a_partition_counts(void **state)
     assert_true(slice_equal_text(o->metadata, "t"));
 }
 
-static void what_nothing_is_left_of_is_forgotten(void **state)
+TEST(what_nothing_is_left_of_is_forgotten)
 {
     struct ledger *l = *state;
     commit(l, "g", "t", 0, 1);
@@ -104,7 +99,7 @@ static void what_nothing_is_left_of_is_forgotten(void **state)
 }
 
 /* The others need not move up: of 50,000 that took 3 s, on every replica at once. */
-static void what_is_erased_whole_goes_from_the_end(void **state)
+TEST(what_is_erased_whole_goes_from_the_end)
 {
     enum { PARTITIONS = 5 };
     struct ledger *l = *state;
@@ -139,7 +134,7 @@ static int32_t generation_of(const struct ledger *l, const char *group)
     return v.generation;
 }
 
-static void other_records_are_kept_as_they_stand_in_the_log(void **state)
+TEST(other_records_are_kept_as_they_stand_in_the_log)
 {
     struct ledger *l = *state;
     put_group(l, "g", 1);
@@ -153,7 +148,7 @@ static void other_records_are_kept_as_they_stand_in_the_log(void **state)
     assert_null(ledger_next_record(ledger_group(l, slice_of_text("g")), NULL));
 }
 
-static void a_saved_ledger_is_the_same_when_it_is_loaded(void **state)
+TEST(a_saved_ledger_is_the_same_when_it_is_loaded)
 {
     struct ledger *l = *state;
     char group[16];
@@ -185,7 +180,7 @@ static void a_saved_ledger_is_the_same_when_it_is_loaded(void **state)
 }
 
 /* A job saves it, and that takes a while. */
-static void a_ledger_is_saved_as_it_was_when_it_was_frozen(void **state)
+TEST(a_ledger_is_saved_as_it_was_when_it_was_frozen)
 {
     struct ledger *l = *state;
     struct group_metadata_value value = { .protocol_type = slice_of_text("consumer") };
@@ -205,7 +200,7 @@ static void a_ledger_is_saved_as_it_was_when_it_was_frozen(void **state)
     buf_unref(before);
 }
 
-static void an_offset_that_a_client_gave_a_date_keeps_it(void **state)
+TEST(an_offset_that_a_client_gave_a_date_keeps_it)
 {
     struct ledger *l = *state;
     struct offset_commit_value v = { .offset = 5,
@@ -219,7 +214,7 @@ static void an_offset_that_a_client_gave_a_date_keeps_it(void **state)
     assert_int_equal(o->leader_epoch, -1);
 }
 
-static void a_record_of_the_future_is_refused(void **state)
+TEST(a_record_of_the_future_is_refused)
 {
     struct ledger *l = *state;
     static const uint8_t unknown_key[] = { 0, 77, 0, 0 }, offset_of_version_9[] = { 0, 9, 0 };
@@ -240,19 +235,4 @@ static void a_record_of_the_future_is_refused(void **state)
     buf_unref(known);
 }
 
-#define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TEST(the_last_commit_of_a_partition_counts),
-        TEST(what_nothing_is_left_of_is_forgotten),
-        TEST(what_is_erased_whole_goes_from_the_end),
-        TEST(other_records_are_kept_as_they_stand_in_the_log),
-        TEST(a_saved_ledger_is_the_same_when_it_is_loaded),
-        TEST(a_ledger_is_saved_as_it_was_when_it_was_frozen),
-        TEST(an_offset_that_a_client_gave_a_date_keeps_it),
-        TEST(a_record_of_the_future_is_refused),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}
+TEST_FIXTURE(setup, teardown)

@@ -1,12 +1,6 @@
 /* Transactional offsets in the ledger. All tests use one partition of one group. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
 #include "proto/txn_marker.h"
+#include "tests/lib/c/test.h"
 #include "tests/unit/broker/group/core/records.h"
 
 enum { NO_PRODUCER = -1, NO_OFFSET = -1 };
@@ -59,7 +53,7 @@ static bool is_pending(const struct ledger *l)
     return ledger_is_pending(ledger_group(l, slice_of_text("g")), slice_of_text("t"), 0);
 }
 
-static void a_commit_marker_applies_the_producers_last_offset(void **state)
+TEST(a_commit_marker_applies_the_producers_last_offset)
 {
     commit(*state, 1, 10);
     commit(*state, 1, 11);
@@ -71,7 +65,7 @@ static void a_commit_marker_applies_the_producers_last_offset(void **state)
     assert_int_equal(committed(*state), 11);
 }
 
-static void an_abort_marker_leaves_nothing_behind(void **state)
+TEST(an_abort_marker_leaves_nothing_behind)
 {
     commit(*state, 1, 10);
     mark(*state, 1, TXN_ABORT);
@@ -79,7 +73,7 @@ static void an_abort_marker_leaves_nothing_behind(void **state)
     assert_int_equal(ledger_bytes(*state), 0);
 }
 
-static void the_later_record_wins_whatever_the_order_of_the_markers(void **state)
+TEST(the_later_record_wins_whatever_the_order_of_the_markers)
 {
     commit(*state, 1, 10);
     commit(*state, 2, 20);
@@ -98,7 +92,7 @@ static void the_later_record_wins_whatever_the_order_of_the_markers(void **state
     assert_int_equal(ledger_groups(*state), 0);
 }
 
-static void an_aborted_later_record_does_not_hide_an_earlier_one(void **state)
+TEST(an_aborted_later_record_does_not_hide_an_earlier_one)
 {
     commit(*state, 1, 10);
     commit(*state, 2, 20);
@@ -107,7 +101,7 @@ static void an_aborted_later_record_does_not_hide_an_earlier_one(void **state)
     assert_int_equal(committed(*state), 10);
 }
 
-static void a_checkpoint_keeps_pending_offsets_and_their_order(void **state)
+TEST(a_checkpoint_keeps_pending_offsets_and_their_order)
 {
     struct ledger *restored = ledger_new();
     commit(*state, NO_PRODUCER, 5);
@@ -124,16 +118,4 @@ static void a_checkpoint_keeps_pending_offsets_and_their_order(void **state)
     ledger_free(restored);
 }
 
-#define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TEST(a_commit_marker_applies_the_producers_last_offset),
-        TEST(an_abort_marker_leaves_nothing_behind),
-        TEST(the_later_record_wins_whatever_the_order_of_the_markers),
-        TEST(an_aborted_later_record_does_not_hide_an_earlier_one),
-        TEST(a_checkpoint_keeps_pending_offsets_and_their_order),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}
+TEST_FIXTURE(setup, teardown)

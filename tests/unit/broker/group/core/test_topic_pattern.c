@@ -1,12 +1,7 @@
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <string.h>
 
-#include <cmocka.h>
-
 #include "broker/group/core/topic_pattern.h"
+#include "tests/lib/c/test.h"
 
 static bool matches(const char *pattern, const char *topic)
 {
@@ -17,7 +12,7 @@ static bool matches(const char *pattern, const char *topic)
     return does;
 }
 
-static void the_whole_name_has_to_match(void **state)
+TEST(the_whole_name_has_to_match)
 {
     assert_true(matches("orders|bills", "bills"));
     assert_false(matches("orders|bills", "old-bills"));
@@ -32,7 +27,7 @@ static bool is_rejected(const char *pattern, const char *reason)
            strstr(err.text, reason) != NULL;
 }
 
-static void re2_syntax_is_accepted(void **state)
+TEST(re2_syntax_is_accepted)
 {
     assert_true(matches("[\\w-.]+events", "eu-orders.events"));
     assert_true(matches("[\\d-x]+", "1-x"));
@@ -42,7 +37,7 @@ static void re2_syntax_is_accepted(void **state)
     assert_true(matches("orders\xc3\xbc?", "orders"));
 }
 
-static void named_groups_are_accepted_in_both_spellings(void **state)
+TEST(named_groups_are_accepted_in_both_spellings)
 {
     assert_true(matches("(?P<region>eu|us)-(?<kind>\\w+)", "eu-orders"));
     assert_false(matches("[(?<]", "P"));
@@ -51,7 +46,7 @@ static void named_groups_are_accepted_in_both_spellings(void **state)
     assert_true(matches("\\Q(?<\\E", "(?<"));
 }
 
-static void perl_only_syntax_is_rejected_with_the_reason(void **state)
+TEST(perl_only_syntax_is_rejected_with_the_reason)
 {
     assert_true(is_rejected("orders[", "missing ]"));
     assert_true(is_rejected("(?!_).*", "(?!"));
@@ -61,7 +56,7 @@ static void perl_only_syntax_is_rejected_with_the_reason(void **state)
     assert_true(is_rejected("a\\", "trailing"));
 }
 
-static void pattern_over_a_limit_is_rejected_with_the_reason(void **state)
+TEST(pattern_over_a_limit_is_rejected_with_the_reason)
 {
     static char long_pattern[10002];
     memset(long_pattern, 'a', sizeof long_pattern - 1);
@@ -69,12 +64,12 @@ static void pattern_over_a_limit_is_rejected_with_the_reason(void **state)
     assert_true(is_rejected("\\pL{1000}", "too large"));
 }
 
-static void error_text_escapes_the_pattern(void **state)
+TEST(error_text_escapes_the_pattern)
 {
     assert_true(is_rejected("[\n\x1b", "\\x0a\\x1b"));
 }
 
-static void exponential_backtracking_pattern_always_gets_the_right_answer(void **state)
+TEST(exponential_backtracking_pattern_always_gets_the_right_answer)
 {
     struct topic_pattern *p = topic_pattern_new(slice_of_text("(a+)+b|a*c"), NULL);
     for (int i = 0; i < 200; i++) {
@@ -83,18 +78,4 @@ static void exponential_backtracking_pattern_always_gets_the_right_answer(void *
     }
     assert_true(topic_pattern_matches(p, slice_of_text("ab")));
     topic_pattern_free(p);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(the_whole_name_has_to_match),
-        cmocka_unit_test(re2_syntax_is_accepted),
-        cmocka_unit_test(named_groups_are_accepted_in_both_spellings),
-        cmocka_unit_test(perl_only_syntax_is_rejected_with_the_reason),
-        cmocka_unit_test(pattern_over_a_limit_is_rejected_with_the_reason),
-        cmocka_unit_test(error_text_escapes_the_pattern),
-        cmocka_unit_test(exponential_backtracking_pattern_always_gets_the_right_answer),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,12 +1,7 @@
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stdbool.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
 
 #include "broker/group/share/share_assignor.h"
+#include "tests/lib/c/test.h"
 
 enum { MOST = 12 };
 
@@ -39,7 +34,7 @@ static uint32_t count_new(const struct share_pair *before, uint32_t before_n,
     return n;
 }
 
-static void a_new_member_gets_its_share_and_the_rest_stays_even(void **state)
+TEST(a_new_member_gets_its_share_and_the_rest_stays_even)
 {
     for (uint32_t partitions = 1; partitions <= MOST; partitions++) {
         struct share_pair before[MOST], after[MOST];
@@ -56,18 +51,9 @@ static void a_new_member_gets_its_share_and_the_rest_stays_even(void **state)
     }
 }
 
-static void an_uneven_assignment_is_made_even(void **state)
+TEST(an_uneven_assignment_is_made_even)
 {
     struct share_pair crowded[] = { { 0, 0 }, { 1, 0 }, { 2, 0 }, { 3, 0 }, { 3, 1 } }, out[MOST];
     for (uint32_t partitions = 2; partitions <= MOST; partitions++)
         assign_and_check(&(struct share_assignor_input){ 4, partitions, crowded, 5, 7 }, out);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_new_member_gets_its_share_and_the_rest_stays_even),
-        cmocka_unit_test(an_uneven_assignment_is_made_even),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

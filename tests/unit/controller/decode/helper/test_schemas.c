@@ -1,15 +1,10 @@
 /* The cases that the recorded serializers (tests/golden/registry) do not write. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdio.h>
-
-#include <cmocka.h>
 
 #include "controller/decode/helper/avro_datum.h"
 #include "controller/decode/helper/protobuf_builtins.h"
 #include "controller/decode/helper/protobuf_shim.h"
+#include "tests/lib/c/test.h"
 
 #define BYTES(literal) slice_of(literal, sizeof(literal) - 1)
 
@@ -31,7 +26,7 @@ static const char *shown(const char *schema, struct slice payload)
     return result.text;
 }
 
-static void avro_values_are_shown_as_the_specification_defines_them(void **state)
+TEST(avro_values_are_shown_as_the_specification_defines_them)
 {
     const struct {
         const char *schema;
@@ -58,7 +53,7 @@ static void avro_values_are_shown_as_the_specification_defines_them(void **state
         assert_string_equal(shown(cases[i].schema, cases[i].payload), cases[i].expected);
 }
 
-static void a_logical_type_that_does_not_apply_leaves_the_underlying_value(void **state)
+TEST(a_logical_type_that_does_not_apply_leaves_the_underlying_value)
 {
     assert_string_equal(shown("{'type':'int','logicalType':'time-millis'}", BYTES("\1")), "-1");
     assert_string_equal(shown("{'type':'int','logicalType':'timestamp-millis'}", BYTES("\2")), "1");
@@ -68,7 +63,7 @@ static void a_logical_type_that_does_not_apply_leaves_the_underlying_value(void 
                         "\"0x01\"");
 }
 
-static void malformed_avro_is_rejected(void **state)
+TEST(malformed_avro_is_rejected)
 {
     const struct {
         const char *schema;
@@ -90,7 +85,7 @@ static void malformed_avro_is_rejected(void **state)
         assert_non_null(strstr(shown(cases[i].schema, cases[i].payload), cases[i].error));
 }
 
-static void every_builtin_protobuf_file_can_be_imported(void **state)
+TEST(every_builtin_protobuf_file_can_be_imported)
 {
     size_t n = 0;
     for (const char *name; (name = protobuf_builtin_name(n)) != NULL; n++) {
@@ -101,15 +96,4 @@ static void every_builtin_protobuf_file_can_be_imported(void **state)
         protobuf_shim_free(s);
     }
     assert_true(n > 0);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(avro_values_are_shown_as_the_specification_defines_them),
-        cmocka_unit_test(a_logical_type_that_does_not_apply_leaves_the_underlying_value),
-        cmocka_unit_test(malformed_avro_is_rejected),
-        cmocka_unit_test(every_builtin_protobuf_file_can_be_imported),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }
