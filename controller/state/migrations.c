@@ -180,6 +180,8 @@ static const struct schema_table level_3_tables[] = {
     { "mirror_state", "SELECT * FROM mirror_state ORDER BY id" },
 };
 
+static const char level_4_sql[] = "";
+
 const struct migration migrations[] = {
     { .level = FEATURE_LEVEL_2,
       .sql = level_2_sql,
@@ -189,6 +191,7 @@ const struct migration migrations[] = {
       .sql = level_3_sql,
       .tables = level_3_tables,
       .tables_n = sizeof level_3_tables / sizeof *level_3_tables },
+    { .level = FEATURE_LEVEL_4, .sql = level_4_sql },
 };
 const size_t migrations_n = sizeof migrations / sizeof *migrations;
 

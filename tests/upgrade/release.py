@@ -29,10 +29,10 @@ class Release:
 
 V0_1 = Release("0.1.0", "a702a08e", feature_level=1)
 V0_2 = Release("0.2.0", "5b90ed31", feature_level=2)
-V0_3 = Release("0.3.0", "", feature_level=3)
-RELEASES = (V0_1, V0_2)  # those before this build
-RECORDED = (*RELEASES, V0_3)
-NEWEST_LEVEL = 3  # of this build
+V0_3 = Release("0.3.0", "bc0d0c27", feature_level=3)
+RELEASES = (V0_1, V0_2, V0_3)  # those before this build
+RECORDED = RELEASES
+NEWEST_LEVEL = 4  # of this build
 
 
 class ReleaseError(Exception):
