@@ -295,7 +295,7 @@ if(FLOTILLA_TESTS)
 endif()
 
 # ---------------------------------------------------------------------------------------------
-# cmake --build --preset dev --target format | tidy
+# cmake --build --preset release --target format
 # ---------------------------------------------------------------------------------------------
 file(GLOB_RECURSE our_files CONFIGURE_DEPENDS RELATIVE ${PROJECT_SOURCE_DIR}
      proto/*.[ch] common/*.[ch] broker/*.[ch] controller/*.[ch] examples/*.[ch] tests/*.[ch])
@@ -304,5 +304,3 @@ if(CLANG_FORMAT AND our_files)
     add_custom_target(format COMMAND ${CLANG_FORMAT} -i ${our_files}
                       WORKING_DIRECTORY ${PROJECT_SOURCE_DIR} VERBATIM)
 endif()
-add_custom_target(tidy COMMAND ${CMAKE_COMMAND} -E env TESTS_DEV=${PROJECT_BINARY_DIR} tests/lint/05-tidy
-                  DEPENDS proto WORKING_DIRECTORY ${PROJECT_SOURCE_DIR} VERBATIM)

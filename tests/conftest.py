@@ -1,4 +1,4 @@
-"""Fixtures for the pytest suites, which run real processes of the dev build (or of $TESTS_DEV)."""
+"""Fixtures for the pytest suites, which run real processes of the release build (or of $TESTS_PRESET)."""
 
 import contextlib
 import gc

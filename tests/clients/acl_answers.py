@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """Runs the authorization matrix against Apache Kafka with its StandardAuthorizer, and records the answers in
-tests/golden/kafka/authorization.answers. tests/integration/security/test_authorization.py compares Flotilla's with them.
+tests/golden/kafka/authorization.answers. tests/integration/security/test_authorization.py compares Flotilla's
+with them.
 
     acl_answers.py      needs Java and Maven, and takes about a minute
 """
@@ -13,8 +14,8 @@ sys.dont_write_bytecode = True
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "lib"))
 from access import acl_matrix  # noqa: E402
 from access.acl_cases import CASES, LONG_MS  # noqa: E402
+from api_tables import FIRST_CONTROL_KEY  # noqa: E402
 from cluster import HOST  # noqa: E402
-from manual.api_tables import FIRST_CONTROL_KEY  # noqa: E402
 from servers.apache_kafka import CONTROLLER_PORTS, ApacheKafka  # noqa: E402
 from wire import APIS, Connection  # noqa: E402
 

@@ -44,10 +44,11 @@ ClusterError = local_cluster.ClusterError
 HOST = local_cluster.HOST
 
 
-def build_bin(preset="dev"):
+PRESET = os.environ.get("TESTS_PRESET", "release")
+
+
+def build_bin(preset=PRESET):
     """The programs of a build, as tests/lib/build makes them."""
-    if preset == "dev" and "TESTS_DEV" in os.environ:
-        return Path(os.environ["TESTS_DEV"]) / "bin"
     return Path(os.environ.get("TESTS_BUILD", ROOT / "build")) / preset / "bin"
 
 

@@ -28,10 +28,7 @@ from collections.abc import Iterator
 from pathlib import Path
 
 sys.dont_write_bytecode = True
-from publishing import (
-    charts,  # noqa: E402
-    result_views,  # noqa: E402
-)
+from publishing import charts, result_views  # noqa: E402
 
 ROOT = Path(__file__).resolve().parents[2]
 FOLDER = ROOT / "tests/results"

@@ -19,7 +19,7 @@ EXEMPT = "tests/lint/exempt.txt"
 UNTYPED_JAVASCRIPT = "tests/lint/javascript/untyped.txt"
 SOURCE_DIRECTORIES = (".ci", "broker", "common", "configs", "controller", "docs", "examples", "proto", "tests")
 SKIPPED_DIRECTORIES = {"corpus", "golden", "node_modules", "target", "__pycache__"}
-TYPED_TEST_TOOLS = ("tests/lint/", "tests/mutants/")
+TYPED_TEST_TOOLS = ("tests/lint/", "tests/mutants/", "tests/lib/named_tests.py")
 
 
 def entries(text: str) -> list[str]:

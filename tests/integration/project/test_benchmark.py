@@ -118,7 +118,7 @@ def test_every_workload_that_scales_has_a_place_for_its_larger_result():
 
 @pytest.mark.full
 def test_the_load_generators_measure_a_real_cluster(tmp_path, monkeypatch):
-    monkeypatch.setattr(generators, "PRESET", "dev")
+    monkeypatch.setattr(generators, "PRESET", build_bin().parent.name)
     system = systems.Flotilla(systems.FLOTILLA, tmp_path / "cluster", build_bin())
     try:
         system.start()

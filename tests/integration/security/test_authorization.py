@@ -1,4 +1,4 @@
-"""ACLs on real processes: the matrix of all APIs (tests/lib/access/acl_matrix.py), and what a single request cannot show."""
+"""ACLs on real processes: the matrix of all APIs (access/acl_matrix.py), and what a single request cannot show."""
 
 import contextlib
 import json
@@ -6,13 +6,13 @@ import re
 import signal
 from dataclasses import dataclass
 
+import api_tables
 import pytest
 from access import acl_cases as cases
 from access import acl_matrix
 from access.acl_cases import CASES, codes, succeed
 from access.acl_client import OPERATIONS, Acl, create_acls, create_users, delete_acl, log_in
 from cluster import HOST, ClusterError, TestCluster, eventually, free_ports
-from manual import api_tables
 from wire import APIS, Closed, Connection, recent_batch, request_header
 
 SASL_APIS = {"SaslHandshake", "SaslAuthenticate"}  # every login of the matrix sends them without a permission
@@ -116,7 +116,7 @@ def test_every_api_row_has_a_case_that_agrees_with_its_rule(program):
 
 
 def test_permissions_page_is_current():
-    assert api_tables.PAGE.read_text() == api_tables.current_page(), "run tests/lib/manual/api_tables.py"
+    assert api_tables.PAGE.read_text() == api_tables.current_page(), "run tests/lib/api_tables.py"
 
 
 def test_broker_requires_exactly_the_declared_permissions(secured, broker_results):
