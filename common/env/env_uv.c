@@ -317,8 +317,8 @@ struct env *env_uv_files(void)
 {
     static const struct env_ops file_ops = { .file_open = env_uv_file_open,
                                              .last_failure = last_failure };
-    static struct env files = { .ops = &file_ops };
-    return &files;
+    static const struct env files = { .ops = &file_ops };
+    return (struct env *)&files; /* Its operations change nothing in it. */
 }
 
 /* libuv's pool serves only name lookups, which may take half of it. Its size is fixed at the first one.
