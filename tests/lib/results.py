@@ -11,7 +11,7 @@ A script saves its figures, with the commit, the date and the machine, by callin
 
 SHOWN says which page has the table; for the benchmarks, tests/bench/sections.md does. Two more keys are shown
 if they exist: `notes` is a list of sentences, and `chart` is a list of panels for charts.py. result_views.py decides
-what the manual shows of a result.
+what the manual shows of a result, and result_summary.py which rows and panels are the main ones.
 """
 import contextlib
 import datetime
@@ -28,12 +28,13 @@ from collections.abc import Iterator
 from pathlib import Path
 
 sys.dont_write_bytecode = True
-from publishing import charts, result_views  # noqa: E402
+from publishing import charts, result_summary, result_views  # noqa: E402
 
 ROOT = Path(__file__).resolve().parents[2]
 FOLDER = ROOT / "tests/results"
 CHARTS = ROOT / "docs/charts"
 BENCHMARKS = "docs/benchmarks.md"
+BENCHMARK_REFERENCE = "docs/reference/benchmark-results.md"
 BENCHMARK_OUTPUT = "tests/bench/results.md"  # the only page with targets and the comparison with a release
 CLIENTS = "docs/reference/clients.md"
 README = "README.md"
@@ -123,16 +124,20 @@ def show(table):
     print(*(" | ".join(row) for row in table), "", sep="\n")
 
 
-def markdown(name, content):
-    """One result file: its chart, its origin, its table and its notes."""
-    m = content["machine"]
-    head, *rows = content["table"]
-    lines = [f"![The main figures of the next table](charts/{name}.svg)", ""] if content.get("chart") else []
-    lines += [f"`{content['command']}`, {content['date']}, commit {content['commit']}, {m['cores']} cores "
-              f"({m['cpu']}), {m['memory_gib']} GiB, Linux {m['kernel'].split('-')[0]}:", "",
-              "| " + " | ".join(head) + " |", "|---|" + "---:|" * (len(head) - 1),
-              *("| " + " | ".join(map(str, row)) + " |" for row in rows)]
-    return "\n".join(lines + (["", *content["notes"]] if content.get("notes") else []))
+def machine_text(saved: result_views.Result) -> str:
+    m = saved["machine"]
+    return f"{m['cores']} cores ({m['cpu']}), {m['memory_gib']} GiB, Linux {m['kernel'].split('-')[0]}"
+
+
+def table_text(table: result_views.Table) -> str:
+    head, *rows = ("| " + " | ".join(map(str, row)) + " |" for row in table)
+    return "\n".join([head, "|---|" + "---:|" * (len(table[0]) - 1), *rows])
+
+
+def markdown(saved: result_views.Result) -> str:
+    """One result file: its origin, its table and its notes."""
+    origin = f"`{saved['command']}`, {saved['date']}, commit {saved['commit']}, {machine_text(saved)}:"
+    return "\n\n".join(filter(None, [origin, table_text(saved["table"]), "\n".join(saved.get("notes") or [])]))
 
 
 def marked(kind, text):
@@ -141,17 +146,26 @@ def marked(kind, text):
     return list(zip(parts[1::2], map(str.strip, parts[2::2]), strict=True))
 
 
-def shown_on(page, saved):
+def shown_on(page, name, saved):
     """The part of a result that belongs on the page."""
-    if page == BENCHMARK_OUTPUT:
-        return saved | {"chart": None}
-    return saved if page in SHOWN else result_views.for_users(saved)
+    return result_summary.remainder(name, result_views.for_users(saved)) if page == BENCHMARK_REFERENCE else saved
 
 
 def sections():
     """{page: [(text that precedes the tables, names of the results)]}"""
     pages = marked("page", BENCHMARK_SECTIONS.read_text(encoding="utf-8"))
     return {page: [(text, names.split()) for names, text in marked("results", body)] for page, body in pages} | SHOWN
+
+
+def summary(found: dict[str, result_views.Result], reference: list[tuple[str, list[str]]]) -> list[str]:
+    """The generated blocks of docs/benchmarks.md. `reference` has the sections to which its rows link."""
+    links = {}
+    for text, names in reference:
+        anchor = re.sub(r"[^\w -]", "", text.splitlines()[0].lower()).strip().replace(" ", "-")
+        links |= dict.fromkeys(names, f"{BENCHMARK_REFERENCE.removeprefix('docs/')}#{anchor}")
+    machines = sorted({machine_text(found[row.result]) for row in result_summary.ROWS})
+    return [f"Measured on {', and on '.join(machines)}:", table_text(result_summary.table(found, links)),
+            *(f"![The table's {name} figures](charts/{name}.svg)" for name in result_summary.charts(found))]
 
 
 def generated_files():
@@ -161,19 +175,19 @@ def generated_files():
         sys.exit(f"no page shows {', '.join(sorted(nowhere))}: add it to tests/bench/sections.md, "
                  "or to SHOWN in tests/lib/results.py")
     files = dict.fromkeys(CHARTS.glob("*.svg"))
-    files |= {CHARTS / f"{name}.svg": charts.svg(panels)
-              for name, saved in found.items() if (panels := result_views.user_chart(saved))}
+    files |= {CHARTS / f"{name}.svg": charts.svg(panels) for name, panels in result_summary.charts(found).items()}
+    files[ROOT / BENCHMARKS] = filled(ROOT / BENCHMARKS, summary(found, pages[BENCHMARK_REFERENCE]))
     for page, its_sections in pages.items():
         blocks = []
         for text, names in its_sections:
-            if tables := [markdown(name, shown_on(page, found[name])) for name in names if name in found]:
+            if tables := [markdown(shown_on(page, name, found[name])) for name in names if name in found]:
                 blocks += [text, *tables] if text else tables
         files[ROOT / page] = filled(ROOT / page, blocks)
     clients = result_views.client_table(*(found[name]["table"] for name in ("clients", "client-security", "apps")))
     files[ROOT / CLIENTS] = filled(ROOT / CLIENTS, [clients])
     sizing = result_views.sizing(found["bench-sizing"], found["bench-tls-sizing"])
-    files[ROOT / SIZING] = filled(ROOT / SIZING, [markdown("bench-sizing", sizing)])
-    files[ROOT / README] = filled(ROOT / README, [result_views.headline_table(found)])
+    files[ROOT / SIZING] = filled(ROOT / SIZING, [markdown(sizing)])
+    files[ROOT / README] = filled(ROOT / README, [table_text(result_summary.readme_table(found))])
     return files
 
 

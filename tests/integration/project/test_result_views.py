@@ -1,6 +1,7 @@
 """What the manual shows of the saved results."""
 
-from publishing import result_views
+import results
+from publishing import result_summary, result_views
 
 CLIENTS_HEAD = ["client", "version", "codecs", "missing calls", "result"]
 LOGINS_HEAD = ["client", "version", "PLAIN", "OAUTHBEARER"]
@@ -39,10 +40,20 @@ def test_the_sizing_table_gives_the_rates_that_take_half_an_event_loop():
     assert shown["command"] == "run --only sizing,tls-sizing"
 
 
-def test_the_headlines_are_flotillas_medians():
-    rows = [[label, "9 (8-10)", f"1,{number:03} (1-2,000)"] for number, label in
-            enumerate(label for _, _, labels, _ in result_views.HEADLINES for label in labels)]
+def test_the_readme_has_kafkas_medians_beside_flotillas():
+    rows = [[row.label, "9 (8-10)", f"1,{number:03} (1-2,000)"] for number, row in enumerate(result_summary.ROWS)]
     saved = {"table": [["", "Kafka", "Flotilla"], *rows]}
-    lines = result_views.headline_table({name: saved for _, name, _, _ in result_views.HEADLINES}).splitlines()
-    assert lines[2] == "| Produce, 1 KiB records | 1,000 MB/s |"
-    assert lines[4] == "| Produce latency, p50 and p99 | 1,002 and 1,003 ms |"
+    table = result_summary.readme_table({row.result: saved for row in result_summary.ROWS})
+    assert table[:3] == [["", "Flotilla", "Kafka", "Kafka, syncing"], ["Produce, MB/s", "1,000", "9", "-"],
+                         ["Consume, MB/s", "1,002", "9", "-"]]
+
+
+def test_each_comparison_with_kafka_stands_once_in_the_manual():
+    manual = "".join(page.read_text() for page in (results.ROOT / "docs").rglob("*.md"))
+    for name in {row.result for row in result_summary.ROWS}:
+        for label, ours, kafkas, *_ in result_views.for_users(results.load(name))["table"][1:]:
+            assert manual.count(f"| {ours} | {kafkas} |") == 1, f"{name}: {label}"
+
+
+def test_the_benchmark_page_stays_short():
+    assert len((results.ROOT / results.BENCHMARKS).read_text().split()) <= 1500

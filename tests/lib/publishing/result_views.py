@@ -17,16 +17,6 @@ ADMIN_CALLS = {"create": "creating topics", "delete": "deleting records"}
 SIZING_ROWS = {"produce_ms": "A Produce request, on three replicas", "written_ms": "A MiB written, on three replicas",
                "fetch_ms": "A Fetch request", "read_ms": "A MiB read"}
 HALF_A_LOOP_MS = 500  # per second
-# The README's figures: a title, a benchmark, the rows of its table, and their unit.
-HEADLINES = (
-    ("Produce, 1 KiB records", "bench-write", ("Write, MB/s",), "MB/s"),
-    ("Consume, 1 KiB records", "bench-write", ("Read, MB/s",), "MB/s"),
-    ("Produce latency, p50 and p99", "bench-latency", ("Produce latency p50, ms", "Produce latency p99, ms"), "ms"),
-    ("Writes resume after `kill -9` of a leader, median and longest", "bench-gap",
-     ("Busy partitions: median gap, ms", "Busy partitions: longest gap, ms"), "ms"),
-    ("Share group on one partition, 1 KiB records", "bench-share-rates", ("Records/s",), "records/s"),
-    ("Memory of all six processes with 1,100 idle partitions", "bench-rest", ("Idle: resident memory, MiB",), "MiB"),
-)
 
 
 def user_chart(saved: Result) -> list[Panel]:
@@ -69,16 +59,6 @@ def client_table(clients: Table, security: Table, apps: Table) -> str:
             raise ValueError(f"the application's title {title!r} is not 'NAME VERSION, WORK'")
         rows.append((match[1], match[2], f"Keeps running through broker failures ({match[3]})"))
     lines = ["| Client | Version | What works |", "|---|---|---|", *(f"| {' | '.join(row)} |" for row in rows)]
-    return "\n".join(lines)
-
-
-def headline_table(found: dict[str, Result]) -> str:
-    """Flotilla's main figures as a Markdown table, without their ranges."""
-    lines = ["| Measure | Result |", "|---|---:|"]
-    for title, name, labels, unit in HEADLINES:
-        head, *rows = found[name]["table"]
-        figures = {row[0]: row[head.index("Flotilla")].partition(" (")[0] for row in rows}
-        lines.append(f"| {title} | {' and '.join(figures[label] for label in labels)} {unit} |")
     return "\n".join(lines)
 
 
