@@ -249,7 +249,7 @@ flotilla_library(cli_files       DIR controller/cli/files                LIBS cl
 flotilla_library(cli_record_text DIR controller/cli/records              LIBS cli_format)
 flotilla_library(cli_views       DIR controller/cli/views                LIBS cli_format)
 flotilla_library(dev             DIR controller/cli/dev                  LIBS base)
-flotilla_library(cli_client      DIR controller/cli/client               LIBS cli_arguments cli_files cli_record_text cli_views decode)
+flotilla_library(cli_client      DIR controller/cli/client               LIBS cli_arguments cli_files cli_record_text cli_views decode kafka_client)
 flotilla_library(cli_local       DIR controller/cli/commands/local       LIBS cli_client dev)
 flotilla_library(cli_security    DIR controller/cli/commands/security    LIBS cli_client)
 flotilla_library(cli_records     DIR controller/cli/commands/records     LIBS cli_client regex)
@@ -259,7 +259,7 @@ flotilla_library(cli_topic       DIR controller/cli/commands/topic       LIBS cl
 flotilla_library(cli_cluster     DIR controller/cli/commands/cluster     LIBS cli_topic cli_security)
 flotilla_library(cli_group       DIR controller/cli/commands/group       LIBS cli_topic)
 flotilla_library(cli_queues      DIR controller/cli/commands/queues      LIBS cli_group cli_records)
-flotilla_library(cli_mirror      DIR controller/cli/commands/mirror      LIBS cli_group cli_records cli_security kafka_client)
+flotilla_library(cli_mirror      DIR controller/cli/commands/mirror      LIBS cli_group cli_records cli_security)
 flotilla_library(cli_remote      DIR controller/cli/commands/remote      LIBS cli_client)
 flotilla_library(cli             DIR controller/cli                      LIBS cli_cluster cli_local cli_mirror cli_queues cli_remote cli_security cli_transaction)
 

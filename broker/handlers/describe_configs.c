@@ -17,11 +17,11 @@
 #include "common/config/kafka_names.h"
 #include "common/config/option.h"
 #include "common/config/staging_topic.h"
+#include "proto/config_resource.h"
 #include "proto/gen/describe_configs.h"
 #include "proto/kafka_error_map.h"
 #include "proto/kafka_features.h"
 
-enum resource_type { RESOURCE_TOPIC = 2, RESOURCE_BROKER = 4, RESOURCE_GROUP = 32 };
 enum config_source {
     SOURCE_TOPIC = 1,
     SOURCE_BROKER = 2,
@@ -425,11 +425,11 @@ void handle_describe_configs(struct request *take_r)
         if (!request_may(take_r, ACL_OP_DESCRIBE_CONFIGS, guard.type, guard.name))
             fail(&d, authorization_error_of(guard.type),
                  "The principal has no DescribeConfigs permission on this resource.");
-        else if (d.resource->type == RESOURCE_TOPIC)
+        else if (d.resource->type == CONFIG_RESOURCE_TOPIC)
             describe_topic(&d);
-        else if (d.resource->type == RESOURCE_BROKER)
+        else if (d.resource->type == CONFIG_RESOURCE_BROKER)
             describe_broker(&d);
-        else if (d.resource->type == RESOURCE_GROUP)
+        else if (d.resource->type == CONFIG_RESOURCE_GROUP)
             describe_group(&d);
         else
             fail(&d, KAFKA_INVALID_REQUEST,

@@ -4,12 +4,13 @@
 
 #include "broker/context/context.h"
 #include "broker/handlers/handlers.h"
+#include "proto/config_resource.h"
 #include "proto/gen/list_config_resources.h"
 #include "proto/kafka_error.h"
 
-enum resource_type { RESOURCE_TOPIC = 2, RESOURCE_BROKER = 4, RESOURCE_GROUP = 32 };
 /* The rest there is in Kafka, and none of it here: loggers of brokers and client metrics. */
-static const int8_t known_types[] = { RESOURCE_TOPIC, RESOURCE_BROKER, 8, 16, RESOURCE_GROUP };
+static const int8_t known_types[] = { CONFIG_RESOURCE_TOPIC, CONFIG_RESOURCE_BROKER, 8, 16,
+                                      CONFIG_RESOURCE_GROUP };
 
 struct listing {
     struct request *request;
@@ -17,7 +18,7 @@ struct listing {
     struct list_config_resources_response a;
 };
 
-static bool is_asked(const struct listing *l, enum resource_type type)
+static bool is_asked(const struct listing *l, enum config_resource_type type)
 {
     if (request_version(l->request) < 1) return false;
     if (l->q.types.n == 0) return true;
@@ -33,7 +34,7 @@ static bool is_known(int8_t type)
     return false;
 }
 
-static void put(struct listing *l, enum resource_type type, struct slice name)
+static void put(struct listing *l, enum config_resource_type type, struct slice name)
 {
     struct list_config_resources_resource *to = &l->a.resources.at[l->a.resources.n++];
     to->type = (int8_t)type;
@@ -42,14 +43,15 @@ static void put(struct listing *l, enum resource_type type, struct slice name)
 
 static void put_topic(void *arg, const struct cluster_topic *t)
 {
-    put(arg, RESOURCE_TOPIC, slice_of_text(t->name));
+    put(arg, CONFIG_RESOURCE_TOPIC, slice_of_text(t->name));
 }
 
 static void put_broker(void *arg, const struct cluster_broker *b)
 {
     struct listing *l = arg;
     if (b->is_active)
-        put(l, RESOURCE_BROKER, slice_of_text(arena_printf(&l->request->arena, "%d", b->node_id)));
+        put(l, CONFIG_RESOURCE_BROKER,
+            slice_of_text(arena_printf(&l->request->arena, "%d", b->node_id)));
 }
 
 static void count_broker(void *arg, const struct cluster_broker *b)
@@ -77,12 +79,13 @@ void handle_list_config_resources(struct request *take_r)
         if (!is_known(l.q.types.at[i])) l.a.error_code = KAFKA_UNSUPPORTED_VERSION;
     if (!request_may_cluster(take_r, ACL_OP_DESCRIBE_CONFIGS))
         l.a.error_code = KAFKA_CLUSTER_AUTHORIZATION_FAILED;
-    if (l.a.error_code == 0 && is_asked(&l, RESOURCE_TOPIC)) cluster_each_topic(c, put_topic, &l);
-    if (l.a.error_code == 0 && is_asked(&l, RESOURCE_BROKER))
+    if (l.a.error_code == 0 && is_asked(&l, CONFIG_RESOURCE_TOPIC))
+        cluster_each_topic(c, put_topic, &l);
+    if (l.a.error_code == 0 && is_asked(&l, CONFIG_RESOURCE_BROKER))
         cluster_each_broker(c, put_broker, &l);
-    if (l.a.error_code == 0 && is_asked(&l, RESOURCE_GROUP))
+    if (l.a.error_code == 0 && is_asked(&l, CONFIG_RESOURCE_GROUP))
         for (const struct cluster_group *g = NULL; (g = cluster_next_group(c, g)) != NULL;)
-            put(&l, RESOURCE_GROUP, g->id);
+            put(&l, CONFIG_RESOURCE_GROUP, g->id);
     request_count_error(take_r, l.a.error_code);
     REQUEST_RESPOND(take_r, list_config_resources, &l.a);
 }

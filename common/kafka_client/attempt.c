@@ -65,7 +65,8 @@ static void finish_after(struct kafka_attempt *a, enum status result, uint64_t d
 static void on_deadline(struct env_timer *timer)
 {
     struct kafka_attempt *a = CONTAINER_OF(timer, struct kafka_attempt, timer);
-    const struct kafka_connection *k = a->connection;
+    struct kafka_connection *k = a->connection;
+    if (a->client->is_direct) kafka_connection_note_failure(k, STATUS_TIMED_OUT, NULL);
     if (a->failure.status == STATUS_OK && !k->is_up) a->failure = k->failure;
     if (a->failure.status == STATUS_OK)
         err_set(&a->failure.err, "%s: %s", link_name(k->link),
@@ -202,6 +203,7 @@ static void *decode(const struct kafka_attempt *a, struct reader *body, struct a
     void *response = arena_alloc(arena, type->size_bytes);
     if (response == NULL) reader_fail(body, STATUS_TOO_BIG);
     if (reader_ok(body)) type->decode(body, a->call->version, arena, response);
+    if (a->client->is_direct && reader_done(body) != STATUS_OK) reader_fail(body, STATUS_MALFORMED);
     return reader_ok(body) ? response : NULL;
 }
 
@@ -209,7 +211,9 @@ static void on_no_response(struct kafka_attempt *a, enum status result)
 {
     struct kafka_connection *k = a->connection;
     if (result == STATUS_TIMED_OUT) k->is_silent = true;
-    if (result == STATUS_MALFORMED && link_is_up(k->link)) link_cut(k->link);
+    /* Responses come in order, so an abandoned request would delay a direct client's next one. */
+    bool is_abandoned = result == STATUS_TIMED_OUT && a->client->is_direct;
+    if ((result == STATUS_MALFORMED || is_abandoned) && link_is_up(k->link)) link_cut(k->link);
     /* CANCELED means here that the link was cut for the sake of another call. */
     kafka_connection_note_failure(k, result == STATUS_CANCELED ? STATUS_CLOSED : result,
                                   result == STATUS_TIMED_OUT ? "the broker did not respond in time"
@@ -277,6 +281,7 @@ static int16_t choose_version(const struct kafka_attempt *a)
 {
     const struct kafka_versions *theirs = &a->connection->versions;
     int16_t key = api_key_of(a);
+    if (a->client->is_direct) return a->call->version_max;
     if (!a->is_looking_up)
         return kafka_versions_choose(theirs, key, a->call->version_min, a->call->version_max);
     return kafka_versions_choose(theirs, key, 0,
@@ -351,6 +356,7 @@ void kafka_attempt_send(struct kafka_attempt *a)
 static void start(struct kafka_client *c, struct kafka_call *call, struct kafka_refresh *refresh)
 {
     ASSERT(call->attempt == NULL);
+    ASSERT(!c->is_direct || call->to.kind == KAFKA_TO_ADDRESS);
     struct kafka_attempt *a = call->attempt = calloc(1, sizeof *a);
     ASSERT(a != NULL);
     a->client = c;
@@ -371,6 +377,8 @@ static void start(struct kafka_client *c, struct kafka_call *call, struct kafka_
     } else if (c->invalid.text[0] != '\0') {
         a->failure.err = c->invalid;
         finish_after(a, STATUS_INVALID, PAUSE_MS);
+    } else if (call->to.kind == KAFKA_TO_ADDRESS) {
+        try_broker(a, &(struct kafka_node){ call->to.node_id, *call->to.address });
     } else if (node != NULL) {
         try_broker(a, node);
     } else {

@@ -81,7 +81,8 @@ static void set_state(struct kafka_client *c, enum kafka_client_state state, con
 
 void kafka_client_note_response(struct kafka_client *c)
 {
-    if (c->state != KAFKA_CLIENT_CONNECTED) set_state(c, KAFKA_CLIENT_CONNECTED, "");
+    if (!c->is_direct && c->state != KAFKA_CLIENT_CONNECTED)
+        set_state(c, KAFKA_CLIENT_CONNECTED, "");
 }
 
 /* An idle connection proves nothing: it stays open when the network drops all packets. */
@@ -175,21 +176,37 @@ void kafka_client_prune(struct kafka_client *c)
 
 /* ---- life ---- */
 
-struct kafka_client *kafka_client_new(const struct kafka_client_opts *opts)
+static struct kafka_client *allocate(struct env *env, const struct kafka_source *source)
 {
     struct kafka_client *c = calloc(1, sizeof *c);
     ASSERT(c != NULL);
-    c->env = opts->env;
-    c->account = opts->account;
-    snprintf(c->name, sizeof c->name, "%s", opts->name != NULL ? opts->name : "-");
-    const struct kafka_source *source = c->source = kafka_source_copy(opts->source);
-    c->profile = (struct secure_profile){ source->ca, source->certificate, source->key };
-    c->mechanism =
-        auth_method_of(source->mechanism) == AUTH_SCRAM_SHA_256 ? SCRAM_SHA_256 : SCRAM_SHA_512;
-    kafka_source_text(opts->cluster_id, c->metadata.cluster_id, sizeof c->metadata.cluster_id);
+    c->env = env;
+    c->peer = source != NULL ? LINK_TO_OTHER_CLUSTER : LINK_TO_KAFKA_LISTENER;
+    c->source = kafka_source_copy(source != NULL ? source : &(struct kafka_source){ 0 });
+    c->profile = kafka_source_profile(c->source);
     for (size_t i = 0; i < API_COUNT; i++) c->versions.of[i].max = -1;
     list_init(&c->connections);
     list_init(&c->attempts);
+    return c;
+}
+
+struct kafka_client *kafka_client_new_direct(const struct kafka_direct_opts *opts)
+{
+    struct kafka_client *c = allocate(opts->env, opts->source);
+    c->is_direct = true;
+    c->direct_credentials = opts->credentials;
+    return c;
+}
+
+struct kafka_client *kafka_client_new(const struct kafka_client_opts *opts)
+{
+    struct kafka_client *c = allocate(opts->env, opts->source);
+    const struct kafka_source *source = c->source;
+    c->account = opts->account;
+    snprintf(c->name, sizeof c->name, "%s", opts->name != NULL ? opts->name : "-");
+    c->mechanism =
+        auth_method_of(source->mechanism) == AUTH_SCRAM_SHA_256 ? SCRAM_SHA_256 : SCRAM_SHA_512;
+    kafka_source_text(opts->cluster_id, c->metadata.cluster_id, sizeof c->metadata.cluster_id);
     c->bootstrap_n = kafka_source_addresses(source, c->bootstrap, NULL);
     if (kafka_source_check_form(source, &c->invalid) == STATUS_OK && source->uses_tls &&
         c->env->secure == NULL)

@@ -1,4 +1,4 @@
-/* An asynchronous client of another Kafka cluster: Kafka 2.4 or later, Redpanda or Flotilla.
+/* An asynchronous client of a Kafka cluster: Kafka 2.4 or later, Redpanda or Flotilla.
  *
  *     f->call = (struct kafka_call){ .api_key = API_LIST_OFFSETS, .to = kafka_broker(leader_id),
  *                                    .request = &f->request, .cb = on_offsets };
@@ -32,6 +32,22 @@ struct kafka_client_opts {
 };
 
 struct kafka_client *kafka_client_new(const struct kafka_client_opts *opts);
+
+struct credentials;
+
+struct kafka_direct_opts {
+    struct env *env;
+    struct credentials *credentials; /* outlive the client; NULL for no login */
+    /* Only its TLS settings are used, and copied. If it is NULL, those of this process apply. */
+    const struct kafka_source *source;
+};
+
+/* A direct client leaves the policy to its caller, because a command may write, and must know what
+ * was sent. It sends each call once, in `version_max`, to an address. Its connections only log in, and
+ * never back off. A failure has the link's own status, and the client has no state or metadata. A
+ * login blocks the loop, so servers must not use it. */
+struct kafka_client *kafka_client_new_direct(const struct kafka_direct_opts *opts);
+
 /* Running calls end with CANCELED. After their callbacks, frees the client and calls `on_closed`,
  * which may be NULL, never from inside. Calls that start until then also end with CANCELED. */
 void kafka_client_close(struct kafka_client *c, void (*on_closed)(void *arg), void *arg);
@@ -68,9 +84,11 @@ struct kafka_target {
         KAFKA_TO_ANY,         /* tries each broker and bootstrap address once */
         KAFKA_TO_BROKER,      /* one attempt */
         KAFKA_TO_COORDINATOR, /* sends FindCoordinator first, every time; then one attempt */
+        KAFKA_TO_ADDRESS,     /* one attempt; each node id has a connection of its own */
     } kind;
     int32_t node_id;
-    struct slice group; /* valid until the callback */
+    struct slice group;                /* valid until the callback */
+    const struct env_address *address; /* read by kafka_call_start */
 };
 
 static inline struct kafka_target kafka_broker(int32_t node_id)

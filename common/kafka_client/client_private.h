@@ -23,6 +23,9 @@ struct kafka_client {
     struct env *env;
     struct account *account;
     char name[256];
+    bool is_direct;
+    struct credentials *direct_credentials;
+    enum link_peer peer;
     struct kafka_source *source;
     struct secure_profile profile;
     struct err invalid; /* why `source` is unusable; empty if it is not */

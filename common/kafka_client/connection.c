@@ -7,7 +7,9 @@
  * 5. The link is up, and the waiting attempts are sent.
  *
  * A failure fails the waiting attempts, and the connection backs off. Shortly before a SASL session
- * expires, new attempts wait until the link is idle, and it starts again at step 1. */
+ * expires, new attempts wait until the link is idle, and it starts again at step 1.
+ *
+ * A direct client leaves out steps 2 and 4, the back-off and the renewal. */
 #include <stdio.h>
 
 #include "common/base/assert.h"
@@ -24,6 +26,8 @@ enum {
     PAUSE_MAX_US = 1000000,
     DIAL_MS = 5000,
     HELLO_MS = 15000,
+    DIRECT_DIAL_MS = 3000,
+    DIRECT_HELLO_MS = 5000,
     SENT_MAX = 64,
     HELLO_ARENA_BYTES = 1 << 20,
     METADATA_VERSION_MIN = 7, /* the first with leader epochs */
@@ -67,6 +71,11 @@ static void back_off(struct kafka_connection *k)
 void kafka_connection_note_failure(struct kafka_connection *k, enum status status, const char *why)
 {
     const char *tls_problem = link_tls_problem(k->link);
+    if (k->client->is_direct) {
+        describe(k, &k->failure, status, KAFKA_CLIENT_UNREACHABLE,
+                 tls_problem != NULL ? tls_problem : status_text(status));
+        return;
+    }
     if (why == NULL && status == STATUS_NOT_FOUND) why = "the host name cannot be resolved";
     if (why == NULL && status == STATUS_MALFORMED) why = "the response is not valid Kafka protocol";
     if (why == NULL && status == STATUS_TOO_BIG) why = "the response is too large";
@@ -205,17 +214,27 @@ static void on_versions(struct call *call, enum status result, struct reader *bo
 }
 
 /* Every server has version 0, and later ones add nothing that is needed here. */
-static void on_connected(void *owner, struct link *link)
+static void ask_for_versions(struct kafka_connection *k)
 {
-    struct kafka_connection *k = owner;
     struct writer w;
-    k->is_secured = true;
-    k->renew_us = 0;
-    call_begin(&k->hello, link, API_API_VERSIONS, 0, &w);
+    call_begin(&k->hello, k->link, API_API_VERSIONS, 0, &w);
     call_send_hello(&k->hello, &w, on_versions);
 }
 
 /* ---- the link's events ---- */
+
+static void on_connected(void *owner, struct link *link)
+{
+    struct kafka_connection *k = owner;
+    k->is_secured = true;
+    k->renew_us = 0;
+    if (!k->client->is_direct)
+        ask_for_versions(k);
+    else if (k->login != NULL)
+        login_start(k->login, link);
+    else
+        link_accept(link);
+}
 
 static void send_waiting(struct kafka_connection *k)
 {
@@ -352,7 +371,10 @@ struct kafka_connection *kafka_connection_new(struct kafka_client *c, const stru
         .password = c->source->password,
         .uses_plain = auth_method_of(c->source->mechanism) == AUTH_PLAIN,
     };
-    if (c->source->user.n > 0) k->login = login_new(c->env, &k->credentials);
+    if (c->is_direct)
+        k->login = login_new(c->env, c->direct_credentials);
+    else if (c->source->user.n > 0)
+        k->login = login_new(c->env, &k->credentials);
     k->link = link_new(&(struct link_opts){
         .env = c->env,
         .account = c->account,
@@ -361,10 +383,10 @@ struct kafka_connection *kafka_connection_new(struct kafka_client *c, const stru
         .events = &events,
         .owner = k,
         .mode = LINK_ON_DEMAND,
-        .peer = LINK_TO_OTHER_CLUSTER,
+        .peer = c->peer,
         .profile = c->source->uses_tls ? &c->profile : NULL,
-        .dial_ms = DIAL_MS,
-        .hello_ms = HELLO_MS,
+        .dial_ms = c->is_direct ? DIRECT_DIAL_MS : DIAL_MS,
+        .hello_ms = c->is_direct ? DIRECT_HELLO_MS : HELLO_MS,
         .frame_bytes_max = KAFKA_RESPONSE_BYTES_MAX,
     });
     return k;

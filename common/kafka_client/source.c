@@ -165,9 +165,16 @@ enum status kafka_source_check_form(const struct kafka_source *source, struct er
     return STATUS_INVALID;
 }
 
+struct secure_profile kafka_source_profile(const struct kafka_source *source)
+{
+    return (struct secure_profile){ .ca = source->ca,
+                                    .certificate = source->certificate,
+                                    .key = source->key };
+}
+
 enum status kafka_source_check(struct env *env, const struct kafka_source *source, struct err *err)
 {
-    struct secure_profile profile = { source->ca, source->certificate, source->key };
+    struct secure_profile profile = kafka_source_profile(source);
     if (kafka_source_check_form(source, err) != STATUS_OK) return STATUS_INVALID;
     if (profile.ca.n + profile.certificate.n == 0 || env->secure == NULL) return STATUS_OK;
     return env->secure->ops->check_profile(env->secure, &profile, err) ? STATUS_OK : STATUS_INVALID;

@@ -4,6 +4,7 @@
 #define FLOTILLA_KAFKA_CLIENT_SOURCE_H
 
 #include "common/env/env.h"
+#include "common/net/secure.h"
 
 enum {
     KAFKA_SOURCE_ADDRESSES_MAX = 32,
@@ -44,6 +45,8 @@ const char *kafka_source_text(struct slice text, char *out, size_t size);
 
 /* Like kafka_source_check, without parsing the PEM texts. */
 enum status kafka_source_check_form(const struct kafka_source *source, struct err *err);
+/* Borrows the source's texts. */
+struct secure_profile kafka_source_profile(const struct kafka_source *source);
 /* Returns false if the host or the port is invalid. */
 bool kafka_address_init(struct env_address *out, struct slice host, int64_t port);
 

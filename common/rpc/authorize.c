@@ -5,8 +5,7 @@
 #include "common/rpc/gate.h"
 #include "common/rpc/service.h"
 #include "common/security/audit.h"
-
-enum { CONFIG_RESOURCE_TOPIC = 2, CONFIG_RESOURCE_GROUP = 32 };
+#include "proto/config_resource.h"
 
 static struct authorizer_client client_of(const struct request *r)
 {

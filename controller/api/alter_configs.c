@@ -9,6 +9,7 @@
  * To delete what is not set is done already, whatever its name, as in Kafka: so kafka-reassign-partitions
  * clears throttles after each move, of topics and of single brokers. */
 #include "proto/gen/alter_configs.h"
+#include "proto/config_resource.h"
 
 #include <stdio.h>
 
@@ -27,7 +28,6 @@
 #include "common/base/repeats.h"
 #include "common/config/rate_setting.h"
 
-enum resource_type { RESOURCE_TOPIC = 2, RESOURCE_BROKER = 4, RESOURCE_GROUP = 32 };
 enum operation { OPERATION_SET, OPERATION_DELETE, OPERATION_APPEND, OPERATION_SUBTRACT };
 
 struct alter;
@@ -160,14 +160,14 @@ static const struct topic_option *option_find(const struct configured *to, struc
 
 static bool is_single_broker(const struct incremental_alter_configs_resource *asked)
 {
-    return asked->type == RESOURCE_BROKER && asked->name.n > 0;
+    return asked->type == CONFIG_RESOURCE_BROKER && asked->name.n > 0;
 }
 
 /* Other resources are all brokers together, or are refused before their twins matter. */
 static struct slice twin_name(struct arena *a, const struct incremental_alter_configs_resource *r)
 {
-    if (r->type == RESOURCE_TOPIC) return r->name;
-    if (r->type == RESOURCE_GROUP)
+    if (r->type == CONFIG_RESOURCE_TOPIC) return r->name;
+    if (r->type == CONFIG_RESOURCE_GROUP)
         return slice_of_text(
             arena_printf(a, "group %.*s", (int)r->name.n, (const char *)r->name.at));
     if (!is_single_broker(r)) return slice_of("\0", 1);
@@ -263,9 +263,9 @@ static struct admin_outcome find(struct alteration *t, struct configured *out)
     struct admin_call *c = t->all->call;
     struct store *store = metadata_group_store(c->controller->metadata);
     enum status s;
-    out->is_topic = t->asked->type == RESOURCE_TOPIC;
+    out->is_topic = t->asked->type == CONFIG_RESOURCE_TOPIC;
     out->broker = RATE_SETTING_ALL_BROKERS;
-    if (!out->is_topic && t->asked->type != RESOURCE_BROKER)
+    if (!out->is_topic && t->asked->type != CONFIG_RESOURCE_BROKER)
         return admin_fail(c, KAFKA_INVALID_REQUEST,
                           "Resource type %d cannot be configured. Only topics, groups and the "
                           "cluster's defaults can.",
@@ -310,7 +310,7 @@ static struct admin_outcome check(struct alteration *t, struct configured *to,
 {
     struct admin_call *c = t->all->call;
     out->n = 0;
-    if (t->asked->type == RESOURCE_GROUP)
+    if (t->asked->type == CONFIG_RESOURCE_GROUP)
         return has_twin(t) ? named_twice(c)
                            : group_changes_check(c, t->asked, t->all->is_whole, out);
     struct admin_outcome o = find(t, to);
@@ -354,13 +354,13 @@ static void begin(struct alteration *t)
         t->destinations = copy_settings_text(t->all->call->arena, &configs);
     }
     /* After the check of Write on the destination, so that a denied user learns nothing of it. */
-    if (o.code == 0 && t->asked->type == RESOURCE_GROUP)
+    if (o.code == 0 && t->asked->type == CONFIG_RESOURCE_GROUP)
         o = mirror_check_dead_letters(t->all->call, &configs);
     if (o.code != 0 || configs.n == 0 || t->all->q.validate_only) {
         finish(t, o);
         return;
     }
-    if (t->asked->type == RESOURCE_GROUP) {
+    if (t->asked->type == CONFIG_RESOURCE_GROUP) {
         m.kind = METADATA_COMMAND_SET_GROUP_CONFIGS;
         metadata_command_set_group_configs_init(&m.set_group_configs);
         m.set_group_configs.group_id = t->asked->name;

@@ -6,8 +6,7 @@
 #include "controller/api/handlers.h"
 #include "controller/api/topic_checks.h"
 #include "controller/api/topic_settings.h"
-
-enum resource_type { RESOURCE_TOPIC = 2 };
+#include "proto/config_resource.h"
 
 struct describe {
     struct admin_call *call;
@@ -111,7 +110,7 @@ static void serve_describe_configs(struct admin_call *take_c)
                       : admin_not_leading(take_c);
         if (o.code != 0)
             fail(r, o);
-        else if (x.q.resources.at[i].type != RESOURCE_TOPIC)
+        else if (x.q.resources.at[i].type != CONFIG_RESOURCE_TOPIC)
             fail(
                 r,
                 admin_fail(

@@ -55,9 +55,9 @@ static const struct need {
 };
 
 /* Version 10 is the last that reports the operations on the cluster. */
-static const struct exchange metadata = EXCHANGE(API_METADATA, 10, "metadata");
-static const struct exchange describe_groups = EXCHANGE(API_DESCRIBE_GROUPS, 5, "describe_groups");
-static const struct exchange describe_acls = EXCHANGE(API_DESCRIBE_ACLS, 3, "describe_acls");
+static const struct exchange metadata = EXCHANGE(API_METADATA, 10);
+static const struct exchange describe_groups = EXCHANGE(API_DESCRIBE_GROUPS, 5);
+static const struct exchange describe_acls = EXCHANGE(API_DESCRIBE_ACLS, 3);
 
 /* The operations that the user is known to lack, as bits. */
 struct lacking {

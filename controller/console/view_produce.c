@@ -12,12 +12,7 @@
 
 enum { ACKS_ALL = -1, REQUEST_MS = 10000, LEADER_MS = 5000 };
 
-static const struct exchange produce = {
-    .api_key = API_PRODUCE,
-    .version = 13,
-    .request = "produce_request",
-    .response = "produce_response",
-};
+static const struct exchange produce = EXCHANGE(API_PRODUCE, 13);
 
 /* Reads the field `name` of a record or a header: the bytes in `name_base64`, or else the text in
  * `name`, in the format that `name_format` gives. Anything but a string is null. */

@@ -14,7 +14,7 @@
 #include "proto/gen/metadata.h"
 
 /* The last version that has the operations on the cluster. */
-static const struct exchange metadata = EXCHANGE(API_METADATA, 10, "metadata");
+static const struct exchange metadata = EXCHANGE(API_METADATA, 10);
 
 struct visibility {
     bool sees_all;

@@ -7,11 +7,7 @@
 
 enum { BROKER_TIMEOUT_MS = 2000, PAGE_MAX = 500 };
 
-static const struct exchange topic_stats = {
-    .api_key = API_TOPIC_STATS,
-    .request = "topic_stats_request",
-    .response = "topic_stats_response",
-};
+static const struct exchange topic_stats = EXCHANGE(API_TOPIC_STATS, 0);
 
 struct sums {
     json_t *brokers, *missing, *topics, *partitions;

@@ -13,13 +13,11 @@
 
 enum { BATCH_GROUPS = 200, REQUEST_MS = 8000 };
 
-static const struct exchange list_groups = EXCHANGE(API_LIST_GROUPS, 5, "list_groups");
-static const struct exchange offset_fetch = EXCHANGE(API_OFFSET_FETCH, 8, "offset_fetch");
-static const struct exchange describe_classic = EXCHANGE(API_DESCRIBE_GROUPS, 5, "describe_groups");
-static const struct exchange describe_consumer =
-    EXCHANGE(API_CONSUMER_GROUP_DESCRIBE, 0, "consumer_group_describe");
-static const struct exchange describe_share_offsets =
-    EXCHANGE(API_DESCRIBE_SHARE_GROUP_OFFSETS, 0, "describe_share_group_offsets");
+static const struct exchange list_groups = EXCHANGE(API_LIST_GROUPS, 5);
+static const struct exchange offset_fetch = EXCHANGE(API_OFFSET_FETCH, 8);
+static const struct exchange describe_classic = EXCHANGE(API_DESCRIBE_GROUPS, 5);
+static const struct exchange describe_consumer = EXCHANGE(API_CONSUMER_GROUP_DESCRIBE, 0);
+static const struct exchange describe_share_offsets = EXCHANGE(API_DESCRIBE_SHARE_GROUP_OFFSETS, 0);
 
 struct search {
     struct cli *cli;

@@ -10,10 +10,11 @@
 
 #include "common/base/assert.h"
 #include "controller/mirror/topic_plan.h"
+#include "proto/config_resource.h"
 #include "proto/gen/api.h"
 #include "proto/kafka_error.h"
 
-enum { RESOURCE_TOPIC = 2, CONFIG_SOURCE_DEFAULT = 5 };
+enum { CONFIG_SOURCE_DEFAULT = 5 };
 
 struct topic_change {
     struct topic_batch *batch;
@@ -254,7 +255,8 @@ static const struct describe_configs_result *result_of(const struct describe_con
                                                        struct slice name)
 {
     for (uint32_t i = 0; i < a->results.n; i++)
-        if (a->results.at[i].type == RESOURCE_TOPIC && slice_equal(a->results.at[i].name, name))
+        if (a->results.at[i].type == CONFIG_RESOURCE_TOPIC &&
+            slice_equal(a->results.at[i].name, name))
             return &a->results.at[i];
     return NULL;
 }
@@ -302,7 +304,7 @@ void topic_batch_start(struct topic_batch *b, struct mirror_watch *w, const char
     describe_configs_request_init(&b->request);
     ASSERT(describe_configs_resource_array_init(&b->request.resources, &b->arena, (uint32_t)n));
     for (size_t i = 0; i < n; i++) {
-        b->request.resources.at[i].type = RESOURCE_TOPIC;
+        b->request.resources.at[i].type = CONFIG_RESOURCE_TOPIC;
         b->request.resources.at[i].name = slice_of_text(names[i]);
         b->request.resources.at[i].keys.is_null = true;
     }

@@ -59,8 +59,6 @@ static bool cluster_status_elsewhere(const void *response)
 static const struct exchange create_topics = {
     .api_key = API_CREATE_TOPICS,
     .version = 7,
-    .request = "create_topics_request",
-    .response = "create_topics_response",
     .is_idempotent = true, /* by its request_id */
     .is_awaited = true,
     .is_not_leading = create_topics_elsewhere,
@@ -68,60 +66,44 @@ static const struct exchange create_topics = {
 static const struct exchange delete_topics = {
     .api_key = API_DELETE_TOPICS,
     .version = 6,
-    .request = "delete_topics_request",
-    .response = "delete_topics_response",
     .is_awaited = true,
     .is_not_leading = delete_topics_elsewhere,
 };
 static const struct exchange create_partitions = {
     .api_key = API_CREATE_PARTITIONS,
     .version = 3,
-    .request = "create_partitions_request",
-    .response = "create_partitions_response",
     .is_awaited = true,
     .is_not_leading = create_partitions_elsewhere,
 };
 static const struct exchange describe_configs = {
     .api_key = API_DESCRIBE_CONFIGS,
     .version = 4,
-    .request = "describe_configs_request",
-    .response = "describe_configs_response",
     .is_idempotent = true,
     .is_not_leading = describe_configs_elsewhere,
 };
 static const struct exchange alter_configs = {
     .api_key = API_INCREMENTAL_ALTER_CONFIGS,
     .version = 1,
-    .request = "incremental_alter_configs_request",
-    .response = "incremental_alter_configs_response",
     .is_idempotent = true, /* set and delete say what shall be, not what shall change */
     .is_not_leading = alter_configs_elsewhere,
 };
 static const struct exchange command = {
     .api_key = API_ADMIN_COMMAND,
-    .request = "admin_command_request",
-    .response = "admin_command_response",
     .is_awaited = true,
     .is_not_leading = admin_command_elsewhere,
 };
 const struct exchange admin_status = {
     .api_key = API_CLUSTER_STATUS,
-    .request = "cluster_status_request",
-    .response = "cluster_status_response",
     .is_idempotent = true,
     .is_not_leading = cluster_status_elsewhere,
 };
 const struct exchange admin_discover = {
     .api_key = API_CONTROLLER_DISCOVER,
-    .request = "controller_discover_request",
-    .response = "controller_discover_response",
     .is_idempotent = true,
     .is_for_any = true,
 };
 const struct exchange admin_verify = {
     .api_key = API_CONTROLLER_VERIFY,
-    .request = "controller_verify_request",
-    .response = "controller_verify_response",
     .is_idempotent = true,
     .is_for_any = true,
 };

@@ -3,10 +3,10 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/base/array.h"
 #include "common/base/assert.h"
 #include "common/base/host_port.h"
 #include "common/config/text.h"
-#include "common/rpc/call.h"
 #include "common/rpc/login.h"
 #include "common/security/acl.h"
 #include "controller/cli/client/admin.h"
@@ -25,71 +25,33 @@ enum {
     NEWS_MS = 2000, /* how long a broker may need to hear of a topic that the controllers have */
 };
 
-struct node {
-    int32_t id; /* BROKERS_ANY: where to begin */
-    struct link *link;
-    struct login *login; /* NULL without --user */
-    struct env_address at;
-};
-
 struct brokers {
     struct cli *cli;
-    struct node *nodes; /* those to begin with first */
-    size_t nodes_n, first_n, turn;
-    size_t closing;
+    struct kafka_client *client;       /* NULL if a relay carries the requests */
+    bool is_source;                    /* its client chooses among the brokers itself */
+    ARRAY_OF(struct kafka_node) nodes; /* those to begin with come first, as BROKERS_ANY */
+    size_t first_n, turn;
+    size_t running;
+    bool is_waiting;
     bool have_responded, deny_cluster;
 };
 
-static const struct exchange metadata = {
-    .api_key = API_METADATA,
-    .version = 12,
-    .request = "metadata_request",
-    .response = "metadata_response",
-};
-
-/* Nothing is done when a link comes or goes: whoever asks hears of it. */
-static const struct link_events no_events = { 0 };
+static const struct exchange metadata = EXCHANGE(API_METADATA, 12);
 
 /* ---- where they are ---- */
 
-static bool same_address(const struct env_address *a, const struct env_address *b)
-{
-    return a->port == b->port && strcmp(a->host, b->host) == 0;
-}
-
 static void node_add(struct brokers *b, int32_t id, struct env_address at)
 {
-    char name[LIMIT_ADDRESS];
-    b->nodes = realloc(b->nodes, (b->nodes_n + 1) * sizeof *b->nodes);
-    ASSERT(b->nodes != NULL);
-    host_port_text(at.host, at.port, name);
-    struct login *login = login_new(b->cli->opts->env, b->cli->credentials);
-    b->nodes[b->nodes_n++] = (struct node){
-        .id = id,
-        .login = login,
-        .at = at,
-        .link =
-            link_new(&(struct link_opts){ .env = b->cli->opts->env,
-                                          .name = name,
-                                          .to = at,
-                                          .events = login != NULL ? &login_link_events : &no_events,
-                                          .owner = login,
-                                          .mode = LINK_ON_DEMAND,
-                                          .frames = LINK_ANSWERS,
-                                          .peer = LINK_TO_KAFKA_LISTENER,
-                                          .backoff_min_ms = PAUSE_MS,
-                                          .backoff_max_ms = 1000 }),
-    };
+    ARRAY_APPEND(&b->nodes, (struct kafka_node){ id, at });
 }
 
 void brokers_learn(struct brokers *b, int32_t node_id, struct slice host, int32_t port)
 {
     struct env_address at = { .port = (uint16_t)port };
     if (port <= 0 || port > UINT16_MAX || !slice_to_text(host, at.host, sizeof at.host)) return;
-    for (size_t i = b->first_n; i < b->nodes_n; i++) {
-        if (b->nodes[i].id != node_id) continue;
-        if (!same_address(&b->nodes[i].at, &at)) link_move(b->nodes[i].link, &at);
-        b->nodes[i].at = at;
+    for (size_t i = b->first_n; i < b->nodes.n; i++) {
+        if (b->nodes.at[i].node_id != node_id) continue;
+        b->nodes.at[i].address = at;
         return;
     }
     node_add(b, node_id, at);
@@ -145,8 +107,6 @@ static int begin_at_image(struct brokers *b, const char *listener)
 {
     static const struct exchange get_topic_metadata = {
         .api_key = API_GET_TOPIC_METADATA,
-        .request = "get_topic_metadata_request",
-        .response = "get_topic_metadata_response",
         .is_idempotent = true,
         .is_not_leading = is_not_leading,
     };
@@ -206,7 +166,7 @@ static int begin_at_known(struct brokers *b)
 static enum cli_exit check_login(struct brokers *b)
 {
     /* The last version that reports the operations allowed on the cluster. */
-    static const struct exchange first = EXCHANGE(API_METADATA, 10, "metadata");
+    static const struct exchange first = EXCHANGE(API_METADATA, 10);
     struct cli *cli = b->cli;
     struct metadata_request q = { .include_cluster_authorized_operations = true };
     struct metadata_response r;
@@ -246,14 +206,17 @@ size_t brokers_addresses(const struct brokers *b)
     return b->first_n;
 }
 
-static struct node *last_node(const struct brokers *b)
+static const struct kafka_node *last_node(const struct brokers *b)
 {
-    return &b->nodes[(b->turn + b->first_n - 1) % b->first_n];
+    return &b->nodes.at[(b->turn + b->first_n - 1) % b->first_n];
 }
 
 const char *brokers_last_address(const struct brokers *b)
 {
-    return link_name(last_node(b)->link);
+    const struct env_address *at = &last_node(b)->address;
+    char *text = arena_alloc(&b->cli->arena, LIMIT_ADDRESS);
+    ASSERT(text != NULL);
+    return host_port_text(at->host, at->port, text);
 }
 
 struct brokers *brokers_find(struct cli *cli, enum cli_exit *exit)
@@ -265,6 +228,8 @@ struct brokers *brokers_find(struct cli *cli, enum cli_exit *exit)
         *exit = CLI_DONE;
         return b;
     }
+    b->client = kafka_client_new_direct(
+        &(struct kafka_direct_opts){ .env = cli->opts->env, .credentials = cli->credentials });
     const char *text = args_text(cli->args, "bootstrap", NULL);
     if (text == NULL && !args_has(cli->args, "controllers"))
         text = cli_variable(cli, "FLOTILLA_BOOTSTRAP");
@@ -277,65 +242,135 @@ struct brokers *brokers_find(struct cli *cli, enum cli_exit *exit)
     return NULL;
 }
 
-/* ---- one request ---- */
-
-struct asking {
-    struct call call;
-    struct loop *loop;
-    struct arena *arena;
-    enum status result;
-    struct slice answer;
-};
-
-static void on_answer(struct call *call, enum status result, struct reader *body)
+struct brokers *brokers_of_source(struct cli *cli, const struct kafka_source *source,
+                                  struct slice cluster_id)
 {
-    struct asking *q = CONTAINER_OF(call, struct asking, call);
-    q->result = result;
-    if (result == STATUS_OK) {
-        q->answer = arena_slice(q->arena, read_rest(body));
-        if (slice_is_null(q->answer)) q->result = STATUS_NO_MEMORY;
-    }
-    loop_over(q->loop);
+    struct kafka_client_opts opts = { .env = cli->opts->env,
+                                      .source = source,
+                                      .cluster_id = cluster_id };
+    struct brokers *b = malloc(sizeof *b);
+    ASSERT(b != NULL);
+    *b = (struct brokers){ .cli = cli, .client = kafka_client_new(&opts), .is_source = true };
+    return b;
 }
 
-static struct node *node_of(struct brokers *b, int32_t node_id)
+/* ---- requests ---- */
+
+int16_t brokers_version(const struct brokers *b, int16_t api_key)
 {
-    if (node_id == BROKERS_ANY) return &b->nodes[b->turn++ % b->first_n];
+    if (b->is_source) return kafka_client_version(b->client, api_key);
+    return api_find(api_key)->version_max;
+}
+
+static const struct kafka_node *node_of(struct brokers *b, int32_t node_id)
+{
+    if (node_id == BROKERS_ANY) return &b->nodes.at[b->turn++ % b->first_n];
     if (node_id == BROKERS_SAME) return last_node(b);
-    for (size_t i = b->first_n; i < b->nodes_n; i++)
-        if (b->nodes[i].id == node_id) return &b->nodes[i];
+    for (size_t i = b->first_n; i < b->nodes.n; i++)
+        if (b->nodes.at[i].node_id == node_id) return &b->nodes.at[i];
     return NULL;
+}
+
+static bool find_target(struct brokers *b, int32_t node_id, struct kafka_target *out)
+{
+    if (b->is_source) {
+        *out = node_id >= 0 ? kafka_broker(node_id) : (struct kafka_target){ .kind = KAFKA_TO_ANY };
+        return true;
+    }
+    const struct kafka_node *node = node_of(b, node_id);
+    if (node == NULL) return false;
+    *out = (struct kafka_target){ KAFKA_TO_ADDRESS, node->node_id, .address = &node->address };
+    return true;
+}
+
+static void on_response(struct kafka_call *call, enum status result, void *response)
+{
+    struct broker_request *q = CONTAINER_OF(call, struct broker_request, call);
+    struct brokers *b = q->brokers;
+    q->status = result;
+    q->response = response;
+    if (result != STATUS_OK)
+        err_set(&q->err, "%s%s", b->is_source ? "" : "broker at ", call->err.text);
+    if (--b->running == 0 && b->is_waiting) loop_over(&b->cli->loop);
+}
+
+static void ask_relay(struct cli_relay *relay, struct broker_request *q, uint64_t timeout_ms,
+                      struct arena *a)
+{
+    struct exchange x = EXCHANGE(q->api_key, q->version);
+    void *response = arena_alloc(a, exchange_response_bytes(&x));
+    ASSERT(response != NULL);
+    q->status =
+        cli_relay_to_broker(relay, q->node_id, &x, q->request, timeout_ms, a, response, &q->err);
+    if (q->status == STATUS_OK) q->response = response;
+}
+
+void brokers_start(struct brokers *b, struct broker_request *q, uint64_t timeout_ms,
+                   struct arena *a)
+{
+    q->brokers = b;
+    q->response = NULL;
+    q->call = (struct kafka_call){ .api_key = q->api_key,
+                                   .version_max = q->version,
+                                   .timeout_ms = timeout_ms > 0 ? timeout_ms : 1,
+                                   .request = q->request,
+                                   .response_arena = a,
+                                   .cb = on_response };
+    if (b->client == NULL) {
+        ask_relay(b->cli->opts->relay, q, timeout_ms, a);
+    } else if (find_target(b, q->node_id, &q->call.to)) {
+        if (b->running++ == 0) loop_turn(&b->cli->loop);
+        kafka_call_start(b->client, &q->call);
+    } else {
+        err_set(&q->err, "broker %d is not in the cluster metadata", q->node_id);
+        q->status = STATUS_UNREACHABLE;
+    }
+}
+
+void brokers_wait(struct brokers *b)
+{
+    b->is_waiting = true;
+    if (b->running > 0) loop_wait(&b->cli->loop);
+    b->is_waiting = false;
 }
 
 enum status brokers_ask(struct brokers *b, int32_t node_id, const struct exchange *x,
                         const void *request, uint64_t timeout_ms, struct arena *a, void *response,
                         struct err *err)
 {
-    struct cli_relay *relay = b->cli->opts->relay;
-    if (relay != NULL)
-        return cli_relay_to_broker(relay, node_id, x, request, timeout_ms, a, response, err);
-    struct node *node = node_of(b, node_id);
-    struct asking q = { .loop = &b->cli->loop, .arena = a };
-    struct writer w;
-    if (node == NULL) {
-        err_set(err, "broker %d is not in the cluster metadata", node_id);
-        return STATUS_UNREACHABLE;
-    }
-    struct slice body = exchange_encode(x, request, a);
-    loop_turn(q.loop);
-    link_redial_now(node->link);
-    call_begin(&q.call, node->link, x->api_key, x->version, &w);
-    write_raw(&w, body);
-    call_send(&q.call, &w, timeout_ms, on_answer);
-    loop_wait(q.loop);
-    /* Responses come in order, so the abandoned request would delay every later one. */
-    if (q.result == STATUS_TIMED_OUT && link_state(node->link) == LINK_UP) link_cut(node->link);
-    if (q.result == STATUS_OK) q.result = exchange_decode(x, reader_of(q.answer), a, response);
-    if (q.result != STATUS_OK)
-        err_set(err, "broker at %s: %s", link_name(node->link),
-                link_tls_problem(node->link) != NULL ? link_tls_problem(node->link)
-                                                     : status_text(q.result));
-    return q.result;
+    struct broker_request q = { x->api_key, x->version, node_id, .request = request };
+    brokers_start(b, &q, timeout_ms, a);
+    brokers_wait(b);
+    if (q.response != NULL)
+        memcpy(response, q.response, exchange_response_bytes(x));
+    else
+        err_set(err, "%s", q.err.text);
+    return q.status;
+}
+
+struct discovery {
+    struct kafka_refresh refresh;
+    struct loop *loop;
+    enum status status;
+};
+
+static void on_refreshed(struct kafka_refresh *refresh, enum status result)
+{
+    struct discovery *d = CONTAINER_OF(refresh, struct discovery, refresh);
+    d->status = result;
+    loop_over(d->loop);
+}
+
+enum status brokers_discover(struct brokers *b, struct err *err)
+{
+    struct discovery d = { .refresh = { .timeout_ms = b->cli->timeout_ms, .cb = on_refreshed },
+                           .loop = &b->cli->loop };
+    ASSERT(b->is_source);
+    loop_turn(d.loop);
+    kafka_refresh_start(b->client, &d.refresh);
+    loop_wait(d.loop);
+    if (d.status != STATUS_OK) *err = d.refresh.call.err;
+    return d.status;
 }
 
 static void learn_all(struct brokers *b, const struct metadata_response *r)
@@ -457,20 +492,20 @@ bool brokers_see(struct brokers *b, const char *name, uint64_t until_ms, struct 
 
 /* ---- the end ---- */
 
-static void on_closed(void *arg)
+static void on_closed(void *loop)
 {
-    struct brokers *b = arg;
-    if (--b->closing == 0) loop_over(&b->cli->loop);
+    loop_over(loop);
 }
 
 void brokers_free(struct brokers *b)
 {
     if (b == NULL) return;
-    b->closing = b->nodes_n;
-    loop_turn(&b->cli->loop);
-    for (size_t i = 0; i < b->nodes_n; i++) link_close(b->nodes[i].link, on_closed, b);
-    if (b->nodes_n > 0) loop_wait(&b->cli->loop);
-    for (size_t i = 0; i < b->nodes_n; i++) login_free(b->nodes[i].login);
-    free(b->nodes);
+    ASSERT(b->running == 0);
+    if (b->client != NULL) {
+        loop_turn(&b->cli->loop);
+        kafka_client_close(b->client, on_closed, &b->cli->loop);
+        loop_wait(&b->cli->loop);
+    }
+    ARRAY_FREE(&b->nodes);
     free(b);
 }

@@ -5,10 +5,13 @@
  *   brokers_topic   Metadata, again until the topic is known and has leaders
  *   brokers_ask     one request to one broker
  *
- * owner   struct cli; one request at a time */
+ * It is the straight-code form (loop.h) of common/kafka_client, for this cluster or a mirror's source.
+ *
+ * owner   struct cli, or the command that opened a source */
 #ifndef FLOTILLA_CLI_BROKERS_H
 #define FLOTILLA_CLI_BROKERS_H
 
+#include "common/kafka_client/client.h"
 #include "controller/cli/client/cli.h"
 #include "controller/cli/client/exchange.h"
 
@@ -24,6 +27,12 @@ struct brokers;
 
 /* NULL: no broker is known; it was said why. */
 struct brokers *brokers_find(struct cli *cli, enum cli_exit *exit);
+/* The brokers of a mirror's source, with which versions are negotiated. Those of another cluster than
+ * `cluster_id` are refused, unless that is empty. */
+struct brokers *brokers_of_source(struct cli *cli, const struct kafka_source *source,
+                                  struct slice cluster_id);
+/* Finds out where a source's brokers are now. */
+enum status brokers_discover(struct brokers *b, struct err *err);
 void brokers_free(struct brokers *b);
 
 struct topic_place {
@@ -63,5 +72,27 @@ enum { BROKERS_ANY = -1, BROKERS_SAME = -2 /* the one that BROKERS_ANY took last
 enum status brokers_ask(struct brokers *b, int32_t node_id, const struct exchange *x,
                         const void *request, uint64_t timeout_ms, struct arena *a, void *response,
                         struct err *err);
+
+/* One of several requests that run side by side. */
+struct broker_request {
+    int16_t api_key;
+    int16_t version; /* for a source, the highest to use */
+    int32_t node_id; /* or BROKERS_ANY */
+    const void *request;
+    /* Results. The response is NULL unless the status is OK. */
+    enum status status;
+    void *response;
+    struct err err;
+    /* private */
+    struct kafka_call call;
+    struct brokers *brokers;
+};
+
+/* The request must stay in place until brokers_wait returns. The response is allocated in `a`. */
+void brokers_start(struct brokers *b, struct broker_request *q, uint64_t timeout_ms,
+                   struct arena *a);
+void brokers_wait(struct brokers *b);
+/* The highest version that a request may have, or -1. A source must have responded before. */
+int16_t brokers_version(const struct brokers *b, int16_t api_key);
 
 #endif

@@ -22,8 +22,6 @@ enum { FOUNDING_PAUSE_MS = 300, ANY_TRY_MS = 3000, TRY_SLACK_MS = 1000 };
 
 static const struct exchange discover = {
     .api_key = API_CONTROLLER_DISCOVER,
-    .request = "controller_discover_request",
-    .response = "controller_discover_response",
     .is_idempotent = true,
     .is_for_any = true,
 };

@@ -7,11 +7,12 @@
 #include "proto/gen/api_versions.h"
 #include "proto/gen/sasl_handshake.h"
 #include "proto/kafka_error.h"
+#include "proto/message_type.h"
 
 enum { PROBE_MS = 3000 };
 
-static const struct exchange api_versions = EXCHANGE(API_API_VERSIONS, 0, "api_versions");
-static const struct exchange sasl_handshake = EXCHANGE(API_SASL_HANDSHAKE, 1, "sasl_handshake");
+static const struct exchange api_versions = EXCHANGE(API_API_VERSIONS, 0);
+static const struct exchange sasl_handshake = EXCHANGE(API_SASL_HANDSHAKE, 1);
 
 static enum status probe(struct cli *cli, struct brokers *b, const struct exchange *x,
                          const void *request, void *response)
@@ -69,7 +70,7 @@ enum diagnosis diagnose_unsupported(struct cli *cli, struct brokers *b, const st
         if (api != NULL && api->version_min <= x->version && x->version <= api->version_max)
             return DIAGNOSIS_NONE;
         err_set(err, "the server at %s does not support version %d of %s", address, x->version,
-                x->request);
+                api_messages_of(x->api_key).request->name);
         return DIAGNOSIS_UNSUPPORTED;
     }
     /* ApiVersions does not list these. The broker may just have restarted, so ask once more. */

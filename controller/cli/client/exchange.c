@@ -5,9 +5,8 @@
 
 struct slice exchange_encode(const struct exchange *x, const void *request, struct arena *a)
 {
-    const struct message_type *type = message_type_find(x->request);
+    const struct message_type *type = api_messages_of(x->api_key).request;
     ASSERT(type != NULL);
-    ASSERT(type->api_key == x->api_key);
     struct writer w;
     writer_init(&w, NULL);
     type->encode(&w, x->version, request);
@@ -22,16 +21,15 @@ struct slice exchange_encode(const struct exchange *x, const void *request, stru
 enum status exchange_decode(const struct exchange *x, struct reader body, struct arena *a,
                             void *response)
 {
-    const struct message_type *type = message_type_find(x->response);
+    const struct message_type *type = api_messages_of(x->api_key).response;
     ASSERT(type != NULL);
-    ASSERT(type->api_key == x->api_key);
     type->decode(&body, x->version, a, response);
     return reader_done(&body);
 }
 
 size_t exchange_response_bytes(const struct exchange *x)
 {
-    const struct message_type *type = message_type_find(x->response);
+    const struct message_type *type = api_messages_of(x->api_key).response;
     ASSERT(type != NULL);
     return type->size_bytes;
 }

@@ -1,5 +1,5 @@
 /* exchange -- one API as a tool uses it: a version, and its two messages between structs and bytes.
- * The codecs are found by name in proto's table of messages, so that one function serves all. */
+ * The codecs come from the generated API table, so that one function serves all. */
 #ifndef FLOTILLA_CLI_EXCHANGE_H
 #define FLOTILLA_CLI_EXCHANGE_H
 
@@ -11,7 +11,6 @@
 
 struct exchange {
     int16_t api_key, version;
-    const char *request, *response; /* as in "create_topics_request" */
     /* Asking twice does the same as asking once: an answer that was lost is asked for again. */
     bool is_idempotent;
     /* It is answered when the cluster has done it: one try may take all the time there is. */
@@ -24,9 +23,8 @@ struct exchange {
     bool (*is_not_leading)(const void *response);
 };
 
-/* An initializer. `name` is that of the API's schema, as a literal. */
-#define EXCHANGE(key, v, name)                                                                     \
-    { .api_key = (key), .version = (v), .request = name "_request", .response = name "_response" }
+/* An initializer. */
+#define EXCHANGE(key, v) { .api_key = (key), .version = (v) }
 
 /* The request's body, in the arena. */
 struct slice exchange_encode(const struct exchange *x, const void *request, struct arena *a);

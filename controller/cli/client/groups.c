@@ -8,12 +8,7 @@
 enum { REQUEST_MS = 15000, PAUSE_MS = 100 };
 enum key_type { KEY_GROUP, KEY_TRANSACTIONAL_ID };
 
-static const struct exchange find_coordinator = {
-    .api_key = API_FIND_COORDINATOR,
-    .version = 4,
-    .request = "find_coordinator_request",
-    .response = "find_coordinator_response",
-};
+static const struct exchange find_coordinator = EXCHANGE(API_FIND_COORDINATOR, 4);
 
 static int16_t find(struct cli *cli, struct brokers *b, enum key_type type, const char *group,
                     int32_t *node_id, struct err *err)

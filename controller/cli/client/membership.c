@@ -9,24 +9,9 @@
 
 enum { EPOCH_LEAVE = -1, REBALANCE_TIMEOUT_MS = 300000, HEARTBEAT_MS_MAX = 1000, LEAVE_MS = 3000 };
 
-static const struct exchange heartbeat = {
-    .api_key = API_CONSUMER_GROUP_HEARTBEAT,
-    .version = 1,
-    .request = "consumer_group_heartbeat_request",
-    .response = "consumer_group_heartbeat_response",
-};
-static const struct exchange offset_fetch = {
-    .api_key = API_OFFSET_FETCH,
-    .version = 8,
-    .request = "offset_fetch_request",
-    .response = "offset_fetch_response",
-};
-static const struct exchange offset_commit = {
-    .api_key = API_OFFSET_COMMIT,
-    .version = 9,
-    .request = "offset_commit_request",
-    .response = "offset_commit_response",
-};
+static const struct exchange heartbeat = EXCHANGE(API_CONSUMER_GROUP_HEARTBEAT, 1);
+static const struct exchange offset_fetch = EXCHANGE(API_OFFSET_FETCH, 8);
+static const struct exchange offset_commit = EXCHANGE(API_OFFSET_COMMIT, 9);
 
 void membership_init(struct membership *m)
 {

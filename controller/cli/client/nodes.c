@@ -9,8 +9,6 @@ enum { NODE_MS = 10000 };
 
 const struct exchange nodes_describe = {
     .api_key = API_DESCRIBE_NODE,
-    .request = "describe_node_request",
-    .response = "describe_node_response",
     .is_idempotent = true,
 };
 

@@ -15,12 +15,7 @@ enum {
 
 #define NOT_KNOWN INT64_MIN
 
-static const struct exchange list_offsets = {
-    .api_key = API_LIST_OFFSETS,
-    .version = 6,
-    .request = "list_offsets_request",
-    .response = "list_offsets_response",
-};
+static const struct exchange list_offsets = EXCHANGE(API_LIST_OFFSETS, 6);
 
 static uint64_t deadline(const struct offsets *o)
 {

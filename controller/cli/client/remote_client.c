@@ -41,8 +41,7 @@ static int check_code(struct cli *cli, int16_t code, struct slice message, const
 int remote_describe(struct cli *cli, const char *topic, struct describe_remote_response *out)
 {
     struct describe_remote_request q = { slice_of_text(topic), .wants_partitions = topic != NULL };
-    int failed =
-        ask(cli, (struct exchange)EXCHANGE(API_DESCRIBE_REMOTE, 0, "describe_remote"), &q, out);
+    int failed = ask(cli, (struct exchange)EXCHANGE(API_DESCRIBE_REMOTE, 0), &q, out);
     if (failed != CLI_DONE) return failed;
     return check_code(cli, out->error_code, out->error_message,
                       topic != NULL ? topic : "cannot get the state of tiered storage");
@@ -52,7 +51,7 @@ int remote_check(struct cli *cli, struct check_remote_response *out)
 {
     struct check_remote_request q;
     check_remote_request_init(&q);
-    int failed = ask(cli, (struct exchange)EXCHANGE(API_CHECK_REMOTE, 0, "check_remote"), &q, out);
+    int failed = ask(cli, (struct exchange)EXCHANGE(API_CHECK_REMOTE, 0), &q, out);
     if (failed != CLI_DONE) return failed;
     return check_code(cli, out->error_code, out->error_message, "cannot check the bucket");
 }
@@ -60,7 +59,7 @@ int remote_check(struct cli *cli, struct check_remote_response *out)
 int remote_purge(struct cli *cli, const struct purge_remote_request *q,
                  struct purge_remote_response *out)
 {
-    int failed = ask(cli, (struct exchange)EXCHANGE(API_PURGE_REMOTE, 0, "purge_remote"), q, out);
+    int failed = ask(cli, (struct exchange)EXCHANGE(API_PURGE_REMOTE, 0), q, out);
     if (failed != CLI_DONE) return failed;
     return check_code(cli, out->error_code, out->error_message, "cannot purge");
 }
@@ -74,8 +73,7 @@ struct describe_remote_topic_array remote_topics_of(struct cli *cli,
         return none;
     bool is_one = slice_equal(all->at[0].topic, all->at[all->n - 1].topic);
     if (is_one && all->at[all->n - 1].is_deleting) return none;
-    struct exchange x =
-        awaited((struct exchange)EXCHANGE(API_DESCRIBE_REMOTE, 0, "describe_remote"));
+    struct exchange x = awaited((struct exchange)EXCHANGE(API_DESCRIBE_REMOTE, 0));
     struct describe_remote_request q = { is_one ? all->at[0].topic : SLICE_NULL,
                                          .wants_partitions = true };
     struct describe_remote_response r;

@@ -11,14 +11,11 @@
 /* REQUEST_MS is above the time for which a broker waits for a partition's leader. */
 enum { REQUEST_MS = 15000, PAUSE_MS = 100 };
 
-static const struct exchange list_groups = EXCHANGE(API_LIST_GROUPS, 5, "list_groups");
-static const struct exchange describe_group =
-    EXCHANGE(API_SHARE_GROUP_DESCRIBE, 1, "share_group_describe");
-static const struct exchange describe_offsets =
-    EXCHANGE(API_DESCRIBE_SHARE_GROUP_OFFSETS, 1, "describe_share_group_offsets");
-static const struct exchange alter_offsets =
-    EXCHANGE(API_ALTER_SHARE_GROUP_OFFSETS, 0, "alter_share_group_offsets");
-static const struct exchange share_records = EXCHANGE(API_SHARE_RECORDS, 0, "share_records");
+static const struct exchange list_groups = EXCHANGE(API_LIST_GROUPS, 5);
+static const struct exchange describe_group = EXCHANGE(API_SHARE_GROUP_DESCRIBE, 1);
+static const struct exchange describe_offsets = EXCHANGE(API_DESCRIBE_SHARE_GROUP_OFFSETS, 1);
+static const struct exchange alter_offsets = EXCHANGE(API_ALTER_SHARE_GROUP_OFFSETS, 0);
+static const struct exchange share_records = EXCHANGE(API_SHARE_RECORDS, 0);
 
 /* ---- the group ---- */
 

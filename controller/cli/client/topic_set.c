@@ -15,8 +15,6 @@
 static const struct exchange metadata = {
     .api_key = API_METADATA,
     .version = 12,
-    .request = "metadata_request",
-    .response = "metadata_response",
     .is_idempotent = true,
 };
 

@@ -15,8 +15,6 @@ enum { CONTROLLERS_MS = 5000 }; /* longer than an election */
 static const struct exchange metadata = {
     .api_key = API_METADATA,
     .version = 12,
-    .request = "metadata_request",
-    .response = "metadata_response",
     .is_idempotent = true,
 };
 

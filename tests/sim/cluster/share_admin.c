@@ -2,12 +2,13 @@
 
 #include "broker/broker.h"
 #include "broker/coordinator/leader_channel.h"
+#include "proto/config_resource.h"
 #include "proto/gen/api.h"
 #include "proto/gen/fetch.h"
 #include "proto/gen/incremental_alter_configs.h"
 #include "proto/record.h"
 
-enum { TIMEOUT_MS = 30000, RESOURCE_TOPIC = 2, RESOURCE_GROUP = 32, SETTINGS_MAX = 16 };
+enum { TIMEOUT_MS = 30000, SETTINGS_MAX = 16 };
 
 struct answer {
     struct kafka_request request;
@@ -99,12 +100,12 @@ static void configure(struct kafka *k, int8_t type, const char *name, const char
 
 void share_admin_configure_group(struct kafka *k, const char *group, const char *const *settings)
 {
-    configure(k, RESOURCE_GROUP, group, settings);
+    configure(k, CONFIG_RESOURCE_GROUP, group, settings);
 }
 
 void share_admin_configure_topic(struct kafka *k, const char *topic, const char *const *settings)
 {
-    configure(k, RESOURCE_TOPIC, topic, settings);
+    configure(k, CONFIG_RESOURCE_TOPIC, topic, settings);
 }
 
 struct uuid share_admin_topic_id(struct kafka *k, const char *topic)

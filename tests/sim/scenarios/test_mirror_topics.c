@@ -3,6 +3,7 @@
 
 #include "common/config/staging_topic.h"
 #include "controller/plan/mirror_steps.h"
+#include "proto/config_resource.h"
 #include "proto/gen/alter_configs.h"
 #include "proto/gen/create_partitions.h"
 #include "proto/gen/create_topics.h"
@@ -11,8 +12,6 @@
 #include "proto/mirror_selection.h"
 #include "tests/lib/c/test.h"
 #include "tests/sim/cluster/mirror_story.h"
-
-enum { RESOURCE_TOPIC = 2, RESOURCE_GROUP = 32 };
 
 static const char *listed_topics(void)
 {
@@ -304,18 +303,19 @@ static struct outcome try_creating(int via, const char *target, const char *chec
 
 static struct outcome change_setting(int via)
 {
-    return try_setting(via, RESOURCE_TOPIC, "t", "cleanup.policy", "compact");
+    return try_setting(via, CONFIG_RESOURCE_TOPIC, "t", "cleanup.policy", "compact");
 }
 
 static struct outcome delete_setting(int via)
 {
-    return try_setting(via, RESOURCE_TOPIC, "t", "retention.ms", NULL);
+    return try_setting(via, CONFIG_RESOURCE_TOPIC, "t", "retention.ms", NULL);
 }
 
 /* AlterConfigs deletes whatever it does not name. */
 static struct outcome replace_settings(int via)
 {
-    struct alter_configs_resource resource = { .type = RESOURCE_TOPIC, .name = slice_of_text("t") };
+    struct alter_configs_resource resource = { .type = CONFIG_RESOURCE_TOPIC,
+                                               .name = slice_of_text("t") };
     struct alter_configs_request q = { .resources = { .at = &resource, .n = 1 } };
     struct alter_configs_response a;
     CALL(TARGET, via, API_ALTER_CONFIGS, alter_configs, 2, &q, &a);
@@ -324,7 +324,7 @@ static struct outcome replace_settings(int via)
 
 static struct outcome send_dead_letters(int via)
 {
-    return try_setting(via, RESOURCE_GROUP, "g", "errors.deadletterqueue.topic.name", "t");
+    return try_setting(via, CONFIG_RESOURCE_GROUP, "g", "errors.deadletterqueue.topic.name", "t");
 }
 
 static struct outcome stage_messages(int via)

@@ -31,8 +31,6 @@ static bool is_not_leading(const void *response)
 
 static const struct exchange backup_exchange = {
     .api_key = API_BACKUP,
-    .request = "backup_request",
-    .response = "backup_response",
     .is_idempotent = true,
     .is_awaited = true,
     .is_not_leading = is_not_leading,

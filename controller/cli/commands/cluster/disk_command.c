@@ -34,12 +34,7 @@ const struct option cluster_disk_options[] = {
     { 0 },
 };
 
-static const struct exchange describe_log_dirs = {
-    .api_key = API_DESCRIBE_LOG_DIRS,
-    .version = 4,
-    .request = "describe_log_dirs_request",
-    .response = "describe_log_dirs_response",
-};
+static const struct exchange describe_log_dirs = EXCHANGE(API_DESCRIBE_LOG_DIRS, 4);
 
 enum grouping { BY_TOPIC, BY_PARTITION, BY_BROKER };
 

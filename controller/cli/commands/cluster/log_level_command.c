@@ -31,8 +31,6 @@ const struct option cluster_log_level_options[] = {
 
 static const struct exchange log_level = {
     .api_key = API_LOG_LEVEL,
-    .request = "log_level_request",
-    .response = "log_level_response",
     .is_idempotent = true,
 };
 

@@ -34,8 +34,6 @@ static bool is_not_leading(const void *response)
 
 static const struct exchange restore_exchange = {
     .api_key = API_RESTORE_CLUSTER,
-    .request = "restore_cluster_request",
-    .response = "restore_cluster_response",
     .is_idempotent = true,
     .is_not_leading = is_not_leading,
 };

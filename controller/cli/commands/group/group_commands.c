@@ -23,10 +23,9 @@
 
 enum { REQUEST_MS = 10000, PAUSE_MS = 100, ENDS_MS = 3000 };
 
-static const struct exchange list_groups = EXCHANGE(API_LIST_GROUPS, 5, "list_groups");
-static const struct exchange describe_groups = EXCHANGE(API_DESCRIBE_GROUPS, 5, "describe_groups");
-static const struct exchange consumer_group_describe =
-    EXCHANGE(API_CONSUMER_GROUP_DESCRIBE, 0, "consumer_group_describe");
+static const struct exchange list_groups = EXCHANGE(API_LIST_GROUPS, 5);
+static const struct exchange describe_groups = EXCHANGE(API_DESCRIBE_GROUPS, 5);
+static const struct exchange consumer_group_describe = EXCHANGE(API_CONSUMER_GROUP_DESCRIBE, 0);
 
 /* ---- list ---- */
 

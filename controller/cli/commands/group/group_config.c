@@ -7,10 +7,11 @@
 #include "controller/cli/client/admin.h"
 #include "controller/cli/client/scratch.h"
 #include "controller/cli/commands/topic/topic_config.h"
+#include "proto/config_resource.h"
 #include "proto/gen/api.h"
 #include "proto/kafka_error.h"
 
-enum { RESOURCE_TOPIC = 2, RESOURCE_GROUP = 32, SOURCE_GROUP = 8, OPERATION_DELETE = 1 };
+enum { SOURCE_GROUP = 8, OPERATION_DELETE = 1 };
 enum { REQUEST_MS = 3000, PAUSE_MS = 20 };
 
 #define DEAD_LETTER_TOPIC "errors.deadletterqueue.topic.name"
@@ -18,8 +19,7 @@ enum { REQUEST_MS = 3000, PAUSE_MS = 20 };
 #define DEAD_LETTER_PREFIX "errors.deadletterqueue.topic.name.prefix"
 #define DEAD_LETTER_TOPIC_ENABLE "errors.deadletterqueue.group.enable"
 
-static const struct exchange describe_configs =
-    EXCHANGE(API_DESCRIBE_CONFIGS, 4, "describe_configs");
+static const struct exchange describe_configs = EXCHANGE(API_DESCRIBE_CONFIGS, 4);
 
 const struct option group_config_options[] = {
     TOPIC_CONFIG_CHANGE_OPTIONS,
@@ -40,7 +40,7 @@ static enum status ask_broker(struct cli *cli, struct brokers *b, int32_t node_i
                               const char *group, struct describe_configs_result *out,
                               struct err *err)
 {
-    struct describe_configs_resource resource = { .type = RESOURCE_GROUP,
+    struct describe_configs_resource resource = { .type = CONFIG_RESOURCE_GROUP,
                                                   .name = slice_of_text(group),
                                                   .keys.is_null = true };
     struct describe_configs_request q = { .resources = { .at = &resource, .n = 1 } };
@@ -121,9 +121,9 @@ static int alter(struct cli *cli, struct incremental_alter_configs_resource *res
     if (r.responses.n != 1)
         return cli_fail(cli, CLI_FAILED, "the controller's response does not match the request");
     if (r.responses.at[0].error_code == 0) return CLI_DONE;
-    const char *what =
-        arena_printf(&cli->arena, "%s %.*s", resource->type == RESOURCE_GROUP ? "group" : "topic",
-                     (int)resource->name.n, (const char *)resource->name.at);
+    const char *what = arena_printf(&cli->arena, "%s %.*s",
+                                    resource->type == CONFIG_RESOURCE_GROUP ? "group" : "topic",
+                                    (int)resource->name.n, (const char *)resource->name.at);
     return cli_fail_with(cli, failure_of_kafka(r.responses.at[0].error_code), what,
                          r.responses.at[0].error_message);
 }
@@ -215,7 +215,7 @@ static int prepare_dead_letter_topic(struct cli *cli, struct brokers *b, const c
         return cli_fail_with(cli, failure_of_kafka(code), name, r.topics.at[0].error_message);
     struct incremental_alter_configs_config change = { .name = setting, .value = on };
     return alter(cli, &(struct incremental_alter_configs_resource){
-                          RESOURCE_TOPIC, topic.name, { .at = &change, .n = 1 } });
+                          CONFIG_RESOURCE_TOPIC, topic.name, { .at = &change, .n = 1 } });
 }
 
 /* What the command line says about the same setting comes first. */
@@ -237,7 +237,7 @@ static void add_change(struct cli *cli, struct incremental_alter_configs_config_
 static int change(struct cli *cli, struct brokers *b, const char *group)
 {
     const char *dead_letters = args_text(cli->args, "dead-letters", NULL);
-    struct incremental_alter_configs_resource resource = { .type = RESOURCE_GROUP,
+    struct incremental_alter_configs_resource resource = { .type = CONFIG_RESOURCE_GROUP,
                                                            .name = slice_of_text(group) };
     struct int32_array ids;
     if (cli_controllers(cli) == NULL || !topic_config_parse_changes(cli, &resource))

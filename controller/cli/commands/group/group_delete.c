@@ -10,10 +10,9 @@
 #include "proto/gen/offset_delete.h"
 #include "proto/kafka_error.h"
 
-static const struct exchange delete_groups = EXCHANGE(API_DELETE_GROUPS, 2, "delete_groups");
-static const struct exchange offset_delete = EXCHANGE(API_OFFSET_DELETE, 0, "offset_delete");
-static const struct exchange delete_share_offsets =
-    EXCHANGE(API_DELETE_SHARE_GROUP_OFFSETS, 0, "delete_share_group_offsets");
+static const struct exchange delete_groups = EXCHANGE(API_DELETE_GROUPS, 2);
+static const struct exchange offset_delete = EXCHANGE(API_OFFSET_DELETE, 0);
+static const struct exchange delete_share_offsets = EXCHANGE(API_DELETE_SHARE_GROUP_OFFSETS, 0);
 
 /* ---- the group ---- */
 

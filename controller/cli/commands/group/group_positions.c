@@ -10,7 +10,7 @@
 
 enum { OFFSETS_PER_COMMAND = 1000 };
 
-static const struct exchange offset_fetch = EXCHANGE(API_OFFSET_FETCH, 8, "offset_fetch");
+static const struct exchange offset_fetch = EXCHANGE(API_OFFSET_FETCH, 8);
 
 static int16_t fetched_code(const void *response)
 {

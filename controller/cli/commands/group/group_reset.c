@@ -14,7 +14,7 @@
 #include "controller/cli/commands/group/group_positions.h"
 #include "proto/gen/api.h"
 
-static const struct exchange offset_commit = EXCHANGE(API_OFFSET_COMMIT, 8, "offset_commit");
+static const struct exchange offset_commit = EXCHANGE(API_OFFSET_COMMIT, 8);
 
 struct reset {
     struct cli *cli;

@@ -17,8 +17,8 @@ enum name_kind { NAME_NONE, NAME_TOPIC, NAME_GROUP };
 /* Stands for the word that is being completed while the line is read. */
 static const char cursor[] = "CURSOR\001";
 
-static const struct exchange metadata = EXCHANGE(API_METADATA, 12, "metadata");
-static const struct exchange list_groups = EXCHANGE(API_LIST_GROUPS, 5, "list_groups");
+static const struct exchange metadata = EXCHANGE(API_METADATA, 12);
+static const struct exchange list_groups = EXCHANGE(API_LIST_GROUPS, 5);
 
 /* ---- what the word is ---- */
 

@@ -6,6 +6,7 @@
 #include "common/config/staging_topic.h"
 #include "common/security/acl.h"
 #include "controller/cli/commands/mirror/mirror_client.h"
+#include "proto/config_resource.h"
 #include "proto/gen/api.h"
 #include "proto/gen/describe_configs.h"
 #include "proto/gen/describe_log_dirs.h"
@@ -20,7 +21,6 @@ enum {
     PAUSE_MS = 200,
     PARTITIONS_PER_REQUEST = 5000,
     TOPICS_PER_REQUEST = 200,
-    CONFIG_RESOURCE_TOPIC = 2,
     CONFIG_SOURCE_DEFAULT = 5,
     TIMESTAMP_OF_END = -1,
     TIMESTAMP_OF_START = -2,
@@ -37,7 +37,7 @@ static void *allocate(struct arena *a, size_t n, size_t element_bytes)
 static void *ask_any(struct remote *r, int16_t api_key, int16_t version, const void *request,
                      struct arena *a, struct err *err)
 {
-    struct remote_request q = { api_key, version, BROKERS_ANY, .request = request };
+    struct broker_request q = { api_key, version, BROKERS_ANY, .request = request };
     if (remote_ask(r, &q, a) != STATUS_OK) *err = q.err;
     return q.response;
 }
@@ -111,12 +111,12 @@ static void list_offsets_at(struct remote *r, int32_t leader, struct offset_quer
                             struct partition_offset *items, size_t n)
 {
     struct list_offsets_request request;
-    struct remote_request q = { API_LIST_OFFSETS, 5, leader, .request = &request };
+    struct broker_request q = { API_LIST_OFFSETS, 5, leader, .request = &request };
     struct arena arena;
     arena_init(&arena, MIRROR_ARENA_BYTES);
     fill_list_offsets(r, leader, query, items, n, &arena, &request);
     if (request.topics.n > 0) remote_start(r, &q, &arena);
-    remote_wait(r);
+    brokers_wait(r->brokers);
     const struct list_offsets_response *response = q.response;
     for (uint32_t i = 0; response != NULL && i < response->topics.n; i++) {
         const struct list_offsets_topic_result *t = &response->topics.at[i];
@@ -192,12 +192,12 @@ bool inventory_sizes(struct remote *r, struct partition_offset *items, size_t n,
     err_set(err, "%s does not report them; its user needs Describe on the cluster", r->name);
     for (size_t i = 0; i < n; i++) items[i].offset = -1;
     for (uint32_t b = 0; b < r->metadata.brokers.n; b++) {
-        struct remote_request q = { API_DESCRIBE_LOG_DIRS, 4, r->metadata.brokers.at[b].node_id,
+        struct broker_request q = { API_DESCRIBE_LOG_DIRS, 4, r->metadata.brokers.at[b].node_id,
                                     .request = &request };
         struct arena arena;
         arena_init(&arena, MIRROR_ARENA_BYTES);
         remote_start(r, &q, &arena);
-        remote_wait(r);
+        brokers_wait(r->brokers);
         const struct describe_log_dirs_response *response = q.response;
         if (response == NULL) *err = q.err;
         for (uint32_t i = 0; response != NULL && i < response->results.n; i++)
@@ -317,9 +317,9 @@ static enum listing list_groups(struct remote *r, struct arena *a, struct listed
         return LISTING_MAY_PASS;
     for (uint32_t b = 0; b < r->metadata.brokers.n; b++) {
         int32_t node_id = r->metadata.brokers.at[b].node_id;
-        struct remote_request q = { API_LIST_GROUPS, 5, node_id, .request = &request };
+        struct broker_request q = { API_LIST_GROUPS, 5, node_id, .request = &request };
         remote_start(r, &q, a);
-        remote_wait(r);
+        brokers_wait(r->brokers);
         const struct list_groups_response *response = q.response;
         if (response == NULL) {
             err_set(err, "%s: %s", r->name, q.err.text);
@@ -400,16 +400,16 @@ json_t *inventory_group_offsets(struct remote *r, const struct listed_group *gro
     struct describe_share_group_offsets_group one = { .group_id = group->id,
                                                       .topics.is_null = true };
     struct describe_share_group_offsets_request starts = { .groups = { .at = &one, .n = 1 } };
-    struct remote_request q = { API_OFFSET_FETCH, 7, group->coordinator, .request = &committed };
+    struct broker_request q = { API_OFFSET_FETCH, 7, group->coordinator, .request = &committed };
     bool is_share = slice_equal_text(group->type, "share");
     if (is_share)
-        q = (struct remote_request){ API_DESCRIBE_SHARE_GROUP_OFFSETS, 1, group->coordinator,
+        q = (struct broker_request){ API_DESCRIBE_SHARE_GROUP_OFFSETS, 1, group->coordinator,
                                      .request = &starts };
     struct arena arena;
     json_t *offsets = json_object();
     arena_init(&arena, MIRROR_ARENA_BYTES);
     remote_start(r, &q, &arena);
-    remote_wait(r);
+    brokers_wait(r->brokers);
     bool ok = q.status == STATUS_OK;
     if (ok)
         ok = is_accepted(r,

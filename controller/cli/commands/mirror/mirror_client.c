@@ -23,16 +23,12 @@ static bool alter_elsewhere(const void *response)
 
 static const struct exchange describe_mirrors = {
     .api_key = API_DESCRIBE_MIRRORS,
-    .request = "describe_mirrors_request",
-    .response = "describe_mirrors_response",
     .is_idempotent = true,
     .is_not_leading = describe_elsewhere,
 };
 
 static const struct exchange alter_mirror = {
     .api_key = API_ALTER_MIRROR,
-    .request = "alter_mirror_request",
-    .response = "alter_mirror_response",
     .is_awaited = true,
     .is_not_leading = alter_elsewhere,
 };

@@ -1,12 +1,13 @@
 /* The preflight checks of what clients would notice: groups, transactions and broker settings. */
 #include "controller/cli/commands/mirror/preflight_impl.h"
+#include "proto/config_resource.h"
 #include "proto/gen/api.h"
 #include "proto/gen/describe_configs.h"
 #include "proto/gen/list_transactions.h"
 #include "proto/kafka_error.h"
 #include "proto/mirror_selection.h"
 
-enum { CONFIG_RESOURCE_BROKER = 4, CONFIG_RESOURCE_GROUP = 32, CONFIG_SOURCE_GROUP = 8 };
+enum { CONFIG_SOURCE_GROUP = 8 };
 
 /* NULL without a response, as from a Kafka that does not know the resource's type. */
 static const struct describe_configs_result *
@@ -14,9 +15,9 @@ describe(struct remote *r, int32_t node_id, int8_t type, struct slice name, stru
 {
     struct describe_configs_resource resource = { type, name, .keys.is_null = true };
     struct describe_configs_request request = { .resources = { .at = &resource, .n = 1 } };
-    struct remote_request q = { API_DESCRIBE_CONFIGS, 4, node_id, .request = &request };
+    struct broker_request q = { API_DESCRIBE_CONFIGS, 4, node_id, .request = &request };
     remote_start(r, &q, a);
-    remote_wait(r);
+    brokers_wait(r->brokers);
     const struct describe_configs_response *response = q.response;
     return response != NULL && response->results.n == 1 ? response->results.at : NULL;
 }
@@ -111,11 +112,11 @@ void preflight_check_transactions(struct inspection *x)
 {
     struct list_transactions_request request = { .duration_filter_ms = -1 };
     for (uint32_t b = 0; b < x->source->metadata.brokers.n; b++) {
-        struct remote_request q = { API_LIST_TRANSACTIONS, 1,
+        struct broker_request q = { API_LIST_TRANSACTIONS, 1,
                                     x->source->metadata.brokers.at[b].node_id,
                                     .request = &request };
         remote_start(x->source, &q, &x->arena);
-        remote_wait(x->source);
+        brokers_wait(x->source->brokers);
         const struct list_transactions_response *r = q.response;
         for (uint32_t i = 0; r != NULL && i < r->transactions.n; i++)
             findings_add(

@@ -2,12 +2,10 @@
 
 #include <stdlib.h>
 
-#include "common/base/assert.h"
 #include "common/config/topic.h"
 #include "controller/cli/client/certs.h"
 #include "controller/cli/commands/mirror/mirror_client.h"
 #include "proto/gen/api.h"
-#include "proto/message_type.h"
 
 enum {
     PAUSE_MS = 200,
@@ -17,54 +15,9 @@ enum {
 
 /* ---- requests ---- */
 
-static void on_response(struct kafka_call *call, enum status result, void *response)
+void remote_start(struct remote *r, struct broker_request *q, struct arena *a)
 {
-    struct remote_request *q = CONTAINER_OF(call, struct remote_request, call);
-    struct remote *r = q->remote;
-    q->status = result;
-    q->response = response;
-    q->err = call->err;
-    if (--r->running == 0 && r->is_waiting) loop_over(&r->cli->loop);
-}
-
-static void ask_local(struct remote *r, struct remote_request *q, struct arena *a)
-{
-    struct api_messages messages = api_messages_of(q->api_key);
-    struct exchange x = { .api_key = q->api_key,
-                          .version = q->version,
-                          .request = messages.request->name,
-                          .response = messages.response->name };
-    void *response = arena_alloc(a, messages.response->size_bytes);
-    ASSERT(response != NULL);
-    q->status = brokers_ask(r->brokers, q->node_id, &x, q->request, r->cli->timeout_ms, a, response,
-                            &q->err);
-    q->response = q->status == STATUS_OK ? response : NULL;
-}
-
-void remote_start(struct remote *r, struct remote_request *q, struct arena *a)
-{
-    if (r->client == NULL) {
-        ask_local(r, q, a);
-        return;
-    }
-    q->remote = r;
-    q->call = (struct kafka_call){ .api_key = q->api_key,
-                                   .version_max = q->version,
-                                   .timeout_ms = r->cli->timeout_ms,
-                                   .request = q->request,
-                                   .response_arena = a,
-                                   .cb = on_response };
-    if (q->node_id != BROKERS_ANY) q->call.to = kafka_broker(q->node_id);
-    if (r->running == 0) loop_turn(&r->cli->loop);
-    r->running++;
-    kafka_call_start(r->client, &q->call);
-}
-
-void remote_wait(struct remote *r)
-{
-    r->is_waiting = true;
-    if (r->running > 0) loop_wait(&r->cli->loop);
-    r->is_waiting = false;
+    brokers_start(r->brokers, q, r->cli->timeout_ms, a);
 }
 
 static bool may_pass(enum status status)
@@ -73,13 +26,13 @@ static bool may_pass(enum status status)
            status == STATUS_CLOSED || status == STATUS_NOT_FOUND;
 }
 
-enum status remote_ask(struct remote *r, struct remote_request *q, struct arena *a)
+enum status remote_ask(struct remote *r, struct broker_request *q, struct arena *a)
 {
     struct loop *loop = &r->cli->loop;
     uint64_t until_ms = loop_now_ms(loop) + r->cli->timeout_ms;
     for (;; loop_sleep(loop, PAUSE_MS)) {
         remote_start(r, q, a);
-        remote_wait(r);
+        brokers_wait(r->brokers);
         if (!may_pass(q->status) || loop_now_ms(loop) >= until_ms) break;
     }
     if (q->status != STATUS_OK) err_wrap(&q->err, "%s", r->name);
@@ -125,41 +78,19 @@ static bool put_in_order(struct metadata_response *m)
     return true;
 }
 
-struct discovery {
-    struct kafka_refresh refresh;
-    struct loop *loop;
-    enum status status;
-};
-
-static void on_refreshed(struct kafka_refresh *refresh, enum status result)
-{
-    struct discovery *d = CONTAINER_OF(refresh, struct discovery, refresh);
-    d->status = result;
-    loop_over(d->loop);
-}
-
-/* Tells the source's client where the brokers are. */
-static enum status discover_brokers(struct remote *r, struct err *err)
-{
-    struct discovery d = { .refresh = { .timeout_ms = r->cli->timeout_ms, .cb = on_refreshed },
-                           .loop = &r->cli->loop };
-    loop_turn(d.loop);
-    kafka_refresh_start(r->client, &d.refresh);
-    loop_wait(d.loop);
-    if (d.status != STATUS_OK) err_set(err, "%s: %s", r->name, d.refresh.call.err.text);
-    return d.status;
-}
-
 enum status remote_refresh(struct remote *r, struct err *err)
 {
     struct metadata_request request = { .topics.is_null = true,
                                         .allow_auto_topic_creation = false };
-    struct remote_request q = { API_METADATA, METADATA_VERSION, BROKERS_ANY, .request = &request };
+    struct broker_request q = { API_METADATA, METADATA_VERSION, BROKERS_ANY, .request = &request };
     struct arena arena;
-    enum status s = r->client != NULL ? discover_brokers(r, err) : STATUS_OK;
-    if (s != STATUS_OK) return s;
+    enum status s = r->source != NULL ? brokers_discover(r->brokers, err) : STATUS_OK;
+    if (s != STATUS_OK) {
+        err_wrap(err, "%s", r->name);
+        return s;
+    }
     request.include_topic_authorized_operations = request.include_cluster_authorized_operations =
-        r->client == NULL || kafka_client_version(r->client, API_METADATA) >= OPERATIONS_VERSION;
+        brokers_version(r->brokers, API_METADATA) >= OPERATIONS_VERSION;
     arena_init(&arena, MIRROR_ARENA_BYTES);
     if (remote_ask(r, &q, &arena) == STATUS_OK && !put_in_order(q.response)) {
         err_set(&q.err, "%s lists an invalid topic name or partition number", r->name);
@@ -173,7 +104,7 @@ enum status remote_refresh(struct remote *r, struct err *err)
     arena_close(&r->metadata_arena);
     r->metadata_arena = arena;
     r->metadata = *(struct metadata_response *)q.response;
-    for (uint32_t i = 0; r->brokers != NULL && i < r->metadata.brokers.n; i++) {
+    for (uint32_t i = 0; r->source == NULL && i < r->metadata.brokers.n; i++) {
         const struct metadata_broker *b = &r->metadata.brokers.at[i];
         brokers_learn(r->brokers, b->node_id, b->host, b->port);
     }
@@ -209,8 +140,8 @@ int remote_open_source(struct remote *r, struct cli *cli, const struct kafka_sou
 {
     *r = (struct remote){ .cli = cli, .name = "the source" };
     if (source->uses_tls && !certs_open_for_source(cli)) return CLI_USAGE;
-    r->client = kafka_client_new(&(struct kafka_client_opts){
-        .env = cli->opts->env, .source = source, .cluster_id = cluster_id });
+    r->source = kafka_source_copy(source);
+    r->brokers = brokers_of_source(cli, source, cluster_id);
     return list_first(r);
 }
 
@@ -221,18 +152,10 @@ int remote_open_local(struct remote *r, struct cli *cli)
     return r->brokers != NULL ? list_first(r) : (int)exit;
 }
 
-static void on_closed(void *arg)
-{
-    loop_over(arg);
-}
-
 void remote_close(struct remote *r)
 {
-    if (r->client != NULL) {
-        loop_turn(&r->cli->loop);
-        kafka_client_close(r->client, on_closed, &r->cli->loop);
-        loop_wait(&r->cli->loop);
-    }
+    if (r->source != NULL) brokers_free(r->brokers);
+    kafka_source_free(r->source);
     arena_close(&r->metadata_arena);
     *r = (struct remote){ 0 };
 }

@@ -6,7 +6,6 @@
 #ifndef FLOTILLA_CLI_MIRROR_REMOTE_H
 #define FLOTILLA_CLI_MIRROR_REMOTE_H
 
-#include "common/kafka_client/client.h"
 #include "common/security/acl.h"
 #include "controller/cli/client/brokers.h"
 #include "proto/gen/metadata.h"
@@ -17,12 +16,10 @@ struct remote {
     /* As of the last remote_refresh, which invalidates pointers into it. Topics have valid names and
      * are in their order; partitions are in the order of their numbers. */
     struct metadata_response metadata;
+    struct brokers *brokers;
+    struct kafka_source *source; /* NULL for this cluster */
     /* private */
     struct arena metadata_arena;
-    struct kafka_client *client; /* NULL for this cluster */
-    struct brokers *brokers;
-    size_t running;
-    bool is_waiting;
 };
 
 /* Both list the topics, and return an enum cli_exit after printing any error. Close the remote in
@@ -45,26 +42,10 @@ static inline bool remote_may(int32_t operations, enum acl_operation operation)
     return operations < 0 || (operations & 1 << operation) != 0;
 }
 
-struct remote_request {
-    int16_t api_key;
-    int16_t version; /* the highest to use */
-    int32_t node_id; /* or BROKERS_ANY */
-    const void *request;
-    /* Results. The response is NULL unless the status is OK. */
-    enum status status;
-    void *response;
-    struct err err;
-    /* private */
-    struct kafka_call call;
-    struct remote *remote;
-};
-
-/* Requests to the source run side by side until remote_wait. Those to this cluster are over when
- * remote_start returns. The response is allocated in `a`. */
-void remote_start(struct remote *r, struct remote_request *q, struct arena *a);
-void remote_wait(struct remote *r);
+/* As brokers_start, with the command's timeout. */
+void remote_start(struct remote *r, struct broker_request *q, struct arena *a);
 /* One request, which is repeated until the command's timeout while it gets no response. */
-enum status remote_ask(struct remote *r, struct remote_request *q, struct arena *a);
+enum status remote_ask(struct remote *r, struct broker_request *q, struct arena *a);
 
 /* Explains an error code of Kafka's protocol, in the cluster's own words if it gave any. */
 void remote_explain(const struct remote *r, int16_t error_code, struct slice message,

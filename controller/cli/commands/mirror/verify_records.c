@@ -213,7 +213,7 @@ static void compare_offsets(struct records_check *c)
 /* ---- one round of fetches ---- */
 
 struct leader_fetch {
-    struct remote_request remote;
+    struct broker_request remote;
     struct fetch_request request;
     struct fetch_topic topics[WINDOW];
     struct fetch_partition partitions[WINDOW];
@@ -226,7 +226,7 @@ static struct leader_fetch *fetch_for(struct leader_fetch *fetches, size_t *n, i
     for (size_t i = 0; i < *n; i++)
         if (fetches[i].remote.node_id == leader) return &fetches[i];
     struct leader_fetch *f = &fetches[(*n)++];
-    f->remote = (struct remote_request){ API_FETCH, FETCH_VERSION, leader, .request = &f->request };
+    f->remote = (struct broker_request){ API_FETCH, FETCH_VERSION, leader, .request = &f->request };
     fetch_request_init(&f->request);
     f->request.max_wait_ms = FETCH_WAIT_MS;
     f->request.min_bytes = 1;
@@ -362,7 +362,7 @@ static void fetch_round(struct records_check *c)
         for (size_t i = 0; i < n[side]; i++)
             remote_start(c->v->remotes[side], &fetches[side][i].remote, &arena);
     }
-    remote_wait(c->v->remotes[SIDE_SOURCE]);
+    for (enum side side = 0; side < SIDES; side++) brokers_wait(c->v->remotes[side]->brokers);
     for (enum side side = 0; side < SIDES; side++)
         for (size_t i = 0; i < n[side]; i++) take_response(c, side, &fetches[side][i]);
     arena_close(&arena);

@@ -11,6 +11,7 @@
 #include "controller/cli/client/operation.h"
 #include "controller/cli/views/operation_view.h"
 #include "controller/cli/views/status_view.h"
+#include "proto/config_resource.h"
 
 static bool parse_count(const char *text, int64_t max, int64_t *out)
 {
@@ -78,7 +79,7 @@ int cluster_cancel_run(struct cli *cli, const struct args *args)
 
 /* ---- cluster throttle ---- */
 
-enum { RESOURCE_BROKER = 4, CONFIG_SET = 0, CONFIG_DELETE = 1 };
+enum { CONFIG_SET = 0, CONFIG_DELETE = 1 };
 
 /* Accepts "50MiB/s" as well as "50MiB". "off" gives 0. */
 static bool parse_rate(const char *text, int64_t *out)
@@ -99,9 +100,10 @@ static int set_rate(struct cli *cli, int64_t rate)
         .operation = rate > 0 ? CONFIG_SET : CONFIG_DELETE,
         .value = slice_of_text(arena_printf(&cli->arena, "%" PRId64, rate)),
     };
-    struct incremental_alter_configs_resource all_brokers = {
-        .type = RESOURCE_BROKER, .name = slice_of_text(""), .configs = { .at = &config, .n = 1 }
-    };
+    struct incremental_alter_configs_resource all_brokers = { .type = CONFIG_RESOURCE_BROKER,
+                                                              .name = slice_of_text(""),
+                                                              .configs = { .at = &config,
+                                                                           .n = 1 } };
     incremental_alter_configs_request_init(&q);
     q.resources.at = &all_brokers;
     q.resources.n = 1;

@@ -17,9 +17,7 @@
 
 enum { MESSAGES_MAX = 10000 /* of one request */, LIST_DEFAULT = 100 };
 
-static const struct exchange staged_messages = { API_STAGED_MESSAGES, 0,
-                                                 .request = "staged_messages_request",
-                                                 .response = "staged_messages_response" };
+static const struct exchange staged_messages = EXCHANGE(API_STAGED_MESSAGES, 0);
 
 struct staged {
     int32_t partition;

@@ -30,12 +30,7 @@ enum {
     STEP_PARTITION_BYTES_MIN = 64 << 10,
 };
 
-static const struct exchange fetch = {
-    .api_key = API_FETCH,
-    .version = 13,
-    .request = "fetch_request",
-    .response = "fetch_response",
-};
+static const struct exchange fetch = EXCHANGE(API_FETCH, 13);
 
 struct consuming {
     struct cli *cli;

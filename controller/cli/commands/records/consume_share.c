@@ -37,11 +37,9 @@ enum {
 };
 enum { ACK_GAP, ACK_ACCEPT, ACK_RELEASE, ACK_REJECT };
 
-static const struct exchange heartbeat =
-    EXCHANGE(API_SHARE_GROUP_HEARTBEAT, 1, "share_group_heartbeat");
-static const struct exchange share_fetch = EXCHANGE(API_SHARE_FETCH, 2, "share_fetch");
-static const struct exchange share_acknowledge =
-    EXCHANGE(API_SHARE_ACKNOWLEDGE, 2, "share_acknowledge");
+static const struct exchange heartbeat = EXCHANGE(API_SHARE_GROUP_HEARTBEAT, 1);
+static const struct exchange share_fetch = EXCHANGE(API_SHARE_FETCH, 2);
+static const struct exchange share_acknowledge = EXCHANGE(API_SHARE_ACKNOWLEDGE, 2);
 
 struct source {
     struct offsets at; /* the topic and its leaders */

@@ -35,18 +35,8 @@ enum { STEP_BYTES = MIB(8) };
 #define STEP_ARENA_LIMIT (SIZE_MAX / 2)
 enum { TOO_LARGE = -1 }; /* beside enum cli_exit */
 
-static const struct exchange produce = {
-    .api_key = API_PRODUCE,
-    .version = 13,
-    .request = "produce_request",
-    .response = "produce_response",
-};
-static const struct exchange init_producer = {
-    .api_key = API_INIT_PRODUCER_ID,
-    .version = 5,
-    .request = "init_producer_id_request",
-    .response = "init_producer_id_response",
-};
+static const struct exchange produce = EXCHANGE(API_PRODUCE, 13);
+static const struct exchange init_producer = EXCHANGE(API_INIT_PRODUCER_ID, 5);
 
 /* What goes to one partition. */
 struct lane {

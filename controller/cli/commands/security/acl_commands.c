@@ -34,8 +34,6 @@ static bool delete_elsewhere(const void *response)
 static const struct exchange describe_acls = {
     .api_key = API_DESCRIBE_ACLS,
     .version = 3,
-    .request = "describe_acls_request",
-    .response = "describe_acls_response",
     .is_idempotent = true,
     .is_not_leading = describe_elsewhere,
 };
@@ -43,8 +41,6 @@ static const struct exchange describe_acls = {
 static const struct exchange create_acls = {
     .api_key = API_CREATE_ACLS,
     .version = 3,
-    .request = "create_acls_request",
-    .response = "create_acls_response",
     .is_idempotent = true,
     .is_awaited = true,
     .is_not_leading = create_elsewhere,
@@ -53,8 +49,6 @@ static const struct exchange create_acls = {
 static const struct exchange delete_acls = {
     .api_key = API_DELETE_ACLS,
     .version = 3,
-    .request = "delete_acls_request",
-    .response = "delete_acls_response",
     .is_awaited = true,
     .is_not_leading = delete_elsewhere,
 };

@@ -34,8 +34,6 @@ static bool is_not_leading(const void *response)
 
 static const struct exchange get_metadata = {
     .api_key = API_GET_TOPIC_METADATA,
-    .request = "get_topic_metadata_request",
-    .response = "get_topic_metadata_response",
     .is_idempotent = true,
     .is_not_leading = is_not_leading,
 };

@@ -56,8 +56,6 @@ static void warn_of_user(struct cli *cli, struct slice principal)
 {
     static const struct exchange describe_users = {
         .api_key = API_DESCRIBE_USER_SCRAM_CREDENTIALS,
-        .request = "describe_user_scram_credentials_request",
-        .response = "describe_user_scram_credentials_response",
         .is_idempotent = true,
         .is_not_leading = is_not_leading,
     };

@@ -279,8 +279,6 @@ static int ask(struct cli *cli, const struct revoke_certificate_request *q, cons
 {
     static const struct exchange exchange = {
         .api_key = API_REVOKE_CERTIFICATE,
-        .request = "revoke_certificate_request",
-        .response = "revoke_certificate_response",
         .is_idempotent = true,
         .is_not_leading = is_elsewhere,
     };

@@ -43,8 +43,6 @@ static bool alter_elsewhere(const void *response)
 static const struct exchange describe_quotas = {
     .api_key = API_DESCRIBE_CLIENT_QUOTAS,
     .version = 1,
-    .request = "describe_client_quotas_request",
-    .response = "describe_client_quotas_response",
     .is_idempotent = true,
     .is_not_leading = describe_elsewhere,
 };
@@ -52,8 +50,6 @@ static const struct exchange describe_quotas = {
 static const struct exchange alter_quotas = {
     .api_key = API_ALTER_CLIENT_QUOTAS,
     .version = 1,
-    .request = "alter_client_quotas_request",
-    .response = "alter_client_quotas_response",
     .is_idempotent = true,
     .is_awaited = true,
     .is_not_leading = alter_elsewhere,

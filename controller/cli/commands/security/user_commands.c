@@ -29,16 +29,12 @@ static bool alter_elsewhere(const void *response)
 
 static const struct exchange describe_users = {
     .api_key = API_DESCRIBE_USER_SCRAM_CREDENTIALS,
-    .request = "describe_user_scram_credentials_request",
-    .response = "describe_user_scram_credentials_response",
     .is_idempotent = true,
     .is_not_leading = describe_elsewhere,
 };
 
 static const struct exchange alter_users = {
     .api_key = API_ALTER_USER_SCRAM_CREDENTIALS,
-    .request = "alter_user_scram_credentials_request",
-    .response = "alter_user_scram_credentials_response",
     .is_awaited = true,
     .is_not_leading = alter_elsewhere,
 };

@@ -29,8 +29,6 @@ static int import(struct cli *cli, const struct import_users_request *q, struct 
     };
     static const struct exchange exchange = {
         .api_key = API_IMPORT_USERS,
-        .request = "import_users_request",
-        .response = "import_users_response",
         .is_idempotent = true,
         .is_awaited = true,
         .is_not_leading = is_elsewhere,

@@ -7,10 +7,10 @@
 #include "common/config/value.h"
 #include "controller/cli/client/admin.h"
 #include "controller/cli/client/topic_set.h"
+#include "proto/config_resource.h"
 #include "proto/gen/api.h"
 #include "proto/kafka_error.h"
 
-enum resource { RESOURCE_TOPIC = 2, RESOURCE_BROKER = 4 };
 enum source {
     SOURCE_TOPIC = 1,
     SOURCE_BROKER_CHANGED = 2,
@@ -63,12 +63,7 @@ struct slice topic_config_without_unit(struct arena *a, struct slice name, struc
 
 /* ---- the defaults in the brokers' files, which the controllers do not know ---- */
 
-static const struct exchange describe_at_broker = {
-    .api_key = API_DESCRIBE_CONFIGS,
-    .version = 4,
-    .request = "describe_configs_request",
-    .response = "describe_configs_response",
-};
+static const struct exchange describe_at_broker = EXCHANGE(API_DESCRIBE_CONFIGS, 4);
 
 const struct describe_configs_result *
 topic_config_of_broker(struct cli *cli, struct brokers *brokers, int32_t node_id)
@@ -78,7 +73,7 @@ topic_config_of_broker(struct cli *cli, struct brokers *brokers, int32_t node_id
     struct err err = { "it rejected DescribeConfigs" };
     describe_configs_request_init(&q);
     describe_configs_resource_array_init(&q.resources, &cli->arena, 1);
-    q.resources.at[0].type = RESOURCE_BROKER;
+    q.resources.at[0].type = CONFIG_RESOURCE_BROKER;
     q.resources.at[0].name = slice_of_text(arena_printf(&cli->arena, "%d", node_id));
     q.resources.at[0].keys.is_null = true;
     q.include_synonyms = true;
@@ -144,7 +139,7 @@ static void warn_of_differences(struct cli *cli, const struct describe_configs_r
 static bool take_from_broker(struct cli *cli, struct brokers *brokers,
                              struct describe_configs_result *topic)
 {
-    struct describe_configs_resource resource = { .type = RESOURCE_TOPIC,
+    struct describe_configs_resource resource = { .type = CONFIG_RESOURCE_TOPIC,
                                                   .name = topic->name,
                                                   .keys.is_null = true };
     struct describe_configs_request q = { .resources = { .at = &resource, .n = 1 } };
@@ -219,7 +214,7 @@ static enum status ask_controllers(struct cli *cli, const char *topic,
     struct describe_configs_request q;
     describe_configs_request_init(&q);
     describe_configs_resource_array_init(&q.resources, &cli->arena, 1);
-    q.resources.at[0].type = topic != NULL ? RESOURCE_TOPIC : RESOURCE_BROKER;
+    q.resources.at[0].type = topic != NULL ? CONFIG_RESOURCE_TOPIC : CONFIG_RESOURCE_BROKER;
     q.resources.at[0].name = slice_of_text(topic != NULL ? topic : "");
     q.resources.at[0].keys.is_null = true;
     return admin_describe_configs(cli_controllers(cli), &q, cli->timeout_ms, &cli->arena, r, err);
@@ -291,7 +286,7 @@ int topic_config_alter(struct cli *cli, const char *topic)
     struct err err;
     incremental_alter_configs_request_init(&q);
     incremental_alter_configs_resource_array_init(&q.resources, &cli->arena, 1);
-    q.resources.at[0].type = topic != NULL ? RESOURCE_TOPIC : RESOURCE_BROKER;
+    q.resources.at[0].type = topic != NULL ? CONFIG_RESOURCE_TOPIC : CONFIG_RESOURCE_BROKER;
     q.resources.at[0].name = slice_of_text(topic != NULL ? topic : "");
     if (!topic_config_parse_changes(cli, &q.resources.at[0])) return CLI_USAGE;
     enum status s =

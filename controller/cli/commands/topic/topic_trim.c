@@ -29,12 +29,7 @@ const struct option topic_trim_options[] = {
     { 0 },
 };
 
-static const struct exchange delete_records = {
-    .api_key = API_DELETE_RECORDS,
-    .version = 2,
-    .request = "delete_records_request",
-    .response = "delete_records_response",
-};
+static const struct exchange delete_records = EXCHANGE(API_DELETE_RECORDS, 2);
 
 static const struct column columns[] = {
     { "TOPIC", "topic", COLUMN_TEXT },

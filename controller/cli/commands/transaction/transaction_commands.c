@@ -15,16 +15,9 @@
 
 enum { REQUEST_MS = 10000, PAUSE_MS = 100 };
 
-static const struct exchange list_transactions = { API_LIST_TRANSACTIONS, 1,
-                                                   .request = "list_transactions_request",
-                                                   .response = "list_transactions_response" };
-static const struct exchange describe_transactions = { API_DESCRIBE_TRANSACTIONS, 0,
-                                                       .request = "describe_transactions_request",
-                                                       .response =
-                                                           "describe_transactions_response" };
-static const struct exchange init_producer_id = { API_INIT_PRODUCER_ID, 4,
-                                                  .request = "init_producer_id_request",
-                                                  .response = "init_producer_id_response" };
+static const struct exchange list_transactions = EXCHANGE(API_LIST_TRANSACTIONS, 1);
+static const struct exchange describe_transactions = EXCHANGE(API_DESCRIBE_TRANSACTIONS, 0);
+static const struct exchange init_producer_id = EXCHANGE(API_INIT_PRODUCER_ID, 4);
 
 /* Waits until every partition of __transaction_state has a leader. Without the topic, which the
  * first transactional producer creates, *exists is false. */

@@ -9,12 +9,8 @@
 #include "proto/gen/write_txn_markers.h"
 #include "proto/kafka_error.h"
 
-static const struct exchange describe_producers = { API_DESCRIBE_PRODUCERS, 0,
-                                                    .request = "describe_producers_request",
-                                                    .response = "describe_producers_response" };
-static const struct exchange write_txn_markers = { API_WRITE_TXN_MARKERS, 1,
-                                                   .request = "write_txn_markers_request",
-                                                   .response = "write_txn_markers_response" };
+static const struct exchange describe_producers = EXCHANGE(API_DESCRIBE_PRODUCERS, 0);
+static const struct exchange write_txn_markers = EXCHANGE(API_WRITE_TXN_MARKERS, 1);
 
 static const struct column columns[] = {
     { "PARTITION", "partition", COLUMN_NUMBER },

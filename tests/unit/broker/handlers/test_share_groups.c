@@ -3,6 +3,7 @@
 
 #include "broker/share/share_limits.h"
 #include "controller/controller.h"
+#include "proto/config_resource.h"
 #include "proto/gen/api_versions.h"
 #include "proto/gen/consumer_group_heartbeat.h"
 #include "proto/gen/describe_configs.h"
@@ -17,7 +18,7 @@
 
 #define SETTINGS(...) ((const char *const[]){ __VA_ARGS__, NULL })
 
-enum { ALL = (1 << PARTITIONS) - 1, RESOURCE_GROUP = 32, SOURCE_DEFAULT = 5, SOURCE_GROUP = 8 };
+enum { ALL = (1 << PARTITIONS) - 1, SOURCE_DEFAULT = 5, SOURCE_GROUP = 8 };
 
 static int setup(void **state)
 {
@@ -509,7 +510,7 @@ static struct incremental_alter_configs_resource_result set(struct scene *s, con
     struct incremental_alter_configs_config config = { .name = slice_of_text(name),
                                                        .operation = (int8_t)(value == NULL),
                                                        .value = slice_of_text(value) };
-    struct incremental_alter_configs_resource resource = { RESOURCE_GROUP,
+    struct incremental_alter_configs_resource resource = { CONFIG_RESOURCE_GROUP,
                                                            slice_of_text("g"),
                                                            { .at = &config, .n = 1 } };
     struct incremental_alter_configs_request q = { .resources = { .at = &resource, .n = 1 } };
@@ -521,7 +522,7 @@ static struct incremental_alter_configs_resource_result set(struct scene *s, con
 static void assert_setting(struct scene *s, const char *name, const char *value, int8_t source)
 {
     struct slice key = slice_of_text(name);
-    struct describe_configs_resource resource = { RESOURCE_GROUP,
+    struct describe_configs_resource resource = { CONFIG_RESOURCE_GROUP,
                                                   slice_of_text("g"),
                                                   { .at = &key, .n = 1 } };
     struct describe_configs_request q = { .resources = { .at = &resource, .n = 1 } };
