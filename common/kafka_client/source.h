@@ -22,6 +22,7 @@ struct kafka_source {
      * mechanism, the client uses whichever SCRAM mechanism accepts the password. */
     struct slice mechanism, user, password;
     bool allows_cleartext_password; /* PLAIN may be used without TLS */
+    bool skips_host_check;          /* a broker's certificate may name any host */
 };
 
 /* OK, or INVALID with the cause, which contains no secret. It parses the PEM texts if `env` has TLS. */

@@ -79,6 +79,7 @@ enum secure_failure {
 struct secure_profile {
     struct slice ca;               /* if it is empty, the system's CAs apply */
     struct slice certificate, key; /* both may be empty */
+    bool skips_host_check;         /* the server's certificate may name any host */
 };
 
 /* One handshake, embedded in its starter's state. It has no deadline of its own. */

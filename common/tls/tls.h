@@ -33,6 +33,7 @@ struct tls_settings {
     struct tls_files cluster;
     char
         listeners_ca[TLS_PATH_SIZE]; /* of a client: verifies Kafka listeners; empty = cluster.ca */
+    bool skips_host_check; /* of a client: a Kafka listener's certificate may name any host */
     char groups[TLS_PATH_SIZE];
     enum tls_user_name user_name;
     struct tls_listener_settings listeners[TLS_LISTENERS_MAX];
