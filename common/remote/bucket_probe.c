@@ -7,7 +7,11 @@
 
 #define CONTENT "flotilla remote check\n"
 
-enum { RANGE_POSITION = 9, RANGE_BYTES = 6 };
+enum {
+    RANGE_POSITION = 9,
+    RANGE_BYTES = 6,
+    WRITE_RETRY_MS = 2500, /* some stores take only one write a second to a key */
+};
 
 enum step {
     STEP_PUT,
@@ -28,7 +32,7 @@ static const struct {
 } steps[STEPS] = {
     [STEP_PUT] = { "put", BUCKET_OK, "the store has not taken the object" },
     [STEP_CONDITIONAL_PUT] = { "conditional put", BUCKET_EXISTS,
-                               "the store ignores If-None-Match, so never run two restores at once" },
+                               "the store ignores or refuses If-None-Match, so never run two restores at once" },
     [STEP_GET] = { "get", BUCKET_OK, "the store does not return what was written" },
     [STEP_RANGED_GET] = { "ranged get", BUCKET_OK, "the store does not return what was written" },
     [STEP_LIST] = { "list", BUCKET_OK, "the listing lacks the object that was just written" },
@@ -85,8 +89,13 @@ static void start_step(struct bucket_probe *p)
     struct bucket_get range = { .key = p->key,
                                 .position = RANGE_POSITION,
                                 .size_bytes = RANGE_BYTES };
+    /* A page may repeat its start key, so only a later key shows whether the store ignores it. */
+    char after[BUCKET_KEY_SIZE + 1];
+    snprintf(after, sizeof after, "%s-", p->key);
     struct bucket_list list = { .prefix = p->key,
-                                .start_after = p->step == STEP_LIST_AFTER ? p->key : NULL };
+                                .start_after = p->step == STEP_LIST_AFTER ? after : NULL };
+    bool writes = p->step == STEP_PUT || p->step == STEP_CONDITIONAL_PUT || p->step == STEP_DELETE;
+    p->request.retry_ms = writes ? WRITE_RETRY_MS : 0;
     p->step_started_ms = env_now_ms(p->bucket->opts.env);
     switch (p->step) {
     case STEP_PUT:

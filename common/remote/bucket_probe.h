@@ -18,7 +18,7 @@ struct bucket_probe_waiter {
     struct list node;
 };
 
-/* Writes, reads, lists and deletes the object `check/<name>`, without retries. Only one probe runs at
+/* Writes, reads, lists and deletes the object `check/<name>`, and retries only the writes. One probe runs at
  * a time; later waiters share its result. */
 void bucket_probe_join(struct bucket *b, const char *name, struct bucket_probe_waiter *w);
 void bucket_probe_leave(struct bucket_probe_waiter *w);

@@ -104,7 +104,7 @@ struct s3_request s3_request_build(struct arena *arena, const struct s3_request_
     struct sigv4_header headers[S3_HEADERS_MAX - 1] = {
         { "content-md5", content_md5(arena, a) },
         { "host", host },
-        { "if-none-match", a->if_absent ? "*" : NULL },
+        { "if-none-match", a->if_absent && !in->omits_condition ? "*" : NULL },
         { "range", range(arena, a) },
         { "x-amz-content-sha256", r.payload_hash },
         { "x-amz-date", r.time },

@@ -13,6 +13,7 @@ struct s3_request_input {
     const struct s3_credentials *credentials;
     const struct object_attempt *attempt;
     const char *continuation_token; /* LIST: of the previous response, or NULL */
+    bool omits_condition;           /* PUT: the store has refused If-None-Match */
     int64_t wall_ms;
 };
 

@@ -2,6 +2,7 @@
 
 #include <inttypes.h>
 #include <stdio.h>
+#include <stdlib.h>
 
 #include "common/s3/s3_xml.h"
 
@@ -9,6 +10,7 @@ enum {
     HTTP_OK = 200,
     HTTP_NO_CONTENT = 204,
     HTTP_PARTIAL_CONTENT = 206,
+    HTTP_BAD_REQUEST = 400,
     HTTP_NOT_FOUND = 404,
     HTTP_REQUEST_TIMEOUT = 408,
     HTTP_CONFLICT = 409,
@@ -23,8 +25,23 @@ static bool has_requested_range(const struct object_attempt *a, const struct s3_
     char expected[64];
     int n = snprintf(expected, sizeof expected, "bytes %" PRIu64 "-%" PRIu64 "/", a->position,
                      a->position + a->size_bytes - 1);
-    return r->status == HTTP_PARTIAL_CONTENT && r->body.n == a->size_bytes &&
-           r->content_range != NULL && strncmp(r->content_range, expected, (size_t)n) == 0;
+    if ((r->status != HTTP_PARTIAL_CONTENT && r->status != HTTP_OK) || r->body.n != a->size_bytes)
+        return false;
+    /* A store may send the whole object as such if the range covers it. */
+    if (r->content_range == NULL) return r->status == HTTP_OK && a->position == 0;
+    return strncmp(r->content_range, expected, (size_t)n) == 0;
+}
+
+/* That is a fault of the object and not of the store, so retries would not help. */
+static bool is_object_too_short(const struct object_attempt *a, const struct s3_response *r)
+{
+    if (a->verb != BUCKET_GET || a->is_whole) return false;
+    if (r->status == HTTP_RANGE_NOT_SATISFIABLE) return true;
+    const char *slash = r->content_range != NULL ? strchr(r->content_range, '/') : NULL;
+    if (r->status / 100 != 2 || slash == NULL) return false;
+    char *end;
+    uint64_t object_bytes = strtoull(slash + 1, &end, 10);
+    return end > slash + 1 && object_bytes < a->position + a->size_bytes;
 }
 
 /* NULL if the 2xx response is what the request asked for. */
@@ -50,7 +67,7 @@ static bool is_transient(long status, const char *code)
         if (strcmp(code, damaged_in_transit[i]) == 0) return true;
     return (status / 100 == 5 && status != HTTP_NOT_IMPLEMENTED) ||
            status == HTTP_REQUEST_TIMEOUT || status == HTTP_CONFLICT ||
-           status == HTTP_RANGE_NOT_SATISFIABLE || status == HTTP_TOO_MANY_REQUESTS;
+           status == HTTP_TOO_MANY_REQUESTS;
 }
 
 static enum bucket_outcome classify_error(const struct object_attempt *a, long status,
@@ -67,6 +84,10 @@ static enum bucket_outcome classify_error(const struct object_attempt *a, long s
 enum bucket_outcome s3_response_outcome(const struct object_attempt *a, const struct s3_response *r,
                                         char failure[S3_FAILURE_SIZE])
 {
+    if (is_object_too_short(a, r)) {
+        snprintf(failure, S3_FAILURE_SIZE, "the object ends before the requested range does");
+        return BUCKET_NOT_FOUND;
+    }
     if (r->status / 100 == 2) {
         const char *why = mismatch(a, r);
         if (why == NULL) return BUCKET_OK;
@@ -82,4 +103,9 @@ enum bucket_outcome s3_response_outcome(const struct object_attempt *a, const st
                  ? " (redirects are not followed; check remote.endpoint and remote.region)"
                  : "");
     return classify_error(a, r->status, e.code);
+}
+
+bool s3_response_may_refuse_header(long status)
+{
+    return status == HTTP_NOT_IMPLEMENTED || status == HTTP_BAD_REQUEST;
 }

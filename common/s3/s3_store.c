@@ -48,7 +48,7 @@ struct transfer {
     size_t piece, piece_position; /* of the next byte to send */
     size_t range_n;               /* received into attempt->body */
     ARRAY_OF(uint8_t) received;   /* any other body */
-    bool is_body_cut;
+    bool is_body_cut, omits_condition;
     char failure[S3_FAILURE_SIZE];
     char curl_error[CURL_ERROR_SIZE];
 };
@@ -181,11 +181,13 @@ static CURLcode perform(struct transfer *t, const char *continuation_token)
                                                      .credentials = &t->credentials,
                                                      .attempt = t->attempt,
                                                      .continuation_token = continuation_token,
+                                                     .omits_condition = t->omits_condition,
                                                      .wall_ms = env_wall_ms(t->store->env) });
     for (size_t i = 0; i < request.headers_n; i++)
         headers[i] = (struct curl_slist){ request.headers[i],
                                           i + 1 < request.headers_n ? &headers[i + 1] : NULL };
-    t->received.n = 0;
+    t->received.n = t->piece = t->piece_position = 0;
+    t->is_body_cut = false;
     CURLcode code = configure(t, &request, headers) ? t->store->lib.easy_perform(t->curl)
                                                     : CURLE_UNKNOWN_OPTION;
     arena_close(&arena);
@@ -224,6 +226,23 @@ static enum bucket_outcome exchange(struct transfer *t, const char *continuation
     return s3_response_outcome(t->attempt, &response, t->failure);
 }
 
+/* A store that refuses If-None-Match is treated like one that ignores it. */
+static enum bucket_outcome access_object(struct transfer *t)
+{
+    enum bucket_outcome outcome = exchange(t, NULL);
+    t->omits_condition = outcome == BUCKET_REJECTED && t->attempt->if_absent &&
+                         s3_response_may_refuse_header(response_status(t));
+    return t->omits_condition ? exchange(t, NULL) : outcome;
+}
+
+/* A versioned bucket of SeaweedFS begins a page with the key that it should start after. */
+static void drop_start_key(const struct object_attempt *a, struct s3_listing *page)
+{
+    if (page->objects_n == 0 || strcmp(page->objects->key, a->start_after) != 0) return;
+    page->objects++;
+    page->objects_n--;
+}
+
 /* A versioned bucket returns empty pages while it skips deleted keys. */
 static enum bucket_outcome list(struct transfer *t)
 {
@@ -236,6 +255,7 @@ static enum bucket_outcome list(struct transfer *t)
             snprintf(t->failure, sizeof t->failure, "the response is not an S3 listing");
             return BUCKET_UNAVAILABLE;
         }
+        drop_start_key(a, &page);
         if (page.objects_n == 0 && page.is_truncated) continue;
         a->objects = page.objects;
         a->objects_n = page.objects_n;
@@ -256,7 +276,7 @@ static void work(struct env_job *job)
         a->outcome = BUCKET_REJECTED;
         snprintf(t->failure, sizeof t->failure, "%s", err.text);
     } else {
-        a->outcome = a->verb == BUCKET_LIST ? list(t) : exchange(t, NULL);
+        a->outcome = a->verb == BUCKET_LIST ? list(t) : access_object(t);
     }
     if (a->outcome != BUCKET_OK)
         s3_credentials_redact(&t->credentials, t->failure, a->message, sizeof a->message);

@@ -162,7 +162,11 @@ static void serve_get(struct sim_bucket *b, struct object_attempt *a, enum sim_b
         return;
     }
     size_t n = a->is_whole ? object->size_bytes : a->size_bytes;
-    if (n > a->size_bytes || a->position + n > object->size_bytes) {
+    if (a->position + n > object->size_bytes) {
+        fail(a, BUCKET_NOT_FOUND, "the object ends before the requested range does");
+        return;
+    }
+    if (n > a->size_bytes) {
         fail(a, BUCKET_UNAVAILABLE, "the response does not have the requested length");
         return;
     }

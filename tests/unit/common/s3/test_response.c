@@ -53,7 +53,12 @@ static enum bucket_outcome ranged(long status, const char *range, const char *bo
 TEST(ranged_get_accepts_only_its_range)
 {
     assert_int_equal(ranged(206, "bytes 2-4/9", "abc"), BUCKET_OK);
-    assert_int_equal(ranged(200, "bytes 2-4/9", "abc"), BUCKET_UNAVAILABLE);
+    assert_int_equal(ranged(200, "bytes 2-4/9", "abc"), BUCKET_OK);
+    assert_int_equal(ranged(206, "bytes 2-4/*", "abc"), BUCKET_OK);
+    assert_int_equal(ranged(200, NULL, "abc"), BUCKET_UNAVAILABLE);
+    assert_int_equal(ranged(200, "bytes 0-2/9", "abc"), BUCKET_UNAVAILABLE);
+    assert_int_equal(ranged(206, "bytes 2-3/4", "ab"), BUCKET_NOT_FOUND);
+    assert_int_equal(ranged(416, NULL, ERROR("InvalidRange")), BUCKET_NOT_FOUND);
     assert_int_equal(ranged(206, "bytes 0-2/9", "abc"), BUCKET_UNAVAILABLE);
     assert_int_equal(ranged(206, "bytes 2-4/9", "ab"), BUCKET_UNAVAILABLE);
     assert_int_equal(ranged(206, NULL, "abc"), BUCKET_UNAVAILABLE);
