@@ -205,7 +205,7 @@ flotilla_library(rpc      DIR common/rpc                               LIBS iden
 flotilla_library(kafka_client DIR common/kafka_client                  LIBS rpc)
 flotilla_library(curl_loader DIR common/curl                           LIBS base ${CMAKE_DL_LIBS})
 flotilla_library(oauth    DIR common/oauth                             LIBS security tls curl_loader PkgConfig::CJOSE PkgConfig::JANSSON)
-flotilla_library(remote   DIR common/remote                            LIBS env proto config)
+flotilla_library(remote   DIR common/remote                            LIBS env proto config storage)
 flotilla_library(s3       DIR common/s3                                LIBS remote tls curl_loader PkgConfig::EXPAT)
 flotilla_library(node     DIR common/node                              LIBS raft rpc config oauth remote)
 flotilla_library(program  DIR common/program                           LIBS config env_uv net_http oauth s3 tls)

@@ -182,6 +182,7 @@ static void add_start_offsets(struct offsets_uploader *u, struct desk *d,
             struct offsets_backup_offset *offset = &out->offsets.at[out->offsets.n++];
             *offset = (struct offsets_backup_offset){ .topic_id = t->topic_id,
                                                       .partition = (int32_t)i,
+                                                      .latest_offset = -1,
                                                       .metadata = slice_of_text("") };
             if (known->config.is_tiered) ask_start_offset(u, out->group_id, offset);
         }
@@ -203,6 +204,7 @@ static void add_committed(struct offsets_uploader *u, const struct ledger_group 
                 .topic_id = is_named_only ? known->topic_id : o->topic_id,
                 .partition = o->partition,
                 .offset = o->offset,
+                .latest_offset = -1,
                 .metadata =
                     o->metadata.n > 0 ? arena_slice(&u->arena, o->metadata) : slice_of_text(""),
             };
