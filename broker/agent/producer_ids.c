@@ -11,6 +11,7 @@
 
 #include <stdlib.h>
 
+#include "broker/agent/producer_id_range.h"
 #include "common/base/assert.h"
 #include "common/storage/durable.h"
 #include "proto/gen/allocate_producer_ids.h"
@@ -41,6 +42,7 @@ struct producer_ids {
     char path[STORAGE_PATH_SIZE];
     int32_t broker_id;
     uint64_t boot;
+    const struct identity *range_of;
     struct marked now;       /* as the file says */
     struct marked later;     /* being written */
     int64_t next;            /* of now.block */
@@ -158,12 +160,23 @@ static int64_t at_hand(const struct producer_ids *ids)
     return ids->now.mark - ids->next;
 }
 
+void producer_ids_use_range_of(struct producer_ids *ids, const struct identity *broker)
+{
+    ids->range_of = broker;
+}
+
+static int64_t take_next(struct producer_ids *ids)
+{
+    int64_t number = ids->next++;
+    return ids->range_of != NULL ? producer_id_range_map(ids->range_of, number) : number;
+}
+
 enum status producer_ids_next(struct producer_ids *ids, int64_t *producer_id)
 {
     if (ids->on_closed != NULL) return STATUS_CLOSED;
     env_defer(ids->env, &ids->turn, on_turn);
     if (ids->is_held || at_hand(ids) == 0 || !list_is_empty(&ids->waits)) return STATUS_BUSY;
-    *producer_id = ids->next++;
+    *producer_id = take_next(ids);
     return STATUS_OK;
 }
 
@@ -214,7 +227,7 @@ static void serve_waits(struct producer_ids *ids)
         if (is_closing)
             w->cb(w, STATUS_CLOSED, -1);
         else
-            w->cb(w, STATUS_OK, ids->next++);
+            w->cb(w, STATUS_OK, take_next(ids));
     }
 }
 

@@ -14,6 +14,7 @@
 #include "common/env/env.h"
 #include "common/rpc/client.h"
 
+struct identity;
 struct producer_ids;
 
 enum { PRODUCER_IDS_STEP = 1000 };
@@ -33,6 +34,9 @@ struct producer_id_wait {
 enum status producer_ids_open(struct env *env, const char *data_folder, int32_t broker_id,
                               uint64_t boot, struct client *client, struct producer_ids **out,
                               struct err *err);
+/* From now on, the numbers of the blocks are mapped as producer_id_range.h describes. The identity
+ * is borrowed, and has its cluster id before the first block arrives. */
+void producer_ids_use_range_of(struct producer_ids *ids, const struct identity *broker);
 /* Asks for a block if there is need. Again after each registration: harmless. */
 void producer_ids_start(struct producer_ids *ids);
 /* While they are held none is handed out, and who wants one waits. */

@@ -566,7 +566,7 @@ void kafka_init_producer_encode(struct writer *w, int16_t version)
 static void no_producer_id_is_given_twice(struct kafka *k, int64_t id)
 {
     for (size_t i = 0; i < k->producer_ids_n; i++)
-        if (k->producer_ids[i] == id)
+        if ((uint32_t)k->producer_ids[i] == (uint32_t)id) /* the upper half is random */
             kafka_fail(k, "producer id %lld is given twice", (long long)id);
     k->producer_ids = reallocarray(k->producer_ids, k->producer_ids_n + 1, sizeof id);
     ASSERT(k->producer_ids != NULL);
