@@ -47,6 +47,8 @@ enum status mirror_selection_check(const struct mirror_selection *s, struct err 
 {
     enum status status = mirror_patterns_check(&s->topics, err);
     if (status == STATUS_OK) status = mirror_patterns_check(&s->groups, err);
+    if (status == STATUS_OK) status = mirror_patterns_check(&s->topic_excludes, err);
+    if (status == STATUS_OK) status = mirror_patterns_check(&s->group_excludes, err);
     return status == STATUS_OK ? mirror_patterns_check(&s->excludes, err) : status;
 }
 
@@ -86,21 +88,28 @@ static bool selects(const struct mirror_selection *s, const struct string_array 
 
 bool mirror_selects_topic(const struct mirror_selection *s, struct slice name)
 {
-    return selects(s, &s->topics, name);
+    return selects(s, &s->topics, name) && !mirror_patterns_match(&s->topic_excludes, name);
 }
 
 bool mirror_selects_group(const struct mirror_selection *s, struct slice group_id)
 {
-    return selects(s, &s->groups, group_id);
+    return selects(s, &s->groups, group_id) && !mirror_patterns_match(&s->group_excludes, group_id);
+}
+
+static bool covers_prefix(const struct string_array *patterns, struct slice prefix)
+{
+    for (uint32_t i = 0; i < patterns->n; i++)
+        if (is_prefix_pattern(patterns->at[i]) && mirror_pattern_matches(patterns->at[i], prefix))
+            return true;
+    return false;
 }
 
 bool mirror_selects_prefix(const struct mirror_selection *s, const struct string_array *includes,
                            struct slice prefix)
 {
-    for (uint32_t i = 0; i < s->excludes.n; i++)
-        if (is_prefix_pattern(s->excludes.at[i]) &&
-            mirror_pattern_matches(s->excludes.at[i], prefix))
-            return false;
+    if (covers_prefix(&s->excludes, prefix) ||
+        covers_prefix(includes == &s->topics ? &s->topic_excludes : &s->group_excludes, prefix))
+        return false;
     for (uint32_t i = 0; i < includes->n; i++)
         if (starts_with(stem_of(includes->at[i]), prefix) ||
             mirror_pattern_matches(includes->at[i], prefix))

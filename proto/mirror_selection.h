@@ -23,7 +23,8 @@ bool mirror_topic_is_internal(struct slice name, bool is_internal);
 /* Internal and staging topics are skipped even if they are selected. */
 bool mirror_selects_topic(const struct mirror_selection *s, struct slice name);
 bool mirror_selects_group(const struct mirror_selection *s, struct slice group_id);
-/* Whether some name that begins with `prefix` could be selected by `includes` and `s->excludes`. */
+/* Whether some name that begins with `prefix` could be selected. `includes` is `&s->topics` or
+ * `&s->groups`. */
 bool mirror_selects_prefix(const struct mirror_selection *s, const struct string_array *includes,
                            struct slice prefix);
 

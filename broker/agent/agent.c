@@ -118,6 +118,7 @@ enum status agent_new(const struct agent_opts *opts, struct agent **out, struct 
     if (s == STATUS_OK)
         s = producer_ids_open(a->env, data, self->process.node_id, self->boot, opts->client,
                               &a->ids, err);
+    if (s == STATUS_OK) producer_ids_use_range_of(a->ids, self);
     if (s == STATUS_OK) producer_ids_hold(a->ids, true); /* on_doubt */
     if (s != STATUS_OK) {
         agent_free(a);

@@ -145,6 +145,7 @@ static void propose_create(struct alteration *take_x)
     m->is_reverse = q->is_reverse;
     m->skips_acls = q->skips_acls;
     m->skips_quotas = q->skips_quotas;
+    if (q->replication_factor > 0) m->replication_factor = q->replication_factor;
     propose(take_x, &command);
 }
 
@@ -158,7 +159,10 @@ static void propose_update(struct alteration *take_x)
     update->since_version = take_x->mirror.stored.since_version;
     if (q->action == ALTER_MIRROR_ACTION_TAKE_OVER_GROUPS) {
         update->forced_groups = q->groups;
+    } else if (q->action == ALTER_MIRROR_ACTION_RESUME_GROUPS) {
+        update->resumed_groups = q->groups;
     } else {
+        update->replication_factor = q->replication_factor;
         update->source = q->source;
         update->selection = q->selection;
         update->bytes_per_second = q->bytes_per_second;
@@ -396,26 +400,45 @@ static const char *find_misplaced_field(const struct alter_mirror_request *q)
 {
     bool is_definition =
         q->action == ALTER_MIRROR_ACTION_CREATE || q->action == ALTER_MIRROR_ACTION_UPDATE;
-    bool is_takeover = q->action == ALTER_MIRROR_ACTION_TAKE_OVER_GROUPS;
+    bool is_about_groups = q->action == ALTER_MIRROR_ACTION_TAKE_OVER_GROUPS ||
+                           q->action == ALTER_MIRROR_ACTION_RESUME_GROUPS;
     if (!is_definition && (q->source != NULL || q->selection != NULL))
         return "Only create and update take a source or a selection.";
+    if (!is_definition && q->replication_factor != 0)
+        return "Only create and update take a replication factor.";
     if (q->topics.n > 0 &&
-        (is_definition || is_takeover || q->action == ALTER_MIRROR_ACTION_DELETE))
+        (is_definition || is_about_groups || q->action == ALTER_MIRROR_ACTION_DELETE))
         return "This action applies to the whole mirror, and not to single topics.";
-    if (is_takeover != (q->groups.n > 0))
-        return "A takeover needs groups, and no other action does.";
+    if (is_about_groups != (q->groups.n > 0))
+        return "A takeover needs groups, as does resuming them, and no other action does.";
     if (q->repair != ALTER_MIRROR_REPAIR_NONE && q->action != ALTER_MIRROR_ACTION_RESUME)
         return "Only resume takes a repair.";
+    return NULL;
+}
+
+static const char *find_level_4_feature(const struct alter_mirror_request *q)
+{
+    if (q->action == ALTER_MIRROR_ACTION_RESUME_GROUPS) return "Copying a group again";
+    if (q->replication_factor != 0) return "A mirror's replication factor";
+    if (q->source != NULL && q->source->skips_host_check) return "A source without a host check";
+    if (q->selection != NULL && q->selection->topic_excludes.n + q->selection->group_excludes.n > 0)
+        return "Excluding only a topic or only a group";
     return NULL;
 }
 
 static enum status check(const struct alteration *x, struct err *err)
 {
     const struct alter_mirror_request *q = x->q;
-    const char *misplaced = find_misplaced_field(q);
+    const char *misplaced = find_misplaced_field(q), *feature = find_level_4_feature(q);
     if (feature_level_require(store_feature_level(store_of(x)), FEATURE_LEVEL_3, "A mirror", err) !=
         STATUS_OK)
         return STATUS_UNSUPPORTED_VERSION;
+    if (feature != NULL && feature_level_require(store_feature_level(store_of(x)), FEATURE_LEVEL_4,
+                                                 feature, err) != STATUS_OK)
+        return STATUS_UNSUPPORTED_VERSION;
+    if (q->replication_factor != 0 &&
+        !mirror_check_replication(x->call, q->replication_factor, err))
+        return STATUS_INVALID;
     if (!topic_name_is_valid(q->name) || q->name.n > MIRROR_NAME_BYTES_MAX)
         err_set(err, "A mirror's name must have 1 to %d characters from [a-zA-Z0-9._-].",
                 MIRROR_NAME_BYTES_MAX);
@@ -437,6 +460,7 @@ static void dispatch(struct alteration *take_x, bool exists)
     case ALTER_MIRROR_ACTION_UPDATE:
         (q->source != NULL ? probe_source : propose_update)(take_x);
         return;
+    case ALTER_MIRROR_ACTION_RESUME_GROUPS:
     case ALTER_MIRROR_ACTION_TAKE_OVER_GROUPS: propose_update(take_x); return;
     case ALTER_MIRROR_ACTION_PAUSE: steer(take_x, COMMAND_MIRROR_STEP_PAUSE); return;
     case ALTER_MIRROR_ACTION_RESUME:

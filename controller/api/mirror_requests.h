@@ -30,4 +30,7 @@ struct admin_outcome mirror_check_dead_letters(struct admin_call *c,
 void mirror_place_topics(void *owner, struct arena *a, struct topic_placement *topics, size_t n);
 void mirror_on_created(void *owner, const struct apply_result *applied);
 
+/* Whether a topic with this replication factor could be created now. */
+bool mirror_check_replication(struct admin_call *c, int32_t replication, struct err *err);
+
 #endif

@@ -101,7 +101,9 @@ static void place(struct controller *c, struct placement_brokers *b, struct aren
                   struct topic_placement *t)
 {
     bool is_new = t->partitions_before == 0;
-    t->replication_wish = is_new ? c->config->default_replication : replication_of(c, t->topic_id);
+    if (t->replication_wish == 0)
+        t->replication_wish =
+            is_new ? c->config->default_replication : replication_of(c, t->topic_id);
     placement_brokers_choose(b, t->replication_wish);
     size_t usable = placement_usable(b->at, b->n);
     if (placement_check(t->partitions, t->replication_wish, usable, &t->err) != PLACEMENT_OK)
@@ -121,6 +123,14 @@ void mirror_place_topics(void *owner, struct arena *a, struct topic_placement *t
         err_set(&topics[i].err, "The controller has too little memory to place the partitions.");
         if (has_brokers) place(owner, &brokers, a, &topics[i]);
     }
+}
+
+bool mirror_check_replication(struct admin_call *c, int32_t replication, struct err *err)
+{
+    struct topic_placement trial = { .partitions = 1, .replication_wish = replication };
+    mirror_place_topics(c->controller, c->arena, &trial, 1);
+    *err = trial.err;
+    return trial.is_placed;
 }
 
 void mirror_on_created(void *owner, const struct apply_result *applied)

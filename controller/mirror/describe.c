@@ -191,6 +191,7 @@ static bool describe_mirror(const struct mirror_watch *w, const struct describe_
     out->source_cluster_id = m->source_cluster_id;
     out->selection = m->selection;
     out->bytes_per_second = m->bytes_per_second;
+    out->replication_factor = m->replication_factor;
     out->is_paused = m->is_paused;
     out->is_reverse = m->is_reverse;
     out->skips_acls = m->skips_acls;

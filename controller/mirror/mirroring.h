@@ -17,9 +17,9 @@ struct mirroring;
 struct topic_placement {
     struct uuid topic_id;
     int32_t partitions_before, partitions;
+    int32_t replication_wish; /* 0 is replaced by the default, or by what the topic has */
     /* Results. */
     bool is_placed;
-    int32_t replication_wish;
     struct command_placement_array places;
     struct err err;
 };

@@ -161,6 +161,7 @@ static void plan_creation(struct planning *p, struct slice name, const struct ka
     x->source_topic_id = source->id;
     p->placements[p->placements_n++] = (struct topic_placement){
         .topic_id = x->topic_id,
+        .replication_wish = w->row.stored.replication_factor,
         .partitions = (int32_t)source->partitions_n,
     };
 }

@@ -195,6 +195,39 @@ static void change_selection(struct editing *e, const struct mirror_selection *s
     m->deleted_topics.n = kept;
 }
 
+static void unforce_groups(struct editing *e, struct slice pattern)
+{
+    struct string_array *forced = &e->row.stored.forced_groups;
+    uint32_t kept = 0;
+    for (uint32_t i = 0; i < forced->n; i++) {
+        struct slice other = forced->at[i];
+        if (mirror_pattern_matches(pattern, other)) continue;
+        if (mirror_pattern_matches(other, pattern))
+            reject(e->a, STATUS_INVALID, KAFKA_INVALID_REQUEST,
+                   "The groups '%.*s' were promoted together. Resume them with that pattern.",
+                   (int)other.n, (const char *)other.at);
+        forced->at[kept++] = other;
+    }
+    forced->n = kept;
+}
+
+/* Coordinators carry a resumption out within seconds, so a full list drops its oldest. */
+static void resume_groups(struct editing *e, struct slice pattern)
+{
+    struct stored_mirror *m = &e->row.stored;
+    struct mirror_group_resumption_array before = m->resumed_groups, *after = &m->resumed_groups;
+    if (!mirror_phase_is_copying(m->phase))
+        reject(e->a, STATUS_CONFLICT, KAFKA_INVALID_REQUEST,
+               "The mirror has been promoted, so this cluster's offsets are the current ones.");
+    unforce_groups(e, pattern);
+    ASSERT(mirror_group_resumption_array_init(after, &e->arena, before.n + 1));
+    after->n = 0;
+    for (uint32_t i = before.n >= MIRROR_PATTERNS_MAX; i < before.n; i++)
+        if (!mirror_pattern_matches(pattern, before.at[i].pattern))
+            after->at[after->n++] = before.at[i];
+    after->at[after->n++] = (struct mirror_group_resumption){ pattern, e->a->index };
+}
+
 static void update(struct editing *e, const struct metadata_command_update_mirror *x)
 {
     struct stored_mirror *m = &e->row.stored;
@@ -204,6 +237,9 @@ static void update(struct editing *e, const struct metadata_command_update_mirro
     }
     if (x->selection != NULL) change_selection(e, x->selection);
     if (x->bytes_per_second >= 0) m->bytes_per_second = (uint64_t)x->bytes_per_second;
+    if (x->replication_factor != 0)
+        m->replication_factor = (int16_t)(x->replication_factor > 0 ? x->replication_factor : 0);
+    for (uint32_t i = 0; i < x->resumed_groups.n; i++) resume_groups(e, x->resumed_groups.at[i]);
     for (uint32_t i = 0; i < x->forced_groups.n; i++)
         append_text(e, &m->forced_groups, x->forced_groups.at[i]);
     if (m->forced_groups.n > MIRROR_PATTERNS_MAX)

@@ -297,6 +297,7 @@ static void put_offset(struct ledger *l, const struct coordinator_key_offset_com
         .commit_ms = value->commit_timestamp_ms,
         .expire_ms = value->expire_timestamp_ms,
         .topic_id = value->topic_id,
+        .is_copy = value->is_copy,
         .metadata = text_copy(value->metadata),
     };
     l->bytes += offset_bytes(g, t, o);
@@ -374,8 +375,7 @@ static enum status apply_mark(struct ledger *l, const struct coordinator_key *ke
     enum status s =
         slice_is_null(value) ? STATUS_OK : stored_value_decode(key->kind, value, NULL, &v);
     if (s == STATUS_OK)
-        mirror_marks_set(&l->marks, key->mirror_mark.mirror, key->mirror_mark.group_id,
-                         v.mark.mark);
+        mirror_marks_set(&l->marks, key->mirror_mark.mirror, key->mirror_mark.group_id, v.mark);
     return s;
 }
 
@@ -508,7 +508,7 @@ static void freeze_pending(struct frozen *f, struct slice group_id, const struct
 
 static void freeze_mark(struct frozen *f, uint64_t mirror, const struct marked_group *g)
 {
-    struct mirror_mark_value value = { .mark = g->mark };
+    struct mirror_mark_value value = { .mark = g->mark, .resume_version = g->resume_version };
     struct stored s = { { COORDINATOR_KEY_MIRROR_MARK, .mirror_mark = { g->id, mirror } }, &value };
     struct writer w;
     writer_init(&w, NULL);
@@ -561,7 +561,8 @@ static void save_offset(struct writer *w, const struct frozen_part *x,
                                          .metadata = o->metadata,
                                          .commit_timestamp_ms = o->commit_ms,
                                          .expire_timestamp_ms = o->expire_ms,
-                                         .topic_id = o->topic_id };
+                                         .topic_id = o->topic_id,
+                                         .is_copy = o->is_copy };
     struct stored s = { .key = { .kind = COORDINATOR_KEY_OFFSET_COMMIT,
                                  .offset_commit = { x->group_id, x->topic, o->partition } },
                         .value = &value };

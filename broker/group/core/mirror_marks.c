@@ -70,13 +70,22 @@ void mirror_marks_close(struct mirror_marks *all)
 }
 
 void mirror_marks_set(struct mirror_marks *all, uint64_t mirror, struct slice group_id,
-                      enum mirror_mark mark)
+                      struct mirror_mark_value value)
 {
     struct marked_group *g = find(all, mirror, group_id);
-    if (mark != MIRROR_MARK_NONE)
-        (g != NULL ? g : add(all, mirror, group_id))->mark = mark;
-    else if (g != NULL)
-        remove_group(all, link_to(all, mirror), g);
+    if (value.mark == MIRROR_MARK_NONE) {
+        if (g != NULL) remove_group(all, link_to(all, mirror), g);
+        return;
+    }
+    if (g == NULL) g = add(all, mirror, group_id);
+    g->mark = value.mark;
+    g->resume_version = value.resume_version;
+}
+
+const struct marked_group *mirror_marks_find(const struct mirror_marks *all, uint64_t mirror,
+                                             struct slice group_id)
+{
+    return find(all, mirror, group_id);
 }
 
 enum mirror_mark mirror_marks_get(const struct mirror_marks *all, uint64_t mirror,

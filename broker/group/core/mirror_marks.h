@@ -12,6 +12,7 @@
 struct marked_group {
     struct slice id;
     enum mirror_mark mark;
+    uint64_t resume_version;
     /* private */
     UT_hash_handle hh;
 };
@@ -26,7 +27,10 @@ struct mirror_marks {
 void mirror_marks_close(struct mirror_marks *all);
 /* MIRROR_MARK_NONE removes the mark. */
 void mirror_marks_set(struct mirror_marks *all, uint64_t mirror, struct slice group_id,
-                      enum mirror_mark mark);
+                      struct mirror_mark_value value);
+/* NULL if the group has no mark. */
+const struct marked_group *mirror_marks_find(const struct mirror_marks *all, uint64_t mirror,
+                                             struct slice group_id);
 enum mirror_mark mirror_marks_get(const struct mirror_marks *all, uint64_t mirror,
                                   struct slice group_id);
 /* The lowest mirror above `after` that has a mark, or 0. */

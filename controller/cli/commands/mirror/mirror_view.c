@@ -265,9 +265,12 @@ json_t *mirror_view_summary(const struct describe_mirrors_mirror *m)
                   "has_client_certificate", m->has_client_certificate, "mechanism",
                   optional_text(m->mechanism), "user", optional_text(m->user)));
     set(row, "selection",
-        json_pack("{s:o, s:o, s:o}", "topics", mirror_view_strings(&m->selection.topics), "groups",
-                  mirror_view_strings(&m->selection.groups), "excludes",
-                  mirror_view_strings(&m->selection.excludes)));
+        json_pack("{s:o, s:o, s:o, s:o, s:o}", "topics", mirror_view_strings(&m->selection.topics),
+                  "groups", mirror_view_strings(&m->selection.groups), "excludes",
+                  mirror_view_strings(&m->selection.excludes), "topic_excludes",
+                  mirror_view_strings(&m->selection.topic_excludes), "group_excludes",
+                  mirror_view_strings(&m->selection.group_excludes)));
+    set(row, "replication_factor", show_id(m->replication_factor > 0 ? m->replication_factor : -1));
     set(row, "bytes_per_second",
         m->bytes_per_second > 0 ? json_integer((json_int_t)m->bytes_per_second) : json_null());
     set(row, "acls", m->skips_acls ? json_null() : json_integer(m->acls));
@@ -418,6 +421,10 @@ static void add_heading(struct config_text *t, const json_t *m)
     add_patterns(t, "topics:   ", json_object_get(selection, "topics"));
     add_patterns(t, "groups:   ", json_object_get(selection, "groups"));
     add_patterns(t, "excluded: ", json_object_get(selection, "excludes"));
+    add_patterns(t, "excluded: topics ", json_object_get(selection, "topic_excludes"));
+    add_patterns(t, "excluded: groups ", json_object_get(selection, "group_excludes"));
+    if (number_of(m, "replication_factor") > 0)
+        config_text_add(t, "replicas: %lld\n", number_of(m, "replication_factor"));
     if (number_of(m, "bytes_per_second") > 0)
         config_text_add(t, "rate:     %s/s for each broker\n",
                         show_bytes((uint64_t)number_of(m, "bytes_per_second"), rate));
