@@ -1,4 +1,4 @@
-# The default tier, on both supported Debian releases.
+# The default tier with linters and sanitizers, on both supported Debian releases.
 name: CI
 
 on:
