@@ -86,7 +86,7 @@ def brokers_of_orders(cluster):
 
 def test_every_operations_page_is_followed_by_a_test():
     pages = {page.stem for page in (ROOT / "docs/operations").glob("*.md")}
-    tests = "".join(path.read_text() for path in (ROOT / "tests").glob("*/test_*.py"))
+    tests = "".join(path.read_text() for path in (ROOT / "tests").rglob("test_*.py"))
     tests += (ROOT / "tests/integration/40-examples").read_text()
     followed = set(re.findall(r'\b(?:Security)?Page\("([\w-]+)"', tests))
     followed |= set(re.findall(r'code_blocks\("docs/operations/([\w-]+)\.md", "sh"\)', tests))
