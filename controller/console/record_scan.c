@@ -14,6 +14,7 @@
 
 #include <stdlib.h>
 
+#include "common/base/array.h"
 #include "common/base/assert.h"
 
 enum {
@@ -45,6 +46,13 @@ struct progress {
     uint64_t window_bytes;
     uint32_t window_matches;
     bool was_read;
+    size_t open_run; /* 1 + its index, or 0 after a match or at the start of a window */
+};
+
+/* Offsets of one range whose records could not be decoded. No match lies between them. */
+struct undecoded_run {
+    uint32_t range;
+    int64_t first_offset, records_n;
 };
 
 struct step {
@@ -55,6 +63,7 @@ struct step {
     size_t kept_bytes, fetched_bytes, windows_bytes;
     uint64_t until_ms, windows_until_ms;
     bool has_dropped;
+    ARRAY_OF(struct undecoded_run) undecoded;
 };
 
 /* ---- what to keep ---- */
@@ -138,6 +147,7 @@ static void take_match(struct step *t, struct consume_range *window, const struc
     struct progress *p = &t->progress[range];
     if (record->timestamp_ms > p->order_ms) p->order_ms = record->timestamp_ms;
     if (p->order_ms > p->ceiling_ms) p->order_ms = p->ceiling_ms;
+    p->open_run = 0;
     if (p->window_matches++ == 0) p->first_ms = p->order_ms;
     keep(t, (struct scan_record){ .partition = window->partition,
                                   .outcome = window->outcome,
@@ -148,6 +158,17 @@ static void take_match(struct step *t, struct consume_range *window, const struc
         window->end = record->offset + 1;
 }
 
+static void note_undecoded(struct step *t, uint32_t range, int64_t offset)
+{
+    struct progress *p = &t->progress[range];
+    if (p->open_run == 0) {
+        ARRAY_APPEND(&t->undecoded,
+                     (struct undecoded_run){ .range = range, .first_offset = offset });
+        p->open_run = t->undecoded.n;
+    }
+    t->undecoded.at[p->open_run - 1].records_n++;
+}
+
 static bool on_record(void *arg, struct consume_range *window, const struct record *record)
 {
     struct step *t = arg;
@@ -156,11 +177,14 @@ static bool on_record(void *arg, struct consume_range *window, const struct reco
     s->scanned_bytes += size_of(record);
     t->progress[window - t->windows].window_bytes += cost_bytes;
     t->windows_bytes += cost_bytes;
+    int64_t doubts_n = record_filter_doubts(s->filter)->n;
     if (record_filter_matches(s->filter, s->at->topic, record)) {
         if (window->outcome == CONSUME_ABORTED && !s->shows_aborted)
             s->hides_aborted = true;
         else
             take_match(t, window, record);
+    } else if (record_filter_doubts(s->filter)->n > doubts_n) {
+        note_undecoded(t, (uint32_t)(window - t->windows), record->offset);
     }
     return t->windows_bytes < WINDOWS_BYTES_MAX && loop_now_ms(t->loop) < t->windows_until_ms;
 }
@@ -180,6 +204,7 @@ static void open_window(struct step *t, uint32_t i)
     p->window_begin = s->is_newest ? r->end - size : r->begin;
     p->window_end = p->window_begin + size;
     p->window_bytes = p->window_matches = 0;
+    p->open_run = 0;
     if (s->is_newest) p->order_ms = INT64_MIN;
     t->windows[i] = (struct consume_range){ .partition = r->partition,
                                             .position = p->window_begin,
@@ -200,6 +225,10 @@ static void forget_window(struct step *t, uint32_t range)
     for (uint32_t i = s->records_n; i-- > 0;)
         if (s->records[i].range == range && s->records[i].record.offset < s->ranges[range].end)
             forget(t, i);
+    for (size_t i = 0; i < t->undecoded.n; i++) {
+        struct undecoded_run *run = &t->undecoded.at[i];
+        if (run->range == range && run->first_offset < s->ranges[range].end) run->records_n = 0;
+    }
 }
 
 static void close_window(struct step *t, uint32_t i)
@@ -268,6 +297,16 @@ static void give_back_dropped(struct step *t)
     }
 }
 
+static void count_undecoded(struct step *t)
+{
+    for (size_t i = 0; i < t->undecoded.n; i++) {
+        const struct undecoded_run *run = &t->undecoded.at[i];
+        const struct scan_range *left = &t->scan->ranges[run->range];
+        if (run->first_offset < left->begin || run->first_offset >= left->end)
+            t->scan->undecoded_n += run->records_n;
+    }
+}
+
 int record_scan_step(struct record_scan *s)
 {
     ASSERT(s->ranges_n <= SCAN_RANGES_MAX && s->count > 0 && s->count <= SCAN_COUNT_MAX);
@@ -289,6 +328,8 @@ int record_scan_step(struct record_scan *s)
         s->next_range = (s->next_range + together) % s->ranges_n;
     } while (failed == CLI_DONE && !is_over(t));
     give_back_dropped(t);
+    count_undecoded(t);
+    ARRAY_FREE(&t->undecoded);
     free(t);
     return failed;
 }

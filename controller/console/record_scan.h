@@ -43,6 +43,7 @@ struct record_scan {
     uint32_t records_n;
     uint32_t next_range;    /* the next step should begin with it, so that each gets its turn */
     uint64_t scanned_bytes; /* of keys, values and headers */
+    int64_t undecoded_n;    /* the filter's doubts, without those that a later step reads again */
     bool is_partial;        /* a range was not reached, and may hold better records */
     bool hides_aborted;     /* an aborted record passed the filter */
     int32_t throttle_ms;

@@ -274,6 +274,7 @@ static json_t *result_of(struct page *p)
                   "is_partial", s->is_partial || p->ranges_n > s->ranges_n, "hides_aborted",
                   s->hides_aborted, "offsets", (json_int_t)p->offsets_n, "scanned_bytes",
                   (json_int_t)s->scanned_bytes, "throttle_ms", s->throttle_ms);
+    json_object_set_new(result, "undecoded_records", json_integer(s->undecoded_n));
     if (doubts->n > 0)
         json_object_set_new(result, "undecoded",
                             show_text(slice_of_text(doubts->first_reason.text)));

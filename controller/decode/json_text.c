@@ -1,5 +1,6 @@
 #include "controller/decode/json_text.h"
 
+#include "controller/decode/json_escape.h"
 #include "controller/decode/limits.h"
 #include "controller/decode/scalar.h"
 
@@ -54,18 +55,23 @@ static bool scan_number(struct scanner *s)
 
 static bool scan_escape(struct scanner *s)
 {
-    if (next_is_one_of(s, "\"\\/bfnrt")) return take(s, (char)*s->at);
-    if (!take(s, 'u')) return false;
-    for (int i = 0; i < 4; i++, s->at++)
-        if (s->at == s->end || scalar_hex_digit(*s->at) < 0) return false;
-    return true;
+    uint32_t code_point;
+    size_t n = json_escape_read(slice_of(s->at, (size_t)(s->end - s->at)), &code_point);
+    if (n > 0 && !json_escape_is_kept(code_point)) {
+        flush(s);
+        if (code_point == '"' || code_point == '\\') print_char(s->out, '\\');
+        json_escape_print_utf8(code_point, s->out);
+        s->unprinted = s->at + n;
+    }
+    s->at += n > 0 ? n : 1;
+    return n > 0;
 }
 
 static bool scan_string(struct scanner *s)
 {
     if (!take(s, '"')) return false;
     while (s->at < s->end && *s->at != '"') {
-        if (take(s, '\\')) {
+        if (*s->at == '\\') {
             if (!scan_escape(s)) return false;
             continue;
         }

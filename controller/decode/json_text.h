@@ -5,8 +5,9 @@
 
 #include "controller/decode/printer.h"
 
-/* Prints `text` without the white space between its tokens. Returns false if it is not exactly one
- * JSON value (RFC 8259), or if it nests deeper than DECODE_DEPTH_MAX. */
+/* Prints `text` without the white space between its tokens, and without needless escapes. Returns
+ * false if it is not exactly one JSON value (RFC 8259), or if it nests deeper than
+ * DECODE_DEPTH_MAX. */
 bool json_text_compact(struct slice text, struct printer *out, struct err *err);
 
 #endif

@@ -53,6 +53,8 @@ def places(records):
     ({"grep-regex": '"n": 2.9,'}, {"partition": 2}, [209, 239, 269, 299]),
     ({"grep-key": "order-20"}, {}, [20]),
     ({"grep-key-regex": "-29[89]$"}, {}, [298, 299]),
+    ({"grep-any": "t142"}, {}, [142]),
+    ({"grep-any-regex": "^(order-1|t2)$|: 3,"}, {}, [1, 2, 3]),
     ({"grep-header": "trace=t42"}, {}, [42]),
     ({"grep-field": "n>100", "grep": "Failed"}, {}, [107, 207]),
     ({"grep": "Failed"}, {"from": "2026-01-01T00:01:47Z", "until": "2026-01-01T00:03:27Z"}, [107]),
@@ -132,6 +134,19 @@ def test_decode_prints_text_and_warns_of_what_it_cannot_decode(cluster):
     assert done.stdout == "000000000000012b\n"
     assert "typed-0, at offset 0: cannot decode the key: int32 needs 4 bytes" in done.stderr
     assert "needs 4 bytes" in cluster.ask("consume", "typed", "--key-format", "int32", "--count", 1)["key_error"]
+
+
+def test_decoded_json_keeps_only_the_escapes_that_it_needs(cluster):
+    fill_topic(cluster, "escaped", [{"value": rb'["M\u00fc \ud83d\ude00 \/ \u0022\u005c \n\u009b\u202e\ud800"]'}])
+    assert cluster.flotilla("consume", "escaped", "--decode") == r'["Mü 😀 / \"\\ \n\u009b\u202e\ud800"]' + "\n"
+
+
+def test_steps_count_each_unreadable_record_once(cluster, console):
+    fill_topic(cluster, "mixed", [{"value": "x" if i % 5 == 0 else b"\xff\0\xfe", "partition": i % 2}
+                                  for i in range(100)], partitions=2)
+    for newest in (False, True):
+        pages = steps(console, topic="mixed", filter={"grep": "x"}, newest=newest, count=3)
+        assert sum(page["undecoded_records"] for page in pages) == 80
 
 
 def test_steps_yield_every_match_once_in_both_directions(cluster, console):

@@ -2,56 +2,11 @@
 
 #include <ctype.h>
 
-/* ---- strings ---- */
+#include "controller/decode/json_escape.h"
 
-static uint32_t hex_unit(const uint8_t *digits)
+struct slice json_field_unquote(struct slice string, struct printer *buffer)
 {
-    char text[5] = { 0 };
-    memcpy(text, digits, 4);
-    return (uint32_t)strtoul(text, NULL, 16);
-}
-
-static uint8_t *put_utf8(uint8_t *to, uint32_t point)
-{
-    static const uint8_t lead[] = { 0x00, 0xc0, 0xe0, 0xf0 };
-    int more = (point >= 0x80) + (point >= 0x800) + (point >= 0x10000);
-    *to++ = (uint8_t)(lead[more] | point >> 6 * more);
-    while (more-- > 0) *to++ = (uint8_t)(0x80 | (point >> 6 * more & 0x3f));
-    return to;
-}
-
-/* Takes the escape that follows a backslash. */
-static uint32_t take_escape(const uint8_t **at, const uint8_t *end)
-{
-    static const char letters[] = "bfnrt", meanings[] = "\b\f\n\r\t";
-    uint8_t letter = *(*at)++;
-    if (letter != 'u') {
-        const char *known = memchr(letters, letter, sizeof letters - 1);
-        return known != NULL ? (uint8_t)meanings[known - letters] : letter;
-    }
-    uint32_t unit = hex_unit(*at);
-    *at += 4;
-    if (unit >> 10 != 0xd800 >> 10 || end - *at < 6 || memcmp(*at, "\\u", 2) != 0) return unit;
-    uint32_t low = hex_unit(*at + 2);
-    if (low >> 10 != 0xdc00 >> 10) return unit;
-    *at += 6;
-    return 0x10000 + ((unit & 0x3ff) << 10 | (low & 0x3ff));
-}
-
-struct slice json_field_unquote(struct slice string, struct json_field_buffer *buffer)
-{
-    const uint8_t *at = string.at + 1, *end = string.at + string.n - 1;
-    if (memchr(at, '\\', string.n - 2) == NULL) return slice_of(at, string.n - 2);
-    ARRAY_RESERVE(&buffer->bytes, string.n);
-    uint8_t *to = buffer->bytes.at;
-    while (at < end) {
-        uint8_t c = *at++;
-        if (c == '\\')
-            to = put_utf8(to, take_escape(&at, end));
-        else
-            *to++ = c;
-    }
-    return slice_of(buffer->bytes.at, (size_t)(to - buffer->bytes.at));
+    return json_unescape(slice_of(string.at + 1, string.n - 2), buffer);
 }
 
 /* ---- paths ---- */
@@ -91,7 +46,7 @@ static struct slice path_into_element(struct slice path, size_t index)
 
 struct walk {
     const uint8_t *at, *end;
-    struct json_field_buffer *buffer;
+    struct printer *buffer;
     json_field_test test;
     void *arg;
 };
@@ -144,7 +99,7 @@ static bool visit(struct walk *w, struct slice path) /* NOLINT(misc-no-recursion
                    first == '"');
 }
 
-bool json_field_any(struct slice json, struct slice path, struct json_field_buffer *buffer,
+bool json_field_any(struct slice json, struct slice path, struct printer *buffer,
                     json_field_test test, void *arg)
 {
     struct walk w = {

@@ -6,24 +6,18 @@
 #ifndef FLOTILLA_CLI_JSON_FIELD_H
 #define FLOTILLA_CLI_JSON_FIELD_H
 
-#include "common/base/array.h"
-#include "common/base/slice.h"
-
-/* Holds strings whose escapes were replaced. All zeros is an empty one. */
-struct json_field_buffer {
-    ARRAY_OF(uint8_t) bytes;
-};
+#include "controller/decode/printer.h"
 
 /* `text` is the content of a string, and otherwise the value as it is written. */
 typedef bool (*json_field_test)(void *arg, struct slice text, bool is_string);
 
 /* Whether `test` accepts a value at `path`. An array at the end of the path is offered element by
  * element, and then as a whole. `json` must be valid, and nest no deeper than DECODE_DEPTH_MAX. */
-bool json_field_any(struct slice json, struct slice path, struct json_field_buffer *buffer,
+bool json_field_any(struct slice json, struct slice path, struct printer *buffer,
                     json_field_test test, void *arg);
 
 /* The content of a valid JSON string, which includes its quotes. The result is in `string` or in
  * the buffer. */
-struct slice json_field_unquote(struct slice string, struct json_field_buffer *buffer);
+struct slice json_field_unquote(struct slice string, struct printer *buffer);
 
 #endif

@@ -163,6 +163,18 @@ static const struct option consume_options[] = {
       .value = "PATTERN",
       .is_repeatable = 1,
       .help = "print only records whose value contains a match of this RE2 pattern" },
+    { .name = "grep-any",
+      .kind = OPTION_TEXT,
+      .value = "TEXT",
+      .is_repeatable = 1,
+      .help = "print only records whose key, value or headers contain TEXT, as the console's "
+              "search box does" },
+    { .name = "grep-any-regex",
+      .kind = OPTION_TEXT,
+      .value = "PATTERN",
+      .is_repeatable = 1,
+      .help =
+          "print only records whose key, value or headers contain a match of this RE2 pattern" },
     { .name = "grep-key",
       .kind = OPTION_TEXT,
       .value = "KEY",

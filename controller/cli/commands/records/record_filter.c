@@ -8,18 +8,24 @@
 #include "common/base/limits.h"
 #include "common/config/unix_time.h"
 #include "controller/cli/arguments/start_at.h"
+#include "controller/cli/commands/records/copied_text.h"
+#include "controller/cli/commands/records/decimal.h"
 #include "controller/cli/commands/records/json_field.h"
 #include "controller/cli/commands/records/text_matcher.h"
 #include "controller/decode/encode.h"
+#include "controller/decode/json_escape.h"
 #include "controller/decode/limits.h"
+#include "controller/decode/scalar.h"
 #include "controller/decode/schema_frame.h"
 
 enum { ENCODINGS_MAX = 6, NUMBER_BYTES_MAX = 64, TIME_BYTES_MAX = 64, UUID_BYTES = 16 };
+enum { TEXT_SAMPLE_BYTES = 16 };
 
 const char *const record_condition_names[RECORD_CONDITIONS_N] = {
     [RECORD_VALUE_CONTAINS] = "grep",    [RECORD_VALUE_PATTERN] = "grep-regex",
     [RECORD_KEY_EQUALS] = "grep-key",    [RECORD_KEY_PATTERN] = "grep-key-regex",
     [RECORD_HAS_HEADER] = "grep-header", [RECORD_HAS_FIELD] = "grep-field",
+    [RECORD_ANY_CONTAINS] = "grep-any",  [RECORD_ANY_PATTERN] = "grep-any-regex",
 };
 
 /* The outcomes of comparing a field with the operand. */
@@ -53,6 +59,12 @@ struct condition {
     struct slice compact_json; /* null unless a key was typed as an object or an array */
     bool has_instant;          /* the operand of a field test is a time */
     struct instant instant;
+    bool is_quoted, is_number; /* the operand */
+    struct decimal number;
+    bool has_json_syntax; /* it may match decoded JSON, although it does not match the bytes */
+    /* What the text means if it was copied from the console. Either may be null. */
+    struct text_matcher copied_json;
+    struct slice copied_bytes;
 };
 
 struct record_filter {
@@ -60,7 +72,7 @@ struct record_filter {
     struct arena arena;
     struct condition conditions[RECORD_FILTER_CONDITIONS_MAX];
     size_t conditions_n;
-    struct json_field_buffer buffer;
+    struct printer buffer; /* for text whose escapes were replaced */
     struct record_filter_doubts doubts;
 };
 
@@ -89,8 +101,11 @@ struct record_filter *record_filter_new(const struct record_filter_opts *opts)
 void record_filter_free(struct record_filter *f)
 {
     if (f == NULL) return;
-    for (size_t i = 0; i < f->conditions_n; i++) text_matcher_close(&f->conditions[i].matcher);
-    ARRAY_FREE(&f->buffer.bytes);
+    for (size_t i = 0; i < f->conditions_n; i++) {
+        text_matcher_close(&f->conditions[i].matcher);
+        text_matcher_close(&f->conditions[i].copied_json);
+    }
+    printer_close(&f->buffer);
     arena_close(&f->arena);
     free(f);
 }
@@ -224,6 +239,7 @@ static bool parse_field(struct condition *c, const char *text, struct err *err)
     struct slice operand = c->relation != NULL ? trimmed(c->matcher.text) : slice_of_text("");
     c->name = trimmed(c->name);
     c->matcher.text = without_quotes(operand);
+    c->is_quoted = c->matcher.text.n < operand.n;
     c->has_instant =
         instant_of(c->matcher.text, &c->instant) || unix_instant_of(c->matcher.text, &c->instant);
     if (joins_tests(c->name, operand)) {
@@ -235,10 +251,22 @@ static bool parse_field(struct condition *c, const char *text, struct err *err)
     return c->name.n > 0;
 }
 
+static bool parse_contained(struct record_filter *f, struct condition *c, struct err *err)
+{
+    c->matcher.how = TEXT_CONTAINS;
+    c->has_json_syntax |= memchr(c->matcher.text.at, '\\', c->matcher.text.n) != NULL;
+    c->copied_bytes = copied_text_as_bytes(c->matcher.text, &f->arena);
+    c->copied_json = c->matcher;
+    c->copied_json.text = copied_text_as_json(c->matcher.text, &f->arena);
+    return slice_is_null(c->copied_json.text) ||
+           text_matcher_compile(&c->copied_json, &f->arena, err);
+}
+
 static bool parse(struct record_filter *f, struct condition *c, const char *text, struct err *err)
 {
     switch (c->kind) {
-    case RECORD_VALUE_CONTAINS: c->matcher.how = TEXT_CONTAINS; return true;
+    case RECORD_VALUE_CONTAINS: return parse_contained(f, c, err);
+    case RECORD_ANY_CONTAINS: guess_encodings(f, c); return parse_contained(f, c, err);
     case RECORD_KEY_EQUALS: return parse_key(f, c, err);
     case RECORD_HAS_HEADER:
         split(c, text, "=~");
@@ -265,21 +293,14 @@ bool record_filter_add(struct record_filter *f, enum record_condition kind, cons
     *c = (struct condition){
         .kind = kind,
         .matcher = { .text = slice_of_text(text), .ignores_case = f->opts.ignores_case },
+        .has_json_syntax = strchr(text, '"') != NULL,
     };
-    return parse(f, c, text, err) && text_matcher_compile(&c->matcher, &f->arena, err);
+    if (!parse(f, c, text, err)) return false;
+    c->is_number = decimal_parse(c->matcher.text, &c->number);
+    return text_matcher_compile(&c->matcher, &f->arena, err);
 }
 
 /* ---- comparing a field ---- */
-
-/* A long double holds every 64-bit integer exactly, on x86-64 and on arm64. */
-static bool number_of(struct slice s, long double *out)
-{
-    char text[NUMBER_BYTES_MAX], *end;
-    if (s.n == 0 || !slice_to_text(s, text, sizeof text)) return false;
-    if (!isdigit((unsigned char)text[text[0] == '-'])) return false;
-    *out = strtold(text, &end);
-    return end == text + s.n;
-}
 
 static unsigned compare_instants(struct instant a, struct instant b)
 {
@@ -287,12 +308,12 @@ static unsigned compare_instants(struct instant a, struct instant b)
     return a.ns < b.ns ? LESS : a.ns > b.ns ? GREATER : EQUAL;
 }
 
-/* A string is ordered as a number if it holds one, because Protobuf's JSON quotes 64-bit integers
- * and Avro's decimals are strings. It is equal only to the same text, so 007 is not 7. */
+/* A string counts as a number if it holds one, because Protobuf's JSON quotes 64-bit integers and
+ * Avro's decimals are strings. A code such as 007 or 12e4 is equal only to the same text. */
 static bool field_is_accepted(void *arg, struct slice text, bool is_string)
 {
     const struct condition *c = arg;
-    long double field, operand;
+    struct decimal field;
     if (c->relation == NULL) return true;
     unsigned accepted = c->relation->accepted;
     if (accepted == 0) return text_matcher_matches(&c->matcher, text);
@@ -300,17 +321,17 @@ static bool field_is_accepted(void *arg, struct slice text, bool is_string)
     if (c->has_instant &&
         (is_string ? instant_of(text, &instant) : unix_instant_of(text, &instant)))
         return (accepted & compare_instants(instant, c->instant)) != 0;
-    bool is_numeric = number_of(c->matcher.text, &operand);
-    bool are_numbers = is_numeric && number_of(text, &field);
+    bool are_numbers = c->is_number && decimal_parse(text, &field);
+    int order =
+        are_numbers ? decimal_compare(&field, &c->number) : slice_compare(text, c->matcher.text);
     if (accepted == EQUAL || accepted == (LESS | GREATER)) {
-        bool is_equal =
-            are_numbers && !is_string ? field == operand : text_matcher_matches(&c->matcher, text);
+        bool is_by_value =
+            are_numbers && (!is_string || (field.is_plain && c->number.is_plain && !c->is_quoted));
+        bool is_equal = is_by_value ? order == 0 : text_matcher_matches(&c->matcher, text);
         bool is_array = !is_string && text.at[0] == '['; /* its elements were compared */
         return accepted == EQUAL ? is_equal : !is_equal && !is_array;
     }
-    if (is_numeric ? !are_numbers : !is_string) return false;
-    int order =
-        is_numeric ? (field > operand) - (field < operand) : slice_compare(text, c->matcher.text);
+    if (c->is_number ? !are_numbers : !is_string) return false;
     return (accepted & (order < 0 ? LESS : order > 0 ? GREATER : EQUAL)) != 0;
 }
 
@@ -331,7 +352,7 @@ static const struct decoded *decoded_part(struct candidate *r, enum record_part 
     if (!r->is_decoded[part])
         record_decode(&r->filter->opts.decoding, r->topic, r->record, part, &r->parts[part]);
     r->is_decoded[part] = true;
-    r->reason = r->parts[part].reason;
+    if (r->parts[part].reason != NULL) r->reason = r->parts[part].reason;
     return &r->parts[part];
 }
 
@@ -344,71 +365,129 @@ static bool may_name_schema(const struct record *record)
     return false;
 }
 
-/* Whether decoding can only repeat the bytes, or give hex. This keeps a search through text at the
- * speed of memmem. Every binary format that is detected is short, or begins with a byte that is not
- * printable ASCII. */
+static bool begins_with_ascii_text(struct slice bytes)
+{
+    bool is_text = bytes.n >= TEXT_SAMPLE_BYTES;
+    for (size_t i = 0; is_text && i < TEXT_SAMPLE_BYTES; i++)
+        is_text = (bytes.at[i] >= ' ' && bytes.at[i] < 0x7f) || (i > 0 && isspace(bytes.at[i]));
+    return is_text;
+}
+
+/* Whether decoding can only repeat the bytes. This keeps a search through text at the speed of
+ * memmem. Every binary format that is detected is short, or does not begin with ASCII text. */
 static bool needs_no_decoding(const struct candidate *r, enum record_part part, struct slice bytes)
 {
     if (slice_is_null(bytes)) return true;
     if (r->filter->opts.decoding.formats[part] != FORMAT_AUTO) return false;
-    return bytes.n > UUID_BYTES && bytes.at[0] >= ' ' && bytes.at[0] < 0x7f &&
-           !may_name_schema(r->record);
+    return bytes.n > UUID_BYTES && begins_with_ascii_text(bytes) && !may_name_schema(r->record);
 }
 
-static bool bytes_match(const struct condition *c, struct slice bytes)
+static bool is_binary(struct slice bytes)
+{
+    for (size_t i = 0; i < bytes.n; i++)
+        if (bytes.at[i] < ' ' && !isspace(bytes.at[i])) return true;
+    return scalar_utf8_prefix_bytes(bytes) < bytes.n;
+}
+
+/* Escapes are replaced in any text, because JSON is often a part of a log line or of binary data. */
+static bool text_matches(struct candidate *r, const struct condition *c, struct slice text)
+{
+    if (text_matcher_matches(&c->matcher, text)) return true;
+    if (!slice_is_null(c->copied_json.text) && text_matcher_matches(&c->copied_json, text))
+        return true;
+    if (c->matcher.how == TEXT_EQUALS && !c->has_json_syntax) return false;
+    struct slice unescaped = json_unescape(text, &r->filter->buffer);
+    return unescaped.n < text.n && text_matcher_matches(&c->matcher, unescaped);
+}
+
+static bool has_copied_bytes(const struct condition *c, struct slice bytes)
+{
+    return c->copied_bytes.n > 0 &&
+           memmem(bytes.at, bytes.n, c->copied_bytes.at, c->copied_bytes.n) != NULL;
+}
+
+static bool bytes_match(struct candidate *r, const struct condition *c, struct slice bytes)
 {
     if (slice_is_null(bytes)) return false;
     for (size_t i = 0; i < c->encodings_n; i++)
         if (slice_equal(bytes, c->encodings[i])) return true;
-    return text_matcher_matches(&c->matcher, bytes);
+    return text_matches(r, c, bytes) || (has_copied_bytes(c, bytes) && is_binary(bytes));
 }
 
-/* A short key with a schema id may have the size of an integer or a UUID, and is decoded as one if
+/* A short part with a schema id may have the size of an integer or a UUID, and is decoded as one if
  * there is no registry. That misleads only a search for something else. */
-static bool key_may_need_registry(const struct candidate *r, const struct condition *c)
+static bool may_need_registry(const struct candidate *r, const struct condition *c,
+                              enum record_part part)
 {
     const struct record_decoding *d = &r->filter->opts.decoding;
+    enum data_format format = r->parts[part].format;
     struct schema_frame frame;
-    return c->encodings_n == 0 && d->formats[RECORD_KEY] == FORMAT_AUTO &&
+    return (format == FORMAT_INT64 || format == FORMAT_UUID) && c->encodings_n == 0 &&
+           !c->is_number && d->formats[part] == FORMAT_AUTO &&
            decoder_registry(d->decoder) == NULL &&
-           schema_frame_find(r->record, RECORD_KEY, &frame) == SCHEMA_FRAME_FOUND &&
-           !frame.is_in_header && strcmp(frame.id, "0") != 0;
+           schema_frame_find(r->record, part, &frame) == SCHEMA_FRAME_FOUND && !frame.is_in_header;
+}
+
+static bool hex_matches(struct candidate *r, const struct condition *c, enum record_part part,
+                        struct slice bytes)
+{
+    bool is_chosen = r->filter->opts.decoding.formats[part] == FORMAT_HEX;
+    if (is_chosen || c->kind == RECORD_KEY_EQUALS || c->kind == RECORD_KEY_PATTERN)
+        return text_matcher_matches(&c->matcher, r->parts[part].text) || has_copied_bytes(c, bytes);
+    /* Any few digits occur in the hex of some large value, so it is not searched as text. */
+    if (part == RECORD_VALUE)
+        r->reason =
+            "the value is binary data of an unknown format, so only its bytes were searched";
+    return false;
 }
 
 static bool part_matches(struct candidate *r, const struct condition *c, enum record_part part)
 {
     struct slice bytes = part == RECORD_KEY ? r->record->key : r->record->value;
     bool is_typed_as_json = !slice_is_null(c->compact_json);
-    if (bytes_match(c, bytes)) return true;
-    if (!is_typed_as_json && needs_no_decoding(r, part, bytes)) return false;
+    if (bytes_match(r, c, bytes)) return true;
+    if (!is_typed_as_json && !c->has_json_syntax && needs_no_decoding(r, part, bytes)) return false;
     const struct decoded *d = decoded_part(r, part);
     if (d->reason != NULL || d->text.at == bytes.at) return false;
-    if (part == RECORD_KEY && (d->format == FORMAT_INT64 || d->format == FORMAT_UUID) &&
-        key_may_need_registry(r, c))
-        r->reason = "the key may begin with a schema id, but no schema registry is configured";
-    /* Any few digits occur in the hex of some large value. */
-    if (d->format == FORMAT_HEX && part == RECORD_VALUE &&
-        r->filter->opts.decoding.formats[part] != FORMAT_HEX)
-        return false;
+    if (may_need_registry(r, c, part))
+        r->reason =
+            part == RECORD_KEY
+                ? "the key may begin with a schema id, but no schema registry is configured"
+                : "the value may begin with a schema id, but no schema registry is configured";
+    if (d->format == FORMAT_HEX) return hex_matches(r, c, part, bytes);
     if (is_typed_as_json) return slice_equal(d->text, c->compact_json);
     bool is_string = d->is_json && d->text.at[0] == '"';
-    return text_matcher_matches(&c->matcher, d->text) ||
+    return text_matches(r, c, d->text) ||
            (is_string &&
             text_matcher_matches(&c->matcher, json_field_unquote(d->text, &r->filter->buffer)));
 }
 
-static bool has_header(const struct record *record, const struct condition *c)
+static bool has_header(struct candidate *r, const struct condition *c)
 {
-    struct reader headers = reader_of(record->headers);
+    struct reader headers = reader_of(r->record->headers);
     for (struct record_header h; record_header_next(&headers, &h);)
-        if (slice_equal(h.key, c->name) && (c->relation == NULL || bytes_match(c, h.value)))
+        if (slice_equal(h.key, c->name) && (c->relation == NULL || bytes_match(r, c, h.value)))
             return true;
+    return false;
+}
+
+static bool matches_anywhere(struct candidate *r, const struct condition *c)
+{
+    struct reader headers = reader_of(r->record->headers);
+    for (struct record_header h; record_header_next(&headers, &h);)
+        if (text_matcher_matches(&c->matcher, h.key) || bytes_match(r, c, h.value)) return true;
+    for (enum record_part part = RECORD_KEY; part <= RECORD_VALUE; part++)
+        if (part_matches(r, c, part)) return true;
     return false;
 }
 
 static bool has_field(struct candidate *r, struct condition *c)
 {
     const struct decoded *d = decoded_part(r, RECORD_VALUE);
+    bool is_number = data_format_width(d->format) > 0;
+    if (d->reason == NULL && d->text.n > 0 &&
+        (!d->is_json || (is_number && !slice_equal_text(c->name, "$"))))
+        r->reason = "the value is neither valid JSON nor in a known format with fields";
     return d->is_json && json_field_any(d->text, c->name, &r->filter->buffer, field_is_accepted, c);
 }
 
@@ -417,8 +496,10 @@ static bool meets(struct candidate *r, struct condition *c)
     switch (c->kind) {
     case RECORD_KEY_EQUALS:
     case RECORD_KEY_PATTERN: return part_matches(r, c, RECORD_KEY);
-    case RECORD_HAS_HEADER: return has_header(r->record, c);
+    case RECORD_HAS_HEADER: return has_header(r, c);
     case RECORD_HAS_FIELD: return has_field(r, c);
+    case RECORD_ANY_CONTAINS:
+    case RECORD_ANY_PATTERN: return matches_anywhere(r, c);
     default: return part_matches(r, c, RECORD_VALUE);
     }
 }

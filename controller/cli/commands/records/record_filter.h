@@ -15,8 +15,10 @@ enum record_condition {
     RECORD_VALUE_PATTERN,
     RECORD_KEY_EQUALS, /* as text, as an integer, as a UUID, as 0x and hex digits, or as decoded */
     RECORD_KEY_PATTERN,
-    RECORD_HAS_HEADER, /* NAME, NAME=VALUE or NAME~PATTERN */
-    RECORD_HAS_FIELD,  /* PATH (json_field.h), or PATH, one of = != ~ < <= > >=, and an operand */
+    RECORD_HAS_HEADER,   /* NAME, NAME=VALUE or NAME~PATTERN */
+    RECORD_HAS_FIELD,    /* PATH (json_field.h), or PATH, one of = != ~ < <= > >=, and an operand */
+    RECORD_ANY_CONTAINS, /* in the key, the value or a header */
+    RECORD_ANY_PATTERN,
     RECORD_CONDITIONS_N,
 };
 

@@ -17,15 +17,13 @@ struct text_matcher {
     bool ignores_case;
     /* private */
     struct re2_shim *re;
-    struct slice in_json[2]; /* other spellings of the text; null if there is none */
 };
 
 /* Returns false if `err` says what is wrong with the text. Close the matcher in any case. */
 bool text_matcher_compile(struct text_matcher *m, struct arena *a, struct err *err);
 void text_matcher_close(struct text_matcher *m);
 
-/* TEXT_CONTAINS also finds the text where it is escaped as in a JSON string. A null slice never
- * matches. */
+/* A null slice never matches. */
 bool text_matcher_matches(const struct text_matcher *m, struct slice bytes);
 
 #endif

@@ -256,3 +256,97 @@ TEST(invalid_condition_is_rejected_with_its_cause)
             fail_msg("expected %s, got %s", cases[i].cause, o.err.text);
     }
 }
+
+TEST(text_is_found_however_json_escapes_it)
+{
+    assert_true(CONTAINS("Smith&Sons", "{\"company_name\":\"Smith\\u0026Sons\"}"));
+    assert_true(CONTAINS("/api/orders", "a log line before {\"path\":\"\\/api\\/orders\"}"));
+    assert_true(CONTAINS("MÜLLER 😀", "[\"M\\u00fcller \\uD83D\\ude00\"]", .ignores_case = true));
+    assert_true(CONTAINS("say \"hi\"", "{\"text\":\"say \\u0022hi\\\"\"}"));
+    assert_true(
+        FINDS(RECORD_VALUE_PATTERN, "Müller|Meier", BYTES("{\"customer_name\":\"M\\u00fcller\"}")));
+    assert_true(FINDS(RECORD_HAS_FIELD, "a~ü", BYTES("{\"a\":{\"b\":\"\\u00fc\"}}")));
+    assert_true(HAS_KEY("{\"a\":\"ü\"}", "{\"a\": \"\\u00fc\"}"));
+    assert_false(HAS_KEY("a/b", "a\\/b"));
+    assert_false(CONTAINS("ü", "[\"\\\\u00fc\"]"));
+    assert_false(CONTAINS("ü", "cut off \\u00f\\"));
+}
+
+TEST(text_that_is_copied_from_the_console_is_found)
+{
+    assert_true(CONTAINS("\"city\": \"Köln, Rhein\",   \"n\": 1",
+                         "{\"city\":\"K\\u00f6ln, Rhein\",\"n\":1}"));
+    assert_true(CONTAINS("state\": \"paid", "{\"id\" : 1234, \"state\" : \"paid\"}"));
+    assert_true(CONTAINS("ö\\nb", "{\"delivery_note\":\"\\u00f6\\nb\"}"));
+    assert_false(CONTAINS("\"a, b\"", "[\"a,b\"]"));
+    assert_true(CONTAINS("00 fe", "\xff\0\xfe"));
+    assert_true(CONTAINS("61 62", "abc", .format = FORMAT_HEX));
+    assert_false(CONTAINS("61 62", "abc"));
+}
+
+TEST(search_of_everything_covers_the_decoded_key_the_value_and_the_headers)
+{
+    static const char *const present[] = { "299", "Köln", "trace", "a/b", "4711" };
+    struct writer w;
+    writer_init(&w, NULL);
+    record_header_encode(&w, BYTES("trace-id"), BYTES("[\"a\\/b\"]"));
+    record_header_encode(&w, BYTES("n"), BYTES("\0\0\x12\x67"));
+    struct buf *headers = writer_finish_buf(&w);
+    struct record record = { .key = BYTES("\1\x2b"),
+                             .value = BYTES("[\"K\\u00f6ln\"]"),
+                             .headers = buf_slice(headers),
+                             .headers_n = 2 };
+    for (size_t i = 0; i < sizeof present / sizeof *present; i++)
+        if (!run((struct search){ .kind = RECORD_ANY_CONTAINS, .text = present[i] }, record)
+                 .matches)
+            fail_msg("missed %s", present[i]);
+    assert_false(
+        run((struct search){ .kind = RECORD_ANY_CONTAINS, .text = "Bonn" }, record).matches);
+    assert_true(
+        run((struct search){ .kind = RECORD_ANY_PATTERN, .text = "^2.9$" }, record).matches);
+    buf_unref(headers);
+}
+
+TEST(decimals_are_compared_exactly_by_their_value)
+{
+    static const char value[] =
+        "{\"price\":\"120.00\",\"zero\":\"-0.0\",\"small\":-5e-2,\"hash\":\"1e2\","
+        "\"id\":\"123456789012345678901234567891\"}";
+    static const struct {
+        const char *typed;
+        bool matches;
+    } cases[] = {
+        { "price=120", true },
+        { "price!=120", false },
+        { "price=\"120\"", false },
+        { "price=0120", false },
+        { "price=12", false },
+        { "price<120.001", true },
+        { "zero=0", true },
+        { "small=-0.050", true },
+        { "small>-0.1", true },
+        { "small<0", true },
+        { "hash=100", false },
+        { "id=123456789012345678901234567890", false },
+        { "id>123456789012345678901234567890", true },
+    };
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++)
+        if (FINDS(RECORD_HAS_FIELD, cases[i].typed, BYTES(value)) != cases[i].matches)
+            fail_msg("%s", cases[i].typed);
+}
+
+static int64_t doubts_about(enum record_condition kind, struct slice value)
+{
+    return run((struct search){ .kind = kind, .text = "id" }, (struct record){ .value = value })
+        .doubts_n;
+}
+
+TEST(value_in_an_unknown_format_is_a_doubt_and_a_tombstone_is_none)
+{
+    assert_int_equal(doubts_about(RECORD_HAS_FIELD, BYTES("{\"id\": NaN}")), 1);
+    assert_int_equal(doubts_about(RECORD_HAS_FIELD, BYTES("\0\0\0\0\1\4k1")), 1);
+    assert_int_equal(doubts_about(RECORD_VALUE_CONTAINS, BYTES("\0\0\0\0\1\4k1")), 1);
+    assert_int_equal(doubts_about(RECORD_VALUE_CONTAINS, BYTES("U\0T\0F\0 \0o\0f\0 \0i\0d\0")), 1);
+    assert_int_equal(doubts_about(RECORD_VALUE_CONTAINS, BYTES("other text")), 0);
+    assert_int_equal(doubts_about(RECORD_HAS_FIELD, SLICE_NULL), 0);
+}
