@@ -15,6 +15,7 @@ enum { WORDS_MAX = 128 };
  * denied also gets a row in view_permissions.c. */
 static const struct console_action actions[] = {
     { "cluster", .view = view_cluster },
+    { "cluster/visible", .view = view_cluster_visible },
     { "cluster/rebalance", .group = "cluster", .command = "rebalance", .options = "dry-run",
       .is_change = true },
     { "cluster/cancel", .group = "cluster", .command = "cancel", .is_change = true },
@@ -25,6 +26,7 @@ static const struct console_action actions[] = {
     { "permissions", .view = view_permissions },
     { "stats", .view = view_stats },
     { "topic/list", .group = "topic", .command = "list" },
+    { "topic/visible", .view = view_visible_topics },
     { "topic/partitions", .view = view_partitions },
     { "topic/groups", .view = view_topic_groups },
     { "topic/settings", .group = "topic", .command = "config" },

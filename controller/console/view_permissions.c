@@ -172,3 +172,14 @@ int view_permissions(struct cli *cli, const json_t *parameters)
     }
     return view_print(cli, denied);
 }
+
+int view_cluster_visible(struct cli *cli, const json_t *parameters)
+{
+    enum cli_exit exit;
+    struct lacking lacking = { { 0 } };
+    struct brokers *b = cli_brokers(cli, &exit);
+    if (b == NULL) return exit;
+    ask_about_cluster_and_topic(cli, b, NULL, &lacking);
+    bool is_visible = (lacking.on[ACL_RESOURCE_CLUSTER] & BIT(ACL_OP_DESCRIBE)) == 0;
+    return view_print(cli, json_pack("{s:b}", "is_visible", is_visible));
+}

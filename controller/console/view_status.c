@@ -1,6 +1,7 @@
 /* The views that show parts of the cluster status. */
 #include "common/base/assert.h"
 #include "controller/cli/client/await.h"
+#include "controller/cli/client/topic_status.h"
 #include "controller/cli/views/status_view.h"
 #include "controller/console/views.h"
 
@@ -71,4 +72,16 @@ int view_partitions(struct cli *cli, const json_t *parameters)
     s.partitions.n = s.partitions.n - first < count ? s.partitions.n - first : count;
     return view_print(cli,
                       json_pack("{s:o, s:o}", "summary", summary, "topics", status_topics(&s)));
+}
+
+int view_visible_topics(struct cli *cli, const json_t *parameters)
+{
+    struct cluster_status_response s;
+    struct err err;
+    bool has_topic = json_object_get(parameters, "topic") != NULL;
+    const char *topic = has_topic ? view_topic(cli, parameters) : NULL;
+    if (has_topic && topic == NULL) return CLI_USAGE;
+    enum status status = topic_status_of_broker(cli, topic, cli->timeout_ms, &cli->arena, &s, &err);
+    if (status != STATUS_OK) return cli_fail_unanswered(cli, status, &err);
+    return view_print(cli, status_topic_rows(&s));
 }

@@ -7,6 +7,10 @@
 
 /* `flotilla cluster status`, whose `topics` hold only the first partitions that are not healthy. */
 int view_cluster(struct cli *cli, const json_t *parameters);
+/* Whether the user has Describe on the cluster. */
+int view_cluster_visible(struct cli *cli, const json_t *parameters);
+/* {topic?}: the rows of `flotilla topic list` from a broker, which needs no right on the cluster. */
+int view_visible_topics(struct cli *cli, const json_t *parameters);
 /* {topic, first, count}: one page of `flotilla topic describe`. */
 int view_partitions(struct cli *cli, const json_t *parameters);
 /* {topic?, first?, count?}: sizes and traffic counters by broker, topic and partition. */

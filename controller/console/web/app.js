@@ -2,10 +2,11 @@
 //
 // A page is a module in pages/ whose default export has:
 //   path      "topics/:topic/:tab?", matched against the address after "#/"
-//   nav       {label, icon, order}, if the navigation links to it
+//   nav       {label, icon, order, isForAll}, if the navigation links to it. Without isForAll, the link
+//             is shown only to users who have Describe on the cluster.
 //   render    (view, parameters); see lib/view.js
 import pages from "./pages.js";
-import { onSignedOut, resumeSession, signOut } from "./lib/api.js";
+import { call, onSignedOut, resumeSession, signOut } from "./lib/api.js";
 import { h, icon } from "./lib/dom.js";
 import { View } from "./lib/view.js";
 import { emptyState, notice, toast } from "./lib/widgets.js";
@@ -14,6 +15,7 @@ import { signIn, signInFromAddress } from "./sign-in.js";
 let main = null;
 let view = null;
 let session = null;
+let seesCluster = true;
 
 function match(pattern, segments) {
   const parts = pattern.split("/");
@@ -31,9 +33,11 @@ function match(pattern, segments) {
   return parameters;
 }
 
+const home = () => (seesCluster ? "overview" : "topics");
+
 function addressSegments() {
   try {
-    return (location.hash.replace(/^#\/?/, "") || "overview").split("/").map(decodeURIComponent);
+    return (location.hash.replace(/^#\/?|\?.*/g, "") || home()).split("/").map(decodeURIComponent);
   } catch {
     return [];
   }
@@ -59,7 +63,7 @@ function showPage() {
   const wasOnTab = document.activeElement?.closest(".tabs");
   const wasInPage = main.contains(document.activeElement);
   view?.close();
-  view = new View(main, permissionScope(page, parameters));
+  view = new View(main, permissionScope(page, parameters), { seesCluster });
   showMenu(false);
   for (const link of document.querySelectorAll("nav.sections a")) {
     link.ariaCurrent = link.hash === `#/${segments[0]}` ? "page" : null;
@@ -81,11 +85,11 @@ function toggleTheme() {
 }
 
 function sidebar() {
-  const links = pages.filter((page) => page.nav).sort((a, b) => a.nav.order - b.nav.order);
+  const links = pages.filter(({ nav }) => nav && (seesCluster || nav.isForAll)).sort((a, b) => a.nav.order - b.nav.order);
   const tool = (label, name, onclick) =>
     h("button.icon-button", { title: label, "aria-label": label, onclick }, icon(name));
   return h("aside",
-    h("a.brand", { href: "#/overview" }, h("img", { src: "logo.svg", alt: "" }), "Flotilla"),
+    h("a.brand", { href: `#/${home()}` }, h("img", { src: "logo.svg", alt: "" }), "Flotilla"),
     h("button.icon-button.menu", {
       "aria-label": "Menu", onclick: (event) => showMenu(event.currentTarget.ariaExpanded !== "true"),
     }, icon("menu")),
@@ -99,6 +103,12 @@ function sidebar() {
       tool("Sign out", "exit", () => signOut().catch((error) => toast(error.message, "bad")))));
 }
 
+// If no broker can tell, the pages report their own errors.
+async function maySeeCluster() {
+  if (session.is_super_user || session.sign_in === "token") return true;
+  return call("cluster/visible").then((result) => result.is_visible, () => true);
+}
+
 async function start() {
   view?.close();
   main = null;
@@ -110,6 +120,8 @@ async function start() {
     return;
   }
   if (!session.user) session = await signIn(session, tokenError);
+  seesCluster = await maySeeCluster();
+  if (location.hash === "#/overview") history.replaceState(null, "", `#/${home()}`);
   main = h("main", { tabindex: -1 });
   document.body.replaceChildren(h("div.frame", sidebar(), main));
   showPage();

@@ -154,6 +154,8 @@ def test_no_dialog_has_a_serious_violation_in_either_theme_or_overflows_a_phone(
         browser.go(*address.split("/"))
         wait_loaded(browser)
         for label in labels:
+            if label in browser.text(".menu-items"):
+                browser.click("More actions")
             browser.click(label)
             browser.wait("the dialog", lambda: browser.text("dialog h2") and "Preparing" not in browser.text("dialog"))
             if label == "Produce record":
@@ -248,6 +250,7 @@ def test_records_are_deleted_only_after_a_preview_and_the_topics_name(cluster, b
     cluster.flotilla("topic", "create", "trimmed", "--partitions", 1, "--wait")
     cluster.flotilla("produce", "trimmed", stdin="0\n1\n2\n3\n")
     browser.go("topics", "trimmed")
+    browser.click("More actions")
     browser.click("Delete records")
     assert browser.run("return document.querySelector('dialog [type=submit]').disabled")
     browser.type("offset", "3")
@@ -335,6 +338,22 @@ def test_acls_are_added_edited_and_deleted(cluster, browser):
     browser.click("Delete", within=row)
     browser.submit("Delete")
     assert stored() == {reading}
+
+
+def test_presets_add_the_same_acls_as_the_cli(cluster, browser):
+    def stored(user):
+        return [{**acl, "principal": None} for acl in cluster.ask("acl", "list", user)]
+
+    browser.go("access", "acls")
+    for preset, option in (("consumer", "group"), ("producer", "transactional-id")):
+        cluster.flotilla("acl", "add", "typed", f"--{preset}", "--topic", "shop.", f"--{option}", "app.", "--prefixed")
+        browser.click("Add ACLs")
+        browser.choose("preset", preset)
+        browser.choose("match", "Prefixed")
+        for name, text in (("principal", "clicked"), ("topic", "shop."), (option.replace("-", "_"), "app.")):
+            browser.type(name, text)
+        browser.submit("Add")
+        assert stored("clicked") == stored("typed")
 
 
 def test_quotas_are_set_edited_and_deleted(cluster, browser):
@@ -556,6 +575,25 @@ def test_controls_that_the_user_may_not_use_are_disabled_with_the_reason(browser
         browser.wait(f"{address} has {controls}", lambda wanted=controls: wanted.items() <= browser.run(script).items())
         assert "Some controls are disabled, because you lack" in browser.text(".notices")
     assert presentation_faults(browser) == []
+
+
+def test_user_who_may_only_consume_reaches_the_records_without_an_error(cluster, browser):
+    cluster.flotilla("user", "create", "reader", "--iterations", 4096, stdin=PASSWORD)
+    cluster.flotilla("acl", "add", "reader", "--consumer", "--topic", "orders", "--group", "billing")
+    sign_in(browser, "reader")
+    browser.go("overview")
+    browser.driver.refresh()
+    wait_column(browser, "Topic", ["orders"])
+    assert browser.text(".notice.bad") == ""
+    browser.click("orders")
+    wait_row(browser, Value='{"id": 1}')
+    wait_figure(browser, "Partitions", "1")
+    browser.wait("the menu explains itself", lambda: "you lack" in browser.text(".menu-items"))
+    assert browser.text(".notices") == ""
+    for section in browser.run("return [...document.querySelectorAll('nav.sections a')].map((a) => a.hash.slice(2))"):
+        browser.go(section)
+        wait_loaded(browser)
+        assert browser.text(".notice.bad") == "", section
 
 
 def test_no_page_stays_at_loading_for_a_user_without_permissions(browser):

@@ -107,6 +107,7 @@ def test_topic_is_created_configured_written_and_deleted_by_clicking(cluster, br
     browser.submit("Save")
     assert retention() == "3600000"
 
+    browser.click("More actions")
     browser.click("Delete topic")
     browser.type("confirmation", "clicked")
     browser.submit("Delete")

@@ -11,7 +11,7 @@ from cluster import TestCluster
 from servers.schema_registry import SchemaRegistry, configure_controller, framed, recorded_records
 from txn_wire import RawProducer, find_coordinator
 from web.accessibility import presentation_faults
-from web.browser import Browser
+from web.browser import DESKTOP, PHONE, Browser
 from web.console_client import sign_in_link
 from web.record_search import fill_topic
 
@@ -99,6 +99,7 @@ def test_one_record_is_found_among_many_and_its_link_leads_to_it(cluster, page, 
     cluster.flotilla("produce", topic, "--key", "|", seconds=600,
                      stdin="".join(f"{i}|{'needle' if i == 1234 else 'hay'}\n" for i in range(count)))
     page.go("topics", topic)
+    page.show_more_options()
     page.search(key="1234")
     page.wait_text(".found", "1 match · searched all")
     page.wait_values(["needle"])
@@ -172,6 +173,44 @@ def test_header_field_pattern_and_range_narrow_the_search(cluster, page):
     page.wait_values(['{"n": 69}', values[59]])
 
 
+def test_one_box_searches_everything_and_the_address_keeps_the_search(cluster, page):
+    text = "Köln & Co?#%"
+    fill_topic(cluster, "anywhere", [
+        {"key": text, "value": "by key"}, {"value": json.dumps([text, "\n\\u00f6"])}, {"value": "other"},
+        {"value": "by header", "headers": {"firm": text}}])
+    found = ["by header", rf'["{text}", "\n\\u00f6"]', "by key"]
+    page.go("topics", "anywhere")
+    page.search(text=text)
+    page.wait_values(found)
+    page.choose("position", "beginning", within="//form")
+    page.driver.refresh()
+    page.wait_values(found[::-1])
+    page.driver.back()
+    page.wait_values(found)
+    page.run("location.hash = '#/topics/anywhere?position=time&time=2001-01-01T00:00:00Z&text=OTHER&ignore_case=on'")
+    page.wait_values(["other"])
+    page.run("location.hash = '#/topics/anywhere?position=time&time=never'")
+    page.wait_text(".notices", "incomplete or invalid")
+    page.go("topics", "anywhere", "records", "0", "1")
+    page.wait_text(".json-string", text)
+
+
+def test_topic_opens_with_wide_values_and_without_its_delete_buttons(cluster, page):
+    fill_topic(cluster, "opened", [{"key": "k", "value": "v"}])
+    page.go("topics", "opened")
+    page.wait_values(["v"])
+    for width, height in (PHONE, DESKTOP):
+        page.resize(width, height)
+        value, table = (page.driver.find_element("css selector", s).rect for s in ("[data-column=Value]", ".records"))
+        assert value["width"] > 0.6 * table["width"] and value["y"] < 0.7 * height
+    deleter = page.driver.find_element("xpath", "//button[.='Delete topic']")
+    assert not deleter.is_displayed()
+    page.click("More actions")
+    assert deleter.is_displayed()
+    page.click_at("//h1")
+    assert not deleter.is_displayed()
+
+
 def test_each_format_is_detected_and_can_be_overridden(cluster, page):
     recorded = recorded_records()
     cases = [
@@ -201,7 +240,7 @@ def test_each_format_is_detected_and_can_be_overridden(cluster, page):
     page.show_more_options()
     page.search(field="home.city.name=Oslo")
     page.wait_cells("Value", [cases[10][1:]])
-    page.wait_text(".remarks", "could not be decoded")
+    page.wait_text(".remarks", "records could not be decoded")
 
     page.go("topics", "formats", "records", "0", "0")
     page.wait_text("[data-part=value] .reason", "999")

@@ -6,6 +6,7 @@ import { plural, sentence } from "../lib/format.js";
 import { change, field, openDialog, select } from "../lib/forms.js";
 import { actionsColumn, textColumn } from "../lib/table.js";
 import { badge, button, toast } from "../lib/widgets.js";
+import { presetFields, presetParameters } from "./acl-presets.js";
 import { rethrowForForm } from "./advice.js";
 
 /**
@@ -89,13 +90,16 @@ function aclFields(old) {
     pattern.value = isPrefixed(old) ? "Prefixed" : "Literal";
   }
   showOperations(old ? [old.operation] : []);
+  const custom = h("fieldset.stack",
+    h("div.fields", field("Permission", permission), field("Resource", type)),
+    naming,
+    h("fieldset", h("legend", "Operations"), operations));
   return {
     nodes: [
       h("div.fields", field("Principal", principal, "A user's name, or * for every user"),
         field("Host", host, "An IP address")),
-      h("div.fields", field("Permission", permission), field("Resource", type)),
-      naming,
-      h("fieldset", h("legend", "Operations"), operations),
+      !old && presetFields(custom),
+      custom,
     ],
     chosen,
   };
@@ -111,12 +115,12 @@ function editAcl(onChange, old) {
     title: old ? "Edit ACL" : "Add ACLs",
     action: old ? "Save" : "Add",
     content: fields.nodes,
-    async submit(/** @type {Acl} */ typed) {
+    async submit(/** @type {Acl & Record<string, string>} */ typed) {
       const operations = fields.chosen();
-      if (operations.length === 0) throw new Error("Choose at least one operation.");
+      if (!typed.preset && operations.length === 0) throw new Error("Choose at least one operation.");
       let warning = "";
       /** @type {Acl[]} */
-      const added = await call("acl/add", parametersOf(typed, operations),
+      const added = await call("acl/add", typed.preset ? presetParameters(typed) : parametersOf(typed, operations),
         { onWarning: (/** @type {string} */ text) => (warning = text) }).catch(rethrowForForm);
       try {
         if (old && !added.map(identity).includes(identity(old))) await call("acl/delete", parametersOf(old));

@@ -3,14 +3,25 @@
 import { h } from "./dom.js";
 
 const TOKEN = /"(?:[^"\\]|\\.)*"|[{}[\],:]|[^\s{}[\],:"]+/g;
+const ESCAPE = /\\u[dD][89abAB]\p{AHex}{2}\\u[dD][c-fC-F]\p{AHex}{2}|\\u\p{AHex}{4}|\\[\\/]/gu;
+// As json_escape_is_kept in controller/decode, so that a search finds what is shown.
+const KEPT_ESCAPED = /[\p{Cc}\p{Cs}\u2028-\u202e\u2066-\u2069]/u;
 const INDENT_MAX = 40;
 
 export function isJsonDocument(text) {
   try {
-    return /^\s*[{[]/.test(text) && JSON.parse(text) !== undefined;
+    return /^\s*[{["]/.test(text) && JSON.parse(text) !== undefined;
   } catch {
     return false;
   }
+}
+
+/** @param {string} json or a piece of it */
+export function withoutNeedlessEscapes(json) {
+  return json.replace(ESCAPE, (escape) => {
+    const character = JSON.parse(`"${escape}"`);
+    return KEPT_ESCAPED.test(character) ? escape : JSON.stringify(character).slice(1, -1);
+  });
 }
 
 function kindOf(token, next) {

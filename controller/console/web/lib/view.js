@@ -26,9 +26,13 @@ export class View {
   #failed = new Set(); // the loads whose last run failed
   #scope;
   #permissions = null;
+  // Says why controls are disabled. A page may replace it, to say so elsewhere than at its top.
+  explainPermissions = (text) => this.say(Permissions, text, "plain");
 
   // `scope` holds the parameters of the action `permissions`, or is null if the user may do everything.
-  constructor(main, scope) {
+  // `seesCluster` says whether the user has Describe on the cluster.
+  constructor(main, scope, { seesCluster }) {
+    this.seesCluster = seesCluster;
     this.#scope = scope;
     fill(main, this.#header, this.#notices, this.#body);
     scrollTo(0, 0);
@@ -69,7 +73,7 @@ export class View {
     if (!this.#scope) return control;
     this.#permissions ??= this.#watchPermissions();
     this.#permissions.guard(control, action);
-    this.say(Permissions, this.#permissions.summary(), "plain");
+    this.explainPermissions(this.#permissions.summary());
     return control;
   }
 
@@ -82,7 +86,7 @@ export class View {
         await call("permissions", this.#scope, { signal, isRefresh }).catch(() => null);
       if (signal.aborted) return;
       if (denied) permissions.update(denied);
-      if (denied) this.say(Permissions, permissions.summary(), "plain");
+      if (denied) this.explainPermissions(permissions.summary());
       setTimeout(ask, PERMISSIONS_EVERY_MS, true);
     };
     ask(false);

@@ -37,4 +37,4 @@ function render(view) {
   })));
 }
 
-export default { path: "groups", nav: { label: "Consumer groups", icon: "people", order: 40 }, render };
+export default { path: "groups", nav: { label: "Consumer groups", icon: "people", order: 40, isForAll: true }, render };

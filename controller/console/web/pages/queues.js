@@ -69,7 +69,8 @@ function stagingTopics(view) {
 
 function render(view) {
   view.heading("Queues");
-  view.append(card("Share groups", shareGroups(view)), card("Staging topics", stagingTopics(view)));
+  view.append(card("Share groups", shareGroups(view)));
+  if (view.seesCluster) view.append(card("Staging topics", stagingTopics(view)));
 }
 
-export default { path: "queues", nav: { label: "Queues", icon: "clock", order: 50 }, render };
+export default { path: "queues", nav: { label: "Queues", icon: "clock", order: 50, isForAll: true }, render };

@@ -39,4 +39,4 @@ function render(view) {
   }, SUBJECTS_EVERY_MS);
 }
 
-export default { path: "schemas", nav: { label: "Schemas", icon: "schema", order: 55 }, render };
+export default { path: "schemas", nav: { label: "Schemas", icon: "schema", order: 55, isForAll: true }, render };

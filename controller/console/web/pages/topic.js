@@ -1,6 +1,7 @@
 import { STATUS_EVERY_MS, topicBadge } from "../lib/cluster.js";
-import { h, patch } from "../lib/dom.js";
+import { fill, h, patch } from "../lib/dom.js";
 import { byteRate, bytes, number } from "../lib/format.js";
+import { menu } from "../lib/menu.js";
 import { pollTraffic, topicTraffic } from "../lib/traffic.js";
 import { button, figures, tabs } from "../lib/widgets.js";
 import { deleteTopic, growTopic } from "../topic/dialogs.js";
@@ -23,29 +24,47 @@ function render(view, { topic, tab: wanted }) {
   const name = Object.hasOwn(TABS, wanted) ? wanted : "records";
   let partitions = 0;
   const health = h("div.line");
-  const summary = figures("Partitions", "Records", "Size", "In", "Out");
+  const summary = figures("Partitions", ...(view.seesCluster ? ["Records", "Size", "In", "Out"] : []));
+  summary.node.className = "brief-figures";
+  const lacking = h("p.remark");
+  // A user who comes to read records is not greeted with what else is forbidden.
+  if (name === "records") view.explainPermissions = (text) => fill(lacking, text);
   const tab = TABS[name](view, topic, () => refreshers.forEach((refresh) => refresh()));
   const parameters = () => ({ topic, ...(tab.range?.() ?? { count: 0 }) });
   view.heading(topic, {
     parent: ["Topics", "topics"],
     beside: health,
     actions: [
-      view.permit(button("Delete topic", () => deleteTopic(topic), { kind: "quiet-danger" }), "topic/delete"),
-      view.permit(button("Delete records", () => deleteRecords(topic, tab.onProduced), { kind: "quiet-danger" }),
-        "topic/trim"),
-      view.permit(button("Add partitions", () => growTopic(topic, partitions)), "topic/grow"),
-      view.permit(button("Produce record", () => produceRecord(topic, tab.onProduced),
-        { kind: "primary", iconName: "plus" }), "record/produce"),
+      view.permit(button("Produce record", () => produceRecord(topic, tab.onProduced), { iconName: "plus" }),
+        "record/produce"),
+      menu("More actions", [
+        view.permit(button("Add partitions", () => growTopic(topic, partitions)), "topic/grow"),
+        view.permit(button("Delete records", () => deleteRecords(topic, tab.onProduced), { kind: "quiet-danger" }),
+          "topic/trim"),
+        view.permit(button("Delete topic", () => deleteTopic(topic), { kind: "quiet-danger" }), "topic/delete"),
+        lacking,
+      ]),
     ],
   });
-  view.append(summary.node, tabs(LABELS, name, "topics", topic), tab.node);
+  const labels = { ...LABELS };
+  if (!view.seesCluster) delete labels.partitions;
+  view.append(summary.node, tabs(labels, name, "topics", topic), tab.node);
 
-  async function loadStatus(call) {
-    const status = await call("topic/partitions", parameters());
-    const [row] = status.summary;
+  function showRow(row) {
     partitions = row.partitions;
     patch(health, [topicBadge(row)]);
     summary.update({ Partitions: [number(partitions), `replication ${row.replication}`] });
+  }
+
+  async function loadMetadata(call) {
+    const [row] = await call("topic/visible", { topic });
+    if (!row) throw new Error(`Topic ${topic} does not exist.`);
+    showRow(row);
+  }
+
+  async function loadStatus(call) {
+    const status = await call("topic/partitions", parameters());
+    showRow(status.summary[0]);
     tab.onStatus?.(status);
   }
 
@@ -60,10 +79,9 @@ function render(view, { topic, tab: wanted }) {
     tab.onStats?.(stats);
   }
 
-  const refreshers = [
-    view.poll(loadStatus, STATUS_EVERY_MS),
-    pollTraffic(view, topicTraffic(topic), showStats, parameters),
-  ];
+  const refreshers = view.seesCluster || tab.onStatus
+    ? [view.poll(loadStatus, STATUS_EVERY_MS), pollTraffic(view, topicTraffic(topic), showStats, parameters)]
+    : [view.poll(loadMetadata, STATUS_EVERY_MS)];
 }
 
 export default { path: "topics/:topic/:tab?", render };

@@ -6,10 +6,12 @@ import { clusterTraffic, pollTraffic, rateColumn, sum } from "../lib/traffic.js"
 import { button, card, figures } from "../lib/widgets.js";
 import { createTopic } from "../topic/dialogs.js";
 
+const NO_TOPIC = "You may see no topic. That needs the Read, Write or Describe permission on a topic.";
+
 function render(view) {
   let topics = null;
   let traffic = null;
-  const summary = figures("Topics", "Partitions", "Records", "Size");
+  const summary = figures("Topics", "Partitions", ...(view.seesCluster ? ["Records", "Size"] : []));
   const internal = h("input", { type: "checkbox", onchange: show });
   const list = table({
     empty: "There are no topics yet.",
@@ -21,11 +23,13 @@ function render(view) {
       { title: "State", value: (row) => -(row.leaderless + row.blocked + row.working), cell: topicBadge },
       numberColumn("Partitions", "partitions"),
       numberColumn("Replicas", "replication"),
-      numberColumn("Records", "records"),
-      numberColumn("Size", "size_bytes", bytes),
-      rateColumn("In", "produced_bytes"),
-      rateColumn("Out", "fetched_bytes"),
-    ],
+      view.seesCluster && [
+        numberColumn("Records", "records"),
+        numberColumn("Size", "size_bytes", bytes),
+        rateColumn("In", "produced_bytes"),
+        rateColumn("Out", "fetched_bytes"),
+      ],
+    ].flat().filter(Boolean),
   });
 
   function show() {
@@ -50,13 +54,15 @@ function render(view) {
   });
   view.append(summary.node, card(null, list.node));
   view.poll(async (call) => {
-    topics = await call("topic/list");
+    topics = await call(view.seesCluster ? "topic/list" : "topic/visible");
+    if (!view.seesCluster && topics.length === 0) throw new Error(NO_TOPIC);
     show();
   }, STATUS_EVERY_MS);
+  if (!view.seesCluster) return;
   pollTraffic(view, clusterTraffic, (sample) => {
     traffic = sample.topics;
     show();
   });
 }
 
-export default { path: "topics", nav: { label: "Topics", icon: "layers", order: 30 }, render };
+export default { path: "topics", nav: { label: "Topics", icon: "layers", order: 30, isForAll: true }, render };

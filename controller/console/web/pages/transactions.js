@@ -53,4 +53,4 @@ function render(view) {
     "a transaction at its timeout, and ", h("code", "flotilla transaction abort"), " does so at once."));
 }
 
-export default { path: "transactions", nav: { label: "Transactions", icon: "commit", order: 52 }, render };
+export default { path: "transactions", nav: { label: "Transactions", icon: "commit", order: 52, isForAll: true }, render };

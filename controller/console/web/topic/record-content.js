@@ -1,7 +1,7 @@
 // The key, the value and the headers of a record, as bytes, as text and as elements.
 import { h } from "../lib/dom.js";
 import { bytes } from "../lib/format.js";
-import { isJsonDocument, prettyJson } from "../lib/json.js";
+import { isJsonDocument, prettyJson, withoutNeedlessEscapes } from "../lib/json.js";
 import { formatLabel } from "./record-formats.js";
 
 /**
@@ -14,7 +14,7 @@ import { formatLabel } from "./record-formats.js";
  *   size_bytes: number, is_shortened: boolean, transaction?: string}} TopicRecord
  */
 
-const PREVIEW_CHARACTERS = 200;
+const PREVIEW_CHARACTERS = 300;
 const SHOWN_CHARACTERS_MAX = 256 * 1024;
 const HEX_COLUMNS = 16;
 const HEX_DIGITS = Array.from({ length: 256 }, (_, byte) => byte.toString(16).padStart(2, "0"));
@@ -50,6 +50,17 @@ export function shownOf(holder, part) {
 }
 
 /**
+ * The text of a part that is not shown as hex. With the format Text, an object keeps its escapes.
+ * @type {(holder: Holder, part: Part) => string}
+ */
+function readableText(holder, part) {
+  const decoded = holder.decoded?.[part];
+  const text = decoded?.text ?? holder[part] ?? "";
+  const isJson = decoded?.is_json || ((!decoded || text.startsWith('"')) && isJsonDocument(text));
+  return isJson ? withoutNeedlessEscapes(text) : text;
+}
+
+/**
  * Control characters become their symbols, such as ␀.
  * @param {string} text
  */
@@ -77,7 +88,7 @@ export function preview(holder, part, characters = PREVIEW_CHARACTERS) {
   if (!decoded) return h("span.remark", "null");
   const { format, reason } = decoded;
   const data = format === "hex" && bytesOf(holder, part);
-  const text = data ? hex(data.subarray(0, characters / 3), " ") : decoded.text ?? holder[part] ?? "";
+  const text = data ? hex(data.subarray(0, characters / 3), " ") : readableText(holder, part);
   const label = reason ? "Not decoded" : format !== "text" && format !== "json" && formatLabel(format);
   return h(reason ? "code.warn" : "code.plain", { "data-format": label, title: reason }, visible(text.slice(0, characters)));
 }
@@ -87,7 +98,7 @@ function payload(holder, part) {
   const decoded = decodedOf(holder, part);
   if (!decoded) return h("span.remark", "null");
   const data = decoded.format === "hex" && bytesOf(holder, part);
-  const text = data ? hexDump(data.subarray(0, SHOWN_CHARACTERS_MAX / 4)) : decoded.text ?? holder[part] ?? "";
+  const text = data ? hexDump(data.subarray(0, SHOWN_CHARACTERS_MAX / 4)) : readableText(holder, part);
   if (!text) return h("span.remark", "empty");
   const isCut = data ? data.length > SHOWN_CHARACTERS_MAX / 4 : text.length > SHOWN_CHARACTERS_MAX;
   const isJson = !isCut && (decoded.is_json || !holder.decoded) && isJsonDocument(text);

@@ -14,8 +14,12 @@ const LABELS = new Map([
 /** @param {string} format */
 export const formatLabel = (format) => LABELS.get(format) ?? format;
 
-/** @type {(topic: string, onChange: () => void) => {nodes: HTMLElement[], parameters: () => object}} */
-export function formatFields(topic, onChange) {
+/**
+ * @param {string} topic
+ * @param {() => void} onChange
+ * @param {Record<string, string>} [given] formats that win over the remembered ones
+ */
+export function formatFields(topic, onChange, given = {}) {
   const [key, value] = ["key_format", "value_format"].map((name) => {
     const stored = `${name} ${topic}`;
     const choice = select({
@@ -26,12 +30,13 @@ export function formatFields(topic, onChange) {
         onChange();
       },
     }, [...LABELS]);
-    const remembered = localStorage.getItem(stored) ?? "";
+    const remembered = given[name] ?? localStorage.getItem(stored) ?? "";
     if (LABELS.has(remembered)) choice.value = remembered;
     return choice;
   });
   return {
     nodes: [field("Key format", key), field("Value format", value)],
     parameters: () => ({ key_format: key.value, value_format: value.value }),
+    chosen: () => Object.fromEntries([key, value].filter((c) => c.value !== "auto").map((c) => [c.name, c.value])),
   };
 }

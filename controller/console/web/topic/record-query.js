@@ -39,12 +39,13 @@ export function queryForm(buttons, onChange) {
   const inUse = h("span.badge.info", { hidden: true });
   const more = h("details", h("summary", "More options", inUse),
     h("div.query-fields",
+      wideField("Key is", textInput("key", "Text, integer or UUID")),
       wideField("Header", textInput("header", "name or name=value")),
       wideField("Field of the value", textInput("field", "One test, such as total>100")),
       until.nodes,
       field("Count", select({ name: "count" }, [50, 100, 250, 500].map((n) => [n, n])))),
     h("div.query-checks",
-      checkbox("pattern", "Key and value are patterns (RE2)"),
+      checkbox("pattern", "Search text and key are patterns (RE2)"),
       checkbox("ignore_case", "Ignore case"),
       checkbox("aborted", "Show aborted records")));
   const form = h("form.query", {
@@ -56,9 +57,8 @@ export function queryForm(buttons, onChange) {
     },
     /** @param {any} event */
     onchange: ({ target }) => target.type !== "search" && isComplete() && onChange(),
-  }, h("div.query-fields",
-    wideField("Key", textInput("key", "Text, integer or UUID")),
-    wideField("Value contains", textInput("text", "Any text")),
+  }, h("div.query-fields.first",
+    wideField("Search", textInput("text", "Search keys, values and headers")),
     position.nodes,
     field("Partition", h("input", { name: "partition", type: "number", min: 0, placeholder: "All" })),
     h("div.actions", buttons)), more);
@@ -69,28 +69,52 @@ export function queryForm(buttons, onChange) {
     return [...form.elements].every((control) => !control.willValidate || control.validity.valid);
   }
 
+  const allValues = () => /** @type {Record<string, string>} */ (Object.fromEntries(new FormData(form)));
+  const defaults = allValues();
+
+  function showInUse() {
+    const values = allValues();
+    const used = ["key", "header", "field", "pattern", "ignore_case", "aborted", "until"]
+      .filter((name) => values[name] !== defaults[name]).length;
+    Object.assign(inUse, { hidden: used === 0, textContent: `${used} in use` });
+    form.classList.toggle("narrowed", values.partition !== "" || values.position !== defaults.position);
+  }
+
+  /** @param {Record<string, string>} values */
+  function setValues(values) {
+    for (const control of form.querySelectorAll("[name]")) {
+      if (control.type === "checkbox") control.checked = values[control.name] === "on";
+      else control.value = values[control.name] ?? defaults[control.name] ?? "";
+      control.dispatchEvent(new Event("change")); // it shows the fields of a position, and does not bubble
+    }
+  }
+
   return {
     node: form,
     isComplete,
-    values: () => Object.fromEntries(new FormData(form)),
-    /** @param {Record<string, any>} values */
+    changedValues: () =>
+      Object.fromEntries(Object.entries(allValues()).filter(([name, value]) => value && value !== defaults[name])),
+    /**
+     * Returns false, and leaves the defaults, if a field does not accept its value.
+     * @param {Record<string, string>} values
+     */
     restore(values) {
-      for (const [name, value] of Object.entries(values)) {
-        const control = form.elements.namedItem(name);
-        control[control.type === "checkbox" ? "checked" : "value"] = value;
-        control.dispatchEvent(new Event("change")); // it shows the fields of a position, and does not bubble
-      }
+      setValues(values);
+      const isValid = isComplete() && [...form.querySelectorAll("[name]")].every((control) =>
+        control.value !== "" || !(values[control.name] || defaults[control.name]));
+      if (!isValid) setValues({});
+      showInUse();
+      more.open = !inUse.hidden;
+      return isValid;
     },
     /** @param {{isLive: boolean}} options a live tail has no position and no end */
     parameters({ isLive }) {
-      const values = /** @type {Record<string, string>} */ (Object.fromEntries(new FormData(form)));
+      const values = allValues();
       const from = isLive ? "newest" : position.value();
-      const used = ["header", "field", "pattern", "ignore_case", "aborted"].filter((name) => values[name]).length +
-        Number(values.until !== "end");
-      Object.assign(inUse, { hidden: used === 0, textContent: `${used} in use` });
+      showInUse();
       const conditions = {
         [values.pattern ? "grep-key-regex" : "grep-key"]: values.key,
-        [values.pattern ? "grep-regex" : "grep"]: values.text,
+        [values.pattern ? "grep-any-regex" : "grep-any"]: values.text,
         "grep-header": values.header,
         "grep-field": values.field,
       };

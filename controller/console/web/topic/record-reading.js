@@ -22,6 +22,7 @@ export class Reading {
   hidesAborted = false;
   /** @type {?string} why a record could not be searched */
   undecoded = null;
+  undecodedRecords = 0;
 
   /** @param {Query} query */
   constructor(query) {
@@ -62,6 +63,7 @@ export class Reading {
     this.isPartial = page.is_partial;
     this.hidesAborted ||= page.hides_aborted;
     this.undecoded ??= page.undecoded;
+    this.undecodedRecords += page.undecoded_records;
   }
 
   /**

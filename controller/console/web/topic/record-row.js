@@ -1,6 +1,6 @@
 // One record as a row of a table, which opens to show all of it and what can be done with it.
 import { address, h, icon } from "../lib/dom.js";
-import { bytes, dateTime, number } from "../lib/format.js";
+import { dateTime, number } from "../lib/format.js";
 import { badge, button, notice, toast } from "../lib/widgets.js";
 import { produceRecord } from "./produce.js";
 import { preview, recordContent, shownOf } from "./record-content.js";
@@ -26,10 +26,7 @@ const TRANSACTIONS = {
 };
 
 export function recordHeadings() {
-  return [
-    h("th.opener", h("span.unseen", "Details")), h("th.time", "Timestamp"), h("th.number.partition", "Partition"),
-    h("th.number.offset", "Offset"), h("th.key", "Key"), h("th", "Value"), h("th.number.size", "Size"),
-  ];
+  return [h("th.opener", h("span.unseen", "Details")), h("th.place", "Record"), h("th.key", "Key"), h("th", "Value")];
 }
 
 /** @param {TopicRecord} record */
@@ -60,7 +57,7 @@ export function recordActions(record, { view, formats, onProduced }, kind) {
 
 /** @type {(record: TopicRecord, context: Context) => HTMLElement} */
 function details(record, context) {
-  return h("tr.details", h("td", { colspan: 7 },
+  return h("tr.details", h("td", { colspan: 4 },
     transactionNotice(record),
     record.is_shortened && notice("This record is large, so only a part of it is shown here.", "warn"),
     recordContent(record),
@@ -77,12 +74,13 @@ export function recordRow(record, context) {
     { type: "button", "aria-label": "Show the record", "aria-expanded": "false" }, icon("right"));
   const row = h("tr.record", { onclick: toggle },
     h("td.opener", opener),
-    h("td.time", dateTime(record.timestamp_ms)),
-    h("td.number", { "data-column": "Partition" }, record.partition),
-    h("td.number", { "data-column": "Offset" }, h("a", { href: addressOf(record) }, number(record.offset))),
-    h("td", { "data-column": "Key" }, preview(record, "key")),
-    h("td", { "data-column": "Value" }, state && [badge(state.label, state.tone), " "], preview(record, "value")),
-    h("td.number.size", bytes(record.size_bytes)));
+    h("td.place",
+      h("div", dateTime(record.timestamp_ms)),
+      h("small", "Partition ", h("span", { "data-column": "Partition" }, record.partition), " @ ",
+        h("a", { href: addressOf(record), title: "Offset", "data-column": "Offset" }, number(record.offset)))),
+    h("td", { "data-column": "Key" }, h("div.clamped", preview(record, "key"))),
+    h("td", { "data-column": "Value" },
+      h("div.clamped", state && [badge(state.label, state.tone), " "], preview(record, "value"))));
   const elements = [row];
 
   /** @param {Event} event */

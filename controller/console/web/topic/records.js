@@ -2,6 +2,7 @@
 import { arrange, fill, h, icon } from "../lib/dom.js";
 import { bytes, number, plural } from "../lib/format.js";
 import { button, card, emptyState, LOADING, notice, scroller } from "../lib/widgets.js";
+import { putSearchInAddress, searchInAddress } from "./record-address.js";
 import { exportRecords } from "./record-export.js";
 import { formatFields } from "./record-formats.js";
 import { queryForm } from "./record-query.js";
@@ -18,11 +19,12 @@ const ROWS_MAX = 2000;
 const PARTIAL = "Not all partitions were read yet, because there are many or their records are large. " +
   "Load more, or choose a partition.";
 const NO_CURSOR = "This topic has too many partitions to follow them all. Choose a partition.";
+const BAD_ADDRESS = "The search in this address is incomplete or invalid, so the newest records are shown.";
 const ABORTED = "Records of aborted transactions are hidden. More options can show them.";
 
 /**
  * What was shown when the user followed the link of a record, so that going back does not repeat a long search.
- * @type {?{values: object, reading: Reading, records: TopicRecord[]}}
+ * @type {?{address: string, reading: Reading, records: TopicRecord[]}}
  */
 let leftBehind = null;
 
@@ -58,8 +60,8 @@ export function recordsTab(view, topic) {
   /** @type {ReturnType<typeof recordRow>[]} */
   let rows = [];
   const live = button("Live tail", toggleLive);
-  const form = queryForm([h("button.primary", { type: "submit" }, "Search"), live], () => start(false));
-  const formats = formatFields(topic, () => form.isComplete() && start(isLive));
+  const form = queryForm([h("button.primary", { type: "submit" }, "Search"), live], () => search(false));
+  const formats = formatFields(topic, () => form.isComplete() && search(isLive), searchInAddress());
   const context = { view, formats: formats.parameters, onProduced };
   const status = h("span.found", { role: "status" });
   const progress = h("progress.info", { max: 1, "aria-label": "Progress of the search" });
@@ -76,7 +78,8 @@ export function recordsTab(view, topic) {
     const texts = [
       isLive && reading.hasBegun && !reading.cursor && NO_CURSOR,
       !reading.isSearch && reading.isPartial && state === "resting" && PARTIAL,
-      reading.undecoded && `Matches may be missing, because some records could not be decoded: ${reading.undecoded}`,
+      reading.undecodedRecords > 0 && `Matches may be missing, because ${plural(reading.undecodedRecords, "record")} ` +
+        `could not be decoded: ${reading.undecoded}`,
       reading.hidesAborted && ABORTED,
       reading.isThrottled && state === "reading" && "Your quota slows this down.",
       hasOverflowed && `Only the ${number(ROWS_MAX)} records that were loaded last are kept.`,
@@ -133,6 +136,9 @@ export function recordsTab(view, topic) {
     await news.readOn(call, (records) => found.push(...records), isCancelled);
     if (isCancelled()) return;
     followed.cursor = news.cursor;
+    followed.undecoded ??= news.undecoded;
+    followed.undecodedRecords += news.undecodedRecords;
+    showRemarks();
     if (found.length > 0) add(found, "first");
   }
 
@@ -149,7 +155,7 @@ export function recordsTab(view, topic) {
   }
 
   function toggleLive() {
-    if (!isLive) return start(true);
+    if (!isLive) return search(true);
     setLive(false);
     show();
   }
@@ -163,6 +169,13 @@ export function recordsTab(view, topic) {
     view.load(readOn);
   }
 
+  /** @param {boolean} goesLive */
+  function search(goesLive) {
+    view.say(BAD_ADDRESS, null);
+    putSearchInAddress({ ...form.changedValues(), ...formats.chosen() });
+    start(goesLive);
+  }
+
   function onProduced() {
     if (!isLive && !reading.isSearch && form.isComplete()) start(false);
   }
@@ -170,13 +183,13 @@ export function recordsTab(view, topic) {
   /** @param {Event} event */
   function rememberOnLink(event) {
     if (event.target instanceof HTMLAnchorElement && !isLive) {
-      leftBehind = { values: form.values(), reading, records: rows.map((row) => row.record) };
+      leftBehind = { address: location.hash, reading, records: rows.map((row) => row.record) };
     }
   }
 
-  if (leftBehind?.reading.query.topic === topic && leftBehind.reading.isSearch) {
+  if (!form.restore(searchInAddress())) view.say(BAD_ADDRESS, BAD_ADDRESS, "warn");
+  if (leftBehind?.address === location.hash && leftBehind.reading.isSearch) {
     setLive(false);
-    form.restore(leftBehind.values);
     reading = leftBehind.reading;
     add(leftBehind.records, "last");
   } else {
