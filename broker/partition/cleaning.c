@@ -64,13 +64,21 @@ static uint64_t records_end_index(const struct cleaning_log *log, size_t n)
     return n > 0 ? log->segments[n - 1].last_index + 1 : 0;
 }
 
+static bool has_expired_tombstone(const struct cleaning_log *log,
+                                  const struct rlog_segment_facts *s, int64_t now_ms)
+{
+    if (s->delete_horizon_ms == DELETE_HORIZON_AT_NEXT_RECORD)
+        return s->offset_end < log->last_stable_offset;
+    return s->delete_horizon_ms < now_ms;
+}
+
 /* The index after the compacted segments if one has an expired tombstone, else 0. */
 static uint64_t expired_tombstones_below(const struct cleaning_log *log, int64_t now_ms)
 {
     size_t n = 0;
     bool has_expired = false;
     for (; n < log->n && log->segments[n].is_compacted; n++)
-        has_expired |= log->segments[n].delete_horizon_ms < now_ms;
+        has_expired |= has_expired_tombstone(log, &log->segments[n], now_ms);
     return has_expired && log->below_index != 0 ? log->segments[n - 1].last_index + 1 : 0;
 }
 

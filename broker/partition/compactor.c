@@ -122,6 +122,8 @@ static void find_aborted(struct rlog_compaction *log, uint64_t from_offset)
 static void begin(struct compactor *c, const struct choice *chosen)
 {
     const struct partition_spec *spec = partition_spec(chosen->partition);
+    struct partition_facts facts;
+    partition_facts(chosen->partition, &facts);
     snprintf(c->name, sizeof c->name, "%s-%" PRId32, spec->topic, spec->id.partition);
     c->raft_group = spec->id.raft_group;
     c->replica_id = spec->id.replica_id;
@@ -132,6 +134,7 @@ static void begin(struct compactor *c, const struct choice *chosen)
                  .now_ms = chosen->wall_ms,
                  .delete_retention_ms = spec->config.delete_retention_ms,
                  .purge_offset = chosen->plan.purge_offset,
+                 .last_stable_offset = facts.last_stable_offset,
                  .keys_max = KEYS_MAX,
                  .find_aborted = find_aborted,
                  .leaves_bytes = catalog_disk_to_leave(c->catalog) },

@@ -352,6 +352,10 @@ enum status rlog_last_configuration(struct env *env, const char *folder, struct 
 
 /* ---- compaction: segments are written anew without the records that later ones replaced ---- */
 
+/* The delete horizon of a segment whose only tombstone has expired, but is the log's last record.
+ * The segment is due once the log has grown. */
+#define DELETE_HORIZON_AT_NEXT_RECORD (INT64_MAX - 1)
+
 /* In the order of their offsets, some segments at a time; each new file takes the place of what it was
  * made of at once, so a run may end anywhere. What is written anew leaves the raft log, whose base
  * moves behind it, and is found by offset only. */
@@ -361,6 +365,9 @@ struct rlog_compaction {
     /* Not 0: the run is a purge. It erases the records below this offset, which must not exceed the
      * log start offset, and keeps all others whatever their keys. */
     uint64_t purge_offset;
+    /* Where consumers reach the end of the log. An expired tombstone stays while it is the last
+     * record before this offset. 0: no record is treated as the last. */
+    uint64_t last_stable_offset;
     size_t keys_max;       /* that a run looks for; what comes behind is the next one's */
     uint64_t leaves_bytes; /* free on the disk, for others who write there; else DISK_FULL */
     /* Asks for the aborted transactions that have batches at or after the offset. The owner must

@@ -47,8 +47,9 @@ struct compaction_run {
      * batch that changes it begins anew, and takes what stands before that one as it is. */
     bool stays;
     bool begins_anew;
-    uint64_t whole_to;     /* offset */
-    uint64_t clean_offset; /* at the start */
+    bool spares_last_record; /* the group ends with a record that may go once another follows */
+    uint64_t whole_to;       /* offset */
+    uint64_t clean_offset;   /* at the start */
     struct rlog_checkpoint_op checkpoint;
     struct aborted_set aborted; /* complete for the offsets [aborted_from, aborted_end) */
     uint64_t aborted_from, aborted_end;
@@ -234,6 +235,8 @@ static bool joins_group(const struct compaction_run *run, uint64_t bytes, const 
  * name the next horizon, or it would be due for ever. */
 static bool may_stay(const struct compaction_run *run, const struct segment *s)
 {
+    if (!is_purge(run) && s->delete_horizon_ms == DELETE_HORIZON_AT_NEXT_RECORD)
+        return s->offset_end >= run->op->last_stable_offset;
     return s->generation > 0 && (is_purge(run) || s->delete_horizon_ms >= run->op->now_ms);
 }
 
@@ -252,6 +255,8 @@ static void begin_group(struct compaction_run *run)
     run->place_end = run->inputs[i - 1]->offset_end;
     run->stays = i == run->group + 1 && may_stay(run, run->inputs[run->group]);
     run->begins_anew = false;
+    run->sieve.log_end_offset = run->place_end == run->op->last_stable_offset ? run->place_end : 0;
+    run->spares_last_record = false;
     run->whole_to = 0;
     run->records_before = run->records_after = run->closed_batches = 0;
     read_input(run, run->group);
@@ -444,6 +449,7 @@ static enum status sift_one(struct compaction_run *run, const struct record_batc
         buf_unref(out.batch);
         return STATUS_OK;
     }
+    run->spares_last_record |= sieve_spares_last_record(&run->sieve, batch);
     run->records_before += out.records_n;
     run->records_after += out.kept_n;
     run->closed_batches += out.is_closed_to_us;
@@ -475,6 +481,8 @@ static enum status end_file(struct compaction_run *run)
         return STATUS_OK;
     }
     ASSERT(run->writer.segment->offset_end == run->place_end);
+    if (run->spares_last_record && run->writer.segment->delete_horizon_ms == INT64_MAX)
+        run->writer.segment->delete_horizon_ms = DELETE_HORIZON_AT_NEXT_RECORD;
     segment_ensure_timestamp(run->writer.segment, run->group_timestamp_ms);
     return compacted_end(&run->writer); /* its name becomes durable with partition.meta's */
 }

@@ -81,12 +81,23 @@ static bool is_over(const struct sieve *s, const struct record_batch *batch)
     return !s->has_deleted && has_horizon && s->now_ms >= batch->base_timestamp_ms;
 }
 
+/* Kafka never compacts its active segment, so applications restore a table by reading until they
+ * have seen the record before the end offset, or before the commit marker there. */
+bool sieve_spares_last_record(const struct sieve *s, const struct record_batch *batch)
+{
+    uint64_t markers = (batch->attributes & BATCH_TRANSACTIONAL) != 0 ? 1 : 0;
+    return (uint64_t)record_batch_offset_end(batch) + markers == s->log_end_offset &&
+           is_over(s, batch);
+}
+
 static bool stays(const struct sieve *s, const struct record_batch *batch, const struct record *r)
 {
     uint64_t last, offset = (uint64_t)r->offset;
     if (offset < s->purge_offset) return false;
     if (offset >= s->keys_end || slice_is_null(r->key)) return true;
     if (key_map_find(s->keys, r->key, &last) && offset < last) return false;
+    if (r->offset + 1 == record_batch_offset_end(batch) && sieve_spares_last_record(s, batch))
+        return true;
     return !slice_is_null(r->value) || !is_over(s, batch);
 }
 

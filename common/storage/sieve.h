@@ -32,6 +32,8 @@ struct sieve {
     int64_t now_ms;
     int64_t delete_retention_ms;
     bool has_deleted; /* a batch so far may have what a tombstone deletes */
+    /* The last record before this offset stays, even if it is an expired tombstone. 0: none does. */
+    uint64_t log_end_offset;
 };
 
 enum sieved_kind {
@@ -51,6 +53,9 @@ struct sieved {
  * is left so much worse than its producer did that no batch can hold it. OK; NO_MEMORY. */
 enum status sieve_batch(struct sieve *s, const struct record_batch *batch, bool keep_place,
                         struct sieved *out);
+
+/* Whether the batch has expired tombstones and ends the log, so that its last record is spared. */
+bool sieve_spares_last_record(const struct sieve *s, const struct record_batch *batch);
 
 /* The batch's keys into the map, of records from `from` on. *end: behind the last one that is in it,
  * which is the batch's end unless the map is full. */

@@ -398,6 +398,7 @@ TEST(a_tombstone_is_erased_after_delete_retention_despite_a_restart)
                            "delete.retention.ms", "20000");
     put(&w, SECRET, "value");
     put(&w, SECRET, NULL);
+    put(&w, "later", "value");
     flotilla_run(w.f, 10000);
     restart_brokers(&w);
     flotilla_run(w.f, 7000);
@@ -406,5 +407,24 @@ TEST(a_tombstone_is_erased_after_delete_retention_despite_a_restart)
     flotilla_run(w.f, 2000);
     const struct compactor *compactor = flotilla_broker(w.f, 1)->compactor;
     assert_int_equal(compactor_facts(compactor).runs, 1);
+    world_free(&w);
+}
+
+TEST(an_expired_tombstone_stays_until_another_record_follows_it)
+{
+    struct world w =
+        WORLD("cleanup.policy", "compact", "segment.ms", "1000", "delete.retention.ms", "1000");
+    put(&w, "earlier-key", NULL);
+    put(&w, SECRET, "deleted-value");
+    put(&w, SECRET, NULL);
+    assert_true(vanishes_within(&w, "deleted-value", SOON_MS));
+    assert_true(vanishes_within(&w, "earlier-key", SOON_MS));
+    restart_brokers(&w);
+    flotilla_run(w.f, JOURNAL_MS);
+    assert_int_equal(copies_of(&w, SECRET), BROKERS);
+    assert_int_equal(compactor_facts(flotilla_broker(w.f, 1)->compactor).runs, 0);
+
+    put(&w, "k", "v"); /* too little for min.cleanable.dirty.ratio */
+    assert_true(vanishes_within(&w, SECRET, SOON_MS));
     world_free(&w);
 }
