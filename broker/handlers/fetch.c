@@ -1,19 +1,21 @@
-/* Fetch                                                 and when it fails
- * 1 handle_fetch   decode; fetch_session knows what      a follower's id, a session that is none:
- *                  is read without being named          refused
- * 2 pass_start     every partition in the request's     nobody to wait for: answered at once
- *   pass_next      order: read, in memory at once,      something that was looked at moves while the
- *   on_read        from disk with a callback            disk is read: another pass
- *                                                       fetch_budget refuses the disk: 3, and retry
- * 3 pass_end       enough bytes, news, or time up:      damage found: storage error, the replica's
- *                  answer; else watch and wait          owner is told by the log
- * 4 on_change      something moved: a pass, once a turn
- *   on_deadline    max_wait_ms are over: answer what is there
- * gone             the client left: nothing is kept */
+/* Fetch reads batches from many partitions, and waits if they have too few:
+ *
+ * 1. Lay out one part for each partition of the request. In a fetch session, those are the
+ *    partitions that the session has not parked (fetch_session.h).
+ * 2. Make a pass over the parts in order. A read from disk suspends the pass. A part that has
+ *    reached the high watermark becomes idle, and later passes skip it until its partition moves.
+ * 3. Respond if there are enough bytes, if the client has to act, or if max_wait_ms has passed. The
+ *    session then parks the idle parts.
+ * 4. Otherwise watch the partitions, and repeat from step 2 when one moves, at most once per
+ *    event-loop iteration. Repeat from step 1 if it was a parked one.
+ *
+ * A partition that moves during a suspended pass causes another pass. If the memory budget refuses
+ * a read from disk, a timer repeats the pass. If the client leaves, nothing is kept. */
 #include <stdlib.h>
 
 #include "broker/context/context.h"
 #include "broker/handlers/fetch_budget.h"
+#include "broker/handlers/fetch_records.h"
 #include "broker/handlers/fetch_session.h"
 #include "broker/handlers/handlers.h"
 #include "broker/handlers/nearest.h"
@@ -22,7 +24,6 @@
 #include "broker/partition/partition_remote.h"
 #include "common/rpc/throttle.h"
 #include "proto/gen/fetch.h"
-#include "proto/txn_marker.h"
 
 /* Record batches of one answer, as Kafka's fetch.max.bytes; the first one comes whole, however big. */
 enum { ANSWER_BYTES_MAX = 55 << 20 };
@@ -32,6 +33,9 @@ enum { MISFITS_MAX = 4 };
 enum { DEBUGGING_CONSUMER_ID = -2 };
 /* A Fetch that waits for memory tries again with exponential backoff. */
 enum { RETRY_MIN_MS = 5, RETRY_MAX_MS = 160 };
+/* Idle partitions are visited this often, for the changes that call no watch. Whether a follower
+ * keeps up, and which replica is nearest, change with time alone. */
+enum { REVISIT_MS = 10000, REVISIT_WITH_RACK_MS = 500 };
 
 struct fetch_part {
     struct fetch *fetch;
@@ -44,6 +48,7 @@ struct fetch_part {
     struct partition_read read;
     struct partition_watch watch;
     bool has_read;
+    bool is_idle; /* it is at the high watermark, and has been watched since `result` was filled */
     bool is_confirmed;    /* a quorum has confirmed the leadership since the request arrived */
     size_t refused_bytes; /* of its next batch, if that was read and did not fit into memory */
     struct piece *pieces; /* room for what is found, in every pass the same */
@@ -58,6 +63,11 @@ struct fetch {
     struct broker *broker;
     struct fetch_request q;
     struct fetch_response a;
+    struct fetch_session_link session;
+    struct fetch_conditions conditions; /* under which the idle parts were visited */
+    /* Holds the parts and the response: the request's arena at first, and `later_layout` once the
+     * parts were laid out again. That one is emptied each time, so a long wait cannot exhaust it. */
+    struct arena *layout, later_layout;
     struct fetch_part *parts;
     uint32_t parts_n, at; /* at: the partition that the pass reads now */
     uint32_t served;      /* partitions of this pass that may bring something later */
@@ -81,6 +91,7 @@ struct fetch {
     uint64_t retry_ms;
 };
 
+static bool lay_out(struct fetch *f);
 static void pass_start(struct fetch *f);
 static void pass_next(struct fetch *f);
 static void on_read(struct partition_read *read, enum status result);
@@ -103,16 +114,39 @@ static void part_let_go(struct fetch_part *part)
     part->gap_batch = NULL;
 }
 
+static void close_parts(struct fetch *f)
+{
+    for (uint32_t i = 0; i < f->parts_n; i++) {
+        partition_unwatch(&f->parts[i].watch);
+        part_let_go(&f->parts[i]);
+    }
+    f->parts_n = 0;
+    if (f->layout == &f->later_layout) arena_close(f->layout);
+}
+
 static void fetch_close(struct fetch *f)
 {
     struct env *env = f->broker->env;
     env_timer_stop(env, &f->deadline);
     env_defer_cancel(&f->again);
     env_timer_stop(env, &f->retry);
-    for (uint32_t i = 0; i < f->parts_n; i++) {
-        partition_unwatch(&f->parts[i].watch);
-        part_let_go(&f->parts[i]);
-    }
+    fetch_session_unlink(&f->session);
+    close_parts(f);
+}
+
+static void fetch_exceed_memory(struct fetch *f)
+{
+    fetch_close(f);
+    request_hang_up(f->request, "Fetch request exceeds the memory limit of one request");
+}
+
+static void park_idle_parts(struct fetch *f)
+{
+    if (!fetch_session_is_linked(&f->session)) return;
+    for (const struct fetch_part *part = f->parts; part < f->parts + f->parts_n; part++)
+        if (part->is_idle)
+            fetch_session_park(&f->session, part->topic_name, part->topic_id, part->q->index,
+                               part->partition);
 }
 
 /* Only when the answer leaves: the texts are the cluster's, and the next image replaces them. */
@@ -150,6 +184,7 @@ static void fetch_answer(struct fetch *f)
     struct writer w;
     fetch_session_answer(f->broker->fetch_sessions, &r->principal, &f->q, request_version(r), &f->a,
                          env_now_ms(f->broker->env));
+    park_idle_parts(f);
     if (f->a.topics.n == 0) request_count_error(r, f->a.error_code); /* its session's */
     request_begin_answer(r, &w);
     fetch_response_encode(&w, request_version(r), &f->a);
@@ -174,6 +209,7 @@ static void part_fail(struct fetch_part *part, enum kafka_error error, const str
 
 static void result_reset(struct fetch_part *part)
 {
+    part->is_idle = false;
     fetch_partition_result_init(part->result);
     part->result->index = part->q->index;
     part->result->high_watermark = -1;
@@ -308,7 +344,7 @@ static void make_room(struct fetch_part *part, size_t pieces)
     }
     if (pieces <= part->pieces_max) return;
     size_t max = pieces > 2 * part->pieces_max ? pieces : 2 * part->pieces_max;
-    struct piece *more = arena_array(&part->fetch->request->arena, max, sizeof *more);
+    struct piece *more = arena_array(part->fetch->layout, max, sizeof *more);
     if (more == NULL) return; /* then it is less */
     part->pieces = more;
     part->pieces_max = max;
@@ -332,9 +368,9 @@ static struct taken take_batches(struct fetch_part *part)
         if (e->piece.slice.n == BATCH_HEADER_BYTES) continue;
         bool is_first = part->fetch->bytes == 0 && taken.pieces_n == 0;
         bool fits = is_first || taken.bytes + e->piece.slice.n <= part->read.bytes_max;
-        taken.is_cut_short = !fits || taken.pieces_n == part->pieces_max;
+        taken.is_cut_short = !fits || !fetch_records_append(part->pieces, &taken.pieces_n,
+                                                            part->pieces_max, e->piece);
         if (taken.is_cut_short) break;
-        part->pieces[taken.pieces_n++] = e->piece;
         taken.bytes += e->piece.slice.n;
         taken.end_offset = entry_offset_end(e);
     }
@@ -347,7 +383,9 @@ static struct taken take_gap(struct fetch_part *part)
 {
     const struct rlog_read *read = &part->read.entries;
     const struct entry *last = &read->entries[read->n - 1];
-    part->gap_batch = txn_marker_gap_batch(part->read.offset, entry_offset_end(last), last->term);
+    part->gap_batch =
+        fetch_records_gap_batch(request_version(part->fetch->request), part->read.offset,
+                                entry_offset_end(last), last->term);
     struct slice bytes = buf_slice(part->gap_batch);
     if (part->fetch->bytes > 0 && bytes.n > part->read.bytes_max)
         return (struct taken){ .is_cut_short = true };
@@ -453,6 +491,11 @@ static bool part_read(struct fetch_part *part)
         part_deny(part);
         return true;
     }
+    if (part->is_idle) {
+        f->served++;
+        return true;
+    }
+    fetch_sessions_count_visit(f->broker->fetch_sessions);
     result_reset(part);
     part_find(part, &t);
     if (t.is_about_to_serve && may_wait_for_leader(f)) {
@@ -495,9 +538,15 @@ static bool part_read(struct fetch_part *part)
         return true;
     }
     tell_ends(part, t.facts.log_start_offset, t.facts.last_stable_offset, t.facts.high_watermark);
+    if (is_sent_on(part, &t) || has_diverged(part, &t)) return true;
+    if ((uint64_t)part->q->fetch_offset == t.facts.high_watermark && is_in_range(part, &t)) {
+        part->result->records = (struct records){ .n = 0 };
+        part->is_idle = true;
+        partition_watch(part->partition, &part->watch);
+        return true;
+    }
     size_t room = room_for(f, part);
     bool has_room = room > 0 || (f->bytes == 0 && !f->is_throttled);
-    if (is_sent_on(part, &t) || has_diverged(part, &t)) return true;
     if (!has_room && is_in_range(part, &t)) {
         f->is_share_used |= requested_room(f, part) > 0;
         return true;
@@ -519,8 +568,46 @@ static bool part_read(struct fetch_part *part)
     return true;
 }
 
+/* The session id spreads the periodic visits of different sessions over time. */
+static struct fetch_conditions conditions_now(const struct fetch *f)
+{
+    uint64_t period_ms = f->q.rack_id.n > 0 ? REVISIT_WITH_RACK_MS : REVISIT_MS;
+    return (struct fetch_conditions){
+        .metadata_version = cluster_version(f->broker->cluster),
+        .acl_generation = authorizer_generation(service_authorizer(f->request->service)),
+        .period = (env_now_ms(f->broker->env) + (uint32_t)f->q.session_id) / period_ms,
+    };
+}
+
+static bool lay_out_again(struct fetch *f)
+{
+    close_parts(f);
+    f->layout = &f->later_layout;
+    arena_init(f->layout, f->request->arena.limit_bytes);
+    f->layout->account = f->request->arena.account;
+    return fetch_session_list(&f->session, &f->q.topics, f->layout) && lay_out(f);
+}
+
+/* Decides which partitions the next pass visits. Returns false if they exceed the memory limit. */
+static bool choose_parts(struct fetch *f)
+{
+    struct fetch_conditions now = conditions_now(f);
+    bool has_changed = !fetch_conditions_equal(&now, &f->conditions);
+    f->conditions = now;
+    if (fetch_session_has_unparked(&f->session, &now)) return lay_out_again(f);
+    for (struct fetch_part *part = f->parts; part < f->parts + f->parts_n; part++) {
+        if (has_changed) part->is_idle = false;
+        if (!part->is_idle) partition_unwatch(&part->watch);
+    }
+    return true;
+}
+
 static void pass_start(struct fetch *f)
 {
+    if (!choose_parts(f)) {
+        fetch_exceed_memory(f);
+        return;
+    }
     f->is_passing = true;
     f->at = 0;
     f->bytes = f->ready = 0;
@@ -582,7 +669,8 @@ static void pass_end(struct fetch *f)
     /* Without memory for more it gets what there is: it would be read, and let go of, again and again. */
     bool is_limited = f->is_waiting_for_room || f->is_share_used;
     bool enough = f->bytes > 0 && (f->ready >= (size_t)f->q.min_bytes || is_limited);
-    bool in_vain = (f->q.min_bytes <= 0 || f->served == 0) && !f->is_waiting_for_leader;
+    bool may_get_more = f->served > 0 || fetch_session_has_parked(&f->session);
+    bool in_vain = (f->q.min_bytes <= 0 || !may_get_more) && !f->is_waiting_for_leader;
     if (enough || in_vain || f->has_news || f->is_over || f->q.max_wait_ms == 0)
         fetch_answer(f);
     else
@@ -658,7 +746,17 @@ static void on_read(struct partition_read *read, enum status result)
 
 static void on_change(struct partition_watch *w)
 {
-    look_again(CONTAINER_OF(w, struct fetch_part, watch)->fetch);
+    struct fetch_part *part = CONTAINER_OF(w, struct fetch_part, watch);
+    part->is_idle = false;
+    look_again(part->fetch);
+}
+
+/* A Fetch that has lost its session cannot learn of the parked partitions, and must not wait. */
+static void on_session_change(struct fetch_session_link *link)
+{
+    struct fetch *f = CONTAINER_OF(link, struct fetch, session);
+    if (!fetch_session_is_linked(link)) f->is_over = true;
+    look_again(f);
 }
 
 static void on_retry(struct env_timer *t)
@@ -670,7 +768,6 @@ static void on_again(struct env_deferred *d)
 {
     struct fetch *f = CONTAINER_OF(d, struct fetch, again);
     ASSERT(!f->is_passing);
-    for (uint32_t i = 0; i < f->parts_n; i++) partition_unwatch(&f->parts[i].watch);
     pass_start(f);
 }
 
@@ -679,7 +776,6 @@ static void on_deadline(struct env_timer *t)
     struct fetch *f = CONTAINER_OF(t, struct fetch, deadline);
     f->is_over = true;
     if (f->is_reading) return; /* its pass is the last */
-    for (uint32_t i = 0; i < f->parts_n; i++) partition_unwatch(&f->parts[i].watch);
     env_defer_cancel(&f->again);
     pass_start(f);
 }
@@ -697,7 +793,7 @@ static void on_gone(struct request *r)
 
 static bool lay_out(struct fetch *f)
 {
-    struct arena *a = &f->request->arena;
+    struct arena *a = f->layout;
     fetch_response_init(&f->a);
     uint32_t n = 0;
     for (uint32_t i = 0; i < f->q.topics.n; i++) n += f->q.topics.at[i].partitions.n;
@@ -753,10 +849,11 @@ void handle_fetch(struct request *take_r)
     f->broker = broker_of(take_r);
     f->started_us = env_now_us(f->broker->env);
     f->retry_ms = RETRY_MIN_MS;
+    f->layout = &take_r->arena;
     f->q = *REQUEST_DECODED(take_r, fetch);
     enum kafka_error error = take_request(f);
     if (!lay_out(f)) {
-        request_hang_up(take_r, "Fetch request exceeds the memory limit of one request");
+        fetch_exceed_memory(f);
         return;
     }
     int32_t quota_bytes = request_fetch_bytes_max(take_r);
@@ -769,6 +866,8 @@ void handle_fetch(struct request *take_r)
         refuse(f, error);
         return;
     }
+    f->session.cb = on_session_change;
+    fetch_session_link(f->broker->fetch_sessions, &take_r->principal, &f->q, &f->session);
     take_r->user = f;
     take_r->on_gone = on_gone;
     pass_start(f);

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "broker/partition/partition.h"
 #include "common/base/assert.h"
 #include "common/base/hash_table.h"
 #include "common/base/limits.h"
@@ -20,7 +21,12 @@ enum { TABLE_BYTES = 1024 };
 
 /* One partition of a session, and the topic as its reader calls it: a name or an id. */
 struct wanted {
-    UT_hash_handle hh; /* session->wanted, in the order in which they are read */
+    UT_hash_handle hh; /* session->wanted */
+    struct session *session;
+    struct list node;            /* session->active or session->parked */
+    struct partition *partition; /* NULL unless it is parked, and therefore watched */
+    struct partition_watch watch;
+    uint64_t rank; /* lower ranks are read first */
     struct fetch_partition asked;
     int64_t high_watermark, last_stable_offset, log_start_offset; /* as last told */
     size_t key_n;
@@ -35,6 +41,11 @@ struct session {
     bool by_id;        /* its topics' names are ids */
     struct principal owner;
     struct wanted *wanted;
+    struct list active, parked;
+    uint64_t next_rank;
+    bool has_unparked;                  /* since the active partitions were last listed */
+    struct fetch_conditions conditions; /* under which the parked partitions were visited */
+    struct fetch_session_link *link;    /* NULL unless a Fetch is in progress */
     size_t bytes;
     uint64_t used_ms;
     struct list by_use; /* sessions->by_use */
@@ -85,6 +96,24 @@ static void shrink(struct fetch_sessions *s, struct session *x, size_t bytes)
     s->facts.bytes -= bytes;
 }
 
+static void unpark(struct wanted *w)
+{
+    if (w->partition == NULL) return;
+    w->partition = NULL;
+    partition_unwatch(&w->watch);
+    list_remove(&w->node);
+    list_push_back(&w->session->active, &w->node);
+    w->session->has_unparked = true;
+}
+
+static void on_partition_change(struct partition_watch *watch)
+{
+    struct wanted *w = CONTAINER_OF(watch, struct wanted, watch);
+    struct fetch_session_link *link = w->session->link;
+    unpark(w);
+    if (link != NULL) link->cb(link);
+}
+
 static void want(struct fetch_sessions *s, struct session *x, struct slice topic,
                  const struct fetch_partition *asked)
 {
@@ -95,17 +124,25 @@ static void want(struct fetch_sessions *s, struct session *x, struct slice topic
         w = calloc(1, sizeof *w + n);
         ASSERT(w != NULL);
         w->high_watermark = w->last_stable_offset = w->log_start_offset = -1;
+        w->session = x;
+        w->watch.cb = on_partition_change;
+        w->rank = x->next_rank++;
+        list_init(&w->node);
+        list_push_back(&x->active, &w->node);
         w->key_n = n;
         memcpy(w->key, key, n);
         HASH_ADD_KEYPTR(hh, x->wanted, w->key, n, w);
         grow(s, x, sizeof *w + n);
     }
     w->asked = *asked;
+    unpark(w);
 }
 
 static void forget(struct fetch_sessions *s, struct session *x, struct wanted *w)
 {
     shrink(s, x, sizeof *w + w->key_n);
+    partition_unwatch(&w->watch);
+    list_remove(&w->node);
     HASH_DEL(x->wanted, w);
     free(w);
 }
@@ -143,9 +180,18 @@ static void session_use(struct fetch_sessions *s, struct session *x, uint64_t no
     list_push_back(&s->by_use, &x->by_use);
 }
 
+static void session_drop_link(struct session *x)
+{
+    struct fetch_session_link *link = x->link;
+    if (link == NULL) return;
+    fetch_session_unlink(link);
+    link->cb(link);
+}
+
 static void session_end(struct fetch_sessions *s, struct session *x)
 {
     if (x == NULL) return;
+    session_drop_link(x);
     while (x->wanted != NULL) forget(s, x, x->wanted);
     shrink(s, x, x->bytes);
     s->facts.n--;
@@ -157,8 +203,16 @@ static void session_end(struct fetch_sessions *s, struct session *x)
 void fetch_sessions_free(struct fetch_sessions *s)
 {
     if (s == NULL) return;
-    while (s->all != NULL) session_end(s, s->all);
+    while (s->all != NULL) {
+        if (s->all->link != NULL) fetch_session_unlink(s->all->link);
+        session_end(s, s->all);
+    }
     free(s);
+}
+
+void fetch_sessions_count_visit(struct fetch_sessions *s)
+{
+    s->facts.partition_visits++;
 }
 
 struct fetch_sessions_facts fetch_sessions_facts(const struct fetch_sessions *s)
@@ -229,32 +283,51 @@ static bool same_topic(const struct wanted *a, const struct wanted *b)
            memcmp(a->key + INDEX_BYTES, b->key + INDEX_BYTES, a->key_n - INDEX_BYTES) == 0;
 }
 
-/* Behind those that follow each other in one topic, from w on. */
-static const struct wanted *run_end(const struct wanted *w, uint32_t *n)
+static int compare_ranks(const void *left, const void *right)
 {
-    const struct wanted *first = w;
-    for (*n = 0; w != NULL && same_topic(first, w); w = w->hh.next) ++*n;
-    return w;
+    const struct wanted *a = *(struct wanted *const *)left, *b = *(struct wanted *const *)right;
+    return (a->rank > b->rank) - (a->rank < b->rank);
 }
 
-/* The request as it would be without a session. Names are copied: the session may end before the
- * answer. */
-static bool spell_out(const struct session *x, struct fetch_topic_array *out, struct arena *a)
+/* The active partitions by rank, followed by NULL. Returns NULL if the arena is full. */
+static struct wanted **sort_active(struct session *x, struct arena *a)
 {
-    uint32_t runs = 0, n;
-    for (const struct wanted *w = x->wanted; w != NULL; w = run_end(w, &n)) runs++;
+    size_t n = 0, i = 0;
+    LIST_FOR_EACH(node, &x->active) n++;
+    struct wanted **sorted = (struct wanted **)arena_array(a, n + 1, sizeof(struct wanted *));
+    if (sorted == NULL) return NULL;
+    LIST_FOR_EACH(node, &x->active) sorted[i++] = LIST_ENTRY(node, struct wanted, node);
+    qsort((void *)sorted, n, sizeof(struct wanted *), compare_ranks);
+    return sorted;
+}
+
+/* The number of consecutive partitions that belong to the topic of the first. */
+static uint32_t run_length(struct wanted *const *first)
+{
+    uint32_t n = 1;
+    while (first[n] != NULL && same_topic(first[0], first[n])) n++;
+    return n;
+}
+
+/* The active partitions as a request without a session would name them. Names are copied, because
+ * the session may end before the response. */
+static bool spell_out(struct session *x, struct fetch_topic_array *out, struct arena *a)
+{
+    uint32_t runs = 0;
+    struct wanted **next = sort_active(x, a);
+    if (next == NULL) return false;
+    for (struct wanted **w = next; *w != NULL; w += run_length(w)) runs++;
     if (!fetch_topic_array_init(out, a, runs)) return false;
-    const struct wanted *w = x->wanted;
-    for (struct fetch_topic *t = out->at; w != NULL; t++) {
-        struct slice topic = slice_of(w->key + INDEX_BYTES, w->key_n - INDEX_BYTES);
+    for (struct fetch_topic *t = out->at; *next != NULL; t++) {
+        struct slice topic = slice_of((*next)->key + INDEX_BYTES, (*next)->key_n - INDEX_BYTES);
         if (x->by_id)
             memcpy(t->topic_id.bytes, topic.at, sizeof t->topic_id.bytes);
         else
             t->name = arena_slice(a, topic);
-        run_end(w, &n);
-        if (!fetch_partition_array_init(&t->partitions, a, n)) return false;
-        for (uint32_t i = 0; i < n; i++, w = w->hh.next) t->partitions.at[i] = w->asked;
+        if (!fetch_partition_array_init(&t->partitions, a, run_length(next))) return false;
+        for (uint32_t i = 0; i < t->partitions.n; i++) t->partitions.at[i] = (*next++)->asked;
     }
+    x->has_unparked = false;
     return true;
 }
 
@@ -265,6 +338,7 @@ static enum kafka_error go_on(struct fetch_sessions *s, struct session *x, struc
     if (x->epoch != q->session_epoch) return KAFKA_INVALID_FETCH_SESSION_EPOCH;
     if (x->by_id != (version >= VERSION_TOPIC_IDS)) return KAFKA_FETCH_SESSION_TOPIC_ID_ERROR;
     session_use(s, x, now_ms);
+    session_drop_link(x);
     if (!take_changes(s, x, q, now_ms) || !spell_out(x, &q->topics, a)) {
         session_end(s, x);
         return KAFKA_FETCH_SESSION_ID_NOT_FOUND;
@@ -315,10 +389,8 @@ static void leave_news(struct session *x, struct fetch_topic_result *t, bool by_
         ASSERT(w != NULL); /* its epoch is as it was: nobody has changed it since */
         if (!is_news(w, r)) continue;
         remember(w, r);
-        if (r->records.n > 0) { /* behind the others, so that none starves */
-            HASH_DEL(x->wanted, w);
-            HASH_ADD_KEYPTR(hh, x->wanted, w->key, w->key_n, w);
-        }
+        if (r->records.n > 0)
+            w->rank = x->next_rank++; /* behind the others, so that none starves */
         t->partitions.at[kept++] = *r;
     }
     t->partitions.n = kept;
@@ -368,6 +440,8 @@ static void answer_all(struct fetch_sessions *s, const struct principal *princip
     x->by_id = by_id;
     x->owner = *principal;
     list_init(&x->by_use);
+    list_init(&x->active);
+    list_init(&x->parked);
     HASH_ADD_INT(s->all, id, x);
     s->facts.n++;
     grow(s, x, own_bytes);
@@ -392,4 +466,78 @@ void fetch_session_answer(struct fetch_sessions *s, const struct principal *prin
         answer_all(s, principal, q, version, answer, now_ms);
     else
         answer_news(s, session_of(s, principal, q->session_id), q, answer, now_ms);
+}
+
+/* ---- parked partitions ---- */
+
+bool fetch_conditions_equal(const struct fetch_conditions *a, const struct fetch_conditions *b)
+{
+    return a->metadata_version == b->metadata_version && a->acl_generation == b->acl_generation &&
+           a->period == b->period;
+}
+
+void fetch_session_link(struct fetch_sessions *s, const struct principal *principal,
+                        const struct fetch_request *q, struct fetch_session_link *link)
+{
+    link->session = session_of(s, principal, q->session_id); /* a full request has ended its own */
+    if (link->session == NULL) return;
+    ASSERT(link->session->link == NULL);
+    link->session->link = link;
+}
+
+void fetch_session_unlink(struct fetch_session_link *link)
+{
+    if (link->session != NULL) link->session->link = NULL;
+    link->session = NULL;
+}
+
+bool fetch_session_is_linked(const struct fetch_session_link *link)
+{
+    return link->session != NULL;
+}
+
+bool fetch_session_has_parked(const struct fetch_session_link *link)
+{
+    return link->session != NULL && !list_is_empty(&link->session->parked);
+}
+
+/* A broker that stalls or is isolated stops serving before its replicas change their roles (P3).
+ * That affects many partitions at once, so each pass examines one parked partition, in turn. */
+static bool next_parked_is_served(struct session *x)
+{
+    struct list *node = list_pop_front(&x->parked);
+    if (node == NULL) return true;
+    list_push_back(&x->parked, node);
+    struct partition_facts facts;
+    partition_facts(LIST_ENTRY(node, struct wanted, node)->partition, &facts);
+    return facts.is_serving || facts.is_following;
+}
+
+bool fetch_session_has_unparked(struct fetch_session_link *link, const struct fetch_conditions *now)
+{
+    struct session *x = link->session;
+    if (x == NULL) return false;
+    if (!fetch_conditions_equal(&x->conditions, now) || !next_parked_is_served(x))
+        while (!list_is_empty(&x->parked)) unpark(LIST_ENTRY(x->parked.next, struct wanted, node));
+    x->conditions = *now;
+    return x->has_unparked;
+}
+
+bool fetch_session_list(struct fetch_session_link *link, struct fetch_topic_array *out,
+                        struct arena *a)
+{
+    return spell_out(link->session, out, a);
+}
+
+void fetch_session_park(struct fetch_session_link *link, struct slice name, struct uuid topic_id,
+                        int32_t index, struct partition *p)
+{
+    struct session *x = link->session;
+    struct wanted *w = wanted_find(x, topic_of(x->by_id, &name, &topic_id), index);
+    ASSERT(w != NULL && w->partition == NULL);
+    ASSERT(w->asked.fetch_offset == w->high_watermark);
+    w->partition = p;
+    partition_watch(p, &w->watch);
+    list_remove(&w->node);
+    list_push_back(&x->parked, &w->node);
 }

@@ -1,12 +1,16 @@
 """Responses that are legal, but that Kafka never gives and that real clients cannot handle."""
 
 import subprocess
+from contextlib import closing
 
 import pytest
 from cluster import TestCluster, eventually
+from confluent_kafka import Consumer, TopicPartition
+from txn_wire import RawProducer, find_coordinator
 from wire import Connection, batches, crc32c, recent_batch
 
 CONTROL = 0x20
+SMALL = ["brokers:offsets.topic.num.partitions=1", "brokers:transaction.state.log.num.partitions=1"]
 COMPACT_AT_ONCE = [
     "cleanup.policy=compact",
     "delete.retention.ms=1",
@@ -17,7 +21,7 @@ COMPACT_AT_ONCE = [
 
 @pytest.fixture(scope="module")
 def cluster(tmp_path_factory):
-    settings = ["brokers:log.cleaner.backoff.ms=100ms", "brokers:log.retention.check.interval.ms=100ms"]
+    settings = [*SMALL, "brokers:log.cleaner.backoff.ms=100ms", "brokers:log.retention.check.interval.ms=100ms"]
     with TestCluster(tmp_path_factory.mktemp("unusual") / "cluster", 1, 1, settings) as started:
         yield started
 
@@ -43,28 +47,48 @@ def fetch_batches(broker, topic, offset, **options):
     return list(batches(fetch(broker, topic, offset, **options)["records"] or b""))
 
 
-def write_and_compact(cluster, broker, topic, batches_of_lines, records_left):
-    """Each line is key:value, and an empty value is a tombstone. Only the first `records_left` survive."""
-    cluster.flotilla("topic", "create", topic, "--wait", *(w for s in COMPACT_AT_ONCE for w in ("--config", s)))
-    for lines in batches_of_lines:
-        kcat(cluster, "-P", "-t", topic, "-K:", "-Z", "-X", "linger.ms=200", stdin=lines)
+def restore(cluster: TestCluster, topic: str) -> tuple[list[int], int]:
+    """The offsets that librdkafka delivers, and its position once it reports the end of the partition."""
+    consumer = Consumer({"bootstrap.servers": cluster.bootstrap, "group.id": topic, "enable.partition.eof": True,
+                         "enable.auto.commit": False, "check.crcs": True, "fetch.wait.max.ms": 10})
+    with closing(consumer):
+        consumer.assign([TopicPartition(topic, 0, 0)])
+        offsets = []
+        while not (message := consumer.poll(120)).error():
+            offsets.append(message.offset())
+        return offsets, consumer.position([TopicPartition(topic, 0)])[0].offset
 
-    def is_compacted():
-        return all(b["count"] == 0 or b["attributes"] & CONTROL for b in fetch_batches(broker, topic, records_left))
 
-    eventually(f"{topic} is compacted to {records_left} records", is_compacted, seconds=90)
+@pytest.mark.parametrize(("topic", "options", "end"), [("table", [], 4), ("atomic", ["-X", "transactional.id=a"], 5)])
+def test_the_last_tombstone_outlives_its_retention(cluster, topic, options, end):
+    cluster.flotilla("topic", "create", topic, "--wait")
+    kcat(cluster, "-P", "-t", topic, "-K:", "-Z", *options, stdin="a:1\nb:2\nc:\nb:\n")
+    cluster.flotilla("topic", "config", topic, *(word for setting in COMPACT_AT_ONCE for word in ("--set", setting)))
+    eventually("the other tombstone expires", lambda: 2 not in restore(cluster, topic)[0], seconds=90)
+    assert restore(cluster, topic) == ([0, 3], end)
 
 
-@pytest.mark.parametrize(
-    ("topic", "written", "left"),
-    [
-        ("tail-gone", ["a:1\nb:2\nc:3\n", "d:4\nd:5\nd:\n"], "a b c "),
-        ("all-gone", ["d:1\nd:2\nd:3\nd:4\nd:5\nd:\n"], ""),
-    ],
-)
-def test_consumers_reach_the_end_of_a_log_whose_last_batch_is_empty(cluster, broker, topic, written, left):
+def write_until_an_open_transaction(source: TestCluster, topic: str, keys: list[str], end: int) -> RawProducer:
+    """Aborted records follow the keys up to `end`, where the returned producer has an open transaction."""
+    source.flotilla("topic", "create", topic, "--wait")
+    source.flotilla("produce", topic, "--key", ":", stdin="".join(f"{key}:1\n" for key in keys))
+    aborting, pending = (RawProducer(find_coordinator(source.bootstrap, name), name) for name in ("a", "b"))
+    for producer, count in ((aborting, end - len(keys)), (pending, 1)):
+        assert producer.init() == 0
+        assert [producer.produce(topic) for _ in range(count)] == [0] * count
+    assert aborting.end(commit=False) == 0
+    return pending
+
+
+@pytest.mark.parametrize(("topic", "left"), [("tail-gone", "a b c "), ("all-gone", "")])
+def test_consumers_reach_the_end_of_a_log_whose_last_batch_is_empty(start_cluster, cluster, broker, topic, left):
     kept, end = len(left.split()), 6
-    write_and_compact(cluster, broker, topic, written, kept)
+    source = start_cluster(settings=SMALL)
+    pending = write_until_an_open_transaction(source, topic, left.split(), end)
+    # A mirror stores an empty batch in place of aborted records.
+    cluster.flotilla("mirror", "create", topic, source.bootstrap, "--topic", topic)
+    eventually("the copy is complete", lambda: fetch(broker, topic, 0)["high_watermark"] == end, seconds=90)
+    assert restore(cluster, topic) == (list(range(kept)), end)
 
     for offset in range(end):
         found = fetch_batches(broker, topic, offset, isolation_level=offset % 2)
@@ -80,8 +104,9 @@ def test_consumers_reach_the_end_of_a_log_whose_last_batch_is_empty(cluster, bro
     assert kcat(cluster, "-C", "-t", topic, "-e", "-f", "%k ", "-X", "check.crcs=true") == left
     assert len(cluster.flotilla("consume", topic).splitlines()) == kept
 
-    kcat(cluster, "-P", "-t", topic, "-K:", stdin="e:6\n")
-    assert [(b["base_offset"], b["count"]) for b in fetch_batches(broker, topic, kept)] == [(end, 1)]
+    assert pending.end(commit=True) == 0
+    eventually("the record is copied", lambda: fetch(broker, topic, kept)["high_watermark"] > end, seconds=90)
+    assert [(b["base_offset"], b["count"]) for b in fetch_batches(broker, topic, kept)[:1]] == [(end, 1)]
 
 
 def test_leader_epoch_0_is_neither_a_truncation_nor_fenced(cluster, broker):
