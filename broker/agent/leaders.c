@@ -12,13 +12,15 @@
 
 #include <stdlib.h>
 
+#include "broker/metadata/cluster_announcements.h"
 #include "common/base/assert.h"
+#include "common/base/feature_level.h"
 #include "common/base/hash_table.h"
 #include "common/rpc/call.h"
 #include "proto/gen/announce_leaders.h"
 #include "proto/gen/api.h"
 
-enum { TOLD_AT_ONCE = 5000, TELL_TIMEOUT_MS = 5000, TELL_AGAIN_MS = 500 };
+enum { TOLD_AT_ONCE = 5000, TELL_TIMEOUT_MS = 5000, TELL_AGAIN_MS = 500, TELL_STOP_MS = 200 };
 enum { UNPAUSED_REQUESTS = 16, PAUSE_MS_PER_REQUEST = 2 };
 /* The number of the first change, a request without rows: "I follow nobody but whom I name from now on".
  * What was taken back while there was no link, or said by an earlier process, is known here no more. */
@@ -46,7 +48,7 @@ struct hearer {
     struct leaders *leaders;
     uint64_t told, telling; /* numbers */
     bool is_telling;
-    struct call call;
+    struct call call, stop_call;
     struct env_timer again;
     UT_hash_handle hh;
 };
@@ -62,6 +64,7 @@ struct leaders {
     struct env_deferred turn;
     struct env_timer pause;
     bool is_closing;
+    size_t stop_calls; /* in flight */
     void (*on_closed)(void *arg);
     void *on_closed_arg;
 };
@@ -185,6 +188,7 @@ void leaders_on_peer_up(struct leaders *l, struct process_id p)
 {
     struct hearer *b;
     if (p.role != PROCESS_BROKER || l->is_closing) return;
+    cluster_set_stopping(l->opts.cluster, p.node_id, false);
     HASH_FIND(hh, l->brokers, &p.node_id, sizeof p.node_id, b);
     if (b == NULL) {
         b = calloc(1, sizeof *b);
@@ -210,6 +214,18 @@ static struct list *first_untold(const struct leaders *l, uint64_t told)
     struct list *at = l->changes.prev;
     while (at != &l->changes && LIST_ENTRY(at, struct led, node)->number > told) at = at->prev;
     return at->next;
+}
+
+/* Lets a broker with outdated metadata learn that the topic has grown. */
+static void name_partition(const struct cluster *cluster, struct announce_leaders_leader *row)
+{
+    if (cluster_feature_level(cluster) < FEATURE_LEVEL_4) return;
+    const struct cluster_topic *t;
+    const struct cluster_partition *p = cluster_raft_group(cluster, row->raft_group, &t);
+    if (p == NULL || t->partitions_n == 1) return;
+    row->topic_id = t->topic_id;
+    row->partition = p->partition;
+    row->topic_partitions = (int32_t)t->partitions_n;
 }
 
 static void tell(struct hearer *b, struct link *k)
@@ -241,6 +257,7 @@ static void tell(struct hearer *b, struct link *k)
             .replica_id = x->replica_id,
             .out_of_sync = { .at = x->out_of_sync.replica_ids, .n = x->out_of_sync.n },
         };
+        name_partition(l->opts.cluster, &q.leaders.at[q.leaders.n - 1]);
         b->telling = x->number;
     }
     b->is_telling = true;
@@ -286,7 +303,7 @@ static void on_turn(struct env_deferred *d)
     if (requests > UNPAUSED_REQUESTS)
         env_timer_start(l->env, &l->pause, requests * PAUSE_MS_PER_REQUEST, on_pause_over);
     if (!is_telling) forget_stepped_down(l);
-    if (l->is_closing && !is_telling && l->on_closed != NULL) {
+    if (l->is_closing && !is_telling && l->stop_calls == 0 && l->on_closed != NULL) {
         void (*on_closed)(void *) = l->on_closed;
         l->on_closed = NULL;
         on_closed(l->on_closed_arg);
@@ -350,6 +367,8 @@ static bool hear_leader(struct leaders *l, const struct announce_leaders_leader 
 static bool hear(struct leaders *l, int32_t from, const struct announce_leaders_leader *x)
 {
     if (x->raft_group == 0 || x->term == 0 || x->term > INT32_MAX) return false;
+    cluster_announce_partition(l->opts.cluster, x->topic_id, x->topic_partitions, x->partition,
+                               x->raft_group);
     if (x->broker_id == from) return hear_leader(l, x);
     cluster_witness(l->opts.cluster, x->raft_group, from, x->term, x->broker_id);
     const struct cluster_partition *p = cluster_raft_group(l->opts.cluster, x->raft_group, NULL);
@@ -367,13 +386,36 @@ void leaders_handle(struct leaders *l, struct request *take_r)
     }
     int32_t from = take_r->caller->greeting.process.node_id;
     bool is_news = false;
-    if (q->leaders.n == 0) cluster_forget_witness(l->opts.cluster, from); /* ANEW */
+    if (q->is_stopping)
+        cluster_set_stopping(l->opts.cluster, from, true);
+    else if (q->leaders.n == 0)
+        cluster_forget_witness(l->opts.cluster, from); /* ANEW */
     for (uint32_t i = 0; i < q->leaders.n; i++) is_news |= hear(l, from, &q->leaders.at[i]);
     if (is_news) l->opts.on_news(l->opts.owner);
     answer(take_r);
 }
 
 /* ---- the end ---- */
+
+static void on_stop_told(struct call *c, enum status result, struct reader *body)
+{
+    struct leaders *l = CONTAINER_OF(c, struct hearer, stop_call)->leaders;
+    l->stop_calls--;
+    env_defer(l->env, &l->turn, on_turn);
+}
+
+/* A broker that misses this treats the shutdown as a crash. */
+static void tell_stop(struct hearer *b)
+{
+    struct link *k = link_of(b);
+    if (k == NULL || cluster_feature_level(b->leaders->opts.cluster) < FEATURE_LEVEL_4) return;
+    struct writer w;
+    call_begin(&b->stop_call, k, API_ANNOUNCE_LEADERS, 0, &w);
+    announce_leaders_request_encode(&w, 0,
+                                    &(struct announce_leaders_request){ .is_stopping = true });
+    b->leaders->stop_calls++;
+    call_send(&b->stop_call, &w, TELL_STOP_MS, on_stop_told);
+}
 
 void leaders_close(struct leaders *l, void (*on_closed)(void *arg), void *arg)
 {
@@ -384,6 +426,7 @@ void leaders_close(struct leaders *l, void (*on_closed)(void *arg), void *arg)
     for (struct hearer *b = l->brokers; b != NULL; b = b->hh.next) {
         env_timer_stop(l->env, &b->again);
         if (b->is_telling) call_cancel(&b->call);
+        tell_stop(b);
     }
     env_defer(l->env, &l->turn, on_turn);
 }

@@ -11,6 +11,7 @@
 
 #include "broker/context/context.h"
 #include "broker/group/coordinator.h"
+#include "broker/handlers/catch_up.h"
 #include "broker/handlers/handlers.h"
 #include "broker/handlers/target.h"
 #include "broker/metadata/transfer_rate.h"
@@ -408,6 +409,7 @@ static void describe_group(struct describe *d)
 
 void handle_describe_configs(struct request *take_r)
 {
+    if (catch_up_delays(take_r, handle_describe_configs)) return;
     struct describe d = { .request = take_r, .broker = broker_of(take_r) };
     struct describe_configs_response a;
     d.q = *REQUEST_DECODED(take_r, describe_configs);

@@ -2,9 +2,11 @@
 #include <stdlib.h>
 
 #include "broker/context/context.h"
+#include "broker/handlers/catch_up.h"
 #include "broker/handlers/handlers.h"
 #include "broker/handlers/target.h"
 #include "broker/handlers/topic_view.h"
+#include "broker/metadata/cluster_announcements.h"
 #include "proto/gen/describe_topic_partitions.h"
 
 enum { LIMIT_MAX = 2000 };
@@ -52,14 +54,13 @@ static bool gather_names(struct page *p, const struct describe_topic_partitions_
     return true;
 }
 
-static bool fill_partition(struct page *p, const struct cluster_topic *t,
-                           const struct cluster_partition *cp,
+static bool fill_partition(struct page *p, const struct cluster_topic *t, size_t partition,
                            struct describe_topic_partitions_partition_result *out)
 {
     struct partition_view v;
-    if (!partition_view(p->broker, t, cp, &p->request->arena, &v)) return false;
+    if (!partition_view_at(p->broker, t, partition, &p->request->arena, &v)) return false;
     out->error_code = (int16_t)v.error;
-    out->index = cp->partition;
+    out->index = (int32_t)partition;
     out->leader_id = v.leader_id;
     out->leader_epoch = v.leader_epoch;
     out->replica_nodes = v.replicas;
@@ -106,13 +107,14 @@ static bool fill_topic(struct page *p, struct slice name,
         p->from != NULL && slice_equal(p->from->topic_name, name) && p->from->partition > 0
             ? (size_t)p->from->partition
             : 0;
-    size_t n = first < t->partitions_n ? t->partitions_n - first : 0;
+    size_t count = cluster_announced_partitions(p->broker->cluster, t);
+    size_t n = first < count ? count - first : 0;
     bool is_whole = n <= p->room;
     if (!is_whole) n = p->room;
     if (!describe_topic_partitions_partition_result_array_init(&out->partitions, a, (uint32_t)n))
         return false;
     for (size_t i = 0; i < n; i++) {
-        if (!fill_partition(p, t, &t->partitions[first + i], &out->partitions.at[i])) return false;
+        if (!fill_partition(p, t, first + i, &out->partitions.at[i])) return false;
     }
     p->room -= (uint32_t)n;
     return is_whole || go_on_at(p, name, first + n);
@@ -132,6 +134,7 @@ static bool fill_page(struct page *p)
 
 void handle_describe_topic_partitions(struct request *take_r)
 {
+    if (catch_up_delays(take_r, handle_describe_topic_partitions)) return;
     const struct describe_topic_partitions_request *q =
         REQUEST_DECODED(take_r, describe_topic_partitions);
     struct page p = { .request = take_r, .broker = broker_of(take_r) };

@@ -3,10 +3,12 @@
  * as admin requests go on to the controllers from any broker. */
 #include "proto/gen/metadata.h"
 #include "broker/context/context.h"
+#include "broker/handlers/catch_up.h"
 #include "broker/handlers/handlers.h"
 #include "broker/handlers/target.h"
 #include "broker/handlers/topic_view.h"
 #include "broker/metadata/auto_create.h"
+#include "broker/metadata/cluster_announcements.h"
 #include "common/base/repeats.h"
 
 struct metadata {
@@ -72,13 +74,13 @@ static bool fill_brokers(struct metadata *m)
 
 /* ---- topics ---- */
 
-static bool fill_partition(struct metadata *m, const struct cluster_topic *t,
-                           const struct cluster_partition *p, struct metadata_partition_result *out)
+static bool fill_partition(struct metadata *m, const struct cluster_topic *t, size_t partition,
+                           struct metadata_partition_result *out)
 {
     struct partition_view v;
-    if (!partition_view(m->broker, t, p, &m->request->arena, &v)) return false;
+    if (!partition_view_at(m->broker, t, partition, &m->request->arena, &v)) return false;
     out->error_code = (int16_t)v.error;
-    out->index = p->partition;
+    out->index = (int32_t)partition;
     out->leader_id = v.leader_id;
     out->leader_epoch = v.leader_epoch;
     out->replica_nodes = v.replicas;
@@ -107,11 +109,12 @@ static void fill_topic(struct metadata *m, const struct cluster_topic *t,
         request_count_error(m->request, out->error_code);
         return;
     }
+    size_t n = cluster_announced_partitions(m->broker->cluster, t);
     m->is_full =
-        m->is_full || !metadata_partition_result_array_init(&out->partitions, &m->request->arena,
-                                                            (uint32_t)t->partitions_n);
-    for (size_t i = 0; !m->is_full && i < t->partitions_n; i++)
-        m->is_full = !fill_partition(m, t, &t->partitions[i], &out->partitions.at[i]);
+        m->is_full ||
+        !metadata_partition_result_array_init(&out->partitions, &m->request->arena, (uint32_t)n);
+    for (size_t i = 0; !m->is_full && i < n; i++)
+        m->is_full = !fill_partition(m, t, i, &out->partitions.at[i]);
 }
 
 /* A topic that is being created is left out. kafka-go caches the list, and asks again for a topic
@@ -209,6 +212,8 @@ void handle_metadata(struct request *take_r)
         request_hang_up(take_r, "the connection has closed");
         return;
     }
+    bool wants_all = m.q.topics.is_null || (request_version(take_r) == 0 && m.q.topics.n == 0);
+    if ((wants_all || m.q.topics.n > 0) && catch_up_delays(take_r, handle_metadata)) return;
     char cluster[UUID_TEXT_SIZE];
     uuid_to_text(cluster_id(m.broker->cluster), cluster);
     metadata_response_init(&m.a);
@@ -217,7 +222,6 @@ void handle_metadata(struct request *take_r)
     m.a.controller_id = m.broker->config->node_id;
     if (m.q.include_cluster_authorized_operations)
         m.a.cluster_authorized_operations = request_cluster_authorized_operations(take_r);
-    bool wants_all = m.q.topics.is_null || (request_version(take_r) == 0 && m.q.topics.n == 0);
     if (!fill_brokers(&m) || !(wants_all ? fill_all_topics(&m) : fill_asked_topics(&m))) {
         request_hang_up(take_r, "Metadata response exceeds the memory limit of a request");
         return;

@@ -1,6 +1,7 @@
 #include "broker/handlers/topic_view.h"
 
 #include "broker/handlers/target.h"
+#include "broker/metadata/cluster_announcements.h"
 
 enum { FOLLOWERS_NOTICE_MS = 1000, DEAD_LISTED_MS = 9000 };
 
@@ -12,7 +13,8 @@ static bool is_heard(const struct broker *b, int32_t node_id)
     struct process_id p = { node_id, PROCESS_BROKER };
     if (cb == NULL || !cb->is_active) return false;
     if (node_id == b->config->node_id) return true;
-    return cb->is_silent ? mesh_is_up(b->node.mesh, p) : !mesh_is_missed(b->node.mesh, p);
+    return cb->is_silent || cb->is_stopping ? mesh_is_up(b->node.mesh, p)
+                                            : !mesh_is_missed(b->node.mesh, p);
 }
 
 /* Our replica does not hear its leader, and perhaps it is electing another. The old one is named until then: it
@@ -31,7 +33,7 @@ static bool is_out_of_sight(const struct broker *b, int32_t node_id)
 {
     const struct cluster_broker *cb = cluster_broker(b->cluster, node_id);
     struct process_id p = { node_id, PROCESS_BROKER };
-    return cb != NULL && cb->is_active && !cb->is_silent &&
+    return cb != NULL && cb->is_active && !cb->is_silent && !cb->is_stopping &&
            (mesh_is_silent(b->node.mesh, p) ||
             (mesh_is_up(b->node.mesh, p) && host_misses(b->node.host, node_id)));
 }
@@ -77,13 +79,16 @@ static bool is_believed(const struct broker *b, const struct cluster_hearsay *wo
 /* ---- brokers ---- */
 
 /* A dead one stays for as long as in Kafka, whose sessions last that long: @platformatic/kafka looks for another
- * coordinator when it cannot connect to its own, and never when that one is not listed. */
+ * coordinator when it cannot connect to its own, and never when that one is not listed.
+ * One that has shut down cleanly leaves at once, because admin clients wait for every listed broker. */
 bool broker_is_listed(const struct broker *b, const struct cluster_broker *cb)
 {
     struct process_id p = { cb->node_id, PROCESS_BROKER };
     if (!cb->is_active) return false;
-    return !cb->is_silent || cb->node_id == b->config->node_id ||
-           mesh_was_up_within(b->node.mesh, p, DEAD_LISTED_MS) ||
+    bool may_run = cb->is_stopping
+                       ? mesh_is_up(b->node.mesh, p)
+                       : !cb->is_silent || mesh_was_up_within(b->node.mesh, p, DEAD_LISTED_MS);
+    return may_run || cb->node_id == b->config->node_id ||
            cluster_is_followed(b->cluster, cb->node_id, has_witness, b->node.mesh);
 }
 
@@ -195,5 +200,25 @@ bool partition_view(const struct broker *b, const struct cluster_topic *t,
         else if (!is_heard(b, r->broker) || r->is_lost)
             name_once(&out->offline, r->broker);
     }
+    return true;
+}
+
+/* Of a partition that was added while this broker was away, only the leader is known. */
+bool partition_view_at(const struct broker *b, const struct cluster_topic *t, size_t partition,
+                       struct arena *a, struct partition_view *out)
+{
+    if (partition < t->partitions_n) return partition_view(b, t, &t->partitions[partition], a, out);
+    int32_t *leader = arena_alloc(a, sizeof *leader);
+    uint32_t term;
+    if (leader == NULL) return false;
+    if (cluster_announced_leader(b->cluster, t, partition, leader, &term) && is_heard(b, *leader))
+        *out = (struct partition_view){ .leader_id = *leader,
+                                        .leader_epoch = (int32_t)term,
+                                        .replicas = { .at = leader, .n = 1 },
+                                        .isr = { .at = leader, .n = 1 } };
+    else
+        *out = (struct partition_view){ .error = KAFKA_LEADER_NOT_AVAILABLE,
+                                        .leader_id = -1,
+                                        .leader_epoch = -1 };
     return true;
 }

@@ -31,6 +31,8 @@ struct cluster_broker {
     char *rack;     /* "" = none */
     bool is_active; /* takes part: neither held nor removed */
     bool is_silent; /* active, but its session with the controllers has ended */
+    bool
+        is_stopping; /* it has announced a clean shutdown, and is not known to have started again */
     enum cluster_image_broker_state state;
     struct uuid folder_id;
     uint64_t boot, draw;
@@ -105,6 +107,9 @@ struct cluster_topic {
     /* private */
     struct cluster_replica *replicas; /* of all its partitions */
     size_t initial_partitions_n;      /* it was created with so many; 0 if first seen after that */
+    /* The Raft groups, or 0, of the partitions after partitions_n. See cluster_announcements.h. */
+    uint64_t *missed_groups;
+    size_t missed_n;
     UT_hash_handle by_name, by_id;
 };
 

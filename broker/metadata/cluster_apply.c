@@ -474,6 +474,7 @@ static int by_id_order(struct cluster_broker *a, struct cluster_broker *b)
 
 static void take_brokers(struct cluster *c, struct draft *d)
 {
+    cluster_keep_stopping(c, d->brokers);
     cluster_brokers_free(c->brokers);
     cluster_controllers_free(c->controllers, c->controllers_n);
     config_texts_free(&c->configs);

@@ -60,12 +60,15 @@ struct cluster {
     struct deleted_topic *deleted;
     struct early_leader *early;
     enum cluster_freshness freshness;
+    uint64_t catch_up_until_ms;    /* see cluster_awaits_catch_up; 0: no request has waited yet */
     bool has_heard_unknown_leader; /* since the metadata was last confirmed to be current */
 };
 
 void cluster_topic_free(struct cluster_topic *t);
 void cluster_partition_set_sync(struct cluster_partition *p,
                                 const struct cluster_out_of_sync *from);
+/* Copies is_stopping to the brokers of a new image that are still the same processes. */
+void cluster_keep_stopping(const struct cluster *c, struct cluster_broker *fresh);
 void cluster_brokers_free(struct cluster_broker *brokers);
 void cluster_controllers_free(struct cluster_controller *controllers, size_t n);
 struct config_texts config_texts_of(const struct config_entry_array *entries);

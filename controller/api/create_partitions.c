@@ -114,6 +114,7 @@ static struct admin_outcome place(struct growth *g, const struct topic_row *topi
     int replication = 0;
     struct admin_outcome o = replication_of(c, topic, &replication);
     if (o.code != 0) return o;
+    placement_brokers_choose(b, replication);
     int16_t code =
         (int16_t)placement_check(g->asked->count, replication, placement_usable(b->at, b->n), &err);
     if (code != 0) return admin_fail(c, code, "%s", err.text);

@@ -292,4 +292,29 @@ TEST(describe_cluster_drops_a_dead_broker_when_metadata_does)
     assert_false(is_listed(s, s->other[0], s->leader));
 }
 
+TEST(a_broker_that_shuts_down_is_unlisted_at_once)
+{
+    struct scene *s = *state;
+    flotilla_stop(s->f, BROKER(s->leader));
+    flotilla_run(s->f, 100);
+    for (int i = 0; i < 100; i++) { /* also in the image that reports the end of its session */
+        assert_false(is_listed(s, s->other[i % 2], s->leader));
+        flotilla_run(s->f, 100);
+    }
+}
+
+TEST(a_crash_after_a_clean_restart_is_not_taken_for_a_shutdown)
+{
+    struct scene *s = *state;
+    flotilla_kill(s->f, CONTROLLER(1), SIM_KILL);
+    flotilla_stop(s->f, BROKER(s->leader));
+    flotilla_run(s->f, 100);
+    assert_false(is_listed(s, s->other[0], s->leader));
+    flotilla_start(s->f, BROKER(s->leader));
+    flotilla_run(s->f, 3000);
+    flotilla_kill(s->f, BROKER(s->leader), SIM_KILL);
+    flotilla_run(s->f, 3000);
+    assert_true(is_listed(s, s->other[0], s->leader));
+}
+
 TEST_FIXTURE(setup, teardown)
