@@ -146,7 +146,7 @@ static bool is_resolved_in(const struct modern_pattern *p, uint64_t version)
 static void add_to_snapshot(void *arg, const struct cluster_topic *t)
 {
     struct modern_scan *scan = arg;
-    if (!t->is_internal) ids_add(scan->group, &scan->topics, t->topic_id);
+    ids_add(scan->group, &scan->topics, t->topic_id);
 }
 
 static void scan_begin(struct modern_group *g)

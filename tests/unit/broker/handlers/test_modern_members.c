@@ -25,7 +25,7 @@ struct modern {
     const char *id, *instance, *pattern;
     int32_t epoch;
     int uses; /* partitions; it lets go of what it is told to at once */
-    int32_t partitions[8];
+    int32_t partitions[64];
     struct uuid topic_id;
     uint32_t names, name_bytes; /* of topics that do not exist: so many, so long */
     struct question x;          /* under way */
@@ -609,6 +609,21 @@ TEST(stored_perl_pattern_is_accepted_only_from_its_member)
     assert_int_equal(beat(s, &b, 0), KAFKA_INVALID_REGULAR_EXPRESSION);
     kafka_free(a.k);
     kafka_free(b.k);
+}
+
+TEST(a_pattern_matches_an_internal_topic)
+{
+    struct scene *s = *state;
+    struct modern a;
+    modern_begin(s, &a, "a");
+    a.pattern = "__consumer_off.*";
+    assert_int_equal(beat(s, &a, 0), KAFKA_NONE);
+    for (int i = 0; i < 20 && a.uses == 0; i++) {
+        flotilla_run(s->f, 500);
+        assert_int_equal(beat(s, &a, a.epoch), KAFKA_NONE);
+    }
+    assert_true(a.uses > 0);
+    kafka_free(a.k);
 }
 
 TEST_FIXTURE(setup, teardown)
