@@ -114,6 +114,14 @@ static bool unknown_option(struct parsing *p, const char *word, size_t n, bool i
                         : refuse(p, "unknown option %.*s", (int)n, word);
 }
 
+/* No address, path or user is spelled like an option, so the option before it lacks its value. A
+ * command's own options are exempt, because their values can be any text. */
+static bool would_swallow_option(const struct parsing *p, const struct option *o, const char *word)
+{
+    return o == option_find(NULL, slice_of_text(o->name)) && strncmp(word, "--", 2) == 0 &&
+           option_find(p->args->command, slice_of(word + 2, strcspn(word + 2, "="))) != NULL;
+}
+
 static bool take_option(struct parsing *p, const char *word)
 {
     bool is_long = word[1] == '-';
@@ -125,8 +133,10 @@ static bool take_option(struct parsing *p, const char *word)
     if (o == NULL) return unknown_option(p, word, (size_t)(name + n - word), is_long);
     if (o->kind == OPTION_FLAG)
         return value == NULL ? take_value(p, o, "") : refuse(p, "--%s takes no value", o->name);
-    if (value == NULL && p->at == p->argc) return refuse(p, "--%s needs a value", o->name);
-    return take_value(p, o, value != NULL ? value : p->argv[p->at++]);
+    if (value == NULL && p->at < p->argc) value = p->argv[p->at++];
+    if (value == NULL || would_swallow_option(p, o, value))
+        return refuse(p, "--%s needs a value", o->name);
+    return take_value(p, o, value);
 }
 
 /* ---- the other words ---- */

@@ -31,6 +31,7 @@ struct reading {
     size_t words_n, command_words_n;
     const char *used[HABIT_KINDS]; /* the first spelling that matched a row of each kind */
     const char *advice;
+    const char *without_value; /* an option of another tool that lacks its value */
     bool is_preview;
 };
 
@@ -240,9 +241,37 @@ static const char *value_of(const struct reading *r, struct spelling s)
     return s.attached != NULL ? s.attached : r->at < r->typed.n ? r->typed.at[r->at] : NULL;
 }
 
+/* Whether only habits explain the option, and all of them take a value. */
+static bool needs_value(const struct reading *r, const struct command *c, struct spelling s)
+{
+    bool has_row = false;
+    for (const struct habit_option *row = habit_options; row->typed != NULL; row++) {
+        if (!is_in_scope(r, c, row, s)) continue;
+        if (row->pattern == NULL || row->pattern[0] == '\0') return false;
+        has_row = true;
+    }
+    return has_row && own_option(c, s) == NULL;
+}
+
+static bool is_known_option(const struct reading *r, const char *word)
+{
+    if (strncmp(word, "--", 2) != 0) return false;
+    struct spelling s = spelling_of(r, word);
+    for (const struct habit_option *row = habit_options; row->typed != NULL; row++)
+        if (is_listed(row->typed, s.name)) return true;
+    return own_option(r->line->command, s) != NULL ||
+           (r->action_at != 0 && word == r->typed.at[r->action_at]);
+}
+
 static bool read_habit(struct reading *r, const struct command *c, struct spelling s)
 {
     const char *value = value_of(r, s), *rest = value;
+    if (s.attached == NULL && (value == NULL || is_known_option(r, value)) &&
+        needs_value(r, c, s)) {
+        r->without_value = s.name;
+        note(r, HABIT_RELEASED, s.name, NULL);
+        return true;
+    }
     if (value != NULL && takes_list(r, c, s)) {
         do {
             size_t n = item_length(rest);
@@ -455,6 +484,8 @@ static const char *check_line(struct reading *r)
     struct err err;
     if (r->advice != NULL)
         return arena_printf(a, "%s is not supported: %s", r->used[HABIT_REFUSED], r->advice);
+    if (r->without_value != NULL && !has(r, LINE_OPTION, "help"))
+        return arena_printf(a, "%s needs a value", r->without_value);
     if (r->line->is_too_long) return "too many options or arguments";
     if (is_reset(r) && command_line_count_arguments(r->line) > 1)
         command_line_add(r->line, (struct line_part){ LINE_CANCELLED, "all-topics", NULL });
@@ -489,6 +520,23 @@ static void check_reset(struct reading *r, struct translation *out)
     }
 }
 
+/* Beside --fixed-key, --key can only mean the separator. */
+static bool repeats_fixed_key(const struct command_line *line)
+{
+    size_t n = 0;
+    for (const struct line_part *p = line->parts; p < line->parts + line->n; p++)
+        n += p->kind == LINE_OPTION && strcmp(p->name, "fixed-key") == 0;
+    return n > 1;
+}
+
+static void read_unambiguously(struct reading *r, struct arena *a)
+{
+    *r = (struct reading){
+        .groups = r->groups, .typed = r->typed, .line = r->line, .ignores_ambiguous = true
+    };
+    read_line(r, a);
+}
+
 struct translation habits_translate(const struct command_group *groups, struct line_words typed,
                                     struct arena *a)
 {
@@ -498,6 +546,7 @@ struct translation habits_translate(const struct command_group *groups, struct l
     struct args args;
     bool has_habit = false;
     read_line(&r, a);
+    if (r.used[HABIT_AMBIGUOUS] != NULL && repeats_fixed_key(&line)) read_unambiguously(&r, a);
     for (size_t kind = 0; kind < HABIT_KINDS; kind++) has_habit |= r.used[kind] != NULL;
     if (!has_habit || (out.error = check_line(&r)) != NULL) return out;
     out.words = command_line_words(&line);
@@ -520,10 +569,7 @@ struct translation habits_translate(const struct command_group *groups, struct l
     out.warning =
         arena_printf(a, "%s has another meaning in rpk and kcat; if you meant theirs, run: %s",
                      ambiguous, command_line_text(&line));
-    r = (struct reading){
-        .groups = groups, .typed = typed, .line = &line, .ignores_ambiguous = true
-    };
-    read_line(&r, a);
+    read_unambiguously(&r, a);
     out.error = check_line(&r);
     out.words = command_line_words(&line);
     return out;

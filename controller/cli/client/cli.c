@@ -19,6 +19,7 @@
 #include "controller/cli/client/credentials.h"
 #include "controller/cli/client/gateway.h"
 #include "controller/cli/client/profiles.h"
+#include "controller/cli/client/same_cluster.h"
 #include "controller/cli/format/escape.h"
 
 enum { TIMEOUT_MS = 30000, PATIENCE_MS = 1000 };
@@ -182,27 +183,49 @@ static bool addresses_parse(struct cli *cli, const char *text,
     return *n > 0;
 }
 
-struct controllers *cli_controllers(struct cli *cli)
+static struct controllers *controllers_at(struct cli *cli, const char *addresses)
 {
     struct config_controller_address controllers[LIMIT_CONTROLLERS];
     size_t n;
-    if (cli->controllers != NULL) return cli->controllers;
-    if (gateway_is_wanted(cli)) {
-        enum cli_exit exit;
-        if (cli_brokers(cli, &exit) == NULL) return NULL;
-        if (!gateway_gives_way(cli)) return cli->controllers = gateway_controllers_new(cli);
+    if (!addresses_parse(cli, addresses, controllers, &n) || !certs_open(cli) ||
+        !credentials_open(cli))
+        return NULL;
+    return controllers_new(&(struct controllers_opts){ .loop = &cli->loop,
+                                                       .credentials = cli->credentials,
+                                                       .controllers = controllers,
+                                                       .controllers_n = n,
+                                                       .relay = cli->opts->relay });
+}
+
+static struct controllers *controllers_of_brokers(struct cli *cli)
+{
+    enum cli_exit exit;
+    if (cli_brokers(cli, &exit) == NULL) return NULL;
+    struct controllers *fallback = controllers_at(cli, CONFIG_DEFAULT_CONTROLLER_ADDRESS);
+    if (fallback == NULL || gateway_gives_way(cli, fallback)) return fallback;
+    controllers_free(fallback);
+    return gateway_controllers_new(cli);
+}
+
+/* The check itself calls cli_controllers and cli_brokers, so it is marked as done first. */
+static bool variables_conflict(struct cli *cli)
+{
+    if (!cli->has_checked_variables) {
+        cli->has_checked_variables = true;
+        cli->do_variables_conflict = !same_cluster_check_variables(cli);
     }
+    return cli->do_variables_conflict;
+}
+
+struct controllers *cli_controllers(struct cli *cli)
+{
+    if (variables_conflict(cli)) return NULL;
+    if (cli->controllers != NULL) return cli->controllers;
+    if (gateway_is_wanted(cli)) return cli->controllers = controllers_of_brokers(cli);
     const char *text = args_text(cli->args, "controllers", NULL);
     if (text == NULL) text = cli_variable(cli, "FLOTILLA_CONTROLLERS");
     if (text == NULL) text = CONFIG_DEFAULT_CONTROLLER_ADDRESS;
-    if (!addresses_parse(cli, text, controllers, &n) || !certs_open(cli) || !credentials_open(cli))
-        return NULL;
-    cli->controllers = controllers_new(&(struct controllers_opts){ .loop = &cli->loop,
-                                                                   .credentials = cli->credentials,
-                                                                   .controllers = controllers,
-                                                                   .controllers_n = n,
-                                                                   .relay = cli->opts->relay });
-    return cli->controllers;
+    return cli->controllers = controllers_at(cli, text);
 }
 
 int cli_status(struct cli *cli, const char *topic, struct cluster_status_response *out)
@@ -228,10 +251,11 @@ uint64_t cli_patience_ms(const struct cli *cli)
 
 struct brokers *cli_brokers(struct cli *cli, enum cli_exit *exit)
 {
-    if (!certs_open(cli) || !credentials_open(cli))
+    if (!certs_open(cli) || !credentials_open(cli) || variables_conflict(cli)) {
         *exit = CLI_USAGE;
-    else if (cli->brokers == NULL)
-        cli->brokers = brokers_find(cli, exit);
+        return NULL;
+    }
+    if (cli->brokers == NULL) cli->brokers = brokers_find(cli, exit);
     return cli->brokers;
 }
 

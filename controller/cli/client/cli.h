@@ -44,6 +44,7 @@ struct cli {
     uint64_t timeout_ms;
     /* private */
     bool is_progressing, uses_profile;
+    bool has_checked_variables, do_variables_conflict;
     struct controllers *controllers;
     struct brokers *brokers;
     struct tls *tls;

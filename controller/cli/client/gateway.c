@@ -6,6 +6,7 @@
 #include "controller/cli/client/admin.h"
 #include "controller/cli/client/brokers.h"
 #include "controller/cli/client/diagnosis.h"
+#include "controller/cli/client/same_cluster.h"
 #include "proto/gen/api.h"
 
 enum { PAUSE_MS = 200, TRY_MS = 10000 };
@@ -17,7 +18,7 @@ bool gateway_is_wanted(const struct cli *cli)
                                                 cli_variable(cli, "FLOTILLA_CONTROLLERS") == NULL);
 }
 
-bool gateway_gives_way(struct cli *cli)
+bool gateway_gives_way(struct cli *cli, struct controllers *fallback)
 {
     if (args_has(cli->args, "bootstrap") || cli->uses_profile) return false;
     struct controller_discover_request q = { .node_id = -1 };
@@ -33,6 +34,7 @@ bool gateway_gives_way(struct cli *cli)
             return false;
         addresses = strchr(addresses + 1, ',');
     } while (addresses != NULL);
+    if (!same_cluster_has_brokers(cli, fallback)) return false;
     cli_warn(cli, "%s; using the default controller, " CONFIG_DEFAULT_CONTROLLER_ADDRESS, err.text);
     return true;
 }

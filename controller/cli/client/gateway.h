@@ -11,8 +11,9 @@
 /* Whether the user gave broker addresses that take precedence over any controller address. */
 bool gateway_is_wanted(const struct cli *cli);
 /* Version 0.1.0 used the default controller when only FLOTILLA_BOOTSTRAP was set. That still happens,
- * with a warning, if the brokers are down or too old to pass requests on. Call cli_brokers first. */
-bool gateway_gives_way(struct cli *cli);
+ * with a warning, if the brokers are down or too old to pass requests on, but only if they are
+ * registered with that controller, `fallback`. Call cli_brokers first. */
+bool gateway_gives_way(struct cli *cli, struct controllers *fallback);
 struct controllers *gateway_controllers_new(struct cli *cli);
 
 bool gateway_serves(const struct exchange *x);

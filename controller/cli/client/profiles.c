@@ -75,7 +75,8 @@ json_t *profiles_load(struct cli *cli)
     struct small_file text;
     struct err err;
     json_error_t syntax;
-    if (path == NULL || stat(path, &about) != 0)
+    /* A link to a missing file is an error, or the command would go to the default cluster. */
+    if (path == NULL || lstat(path, &about) != 0)
         return json_pack("{s:n, s:{}}", "current", "profiles");
     if (small_file_read(cli->opts->env, path, SMALL_FILE_PUBLIC, &text, &err) != STATUS_OK) {
         cli_fail(cli, CLI_USAGE, "cannot read the profiles: %s", err.text);
@@ -158,8 +159,8 @@ static bool is_local(const struct args *args)
 static int select_named(struct cli *cli)
 {
     const char *name = args_text(cli->args, "profile", cli_variable(cli, "FLOTILLA_PROFILE"));
-    bool has_file = args_has(cli->args, "command-config") ||
-                    cli_variable(cli, "FLOTILLA_COMMAND_CONFIG") != NULL;
+    const char *path = cli_variable(cli, "FLOTILLA_COMMAND_CONFIG");
+    bool has_file = args_has(cli->args, "command-config") || (path != NULL && path[0] != '\0');
     if (name != NULL ? name[0] == '\0' : has_address(cli) || has_file) return CLI_DONE;
     json_t *file = profiles_load(cli);
     if (file == NULL) return CLI_USAGE;
@@ -185,6 +186,8 @@ static int select_file_addresses(struct cli *cli)
         args_text(cli->args, "command-config", cli_variable(cli, "FLOTILLA_COMMAND_CONFIG"));
     if (!command_config_get(cli, &file)) return CLI_USAGE;
     bool is_paired = cli->uses_profile && !args_has(cli->args, "command-config");
+    if (file == NULL && args_has(cli->args, "command-config") && !has_address(cli))
+        return cli_fail(cli, CLI_USAGE, "--command-config is empty; name a properties file");
     if (file == NULL || ((file->bootstrap == NULL || is_paired) && has_address(cli)))
         return CLI_DONE;
     if (file->bootstrap == NULL)

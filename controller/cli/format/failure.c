@@ -50,6 +50,10 @@ static const struct row kafka_rows[] = {
       false,
       { CLI_FAILED, "invalid topic name; use 1 to 249 letters, digits, dots, underscores and "
                     "hyphens (INVALID_TOPIC_EXCEPTION)" } },
+    { KAFKA_NOT_ENOUGH_REPLICAS,
+      true,
+      { CLI_FAILED, "the partition takes no writes at the moment; see flotilla cluster status "
+                    "(NOT_ENOUGH_REPLICAS)" } },
     { KAFKA_NOT_ENOUGH_REPLICAS_AFTER_APPEND,
       true,
       { CLI_TIMED_OUT, "the leader appended the records, but a majority of replicas did not "

@@ -172,6 +172,7 @@ WORKING = [
     ("topic trim-prefix $T --offset 1 --partitions 0 --no-confirm", starts_at(1)),
     ("topic produce $T -z zstd -H h:1", written("", "a:1")),
     ("topic produce $T -f '%k:%v\\n' --acks -1", written("a", "1")),
+    ("topic produce $T --key x --fixed-key k", written("k", "a:1")),
     ("topic consume orders --offset start --num 1", prints("v0\n")),
     ("topic consume orders --partitions 0 -n 2 --read-committed", prints("v0\nv1\n")),
     ("group seek $T --to start", offsets(orders_0=0, payments_0=0)),
@@ -252,6 +253,10 @@ REFUSED = [
     ("group seek $T", "add --to WHERE", offsets()),
     ("topic $T --delete", "unknown command", partitions(1, exists=True)),
     ("topic delete $T --dry-run", "unknown option --dry-run", partitions(1, exists=True)),
+    ("topic delete $T --brokers", "--brokers needs a value", partitions(1, exists=True)),
+    ("topic delete $T --bootstrap --yes", "--bootstrap needs a value", partitions(1, exists=True)),
+    ("topics --create --topic --if-not-exists", "--topic needs a value", prints("")),
+    ("topic create $T --replication-factor", "--replication-factor needs a value", partitions(0)),
     ("topic create $T --dry", "no preview", partitions(0)),
     ("topic add-partitions $T --num 2", "flotilla topic grow TOPIC PARTITIONS", partitions(1, exists=True)),
     ("topic alter-config $T --set retention.ms=1 --dry", "no preview", settings({"retention.ms": "9000000"})),
@@ -278,6 +283,13 @@ def prepared(cluster, effect):
     return run
 
 
+def state(run: Run, effect: Effect) -> object:
+    """What a line must leave alone if it fails: the objects that were prepared, or else the topics and ACLs."""
+    if effect.prepare:
+        return effect.read(run)
+    return [t["topic"] for t in run.ask("topic list") if t["state"] == "active"], run.ask("acl list")
+
+
 def check(run, effect):
     """A change of metadata reaches the broker a moment after the command has ended."""
     eventually(f"{effect.expected!r}, not {effect.read(run)!r}", lambda: effect.read(run) == effect.expected)
@@ -295,11 +307,11 @@ def test_line_does_what_its_author_meant(cluster, case):
 def test_line_fails_with_a_command_that_does_it(cluster, case):
     line, command, effect = case
     run = prepared(cluster, effect)
-    before = effect.prepare and effect.read(run)
+    before = state(run, effect)
     done = run(f"flotilla {line}")
     assert (done.returncode, done.stdout) == (2, "")
     assert done.stderr.endswith(run.fill(f" run: flotilla {command}\n"))
-    assert before == (effect.prepare and effect.read(run))
+    assert before == state(run, effect)
     assert run(f"flotilla {command}").returncode == 0, run.done.stderr
     check(run, effect)
 
@@ -328,3 +340,11 @@ def test_line_that_may_surprise_its_author_causes_a_warning(cluster, case):
     assert done.returncode == 0
     assert any(run.fill(warning) in text for text in done.stderr.splitlines() if text.startswith("flotilla: warning:"))
     check(run, effect)
+
+
+@pytest.mark.parametrize("key", ["user1", "42", """'{"id":7}'"""])
+def test_a_key_given_as_the_separator_writes_no_record_without_a_key(cluster, key):
+    run = prepared(cluster, written("", ""))
+    done = run(f"flotilla topic produce $T -k {key}")
+    assert (done.returncode, "use --fixed-key" in done.stderr) == (1, True)
+    assert run.ask("topic offsets $T")[0]["end"] == 0

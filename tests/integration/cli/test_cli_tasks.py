@@ -305,16 +305,82 @@ def test_bundle_contains_no_planted_secret(tmp_path):
     assert (tmp_path / "bundle.tar.gz").stat().st_mode & 0o077 == 0
 
 
-def test_the_default_controller_is_used_while_the_brokers_of_the_environment_are_down(sh):
-    """The default port is used, so this runs in a network namespace of its own."""
+def beside_a_local_cluster(sh: Shell, script: str) -> str:
+    """Runs the script in a network namespace, where a cluster with the topic orders has the default ports."""
     if subprocess.run(["unshare", "--net", "true"], check=False).returncode != 0:
         pytest.skip("a network namespace needs root")
-    sh("""unshare --net bash -ec '
+    return sh(f"""unshare --net bash -ec '
         ip link set lo up
-        flotilla-controller --set data="$HOME/isolated" &
-        trap "kill $!; wait" EXIT
-        flotilla topic list --timeout 2m'""")
+        unset FLOTILLA_BOOTSTRAP
+        trap "kill \\$(jobs -p); wait" EXIT
+        flotilla-controller --set data="$HOME/controller" 2> controller.log &
+        flotilla-broker --set data="$HOME/broker" 2> broker.log &
+        broker=$!
+        flotilla topic list --bootstrap 127.0.0.1:9092 --timeout 2m > /dev/null
+        timeout 120 sh -c "until flotilla topic create orders --wait; do sleep 0.1; done" > /dev/null
+        {script}'""")
+
+
+def test_the_default_controller_is_used_while_its_brokers_in_the_environment_are_down(sh):
+    script = "kill $broker; wait $broker; FLOTILLA_BOOTSTRAP=localhost:9092 flotilla topic list --timeout 2m"
+    assert "orders" in beside_a_local_cluster(sh, script)
     assert "using the default controller" in sh.errors
+
+
+def test_a_command_for_another_cluster_never_reaches_the_local_one(sh):
+    output = beside_a_local_cluster(sh, """
+        delete() { flotilla topic delete orders --timeout 500ms "$@" || echo "status $?"; }
+        FLOTILLA_BOOTSTRAP=127.0.0.1:29092 delete
+        delete --command-config ""
+        flotilla profile create down --bootstrap 127.0.0.1:29092 --use > /dev/null
+        FLOTILLA_COMMAND_CONFIG= delete
+        ln -sf unmounted .config/flotilla/profiles.json
+        delete
+        flotilla topic list --controllers 127.0.0.1:9190""")
+    assert output.startswith("status 3\nstatus 2\nstatus 3\nstatus 2\n")
+    assert " active " in output
+
+
+def test_variables_that_name_two_clusters_are_refused(cluster, start_cluster, sh):
+    other = start_cluster()
+    for each in (cluster, other):
+        each.flotilla("topic", "create", "twin", "--wait")
+    for command in ("topic delete twin", "topic trim twin --to end", "produce twin"):
+        sh(f"FLOTILLA_CONTROLLERS={other.controller_addresses} flotilla {command}", status=2)
+        assert "but FLOTILLA_BOOTSTRAP names cluster" in sh.errors
+    sh(f"FLOTILLA_CONTROLLERS={cluster.controller_addresses} flotilla topic delete twin")
+
+
+def test_topic_list_shows_the_size_of_each_topic(sh):
+    sh("flotilla topic create sized --partitions 2; flotilla topic create unsized")
+    sh("for p in 0 1; do printf %0100000d 0 | flotilla produce sized --partition $p; done")
+
+    def sizes() -> dict[str, int]:
+        return {row["topic"]: row["size_bytes"] // 100_000 for row in sh.json("flotilla topic list sized unsized")}
+
+    eventually("the broker reports the sizes", lambda: sizes() == {"sized": 2, "unsized": 0}, 120)
+    heading, row = sh("flotilla topic list sized").splitlines()
+    assert (heading.split()[-1], row.split()[-1]) == ("SIZE", "KiB")
+
+
+@pytest.mark.full
+def test_produce_waits_for_a_promotion(cluster, start_cluster, tmp_path):
+    def refused_writes() -> float:
+        return target.metrics("broker1").get('request_errors_total{api="Produce",code="19"}', 0)
+
+    target = start_cluster(settings=["brokers:offsets.topic.num.partitions=1"])
+    sh = Shell(tmp_path, FLOTILLA_BOOTSTRAP=target.bootstrap)
+    cluster.flotilla("topic", "create", "moving", "--wait")
+    sh(f"flotilla mirror create move {cluster.bootstrap} --topic moving --wait --timeout 2m")
+    sh("flotilla mirror promote move --hold --yes")
+    eventually("the broker learns of the hold", lambda: sh.start("echo early | flotilla produce moving -t 1s").wait()
+               and refused_writes() > 0, 120)
+    before = refused_writes()
+    producer = sh.start("echo order | flotilla produce moving --timeout 2m")
+    eventually("the write is refused", lambda: refused_writes() > before, 120)
+    sh("flotilla mirror promote move --yes")
+    output, errors = producer.communicate(timeout=180)
+    assert output.startswith("1 record written"), errors
 
 
 def test_user_delete_asks_on_a_terminal(sh):

@@ -8,6 +8,7 @@
  *                                                  until the time is over; too large: in smaller ones;
  *                                                  refused: said, ended
  *   5 report        offsets of each partition */
+#include <ctype.h>
 #include <inttypes.h>
 #include <stdlib.h>
 
@@ -201,7 +202,9 @@ static int send_batch(struct producing *p, int32_t partition, struct piece batch
         if (s == STATUS_OK && !failure_is_passing(code))
             return give_up(p, partition, failure_of_kafka(code).exit, tried.err.text);
         if (loop_now_ms(&p->cli->loop) > until_ms)
-            return give_up(p, partition, CLI_TIMED_OUT, tried.err.text);
+            return give_up(p, partition,
+                           code == KAFKA_NOT_ENOUGH_REPLICAS ? CLI_FAILED : CLI_TIMED_OUT,
+                           tried.err.text);
         loop_sleep(&p->cli->loop, PAUSE_MS);
         struct uuid before = p->place.id;
         int failed = find_topic(p, until_ms);
@@ -279,6 +282,21 @@ static void lane_add(struct lane *lane, const struct record *record)
     lane->records[lane->n++] = *record;
 }
 
+/* In rpk and kcat, -k gives the key itself. A word that the first record lacks was meant that way. */
+static bool check_separator(struct producing *p, struct err *err)
+{
+    if (p->lines_count > 1) return true;
+    const char *text = args_text(p->cli->args, "key", "");
+    bool is_word = false;
+    for (const char *c = text; *c != '\0'; c++) is_word |= isalnum((unsigned char)*c) != 0;
+    if (!is_word || strchr(text, '\\') != NULL) return true;
+    err_set(err,
+            "it does not contain '%s', which --key (-k) names as the separator of key and value; "
+            "use --fixed-key to make that the key",
+            text);
+    return false;
+}
+
 static bool sort_line(struct producing *p, struct slice line, int64_t now_ms, struct err *err)
 {
     struct record record = { .timestamp_ms = now_ms };
@@ -286,6 +304,7 @@ static bool sort_line(struct producing *p, struct slice line, int64_t now_ms, st
     enum status s = record_input_parse(&p->input, line, &p->step_arena, &record, &partition, err);
     if (s != STATUS_OK) return s == STATUS_NOT_FOUND;
     if (slice_is_null(record.key)) record.key = p->fixed_key;
+    if (slice_is_null(record.key) && !check_separator(p, err)) return false;
     if (!slice_is_null(p->input.separator) && slice_is_null(record.key) && p->keyless_count++ == 0)
         cli_warn(p->cli,
                  "line %" PRIu64

@@ -83,12 +83,41 @@ static int selected_status(struct cli *cli,
     return CLI_DONE;
 }
 
+/* The size of the leader's log, or of the largest one while there is no leader. */
+static uint64_t partition_size_bytes(const struct cluster_status_partition *p)
+{
+    uint64_t largest = 0;
+    for (uint32_t i = 0; i < p->replicas.n; i++) {
+        const struct cluster_status_replica *r = &p->replicas.at[i];
+        if (p->leader_broker_id >= 0 && r->broker_id != p->leader_broker_id) continue;
+        if (r->size_bytes > largest) largest = r->size_bytes;
+    }
+    return largest;
+}
+
+/* `rows` has one row for each topic of the status, in its order. Only the controllers know sizes. */
+static void add_sizes(const struct cli *cli, const struct topic_status *status, json_t *rows)
+{
+    const struct cluster_status_response *s = &status->cluster;
+    for (uint32_t i = 0, row = 0; i < s->partitions.n; row++) {
+        char text[16];
+        uint64_t size_bytes = 0;
+        do size_bytes += partition_size_bytes(&s->partitions.at[i++]);
+        while (i < s->partitions.n && !status_is_first_of_topic(s, i));
+        json_object_set_new(json_array_get(rows, row), "size_bytes",
+                            status->is_from_broker ? json_null()
+                            : cli->is_json         ? json_integer((json_int_t)size_bytes)
+                                                   : json_string(show_bytes(size_bytes, text)));
+    }
+}
+
 int topic_list_run(struct cli *cli, const struct args *args)
 {
     struct topic_status status;
     int failed = selected_status(cli, topic_status_get, &status);
     if (failed != CLI_DONE) return failed;
     json_t *rows = status_topic_rows(&status.cluster);
+    add_sizes(cli, &status, rows);
     for (size_t i = 0; !cli->is_json && i < json_array_size(rows); i++) {
         json_t *row = json_array_get(rows, i);
         if (json_is_true(json_object_get(row, "is_staging")))

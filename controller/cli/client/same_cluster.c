@@ -1,0 +1,131 @@
+#include "controller/cli/client/same_cluster.h"
+
+#include <strings.h>
+
+#include "common/config/text.h"
+#include "controller/cli/client/brokers.h"
+#include "proto/gen/api.h"
+#include "proto/gen/get_topic_metadata.h"
+#include "proto/gen/metadata.h"
+#include "proto/status_code.h"
+
+enum { PROBE_MS = 2000 };
+
+static uint64_t probe_ms(const struct cli *cli)
+{
+    return cli->timeout_ms < PROBE_MS ? cli->timeout_ms : PROBE_MS;
+}
+
+static bool is_not_leading(const void *response)
+{
+    const struct get_topic_metadata_response *r = response;
+    enum status s = status_of_code(r->error_code);
+    return s == STATUS_NOT_LEADER || s == STATUS_NOT_READY;
+}
+
+/* An image without topics, which needs no permission. */
+static bool get_image(struct cli *cli, struct controllers *controllers, struct cluster_image *out)
+{
+    static const struct exchange get_topic_metadata = {
+        .api_key = API_GET_TOPIC_METADATA,
+        .is_idempotent = true,
+        .is_not_leading = is_not_leading,
+    };
+    struct get_topic_metadata_request q = { .since_version = -1 };
+    struct get_topic_metadata_response r;
+    struct err err;
+    enum status s =
+        controllers_ask(controllers, &get_topic_metadata, &q, probe_ms(cli), &cli->arena, &r, &err);
+    if (s != STATUS_OK || r.error_code != 0) return false;
+    *out = r.image;
+    return true;
+}
+
+static struct config_address resolve_localhost(struct config_address address)
+{
+    if (strcasecmp(address.host, "localhost") != 0) return address;
+    return (struct config_address){ .host = "127.0.0.1", .port = address.port };
+}
+
+static bool is_listener(const struct cluster_image *image, struct config_address address)
+{
+    address = resolve_localhost(address);
+    for (uint32_t i = 0; i < image->brokers.n; i++) {
+        const struct cluster_image_broker *b = &image->brokers.at[i];
+        if (b->state == CLUSTER_IMAGE_BROKER_STATE_REMOVED) continue;
+        for (uint32_t j = 0; j < b->listeners.n; j++) {
+            struct config_address own = { .port = b->listeners.at[j].port };
+            if (!slice_to_text(b->listeners.at[j].host, own.host, sizeof own.host)) continue;
+            own = resolve_localhost(own);
+            if (config_address_equal(&own, &address)) return true;
+        }
+    }
+    return false;
+}
+
+static bool has_brokers(const struct cli *cli, const struct cluster_image *image)
+{
+    struct slice list = slice_of_text(cli_variable(cli, "FLOTILLA_BOOTSTRAP")), item;
+    while (config_list_next(&list, &item)) {
+        struct config_address address;
+        const char *why;
+        if (!config_address_parse(item, &address, &why) || !is_listener(image, address))
+            return false;
+    }
+    return true;
+}
+
+bool same_cluster_has_brokers(struct cli *cli, struct controllers *controllers)
+{
+    struct cluster_image image;
+    return get_image(cli, controllers, &image) && has_brokers(cli, &image);
+}
+
+/* Null if no broker responds. */
+static struct slice cluster_id_of_brokers(struct cli *cli)
+{
+    static const struct exchange metadata = EXCHANGE(API_METADATA, 10);
+    struct metadata_request q = { 0 };
+    struct metadata_response r;
+    struct err err;
+    enum cli_exit exit;
+    struct brokers *brokers = cli_brokers(cli, &exit);
+    if (brokers == NULL || !brokers_have_responded(brokers)) return SLICE_NULL;
+    enum status s =
+        brokers_ask(brokers, BROKERS_ANY, &metadata, &q, cli->timeout_ms, &cli->arena, &r, &err);
+    return s == STATUS_OK ? r.cluster_id : SLICE_NULL;
+}
+
+static bool uses_variable(const struct cli *cli, const char *option, const char *variable)
+{
+    const char *value = cli_variable(cli, variable);
+    return !args_has(cli->args, option) && value != NULL && value[0] != '\0';
+}
+
+bool same_cluster_check_variables(struct cli *cli)
+{
+    if (cli->opts->relay != NULL || cli->uses_profile ||
+        !uses_variable(cli, "controllers", "FLOTILLA_CONTROLLERS") ||
+        !uses_variable(cli, "bootstrap", "FLOTILLA_BOOTSTRAP"))
+        return true;
+    struct cluster_image image;
+    struct controllers *controllers = cli_controllers(cli);
+    if (controllers == NULL) return false;
+    if (!get_image(cli, controllers, &image) || image.brokers.n == 0 || has_brokers(cli, &image))
+        return true;
+    /* The address may still be this cluster's, such as that of a load balancer. */
+    char id[UUID_TEXT_SIZE];
+    uuid_to_text(image.cluster_id, id);
+    struct slice other_id = cluster_id_of_brokers(cli);
+    if (slice_is_null(other_id)) {
+        cli_warn(cli, "the brokers in FLOTILLA_BOOTSTRAP do not respond, and may belong to another "
+                      "cluster than FLOTILLA_CONTROLLERS");
+        return true;
+    }
+    if (slice_equal_text(other_id, id)) return true;
+    cli_fail(cli, CLI_USAGE,
+             "FLOTILLA_CONTROLLERS names cluster %s, but FLOTILLA_BOOTSTRAP names cluster %.*s; "
+             "unset one of them, or choose with --controllers or --bootstrap",
+             id, (int)other_id.n, (const char *)other_id.at);
+    return false;
+}

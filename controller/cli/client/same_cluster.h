@@ -1,0 +1,17 @@
+/* Keeps a command from reaching one cluster's controllers when the user has named another
+ * cluster's brokers in FLOTILLA_BOOTSTRAP. */
+#ifndef FLOTILLA_CLI_SAME_CLUSTER_H
+#define FLOTILLA_CLI_SAME_CLUSTER_H
+
+#include "controller/cli/client/cli.h"
+
+/* Whether every address of FLOTILLA_BOOTSTRAP is a listener of a broker that is registered with
+ * these controllers. False if they do not respond soon. */
+bool same_cluster_has_brokers(struct cli *cli, struct controllers *controllers);
+
+/* If the command takes its addresses from FLOTILLA_CONTROLLERS and FLOTILLA_BOOTSTRAP, one of them
+ * may be left over from work on another cluster. Returns false after reporting that they differ.
+ * Either side may be down, so silence is no failure. */
+bool same_cluster_check_variables(struct cli *cli);
+
+#endif
