@@ -120,6 +120,12 @@ static void fetch_sessions_driven_out(void *arg, struct metrics_reading *into)
                  (double)fetch_sessions_facts(((struct broker *)arg)->fetch_sessions).driven_out);
 }
 
+static void fetch_partition_visits(void *arg, struct metrics_reading *into)
+{
+    const struct broker *b = arg;
+    metrics_emit(into, NULL, (double)fetch_sessions_facts(b->fetch_sessions).partition_visits);
+}
+
 static void rebalances(void *arg, struct metrics_reading *into)
 {
     const struct coordinator *c = ((struct broker *)arg)->coordinator;
@@ -295,6 +301,9 @@ void broker_metrics_open(struct broker *b)
     metrics_read(m, METRIC_COUNTER, "fetch_sessions_driven_out_total",
                  "Idle fetch sessions evicted to free memory for new ones.", NULL, 0,
                  fetch_sessions_driven_out, b);
+    metrics_read(m, METRIC_COUNTER, "fetch_partition_visits_total",
+                 "Partitions that Fetch requests examined. Fetch sessions skip idle partitions.",
+                 NULL, 0, fetch_partition_visits, b);
     consumer_group_metrics_open(b);
     compaction_metrics_open(b);
     topic_metrics_open(b);

@@ -433,6 +433,7 @@ const struct column status_topic_columns[] = {
     { "WORKING", "working", COLUMN_NUMBER },
     { "BLOCKED", "blocked", COLUMN_NUMBER },
     { "STATE", "state", COLUMN_TEXT },
+    { "SIZE", "size_bytes", COLUMN_NUMBER },
     { "KIND", "kind", COLUMN_PROSE },
     { 0 },
 };

@@ -115,3 +115,93 @@ def test_an_existing_cluster_is_neither_replaced_nor_renumbered(root):
 
     (root / "certs/ca.pem").unlink()
     assert "restore the cluster's CA" in init(root, *THREE, "--update").stderr
+
+
+RACKS = ("--rack", "east", "--rack", "zone #2", "--rack", "north")
+
+
+def test_update_keeps_the_options_that_it_does_not_repeat(root):
+    assert init(root, *THREE, *RACKS, "--allow", "10.0.0.0/24,fd00::/8", "--quorum", "1").returncode == 0
+    before = contents(root)
+    done = init(root, *THREE, "--update")
+    assert (done.returncode, done.stderr) == (0, "")
+    assert contents(root) == before
+
+    done = init(root, *THREE, "d.example", "--update")
+    assert (done.returncode, "d.example has none; give --rack" in done.stderr) == (2, True)
+    assert contents(root) == before
+
+    done = init(root, *THREE, "d.example", "--update", *RACKS, "--rack", "east", "--allow", "10.0.0.0/24")
+    assert "fd00::/8 is no longer in `allow`" in done.stderr
+    assert configuration(root, "d.example", "broker")["allow"] == ["10.0.0.0/24"]
+
+
+def test_update_warns_if_the_earlier_options_are_gone(root):
+    assert init(root, *THREE, *RACKS).returncode == 0
+    for path in root.glob("*/broker.yaml"):
+        path.unlink()
+    assert "the earlier --allow and --rack are unknown" in init(root, *THREE, "--update").stderr
+
+
+@pytest.mark.parametrize(
+    ("text", "value", "roles"),
+    [
+        ("schema_registry:\n  url: https://registry.example:8081\n", "registry.example", {"controller"}),
+        ("log.retention.hours: 31\n", "hours: 31", {"broker"}),
+        ("\ufeff---\r\nlog_level: debug\r\n...\r\n", "debug", {"broker", "controller"}),
+        ("  {super_users: ['User:zoë #1', 'User:b']}", "#1", {"broker", "controller"}),
+        ("tls:\n  cluster: dial\ninsecure: true\n", "dial", {"broker", "controller"}),
+        ("listeners:\n  local: {bind: '127.0.0.1:9099'}\n", "9099", {"broker"}),
+    ],
+)
+def test_each_node_gets_the_common_options_that_it_has(root, text, value, roles):
+    root.mkdir()
+    (root / "common.yaml").write_text(text)
+    done = init(root, *THREE)
+    assert done.returncode == 0, done.stderr
+    for role in ("broker", "controller"):
+        command = [build_bin() / f"flotilla-{role}", "--config", f"{role}.yaml", "--print-config"]
+        subprocess.run(command, cwd=root / THREE[0], check=True)
+        assert (value in (root / THREE[0] / f"{role}.yaml").read_text()) == (role in roles)
+
+
+@pytest.mark.parametrize(
+    ("text", "reason"),
+    [
+        ("log_levle: info\n", "common.yaml:1:1: log_levle: unknown key; did you mean log_level?"),
+        ("log_level: loud\n", "would reject it: log_level: 'loud'"),
+        ("\nallow: [10.0.0.0/8]\n", "common.yaml:2: cluster init sets allow itself"),
+        ("remote:\n\tbucket: records\n", "indented with a tab"),
+    ],
+)
+def test_common_options_that_a_node_would_reject_write_nothing(root, text, reason):
+    root.mkdir()
+    (root / "common.yaml").write_text(text)
+    done = init(root, *THREE)
+    assert (done.returncode, reason in done.stderr) == (1, True), done.stderr
+    assert list(root.iterdir()) == [root / "common.yaml"]
+
+
+@pytest.mark.parametrize(
+    ("machines", "warning"),
+    [
+        ((",".join(THREE),), "separate machines with spaces"),
+        (("10.0.0.1", "10.0.0.2", "10.0.0.9,10.0.0.10"), "separate machines with spaces"),
+        (THREE[:2], "to survive a failure it needs three machines"),
+    ],
+)
+def test_fewer_machines_than_were_probably_meant_cause_a_warning(root, machines, warning):
+    assert warning in init(root, *machines, "--allow", "10.0.0.0/24").stderr
+
+
+def test_a_forgotten_directory_is_refused(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    done = init(*(f"node{number}.example" for number in range(1, 5)))
+    assert (done.returncode, "looks like a machine" in done.stderr, contents(tmp_path)) == (2, True, {})
+
+
+def test_the_address_of_the_console_is_printed_unless_it_is_turned_off(root):
+    assert "https://[fd00::1]:9645/console/" in init(root, "fd00::1").stdout
+    (root / "common.yaml").write_text("console: false\n")
+    output = init(root, "fd00::1", "--update").stdout
+    assert ("flotilla user create" in output, "/console/" in output) == (True, False)

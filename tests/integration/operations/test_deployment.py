@@ -2,15 +2,24 @@
 
 import json
 import re
+import shlex
 
 import pytest
 from cluster import eventually
 from hosts import machines
 from manual.doc_pages import code_blocks
 
-SET_UP, CHECK, ADD_CONTROLLERS = code_blocks("docs/operations/deployment.md", "sh")
+SET_UP, CHECK, FIRST_USER, ADD_CONTROLLERS = code_blocks("docs/operations/deployment.md", "sh")
 INSTALL_PACKAGE = "touch flotilla_test.deb; apt install ./flotilla_test.deb"
 PATIENCE_S = 120
+SIGN_IN = """
+import http.client, ssl, sys
+origin, login = sys.argv[1:]
+tls = ssl.create_default_context(cafile="cluster/certs/ca.pem")
+console = http.client.HTTPSConnection(origin.removeprefix("https://"), context=tls)
+console.request("POST", "/console/api/login", login, {"Origin": origin})
+assert console.getresponse().status == 200
+"""
 
 
 @pytest.fixture
@@ -57,6 +66,21 @@ def test_the_page_sets_up_a_secure_cluster_of_three_machines(network):
     anonymous = admin.attempt("flotilla consume orders -b node1.example:9092 --ca cluster/certs/ca.pem --timeout 1s")
     assert (anonymous.returncode != 0, anonymous.stdout) == (True, "")
     assert_survives_the_loss_of_the_first_machine(network, ["first"])
+
+
+@pytest.mark.full
+@pytest.mark.parametrize("source", ["the page", "cluster init"])
+def test_the_first_user_signs_in_to_the_console(network, source):
+    admin = network.admin
+    printed = admin.run(SET_UP)
+    admin.run(CHECK)
+    commands = FIRST_USER if source == "the page" else "".join(re.findall(r"^  flotilla .*\n", printed, re.M))
+    admin.run(f"umask 077; echo 'a long password' > password\n{{\n{commands}\n}} < password")
+    (origin,) = re.findall(r"(https://\S+)/console/", printed)
+    login = json.dumps({"user": "operator", "password": "a long password"})
+    admin.run(f"/usr/bin/python3 -c {shlex.quote(SIGN_IN)} {origin} '{login}'")
+    admin.run("flotilla topic create orders -b node1.example:9092 --ca cluster/certs/ca.pem "
+              "--user operator --password-file password -t 2m")
 
 
 def start_packaged_node(node):

@@ -71,7 +71,7 @@ def test_the_sizing_page_names_the_files_that_its_command_writes(tmp_path):
     (command,) = code_blocks("docs/operations/sizing.md", "sh")
     assert init(tmp_path, *command.split()[4:]).returncode == 0
     for name in ("broker.yaml", "broker-102.yaml", "broker-202.yaml"):
-        assert (tmp_path / "node2" / name).exists()
+        assert (tmp_path / "node2.example" / name).exists()
         assert f"`{name}`" in (ROOT / "docs/operations/sizing.md").read_text()
 
 

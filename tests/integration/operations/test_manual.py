@@ -24,7 +24,7 @@ class Page:
         self.path = os.path.normpath(f"docs/operations/{name}.md")
         self.blocks = code_blocks(self.path, "sh")
         self.cluster = cluster
-        self.replacements = {f"10.0.0.{node.number}:9190": node.address("control") for node in cluster.controllers()}
+        self.replacements = {f"node{c.number}.example:9190": c.address("control") for c in cluster.controllers()}
 
     def __enter__(self):
         return self

@@ -71,7 +71,7 @@ def test_three_controllers_return_from_a_backup_under_load_and_adopt_newer_topic
         assert "is rejected: it belongs to another cluster" in cluster.run("cluster", "status", "--check").stderr
         assert "have probably lost their data" in cluster.run("cluster", "backup", tmp_path / "next").stderr
         lose_disks(first, *others)
-        page.replacements["10.0.0.1:9093"] = cluster["broker1"].address("control")
+        page.replacements["node1.example:9093"] = cluster["broker1"].address("control")
         assert "3 of 3 brokers responded" in page.run("--restore-from-brokers")
         first.start()
         first.wait_ready()

@@ -16,6 +16,7 @@ class SecurityPage:
     def __init__(self, name: str, cluster: TestCluster, directory: Path) -> None:
         self.path = f"docs/operations/{name}.md"
         self.blocks = code_blocks(self.path, "sh")
+        self.uses_deployment = any("cluster/certs" in block for block in self.blocks)
         self.cluster, self.directory = cluster, directory
 
     def __enter__(self) -> "SecurityPage":
@@ -34,6 +35,9 @@ class SecurityPage:
         environment = {name: value for name, value in os.environ.items() if not name.startswith("FLOTILLA_")}
         environment["PATH"] = f"{build_bin()}:{environment['PATH']}"
         environment["FLOTILLA_CONTROLLERS"] = self.cluster.controller_addresses
+        if self.uses_deployment:
+            script = script.replace("cluster/certs", "certs")
+            environment["FLOTILLA_CERTS"] = "certs/admin"  # in place of the profile
         return subprocess.run(
             ["bash", "-euo", "pipefail", "-c", script],
             cwd=self.directory,

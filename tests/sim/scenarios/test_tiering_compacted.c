@@ -158,9 +158,9 @@ TEST(a_deleted_key_leaves_the_bucket_after_a_week)
 {
     struct tiered *t = compacted_topic();
     put(t, 'a', 1);
-    put(t, 'b', 1);
     check_backup(t);
-    await_compaction(t, delete_key(t, 'a'));
+    delete_key(t, 'a');
+    await_compaction(t, put(t, 'b', 1));
     TIERED_AWAIT(t, tiered_consume(t, 0, 0, ISOLATION_UNCOMMITTED) == 1);
     assert_int_equal(check_backup(t), 3);
     uint64_t generation = tiered_manifest(t)->chain.generation;

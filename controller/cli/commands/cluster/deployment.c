@@ -91,6 +91,11 @@ static bool is_printable_ascii(const char *text)
     return *text == '\0';
 }
 
+bool deployment_rack_is_valid(const char *rack)
+{
+    return strlen(rack) <= UINT8_MAX && is_printable_ascii(rack) && strchr(rack, '\'') == NULL;
+}
+
 static bool parse_racks(const struct args *args, struct deployment *d, struct err *err)
 {
     if (!args_has(args, "rack")) return true;
@@ -101,7 +106,7 @@ static bool parse_racks(const struct args *args, struct deployment *d, struct er
                     d->machines_n);
             return false;
         }
-        if (strlen(rack) > UINT8_MAX || !is_printable_ascii(rack) || strchr(rack, '\'') != NULL) {
+        if (!deployment_rack_is_valid(rack)) {
             err_set(err, "--rack: use up to 255 printable ASCII characters, and no apostrophe");
             return false;
         }
@@ -130,6 +135,11 @@ static bool parse_allow(const struct args *args, struct arena *arena, struct dep
             }
         }
     }
+    return true;
+}
+
+bool deployment_check_allow(const struct deployment *d, struct err *err)
+{
     if (d->allow_n > 0 || d->machines_n == d->controllers_n) return true;
     err_set(err,
             "%s runs no controller, so the controllers would reject it; give its network with "
@@ -167,6 +177,16 @@ bool deployment_parse(const struct args *args, struct arena *arena, struct deplo
     return parse_machines(args, arena, out, err) && parse_quorum(args, out, err) &&
            parse_racks(args, out, err) && parse_allow(args, arena, out, err) &&
            check_slots(out, err);
+}
+
+bool deployment_are_siblings(const char *a, const char *b)
+{
+    static const char digits[] = "0123456789";
+    size_t at = 0;
+    while (a[at] != '\0' && a[at] == b[at]) at++;
+    while (at > 0 && strchr(digits, a[at - 1]) != NULL) at--;
+    size_t a_n = strspn(a + at, digits), b_n = strspn(b + at, digits);
+    return a_n > 0 && b_n > 0 && strcmp(a + at + a_n, b + at + b_n) == 0 && strcmp(a, b) != 0;
 }
 
 /* ---- nodes ---- */
@@ -299,4 +319,10 @@ char *deployment_controller_addresses(const struct deployment *d)
     for (size_t i = 0; i < d->controllers_n; i++)
         config_text_add(&text, "%s%s", i > 0 ? "," : "", controller_address(d, i, address));
     return config_text_take(&text);
+}
+
+const char *deployment_console_address(const struct deployment *d, char out[LIMIT_ADDRESS])
+{
+    struct config_address address = address_of(d->machines[0].hosts[0], CONTROLLER_HTTP_PORT);
+    return config_address_text(&address, out);
 }

@@ -33,6 +33,11 @@ struct deployment {
 /* Reads the arguments of `flotilla cluster init`. If it returns false, `err` names the wrong one. */
 bool deployment_parse(const struct args *args, struct arena *arena, struct deployment *out,
                       struct err *err);
+/* Whether the controllers will accept every broker. */
+bool deployment_check_allow(const struct deployment *d, struct err *err);
+bool deployment_rack_is_valid(const char *rack);
+/* Whether the texts differ in one number only, as the hosts of two machines often do. */
+bool deployment_are_siblings(const char *a, const char *b);
 
 struct deployment_node {
     bool is_broker;
@@ -49,6 +54,8 @@ struct deployment_node deployment_broker(size_t machine, size_t slot);
 char *deployment_node_yaml(const struct deployment *d, const struct deployment_node *node);
 /* The value of --controllers for this cluster. */
 char *deployment_controller_addresses(const struct deployment *d);
+/* The HTTP address of the first controller. Returns `out`. */
+const char *deployment_console_address(const struct deployment *d, char out[LIMIT_ADDRESS]);
 
 /* The text of install.sh, which the build embeds. */
 extern const char deployment_install_script[];

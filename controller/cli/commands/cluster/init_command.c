@@ -4,7 +4,7 @@
  *   DIR/certs/         what `flotilla cert init` writes, and metrics-token
  *   DIR/HOST/          what one machine needs: configuration, copies from certs/, and install.sh
  *
- * DIR/common.yaml is the operator's. If it exists, every node's configuration ends with its text.
+ * DIR/common.yaml is the operator's. Each node gets those of its options that the node has.
  *
  * machines.txt is written first, and a file that exists in certs/ is kept. So --update can finish a run
  * that was interrupted, and a machine never changes its node id. */
@@ -14,10 +14,10 @@
 #include <string.h>
 
 #include "common/config/text.h"
-#include "controller/cli/commands/cluster/deployment.h"
+#include "controller/cli/commands/cluster/deployment_files.h"
+#include "controller/cli/format/escape.h"
 
 #define CERTS_DIRECTORY "certs"
-#define COMMON_FILE "common.yaml"
 #define MACHINES_FILE "machines.txt"
 #define TOKEN_FILE "metrics-token"
 #define DAY_MS INT64_C(86400000)
@@ -32,13 +32,13 @@ const char cluster_init_help[] =
     "\n"
     "DIR gets one directory for each machine. Copy it there and run its install.sh as root.\n"
     "DIR/certs has the CA and the administrator's certificate, and belongs on none of the machines.\n"
-    "If you create DIR/common.yaml, its options are added to every broker and controller. Put the\n"
+    "If you create DIR/common.yaml, each of its options is added to the nodes that have it. Put the\n"
     "`remote` section of a bucket there, so that --update keeps it.\n";
 
 const char cluster_init_examples[] =
     "flotilla cluster init cluster node1 node2 node3 --allow 10.0.0.0/24\n"
     "# Add a fourth machine.\n"
-    "flotilla cluster init cluster --update node1 node2 node3 node4 --allow 10.0.0.0/24\n";
+    "flotilla cluster init cluster --update node1 node2 node3 node4\n";
 
 const struct option cluster_init_options[] = {
     { .name = "allow",
@@ -69,7 +69,8 @@ const struct option cluster_init_options[] = {
       .kind = OPTION_FLAG,
       .help =
           "write the machines' directories of an existing DIR again, which discards edits in "
-          "them. Repeat the earlier machines and options first. Existing certificates in DIR/certs are kept" },
+          "them. Give the earlier machines first. The certificates in DIR/certs are kept, and so are "
+          "--allow and --rack unless they are given again" },
     { 0 },
 };
 
@@ -80,7 +81,7 @@ struct init {
     const char *root;
     struct deployment deployment;
     struct cert_directory certs;
-    const char *common_yaml; /* NULL if there is no such file */
+    struct deployment_common common;
     enum status status;
     struct err err;
 };
@@ -156,7 +157,7 @@ static int check_names(struct init *x)
     for (size_t i = 0; i < x->deployment.machines_n; i++) {
         const char *host = x->deployment.machines[i].hosts[0];
         if (strcmp(host, CERTS_DIRECTORY) == 0 || strcmp(host, MACHINES_FILE) == 0 ||
-            strcmp(host, COMMON_FILE) == 0)
+            strcmp(host, DEPLOYMENT_COMMON_FILE) == 0)
             return cli_fail(x->cli, CLI_USAGE,
                             "%s/%s has another use; give that machine's full name or its address",
                             x->root, host);
@@ -167,6 +168,11 @@ static int check_names(struct init *x)
 static int check_new(struct init *x)
 {
     const struct deployment *d = &x->deployment;
+    if (deployment_are_siblings(x->root, d->machines[0].hosts[0]))
+        return cli_fail(x->cli, CLI_USAGE,
+                        "the first argument is the directory to write, but %s looks like a "
+                        "machine; put a directory before it, or write ./%s",
+                        x->root, x->root);
     const char *names[ARGS_POSITIONALS_MAX + 2] = { MACHINES_FILE, CERTS_DIRECTORY };
     for (size_t i = 0; i < d->machines_n; i++) names[i + 2] = d->machines[i].hosts[0];
     for (size_t i = 0; i < d->machines_n + 2; i++)
@@ -186,6 +192,9 @@ static int check_update(struct init *x)
                         x->err.text);
     char *now = machines_text(&x->deployment);
     bool keeps_ids = strncmp(now, earlier.text, earlier.size_bytes) == 0;
+    size_t earlier_n = 0;
+    for (size_t i = 0; i < earlier.size_bytes && earlier.text[i] != '\0'; i++)
+        earlier_n += earlier.text[i] == '\n';
     free(now);
     small_file_close(&earlier);
     if (!keeps_ids)
@@ -197,19 +206,17 @@ static int check_update(struct init *x)
     if (has_issued && !cert_directory_has(&x->certs, CERT_CA_FILE))
         return cli_fail(x->cli, CLI_NOT_FOUND, "%s/%s is missing; restore the cluster's CA",
                         x->certs.path, CERT_CA_FILE);
-    return CLI_DONE;
+    return deployment_keep_earlier(x->cli, x->root, earlier_n, &x->deployment);
 }
 
-static int read_common_yaml(struct init *x)
+static int check_all(struct init *x, bool is_update)
 {
-    const char *path = join(x, x->root, COMMON_FILE);
-    struct small_file file;
-    if (env_path_exists(x->env, path) != STATUS_OK) return CLI_DONE;
-    if (small_file_read(x->env, path, SMALL_FILE_PUBLIC, &file, &x->err) != STATUS_OK)
-        return cli_fail(x->cli, CLI_FAILED, "%s", x->err.text);
-    x->common_yaml = arena_printf(&x->cli->arena, "%s", file.text);
-    small_file_close(&file);
-    return CLI_DONE;
+    struct deployment *d = &x->deployment;
+    int failed = check_names(x);
+    if (failed == CLI_DONE) failed = is_update ? check_update(x) : check_new(x);
+    if (failed == CLI_DONE && !deployment_check_allow(d, &x->err))
+        failed = cli_fail(x->cli, CLI_USAGE, "%s", x->err.text);
+    return failed == CLI_DONE ? deployment_read_common(x->cli, x->root, d, &x->common) : failed;
 }
 
 /* ---- certificates ---- */
@@ -262,16 +269,6 @@ static void ensure_shared_secrets(struct init *x)
 
 /* ---- the machines' directories ---- */
 
-static char *node_yaml(const struct init *x, const struct deployment_node *node)
-{
-    char *own = deployment_node_yaml(&x->deployment, node);
-    if (x->common_yaml == NULL) return own;
-    struct config_text text = { 0 };
-    config_text_add(&text, "%s# From " COMMON_FILE ":\n%s", own, x->common_yaml);
-    free(own);
-    return config_text_take(&text);
-}
-
 static void write_node(struct init *x, struct deployment_node node, const char *directory)
 {
     const struct deployment_machine *machine = &x->deployment.machines[node.machine];
@@ -288,7 +285,7 @@ static void write_node(struct init *x, struct deployment_node node, const char *
     copy_file(x, issued, tls, "cert.pem", SMALL_FILE_PUBLIC);
     copy_file(x, issued, tls, "key.pem", SMALL_FILE_SECRET);
     write_public(x, directory, arena_printf(&x->cli->arena, "%s.yaml", node.name),
-                 node_yaml(x, &node));
+                 deployment_file_text(&x->deployment, &node, &x->common, &x->cli->arena));
 }
 
 static void write_machine(struct init *x, size_t machine, const char *directory)
@@ -341,6 +338,61 @@ static int check_quorum_kept(struct init *x)
         x->deployment.controllers_n);
 }
 
+/* Lists of Kafka brokers have commas, but here commas join the names of one machine. */
+static void warn_of_missing_machines(const struct init *x)
+{
+    const struct deployment *d = &x->deployment;
+    for (const struct deployment_machine *m = d->machines; m < d->machines + d->machines_n; m++)
+        if (m->hosts_n > 1 &&
+            (d->machines_n < 3 || deployment_are_siblings(m->hosts[0], m->hosts[1])))
+            cli_warn(x->cli,
+                     "%s and %s are taken as names of one machine; separate machines with spaces",
+                     m->hosts[0], m->hosts[1]);
+    if (d->machines_n < 3)
+        cli_warn(x->cli,
+                 "the cluster in %s has %s and one controller; to survive a failure it needs "
+                 "three machines",
+                 x->root, d->machines_n == 1 ? "one machine" : "two machines");
+}
+
+static const char *shell_word(const struct init *x, const char *text)
+{
+    char *quoted = escape_shell_word(slice_of_text(text));
+    const char *word = arena_printf(&x->cli->arena, "%s", quoted);
+    free(quoted);
+    return word;
+}
+
+/* Every command names the new cluster, because the current profile may be that of another. */
+static int print_next_steps(struct init *x)
+{
+    char console[LIMIT_ADDRESS];
+    struct config_text text = { 0 };
+    char *addresses = deployment_controller_addresses(&x->deployment);
+    const char *cluster =
+        arena_printf(&x->cli->arena, "--certs %s --controllers %s",
+                     shell_word(x, join(x, x->certs.path, "admin")), shell_word(x, addresses));
+    free(addresses);
+    config_text_add(
+        &text,
+        "\nCopy each directory to its machine, and run `sudo sh install.sh` in it. Then:\n"
+        "  flotilla cluster status --wait --check %s\n"
+        "\nCreate the first user, who may do everything. The command asks for a password:\n"
+        "  flotilla user create operator %s\n"
+        "  flotilla acl add operator --operation all --cluster --topic '*' --group '*' "
+        "--transactional-id '*' %s\n\n",
+        cluster, cluster, cluster);
+    if (x->common.has_console)
+        config_text_add(
+            &text,
+            "Sign in to the web console at https://%s/console/ (its CA is %s/" CERT_CA_FILE ").\n",
+            deployment_console_address(&x->deployment, console), x->certs.path);
+    config_text_add(&text,
+                    "Keep %s off the machines: its " CERT_CA_KEY_FILE " can issue any identity.\n",
+                    x->certs.path);
+    return cli_print(x->cli, config_text_take(&text));
+}
+
 static int report(struct init *x, json_t *take_rows)
 {
     static const struct column columns[] = {
@@ -352,15 +404,7 @@ static int report(struct init *x, json_t *take_rows)
     };
     int failed = cli_show(x->cli, take_rows, columns);
     if (failed != CLI_DONE || x->cli->is_json) return failed;
-    char *addresses = deployment_controller_addresses(&x->deployment);
-    failed =
-        cli_done(x->cli, NULL,
-                 "\nCopy each directory to its machine, and run `sudo sh install.sh` in it. Then:\n"
-                 "  flotilla cluster status --wait --check --certs %s/admin --controllers %s\n"
-                 "Keep %s off the machines: its " CERT_CA_KEY_FILE " can issue any identity.\n",
-                 x->certs.path, addresses, x->certs.path);
-    free(addresses);
-    return failed;
+    return print_next_steps(x);
 }
 
 int cluster_init_run(struct cli *cli, const struct args *args)
@@ -371,12 +415,11 @@ int cluster_init_run(struct cli *cli, const struct args *args)
     if (!deployment_parse(args, &cli->arena, &x.deployment, &x.err))
         return cli_fail(cli, CLI_USAGE, "%s", x.err.text);
     x.certs = (struct cert_directory){ .env = x.env, .path = join(&x, x.root, CERTS_DIRECTORY) };
-    int failed = check_names(&x);
-    if (failed == CLI_DONE) failed = args_has(args, "update") ? check_update(&x) : check_new(&x);
+    int failed = check_all(&x, args_has(args, "update"));
     if (failed == CLI_DONE) failed = check_quorum_kept(&x);
     if (failed == CLI_DONE) failed = check_brokers_kept(&x);
-    if (failed == CLI_DONE) failed = read_common_yaml(&x);
     if (failed != CLI_DONE) return failed;
+    warn_of_missing_machines(&x);
 
     make_directory(&x, x.root);
     write_public(&x, x.root, MACHINES_FILE, machines_text(d));

@@ -41,7 +41,7 @@ static const struct option produce_options[] = {
       .value = "SEPARATOR",
       .help = "split each line into key and value at the first SEPARATOR, which may contain the "
               "escapes \\t, \\r, \\0, \\\\ and \\xNN. A line without it gets no key and causes "
-              "a warning" },
+              "a warning. To give the key itself, use --fixed-key" },
     { .name = "fixed-key",
       .kind = OPTION_TEXT,
       .value = "KEY",
