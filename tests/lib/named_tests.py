@@ -15,9 +15,10 @@ from dataclasses import dataclass
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
-# The part of tests/run that runs each kind of file.
+# The part of tests/run that runs each kind of file. The last pattern that matches decides.
 PARTS = {"unit/**/test_*.c": "unit", "sim/*/test_*.c": "sim", "fuzz/fuzz_*.c": "unit",
-         "integration/**/test_*.py": "pytest", "upgrade/test_*.py": "pytest", "migration/test_*.py": "migration"}
+         "integration/**/test_*.py": "pytest", "integration/console/test_*.py": "console",
+         "upgrade/test_*.py": "pytest", "migration/test_*.py": "migration"}
 DEFINITION = re.compile(r"^(?:TEST(?:_WITH)?\(\s*|def (?=test_)|static void (?=\w+\(void \*\*state\)))(\w+)", re.M)
 
 
@@ -60,8 +61,8 @@ Selection = dict[Source, list[str]]  # An empty list selects the whole file.
 
 
 def all_sources() -> list[Source]:
-    return [Source(path.relative_to(ROOT), part) for pattern, part in PARTS.items()
-            for path in sorted((ROOT / "tests").glob(pattern))]
+    parts = {path: part for pattern, part in PARTS.items() for path in sorted((ROOT / "tests").glob(pattern))}
+    return [Source(path.relative_to(ROOT), part) for path, part in parts.items()]
 
 
 def tests_named(name: str, sources: list[Source]) -> Selection:
