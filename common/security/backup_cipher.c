@@ -3,6 +3,7 @@
 #include <openssl/crypto.h>
 #include <openssl/evp.h>
 #include <openssl/hmac.h>
+#include <stdio.h>
 #include <string.h>
 
 #include "common/base/assert.h"
@@ -10,6 +11,7 @@
 
 #define MAGIC "FLB1"
 #define KEY_LABEL "flotilla backup key"
+#define ID_LABEL "flotilla backup key id"
 #define WHITE_SPACE " \t\r\n"
 
 enum { MAGIC_BYTES = 4, NONCE_BYTES = 12, TAG_BYTES = 16, KEY_BYTES = 32 };
@@ -52,6 +54,22 @@ enum status backup_key_check(struct env *env, const char *key_file, struct err *
     OPENSSL_cleanse(key, sizeof key);
     if (s != STATUS_OK) err_wrap(err, "remote.backup_key_file");
     return s;
+}
+
+enum status backup_key_id(struct env *env, const char *key_file, char out[BACKUP_KEY_ID_SIZE],
+                          struct err *err)
+{
+    uint8_t key[KEY_BYTES], digest[EVP_MAX_MD_SIZE];
+    out[0] = '\0';
+    if (key_file[0] == '\0') return STATUS_OK;
+    enum status s = read_key(env, key_file, key, err);
+    if (s != STATUS_OK) return s;
+    const void *done = HMAC(EVP_sha256(), key, KEY_BYTES, (const uint8_t *)ID_LABEL,
+                            sizeof ID_LABEL - 1, digest, NULL);
+    ASSERT(done != NULL);
+    OPENSSL_cleanse(key, sizeof key);
+    for (size_t i = 0; i < BACKUP_KEY_ID_SIZE / 2; i++) snprintf(out + 2 * i, 3, "%02x", digest[i]);
+    return STATUS_OK;
 }
 
 /* Wipes the key. `tag` is written when encrypting. Returns false if it does not match. */

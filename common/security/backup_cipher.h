@@ -14,6 +14,10 @@ enum { BACKUP_KEY_TEXT_MIN = 32, BACKUP_CIPHER_OVERHEAD_BYTES = 32 };
 
 /* These read the key file each time. On failure, `err` has the cause and what to do. */
 enum status backup_key_check(struct env *env, const char *key_file, struct err *err);
+/* Tells keys apart without revealing them. It is "" if `key_file` is empty, and after a failure. */
+enum { BACKUP_KEY_ID_SIZE = 17 };
+enum status backup_key_id(struct env *env, const char *key_file, char out[BACKUP_KEY_ID_SIZE],
+                          struct err *err);
 enum status backup_encrypt(struct env *env, const char *key_file, struct slice plaintext,
                            struct buf **out, struct err *err);
 /* A file that is not encrypted is returned as it is. `key_file` may be empty. CORRUPT: the key is
