@@ -1,6 +1,7 @@
 /* RemoteReport: what this broker's replicas know of tiered storage, for the controller leader. */
 #include "proto/gen/remote_report.h"
 #include "broker/context/context.h"
+#include "broker/handlers/backup_report.h"
 #include "broker/handlers/handlers.h"
 #include "broker/tiering/tiering_service.h"
 #include "broker/tiering/tiering_status.h"
@@ -77,14 +78,15 @@ void handle_remote_report(struct request *take_r)
     arena_init(&v.texts, SIZE_MAX);
     if (q->action == REMOTE_REPORT_ACTION_PURGE)
         catalog_each_of_topic(b->catalog, q->topic_id, purge, &v);
-    else if (uuid_is_zero(q->topic_id))
+    else if (q->action == REMOTE_REPORT_ACTION_STATUS && uuid_is_zero(q->topic_id))
         catalog_each(b->catalog, add_usage, &v);
-    else
+    else if (q->action == REMOTE_REPORT_ACTION_STATUS)
         catalog_each_of_topic(b->catalog, q->topic_id, add_usage, &v);
     struct remote_report_response a = {
         .bucket = bucket_report(b->node.bucket),
         .usage = { .at = v.usage.at, .n = (uint32_t)v.usage.n },
         .purged_partitions = { .at = v.purged.at, .n = (uint32_t)v.purged.n },
+        .backup = q->job != NULL ? backup_report_of(b, q, &v.texts) : NULL,
     };
     remote_usage_merge(&a.usage);
     if (!q->wants_partitions) sum_topics(&a.usage);

@@ -45,6 +45,7 @@ struct janitor {
     struct failure failures[TASKS];
     struct remote_marker marked, marking; /* generation 0: none */
     uint64_t marked_ms, marking_ms;       /* when they described the partition */
+    uint64_t unmarked_since_ms;           /* 0 if the chain has a marker */
     ARRAY_OF(struct garbage) garbage;     /* oldest first, from garbage_first on */
     size_t garbage_first;
     struct listing *listing; /* NULL unless one is running */
@@ -111,6 +112,17 @@ static uint64_t marker_due_ms(const struct janitor *j)
     const struct config_remote *c = config_of(j);
     return j->marked_ms + (uint64_t)(c->upload_every_ms < c->delete_after_ms ? c->upload_every_ms
                                                                              : c->delete_after_ms);
+}
+
+bool janitor_has_marked(const struct janitor *j)
+{
+    uint64_t generation = j->tp->manifest.chain.generation;
+    return generation == 0 || j->marked.generation == generation;
+}
+
+uint64_t janitor_unmarked_ms(const struct janitor *j)
+{
+    return j->unmarked_since_ms != 0 ? now_ms(j) - j->unmarked_since_ms : 0;
 }
 
 static void discard_marker(struct janitor *j)
@@ -369,6 +381,10 @@ static void leave_queue(struct janitor *j)
 static void advance(struct janitor *j)
 {
     struct tiering_service *s = j->tp->service;
+    if (janitor_has_marked(j))
+        j->unmarked_since_ms = 0;
+    else if (j->unmarked_since_ms == 0)
+        j->unmarked_since_ms = now_ms(j);
     if (bucket_request_is_running(&j->request)) return;
     enum task task = may_work(j) ? due_task(j) : TASKS;
     if (task == TASKS) {

@@ -61,14 +61,17 @@ const struct upload_outage *outage_find(const struct tiering_service *s)
 }
 
 /* A rejection comes at once. Without a rest, a broker with many partitions would read and hash one
- * object after another for as long as the outage lasts. */
-void outage_note(struct tiering_service *s, enum bucket_outcome outcome, const char *text)
+ * object after another for as long as the outage lasts. A partition that keeps being rejected
+ * delays only others like it. */
+void outage_note(struct tiering_service *s, enum bucket_outcome outcome, const struct failure *f)
 {
     uint64_t now_ms = env_now_ms(s->opts.env);
     if (outage_find(s) == NULL) s->outage.since_wall_ms = env_wall_ms(s->opts.env);
-    err_set(&s->outage.error, "%s", text);
+    err_set(&s->outage.error, "%s", f->text);
     s->outage.end_ms = now_ms + OUTAGE_KEPT_MS;
-    if (is_rejection(outcome)) s->outage.rests_until_ms = now_ms + OUTAGE_REST_MS;
+    if (!is_rejection(outcome)) return;
+    s->outage.retries_rest_until_ms = now_ms + OUTAGE_REST_MS;
+    if (f->pause_ms == PAUSE_MIN_MS) s->outage.rests_until_ms = now_ms + OUTAGE_REST_MS;
 }
 
 void outage_clear(struct tiering_service *s)

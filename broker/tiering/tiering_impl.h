@@ -6,9 +6,11 @@
 #include "broker/tiering/tiering_plan.h"
 #include "broker/tiering/tiering_service.h"
 #include "common/base/hash_table.h"
+#include "common/remote/backup_progress.h"
 #include "common/remote/object_format.h"
 
 struct janitor;
+struct partition_verifier;
 struct restorer;
 struct tiering_leader;
 struct upload;
@@ -17,8 +19,9 @@ struct upload;
 struct upload_outage {
     struct err error; /* of the latest failure */
     int64_t since_wall_ms;
-    uint64_t end_ms;         /* it is forgotten then, unless another upload fails */
-    uint64_t rests_until_ms; /* no object is built before it */
+    uint64_t end_ms;                /* it is forgotten then, unless another upload fails */
+    uint64_t rests_until_ms;        /* no object is built before it */
+    uint64_t retries_rest_until_ms; /* the same for the partitions whose last upload has failed */
 };
 
 struct tiering_service {
@@ -28,8 +31,9 @@ struct tiering_service {
     struct env_timer disk_timer, metadata_timer;
     uint64_t quiet_until_ms; /* no failure is logged before it */
     /* upload.c */
-    struct list uploads_waiting;
-    size_t uploads_running, upload_bytes;
+    struct list uploads_waiting, retries_waiting;
+    size_t uploads_n, uploads_running, upload_bytes, upload_bytes_max;
+    size_t retries_running, retry_bytes; /* the part of those for partitions that have failed */
     struct env_deferred upload_turn;
     struct env_timer upload_timer;
     struct upload_outage outage;
@@ -37,6 +41,11 @@ struct tiering_service {
     struct list janitors_waiting;
     size_t janitors_running;
     uint64_t next_listing_ms;
+    /* tiering_backup.c and partition_verifier.c */
+    struct backup_jobs jobs;
+    struct list verifiers_waiting;
+    size_t verifiers_running;
+    struct env_deferred verifier_turn;
     /* download.c */
     struct list downloads_waiting, cache; /* the cache begins with what is evicted first */
     size_t downloads_waiting_n, downloads_running, cache_bytes;
@@ -64,6 +73,8 @@ struct tiered_partition {
     struct tiering_leader *leader; /* NULL unless it leads; likewise the janitor */
     struct janitor *janitor;
     struct restorer *restorer; /* NULL unless it leads during a restore */
+    struct partition_verifier *list_verifier,
+        *read_verifier; /* a leader's, once a job needs them */
     struct list leader_node;
     struct list downloads;
     struct damaged_object *damaged; /* by nonce; all are objects of the manifest's chain */
@@ -108,6 +119,10 @@ void tiering_leader_on_batch(struct tiering_leader *l, size_t size_bytes);
 void tiering_leader_on_entry(struct tiering_leader *l, bool had_effect);
 void tiering_leader_on_applied(struct tiering_leader *l);
 void tiering_leader_release_fences(struct tiering_leader *l);
+/* Uploads the records below the offset without waiting for remote.upload_every. */
+void tiering_leader_hurry(struct tiering_leader *l, uint64_t end_offset);
+/* The same for an upload job. Returns the high watermark at which this leader first saw it. */
+uint64_t tiering_leader_upload_now(struct tiering_leader *l, uint64_t serial);
 /* Whether the object is on its way into the manifest. */
 bool tiering_leader_is_adding(const struct tiering_leader *l, uint64_t nonce);
 uint64_t tiering_leader_lag_ms(const struct tiering_leader *l);
@@ -115,6 +130,7 @@ uint64_t tiering_leader_lag_ms(const struct tiering_leader *l);
 const char *tiering_leader_error(const struct tiering_leader *l);
 
 /* upload.c */
+enum { UPLOADS_RUNNING_MAX = 6 };
 struct upload_result {
     /* OK. IO: the bucket has failed with `outcome`. Otherwise the log could not be read. */
     enum status status;
@@ -145,6 +161,16 @@ void janitor_discard(struct janitor *j, const struct remote_key *key);
 void janitor_on_chain_changed(struct janitor *j, uint64_t offset);
 void janitor_list_soon(struct janitor *j);
 const char *janitor_error(const struct janitor *j);
+/* Whether this leader knows that the chain has a marker, without which a restore ignores it. */
+bool janitor_has_marked(const struct janitor *j);
+/* How long it has been trying to write that marker; 0 if it has. */
+uint64_t janitor_unmarked_ms(const struct janitor *j);
+
+/* partition_verifier.c */
+/* Works on a job of the kind `list` or `read`, and puts its findings into `p`. */
+void partition_verifier_report(struct tiered_partition *tp, enum backup_job_kind kind,
+                               uint64_t serial, struct backup_progress *p);
+void partition_verifiers_stop(struct tiered_partition *tp);
 
 /* restorer.c */
 bool tiering_is_restoring(void *service, const struct partition *p);
@@ -179,7 +205,8 @@ enum status remote_find(void *state, struct remote_search search, struct rlog_re
 void failure_note(struct tiered_partition *tp, struct failure *f, enum bucket_outcome outcome,
                   const char *what, const char *message);
 void failure_clear(struct failure *f);
-void outage_note(struct tiering_service *s, enum bucket_outcome outcome, const char *text);
+/* Call it after failure_note for an upload. */
+void outage_note(struct tiering_service *s, enum bucket_outcome outcome, const struct failure *f);
 void outage_clear(struct tiering_service *s);
 /* NULL unless the broker's latest upload has failed, and that is recent. */
 const struct upload_outage *outage_find(const struct tiering_service *s);

@@ -14,6 +14,7 @@
 
 #include "broker/partition/partition_import.h"
 #include "broker/partition/retention.h"
+#include "broker/tiering/future_records.h"
 #include "broker/tiering/tiering_impl.h"
 
 enum {
@@ -21,6 +22,7 @@ enum {
     IGNORED_ENTRY_PAUSE_MS = 1000,
     LAG_MARKS_MAX = 32,
     LAG_MARKS_PER_UPLOAD = 8,
+    TRANSACTION_SHOWN_MS = 10000, /* after the upload that it prevents was due */
 };
 
 enum leader_state {
@@ -31,7 +33,7 @@ enum leader_state {
     LEADER_PROPOSING,
 };
 
-/* The records from this offset to the next mark became stable at about this time. */
+/* The records from this offset to the next mark were committed at about this time. */
 struct lag_mark {
     uint64_t offset;
     int64_t since_ms; /* monotonic */
@@ -54,9 +56,11 @@ struct tiering_leader {
     bool has_probed, prefers_rebuild, wants_release;
     /* What waits for its upload. */
     uint64_t waiting_bytes, unplanned_bytes;
-    uint64_t stable_offset, inherited_end_offset;
+    uint64_t committed_offset, stable_offset, inherited_end_offset;
+    uint64_t hurried_end_offset, job_serial, job_end_offset;
     struct lag_mark marks[LAG_MARKS_MAX];
     size_t marks_n;
+    struct future_records future;
 };
 
 static void advance(struct tiering_leader *l);
@@ -100,7 +104,7 @@ static uint64_t uploaded_end_offset(const struct tiering_leader *l)
 static void drop_uploaded_marks(struct tiering_leader *l)
 {
     uint64_t end_offset = uploaded_end_offset(l);
-    size_t n = end_offset >= l->stable_offset ? l->marks_n : 0;
+    size_t n = end_offset >= l->committed_offset ? l->marks_n : 0;
     while (n + 1 < l->marks_n && l->marks[n + 1].offset <= end_offset) n++;
     l->marks_n -= n;
     memmove(l->marks, l->marks + n, l->marks_n * sizeof *l->marks);
@@ -112,11 +116,11 @@ static void mark_backlog(struct tiering_leader *l)
 {
     uint64_t end_offset = uploaded_end_offset(l);
     struct rlog *log = replica_log(partition_replica(l->tp->partition));
-    if (end_offset >= l->stable_offset || (l->marks_n > 0 && l->marks[0].offset <= end_offset))
+    if (end_offset >= l->committed_offset || (l->marks_n > 0 && l->marks[0].offset <= end_offset))
         return;
     l->marks[0] = (struct lag_mark){ end_offset, now_ms(l) };
     l->marks_n = 1;
-    l->inherited_end_offset = l->stable_offset;
+    l->inherited_end_offset = l->committed_offset;
     l->waiting_bytes = 0;
     size_t n = 0;
     struct rlog_segment_facts *segments = log != NULL ? rlog_all_segments(log, &n) : NULL;
@@ -138,7 +142,7 @@ static void add_mark(struct tiering_leader *l)
         l->marks_n /= 2;
         for (size_t i = 1; i < l->marks_n; i++) l->marks[i] = l->marks[2 * i];
     }
-    l->marks[l->marks_n++] = (struct lag_mark){ l->stable_offset, now_ms(l) };
+    l->marks[l->marks_n++] = (struct lag_mark){ l->committed_offset, now_ms(l) };
 }
 
 /* A new leader does not know how long records have waited for its predecessor. Once an upload has
@@ -172,9 +176,14 @@ void tiering_leader_on_applied(struct tiering_leader *l)
     struct partition_facts facts;
     partition_facts(l->tp->partition, &facts);
     bool has_news = l->unplanned_bytes >= l->tp->service->block_bytes;
-    if (facts.last_stable_offset > l->stable_offset) {
-        has_news |= l->marks_n == 0 || l->tp->manifest.rebuild.generation != 0;
+    if (facts.high_watermark > l->committed_offset) {
+        has_news |= l->marks_n == 0;
         add_mark(l);
+        l->committed_offset = facts.high_watermark;
+    }
+    if (facts.last_stable_offset > l->stable_offset) {
+        const struct manifest *m = &l->tp->manifest;
+        has_news |= l->stable_offset <= m->chain.end_offset || m->rebuild.generation != 0;
         l->stable_offset = facts.last_stable_offset;
     }
     if (has_news && l->state == LEADER_IDLE) tiering_leader_wake(l);
@@ -302,7 +311,7 @@ static void on_uploaded(void *arg, const struct upload_result *r)
     else
         note_failure(l, r->outcome, r->message);
     /* Without an object, the failure is that of this partition's log. */
-    if (r->object != NULL) outage_note(l->tp->service, r->outcome, l->failure.text);
+    if (r->object != NULL) outage_note(l->tp->service, r->outcome, &l->failure);
     become_idle(l);
 }
 
@@ -315,7 +324,7 @@ static void on_probed(struct bucket_request *request, const struct bucket_result
         janitor_discard(l->tp->janitor, &(struct remote_key){ .kind = REMOTE_KEY_PROBE });
     } else {
         note_failure(l, result->outcome, result->message);
-        outage_note(l->tp->service, result->outcome, l->failure.text);
+        outage_note(l->tp->service, result->outcome, &l->failure);
     }
     become_idle(l);
 }
@@ -341,13 +350,15 @@ static const struct remote_object *first_local_damage(const struct tiered_partit
     return NULL;
 }
 
-static uint64_t expired_offset(const struct tiered_partition *tp, const struct rlog *log,
+static uint64_t expired_offset(struct tiering_leader *l, const struct rlog *log,
                                const struct topic_config *config)
 {
+    const struct tiered_partition *tp = l->tp;
     uint64_t offset = partition_local_start_offset(tp->partition);
     if (config->local_retention_ms < 0 && config->local_retention_bytes < 0) return offset;
     size_t n;
     struct rlog_segment_facts *segments = rlog_all_segments(log, &n);
+    future_records_backdate(&l->future, segments, n, offset, env_wall_ms(tiered_env(tp)));
     offset = retention_local_start(segments, n, config, offset, tp->manifest.chain.end_offset,
                                    env_wall_ms(tiered_env(tp)));
     free(segments);
@@ -365,7 +376,7 @@ static const struct upload_outage *outage_ahead(const struct tiering_leader *l)
     return l->failure.text == NULL && is_waiting_for_turn(l) ? outage_find(l->tp->service) : NULL;
 }
 
-static struct tiering_view view_of(const struct tiering_leader *l, const struct rlog *log,
+static struct tiering_view view_of(struct tiering_leader *l, const struct rlog *log,
                                    const struct topic_config *config)
 {
     const struct tiered_partition *tp = l->tp;
@@ -390,12 +401,13 @@ static struct tiering_view view_of(const struct tiering_leader *l, const struct 
         .high_watermark = facts.high_watermark,
         .clean_offset = log_facts.clean_offset,
         .local_bytes = log_facts.size_bytes,
-        .expired_offset = expired_offset(tp, log, config),
+        .expired_offset = expired_offset(l, log, config),
         .needed_offset = partition_first_locally_needed_offset(tp->partition),
         .is_disk_low = replica_has_low_voter(partition_replica(tp->partition)),
         .waiting_bytes = l->waiting_bytes,
         .lag_ms = tiering_leader_lag_ms(l),
         .has_inherited_backlog = uploaded_end_offset(l) < l->inherited_end_offset,
+        .is_hurried = uploaded_end_offset(l) < l->hurried_end_offset,
         .has_bucket = s->opts.bucket != NULL,
         .is_backing_off = (uint64_t)now_ms(l) < l->failure.until_ms,
         .is_failing = l->failure.text != NULL || outage != NULL,
@@ -437,6 +449,7 @@ static void take_step(struct tiering_leader *l, const struct tiering_view *v)
         l->state = LEADER_UPLOADING;
         l->upload_kind = step.upload.kind;
         l->prefers_rebuild = step.upload.generation != v->manifest->rebuild.generation;
+        step.upload.is_retry = l->failure.text != NULL;
         l->upload = upload_start(l->tp, &step.upload, v->term, on_uploaded, l);
         return;
     }
@@ -483,8 +496,8 @@ static void advance(struct tiering_leader *l)
         cancel_request(l);
     }
     /* A failure no longer matters once there is nothing left to upload. */
-    if (!view.is_backing_off && l->marks_n == 0 && view.damaged == NULL &&
-        tiering_plan(&view).kind == TIERING_WAIT)
+    if (!view.is_backing_off && l->stable_offset <= uploaded_end_offset(l) &&
+        view.damaged == NULL && tiering_plan(&view).kind == TIERING_WAIT)
         failure_clear(&l->failure);
     take_step(l, &view);
 }
@@ -497,6 +510,25 @@ void tiering_leader_release_fences(struct tiering_leader *l)
     tiering_leader_wake(l);
 }
 
+void tiering_leader_hurry(struct tiering_leader *l, uint64_t end_offset)
+{
+    if (end_offset > l->committed_offset) end_offset = l->committed_offset;
+    if (end_offset <= l->hurried_end_offset) return;
+    l->hurried_end_offset = end_offset;
+    tiering_leader_wake(l);
+}
+
+uint64_t tiering_leader_upload_now(struct tiering_leader *l, uint64_t serial)
+{
+    if (serial > l->job_serial) {
+        l->job_serial = serial;
+        l->job_end_offset = l->hurried_end_offset = partition_high_watermark(l->tp->partition);
+        l->failure.until_ms = 0;
+        tiering_leader_wake(l);
+    }
+    return l->job_end_offset;
+}
+
 bool tiering_leader_is_adding(const struct tiering_leader *l, uint64_t nonce)
 {
     const struct remote_object *o = object_of(&l->entry);
@@ -504,10 +536,26 @@ bool tiering_leader_is_adding(const struct tiering_leader *l, uint64_t nonce)
            (o != NULL && o->nonce == nonce);
 }
 
+static bool is_held_up_by_transaction(const struct tiering_leader *l)
+{
+    const struct manifest *m = &l->tp->manifest;
+    uint64_t end_offset = uploaded_end_offset(l);
+    uint64_t due_ms = end_offset < l->hurried_end_offset
+                          ? 0
+                          : (uint64_t)l->tp->service->opts.config->upload_every_ms;
+    bool is_blocked = l->stable_offset <= end_offset ||
+                      (m->rebuild.generation != 0 && l->stable_offset < m->rebuild_end_offset);
+    return is_blocked && l->stable_offset < l->committed_offset &&
+           tiering_leader_lag_ms(l) >= due_ms + TRANSACTION_SHOWN_MS;
+}
+
 const char *tiering_leader_error(const struct tiering_leader *l)
 {
     if (l->failure.text != NULL) return l->failure.text;
     if (outage_ahead(l) != NULL) return outage_ahead(l)->error.text;
+    if (is_held_up_by_transaction(l))
+        return "an open transaction keeps all later records out of the bucket; see `flotilla "
+               "transaction list`";
     const char *attempt = l->upload != NULL ? upload_failure(l->upload) : "";
     return attempt[0] != '\0' ? attempt : NULL;
 }
@@ -519,6 +567,7 @@ void tiering_leader_start(struct tiered_partition *tp)
     struct partition_facts facts;
     partition_facts(tp->partition, &facts);
     l->tp = tp;
+    l->committed_offset = facts.high_watermark;
     l->stable_offset = facts.last_stable_offset;
     tiering_leader_wake(l);
 }

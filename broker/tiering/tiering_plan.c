@@ -163,6 +163,15 @@ static struct tiering_step plan_end_of_generation(const struct tiering_view *v)
     return nothing;
 }
 
+/* Only the objects after the last rebuild count, because another rebuild would not merge the others. */
+static bool has_many_small_objects(const struct tiering_view *v)
+{
+    const struct manifest *m = v->manifest;
+    uint64_t bytes_per_object = min_of(TIERING_REBUILD_BYTES_PER_OBJECT, v->object_bytes / 4);
+    return m->chain.objects.n - chain_find(&m->chain, m->rebuild_end_offset) >
+           TIERING_REBUILD_OBJECTS_MIN + v->local_bytes / bytes_per_object;
+}
+
 static bool is_rebuild_due(const struct tiering_view *v)
 {
     const struct manifest *m = v->manifest;
@@ -171,8 +180,8 @@ static bool is_rebuild_due(const struct tiering_view *v)
     bool is_old = v->wall_ms - (int64_t)m->chain.generation >= TIERING_REBUILD_AGE_MS;
     bool has_changed =
         m->chain.end_offset > m->rebuild_end_offset || m->chain.size_bytes > v->local_bytes;
-    return v->config->is_compacted &&
-           (m->chain.size_bytes > 2 * v->local_bytes + v->object_bytes || (is_old && has_changed));
+    return v->config->is_compacted && (m->chain.size_bytes > 2 * v->local_bytes + v->object_bytes ||
+                                       (is_old && has_changed) || has_many_small_objects(v));
 }
 
 /* A rebuild pauses compaction, so a probe first shows that the bucket takes writes. */
@@ -239,6 +248,7 @@ static struct tiering_step plan_repair(const struct tiering_view *v)
         .end_offset_max = end_offset,
         .expected_bytes = v->damaged->size_bytes,
         .is_final = v->damaged->is_final,
+        .damaged_nonce = v->damaged->nonce,
     });
 }
 
@@ -255,7 +265,7 @@ static struct tiering_step plan_chain_upload(const struct tiering_view *v)
     uint64_t waiting_bytes = stable_waiting_bytes(v);
     bool is_full = run.size_bytes + waiting_bytes >= v->object_bytes;
     if (is_full && run.n > 0) return merge(v, run, UINT64_MAX);
-    bool is_late = v->has_inherited_backlog || v->lag_ms >= v->upload_every_ms ||
+    bool is_late = v->has_inherited_backlog || v->is_hurried || v->lag_ms >= v->upload_every_ms ||
                    (v->is_disk_low && v->lag_ms >= TIERING_LOW_DISK_UPLOAD_MS);
     return is_full || is_late ? append(v, chain, waiting_bytes) : nothing;
 }

@@ -10,6 +10,10 @@ enum {
     TIERING_LOW_DISK_UPLOAD_MS = 10 * 1000, /* how long records wait while a disk is low */
     TIERING_OUTAGE_MS = 3600 * 1000,        /* how long failing uploads hold compaction back */
     TIERING_REBUILD_AGE_MS = 7 * 24 * 3600 * 1000,
+    /* A restore downloads every object of a compacted topic. So the chain is rebuilt when it has this
+     * many objects, and one more for every so many bytes of the log. */
+    TIERING_REBUILD_OBJECTS_MIN = 64,
+    TIERING_REBUILD_BYTES_PER_OBJECT = 256 << 10,
 };
 
 struct tiering_view {
@@ -32,6 +36,7 @@ struct tiering_view {
     uint64_t waiting_bytes; /* an estimate */
     uint64_t lag_ms;
     bool has_inherited_backlog; /* some have waited under an earlier leader */
+    bool is_hurried;            /* an operator waits for some */
 
     bool has_bucket;
     bool is_backing_off; /* no request may start now */
@@ -51,8 +56,10 @@ struct upload_plan {
     /* The object ends in this range. From the minimum on, its size or time span may end it. */
     uint64_t end_offset_min, end_offset_max;
     uint64_t expected_bytes;
-    int64_t span_ms; /* 0: no limit */
-    bool is_final;   /* whatever its size */
+    int64_t span_ms;        /* 0: no limit */
+    bool is_final;          /* whatever its size */
+    uint64_t damaged_nonce; /* of the object that a repair replaces */
+    bool is_retry;          /* the leader sets it if its last upload has failed */
 };
 
 enum tiering_step_kind { TIERING_WAIT, TIERING_PROPOSE, TIERING_UPLOAD, TIERING_PROBE };

@@ -269,6 +269,7 @@ static void resign(void *state)
     struct tiered_partition *tp = state;
     struct tiering_service *s = tp->service;
     restorer_stop(tp);
+    partition_verifiers_stop(tp);
     tiering_leader_stop(tp);
     janitor_stop(tp);
     list_remove(&tp->leader_node);
@@ -379,9 +380,12 @@ struct tiering_service *tiering_service_new(const struct tiering_service_opts *o
     size_t memory_bytes = (size_t)opts->config->memory_bytes;
     s->object_bytes = at_most((size_t)opts->config->object_bytes, memory_bytes / 4);
     s->block_bytes = at_most(BLOCK_BYTES, s->object_bytes / BLOCKS_PER_OBJECT_MIN);
-    s->cache_bytes_max = memory_bytes - 2 * s->object_bytes;
+    s->upload_bytes_max = at_most(UPLOADS_RUNNING_MAX * s->object_bytes, memory_bytes / 2);
+    s->cache_bytes_max = memory_bytes - s->upload_bytes_max;
     list_init(&s->leaders);
     list_init(&s->uploads_waiting);
+    list_init(&s->retries_waiting);
+    list_init(&s->verifiers_waiting);
     list_init(&s->janitors_waiting);
     list_init(&s->downloads_waiting);
     list_init(&s->cache);
@@ -427,5 +431,6 @@ void tiering_service_free(struct tiering_service *s)
     env_timer_stop(s->opts.env, &s->cache_timer);
     env_timer_stop(s->opts.env, &s->upload_timer);
     env_defer_cancel(&s->upload_turn);
+    env_defer_cancel(&s->verifier_turn);
     free(s);
 }

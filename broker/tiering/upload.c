@@ -12,7 +12,11 @@
 
 #include "broker/tiering/tiering_impl.h"
 
-enum { UPLOADS_RUNNING_MAX = 6, RETRY_MS = 30000, READ_BACK_ATTEMPTS = 2 };
+enum {
+    PUTS_AT_ONCE = 4, /* that the bucket sends */
+    RETRY_MS = 30000,
+    READ_BACK_ATTEMPTS = 2,
+};
 
 enum upload_state { UPLOAD_WAITING, UPLOAD_BUILDING, UPLOAD_SENDING };
 
@@ -48,21 +52,48 @@ static void on_rested(struct env_timer *t)
     on_turn(&CONTAINER_OF(t, struct tiering_service, upload_timer)->upload_turn);
 }
 
+/* A store limits the rate of each request, so where the memory is too small for that many full objects,
+ * a backlog goes in smaller ones. */
+static size_t memory_for(const struct upload *u)
+{
+    const struct tiering_service *s = u->service;
+    size_t share_bytes = s->upload_bytes_max / PUTS_AT_ONCE;
+    bool must_share =
+        u->plan.kind == UPLOAD_APPEND && s->uploads_n * u->bytes_max > s->upload_bytes_max;
+    return must_share && share_bytes < u->bytes_max ? share_bytes : u->bytes_max;
+}
+
+/* Partitions that keep failing get at most half of the requests and of the memory. NULL if no upload
+ * may start. */
+static struct upload *next_upload(struct tiering_service *s)
+{
+    uint64_t now_ms = env_now_ms(s->opts.env);
+    uint64_t rest_end_ms = now_ms < s->outage.rests_until_ms ? s->outage.rests_until_ms
+                                                             : s->outage.retries_rest_until_ms;
+    if (now_ms < rest_end_ms)
+        env_timer_start(s->opts.env, &s->upload_timer, rest_end_ms - now_ms, on_rested);
+    if (now_ms < s->outage.rests_until_ms || s->uploads_running == UPLOADS_RUNNING_MAX) return NULL;
+    if (now_ms >= rest_end_ms && !list_is_empty(&s->retries_waiting)) {
+        struct upload *u = LIST_ENTRY(s->retries_waiting.next, struct upload, node);
+        if (s->retries_running < PUTS_AT_ONCE / 2 &&
+            s->retry_bytes + memory_for(u) <= s->upload_bytes_max / 2)
+            return u;
+    }
+    if (list_is_empty(&s->uploads_waiting)) return NULL;
+    return LIST_ENTRY(s->uploads_waiting.next, struct upload, node);
+}
+
 static void on_turn(struct env_deferred *d)
 {
     struct tiering_service *s = CONTAINER_OF(d, struct tiering_service, upload_turn);
-    uint64_t now_ms = env_now_ms(s->opts.env);
-    if (now_ms < s->outage.rests_until_ms) {
-        env_timer_start(s->opts.env, &s->upload_timer, s->outage.rests_until_ms - now_ms,
-                        on_rested);
-        return;
-    }
-    while (!list_is_empty(&s->uploads_waiting) && s->uploads_running < UPLOADS_RUNNING_MAX) {
-        struct upload *u = LIST_ENTRY(s->uploads_waiting.next, struct upload, node);
-        if (s->upload_bytes + u->bytes_max > 2 * s->object_bytes) return;
+    for (struct upload *u; (u = next_upload(s)) != NULL;) {
+        if (s->upload_bytes + memory_for(u) > s->upload_bytes_max) return;
         list_remove(&u->node);
+        u->bytes_max = memory_for(u);
         s->uploads_running++;
         s->upload_bytes += u->bytes_max;
+        s->retries_running += u->plan.is_retry;
+        s->retry_bytes += u->plan.is_retry ? u->bytes_max : 0;
         u->state = UPLOAD_BUILDING;
         read_next(u);
     }
@@ -74,6 +105,8 @@ static void upload_free(struct upload *u)
     if (u->state != UPLOAD_WAITING) {
         s->uploads_running--;
         s->upload_bytes -= u->bytes_max;
+        s->retries_running -= u->plan.is_retry;
+        s->retry_bytes -= u->plan.is_retry ? u->bytes_max : 0;
     }
     list_remove(&u->node);
     bucket_cancel(&u->request);
@@ -81,7 +114,7 @@ static void upload_free(struct upload *u)
     object_writer_close(&u->writer);
     partition_release(u->partition);
     free(u);
-    if (!list_is_empty(&s->uploads_waiting)) env_defer(s->opts.env, &s->upload_turn, on_turn);
+    if (--s->uploads_n > s->uploads_running) env_defer(s->opts.env, &s->upload_turn, on_turn);
     tiering_service_end_operation(s);
 }
 
@@ -269,11 +302,15 @@ struct upload *upload_start(struct tiered_partition *tp, const struct upload_pla
                     .is_final = plan->is_final },
     };
     env_random(s->opts.env, &u->object.nonce, sizeof u->object.nonce);
+    /* Of two objects with the same offsets and term, a restore takes the one with the higher nonce. */
+    if (plan->kind == UPLOAD_REPAIR)
+        u->object.nonce = plan->damaged_nonce + 1 + (u->object.nonce >> 24);
     object_writer_init(&u->writer, plan->first_offset);
     partition_hold(u->partition);
     s->operations_n++;
     list_init(&u->node);
-    list_push_back(&s->uploads_waiting, &u->node);
+    s->uploads_n++;
+    list_push_back(plan->is_retry ? &s->retries_waiting : &s->uploads_waiting, &u->node);
     env_defer(s->opts.env, &s->upload_turn, on_turn);
     return u;
 }

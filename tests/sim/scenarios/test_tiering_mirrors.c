@@ -10,6 +10,11 @@
 static struct sim_bucket *bucket;
 static struct tiering_inspector *inspector;
 
+static size_t objects_without_backups(void)
+{
+    return sim_bucket_objects(bucket, "", NULL) - sim_bucket_objects(bucket, "backup/", NULL);
+}
+
 /* `tiered` gets the bucket. */
 static void begin_with_bucket(struct served_cluster *tiered)
 {
@@ -98,9 +103,9 @@ TEST(a_tiered_copy_follows_its_source_and_takes_writes_after_the_promotion)
 
     flotilla_kill(t.target.f, BROKER(1), SIM_KILL); /* the copy resumes without a local record */
     flotilla_start(t.target.f, BROKER(1));
-    size_t objects_n = sim_bucket_objects(bucket, "", NULL);
+    size_t objects_n = objects_without_backups();
     assert_int_equal(blocking_delete_records(t.source.client, "t", 0, 700), 0);
-    EVENTUALLY(sim_bucket_objects(bucket, "", NULL) < objects_n);
+    EVENTUALLY(objects_without_backups() < objects_n);
     end_offset = produce_batches(5);
     await_end(TARGET, "t", end_offset);
     flotilla_run(t.target.f, TWO_ROUNDS_MS);

@@ -73,9 +73,10 @@ TEST(a_queued_upload_does_not_start_after_copying_is_disabled)
 /* Each attempt reads and hashes a whole object. */
 TEST(rejected_uploads_are_not_built_for_every_partition_at_once)
 {
-    struct tiered *t = tiered_new(&(struct tiered_opts){ .brokers = 1, .partitions = PARTITIONS });
-    queue_uploads_behind(t, SIM_BUCKET_REJECT);
-    assert_in_range(sim_bucket_counts(t->bucket).faults, 1, PARTITIONS / 2);
+    struct tiered *t = tiered_new(&(struct tiered_opts){
+        .brokers = 1, .partitions = PARTITIONS, .broker_sets = { "remote.delete_after=1h" } });
+    queue_uploads_behind(t, SIM_BUCKET_REJECT); /* before any listing, which would count too */
+    assert_in_range(sim_bucket_counts(t->bucket).faults, 1, PARTITIONS / 3);
     assert_non_null(strstr(tiered_status(t).error, "403"));
     sim_bucket_heal(t->bucket);
     for (int32_t p = 0; p < PARTITIONS; p++)
@@ -137,4 +138,63 @@ TEST(a_consumer_that_fetches_every_four_minutes_gets_its_remote_partition)
         flotilla_run(t->f, 4 * 60 * 1000);
     }
     tiered_free(t);
+}
+
+static enum sim_bucket_fault spare_partition_0(void *fault, const struct sim_bucket_request *r)
+{
+    bool is_hit =
+        r->verb == BUCKET_PUT && strstr(r->key, "-0000") != NULL && strstr(r->key, "/0/") == NULL;
+    return is_hit ? *(enum sim_bucket_fault *)fault : SIM_BUCKET_NO_FAULT;
+}
+
+TEST(partitions_that_keep_failing_do_not_delay_the_uploads_of_another)
+{
+    for (enum sim_bucket_fault fault = SIM_BUCKET_FAIL; fault <= SIM_BUCKET_HANG; fault++) {
+        struct tiered *t = tiered_new(&(struct tiered_opts){ .brokers = 1, .partitions = 9 });
+        sim_bucket_options(t->bucket)->on_request = spare_partition_0;
+        sim_bucket_options(t->bucket)->arg = &fault;
+        for (int32_t p = 1; p < 9; p++) tiered_produce(t, p, 1);
+        flotilla_run(t->f, 100000); /* until each has failed once */
+        for (int i = 0; i < 30; i++) {
+            int64_t end_offset = tiered_produce(t, 0, 1);
+            flotilla_run(t->f, 2000);
+            assert_int_equal(status_of(t, 0).uploaded_end_offset, end_offset);
+        }
+        tiered_free(t);
+    }
+}
+
+static enum sim_bucket_fault hang_objects(void *count, const struct sim_bucket_request *r)
+{
+    if (r->verb != BUCKET_PUT || r->size_bytes < KIB(4) || strstr(r->key, "backup/") != NULL)
+        return SIM_BUCKET_NO_FAULT;
+    ++*(int *)count;
+    return SIM_BUCKET_HANG;
+}
+
+/* The second case has the defaults' proportion: remote.memory holds four objects. */
+TEST(a_backlog_is_uploaded_with_four_requests_at_once)
+{
+    static const struct {
+        const char *option;
+        int batches;
+    } cases[] = { { "remote.object_bytes=64KiB", 1 }, { "remote.object_bytes=4MiB", 4 } };
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        struct tiered *t = tiered_new(
+            &(struct tiered_opts){ .brokers = 1,
+                                   .partitions = 5,
+                                   .broker_sets = { cases[i].option, "remote.memory=16MiB" } });
+        int hanging = 0;
+        for (int32_t p = 0; p < 5; p++) tiered_produce(t, p, 1);
+        assert_int_equal(tiered_set(t, "remote.log.copy.disable", "true"), 0);
+        flotilla_run(t->f, 1000);
+        for (int32_t n = 0; n < 5 * cases[i].batches; n++)
+            tiered_append(t, (struct tiered_batch){ .partition = n % 5, .records = 5000 });
+        sim_bucket_options(t->bucket)->on_request = hang_objects;
+        sim_bucket_options(t->bucket)->arg = &hanging;
+        assert_int_equal(tiered_set(t, "remote.log.copy.disable", "false"), 0);
+        flotilla_run(t->f, 10000);
+        assert_int_equal(hanging, 4);
+        tiered_free(t);
+    }
 }

@@ -531,3 +531,35 @@ TEST(objects_that_a_forced_recovery_leaves_stay_until_they_are_purged)
     assert_int_equal(tiered_consume(t, 0, 0, ISOLATION_UNCOMMITTED), end_offset);
     tiered_free(t);
 }
+
+TEST(records_behind_an_open_transaction_count_as_lag_and_follow_its_end)
+{
+    struct tiered *t = tiered_new(&(struct tiered_opts){ .brokers = 1 });
+    tiered_append(t, (struct tiered_batch){ .transaction = 7 });
+    int64_t end_offset = tiered_produce(t, 0, 3);
+    TIERED_AWAIT(t, strstr(tiered_status(t).error, "open transaction") != NULL);
+    assert_true(tiered_status(t).upload_lag_ms >= 10000);
+    tiered_end_transaction(t, 7, TXN_COMMIT);
+    await_upload(t, end_offset + 1);
+    assert_int_equal(tiered_status(t).upload_lag_ms, 0);
+    assert_string_equal(tiered_status(t).error, "");
+    tiered_free(t);
+}
+
+TEST(timestamps_in_the_future_do_not_keep_uploaded_records_on_the_disk)
+{
+    struct tiered *t = tiered_new(&(struct tiered_opts){
+        .brokers = 1,
+        .settings = { "local.retention.ms", "5000", "message.timestamp.after.max.ms",
+                      "9223372036854775807" } });
+    for (int i = 0; i < 2; i++) {
+        int64_t end_offset =
+            tiered_append(t, (struct tiered_batch){ .timestamp_ms = 2 * tiered_wall_ms(t) });
+        flotilla_run(t->f, 4000);
+        assert_true(tiered_status(t).local_start_offset < (uint64_t)end_offset);
+        tiered_produce(t, 0, 1);
+        tiered_await_remote(t, 0);
+    }
+    assert_int_equal(tiered_consume(t, 0, 0, ISOLATION_COMMITTED), 4 * TIERED_BATCH_RECORDS);
+    tiered_free(t);
+}

@@ -230,3 +230,14 @@ TEST(a_compacted_chain_is_closed_when_it_would_hold_compaction_back_too_long)
 }
 
 TEST_FIXTURE(set_up, tear_down)
+
+TEST(a_compacted_chain_of_many_small_objects_is_rebuilt_once)
+{
+    config.is_compacted = true;
+    for (uint64_t i = 1; i <= TIERING_REBUILD_OBJECTS_MIN; i++) add_object(i, SMALL_BYTES);
+    expect_wait();
+    add_object(100, SMALL_BYTES);
+    assert_int_equal(tiering_plan(&v).kind, TIERING_PROBE);
+    m.rebuild_end_offset = 100;
+    expect_wait();
+}

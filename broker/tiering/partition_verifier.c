@@ -1,0 +1,410 @@
+/* A leader's part of `flotilla remote verify`. It reads the bucket as a restore would, past the cache:
+ *
+ * 1. List the partition and choose the chain (restore_chain.h), which must reach the manifest's end.
+ * 2. For a job of the kind `read`, download each object of that chain and verify its checksums.
+ *
+ * Merges and retention delete objects meanwhile, and a store can return a wrong result once. So after a
+ * finding it lists again and continues where it was, and only a finding that stays is a fault. A damaged
+ * object is also noted for its repair. The work pauses while the job is not polled. */
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "broker/tiering/tiering_impl.h"
+
+enum {
+    RUNNING_MAX = 4, /* requests of all partitions; the other reads are left to consumers */
+    RANGE_BLOCKS = 4,
+    TAIL_GUESS_BYTES = 16 << 10,
+    ATTEMPTS = 3,
+    PAUSE_MS = 300,
+    RETRY_MS = 20000,
+    ABANDONED_MS = 10000,
+};
+
+enum verifier_step { STEP_LIST, STEP_FOOTER, STEP_BLOCKS, STEP_DONE };
+
+struct verdict {
+    uint64_t serial;
+    uint64_t end_offset, size_bytes; /* that a restore would reach */
+    char *fault;                     /* NULL if there is none */
+};
+
+struct partition_verifier {
+    struct tiered_partition *tp;
+    bool reads_objects;
+    struct verdict verdict; /* of the last run that has ended */
+    /* The present run. */
+    uint64_t serial, polled_ms;
+    enum verifier_step step;
+    struct list node; /* while it waits for its turn */
+    struct env_timer timer;
+    struct bucket_request request;
+    unsigned attempts;
+    uint64_t expected_end_offset, verified_offset, read_bytes;
+    struct restore_listing listing;
+    char *after; /* the last listed key; NULL before the first page */
+    struct restore_chain chain;
+    size_t object, tail_bytes, block, end_block;
+    struct arena arena; /* of the footer */
+    struct remote_footer footer;
+};
+
+static void on_turn(struct env_deferred *d);
+
+static uint64_t log_start_offset(const struct partition_verifier *v)
+{
+    struct partition_facts facts;
+    partition_facts(v->tp->partition, &facts);
+    return facts.log_start_offset;
+}
+
+/* ---- taking turns ---- */
+
+static bool is_abandoned(const struct partition_verifier *v)
+{
+    return env_now_ms(tiered_env(v->tp)) - v->polled_ms >= ABANDONED_MS;
+}
+
+static void await_turn(struct partition_verifier *v)
+{
+    struct tiering_service *s = v->tp->service;
+    if (v->step == STEP_DONE || list_is_linked(&v->node) || env_timer_is_running(&v->timer) ||
+        bucket_request_is_running(&v->request))
+        return;
+    /* A partition that has begun goes first, so that few hold their listings at a time. */
+    if (v->step != STEP_LIST || v->after != NULL)
+        list_insert_between(&v->node, &s->verifiers_waiting, s->verifiers_waiting.next);
+    else
+        list_push_back(&s->verifiers_waiting, &v->node);
+    env_defer(s->opts.env, &s->verifier_turn, on_turn);
+}
+
+static void leave_turn(struct tiering_service *s)
+{
+    s->verifiers_running--;
+    env_defer(s->opts.env, &s->verifier_turn, on_turn);
+}
+
+static void reset(struct partition_verifier *v, enum verifier_step step)
+{
+    if (bucket_request_is_running(&v->request)) leave_turn(v->tp->service);
+    bucket_cancel(&v->request);
+    list_remove(&v->node);
+    env_timer_stop(tiered_env(v->tp), &v->timer);
+    restore_listing_close(&v->listing);
+    restore_chain_close(&v->chain);
+    arena_close(&v->arena);
+    free(v->after);
+    v->after = NULL;
+    v->step = step;
+}
+
+/* ---- findings ---- */
+
+static void finish(struct partition_verifier *v, uint64_t end_offset, const char *fault)
+{
+    ASSERT(fault != NULL || end_offset >= v->expected_end_offset);
+    free(v->verdict.fault);
+    v->verdict = (struct verdict){ .serial = v->serial,
+                                   .end_offset = end_offset,
+                                   .size_bytes = v->chain.size_bytes,
+                                   .fault = fault != NULL ? strdup(fault) : NULL };
+    ASSERT((fault == NULL) == (v->verdict.fault == NULL));
+    reset(v, STEP_DONE);
+}
+
+static void on_paused(struct env_timer *t)
+{
+    await_turn(CONTAINER_OF(t, struct partition_verifier, timer));
+}
+
+/* Returns false if the finding has been confirmed. */
+static bool look_again(struct partition_verifier *v)
+{
+    if (++v->attempts == ATTEMPTS) return false;
+    reset(v, STEP_LIST);
+    env_timer_start(tiered_env(v->tp), &v->timer, PAUSE_MS, on_paused);
+    return true;
+}
+
+static void found_damage(struct partition_verifier *v, struct damaged_object damage)
+{
+    struct err text;
+    if (look_again(v)) return;
+    (void)damage_note(v->tp, damage);
+    if (damage.is_missing) janitor_list_soon(v->tp->janitor);
+    damage_describe(v->tp, &damage, &text);
+    finish(v, damage.object.first_offset, text.text);
+}
+
+/* ---- step 2 ---- */
+
+static const struct remote_object *current_object(const struct partition_verifier *v)
+{
+    return &v->chain.objects.at[v->object];
+}
+
+static void next_object(struct partition_verifier *v)
+{
+    while (v->object < v->chain.objects.n && current_object(v)->end_offset <= v->verified_offset)
+        v->object++;
+    if (!v->reads_objects || v->object == v->chain.objects.n) {
+        finish(v, v->chain.end_offset, NULL);
+        return;
+    }
+    size_t size_bytes = current_object(v)->size_bytes;
+    bool is_small = size_bytes <= RANGE_BLOCKS * v->tp->service->block_bytes + TAIL_GUESS_BYTES;
+    v->tail_bytes = is_small ? size_bytes : TAIL_GUESS_BYTES;
+    v->step = STEP_FOOTER;
+}
+
+/* `bytes` begins with the blocks from v->block to v->end_block. */
+static void verify_blocks(struct partition_verifier *v, const struct buf *bytes)
+{
+    const struct remote_object *o = current_object(v);
+    const struct remote_block *first = &v->footer.blocks.at[v->block];
+    for (; v->block < v->end_block; v->block++) {
+        const struct remote_block *b = &v->footer.blocks.at[v->block];
+        struct slice batches =
+            slice_of(bytes->bytes + (b->position - first->position), b->size_bytes);
+        if (object_blocks_verify(&v->footer, v->block, v->block + 1, batches) != STATUS_OK) {
+            found_damage(v, (struct damaged_object){ .object = *o, .offset = b->first_offset });
+            return;
+        }
+    }
+    if (v->block < v->footer.blocks.n) return;
+    damage_clear(v->tp, o->nonce);
+    v->verified_offset = o->end_offset;
+    v->read_bytes += o->size_bytes;
+    v->attempts = 0;
+    if (++v->object < v->chain.objects.n) v->verified_offset = current_object(v)->first_offset;
+    next_object(v);
+}
+
+static void verify_footer(struct partition_verifier *v, const struct buf *tail)
+{
+    const struct remote_object *o = current_object(v);
+    size_t tail_bytes;
+    if (object_tail_bytes(buf_slice(tail), &tail_bytes) == STATUS_OK &&
+        tail_bytes > v->tail_bytes && tail_bytes <= o->size_bytes) {
+        v->tail_bytes = tail_bytes;
+        return;
+    }
+    arena_close(&v->arena);
+    arena_init(&v->arena, 4 * REMOTE_FOOTER_BYTES_MAX);
+    if (object_footer_parse(buf_slice(tail), tiered_id(v->tp), o, &v->arena, &v->footer) !=
+        STATUS_OK) {
+        found_damage(v, (struct damaged_object){ .object = *o, .offset = o->first_offset });
+        return;
+    }
+    v->step = STEP_BLOCKS;
+    v->block = 0;
+    v->end_block = v->footer.blocks.n;
+    if (tail->size_bytes == o->size_bytes) verify_blocks(v, tail);
+}
+
+static void on_read(struct bucket_request *request, const struct bucket_result *result)
+{
+    struct partition_verifier *v = CONTAINER_OF(request, struct partition_verifier, request);
+    const struct remote_object *o = current_object(v);
+    leave_turn(v->tp->service);
+    if (result->outcome == BUCKET_NOT_FOUND) {
+        found_damage(v, (struct damaged_object){ .object = *o, .is_missing = true });
+    } else if (result->outcome != BUCKET_OK) {
+        const struct remote_key_text key = remote_object_key(tiered_id(v->tp), o);
+        struct err text;
+        err_set(&text, "cannot read %s: %s", key.text, result->message);
+        finish(v, o->first_offset, text.text);
+    } else if (v->step == STEP_FOOTER) {
+        verify_footer(v, result->body);
+    } else {
+        verify_blocks(v, result->body);
+    }
+    await_turn(v);
+}
+
+static void read_range(struct partition_verifier *v)
+{
+    const struct remote_key_text key = remote_object_key(tiered_id(v->tp), current_object(v));
+    struct bucket_get get = { .key = key.text,
+                              .position = current_object(v)->size_bytes - v->tail_bytes,
+                              .size_bytes = v->tail_bytes };
+    if (v->step == STEP_BLOCKS) {
+        const struct remote_block_array *blocks = &v->footer.blocks;
+        get.position = blocks->at[v->block].position;
+        get.size_bytes = 0;
+        for (v->end_block = v->block; v->end_block < blocks->n &&
+                                      get.size_bytes < RANGE_BLOCKS * v->tp->service->block_bytes;)
+            get.size_bytes += blocks->at[v->end_block++].size_bytes;
+    }
+    v->request.cb = on_read;
+    bucket_get(v->tp->service->opts.bucket, &v->request, &get);
+}
+
+/* ---- step 1 ---- */
+
+/* The first object of the chain that the listing has with a wrong size, or NULL. */
+static const struct remote_object *find_resized(const struct partition_verifier *v)
+{
+    for (size_t i = 0; i < v->chain.objects.n; i++) {
+        const struct remote_object *listed = &v->chain.objects.at[i];
+        const struct remote_object *known = chain_lookup(&v->tp->manifest.chain, listed);
+        if (known != NULL && known->size_bytes != listed->size_bytes) return known;
+    }
+    return NULL;
+}
+
+static bool is_listed(const struct partition_verifier *v, const struct remote_object *o)
+{
+    for (size_t i = 0; i < v->listing.objects.n; i++)
+        if (v->listing.objects.at[i].nonce == o->nonce) return true;
+    return false;
+}
+
+static void found_gap(struct partition_verifier *v)
+{
+    const struct object_chain *known = &v->tp->manifest.chain;
+    size_t i = chain_find(known, v->chain.end_offset);
+    struct err text;
+    if (i < known->objects.n && !is_listed(v, &known->objects.at[i])) {
+        found_damage(v, (struct damaged_object){ known->objects.at[i], .is_missing = true });
+    } else if (!look_again(v)) {
+        const struct remote_key_text prefix = remote_key_prefix(tiered_id(v->tp));
+        janitor_list_soon(v->tp->janitor);
+        err_set(&text,
+                "a restore would end at offset %" PRIu64 " instead of %" PRIu64
+                ", because a start marker is missing under %s",
+                v->chain.end_offset, v->expected_end_offset, prefix.text);
+        finish(v, v->chain.end_offset, text.text);
+    }
+}
+
+static void compare_with_manifest(struct partition_verifier *v)
+{
+    v->chain = restore_chain_choose(&v->listing);
+    const struct remote_object *resized = find_resized(v);
+    if (resized != NULL) {
+        found_damage(v, (struct damaged_object){ *resized, .offset = resized->first_offset });
+    } else if (v->chain.end_offset < v->expected_end_offset) {
+        found_gap(v);
+    } else {
+        restore_listing_close(&v->listing);
+        v->object = 0;
+        next_object(v);
+    }
+}
+
+static void on_listed(struct bucket_request *request, const struct bucket_result *result)
+{
+    struct partition_verifier *v = CONTAINER_OF(request, struct partition_verifier, request);
+    bool has_room = true;
+    struct err text;
+    leave_turn(v->tp->service);
+    for (size_t i = 0; i < result->objects_n && has_room; i++)
+        has_room = restore_listing_add(&v->listing, tiered_id(v->tp), &result->objects[i]);
+    if (result->outcome != BUCKET_OK || !has_room) {
+        err_set(&text, "cannot list the objects: %s",
+                has_room ? result->message : "the partition has more than 1,000,000 keys");
+        finish(v, 0, text.text);
+    } else if (result->has_more) {
+        free(v->after);
+        v->after = strdup(result->objects[result->objects_n - 1].key);
+        ASSERT(v->after != NULL);
+    } else {
+        compare_with_manifest(v);
+    }
+    await_turn(v);
+}
+
+static void list_page(struct partition_verifier *v)
+{
+    const struct object_chain *known = &v->tp->manifest.chain;
+    const struct remote_key_text prefix = remote_key_prefix(tiered_id(v->tp));
+    if (v->after == NULL) v->expected_end_offset = known->objects.n > 0 ? known->end_offset : 0;
+    v->request.cb = on_listed;
+    bucket_list(v->tp->service->opts.bucket, &v->request,
+                &(struct bucket_list){ .prefix = prefix.text, .start_after = v->after });
+}
+
+static void on_turn(struct env_deferred *d)
+{
+    struct tiering_service *s = CONTAINER_OF(d, struct tiering_service, verifier_turn);
+    while (s->verifiers_running < RUNNING_MAX && !list_is_empty(&s->verifiers_waiting)) {
+        struct partition_verifier *v =
+            LIST_ENTRY(list_pop_front(&s->verifiers_waiting), struct partition_verifier, node);
+        if (is_abandoned(v)) {
+            reset(v, STEP_LIST);
+            continue;
+        }
+        s->verifiers_running++;
+        if (v->step == STEP_LIST)
+            list_page(v);
+        else
+            read_range(v);
+    }
+}
+
+/* ---- the interface ---- */
+
+static struct partition_verifier *verifier_for(struct tiered_partition *tp,
+                                               enum backup_job_kind kind)
+{
+    bool reads_objects = kind == BACKUP_JOB_KIND_READ;
+    struct partition_verifier **slot = reads_objects ? &tp->read_verifier : &tp->list_verifier;
+    if (*slot != NULL) return *slot;
+    struct partition_verifier *v = *slot = malloc(sizeof *v);
+    ASSERT(v != NULL);
+    *v = (struct partition_verifier){
+        .tp = tp, .reads_objects = reads_objects, .step = STEP_DONE, .request.retry_ms = RETRY_MS
+    };
+    list_init(&v->node);
+    return v;
+}
+
+/* A newer job waits for a run that is still wanted, or overlapping jobs would never end. */
+static void work_for(struct partition_verifier *v, uint64_t serial)
+{
+    if (serial > v->serial && (v->step == STEP_DONE || is_abandoned(v))) {
+        reset(v, STEP_LIST);
+        v->serial = serial;
+        v->attempts = 0;
+        v->verified_offset = v->read_bytes = 0;
+    }
+    if (serial > v->serial) return;
+    v->polled_ms = env_now_ms(tiered_env(v->tp));
+    await_turn(v);
+}
+
+void partition_verifier_report(struct tiered_partition *tp, enum backup_job_kind kind,
+                               uint64_t serial, struct backup_progress *p)
+{
+    struct partition_verifier *v = verifier_for(tp, kind);
+    const struct verdict *verdict = &v->verdict;
+    p->pending = verdict->serial < serial;
+    if (p->pending > 0) work_for(v, serial);
+    p->read_bytes = v->read_bytes;
+    if (bucket_request_failure(&v->request)[0] != '\0')
+        p->delay = slice_of_text(bucket_request_failure(&v->request));
+    if (p->pending > 0) return;
+    uint64_t first_offset = log_start_offset(v);
+    p->offsets = verdict->end_offset > first_offset ? verdict->end_offset - first_offset : 0;
+    p->size_bytes = verdict->size_bytes;
+    if (verdict->fault == NULL) return;
+    p->faults = 1;
+    p->fault = slice_of_text(verdict->fault);
+}
+
+static void verifier_free(struct partition_verifier *v)
+{
+    if (v == NULL) return;
+    reset(v, STEP_DONE);
+    free(v->verdict.fault);
+    free(v);
+}
+
+void partition_verifiers_stop(struct tiered_partition *tp)
+{
+    verifier_free(tp->list_verifier);
+    verifier_free(tp->read_verifier);
+    tp->list_verifier = tp->read_verifier = NULL;
+}

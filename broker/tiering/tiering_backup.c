@@ -1,0 +1,69 @@
+#include "broker/tiering/tiering_backup.h"
+
+#include "broker/tiering/tiering_impl.h"
+#include "broker/tiering/tiering_status.h"
+
+/* `tp` may be NULL. The records below the log start offset need no upload. */
+static uint64_t restorable_end_offset(const struct tiered_partition *tp,
+                                      const struct partition_facts *facts)
+{
+    bool has_chain = tp != NULL && tp->leader != NULL && tp->manifest.chain.generation != 0 &&
+                     janitor_has_marked(tp->janitor) &&
+                     !manifest_needs_recovery(&tp->manifest, facts->term);
+    return has_chain ? tp->manifest.chain.end_offset : facts->log_start_offset;
+}
+
+struct upload_progress tiering_upload_progress(const struct tiering_service *s, struct partition *p,
+                                               uint64_t urgent_end_offset)
+{
+    const struct tiered_partition *tp = partition_extension(p, EXTENSION_TIERING);
+    struct partition_facts facts;
+    partition_facts(p, &facts);
+    if (tp != NULL && tp->leader != NULL) tiering_leader_hurry(tp->leader, urgent_end_offset);
+    return (struct upload_progress){
+        .high_watermark = facts.high_watermark,
+        .restorable_end_offset = restorable_end_offset(tp, &facts),
+        .metadata_version = cluster_version(s->opts.cluster),
+        .needed_version = tp != NULL ? tp->manifest.metadata_version : 0,
+    };
+}
+
+static struct backup_progress known_progress(const struct tiered_partition *tp,
+                                             const struct partition_facts *facts)
+{
+    const struct tiering_status status = tiering_status(tp->partition);
+    uint64_t end_offset = restorable_end_offset(tp, facts);
+    struct backup_progress p = backup_progress_none();
+    p.partitions = 1;
+    p.offsets = end_offset - facts->log_start_offset;
+    p.waiting_offsets = facts->high_watermark > end_offset ? facts->high_watermark - end_offset : 0;
+    p.size_bytes = tp->manifest.chain.size_bytes;
+    p.age_ms = janitor_unmarked_ms(tp->janitor);
+    if (status.upload_lag_ms > (int64_t)p.age_ms) p.age_ms = (uint64_t)status.upload_lag_ms;
+    if (p.waiting_offsets > 0) p.delay = slice_of_text(status.error);
+    p.faults = tp->damage_text != NULL;
+    if (p.faults > 0) p.fault = slice_of_text(tp->damage_text);
+    return p;
+}
+
+bool tiering_backup_report(struct partition *p, const struct backup_job *job,
+                           struct backup_progress *out)
+{
+    struct tiered_partition *tp = partition_extension(p, EXTENSION_TIERING);
+    struct partition_facts facts;
+    partition_facts(p, &facts);
+    if (tp == NULL || tp->leader == NULL || !facts.is_serving || tiered_topic(tp) == NULL ||
+        tp->service->opts.bucket == NULL)
+        return false;
+    uint64_t serial = backup_jobs_serial(&tp->service->jobs, job);
+    *out = known_progress(tp, &facts);
+    if (job->kind == BACKUP_JOB_KIND_UPLOAD && !partition_spec(p)->config.is_upload_disabled) {
+        uint64_t target_offset = tiering_leader_upload_now(tp->leader, serial);
+        uint64_t end_offset = restorable_end_offset(tp, &facts);
+        out->pending = end_offset < target_offset;
+        out->waiting_offsets = out->pending > 0 ? target_offset - end_offset : 0;
+    } else if (job->kind >= BACKUP_JOB_KIND_LIST) {
+        partition_verifier_report(tp, job->kind, serial, out);
+    }
+    return true;
+}

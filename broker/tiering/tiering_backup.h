@@ -1,0 +1,17 @@
+/* What a restore would bring back of a partition that this broker leads. Used only on the event loop. */
+#ifndef FLOTILLA_BROKER_TIERING_TIERING_BACKUP_H
+#define FLOTILLA_BROKER_TIERING_TIERING_BACKUP_H
+
+#include "broker/tiering/tiering_service.h"
+#include "proto/gen/backup_health.h"
+
+/* Also has the records below `urgent_end_offset` uploaded at once. */
+struct upload_progress tiering_upload_progress(const struct tiering_service *s, struct partition *p,
+                                               uint64_t urgent_end_offset);
+
+/* Works on the job. Returns false unless this replica serves as the leader of a tiered partition. The
+ * texts are valid in this iteration of the event loop. */
+bool tiering_backup_report(struct partition *p, const struct backup_job *job,
+                           struct backup_progress *out);
+
+#endif
