@@ -2,11 +2,12 @@
  * (offsets_upload.c), and loads them during a restore (offsets_load.c).
  *
  * Both are owned by struct coordinator, exist only if a bucket is configured, and are used only on the
- * event loop. Each handles one coordinator partition at a time. */
+ * event loop. */
 #ifndef FLOTILLA_BROKER_GROUP_OFFSETS_BUCKET_H
 #define FLOTILLA_BROKER_GROUP_OFFSETS_BUCKET_H
 
 #include "broker/group/coordinator.h"
+#include "proto/gen/backup_health.h"
 
 enum { OFFSETS_BACKUP_MAGIC = 0x464c4f42 /* "FLOB" */, OFFSETS_BACKUP_FORMAT = 1 };
 
@@ -14,6 +15,13 @@ struct offsets_uploader;
 struct offsets_uploader *offsets_uploader_new(struct coordinator *c);
 /* Cancels what runs. Accepts NULL, like the two functions for the loader below. */
 void offsets_uploader_free(struct offsets_uploader *u);
+/* This broker no longer serves the coordinator partition. */
+void offsets_uploader_forget(struct desk *d);
+/* Works on the job, and adds the partitions that this broker serves to `out`, which has room for them.
+ * `backup_version` is that of the metadata in the bucket. The texts are valid in this iteration of
+ * the event loop. */
+void offsets_uploader_report(struct coordinator *c, const struct backup_job *job,
+                             uint64_t backup_version, struct backup_topic *out);
 
 struct offsets_loader;
 struct offsets_loader *offsets_loader_new(struct coordinator *c);

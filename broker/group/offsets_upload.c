@@ -1,253 +1,392 @@
-/* Backs up the offsets of a coordinator partition, every remote.upload_every:
+/* Backs up the offsets of this broker's coordinator partitions. A group may have written the results of
+ * its input to any topic, so an offset is safe to restore only when the bucket has all records that were
+ * written before its commit. Every remote.upload_every:
  *
- * 1. Copy the committed offsets of its groups.
- * 2. Ask the partitions' leaders for the start offsets of its share groups.
- * 3. Upload the result, unless it equals the last upload.
+ * 1. Capture the latest offsets of each partition (offsets_capture.h).
+ * 2. If any is above the safe one, start a barrier (upload_barrier.h), unless one is running.
+ * 3. When the barrier is passed, the offsets that were captured before its start become the safe ones.
+ * 4. Upload the latest offsets, lowered to the safe ones (backup_object.h). That does not wait for the
+ *    barrier, so new groups, deletions and rewinds reach the bucket whatever holds up the records.
  *
- * After a failure the partition has its next turn ten seconds later. A partition without offsets
- * uploads only to replace its own earlier upload, so a new cluster cannot erase a lost one's backup. */
+ * A new coordinator takes the safe offsets from the bucket. Below feature level 4 the leaders cannot be
+ * asked, and every offset counts as safe. */
 #include <stdlib.h>
 
 #include "broker/group/coordinator_impl.h"
 #include "broker/group/offsets_bucket.h"
-#include "broker/group/share_calls.h"
-#include "broker/group/share_group.h"
+#include "broker/group/offsets_capture.h"
+#include "broker/group/upload_barrier.h"
 #include "broker/metadata/cluster_restore.h"
 #include "common/base/assert.h"
-#include "common/base/siphash.h"
+#include "common/base/feature_level.h"
 #include "common/remote/backup_keys.h"
-#include "common/storage/durable.h"
-#include "proto/gen/offsets_backup.h"
+#include "common/remote/backup_object.h"
+#include "common/remote/bucket_node.h"
+#include "common/remote/offsets_backup_file.h"
 
-enum { LOOK_MS = 1000, RETRY_MS = 10000, CALL_TIMEOUT_MS = 5000 };
+enum {
+    TICK_MS = 1000,
+    POLLS_PER_INTERVAL = 16,
+    POLL_MIN_MS = 100,
+    /* The safe offsets are normally up to two intervals old. Beyond that and this, they are held back. */
+    HELD_BACK_MS = 5000,
+};
 
-struct start_lookup {
-    struct leader_call call;
+struct moment {
+    int64_t at_ms;   /* monotonic */
+    uint64_t serial; /* of the latest upload job before it */
+};
+
+struct snapshot {
+    struct buf *file; /* NULL: there is none */
+    struct moment moment;
+};
+
+struct shard_backup {
     struct offsets_uploader *uploader;
-    int64_t *out;
-    struct list node;
+    struct offsets_capture *capture; /* NULL unless one runs */
+    struct moment capturing;
+    uint64_t round; /* of the latest capture */
+    struct snapshot latest, awaited, safe;
+    bool is_partial;  /* `latest` lacks a start offset, so it never becomes safe as a whole */
+    bool is_behind;   /* `latest` has an offset above the safe one */
+    bool has_changed; /* step 4 has not seen the present snapshots */
+    bool has_had_groups;
+    uint32_t groups_n; /* in `latest` */
+    struct backup_object object;
+    struct moment wanted, stored; /* of the safe offsets in the object */
 };
 
 struct offsets_uploader {
     struct coordinator *coordinator;
+    const struct coordinator_opts *opts;
     struct env_timer timer;
-    /* The running backup. */
-    int32_t number; /* of the coordinator partition */
-    struct arena arena;
-    struct offsets_backup backup;
-    struct list lookups;
-    bool is_incomplete;
-    uint64_t digest;
-    struct bucket_request put;
+    struct env_deferred wake;
+    uint64_t round, next_round_ms;
+    struct upload_barrier *barrier; /* NULL unless one runs */
+    struct err delay;               /* of the barrier */
+    uint64_t backup_version;
+    struct backup_jobs jobs;
+    uint64_t upload_serial;
 };
 
-static void on_look(struct env_timer *t);
+static void on_wake(struct env_deferred *d);
 
-static const struct coordinator_opts *opts_of(const struct offsets_uploader *u)
+static void wake(void *uploader)
 {
-    return &u->coordinator->opts;
+    struct offsets_uploader *u = uploader;
+    env_defer(u->opts->env, &u->wake, on_wake);
+}
+
+static int64_t now_ms(const struct offsets_uploader *u)
+{
+    return (int64_t)env_now_ms(u->opts->env);
+}
+
+static bool has_level_4(const struct offsets_uploader *u)
+{
+    return cluster_feature_level(u->opts->cluster) >= FEATURE_LEVEL_4;
+}
+
+static void snapshot_set(struct snapshot *s, struct buf *take_file, struct moment moment)
+{
+    buf_unref(s->file);
+    *s = (struct snapshot){ take_file, moment };
+}
+
+/* NULL gives a backup without groups. */
+static struct offsets_backup decoded(const struct buf *file, struct arena *arena)
+{
+    struct offsets_backup backup = { .groups.n = 0 };
+    bool is_valid = file == NULL || offsets_backup_file_decode(buf_slice(file), arena, &backup);
+    ASSERT(is_valid);
+    return backup;
+}
+
+/* ---- step 4 ---- */
+
+static bool is_valid_backup(struct slice file)
+{
+    struct arena arena;
+    struct offsets_backup backup;
+    arena_init(&arena, SIZE_MAX); /* in proportion to the file */
+    bool is_valid = offsets_backup_file_decode(file, &arena, &backup);
+    arena_close(&arena);
+    return is_valid;
+}
+
+static void adopt_stored(struct shard_backup *b)
+{
+    struct arena arena;
+    arena_init(&arena, SIZE_MAX);
+    struct offsets_backup stored = decoded(b->object.stored, &arena);
+    int64_t wall_ms = env_wall_ms(b->object.env);
+    if (stored.as_of_ms > 0 && stored.as_of_ms < wall_ms)
+        b->stored.at_ms = now_ms(b->uploader) - (wall_ms - stored.as_of_ms);
+    offsets_backup_sort(&stored);
+    snapshot_set(&b->safe, offsets_backup_file_encode(&stored), b->stored);
+    b->has_changed = true;
+    arena_close(&arena);
+}
+
+/* The safe offsets follow a rewind, because the group then writes its results again. */
+static void lower_to_safe(struct shard_backup *b)
+{
+    const struct offsets_uploader *u = b->uploader;
+    struct arena arena;
+    arena_init(&arena, SIZE_MAX);
+    struct offsets_backup backup = decoded(b->latest.file, &arena);
+    const struct offsets_backup safe = decoded(b->safe.file, &arena);
+    int64_t age_ms = now_ms(u) - b->safe.moment.at_ms;
+    if (has_level_4(u) && age_ms > 2 * u->opts->remote->upload_every_ms + HELD_BACK_MS)
+        backup.as_of_ms = safe.as_of_ms != 0 ? safe.as_of_ms : env_wall_ms(u->opts->env) - age_ms;
+    b->is_behind = offsets_backup_hold_back(&backup, &safe);
+    if (b->is_behind)
+        snapshot_set(&b->safe, offsets_backup_file_encode(&backup), b->safe.moment);
+    else
+        snapshot_set(&b->safe, buf_ref(b->latest.file), b->latest.moment);
+    arena_close(&arena);
+}
+
+/* A coordinator without groups leaves an intact backup that it has found, so a new cluster cannot erase
+ * that of a lost one. From level 4 on it writes an empty one otherwise, so that absence means loss. */
+static void update_object(struct shard_backup *b)
+{
+    lower_to_safe(b);
+    b->has_changed = false;
+    b->wanted = b->safe.moment;
+    if (!b->has_had_groups && b->object.stored != NULL)
+        backup_object_set(&b->object, buf_ref(b->object.stored));
+    else if (b->has_had_groups || has_level_4(b->uploader))
+        backup_object_set(&b->object, buf_ref(b->safe.file));
+}
+
+static void on_object_changed(struct backup_object *o)
+{
+    wake(CONTAINER_OF(o, struct shard_backup, object)->uploader);
+}
+
+/* The wanted bytes stay until they are stored or have failed, so a slow store still makes progress. */
+static void advance_upload(struct shard_backup *b)
+{
+    struct backup_object *o = &b->object;
+    if (b->safe.file == NULL && o->is_loaded) adopt_stored(b);
+    if (backup_object_is_current(o)) b->stored = b->wanted;
+    bool may_update = o->wanted == NULL || backup_object_is_current(o) || o->error.text[0] != '\0';
+    if (may_update && b->has_changed && b->latest.file != NULL && b->safe.file != NULL)
+        update_object(b);
+    if (backup_object_is_current(o)) b->stored = b->wanted;
+    backup_object_step(o);
+}
+
+/* ---- steps 2 and 3 ---- */
+
+static void make_safe(struct shard_backup *b, const struct snapshot *s)
+{
+    if (b->safe.file != NULL && s->moment.at_ms < b->safe.moment.at_ms) return;
+    snapshot_set(&b->safe, buf_ref(s->file), s->moment);
+    b->is_behind = false;
+    b->has_changed = true;
+}
+
+static void end_barrier_if_passed(struct offsets_uploader *u)
+{
+    if (u->barrier == NULL) return;
+    upload_barrier_poll(u->barrier, POLL_MIN_MS + (uint64_t)u->opts->remote->upload_every_ms /
+                                                      POLLS_PER_INTERVAL);
+    if (!upload_barrier_is_passed(u->barrier, u->backup_version, &u->delay)) return;
+    upload_barrier_free(u->barrier);
+    u->barrier = NULL;
+    u->delay.text[0] = '\0';
+    for (struct desk *d = NULL; (d = coordinator_next_desk(u->coordinator, d)) != NULL;) {
+        struct shard_backup *b = d->backup;
+        if (b == NULL || b->awaited.file == NULL) continue;
+        make_safe(b, &b->awaited);
+        snapshot_set(&b->awaited, NULL, b->awaited.moment);
+    }
+}
+
+/* A backup that cannot be read is replaced after a barrier. */
+static bool needs_barrier(const struct shard_backup *b)
+{
+    return !b->is_partial && (b->is_behind || (b->safe.file == NULL && b->groups_n > 0));
+}
+
+/* The partitions share one barrier, so it waits for the captures of the round. */
+static void start_barrier_if_needed(struct offsets_uploader *u)
+{
+    bool is_needed = false;
+    if (u->barrier != NULL || !has_level_4(u)) return;
+    for (struct desk *d = NULL; (d = coordinator_next_desk(u->coordinator, d)) != NULL;) {
+        if (d->backup->capture != NULL && !d->backup->is_partial) return;
+        is_needed |= needs_barrier(d->backup);
+    }
+    if (!is_needed) return;
+    for (struct desk *d = NULL; (d = coordinator_next_desk(u->coordinator, d)) != NULL;) {
+        struct shard_backup *b = d->backup;
+        if (needs_barrier(b)) snapshot_set(&b->awaited, buf_ref(b->latest.file), b->latest.moment);
+    }
+    u->barrier = upload_barrier_start(u->opts, wake, u);
+}
+
+/* ---- step 1 ---- */
+
+static void on_captured(void *backup, const struct captured_offsets *result)
+{
+    struct shard_backup *b = backup;
+    b->capture = NULL;
+    snapshot_set(&b->latest, offsets_backup_file_encode(&result->backup), b->capturing);
+    b->is_partial = result->is_partial;
+    b->groups_n = result->backup.groups.n;
+    b->has_had_groups |= b->groups_n > 0;
+    b->has_changed = true;
+    if (!has_level_4(b->uploader) && !b->is_partial && b->has_had_groups) make_safe(b, &b->latest);
+    wake(b->uploader);
+}
+
+static void capture_if_due(struct offsets_uploader *u, struct desk *d)
+{
+    struct shard_backup *b = d->backup;
+    bool must_repeat = b->is_partial && now_ms(u) - b->capturing.at_ms >= TICK_MS;
+    if (b->capture != NULL || (b->round == u->round && !must_repeat)) return;
+    b->capturing = (struct moment){ now_ms(u), u->upload_serial };
+    b->capture = offsets_capture_start(d, on_captured, b);
+    if (b->capture != NULL) b->round = u->round;
+}
+
+/* ---- all partitions ---- */
+
+static struct shard_backup *backup_of(struct offsets_uploader *u, struct desk *d)
+{
+    if (d->backup != NULL) return d->backup;
+    d->backup = malloc(sizeof *d->backup);
+    ASSERT(d->backup != NULL);
+    *d->backup = (struct shard_backup){ .uploader = u,
+                                        .object = { .env = u->opts->env,
+                                                    .bucket = u->opts->bucket,
+                                                    .config = u->opts->remote,
+                                                    .bytes_max = OFFSETS_BACKUP_BYTES_MAX,
+                                                    .on_change = on_object_changed,
+                                                    .is_valid = is_valid_backup },
+                                        .stored.at_ms = now_ms(u) };
+    backup_offsets_key(d->shard.number, d->backup->object.key);
+    return d->backup;
+}
+
+void offsets_uploader_forget(struct desk *d)
+{
+    struct shard_backup *b = d->backup;
+    if (b == NULL) return;
+    if (b->capture != NULL) offsets_capture_cancel(b->capture);
+    backup_object_close(&b->object);
+    buf_unref(b->latest.file);
+    buf_unref(b->awaited.file);
+    buf_unref(b->safe.file);
+    free(b);
+    d->backup = NULL;
+}
+
+static void forget_all(struct offsets_uploader *u)
+{
+    upload_barrier_free(u->barrier);
+    u->barrier = NULL;
+    for (struct desk *d = NULL; (d = coordinator_next_desk(u->coordinator, d)) != NULL;)
+        offsets_uploader_forget(d);
+}
+
+static bool owns_bucket(const struct offsets_uploader *u)
+{
+    return bucket_owner(u->opts->bucket).ownership == BUCKET_OWNER_SELF;
+}
+
+static void on_wake(struct env_deferred *deferred)
+{
+    struct offsets_uploader *u = CONTAINER_OF(deferred, struct offsets_uploader, wake);
+    if (cluster_feature_level(u->opts->cluster) < FEATURE_LEVEL_3 ||
+        cluster_restore_id(u->opts->cluster) != 0) {
+        forget_all(u);
+        return;
+    }
+    if (!owns_bucket(u)) return;
+    if (env_now_ms(u->opts->env) >= u->next_round_ms) {
+        u->next_round_ms = (uint64_t)(now_ms(u) + u->opts->remote->upload_every_ms);
+        u->round++;
+    }
+    end_barrier_if_passed(u);
+    for (struct desk *d = NULL; (d = coordinator_next_desk(u->coordinator, d)) != NULL;)
+        advance_upload(backup_of(u, d));
+    start_barrier_if_needed(u);
+    for (struct desk *d = NULL; (d = coordinator_next_desk(u->coordinator, d)) != NULL;)
+        capture_if_due(u, d);
+}
+
+static void on_tick(struct env_timer *t)
+{
+    struct offsets_uploader *u = CONTAINER_OF(t, struct offsets_uploader, timer);
+    uint64_t half_ms = (uint64_t)u->opts->remote->upload_every_ms / 2;
+    if (half_ms < TICK_MS)
+        env_timer_start(u->opts->env, t, half_ms, on_tick);
+    else
+        env_timer_start_coarse(u->opts->env, t, TICK_MS, on_tick);
+    wake(u);
 }
 
 struct offsets_uploader *offsets_uploader_new(struct coordinator *c)
 {
-    struct offsets_uploader *u = calloc(1, sizeof *u);
+    struct offsets_uploader *u = malloc(sizeof *u);
     ASSERT(u != NULL);
-    u->coordinator = c;
-    arena_init(&u->arena, SIZE_MAX); /* in proportion to one partition's content */
-    list_init(&u->lookups);
-    env_timer_start_coarse(c->opts.env, &u->timer, LOOK_MS, on_look);
+    *u = (struct offsets_uploader){ .coordinator = c, .opts = &c->opts };
+    env_timer_start_coarse(c->opts.env, &u->timer, TICK_MS, on_tick);
     return u;
 }
 
 void offsets_uploader_free(struct offsets_uploader *u)
 {
     if (u == NULL) return;
-    for (struct list *node; (node = list_pop_front(&u->lookups)) != NULL;)
-        leader_call_cancel(&LIST_ENTRY(node, struct start_lookup, node)->call);
-    bucket_cancel(&u->put);
-    env_timer_stop(opts_of(u)->env, &u->timer);
-    arena_close(&u->arena);
+    forget_all(u);
+    env_timer_stop(u->opts->env, &u->timer);
+    env_defer_cancel(&u->wake);
     free(u);
 }
 
-static void finish(struct offsets_uploader *u, bool is_stored)
+/* ---- reports ---- */
+
+static struct backup_progress progress_of(struct shard_backup *b, enum backup_job_kind kind,
+                                          uint64_t serial)
 {
-    const struct coordinator_opts *opts = opts_of(u);
-    struct desk *d = coordinator_desk_numbered(u->coordinator, u->number);
-    uint64_t pause_ms = opts->backup_every_ms;
-    if (!is_stored && pause_ms > RETRY_MS) pause_ms = RETRY_MS;
-    if (d != NULL) {
-        d->backup_due_ms = env_now_ms(opts->env) + pause_ms;
-        d->backup_digest = is_stored ? u->digest : d->backup_digest;
+    const struct offsets_uploader *u = b->uploader;
+    struct backup_progress p = backup_object_report(&b->object, kind, serial);
+    p.age_ms = (uint64_t)(now_ms(u) - b->stored.at_ms);
+    p.groups = b->groups_n;
+    p.pending |= kind == BACKUP_JOB_KIND_UPLOAD && b->stored.serial < serial;
+    if (!owns_bucket(u))
+        p.delay = slice_of_text(bucket_health(u->opts->bucket).message);
+    else if (p.delay.n == 0 && b->is_partial)
+        p.delay = slice_of_text("a partition does not report the start offset of a share group");
+    else if (p.delay.n == 0 && b->is_behind)
+        p.delay = slice_of_text(u->delay.text);
+    return p;
+}
+
+void offsets_uploader_report(struct coordinator *c, const struct backup_job *job,
+                             uint64_t backup_version, struct backup_topic *out)
+{
+    struct offsets_uploader *u = c->uploader;
+    if (u == NULL) return;
+    uint64_t serial = backup_jobs_serial(&u->jobs, job);
+    if (backup_version > u->backup_version) u->backup_version = backup_version;
+    if (job->kind == BACKUP_JOB_KIND_UPLOAD && serial > u->upload_serial) {
+        u->upload_serial = serial;
+        u->next_round_ms = 0;
     }
-    arena_close(&u->arena);
-    env_timer_start(opts->env, &u->timer, 0, on_look);
-}
-
-/* ---- 3 ---- */
-
-static void on_put(struct bucket_request *request, const struct bucket_result *result)
-{
-    finish(CONTAINER_OF(request, struct offsets_uploader, put), result->outcome == BUCKET_OK);
-}
-
-static void upload(struct offsets_uploader *u)
-{
-    static const struct siphash_secret no_secret = { 0, 0 };
-    struct desk *d = coordinator_desk_numbered(u->coordinator, u->number);
-    struct writer w;
-    char key[BUCKET_KEY_SIZE];
-    if (d == NULL || u->is_incomplete) {
-        finish(u, false);
-        return;
+    for (int32_t number = 0; number < out->partition_count; number++) {
+        struct desk *d = coordinator_desk_numbered(c, number);
+        if (d == NULL) continue;
+        const struct backup_progress p = progress_of(backup_of(u, d), job->kind, serial);
+        backup_progress_add(&out->progress, &p);
+        out->led_partitions.at[out->led_partitions.n++] = number;
     }
-    writer_init(&w, NULL);
-    offsets_backup_encode(&w, 0, &u->backup);
-    struct buf *encoded = writer_finish_buf(&w);
-    ASSERT(encoded != NULL);
-    bool is_needless = u->backup.groups.n == 0 && d->backup_digest == 0;
-    u->digest = is_needless ? 0 : siphash13(&no_secret, buf_slice(encoded)) | 2;
-    if (u->digest == d->backup_digest) {
-        finish(u, true);
-    } else {
-        struct buf *file =
-            durable_seal(OFFSETS_BACKUP_MAGIC, OFFSETS_BACKUP_FORMAT, buf_slice(encoded));
-        const struct piece piece = { .buf = file, .slice = buf_slice(file) };
-        d->backup_digest = 1; /* unknown: a PUT that fails may still take effect */
-        u->put = (struct bucket_request){ .cb = on_put };
-        bucket_put(opts_of(u)->bucket, &u->put,
-                   &(struct bucket_put){ .key = backup_offsets_key(u->number, key),
-                                         .pieces = &piece,
-                                         .pieces_n = 1 });
-        buf_unref(file);
-    }
-    buf_unref(encoded);
-}
-
-/* ---- 2 ---- */
-
-static void on_start_offset(struct leader_call *call, enum kafka_error error, struct slice body)
-{
-    struct start_lookup *l = CONTAINER_OF(call, struct start_lookup, call);
-    struct offsets_uploader *u = l->uploader;
-    struct reader reader = reader_of(body);
-    struct share_reply reply;
-    if (error == KAFKA_NONE) share_reply_decode(&reader, 0, &u->arena, &reply);
-    if (error == KAFKA_NONE && reader_ok(&reader))
-        *l->out = reply.start_offset;
-    else if (error != KAFKA_UNKNOWN_TOPIC_ID)
-        u->is_incomplete = true;
-    list_remove(&l->node);
-    if (list_is_empty(&u->lookups)) upload(u);
-}
-
-static void ask_start_offset(struct offsets_uploader *u, struct slice group_id,
-                             struct offsets_backup_offset *offset)
-{
-    struct start_lookup *l = arena_alloc(&u->arena, sizeof *l);
-    struct share_call call;
-    share_call_init(&call);
-    call.action = SHARE_ACTION_DESCRIBE;
-    call.group_id = group_id;
-    *l = (struct start_lookup){ .call = { .kind = LEADER_CALL_SHARE,
-                                          .topic_id = offset->topic_id,
-                                          .partition = offset->partition,
-                                          .timeout_ms = CALL_TIMEOUT_MS,
-                                          .cb = on_start_offset },
-                                .uploader = u,
-                                .out = &offset->offset };
-    offset->offset = -1;
-    list_init(&l->node);
-    list_push_back(&u->lookups, &l->node);
-    leader_call_start(opts_of(u)->channel, &l->call, share_calls_encode(&call));
-}
-
-/* A topic that is not tiered returns empty, so the group starts at 0 there. */
-static void add_start_offsets(struct offsets_uploader *u, struct desk *d,
-                              struct offsets_backup_group *out)
-{
-    struct share_group *g = NULL;
-    uint32_t n = 0;
-    if (share_group_open(d, out->group_id, &g) != KAFKA_NONE) {
-        u->is_incomplete = true;
-        return;
-    }
-    const struct share_topics *topics = share_group_topics(g);
-    for (const struct share_topic *t = NULL; (t = share_topics_next(topics, t)) != NULL;)
-        n += t->slots_n;
-    out->offsets.at = arena_array(&u->arena, n, sizeof *out->offsets.at);
-    for (const struct share_topic *t = NULL; (t = share_topics_next(topics, t)) != NULL;) {
-        const struct cluster_topic *known = cluster_topic_by_id(opts_of(u)->cluster, t->topic_id);
-        for (uint32_t i = 0; known != NULL && !t->is_deleting && i < t->slots_n; i++) {
-            struct offsets_backup_offset *offset = &out->offsets.at[out->offsets.n++];
-            *offset = (struct offsets_backup_offset){ .topic_id = t->topic_id,
-                                                      .partition = (int32_t)i,
-                                                      .latest_offset = -1,
-                                                      .metadata = slice_of_text("") };
-            if (known->config.is_tiered) ask_start_offset(u, out->group_id, offset);
-        }
-    }
-}
-
-/* ---- 1 ---- */
-
-static void add_committed(struct offsets_uploader *u, const struct ledger_group *g,
-                          struct offsets_backup_group *out)
-{
-    out->offsets.at = arena_array(&u->arena, g->offsets_n, sizeof *out->offsets.at);
-    for (const struct ledger_topic *t = NULL; (t = ledger_next_topic(g, t)) != NULL;) {
-        const struct cluster_topic *known = cluster_topic_by_name(opts_of(u)->cluster, t->name);
-        for (const struct ledger_offset *o = t->offsets; o < t->offsets + t->offsets_n; o++) {
-            bool is_named_only = uuid_is_zero(o->topic_id);
-            if (is_named_only && known == NULL) continue;
-            out->offsets.at[out->offsets.n++] = (struct offsets_backup_offset){
-                .topic_id = is_named_only ? known->topic_id : o->topic_id,
-                .partition = o->partition,
-                .offset = o->offset,
-                .latest_offset = -1,
-                .metadata =
-                    o->metadata.n > 0 ? arena_slice(&u->arena, o->metadata) : slice_of_text(""),
-            };
-        }
-    }
-}
-
-static void start(struct offsets_uploader *u, struct desk *d)
-{
-    struct offsets_backup_group_array *groups = &u->backup.groups;
-    u->number = d->shard.number;
-    u->is_incomplete = false;
-    arena_init(&u->arena, SIZE_MAX);
-    *groups =
-        (struct offsets_backup_group_array){ .at = arena_array(&u->arena, ledger_groups(d->ledger),
-                                                               sizeof *groups->at) };
-    for (const struct ledger_group *g = NULL; (g = ledger_next_group(d->ledger, g)) != NULL;) {
-        struct offsets_backup_group *out = &groups->at[groups->n];
-        *out = (struct offsets_backup_group){ .group_id = arena_slice(&u->arena, g->id),
-                                              .is_share = share_group_has_id(d, g->id) };
-        if (out->is_share)
-            add_start_offsets(u, d, out);
-        else
-            add_committed(u, g, out);
-        groups->n += out->offsets.n > 0;
-    }
-    if (list_is_empty(&u->lookups)) upload(u);
-}
-
-static void on_look(struct env_timer *t)
-{
-    struct offsets_uploader *u = CONTAINER_OF(t, struct offsets_uploader, timer);
-    const struct coordinator_opts *opts = opts_of(u);
-    bool may_upload = cluster_feature_level(opts->cluster) >= FEATURE_LEVEL_3 &&
-                      cluster_restore_id(opts->cluster) == 0;
-    struct desk *due = NULL;
-    for (struct desk *d = NULL;
-         may_upload && (d = coordinator_next_desk(u->coordinator, d)) != NULL;)
-        if (d->backup_due_ms <= env_now_ms(opts->env) &&
-            (due == NULL || d->backup_due_ms < due->backup_due_ms))
-            due = d;
-    if (due != NULL)
-        start(u, due);
-    else
-        env_timer_start_coarse(opts->env, t, LOOK_MS, on_look);
+    if (job->kind == BACKUP_JOB_KIND_UPLOAD && out->progress.pending > 0 && u->barrier != NULL)
+        upload_barrier_hurry(u->barrier);
+    wake(u);
 }

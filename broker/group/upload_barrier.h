@@ -1,0 +1,25 @@
+/* Finds out when a restore would bring back every record that had been committed to a tiered topic
+ * at the barrier's start. It compares offsets, not clocks. Feature level 4.
+ *
+ * Owned by the offsets uploader and used only on the event loop. */
+#ifndef FLOTILLA_BROKER_GROUP_UPLOAD_BARRIER_H
+#define FLOTILLA_BROKER_GROUP_UPLOAD_BARRIER_H
+
+#include "broker/group/coordinator.h"
+
+struct upload_barrier;
+
+/* `on_polled` runs when the leaders have responded or timed out, and must not free the barrier. */
+struct upload_barrier *upload_barrier_start(const struct coordinator_opts *opts,
+                                            void (*on_polled)(void *arg), void *arg);
+/* Accepts NULL. */
+void upload_barrier_free(struct upload_barrier *b);
+/* Asks the leaders that were behind again, unless that was done within `pause_ms`. */
+void upload_barrier_poll(struct upload_barrier *b, uint64_t pause_ms);
+/* Asks them at once, and makes them upload up to their targets without waiting for their interval. */
+void upload_barrier_hurry(struct upload_barrier *b);
+/* `backup_version` is that of the metadata in the bucket. If it returns false, `why` has the cause. */
+bool upload_barrier_is_passed(const struct upload_barrier *b, uint64_t backup_version,
+                              struct err *why);
+
+#endif
