@@ -9,6 +9,7 @@
 #include "common/config/config.h"
 #include "common/node/node.h"
 #include "controller/state/metadata_group.h"
+#include "proto/gen/backup_health.h"
 
 struct metadata_uploader;
 
@@ -22,5 +23,15 @@ void metadata_uploader_stop(struct metadata_uploader *u);
 void metadata_uploader_free(struct metadata_uploader *u);
 /* Why the last backup failed; "" if it did not. */
 const char *metadata_uploader_error(const struct metadata_uploader *u);
+/* The version of the metadata that this leader knows to be in the bucket, or 0. */
+uint64_t metadata_uploader_version(const struct metadata_uploader *u);
+
+/* Starts work on a job unless it is known. Returns the version of the metadata at the start of the newest
+ * job. Call it only while metadata_uploader_step may be called, like the next. */
+uint64_t metadata_uploader_note_job(struct metadata_uploader *u, const struct backup_job *job);
+/* Sets `metadata`, `key_id` and `metadata_backups`. The job also waits for `needed_version`. The texts
+ * are valid in this iteration of the event loop. */
+void metadata_uploader_report(struct metadata_uploader *u, const struct backup_job *job,
+                              uint64_t needed_version, struct backup_health *out);
 
 #endif
