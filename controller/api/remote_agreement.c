@@ -1,6 +1,8 @@
 #include "controller/api/remote_agreement.h"
 
+#include "common/remote/backup_progress.h"
 #include "common/remote/bucket_probe.h"
+#include "controller/api/backup_monitor.h"
 #include "controller/remote/purger.h"
 #include "controller/state/query.h"
 
@@ -84,6 +86,15 @@ static void add_broker(struct findings *f, const struct controller *c)
     add(f, NULL, slice_of_text(text.text));
 }
 
+static void add_backups(struct findings *f, const struct backup_health *h)
+{
+    struct err text;
+    for (uint32_t i = 0; i < h->faults.n; i++) add(f, NULL, h->faults.at[i]);
+    for (size_t i = 0; i < BACKUP_PARTS; i++)
+        if (backup_part_is_late(backup_health_part(h, i), h->age_max_ms, &text))
+            add(f, NULL, slice_of_text(text.text));
+}
+
 bool status_add_remote(struct controller *c, struct arena *a,
                        struct cluster_status_response *status)
 {
@@ -93,12 +104,15 @@ bool status_add_remote(struct controller *c, struct arena *a,
     struct findings f = { a, &status->remote_findings, NODE_ROLE_CONTROLLER, c->config->node_id,
                           false };
     status->bucket = own.location;
-    f.out->at =
-        arena_array(a, (status->brokers.n + (size_t)1) * FINDINGS_PER_NODE_MAX, sizeof *f.out->at);
+    const struct backup_health *backups = backup_monitor_health(c->backups);
+    size_t findings_max = (status->brokers.n + (size_t)1) * FINDINGS_PER_NODE_MAX +
+                          (backups != NULL ? backups->faults.n + BACKUP_PARTS : 0);
+    f.out->at = arena_array(a, findings_max, sizeof *f.out->at);
     if (f.out->at == NULL) return false;
     add_health(&f, &own);
     if (remote_purger_error(c->remote_purger)[0] != '\0')
         add(&f, NULL, slice_of_text(remote_purger_error(c->remote_purger)));
+    if (backups != NULL) add_backups(&f, backups);
     f.role = NODE_ROLE_BROKER;
     for (uint32_t i = 0; i < status->brokers.n; i++) {
         f.node_id = status->brokers.at[i].node_id;

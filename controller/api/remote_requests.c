@@ -6,6 +6,7 @@
 #include "common/remote/bucket_probe.h"
 #include "common/remote/remote_usage.h"
 #include "controller/api/access_change.h"
+#include "controller/api/backup_monitor.h"
 #include "controller/api/remote_survey.h"
 #include "controller/state/remote_purges.h"
 #include "proto/gen/api.h"
@@ -45,22 +46,27 @@ void refuse_remote_request(struct request *take_r, enum status why, const char *
     if (c != NULL) respond_error(c, why, slice_of_text(text));
 }
 
+/* If it returns false, the request has been answered. */
+static bool allows(struct admin_call *c, enum acl_operation operation)
+{
+    struct admin_outcome refusal = access_check_read(c, operation);
+    if (refusal.code != 0)
+        respond_error(c, refusal.code == KAFKA_NOT_CONTROLLER ? STATUS_NOT_LEADER : STATUS_DENIED,
+                      refusal.text);
+    return refusal.code == 0;
+}
+
 /* NULL if the request has been answered. */
 static struct admin_call *admit(struct request *take_r, enum acl_operation operation)
 {
     request_let_pass(take_r); /* a broker passes on its clients' requests over one connection */
     struct admin_call *c = admin_call_of(take_r);
-    if (c == NULL) return NULL;
-    struct admin_outcome refusal = access_check_read(c, operation);
     struct err err;
-    if (refusal.code != 0)
-        respond_error(c, refusal.code == KAFKA_NOT_CONTROLLER ? STATUS_NOT_LEADER : STATUS_DENIED,
-                      refusal.text);
-    else if (feature_level_require(store_feature_level(store_of(c)), FEATURE_LEVEL_3,
-                                   "Tiered storage", &err) != STATUS_OK)
-        respond_error(c, STATUS_UNSUPPORTED_VERSION, slice_of_text(err.text));
-    else
+    if (c == NULL || !allows(c, operation)) return NULL;
+    if (feature_level_require(store_feature_level(store_of(c)), FEATURE_LEVEL_3, "Tiered storage",
+                              &err) == STATUS_OK)
         return c;
+    respond_error(c, STATUS_UNSUPPORTED_VERSION, slice_of_text(err.text));
     return NULL;
 }
 
@@ -68,7 +74,11 @@ static void survey(struct admin_call *take_c, const struct remote_report_request
                    void (*on_done)(struct remote_survey *survey))
 {
     struct remote_survey *s = arena_alloc(take_c->arena, sizeof *s);
-    if (s != NULL) *s = (struct remote_survey){ .call = take_c, .on_done = on_done };
+    if (s != NULL)
+        *s = (struct remote_survey){ .controller = take_c->controller,
+                                     .arena = take_c->arena,
+                                     .call = take_c,
+                                     .on_done = on_done };
     if (s == NULL || !remote_survey_start(s, q))
         respond_error(take_c, STATUS_NO_MEMORY, admin_out_of_memory().text);
 }
@@ -86,18 +96,32 @@ static void on_checked(struct remote_survey *s)
     struct check_remote_response a = { .location =
                                            bucket_report(s->call->controller->node.bucket).location,
                                        .nodes = s->nodes };
+    const struct backup_job *job = ADMIN_DECODED(s->call, check_remote)->job;
+    if (job != NULL) a.backup = backup_monitor_conclude(s->controller->backups, job, s);
     if (controller_leads(s->call->controller))
         ADMIN_RESPOND(s->call, check_remote, &a);
     else
         respond_error(s->call, STATUS_NOT_LEADER, admin_not_leading(s->call).text);
 }
 
+/* Such a job sends requests for every partition. */
+static bool is_costly(const struct backup_job *job)
+{
+    return job->kind != BACKUP_JOB_KIND_NONE && job->kind != BACKUP_JOB_KIND_CHECK;
+}
+
 void serve_check_remote(struct request *take_r)
 {
     struct admin_call *c = admit(take_r, ACL_OP_DESCRIBE);
-    if (c != NULL)
-        survey(c, &(struct remote_report_request){ .action = REMOTE_REPORT_ACTION_CHECK },
-               on_checked);
+    if (c == NULL) return;
+    struct backup_job *job = ADMIN_DECODED(c, check_remote)->job;
+    struct remote_report_request q = { .action = REMOTE_REPORT_ACTION_CHECK };
+    if (job != NULL && is_costly(job) && !allows(c, ACL_OP_ALTER)) return;
+    if (job != NULL)
+        q.action = backup_monitor_prepare(c->controller->backups, job, &q)
+                       ? REMOTE_REPORT_ACTION_BACKUP
+                       : REMOTE_REPORT_ACTION_STATUS;
+    survey(c, &q, on_checked);
 }
 
 /* ---- DescribeRemote ---- */
@@ -172,6 +196,9 @@ static void on_described(struct remote_survey *s)
     struct describe_remote_response a = { .location =
                                               bucket_report(c->controller->node.bucket).location,
                                           .nodes = s->nodes };
+    if (slice_is_null(ADMIN_DECODED(c, describe_remote)->topic))
+        a.backup = backup_monitor_conclude(c->controller->backups,
+                                           &(struct backup_job){ .kind = BACKUP_JOB_KIND_NONE }, s);
     if (!controller_leads(c->controller))
         respond_error(c, STATUS_NOT_LEADER, admin_not_leading(c).text);
     else if (!add_topics(s, &a.topics) || !add_purges(c, &a))
@@ -190,11 +217,13 @@ void serve_describe_remote(struct request *take_r)
         respond_error(c, STATUS_NOT_FOUND, slice_of_text("The topic does not exist."));
         return;
     }
-    survey(c,
-           &(struct remote_report_request){ .action = REMOTE_REPORT_ACTION_STATUS,
+    struct backup_job job = { .kind = BACKUP_JOB_KIND_NONE };
+    struct remote_report_request report = { .action = REMOTE_REPORT_ACTION_STATUS,
                                             .topic_id = topic.topic_id,
-                                            .wants_partitions = q->wants_partitions },
-           on_described);
+                                            .wants_partitions = q->wants_partitions };
+    if (slice_is_null(q->topic))
+        (void)backup_monitor_prepare(c->controller->backups, &job, &report);
+    survey(c, &report, on_described);
 }
 
 /* ---- PurgeRemote ---- */

@@ -9,5 +9,7 @@ void serve_check_remote(struct request *take_r);
 void serve_purge_remote(struct request *take_r);
 /* For all three. */
 void refuse_remote_request(struct request *take_r, enum status why, const char *text);
+/* A follower's side of remote_survey.h. */
+void serve_remote_report(struct request *take_r);
 
 #endif

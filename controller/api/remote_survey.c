@@ -2,6 +2,8 @@
 
 #include "common/node/node_remote.h"
 #include "common/rpc/call.h"
+#include "common/security/backup_cipher.h"
+#include "controller/api/remote_requests.h"
 #include "controller/state/query.h"
 #include "proto/gen/api.h"
 
@@ -17,10 +19,37 @@ struct survey_member {
     struct bucket_probe_waiter probe; /* of this controller itself */
 };
 
+/* NULL if the arena is full. */
+static struct backup_report *key_report(const struct controller *c, struct arena *arena)
+{
+    struct {
+        struct backup_report report;
+        char key_id[BACKUP_KEY_ID_SIZE];
+        struct err error;
+    } *own = arena_alloc(arena, sizeof *own);
+    if (own == NULL) return NULL;
+    (void)backup_key_id(c->env, c->config->remote.backup_key_file, own->key_id, &own->error);
+    own->report.key_id = slice_of_text(own->key_id);
+    own->report.key_error = slice_of_text(own->error.text);
+    return &own->report;
+}
+
+void serve_remote_report(struct request *take_r)
+{
+    if (REQUEST_DECODED(take_r, remote_report)->job == NULL) {
+        node_handle_remote_report(take_r);
+        return;
+    }
+    const struct controller *c = controller_of(take_r);
+    struct remote_report_response a = { .bucket = bucket_report(c->node.bucket),
+                                        .backup = key_report(c, &take_r->arena) };
+    REQUEST_RESPOND(take_r, remote_report, &a);
+}
+
 static void on_all_done(struct env_deferred *d)
 {
     struct remote_survey *s = CONTAINER_OF(d, struct remote_survey, done);
-    s->call->request->on_gone = NULL;
+    if (s->call != NULL) s->call->request->on_gone = NULL;
     s->on_done(s);
 }
 
@@ -37,12 +66,12 @@ static void finish(struct survey_member *m, const char *problem)
     node->bucket = response->bucket;
     node->steps = response->steps;
     m->state = MEMBER_DONE;
-    if (--s->waiting == 0) env_defer(s->call->controller->env, &s->done, on_all_done);
+    if (--s->waiting == 0) env_defer(s->controller->env, &s->done, on_all_done);
 }
 
 static void store_response(struct survey_member *m, struct slice bytes)
 {
-    struct arena *arena = m->survey->call->arena;
+    struct arena *arena = m->survey->arena;
     struct reader copy = reader_of(arena_slice(arena, bytes));
     remote_report_response_decode(&copy, 0, arena, &m->survey->responses[m->index]);
     finish(m, reader_done(&copy) == STATUS_OK
@@ -62,9 +91,9 @@ static void on_response(struct call *call, enum status result, struct reader *bo
 static void on_probed(struct bucket_probe_waiter *w, struct remote_check_step_array steps)
 {
     struct survey_member *m = CONTAINER_OF(w, struct survey_member, probe);
-    struct arena *arena = m->survey->call->arena;
+    struct arena *arena = m->survey->arena;
     struct remote_report_response *own = &m->survey->responses[m->index];
-    own->bucket = bucket_report(m->survey->call->controller->node.bucket);
+    own->bucket = bucket_report(m->survey->controller->node.bucket);
     own->bucket.message = arena_slice(arena, own->bucket.message);
     bool fits = !slice_is_null(own->bucket.message) &&
                 remote_check_step_array_init(&own->steps, arena, steps.n);
@@ -78,7 +107,7 @@ static void on_probed(struct bucket_probe_waiter *w, struct remote_check_step_ar
 
 static void ask(struct survey_member *m, const struct remote_report_request *q)
 {
-    struct node *self = &m->survey->call->controller->node;
+    struct node *self = &m->survey->controller->node;
     const struct remote_node *node = &m->survey->nodes.at[m->index];
     struct process_id peer = { node->node_id, node->role == NODE_ROLE_BROKER ? PROCESS_BROKER
                                                                              : PROCESS_CONTROLLER };
@@ -90,6 +119,9 @@ static void ask(struct survey_member *m, const struct remote_report_request *q)
         m->probe.cb = on_probed;
         node_probe_bucket(self, &m->probe);
     } else if (is_self) {
+        if (q->job != NULL)
+            m->survey->responses[m->index].backup =
+                key_report(m->survey->controller, m->survey->arena);
         on_probed(&m->probe, (struct remote_check_step_array){ 0 });
     } else if (!mesh_is_up(self->mesh, peer)) {
         finish(m, "it is not connected");
@@ -127,8 +159,8 @@ static void add_node(struct remote_survey *s, enum node_role role, int32_t node_
 
 bool remote_survey_start(struct remote_survey *s, const struct remote_report_request *q)
 {
-    struct arena *arena = s->call->arena;
-    struct store *store = metadata_group_store(s->call->controller->metadata);
+    struct arena *arena = s->arena;
+    struct store *store = metadata_group_store(s->controller->metadata);
     struct controller_rows controllers;
     struct broker_rows brokers;
     if (query_controllers(store, arena, &controllers) != STATUS_OK ||
@@ -146,8 +178,16 @@ bool remote_survey_start(struct remote_survey *s, const struct remote_report_req
             add_node(s, NODE_ROLE_BROKER, brokers.at[i].node_id);
     ASSERT(s->nodes.n > 0);
     s->waiting = s->nodes.n;
-    s->call->request->user = s;
-    s->call->request->on_gone = on_gone;
+    if (s->call != NULL) {
+        s->call->request->user = s;
+        s->call->request->on_gone = on_gone;
+    }
     for (uint32_t i = 0; i < s->nodes.n; i++) ask(&s->members[i], q);
     return true;
+}
+
+void remote_survey_forget(struct remote_survey *s)
+{
+    ASSERT(s->waiting == 0);
+    env_defer_cancel(&s->done);
 }

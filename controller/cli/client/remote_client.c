@@ -20,17 +20,23 @@ static struct exchange awaited(struct exchange x)
     return x;
 }
 
-static int ask(struct cli *cli, struct exchange x, const void *request, void *response)
+static int ask_in(struct cli *cli, struct arena *arena, struct exchange x, const void *request,
+                  void *response)
 {
     struct controllers *controllers = cli_controllers(cli);
     struct err err = { { 0 } };
     if (controllers == NULL) return CLI_USAGE;
     x = awaited(x);
-    enum status s = controllers_ask(controllers, &x, request, cli_patience_ms(cli), &cli->arena,
-                                    response, &err);
+    enum status s =
+        controllers_ask(controllers, &x, request, cli_patience_ms(cli), arena, response, &err);
     if (s == STATUS_TIMED_OUT && strstr(err.text, status_text(STATUS_CLOSED)) != NULL)
         err_wrap(&err, "the controllers may be older than 0.3.0, and have no tiered storage");
     return s == STATUS_OK ? CLI_DONE : cli_fail_unanswered(cli, s, &err);
+}
+
+static int ask(struct cli *cli, struct exchange x, const void *request, void *response)
+{
+    return ask_in(cli, &cli->arena, x, request, response);
 }
 
 static int check_code(struct cli *cli, int16_t code, struct slice message, const char *what)
@@ -47,11 +53,13 @@ int remote_describe(struct cli *cli, const char *topic, struct describe_remote_r
                       topic != NULL ? topic : "cannot get the state of tiered storage");
 }
 
-int remote_check(struct cli *cli, struct check_remote_response *out)
+int remote_check(struct cli *cli, struct backup_job *job, struct arena *arena,
+                 struct check_remote_response *out)
 {
     struct check_remote_request q;
     check_remote_request_init(&q);
-    int failed = ask(cli, (struct exchange)EXCHANGE(API_CHECK_REMOTE, 0), &q, out);
+    q.job = job;
+    int failed = ask_in(cli, arena, (struct exchange)EXCHANGE(API_CHECK_REMOTE, 0), &q, out);
     if (failed != CLI_DONE) return failed;
     return check_code(cli, out->error_code, out->error_message, "cannot check the bucket");
 }

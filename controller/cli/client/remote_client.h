@@ -11,7 +11,9 @@
 
 /* Of one topic with its partitions, or the sums of all topics (NULL). */
 int remote_describe(struct cli *cli, const char *topic, struct describe_remote_response *out);
-int remote_check(struct cli *cli, struct check_remote_response *out);
+/* Probes the bucket from every node, or else polls the job. This response is in `arena`. */
+int remote_check(struct cli *cli, struct backup_job *job, struct arena *arena,
+                 struct check_remote_response *out);
 int remote_purge(struct cli *cli, const struct purge_remote_request *q,
                  struct purge_remote_response *out);
 

@@ -1,7 +1,6 @@
 #include "controller/cli/views/remote_view.h"
 
-#include <inttypes.h>
-
+#include "controller/cli/views/backup_view.h"
 #include "controller/cli/views/status_view.h"
 
 static void put(json_t *object, const char *key, json_t *take_value)
@@ -142,15 +141,6 @@ static void put_usage(json_t *row, const struct remote_usage *u)
     put(row, "error", optional_text(u->error));
 }
 
-static json_t *lag_text(int64_t ms)
-{
-    int64_t seconds = ms / 1000, minutes = seconds / 60;
-    if (ms < 0) return json_null();
-    if (seconds < 100) return json_sprintf("%" PRId64 " s", seconds);
-    if (minutes < 100) return json_sprintf("%" PRId64 " min", minutes);
-    return json_sprintf("%" PRId64 " h %d min", minutes / 60, (int)(minutes % 60));
-}
-
 /* Adds the cells that only tables have. */
 static json_t *with_words(json_t *take_row, const struct remote_usage *u)
 {
@@ -158,7 +148,7 @@ static json_t *with_words(json_t *take_row, const struct remote_usage *u)
     if (u->reported_partitions == 0) return take_row;
     put(take_row, "local", json_string(show_bytes(u->local_bytes, bytes)));
     put(take_row, "remote", json_string(show_bytes(u->remote_bytes, bytes)));
-    put(take_row, "lag", lag_text(u->upload_lag_ms));
+    put(take_row, "lag", backup_view_duration(u->upload_lag_ms));
     return take_row;
 }
 
@@ -226,9 +216,10 @@ json_t *remote_view_status(const struct describe_remote_response *r)
     json_t *topics = json_array();
     for (uint32_t i = 0; i < r->topics.n; i++)
         json_array_append_new(topics, remote_view_topic(&r->topics.at[i]));
-    return json_pack("{s:o, s:o, s:o, s:i, s:o}", "bucket", optional_text(r->location), "nodes",
-                     remote_view_nodes(&r->nodes, r->location), "topics", topics, "purge_count",
-                     r->purge_count, "purges", purge_rows(r));
+    return json_pack("{s:o, s:o, s:o, s:i, s:o, s:o}", "bucket", optional_text(r->location),
+                     "nodes", remote_view_nodes(&r->nodes, r->location), "topics", topics,
+                     "purge_count", r->purge_count, "purges", purge_rows(r), "backup",
+                     backup_view_tree(r->backup));
 }
 
 static json_t *topic_table_row(const struct describe_remote_topic *t)
@@ -261,6 +252,11 @@ void remote_view_add_status(struct config_text *text, const struct describe_remo
         config_text_add(text, "\nThe objects of %d deleted topic%s are still to be removed.\n",
                         r->purge_count, r->purge_count == 1 ? "" : "s");
     status_add_table(text, purge_rows(r), purge_columns);
+    if (r->backup == NULL) return;
+    json_t *problems = backup_view_problems(r->backup);
+    backup_view_add_parts(text, r->backup);
+    backup_view_add_problems(text, problems);
+    json_decref(problems);
 }
 
 /* ---- cluster status ---- */

@@ -18,6 +18,7 @@ def test_sizes_and_the_stores_message_are_shown_as_text(tmp_path):
         browser.click("Tiered storage", within="//nav")
         wait_row(browser, Node="broker 1", State="Working")
         wait_row(browser, Topic="events", Partitions="1", **{"Upload lag": "0 s"})
+        browser.wait("the ages are shown", lambda: "a restore returns 0 groups" in browser.text("main"))
         browser.click("events")
         wait_row(browser, Partition="0", **{"Uploaded to": "3,000"})
         assert presentation_faults(browser) == []
@@ -26,6 +27,7 @@ def test_sizes_and_the_stores_message_are_shown_as_text(tmp_path):
         cluster.flotilla("produce", "events", stdin="more\n")
         browser.click("Tiered storage", within="//nav")
         wait_row(browser, Node="broker 1", State="Rejected", Detail="HTTP 403 AccessDenied: <b>No</b>")
+        browser.wait("the backup is too old", lambda: "a restore would lose the records" in browser.text("main"))
         assert presentation_faults(browser) == []
         browser.click("Overview", within="//nav")
         browser.wait("the overview has a notice", lambda: "<b>No</b>" in browser.text("main"))

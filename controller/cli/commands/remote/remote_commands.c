@@ -1,39 +1,87 @@
 #include "controller/cli/client/confirm.h"
 #include "controller/cli/client/remote_client.h"
+#include "controller/cli/commands/remote/backup_commands.h"
+#include "controller/cli/views/backup_view.h"
 #include "controller/cli/views/remote_view.h"
+
+static int fail_if_unhealthy(struct cli *cli, const struct remote_node_array *nodes,
+                             struct slice location, const json_t *problems)
+{
+    size_t failing = remote_view_failing_nodes(nodes, location);
+    if (failing > 0)
+        return cli_fail(cli, CLI_FAILED, "check failed on %zu of %u nodes", failing, nodes->n);
+    if (json_array_size(problems) == 0) return CLI_DONE;
+    return cli_fail(cli, CLI_FAILED, "check failed: %s",
+                    json_string_value(json_array_get(problems, 0)));
+}
+
+static int show_check(struct cli *cli, const struct check_remote_response *r, json_t *problems)
+{
+    struct config_text text = { 0 };
+    bool has_passed =
+        remote_view_failing_nodes(&r->nodes, r->location) + json_array_size(problems) == 0;
+    if (cli->is_json)
+        return cli_show(cli,
+                        json_pack("{s:o, s:b, s:o, s:O}", "bucket",
+                                  r->location.n > 0 ? show_text(r->location) : json_null(),
+                                  "passed", has_passed, "nodes",
+                                  remote_view_nodes(&r->nodes, r->location), "problems", problems),
+                        NULL);
+    remote_view_add_nodes(&text, &r->nodes, r->location);
+    backup_view_add_problems(&text, problems);
+    return cli_print(cli, config_text_take(&text));
+}
 
 static int run_check(struct cli *cli, const struct args *args)
 {
     struct check_remote_response r;
-    int failed = remote_check(cli, &r);
+    int failed = remote_check(cli, NULL, &cli->arena, &r);
     if (failed != CLI_DONE) return failed;
-    size_t failing = remote_view_failing_nodes(&r.nodes, r.location);
-    if (cli->is_json) {
-        failed =
-            cli_show(cli,
-                     json_pack("{s:o, s:b, s:o}", "bucket",
-                               r.location.n > 0 ? show_text(r.location) : json_null(), "passed",
-                               failing == 0, "nodes", remote_view_nodes(&r.nodes, r.location)),
-                     NULL);
-    } else {
-        struct config_text text = { 0 };
-        remote_view_add_nodes(&text, &r.nodes, r.location);
-        failed = cli_print(cli, config_text_take(&text));
-    }
-    if (failed != CLI_DONE || failing == 0) return failed;
-    return cli_fail(cli, CLI_FAILED, "check failed on %zu of %u nodes", failing, r.nodes.n);
+    json_t *problems = json_array();
+    if (remote_view_failing_nodes(&r.nodes, r.location) == 0) failed = backups_check(cli, problems);
+    if (failed == CLI_DONE) failed = show_check(cli, &r, problems);
+    if (failed == CLI_DONE) failed = fail_if_unhealthy(cli, &r.nodes, r.location, problems);
+    json_decref(problems);
+    return failed;
+}
+
+static int show_status(struct cli *cli, const struct describe_remote_response *r)
+{
+    struct config_text text = { 0 };
+    if (cli->is_json) return cli_show(cli, remote_view_status(r), NULL);
+    remote_view_add_status(&text, r);
+    return cli_print(cli, config_text_take(&text));
 }
 
 static int run_status(struct cli *cli, const struct args *args)
 {
     struct describe_remote_response r;
-    struct config_text text = { 0 };
-    int failed = remote_describe(cli, args_positional(args, 0), &r);
+    const char *topic = args_positional(args, 0);
+    bool checks = args_has(args, "check") || args_has(args, "max-age");
+    if (checks && topic != NULL)
+        return cli_fail(cli, CLI_USAGE,
+                        "--check and --max-age cover the whole cluster; omit TOPIC");
+    int failed = remote_describe(cli, topic, &r);
     if (failed != CLI_DONE) return failed;
-    if (cli->is_json) return cli_show(cli, remote_view_status(&r), NULL);
-    remote_view_add_status(&text, &r);
-    return cli_print(cli, config_text_take(&text));
+    if (r.backup != NULL)
+        r.backup->age_max_ms =
+            (uint64_t)args_number(args, "max-age", (int64_t)r.backup->age_max_ms);
+    failed = show_status(cli, &r);
+    if (failed != CLI_DONE || !checks) return failed;
+    if (r.backup == NULL) return backups_fail_unreported(cli, r.location);
+    json_t *problems = backup_view_problems(r.backup);
+    failed = fail_if_unhealthy(cli, &r.nodes, r.location, problems);
+    json_decref(problems);
+    return failed;
 }
+
+static const struct option status_options[] = {
+    { .name = "check",
+      .kind = OPTION_FLAG,
+      .help = "exit with 1 if a node cannot use the bucket, or the backup has a problem" },
+    BACKUP_MAX_AGE_OPTION,
+    { 0 },
+};
 
 static int purge_prefix(struct cli *cli, const char *id)
 {
@@ -107,9 +155,10 @@ const struct command remote_commands[] = {
       .name = "check",
       .summary = "Test every kind of request to the bucket from every node",
       .help =
-          "Each broker and controller writes, reads, lists and deletes a small object under check/,\n"
-          "without retries. The exit status is 1 if a node fails, is offline, or has another bucket\n"
-          "than the controller leader. The JSON has the duration of each request.\n",
+          "Each broker and controller writes, reads, lists and deletes a small object under check/.\n"
+          "Then the backups of the metadata and the offsets are read back. The exit status is 1 if a\n"
+          "node fails, is offline or has another bucket than the controller leader, or if the backup\n"
+          "has a problem. The JSON has the duration of each request.\n",
       .examples = "flotilla remote check\n",
       .run = run_check },
     { .group = "remote",
@@ -119,9 +168,36 @@ const struct command remote_commands[] = {
       .help =
           "With a topic, it also shows each partition. LOCAL is the size on the leader's disk, and\n"
           "records below LOCAL START are only in the bucket. UPLOAD LAG is how long the oldest record\n"
-          "has been waiting for its upload; it normally stays below remote.upload_every.\n",
+          "has been waiting for its upload; it normally stays below remote.upload_every.\n"
+          "Without a topic, it also shows the age of what a restore would bring back, as far as the\n"
+          "nodes know without reading the bucket.\n",
       .examples = "flotilla remote status\nflotilla remote status orders\n",
+      .options = status_options,
       .run = run_status },
+    { .group = "remote",
+      .name = "upload",
+      .summary = "Upload now, and wait until records, offsets and metadata are in the bucket",
+      .help =
+          "It covers everything that was committed before the command, except topics that are not\n"
+          "tiered or have remote.log.copy.disable. It waits for open transactions. The exit status is\n"
+          "1 if the backup has a known fault, and 3 after --timeout or two minutes without progress.\n"
+          "The uploads go on after an interruption. It needs Alter on the cluster.\n",
+      .examples = "flotilla remote upload\nflotilla remote upload --dry-run\n",
+      .options = remote_upload_options,
+      .run = remote_upload_run },
+    { .group = "remote",
+      .name = "verify",
+      .summary = "Read the bucket, and show what a restore would bring back and how old that is",
+      .help =
+          "The nodes download every object that a restore would use, which the store may charge for.\n"
+          "Changed metadata is uploaded first, and what is damaged is uploaded again if the cluster\n"
+          "still has it. The key is compared by its fingerprint, and does not leave this machine.\n"
+          "The exit status is 1 if an object is missing or corrupt, the key is wrong or a part is too\n"
+          "old, and 3 after --timeout or two minutes without progress. It needs Alter on the cluster.\n",
+      .examples = "flotilla remote verify --key-file backup.key\n"
+                  "flotilla remote verify --key-file backup.key --quick --max-age 30m\n",
+      .options = remote_verify_options,
+      .run = remote_verify_run },
     { .group = "remote",
       .name = "purge",
       .positionals = "[TOPIC]",

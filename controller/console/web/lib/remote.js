@@ -7,8 +7,11 @@ import { numberColumn, textColumn } from "./table.js";
  * @typedef {{topic: string, partition_count: number, reported_partitions: number,
  *   local_bytes: ?number, remote_bytes: ?number, upload_lag_ms: ?number, error: ?string,
  *   partitions?: object[]}} RemoteTopic
+ * @typedef {{age_ms: number, size_bytes: number}} BackupPart
+ * @typedef {{records: BackupPart, offsets: BackupPart & {groups: number},
+ *   metadata: BackupPart & {backups: number}, problems: string[]}} Backup
  * @typedef {{bucket: ?string, nodes: RemoteNode[], topics: RemoteTopic[],
- *   purge_count: number}} RemoteStatus
+ *   purge_count: number, backup: ?Backup}} RemoteStatus
  */
 
 /** @param {?number} ms */

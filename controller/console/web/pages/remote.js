@@ -21,8 +21,16 @@ function stateBadge({ state }) {
 const partitionCount = ({ partition_count: all, reported_partitions: reported }) =>
   (reported < all ? `${number(reported)} of ${number(all)}` : number(all));
 
+/** @param {import("../lib/remote.js").Backup} backup */
+const backupAges = ({ records, offsets, metadata }) => ({
+  "Age of records": [uploadLag(records.age_ms), `a restore returns ${bytes(records.size_bytes)}`],
+  "Age of offsets": [uploadLag(offsets.age_ms), `a restore returns ${plural(offsets.groups, "group")}`],
+  "Age of metadata": [uploadLag(metadata.age_ms), `the bucket has ${plural(metadata.backups, "backup")}`],
+});
+
 /** @param {View} view */
 function renderAll(view) {
+  const ages = figures("Age of records", "Age of offsets", "Age of metadata");
   const bucket = h("span.remark");
   const notices = h("div");
   const topics = table({
@@ -40,12 +48,15 @@ function renderAll(view) {
   });
   const nodesCard = card("Access to the bucket", nodes.node);
   view.heading("Tiered storage", { actions: bucket });
-  view.append(notices, card("Topics", topics.node), nodesCard);
+  view.append(notices, ages.node, card("Topics", topics.node), nodesCard);
   view.poll(async (/** @type {Function} */ call) => {
     /** @type {RemoteStatus} */
     const status = await call("remote/status");
     bucket.textContent = status.bucket ?? "No bucket is configured";
-    patch(notices, [status.purge_count > 0 &&
+    ages.node.hidden = !status.backup;
+    if (status.backup) ages.update(backupAges(status.backup));
+    const problems = (status.backup?.problems ?? []).map((problem) => notice(`Backup: ${problem}`, "bad"));
+    patch(notices, [...problems, status.purge_count > 0 &&
       notice(`The objects of ${plural(status.purge_count, "deleted topic")} are still to be removed.`, "info")]);
     topics.update(status.topics);
     nodes.update(status.nodes);
