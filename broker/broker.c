@@ -16,6 +16,7 @@
 #include "broker/group/lag.h"
 #include "broker/handlers/admission.h"
 #include "broker/handlers/api_table.h"
+#include "broker/handlers/backup_report.h"
 #include "broker/handlers/fetch_session.h"
 #include "broker/handlers/handlers.h"
 #include "broker/metadata/auto_create.h"
@@ -268,7 +269,7 @@ static enum status open_agent(struct broker *b, struct err *err)
         .cluster = b->cluster,
         .auto_create = b->auto_create,
         .bucket = b->node.bucket,
-        .backup_every_ms = (uint64_t)c->remote.upload_every_ms,
+        .remote = &c->remote,
         .offsets_retention_ms = c->offsets_retention_minutes * INT64_C(60000),
         .session_timeout_min_ms = (int32_t)c->group_session_min_ms,
         .session_timeout_max_ms = (int32_t)c->group_session_max_ms,
@@ -374,6 +375,7 @@ static void open_tiering(struct broker *b)
         .bucket = b->node.bucket,
         .config = &b->config->remote,
     });
+    leader_channel_serve(b->leader_channel, LEADER_CALL_UPLOAD_PROGRESS, serve_upload_progress, b);
 }
 
 static enum status open_listeners(struct broker *b, struct err *err)

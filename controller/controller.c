@@ -17,6 +17,7 @@
 #include "common/security/access.h"
 #include "controller/api/admission.h"
 #include "controller/api/api_table.h"
+#include "controller/api/backup_monitor.h"
 #include "controller/api/handlers.h"
 #include "controller/api/mirror_requests.h"
 #include "controller/context/peers.h"
@@ -142,6 +143,7 @@ static void on_leading(void *owner, uint32_t term)
     if (!c->is_stopping) remote_purger_lead(c->remote_purger);
     bucket_set_leading(c->node.bucket, true);
     if (!c->is_stopping) cluster_restore_lead(c->restore);
+    if (!c->is_stopping) backup_monitor_lead(c->backups);
     quorum_lead(c->quorum);
     controller_update_peers(c);
 }
@@ -155,6 +157,7 @@ static void on_following(void *owner)
     remote_purger_follow(c->remote_purger);
     bucket_set_leading(c->node.bucket, false);
     cluster_restore_follow(c->restore);
+    backup_monitor_follow(c->backups);
     quorum_follow(c->quorum);
     sessions_clear(c->sessions);
     waits_end(c);
@@ -305,6 +308,7 @@ static void open_parts(struct controller *c)
             .reconciler = c->reconciler,
             .broker_buckets = &c->broker_buckets,
         });
+    c->backups = backup_monitor_new(c);
     c->quorum = quorum_new(c->env, &c->node, c->metadata, &c->config->advertised);
     c->page_scrub =
         page_scrub_new(metadata_group_store(c->metadata), (uint64_t)c->config->scrub_every_ms);
@@ -500,6 +504,7 @@ static void on_replicas_closed(void *owner)
     mirroring_follow(c->mirroring);
     remote_purger_follow(c->remote_purger);
     cluster_restore_follow(c->restore);
+    backup_monitor_follow(c->backups);
     quorum_follow(c->quorum);
     waits_end(c);
     watches_close(c);
@@ -532,6 +537,7 @@ void controller_free(struct controller *c)
     mirroring_free(c->mirroring);
     remote_purger_free(c->remote_purger);
     broker_buckets_clear(&c->broker_buckets);
+    backup_monitor_free(c->backups);
     cluster_restore_free(c->restore);
     reconciler_free(c->reconciler);
     quorum_free(c->quorum);

@@ -298,6 +298,7 @@ static void on_check(struct env_timer *t)
 /* The other kinds wait for a commit, confirm the leadership themselves, or only feed metrics. */
 static bool needs_confirmed_leader(enum leader_call_kind kind)
 {
+    if (kind == LEADER_CALL_UPLOAD_PROGRESS) return true;
     return kind == LEADER_CALL_SHARE;
 }
 

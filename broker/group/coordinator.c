@@ -116,6 +116,7 @@ static void desk_close(struct coordinator_shard *s)
     struct desk *d = CONTAINER_OF(s, struct desk, shard);
     consumer_groups_close(d);
     share_groups_close(d);
+    offsets_uploader_forget(d);
     coordinator_shard_remove(s);
     TRACE_DEBUG(s->topic->env->trace,
                 "resigned as group coordinator topic=" CONSUMER_OFFSETS_TOPIC " partition=%d",

@@ -21,6 +21,7 @@ struct classic_groups;
 struct authorizer;
 struct auto_create;
 struct bucket;
+struct config_remote;
 struct modern_groups;
 struct consumer_group;
 struct leader_channel;
@@ -35,7 +36,7 @@ struct coordinator_opts {
     struct leader_channel *channel;      /* to the partitions of share groups */
     struct auto_create *auto_create;     /* creates __consumer_offsets for a mirror */
     struct bucket *bucket;               /* for backups of the offsets; may be NULL */
-    uint64_t backup_every_ms;
+    const struct config_remote *remote;
     int64_t offsets_retention_ms;
     /* Of members of the classic protocol. */
     int32_t session_timeout_min_ms, session_timeout_max_ms;
@@ -64,9 +65,9 @@ struct desk {
     struct coordinator *coordinator;
     const struct ledger *ledger; /* of the partition */
     /* private */
-    struct consumer_group *groups;         /* that live, by id (consumer_group.h) */
-    struct share_group *share_groups;      /* in memory, by id (share_group.h) */
-    uint64_t backup_due_ms, backup_digest; /* offsets_upload.c; the digest is 0 before an upload */
+    struct consumer_group *groups;    /* that live, by id (consumer_group.h) */
+    struct share_group *share_groups; /* in memory, by id (share_group.h) */
+    struct shard_backup *backup;      /* offsets_upload.c; may be NULL */
 };
 
 /* Where this consumer group is coordinated. NONE: at *out, valid in this turn. NOT_COORDINATOR: not

@@ -147,6 +147,22 @@ tests:
           - {labels: '{alertname="FlotillaMirrorBlocked", mirror="stuck", topic="d"}', value: 1}
           - {labels: '{alertname="FlotillaMirrorIncomplete", mirror="promoted", topic="e"}', value: 1}
 
+  - name: a restore is reported when it would be too old or would fail, and not for its normal age
+    interval: 1m
+    input_series:
+      - series: remote_restore_age_seconds{job="flotilla", part="offsets"}
+        values: 1500+60x20
+      - series: remote_restore_age_seconds{job="flotilla", part="records"}
+        values: 0+60x5 0+60x5 0+60x5 0+60x2
+      - series: remote_restore_faults{job="flotilla"}
+        values: 0 1+0x19
+    promql_expr_test:
+      - expr: count by (alertname, part) (max_over_time(ALERTS{alertstate="firing"}[20m]))
+        eval_time: 15m
+        exp_samples:
+          - {labels: '{alertname="FlotillaRestoreTooOld", part="offsets"}', value: 1}
+          - {labels: '{alertname="FlotillaRestoreWouldFail"}', value: 1}
+
   - name: the bucket is reported when it keeps failing or has lost objects, and not for normal lag or one failure
     interval: 1m
     input_series:

@@ -215,6 +215,20 @@ groups:
         annotations:
           summary: "The bucket's backup of the metadata is more than 30 minutes behind"
           description: "A restore would lose the newer topics and users. `flotilla cluster status` says why."
+      - alert: FlotillaRestoreTooOld
+        expr: max by (part) (remote_restore_age_seconds{job=~"flotilla.*"}) > 1800
+        for: 5m
+        labels: {severity: ticket}
+        annotations:
+          summary: "A restore would lose more than 30 minutes of {{ $labels.part }}"
+          description: "`flotilla remote status` says what holds up the backup."
+      - alert: FlotillaRestoreWouldFail
+        expr: max(remote_restore_faults{job=~"flotilla.*"}) > 0
+        for: 10m
+        labels: {severity: page}
+        annotations:
+          summary: "A restore from the bucket would fail or be incomplete"
+          description: "An object is missing or corrupt, or the backup keys differ. `flotilla remote status` says which."
       - alert: FlotillaBucketFailing
         expr: remote_bucket_failing{job=~"flotilla.*"} > 0
         for: 10m

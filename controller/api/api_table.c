@@ -2,7 +2,6 @@
 
 #include "common/node/node.h"
 #include "common/node/node_inspect.h"
-#include "common/node/node_remote.h"
 #include "common/rpc/gate.h"
 #include "common/rpc/relayed.h"
 #include "controller/api/admin.h"
@@ -110,12 +109,12 @@ const struct api_row controller_api_table[] = {
     ROW(API_ALTER_MIRROR, API_METADATA_WRITE, "alter_mirror", alter_mirror, "Alter on Cluster"),
     ROW(API_DESCRIBE_MIRRORS, API_METADATA_READ, "describe_mirrors", describe_mirrors,
         "Describe on Cluster"),
-    { API_REMOTE_REPORT, API_CONTROLLER, LISTENER_CONTROL, "remote_report",
-      node_handle_remote_report, NULL, .rule = "A controller" },
+    { API_REMOTE_REPORT, API_CONTROLLER, LISTENER_CONTROL, "remote_report", serve_remote_report,
+      NULL, .rule = "A controller" },
     { API_DESCRIBE_REMOTE, API_METADATA_READ, LISTENER_CONTROL, "describe_remote",
       serve_describe_remote, refuse_remote_request, .rule = "Describe on Cluster" },
     { API_CHECK_REMOTE, API_METADATA_READ, LISTENER_CONTROL, "check_remote", serve_check_remote,
-      refuse_remote_request, .rule = "Describe on Cluster" },
+      refuse_remote_request, .rule = "Describe on Cluster; Alter to upload or verify" },
     { API_PURGE_REMOTE, API_METADATA_WRITE, LISTENER_CONTROL, "purge_remote", serve_purge_remote,
       refuse_remote_request, .rule = "Alter on Cluster" },
     ROW(API_RESTORE_CLUSTER, API_METADATA_WRITE, "restore_cluster", restore_cluster,

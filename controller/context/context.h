@@ -16,6 +16,7 @@
 #include "controller/state/metadata_group.h"
 
 struct allow;
+struct backup_monitor;
 struct broker_rules;
 struct console;
 struct listener;
@@ -37,6 +38,7 @@ struct controller {
     struct broker_buckets broker_buckets;
     struct remote_purger *remote_purger; /* NULL without a bucket */
     struct cluster_restore *restore;     /* NULL without a bucket */
+    struct backup_monitor *backups;      /* NULL without a bucket */
     struct quorum *quorum;
     struct access *access;         /* the reference that the service borrows */
     uint64_t access_version;       /* when the service was last told of it */

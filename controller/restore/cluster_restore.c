@@ -355,6 +355,11 @@ const char *cluster_restore_backup_error(const struct cluster_restore *r)
     return metadata_uploader_error(r->uploader);
 }
 
+struct metadata_uploader *cluster_restore_uploader(const struct cluster_restore *r)
+{
+    return r->uploader;
+}
+
 static bool is_own_backup(const struct cluster_restore *r)
 {
     return uuid_equal(r->source->preview.cluster_id, store_facts(store_of(r))->cluster_id);

@@ -41,5 +41,6 @@ struct metadata_command cluster_restore_begin_command(const struct cluster_resto
  * there is nothing to say. */
 const char *cluster_restore_detail(const struct cluster_restore *r);
 const char *cluster_restore_backup_error(const struct cluster_restore *r);
+struct metadata_uploader *cluster_restore_uploader(const struct cluster_restore *r);
 
 #endif

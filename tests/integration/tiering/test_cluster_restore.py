@@ -58,6 +58,7 @@ def fill_secure_cluster(lost):
     lost.flotilla("acl", "add", "billing-service", "--producer", "--topic", "orders")
     lost.flotilla("group", "reset", "billing", "orders", "--to", "20", "--yes")
     await_backup(lost, lost.store)
+    lost.flotilla("remote", "upload")
 
     def is_in_the_bucket():
         preview = lost.ask("cluster", "restore", "--dry-run")
@@ -313,7 +314,7 @@ def test_after_kills_and_the_loss_of_every_disk_each_partition_is_a_prefix_and_g
             load = Load(lost)
             load.start()
             early = read(lost, "billing", 500)
-            eventually("the offsets are backed up", lambda: store.keys("backup/offsets-"), PATIENCE_S)
+            lost.flotilla("remote", "upload", seconds=PATIENCE_S)
             kill_brokers_and_the_store(lost, load)
             safe = {topic: dict(records) for topic, records in load.acked.items()}
             eventually("the uploads have caught up with the outage",

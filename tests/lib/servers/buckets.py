@@ -3,8 +3,8 @@
     with SeaweedFS(tmp_path / "store") as store, BucketCluster(tmp_path / "cluster", store) as cluster:
         ...
 
-SeaweedFS is a real store; `tests/lib/deps --tests` installs it where micromamba is available. FakeStore runs
-inside the test, needs nothing, and can be told to misbehave.
+SeaweedFS, MinIO and Garage are real stores; `tests/lib/deps --tests` installs them where micromamba is available.
+FakeStore runs inside the test, needs nothing, and can be told to misbehave.
 """
 
 import base64
@@ -19,6 +19,7 @@ import shutil
 import ssl
 import subprocess
 import threading
+import time
 import urllib.parse
 from collections.abc import Callable, Mapping
 from pathlib import Path
@@ -34,9 +35,13 @@ BUCKET = "records"
 Response = tuple[int, dict[str, str], bytes]
 
 
+def find_store(program: str, environment: str = "flotilla-stores") -> str | None:
+    cached = Path(os.environ.get("XDG_CACHE_HOME", Path.home() / ".cache")) / environment / "bin" / program
+    return str(cached) if cached.exists() else shutil.which(program)
+
+
 def find_weed() -> str | None:
-    cached = Path(os.environ.get("XDG_CACHE_HOME", Path.home() / ".cache")) / "flotilla-seaweedfs/bin/weed"
-    return str(cached) if cached.exists() else shutil.which("weed")
+    return find_store("weed", "flotilla-seaweedfs")
 
 
 NO_SEAWEEDFS = "SeaweedFS (weed) is not installed, so only the fake S3 store was tested"
@@ -62,17 +67,18 @@ class Store:
     """What a cluster needs to know of a store."""
 
     endpoint: str
+    key_id, secret = KEY_ID, SECRET
 
     def __init__(self, folder: Path) -> None:
         self.folder = Path(folder)
         self.folder.mkdir(parents=True, exist_ok=True)
         self.credentials_file = self.folder / "credentials"
-        self.write_credentials()
+        self.write_credentials(self.secret)
 
     def write_credentials(self, secret: str = SECRET, token: str = "") -> None:
         new = self.credentials_file.with_suffix(".new")
         new.touch(0o600)
-        new.write_text(f"[default]\naws_access_key_id = {KEY_ID}\naws_secret_access_key = {secret}\n"
+        new.write_text(f"[default]\naws_access_key_id = {self.key_id}\naws_secret_access_key = {secret}\n"
                        f"aws_session_token = {token}\n")
         new.rename(self.credentials_file)
 
@@ -89,15 +95,19 @@ class Store:
         raise NotImplementedError
 
     def __enter__(self) -> Any:
-        self.start()
+        try:
+            self.start()
+        except BaseException:
+            self.__exit__()
+            raise
         return self
 
     def __exit__(self, *_: object) -> None:
         self.kill()
 
 
-class SeaweedFS(Store):
-    """It keeps its objects and its address across kill and start."""
+class RealStore(Store):
+    """A store's own server. It keeps its objects and its address across kill and start."""
 
     def __init__(self, folder: Path) -> None:
         super().__init__(folder)
@@ -105,21 +115,15 @@ class SeaweedFS(Store):
         self.port = self._first_port + 6
         self.endpoint = f"http://{HOST}:{self.port}"
         self.process: subprocess.Popen[bytes] | None = None
-        identity = {"name": "flotilla", "credentials": [{"accessKey": KEY_ID, "secretKey": SECRET}],
-                    "actions": ["Admin", "Read", "Write", "List"]}
-        (self.folder / "s3.json").write_text(json.dumps({"identities": [identity]}))
 
-    def start(self) -> None:
-        ports = [f"-{part}.port{kind}={self._first_port + 2 * i + j}"
-                 for i, part in enumerate(["master", "volume", "filer", "s3"]) for j, kind in enumerate(["", ".grpc"])]
+    def _spawn(self, command: list[str], **environment: str) -> None:
         with open(self.folder / "log", "ab") as log:
-            self.process = subprocess.Popen(
-                [str(find_weed()), "server", f"-dir={self.folder}", f"-ip={HOST}", f"-ip.bind={HOST}", *ports, "-s3",
-                 f"-s3.ip.bind={HOST}", "-s3.config=s3.json", "-s3.port.iceberg=0", "-master.telemetry=false",
-                 "-master.peers=none", "-master.volumeSizeLimitMB=1024", "-volume.max=100", "-volume.minFreeSpace=0"],
-                cwd=self.folder, stdin=subprocess.DEVNULL, stdout=log, stderr=log)
-        eventually("SeaweedFS has the bucket", lambda: self.request("PUT", "")[0] in (200, 409), 180, pause=0.2)
-        eventually("SeaweedFS takes writes", lambda: self.request("PUT", "/ready", bytes(4096))[0] == 200, 180)
+            self.process = subprocess.Popen(command, cwd=self.folder, env={**os.environ, **environment},
+                                            stdin=subprocess.DEVNULL, stdout=log, stderr=log)
+
+    def _await_bucket(self) -> None:
+        eventually("the store has the bucket", lambda: self.request("PUT", "")[0] in (200, 409), 180, pause=0.2)
+        eventually("the store takes writes", lambda: self.request("PUT", "/ready", bytes(4096))[0] == 200, 180)
         self.request("DELETE", "/ready")
 
     def kill(self) -> None:
@@ -135,7 +139,7 @@ class SeaweedFS(Store):
         """`path` follows the bucket's name."""
         headers = {"host": f"{HOST}:{self.port}", "x-amz-content-sha256": hashlib.sha256(body).hexdigest(),
                    "x-amz-date": datetime.datetime.now(datetime.UTC).strftime("%Y%m%dT%H%M%SZ")}
-        headers["authorization"] = authorization(method, f"/{BUCKET}{path}", headers, KEY_ID, SECRET)
+        headers["authorization"] = authorization(method, f"/{BUCKET}{path}", headers, self.key_id, self.secret)
         connection = http.client.HTTPConnection(HOST, self.port, timeout=60)
         try:
             connection.request(method, f"/{BUCKET}{path}", body, headers)
@@ -156,6 +160,64 @@ class SeaweedFS(Store):
                 return found
 
 
+class SeaweedFS(RealStore):
+    def start(self) -> None:
+        identity = {"name": "flotilla", "credentials": [{"accessKey": KEY_ID, "secretKey": SECRET}],
+                    "actions": ["Admin", "Read", "Write", "List"]}
+        (self.folder / "s3.json").write_text(json.dumps({"identities": [identity]}))
+        ports = [f"-{part}.port{kind}={self._first_port + 2 * i + j}"
+                 for i, part in enumerate(["master", "volume", "filer", "s3"]) for j, kind in enumerate(["", ".grpc"])]
+        self._spawn(
+            [str(find_weed()), "server", f"-dir={self.folder}", f"-ip={HOST}", f"-ip.bind={HOST}", *ports, "-s3",
+             f"-s3.ip.bind={HOST}", "-s3.config=s3.json", "-s3.port.iceberg=0", "-master.telemetry=false",
+             "-master.peers=none", "-master.volumeSizeLimitMB=1024", "-volume.max=100", "-volume.minFreeSpace=0"])
+        self._await_bucket()
+
+
+class VersionedSeaweedFS(SeaweedFS):
+    def start(self) -> None:
+        super().start()
+        enabled = b"<VersioningConfiguration><Status>Enabled</Status></VersioningConfiguration>"
+        assert self.request("PUT", "?versioning", enabled)[0] == 200
+
+
+class MinIO(RealStore):
+    def start(self) -> None:
+        self._spawn([str(find_store("minio")), "server", "--quiet", "--address", f"{HOST}:{self.port}",
+                     "--certs-dir", str(self.folder / "certs"), str(self.folder / "data")],
+                    HOME=str(self.folder), MINIO_ROOT_USER=KEY_ID, MINIO_ROOT_PASSWORD=SECRET, MINIO_UPDATE="off",
+                    MINIO_BROWSER="off")
+        self._await_bucket()
+
+
+class Garage(RealStore):
+    key_id, secret = "GK" + "1" * 24, "2" * 64  # Garage takes no other form.
+
+    def _administer(self, *words: str) -> subprocess.CompletedProcess[str]:
+        return subprocess.run([str(find_store("garage")), "-c", "garage.toml", *words], cwd=self.folder,
+                              capture_output=True, text=True, timeout=120, check=False)
+
+    def _set_up(self) -> None:
+        eventually("Garage responds", lambda: self._administer("status").returncode == 0, 180, pause=0.2)
+        node = self._administer("node", "id", "-q").stdout.partition("@")[0]
+        for command in (f"layout assign -z here -c 1G {node}", "layout apply --version 1",
+                        f"key import --yes {self.key_id} {self.secret}", f"key allow --create-bucket {self.key_id}"):
+            done = self._administer(*command.split())
+            assert done.returncode == 0, done.stderr
+
+    def start(self) -> None:
+        is_new = self.process is None
+        (self.folder / "garage.toml").write_text(
+            f'metadata_dir = "meta"\ndata_dir = "data"\ndb_engine = "sqlite"\nreplication_factor = 1\n'
+            f'rpc_bind_addr = "{HOST}:{self._first_port}"\nrpc_public_addr = "{HOST}:{self._first_port}"\n'
+            f'rpc_secret = "{self.secret}"\n'
+            f'[s3_api]\ns3_region = "us-east-1"\napi_bind_addr = "{HOST}:{self.port}"\n')
+        self._spawn([str(find_store("garage")), "-c", "garage.toml", "server"])
+        if is_new:
+            self._set_up()
+        self._await_bucket()
+
+
 def error(status: int, code: str, message: str = "") -> Response:
     return status, {}, f"<Error><Code>{code}</Code><Message>{escape(message)}</Message></Error>".encode()
 
@@ -170,7 +232,7 @@ class FakeStore(Store):
         self.page_size = 1000
         self.intercept: Callable[[str, str], Response | None] = lambda method, key: None
         self._tls = tls
-        self._server = http.server.ThreadingHTTPServer((host, 0), _Handler)
+        self._server = _Server((host, 0), _Handler)
         self._server.store = self  # type: ignore[attr-defined]
         self._server.handle_error = lambda *_: None  # type: ignore[method-assign]  # clients may disconnect
         self.endpoint = f"{'https' if tls else 'http'}://{host}:{self._server.server_port}"
@@ -219,6 +281,7 @@ class FakeStore(Store):
         if "range" not in headers:
             return 200, {}, stored
         first, last = map(int, headers["range"].removeprefix("bytes=").split("-"))
+        last = min(last, len(stored) - 1)
         return 206, {"Content-Range": f"bytes {first}-{last}/{len(stored)}"}, stored[first:last + 1]
 
     def _list(self, query: Mapping[str, str]) -> Response:
@@ -228,6 +291,38 @@ class FakeStore(Store):
         for key in keys[:self.page_size]:
             xml += f"<Contents><Key>{escape(key)}</Key><Size>{len(self.objects.get(key, b''))}</Size></Contents>"
         return 200, {}, f"<ListBucketResult>{xml}</ListBucketResult>".encode()
+
+
+class QuirkyStore(FakeStore):
+    """Departs from Amazon S3 in one of the ways in which other stores do."""
+
+    QUIRKS = ("range_with_200", "refuses_conditions", "one_write_a_second", "repeats_start_key")
+
+    def __init__(self, folder: Path, quirk: str) -> None:
+        super().__init__(folder)
+        self.quirk = quirk
+        self.page_size = 3
+        self._written: dict[str, float] = {}
+
+    def _access(self, method: str, key: str, headers: Mapping[str, str], body: bytes) -> Response:
+        if self.quirk == "refuses_conditions" and "if-none-match" in headers:
+            return error(501, "NotImplemented")
+        if self.quirk == "one_write_a_second" and method != "GET":
+            if time.monotonic() < self._written.get(key, -1) + 1:
+                return error(429, "SlowDown")
+            self._written[key] = time.monotonic()
+        status, response_headers, content = super()._access(method, key, headers, body)
+        return 200 if (self.quirk, status) == ("range_with_200", 206) else status, response_headers, content
+
+    def _list(self, query: Mapping[str, str]) -> Response:
+        if self.quirk == "repeats_start_key" and "start-after" in query:
+            earlier = [key for key in self.keys() if key < query["start-after"]]
+            query = {**query, "start-after": max(earlier, default="")}
+        return super()._list(query)
+
+
+class _Server(http.server.ThreadingHTTPServer):
+    request_queue_size = 128  # Each node opens up to 16 connections at once.
 
 
 class _Handler(http.server.BaseHTTPRequestHandler):
