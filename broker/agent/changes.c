@@ -15,6 +15,7 @@
 
 #include "broker/agent/agent_impl.h"
 #include "common/base/assert.h"
+#include "common/raft/health.h"
 #include "common/raft/lag.h"
 #include "proto/gen/change_replica.h"
 #include "proto/status_code.h"
@@ -258,6 +259,12 @@ static void transfer(struct change *c, struct replica *r)
     uint64_t grace_ms = lag_voters_grace_ms(r);
     if (grace_ms > 0 && running_transfers(c->agent) >= LAGGING_TRANSFERS_MAX) {
         finish(c, STATUS_BUSY, "brokers are short of CPU time, and other transfers are running");
+        return;
+    }
+    if (c->q.member.replica_id != 0 &&
+        host_newly_suspects(c->agent->opts.node->host, c->q.member.broker_id)) {
+        finish(c, STATUS_BUSY,
+               "the target has lately responded much more slowly than other brokers");
         return;
     }
     int32_t ms = c->q.timeout_ms;

@@ -25,6 +25,8 @@ enum {
     /* Between the candidacies of two survivors of a dead leader. */
     STAGGER_MS = 25,
     DOUBLINGS_MAX = 2,
+    /* Election timeouts by which a slow broker (health.h) lets the other replicas go first. */
+    SLOW_TIMEOUTS = 2,
 };
 
 static uint64_t now_ms(const struct host *h)
@@ -83,6 +85,8 @@ static bool is_bootstrapping(const struct replica *r)
 uint64_t campaign_at_ms(const struct replica *r, uint64_t timeout_ms)
 {
     const struct host *h = r->host;
+    if (host_slow_reason(h) != SLOW_NONE && !r->campaign.is_urgent)
+        timeout_ms += (uint64_t)SLOW_TIMEOUTS * h->options.election_timeout_ms;
     if (!h->knows_of_lag || r->campaign.is_urgent || is_bootstrapping(r)) return timeout_ms;
     if (r->leader == 0) return timeout_ms + backoff_ms(r);
     uint64_t at_ms = suspects_leader_at_ms(r, timeout_ms);
@@ -308,7 +312,7 @@ bool campaign_step_dead_leader(struct replica *r)
     replica_forget_leader(r);
     host_elect_soon(h, r);
     guard_expire_timer(&r->guard, now_ms(h), rank * STAGGER_MS);
-    r->campaign.is_urgent = rank == 0;
+    r->campaign.is_urgent = rank == 0 && host_slow_reason(h) == SLOW_NONE;
     host_rearm(h, r);
     return true;
 }

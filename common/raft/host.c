@@ -132,6 +132,7 @@ static void host_metrics(struct host *h, struct metrics *m)
     static const char *const hit_labels[] = { "number", "rule" };
     static const char *const role_labels[] = { "role" };
     if (m == NULL) return;
+    health_metrics(h, m);
     metrics_read(m, METRIC_COUNTER, "raft_guard_hits_total",
                  "Raft messages and events that a safety check in front of libraft "
                  "dropped, corrected or rejected, by rule. Some are normal after elections "
@@ -408,7 +409,8 @@ void host_rearm(struct host *h, struct replica *r)
 /* A grace shrinks with the lag, so it is computed again before its end. */
 static uint64_t grace_check_at(const struct replica *r, uint64_t now)
 {
-    if (!r->host->knows_of_lag || !replica_can_step(r)) return now;
+    bool may_wait = r->host->knows_of_lag || host_slow_reason(r->host) != SLOW_NONE;
+    if (!may_wait || !replica_can_step(r)) return now;
     uint64_t at = campaign_at_ms(r, host_timeout_at(r));
     uint64_t again = now + r->host->options.election_timeout_ms + lag_own_process_grace_ms(r->host);
     return at < again ? at : again;
@@ -471,7 +473,7 @@ static void run_tick(struct host *h)
 static void on_tick(struct env_timer *t)
 {
     struct host *h = CONTAINER_OF(t, struct host, tick_timer);
-    lag_on_tick(h, t->deadline.at);
+    health_on_tick(h, lag_on_tick(h, t->deadline.at));
     await_tick(h);
     note_alive(h);
     if (h->stall_turns == 0) run_tick(h);
@@ -659,7 +661,7 @@ static enum status receive_messages(struct host *h, struct process_id from,
     uint64_t said_ms = host_said_ms(h);
     for (uint32_t i = 0; i < frame->messages.n; i++) {
         const struct peer_message *pm = &frame->messages.at[i];
-        if (pulse_owns(pm)) continue;
+        if (pulse_owns(pm) || pm->rpc.kind == PEER_RPC_PROBE) continue;
         struct replica *r = addressee(h, from, pm);
         struct mailbox_message *m;
         if (is_about_confirming(r, from, pm)) continue;
@@ -689,10 +691,14 @@ enum status host_receive(struct host *h, struct process_id from, struct piece fr
     struct peer_frame decoded;
     struct peer *p = peers_get(h, from.node_id);
     enum status s = peer_frame_decode(&rd, &arena, &decoded);
-    p->heard_ms = now_ms(h);
+    /* Probes come and go between brokers that share no group, and their end is no failure. */
+    bool is_probe = s == STATUS_OK && decoded.messages.n == 1 &&
+                    decoded.messages.at[0].rpc.kind == PEER_RPC_PROBE;
+    if (!is_probe) p->heard_ms = now_ms(h);
     if (s == STATUS_OK && peer_hears(p, decoded.boot, decoded.generation)) {
         if (from.role == h->options.self.role) {
             lag_receive(h, p, &decoded);
+            health_receive(h, p, &decoded);
             pulse_receive(h, p, &decoded);
         }
         s = receive_messages(h, from, &decoded, &rd);

@@ -36,6 +36,7 @@ struct host {
 
     struct lag lag;
     bool knows_of_lag; /* its own or a peer's; otherwise every grace is 0 */
+    struct health health;
     struct campaign_queue campaigns;
 
     /* stalls: how long ago the loop was last seen alive */

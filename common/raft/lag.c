@@ -68,7 +68,7 @@ static bool shares_groups(const struct host *h, const struct peer *p, uint64_t n
            now_ms - p->heard_ms < recent_ms;
 }
 
-void lag_on_tick(struct host *h, uint64_t due_us)
+uint64_t lag_on_tick(struct host *h, uint64_t due_us)
 {
     uint64_t now_us = env_clock_us(h->env), now_ms = now_us / 1000;
     uint64_t late_ms = now_us > due_us ? (now_us - due_us) / 1000 : 0;
@@ -83,6 +83,7 @@ void lag_on_tick(struct host *h, uint64_t due_us)
         p->lag.report_is_due = h->lag.sustained_ms > 0 && shares_groups(h, p, now_ms);
         if (p->lag.report_is_due) host_turn_wanted(h);
     }
+    return late_ms;
 }
 
 /* A report is a Confirm for Raft group 0, which does not exist. Every release drops such a message
@@ -116,7 +117,8 @@ static uint64_t grace_ms(const struct host *h, uint64_t lag_ms, uint64_t timeout
 
 static uint64_t lag_between(const struct host *h, const struct peer *p)
 {
-    return p->is_up ? (uint64_t)h->lag.sustained_ms + p->lag.reported_ms : 0;
+    if (!p->is_up) return 0;
+    return (uint64_t)h->lag.sustained_ms + (health_distrusts(p) ? 0 : p->lag.reported_ms);
 }
 
 uint64_t lag_process_grace_ms(const struct host *h, const struct peer *p)
@@ -168,5 +170,8 @@ uint64_t lag_own_process_grace_ms(const struct host *h)
 uint64_t host_peer_grace_ms(struct host *h, struct process_id peer)
 {
     if (peer.role != h->options.self.role) return 0;
-    return lag_process_grace_ms(h, peers_get(h, peer.node_id));
+    /* A slow broker keeps this grace, because closing its link would only add to its work. */
+    const struct peer *p = peers_get(h, peer.node_id);
+    if (!p->is_up) return 0;
+    return grace_ms(h, (uint64_t)h->lag.sustained_ms + p->lag.reported_ms, PROCESS_GRACE_MAX);
 }

@@ -34,8 +34,8 @@ void lag_sample(struct lag *lag, uint64_t late_ms);
 
 /* ---- measuring and reporting ---- */
 
-/* `due_us` is the time at which this tick should have run. */
-void lag_on_tick(struct host *h, uint64_t due_us);
+/* `due_us` is the time at which this tick should have run. Returns how late Raft work is, in ms. */
+uint64_t lag_on_tick(struct host *h, uint64_t due_us);
 /* Ends a frame for that peer with a report, if there is lag. */
 void lag_report(struct host *h, struct peer *p, struct frame *f);
 void lag_receive(struct host *h, struct peer *p, const struct peer_frame *frame);

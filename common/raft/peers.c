@@ -53,6 +53,7 @@ void peer_forget(struct peer *p)
     p->heard_boot = 0;
     p->heard_generation = 0;
     p->lag.reported_ms = 0;
+    p->health = (struct peer_health){ 0 };
 }
 
 static void drop_all(struct peer *p)
@@ -91,7 +92,8 @@ static void fill(struct peer *p, struct frame *f)
 
 static bool has_something(const struct peer *p)
 {
-    return !list_is_empty(&p->ready) || p->pulse.is_due || p->lag.report_is_due;
+    return !list_is_empty(&p->ready) || p->pulse.is_due || p->lag.report_is_due ||
+           p->health.needs_frame;
 }
 
 static bool has_room(struct host *h, struct peer *p)
@@ -126,6 +128,7 @@ static void flush(struct host *h, struct peer *p, struct frame *f)
     }
     while (p->is_up && !p->is_blocked && has_something(p) && has_room(h, p)) {
         fill(p, f);
+        health_fill(h, p, f);
         lag_report(h, p, f);
         if (frame_is_empty(f)) return; /* all of it was outdated, or waits for the disk */
         struct message m;

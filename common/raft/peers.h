@@ -10,6 +10,7 @@
 #include "common/base/hash_table.h"
 #include "common/base/list.h"
 #include "common/base/process.h"
+#include "common/raft/health.h"
 #include "common/raft/lag.h"
 #include "common/raft/pulse.h"
 
@@ -32,6 +33,7 @@ struct peer {
     uint64_t heard_ms; /* its last frame */
     struct pulse pulse;
     struct peer_lag lag;
+    struct peer_health health;
 };
 
 /* Made when first met; stays until the host ends. */

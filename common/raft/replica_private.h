@@ -362,6 +362,8 @@ void changes_end(struct replica *r, enum status why);
 bool transfer_step(struct replica *r);
 /* P9: a leader whose disk is low steps aside, if a voter with room has caught up and might take writes. */
 void transfer_to_room(struct replica *r);
+/* For a slow broker. Returns whether a transfer is running now. */
+bool transfer_to_healthy(struct replica *r);
 /* Nothing may be proposed: somebody who is there is about to lead. */
 bool transfer_holds(const struct replica *r);
 void transfer_end(struct replica *r, enum status why);

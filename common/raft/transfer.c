@@ -12,7 +12,7 @@
 #include "common/base/assert.h"
 #include "common/raft/replica_private.h"
 
-enum { TRIES = 2 };
+enum { TRIES = 2, SLOW_TRANSFER_TIMEOUTS = 4 };
 
 static void on_timeout(struct env_timer *t);
 
@@ -78,7 +78,7 @@ static struct peer *peer_of(const struct replica *r, uint64_t replica_id)
 }
 
 /* How well a replica is suited to take over, from worst to best. */
-enum fitness { FIT_NOT, FIT_UNHEARD, FIT_BEHIND, FIT_LOW_DISK, FIT_FULLY };
+enum fitness { FIT_NOT, FIT_UNHEARD, FIT_BEHIND, FIT_LOW_DISK, FIT_SLOW, FIT_FULLY };
 
 static enum fitness fitness_of(const struct replica *r, uint64_t replica_id)
 {
@@ -87,7 +87,8 @@ static enum fitness fitness_of(const struct replica *r, uint64_t replica_id)
         return FIT_NOT;
     if (!replica_has_heard(r, replica_id)) return FIT_UNHEARD;
     if (!sync_is_close(r, replica_id)) return FIT_BEHIND;
-    return replica_hears_of_room(r, replica_id) ? FIT_FULLY : FIT_LOW_DISK;
+    if (!replica_hears_of_room(r, replica_id)) return FIT_LOW_DISK;
+    return health_distrusts(peer_of(r, replica_id)) ? FIT_SLOW : FIT_FULLY;
 }
 
 /* Among caught-up voters, the one whose broker leads least is better, so that the leaderships of a
@@ -210,4 +211,19 @@ void transfer_to_room(struct replica *r)
     if (!r->spec.writes_little && !replica_majority_may_have_room(r)) return;
     uint64_t to = best_target(r);
     if (to != 0 && replica_hears_of_room(r, to)) replica_step_aside(r);
+}
+
+/* A transfer holds up writes, so it begins only if it is likely to succeed. It names no target,
+ * because a leader that stalls has seldom heard one within the election timeout. */
+bool transfer_to_healthy(struct replica *r)
+{
+    if (!list_is_empty(&r->transfers)) return true;
+    uint64_t to = replica_is_leader(r) ? best_target(r) : 0;
+    const struct contact *contact = to != 0 ? replica_contact(r, to) : NULL;
+    if (contact == NULL || contact->is_disk_low || health_distrusts(peer_of(r, to))) return false;
+    if (!member_sync_is_in_isr(replica_member_sync(r, to)) &&
+        guard_match(&r->guard, to) < r->commit_index)
+        return false;
+    uint64_t timeout_ms = (uint64_t)SLOW_TRANSFER_TIMEOUTS * r->host->options.election_timeout_ms;
+    return replica_leave(r, timeout_ms + lag_own_process_grace_ms(r->host), NULL);
 }

@@ -1,0 +1,357 @@
+/* Graces (lag.h) keep a cluster that is slow everywhere from holding elections. They must not protect
+ * one slow broker among healthy ones, so every judgement here is a comparison with the other brokers.
+ *
+ * 1. A broker probes each peer once per tick, in frames that it sends anyway. The round trip includes
+ *    the link and both event loops. After a long delay it *watches*: it probes all linked peers, and
+ *    they probe it.
+ * 2. It compares each round trip with those to its other peers and with its own stalls
+ *    (delay_meter.h). A suspect peer loses its grace, and a slow one is told so.
+ * 3. It compares its own disk syncs with those that its peers report.
+ * 4. It is slow if its disk is, or if most of its peers, and at least two, find it slow. One bad link
+ *    between two brokers therefore blames neither. Only a minority of the brokers can become slow.
+ * 5. A slow broker transfers its leaderships, campaigns late, and tells the controllers, which return
+ *    none to it. It still replicates and votes, and leads where no other replica can. */
+#include "common/raft/health.h"
+
+#include <stdlib.h>
+
+#include "common/raft/replica_private.h"
+
+enum {
+    /* For peaks, disk samples and transfers. The disk is synced at least this often (host_watch.c). */
+    PERIOD_MS = 1000,
+    /* A sync of records may have far more to write than one of votes. */
+    LOG_SYNC_DIVISOR = 4,
+    /* A shorter stall does not explain a late probe. */
+    STALL_MIN_MS = 50,
+    TRANSFERS_MAX = 256,
+};
+
+static uint64_t least(uint64_t a, uint64_t b)
+{
+    return a < b ? a : b;
+}
+
+static uint64_t greatest(uint64_t a, uint64_t b)
+{
+    return a > b ? a : b;
+}
+
+static uint64_t now_ms(const struct host *h)
+{
+    return env_now_ms(h->env);
+}
+
+static uint64_t floor_ms(const struct host *h)
+{
+    return delay_floor_ms(h->options.election_timeout_ms);
+}
+
+static uint64_t memory_ms(const struct host *h)
+{
+    return (uint64_t)DELAY_QUIET_TIMEOUTS * h->options.election_timeout_ms;
+}
+
+static bool is_recent(const struct host *h, uint64_t at_ms)
+{
+    return at_ms != 0 && now_ms(h) - at_ms < memory_ms(h);
+}
+
+static void peak_add(struct recent_peak *peak, uint64_t ms)
+{
+    peak->current_ms = greatest(peak->current_ms, ms);
+}
+
+static uint16_t peak_ms(const struct recent_peak *peak)
+{
+    return (uint16_t)least(greatest(peak->current_ms, peak->previous_ms), UINT16_MAX);
+}
+
+static void peak_end_period(struct recent_peak *peak)
+{
+    *peak = (struct recent_peak){ .previous_ms = peak->current_ms };
+}
+
+void host_allow_probes(struct host *h, bool is_allowed)
+{
+    h->health.is_enabled = is_allowed;
+}
+
+enum slow_reason host_slow_reason(const struct host *h)
+{
+    return h->health.slow_reason;
+}
+
+bool host_peer_is_slow(struct host *h, int32_t node_id)
+{
+    const struct peer_health *x = &peers_get(h, node_id)->health;
+    return x->meter.is_slow || x->heard.is_slow;
+}
+
+bool host_newly_suspects(struct host *h, int32_t node_id)
+{
+    const struct peer_health *x = &peers_get(h, node_id)->health;
+    return x->meter.is_suspect && is_recent(h, x->suspected_ms);
+}
+
+bool health_distrusts(const struct peer *p)
+{
+    return p->health.meter.is_suspect || p->health.heard.is_slow;
+}
+
+/* ---- 1: probes ---- */
+
+static bool is_watching(const struct host *h)
+{
+    return now_ms(h) < h->health.watching_until_ms;
+}
+
+static void watch_after(struct host *h, uint64_t delay_ms)
+{
+    if (delay_ms >= floor_ms(h)) h->health.watching_until_ms = now_ms(h) + memory_ms(h);
+}
+
+/* Each message repeats both rounds, so a closed link loses nothing. */
+void health_fill(struct host *h, struct peer *p, struct frame *f)
+{
+    struct peer_health *x = &p->health;
+    bool rides = !frame_is_empty(f);
+    if (!x->needs_frame && !(rides && (x->may_probe || x->owes_response))) return;
+    if (x->round == 0 && x->may_probe && (rides || is_watching(h) || x->heard.is_watching)) {
+        h->health.rounds = (h->health.rounds % UINT32_MAX) + 1;
+        x->round = h->health.rounds;
+        x->sent_ms = now_ms(h);
+    }
+    struct peer_rpc rpc = {
+        .kind = PEER_RPC_PROBE,
+        .probe = { .round = x->round,
+                   .heard_round = x->heard.round,
+                   .held_ms = (uint16_t)least(now_ms(h) - x->round_heard_ms, h->options.tick_ms),
+                   .stall_ms = peak_ms(&h->health.stall),
+                   .sync_ms = peak_ms(&h->health.sync),
+                   .is_watching = is_watching(h),
+                   .finds_you_slow = x->meter.is_slow,
+                   .is_slow = h->health.slow_reason != SLOW_NONE },
+    };
+    frame_add_rpc(f, &(struct replica_key){ .raft_group = 0 }, 0, &rpc);
+    x->needs_frame = x->may_probe = x->owes_response = false;
+}
+
+static void request_frame(struct host *h, struct peer *p)
+{
+    p->health.needs_frame = true;
+    host_turn_wanted(h);
+}
+
+static void on_probe(struct host *h, struct peer *p, const struct peer_rpc_probe *probe)
+{
+    struct peer_health *x = &p->health;
+    if (x->round != 0 && probe->heard_round == x->round) {
+        uint64_t elapsed_ms = now_ms(h) - x->sent_ms;
+        x->round_trip_ms = elapsed_ms - least(probe->held_ms, elapsed_ms);
+        /* A record needs more iterations of a lagging event loop than a probe does. */
+        x->round_trip_ms += least(x->round_trip_ms, 2 * (uint64_t)p->lag.reported_ms);
+        x->sampled_ms = now_ms(h);
+        x->has_sample = true;
+        x->may_probe = false;
+        x->round = 0;
+        peak_add(&x->peak, x->round_trip_ms);
+        watch_after(h, x->round_trip_ms);
+    }
+    x->owes_response |= probe->round != 0;
+    if (probe->round != 0 && probe->round != x->heard.round) {
+        x->round_heard_ms = now_ms(h);
+        /* A process that stalls again and again may not live to see its next tick. */
+        if (host_is_stalled(h)) request_frame(h, p);
+    }
+    x->heard = *probe;
+    x->heard_ms = now_ms(h);
+}
+
+/* Only a lag report can follow a probe in its frame. */
+void health_receive(struct host *h, struct peer *p, const struct peer_frame *frame)
+{
+    if (p->health.boot != frame->boot) p->health = (struct peer_health){ .boot = frame->boot };
+    for (uint32_t i = frame->messages.n > 2 ? frame->messages.n - 2 : 0; i < frame->messages.n; i++)
+        if (frame->messages.at[i].rpc.kind == PEER_RPC_PROBE && h->health.is_enabled)
+            on_probe(h, p, &frame->messages.at[i].rpc.probe);
+}
+
+static uint64_t unanswered_ms(const struct host *h, const struct peer *p)
+{
+    uint64_t age_ms = p->health.round != 0 ? now_ms(h) - p->health.sent_ms : 0;
+    return age_ms - least(age_ms, h->options.tick_ms);
+}
+
+static void schedule_probe(struct host *h, struct peer *p)
+{
+    struct peer_health *x = &p->health;
+    if (!p->is_up || p->id.node_id == h->options.self.node_id) return;
+    watch_after(h, unanswered_ms(h, p));
+    x->may_probe = true;
+    if (is_watching(h) || x->heard.is_watching || x->owes_response || health_distrusts(p))
+        request_frame(h, p);
+}
+
+/* ---- 2 and 3: comparisons ---- */
+
+typedef uint64_t peer_measure(const struct host *h, const struct peer *p);
+
+static uint64_t round_trip_of(const struct host *h, const struct peer *p)
+{
+    uint64_t ms = greatest(peak_ms(&p->health.peak), p->health.round_trip_ms);
+    return greatest(ms, unanswered_ms(h, p));
+}
+
+static uint64_t sync_of(const struct host *h, const struct peer *p)
+{
+    return p->health.heard.sync_ms;
+}
+
+static uint64_t stall_of(const struct host *h, const struct peer *p)
+{
+    return p->health.heard.stall_ms;
+}
+
+static int by_value(const void *a, const void *b)
+{
+    uint64_t x = *(const uint64_t *)a, y = *(const uint64_t *)b;
+    return (x > y) - (x < y);
+}
+
+/* The upper median. Without a peer to compare with, it is so large that nothing is late. */
+static uint64_t median_ms(const struct host *h, const struct peer *except, peer_measure *measure)
+{
+    uint64_t values[LIMIT_BROKERS];
+    size_t n = 0;
+    for (const struct peer *p = h->peers; p != NULL && n < LIMIT_BROKERS; p = p->hh.next)
+        if (p != except && p->is_up && is_recent(h, p->health.sampled_ms))
+            values[n++] = measure(h, p);
+    if (n == 0) return UINT32_MAX;
+    qsort(values, n, sizeof *values, by_value);
+    return values[n / 2];
+}
+
+/* A stall of this process lengthens whatever it measures. */
+static void judge(struct host *h, struct delay_meter *meter, struct delay_sample sample,
+                  const struct peer *except, peer_measure *measure)
+{
+    if (sample.delay_ms >= floor_ms(h))
+        sample.peers_ms = greatest(median_ms(h, except, measure), peak_ms(&h->health.stall));
+    delay_meter_add(meter, sample, now_ms(h), h->options.election_timeout_ms);
+}
+
+static void judge_peer(struct host *h, struct peer *p)
+{
+    struct peer_health *x = &p->health;
+    if (!x->has_sample) return;
+    x->has_sample = false;
+    struct delay_sample sample = { .delay_ms = x->round_trip_ms,
+                                   .duration_ms = now_ms(h) - x->sent_ms };
+    if (!x->meter.is_suspect) x->suspected_ms = now_ms(h);
+    judge(h, &x->meter, sample, p, round_trip_of);
+}
+
+/* A sync counts once, when it has ended. host_watch.c deals with one that never does. */
+static void track_sync(struct host *h, uint64_t *last_age_ms, uint64_t age_ms)
+{
+    if (age_ms < *last_age_ms) peak_add(&h->health.sync, *last_age_ms);
+    *last_age_ms = age_ms;
+    watch_after(h, age_ms);
+}
+
+static void end_period(struct host *h)
+{
+    struct health *x = &h->health;
+    uint64_t sync_ms = x->sync.current_ms;
+    struct delay_sample sample = { .delay_ms = sync_ms,
+                                   .duration_ms = greatest(sync_ms, PERIOD_MS) };
+    judge(h, &x->disk, sample, NULL, sync_of);
+    peak_end_period(&x->stall);
+    peak_end_period(&x->sync);
+    for (struct peer *p = h->peers; p != NULL; p = p->hh.next) peak_end_period(&p->health.peak);
+    x->period_began_ms = now_ms(h);
+}
+
+/* ---- 4: the verdict ---- */
+
+static enum slow_reason verdict(const struct host *h)
+{
+    const struct health *x = &h->health;
+    size_t peers = 0, accusers = 0, slow_peers = 0;
+    for (const struct peer *p = h->peers; p != NULL; p = p->hh.next) {
+        if (!is_recent(h, p->health.heard_ms)) continue;
+        peers++;
+        accusers += p->health.heard.finds_you_slow;
+        slow_peers += p->health.heard.is_slow;
+    }
+    if (!x->disk.is_slow && (accusers < 2 || 2 * accusers <= peers)) return SLOW_NONE;
+    if (x->slow_reason != SLOW_NONE) return x->slow_reason;
+    if (2 * (slow_peers + 1) > peers) return SLOW_NONE;
+    if (x->disk.is_slow) return SLOW_DISK;
+    uint64_t usual_ms = least(STALL_MIN_MS + (2 * median_ms(h, NULL, stall_of)), floor_ms(h));
+    return peak_ms(&x->stall) >= usual_ms ? SLOW_CPU : SLOW_NETWORK;
+}
+
+static void set_reason(struct host *h, enum slow_reason reason)
+{
+    h->health.slow_reason = reason;
+    if (reason == SLOW_NONE)
+        TRACE_INFO(h->env->trace, "broker keeps up with its peers again");
+    else
+        TRACE_WARN(h->env->trace,
+                   "broker is much slower than its peers, transferring its leaderships reason=%s",
+                   slow_reason_name(reason));
+}
+
+/* ---- 5 ---- */
+
+static void hand_over(struct host *h)
+{
+    size_t running = 0;
+    if (h->is_stopping || list_is_empty(&h->leaders)) return;
+    host_count_leaderships(h);
+    LIST_FOR_EACH(it, &h->leaders)
+    {
+        running += transfer_to_healthy(LIST_ENTRY(it, struct replica, leading));
+        if (running == TRANSFERS_MAX) return;
+    }
+}
+
+void health_on_tick(struct host *h, uint64_t late_ms)
+{
+    struct health *x = &h->health;
+    if (!x->is_enabled) return;
+    peak_add(&x->stall, late_ms);
+    watch_after(h, late_ms);
+    track_sync(h, &x->vote_sync_ms, hard_state_sync_age_us(h->shard.hard_state) / 1000);
+    track_sync(h, &x->log_sync_ms, rlog_sync_age_us(&h->shard) / 1000 / LOG_SYNC_DIVISOR);
+    for (struct peer *p = h->peers; p != NULL; p = p->hh.next) {
+        judge_peer(h, p);
+        schedule_probe(h, p);
+    }
+    bool ends_period = now_ms(h) - x->period_began_ms >= PERIOD_MS;
+    if (ends_period) end_period(h);
+    enum slow_reason reason = verdict(h);
+    bool has_changed = reason != x->slow_reason;
+    if (has_changed) set_reason(h, reason);
+    if (reason != SLOW_NONE && (has_changed || ends_period)) hand_over(h);
+}
+
+static void emit_reason(void *host, struct metrics_reading *into)
+{
+    for (enum slow_reason reason = SLOW_CPU; reason < SLOW_REASONS; reason++) {
+        const char *name = slow_reason_name(reason);
+        metrics_emit(into, &name, host_slow_reason(host) == reason);
+    }
+}
+
+void health_metrics(struct host *h, struct metrics *m)
+{
+    static const char *const labels[] = { "reason" };
+    if (h->options.self.role != PROCESS_BROKER) return;
+    metrics_read(m, METRIC_GAUGE, "broker_is_slow",
+                 "1 while this broker is much slower than its peers and gives up its leaderships, "
+                 "by reason: cpu, disk or network.",
+                 labels, 1, emit_reason, h);
+}
