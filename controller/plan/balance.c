@@ -33,6 +33,36 @@ static int best_target(struct model *m, int partition, int from)
     return best;
 }
 
+/* Whether the broker's machine or rack would have half of the replicas, or more. */
+static bool concentrates_quorum(const struct model *m, int partition, int from, int to)
+{
+    size_t requested = m->plan->partitions[partition].replication;
+    size_t replicas = requested > 0 ? requested : m->placements[partition].n;
+    int crowd = model_crowd(m, partition, to, from);
+    size_t on_machine = 1 + (size_t)(crowd / PLACEMENT_CROWD_MACHINE);
+    size_t in_rack = 1 + (size_t)(crowd % PLACEMENT_CROWD_MACHINE / PLACEMENT_CROWD_RACK);
+    return 2 * on_machine >= replicas || 2 * in_rack >= replicas;
+}
+
+/* Like best_target, but it waits for a frozen broker rather than let one machine or rack hold the
+ * quorum. A replica on an offline broker cannot wait, because it protects nothing where it is. */
+static int safe_target(struct model *m, int partition, int from)
+{
+    int to = best_target(m, partition, from);
+    if (to == MODEL_NONE || !concentrates_quorum(m, partition, from, to) ||
+        (from != MODEL_NONE && m->plan->brokers[from].is_offline))
+        return to;
+    for (int other = 0; other < (int)m->plan->brokers_n; other++) {
+        if (m->plan->brokers[other].role != BALANCE_FROZEN ||
+            placement_has(&m->placements[partition], other) ||
+            concentrates_quorum(m, partition, from, other))
+            continue;
+        m->plan->partitions[partition].awaited = &m->plan->brokers[other];
+        return MODEL_NONE;
+    }
+    return to;
+}
+
 static bool is_more_dispensable(const struct model *m, int partition, int a, int b)
 {
     enum balance_role role_a = m->plan->brokers[a].role, role_b = m->plan->brokers[b].role;
@@ -60,7 +90,7 @@ static void set_replication(struct model *m, int partition)
     while (replication > 0 && p->n > replication)
         model_move(m, partition, most_dispensable(m, partition), MODEL_NONE, BALANCE_REPLICATION);
     while (p->n < replication) {
-        int to = best_target(m, partition, MODEL_NONE);
+        int to = safe_target(m, partition, MODEL_NONE);
         if (to == MODEL_NONE) return;
         model_move(m, partition, MODEL_NONE, to, BALANCE_REPLICATION);
     }
@@ -90,7 +120,7 @@ static void drain(struct model *m, int partition)
     for (size_t i = 0; i < p->n; i++) {
         int from = p->brokers[i];
         if (m->plan->brokers[from].role != BALANCE_DRAINED) continue;
-        int to = best_target(m, partition, from);
+        int to = safe_target(m, partition, from);
         if (to == MODEL_NONE) break;
         if (result->reason == BALANCE_UNCHANGED)
             result->drained_broker = m->plan->brokers[from].node_id;

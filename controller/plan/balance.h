@@ -45,6 +45,7 @@ struct balance_broker {
     const char *rack; /* "": a rack of its own */
     int32_t machine;  /* as in struct placement_broker */
     enum balance_role role;
+    bool is_offline;
     uint64_t capacity_bytes; /* of its disk; 0: unknown */
     uint64_t room_bytes;     /* that the plan may add to it; 0: it receives nothing */
     /* results */
@@ -69,6 +70,8 @@ struct balance_partition {
     struct placement to;
     enum balance_reason reason; /* the first goal that changed it */
     int32_t drained_broker;     /* with BALANCE_DRAIN */
+    /* A frozen broker that steps 1 and 2 wait for, to keep the quorum spread; or NULL. */
+    const struct balance_broker *awaited;
 };
 
 struct balance {

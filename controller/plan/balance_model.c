@@ -126,6 +126,7 @@ void model_init(struct model *m, struct balance *plan)
     for (size_t i = 0; i < plan->partitions_n; i++) {
         struct balance_partition *p = &plan->partitions[i];
         p->reason = BALANCE_UNCHANGED;
+        p->awaited = NULL;
         m->placements[i].n = p->from.n;
         for (size_t j = 0; j < p->from.n; j++) {
             int broker = index_of(plan, p->from.brokers[j]);

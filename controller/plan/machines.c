@@ -1,5 +1,7 @@
 #include "controller/plan/machines.h"
 
+#include <string.h>
+
 #include "controller/plan/seen.h"
 
 struct machine_set {
@@ -31,6 +33,53 @@ bool machines_are_shared(const struct wanted *w, size_t machines, const struct w
         add(&used, b != NULL ? b->place.machine : 0);
     }
     return !p->deleting && used.n < assigned.n && used.n < machines;
+}
+
+static struct survival survival_of(const struct wanted *w, const struct placement *p)
+{
+    const struct placement_broker *on[LIMIT_REPLICATION];
+    struct survival survives = { .machine = true, .rack = true };
+    size_t n = 0;
+    for (size_t i = 0; i < p->n; i++) {
+        const struct wanted_broker *b = wanted_broker_find(w, p->brokers[i]);
+        if (b != NULL) on[n++] = &b->place;
+    }
+    for (size_t i = 0; i < n; i++) {
+        size_t on_machine = 1, in_rack = 1;
+        for (size_t j = 0; j < i; j++) {
+            on_machine += on[i]->machine != 0 && on[i]->machine == on[j]->machine;
+            in_rack += on[i]->rack[0] != '\0' && strcmp(on[i]->rack, on[j]->rack) == 0;
+        }
+        survives.machine &= 2 * on_machine < p->n;
+        survives.rack &= 2 * in_rack < p->n;
+    }
+    return survives;
+}
+
+void machines_best_survival(const struct wanted *w, struct survival best[LIMIT_REPLICATION + 1])
+{
+    struct placement_broker brokers[LIMIT_BROKERS];
+    struct placement p = { .n = 0 };
+    size_t n = 0;
+    for (; n < w->brokers_n && n < LIMIT_BROKERS; n++) {
+        brokers[n] = w->brokers[n].place;
+        brokers[n].usable = !brokers[n].is_closed;
+    }
+    for (size_t replication = 0; replication <= LIMIT_REPLICATION; replication++) {
+        placement_extend(brokers, n, (int)replication, &p);
+        best[replication] = p.n == replication ? survival_of(w, &p) : (struct survival){ 0 };
+    }
+}
+
+const char *machines_quorum_domain(const struct wanted *w,
+                                   const struct survival best[LIMIT_REPLICATION + 1],
+                                   const struct wanted_partition *p)
+{
+    if (p->deleting) return NULL;
+    const struct placement assigned = wanted_assignment(p);
+    const struct survival survives = survival_of(w, &assigned);
+    if (best[assigned.n].machine && !survives.machine) return "machine";
+    return best[assigned.n].rack && !survives.rack ? "rack" : NULL;
 }
 
 static bool has_replica_on(const struct wanted_partition *p, int32_t broker)

@@ -83,8 +83,17 @@ static bool has_moves(const struct assessment *a)
     return a->out->moves_running + a->out->moves_waiting > 0;
 }
 
-static void lacks_broker(struct assessment *a, const struct wanted_partition *p)
+static void lacks_broker(struct assessment *a, size_t partition)
 {
+    const struct wanted_partition *p = a->survey->partitions[partition].wanted;
+    const struct balance_broker *awaited = a->survey->plan.partitions[partition].awaited;
+    if (awaited != NULL) {
+        obstacle(a,
+                 "%s-%d needs broker %d to survive the loss of a machine or rack. Start that "
+                 "broker, end its maintenance, or decommission it",
+                 p->topic, (int)p->partition, (int)awaited->node_id);
+        return;
+    }
     obstacle(a,
              "no broker can take a replica of %s-%d. It needs one that is online, is not in "
              "maintenance, has enough free space and has no replica of it yet",
@@ -105,8 +114,7 @@ static bool is_emptied(struct assessment *a, const struct survey_broker *b)
     const struct survey *s = a->survey;
     int32_t broker = a->operation->broker;
     for (size_t i = 0; i < s->plan.partitions_n && !s->plan.is_partial; i++)
-        if (placement_has(&s->plan.partitions[i].to, broker))
-            lacks_broker(a, s->partitions[i].wanted);
+        if (placement_has(&s->plan.partitions[i].to, broker)) lacks_broker(a, i);
     if (has_moves(a) || a->has_obstacle) return false;
     for (size_t i = 0; i < s->wanted->partitions_n; i++) {
         const struct wanted_partition *p = &s->wanted->partitions[i];
@@ -140,7 +148,7 @@ static bool assess_replication(struct assessment *a)
         const struct balance_partition *p = &s->plan.partitions[i];
         const struct survey_partition *x = &s->partitions[i];
         if (!uuid_equal(x->wanted->topic_id, a->operation->topic_id)) continue;
-        if (p->to.n < p->replication && !s->plan.is_partial) lacks_broker(a, x->wanted);
+        if (p->to.n < p->replication && !s->plan.is_partial) lacks_broker(a, i);
         if (p->from.n != p->replication || x->is_changing) is_reached = false;
     }
     return is_reached;

@@ -115,6 +115,7 @@ static void survey_broker(struct survey *s, size_t i)
                                                   .rack = w->place.rack,
                                                   .machine = w->place.machine,
                                                   .role = role,
+                                                  .is_offline = !b->is_online || w->held,
                                                   .capacity_bytes = f.disk_total_bytes,
                                                   .room_bytes = room_of(&f) };
 }

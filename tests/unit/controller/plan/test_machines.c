@@ -10,7 +10,7 @@ enum { BROKERS_MAX = 8, PARTITIONS = 24 };
 /* One character for each broker: a digit for its machine, and a letter or '-' for its rack. */
 static size_t brokers_of(const char *machines, const char *racks, struct placement_broker *out)
 {
-    static const char *const names[] = { ['a'] = "a", ['b'] = "b", ['-'] = "" };
+    static const char *const names[] = { ['a'] = "a", ['b'] = "b", ['c'] = "c", ['-'] = "" };
     for (size_t i = 0; machines[i] != '\0'; i++)
         out[i] = (struct placement_broker){ .node_id = (int32_t)i + 1,
                                             .machine = machines[i] - '0',
@@ -140,4 +140,65 @@ TEST(a_shared_machine_is_reported_only_if_another_could_take_the_replica)
     assert_false(is_shared("1122", -1, first_three));
     assert_false(is_shared("1111", -1, first_three));
     assert_false(is_shared("1234", -1, first_three));
+}
+
+static const char *quorum_domain(const char *machines, const char *racks, struct placement assigned)
+{
+    struct placement_broker places[BROKERS_MAX];
+    struct wanted_broker brokers[BROKERS_MAX] = { 0 };
+    struct wanted_partition p = { .n = assigned.n };
+    struct survival best[LIMIT_REPLICATION + 1];
+    const struct wanted w = { .brokers = brokers,
+                              .brokers_n = brokers_of(machines, racks, places) };
+    for (size_t i = 0; i < w.brokers_n; i++) brokers[i].place = places[i];
+    for (size_t i = 0; i < assigned.n; i++) p.replicas[i].broker = assigned.brokers[i];
+    machines_best_survival(&w, best);
+    const char *domain = machines_quorum_domain(&w, best, &p);
+    return domain != NULL ? domain : "";
+}
+
+TEST(a_quorum_on_one_machine_or_rack_is_reported_if_another_placement_survives)
+{
+    const struct placement three = { { 1, 2, 3 }, 3 }, five = { { 1, 2, 3, 4, 6 }, 5 };
+    assert_string_equal(quorum_domain("1112233", NULL, five), "machine");
+    assert_string_equal(quorum_domain("1122333", NULL, five), "");
+    assert_string_equal(quorum_domain("1112131", NULL, five), "");
+    assert_string_equal(quorum_domain("1234567", "aaabbcc", five), "rack");
+    assert_string_equal(quorum_domain("1234", "aabc", three), "rack");
+    assert_string_equal(quorum_domain("1234", "aabb", three), "");
+    assert_string_equal(quorum_domain("1234", "aabc", (struct placement){ { 1, 2 }, 2 }), "");
+}
+
+TEST(a_rebalance_takes_the_quorum_off_one_machine)
+{
+    struct cluster c;
+    cluster_init(&c, "1112233", (struct placement){ { 1, 2, 3, 4, 6 }, 5 });
+    c.plan.evens_out = true;
+    balance_plan(&c.plan);
+    for (size_t i = 0; i < PARTITIONS; i++)
+        assert_string_equal(quorum_domain("1112233", NULL, c.partitions[i].to), "");
+}
+
+TEST(a_decommission_waits_for_the_broker_in_maintenance_that_keeps_the_quorum_spread)
+{
+    struct cluster c;
+    cluster_init(&c, "112233", (struct placement){ { 1, 3, 5 }, 3 });
+    c.brokers[0].role = BALANCE_DRAINED;
+    c.brokers[1].role = BALANCE_FROZEN;
+    balance_plan(&c.plan);
+    assert_int_equal(c.brokers[0].after.replicas, PARTITIONS);
+    assert_ptr_equal(c.partitions[0].awaited, &c.brokers[1]);
+    c.brokers[0].is_offline = true;
+    balance_plan(&c.plan);
+    assert_int_equal(c.brokers[0].after.replicas, 0);
+}
+
+TEST(a_higher_replication_factor_waits_for_the_only_broker_of_the_third_machine)
+{
+    struct cluster c;
+    cluster_init(&c, "11223", (struct placement){ { 1, 3 }, 2 });
+    c.partitions[0].replication = 3;
+    c.brokers[4].role = BALANCE_FROZEN;
+    balance_plan(&c.plan);
+    assert_int_equal(c.partitions[0].to.n, 2);
 }
