@@ -9,6 +9,8 @@
  * 5 read_next ..    what the log has and the tables    cannot be read: said
  *   on_entries      do not is applied, committed or
  *                   not: nobody else can tell any more
+ *   ask_brokers     newer metadata that a broker has   brokers that do not respond are named
+ *                   cached is merged into the tables
  * 6 found           the tables, one transaction;       each step is whole or is done again
  *                   then a log that begins behind them
  * 7 on_promised     its term is promised; `founding`   -
@@ -29,6 +31,7 @@
 #include "common/raft/configuration.h"
 #include "controller/bootstrap/founding_file.h"
 #include "controller/context/context.h"
+#include "controller/recovery/catch_up.h"
 #include "controller/recovery/inquiry.h"
 #include "controller/recovery/refounding.h"
 #include "controller/state/apply.h"
@@ -39,7 +42,7 @@
 enum {
     READ_BYTES = 4 << 20,
     PEERS_MAX = 3 * FOUNDING_MEMBERS_MAX,
-    TEXT_BYTES = 2048,
+    TEXT_BYTES = 3072,
 };
 
 struct refounder {
@@ -71,6 +74,7 @@ struct refounder {
     struct err unread; /* why the end of the log was not; "" = it was */
     bool is_full, is_refused;
     uint64_t version; /* up to which the metadata is kept; 0 = it was found so by an earlier try */
+    struct catch_up *catch_up;
     /* 7, 8 */
     struct hard_state_put promise;
     bool is_done;
@@ -91,6 +95,7 @@ static void read_next(struct refounder *r);
 static void on_entries(struct rlog_read *op, enum status result);
 static void close_log(struct refounder *r);
 static void on_log_closed(struct rlog_close *op);
+static void ask_brokers(struct refounder *r);
 static void found(struct refounder *r);
 static void on_promised(struct hard_state_put *put);
 static void on_ending(struct env_deferred *d);
@@ -140,6 +145,7 @@ static void on_node_closed(void *arg)
 
 void refounder_free(struct refounder *r)
 {
+    catch_up_free(r->catch_up);
     inquiry_free(r->inquiry);
     if (r->is_node_open) node_free(&r->node);
     free(r);
@@ -605,8 +611,33 @@ static void on_log_closed(struct rlog_close *op)
         no_room(r);
     else if (r->unread.text[0] != '\0' && uuid_is_zero(store_facts(r->store)->cluster_id))
         fail(r, &r->unread); /* nothing at all would be kept */
+    else if (r->opts.has_asked_brokers)
+        found(r);
+    else
+        ask_brokers(r);
+}
+
+static void on_caught_up(void *owner, enum status result, const struct err *err)
+{
+    struct refounder *r = owner;
+    uint32_t term = term_above(r, r->state.replica_id); /* the merge may have raised it */
+    if (term > r->term) r->term = term;
+    if (result == STATUS_DISK_FULL)
+        no_room(r);
+    else if (result != STATUS_OK)
+        fail(r, err);
     else
         found(r);
+}
+
+static void ask_brokers(struct refounder *r)
+{
+    r->catch_up = catch_up_start(&(struct catch_up_opts){ .env = r->env,
+                                                          .account = &r->node.account,
+                                                          .self = &r->node.identity,
+                                                          .store = r->store,
+                                                          .cb = on_caught_up,
+                                                          .owner = r });
 }
 
 /* ---- 6: the new group ---- */
@@ -704,12 +735,8 @@ static void say_done(struct refounder *r)
             "Not kept: the last entries of its log, which could not be read. The log "
             "was moved to metadata.unread. The error was: %s\n",
             r->unread.text);
-    say(r, "Possibly lost: later changes that the other controllers committed while "
-           "this one was offline. The\n"
-           "records of a topic created in that time stay on the brokers' disks. A "
-           "topic deleted in that time is\n"
-           "listed again.\n\n"
-           "Next: start this controller without --recover. Then start the other "
+    if (r->catch_up != NULL) say(r, "%s", catch_up_report(r->catch_up));
+    say(r, "\nNext: start this controller without --recover. Then start the other "
            "controllers with EMPTY data\n"
            "directories, never with their old ones, and run `flotilla controller add "
            "ID@HOST:PORT` for each.\n");

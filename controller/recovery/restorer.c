@@ -136,8 +136,11 @@ static void refound(struct restorer *r)
         durable_sync_folder(r->env, r->opts.config->data);
     }
     close_directory(r);
-    r->refounder = refounder_start(&(struct refounder_opts){
-        .env = r->env, .config = r->opts.config, .on_done = on_refounded, .owner = r });
+    r->refounder = refounder_start(&(struct refounder_opts){ .env = r->env,
+                                                             .config = r->opts.config,
+                                                             .has_asked_brokers = true,
+                                                             .on_done = on_refounded,
+                                                             .owner = r });
 }
 
 /* ---- 4 ---- */
