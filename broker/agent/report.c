@@ -66,6 +66,7 @@ struct report {
     uint64_t noted_generation;           /* earlier changes of the catalog have been examined */
     size_t active_n;                     /* examined by the last put_active */
     uint64_t transaction_timeout_max_ms; /* 0: not set */
+    bool names_topics;
     bool needs_full, was_full;
     uint32_t strangers_crc, strangers_crc_filled;
     bool has_strangers, has_strangers_filled;
@@ -178,6 +179,11 @@ static void put_members(const struct filling *f, const struct replica_facts *rf,
 void report_set_transaction_timeout_max(struct report *r, uint64_t timeout_ms)
 {
     r->transaction_timeout_max_ms = timeout_ms;
+}
+
+void report_name_topics(struct report *r, bool names_topics)
+{
+    r->names_topics = names_topics;
 }
 
 static uint32_t overdue_transaction_minutes(const struct report *r, const struct partition *p)
@@ -331,7 +337,12 @@ static void put_hosted(void *arg, const struct catalog_hosted *h)
     n->standing_filled = standing_of(&x);
     n->progress_filled = progress_of(&x);
     n->is_filled = is_due(f, n, &x);
-    if (n->is_filled) f->out->replicas.at[f->out->replicas.n++] = x;
+    if (!n->is_filled) return;
+    if (f->report->names_topics)
+        x.topic =
+            arena_slice(f->arena,
+                        slice_of_text(cluster_last_topic_name(f->report->cluster, x.topic_id)));
+    f->out->replicas.at[f->out->replicas.n++] = x;
 }
 
 static void count_hosted(void *arg, const struct catalog_hosted *h)

@@ -17,6 +17,8 @@ struct report;
 struct report *report_new(struct env *env, const struct catalog *catalog,
                           const struct cluster *cluster);
 void report_free(struct report *r);
+/* Whether each replica is reported with the name of its topic. */
+void report_name_topics(struct report *r, bool names_topics);
 /* Leaders report a transaction that is open for longer than this. Until it is set, they report none. */
 void report_set_transaction_timeout_max(struct report *r, uint64_t timeout_ms);
 /* This replica may have changed, appeared or disappeared. */

@@ -25,6 +25,7 @@
 #include "broker/agent/report.h"
 #include "broker/agent/traffic_report.h"
 #include "common/base/assert.h"
+#include "common/raft/health.h"
 #include "common/raft/lag.h"
 #include "common/security/access.h"
 #include "proto/gen/api.h"
@@ -336,6 +337,7 @@ static void take_registration(struct session *s, const struct broker_register_re
                       : answer->heartbeat_ms > HEARTBEAT_MAX_MS ? HEARTBEAT_MAX_MS
                                                                 : (uint64_t)answer->heartbeat_ms;
     s->is_held = answer->is_held;
+    report_name_topics(s->report, answer->wants_topic_names);
     s->registered_level = answer->feature_level;
     s->version_heard = answer->version;
     update_freshness(s);
@@ -486,6 +488,7 @@ static void heartbeat_start(struct session *s)
     q->image_version = cluster_version(s->opts.cluster);
     q->access_version = image_file_access_version(s->opts.image);
     q->is_shutting_down = s->is_farewell;
+    q->slow_reason = (uint8_t)host_slow_reason(s->opts.host);
     put_access_rules(s, q);
     s->opts.add_to_heartbeat(s->opts.owner, &s->arena, q);
     s->opts.before_report(s->opts.owner);

@@ -5,12 +5,13 @@
  * 2. Find the leader of each partition of the topic id that the tables lack.
  * 3. Propose the leaders' members as the partitions' replicas.
  *
- * Only the metadata had the topic's name and settings. The operator gives the name, and the topic
- * gets settings that delete nothing. */
+ * The operator gives the name, which is checked against the one that the brokers remember. Only the
+ * metadata had the topic's settings, so it gets ones that delete nothing. */
 #include "common/config/internal_topic.h"
 #include "common/config/staging_topic.h"
 #include "controller/api/admin_command.h"
 #include "controller/plan/seen.h"
+#include "controller/reconcile/missed_changes.h"
 
 enum { SETTINGS_MAX = 16 };
 
@@ -80,13 +81,41 @@ static bool describe_new_topic(struct adoption *x)
     return true;
 }
 
+/* An adoption cannot be undone. A topic needs another name if its own has been taken since. */
+static bool is_name_right(struct admin_command *c)
+{
+    const struct orphan *renamed = NULL, *namesake = NULL;
+    char id[UUID_TEXT_SIZE];
+    for (const struct orphan *o = NULL;
+         (o = missed_changes_next(c->controller->reconciler, o)) != NULL;) {
+        bool has_id = uuid_equal(o->replica.topic_id, c->q.topic_id);
+        bool has_name = slice_equal_text(c->q.topic, o->topic);
+        if (has_id && has_name) return true;
+        if (has_id && o->topic[0] != '\0') renamed = o;
+        if (has_name) namesake = o;
+    }
+    if (namesake != NULL) {
+        uuid_to_text(namesake->replica.topic_id, id);
+        admin_command_refuse(c, STATUS_CONFLICT,
+                             "'%s' is the name of another missed topic, whose id is %s.",
+                             namesake->topic, id);
+        return false;
+    }
+    if (renamed == NULL || c->q.is_forced) return true;
+    admin_command_refuse(
+        c, STATUS_CONFLICT,
+        "That is the id of topic '%s'. To adopt it under another name, add --force.",
+        renamed->topic);
+    return false;
+}
+
 static bool describe_topic(struct adoption *x)
 {
     struct admin_command *c = x->command;
     struct topic_row row;
     enum status s = query_topic_by_id(metadata_group_store(c->controller->metadata), c->arena,
                                       c->q.topic_id, &row);
-    if (s == STATUS_NOT_FOUND) return describe_new_topic(x);
+    if (s == STATUS_NOT_FOUND) return describe_new_topic(x) && is_name_right(c);
     if (s != STATUS_OK) return refuse_for_memory(x);
     x->topic->partitions_before = row.partitions;
     if (slice_equal_text(c->q.topic, row.name)) return true;
@@ -155,6 +184,10 @@ static bool describe_partitions(struct adoption *x)
     if (leaders == NULL) return refuse_for_memory(x);
     sessions_seen(c->controller->sessions, &x->seen);
     int32_t before = x->topic->partitions_before, after = find_leaders(x, leaders);
+    if (after == before && before > 0 && c->q.succeeds_if_done) {
+        admin_command_done(c, "the metadata has all of its partitions. Nothing was changed");
+        return false;
+    }
     if (after == before) {
         admin_command_refuse(c, STATUS_NOT_FOUND,
                              "No broker has an unknown partition with that topic id.");

@@ -8,6 +8,7 @@
 #include "controller/api/handlers.h"
 #include "controller/api/reassignment.h"
 #include "controller/plan/seen.h"
+#include "controller/reconcile/missed_changes.h"
 #include "controller/state/query_wanted.h"
 
 enum { ELECT_MS = 60000 };
@@ -238,11 +239,15 @@ static bool founder_is_gone(struct admin_command *c, const struct target *t)
 
 static bool is_ripe(struct admin_command *c, const struct target *t)
 {
+    struct err why;
     if (has_leader(c, t->partition))
         admin_command_refuse(c, STATUS_CONFLICT,
                              "%s-%d has a leader and a quorum, so there is nothing to recover. To "
                              "rebuild one replica, use `flotilla partition replace`.",
                              t->topic.name, c->q.partition);
+    else if (reconciler_may_be_outdated(c->controller->reconciler, t->partition, &why))
+        admin_command_refuse(c, STATUS_CONFLICT, "Cannot recover %s-%d: %s.", t->topic.name,
+                             c->q.partition, why.text);
     else if (!t->partition->founded && !founder_is_gone(c, t) &&
              !reconciler_refounding_failed(c->controller->reconciler, t->partition))
         admin_command_refuse(

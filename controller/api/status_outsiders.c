@@ -1,5 +1,9 @@
 #include "controller/api/status_outsiders.h"
 
+#include "controller/reconcile/missed_changes.h"
+
+enum { MISSED_TOPICS_MAX = 64 };
+
 static bool add_missing_controllers(struct controller *c, struct arena *arena,
                                     struct string_array *out)
 {
@@ -38,9 +42,26 @@ static bool add_rejected_brokers(struct controller *c, struct arena *arena,
     return true;
 }
 
+static bool add_missed_topics(struct controller *c, struct arena *arena,
+                              struct cluster_status_missed_topic_array *out)
+{
+    if (!cluster_status_missed_topic_array_init(out, arena, MISSED_TOPICS_MAX)) return false;
+    out->n = 0;
+    for (const struct orphan *o = NULL;
+         out->n < MISSED_TOPICS_MAX && (o = missed_changes_next(c->reconciler, o)) != NULL;) {
+        uint32_t i = 0;
+        while (i < out->n && !uuid_equal(out->at[i].topic_id, o->replica.topic_id)) i++;
+        if (i < out->n || !missed_changes_is_adoptable(c->reconciler, o)) continue;
+        out->at[out->n].topic_id = o->replica.topic_id;
+        out->at[out->n++].topic = slice_of_text(o->topic);
+    }
+    return true;
+}
+
 bool status_add_outsiders(struct controller *c, struct arena *arena,
                           struct cluster_status_response *out)
 {
     return add_missing_controllers(c, arena, &out->missing_controllers) &&
+           add_missed_topics(c, arena, &out->missed_topics) &&
            add_rejected_brokers(c, arena, &out->rejected_brokers);
 }

@@ -2,6 +2,7 @@
 #include "controller/plan/planning.h"
 
 #include "common/base/assert.h"
+#include "controller/plan/orphans.h"
 #include "controller/plan/seen.h"
 
 /* ---- what all partitions have in common ---- */
@@ -148,6 +149,7 @@ static bool founding_voter_is_gone(const struct planning *g, const struct wanted
 static void tell_leaderless(struct planning *g, const struct wanted_partition *p)
 {
     size_t voters = 0, running = 0, intact = 0;
+    struct err why;
     for (size_t i = 0; i < p->n; i++) {
         if (!p->replicas[i].voter) continue;
         voters++;
@@ -156,6 +158,8 @@ static void tell_leaderless(struct planning *g, const struct wanted_partition *p
     }
     if (running > voters / 2 || intact > voters / 2)
         planning_blocked(g, "no leader yet: %zu of %zu voters online", running, voters);
+    else if (orphans_may_supersede(g->w, p, g->s, &why))
+        planning_blocked(g, "%s", why.text);
     else if (!p->founded && !p->deleting && founder_is_lost(p))
         planning_blocked(g,
                          "the log chosen for forced recovery is lost. To recover from another "
@@ -304,6 +308,7 @@ static void bury(struct planning *g, const struct wanted_partition *p,
 void plan_partition(struct planning *g, const struct wanted_partition *p)
 {
     ASSERT(!p->deleting);
+    if (plan_orphans(g, p)) return;
     const struct seen_leader *leader = leader_of(g, p);
     record_founded(g, p, leader);
     for (size_t i = 0; i < p->n; i++) plan_replica(g, p, &p->replicas[i], leader);
@@ -315,6 +320,7 @@ void plan_partition(struct planning *g, const struct wanted_partition *p)
     enum membership_kind members = plan_members(g, p, leader);
     bury(g, p, leader);
     plan_catch_up(g, p, leader);
+    plan_slow_leader(g, p, leader);
     if (members != MEMBERSHIP_SETTLED && members != MEMBERSHIP_WAITS) return;
     if (plan_maintenance(g, p, leader) || members != MEMBERSHIP_SETTLED) return;
     plan_raise(g, p);
@@ -362,6 +368,7 @@ static bool majority_has_closed(struct planning *g, const struct wanted_partitio
 bool plan_closing(struct planning *g, const struct wanted_partition *p)
 {
     ASSERT(p->deleting);
+    if (plan_orphans(g, p)) return false;
     const struct seen_group *group = reconcile_leader(p, g->s);
     const struct seen_leader *leader = leader_of(g, p);
     record_founded(g, p, leader);

@@ -65,9 +65,12 @@ void plan_rebalance(struct planning *g, const struct wanted_partition *p,
 {
     if (g->s->rebalance == NULL) return;
     struct rebalance_schedule when = rebalance_schedule(g->s->rebalance, p, g->s, g->now_ms);
-    if (when.due_ms == 0 || (when.is_backing_off && g->now_ms < when.due_ms)) return;
+    if (when.due_ms == 0) return;
     struct action x = transfer_to(p, leader, wanted_preferred(p));
-    planning_take_at(g, &x, when.due_ms);
+    if (when.is_backing_off && g->now_ms < when.due_ms)
+        planning_announce(g, &x, when.due_ms);
+    else
+        planning_take_at(g, &x, when.due_ms);
 }
 
 static bool can_take_over(const struct planning *g, const struct wanted_partition *p,
@@ -76,6 +79,16 @@ static bool can_take_over(const struct planning *g, const struct wanted_partitio
     const struct seen_member *m = seen_member_find(leader, r->replica_id);
     return m != NULL && m->voter && seen_why_unfit(g->s, p, r) == NULL &&
            seen_progress(g->s, p, r, leader) == PROGRESS_CAUGHT_UP;
+}
+
+void plan_slow_leader(struct planning *g, const struct wanted_partition *p,
+                      const struct seen_leader *leader)
+{
+    if (seen_broker_find(g->s, leader->node_id)->slow_reason == SLOW_NONE) return;
+    for (const struct wanted_replica *r = p->replicas; r < p->replicas + p->n; r++)
+        if (can_take_over(g, p, r, leader))
+            planning_waits(g, "wait for slow broker %d to transfer its leadership",
+                           (int)leader->node_id);
 }
 
 static uint16_t *hand_overs_to(struct planning *g, int32_t broker)

@@ -24,6 +24,7 @@ static const char *const action_names[ACTION_KINDS] = {
     [ACTION_ERASED] = "erased",
     [ACTION_FINISH_DELETE] = "finish_delete",
     [ACTION_RAISE] = "raise_replication",
+    [ACTION_ADOPT] = "adopt_replicas",
 };
 
 const char *action_name(enum action_kind kind)
@@ -53,6 +54,7 @@ static const struct {
     [ACTION_ERASED] = { .before = "record the deletion of" },
     [ACTION_FINISH_DELETE] = { .alone = "free the topic's name" },
     [ACTION_RAISE] = { .alone = "add replicas" },
+    [ACTION_ADOPT] = { .alone = "adopt the replicas that the controllers missed" },
 };
 
 static bool is_change_of_members(enum action_kind kind)
@@ -203,6 +205,13 @@ void planning_take_at(struct planning *g, const struct action *action, uint64_t 
         planning_take(g, action);
     else if (g->verdict != NULL)
         note_next(g, action, at_ms);
+}
+
+void planning_announce(struct planning *g, const struct action *action, uint64_t at_ms)
+{
+    if (g->verdict == NULL || g->verdict->kind != VERDICT_SETTLED) return;
+    describe(action, g->verdict->next_action, sizeof g->verdict->next_action);
+    g->verdict->next_try_ms = at_ms;
 }
 
 bool planning_was_done(const struct planning *g, enum action_kind kind, uint64_t raft_group,

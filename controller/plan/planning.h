@@ -28,6 +28,8 @@ struct planning {
 void planning_take(struct planning *g, const struct action *action);
 /* The same, not before then. */
 void planning_take_at(struct planning *g, const struct action *action, uint64_t at_ms);
+/* Names a later action of a partition that counts as settled until then. */
+void planning_announce(struct planning *g, const struct action *action, uint64_t at_ms);
 /* Nothing can be done about this now. */
 __attribute__((format(printf, 2, 3))) void planning_blocked(struct planning *g, const char *format,
                                                             ...);
@@ -68,9 +70,15 @@ void plan_catch_up(struct planning *g, const struct wanted_partition *p,
                    const struct seen_leader *leader);
 void plan_rebalance(struct planning *g, const struct wanted_partition *p,
                     const struct seen_leader *leader);
+/* plan_sync.c: explains that a slow broker is about to give up this leadership. */
+void plan_slow_leader(struct planning *g, const struct wanted_partition *p,
+                      const struct seen_leader *leader);
 /* plan_sync.c: moves leadership away from a broker in maintenance. False if it has nothing to do. */
 bool plan_maintenance(struct planning *g, const struct wanted_partition *p,
                       const struct seen_leader *leader);
+/* plan_orphans.c: adopts or stops replicas that the tables lack. True if the tables are outdated, so
+ * that no other rule may act on the partition. */
+bool plan_orphans(struct planning *g, const struct wanted_partition *p);
 /* plan_raise.c: the wish for -1 replicas can be fulfilled further. */
 void plan_raise(struct planning *g, const struct wanted_partition *p);
 

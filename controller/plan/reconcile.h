@@ -22,6 +22,7 @@
 #ifndef FLOTILLA_CONTROLLER_PLAN_RECONCILE_H
 #define FLOTILLA_CONTROLLER_PLAN_RECONCILE_H
 
+#include "common/base/slow_reason.h"
 #include "common/base/uuid.h"
 #include "controller/plan/ailments.h"
 #include "controller/plan/attempts.h"
@@ -70,8 +71,9 @@ struct wanted_tombstone {
 
 struct wanted_broker {
     struct placement_broker
-        place; /* node id, rack; usable = active; replicas and leaders counted */
-    bool held; /* a new folder under a known id: waits to be replaced */
+        place;                 /* node id, rack; usable = active; replicas and leaders counted */
+    bool held;                 /* a new folder under a known id: waits to be replaced */
+    bool is_registration_void; /* it has not registered since the controllers were recovered */
     bool is_in_maintenance;
     /* kept by the runner, not by the tables */
     size_t requests; /* that it has not answered yet */
@@ -133,6 +135,7 @@ struct seen_broker {
     bool connected;
     bool is_stopping; /* its last heartbeat announced a clean shutdown */
     bool is_disk_low;
+    enum slow_reason slow_reason;
     uint64_t connected_ms; /* when its session last became alive */
     uint64_t heard_ms;     /* last heartbeat that brought what follows up to date; 0 = never */
     const struct seen_replica *replicas; /* sorted by (raft_group, replica_id) */
@@ -142,11 +145,14 @@ struct seen_broker {
     size_t led_omitted_n; /* it leads these too, but they are not part of this comparison */
 };
 
+struct orphans;
+
 struct seen {
     const struct seen_broker *brokers; /* by node id */
     size_t brokers_n;
     const struct ailments *ailments;   /* how long it has been so; NULL: nobody counts */
     const struct rebalance *rebalance; /* NULL: auto.leader.rebalance.enable is off */
+    const struct orphans *orphans;     /* NULL: the controllers were never recovered */
 };
 
 /* ---- what to do ---- */
@@ -171,6 +177,7 @@ enum action_kind {
     ACTION_ERASED,          /* erased_replicas */
     ACTION_FINISH_DELETE,   /* finish_delete: the topic's name is free */
     ACTION_RAISE,           /* assign_partition: the wish can be fulfilled further */
+    ACTION_ADOPT,           /* adopt_replicas: the Raft group has members that a recovery missed */
     ACTION_KINDS
 };
 
@@ -199,6 +206,7 @@ struct action {
     bool set_created, set_voter, set_founded; /* RECORD */
     struct action_member members[PLAN_REPLICAS_MAX]; /* START, REFOUND: NodeMembers */
     size_t members_n;
+    size_t staying_n;           /* ADOPT: the members after so many leave */
     struct placement placement; /* RAISE: the whole new assignment */
 };
 

@@ -136,6 +136,7 @@ const char *seen_why_unfit(const struct seen *s, const struct wanted_partition *
     const struct seen_replica *x = seen_replica_find(b, p->raft_group, r->replica_id);
     if (r->is_in_maintenance) return "is in maintenance";
     if (b != NULL && b->is_disk_low) return "is low on disk space";
+    if (b != NULL && b->slow_reason != SLOW_NONE) return "is much slower than its peers";
     return x != NULL && x->state == SEEN_DAMAGED ? "has a corrupt log" : NULL;
 }
 

@@ -1,4 +1,5 @@
 /* Recognizes the partitions that the reconciler can leave alone until something changes. */
+#include "controller/plan/orphans.h"
 #include "controller/plan/reconcile.h"
 #include "controller/plan/seen.h"
 
@@ -28,6 +29,7 @@ bool reconcile_is_steady(const struct wanted *w, const struct wanted_partition *
 {
     const struct seen_group *group = reconcile_leader(p, s);
     if (p->deleting || !p->founded || group == NULL) return false;
+    if (orphans_are_running(s->orphans, p)) return false;
     const struct seen_leader *leader = &group->leader;
     if (!leader->serving || !leader->configuration_committed || leader->members_n != p->n)
         return false;

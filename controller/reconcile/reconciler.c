@@ -24,6 +24,7 @@
 #include "common/base/assert.h"
 #include "controller/plan/seen.h"
 #include "controller/reconcile/balancer.h"
+#include "controller/reconcile/missed_changes.h"
 #include "controller/reconcile/reconciler_private.h"
 #include "controller/state/query_wanted.h"
 
@@ -78,6 +79,7 @@ struct reconciler *reconciler_new(const struct reconciler_opts *opts)
         const char *name = action_name(i);
         r->begun[i] = metric_counter(begun, &name);
     }
+    missed_changes_watch(r);
     keep_cache_warm(r);
     return r;
 }
@@ -133,6 +135,7 @@ void reconciler_free(struct reconciler *r)
 {
     if (r == NULL) return;
     reconciler_follow(r);
+    missed_changes_unwatch(r);
     balancer_free(r->balancer);
     wanted_cache_free(r->cache);
     attempts_close(&r->attempts);
@@ -218,6 +221,7 @@ void reconciler_put_wishes(const struct reconciler *r, const struct wanted *w)
 void reconciler_add_history(const struct reconciler *r, struct seen *seen)
 {
     seen->ailments = &r->ailments;
+    seen->orphans = missed_changes_orphans(r);
     seen->rebalance = r->opts.auto_leader_rebalance ? &r->rebalance : NULL;
 }
 

@@ -32,6 +32,7 @@ struct reconciler {
     struct attempts attempts;
     struct ailments ailments;
     struct rebalance rebalance;
+    struct orphans *orphans; /* owned by the sessions */
     struct wanted_cache *cache;
     struct wanted all; /* what reconciler_wanted returned last */
     struct worklist worklist;

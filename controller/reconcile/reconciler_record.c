@@ -81,6 +81,22 @@ static void fill_raise(const struct action *a, int32_t brokers[LIMIT_REPLICATION
         (struct int32_array){ .at = brokers, .n = (uint32_t)a->placement.n };
 }
 
+static void fill_adopt(const struct action *a,
+                       struct metadata_command_adopted_replica out[PLAN_REPLICAS_MAX],
+                       struct metadata_command *c)
+{
+    c->kind = METADATA_COMMAND_ADOPT_REPLICAS;
+    metadata_command_adopt_replicas_init(&c->adopt_replicas);
+    for (size_t i = 0; i < a->members_n; i++)
+        out[i] = (struct metadata_command_adopted_replica){ .broker_id = a->members[i].broker,
+                                                            .replica_id = a->members[i].replica_id,
+                                                            .is_voter = a->members[i].voter,
+                                                            .is_leaving = i >= a->staying_n };
+    c->adopt_replicas.raft_group = a->raft_group;
+    c->adopt_replicas.replicas.at = out;
+    c->adopt_replicas.replicas.n = (uint32_t)a->members_n;
+}
+
 /* Only the folder that was seen: not one that came meanwhile. */
 static void fill_replace_broker(const struct reconciler *r, const struct action *a,
                                 struct metadata_command *c)
@@ -100,6 +116,9 @@ static void word_replacement(const struct action *a, struct err *news)
             news,
             "replacing replica automatically partition=%s-%d broker=%d replica=%llu reason=\"%s\"",
             a->topic, a->partition, a->broker, (unsigned long long)a->replica_id, a->why);
+    else if (a->kind == ACTION_ADOPT)
+        err_set(news, "adopted replicas that a recovery had missed partition=%s-%d reported_by=%d",
+                a->topic, a->partition, a->broker);
     else if (a->kind == ACTION_REPLACE_BROKER)
         err_set(
             news,
@@ -125,6 +144,7 @@ static void propose(struct record *x, const struct action *actions, size_t n)
     struct metadata_command c;
     struct metadata_command_recorded recorded[RECORD_MAX];
     struct command_replica replicas[RECORD_MAX];
+    struct metadata_command_adopted_replica adopted[PLAN_REPLICAS_MAX];
     int32_t brokers[LIMIT_REPLICATION];
     switch (actions[0].kind) {
     case ACTION_RECORD: fill_recorded(actions, n, recorded, &c); break;
@@ -149,6 +169,7 @@ static void propose(struct record *x, const struct action *actions, size_t n)
         c.finish_delete = reconciler_finish_delete(x->reconciler, actions[0].topic_id);
         break;
     case ACTION_RAISE: fill_raise(&actions[0], brokers, &c); break;
+    case ACTION_ADOPT: fill_adopt(&actions[0], adopted, &c); break;
     default: UNREACHABLE(); /* record_is_command */
     }
     command_start(x->reconciler->opts.metadata, &x->op, &c);

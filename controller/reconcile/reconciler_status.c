@@ -3,6 +3,7 @@
 
 #include "common/base/assert.h"
 #include "controller/plan/seen.h"
+#include "controller/reconcile/missed_changes.h"
 #include "controller/reconcile/reconciler_private.h"
 #include "controller/state/query_wanted.h"
 
@@ -179,6 +180,7 @@ static void topic_view_open(struct reconciler *r, const struct cached_topic *t, 
     bool fits = sessions_seen_of(r->opts.sessions, &v->arena, &v->wanted, &v->seen);
     ASSERT(fits); /* LIMIT_PARTITIONS_PER_TOPIC is far below the arena's limit */
     v->seen.ailments = &r->ailments;
+    v->seen.orphans = missed_changes_orphans(r);
     r->examined += n;
 }
 

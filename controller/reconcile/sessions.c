@@ -11,6 +11,8 @@
 #include "common/base/assert.h"
 #include "common/base/hash_table.h"
 #include "common/base/limits.h"
+#include "common/config/topic.h"
+#include "controller/plan/orphans.h"
 
 struct report_key {
     uint64_t raft_group, replica_id;
@@ -65,6 +67,9 @@ struct sessions {
     struct group_set changed_groups; /* since sessions_take_changes */
     uint32_t highest_term;
     struct traffic_history traffic;
+    struct orphans orphans;
+    bool (*is_orphan)(void *arg, uint64_t raft_group, uint64_t replica_id); /* may be NULL */
+    void *is_orphan_arg;
     struct env_timer watch;
 };
 
@@ -299,16 +304,9 @@ static struct report *report_room(struct session *x, uint64_t raft_group, uint64
     return r;
 }
 
-/* NULL unless the replica leads. */
-static struct seen_group *group_new(const struct session *x,
-                                    const struct broker_heartbeat_replica *q)
+static void take_view(const struct session *x, const struct broker_heartbeat_replica *q,
+                      struct seen_leader *l)
 {
-    if (!q->is_leader) return NULL;
-    struct seen_group *group = malloc(sizeof *group);
-    ASSERT(group != NULL);
-    struct seen_leader *l = &group->leader;
-    *group =
-        (struct seen_group){ .raft_group = q->raft_group, .closing_in_log = q->is_closing_in_log };
     l->replica_id = q->replica_id;
     l->node_id = x->node_id;
     l->term = q->term;
@@ -323,7 +321,45 @@ static struct seen_group *group_new(const struct session *x,
                                   .voter = q->members.at[i].role == GROUP_ROLE_VOTER,
                                   .match_index = q->members.at[i].match_index,
                                   .sync = (enum seen_sync)q->members.at[i].sync };
+}
+
+/* NULL unless the replica leads. */
+static struct seen_group *group_new(const struct session *x,
+                                    const struct broker_heartbeat_replica *q)
+{
+    if (!q->is_leader) return NULL;
+    struct seen_group *group = malloc(sizeof *group);
+    ASSERT(group != NULL);
+    *group =
+        (struct seen_group){ .raft_group = q->raft_group, .closing_in_log = q->is_closing_in_log };
+    take_view(x, q, &group->leader);
     return group;
+}
+
+struct orphans *sessions_index_orphans(struct sessions *s,
+                                       bool (*is_orphan)(void *arg, uint64_t raft_group,
+                                                         uint64_t replica_id),
+                                       void *arg)
+{
+    s->is_orphan = is_orphan;
+    s->is_orphan_arg = arg;
+    return &s->orphans;
+}
+
+/* Returns whether the replica is an orphan. */
+static bool index_orphan(struct sessions *s, const struct session *x, const struct report *r,
+                         const struct broker_heartbeat_replica *q)
+{
+    if (s->is_orphan == NULL || !s->is_orphan(s->is_orphan_arg, q->raft_group, q->replica_id)) {
+        orphans_remove(&s->orphans, x->node_id, &r->seen);
+        return false;
+    }
+    struct orphan orphan = { .replica = r->seen,
+                             .is_closing = q->is_closing_in_log || q->is_closing_committed };
+    take_view(x, q, &orphan.view);
+    if (topic_name_is_valid(q->topic)) slice_to_text(q->topic, orphan.topic, sizeof orphan.topic);
+    orphans_put(&s->orphans, &orphan);
+    return true;
 }
 
 /* Whether a plan may be another one: wherever records are written indexes rise, and of those it looks only
@@ -402,7 +438,7 @@ static bool take_replica(struct sessions *s, struct session *x,
     note_leader(s, x, r);
     if (is_new || (before.group == NULL) != (r->group == NULL)) x->is_dirty = true;
     if (!x->is_dirty) x->is_dirty = !update_seen(x, r);
-    bool is_news = is_new || !is_same_to_a_plan(&before, r);
+    bool is_news = index_orphan(s, x, r, q) || is_new || !is_same_to_a_plan(&before, r);
     if (is_news) group_set_add(&s->changed_groups, q->raft_group);
     free(before.group);
     return is_news;
@@ -416,6 +452,7 @@ static void take_gone(struct sessions *s, struct session *x, struct report *r)
     x->facts.size_bytes -= r->seen.size_bytes;
     group_set_add(&s->changed_groups, r->key.raft_group);
     note_leader(s, x, r);
+    orphans_remove(&s->orphans, x->node_id, &r->seen);
     report_free(x, r);
     x->is_dirty = true;
 }
@@ -449,6 +486,7 @@ static void take_facts(struct session *x, const struct broker_heartbeat_request 
     enum { STRANGERS_MAX = 256, NAME_SIZE = 300 };
     struct session_facts *f = &x->facts;
     f->is_disk_low = q->disk_free_bytes == 0 && q->disk_total_bytes > 0;
+    f->slow_reason = (enum slow_reason)q->slow_reason;
     f->disk_free_bytes = q->disk_free_bytes;
     f->disk_low_free_bytes = q->disk_low_free_bytes;
     f->image_version = q->image_version;
@@ -643,6 +681,7 @@ static struct seen_broker seen_broker_of(const struct session *x)
                                  .is_stopping = x->facts.is_shutting_down,
                                  .connected_ms = x->alive_ms,
                                  .is_disk_low = x->facts.is_disk_low,
+                                 .slow_reason = x->facts.slow_reason,
                                  .heard_ms = x->reported_ms };
 }
 
@@ -773,7 +812,8 @@ bool sessions_seen_where(struct sessions *s, struct arena *a,
 static bool is_same_broker(const struct seen_broker *a, const struct seen_broker *b)
 {
     return a->connected == b->connected && a->connected_ms == b->connected_ms &&
-           a->is_stopping == b->is_stopping && a->is_disk_low == b->is_disk_low;
+           a->is_stopping == b->is_stopping && a->is_disk_low == b->is_disk_low &&
+           a->slow_reason == b->slow_reason;
 }
 
 void sessions_take_changes(struct sessions *s, struct group_changes *to)

@@ -53,6 +53,7 @@ struct session_facts {
     uint64_t size_bytes; /* of the logs of its replicas */
     size_t leaderships;
     bool is_disk_low;
+    enum slow_reason slow_reason;
     uint64_t image_version;  /* of the metadata that it serves from */
     uint64_t access_version; /* of the access tables that it enforces and has on disk */
     bool is_shutting_down;
@@ -74,6 +75,11 @@ bool sessions_seen_of(struct sessions *s, struct arena *a, const struct wanted *
 bool sessions_seen_where(struct sessions *s, struct arena *a,
                          bool (*matches)(void *arg, uint64_t raft_group, uint64_t replica_id),
                          void *arg, struct seen *out);
+/* From now on, reports of replicas for which `is_orphan` holds are also kept in the returned index. */
+struct orphans *sessions_index_orphans(struct sessions *s,
+                                       bool (*is_orphan)(void *arg, uint64_t raft_group,
+                                                         uint64_t replica_id),
+                                       void *arg);
 /* Adds to `to` what has changed for the planner since the last call. */
 void sessions_take_changes(struct sessions *s, struct group_changes *to);
 /* For people. */

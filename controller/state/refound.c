@@ -27,6 +27,18 @@ bool refound_is_done(struct store *s, uint64_t replica_id)
     return number(s, "SELECT count(*) FROM controllers WHERE replica_id = ?", replica_id) > 0;
 }
 
+bool refound_has_happened(const struct store *s)
+{
+    return s->facts.applied_index >= REFOUND_MISSED_MAX;
+}
+
+/* Until a broker registers again, it may have replicas that the tables lack. */
+static void void_registrations(struct store *s)
+{
+    struct sql q = sql_begin(s, "UPDATE brokers SET registered_ms = 0");
+    sql_run(&q);
+}
+
 static void leave_alone(struct store *s, const struct refound *x)
 {
     struct sql q = sql_begin(s, "DELETE FROM controllers");
@@ -69,6 +81,7 @@ enum status refound_tables(struct store *s, const struct refound *x)
         store_begin(s);
         leave_alone(s, x);
         raise_counters(s, x);
+        void_registrations(s);
         begin_versions(s, index);
         s->facts.cluster_id = x->cluster_id;
         if (s->facts.feature_level == FEATURE_LEVEL_UNKNOWN)

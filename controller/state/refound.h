@@ -27,6 +27,8 @@ struct refound {
 /* An id that nobody had in the metadata group. */
 uint64_t refound_replica_id(struct store *s, uint64_t chance);
 bool refound_is_done(struct store *s, uint64_t replica_id);
+/* The tables were once recovered or restored, so they may have missed changes. */
+bool refound_has_happened(const struct store *s);
 /* One transaction, durable when it returns. The new group's log begins behind the applied index and term.
  * DISK_FULL: nothing happened. Done already: OK, nothing changes. */
 enum status refound_tables(struct store *s, const struct refound *x);

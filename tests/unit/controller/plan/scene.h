@@ -226,6 +226,12 @@ static inline size_t scene_tell_action(const struct action *x, char *out, size_t
         for (size_t i = 0; i < x->placement.n; i++)
             n += (size_t)snprintf(out + n, size - n, " %d", (int)x->placement.brokers[i]);
         return n;
+    case ACTION_ADOPT:
+        for (size_t i = 0; i < x->members_n; i++)
+            n += (size_t)snprintf(out + n, size - n, " %llu%s",
+                                  (unsigned long long)x->members[i].replica_id,
+                                  i < x->staying_n ? "" : "L");
+        return n;
     case ACTION_REPLACE_BROKER:
         return n + (size_t)snprintf(out + n, size - n, " %d", (int)x->broker);
     case ACTION_STOP:

@@ -227,3 +227,27 @@ TEST(a_requested_election_ignores_the_back_off)
 }
 
 TEST_FIXTURE(setup, teardown)
+
+TEST(a_return_that_backs_off_is_announced_with_its_time)
+{
+    struct fixture *f = *state;
+    for (int failures = 0; failures < 2; failures++) {
+        seconds_until_transfer(f);
+        scene_do(&f->scene, "timed out");
+    }
+    compare(f);
+    struct verdict v = verdict_of(&f->scene);
+    assert_int_equal(v.kind, VERDICT_SETTLED);
+    assert_string_equal(v.next_action, "transfer leadership to replica 1 on broker 1");
+    assert_int_equal(v.next_try_ms, f->scene.now_ms + 25000);
+}
+
+TEST(a_slow_broker_gets_no_leadership_and_is_awaited_while_it_has_one)
+{
+    struct fixture *f = *state;
+    f->scene.seen_brokers[0].slow_reason = SLOW_DISK;
+    assert_int_equal(seconds_until_transfer(f), -1);
+    assert_int_equal(verdict_of(&f->scene).kind, VERDICT_SETTLED);
+    elect(&f->scene, 3, "1v 2v 3v");
+    assert_int_equal(verdict_of(&f->scene).kind, VERDICT_WORKING);
+}

@@ -1,0 +1,140 @@
+#include "controller/reconcile/missed_changes.h"
+
+#include "common/config/staging_topic.h"
+#include "controller/plan/seen.h"
+#include "controller/reconcile/reconciler_private.h"
+#include "controller/state/query_wanted.h"
+#include "controller/state/refound.h"
+
+static struct store *store_of(const struct reconciler *r)
+{
+    return metadata_group_store(r->opts.metadata);
+}
+
+static bool is_orphan(void *reconciler, uint64_t raft_group, uint64_t replica_id)
+{
+    if (!refound_has_happened(store_of(reconciler))) return false;
+    const struct wanted_partition *p = reconciler_partition(reconciler, raft_group);
+    return p == NULL || wanted_replica_find(p, replica_id) == NULL;
+}
+
+const struct orphans *missed_changes_orphans(const struct reconciler *r)
+{
+    if (!refound_has_happened(store_of(r))) return NULL;
+    r->orphans->may_adopt = store_feature_level(store_of(r)) >= FEATURE_LEVEL_4;
+    return r->orphans;
+}
+
+static bool has_tombstones(const struct reconciler *r, uint64_t raft_group)
+{
+    struct arena arena;
+    struct wanted w = { 0 };
+    arena_init(&arena, RECONCILER_ARENA_BYTES);
+    (void)query_wanted_tombstones(store_of(r), &arena, raft_group, &w);
+    arena_close(&arena);
+    return w.tombstones_n > 0;
+}
+
+const struct orphan *missed_changes_next(struct reconciler *r, const struct orphan *previous)
+{
+    const struct orphan *o = orphans_next(r->orphans, previous);
+    if (o != NULL && previous == NULL && !reconciler_refresh(r)) return NULL;
+    while (o != NULL && (o->is_closing || reconciler_partition(r, o->replica.raft_group) != NULL ||
+                         has_tombstones(r, o->replica.raft_group)))
+        o = orphans_next(r->orphans, o);
+    return o;
+}
+
+bool missed_changes_is_adoptable(const struct reconciler *r, const struct orphan *o)
+{
+    const struct cached_topic *t = wanted_cache_topic(r->cache, o->replica.topic_id);
+    if (!o->view.serving || !sessions_is_alive(r->opts.sessions, o->view.node_id)) return false;
+    return t != NULL ? (size_t)o->replica.partition >= t->partitions_n
+                     : !is_staging_topic(o->replica.topic_id);
+}
+
+bool reconciler_may_be_outdated(struct reconciler *r, const struct wanted_partition *p,
+                                struct err *why)
+{
+    struct seen seen;
+    sessions_seen(r->opts.sessions, &seen);
+    reconciler_add_history(r, &seen);
+    return orphans_may_supersede(&r->all, p, &seen, why);
+}
+
+/* ---- the guard ---- */
+
+static bool refuse_for(const struct orphan *o, struct err *why)
+{
+    char id[UUID_TEXT_SIZE];
+    uuid_to_text(o->replica.topic_id, id);
+    err_set(why,
+            "Broker %d has partition %d of this topic, which a recovery of the controllers "
+            "missed. Run: flotilla topic adopt %s --id %s",
+            (int)o->view.node_id, (int)o->replica.partition,
+            o->topic[0] != '\0' ? o->topic : "NAME", id);
+    return false;
+}
+
+/* Internal topics have fixed ids. A leaderless remnant must not block its name for ever, because
+ * it cannot be adopted. */
+static bool may_create(struct reconciler *r, const struct metadata_command_create_topic *x,
+                       struct err *why)
+{
+    for (const struct orphan *o = NULL; (o = missed_changes_next(r, o)) != NULL;) {
+        bool is_same =
+            uuid_equal(o->replica.topic_id, x->topic_id) || slice_equal_text(x->name, o->topic);
+        if (is_same && wanted_cache_topic(r->cache, o->replica.topic_id) == NULL &&
+            missed_changes_is_adoptable(r, o))
+            return refuse_for(o, why);
+    }
+    return true;
+}
+
+static bool may_grow(struct reconciler *r, const struct metadata_command_create_partitions *x,
+                     struct err *why)
+{
+    for (const struct orphan *o = NULL; (o = missed_changes_next(r, o)) != NULL;)
+        if (uuid_equal(o->replica.topic_id, x->topic_id) &&
+            o->replica.partition >= x->partitions_before)
+            return refuse_for(o, why);
+
+    const struct wanted_partition *first = reconciler_topic_partitions(r, x->topic_id);
+    const struct wanted w = wanted_cache_brokers(r->cache);
+    struct seen seen;
+    size_t unreported = 0;
+    sessions_seen(r->opts.sessions, &seen);
+    reconciler_add_history(r, &seen);
+    for (size_t i = 0; first != NULL && i < w.brokers_n; i++) {
+        if (!orphans_may_be_on(&w.brokers[i], &seen)) continue;
+        if (++unreported < wanted_assignment(first).n) continue;
+        err_set(why,
+                "Broker %d has not reported since the controllers were recovered, and may have "
+                "further partitions of this topic. Start it, or remove it.",
+                (int)w.brokers[i].place.node_id);
+        return false;
+    }
+    return true;
+}
+
+static bool admits(void *reconciler, const struct metadata_command *c, struct err *why)
+{
+    if (!refound_has_happened(store_of(reconciler))) return true;
+    if (c->kind == METADATA_COMMAND_CREATE_TOPIC)
+        return may_create(reconciler, &c->create_topic, why);
+    if (c->kind == METADATA_COMMAND_CREATE_PARTITIONS)
+        return may_grow(reconciler, &c->create_partitions, why);
+    return true;
+}
+
+void missed_changes_watch(struct reconciler *r)
+{
+    r->orphans = sessions_index_orphans(r->opts.sessions, is_orphan, r);
+    metadata_group_guard(r->opts.metadata, admits, r);
+}
+
+void missed_changes_unwatch(struct reconciler *r)
+{
+    sessions_index_orphans(r->opts.sessions, NULL, NULL);
+    metadata_group_guard(r->opts.metadata, NULL, NULL);
+}

@@ -1,0 +1,25 @@
+/* Finds the topics, partitions and replicas that a recovery of the controllers has missed, and
+ * rejects the commands that would cover them with new ones.
+ *
+ * Part of the reconciler. It does nothing in a cluster that was never recovered. Event loop only. */
+#ifndef FLOTILLA_CONTROLLER_RECONCILE_MISSED_CHANGES_H
+#define FLOTILLA_CONTROLLER_RECONCILE_MISSED_CHANGES_H
+
+#include "controller/plan/orphans.h"
+
+struct reconciler;
+
+void missed_changes_watch(struct reconciler *r);
+void missed_changes_unwatch(struct reconciler *r);
+/* For struct seen. */
+const struct orphans *missed_changes_orphans(const struct reconciler *r);
+/* Iterates over the replicas of partitions that the metadata lacks and that were not being deleted,
+ * beginning and ending with NULL. They are valid until the next heartbeat. */
+const struct orphan *missed_changes_next(struct reconciler *r, const struct orphan *previous);
+/* Whether such a replica leads a partition that `flotilla topic adopt` can bring back. */
+bool missed_changes_is_adoptable(const struct reconciler *r, const struct orphan *o);
+/* See orphans_may_supersede. `p` is from the last reconciler_wanted. */
+bool reconciler_may_be_outdated(struct reconciler *r, const struct wanted_partition *p,
+                                struct err *why);
+
+#endif
