@@ -1,6 +1,7 @@
 #include "broker/handlers/nearest.h"
 
 #include "broker/handlers/topic_view.h"
+#include "common/raft/health.h"
 
 static bool stands_in(const struct broker *b, int32_t node_id, struct slice rack,
                       const char *listener)
@@ -29,7 +30,7 @@ int32_t nearest_replica(const struct broker *b, const struct target *t, struct s
         const struct cluster_replica *r = &t->partition->replicas[i];
         /* Whom Metadata leave out, or who sends readers away, would have them ask here again and again. */
         if (!r->is_leaving && stands_in(b, r->broker, rack, listener) &&
-            replica_serves_reads(b, r, &leading) &&
+            replica_serves_reads(b, r, &leading) && !host_peer_is_slow(b->node.host, r->broker) &&
             is_close_enough_to_serve(&leading, r->replica_id) &&
             partition_is_held_at(t->hosted, r->replica_id, offset))
             return r->broker;

@@ -50,6 +50,7 @@ void cluster_brokers_free(struct cluster_broker *brokers)
         }
         free(b->listeners);
         free(b->rack);
+        free(b->machine);
         free(b);
     }
 }
@@ -358,6 +359,15 @@ bool cluster_is_deleted(const struct cluster *c, struct uuid topic_id)
     struct deleted_topic *d;
     HASH_FIND(hh, c->deleted, &topic_id, sizeof topic_id, d);
     return d != NULL;
+}
+
+const char *cluster_last_topic_name(const struct cluster *c, struct uuid topic_id)
+{
+    const struct cluster_topic *t = cluster_topic_by_id(c, topic_id);
+    if (t != NULL) return t->name;
+    struct deleted_topic *d = NULL;
+    HASH_FIND(hh, c->deleted, &topic_id, sizeof topic_id, d);
+    return d != NULL ? d->name : "";
 }
 
 bool cluster_is_news(const struct cluster *c, struct uuid topic_id)

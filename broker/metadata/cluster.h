@@ -29,6 +29,7 @@ struct cluster_listener {
 struct cluster_broker {
     int32_t node_id;
     char *rack;     /* "" = none */
+    char *machine;  /* kept only for a restore of the controllers */
     bool is_active; /* takes part: neither held nor removed */
     bool is_silent; /* active, but its session with the controllers has ended */
     bool
@@ -200,6 +201,8 @@ const struct cluster_partition *cluster_raft_group(const struct cluster *c, uint
                                                    const struct cluster_topic **topic);
 /* It was known, or named as deleted, and is gone. Being deleted is not deleted yet. */
 bool cluster_is_deleted(const struct cluster *c, struct uuid topic_id);
+/* Also of a topic that has left the metadata. "" if the id is unknown. */
+const char *cluster_last_topic_name(const struct cluster *c, struct uuid topic_id);
 /* Neither here nor gone: whoever speaks of it has a newer image. */
 bool cluster_is_news(const struct cluster *c, struct uuid topic_id);
 

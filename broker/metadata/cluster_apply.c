@@ -236,6 +236,7 @@ static bool draft_broker(struct draft *d, const struct cluster_image_broker *fro
     b = array_of(1, sizeof *b);
     b->node_id = from->node_id;
     b->rack = text_of(from->rack);
+    b->machine = text_of(from->machine);
     b->state = from->state;
     b->is_silent = from->state == CLUSTER_IMAGE_BROKER_STATE_SILENT;
     b->is_active = b->is_silent || from->state == CLUSTER_IMAGE_BROKER_STATE_ACTIVE;

@@ -16,6 +16,7 @@ static bool put_broker(struct arena *a, const struct cluster_broker *from,
 {
     out->node_id = from->node_id;
     out->rack = slice_of_text(from->rack);
+    out->machine = slice_of_text(from->machine);
     out->folder_id = from->folder_id;
     out->boot = from->boot;
     out->draw = from->draw;

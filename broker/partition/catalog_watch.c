@@ -8,6 +8,7 @@
 #include "broker/partition/catalog_impl.h"
 #include "broker/partition/partition_impl.h"
 #include "common/base/assert.h"
+#include "common/raft/health.h"
 #include "common/raft/sleep.h"
 
 enum { DISK_LOOK_MS = 5000, DISK_LOOK_LOW_MS = 1000 };
@@ -23,6 +24,7 @@ static void on_retention(struct env_timer *t);
 void watch_feature_level(struct catalog *c)
 {
     host_allow_sleep(c->opts.host, shard_feature_level(&c->shard) >= FEATURE_LEVEL_2);
+    host_allow_probes(c->opts.host, shard_feature_level(&c->shard) >= FEATURE_LEVEL_4);
 }
 
 /* ---- disk ---- */

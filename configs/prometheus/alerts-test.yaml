@@ -18,6 +18,19 @@ tests:
         exp_samples:
           - {labels: '{alertname="FlotillaNoControllerLeader"}', value: 1}
 
+  - name: a slow broker is named with its reason
+    interval: 1m
+    input_series:
+      - series: broker_is_slow{job="flotilla", instance="b1", reason="disk"}
+        values: 0 1 1 1
+      - series: broker_is_slow{job="flotilla", instance="b1", reason="cpu"}
+        values: 0 0 0 0
+    promql_expr_test:
+      - expr: count by (alertname, instance, reason) (ALERTS{alertstate="firing"})
+        eval_time: 3m
+        exp_samples:
+          - {labels: '{alertname="FlotillaBrokerSlow", instance="b1", reason="disk"}', value: 1}
+
   - name: only a disk that keeps filling, a lag that keeps growing, and our own nodes are reported
     interval: 1m
     input_series:

@@ -33,6 +33,13 @@ groups:
         annotations:
           summary: "{{ $value }} partitions of {{ $labels.job }} are under-replicated"
           description: "A replica is offline, out of sync, or not a voter yet."
+      - alert: FlotillaBrokerSlow
+        expr: broker_is_slow{job=~"flotilla.*"} > 0
+        for: 1m
+        labels: {severity: ticket}
+        annotations:
+          summary: "{{ $labels.instance }} is much slower than its peers ({{ $labels.reason }})"
+          description: "It has given up its leaderships. See docs/operations/broker-maintenance.md."
       - alert: FlotillaNodeRestarting
         expr: changes(process_start_time_seconds{job=~"flotilla.*"}[30m]) > 3
         labels: {severity: ticket}

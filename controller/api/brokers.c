@@ -10,6 +10,7 @@
 #include "controller/api/handlers.h"
 #include "controller/reconcile/broker_rules.h"
 #include "controller/state/query.h"
+#include "controller/state/refound.h"
 #include "proto/gen/allocate_producer_ids.h"
 #include "proto/gen/broker_heartbeat.h"
 #include "proto/gen/broker_register.h"
@@ -75,6 +76,7 @@ static bool is_known(const struct registration *x, const struct broker_row *row)
 {
     const struct broker_register_request *q = &x->q;
     struct uuid folder = row->state == BROKER_HELD ? row->folder_offered : row->folder_id;
+    if (row->registered_ms == 0) return false; /* a recovery has voided the registration */
     return row->state != BROKER_REMOVED && uuid_equal(folder, q->me.folder_id) &&
            row->boot == q->me.boot && row->draw == q->me.draw && is_same_text(q->rack, row->rack) &&
            is_same_text(machine_to_store(x), row->machine) &&
@@ -96,6 +98,7 @@ static void begin_session(struct registration *x, bool is_held)
     a.term = metadata_group_term(c->metadata);
     a.cluster_id = facts->cluster_id;
     a.is_held = is_held;
+    a.wants_topic_names = refound_has_happened(metadata_group_store(c->metadata));
     a.feature_level = facts->feature_level;
     a.heartbeat_ms = (int32_t)(heartbeat_ms < HEARTBEAT_MIN_MS   ? HEARTBEAT_MIN_MS
                                : heartbeat_ms > HEARTBEAT_MAX_MS ? HEARTBEAT_MAX_MS

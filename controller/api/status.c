@@ -31,6 +31,7 @@ struct status_answer {
     /* Set by add_brokers. Each call of reconciler_wanted visits all partitions. */
     const struct wanted *wanted;
     size_t machines; /* see machines_count */
+    struct survival best_survival[LIMIT_REPLICATION + 1];
 };
 
 static void answer(struct request *take_r, const struct cluster_status_response *a)
@@ -189,6 +190,7 @@ static bool add_session(struct status_answer *x, const struct strangers *running
     to->is_access_stale = latest_access != 0;
     if (!sessions_find(x->controller->sessions, to->node_id, &f)) return true;
     to->is_connected = f.is_alive;
+    if (f.is_alive) to->slow_reason = (uint8_t)f.slow_reason;
     if (f.is_alive && !f.is_shutting_down) to->leaders = (int32_t)f.leaderships;
     if (f.heard_ms != 0) to->heard_ms_ago = (int64_t)(env_now_ms(x->controller->env) - f.heard_ms);
     to->disk_free_bytes = f.disk_free_bytes + f.disk_low_free_bytes;
@@ -228,6 +230,7 @@ static bool add_brokers(struct status_answer *x)
         return false;
     x->wanted = w;
     x->machines = machines_count(w);
+    machines_best_survival(w, x->best_survival);
     for (size_t i = 0; i < rows.n; i++) {
         const struct broker_row *row = &rows.at[i];
         struct cluster_status_broker *to = &x->a.brokers.at[i];
@@ -312,6 +315,7 @@ static bool add_partition(struct status_answer *x, const struct seen *seen,
     to->raft_group = p->raft_group;
     to->is_deleting = p->deleting;
     to->shares_machine = machines_are_shared(x->wanted, x->machines, p);
+    to->quorum_domain = slice_of_text(machines_quorum_domain(x->wanted, x->best_survival, p));
     if (group != NULL) {
         to->leader_broker_id = group->leader.node_id;
         to->leader_term = group->leader.term;

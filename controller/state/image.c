@@ -53,6 +53,7 @@ static enum status add_brokers(const struct building *b)
         struct cluster_image_broker *to = &b->out->brokers.at[i];
         to->node_id = row->node_id;
         to->rack = row->rack[0] != '\0' ? slice_of_text(row->rack) : SLICE_NULL;
+        if (store_feature_level(b->s) >= FEATURE_LEVEL_4) to->machine = slice_of_text(row->machine);
         to->folder_id = row->state == BROKER_HELD ? row->folder_offered : row->folder_id;
         to->boot = row->boot;
         to->draw = row->draw;

@@ -8,6 +8,7 @@
 #include "controller/state/group_configs.h"
 #include "controller/state/migrations.h"
 #include "controller/state/query_operations.h"
+#include "controller/state/refound.h"
 #include "controller/state/restore_state.h"
 
 const struct merged_table merged_tables[] = {
@@ -95,6 +96,12 @@ static void merge_broker(struct applying *a, const struct cluster_image_broker *
     sql_bind_text(&q, slice_is_null(b->rack) ? slice_of_text("") : b->rack);
     sql_bind_int(&q, is_held);
     sql_run(&q);
+    if (a->s->facts.feature_level >= FEATURE_LEVEL_4) {
+        q = sql_begin(a->s, "UPDATE brokers SET machine = ? WHERE node_id = ?");
+        sql_bind_text(&q, slice_is_null(b->machine) ? slice_of_text("") : b->machine);
+        sql_bind_int(&q, b->node_id);
+        sql_run(&q);
+    }
 
     run_with(a, "DELETE FROM listeners WHERE node_id = ?", (uint64_t)b->node_id);
     for (uint32_t i = 0; i < b->listeners.n; i++) {
@@ -328,6 +335,16 @@ static void merge_access(struct applying *a, const struct access_tables *t)
 
 /* ---- all of it ---- */
 
+/* An image from after an earlier recovery may lack replicas only because that recovery missed them.
+ * They become orphans, which can be adopted. A forced recovery still needs its deletion markers. */
+static void spare_missed_replicas(struct applying *a)
+{
+    if (a->index - a->s->facts.applied_index < REFOUND_MISSED_MAX / 2) return;
+    run(a, "DELETE FROM tombstones WHERE raft_group NOT IN"
+           " (SELECT raft_group FROM replicas JOIN partitions USING (raft_group)"
+           " WHERE NOT founded AND refound_from != 0)");
+}
+
 static void merge(struct applying *a, const struct cluster_image *image,
                   const struct access *access, struct merge_summary *out)
 {
@@ -338,6 +355,7 @@ static void merge(struct applying *a, const struct cluster_image *image,
     out->topics_deleted = delete_missing_topics(a, image);
     for (uint32_t i = 0; i < image->topics.n; i++)
         out->topics_adopted += merge_topic(a, &image->topics.at[i]);
+    spare_missed_replicas(a);
     if (a->s->facts.feature_level >= FEATURE_LEVEL_3) {
         mirrors_replace(a, image);
         restore_state_put(a, (struct restore_state){ .restore_id = image->restore_id,

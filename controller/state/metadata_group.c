@@ -15,10 +15,13 @@
 #include "common/base/assert.h"
 #include "controller/state/snapshot.h"
 #include "proto/internal_batch.h"
+#include "proto/kafka_error.h"
 
 enum { SEGMENT_BYTES = 16 << 20 };
 
 struct metadata_group {
+    command_guard *guard; /* may be NULL */
+    void *guard_arg;
     struct env *env;
     struct node *node;
     struct store *store;
@@ -398,6 +401,27 @@ static void on_go_on(struct env_deferred *d)
     propose_held(CONTAINER_OF(d, struct metadata_group, go_on));
 }
 
+void metadata_group_guard(struct metadata_group *g, command_guard *guard, void *arg)
+{
+    g->guard = guard;
+    g->guard_arg = arg;
+}
+
+static bool passes_guard(struct metadata_group *g, struct command_op *op,
+                         const struct metadata_command *command)
+{
+    struct err why = { { 0 } };
+    if (g->guard == NULL || !metadata_group_leads(g) || g->guard(g->guard_arg, command, &why))
+        return true;
+    op->applied.status = STATUS_CONFLICT;
+    op->applied.kafka_error = KAFKA_POLICY_VIOLATION;
+    slice_to_text(slice_of_text(why.text), op->applied.text, sizeof op->applied.text);
+    drop_batch(op);
+    list_push_back(&g->commands, &op->node);
+    finish(op, STATUS_OK);
+    return false;
+}
+
 void command_start(struct metadata_group *g, struct command_op *op,
                    const struct metadata_command *command)
 {
@@ -415,6 +439,7 @@ void command_start_as(struct metadata_group *g, struct command_op *op,
     op->is_under_way = false;
     op->batch = encode(g, command, principal);
     list_init(&op->node);
+    if (!passes_guard(g, op, command)) return;
     list_push_back(&g->held, &op->node);
     propose_held(g);
 }

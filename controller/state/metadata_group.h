@@ -88,6 +88,10 @@ struct command_op {
     struct env_deferred done;
     struct list node;
 };
+/* Examines each command before it is proposed, for what only the leader knows. If it returns false,
+ * the command counts as rejected with the text in `why`. */
+typedef bool command_guard(void *arg, const struct metadata_command *command, struct err *why);
+void metadata_group_guard(struct metadata_group *g, command_guard *guard, void *arg);
 /* More than the log takes at once wait until others are committed. */
 void command_start(struct metadata_group *g, struct command_op *op,
                    const struct metadata_command *command);

@@ -116,6 +116,7 @@ enum status query_wanted_brokers(struct store *s, struct arena *a, const struct 
                        .replicas = row->replicas,
                        .leaders = row->leaders },
             .held = row->state == BROKER_HELD,
+            .is_registration_void = row->registered_ms == 0,
             .is_in_maintenance = is_under(&operations, OPERATION_KIND_MAINTENANCE, row->node_id),
         };
     }

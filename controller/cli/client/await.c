@@ -5,7 +5,9 @@
 #include "controller/cli/client/admin.h"
 #include "controller/cli/client/topic_status.h"
 #include "controller/cli/views/forward_status.h"
+#include "controller/cli/views/leadership_view.h"
 #include "controller/cli/views/machine_view.h"
+#include "controller/cli/views/missed_topic_view.h"
 #include "controller/cli/views/operation_view.h"
 #include "controller/cli/views/outsider_view.h"
 #include "controller/cli/views/restore_view.h"
@@ -14,6 +16,8 @@
 #include "proto/status_code.h"
 
 enum { PAUSE_MS = 300 };
+/* The time that a return of leadership may take once it is due. */
+enum { LEADER_RETURN_MS = 2000 };
 
 /* ---- what is missing ---- */
 
@@ -162,6 +166,8 @@ bool await_is_met(const struct await *a, const struct cluster_status_response *s
     return partitions_are_settled(a, s, line) &&
            (!a->prefers_all_nodes ||
             (await_nodes_are_healthy(s, line) &&
+             !leadership_view_slow_broker(s, line, AWAIT_LINE_SIZE) &&
+             missed_topic_view_is_clear(s, line, AWAIT_LINE_SIZE) &&
              !outsider_view_missing_controller(s, line, AWAIT_LINE_SIZE) && records_flow(s, line) &&
              machine_view_is_clear(s, line, AWAIT_LINE_SIZE) &&
              restore_status_is_clear(s, line, AWAIT_LINE_SIZE)));
@@ -231,6 +237,9 @@ static enum status look(struct cli *cli, const struct await *a, uint64_t timeout
         status = status_of_code(s.error_code);
     }
     *is_met = status == STATUS_OK && await_is_met(a, &s, line);
+    if (*is_met && a->awaits_leader_returns && timeout_ms > LEADER_RETURN_MS)
+        *is_met = !leadership_view_returns_within(&s, timeout_ms - LEADER_RETURN_MS, line,
+                                                  AWAIT_LINE_SIZE);
     arena_close(&arena);
     return status;
 }
@@ -261,7 +270,7 @@ int await_cluster_until(struct cli *cli, const struct await *a, uint64_t until)
     if (!is_met && a->prefers_all_nodes) {
         struct await required = *a;
         struct err err = { { 0 } };
-        required.prefers_all_nodes = false;
+        required.prefers_all_nodes = required.awaits_leader_returns = false;
         (void)look(cli, &required, cli->timeout_ms, &is_met, line, &err);
     }
     if (!is_met)

@@ -15,6 +15,7 @@ struct await {
     bool needs_broker;       /* a cluster without any takes no topic: that is not settled either */
     bool
         prefers_all_nodes; /* also wait for await_nodes_are_healthy, but succeed at the timeout without it */
+    bool awaits_leader_returns; /* also wait for postponed ones that can end before the timeout */
     bool until_gone; /* the topic is gone, else: every partition meant above is settled */
 };
 #define AWAIT_ALL ((struct await){ .partition = -1, .broker = -1, .controller = -1 })

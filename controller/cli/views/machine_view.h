@@ -1,4 +1,5 @@
-/* The partitions of a ClusterStatus response that have two replicas on one machine without need. Pure. */
+/* The partitions of a ClusterStatus response that needlessly have two replicas on one machine, or
+ * their quorum on one machine or in one rack. Pure. */
 #ifndef FLOTILLA_CLI_MACHINE_VIEW_H
 #define FLOTILLA_CLI_MACHINE_VIEW_H
 

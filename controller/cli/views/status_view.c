@@ -7,8 +7,10 @@
 #include "common/base/assert.h"
 #include "common/base/host_port.h"
 #include "common/base/limits.h"
+#include "common/base/slow_reason.h"
 #include "common/config/staging_topic.h"
 #include "controller/cli/views/mirror_findings.h"
+#include "controller/cli/views/missed_topic_view.h"
 #include "controller/cli/views/operation_view.h"
 #include "controller/cli/views/outsider_view.h"
 #include "controller/cli/views/remote_view.h"
@@ -137,6 +139,8 @@ static json_t *broker_tree(const struct cluster_status_broker *b)
     put(o, "is_connected", json_boolean(b->is_connected));
     put(o, "is_shutting_down", json_boolean(b->is_shutting_down));
     put(o, "is_access_stale", json_boolean(b->is_access_stale));
+    put(o, "slow_reason",
+        b->slow_reason != SLOW_NONE ? json_string(slow_reason_name(b->slow_reason)) : json_null());
     put(o, "rack", b->rack.n > 0 ? show_text(b->rack) : json_null());
     put(o, "machine", show_text(b->machine));
     put(o, "listeners", listeners_tree(&b->listeners));
@@ -184,6 +188,8 @@ static json_t *state_text(const struct cluster_status_broker *b)
     if (slice_equal_text(b->state, "silent")) return json_string("offline");
     if (slice_equal_text(b->state, "held")) return json_string("awaiting replacement");
     if (slice_equal_text(b->state, "disk full")) return json_string("disk full (low_disk)");
+    if (b->slow_reason != SLOW_NONE)
+        return json_sprintf("slow (%s)", slow_reason_name(b->slow_reason));
     return show_text(b->state);
 }
 
@@ -263,6 +269,7 @@ static json_t *partition_tree(const struct cluster_status_partition *p)
     put(o, "leader_term", json_integer(p->leader_term));
     put(o, "is_deleting", json_boolean(p->is_deleting));
     put(o, "shares_machine", json_boolean(p->shares_machine));
+    put(o, "quorum_domain", show_text(p->quorum_domain));
     put(o, "verdict", json_string(cluster_status_verdict_text(p->verdict)));
     put(o, "wanted", show_text(p->wanted));
     put(o, "actual", show_text(p->actual));
@@ -527,6 +534,7 @@ json_t *status_tree(const struct cluster_status_response *s)
     put(o, "feature_level", json_integer(s->feature_level));
     put(o, "controllers", status_controllers(s));
     put(o, "brokers", status_brokers(s));
+    put(o, "missed_topics", missed_topic_view_tree(s));
     outsider_view_put(s, o);
     remote_findings_put(s, o);
     put(o, "restore", show_text(s->restore));

@@ -101,6 +101,8 @@ uint64_t kafka_log_start(const struct kafka_log *log);
  * before it comes there is left out. */
 struct kafka_reader;
 struct kafka_reader *kafka_reader_new(struct kafka *k, const char *topic, int32_t partition);
+/* It fetches only from the leader, like a consumer without client.rack. */
+void kafka_reader_avoid_followers(struct kafka_reader *r);
 uint64_t kafka_reader_offset(const struct kafka_reader *r);
 
 /* Everything acknowledged stands where it was said to be, once, and in order; what was never

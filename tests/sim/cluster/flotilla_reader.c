@@ -126,6 +126,7 @@ struct kafka_reader {
     int64_t high_watermark; /* as a leader told it last */
     bool asks_leader;       /* a follower's may be lower (KIP-392) */
     bool stops_at_end, is_at_end;
+    bool avoids_followers;
     bool lost_its_place; /* what it wants is not in the log any more */
     size_t turn;
 };
@@ -159,6 +160,11 @@ struct kafka_reader *kafka_reader_new(struct kafka *k, const char *topic, int32_
     return r;
 }
 
+void kafka_reader_avoid_followers(struct kafka_reader *r)
+{
+    r->avoids_followers = true;
+}
+
 uint64_t kafka_reader_offset(const struct kafka_reader *r)
 {
     return r->log->n;
@@ -188,7 +194,7 @@ static void fetch(struct kafka_reader *r)
     q.max_wait_ms = FETCH_WAIT_MS;
     q.min_bytes = 1;
     q.max_bytes = FETCH_BYTES;
-    size_t broker = next_to_ask(r);
+    size_t broker = r->avoids_followers ? kafka_at(r->kafka, r->at.place.leader) : next_to_ask(r);
     r->asks_leader = broker == kafka_at(r->kafka, r->at.place.leader);
     if (!r->asks_leader) q.rack_id = slice_of_text("elsewhere"); /* else no follower serves it */
     q.topics = (struct fetch_topic_array){ .at = &t, .n = 1 };

@@ -13,8 +13,10 @@
 #include "controller/cli/commands/cluster/upgrade_command.h"
 #include "controller/cli/commands/operations/operation_commands.h"
 #include "controller/cli/views/forward_status.h"
+#include "controller/cli/views/leadership_view.h"
 #include "controller/cli/views/machine_view.h"
 #include "controller/cli/views/mirror_findings.h"
+#include "controller/cli/views/missed_topic_view.h"
 #include "controller/cli/views/operation_view.h"
 #include "controller/cli/views/outsider_view.h"
 #include "controller/cli/views/remote_view.h"
@@ -29,11 +31,14 @@ static const struct option status_options[] = {
     { .name = "all", .letter = 'a', .kind = OPTION_FLAG, .help = "also list healthy partitions" },
     { .name = "check",
       .kind = OPTION_FLAG,
-      .help = "exit with status 1 unless at least one broker exists, all brokers are "
-              "active, all partitions are healthy, and all configured controllers are "
-              "connected and healthy members. It also fails for an overdue transaction, stalled "
-              "queue deliveries, replicas that needlessly share a machine, and during a restore" },
-    AWAIT_OPTION("wait until a broker is active and all partitions are healthy"),
+      .help =
+          "exit with status 1 unless at least one broker exists, all brokers are "
+          "active, all partitions are healthy, and all configured controllers are "
+          "connected and healthy members. It also fails for an overdue transaction, stalled "
+          "queue deliveries, a slow broker, a topic that awaits adoption, a quorum that needlessly "
+          "depends on one machine or rack, replicas that needlessly share a machine, and during a restore" },
+    AWAIT_OPTION("wait until a broker is active, all partitions are healthy, and no leader is due "
+                 "to move before the timeout"),
     { 0 },
 };
 
@@ -75,6 +80,8 @@ static char *status_words(struct cli *cli, const struct cluster_status_response 
                                                : STATUS_UNSETTLED_PARTITIONS),
                      status_partition_columns);
     status_explain(s, NULL, EXPLAINED_MAX, cli->opts->out_width, &text);
+    leadership_view_add(s, &text);
+    missed_topic_view_add(s, &text);
     transaction_status_add(s, &text);
     forward_status_add(s, &text);
     machine_view_add(s, &text);
@@ -128,6 +135,7 @@ static int run_status(struct cli *cli, const struct args *args)
     struct await a = AWAIT_ALL;
     char problem[AWAIT_LINE_SIZE];
     a.needs_broker = true;
+    a.awaits_leader_returns = true;
     a.prefers_all_nodes = args_has(args, "check");
     if (cli_controllers(cli) == NULL) return CLI_USAGE;
     int failed =

@@ -13,6 +13,7 @@ export function brokerBadge(broker) {
   if (broker.state === "removed") return badge("Removed");
   if (!broker.is_connected) return badge("Not connected", "bad");
   if (broker.is_shutting_down) return badge("Shutting down", "warn");
+  if (broker.slow_reason) return badge(`Slow (${broker.slow_reason})`, "warn");
   return broker.mode ? badge(sentence(broker.mode), "warn") : badge("Online", "good");
 }
 

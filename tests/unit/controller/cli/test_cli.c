@@ -1,6 +1,8 @@
 #include "tests/lib/c/test.h"
 #include "tests/unit/controller/cli/cli_fixture.h"
 
+#include "common/base/feature_level.h"
+#include "common/base/slow_reason.h"
 #include "proto/gen/admin_command.h"
 #include "proto/gen/cluster_status.h"
 #include "proto/gen/controller_discover.h"
@@ -31,6 +33,9 @@ struct story {
     int look_without_controllers; /* the only look at which the followers are not connected */
     bool is_led;                  /* also what is not settled */
     bool is_second_led;
+    int returned_after; /* until that look, a return of leadership is due in 25 s */
+    enum slow_reason slow_reason;
+    const char *quorum_domain;
     int page_n; /* partitions on a page, 0 = all */
     /* AdminCommand */
     struct admin_command_request command;
@@ -123,6 +128,11 @@ static void fill_partition(struct story *s, int32_t partition, struct cluster_st
     p->verdict = is_settled ? CLUSTER_STATUS_VERDICT_SETTLED : CLUSTER_STATUS_VERDICT_BLOCKED;
     p->wanted = slice_of_text("voters on brokers 1, 2, 3");
     p->actual = slice_of_text("no leader");
+    p->quorum_domain = slice_of_text(s->quorum_domain);
+    if (s->looks < s->returned_after) {
+        p->next_action = slice_of_text("transfer leadership");
+        p->next_try_ms = 25000;
+    }
     if (!is_settled) {
         p->blocked_by =
             slice_of_text(s->blocked_by != NULL ? s->blocked_by : "broker 3 is not connected");
@@ -151,9 +161,11 @@ static void fill_nodes(struct story *s, struct cluster_status_response *a)
         a->controllers.at[i].is_connected =
             i == 1 || !(s->is_controller_gone || s->looks + 1 == s->look_without_controllers);
     }
+    a->feature_level = FEATURE_LEVEL_NEWEST;
     if (s->is_without_brokers) return;
     cluster_status_broker_array_init(&a->brokers, arena, 1);
     a->brokers.at[0].node_id = 1;
+    a->brokers.at[0].slow_reason = (uint8_t)s->slow_reason;
     a->brokers.at[0].state = slice_of_text(s->is_broker_gone ? "silent" : "active");
     a->brokers.at[0].is_connected = !s->is_broker_gone;
     a->brokers.at[0].is_shutting_down = s->is_broker_gone;
@@ -522,6 +534,29 @@ TEST(wait_gives_up_with_what_is_missing)
     assert_says(s->fake.err, "stopped waiting after 0.7 s, which cancels nothing: "
                              "1 of 3 partitions healthy; orders-1: broker 3 is not connected");
     assert_string_equal(s->fake.out, "");
+}
+
+TEST(wait_outlasts_a_return_of_leadership_that_is_due_before_its_timeout)
+{
+    struct story *s = *state;
+    s->returned_after = 5;
+    assert_int_equal(flotilla(&s->fake, "cluster status --wait -t 20s"), CLI_DONE);
+    assert_says(s->fake.out, "returns to the preferred replica within 25 s");
+    assert_int_equal(flotilla(&s->fake, "cluster status --wait -t 5m"), CLI_DONE);
+    assert_null(strstr(s->fake.out, "preferred replica"));
+}
+
+TEST(the_check_names_a_slow_broker_and_a_quorum_in_one_rack)
+{
+    struct story *s = *state;
+    s->slow_reason = SLOW_DISK;
+    assert_int_equal(flotilla(&s->fake, "cluster status --check"), CLI_FAILED);
+    assert_says(s->fake.out, "slow (disk)");
+    assert_says(s->fake.err, "broker 1 is much slower than its peers: its disk");
+    s->slow_reason = SLOW_NONE;
+    s->quorum_domain = "rack";
+    assert_int_equal(flotilla(&s->fake, "cluster status --check"), CLI_FAILED);
+    assert_says(s->fake.err, "3 partitions would not survive the loss of one rack");
 }
 
 TEST(a_cluster_without_brokers_is_not_settled)
