@@ -3,6 +3,7 @@
 import contextlib
 import os
 import re
+import resource
 import time
 from collections.abc import Iterable
 from pathlib import Path
@@ -11,6 +12,12 @@ from pathlib import Path
 def cpu_seconds(pids: Iterable[int]) -> float:
     """User and system time of all threads, from the clocks of clock_getcpuclockid. /proc counts in steps of 10 ms."""
     return sum(time.clock_gettime(~pid << 3 | 2) for pid in pids)
+
+
+def exited_cpu_seconds() -> float:
+    """Of the child processes that this process has waited for."""
+    usage = resource.getrusage(resource.RUSAGE_CHILDREN)
+    return usage.ru_utime + usage.ru_stime
 
 
 def main_thread_cpu_seconds(pids: Iterable[int]) -> float:

@@ -111,15 +111,6 @@ def load(name):
     return json.loads(path.read_text(encoding="utf-8")) if path.exists() else None
 
 
-def table_of(title, columns):
-    """A table from {column: {row: number}}. The first column has all rows."""
-    def cell(number):
-        return "" if number is None else f"{number:,.{0 if number >= 100 else 2}f}"
-
-    rows = next(iter(columns.values()))
-    return [[title, *columns], *([row, *(cell(figures.get(row)) for figures in columns.values())] for row in rows)]
-
-
 def show(table):
     print(*(" | ".join(row) for row in table), "", sep="\n")
 

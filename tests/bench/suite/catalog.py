@@ -1,6 +1,9 @@
 """All workloads, in the order in which they run."""
 
 from suite import (
+    console,
+    dimensions,
+    groups,
     growth,
     internals,
     mirroring,
@@ -8,10 +11,12 @@ from suite import (
     overload,
     partitions,
     queues,
+    quotas,
     reads,
     regression,
     search,
     security,
+    simulated,
     sizing,
     tiering,
     traffic,
@@ -25,7 +30,7 @@ from suite.workload import Workload
 COMPARED: tuple[type[Workload], ...] = (
     traffic.Small, traffic.Keyed, traffic.Latency, traffic.Write, traffic.Backlog, traffic.Retention,
     partitions.Wide, partitions.Rest, partitions.Large, reads.Fanout, reads.Read,
-    mirroring.Copy, mirroring.Lag, mirroring.Standby,
+    mirroring.Copy, mirroring.Lag, mirroring.Standby, groups.FirstRecord,
     transactions.Transactions, transactions.TransactionRates, queues.Share, queues.ShareRates,
     queues.ShareFailover, queues.Lateness, queues.Deliveries, queues.Pending,
     transactions.TransactionFailover, outages.Gap,
@@ -34,5 +39,8 @@ COMPARED: tuple[type[Workload], ...] = (
 OTHERS: tuple[type[Workload], ...] = (
     traffic.Tiny, outages.Start, internals.Sync, internals.Calls, sizing.Sizing, sizing.TlsSizing, *growth.ALL,
     search.Search, *tiering.ALL, overload.Starved, regression.Regression,
+    outages.Startup, partitions.Lifecycle, quotas.Quotas, console.Console, *dimensions.ALL,
+    groups.FirstGroup, groups.GroupFailover, groups.Heartbeats, groups.Commits, groups.Offsets,
+    simulated.LargeCluster, simulated.StandIns,
 )
 WORKLOADS = {kind.name: kind for kind in (*OTHERS, *COMPARED)}

@@ -3,7 +3,6 @@
 import contextlib
 import random
 import time
-from argparse import Namespace
 from collections.abc import Iterator
 from typing import Any, ClassVar
 
@@ -13,7 +12,7 @@ from wire import Connection
 
 from suite import systems, topics
 from suite.generators import Figures
-from suite.workload import Metric, Workload
+from suite.workload import Metric, OneController, Workload
 
 TIMEOUT_S = 300
 TIMEOUT_MS = TIMEOUT_S * 1000
@@ -36,14 +35,15 @@ class Growth(Workload):
     starts_empty = True
     needs_own_cluster = True
     usual: ClassVar[int]
+    smoke: ClassVar[int | None] = None
     figures: Figures
 
     def sample(self) -> Figures:
-        self.figures = {}
-        self.run(self.usual)
+        self.figures, self.smaller = {}, self.sized(self.usual, self.smoke)
+        self.run(self.smaller)
         self.system.clear()
         self.system.start(self.settings)
-        self.run(10 * self.usual)
+        self.run(10 * self.smaller)
         return self.figures
 
     def run(self, size: int) -> None:
@@ -53,7 +53,7 @@ class Growth(Workload):
     def step(self, key: str, size: int, items: int) -> Iterator[None]:
         before = self.system.cpu_s()
         yield
-        self.figures[f"{key}_{size}"] = (self.system.cpu_s() - before) * 1e6 / items
+        self.figures[f"{key}_{self.usual * size // self.smaller}"] = (self.system.cpu_s() - before) * 1e6 / items
 
     def connect(self, topic: str | None = None) -> Connection:
         """To the leader of the topic's first partition, or to any broker."""
@@ -88,13 +88,14 @@ class Delays(Growth):
 
     name = "delays"
     usual = 100_000
-    per_batch = 4000
+    per_batch = smoke = 4000
     metrics = metrics_of(usual, random="per message with a random delay", equal="per message with an equal delay")
 
     def run(self, size: int) -> None:
-        for kind, least_ms in (("random", 10_000), ("equal", 20_000)):
+        end_ms = self.sized(20_000)
+        for kind, least_ms in (("random", end_ms // 2), ("equal", end_ms)):
             dice = random.Random(1)
-            batches = [delayed_batch([dice.randint(least_ms, 20_000) for _ in range(self.per_batch)]) for _ in range(5)]
+            batches = [delayed_batch([dice.randint(least_ms, end_ms) for _ in range(self.per_batch)]) for _ in range(5)]
             self.deliver(kind, size, batches)
 
     def deliver(self, kind: str, size: int, batches: list[bytes]) -> None:
@@ -153,7 +154,7 @@ class Acls(Growth):
     """ACLs in requests of 1,000, and the last 100 one by one."""
 
     name = "acls"
-    usual = 5000
+    usual, smoke = 5000, 200
     metrics = metrics_of(usual, bulk="per ACL, 1,000 in a request", single="for one more ACL")
 
     def run(self, size: int) -> None:
@@ -167,19 +168,14 @@ class Acls(Growth):
                         require_success(response["results"])
 
 
-class Topics(Growth):
+# Creating 5,000 replicated topics one by one would take about ten minutes.
+class Topics(OneController, Growth):
     """Topics of one partition are created one by one, a broker restarts, and they are deleted one by one."""
 
     name = "topics"
     usual = 500
     metrics = metrics_of(usual, create="per created topic", restart="per topic for a restart",
                          delete="per deleted topic")
-
-    def __init__(self, system: systems.Flotilla, options: Namespace) -> None:
-        """Uses one broker, because creating 5,000 replicated topics one by one takes about ten minutes."""
-        alone = systems.Flotilla(system.name, system.directory, system.binaries, system.settings, nodes=1)
-        super().__init__(alone, options)
-        self.resources.callback(alone.clear)
 
     def run(self, size: int) -> None:
         names = [f"topic-{i}" for i in range(size)]

@@ -59,5 +59,5 @@ class Calls(Workload):
         leader = self.system.broker(topics.leaders(self.system.bootstrap, self.topic)[0])
         with system_calls.counted([leader.pid()]) as calls:
             figures = generators.run("bench_load", self.system, do="ask", topic=self.topic, partitions=1,
-                                     records=self.RECORDS)
+                                     records=self.sized(self.RECORDS))
         return {"calls": calls.total() / figures["all_records"]}

@@ -1,6 +1,5 @@
 """Workloads in which the system is the target of a mirror. Each starts a source with one broker."""
 
-import shutil
 import tempfile
 import time
 from collections.abc import Callable
@@ -42,6 +41,7 @@ class Copy(Mirroring):
     """A mirror copies a backlog from Kafka, beside MirrorMaker 2 and a producer."""
 
     name = "copy"
+    needs_java = True
     scales = "backlog"
     metrics = (
         Metric("mirror_mb_per_s", "Mirror, MB/s", higher_is_better=True),
@@ -57,10 +57,6 @@ class Copy(Mirroring):
     WARM_UP_RECORDS = 300_000
     CONFIGS = {"segment.bytes": 16 << 20}  # Trimming then frees the disk.
 
-    @classmethod
-    def supports(cls, system: systems.System) -> bool:
-        return super().supports(system) and shutil.which("mvn") is not None
-
     def prepare(self) -> None:
         directory = self.new_directory()
         self.source = self.resources.enter_context(
@@ -74,8 +70,8 @@ class Copy(Mirroring):
         self.resources.callback(self.worker.close)
         self.worker_topic = mirror_maker.PREFIX + self.name
         self.create_mirror(self.name)
-        for _ in range(self.WARM_UP_ROUNDS):
-            self.add_backlog(self.WARM_UP_RECORDS)
+        for _ in range(self.sized(self.WARM_UP_ROUNDS)):
+            self.add_backlog(self.sized(self.WARM_UP_RECORDS))
             self.wait_for_copy(self.worker_topic)
             self.wait_for_copy(self.name)
             self.trim()
@@ -175,7 +171,7 @@ class Standby(Mirroring, partitions.Idle):
         self.create_mirror(topic)
 
     def idle_cpu_percent(self) -> float:
-        self.settled_at = time.monotonic() + partitions.SETTLE_S
+        self.settled_at = time.monotonic() + self.sized(partitions.SETTLE_S)
         return self.watch(self.wait)["cpu_percent"]
 
     def seconds_until_writable(self, topic: str, *command: str) -> float:
@@ -196,6 +192,6 @@ class Standby(Mirroring, partitions.Idle):
             figures["extra_cpu_percent"] = figures["mirrored_cpu_percent"] - self.idle_cpu_percent()
             self.mirror_new_topic("failed")
             self.source["broker1"].kill()
-            time.sleep(partitions.SETTLE_S)
+            time.sleep(self.sized(partitions.SETTLE_S))
             figures["failover_s"] = self.seconds_until_writable("failed", "failover", "failed")
         return figures

@@ -6,6 +6,7 @@ from pathlib import Path
 
 import harness
 from cluster import eventually
+from servers.dev_cluster import dev_process, read_addresses
 
 from suite import generators, systems, topics
 from suite.generators import Figures
@@ -109,3 +110,26 @@ class Start(Workload):
         system.cluster.up(wait=False)
         topics.produce_until_acknowledged(system.bootstrap, self.name, 0)
         return figures | {"again_s": time.monotonic() - began}
+
+
+class Startup(Workload):
+    """`flotilla dev` starts in a new directory, stops, and starts again."""
+
+    name = "startup"
+    runs_on = systems.FLOTILLAS
+    needs_cluster = False
+    metrics = (Metric("new_ms", "Ready with an empty directory, ms (target 200)"),
+               Metric("again_ms", "Ready after a restart, ms"), Metric("stop_ms", "Stopped after Ctrl-C, ms"))
+    system: systems.Flotilla
+
+    def start_and_stop_ms(self, directory: str) -> tuple[float, float]:
+        began = time.perf_counter()
+        with dev_process([self.system.binaries / "flotilla"], "--port", 0, "--dir", directory) as dev:
+            read_addresses(dev)
+            ready = time.perf_counter()
+        return (ready - began) * 1000, (time.perf_counter() - ready) * 1000
+
+    def sample(self) -> Figures:
+        with tempfile.TemporaryDirectory(prefix="flotilla-bench-") as directory:
+            new_ms, stop_ms = self.start_and_stop_ms(directory)
+            return {"new_ms": new_ms, "stop_ms": stop_ms, "again_ms": self.start_and_stop_ms(directory)[0]}

@@ -7,6 +7,7 @@ from suite.generators import Figures
 from suite.workload import Metric, Workload
 
 SHARES = {3000: 0.015, 9000: 0.025}  # of a core for each broker, by its replicas
+SMOKE_SHARE = 0.5
 
 
 class Starved(Workload):
@@ -35,7 +36,8 @@ class Starved(Workload):
             if figures:
                 self.system.clear()
                 self.system.start(self.settings)
-            recovery = starved_failover.recover(self.system.cluster, size, share)
+            recovery = starved_failover.recover(self.system.cluster, self.sized(size),
+                                                SMOKE_SHARE if self.options.smoke else share)
             figures |= {f"disturbed_{size}": recovery.disturbed,
                         f"elections_{size}": recovery.elections / recovery.lost_leaders,
                         f"leaders_s_{size}": recovery.leaders_s, f"healthy_s_{size}": recovery.healthy_s}

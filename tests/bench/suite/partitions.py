@@ -3,6 +3,8 @@
 import time
 from collections.abc import Callable
 
+import processes
+
 from suite import generators, systems, topics, traffic
 from suite.generators import Figures
 from suite.workload import Metric, Workload, prefixed
@@ -24,12 +26,13 @@ class Wide(Workload):
                Metric("serving_s", "Creation until every partition serves, s", charted=True))
 
     def sample(self) -> Figures:
+        load = self.load | {"partitions": self.sized(self.load["partitions"])}
         began = time.monotonic()
-        topic = self.system.request_topic(self.name, self.load["partitions"])
+        topic = self.system.request_topic(self.name, load["partitions"])
         figures = {"created_s": time.monotonic() - began}
         topics.offsets(self.system.bootstrap, topic)
         figures["serving_s"] = time.monotonic() - began
-        return figures | generators.run("bench_paced", self.system, self.wait, topic=topic, **self.load)
+        return figures | generators.run("bench_paced", self.system, self.wait, topic=topic, **load)
 
 
 class Idle(Workload):
@@ -40,8 +43,8 @@ class Idle(Workload):
     needs_quiet = False
 
     def prepare(self) -> None:
-        self.topic = self.system.create_topic(self.name, self.partitions)
-        self.settled_at = time.monotonic() + SETTLE_S
+        self.topic = self.system.create_topic(self.name, self.options.size or self.sized(self.partitions))
+        self.settled_at = time.monotonic() + self.sized(SETTLE_S)
 
     def elections(self) -> float | None:
         return self.system.metric("raft_elections_total") if isinstance(self.system, systems.Flotilla) else None
@@ -74,6 +77,34 @@ class Rest(Idle):
             return figures | prefixed("waiting", self.watch(fetch))
 
 
+class Lifecycle(Rest):
+    """The time and the CPU to create 1,100 idle partitions, and to stop and restart their broker."""
+
+    name = "idle"
+    runs_on = systems.FLOTILLAS
+    starts_empty = True
+    accepts = ("size",)
+    STEPS = {"create": "Creation", "term": "Exit after SIGTERM", "start": "Start after SIGTERM",
+             "kill": "Exit after kill -9", "recover": "Start after kill -9"}
+    metrics = (*Rest.metrics, *(Metric(f"{step}_{key}", f"{title}, {unit}") for step, title in STEPS.items()
+                                for key, unit in (("s", "s"), ("cpu_s", "CPU-seconds"))))
+
+    def cost_of(self, step: str, *actions: Callable[[], object]) -> Figures:
+        cpu_before_s, began = self.system.cpu_s() + processes.exited_cpu_seconds(), time.monotonic()
+        for action in actions:
+            action()
+        return {f"{step}_s": time.monotonic() - began,
+                f"{step}_cpu_s": self.system.cpu_s() + processes.exited_cpu_seconds() - cpu_before_s}
+
+    def sample(self) -> Figures:
+        figures, broker = self.cost_of("create", self.prepare) | super().sample(), self.system.broker(1)
+        for stop, send_signal, start in (("term", broker.terminate, "start"), ("kill", broker.kill, "recover")):
+            figures |= self.cost_of(stop, send_signal, lambda: broker.child.wait(topics.TIMEOUT_S))
+            figures |= self.cost_of(start, broker.start, lambda: broker.wait_ready(topics.TIMEOUT_S))
+            topics.offsets(self.system.bootstrap, self.topic)
+        return figures
+
+
 class Large(Idle):
     """10,000 idle partitions, and stopping and restarting a broker that hosts them."""
 
@@ -91,7 +122,7 @@ class Large(Idle):
         `cluster status --wait` does not wait for a return that busy brokers have refused twice."""
         super().prepare()
         topics.wait_until_preferred_replicas_lead(self.system.bootstrap, self.topic)
-        self.settled_at = time.monotonic() + SETTLE_S
+        self.settled_at = time.monotonic() + self.sized(SETTLE_S)
 
     def rounds(self) -> int:
         """All idle samples come first, because the cluster would have to settle again after a restart."""

@@ -148,6 +148,7 @@ class ShareRates(Workload):
     """Eight members of a share group finish 200,000 records of 1 KiB in one partition."""
 
     name = "share-rates"
+    needs_java = True
     runs_on = systems.UNSYNCED_KAFKA
     settings = SETTINGS
     starts_empty = True
@@ -204,6 +205,7 @@ class Deliveries(Staged):
     """A backlog of 100,000 delayed messages of 1 KiB becomes due in random order."""
 
     name = "deliveries"
+    needs_java = True
     scales = "messages"
     metrics = (Metric("records_per_s", "Deliveries/s of a backlog", higher_is_better=True),)
     MESSAGES = 100_000
@@ -218,6 +220,7 @@ class Pending(Staged):
     """A million small messages with random delays are pending, and their leader is killed."""
 
     name = "pending"
+    needs_java = True
     scales = "messages"
     metrics = (Metric("growth_mib", "More memory per broker, MiB"),
                Metric("due_ms", "Leader killed: time until a message that is due in 200 ms, ms"))
@@ -230,7 +233,7 @@ class Pending(Staged):
     def fill_the_cache_of_recent_entries(self) -> None:
         topic, batch = self.system.create_topic("filler", 1), recent_batch([bytes(500_000)])
         with Connection(topics.leader_address(self.system.bootstrap, topic)) as c:
-            for _ in range(200):
+            for _ in range(self.sized(200)):
                 produce(c, topic, batch)
 
     def sample(self) -> Figures:
@@ -242,7 +245,7 @@ class Pending(Staged):
         self.fill_the_cache_of_recent_entries()
         before = self.memory_mib()
         generators.run_java("QueueLoad", self.system, topic, self.scaled(self.MESSAGES), "pending")
-        time.sleep(self.RELEASE_S)
+        time.sleep(self.sized(self.RELEASE_S))
         growth_mib = max(after - mib for after, mib in zip(self.memory_mib(), before, strict=True))
         self.system.cluster.flotilla("produce", topic, "--partition", 0, "--delay", "200ms", stdin="due\n")
         return {"growth_mib": growth_mib, "due_ms": ms_until_recovered(self.system, topic, has_delivered)}

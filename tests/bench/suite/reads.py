@@ -49,7 +49,8 @@ class Fanout(Workload):
 
     def prepare(self) -> None:
         # The groups together read as many records at each scale. More would starve the generator's producer of CPU.
-        self.load = {"topic": self.system.create_topic(self.name, PARTITIONS), "rate": self.RATE // self.options.scale}
+        rate = self.sized(self.RATE) // self.options.scale
+        self.load = {"topic": self.system.create_topic(self.name, PARTITIONS), "rate": rate}
 
     def follow(self, linger_ms: int) -> Figures:
         return generators.run("bench_paced", self.system, self.wait, groups=self.scaled(self.GROUPS),

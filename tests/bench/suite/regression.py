@@ -27,7 +27,7 @@ class Regression(Workload):
         self.write()  # fills the cache of recent entries
 
     def write(self) -> Figures:
-        return generators.run("bench_load", self.system, do="fill", topic=self.topic, records=self.RECORDS)
+        return generators.run("bench_load", self.system, do="fill", topic=self.topic, records=self.sized(self.RECORDS))
 
     def sample(self) -> Figures:
         figures: Figures = {}

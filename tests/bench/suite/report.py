@@ -19,6 +19,12 @@ def values(samples: Sequence[Figures], metric: Metric) -> list[float]:
     return [sample[metric.key] for sample in samples if metric.key in sample]
 
 
+def missing(metrics: Sequence[Metric], samples: Samples) -> list[str]:
+    """The keys for which no system has a figure."""
+    measured = {key for of_system in samples.values() for sample in of_system for key in sample}
+    return [metric.key for metric in metrics if metric.key not in measured and not metric.is_optional]
+
+
 def _cell(found: list[float], metric: Metric) -> str:
     if not found:
         return "-"

@@ -91,8 +91,8 @@ def _measure(kind: type[Workload], workloads: Sequence[Workload]) -> Outcome:
     for workload in workloads:
         outcome.samples[workload.system.name] = []
         with attempt(workload):
-            if not kind.starts_empty:
-                workload.system.start(kind.settings)
+            if kind.needs_cluster and not kind.starts_empty:
+                workload.system.start(workload.settings)
                 workload.prepare()
             if kind.needs_quiet:
                 workload.system.wait_until_quiet()

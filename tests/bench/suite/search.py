@@ -56,8 +56,8 @@ class Search(Workload):
         self.cluster = self.system.cluster
         self.topic = self.system.create_topic(self.name, PARTITIONS)
         self.written_topic = self.system.create_topic(f"{self.name}-writes", 1)
-        lines = "".join(document(number, "paid") for number in range(self.PER_COMMAND))
-        commands = self.scaled(self.RECORDS) // self.PER_COMMAND
+        lines = "".join(document(number, "paid") for number in range(self.sized(self.PER_COMMAND)))
+        commands = self.scaled(self.RECORDS) // self.sized(self.PER_COMMAND)
         produce = [self.cluster.binary("flotilla"), "produce", self.topic, "--bootstrap", self.cluster.bootstrap]
         with tempfile.TemporaryFile(buffering=0) as file:  # Python would feed a pipe in small, slow pieces.
             file.write(lines.encode())

@@ -18,8 +18,8 @@ class SecureFlotilla(systems.Flotilla):
     """It has no plaintext listener, so the requests of suite/topics.py do not reach it."""
 
     def launch(self, settings: Sequence[str] = ()) -> None:
-        self.cluster = SecureCluster(self.directory, self.nodes, self.nodes, settings=[*self.settings, *settings],
-                                     binaries=self.binaries)
+        self.cluster = SecureCluster(self.directory, self.controllers, self.brokers,
+                                     settings=[*self.settings, *settings], binaries=self.binaries)
         self.cluster.up(wait=False)
 
     def client_options(self) -> dict[str, Any]:

@@ -35,7 +35,7 @@ class TlsWrite(Workload):
 
     def sample(self) -> Figures:
         self.topic = self.system.create_topic(self.name, traffic.PARTITIONS)
-        generators.run("bench_load", self.system, do="fill", topic=self.topic, records=self.WARM_UP_RECORDS)
+        generators.run("bench_load", self.system, do="fill", topic=self.topic, records=self.sized(self.WARM_UP_RECORDS))
         return generators.run("bench_load", self.system, do="fill", topic=self.topic, records=self.scaled(self.RECORDS))
 
 

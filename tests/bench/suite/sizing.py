@@ -36,15 +36,15 @@ class Sizing(Workload):
         rows = [{"name": topic, "partitions": [{"index": 0, "fetch_offset": 0, "max_bytes": 1}]}]
         with self.connect(f"broker{leader}") as connection:
             before_s = self.system.loop_cpu_s()
-            for _ in range(self.REQUESTS):
+            for _ in range(self.sized(self.REQUESTS)):
                 response = connection.ask("Fetch", 11, min_bytes=1, max_bytes=1 << 20, topics=rows)
                 if not response["topics"][0]["partitions"][0]["records"]:
                     raise ClusterError(f"Fetch returned no record: {response}")
-            return 1000 * (self.system.loop_cpu_s() - before_s) / self.REQUESTS
+            return 1000 * (self.system.loop_cpu_s() - before_s) / self.sized(self.REQUESTS)
 
     def sample(self) -> Figures:
         def load(action: str, topic: str, records: int) -> Figures:
-            return generators.run("bench_load", self.system, do=action, topic=topic, records=records)
+            return generators.run("bench_load", self.system, do=action, topic=topic, records=self.sized(records))
 
         loop_us = security.LOOP_CPU.key
         single, bulk = (self.system.create_topic(name, PARTITIONS) for name in ("single", "bulk"))

@@ -133,10 +133,10 @@ class System(ABC):
 
 class Flotilla(System):
     def __init__(self, name: str, directory: Path, binaries: Path, settings: Sequence[str] = (),
-                 nodes: int = 3) -> None:
-        """It has `nodes` controllers, and as many brokers."""
+                 controllers: int = 3, brokers: int = 3) -> None:
         super().__init__(name)
-        self.directory, self.binaries, self.settings, self.nodes = directory, binaries, settings, nodes
+        self.directory, self.binaries, self.settings = directory, binaries, settings
+        self.controllers, self.brokers = controllers, brokers
         self.cluster: Any = None
 
     @property
@@ -148,7 +148,7 @@ class Flotilla(System):
 
     def launch(self, settings: Sequence[str] = ()) -> None:
         """Starts the processes of a new cluster, and does not wait for them."""
-        self.cluster = TestCluster(self.directory, self.nodes, self.nodes, settings=[*self.settings, *settings],
+        self.cluster = TestCluster(self.directory, self.controllers, self.brokers, [*self.settings, *settings],
                                    binaries=self.binaries)
         self.cluster.up(wait=False)
 

@@ -40,7 +40,7 @@ class BucketFlotilla(systems.Flotilla):
         if self.store is None:
             directory = self._store_resources.enter_context(tempfile.TemporaryDirectory(prefix="flotilla-bench-s3-"))
             self.store = self._store_resources.enter_context(SeaweedFS(Path(directory)))
-        self.cluster = BucketCluster(self.directory, self.store, self.nodes, self.nodes,
+        self.cluster = BucketCluster(self.directory, self.store, self.controllers, self.brokers,
                                      settings=[*self.settings, *settings], binaries=self.binaries)
         self.cluster.up(wait=False)
 
@@ -124,18 +124,24 @@ class Tiered(Tiering):
     LOCAL_BYTES, SEGMENT_BYTES = 100 * MIB, 16 * MIB
     REPLACEMENTS = 3
 
+    def __init__(self, system: systems.Flotilla, options: Namespace) -> None:
+        super().__init__(system, options)
+        self.local_bytes, self.segment_bytes = self.sized(self.LOCAL_BYTES), self.sized(self.SEGMENT_BYTES, smoke=MIB)
+        if options.smoke:  # Its records fill no object.
+            self.settings = (*self.settings, "remote.upload_every=1s")
+
     def status(self) -> dict[str, Any]:
         return self.system.remote_status(self.name)[0]
 
     def fill(self, topic: str, remote_bytes: int) -> Figures:
-        records = (remote_bytes + self.LOCAL_BYTES + self.SEGMENT_BYTES) // self.RECORD_BYTES
+        records = (remote_bytes + self.local_bytes + self.segment_bytes) // self.RECORD_BYTES
         figures = generators.run("bench_load", self.system, do="fill", topic=topic, bytes=self.RECORD_BYTES,
                                  records=records, partitions=1)
         return {"mb_per_s": figures["mb_per_s"], "records": records, "gb": records * self.RECORD_BYTES / 1e9}
 
     def write_plain(self) -> Figures:
         """Its retention deletes as much from the disks as the tiered topic's local retention does."""
-        self.system.create_topic("plain", 1, {"retention.bytes": self.LOCAL_BYTES, "segment.bytes": self.SEGMENT_BYTES})
+        self.system.create_topic("plain", 1, {"retention.bytes": self.local_bytes, "segment.bytes": self.segment_bytes})
         cpu_before_s = self.system.cpu_s()
         figures = self.fill("plain", self.scaled(self.REMOTE_BYTES))
         self.system.wait_until_quiet()
@@ -143,13 +149,13 @@ class Tiered(Tiering):
 
     def write_tiered(self) -> Figures:
         system = self.system
-        system.create_topic(self.name, 1, TIERED | {"local.retention.bytes": self.LOCAL_BYTES,
-                                                    "segment.bytes": self.SEGMENT_BYTES})
+        system.create_topic(self.name, 1, TIERED | {"local.retention.bytes": self.local_bytes,
+                                                    "segment.bytes": self.segment_bytes})
         cpu_before_s, store_before_s, before = system.cpu_s(), system.store_cpu_s(), system.requests()
         written = self.fill(self.name, self.scaled(self.REMOTE_BYTES))
         uploaded = self.status()["uploaded_end_offset"]
         eventually("the records have left the disks",
-                   lambda: self.status()["local_bytes"] <= self.LOCAL_BYTES + 2 * self.SEGMENT_BYTES, TIMEOUT_S, 0.5)
+                   lambda: self.status()["local_bytes"] <= self.local_bytes + 2 * self.segment_bytes, TIMEOUT_S, 0.5)
         system.wait_until_quiet()
         requests, size_bytes = system.requests() - before, self.status()["remote_bytes"]
         return {"tiered_mb_per_s": written["mb_per_s"], "uploaded_percent": 100 * uploaded / written["records"],

@@ -1,6 +1,7 @@
 """Workloads that write and read records."""
 
 import time
+from collections.abc import Callable
 from typing import Any, ClassVar
 
 from cluster import ClusterError
@@ -72,8 +73,12 @@ class Paced(Workload):
     def prepare(self) -> None:
         self.topic = self.system.create_topic(self.name, self.load["partitions"])
 
+    def load_during(self, meanwhile: Callable[[], None]) -> Figures:
+        rate = min(self.load["rate"], self.sized(self.load["rate"], smoke=5000))
+        return generators.run("bench_paced", self.system, meanwhile, topic=self.topic, **self.load | {"rate": rate})
+
     def sample(self) -> Figures:
-        return generators.run("bench_paced", self.system, self.wait, topic=self.topic, **self.load)
+        return self.load_during(self.wait)
 
 
 class Small(Paced):
@@ -103,7 +108,8 @@ class Backlog(Paced):
 
     def prepare(self) -> None:
         super().prepare()
-        self.backlog = {"topic": self.topic, "records": int(self.RECORDS_PER_SECOND * self.options.seconds)}
+        records = self.sized(int(self.RECORDS_PER_SECOND * self.options.seconds), smoke=20_000)
+        self.backlog = {"topic": self.topic, "records": records}
         generators.run("bench_load", self.system, do="fill", **self.backlog)
 
     def sample(self) -> Figures:
@@ -113,7 +119,7 @@ class Backlog(Paced):
             drained.update(generators.run("bench_load", self.system, do="read", **self.backlog))
 
         self.system.evict_page_cache()
-        figures = generators.run("bench_paced", self.system, drain, topic=self.topic, **self.load)
+        figures = self.load_during(drain)
         return figures | prefixed("drain", drained)
 
 
@@ -128,14 +134,15 @@ class Retention(Paced):
     SEGMENT_KIB, RETENTION_KIB = 4096, 8192
 
     def prepare(self) -> None:
-        configs = {"segment.bytes": self.SEGMENT_KIB << 10, "retention.bytes": self.RETENTION_KIB << 10}
+        segment_kib, retention_kib = (self.sized(kib, smoke=1024) for kib in (self.SEGMENT_KIB, self.RETENTION_KIB))
+        configs = {"segment.bytes": segment_kib << 10, "retention.bytes": retention_kib << 10}
         self.topic = self.system.create_topic(self.name, PARTITIONS, configs)
-        records = PARTITIONS * (self.RETENTION_KIB + self.SEGMENT_KIB)
+        records = PARTITIONS * (retention_kib + segment_kib)
         generators.run("bench_load", self.system, do="fill", topic=self.topic, records=records)
 
     def wait(self) -> None:
         """Covers several of each partition's segments."""
-        time.sleep(3 * self.options.seconds)
+        time.sleep(3 * max(self.options.seconds, systems.RETENTION_CHECK_MS / 1000))
 
     def sample(self) -> Figures:
         start_before = topics.offsets(self.system.bootstrap, self.topic, topics.EARLIEST)

@@ -158,6 +158,7 @@ class TransactionRates(Workload):
     """Kafka's Java client writes 1 KiB records to one partition, with and without transactions."""
 
     name = "txn-rates"
+    needs_java = True
     runs_on = systems.UNSYNCED_KAFKA
     settings = SETTINGS
     starts_empty = True

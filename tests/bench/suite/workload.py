@@ -1,6 +1,7 @@
 """What every workload has: the figures that it reports, and how it takes one sample."""
 
 import contextlib
+import shutil
 import statistics
 import time
 from argparse import Namespace
@@ -22,6 +23,7 @@ class Metric:
     higher_is_better: bool = False
     charted: bool = False
     summarize: Callable[[Sequence[float]], float] = statistics.median
+    is_optional: bool = False  # True if a sample of Flotilla may lack it
 
 
 class Workload:
@@ -30,13 +32,17 @@ class Workload:
     name: ClassVar[str]
     metrics: ClassVar[Sequence[Metric]]  # A JVM is warm when the first of them stops improving.
     runs_on: ClassVar[Sequence[str]] = systems.ALL
-    settings: ClassVar[Sequence[str]] = ()  # for Flotilla's processes
+    settings: Sequence[str] = ()  # for Flotilla's processes
     starts_empty: ClassVar[bool] = False  # True if the system is cleared after each sample
+    needs_cluster: ClassVar[bool] = True  # False if it starts its own processes
     needs_own_cluster: ClassVar[bool] = False  # True if it kills brokers or depends on their settings
     needs_warm_jvm: ClassVar[bool] = True
     needs_quiet: ClassVar[bool] = True  # False if a sample leaves no work behind
     uses_tls: ClassVar[bool] = False  # True if it runs on the systems of suite/secure_systems.py
     scales: ClassVar[str] = ""  # what --scale multiplies; empty if the workload ignores it
+    accepts: ClassVar[Sequence[str]] = ()  # which of the options --size and --brokers it follows
+    programs: ClassVar[Sequence[str]] = ()  # build targets that it needs besides the servers and the generators
+    needs_java: ClassVar[bool] = False
 
     def __init__(self, system: System, options: Namespace) -> None:
         self.system, self.options = system, options
@@ -44,13 +50,19 @@ class Workload:
 
     @classmethod
     def supports(cls, system: System) -> bool:
+        if cls.needs_java and not all(map(shutil.which, ("javac", "mvn"))):
+            return False
         return system.name in cls.runs_on and (system.directory is not None or not cls.needs_own_cluster)
 
     def rounds(self) -> int:
         return self.options.rounds
 
-    def scaled(self, usual_size: int) -> int:
-        return usual_size * self.options.scale
+    def sized(self, usual_size: int, smoke: int | None = None) -> int:
+        """With --smoke it returns `smoke`, by default a hundredth of the usual size."""
+        return (smoke or max(1, usual_size // 100)) if self.options.smoke else usual_size
+
+    def scaled(self, usual_size: int, smoke: int | None = None) -> int:
+        return self.sized(usual_size, smoke) * self.options.scale
 
     def wait(self) -> None:
         """Waits for the length of one measurement."""
@@ -61,6 +73,19 @@ class Workload:
 
     def sample(self) -> Figures:
         raise NotImplementedError
+
+
+class OneController(Workload):
+    """Runs on a Flotilla with one controller, and with one broker unless it accepts --brokers."""
+
+    runs_on: ClassVar[Sequence[str]] = systems.FLOTILLAS
+    system: systems.Flotilla
+
+    def __init__(self, system: systems.Flotilla, options: Namespace) -> None:
+        small = systems.Flotilla(system.name, system.directory, system.binaries, system.settings, controllers=1,
+                                 brokers=options.brokers or 1)
+        super().__init__(small, options)
+        self.resources.callback(small.clear)
 
 
 CPU = Metric("cpu_percent", "CPU, % of a core", charted=True)
