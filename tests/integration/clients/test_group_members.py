@@ -1,31 +1,18 @@
-#!/usr/bin/env python3
-# members of a consumer group (python3-kafka, kcat) come, leave, crash; their coordinator is killed and nobody notices
-# builds: release programs tools
-# packages: process-tests
-# runs side by side
-# minutes: 5
-"""One consumer group on four partitions. Each record is read by one of its members, from where the last one has
-committed: none is left out, and none is read twice but by whom a crash kept from committing it."""
+"""Members of one consumer group (python3-kafka and kcat) join, leave and crash, and their coordinator is killed."""
+
 import json
-import os
 import re
 import signal
 import subprocess
-import sys
 import threading
-import time
-from pathlib import Path
 
-sys.dont_write_bytecode = True
-ROOT = Path(__file__).resolve().parents[2]
-sys.path.insert(0, str(ROOT / "tests/lib"))
-from cluster import TestCluster, eventually  # noqa: E402
-from wire import Connection  # noqa: E402
+import pytest
+from cluster import ROOT, eventually
+from wire import Connection
 
-WORK = Path(os.environ["TESTS_WORK"])
 GROUP, TOPIC, PARTITIONS = "workers", "work", 4
 ALL = set(range(PARTITIONS))
-SECONDS_WITHOUT_A_REBALANCE = 4
+HEARTBEATS_WITHOUT_A_REBALANCE = 8
 
 
 class Member:
@@ -33,7 +20,7 @@ class Member:
 
     def __init__(self, words):
         self.partitions, self.read, self.assignments, self.said = set(), [], 0, []
-        self.process = subprocess.Popen([str(w) for w in words], stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
+        self.process = subprocess.Popen(words, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
         self.threads = [threading.Thread(target=self._listen, args=(stream,), daemon=True)
                         for stream in (self.process.stdout, self.process.stderr)]
         for thread in self.threads:
@@ -90,12 +77,13 @@ class Writer:
 
     def write(self, count):
         lines = "".join(f"{self.written + i}\n" for i in range(count))
-        subprocess.run(["kcat", "-b", self.bootstrap, "-P", "-t", TOPIC, "-X", "partitioner=random"], input=lines, text=True,
-                       capture_output=True, check=True, timeout=60)
+        subprocess.run(["kcat", "-b", self.bootstrap, "-P", "-t", TOPIC, "-X", "partitioner=random"], input=lines,
+                       text=True, capture_output=True, check=True, timeout=60)
         self.written += count
 
     def wait_read(self, members):
-        eventually(f"all {self.written} records are read", lambda: len({r for m in members for r in m.read}) == self.written)
+        eventually(f"all {self.written} records are read",
+                   lambda: len({r for m in members for r in m.read}) == self.written)
 
 
 def has(member, partitions):
@@ -120,83 +108,68 @@ def coordinator(cluster):
     return eventually("the consumer group has a coordinator", ask)
 
 
-def step(what, begun):
-    print(f"{what}: {time.monotonic() - begun:.1f} s", flush=True)
-    return time.monotonic()
+def wait_for_heartbeats(cluster):
+    """A member would learn of a rebalance from the response to one of them."""
+    def count():
+        return sum(cluster.metrics(node.name).get('requests_total{api="Heartbeat"}', 0)
+                   for node in cluster.brokers() if node.pid())
+
+    before = count()
+    eventually("the new coordinator serves heartbeats", lambda: count() >= before + HEARTBEATS_WITHOUT_A_REBALANCE, 60)
 
 
-def play(cluster, members, writer):
-    begun = time.monotonic()
+@pytest.fixture
+def members():
+    started = []
+    yield started
+    for member in started:
+        if member.process.poll() is None:
+            member.end(signal.SIGKILL)
+        print("--- the end of a member's output\n" + "".join(member.said[-12:]))
+
+
+def test_each_record_is_read_once_while_members_and_the_coordinator_change(start_cluster, members):
+    cluster = start_cluster(3, 3)
+    cluster.flotilla("topic", "create", TOPIC, "--partitions", PARTITIONS, "--replication", 3, "--wait")
+    writer = Writer(cluster.bootstrap)
     members.append(a := Python(cluster.bootstrap))
     eventually("the first member has all partitions", has(a, ALL))
     writer.write(400)
     writer.wait_read(members)
-    begun = step("the first member reads", begun)
 
     members.append(b := Kcat(cluster.bootstrap))
     eventually("a second member has its half", share(a, b))
     writer.write(400)
     writer.wait_read(members)
-    begun = step("a second one shares", begun)
 
     b.end()
     eventually("the first has all again after the second has left", has(a, ALL))
     writer.write(400)
     writer.wait_read(members)
-    begun = step("the second leaves", begun)
 
     members.append(c := Python(cluster.bootstrap))
     eventually("a third member has its half", share(a, c))
     c.end(signal.SIGKILL)
     eventually("the first has all again after the third has died", has(a, ALL))
-    begun = step("a third comes, and is killed", begun)
 
     first = coordinator(cluster)
     assignments = a.assignments
     cluster[first].kill()
-    if coordinator(cluster) == first:
-        raise AssertionError(f"{first} coordinates though it is dead")
+    assert coordinator(cluster) != first
     writer.bootstrap = ",".join(living(cluster))
     writer.write(400)
     writer.wait_read(members)
-    time.sleep(SECONDS_WITHOUT_A_REBALANCE)
-    if a.assignments != assignments:
-        raise AssertionError("a member was assigned its partitions anew when its coordinator died")
+    wait_for_heartbeats(cluster)
+    assert a.assignments == assignments
     a.end()
-    begun = step("the coordinator is killed, the member goes on", begun)
 
     writer.write(400)
     line = f'consumer_group_lag{{consumer_group="{GROUP}",topic="{TOPIC}"}}'
     eventually("the metrics say how far behind the consumer group is",
                lambda: cluster.metrics(coordinator(cluster)).get(line) == 400, seconds=60)
-    begun = step("nobody reads, and the metrics say so", begun)
 
     members.append(d := Kcat(writer.bootstrap))
     writer.wait_read(members)
     d.end()
-    step("a fourth resumes where the first has left", begun)
-
-
-def main():
-    members = []
-    with TestCluster(WORK / "cluster") as cluster:
-        cluster.flotilla("topic", "create", TOPIC, "--partitions", PARTITIONS, "--replication", 3, "--wait")
-        writer = Writer(cluster.bootstrap)
-        try:
-            play(cluster, members, writer)
-        except BaseException:
-            for m in members:
-                print("--- a member's last words\n" + "".join(m.said[-12:]), file=sys.stderr)
-            raise
-        finally:
-            for m in members:
-                if m.process.poll() is None:
-                    m.end(signal.SIGKILL)
-    read = [r for m in members for r in m.read]
-    twice = len(read) - len(set(read))
-    print(f"{writer.written} records were written, {len(set(read))} read, {twice} of them twice")
-    return 1 if twice else 0
-
-
-if __name__ == "__main__":
-    sys.exit(main())
+    read = [record for member in members for record in member.read]
+    assert len(read) == len(set(read))
