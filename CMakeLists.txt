@@ -248,7 +248,7 @@ flotilla_library(cli_arguments   DIR controller/cli/arguments            LIBS cl
 flotilla_library(cli_files       DIR controller/cli/files                LIBS cli_format)
 flotilla_library(cli_record_text DIR controller/cli/records              LIBS cli_format)
 flotilla_library(cli_views       DIR controller/cli/views                LIBS cli_format remote)
-flotilla_library(dev             DIR controller/cli/dev                  LIBS base)
+flotilla_library(dev             DIR controller/cli/dev                  LIBS config)
 flotilla_library(cli_client      DIR controller/cli/client               LIBS cli_arguments cli_files cli_record_text cli_views decode kafka_client)
 flotilla_library(cli_local       DIR controller/cli/commands/local       LIBS cli_client dev)
 flotilla_library(cli_security    DIR controller/cli/commands/security    LIBS cli_client)

@@ -1,7 +1,7 @@
 # Builds and tests Flotilla in one stage, and keeps only the programs in the other.
 #
 #   docker build -t flotilla --build-arg COMMIT="$(git rev-parse HEAD)" .
-#   docker run --rm -p 127.0.0.1:9092:9092 flotilla flotilla dev --bind 0.0.0.0
+#   docker run --rm -p 127.0.0.1:9092:9092 -p 127.0.0.1:9645:9645 flotilla flotilla dev --bind 0.0.0.0
 
 FROM debian:trixie-slim AS build
 WORKDIR /src
@@ -10,7 +10,8 @@ COPY tests/lib/deps tests/lib/deps
 RUN tests/lib/deps
 COPY . .
 ARG COMMIT
-RUN cmake --preset release -B /build -DFLOTILLA_COMMIT="$COMMIT" && cmake --build /build -j "$(nproc)"
+RUN cmake --preset release -B /build -DFLOTILLA_COMMIT="$COMMIT" \
+ && cmake --build /build -j "$(nproc)" --target programs unit_tests
 RUN ctest --test-dir /build -L '^unit$' --no-tests=error --output-on-failure -j "$(nproc)"
 RUN DESTDIR=/out cmake --install /build --prefix /usr/local --strip \
  && tests/lib/deps --runtime /out/usr/local/bin/* > /out/packages

@@ -8,6 +8,7 @@
 #   docker compose down                                      with -v, the data and the CA go too
 #
 # Each node mounts only its own certificate. The CA key stays in the volume "admin".
+# The web console is not reachable from the host, because passwords would need HTTPS.
 name: flotilla-secure
 
 x-tls: &tls
@@ -18,7 +19,9 @@ x-tls: &tls
   FLOTILLA_SUPER_USERS: User:client
 
 x-controller: &controller
-  environment: *tls
+  environment:
+    <<: *tls
+    FLOTILLA_HTTP: 127.0.0.1:9645
   depends_on: &after-certs
     certs: {condition: service_completed_successfully}
 

@@ -3,6 +3,7 @@
 #   docker compose up -d --wait      builds the image, returns when every node is ready
 #   kcat -b localhost:19092 -L       from this machine; in the compose network: broker1:9092
 #   docker compose exec controller1 flotilla cluster status      or produce, consume, ...
+#   docker compose exec controller1 cat console-url              a link that signs in to the web console once
 #   docker compose down              stops it and keeps the data; with -v the data goes, too
 #
 # Nothing here is encrypted: the ports are published on localhost alone.
@@ -44,6 +45,9 @@ services:
     environment:
       <<: *common
       FLOTILLA_NODE_ID: 1
+      FLOTILLA_HTTP: 0.0.0.0:9645
+      FLOTILLA_CONSOLE_HOSTS: 127.0.0.1
+    ports: ["127.0.0.1:9645:9645"]
     volumes: [controller1:/var/lib/flotilla]
   controller2:
     <<: *controller

@@ -225,7 +225,8 @@ const struct config_option config_options[] = {
       .help = "Serve the web console at /console/ on the http address." },
     { "console_hosts", OPTIONAL_TEXT, OF_CONTROLLER(console_hosts),
       .help =
-          "Comma-separated host names under which browsers may reach the console, besides localhost and the hosts of http and advertised." },
+          "Comma-separated host names under which browsers may reach the console, besides localhost and the hosts of http and advertised. "
+          "With insecure, setting it also serves a console without authentication beyond loopback, where its sign-in link can be overheard." },
     { "schema_registry.url", OPTIONAL_TEXT, .is_private = true, OF_CONTROLLER(schema_registry.url),
       .help = "http:// or https:// URL of the schema registry with which the console decodes Avro, "
               "Protobuf and JSON Schema records. The schema_registry options can be set only in "

@@ -162,6 +162,9 @@ static void stop(struct http_site *site)
 static const char *obstacle(const struct config_controller *config)
 {
     if (config_address_is_loopback(&config->http)) return NULL;
+    /* The operator has accepted open ports and named the console's host. No password is sent. */
+    if (config->authentication == 0 && config->insecure && config->console_hosts[0] != '\0')
+        return NULL;
     if (config->authentication == 0)
         return "`http` is not a loopback address, and `authentication` is not set";
     if (!config->security.http_tls.enabled)

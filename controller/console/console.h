@@ -1,8 +1,8 @@
 /* The web console, a site of the controller's HTTP server below /console/.
  *
- * If the controller authenticates its callers, users sign in with their password. Otherwise the
- * console is served only on loopback, and a browser signs in with a one-time token: the controller
- * keeps a link with the current one in the file CONSOLE_URL_FILE of its data directory.
+ * If the controller authenticates its callers, users sign in with their password. Otherwise a
+ * browser signs in with a one-time token: the controller keeps a link with the current one in the file
+ * CONSOLE_URL_FILE of its data directory. Beyond loopback, that needs `insecure` and `console_hosts`.
  *
  * Owned by the controller's main. These functions are called on the event loop. */
 #ifndef FLOTILLA_CONTROLLER_CONSOLE_CONSOLE_H

@@ -40,6 +40,13 @@ bool origin_host_is_known(const struct config_controller *config, const char *ho
     return false;
 }
 
+struct slice origin_link_host(const struct config_controller *config)
+{
+    struct slice list = slice_of_text(config->console_hosts), first;
+    if (!config_address_is_wildcard(&config->http)) return slice_of_text(config->http.host);
+    return config_list_next(&list, &first) ? first : slice_of_text(config->advertised.host);
+}
+
 static bool is_origin(const char *origin, const char *scheme, const char *host)
 {
     return strncmp(origin, scheme, strlen(scheme)) == 0 &&

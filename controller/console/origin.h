@@ -9,6 +9,9 @@
  * `console_hosts`. The port is ignored, so that tunnels work. `host` may be NULL. */
 bool origin_host_is_known(const struct config_controller *config, const char *host);
 
+/* The host for links: that of `http`, or for a wildcard the first of `console_hosts` or `advertised`. */
+struct slice origin_link_host(const struct config_controller *config);
+
 enum origin_scheme { ORIGIN_FOREIGN, ORIGIN_HTTP, ORIGIN_HTTPS };
 
 /* ORIGIN_FOREIGN unless the Origin header has the same host and port as the Host header. */

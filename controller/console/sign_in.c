@@ -85,11 +85,9 @@ struct sign_in *sign_in_new(struct controller *controller, struct bridge *bridge
     s->uses_passwords = config->authentication != 0;
     s->uses_tls = config->security.http_tls.enabled;
     pthread_mutex_init(&s->mutex, NULL);
-    const char *host =
-        config_address_is_wildcard(&config->http) ? config->advertised.host : config->http.host;
     snprintf(s->url, sizeof s->url, "%s://%s/console/",
              config->security.http_tls.enabled ? "https" : "http",
-             host_port_text(host, config->http.port, address));
+             host_port_of_slice(origin_link_host(config), config->http.port, address));
     snprintf(s->url_path, sizeof s->url_path, "%s/" CONSOLE_URL_FILE, config->data);
     snprintf(s->cookie_name, sizeof s->cookie_name, "flotilla_%d_%u", config->node_id,
              config->http.port);
@@ -110,7 +108,7 @@ void sign_in_free(struct sign_in *s)
 
 /* ---- sessions ---- */
 
-/* Plain HTTP is served only on loopback, where Safari would drop a Secure cookie. */
+/* Over plain HTTP, browsers would drop a Secure cookie; Safari does so even on loopback. */
 static void set_cookie(const struct sign_in *s, const struct http_request *request,
                        const char *value, struct http_response *response)
 {

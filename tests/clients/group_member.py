@@ -3,7 +3,7 @@
 happens to it, a line of JSON each: {"assigned": [0, 1]}, {"revoked": [0]}, {"read": {"0": [first, last]}}.
 
 What it has read it commits at once. SIGTERM: it leaves; SIGKILL: it does not. Its packages belong to
-/usr/bin/python3. tests/integration/46-consumer-groups starts several of them.
+/usr/bin/python3. test_group_members.py starts several of them.
 """
 import argparse
 import json

@@ -20,14 +20,20 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "common/base/assert.h"
+#include "common/base/host_port.h"
+#include "common/config/address.h"
 #include "controller/cli/dev/server.h"
 
-enum port_use { PORT_KAFKA, PORT_CONTROL, PORT_BROKER_HTTP, PORT_CONTROLLER, PORT_CONSOLE, PORTS };
+#define LOOPBACK "127.0.0.1"
+
+enum port_use { PORT_KAFKA, PORT_CONSOLE, PORT_CONTROL, PORT_BROKER_HTTP, PORT_CONTROLLER, PORTS };
 enum { FILE_CHECK_MS = 20, SLOW_START_MS = 3000 };
 
 struct dev_cluster {
     const struct dev_cluster_opts *opts;
     struct server controller, broker;
+    struct config_address bind, web; /* only their hosts are used */
     uint16_t ports[PORTS];
     /* Bound but not listening: the servers can bind the ports, and the kernel gives them to no one else. */
     int reservations[PORTS];
@@ -38,44 +44,67 @@ struct dev_cluster {
     unsigned stop_signals;
 };
 
-/* Binds a loopback port, or any free one for 0. Returns the socket, or -1 and errno. */
-static int reserve_port(uint16_t *port)
+/* Binds a port of an IP address, or any free one for 0. Returns the socket, or -1 and errno. */
+static int reserve_port(const char *ip, uint16_t *port)
 {
-    struct sockaddr_in address = { .sin_family = AF_INET,
-                                   .sin_port = htons(*port),
-                                   .sin_addr.s_addr = htonl(INADDR_LOOPBACK) };
-    socklen_t address_bytes = sizeof address;
+    struct sockaddr_in v4 = { .sin_family = AF_INET, .sin_port = htons(*port) };
+    struct sockaddr_in6 v6 = { .sin6_family = AF_INET6, .sin6_port = htons(*port) };
+    bool is_v4 = inet_pton(AF_INET, ip, &v4.sin_addr) == 1;
+    bool is_v6 = inet_pton(AF_INET6, ip, &v6.sin6_addr) == 1;
+    ASSERT(is_v4 || is_v6);
+    struct sockaddr *address = is_v4 ? (struct sockaddr *)&v4 : (struct sockaddr *)&v6;
+    socklen_t address_bytes = is_v4 ? sizeof v4 : sizeof v6;
     int on = 1;
-    int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    int fd = socket(is_v4 ? AF_INET : AF_INET6, SOCK_STREAM | SOCK_CLOEXEC, 0);
     if (fd < 0) return -1;
     if (setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on) != 0 ||
-        bind(fd, (struct sockaddr *)&address, sizeof address) != 0 ||
-        getsockname(fd, (struct sockaddr *)&address, &address_bytes) != 0) {
+        bind(fd, address, address_bytes) != 0 || getsockname(fd, address, &address_bytes) != 0) {
         int error = errno;
         close(fd);
         errno = error;
         return -1;
     }
-    *port = ntohs(address.sin_port);
+    *port = ntohs(is_v4 ? v4.sin_port : v6.sin6_port);
     return fd;
+}
+
+/* The servers' ports for each other stay on loopback. */
+static const char *host_of(const struct dev_cluster *d, enum port_use use)
+{
+    return use == PORT_CONTROL || use == PORT_CONTROLLER ? LOOPBACK : d->bind.host;
+}
+
+static const char *bound_address(const struct dev_cluster *d, enum port_use use,
+                                 char out[LIMIT_ADDRESS])
+{
+    return host_port_text(host_of(d, use), d->ports[use], out);
 }
 
 /* Only the cluster on Kafka's default port takes the other default ports, so several can run at once. */
 static bool choose_ports(struct dev_cluster *d, struct err *err)
 {
-    static const uint16_t defaults[PORTS] = { DEV_KAFKA_PORT, 9093, 9644, DEV_CONTROLLER_PORT,
-                                              9645 };
-    for (size_t i = 0; i < PORTS; i++) {
-        d->ports[i] = d->opts->port == DEV_KAFKA_PORT ? defaults[i] : 0;
-        if (i == PORT_KAFKA) d->ports[i] = d->opts->port;
-        int fd = reserve_port(&d->ports[i]);
-        if (fd < 0 && i != PORT_KAFKA) {
+    static const uint16_t defaults[PORTS] = { DEV_KAFKA_PORT, 9645, 9093, 9644,
+                                              DEV_CONTROLLER_PORT };
+    const uint16_t given[PORTS] = {
+        [PORT_KAFKA] = d->opts->port, [PORT_CONSOLE] = d->opts->console_port
+    };
+    for (enum port_use i = 0; i < PORTS; i++) {
+        bool takes_default =
+            given[i] == 0 && d->opts->port == DEV_KAFKA_PORT && defaults[i] != given[PORT_CONSOLE];
+        d->ports[i] = takes_default ? defaults[i] : given[i];
+        int fd = reserve_port(host_of(d, i), &d->ports[i]);
+        if (fd < 0 && takes_default) {
             d->ports[i] = 0;
-            fd = reserve_port(&d->ports[i]);
+            fd = reserve_port(host_of(d, i), &d->ports[i]);
+        }
+        if (fd < 0 && (errno == EADDRNOTAVAIL || errno == EAFNOSUPPORT)) {
+            err_set(err, "cannot listen on %s: it is not an address of this machine; check --bind",
+                    host_of(d, i));
+            return false;
         }
         if (fd < 0) {
-            err_set(err, "cannot listen on port %u: %s; choose another port with --port",
-                    d->ports[i], strerror(errno));
+            err_set(err, "cannot listen on port %u: %s; choose another port with %s", d->ports[i],
+                    strerror(errno), i == PORT_CONSOLE ? "--console-port" : "--port");
             return false;
         }
         d->reservations[d->reservations_n++] = fd;
@@ -115,8 +144,12 @@ static void choose_bootstrap_address(struct dev_cluster *d)
 {
     const struct dev_cluster_opts *o = d->opts;
     char *address = d->addresses.bootstrap;
+    bool is_on_localhost =
+        config_address_is_wildcard(&d->bind) || strcmp(d->bind.host, LOOPBACK) == 0;
     if (o->advertised != NULL) {
         snprintf(address, DEV_ADDRESS_SIZE, "%s", o->advertised);
+    } else if (o->advertised_file == NULL && !is_on_localhost) {
+        bound_address(d, PORT_KAFKA, address);
     } else if (o->advertised_file == NULL) {
         /* Not by name, because clients would try ::1 first and log that failure. */
         snprintf(d->advertised, DEV_ADDRESS_SIZE, "127.0.0.1:%u", d->ports[PORT_KAFKA]);
@@ -130,37 +163,52 @@ static void choose_bootstrap_address(struct dev_cluster *d)
     memcpy(d->advertised, address, DEV_ADDRESS_SIZE);
 }
 
-static void read_console_link(struct dev_cluster *d)
+/* The host under which a browser reaches the HTTP ports. The broker reports an invalid address. */
+static void choose_web_host(struct dev_cluster *d)
+{
+    const char *why = NULL;
+    if (!config_address_is_wildcard(&d->bind) ||
+        !config_address_parse(slice_of_text(d->advertised), &d->web, &why))
+        d->web = d->bind;
+}
+
+static void find_links(struct dev_cluster *d)
 {
     char path[PATH_MAX];
+    char address[LIMIT_ADDRESS];
     snprintf(path, sizeof path, "%s/controller/console-url", d->opts->directory);
     if (!read_first_line(path, d->addresses.console))
-        snprintf(d->addresses.console, DEV_ADDRESS_SIZE, "http://127.0.0.1:%u/console/",
-                 d->ports[PORT_CONSOLE]);
+        snprintf(d->addresses.console, DEV_ADDRESS_SIZE, "http://%s/console/",
+                 host_port_text(d->web.host, d->ports[PORT_CONSOLE], address));
+    snprintf(d->addresses.metrics, DEV_ADDRESS_SIZE, "http://%s/metrics",
+             host_port_text(d->web.host, d->ports[PORT_BROKER_HTTP], address));
 }
 
 static void configure(struct dev_cluster *d)
 {
     const struct dev_cluster_opts *o = d->opts;
     const char *log_level = o->is_verbose ? "info" : "error";
+    char address[LIMIT_ADDRESS];
     struct server *c = &d->controller;
     c->config_file = o->controller_config_file;
     server_set(c, "data=%s/controller", o->directory);
-    server_set(c, "listen=127.0.0.1:%u", d->ports[PORT_CONTROLLER]);
-    server_set(c, "http=127.0.0.1:%u", d->ports[PORT_CONSOLE]);
+    server_set(c, "listen=%s", bound_address(d, PORT_CONTROLLER, address));
+    server_set(c, "http=%s", bound_address(d, PORT_CONSOLE, address));
     server_set(c, "log_level=%s", log_level);
+    if (!config_address_is_loopback(&d->bind)) {
+        server_set(c, "insecure=true");
+        server_set(c, "console_hosts=%s", d->web.host);
+    }
 
     struct server *b = &d->broker;
-    bool is_ipv6 = strchr(o->bind_host, ':') != NULL;
     server_set(b, "data=%s/broker", o->directory);
-    server_set(b, "controllers=127.0.0.1:%u", d->ports[PORT_CONTROLLER]);
-    server_set(b, "listeners.kafka.bind=%s%s%s:%u", is_ipv6 ? "[" : "", o->bind_host,
-               is_ipv6 ? "]" : "", d->ports[PORT_KAFKA]);
+    server_set(b, "controllers=%s", bound_address(d, PORT_CONTROLLER, address));
+    server_set(b, "listeners.kafka.bind=%s", bound_address(d, PORT_KAFKA, address));
     server_set(b, "listeners.kafka.advertised=%s", d->advertised);
-    server_set(b, "listeners.control.bind=127.0.0.1:%u", d->ports[PORT_CONTROL]);
-    server_set(b, "http=127.0.0.1:%u", d->ports[PORT_BROKER_HTTP]);
+    server_set(b, "listeners.control.bind=%s", bound_address(d, PORT_CONTROL, address));
+    server_set(b, "http=%s", bound_address(d, PORT_BROKER_HTTP, address));
     server_set(b, "log_level=%s", log_level);
-    if (strcmp(o->bind_host, "127.0.0.1") != 0) server_set(b, "insecure=true");
+    if (strcmp(d->bind.host, LOOPBACK) != 0) server_set(b, "insecure=true");
     /* One broker has nothing to spread the coordinators over. */
     server_set(b, "offsets.topic.num.partitions=1");
     server_set(b, "transaction.state.log.num.partitions=1");
@@ -186,12 +234,12 @@ static void serve(struct dev_cluster *d, struct err *err)
 {
     if (!choose_ports(d, err)) return;
     choose_bootstrap_address(d);
+    choose_web_host(d);
     configure(d);
     if (!start_until_ready(d, &d->controller, err) || !start_until_ready(d, &d->broker, err))
         return;
     d->addresses.controller_port = d->ports[PORT_CONTROLLER];
-    read_console_link(d);
-    d->addresses.broker_http_port = d->ports[PORT_BROKER_HTTP];
+    find_links(d);
     d->opts->on_ready(d->opts->arg, &d->addresses);
     while (d->stop_signals == 0 && d->controller.pid != 0 && d->broker.pid != 0)
         wait_for_event(d, -1);
@@ -223,6 +271,7 @@ bool dev_cluster_run(const struct dev_cluster_opts *opts, struct err *err)
     struct dev_cluster d = { .opts = opts };
     sigset_t signals;
     err->text[0] = '\0';
+    snprintf(d.bind.host, sizeof d.bind.host, "%s", opts->bind_host);
     sigemptyset(&signals);
     sigaddset(&signals, SIGINT);
     sigaddset(&signals, SIGTERM);

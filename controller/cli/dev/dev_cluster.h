@@ -9,20 +9,22 @@
 
 #include "common/base/err.h"
 
-enum { DEV_KAFKA_PORT = 9092, DEV_CONTROLLER_PORT = 9190, DEV_ADDRESS_SIZE = 300 };
+enum { DEV_KAFKA_PORT = 9092, DEV_CONTROLLER_PORT = 9190, DEV_ADDRESS_SIZE = 400 };
 
 /* Where the running cluster is reached. */
 struct dev_addresses {
     char bootstrap[DEV_ADDRESS_SIZE];
     char console[DEV_ADDRESS_SIZE]; /* a link that signs in once */
-    uint16_t controller_port, broker_http_port;
+    char metrics[DEV_ADDRESS_SIZE];
+    uint16_t controller_port;
 };
 
 struct dev_cluster_opts {
     const char *directory;
     const char *bind_host; /* an IP address */
     uint16_t port;         /* 0 = any free port */
-    /* HOST:PORT for clients, or a file that will contain it. Both NULL: localhost and the port. */
+    uint16_t console_port; /* 0 = the default one, or any free port */
+    /* HOST:PORT for clients, or a file that will contain it. Both NULL: the bound address. */
     const char *advertised, *advertised_file;
     const char *const *broker_settings; /* KEY=VALUE */
     size_t broker_settings_n;

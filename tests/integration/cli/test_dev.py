@@ -73,6 +73,7 @@ def test_a_killed_server_ends_flotilla_dev_with_an_error(tmp_path):
 
 @pytest.mark.parametrize(("words", "status", "message"), [
     (["--bind", "localhost:1"], 2, "expected an IP address"),
+    (["--bind", "192.0.2.1"], 1, "192.0.2.1: it is not an address of this machine"),
     (["--advertise", "no-port"], 2, "expected HOST:PORT"),
     (["--set", "no.such.key=1"], 1, "flotilla-broker exited with status 2"),
 ])
@@ -83,13 +84,14 @@ def test_bad_options_are_named(tmp_path, words, status, message):
     assert message in done.stderr
 
 
-def test_a_port_in_use_is_named(tmp_path):
+@pytest.mark.parametrize("words", [["--port"], ["--port", "0", "--console-port"]])
+def test_a_port_in_use_is_named(tmp_path, words):
     with socket.create_server(("127.0.0.1", 0)) as taken:
         port = taken.getsockname()[1]
-        done = subprocess.run([*FLOTILLA, "dev", "--port", str(port), "--dir", tmp_path],
+        done = subprocess.run([*FLOTILLA, "dev", *words, str(port), "--dir", tmp_path],
                               capture_output=True, text=True, check=False)
     assert done.returncode == 1
-    assert f"cannot listen on port {port}: Address already in use" in done.stderr
+    assert f"cannot listen on port {port}: Address already in use; choose another port with {words[-1]}" in done.stderr
 
 
 def test_a_broker_without_controllers_notifies_that_it_started_and_that_it_stops(tmp_path):

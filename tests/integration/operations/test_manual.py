@@ -1,7 +1,7 @@
 """Follows the operations pages on real clusters, with the commands taken from the pages.
 
 A test plays the steps that a page gives in prose, such as stopping a node, and runs the page's `sh`
-blocks in between. tests/integration/40-examples runs the README and the getting-started page.
+blocks in between. test_first_steps.py runs the README and the getting-started page.
 """
 
 import os
@@ -87,7 +87,6 @@ def brokers_of_orders(cluster):
 def test_every_operations_page_is_followed_by_a_test():
     pages = {page.stem for page in (ROOT / "docs/operations").glob("*.md")}
     tests = "".join(path.read_text() for path in (ROOT / "tests").rglob("test_*.py"))
-    tests += (ROOT / "tests/integration/40-examples").read_text()
     followed = set(re.findall(r'\b(?:Security)?Page\("([\w-]+)"', tests))
     followed |= set(re.findall(r'code_blocks\("docs/operations/([\w-]+)\.md", "sh"\)', tests))
     # tests/packages and tests/upgrade follow the steps of these pages, not their text.

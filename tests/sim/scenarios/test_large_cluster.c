@@ -1,6 +1,6 @@
 /* A cluster of many brokers and partitions elects, serves, and survives the loss of a broker and of
  * the controller leader. By default it is small, repeats from its seed, and counts the controller's
- * work. tests/bench/large-cluster runs it at any size, with these variables:
+ * work. tests/bench/run runs it at any size, with these variables:
  *
  *   SIM_BROKERS, SIM_PARTITIONS  the size
  *   SIM_UNREPLICATED             how many of the topics have one replica, which saves memory
@@ -26,6 +26,7 @@ struct scene {
     int brokers, partitions, unreplicated_topics;
     int stopped_brokers; /* have a simulated machine, but do not start with the cluster */
     int offline;         /* partitions whose only replica is on the lost broker */
+    int restarted;       /* the broker that led partition 0 of the first topic before it was lost */
     bool charges_cpu;
     struct kafka_writer *writers[WRITERS];
     uint32_t term; /* of the controller leader, which must not change unless it is killed */
@@ -277,15 +278,23 @@ static int lose_broker(struct scene *s)
     return broker;
 }
 
+static bool restarted_broker_leads(void *arg)
+{
+    const struct scene *s = arg;
+    return flotilla_partition_leader(s->f, "topic-0", 0) == s->restarted;
+}
+
 static void restart_broker(struct scene *s, int broker)
 {
     uint64_t reads = wanted_cache_reads(leader_of(s)->reconciler->cache);
     flotilla_start(s->f, BROKER(broker));
     s->offline = 0;
+    s->restarted = broker;
     AWAIT(s, all_are_steady);
     AWAIT(s, brokers_have_the_metadata); /* which names the topics of its partitions */
     /* With CPU time charged, the controller's view can be out of date for a moment. */
     if (s->charges_cpu) AWAIT(s, all_serve);
+    if (s->charges_cpu) AWAIT(s, restarted_broker_leads);
     assert_int_equal(flotilla_partition_leader(s->f, "topic-0", 0), broker);
     assert_int_equal(wanted_cache_reads(leader_of(s)->reconciler->cache), reads);
 }

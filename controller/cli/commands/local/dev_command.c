@@ -24,16 +24,14 @@ static void on_ready(void *arg, const struct dev_addresses *a)
 {
     struct cli *cli = arg;
     char controllers[32];
-    char metrics[64];
     char export[64] = "";
     snprintf(controllers, sizeof controllers, "127.0.0.1:%u", a->controller_port);
-    snprintf(metrics, sizeof metrics, "http://127.0.0.1:%u/metrics", a->broker_http_port);
     if (a->controller_port != DEV_CONTROLLER_PORT)
         snprintf(export, sizeof export, "  export FLOTILLA_CONTROLLERS=%s\n", controllers);
     cli_progress(cli, NULL);
     cli_done(cli,
              json_pack("{s:s, s:s, s:s, s:s}", "bootstrap", a->bootstrap, "console", a->console,
-                       "controllers", controllers, "metrics", metrics),
+                       "controllers", controllers, "metrics", a->metrics),
              "Flotilla is ready. Press Ctrl-C to stop it.\n\n"
              "  Kafka clients  %s\n"
              "  Web console    %s\n"
@@ -44,7 +42,7 @@ static void on_ready(void *arg, const struct dev_addresses *a)
              "  flotilla topic create greetings\n"
              "  echo hello | flotilla produce greetings\n"
              "  flotilla consume greetings --from beginning\n",
-             a->bootstrap, a->console, metrics, directory_of(cli), export);
+             a->bootstrap, a->console, a->metrics, directory_of(cli), export);
 }
 
 static int check(struct cli *cli, const struct dev_cluster_opts *o)
@@ -58,6 +56,9 @@ static int check(struct cli *cli, const struct dev_cluster_opts *o)
             cli, CLI_USAGE,
             "invalid --bind '%s': expected an IP address without a port, such as 0.0.0.0",
             o->bind_host);
+    if (o->console_port != 0 && o->console_port == o->port)
+        return cli_fail(cli, CLI_USAGE,
+                        "--console-port must differ from the port for Kafka clients");
     if (o->advertised != NULL && o->advertised_file != NULL)
         return cli_fail(cli, CLI_USAGE, "give either --advertise or --advertise-file, not both");
     if (o->advertised != NULL &&
@@ -75,6 +76,7 @@ int dev_command_run(struct cli *cli, const struct args *args)
         .directory = directory_of(cli),
         .bind_host = args_text(args, "bind", "127.0.0.1"),
         .port = (uint16_t)args_number(args, "port", DEV_KAFKA_PORT),
+        .console_port = (uint16_t)args_number(args, "console-port", 0),
         .advertised = args_text(args, "advertise", NULL),
         .advertised_file = args_text(args, "advertise-file", NULL),
         .broker_settings = settings,

@@ -8,6 +8,12 @@ static const struct option dev_options[] = {
       .min = 0,
       .max = UINT16_MAX,
       .help = "port for Kafka clients; 0 chooses a free one. Default: 9092" },
+    { .name = "console-port",
+      .kind = OPTION_NUMBER,
+      .value = "PORT",
+      .min = 1,
+      .max = UINT16_MAX,
+      .help = "port of the web console. Default: 9645, or a free one if --port is not 9092" },
     { .name = "dir",
       .letter = 'd',
       .kind = OPTION_TEXT,
@@ -16,12 +22,14 @@ static const struct option dev_options[] = {
     { .name = "bind",
       .kind = OPTION_TEXT,
       .value = "IP",
-      .help = "address on which Kafka clients are accepted, without encryption or authentication. "
+      .help = "address for Kafka clients, the console and the metrics. Nothing is encrypted, and "
+              "only the console requires a sign-in. "
               "Use 0.0.0.0 in a container. Default: 127.0.0.1" },
     { .name = "advertise",
       .kind = OPTION_TEXT,
       .value = "HOST:PORT",
-      .help = "address that clients are told to connect to. Default: 127.0.0.1 and the port" },
+      .help = "address that clients are told to connect to. Default: --bind, or 127.0.0.1 "
+              "for 0.0.0.0, and the port" },
     { .name = "advertise-file",
       .kind = OPTION_TEXT,
       .value = "FILE",
@@ -35,7 +43,8 @@ static const struct option dev_options[] = {
     { .name = "controller-config",
       .kind = OPTION_TEXT,
       .value = "FILE",
-      .help = "a YAML file with further options for the controller, such as schema_registry.url" },
+      .help = "a YAML file with further options for the controller, such as "
+              "schema_registry.url. Its addresses and data directory are ignored" },
     { 0 },
 };
 
