@@ -11,6 +11,7 @@ enum setting {
     PROTOCOL,
     MECHANISM,
     JAAS,
+    JAAS_PATH,
     USER,
     PASSWORD,
     TRUST_PATH,
@@ -43,6 +44,7 @@ static const struct key {
     { "sasl.mechanism", MECHANISM, BOTH },
     { "sasl.mechanisms", MECHANISM, LIBRDKAFKA },
     { "sasl.jaas.config", JAAS, JAVA },
+    { "java.security.auth.login.config", JAAS_PATH, JAVA },
     { "sasl.username", USER, LIBRDKAFKA },
     { "sasl.password", PASSWORD, LIBRDKAFKA },
     { "ssl.truststore.location", TRUST_PATH, JAVA },
@@ -151,6 +153,12 @@ static bool take_login(const struct values *v, struct client_properties *p, stru
     if (why != NULL) return refuse(err, v->of[JAAS].key, why);
     if (entry.uses_delegation_token)
         return refuse(err, v->of[JAAS].key, "delegation tokens are not supported");
+    if (entry.user == NULL && entry.password == NULL) {
+        p->mechanism_without_login = p->mechanism;
+        p->mechanism = NULL;
+        p->jaas_path = v->of[JAAS_PATH].text;
+        return true;
+    }
     if (entry.user == NULL || entry.password == NULL)
         return refuse(err, v->of[PROTOCOL].key,
                       "SASL needs sasl.jaas.config, or sasl.username and sasl.password");
@@ -182,6 +190,9 @@ static bool take_stores(const struct values *v, struct client_properties *p, str
     p->certificate = store_of(&of[CERTIFICATE_PEM],
                               keystore->text != NULL ? keystore : &of[CERTIFICATE_PATH], password);
     p->key = store_of(&of[KEY_PEM], keystore->text != NULL ? keystore : &of[KEY_PATH], password);
+    p->key.key_password = of[KEY_PASSWORD].text;
+    p->skips_host_check =
+        of[HOST_CHECK].key != NULL && (of[HOST_CHECK].text == NULL || is(&of[HOST_CHECK], "none"));
     if (p->certificate.setting != NULL && p->key.setting == NULL)
         return refuse(err, p->certificate.setting, "its private key is not set");
     if (p->key.setting != NULL && p->certificate.setting == NULL)
@@ -192,13 +203,16 @@ static bool take_stores(const struct values *v, struct client_properties *p, str
 static const char *warning_of(const struct values *v, const struct client_properties *p)
 {
     const struct value *of = v->of;
-    bool skips_host = of[HOST_CHECK].key != NULL && !is(&of[HOST_CHECK], "https");
+    bool has_unknown_check =
+        of[HOST_CHECK].key != NULL && !p->skips_host_check && !is(&of[HOST_CHECK], "https");
     if (p->user == NULL && (of[JAAS].text != NULL || of[USER].text != NULL))
         return "its login is not used, because security.protocol is not SASL_SSL or SASL_PLAINTEXT";
     if (!p->uses_tls && (of[TRUST_PATH].text != NULL || of[TRUST_PEM].text != NULL))
         return "TLS is not used, because security.protocol is not SSL or SASL_SSL";
-    if (p->uses_tls && (skips_host || is(&of[CERTIFICATE_CHECK], "false")))
+    if (p->uses_tls && (has_unknown_check || is(&of[CERTIFICATE_CHECK], "false")))
         return "it turns off a check of the brokers' certificates, but they are verified anyway";
+    if (p->skips_host_check)
+        return "it turns off the check of host names, so any certificate from a trusted CA can pose as a broker";
     return NULL;
 }
 
@@ -237,9 +251,32 @@ enum status client_properties_parse(struct slice text, struct client_properties 
     return STATUS_INVALID;
 }
 
+enum status client_properties_add_jaas(struct client_properties *p, struct slice text,
+                                       struct err *err)
+{
+    struct jaas_entry entry;
+    ASSERT(p->mechanism_without_login != NULL && p->jaas_text == NULL);
+    p->jaas_bytes = text.n + 1;
+    p->jaas_text = malloc(p->jaas_bytes);
+    ASSERT(p->jaas_text != NULL);
+    slice_to_text(text, p->jaas_text, p->jaas_bytes);
+    const char *why = jaas_file_parse(p->jaas_text, &entry);
+    if (why == NULL && entry.uses_delegation_token) why = "delegation tokens are not supported";
+    if (why != NULL) {
+        err_set(err, "%s", why);
+        return STATUS_INVALID;
+    }
+    p->mechanism = p->mechanism_without_login;
+    p->user = entry.user;
+    p->password = entry.password;
+    return STATUS_OK;
+}
+
 void client_properties_close(struct client_properties *p)
 {
     if (p->texts != NULL) explicit_bzero(p->texts, p->texts_bytes);
     free(p->texts);
+    if (p->jaas_text != NULL) explicit_bzero(p->jaas_text, p->jaas_bytes);
+    free(p->jaas_text);
     *p = (struct client_properties){ 0 };
 }

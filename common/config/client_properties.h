@@ -9,31 +9,38 @@
 #include "common/base/slice.h"
 #include "common/base/status.h"
 
-/* Certificates or a key: in a PEM or PKCS#12 file, or as PEM text. At most one of the two is set. */
+/* Certificates or a key: in a PEM, PKCS#12 or JKS file, or as PEM text. At most one of the two is set. */
 struct client_store {
     const char *setting; /* its name in the properties, for errors; NULL if there is no store */
     const char *path, *pem;
-    const char *password; /* may be NULL */
+    const char *password;     /* may be NULL */
+    const char *key_password; /* ssl.key.password; may be NULL */
 };
 
 /* A text that is absent is NULL. All texts live until client_properties_close. */
 struct client_properties {
     const char *bootstrap;
     bool uses_tls;
+    bool skips_host_check; /* only with TLS */
     /* Only with TLS. Without `trust`, the system's CAs apply. The other two come together. */
     struct client_store trust, certificate, key;
     /* PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512. The three are set together. */
     const char *mechanism, *user, *password;
+    /* The mechanism, if the file asks for SASL but leaves the login to a JAAS file, which it may name. */
+    const char *mechanism_without_login, *jaas_path;
     bool has_secret;     /* a password or private key stands in the file */
-    const char *warning; /* about a setting that has no effect */
+    const char *warning; /* about a setting that has no effect, or is unsafe */
     /* private */
-    char *texts;
-    size_t texts_bytes;
+    char *texts, *jaas_text;
+    size_t texts_bytes, jaas_bytes;
 };
 
 /* `text` has line feeds, as small_file_read returns it. After INVALID, *out is empty. */
 enum status client_properties_parse(struct slice text, struct client_properties *out,
                                     struct err *err);
+/* Takes the login for `mechanism_without_login` from the text of a JAAS file. Call it at most once. */
+enum status client_properties_add_jaas(struct client_properties *p, struct slice text,
+                                       struct err *err);
 /* Wipes the secrets. A zeroed struct is allowed. */
 void client_properties_close(struct client_properties *p);
 

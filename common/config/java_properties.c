@@ -201,3 +201,40 @@ const char *jaas_entry_parse(char *text, struct jaas_entry *out)
     if (text[strspn(text, white_space)] != '\0') return expected;
     return out->user == NULL || out->password == NULL ? expected : NULL;
 }
+
+/* Returns the next of the characters `set` outside quotes, or the end. Comments on the way become blanks. */
+static char *find_outside_quotes(char *at, const char *set)
+{
+    for (char quote = '\0'; *at != '\0'; at++) {
+        if (quote != '\0') {
+            if (*at == quote) quote = '\0';
+            if (*at == '\\' && at[1] != '\0') at++;
+        } else if (*at == '"' || *at == '\'') {
+            quote = *at;
+        } else if (strncmp(at, "//", 2) == 0) {
+            memset(at, ' ', strcspn(at, "\n"));
+        } else if (strncmp(at, "/*", 2) == 0) {
+            const char *end = strstr(at + 2, "*/");
+            memset(at, ' ', end != NULL ? (size_t)(end - at) + 2 : strlen(at));
+        } else if (strchr(set, *at) != NULL) {
+            break;
+        }
+    }
+    return at;
+}
+
+const char *jaas_file_parse(char *text, struct jaas_entry *out)
+{
+    for (char *body; *(body = find_outside_quotes(text, "{")) != '\0';) {
+        *body++ = '\0';
+        text += strspn(text, "};\" \t\f\r\n");
+        if (slice_equal_text(take_word(&text), "KafkaClient")) {
+            *find_outside_quotes(body, ";}") = '\0';
+            return jaas_entry_parse(body, out) == NULL
+                       ? NULL
+                       : "expected LOGIN_MODULE required username=\"...\" password=\"...\"; in its section KafkaClient";
+        }
+        text = find_outside_quotes(body, "}");
+    }
+    return "it has no section KafkaClient";
+}

@@ -27,5 +27,7 @@ struct jaas_entry {
 
 /* Parses `LoginModule required username="a" password="b";` in place. Returns NULL, or what is wrong. */
 const char *jaas_entry_parse(char *text, struct jaas_entry *out);
+/* The same for the first entry of the section KafkaClient in a JAAS file. */
+const char *jaas_file_parse(char *text, struct jaas_entry *out);
 
 #endif

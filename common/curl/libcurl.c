@@ -2,6 +2,7 @@
 
 #include <dlfcn.h>
 
+#include "common/base/system_ca.h"
 #include "common/base/version.h"
 
 static const char LIBRARY[] = "libcurl.so.4";
@@ -36,6 +37,14 @@ static int on_progress(void *arg, curl_off_t down_total, curl_off_t down, curl_o
     return atomic_load((atomic_bool *)arg) ? 1 : 0;
 }
 
+static void find_system_cas(const struct libcurl *lib, CURL *curl)
+{
+    char *built_in = NULL;
+    lib->easy_getinfo(curl, CURLINFO_CAINFO, &built_in);
+    const char *bundle = system_ca_bundle(built_in);
+    if (bundle != NULL && bundle != built_in) lib->easy_setopt(curl, CURLOPT_CAINFO, bundle);
+}
+
 bool libcurl_configure(const struct libcurl *lib, CURL *curl, const struct libcurl_transfer *t)
 {
     lib->easy_setopt(curl, CURLOPT_USERAGENT, "flotilla/" FLOTILLA_VERSION);
@@ -43,6 +52,7 @@ bool libcurl_configure(const struct libcurl *lib, CURL *curl, const struct libcu
     lib->easy_setopt(curl, CURLOPT_XFERINFOFUNCTION, on_progress);
     lib->easy_setopt(curl, CURLOPT_XFERINFODATA, t->is_canceled);
     lib->easy_setopt(curl, CURLOPT_NOPROGRESS, 0L);
+    if (t->cas.n == 0) find_system_cas(lib, curl);
     struct curl_blob cas = { (void *)t->cas.at, t->cas.n, CURL_BLOB_COPY };
     if (t->cas.n > 0 && (lib->easy_setopt(curl, CURLOPT_CAINFO_BLOB, &cas) != CURLE_OK ||
                          lib->easy_setopt(curl, CURLOPT_CAINFO, NULL) != CURLE_OK ||

@@ -169,7 +169,8 @@ struct secure_profile kafka_source_profile(const struct kafka_source *source)
 {
     return (struct secure_profile){ .ca = source->ca,
                                     .certificate = source->certificate,
-                                    .key = source->key };
+                                    .key = source->key,
+                                    .skips_host_check = source->skips_host_check };
 }
 
 enum status kafka_source_check(struct env *env, const struct kafka_source *source, struct err *err)
@@ -201,7 +202,7 @@ bool kafka_source_equal(const struct kafka_source *a, const struct kafka_source 
     struct texts left_texts = texts_of(&left), right_texts = texts_of(&right);
     for (size_t i = 0; i < TEXTS; i++)
         if (!slice_equal(*left_texts.at[i], *right_texts.at[i])) return false;
-    return a->uses_tls == b->uses_tls &&
+    return a->uses_tls == b->uses_tls && a->skips_host_check == b->skips_host_check &&
            a->allows_cleartext_password == b->allows_cleartext_password;
 }
 

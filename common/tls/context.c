@@ -169,7 +169,7 @@ int tls_verify_peer(X509_STORE_CTX *presented, void *arg)
     struct chain_check check = {
         .trust = trust_for(v->set, v),
         .purpose = SSL_is_server(ssl) ? X509_PURPOSE_SSL_CLIENT : X509_PURPOSE_SSL_SERVER,
-        .host = v->role == TLS_PEER_KAFKA_LISTENER ? v->name : NULL,
+        .host = v->role == TLS_PEER_KAFKA_LISTENER && !v->set->skips_host_check ? v->name : NULL,
         .now_ms = v->now_ms,
     };
     int error = why != NULL ? X509_V_ERR_CERT_REJECTED

@@ -29,6 +29,7 @@ struct tls_contexts {
     unsigned refs;
     enum secure_mode mode;
     enum tls_user_name user_name;
+    bool skips_host_check;
     struct tls_context cluster;
     struct tls_trust listeners_trust;
     struct tls_context listeners[TLS_LISTENERS_MAX];

@@ -11,6 +11,7 @@
 #include <stdlib.h>
 
 #include "common/base/assert.h"
+#include "common/base/system_ca.h"
 #include "common/tls/context.h"
 #include "common/tls/pem.h"
 
@@ -194,6 +195,7 @@ struct tls_contexts *tls_contexts_load(struct env *env, const struct tls_setting
     ASSERT(set != NULL);
     set->refs = 1;
     set->user_name = settings->user_name;
+    set->skips_host_check = settings->skips_host_check;
     struct loading l = { .env = env, .settings = settings, .now_ms = env_wall_ms(env) };
     bool is_loaded =
         load_context(&l, NULL, previous != NULL ? &previous->cluster : NULL, &set->cluster);
@@ -261,6 +263,16 @@ bool tls_profile_check(const struct secure_profile *profile, int64_t now_ms, str
     return ok;
 }
 
+/* OpenSSL's variables replace the system's CAs. */
+static void trust_system_cas(X509_STORE *store)
+{
+    const char *built_in = X509_get_default_cert_file(), *bundle = system_ca_bundle(built_in);
+    ASSERT(X509_STORE_set_default_paths(store) == 1);
+    if (bundle != NULL && bundle != built_in && getenv(X509_get_default_cert_file_env()) == NULL &&
+        getenv(X509_get_default_cert_dir_env()) == NULL)
+        X509_STORE_load_file(store, bundle);
+}
+
 struct tls_contexts *tls_contexts_of_profile(const struct secure_profile *profile, int64_t now_ms,
                                              struct err *err)
 {
@@ -271,7 +283,8 @@ struct tls_contexts *tls_contexts_of_profile(const struct secure_profile *profil
         tls_contexts_unref(set);
         return NULL;
     }
-    if (profile->ca.n == 0) ASSERT(X509_STORE_set_default_paths(set->cluster.trust.store) == 1);
+    if (profile->ca.n == 0) trust_system_cas(set->cluster.trust.store);
+    set->skips_host_check = profile->skips_host_check;
     ERR_clear_error();
     return set;
 }

@@ -6,14 +6,10 @@
 #include <stdlib.h>
 
 #include "common/base/assert.h"
+#include "common/tls/jks.h"
 #include "common/tls/pem.h"
 #include "common/tls/pem_text.h"
-
-static bool is_java_keystore(struct slice content)
-{
-    return content.n >= 4 && (memcmp(content.at, "\xfe\xed\xfe\xed", 4) == 0 ||
-                              memcmp(content.at, "\xce\xce\xce\xce", 4) == 0);
-}
+#include "common/tls/pkcs12_rc2.h"
 
 static bool refuse_password(const struct keystore *store, struct err *err)
 {
@@ -29,14 +25,15 @@ static bool convert_pkcs12(const struct keystore *store, PKCS12 *p12, enum keyst
     EVP_PKEY *key = NULL;
     X509 *leaf = NULL;
     STACK_OF(X509) *others = NULL;
+    (void)pkcs12_remove_rc2(p12, store->password);
+    ERR_clear_error();
     if (PKCS12_parse(p12, store->password, &key, &leaf, &others) != 1) {
         if (ERR_GET_REASON(ERR_peek_last_error()) == PKCS12_R_MAC_VERIFY_FAILURE)
             return refuse_password(store, err);
-        err_set(
-            err,
-            "cannot decrypt %s (%s); if an older Java wrote it, convert it with `openssl pkcs12 "
-            "-legacy -in %s -noenc -out store.pem`",
-            store->name, pem_take_error(), store->name);
+        err_set(err,
+                "cannot decrypt %s (%s); convert it with `openssl pkcs12 "
+                "-legacy -in %s -noenc -out store.pem`",
+                store->name, pem_take_error(), store->name);
         return false;
     }
     bool has_part = part == KEYSTORE_KEY ? key != NULL : leaf != NULL || sk_X509_num(others) > 0;
@@ -95,14 +92,7 @@ bool keystore_to_pem(const struct keystore *store, enum keystore_part part, stru
     const uint8_t *at = store->content.at;
     struct pem_block block;
     *out = (struct small_file){ 0 };
-    if (is_java_keystore(store->content)) {
-        err_set(
-            err,
-            "%s is a Java keystore (JKS); convert it with `keytool -importkeystore -srckeystore "
-            "%s -destkeystore store.p12 -deststoretype PKCS12`, and name store.p12 instead",
-            store->name, store->name);
-        return false;
-    }
+    if (jks_is_store(store->content)) return jks_to_pem(store, part, out, err);
     PKCS12 *p12 = d2i_PKCS12(NULL, &at, (long)store->content.n);
     ERR_clear_error();
     if (p12 != NULL) {

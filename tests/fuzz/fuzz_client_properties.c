@@ -39,6 +39,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         check_store(&p, &p.trust);
         check_store(&p, &p.certificate);
         check_store(&p, &p.key);
+        if (p.mechanism_without_login != NULL)
+            (void)client_properties_add_jaas(&p, slice_of(data, size), &err);
         client_properties_close(&p);
     }
     small_file_close(&file);

@@ -49,6 +49,7 @@ bool certs_open(struct cli *cli)
     struct tls_settings *settings = calloc(1, sizeof *settings);
     ASSERT(settings != NULL);
     fill_settings(settings, directory, ca);
+    settings->skips_host_check = has_stores && file->skips_host_check;
     if (has_stores && !command_config_fill_tls(cli, &settings->cluster)) {
         free(settings);
         return false;

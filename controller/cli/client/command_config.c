@@ -7,6 +7,8 @@
 #include <unistd.h>
 
 #include "common/base/assert.h"
+#include "common/base/system_ca.h"
+#include "common/tls/ca_directory.h"
 
 enum { STORES = 3 };
 
@@ -28,14 +30,59 @@ static bool is_world_readable(const char *path)
     return stat(path, &about) == 0 && S_ISREG(about.st_mode) && (about.st_mode & S_IROTH) != 0;
 }
 
-bool command_config_read(struct cli *cli, const char *option, const char *path,
-                         struct client_properties *out)
+static void warn_if_exposed(struct cli *cli, const char *path)
+{
+    if (is_world_readable(path))
+        cli_warn(cli, "%s holds a secret, but every user can read it; run chmod o-rwx on it", path);
+}
+
+/* Kafka's tools get it as a system property, of which the last one counts. */
+static const char *jaas_path_of_environment(struct cli *cli)
+{
+    static const char property[] = "-Djava.security.auth.login.config=";
+    const char *at = cli_variable(cli, "KAFKA_OPTS"), *value = NULL;
+    while (at != NULL && (at = strstr(at, property)) != NULL) value = at += strlen(property);
+    if (value == NULL) return NULL;
+    value += *value == '=';
+    if (strncmp(value, "file:", 5) == 0) value += 5;
+    return arena_text(&cli->arena, slice_of(value, strcspn(value, " \t\n")));
+}
+
+static enum status read_jaas_file(struct cli *cli, const char *user_option,
+                                  struct client_properties *p, struct err *err)
+{
+    const char *path = p->jaas_path != NULL ? p->jaas_path : jaas_path_of_environment(cli);
+    struct small_file file;
+    if (path == NULL) {
+        err_set(
+            err,
+            "security.protocol: SASL needs sasl.jaas.config, or sasl.username and sasl.password, or a JAAS file in KAFKA_OPTS=-Djava.security.auth.login.config=FILE, or --%s",
+            user_option);
+        return STATUS_INVALID;
+    }
+    enum status s = small_file_read(cli->opts->env, path, SMALL_FILE_PUBLIC, &file, err);
+    if (s == STATUS_OK)
+        s = client_properties_add_jaas(p, slice_of(file.text, file.size_bytes), err);
+    if (s == STATUS_OK)
+        warn_if_exposed(cli, path);
+    else
+        err_wrap(err, "the JAAS file %s", path);
+    small_file_close(&file);
+    return s;
+}
+
+bool command_config_read(struct cli *cli, const char *option, const char *user_option,
+                         const char *path, struct client_properties *out)
 {
     struct small_file file;
     struct err err;
     enum status s = small_file_read(cli->opts->env, path, SMALL_FILE_PUBLIC, &file, &err);
     if (s == STATUS_OK) {
         s = client_properties_parse(slice_of(file.text, file.size_bytes), out, &err);
+        if (s == STATUS_OK && out->mechanism_without_login != NULL &&
+            !args_has(cli->args, user_option))
+            s = read_jaas_file(cli, user_option, out, &err);
+        if (s != STATUS_OK) client_properties_close(out);
         if (s != STATUS_OK) err_wrap(&err, "%s", path);
     }
     small_file_close(&file);
@@ -45,8 +92,7 @@ bool command_config_read(struct cli *cli, const char *option, const char *path,
     }
     if (out->warning != NULL) cli_warn(cli, "%s: %s", path, out->warning);
     /* Unlike a password file, this one exists already, and Kafka's tools accept any mode. */
-    if (out->has_secret && is_world_readable(path))
-        cli_warn(cli, "%s holds a secret, but every user can read it; run chmod o-rwx on it", path);
+    if (out->has_secret) warn_if_exposed(cli, path);
     return true;
 }
 
@@ -60,7 +106,7 @@ bool command_config_get(struct cli *cli, const struct client_properties **out)
         struct command_config *c = arena_alloc(&cli->arena, sizeof *c);
         ASSERT(c != NULL);
         *c = (struct command_config){ .path = path };
-        if (!command_config_read(cli, "command-config", path, &c->properties)) return false;
+        if (!command_config_read(cli, "command-config", "user", path, &c->properties)) return false;
         cli->command_config = c;
     }
     *out = &cli->command_config->properties;
@@ -96,6 +142,10 @@ bool command_config_read_store(struct cli *cli, const struct client_store *from,
                                enum keystore_part part, struct small_file *pem, struct err *err)
 {
     struct small_file file = { 0 };
+    struct stat about;
+    if (part == KEYSTORE_TRUSTED && from->path != NULL && stat(from->path, &about) == 0 &&
+        S_ISDIR(about.st_mode))
+        return ca_directory_read(cli->opts->env, from->path, pem, err);
     if (from->path != NULL &&
         small_file_read(cli->opts->env, from->path, SMALL_FILE_PUBLIC, &file, err) != STATUS_OK)
         return false;
@@ -104,6 +154,7 @@ bool command_config_read_store(struct cli *cli, const struct client_store *from,
             from->path != NULL ? slice_of(file.text, file.size_bytes) : slice_of_text(from->pem),
         .name = store_name(from),
         .password = from->password,
+        .key_password = from->key_password,
     };
     bool ok = keystore_to_pem(&store, part, pem, err);
     small_file_close(&file);
@@ -126,13 +177,8 @@ static bool fill_path(struct cli *cli, const struct client_store *from, enum key
 
 static bool fill_system_cas(struct cli *cli, char path[TLS_PATH_SIZE])
 {
-    const char *const bundles[] = { cli_variable(cli, "SSL_CERT_FILE"),
-                                    "/etc/ssl/certs/ca-certificates.crt",
-                                    "/etc/pki/tls/certs/ca-bundle.crt", "/etc/ssl/cert.pem" };
-    for (size_t i = 0; i < sizeof bundles / sizeof *bundles; i++)
-        if (bundles[i] != NULL && access(bundles[i], F_OK) == 0 &&
-            slice_to_text(slice_of_text(bundles[i]), path, TLS_PATH_SIZE))
-            return true;
+    const char *bundle = system_ca_bundle(cli_variable(cli, "SSL_CERT_FILE"));
+    if (bundle != NULL && slice_to_text(slice_of_text(bundle), path, TLS_PATH_SIZE)) return true;
     cli_fail(cli, CLI_USAGE, "%s names no CA, and this machine has no CA bundle; pass --ca FILE",
              cli->command_config->path);
     return false;
@@ -141,7 +187,7 @@ static bool fill_system_cas(struct cli *cli, char path[TLS_PATH_SIZE])
 bool command_config_fill_tls(struct cli *cli, struct tls_files *files)
 {
     const struct client_properties *p = &cli->command_config->properties;
-    return fill_path(cli, &p->trust, KEYSTORE_CERTIFICATES, files->ca) &&
+    return fill_path(cli, &p->trust, KEYSTORE_TRUSTED, files->ca) &&
            (files->ca[0] != '\0' || fill_system_cas(cli, files->ca)) &&
            fill_path(cli, &p->certificate, KEYSTORE_CERTIFICATES, files->cert) &&
            fill_path(cli, &p->key, KEYSTORE_KEY, files->key);

@@ -16,9 +16,10 @@ bool command_config_fill_tls(struct cli *cli, struct tls_files *files);
 void command_config_name_stores(const struct cli *cli, struct err *err);
 void command_config_close(struct cli *cli);
 
-/* Reads any properties file, which --`option` names. Returns false after printing an error. */
-bool command_config_read(struct cli *cli, const char *option, const char *path,
-                         struct client_properties *out);
+/* Reads any properties file, which --`option` names. A login that it lacks comes from a JAAS file,
+ * unless --`user_option` is given. Returns false after printing an error. */
+bool command_config_read(struct cli *cli, const char *option, const char *user_option,
+                         const char *path, struct client_properties *out);
 /* Reads one of its stores, and converts it to PEM. */
 bool command_config_read_store(struct cli *cli, const struct client_store *from,
                                enum keystore_part part, struct small_file *pem, struct err *err);

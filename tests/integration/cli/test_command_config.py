@@ -1,6 +1,7 @@
 """The CLI connects with the properties file of a Java or librdkafka client."""
 
 import json
+import shutil
 import subprocess
 
 import pytest
@@ -24,6 +25,12 @@ def cluster(tmp_path_factory):
         c.stores = c.issue_user("ana")
         openssl(c.stores, "pkcs12 -export -in cert.pem -inkey key.pem -out key.p12 -passout pass:store")
         openssl(c.stores, "pkcs12 -export -nokeys -in ca.pem -out trust.p12 -passout pass:trust")
+        openssl(c.stores, "pkcs12 -export -legacy -in cert.pem -inkey key.pem -out old-key.p12 -passout pass:store")
+        openssl(c.stores, "pkcs12 -export -legacy -nokeys -in ca.pem -out old-trust.p12 -passout pass:trust")
+        for name in ("hashed", "loose", "empty"):
+            (c.stores / name).mkdir()
+        shutil.copy(c.ca, c.stores / "loose/ca.crt")
+        (c.stores / "hashed/0123abcd.0").symlink_to(c.ca)
         openssl(c.stores, "pkcs8 -topk8 -in key.pem -out encrypted.pem -passout pass:key")
         openssl(c.stores, "pkey -traditional -aes128 -in key.pem -out traditional.pem -passout pass:key")
         parts = [(c.stores / name).read_text() for name in ("encrypted.pem", "cert.pem")]
@@ -63,7 +70,12 @@ def assert_is_ana(done):
     "ssl.keystore.key={encrypted}\nssl.key.password=key",
     "security.protocol=ssl\nssl.ca.location=ca.pem\nssl.certificate.location=cert.pem\n"
     "ssl.key.location=traditional.pem\nssl.key.password=key",
-], ids=["plain", "inline-ca", "kcat-scram", "pkcs12", "pem-keystore", "inline-key", "kcat-key"])
+    "security.protocol=SSL\nssl.truststore.location=old-trust.p12\nssl.truststore.password=trust\n"
+    "ssl.keystore.location=old-key.p12\nssl.keystore.password=store",
+    "security.protocol=ssl\nssl.ca.location=hashed\nssl.certificate.location=cert.pem\nssl.key.location=key.pem",
+    "security.protocol=ssl\nssl.ca.location=loose/\nssl.certificate.location=cert.pem\nssl.key.location=key.pem",
+], ids=["plain", "inline-ca", "kcat-scram", "pkcs12", "pem-keystore", "inline-key", "kcat-key", "old-pkcs12",
+        "hashed-directory", "directory"])
 def test_each_form_of_the_file_logs_in(cluster, settings):
     assert_is_ana(flotilla(cluster, "topic", "list", "--json", "-F", write(cluster, settings)))
 
@@ -85,6 +97,9 @@ def test_the_file_replaces_the_environment_and_options_override_it(cluster, tmp_
     ("ssl.truststore.location=store.jks", "keytool -importkeystore -srckeystore store.jks"),
     ("ssl.truststore.location=trust.p12\nssl.truststore.password=x", "the password of trust.p12 is wrong"),
     ("ssl.truststore.location=trust.p12", "trust.p12 needs a password"),
+    ("ssl.truststore.location=old-trust.p12\nssl.truststore.password=x", "the password of old-trust.p12 is wrong"),
+    ("ssl.ca.location=empty", "the directory empty has no readable certificate"),
+    ("security.protocol=SASL_SSL\nsasl.mechanism=PLAIN", "or a JAAS file"),
     ("ssl.truststore.location=key.pem", "key.pem contains no certificate"),
     ("ssl.ca.location=ca.pem\nssl.keystore.location=both.pem", "both.pem needs a password"),
     ("ssl.ca.location=ca.pem\nssl.keystore.location=trust.p12\nssl.keystore.password=trust", "holds no private key"),
@@ -95,3 +110,34 @@ def test_an_unusable_store_or_login_is_named(cluster, settings, error):
     done = flotilla(cluster, "topic", "list", "-F", write(cluster, "security.protocol=SSL\n" + settings))
     assert done.returncode == 2
     assert error in done.stderr
+
+
+def test_a_separate_jaas_file_gives_the_login(cluster, tmp_path):
+    jaas = tmp_path / "jaas.conf"
+    jaas.write_text('KafkaClient {\r\n  a.PlainLoginModule required\r\n  username="ana" password="pa\\"ss";\r\n};\r\n')
+    jaas.chmod(0o600)
+    path = write(cluster, "security.protocol=SASL_SSL\nsasl.mechanism=PLAIN\nssl.truststore.location=ca.pem")
+    assert_is_ana(flotilla(cluster, "topic", "list", "--json", "-F", path,
+                           KAFKA_OPTS=f"-Xmx1g -Djava.security.auth.login.config={jaas} -ea"))
+
+
+@pytest.mark.full
+def test_the_stores_of_keytool_are_read(cluster):
+    for line in ("-importcert -file ca.pem -keystore trust.jks -storetype JKS -storepass trusted",
+                 "-importkeystore -srckeystore key.p12 -srcstorepass store -srcalias 1 -destkeystore key.jks "
+                 "-deststoretype JKS -deststorepass stored -destkeypass secret"):
+        subprocess.run(["keytool", "-noprompt", *line.split()], cwd=cluster.stores, check=True, capture_output=True)
+
+    def listing(*changes):
+        settings = ["security.protocol=SSL", "ssl.truststore.location=trust.jks", "ssl.keystore.location=key.jks",
+                    "ssl.keystore.password=stored", "ssl.key.password=secret", *changes]
+        return flotilla(cluster, "topic", "list", "--json", "-F", write(cluster, "\n".join(settings)))
+
+    assert_is_ana(listing())
+    assert_is_ana(listing("ssl.truststore.password=trusted"))
+    assert "the password of trust.jks is wrong" in listing("ssl.truststore.password=x").stderr
+    assert "the private key in key.jks is missing or wrong" in listing("ssl.key.password=").stderr
+    whole = (cluster.stores / "key.jks").read_bytes()
+    for size in range(4, len(whole), 53):
+        (cluster.stores / "key.jks").write_bytes(whole[:size])
+        assert "is corrupt" in listing().stderr

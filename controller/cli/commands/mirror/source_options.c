@@ -44,12 +44,13 @@ static bool read_tls(struct cli *cli, struct source_files *f, struct kafka_sourc
     const struct args *args = cli->args;
     const struct client_properties *p = &f->properties;
     const char *key_option = args_has(args, "source-key") ? "source-key" : "source-cert";
-    if (!read_store(cli, p->trust, "source-ca", KEYSTORE_CERTIFICATES, &f->ca) ||
+    if (!read_store(cli, p->trust, "source-ca", KEYSTORE_TRUSTED, &f->ca) ||
         !read_store(cli, p->certificate, "source-cert", KEYSTORE_CERTIFICATES, &f->certificate) ||
         !read_store(cli, p->key, key_option, KEYSTORE_KEY, &f->key))
         return false;
     out->uses_tls = p->uses_tls || args_has(args, "source-tls") || args_has(args, "source-ca") ||
                     args_has(args, key_option);
+    out->skips_host_check = p->skips_host_check;
     out->ca = content_of(&f->ca);
     out->certificate = content_of(&f->certificate);
     out->key = content_of(&f->key);
@@ -93,7 +94,9 @@ static bool read_login(struct cli *cli, struct source_files *f, struct kafka_sou
 {
     const struct args *args = cli->args;
     out->user = slice_of_text(args_text(args, "source-user", f->properties.user));
-    out->mechanism = slice_of_text(args_text(args, "source-mechanism", f->properties.mechanism));
+    const struct client_properties *p = &f->properties;
+    const char *mechanism = p->mechanism != NULL ? p->mechanism : p->mechanism_without_login;
+    out->mechanism = slice_of_text(args_text(args, "source-mechanism", mechanism));
     out->allows_cleartext_password = args_has(args, "source-insecure-cleartext-password");
     if (!read_password(cli, f, out)) return false;
     const char *mistake = login_mistake(out);
@@ -106,8 +109,8 @@ static bool read_all(struct cli *cli, const char *address, const char *default_a
 {
     struct err err;
     if (args_has(cli->args, "source-config") &&
-        !command_config_read(cli, "source-config", args_text(cli->args, "source-config", NULL),
-                             &f->properties))
+        !command_config_read(cli, "source-config", "source-user",
+                             args_text(cli->args, "source-config", NULL), &f->properties))
         return false;
     if (address == NULL) address = f->properties.bootstrap;
     if (address == NULL) address = default_address;

@@ -55,7 +55,9 @@ TEST(settings_without_effect_cause_a_warning)
     static const char *const cases[][2] = {
         { "sasl.username=ana\nsecurity_protocol=SASL_SSL", "login is not used" },
         { "ssl.ca.location=ca.pem", "TLS is not used" },
-        { "security.protocol=SSL\nssl.endpoint.identification.algorithm=", "verified anyway" },
+        { "security.protocol=SSL\nssl.endpoint.identification.algorithm=", "check of host names" },
+        { "security.protocol=SSL\nssl.endpoint.identification.algorithm=htps", "verified anyway" },
+        { "security.protocol=SSL\nenable.ssl.certificate.verification=false", "verified anyway" },
     };
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
         struct client_properties p = parsed(cases[i][0]);
@@ -87,5 +89,30 @@ TEST(a_refusal_names_the_setting_and_no_secret)
                          STATUS_INVALID);
         if (strstr(err.text, cases[i][1]) == NULL || strstr(err.text, "hunter2") != NULL)
             fail_msg("case %zu: %s", i, err.text);
+    }
+}
+
+TEST(a_jaas_file_gives_the_login_of_its_client_section)
+{
+    static const char *const cases[][2] = {
+        { "KafkaClient{a.B required username=ana password=\"x//y;}\";};", "x//y;}" },
+        { "// it's old: KafkaClient {\nKafkaServer { a.B required username=s password=\"}\"; };\n"
+          "KafkaClient /* { */ {\n a.B required // ;\n username=\"ana\"\n password=\"a\\\"b\";\n};",
+          "a\"b" },
+        { "KafkaServer { a.B required username=s password=hunter2; };", NULL },
+        { "KafkaClient { a.B required username=ana password=\"hunter2", NULL },
+        { "/* KafkaClient { a.B required username=ana password=hunter2; };", NULL },
+        { "", NULL },
+    };
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        struct client_properties p = parsed(SASL);
+        struct err err;
+        enum status s = client_properties_add_jaas(&p, slice_of_text(cases[i][0]), &err);
+        assert_int_equal(s, cases[i][1] != NULL ? STATUS_OK : STATUS_INVALID);
+        if (s == STATUS_OK)
+            assert_string_equal(p.password, cases[i][1]);
+        else
+            assert_null(strstr(err.text, "hunter2"));
+        client_properties_close(&p);
     }
 }
