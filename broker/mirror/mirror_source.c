@@ -20,6 +20,7 @@ struct kafka_client *mirror_source_connect(struct env *env, struct account *acco
         .user = stored->user,
         .password = stored->password,
         .allows_cleartext_password = stored->allows_cleartext_password,
+        .skips_host_check = stored->skips_host_check,
     };
     char name[LIMIT_TOPIC_NAME + 1];
     snprintf(name, sizeof name, "%.*s", (int)mirror->name.n, (const char *)mirror->name.at);

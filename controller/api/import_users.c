@@ -84,6 +84,20 @@ static enum import_users_outcome plan_user(const struct access *access, bool may
     return exists ? IMPORT_USERS_OUTCOME_REPLACED : IMPORT_USERS_OUTCOME_CREATED;
 }
 
+static bool list_salts(struct admin_call *c, struct slice user, struct import_users_salt_array *out)
+{
+    if (!import_users_salt_array_init(out, c->arena, 2)) return false;
+    out->n = 0;
+    for (enum scram_mechanism m = SCRAM_SHA_256; m <= SCRAM_SHA_512; m++) {
+        const struct scram_credential *stored = access_credential(access_of_call(c), user, m);
+        if (stored == NULL) continue;
+        struct slice salt = arena_slice(c->arena, slice_of(stored->salt, stored->salt_bytes));
+        if (slice_is_null(salt)) return false;
+        out->at[out->n++] = (struct import_users_salt){ .mechanism = (int8_t)m, .bytes = salt };
+    }
+    return true;
+}
+
 static bool plan(struct import *x, struct metadata_command_alter_credentials *command)
 {
     struct admin_call *c = x->change.call;
@@ -96,6 +110,8 @@ static bool plan(struct import *x, struct metadata_command_alter_credentials *co
     for (uint32_t i = 0; i < n; i++)
         x->a.results.at[i].outcome =
             plan_user(access_of_call(c), x->q.replace, &x->q.users.at[i], command);
+    for (uint32_t i = 0; x->q.wants_salts && i < n; i++)
+        if (!list_salts(c, x->q.users.at[i].name, &x->a.results.at[i].salts)) return false;
     return true;
 }
 

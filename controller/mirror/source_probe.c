@@ -16,6 +16,7 @@ struct kafka_source kafka_source_of_row(const struct mirror_source *source)
         .user = source->user,
         .password = source->password,
         .allows_cleartext_password = source->allows_cleartext_password,
+        .skips_host_check = source->skips_host_check,
     };
 }
 

@@ -1,6 +1,7 @@
 """The connection to a source, against the TLS, SASL and limits of a real Kafka."""
 
 import random
+import shutil
 
 import pytest
 from access.acl_client import Acl
@@ -58,6 +59,28 @@ def test_a_client_certificate_logs_in(source, shared_cluster, tmp_path):
            "--source-cert", write_secret(tmp_path / "cert.pem", certificate.pem),
            "--source-key", write_secret(tmp_path / "key.pem", certificate.key_pem))
     assert shared_cluster.flotilla("consume", "mtls") == "v\n"
+
+
+def test_a_hidden_topic_and_a_password_that_changed_after_the_import_stop_a_migration(source, start_cluster, tmp_path):
+    target = start_cluster()
+    for topic in ("hr-open", "hr-payroll"):
+        source.create_topic(topic)
+        produce(Login(source.bootstrap), topic, [("k", "v")])
+    source.allow("mover", Acl("Deny", "All", "Topic", "hr-payroll"))
+    for group in ("hr-a", "hr-b"):
+        source.committed(group, "hr-open")
+        source.ask("OffsetCommit", 8, group_id=group,
+                   topics=[{"name": "hr-open", "partitions": [{"partition_index": 0, "committed_offset": 1}]}])
+    source.create_user("ann", "old", "SCRAM-SHA-256")
+    metadata = shutil.copytree(source["broker1"].folder / "data/__cluster_metadata-0", tmp_path / "metadata")
+    target.flotilla("user", "import", metadata)
+    words = ("migrate", source.sasl_bootstrap, "--source-ca", source.ca, *scram(source), "--topic", "hr-*",
+             "--no-promote")
+    assert "blocker (topics): hr-payroll" in target.run(*words).stdout
+    said = target.flotilla(*words, "--exclude-topic", "hr-payroll")
+    assert ("groups 2, records 1" in said, "(users)" in said) == (True, False), said
+    source.create_user("ann", "new", "SCRAM-SHA-256")
+    eventually("the password differs", lambda: "difference (users): ann" in target.run(*words).stdout, TIMEOUT_S)
 
 
 def test_a_batch_of_64_mib_is_copied_and_a_larger_one_blocks_until_it_is_skipped(source, shared_cluster):

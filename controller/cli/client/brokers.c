@@ -254,6 +254,15 @@ struct brokers *brokers_of_source(struct cli *cli, const struct kafka_source *so
     return b;
 }
 
+struct brokers *brokers_without_login(struct cli *cli, const struct kafka_source *source)
+{
+    struct kafka_direct_opts opts = { .env = cli->opts->env, .source = source };
+    struct brokers *b = malloc(sizeof *b);
+    ASSERT(b != NULL);
+    *b = (struct brokers){ .cli = cli, .client = kafka_client_new_direct(&opts) };
+    return b;
+}
+
 /* ---- requests ---- */
 
 int16_t brokers_version(const struct brokers *b, int16_t api_key)

@@ -31,6 +31,8 @@ struct brokers *brokers_find(struct cli *cli, enum cli_exit *exit);
  * `cluster_id` are refused, unless that is empty. */
 struct brokers *brokers_of_source(struct cli *cli, const struct kafka_source *source,
                                   struct slice cluster_id);
+/* Connections to a source on which the caller begins a login itself. Add a broker with brokers_learn. */
+struct brokers *brokers_without_login(struct cli *cli, const struct kafka_source *source);
 /* Finds out where a source's brokers are now. */
 enum status brokers_discover(struct brokers *b, struct err *err);
 void brokers_free(struct brokers *b);

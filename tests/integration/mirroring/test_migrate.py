@@ -73,7 +73,7 @@ def test_applications_move_with_nothing_lost_or_repeated(start_cluster, tmp_path
         old_consumer, old_producer = consumer(source), producer("old", source)
         eventually("the consumer reads", lambda: old_consumer.count > 0, 120)
         migration = stack.enter_context(Migration(target, tmp_path / "log", source.bootstrap))
-        migration.wait_for(r"no differences[\s\S]*\[yes/no\]")
+        migration.wait_for(r"no differences[\s\S]*acks=0[\s\S]*\[yes/no\]")
 
         new_consumer = consumer(target)
         eventually("the group waits", lambda: target.ask("mirror", "status", "migration")["groups"][0]["state"]

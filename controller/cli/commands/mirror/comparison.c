@@ -9,7 +9,10 @@
  *    that record allowed a cleaner to remove the earlier ones.
  * 3. If suspects still remain, the range is read again to find each side's latest value of them.
  * 4. Step 2 is repeated, because a cleaner may have run during step 3. A suspect then differs unless
- *    both sides have the same latest record, or neither has a value. */
+ *    both sides have the same latest record, or neither has a value.
+ *
+ * If the suspects do not fit into memory, only those in a range of fingerprints are kept. The four steps
+ * are then repeated for the remaining fingerprints. */
 #include "controller/cli/commands/mirror/comparison.h"
 
 #include <inttypes.h>
@@ -52,6 +55,8 @@ struct comparison {
     enum pass pass;
     struct stream streams[SIDES];
     struct suspect *suspects;
+    uint64_t print_min, print_max; /* of the fingerprints' high halves that may become suspects */
+    struct resume_point last_equal;
     struct comparison_result result;
 };
 
@@ -151,29 +156,51 @@ static struct suspect *suspect_find(const struct comparison *c, struct slice key
     return found;
 }
 
-/* A cleaner drops records without a key, so they are never suspects. */
-static void suspect_add(struct comparison *c, struct slice key)
-{
-    if (slice_is_null(key) || suspect_find(c, key) != NULL) return;
-    if (*c->opts.keys_left == 0) {
-        err_set(&c->result.failure, "compaction has treated too many keys differently on the two "
-                                    "sides; try again later, or with --last");
-        c->pass = PASS_DONE;
-        return;
-    }
-    struct suspect *s = malloc(sizeof *s);
-    ASSERT(s != NULL);
-    *s = (struct suspect){ .key = siphash(&c->opts.secret, key), .value_offset = { -1, -1 } };
-    HASH_ADD(hh, c->suspects, key, sizeof s->key, s);
-    *c->opts.keys_left -= 1;
-}
-
 static void suspect_clear(struct comparison *c, struct suspect *s)
 {
     if (s == NULL) return;
     HASH_DEL(c->suspects, s);
     free(s);
     *c->opts.keys_left += 1;
+}
+
+/* Leaves a quarter of the fingerprints to a repetition. */
+static void narrow_suspects(struct comparison *c)
+{
+    struct suspect *s, *next;
+    ASSERT(c->suspects != NULL && c->print_max > c->print_min);
+    c->print_max -= (c->print_max - c->print_min) / 4 + 1;
+    HASH_ITER(hh, c->suspects, s, next)
+    {
+        if (s->key.high > c->print_max) suspect_clear(c, s);
+    }
+}
+
+/* A cleaner drops records without a key, so they are never suspects. */
+static void suspect_add(struct comparison *c, struct slice key)
+{
+    if (slice_is_null(key) || suspect_find(c, key) != NULL) return;
+    struct fingerprint print = siphash(&c->opts.secret, key);
+    if (print.high < c->print_min) return;
+    while (*c->opts.keys_left == 0 && print.high <= c->print_max) narrow_suspects(c);
+    if (print.high > c->print_max) return;
+    struct suspect *s = malloc(sizeof *s);
+    ASSERT(s != NULL);
+    *s = (struct suspect){ .key = print, .value_offset = { -1, -1 } };
+    HASH_ADD(hh, c->suspects, key, sizeof s->key, s);
+    *c->opts.keys_left -= 1;
+}
+
+/* A repetition counts nothing again. */
+static bool is_repetition(const struct comparison *c)
+{
+    return c->print_min > 0;
+}
+
+static bool waits_for_keys(const struct comparison *c)
+{
+    return c->opts.is_compacted && c->pass == PASS_MERGE && c->opts.keys_reserved > 0 &&
+           *c->opts.keys_left <= c->opts.keys_reserved;
 }
 
 /* ---- records ---- */
@@ -187,6 +214,14 @@ static bool record_equal(const struct record *a, const struct record *b)
 {
     return a->timestamp_ms == b->timestamp_ms && field_equal(a->key, b->key) &&
            field_equal(a->value, b->value) && slice_equal(a->headers, b->headers);
+}
+
+static void count_equal(struct comparison *c, int64_t first_offset, int64_t records)
+{
+    if (is_repetition(c)) return;
+    c->last_equal = (struct resume_point){ first_offset, c->result.records };
+    c->result.records += records;
+    if (c->suspects == NULL && c->print_max == UINT64_MAX) c->result.resume = c->last_equal;
 }
 
 static void merge_source_only(struct comparison *c, const struct record *r)
@@ -206,8 +241,8 @@ static void merge(struct comparison *c, const struct record *source, const struc
 {
     if (source != NULL && local != NULL) {
         if (record_equal(source, local))
-            c->result.records++;
-        else
+            count_equal(c, source->offset, 1);
+        else if (!is_repetition(c))
             tally(&c->result.changed, source->offset);
         suspect_clear(c, suspect_find(c, source->key));
     } else if ((source != NULL ? source : local)->offset < c->opts.start[SIDE_SOURCE]) {
@@ -265,7 +300,7 @@ static bool skip_equal_batches(struct comparison *c)
         source->batch.base_offset != local->batch.base_offset || a.n != b.n ||
         memcmp(a.at + BATCH_MAGIC_AT, b.at + BATCH_MAGIC_AT, a.n - BATCH_MAGIC_AT) != 0)
         return false;
-    c->result.records += source->batch.count;
+    count_equal(c, source->batch.base_offset, source->batch.count);
     next_batch(source);
     next_batch(local);
     return true;
@@ -279,6 +314,7 @@ static void begin_pass(struct comparison *c, enum pass pass)
     c->pass = pass;
     for (enum side side = 0; side < SIDES; side++) {
         int64_t from = later(start[side], start[SIDE_SOURCE]);
+        if (pass == PASS_MERGE) from = later(from, c->opts.resume_offset);
         if (pass == PASS_MERGE || pass == PASS_LATEST)
             stream_restart(&c->streams[side], from, c->opts.end[side]);
         else
@@ -294,7 +330,15 @@ static void finish(struct comparison *c)
             latest >= c->opts.start[SIDE_SOURCE])
             tally(&c->result.stale, latest);
     }
-    c->pass = PASS_DONE;
+    while (c->suspects != NULL) suspect_clear(c, c->suspects);
+    if (c->print_max == UINT64_MAX) {
+        c->pass = PASS_DONE;
+        c->result.resume = c->last_equal;
+        return;
+    }
+    c->print_min = c->print_max + 1;
+    c->print_max = UINT64_MAX;
+    begin_pass(c, PASS_MERGE);
 }
 
 static void advance(struct comparison *c)
@@ -310,6 +354,8 @@ static void advance(struct comparison *c)
                 begin_pass(c, c->pass + 1);
         } else if (skip_equal_batches(c)) {
             continue;
+        } else if (waits_for_keys(c)) {
+            return;
         } else if (has_batch(source) && !source->is_open) {
             open_batch(c, SIDE_SOURCE);
         } else if (has_batch(local) && !local->is_open) {
@@ -329,6 +375,8 @@ struct comparison *comparison_new(const struct comparison_opts *opts)
     ASSERT(c != NULL);
     c->opts = *opts;
     c->result.uncopied_offset = -1;
+    c->result.resume.offset = c->last_equal.offset = -1;
+    c->print_max = UINT64_MAX;
     begin_pass(c, PASS_MERGE);
     advance(c);
     return c;
@@ -349,6 +397,22 @@ bool comparison_wants(const struct comparison *c, enum side side, int64_t *fetch
 {
     *fetch_offset = c->streams[side].fetch_offset;
     return c->pass != PASS_DONE && needs_fetch(&c->streams[side]);
+}
+
+bool comparison_expects_records(const struct comparison *c, enum side side)
+{
+    return c->streams[side].end != END_UNKNOWN;
+}
+
+bool comparison_has_records(const struct comparison *c, enum side side)
+{
+    return has_batch(&c->streams[side]);
+}
+
+void comparison_continue(struct comparison *c, size_t keys_reserved)
+{
+    c->opts.keys_reserved = keys_reserved;
+    advance(c);
 }
 
 static const char *fault_of(struct slice bytes, struct record_batch *batch)
@@ -393,7 +457,8 @@ bool comparison_feed(struct comparison *c, enum side side, const struct fetch_pa
         bytes = slice_of(bytes.at + batch.bytes.n, bytes.n - batch.bytes.n);
     }
     bool has_progressed = s->fetch_offset > wanted || s->fetch_offset >= s->end;
-    if (side == SIDE_SOURCE && c->pass == PASS_MERGE) c->result.bytes += (int64_t)s->buffer.n;
+    if (side == SIDE_SOURCE && c->pass == PASS_MERGE && !is_repetition(c))
+        c->result.bytes += (int64_t)s->buffer.n;
     view_batch(s);
     advance(c);
     return has_progressed;
@@ -423,4 +488,10 @@ bool comparison_is_done(const struct comparison *c)
 const struct comparison_result *comparison_result(const struct comparison *c)
 {
     return &c->result;
+}
+
+bool comparison_differs(const struct comparison *c)
+{
+    const struct comparison_result *r = &c->result;
+    return r->missing.count + r->extra.count + r->changed.count + r->stale.count > 0;
 }

@@ -10,10 +10,8 @@
 #include "proto/gen/api.h"
 #include "proto/gen/describe_configs.h"
 #include "proto/gen/describe_log_dirs.h"
-#include "proto/gen/describe_share_group_offsets.h"
 #include "proto/gen/list_groups.h"
 #include "proto/gen/list_offsets.h"
-#include "proto/gen/offset_fetch.h"
 #include "proto/kafka_error.h"
 #include "proto/mirror_selection.h"
 
@@ -24,6 +22,11 @@ enum {
     CONFIG_SOURCE_DEFAULT = 5,
     TIMESTAMP_OF_END = -1,
     TIMESTAMP_OF_START = -2,
+    TIMESTAMP_OF_NEWEST = -3,
+    TIMESTAMP_OF_LOCAL_START = -4,
+    LIST_OFFSETS_VERSION = 5,
+    NEWEST_VERSION = 7,
+    LOCAL_START_VERSION = 8,
 };
 
 static void *allocate(struct arena *a, size_t n, size_t element_bytes)
@@ -56,6 +59,16 @@ bool inventory_is_copied(const struct mirror_selection *selection,
            !mirror_topic_is_internal(topic->name, topic->is_internal);
 }
 
+const struct metadata_response *inventory_topics_named(struct remote *r, const struct slice *names,
+                                                       size_t n, struct arena *a, struct err *err)
+{
+    struct metadata_request request = { .allow_auto_topic_creation = false };
+    request.topics.at = allocate(a, n, sizeof *request.topics.at);
+    for (; request.topics.n < n; request.topics.n++)
+        request.topics.at[request.topics.n].name = names[request.topics.n];
+    return ask_any(r, API_METADATA, 9, &request, a, err);
+}
+
 /* ---- offsets ---- */
 
 static int compare_items(const void *a, const void *b)
@@ -79,6 +92,7 @@ static bool is_pending(const struct partition_offset *item)
 
 struct offset_query {
     int64_t timestamp;
+    int16_t version;
     bool is_read_committed;
 };
 
@@ -107,29 +121,39 @@ static void fill_list_offsets(const struct remote *r, int32_t leader, struct off
     }
 }
 
-static void list_offsets_at(struct remote *r, int32_t leader, struct offset_query query,
-                            struct partition_offset *items, size_t n)
+static void take_offsets(const struct list_offsets_response *response, struct offset_query query,
+                         struct partition_offset *items, size_t n)
 {
-    struct list_offsets_request request;
-    struct broker_request q = { API_LIST_OFFSETS, 5, leader, .request = &request };
-    struct arena arena;
-    arena_init(&arena, MIRROR_ARENA_BYTES);
-    fill_list_offsets(r, leader, query, items, n, &arena, &request);
-    if (request.topics.n > 0) remote_start(r, &q, &arena);
-    brokers_wait(r->brokers);
-    const struct list_offsets_response *response = q.response;
+    bool is_search = query.timestamp >= 0 || query.timestamp == TIMESTAMP_OF_NEWEST;
     for (uint32_t i = 0; response != NULL && i < response->topics.n; i++) {
         const struct list_offsets_topic_result *t = &response->topics.at[i];
         for (uint32_t j = 0; j < t->partitions.n; j++) {
             const struct list_offsets_partition_result *p = &t->partitions.at[j];
             struct partition_offset *item = item_of(items, n, t->name, p->index);
             /* Only a search by time can find nothing. */
-            if (item == NULL || (p->error_code == 0 && p->offset < 0 && query.timestamp < 0))
-                continue;
+            if (item == NULL || (p->error_code == 0 && p->offset < 0 && !is_search)) continue;
             item->error_code = p->error_code;
             item->offset = p->error_code == 0 ? p->offset : -1;
         }
     }
+}
+
+static void ask_leaders(struct remote *r, struct offset_query query, struct partition_offset *items,
+                        size_t n)
+{
+    const struct metadata_broker_array *brokers = &r->metadata.brokers;
+    struct arena arena;
+    arena_init(&arena, MIRROR_ARENA_BYTES);
+    struct broker_request *calls = allocate(&arena, brokers->n, sizeof *calls);
+    for (uint32_t b = 0; b < brokers->n; b++) {
+        struct list_offsets_request *request = allocate(&arena, 1, sizeof *request);
+        calls[b] = (struct broker_request){ API_LIST_OFFSETS, query.version, brokers->at[b].node_id,
+                                            .request = request };
+        fill_list_offsets(r, calls[b].node_id, query, items, n, &arena, request);
+        if (request->topics.n > 0) remote_start(r, &calls[b], &arena);
+    }
+    brokers_wait(r->brokers);
+    for (uint32_t b = 0; b < brokers->n; b++) take_offsets(calls[b].response, query, items, n);
     arena_close(&arena);
 }
 
@@ -139,15 +163,16 @@ static void list_offsets(struct remote *r, struct offset_query query,
     struct loop *loop = &r->cli->loop;
     uint64_t until_ms = loop_now_ms(loop) + r->cli->timeout_ms;
     struct err ignored;
+    bool is_supported = query.version == LIST_OFFSETS_VERSION ||
+                        brokers_version(r->brokers, API_LIST_OFFSETS) >= query.version;
     for (size_t i = 0; i < n; i++) {
         items[i].offset = -1;
-        items[i].error_code = KAFKA_LEADER_NOT_AVAILABLE;
+        items[i].error_code = is_supported ? KAFKA_LEADER_NOT_AVAILABLE : KAFKA_UNSUPPORTED_VERSION;
     }
     for (;;) {
         for (size_t first = 0; first < n; first += PARTITIONS_PER_REQUEST) {
             size_t count = n - first < PARTITIONS_PER_REQUEST ? n - first : PARTITIONS_PER_REQUEST;
-            for (uint32_t b = 0; b < r->metadata.brokers.n; b++)
-                list_offsets_at(r, r->metadata.brokers.at[b].node_id, query, items + first, count);
+            ask_leaders(r, query, items + first, count);
         }
         size_t answered = 0;
         while (answered < n && !is_pending(&items[answered])) answered++;
@@ -160,50 +185,69 @@ static void list_offsets(struct remote *r, struct offset_query query,
 void inventory_offsets(struct remote *r, enum offset_kind kind, struct partition_offset *items,
                        size_t n)
 {
-    struct offset_query query = {
-        .timestamp = kind == OFFSET_START ? TIMESTAMP_OF_START : TIMESTAMP_OF_END,
-        .is_read_committed = kind == OFFSET_STABLE,
+    static const struct offset_query queries[] = {
+        [OFFSET_START] = { TIMESTAMP_OF_START, .version = LIST_OFFSETS_VERSION },
+        [OFFSET_STABLE] = { TIMESTAMP_OF_END, .version = LIST_OFFSETS_VERSION,
+                            .is_read_committed = true },
+        [OFFSET_END] = { TIMESTAMP_OF_END, .version = LIST_OFFSETS_VERSION },
+        [OFFSET_LOCAL_START] = { TIMESTAMP_OF_LOCAL_START, .version = LOCAL_START_VERSION },
+        [OFFSET_NEWEST_RECORD] = { TIMESTAMP_OF_NEWEST, .version = NEWEST_VERSION },
     };
-    list_offsets(r, query, items, n);
+    if (kind == OFFSET_NEWEST_RECORD &&
+        brokers_version(r->brokers, API_LIST_OFFSETS) < NEWEST_VERSION)
+        inventory_offsets_since(r, 0, items, n);
+    else
+        list_offsets(r, queries[kind], items, n);
 }
 
 void inventory_offsets_since(struct remote *r, int64_t time_ms, struct partition_offset *items,
                              size_t n)
 {
-    list_offsets(r, (struct offset_query){ .timestamp = time_ms }, items, n);
+    list_offsets(r, (struct offset_query){ time_ms, .version = LIST_OFFSETS_VERSION }, items, n);
 }
 
-static void take_sizes(const struct describe_log_dirs_result *directory,
-                       struct partition_offset *items, size_t n)
+bool inventory_log_dirs(struct remote *r,
+                        void (*each)(void *arg, const struct describe_log_dirs_topic_result *t),
+                        void *arg, struct err *err)
 {
-    for (uint32_t i = 0; i < directory->topics.n; i++) {
-        const struct describe_log_dirs_topic_result *t = &directory->topics.at[i];
-        for (uint32_t j = 0; j < t->partitions.n; j++) {
-            struct partition_offset *item = item_of(items, n, t->name, t->partitions.at[j].index);
-            if (item != NULL && t->partitions.at[j].size_bytes > item->offset)
-                item->offset = t->partitions.at[j].size_bytes;
-        }
+    struct describe_log_dirs_request request = { .topics.is_null = true };
+    struct arena arena;
+    bool is_complete = true;
+    arena_init(&arena, MIRROR_ARENA_BYTES);
+    const struct broker_request *calls =
+        remote_ask_each(r, API_DESCRIBE_LOG_DIRS, 4, &request, &arena);
+    err_set(err, "%s does not report them; its user needs Describe on the cluster", r->name);
+    for (uint32_t b = 0; b < r->metadata.brokers.n; b++) {
+        const struct describe_log_dirs_response *response = calls[b].response;
+        if (response == NULL) *err = calls[b].err;
+        is_complete &= response != NULL && response->results.n > 0;
+        for (uint32_t i = 0; response != NULL && i < response->results.n; i++)
+            for (uint32_t j = 0; j < response->results.at[i].topics.n; j++)
+                each(arg, &response->results.at[i].topics.at[j]);
+    }
+    arena_close(&arena);
+    return is_complete;
+}
+
+struct sizes {
+    struct partition_offset *items;
+    size_t n;
+};
+
+static void take_sizes(void *arg, const struct describe_log_dirs_topic_result *t)
+{
+    const struct sizes *s = arg;
+    for (uint32_t j = 0; j < t->partitions.n; j++) {
+        struct partition_offset *item = item_of(s->items, s->n, t->name, t->partitions.at[j].index);
+        if (item != NULL && t->partitions.at[j].size_bytes > item->offset)
+            item->offset = t->partitions.at[j].size_bytes;
     }
 }
 
 bool inventory_sizes(struct remote *r, struct partition_offset *items, size_t n, struct err *err)
 {
-    struct describe_log_dirs_request request = { .topics.is_null = true };
-    err_set(err, "%s does not report them; its user needs Describe on the cluster", r->name);
     for (size_t i = 0; i < n; i++) items[i].offset = -1;
-    for (uint32_t b = 0; b < r->metadata.brokers.n; b++) {
-        struct broker_request q = { API_DESCRIBE_LOG_DIRS, 4, r->metadata.brokers.at[b].node_id,
-                                    .request = &request };
-        struct arena arena;
-        arena_init(&arena, MIRROR_ARENA_BYTES);
-        remote_start(r, &q, &arena);
-        brokers_wait(r->brokers);
-        const struct describe_log_dirs_response *response = q.response;
-        if (response == NULL) *err = q.err;
-        for (uint32_t i = 0; response != NULL && i < response->results.n; i++)
-            take_sizes(&response->results.at[i], items, n);
-        arena_close(&arena);
-    }
+    (void)inventory_log_dirs(r, take_sizes, &(struct sizes){ items, n }, err);
     for (size_t i = 0; i < n; i++)
         if (items[i].offset < 0) return false;
     return true;
@@ -286,6 +330,15 @@ struct topic_config inventory_config(const struct topic_settings *settings)
     return config;
 }
 
+bool inventory_is_tiered(const struct topic_settings *settings)
+{
+    static const char *const switches[] = { "remote.storage.enable", "redpanda.remote.read",
+                                            "confluent.tier.enable" };
+    for (size_t i = 0; i < sizeof switches / sizeof *switches; i++)
+        if (slice_equal_text(inventory_setting(settings, switches[i]), "true")) return true;
+    return false;
+}
+
 /* ---- groups ---- */
 
 static int compare_groups(const void *a, const void *b)
@@ -315,14 +368,12 @@ static enum listing list_groups(struct remote *r, struct arena *a, struct listed
     *out = (struct listed_groups){ 0 };
     if (remote_refresh(r, err) != STATUS_OK || !has_all_coordinators(r, err))
         return LISTING_MAY_PASS;
+    const struct broker_request *calls = remote_ask_each(r, API_LIST_GROUPS, 5, &request, a);
     for (uint32_t b = 0; b < r->metadata.brokers.n; b++) {
-        int32_t node_id = r->metadata.brokers.at[b].node_id;
-        struct broker_request q = { API_LIST_GROUPS, 5, node_id, .request = &request };
-        remote_start(r, &q, a);
-        brokers_wait(r->brokers);
-        const struct list_groups_response *response = q.response;
+        int32_t node_id = calls[b].node_id;
+        const struct list_groups_response *response = calls[b].response;
         if (response == NULL) {
-            err_set(err, "%s: %s", r->name, q.err.text);
+            err_set(err, "%s: %s", r->name, calls[b].err.text);
             return LISTING_MAY_PASS;
         }
         if (!is_accepted(r, response->error_code, SLICE_NULL, err))
@@ -354,74 +405,6 @@ const struct listed_group *inventory_group(const struct listed_groups *groups, s
 {
     const struct listed_group key = { .id = id };
     return groups->n > 0 ? bsearch(&key, groups->at, groups->n, sizeof key, compare_groups) : NULL;
-}
-
-static void set_offset(json_t *offsets, struct slice topic, int32_t partition, int64_t offset)
-{
-    char key[LIMIT_TOPIC_NAME + 16];
-    if (offset < 0 || !topic_name_is_valid(topic)) return;
-    snprintf(key, sizeof key, "%.*s/%d", (int)topic.n, (const char *)topic.at, partition);
-    json_object_set_new(offsets, key, json_integer(offset));
-}
-
-/* Both return the first error code that the response has. */
-static int16_t take_committed(const struct offset_fetch_response *response, json_t *offsets)
-{
-    for (uint32_t i = 0; i < response->topics.n; i++) {
-        const struct offset_fetch_topic_result *t = &response->topics.at[i];
-        for (uint32_t j = 0; j < t->partitions.n; j++) {
-            const struct offset_fetch_partition_result *p = &t->partitions.at[j];
-            if (p->error_code != 0) return p->error_code;
-            set_offset(offsets, t->name, p->partition_index, p->committed_offset);
-        }
-    }
-    return response->error_code;
-}
-
-static int16_t take_share_starts(const struct describe_share_group_offsets_response *response,
-                                 json_t *offsets)
-{
-    if (response->groups.n != 1) return KAFKA_UNKNOWN_SERVER_ERROR;
-    const struct describe_share_group_offsets_group_result *g = response->groups.at;
-    for (uint32_t i = 0; i < g->topics.n; i++) {
-        for (uint32_t j = 0; j < g->topics.at[i].partitions.n; j++) {
-            const struct describe_share_group_offsets_partition_result *p =
-                &g->topics.at[i].partitions.at[j];
-            if (p->error_code != 0) return p->error_code;
-            set_offset(offsets, g->topics.at[i].name, p->index, p->start_offset);
-        }
-    }
-    return g->error_code;
-}
-
-json_t *inventory_group_offsets(struct remote *r, const struct listed_group *group, struct err *err)
-{
-    struct offset_fetch_request committed = { .group_id = group->id, .topics.is_null = true };
-    struct describe_share_group_offsets_group one = { .group_id = group->id,
-                                                      .topics.is_null = true };
-    struct describe_share_group_offsets_request starts = { .groups = { .at = &one, .n = 1 } };
-    struct broker_request q = { API_OFFSET_FETCH, 7, group->coordinator, .request = &committed };
-    bool is_share = slice_equal_text(group->type, "share");
-    if (is_share)
-        q = (struct broker_request){ API_DESCRIBE_SHARE_GROUP_OFFSETS, 1, group->coordinator,
-                                     .request = &starts };
-    struct arena arena;
-    json_t *offsets = json_object();
-    arena_init(&arena, MIRROR_ARENA_BYTES);
-    remote_start(r, &q, &arena);
-    brokers_wait(r->brokers);
-    bool ok = q.status == STATUS_OK;
-    if (ok)
-        ok = is_accepted(r,
-                         (is_share ? take_share_starts(q.response, offsets)
-                                   : take_committed(q.response, offsets)),
-                         SLICE_NULL, err);
-    else
-        err_set(err, "%s: %s", r->name, q.err.text);
-    arena_close(&arena);
-    if (ok) return offsets;
-    json_decref(offsets);
-    return NULL;
 }
 
 /* ---- access ---- */

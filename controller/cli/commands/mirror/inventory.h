@@ -8,12 +8,18 @@
 #include "controller/cli/commands/mirror/remote.h"
 #include "proto/gen/describe_acls.h"
 #include "proto/gen/describe_client_quotas.h"
+#include "proto/gen/describe_log_dirs.h"
 #include "proto/gen/describe_user_scram_credentials.h"
 #include "proto/gen/mirror_tables.h"
 
 /* Whether a mirror with this selection copies the source's topic. */
 bool inventory_is_copied(const struct mirror_selection *selection,
                          const struct metadata_topic_result *topic);
+
+/* Unlike a listing, this tells a topic that the user may not describe from one that is absent. It
+ * creates none. Returns NULL after a failure. */
+const struct metadata_response *inventory_topics_named(struct remote *r, const struct slice *names,
+                                                       size_t n, struct arena *a, struct err *err);
 
 /* ---- offsets ---- */
 
@@ -25,7 +31,15 @@ struct partition_offset {
     int16_t error_code;
 };
 
-enum offset_kind { OFFSET_START, OFFSET_STABLE, OFFSET_END };
+enum offset_kind {
+    OFFSET_START,
+    OFFSET_STABLE,
+    OFFSET_END,
+    OFFSET_LOCAL_START, /* below it, records are only in a bucket; UNSUPPORTED_VERSION before Kafka 3.5 */
+    /* Of the record with the highest timestamp; before Kafka 3.0, of the first record. Without one,
+     * the offset is -1 and the error 0. */
+    OFFSET_NEWEST_RECORD,
+};
 
 /* `items` is ordered by topic and partition. New leaders are followed until the command's timeout. */
 void inventory_offsets(struct remote *r, enum offset_kind kind, struct partition_offset *items,
@@ -33,6 +47,10 @@ void inventory_offsets(struct remote *r, enum offset_kind kind, struct partition
 /* The same for the first record at or after a time. Without one, the offset is -1 and the error 0. */
 void inventory_offsets_since(struct remote *r, int64_t time_ms, struct partition_offset *items,
                              size_t n);
+/* Calls back for each topic of each broker's disks. Returns whether every broker has listed its own. */
+bool inventory_log_dirs(struct remote *r,
+                        void (*each)(void *arg, const struct describe_log_dirs_topic_result *t),
+                        void *arg, struct err *err);
 /* Sets each `offset` to the size of the partition's largest replica, in bytes. */
 bool inventory_sizes(struct remote *r, struct partition_offset *items, size_t n, struct err *err);
 
@@ -50,6 +68,8 @@ void inventory_settings(struct remote *r, struct topic_settings *items, size_t n
 /* A null slice if the topic has no such setting. */
 struct slice inventory_setting(const struct topic_settings *settings, const char *name);
 struct topic_config inventory_config(const struct topic_settings *settings);
+/* Whether the brokers may have to read the topic's records from a bucket. */
+bool inventory_is_tiered(const struct topic_settings *settings);
 
 /* ---- groups ---- */
 
@@ -66,9 +86,6 @@ struct listed_groups {
 bool inventory_groups(struct remote *r, struct arena *a, struct listed_groups *out,
                       struct err *err);
 const struct listed_group *inventory_group(const struct listed_groups *groups, struct slice id);
-/* An object that maps "TOPIC/PARTITION" to the committed offset, or NULL after a failure. */
-json_t *inventory_group_offsets(struct remote *r, const struct listed_group *group,
-                                struct err *err);
 
 /* ---- access ---- */
 

@@ -57,7 +57,8 @@ static void announce(struct migration *m, const char *line)
 
 static const char *ways_on(struct migration *m)
 {
-    static const char resume[] = "To resume, run the same command again. To cancel, run: flotilla";
+    static const char resume[] =
+        "To resume, run the same command again. To cancel, with the same connection options, run: flotilla";
     switch (m->stage) {
     case STAGE_NO_MIRROR: return "Nothing was changed.";
     case STAGE_COPYING:
@@ -122,7 +123,9 @@ static int adopt_options(struct migration *m)
     if (result != CLI_DONE) return result;
     if (!patterns_equal(&q->selection->topics, &earlier->selection.topics) ||
         !patterns_equal(&q->selection->groups, &earlier->selection.groups) ||
-        !patterns_equal(&q->selection->excludes, &earlier->selection.excludes))
+        !patterns_equal(&q->selection->excludes, &earlier->selection.excludes) ||
+        !patterns_equal(&q->selection->topic_excludes, &earlier->selection.topic_excludes) ||
+        !patterns_equal(&q->selection->group_excludes, &earlier->selection.group_excludes))
         return cli_fail(m->cli, CLI_EXISTS,
                         "mirror %s selects other topics or groups; change it with flotilla mirror "
                         "update, or start another migration with --name",
@@ -132,6 +135,12 @@ static int adopt_options(struct migration *m)
                         "mirror %s already copies ACLs or quotas; to promote although they differ, "
                         "use --skip",
                         m->name);
+    if (q->replication_factor != 0 && q->replication_factor != earlier->replication_factor)
+        return cli_fail(
+            m->cli, CLI_EXISTS,
+            "mirror %s was created with another --replication; change its topics with flotilla topic replication, and later ones with flotilla mirror update",
+            m->name);
+    q->replication_factor = earlier->replication_factor;
     q->skips_acls = earlier->skips_acls;
     q->skips_quotas = earlier->skips_quotas;
     return CLI_DONE;
@@ -176,7 +185,8 @@ static int check(struct migration *m)
     if (result != CLI_DONE) return result;
     preflight_run(cli,
                   &(struct preflight_opts){ &m->source, &m->local, &m->creation, m->resumed,
-                                            .notes_activity = args_has(cli->args, "dry-run") },
+                                            &m->verify_opts,
+                                            .is_dry_run = args_has(cli->args, "dry-run") },
                   &m->preflight);
     json_object_set_new(m->result, "checks", preflight_tree(&m->preflight));
     if (!cli->is_json) result = cli_print(cli, preflight_text(&m->preflight));
@@ -216,7 +226,8 @@ static int verify(struct migration *m)
 {
     json_t *report = NULL;
     announce(m, "The copy has caught up. Comparing it with the source.");
-    if (m->stage == STAGE_HELD && m->verify_opts.last == 0)
+    if (m->stage == STAGE_HELD && m->verify_opts.last == 0 &&
+        m->verify_opts.checkpoints != CHECKPOINTS_NONE)
         m->verify_opts.last = HELD_VERIFY_OFFSETS;
     int result = verify_mirror(m->cli, m->name, &m->source, &m->local, &m->verify_opts, &report);
     if (report != NULL) json_object_set_new(m->result, "verification", report);
@@ -239,7 +250,7 @@ static int check_activity(struct migration *m)
         announce(m, arena_printf(&m->arena,
                                  "%sIf a producer stays at the source, leave its topic out: "
                                  "flotilla mirror failover %s TOPIC, and then flotilla mirror "
-                                 "update %s --exclude TOPIC",
+                                 "update %s --exclude-topic TOPIC",
                                  text, m->name, m->name));
     free(text);
     findings_free(&findings);
@@ -282,13 +293,16 @@ static int get_consent(struct migration *m)
     enter(m, STAGE_HELD);
     int result = alter(m, ALTER_MIRROR_ACTION_HOLD);
     if (result != CLI_DONE) return result;
-    announce(m,
-             "\nThe topics are now in the state promoting. Restart the applications with this "
-             "cluster's address:\n"
-             "  - Consumers resume at their offsets.\n"
-             "  - Producers retry until the promotion, for at most their delivery.timeout.ms.\n"
-             "  - Start Kafka Streams applications only after the promotion.\n"
-             "If you interrupt this command, the topics stay like this until you run it again.\n");
+    announce(
+        m,
+        "\nThe topics are now in the state promoting. Restart the applications with this "
+        "cluster's address:\n"
+        "  - Consumers resume at their offsets.\n"
+        "  - Producers retry until the promotion, for at most their delivery.timeout.ms.\n"
+        "  - Producers with acks=0 or retries=0 lose their records until the promotion. Stop them now,\n"
+        "    and start them here only afterwards.\n"
+        "  - Start Kafka Streams applications only after the promotion.\n"
+        "If you interrupt this command, the topics stay like this until you run it again.\n");
     enum answer answer = ask(m);
     if (answer == ANSWER_YES) return CLI_DONE;
     if (answer == ANSWER_NONE) return cli_fail(cli, CLI_FAILED, "no answer was given");

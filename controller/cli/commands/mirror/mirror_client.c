@@ -1,8 +1,10 @@
 #include "controller/cli/commands/mirror/mirror_client.h"
 
 #include "common/base/assert.h"
+#include "common/base/feature_level.h"
 #include "common/config/quantity.h"
 #include "common/config/text.h"
+#include "controller/cli/client/admin.h"
 #include "proto/gen/api.h"
 #include "proto/status_code.h"
 
@@ -133,8 +135,26 @@ static struct slice not_null(struct slice s)
     return slice_is_null(s) ? slice_of_text("") : s;
 }
 
-struct mirror_source mirror_source_of(const struct kafka_source *source)
+/* A controller of 0.3.0 would ignore the fields of feature level 4 without an error. If the level is
+ * unknown, the request that follows reports why. */
+static bool is_below_level_4(struct cli *cli)
 {
+    struct controllers *controllers = cli_controllers(cli);
+    struct cluster_status_response r;
+    struct err ignored;
+    return controllers != NULL &&
+           admin_cluster_status(controllers, &(struct string_array){ 0 }, cli->timeout_ms,
+                                &cli->arena, &r, &ignored) == STATUS_OK &&
+           r.error_code == 0 && r.feature_level < FEATURE_LEVEL_4;
+}
+
+struct mirror_source mirror_source_of(struct cli *cli, const struct kafka_source *source)
+{
+    bool skips_host_check = source->skips_host_check && !is_below_level_4(cli);
+    if (skips_host_check != source->skips_host_check)
+        cli_warn(
+            cli,
+            "below feature level 4, the mirror checks the source's host names anyway; see flotilla cluster upgrade");
     return (struct mirror_source){
         .bootstrap = source->bootstrap,
         .uses_tls = source->uses_tls,
@@ -145,6 +165,7 @@ struct mirror_source mirror_source_of(const struct kafka_source *source)
         .user = not_null(source->user),
         .password = not_null(source->password),
         .allows_cleartext_password = source->allows_cleartext_password,
+        .skips_host_check = skips_host_check,
     };
 }
 
@@ -166,7 +187,8 @@ struct string_array mirror_option_list(struct cli *cli, const char *option)
 
 bool mirror_selection_is_given(const struct args *args)
 {
-    return args_has(args, "topic") || args_has(args, "group") || args_has(args, "exclude");
+    return args_has(args, "topic") || args_has(args, "group") || args_has(args, "exclude") ||
+           args_has(args, "exclude-topic") || args_has(args, "exclude-group");
 }
 
 /* An empty list selects everything, which is not what an unset shell variable should do. */
@@ -178,9 +200,50 @@ static int read_patterns(struct cli *cli, const char *option, struct string_arra
                       : cli_fail(cli, CLI_USAGE, "--%s is empty; '*' selects everything", option);
 }
 
+static void add_patterns(struct cli *cli, struct string_array *list, struct string_array more)
+{
+    struct slice *all = arena_array(&cli->arena, list->n + more.n, sizeof *all);
+    ASSERT(all != NULL);
+    if (list->n > 0) memcpy(all, list->at, list->n * sizeof *all);
+    list->at = all;
+    for (uint32_t i = 0; i < more.n; i++) {
+        uint32_t j = 0;
+        while (j < list->n && !slice_equal(all[j], more.at[i])) j++;
+        if (j == list->n) all[list->n++] = more.at[i];
+    }
+}
+
+/* A first value that is empty clears the list. */
+static void read_exclusions(struct cli *cli, const char *option, struct string_array *own,
+                            struct string_array *shared)
+{
+    const char *first = args_repeated(cli->args, option, 0);
+    if (first == NULL) return;
+    bool has_own_list = !is_below_level_4(cli);
+    if (!has_own_list)
+        cli_warn(
+            cli,
+            "below feature level 4, --%s leaves out both the topics and the groups of these names; see flotilla cluster upgrade",
+            option);
+    if (first[0] == '\0') own->n = 0;
+    add_patterns(cli, has_own_list ? own : shared, mirror_option_list(cli, option));
+}
+
+int mirror_replication_read(struct cli *cli, int16_t *factor)
+{
+    if (!args_has(cli->args, "replication")) return CLI_DONE;
+    if (is_below_level_4(cli))
+        return cli_fail(cli, CLI_FAILED,
+                        "--replication needs feature level 4; see flotilla cluster upgrade");
+    *factor = (int16_t)args_number(cli->args, "replication", 0);
+    return CLI_DONE;
+}
+
 int mirror_selection_read(struct cli *cli, struct mirror_selection *selection)
 {
     if (args_has(cli->args, "exclude")) selection->excludes = mirror_option_list(cli, "exclude");
+    read_exclusions(cli, "exclude-topic", &selection->topic_excludes, &selection->excludes);
+    read_exclusions(cli, "exclude-group", &selection->group_excludes, &selection->excludes);
     int result = read_patterns(cli, "topic", &selection->topics);
     return result == CLI_DONE ? read_patterns(cli, "group", &selection->groups) : result;
 }
@@ -202,10 +265,11 @@ int mirror_creation_read(struct cli *cli, const char *name, const struct kafka_s
     out->source = arena_alloc(&cli->arena, sizeof *out->source);
     out->selection = arena_alloc(&cli->arena, sizeof *out->selection);
     ASSERT(out->source != NULL && out->selection != NULL);
-    *out->source = mirror_source_of(source);
+    *out->source = mirror_source_of(cli, source);
     out->bytes_per_second = 0;
     out->skips_acls = args_has(cli->args, "no-acls");
     out->skips_quotas = args_has(cli->args, "no-quotas");
     int result = mirror_selection_read(cli, out->selection);
+    if (result == CLI_DONE) result = mirror_replication_read(cli, &out->replication_factor);
     return result == CLI_DONE ? mirror_rate_read(cli, &out->bytes_per_second) : result;
 }

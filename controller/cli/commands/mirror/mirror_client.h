@@ -18,7 +18,14 @@
     { .name = "group", .kind = OPTION_TEXT, .value = "PATTERN,...", .is_repeatable = true,         \
       .help = "copy the offsets of these groups. Default: all" },                                  \
     { .name = "exclude", .kind = OPTION_TEXT, .value = "PATTERN,...", .is_repeatable = true,       \
-      .help = "leave out these topics and groups" },                                               \
+      .help = "leave out both the topics and the groups of these names" },                         \
+    { .name = "exclude-topic", .kind = OPTION_TEXT, .value = "PATTERN,...", .is_repeatable = true, \
+      .help = "leave out these topics" },                                                          \
+    { .name = "exclude-group", .kind = OPTION_TEXT, .value = "PATTERN,...", .is_repeatable = true, \
+      .help = "leave out these groups" },                                                          \
+    { .name = "replication", .kind = OPTION_NUMBER, .value = "N", .min = 1, .max = LIMIT_REPLICATION, \
+      .help = "replication factor of the topics that the mirror creates from now on. Default: "    \
+              "this cluster's default.replication.factor" },                                       \
     { .name = "rate", .kind = OPTION_TEXT, .value = "BYTES",                                       \
       .help = "how much each broker may fetch per second, as in 50MiB. Default: 0, no limit" }
 #define MIRROR_ACCESS_OPTIONS                                                                      \
@@ -47,15 +54,18 @@ int mirror_alter(struct cli *cli, const struct alter_mirror_request *q,
 int mirror_alter_quietly(struct cli *cli, const struct alter_mirror_request *q,
                          struct string_array *changed, struct err *err);
 
-/* Borrows the source's bytes. */
-struct mirror_source mirror_source_of(const struct kafka_source *source);
+/* Borrows the source's bytes. Warns of a setting that the cluster's feature level cannot store. */
+struct mirror_source mirror_source_of(struct cli *cli, const struct kafka_source *source);
 /* The comma-separated values of a repeatable option, in cli->arena. */
 struct string_array mirror_option_list(struct cli *cli, const char *option);
 bool mirror_selection_is_given(const struct args *args);
-/* Replaces each list of *selection whose option is given. */
+/* Replaces each list of *selection whose option is given. --exclude-topic and --exclude-group add to
+ * theirs instead, so that leaving one topic out brings no other back. */
 int mirror_selection_read(struct cli *cli, struct mirror_selection *selection);
 /* Leaves *bytes_per_second as it is without --rate. */
 int mirror_rate_read(struct cli *cli, int64_t *bytes_per_second);
+/* Leaves *factor as it is without --replication. */
+int mirror_replication_read(struct cli *cli, int16_t *factor);
 /* A request to create the mirror as the options say. It borrows from `source` and cli->arena. */
 int mirror_creation_read(struct cli *cli, const char *name, const struct kafka_source *source,
                          struct alter_mirror_request *out);

@@ -56,6 +56,18 @@ static int count_given(const struct args *args, const char *a, const char *b, co
 
 /* ---- create and update ---- */
 
+/* Unlike migrate, these commands do not read the source, so they cannot name the groups. */
+static void warn_of_shared_exclusions(struct cli *cli)
+{
+    struct string_array patterns = mirror_option_list(cli, "exclude");
+    if (patterns.n > 0)
+        cli_warn(
+            cli,
+            "--exclude leaves out both the topic and the group %.*s%s; --exclude-topic and --exclude-group leave out one kind",
+            (int)patterns.at[0].n, (const char *)patterns.at[0].at,
+            patterns.n > 1 ? ", and so on" : "");
+}
+
 static int run_create(struct cli *cli, const struct args *args)
 {
     struct alter_mirror_request q;
@@ -63,6 +75,7 @@ static int run_create(struct cli *cli, const struct args *args)
     struct kafka_source *source = source_options_read(cli, args_positional(args, 1), NULL);
     if (source == NULL) return CLI_USAGE;
     int result = mirror_creation_read(cli, name, source, &q);
+    warn_of_shared_exclusions(cli);
     q.is_reverse = args_has(args, "reverse");
     if (result == CLI_DONE) result = mirror_alter(cli, &q, NULL);
     kafka_source_free(source);
@@ -99,7 +112,7 @@ static int update_with_source(struct cli *cli, const struct describe_mirrors_mir
     struct kafka_source *source = source_options_read(cli, args_text(cli->args, "source", NULL),
                                                       arena_text(&cli->arena, m->bootstrap));
     if (source == NULL) return CLI_USAGE;
-    struct mirror_source stored = mirror_source_of(source);
+    struct mirror_source stored = mirror_source_of(cli, source);
     q.source = &stored;
     int result = check_nothing_dropped(cli, m, source);
     if (result == CLI_DONE) result = mirror_alter(cli, &q, NULL);
@@ -112,13 +125,16 @@ static int run_update(struct cli *cli, const struct args *args)
     struct alter_mirror_request q = request_of(cli, ALTER_MIRROR_ACTION_UPDATE);
     struct describe_mirrors_mirror m;
     bool has_source = args_has(args, "source") || source_options_are_given(args);
-    if (!has_source && !mirror_selection_is_given(args) && !args_has(args, "rate"))
+    if (!has_source && !mirror_selection_is_given(args) && !args_has(args, "rate") &&
+        !args_has(args, "replication"))
         return cli_fail(cli, CLI_USAGE, "nothing to change; see flotilla mirror update --help");
     int result = mirror_rate_read(cli, &q.bytes_per_second);
     if (result == CLI_DONE)
         result = mirror_describe(cli, name_of(cli), MIRROR_TOPICS, &cli->arena, &m);
     if (result == CLI_DONE) result = mirror_selection_read(cli, &m.selection);
+    if (result == CLI_DONE) result = mirror_replication_read(cli, &q.replication_factor);
     if (result != CLI_DONE) return result;
+    warn_of_shared_exclusions(cli);
     if (mirror_selection_is_given(args)) q.selection = &m.selection;
     result = has_source ? update_with_source(cli, &m, q) : mirror_alter(cli, &q, NULL);
     if (result != CLI_DONE) return result;
@@ -230,7 +246,9 @@ static int run_promote(struct cli *cli, const struct args *args)
     }
     if (args_has(args, "hold")) {
         q.action = ALTER_MIRROR_ACTION_HOLD;
-        return alter_and_show(cli, &q, "held; producers retry until flotilla mirror promote");
+        return alter_and_show(
+            cli, &q,
+            "held; producers retry until flotilla mirror promote, but those with acks=0 lose their records");
     }
     if (!confirm(cli, "End the copying for good, as soon as the source's producers have stopped?"))
         return CLI_FAILED;
@@ -419,7 +437,8 @@ static const struct option resume_options[] = {
 static const struct option promote_options[] = {
     { .name = "hold",
       .kind = OPTION_FLAG,
-      .help = "only make producers retry instead of fail, so that they can move first" },
+      .help =
+          "only make producers retry instead of fail, so that they can move first. Those with acks=0 lose their records until the promotion" },
     { .name = "cancel", .kind = OPTION_FLAG, .help = "return to mirroring" },
     { .name = "group",
       .kind = OPTION_TEXT,
@@ -485,7 +504,8 @@ const struct command mirror_commands[] = {
       .help =
           "Compares topics, settings, ACLs, quotas, users, group offsets and every committed record.\n"
           "The source may still be in use. This machine reads both clusters, so it needs the\n"
-          "--source options. Exits with 1 for any difference, and if something cannot be compared.\n",
+          "--source options. Exits with 1 for any difference, and if something cannot be compared.\n"
+          "After an interruption, the same command resumes.\n",
       .examples = "flotilla mirror verify east --source-config client.properties\n"
                   "flotilla mirror verify east --last 10000 --skip users\n",
       .options = verify_command_options,
@@ -495,9 +515,9 @@ const struct command mirror_commands[] = {
       .positionals = "MIRROR",
       .summary = "Change a mirror's source, selection or rate",
       .help =
-          "--topic, --group and --exclude each replace their list; --exclude '' empties it. The\n"
-          "--source options replace all of the source's settings, so give the CA and the secrets\n"
-          "again.\n",
+          "--topic, --group and --exclude each replace their list. --exclude-topic and --exclude-group\n"
+          "add to theirs. The value '' empties a list of exclusions. The --source options replace all\n"
+          "of the source's settings, so give the CA and the secrets again.\n",
       .examples = "flotilla mirror update east --rate 100MiB\n"
                   "flotilla mirror update east --source-config client.properties\n",
       .options = update_options,

@@ -5,14 +5,16 @@
 #include "common/base/assert.h"
 #include "common/config/staging_topic.h"
 #include "common/config/text.h"
+#include "controller/cli/commands/mirror/left_behind.h"
 #include "controller/cli/commands/mirror/mirror_client.h"
+#include "controller/cli/commands/mirror/mirror_view.h"
 #include "controller/cli/commands/mirror/preflight_impl.h"
 #include "controller/cli/commands/mirror/source_activity.h"
 #include "proto/mirror_selection.h"
 
 /* ---- topics ---- */
 
-static bool is_resumed(const struct inspection *x, struct slice topic)
+bool preflight_is_resumed(const struct inspection *x, struct slice topic)
 {
     for (uint32_t i = 0; x->resumed != NULL && i < x->resumed->topics.n; i++)
         if (slice_equal(x->resumed->topics.at[i].name, topic))
@@ -26,9 +28,9 @@ static void check_topic(struct inspection *x, const struct metadata_topic_result
     if (!remote_may(t->topic_authorized_operations, ACL_OP_READ))
         findings_add(x->findings, FINDING_BLOCKER, "permissions", name,
                      "the source's user needs Read on the topic");
-    if (remote_topic(x->local, t->name) != NULL && !is_resumed(x, t->name))
+    if (remote_topic(x->local, t->name) != NULL && !preflight_is_resumed(x, t->name))
         findings_add(x->findings, FINDING_BLOCKER, "topics", name,
-                     "exists here already; delete it here, or leave it out with --exclude");
+                     "exists here already; delete it here, or leave it out with --exclude-topic");
     if (t->partitions.n > LIMIT_PARTITIONS_PER_TOPIC)
         findings_add(x->findings, FINDING_BLOCKER, "topics", name,
                      "has more than the %d partitions that a topic may have",
@@ -46,11 +48,8 @@ static void check_topic(struct inspection *x, const struct metadata_topic_result
 static void check_patterns(struct inspection *x)
 {
     const struct string_array *patterns = &x->creation->selection->topics;
-    const struct metadata_topic_result_array *topics = &x->source->metadata.topics;
     for (uint32_t i = 0; i < patterns->n; i++) {
-        uint32_t j = 0;
-        while (j < topics->n && !mirror_pattern_matches(patterns->at[i], topics->at[j].name)) j++;
-        if (j == topics->n)
+        if (!pattern_matches_a_topic(patterns->at[i], x->source))
             findings_add(x->findings, FINDING_BLOCKER, "topics", text_of(x, patterns->at[i]),
                          "matches no topic that the source's user may describe; a pattern is a "
                          "name, or a prefix followed by *");
@@ -73,8 +72,12 @@ static void check_topics(struct inspection *x)
                  mirror_selects_topic(x->creation->selection, t->name))
             findings_add(x->findings, FINDING_WARNING, "topics", text_of(x, t->name),
                          "staging topics and their pending messages are not copied");
+        else if (!mirror_topic_is_internal(t->name, t->is_internal))
+            findings_add(x->findings, FINDING_NOTE, "topics", text_of(x, t->name),
+                         "is not selected, and stays behind");
     }
     x->out->topics = (int64_t)x->topics_n;
+    left_behind_hidden_topics(x->source, x->creation->selection, FINDING_BLOCKER, x->findings);
     check_patterns(x);
 }
 
@@ -104,10 +107,10 @@ static void check_replication(struct inspection *x)
         const struct metadata_topic_result *there = remote_topic(x->source, t->topic);
         uint32_t replicas =
             there != NULL && there->partitions.n > 0 ? there->partitions.at[0].replica_nodes.n : 0;
-        if (replicas > (uint32_t)x->out->replication && !is_resumed(x, t->topic))
+        if (replicas > (uint32_t)x->out->replication && !preflight_is_resumed(x, t->topic))
             findings_add(x->findings, FINDING_WARNING, "topics", text_of(x, t->topic),
-                         "%u replicas at the source, but %d here, by default.replication.factor",
-                         replicas, x->out->replication);
+                         "%u replicas at the source, but %d here; see --replication", replicas,
+                         x->out->replication);
     }
 }
 
@@ -124,6 +127,18 @@ static void check_creation(struct inspection *x)
                      err.text);
 }
 
+static void check_earlier_run(struct inspection *x)
+{
+    for (uint32_t i = 0; i < x->resumed->topics.n; i++) {
+        const struct describe_mirrors_topic *t = &x->resumed->topics.at[i];
+        struct err line;
+        if (t->state != DESCRIBE_MIRRORS_STATE_BLOCKED && t->state != DESCRIBE_MIRRORS_STATE_PAUSED)
+            continue;
+        mirror_view_topic_line(t, &line);
+        findings_add(x->findings, FINDING_BLOCKER, "mirror", NULL, "%s", line.text);
+    }
+}
+
 void preflight_run(struct cli *cli, const struct preflight_opts *opts, struct preflight *out)
 {
     struct inspection x = { .cli = cli,
@@ -131,6 +146,8 @@ void preflight_run(struct cli *cli, const struct preflight_opts *opts, struct pr
                             .local = opts->local,
                             .creation = opts->creation,
                             .resumed = opts->resumed,
+                            .verify = opts->verify,
+                            .is_dry_run = opts->is_dry_run,
                             .out = out,
                             .findings = &out->findings,
                             .acl_users = json_object() };
@@ -143,13 +160,17 @@ void preflight_run(struct cli *cli, const struct preflight_opts *opts, struct pr
                              &x.arena, &x.status, &ignored) != STATUS_OK)
         x.status = (struct cluster_status_response){ 0 };
     if (x.resumed == NULL) check_creation(&x);
+    if (x.resumed != NULL && opts->is_dry_run) check_earlier_run(&x);
     check_topics(&x);
     check_settings(&x);
     preflight_check_disks(&x);
     check_replication(&x);
+    preflight_check_target(&x);
+    preflight_check_formats(&x);
+    preflight_check_tombstones(&x);
     preflight_check_groups(&x);
     preflight_check_transactions(&x);
-    if (opts->notes_activity) source_activity_note(x.source, x.creation->selection, x.findings);
+    if (opts->is_dry_run) source_activity_note(x.source, x.creation->selection, x.findings);
     preflight_check_broker_settings(&x);
     preflight_check_access(&x);
     json_decref(x.acl_users);

@@ -4,6 +4,7 @@
 
 #include "controller/cli/commands/mirror/findings.h"
 #include "controller/cli/commands/mirror/remote.h"
+#include "controller/cli/commands/mirror/verify.h"
 #include "proto/gen/alter_mirror.h"
 #include "proto/gen/describe_mirrors.h"
 
@@ -24,7 +25,9 @@ struct preflight_opts {
     struct remote *source, *local;
     const struct alter_mirror_request *creation;
     const struct describe_mirrors_mirror *resumed; /* NULL if the mirror does not exist yet */
-    bool notes_activity; /* also name the topics that have producers or open transactions */
+    const struct verify_opts *verify;
+    bool
+        is_dry_run; /* also name what the real run meets later: producers, transactions, blocked topics */
 };
 
 void preflight_run(struct cli *cli, const struct preflight_opts *opts, struct preflight *out);

@@ -2,6 +2,8 @@
 #include "common/base/assert.h"
 #include "common/security/authorizer.h"
 #include "common/security/mirror_access.h"
+#include "controller/cli/commands/mirror/extra_acls.h"
+#include "controller/cli/commands/mirror/passwords.h"
 #include "controller/cli/commands/mirror/preflight_impl.h"
 
 static bool is_enforcing(const struct inspection *x)
@@ -37,6 +39,30 @@ static void check_principals(struct inspection *x, const struct stored_acl_array
     }
 }
 
+static void warn_unverifiable(struct inspection *x, const char *area, const struct err *err)
+{
+    findings_add(x->findings, FINDING_WARNING, area, NULL,
+                 "cannot be compared, so the promotion needs --skip %s: %s", area, err->text);
+}
+
+/* A running mirror may yet remove them. */
+static void check_local_acls(struct inspection *x, const struct stored_acl_array *there)
+{
+    struct extra_acls_opts extra = { x->source, x->creation->selection, *there,
+                                     .suspect_kind =
+                                         x->resumed == NULL ? FINDING_BLOCKER : FINDING_WARNING };
+    struct describe_acls_response response;
+    struct mirror_refusals ignored;
+    struct err err;
+    if (!inventory_acls(x->local, &x->arena, &response, &err)) {
+        warn_unverifiable(x, "acls", &err);
+        return;
+    }
+    bool fits = mirror_acls_plan(extra.selection, &response, &x->arena, &extra.here, &ignored);
+    ASSERT(fits);
+    extra_acls_report(&extra, x->findings);
+}
+
 static void check_acls(struct inspection *x)
 {
     struct describe_acls_response response;
@@ -55,6 +81,7 @@ static void check_acls(struct inspection *x)
     x->out->acls = acls.n;
     add_refusals(x, "acls", &refusals);
     check_principals(x, &acls);
+    if (!x->verify->skips[VERIFY_ACLS]) check_local_acls(x, &acls);
     if (acls.n > 0 && !is_enforcing(x))
         findings_add(
             x->findings, FINDING_WARNING, "acls", NULL,
@@ -82,6 +109,8 @@ static void check_quotas(struct inspection *x)
     ASSERT(fits);
     x->out->quotas = quotas.n;
     add_refusals(x, "quotas", &refusals);
+    if (!x->verify->skips[VERIFY_QUOTAS] && !inventory_quotas(x->local, &x->arena, &response, &err))
+        warn_unverifiable(x, "quotas", &err);
 }
 
 static void check_users(struct inspection *x)
@@ -92,8 +121,9 @@ static void check_users(struct inspection *x)
     const char *user;
     const json_t *value;
     if (local == NULL)
-        findings_add(x->findings, FINDING_WARNING, "users", NULL,
-                     "cannot be compared, so the promotion needs --skip users: %s", err.text);
+        warn_unverifiable(x, "users", &err);
+    else if (x->is_dry_run && !x->verify->skips[VERIFY_USERS])
+        passwords_compare(x->source, source, local, FINDING_WARNING, x->findings);
     json_object_foreach(local != NULL ? source : NULL, user, value)
     {
         if ((json_integer_value(value) & ~json_integer_value(json_object_get(local, user))) != 0 &&

@@ -1,4 +1,6 @@
 /* The preflight checks of what clients would notice: groups, transactions and broker settings. */
+#include "controller/cli/commands/mirror/group_offsets.h"
+#include "controller/cli/commands/mirror/left_behind.h"
 #include "controller/cli/commands/mirror/preflight_impl.h"
 #include "proto/config_resource.h"
 #include "proto/gen/api.h"
@@ -7,72 +9,86 @@
 #include "proto/kafka_error.h"
 #include "proto/mirror_selection.h"
 
-enum { CONFIG_SOURCE_GROUP = 8 };
+enum { CONFIG_SOURCE_DEFAULT = 5, CONFIG_SOURCE_GROUP = 8, GROUPS_PER_REQUEST = 200 };
 
-/* NULL without a response, as from a Kafka that does not know the resource's type. */
-static const struct describe_configs_result *
-describe(struct remote *r, int32_t node_id, int8_t type, struct slice name, struct arena *a)
+/* Empty without a response, as from a Kafka that does not know the resources' type. */
+static struct describe_configs_result_array describe(struct remote *r, int32_t node_id,
+                                                     struct describe_configs_resource *resources,
+                                                     uint32_t n, struct arena *a)
 {
-    struct describe_configs_resource resource = { type, name, .keys.is_null = true };
-    struct describe_configs_request request = { .resources = { .at = &resource, .n = 1 } };
+    struct describe_configs_request request = { .resources = { .at = resources, .n = n } };
     struct broker_request q = { API_DESCRIBE_CONFIGS, 4, node_id, .request = &request };
-    remote_start(r, &q, a);
+    if (n > 0) remote_start(r, &q, a);
     brokers_wait(r->brokers);
     const struct describe_configs_response *response = q.response;
-    return response != NULL && response->results.n == 1 ? response->results.at : NULL;
+    return response != NULL ? response->results : (struct describe_configs_result_array){ 0 };
 }
 
 /* ---- groups ---- */
 
-static void check_group_settings(struct inspection *x, const struct listed_group *g, const char *id)
+static void report_group_settings(struct inspection *x, const struct describe_configs_result *r)
 {
-    struct arena scratch;
-    arena_init(&scratch, SIZE_MAX / 2);
-    const struct describe_configs_result *r =
-        describe(x->source, g->coordinator, CONFIG_RESOURCE_GROUP, g->id, &scratch);
-    if (r != NULL && r->error_code == KAFKA_GROUP_AUTHORIZATION_FAILED)
+    const char *id = text_of(x, r->name);
+    if (r->error_code == KAFKA_GROUP_AUTHORIZATION_FAILED)
         findings_add(x->findings, FINDING_NOTE, "groups", id,
                      "group settings are not copied, and listing them needs DescribeConfigs on the "
                      "group");
-    for (uint32_t i = 0; r != NULL && i < r->configs.n; i++)
+    for (uint32_t i = 0; i < r->configs.n; i++)
         if (r->configs.at[i].source == CONFIG_SOURCE_GROUP)
             findings_add(x->findings, FINDING_WARNING, "groups", id,
                          "the group setting %s is not copied; see flotilla group config",
                          text_of(x, r->configs.at[i].name));
-    arena_close(&scratch);
 }
 
-static void check_group_offsets(struct inspection *x, const struct listed_group *g, const char *id)
+/* A source without group types has no group settings. */
+static void check_group_settings(struct inspection *x, const struct listed_groups *groups)
 {
-    struct err err;
+    for (size_t next = 0; next < groups->n;) {
+        struct describe_configs_resource resources[GROUPS_PER_REQUEST];
+        struct arena scratch;
+        uint32_t n = 0;
+        for (; next < groups->n && n < GROUPS_PER_REQUEST; next++)
+            if (groups->at[next].type.n > 0)
+                resources[n++] =
+                    (struct describe_configs_resource){ CONFIG_RESOURCE_GROUP, groups->at[next].id,
+                                                        .keys.is_null = true };
+        arena_init(&scratch, SIZE_MAX / 2);
+        struct describe_configs_result_array results =
+            describe(x->source, groups->at[0].coordinator, resources, n, &scratch);
+        for (uint32_t i = 0; i < results.n; i++) report_group_settings(x, &results.at[i]);
+        arena_close(&scratch);
+    }
+}
+
+static void check_group_offsets(struct inspection *x, json_t *offsets, const char *id)
+{
     const char *key;
     const json_t *offset;
-    json_t *offsets = inventory_group_offsets(x->source, g, &err);
-    if (offsets == NULL)
-        findings_add(x->findings, FINDING_WARNING, "groups", id,
-                     "cannot read the offsets, which needs Describe on the group: %s", err.text);
+    if (json_is_string(offsets))
+        findings_add(
+            x->findings, FINDING_WARNING, "groups", id,
+            "cannot read the offsets, which needs Describe on the group, so the promotion needs --skip groups: %s",
+            json_string_value(offsets));
     json_object_foreach(offsets, key, offset)
     {
-        struct slice topic = slice_of(key, strcspn(key, "/"));
+        struct slice topic = group_offsets_topic(key);
         if (mirror_selects_topic(x->creation->selection, topic)) continue;
         findings_add(x->findings, FINDING_WARNING, "groups", id,
                      "its offsets on topics that are not selected, such as %s, are not copied",
                      text_of(x, topic));
         break;
     }
-    json_decref(offsets);
 }
 
-static void check_group(struct inspection *x, const struct listed_group *g,
+static void check_group(struct inspection *x, const struct listed_group *g, json_t *offsets,
                         const struct listed_groups *local)
 {
     const char *id = text_of(x, g->id);
-    check_group_offsets(x, g, id);
-    if (g->type.n > 0) check_group_settings(x, g, id); /* a source without types has no settings */
+    check_group_offsets(x, offsets, id);
     if (x->resumed == NULL && inventory_group(local, g->id) != NULL)
         findings_add(x->findings, FINDING_WARNING, "groups", id,
                      "exists here already, so its offsets are not copied; delete it here, or leave "
-                     "it out with --exclude");
+                     "it out with --exclude-group");
     if (slice_equal_text(g->type, "streams"))
         findings_add(x->findings, FINDING_WARNING, "groups", id,
                      "Flotilla has no streams groups; restart the application with "
@@ -83,6 +99,20 @@ static void check_group(struct inspection *x, const struct listed_group *g,
                      "beyond those are delivered again");
 }
 
+/* Either of `topics` and `groups` may be NULL. */
+static void check_patterns(struct inspection *x, const struct string_array *patterns,
+                           const char *option, const struct remote *topics,
+                           const struct listed_groups *groups)
+{
+    for (uint32_t i = 0; i < patterns->n; i++)
+        if ((topics == NULL || !pattern_matches_a_topic(patterns->at[i], topics)) &&
+            (groups == NULL || !pattern_matches_a_group(patterns->at[i], groups)))
+            findings_add(x->findings, FINDING_WARNING, topics != NULL ? "topics" : "groups",
+                         text_of(x, patterns->at[i]),
+                         "this pattern of %s matches no %s that the source's user may describe",
+                         option, topics != NULL ? "topic" : "group");
+}
+
 void preflight_check_groups(struct inspection *x)
 {
     struct listed_groups groups, local;
@@ -90,19 +120,29 @@ void preflight_check_groups(struct inspection *x)
     if (!remote_may(x->source->metadata.cluster_authorized_operations, ACL_OP_DESCRIBE))
         findings_add(x->findings, FINDING_WARNING, "permissions", NULL,
                      "the source's user lacks Describe on the cluster, so groups that it may not "
-                     "describe are neither seen nor copied");
+                     "describe are neither seen nor copied, and the promotion needs --skip groups");
     if (!inventory_groups(x->source, &x->arena, &groups, &err) ||
         !inventory_groups(x->local, &x->arena, &local, &err)) {
         findings_add(x->findings, FINDING_WARNING, "groups", NULL, "cannot list them: %s",
                      err.text);
         return;
     }
-    for (size_t i = 0; i < groups.n; i++) {
-        const struct listed_group *g = &groups.at[i];
-        if (!mirror_selects_group(x->creation->selection, g->id)) continue;
-        x->out->groups++;
-        check_group(x, g, &local);
-    }
+    const struct mirror_selection *selection = x->creation->selection;
+    check_patterns(x, &selection->groups, "--group", NULL, &groups);
+    check_patterns(x, &selection->excludes, "--exclude", x->source, &groups);
+    check_patterns(x, &selection->topic_excludes, "--exclude-topic", x->source, NULL);
+    check_patterns(x, &selection->group_excludes, "--exclude-group", NULL, &groups);
+    left_behind_groups(x->source, selection, &groups,
+                       x->resumed == NULL ? FINDING_BLOCKER : FINDING_WARNING, x->findings);
+    for (size_t i = 0; i < groups.n; i++)
+        if (mirror_selects_group(selection, groups.at[i].id))
+            groups.at[x->out->groups++] = groups.at[i];
+    groups.n = (size_t)x->out->groups;
+    json_t *offsets = group_offsets_read(x->source, groups.at, groups.n);
+    for (size_t i = 0; i < groups.n; i++)
+        check_group(x, &groups.at[i], json_array_get(offsets, i), &local);
+    json_decref(offsets);
+    check_group_settings(x, &groups);
 }
 
 /* ---- transactions ---- */
@@ -111,13 +151,10 @@ void preflight_check_groups(struct inspection *x)
 void preflight_check_transactions(struct inspection *x)
 {
     struct list_transactions_request request = { .duration_filter_ms = -1 };
+    const struct broker_request *calls =
+        remote_ask_each(x->source, API_LIST_TRANSACTIONS, 1, &request, &x->arena);
     for (uint32_t b = 0; b < x->source->metadata.brokers.n; b++) {
-        struct broker_request q = { API_LIST_TRANSACTIONS, 1,
-                                    x->source->metadata.brokers.at[b].node_id,
-                                    .request = &request };
-        remote_start(x->source, &q, &x->arena);
-        brokers_wait(x->source->brokers);
-        const struct list_transactions_response *r = q.response;
+        const struct list_transactions_response *r = calls[b].response;
         for (uint32_t i = 0; r != NULL && i < r->transactions.n; i++)
             findings_add(
                 x->findings, FINDING_WARNING, "transactions",
@@ -133,10 +170,12 @@ static const struct describe_configs_result *describe_broker(struct inspection *
 {
     if (r->metadata.brokers.n == 0) return NULL;
     int32_t node_id = r->metadata.brokers.at[0].node_id;
-    const struct describe_configs_result *result =
-        describe(r, node_id, CONFIG_RESOURCE_BROKER,
-                 slice_of_text(arena_printf(&x->arena, "%d", node_id)), &x->arena);
-    return result != NULL && result->error_code == 0 ? result : NULL;
+    struct describe_configs_resource broker = {
+        CONFIG_RESOURCE_BROKER, slice_of_text(arena_printf(&x->arena, "%d", node_id)),
+        .keys.is_null = true
+    };
+    struct describe_configs_result_array results = describe(r, node_id, &broker, 1, &x->arena);
+    return results.n == 1 && results.at[0].error_code == 0 ? results.at : NULL;
 }
 
 static const struct describe_configs_config *setting_of(const struct describe_configs_result *r,
@@ -148,10 +187,51 @@ static const struct describe_configs_config *setting_of(const struct describe_co
     return NULL;
 }
 
-/* Defaults of topics are left out, since the topics bring their effective settings. */
+/* Kafka leaves a period in milliseconds unset if it is given in a larger unit. NULL if it is unknown. */
+static const char *topic_default(struct inspection *x, const struct describe_configs_result *broker,
+                                 const char *name)
+{
+    static const struct {
+        const char *name, *coarser;
+        long long unit_ms;
+    } periods[] = {
+        { "log.retention.ms", "log.retention.minutes", 60000 },
+        { "log.retention.ms", "log.retention.hours", 3600000 },
+        { "log.roll.ms", "log.roll.hours", 3600000 },
+    };
+    const struct describe_configs_config *found = setting_of(broker, name);
+    if (found != NULL) return text_of(x, found->value);
+    for (size_t i = 0; i < sizeof periods / sizeof *periods; i++) {
+        found = strcmp(periods[i].name, name) == 0 ? setting_of(broker, periods[i].coarser) : NULL;
+        if (found == NULL) continue;
+        long long count = strtoll(text_of(x, found->value), NULL, 10);
+        return arena_printf(&x->arena, "%lld",
+                            count < 0 || count > INT32_MAX ? -1 : count * periods[i].unit_ms);
+    }
+    return NULL;
+}
+
+/* The copied topics bring their effective settings, but those that are created later do not. */
+static void check_topic_defaults(struct inspection *x, const struct describe_configs_result *source,
+                                 const struct describe_configs_result *local)
+{
+    for (size_t i = 0; i < topic_options_count(); i++) {
+        const struct topic_option *o = topic_option(i);
+        if (o->broker_option == NULL || o->support != TOPIC_OPTION_HONOURED ||
+            !mirror_setting_is_copied(o))
+            continue;
+        const char *there = topic_default(x, source, o->broker_option),
+                   *here = topic_default(x, local, o->broker_option);
+        if (there != NULL && here != NULL && strcmp(there, here) != 0)
+            findings_add(
+                x->findings, FINDING_WARNING, "brokers", o->broker_option,
+                "topics that are created later get %s=%s here, but %s at the source; see flotilla cluster config",
+                o->name, here, there);
+    }
+}
+
 void preflight_check_broker_settings(struct inspection *x)
 {
-    enum { CONFIG_SOURCE_DEFAULT = 5 };
     static const struct {
         const char *name;
         bool has_other_default; /* which would be reported for every Kafka */
@@ -168,11 +248,13 @@ void preflight_check_broker_settings(struct inspection *x)
     const struct describe_configs_result *source = describe_broker(x, x->source);
     const struct describe_configs_result *local = describe_broker(x, x->local);
     if (source == NULL || local == NULL) {
-        findings_add(x->findings, FINDING_NOTE, "brokers", NULL,
-                     "broker settings are not copied, and comparing them needs DescribeConfigs on "
-                     "both clusters");
+        findings_add(
+            x->findings, FINDING_NOTE, "brokers", NULL,
+            "broker settings, such as the default retention, are not copied, and comparing them needs DescribeConfigs on "
+            "both clusters");
         return;
     }
+    check_topic_defaults(x, source, local);
     for (size_t i = 0; i < sizeof noticed / sizeof *noticed; i++) {
         const struct describe_configs_config *there = setting_of(source, noticed[i].name);
         const struct describe_configs_config *here = setting_of(local, noticed[i].name);

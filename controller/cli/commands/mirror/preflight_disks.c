@@ -51,9 +51,7 @@ static bool warn_of_tiered_topics(struct inspection *x)
 {
     bool has_any = false;
     for (const struct topic_settings *t = x->topics; t < x->topics + x->topics_n; t++) {
-        if (!slice_equal_text(inventory_setting(t, "remote.storage.enable"), "true") &&
-            !slice_equal_text(inventory_setting(t, "redpanda.remote.read"), "true"))
-            continue;
+        if (!inventory_is_tiered(t)) continue;
         has_any = true;
         findings_add(x->findings, FINDING_WARNING, "disks", text_of(x, t->topic),
                      "tiered records are copied too, but are missing from the size below");
@@ -103,7 +101,9 @@ void preflight_check_disks(struct inspection *x)
         free_bytes += bytes;
         usable_bytes += bytes < left_bytes ? bytes : left_bytes; /* it holds one replica at most */
     }
-    p->replication = default_replication(x, (int32_t)x->local->metadata.brokers.n);
+    p->replication = x->creation->replication_factor > 0
+                         ? x->creation->replication_factor
+                         : default_replication(x, (int32_t)x->local->metadata.brokers.n);
     p->needed_bytes = p->bytes >= 0 ? left_bytes * p->replication : -1;
     p->free_bytes = brokers > 0 ? free_bytes : -1;
     if (brokers < p->replication) {
@@ -117,7 +117,7 @@ void preflight_check_disks(struct inspection *x)
     if (p->disks == DISKS_TOO_SMALL)
         findings_add(x->findings, FINDING_BLOCKER, "disks", NULL,
                      "the online brokers' disks are too small; add space or brokers, or leave "
-                     "topics out with --exclude");
+                     "topics out with --exclude-topic");
     if (p->disks == DISKS_LARGE_ENOUGH && p->needed_bytes > free_bytes / 100 * DISK_TIGHT_PERCENT)
         findings_add(x->findings, FINDING_WARNING, "disks", NULL,
                      "the copy takes more than %d%% of the free space", DISK_TIGHT_PERCENT);

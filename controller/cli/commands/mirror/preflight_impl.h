@@ -11,6 +11,8 @@ struct inspection {
     struct remote *source, *local;
     const struct alter_mirror_request *creation;
     const struct describe_mirrors_mirror *resumed;
+    const struct verify_opts *verify;
+    bool is_dry_run;
     struct preflight *out;
     struct findings *findings;
     struct arena arena;
@@ -26,8 +28,14 @@ static inline const char *text_of(struct inspection *x, struct slice text)
     return arena_text(&x->arena, text);
 }
 
+/* Whether an earlier run has created the topic here. */
+bool preflight_is_resumed(const struct inspection *x, struct slice topic);
+
 /* These need `topics`. */
 void preflight_check_disks(struct inspection *x);
+void preflight_check_formats(struct inspection *x);
+void preflight_check_tombstones(struct inspection *x); /* after the disks */
+void preflight_check_target(struct inspection *x);
 void preflight_check_groups(struct inspection *x);
 void preflight_check_transactions(struct inspection *x);
 void preflight_check_broker_settings(struct inspection *x);

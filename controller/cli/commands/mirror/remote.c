@@ -2,6 +2,7 @@
 
 #include <stdlib.h>
 
+#include "common/base/assert.h"
 #include "common/config/topic.h"
 #include "controller/cli/client/certs.h"
 #include "controller/cli/commands/mirror/mirror_client.h"
@@ -37,6 +38,21 @@ enum status remote_ask(struct remote *r, struct broker_request *q, struct arena 
     }
     if (q->status != STATUS_OK) err_wrap(&q->err, "%s", r->name);
     return q->status;
+}
+
+const struct broker_request *remote_ask_each(struct remote *r, int16_t api_key, int16_t version,
+                                             const void *request, struct arena *a)
+{
+    const struct metadata_broker_array *brokers = &r->metadata.brokers;
+    struct broker_request *calls = arena_array(a, brokers->n, sizeof *calls);
+    ASSERT(calls != NULL);
+    for (uint32_t b = 0; b < brokers->n; b++) {
+        calls[b] =
+            (struct broker_request){ api_key, version, brokers->at[b].node_id, .request = request };
+        remote_start(r, &calls[b], a);
+    }
+    brokers_wait(r->brokers);
+    return calls;
 }
 
 void remote_explain(const struct remote *r, int16_t error_code, struct slice message,

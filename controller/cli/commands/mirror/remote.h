@@ -46,6 +46,9 @@ static inline bool remote_may(int32_t operations, enum acl_operation operation)
 void remote_start(struct remote *r, struct broker_request *q, struct arena *a);
 /* One request, which is repeated until the command's timeout while it gets no response. */
 enum status remote_ask(struct remote *r, struct broker_request *q, struct arena *a);
+/* Asks all brokers at once. The results are in the order of the metadata's brokers. */
+const struct broker_request *remote_ask_each(struct remote *r, int16_t api_key, int16_t version,
+                                             const void *request, struct arena *a);
 
 /* Explains an error code of Kafka's protocol, in the cluster's own words if it gave any. */
 void remote_explain(const struct remote *r, int16_t error_code, struct slice message,

@@ -32,6 +32,7 @@ int verify_opts_read(struct cli *cli, struct verify_opts *out)
     *out = (struct verify_opts){
         .last = args_number(cli->args, "last", 0),
         .catch_up_ms = (uint64_t)args_number(cli->args, "catch-up", CATCH_UP_MS),
+        .checkpoints = args_has(cli->args, "from-start") ? CHECKPOINTS_NONE : CHECKPOINTS_ALL,
     };
     for (size_t i = 0; i < skipped.n; i++) {
         const struct slice *name = &skipped.at[i];
@@ -138,8 +139,9 @@ static bool is_equal(const struct findings *f)
 static json_t *report_of(const struct verification *v)
 {
     json_t *skipped = json_array();
-    json_t *compared = json_pack("{s:I, s:I}", "partitions", (json_int_t)v->partitions, "bytes",
-                                 (json_int_t)v->bytes);
+    json_t *compared =
+        json_pack("{s:I, s:I, s:I}", "partitions", (json_int_t)v->partitions, "bytes",
+                  (json_int_t)v->bytes, "records_by_earlier_runs", (json_int_t)v->earlier_records);
     for (enum verify_area area = 0; area < VERIFY_AREAS; area++) {
         json_object_set_new(compared, areas[area].name, json_integer(v->compared[area]));
         if (is_skipped(v, area)) json_array_append_new(skipped, json_string(areas[area].name));
@@ -162,6 +164,9 @@ static int print_report(const struct verification *v)
             config_text_add(&t, ", %s %lld", areas[area].name, (long long)v->compared[area]);
     if (!is_skipped(v, VERIFY_RECORDS))
         config_text_add(&t, " (%s)", show_bytes((uint64_t)v->bytes, bytes));
+    if (v->earlier_records > 0)
+        config_text_add(&t, ", %lld of them by earlier runs (see --from-start)",
+                        (long long)v->earlier_records);
     if (v->opts.last > 0)
         config_text_add(&t, " in the last %lld offsets of each partition", (long long)v->opts.last);
     for (enum verify_area area = 0; area < VERIFY_AREAS; area++) {
@@ -210,6 +215,10 @@ const struct option verify_command_options[] = {
       .value = "ADDRESSES",
       .help = "the source's addresses, as HOST:PORT,... Default: those of the mirror" },
     SOURCE_OPTIONS,
+    { .name = "incremental",
+      .kind = OPTION_FLAG,
+      .help =
+          "compare only the records that are new since the last run on this machine. By default, only an unfinished run is resumed" },
     VERIFY_OPTIONS,
     BROKERS_OPTIONS,
     { 0 },
@@ -238,7 +247,11 @@ int verify_command_run(struct cli *cli, const struct args *args)
     struct describe_mirrors_mirror m;
     struct verify_opts opts;
     json_t *report = NULL;
+    if (args_has(args, "incremental") && args_has(args, "from-start"))
+        return cli_fail(cli, CLI_USAGE, "--incremental and --from-start exclude each other");
     int result = verify_opts_read(cli, &opts);
+    if (!args_has(args, "incremental") && !args_has(args, "from-start"))
+        opts.checkpoints = CHECKPOINTS_OF_UNFINISHED;
     if (result == CLI_DONE) result = mirror_describe(cli, name, MIRROR_TOPICS, &cli->arena, &m);
     if (result == CLI_DONE) result = open_source(cli, &m, &source);
     if (result == CLI_DONE) result = remote_open_local(&local, cli);

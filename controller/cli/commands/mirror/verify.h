@@ -2,8 +2,10 @@
 #ifndef FLOTILLA_CLI_MIRROR_VERIFY_H
 #define FLOTILLA_CLI_MIRROR_VERIFY_H
 
+#include "controller/cli/commands/mirror/checkpoints.h"
 #include "controller/cli/commands/mirror/comparison.h"
 #include "controller/cli/commands/mirror/findings.h"
+#include "controller/cli/commands/mirror/inventory.h"
 #include "controller/cli/commands/mirror/remote.h"
 #include "proto/gen/describe_mirrors.h"
 
@@ -13,6 +15,10 @@
       .help = "do not compare these: records, settings, groups, acls, quotas or users" },          \
     { .name = "last", .kind = OPTION_NUMBER, .value = "N", .min = 1, .max = INT64_MAX,             \
       .help = "compare the records of only the last N offsets of each partition. Default: all" },  \
+    { .name = "from-start", .kind = OPTION_FLAG,                                                   \
+      .help = "also compare the records that earlier runs on this machine found equal" },          \
+    { .name = "local-principal", .kind = OPTION_TEXT, .value = "NAME", .is_repeatable = true,      \
+      .help = "accept that this principal has ACLs here which the source lacks" },                 \
     { .name = "catch-up", .kind = OPTION_DURATION, .value = "DURATION", .max = 86400000,           \
       .help = "how long a running mirror may take to remove a difference. Default: 35s" }
 /* clang-format on */
@@ -32,6 +38,7 @@ struct verify_opts {
     bool skips[VERIFY_AREAS];
     int64_t last; /* 0: all offsets */
     uint64_t catch_up_ms;
+    enum checkpoint_use checkpoints;
 };
 
 /* The int is an enum cli_exit, here and below; the reason has been printed unless it is CLI_DONE. */
@@ -58,6 +65,8 @@ struct verification {
     bool may_yet_agree; /* a check has found a difference that the mirror should remove */
     int64_t compared[VERIFY_AREAS];
     int64_t partitions, bytes;
+    int64_t earlier_records;  /* the part of compared[VERIFY_RECORDS] that earlier runs have read */
+    size_t comparable_topics; /* when the topics were compared */
 };
 
 /* NULL if the mirror has no such topic. */
@@ -68,6 +77,8 @@ bool verification_is_comparable(const struct verification *v,
                                 const struct describe_mirrors_topic *t);
 /* Whether the mirror still brings changes of the topic. */
 bool verification_is_copying(const struct describe_mirrors_topic *t);
+/* Reads the settings of the comparable topics on both sides, and returns their number. */
+size_t verification_settings(struct verification *v, struct topic_settings *out[SIDES]);
 
 void verify_topics(struct verification *v);
 void verify_settings(struct verification *v);

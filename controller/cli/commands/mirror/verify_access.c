@@ -1,11 +1,12 @@
-/* Compares ACLs, quotas and users. What only this cluster has is no difference, since it needs
- * administrators of its own. */
+/* Compares ACLs, quotas and users, in both directions. */
 #include <stdlib.h>
 
 #include "common/base/assert.h"
 #include "common/security/access_rows.h"
 #include "common/security/mirror_access.h"
+#include "controller/cli/commands/mirror/extra_acls.h"
 #include "controller/cli/commands/mirror/inventory.h"
+#include "controller/cli/commands/mirror/passwords.h"
 #include "controller/cli/commands/mirror/verify.h"
 
 static void report_unchecked(struct verification *v, const char *area, const struct err *err)
@@ -25,24 +26,19 @@ static void report_refusals(struct verification *v, const char *area,
                      refusals->count - refusals->texts_n);
 }
 
-static void report_acls_only_in(struct verification *v, const struct stored_acl_array acls[SIDES],
-                                enum side side)
+static void report_missing_acls(struct verification *v, const struct stored_acl_array acls[SIDES])
 {
-    const struct stored_acl_array *other = &acls[!side];
-    for (uint32_t i = 0; i < acls[side].n; i++) {
-        const struct stored_acl *row = &acls[side].at[i];
+    const struct stored_acl_array *other = &acls[SIDE_LOCAL];
+    for (uint32_t i = 0; i < acls[SIDE_SOURCE].n; i++) {
+        const struct stored_acl *row = &acls[SIDE_SOURCE].at[i];
         if (other->n > 0 &&
             bsearch(row, other->at, other->n, sizeof *row, stored_acl_compare) != NULL)
             continue;
         char text[ACL_BINDING_TEXT_SIZE];
         struct acl_binding binding = access_acl_from_row(row);
         acl_binding_text(&binding, text);
-        if (side == SIDE_LOCAL) {
-            findings_add(v->findings, FINDING_NOTE, "acls", text, "only this cluster has it");
-        } else {
-            findings_add(v->findings, FINDING_DIFFERENCE, "acls", text, "missing here");
-            v->may_yet_agree = true;
-        }
+        findings_add(v->findings, FINDING_DIFFERENCE, "acls", text, "missing here");
+        v->may_yet_agree = true;
     }
 }
 
@@ -74,8 +70,16 @@ void verify_acls(struct verification *v)
     }
     v->compared[VERIFY_ACLS] = acls[SIDE_SOURCE].n;
     report_refusals(v, "acls", &refusals[SIDE_SOURCE]);
-    report_acls_only_in(v, acls, SIDE_SOURCE);
-    report_acls_only_in(v, acls, SIDE_LOCAL);
+    report_missing_acls(v, acls);
+    struct extra_acls_opts extra = {
+        .source = v->remotes[SIDE_SOURCE],
+        .selection = &v->mirror.selection,
+        .there = acls[SIDE_SOURCE],
+        .here = acls[SIDE_LOCAL],
+        .suspect_kind =
+            v->mirror.phase == MIRROR_PHASE_ENDED ? FINDING_WARNING : FINDING_DIFFERENCE,
+    };
+    v->may_yet_agree |= extra_acls_report(&extra, v->findings) && v->mirror.acls > 0;
     check_copied_count(v, "acls", v->mirror.acls, acls[SIDE_SOURCE].n);
 }
 
@@ -122,6 +126,11 @@ void verify_quotas(struct verification *v)
                      here != NULL ? arena_printf(&v->arena, "%.15g", here->value) : "not set");
         v->may_yet_agree = true;
     }
+    for (uint32_t i = 0; i < local->n; i++)
+        if (source->n == 0 || bsearch(&local->at[i], source->at, source->n, sizeof *source->at,
+                                      stored_quota_compare) == NULL)
+            findings_add(v->findings, FINDING_WARNING, "quotas",
+                         quota_name(&v->arena, &local->at[i]), "only this cluster has it");
     check_copied_count(v, "quotas", v->mirror.quotas, source->n);
 }
 
@@ -144,6 +153,8 @@ void verify_users(struct verification *v)
                          "%s; run flotilla user import, or flotilla user create",
                          here == 0 ? "missing here" : "lacks a SCRAM mechanism here");
     }
+    if (local != NULL)
+        passwords_compare(v->remotes[SIDE_SOURCE], source, local, FINDING_DIFFERENCE, v->findings);
     json_decref(source);
     json_decref(local);
 }

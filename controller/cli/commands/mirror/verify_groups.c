@@ -2,8 +2,12 @@
  *
  * Consumers may still commit at the source. Its offsets are therefore read before and after the local
  * ones, and a local offset must be one that the source had in between. The first reading is kept while
- * a group is checked again, so a copy that trails by a few seconds passes. */
+ * a group is checked again, so a copy that trails by a few seconds passes.
+ *
+ * An offset that only this cluster has differs too, unless the group has started here. */
+#include "controller/cli/commands/mirror/group_offsets.h"
 #include "controller/cli/commands/mirror/inventory.h"
+#include "controller/cli/commands/mirror/left_behind.h"
 #include "controller/cli/commands/mirror/mirror_wait.h"
 #include "controller/cli/commands/mirror/verify.h"
 #include "proto/mirror_selection.h"
@@ -12,76 +16,126 @@ enum { PAUSE_MS = 500, MISSING_MS = 30000 };
 
 struct group_check {
     struct slice id;
-    json_t *first; /* the source's offsets on the mirror's topics */
+    json_t *first; /* the source's offsets */
     bool is_settled;
-    enum finding_kind kind; /* of `problem`, if the group is not settled */
+    enum finding_kind kind; /* of `problem`, unless that is empty */
     struct err problem;
+};
+
+struct groups_check {
+    struct verification *v;
+    struct group_check *groups;
+    size_t n;
+    json_t *source_ends; /* by "TOPIC/PARTITION"; NULL until a check of this round needs them */
 };
 
 static bool is_on_mirror_topic(const struct verification *v, const char *key)
 {
-    return verification_is_comparable(v, verification_topic(v, slice_of(key, strcspn(key, "/"))));
+    return verification_is_comparable(v, verification_topic(v, group_offsets_topic(key)));
+}
+
+static int compare_reports(const void *id, const void *report)
+{
+    return slice_compare(*(const struct slice *)id,
+                         ((const struct mirror_group_report *)report)->group_id);
+}
+
+static const struct mirror_group_report *report_of(const struct verification *v, struct slice id)
+{
+    const struct mirror_group_report_array *all = &v->mirror.groups;
+    return all->n > 0 ? bsearch(&id, all->at, all->n, sizeof *all->at, compare_reports) : NULL;
 }
 
 static bool has_moved(const struct verification *v, struct slice id)
 {
-    size_t low = 0, high = v->mirror.groups.n;
-    while (low < high) {
-        const struct mirror_group_report *g = &v->mirror.groups.at[low + (high - low) / 2];
-        int order = slice_compare(g->group_id, id);
-        if (order == 0) return g->state == MIRROR_GROUP_STATE_TAKEN_OVER;
-        if (order < 0)
-            low += (high - low) / 2 + 1;
-        else
-            high = low + (high - low) / 2;
+    const struct mirror_group_report *report = report_of(v, id);
+    return report != NULL ? report->state == MIRROR_GROUP_STATE_TAKEN_OVER
+                          : v->mirror.are_groups_released;
+}
+
+static json_t *read_source_ends(struct verification *v)
+{
+    ARRAY_OF(struct partition_offset) items = { 0 };
+    json_t *ends = json_object();
+    for (uint32_t i = 0; i < v->mirror.topics.n; i++) {
+        const struct describe_mirrors_topic *t = &v->mirror.topics.at[i];
+        for (int32_t p = 0; p < t->partition_count; p++)
+            if (remote_leader(v->remotes[SIDE_SOURCE], t->name, p) >= 0)
+                ARRAY_APPEND(&items, (struct partition_offset){ .topic = t->name, .partition = p });
     }
-    return v->mirror.are_groups_released;
+    inventory_offsets(v->remotes[SIDE_SOURCE], OFFSET_END, items.at, items.n);
+    for (size_t i = 0; i < items.n; i++)
+        group_offsets_set(ends, items.at[i].topic, items.at[i].partition, items.at[i].offset);
+    ARRAY_FREE(&items);
+    return ends;
+}
+
+/* Kafka accepts a commit beyond the log's end. The mirror copies the end instead. */
+static bool is_clamped(struct groups_check *c, const char *key, json_int_t there, json_int_t here)
+{
+    if (here < 0 || here >= there) return false;
+    if (c->source_ends == NULL) c->source_ends = read_source_ends(c->v);
+    const json_t *end = json_object_get(c->source_ends, key);
+    return end != NULL && json_integer_value(end) == here;
 }
 
 /* A group that has moved goes on here, so it may be ahead. */
-static bool offsets_agree(const struct verification *v, struct group_check *g, const json_t *local,
-                          const json_t *second)
+static bool has_source_offsets(struct groups_check *c, struct group_check *g, const json_t *local,
+                               const json_t *second)
 {
-    bool may_be_ahead = has_moved(v, g->id);
+    bool may_be_ahead = has_moved(c->v, g->id);
     const char *key;
     const json_t *first;
     json_object_foreach(g->first, key, first)
     {
         const json_t *now = json_object_get(second, key), *here = json_object_get(local, key);
-        if (now == NULL || !is_on_mirror_topic(v, key)) continue;
+        if (now == NULL || !is_on_mirror_topic(c->v, key)) continue;
         json_int_t from = json_integer_value(first), to = json_integer_value(now);
         json_int_t offset = here != NULL ? json_integer_value(here) : -1;
         if (offset == to || (offset >= from && (offset <= to || may_be_ahead))) continue;
-        g->kind = FINDING_DIFFERENCE;
+        g->kind = is_clamped(c, key, to, offset) ? FINDING_WARNING : FINDING_DIFFERENCE;
         if (here == NULL)
             err_set(&g->problem, "%s is at offset %lld at the source, but has no offset here", key,
                     to);
         else
-            err_set(&g->problem, "%s is at offset %lld at the source, but at %lld here", key, to,
-                    offset);
-        return false;
+            err_set(&g->problem, "%s is at offset %lld at the source, but at %lld here%s", key, to,
+                    offset, g->kind == FINDING_WARNING ? ", where the source's log ends" : "");
+        if (g->kind == FINDING_DIFFERENCE) return false;
     }
     return true;
 }
 
-static void check_group(struct verification *v, struct group_check *g,
-                        const struct listed_groups listed[SIDES])
+/* Of a group that the mirror does not copy, such an offset may be the group's own. */
+static bool lacks_other_offsets(const struct verification *v, struct group_check *g, json_t *local,
+                                const json_t *source)
 {
-    const struct listed_group *there = inventory_group(&listed[SIDE_SOURCE], g->id);
-    const struct listed_group *here = inventory_group(&listed[SIDE_LOCAL], g->id);
-    struct remote *source = v->remotes[SIDE_SOURCE];
+    const struct mirror_group_report *report = report_of(v, g->id);
+    bool is_copy = report != NULL && report->state != MIRROR_GROUP_STATE_LOCAL &&
+                   !v->mirror.are_groups_released;
+    const char *key;
+    const json_t *offset;
+    if (has_moved(v, g->id)) return true;
+    json_object_foreach(local, key, offset)
+    {
+        if (json_object_get(source, key) != NULL || !is_on_mirror_topic(v, key)) continue;
+        g->kind = is_copy ? FINDING_DIFFERENCE : FINDING_WARNING;
+        err_set(&g->problem, "%s is at offset %lld here, but has no offset at the source", key,
+                json_integer_value(offset));
+        return !is_copy;
+    }
+    return true;
+}
+
+static void check_group(struct groups_check *c, struct group_check *g, json_t *local,
+                        const json_t *second)
+{
+    const json_t *failure = json_is_string(g->first) ? g->first
+                            : json_is_string(local)  ? local
+                                                     : second;
     g->kind = FINDING_UNCHECKED;
-    g->is_settled = there == NULL; /* it has been deleted or has expired */
-    if (g->is_settled) return;
-    if (g->first == NULL) g->first = inventory_group_offsets(source, there, &g->problem);
-    if (g->first == NULL) return;
-    json_t *local = here != NULL
-                        ? inventory_group_offsets(v->remotes[SIDE_LOCAL], here, &g->problem)
-                        : json_object();
-    json_t *second = local != NULL ? inventory_group_offsets(source, there, &g->problem) : NULL;
-    g->is_settled = second != NULL && offsets_agree(v, g, local, second);
-    json_decref(local);
-    json_decref(second);
+    err_set(&g->problem, "%s", json_is_string(failure) ? json_string_value(failure) : "");
+    g->is_settled = !json_is_string(failure) && has_source_offsets(c, g, local, second) &&
+                    lacks_other_offsets(c->v, g, local, second);
 }
 
 static bool lacks_copied_group(const struct verification *v, const struct listed_groups *listed)
@@ -120,50 +174,113 @@ static bool list_both(struct verification *v, struct arena *a, struct listed_gro
     return false;
 }
 
-/* Returns how many are not settled. */
-static size_t check_all(struct verification *v, struct group_check *groups, size_t n,
-                        const struct listed_groups listed[SIDES], struct ticker *ticker)
+/* The result has an element for each group, which is empty unless the group `is_wanted`. */
+static json_t *read_side(const struct groups_check *c, enum side side,
+                         const struct listed_groups listed[SIDES],
+                         bool (*is_wanted)(const struct group_check *g))
 {
-    size_t left = 0;
-    for (size_t i = 0; i < n; i++) {
-        char line[80];
-        if (groups[i].is_settled) continue;
-        snprintf(line, sizeof line, "verifying: group %zu of %zu", i + 1, n);
-        ticker_show(v->cli, ticker, line);
-        check_group(v, &groups[i], listed);
-        left += !groups[i].is_settled;
+    ARRAY_OF(struct listed_group) asked = { 0 };
+    for (const struct group_check *g = c->groups; g < c->groups + c->n; g++) {
+        const struct listed_group *found =
+            is_wanted(g) ? inventory_group(&listed[side], g->id) : NULL;
+        ARRAY_APPEND(&asked, found != NULL ? *found : (struct listed_group){ .coordinator = -1 });
     }
+    json_t *all = group_offsets_read(c->v->remotes[side], asked.at, asked.n);
+    ARRAY_FREE(&asked);
+    return all;
+}
+
+static bool is_unsettled(const struct group_check *g)
+{
+    return !g->is_settled;
+}
+
+static bool lacks_first_reading(const struct group_check *g)
+{
+    return !json_is_object(g->first);
+}
+
+/* Returns how many are not settled. */
+static size_t check_all(struct groups_check *c, const struct listed_groups listed[SIDES])
+{
+    json_t *first = read_side(c, SIDE_SOURCE, listed, lacks_first_reading);
+    json_t *local = read_side(c, SIDE_LOCAL, listed, is_unsettled);
+    json_t *second = read_side(c, SIDE_SOURCE, listed, is_unsettled);
+    size_t left = 0;
+    for (size_t i = 0; i < c->n; i++) {
+        struct group_check *g = &c->groups[i];
+        if (lacks_first_reading(g)) {
+            json_decref(g->first);
+            g->first = json_incref(json_array_get(first, i));
+        }
+        if (!g->is_settled) check_group(c, g, json_array_get(local, i), json_array_get(second, i));
+        left += !g->is_settled;
+    }
+    json_decref(first);
+    json_decref(local);
+    json_decref(second);
+    json_decref(c->source_ends);
+    c->source_ends = NULL;
     return left;
+}
+
+static void select_groups(struct groups_check *c, const struct listed_groups listed[SIDES])
+{
+    struct verification *v = c->v;
+    c->groups =
+        arena_array(&v->arena, listed[SIDE_SOURCE].n + listed[SIDE_LOCAL].n, sizeof *c->groups);
+    for (enum side side = 0; side < SIDES; side++) {
+        for (size_t i = 0; i < listed[side].n; i++) {
+            struct slice id = listed[side].at[i].id;
+            if (mirror_selects_group(&v->mirror.selection, id) &&
+                (side == SIDE_SOURCE || inventory_group(&listed[SIDE_SOURCE], id) == NULL))
+                c->groups[c->n++].id = id;
+        }
+        if (side == SIDE_SOURCE) v->compared[VERIFY_GROUPS] = (int64_t)c->n;
+    }
+}
+
+/* A prefix may be meant for groups that do not exist yet. */
+static void report_absent_names(struct verification *v, const struct listed_groups *source)
+{
+    const struct string_array *patterns = &v->mirror.selection.groups;
+    for (uint32_t i = 0; i < patterns->n; i++) {
+        const char *name = arena_text(&v->arena, patterns->at[i]);
+        if (strchr(name, '*') == NULL && inventory_group(source, patterns->at[i]) == NULL)
+            findings_add(v->findings, FINDING_WARNING, "groups", name,
+                         "selected by name, but not at the source");
+    }
 }
 
 void verify_groups(struct verification *v)
 {
     struct loop *loop = &v->cli->loop;
     struct ticker ticker = { .shown_ms = loop_now_ms(loop), .has_shown = true };
+    struct groups_check c = { .v = v };
     struct listed_groups listed[SIDES];
     if (!list_both(v, &v->arena, listed)) return;
-    struct group_check *groups = arena_array(&v->arena, listed[SIDE_SOURCE].n, sizeof *groups);
-    size_t n = 0;
-    for (size_t i = 0; i < listed[SIDE_SOURCE].n; i++)
-        if (mirror_selects_group(&v->mirror.selection, listed[SIDE_SOURCE].at[i].id))
-            groups[n++].id = listed[SIDE_SOURCE].at[i].id;
-    size_t left = check_all(v, groups, n, listed, &ticker);
+    report_absent_names(v, &listed[SIDE_SOURCE]);
+    left_behind_groups(v->remotes[SIDE_SOURCE], &v->mirror.selection, &listed[SIDE_SOURCE],
+                       FINDING_WARNING, v->findings);
+    select_groups(&c, listed);
+    size_t left = check_all(&c, listed);
     bool is_copying = !v->mirror.is_paused && !v->mirror.are_groups_released;
     for (uint64_t until_ms = loop_now_ms(loop) + v->opts.catch_up_ms;
          left > 0 && is_copying && loop_now_ms(loop) < until_ms;) {
         struct arena scratch;
-        loop_sleep(loop, PAUSE_MS);
         arena_init(&scratch, SIZE_MAX / 2);
-        left = list_both(v, &scratch, listed) ? check_all(v, groups, n, listed, &ticker) : 0;
+        ticker_show(v->cli, &ticker,
+                    arena_printf(&scratch, "verifying: waiting for %zu groups to catch up", left));
+        loop_sleep(loop, PAUSE_MS);
+        left = list_both(v, &scratch, listed) ? check_all(&c, listed) : 0;
         arena_close(&scratch);
     }
-    for (struct group_check *g = groups; g < groups + n; g++) {
-        if (!g->is_settled)
+    for (struct group_check *g = c.groups; g < c.groups + c.n; g++) {
+        if (g->problem.text[0] != '\0')
             findings_add(v->findings, g->kind, "groups", arena_text(&v->arena, g->id), "%s",
                          g->problem.text);
         json_decref(g->first);
     }
-    v->compared[VERIFY_GROUPS] = (int64_t)n;
     if (!remote_may(v->remotes[SIDE_SOURCE]->metadata.cluster_authorized_operations,
                     ACL_OP_DESCRIBE))
         findings_add(v->findings, FINDING_UNCHECKED, "groups", NULL,

@@ -2,6 +2,7 @@
 #include "common/base/assert.h"
 #include "common/config/staging_topic.h"
 #include "controller/cli/commands/mirror/inventory.h"
+#include "controller/cli/commands/mirror/left_behind.h"
 #include "controller/cli/commands/mirror/mirror_view.h"
 #include "controller/cli/commands/mirror/verify.h"
 #include "proto/mirror_selection.h"
@@ -18,6 +19,7 @@ static void check_mirror_topic(struct verification *v, const struct describe_mir
     const struct metadata_topic_result *local = remote_topic(v->remotes[SIDE_LOCAL], t->name);
     struct err line;
     v->compared[VERIFY_TOPICS]++;
+    v->comparable_topics += verification_is_comparable(v, t);
     if (t->state == DESCRIBE_MIRRORS_STATE_BLOCKED) {
         mirror_view_topic_line(t, &line);
         findings_add(v->findings, FINDING_DIFFERENCE, "topics", NULL, "%s", line.text);
@@ -46,7 +48,8 @@ static void check_mirror_topic(struct verification *v, const struct describe_mir
 void verify_topics(struct verification *v)
 {
     const struct mirror_selection *selection = &v->mirror.selection;
-    const struct remote *source = v->remotes[SIDE_SOURCE];
+    struct remote *source = v->remotes[SIDE_SOURCE];
+    v->comparable_topics = 0;
     for (uint32_t i = 0; i < v->mirror.topics.n; i++)
         check_mirror_topic(v, &v->mirror.topics.at[i]);
     for (uint32_t i = 0; i < source->metadata.topics.n; i++) {
@@ -65,7 +68,14 @@ void verify_topics(struct verification *v)
             findings_add(
                 v->findings, FINDING_UNCHECKED, "topics", arena_text(&v->arena, name),
                 "selected by name, but not at the source, or its user may not describe it");
+        else if (!topic_name_is_valid(name) && !pattern_matches_a_topic(name, source))
+            findings_add(v->findings, FINDING_WARNING, "topics", arena_text(&v->arena, name),
+                         "matches no topic that the source's user may describe");
     }
+    if (v->mirror.topics.n == 0)
+        findings_add(v->findings, FINDING_UNCHECKED, "topics", NULL,
+                     "the mirror has no topics, so there is nothing to compare");
+    left_behind_hidden_topics(source, selection, FINDING_UNCHECKED, v->findings);
 }
 
 static void compare_settings(struct verification *v, const struct topic_settings *source,
@@ -95,18 +105,24 @@ static void compare_settings(struct verification *v, const struct topic_settings
         findings_add(v->findings, FINDING_NOTE, "settings", topic, "%s", plan.skipped[i]);
 }
 
-void verify_settings(struct verification *v)
+size_t verification_settings(struct verification *v, struct topic_settings *out[SIDES])
 {
-    struct topic_settings *settings[SIDES];
     size_t n = 0;
     for (enum side side = 0; side < SIDES; side++) {
-        settings[side] = arena_array(&v->arena, v->mirror.topics.n, sizeof *settings[side]);
+        out[side] = arena_array(&v->arena, v->mirror.topics.n, sizeof *out[side]);
         n = 0;
         for (uint32_t i = 0; i < v->mirror.topics.n; i++)
             if (verification_is_comparable(v, &v->mirror.topics.at[i]))
-                settings[side][n++].topic = v->mirror.topics.at[i].name;
-        inventory_settings(v->remotes[side], settings[side], n, &v->arena);
+                out[side][n++].topic = v->mirror.topics.at[i].name;
+        inventory_settings(v->remotes[side], out[side], n, &v->arena);
     }
+    return n;
+}
+
+void verify_settings(struct verification *v)
+{
+    struct topic_settings *settings[SIDES];
+    size_t n = verification_settings(v, settings);
     for (size_t i = 0; i < n; i++)
         compare_settings(v, &settings[SIDE_SOURCE][i], &settings[SIDE_LOCAL][i]);
 }

@@ -200,12 +200,43 @@ TEST(a_lost_value_or_tombstone_of_a_compacted_topic_differs)
     expect(compacted, "2:b=1", "0:a=1 2:b=1", "equal 1 stale 1@0");
 }
 
-TEST(too_many_suspect_keys_fail_the_comparison)
+TEST(suspect_keys_that_do_not_fit_are_compared_in_several_passes)
 {
-    size_t keys_left = 1;
-    expect((struct comparison_opts){ .is_compacted = true, .keys_left = &keys_left },
-           "0:a=1,b=1 2:a=2,b=2", "2:a=2,b=2", "equal 0 failed");
-    assert_int_equal(keys_left, 1);
+    for (size_t keys_max = 1; keys_max < 6; keys_max++) {
+        size_t keys_left = keys_max;
+        struct comparison_opts few = { .is_compacted = true, .keys_left = &keys_left };
+        expect(few, "0:a=1,b=1 2:a=2,b=2", "2:a=2,b=2", "equal 2");
+        expect(few, "0:a=1,b=1,c=1,d=1,e=1,f=1 6:a=2,c=2,x=1", "6:a=2,c=2,x=2",
+               "equal 2 changed 1@8 stale 4@1");
+        assert_int_equal(keys_left, keys_max);
+    }
+}
+
+TEST(a_comparison_waits_for_reserved_keys_and_has_no_resume_point_behind_a_suspect)
+{
+    struct log logs[SIDES] = { log_of("0:x=1 1:a=1 2:y=1 3:b=1,c=1 5:a=2,b=2,c=2"),
+                               log_of("0:x=1 2:y=1 5:a=2,b=2,c=2") };
+    size_t keys_left = KEYS;
+    struct comparison *c = comparison_new(&(struct comparison_opts){ .end = { 8, 8 },
+                                                                     .is_compacted = true,
+                                                                     .keys_left = &keys_left,
+                                                                     .keys_reserved = KEYS - 2 });
+    for (enum side side = 0; side < SIDES; side++) respond(c, side, &logs[side], 0, BATCHES_MAX);
+    assert_int_equal(keys_left, KEYS - 2);
+    assert_int_equal(comparison_result(c)->resume.offset, 0);
+    comparison_continue(c, 0);
+    struct comparison_result result = run(c, logs, 1);
+    assert_int_equal(result.resume.offset, 7);
+    assert_int_equal(result.resume.records, 4);
+    log_close(&logs[SIDE_SOURCE]);
+    log_close(&logs[SIDE_LOCAL]);
+}
+
+TEST(a_resumed_comparison_finds_the_older_value_of_a_lost_tombstone)
+{
+    struct comparison_opts resumed = { .is_compacted = true, .resume_offset = 1 };
+    expect(resumed, "0:a=1 1:b=1 2:c=1", "0:a=1 1:b=1 2:c=1", "equal 2");
+    expect(resumed, "1:b=1 2:a= 3:c=1", "0:a=1 1:b=1 3:c=1", "equal 2 stale 1@0");
 }
 
 TEST(a_start_that_moves_meanwhile_is_no_difference)
