@@ -176,11 +176,17 @@ static struct registry *open_registry(struct controller *controller)
 {
     const struct config_schema_registry *config = &controller->config->schema_registry;
     if (config->url[0] == '\0') return NULL;
-    struct registry *r = registry_new(&(struct registry_opts){
-        .url = config->url, .credentials_file = config->credentials_file, .ca_file = config->ca });
+    struct registry *r =
+        registry_new(&(struct registry_opts){ .env = controller->env,
+                                              .url = config->url,
+                                              .credentials_file = config->credentials_file,
+                                              .ca_file = config->ca });
     if (registry_problem(r) != NULL)
         TRACE_WARN(controller->env->trace, "schema registry is unusable reason=\"%s\"",
                    registry_problem(r));
+    if (registry_warning(r) != NULL)
+        TRACE_WARN(controller->env->trace, "schema registry credentials are exposed reason=\"%s\"",
+                   registry_warning(r));
     return r;
 }
 

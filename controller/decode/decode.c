@@ -13,6 +13,7 @@
 /* The memory behind the last result for keys, or for values. */
 struct result {
     struct printer text;
+    struct schema_type type;
     struct err reason;
 };
 
@@ -63,6 +64,17 @@ static bool decode_internal(enum data_format format, const struct decode_input *
     return true;
 }
 
+/* A reason or a name comes from a schema, and may have been cut in the middle of a character. */
+static const char *printable(char *text)
+{
+    for (struct slice rest = slice_of_text(text); rest.n > 0;) {
+        size_t n = rest.at[0] < ' ' ? 0 : scalar_utf8_char_bytes(rest);
+        if (n == 0) *(char *)rest.at = '?';
+        rest = slice_of(rest.at + n, rest.n - n);
+    }
+    return text;
+}
+
 static enum status decode_framed(struct decoder *d, const struct decode_input *in,
                                  const struct schema_frame *frame, struct decoded *out)
 {
@@ -72,13 +84,15 @@ static enum status decode_framed(struct decoder *d, const struct decode_input *i
     if (d->schemas == NULL)
         err_set(&r->reason, "no schema registry is configured");
     else
-        s = schema_decoder_decode(d->schemas, in->part, frame, &out->format, &r->text, &r->reason);
+        s = schema_decoder_decode(d->schemas, in, frame, &r->type, &r->text, &r->reason);
+    out->format = r->type.format;
     if (s == STATUS_OK && in->format > FORMAT_REGISTRY && in->format != out->format) {
         err_set(&r->reason, "its type is %s, not %s", data_format_name(out->format),
                 data_format_name(in->format));
         s = STATUS_INVALID;
     }
     if (s != STATUS_OK) err_wrap(&r->reason, "schema %s", frame->id);
+    if (s == STATUS_OK && r->type.name[0] != '\0') out->type = printable(r->type.name);
     out->text = printer_text(&r->text);
     out->is_json = true;
     return s;
@@ -114,17 +128,6 @@ static bool decode_by_schema(struct decoder *d, const struct decode_input *in, s
         return false;
     out->schema[0] = '\0';
     return true;
-}
-
-/* A reason may quote a schema, and may have been cut in the middle of a character. */
-static const char *printable(char *text)
-{
-    for (struct slice rest = slice_of_text(text); rest.n > 0;) {
-        size_t n = rest.at[0] < ' ' ? 0 : scalar_utf8_char_bytes(rest);
-        if (n == 0) *(char *)rest.at = '?';
-        rest = slice_of(rest.at + n, rest.n - n);
-    }
-    return text;
 }
 
 void decoder_decode(struct decoder *d, const struct decode_input *in, struct decoded *out)

@@ -16,7 +16,9 @@ struct registry;
 enum record_part { RECORD_KEY, RECORD_VALUE };
 
 struct decode_input {
-    const char *topic; /* FORMAT_AUTO recognizes the internal topics by it; may be NULL */
+    /* It gives the registry's subject, and FORMAT_AUTO recognizes the internal topics by it. May be
+     * NULL. */
+    const char *topic;
     /* The whole record, because a header may name the schema, and because in an internal topic the
      * key determines the layout of the value. */
     const struct record *record;
@@ -34,6 +36,8 @@ struct decoded {
     bool is_json;
     /* The id or GUID of the schema that the record names, or "". */
     char schema[40];
+    /* The full name of its Avro type or Protobuf message, or NULL. It is valid UTF-8. */
+    const char *type;
     /* Why the bytes are not what was asked for, or what they appear to be; otherwise NULL. With a
      * reason, `format` is FORMAT_HEX. It is valid UTF-8, and never names the registry's address. */
     const char *reason;

@@ -7,13 +7,16 @@
  *               with its name and one with its text. A file follows those that it refers to.
  *     decode    int8 HELPER_DECODE, int32 slot, the payload. A Protobuf payload begins with its
  *               message indexes.
- *     response  int8 HELPER_OK and the JSON, if any; or int8 HELPER_REJECTED and the reason. */
+ *     response  int8 HELPER_OK and the JSON, if any; or int8 HELPER_REJECTED and the reason. If the
+ *               record's type has a name, a line feed and that name follow the JSON. */
 #ifndef FLOTILLA_DECODE_HELPER_PROTOCOL_H
 #define FLOTILLA_DECODE_HELPER_PROTOCOL_H
 
 #define HELPER_PROGRAM "flotilla-schema-helper"
 /* Its only argument. A package upgrade can replace the helper under a running controller. */
-#define HELPER_PROTOCOL "--protocol=1"
+#define HELPER_PROTOCOL "--protocol=2"
+/* The same without the names of types, for a controller of release 0.3. */
+#define HELPER_PROTOCOL_UNNAMED "--protocol=1"
 
 enum helper_request { HELPER_LOAD_AVRO = 1, HELPER_LOAD_PROTOBUF, HELPER_DECODE };
 enum helper_response { HELPER_OK, HELPER_REJECTED };

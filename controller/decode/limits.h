@@ -19,7 +19,7 @@ enum {
     HELPER_MEMORY_BYTES_MAX = 256 << 20,
     HELPER_CPU_MS_MAX = 2000,   /* for one schema or one record */
     HELPER_WAIT_MS_MAX = 20000, /* likewise, in case the helper gets no CPU */
-    HELPER_SCHEMAS_MAX = 256,   /* a new helper takes over when one has loaded so many */
+    HELPER_SCHEMAS_MAX = 4096,  /* a further one takes the place of another */
     HELPER_REQUEST_BYTES_MAX = 16 << 20,
 };
 

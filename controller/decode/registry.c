@@ -8,12 +8,13 @@
 
 #include "common/base/assert.h"
 #include "common/curl/libcurl.h"
+#include "common/env/small_file.h"
 #include "controller/decode/clock.h"
 #include "controller/decode/limits.h"
 #include "controller/decode/printer.h"
 #include "controller/decode/schema_cache.h"
 
-enum { FILE_BYTES_MAX = 1 << 20, SUBJECT_BYTES_MAX = 1024, PATH_SIZE = 3 * SUBJECT_BYTES_MAX + 64 };
+enum { SUBJECT_BYTES_MAX = 1024, PATH_SIZE = 3 * SUBJECT_BYTES_MAX + 64 };
 enum { HTTP_OK = 200, HTTP_UNAUTHORIZED = 401, HTTP_FORBIDDEN = 403, HTTP_NOT_FOUND = 404 };
 
 static const char bearer[] = "Bearer ";
@@ -25,6 +26,7 @@ struct registry {
     char *credentials; /* may be NULL */
     char *cas;         /* may be NULL */
     struct err problem;
+    const char *warning;
     struct schema_cache *cache;
     atomic_bool is_canceled;
     pthread_mutex_t lock; /* of the fields below */
@@ -34,25 +36,39 @@ struct registry {
 
 /* ---- setting up ---- */
 
-/* Reads the file only once, because it may be a pipe. Leaves out white space at its end. */
-static bool read_text(const char *path, const char *what, char **out, struct err *err)
+/* The errors of small_file_read name the file, which the console's users must not learn. */
+static const char *why_unreadable(struct env *env, enum status s)
 {
+    switch (s) {
+    case STATUS_OK: return "it is empty";
+    case STATUS_NOT_FOUND: return strerror(ENOENT);
+    case STATUS_TOO_BIG: return strerror(EFBIG);
+    case STATUS_MALFORMED: return "its encoding is not supported; save it as UTF-8";
+    default: return env_failure_reason(env, s);
+    }
+}
+
+/* Reads the credentials, which are secret, or the CAs. Leaves out white space at the end. */
+static bool read_text(struct registry *r, struct env *env, const char *path,
+                      enum small_file_kind kind, char **out)
+{
+    struct small_file file;
+    struct err ignored;
     if (path == NULL || path[0] == '\0') return true;
-    char *text = malloc(FILE_BYTES_MAX + 1);
-    ASSERT(text != NULL);
-    FILE *file = fopen(path, "re");
-    size_t n = file != NULL ? fread(text, 1, FILE_BYTES_MAX + 1, file) : 0;
-    int error = file == NULL || ferror(file) ? errno : (n > FILE_BYTES_MAX ? EFBIG : 0);
-    if (file != NULL) fclose(file);
-    size_t kept = n;
-    while (kept > 0 && isspace((uint8_t)text[kept - 1])) kept--;
-    if (error != 0 || kept == 0)
-        err_set(err, "cannot read the schema registry's %s file: %s", what,
-                error != 0 ? strerror(error) : "it is empty");
+    enum status s = small_file_read(env, path, kind, &file, &ignored);
+    if (s == STATUS_INVALID && kind == SMALL_FILE_SECRET) { /* earlier releases accept any mode */
+        r->warning = "the schema registry's credentials file holds a secret, but every user can "
+                     "read it; run chmod o-rwx on it";
+        s = small_file_read(env, path, SMALL_FILE_PUBLIC, &file, &ignored);
+    }
+    size_t n = file.size_bytes;
+    while (n > 0 && isspace((uint8_t)file.text[n - 1])) n--;
+    if (n > 0)
+        *out = strndup(file.text, n);
     else
-        *out = strndup(text, kept);
-    explicit_bzero(text, n);
-    free(text);
+        err_set(&r->problem, "cannot read the schema registry's %s file: %s",
+                kind == SMALL_FILE_SECRET ? "credentials" : "CA", why_unreadable(env, s));
+    small_file_close(&file);
     return *out != NULL;
 }
 
@@ -61,14 +77,20 @@ static bool is_bearer(const char *credentials)
     return strncasecmp(credentials, bearer, strlen(bearer)) == 0;
 }
 
+const char *registry_url_problem(const char *url)
+{
+    bool has_scheme = strncasecmp(url, "http://", 7) == 0 || strncasecmp(url, "https://", 8) == 0;
+    if (has_scheme && strpbrk(url, "?# ") == NULL) return NULL;
+    return "the schema registry's address must have the form http://HOST:PORT or "
+           "https://HOST:PORT, which a path may follow";
+}
+
 static bool set_url(struct registry *r, const char *url)
 {
     size_t n = strlen(url);
     r->protocol = strncasecmp(url, "https://", 8) == 0 ? "https" : "http";
-    if ((strncasecmp(url, "http://", 7) != 0 && strncasecmp(url, "https://", 8) != 0) ||
-        strpbrk(url, "?# ") != NULL) {
-        err_set(&r->problem, "the schema registry's address must have the form "
-                             "http://HOST:PORT or https://HOST:PORT, which a path may follow");
+    if (registry_url_problem(url) != NULL) {
+        err_set(&r->problem, "%s", registry_url_problem(url));
         return false;
     }
     while (url[n - 1] == '/') n--;
@@ -80,12 +102,16 @@ static bool set_url(struct registry *r, const char *url)
 static void set_up(struct registry *r, const struct registry_opts *opts)
 {
     struct err why;
-    if (!set_url(r, opts->url) || !read_text(opts->ca_file, "CA", &r->cas, &r->problem) ||
-        !read_text(opts->credentials_file, "credentials", &r->credentials, &r->problem))
+    if (!set_url(r, opts->url) ||
+        !read_text(r, opts->env, opts->ca_file, SMALL_FILE_PUBLIC, &r->cas) ||
+        !read_text(r, opts->env, opts->credentials_file, SMALL_FILE_SECRET, &r->credentials))
         return;
+    if (r->cas == NULL && opts->cas != NULL) r->cas = strdup(opts->cas);
+    if (r->credentials == NULL && opts->credentials != NULL)
+        r->credentials = strdup(opts->credentials);
     const char *c = r->credentials;
     if (c != NULL && (strpbrk(c, "\r\n") != NULL || (!is_bearer(c) && strchr(c, ':') == NULL)))
-        err_set(&r->problem, "the schema registry's credentials file must hold one line, either "
+        err_set(&r->problem, "the schema registry's credentials must be one line, either "
                              "USER:PASSWORD or Bearer TOKEN");
     else if (!libcurl_load(&r->curl, &why))
         err_set(&r->problem, "a schema registry needs %s; install libcurl", why.text);
@@ -104,6 +130,11 @@ struct registry *registry_new(const struct registry_opts *opts)
 const char *registry_problem(const struct registry *r)
 {
     return r->problem.text[0] != '\0' ? r->problem.text : NULL;
+}
+
+const char *registry_warning(const struct registry *r)
+{
+    return r->warning;
 }
 
 void registry_cancel(struct registry *r)
@@ -203,8 +234,9 @@ static bool parse(struct slice body, json_type type, json_t **out)
     return false;
 }
 
-static enum status get(struct registry *r, const char *path, json_type type, json_t **out,
-                       struct err *err)
+/* As the functions of registry.h, but it can also return STATUS_DENIED. */
+static enum status request(struct registry *r, const char *path, json_type type, json_t **out,
+                           struct err *err)
 {
     struct printer body = { 0 };
     long status = 0;
@@ -226,7 +258,15 @@ static enum status get(struct registry *r, const char *path, json_type type, jso
         err_set(err, "the response is not that of a schema registry; check its address");
     printer_close(&body);
     if (*out != NULL) return STATUS_OK;
+    if (status == HTTP_FORBIDDEN) return STATUS_DENIED;
     return status == HTTP_NOT_FOUND ? STATUS_NOT_FOUND : STATUS_UNREACHABLE;
+}
+
+static enum status get(struct registry *r, const char *path, json_type type, json_t **out,
+                       struct err *err)
+{
+    enum status s = request(r, path, type, out, err);
+    return s == STATUS_DENIED ? STATUS_UNREACHABLE : s;
 }
 
 /* ---- the resources ---- */
@@ -255,11 +295,27 @@ static enum status get_below_subject(struct registry *r, struct slice subject, c
     return get(r, path, type, out, err);
 }
 
-enum status registry_get_schema(struct registry *r, const char *id, json_t **out, struct err *err)
+/* The subject is made of a topic's name, and so needs no escapes. A producer with another naming
+ * strategy has not used it, and some registries then find the id only without it. */
+enum status registry_get_schema(struct registry *r, const char *id, const char *subject,
+                                json_t **out, struct err *err)
 {
-    char path[64];
+    char path[PATH_SIZE];
+    if (subject[0] != '\0') {
+        snprintf(path, sizeof path, "/schemas/ids/%s?subject=%s", id, subject);
+        enum status s = request(r, path, JSON_OBJECT, out, err);
+        if (s != STATUS_NOT_FOUND && s != STATUS_DENIED) return s;
+    }
     snprintf(path, sizeof path, "/schemas/%s/%s", strchr(id, '-') != NULL ? "guids" : "ids", id);
     return get(r, path, JSON_OBJECT, out, err);
+}
+
+enum status registry_get_uses(struct registry *r, const char *id, const char *subject, json_t **out,
+                              struct err *err)
+{
+    char path[PATH_SIZE];
+    snprintf(path, sizeof path, "/schemas/ids/%s/versions?subject=%s", id, subject);
+    return get(r, path, JSON_ARRAY, out, err);
 }
 
 enum status registry_get_version(struct registry *r, struct slice subject, int32_t version,

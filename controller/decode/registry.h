@@ -12,21 +12,29 @@
 #include "common/base/slice.h"
 #include "common/base/status.h"
 
+struct env;
 struct registry;
 struct schema_cache;
 
 /* The files are optional: NULL or "" means none. */
 struct registry_opts {
+    struct env *env;
     const char *url;
     const char *credentials_file; /* one line: USER:PASSWORD, or Bearer TOKEN */
     const char *ca_file;
+    const char *credentials, *cas; /* the content, for where there is no file */
 };
+
+/* Why this is not the address of a registry, or NULL. */
+const char *registry_url_problem(const char *url);
 
 /* Reads the files and loads libcurl, but sends no request. If that fails, registry_problem and
  * every request say why. */
 struct registry *registry_new(const struct registry_opts *opts);
 /* NULL if there is none. */
 const char *registry_problem(const struct registry *r);
+/* Says so if every user of the machine can read the credentials file. Otherwise NULL. */
+const char *registry_warning(const struct registry *r);
 /* Ends the requests in flight within a second, and fails later ones. Accepts NULL. */
 void registry_cancel(struct registry *r);
 /* Accepts NULL. */
@@ -38,11 +46,16 @@ struct schema_cache *registry_cache(struct registry *r);
  * STATUS_UNREACHABLE for any other failure. After the registry has failed to respond, they fail at
  * once for SCHEMA_RETRY_MS. */
 
-/* An object whose `schema` is a string. `id` is a number or a GUID. */
-enum status registry_get_schema(struct registry *r, const char *id, json_t **out, struct err *err);
+/* An object whose `schema` is a string. `id` is a number or a GUID. Unless `subject` is "", the
+ * registry first looks in the context that has this subject. */
+enum status registry_get_schema(struct registry *r, const char *id, const char *subject,
+                                json_t **out, struct err *err);
 /* The same. A `version` of -1 is the latest, and any other may have been soft-deleted. */
 enum status registry_get_version(struct registry *r, struct slice subject, int32_t version,
                                  json_t **out, struct err *err);
+/* An array of the subjects and versions that have this schema. */
+enum status registry_get_uses(struct registry *r, const char *id, const char *subject, json_t **out,
+                              struct err *err);
 /* Arrays. */
 enum status registry_get_subjects(struct registry *r, json_t **out, struct err *err);
 enum status registry_get_versions(struct registry *r, struct slice subject, json_t **out,

@@ -9,7 +9,7 @@
 #include "controller/decode/limits.h"
 
 struct entry {
-    char id[SCHEMA_ID_SIZE];
+    char key[SCHEMA_KEY_SIZE];
     int64_t expires_ms;
     struct schema_source source;
     UT_hash_handle hh;
@@ -49,33 +49,33 @@ void schema_cache_free(struct schema_cache *c)
     free(c);
 }
 
-bool schema_cache_get(struct schema_cache *c, const char *id, int64_t now_ms,
+bool schema_cache_get(struct schema_cache *c, const char *key, int64_t now_ms,
                       struct schema_source *out)
 {
     struct entry *e;
     pthread_mutex_lock(&c->lock);
-    HASH_FIND_STR(c->entries, id, e);
+    HASH_FIND_STR(c->entries, key, e);
     bool is_found = e != NULL && now_ms < e->expires_ms;
     if (is_found) *out = schema_source_copy(&e->source);
     pthread_mutex_unlock(&c->lock);
     return is_found;
 }
 
-void schema_cache_put(struct schema_cache *c, const char *id, int64_t now_ms,
+void schema_cache_put(struct schema_cache *c, const char *key, int64_t now_ms,
                       const struct schema_source *source)
 {
     struct entry *old, *e = calloc(1, sizeof *e);
     ASSERT(e != NULL);
-    snprintf(e->id, sizeof e->id, "%s", id);
+    snprintf(e->key, sizeof e->key, "%s", key);
     bool is_final = source->status == STATUS_OK || source->status == STATUS_INVALID;
     e->expires_ms = now_ms + (is_final ? SCHEMA_CACHE_MS : SCHEMA_RETRY_MS);
     e->source = schema_source_copy(source);
     pthread_mutex_lock(&c->lock);
-    HASH_FIND_STR(c->entries, id, old);
+    HASH_FIND_STR(c->entries, key, old);
     if (old != NULL) drop(c, old);
     while (c->entries != NULL && c->size_bytes + size_of(e) > SCHEMA_CACHE_BYTES_MAX)
         drop(c, c->entries);
-    HASH_ADD_STR(c->entries, id, e);
+    HASH_ADD_STR(c->entries, key, e);
     c->size_bytes += size_of(e);
     pthread_mutex_unlock(&c->lock);
 }

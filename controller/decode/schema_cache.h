@@ -7,15 +7,20 @@
 
 #include "controller/decode/schema_source.h"
 
-enum { SCHEMA_ID_SIZE = 40 }; /* a number or a GUID as text, with the NUL */
+enum {
+    SCHEMA_ID_SIZE = 40,       /* a number or a GUID as text, with the NUL */
+    SCHEMA_SUBJECT_SIZE = 256, /* a topic's name and -value */
+    /* Both identify a schema, because each context of a registry has its own numbers. */
+    SCHEMA_KEY_SIZE = SCHEMA_ID_SIZE + SCHEMA_SUBJECT_SIZE,
+};
 
 struct schema_cache *schema_cache_new(void);
 void schema_cache_free(struct schema_cache *c);
 
-bool schema_cache_get(struct schema_cache *c, const char *id, int64_t now_ms,
+bool schema_cache_get(struct schema_cache *c, const char *key, int64_t now_ms,
                       struct schema_source *out);
-/* Replaces the entry with this id, if there is one. */
-void schema_cache_put(struct schema_cache *c, const char *id, int64_t now_ms,
+/* Replaces the entry with this key, if there is one. */
+void schema_cache_put(struct schema_cache *c, const char *key, int64_t now_ms,
                       const struct schema_source *source);
 
 #endif

@@ -2,6 +2,7 @@
 
 #include <stdio.h>
 
+#include "common/config/topic.h"
 #include "controller/decode/scalar.h"
 
 enum { MAGIC_ID = 0, MAGIC_GUID = 1 };
@@ -36,4 +37,14 @@ enum schema_frame_result schema_frame_find(const struct record *record, enum rec
     if (!reader_ok(&r)) return out->is_in_header ? SCHEMA_FRAME_BAD_HEADER : SCHEMA_FRAME_NONE;
     *(out->is_in_header ? &out->header_rest : &out->payload) = read_rest(&r);
     return SCHEMA_FRAME_FOUND;
+}
+
+void schema_frame_subject(const struct decode_input *in, char out[SCHEMA_SUBJECT_SIZE])
+{
+    struct slice topic = find_header(in->record, "__dlq.errors.topic");
+    if (!topic_name_is_valid(topic)) topic = slice_of_text(in->topic);
+    out[0] = '\0';
+    if (topic.n > 0)
+        snprintf(out, SCHEMA_SUBJECT_SIZE, "%.*s-%s", (int)topic.n, (const char *)topic.at,
+                 in->part == RECORD_KEY ? "key" : "value");
 }

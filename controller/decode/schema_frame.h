@@ -21,4 +21,8 @@ enum schema_frame_result { SCHEMA_FRAME_FOUND, SCHEMA_FRAME_NONE, SCHEMA_FRAME_B
 enum schema_frame_result schema_frame_find(const struct record *record, enum record_part part,
                                            struct schema_frame *out);
 
+/* The subject that Confluent's serializers use by default, such as orders-value, or "" without a
+ * topic. A dead letter has the subject of its original topic. */
+void schema_frame_subject(const struct decode_input *in, char out[SCHEMA_SUBJECT_SIZE]);
+
 #endif

@@ -44,9 +44,19 @@ static void add_field(struct printer *files, struct slice bytes)
     print_raw(files, bytes);
 }
 
-static enum status add_schema(struct download *d, struct slice name, const json_t *schema);
+/* The prefix :.CONTEXT: of a subject. Empty if it has none. */
+static struct slice context_of(struct slice subject)
+{
+    bool is_qualified = subject.n > 2 && memcmp(subject.at, ":.", 2) == 0;
+    const uint8_t *colon = is_qualified ? memchr(subject.at + 2, ':', subject.n - 2) : NULL;
+    return slice_of(subject.at, colon != NULL ? (size_t)(colon + 1 - subject.at) : 0);
+}
 
-static enum status add_reference(struct download *d, const json_t *reference)
+static enum status add_schema(struct download *d, struct slice name, const json_t *schema,
+                              struct slice context);
+
+/* A subject without a context lies in that of the schema that refers to it. */
+static enum status add_reference(struct download *d, const json_t *reference, struct slice context)
 {
     struct slice name = string_at(reference, "name"), subject = string_at(reference, "subject");
     json_int_t version = json_integer_value(json_object_get(reference, "version"));
@@ -66,17 +76,23 @@ static enum status add_reference(struct download *d, const json_t *reference)
     }
     json_object_setn_new(d->seen, (const char *)name.at, name.n, json_true());
     json_t *schema;
-    enum status s = registry_get_version(d->registry, subject, (int32_t)version, &schema, &d->err);
-    if (s != STATUS_OK) {
+    struct printer qualified = { 0 };
+    printer_reset(&qualified, SIZE_MAX);
+    if (context_of(subject).n == 0) print_raw(&qualified, context);
+    print_raw(&qualified, subject);
+    enum status s = registry_get_version(d->registry, printer_text(&qualified), (int32_t)version,
+                                         &schema, &d->err);
+    if (s == STATUS_OK)
+        s = add_schema(d, name, schema, context_of(printer_text(&qualified)));
+    else
         err_wrap(&d->err, "reference %.200s, version %d", (const char *)subject.at, (int)version);
-        return s;
-    }
-    s = add_schema(d, name, schema);
+    printer_close(&qualified);
     json_decref(schema);
     return s;
 }
 
-static enum status add_schema(struct download *d, struct slice name, const json_t *schema)
+static enum status add_schema(struct download *d, struct slice name, const json_t *schema,
+                              struct slice context)
 {
     const json_t *references = json_object_get(schema, "references");
     struct slice text = string_at(schema, "schema");
@@ -88,9 +104,24 @@ static enum status add_schema(struct download *d, struct slice name, const json_
         return STATUS_INVALID;
     }
     for (size_t i = 0; s == STATUS_OK && i < json_array_size(references); i++)
-        s = add_reference(d, json_array_get(references, i));
+        s = add_reference(d, json_array_get(references, i), context);
     add_field(&d->files, name);
     add_field(&d->files, text);
+    return s;
+}
+
+/* Older registries do not name the subject in their response, so the context takes another request. */
+static enum status add_root(struct download *d, const char *id, const char *subject,
+                            const json_t *schema)
+{
+    json_t *uses = NULL;
+    struct slice qualified = string_at(schema, "subject");
+    if (slice_is_null(qualified) && subject[0] != '\0' &&
+        json_array_size(json_object_get(schema, "references")) > 0 &&
+        registry_get_uses(d->registry, id, subject, &uses, &d->err) == STATUS_OK)
+        qualified = string_at(json_array_get(uses, 0), "subject");
+    enum status s = add_schema(d, SLICE_NULL, schema, context_of(qualified));
+    json_decref(uses);
     return s;
 }
 
@@ -110,7 +141,8 @@ static enum status read_type(const json_t *schema, enum data_format *out, struct
     return STATUS_OK;
 }
 
-void schema_source_download(struct registry *r, const char *id, struct schema_source *out)
+void schema_source_download(struct registry *r, const char *id, const char *subject,
+                            struct schema_source *out)
 {
     struct download d = { .registry = r,
                           .seen = json_object(),
@@ -118,9 +150,9 @@ void schema_source_download(struct registry *r, const char *id, struct schema_so
     enum data_format format = FORMAT_AUTO;
     json_t *schema;
     printer_reset(&d.files, SIZE_MAX);
-    enum status s = registry_get_schema(r, id, &schema, &d.err);
+    enum status s = registry_get_schema(r, id, subject, &schema, &d.err);
     if (s == STATUS_OK) s = read_type(schema, &format, &d.err);
-    if (s == STATUS_OK && format != FORMAT_JSON_SCHEMA) s = add_schema(&d, SLICE_NULL, schema);
+    if (s == STATUS_OK && format != FORMAT_JSON_SCHEMA) s = add_root(&d, id, subject, schema);
     struct slice files = printer_text(&d.files);
     *out = s != STATUS_OK
                ? schema_source_failure(s, d.err.text)

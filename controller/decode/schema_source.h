@@ -14,7 +14,9 @@ struct schema_source {
     size_t size_bytes;
 };
 
-void schema_source_download(struct registry *r, const char *id, struct schema_source *out);
+/* `subject` selects the registry's context, and may be "". */
+void schema_source_download(struct registry *r, const char *id, const char *subject,
+                            struct schema_source *out);
 struct schema_source schema_source_failure(enum status status, const char *reason);
 struct schema_source schema_source_copy(const struct schema_source *from);
 

@@ -11,7 +11,8 @@
       .kind = OPTION_TEXT,                                                                         \
       .value = "URL",                                                                              \
       .help = "the schema registry for Avro, Protobuf and JSON Schema records, as in "             \
-              "http://localhost:8081. Default: $FLOTILLA_REGISTRY" },                              \
+              "http://localhost:8081. Default: that of the profile or of --command-config, "       \
+              "or $FLOTILLA_REGISTRY" },                                                           \
         { .name = "registry-credentials",                                                          \
           .kind = OPTION_TEXT,                                                                     \
           .value = "FILE",                                                                         \

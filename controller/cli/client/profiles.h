@@ -13,6 +13,8 @@ struct profile_setting {
     bool is_path;
 };
 extern const struct profile_setting profile_settings[];
+/* The schema registry's options, which only the commands that decode have. They have no variable. */
+extern const struct profile_setting profile_registry_settings[];
 
 /* The file as {"current": NAME or null, "profiles": {NAME: {OPTION: TEXT}}}. A missing file is
  * empty. NULL after an error was reported. */
@@ -25,6 +27,8 @@ int profiles_select(struct cli *cli);
 /* The same for any command. It fails silently if the callback objects to the paths that the
  * options, the environment and the profile name, before any of them is read. */
 int profiles_select_checked(struct cli *cli, bool (*may_read_files)(const struct cli *cli));
+/* A setting of the profile that was selected, in the command's arena. NULL if there is none. */
+const char *profiles_selected_setting(struct cli *cli, const char *option);
 /* Whether it has an address, or a properties file that can give one. */
 bool profile_names_cluster(const json_t *profile);
 

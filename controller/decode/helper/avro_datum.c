@@ -73,9 +73,14 @@ static void print_little_endian_float(struct datum *d, size_t width)
 
 static void print_value(struct datum *d, const struct avro_type *type, int depth);
 
-static void print_record(struct datum *d, const struct avro_type *type, int depth)
+static void print_record(struct datum *d, const struct avro_type *type, bool is_one_of_several,
+                         int depth)
 {
     print_open(d->out, '{');
+    if (is_one_of_several) {
+        print_name(d->out, slice_of_text("@type"));
+        print_string(d->out, slice_of_text(type->name));
+    }
     for (size_t i = 0; i < type->members_n && goes_on(d); i++) {
         d->field = type->members[i].name;
         print_name(d->out, slice_of_text(d->field));
@@ -102,6 +107,7 @@ static void print_blocks(struct datum *d, const struct avro_type *type, int dept
 static void print_value(struct datum *d, const struct avro_type *type, int depth)
 {
     const struct avro_member *member;
+    bool is_one_of_several = type->records_n > 1;
     while (type->kind == AVRO_UNION && (member = read_member(d, type)) != NULL) type = member->type;
     if (depth == DECODE_DEPTH_MAX) fail(d, "it nests too deeply");
     if (!goes_on(d)) return;
@@ -115,7 +121,7 @@ static void print_value(struct datum *d, const struct avro_type *type, int depth
     case AVRO_BYTES: print_binary(d, type, read_sized(d)); break;
     case AVRO_FIXED: print_binary(d, type, read_raw(&d->r, type->size_bytes)); break;
     case AVRO_STRING: print_string(d->out, read_text(d)); break;
-    case AVRO_RECORD: print_record(d, type, depth); break;
+    case AVRO_RECORD: print_record(d, type, is_one_of_several, depth); break;
     case AVRO_ARRAY:
     case AVRO_MAP: print_blocks(d, type, depth); break;
     case AVRO_ENUM:
@@ -146,4 +152,11 @@ bool avro_datum_to_json(const struct avro_type *type, struct slice payload, stru
         err_set(err, "%s", d.problem);
     err_wrap(err, "the record does not fit it");
     return false;
+}
+
+const char *avro_datum_type_name(const struct avro_type *type, struct slice payload)
+{
+    struct datum d = { .r = reader_of(payload) };
+    const struct avro_member *branch = type->kind == AVRO_UNION ? read_member(&d, type) : NULL;
+    return branch != NULL ? branch->type->name : type->name;
 }

@@ -1,6 +1,7 @@
 /* Prints a datum in Avro's binary encoding as JSON. Pure.
  *
- * Unlike in Avro's JSON encoding, a union is printed as its value alone, and bytes as "0x..". */
+ * Unlike in Avro's JSON encoding, a union is printed as its value alone, and bytes as "0x..". Where
+ * a union has several records, the member "@type" says which one it is. */
 #ifndef FLOTILLA_DECODE_HELPER_AVRO_DATUM_H
 #define FLOTILLA_DECODE_HELPER_AVRO_DATUM_H
 
@@ -11,5 +12,7 @@
  * a few bytes announce billions of nulls. */
 bool avro_datum_to_json(const struct avro_type *type, struct slice payload, struct printer *out,
                         struct err *err);
+/* The full name of the datum's type, or of its branch of a union. NULL if that has none. */
+const char *avro_datum_type_name(const struct avro_type *type, struct slice payload);
 
 #endif

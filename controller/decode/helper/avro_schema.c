@@ -104,12 +104,13 @@ static const char *full_name(const struct scope *s, struct slice space, const ch
 }
 
 /* Registers the type before its members are parsed, so that they can refer to it. */
-static bool define(struct scope *s, const json_t *json, const struct avro_type *type)
+static bool define(struct scope *s, const json_t *json, struct avro_type *type)
 {
     const char *name = text_at(json, "name"), *space = text_at(json, "namespace");
     if (name == NULL) return fail(s, "a record, enum or fixed has no name");
     const char *full = full_name(s, space != NULL ? slice_of_text(space) : s->space, name);
     if (!is_allocated(s, full)) return false;
+    type->name = full;
     const char *dot = strrchr(full, '.');
     s->space = slice_of(full, dot != NULL ? (size_t)(dot - full) : 0);
     json_object_set_new(s->schema->indexes, full, json_integer((json_int_t)s->schema->named.n));
@@ -154,6 +155,8 @@ static bool parse_members(const struct scope *s, const json_t *list, struct avro
     if (!is_allocated(s, type->members)) return false;
     for (size_t i = 0; i < type->members_n; i++)
         if (!parse_member(s, type->kind, json_array_get(list, i), &type->members[i])) return false;
+    for (size_t i = 0; type->kind == AVRO_UNION && i < type->members_n; i++)
+        type->records_n += type->members[i].type->kind == AVRO_RECORD;
     return true;
 }
 

@@ -44,6 +44,8 @@ struct avro_member {
 /* Named types can form cycles. */
 struct avro_type {
     enum avro_kind kind;
+    const char *name; /* the full name of a record, an enum or a fixed */
+    size_t records_n; /* among the branches of a union */
     enum avro_logical logical;
     int32_t scale;     /* digits behind the point, of a decimal or of a time in seconds */
     size_t size_bytes; /* of a fixed */

@@ -68,8 +68,13 @@ bool loaded_schema_decode(struct loaded_schema *s, struct slice payload, struct 
                           struct err *err)
 {
     ASSERT(s->avro != NULL || s->protobuf != NULL);
-    return s->avro != NULL ? avro_datum_to_json(s->avro_root, payload, out, err)
-                           : decode_protobuf(s->protobuf, payload, out, err);
+    if (s->avro != NULL) {
+        s->type_name = avro_datum_type_name(s->avro_root, payload);
+        return avro_datum_to_json(s->avro_root, payload, out, err);
+    }
+    bool is_decoded = decode_protobuf(s->protobuf, payload, out, err);
+    s->type_name = is_decoded ? protobuf_shim_type(s->protobuf) : NULL;
+    return is_decoded;
 }
 
 void loaded_schema_close(struct loaded_schema *s)

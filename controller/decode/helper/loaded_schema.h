@@ -7,6 +7,7 @@
 
 /* All zeros is no schema. */
 struct loaded_schema {
+    const char *type_name; /* of the record that was decoded last; may be NULL */
     /* private */
     struct avro_schema *avro;
     const struct avro_type *avro_root;

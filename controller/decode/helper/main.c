@@ -17,6 +17,7 @@ struct helper {
     ARRAY_OF(uint8_t) request;
     struct printer text;
     FILE *out;
+    bool names_types;
 };
 
 /* The address space that the libraries take does not count towards the limit. */
@@ -99,19 +100,25 @@ static bool serve(struct helper *h)
     bool is_done = request == HELPER_DECODE
                        ? loaded_schema_decode(&h->slots[slot], body, &h->text, &err)
                        : loaded_schema_parse(&h->slots[slot], request, body, &err);
+    if (is_done && h->names_types && h->slots[slot].type_name != NULL) {
+        print_char(&h->text, '\n');
+        print_raw(&h->text, slice_of_text(h->slots[slot].type_name));
+    }
     return is_done ? respond(h, HELPER_OK, printer_text(&h->text))
                    : respond(h, HELPER_REJECTED, slice_of_text(err.text));
 }
 
 int main(int argc, char **argv)
 {
-    if (argc != 2 || strcmp(argv[1], HELPER_PROTOCOL) != 0) {
+    const char *protocol = argc == 2 ? argv[1] : "";
+    bool names_types = strcmp(protocol, HELPER_PROTOCOL) == 0;
+    if (!names_types && strcmp(protocol, HELPER_PROTOCOL_UNNAMED) != 0) {
         fputs(HELPER_PROGRAM " decodes Avro and Protobuf records for flotilla and\n"
                              "flotilla-controller, which start it when they need it.\n",
               stderr);
         return HELPER_EXIT_USAGE;
     }
-    struct helper h = { .out = fdopen(STDIN_FILENO, "w") };
+    struct helper h = { .out = fdopen(STDIN_FILENO, "w"), .names_types = names_types };
     if (h.out == NULL) return HELPER_EXIT_USAGE;
     confine();
     while (receive(&h) && serve(&h)) continue;

@@ -11,6 +11,10 @@ static const struct {
 } files[] = {
     { "confluent/type/decimal.proto",
       CONFLUENT "message Decimal { bytes value = 1; uint32 precision = 2; int32 scale = 3; }" },
+    { "confluent/type/variant.proto",
+      CONFLUENT "message Variant { bytes metadata = 1; bytes value = 2; }" },
+    /* The path under which confluent-kafka for Python has the same type. */
+    { "confluent/types/decimal.proto", CONFLUENT "import public 'confluent/type/decimal.proto';" },
     { "google/type/calendar_period.proto",
       GOOGLE "enum CalendarPeriod { CALENDAR_PERIOD_UNSPECIFIED = 0; DAY = 1; WEEK = 2; "
              "FORTNIGHT = 3; MONTH = 4; QUARTER = 5; HALF = 6; YEAR = 7; }" },

@@ -6,8 +6,11 @@
 #include <google/protobuf/io/tokenizer.h>
 #include <google/protobuf/io/zero_copy_stream_impl_lite.h>
 #include <google/protobuf/stubs/strutil.h>
-#include <google/protobuf/util/json_util.h>
 #include <unistd.h>
+
+#include <set>
+
+#include "controller/decode/helper/protobuf_json.hpp"
 
 namespace pb = google::protobuf;
 
@@ -17,6 +20,9 @@ struct protobuf_shim final : pb::io::ErrorCollector, pb::DescriptorPool::ErrorCo
     pb::DescriptorPool pool;
     pb::DynamicMessageFactory factory{ &pool };
     const pb::FileDescriptor *last = nullptr;
+    std::set<std::string> declared_entries; // map entry types that a file's text spells out
+    bool is_descriptor = false;             // the last file came in base64, not as text
+    const pb::Descriptor *type = nullptr;   // of the last record
     std::string text;
 
     // Keeps the first reason.
@@ -56,10 +62,20 @@ bool is_shallow(protobuf_shim *s, const std::string &source)
     return true;
 }
 
-bool parse(protobuf_shim *s, const std::string &source, pb::FileDescriptorProto *file)
+bool has_edition(protobuf_shim *s, const std::string &source)
 {
-    std::string serialized;
-    if (pb::Base64Unescape(source, &serialized) && file->ParseFromString(serialized)) return true;
+    pb::io::ArrayInputStream input(source.data(), source.size());
+    pb::io::Tokenizer tokens(&input, s);
+    return tokens.Next() && tokens.current().text == "edition";
+}
+
+bool parse(protobuf_shim *s, std::string source, pb::FileDescriptorProto *file)
+{
+    // libprotobuf 3.21 rejects these as values of options, which play no part in decoding.
+    for (const char *value : { "=-inf", "= -inf", "=-nan", "= -nan" })
+        source = pb::StringReplace(source, value, "= inf", true);
+    if (has_edition(s, source))
+        return s->fail("Protobuf editions are not supported, only proto2 and proto3");
     pb::io::ArrayInputStream input(source.data(), source.size());
     pb::io::Tokenizer tokens(&input, s);
     pb::compiler::Parser parser;
@@ -79,6 +95,57 @@ bool has_all_types(protobuf_shim *s, const pb::Descriptor *type)
     for (int i = 0; i < type->nested_type_count(); i++)
         if (!has_all_types(s, type->nested_type(i))) return false;
     return true;
+}
+
+std::string folded(const std::string &name)
+{
+    std::string result = pb::StringReplace(name, "_", "", true);
+    pb::LowerString(&result);
+    return result;
+}
+
+bool is_declared_entry(const pb::DescriptorProto &type)
+{
+    for (const pb::UninterpretedOption &option : type.options().uninterpreted_option())
+        if (option.name_size() == 1 && option.name(0).name_part() == "map_entry") return true;
+    return false;
+}
+
+// The entry type of a map must be named after its field.
+void append_number(pb::DescriptorProto *type, pb::FieldDescriptorProto *field)
+{
+    const std::string number = std::to_string(field->number()), suffix = "Entry";
+    const std::string type_name = field->type_name().substr(field->type_name().rfind('.') + 1);
+    field->mutable_name()->append(number);
+    if (!pb::HasSuffixString(type_name, suffix)) return;
+    for (pb::DescriptorProto &inner : *type->mutable_nested_type()) {
+        if (inner.name() != type_name || !(inner.options().map_entry() || is_declared_entry(inner)))
+            continue;
+        inner.mutable_name()->insert(type_name.size() - suffix.size(), number);
+        field->set_type_name(inner.name());
+    }
+}
+
+// libprotobuf 3.21 rejects proto3 fields whose names differ only in underscores or case, such as id
+// and _id. So each field keeps its name in json_name, and gets another one where they collide.
+void separate_field_names(pb::DescriptorProto *type)
+{
+    std::set<std::string> written, taken;
+    for (pb::FieldDescriptorProto &field : *type->mutable_field()) {
+        field.set_json_name(field.name());
+        if (!written.insert(field.name()).second) continue; // a true duplicate stays an error
+        while (!taken.insert(folded(field.name())).second) append_number(type, &field);
+    }
+}
+
+void prepare(protobuf_shim *s, const std::string &prefix, pb::DescriptorProto *type)
+{
+    separate_field_names(type);
+    // No option of a field changes how it is read, and newer versions allow more values.
+    for (pb::FieldDescriptorProto &field : *type->mutable_field()) field.clear_options();
+    if (is_declared_entry(*type)) s->declared_entries.insert(prefix + type->name());
+    for (pb::DescriptorProto &inner : *type->mutable_nested_type())
+        prepare(s, prefix + type->name() + ".", &inner);
 }
 
 bool build(protobuf_shim *s, const std::string &name, pb::FileDescriptorProto *file);
@@ -102,6 +169,8 @@ bool build(protobuf_shim *s, const std::string &name, pb::FileDescriptorProto *f
     for (const std::string &import : file->dependency())
         if (!build_import(s, import)) return false;
     file->set_name(name);
+    for (pb::DescriptorProto &type : *file->mutable_message_type())
+        prepare(s, file->package().empty() ? "" : file->package() + ".", &type);
     s->last = s->pool.FindFileByName(name);
     if (s->last == nullptr) s->last = s->pool.BuildFileCollectingErrors(*file, s);
     if (s->last == nullptr) return false;
@@ -110,37 +179,40 @@ bool build(protobuf_shim *s, const std::string &name, pb::FileDescriptorProto *f
     return true;
 }
 
-// Some serializers count the entry types that map fields imply, and others do not. An entry type is
-// never a record's type, so an index that leads to one was counted without them.
-const pb::Descriptor *nested_type(const pb::Descriptor *outer, int index)
+// Which of the entry types of map fields count towards a message index. The format counts the
+// messages that the schema declares, but some serializers count in their compiled descriptor.
+enum class counted_entries { declared, all, none };
+
+bool is_counted(const protobuf_shim *s, const pb::Descriptor *type, counted_entries counted)
 {
-    if (index < 0 || index >= outer->nested_type_count()) return nullptr;
-    if (!outer->nested_type(index)->options().map_entry()) return outer->nested_type(index);
-    for (int i = 0; i < outer->nested_type_count(); i++)
-        if (!outer->nested_type(i)->options().map_entry() && index-- == 0)
-            return outer->nested_type(i);
-    return nullptr;
+    if (!type->options().map_entry() || counted == counted_entries::all) return true;
+    return counted == counted_entries::declared &&
+           (s->is_descriptor || s->declared_entries.count(type->full_name()) > 0);
 }
 
-bool print(protobuf_shim *s, pb::Message *message)
+const pb::Descriptor *find_type(const protobuf_shim *s, const int32_t *indexes, size_t indexes_n,
+                                counted_entries counted)
 {
-    pb::util::JsonPrintOptions options;
-    options.preserve_proto_field_names = true;
-    // In proto2, a field that is not set differs from one that has its default value.
-    options.always_print_primitive_fields = s->last->syntax() == pb::FileDescriptor::SYNTAX_PROTO3;
-    size_t unknown_bytes = message->ByteSizeLong();
-    message->DiscardUnknownFields();
-    unknown_bytes -= message->ByteSizeLong();
-    auto status = pb::util::MessageToJsonString(*message, &s->text, options);
-    if (!status.ok()) {
-        s->text = "the record cannot be shown as JSON: " + std::string(status.message());
-        return false;
+    if (indexes[0] < 0 || indexes[0] >= s->last->message_type_count()) return nullptr;
+    const pb::Descriptor *type = s->last->message_type(indexes[0]);
+    for (size_t level = 1; type != nullptr && level < indexes_n; level++) {
+        const pb::Descriptor *outer = type;
+        type = nullptr;
+        for (int i = 0, index = 0; type == nullptr && i < outer->nested_type_count(); i++)
+            if (is_counted(s, outer->nested_type(i), counted) && index++ == indexes[level])
+                type = outer->nested_type(i);
     }
-    if (unknown_bytes > 0 && !s->text.empty() && s->text.back() == '}')
-        s->text.insert(s->text.size() - 1,
-                       std::string(s->text == "{}" ? "" : ",") +
-                           "\"@unknown_bytes\":" + std::to_string(unknown_bytes));
-    return true;
+    return type != nullptr && !type->options().map_entry() ? type : nullptr;
+}
+
+protobuf_json decode_as(protobuf_shim *s, const pb::Descriptor *type, const void *payload, size_t n)
+{
+    std::unique_ptr<pb::Message> message(s->factory.GetPrototype(type)->New());
+    if (!message->ParseFromArray(payload, n))
+        return { "", "the record is not a valid " + type->full_name() };
+    protobuf_json json = protobuf_json_of(*message, &s->factory, s->depth_max);
+    if (!json.problem.empty()) json.problem.insert(0, "the record cannot be shown as JSON: ");
+    return json;
 }
 
 } // namespace
@@ -169,23 +241,35 @@ bool protobuf_shim_add(protobuf_shim *s, const char *name, const void *text, siz
 {
     pb::FileDescriptorProto file;
     s->text.clear();
-    return parse(s, std::string(static_cast<const char *>(text), n), &file) &&
-           build(s, name, &file);
+    std::string source(static_cast<const char *>(text), n), serialized;
+    s->is_descriptor = pb::Base64Unescape(source, &serialized) && file.ParseFromString(serialized);
+    return (s->is_descriptor || parse(s, source, &file)) && build(s, name, &file);
 }
 
 bool protobuf_shim_decode(protobuf_shim *s, const int32_t *indexes, size_t indexes_n,
                           const void *payload, size_t n)
 {
-    const pb::Descriptor *type = nullptr;
-    s->text.clear();
-    if (indexes[0] >= 0 && indexes[0] < s->last->message_type_count())
-        type = s->last->message_type(indexes[0]);
-    for (size_t i = 1; type != nullptr && i < indexes_n; i++) type = nested_type(type, indexes[i]);
-    if (type == nullptr) return s->fail("it has no message with the record's message indexes");
-    std::unique_ptr<pb::Message> message(s->factory.GetPrototype(type)->New());
-    if (!message->ParseFromArray(payload, n))
-        return s->fail("the record is not a valid " + type->full_name());
-    return print(s, message.get());
+    protobuf_json best = { "", "it has no message with the record's message indexes" };
+    s->type = nullptr;
+    // A later way of counting wins only if the payload fits its message, and not the earlier one.
+    for (auto counted :
+         { counted_entries::declared, counted_entries::all, counted_entries::none }) {
+        const pb::Descriptor *type = find_type(s, indexes, indexes_n, counted);
+        if (type == nullptr || type == s->type) continue;
+        protobuf_json json = decode_as(s, type, payload, n);
+        bool fits = json.problem.empty() && json.unknown_bytes == 0;
+        if (s->type != nullptr && !fits) continue;
+        s->type = type;
+        best = std::move(json);
+        if (fits) break;
+    }
+    s->text = best.problem.empty() ? std::move(best.text) : best.problem;
+    return best.problem.empty();
+}
+
+const char *protobuf_shim_type(const protobuf_shim *s)
+{
+    return s->type->full_name().c_str();
 }
 
 const char *protobuf_shim_text(const protobuf_shim *s)

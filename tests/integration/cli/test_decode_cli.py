@@ -10,6 +10,7 @@ import uuid
 from pathlib import Path
 
 import pytest
+from access.pki import write_secret
 from cluster import build_bin, eventually
 from manual.doc_pages import code_blocks
 from servers.identity_provider import write_certificate
@@ -189,10 +190,42 @@ def test_too_many_or_too_large_references_are_rejected(registry, topic, consume)
     assert decoded == 1 and many.endswith("more than 100 references") and large.endswith("larger than 4 MiB")
 
 
-def test_more_schemas_than_one_helper_holds(registry, topic, consume):
-    ids = [registry.add("many", {"type": "enum", "name": "E", "symbols": [f"S{i}"]}) for i in range(260)]
-    rows = consume(topic(*(framed(schema_id, b"\0") for schema_id in [*ids, ids[0]])), "--registry", registry.url)
-    assert outcomes(rows) == [f"S{i}" for i in [*range(260), 0]]
+@pytest.mark.parametrize("count", [260, pytest.param(4200, marks=pytest.mark.full)])
+def test_many_schemas_are_served_by_one_helper(registry, topic, consume_with_helper, tmp_path, count):
+    ids = [registry.add("many", {"type": "enum", "name": "E", "symbols": [f"S{i}"]}) for i in range(count)]
+    name = topic(*(framed(schema_id, b"\0") for schema_id in ids * 2))
+    shown = consume_with_helper(name, f"echo started >> '{tmp_path}/starts'; exec '{build_bin() / HELPER}' \"$1\"")
+    assert shown == [f"S{i}" for i in range(count)] * 2
+    assert (tmp_path / "starts").read_text() == "started\n"
+
+
+def test_events_with_the_same_fields_are_told_apart_and_found_by_their_type(registry, topic, consume):
+    avro = registry.add("a", [{"type": "record", "name": f"door.{name}", "fields": []} for name in ("Open", "Shut")])
+    protobuf = registry.add("p", PROTO3 + "package door; message Open {} message Shut {}", "PROTOBUF")
+    name = topic(framed(avro, b"\0"), framed(avro, b"\2"), framed(protobuf, b"\0"), framed(protobuf, b"\2\2"))
+    assert [row["value_type"] for row in consume(name, "--registry", registry.url)] == ["door.Open", "door.Shut"] * 2
+    for condition in ("--grep-field=@type=door.Shut", "--grep-any=Shut"):
+        assert [row["offset"] for row in consume(name, "--registry", registry.url, condition)] == [1, 3]
+
+
+def test_schema_and_its_references_come_from_the_context_of_the_topic(registry, topic, consume):
+    def enum(symbol):
+        return {"type": "enum", "name": "E", "symbols": [symbol]}
+
+    schema_id = registry.add("shared", enum("DEFAULT"))
+    registry.add(":.east:shared", enum("EAST"))
+    record = framed(schema_id, b"\0")
+    east, older, other_strategy = topic(record), topic(record), topic(record)
+    dead_letters = topic({"value": record, "headers": [("__dlq.errors.topic", east)]})
+    referring = {"schema": '"E"', "references": [{"name": "E", "subject": "shared", "version": 1}]}
+    for query, status, body in [(f"?subject={east}", 200, {**referring, "subject": f":.east:{east}-value"}),
+                                (f"?subject={older}", 200, referring),
+                                (f"/versions?subject={older}", 200, [{"subject": f":.east:{older}-value"}]),
+                                (f"?subject={other_strategy}", 404, {})]:
+        registry.overrides[f"/schemas/ids/{schema_id}{query}-value"] = (status, json.dumps(body).encode())
+    rows = consume(east, older, other_strategy, dead_letters, "--registry", registry.url)
+    assert {row["topic"]: row.get("value_decoded") for row in rows} == \
+           {east: "EAST", older: "EAST", other_strategy: "DEFAULT", dead_letters: "EAST"}
 
 
 def test_integers_that_look_like_schema_ids_stay_integers_and_cause_few_requests(registry, topic, consume):
@@ -233,6 +266,45 @@ def test_tls_and_credentials(shared_cluster, topic, consume, tmp_path):
                          ([*options[:3], tmp_path / "missing"], "CA file: No such file")):
         done = shared_cluster.run("consume", name, *wrong)
         assert done.returncode == 2 and error in done.stderr
+
+
+def test_credentials_file_is_read_like_other_secrets(shared_cluster, registry, topic, tmp_path):
+    name, credentials, registry.authorization = topic(GOOD), tmp_path / "credentials", "Bearer abc"
+    for encoding, mode in (("utf-8-sig", 0o600), ("utf-16", 0o644)):
+        credentials.write_text("Bearer abc\r\n", encoding=encoding)
+        credentials.chmod(mode)
+        done = shared_cluster.run("consume", name, "--registry", registry.url, "--registry-credentials", credentials)
+        assert json.loads(done.stdout) == GOOD["shown"]
+        assert ("every user can read it" in done.stderr) == (mode == 0o644)
+
+
+def run_at_home(home, *words):
+    return subprocess.run([build_bin() / "flotilla", *words], env={"HOME": str(home)}, capture_output=True, text=True,
+                          timeout=120, check=False)
+
+
+def test_profile_names_the_registry_and_its_credentials_go_to_no_other(shared_cluster, registry, topic, tmp_path):
+    name, credentials = topic(GOOD), write_secret(tmp_path / "credentials", "Bearer abc\n")
+    registry.authorization = "Bearer abc"
+    run_at_home(tmp_path, "profile", "create", "p", "--bootstrap", shared_cluster.bootstrap,
+                "--registry", registry.url, "--registry-credentials", credentials).check_returncode()
+    assert json.loads(run_at_home(tmp_path, "consume", name, "--decode").stdout) == GOOD["shown"]
+    assert "HTTP status 401" in run_at_home(tmp_path, "consume", name, "--registry", f"{registry.url}/other").stderr
+    for url, error in ((registry.url.replace("//", "//a:b@"), "holds no password"), ("registry", "http://HOST")):
+        assert error in run_at_home(tmp_path, "profile", "set", "p", "--registry", url).stderr
+
+
+def test_client_properties_name_the_registry_with_its_login_and_cas(shared_cluster, topic, tmp_path):
+    certificate, name = write_certificate(tmp_path), topic(GOOD)
+    with SchemaRegistry(certificate) as registry:
+        registry.load_recording()
+        for login, registry.authorization in (("basic.auth.user.info=ada:p:%40", "Basic YWRhOnA6JTQw"),
+                                              ("schema.registry.bearer.auth.token=abc", "Bearer abc")):
+            properties = write_secret(tmp_path / "client.properties", "\n".join([
+                f"bootstrap.servers={shared_cluster.bootstrap}", f"schema.registry.url={registry.url},{registry.url}",
+                f"schema.registry.ssl.truststore.location={certificate[0]}", login]))
+            done = run_at_home(tmp_path, "consume", name, "--decode", "--command-config", properties)
+            assert (done.stderr, json.loads(done.stdout)) == ("", GOOD["shown"])
 
 
 def test_a_missing_or_unfit_helper_is_named(topic, consume_with_helper):

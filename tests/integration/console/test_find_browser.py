@@ -254,6 +254,26 @@ def test_each_format_is_detected_and_can_be_overridden(cluster, page):
         label == "Consumer offsets" and '"offset":3' in text for label, text in page.run(READ_CELLS, "Value")))
 
 
+def test_dead_letters_and_staged_messages_are_decoded(cluster, registry, page):
+    record = recorded_records()["avro_references"]
+    fill_topic(cluster, "jobs", [{"value": record["value"]}] * 2)
+    cluster.flotilla("group", "config", "workers", "--dead-letters=dlq.jobs", "--set=share.auto.offset.reset=earliest")
+    lines = cluster.flotilla("consume", "jobs", "--share", "workers", "--ack", "reject", "--follow", "--count", 2,
+                             "--timeout", "2m", "-o", "json")
+    cluster.flotilla("topic", "create", "later", "--deliver-to", "jobs", "--partitions", 1, "--wait")
+    cluster.flotilla("produce", "later", "--delay", "1d", "--input", "json", stdin=lines)
+    page.go("groups", "workers")
+    page.wait("two decoded dead letters", lambda: sum("Oslo" in row.get("Value", "") for row in page.rows()) == 2)
+    page.go("queues", "later")
+    page.click("Read")
+    page.wait_text("dialog .facts", "Avro · Person")
+    listing, showing = (("dlq", "list", "workers", "--registry", registry.url),
+                        ("staged", "show", "later", "0-0", "--registry", registry.url))
+    assert "city" in cluster.flotilla(*listing) and "city" in cluster.flotilla(*showing)
+    rows = [*cluster.ask(*listing)["records"], cluster.ask(*showing)["record"]]
+    assert [row["value_decoded"] for row in rows] == [record["shown"]] * 3
+
+
 def test_aborted_records_are_hidden_until_they_are_asked_for(cluster, page):
     fill_topic(cluster, "ledger", [])
     find_coordinator(cluster.bootstrap, "writer")

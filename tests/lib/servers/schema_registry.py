@@ -56,8 +56,8 @@ class Handler(BaseHTTPRequestHandler):
         self.server.requests.append(path)
         if self.server.authorization not in (None, self.headers["Authorization"]):
             status, body = 401, b"{}"
-        elif path in self.server.overrides:
-            status, body = self.server.overrides[path]
+        elif override := self.server.overrides.get(self.path) or self.server.overrides.get(path):
+            status, body = override
         else:
             found = self.server.find([unquote(segment) for segment in path.split("/")[1:]], posted)
             status, body = (404, b'{"error_code":40403}') if found is None else (200, json.dumps(found).encode())
@@ -77,7 +77,7 @@ class SchemaRegistry(ThreadingHTTPServer):
         self.schemas: list[Schema] = []
         self.requests: list[str] = []
         self.authorization: str | None = None  # the header that every request must have
-        self.overrides: dict[str, tuple[int, bytes]] = {}  # the status and the body for a path
+        self.overrides: dict[str, tuple[int, bytes]] = {}  # the response for a path, with or without its query
         if certificate:
             context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
             context.load_cert_chain(*certificate)

@@ -5,8 +5,10 @@
 #include <unistd.h>
 
 #include "common/config/text.h"
+#include "controller/cli/client/decoding.h"
 #include "controller/cli/client/profiles.h"
 #include "controller/cli/client/undo.h"
+#include "controller/decode/registry.h"
 
 enum { NAME_BYTES_MAX = 64 };
 
@@ -99,10 +101,31 @@ static int copy_setting(struct cli *cli, const struct profile_setting *s, json_t
     return CLI_DONE;
 }
 
+static int copy_registry_settings(struct cli *cli, json_t *profile)
+{
+    for (const struct profile_setting *s = profile_registry_settings; s->option != NULL; s++)
+        if (copy_setting(cli, s, profile) != CLI_DONE) return CLI_USAGE;
+    const char *url = json_string_value(json_object_get(profile, "registry"));
+    if (url == NULL) {
+        if (json_object_get(profile, "registry-credentials") == NULL &&
+            json_object_get(profile, "registry-ca") == NULL)
+            return CLI_DONE;
+        return cli_fail(
+            cli, CLI_USAGE,
+            "a profile with --registry-credentials or --registry-ca needs --registry URL");
+    }
+    if (strchr(url, '@') != NULL)
+        return cli_fail(cli, CLI_USAGE,
+                        "--registry: a profile holds no password; use --registry-credentials FILE");
+    const char *problem = registry_url_problem(url);
+    return problem == NULL ? CLI_DONE : cli_fail(cli, CLI_USAGE, "%s", problem);
+}
+
 static int copy_settings(struct cli *cli, json_t *profile)
 {
     for (const struct profile_setting *s = profile_settings; s->option != NULL; s++)
         if (copy_setting(cli, s, profile) != CLI_DONE) return CLI_USAGE;
+    if (copy_registry_settings(cli, profile) != CLI_DONE) return CLI_USAGE;
     if (args_has(cli->args, "timeout")) cli_warn(cli, "a profile does not save --timeout");
     if (!profile_names_cluster(profile))
         return cli_fail(cli, CLI_USAGE,
@@ -112,8 +135,11 @@ static int copy_settings(struct cli *cli, json_t *profile)
 
 static const struct option create_options[] = {
     { .name = "use", .kind = OPTION_FLAG, .help = "also make it the current profile" },
+    REGISTRY_OPTIONS,
     { 0 },
 };
+
+static const struct option set_options[] = { REGISTRY_OPTIONS, { 0 } };
 
 static int create(struct cli *cli, json_t *file, const char *name)
 {
@@ -227,6 +253,7 @@ const struct command profile_commands[] = {
       .help =
           "Saves --bootstrap, --controllers, --certs, --ca, --user, --password-file, --sasl-mechanism\n"
           "and --command-config in ~/.config/flotilla/profiles.json. Only the path of a file is saved.\n"
+          "The schema registry and its files are saved too.\n"
           "The first profile becomes the current one, which commands use when they get no address.\n",
       .examples = "flotilla profile create dev --bootstrap localhost:9092\n"
                   "flotilla profile create prod -b kafka1:9092 --ca ca.pem --user ana "
@@ -239,6 +266,7 @@ const struct command profile_commands[] = {
       .summary = "Change a profile",
       .help = "Takes the options that profile create saves. An empty value removes a setting.\n",
       .examples = "flotilla profile set prod --bootstrap kafka1:9092,kafka2:9092\n",
+      .options = set_options,
       .run = run_set },
     { .group = "profile",
       .name = "use",
@@ -251,7 +279,7 @@ const struct command profile_commands[] = {
     { .group = "profile",
       .name = "list",
       .summary = "List the profiles",
-      .help = "With -o json, the path of each password file is shown as well.\n",
+      .help = "With -o json, the path of each password file and the registry are shown as well.\n",
       .examples = "flotilla profile list\n",
       .run = run_list },
     { .group = "profile",

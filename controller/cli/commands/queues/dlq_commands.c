@@ -9,6 +9,7 @@
 #include "controller/cli/client/share_groups.h"
 #include "controller/cli/commands/queues/dead_letters.h"
 #include "controller/cli/commands/records/record_commands.h"
+#include "controller/cli/commands/records/record_printer.h"
 #include "controller/cli/records/record_view.h"
 
 enum {
@@ -42,8 +43,11 @@ static const struct column list_columns[] = {
 
 struct listing {
     struct cli *cli;
-    json_t *rows;
-    size_t count_max, bytes;
+    struct record_printer printer;
+    json_t *rows; /* of the table */
+    FILE *json;   /* with -o json, the array of the letters so far */
+    char *json_text;
+    size_t json_bytes, listed, count_max;
     uint64_t total, by_reason[DEAD_LETTER_REASONS];
 };
 
@@ -59,19 +63,13 @@ static json_t *preview(struct slice bytes)
     return show_text(slice_of(text, n + 3));
 }
 
-static json_t *row_of(struct listing *l, const struct dead_letter *d)
+static json_t *table_row(struct listing *l, const char *topic, int32_t partition,
+                         const struct record *original)
 {
-    char topic[LIMIT_TOPIC_NAME + 1];
-    struct record original = d->copy;
-    original.offset = d->offset;
-    slice_to_text(d->topic, topic, sizeof topic);
-    if (l->cli->is_json) {
-        l->bytes += original.key.n + original.value.n + original.headers.n;
-        return record_tree(topic, d->partition, &original);
-    }
-    return json_pack("{s:o, s:s, s:i, s:I, s:o, s:o}", "time", show_time(original.timestamp_ms),
-                     "topic", topic, "partition", d->partition, "offset", (json_int_t)d->offset,
-                     "key", preview(original.key), "value", preview(original.value));
+    struct record shown = record_printer_decode(&l->printer, topic, partition, original);
+    return json_pack("{s:o, s:s, s:i, s:I, s:o, s:o}", "time", show_time(shown.timestamp_ms),
+                     "topic", topic, "partition", partition, "offset", (json_int_t)shown.offset,
+                     "key", preview(shown.key), "value", preview(shown.value));
 }
 
 static int list_letter(void *arg, const struct dead_letter *d)
@@ -79,28 +77,39 @@ static int list_letter(void *arg, const struct dead_letter *d)
     struct listing *l = arg;
     l->total++;
     l->by_reason[d->reason]++;
-    if (json_array_size(l->rows) == l->count_max || l->bytes > LISTED_BYTES_MAX) return CLI_DONE;
-    json_t *row = row_of(l, d);
+    if (l->listed == l->count_max || ftell(l->json) > LISTED_BYTES_MAX) return CLI_DONE;
+    char topic[LIMIT_TOPIC_NAME + 1];
+    struct record original = d->copy;
+    original.offset = d->offset;
+    slice_to_text(d->topic, topic, sizeof topic);
+    json_t *row = l->cli->is_json ? record_tree(topic, d->partition, &original)
+                                  : table_row(l, topic, d->partition, &original);
     json_object_set_new(row, "attempts", show_id(d->attempts));
     json_object_set_new(row, "reason", json_string(dead_letter_reason_name(d->reason)));
-    json_array_append_new(l->rows, row);
+    if (l->cli->is_json) {
+        if (l->listed > 0) fputc(',', l->json);
+        record_printer_print_tree(&l->printer, row, topic, &original, l->json);
+    } else {
+        json_array_append_new(l->rows, row);
+    }
+    l->listed++;
     return CLI_DONE;
 }
 
-static int show_listing(const struct listing *l, const char *group, const char *topic)
+static int show_listing(struct listing *l, const char *group, const char *topic)
 {
     uint64_t rejected = l->by_reason[DEAD_LETTER_REJECTED];
     uint64_t exhausted = l->by_reason[DEAD_LETTER_DELIVERY_LIMIT];
     size_t listed = json_array_size(l->rows);
     struct config_text text = { 0 };
     if (l->cli->is_json)
-        return cli_show(l->cli,
-                        json_pack("{s:o, s:s, s:I, s:{s:I, s:I}, s:O}", "group",
-                                  show_text(slice_of_text(group)), "dead_letter_topic", topic,
-                                  "total", (json_int_t)l->total, "reasons", "rejected",
-                                  (json_int_t)rejected, "delivery_limit", (json_int_t)exhausted,
-                                  "records", l->rows),
-                        NULL);
+        return record_printer_show(&l->printer,
+                                   json_pack("{s:o, s:s, s:I, s:{s:I, s:I}}", "group",
+                                             show_text(slice_of_text(group)), "dead_letter_topic",
+                                             topic, "total", (json_int_t)l->total, "reasons",
+                                             "rejected", (json_int_t)rejected, "delivery_limit",
+                                             (json_int_t)exhausted),
+                                   "records", l->json_text);
     if (listed > 0) {
         char *table = show_table(l->rows, list_columns);
         config_text_add(&text, "%s\n", table);
@@ -125,8 +134,16 @@ static int run_list(struct cli *cli, const struct args *args)
     struct listing l = { .cli = cli,
                          .rows = json_array(),
                          .count_max = (size_t)args_number(args, "count", COUNT_DEFAULT) };
-    int result = dead_letters_read(cli, b, group, list_letter, &l, &topic);
+    l.json = open_memstream(&l.json_text, &l.json_bytes);
+    ASSERT(l.json != NULL);
+    fputc('[', l.json);
+    int result = record_printer_open_decoding(&l.printer, cli);
+    if (result == CLI_DONE) result = dead_letters_read(cli, b, group, list_letter, &l, &topic);
+    fputc(']', l.json);
+    fclose(l.json);
     if (result == CLI_DONE) result = show_listing(&l, group, topic);
+    record_printer_close(&l.printer);
+    free(l.json_text);
     json_decref(l.rows);
     return result;
 }
@@ -354,6 +371,7 @@ static const struct option list_options[] = {
       .min = 0,
       .max = COUNT_MAX,
       .help = "list at most N records; the totals count all of them. Default: 1000" },
+    RECORD_DECODING_OPTIONS,
     BROKERS_OPTIONS,
     { 0 },
 };

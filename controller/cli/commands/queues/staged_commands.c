@@ -9,6 +9,7 @@
 #include "controller/cli/client/leader_question.h"
 #include "controller/cli/client/scratch.h"
 #include "controller/cli/commands/records/record_commands.h"
+#include "controller/cli/commands/records/record_printer.h"
 #include "controller/cli/commands/records/staged_options.h"
 #include "controller/cli/records/record_view.h"
 #include "controller/cli/views/status_view.h"
@@ -212,13 +213,29 @@ static int run_list(struct cli *cli, const struct args *args)
 
 struct shown {
     const char *topic;
-    json_t *record; /* NULL if it has left the log meanwhile */
+    bool is_json;
+    struct record_printer printer;
+    /* For the table, and for -o json. Both are NULL if it has left the log meanwhile. */
+    json_t *record;
+    char *json;
 };
 
 static bool on_shown_record(void *arg, struct consume_range *range, const struct record *record)
 {
     struct shown *shown = arg;
-    shown->record = record_tree(shown->topic, range->partition, record);
+    if (shown->is_json) {
+        size_t size_bytes;
+        FILE *out = open_memstream(&shown->json, &size_bytes);
+        ASSERT(out != NULL);
+        record_printer_print_tree(&shown->printer,
+                                  record_tree(shown->topic, range->partition, record), shown->topic,
+                                  record, out);
+        fclose(out);
+    } else {
+        struct record decoded =
+            record_printer_decode(&shown->printer, shown->topic, range->partition, record);
+        shown->record = record_tree(shown->topic, range->partition, &decoded);
+    }
     return false;
 }
 
@@ -232,31 +249,37 @@ static void add_record_field(struct config_text *text, const json_t *record, con
     free(value);
 }
 
-static int show_message(struct offsets *topic, const struct staged *m)
+static int print_message(struct cli *cli, const struct staged *m, struct shown *shown)
 {
-    struct cli *cli = topic->cli;
-    struct shown shown = { .topic = topic->topic };
-    struct consume_range range = { .partition = m->partition,
-                                   .position = m->is.offset,
-                                   .end = m->is.offset + 1 };
-    int result = consume_ranges(topic, &range, 1, on_shown_record, &shown);
-    if (result != CLI_DONE) {
-        json_decref(shown.record);
-        return result;
-    }
     json_t *tree = message_tree(m);
-    json_object_set_new(tree, "record", shown.record != NULL ? shown.record : json_null());
-    if (cli->is_json) return cli_show(cli, tree, NULL);
+    if (cli->is_json)
+        return record_printer_show(&shown->printer, tree, "record",
+                                   shown->json != NULL ? shown->json : "null");
     struct config_text text = { 0 };
     json_t *rows = json_pack("[o]", tree);
     char *table = show_table(rows, message_columns);
     config_text_add(&text, "%s\n", table);
     free(table);
-    add_record_field(&text, shown.record, "key");
-    add_record_field(&text, shown.record, "headers");
-    add_record_field(&text, shown.record, "value");
+    add_record_field(&text, shown->record, "key");
+    add_record_field(&text, shown->record, "headers");
+    add_record_field(&text, shown->record, "value");
     json_decref(rows);
     return cli_print(cli, config_text_take(&text));
+}
+
+static int show_message(struct offsets *topic, const struct staged *m)
+{
+    struct shown shown = { .topic = topic->topic, .is_json = topic->cli->is_json };
+    struct consume_range range = { .partition = m->partition,
+                                   .position = m->is.offset,
+                                   .end = m->is.offset + 1 };
+    int result = record_printer_open_decoding(&shown.printer, topic->cli);
+    if (result == CLI_DONE) result = consume_ranges(topic, &range, 1, on_shown_record, &shown);
+    if (result == CLI_DONE) result = print_message(topic->cli, m, &shown);
+    record_printer_close(&shown.printer);
+    json_decref(shown.record);
+    free(shown.json);
+    return result;
 }
 
 static int run_show(struct cli *cli, const struct args *args)
@@ -434,7 +457,7 @@ static const struct option list_options[] = {
     { 0 },
 };
 
-static const struct option show_options[] = { BROKERS_OPTIONS, { 0 } };
+static const struct option show_options[] = { RECORD_DECODING_OPTIONS, BROKERS_OPTIONS, { 0 } };
 
 #define KEY_OPTION                                                                                 \
     { .name = "key",                                                                               \

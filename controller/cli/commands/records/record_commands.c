@@ -3,8 +3,8 @@
 #include "common/base/assert.h"
 #include "controller/cli/arguments/start_at.h"
 #include "controller/cli/client/brokers.h"
-#include "controller/cli/client/decoding.h"
 #include "controller/cli/client/topic_set.h"
+#include "controller/cli/commands/records/record_printer.h"
 #include "controller/cli/commands/records/staged_options.h"
 #include "controller/cli/records/partitioner.h"
 
@@ -201,21 +201,7 @@ static const struct option consume_options[] = {
       .letter = 'i',
       .kind = OPTION_FLAG,
       .help = "make the --grep options ignore case, except in the names of headers and fields" },
-    { .name = "decode",
-      .kind = OPTION_FLAG,
-      .help =
-          "detect the format of keys and values, and print them as text or JSON. What cannot be decoded is printed as hex, with a warning. The format options and --registry imply it" },
-    { .name = "key-format",
-      .kind = OPTION_CHOICE,
-      .value = "FORMAT",
-      .choices = FORMAT_CHOICES,
-      .help = "decode keys in this format. Default: auto" },
-    { .name = "value-format",
-      .kind = OPTION_CHOICE,
-      .value = "FORMAT",
-      .choices = FORMAT_CHOICES,
-      .help = "decode values in this format. Default: auto" },
-    REGISTRY_OPTIONS,
+    RECORD_DECODING_OPTIONS,
     TOPIC_SET_REGEX_OPTION,
     BROKERS_OPTIONS,
     { 0 },
@@ -245,7 +231,7 @@ const struct command record_commands[] = {
           "partitions had when it started, unless --follow is given. With -o json, each line is an object\n"
           "with topic, partition, offset, timestamp_ms, key, value and headers; bytes that are not UTF-8\n"
           "appear as key_base64 or value_base64. Compressed batches are decompressed. --decode adds\n"
-          "value_format and value_decoded, or value_error, and the same for the key.\n",
+          "value_format, value_decoded and value_type, or value_error, and the same for the key.\n",
       .examples =
           "flotilla consume orders\n"
           "flotilla consume orders --from -10 --partition 0\n"

@@ -477,13 +477,17 @@ static bool matches_anywhere(struct candidate *r, const struct condition *c)
     for (struct record_header h; record_header_next(&headers, &h);)
         if (text_matcher_matches(&c->matcher, h.key) || bytes_match(r, c, h.value)) return true;
     for (enum record_part part = RECORD_KEY; part <= RECORD_VALUE; part++)
-        if (part_matches(r, c, part)) return true;
+        if (part_matches(r, c, part) ||
+            text_matcher_matches(&c->matcher, slice_of_text(r->parts[part].type)))
+            return true;
     return false;
 }
 
 static bool has_field(struct candidate *r, struct condition *c)
 {
     const struct decoded *d = decoded_part(r, RECORD_VALUE);
+    if (d->type != NULL && slice_equal_text(c->name, "@type"))
+        return field_is_accepted(c, slice_of_text(d->type), true);
     bool is_number = data_format_width(d->format) > 0;
     if (d->reason == NULL && d->text.n > 0 &&
         (!d->is_json || (is_number && !slice_equal_text(c->name, "$"))))

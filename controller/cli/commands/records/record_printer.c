@@ -4,6 +4,7 @@
 
 #include "common/base/assert.h"
 #include "controller/cli/client/decoding.h"
+#include "controller/cli/commands/records/decoded_tree.h"
 #include "controller/cli/commands/records/record_commands.h"
 #include "controller/cli/commands/records/record_search.h"
 #include "controller/cli/records/record_view.h"
@@ -12,18 +13,19 @@ enum { WARNINGS_MAX = 10 };
 
 static const char *const part_names[] = { [RECORD_KEY] = "key", [RECORD_VALUE] = "value" };
 
-static int open_decoding(struct record_printer *p)
+static int open_decoding(struct record_printer *p, bool is_searching)
 {
     static const char *const options[] = { "key-format", "value-format" };
     const struct args *args = p->cli->args;
-    p->is_decoding = args_has(args, "decode") || args_has(args, "registry");
+    p->is_decoding =
+        args_has(args, "decode") || args_has(args, "registry") || p->cli->opts->relay != NULL;
     for (enum record_part part = RECORD_KEY; part <= RECORD_VALUE; part++) {
         bool is_known =
             data_format_parse(args_text(args, options[part], "auto"), &p->decoding.formats[part]);
         ASSERT(is_known); /* the parser has checked the choice */
         p->is_decoding |= args_has(args, options[part]);
     }
-    if (!p->is_decoding && !record_search_is_wanted(args)) return CLI_DONE;
+    if (!p->is_decoding && !is_searching) return CLI_DONE;
     p->decoding.decoder = cli_decoder(p->cli);
     return p->decoding.decoder != NULL ? CLI_DONE : CLI_USAGE;
 }
@@ -37,7 +39,13 @@ int record_printer_open(struct record_printer *p, struct cli *cli)
         return cli_fail(cli, CLI_USAGE, "--format cannot be combined with --key or -o json");
     if (format != NULL && !record_format_for_output(format, &cli->arena, &p->format, &err))
         return cli_fail(cli, CLI_USAGE, "invalid --format '%s': %s", format, err.text);
-    return open_decoding(p);
+    return open_decoding(p, record_search_is_wanted(cli->args));
+}
+
+int record_printer_open_decoding(struct record_printer *p, struct cli *cli)
+{
+    *p = (struct record_printer){ .cli = cli };
+    return open_decoding(p, false);
 }
 
 void record_printer_close(struct record_printer *p)
@@ -72,22 +80,58 @@ static void print_decoded_members(const char *name, const struct decoded *d, FIL
             print_string(d->text, out);
     }
     if (d->schema[0] != '\0') fprintf(out, ",\"%s_schema\":\"%s\"", name, d->schema);
+    if (d->type == NULL) return;
+    fprintf(out, ",\"%s_type\":", name);
+    print_string(slice_of_text(d->type), out);
 }
 
-static void print_json(struct record_printer *p, const char *topic, int32_t partition,
-                       const struct record *record)
+static void add_console_members(struct record_printer *p, json_t *tree, const char *topic,
+                                const struct record *record)
 {
-    FILE *out = p->cli->opts->out;
-    json_t *tree = record_tree(topic, partition, record);
+    bool is_shortened = false;
+    if (p->page_until_ms == 0)
+        p->page_until_ms = loop_now_ms(&p->cli->loop) + DECODED_TREE_PAGE_MS_MAX;
+    struct decoded_tree_opts opts = { .decoding = &p->decoding,
+                                      .loop = &p->cli->loop,
+                                      .until_ms = p->page_until_ms,
+                                      .bytes_max = DECODED_TREE_SHOWN_BYTES_MAX };
+    json_object_set_new(tree, "decoded", decoded_tree(&opts, topic, record, &is_shortened));
+    json_object_set_new(tree, "is_shortened", json_boolean(is_shortened));
+}
+
+static void begin_object(json_t *take_tree, FILE *out)
+{
     fputc('{', out);
-    json_dumpf(tree, out, JSON_COMPACT | JSON_EMBED);
-    json_decref(tree);
-    for (enum record_part part = RECORD_KEY; p->is_decoding && part <= RECORD_VALUE; part++) {
+    json_dumpf(take_tree, out, JSON_COMPACT | JSON_EMBED);
+    json_decref(take_tree);
+}
+
+void record_printer_print_tree(struct record_printer *p, json_t *take_tree, const char *topic,
+                               const struct record *record, FILE *out)
+{
+    bool is_console = p->cli->opts->relay != NULL;
+    if (is_console) add_console_members(p, take_tree, topic, record);
+    begin_object(take_tree, out);
+    for (enum record_part part = RECORD_KEY; p->is_decoding && !is_console && part <= RECORD_VALUE;
+         part++) {
         struct decoded d;
         record_decode(&p->decoding, topic, record, part, &d);
         print_decoded_members(part_names[part], &d, out);
     }
-    fputs("}\n", out);
+    fputc('}', out);
+}
+
+int record_printer_show(struct record_printer *p, json_t *take_tree, const char *name,
+                        const char *json)
+{
+    if (!p->is_decoding) {
+        json_object_set_new(take_tree, name,
+                            json_loads(json, JSON_DECODE_ANY | JSON_ALLOW_NUL, NULL));
+        return cli_show(p->cli, take_tree, NULL);
+    }
+    begin_object(take_tree, p->cli->opts->out);
+    fprintf(p->cli->opts->out, ",\"%s\":%s}\n", name, json);
+    return cli_flush(p->cli);
 }
 
 /* ---- text ---- */
@@ -100,19 +144,24 @@ static bool prints_part(const struct record_printer *p, enum record_part part)
     return false;
 }
 
-static struct record decoded_record(struct record_printer *p, const char *topic, int32_t partition,
+static void decode_part(struct record_printer *p, const char *topic, int32_t partition,
+                        const struct record *record, enum record_part part, struct record *shown)
+{
+    struct decoded d;
+    if (!p->is_decoding) return;
+    record_decode(&p->decoding, topic, record, part, &d);
+    if (!slice_is_null(d.text)) *(part == RECORD_KEY ? &shown->key : &shown->value) = d.text;
+    if (d.reason != NULL && p->undecoded_n++ < WARNINGS_MAX)
+        cli_warn(p->cli, "%s-%d, at offset %" PRId64 ": cannot decode the %s: %s", topic, partition,
+                 record->offset, part_names[part], d.reason);
+}
+
+struct record record_printer_decode(struct record_printer *p, const char *topic, int32_t partition,
                                     const struct record *record)
 {
     struct record shown = *record;
-    for (enum record_part part = RECORD_KEY; part <= RECORD_VALUE; part++) {
-        struct decoded d;
-        if (!prints_part(p, part)) continue;
-        record_decode(&p->decoding, topic, record, part, &d);
-        if (!slice_is_null(d.text)) *(part == RECORD_KEY ? &shown.key : &shown.value) = d.text;
-        if (d.reason != NULL && p->undecoded_n++ < WARNINGS_MAX)
-            cli_warn(p->cli, "%s-%d, at offset %" PRId64 ": cannot decode the %s: %s", topic,
-                     partition, record->offset, part_names[part], d.reason);
-    }
+    decode_part(p, topic, partition, record, RECORD_KEY, &shown);
+    decode_part(p, topic, partition, record, RECORD_VALUE, &shown);
     return shown;
 }
 
@@ -130,10 +179,14 @@ void record_printer_print(struct record_printer *p, const char *topic, int32_t p
                           const struct record *record)
 {
     if (p->cli->is_json) {
-        print_json(p, topic, partition, record);
+        record_printer_print_tree(p, record_tree(topic, partition, record), topic, record,
+                                  p->cli->opts->out);
+        fputc('\n', p->cli->opts->out);
         return;
     }
-    struct record shown = p->is_decoding ? decoded_record(p, topic, partition, record) : *record;
+    struct record shown = *record;
+    for (enum record_part part = RECORD_KEY; p->is_decoding && part <= RECORD_VALUE; part++)
+        if (prints_part(p, part)) decode_part(p, topic, partition, record, part, &shown);
     if (p->format.parts != NULL)
         record_format_print(&p->format, topic, partition, &shown, p->cli->opts->out);
     else

@@ -6,7 +6,7 @@ import { dateTime, duration, number, plural, sentence } from "../lib/format.js";
 import { openDialog } from "../lib/forms.js";
 import { actionsColumn, numberColumn, table, textColumn } from "../lib/table.js";
 import { badge, button, card, emptyState, toast } from "../lib/widgets.js";
-import { preview, recordContent } from "../topic/record-row.js";
+import { preview, recordContent, shortenedNotice } from "../topic/record-row.js";
 import { replayMany } from "./replay.js";
 
 const PENDING_MAX = 500;
@@ -52,6 +52,7 @@ function replay(group, letter) {
     isWide: true,
     content: [
       h("p", "Only this group gets the record again. The dead letter stays in its topic."),
+      shortenedNotice(letter),
       recordContent(letter),
     ],
     async submit() {
@@ -74,7 +75,7 @@ function deadLettersCard(view, group) {
       ...placeColumns(),
       { ...textColumn("Reason", "reason"), format: words },
       { ...textColumn("Failed at", "timestamp_ms"), format: (ms) => dateTime(ms).slice(0, 19) },
-      { title: "Value", cell: (row) => preview(row, "value", 40) },
+      { title: "Value", cell: (row) => h("div.clamped.letter", preview(row, "value")) },
       actionsColumn((row) => view.permit(button("Replay", () => replay(group, row), { kind: "quiet" }), "dlq/replay")),
     ],
   });

@@ -5,7 +5,7 @@ import { dateTime, number, sentence } from "../lib/format.js";
 import { openDialog, showDialog } from "../lib/forms.js";
 import { actionsColumn, numberColumn, table, textColumn } from "../lib/table.js";
 import { badge, button, card, figures, toast } from "../lib/widgets.js";
-import { recordContent } from "../topic/record-row.js";
+import { recordContent, shortenedNotice } from "../topic/record-row.js";
 
 const LISTED_MAX = 500;
 const TONES = { delayed: "info", half: "warn", committed: "good" };
@@ -14,11 +14,13 @@ const DECISIONS = {
   cancel: { label: "Discard", kind: "danger", done: "Discarded", effect: "It will never be delivered." },
 };
 
+const content = (record) => [shortenedNotice(record), recordContent(record)];
+
 async function read(topic, id) {
   const { record, state, due_ms: dueMs } = await call("staged/show", { args: [topic, id] });
   showDialog(`Message ${id}`, [
     dueMs !== null && h("p", `${state === "half" ? "Its next check is" : "It is due"} at ${dateTime(dueMs)}.`),
-    record ? recordContent(record) : h("p", "Its record is no longer in the topic."),
+    record ? content(record) : h("p", "Its record is no longer in the topic."),
   ]);
 }
 
@@ -30,7 +32,7 @@ async function decide(topic, id, name, onDecided) {
     action: decision.label,
     kind: decision.kind,
     isWide: true,
-    content: [h("p", `${decision.effect} This cannot be undone.`), record && recordContent(record)],
+    content: [h("p", `${decision.effect} This cannot be undone.`), record && content(record)],
     async submit() {
       await call(`staged/${name}`, { args: [topic, id] });
       toast(`${decision.done} the message.`);

@@ -6,7 +6,7 @@ import { formatLabel } from "./record-formats.js";
 
 /**
  * @typedef {"key" | "value"} Part
- * @typedef {{format: string, is_json?: boolean, text?: string, schema?: string, reason?: string}} Decoded
+ * @typedef {{format: string, is_json?: boolean, text?: string, schema?: string, type?: string, reason?: string}} Decoded
  * The controller sends bytes that are not UTF-8 under `key_base64` or `value_base64`.
  * @typedef {{key?: ?string, key_base64?: string, value?: ?string, value_base64?: string,
  *   decoded?: {key: ?Decoded, value: ?Decoded}}} Holder a record or a header
@@ -32,7 +32,7 @@ export function bytesOf(holder, part) {
 const hex = (data, separator) => Array.from(data, (byte) => HEX_DIGITS[byte]).join(separator);
 
 /**
- * How a part is shown, or null if it is null. Headers and the records of other pages are not decoded.
+ * How a part is shown, or null if it is null. Headers are not decoded.
  * @type {(holder: Holder, part: Part) => ?Decoded}
  */
 function decodedOf(holder, part) {
@@ -86,11 +86,13 @@ function hexDump(data) {
 export function preview(holder, part, characters = PREVIEW_CHARACTERS) {
   const decoded = decodedOf(holder, part);
   if (!decoded) return h("span.remark", "null");
-  const { format, reason } = decoded;
+  const { format, reason, type } = decoded;
   const data = format === "hex" && bytesOf(holder, part);
   const text = data ? hex(data.subarray(0, characters / 3), " ") : readableText(holder, part);
   const label = reason ? "Not decoded" : format !== "text" && format !== "json" && formatLabel(format);
-  return h(reason ? "code.warn" : "code.plain", { "data-format": label, title: reason }, visible(text.slice(0, characters)));
+  return h(reason ? "code.warn" : "code.plain", {
+    "data-format": label, "data-type": type?.split(".").at(-1), title: reason ?? type,
+  }, visible(text.slice(0, characters)));
 }
 
 /** @type {(holder: Holder, part: Part) => any} */
@@ -113,6 +115,7 @@ function describedPayload(record, part) {
   const decoded = record.decoded?.[part];
   const facts = decoded && [
     formatLabel(decoded.format),
+    decoded.type,
     decoded.schema && `schema ${decoded.schema}`,
     !record.is_shortened && bytes(bytesOf(record, part)?.length),
   ];

@@ -83,6 +83,7 @@ function jsonLine(record, decodedParts) {
       ? `"${part}_error":${JSON.stringify(shown.reason)}`
       : `"${part}_format":"${shown.format}","${part}_decoded":${json}`);
     if (shown.schema) members.push(`"${part}_schema":${JSON.stringify(shown.schema)}`);
+    if (shown.type) members.push(`"${part}_type":${JSON.stringify(shown.type)}`);
   }
   return `{${members.join(",")}}\n`;
 }

@@ -38,6 +38,10 @@ export function transactionNotice(record) {
   return state && notice(state.meaning, state.tone);
 }
 
+/** @param {TopicRecord} record */
+export const shortenedNotice = (record) =>
+  record.is_shortened && notice("This record is large, so only a part of it is shown here.", "warn");
+
 /** @type {(record: TopicRecord, context: Context, kind?: string) => HTMLElement[]} */
 export function recordActions(record, { view, formats, onProduced }, kind) {
   /** @type {(label: string, run: () => Promise<void> | void) => HTMLElement} */
@@ -59,7 +63,7 @@ export function recordActions(record, { view, formats, onProduced }, kind) {
 function details(record, context) {
   return h("tr.details", h("td", { colspan: 4 },
     transactionNotice(record),
-    record.is_shortened && notice("This record is large, so only a part of it is shown here.", "warn"),
+    shortenedNotice(record),
     recordContent(record),
     h("div.record-actions", h("a", { href: addressOf(record) }, "Open"), recordActions(record, context, "quiet"))));
 }

@@ -97,3 +97,12 @@ TEST(every_builtin_protobuf_file_can_be_imported)
     }
     assert_true(n > 0);
 }
+
+TEST(record_in_a_union_of_several_records_is_named)
+{
+    const char *schema =
+        "{'type':'array','items':['null',{'type':'record','name':'x.A','fields':[]},"
+        "{'type':'record','name':'B','fields':[{'name':'a','type':['null','x.A']}]}]}";
+    assert_string_equal(shown(schema, BYTES("\6\0\2\4\2\0")),
+                        "[null,{\"@type\":\"x.A\"},{\"@type\":\"B\",\"a\":{}}]");
+}
