@@ -114,7 +114,7 @@ add_library(re2_shim STATIC common/regex/re2_shim.cc)
 set_target_properties(re2_shim PROPERTIES CXX_STANDARD 17
                       COMPILE_OPTIONS "-O2;-Wall;-fstack-protector-strong")
 target_link_libraries(re2_shim PRIVATE ${RE2_LIBRARY})
-add_library(protobuf_shim STATIC controller/decode/helper/protobuf_shim.cc)
+add_library(protobuf_shim STATIC controller/decode/helper/protobuf_shim.cc controller/decode/helper/protobuf_json.cc)
 set_target_properties(protobuf_shim PROPERTIES CXX_STANDARD 17
                       COMPILE_OPTIONS "-O1;-Wall;-fstack-protector-strong")
 target_link_libraries(protobuf_shim PRIVATE PkgConfig::PROTOBUF)
@@ -255,7 +255,7 @@ flotilla_library(cli_security    DIR controller/cli/commands/security    LIBS cl
 flotilla_library(cli_records     DIR controller/cli/commands/records     LIBS cli_client regex)
 flotilla_library(cli_transaction DIR controller/cli/commands/transaction LIBS cli_client)
 flotilla_library(cli_operations  DIR controller/cli/commands/operations  LIBS cli_client)
-flotilla_library(cli_topic       DIR controller/cli/commands/topic       LIBS cli_operations)
+flotilla_library(cli_topic       DIR controller/cli/commands/topic       LIBS cli_operations cli_records)
 flotilla_library(cli_cluster     DIR controller/cli/commands/cluster     LIBS cli_topic cli_security)
 flotilla_library(cli_group       DIR controller/cli/commands/group       LIBS cli_topic)
 flotilla_library(cli_queues      DIR controller/cli/commands/queues      LIBS cli_group cli_records)

@@ -27,6 +27,14 @@ enum setting {
     HOST_CHECK,
     CERTIFICATE_CHECK,
     PROVIDERS,
+    /* The settings from here on do not concern the connection to the brokers. */
+    REGISTRY_URLS,
+    REGISTRY_LOGIN_SOURCE,
+    REGISTRY_USER_INFO,
+    REGISTRY_TOKEN,
+    REGISTRY_TRUST_PATH,
+    REGISTRY_TRUST_PEM,
+    REGISTRY_TRUST_PASSWORD,
     SETTINGS
 };
 
@@ -64,6 +72,17 @@ static const struct key {
     { "ssl.endpoint.identification.algorithm", HOST_CHECK, BOTH },
     { "enable.ssl.certificate.verification", CERTIFICATE_CHECK, LIBRDKAFKA },
     { "config.providers", PROVIDERS, JAVA },
+    { "schema.registry.url", REGISTRY_URLS, BOTH },
+    { "basic.auth.credentials.source", REGISTRY_LOGIN_SOURCE, BOTH },
+    { "schema.registry.basic.auth.credentials.source", REGISTRY_LOGIN_SOURCE, BOTH },
+    { "basic.auth.user.info", REGISTRY_USER_INFO, BOTH },
+    { "schema.registry.basic.auth.user.info", REGISTRY_USER_INFO, BOTH },
+    { "bearer.auth.token", REGISTRY_TOKEN, BOTH },
+    { "schema.registry.bearer.auth.token", REGISTRY_TOKEN, BOTH },
+    { "schema.registry.ssl.truststore.location", REGISTRY_TRUST_PATH, BOTH },
+    { "schema.registry.ssl.ca.location", REGISTRY_TRUST_PATH, BOTH },
+    { "schema.registry.ssl.truststore.certificates", REGISTRY_TRUST_PEM, BOTH },
+    { "schema.registry.ssl.truststore.password", REGISTRY_TRUST_PASSWORD, BOTH },
 };
 
 /* The last value that the file gives each setting. */
@@ -124,7 +143,7 @@ static bool read_values(struct slice text, char *to, struct values *out, struct 
 
 static bool check_placeholders(const struct values *v, struct err *err)
 {
-    for (const struct value *value = v->of; value < v->of + SETTINGS; value++)
+    for (const struct value *value = v->of; value < v->of + REGISTRY_URLS; value++)
         if (v->of[PROVIDERS].text != NULL && value->text != NULL &&
             strstr(value->text, "${") != NULL)
             return refuse(err, value->key,
@@ -177,6 +196,18 @@ static struct client_store store_of(const struct value *pem, const struct value 
     return (struct client_store){ .setting = path->key, .path = path->text, .password = password };
 }
 
+static struct client_registry registry_of(const struct value *of)
+{
+    return (struct client_registry){
+        .urls = of[REGISTRY_URLS].text,
+        .user_info = of[REGISTRY_USER_INFO].text,
+        .token = of[REGISTRY_TOKEN].text,
+        .inherits_login = is(&of[REGISTRY_LOGIN_SOURCE], "SASL_INHERIT"),
+        .trust = store_of(&of[REGISTRY_TRUST_PEM], &of[REGISTRY_TRUST_PATH],
+                          of[REGISTRY_TRUST_PASSWORD].text),
+    };
+}
+
 static bool take_stores(const struct values *v, struct client_properties *p, struct err *err)
 {
     const struct value *of = v->of, *keystore = &of[KEYSTORE_PATH];
@@ -227,6 +258,8 @@ static bool interpret(const struct values *v, struct client_properties *p, struc
     if ((uses_sasl && !take_login(v, p, err)) || (p->uses_tls && !take_stores(v, p, err)))
         return false;
     p->has_secret = p->password != NULL || p->key.pem != NULL || p->key.password != NULL;
+    p->registry = registry_of(v->of);
+    p->has_secret |= p->registry.user_info != NULL || p->registry.token != NULL;
     p->warning = warning_of(v, p);
     return true;
 }

@@ -17,8 +17,18 @@ struct client_store {
     const char *key_password; /* ssl.key.password; may be NULL */
 };
 
+/* The schema registry, in the keys of Confluent's serializers. */
+struct client_registry {
+    const char *urls;      /* separated by commas */
+    const char *user_info; /* USER:PASSWORD */
+    const char *token;
+    bool inherits_login; /* from SASL */
+    struct client_store trust;
+};
+
 /* A text that is absent is NULL. All texts live until client_properties_close. */
 struct client_properties {
+    struct client_registry registry;
     const char *bootstrap;
     bool uses_tls;
     bool skips_host_check; /* only with TLS */

@@ -1,7 +1,8 @@
 /* A log can only be read forwards, so a step reads windows:
  *
- * 1. Cut a window from the oldest or the newest end of a range. A search takes the ranges in turn.
- *    Browsing needs few records of each, and reads the windows of all ranges together.
+ * 1. Cut a window from the oldest or the newest end of a range. A search takes the ranges in turn,
+ *    several at once if their windows are small. Browsing needs few records of each, and reads the
+ *    windows of all ranges together.
  * 2. Read it, and keep the best `count` matches of the step.
  * 3. Take the window off its range, and size the next one by the bytes that this one had.
  * 4. After a pass over all ranges, stop if `count` records are kept. Stop at any time if the step's
@@ -22,6 +23,7 @@ enum {
     STEP_BYTES = 32 << 20,
     /* Responses pass through the controller's event loop, which copies each in one piece. */
     FETCH_BYTES = 1 << 20,
+    BROWSING_PARTITION_BYTES_MIN = 64 << 10,
     KEPT_BYTES_MAX = 16 << 20, /* unless a single record is larger */
     WINDOW_BYTES = 8 << 20,
     WINDOW_FIRST = 1000,
@@ -60,6 +62,8 @@ struct step {
     struct loop *loop;
     struct progress progress[SCAN_RANGES_MAX];
     struct consume_range windows[SCAN_RANGES_MAX]; /* by range */
+    struct fetch_plan plan;
+    double bytes_per_offset; /* in the last windows; 0 if that is not known */
     size_t kept_bytes, fetched_bytes, windows_bytes;
     uint64_t until_ms, windows_until_ms;
     bool has_dropped;
@@ -258,17 +262,46 @@ static int read_windows(struct step *t, uint32_t first, uint32_t n)
 {
     struct record_scan *s = t->scan;
     uint64_t now_ms = loop_now_ms(t->loop);
-    struct consume_budget budget = { .fetch_bytes = FETCH_BYTES,
+    struct consume_budget budget = { .plan = &t->plan,
                                      .bytes = STEP_BYTES,
                                      .until_ms = now_ms + WINDOWS_FETCH_MS };
     t->windows_until_ms = now_ms + WINDOWS_MS_MAX;
     t->windows_bytes = 0;
     for (uint32_t i = first; i < first + n; i++) open_window(t, i);
     int failed = consume_step(s->at, &t->windows[first], n, &budget, on_record, t);
-    for (uint32_t i = first; i < first + n; i++) close_window(t, i);
+    int64_t offsets_n = 0;
+    for (uint32_t i = first; i < first + n; i++) {
+        offsets_n += t->windows[i].position - t->progress[i].window_begin;
+        close_window(t, i);
+    }
+    if (offsets_n > 0) t->bytes_per_offset = (double)t->windows_bytes / (double)offsets_n;
     t->fetched_bytes += budget.fetched_bytes;
     s->throttle_ms = budget.throttle_ms;
     return failed;
+}
+
+/* How many of the next ranges to read at once. Small windows would each cost a round trip. */
+static uint32_t ranges_together(const struct step *t)
+{
+    const struct record_scan *s = t->scan;
+    if (record_filter_is_empty(s->filter)) return s->ranges_n;
+    uint32_t n = 0;
+    for (double bytes = 0; t->bytes_per_offset > 0 && s->next_range + n < s->ranges_n; n++) {
+        const struct scan_range *r = &s->ranges[s->next_range + n];
+        int64_t window = r->window > 0 ? r->window : WINDOW_FIRST;
+        bytes +=
+            t->bytes_per_offset * (double)(window < r->end - r->begin ? window : r->end - r->begin);
+        if (bytes > WINDOW_BYTES) break;
+    }
+    return n > 0 ? n : 1;
+}
+
+static struct fetch_plan plan_of(const struct record_scan *s)
+{
+    int32_t bytes =
+        record_filter_is_empty(s->filter) ? FETCH_BYTES / (int32_t)s->ranges_n : FETCH_BYTES;
+    if (bytes < BROWSING_PARTITION_BYTES_MIN) bytes = BROWSING_PARTITION_BYTES_MIN;
+    return (struct fetch_plan){ .fetch_bytes = FETCH_BYTES, .partition_bytes = bytes };
 }
 
 /* ---- the step ---- */
@@ -321,9 +354,10 @@ int record_scan_step(struct record_scan *s)
         t->progress[i] = (struct progress){ .dropped = NO_OFFSET,
                                             .order_ms = INT64_MIN,
                                             .ceiling_ms = INT64_MAX };
-    uint32_t together = record_filter_is_empty(s->filter) ? s->ranges_n : 1;
+    t->plan = plan_of(s);
     int failed;
     do {
+        uint32_t together = ranges_together(t);
         failed = read_windows(t, s->next_range, together);
         s->next_range = (s->next_range + together) % s->ranges_n;
     } while (failed == CLI_DONE && !is_over(t));

@@ -10,6 +10,8 @@
 
 #include "common/base/assert.h"
 #include "controller/cli/client/decoding.h"
+#include "controller/cli/commands/records/decoded_tree.h"
+#include "controller/cli/commands/records/topic_position.h"
 #include "controller/cli/records/record_view.h"
 #include "controller/console/record_scan.h"
 #include "controller/console/views.h"
@@ -17,11 +19,10 @@
 enum {
     CURSOR_PARTITIONS_MAX = 2000, /* so that a cursor fits into a request */
     /* These two limit a key, a value, their decoded text, and all headers of a record. */
-    SHOWN_BYTES_MAX = 32 << 10,
+    SHOWN_BYTES_MAX = DECODED_TREE_SHOWN_BYTES_MAX,
     WHOLE_BYTES_MAX = 16 << 20,
     HEADERS_MAX = 10000, /* each takes hundreds of bytes as a JSON object */
     SHOWN_HEADERS_MAX = 100,
-    DECODING_MS_MAX = 10000,
 };
 
 struct page {
@@ -36,10 +37,8 @@ struct page {
     int64_t *ends;     /* by partition, before the scan; NULL if the request had ranges */
     uint32_t partitions_n;
     bool is_whole;
-    uint64_t decoding_until_ms;
+    struct decoded_tree_opts showing;
 };
-
-static const char *const part_names[] = { [RECORD_KEY] = "key", [RECORD_VALUE] = "value" };
 
 static bool is_set(const struct page *p, const char *name)
 {
@@ -125,12 +124,15 @@ static int find_ranges(struct page *p, const struct start_at *from, const struct
     struct consume_range *found = arena_array(&p->cli->arena, n, sizeof *found);
     p->ends = arena_array(&p->cli->arena, p->partitions_n, sizeof *p->ends);
     ASSERT(found != NULL && p->ends != NULL);
-    int failed = CLI_DONE;
+    enum counted_records counted = p->scan.shows_aborted ? COUNT_ALL : COUNT_UNLESS_ABORTED;
+    struct topic_position start;
+    int failed = topic_position_find(&start, &p->at, from, counted);
     for (uint32_t i = 0; failed == CLI_DONE && i < n; i++) {
         found[i].partition = p->at.only >= 0 ? p->at.only : (int32_t)i;
-        failed = find_begin(p, &found[i], from);
+        failed = find_begin(p, &found[i], topic_position_in(&start, found[i].partition));
     }
-    if (failed == CLI_DONE) failed = consume_limit(&p->at, found, n, until);
+    topic_position_close(&start);
+    if (failed == CLI_DONE) failed = topic_position_limit(&p->at, found, n, until, counted);
     for (const struct consume_range *r = found; failed == CLI_DONE && r < found + n; r++) {
         p->ends[r->partition] = r->end;
         if (r->position < r->end)
@@ -172,36 +174,9 @@ static int take_ranges(struct page *p, const json_t *ranges)
 
 /* ---- a record as JSON ---- */
 
-/* Does not split a UTF-8 sequence, so that text stays text. */
 static struct slice shortened(const struct page *p, struct slice bytes, bool *is_shortened)
 {
-    size_t max = p->is_whole ? WHOLE_BYTES_MAX : SHOWN_BYTES_MAX, n = max;
-    if (bytes.n <= max) return bytes;
-    while (n > max - 3 && (bytes.at[n] & 0xc0) == 0x80) n--;
-    *is_shortened = true;
-    return slice_of(bytes.at, n);
-}
-
-static json_t *string_of(struct slice text)
-{
-    return json_stringn((const char *)text.at, text.n);
-}
-
-/* The page makes text, JSON and hex from the bytes, so those are not sent twice. */
-static json_t *decoded_tree(const struct page *p, const struct record *record,
-                            enum record_part part, bool *is_shortened)
-{
-    struct decoded d = { .format = FORMAT_HEX, .reason = "decoding this page took too long" };
-    if (slice_is_null(part == RECORD_KEY ? record->key : record->value)) return json_null();
-    if (loop_now_ms(&p->cli->loop) < p->decoding_until_ms)
-        record_decode(&p->decoding, p->at.topic, record, part, &d);
-    json_t *tree =
-        json_pack("{s:s, s:b}", "format", data_format_name(d.format), "is_json", d.is_json);
-    if (d.format != FORMAT_TEXT && d.format != FORMAT_JSON && d.format != FORMAT_HEX)
-        json_object_set_new(tree, "text", string_of(shortened(p, d.text, is_shortened)));
-    if (d.schema[0] != '\0') json_object_set_new(tree, "schema", json_string(d.schema));
-    if (d.reason != NULL) json_object_set_new(tree, "reason", show_text(slice_of_text(d.reason)));
-    return tree;
+    return decoded_tree_shorten(bytes, p->showing.bytes_max, is_shortened);
 }
 
 static json_t *tree_of(const struct page *p, const struct scan_record *kept)
@@ -213,11 +188,9 @@ static json_t *tree_of(const struct page *p, const struct scan_record *kept)
     if (is_shortened) shown.headers.n = 0;
     shown.key = shortened(p, record->key, &is_shortened);
     shown.value = shortened(p, record->value, &is_shortened);
-    json_t *tree = record_tree(p->at.topic, kept->partition, &shown), *decoded = json_object();
-    for (enum record_part part = RECORD_KEY; part <= RECORD_VALUE; part++)
-        json_object_set_new(decoded, part_names[part],
-                            decoded_tree(p, record, part, &is_shortened));
-    json_object_set_new(tree, "decoded", decoded);
+    json_t *tree = record_tree(p->at.topic, kept->partition, &shown);
+    json_object_set_new(tree, "decoded",
+                        decoded_tree(&p->showing, p->at.topic, record, &is_shortened));
     json_object_set_new(tree, "size_bytes",
                         json_integer((json_int_t)record->key.n + (json_int_t)record->value.n));
     json_object_set_new(tree, "is_shortened", json_boolean(is_shortened));
@@ -265,7 +238,12 @@ static json_t *result_of(struct page *p)
     const struct record_scan *s = &p->scan;
     const struct record_filter_doubts *doubts = record_filter_doubts(s->filter);
     json_t *records = json_array(), *ranges = ranges_tree(p);
-    p->decoding_until_ms = loop_now_ms(&p->cli->loop) + DECODING_MS_MAX;
+    p->showing = (struct decoded_tree_opts){
+        .decoding = &p->decoding,
+        .loop = &p->cli->loop,
+        .until_ms = loop_now_ms(&p->cli->loop) + DECODED_TREE_PAGE_MS_MAX,
+        .bytes_max = p->is_whole ? WHOLE_BYTES_MAX : SHOWN_BYTES_MAX,
+    };
     for (uint32_t i = 0; i < s->records_n; i++)
         json_array_append_new(records, tree_of(p, &s->records[i]));
     json_t *result =

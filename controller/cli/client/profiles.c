@@ -21,6 +21,13 @@ const struct profile_setting profile_settings[] = {
     { 0 },
 };
 
+const struct profile_setting profile_registry_settings[] = {
+    { "registry", .is_path = false },
+    { "registry-credentials", .is_path = true },
+    { "registry-ca", .is_path = true },
+    { 0 },
+};
+
 /* NULL if the user has no home directory. */
 static char *file_path(struct cli *cli)
 {
@@ -31,9 +38,9 @@ static char *file_path(struct cli *cli)
     return arena_printf(&cli->arena, "%s/.config/flotilla/profiles.json", home);
 }
 
-static bool is_setting(const char *key)
+static bool is_in(const struct profile_setting *settings, const char *key)
 {
-    for (const struct profile_setting *s = profile_settings; s->option != NULL; s++)
+    for (const struct profile_setting *s = settings; s->option != NULL; s++)
         if (strcmp(s->option, key) == 0) return true;
     return false;
 }
@@ -60,7 +67,8 @@ static bool check_file(json_t *file, struct err *err)
         {
             err_set(err, "profile %s: \"%s\" is not a setting, or its value is not a string", name,
                     key);
-            if (!is_setting(key) || !json_is_string(value)) return false;
+            bool is_setting = is_in(profile_settings, key) || is_in(profile_registry_settings, key);
+            if (!is_setting || !json_is_string(value)) return false;
         }
         err_set(err, "profile %s has neither \"bootstrap\" nor \"controllers\"", name);
         if (!profile_names_cluster(profile)) return false;
@@ -120,15 +128,17 @@ static bool is_replaced(const char *assignment)
     return false;
 }
 
-static void use_profile(struct cli *cli, const json_t *profile)
+/* `name` is "" for one that is not in the file. */
+static void use_profile(struct cli *cli, const char *name, const json_t *profile)
 {
     char *const *inherited = cli->opts->environment;
     size_t inherited_n = 0, n = 0;
     while (inherited[inherited_n] != NULL) inherited_n++;
     char **environment =
-        arena_array(&cli->arena, json_object_size(profile) + inherited_n + 1, sizeof(char *));
+        arena_array(&cli->arena, json_object_size(profile) + inherited_n + 2, sizeof(char *));
     struct cli_opts *opts = arena_alloc(&cli->arena, sizeof *opts);
     ASSERT(environment != NULL && opts != NULL);
+    environment[n++] = arena_printf(&cli->arena, "FLOTILLA_PROFILE=%s", name);
     for (const struct profile_setting *s = profile_settings; s->option != NULL; s++) {
         const char *value = json_string_value(json_object_get(profile, s->option));
         if (value != NULL)
@@ -169,7 +179,7 @@ static int select_named(struct cli *cli)
     int result = CLI_DONE;
     cli->uses_profile = profile != NULL;
     if (profile != NULL)
-        use_profile(cli, profile);
+        use_profile(cli, name, profile);
     else if (name != NULL)
         result =
             cli_fail(cli, CLI_USAGE, "no profile is named %s; see flotilla profile list", name);
@@ -196,7 +206,7 @@ static int select_file_addresses(struct cli *cli)
     json_t *profile = json_object();
     json_object_set_new(profile, "bootstrap", json_string_nocheck(file->bootstrap));
     json_object_set_new(profile, "command-config", json_string_nocheck(path));
-    use_profile(cli, profile);
+    use_profile(cli, is_paired ? cli_variable(cli, "FLOTILLA_PROFILE") : "", profile);
     cli->uses_profile = true;
     json_decref(profile);
     return CLI_DONE;
@@ -214,4 +224,15 @@ int profiles_select(struct cli *cli)
     if (is_local(cli->args)) return CLI_DONE;
     int result = select_named(cli);
     return result == CLI_DONE ? select_file_addresses(cli) : result;
+}
+
+const char *profiles_selected_setting(struct cli *cli, const char *option)
+{
+    const char *name = cli->uses_profile ? cli_variable(cli, "FLOTILLA_PROFILE") : NULL;
+    json_t *file = name != NULL && name[0] != '\0' ? profiles_load(cli) : NULL;
+    const json_t *profile = json_object_get(json_object_get(file, "profiles"), name);
+    const char *value = json_string_value(json_object_get(profile, option));
+    if (value != NULL) value = arena_text(&cli->arena, slice_of_text(value));
+    json_decref(file);
+    return value;
 }

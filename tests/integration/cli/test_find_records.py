@@ -205,6 +205,30 @@ def test_aborted_records_are_hidden_or_marked_and_open_transactions_hide_nothing
         assert cluster.run("consume", "ledger", "--grep", "x", *words).stderr == ""
 
 
+def test_last_records_are_counted_without_markers_and_aborted_records(cluster, console):
+    fill_topic(cluster, "tail", [], partitions=2)
+    cluster.flotilla("produce", "tail", "--partition", 0, stdin="a\nb\nc\nd\ne\nf\n")
+    producer = RawProducer(cluster.bootstrap, "tailor")
+    find_coordinator(cluster.bootstrap, "tailor")
+    assert producer.init() == 0
+    for value, commit in ((b"g", True), (b"X", False), (b"h", True)):
+        assert (producer.produce("tail", value), producer.end(commit)) == (0, 0)
+
+    def printed(*words):
+        return "".join(cluster.flotilla("consume", "tail", *words).split())
+
+    eventually("the last marker is written", lambda: printed() == "abcdefgh")
+    for count in (1, 2, 3, 5, 8, 9):
+        assert printed("--from", -count) == "abcdefgh"[-count:]
+    assert printed("--from", -3, "--until", -1) == "fg"
+    assert printed("--from", -2, "--isolation", "uncommitted") == "Xh"
+    assert [record["value"] for record in search(console, topic="tail", **{"from": "-2"})] == ["g", "h"]
+    cluster.flotilla("group", "reset", "tailing", "tail", "--to", -2)
+    assert printed("--group", "tailing", "--timeout", "2m") == "gh"
+    cluster.flotilla("topic", "trim", "tail", "--to", -3)
+    assert printed() == "fgh"
+
+
 def test_step_is_bounded_although_small_batches_expand_to_much_data(cluster, console):
     size = 4 << 20
     fill_topic(cluster, "large", [{"value": b"x" * size}] * 20, settings={"compression.type": "zstd"})
@@ -215,6 +239,17 @@ def test_step_is_bounded_although_small_batches_expand_to_much_data(cluster, con
         assert max(page["scanned_bytes"] for page in pages) < 20 * size
     (whole,) = console.call("record/read", topic="large", whole=True)["records"]
     assert (len(whole["value"]), whole["is_shortened"]) == (size, False)
+
+
+def test_wide_topic_takes_far_fewer_fetches_than_it_has_partitions(cluster, console):
+    def fetches():
+        return cluster.metrics("broker1")['requests_total{api="Fetch"}']
+
+    fill_topic(cluster, "wide", [{"value": b"x" * 140_000, "partition": i} for i in range(64)], partitions=64)
+    before = fetches()
+    assert "searched 64" in cluster.run("consume", "wide", "--grep", "y").stderr
+    assert sum(page["scanned_bytes"] for page in steps(console, topic="wide", filter={"grep": "y"})) == 64 * 140_000
+    assert fetches() - before < 64
 
 
 def cpu_ticks(stat):

@@ -12,6 +12,7 @@
 #include "controller/cli/client/share_groups.h"
 #include "controller/cli/client/topic_set.h"
 #include "controller/cli/commands/group/group_positions.h"
+#include "controller/cli/commands/records/topic_position.h"
 #include "proto/gen/api.h"
 
 static const struct exchange offset_commit = EXCHANGE(API_OFFSET_COMMIT, 8);
@@ -113,14 +114,16 @@ static int find_offsets(struct offsets *o, const struct start_at *to,
 {
     uint32_t n = o->place.partitions_n;
     reserve_offsets(o->cli, topic, n);
-    for (int32_t i = 0; i < (int32_t)n; i++) {
+    struct topic_position position;
+    int failed = topic_position_find(&position, o, to, COUNT_UNLESS_ABORTED);
+    for (int32_t i = 0; failed == CLI_DONE && i < (int32_t)n; i++) {
         int64_t offset = 0, end = 0;
         if (o->only >= 0 && i != o->only) continue;
-        int failed = offsets_begin_at(o, i, to, &offset, &end);
-        if (failed != CLI_DONE) return failed;
-        add_offset(topic, rows, i, offset, end);
+        failed = offsets_begin_at(o, i, topic_position_in(&position, i), &offset, &end);
+        if (failed == CLI_DONE) add_offset(topic, rows, i, offset, end);
     }
-    return CLI_DONE;
+    topic_position_close(&position);
+    return failed;
 }
 
 static int find_shifted_offsets(struct offsets *o, struct offset_fetch_topic_result from,

@@ -5,7 +5,7 @@
 #include "common/base/assert.h"
 #include "common/config/topic.h"
 #include "controller/cli/commands/group/group_config.h"
-#include "controller/cli/commands/records/record_commands.h"
+#include "controller/cli/commands/records/topic_position.h"
 
 #define HEADER_PREFIX "__dlq.errors."
 
@@ -99,17 +99,24 @@ static int read_topic(struct reading *r, struct offsets *at, const struct start_
 {
     uint32_t n = at->place.partitions_n;
     struct consume_range *ranges = calloc(n + 1, sizeof *ranges);
-    int failed = CLI_DONE;
     ASSERT(ranges != NULL);
+    struct topic_position start, stop = { 0 };
+    int failed = topic_position_find(&start, at, from, COUNT_ALL);
+    if (failed == CLI_DONE) failed = topic_position_find(&stop, at, until, COUNT_ALL);
     for (uint32_t i = 0; failed == CLI_DONE && i < n; i++) {
         struct consume_range *range = &ranges[i];
         int64_t end;
         range->partition = (int32_t)i;
-        failed = offsets_begin_at(at, range->partition, from, &range->position, &end);
+        failed = offsets_begin_at(at, range->partition, topic_position_in(&start, range->partition),
+                                  &range->position, &end);
         if (failed == CLI_DONE)
-            failed = offsets_begin_at(at, range->partition, until, &range->end, &end);
+            failed =
+                offsets_begin_at(at, range->partition, topic_position_in(&stop, range->partition),
+                                 &range->end, &end);
     }
     if (failed == CLI_DONE) failed = consume_ranges(at, ranges, n, on_record, r);
+    topic_position_close(&start);
+    topic_position_close(&stop);
     free(ranges);
     return failed != CLI_DONE ? failed : r->result;
 }

@@ -25,9 +25,6 @@ enum {
     WAIT_MS = 250,     /* of one Fetch; leaders are asked in turn */
     STEP_WAIT_MS = 10, /* the records exist, unless they lie beyond the last stable offset */
     PAUSE_MS = 100,
-    PARTITION_BYTES = 1 << 20,
-    FETCH_BYTES = 8 << 20,
-    STEP_PARTITION_BYTES_MIN = 64 << 10,
 };
 
 static const struct exchange fetch = EXCHANGE(API_FETCH, 13);
@@ -41,12 +38,14 @@ struct consuming {
     int64_t left;    /* records still to print */
     consume_record_cb on_record;
     void *arg;
-    int32_t partition_bytes; /* of one Fetch */
+    struct fetch_plan *plan;
+    struct consume_range **asked; /* by the current Fetch, in its order */
+    size_t asked_n;
     uint32_t lanes_n;
     struct consume_range *lanes;
     uint64_t progress_ms;          /* when something came last, or nothing was missing */
     struct consume_budget *budget; /* NULL except in consume_step */
-    bool has_advanced;
+    uint64_t advances;             /* how often a response has moved a range */
 };
 
 static bool is_done(const struct consuming *c, const struct consume_range *l)
@@ -58,7 +57,7 @@ static bool is_done(const struct consuming *c, const struct consume_range *l)
 static bool is_spent(const struct consuming *c)
 {
     const struct consume_budget *b = c->budget;
-    if (b == NULL || (!c->has_advanced && b->throttle_ms == 0)) return false;
+    if (b == NULL || (c->advances == 0 && b->throttle_ms == 0)) return false;
     return b->fetched_bytes >= b->bytes || loop_now_ms(&c->cli->loop) >= b->until_ms;
 }
 
@@ -120,11 +119,17 @@ static int take(struct consuming *c, struct consume_range *l,
         s = record_batch_size(bytes, &size_bytes);
         if (s == STATUS_OK && size_bytes > bytes.n) break; /* cut off: comes whole next time */
         if (s == STATUS_OK) s = record_batch_view(bytes, &batch);
-        if (s == STATUS_OK) s = take_batch(c, l, &batch, &filter);
-        if (s == STATUS_OK) bytes = slice_of(bytes.at + size_bytes, bytes.n - size_bytes);
+        if (s != STATUS_OK) break;
+        fetch_plan_note_batch(c->plan, size_bytes,
+                              record_batch_offset_end(&batch) - batch.base_offset);
+        s = take_batch(c, l, &batch, &filter);
+        bytes = slice_of(bytes.at + size_bytes, bytes.n - size_bytes);
     }
-    if (l->position > before) c->progress_ms = loop_now_ms(&c->cli->loop);
-    c->has_advanced |= l->position > before;
+    if (l->position > before) {
+        c->progress_ms = loop_now_ms(&c->cli->loop);
+        c->advances++;
+        fetch_plan_end_turn(c->plan, l);
+    }
     if (c->budget != NULL) {
         c->budget->fetched_bytes += records_piece(&p->records).slice.n;
         l->is_unstable |= p->last_stable_offset >= 0 && l->position >= p->last_stable_offset;
@@ -147,6 +152,18 @@ static bool has_stable_lane(const struct consuming *c, int32_t leader)
     return false;
 }
 
+static void choose_lanes(struct consuming *c, int32_t leader, bool is_committed, struct arena *a)
+{
+    size_t n = 0;
+    c->asked = (struct consume_range **)arena_array(a, c->lanes_n, sizeof(struct consume_range *));
+    ASSERT(c->asked != NULL);
+    for (struct consume_range *l = c->lanes; l < c->lanes + c->lanes_n; l++)
+        if (!is_done(c, l) && c->at->place.partitions[l->partition].leader == leader &&
+            !(is_committed && l->is_unstable))
+            c->asked[n++] = l;
+    c->asked_n = fetch_plan_choose(c->plan, c->asked, n);
+}
+
 static void fetch_request_fill(struct consuming *c, int32_t leader, struct arena *a,
                                struct fetch_request *q)
 {
@@ -155,28 +172,29 @@ static void fetch_request_fill(struct consuming *c, int32_t leader, struct arena
     q->max_wait_ms = c->wait_ms;
     q->min_bytes = 1;
     q->isolation_level = is_committed ? 1 : 0;
-    q->max_bytes = c->budget != NULL ? c->budget->fetch_bytes : FETCH_BYTES;
+    q->max_bytes = c->plan->fetch_bytes;
     fetch_topic_array_init(&q->topics, a, 1);
     q->topics.at[0].topic_id = c->at->place.id;
     struct fetch_partition_array *partitions = &q->topics.at[0].partitions;
-    fetch_partition_array_init(partitions, a, c->lanes_n);
-    partitions->n = 0;
-    for (uint32_t i = 0; i < c->lanes_n; i++) {
-        const struct consume_range *l = &c->lanes[i];
-        const struct partition_place *at = &c->at->place.partitions[l->partition];
-        if (is_done(c, l) || at->leader != leader || (is_committed && l->is_unstable)) continue;
-        struct fetch_partition *p = &partitions->at[partitions->n++];
+    choose_lanes(c, leader, is_committed, a);
+    fetch_partition_array_init(partitions, a, (uint32_t)c->asked_n);
+    for (size_t i = 0; i < c->asked_n; i++) {
+        const struct consume_range *l = c->asked[i];
+        struct fetch_partition *p = &partitions->at[i];
         p->index = l->partition;
-        p->current_leader_epoch = at->leader_epoch;
+        p->current_leader_epoch = c->at->place.partitions[l->partition].leader_epoch;
         p->fetch_offset = l->position;
-        p->max_bytes = c->partition_bytes;
+        p->max_bytes = fetch_plan_max_bytes(c->plan, l);
     }
 }
 
-static struct consume_range *lane_of(struct consuming *c, int32_t partition)
+/* A response usually has the order of its request, so the search starts at the same index. */
+static struct consume_range *lane_of(struct consuming *c, int32_t partition, size_t index)
 {
-    for (uint32_t i = 0; i < c->lanes_n; i++)
-        if (c->lanes[i].partition == partition) return &c->lanes[i];
+    for (size_t i = 0; i < c->asked_n; i++) {
+        struct consume_range *l = c->asked[(index + i) % c->asked_n];
+        if (l->partition == partition) return l;
+    }
     return NULL;
 }
 
@@ -189,7 +207,7 @@ static int take_answer(struct consuming *c, const struct fetch_response *r, bool
     for (uint32_t t = 0; t < r->topics.n; t++) {
         for (uint32_t i = 0; i < r->topics.at[t].partitions.n && result == CLI_DONE; i++) {
             const struct fetch_partition_result *p = &r->topics.at[t].partitions.at[i];
-            struct consume_range *l = lane_of(c, p->index);
+            struct consume_range *l = lane_of(c, p->index, i);
             if (l == NULL) continue;
             if (p->error_code == 0)
                 result = take(c, l, p);
@@ -212,34 +230,31 @@ static int fetch_from(struct consuming *c, int32_t leader, bool *again)
     struct err err;
     int result = CLI_DONE;
     arena_init(&a, LIMIT_FRAME_BYTES + LIMIT_REQUEST_ARENA_BYTES); /* it holds the response, too */
+    uint64_t advances = c->advances;
     fetch_request_fill(c, leader, &a, &q);
     if (brokers_ask(c->brokers, leader, &fetch, &q, REQUEST_MS, &a, &r, &err) == STATUS_OK)
         result = take_answer(c, &r, again);
     else
         *again = true;
+    /* Ranges that bring nothing must not keep the others from being asked. */
+    for (size_t i = 0; c->advances == advances && i < c->asked_n; i++)
+        fetch_plan_end_turn(c->plan, c->asked[i]);
     arena_close(&a);
     int flushed = cli_flush(c->cli);
     return result == CLI_DONE ? flushed : result;
-}
-
-/* Whether an earlier lane has the same leader: it was asked for both. */
-static bool was_asked(const struct consuming *c, uint32_t lane)
-{
-    int32_t leader = c->at->place.partitions[c->lanes[lane].partition].leader;
-    for (uint32_t i = 0; i < lane; i++)
-        if (!is_done(c, &c->lanes[i]) &&
-            c->at->place.partitions[c->lanes[i].partition].leader == leader)
-            return true;
-    return false;
 }
 
 static int round_of_leaders(struct consuming *c, bool *again)
 {
     int32_t leaders[LIMIT_BROKERS];
     size_t n = 0;
-    for (uint32_t i = 0; i < c->lanes_n && n < LIMIT_BROKERS; i++)
-        if (!is_done(c, &c->lanes[i]) && !was_asked(c, i))
-            leaders[n++] = c->at->place.partitions[c->lanes[i].partition].leader;
+    for (uint32_t i = 0; i < c->lanes_n && n < LIMIT_BROKERS; i++) {
+        if (is_done(c, &c->lanes[i])) continue;
+        int32_t leader = c->at->place.partitions[c->lanes[i].partition].leader;
+        size_t known = 0;
+        while (known < n && leaders[known] != leader) known++;
+        if (known == n) leaders[n++] = leader;
+    }
     for (size_t i = 0; i < n && c->left > 0 && !is_spent(c); i++) {
         int failed = fetch_from(c, leaders[i], again);
         if (failed != CLI_DONE) return failed;
@@ -289,8 +304,6 @@ static struct consuming consuming_of(struct offsets *at, struct consume_range *r
         .left = INT64_MAX,
         .on_record = on_record,
         .arg = arg,
-        .partition_bytes =
-            n > FETCH_BYTES / PARTITION_BYTES ? FETCH_BYTES / (int32_t)n : PARTITION_BYTES,
         .lanes_n = n,
         .lanes = ranges,
         .progress_ms = loop_now_ms(&at->cli->loop),
@@ -305,10 +318,11 @@ int consume_fail_stalled(const struct offsets *at)
                     at->topic, (double)at->cli->timeout_ms / 1000);
 }
 
-int consume_round(struct offsets *at, struct consume_range *ranges, uint32_t n, int32_t wait_ms,
-                  consume_record_cb on_record, void *arg)
+int consume_round(struct offsets *at, struct consume_range *ranges, uint32_t n,
+                  struct fetch_plan *plan, int32_t wait_ms, consume_record_cb on_record, void *arg)
 {
     struct consuming c = consuming_of(at, ranges, n, on_record, arg);
+    c.plan = plan;
     c.wait_ms = wait_ms;
     return fetch_round(&c);
 }
@@ -329,6 +343,7 @@ int consume_ranges(struct offsets *at, struct consume_range *ranges, uint32_t n,
                    consume_record_cb on_record, void *arg)
 {
     struct consuming c = consuming_of(at, ranges, n, on_record, arg);
+    c.plan = &FETCH_PLAN_OF_COMMAND;
     return fetch_all(&c);
 }
 
@@ -338,28 +353,11 @@ int consume_step(struct offsets *at, struct consume_range *ranges, uint32_t n,
     struct consuming c = consuming_of(at, ranges, n, on_record, arg);
     c.budget = budget;
     c.wait_ms = STEP_WAIT_MS;
-    c.partition_bytes = budget->fetch_bytes / (int32_t)(n > 0 ? n : 1);
-    if (c.partition_bytes < STEP_PARTITION_BYTES_MIN) c.partition_bytes = STEP_PARTITION_BYTES_MIN;
+    c.plan = budget->plan;
     return fetch_all(&c);
 }
 
 /* ---- the end of a range ---- */
-
-int consume_limit(struct offsets *at, struct consume_range *ranges, uint32_t n,
-                  const struct start_at *until)
-{
-    for (struct consume_range *r = ranges; r < ranges + n; r++) {
-        int64_t first = 0, end = 0, at_time = 0;
-        int failed = offsets_find(at, r->partition, TIMESTAMP_LATEST, &end);
-        if (failed == CLI_DONE) failed = offsets_find(at, r->partition, TIMESTAMP_EARLIEST, &first);
-        if (failed == CLI_DONE && until->kind == START_AT_TIME)
-            failed = offsets_find(at, r->partition, until->number, &at_time);
-        if (failed != CLI_DONE) return failed;
-        int64_t limit = start_at_offset(until, first, end, at_time < 0 ? end : at_time);
-        if (limit < r->end) r->end = limit;
-    }
-    return CLI_DONE;
-}
 
 bool consume_is_reversed(const struct start_at *from, const struct start_at *until)
 {

@@ -18,6 +18,7 @@
 #include "controller/cli/commands/records/record_commands.h"
 #include "controller/cli/commands/records/record_printer.h"
 #include "controller/cli/commands/records/record_search.h"
+#include "controller/cli/commands/records/topic_position.h"
 
 enum { WAIT_MS = 250, PAUSE_MS = 100, LOOK_MS = 2000 };
 
@@ -26,6 +27,7 @@ struct consumer;
 struct source {
     struct consumer *consumer;
     struct offsets at;
+    struct fetch_plan plan;
     uint32_t n;
     struct consume_range *ranges;
     int64_t *committed; /* of each range; -1: nothing */
@@ -92,33 +94,43 @@ static int begin_range(struct source *s, uint32_t i, int32_t partition, const st
     return failed;
 }
 
+static enum counted_records printed_records(const struct source *s)
+{
+    return s->at.is_read_committed ? COUNT_UNLESS_ABORTED : COUNT_ALL;
+}
+
 static int limit_ranges(struct source *s)
 {
     const struct consumer *c = s->consumer;
     if (!c->has_until || awaits_until(c)) return CLI_DONE;
-    return consume_limit(&s->at, s->ranges, s->n, &c->until);
+    return topic_position_limit(&s->at, s->ranges, s->n, &c->until, printed_records(s));
 }
 
 static int begin_all_partitions(struct source *s)
 {
     int32_t only = s->at.only;
     uint32_t partitions_n = s->at.place.partitions_n;
-    int failed = CLI_DONE;
+    struct topic_position from;
     if (only >= (int32_t)partitions_n)
         return cli_fail(s->at.cli, CLI_NOT_FOUND,
                         "no such partition: topic %s has %u partitions, numbered 0 to %u",
                         s->at.topic, partitions_n, partitions_n - 1);
     resize(s, only >= 0 ? 1 : partitions_n);
-    for (uint32_t i = 0; failed == CLI_DONE && i < s->n; i++)
-        failed = begin_range(s, i, only >= 0 ? only : (int32_t)i, &s->consumer->from);
+    int failed = topic_position_find(&from, &s->at, &s->consumer->from, printed_records(s));
+    for (uint32_t i = 0; failed == CLI_DONE && i < s->n; i++) {
+        int32_t partition = only >= 0 ? only : (int32_t)i;
+        failed = begin_range(s, i, partition, topic_position_in(&from, partition));
+    }
+    topic_position_close(&from);
     return failed == CLI_DONE ? limit_ranges(s) : failed;
 }
 
-static int resume_range(struct source *s, uint32_t i, int32_t partition)
+static int resume_range(struct source *s, uint32_t i, int32_t partition,
+                        const struct start_at *from)
 {
     static const struct start_at beginning = { .kind = START_AT_BEGINNING };
     int64_t committed = s->committed[i];
-    int failed = begin_range(s, i, partition, committed >= 0 ? &beginning : &s->consumer->from);
+    int failed = begin_range(s, i, partition, committed >= 0 ? &beginning : from);
     if (failed != CLI_DONE || committed < 0) return failed;
     if (committed >= s->ranges[i].position)
         s->ranges[i].position = committed;
@@ -138,8 +150,12 @@ static int begin_assigned_partitions(struct source *s)
     if (partitions.n == 0) return CLI_DONE;
     int failed = offsets_look(&s->at); /* the topic may have grown */
     if (failed == CLI_DONE) failed = membership_committed(m, s->at.topic, partitions, s->committed);
+    struct topic_position from = { 0 };
+    if (failed == CLI_DONE)
+        failed = topic_position_find(&from, &s->at, &s->consumer->from, printed_records(s));
     for (uint32_t i = 0; failed == CLI_DONE && i < s->n; i++)
-        failed = resume_range(s, i, partitions.at[i]);
+        failed = resume_range(s, i, partitions.at[i], topic_position_in(&from, partitions.at[i]));
+    topic_position_close(&from);
     return failed == CLI_DONE ? limit_ranges(s) : failed;
 }
 
@@ -153,6 +169,8 @@ static int open_sources(struct consumer *c, struct brokers *b, const struct topi
     for (; failed == CLI_DONE && c->sources_n < topics->n; c->sources_n++) {
         struct source *s = &c->sources[c->sources_n];
         s->consumer = c;
+        s->plan = FETCH_PLAN_OF_COMMAND;
+        s->plan.is_following = c->is_following;
         failed = offsets_open(&s->at, c->cli, b, topics->names[c->sources_n], only);
         s->at.is_read_committed = strcmp(args_text(args, "isolation", ""), "uncommitted") != 0;
         if (failed == CLI_DONE && !args_has(args, "group")) failed = begin_all_partitions(s);
@@ -211,7 +229,7 @@ static int read_round(struct consumer *c)
     for (struct source *s = c->sources; s < c->sources + c->sources_n && c->left > 0; s++) {
         if (is_finished(s)) continue;
         uint64_t before = position_sum(s);
-        int failed = consume_round(&s->at, s->ranges, s->n, wait_ms, print_record, s);
+        int failed = consume_round(&s->at, s->ranges, s->n, &s->plan, wait_ms, print_record, s);
         uint64_t now_ms = loop_now_ms(&c->cli->loop);
         if (failed != CLI_DONE) return failed;
         if (position_sum(s) != before) c->progress_ms = now_ms;

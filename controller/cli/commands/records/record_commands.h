@@ -3,6 +3,7 @@
 #define FLOTILLA_CLI_RECORD_COMMANDS_H
 
 #include "controller/cli/client/offsets.h"
+#include "controller/cli/commands/records/fetch_plan.h"
 #include "proto/record.h"
 
 int produce_command_run(struct cli *cli, const struct args *args);
@@ -23,6 +24,7 @@ struct consume_range {
     int32_t partition;
     int64_t position; /* offset of the next record */
     int64_t end;
+    uint64_t turn; /* of fetch_plan.h; 0 at first */
     /* Only consume_step sets these. */
     enum consume_outcome outcome; /* of the record that the callback has */
     bool is_unstable;             /* the position has reached the last stable offset */
@@ -37,12 +39,12 @@ int consume_ranges(struct offsets *at, struct consume_range *ranges, uint32_t n,
                    consume_record_cb on_record, void *arg);
 
 /* The same with only one Fetch to each leader, which waits at most `wait_ms` for records. */
-int consume_round(struct offsets *at, struct consume_range *ranges, uint32_t n, int32_t wait_ms,
-                  consume_record_cb on_record, void *arg);
+int consume_round(struct offsets *at, struct consume_range *ranges, uint32_t n,
+                  struct fetch_plan *plan, int32_t wait_ms, consume_record_cb on_record, void *arg);
 
 /* The limits of consume_step, and what it has used. */
 struct consume_budget {
-    int32_t fetch_bytes; /* of one Fetch */
+    struct fetch_plan *plan;
     size_t bytes;
     uint64_t until_ms;
     /* results */
@@ -55,9 +57,6 @@ struct consume_budget {
 int consume_step(struct offsets *at, struct consume_range *ranges, uint32_t n,
                  struct consume_budget *budget, consume_record_cb on_record, void *arg);
 
-/* Lowers the end of each range to `until`. A time stands for the first record at or after it. */
-int consume_limit(struct offsets *at, struct consume_range *ranges, uint32_t n,
-                  const struct start_at *until);
 /* Whether `until` lies before `from`, as far as that can be told without asking a broker. */
 bool consume_is_reversed(const struct start_at *from, const struct start_at *until);
 

@@ -100,7 +100,8 @@ static bool is_added_by_decode(const char *key)
 {
     static const char *const names[] = { "key_format",   "key_decoded",  "key_schema",
                                          "key_error",    "value_format", "value_decoded",
-                                         "value_schema", "value_error" };
+                                         "value_schema", "value_error",  "key_type",
+                                         "value_type" };
     for (size_t i = 0; i < sizeof names / sizeof *names; i++)
         if (strcmp(names[i], key) == 0) return true;
     return false;

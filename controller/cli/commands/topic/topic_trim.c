@@ -5,6 +5,7 @@
 #include "common/base/assert.h"
 #include "controller/cli/client/confirm.h"
 #include "controller/cli/client/offsets.h"
+#include "controller/cli/commands/records/topic_position.h"
 #include "proto/gen/api.h"
 #include "proto/gen/delete_records.h"
 #include "proto/kafka_error.h"
@@ -143,11 +144,14 @@ static int trim_topic(struct offsets *o, const struct start_at *to)
         return cli_fail(cli, CLI_NOT_FOUND, "topic %s has no partition %d", o->topic, o->only);
     struct trim *trims = arena_array(&cli->arena, n, sizeof *trims);
     ASSERT(trims != NULL);
-    for (uint32_t i = 0; i < n; i++) {
+    struct topic_position position;
+    int failed = topic_position_find(&position, o, to, COUNT_UNLESS_ABORTED);
+    for (uint32_t i = 0; failed == CLI_DONE && i < n; i++) {
         trims[i].partition = o->only >= 0 ? o->only : (int32_t)i;
-        int failed = plan_partition(o, to, &trims[i]);
-        if (failed != CLI_DONE) return failed;
+        failed = plan_partition(o, topic_position_in(&position, trims[i].partition), &trims[i]);
     }
+    topic_position_close(&position);
+    if (failed != CLI_DONE) return failed;
     if (!args_has(cli->args, "dry-run")) return trim_all(o, trims, n);
     cli_warn(cli, "dry run: no records were deleted");
     return show_trims(o, trims, n);

@@ -5,6 +5,7 @@
 #include "proto/gen/consumer_group_describe.h"
 #include "proto/gen/delete_groups.h"
 #include "proto/gen/describe_groups.h"
+#include "proto/gen/fetch.h"
 #include "proto/gen/find_coordinator.h"
 #include "proto/gen/list_groups.h"
 #include "proto/gen/list_offsets.h"
@@ -12,6 +13,7 @@
 #include "proto/gen/offset_commit.h"
 #include "proto/gen/offset_fetch.h"
 #include "proto/kafka_error.h"
+#include "proto/record.h"
 
 /* Two brokers, 1 and 2; topic "orders" has two partitions, of 50 and 100 records, led by 1; the consumer
  * group "billing" has one member that reads partition 1, "stocks", of the protocol "consumer", one that reads
@@ -217,6 +219,28 @@ static void take_deletion(struct story *s, int16_t version, struct writer *w)
     delete_groups_response_encode(w, version, &a);
 }
 
+/* Every offset holds a record. */
+static void tell_records(struct story *s, int16_t version, struct reader *body, struct writer *w)
+{
+    static const struct record records[100];
+    struct fetch_request q;
+    struct fetch_response a;
+    struct arena *arena = &s->fake.arena;
+    struct buf *batch = record_batch_new(NULL, records, 100, RECORD_BATCH_PLAIN);
+    struct piece piece = { .slice = arena_slice(arena, buf_slice(batch)) };
+    buf_unref(batch);
+    fetch_request_decode(body, version, arena, &q);
+    fetch_response_init(&a);
+    fetch_topic_result_array_init(&a.topics, arena, 1);
+    struct fetch_partition_result_array *results = &a.topics.at[0].partitions;
+    fetch_partition_result_array_init(results, arena, q.topics.at[0].partitions.n);
+    for (uint32_t i = 0; i < results->n; i++) {
+        results->at[i].index = q.topics.at[0].partitions.at[i].index;
+        results->at[i].records = records_of(&piece);
+    }
+    fetch_response_encode(w, version, &a);
+}
+
 static bool answer(struct fake *f, int server, int16_t api_key, int16_t version,
                    struct reader *body, struct writer *w)
 {
@@ -224,6 +248,7 @@ static bool answer(struct fake *f, int server, int16_t api_key, int16_t version,
     switch (api_key) {
     case API_METADATA: tell_metadata(s, version, body, w); return true;
     case API_LIST_OFFSETS: tell_offset(s, version, body, w); return true;
+    case API_FETCH: tell_records(s, version, body, w); return true;
     case API_FIND_COORDINATOR: tell_coordinator(s, version, body, w); return true;
     case API_LIST_GROUPS: tell_groups(s, server, version, w); return true;
     }
