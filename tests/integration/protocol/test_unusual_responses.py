@@ -63,6 +63,7 @@ def restore(cluster: TestCluster, topic: str) -> tuple[list[int], int]:
 def test_the_last_tombstone_outlives_its_retention(cluster, topic, options, end):
     cluster.flotilla("topic", "create", topic, "--wait")
     kcat(cluster, "-P", "-t", topic, "-K:", "-Z", *options, stdin="a:1\nb:2\nc:\nb:\n")
+    eventually("the log is complete", lambda: restore(cluster, topic)[1] == end, seconds=90)
     cluster.flotilla("topic", "config", topic, *(word for setting in COMPACT_AT_ONCE for word in ("--set", setting)))
     eventually("the other tombstone expires", lambda: 2 not in restore(cluster, topic)[0], seconds=90)
     assert restore(cluster, topic) == ([0, 3], end)
