@@ -3,7 +3,8 @@
  *
  * A generation without a marker is ignored. Any other counts only below the first offsets of its
  * successors. The chain begins at the log start offset of the newest marker, and ends at the first
- * offset that no object holds. If there is no marker at all, every object lies behind a gap. */
+ * offset that no object holds, unless it may bridge that gap with a hole. If there is no marker at
+ * all, every object lies behind a gap. */
 #ifndef FLOTILLA_REMOTE_RESTORE_CHAIN_H
 #define FLOTILLA_REMOTE_RESTORE_CHAIN_H
 
@@ -26,6 +27,21 @@ bool restore_listing_add(struct restore_listing *listing, struct remote_partitio
                          const struct bucket_object *listed);
 void restore_listing_close(struct restore_listing *listing);
 
+/* A hole stands in a chain for offsets whose object is lost. It has no key in the bucket, and
+ * readers get empty batches. Feature level 4. */
+struct remote_object restore_hole(uint64_t generation, uint64_t first_offset, uint64_t end_offset);
+
+static inline bool restore_is_hole(const struct remote_object *o)
+{
+    return o->size_bytes == 0;
+}
+
+enum restore_gaps {
+    RESTORE_GAPS_STOP,
+    RESTORE_GAPS_SKIP_LEADING, /* stopping before the first object would keep nothing */
+    RESTORE_GAPS_SKIP_ALL,
+};
+
 struct restore_chain {
     /* Each counts below the first offset of the next one, and the last below `end_offset`. */
     ARRAY_OF(struct remote_object) objects;
@@ -38,7 +54,8 @@ struct restore_chain {
     uint64_t missing_end_offset, lost_end_offset;
 };
 
-/* Sorts the listing. */
+/* Both sort the listing. The second stops at the first gap. */
+struct restore_chain restore_chain_bridge(struct restore_listing *listing, enum restore_gaps gaps);
 struct restore_chain restore_chain_choose(struct restore_listing *listing);
 void restore_chain_close(struct restore_chain *chain);
 

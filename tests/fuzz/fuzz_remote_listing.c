@@ -38,9 +38,11 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         add_key(&listing, slice_of(data + begin, i - begin));
         begin = i + 1;
     }
-    struct restore_chain chain = restore_chain_choose(&listing);
-    check_chain(&chain);
-    restore_chain_close(&chain);
+    for (enum restore_gaps gaps = RESTORE_GAPS_STOP; gaps <= RESTORE_GAPS_SKIP_ALL; gaps++) {
+        struct restore_chain chain = restore_chain_bridge(&listing, gaps);
+        check_chain(&chain);
+        restore_chain_close(&chain);
+    }
     restore_listing_close(&listing);
     return 0;
 }

@@ -108,3 +108,40 @@ TEST(objects_without_any_marker_are_reported_as_lost)
 }
 
 TEST_FIXTURE(NULL, tear_down)
+
+TEST(a_bridged_chain_has_holes_within_and_between_generations)
+{
+    marker(OLD, 0, 0);
+    object(OLD, 10, 20);
+    object(OLD, 30, 40);
+    marker(NEW, 0, 50);
+    object(NEW, 50, 60);
+    chain = restore_chain_bridge(&listing, RESTORE_GAPS_SKIP_LEADING);
+    assert_true(chain.end_offset == 20 && chain.lost_end_offset == 60);
+    restore_chain_close(&chain);
+    chain = restore_chain_bridge(&listing, RESTORE_GAPS_SKIP_ALL);
+    assert_true(chain.objects.n == 6 && chain.end_offset == 60 && chain.lost_end_offset == 0);
+    for (size_t i = 0; i < chain.objects.n; i++)
+        assert_int_equal(restore_is_hole(&chain.objects.at[i]), i % 2 == 0);
+}
+
+TEST(a_lost_marker_is_assumed_only_for_a_single_generation)
+{
+    object(OLD, 10, 30);
+    chain = restore_chain_bridge(&listing, RESTORE_GAPS_SKIP_ALL);
+    assert_int_equal(chain.end_offset, 30);
+    restore_chain_close(&chain);
+    object(NEW, 10, 20);
+    chain = restore_chain_bridge(&listing, RESTORE_GAPS_SKIP_ALL);
+    assert_true(chain.end_offset == 0 && chain.lost_end_offset == 30);
+}
+
+TEST(an_object_hides_earlier_generations_before_its_marker_has_been_lowered)
+{
+    marker(OLD, 0, 0);
+    object(OLD, 0, 10);
+    object(OLD, 10, 30);
+    marker(NEW, 0, 30);
+    object(NEW, 10, 15);
+    expect(0, 15, 2, 0);
+}
