@@ -77,10 +77,14 @@ static void set_latest(struct bucket_failure *f, uint64_t now_ms, enum bucket_ou
     snprintf(f->message, sizeof f->message, "%s", message);
 }
 
-static void note_attempt(struct bucket *b, const struct object_attempt *a)
+static void note_attempt(struct bucket *b, const struct bucket_operation *op)
 {
+    const struct object_attempt *a = &op->attempt;
     struct env *env = b->opts.env;
-    struct bucket_failure *f = &b->failures[a->verb];
+    /* A heartbeat that succeeds must not hide uploads that fail. */
+    struct bucket_failure *f = op->request == &b->heartbeat.request
+                                   ? &b->failures[FAILURE_OF_HEARTBEAT]
+                                   : &b->failures[a->verb];
     const char *labels[] = { bucket_verb_name(a->verb), bucket_outcome_name(a->outcome) };
     uint64_t now_ms = env_now_ms(env);
     ++*metric_counter(b->requests, labels);
@@ -105,7 +109,7 @@ struct bucket_health bucket_health(const struct bucket *b)
 {
     uint64_t now_ms = env_now_ms(b->opts.env);
     struct bucket_health health = { .message = "", .is_known = b->has_attempted };
-    if (b->owner.known.ownership == BUCKET_OWNER_OTHER) {
+    if (b->owner.known.ownership == BUCKET_OWNER_OTHER && !bucket_is_rehearsal(b)) {
         health.outcome = BUCKET_FENCED;
         health.message = b->owner.fenced_message;
         return health;
@@ -225,7 +229,7 @@ static void on_attempt_done(struct object_attempt *a)
     if (a->verb == BUCKET_LIST && a->outcome == BUCKET_OK && !listing_matches_request(a))
         set_failure(a, BUCKET_UNAVAILABLE,
                     "the store's listing is not in order, or is not the one that was requested");
-    if (!b->is_closing) note_attempt(b, a);
+    if (!b->is_closing) note_attempt(b, op);
     retry_or_complete(op);
 }
 
@@ -249,6 +253,8 @@ static void start_attempt(struct bucket_operation *op)
     struct bucket *b = op->bucket;
     struct env *env = b->opts.env;
     uint64_t rate = (uint64_t)b->opts.config->upload_rate_bytes;
+    ASSERT(!bucket_is_rehearsal(b) || op->attempt.verb == BUCKET_GET ||
+           op->attempt.verb == BUCKET_LIST);
     if (op->lane == LANE_UPLOAD && rate > 0)
         b->next_upload_us = env_now_us(env) + op->attempt.size_bytes * UINT64_C(1000000) / rate;
     release_result(&op->attempt);
@@ -262,6 +268,13 @@ static void dispatch_operation(struct bucket_operation *op)
     struct bucket *b = op->bucket;
     if (b->is_closing) {
         set_failure(&op->attempt, BUCKET_UNAVAILABLE, "this node is stopping");
+        complete(op);
+        return;
+    }
+    if (bucket_is_rehearsal(b) &&
+        (op->attempt.verb == BUCKET_PUT || op->attempt.verb == BUCKET_DELETE)) {
+        set_failure(&op->attempt, BUCKET_FENCED,
+                    "this cluster is the rehearsal of a restore, and never writes to the bucket");
         complete(op);
         return;
     }

@@ -2,8 +2,8 @@
  * ownership of its prefix. Used only on the event loop.
  *
  * The object `owner/<n>` with the highest n holds the id of the cluster that owns the prefix. A controller
- * leader that finds none creates `owner/1`, and a restore creates the next one. No node writes to a
- * prefix without an owner, so a broker that was given the wrong bucket uploads nothing to it. */
+ * leader creates `owner/1` in an unused prefix, and a restore creates the next one. No node writes to a
+ * prefix without an owner, so a node that was given the wrong bucket uploads nothing to it. */
 #ifndef FLOTILLA_REMOTE_BUCKET_NODE_H
 #define FLOTILLA_REMOTE_BUCKET_NODE_H
 
@@ -43,14 +43,35 @@ struct bucket_owner {
     uint64_t number;
     struct uuid cluster_id;
 };
+
+/* What the cluster's metadata means for the bucket. All zeros is a new cluster. */
+struct bucket_role {
+    bool has_objects;   /* so a prefix without an owner is probably the wrong one */
+    bool has_heartbeat; /* see owner_heartbeat.h */
+    /* Of a broker, which writes the heartbeat in the controllers' place while this is true. */
+    bool (*lacks_controllers)(void *arg);
+    void *arg;
+    struct uuid rehearsed_owner; /* not zero: this cluster only reads that cluster's prefix */
+    uint64_t claim_number_max;   /* not 0: a claim creates no owner object beyond it */
+};
+/* Both accept NULL. */
+void bucket_set_role(struct bucket *b, struct bucket_role role);
+bool bucket_is_rehearsal(const struct bucket *b);
 /* Whether this node is the controller leader. Accepts NULL. */
 void bucket_set_leading(struct bucket *b, bool is_leading);
 /* As of the latest check, which runs every minute and before deletions. */
 struct bucket_owner bucket_owner(const struct bucket *b);
 /* Whether this cluster is known to own the prefix. If another one did a moment ago, it checks again.
  * A restore reads only after that, because a mistyped bucket would look like one without records.
- * Accepts NULL. */
+ * In a rehearsal, the rehearsed cluster must be the owner. Accepts NULL. */
 bool bucket_confirm_ownership(struct bucket *b);
+/* Another cluster owns the prefix, or no check has ended since this node joined its cluster. */
+bool bucket_may_be_foreign(const struct bucket *b);
+/* Whether the owner checks have succeeded for a whole period that began at or after `since_ms`.
+ * It tells one unreadable object from an outage. Each call may start a check. */
+bool bucket_has_worked_for(struct bucket *b, uint64_t since_ms, uint64_t period_ms);
+/* On the controller leader: takes the prefix if it has no owner, whatever it holds. */
+void bucket_adopt(struct bucket *b);
 
 /* Takes the prefix over from its present owner, whose nodes stop writing within two minutes and stop
  * deleting within BUCKET_DELETE_FENCE_MS. It succeeds without a write if this cluster is the owner.

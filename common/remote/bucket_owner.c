@@ -3,9 +3,11 @@
  * 1. List `owner/` for the highest number. A node of the owner skips this, because it knows the
  *    number, and a GET costs a tenth of a listing.
  * 2. Read the objects from that number on until one is missing. The last one names the owner.
- * 3. If there is no owner and this node leads the controllers, or if a claim runs and the owner is
- *    another cluster, create the next object with If-None-Match and return to step 2. Reading it
- *    tells whether this node has won.
+ * 3. If there is no owner, the controller leader may take the prefix only if the heartbeat there is
+ *    its own, or if neither the prefix nor the cluster has any objects.
+ * 4. In that case, or if a claim runs and the owner is another cluster, create the next object with
+ *    If-None-Match and return to step 2. Reading it tells whether this node has won. The leader also
+ *    writes its own object again if that has vanished.
  *
  * A failed request ends the check and leaves the known owner unchanged. */
 #include <inttypes.h>
@@ -14,6 +16,7 @@
 #include <string.h>
 
 #include "common/remote/bucket_private.h"
+#include "common/remote/owner_heartbeat.h"
 
 #define OWNER_PREFIX "owner/"
 
@@ -49,6 +52,8 @@ static void finish(struct bucket *b, enum bucket_outcome outcome, const char *me
     uint64_t delay_ms = outcome == BUCKET_OK ? CHECK_EVERY_MS : BACKOFF_STEP_MS + c->backoff_ms;
     env_timer_start_coarse(b->opts.env, &c->timer, delay_ms, on_timer);
     if (outcome == BUCKET_OK) c->checked_ms = env_now_ms(b->opts.env);
+    if (outcome != BUCKET_OK) c->failed_ms = env_now_ms(b->opts.env);
+    c->may_adopt = false;
     if (c->on_claimed != NULL) {
         void (*on_claimed)(void *, enum bucket_outcome, const char *) = c->on_claimed;
         bool is_lost = outcome == BUCKET_OK && c->known.ownership == BUCKET_OWNER_OTHER;
@@ -116,10 +121,17 @@ static void set_owner(struct bucket *b, struct uuid cluster_id)
              "give each cluster its own remote.prefix, or take over from a lost cluster with "
              "`flotilla cluster restore`",
              id);
-    if (is_news && !is_self)
+    if (is_news && !is_self && !bucket_is_rehearsal(b))
         TRACE_WARN(b->opts.env->trace,
                    "another cluster owns the bucket; writes to it stop bucket=%s owner=%s",
                    b->location, id);
+}
+
+static bool may_take_over(const struct bucket *b)
+{
+    const struct owner_check *c = &b->owner;
+    return c->on_claimed != NULL && c->known.ownership == BUCKET_OWNER_OTHER &&
+           (b->role.claim_number_max == 0 || c->number <= b->role.claim_number_max);
 }
 
 static void on_owner_read(struct bucket_request *request, const struct bucket_result *result)
@@ -134,9 +146,12 @@ static void on_owner_read(struct bucket_request *request, const struct bucket_re
         finish(b, BUCKET_UNAVAILABLE, "the bucket's newest object in " OWNER_PREFIX " is corrupt");
     } else if (result->outcome != BUCKET_NOT_FOUND) {
         finish(b, result->outcome, result->message);
+    } else if (c->known.ownership == BUCKET_OWNER_SELF && c->known.number == c->number &&
+               !c->has_put) {
+        create_owner(b, c->number);
     } else if (c->known.number == 0 || c->known.number + 1 != c->number) {
         finish(b, BUCKET_UNAVAILABLE, "the store cannot find an object that it has just confirmed");
-    } else if (c->on_claimed != NULL && c->known.ownership == BUCKET_OWNER_OTHER && !c->has_put) {
+    } else if (may_take_over(b) && !c->has_put) {
         create_owner(b, c->number);
     } else {
         finish(b, BUCKET_OK, "");
@@ -163,6 +178,67 @@ static uint64_t number_of(const char *key)
                                                                     : 0;
 }
 
+static bool is_key_of_a_cluster(const char *key)
+{
+    char id[UUID_TEXT_SIZE];
+    struct uuid topic_id;
+    struct slice directory = slice_of(key, strcspn(key, "/"));
+    return strncmp(key, "backup/metadata", strlen("backup/metadata")) == 0 ||
+           (key[directory.n] == '/' && slice_to_text(directory, id, sizeof id) &&
+            uuid_from_text(id, &topic_id));
+}
+
+static void on_content_listed(struct bucket_request *request, const struct bucket_result *result)
+{
+    struct bucket *b = bucket_of(request);
+    bool is_used = false;
+    for (size_t i = 0; i < result->objects_n; i++)
+        is_used |= is_key_of_a_cluster(result->objects[i].key);
+    if (result->outcome != BUCKET_OK)
+        finish(b, result->outcome, result->message);
+    else if (is_used)
+        finish(
+            b, BUCKET_REJECTED,
+            "the prefix has a cluster's objects but no owner, so nothing is written to it; check "
+            "remote.prefix, restore that cluster with `flotilla cluster restore`, or run "
+            "`flotilla remote claim` if the objects are this cluster's");
+    else if (b->role.has_objects)
+        finish(b, BUCKET_REJECTED,
+               "this cluster has tiered topics, but the prefix is empty, so nothing is written to "
+               "it; correct remote.bucket and remote.prefix, or run `flotilla remote claim` if the "
+               "earlier objects are lost");
+    else
+        create_owner(b, 1);
+}
+
+/* Numbers continue after the heartbeat's, which is where a former owner looks for its successor. */
+static void on_heartbeat_read(struct bucket_request *request, const struct bucket_result *result)
+{
+    struct bucket *b = bucket_of(request);
+    struct owner_heartbeat beat;
+    bool has_beat = result->outcome == BUCKET_OK && owner_heartbeat_parse(result->body, &beat);
+    if (result->outcome != BUCKET_OK && result->outcome != BUCKET_NOT_FOUND) {
+        finish(b, result->outcome, result->message);
+    } else if (has_beat && uuid_equal(beat.cluster_id, *b->opts.cluster_id)) {
+        create_owner(b, beat.owner_number);
+    } else if (b->owner.on_claimed != NULL || (b->owner.may_adopt && !has_beat)) {
+        create_owner(b, has_beat ? beat.owner_number + 1 : 1);
+    } else if (has_beat) {
+        b->owner.number = beat.owner_number;
+        set_owner(b, beat.cluster_id);
+        finish(b, BUCKET_OK, "");
+    } else {
+        request->cb = on_content_listed;
+        bucket_list(b, request, &(struct bucket_list){ .prefix = "" });
+    }
+}
+
+static void examine_unowned(struct bucket *b)
+{
+    b->owner.request.cb = on_heartbeat_read;
+    owner_heartbeat_get(b, &b->owner.request);
+}
+
 /* One page is enough, because step 2 goes on from any number. */
 static void on_listed(struct bucket_request *request, const struct bucket_result *result)
 {
@@ -176,8 +252,8 @@ static void on_listed(struct bucket_request *request, const struct bucket_result
         finish(b, result->outcome, result->message);
     else if (highest > 0)
         read_owner(b, highest);
-    else if (b->is_leading || b->owner.on_claimed != NULL)
-        create_owner(b, 1);
+    else if (b->is_leading || b->owner.on_claimed != NULL || bucket_is_rehearsal(b))
+        examine_unowned(b);
     else
         finish(
             b, BUCKET_UNAVAILABLE,
@@ -200,7 +276,7 @@ void owner_check_start(struct bucket *b)
     if (uuid_is_zero(*b->opts.cluster_id)) {
         env_timer_start(b->opts.env, &c->timer, 0, on_not_joined);
     } else if (c->known.ownership == BUCKET_OWNER_SELF) {
-        read_owner(b, c->known.number + 1);
+        read_owner(b, b->is_leading ? c->known.number : c->known.number + 1);
     } else {
         c->request.cb = on_listed;
         bucket_list(b, &c->request, &(struct bucket_list){ .prefix = OWNER_PREFIX });
@@ -231,6 +307,40 @@ void owner_check_close(struct bucket *b)
 {
     env_timer_stop(b->opts.env, &b->owner.timer);
     bucket_cancel(&b->owner.request);
+    owner_heartbeat_stop(b);
+}
+
+void bucket_set_role(struct bucket *b, struct bucket_role role)
+{
+    if (b == NULL) return;
+    b->role = role;
+    if (role.has_heartbeat) owner_heartbeat_start(b);
+}
+
+bool bucket_is_rehearsal(const struct bucket *b)
+{
+    return b != NULL && !uuid_is_zero(b->role.rehearsed_owner);
+}
+
+bool bucket_may_be_foreign(const struct bucket *b)
+{
+    const struct owner_check *c = &b->owner;
+    return c->known.ownership == BUCKET_OWNER_OTHER ||
+           (c->known.ownership == BUCKET_OWNER_UNKNOWN && c->backoff_ms == 0);
+}
+
+void bucket_adopt(struct bucket *b)
+{
+    b->owner.may_adopt = true;
+    owner_check_start(b);
+}
+
+bool bucket_has_worked_for(struct bucket *b, uint64_t since_ms, uint64_t period_ms)
+{
+    const struct owner_check *c = &b->owner;
+    if (c->backoff_ms == 0 && env_now_ms(b->opts.env) - c->checked_ms >= BUCKET_DELETE_FENCE_MS)
+        owner_check_start(b);
+    return c->checked_ms >= (c->failed_ms > since_ms ? c->failed_ms : since_ms) + period_ms;
 }
 
 void bucket_set_leading(struct bucket *b, bool is_leading)
@@ -249,6 +359,7 @@ bool bucket_confirm_ownership(struct bucket *b)
 {
     if (b == NULL) return false;
     const struct owner_check *c = &b->owner;
+    if (bucket_is_rehearsal(b)) return uuid_equal(c->known.cluster_id, b->role.rehearsed_owner);
     if (c->known.ownership == BUCKET_OWNER_OTHER && c->backoff_ms == 0 &&
         env_now_ms(b->opts.env) - c->checked_ms >= CONFIRM_EVERY_MS)
         owner_check_start(b);

@@ -14,9 +14,9 @@ struct bucket_lane {
     unsigned running;
 };
 
-enum { FAILURE_OF_OWNER_CHECK = BUCKET_VERBS };
+enum { FAILURE_OF_HEARTBEAT = BUCKET_VERBS, FAILURE_OF_OWNER_CHECK };
 
-/* The consecutive failed attempts of one verb, or of the owner check. */
+/* The consecutive failed attempts of one verb, of the heartbeat, or of the owner check. */
 struct bucket_failure {
     enum bucket_outcome outcome; /* OK if the latest attempt did not fail */
     char message[OBJECT_MESSAGE_SIZE];
@@ -28,7 +28,9 @@ struct bucket_failure {
 struct owner_check {
     struct bucket_owner known;
     uint64_t checked_ms; /* when the latest successful check ended */
+    uint64_t failed_ms;  /* likewise, the latest that failed */
     uint64_t backoff_ms;
+    bool may_adopt; /* the operator has allowed the next check to take a prefix without an owner */
     char fenced_message[OBJECT_MESSAGE_SIZE];
     struct env_timer timer;
     struct bucket_request request;
@@ -52,6 +54,11 @@ struct bucket {
     bool has_attempted;
     struct metric_family *requests, *bytes;
     struct owner_check owner;
+    struct bucket_role role;
+    struct {
+        struct env_timer timer;
+        struct bucket_request request;
+    } heartbeat;
     struct bucket_probe *probe; /* NULL unless one runs */
     bool is_leading, is_closing;
     void (*on_closed)(void *arg);
@@ -66,6 +73,10 @@ void owner_check_close(struct bucket *b);
 enum write_permit owner_check_permit(const struct bucket *b, enum bucket_verb verb);
 /* Starts a check unless one runs. It ends with bucket_on_owner_checked. */
 void owner_check_start(struct bucket *b);
+
+/* owner_heartbeat.c */
+void owner_heartbeat_start(struct bucket *b);
+void owner_heartbeat_stop(struct bucket *b);
 
 /* bucket.c */
 void bucket_on_owner_checked(struct bucket *b, enum bucket_outcome outcome, const char *message);
