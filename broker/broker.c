@@ -34,6 +34,7 @@
 #include "common/config/internal_topic.h"
 #include "common/net/allow.h"
 #include "common/node/node_security.h"
+#include "common/remote/bucket_node.h"
 
 enum { TRANSFER_MS = 3000, TICK_MS = 100 };
 
@@ -70,9 +71,29 @@ static void on_state(void *owner, struct partition *p)
     if (b->agent != NULL) agent_on_state(b->agent, p);
 }
 
+static bool lacks_controllers(void *owner)
+{
+    const struct broker *b = owner;
+    return b->agent != NULL && !agent_hears_controllers(b->agent);
+}
+
+static void update_bucket_role(struct broker *b)
+{
+    bucket_set_role(b->node.bucket,
+                    (struct bucket_role){
+                        .has_heartbeat = cluster_feature_level(b->cluster) >= FEATURE_LEVEL_4 &&
+                                         cluster_topics(b->cluster) > 0,
+                        .lacks_controllers = lacks_controllers,
+                        .arg = b,
+                        .rehearsed_owner =
+                            cluster_restore_plan(b->cluster)->cluster.rehearsed_owner,
+                    });
+}
+
 static void on_metadata(void *owner)
 {
     struct broker *b = owner;
+    update_bucket_role(b);
     mirror_service_on_metadata(b->mirrors);
     tiering_service_on_metadata(b->tiering);
     if (b->agent != NULL)
@@ -435,6 +456,7 @@ enum status broker_open(struct env *env, const struct config_broker *config, str
     open_tiering(b);
     broker_admission_configure(b);
     broker_metrics_open(b);
+    update_bucket_role(b);
     agent_start(b->agent);
     return STATUS_OK;
 }

@@ -297,6 +297,7 @@ static void open_parts(struct controller *c)
         .bucket = c->node.bucket,
         .metadata = c->metadata,
         .repeat_after_ms = (uint64_t)c->config->remote.list_every_ms,
+        .grace_ms = (uint64_t)c->config->remote.delete_after_ms,
     });
     if (c->node.bucket != NULL)
         c->restore = cluster_restore_new(&(struct cluster_restore_opts){
@@ -307,6 +308,7 @@ static void open_parts(struct controller *c)
             .sessions = c->sessions,
             .reconciler = c->reconciler,
             .broker_buckets = &c->broker_buckets,
+            .purger = c->remote_purger,
         });
     c->backups = backup_monitor_new(c);
     c->quorum = quorum_new(c->env, &c->node, c->metadata, &c->config->advertised);

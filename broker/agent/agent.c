@@ -379,6 +379,11 @@ bool agent_has_tombstone(const struct agent *a, uint64_t raft_group, uint64_t re
     return fence_is_tombstoned(a->fence, raft_group, replica_id);
 }
 
+bool agent_hears_controllers(const struct agent *a)
+{
+    return session_is_current(a->session);
+}
+
 bool agent_is_registered(const struct agent *a)
 {
     return session_is_registered(a->session);

@@ -56,6 +56,8 @@ void agent_on_peer_up(struct agent *a, struct process_id p);
  * be started one broker at a time. Otherwise `reason` says why not. */
 bool agent_is_ready(const struct agent *a, char reason[256]);
 bool agent_is_registered(const struct agent *a);
+/* The controllers have answered the last heartbeat, and this broker has their metadata. */
+bool agent_hears_controllers(const struct agent *a);
 /* This replica was erased here, or is to be. */
 bool agent_has_tombstone(const struct agent *a, uint64_t raft_group, uint64_t replica_id);
 struct producer_ids *agent_producer_ids(struct agent *a);

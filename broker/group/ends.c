@@ -63,6 +63,11 @@ static void serve_high_watermark(void *owner, struct partition *p, struct slice 
     }
     writer_init(&w, NULL);
     write_int64(&w, (int64_t)partition_high_watermark(p));
+    if (body.n > 0) { /* a restore at feature level 4 also asks for the log start offset */
+        struct partition_facts facts;
+        partition_facts(p, &facts);
+        write_int64(&w, (int64_t)facts.log_start_offset);
+    }
     leader_reply(caller, KAFKA_NONE, writer_finish_buf(&w));
 }
 

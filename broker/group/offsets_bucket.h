@@ -9,8 +9,6 @@
 #include "broker/group/coordinator.h"
 #include "proto/gen/backup_health.h"
 
-enum { OFFSETS_BACKUP_MAGIC = 0x464c4f42 /* "FLOB" */, OFFSETS_BACKUP_FORMAT = 1 };
-
 struct offsets_uploader;
 struct offsets_uploader *offsets_uploader_new(struct coordinator *c);
 /* Cancels what runs. Accepts NULL, like the two functions for the loader below. */

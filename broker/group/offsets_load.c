@@ -2,8 +2,8 @@
  *
  * 1. Download the lost cluster's backup of that partition. If its __consumer_offsets had another number
  *    of partitions, take this partition's groups from each backup in turn.
- * 2. Ask the leaders where the restored partitions end. No client can produce yet.
- * 3. Write the offsets, clamped to those ends, and reset the share groups.
+ * 2. Ask the leaders where the restored partitions begin and end. No client can produce yet.
+ * 3. Write the offsets, clamped to those ranges, and reset the share groups.
  * 4. Mark the partition as restored.
  *
  * After a failure or a change of leader, the steps are repeated. Step 3 leaves alone what is stored
@@ -17,16 +17,15 @@
 #include "broker/metadata/cluster_restore.h"
 #include "broker/partition/partition_restored.h"
 #include "common/base/assert.h"
+#include "common/base/feature_level.h"
 #include "common/remote/backup_keys.h"
 #include "common/remote/bucket_node.h"
-#include "common/storage/durable.h"
-#include "proto/gen/offsets_backup.h"
+#include "common/remote/offsets_backup_file.h"
 
 enum {
     LOOK_MS = 500,
     CALL_TIMEOUT_MS = 5000,
-    READS_MAX = 4, /* of a backup that seems to be missing or corrupt */
-    BACKUP_BYTES_MAX = 512 << 20,
+    READS_MAX = 4,           /* of a backup that seems to be missing or corrupt */
     RECORDS_PER_WRITE = 200, /* they fit a batch even with the longest group id */
 };
 
@@ -37,7 +36,7 @@ struct end_key {
 
 struct restored_end {
     struct end_key key;
-    int64_t offset;
+    int64_t start_offset, offset;
     struct offsets_loader *loader;
     struct leader_call call;
     bool is_calling;
@@ -153,7 +152,11 @@ static int64_t clamped(const struct offsets_loader *l, const struct offsets_back
 {
     const struct restored_end *e = find_end(l, o);
     int64_t end = e != NULL ? e->offset : 0;
-    return o->offset < end ? o->offset : end;
+    bool uses_latest = cluster_restore_plan(opts_of(l)->cluster)->cluster.uses_latest_offsets;
+    int64_t offset = uses_latest && o->latest_offset >= 0 ? o->latest_offset : o->offset;
+    /* Below the log start, a consumer would reset its position, by default to the end. */
+    if (e != NULL && offset < e->start_offset) return e->start_offset;
+    return offset < end ? offset : end;
 }
 
 static void write_done(struct offsets_loader *l, enum kafka_error result)
@@ -256,6 +259,7 @@ static void on_end(struct leader_call *call, enum kafka_error error, struct slic
     struct reader r = reader_of(reply);
     e->is_calling = false;
     e->offset = read_int64(&r);
+    if (reply.n > sizeof e->offset) e->start_offset = read_int64(&r);
     e->loader->has_failed |= error != KAFKA_NONE || !reader_ok(&r);
     if (--e->loader->waiting == 0) write_groups(e->loader);
 }
@@ -275,7 +279,9 @@ static void ask_end(struct offsets_loader *l, const struct offsets_backup_offset
                                 .is_calling = true };
     HASH_ADD(hh, l->ends, key, sizeof e->key, e);
     l->waiting++;
-    leader_call_start(opts_of(l)->channel, &e->call, buf_copy(NULL, slice_of("", 0)));
+    bool wants_start = cluster_feature_level(opts_of(l)->cluster) >= FEATURE_LEVEL_4;
+    leader_call_start(opts_of(l)->channel, &e->call,
+                      buf_copy(NULL, slice_of("\1", wants_start ? 1 : 0)));
 }
 
 static int32_t local_partitions(const struct offsets_loader *l)
@@ -300,15 +306,19 @@ static void ask_ends(struct offsets_loader *l)
 
 static bool decode(struct offsets_loader *l, struct buf *file)
 {
-    struct slice body = SLICE_NULL;
-    if (durable_unseal(OFFSETS_BACKUP_MAGIC, OFFSETS_BACKUP_FORMAT, buf_slice(file), &body) !=
-        STATUS_OK)
-        return false;
-    struct reader r = reader_of(body);
-    offsets_backup_decode(&r, 0, &l->arena, &l->backup);
-    if (reader_done(&r) != STATUS_OK) return false;
+    if (!offsets_backup_file_decode(buf_slice(file), &l->arena, &l->backup)) return false;
     l->file = buf_ref(file);
     return true;
+}
+
+/* The operator has been told that this backup cannot be read, so the restore does not wait for it. */
+static bool is_known_as_lost(const struct offsets_loader *l)
+{
+    const struct int32_array *lost =
+        &cluster_restore_plan(opts_of(l)->cluster)->cluster.lost_offsets_backups;
+    for (uint32_t i = 0; i < lost->n; i++)
+        if (lost->at[i] == l->source) return true;
+    return false;
 }
 
 /* A partition that never had offsets has no backup. */
@@ -320,7 +330,8 @@ static void on_downloaded(struct bucket_request *request, const struct bucket_re
         ask_ends(l);
         return;
     }
-    l->has_failed = result->outcome != BUCKET_OK && result->outcome != BUCKET_NOT_FOUND;
+    l->has_failed =
+        result->outcome != BUCKET_OK && result->outcome != BUCKET_NOT_FOUND && !is_known_as_lost(l);
     if (!l->has_failed && ++l->reads < READS_MAX) {
         download(l);
         return;
@@ -335,10 +346,11 @@ static void on_downloaded(struct bucket_request *request, const struct bucket_re
 static void download(struct offsets_loader *l)
 {
     char key[BUCKET_KEY_SIZE];
-    l->get = (struct bucket_request){ .cb = on_downloaded, .retry_ms = BUCKET_RETRY_FOREVER };
+    l->get = (struct bucket_request){ .cb = on_downloaded,
+                                      .retry_ms = is_known_as_lost(l) ? 0 : BUCKET_RETRY_FOREVER };
     bucket_get(opts_of(l)->bucket, &l->get,
                &(struct bucket_get){ .key = backup_offsets_key(l->source, key),
-                                     .size_bytes = BACKUP_BYTES_MAX,
+                                     .size_bytes = OFFSETS_BACKUP_BYTES_MAX,
                                      .is_whole = true });
 }
 

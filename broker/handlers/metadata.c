@@ -9,7 +9,9 @@
 #include "broker/handlers/topic_view.h"
 #include "broker/metadata/auto_create.h"
 #include "broker/metadata/cluster_announcements.h"
+#include "broker/metadata/cluster_restore.h"
 #include "common/base/repeats.h"
+#include "common/remote/bucket_node.h"
 
 struct metadata {
     struct request *request;
@@ -139,6 +141,13 @@ static bool fill_all_topics(struct metadata *m)
     return !m->is_full;
 }
 
+/* The clients of a lost cluster would otherwise create its topics here before they are restored. */
+static bool awaits_restore(const struct broker *b)
+{
+    if (b->node.bucket == NULL || !cluster_can_be_restored(b->cluster)) return false;
+    return bucket_may_be_foreign(b->node.bucket);
+}
+
 static enum kafka_error missing(struct metadata *m, struct slice name)
 {
     bool creates = m->q.allow_auto_topic_creation && m->broker->config->auto_create_topics;
@@ -147,7 +156,7 @@ static enum kafka_error missing(struct metadata *m, struct slice name)
         return KAFKA_TOPIC_AUTHORIZATION_FAILED;
     if (!topic_name_is_valid(name)) return KAFKA_INVALID_TOPIC;
     if (!creates) return KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
-    auto_create_topic(m->broker->auto_create, name, m->request);
+    if (!awaits_restore(m->broker)) auto_create_topic(m->broker->auto_create, name, m->request);
     return KAFKA_LEADER_NOT_AVAILABLE; /* the client asks again soon */
 }
 

@@ -4,6 +4,7 @@
 #include "broker/context/context.h"
 #include "broker/handlers/handlers.h"
 #include "broker/handlers/target.h"
+#include "broker/partition/partition_remote.h"
 
 static void part_answer(const struct broker *b, struct slice topic,
                         const struct offset_for_leader_epoch_partition *q,
@@ -13,6 +14,8 @@ static void part_answer(const struct broker *b, struct slice topic,
     uint32_t epoch;
     uint64_t end_offset;
     target_find(b, topic, (struct uuid){ { 0 } }, q->index, q->current_leader_epoch, &t);
+    if (t.error == KAFKA_NONE && partition_is_restoring(t.hosted))
+        t.error = KAFKA_NOT_LEADER_OR_FOLLOWER;
     result->error_code = (int16_t)t.error;
     if (t.error != KAFKA_NONE || q->leader_epoch < 0 ||
         !partition_epoch_end(t.hosted, (uint32_t)q->leader_epoch, &epoch, &end_offset))

@@ -98,6 +98,7 @@ void cluster_free(struct cluster *c)
     config_texts_free(&c->configs);
     cluster_groups_free(c);
     cluster_mirrors_free(c);
+    cluster_restore_plan_take(c, SLICE_NULL);
     deleted_free(c);
     early_free(c);
     access_unref(c->access);

@@ -278,6 +278,7 @@ static bool draft_all(struct draft *d)
     for (uint32_t i = 0; i < d->image->brokers.n; i++)
         if (!draft_broker(d, &d->image->brokers.at[i])) return false;
     draft_controllers(d);
+    if (!cluster_restore_plan_is_valid(d->image->restore_plan, d->err)) return false;
     return slice_is_null(d->image->access) ||
            access_decode(d->image->access, &d->access, d->err) == STATUS_OK;
 }
@@ -523,6 +524,7 @@ enum status cluster_apply(struct cluster *c, const struct cluster_image *image, 
         err_wrap(d.err, "metadata image %llu", (unsigned long long)image->version);
         return STATUS_INVALID;
     }
+    cluster_restore_plan_take(c, image->restore_plan);
     c->id = image->cluster_id;
     c->version = image->version;
     c->term = image->term;

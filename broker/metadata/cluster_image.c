@@ -141,6 +141,7 @@ enum status cluster_image(const struct cluster *c, struct arena *a, struct clust
     out->is_full = out->are_brokers_full = true;
     out->feature_level = c->feature_level;
     out->restore_id = c->restore_id;
+    out->restore_plan = cluster_restore_plan_encoded(c);
     out->restore_offsets_partitions = c->restore_offsets_partitions;
     if (c->access != NULL && access_version(c->access) != 0)
         out->access = access_encoded(c->access);

@@ -42,6 +42,7 @@ struct cluster {
     int32_t feature_level;
     uint64_t restore_id;
     int32_t restore_offsets_partitions;
+    struct stored_restore_plan *restore_plan; /* NULL if it is empty */
     struct access *access;
     struct cluster_topic *topics_by_id;
     struct cluster_topic *topics_by_name; /* active ones */
@@ -80,5 +81,10 @@ void cluster_mirrors_free(struct cluster *c);
 /* One allocation, for free(). NULL for NULL. */
 struct stored_mirror_topic *cluster_mirror_topic_copy(const struct stored_mirror_topic *from);
 struct cluster_partition *cluster_group_find(const struct cluster *c, uint64_t raft_group);
+
+/* cluster_restore.c. A null slice is an empty plan. */
+bool cluster_restore_plan_is_valid(struct slice encoded, struct err *err);
+void cluster_restore_plan_take(struct cluster *c, struct slice encoded);
+struct slice cluster_restore_plan_encoded(const struct cluster *c);
 
 #endif

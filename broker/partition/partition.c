@@ -488,6 +488,14 @@ bool partition_epoch_end(const struct partition *p, uint32_t epoch, uint32_t *fo
     *found = i == 0 ? epoch : runs[i - 1].term;
     *end_offset = i == n || runs[i].first_offset > p->high_watermark ? p->high_watermark
                                                                      : runs[i].first_offset;
+    /* The log does not know the epochs of lost replicas, but has their records up to this offset. */
+    void *state;
+    const struct remote_log *remote = remote_log_of(p, &state);
+    uint64_t restored_offset = remote != NULL ? remote->restored_end_offset(state, epoch) : 0;
+    if (restored_offset > *end_offset) {
+        *found = epoch;
+        *end_offset = restored_offset;
+    }
     return true;
 }
 

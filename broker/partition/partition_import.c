@@ -20,7 +20,7 @@ static enum status propose(struct partition *p, enum entry_type type, struct pie
     return s;
 }
 
-static struct buf *filler_new(uint32_t count)
+struct buf *partition_filler_new(uint32_t count)
 {
     const struct record_batch header = { .magic = BATCH_MAGIC_KAFKA,
                                          .last_offset_delta = (int32_t)count - 1,
@@ -39,7 +39,7 @@ enum status partition_import_fill(struct partition *p, uint64_t offset)
     while (s == STATUS_OK && partition_import_end(p) < offset) {
         uint64_t left = offset - partition_import_end(p);
         uint32_t count = left < INDEX_COUNT_MAX ? (uint32_t)left : INDEX_COUNT_MAX;
-        struct buf *filler = filler_new(count);
+        struct buf *filler = partition_filler_new(count);
         struct buf *counted = buf_copy(p->shard->account, buf_slice(filler));
         buf_unref(filler);
         s = propose(p, ENTRY_BATCH, (struct piece){ counted, buf_slice(counted) }, count);

@@ -20,6 +20,8 @@ uint64_t partition_import_end(const struct partition *p);
  * INDEX_COUNT_MAX offsets. The caller keeps its reference. The leader epoch may be overwritten in
  * place. */
 enum status partition_import_batch(struct partition *p, struct piece batch);
+/* An empty batch that takes at most INDEX_COUNT_MAX offsets. */
+struct buf *partition_filler_new(uint32_t count);
 /* Appends fillers until the log ends at or above the offset. */
 enum status partition_import_fill(struct partition *p, uint64_t offset);
 /* Moves the log start to an offset that is at most partition_import_end. A low disk admits it. */

@@ -29,6 +29,8 @@ struct remote_log {
     /* Compaction may rewrite the segments that end at or below this offset. 0 pauses it. */
     uint64_t (*compaction_end_offset)(const void *state);
     void (*on_retention_check)(void *state);
+    /* Where the records from a restore end if the epoch is older than that restore; otherwise 0. */
+    uint64_t (*restored_end_offset)(const void *state, uint32_t epoch);
     /* It is also called for partitions without a state. */
     bool (*is_restoring)(void *owner, const struct partition *p);
 };

@@ -321,7 +321,11 @@ static void on_fetched(struct bucket_request *request, const struct bucket_resul
     if (result->outcome == BUCKET_NOT_FOUND) {
         retry_or_report(d, (struct damaged_object){ .object = d->object, .is_missing = true });
     } else if (result->outcome != BUCKET_OK) {
-        fail(d, result->message);
+        struct err text;
+        const struct remote_key_text key = remote_object_key(d->id, &d->object);
+        err_set(&text, "%.300s (object %s)", result->message, key.text);
+        d->tp->is_read_rejected = result->outcome == BUCKET_REJECTED;
+        fail(d, text.text);
     } else if (widen_to_footer(d, buf_slice(result->body))) {
         fetch(d);
     } else {

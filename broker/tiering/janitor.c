@@ -94,21 +94,25 @@ static struct remote_marker wanted_marker(const struct janitor *j)
     const struct object_chain *chain = &j->tp->manifest.chain;
     struct partition_facts facts;
     partition_facts(j->tp->partition, &facts);
-    return (struct remote_marker){ chain->generation, facts.log_start_offset, chain->first_offset };
+    return (struct remote_marker){ chain->generation, facts.log_start_offset,
+                                   restored_marker_offset(j->tp) };
 }
 
 static bool is_marker_current(const struct janitor *j)
 {
     struct remote_marker wanted = wanted_marker(j);
     return wanted.generation == 0 || (wanted.generation == j->marked.generation &&
-                                      wanted.log_start_offset == j->marked.log_start_offset);
+                                      wanted.log_start_offset == j->marked.log_start_offset &&
+                                      wanted.first_offset == j->marked.first_offset);
 }
 
 /* Some applications call DeleteRecords every few seconds. */
 static uint64_t marker_due_ms(const struct janitor *j)
 {
     if (is_marker_current(j)) return NEVER;
-    if (j->marked.generation != j->tp->manifest.chain.generation) return 0;
+    if (j->marked.generation != j->tp->manifest.chain.generation ||
+        j->marked.first_offset != restored_marker_offset(j->tp))
+        return 0;
     const struct config_remote *c = config_of(j);
     return j->marked_ms + (uint64_t)(c->upload_every_ms < c->delete_after_ms ? c->upload_every_ms
                                                                              : c->delete_after_ms);

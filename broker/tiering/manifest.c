@@ -53,7 +53,8 @@ static void chain_drop(struct object_chain *chain, size_t from, size_t end,
     if (from == end) return;
     for (size_t i = from; i < end; i++) {
         chain->size_bytes -= at[i].size_bytes;
-        if (c != NULL && c->on_dropped != NULL) c->on_dropped(c->arg, &at[i]);
+        if (c != NULL && c->on_dropped != NULL && !restore_is_hole(&at[i]))
+            c->on_dropped(c->arg, &at[i]);
     }
     memmove(at + from, at + end, (chain->objects.n - end) * sizeof *at);
     chain->objects.n -= end - from;
@@ -322,6 +323,31 @@ static bool apply_adopt(struct manifest *m, const struct tiering_entry_adopt *e)
     return true;
 }
 
+static bool apply_skip(struct manifest *m, uint64_t offset)
+{
+    struct object_chain *chain = &m->chain;
+    size_t i = chain_find(chain, offset);
+    if (m->restore.phase != RESTORE_PHASE_IMPORTING || i == chain->objects.n) return false;
+    struct remote_object *o = &chain->objects.at[i];
+    struct remote_object hole = restore_hole(o->generation, offset, chain_object_end(chain, i));
+    hole.max_timestamp_ms = o->max_timestamp_ms;
+    if (offset > o->first_offset && offset > m->restore.first_offset)
+        return split_object(chain, i, &hole);
+    chain->size_bytes -= o->size_bytes;
+    *o = hole;
+    return true;
+}
+
+/* An object that becomes readable again must not be taken for an orphan. */
+static void note_holes(struct manifest *m)
+{
+    for (size_t i = m->chain.objects.n; i-- > 0;) {
+        if (!restore_is_hole(&m->chain.objects.at[i])) continue;
+        m->fences[0].offset = m->chain.objects.at[i].first_offset;
+        if (m->restore.lost_end_offset == 0) m->restore.lost_end_offset = m->chain.end_offset;
+    }
+}
+
 /* An import that a damaged object has ended leaves the rest of the chain in the bucket. */
 static bool apply_restored(struct manifest *m, bool is_remote, const struct manifest_context *c)
 {
@@ -336,6 +362,7 @@ static bool apply_restored(struct manifest *m, bool is_remote, const struct mani
         chain->end_offset = end_offset;
     }
     chain->first_offset = m->fences[0].offset = m->rebuild_end_offset = end_offset;
+    note_holes(m);
     if (is_remote) m->local_start_offset = end_offset;
     m->restore.phase = RESTORE_PHASE_DONE;
     m->restore.end_offset = end_offset;
@@ -361,6 +388,7 @@ static bool apply_kind(struct manifest *m, const struct tiering_entry *e,
     case TIERING_ENTRY_RELEASE: return apply_release(m, e->release.generation, c);
     case TIERING_ENTRY_RESTORE: return apply_restore(m, &e->restore, c);
     case TIERING_ENTRY_ADOPT: return apply_adopt(m, &e->adopt);
+    case TIERING_ENTRY_SKIP: return apply_skip(m, e->skip.offset);
     case TIERING_ENTRY_RESTORED: return apply_restored(m, e->restored.is_remote, c);
     case TIERING_ENTRY_RECOVER: return apply_recover(m, &e->recover, c);
     }

@@ -266,7 +266,13 @@ static void found_gap(struct partition_verifier *v)
     const struct object_chain *known = &v->tp->manifest.chain;
     size_t i = chain_find(known, v->chain.end_offset);
     struct err text;
-    if (i < known->objects.n && !is_listed(v, &known->objects.at[i])) {
+    if (i < known->objects.n && restore_is_hole(&known->objects.at[i])) {
+        err_set(&text,
+                "an earlier restore has left out the offsets %" PRIu64 " to %" PRIu64
+                ", so the next needs --on-missing skip until retention or a trim has passed them",
+                v->chain.end_offset, chain_object_end(known, i) - 1);
+        finish(v, v->chain.end_offset, text.text);
+    } else if (i < known->objects.n && !is_listed(v, &known->objects.at[i])) {
         found_damage(v, (struct damaged_object){ known->objects.at[i], .is_missing = true });
     } else if (!look_again(v)) {
         const struct remote_key_text prefix = remote_key_prefix(tiered_id(v->tp));

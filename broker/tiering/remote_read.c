@@ -4,7 +4,9 @@
  * a slow client then cannot pin the cache. */
 #include <string.h>
 
+#include "broker/partition/partition_import.h"
 #include "broker/tiering/tiering_impl.h"
+#include "common/storage/index.h"
 
 /* Takes the next batch that ends above the offset. The range has been verified. */
 static bool next_batch(struct slice *batches, uint64_t offset, struct record_batch *out)
@@ -90,11 +92,23 @@ static void prefetch(struct tiered_partition *tp, uint64_t offset, unsigned rang
     for (; ranges > 0 && offset < end_offset; ranges--) {
         struct downloaded_range range;
         size_t i = chain_find(chain, offset);
+        if (restore_is_hole(&chain->objects.at[i])) return;
         (void)download_range(tp, &chain->objects.at[i], offset, DOWNLOAD_PREFETCH, &range);
         if (range.end_offset == 0) return;
         uint64_t object_end = chain_object_end(chain, i);
         offset = range.end_offset < object_end ? range.end_offset : object_end;
     }
+}
+
+static void read_hole(struct tiered_partition *tp, uint64_t end_offset, struct partition_read *rd)
+{
+    uint64_t count = end_offset - rd->offset;
+    struct buf *filler =
+        partition_filler_new(count < INDEX_COUNT_MAX ? (uint32_t)count : INDEX_COUNT_MAX);
+    record_batch_stamp(filler, buf_slice(filler), (int64_t)rd->offset, tp->manifest.restore.term);
+    copy_batches(tp, buf_slice(filler), 1, &rd->entries);
+    buf_unref(filler);
+    prefetch(tp, end_offset, 1);
 }
 
 enum status remote_read(void *state, struct partition_read *rd)
@@ -103,6 +117,10 @@ enum status remote_read(void *state, struct partition_read *rd)
     const struct object_chain *chain = &tp->manifest.chain;
     size_t i = chain_find(chain, rd->offset);
     ASSERT(i < chain->objects.n && chain->objects.at[i].first_offset <= rd->offset);
+    if (restore_is_hole(&chain->objects.at[i])) {
+        read_hole(tp, chain_object_end(chain, i), rd);
+        return STATUS_OK;
+    }
     struct downloaded_range range;
     enum status s = download_range(tp, &chain->objects.at[i], rd->offset, DOWNLOAD_DEMAND, &range);
     if (s != STATUS_OK) return s;
@@ -206,7 +224,8 @@ enum status remote_find(void *state, struct remote_search search, struct rlog_re
     enum status s = STATUS_NOT_FOUND;
     for (size_t i = chain_find(chain, search.from_offset);
          s == STATUS_NOT_FOUND && is_remote(tp, i); i++)
-        if (max_timestamp_of(&chain->objects.at[i]) >= search.timestamp_ms)
+        if (!restore_is_hole(&chain->objects.at[i]) &&
+            max_timestamp_of(&chain->objects.at[i]) >= search.timestamp_ms)
             s = find_in_object(tp, i, search, out);
     return s;
 }

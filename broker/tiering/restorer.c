@@ -1,21 +1,24 @@
-/* The leader's part of a cluster restore. It makes an empty partition continue the objects that the
- * lost cluster has left:
+/* The leader's part of a restore. It makes an empty partition continue the objects in the bucket:
  *
- * 1. List the partition, and choose the chain (restore_chain.h).
+ * 1. List the partition, and choose the chain (restore_chain.h). If the records are those of another
+ *    topic, list that one too, and copy its chain (object_copy.h).
  * 2. Put its objects into the manifest, with as many entries as that takes.
  * 3. Advance the log to the chain's end: with fillers if the records may stay in the bucket, and for
  *    a compacted topic by downloading and importing them.
  * 4. Commit the log start offset and the entry that ends the restore, and tell the controllers.
  *
  * A new leader starts again at step 1 until step 2 is complete, and later continues at the log's
- * end. Failed requests are repeated. An object that stays missing or corrupt ends the log there. */
+ * end. Failed requests are repeated. An object that stays unreadable ends the log there, or becomes
+ * a hole. */
 #include <inttypes.h>
 #include <stdio.h>
 
 #include "broker/metadata/cluster_restore.h"
 #include "broker/partition/partition_import.h"
 #include "broker/partition/partition_restored.h"
-#include "broker/tiering/tiering_impl.h"
+#include "broker/tiering/object_copy.h"
+#include "broker/tiering/unreadable_object.h"
+#include "common/base/feature_level.h"
 #include "common/remote/bucket_node.h"
 #include "proto/txn_marker.h"
 
@@ -23,7 +26,7 @@ enum {
     OBJECTS_PER_ENTRY = 4096,
     IMPORT_BYTES = 4 << 20, /* that wait for their commit at one time */
     RETRY_MS = 100,
-    DAMAGE_TIMEOUT_MS = 30000,
+    SMALL_OBJECTS_AHEAD = 16,
 };
 
 struct restorer {
@@ -33,13 +36,17 @@ struct restorer {
     struct partition_watch watch;
     struct bucket_request request;
     struct failure failure;
+    enum restore_gaps gaps;
+    struct uuid source_topic_id;
+    struct remote_partition listed; /* first this partition, and then the source */
+    struct object_copy *copy;       /* NULL unless the source is still to be copied */
     struct restore_listing listing;
     char after[BUCKET_KEY_SIZE];
     bool is_listed, has_begun;
     struct restore_chain chain;
     struct proposal proposal;
     bool is_proposing;
-    uint64_t damaged_since_ms; /* 0 unless the next object to import is damaged */
+    struct unreadable_object unreadable; /* the next one to import */
 };
 
 static void advance(struct restorer *r);
@@ -90,6 +97,45 @@ static bool propose(struct restorer *r, const struct tiering_entry *entry)
 
 /* ---- step 1 ---- */
 
+static void on_copy_changed(void *arg)
+{
+    wake(arg);
+}
+
+static void end_listing(struct restorer *r)
+{
+    r->is_listed = uuid_equal(r->listed.topic_id, r->source_topic_id);
+    if (!r->is_listed) {
+        r->copy = object_copy_new(r->tp, r->source_topic_id, on_copy_changed, r);
+        object_copy_note_present(r->copy, &r->listing);
+        r->listed.topic_id = r->source_topic_id;
+    } else if (r->copy != NULL) {
+        r->chain = object_copy_begin(r->copy, &r->listing, r->gaps);
+    } else {
+        r->chain = restore_chain_bridge(&r->listing, r->gaps);
+    }
+    restore_listing_close(&r->listing);
+    r->after[0] = '\0';
+}
+
+static void copy_next(struct restorer *r)
+{
+    switch (object_copy_step(r->copy)) {
+    case OBJECT_COPY_RUNNING:
+        env_timer_start(tiered_env(r->tp), &r->timer, RETRY_MS, on_timer);
+        return;
+    case OBJECT_COPY_INCOMPLETE:
+        restore_chain_close(&r->chain);
+        r->is_listed = false;
+        break;
+    case OBJECT_COPY_COMPLETE:
+        object_copy_free(r->copy);
+        r->copy = NULL;
+        break;
+    }
+    wake(r);
+}
+
 static void on_listed(struct bucket_request *request, const struct bucket_result *result)
 {
     struct restorer *r = CONTAINER_OF(request, struct restorer, request);
@@ -101,7 +147,7 @@ static void on_listed(struct bucket_request *request, const struct bucket_result
         return;
     }
     for (size_t i = 0; i < result->objects_n && has_room; i++)
-        has_room = restore_listing_add(&r->listing, tiered_id(r->tp), &result->objects[i]);
+        has_room = restore_listing_add(&r->listing, r->listed, &result->objects[i]);
     if (!has_room) {
         restore_listing_close(&r->listing);
         r->after[0] = '\0';
@@ -114,15 +160,13 @@ static void on_listed(struct bucket_request *request, const struct bucket_result
         snprintf(r->after, sizeof r->after, "%s", result->objects[result->objects_n - 1].key);
         return;
     }
-    r->chain = restore_chain_choose(&r->listing);
-    restore_listing_close(&r->listing);
-    r->is_listed = true;
+    end_listing(r);
 }
 
 static void list_page(struct restorer *r)
 {
     struct env *env = tiered_env(r->tp);
-    struct remote_key_text prefix = remote_key_prefix(tiered_id(r->tp));
+    struct remote_key_text prefix = remote_key_prefix(r->listed);
     if (env_now_ms(env) < r->failure.until_ms) {
         env_timer_start(env, &r->timer, r->failure.until_ms - env_now_ms(env), on_timer);
     } else if (r->tp->service->opts.bucket == NULL) {
@@ -217,40 +261,84 @@ static void import_batches(struct partition *p, const struct partition_read *rea
                                     entry_offset_end(&read->entries.entries[read->entries.n - 1]));
 }
 
-static bool has_given_up(struct restorer *r, uint64_t offset)
+static bool is_lost(struct restorer *r, uint64_t offset)
 {
     const struct object_chain *chain = &r->tp->manifest.chain;
-    uint64_t now_ms = env_now_ms(tiered_env(r->tp));
-    if (damage_find(r->tp, chain->objects.at[chain_find(chain, offset)].nonce) == NULL)
-        return false;
-    if (r->damaged_since_ms == 0) r->damaged_since_ms = now_ms;
-    return now_ms - r->damaged_since_ms >= DAMAGE_TIMEOUT_MS;
+    enum read_failure failure = r->tp->is_read_rejected ? READ_REJECTED : READ_UNAVAILABLE;
+    if (damage_find(r->tp, chain->objects.at[chain_find(chain, offset)].nonce) != NULL)
+        failure = READ_DAMAGED;
+    return unreadable_object_is_lost(&r->unreadable, r->tp->service, failure);
+}
+
+static void give_up(struct restorer *r, uint64_t offset)
+{
+    if (r->gaps != RESTORE_GAPS_SKIP_ALL || r->tp->manifest.chain.objects.n == CHAIN_OBJECTS_MAX)
+        finish(r, offset, false);
+    else if (propose(r,
+                     &(struct tiering_entry){ .kind = TIERING_ENTRY_SKIP, .skip.offset = offset }))
+        r->unreadable = (struct unreadable_object){ .follows_loss = true };
+}
+
+/* Otherwise each of them would cost a round trip to the store. */
+static void prefetch_small_objects(struct tiered_partition *tp, uint64_t offset)
+{
+    const struct object_chain *chain = &tp->manifest.chain;
+    size_t first = chain_find(chain, offset) + 1;
+    for (size_t i = first; i < chain->objects.n && i < first + SMALL_OBJECTS_AHEAD; i++) {
+        const struct remote_object *o = &chain->objects.at[i];
+        struct downloaded_range range;
+        if (restore_is_hole(o) || o->size_bytes > tp->service->block_bytes) return;
+        (void)download_range(tp, o, o->first_offset, DOWNLOAD_PREFETCH, &range);
+    }
+}
+
+static uint64_t next_import_offset(const struct tiered_partition *tp)
+{
+    uint64_t log_end = partition_import_end(tp->partition);
+    return log_end > tp->manifest.restore.first_offset ? log_end
+                                                       : tp->manifest.restore.first_offset;
+}
+
+/* Imports what has been downloaded, from several objects if they are small. */
+static enum status import_downloaded(struct restorer *r)
+{
+    struct tiered_partition *tp = r->tp;
+    const struct object_chain *chain = &tp->manifest.chain;
+    enum status s = STATUS_OK;
+    for (size_t bytes = 0;
+         s == STATUS_OK && bytes < IMPORT_BYTES && next_import_offset(tp) < chain->end_offset;) {
+        struct partition_read read = { .offset = next_import_offset(tp),
+                                       .bytes_max = IMPORT_BYTES - bytes,
+                                       .is_read_committed = true };
+        s = remote_read(tp, &read);
+        if (s == STATUS_OK) {
+            if (!restore_is_hole(&chain->objects.at[chain_find(chain, read.offset)]))
+                r->unreadable = (struct unreadable_object){ 0 };
+            import_batches(tp->partition, &read);
+            for (size_t i = 0; i < read.entries.n; i++)
+                bytes += read.entries.entries[i].length_bytes;
+            if (next_import_offset(tp) == read.offset) s = STATUS_BUSY;
+        }
+        partition_read_close(&read);
+    }
+    return s;
 }
 
 static void import_next(struct restorer *r)
 {
-    struct partition *p = r->tp->partition;
-    const struct manifest *m = &r->tp->manifest;
-    uint64_t log_end = partition_import_end(p);
-    struct partition_read read = {
-        .offset = log_end > m->restore.first_offset ? log_end : m->restore.first_offset,
-        .bytes_max = IMPORT_BYTES,
-        .is_read_committed = true,
-    };
-    if (read.offset >= m->chain.end_offset) {
-        finish(r, m->chain.end_offset, false);
+    struct tiered_partition *tp = r->tp;
+    if (next_import_offset(tp) >= tp->manifest.chain.end_offset) {
+        finish(r, tp->manifest.chain.end_offset, false);
         return;
     }
-    enum status s = log_end > partition_high_watermark(p) ? STATUS_BUSY : remote_read(r->tp, &read);
-    if (s == STATUS_IO && has_given_up(r, read.offset)) {
-        finish(r, read.offset, false);
+    bool is_committing =
+        partition_import_end(tp->partition) > partition_high_watermark(tp->partition);
+    enum status s = is_committing ? STATUS_BUSY : import_downloaded(r);
+    if (s == STATUS_IO && is_lost(r, next_import_offset(tp))) {
+        give_up(r, next_import_offset(tp));
         return;
     }
-    if (s == STATUS_OK) {
-        r->damaged_since_ms = 0;
-        import_batches(p, &read);
-    }
-    partition_read_close(&read);
+    if (s != STATUS_IO) prefetch_small_objects(tp, next_import_offset(tp));
     wait_a_moment(r);
 }
 
@@ -265,12 +353,10 @@ static void advance(struct restorer *r)
         const struct partition_spec *spec = partition_spec(tp->partition);
         TRACE_INFO(tiered_env(tp)->trace, "partition restored partition=%s-%d end_offset=%" PRIu64,
                    spec->topic, spec->id.partition, m->restore.end_offset);
-        if (m->restore.lost_end_offset != 0)
+        if (tp->restore_loss != NULL)
             TRACE_ERROR(tiered_env(tp)->trace,
-                        "restore stopped at a missing or corrupt object partition=%s-%d "
-                        "lost_from_offset=%" PRIu64 " lost_end_offset=%" PRIu64,
-                        spec->topic, spec->id.partition, m->restore.end_offset,
-                        m->restore.lost_end_offset);
+                        "partition restored with losses partition=%s-%d error=\"%s\"", spec->topic,
+                        spec->id.partition, tp->restore_loss);
         restorer_stop(tp);
         restorer_follow(tp);
         tiering_leader_wake(tp->leader);
@@ -283,6 +369,8 @@ static void advance(struct restorer *r)
             finish(r, m->chain.end_offset, true);
     } else if (!r->is_listed) {
         list_page(r);
+    } else if (r->copy != NULL) {
+        copy_next(r);
     } else if (!r->has_begun) {
         begin_adoption(r);
     } else if (m->restore.phase == RESTORE_PHASE_ADOPTING) {
@@ -292,30 +380,63 @@ static void advance(struct restorer *r)
 
 /* ---- the interface ---- */
 
+static bool is_wanted(const struct cluster *cluster, const struct rlog_id *id)
+{
+    return cluster_restore_id(cluster) != 0 ||
+           cluster_restore_of_partition(cluster, id->topic_id, id->partition) != NULL;
+}
+
+/* A replica can start, and lead, before its broker has the metadata that says what it is for. */
+static bool is_ahead_of_metadata(const struct cluster_topic *topic, const struct rlog_id *id)
+{
+    const struct cluster_partition *cp = cluster_partition(topic, id->partition);
+    for (uint32_t i = 0; cp != NULL && i < cp->replicas_n; i++)
+        if (cp->replicas[i].replica_id >= id->replica_id) return false;
+    return true;
+}
+
+static enum restore_gaps gaps_of(const struct cluster *cluster,
+                                 const struct topic_restore_plan *plan)
+{
+    if (cluster_feature_level(cluster) < FEATURE_LEVEL_4) return RESTORE_GAPS_STOP;
+    bool skips =
+        plan != NULL ? plan->skips_gaps : cluster_restore_plan(cluster)->cluster.skips_gaps;
+    return skips ? RESTORE_GAPS_SKIP_ALL : RESTORE_GAPS_SKIP_LEADING;
+}
+
 bool tiering_is_restoring(void *service, const struct partition *p)
 {
     const struct tiering_service *s = service;
     const struct manifest *m = tiering_manifest(p);
     if (m != NULL && m->restore.phase != RESTORE_PHASE_NONE)
         return m->restore.phase != RESTORE_PHASE_DONE;
-    if (cluster_restore_id(s->opts.cluster) == 0 || partition_high_watermark(p) > 0) return false;
-    const struct cluster_topic *topic =
-        cluster_topic_by_id(s->opts.cluster, partition_spec(p)->id.topic_id);
-    return topic != NULL && topic->config.is_tiered;
+    if (partition_high_watermark(p) > 0) return false;
+    const struct rlog_id *id = &partition_spec(p)->id;
+    const struct cluster_topic *topic = cluster_topic_by_id(s->opts.cluster, id->topic_id);
+    return topic != NULL && topic->config.is_tiered &&
+           (is_wanted(s->opts.cluster, id) || is_ahead_of_metadata(topic, id));
 }
 
 void restorer_follow(struct tiered_partition *tp)
 {
     const struct cluster *cluster = tp->service->opts.cluster;
-    if (tp->restorer != NULL) return;
-    if (tp->manifest.restore.phase == RESTORE_PHASE_DONE && cluster_restore_id(cluster) != 0)
+    const struct rlog_id *id = &partition_spec(tp->partition)->id;
+    const struct cluster_topic *topic = cluster_topic_by_id(cluster, id->topic_id);
+    if (tp->restorer != NULL || topic == NULL) return;
+    if (tp->manifest.restore.phase == RESTORE_PHASE_DONE && is_wanted(cluster, id))
         partition_mark_restored(tp->partition);
-    if (!tiering_is_restoring(tp->service, tp->partition) ||
-        cluster_topic_by_id(cluster, tiered_id(tp).topic_id) == NULL)
+    if (!tiering_is_restoring(tp->service, tp->partition) || is_ahead_of_metadata(topic, id))
         return;
+    const struct topic_restore_plan *plan =
+        cluster_restore_of_partition(cluster, id->topic_id, id->partition);
     tp->restorer = malloc(sizeof *tp->restorer);
     ASSERT(tp->restorer != NULL);
-    *tp->restorer = (struct restorer){ .tp = tp, .watch.cb = on_change };
+    *tp->restorer =
+        (struct restorer){ .tp = tp,
+                           .watch.cb = on_change,
+                           .gaps = gaps_of(cluster, plan),
+                           .source_topic_id = plan != NULL ? plan->source_topic_id : id->topic_id,
+                           .listed = tiered_id(tp) };
     wake(tp->restorer);
 }
 
@@ -325,6 +446,7 @@ void restorer_stop(struct tiered_partition *tp)
     if (r == NULL) return;
     bucket_cancel(&r->request);
     proposal_forget(&r->proposal);
+    object_copy_free(r->copy);
     partition_unwatch(&r->watch);
     env_defer_cancel(&r->wake);
     env_timer_stop(tiered_env(tp), &r->timer);
@@ -337,5 +459,6 @@ void restorer_stop(struct tiered_partition *tp)
 
 const char *restorer_error(const struct restorer *r)
 {
-    return r->failure.text;
+    return r->failure.text == NULL && r->copy != NULL ? object_copy_error(r->copy)
+                                                      : r->failure.text;
 }

@@ -88,21 +88,6 @@ void read_error_note(struct tiered_partition *tp, const char *message)
     tp->read_error_ms = env_now_ms(tiered_env(tp));
 }
 
-void restore_loss_update(struct tiered_partition *tp)
-{
-    const struct tiering_restore *restore = &tp->manifest.restore;
-    struct err text;
-    free(tp->restore_loss);
-    tp->restore_loss = NULL;
-    if (restore->phase != RESTORE_PHASE_DONE || restore->lost_end_offset == 0) return;
-    err_set(&text,
-            "the restore lost the offsets %" PRIu64 " to %" PRIu64 ", because an object is missing "
-            "or corrupt; `flotilla remote purge TOPIC` clears this message, and deletes the only "
-            "copy of the later records",
-            restore->end_offset, restore->lost_end_offset - 1);
-    replace_text(&tp->restore_loss, text.text);
-}
-
 /* ---- damaged objects ---- */
 
 static struct damaged_object *find(const struct tiered_partition *tp, uint64_t nonce)
@@ -147,7 +132,8 @@ static void log_damage(const struct tiered_partition *tp, const struct damaged_o
 
 bool damage_note(struct tiered_partition *tp, struct damaged_object damage)
 {
-    if (chain_lookup(&tp->manifest.chain, &damage.object) == NULL ||
+    if (restore_is_hole(&damage.object) ||
+        chain_lookup(&tp->manifest.chain, &damage.object) == NULL ||
         find(tp, damage.object.nonce) != NULL)
         return false;
     struct damaged_object *added = malloc(sizeof *added);

@@ -50,6 +50,8 @@ struct tiering_service {
     struct list downloads_waiting, cache; /* the cache begins with what is evicted first */
     size_t downloads_waiting_n, downloads_running, cache_bytes;
     struct env_timer cache_timer;
+    /* object_copy.c */
+    size_t copy_bytes;
     /* closing */
     size_t operations_n; /* uploads and downloads, which may outlive their partitions */
     struct env_deferred closing;
@@ -81,7 +83,9 @@ struct tiered_partition {
     char *damage_text;              /* of the first one, or NULL */
     char *read_error;               /* NULL if there is none */
     uint64_t read_error_ms;
-    char *restore_loss; /* what the manifest says was lost in a restore, or NULL */
+    bool is_read_rejected; /* the store has rejected the latest download that failed */
+    char *restore_loss;    /* what the manifest says was lost in a restore, or NULL */
+    uint64_t restore_lost_offsets;
 };
 
 /* Exponential backoff after a failed request, with the reason. All zeros means no failure. */
@@ -179,6 +183,13 @@ void restorer_follow(struct tiered_partition *tp);
 void restorer_stop(struct tiered_partition *tp);
 const char *restorer_error(const struct restorer *r);
 
+/* restored_partition.c */
+/* Call it when the manifest's `restore` or its holes may have changed. */
+void restore_loss_update(struct tiered_partition *tp);
+/* The first offset for the marker of the chain's generation. */
+uint64_t restored_marker_offset(const struct tiered_partition *tp);
+uint64_t restored_end_offset(const void *state, uint32_t epoch);
+
 /* download.c. The results are OK, NOT_READY (the partition will be woken) and IO. What they fill
  * is valid until the next call. */
 enum download_need { DOWNLOAD_DEMAND, DOWNLOAD_PREFETCH };
@@ -211,8 +222,6 @@ void outage_clear(struct tiering_service *s);
 /* NULL unless the broker's latest upload has failed, and that is recent. */
 const struct upload_outage *outage_find(const struct tiering_service *s);
 void read_error_note(struct tiered_partition *tp, const char *message);
-/* Call it when the manifest's `restore` may have changed. */
-void restore_loss_update(struct tiered_partition *tp);
 /* Returns whether the damage is news. */
 bool damage_note(struct tiered_partition *tp, struct damaged_object damage);
 void damage_clear(struct tiered_partition *tp, uint64_t nonce);

@@ -12,6 +12,7 @@
 #include <inttypes.h>
 #include <string.h>
 
+#include "broker/metadata/cluster_restore.h"
 #include "broker/partition/partition_import.h"
 #include "broker/partition/retention.h"
 #include "broker/tiering/future_records.h"
@@ -409,6 +410,7 @@ static struct tiering_view view_of(struct tiering_leader *l, const struct rlog *
         .has_inherited_backlog = uploaded_end_offset(l) < l->inherited_end_offset,
         .is_hurried = uploaded_end_offset(l) < l->hurried_end_offset,
         .has_bucket = s->opts.bucket != NULL,
+        .was_restored = cluster_restore_plan(s->opts.cluster)->was_restored,
         .is_backing_off = (uint64_t)now_ms(l) < l->failure.until_ms,
         .is_failing = l->failure.text != NULL || outage != NULL,
         .failing_ms = wall_ms > failing_since_ms ? (uint64_t)(wall_ms - failing_since_ms) : 0,

@@ -188,7 +188,7 @@ static bool is_rebuild_due(const struct tiering_view *v)
 static struct tiering_step plan_new_generation(const struct tiering_view *v)
 {
     const struct manifest *m = v->manifest;
-    if (m->rebuild.generation != 0 || v->high_watermark == 0) return nothing;
+    if (m->rebuild.generation != 0 || (v->high_watermark == 0 && !v->was_restored)) return nothing;
     bool is_log_as_written = !v->config->is_compacted && v->clean_offset <= v->log_start_offset;
     if (m->chain.generation == 0 && is_log_as_written)
         return propose((struct tiering_entry){

@@ -6,6 +6,7 @@
 #include "common/base/feature_level.h"
 #include "common/config/internal_topic.h"
 #include "common/config/staging_topic.h"
+#include "common/remote/bucket_node.h"
 
 enum {
     DISK_CHECK_MS = 2000,
@@ -23,7 +24,8 @@ const struct cluster_topic *tiered_topic(const struct tiered_partition *tp)
     const struct cluster_topic *t = cluster_topic_by_id(cluster, id->topic_id);
     const struct cluster_partition *cp = t != NULL ? cluster_partition(t, id->partition) : NULL;
     bool is_current = cp != NULL && cp->raft_group == id->raft_group && !t->is_deleting &&
-                      !tiering_is_restoring(tp->service, tp->partition);
+                      !tiering_is_restoring(tp->service, tp->partition) &&
+                      !bucket_is_rehearsal(tp->service->opts.bucket);
     return is_current && cluster_feature_level(cluster) >= FEATURE_LEVEL_3 ? t : NULL;
 }
 
@@ -139,6 +141,8 @@ static enum status apply_batch(void *state, const struct record_batch *b)
 {
     struct tiered_partition *tp = state;
     if (tp->leader != NULL) tiering_leader_on_batch(tp->leader, b->bytes.n);
+    if (tp->janitor != NULL && (uint64_t)b->base_offset == tp->manifest.restore.end_offset)
+        janitor_wake(tp->janitor); /* see restored_marker_offset */
     return STATUS_OK;
 }
 
@@ -148,6 +152,7 @@ static void apply_log_start(void *state, uint64_t offset)
     manifest_apply_log_start(&tp->manifest, &(struct manifest_context){ .log_start_offset = offset,
                                                                         .on_dropped = on_dropped,
                                                                         .arg = tp });
+    restore_loss_update(tp);
     if (tp->leader == NULL) return;
     tiering_leader_wake(tp->leader);
     janitor_wake(tp->janitor);
@@ -288,6 +293,7 @@ static const struct remote_log remote_log = {
     .add_objects = add_objects,
     .compaction_end_offset = compaction_end_offset,
     .on_retention_check = on_retention_check,
+    .restored_end_offset = restored_end_offset,
     .is_restoring = tiering_is_restoring,
 };
 

@@ -1,6 +1,7 @@
 #include "broker/tiering/tiering_status.h"
 
 #include "broker/tiering/tiering_impl.h"
+#include "common/remote/bucket_node.h"
 
 /* Nothing may ever read the offset again, so a failed read is reported only for this long. */
 enum { READ_ERROR_SHOWN_MS = 60000 };
@@ -57,13 +58,13 @@ struct tiering_status tiering_status(const struct partition *p)
                                 .error = "" };
     if (tp == NULL) return s;
     const struct manifest *m = &tp->manifest;
-    bool uploads = config->is_tiered && !config->is_upload_disabled;
+    bool uploads = config->is_tiered && !config->is_upload_disabled &&
+                   !bucket_is_rehearsal(tp->service->opts.bucket);
     s.is_tiered |= m->chain.generation != 0;
     s.remote_bytes = m->chain.size_bytes + m->rebuild.size_bytes;
     s.objects_n = m->chain.objects.n;
     s.damaged_objects_n = HASH_COUNT(tp->damaged);
-    if (tp->restore_loss != NULL)
-        s.lost_offsets = m->restore.lost_end_offset - m->restore.end_offset;
+    s.lost_offsets = tp->restore_lost_offsets;
     if (m->chain.generation != 0) s.uploaded_end_offset = m->chain.end_offset;
     /* While uploads are off, a lag of 0 would claim that the bucket has every record. */
     if (tp->leader != NULL && uploads) s.upload_lag_ms = (int64_t)tiering_leader_lag_ms(tp->leader);

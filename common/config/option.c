@@ -409,9 +409,9 @@ const struct config_option config_options[] = {
       .help = "Size of a partition's waiting records at which an upload starts. Each object is "
               "built in remote.memory." },
     { "remote.delete_after", CONFIG_DURATION, 100, DAYS(365), .preset = "10m",
-      OF_BROKER(remote.delete_after_ms),
+      OF_BOTH(remote.delete_after_ms),
       .help = "How long an object that is no longer needed stays in the bucket for reads that are "
-              "in progress." },
+              "in progress. On controllers, how long a deleted topic can be restored." },
     { "remote.memory", CONFIG_BYTES, MIB(16), (int64_t)1 << 40, .preset = "256MiB",
       OF_BROKER(remote.memory_bytes),
       .help = "Memory budget for uploads and for the cache of remote records. It is allocated "

@@ -24,10 +24,10 @@ struct config_remote {
     int64_t upload_rate_bytes; /* per second; 0 = unlimited */
     int64_t upload_every_ms;
     int64_t list_every_ms;
+    int64_t delete_after_ms;
     /* brokers only */
     int64_t memory_bytes;
     int64_t object_bytes;
-    int64_t delete_after_ms;
 };
 
 static inline bool config_remote_is_set(const struct config_remote *remote)

@@ -82,21 +82,11 @@ static void tidy_aborted(struct object_writer *w)
     w->aborted.n = kept;
 }
 
-void object_writer_finish(struct object_writer *w, struct remote_partition p, uint64_t nonce)
+struct buf *object_tail_new(const struct remote_footer *f)
 {
-    ASSERT(w->blocks.n > 0);
-    tidy_aborted(w);
     struct writer out;
     writer_init(&out, NULL);
-    remote_footer_encode(&out, OBJECT_VERSION,
-                         &(struct remote_footer){
-                             .topic_id = p.topic_id,
-                             .partition = p.partition,
-                             .nonce = nonce,
-                             .end_offset = w->end_offset,
-                             .blocks = { .at = w->blocks.at, .n = (uint32_t)w->blocks.n },
-                             .aborted = { .at = w->aborted.at, .n = (uint32_t)w->aborted.n },
-                         });
+    remote_footer_encode(&out, OBJECT_VERSION, f);
     struct buf *footer = writer_finish_buf(&out);
     ASSERT(footer != NULL && footer->size_bytes <= REMOTE_FOOTER_BYTES_MAX);
     writer_init(&out, NULL);
@@ -110,7 +100,21 @@ void object_writer_finish(struct object_writer *w, struct remote_partition p, ui
                           });
     ASSERT(out.size_bytes == footer->size_bytes + REMOTE_TRAILER_BYTES);
     buf_unref(footer);
-    add_piece(w, writer_finish_buf(&out));
+    return writer_finish_buf(&out);
+}
+
+void object_writer_finish(struct object_writer *w, struct remote_partition p, uint64_t nonce)
+{
+    ASSERT(w->blocks.n > 0);
+    tidy_aborted(w);
+    add_piece(w, object_tail_new(&(struct remote_footer){
+                     .topic_id = p.topic_id,
+                     .partition = p.partition,
+                     .nonce = nonce,
+                     .end_offset = w->end_offset,
+                     .blocks = { .at = w->blocks.at, .n = (uint32_t)w->blocks.n },
+                     .aborted = { .at = w->aborted.at, .n = (uint32_t)w->aborted.n },
+                 }));
 }
 
 /* ---- reading ---- */

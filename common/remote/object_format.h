@@ -37,6 +37,8 @@ void object_writer_add_aborted(struct object_writer *w, struct remote_aborted ro
 bool object_writer_is_full(const struct object_writer *w);
 /* Appends the footer and the trailer as one piece. */
 void object_writer_finish(struct object_writer *w, struct remote_partition p, uint64_t nonce);
+/* The footer and the trailer. */
+struct buf *object_tail_new(const struct remote_footer *f);
 
 /* ---- reading ---- */
 

@@ -12,6 +12,9 @@
 #include "common/remote/bucket.h"
 #include "proto/gen/remote_object.h"
 
+/* `<topic id>/deleted` is an empty object. It says that the topic has been deleted. */
+#define REMOTE_DELETION_MARKER "deleted"
+
 struct remote_partition {
     struct uuid topic_id;
     int32_t partition;

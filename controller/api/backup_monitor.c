@@ -27,20 +27,14 @@ static struct metadata_uploader *uploader_of(const struct backup_monitor *m)
     return cluster_restore_uploader(m->controller->restore);
 }
 
-/* A cluster that only reads another one's bucket has no backups, and is not fenced. */
-static bool is_rehearsal(const struct bucket *b)
-{
-    return bucket_owner(b).ownership == BUCKET_OWNER_OTHER &&
-           bucket_health(b).outcome != BUCKET_FENCED;
-}
-
 static bool is_active(const struct backup_monitor *m)
 {
     if (m == NULL || !env_timer_is_running(&m->timer) || !controller_leads(m->controller))
         return false;
     struct store *store = metadata_group_store(m->controller->metadata);
     return store_feature_level(store) >= FEATURE_LEVEL_4 &&
-           restore_state_of(store).restore_id == 0 && !is_rehearsal(m->controller->node.bucket);
+           restore_state_of(store).restore_id == 0 &&
+           !bucket_is_rehearsal(m->controller->node.bucket);
 }
 
 /* ---- one survey ---- */

@@ -26,14 +26,25 @@ void refuse_restore_cluster(struct request *take_r, enum status why, const char 
     answer(take_r, &a);
 }
 
+static void audit(struct request *r, enum status result)
+{
+    const struct restore_cluster_request *q = REQUEST_DECODED(r, restore_cluster);
+    const char *what = "restore from the bucket";
+    if (q->action == RESTORE_CLUSTER_ACTION_REHEARSE) what = "rehearse a restore from the bucket";
+    if (q->action == RESTORE_CLUSTER_ACTION_CLAIM) what = "claim the bucket";
+    if (q->action == RESTORE_CLUSTER_ACTION_START_TOPIC)
+        request_audit_change(r, ACL_RESOURCE_TOPIC, q->topic->name, what, status_code(result));
+    else
+        request_audit_change(r, ACL_RESOURCE_CLUSTER, SLICE_NULL, what, status_code(result));
+}
+
 static void on_begun(struct command_op *op, enum status result)
 {
     struct request *r = CONTAINER_OF(op, struct beginning, op)->request;
     struct restore_cluster_response a;
     const char *text = result == STATUS_OK ? op->applied.text : status_text(result);
     if (result == STATUS_OK) result = op->applied.status;
-    request_audit_change(r, ACL_RESOURCE_CLUSTER, SLICE_NULL, "restore from the bucket",
-                         status_code(result));
+    audit(r, result);
     if (result != STATUS_OK) {
         refuse_restore_cluster(r, result == STATUS_LEADERSHIP_LOST ? STATUS_NOT_LEADER : result,
                                text);
@@ -45,17 +56,27 @@ static void on_begun(struct command_op *op, enum status result)
     answer(r, &a);
 }
 
-static void begin(struct request *take_r)
+static void begin(struct request *take_r, const struct metadata_command *command)
 {
-    struct controller *c = controller_of(take_r);
     struct beginning *x = arena_alloc(&take_r->arena, sizeof *x);
-    const struct metadata_command command = cluster_restore_begin_command(c->restore);
     if (x == NULL) {
         refuse_restore_cluster(take_r, STATUS_NO_MEMORY, status_text(STATUS_NO_MEMORY));
         return;
     }
     *x = (struct beginning){ .request = take_r, .op.cb = on_begun };
-    admin_propose(take_r, &x->op, &command);
+    admin_propose(take_r, &x->op, command);
+}
+
+static bool needs_restore_plan(const struct restore_cluster_request *q)
+{
+    return q->action == RESTORE_CLUSTER_ACTION_REHEARSE || q->is_rehearsal || q->topic != NULL ||
+           q->backup_ms != 0 || q->skips_gaps || q->uses_latest_offsets || q->deletes_topics;
+}
+
+static bool starts(enum restore_cluster_action action)
+{
+    return action == RESTORE_CLUSTER_ACTION_START || action == RESTORE_CLUSTER_ACTION_REHEARSE ||
+           action == RESTORE_CLUSTER_ACTION_START_TOPIC;
 }
 
 static enum status check(struct request *r, struct err *err)
@@ -69,28 +90,37 @@ static enum status check(struct request *r, struct err *err)
                  "lost cluster");
     if (c->restore == NULL) return STATUS_INVALID;
     int32_t level = store_feature_level(metadata_group_store(c->metadata));
-    return feature_level_require(level, FEATURE_LEVEL_3, "A restore", err) == STATUS_OK
-               ? STATUS_OK
-               : STATUS_INVALID;
+    enum status s = needs_restore_plan(REQUEST_DECODED(r, restore_cluster))
+                        ? feature_level_require(level, FEATURE_LEVEL_4, "This kind of restore", err)
+                        : feature_level_require(level, FEATURE_LEVEL_3, "A restore", err);
+    return s == STATUS_OK ? STATUS_OK : STATUS_INVALID;
 }
 
 void serve_restore_cluster(struct request *take_r)
 {
-    const struct restore_cluster_request *q = REQUEST_DECODED(take_r, restore_cluster);
-    struct restore_cluster_response a;
-    struct err err;
-    restore_cluster_response_init(&a);
-    enum status s = check(take_r, &err);
-    if (s == STATUS_OK)
-        s = cluster_restore_describe(controller_of(take_r)->restore, q, &take_r->arena, &a, &err);
-    if (s == STATUS_OK && a.preview != NULL && slice_is_null(a.preview->obstacle) &&
-        !remote_buckets_agree(controller_of(take_r), &err))
-        a.preview->obstacle = slice_of_text(err.text);
-    if (s != STATUS_OK)
-        refuse_restore_cluster(take_r, s, err.text);
-    else if (q->action == RESTORE_CLUSTER_ACTION_START && a.preview != NULL &&
-             slice_is_null(a.preview->obstacle))
-        begin(take_r);
+    struct restore_call call = { .request = REQUEST_DECODED(take_r, restore_cluster) };
+    struct restore_cluster_response *a = &call.response;
+    restore_cluster_response_init(a);
+    arena_init(&call.arena, SIZE_MAX); /* in proportion to the metadata */
+    enum status s = check(take_r, &call.err);
+    if (s == STATUS_OK) s = cluster_restore_describe(controller_of(take_r)->restore, &call);
+    if (s == STATUS_NOT_READY) { /* as an error, it would send the caller to another controller */
+        a->state = RESTORE_CLUSTER_STATE_WAITING;
+        a->detail = slice_of_text(call.err.text);
+    } else if (s != STATUS_OK) {
+        a->error_code = status_code(s);
+        a->error_message = slice_of_text(call.err.text);
+    }
+    bool is_possible = s == STATUS_OK && a->preview != NULL && slice_is_null(a->preview->obstacle);
+    if (is_possible && !remote_buckets_agree(controller_of(take_r), &call.err)) {
+        a->preview->obstacle = slice_of_text(call.err.text);
+        is_possible = false;
+    }
+    if (call.request->action == RESTORE_CLUSTER_ACTION_CLAIM && s == STATUS_NOT_READY)
+        audit(take_r, STATUS_OK);
+    if (is_possible && starts(call.request->action))
+        begin(take_r, &call.command);
     else
-        answer(take_r, &a);
+        answer(take_r, a);
+    arena_close(&call.arena);
 }

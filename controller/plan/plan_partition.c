@@ -102,21 +102,25 @@ static void tell_lost_majority(struct planning *g, const struct wanted_partition
                          "permanently lost, run: flotilla topic delete %s --force",
                          p->topic);
     else if (!has_log)
-        planning_blocked(g,
-                         "no replica has a log any more, so the partition's records are lost. To "
-                         "create the topic again, first run: flotilla topic delete %s",
-                         p->topic);
+        planning_blocked(
+            g,
+            "no replica has a log any more. If the topic is tiered, run: flotilla topic "
+            "restore %s --partition %d. Otherwise the partition's records are lost. To "
+            "create the topic again, first run: flotilla topic delete %s",
+            p->topic, (int)p->partition, p->topic);
     else if (survivor == NULL && has_hope)
         planning_blocked(g,
                          "no quorum: %zu of %zu voters online. The partition recovers when its "
                          "replicas are back online",
                          running, voters);
     else if (survivor == NULL)
-        planning_blocked(g,
-                         "no quorum: %zu of %zu voters online, and no replica has a usable log. "
-                         "If the logs cannot be restored, the records are lost. In that case, "
-                         "run: flotilla topic delete %s",
-                         running, voters, p->topic);
+        planning_blocked(
+            g,
+            "no quorum: %zu of %zu voters online, and no replica has a usable log. "
+            "If the logs cannot be restored, the records are lost, except those in the "
+            "bucket. For a tiered topic, run: flotilla topic restore %s --partition %d "
+            "--force. For any other, run: flotilla topic delete %s",
+            running, voters, p->topic, (int)p->partition, p->topic);
     else
         planning_blocked(g,
                          "no quorum: %zu of %zu voters online. Bring the other replicas back "

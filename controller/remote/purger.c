@@ -1,32 +1,43 @@
 /* One topic at a time:
  *
  * 1. Write the marker `<topic id>/deleted`, so that a restore does not bring the topic back.
+ *    Then leave the topic for its grace period, in which `flotilla topic restore` can copy it.
  * 2. List a page of the topic's keys and delete them, a few at a time, until the listing ends.
  * 3. Commit the time of the repetition. The repetition skips step 1, deletes the marker too, and
  *    then removes the row.
  *
  * After a failure the purger goes on with the next topic, so that one object that cannot be deleted
  * blocks no other topic. It returns to the failed ones after a pause. A new leader starts each purge
- * from the beginning. */
+ * from the beginning, so a change of leader or of the clock never shortens a grace period. */
 #include "controller/remote/purger.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "common/base/hash_table.h"
+#include "common/remote/bucket_node.h"
+#include "common/remote/remote_key.h"
 #include "controller/state/remote_purges.h"
-
-#define MARKER "deleted"
+#include "controller/state/restore_state.h"
 
 enum {
     DELETES_MAX = 4,
     REQUEST_RETRY_MS = 10000,
     PAUSE_AFTER_FAILURE_MS = 30000,
-    SLEEP_MAX_MS = 3600000, /* the wall clock may jump */
+    PAUSE_IN_GRACE_MS = 1000, /* and a millisecond more for each topic */
+    SLEEP_MAX_MS = 3600000,   /* the wall clock may jump */
 };
 
 struct deleter {
     struct bucket_request request;
     struct remote_purger *purger;
+};
+
+/* Of a row whose marker this leader has written, until its first purge is committed. */
+struct grace {
+    struct uuid topic_id;
+    uint64_t since_ms;
+    UT_hash_handle hh;
 };
 
 struct remote_purger {
@@ -37,6 +48,7 @@ struct remote_purger {
     bool has_row, has_failed; /* in this pass over the table */
     struct remote_purge_row row;
     struct err error;
+    struct grace *graces;
 
     /* The running purge. */
     char prefix[UUID_TEXT_SIZE + 1], marker[BUCKET_KEY_SIZE];
@@ -53,6 +65,32 @@ struct remote_purger {
 
 static void on_timer(struct env_timer *t);
 static void list_page(struct remote_purger *p, const char *start_after);
+
+static struct grace *find_grace(const struct remote_purger *p, struct uuid topic_id)
+{
+    struct grace *found;
+    HASH_FIND(hh, p->graces, &topic_id, sizeof topic_id, found);
+    return found;
+}
+
+/* The purges that a restore takes over from the lost cluster have no names. */
+static bool is_in_grace(const struct remote_purger *p, const struct remote_purge_row *row)
+{
+    const struct restore_state restore = restore_state_of(metadata_group_store(p->opts.metadata));
+    const struct grace *g = find_grace(p, row->topic_id);
+    if (row->due_ms != 0) return false;
+    if (row->name[0] == '\0')
+        return env_wall_ms(p->opts.env) < restore.ended_ms + (int64_t)p->opts.grace_ms;
+    return g == NULL || env_now_ms(p->opts.env) < g->since_ms + p->opts.grace_ms;
+}
+
+bool remote_purger_has_begun(const struct remote_purger *p, struct uuid topic_id)
+{
+    struct remote_purge_row row;
+    return p != NULL &&
+           query_remote_purge(metadata_group_store(p->opts.metadata), topic_id, &row) &&
+           !is_in_grace(p, &row);
+}
 
 static void end_purge(struct remote_purger *p)
 {
@@ -81,6 +119,9 @@ static void on_committed(struct command_op *op, enum status result)
         fail(p, result != STATUS_OK ? status_text(result) : op->applied.text);
         return;
     }
+    struct grace *g = find_grace(p, p->row.topic_id);
+    if (g != NULL) HASH_DEL(p->graces, g);
+    free(g);
     if (p->deleted_n > 0)
         TRACE_INFO(p->opts.env->trace,
                    "deleted topic removed from the bucket topic=%s prefix=%s objects=%llu",
@@ -154,13 +195,31 @@ static void list_page(struct remote_purger *p, const char *start_after)
                 &(struct bucket_list){ .prefix = p->prefix, .start_after = start_after });
 }
 
+/* The grace period begins again after a restore of the topic, so that it can be repeated. */
+static void purge_after_grace(struct remote_purger *p, struct grace *g)
+{
+    bool is_source = restore_plan_reads(metadata_group_store(p->opts.metadata), g->topic_id);
+    if (is_source) g->since_ms = env_now_ms(p->opts.env);
+    if (!is_source && !is_in_grace(p, &p->row)) {
+        list_page(p, NULL);
+        return;
+    }
+    end_purge(p);
+    remote_purger_poke(p);
+}
+
 static void on_marked(struct bucket_request *request, const struct bucket_result *result)
 {
     struct remote_purger *p = CONTAINER_OF(request, struct remote_purger, request);
-    if (result->outcome == BUCKET_OK)
-        list_page(p, NULL);
-    else
+    if (result->outcome != BUCKET_OK) {
         fail(p, result->message);
+        return;
+    }
+    struct grace *g = malloc(sizeof *g);
+    ASSERT(g != NULL);
+    *g = (struct grace){ .topic_id = p->row.topic_id, .since_ms = env_now_ms(p->opts.env) };
+    HASH_ADD(hh, p->graces, topic_id, sizeof g->topic_id, g);
+    purge_after_grace(p, g);
 }
 
 static void start_purge(struct remote_purger *p)
@@ -168,11 +227,16 @@ static void start_purge(struct remote_purger *p)
     char id[UUID_TEXT_SIZE];
     uuid_to_text(p->row.topic_id, id);
     snprintf(p->prefix, sizeof p->prefix, "%s/", id);
-    snprintf(p->marker, sizeof p->marker, "%s/" MARKER, id);
+    snprintf(p->marker, sizeof p->marker, "%s/" REMOTE_DELETION_MARKER, id);
     p->is_purging = true;
     p->deleted_n = 0;
     if (p->row.due_ms != 0) {
         list_page(p, NULL);
+        return;
+    }
+    struct grace *g = find_grace(p, p->row.topic_id);
+    if (g != NULL) {
+        purge_after_grace(p, g);
         return;
     }
     p->request.cb = on_marked;
@@ -185,6 +249,9 @@ static void on_timer(struct env_timer *t)
     struct remote_purger *p = CONTAINER_OF(t, struct remote_purger, timer);
     struct env *env = p->opts.env;
     struct remote_purge_row next;
+    if (bucket_is_rehearsal(p->opts.bucket) ||
+        restore_state_of(metadata_group_store(p->opts.metadata)).restore_id != 0)
+        return;
     bool has_next = query_next_remote_purge(metadata_group_store(p->opts.metadata),
                                             p->has_row ? &p->row : NULL, &next);
     int64_t wait_ms = has_next ? next.due_ms - env_wall_ms(env) : 0;
@@ -194,6 +261,8 @@ static void on_timer(struct env_timer *t)
         p->row = next;
         start_purge(p);
     } else if (ends_pass) {
+        if (p->graces != NULL)
+            p->paused_until_ms = env_now_ms(env) + PAUSE_IN_GRACE_MS + HASH_COUNT(p->graces);
         if (p->has_failed)
             p->paused_until_ms = env_now_ms(env) + PAUSE_AFTER_FAILURE_MS;
         else
@@ -227,6 +296,9 @@ void remote_purger_follow(struct remote_purger *p)
     end_purge(p);
     env_timer_stop(p->opts.env, &p->timer);
     p->is_leading = p->has_row = p->has_failed = false;
+    struct grace *next = p->graces;
+    HASH_CLEAR(hh, p->graces);
+    for (struct grace *g; (g = next) != NULL; free(g)) next = g->hh.next;
     p->paused_until_ms = 0;
     p->error.text[0] = '\0';
 }

@@ -13,6 +13,7 @@ struct remote_purger_opts {
     struct env *env;
     struct bucket *bucket;
     struct metadata_group *metadata;
+    uint64_t grace_ms; /* between a topic's deletion marker and the removal of its objects */
     uint64_t repeat_after_ms;
 };
 
@@ -25,6 +26,9 @@ void remote_purger_lead(struct remote_purger *p);
 void remote_purger_follow(struct remote_purger *p);
 /* The metadata has changed. */
 void remote_purger_poke(struct remote_purger *p);
+
+/* Whether some of the topic's objects may have been removed, or are about to be. */
+bool remote_purger_has_begun(const struct remote_purger *p, struct uuid topic_id);
 
 /* Why the latest purge failed, or "" if it succeeded. */
 const char *remote_purger_error(const struct remote_purger *p);

@@ -2,7 +2,9 @@
  * controller leader takes these steps:
  *
  * 1. Claim the bucket's prefix, so that the lost cluster, if it still runs, stops writing there.
- * 2. Read the backup and the listing (restore_source.h).
+ *    A rehearsal skips this.
+ * 2. Read the backup and the listing (restore_source.h). Remove the deletion markers of the topics
+ *    that an older backup brings back.
  * 3. Commit the settings, the access rules and the topics (restore_commands.h).
  * 4. Wait until the leader of every tiered partition reports that it has its records.
  * 5. Tell the group coordinators to load the offsets, and wait for their reports.
@@ -11,24 +13,23 @@
  * A step that fails is repeated. A new leader starts again at step 1. */
 #include "controller/restore/cluster_restore.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 
 #include "common/base/assert.h"
 #include "common/config/internal_topic.h"
 #include "common/remote/bucket_node.h"
+#include "controller/restore/cluster_preview.h"
 #include "controller/restore/metadata_uploader.h"
-#include "controller/restore/restore_commands.h"
-#include "controller/state/restore_state.h"
+#include "controller/restore/topic_restore.h"
+#include "controller/state/remote_purges.h"
 
 enum {
     IDLE_MS = 1000,
     LOOK_MS = 250,
     RETRY_MS = 3000,
-    PREVIEW_KEPT_MS = 10 * 60 * 1000,
     COMMANDS_AT_ONCE = 32,
     ELECTION_MS = 2000,
-    /* The lost cluster may have handed out so many producer ids after its last backup. */
-    PRODUCER_ID_MARGIN = 1 << 30,
 };
 
 struct restore_command {
@@ -42,9 +43,12 @@ struct cluster_restore {
     struct env *env;
     struct env_timer timer;
     struct metadata_uploader *uploader;
-    struct restore_source *source; /* NULL until it is needed */
-    uint64_t preview_token, preview_until_ms;
+    struct cluster_preview preview;
+    struct topic_restore topics;
+    uint64_t untiered_version; /* of the metadata when it was last found to have no tiered topic */
     /* Of a running restore. */
+    struct restore_source *source; /* NULL until it is needed */
+    struct bucket_request unmark;
     bool is_claiming, has_claimed, is_created;
     uint64_t pause_until_ms;
     struct restore_cursor cursor;
@@ -60,27 +64,47 @@ static struct store *store_of(const struct cluster_restore *r)
     return metadata_group_store(r->opts.metadata);
 }
 
-/* Any broker may come to lead a partition, so the shortest retention counts. */
-static int64_t shortest_default_retention_ms(const struct cluster_restore *r)
+/* Its arrays have only their lengths. */
+static struct restore_plan plan_of(const struct cluster_restore *r)
 {
-    const struct broker_buckets *all = r->opts.broker_buckets;
-    int64_t shortest_ms = -1;
-    for (size_t i = 0; i < all->brokers.n; i++) {
-        int64_t retention_ms = all->brokers.at[i].default_retention_ms;
-        if (retention_ms >= 0 && (shortest_ms < 0 || retention_ms < shortest_ms))
-            shortest_ms = retention_ms;
-    }
-    return shortest_ms;
+    struct arena arena;
+    arena_init(&arena, SIZE_MAX);
+    struct restore_plan plan = restore_plan_of(store_of(r), &arena);
+    arena_close(&arena);
+    plan.topics.at = NULL;
+    plan.cluster.lost_offsets_backups.at = NULL;
+    return plan;
+}
+
+static void update_bucket_role(const struct cluster_restore *r)
+{
+    struct store *store = store_of(r);
+    struct bucket *bucket = r->opts.node->bucket;
+    const struct restore_plan plan = plan_of(r);
+    bool has_plan = store_feature_level(store) >= FEATURE_LEVEL_4;
+    bool is_running = restore_state_of(store).restore_id != 0;
+    bucket_set_role(bucket,
+                    (struct bucket_role){
+                        .has_objects =
+                            (plan.has_used_bucket || !has_plan) && query_has_tiered_topics(store),
+                        .has_heartbeat = has_plan && (is_running || query_topic_count(store) > 0),
+                        .rehearsed_owner = plan.cluster.rehearsed_owner,
+                        .claim_number_max =
+                            plan.cluster.owner_number != 0 ? plan.cluster.owner_number + 1 : 0,
+                    });
 }
 
 static struct restore_source *open_source(const struct cluster_restore *r)
 {
-    return restore_source_new(r->env, r->opts.node->bucket, r->opts.config,
-                              shortest_default_retention_ms(r));
+    const struct cluster_restore_plan plan = plan_of(r).cluster;
+    struct restore_source_opts opts = restore_source_opts_of(&r->opts, plan.skips_gaps);
+    opts.backup_ms = plan.backup_ms;
+    return restore_source_new(&opts);
 }
 
 static void drop_source(struct cluster_restore *r)
 {
+    bucket_cancel(&r->unmark);
     restore_source_free(r->source);
     r->source = NULL;
     r->cursor = (struct restore_cursor){ 0 };
@@ -94,12 +118,21 @@ struct cluster_restore *cluster_restore_new(const struct cluster_restore_opts *o
     r->opts = *opts;
     r->env = opts->env;
     r->uploader = metadata_uploader_new(opts->env, opts->node, opts->metadata, opts->config);
+    cluster_preview_init(&r->preview, &r->opts);
+    r->topics.opts = &r->opts;
     return r;
+}
+
+struct metadata_uploader *cluster_restore_uploader(const struct cluster_restore *r)
+{
+    return r->uploader;
 }
 
 void cluster_restore_lead(struct cluster_restore *r)
 {
-    if (r != NULL) env_timer_start(r->env, &r->timer, LOOK_MS, on_timer);
+    if (r == NULL) return;
+    update_bucket_role(r);
+    env_timer_start(r->env, &r->timer, LOOK_MS, on_timer);
 }
 
 void cluster_restore_follow(struct cluster_restore *r)
@@ -112,6 +145,8 @@ void cluster_restore_follow(struct cluster_restore *r)
     if (r->is_claiming) bucket_claim_cancel(r->opts.node->bucket);
     env_timer_stop(r->env, &r->timer);
     metadata_uploader_stop(r->uploader);
+    cluster_preview_stop(&r->preview);
+    topic_restore_stop(&r->topics);
     drop_source(r);
     r->is_claiming = r->has_claimed = false;
     r->proposing = 0;
@@ -121,7 +156,9 @@ void cluster_restore_follow(struct cluster_restore *r)
 /* A follower would otherwise report for up to a minute that another cluster owns the bucket. */
 void cluster_restore_on_change(struct cluster_restore *r)
 {
-    if (r != NULL && bucket_owner(r->opts.node->bucket).ownership == BUCKET_OWNER_OTHER &&
+    if (r == NULL) return;
+    update_bucket_role(r);
+    if (bucket_owner(r->opts.node->bucket).ownership == BUCKET_OWNER_OTHER &&
         restore_state_of(store_of(r)).restore_id != 0)
         (void)bucket_confirm_ownership(r->opts.node->bucket);
 }
@@ -132,16 +169,6 @@ void cluster_restore_free(struct cluster_restore *r)
     ASSERT(r->source == NULL);
     metadata_uploader_free(r->uploader);
     free(r);
-}
-
-/* Brokers that are online are usable. The arena must have no limit. */
-static struct restore_target target_of(struct cluster_restore *r, struct arena *arena)
-{
-    struct restore_target t = { .store = store_of(r) };
-    if (!reconciler_placement(r->opts.reconciler, arena, &t.brokers, &t.brokers_n)) t.brokers_n = 0;
-    for (size_t i = 0; i < t.brokers_n; i++)
-        t.brokers[i].usable &= sessions_is_alive(r->opts.sessions, t.brokers[i].node_id);
-    return t;
 }
 
 /* ---- a running restore ---- */
@@ -161,11 +188,34 @@ static void on_claimed(void *arg, enum bucket_outcome outcome, const char *messa
     r->is_claiming = false;
     r->has_claimed = outcome == BUCKET_OK;
     if (!r->has_claimed) {
-        pause_after(r, "claiming the bucket", message);
+        pause_after(
+            r, "claiming the bucket",
+            outcome != BUCKET_FENCED
+                ? message
+                : "another cluster has taken it since this restore began; to start over, empty this cluster's data directories");
         return;
     }
-    drop_source(r); /* a preview is from before the claim */
     r->pause_until_ms = env_now_ms(r->env) + BUCKET_DELETE_FENCE_MS;
+}
+
+static void on_unmarked(struct bucket_request *request, const struct bucket_result *result)
+{
+    struct cluster_restore *r = CONTAINER_OF(request, struct cluster_restore, unmark);
+    if (result->outcome == BUCKET_OK)
+        r->source->revived_topics.n--;
+    else
+        pause_after(r, "removing a deletion marker", result->message);
+    env_timer_start(r->env, &r->timer, 0, on_timer);
+}
+
+/* The next restore would otherwise purge the topic. */
+static void unmark_next(struct cluster_restore *r)
+{
+    char id[UUID_TEXT_SIZE], key[BUCKET_KEY_SIZE];
+    uuid_to_text(r->source->revived_topics.at[r->source->revived_topics.n - 1], id);
+    snprintf(key, sizeof key, "%s/" REMOTE_DELETION_MARKER, id);
+    r->unmark.cb = on_unmarked;
+    bucket_delete(r->opts.node->bucket, &r->unmark, key);
 }
 
 static void on_applied(struct command_op *op, enum status result)
@@ -196,7 +246,6 @@ static struct metadata_command step_command(const struct cluster_restore *r,
     struct metadata_command c = { .kind = METADATA_COMMAND_STEP_RESTORE };
     c.step_restore.step = step;
     c.step_restore.at_ms = env_wall_ms(r->env);
-    c.step_restore.producer_ids = r->source->next_producer_id + PRODUCER_ID_MARGIN;
     if (r->source->consumer_offsets != NULL)
         c.step_restore.offsets_partitions = r->source->consumer_offsets->row.partitions;
     return c;
@@ -209,7 +258,7 @@ static void create_some(struct cluster_restore *r)
     struct err why;
     enum restore_next next = RESTORE_COMMAND;
     arena_init(&arena, SIZE_MAX);
-    const struct restore_target target = target_of(r, &arena);
+    const struct restore_target target = restore_target_of(&r->opts, &arena);
     err_set(&r->detail, "restoring the settings, users and topics");
     for (size_t table = 0; next == RESTORE_COMMAND && r->proposing < COMMANDS_AT_ONCE;) {
         struct restore_cursor cursor = r->cursor;
@@ -226,46 +275,11 @@ static void create_some(struct cluster_restore *r)
     if (next == RESTORE_BLOCKED) pause_after(r, "creating the topics", why.text);
 }
 
-static bool is_restored(const struct cluster_restore *r, const struct wanted_partition *p)
-{
-    for (const struct wanted_replica *x = p->replicas; x < p->replicas + p->n; x++) {
-        struct replica_report report;
-        if (sessions_report(r->opts.sessions, x->broker, p->raft_group, x->replica_id, &report) &&
-            report.is_restored)
-            return true;
-    }
-    return false;
-}
-
-static struct slice problem_of(const struct broker_bucket *b, const struct wanted_partition *p)
-{
-    for (const struct remote_problem *x = b->problems; x < b->problems + b->problems_n; x++)
-        if (x->partition == p->partition && slice_compare(x->topic, slice_of_text(p->topic)) == 0)
-            return x->detail;
-    return b->report.message;
-}
-
-/* Adds what a broker of the partition has reported about its bucket, if anything. */
-static void explain_delay(struct cluster_restore *r, const struct wanted_partition *p)
-{
-    for (const struct wanted_replica *x = p->replicas; x < p->replicas + p->n; x++) {
-        const struct broker_bucket *b = broker_buckets_find(r->opts.broker_buckets, x->broker);
-        if (b == NULL && !sessions_is_alive(r->opts.sessions, x->broker)) continue;
-        struct slice why = b == NULL ? slice_of_text("it has no bucket") : problem_of(b, p);
-        if (why.n == 0) continue;
-        const struct err step = r->detail;
-        err_set(&r->detail, "%s (broker %d: %.*s)", step.text, (int)x->broker, (int)why.n,
-                (const char *)why.at);
-        return;
-    }
-}
-
 /* Whether all tiered partitions, or all of __consumer_offsets, have reported. */
 static bool have_reported(struct cluster_restore *r, enum internal_topic internal)
 {
     const struct wanted *w = reconciler_wanted(r->opts.reconciler);
-    const struct wanted_partition *waiting = NULL;
-    size_t total = 0, done = 0;
+    struct restore_progress progress = { 0 };
     if (w->brokers == NULL) return false; /* the metadata could not be read */
     for (const struct wanted_partition *p = w->partitions; p < w->partitions + w->partitions_n;
          p++) {
@@ -274,17 +288,12 @@ static bool have_reported(struct cluster_restore *r, enum internal_topic interna
         if (internal == INTERNAL_TOPIC_NONE ? !is_tiered
                                             : internal_topic_of(p->topic_id) != internal)
             continue;
-        total++;
-        if (is_restored(r, p))
-            done++;
-        else if (waiting == NULL)
-            waiting = p;
+        restore_progress_add(&progress, &r->opts, p);
     }
-    if (waiting == NULL) return true;
-    err_set(&r->detail, "restoring %s: %zu of %zu partitions are done, and %s-%d is not",
-            internal == INTERNAL_TOPIC_NONE ? "records" : "the groups' offsets", done, total,
-            waiting->topic, (int)waiting->partition);
-    explain_delay(r, waiting);
+    if (progress.waiting == NULL) return true;
+    restore_progress_describe(&progress, &r->opts,
+                              internal == INTERNAL_TOPIC_NONE ? "records" : "the groups' offsets",
+                              &r->detail);
     return false;
 }
 
@@ -302,8 +311,11 @@ static void await_brokers(struct cluster_restore *r, struct restore_state state)
 
 static void advance(struct cluster_restore *r, struct restore_state state)
 {
-    if (r->is_claiming || r->proposing > 0 || env_now_ms(r->env) < r->pause_until_ms) return;
-    if (!r->has_claimed) {
+    if (r->is_claiming || r->proposing > 0 || bucket_request_is_running(&r->unmark) ||
+        env_now_ms(r->env) < r->pause_until_ms)
+        return;
+    bool is_rehearsal = !uuid_is_zero(plan_of(r).cluster.rehearsed_owner);
+    if (!r->has_claimed && !is_rehearsal) {
         r->is_claiming = true;
         bucket_claim(r->opts.node->bucket, on_claimed, r);
     } else if (r->source == NULL) {
@@ -313,6 +325,8 @@ static void advance(struct cluster_restore *r, struct restore_state state)
     } else if (r->source->state == SOURCE_FAILED) {
         pause_after(r, "reading the bucket", r->source->detail.text);
         drop_source(r);
+    } else if (r->source->revived_topics.n > 0 && !is_rehearsal) {
+        unmark_next(r);
     } else if (!r->is_created) {
         create_some(r);
     } else {
@@ -322,9 +336,25 @@ static void advance(struct cluster_restore *r, struct restore_state state)
 
 static void forget_restore(struct cluster_restore *r)
 {
-    if (r->has_claimed) drop_source(r);
+    drop_source(r);
     r->has_claimed = false;
     r->detail.text[0] = '\0';
+}
+
+/* From then on, an empty prefix is not taken for this cluster's. */
+static void note_use_of_bucket(struct cluster_restore *r)
+{
+    struct store *store = store_of(r);
+    if (store_facts(store)->version == r->untiered_version || r->proposing > 0 ||
+        env_now_ms(r->env) < r->pause_until_ms || store_feature_level(store) < FEATURE_LEVEL_4 ||
+        plan_of(r).has_used_bucket ||
+        bucket_owner(r->opts.node->bucket).ownership != BUCKET_OWNER_SELF)
+        return;
+    if (query_has_tiered_topics(store))
+        propose(r, &(struct metadata_command){ .kind = METADATA_COMMAND_UPDATE_RESTORE_PLAN,
+                                               .update_restore_plan.has_used_bucket = true });
+    else
+        r->untiered_version = store_facts(store)->version;
 }
 
 static void on_timer(struct env_timer *t)
@@ -333,13 +363,16 @@ static void on_timer(struct env_timer *t)
     const struct restore_state state = restore_state_of(store_of(r));
     if (state.restore_id != 0) {
         env_timer_start(r->env, t, LOOK_MS, on_timer);
+        cluster_preview_stop(&r->preview);
         advance(r, state);
         return;
     }
     env_timer_start_coarse(r->env, t, IDLE_MS, on_timer);
     forget_restore(r);
-    if (env_now_ms(r->env) >= r->preview_until_ms) drop_source(r);
-    metadata_uploader_step(r->uploader);
+    note_use_of_bucket(r);
+    cluster_preview_step(&r->preview);
+    topic_restore_step(&r->topics);
+    if (!bucket_is_rehearsal(r->opts.node->bucket)) metadata_uploader_step(r->uploader);
 }
 
 /* ---- requests ---- */
@@ -347,7 +380,7 @@ static void on_timer(struct env_timer *t)
 const char *cluster_restore_detail(const struct cluster_restore *r)
 {
     if (restore_state_of(store_of(r)).restore_id == 0) return "";
-    return r->detail.text[0] != '\0' ? r->detail.text : "claiming the bucket";
+    return r->detail.text[0] != '\0' ? r->detail.text : "opening the bucket";
 }
 
 const char *cluster_restore_backup_error(const struct cluster_restore *r)
@@ -355,113 +388,39 @@ const char *cluster_restore_backup_error(const struct cluster_restore *r)
     return metadata_uploader_error(r->uploader);
 }
 
-struct metadata_uploader *cluster_restore_uploader(const struct cluster_restore *r)
+static enum status adopt_prefix(struct bucket *bucket, struct restore_call *call)
 {
-    return r->uploader;
+    enum bucket_ownership ownership = bucket_owner(bucket).ownership;
+    err_set(&call->err, "another cluster owns the prefix, and only a restore can take it over");
+    if (ownership == BUCKET_OWNER_OTHER || bucket_is_rehearsal(bucket)) return STATUS_CONFLICT;
+    call->response.state = RESTORE_CLUSTER_STATE_DONE;
+    if (ownership == BUCKET_OWNER_SELF) return STATUS_OK;
+    bucket_adopt(bucket);
+    err_set(&call->err, "the prefix has no owner yet; see `flotilla remote status`");
+    return STATUS_NOT_READY;
 }
 
-static bool is_own_backup(const struct cluster_restore *r)
+enum status cluster_restore_describe(struct cluster_restore *r, struct restore_call *call)
 {
-    return uuid_equal(r->source->preview.cluster_id, store_facts(store_of(r))->cluster_id);
-}
-
-static bool find_obstacle(struct cluster_restore *r, struct err *why)
-{
-    struct arena arena;
-    arena_init(&arena, SIZE_MAX);
-    const struct restore_target target = target_of(r, &arena);
-    size_t usable = placement_usable(target.brokers, target.brokers_n);
-    size_t topics = restore_topics_in_the_way(store_of(r));
-    arena_close(&arena);
-    if (is_own_backup(r)) {
-        err_set(why, "the backup is this cluster's own, and a restore needs a new cluster");
-        return true;
-    }
-    if (topics > 0) {
-        err_set(
-            why,
-            "this cluster has %zu topic%s, and a restore needs none. Keep clients away, because "
-            "they can create topics, and delete those that exist",
-            topics, topics == 1 ? "" : "s");
-        return true;
-    }
-    for (size_t i = 0; i < r->source->topics_n; i++)
-        if (!restore_can_place(&r->source->topics[i], usable, why)) return true;
-    return false;
-}
-
-static int by_name(const void *a, const void *b)
-{
-    return slice_compare(((const struct restore_cluster_topic *)a)->name,
-                         ((const struct restore_cluster_topic *)b)->name);
-}
-
-/* NULL if the arena is full. */
-static struct restore_cluster_preview *preview_of(struct cluster_restore *r, struct arena *arena)
-{
-    const struct restore_source *s = r->source;
-    struct restore_cluster_preview *p = arena_alloc(arena, sizeof *p);
-    struct restore_cluster_topic *topics = arena_array(arena, s->topics_n, sizeof *topics);
-    struct err why;
-    if (p == NULL || topics == NULL) return NULL;
-    *p = s->preview;
-    p->topics.at = topics;
-    for (size_t i = 0; i < s->topics_n; i++)
-        if (!s->topics[i].row.is_internal) topics[p->topics.n++] = s->topics[i].summary;
-    qsort(topics, p->topics.n, sizeof *topics, by_name);
-    p->is_own = is_own_backup(r);
-    p->obstacle = SLICE_NULL;
-    if (!find_obstacle(r, &why)) return p;
-    p->obstacle = arena_slice(arena, slice_of_text(why.text));
-    return slice_is_null(p->obstacle) ? NULL : p;
-}
-
-static enum status read_for_preview(struct cluster_restore *r, uint64_t token, struct arena *arena,
-                                    struct restore_cluster_response *out, struct err *err)
-{
-    forget_restore(r);
-    /* Two callers share a reading that is under way, or they would restart each other's for ever. */
-    if (r->source != NULL && r->source->state != SOURCE_READING && token != r->preview_token)
-        drop_source(r);
-    if (r->source == NULL) {
-        r->source = open_source(r);
-        r->preview_token = token;
-    }
-    r->preview_until_ms = env_now_ms(r->env) + PREVIEW_KEPT_MS;
-    *err = r->source->detail;
-    switch (r->source->state) {
-    case SOURCE_READING:
-        out->state = RESTORE_CLUSTER_STATE_READING;
-        out->detail = slice_of_text(r->source->detail.text);
-        return STATUS_OK;
-    case SOURCE_FAILED: return STATUS_IO;
-    case SOURCE_READY: break;
-    }
-    out->state = RESTORE_CLUSTER_STATE_READY;
-    out->preview = preview_of(r, arena);
-    err_set(err, "the list of topics exceeds the memory limit of one request");
-    return out->preview != NULL ? STATUS_OK : STATUS_NO_MEMORY;
-}
-
-enum status cluster_restore_describe(struct cluster_restore *r,
-                                     const struct restore_cluster_request *q, struct arena *arena,
-                                     struct restore_cluster_response *out, struct err *err)
-{
+    enum restore_cluster_action action = call->request->action;
+    if (action == RESTORE_CLUSTER_ACTION_CLAIM) return adopt_prefix(r->opts.node->bucket, call);
+    if (action == RESTORE_CLUSTER_ACTION_PREVIEW_TOPIC ||
+        action == RESTORE_CLUSTER_ACTION_START_TOPIC)
+        return topic_restore_describe(&r->topics, call);
     const struct restore_state state = restore_state_of(store_of(r));
+    const struct cluster_restore_plan plan = plan_of(r).cluster;
+    struct restore_cluster_response *out = &call->response;
     out->detail = slice_of_text(cluster_restore_detail(r));
     out->ended_ms = state.ended_ms;
+    out->is_rehearsal = !uuid_is_zero(plan.rehearsed_owner);
+    out->unknown_topics = plan.unknown_topics;
+    out->lost_offsets_backups = (int32_t)plan.lost_offsets_backups.n;
     out->state = state.restore_id != 0 ? RESTORE_CLUSTER_STATE_RUNNING
                  : state.ended_ms != 0 ? RESTORE_CLUSTER_STATE_DONE
                                        : RESTORE_CLUSTER_STATE_NONE;
     bool reads =
-        q->action == RESTORE_CLUSTER_ACTION_PREVIEW
+        action == RESTORE_CLUSTER_ACTION_PREVIEW
             ? out->state != RESTORE_CLUSTER_STATE_RUNNING
-            : q->action == RESTORE_CLUSTER_ACTION_START && out->state == RESTORE_CLUSTER_STATE_NONE;
-    return reads ? read_for_preview(r, q->token, arena, out, err) : STATUS_OK;
-}
-
-struct metadata_command cluster_restore_begin_command(const struct cluster_restore *r)
-{
-    ASSERT(r->source != NULL && r->source->state == SOURCE_READY);
-    return step_command(r, COMMAND_RESTORE_STEP_BEGIN);
+            : action != RESTORE_CLUSTER_ACTION_STATUS && out->state == RESTORE_CLUSTER_STATE_NONE;
+    return reads ? cluster_preview_describe(&r->preview, call) : STATUS_OK;
 }

@@ -1,5 +1,5 @@
 /* Runs on the leading controller of a cluster with a bucket. It keeps a backup of the metadata there,
- * and restores a lost cluster into this one. It remembers nothing that another leader would need.
+ * and restores a lost cluster or single topics. It remembers nothing that another leader would need.
  *
  * Owned by struct controller and used only on the event loop. */
 #ifndef FLOTILLA_CONTROLLER_RESTORE_CLUSTER_RESTORE_H
@@ -11,6 +11,8 @@
 
 struct cluster_restore;
 struct config_controller;
+struct metadata_uploader;
+struct remote_purger;
 
 struct cluster_restore_opts {
     struct env *env;
@@ -20,6 +22,7 @@ struct cluster_restore_opts {
     struct sessions *sessions;
     struct reconciler *reconciler;
     const struct broker_buckets *broker_buckets;
+    const struct remote_purger *purger;
 };
 
 struct cluster_restore *cluster_restore_new(const struct cluster_restore_opts *opts);
@@ -29,18 +32,22 @@ void cluster_restore_follow(struct cluster_restore *r);
 void cluster_restore_on_change(struct cluster_restore *r); /* of the metadata, also on a follower */
 void cluster_restore_free(struct cluster_restore *r);
 
-/* Sets the response's state, detail and preview, which borrow until the next event-loop iteration.
- * Unless a restore runs, `preview` reads the bucket, and so does `start` if none has run. Any result but
- * OK comes with its cause. */
-enum status cluster_restore_describe(struct cluster_restore *r,
-                                     const struct restore_cluster_request *q, struct arena *arena,
-                                     struct restore_cluster_response *out, struct err *err);
-/* The command that begins the restore, after cluster_restore_describe has given the state `ready`. */
-struct metadata_command cluster_restore_begin_command(const struct cluster_restore *r);
+struct metadata_uploader *cluster_restore_uploader(const struct cluster_restore *r);
+
+/* One RestoreCluster request. The results borrow until the next event-loop iteration. */
+struct restore_call {
+    const struct restore_cluster_request *request;
+    struct arena arena; /* without a limit */
+    struct restore_cluster_response response;
+    struct metadata_command command; /* begins the restore, if the preview has no obstacle */
+    struct err err;                  /* the cause of any result but OK */
+};
+/* Sets the results. Unless a restore runs, `preview` reads the bucket, and so does `start` if none
+ * has run. */
+enum status cluster_restore_describe(struct cluster_restore *r, struct restore_call *call);
 /* What a running restore is doing, and why the last backup of the metadata failed. Each is "" if
  * there is nothing to say. */
 const char *cluster_restore_detail(const struct cluster_restore *r);
 const char *cluster_restore_backup_error(const struct cluster_restore *r);
-struct metadata_uploader *cluster_restore_uploader(const struct cluster_restore *r);
 
 #endif

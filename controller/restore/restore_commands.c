@@ -109,29 +109,31 @@ bool restore_can_place(const struct source_topic *t, size_t usable_brokers, stru
     return false;
 }
 
-static struct command_placement_array place(const struct making *m, const struct topic_row *row)
+struct command_placement_array restore_place(const struct restore_target *target,
+                                             struct arena *arena, const struct topic_row *row)
 {
-    const struct restore_target *target = m->target;
     struct command_placement_array places;
     int replication = placement_replication(row->replication_wish,
                                             placement_usable(target->brokers, target->brokers_n));
-    bool fits = command_placement_array_init(&places, m->arena, (uint32_t)row->partitions);
+    bool fits = command_placement_array_init(&places, arena, (uint32_t)row->partitions);
     ASSERT(fits);
     placement_begin_topic(target->brokers, target->brokers_n);
     for (uint32_t i = 0; i < places.n; i++) {
-        struct placement *p = arena_alloc(m->arena, sizeof *p);
+        struct placement *p = arena_alloc(arena, sizeof *p);
         placement_choose(target->brokers, target->brokers_n, replication, p);
         places.at[i].brokers = (struct int32_array){ .at = p->brokers, .n = (uint32_t)p->n };
     }
     return places;
 }
 
-/* Only __consumer_offsets can have its name taken: a client may have caused its creation here. */
+/* Only __consumer_offsets can have its name taken: a client may have caused its creation here. The
+ * creation of a topic whose namesake is still being deleted is rejected, and repeated. */
 static bool is_still_to_create(const struct making *m, const struct source_topic *t)
 {
     struct topic_row here;
     return t->summary.kind != RESTORE_CLUSTER_TOPIC_KIND_DELETED &&
-           query_topic_by_name(m->target->store, m->arena, t->summary.name, &here) != STATUS_OK;
+           (query_topic_by_name(m->target->store, m->arena, t->summary.name, &here) != STATUS_OK ||
+            here.state != TOPIC_ACTIVE);
 }
 
 static enum restore_next next_topic(const struct making *m)
@@ -152,7 +154,7 @@ static enum restore_next next_topic(const struct making *m)
     x->is_internal = t->row.is_internal;
     x->replication_wish = t->row.replication_wish;
     x->configs = t->configs;
-    x->partitions = place(m, &t->row);
+    x->partitions = restore_place(m->target, m->arena, &t->row);
     x->is_restored = true;
     return RESTORE_COMMAND;
 }

@@ -28,6 +28,9 @@ enum restore_next restore_next_command(const struct restore_source *source,
                                        const struct restore_target *target,
                                        struct restore_cursor *cursor, struct arena *arena,
                                        struct metadata_command *out, struct err *why);
+/* There must be enough usable brokers. The arena must have no limit. */
+struct command_placement_array restore_place(const struct restore_target *target,
+                                             struct arena *arena, const struct topic_row *row);
 /* False, with the reason, if the usable brokers are too few for the topic's replicas. */
 bool restore_can_place(const struct source_topic *t, size_t usable_brokers, struct err *why);
 

@@ -1,7 +1,8 @@
-/* 1. Download the backup of the metadata, decrypt it, and read its tables into memory.
+/* 1. List the history of the backups. Download one, decrypt it, and read its tables into memory.
  * 2. List the bucket. The keys of a partition are adjacent, so one partition is held at a time.
+ * 3. Download and decode each backup of the offsets.
  *
- * Any failure ends the reading. */
+ * A failure in step 1 or 2 ends the reading. One topic needs only step 2. */
 #include "controller/restore/restore_source.h"
 
 #include <stdlib.h>
@@ -11,6 +12,7 @@
 #include "common/config/staging_topic.h"
 #include "common/config/topic.h"
 #include "common/remote/backup_keys.h"
+#include "common/remote/offsets_backup_file.h"
 #include "common/security/backup_cipher.h"
 #include "common/storage/durable.h"
 #include "controller/state/backup.h"
@@ -28,19 +30,16 @@ enum {
 
 static void download(struct restore_source *s);
 static void list_next(struct restore_source *s);
+static void check_next_offsets(struct restore_source *s);
 
-struct restore_source *restore_source_new(struct env *env, struct bucket *bucket,
-                                          const struct config_controller *config,
-                                          int64_t default_retention_ms)
+static struct restore_source *source_new(const struct restore_source_opts *opts)
 {
     struct restore_source *s = calloc(1, sizeof *s);
     ASSERT(s != NULL);
-    *s = (struct restore_source){
-        .env = env, .bucket = bucket, .config = config, .default_retention_ms = default_retention_ms
-    };
+    s->opts = *opts;
     arena_init(&s->arena, SIZE_MAX); /* in proportion to LIMIT_BACKUP_BYTES */
-    err_set(&s->detail, "reading the backup of the metadata");
-    download(s);
+    s->preview.unknown_topic_ids.at =
+        arena_array(&s->arena, UNKNOWN_TOPICS_LOGGED_MAX, sizeof(struct uuid));
     return s;
 }
 
@@ -50,9 +49,55 @@ void restore_source_free(struct restore_source *s)
     bucket_cancel(&s->request);
     restore_listing_close(&s->listing);
     ARRAY_FREE(&s->deleted_topics);
+    ARRAY_FREE(&s->revived_topics);
     access_unref(s->access);
     arena_close(&s->arena);
     free(s);
+}
+
+/* ---- 3 ---- */
+
+static bool is_intact(const struct buf *file)
+{
+    struct arena arena;
+    struct offsets_backup backup;
+    arena_init(&arena, SIZE_MAX);
+    bool is_valid = offsets_backup_file_decode(buf_slice(file), &arena, &backup);
+    arena_close(&arena);
+    return is_valid;
+}
+
+/* Below feature level 4, a coordinator without offsets wrote no backup. */
+static void on_offsets_read(struct bucket_request *request, const struct bucket_result *result)
+{
+    struct restore_source *s = CONTAINER_OF(request, struct restore_source, request);
+    struct int32_array *lost = &s->preview.lost_offsets_backups;
+    bool is_usable = result->outcome == BUCKET_OK ? is_intact(result->body)
+                                                  : result->outcome == BUCKET_NOT_FOUND &&
+                                                        s->feature_level < FEATURE_LEVEL_4;
+    if (is_usable || ++s->reads == READS_MAX) {
+        if (!is_usable) lost->at[lost->n++] = s->offsets_partition;
+        s->preview.lacks_offsets |= !is_usable;
+        s->offsets_partition++;
+        s->reads = 0;
+    }
+    check_next_offsets(s);
+}
+
+static void check_next_offsets(struct restore_source *s)
+{
+    char key[BUCKET_KEY_SIZE];
+    if (!s->opts.checks_offsets || s->consumer_offsets == NULL ||
+        s->offsets_partition == s->consumer_offsets->row.partitions) {
+        s->state = SOURCE_READY;
+        return;
+    }
+    err_set(&s->detail, "reading the backups of the groups' offsets");
+    s->request = (struct bucket_request){ .cb = on_offsets_read, .retry_ms = RETRY_MS };
+    bucket_get(s->opts.bucket, &s->request,
+               &(struct bucket_get){ .key = backup_offsets_key(s->offsets_partition, key),
+                                     .size_bytes = OFFSETS_BACKUP_BYTES_MAX,
+                                     .is_whole = true });
 }
 
 /* ---- 2 ---- */
@@ -75,10 +120,20 @@ static void add_chain(struct restore_cluster_topic *t, int32_t partition,
     t->size_bytes += chain->size_bytes;
     t->offsets += chain->end_offset - chain->first_offset;
     if (chain->max_timestamp_ms > t->newest_ms) t->newest_ms = chain->max_timestamp_ms;
-    if (chain->missing_end_offset == 0 || t->gaps++ > 0) return;
+    const struct remote_object *hole = NULL; /* the first */
+    for (size_t i = chain->objects.n; i-- > 0;) {
+        if (!restore_is_hole(&chain->objects.at[i])) continue;
+        hole = &chain->objects.at[i];
+        t->offsets -= hole->end_offset - hole->first_offset;
+    }
+    bool stops = chain->missing_end_offset != 0;
+    if (!stops && hole == NULL) return;
+    /* A gap that leaves the operator a choice is the better example. */
+    if (t->gaps++ > 0 && (!stops || t->missing_end_offset < t->gap_end_offset)) return;
     t->gap_partition = partition;
-    t->gap_first_offset = chain->end_offset;
-    t->gap_end_offset = chain->lost_end_offset;
+    t->gap_first_offset = stops ? chain->end_offset : hole->first_offset;
+    t->gap_end_offset = stops ? chain->lost_end_offset : hole->end_offset;
+    t->missing_end_offset = stops ? chain->missing_end_offset : hole->end_offset;
 }
 
 static uint64_t expired_offsets(const struct restore_chain *chain, int64_t older_than_ms)
@@ -89,30 +144,62 @@ static uint64_t expired_offsets(const struct restore_chain *chain, int64_t older
     return offset > chain->first_offset ? offset - chain->first_offset : 0;
 }
 
+static bool is_selected(const struct restore_source *s, int32_t partition)
+{
+    for (uint32_t i = 0; i < s->partitions.n; i++)
+        if (s->partitions.at[i] == partition) return true;
+    return s->partitions.n == 0;
+}
+
 static void finish_partition(struct restore_source *s)
 {
     struct source_topic *t = restore_source_topic(s, s->listed.topic_id);
-    if (t != NULL && t->summary.kind == RESTORE_CLUSTER_TOPIC_KIND_TIERED) {
+    if (t != NULL && t->summary.kind == RESTORE_CLUSTER_TOPIC_KIND_UNTIERED)
+        t->summary.has_unused_objects |= s->listing.objects.n > 0;
+    if (t != NULL && t->summary.kind == RESTORE_CLUSTER_TOPIC_KIND_TIERED &&
+        is_selected(s, s->listed.partition)) {
         /* Partitions that were added after the backup return with their records. */
         if (s->listed.partition >= t->row.partitions && s->listing.markers.n > 0)
             t->summary.partitions = t->row.partitions = s->listed.partition + 1;
-        struct restore_chain chain = restore_chain_choose(&s->listing);
+        struct restore_chain chain = restore_chain_bridge(&s->listing, s->opts.gaps);
         add_chain(&t->summary, s->listed.partition, &chain);
         if (t->retention_ms >= 0)
             t->summary.expired_offsets +=
-                expired_offsets(&chain, env_wall_ms(s->env) - t->retention_ms);
+                expired_offsets(&chain, env_wall_ms(s->opts.env) - t->retention_ms);
         restore_chain_close(&chain);
     }
     restore_listing_close(&s->listing);
 }
 
-/* `flotilla remote purge --topic-id` needs the id, and the preview has only a count. */
 static void note_unknown_topic(struct restore_source *s, struct uuid topic_id, const char *text)
 {
+    struct uuid_array *ids = &s->preview.unknown_topic_ids;
     if (uuid_equal(s->last_unknown, topic_id)) return;
     s->last_unknown = topic_id;
-    if (s->preview.unknown_topics++ < UNKNOWN_TOPICS_LOGGED_MAX)
-        TRACE_INFO(s->env->trace, "bucket has a topic that the backup lacks topic_id=%s", text);
+    s->preview.unknown_topics++;
+    if (ids->n == UNKNOWN_TOPICS_LOGGED_MAX) return;
+    ids->at[ids->n++] = topic_id;
+    TRACE_INFO(s->opts.env->trace, "bucket has a topic that the backup lacks topic_id=%s", text);
+}
+
+/* The marker is the topic's last key. Undoing a deletion is a reason to choose an older backup. */
+static void note_deletion(struct restore_source *s, struct uuid topic_id)
+{
+    struct source_topic *t = restore_source_topic(s, topic_id);
+    struct uuid_array *ids = &s->preview.unknown_topic_ids;
+    if (t != NULL && (s->chosen_backup_ms != 0 || s->prefix[0] != '\0')) {
+        ARRAY_APPEND(&s->revived_topics, topic_id);
+        return;
+    }
+    if (t != NULL)
+        t->summary = (struct restore_cluster_topic){ .name = t->summary.name,
+                                                     .topic_id = topic_id,
+                                                     .kind = RESTORE_CLUSTER_TOPIC_KIND_DELETED,
+                                                     .partitions = t->row.partitions,
+                                                     .newest_ms = -1 };
+    ARRAY_APPEND(&s->deleted_topics, topic_id);
+    s->preview.unknown_topics -= uuid_equal(s->last_unknown, topic_id);
+    ids->n -= ids->n > 0 && uuid_equal(ids->at[ids->n - 1], topic_id);
 }
 
 /* A key begins with "<topic id>/", and goes on with "<partition>/" or is the topic's deletion marker. */
@@ -127,14 +214,8 @@ static void take_key(struct restore_source *s, const struct bucket_object *objec
     slice_to_text(slice_of(object->key, sizeof id - 1), id, sizeof id);
     if (!uuid_from_text(id, &p.topic_id)) return;
     struct source_topic *t = restore_source_topic(s, p.topic_id);
-    if (strcmp(slash + 1, "deleted") == 0) {
-        if (t != NULL)
-            t->summary = (struct restore_cluster_topic){ .name = t->summary.name,
-                                                         .kind = RESTORE_CLUSTER_TOPIC_KIND_DELETED,
-                                                         .partitions = t->row.partitions,
-                                                         .newest_ms = -1 };
-        ARRAY_APPEND(&s->deleted_topics, p.topic_id);
-        s->preview.unknown_topics -= uuid_equal(s->last_unknown, p.topic_id);
+    if (strcmp(slash + 1, REMOTE_DELETION_MARKER) == 0) {
+        note_deletion(s, p.topic_id);
         return;
     }
     long partition = strtol(slash + 1, &end, 10);
@@ -163,7 +244,8 @@ static void on_listed(struct bucket_request *request, const struct bucket_result
     s->keys += result->objects_n;
     if (!result->has_more) {
         finish_partition(s);
-        s->state = SOURCE_READY;
+        s->reads = 0;
+        check_next_offsets(s);
         return;
     }
     snprintf(s->last_key, sizeof s->last_key, "%s", result->objects[result->objects_n - 1].key);
@@ -174,8 +256,8 @@ static void list_next(struct restore_source *s)
 {
     err_set(&s->detail, "listing the bucket: %zu objects so far", s->keys);
     s->request = (struct bucket_request){ .cb = on_listed, .retry_ms = RETRY_MS };
-    bucket_list(s->bucket, &s->request,
-                &(struct bucket_list){ .prefix = "",
+    bucket_list(s->opts.bucket, &s->request,
+                &(struct bucket_list){ .prefix = s->prefix,
                                        .start_after = s->keys > 0 ? s->last_key : NULL });
 }
 
@@ -211,11 +293,12 @@ static void summarize(struct restore_source *s, struct source_topic *t)
     apply_configs(&config, &s->cluster_configs);
     apply_configs(&config, &t->configs);
     bool has_default_retention = config.is_deleted && config.retention_ms == INT64_MIN;
-    if (has_default_retention) config.retention_ms = s->default_retention_ms;
+    if (has_default_retention) config.retention_ms = s->opts.default_retention_ms;
     t->retention_ms = config.is_deleted ? config.retention_ms : -1;
     t->summary =
         (struct restore_cluster_topic){ .name = arena_slice(&s->arena, slice_of_text(t->row.name)),
                                         .kind = RESTORE_CLUSTER_TOPIC_KIND_UNTIERED,
+                                        .topic_id = t->row.topic_id,
                                         .partitions = t->row.partitions,
                                         .newest_ms = -1 };
     if (is_staging_topic(t->row.topic_id)) {
@@ -266,6 +349,10 @@ static void read_tables(struct restore_source *s, struct store *store)
          is_found = query_next_remote_purge(store, &purge, &purge))
         ARRAY_APPEND(&s->deleted_topics, purge.topic_id);
     s->preview.lacks_offsets = s->consumer_offsets != NULL;
+    if (s->consumer_offsets != NULL)
+        s->preview.lost_offsets_backups.at =
+            arena_array(&s->arena, (size_t)s->consumer_offsets->row.partitions, sizeof(int32_t));
+    s->feature_level = store_feature_level(store);
     s->next_producer_id = restore_next_producer_id(store);
     s->access = access_ref(store_access(store));
     const struct access_tables *tables = access_rows(s->access);
@@ -283,11 +370,11 @@ static enum status read_backup(struct restore_source *s, struct buf *object, str
     struct backup_body body;
     struct store *store = NULL;
     char path[STORAGE_PATH_SIZE];
-    path_join(path, s->config->data, "lost-cluster.db");
-    enum status status =
-        backup_decrypt_object(s->env, s->config->remote.backup_key_file, object, &file, err);
+    path_join(path, s->opts.config->data, "lost-cluster.db");
+    enum status status = backup_decrypt_object(s->opts.env, s->opts.config->remote.backup_key_file,
+                                               object, &file, err);
     if (status == STATUS_OK) status = backup_file_decode(buf_slice(file), &body, err);
-    if (status == STATUS_OK) status = backup_load(s->env, &body, path, &store, err);
+    if (status == STATUS_OK) status = backup_load(s->opts.env, &body, path, &store, err);
     if (status == STATUS_OK) {
         s->preview.cluster_id = body.cluster_id;
         s->preview.backup_ms = body.created_ms;
@@ -295,7 +382,7 @@ static enum status read_backup(struct restore_source *s, struct buf *object, str
         read_tables(s, store);
     }
     store_close(store);
-    backup_remove(s->env, path);
+    backup_remove(s->opts.env, path);
     buf_unref(file);
     return status;
 }
@@ -314,8 +401,8 @@ static void on_downloaded(struct bucket_request *request, const struct bucket_re
     } else if ((is_missing || status == STATUS_CORRUPT) && ++s->reads < READS_MAX) {
         download(s);
     } else {
-        config_remote_location(&s->config->remote, location);
-        err_set(&s->detail, "%s/" BACKUP_METADATA_KEY ": %s", location, err.text);
+        config_remote_location(&s->opts.config->remote, location);
+        err_set(&s->detail, "%s/%s: %s", location, s->backup_key, err.text);
         s->state = SOURCE_FAILED;
     }
 }
@@ -323,8 +410,67 @@ static void on_downloaded(struct bucket_request *request, const struct bucket_re
 static void download(struct restore_source *s)
 {
     s->request = (struct bucket_request){ .cb = on_downloaded, .retry_ms = RETRY_MS };
-    bucket_get(s->bucket, &s->request,
-               &(struct bucket_get){ .key = BACKUP_METADATA_KEY,
+    bucket_get(s->opts.bucket, &s->request,
+               &(struct bucket_get){ .key = s->backup_key,
                                      .size_bytes = LIMIT_BACKUP_BYTES + KIB(1),
                                      .is_whole = true });
+}
+
+/* The uploader keeps far fewer backups than one page holds. */
+static void on_history_listed(struct bucket_request *request, const struct bucket_result *result)
+{
+    struct restore_source *s = CONTAINER_OF(request, struct restore_source, request);
+    struct int64_array *history = &s->backups_ms;
+    history->at = arena_array(&s->arena, result->objects_n, sizeof *history->at);
+    for (size_t i = 0; i < result->objects_n; i++) {
+        int64_t created_ms;
+        if (!backup_history_parse(result->objects[i].key, &created_ms)) continue;
+        history->at[history->n++] = created_ms;
+        if (created_ms > s->opts.backup_ms) continue;
+        s->chosen_backup_ms = created_ms;
+        backup_history_key(created_ms, s->backup_key);
+    }
+    if (s->opts.backup_ms == 0 || s->chosen_backup_ms != 0) {
+        download(s);
+        return;
+    }
+    err_set(&s->detail, "no backup of the metadata was found at or before that time%s%s",
+            result->outcome != BUCKET_OK ? ": " : "", result->message);
+    s->state = SOURCE_FAILED;
+}
+
+struct restore_source *restore_source_new(const struct restore_source_opts *opts)
+{
+    struct restore_source *s = source_new(opts);
+    err_set(&s->detail, "reading the backup of the metadata");
+    snprintf(s->backup_key, sizeof s->backup_key, BACKUP_METADATA_KEY);
+    s->request = (struct bucket_request){ .cb = on_history_listed, .retry_ms = RETRY_MS };
+    bucket_list(s->opts.bucket, &s->request,
+                &(struct bucket_list){ .prefix = BACKUP_HISTORY_PREFIX });
+    return s;
+}
+
+struct restore_source *restore_source_of_topic(const struct restore_source_opts *opts,
+                                               struct store *store,
+                                               const struct source_topic *topic,
+                                               struct int32_array partitions)
+{
+    struct restore_source *s = source_new(opts);
+    struct config_rows defaults;
+    char id[UUID_TEXT_SIZE];
+    enum status status = query_cluster_configs(store, &s->arena, &defaults);
+    ASSERT(status == STATUS_OK);
+    s->cluster_configs = entries_of(s, &defaults);
+    s->partitions.at = arena_array(&s->arena, partitions.n, sizeof *partitions.at);
+    for (; s->partitions.n < partitions.n; s->partitions.n++)
+        s->partitions.at[s->partitions.n] = partitions.at[s->partitions.n];
+    s->topics = arena_alloc(&s->arena, sizeof *s->topics);
+    s->topics[s->topics_n++] = *topic;
+    summarize(s, s->topics);
+    s->topics->row.name = arena_text(&s->arena, s->topics->summary.name);
+    s->topics->configs = (struct config_entry_array){ 0 };
+    uuid_to_text(topic->row.topic_id, id);
+    snprintf(s->prefix, sizeof s->prefix, "%s/", id);
+    list_next(s);
+    return s;
 }

@@ -1,7 +1,7 @@
 /* What the bucket holds of a lost cluster: its metadata, and how much of each topic can be restored.
- * Reading it changes nothing in the bucket.
+ * It can also be limited to one topic of this cluster. Reading it changes nothing in the bucket.
  *
- * Owned by struct cluster_restore and used only on the event loop. */
+ * Owned by a restore or its preview, and used only on the event loop. */
 #ifndef FLOTILLA_CONTROLLER_RESTORE_RESTORE_SOURCE_H
 #define FLOTILLA_CONTROLLER_RESTORE_RESTORE_SOURCE_H
 
@@ -22,9 +22,21 @@ struct source_topic {
 
 enum source_state { SOURCE_READING, SOURCE_READY, SOURCE_FAILED };
 
+struct restore_source_opts {
+    struct env *env;
+    struct bucket *bucket;
+    const struct config_controller *config;
+    int64_t default_retention_ms; /* of this cluster's brokers; negative if they have no limit */
+    enum restore_gaps gaps;
+    int64_t backup_ms;   /* use the last backup of the history up to this time; 0: the newest */
+    bool checks_offsets; /* download the backups of the offsets, to find those that are lost */
+};
+
 struct restore_source {
+    struct restore_source_opts opts;
     enum source_state state;
-    struct err detail; /* what is being read, or why that failed */
+    struct err detail;             /* what is being read, or why that failed */
+    struct int64_array backups_ms; /* the history, oldest first; also after a failure */
     /* Complete once the state is READY. */
     struct restore_cluster_preview preview; /* without its topics and its obstacle */
     struct source_topic *topics;            /* ordered by id; of the internal ones, only the next */
@@ -35,11 +47,14 @@ struct restore_source {
     struct access *access;
     uint64_t next_producer_id;
     ARRAY_OF(struct uuid) deleted_topics; /* whose objects may still be in the bucket */
+    ARRAY_OF(struct uuid)
+    revived_topics;           /* deleted after the backup that the operator has chosen */
+    int64_t chosen_backup_ms; /* 0: the newest */
     /* private */
-    struct env *env;
-    struct bucket *bucket;
-    const struct config_controller *config;
-    int64_t default_retention_ms;
+    int32_t feature_level; /* of the backup */
+    int32_t offsets_partition;
+    char backup_key[BUCKET_KEY_SIZE], prefix[UUID_TEXT_SIZE + 1];
+    struct int32_array partitions; /* of the one topic; empty: all */
     struct arena arena;
     struct bucket_request request;
     int reads;
@@ -50,11 +65,13 @@ struct restore_source {
     struct uuid last_unknown;
 };
 
-/* Starts reading. The owner polls `state`. `default_retention_ms` is that of the new brokers, and
- * negative if they have no limit. */
-struct restore_source *restore_source_new(struct env *env, struct bucket *bucket,
-                                          const struct config_controller *config,
-                                          int64_t default_retention_ms);
+/* Both start reading, and copy their arguments. The owner polls `state`. */
+struct restore_source *restore_source_new(const struct restore_source_opts *opts);
+/* `store` has the defaults of the topic's settings. An empty `partitions` means all. */
+struct restore_source *restore_source_of_topic(const struct restore_source_opts *opts,
+                                               struct store *store,
+                                               const struct source_topic *topic,
+                                               struct int32_array partitions);
 /* Accepts NULL. */
 void restore_source_free(struct restore_source *s);
 /* NULL if the backup has no such topic. */

@@ -93,6 +93,13 @@ static void dispatch(struct applying *a, const struct metadata_command *c)
         apply_change_mirror_topics(a, &c->change_mirror_topics);
         return;
     case METADATA_COMMAND_STEP_RESTORE: apply_step_restore(a, &c->step_restore); return;
+    case METADATA_COMMAND_RESTORE_TOPIC: apply_restore_topic(a, &c->restore_topic); return;
+    case METADATA_COMMAND_RESTORE_PARTITIONS:
+        apply_restore_partitions(a, &c->restore_partitions);
+        return;
+    case METADATA_COMMAND_UPDATE_RESTORE_PLAN:
+        apply_update_restore_plan(a, &c->update_restore_plan);
+        return;
     case METADATA_COMMAND_MOVE_CONTROLLER: apply_move_controller(a, &c->move_controller); return;
     case METADATA_COMMAND_SET_FEATURE_LEVEL:
         apply_set_feature_level(a, &c->set_feature_level);

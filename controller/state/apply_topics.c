@@ -436,7 +436,7 @@ static void delete_rows_of(struct applying *a, struct uuid topic_id)
     }
 }
 
-static void raise_term_floor(struct applying *a, uint32_t term)
+void raise_term_floor(struct applying *a, uint32_t term)
 {
     enum { TERM_FLOOR_MAX = 1 << 30 }; /* leaves half of all leader epochs for elections */
     if (a->s->facts.feature_level < FEATURE_LEVEL_3) return;

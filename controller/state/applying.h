@@ -56,6 +56,8 @@ struct new_replica {
 /* Returns its id. */
 uint64_t insert_replica(struct applying *a, const struct new_replica *r);
 void set_fate(struct applying *a, uint64_t raft_group, uint64_t replica_id, enum replica_fate fate);
+/* See query_term_floor. */
+void raise_term_floor(struct applying *a, uint32_t term);
 /* The row becomes a tombstone. */
 void bury_replica(struct applying *a, uint64_t raft_group, uint64_t replica_id);
 /* This replica's log is gone: it is lost, and another takes its place on the same broker. */

@@ -234,7 +234,8 @@ enum status image_build(struct store *s, struct arena *a, int64_t since,
     const struct restore_state restore = restore_state_of(s);
     out->restore_id = restore.restore_id;
     out->restore_offsets_partitions = restore.offsets_partitions;
-    if (changes.nodes_changed) status = add_nodes(&b);
+    status = restore_plan_encoded(s, a, &out->restore_plan);
+    if (status == STATUS_OK && changes.nodes_changed) status = add_nodes(&b);
     if (status == STATUS_OK) status = add_topics(&b, &changes.topics, topics);
     if (status == STATUS_OK) status = add_deleted(&b, &changes.deleted);
     if (status == STATUS_OK && group_configs_version(s) > (changes.is_full ? 0 : (uint64_t)since))

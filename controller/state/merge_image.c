@@ -358,6 +358,7 @@ static void merge(struct applying *a, const struct cluster_image *image,
     spare_missed_replicas(a);
     if (a->s->facts.feature_level >= FEATURE_LEVEL_3) {
         mirrors_replace(a, image);
+        restore_plan_replace(a, image->restore_plan);
         restore_state_put(a, (struct restore_state){ .restore_id = image->restore_id,
                                                      .offsets_partitions =
                                                          image->restore_offsets_partitions });

@@ -180,7 +180,10 @@ static const struct schema_table level_3_tables[] = {
     { "mirror_state", "SELECT * FROM mirror_state ORDER BY id" },
 };
 
-static const char level_4_sql[] = "";
+static const char level_4_sql[] =
+    /* Both hold structs of restore_plan.schema, and are empty until they are needed. */
+    "ALTER TABLE restore_state ADD COLUMN plan BLOB NOT NULL DEFAULT x'';"
+    "ALTER TABLE remote_purges ADD COLUMN definition BLOB NOT NULL DEFAULT x'';";
 
 const struct migration migrations[] = {
     { .level = FEATURE_LEVEL_2,

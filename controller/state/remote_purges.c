@@ -1,6 +1,8 @@
 #include "controller/state/remote_purges.h"
 
+#include "common/base/assert.h"
 #include "controller/state/applying.h"
+#include "controller/state/restore_plan.h"
 
 static bool has_table(struct store *s)
 {
@@ -20,6 +22,19 @@ static bool is_full(struct store *s)
     return select_number(s, "SELECT count(*) FROM remote_purges") >= REMOTE_PURGES_MAX;
 }
 
+/* Ends the statement. */
+static bool take_row(struct sql *q, struct remote_purge_row *out)
+{
+    bool has_row = sql_row(q);
+    if (has_row) {
+        out->topic_id = sql_uuid(q);
+        slice_to_text(sql_text(q), out->name, sizeof out->name);
+        out->due_ms = sql_int(q);
+    }
+    sql_end(q);
+    return has_row;
+}
+
 bool query_next_remote_purge(struct store *s, const struct remote_purge_row *after,
                              struct remote_purge_row *out)
 {
@@ -30,14 +45,70 @@ bool query_next_remote_purge(struct store *s, const struct remote_purge_row *aft
                                 " ORDER BY due_ms, topic_id LIMIT 1");
     sql_bind_int(&q, after != NULL ? after->due_ms : -1);
     sql_bind_uuid(&q, after != NULL ? after->topic_id : (struct uuid){ { 0 } });
-    bool is_found = sql_row(&q);
-    if (is_found) {
-        out->topic_id = sql_uuid(&q);
-        slice_to_text(sql_text(&q), out->name, sizeof out->name);
-        out->due_ms = sql_int(&q);
-    }
+    return take_row(&q, out);
+}
+
+bool query_remote_purge(struct store *s, struct uuid topic_id, struct remote_purge_row *out)
+{
+    if (!has_table(s)) return false;
+    struct sql q =
+        sql_begin(s, "SELECT topic_id, name, due_ms FROM remote_purges WHERE topic_id = ?");
+    sql_bind_uuid(&q, topic_id);
+    return take_row(&q, out);
+}
+
+size_t query_remote_purges_named(struct store *s, struct slice name, struct uuid out[], size_t max)
+{
+    size_t n = 0;
+    if (!has_table(s)) return 0;
+    struct sql q = sql_begin(s, "SELECT topic_id FROM remote_purges WHERE due_ms = 0 AND name = ?"
+                                " ORDER BY rowid");
+    sql_bind_text(&q, name);
+    while (n < max && sql_row(&q)) out[n++] = sql_uuid(&q);
     sql_end(&q);
-    return is_found;
+    return n;
+}
+
+static struct topic_definition definition_of(struct store *s, struct arena *arena,
+                                             const struct topic_row *row)
+{
+    struct topic_definition d = { .partitions = row->partitions,
+                                  .replication_wish = row->replication_wish };
+    struct config_rows configs;
+    bool fits = query_topic_configs(s, arena, row->topic_id, &configs) == STATUS_OK &&
+                config_entry_array_init(&d.configs, arena, (uint32_t)configs.n);
+    ASSERT(fits);
+    for (size_t i = 0; i < configs.n; i++) {
+        d.configs.at[i].name = slice_of_text(configs.at[i].name);
+        d.configs.at[i].value = slice_of_text(configs.at[i].value);
+    }
+    return d;
+}
+
+bool query_topic_definition(struct store *s, struct arena *arena, struct uuid topic_id,
+                            struct topic_definition *out)
+{
+    struct topic_row row;
+    if (query_topic_by_id(s, arena, topic_id, &row) == STATUS_OK) {
+        *out = definition_of(s, arena, &row);
+        return true;
+    }
+    if (store_feature_level(s) < FEATURE_LEVEL_4) return false;
+    struct sql q =
+        sql_begin(s, "SELECT definition FROM remote_purges WHERE topic_id = ? AND due_ms = 0");
+    sql_bind_uuid(&q, topic_id);
+    struct reader r = reader_of(sql_row(&q) ? arena_slice(arena, sql_blob(&q)) : slice_of_text(""));
+    sql_end(&q);
+    topic_definition_decode(&r, 0, arena, out);
+    return reader_done(&r) == STATUS_OK;
+}
+
+bool query_has_tiered_topics(struct store *s)
+{
+    return select_number(s, "SELECT 1 FROM (SELECT name, value FROM topic_configs UNION ALL"
+                            " SELECT name, value FROM cluster_configs)"
+                            " WHERE name IN ('remote.storage.enable', 'log.remote.storage.enable')"
+                            " AND lower(trim(value)) = 'true' LIMIT 1") != 0;
 }
 
 int32_t query_remote_purges_waiting(struct store *s)
@@ -56,6 +127,29 @@ bool need_room_for_purges(struct applying *a)
     return !is_rejected(a);
 }
 
+/* A topic that is being deleted keeps its definition. A purge by id ends its grace period. */
+static void set_definition(struct applying *a, struct uuid topic_id)
+{
+    struct arena arena;
+    struct topic_row row;
+    struct buf *encoded = NULL;
+    arena_init(&arena, SIZE_MAX);
+    if (query_topic_by_id(a->s, &arena, topic_id, &row) == STATUS_OK) {
+        const struct topic_definition definition = definition_of(a->s, &arena, &row);
+        struct writer w;
+        writer_init(&w, NULL);
+        topic_definition_encode(&w, 0, &definition);
+        encoded = writer_finish_buf(&w);
+    }
+    struct sql q = sql_begin(a->s, "UPDATE remote_purges SET definition = ?1,"
+                                   " name = iif(length(?1) > 0, name, '') WHERE topic_id = ?2");
+    sql_bind_blob(&q, encoded != NULL ? buf_slice(encoded) : slice_of_text(""));
+    sql_bind_uuid(&q, topic_id);
+    sql_run(&q);
+    buf_unref(encoded);
+    arena_close(&arena);
+}
+
 /* A full table gives up the repetition that is due first. */
 static void add(struct applying *a, struct uuid topic_id)
 {
@@ -70,6 +164,7 @@ static void add(struct applying *a, struct uuid topic_id)
                         " ON CONFLICT DO UPDATE SET due_ms = 0");
     sql_bind_uuid(&q, topic_id);
     sql_run(&q);
+    if (store_feature_level(a->s) >= FEATURE_LEVEL_4) set_definition(a, topic_id);
 }
 
 static bool is_tiered(struct store *s, struct uuid topic_id)
@@ -111,6 +206,9 @@ void apply_set_remote_purge(struct applying *a, const struct metadata_command_se
         return;
     }
     if (x->due_ms == 0) {
+        if (restore_plan_reads(a->s, x->topic_id))
+            reject(a, STATUS_BUSY, KAFKA_POLICY_VIOLATION,
+                   "A topic is being restored from those objects.");
         if (need_absent_topic(a, x->topic_id) && need_room_for_purges(a)) add(a, x->topic_id);
     } else {
         struct sql q = x->due_ms < 0

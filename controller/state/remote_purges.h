@@ -11,7 +11,7 @@ enum { REMOTE_PURGES_MAX = 100000 };
 
 struct remote_purge_row {
     struct uuid topic_id;
-    char name[LIMIT_TOPIC_NAME + 1]; /* empty if the topic was not known */
+    char name[LIMIT_TOPIC_NAME + 1]; /* empty if the purge has no grace period */
     int64_t due_ms;                  /* wall clock of the repetition; 0 before the first purge */
 };
 
@@ -21,6 +21,15 @@ bool query_next_remote_purge(struct store *s, const struct remote_purge_row *aft
                              struct remote_purge_row *out);
 /* The rows that wait for their first purge. */
 int32_t query_remote_purges_waiting(struct store *s);
+/* The ids of at most `max` of those rows that have this name. */
+size_t query_remote_purges_named(struct store *s, struct slice name, struct uuid out[], size_t max);
+bool query_remote_purge(struct store *s, struct uuid topic_id, struct remote_purge_row *out);
+/* Of an existing topic, or of one that was deleted at feature level 4 and waits for its first purge.
+ * The arena must have no limit. */
+bool query_topic_definition(struct store *s, struct arena *arena, struct uuid topic_id,
+                            struct topic_definition *out);
+/* By a topic's own setting or by the cluster's default. */
+bool query_has_tiered_topics(struct store *s);
 
 /* ---- for apply.c and apply_topics.c ---- */
 

@@ -1,5 +1,6 @@
 #include "controller/state/restore_state.h"
 
+#include "common/base/assert.h"
 #include "controller/state/applying.h"
 
 struct restore_state restore_state_of(struct store *s)
@@ -49,6 +50,8 @@ static bool disturbs_restore(const struct metadata_command *c)
         return !c->create_topic.is_restored && !c->create_topic.is_internal;
     case METADATA_COMMAND_SET_CLUSTER_CONFIGS: return !c->set_cluster_configs.is_restored;
     case METADATA_COMMAND_ADOPT_TOPIC:
+    case METADATA_COMMAND_RESTORE_TOPIC:
+    case METADATA_COMMAND_RESTORE_PARTITIONS:
     case METADATA_COMMAND_DELETE_TOPIC:
     case METADATA_COMMAND_CREATE_PARTITIONS:
     case METADATA_COMMAND_SET_TOPIC_CONFIGS:
@@ -57,8 +60,20 @@ static bool disturbs_restore(const struct metadata_command *c)
     }
 }
 
+static void need_restored_topic(struct applying *a, struct uuid topic_id)
+{
+    if (restore_plan_fills(a->s, topic_id))
+        reject(a, STATUS_BUSY, KAFKA_POLICY_VIOLATION,
+               "The topic cannot change while it is restored from the bucket. See flotilla topic "
+               "restore.");
+}
+
 bool restore_admits(struct applying *a, const struct metadata_command *c)
 {
+    if (c->kind == METADATA_COMMAND_SET_TOPIC_CONFIGS)
+        need_restored_topic(a, c->set_topic_configs.topic_id);
+    if (c->kind == METADATA_COMMAND_CREATE_PARTITIONS)
+        need_restored_topic(a, c->create_partitions.topic_id);
     if (disturbs_restore(c) && restore_state_of(a->s).restore_id != 0)
         reject(a, STATUS_BUSY, KAFKA_POLICY_VIOLATION,
                "Topics and their settings cannot change while the cluster is restored from its "
@@ -66,9 +81,27 @@ bool restore_admits(struct applying *a, const struct metadata_command *c)
     return !is_rejected(a);
 }
 
+/* In the command that also stops their creation, so that no client is faster. */
+static void delete_topics(struct applying *a)
+{
+    struct arena arena;
+    struct topic_rows rows;
+    arena_init(&arena, SIZE_MAX);
+    enum status s = query_topics(a->s, &arena, &rows);
+    ASSERT(s == STATUS_OK);
+    for (size_t i = 0; i < rows.n; i++)
+        if (!rows.at[i].is_internal && rows.at[i].state == TOPIC_ACTIVE)
+            apply_delete_topic(a, &(struct metadata_command_delete_topic){
+                                      .topic_id = rows.at[i].topic_id });
+    arena_close(&arena);
+}
+
 static void begin(struct applying *a, const struct metadata_command_step_restore *x)
 {
-    if (restore_topics_in_the_way(a->s) > 0) {
+    if (x->plan != NULL) restore_plan_begin_cluster(a, x->plan);
+    if (x->deletes_topics) {
+        delete_topics(a);
+    } else if (restore_topics_in_the_way(a->s) > 0) {
         reject(a, STATUS_CONFLICT, KAFKA_POLICY_VIOLATION,
                "A restore needs a cluster without topics.");
         return;

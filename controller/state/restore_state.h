@@ -2,7 +2,7 @@
 #ifndef FLOTILLA_CONTROLLER_STATE_RESTORE_STATE_H
 #define FLOTILLA_CONTROLLER_STATE_RESTORE_STATE_H
 
-#include "controller/state/store.h"
+#include "controller/state/restore_plan.h"
 #include "proto/gen/metadata_commands.h"
 
 struct applying;

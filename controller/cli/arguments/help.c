@@ -26,7 +26,7 @@ static const char surroundings[] =
     "  3  timeout or no response; the request may still take effect\n"
     "  4  the topic, partition, consumer group, broker or controller does not exist\n"
     "  5  the object to be created already exists\n"
-    "  6  cluster restore has ended, but lost records to a missing or corrupt object\n";
+    "  6  a restore has ended, but some records, offsets or topics have not returned\n";
 
 static const char first_steps[] =
     "examples:\n"

@@ -14,6 +14,11 @@ static bool is_interactive(const struct cli *cli)
     return isatty(cli->opts->in) && isatty(fileno(cli->opts->err));
 }
 
+bool confirm_is_explicit(const struct cli *cli)
+{
+    return args_has(cli->args, "yes") || is_interactive(cli);
+}
+
 static bool read_yes(int fd)
 {
     struct lines lines;

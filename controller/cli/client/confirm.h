@@ -12,6 +12,8 @@
       .kind = OPTION_FLAG,                                                                         \
       .help = "do not ask for confirmation on a terminal" }
 
+/* Whether a confirmation is the user's own: with --yes, or on a terminal. */
+bool confirm_is_explicit(const struct cli *cli);
 /* False if the user declined. That has been reported, and the command exits with CLI_FAILED. */
 __attribute__((format(printf, 2, 3))) bool confirm(struct cli *cli, const char *question_format,
                                                    ...);

@@ -5,6 +5,21 @@
 
 #include "controller/cli/views/status_view.h"
 
+static const struct column columns[] = {
+    { "TOPIC", "topic", COLUMN_TEXT },
+    { "PARTITIONS", "partitions", COLUMN_NUMBER },
+    { "OFFSETS", "offsets", COLUMN_NUMBER },
+    { "SIZE", "size", COLUMN_NUMBER },
+    { "NEWEST RECORD", "newest_record", COLUMN_TEXT },
+    { "LOSES", "loses", COLUMN_PROSE },
+    { 0 },
+};
+
+bool restore_stops_at_gap(const struct restore_cluster_topic *t)
+{
+    return t->missing_end_offset != 0 && t->missing_end_offset < t->gap_end_offset;
+}
+
 static json_t *loss_of(const struct restore_cluster_topic *t)
 {
     switch (t->kind) {
@@ -34,38 +49,130 @@ static json_t *topic_rows(const struct restore_cluster_preview *p)
         const struct restore_cluster_topic *t = &p->topics.at[j];
         char size[16];
         json_array_append_new(
-            rows, json_pack("{s:o, s:s, s:i, s:I, s:I, s:I, s:s, s:o, s:i, s:o}", "topic",
+            rows, json_pack("{s:o, s:s, s:i, s:I, s:I, s:I, s:s, s:o, s:i, s:o, s:o}", "topic",
                             show_text(t->name), "kind", restore_cluster_topic_kind_text(t->kind),
                             "partitions", t->partitions, "offsets", (json_int_t)t->offsets,
                             "expired_offsets", (json_int_t)t->expired_offsets, "size_bytes",
                             (json_int_t)t->size_bytes, "size", show_bytes(t->size_bytes, size),
                             "newest_record", show_time(t->newest_ms), "partitions_with_gaps",
-                            t->gaps, "loses", loss_of(t)));
+                            t->gaps, "loses", loss_of(t), "topic_id", show_uuid(t->topic_id)));
     }
     return rows;
 }
 
-json_t *restore_preview_tree(const struct restore_cluster_preview *p)
+json_t *restore_topic_tree(const struct restore_cluster_preview *p)
 {
-    return json_pack("{s:o, s:o, s:b, s:b, s:i, s:i, s:i, s:i, s:i, s:o, s:o}", "cluster_id",
-                     show_uuid(p->cluster_id), "backup_time", show_time(p->backup_ms),
-                     "has_passwords", !p->lacks_secrets, "lacks_offsets", p->lacks_offsets, "users",
-                     p->users, "acls", p->acls, "quotas", p->quotas, "mirrors", p->mirrors,
-                     "unknown_topics", p->unknown_topics, "blocked_by", show_text(p->obstacle),
-                     "topics", topic_rows(p));
+    json_t *rows = topic_rows(p), *tree = json_incref(json_array_get(rows, 0)),
+           *lost = json_array();
+    json_decref(rows);
+    for (uint32_t i = 0; i < p->lost_partitions.n; i++)
+        json_array_append_new(lost, json_integer(p->lost_partitions.at[i]));
+    json_object_set_new(tree, "lost_partitions", lost);
+    json_object_set_new(tree, "blocked_by", show_text(p->obstacle));
+    return tree;
+}
+
+json_t *restore_preview_tree(const struct restore_cluster_response *r)
+{
+    const struct restore_cluster_preview *p = r->preview;
+    json_t *backups = json_array(), *unknown = json_array();
+    for (uint32_t i = 0; i < r->backups_ms.n; i++)
+        json_array_append_new(backups,
+                              json_pack("{s:o, s:I}", "time", show_time(r->backups_ms.at[i]),
+                                        "time_ms", (json_int_t)r->backups_ms.at[i]));
+    for (uint32_t i = 0; i < p->unknown_topic_ids.n; i++)
+        json_array_append_new(unknown, show_uuid(p->unknown_topic_ids.at[i]));
+    json_t *tree =
+        json_pack("{s:o, s:o, s:b, s:b, s:i, s:i, s:i, s:i, s:i, s:o, s:o}", "cluster_id",
+                  show_uuid(p->cluster_id), "backup_time", show_time(p->backup_ms), "has_passwords",
+                  !p->lacks_secrets, "lacks_offsets", p->lacks_offsets, "users", p->users, "acls",
+                  p->acls, "quotas", p->quotas, "mirrors", p->mirrors, "unknown_topics",
+                  p->unknown_topics, "blocked_by", show_text(p->obstacle), "topics", topic_rows(p));
+    json_object_set_new(tree, "backups", backups);
+    json_object_set_new(tree, "unknown_topic_ids", unknown);
+    json_object_set_new(tree, "lost_offsets_backups", json_integer(p->lost_offsets_backups.n));
+    json_object_set_new(tree, "needs_confirmation", json_boolean(p->needs_confirmation));
+    return tree;
+}
+
+char *restore_history_text(const struct restore_cluster_response *r)
+{
+    enum { TIMES_PER_LINE = 4 };
+    struct config_text text = { 0 };
+    config_text_add(&text, "\nBackups of the metadata, for --backup:");
+    for (uint32_t i = 0; i < r->backups_ms.n; i++) {
+        json_t *time = show_time(r->backups_ms.at[i]);
+        config_text_add(&text, "%s  %s", i % TIMES_PER_LINE == 0 ? "\n" : "",
+                        json_is_string(time) ? json_string_value(time) : "-");
+        json_decref(time);
+    }
+    config_text_add(&text, "\n");
+    return config_text_take(&text);
+}
+
+static void add_topics(struct config_text *text, const struct restore_cluster_preview *p)
+{
+    status_add_table(text, topic_rows(p), columns);
+    for (uint32_t i = 0; i < p->topics.n; i++) {
+        const struct restore_cluster_topic *t = &p->topics.at[i];
+        if (t->has_unused_objects)
+            config_text_add(
+                text,
+                "\n%.*s is not tiered, but has objects. Before you tier it again, `flotilla topic restore TOPIC --as NAME` can copy them.\n",
+                (int)t->name.n, (const char *)t->name.at);
+        if (!restore_stops_at_gap(t)) continue;
+        config_text_add(text,
+                        "\n%.*s-%d lacks the offsets %" PRIu64 " to %" PRIu64
+                        ". With --on-missing skip, the later records return too.\n",
+                        (int)t->name.n, (const char *)t->name.at, t->gap_partition,
+                        t->gap_first_offset, t->missing_end_offset - 1);
+    }
+}
+
+char *restore_topic_text(const struct restore_cluster_preview *p)
+{
+    struct config_text text = { 0 };
+    char id[UUID_TEXT_SIZE];
+    uuid_to_text(p->topics.at->topic_id, id);
+    if (p->lost_partitions.n == 0)
+        config_text_add(&text, "A new topic gets a copy of the objects of topic id %s", id);
+    else
+        config_text_add(
+            &text, "These partitions get new replicas, which begin with the bucket's records:");
+    for (uint32_t i = 0; i < p->lost_partitions.n; i++)
+        config_text_add(&text, "%s %d", i > 0 ? "," : "", p->lost_partitions.at[i]);
+    config_text_add(&text, ".\n");
+    add_topics(&text, p);
+    return config_text_take(&text);
+}
+
+static void add_lost_offsets(struct config_text *text, const struct restore_cluster_preview *p)
+{
+    if (p->lost_offsets_backups.n > 0)
+        config_text_add(text,
+                        "\nBackups of offsets are missing, corrupt or unreadable (%" PRIu32
+                        ", such as backup/offsets-%d). Their groups start without offsets.\n",
+                        p->lost_offsets_backups.n, p->lost_offsets_backups.at[0]);
+    else if (p->lacks_offsets)
+        config_text_add(text, "\nThe bucket has no offsets of groups.\n");
+}
+
+static void add_unknown_topics(struct config_text *text, const struct restore_cluster_preview *p)
+{
+    if (p->unknown_topics > 0)
+        config_text_add(text,
+                        "\nTopics that are newer than the backup are not restored (%d). Their "
+                        "objects stay in the bucket, from which you can restore them afterwards.\n",
+                        p->unknown_topics);
+    for (uint32_t i = 0; i < p->unknown_topic_ids.n; i++) {
+        char id[UUID_TEXT_SIZE];
+        uuid_to_text(p->unknown_topic_ids.at[i], id);
+        config_text_add(text, "  flotilla topic restore NAME --topic-id %s\n", id);
+    }
 }
 
 char *restore_preview_text(const struct restore_cluster_preview *p)
 {
-    static const struct column columns[] = {
-        { "TOPIC", "topic", COLUMN_TEXT },
-        { "PARTITIONS", "partitions", COLUMN_NUMBER },
-        { "OFFSETS", "offsets", COLUMN_NUMBER },
-        { "SIZE", "size", COLUMN_NUMBER },
-        { "NEWEST RECORD", "newest_record", COLUMN_TEXT },
-        { "LOSES", "loses", COLUMN_PROSE },
-        { 0 },
-    };
     struct config_text text = { 0 };
     char id[UUID_TEXT_SIZE];
     json_t *time = show_time(p->backup_ms);
@@ -77,11 +184,11 @@ char *restore_preview_text(const struct restore_cluster_preview *p)
                     json_is_string(time) ? json_string_value(time) : "an unknown time", p->topics.n,
                     p->users, p->acls, p->quotas);
     json_decref(time);
-    status_add_table(&text, topic_rows(p), columns);
+    add_topics(&text, p);
     if (p->lacks_secrets)
         config_text_add(&text, "\nThe backup has no users, because remote.backup_key_file was not "
                                "set. If there were any, create them again.\n");
-    if (p->lacks_offsets) config_text_add(&text, "\nThe bucket has no offsets of groups.\n");
+    add_lost_offsets(&text, p);
     if (p->default_retention_topics > 0)
         config_text_add(
             &text,
@@ -93,11 +200,10 @@ char *restore_preview_text(const struct restore_cluster_preview *p)
         config_text_add(&text,
                         "\nMirrors are not restored (%d). Their topics become ordinary ones.\n",
                         p->mirrors);
-    if (p->unknown_topics > 0)
-        config_text_add(&text,
-                        "\nTopics that are newer than the backup are not restored (%d). Their "
-                        "objects stay in the bucket, and the controller leader logs their ids.\n",
-                        p->unknown_topics);
+    add_unknown_topics(&text, p);
+    if (p->needs_confirmation)
+        config_text_add(&text, "\nThe bucket's owner has uploaded recently, and has no heartbeat "
+                               "that would show whether it still runs. A script needs --yes.\n");
     return config_text_take(&text);
 }
 

@@ -7,9 +7,16 @@
 #include "proto/gen/cluster_status.h"
 #include "proto/gen/restore_cluster.h"
 
-json_t *restore_preview_tree(const struct restore_cluster_preview *p);
-/* Text from malloc. */
+/* The response has a preview. */
+json_t *restore_preview_tree(const struct restore_cluster_response *r);
+/* The preview has one topic. */
+json_t *restore_topic_tree(const struct restore_cluster_preview *p);
+/* Texts from malloc. */
 char *restore_preview_text(const struct restore_cluster_preview *p);
+char *restore_topic_text(const struct restore_cluster_preview *p);
+char *restore_history_text(const struct restore_cluster_response *r);
+/* Whether intact records lie behind a missing object, and would not return. */
+bool restore_stops_at_gap(const struct restore_cluster_topic *t);
 
 void restore_status_add(const struct cluster_status_response *s, struct config_text *text);
 /* For --check: false, with the reason in `line`, while a restore runs. */

@@ -142,12 +142,15 @@ def test_a_restore_ends_with_its_losses_and_a_purge_removes_the_objects_that_it_
             lost.flotilla("topic", "config", "off", "--set", "remote.storage.enable=false",
                           "--set", "remote.log.delete.on.disable=true")
             await_backup(lost, store)
+            eventually("the offsets are backed up",
+                       lambda: not lost.ask("cluster", "restore", "--dry-run")["lacks_offsets"], PATIENCE_S)
             orders, off = (lost.topic(topic)["topic_id"] + "/" for topic in ("orders", "off"))
         del store.objects[min(key for key in store.keys(orders) if "0050-0" in key)]
 
         with start(tmp_path / "new", store, ["brokers:remote.delete_after=1s"]) as new:
             done = new.run("cluster", "restore")
             assert done.returncode == 6
+            assert "off is not tiered, but has objects" in done.stdout
             last_line = done.stdout.splitlines()[-1]
             assert re.match(r"Warning: topic orders: the restore lost .*offsets \d+ to 149", last_line)
             again = new.run("cluster", "restore", "--json")

@@ -15,7 +15,7 @@ from test_manual import Page
 from web.console_client import ConsoleClient
 
 FAST = {"upload_every": "200ms", "list_every": "2s", "prefix": "a/b"}
-SETTINGS = ["broker:log.retention.check.interval.ms=100", "broker:remote.delete_after=200ms"]
+SETTINGS = ["broker:log.retention.check.interval.ms=100", "remote.delete_after=200ms"]
 RECORDS = "".join(f"{number:01000}\n" for number in range(3000))
 needs_seaweedfs = pytest.mark.skipif(find_weed() is None, reason=NO_SEAWEEDFS)
 

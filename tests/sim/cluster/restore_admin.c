@@ -46,8 +46,9 @@ static void on_response(struct ask *a, enum status result, struct reader *body)
 }
 
 struct restore_cluster_response
-restore_admin_ask(struct served_cluster *c, enum restore_cluster_action action, struct arena *arena)
+restore_admin_send(struct served_cluster *c, struct restore_cluster_request q, struct arena *arena)
 {
+    q.token = now_ms(c);
     for (uint64_t start_ms = now_ms(c); now_ms(c) < start_ms + RESTORE_WAIT_MS;
          flotilla_run(c->f, PAUSE_MS)) {
         struct restore_ask x = { .ask = { .api_key = API_RESTORE_CLUSTER,
@@ -56,22 +57,35 @@ restore_admin_ask(struct served_cluster *c, enum restore_cluster_action action, 
                                           .encode = encode,
                                           .is_not_leading = is_not_leading,
                                           .cb = on_response },
-                                 .request = { .action = action, .token = start_ms },
+                                 .request = q,
                                  .arena = arena };
         ask_start(sysadmin_client(c->admin), &x.ask);
         while (!x.is_done) flotilla_run(c->f, 5);
-        if (x.is_answered && x.response.state != RESTORE_CLUSTER_STATE_READING) return x.response;
+        if (x.is_answered && x.response.state != RESTORE_CLUSTER_STATE_READING &&
+            x.response.state != RESTORE_CLUSTER_STATE_WAITING)
+            return x.response;
     }
     kafka_fail(c->client, "RestoreCluster gets no result");
 }
 
+struct restore_cluster_response
+restore_admin_ask(struct served_cluster *c, enum restore_cluster_action action, struct arena *arena)
+{
+    return restore_admin_send(c, (struct restore_cluster_request){ .action = action }, arena);
+}
+
 void restore_admin_start(struct served_cluster *c)
+{
+    restore_admin_start_with(c, (struct restore_cluster_request){
+                                    .action = RESTORE_CLUSTER_ACTION_START, .is_confirmed = true });
+}
+
+void restore_admin_start_with(struct served_cluster *c, struct restore_cluster_request q)
 {
     struct arena arena;
     arena_init(&arena, SIZE_MAX);
     for (int starts = 1;; starts++) {
-        struct restore_cluster_response a =
-            restore_admin_ask(c, RESTORE_CLUSTER_ACTION_START, &arena);
+        struct restore_cluster_response a = restore_admin_send(c, q, &arena);
         if (a.state >= RESTORE_CLUSTER_STATE_RUNNING) break;
         struct slice why = a.preview != NULL ? a.preview->obstacle : a.error_message;
         if (starts == STARTS_MAX)
@@ -104,4 +118,34 @@ void restore_admin_await(struct served_cluster *c)
     flotilla_settle(c->f, RESTORE_WAIT_MS);
     if (!sysadmin_settle(c->admin, RESTORE_WAIT_MS))
         kafka_fail(c->client, "the restored cluster does not settle");
+}
+
+struct restore_cluster_response restore_admin_start_topic(struct served_cluster *c,
+                                                          struct restore_cluster_request q,
+                                                          struct arena *arena)
+{
+    struct restore_cluster_topic_choice choice = *q.topic;
+    q.topic = &choice;
+    q.action = RESTORE_CLUSTER_ACTION_PREVIEW_TOPIC;
+    struct restore_cluster_response a = restore_admin_send(c, q, arena);
+    if (a.preview == NULL) return a;
+    choice.confirmed_partitions = a.preview->lost_partitions;
+    q.action = RESTORE_CLUSTER_ACTION_START_TOPIC;
+    return restore_admin_send(c, q, arena);
+}
+
+void restore_admin_finish_topic(struct served_cluster *c, struct restore_cluster_request q)
+{
+    struct arena arena;
+    arena_init(&arena, SIZE_MAX);
+    for (uint64_t start_ms = now_ms(c), refusals = 0;; flotilla_run(c->f, 5 * PAUSE_MS)) {
+        struct restore_cluster_response a = restore_admin_start_topic(c, q, &arena);
+        if (a.state == RESTORE_CLUSTER_STATE_DONE) break;
+        struct slice why = a.preview != NULL ? a.preview->obstacle : a.error_message;
+        refusals += why.n > 0;
+        if (refusals == STARTS_MAX || now_ms(c) > start_ms + RESTORE_WAIT_MS)
+            kafka_fail(c->client, "the topic is not restored: %s",
+                       arena_text(&arena, why.n > 0 ? why : a.detail));
+    }
+    arena_close(&arena);
 }

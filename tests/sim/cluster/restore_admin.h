@@ -13,11 +13,21 @@ enum { RESTORE_WAIT_MS = 600000 };
 struct restore_cluster_response restore_admin_ask(struct served_cluster *c,
                                                   enum restore_cluster_action action,
                                                   struct arena *arena);
-/* Tries again if a fault of the bucket fails the start. */
+/* The same for a request with options. */
+struct restore_cluster_response
+restore_admin_send(struct served_cluster *c, struct restore_cluster_request q, struct arena *arena);
+/* Both try again if a fault of the bucket fails the start. */
+void restore_admin_start_with(struct served_cluster *c, struct restore_cluster_request q);
 void restore_admin_start(struct served_cluster *c);
 /* Also true while the controllers have no leader. It does not run the world. */
 bool restore_admin_is_running(struct served_cluster *c);
 /* Waits for the end of the restore, and until the cluster has settled. */
 void restore_admin_await(struct served_cluster *c);
+/* Previews and starts the restore of q.topic, and returns the last response. */
+struct restore_cluster_response restore_admin_start_topic(struct served_cluster *c,
+                                                          struct restore_cluster_request q,
+                                                          struct arena *arena);
+/* Repeats that until the restore has ended. */
+void restore_admin_finish_topic(struct served_cluster *c, struct restore_cluster_request q);
 
 #endif

@@ -116,6 +116,7 @@ static void apply_write(struct call *c)
         c->outcome = BUCKET_EXISTS;
     } else {
         b->counts.overwrites += old != NULL && strstr(c->key, "backup/") == NULL &&
+                                strstr(c->key, "owner/heartbeat") == NULL &&
                                 !slice_equal(buf_slice(old), buf_slice(c->body));
         sim_bucket_store(b, c->key, buf_slice(c->body));
         if (b->opts.on_write != NULL) b->opts.on_write(b->opts.arg, c->verb, c->key);

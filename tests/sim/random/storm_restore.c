@@ -161,8 +161,18 @@ static const struct restore_cluster_topic *previewed(const struct restore_cluste
     return NULL;
 }
 
-static void check_restore(const struct restore_checker *c, struct served_cluster *cluster)
+static void delete_and_restore_topic(struct served_cluster *cluster)
 {
+    struct restore_cluster_topic_choice choice = { .name = slice_of_text(STORM_TOPIC),
+                                                   .partition = -1 };
+    if (kafka_delete_topic(cluster->client, STORM_TOPIC, RESTORE_WAIT_MS, NULL) != 0)
+        kafka_fail(cluster->client, "the restored topic cannot be deleted");
+    restore_admin_finish_topic(cluster, (struct restore_cluster_request){ .topic = &choice });
+}
+
+static void check_restore(struct restore_checker *c, struct served_cluster *cluster)
+{
+    bool is_rehearsal = rng_below(&c->rng, 3) == 0;
     struct arena arena;
     arena_init(&arena, SIZE_MAX);
     struct restore_cluster_response a =
@@ -170,7 +180,10 @@ static void check_restore(const struct restore_checker *c, struct served_cluster
     if (a.preview == NULL)
         kafka_fail(cluster->client, "R4: the bucket cannot be restored: %s",
                    arena_text(&arena, a.error_message));
-    restore_admin_start(cluster);
+    restore_admin_start_with(cluster, (struct restore_cluster_request){
+                                          .action = is_rehearsal ? RESTORE_CLUSTER_ACTION_REHEARSE
+                                                                 : RESTORE_CLUSTER_ACTION_START,
+                                          .is_confirmed = true });
     restore_admin_await(cluster);
     const struct restore_cluster_topic *topic = previewed(a.preview, STORM_TOPIC);
     int64_t offsets = 0;
@@ -181,6 +194,14 @@ static void check_restore(const struct restore_checker *c, struct served_cluster
                    topic->offsets, offsets);
     if (previewed(a.preview, STORM_KEYS_TOPIC) != NULL)
         (void)check_log(cluster->client, STORM_KEYS_TOPIC, 0, &c->logs[KEYS_LOG], c->keys);
+    const struct sim_bucket_counts counts = sim_bucket_counts(c->copy);
+    if (is_rehearsal && counts.requests[BUCKET_PUT] + counts.requests[BUCKET_DELETE] > 0)
+        kafka_fail(cluster->client, "R4: a rehearsal has written to the bucket");
+    if (!is_rehearsal && offsets > 0 && storm_keeps_all(c->storm)) {
+        delete_and_restore_topic(cluster);
+        for (int32_t p = 0; p < STORM_PARTITIONS; p++)
+            (void)check_log(cluster->client, STORM_TOPIC, p, &c->logs[p], 0);
+    }
     arena_close(&arena);
 }
 

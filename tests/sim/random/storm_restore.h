@@ -3,7 +3,9 @@
  *
  * - each partition is a prefix of what was acknowledged, and reaches as far as its leader had uploaded;
  * - the compacted topic has the last value of each key as of its restored end;
- * - the preview has counted exactly the offsets that came back. */
+ * - the preview has counted exactly the offsets that came back.
+ *
+ * Some runs only rehearse, which must write nothing. Others then delete the topic and restore it. */
 #ifndef FLOTILLA_TESTS_SIM_RANDOM_STORM_RESTORE_H
 #define FLOTILLA_TESTS_SIM_RANDOM_STORM_RESTORE_H
 

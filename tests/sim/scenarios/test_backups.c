@@ -427,6 +427,7 @@ TEST(a_damaged_backup_is_named_in_the_status_and_replaced)
     static const char *const keys[] = { BACKUP_METADATA_KEY, OFFSETS_KEY };
     begin_world(1, 1, "remote.upload_every=1s");
     int64_t offset = process_batch();
+    flotilla_run(here.f, 2000); /* until the metadata notes that the bucket is in use */
     run_job(BACKUP_JOB_KIND_UPLOAD);
     for (size_t i = 0; i < 4; i++) {
         refused_keys = "backup/";

@@ -46,7 +46,7 @@ static void start_cluster(uint64_t seed, int controllers, int brokers, const cha
         .controllers = controllers,
         .brokers = brokers,
         .bucket = bucket,
-        .controller_sets = { "remote.upload_every=1s" },
+        .controller_sets = { "remote.upload_every=1s", "remote.delete_after=3s" },
         .broker_sets = { "remote.upload_every=1s", "remote.delete_after=3s", broker_option },
     };
     here = served_cluster_start(flotilla_new(seed, &opts));
@@ -302,6 +302,7 @@ static void fill_small_cluster(void)
 
 static enum sim_bucket_fault hold_offsets(void *arg, const struct sim_bucket_request *request)
 {
+    if (request->process != flotilla_process(here.f, BROKER(1))) return SIM_BUCKET_NO_FAULT;
     return strstr(request->key, "offsets-") != NULL ? SIM_BUCKET_FAIL : SIM_BUCKET_NO_FAULT;
 }
 
@@ -378,6 +379,67 @@ static void restore_small_cluster(void)
     start_cluster(2, 1, 1, NULL);
     restore_admin_start(&here);
     await_restore(0);
+}
+
+static enum sim_bucket_fault reject_offsets(void *arg, const struct sim_bucket_request *request)
+{
+    return strstr(request->key, "offsets-") != NULL ? SIM_BUCKET_REJECT : SIM_BUCKET_NO_FAULT;
+}
+
+TEST(unreadable_backups_of_offsets_are_reported_and_do_not_keep_the_cluster_closed)
+{
+    fill_small_cluster();
+    lose_cluster(1);
+    start_cluster(2, 1, 1, NULL);
+    assert_int_equal(ask(RESTORE_CLUSTER_ACTION_PREVIEW).preview->lost_offsets_backups.n, 0);
+    sim_bucket_remove(bucket, BACKUP_OFFSETS_PREFIX "0");
+    sim_bucket_store(bucket, BACKUP_OFFSETS_PREFIX "1", slice_of_text("corrupt"));
+    assert_int_equal(ask(RESTORE_CLUSTER_ACTION_PREVIEW).preview->lost_offsets_backups.n, 2);
+    sim_bucket_options(bucket)->on_request = reject_offsets;
+    restore_admin_start(&here);
+    await_restore(0);
+    assert_int_equal(ask(RESTORE_CLUSTER_ACTION_STATUS).lost_offsets_backups, 3);
+    end_world();
+}
+
+TEST(a_group_below_the_log_start_resumes_at_the_log_start)
+{
+    fill_small_cluster();
+    assert_int_equal(blocking_delete_records(here.client, "events", 0, 28), 0);
+    flotilla_run(here.f, QUIET_MS);
+    restore_small_cluster();
+    assert_int_equal(committed("g", "events"), 28);
+    end_world();
+}
+
+static enum sim_bucket_fault hold_uploads_of(void *topic_id,
+                                             const struct sim_bucket_request *request)
+{
+    return request->verb == BUCKET_PUT && strstr(request->key, topic_id) != NULL
+               ? SIM_BUCKET_FAIL
+               : SIM_BUCKET_NO_FAULT;
+}
+
+TEST(the_operator_can_choose_commits_that_are_newer_than_the_uploaded_records)
+{
+    char id[UUID_TEXT_SIZE];
+    fill_small_cluster();
+    uuid_to_text(cluster_topic_by_name(flotilla_broker(here.f, 1)->cluster, slice_of_text("events"))
+                     ->topic_id,
+                 id);
+    sim_bucket_options(bucket)->on_request = hold_uploads_of;
+    sim_bucket_options(bucket)->arg = id;
+    assert_int_equal(blocking_produce_values(here.client, "events", 0, 30, 10), 0);
+    commit("g", "events", 29);
+    flotilla_run(here.f, 120000);
+    lose_cluster(1);
+    start_cluster(2, 1, 1, NULL);
+    restore_admin_start_with(&here, (struct restore_cluster_request){
+                                        .action = RESTORE_CLUSTER_ACTION_START,
+                                        .uses_latest_offsets = true });
+    await_restore(0);
+    assert_int_equal(committed("g", "events"), 29);
+    end_world();
 }
 
 /* Returns the offset of the batch. */
@@ -544,7 +606,9 @@ TEST(a_former_owner_that_still_runs_is_fenced_and_its_last_backup_is_replaced)
                                         .controller_sets = { "remote.upload_every=1s" },
                                         .broker_sets = { "remote.upload_every=1s" } };
     here = served_cluster_start(flotilla_new_beside(former.f, "new-", &opts));
-    restore_admin_start(&here);
+    restore_admin_start_with(&here,
+                             (struct restore_cluster_request){
+                                 .action = RESTORE_CLUSTER_ACTION_START, .is_forced = true });
     restore_admin_await(&here);
     assert_int_equal(blocking_produce_values(here.client, "events", 0, 30, 5), 0);
     flotilla_run(here.f, 3000);

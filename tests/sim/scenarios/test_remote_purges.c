@@ -20,6 +20,7 @@ static void start(uint64_t seed, struct flotilla_opts opts)
     opts.brokers = 2;
     opts.bucket = w.bucket = sim_bucket_new(seed);
     opts.controller_sets[0] = "remote.list_every=10m";
+    opts.controller_sets[1] = "remote.delete_after=3s";
     sim_bucket_options(w.bucket)->page_size = 7;
     w.f = flotilla_new(seed, &opts);
     flotilla_start_all(w.f);

@@ -1,17 +1,16 @@
 #include "controller/cli/commands/cluster/restore_command.h"
 
+#include "controller/cli/arguments/start_at.h"
 #include "controller/cli/client/confirm.h"
 #include "controller/cli/client/remote_client.h"
+#include "controller/cli/client/restore_client.h"
 #include "controller/cli/views/restore_view.h"
-#include "proto/gen/api.h"
-#include "proto/status_code.h"
-
-enum { PAUSE_MS = 200 };
 
 const char restore_command_help[] =
     "Run it on a new cluster without topics whose nodes have the `remote` options of the lost one. It\n"
     "brings back the topics, their uploaded records, the settings, users, ACLs, quotas and the groups'\n"
-    "offsets. This cluster takes the bucket over, so the old one can no longer write to it.\n"
+    "offsets. This cluster takes the bucket over, which is refused while the old one still runs.\n"
+    "With --rehearse it only reads the bucket, now and later, so discard it afterwards.\n"
     "On the cluster that owns the bucket, --dry-run shows what a restore would bring back now.\n"
     "\n"
     "The command waits until clients can connect. The restore goes on without it; run it again to\n"
@@ -22,88 +21,101 @@ const struct option restore_command_options[] = {
     { .name = "dry-run",
       .kind = OPTION_FLAG,
       .help = "print what each topic would lose, and change nothing" },
+    { .name = "rehearse",
+      .kind = OPTION_FLAG,
+      .help = "leave the bucket to its owner, and never write or delete there" },
+    { .name = "backup",
+      .kind = OPTION_TEXT,
+      .value = "TIME",
+      .help =
+          "use the last backup of the metadata up to this time, such as 2026-01-31T12:00:00Z or "
+          "-2h; --dry-run lists them. Topics that were deleted later return too" },
+    RESTORE_ON_MISSING_OPTION,
+    { .name = "latest-offsets",
+      .kind = OPTION_FLAG,
+      .help = "also use commits that are newer than the uploaded records; a job may then skip "
+              "input whose results are lost" },
+    { .name = "delete-topics",
+      .kind = OPTION_FLAG,
+      .help = "first delete the topics that clients have created here, with their records" },
+    { .name = "force",
+      .kind = OPTION_FLAG,
+      .help = "take the bucket even from a cluster that still runs; this cannot be undone" },
     CONFIRM_OPTION,
     { 0 },
 };
 
-static bool is_not_leading(const void *response)
+static int read_options(struct restore_client *c, const struct args *args)
 {
-    enum status s = status_of_code(((const struct restore_cluster_response *)response)->error_code);
-    return s == STATUS_NOT_LEADER || s == STATUS_NOT_READY;
+    struct restore_cluster_request *q = &c->request;
+    const char *backup = args_text(args, "backup", NULL);
+    struct start_at at;
+    q->is_rehearsal = args_has(args, "rehearse");
+    q->skips_gaps = strcmp(args_text(args, "on-missing", "stop"), "skip") == 0;
+    q->uses_latest_offsets = args_has(args, "latest-offsets");
+    q->deletes_topics = args_has(args, "delete-topics");
+    q->is_forced = args_has(args, "force");
+    if (q->is_rehearsal && q->is_forced)
+        return cli_fail(c->cli, CLI_USAGE, "--force cannot be used with --rehearse");
+    if (backup == NULL) return CLI_DONE;
+    if (!start_at_parse(backup, env_wall_ms(c->cli->opts->env), &at, NULL) ||
+        at.kind != START_AT_TIME || at.number <= 0 || at.number > INT64_MAX - 999)
+        return cli_fail(
+            c->cli, CLI_USAGE,
+            "--backup: '%s' is not a time such as 2026-01-31T12:00:00Z, -2h or @MILLISECONDS",
+            backup);
+    /* The list shows whole seconds. */
+    q->backup_ms = at.number + (backup[0] != '@' && at.number % 1000 == 0 ? 999 : 0);
+    return CLI_DONE;
 }
 
-static const struct exchange restore_exchange = {
-    .api_key = API_RESTORE_CLUSTER,
-    .is_idempotent = true,
-    .is_not_leading = is_not_leading,
-};
-
-struct conversation {
-    struct cli *cli;
-    struct restore_cluster_request request;
-    struct arena arena; /* of the last response */
-    struct restore_cluster_response response;
-    char progress[512];
-};
-
-static int ask(struct conversation *c)
+static int preview(struct restore_client *c)
 {
-    struct err err;
-    arena_close(&c->arena);
-    arena_init(&c->arena, LIMIT_REQUEST_ARENA_BYTES);
-    enum status s = controllers_ask(cli_controllers(c->cli), &restore_exchange, &c->request,
-                                    c->cli->timeout_ms, &c->arena, &c->response, &err);
-    if (s != STATUS_OK) return cli_fail_unanswered(c->cli, s, &err);
-    if (c->response.error_code == 0) return CLI_DONE;
-    return cli_fail_with(c->cli, failure_of_code(c->response.error_code), "cluster",
-                         c->response.error_message);
-}
-
-static int ask_while(struct conversation *c, enum restore_cluster_action action,
-                     enum restore_cluster_state state)
-{
-    c->request.action = action;
-    int failed = ask(c);
-    for (; failed == CLI_DONE && c->response.state == state; failed = ask(c)) {
-        if (!slice_equal_text(c->response.detail, c->progress)) {
-            slice_to_text(c->response.detail, c->progress, sizeof c->progress);
-            cli_progress(c->cli, c->progress);
-        }
-        loop_sleep(&c->cli->loop, PAUSE_MS);
+    const struct restore_cluster_request *q = &c->request;
+    int failed = restore_client_ask(c, RESTORE_CLUSTER_ACTION_PREVIEW);
+    if (failed != CLI_DONE && c->response.backups_ms.n > 0) {
+        char *text = restore_history_text(&c->response);
+        fputs(text, c->cli->opts->err);
+        free(text);
     }
-    cli_progress(c->cli, NULL);
+    bool has_options = q->is_rehearsal || q->skips_gaps || q->uses_latest_offsets ||
+                       q->deletes_topics || q->backup_ms != 0;
+    if (failed == CLI_DONE && has_options && c->response.preview != NULL &&
+        !c->response.preview->knows_options)
+        return cli_fail(c->cli, CLI_FAILED,
+                        "these options need controllers of version 0.4.0 or later");
     return failed;
 }
 
-static int fail_if_blocked(const struct conversation *c)
-{
-    const struct restore_cluster_preview *p = c->response.preview;
-    if (p == NULL || slice_is_null(p->obstacle)) return CLI_DONE;
-    return cli_fail(c->cli, CLI_FAILED, "cannot restore: %.*s", (int)p->obstacle.n,
-                    (const char *)p->obstacle.at);
-}
-
-static int dry_run(const struct conversation *c)
+static int dry_run(const struct restore_client *c)
 {
     const struct restore_cluster_preview *p = c->response.preview;
     if (p == NULL)
         return cli_fail(c->cli, CLI_FAILED,
                         "a restore is running; follow it with `flotilla cluster restore`");
-    int failed = c->cli->is_json ? cli_show(c->cli, restore_preview_tree(p), NULL)
+    int failed = c->cli->is_json ? cli_show(c->cli, restore_preview_tree(&c->response), NULL)
                                  : cli_print(c->cli, restore_preview_text(p));
-    return failed == CLI_DONE && !p->is_own ? fail_if_blocked(c) : failed;
+    if (failed == CLI_DONE && !c->cli->is_json && c->response.backups_ms.n > 0)
+        failed = cli_print(c->cli, restore_history_text(&c->response));
+    return failed == CLI_DONE && !p->is_own ? restore_client_check_obstacle(c) : failed;
 }
 
-static int begin(struct conversation *c)
+static int begin(struct restore_client *c)
 {
+    bool is_rehearsal = c->request.is_rehearsal;
     int failed =
         c->cli->is_json ? CLI_DONE : cli_print(c->cli, restore_preview_text(c->response.preview));
-    if (failed == CLI_DONE) failed = fail_if_blocked(c);
+    if (failed == CLI_DONE) failed = restore_client_check_obstacle(c);
     if (failed != CLI_DONE) return failed;
-    if (!confirm(c->cli, "Restore it here? If that cluster still runs, it loses its bucket."))
+    if (!confirm(c->cli, "Restore it here%s? %s",
+                 c->request.deletes_topics ? ", and delete this cluster's topics" : "",
+                 is_rehearsal ? "This cluster can then never write to a bucket."
+                              : "If that cluster still runs, it loses its bucket."))
         return CLI_FAILED;
-    failed = ask_while(c, RESTORE_CLUSTER_ACTION_START, RESTORE_CLUSTER_STATE_READING);
-    return failed == CLI_DONE ? fail_if_blocked(c) : failed;
+    c->request.is_confirmed = confirm_is_explicit(c->cli);
+    failed = restore_client_ask(c, is_rehearsal ? RESTORE_CLUSTER_ACTION_REHEARSE
+                                                : RESTORE_CLUSTER_ACTION_START);
+    return failed == CLI_DONE ? restore_client_check_obstacle(c) : failed;
 }
 
 static bool has_gaps(const json_t *preview_row)
@@ -145,17 +157,29 @@ static bool has_lost_records(const json_t *preview, const struct describe_remote
     return false;
 }
 
-static char *result_text(const char *headline, json_t *problems)
+static char *result_text(const struct restore_cluster_response *r, const char *headline,
+                         json_t *problems)
 {
     struct config_text text = { 0 };
     config_text_add(&text, "%s\n", headline);
+    if (r->unknown_topics > 0)
+        config_text_add(
+            &text,
+            "Warning: topics that are newer than the backup have not returned (%d); --dry-run lists them\n",
+            r->unknown_topics);
+    if (r->lost_offsets_backups > 0)
+        config_text_add(
+            &text,
+            "Warning: backups of offsets are missing or corrupt (%d); set their groups' offsets before the consumers start\n",
+            r->lost_offsets_backups);
     for (void *i = json_object_iter(problems); i != NULL; i = json_object_iter_next(problems, i))
         config_text_add(&text, "Warning: topic %s: %s\n", json_object_iter_key(i),
                         json_string_value(json_object_iter_value(i)));
     return config_text_take(&text);
 }
 
-static int show_result(struct cli *cli, json_t *take_tree, const char *headline)
+static int show_result(struct cli *cli, const struct restore_cluster_response *r, json_t *take_tree,
+                       const char *headline)
 {
     struct describe_remote_response remote;
     int failed = remote_describe(cli, NULL, &remote);
@@ -166,50 +190,69 @@ static int show_result(struct cli *cli, json_t *take_tree, const char *headline)
     }
     const json_t *preview = json_object_get(take_tree, "preview");
     json_t *problems = problems_of(preview, &remote);
-    bool has_losses = has_lost_records(preview, &remote);
+    bool has_losses =
+        has_lost_records(preview, &remote) || r->unknown_topics > 0 || r->lost_offsets_backups > 0;
+    json_object_set_new(take_tree, "rehearsal", json_boolean(r->is_rehearsal));
+    json_object_set_new(take_tree, "unknown_topics", json_integer(r->unknown_topics));
+    json_object_set_new(take_tree, "lost_offsets_backups", json_integer(r->lost_offsets_backups));
     json_object_set_new(take_tree, "problems", problems);
     if (cli->is_json) {
         failed = cli_show(cli, take_tree, NULL);
     } else {
-        failed = cli_print(cli, result_text(headline, problems));
+        failed = cli_print(cli, result_text(r, headline, problems));
         json_decref(take_tree);
     }
     return failed == CLI_DONE && has_losses ? CLI_DONE_WITH_LOSS : failed;
 }
 
-static int restore(struct conversation *c)
+/* A script must not take a rehearsal for a restore, nor the reverse. */
+static int check_kind(const struct restore_client *c)
+{
+    if (c->response.is_rehearsal == c->request.is_rehearsal) return CLI_DONE;
+    return cli_fail(
+        c->cli, CLI_FAILED, "%s",
+        c->response.is_rehearsal
+            ? "this cluster is a rehearsal. Add --rehearse to follow it; for a real restore, empty its data directories"
+            : "this cluster has taken the bucket in a real restore, and a rehearsal needs a new cluster");
+}
+
+static int restore(struct restore_client *c)
 {
     const struct restore_cluster_preview *p = c->response.preview;
     bool was_done = c->response.state == RESTORE_CLUSTER_STATE_DONE;
     json_t *tree = json_pack("{s:b, s:o}", "changed", !was_done, "preview",
-                             p != NULL ? restore_preview_tree(p) : json_null());
-    int failed = p != NULL ? begin(c) : CLI_DONE;
-    if (failed == CLI_DONE)
-        failed = ask_while(c, RESTORE_CLUSTER_ACTION_STATUS, RESTORE_CLUSTER_STATE_RUNNING);
-    if (failed == CLI_DONE && c->response.state != RESTORE_CLUSTER_STATE_DONE)
-        failed = cli_fail(c->cli, CLI_FAILED, "the restore has not begun; run the command again");
+                             p != NULL ? restore_preview_tree(&c->response) : json_null());
+    if (p == NULL &&
+        (c->request.backup_ms != 0 || c->request.skips_gaps || c->request.uses_latest_offsets))
+        cli_warn(
+            c->cli,
+            "the restore keeps the options with which it began; to start over, empty the data directories");
+    int failed = p != NULL ? begin(c) : check_kind(c);
+    if (failed == CLI_DONE) failed = restore_client_await(c, RESTORE_CLUSTER_ACTION_STATUS);
+    if (failed == CLI_DONE) failed = check_kind(c);
     if (failed != CLI_DONE) {
         json_decref(tree);
         return failed;
     }
     json_object_set_new(tree, "ended", show_time(c->response.ended_ms));
-    return show_result(c->cli, tree,
-                       was_done ? "This cluster has already been restored."
-                                : "The cluster is restored. Restart its clients.");
+    const char *headline = was_done ? "This cluster has already been restored."
+                                    : "The cluster is restored. Restart its clients.";
+    if (c->response.is_rehearsal)
+        headline =
+            "The rehearsal is restored. It only reads the bucket; discard it when you have tested it.";
+    return show_result(c->cli, &c->response, tree, headline);
 }
 
 int restore_command_run(struct cli *cli, const struct args *args)
 {
-    struct conversation c = { .cli = cli };
-    if (cli_controllers(cli) == NULL) return CLI_USAGE;
-    arena_init(&c.arena, LIMIT_REQUEST_ARENA_BYTES);
-    env_random(cli->opts->env, &c.request.token, sizeof c.request.token);
+    struct restore_client c;
     bool is_dry_run = args_has(args, "dry-run");
-    c.request.action = RESTORE_CLUSTER_ACTION_STATUS;
-    int failed = ask(&c);
+    restore_client_init(&c, cli, "cluster");
+    int failed = read_options(&c, args);
+    if (failed == CLI_DONE) failed = restore_client_ask(&c, RESTORE_CLUSTER_ACTION_STATUS);
     if (failed == CLI_DONE && (is_dry_run || c.response.state == RESTORE_CLUSTER_STATE_NONE))
-        failed = ask_while(&c, RESTORE_CLUSTER_ACTION_PREVIEW, RESTORE_CLUSTER_STATE_READING);
+        failed = preview(&c);
     if (failed == CLI_DONE) failed = is_dry_run ? dry_run(&c) : restore(&c);
-    arena_close(&c.arena);
+    restore_client_close(&c);
     return failed;
 }

@@ -1,6 +1,7 @@
 #include "controller/cli/client/confirm.h"
 #include "controller/cli/client/remote_client.h"
 #include "controller/cli/commands/remote/backup_commands.h"
+#include "controller/cli/commands/remote/remote_claim.h"
 #include "controller/cli/views/backup_view.h"
 #include "controller/cli/views/remote_view.h"
 
@@ -213,5 +214,12 @@ const struct command remote_commands[] = {
                   "flotilla remote purge --topic-id q1Sh1ZsxQkGm3vT0mXw9-A\n",
       .options = purge_options,
       .run = run_purge },
+    { .group = "remote",
+      .name = "claim",
+      .summary = "Use a prefix without an owner, after the earlier one was lost",
+      .help = remote_claim_help,
+      .examples = "flotilla remote claim\n",
+      .options = remote_claim_options,
+      .run = remote_claim_run },
     { 0 },
 };

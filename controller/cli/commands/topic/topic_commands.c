@@ -17,6 +17,7 @@
 #include "controller/cli/commands/topic/topic_config.h"
 #include "controller/cli/commands/topic/topic_dependents.h"
 #include "controller/cli/commands/topic/topic_offsets.h"
+#include "controller/cli/commands/topic/topic_restore.h"
 #include "controller/cli/commands/topic/topic_show.h"
 #include "controller/cli/commands/topic/topic_trim.h"
 #include "controller/cli/views/status_view.h"
@@ -534,5 +535,15 @@ const struct command topic_commands[] = {
       .examples = "flotilla topic adopt orders --id q3Xk0T5uQmKc8m1bJr9d2A --wait\n",
       .options = topic_adopt_options,
       .run = topic_adopt_run },
+    { .group = "topic",
+      .name = "restore",
+      .positionals = "TOPIC",
+      .summary = "Bring a deleted topic or a lost partition back from the bucket",
+      .help = topic_restore_help,
+      .examples = "flotilla topic restore orders --dry-run\n"
+                  "flotilla topic restore orders --partition 3\n"
+                  "flotilla topic restore orders --as orders-copy\n",
+      .options = topic_restore_options,
+      .run = topic_restore_run },
     { 0 },
 };

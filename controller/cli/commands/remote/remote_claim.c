@@ -1,0 +1,29 @@
+#include "controller/cli/commands/remote/remote_claim.h"
+
+#include "controller/cli/client/confirm.h"
+#include "controller/cli/client/restore_client.h"
+
+const char remote_claim_help[] =
+    "A cluster with tiered topics does not write to a prefix without an owner, because that is\n"
+    "usually a mistyped one. Use this command only if the earlier bucket or its owner/ objects are\n"
+    "lost. The leaders then upload what is still on their disks, and the backups in the prefix are\n"
+    "replaced. It never takes a prefix that another cluster owns.\n";
+
+const struct option remote_claim_options[] = { CONFIRM_OPTION, { 0 } };
+
+int remote_claim_run(struct cli *cli, const struct args *args)
+{
+    struct restore_client c;
+    if (!confirm_is_explicit(cli))
+        return cli_fail(cli, CLI_USAGE, "this cannot be undone, so a script needs --yes");
+    if (!confirm(
+            cli,
+            "Records that are only in another bucket or prefix stay unreadable. Use this one?"))
+        return CLI_FAILED;
+    restore_client_init(&c, cli, "cannot claim the prefix");
+    int failed = restore_client_ask(&c, RESTORE_CLUSTER_ACTION_CLAIM);
+    restore_client_close(&c);
+    return failed != CLI_DONE ? failed
+                              : cli_done(cli, json_pack("{s:b}", "owned", true),
+                                         "This cluster owns the prefix.\n");
+}

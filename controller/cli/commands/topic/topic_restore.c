@@ -1,0 +1,150 @@
+#include "controller/cli/commands/topic/topic_restore.h"
+
+#include "controller/cli/client/confirm.h"
+#include "controller/cli/client/remote_client.h"
+#include "controller/cli/client/restore_client.h"
+#include "controller/cli/views/restore_view.h"
+
+const char topic_restore_help[] =
+    "If TOPIC exists, its partitions that have lost all replicas return with their uploaded records.\n"
+    "If it was deleted within remote.delete_after, it is created again with its settings and a new\n"
+    "id. With --as, a live or deleted topic is copied to a new one. Records keep their offsets, and\n"
+    "a new topic has no offsets of groups. Other partitions stay available.\n"
+    "\n"
+    "The restore goes on without the command; run it again to follow the progress. Deleting a new\n"
+    "topic cancels its restore. The exit status is 6 if an object was missing or unreadable.\n";
+
+const struct option topic_restore_options[] = {
+    { .name = "as",
+      .kind = OPTION_TEXT,
+      .value = "NAME",
+      .help = "restore into a new topic of this name" },
+    { .name = "partition",
+      .kind = OPTION_NUMBER,
+      .value = "N",
+      .help = "only this partition; the others of a new topic stay empty",
+      .max = INT32_MAX },
+    { .name = "topic-id",
+      .kind = OPTION_TEXT,
+      .value = "ID",
+      .help = "take the records of the topic with this id, which the cluster may have forgotten" },
+    RESTORE_ON_MISSING_OPTION,
+    { .name = "force",
+      .kind = OPTION_FLAG,
+      .help =
+          "give up replicas that are offline or faulty, with the records that they have not uploaded" },
+    { .name = "dry-run",
+      .kind = OPTION_FLAG,
+      .help = "print what would return, and change nothing" },
+    CONFIRM_OPTION,
+    { 0 },
+};
+
+/* Running producers use the lost offsets again at once, so there is no second attempt in place. */
+static int check_preview(const struct restore_client *c)
+{
+    const struct restore_cluster_preview *p = c->response.preview;
+    int failed = restore_client_check_obstacle(c);
+    if (failed == CLI_DONE && p->lost_partitions.n > 0 && restore_stops_at_gap(p->topics.at) &&
+        !args_has(c->cli->args, "on-missing"))
+        return cli_fail(c->cli, CLI_FAILED,
+                        "an object is missing; choose --on-missing skip or --on-missing stop");
+    return failed;
+}
+
+static int dry_run(const struct restore_client *c, const char *target)
+{
+    const struct restore_cluster_preview *p = c->response.preview;
+    if (p == NULL)
+        return cli_fail(
+            c->cli, CLI_EXISTS,
+            "the restore of %s has already %s; run the command without --dry-run for its result",
+            cli_name(c->cli, target),
+            c->response.state == RESTORE_CLUSTER_STATE_DONE ? "ended" : "begun");
+    int failed = c->cli->is_json ? cli_show(c->cli, restore_topic_tree(p), NULL)
+                                 : cli_print(c->cli, restore_topic_text(p));
+    return failed == CLI_DONE ? check_preview(c) : failed;
+}
+
+static int begin(struct restore_client *c)
+{
+    const struct restore_cluster_preview *p = c->response.preview;
+    int failed = c->cli->is_json ? CLI_DONE : cli_print(c->cli, restore_topic_text(p));
+    if (failed == CLI_DONE) failed = check_preview(c);
+    if (failed != CLI_DONE) return failed;
+    if (p->lost_partitions.n > 0 &&
+        !confirm(c->cli, "Give up the old replicas, and the records that they have not uploaded?"))
+        return CLI_FAILED;
+    c->request.topic->topic_id =
+        p->topics.at->topic_id; /* the name may mean another topic by now */
+    c->request.topic->confirmed_partitions =
+        (struct int32_array){ .at = arena_array(&c->cli->arena, p->lost_partitions.n,
+                                                sizeof(int32_t)),
+                              .n = p->lost_partitions.n };
+    for (uint32_t i = 0; i < p->lost_partitions.n; i++)
+        c->request.topic->confirmed_partitions.at[i] = p->lost_partitions.at[i];
+    failed = restore_client_ask(c, RESTORE_CLUSTER_ACTION_START_TOPIC);
+    return failed == CLI_DONE ? restore_client_check_obstacle(c) : failed;
+}
+
+static int show_result(struct cli *cli, const char *target, json_t *tree)
+{
+    struct describe_remote_response remote;
+    int failed = remote_describe(cli, target, &remote);
+    if (failed != CLI_DONE) return failed;
+    const struct remote_usage total =
+        remote.topics.n > 0 ? remote.topics.at->total : (struct remote_usage){ 0 };
+    json_object_set_new(tree, "lost_offsets", json_integer((json_int_t)total.lost_offsets));
+    failed = cli_done(cli, json_incref(tree), "Topic %s %s restored.\n", cli_name(cli, target),
+                      json_is_true(json_object_get(tree, "changed")) ? "is" : "has already been");
+    if (total.error.n > 0) cli_warn(cli, "%.*s", (int)total.error.n, (const char *)total.error.at);
+    bool has_gaps = json_integer_value(json_object_get(json_object_get(tree, "preview"),
+                                                       "partitions_with_gaps")) > 0;
+    return failed == CLI_DONE && (has_gaps || total.lost_offsets > 0) ? CLI_DONE_WITH_LOSS : failed;
+}
+
+static int restore(struct restore_client *c, const char *target)
+{
+    const struct restore_cluster_preview *p = c->response.preview;
+    json_t *tree = json_pack("{s:o, s:b, s:o}", "topic", show_text(slice_of_text(target)),
+                             "changed", c->response.state != RESTORE_CLUSTER_STATE_DONE, "preview",
+                             p != NULL ? restore_topic_tree(p) : json_null());
+    bool is_in_place = p != NULL && p->lost_partitions.n > 0;
+    int failed = p != NULL ? begin(c) : CLI_DONE;
+    c->request.topic->only_follows = true;
+    if (failed == CLI_DONE) failed = restore_client_await(c, RESTORE_CLUSTER_ACTION_PREVIEW_TOPIC);
+    if (failed == CLI_DONE && is_in_place)
+        cli_warn(
+            c->cli,
+            "offsets beyond the restored end are used again; correct groups that had read further with `flotilla group reset`");
+    if (failed == CLI_DONE) failed = show_result(c->cli, target, tree);
+    json_decref(tree);
+    return failed;
+}
+
+int topic_restore_run(struct cli *cli, const struct args *args)
+{
+    const char *name = args_positional(args, 0), *id = args_text(args, "topic-id", NULL);
+    const char *target = args_text(args, "as", name);
+    struct restore_cluster_topic_choice choice = {
+        .name = slice_of_text(name),
+        .new_name = slice_of_text(args_text(args, "as", NULL)),
+        .partition = (int32_t)args_number(args, "partition", -1)
+    };
+    struct restore_client c;
+    if (id != NULL && (!uuid_from_text(id, &choice.topic_id) || uuid_is_zero(choice.topic_id)))
+        return cli_fail(cli, CLI_USAGE,
+                        "--topic-id: '%s' is not a topic id, which has 22 characters", id);
+    restore_client_init(&c, cli, name);
+    c.request.topic = &choice;
+    c.request.skips_gaps = strcmp(args_text(args, "on-missing", "stop"), "skip") == 0;
+    c.request.is_forced = args_has(args, "force");
+    int failed = restore_client_ask(&c, RESTORE_CLUSTER_ACTION_PREVIEW_TOPIC);
+    if (failed == CLI_DONE && c.response.preview != NULL && c.response.preview->topics.n != 1)
+        failed =
+            cli_fail(cli, CLI_FAILED, "the controller's preview does not have exactly one topic");
+    if (failed == CLI_DONE)
+        failed = args_has(args, "dry-run") ? dry_run(&c, target) : restore(&c, target);
+    restore_client_close(&c);
+    return failed;
+}

@@ -1,0 +1,264 @@
+#include "controller/restore/topic_choice.h"
+
+#include "common/config/internal_topic.h"
+#include "common/config/topic.h"
+#include "controller/reconcile/missed_changes.h"
+#include "controller/remote/purger.h"
+#include "controller/state/query_mirrors.h"
+#include "controller/state/remote_purges.h"
+
+#define TIERED_SETTING "remote.storage.enable"
+
+enum { NAMESAKES_MAX = 8 };
+
+struct choosing {
+    const struct cluster_restore_opts *opts;
+    struct store *store;
+    const struct restore_cluster_topic_choice *asked;
+    bool is_forced;
+    struct arena *arena;
+    struct err *err;
+    struct topic_choice *out;
+};
+
+static enum status refuse(const struct choosing *c, enum status why, const char *text)
+{
+    err_set(c->err, "%s", text);
+    return why;
+}
+
+/* ---- a new topic ---- */
+
+static enum status find_source(const struct choosing *c, struct uuid *out)
+{
+    struct uuid ids[NAMESAKES_MAX + 1];
+    struct topic_row live;
+    size_t n = query_remote_purges_named(c->store, c->asked->name, ids, NAMESAKES_MAX);
+    if (query_topic_by_name(c->store, c->arena, c->asked->name, &live) == STATUS_OK)
+        ids[n++] = live.topic_id;
+    if (n == 0)
+        return refuse(c, STATUS_NOT_FOUND,
+                      "no such topic exists, or was deleted within remote.delete_after");
+    *out = ids[0];
+    if (n == 1) return STATUS_OK;
+    const char *text =
+        "several topics have had that name; choose one with --topic-id (oldest first):";
+    for (size_t i = 0; i < n; i++) {
+        char id[UUID_TEXT_SIZE];
+        uuid_to_text(ids[i], id);
+        text = arena_printf(c->arena, "%s %s", text, id);
+    }
+    return refuse(c, STATUS_CONFLICT, text);
+}
+
+static void set_config(struct arena *arena, struct config_entry_array *configs, const char *name,
+                       const char *value)
+{
+    struct config_entry_array all = { .at = arena_array(arena, configs->n + (size_t)1,
+                                                        sizeof *all.at) };
+    for (uint32_t i = 0; i < configs->n; i++)
+        if (!slice_equal_text(configs->at[i].name, name)) all.at[all.n++] = configs->at[i];
+    all.at[all.n++] =
+        (struct config_entry){ .name = slice_of_text(name), .value = slice_of_text(value) };
+    *configs = all;
+}
+
+/* The listing tells how many partitions a forgotten topic had. Its settings must delete nothing. */
+static struct topic_definition guess_definition(const struct choosing *c)
+{
+    struct topic_definition d = { .partitions = 1, .replication_wish = REPLICATION_WISH };
+    set_config(c->arena, &d.configs, "cleanup.policy", "delete");
+    set_config(c->arena, &d.configs, "retention.ms", "-1");
+    set_config(c->arena, &d.configs, "retention.bytes", "-1");
+    return d;
+}
+
+static enum status choose_copy(const struct choosing *c, struct slice target)
+{
+    struct uuid source_id = c->asked->topic_id;
+    struct topic_definition d;
+    struct topic_row other;
+    if (!topic_name_is_valid(target) ||
+        internal_topic_of(internal_topic_id(target, source_id)) != INTERNAL_TOPIC_NONE)
+        return refuse(c, STATUS_INVALID, "the name is invalid, or is that of an internal topic");
+    if (query_topic_that_collides(c->store, c->arena, target, &other) == STATUS_OK)
+        return refuse(c, STATUS_EXISTS,
+                      "another topic's name differs from the new one only in '.' and '_'");
+    enum status s = uuid_is_zero(source_id) ? find_source(c, &source_id) : STATUS_OK;
+    if (s != STATUS_OK) return s;
+    if (remote_purger_has_begun(c->opts->purger, source_id))
+        return refuse(c, STATUS_NOT_FOUND, "the topic was deleted, and its grace period is over");
+    if (restore_plan_fills(c->store, source_id))
+        return refuse(c, STATUS_CONFLICT, "the source is itself being restored");
+    if (!query_topic_definition(c->store, c->arena, source_id, &d))
+        d = guess_definition(c);
+    else if (c->asked->partition >= d.partitions)
+        return refuse(c, STATUS_NOT_FOUND, "the topic has no such partition");
+    set_config(c->arena, &d.configs, TIERED_SETTING, "true");
+    c->out->kind = TOPIC_CHOICE_COPY;
+    c->out->topic = (struct source_topic){ .row = { .topic_id = source_id,
+                                                    .name = arena_text(c->arena, target),
+                                                    .partitions = d.partitions,
+                                                    .replication_wish = d.replication_wish },
+                                           .configs = d.configs };
+    c->out->partitions.at = arena_alloc(c->arena, sizeof(int32_t));
+    if (c->asked->partition >= 0)
+        c->out->partitions.at[c->out->partitions.n++] = c->asked->partition;
+    return STATUS_OK;
+}
+
+/* ---- a topic that exists ---- */
+
+/* A partition is in the best state that one of its replicas is in. */
+enum log_state { LOG_LOST, LOG_MAY_RETURN, LOG_PRESENT };
+
+static enum log_state state_of_replica(const struct choosing *c, const struct wanted_partition *p,
+                                       const struct wanted_replica *r)
+{
+    struct replica_report report;
+    struct broker_row broker;
+    if (r->fate == FATE_LOST) return LOG_LOST;
+    if (query_broker(c->store, c->arena, r->broker, &broker) != STATUS_OK ||
+        broker.state != BROKER_ACTIVE || !sessions_is_alive(c->opts->sessions, r->broker))
+        return r->created || r->founder ? LOG_MAY_RETURN : LOG_LOST;
+    if (!sessions_report(c->opts->sessions, r->broker, p->raft_group, r->replica_id, &report)) {
+        if (!r->founder || p->founded) return LOG_LOST;
+        return r->created ? LOG_MAY_RETURN : LOG_PRESENT; /* it is starting */
+    }
+    if (report.state == SEEN_FAULTY) return LOG_MAY_RETURN;
+    return r->voter || report.state != SEEN_RUNNING || report.last_index > 0 ? LOG_PRESENT
+                                                                             : LOG_LOST;
+}
+
+static enum log_state state_of_partition(const struct choosing *c, const struct wanted_partition *p)
+{
+    enum log_state best = LOG_LOST;
+    for (const struct wanted_replica *r = p->replicas; r < p->replicas + p->n; r++) {
+        enum log_state state = state_of_replica(c, p, r);
+        if (state > best) best = state;
+    }
+    return best;
+}
+
+static enum status find_lost_partitions(const struct choosing *c, const struct topic_row *row)
+{
+    const struct wanted_partition *all =
+        reconciler_topic_partitions(c->opts->reconciler, row->topic_id);
+    struct int32_array *lost = &c->out->partitions;
+    bool is_running = c->out->earlier != NULL && !c->out->earlier->is_done;
+    if (all == NULL || reconciler_awaited_brokers(c->opts->reconciler) > 0)
+        return refuse(c, STATUS_NOT_READY, "some brokers have not reported to this controller yet");
+    lost->at = arena_array(c->arena, (size_t)row->partitions, sizeof *lost->at);
+    for (int32_t i = 0; i < row->partitions; i++) {
+        if (c->asked->partition >= 0 && c->asked->partition != i) continue;
+        enum log_state state = state_of_partition(c, &all[i]);
+        if (state == LOG_LOST || (state == LOG_MAY_RETURN && c->is_forced)) {
+            lost->at[lost->n++] = i;
+        } else if (state == LOG_MAY_RETURN && !is_running) {
+            err_set(c->err,
+                    "partition %d has a replica that is faulty, offline or awaits `flotilla broker "
+                    "replace`, and may have records that the bucket lacks. If it is permanently "
+                    "lost, add --force",
+                    (int)i);
+            return STATUS_CONFLICT;
+        }
+    }
+    return STATUS_OK;
+}
+
+/* Whether the request repeats the command that began the restore. */
+static bool is_repeated(const struct choosing *c, const struct topic_restore_plan *earlier)
+{
+    if (earlier == NULL) return false;
+    bool has_partition = c->asked->partition < 0 || earlier->partitions.n == 0;
+    for (uint32_t i = 0; i < earlier->partitions.n; i++)
+        has_partition |= earlier->partitions.at[i] == c->asked->partition;
+    if (!uuid_is_zero(c->asked->topic_id))
+        return has_partition && uuid_equal(c->asked->topic_id, earlier->source_topic_id);
+    return has_partition &&
+           (slice_is_null(c->asked->new_name) || slice_equal(c->asked->name, earlier->source_name));
+}
+
+/* After a recovery of the controllers, a partition may live on replicas that the tables lack. */
+static bool may_live_elsewhere(const struct choosing *c, struct uuid topic_id)
+{
+    const struct wanted *w = reconciler_wanted(c->opts->reconciler);
+    const struct int32_array *lost = &c->out->partitions;
+    for (size_t i = 0; i < w->partitions_n; i++) {
+        const struct wanted_partition *p = &w->partitions[i];
+        if (!uuid_equal(p->topic_id, topic_id)) continue;
+        for (uint32_t j = 0; j < lost->n; j++)
+            if (lost->at[j] == p->partition &&
+                reconciler_may_be_outdated(c->opts->reconciler, p, c->err))
+                return true;
+    }
+    return false;
+}
+
+static enum status choose_in_place(const struct choosing *c, const struct topic_row *row)
+{
+    struct stored_mirror_topic *mirror = NULL;
+    struct topic_definition d;
+    if (may_live_elsewhere(c, row->topic_id)) return STATUS_CONFLICT;
+    if (query_mirror_topic(c->store, c->arena, row->topic_id, &mirror) != STATUS_OK ||
+        mirror != NULL)
+        return refuse(
+            c, STATUS_CONFLICT,
+            "the topic belongs to a mirror, which would lose its position; restore a copy with --as NAME");
+    if (query_topic_definition(c->store, c->arena, row->topic_id, &d))
+        c->out->topic.configs = d.configs;
+    c->out->kind = TOPIC_CHOICE_IN_PLACE;
+    return STATUS_OK;
+}
+
+static enum status choose_for_existing(const struct choosing *c, const struct topic_row *row)
+{
+    const struct restore_plan plan = restore_plan_of(c->store, c->arena);
+    const struct topic_restore_plan *earlier = restore_plan_find(&plan, row->topic_id);
+    bool is_copying = earlier != NULL && !earlier->is_done &&
+                      !uuid_equal(earlier->source_topic_id, row->topic_id);
+    bool is_own_source =
+        slice_is_null(c->asked->new_name) &&
+        (uuid_is_zero(c->asked->topic_id) || uuid_equal(c->asked->topic_id, row->topic_id));
+    *c->out =
+        (struct topic_choice){ .kind = TOPIC_CHOICE_FOLLOW, .topic.row = *row, .earlier = earlier };
+    if (row->state != TOPIC_ACTIVE)
+        return refuse(c, STATUS_NOT_READY, "a topic of that name is still being deleted");
+    if (c->asked->partition >= row->partitions)
+        return refuse(c, STATUS_NOT_FOUND, "the topic has no such partition");
+    if (is_own_source && !is_copying && !c->asked->only_follows) {
+        enum status s = find_lost_partitions(c, row);
+        if (s != STATUS_OK) return s;
+        if (c->out->partitions.n > 0) return choose_in_place(c, row);
+    }
+    if (is_repeated(c, earlier)) return STATUS_OK;
+    err_set(
+        c->err,
+        "topic %s exists%s. To restore a copy, or a deleted topic of that name, choose a free name with --as",
+        row->name,
+        is_own_source ? ", and a replica still has its log (see `flotilla cluster status`)" : "");
+    return STATUS_EXISTS;
+}
+
+enum status topic_choice_make(const struct cluster_restore_opts *o, struct restore_call *call,
+                              struct topic_choice *out)
+{
+    const struct choosing c = { .opts = o,
+                                .store = restore_store(o),
+                                .asked = call->request->topic,
+                                .is_forced = call->request->is_forced,
+                                .arena = &call->arena,
+                                .err = &call->err,
+                                .out = out };
+    struct topic_row row;
+    *out = (struct topic_choice){ .earlier = NULL };
+    if (c.asked == NULL || !topic_name_is_valid(c.asked->name))
+        return refuse(&c, STATUS_INVALID, "the name of the topic is invalid");
+    struct slice target = slice_is_null(c.asked->new_name) ? c.asked->name : c.asked->new_name;
+    if (query_topic_by_name(c.store, c.arena, target, &row) == STATUS_OK)
+        return choose_for_existing(&c, &row);
+    if (c.asked->only_follows)
+        return refuse(&c, STATUS_NOT_FOUND,
+                      "the topic was deleted, which has canceled its restore");
+    return choose_copy(&c, target);
+}

@@ -1,0 +1,233 @@
+#include "controller/restore/topic_restore.h"
+
+#include "common/raft/host.h"
+#include "common/remote/bucket_node.h"
+#include "controller/restore/topic_choice.h"
+
+static void drop_preview(struct topic_preview *p)
+{
+    restore_source_free(p->source);
+    *p = (struct topic_preview){ .source = NULL };
+}
+
+void topic_restore_stop(struct topic_restore *r)
+{
+    for (size_t i = 0; i < LIMIT_TOPIC_RESTORES; i++) drop_preview(&r->previews[i]);
+    if (r->is_ending) command_forget(&r->ending);
+    r->is_ending = false;
+}
+
+/* ---- steps 3 and 4 ---- */
+
+/* Sets `detail` unless the restore is complete or canceled. */
+static bool is_over(const struct topic_restore *r, const struct topic_restore_plan *plan,
+                    struct arena *arena, struct err *detail)
+{
+    struct restore_progress progress = { 0 };
+    struct topic_row row;
+    if (query_topic_by_id(restore_store(r->opts), arena, plan->topic_id, &row) != STATUS_OK)
+        return true;
+    const struct wanted_partition *all =
+        reconciler_topic_partitions(r->opts->reconciler, plan->topic_id);
+    if (all == NULL) return false;
+    uint32_t n = plan->partitions.n > 0 ? plan->partitions.n : (uint32_t)row.partitions;
+    for (uint32_t i = 0; i < n; i++) {
+        int32_t partition = plan->partitions.n > 0 ? plan->partitions.at[i] : (int32_t)i;
+        ASSERT(partition < row.partitions);
+        restore_progress_add(&progress, r->opts, &all[partition]);
+    }
+    if (progress.waiting != NULL) restore_progress_describe(&progress, r->opts, "records", detail);
+    return progress.waiting == NULL;
+}
+
+static void on_ended(struct command_op *op, enum status result)
+{
+    CONTAINER_OF(op, struct topic_restore, ending)->is_ending = false;
+}
+
+void topic_restore_step(struct topic_restore *r)
+{
+    struct arena arena;
+    struct err detail;
+    for (struct topic_preview *p = r->previews; p < r->previews + LIMIT_TOPIC_RESTORES; p++)
+        if (env_now_ms(r->opts->env) >= p->asked_ms + RESTORE_PREVIEW_KEPT_MS) drop_preview(p);
+    arena_init(&arena, SIZE_MAX);
+    const struct topic_restore_plan_array topics =
+        restore_plan_of(restore_store(r->opts), &arena).topics;
+    for (uint32_t i = 0; i < topics.n && !r->is_ending; i++) {
+        const struct topic_restore_plan *plan = &topics.at[i];
+        if (plan->is_done || !is_over(r, plan, &arena, &detail)) continue;
+        r->is_ending = true;
+        r->ending = (struct command_op){ .cb = on_ended };
+        command_start(r->opts->metadata, &r->ending,
+                      &(struct metadata_command){
+                          .kind = METADATA_COMMAND_UPDATE_RESTORE_PLAN,
+                          .update_restore_plan = { .restored_topic_id = plan->topic_id,
+                                                   .restored_nonce = plan->nonce } });
+    }
+    arena_close(&arena);
+}
+
+static void describe_progress(const struct topic_restore *r, const struct topic_restore_plan *plan,
+                              struct restore_call *call)
+{
+    struct err detail = { "finishing" };
+    call->response.state =
+        plan->is_done ? RESTORE_CLUSTER_STATE_DONE : RESTORE_CLUSTER_STATE_RUNNING;
+    if (plan->is_done) return;
+    (void)is_over(r, plan, &call->arena, &detail);
+    call->response.detail = arena_slice(&call->arena, slice_of_text(detail.text));
+}
+
+/* ---- step 2 ---- */
+
+/* The partitions of a restore that still runs stay in the plan. */
+static struct int32_array partitions_to_await(const struct topic_choice *choice,
+                                              struct arena *arena)
+{
+    if (choice->earlier == NULL || choice->earlier->is_done) return choice->partitions;
+    size_t n = (size_t)choice->topic.row.partitions;
+    const struct int32_array *earlier = &choice->earlier->partitions;
+    struct int32_array all = { .at = arena_array(arena, n, sizeof *all.at) };
+    bool *is_awaited = memset(arena_array(arena, n, sizeof(bool)), 0, n * sizeof(bool));
+    for (uint32_t i = 0; i < earlier->n; i++) is_awaited[earlier->at[i]] = true;
+    for (uint32_t i = 0; i < choice->partitions.n; i++) is_awaited[choice->partitions.at[i]] = true;
+    for (size_t i = 0; i < n; i++)
+        if (is_awaited[i]) all.at[all.n++] = (int32_t)i;
+    return all;
+}
+
+/* Brokers and clients ignore a leader whose term is below one that they have seen. The lost replicas
+ * may have had terms that no broker has reported to this controller. */
+static uint32_t term_above_lost_replicas(const struct cluster_restore_opts *o)
+{
+    uint32_t reported = sessions_highest_term(o->sessions),
+             floor = query_term_floor(restore_store(o));
+    return (reported > floor ? reported : floor) + 10 * REFOUND_TERMS_MISSED_MAX;
+}
+
+static void set_command(const struct topic_restore *r, const struct topic_choice *choice,
+                        const struct restore_target *target, struct restore_call *call)
+{
+    struct topic_row row = choice->topic.row;
+    struct topic_restore_plan plan = { .topic_id = row.topic_id,
+                                       .source_topic_id = row.topic_id,
+                                       .source_name = call->request->topic->name,
+                                       .partitions = partitions_to_await(choice, &call->arena),
+                                       .skips_gaps = call->request->skips_gaps };
+    uint8_t random[sizeof(struct uuid)];
+    env_random(r->opts->env, &plan.nonce, sizeof plan.nonce);
+    if (choice->kind == TOPIC_CHOICE_IN_PLACE) {
+        row.partitions = (int32_t)choice->partitions.n;
+        call->command = (struct metadata_command){
+            .kind = METADATA_COMMAND_RESTORE_PARTITIONS,
+            .restore_partitions = { .plan = plan,
+                                    .checked_version = row.version,
+                                    .highest_term = term_above_lost_replicas(r->opts),
+                                    .partitions = choice->partitions,
+                                    .placements = restore_place(target, &call->arena, &row) }
+        };
+        return;
+    }
+    env_random(r->opts->env, random, sizeof random);
+    plan.topic_id = uuid_from_random(random);
+    call->command = (struct metadata_command){
+        .kind = METADATA_COMMAND_RESTORE_TOPIC,
+        .restore_topic = { .plan = plan,
+                           .name = slice_of_text(row.name),
+                           .created_ms = env_wall_ms(r->opts->env),
+                           .replication_wish = row.replication_wish,
+                           .configs = choice->topic.configs,
+                           .partitions = restore_place(target, &call->arena, &row) }
+    };
+}
+
+/* ---- step 1 ---- */
+
+static bool are_equal(struct int32_array a, struct int32_array b)
+{
+    return a.n == b.n && (a.n == 0 || memcmp(a.at, b.at, a.n * sizeof *a.at) == 0);
+}
+
+static bool is_listing_of(const struct restore_source *s, const struct topic_choice *choice)
+{
+    return uuid_equal(s->topics->row.topic_id, choice->topic.row.topic_id) &&
+           are_equal(s->partitions, choice->partitions);
+}
+
+/* A new caller takes the slot that was not asked for longest. */
+static const struct restore_source *list_source(struct topic_restore *r,
+                                                const struct restore_cluster_request *q,
+                                                const struct topic_choice *choice)
+{
+    struct topic_preview *slot = NULL, *oldest = r->previews;
+    for (struct topic_preview *p = r->previews; p < r->previews + LIMIT_TOPIC_RESTORES; p++) {
+        if (p->source != NULL && p->token == q->token && is_listing_of(p->source, choice)) slot = p;
+        if (p->asked_ms < oldest->asked_ms) oldest = p;
+    }
+    if (slot == NULL) {
+        const struct restore_source_opts opts = restore_source_opts_of(r->opts, q->skips_gaps);
+        slot = oldest;
+        drop_preview(slot);
+        slot->source = restore_source_of_topic(&opts, restore_store(r->opts), &choice->topic,
+                                               choice->partitions);
+        slot->token = q->token;
+    }
+    slot->asked_ms = env_now_ms(r->opts->env);
+    return slot->source;
+}
+
+static void describe_preview(const struct topic_restore *r, struct topic_choice *choice,
+                             const struct restore_source *source, struct restore_call *call)
+{
+    const struct restore_target target = restore_target_of(r->opts, &call->arena);
+    struct restore_cluster_preview *p = call->response.preview =
+        arena_alloc(&call->arena, sizeof *p);
+    struct restore_cluster_topic *summary = &source->topics->summary;
+    bool is_copy = choice->kind == TOPIC_CHOICE_COPY;
+    struct err why;
+    *p = (struct restore_cluster_preview){ .topics = { .at = summary, .n = 1 } };
+    call->response.state = RESTORE_CLUSTER_STATE_READY;
+    if (is_copy)
+        choice->topic.row.partitions = summary->partitions;
+    else
+        p->lost_partitions = choice->partitions;
+    if (summary->kind != RESTORE_CLUSTER_TOPIC_KIND_TIERED)
+        p->obstacle = slice_of_text("the topic is not tiered");
+    else if (is_copy &&
+             (summary->offsets == 0 || call->request->topic->partition >= summary->partitions))
+        p->obstacle = slice_of_text("no record would return from the bucket");
+    else if (call->request->action == RESTORE_CLUSTER_ACTION_START_TOPIC &&
+             !are_equal(p->lost_partitions, call->request->topic->confirmed_partitions))
+        p->obstacle =
+            slice_of_text("other partitions are lost than in the preview; run the command again");
+    else if (!restore_can_place(&choice->topic, placement_usable(target.brokers, target.brokers_n),
+                                &why))
+        p->obstacle = arena_slice(&call->arena, slice_of_text(why.text));
+    else
+        set_command(r, choice, &target, call);
+}
+
+enum status topic_restore_describe(struct topic_restore *r, struct restore_call *call)
+{
+    struct topic_choice choice;
+    enum bucket_ownership ownership = bucket_owner(r->opts->node->bucket).ownership;
+    err_set(&call->err, "the whole cluster is being restored; see `flotilla cluster restore`");
+    if (restore_state_of(restore_store(r->opts)).restore_id != 0) return STATUS_CONFLICT;
+    err_set(&call->err,
+            "this cluster is not known to own its bucket; see `flotilla remote status`");
+    if (ownership != BUCKET_OWNER_SELF)
+        return ownership == BUCKET_OWNER_OTHER ? STATUS_CONFLICT : STATUS_NOT_READY;
+    enum status s = topic_choice_make(r->opts, call, &choice);
+    if (s != STATUS_OK) return s;
+    if (choice.kind == TOPIC_CHOICE_FOLLOW) {
+        describe_progress(r, choice.earlier, call);
+        return STATUS_OK;
+    }
+    const struct restore_source *source = list_source(r, call->request, &choice);
+    call->err = source->detail;
+    call->response.state = RESTORE_CLUSTER_STATE_READING;
+    call->response.detail = slice_of_text(source->detail.text);
+    if (source->state == SOURCE_READY) describe_preview(r, &choice, source, call);
+    return source->state == SOURCE_FAILED ? STATUS_IO : STATUS_OK;
+}
