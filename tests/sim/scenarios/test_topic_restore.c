@@ -1,0 +1,179 @@
+/* Restores of one topic or partition into a running cluster. */
+#include "tests/lib/c/test.h"
+
+#include "tests/sim/cluster/restore_story.h"
+
+TEST_FIXTURE(NULL, restore_story_end)
+
+/* `new_name` may be NULL. */
+static struct restore_cluster_request of_topic(const char *name, const char *new_name)
+{
+    struct restore_cluster_topic_choice *choice = arena_alloc(&arena, sizeof *choice);
+    *choice = (struct restore_cluster_topic_choice){ .name = slice_of_text(name),
+                                                     .new_name = slice_of_text(new_name),
+                                                     .partition = -1 };
+    return REQUEST(.topic = choice);
+}
+
+static struct restore_cluster_response start(struct restore_cluster_request q)
+{
+    return restore_admin_start_topic(HERE, q, &arena);
+}
+
+static void begin_with_events(void)
+{
+    restore_story_begin(1, 1, 1);
+    create_tiered("events", "delete");
+    upload_objects("events", 3);
+}
+
+static void delete_topic(const char *topic)
+{
+    assert_int_equal(kafka_delete_topic(HERE->client, topic, PATIENCE_MS, NULL), 0);
+}
+
+static void delete_and_restore(void *arg, uint64_t seed)
+{
+    bool is_compacted = seed % 2 == 0;
+    restore_story_begin(seed, 3, 3);
+    create_tiered("events", is_compacted ? "compact" : "delete");
+    upload_objects("events", 6);
+    const char *old_prefix = prefix_of("events");
+    delete_topic("events");
+    flotilla_run(HERE->f, GRACE_MS / 2);
+    assert_int_equal(start(of_topic("events", NULL)).state, RESTORE_CLUSTER_STATE_RUNNING);
+    struct sim_bucket_opts *faults = sim_bucket_options(bucket);
+    faults->percent[SIM_BUCKET_FAIL] = faults->percent[SIM_BUCKET_LOSE_RESPONSE] = 10;
+    faults->percent[SIM_BUCKET_CORRUPT] = faults->percent[SIM_BUCKET_FALSE_404] = 10;
+    faults->page_size = 3;
+    for (int i = 0; i < 2; i++) {
+        flotilla_run(HERE->f, draw(2000));
+        crash_a_node();
+    }
+    restore_admin_finish_topic(HERE, of_topic("events", NULL));
+    sim_bucket_heal(bucket);
+    EVENTUALLY(sim_bucket_objects(bucket, old_prefix, NULL) == 1);
+    assert_int_equal(local_topic("events")->config.is_compacted, is_compacted);
+    upload_objects("events", 1);
+    assert_string_equal(readable(HERE, "events"), "[0,70)");
+    lose_all_disks();
+    restore(HERE, REQUEST(START));
+    assert_string_equal(readable(HERE, "events"), "[0,70)");
+    restore_story_end(NULL);
+}
+
+TEST(a_deleted_topic_returns_despite_faults_and_outlives_the_purge_of_its_old_objects)
+{
+    sim_for_seeds(1, 2, delete_and_restore, NULL);
+}
+
+static enum sim_bucket_fault hold_copies(void *arg, const struct sim_bucket_request *r)
+{
+    return r->verb == BUCKET_PUT && strstr(r->key, "/0/") != NULL ? SIM_BUCKET_FAIL
+                                                                  : SIM_BUCKET_NO_FAULT;
+}
+
+TEST(a_slow_restore_keeps_its_source_takes_no_writes_and_can_be_canceled_and_repeated)
+{
+    begin_with_events();
+    delete_topic("events");
+    intercept(hold_copies, NULL);
+    assert_int_equal(start(of_topic("events", "first")).state, RESTORE_CLUSTER_STATE_RUNNING);
+    flotilla_run(HERE->f, 2 * GRACE_MS);
+    assert_int_not_equal(produce_one(HERE, "first"), 0);
+    assert_int_equal(sysadmin_set(HERE->admin, SYSADMIN_TOPIC, "first", "retention.ms", "1"),
+                     KAFKA_POLICY_VIOLATION);
+    fill(HERE, "unrelated", 1);
+    delete_topic("first");
+    intercept(NULL, NULL);
+    restore_admin_finish_topic(HERE, of_topic("events", NULL));
+    assert_string_equal(readable(HERE, "events"), "[0,30)");
+}
+
+TEST(a_name_that_a_client_has_taken_again_is_never_mistaken_for_the_deleted_topic)
+{
+    begin_with_events();
+    struct restore_cluster_request by_id = of_topic("events", "earlier");
+    by_id.topic->topic_id = local_topic("events")->topic_id;
+    delete_topic("events");
+    create_tiered("events", "delete");
+    upload_objects("events", 1);
+    expect_refused(start(of_topic("events", NULL)), "choose a free name");
+    expect_refused(start(of_topic("events", "earlier")), "choose one with --topic-id");
+    restore_admin_finish_topic(HERE, by_id);
+    assert_string_equal(readable(HERE, "earlier"), "[0,30)");
+    assert_string_equal(readable(HERE, "events"), "[0,10)");
+
+    flotilla_run(HERE->f, 2 * GRACE_MS);
+    by_id.topic->new_name = slice_of_text("too-late");
+    expect_refused(start(by_id), "grace period is over");
+}
+
+TEST(a_copy_reports_corrupt_and_refused_objects_and_can_skip_them)
+{
+    begin_with_events();
+    upload_objects("events", 1);
+    sim_bucket_find(bucket, key_of("events", 10))->bytes[70] ^= 1;
+    intercept(reject_reads_of, key_of("events", 30));
+    struct restore_cluster_request skipping = of_topic("events", "skipped");
+    skipping.skips_gaps = true;
+    restore_admin_finish_topic(HERE, of_topic("events", "stopped"));
+    restore_admin_finish_topic(HERE, skipping);
+    assert_string_equal(readable(HERE, "stopped"), "[0,10)");
+    assert_int_equal(tiering_status(leader_of("stopped")).lost_offsets, 30);
+    assert_string_equal(readable(HERE, "skipped"), "[0,10)[20,30)");
+    assert_int_equal(tiering_status(leader_of("skipped")).lost_offsets, 20);
+}
+
+static void lose_replica_and_restore(void *arg, uint64_t seed)
+{
+    struct restore_cluster_request q;
+    struct partition_facts lost;
+    restore_story_begin(seed, 1, 2);
+    create_tiered("events", "delete"); /* two brokers give it one replica */
+    struct kafka_writer *w = kafka_writer_new(HERE->client, "w", "events", 0, brisk);
+    WANT(HERE->f, kafka_writer_run(w, 50, PATIENCE_MS));
+    uint64_t uploaded = kafka_writer_acked(w), epoch_end;
+    flotilla_run(HERE->f, UPLOAD_MS + draw(1000));
+    q = of_topic("events", NULL);
+    q.is_forced = true;
+    expect_refused(start(q), "still has its log");
+
+    int broker = flotilla_partition_leader(HERE->f, "events", 0);
+    partition_facts(leader_of("events"), &lost);
+    flotilla_kill(HERE->f, BROKER(broker), SIM_POWER_LOSS);
+    flotilla_kill(HERE->f, CONTROLLER(1), SIM_POWER_LOSS); /* it forgets the terms */
+    flotilla_start(HERE->f, CONTROLLER(1));
+    expect_refused(start(of_topic("events", NULL)), "add --force");
+    uint64_t first_afterwards = kafka_writer_acked(w);
+    if (seed % 2 == 0) {
+        struct admin_command_request replace = sysadmin_request(ADMIN_COMMAND_KIND_BROKER_REPLACE);
+        char text[512];
+        replace.broker_id = broker;
+        replace.is_forced = true;
+        flotilla_wipe(HERE->f, BROKER(broker));
+        flotilla_start(HERE->f, BROKER(broker));
+        EVENTUALLY(sysadmin_command(HERE->admin, &replace, PATIENCE_MS, text) == 0);
+        q.is_forced = false;
+    }
+    restore_admin_finish_topic(HERE, q);
+    WANT(HERE->f, kafka_writer_run(w, 50, PATIENCE_MS));
+    if (!flotilla_is_alive(HERE->f, BROKER(broker)))
+        flotilla_start(HERE->f, BROKER(broker)); /* it was not lost after all */
+    flotilla_settle(HERE->f, PATIENCE_MS);
+    WANT(HERE->f,
+         kafka_writer_run(w, 50, PATIENCE_MS) && sysadmin_settle(HERE->admin, PATIENCE_MS));
+    expect_acknowledged("events", w, 0, uploaded);
+    expect_acknowledged("events", w, first_afterwards, kafka_writer_acked(w));
+
+    /* A consumer that had read further goes back to the restored end, and no further. */
+    uint32_t epoch;
+    assert_true(partition_epoch_end(leader_of("events"), lost.term, &epoch, &epoch_end));
+    assert_int_equal(epoch_end, kafka_writer_offset(w, first_afterwards));
+    restore_story_end(NULL);
+}
+
+TEST(a_partition_without_replicas_returns_under_a_running_producer)
+{
+    sim_for_seeds(1, 2, lose_replica_and_restore, NULL);
+}
