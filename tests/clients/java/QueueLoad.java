@@ -78,6 +78,9 @@ public final class QueueLoad {
     }
 
     private static double backlog(String target) {
+        try (var producer = producer(RECORD_BYTES)) {
+            producer.partitionsFor(topic); // Loading the client must not use up the delay.
+        }
         long firstDue = System.currentTimeMillis() + 4000 + records / 10;
         Random random = new Random(1);
         stage(RECORD_BYTES, 512 << 10, i -> firstDue + random.nextInt(SPREAD_MS + 1));
