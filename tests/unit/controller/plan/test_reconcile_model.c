@@ -540,7 +540,8 @@ TEST(whatever_happens_it_converges_and_nothing_forbidden_is_done)
     for (size_t k = 0; k < ACTION_KINDS; k++) {
         print_message("%-20s %llu\n", action_name((enum action_kind)k),
                       (unsigned long long)totals[k]);
-        assert_true(totals[k] > 0); /* each was needed somewhere */
+        /* Each was needed somewhere, but only recovered controllers may adopt replicas. */
+        assert_int_equal(totals[k] > 0, k != ACTION_ADOPT);
     }
     assert_true(wiped > 0);
 }
