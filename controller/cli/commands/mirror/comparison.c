@@ -147,13 +147,18 @@ static void open_batch(struct comparison *c, enum side side)
 
 /* ---- suspects ---- */
 
-static struct suspect *suspect_find(const struct comparison *c, struct slice key)
+/* A fingerprint is a keyed hash already, so the table does not hash it again. */
+static struct suspect *suspect_of_print(const struct comparison *c, struct fingerprint print)
 {
     struct suspect *found = NULL;
-    if (c->suspects == NULL || slice_is_null(key)) return NULL;
-    struct fingerprint print = siphash(&c->opts.secret, key);
-    HASH_FIND(hh, c->suspects, &print, sizeof print, found);
+    HASH_FIND_BYHASHVALUE(hh, c->suspects, &print, sizeof print, (unsigned)print.low, found);
     return found;
+}
+
+static struct suspect *suspect_find(const struct comparison *c, struct slice key)
+{
+    if (c->suspects == NULL || slice_is_null(key)) return NULL;
+    return suspect_of_print(c, siphash(&c->opts.secret, key));
 }
 
 static void suspect_clear(struct comparison *c, struct suspect *s)
@@ -179,15 +184,15 @@ static void narrow_suspects(struct comparison *c)
 /* A cleaner drops records without a key, so they are never suspects. */
 static void suspect_add(struct comparison *c, struct slice key)
 {
-    if (slice_is_null(key) || suspect_find(c, key) != NULL) return;
+    if (slice_is_null(key)) return;
     struct fingerprint print = siphash(&c->opts.secret, key);
-    if (print.high < c->print_min) return;
+    if (print.high < c->print_min || suspect_of_print(c, print) != NULL) return;
     while (*c->opts.keys_left == 0 && print.high <= c->print_max) narrow_suspects(c);
     if (print.high > c->print_max) return;
     struct suspect *s = malloc(sizeof *s);
     ASSERT(s != NULL);
     *s = (struct suspect){ .key = print, .value_offset = { -1, -1 } };
-    HASH_ADD(hh, c->suspects, key, sizeof s->key, s);
+    HASH_ADD_BYHASHVALUE(hh, c->suspects, key, sizeof s->key, (unsigned)print.low, s);
     *c->opts.keys_left -= 1;
 }
 

@@ -2,6 +2,7 @@
 #include <stdio.h>
 
 #include "common/base/array.h"
+#include "common/base/rng.h"
 #include "controller/cli/commands/mirror/comparison.h"
 #include "proto/record.h"
 #include "proto/txn_marker.h"
@@ -267,4 +268,59 @@ TEST(a_corrupt_batch_fails_even_if_both_sides_have_it)
     assert_string_equal(result.failure.text,
                         "cannot read offset 0 at the source: the batch's checksum is wrong");
     log_close(&log);
+}
+
+enum { HISTORY = 40, HISTORY_KEYS = 12 };
+
+struct history {
+    int keys[HISTORY];
+    bool is_tombstone[HISTORY];
+};
+
+/* The history without one offset, cleaned below a random one. `values` gets the offset of each key's
+ * latest value, or -1. */
+static struct log cleaned_log(const struct history *h, int lost, struct rng *dice,
+                              int values[HISTORY_KEYS])
+{
+    char script[HISTORY * 8 + 1] = "";
+    int cleaned = (int)rng_below(dice, HISTORY);
+    for (int key = 0; key < HISTORY_KEYS; key++) values[key] = -1;
+    for (int offset = 0, n = 0; offset < HISTORY; offset++) {
+        bool is_removed = offset == lost;
+        for (int later = offset + 1; later < cleaned; later++)
+            is_removed |= later != lost && h->keys[later] == h->keys[offset];
+        if (is_removed) continue;
+        values[h->keys[offset]] = h->is_tombstone[offset] ? -1 : offset;
+        n += snprintf(script + n, 9, "%d:%c=%s ", offset, 'a' + h->keys[offset],
+                      h->is_tombstone[offset] ? "" : "v");
+    }
+    return log_of(script);
+}
+
+TEST(a_random_copy_passes_exactly_if_a_failover_would_restore_every_key)
+{
+    for (uint64_t seed = 1; seed <= 2000; seed++) {
+        struct rng dice = { seed };
+        struct history h;
+        int values[SIDES][HISTORY_KEYS], lost = (int)rng_below(&dice, HISTORY);
+        for (int i = 0; i < HISTORY; i++) {
+            h.keys[i] = (int)rng_below(&dice, HISTORY_KEYS);
+            h.is_tombstone[i] = rng_below(&dice, 3) == 0;
+        }
+        struct log logs[SIDES];
+        for (enum side side = 0; side < SIDES; side++)
+            logs[side] = cleaned_log(&h, side == SIDE_LOCAL ? lost : -1, &dice, values[side]);
+        size_t keys_left = 1 + seed % HISTORY_KEYS;
+        struct comparison_opts opts = { .end = { HISTORY, HISTORY },
+                                        .resume_offset =
+                                            (int64_t)rng_below(&dice, (uint64_t)lost + 1),
+                                        .is_compacted = true,
+                                        .keys_left = &keys_left,
+                                        .secret.k0 = seed };
+        bool passes = run(comparison_new(&opts), logs, BATCHES_MAX).stale.count == 0;
+        if (passes != (memcmp(values[SIDE_SOURCE], values[SIDE_LOCAL], sizeof values[0]) == 0))
+            fail_msg("seed %d: passes=%d", (int)seed, passes);
+        log_close(&logs[SIDE_SOURCE]);
+        log_close(&logs[SIDE_LOCAL]);
+    }
 }
