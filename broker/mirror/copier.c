@@ -32,6 +32,7 @@ struct copier *copier_new(struct mirror_partition *mp)
     c->log_start_offset = facts.log_start_offset;
     c->leads_since_ms = mirror_now_ms(c->service);
     mirror_lag_init(&c->lag);
+    mirror_lag_init(&c->age);
     list_init(&c->service_node);
     list_init(&c->due_node);
     list_init(&c->node);
@@ -71,7 +72,8 @@ void copier_stop(struct copier *c)
     if (c->session != NULL) mirror_service_wake(c->service); /* the session may be empty now */
     c->session = NULL;
     c->link = NULL;
-    c->needs_start = false;
+    c->needs_start = c->has_forgotten_epoch = false;
+    c->is_checking_hole = c->has_withheld_records = false;
     c->jump_offset = 0;
     c->step = COPIER_STOPPED;
 }
@@ -86,9 +88,10 @@ void copier_update_lag(struct copier *c)
 {
     if (c->is_in_session && c->has_response) {
         mirror_lag_confirm(&c->lag, c->session->answered_ms);
-        if (source_fetch_ends_with_hole(c)) c->hole_end_offset = c->lag.source.stable_offset;
+        mirror_lag_confirm(&c->age, c->session->answered_sent_ms);
     }
     mirror_lag_advance(&c->lag, copier_copied_offset(c));
+    mirror_lag_advance(&c->age, copier_copied_offset(c));
 }
 
 enum status copier_propose(struct copier *c, struct mirror_entry entry)
@@ -127,6 +130,7 @@ static enum status begin(struct copier *c, const struct stored_mirror_topic *goa
     copier_stop(c);
     copier_clear_failures(c);
     mirror_lag_init(&c->lag);
+    mirror_lag_init(&c->age);
     c->hole_end_offset = 0;
     c->log_start_offset = facts.log_start_offset;
     return copier_propose(c, (struct mirror_entry){ .kind = MIRROR_ENTRY_BEGIN,
@@ -180,6 +184,7 @@ static enum status copy(struct copier *c, const struct stored_mirror *mirror,
         copier_stop(c);
         copier_clear_failures(c);
         mirror_lag_forget_source(&c->lag);
+        mirror_lag_forget_source(&c->age);
         return STATUS_OK;
     }
     if (c->step != COPIER_STOPPED) return copier_append(c);

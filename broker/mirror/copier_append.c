@@ -343,9 +343,13 @@ bool copier_take(struct copier *c, const struct fetch_partition_result *result)
                                              .stable_offset = result->last_stable_offset,
                                              .end_offset = result->high_watermark },
                        mirror_now_ms(c->service));
+    mirror_lag_observe(&c->age, c->lag.source, c->session->sent_ms);
     c->has_response = true;
     struct slice records = records_piece(&result->records).slice;
-    if (records.n > 0) c->hole_end_offset = 0;
+    if (records.n > 0) {
+        c->hole_end_offset = 0;
+        c->has_withheld_records = false;
+    }
     copier_update_lag(c);
     if (records.n > 0) keep_batches(c, result);
     copier_advance(c);

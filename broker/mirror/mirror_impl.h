@@ -89,12 +89,19 @@ struct copier {
     bool is_comparing;  /* it fetches its last batch again, and appends nothing */
     bool is_suspect;    /* it may have caused an oversized response */
     uint64_t fetch_offset;
+    bool has_forgotten_epoch; /* the source's leader does not know the last copied epoch */
+    int64_t offered_offset; /* the source's stable offset; -1 before the session's first response */
+    bool is_behind;         /* the source has batches at fetch_offset */
+    int64_t progress_ms;    /* when it last got further, or was not behind */
 
     struct fetched fetched;
     ARRAY_OF(struct uncommitted) uncommitted;
     size_t uncommitted_bytes;
     struct mirror_lag lag;
-    int64_t hole_end_offset; /* the source seems to have no batch from the log end up to here */
+    struct mirror_lag age;     /* like `lag`, but with the times of the requests */
+    int64_t hole_end_offset;   /* the source seems to have no batch from the log end up to here */
+    bool is_checking_hole;     /* the running or next check looks for records beyond the log end */
+    bool has_withheld_records; /* it has found some */
 
     /* The failures since the last good response. */
     uint32_t failures_n;
@@ -140,7 +147,7 @@ struct source_session {
 
     struct list members;
     struct list changed; /* members that the next request must add, move or forget */
-    size_t in_session_n;
+    size_t in_session_n, behind_n;
     int32_t id, epoch; /* of the fetch session (KIP-227) */
     bool needs_reset;  /* the next request is a full one */
     bool has_suspects, is_probing;
@@ -148,6 +155,8 @@ struct source_session {
     struct arena fetch_arena;
     size_t reserved_bytes;
     int64_t sent_ms, answered_ms;
+    int64_t answered_sent_ms; /* when the request was sent whose response came at answered_ms */
+    int64_t full_ms;          /* when a response last had no room for further partitions */
     bool was_crowded; /* the last response had records or was throttled, so it may lack others */
     int64_t empty_since_ms; /* since then no member has joined, and no response was crowded */
     struct env_timer pause_timer;
@@ -242,7 +251,9 @@ void source_check_advance(struct source_session *s);
 void source_fetch_add(struct source_session *s, struct copier *c);
 void source_fetch_remove(struct source_session *s, struct copier *c);
 void source_fetch_advance(struct source_session *s);
-/* Whether the source has no batch from this member's log end up to its last stable offset. */
-bool source_fetch_ends_with_hole(const struct copier *c);
+/* Starts a check if the source seems to have no batch from this copier's log end on. */
+void source_fetch_check_hole(struct copier *c);
+/* Whether the source has long claimed records for this copier without returning any. */
+bool source_fetch_is_starved(const struct copier *c);
 
 #endif

@@ -37,6 +37,7 @@ static enum mirror_reason reason_of(const struct mirror_partition *mp,
     if (!mirror_state_is_mirroring(&mp->state)) return MIRROR_REASON_NONE;
     if (goal->is_source_deleted) return MIRROR_REASON_SOURCE_DELETED;
     if (mp->state.block_reason != MIRROR_REASON_NONE) return mp->state.block_reason;
+    if (source_fetch_is_starved(mp->copier)) return MIRROR_REASON_SOURCE_UNREACHABLE;
     return is_failing(mp->copier) ? mp->copier->reason : MIRROR_REASON_NONE;
 }
 
@@ -63,8 +64,16 @@ static const char *detail_of(const struct mirror_partition *mp, enum mirror_reas
         return arena_printf(a,
                             "The copy lagged by more than delete.retention.ms, and the source has "
                             "compacted its log from offset %" PRId64
-                            " on. Keys that were deleted there may survive here. %s",
+                            " on. Keys that were deleted there may survive here. %s Before "
+                            "--recopy, raise that setting at the source above the time that the "
+                            "copy takes. After --keep, `flotilla mirror verify` finds such keys.",
                             source_offset, options);
+    if (source_fetch_is_starved(mp->copier))
+        return arena_printf(a,
+                            "The source has records up to offset %" PRId64
+                            ", but keeps returning none at offset %" PRIu64
+                            ". If its topic is tiered, check that it can read its bucket.",
+                            mp->copier->offered_offset, mp->copier->fetch_offset);
     return is_failing(mp->copier) ? arena_text(a, slice_of_text(mp->copier->detail)) : NULL;
 }
 
@@ -90,6 +99,7 @@ static void describe(const struct mirror_partition *mp, const struct stored_mirr
     out->source_end_offset = lag->source.end_offset;
     if (lag->stable_since_ms >= 0) out->stable_still_ms = lag->seen_ms - lag->stable_since_ms;
     if (lag->caught_up_ms >= 0) out->lag_ms = now_ms - lag->caught_up_ms;
+    if (mp->copier->age.caught_up_ms >= 0) out->age_ms = now_ms - mp->copier->age.caught_up_ms;
     out->size_bytes = log.size_bytes;
     out->lost_offsets = (int64_t)mp->state.lost_offsets;
     if (mp->state.lost_offsets > 0) {

@@ -4,7 +4,7 @@
  * the local log end, the source has truncated copied records. ListOffsets follows an
  * OFFSET_OUT_OF_RANGE, and tells whether the source's log starts above the local end or ends below it.
  * Both name the leader epoch that the Fetch will name, so a leader that changes in between rejects one
- * of them. */
+ * of them. ListOffsets also looks for a later record when the source's log seems to end with a hole. */
 #include <inttypes.h>
 
 #include "broker/mirror/mirror_impl.h"
@@ -61,6 +61,12 @@ static void take_epoch_end(struct copier *c,
             copier_fail(c, MIRROR_REASON_SOURCE_UNREACHABLE,
                         "The source's leader does not know leader epoch %d, which was copied.",
                         epoch);
+    } else if (result->leader_epoch < epoch && result->end_offset >= log_end &&
+               partition_spec(c->partition)->config.is_compacted) {
+        /* A new replica learns epochs from batches, and compaction may have left none of this one.
+         * The comparison of the last batch tells that from a divergence. */
+        c->has_forgotten_epoch = true;
+        source_fetch_add(c->session, c);
     } else if (result->leader_epoch < epoch) {
         /* The source has nothing of that epoch, so all of it differs. */
         int64_t first = (int64_t)c->state.epoch_offset;
@@ -72,11 +78,30 @@ static void take_epoch_end(struct copier *c,
     }
 }
 
+static int64_t time_after_copy_ms(const struct copier *c)
+{
+    const struct mirror_fingerprint *last = &c->state.last_batch;
+    bool is_known =
+        last->base_offset >= 0 && last->max_timestamp_ms >= 0 && last->max_timestamp_ms < INT64_MAX;
+    return is_known ? last->max_timestamp_ms + 1 : 0;
+}
+
+static void take_later_record(struct copier *c, int64_t offset)
+{
+    c->is_checking_hole = false;
+    c->has_withheld_records = offset >= (int64_t)partition_import_end(c->partition) &&
+                              offset < c->lag.source.stable_offset;
+    if (!c->has_withheld_records) c->hole_end_offset = c->lag.source.stable_offset;
+    source_fetch_add(c->session, c);
+}
+
 static void take_log_start(struct copier *c, const struct list_offsets_partition_result *result)
 {
     uint64_t log_end = partition_import_end(c->partition);
     c->needs_start = false;
-    if (result->error_code != KAFKA_NONE || result->offset < 0) {
+    if (c->is_checking_hole && result->error_code == KAFKA_NONE) {
+        take_later_record(c, result->offset);
+    } else if (result->error_code != KAFKA_NONE || result->offset < 0) {
         copier_fail_code(c, "ListOffsets", result->error_code);
     } else if ((uint64_t)result->offset > log_end) {
         c->jump_offset = result->offset;
@@ -188,7 +213,8 @@ static const void *start_request(struct copier *const *askers, uint32_t n, struc
         q->topics.at[q->topics.n - 1].partitions.n++;
         rows[i].index = spec->id.partition;
         rows[i].current_leader_epoch = askers[i]->leader_epoch;
-        rows[i].timestamp = EARLIEST_TIMESTAMP;
+        rows[i].timestamp =
+            askers[i]->is_checking_hole ? time_after_copy_ms(askers[i]) : EARLIEST_TIMESTAMP;
     }
     return q;
 }

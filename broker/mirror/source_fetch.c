@@ -26,6 +26,8 @@ enum {
     HOLE_PATIENCE_MS = 10000,
     WAIT_MS = 500,
     BRIEF_WAIT_MS = 5,
+    REMOTE_READ_WAIT_MS = 20000,
+    STARVED_MS = 30000,
     FETCH_TIMEOUT_MS = 30000,
     MEMORY_RETRY_MS = 20,
     FRUITLESS_INTERVAL_MS = 5, /* between requests to a source that responds at once with nothing */
@@ -49,9 +51,34 @@ static uint64_t next_fetch_offset(const struct copier *c)
                            : partition_import_end(c->partition);
 }
 
+static void set_behind(struct source_session *s, struct copier *c, bool is_behind)
+{
+    s->behind_n = s->behind_n - c->is_behind + is_behind;
+    c->is_behind = is_behind;
+}
+
+/* Before Kafka 4.0, compaction can remove a log's last batch. Kafka does not tier such topics. */
+static bool may_end_with_hole(const struct copier *c)
+{
+    return partition_spec(c->partition)->config.is_compacted && !c->has_withheld_records &&
+           kafka_client_version(c->link->client, API_FETCH) < VERSION_KAFKA_4_1;
+}
+
+static bool is_offered_batches(const struct copier *c)
+{
+    return c->offered_offset > (int64_t)c->fetch_offset && !may_end_with_hole(c);
+}
+
+bool source_fetch_is_starved(const struct copier *c)
+{
+    return c->is_behind && c->session->answered_ms - c->progress_ms >= STARVED_MS &&
+           c->session->answered_ms - c->session->full_ms >= STARVED_MS;
+}
+
 static void forget(struct source_session *s, struct copier *c)
 {
     if (!c->is_in_session) return;
+    set_behind(s, c, false);
     copier_update_lag(c);
     c->is_in_session = c->has_response = false;
     s->in_session_n--;
@@ -61,6 +88,7 @@ void source_fetch_add(struct source_session *s, struct copier *c)
 {
     c->step = COPIER_FETCHING;
     c->session = s;
+    c->offered_offset = -1;
     c->is_comparing =
         c->jump_offset == 0 && c->state.last_batch.base_offset >= (int64_t)c->log_start_offset;
     s->has_suspects |= c->is_suspect;
@@ -77,15 +105,19 @@ void source_fetch_remove(struct source_session *s, struct copier *c)
     list_remove(&c->node);
 }
 
-/* Before Kafka 4.0, compaction can remove a log's last batch. Only silence shows that, and silence
- * can have other causes, so the hole counts for the lag and is filled only by a promotion. */
-bool source_fetch_ends_with_hole(const struct copier *c)
+/* Silence can have other causes, so the source is asked for a later record. Even if it names none, the
+ * hole only counts for the lag, and is not filled before a promotion. */
+void source_fetch_check_hole(struct copier *c)
 {
-    const struct source_session *s = c->session;
-    return partition_spec(c->partition)->config.is_compacted &&
-           s->answered_ms - s->empty_since_ms >= HOLE_PATIENCE_MS &&
-           c->fetch_offset == partition_high_watermark(c->partition) && c->fetched.buf == NULL &&
-           kafka_client_version(s->link->client, API_FETCH) < VERSION_KAFKA_4_1;
+    struct source_session *s = c->session;
+    if (!c->is_in_session || c->is_comparing ||
+        c->lag.source.stable_offset <= copier_copied_offset(c) || !may_end_with_hole(c) ||
+        s->answered_ms - s->empty_since_ms < HOLE_PATIENCE_MS ||
+        c->fetch_offset != partition_high_watermark(c->partition) || c->fetched.buf != NULL)
+        return;
+    source_fetch_remove(s, c);
+    c->needs_start = c->is_checking_hole = true;
+    source_check_add(s, c);
 }
 
 /* ---- step 3 ---- */
@@ -106,17 +138,32 @@ static bool has_valid_ends(const struct fetch_partition_result *r)
            r->high_watermark <= MIRROR_OFFSET_MAX && r->log_start_offset <= r->high_watermark;
 }
 
+/* If compaction has only emptied the copied epoch, no batch of an earlier one can follow. */
+static bool continues_earlier_epoch(const struct copier *c, struct slice records)
+{
+    struct source_batches rest = { .rest = records,
+                                   .next_offset = (int64_t)c->fetch_offset,
+                                   .stable_offset = c->offered_offset };
+    struct source_batch first = source_batches_next(&rest);
+    return first.action == SOURCE_BATCH_COPY &&
+           first.view.base_offset >= (int64_t)c->state.epoch_offset &&
+           first.view.leader_epoch <
+               mirror_state_last_epoch(&c->state, partition_import_end(c->partition));
+}
+
 static bool take_comparison(struct source_session *s, struct copier *c,
                             const struct fetch_partition_result *result)
 {
     enum source_match match = SOURCE_MATCH_PLAUSIBLE; /* if the source cannot read it any more */
     if (result->error_code == KAFKA_NONE)
         match = source_batches_match(records_piece(&result->records).slice, &c->state.last_batch);
+    if (c->has_forgotten_epoch && continues_earlier_epoch(c, records_piece(&result->records).slice))
+        match = SOURCE_MATCH_DIFFERS;
     if (match == SOURCE_MATCH_DIFFERS) {
         copier_fail_diverged(c, -1);
         return false;
     }
-    if (match == SOURCE_MATCH_PENDING && s->was_crowded) {
+    if (match == SOURCE_MATCH_PENDING && (s->was_crowded || c->is_behind)) {
         s->needs_reset = true; /* only a full response is sure to mention it again */
         return false;
     }
@@ -130,6 +177,10 @@ static bool take_comparison(struct source_session *s, struct copier *c,
 static bool take_partition(struct source_session *s, struct copier *c,
                            const struct fetch_partition_result *result)
 {
+    if (!c->is_behind || records_size_bytes(&result->records) > 0)
+        c->progress_ms = mirror_now_ms(c->service);
+    c->offered_offset = result->last_stable_offset;
+    set_behind(s, c, is_offered_batches(c));
     if (c->is_comparing &&
         (result->error_code == KAFKA_NONE || result->error_code == KAFKA_OFFSET_OUT_OF_RANGE ||
          result->error_code == KAFKA_CORRUPT_MESSAGE))
@@ -187,6 +238,8 @@ static bool take_partitions(struct source_session *s, const struct fetch_respons
     size_t bytes = record_bytes(response);
     s->was_crowded = bytes > 0 || response->throttle_time_ms > 0;
     if (s->was_crowded) s->empty_since_ms = mirror_now_ms(s->link->service);
+    if (bytes >= s->reserved_bytes / 2 || response->throttle_time_ms > 0)
+        s->full_ms = s->empty_since_ms;
     for (uint32_t i = 0; i < response->topics.n; i++) {
         const struct cluster_topic *topic = topic_of(s, &response->topics.at[i]);
         const struct fetch_partition_result_array *results = &response->topics.at[i].partitions;
@@ -229,6 +282,7 @@ static void take_response(struct source_session *s, const struct fetch_response 
         return;
     }
     s->answered_ms = now_ms;
+    s->answered_sent_ms = s->sent_ms;
     if (!has_progress && now_ms - s->sent_ms < FRUITLESS_INTERVAL_MS)
         pause_for(s, FRUITLESS_INTERVAL_MS);
 }
@@ -327,6 +381,7 @@ static void add_partition(struct source_session *s, struct copier *c, struct fet
     row->current_leader_epoch = c->leader_epoch;
     row->fetch_offset = (int64_t)c->fetch_offset;
     row->max_bytes = c->is_comparing ? COMPARED_BYTES_MAX : PARTITION_BYTES_MAX;
+    set_behind(s, c, is_offered_batches(c));
     s->in_session_n += !c->is_in_session;
     c->is_in_session = true;
     list_remove(&c->changed_node);
@@ -367,6 +422,30 @@ static void list_changes(struct source_session *s, const struct copier *suspect,
     }
 }
 
+static bool has_new_member(const struct source_session *s)
+{
+    LIST_FOR_EACH(node, &s->changed)
+    {
+        const struct copier *c = LIST_ENTRY(node, struct copier, changed_node);
+        if (c->offered_offset < 0 && copier_can_fetch(c)) return true;
+    }
+    return false;
+}
+
+/* Kafka 3.6 and 3.7 interrupt a read from their bucket after max_wait_ms, which can break the broker
+ * (KAFKA-15776, KAFKA-15931). A request that may cause such a read therefore allows a long wait. A
+ * new member may as well be idle; with min_bytes 0, Kafka waits for nothing but a remote read. */
+static void choose_wait(const struct source_session *s, bool is_any_new, struct fetch_request *q)
+{
+    bool is_any_waiting = !list_is_empty(&s->changed) || !list_is_empty(&s->unchecked) ||
+                          !list_is_empty(&s->checking);
+    q->min_bytes = is_any_new ? 0 : 1;
+    if (is_any_new || s->behind_n > 0)
+        q->max_wait_ms = REMOTE_READ_WAIT_MS;
+    else
+        q->max_wait_ms = is_any_waiting || s->is_probing ? BRIEF_WAIT_MS : WAIT_MS;
+}
+
 static void send_fetch(struct source_session *s, size_t max_bytes)
 {
     struct source_link *link = s->link;
@@ -376,11 +455,9 @@ static void send_fetch(struct source_session *s, size_t max_bytes)
     arena_init(&s->fetch_arena, SIZE_MAX);
     struct fetch_request *q = arena_alloc(&s->fetch_arena, sizeof *q);
     fetch_request_init(q);
+    bool is_any_new = has_new_member(s);
     list_changes(s, suspect, q);
-    bool is_any_waiting = !list_is_empty(&s->changed) || !list_is_empty(&s->unchecked) ||
-                          !list_is_empty(&s->checking);
-    q->max_wait_ms = is_any_waiting || s->is_probing ? BRIEF_WAIT_MS : WAIT_MS;
-    q->min_bytes = 1;
+    choose_wait(s, is_any_new, q);
     q->max_bytes = (int32_t)max_bytes;
     q->isolation_level = READ_COMMITTED;
     q->session_id = s->id;

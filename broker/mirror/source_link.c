@@ -221,6 +221,7 @@ static void on_survey(struct env_timer *t)
         struct copier *c = LIST_ENTRY(node, struct copier, link_node);
         copier_update_lag(c);
         if (c->has_response) (void)copier_record_sync(c, IDLE_SYNC_INTERVAL_MIN_MS);
+        source_fetch_check_hole(c);
     }
     link->is_survey_due = true;
     mirror_service_wake(link->service);

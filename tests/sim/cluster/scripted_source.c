@@ -72,13 +72,24 @@ static void serve_configs(struct exchange *x)
     describe_configs_response_encode(&x->response, x->version, &a);
 }
 
+static int64_t offset_for(const struct scripted_source *s, int64_t timestamp)
+{
+    if (timestamp < 0) return timestamp == EARLIEST_TIMESTAMP ? s->start_offset : s->end_offset;
+    for (size_t i = 0; i < s->log.n; i++) {
+        struct record_batch b;
+        if (record_batch_view(buf_slice(s->log.at[i].bytes), &b) == STATUS_OK &&
+            b.max_timestamp_ms >= timestamp)
+            return s->log.at[i].base_offset;
+    }
+    return -1;
+}
+
 static void serve_offsets(struct exchange *x)
 {
     struct list_offsets_request q;
     list_offsets_request_decode(&x->request, x->version, &x->arena, &q);
-    bool wants_start = q.topics.at->partitions.at->timestamp == EARLIEST_TIMESTAMP;
     struct list_offsets_partition_result partition = {
-        .offset = wants_start ? x->source->start_offset : x->source->end_offset,
+        .offset = offset_for(x->source, q.topics.at->partitions.at->timestamp),
         .leader_epoch = x->source->epoch,
     };
     struct list_offsets_topic_result topic = { slice_of_text("t"), { .at = &partition, .n = 1 } };
@@ -143,6 +154,10 @@ static void serve_fetch(struct exchange *x)
             break;
         }
         pieces[partition.records.n++] = (struct piece){ b->bytes, buf_slice(b->bytes) };
+    }
+    if (partition.records.n > 0 && q.max_wait_ms < s->remote_read_ms) {
+        x->source->interrupted_reads++;
+        partition.records.n = 0;
     }
     x->is_delayed = partition.error_code == 0 && partition.records.n == 0;
     struct fetch_topic_result topic = { .name = slice_of_text("t"),

@@ -24,6 +24,9 @@ struct scripted_source {
     int32_t epoch;        /* of the leader */
     int64_t start_offset, end_offset;
     int16_t fetch_error;
+    /* As in a tiered Kafka 3.6, a Fetch that allows less time than this gets no records. */
+    int32_t remote_read_ms;
+    uint32_t interrupted_reads;
     int64_t oversized_offset; /* a Fetch at this offset gets the length of a huge frame; -1: none */
     struct {
         int16_t api_key;

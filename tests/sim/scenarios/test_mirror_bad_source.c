@@ -346,6 +346,86 @@ TEST(source_that_shrinks_without_a_new_epoch_is_diverged)
     expect_records("0a 1b 2c 3d");
 }
 
+/* The copy ends with "b" in epoch 1, and the source's log has nothing of that epoch any more. */
+static void copy_an_epoch_that_the_source_forgets(void)
+{
+    source->cleanup_policy = "compact";
+    append("a");
+    source->epoch = 1;
+    append("b");
+    start_mirror();
+    scripted_source_truncate(source, 1);
+}
+
+TEST(epoch_that_compaction_has_emptied_is_no_divergence)
+{
+    copy_an_epoch_that_the_source_forgets();
+    source->epoch = 2;
+    append_at(2, "b");
+    await_healthy();
+}
+
+TEST(compacted_source_that_continues_an_earlier_epoch_is_diverged)
+{
+    copy_an_epoch_that_the_source_forgets();
+    source->epoch = 0;
+    append_at(2, "x");
+    source->epoch = 2;
+    await_blocked(MIRROR_REASON_DIVERGED, "ends at offset 2");
+}
+
+/* ---- tiered sources ---- */
+
+/* KAFKA-15776, KAFKA-15931 */
+TEST(slow_read_from_the_source_bucket_is_never_interrupted)
+{
+    source->remote_read_ms = 8000;
+    append("ab");
+    start_mirror();
+    replace_leader();
+    await_healthy();
+    assert_int_equal(source->interrupted_reads, 0);
+}
+
+TEST(source_that_keeps_returning_nothing_gets_a_reason)
+{
+    source->remote_read_ms = INT32_MAX;
+    append("ab");
+    mirror_admin_create(&target, SCRIPTED_BOOTSTRAP);
+    await_status(DESCRIBE_MIRRORS_STATE_MIRRORING, MIRROR_REASON_SOURCE_UNREACHABLE,
+                 "keeps returning none at offset 0");
+    source->remote_read_ms = 0;
+    await_healthy();
+}
+
+TEST(withheld_records_of_a_compacted_topic_are_not_promoted_as_a_hole)
+{
+    source->cleanup_policy = "compact";
+    append("a");
+    start_mirror();
+    source->remote_read_ms = INT32_MAX;
+    append("b");
+    act(ALTER_MIRROR_ACTION_PROMOTE);
+    await_status(DESCRIBE_MIRRORS_STATE_PROMOTING, MIRROR_REASON_SOURCE_UNREACHABLE,
+                 "keeps returning none");
+    source->remote_read_ms = 0;
+    await_status(DESCRIBE_MIRRORS_STATE_PROMOTED, MIRROR_REASON_NONE, "");
+    expect_records("0a 1b");
+}
+
+TEST(empty_response_does_not_pass_the_comparison_of_the_last_batch)
+{
+    append("ab");
+    start_mirror();
+    act(ALTER_MIRROR_ACTION_PAUSE);
+    scripted_source_truncate(source, 0);
+    append("xy");
+    source->remote_read_ms = INT32_MAX;
+    act(ALTER_MIRROR_ACTION_RESUME);
+    source->remote_read_ms = 0;
+    await_blocked(MIRROR_REASON_DIVERGED, "ends at offset 2");
+}
+
 /* ---- retention and compaction ---- */
 
 TEST(retention_that_passes_a_paused_mirror_is_reported_as_lost)
