@@ -19,7 +19,7 @@ static void on_tick(struct env_timer *t);
 
 /* ---- groups ---- */
 
-static struct mirrored_group *find(const struct group_mirror *m, struct slice id)
+struct mirrored_group *mirrored_group_find(const struct group_mirror *m, struct slice id)
 {
     struct mirrored_group *g;
     HASH_FIND(hh, m->groups, id.at, id.n, g);
@@ -28,13 +28,14 @@ static struct mirrored_group *find(const struct group_mirror *m, struct slice id
 
 struct mirrored_group *mirrored_group_get(struct group_mirror *m, struct slice id)
 {
-    struct mirrored_group *g = find(m, id);
+    struct mirrored_group *g = mirrored_group_find(m, id);
     if (g != NULL || HASH_COUNT(m->groups) >= MIRRORED_GROUPS_MAX) return g;
     g = calloc(1, sizeof *g + id.n);
     ASSERT(g != NULL);
     if (id.n > 0) memcpy(g + 1, id.at, id.n);
     g->id = slice_of(g + 1, id.n);
     g->source_members = -1;
+    g->current_ms = -1;
     HASH_ADD_KEYPTR(hh, m->groups, g->id.at, g->id.n, g);
     return g;
 }
@@ -43,6 +44,7 @@ void mirrored_group_free(struct group_mirror *m, struct mirrored_group *g)
 {
     ASSERT(g->jobs == 0);
     HASH_DEL(m->groups, g);
+    held_offsets_drop(g);
     free(g->detail);
     free(g);
 }
@@ -97,7 +99,8 @@ static void mirror_open(struct group_mirrors *all, const struct stored_mirror *g
                                 .source_version = goal->source_version,
                                 .client = mirror_source_connect(opts->env, opts->account, goal),
                                 .references = 1,
-                                .covered_ms = -1 };
+                                .covered_ms = -1,
+                                .covered_start_ms = -1 };
     if (m->client == NULL)
         err_set(&m->last_error, "the broker has not received the source's credentials");
     list_init(&m->periodic.waiting);
@@ -147,8 +150,7 @@ static void mirror_close(struct group_mirror *m)
         group_mirror_unref(m);
 }
 
-/* Afterwards every mirror in the metadata is open, and no other. */
-static void follow_metadata(struct group_mirrors *all)
+void group_mirrors_follow_metadata(struct group_mirrors *all)
 {
     const struct cluster *cluster = all->coordinator->opts.cluster;
     const struct stored_mirror_array *goals = cluster_mirrors(cluster);
@@ -173,10 +175,24 @@ static void on_mark_written(struct coordinator_write *w, enum kafka_error result
     free(w);
 }
 
+struct mirror_mark_value group_mirror_mark_value(const struct desk *d, uint64_t mirror,
+                                                 struct slice id, enum mirror_mark mark)
+{
+    const struct stored_mirror *goal = goal_of(d->coordinator->opts.cluster, mirror);
+    const struct marked_group *before = mirror_marks_find(ledger_marks(d->ledger), mirror, id);
+    struct mirror_mark_value value = { .mark = mark };
+    if (goal != NULL && goal->resumed_groups.n > 0)
+        value.resume_version = goal->resumed_groups.at[goal->resumed_groups.n - 1].version;
+    /* An earlier coordinator may have had newer metadata. */
+    if (before != NULL && before->resume_version > value.resume_version)
+        value.resume_version = before->resume_version;
+    return value;
+}
+
 void group_mirror_write_mark(struct desk *d, uint64_t mirror, struct slice id,
                              enum mirror_mark mark)
 {
-    struct mirror_mark_value value = { .mark = mark };
+    struct mirror_mark_value value = group_mirror_mark_value(d, mirror, id, mark);
     struct stored record = { { COORDINATOR_KEY_MIRROR_MARK, .mirror_mark = { id, mirror } },
                              mark != MIRROR_MARK_NONE ? &value : NULL };
     struct coordinator_write *w = calloc(1, sizeof *w);
@@ -207,8 +223,7 @@ static void erase_marks_of_deleted_mirrors(struct desk *d)
 
 /* ---- decisions ---- */
 
-/* The mirror copies nothing into the group, and no client waits for the source. */
-static bool is_released(const struct stored_mirror *goal, struct slice id)
+bool group_mirror_is_released(const struct stored_mirror *goal, struct slice id)
 {
     return goal->are_groups_released || !mirror_selects_group(&goal->selection, id) ||
            mirror_patterns_match(&goal->forced_groups, id);
@@ -243,14 +258,18 @@ static bool is_copied_by_any(const struct ledger *l, struct slice id)
     return false;
 }
 
+bool group_has_local_members(const struct desk *d, struct slice id)
+{
+    const struct consumer_group *live = consumer_group_look(d, id);
+    return (live != NULL && consumer_group_members(live) > 0) || share_group_size(d, id) > 0;
+}
+
 bool group_mirror_finds_local(const struct desk *d, const struct stored_mirror *goal,
                               struct slice id)
 {
-    const struct consumer_group *live = consumer_group_look(d, id);
     const struct ledger_group *stored = ledger_group(d->ledger, id);
     if (desk_mark(d, goal->since_version, id) != MIRROR_MARK_NONE) return false;
-    if ((live != NULL && consumer_group_members(live) > 0) || share_group_size(d, id) > 0)
-        return true;
+    if (group_has_local_members(d, id)) return true;
     /* On the way back the groups exist already, with the offsets at which they left. */
     if (goal->is_reverse || stored == NULL) return false;
     if (share_group_has_id(d, id)) return !is_copied_by_any(d->ledger, id);
@@ -259,8 +278,52 @@ bool group_mirror_finds_local(const struct desk *d, const struct stored_mirror *
 
 static bool is_mirrored(const struct desk *d, const struct stored_mirror *goal, struct slice id)
 {
-    return !is_settled(desk_mark(d, goal->since_version, id)) && !is_released(goal, id) &&
+    enum mirror_mark mark = desk_mark(d, goal->since_version, id);
+    bool is_deleted_here = mark == MIRROR_MARK_BY_PARTITION && ledger_group(d->ledger, id) == NULL;
+    return !is_settled(mark) && !is_deleted_here && !group_mirror_is_released(goal, id) &&
            !group_mirror_finds_local(d, goal, id);
+}
+
+/* Whether the operator has asked to copy the group again since it got its mark. */
+static bool is_resumed(const struct desk *d, const struct stored_mirror *goal, struct slice id)
+{
+    const struct mirror_group_resumption_array *all = &goal->resumed_groups;
+    const struct marked_group *x =
+        mirror_marks_find(ledger_marks(d->ledger), goal->since_version, id);
+    if (x == NULL || x->mark == MIRROR_MARK_COPYING) return false;
+    for (uint32_t i = all->n; i > 0 && all->at[i - 1].version > x->resume_version; i--)
+        if (mirror_pattern_matches(all->at[i - 1].pattern, id)) return true;
+    return false;
+}
+
+/* A group keeps its offsets if it is in use here, or if the source has none to replace them with.
+ * Writing its old mark again declines the resumption for good. Returns whether it is copied again. */
+static bool resume_group(struct group_mirror *m, struct desk *d, struct slice id)
+{
+    struct mirrored_group *g = mirrored_group_find(m, id);
+    const struct ledger_group *stored = ledger_group(d->ledger, id);
+    bool is_accepted = g != NULL && g->is_listed && g->absent_listings == 0 &&
+                       !group_has_local_members(d, id) &&
+                       (stored == NULL || stored->pending == NULL) &&
+                       !group_mirror_is_released(group_mirror_goal(m), id);
+    group_mirror_write_mark(d, m->since_version, id,
+                            is_accepted ? MIRROR_MARK_COPYING : desk_mark(d, m->since_version, id));
+    if (!is_accepted) return false;
+    g->usage = (struct source_usage){ 0 };
+    g->share_digest = 0;
+    g->current_ms = -1;
+    m->next_round_ms = 0;
+    return true;
+}
+
+static void resume_groups(struct group_mirror *m, struct desk *d)
+{
+    const struct stored_mirror *goal = group_mirror_goal(m);
+    if (goal->resumed_groups.n == 0 || !mirror_round_has_covered(m, d)) return;
+    for (const struct marked_group *x = NULL;
+         (x = mirror_marks_next(ledger_marks(d->ledger), m->since_version, x)) != NULL;)
+        if (is_resumed(d, goal, x->id) && !coordinator_writes_concern(&d->shard, x->id))
+            resume_group(m, d, x->id);
 }
 
 struct desk *group_mirror_copy_desk(const struct group_mirror *m, struct slice id)
@@ -268,19 +331,22 @@ struct desk *group_mirror_copy_desk(const struct group_mirror *m, struct slice i
     const struct stored_mirror *goal = group_mirror_goal(m);
     struct desk *d = NULL;
     if (goal == NULL || coordinator_desk(m->all->coordinator, id, &d) != KAFKA_NONE) return NULL;
-    return is_mirrored(d, goal, id) ? d : NULL;
+    return is_mirrored(d, goal, id) && !is_resumed(d, goal, id) ? d : NULL;
 }
 
 /* ---- requests ---- */
 
+enum entrance { ENTRANCE_JOIN, ENTRANCE_COMMIT };
+
 /* Only a client's request starts an attempt. Otherwise a client that gave up could end the copying
  * hours later, when the group is empty at the source for a moment. */
-static void request_takeover(struct group_mirror *m, struct slice id)
+static void request_takeover(struct group_mirror *m, struct slice id, enum entrance entrance)
 {
     uint64_t now_ms = env_now_ms(mirror_opts(m)->env);
     struct mirrored_group *g = mirrored_group_get(m, id);
     if (g == NULL) return;
     g->client_waits_until_ms = now_ms + CLIENT_WAITS_MS;
+    g->is_joining = entrance == ENTRANCE_JOIN;
     if (now_ms < g->next_takeover_ms) return;
     g->wants_takeover = true;
     mirror_jobs_serve(m, g);
@@ -288,16 +354,18 @@ static void request_takeover(struct group_mirror *m, struct slice id)
 
 /* The mark precedes the client's records in the log, so even a later coordinator with older metadata
  * copies nothing over them. */
-static bool admits(struct group_mirror *m, struct desk *d, struct slice id)
+static bool admits(struct group_mirror *m, struct desk *d, struct slice id, enum entrance entrance)
 {
     const struct stored_mirror *goal = group_mirror_goal(m);
     enum mirror_mark mark = desk_mark(d, m->since_version, id);
+    if (is_resumed(d, goal, id) && resume_group(m, d, id)) return false;
     if (is_settled(mark)) return true;
     if (is_mirrored(d, goal, id)) {
-        request_takeover(m, id);
+        if (mark == MIRROR_MARK_BY_PARTITION && entrance == ENTRANCE_COMMIT) return true;
+        request_takeover(m, id, entrance);
         return false;
     }
-    if (mark == MIRROR_MARK_COPYING)
+    if (mark != MIRROR_MARK_NONE)
         group_mirror_write_mark(d, m->since_version, id, MIRROR_MARK_TAKEN_OVER);
     else if (mirror_selects_group(&goal->selection, id))
         group_mirror_write_mark(d, m->since_version, id, MIRROR_MARK_LOCAL);
@@ -313,11 +381,11 @@ static bool is_copied_by_unknown_mirror(const struct desk *d, struct slice id)
     return false;
 }
 
-enum kafka_error group_mirror_admit(struct desk *d, struct slice group_id)
+static enum kafka_error admit(struct desk *d, struct slice group_id, enum entrance entrance)
 {
     struct group_mirrors *all = d->coordinator->mirrors;
     bool is_admitted = !is_copied_by_unknown_mirror(d, group_id);
-    follow_metadata(all);
+    group_mirrors_follow_metadata(all);
     for (uint64_t mirror = 0;
          (mirror = mirror_marks_next_mirror(ledger_marks(d->ledger), mirror)) != 0;)
         if (is_deleted(d->coordinator->opts.cluster, mirror) &&
@@ -325,9 +393,19 @@ enum kafka_error group_mirror_admit(struct desk *d, struct slice group_id)
             group_mirror_write_mark(d, mirror, group_id, MIRROR_MARK_NONE);
     LIST_FOR_EACH(node, &all->open)
     {
-        is_admitted &= admits(LIST_ENTRY(node, struct group_mirror, node), d, group_id);
+        is_admitted &= admits(LIST_ENTRY(node, struct group_mirror, node), d, group_id, entrance);
     }
     return is_admitted ? KAFKA_NONE : KAFKA_COORDINATOR_LOAD_IN_PROGRESS;
+}
+
+enum kafka_error group_mirror_admit(struct desk *d, struct slice group_id)
+{
+    return admit(d, group_id, ENTRANCE_JOIN);
+}
+
+enum kafka_error group_mirror_admit_commit(struct desk *d, struct slice group_id)
+{
+    return admit(d, group_id, ENTRANCE_COMMIT);
 }
 
 static bool is_reachable(const struct group_mirror *m)
@@ -340,14 +418,16 @@ uint64_t group_mirror_refresh(struct desk *d, struct slice group_id)
 {
     struct group_mirrors *all = d->coordinator->mirrors;
     uint64_t ticket = 0;
-    follow_metadata(all);
+    group_mirrors_follow_metadata(all);
     LIST_FOR_EACH(node, &all->open)
     {
         struct group_mirror *m = LIST_ENTRY(node, struct group_mirror, node);
         const struct stored_mirror *goal = group_mirror_goal(m);
         if (goal->is_paused || !is_reachable(m) || !is_mirrored(d, goal, group_id)) continue;
         struct mirrored_group *g = mirrored_group_get(m, group_id);
-        if (g == NULL) continue;
+        /* While the group runs at the source, the caller can only be a monitor. That must not move
+         * the offsets ahead of the records. */
+        if (g == NULL || g->is_active) continue;
         if (ticket == 0) ticket = ++all->tickets;
         g->wanted_ticket = ticket;
         mirror_jobs_serve(m, g);
@@ -360,7 +440,7 @@ bool group_mirror_is_refreshed(const struct coordinator *c, struct slice group_i
     LIST_FOR_EACH(node, &c->mirrors->open)
     {
         const struct mirrored_group *g =
-            find(LIST_ENTRY(node, struct group_mirror, node), group_id);
+            mirrored_group_find(LIST_ENTRY(node, struct group_mirror, node), group_id);
         if (g != NULL && g->finished_ticket < ticket && g->finished_ticket < g->wanted_ticket)
             return false;
     }
@@ -373,106 +453,28 @@ bool group_mirror_retains(const struct desk *d, struct slice group_id)
     for (uint64_t mirror = 0;
          (mirror = mirror_marks_next_mirror(ledger_marks(d->ledger), mirror)) != 0;) {
         const struct stored_mirror *goal = goal_of(cluster, mirror);
-        if (desk_mark(d, mirror, group_id) != MIRROR_MARK_COPYING || is_deleted(cluster, mirror) ||
-            (goal != NULL && is_released(goal, group_id)))
+        enum mirror_mark mark = desk_mark(d, mirror, group_id);
+        if (mark == MIRROR_MARK_NONE || is_settled(mark) || is_deleted(cluster, mirror) ||
+            (goal != NULL && group_mirror_is_released(goal, group_id)))
             continue;
+        /* The source may have lost the group together with its topics. */
+        if (mark == MIRROR_MARK_COPYING && goal != NULL && goal->phase < MIRROR_PHASE_ENDING)
+            return true;
         const struct group_mirror *m = mirror_of(d->coordinator->mirrors, mirror);
-        const struct mirrored_group *g = m != NULL ? find(m, group_id) : NULL;
+        const struct mirrored_group *g = m != NULL ? mirrored_group_find(m, group_id) : NULL;
         if (g == NULL || g->absent_listings < ABSENT_LISTINGS) return true;
     }
     return false;
 }
 
-/* ---- reports ---- */
-
-static bool describe(const struct group_mirror *m, const struct desk *d, struct slice id,
-                     struct mirror_group_report *out)
+void group_mirrors_note_copied(struct coordinator *c, const struct mirror_report_copied *copied)
 {
-    enum mirror_mark mark = desk_mark(d, m->since_version, id);
-    const struct mirrored_group *g = find(m, id);
-    const struct ledger_group *stored = ledger_group(d->ledger, id);
-    mirror_group_report_init(out);
-    out->group_id = id;
-    out->is_share = share_group_has_id(d, id) || (g != NULL && g->is_share);
-    out->detail = SLICE_NULL;
-    if (mark == MIRROR_MARK_LOCAL) {
-        out->state = MIRROR_GROUP_STATE_LOCAL;
-        return g != NULL && g->is_listed; /* otherwise the source has no group of that name */
-    }
-    out->offsets = stored != NULL ? (int32_t)stored->offsets_n : 0;
-    if (g != NULL && g->stored_ticket != 0) out->offsets = g->offsets;
-    if (mark == MIRROR_MARK_TAKEN_OVER || is_released(group_mirror_goal(m), id)) {
-        out->state = MIRROR_GROUP_STATE_TAKEN_OVER;
-        return mark != MIRROR_MARK_NONE;
-    }
-    if (g == NULL) return true;
-    bool is_waited_for = env_now_ms(mirror_opts(m)->env) < g->client_waits_until_ms;
-    if (is_waited_for || g->state == MIRROR_GROUP_STATE_FAILED) out->state = g->state;
-    if (out->state != MIRROR_GROUP_STATE_COPYING) out->detail = slice_of_text(g->detail);
-    out->source_members = g->source_members;
-    out->clamped_offsets = g->clamped_offsets;
-    return mark != MIRROR_MARK_NONE || out->state != MIRROR_GROUP_STATE_COPYING ||
-           g->clamped_offsets > 0;
-}
-
-static bool report_groups(const struct group_mirror *m, struct arena *a,
-                          struct mirror_group_report_array *out)
-{
-    struct coordinator *c = m->all->coordinator;
-    uint64_t mirror = m->since_version;
-    size_t most = HASH_COUNT(m->groups);
-    for (struct desk *d = NULL; (d = coordinator_next_desk(c, d)) != NULL;)
-        for (const struct marked_group *x = NULL;
-             (x = mirror_marks_next(ledger_marks(d->ledger), mirror, x)) != NULL;)
-            most += find(m, x->id) == NULL;
-    if (!mirror_group_report_array_init(out, a, (uint32_t)most)) return false;
-    out->n = 0;
-    for (struct desk *d = NULL; (d = coordinator_next_desk(c, d)) != NULL;)
-        for (const struct marked_group *x = NULL;
-             (x = mirror_marks_next(ledger_marks(d->ledger), mirror, x)) != NULL;)
-            if (find(m, x->id) == NULL) out->n += describe(m, d, x->id, &out->at[out->n]);
-    for (const struct mirrored_group *g = m->groups; g != NULL; g = g->hh.next) {
-        struct desk *d = NULL;
-        if (coordinator_desk(c, g->id, &d) == KAFKA_NONE)
-            out->n += describe(m, d, g->id, &out->at[out->n]);
-    }
-    return true;
-}
-
-static int32_t count_covered_desks(const struct group_mirror *m)
-{
-    const struct stored_mirror *goal = group_mirror_goal(m);
-    int32_t n = 0;
-    for (struct desk *d = NULL; (d = coordinator_next_desk(m->all->coordinator, d)) != NULL;) {
-        bool is_covered = goal->are_groups_released; /* the marks are all there is to know */
-        for (size_t i = 0; i < m->covered_desks.n; i++)
-            is_covered |= m->covered_desks.at[i] == d->shard.number;
-        n += is_covered;
-    }
-    return n;
-}
-
-bool group_mirrors_report(struct coordinator *c, struct arena *a,
-                          struct mirror_report_coordinator_array *out)
-{
-    const struct stored_mirror_array *goals = cluster_mirrors(c->opts.cluster);
-    follow_metadata(c->mirrors);
-    if (!mirror_report_coordinator_array_init(out, a, goals->n)) return false;
-    out->n = 0;
-    LIST_FOR_EACH(node, &c->mirrors->open)
-    {
-        const struct group_mirror *m = LIST_ENTRY(node, struct group_mirror, node);
-        const struct stored_mirror *goal = group_mirror_goal(m);
-        struct mirror_report_coordinator *row = &out->at[out->n++];
-        bool has_error = m->last_error.text[0] != '\0' && !goal->are_groups_released;
-        row->mirror = goal->name;
-        row->partitions = count_covered_desks(m);
-        row->round_ms_ago =
-            m->covered_ms < 0 ? -1 : (int64_t)env_now_ms(c->opts.env) - m->covered_ms;
-        row->error = has_error ? slice_of_text(m->last_error.text) : SLICE_NULL;
-        if (!report_groups(m, a, &row->groups)) return false;
-    }
-    return true;
+    group_mirrors_follow_metadata(c->mirrors);
+    struct group_mirror *m = mirror_of(c->mirrors, copied->mirror);
+    /* A time in the future refers to the clock of before a reboot. */
+    if (m == NULL || copied->until_ms > (int64_t)env_now_ms(c->opts.env)) return;
+    m->has_caught_up = true;
+    held_offsets_release(m, copied->until_ms);
 }
 
 /* ---- life ---- */
@@ -482,19 +484,20 @@ static void tick_mirror(struct group_mirror *m)
     const struct stored_mirror *goal = group_mirror_goal(m);
     struct coordinator *c = m->all->coordinator;
     forget_unused_groups(m);
-    if (goal->is_paused || goal->are_groups_released || m->client == NULL) return;
+    if (goal->is_paused || m->client == NULL) return;
     /* No client may have needed a coordinator so far. */
-    if (coordinator_topic_metadata(&c->topic) == NULL)
+    if (coordinator_topic_metadata(&c->topic) == NULL && !goal->are_groups_released)
         auto_create_topic(c->opts.auto_create, slice_of_text(CONSUMER_OFFSETS_TOPIC), NULL);
     if (!m->is_in_round && env_now_ms(c->opts.env) >= m->next_round_ms &&
         coordinator_next_desk(c, NULL) != NULL)
         mirror_round_start(m);
+    for (struct desk *d = NULL; (d = coordinator_next_desk(c, d)) != NULL;) resume_groups(m, d);
 }
 
 static void on_tick(struct env_timer *t)
 {
     struct group_mirrors *all = CONTAINER_OF(t, struct group_mirrors, tick);
-    follow_metadata(all);
+    group_mirrors_follow_metadata(all);
     for (struct desk *d = NULL; (d = coordinator_next_desk(all->coordinator, d)) != NULL;)
         erase_marks_of_deleted_mirrors(d);
     LIST_FOR_EACH(node, &all->open)

@@ -19,9 +19,11 @@ void group_mirrors_free(struct group_mirrors *all);
 
 /* ---- for requests ---- */
 
-/* Every join, commit and reset calls this just before it changes the group. Until the group is taken
+/* Every join and share group reset calls this just before it changes the group. Until the group is taken
  * over from all mirrors, it starts an attempt to do so and returns COORDINATOR_LOAD_IN_PROGRESS. */
 enum kafka_error group_mirror_admit(struct desk *d, struct slice group_id);
+/* The same for a commit. Unless a member has joined, it takes over only the partitions that it names. */
+enum kafka_error group_mirror_admit_commit(struct desk *d, struct slice group_id);
 
 /* Starts to copy the group's current offsets, if it is mirrored. Returns a ticket, or 0 if there is
  * nothing to wait for. */
@@ -32,8 +34,14 @@ bool group_mirror_is_refreshed(const struct coordinator *c, struct slice group_i
 /* Whether a mirror still copies the group, so that its offsets must not expire. */
 bool group_mirror_retains(const struct desk *d, struct slice group_id);
 
+/* Stores the offsets that have waited for these records. */
+void group_mirrors_note_copied(struct coordinator *c, const struct mirror_report_copied *copied);
+
 /* One row for each mirror, valid in this loop iteration. False if the arena is full. */
 bool group_mirrors_report(struct coordinator *c, struct arena *a,
                           struct mirror_report_coordinator_array *out);
+/* The same, but with only a few groups: those that have failed or have a conflict. */
+bool group_mirrors_report_problems(struct coordinator *c, struct arena *a,
+                                   struct mirror_report_coordinator_array *out);
 
 #endif

@@ -1,15 +1,20 @@
 /* The inside of group mirroring:
  *
- *   group_mirror.c          life, admission and reports
+ *   group_mirror.c          life, marks and admission
  *   group_mirror_listing.c  the periodic listing of the source's groups
  *   group_mirror_job.c      the requests for some groups' members and offsets
- *   group_mirror_store.c    clamping those offsets and writing them */
+ *   group_mirror_topics.c   which of the source's topics those offsets belong to
+ *   group_mirror_store.c    clamping the offsets and writing them
+ *   group_mirror_hold.c     offsets that wait for the records
+ *   group_mirror_watch.c    groups that go on at the source although they should not
+ *   group_mirror_report.c   the reports for the controllers */
 #ifndef FLOTILLA_BROKER_GROUP_GROUP_MIRROR_IMPL_H
 #define FLOTILLA_BROKER_GROUP_GROUP_MIRROR_IMPL_H
 
 #include "broker/group/coordinator_impl.h"
 #include "broker/group/group_mirror.h"
 #include "broker/metadata/cluster_mirrors.h"
+#include "common/base/feature_level.h"
 #include "common/kafka_client/client.h"
 
 enum {
@@ -17,6 +22,17 @@ enum {
     SOURCE_CALL_MS = 5000,
     /* A listing can lack a group while its coordinator moves, so one absence proves nothing. */
     ABSENT_LISTINGS = 12,
+};
+
+/* A group's last offsets at the source, compared with the local ones. */
+struct source_usage {
+    bool reads_promoted_topic;
+    /* Of the offsets that are no longer copied, although their topics are. */
+    uint32_t uncopied_n;
+    uint64_t digest;
+    bool is_ahead, differs;
+    int64_t moved_wall_ms;        /* when they were last seen to change; 0: never */
+    int64_t local_commit_wall_ms; /* the latest in the same partitions */
 };
 
 /* What this broker has seen of one group. It is only a cache: the ledger has the group's mark. */
@@ -27,11 +43,17 @@ struct mirrored_group {
     bool is_active;           /* the last listing gave a state that has members */
     uint32_t absent_listings; /* complete ones in a row, up to ABSENT_LISTINGS */
     uint64_t listing;         /* the last one that named it */
+    uint64_t listed_ms;
+    struct source_usage usage;
+    struct held_offsets *held; /* may be NULL */
+    bool has_release_failed;
+    int64_t current_ms; /* the copy has the offsets that the source had then; -1: unknown */
 
     uint32_t jobs;            /* that refer to it */
     bool has_urgent_job;      /* a takeover or a refresh is queued or runs */
     bool is_storing;          /* a job's writes are in flight */
     bool wants_takeover;      /* after the urgent job */
+    bool is_joining;          /* the last request for a takeover was not a commit */
     uint64_t wanted_ticket;   /* of the last refresh that a client asked for */
     uint64_t finished_ticket; /* of the last refresh that has ended */
     uint64_t stored_ticket;   /* of the newest offsets that were written */
@@ -47,7 +69,7 @@ struct mirrored_group {
     UT_hash_handle hh;
 };
 
-enum job_kind { JOB_PERIODIC, JOB_REFRESH, JOB_TAKEOVER };
+enum job_kind { JOB_PERIODIC, JOB_REFRESH, JOB_TAKEOVER, JOB_RELEASE /* of held offsets */ };
 
 struct job_queue {
     struct list waiting;
@@ -73,6 +95,9 @@ struct group_mirror {
     ARRAY_OF(int32_t)
     round_desks, covered_desks; /* led at the start of this and the last good round */
     int64_t covered_ms;         /* -1: no round has succeeded */
+    int64_t round_start_ms, covered_start_ms;
+    bool
+        has_caught_up; /* the controllers have reported a time up to which all records are copied */
 };
 
 struct group_mirrors {
@@ -97,11 +122,19 @@ static inline enum mirror_mark desk_mark(const struct desk *d, uint64_t mirror, 
     return mirror_marks_get(ledger_marks(d->ledger), mirror, id);
 }
 
+static inline bool has_feature_level_4(const struct group_mirror *m)
+{
+    return cluster_feature_level(mirror_opts(m)->cluster) >= FEATURE_LEVEL_4;
+}
+
 /* ---- group_mirror.c ---- */
 
 void group_mirror_unref(struct group_mirror *m);
 /* The mirror in the metadata; NULL once it is closed or deleted. */
 const struct stored_mirror *group_mirror_goal(const struct group_mirror *m);
+/* Afterwards every mirror in the metadata is open, and no other. */
+void group_mirrors_follow_metadata(struct group_mirrors *all);
+struct mirrored_group *mirrored_group_find(const struct group_mirror *m, struct slice id);
 /* Finds or adds the group. NULL if there are too many. */
 struct mirrored_group *mirrored_group_get(struct group_mirror *m, struct slice id);
 void mirrored_group_free(struct group_mirror *m, struct mirrored_group *g);
@@ -110,6 +143,12 @@ struct desk *group_mirror_copy_desk(const struct group_mirror *m, struct slice i
 /* Whether the group has no mark, and local clients have used it. */
 bool group_mirror_finds_local(const struct desk *d, const struct stored_mirror *goal,
                               struct slice id);
+/* Whether the mirror copies nothing into the group, and no client waits for the source. */
+bool group_mirror_is_released(const struct stored_mirror *goal, struct slice id);
+bool group_has_local_members(const struct desk *d, struct slice id);
+/* What to write for a new mark of the group. */
+struct mirror_mark_value group_mirror_mark_value(const struct desk *d, uint64_t mirror,
+                                                 struct slice id, enum mirror_mark mark);
 /* Writes or, with MIRROR_MARK_NONE, erases a mark without waiting for the result. */
 void group_mirror_write_mark(struct desk *d, uint64_t mirror, struct slice id,
                              enum mirror_mark mark);
@@ -120,14 +159,20 @@ void mirror_round_start(struct group_mirror *m);
 /* Remembers the first failure of the round. */
 void mirror_round_fail(struct group_mirror *m, const char *why);
 void mirror_round_end_if_done(struct group_mirror *m);
+/* Whether the last good round included this coordinator partition. */
+bool mirror_round_has_covered(const struct group_mirror *m, const struct desk *d);
 
 /* ---- group_mirror_job.c ---- */
+
+enum { OFFSET_DELETED = -1, NODE_UNKNOWN = -1 };
 
 struct source_offset {
     struct slice topic;
     int32_t partition;
-    int64_t offset;
+    int64_t offset; /* OFFSET_DELETED: only the copy has one */
     struct slice metadata;
+    bool has_topic;       /* the source had a topic of that name after it had returned the offset */
+    struct uuid topic_id; /* of that topic */
 };
 
 /* One group of a job. */
@@ -138,6 +183,8 @@ struct job_item {
     bool is_postponed; /* another job was writing the group */
     struct source_offset *offsets;
     uint32_t offsets_n;
+    uint64_t ticket;              /* of the job that fetched them */
+    int64_t asked_ms, fetched_ms; /* the source had them at some time between these */
     /* Anything but `copying` prevents a takeover. */
     enum mirror_group_state outcome;
     const char *detail;
@@ -150,7 +197,7 @@ struct mirror_job {
     struct list node;
     enum job_kind kind;
     bool is_share;
-    int32_t source_node; /* of a periodic job */
+    int32_t source_node; /* the coordinator; NODE_UNKNOWN: the only group's must be looked up */
     uint64_t ticket;
     bool is_running;
     struct arena arena, response_arena;
@@ -168,6 +215,7 @@ struct error_name {
 };
 struct error_name source_error_name(int16_t error_code);
 
+struct mirror_job *mirror_job_new(struct group_mirror *m, enum job_kind kind, bool is_share);
 struct mirror_job *mirror_job_queue(struct group_mirror *m, enum job_kind kind, int32_t source_node,
                                     bool is_share);
 void mirror_job_add(struct mirror_job *j, struct mirrored_group *g);
@@ -176,9 +224,37 @@ void mirror_jobs_serve(struct group_mirror *m, struct mirrored_group *g);
 /* Starts queued jobs, or drops them if the mirror is closed. */
 void mirror_jobs_run(struct group_mirror *m);
 void mirror_job_finish(struct mirror_job *j);
+void mirror_job_fail(struct mirror_job *j, const char *why);
 /* Sets the outcome, unless the item has already failed. */
 __attribute__((format(printf, 3, 4))) void
 job_item_hold(struct job_item *item, enum mirror_group_state outcome, const char *format, ...);
+
+/* ---- group_mirror_topics.c ---- */
+
+/* The local topic, if the mirror copies offsets into it. */
+const struct cluster_topic *group_mirror_topic(const struct group_mirror *m, struct slice name);
+/* Whether the offset belongs to the very topic of which `t` is a copy. */
+bool source_offset_is_of(const struct source_offset *o, const struct cluster_topic *t);
+/* Whether the group has offsets here that a deletion at the source would remove. */
+bool group_mirror_has_copies(const struct group_mirror *m, struct slice id);
+/* Completes the offsets that the job's last call has fetched, and goes on to mirror_job_store. */
+void mirror_job_identify_topics(struct mirror_job *j);
+
+/* ---- group_mirror_hold.c ---- */
+
+/* Keeps the item's offsets until their records are here, unless older ones are still waiting. */
+void held_offsets_keep(const struct job_item *item);
+void held_offsets_drop(struct mirrored_group *g);
+void held_offsets_release(struct group_mirror *m, int64_t copied_until_ms);
+
+/* ---- group_mirror_watch.c ---- */
+
+/* Whether a commit has taken this partition over, in a group whose other ones are copied. */
+bool group_mirror_partition_is_local(const struct job_item *item, const struct desk *d,
+                                     const struct source_offset *o);
+void source_usage_update(struct job_item *item);
+enum mirror_group_conflict source_usage_conflict(const struct group_mirror *m, const struct desk *d,
+                                                 const struct mirrored_group *g);
 
 /* ---- group_mirror_store.c ---- */
 

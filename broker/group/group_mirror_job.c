@@ -2,8 +2,9 @@
  *
  * 1. For a takeover, ask whether the group has members. Each type of group has its own request,
  *    and the others call it dead or unknown, so they are tried in turn.
- * 2. Fetch the stable offsets, or the start offsets of share groups.
- * 3. Store them (group_mirror_store.c).
+ * 2. Fetch the committed offsets, or the start offsets of share groups.
+ * 3. Find out which topics they belong to (group_mirror_topics.c).
+ * 4. Store them (group_mirror_store.c).
  *
  * Any error ends the job for that group. The next round or the client's next request starts another. */
 #include <stdarg.h>
@@ -62,7 +63,7 @@ void job_item_hold(struct job_item *item, enum mirror_group_state outcome, const
     item->detail = arena_text(&item->job->arena, slice_of_text(text));
 }
 
-static void fail_job(struct mirror_job *j, const char *why)
+void mirror_job_fail(struct mirror_job *j, const char *why)
 {
     for (size_t i = 0; i < j->items.n; i++)
         job_item_hold(&j->items.at[i], MIRROR_GROUP_STATE_FAILED, "%s", why);
@@ -79,8 +80,8 @@ static void fail_item(struct job_item *item, const char *request, int16_t error_
 static void call_source(struct mirror_job *j, struct kafka_call call)
 {
     j->call = call;
-    j->call.to = j->kind == JOB_PERIODIC ? kafka_broker(j->source_node)
-                                         : kafka_coordinator(j->items.at[0].group->id);
+    j->call.to = j->source_node != NODE_UNKNOWN ? kafka_broker(j->source_node)
+                                                : kafka_coordinator(j->items.at[0].group->id);
     j->call.timeout_ms = SOURCE_CALL_MS;
     j->call.response_arena = &j->response_arena;
     kafka_call_start(j->mirror->client, &j->call);
@@ -123,6 +124,7 @@ static bool begin_offsets(struct job_item *item, const char *request, int16_t er
         return false;
     }
     item->has_offsets = true;
+    item->fetched_ms = (int64_t)env_now_ms(mirror_opts(item->job->mirror)->env);
     item->offsets = arena_array(&item->job->arena, n, sizeof *item->offsets);
     return error_code == KAFKA_NONE;
 }
@@ -137,8 +139,10 @@ static void take_committed(struct job_item *item, int16_t error_code,
         for (uint32_t k = 0; k < topics->at[i].partitions.n; k++) {
             const struct offset_fetch_partition_result *p = &topics->at[i].partitions.at[k];
             take_offset(item,
-                        (struct source_offset){ topics->at[i].name, p->partition_index,
-                                                p->committed_offset, p->metadata },
+                        (struct source_offset){ .topic = topics->at[i].name,
+                                                .partition = p->partition_index,
+                                                .offset = p->committed_offset,
+                                                .metadata = p->metadata },
                         p->error_code);
         }
     }
@@ -155,8 +159,9 @@ static void take_start_offsets(struct job_item *item,
             const struct describe_share_group_offsets_partition_result *p =
                 &g->topics.at[i].partitions.at[k];
             take_offset(item,
-                        (struct source_offset){ g->topics.at[i].name, p->index, p->start_offset,
-                                                SLICE_NULL },
+                        (struct source_offset){ .topic = g->topics.at[i].name,
+                                                .partition = p->index,
+                                                .offset = p->start_offset },
                         p->error_code);
         }
     }
@@ -190,17 +195,17 @@ static void fail_jobs_for_node(struct group_mirror *m, int32_t node, const char 
         list_push_back(&failed, it);
     }
     for (struct list *it; (it = list_pop_front(&failed)) != NULL;)
-        fail_job(LIST_ENTRY(it, struct mirror_job, node), why);
+        mirror_job_fail(LIST_ENTRY(it, struct mirror_job, node), why);
 }
 
 static void on_offsets(struct kafka_call *call, enum status result, void *response)
 {
     struct mirror_job *j = CONTAINER_OF(call, struct mirror_job, call);
     if (result != STATUS_OK) {
-        if (j->kind == JOB_PERIODIC && result != STATUS_TOO_BIG &&
+        if (j->kind == JOB_PERIODIC && result != STATUS_TOO_BIG && result != STATUS_DENIED &&
             result != STATUS_UNSUPPORTED_VERSION)
             fail_jobs_for_node(j->mirror, j->source_node, call->err.text);
-        fail_job(j, call->err.text);
+        mirror_job_fail(j, call->err.text);
         return;
     }
     take_response(j, response);
@@ -208,7 +213,7 @@ static void on_offsets(struct kafka_call *call, enum status result, void *respon
         if (!j->items.at[i].has_offsets)
             job_item_hold(&j->items.at[i], MIRROR_GROUP_STATE_FAILED,
                           "the source's response lacks the group");
-    mirror_job_store(j);
+    mirror_job_identify_topics(j);
 }
 
 static const void *build_offset_fetch(struct kafka_call *call, int16_t version, struct arena *a)
@@ -216,7 +221,8 @@ static const void *build_offset_fetch(struct kafka_call *call, int16_t version, 
     struct mirror_job *j = CONTAINER_OF(call, struct mirror_job, call);
     struct offset_fetch_request *q = arena_alloc(a, sizeof *q);
     offset_fetch_request_init(q);
-    q->require_stable = version >= STABLE_FROM_VERSION;
+    /* A busy transactional group is hardly ever stable, so a round takes its last committed offsets. */
+    q->require_stable = version >= STABLE_FROM_VERSION && j->kind != JOB_PERIODIC;
     if (version < BATCHES_FROM_VERSION) {
         q->group_id = j->items.at[0].group->id;
         q->topics.is_null = true;
@@ -246,6 +252,10 @@ static const void *build_share_offsets(struct kafka_call *call, int16_t version,
 static void fetch_offsets(struct mirror_job *j)
 {
     j->ticket = ++j->mirror->all->tickets;
+    for (size_t i = 0; i < j->items.n; i++) {
+        j->items.at[i].ticket = j->ticket;
+        j->items.at[i].asked_ms = (int64_t)env_now_ms(mirror_opts(j->mirror)->env);
+    }
     if (j->is_share)
         call_source(j, (struct kafka_call){ .api_key = API_DESCRIBE_SHARE_GROUP_OFFSETS,
                                             .build = build_share_offsets,
@@ -331,12 +341,12 @@ static void on_described(struct kafka_call *call, enum status result, void *resp
         return;
     }
     if (result != STATUS_OK) {
-        fail_job(j, call->err.text);
+        mirror_job_fail(j, call->err.text);
         return;
     }
     struct description d = description_of(call->api_key, response, item->group->id);
     if (!d.is_about_group) {
-        fail_job(j, "the source's response lacks the group");
+        mirror_job_fail(j, "the source's response lacks the group");
     } else if (is_of_another_type(&d)) {
         describe_next(j);
     } else if (d.error_code != KAFKA_NONE) {
@@ -349,6 +359,7 @@ static void on_described(struct kafka_call *call, enum status result, void *resp
         mirror_job_finish(j);
     } else {
         item->group->source_members = 0;
+        item->group->is_active = false;
         j->is_found = true;
         j->is_share = call->api_key == API_SHARE_GROUP_DESCRIBE;
         fetch_offsets(j);
@@ -381,19 +392,26 @@ static struct job_queue *queue_of(struct group_mirror *m, enum job_kind kind)
     return kind == JOB_PERIODIC ? &m->periodic : &m->urgent;
 }
 
-struct mirror_job *mirror_job_queue(struct group_mirror *m, enum job_kind kind, int32_t source_node,
-                                    bool is_share)
+struct mirror_job *mirror_job_new(struct group_mirror *m, enum job_kind kind, bool is_share)
 {
     struct mirror_job *j = calloc(1, sizeof *j);
     ASSERT(j != NULL);
     *j = (struct mirror_job){
-        .mirror = m, .kind = kind, .source_node = source_node, .is_share = is_share
+        .mirror = m, .kind = kind, .source_node = NODE_UNKNOWN, .is_share = is_share
     };
     arena_init(&j->response_arena, RESPONSE_ARENA_BYTES);
     arena_init(&j->arena, SIZE_MAX); /* in proportion to the response */
     list_init(&j->node);
-    list_push_back(&queue_of(m, kind)->waiting, &j->node);
     m->references++;
+    return j;
+}
+
+struct mirror_job *mirror_job_queue(struct group_mirror *m, enum job_kind kind, int32_t source_node,
+                                    bool is_share)
+{
+    struct mirror_job *j = mirror_job_new(m, kind, is_share);
+    j->source_node = source_node;
+    list_push_back(&queue_of(m, kind)->waiting, &j->node);
     return j;
 }
 
@@ -414,7 +432,7 @@ static void queue_urgent_job(struct group_mirror *m, struct mirrored_group *g)
         g->next_takeover_ms = UINT64_MAX;
     }
     g->has_urgent_job = true;
-    mirror_job_add(mirror_job_queue(m, kind, -1, g->is_share), g);
+    mirror_job_add(mirror_job_queue(m, kind, NODE_UNKNOWN, g->is_share), g);
 }
 
 void mirror_jobs_serve(struct group_mirror *m, struct mirrored_group *g)
@@ -447,6 +465,9 @@ static void publish_outcome(const struct mirror_job *j, const struct job_item *i
     } else if (now_ms < g->client_waits_until_ms) {
         return; /* the operator needs to see what the client waits for */
     }
+    /* While offsets are held, only their release shows whether they can be stored. */
+    if (j->kind == JOB_RELEASE) g->has_release_failed = item->outcome == MIRROR_GROUP_STATE_FAILED;
+    if (j->kind == JOB_PERIODIC && g->held != NULL && g->has_release_failed) return;
     g->state = item->outcome;
     free(g->detail);
     g->detail = item->detail != NULL ? strdup(item->detail) : NULL;
@@ -469,7 +490,7 @@ static void job_end(struct mirror_job *j)
     struct mirrored_group *first = j->items.at[0].group;
     for (size_t i = 0; i < j->items.n; i++) publish_outcome(j, &j->items.at[i]);
     if (j->kind == JOB_REFRESH && !j->items.at[0].is_postponed) first->finished_ticket = j->ticket;
-    if (j->kind != JOB_PERIODIC) {
+    if (j->kind == JOB_REFRESH || j->kind == JOB_TAKEOVER) {
         first->has_urgent_job = false;
         queue_urgent_job(j->mirror, first);
     }

@@ -4,7 +4,8 @@
  * 2. Send ListGroups to each. The broker that lists a group is its coordinator, so the round needs
  *    no FindCoordinator.
  * 3. Queue periodic jobs for the listed groups, in batches.
- * 4. If every broker has responded, count an absence for each marked group that was not listed.
+ * 4. If every broker has responded, count an absence for each marked group that was not listed. A
+ *    listing also omits denied groups, so only the group's coordinator can confirm a deletion.
  *
  * After a failure the round copies what it can, reports the error and concludes nothing. */
 #include <stdlib.h>
@@ -50,16 +51,24 @@ void mirror_round_end_if_done(struct group_mirror *m)
     const struct stored_mirror *goal = group_mirror_goal(m);
     bool has_failed = m->round_error.text[0] != '\0';
     m->is_in_round = false;
-    if (has_failed && goal != NULL && m->last_error.text[0] == '\0')
+    if (has_failed && goal != NULL && !goal->are_groups_released && m->last_error.text[0] == '\0')
         TRACE_WARN(mirror_opts(m)->env->trace,
                    "cannot copy all group offsets from the source mirror=%.*s error=\"%s\"",
                    (int)goal->name.n, (const char *)goal->name.at, m->round_error.text);
     m->last_error = m->round_error;
     if (has_failed) return;
     m->covered_ms = (int64_t)env_now_ms(mirror_opts(m)->env);
+    m->covered_start_ms = m->round_start_ms;
     m->covered_desks.n = 0;
     for (size_t i = 0; i < m->round_desks.n; i++)
         ARRAY_APPEND(&m->covered_desks, m->round_desks.at[i]);
+}
+
+bool mirror_round_has_covered(const struct group_mirror *m, const struct desk *d)
+{
+    for (size_t i = 0; i < m->covered_desks.n; i++)
+        if (m->covered_desks.at[i] == d->shard.number) return true;
+    return false;
 }
 
 /* A mark is needed while either cluster has the group. */
@@ -82,9 +91,14 @@ static void conclude(struct group_mirror *m)
         g->is_active = false;
         if (g->absent_listings < ABSENT_LISTINGS) g->absent_listings++;
         if (g->absent_listings == ABSENT_LISTINGS) g->is_listed = false;
+        if (group_mirror_has_copies(m, g->id))
+            mirror_job_add(mirror_job_queue(m, JOB_PERIODIC, NODE_UNKNOWN, false), g);
+        else if (env_now_ms(mirror_opts(m)->env) >= g->client_waits_until_ms)
+            g->state = MIRROR_GROUP_STATE_COPYING; /* no later job would clear a failure */
     }
     for (struct desk *d = NULL; (d = coordinator_next_desk(m->all->coordinator, d)) != NULL;)
         if (!coordinator_writes_in_doubt(&d->shard)) count_absences(m, d);
+    mirror_jobs_run(m);
 }
 
 static void listing_end(struct listing *l)
@@ -109,7 +123,7 @@ static bool is_word(struct slice text, const char *word)
     return text.n == strlen(word) && strncasecmp((const char *)text.at, word, text.n) == 0;
 }
 
-/* Returns the group if it is to be copied. */
+/* Returns the group if it is to be copied or watched. */
 static struct mirrored_group *note_group(struct listing *l, const struct stored_mirror *goal,
                                          const struct list_groups_group *row)
 {
@@ -123,6 +137,10 @@ static struct mirrored_group *note_group(struct listing *l, const struct stored_
     if (g == NULL) listing_fail(l, "a broker copies at most 100,000 groups: select fewer");
     if (g == NULL || g->listing == m->listings) return NULL;
     g->listing = m->listings;
+    g->listed_ms = env_now_ms(mirror_opts(m)->env);
+    if (!g->is_listed && mirror_round_has_covered(m, d) &&
+        desk_mark(d, m->since_version, g->id) == MIRROR_MARK_NONE)
+        g->current_ms = m->covered_start_ms; /* the group did not exist then */
     g->is_listed = true;
     g->absent_listings = 0;
     g->is_share = is_word(row->group_type, SHARE_PROTOCOL_TYPE) ||
@@ -133,7 +151,7 @@ static struct mirrored_group *note_group(struct listing *l, const struct stored_
         g->source_members = row->group_state.n > 0 && !g->is_active ? 0 : -1;
     if (group_mirror_finds_local(d, goal, g->id))
         group_mirror_write_mark(d, m->since_version, g->id, MIRROR_MARK_LOCAL);
-    return group_mirror_copy_desk(m, g->id) != NULL ? g : NULL;
+    return g;
 }
 
 static void queue_jobs(struct listing *l, int32_t node, const struct list_groups_group_array *rows)
@@ -204,6 +222,7 @@ void mirror_round_start(struct group_mirror *m)
     m->listings++;
     m->references++;
     m->next_round_ms = env_now_ms(mirror_opts(m)->env) + ROUND_MS;
+    m->round_start_ms = (int64_t)env_now_ms(mirror_opts(m)->env);
     m->round_error.text[0] = '\0';
     m->round_desks.n = 0;
     for (struct desk *d = NULL; (d = coordinator_next_desk(m->all->coordinator, d)) != NULL;)

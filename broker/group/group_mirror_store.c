@@ -1,7 +1,8 @@
 /* Stores the offsets that a job has fetched:
  *
  * 1. Ask the leaders for the local ends, but only of partitions in which an offset has advanced.
- * 2. Clamp each offset, and write those that changed, with the mark COPYING in every write.
+ * 2. Clamp each offset, and write those that changed, with the group's mark in every write. A round
+ *    leaves advances and deletions for later (group_mirror_hold.c).
  * 3. For a share group, reset its start offsets instead, after the mark has committed.
  * 4. For a takeover in which nothing was clamped or has failed, write the mark that ends the copying.
  *
@@ -43,7 +44,9 @@ struct item_store {
     struct job_item *item;
     struct source_offset *changed; /* clamped */
     uint32_t changed_n;
-    size_t writes; /* in flight */
+    bool has_held;    /* some change waits for the records */
+    bool has_omitted; /* some offset is not stored, because its partition's end is unknown */
+    size_t writes;    /* in flight */
     void (*next_step)(struct job_item *item, struct desk *d);
     struct share_offsets_change share;
     uint64_t share_digest;
@@ -53,20 +56,12 @@ static void store_items(struct mirror_job *j);
 
 /* ---- which offsets are copied ---- */
 
-/* The local topic, if the mirror copies offsets into it. */
-static const struct cluster_topic *mirror_topic(const struct cluster *c,
-                                                const struct stored_mirror *goal, struct slice name)
-{
-    const struct cluster_topic *t = cluster_topic_by_name(c, name);
-    if (t == NULL || t->mirror == NULL || !slice_equal(t->mirror->mirror, goal->name)) return NULL;
-    return t->mirror->is_failover || t->mirror->is_source_deleted ? NULL : t;
-}
-
 /* Whether the controllers have yet to create the partition. */
-static bool is_still_to_come(const struct cluster *c, const struct stored_mirror *goal,
-                             const struct source_offset *o)
+static bool is_still_to_come(const struct group_mirror *m, const struct source_offset *o)
 {
-    const struct cluster_topic *t = mirror_topic(c, goal, o->topic);
+    const struct cluster *c = mirror_opts(m)->cluster;
+    const struct stored_mirror *goal = group_mirror_goal(m);
+    const struct cluster_topic *t = group_mirror_topic(m, o->topic);
     if (t != NULL) return o->partition >= 0 && t->mirror->phase < MIRROR_PHASE_ENDING;
     if (cluster_topic_by_name(c, o->topic) != NULL || goal->phase >= MIRROR_PHASE_ENDING ||
         !mirror_selects_topic(&goal->selection, o->topic) ||
@@ -102,6 +97,17 @@ static uint64_t digest_add(uint64_t digest, const struct cluster_topic *t, int32
     return digest + ((x ^ (x >> 29)) << 1);
 }
 enum { DIGEST_EMPTY = 1 };
+
+/* Before the mirror has first caught up, a group without offsets would be worse off: by default, its
+ * consumers start at the end. */
+static bool must_wait_for_records(const struct mirror_job *j, const struct ledger_offset *stored,
+                                  const struct source_offset *o)
+{
+    if (j->kind != JOB_PERIODIC || group_mirror_goal(j->mirror)->phase >= MIRROR_PHASE_ENDING)
+        return false;
+    if (stored != NULL && o->offset != OFFSET_DELETED && o->offset <= stored->offset) return false;
+    return j->mirror->has_caught_up || (stored != NULL && stored->is_copy);
+}
 
 /* ---- local ends ---- */
 
@@ -149,9 +155,10 @@ static void ask_ends(struct job_item *item)
     const struct ledger_group *g = ledger_group(d->ledger, item->group->id);
     for (uint32_t i = 0; i < item->offsets_n; i++) {
         const struct source_offset *o = &item->offsets[i];
-        const struct cluster_topic *t = mirror_topic(mirror_opts(m)->cluster, goal, o->topic);
+        const struct cluster_topic *t = group_mirror_topic(m, o->topic);
         if (t == NULL || cluster_partition(t, o->partition) == NULL) continue;
         const struct ledger_offset *stored = stored_offset(g, t, o);
+        if (must_wait_for_records(item->job, stored, o)) continue;
         if (stored == NULL || stored->offset < wanted_offset(t, o) || goal->is_reverse)
             ask_end(item->job, t, o->partition);
     }
@@ -172,10 +179,12 @@ static int64_t known_end(const struct mirror_job *j, const struct cluster_topic 
 
 /* Offsets are also written again halfway through their retention, so that those of a released group
  * do not expire at once. */
-static bool is_current(const struct coordinator_opts *opts, const struct ledger_offset *stored,
+static bool is_current(const struct group_mirror *m, const struct ledger_offset *stored,
                        const struct source_offset *o)
 {
+    const struct coordinator_opts *opts = mirror_opts(m);
     return stored != NULL && stored->offset == o->offset && stored->leader_epoch == -1 &&
+           (stored->is_copy || !has_feature_level_4(m)) &&
            slice_equal(stored->metadata, o->metadata) &&
            env_wall_ms(opts->env) - stored->commit_ms < opts->offsets_retention_ms / 2;
 }
@@ -190,42 +199,67 @@ static void hold_for_records(struct job_item *item, const struct source_offset *
                   o->partition, why);
 }
 
-static void plan_offset(struct job_item *item, const struct stored_mirror *goal,
-                        const struct ledger_group *g, struct source_offset o)
+/* The topic that gets the offset, or NULL. */
+static const struct cluster_topic *destination_of(struct job_item *item,
+                                                  const struct source_offset *o)
 {
-    const struct coordinator_opts *opts = mirror_opts(item->job->mirror);
-    const struct cluster_topic *t = mirror_topic(opts->cluster, goal, o.topic);
+    const struct group_mirror *m = item->job->mirror;
+    const struct cluster_topic *t = group_mirror_topic(m, o->topic);
+    bool exists = t != NULL && cluster_partition(t, o->partition) != NULL;
+    if (exists && source_offset_is_of(o, t)) return t;
+    if (o->offset != OFFSET_DELETED && is_still_to_come(m, o))
+        hold_for_records(item, o,
+                         exists ? "the source no longer reports the topic that was copied"
+                                : "the mirror has not created that partition");
+    return NULL;
+}
+
+static void plan_offset(struct job_item *item, const struct ledger_group *g, struct source_offset o)
+{
+    const struct cluster_topic *t = destination_of(item, &o);
     struct item_store *s = item->store;
-    if (t == NULL || cluster_partition(t, o.partition) == NULL) {
-        if (is_still_to_come(opts->cluster, goal, &o))
-            hold_for_records(item, &o, "the mirror has not created that partition");
+    if (t == NULL) return;
+    const struct ledger_offset *stored = stored_offset(g, t, &o);
+    if (o.offset == OFFSET_DELETED && stored == NULL) return;
+    if (must_wait_for_records(item->job, stored, &o)) {
+        s->has_held = true;
+        item->group->offsets += stored != NULL || item->job->is_share;
         return;
     }
-    const struct ledger_offset *stored = stored_offset(g, t, &o);
+    if (o.offset == OFFSET_DELETED) {
+        s->changed[s->changed_n++] = o;
+        return;
+    }
     int64_t wanted = wanted_offset(t, &o), end = known_end(item->job, t, stored, o.partition);
     if (end < wanted)
         hold_for_records(item, &o,
                          end < 0 ? "the local leader has not responded"
                                  : "the copy has not reached it");
+    s->has_omitted |= end < 0;
     if (end < 0) return;
     o.offset = wanted < end ? wanted : end;
     if (o.metadata.n == 0 || o.metadata.n > METADATA_BYTES_MAX) o.metadata = slice_of("", 0);
     item->group->offsets++;
     s->share_digest = digest_add(s->share_digest, t, o.partition, o.offset);
-    if (!is_current(opts, stored, &o)) s->changed[s->changed_n++] = o;
+    if (!is_current(item->job->mirror, stored, &o)) s->changed[s->changed_n++] = o;
 }
 
 static void plan(struct job_item *item, const struct desk *d)
 {
     struct mirror_job *j = item->job;
     struct item_store *s = item->store = arena_alloc(&j->arena, sizeof *s);
-    const struct stored_mirror *goal = group_mirror_goal(j->mirror);
     const struct ledger_group *g = ledger_group(d->ledger, item->group->id);
     s->item = item;
     s->changed = arena_array(&j->arena, item->offsets_n, sizeof *s->changed);
     s->share_digest = DIGEST_EMPTY;
     item->group->offsets = item->group->clamped_offsets = 0;
-    for (uint32_t i = 0; i < item->offsets_n; i++) plan_offset(item, goal, g, item->offsets[i]);
+    for (uint32_t i = 0; i < item->offsets_n; i++) {
+        if (group_mirror_partition_is_local(item, d, &item->offsets[i]))
+            item->group->offsets++;
+        else
+            plan_offset(item, g, item->offsets[i]);
+    }
+    s->has_held |= j->kind == JOB_PERIODIC && item->group->clamped_offsets > 0;
     if (j->is_share && s->share_digest == item->group->share_digest && j->kind != JOB_TAKEOVER &&
         share_group_has_id(d, item->group->id))
         s->changed_n = 0;
@@ -287,7 +321,8 @@ static void write_marked(struct job_item *item, struct desk *d, enum mirror_mark
     struct slice id = item->group->id;
     struct item_write *w = arena_alloc(&item->job->arena, sizeof *w);
     struct offset_commit_value values[RECORDS_PER_WRITE];
-    struct mirror_mark_value value = { .mark = mark };
+    struct mirror_mark_value value =
+        group_mirror_mark_value(d, item->job->mirror->since_version, id, mark);
     struct stored records[1 + RECORDS_PER_WRITE];
     records[0] = (struct stored){ { COORDINATOR_KEY_MIRROR_MARK,
                                     .mirror_mark = { id, item->job->mirror->since_version } },
@@ -302,10 +337,11 @@ static void write_marked(struct job_item *item, struct desk *d, enum mirror_mark
             .commit_timestamp_ms = env_wall_ms(opts->env),
             .expire_timestamp_ms = -1,
             .topic_id = cluster_topic_by_name(opts->cluster, o->topic)->topic_id,
+            .is_copy = has_feature_level_4(item->job->mirror),
         };
         records[1 + i] = (struct stored){ { COORDINATOR_KEY_OFFSET_COMMIT,
                                             .offset_commit = { id, o->topic, o->partition } },
-                                          &values[i] };
+                                          o->offset != OFFSET_DELETED ? &values[i] : NULL };
     }
     *w = (struct item_write){ .write.cb = on_written, .item = item };
     item->store->writes++;
@@ -322,19 +358,39 @@ static void log_takeover(const struct job_item *item)
                item->group->offsets);
 }
 
+/* A release is as current as it can be, even if the source's group has committed beyond a log's end. */
+static void note_stored(const struct job_item *item)
+{
+    struct mirrored_group *g = item->group;
+    bool is_complete =
+        item->outcome == MIRROR_GROUP_STATE_COPYING || item->job->kind == JOB_RELEASE;
+    if (!is_complete || item->store->has_held || item->store->has_omitted) return;
+    if (!g->usage.is_ahead && item->asked_ms > g->current_ms) g->current_ms = item->asked_ms;
+    if (item->job->kind != JOB_RELEASE) held_offsets_drop(g);
+}
+
+/* Consumers that do not join a group move one by one, each with its own partitions. */
+static enum mirror_mark mark_after_takeover(const struct job_item *item)
+{
+    bool is_whole =
+        item->group->is_joining || item->job->is_share || !has_feature_level_4(item->job->mirror);
+    return is_whole ? MIRROR_MARK_TAKEN_OVER : MIRROR_MARK_BY_PARTITION;
+}
+
 static void end_copying(struct job_item *item, struct desk *d)
 {
     struct mirror_job *j = item->job;
+    note_stored(item);
     if (j->kind != JOB_TAKEOVER || item->outcome != MIRROR_GROUP_STATE_COPYING) {
         item_done(item);
         return;
     }
     bool is_from_source =
         j->is_found || item->offsets_n > 0 ||
-        desk_mark(d, j->mirror->since_version, item->group->id) == MIRROR_MARK_COPYING;
+        desk_mark(d, j->mirror->since_version, item->group->id) != MIRROR_MARK_NONE;
     if (is_from_source) log_takeover(item);
     item->store->next_step = NULL;
-    write_marked(item, d, is_from_source ? MIRROR_MARK_TAKEN_OVER : MIRROR_MARK_LOCAL, NULL, 0);
+    write_marked(item, d, is_from_source ? mark_after_takeover(item) : MIRROR_MARK_LOCAL, NULL, 0);
 }
 
 /* A reset that a partition has not confirmed is stored, and no member reads it before then. */
@@ -378,9 +434,12 @@ static void write_changes(struct job_item *item, struct desk *d)
         fail_to_store(item, KAFKA_GROUP_ID_NOT_FOUND);
         item_done(item);
     } else {
+        enum mirror_mark mark = desk_mark(d, item->job->mirror->since_version, item->group->id);
+        if (mark == MIRROR_MARK_NONE) mark = MIRROR_MARK_COPYING;
+        ASSERT(mark == MIRROR_MARK_COPYING || mark == MIRROR_MARK_BY_PARTITION);
         for (uint32_t i = 0; i < s->changed_n; i += RECORDS_PER_WRITE) {
             uint32_t left = s->changed_n - i;
-            write_marked(item, d, MIRROR_MARK_COPYING, s->changed + i,
+            write_marked(item, d, mark, s->changed + i,
                          left < RECORDS_PER_WRITE ? left : RECORDS_PER_WRITE);
         }
     }
@@ -393,13 +452,15 @@ static void store_items(struct mirror_job *j)
         struct job_item *item = &j->items.at[i];
         struct mirrored_group *g = item->group;
         struct desk *d = item->has_offsets ? writable_desk(item) : NULL;
-        if (d == NULL || j->ticket < g->stored_ticket) continue;
+        if (d == NULL || item->ticket < g->stored_ticket) continue;
         item->is_postponed = g->is_storing || coordinator_writes_concern(&d->shard, g->id);
         if (item->is_postponed) continue;
-        g->stored_ticket = j->ticket;
         g->is_storing = true;
         j->waiting++;
         plan(item, d);
+        if (!item->store->has_held || item->store->changed_n > 0) g->stored_ticket = item->ticket;
+        if (item->store->has_held && item->outcome != MIRROR_GROUP_STATE_FAILED)
+            held_offsets_keep(item);
         write_changes(item, d);
     }
     release_job(j);

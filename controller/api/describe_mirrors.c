@@ -2,6 +2,7 @@
 #include "controller/api/mirror_requests.h"
 
 #include "controller/api/access_change.h"
+#include "controller/state/query_mirrors.h"
 #include "proto/status_code.h"
 
 enum { REPORTS_WAIT_MS = 1000 };
@@ -13,34 +14,48 @@ struct description {
 };
 
 static void respond(struct admin_call *take_c, enum status status, struct slice text,
-                    struct describe_mirrors_mirror_array mirrors)
+                    struct describe_mirrors_response a)
 {
     int32_t operations = request_cluster_authorized_operations(take_c->request);
-    for (uint32_t i = 0; i < mirrors.n; i++)
-        mirrors.at[i].may_alter = (operations & 1 << ACL_OP_ALTER) != 0;
-    struct describe_mirrors_response a = { .error_code = status_code(status),
-                                           .error_message = text,
-                                           .leader_id = controller_leader(take_c->controller),
-                                           .mirrors = mirrors };
+    for (uint32_t i = 0; i < a.mirrors.n; i++)
+        a.mirrors.at[i].may_alter = (operations & 1 << ACL_OP_ALTER) != 0;
+    a.error_code = status_code(status);
+    a.error_message = text;
+    a.leader_id = controller_leader(take_c->controller);
     request_count_error(take_c->request, a.error_code);
     ADMIN_RESPOND(take_c, describe_mirrors, &a);
 }
 
 static void fail(struct admin_call *take_c, enum status status, struct slice text)
 {
-    respond(take_c, status, text, (struct describe_mirrors_mirror_array){ 0 });
+    respond(take_c, status, text, (struct describe_mirrors_response){ 0 });
+}
+
+static bool describe_origins(struct admin_call *c, struct describe_mirrors_origin_array *out)
+{
+    struct mirror_topic_rows rows;
+    if (query_mirror_topics(metadata_group_store(c->controller->metadata), c->arena, MIRROR_DELETED,
+                            &rows) != STATUS_OK ||
+        !describe_mirrors_origin_array_init(out, c->arena, (uint32_t)rows.n))
+        return false;
+    for (size_t i = 0; i < rows.n; i++)
+        out->at[i] = (struct describe_mirrors_origin){ .name = slice_of_text(rows.at[i].name),
+                                                       .topic_id = rows.at[i].topic_id,
+                                                       .copy = rows.at[i].stored };
+    return true;
 }
 
 static void describe(struct admin_call *take_c)
 {
     const struct describe_mirrors_request *q = ADMIN_DECODED(take_c, describe_mirrors);
-    struct describe_mirrors_mirror_array mirrors;
-    if (!mirroring_describe(take_c->controller->mirroring, q, take_c->arena, &mirrors))
+    struct describe_mirrors_response a = { 0 };
+    if (!mirroring_describe(take_c->controller->mirroring, q, take_c->arena, &a.mirrors) ||
+        (q->wants_origins && !describe_origins(take_c, &a.origins)))
         fail(take_c, STATUS_NO_MEMORY, admin_out_of_memory().text);
-    else if (!slice_is_null(q->name) && mirrors.n == 0)
+    else if (!slice_is_null(q->name) && a.mirrors.n == 0)
         fail(take_c, STATUS_NOT_FOUND, slice_of_text("The mirror does not exist."));
     else
-        respond(take_c, STATUS_OK, SLICE_NULL, mirrors);
+        respond(take_c, STATUS_OK, SLICE_NULL, a);
 }
 
 static bool has_reports(struct wait *w)

@@ -5,7 +5,7 @@
 #include "common/security/acl.h"
 #include "common/security/mirror_access.h"
 
-static bool has_acl(const struct stored_acl_array *rows, const struct stored_acl *row)
+bool access_plan_has_acl(const struct stored_acl_array *rows, const struct stored_acl *row)
 {
     return rows->n > 0 && bsearch(row, rows->at, rows->n, sizeof *row, stored_acl_compare) != NULL;
 }
@@ -65,6 +65,26 @@ static bool applies_to_any(const struct stored_acl *row, const struct mirror_top
     return slice_equal(name, row->resource_name);
 }
 
+bool access_plan_keeps_acl(const struct stored_mirror *mirror, const struct source_losses *l,
+                           const struct stored_acl *row)
+{
+    if (!slice_equal(row->mirror, mirror->name) ||
+        !mirror_selects_acl(&mirror->selection, row->resource_type, row->pattern_type,
+                            row->resource_name))
+        return false;
+    return source_is_emptied(l) ||
+           (row->resource_type == ACL_RESOURCE_TOPIC && applies_to_any(row, &l->lost) &&
+            !applies_to_any(row, &l->present));
+}
+
+bool access_plan_allows_more(const struct mirror_topic_rows *topics,
+                             const struct stored_acl_array *source, const struct stored_acl *row)
+{
+    return row->mirror.n == 0 && row->permission == ACL_PERMISSION_ALLOW &&
+           row->resource_type == ACL_RESOURCE_TOPIC && !access_plan_has_acl(source, row) &&
+           (slice_equal_text(row->resource_name, ACL_WILDCARD) || applies_to_any(row, topics));
+}
+
 struct acl_planning {
     const struct stored_mirror *mirror;
     const struct mirror_topic_rows *topics;
@@ -86,13 +106,13 @@ static void plan_acl_pass(const struct acl_planning *p, enum acl_permission crea
     for (uint32_t i = 0; i < p->source->n && has_room(deletions->n, creations->n); i++) {
         struct stored_acl row = p->source->at[i];
         row.mirror = p->mirror->name;
-        if (row.permission == (int8_t)created && !has_acl(p->local, &row))
+        if (row.permission == (int8_t)created && !access_plan_has_acl(p->local, &row))
             creations->at[creations->n++] = row;
     }
     for (uint32_t i = 0; i < p->local->n && has_room(deletions->n, creations->n); i++) {
         struct stored_acl row = p->local->at[i];
         if (row.permission == (int8_t)created || !slice_equal(row.mirror, p->mirror->name) ||
-            has_acl(p->source, &row))
+            access_plan_has_acl(p->source, &row))
             continue;
         if (should_outlive_mark(p, &row)) {
             row.mirror = slice_of_text("");

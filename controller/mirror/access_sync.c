@@ -4,6 +4,9 @@
  * 2. Do the same for its quotas.
  * 3. If anything was changed, start again, because one command holds only so many changes.
  *
+ * Before it deletes rules, it asks for the source's topics and plans again. Rules that have vanished
+ * together with their topics stay (access_plan.h).
+ *
  * A listing that fails or is denied changes nothing and leaves a note. If the source did not respond,
  * the round is repeated after five seconds. */
 #include "controller/mirror/mirror_watch.h"
@@ -14,17 +17,22 @@
 #include "common/security/access_rows.h"
 #include "common/security/mirror_access.h"
 #include "controller/mirror/access_plan.h"
+#include "controller/mirror/topic_plan.h"
 #include "proto/gen/api.h"
 #include "proto/kafka_error.h"
+#include "proto/mirror_selection.h"
 
 struct access_sync {
     struct mirror_watch *watch;
     bool is_running, is_proposing;
     uint64_t started_ms, due_ms;
     /* Of the running round. */
-    bool has_changed, is_incomplete;
+    bool has_changed, is_incomplete, has_kept_rules;
+    struct stored_acl_array acls; /* of the source */
+    struct kafka_refresh refresh;
     struct text_list notes;
     struct arena arena;
+    struct arena topics_arena; /* the limits on topics and ACLs bound it */
     struct describe_acls_request acls_request;
     struct describe_client_quotas_request quotas_request;
     struct kafka_call call;
@@ -40,6 +48,7 @@ struct access_sync *access_sync_new(struct mirror_watch *w)
     ASSERT(s != NULL);
     s->watch = w;
     arena_init(&s->arena, 2 * LIMIT_REQUEST_ARENA_BYTES);
+    arena_init(&s->topics_arena, SIZE_MAX);
     return s;
 }
 
@@ -48,6 +57,7 @@ void access_sync_free(struct access_sync *s)
     if (s->is_proposing) command_forget(&s->op);
     text_list_clear(&s->notes);
     arena_close(&s->arena);
+    arena_close(&s->topics_arena);
     free(s);
 }
 
@@ -67,11 +77,15 @@ static void finish(struct access_sync *s)
                           : s->has_changed ? 0
                                            : SETTINGS_EVERY_MS);
     if (!s->is_incomplete) w->access_compared_ms = now_ms;
+    if (!s->is_incomplete) w->has_kept_rules = s->has_kept_rules;
     if (!s->is_incomplete && !s->has_changed) w->access_settled_ms = s->started_ms;
+    if (w->access_settled_ms == s->started_ms && !w->are_acls_outdated && !w->are_quotas_outdated)
+        w->access_current_ms = s->started_ms;
     text_list_clear(&w->access_notes);
     w->access_notes = s->notes;
     s->notes = (struct text_list){ 0 };
     arena_close(&s->arena);
+    arena_close(&s->topics_arena);
     mirroring_step_soon(w->all);
 }
 
@@ -137,6 +151,45 @@ static bool is_applied(struct access_sync *s, const char *what, enum status resu
     return is_done;
 }
 
+/* ---- lost topics ---- */
+
+/* The last comparison of topics may be from before the disaster that the listing shows. */
+static void refresh_topics(struct access_sync *s,
+                           void (*cb)(struct kafka_refresh *refresh, enum status result))
+{
+    const struct mirror_topic_rows *topics = &s->watch->topics;
+    struct slice *names = arena_array(&s->topics_arena, topics->n, sizeof *names);
+    for (size_t i = 0; i < topics->n; i++)
+        names[i] = arena_slice(&s->topics_arena, slice_of_text(topics->at[i].name));
+    s->refresh = (struct kafka_refresh){ .topics = names, .topics_n = topics->n, .cb = cb };
+    kafka_refresh_start(s->watch->client, &s->refresh);
+}
+
+/* Returns false if the round cannot go on. The result is valid in this loop iteration. */
+static bool find_losses(struct access_sync *s, enum status refreshed, struct source_losses *out)
+{
+    struct mirror_watch *w = s->watch;
+    if (!should_copy(w) || refreshed != STATUS_OK) {
+        s->is_incomplete = true;
+        return false;
+    }
+    *out = (struct source_losses){
+        .lost.at = arena_array(&s->topics_arena, w->topics.n, sizeof *w->topics.at),
+        .present.at = arena_array(&s->topics_arena, w->topics.n, sizeof *w->topics.at),
+    };
+    for (size_t i = 0; i < w->topics.n; i++) {
+        const struct mirror_topic_row *row = &w->topics.at[i];
+        struct slice name = slice_of_text(row->name);
+        if (!mirror_selects_topic(&w->row.stored.selection, name)) continue;
+        enum source_presence presence =
+            topic_plan_presence(row, kafka_metadata_topic(kafka_client_metadata(w->client), name));
+        bool is_present = presence == SOURCE_HAS_TOPIC || presence == SOURCE_DENIES_TOPIC;
+        struct mirror_topic_rows *list = is_present ? &out->present : &out->lost;
+        list->at[list->n++] = *row;
+    }
+    return true;
+}
+
 /* ---- quotas ---- */
 
 static void audit_quotas(const struct access_sync *s, const char *verb,
@@ -189,18 +242,36 @@ static bool plan_quotas(struct access_sync *s, const struct describe_client_quot
     return x->deletions.n + x->upsertions.n > 0;
 }
 
+static void on_topics_for_quotas(struct kafka_refresh *refresh, enum status result)
+{
+    struct access_sync *s = CONTAINER_OF(refresh, struct access_sync, refresh);
+    struct metadata_command_alter_quotas *x = &s->command.alter_quotas;
+    struct source_losses losses;
+    bool is_known = find_losses(s, result, &losses);
+    if (is_known && source_is_emptied(&losses)) {
+        s->has_kept_rules = true;
+        x->deletions.n = 0;
+    }
+    if (is_known && x->deletions.n + x->upsertions.n > 0)
+        propose(s, on_quotas_changed);
+    else
+        finish(s);
+}
+
 static void on_quotas(struct kafka_call *call, enum status result, void *response)
 {
     struct access_sync *s = CONTAINER_OF(call, struct access_sync, call);
     const struct describe_client_quotas_response *a = response;
     if (result == STATUS_OK || result == STATUS_TOO_BIG)
         s->watch->are_quotas_outdated = a == NULL || a->error_code != 0;
-    if (is_listed(s, "quotas", result, a != NULL ? a->error_code : 0,
-                  a != NULL ? a->error_message : SLICE_NULL) &&
-        plan_quotas(s, a))
-        propose(s, on_quotas_changed);
-    else
+    if (!is_listed(s, "quotas", result, a != NULL ? a->error_code : 0,
+                   a != NULL ? a->error_message : SLICE_NULL) ||
+        !plan_quotas(s, a))
         finish(s);
+    else if (s->command.alter_quotas.deletions.n > 0)
+        refresh_topics(s, on_topics_for_quotas);
+    else
+        propose(s, on_quotas_changed);
 }
 
 static void list_quotas(struct access_sync *s)
@@ -238,23 +309,75 @@ static void on_acls_changed(struct command_op *op, enum status result)
     list_quotas(s);
 }
 
-static bool plan_acls(struct access_sync *s, const struct describe_acls_response *a)
+static bool fail_for_size(struct access_sync *s)
+{
+    text_list_add(&s->notes, "ACLs are not copied: the source has too many");
+    s->watch->are_acls_outdated = true;
+    return false;
+}
+
+/* On the way back, these include what was revoked while the other cluster was in use. */
+static void note_local_grants(struct access_sync *s)
+{
+    enum { SHOWN_MAX = 8 };
+    const struct stored_acl_array *local = &local_tables(s)->acls;
+    size_t found = 0;
+    for (uint32_t i = 0; i < local->n; i++) {
+        if (!access_plan_allows_more(&s->watch->topics, &s->acls, &local->at[i]) ||
+            ++found > SHOWN_MAX)
+            continue;
+        char text[ACL_BINDING_TEXT_SIZE];
+        struct acl_binding acl = access_acl_from_row(&local->at[i]);
+        acl_binding_text(&acl, text);
+        text_list_add(&s->notes, "only this cluster has the ACL %s", text);
+    }
+    if (found > SHOWN_MAX)
+        text_list_add(&s->notes, "only this cluster has %zu more ACLs on the topics",
+                      found - SHOWN_MAX);
+}
+
+static bool select_acls(struct access_sync *s, const struct describe_acls_response *a)
+{
+    struct mirror_refusals refusals;
+    if (!mirror_acls_plan(&s->watch->row.stored.selection, a, &s->arena, &s->acls, &refusals))
+        return fail_for_size(s);
+    note_refusals(s, "ACLs", &refusals);
+    note_local_grants(s);
+    s->watch->refused_denials = refusals.denials;
+    return true;
+}
+
+/* Returns whether anything is to be changed. */
+static bool plan_acls(struct access_sync *s, const struct stored_acl_array *local)
 {
     struct mirror_watch *w = s->watch;
     struct metadata_command_alter_acls *x = &s->command.alter_acls;
-    struct stored_acl_array rows;
-    struct mirror_refusals refusals;
     s->command.kind = METADATA_COMMAND_ALTER_ACLS;
-    if (!mirror_acls_plan(&w->row.stored.selection, a, &s->arena, &rows, &refusals) ||
-        !access_plan_acls(&w->row.stored, &w->topics, &rows, &local_tables(s)->acls, &s->arena,
-                          x)) {
-        text_list_add(&s->notes, "ACLs are not copied: the source has too many");
-        w->are_acls_outdated = true;
-        return false;
-    }
-    note_refusals(s, "ACLs", &refusals);
-    w->refused_denials = refusals.denials;
+    if (!access_plan_acls(&w->row.stored, &w->topics, &s->acls, local, &s->arena, x))
+        return fail_for_size(s);
     return x->deletions.n + x->creations.n > 0;
+}
+
+static bool plan_acls_despite(struct access_sync *s, const struct source_losses *losses)
+{
+    const struct stored_acl_array *all = &local_tables(s)->acls;
+    struct stored_acl_array rest = { .at = arena_array(&s->topics_arena, all->n, sizeof *all->at) };
+    for (uint32_t i = 0; i < all->n; i++)
+        if (access_plan_has_acl(&s->acls, &all->at[i]) ||
+            !access_plan_keeps_acl(&s->watch->row.stored, losses, &all->at[i]))
+            rest.at[rest.n++] = all->at[i];
+    s->has_kept_rules |= rest.n < all->n;
+    return plan_acls(s, &rest);
+}
+
+static void on_topics_for_acls(struct kafka_refresh *refresh, enum status result)
+{
+    struct access_sync *s = CONTAINER_OF(refresh, struct access_sync, refresh);
+    struct source_losses losses;
+    if (find_losses(s, result, &losses) && plan_acls_despite(s, &losses))
+        propose(s, on_acls_changed);
+    else
+        list_quotas(s);
 }
 
 static void on_acls(struct kafka_call *call, enum status result, void *response)
@@ -264,12 +387,14 @@ static void on_acls(struct kafka_call *call, enum status result, void *response)
     if (result == STATUS_OK || result == STATUS_TOO_BIG)
         s->watch->are_acls_outdated =
             a == NULL || (a->error_code != 0 && a->error_code != KAFKA_SECURITY_DISABLED);
-    if (is_listed(s, "ACLs", result, a != NULL ? a->error_code : 0,
-                  a != NULL ? a->error_message : SLICE_NULL) &&
-        plan_acls(s, a))
-        propose(s, on_acls_changed);
-    else
+    if (!is_listed(s, "ACLs", result, a != NULL ? a->error_code : 0,
+                   a != NULL ? a->error_message : SLICE_NULL) ||
+        !select_acls(s, a) || !plan_acls(s, &local_tables(s)->acls))
         list_quotas(s);
+    else if (s->command.alter_acls.deletions.n > 0)
+        refresh_topics(s, on_topics_for_acls);
+    else
+        propose(s, on_acls_changed);
 }
 
 void access_sync_step(struct access_sync *s)
@@ -282,7 +407,7 @@ void access_sync_step(struct access_sync *s)
         (now_ms < s->due_ms && s->started_ms >= w->confirmed_ms))
         return;
     s->is_running = true;
-    s->has_changed = s->is_incomplete = false;
+    s->has_changed = s->is_incomplete = s->has_kept_rules = false;
     s->started_ms = now_ms;
     if (m->skips_acls) {
         list_quotas(s);

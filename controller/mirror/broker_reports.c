@@ -21,6 +21,7 @@ struct reporter {
     struct call call;
     bool is_asking, is_cancelled;
     uint64_t asked_ms, answered_ms, rest_ms;
+    uint64_t response_asked_ms; /* the response describes no earlier moment */
     uint64_t asked_ticket, done_ticket;
     bool has_response;
     struct arena arena; /* of the response */
@@ -42,6 +43,8 @@ struct broker_reports {
     bool is_indexed;
     uint64_t ticket;
     uint64_t groups_until_ms;
+    struct mirror_report_copied copied[MIRRORS_MAX];
+    uint32_t copied_n;
 };
 
 struct broker_reports *broker_reports_new(const struct broker_reports_opts *opts)
@@ -122,6 +125,7 @@ static void take_response(struct reporter *b, struct reader *body)
     mirror_report_response_decode(&kept, 0, &b->arena, &b->response);
     b->has_response = reader_done(&kept) == STATUS_OK && b->response.error_code == 0;
     b->answered_ms = env_now_ms(b->all->opts.env);
+    b->response_asked_ms = b->asked_ms;
     uint64_t partitions = 0;
     for (uint32_t i = 0; b->has_response && i < b->response.topics.n; i++)
         partitions += b->response.topics.at[i].partitions.n;
@@ -138,6 +142,24 @@ static void on_response(struct call *c, enum status result, struct reader *body)
     b->all->opts.on_response(b->all->opts.owner);
 }
 
+void broker_reports_announce(struct broker_reports *r, const struct mirror_report_copied *copied,
+                             uint32_t n)
+{
+    ASSERT(n <= MIRRORS_MAX);
+    for (uint32_t i = 0; i < n; i++) r->copied[i] = copied[i];
+    r->copied_n = n;
+}
+
+/* The broker read its clock before its response arrived, so any delay makes the times earlier. */
+static void translate_copied(const struct reporter *b, struct mirror_report_copied_array *out)
+{
+    if (!b->has_response || b->response.clock_ms < 0) return;
+    for (; out->n < b->all->copied_n; out->n++) {
+        out->at[out->n] = b->all->copied[out->n];
+        out->at[out->n].until_ms += b->response.clock_ms - (int64_t)b->answered_ms;
+    }
+}
+
 static void ask(struct reporter *b)
 {
     struct broker_reports *r = b->all;
@@ -149,7 +171,11 @@ static void ask(struct reporter *b)
         b->done_ticket = r->ticket;
         return;
     }
-    struct mirror_report_request q = { .wants_groups = b->asked_ms < r->groups_until_ms };
+    struct mirror_report_copied copied[MIRRORS_MAX];
+    struct mirror_report_request q = { .wants_groups = b->asked_ms < r->groups_until_ms,
+                                       .wants_group_problems = true,
+                                       .copied.at = copied };
+    translate_copied(b, &q.copied);
     struct writer w;
     b->is_asking = true;
     call_begin(&b->call, mesh_link(r->opts.node->mesh, broker), API_MIRROR_REPORT, 0, &w);
@@ -203,6 +229,11 @@ const struct mirror_report_response *broker_reports_at(const struct broker_repor
     return is_current(r->reporters.at[i]) ? &r->reporters.at[i]->response : NULL;
 }
 
+int64_t broker_reports_age_ms(const struct broker_reports *r, size_t i)
+{
+    return (int64_t)(env_now_ms(r->opts.env) - r->reporters.at[i]->response_asked_ms);
+}
+
 static int compare_indexed(const void *left, const void *right)
 {
     const struct indexed_topic *a = left, *b = right;
@@ -242,7 +273,7 @@ static void take_partitions(const struct indexed_topic *from, int32_t partitions
                             struct reported_partition *out)
 {
     const struct reporter *b = from->reporter;
-    int64_t age_ms = (int64_t)(env_now_ms(b->all->opts.env) - b->answered_ms);
+    int64_t age_ms = (int64_t)(env_now_ms(b->all->opts.env) - b->response_asked_ms);
     for (uint32_t i = 0; i < from->topic->partitions.n; i++) {
         const struct mirror_partition_report *p = &from->topic->partitions.at[i];
         if (p->partition < 0 || p->partition >= partitions) continue;

@@ -30,6 +30,13 @@ void broker_reports_poll(struct broker_reports *r, uint64_t interval_ms);
 uint64_t broker_reports_request(struct broker_reports *r, bool wants_groups);
 bool broker_reports_has(const struct broker_reports *r, uint64_t ticket);
 
+/* Later requests tell the brokers how far each mirror's records are copied. The times are this
+ * controller's, and are translated to each broker's clock. */
+void broker_reports_announce(struct broker_reports *r, const struct mirror_report_copied *copied,
+                             uint32_t n);
+/* The i-th broker's current response is at most this old. */
+int64_t broker_reports_age_ms(const struct broker_reports *r, size_t i);
+
 /* The results of these two are valid until the caller returns to the loop. */
 
 /* Fills in one element for each partition of the topic. */

@@ -3,11 +3,11 @@
 
 #include <inttypes.h>
 
-#include "common/config/internal_topic.h"
 #include "common/security/access.h"
+#include "controller/mirror/group_status.h"
 #include "controller/mirror/promotion_plan.h"
+#include "controller/mirror/recovery_point.h"
 #include "controller/mirror/status_plan.h"
-#include "controller/state/query.h"
 #include "proto/mirror_selection.h"
 
 static bool add_texts(struct string_array *to, const struct text_list *from, struct arena *a)
@@ -108,54 +108,16 @@ static bool describe_topics(const struct mirror_watch *w, const struct describe_
     return true;
 }
 
-/* ---- groups ---- */
-
-static const struct mirror_report_coordinator *coordinator_of(const struct mirror_watch *w,
-                                                              size_t broker)
-{
-    const struct mirror_report_response *r = broker_reports_at(w->all->reports, broker);
-    for (uint32_t i = 0; r != NULL && i < r->coordinators.n; i++)
-        if (slice_equal_text(r->coordinators.at[i].mirror, w->name)) return &r->coordinators.at[i];
-    return NULL;
-}
-
-static int compare_groups(const void *left, const void *right)
-{
-    return slice_compare(((const struct mirror_group_report *)left)->group_id,
-                         ((const struct mirror_group_report *)right)->group_id);
-}
-
-static bool describe_groups(const struct mirror_watch *w, struct arena *a,
-                            struct describe_mirrors_mirror *out)
-{
-    size_t brokers = broker_reports_count(w->all->reports);
-    uint32_t groups = 0;
-    int64_t covered = 0;
-    for (size_t i = 0; i < brokers; i++) {
-        const struct mirror_report_coordinator *c = coordinator_of(w, i);
-        if (c == NULL) continue;
-        groups += c->groups.n;
-        covered += c->partitions;
-        if (c->error.n > 0) out->groups_detail = c->error;
-    }
-    if (!mirror_group_report_array_init(&out->groups, a, groups)) return false;
-    for (size_t i = 0, n = 0; i < brokers; i++) {
-        const struct mirror_report_coordinator *c = coordinator_of(w, i);
-        for (uint32_t j = 0; c != NULL && j < c->groups.n; j++)
-            out->groups.at[n++] = c->groups.at[j];
-    }
-    if (groups > 0) qsort(out->groups.at, groups, sizeof *out->groups.at, compare_groups);
-    struct topic_row offsets;
-    out->are_groups_complete =
-        query_topic_by_name(mirror_watch_store(w), a, slice_of_text(CONSUMER_OFFSETS_TOPIC),
-                            &offsets) == STATUS_OK &&
-        covered >= offsets.partitions;
-    if (!out->are_groups_complete && out->groups_detail.n == 0 && !out->are_groups_released)
-        out->groups_detail = slice_of_text("some coordinators have not listed the source's groups");
-    return true;
-}
-
 /* ---- mirrors ---- */
+
+static void describe_ages(const struct mirror_watch *w, struct describe_mirrors_mirror *out)
+{
+    struct records_age records = recovery_point_of_records(w);
+    out->records_age_ms = records.all_ms;
+    if (records.slowest_topic != NULL) out->slowest_topic = slice_of_text(records.slowest_topic);
+    out->offsets_age_ms = recovery_point_of_offsets(w);
+    out->metadata_age_ms = recovery_point_of_metadata(w);
+}
 
 static void count_marked_rows(const struct mirror_watch *w, struct describe_mirrors_mirror *out)
 {
@@ -166,12 +128,17 @@ static void count_marked_rows(const struct mirror_watch *w, struct describe_mirr
         out->quotas += slice_equal_text(tables->quotas.at[i].mirror, w->name);
 }
 
+static const char kept_rules_text[] =
+    "the source has lost topics together with ACLs or quotas, which stay in force here; fail those "
+    "topics over and exclude them, or copy them again";
+
 static const char *access_problem_of(const struct mirror_watch *w)
 {
     if (!mirror_phase_is_copying(w->row.stored.phase)) return NULL;
     if (w->are_acls_outdated) return "the source's ACLs cannot be copied";
     if (w->refused_denials > 0)
         return "a Deny ACL of the source cannot be copied, so this cluster allows more";
+    if (w->has_kept_rules) return kept_rules_text;
     return w->are_quotas_outdated ? "the source's quotas cannot be copied" : NULL;
 }
 
@@ -205,10 +172,16 @@ static bool describe_mirror(const struct mirror_watch *w, const struct describe_
     out->access_compared_ms_ago = ms_ago(w, w->access_compared_ms);
     out->access_problem = slice_of_text(access_problem_of(w));
     count_marked_rows(w, out);
+    if (mirror_phase_is_copying(m->phase)) describe_ages(w, out);
+    struct group_problem problems[GROUP_PROBLEM_KINDS];
+    if (group_status_problems(w, problems) > 0) {
+        out->group_problem = arena_slice(a, slice_of_text(problems[0].detail.text));
+        if (slice_is_null(out->group_problem)) return false;
+    }
     return add_texts(&out->late_topics, &w->late_topics, a) &&
            add_texts(&out->notes, &w->topic_notes, a) &&
            add_texts(&out->notes, &w->access_notes, a) && describe_topics(w, q, a, &out->topics) &&
-           (!q->wants_groups || describe_groups(w, a, out));
+           (!q->wants_groups || group_status_describe(w, a, out));
 }
 
 bool mirroring_describe(struct mirroring *m, const struct describe_mirrors_request *q,
@@ -268,10 +241,11 @@ static void find_in_copy(struct findings *f, const struct mirror_topic_row *row,
     bool is_repeated = w->reason != MIRROR_REASON_NONE && !mirror_reason_blocks(summary.reason);
     if (summary.reason != MIRROR_REASON_NONE && !is_repeated && is_shown(f))
         add_finding(f, row->name, mirror_reason_text(summary.reason), summary.detail);
-    if (summary.lost_offsets > 0 && mirror_phase_is_copying(row->stored.phase) && is_shown(f)) {
+    if (status_plan_has_lost_records(&t) && is_shown(f)) {
         err_set(&detail,
-                "the source's retention removed %" PRId64 " offsets before they were copied",
-                summary.lost_offsets);
+                "the source's retention removed %" PRId64 " offsets before they were copied; "
+                "`flotilla mirror resume %s %s --keep` accepts that",
+                summary.lost_offsets, w->name, row->name);
         add_finding(f, row->name, "records_lost", slice_of_text(detail.text));
     }
     if (status_plan_uncopied(&t, ranges, sizeof ranges) > 0 && is_shown(f)) {
@@ -296,9 +270,14 @@ static void find_in_mirror(struct findings *f)
                 w->refused_denials);
         add_finding(f, NULL, "acl_refused", slice_of_text(detail.text));
     }
+    if (w->has_kept_rules && is_copying && is_shown(f))
+        add_finding(f, NULL, "acls_kept", slice_of_text(kept_rules_text));
     if (w->are_acls_outdated && is_copying && is_shown(f))
         add_finding(f, NULL, "acls_not_copied",
                     slice_of_text("changes of the source's ACLs do not reach this cluster"));
+    struct group_problem problems[GROUP_PROBLEM_KINDS];
+    for (size_t i = 0, n = group_status_problems(w, problems); i < n && is_shown(f); i++)
+        add_finding(f, NULL, problems[i].kind, slice_of_text(problems[i].detail.text));
     for (size_t i = 0; i < w->late_topics.texts.n; i++)
         if (is_shown(f))
             add_finding(f, w->late_topics.texts.at[i], "source_written",

@@ -197,6 +197,7 @@ struct mirror_watch *mirror_watch_new(struct mirroring *m, const struct mirror_r
     ASSERT(w != NULL);
     w->all = m;
     w->env = m->opts.env;
+    for (size_t i = 0; i < MIRROR_PARTS; i++) w->last_known_ms[i] = (int64_t)env_now_ms(w->env);
     slice_to_text(row->stored.name, w->name, sizeof w->name);
     w->row.stored.source_version = row->stored.source_version;
     bool is_loaded = mirror_watch_load(w);

@@ -14,6 +14,7 @@
 #include "controller/mirror/mirroring.h"
 
 enum { TOPICS_EVERY_MS = 5000, SETTINGS_EVERY_MS = 30000 };
+enum { MIRROR_PARTS = 3 }; /* records, offsets and metadata */
 
 struct mirroring {
     struct mirroring_opts opts;
@@ -24,6 +25,7 @@ struct mirroring {
     struct broker_reports *reports;
     struct env_timer timer;
     uint64_t due_ms;
+    uint64_t announced_ms; /* when it last worked out how far the records are copied */
     struct env_deferred closed;
     void (*on_closed)(void *arg);
     void *on_closed_arg;
@@ -72,12 +74,16 @@ struct mirror_watch {
     size_t refused_denials;
     /* The last listing was denied, or could not be stored. */
     bool are_acls_outdated, are_quotas_outdated;
+    bool has_kept_rules; /* that the source has lost together with topics */
 
     /* All are times of env_now_ms, or 0. */
     uint64_t confirmed_ms; /* when the latest confirmation of a promotion was noticed */
     uint64_t topics_compared_ms, access_compared_ms;
     /* When the last comparison began that covered everything and found nothing to change. */
     uint64_t topics_settled_ms, access_settled_ms;
+    uint64_t access_current_ms; /* the ACLs and quotas are those that the source had then */
+    /* The last known recovery points, so that the metric keeps growing while they are unknown. */
+    int64_t last_known_ms[MIRROR_PARTS];
 
     struct topic_sync *topic_sync;
     struct access_sync *access_sync;

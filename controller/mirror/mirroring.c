@@ -4,12 +4,15 @@
 
 #include "common/base/assert.h"
 #include "controller/mirror/mirror_watch.h"
+#include "controller/mirror/recovery_point.h"
 
 enum {
     SOON_MS = 10, /* a burst of events causes one step */
     BUSY_STEP_MS = 100,
     IDLE_STEP_MS = 1000,
     IDLE_REPORTS_MS = 5000,
+    COPYING_REPORTS_MS =
+        900, /* with each idle step, because group offsets wait for these reports */
 };
 
 static void on_timer(struct env_timer *t);
@@ -105,10 +108,28 @@ void mirroring_step_soon(struct mirroring *m)
     step_within(m, SOON_MS);
 }
 
+static void announce_copied_records(struct mirroring *m)
+{
+    struct mirror_report_copied copied[MIRRORS_MAX];
+    uint32_t n = 0;
+    uint64_t now_ms = env_now_ms(m->opts.env);
+    if (now_ms - m->announced_ms < COPYING_REPORTS_MS / 2) return;
+    m->announced_ms = now_ms;
+    for (size_t i = 0; i < m->watches.n; i++) {
+        const struct mirror_watch *w = m->watches.at[i];
+        int64_t age_ms = recovery_point_of_records(w).awaited_ms;
+        if (age_ms >= 0 && mirror_phase_is_copying(w->row.stored.phase))
+            copied[n++] = (struct mirror_report_copied){ w->row.stored.since_version,
+                                                         (int64_t)now_ms - age_ms };
+    }
+    broker_reports_announce(m->reports, copied, n);
+}
+
 static void on_timer(struct env_timer *t)
 {
     struct mirroring *m = CONTAINER_OF(t, struct mirroring, timer);
     bool is_busy = false;
+    uint64_t reports_ms = IDLE_REPORTS_MS;
     mirroring_load(m);
     if (m->watches.n == 0) {
         broker_reports_clear(m->reports);
@@ -121,8 +142,10 @@ static void on_timer(struct env_timer *t)
         source_ends_step(w->source_ends);
         promotion_step(w);
         is_busy |= w->topics_in[MIRROR_PHASE_PROMOTING] + w->topics_in[MIRROR_PHASE_ENDING] > 0;
+        if (mirror_phase_is_copying(w->row.stored.phase)) reports_ms = COPYING_REPORTS_MS;
     }
-    broker_reports_poll(m->reports, is_busy ? BUSY_STEP_MS : IDLE_REPORTS_MS);
+    announce_copied_records(m);
+    broker_reports_poll(m->reports, is_busy ? BUSY_STEP_MS : reports_ms);
     step_within(m, is_busy ? BUSY_STEP_MS : IDLE_STEP_MS);
 }
 

@@ -6,6 +6,7 @@
 #ifndef FLOTILLA_CONTROLLER_MIRROR_MIRRORING_H
 #define FLOTILLA_CONTROLLER_MIRROR_MIRRORING_H
 
+#include "common/base/metrics.h"
 #include "controller/state/metadata_group.h"
 #include "proto/gen/alter_mirror.h"
 #include "proto/gen/cluster_status.h"
@@ -55,6 +56,9 @@ bool mirroring_describe(struct mirroring *m, const struct describe_mirrors_reque
                         struct arena *a, struct describe_mirrors_mirror_array *out);
 bool mirroring_findings(struct mirroring *m, struct arena *a,
                         struct cluster_status_mirror_finding_array *out);
+
+/* Emits the age of what a failover would bring back, with the labels `mirror` and `part`. */
+void mirroring_read_ages(struct mirroring *m, struct metrics_reading *into);
 
 /* Turns `mirror resume` with a repair into a command, from the latest reports. `names` gets the topics
  * that it changes. Any result but OK comes with its cause. */

@@ -43,4 +43,12 @@ static inline struct stored_mirror_partition directives_of(const struct mirror_t
     return defaults;
 }
 
+/* Whether the partition lacks records, and the operator has not accepted that yet. */
+static inline bool has_unaccepted_loss(const struct observed_topic *t, int32_t partition)
+{
+    const struct mirror_partition_report *r = t->partitions[partition].report;
+    return r != NULL && r->lost_offsets > 0 &&
+           r->lost_to_offset > directives_of(t->row, partition).skip_to_offset;
+}
+
 #endif

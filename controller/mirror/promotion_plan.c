@@ -20,7 +20,7 @@ static bool is_copied(const struct observed_topic *t, int32_t partition, struct 
     const struct source_end *end = &t->ends[partition];
     struct stored_mirror_partition directives = directives_of(t->row, partition);
     /* Only an operator's repair leaves a copy beyond the source's end. */
-    bool may_be_ahead = directives.keep_at_offset >= 0 || directives.skip_to_offset >= 0;
+    bool may_be_ahead = directives.keep_at_offset >= 0 || directives.skip_to_offset > end->offset;
     if (r == NULL)
         err_set(why, "the leader of partition %d has not reported", partition);
     else if (mirror_reason_blocks(r->reason))
@@ -146,6 +146,20 @@ static enum status plan_recopy(const struct observed_topic *t,
     return STATUS_OK;
 }
 
+/* The log has passed these offsets already, so skipping to them only records the decision. */
+static enum status plan_accepted_loss(const struct observed_topic *t,
+                                      struct metadata_command_changed_topic *out)
+{
+    enum status status = STATUS_NOT_FOUND;
+    out->change = COMMAND_MIRROR_CHANGE_SKIP;
+    for (int32_t i = 0; i < t->row->partitions; i++) {
+        if (!has_unaccepted_loss(t, i)) continue;
+        out->offsets.at[i] = t->partitions[i].report->lost_to_offset;
+        status = STATUS_OK;
+    }
+    return status;
+}
+
 static enum status plan_keep(const struct observed_topic *t,
                              struct metadata_command_changed_topic *out)
 {
@@ -157,7 +171,7 @@ static enum status plan_keep(const struct observed_topic *t,
         out->offsets.at[i] = t->partitions[i].report->log_end_offset;
         status = STATUS_OK;
     }
-    return status;
+    return status == STATUS_OK ? status : plan_accepted_loss(t, out);
 }
 
 static enum status plan_skip(const struct observed_topic *t, const struct alter_mirror_request *q,

@@ -7,7 +7,8 @@
 
 static const char *blocked_as(enum alter_mirror_repair repair)
 {
-    if (repair == ALTER_MIRROR_REPAIR_KEEP) return "as diverged or tombstones_missed";
+    if (repair == ALTER_MIRROR_REPAIR_KEEP)
+        return "as diverged or tombstones_missed, or to have lost records";
     return repair == ALTER_MIRROR_REPAIR_SKIP ? "as unreadable"
                                               : "in a way that a new copy resolves";
 }

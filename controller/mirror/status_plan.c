@@ -176,3 +176,19 @@ bool status_plan_topic(const struct stored_mirror *m, const struct observed_topi
     out->state = state_of(m, stored, out);
     return true;
 }
+
+/* Kafka Streams deletes the records of such a topic as soon as it has processed them. */
+static bool is_repartition_topic(const char *name)
+{
+    const char *suffix = strrchr(name, '-');
+    return suffix != NULL && strcmp(suffix, "-repartition") == 0;
+}
+
+bool status_plan_has_lost_records(const struct observed_topic *t)
+{
+    if (!mirror_phase_is_copying(t->row->stored.phase) || is_repartition_topic(t->row->name))
+        return false;
+    for (int32_t i = 0; i < t->row->partitions; i++)
+        if (has_unaccepted_loss(t, i)) return true;
+    return false;
+}

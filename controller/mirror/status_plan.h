@@ -16,4 +16,7 @@ void status_plan_partition(const struct observed_topic *t, int32_t partition,
 /* The offsets that the source has beyond the end entries: "0:100-119, 2:7-7". Returns their number. */
 int64_t status_plan_uncopied(const struct observed_topic *t, char *ranges, size_t size);
 
+/* Whether the topic has the finding `records_lost`. */
+bool status_plan_has_lost_records(const struct observed_topic *t);
+
 #endif

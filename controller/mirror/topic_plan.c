@@ -88,49 +88,95 @@ static int compare_name(const void *name, const void *topic)
                          ((const struct describe_mirrors_topic *)topic)->name);
 }
 
-static const struct describe_mirrors_topic *
-find_copy(const struct describe_mirrors_mirror_array *theirs, const char *topic,
-          struct uuid local_id)
+static const struct describe_mirrors_topic *find_copy(const struct describe_mirrors_mirror *m,
+                                                      const char *topic, struct uuid local_id)
 {
     struct slice name = slice_of_text(topic);
+    if (m->topics.n == 0) return NULL;
+    const struct describe_mirrors_topic *t =
+        bsearch(&name, m->topics.at, m->topics.n, sizeof *t, compare_name);
+    return t != NULL && uuid_equal(t->source_topic_id, local_id) ? t : NULL;
+}
+
+bool topic_plan_is_returned(const struct stored_mirror *m,
+                            const struct describe_mirrors_mirror_array *theirs, const char *name,
+                            struct uuid local_id)
+{
     for (uint32_t i = 0; i < theirs->n; i++) {
-        const struct describe_mirrors_mirror *m = &theirs->at[i];
-        if (m->topics.n == 0) continue;
-        const struct describe_mirrors_topic *t =
-            bsearch(&name, m->topics.at, m->topics.n, sizeof *t, compare_name);
-        if (t != NULL && uuid_equal(t->source_topic_id, local_id)) return t;
+        const struct describe_mirrors_topic *copy = find_copy(&theirs->at[i], name, local_id);
+        if (copy == NULL) continue;
+        /* The mirror that `m` reverses has ended earlier, and explains no later records. */
+        bool is_predecessor = m->is_reverse && copy->phase == MIRROR_PHASE_ENDED &&
+                              theirs->at[i].created_ms < m->created_ms;
+        if (!is_predecessor) return true;
     }
+    return false;
+}
+
+static int compare_origin(const void *name, const void *origin)
+{
+    return slice_compare(*(const struct slice *)name,
+                         ((const struct describe_mirrors_origin *)origin)->name);
+}
+
+/* Returns NULL, or why the source has no promoted copy of `local`. */
+static const char *find_ends(const struct describe_mirrors_response *theirs,
+                             const struct topic_row *local, const struct kafka_topic *source,
+                             struct int64_array *ends)
+{
+    for (uint32_t k = 0; k < theirs->mirrors.n; k++) {
+        const struct describe_mirrors_topic *copy =
+            find_copy(&theirs->mirrors.at[k], local->name, local->topic_id);
+        if (copy == NULL || !uuid_equal(copy->topic_id, source->id)) continue;
+        if (copy->phase != MIRROR_PHASE_ENDED)
+            return "the source has not promoted its copy of this topic";
+        for (uint32_t i = 0; i < ends->n && i < copy->partitions.n; i++)
+            ends->at[i] = copy->partitions.at[i].end_offset;
+        return NULL;
+    }
+    struct slice name = slice_of_text(local->name);
+    const struct describe_mirrors_origin *origin =
+        theirs->origins.n > 0
+            ? bsearch(&name, theirs->origins.at, theirs->origins.n, sizeof *origin, compare_origin)
+            : NULL;
+    if (origin == NULL || !uuid_equal(origin->topic_id, source->id) ||
+        !uuid_equal(origin->copy.source_topic_id, local->topic_id))
+        return "no mirror of the source has copied this topic";
+    for (uint32_t i = 0; i < ends->n && i < origin->copy.partitions.n; i++)
+        ends->at[i] = origin->copy.partitions.at[i].end_offset;
     return NULL;
 }
 
-bool topic_plan_is_returned(const struct describe_mirrors_mirror_array *theirs, const char *name,
-                            struct uuid local_id)
+/* After a return, each cluster has promoted a copy of the other's topic. If the local copy continued
+ * where the source's ended, it is the one in use, and must not become read-only. */
+static bool is_promoted_later(const struct stored_mirror_topic *promoted,
+                              const struct kafka_topic *source, const struct int64_array *ends)
 {
-    return find_copy(theirs, name, local_id) != NULL;
+    if (promoted == NULL || !uuid_equal(promoted->source_topic_id, source->id)) return false;
+    bool continues = true, has_records = false;
+    for (uint32_t i = 0; i < ends->n && i < promoted->partitions.n; i++) {
+        continues &= promoted->partitions.at[i].start_offset == ends->at[i];
+        has_records |= promoted->partitions.at[i].end_offset > ends->at[i];
+    }
+    return continues && has_records;
 }
 
-enum status topic_plan_reverse(const struct describe_mirrors_mirror_array *theirs,
+enum status topic_plan_reverse(const struct describe_mirrors_response *theirs,
+                               const struct stored_mirror_topic *promoted,
                                const struct topic_row *local, const struct kafka_topic *source,
                                struct arena *a, struct int64_array *ends, struct err *err)
 {
-    const struct describe_mirrors_topic *copy = find_copy(theirs, local->name, local->topic_id);
-    if (copy == NULL || !uuid_equal(copy->topic_id, source->id)) {
-        err_set(err, "no mirror of the source has copied this topic");
-        return STATUS_NOT_FOUND;
-    }
-    if (copy->phase != MIRROR_PHASE_ENDED) {
-        err_set(err, "the source has not promoted its copy of this topic");
-        return STATUS_NOT_FOUND;
-    }
-    if (source->partitions_n < (uint32_t)local->partitions) {
-        err_set(err, "the topic has more partitions here than at the source");
-        return STATUS_NOT_FOUND;
-    }
     *ends = (struct int64_array){ .at = arena_array(a, (size_t)local->partitions, sizeof *ends->at),
                                   .n = (uint32_t)local->partitions };
     if (ends->at == NULL) return STATUS_NO_MEMORY;
+    const char *obstacle = find_ends(theirs, local, source, ends);
     /* A partition that was added after the promotion has no end entry, and starts at 0. */
-    for (uint32_t i = 0; i < ends->n && i < copy->partitions.n; i++)
-        if (copy->partitions.at[i].end_offset > 0) ends->at[i] = copy->partitions.at[i].end_offset;
-    return STATUS_OK;
+    for (uint32_t i = 0; i < ends->n; i++)
+        if (ends->at[i] < 0) ends->at[i] = 0;
+    if (obstacle == NULL && source->partitions_n < (uint32_t)local->partitions)
+        obstacle = "the topic has more partitions here than at the source";
+    if (obstacle == NULL)
+        return is_promoted_later(promoted, source, ends) ? STATUS_CONFLICT : STATUS_OK;
+    err_set(err, "%s", obstacle);
+    return STATUS_NOT_FOUND;
 }

@@ -32,13 +32,16 @@ enum status topic_plan_settings(const struct mirror_settings *wanted,
                                 const struct topic_config *defaults, struct arena *a,
                                 struct config_entry_array *out, struct err *err);
 
-/* Whether one of the source's mirrors, which `theirs` describes, copies this topic back. */
-bool topic_plan_is_returned(const struct describe_mirrors_mirror_array *theirs, const char *name,
+/* Whether one of the source's mirrors, which `theirs` describes, copies this topic back from `m`. */
+bool topic_plan_is_returned(const struct stored_mirror *m,
+                            const struct describe_mirrors_mirror_array *theirs, const char *name,
                             struct uuid local_id);
 
 /* Finds where the source's own mirror of `local` has ended, so that a reverse mirror can continue
- * there. `theirs` describes the source's mirrors. Returns NOT_FOUND with the cause, or NO_MEMORY. */
-enum status topic_plan_reverse(const struct describe_mirrors_mirror_array *theirs,
+ * there. `theirs` describes the source's mirrors. `promoted` is where a mirror of this cluster has
+ * ended the topic, or NULL. Returns CONFLICT if that was later, NOT_FOUND with the cause, or NO_MEMORY. */
+enum status topic_plan_reverse(const struct describe_mirrors_response *theirs,
+                               const struct stored_mirror_topic *promoted,
                                const struct topic_row *local, const struct kafka_topic *source,
                                struct arena *a, struct int64_array *ends, struct err *err);
 

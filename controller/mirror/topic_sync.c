@@ -33,6 +33,8 @@ struct topic_sync {
     /* Of the running comparison. */
     struct arena arena;
     bool has_changed, is_incomplete;
+    const char
+        *promoted_here; /* a topic which shows that this cluster is the one in use, or NULL */
     ARRAY_OF(struct slice) unlisted;
     ARRAY_OF(struct metadata_command_changed_topic) changes;
     ARRAY_OF(const char *) to_describe;
@@ -64,6 +66,7 @@ static void release_round(struct topic_sync *s)
     ARRAY_FREE(&s->to_describe);
     arena_close(&s->arena);
     s->theirs = NULL;
+    s->promoted_here = NULL;
 }
 
 void topic_sync_free(struct topic_sync *s)
@@ -169,7 +172,8 @@ static void compare_copy(struct topic_sync *s, const struct mirror_topic_row *ro
     const struct kafka_topic *source = source_of(s->watch, row->name);
     t->round = s->round;
     if (row->stored.phase == MIRROR_PHASE_ENDED && s->theirs != NULL)
-        t->is_returned |= topic_plan_is_returned(&s->theirs->mirrors, row->name, row->topic_id);
+        t->is_returned |= topic_plan_is_returned(&s->watch->row.stored, &s->theirs->mirrors,
+                                                 row->name, row->topic_id);
     if (!mirror_phase_is_copying(row->stored.phase)) return;
     enum source_presence presence = topic_plan_presence(row, source);
     if (presence == SOURCE_LACKS_TOPIC) {
@@ -193,8 +197,9 @@ static void compare_copy(struct topic_sync *s, const struct mirror_topic_row *ro
     }
 }
 
-static enum status try_attach(struct topic_sync *s, const struct topic_row *local,
-                              const struct kafka_topic *source, struct err *why)
+static enum status try_attach(struct topic_sync *s, const struct stored_mirror_topic *promoted,
+                              const struct topic_row *local, const struct kafka_topic *source,
+                              struct err *why)
 {
     struct metadata_command_changed_topic change = { .topic_id = local->topic_id,
                                                      .change = COMMAND_MIRROR_CHANGE_ATTACH,
@@ -202,8 +207,9 @@ static enum status try_attach(struct topic_sync *s, const struct topic_row *loca
     *why = s->theirs_error;
     if (s->theirs == NULL) return STATUS_NOT_FOUND;
     enum status status =
-        topic_plan_reverse(&s->theirs->mirrors, local, source, &s->arena, &change.offsets, why);
+        topic_plan_reverse(s->theirs, promoted, local, source, &s->arena, &change.offsets, why);
     if (status == STATUS_OK) ARRAY_APPEND(&s->changes, change);
+    if (status == STATUS_CONFLICT) s->promoted_here = source->name;
     return status;
 }
 
@@ -213,14 +219,18 @@ static void compare_namesake(struct topic_sync *s, struct watched_topic *t,
 {
     struct stored_mirror_topic *other;
     struct err why;
-    ASSERT(query_mirror_topic(mirror_watch_store(s->watch), scratch, local->topic_id, &other) ==
+    ASSERT(query_mirror_origin(mirror_watch_store(s->watch), scratch, local->topic_id, &other) ==
            STATUS_OK);
     if (other != NULL && other->phase != MIRROR_PHASE_ENDED)
         err_set(&why, "the topic belongs to mirror %.*s", (int)other->mirror.n,
                 (const char *)other->mirror.at);
+    else if (!s->watch->row.stored.is_reverse && other != NULL && !uuid_is_zero(source->id) &&
+             uuid_equal(other->source_topic_id, source->id))
+        err_set(&why, "a promoted copy of this topic exists here; exclude it, or if the source has "
+                      "taken it back, create the mirror with --reverse");
     else if (!s->watch->row.stored.is_reverse)
         err_set(&why, "a topic of this name exists here; delete it or exclude it");
-    else if (try_attach(s, local, source, &why) != STATUS_OK)
+    else if (try_attach(s, other, local, source, &why) != STATUS_OK)
         err_wrap(&why, "the topic exists here and cannot be continued");
     else {
         set_aside(t, MIRROR_REASON_NONE, NULL);
@@ -316,7 +326,7 @@ static void note_late_topics(struct topic_sync *s)
         bool is_mirrored;
         struct uuid id = namesake_id(w, name, &is_mirrored);
         bool is_returned = s->theirs != NULL && !uuid_is_zero(id) &&
-                           topic_plan_is_returned(&s->theirs->mirrors, name, id);
+                           topic_plan_is_returned(&w->row.stored, &s->theirs->mirrors, name, id);
         if (!is_mirrored && !is_returned) text_list_add(&w->late_topics, "%s", name);
     }
 }
@@ -344,6 +354,27 @@ static void propose_changes(struct topic_sync *s)
     mirror_watch_propose(s->watch, &s->op, &command);
 }
 
+/* An idle topic has the same ends in both clusters, so it cannot show by itself which is in use. */
+static void refuse_wrong_direction(struct topic_sync *s)
+{
+    struct err why;
+    size_t kept = 0;
+    for (size_t i = 0; i < s->changes.n; i++)
+        if (s->changes.at[i].change != COMMAND_MIRROR_CHANGE_ATTACH)
+            s->changes.at[kept++] = s->changes.at[i];
+    s->changes.n = kept;
+    err_set(
+        &why,
+        "this cluster has promoted topic %s last, so create the mirror on the other one, or exclude that topic",
+        s->promoted_here);
+    for (struct watched_topic *t = s->watch->watched; t != NULL; t = t->hh.next) {
+        bool is_mirrored;
+        if (mirror_watch_is_uncreated(s->watch, t) &&
+            !uuid_is_zero(namesake_id(s->watch, t->name, &is_mirrored)))
+            set_aside(t, MIRROR_REASON_TOPIC_EXISTS, why.text);
+    }
+}
+
 static void compare(struct topic_sync *s)
 {
     struct mirror_watch *w = s->watch;
@@ -356,6 +387,7 @@ static void compare(struct topic_sync *s)
     {
         if (t->round != s->round) mirror_watch_forget(w, t);
     }
+    if (s->promoted_here != NULL) refuse_wrong_direction(s);
     note_unmatched_patterns(w);
     note_late_topics(s);
     if (s->changes.n > 0)
@@ -427,7 +459,8 @@ static void compare_with_their_mirrors(struct topic_sync *s)
         compare(s);
         return;
     }
-    s->theirs_request = (struct describe_mirrors_request){ .wants_partitions = has_new };
+    s->theirs_request =
+        (struct describe_mirrors_request){ .wants_partitions = has_new, .wants_origins = has_new };
     s->call = (struct kafka_call){ .api_key = API_DESCRIBE_MIRRORS,
                                    .request = &s->theirs_request,
                                    .timeout_ms = LISTING_TIMEOUT_MS,

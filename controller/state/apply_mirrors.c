@@ -295,6 +295,15 @@ void apply_steer_mirror(struct applying *a, const struct metadata_command_steer_
     arena_close(&e.arena);
 }
 
+static void release_topic(struct editing *e, struct mirror_topic_row *t)
+{
+    drop_topic(e->a, t->topic_id, e->row.stored.name);
+    if (t->stored.phase != MIRROR_PHASE_ENDED || e->a->s->facts.feature_level < FEATURE_LEVEL_4)
+        return;
+    t->stored.mirror = MIRROR_DELETED;
+    put_topic(e->a, t->topic_id, &t->stored);
+}
+
 static void delete_mirror(struct editing *e, const struct metadata_command_delete_mirror *x)
 {
     struct applying *a = e->a;
@@ -308,9 +317,13 @@ static void delete_mirror(struct editing *e, const struct metadata_command_delet
                    t->name);
         else if (x->deletes_topics && mirror_phase_is_copying(t->stored.phase))
             delete_copy(a, t->topic_id, x->name);
-        else
-            drop_topic(a, t->topic_id, x->name);
     }
+    if (is_rejected(a)) return;
+    if (x->deletes_topics && mirror_phase_is_copying(e->row.stored.phase) &&
+        a->s->facts.feature_level >= FEATURE_LEVEL_4)
+        access_delete_copies(a, x->name, topics_of(e).n > 0);
+    topics = topics_of(e);
+    for (size_t i = 0; i < topics.n; i++) release_topic(e, &topics.at[i]);
     run_for_name(a, "DELETE FROM mirrors WHERE name = ?", x->name);
     run_for_name(a, "DELETE FROM mirror_sources WHERE name = ?", x->name);
     access_unmark(a, x->name);
@@ -508,6 +521,8 @@ void mirrors_forget_topic(struct applying *a, struct uuid topic_id)
     } else if (t != NULL && need_mirror(&e, t->mirror, 0)) {
         drop_topic(a, topic_id, t->mirror);
         remember_deletion(&e, topic_id);
+    } else if (a->s->facts.feature_level >= FEATURE_LEVEL_4) {
+        drop_topic(a, topic_id, MIRROR_DELETED);
     }
     arena_close(&e.arena);
 }
@@ -551,7 +566,9 @@ void mirrors_replace(struct applying *a, const struct cluster_image *image)
     sql_run(&q);
     q = sql_begin(a->s, "DELETE FROM mirror_sources WHERE name NOT IN (SELECT name FROM mirrors)");
     sql_run(&q);
-    q = sql_begin(a->s, "DELETE FROM mirror_topics");
+    q = sql_begin(
+        a->s,
+        "DELETE FROM mirror_topics WHERE mirror != '' OR topic_id NOT IN (SELECT topic_id FROM topics)");
     sql_run(&q);
     for (uint32_t i = 0; i < image->topics.n; i++)
         if (image->topics.at[i].mirror != NULL)

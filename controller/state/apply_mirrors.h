@@ -23,6 +23,10 @@ void mirrors_forget_topic(struct applying *a, struct uuid topic_id);
 bool mirrors_exists(struct applying *a, struct slice name);
 bool mirrors_is_copying(struct applying *a, struct slice name);
 
+/* In access_apply.c. Deletes the rules of an abandoned copy, because nothing would revoke them when
+ * the source does. If the mirror has topics that are in use here, only the ACLs on other topics go. */
+void access_delete_copies(struct applying *a, struct slice mirror, bool has_topics);
+
 /* For merge_image, after the topics. */
 void mirrors_replace(struct applying *a, const struct cluster_image *image);
 

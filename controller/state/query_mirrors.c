@@ -150,8 +150,8 @@ enum status query_mirror_topics(struct store *s, struct arena *a, struct slice m
     return status;
 }
 
-enum status query_mirror_topic(struct store *s, struct arena *a, struct uuid topic_id,
-                               struct stored_mirror_topic **out)
+enum status query_mirror_origin(struct store *s, struct arena *a, struct uuid topic_id,
+                                struct stored_mirror_topic **out)
 {
     *out = NULL;
     if (!has_tables(s)) return STATUS_OK;
@@ -163,5 +163,14 @@ enum status query_mirror_topic(struct store *s, struct arena *a, struct uuid top
         status = *out == NULL ? STATUS_NO_MEMORY : read_stored_topic(&q, a, *out);
     }
     sql_end(&q);
+    return status;
+}
+
+enum status query_mirror_topic(struct store *s, struct arena *a, struct uuid topic_id,
+                               struct stored_mirror_topic **out)
+{
+    enum status status = query_mirror_origin(s, a, topic_id, out);
+    if (status == STATUS_OK && *out != NULL && slice_equal((*out)->mirror, MIRROR_DELETED))
+        *out = NULL;
     return status;
 }

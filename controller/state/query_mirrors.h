@@ -45,11 +45,18 @@ struct mirror_topic_rows {
     size_t n;
 };
 
+/* From feature level 4, a promoted topic keeps its row under this name when its mirror is deleted. The
+ * row says where the topic came from, so that the other cluster can follow it without a new copy. */
+#define MIRROR_DELETED slice_of_text("")
+
 /* Ordered by name. A topic that is being deleted belongs to no mirror. */
 enum status query_mirror_topics(struct store *s, struct arena *a, struct slice mirror,
                                 struct mirror_topic_rows *out);
 /* *out is NULL for an ordinary topic. */
 enum status query_mirror_topic(struct store *s, struct arena *a, struct uuid topic_id,
                                struct stored_mirror_topic **out);
+/* The same, but also for a promoted topic whose mirror is deleted. */
+enum status query_mirror_origin(struct store *s, struct arena *a, struct uuid topic_id,
+                                struct stored_mirror_topic **out);
 
 #endif

@@ -182,6 +182,79 @@ TEST(mirror_can_leave_out_acls_and_quotas)
     assert_string_equal(rules(), "");
 }
 
+/* ---- disasters and cancellations ---- */
+
+static void copy_rules_of_two_topics(void)
+{
+    mirror_story_begin(1, NULL, NULL);
+    fill(SOURCE, "t", 1);
+    fill(SOURCE, "u", 1);
+    add_acl(SOURCE, allow("User:ann", ACL_OP_READ, "t"));
+    add_acl(SOURCE, allow("User:ann", ACL_OP_READ, "u"));
+    add_acl(SOURCE, allow("User:bob", ACL_OP_READ, "*"));
+    add_acl(TARGET, allow("User:here", ACL_OP_READ, "t"));
+    assert_int_equal(set_quota(SOURCE, "ann", 100), 0);
+    start_mirror("", "");
+    await_rules("bob:** ann:t* here:t ann:u* ann=100* ");
+}
+
+static void lose_topic_and_all_rules(const char *topic)
+{
+    assert_int_equal(kafka_delete_topic(t.source.client, topic, PATIENCE_MS, NULL), 0);
+    assert_int_equal(delete_acls(SOURCE, NULL, ACL_OP_ANY), 0);
+    assert_int_equal(set_quota(SOURCE, "ann", 0), 0);
+    EVENTUALLY(contains(findings(), "acls_kept"));
+}
+
+TEST(source_that_returns_empty_erases_no_rule)
+{
+    copy_rules_of_two_topics();
+    assert_int_equal(kafka_delete_topic(t.source.client, "t", PATIENCE_MS, NULL), 0);
+    lose_topic_and_all_rules("u");
+    expect_words(describe()->access_problem, "stay in force here");
+    steer(ALTER_MIRROR_ACTION_FAILOVER, "");
+    assert_string_equal(rules(), "bob:** ann:t* here:t ann:u* ann=100* ");
+}
+
+TEST(lost_topic_keeps_its_acls_and_other_revocations_are_copied)
+{
+    copy_rules_of_two_topics();
+    lose_topic_and_all_rules("u");
+    await_rules("here:t ann:u* ");
+    steer(ALTER_MIRROR_ACTION_FAILOVER, "u");
+    reselect("", "u");
+    await_rules("here:t ann:u ");
+    EVENTUALLY(findings().n == 0);
+}
+
+static void delete_mirror_and_topics(void)
+{
+    struct alter_mirror_request q = mirror_admin_request(ALTER_MIRROR_ACTION_DELETE);
+    q.unpromoted_topics = ALTER_MIRROR_UNPROMOTED_TOPICS_DELETE;
+    mirror_admin_require(TARGET, &q);
+}
+
+TEST(cancelled_migration_leaves_only_local_rules)
+{
+    copy_rules_of_two_topics();
+    delete_mirror_and_topics();
+    await_rules("here:t ");
+}
+
+TEST(cancelled_migration_keeps_the_rules_that_a_promoted_topic_needs)
+{
+    copy_rules_of_two_topics();
+    steer(ALTER_MIRROR_ACTION_FAILOVER, "u");
+    delete_mirror_and_topics();
+    await_rules("bob:* here:t ann:u ann=100 ");
+}
+
+TEST(grant_that_the_source_lacks_is_listed)
+{
+    copy_rules_of_two_topics();
+    EVENTUALLY(has_text(&describe()->notes, "User:here"));
+}
+
 /* ---- a source that denies ---- */
 
 /* Only the broker enforces, so the test can change ACLs at the controller. */

@@ -346,7 +346,7 @@ TEST(takeover_outlives_the_coordinator_and_the_deletion_of_the_group)
     struct ledger *loaded = ledger_new();
     struct buf *saved = ledger_content.save_frozen(ledger_content.freeze(desk_of("g")->ledger));
     assert_int_equal(ledger_content.load(loaded, buf_slice(saved)), STATUS_OK);
-    assert_int_equal(mirror_marks_get(ledger_marks(loaded), 1, id), MIRROR_MARK_TAKEN_OVER);
+    assert_int_equal(mirror_marks_get(ledger_marks(loaded), 1, id), MIRROR_MARK_BY_PARTITION);
     buf_unref(saved);
     ledger_free(loaded);
 

@@ -67,7 +67,7 @@ static bool lag_is_unknown(const struct describe_mirrors_mirror *m, struct err *
     return false;
 }
 
-static bool group_has_failed(const struct describe_mirrors_mirror *m, struct err *why)
+static bool group_has_problem(const struct describe_mirrors_mirror *m, struct err *why)
 {
     for (uint32_t i = 0; i < m->groups.n; i++) {
         const struct mirror_group_report *g = &m->groups.at[i];
@@ -77,7 +77,9 @@ static bool group_has_failed(const struct describe_mirrors_mirror *m, struct err
                 g->detail.n > 0 ? (const char *)g->detail.at : "");
         return true;
     }
-    return false;
+    if (m->group_problem.n == 0) return false;
+    err_set(why, "%.*s", (int)m->group_problem.n, (const char *)m->group_problem.at);
+    return true;
 }
 
 bool mirror_view_is_incomplete(const struct describe_mirrors_mirror *m, struct err *why)
@@ -113,7 +115,7 @@ bool mirror_view_has_problem(const struct describe_mirrors_mirror *m, struct err
     else if (m->access_problem.n > 0)
         err_set(why, "%.*s", (int)m->access_problem.n, (const char *)m->access_problem.at);
     else
-        return group_has_failed(m, why) || lag_is_unknown(m, why) ||
+        return group_has_problem(m, why) || lag_is_unknown(m, why) ||
                mirror_view_is_incomplete(m, why);
     return true;
 }
@@ -212,10 +214,13 @@ static json_t *topic_tree(const struct describe_mirrors_topic *t)
 
 static json_t *group_tree(const struct mirror_group_report *g)
 {
-    return json_pack("{s:o, s:s, s:s, s:o, s:i, s:i, s:o}", "group", show_text(g->group_id), "type",
-                     g->is_share ? "share" : "consumer", "state", mirror_group_state_text(g->state),
-                     "source_members", show_id(g->source_members), "offsets", g->offsets,
-                     "clamped_offsets", g->clamped_offsets, "detail", optional_text(g->detail));
+    const char *conflict =
+        g->conflict != MIRROR_GROUP_CONFLICT_NONE ? mirror_group_conflict_text(g->conflict) : NULL;
+    return json_pack("{s:o, s:s, s:s, s:o, s:i, s:i, s:o, s:s?}", "group", show_text(g->group_id),
+                     "type", g->is_share ? "share" : "consumer", "state",
+                     mirror_group_state_text(g->state), "source_members",
+                     show_id(g->source_members), "offsets", g->offsets, "clamped_offsets",
+                     g->clamped_offsets, "detail", optional_text(g->detail), "conflict", conflict);
 }
 
 /* One topic whose lag is unknown makes the mirror's unknown. */
@@ -276,6 +281,10 @@ json_t *mirror_view_summary(const struct describe_mirrors_mirror *m)
     set(row, "acls", m->skips_acls ? json_null() : json_integer(m->acls));
     set(row, "quotas", m->skips_quotas ? json_null() : json_integer(m->quotas));
     add_totals(row, m);
+    set(row, "records_age_ms", show_id(m->records_age_ms));
+    set(row, "offsets_age_ms", show_id(m->offsets_age_ms));
+    set(row, "metadata_age_ms", show_id(m->metadata_age_ms));
+    set(row, "slowest_topic", optional_text(m->slowest_topic));
     return row;
 }
 
@@ -405,6 +414,30 @@ static void add_patterns(struct config_text *t, const char *label, const json_t 
     if (json_array_size(patterns) > 0) config_text_add(t, "\n");
 }
 
+static void add_age(struct config_text *t, const char *label, const json_t *age_ms)
+{
+    char text[32];
+    if (json_is_integer(age_ms))
+        config_text_add(t, "%s %s old", label,
+                        mirror_view_duration(json_integer_value(age_ms), text));
+    else
+        config_text_add(t, "%s of unknown age", label);
+}
+
+static void add_ages(struct config_text *t, const json_t *m)
+{
+    enum { USUAL_AGE_MS = 5000 };
+    const json_t *records_ms = json_object_get(m, "records_age_ms");
+    if (strcmp(text_of(m, "state"), "promoted") == 0) return;
+    add_age(t, "failover: would bring back records", records_ms);
+    if (text_of(m, "slowest_topic") != NULL &&
+        (json_is_null(records_ms) || json_integer_value(records_ms) > USUAL_AGE_MS))
+        config_text_add(t, " (topic %s)", text_of(m, "slowest_topic"));
+    add_age(t, ", offsets", json_object_get(m, "offsets_age_ms"));
+    add_age(t, ", metadata", json_object_get(m, "metadata_age_ms"));
+    config_text_add(t, "\n");
+}
+
 static void add_heading(struct config_text *t, const json_t *m)
 {
     const json_t *source = json_object_get(m, "source"),
@@ -431,6 +464,7 @@ static void add_heading(struct config_text *t, const json_t *m)
     if (number_of(m, "acls") + number_of(m, "quotas") > 0)
         config_text_add(t, "copied:   acls %lld, quotas %lld\n", number_of(m, "acls"),
                         number_of(m, "quotas"));
+    add_ages(t, m);
     if (text_of(m, "problem") != NULL)
         config_text_add(t, "problem:  %s\n", text_of(m, "problem"));
     else if (text_of(m, "detail") != NULL)

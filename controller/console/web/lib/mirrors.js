@@ -7,11 +7,12 @@ import { badge, twoLines } from "./widgets.js";
 /**
  * @typedef {{topic: string, state: string, is_held: boolean, reason: ?string, detail: ?string,
  *   remedy: ?string, lost_offsets: number, uncopied_offsets: number, skipped_settings: string[]}} MirrorTopic
- * @typedef {{group: string, state: string, detail: ?string}} MirrorGroup
+ * @typedef {{group: string, state: string, detail: ?string, conflict: ?string}} MirrorGroup
  * @typedef {{mirror: string, state: string, is_paused: boolean, is_held: boolean, problem: ?string,
  *   reason: ?string, source: {bootstrap: string, user: ?string, uses_tls: boolean},
  *   topic_count: number, topics_blocked: number, topics_promoted: number, size_bytes: number,
  *   lag_offsets: ?number, lag_ms: ?number, notes: string[], late_topics: string[], groups_detail: ?string,
+ *   records_age_ms: ?number, offsets_age_ms: ?number, metadata_age_ms: ?number, slowest_topic: ?string,
  *   are_groups_complete: boolean, topics: MirrorTopic[], groups: MirrorGroup[]}} Mirror
  */
 
@@ -24,8 +25,9 @@ const TONES = {
 /** @param {string} name a state or reason, such as "source_deleted" */
 export const words = (name) => sentence(name.replaceAll("_", " "));
 
-/** @param {{state: string, reason?: ?string, is_held?: boolean}} row a mirror, topic or group */
-export function stateBadge({ state, reason, is_held: isHeld }) {
+/** @param {{state: string, reason?: ?string, is_held?: boolean, conflict?: ?string}} row a mirror, topic or group */
+export function stateBadge({ state, reason, is_held: isHeld, conflict }) {
+  if (conflict) return badge(words(conflict), "bad");
   if (state === "unknown") return badge("Not reported yet");
   if (state === "promoting" && isHeld) return badge("Promoting, held", "warn");
   return reason && state === "mirroring" ? badge("Retrying", "warn") : badge(words(state), TONES[state]);

@@ -61,6 +61,17 @@ function omissions(mirror) {
   ];
 }
 
+/** @param {Mirror} mirror */
+function failoverAges(mirror) {
+  /** @type {(ms: ?number) => [string, string]} */
+  const age = (ms) => [behind(ms), ms == null ? "unknown" : "if you failed over now"];
+  return {
+    "Age of records": age(mirror.records_age_ms),
+    "Age of offsets": age(mirror.offsets_age_ms),
+    "Age of metadata": age(mirror.metadata_age_ms),
+  };
+}
+
 /** @param {MirrorTopic} topic */
 const needsAttention = (topic) => Number(Boolean(topic.reason) || topic.uncopied_offsets > 0);
 
@@ -77,6 +88,7 @@ function render(view, { mirror: name }) {
   const source = h("span.remark");
   const groupsRemark = h("span.remark");
   const summary = figures("Topics", "Lag", "Behind", "Copied");
+  const ages = figures("Age of records", "Age of offsets", "Age of metadata");
   const topics = topicsTable(subject);
   const groups = groupsTable();
   const omitted = table({
@@ -89,7 +101,8 @@ function render(view, { mirror: name }) {
   const omittedCard = card("Not copied", omitted.node);
   omittedCard.hidden = true;
   view.heading(name, { parent: ["Mirrors", "mirrors"], beside: state, actions });
-  view.append(summary.node, card("Topics", topics.node, source), card("Groups", groups.node, groupsRemark), omittedCard);
+  view.append(summary.node, ages.node, card("Topics", topics.node, source),
+    card("Groups", groups.node, groupsRemark), omittedCard);
 
   const refresh = view.poll(async (/** @type {Function} */ call) => {
     mirror = await call("mirror/status", { args: [name] });
@@ -105,10 +118,12 @@ function render(view, { mirror: name }) {
       Behind: [behind(mirror.lag_ms), mirror.lag_ms == null ? noLag : "since last caught up"],
       Copied: [bytes(mirror.size_bytes), "without replicas"],
     });
+    ages.update(failoverAges(mirror));
+    ages.node.hidden = mirror.state === "promoted";
     source.textContent = `From ${mirror.source.bootstrap}`;
     groupsRemark.textContent = mirror.groups_detail ?? (mirror.are_groups_complete ? "" : "The list may be incomplete");
     topics.update([...mirror.topics].sort((a, b) => needsAttention(b) - needsAttention(a)));
-    groups.update(mirror.groups);
+    groups.update([...mirror.groups].sort((a, b) => Number(Boolean(b.conflict)) - Number(Boolean(a.conflict))));
     omitted.update(omissions(mirror));
     omittedCard.hidden = omitted.shown.length === 0;
   });

@@ -1,0 +1,98 @@
+/* A committed offset says that the results of the records below it are written, possibly to any other
+ * topic. If a failover brought back the offset but not those results, the group would skip input. So:
+ *
+ * 1. A round holds a group's offsets back, and notes when it fetched them.
+ * 2. The controller leader says up to which time the records of all partitions are copied.
+ * 3. Once that has passed the noted time, a job stores the offsets.
+ *
+ * A group holds one set, the oldest, so it advances even while the records are always behind. A set
+ * that is lost with its coordinator is replaced in the next round. */
+#include <stdlib.h>
+
+#include "broker/group/group_mirror_impl.h"
+#include "common/base/assert.h"
+
+enum { GROUPS_PER_RELEASE = 100 };
+
+/* The texts follow the offsets in the same allocation. */
+struct held_offsets {
+    uint64_t ticket;
+    int64_t asked_ms, fetched_ms;
+    bool is_share;
+    uint32_t n;
+    struct source_offset at[];
+};
+
+void held_offsets_drop(struct mirrored_group *g)
+{
+    free(g->held);
+    g->held = NULL;
+}
+
+static size_t size_with_texts(const struct source_offset *offsets, uint32_t n)
+{
+    size_t bytes = n * sizeof *offsets;
+    for (uint32_t i = 0; i < n; i++) bytes += offsets[i].topic.n + offsets[i].metadata.n;
+    return bytes;
+}
+
+static uint8_t *move_text(struct slice *text, uint8_t *to)
+{
+    if (text->n > 0) memcpy(to, text->at, text->n);
+    text->at = to;
+    return to + text->n;
+}
+
+static void copy_with_texts(struct source_offset *to, const struct source_offset *from, uint32_t n)
+{
+    uint8_t *texts = (uint8_t *)(to + n);
+    for (uint32_t i = 0; i < n; i++) {
+        to[i] = from[i];
+        texts = move_text(&to[i].metadata, move_text(&to[i].topic, texts));
+    }
+}
+
+void held_offsets_keep(const struct job_item *item)
+{
+    struct mirrored_group *g = item->group;
+    if (g->held != NULL && g->held->ticket >= g->stored_ticket) return;
+    held_offsets_drop(g);
+    g->held = malloc(sizeof *g->held + size_with_texts(item->offsets, item->offsets_n));
+    ASSERT(g->held != NULL);
+    *g->held = (struct held_offsets){ .ticket = item->ticket,
+                                      .asked_ms = item->asked_ms,
+                                      .fetched_ms = item->fetched_ms,
+                                      .is_share = item->job->is_share,
+                                      .n = item->offsets_n };
+    copy_with_texts(g->held->at, item->offsets, item->offsets_n);
+}
+
+static void move_to_job(struct mirror_job *j, struct mirrored_group *g)
+{
+    const struct held_offsets *held = g->held;
+    mirror_job_add(j, g);
+    struct job_item *item = &j->items.at[j->items.n - 1];
+    item->has_offsets = true;
+    item->ticket = held->ticket;
+    item->asked_ms = held->asked_ms;
+    item->offsets_n = held->n;
+    item->offsets = arena_alloc(&j->arena, size_with_texts(held->at, held->n));
+    copy_with_texts(item->offsets, held->at, held->n);
+    held_offsets_drop(g);
+}
+
+void held_offsets_release(struct group_mirror *m, int64_t copied_until_ms)
+{
+    struct mirror_job *consumers = NULL, *shares = NULL;
+    for (struct mirrored_group *g = m->groups; g != NULL; g = g->hh.next) {
+        if (g->held == NULL || g->is_storing || g->held->fetched_ms >= copied_until_ms) continue;
+        struct mirror_job **job = g->held->is_share ? &shares : &consumers;
+        if (*job == NULL) *job = mirror_job_new(m, JOB_RELEASE, g->held->is_share);
+        move_to_job(*job, g);
+        if ((*job)->items.n < GROUPS_PER_RELEASE) continue;
+        mirror_job_store(*job);
+        *job = NULL;
+    }
+    if (consumers != NULL) mirror_job_store(consumers);
+    if (shares != NULL) mirror_job_store(shares);
+}

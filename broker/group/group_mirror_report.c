@@ -1,0 +1,180 @@
+/* What a broker's coordinators tell the controller leader about mirrored groups. */
+#include "broker/group/group_mirror_impl.h"
+#include "broker/group/share_group.h"
+
+enum { PROBLEMS_OF_A_KIND_MAX = 4, PROBLEM_KINDS = MIRROR_GROUP_CONFLICT_CONSUMER_LEFT_BEHIND + 1 };
+
+static const char *const conflict_details[PROBLEM_KINDS] = {
+    [MIRROR_GROUP_CONFLICT_GROUP_DIVERGED] =
+        "it was used here and is no longer copied, but it goes on at the source; stop its consumers "
+        "here and run `flotilla mirror resume --group`, or leave it out with `flotilla mirror "
+        "update --exclude-group`",
+    [MIRROR_GROUP_CONFLICT_CONSUMER_LEFT_BEHIND] =
+        "it still has members at the source, which get no new records; move them here, or leave "
+        "the group out with `flotilla mirror update --exclude-group`",
+};
+
+/* Returns whether the group is worth a row. `g` may be NULL. */
+static bool describe_state(const struct group_mirror *m, const struct desk *d,
+                           const struct mirrored_group *g, struct mirror_group_report *out)
+{
+    enum mirror_mark mark = desk_mark(d, m->since_version, out->group_id);
+    const struct ledger_group *stored = ledger_group(d->ledger, out->group_id);
+    bool is_waited_for = g != NULL && env_now_ms(mirror_opts(m)->env) < g->client_waits_until_ms;
+    if (mark == MIRROR_MARK_LOCAL) {
+        out->state = MIRROR_GROUP_STATE_LOCAL;
+        return g != NULL && g->is_listed; /* otherwise the source has no group of that name */
+    }
+    out->offsets = stored != NULL ? (int32_t)stored->offsets_n : 0;
+    if (g != NULL && g->stored_ticket != 0) out->offsets = g->offsets;
+    if (mark == MIRROR_MARK_TAKEN_OVER ||
+        group_mirror_is_released(group_mirror_goal(m), out->group_id)) {
+        out->state = MIRROR_GROUP_STATE_TAKEN_OVER;
+        return mark != MIRROR_MARK_NONE;
+    }
+    if (mark == MIRROR_MARK_BY_PARTITION) {
+        out->state = MIRROR_GROUP_STATE_TAKEN_OVER;
+        out->detail = slice_of_text("partitions without a commit here are still copied");
+    }
+    if (g == NULL) return true;
+    if (g->state == MIRROR_GROUP_STATE_FAILED ||
+        (is_waited_for && g->state != MIRROR_GROUP_STATE_COPYING)) {
+        out->state = g->state;
+        out->detail = slice_of_text(g->detail);
+    }
+    out->clamped_offsets = g->clamped_offsets;
+    bool is_deleted = stored == NULL && g->absent_listings > 0;
+    return (mark != MIRROR_MARK_NONE && !is_deleted) || out->state != MIRROR_GROUP_STATE_COPYING ||
+           g->clamped_offsets > 0;
+}
+
+static bool describe(const struct group_mirror *m, const struct desk *d, struct slice id,
+                     struct mirror_group_report *out)
+{
+    const struct mirrored_group *g = mirrored_group_find(m, id);
+    mirror_group_report_init(out);
+    out->group_id = id;
+    out->is_share = share_group_has_id(d, id) || (g != NULL && g->is_share);
+    out->has_local_members = group_has_local_members(d, id);
+    out->detail = SLICE_NULL;
+    bool is_shown = describe_state(m, d, g, out);
+    if (g == NULL) return is_shown;
+    out->source_members = g->source_members;
+    out->conflict = source_usage_conflict(m, d, g);
+    if (out->conflict == MIRROR_GROUP_CONFLICT_NONE) return is_shown;
+    out->detail = slice_of_text(conflict_details[out->conflict]);
+    return true;
+}
+
+static bool list_groups(const struct group_mirror *m, struct arena *a,
+                        struct mirror_report_coordinator *row)
+{
+    struct mirror_group_report_array *out = &row->groups;
+    struct coordinator *c = m->all->coordinator;
+    uint64_t mirror = m->since_version;
+    size_t most = HASH_COUNT(m->groups);
+    for (struct desk *d = NULL; (d = coordinator_next_desk(c, d)) != NULL;)
+        for (const struct marked_group *x = NULL;
+             (x = mirror_marks_next(ledger_marks(d->ledger), mirror, x)) != NULL;)
+            most += mirrored_group_find(m, x->id) == NULL;
+    if (!mirror_group_report_array_init(out, a, (uint32_t)most)) return false;
+    out->n = 0;
+    for (struct desk *d = NULL; (d = coordinator_next_desk(c, d)) != NULL;)
+        for (const struct marked_group *x = NULL;
+             (x = mirror_marks_next(ledger_marks(d->ledger), mirror, x)) != NULL;)
+            if (mirrored_group_find(m, x->id) == NULL)
+                out->n += describe(m, d, x->id, &out->at[out->n]);
+    for (const struct mirrored_group *g = m->groups; g != NULL; g = g->hh.next) {
+        struct desk *d = NULL;
+        if (coordinator_desk(c, g->id, &d) == KAFKA_NONE)
+            out->n += describe(m, d, g->id, &out->at[out->n]);
+    }
+    return true;
+}
+
+static bool list_problems(const struct group_mirror *m, struct arena *a,
+                          struct mirror_report_coordinator *row)
+{
+    struct mirror_group_report_array *out = &row->groups;
+    uint32_t found[PROBLEM_KINDS] = { 0 };
+    if (!mirror_group_report_array_init(out, a, PROBLEM_KINDS * PROBLEMS_OF_A_KIND_MAX))
+        return false;
+    out->n = 0;
+    row->has_only_problems = true;
+    for (const struct mirrored_group *g = m->groups; g != NULL; g = g->hh.next) {
+        struct desk *d = NULL;
+        struct mirror_group_report r;
+        if (coordinator_desk(m->all->coordinator, g->id, &d) != KAFKA_NONE) continue;
+        bool has_conflict = source_usage_conflict(m, d, g) != MIRROR_GROUP_CONFLICT_NONE;
+        if (!has_conflict && g->state != MIRROR_GROUP_STATE_FAILED) continue;
+        if (describe(m, d, g->id, &r) && (has_conflict || r.state == MIRROR_GROUP_STATE_FAILED) &&
+            found[r.conflict]++ < PROBLEMS_OF_A_KIND_MAX)
+            out->at[out->n++] = r;
+    }
+    return true;
+}
+
+/* A group that has moved here does not count, unless it also goes on at the source. */
+static void measure_age(const struct group_mirror *m, struct mirror_report_coordinator *row)
+{
+    int64_t oldest_ms = m->covered_start_ms;
+    for (const struct mirrored_group *g = m->groups; g != NULL; g = g->hh.next) {
+        struct desk *d = NULL;
+        if ((g->current_ms >= 0 && g->current_ms >= oldest_ms) ||
+            coordinator_desk(m->all->coordinator, g->id, &d) != KAFKA_NONE)
+            continue;
+        bool is_at_source =
+            g->is_listed && (g->absent_listings == 0 || g->state == MIRROR_GROUP_STATE_FAILED);
+        bool is_copied = is_at_source && group_mirror_copy_desk(m, g->id) != NULL;
+        if (is_copied || source_usage_conflict(m, d, g) == MIRROR_GROUP_CONFLICT_GROUP_DIVERGED)
+            oldest_ms = g->current_ms;
+        row->uncopied_groups += is_copied && g->current_ms < 0 && !g->usage.is_ahead &&
+                                g->state != MIRROR_GROUP_STATE_FAILED;
+    }
+    if (oldest_ms >= 0) row->offsets_age_ms = (int64_t)env_now_ms(mirror_opts(m)->env) - oldest_ms;
+}
+
+static void summarize(const struct group_mirror *m, struct mirror_report_coordinator *row)
+{
+    const struct stored_mirror *goal = group_mirror_goal(m);
+    bool has_error = m->last_error.text[0] != '\0' && !goal->are_groups_released;
+    row->mirror = goal->name;
+    /* After a failover, the marks are all there is to know. */
+    for (struct desk *d = NULL; (d = coordinator_next_desk(m->all->coordinator, d)) != NULL;)
+        row->partitions += goal->are_groups_released || mirror_round_has_covered(m, d);
+    row->round_ms_ago =
+        m->covered_ms < 0 ? -1 : (int64_t)env_now_ms(mirror_opts(m)->env) - m->covered_ms;
+    row->error = has_error ? slice_of_text(m->last_error.text) : SLICE_NULL;
+    measure_age(m, row);
+}
+
+static bool report(struct coordinator *c, struct arena *a,
+                   struct mirror_report_coordinator_array *out,
+                   bool (*list)(const struct group_mirror *m, struct arena *a,
+                                struct mirror_report_coordinator *row))
+{
+    group_mirrors_follow_metadata(c->mirrors);
+    if (!mirror_report_coordinator_array_init(out, a, cluster_mirrors(c->opts.cluster)->n))
+        return false;
+    out->n = 0;
+    LIST_FOR_EACH(node, &c->mirrors->open)
+    {
+        const struct group_mirror *m = LIST_ENTRY(node, struct group_mirror, node);
+        struct mirror_report_coordinator *row = &out->at[out->n++];
+        summarize(m, row);
+        if (!list(m, a, row)) return false;
+    }
+    return true;
+}
+
+bool group_mirrors_report(struct coordinator *c, struct arena *a,
+                          struct mirror_report_coordinator_array *out)
+{
+    return report(c, a, out, list_groups);
+}
+
+bool group_mirrors_report_problems(struct coordinator *c, struct arena *a,
+                                   struct mirror_report_coordinator_array *out)
+{
+    return report(c, a, out, list_problems);
+}

@@ -1,0 +1,180 @@
+/* OffsetFetch names topics, but a name may belong to a new topic by now. And an offset that is absent
+ * may have been deleted on purpose, or lost together with its topic. After fetching offsets, a job:
+ *
+ * 1. Drops those of topics that are not selected, and adds an entry for each copy that is absent.
+ * 2. Asks the same broker for the ids of these topics. It has accepted the commits, so it cannot know
+ *    an older topic than they refer to.
+ *
+ * If that request fails, the job stores nothing. */
+#include <stdlib.h>
+
+#include "broker/group/group_mirror_impl.h"
+#include "common/base/assert.h"
+#include "proto/gen/api.h"
+#include "proto/gen/metadata.h"
+#include "proto/mirror_selection.h"
+
+enum { WITHOUT_AUTO_CREATION_FROM_VERSION = 4 };
+
+const struct cluster_topic *group_mirror_topic(const struct group_mirror *m, struct slice name)
+{
+    const struct cluster_topic *t = cluster_topic_by_name(mirror_opts(m)->cluster, name);
+    if (t == NULL || t->mirror == NULL ||
+        !slice_equal(t->mirror->mirror, group_mirror_goal(m)->name))
+        return NULL;
+    return t->mirror->is_failover || t->mirror->is_source_deleted ? NULL : t;
+}
+
+bool source_offset_is_of(const struct source_offset *o, const struct cluster_topic *t)
+{
+    struct uuid copied_id = t->mirror->source_topic_id;
+    return o->has_topic && (uuid_is_zero(copied_id) || uuid_equal(copied_id, o->topic_id));
+}
+
+/* ---- step 1 ---- */
+
+/* NULL unless the mirror has copied the group, and still does. */
+static const struct ledger_group *copied_group(const struct group_mirror *m, struct slice id)
+{
+    const struct desk *d = group_mirror_copy_desk(m, id);
+    if (d == NULL || desk_mark(d, m->since_version, id) == MIRROR_MARK_NONE) return NULL;
+    return ledger_group(d->ledger, id);
+}
+
+/* After a promotion, the operator may clear the source out. */
+static bool follows_deletions(const struct group_mirror *m, struct slice topic)
+{
+    const struct cluster_topic *t = group_mirror_topic(m, topic);
+    return t != NULL && t->mirror->phase < MIRROR_PHASE_ENDING;
+}
+
+bool group_mirror_has_copies(const struct group_mirror *m, struct slice id)
+{
+    const struct ledger_group *g = copied_group(m, id);
+    for (const struct ledger_topic *t = NULL; g != NULL && (t = ledger_next_topic(g, t)) != NULL;)
+        if (follows_deletions(m, t->name)) return true;
+    return false;
+}
+
+static int compare_offsets(const void *left, const void *right)
+{
+    const struct source_offset *a = left, *b = right;
+    int order = slice_compare(a->topic, b->topic);
+    return order != 0 ? order : (a->partition > b->partition) - (a->partition < b->partition);
+}
+
+static void select_offsets(struct job_item *item, const struct stored_mirror *goal)
+{
+    struct mirror_job *j = item->job;
+    bool is_complete = !j->is_share && item->outcome == MIRROR_GROUP_STATE_COPYING;
+    const struct ledger_group *g = is_complete ? copied_group(j->mirror, item->group->id) : NULL;
+    struct source_offset *all =
+        arena_array(&j->arena, (size_t)item->offsets_n + (g != NULL ? g->offsets_n : 0),
+                    sizeof *all);
+    uint32_t fetched_n = 0;
+    ASSERT(all != NULL);
+    for (uint32_t i = 0; i < item->offsets_n; i++)
+        if (mirror_selects_topic(&goal->selection, item->offsets[i].topic) ||
+            group_mirror_topic(j->mirror, item->offsets[i].topic) != NULL)
+            all[fetched_n++] = item->offsets[i];
+    qsort(all, fetched_n, sizeof *all, compare_offsets);
+    item->offsets = all;
+    item->offsets_n = fetched_n;
+    for (const struct ledger_topic *t = NULL; g != NULL && (t = ledger_next_topic(g, t)) != NULL;) {
+        if (!follows_deletions(j->mirror, t->name)) continue;
+        struct source_offset o = { .topic = arena_slice(&j->arena, t->name),
+                                   .offset = OFFSET_DELETED };
+        for (uint32_t i = 0; i < t->offsets_n; i++) {
+            o.partition = t->offsets[i].partition;
+            if (bsearch(&o, all, fetched_n, sizeof o, compare_offsets) == NULL)
+                all[item->offsets_n++] = o;
+        }
+    }
+}
+
+/* ---- step 2 ---- */
+
+static int compare_asked(const void *left, const void *right)
+{
+    return slice_compare(((const struct metadata_topic *)left)->name,
+                         ((const struct metadata_topic *)right)->name);
+}
+
+static int compare_results(const void *left, const void *right)
+{
+    return slice_compare(((const struct metadata_topic_result *)left)->name,
+                         ((const struct metadata_topic_result *)right)->name);
+}
+
+static struct metadata_topic_array topics_of(struct mirror_job *j)
+{
+    size_t n = 0;
+    for (size_t i = 0; i < j->items.n; i++) n += j->items.at[i].offsets_n;
+    struct metadata_topic_array topics = { .at = arena_array(&j->arena, n, sizeof *topics.at) };
+    n = 0;
+    for (size_t i = 0; i < j->items.n; i++)
+        for (uint32_t k = 0; k < j->items.at[i].offsets_n; k++)
+            topics.at[n++].name = j->items.at[i].offsets[k].topic;
+    qsort(topics.at, n, sizeof *topics.at, compare_asked);
+    for (size_t i = 0; i < n; i++)
+        if (topics.n == 0 || compare_asked(&topics.at[topics.n - 1], &topics.at[i]) != 0)
+            topics.at[topics.n++] = topics.at[i];
+    return topics;
+}
+
+static void take_ids(struct mirror_job *j, struct metadata_topic_result_array *topics)
+{
+    if (topics->n == 0) return;
+    qsort(topics->at, topics->n, sizeof *topics->at, compare_results);
+    for (size_t i = 0; i < j->items.n; i++) {
+        for (uint32_t k = 0; k < j->items.at[i].offsets_n; k++) {
+            struct source_offset *o = &j->items.at[i].offsets[k];
+            const struct metadata_topic_result key = { .name = o->topic };
+            const struct metadata_topic_result *t =
+                bsearch(&key, topics->at, topics->n, sizeof key, compare_results);
+            o->has_topic = t != NULL && t->error_code == KAFKA_NONE;
+            if (o->has_topic) o->topic_id = t->topic_id;
+        }
+    }
+}
+
+static void watch_and_store(struct mirror_job *j)
+{
+    for (size_t i = 0; i < j->items.n; i++) source_usage_update(&j->items.at[i]);
+    mirror_job_store(j);
+}
+
+static void on_metadata(struct kafka_call *call, enum status result, void *response)
+{
+    struct mirror_job *j = CONTAINER_OF(call, struct mirror_job, call);
+    if (result != STATUS_OK) {
+        mirror_job_fail(j, call->err.text);
+        return;
+    }
+    take_ids(j, &((struct metadata_response *)response)->topics);
+    watch_and_store(j);
+}
+
+void mirror_job_identify_topics(struct mirror_job *j)
+{
+    const struct stored_mirror *goal = group_mirror_goal(j->mirror);
+    if (goal == NULL) {
+        mirror_job_finish(j);
+        return;
+    }
+    for (size_t i = 0; i < j->items.n; i++) select_offsets(&j->items.at[i], goal);
+    struct metadata_request *q = arena_alloc(&j->arena, sizeof *q);
+    *q = (struct metadata_request){ .topics = topics_of(j), .allow_auto_topic_creation = false };
+    if (q->topics.n == 0) {
+        watch_and_store(j);
+        return;
+    }
+    int32_t coordinator = j->call.node_id;
+    j->call = (struct kafka_call){ .api_key = API_METADATA,
+                                   .version_min = WITHOUT_AUTO_CREATION_FROM_VERSION,
+                                   .to = kafka_broker(coordinator),
+                                   .timeout_ms = SOURCE_CALL_MS,
+                                   .request = q,
+                                   .cb = on_metadata };
+    kafka_call_start(j->mirror->client, &j->call);
+}

@@ -1,0 +1,110 @@
+#include "controller/mirror/recovery_point.h"
+
+#include "controller/mirror/group_status.h"
+
+/* A transaction can stay open for minutes, or hang. It must not stop the offsets of all groups. */
+enum { LONG_TRANSACTION_MS = 5000 };
+
+static int64_t older_of(int64_t a_ms, int64_t b_ms)
+{
+    if (a_ms < 0 || b_ms < 0) return AGE_UNKNOWN;
+    return a_ms > b_ms ? a_ms : b_ms;
+}
+
+static int64_t age_of_time(const struct mirror_watch *w, uint64_t then_ms)
+{
+    return then_ms == 0 ? AGE_UNKNOWN : (int64_t)(env_now_ms(w->env) - then_ms);
+}
+
+static bool follows_source(const struct mirror_topic_row *row)
+{
+    return mirror_phase_is_copying(row->stored.phase) && !row->stored.is_source_deleted;
+}
+
+static void add_age(struct records_age *sum, const char *topic, int64_t age_ms)
+{
+    if (older_of(sum->all_ms, age_ms) == sum->all_ms) return;
+    sum->all_ms = age_ms;
+    sum->slowest_topic = topic;
+}
+
+static void add_partition(struct records_age *sum, const char *topic,
+                          const struct reported_partition *p)
+{
+    const struct mirror_partition_report *r = p->report;
+    int64_t age_ms = AGE_UNKNOWN;
+    /* A broker of 0.3.0 reports only its lag. */
+    if (r != NULL && r->lag_ms >= 0) age_ms = (r->age_ms >= 0 ? r->age_ms : r->lag_ms) + p->age_ms;
+    add_age(sum, topic, age_ms);
+    bool is_behind_transaction = r != NULL && r->reason == MIRROR_REASON_NONE &&
+                                 r->stable_still_ms >= LONG_TRANSACTION_MS &&
+                                 r->copied_offset >= r->source_stable_offset;
+    if (!is_behind_transaction) sum->awaited_ms = older_of(sum->awaited_ms, age_ms);
+}
+
+struct records_age recovery_point_of_records(const struct mirror_watch *w)
+{
+    struct records_age sum = { 0 };
+    ARRAY_OF(struct reported_partition) partitions = { 0 };
+    if (w->topics_compared_ms == 0) sum.all_ms = sum.awaited_ms = AGE_UNKNOWN;
+    for (size_t i = 0; i < w->topics.n; i++) {
+        const struct mirror_topic_row *row = &w->topics.at[i];
+        if (!follows_source(row)) continue;
+        ARRAY_RESERVE(&partitions, (size_t)row->partitions);
+        broker_reports_of_topic(w->all->reports, row, partitions.at);
+        for (int32_t p = 0; p < row->partitions; p++)
+            add_partition(&sum, row->name, &partitions.at[p]);
+    }
+    ARRAY_FREE(&partitions);
+    for (const struct watched_topic *t = w->watched; t != NULL; t = t->hh.next) {
+        if (!mirror_watch_is_uncreated(w, t)) continue;
+        add_age(&sum, t->name, AGE_UNKNOWN);
+        if (t->reason == MIRROR_REASON_NONE) sum.awaited_ms = AGE_UNKNOWN;
+    }
+    return sum;
+}
+
+int64_t recovery_point_of_offsets(const struct mirror_watch *w)
+{
+    int64_t age_ms = 0, covered = 0;
+    for (size_t i = 0; i < broker_reports_count(w->all->reports); i++) {
+        const struct mirror_report_coordinator *c = group_status_of_broker(w, i);
+        if (c == NULL || c->partitions == 0) continue;
+        if (c->offsets_age_ms < 0) return AGE_UNKNOWN;
+        covered += c->partitions;
+        age_ms = older_of(age_ms, c->offsets_age_ms + broker_reports_age_ms(w->all->reports, i));
+    }
+    return group_status_covers_all(w, covered) ? age_ms : AGE_UNKNOWN;
+}
+
+int64_t recovery_point_of_metadata(const struct mirror_watch *w)
+{
+    int64_t age_ms =
+        older_of(age_of_time(w, w->topics_compared_ms), age_of_time(w, w->access_current_ms));
+    for (const struct watched_topic *t = w->watched; t != NULL; t = t->hh.next) {
+        const struct mirror_topic_row *row = mirror_watch_row(w, slice_of_text(t->name));
+        if (row != NULL ? !follows_source(row) : !mirror_watch_is_uncreated(w, t)) continue;
+        bool is_copied = row != NULL && t->reason == MIRROR_REASON_NONE;
+        age_ms = older_of(age_ms, is_copied ? age_of_time(w, t->described_ms) : AGE_UNKNOWN);
+    }
+    return age_ms;
+}
+
+void mirroring_read_ages(struct mirroring *m, struct metrics_reading *into)
+{
+    static const char *const parts[MIRROR_PARTS] = { "records", "offsets", "metadata" };
+    int64_t now_ms = (int64_t)env_now_ms(m->opts.env);
+    mirroring_load(m);
+    for (size_t i = 0; i < m->watches.n; i++) {
+        struct mirror_watch *w = m->watches.at[i];
+        if (!mirror_phase_is_copying(w->row.stored.phase)) continue;
+        const int64_t ages_ms[MIRROR_PARTS] = { recovery_point_of_records(w).all_ms,
+                                                recovery_point_of_offsets(w),
+                                                recovery_point_of_metadata(w) };
+        for (size_t part = 0; part < MIRROR_PARTS; part++) {
+            if (ages_ms[part] >= 0) w->last_known_ms[part] = now_ms - ages_ms[part];
+            metrics_emit(into, (const char *[]){ w->name, parts[part] },
+                         (double)(now_ms - w->last_known_ms[part]) / 1000);
+        }
+    }
+}

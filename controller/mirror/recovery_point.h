@@ -1,0 +1,24 @@
+/* How old that is which a failover would bring back. Private to controller/mirror.
+ *
+ * All results are ages in milliseconds: the copy has everything that the source had so long ago. */
+#ifndef FLOTILLA_CONTROLLER_MIRROR_RECOVERY_POINT_H
+#define FLOTILLA_CONTROLLER_MIRROR_RECOVERY_POINT_H
+
+#include "controller/mirror/mirror_watch.h"
+
+enum { AGE_UNKNOWN = -1 };
+
+struct records_age {
+    int64_t all_ms;
+    const char *slowest_topic; /* NULL if none is to blame; valid in this loop iteration */
+    /* What group offsets wait for. It leaves out topics that cannot be created here, and partitions
+     * that lack only what follows a long transaction. */
+    int64_t awaited_ms;
+};
+
+struct records_age recovery_point_of_records(const struct mirror_watch *w);
+int64_t recovery_point_of_offsets(const struct mirror_watch *w);
+/* Of topics, settings, ACLs and quotas. */
+int64_t recovery_point_of_metadata(const struct mirror_watch *w);
+
+#endif

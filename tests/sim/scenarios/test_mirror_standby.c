@@ -1,0 +1,310 @@
+/* What a standby's group offsets and findings say after drills, deletions and other slips. */
+#include "proto/gen/consumer_group_heartbeat.h"
+#include "proto/gen/delete_groups.h"
+#include "proto/gen/offset_delete.h"
+#include "tests/lib/c/test.h"
+#include "tests/sim/cluster/mirror_offsets.h"
+#include "tests/sim/cluster/mirror_story.h"
+
+enum { JOIN = 0, LEAVE = -1, THREE_ROUNDS_MS = 16000 };
+
+static int64_t copied(const char *topic)
+{
+    return mirror_offsets_read(TARGET, "g", topic, 0);
+}
+
+static void commit(struct served_cluster *c, const char *topic, int64_t offset)
+{
+    mirror_offsets_commit(c, "g", topic, 0, offset);
+}
+
+static int16_t heartbeat(struct served_cluster *c, int32_t epoch)
+{
+    struct consumer_group_heartbeat_request q;
+    struct consumer_group_heartbeat_response a;
+    consumer_group_heartbeat_request_init(&q);
+    q.group_id = q.member_id = slice_of_text("g");
+    q.member_epoch = epoch;
+    q.rebalance_timeout_ms = PATIENCE_MS;
+    q.subscribed_topic_names = words_of("t");
+    q.topic_partitions.is_null = false;
+    CALL(c, 1, API_CONSUMER_GROUP_HEARTBEAT, consumer_group_heartbeat, 1, &q, &a);
+    return a.error_code;
+}
+
+static void delete_source_group(void)
+{
+    struct delete_groups_request q = { .groups_names = words_of("g") };
+    struct delete_groups_response a;
+    CALL(SOURCE, 1, API_DELETE_GROUPS, delete_groups, 2, &q, &a);
+    assert_int_equal(a.results.at->error_code, 0);
+}
+
+static void act_on_groups(enum alter_mirror_action action, const char *groups)
+{
+    struct alter_mirror_request q = mirror_admin_request(action);
+    q.groups = words_of(groups);
+    mirror_admin_require(TARGET, &q);
+}
+
+static void promote(void)
+{
+    steer(ALTER_MIRROR_ACTION_PROMOTE, "");
+    await_state("t", DESCRIBE_MIRRORS_STATE_PROMOTED);
+}
+
+/* The group "g" is at offset 2 of the topics "t" and "u", in both clusters. */
+static int set_up(void **state)
+{
+    struct flotilla_opts opts = { ONE_BROKER, .broker_sets = { "offsets.topic.num.partitions=1" } };
+    mirror_story_begin(1, &opts, &opts);
+    fill(SOURCE, "t", 1);
+    fill(SOURCE, "u", 1);
+    commit(SOURCE, "t", 2);
+    commit(SOURCE, "u", 2);
+    start_mirror("", "");
+    EVENTUALLY(copied("t") == 2 && copied("u") == 2);
+    return 0;
+}
+
+TEST_FIXTURE(set_up, mirror_story_end)
+
+/* ---- drills ---- */
+
+TEST(group_that_goes_on_at_the_source_after_a_drill_is_reported_and_copied_again)
+{
+    EVENTUALLY(heartbeat(TARGET, JOIN) == 0);
+    assert_int_equal(heartbeat(TARGET, LEAVE), 0);
+    commit(TARGET, "t", 9);
+    flotilla_run(t.target.f, THREE_ROUNDS_MS);
+    assert_int_equal(findings().n, 0); /* so far, it looks like a move */
+    commit(SOURCE, "t", 4);
+    EVENTUALLY(contains(findings(), "group_diverged: group g"));
+    expect_words(describe()->group_problem, "mirror resume --group");
+    assert_true(describe()->offsets_age_ms > THREE_ROUNDS_MS);
+
+    act_on_groups(ALTER_MIRROR_ACTION_RESUME_GROUPS, "g");
+    EVENTUALLY(copied("t") == 4 && findings().n == 0);
+    commit(TARGET, "t", 5); /* the resumption does not apply to a later takeover */
+    flotilla_stop(t.target.f, BROKER(1));
+    flotilla_start(t.target.f, BROKER(1));
+    flotilla_run(t.target.f, THREE_ROUNDS_MS);
+    assert_int_equal(copied("t"), 5);
+}
+
+TEST(commit_without_a_join_takes_over_only_its_partition)
+{
+    commit(TARGET, "t", 5);
+    flotilla_stop(t.target.f, BROKER(1));
+    flotilla_start(t.target.f, BROKER(1));
+    commit(SOURCE, "u", 7);
+    EVENTUALLY(copied("u") == 7);
+    assert_int_equal(copied("t"), 5);
+    assert_int_equal(findings().n, 0);
+}
+
+TEST(resumption_spares_groups_that_run_here_or_that_the_source_lacks)
+{
+    commit(TARGET, "t", 5);
+    mirror_offsets_commit(TARGET, "ours", "t", 0, 6);
+    EVENTUALLY(heartbeat(TARGET, JOIN) == 0);
+    act_on_groups(ALTER_MIRROR_ACTION_RESUME_GROUPS, "*");
+    flotilla_run(t.target.f, 3000);
+    assert_int_equal(heartbeat(TARGET, LEAVE), 0);
+    flotilla_run(t.target.f, THREE_ROUNDS_MS);
+    assert_int_equal(copied("t"), 5);
+    assert_int_equal(mirror_offsets_read(TARGET, "ours", "t", 0), 6);
+}
+
+TEST(forced_group_can_be_copied_again_until_the_promotion)
+{
+    struct alter_mirror_request q = mirror_admin_request(ALTER_MIRROR_ACTION_RESUME_GROUPS);
+    q.groups = words_of("g");
+    act_on_groups(ALTER_MIRROR_ACTION_TAKE_OVER_GROUPS, "g*");
+    commit(TARGET, "t", 5);
+    expect_refusal(q, STATUS_INVALID, "'g*' were promoted together");
+    act_on_groups(ALTER_MIRROR_ACTION_RESUME_GROUPS, "g*");
+    EVENTUALLY(copied("t") == 2);
+    promote();
+    expect_refusal(q, STATUS_CONFLICT, "has been promoted");
+}
+
+TEST(consumer_at_the_source_is_reported_after_a_promotion_and_a_failover)
+{
+    promote();
+    for (int i = 0; i < 2; i++) {
+        assert_int_equal(heartbeat(SOURCE, JOIN), 0);
+        EVENTUALLY(contains(findings(), "consumer_left_behind: group g"));
+        assert_int_equal(heartbeat(SOURCE, LEAVE), 0);
+        EVENTUALLY(findings().n == 0);
+        steer(ALTER_MIRROR_ACTION_FAILOVER, "");
+    }
+}
+
+/* ---- changes at the source ---- */
+
+TEST(offset_of_a_recreated_topic_does_not_land_on_the_old_copy)
+{
+    flotilla_kill(t.target.f, CONTROLLER(1), SIM_KILL); /* it would notice the new topic */
+    assert_int_equal(kafka_delete_topic(t.source.client, "t", PATIENCE_MS, NULL), 0);
+    EVENTUALLY(kafka_create_topic(t.source.client, "t", 1, 1, PATIENCE_MS, NULL) == 0);
+    commit(SOURCE, "t", 1);
+    commit(SOURCE, "u", 1);
+    EVENTUALLY(copied("u") == 1);
+    assert_int_equal(copied("t"), 2);
+}
+
+TEST(deleted_offset_and_deleted_group_are_deleted_here)
+{
+    struct offset_delete_partition partition = { 0 };
+    struct offset_delete_topic topic = { slice_of_text("t"), { .at = &partition, .n = 1 } };
+    struct offset_delete_request q = { slice_of_text("g"), { .at = &topic, .n = 1 } };
+    struct offset_delete_response a;
+    CALL(SOURCE, 1, API_OFFSET_DELETE, offset_delete, 0, &q, &a);
+    EVENTUALLY(copied("t") == -1);
+    assert_int_equal(copied("u"), 2);
+    delete_source_group();
+    EVENTUALLY(copied("u") == -1 && describe()->groups.n == 0);
+}
+
+TEST(offsets_stay_if_their_topic_is_lost_or_promoted)
+{
+    steer(ALTER_MIRROR_ACTION_PROMOTE, "u");
+    await_state("u", DESCRIBE_MIRRORS_STATE_PROMOTED);
+    assert_int_equal(kafka_delete_topic(t.source.client, "t", PATIENCE_MS, NULL), 0);
+    delete_source_group();
+    flotilla_run(t.target.f, THREE_ROUNDS_MS);
+    assert_int_equal(copied("t"), 2);
+    assert_int_equal(copied("u"), 2);
+}
+
+/* ---- ages and findings ---- */
+
+TEST(offsets_wait_for_the_records_of_other_topics_and_the_ages_say_so)
+{
+    steer(ALTER_MIRROR_ACTION_PAUSE, "u");
+    commit(SOURCE, "t", 6);
+    flotilla_run(t.target.f, THREE_ROUNDS_MS);
+    assert_int_equal(copied("t"), 2);
+    const struct describe_mirrors_mirror *m = describe();
+    assert_true(m->records_age_ms >= THREE_ROUNDS_MS && m->offsets_age_ms >= THREE_ROUNDS_MS);
+    assert_true(m->metadata_age_ms >= THREE_ROUNDS_MS);
+    expect_words(m->slowest_topic, "u");
+    steer(ALTER_MIRROR_ACTION_RESUME, "");
+    EVENTUALLY(copied("t") == 6 && describe()->offsets_age_ms < THREE_ROUNDS_MS);
+}
+
+static void trim_ahead_of_the_mirror(const char *topic)
+{
+    steer(ALTER_MIRROR_ACTION_PAUSE, "");
+    flotilla_run(t.target.f, 1000);
+    assert_int_equal(produce_one(SOURCE, topic), 0);
+    int64_t end = blocking_log_end(t.source.client, topic, 0);
+    assert_int_equal(blocking_delete_records(t.source.client, topic, 0, end), 0);
+    steer(ALTER_MIRROR_ACTION_RESUME, "");
+    await_end(TARGET, topic, end);
+}
+
+TEST(each_loss_is_reported_until_it_is_accepted_and_a_repartition_purge_is_none)
+{
+    struct alter_mirror_request keep = step_of(ALTER_MIRROR_ACTION_RESUME, "t");
+    keep.repair = ALTER_MIRROR_REPAIR_KEEP;
+    fill(SOURCE, "app-repartition", 1);
+    await_end(TARGET, "app-repartition", 10);
+    trim_ahead_of_the_mirror("app-repartition");
+    for (int i = 0; i < 2; i++) {
+        trim_ahead_of_the_mirror("t");
+        EVENTUALLY(contains(findings(), "t records_lost"));
+        mirror_admin_require(TARGET, &keep);
+        EVENTUALLY(findings().n == 0);
+    }
+}
+
+/* ---- the definition ---- */
+
+TEST(excluded_topic_does_not_exclude_the_group_of_that_name)
+{
+    struct alter_mirror_request q = mirror_admin_request(ALTER_MIRROR_ACTION_UPDATE);
+    q.selection = &(struct mirror_selection){ .topic_excludes = words_of("g"),
+                                              .group_excludes = words_of("t") };
+    mirror_admin_require(TARGET, &q);
+    fill(SOURCE, "g", 1);
+    mirror_offsets_commit(SOURCE, "t", "t", 0, 6);
+    commit(SOURCE, "t", 6);
+    flotilla_run(t.target.f, THREE_ROUNDS_MS);
+    assert_int_equal(copied("t"), 6);
+    assert_int_equal(mirror_offsets_read(TARGET, "t", "t", 0), -1);
+    assert_null(local_topic("g"));
+}
+
+TEST_WITH(copy_gets_the_chosen_replication_factor, NULL, mirror_story_end)
+{
+    mirror_story_begin(1, NULL, &(struct flotilla_opts){ .controllers = 1, .brokers = 3 });
+    fill(SOURCE, "t", 1);
+    struct alter_mirror_request q = creation_from(SOURCE);
+    q.replication_factor = 4;
+    expect_refusal(q, STATUS_INVALID, "larger than available brokers");
+    q.replication_factor = 1;
+    mirror_admin_require(TARGET, &q);
+    await_end(TARGET, "t", 10);
+    assert_int_equal(cluster_partition(local_topic("t"), 0)->replicas_n, 1);
+}
+
+/* ---- the return ---- */
+
+static void reverse(struct served_cluster *follower, struct served_cluster *followed)
+{
+    struct alter_mirror_request q = creation_from(followed);
+    q.is_reverse = true;
+    mirror_admin_require(follower, &q);
+}
+
+static void switch_over_and_return(void)
+{
+    struct alter_mirror_request q = mirror_admin_request(ALTER_MIRROR_ACTION_PROMOTE);
+    promote();
+    assert_int_equal(produce_one(TARGET, "t"), 0);
+    reverse(SOURCE, TARGET);
+    await_end(SOURCE, "t", 11);
+    mirror_admin_require(SOURCE, &q);
+    mirror_admin_await(SOURCE, "t", DESCRIBE_MIRRORS_STATE_PROMOTED, MIRROR_REASON_NONE,
+                       PATIENCE_MS, &arena);
+}
+
+static void delete_both_mirrors(void)
+{
+    char text[512];
+    struct alter_mirror_request q = mirror_admin_request(ALTER_MIRROR_ACTION_DELETE);
+    EVENTUALLY(mirror_admin_alter(SOURCE, &q, text) == 0);
+    mirror_admin_require(TARGET, &q);
+}
+
+TEST(standby_follows_again_after_a_return_without_a_new_copy)
+{
+    struct uuid id = local_topic("t")->topic_id;
+    switch_over_and_return();
+    delete_both_mirrors();
+    assert_int_equal(produce_one(SOURCE, "t"), 0);
+    commit(SOURCE, "t", 12);
+    reverse(TARGET, SOURCE);
+    EVENTUALLY(copied("t") == 12);
+    assert_true(uuid_equal(local_topic("t")->topic_id, id));
+}
+
+TEST(reverse_mirror_on_the_wrong_cluster_leaves_its_topics_writable)
+{
+    switch_over_and_return();
+    delete_both_mirrors();
+    reverse(SOURCE, TARGET);
+    await_blocked(SOURCE, "t", MIRROR_REASON_TOPIC_EXISTS, "create the mirror on the other one");
+    await_blocked(SOURCE, "u", MIRROR_REASON_TOPIC_EXISTS, "create the mirror on the other one");
+    assert_int_equal(produce_one(SOURCE, "t"), 0);
+}
+
+TEST(producer_that_is_forgotten_on_the_way_back_is_reported)
+{
+    switch_over_and_return();
+    assert_int_equal(produce_one(TARGET, "t"), 0);
+    flotilla_run(t.target.f, THREE_ROUNDS_MS);
+    assert_int_equal(mirror_admin_topic(SOURCE, "t", &arena)->uncopied_offsets, 1);
+}
