@@ -160,7 +160,13 @@ static enum transaction_action decide_init(struct step *s)
     v->state = TRANSACTION_EMPTY;
     v->timeout_ms = s->event->timeout_ms;
     v->start_time_ms = -1;
-    return write_with_identity(s);
+    if (!is_new_producer || is_exhausted(v) || v->producer_id >= s->inputs->producer_id_min)
+        return write_with_identity(s);
+    if (s->inputs->unused_producer_id < 0) return TRANSACTION_NEED_PRODUCER_ID;
+    /* The epoch goes on, because Flink takes epoch 0 for a transactional id that was never used. */
+    s->decision.has_used_producer_id = true;
+    v->producer_id = s->inputs->unused_producer_id;
+    return TRANSACTION_WRITE;
 }
 
 static bool has_event_topics(const struct step *s)

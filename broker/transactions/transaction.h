@@ -79,6 +79,8 @@ struct transaction_inputs {
     int64_t now_ms;             /* wall clock */
     int64_t unused_producer_id; /* -1: none is at hand */
     struct arena *arena;        /* without a limit */
+    int64_t
+        producer_id_min; /* a lower id is from an earlier release, and other clusters have it too */
 };
 
 /* `current` is NULL for an unknown transactional id. */

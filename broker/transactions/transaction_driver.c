@@ -15,6 +15,7 @@
  * step 3. */
 #include <stdlib.h>
 
+#include "broker/agent/producer_id_range.h"
 #include "broker/coordinator/coordinator_write.h"
 #include "broker/transactions/transaction_coordinator_impl.h"
 #include "broker/transactions/transaction_markers.h"
@@ -465,7 +466,8 @@ static struct transaction_decision decide(struct transaction_driver *d, struct r
 {
     struct transaction_inputs inputs = { .now_ms = env_wall_ms(env_of(d)),
                                          .unused_producer_id = d->unused_producer_id,
-                                         .arena = &round->arena };
+                                         .arena = &round->arena,
+                                         .producer_id_min = PRODUCER_ID_RANGE_FIRST };
     struct transaction_decision decision = transaction_decide(round->value, event, &inputs);
     if (decision.has_used_producer_id) d->unused_producer_id = -1;
     if (decision.action == TRANSACTION_WRITE || decision.action == TRANSACTION_WRITE_AND_REPEAT) {

@@ -18,6 +18,7 @@ struct machine {
     struct transaction_value value;
     bool exists;
     int64_t next_id; /* -1: none is at hand */
+    int64_t id_min;
     struct arena arena;
     struct transaction_decision last;
 };
@@ -40,7 +41,7 @@ static int teardown(void **state)
 
 static enum transaction_action step(struct machine *m, struct transaction_event event)
 {
-    struct transaction_inputs inputs = { 5000, m->next_id, &m->arena };
+    struct transaction_inputs inputs = { 5000, m->next_id, &m->arena, m->id_min };
     m->last = transaction_decide(m->exists ? &m->value : NULL, &event, &inputs);
     m->next_id += m->last.has_used_producer_id;
     if (m->last.action == TRANSACTION_WRITE || m->last.action == TRANSACTION_WRITE_AND_REPEAT) {
@@ -320,6 +321,20 @@ TEST(topics_are_sorted_and_merged_without_repeats)
     assert_int_equal(both.at[1].partitions.n, 4);
     assert_memory_equal(both.at[1].partitions.at, ((int32_t[]){ 1, 3, 4, 5 }), 4 * sizeof(int32_t));
     assert_true(transaction_topics_include(&both, &a) && transaction_topics_include(&both, &b));
+}
+
+TEST(new_producer_does_not_get_the_id_of_an_earlier_release)
+{
+    struct machine *m = *state;
+    init(m, nobody);
+    struct identity earlier = answered(m);
+    m->id_min = m->next_id;
+    assert_int_equal(enrol(m, earlier, 0), KAFKA_NONE);
+    init(m, nobody);
+    assert_answered(m, FIRST_ID + 1, 2);
+    assert_int_equal(enrol(m, earlier, 0), KAFKA_PRODUCER_FENCED);
+    init(m, nobody);
+    assert_answered(m, FIRST_ID + 1, 3);
 }
 
 TEST_FIXTURE(setup, teardown)
