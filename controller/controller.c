@@ -393,8 +393,15 @@ static void mirror_findings(void *arg, struct metrics_reading *into)
     arena_close(&a);
 }
 
+static void mirror_ages(void *arg, struct metrics_reading *into)
+{
+    struct controller *c = arg;
+    if (controller_leads(c)) mirroring_read_ages(c->mirroring, into);
+}
+
 static void open_metrics(struct controller *c)
 {
+    static const char *const age_labels[] = { "mirror", "part" };
     static const char *const page_labels[] = { "result" };
     static const char *const finding_labels[] = { "mirror", "topic", "kind" };
     struct metrics *m = c->node.metrics;
@@ -410,6 +417,11 @@ static void open_metrics(struct controller *c)
         m, METRIC_COUNTER, "scrub_pages_total",
         "Scrubbed metadata pages: intact (whole), repaired (mended) or still corrupt (damaged).",
         page_labels, 1, scrub_pages, c);
+    metrics_read(
+        m, METRIC_GAUGE, "mirror_failover_age_seconds",
+        "Age of the records, offsets or metadata that a failover would bring back. It keeps "
+        "growing while that is unknown. Absent on a follower, and after the promotion.",
+        age_labels, 2, mirror_ages, c);
     metrics_read(m, METRIC_GAUGE, "mirror_findings",
                  "1 for each problem of a mirror that flotilla cluster status lists, such as "
                  "topic_exists or source_written. Absent on a follower.",

@@ -184,7 +184,7 @@ void offset_commit_run(struct commit *c)
         return;
     }
     error = check_member(c, desk);
-    if (error == KAFKA_NONE && c->n > 0) error = group_mirror_admit(desk, c->q.group_id);
+    if (error == KAFKA_NONE && c->n > 0) error = group_mirror_admit_commit(desk, c->q.group_id);
     if (error != KAFKA_NONE) {
         refuse(c, error, true);
         return;

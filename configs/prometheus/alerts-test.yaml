@@ -148,6 +148,10 @@ tests:
         values: 0+0x10 1 0+0x8
       - series: mirror_partitions_blocked{job="flotilla", mirror="stuck", topic="d"}
         values: 0 1+0x19
+      - series: mirror_failover_age_seconds{job="flotilla", mirror="silent", part="records"}
+        values: 0+60x20
+      - series: mirror_failover_age_seconds{job="flotilla", mirror="drilled", part="offsets"}
+        values: 0+60x20
       - series: mirror_findings{job="flotilla", mirror="promoted", topic="e", kind="source_written"}
         values: 1+0x20
       - series: mirror_findings{job="flotilla", mirror="recovered", topic="", kind="source_unreachable"}
@@ -157,6 +161,7 @@ tests:
         eval_time: 15m
         exp_samples:
           - {labels: '{alertname="FlotillaMirrorBehind", mirror="silent"}', value: 1}
+          - {labels: '{alertname="FlotillaMirrorStale", mirror="drilled"}', value: 1}
           - {labels: '{alertname="FlotillaMirrorBlocked", mirror="stuck", topic="d"}', value: 1}
           - {labels: '{alertname="FlotillaMirrorIncomplete", mirror="promoted", topic="e"}', value: 1}
 

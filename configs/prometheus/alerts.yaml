@@ -179,6 +179,16 @@ groups:
         annotations:
           summary: "Mirror {{ $labels.mirror }} is more than five minutes behind its source"
           description: "`flotilla mirror status` says why. See docs/operations/disaster-recovery.md."
+      - alert: FlotillaMirrorStale
+        # Unlike the lag, this covers group offsets, settings, ACLs, and partitions without a leader.
+        expr: >-
+          max by (job, mirror, part) (mirror_failover_age_seconds{job=~"flotilla.*"}) > 300
+          unless on (job, mirror) mirror_lag_seconds{job=~"flotilla.*"} > 300
+        for: 5m
+        labels: {severity: page}
+        annotations:
+          summary: "A failover of mirror {{ $labels.mirror }} would bring back {{ $labels.part }} older than five minutes"
+          description: "`flotilla mirror status` says why. See docs/operations/disaster-recovery.md."
       - alert: FlotillaMirrorBlocked
         expr: sum by (job, mirror, topic) (mirror_partitions_blocked{job=~"flotilla.*"}) > 0
         for: 2m
@@ -188,10 +198,10 @@ groups:
           description: "`flotilla mirror status` gives the reason. See docs/reference/mirroring.md."
       - alert: FlotillaMirrorIncomplete
         # No lag shows these: a topic is not copied at all, records or ACLs are missing here, or a
-        # producer still writes to the source after the promotion.
+        # client uses the wrong cluster.
         expr: >-
           max by (job, mirror, topic, kind) (mirror_findings{job=~"flotilla.*",
-          kind=~"topic_exists|topic_refused|source_deleted|records_lost|acl_refused|acls_not_copied|source_written"})
+          kind=~"topic_exists|topic_refused|source_deleted|records_lost|acl_refused|acls_not_copied|acls_kept|source_written|group_diverged|group_not_copied|consumer_left_behind"})
         for: 2m
         labels: {severity: ticket}
         annotations:

@@ -4,6 +4,7 @@
  * earlier commands, so they are checked here. A command that changes no row leaves the version
  * alone, and brokers receive nothing. */
 #include "common/base/limits.h"
+#include "common/security/acl.h"
 #include "controller/state/access_deltas.h"
 #include "controller/state/apply_mirrors.h"
 
@@ -234,6 +235,28 @@ static int put_quota(struct applying *a, const struct stored_quota *row)
     sql_bind_text(&q, a->principal);
     if (has_marks(a)) sql_bind_text(&q, row->mirror);
     return sql_run(&q);
+}
+
+void access_delete_copies(struct applying *a, struct slice mirror, bool has_topics)
+{
+    /* '~' follows every character of a topic's name. */
+    struct sql q =
+        sql_begin(a->s, "DELETE FROM acls WHERE mirror = ?1 AND (NOT ?2 OR resource_type = ?3"
+                        " AND resource_name != '*' AND NOT EXISTS ("
+                        "SELECT 1 FROM topics t CROSS JOIN mirror_topics m USING (topic_id)"
+                        " WHERE m.mirror = ?1 AND t.name >= resource_name"
+                        " AND t.name <= resource_name || iif(pattern_type = ?4, '~', '')))");
+    sql_bind_text(&q, mirror);
+    sql_bind_int(&q, has_topics);
+    sql_bind_int(&q, ACL_RESOURCE_TOPIC);
+    sql_bind_int(&q, ACL_PATTERN_PREFIXED);
+    int changed = sql_run(&q);
+    if (!has_topics) {
+        q = sql_begin(a->s, "DELETE FROM quotas WHERE mirror = ?");
+        sql_bind_text(&q, mirror);
+        changed += sql_run(&q);
+    }
+    if (changed > 0) touch_access(a);
 }
 
 void access_unmark(struct applying *a, struct slice mirror)

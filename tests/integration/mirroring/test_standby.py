@@ -1,11 +1,11 @@
-"""The steps of docs/operations/disaster-recovery.md that follow a drill and a return."""
+"""What the commands say about groups that use the wrong cluster."""
 
 import re
 from collections.abc import Callable
 
 import pytest
 from cluster import TestCluster, eventually
-from servers.mirrors import PATIENCE, SMALL, fill, wait_copied
+from servers.mirrors import PATIENCE, SMALL, GroupMember, fill
 
 
 @pytest.mark.full
@@ -29,17 +29,12 @@ def test_a_drill_fails_the_check_until_the_group_is_copied_again(start_cluster: 
 
 
 @pytest.mark.full
-def test_the_documented_return_ends_with_a_standby(start_cluster: Callable[..., TestCluster]) -> None:
-    east, west = start_cluster(settings=SMALL), start_cluster(settings=SMALL)
-    fill(east, "orders")
-    west.flotilla("mirror", "create", "east", east.bootstrap, "--wait", *PATIENCE)
-    west.flotilla("mirror", "failover", "east")
-    west.flotilla("produce", "orders", stdin="west\n")
-    east.flotilla("mirror", "create", "west", west.bootstrap, "--reverse", "--wait", *PATIENCE)
-    east.flotilla("mirror", "promote", "west", "--wait", *PATIENCE)
-    west.flotilla("mirror", "delete", "east")
-    west.flotilla("mirror", "create", "east", east.bootstrap, "--reverse", "--wait", *PATIENCE)
-    east.flotilla("mirror", "delete", "west")
-    east.flotilla("produce", "orders", stdin="east\n")
-    wait_copied(east, west, "orders")
-    west.flotilla("mirror", "status", "east", "--check")
+def test_a_forgotten_consumer_fails_the_check_but_not_the_migration(start_cluster: Callable[..., TestCluster]) -> None:
+    source, target = start_cluster(settings=SMALL), start_cluster(settings=SMALL)
+    fill(source, "orders")
+    with GroupMember(source.bootstrap, "billing", "orders", []) as consumer:
+        eventually("the consumer runs", lambda: consumer.count > 0, 120)
+        target.flotilla("migrate", source.bootstrap, "--yes", *PATIENCE)
+        eventually("the check names the group",
+                   lambda: "group billing" in target.run("mirror", "status", "migration", "--check").stderr, 120)
+    eventually("the check passes", lambda: target.run("mirror", "status", "migration", "--check").returncode == 0, 120)

@@ -340,6 +340,10 @@ static int conclude(struct migration *m)
     int result = mirror_describe(m->cli, m->name, MIRROR_TOPICS, &m->arena, &mirror);
     if (result != CLI_DONE) return result;
     json_object_set_new(m->result, "is_promoted", json_true());
+    /* Consumers may move after their topics. */
+    if (mirror.group_problem.n > 0)
+        cli_warn(m->cli, "%s", arena_text(&m->arena, mirror.group_problem));
+    mirror.group_problem = SLICE_NULL;
     if (mirror_view_has_problem(&mirror, &problem))
         return cli_fail(m->cli, CLI_FAILED, "%s; see flotilla mirror status %s", problem.text,
                         m->name);

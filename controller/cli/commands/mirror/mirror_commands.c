@@ -5,6 +5,7 @@
 #include "controller/cli/commands/mirror/mirror_client.h"
 #include "controller/cli/commands/mirror/mirror_view.h"
 #include "controller/cli/commands/mirror/mirror_wait.h"
+#include "controller/cli/commands/mirror/resume_groups.h"
 #include "controller/cli/commands/mirror/source_options.h"
 #include "controller/cli/commands/mirror/verify.h"
 #include "proto/mirror_selection.h"
@@ -205,6 +206,10 @@ static int run_resume(struct cli *cli, const struct args *args)
         return cli_fail(cli, CLI_USAGE, "--from needs exactly one TOPIC");
     if (args_has(args, "partition") && !args_has(args, "from"))
         return cli_fail(cli, CLI_USAGE, "--partition needs --from");
+    if (args_has(args, "group") &&
+        (q.topics.n > 0 || count_given(args, "keep", "recopy", "from") > 0))
+        return cli_fail(cli, CLI_USAGE, "--group excludes a TOPIC, --keep, --recopy and --from");
+    if (args_has(args, "group")) return resume_groups_run(cli, name_of(cli));
     q.repair = args_has(args, "keep")     ? ALTER_MIRROR_REPAIR_KEEP
                : args_has(args, "recopy") ? ALTER_MIRROR_REPAIR_RECOPY
                : args_has(args, "from")   ? ALTER_MIRROR_REPAIR_SKIP
@@ -418,7 +423,14 @@ static const struct option resume_options[] = {
       .help = "delete the blocked topics here, and copy them again" },
     { .name = "keep",
       .kind = OPTION_FLAG,
-      .help = "accept that diverged topics differ, or have missed tombstones, and go on" },
+      .help =
+          "accept that diverged topics differ, or have missed tombstones or records, and go on" },
+    { .name = "group",
+      .kind = OPTION_TEXT,
+      .value = "PATTERN,...",
+      .is_repeatable = true,
+      .help = "copy these groups again after they were used here, as in a drill. The source's "
+              "offsets replace theirs" },
     { .name = "from",
       .kind = OPTION_NUMBER,
       .value = "OFFSET",
@@ -457,7 +469,10 @@ static const struct option delete_options[] = {
     { .name = "keep-topics",
       .kind = OPTION_FLAG,
       .help = "make unpromoted topics writable, as a failover does" },
-    { .name = "delete-topics", .kind = OPTION_FLAG, .help = "delete unpromoted topics" },
+    { .name = "delete-topics",
+      .kind = OPTION_FLAG,
+      .help =
+          "delete unpromoted topics, and the copied ACLs and quotas that no promoted topic needs" },
     { .name = "if-exists", .kind = OPTION_FLAG, .help = "succeed if there is no such mirror" },
     CONFIRM_OPTION,
     { 0 },

@@ -124,7 +124,7 @@ const char *mirror_view_remedy(const struct describe_mirrors_topic *t)
 {
     if (t->obstacle == DESCRIBE_MIRRORS_OBSTACLE_SOURCE_BUSY)
         return "stop its producer, or leave its further records behind with flotilla mirror "
-               "failover MIRROR TOPIC, and then flotilla mirror update MIRROR --exclude TOPIC";
+               "failover MIRROR TOPIC, and then flotilla mirror update MIRROR --exclude-topic TOPIC";
     if (t->obstacle == DESCRIBE_MIRRORS_OBSTACLE_OPEN_TRANSACTION)
         return "let its producer end it, or abort it at the source with kafka-transactions.sh "
                "(find-hanging, abort)";
