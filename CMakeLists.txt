@@ -240,7 +240,7 @@ flotilla_library(controller_context    DIR controller/context    LIBS controller
 flotilla_library(controller_recovery   DIR controller/recovery   LIBS controller_context)
 flotilla_library(controller_api        DIR controller/api        LIBS controller_context)
 flotilla_library(controller            DIR controller            LIBS controller_api controller_recovery)
-flotilla_library(decode                DIR controller/decode     LIBS proto config curl_loader PkgConfig::JANSSON)
+flotilla_library(decode                DIR controller/decode     LIBS proto config env curl_loader PkgConfig::JANSSON)
 flotilla_library(decode_helper         DIR controller/decode/helper LIBS decode protobuf_shim)
 
 flotilla_library(cli_format      DIR controller/cli/format               LIBS storage rpc tls config PkgConfig::JANSSON PkgConfig::SMARTCOLS)

@@ -199,6 +199,13 @@ def test_many_schemas_are_served_by_one_helper(registry, topic, consume_with_hel
     assert (tmp_path / "starts").read_text() == "started\n"
 
 
+@pytest.mark.full
+def test_schemas_that_fill_the_helpers_memory_only_together_are_all_used(registry, topic, consume):
+    large = f"message {'M' * 10_000}{{" + "".join(f"optional int32 f{i}={i};" for i in range(1, 500)) + "}"  # 5 MB
+    records = [framed(registry.add("large", large, "PROTOBUF"), b"\0\x08\7") for _ in range(70)]
+    assert outcomes(consume(topic(*records * 2), "--registry", registry.url)) == [{"f1": 7}] * 140
+
+
 def test_events_with_the_same_fields_are_told_apart_and_found_by_their_type(registry, topic, consume):
     avro = registry.add("a", [{"type": "record", "name": f"door.{name}", "fields": []} for name in ("Open", "Shut")])
     protobuf = registry.add("p", PROTO3 + "package door; message Open {} message Shut {}", "PROTOBUF")

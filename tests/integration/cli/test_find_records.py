@@ -242,14 +242,21 @@ def test_step_is_bounded_although_small_batches_expand_to_much_data(cluster, con
 
 
 def test_wide_topic_takes_far_fewer_fetches_than_it_has_partitions(cluster, console):
+    def requests(api):
+        return cluster.metrics("broker1")[f'requests_total{{api="{api}"}}']
+
     def fetches():
-        return cluster.metrics("broker1")['requests_total{api="Fetch"}']
+        """The broker caches its metrics, so this waits until they include a later request."""
+        listings = requests("ListGroups")
+        cluster.flotilla("group", "list", "--no-lag")
+        eventually("the metrics are fresh", lambda: requests("ListGroups") > listings)
+        return requests("Fetch")
 
     fill_topic(cluster, "wide", [{"value": b"x" * 140_000, "partition": i} for i in range(64)], partitions=64)
     before = fetches()
     assert "searched 64" in cluster.run("consume", "wide", "--grep", "y").stderr
     assert sum(page["scanned_bytes"] for page in steps(console, topic="wide", filter={"grep": "y"})) == 64 * 140_000
-    assert fetches() - before < 64
+    assert 0 < fetches() - before < 64
 
 
 def cpu_ticks(stat):

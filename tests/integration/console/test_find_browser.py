@@ -266,7 +266,7 @@ def test_dead_letters_and_staged_messages_are_decoded(cluster, registry, page):
     page.wait("two decoded dead letters", lambda: sum("Oslo" in row.get("Value", "") for row in page.rows()) == 2)
     page.go("queues", "later")
     page.click("Read")
-    page.wait_text("dialog .facts", "Avro · Person")
+    page.wait_text("dialog .facts", "Avro · schema 6 · Person")
     listing, showing = (("dlq", "list", "workers", "--registry", registry.url),
                         ("staged", "show", "later", "0-0", "--registry", registry.url))
     assert "city" in cluster.flotilla(*listing) and "city" in cluster.flotilla(*showing)

@@ -115,8 +115,8 @@ function describedPayload(record, part) {
   const decoded = record.decoded?.[part];
   const facts = decoded && [
     formatLabel(decoded.format),
-    decoded.type,
     decoded.schema && `schema ${decoded.schema}`,
+    decoded.type,
     !record.is_shortened && bytes(bytesOf(record, part)?.length),
   ];
   return h("dd", { "data-part": part },
