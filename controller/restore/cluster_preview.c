@@ -86,13 +86,18 @@ static const char *obstacle_in_cluster(const struct cluster_preview *p, struct r
     return NULL;
 }
 
+/* A time far in the future says nothing about the present. */
+static bool is_recent(int64_t time_ms, int64_t now_ms)
+{
+    return time_ms > now_ms - RECENT_UPLOAD_MS && time_ms < now_ms + RECENT_UPLOAD_MS;
+}
+
 static bool has_uploaded_recently(const struct cluster_preview *p)
 {
-    int64_t newest_ms = p->source->preview.backup_ms;
+    int64_t now_ms = env_wall_ms(p->opts->env);
     for (size_t i = 0; i < p->source->topics_n; i++)
-        if (p->source->topics[i].summary.newest_ms > newest_ms)
-            newest_ms = p->source->topics[i].summary.newest_ms;
-    return newest_ms > env_wall_ms(p->opts->env) - RECENT_UPLOAD_MS;
+        if (is_recent(p->source->topics[i].summary.newest_ms, now_ms)) return true;
+    return is_recent(p->source->preview.backup_ms, now_ms);
 }
 
 static const char *obstacle_of_owner(const struct cluster_preview *p, struct restore_call *call)
