@@ -91,7 +91,7 @@ static void start_step(struct bucket_probe *p)
                                 .size_bytes = RANGE_BYTES };
     /* A page may repeat its start key, so only a later key shows whether the store ignores it. */
     char after[BUCKET_KEY_SIZE + 1];
-    snprintf(after, sizeof after, "%s-", p->key);
+    snprintf(after, sizeof after, "%s~", p->key);
     struct bucket_list list = { .prefix = p->key,
                                 .start_after = p->step == STEP_LIST_AFTER ? after : NULL };
     bool writes = p->step == STEP_PUT || p->step == STEP_CONDITIONAL_PUT || p->step == STEP_DELETE;
