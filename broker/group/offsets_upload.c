@@ -141,10 +141,10 @@ static void lower_to_safe(struct shard_backup *b)
     if (has_level_4(u) && age_ms > 2 * u->opts->remote->upload_every_ms + HELD_BACK_MS)
         backup.as_of_ms = safe.as_of_ms != 0 ? safe.as_of_ms : env_wall_ms(u->opts->env) - age_ms;
     b->is_behind = offsets_backup_hold_back(&backup, &safe);
-    if (b->is_behind)
-        snapshot_set(&b->safe, offsets_backup_file_encode(&backup), b->safe.moment);
-    else
-        snapshot_set(&b->safe, buf_ref(b->latest.file), b->latest.moment);
+    if (!b->is_behind) backup.as_of_ms = 0;
+    if (backup.groups.n > 0) backup.uploaded_ends = safe.uploaded_ends;
+    snapshot_set(&b->safe, offsets_backup_file_encode(&backup),
+                 b->is_behind ? b->safe.moment : b->latest.moment);
     arena_close(&arena);
 }
 
@@ -189,21 +189,33 @@ static void make_safe(struct shard_backup *b, const struct snapshot *s)
     b->has_changed = true;
 }
 
+/* With these, a restore notices that a partition's newest objects have vanished, which leaves no gap. */
+static void add_uploaded_ends(struct snapshot *s, const struct upload_barrier *barrier)
+{
+    struct arena arena;
+    arena_init(&arena, SIZE_MAX);
+    struct offsets_backup backup = decoded(s->file, &arena);
+    backup.uploaded_ends = upload_barrier_ends(barrier);
+    snapshot_set(s, offsets_backup_file_encode(&backup), s->moment);
+    arena_close(&arena);
+}
+
 static void end_barrier_if_passed(struct offsets_uploader *u)
 {
     if (u->barrier == NULL) return;
     upload_barrier_poll(u->barrier, POLL_MIN_MS + (uint64_t)u->opts->remote->upload_every_ms /
                                                       POLLS_PER_INTERVAL);
     if (!upload_barrier_is_passed(u->barrier, u->backup_version, &u->delay)) return;
-    upload_barrier_free(u->barrier);
-    u->barrier = NULL;
-    u->delay.text[0] = '\0';
     for (struct desk *d = NULL; (d = coordinator_next_desk(u->coordinator, d)) != NULL;) {
         struct shard_backup *b = d->backup;
         if (b == NULL || b->awaited.file == NULL) continue;
+        add_uploaded_ends(&b->awaited, u->barrier);
         make_safe(b, &b->awaited);
         snapshot_set(&b->awaited, NULL, b->awaited.moment);
     }
+    upload_barrier_free(u->barrier);
+    u->barrier = NULL;
+    u->delay.text[0] = '\0';
 }
 
 /* A backup that cannot be read is replaced after a barrier. */

@@ -11,6 +11,7 @@
 #include <stdlib.h>
 
 #include "broker/coordinator/leader_channel.h"
+#include "common/base/array.h"
 #include "common/base/assert.h"
 #include "proto/gen/backup_health.h"
 
@@ -31,6 +32,7 @@ struct upload_barrier {
     void (*on_polled)(void *arg);
     void *arg;
     struct list awaited;
+    ARRAY_OF(struct uploaded_end) ends;
     size_t calls_n;
     uint64_t polled_ms;
     uint64_t listed_version, leaders_version; /* of the metadata, for step 2 */
@@ -52,6 +54,7 @@ static void drop(struct awaited_partition *take_p)
 
 static void drop_all(struct upload_barrier *b)
 {
+    ARRAY_FREE(&b->ends);
     LIST_FOR_EACH_SAFE(node, &b->awaited)
     {
         drop(LIST_ENTRY(node, struct awaited_partition, node));
@@ -68,6 +71,12 @@ static void note_progress(struct awaited_partition *p, const struct upload_progr
     if (progress->high_watermark < p->target_offset) p->target_offset = progress->high_watermark;
     if (progress->restorable_end_offset < p->target_offset) return;
     if (progress->needed_version > b->needed_version) b->needed_version = progress->needed_version;
+    if (progress->generation != 0)
+        ARRAY_APPEND(&b->ends,
+                     (struct uploaded_end){ .topic_id = p->call.topic_id,
+                                            .partition = p->call.partition,
+                                            .generation = progress->generation,
+                                            .end_offset = progress->restorable_end_offset });
     drop(p);
 }
 
@@ -182,4 +191,9 @@ bool upload_barrier_is_passed(const struct upload_barrier *b, uint64_t backup_ve
         return true;
     }
     return false;
+}
+
+struct uploaded_end_array upload_barrier_ends(const struct upload_barrier *b)
+{
+    return (struct uploaded_end_array){ .at = b->ends.at, .n = (uint32_t)b->ends.n };
 }

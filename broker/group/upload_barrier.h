@@ -6,6 +6,7 @@
 #define FLOTILLA_BROKER_GROUP_UPLOAD_BARRIER_H
 
 #include "broker/group/coordinator.h"
+#include "proto/gen/offsets_backup.h"
 
 struct upload_barrier;
 
@@ -21,5 +22,7 @@ void upload_barrier_hurry(struct upload_barrier *b);
 /* `backup_version` is that of the metadata in the bucket. If it returns false, `why` has the cause. */
 bool upload_barrier_is_passed(const struct upload_barrier *b, uint64_t backup_version,
                               struct err *why);
+/* Of the partitions that have reached their targets. The array belongs to the barrier. */
+struct uploaded_end_array upload_barrier_ends(const struct upload_barrier *b);
 
 #endif

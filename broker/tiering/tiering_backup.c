@@ -20,9 +20,12 @@ struct upload_progress tiering_upload_progress(const struct tiering_service *s, 
     struct partition_facts facts;
     partition_facts(p, &facts);
     if (tp != NULL && tp->leader != NULL) tiering_leader_hurry(tp->leader, urgent_end_offset);
+    uint64_t end_offset = restorable_end_offset(tp, &facts);
+    bool has_objects = tp != NULL && end_offset > facts.log_start_offset;
     return (struct upload_progress){
         .high_watermark = facts.high_watermark,
-        .restorable_end_offset = restorable_end_offset(tp, &facts),
+        .restorable_end_offset = end_offset,
+        .generation = has_objects ? tp->manifest.chain.generation : 0,
         .metadata_version = cluster_version(s->opts.cluster),
         .needed_version = tp != NULL ? tp->manifest.metadata_version : 0,
     };

@@ -200,6 +200,11 @@ static const struct backup_health *run_job(enum backup_job_kind kind)
     return finish_job(kind, ++last_job_id);
 }
 
+static const struct restore_cluster_topic *previewed_topic(void)
+{
+    return restore_admin_ask(&here, RESTORE_CLUSTER_ACTION_PREVIEW, &arena).preview->topics.at;
+}
+
 static bool status_says(const char *words)
 {
     struct cluster_status_response status;
@@ -417,6 +422,28 @@ TEST(a_verification_pauses_without_its_client_and_resumes_where_it_was)
     assert_int_equal(poll_job(BACKUP_JOB_KIND_READ, last_job_id)->records.pending, 1);
     uint64_t size_bytes = finish_job(BACKUP_JOB_KIND_READ, last_job_id)->records.size_bytes;
     assert_int_equal(sim_bucket_counts(world.bucket).get_bytes - before, size_bytes);
+    end_world();
+}
+
+/* Neither loss leaves a gap in the listing. */
+TEST(a_preview_reports_results_that_vanished_from_the_end_of_their_partition)
+{
+    begin_world(1, 1, "remote.upload_every=1h");
+    for (int i = 0; i < 2; i++) {
+        process_batch();
+        run_job(BACKUP_JOB_KIND_UPLOAD);
+    }
+    crash(BROKER(1)); /* the next coordinator must keep what it finds */
+    run_job(BACKUP_JOB_KIND_UPLOAD);
+    flotilla_kill(here.f, BROKER(1), SIM_POWER_LOSS);
+    assert_int_equal(previewed_topic()->gaps, 0);
+    damage_object("/00000000000000000005-", DAMAGE_REMOVE);
+    assert_int_equal(previewed_topic()->gap_first_offset, 5);
+    assert_int_equal(previewed_topic()->gap_end_offset, 10);
+    damage_object("/0/", DAMAGE_REMOVE);
+    damage_object("/0/", DAMAGE_REMOVE);
+    assert_int_equal(previewed_topic()->gap_first_offset, 0);
+    assert_int_equal(previewed_topic()->gap_end_offset, 10);
     end_world();
 }
 
