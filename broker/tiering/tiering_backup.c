@@ -31,6 +31,22 @@ struct upload_progress tiering_upload_progress(const struct tiering_service *s, 
     };
 }
 
+/* By their timestamps, the records from this offset on are at least so old. */
+static uint64_t backlog_age_ms(const struct tiered_partition *tp, uint64_t offset)
+{
+    const struct rlog *log = replica_log(partition_replica(tp->partition));
+    if (log == NULL) return 0;
+    size_t n, i = 0;
+    struct rlog_segment_facts *segments = rlog_all_segments(log, &n);
+    int64_t written_ms = -1, wall_ms = env_wall_ms(tiered_env(tp));
+    while (i < n && segments[i].offset_end <= offset) i++;
+    if (i < n)
+        written_ms = segments[i].offset_base >= offset ? segments[i].timestamp_first_ms
+                                                       : segments[i].timestamp_max_ms;
+    free(segments);
+    return written_ms > 0 && written_ms < wall_ms ? (uint64_t)(wall_ms - written_ms) : 0;
+}
+
 static struct backup_progress known_progress(const struct tiered_partition *tp,
                                              const struct partition_facts *facts)
 {
@@ -43,6 +59,10 @@ static struct backup_progress known_progress(const struct tiered_partition *tp,
     p.size_bytes = tp->manifest.chain.size_bytes;
     p.age_ms = janitor_unmarked_ms(tp->janitor);
     if (status.upload_lag_ms > (int64_t)p.age_ms) p.age_ms = (uint64_t)status.upload_lag_ms;
+    if (status.upload_lag_ms >= 0 && tiering_leader_has_backlog(tp->leader)) {
+        uint64_t age_ms = backlog_age_ms(tp, status.uploaded_end_offset);
+        if (age_ms > p.age_ms) p.age_ms = age_ms;
+    }
     if (p.waiting_offsets > 0) p.delay = slice_of_text(status.error);
     p.faults = tp->damage_text != NULL;
     if (p.faults > 0) p.fault = slice_of_text(tp->damage_text);

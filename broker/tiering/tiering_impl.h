@@ -130,6 +130,8 @@ uint64_t tiering_leader_upload_now(struct tiering_leader *l, uint64_t serial);
 /* Whether the object is on its way into the manifest. */
 bool tiering_leader_is_adding(const struct tiering_leader *l, uint64_t nonce);
 uint64_t tiering_leader_lag_ms(const struct tiering_leader *l);
+/* Whether records wait that this leader has not seen arrive, so that they may be older than its lag. */
+bool tiering_leader_has_backlog(const struct tiering_leader *l);
 /* NULL if uploads are not failing. */
 const char *tiering_leader_error(const struct tiering_leader *l);
 

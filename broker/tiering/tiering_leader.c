@@ -166,6 +166,11 @@ uint64_t tiering_leader_lag_ms(const struct tiering_leader *l)
     return l->marks_n > 0 ? (uint64_t)(now_ms(l) - waiting_since_ms(l)) : 0;
 }
 
+bool tiering_leader_has_backlog(const struct tiering_leader *l)
+{
+    return uploaded_end_offset(l) < l->inherited_end_offset;
+}
+
 void tiering_leader_on_batch(struct tiering_leader *l, size_t size_bytes)
 {
     l->waiting_bytes += size_bytes;
@@ -407,7 +412,7 @@ static struct tiering_view view_of(struct tiering_leader *l, const struct rlog *
         .is_disk_low = replica_has_low_voter(partition_replica(tp->partition)),
         .waiting_bytes = l->waiting_bytes,
         .lag_ms = tiering_leader_lag_ms(l),
-        .has_inherited_backlog = uploaded_end_offset(l) < l->inherited_end_offset,
+        .has_inherited_backlog = tiering_leader_has_backlog(l),
         .is_hurried = uploaded_end_offset(l) < l->hurried_end_offset,
         .has_bucket = s->opts.bucket != NULL,
         .was_restored = cluster_restore_plan(s->opts.cluster)->was_restored,

@@ -24,7 +24,7 @@
 
 enum { OUTPUT, INPUT, INPUT_RECORDS = 200 };
 
-#define OFFSETS_KEY BACKUP_OFFSETS_PREFIX "0"
+#define OFFSETS_KEY "backup/offsets-0"
 #define AWAIT(condition) TIERED_AWAIT(&world, condition)
 
 static struct served_cluster here;
@@ -404,6 +404,25 @@ TEST(no_job_ends_and_the_age_grows_while_a_partition_has_no_leader)
     AWAIT(status_says("events-0: no leader has reported"));
     for (enum backup_job_kind kind = BACKUP_JOB_KIND_UPLOAD; kind <= BACKUP_JOB_KIND_READ; kind++)
         assert_int_equal(poll_job(kind, ++last_job_id)->records.pending, 2);
+    end_world();
+}
+
+TEST(the_age_covers_records_from_before_their_topic_was_tiered)
+{
+    begin_world(1, 1, "remote.upload_every=1s");
+    create(here.client, "old", 1, 1);
+    const struct record record = { .timestamp_ms = tiered_wall_ms(&world) - 3600000,
+                                   .value = slice_of_text("v") };
+    assert_int_equal(blocking_produce(here.client, "old", 0,
+                                      record_batch_new(NULL, &record, 1, RECORD_BATCH_PLAIN), NULL),
+                     0);
+    refused_keys = "/0/";
+    assert_int_equal(sysadmin_set(here.admin, SYSADMIN_TOPIC, "old", "remote.storage.enable",
+                                  "true"),
+                     0);
+    AWAIT(health()->records.age_ms >= 3600000);
+    refused_keys = NULL;
+    AWAIT(health()->records.age_ms == 0);
     end_world();
 }
 
