@@ -1,8 +1,8 @@
 /* 1. List the history of the backups. Download one, decrypt it, and read its tables into memory.
- * 2. List the bucket. The keys of a partition are adjacent, so one partition is held at a time.
- * 3. Download and decode each backup of the offsets.
+ * 2. Download and decode each backup of the offsets.
+ * 3. List the bucket. The keys of a partition are adjacent, so one partition is held at a time.
  *
- * A failure in step 1 or 2 ends the reading. One topic needs only step 2. */
+ * A failure in step 1 or 3 ends the reading. One topic needs only step 3. */
 #include "controller/restore/restore_source.h"
 
 #include <stdlib.h>
@@ -48,6 +48,7 @@ void restore_source_free(struct restore_source *s)
     if (s == NULL) return;
     bucket_cancel(&s->request);
     restore_listing_close(&s->listing);
+    expected_ends_close(&s->expected);
     ARRAY_FREE(&s->deleted_topics);
     ARRAY_FREE(&s->revived_topics);
     access_unref(s->access);
@@ -55,14 +56,16 @@ void restore_source_free(struct restore_source *s)
     free(s);
 }
 
-/* ---- 3 ---- */
+/* ---- 2 ---- */
 
-static bool is_intact(const struct buf *file)
+/* False if the file is corrupt. */
+static bool read_offsets(struct restore_source *s, const struct buf *file)
 {
     struct arena arena;
     struct offsets_backup backup;
     arena_init(&arena, SIZE_MAX);
     bool is_valid = offsets_backup_file_decode(buf_slice(file), &arena, &backup);
+    if (is_valid) expected_ends_add(&s->expected, backup.uploaded_ends);
     arena_close(&arena);
     return is_valid;
 }
@@ -72,12 +75,11 @@ static void on_offsets_read(struct bucket_request *request, const struct bucket_
 {
     struct restore_source *s = CONTAINER_OF(request, struct restore_source, request);
     struct int32_array *lost = &s->preview.lost_offsets_backups;
-    bool is_usable = result->outcome == BUCKET_OK ? is_intact(result->body)
+    bool is_usable = result->outcome == BUCKET_OK ? read_offsets(s, result->body)
                                                   : result->outcome == BUCKET_NOT_FOUND &&
                                                         s->feature_level < FEATURE_LEVEL_4;
     if (is_usable || ++s->reads == READS_MAX) {
         if (!is_usable) lost->at[lost->n++] = s->offsets_partition;
-        s->preview.lacks_offsets |= !is_usable;
         s->offsets_partition++;
         s->reads = 0;
     }
@@ -89,7 +91,7 @@ static void check_next_offsets(struct restore_source *s)
     char key[BUCKET_KEY_SIZE];
     if (!s->opts.checks_offsets || s->consumer_offsets == NULL ||
         s->offsets_partition == s->consumer_offsets->row.partitions) {
-        s->state = SOURCE_READY;
+        list_next(s);
         return;
     }
     err_set(&s->detail, "reading the backups of the groups' offsets");
@@ -100,7 +102,7 @@ static void check_next_offsets(struct restore_source *s)
                                      .is_whole = true });
 }
 
-/* ---- 2 ---- */
+/* ---- 3 ---- */
 
 static int by_id(const void *a, const void *b)
 {
@@ -162,6 +164,7 @@ static void finish_partition(struct restore_source *s)
         if (s->listed.partition >= t->row.partitions && s->listing.markers.n > 0)
             t->summary.partitions = t->row.partitions = s->listed.partition + 1;
         struct restore_chain chain = restore_chain_bridge(&s->listing, s->opts.gaps);
+        expected_ends_apply(&s->expected, s->listed, &chain);
         add_chain(&t->summary, s->listed.partition, &chain);
         if (t->retention_ms >= 0)
             t->summary.expired_offsets +=
@@ -169,6 +172,15 @@ static void finish_partition(struct restore_source *s)
         restore_chain_close(&chain);
     }
     restore_listing_close(&s->listing);
+}
+
+static void finish_vanished_partitions(struct restore_source *s)
+{
+    for (size_t i = 0; i < s->expected.rows.n; i++) {
+        const struct uploaded_end *row = &s->expected.rows.at[i];
+        s->listed = (struct remote_partition){ row->topic_id, row->partition };
+        if (row->end_offset != 0) finish_partition(s);
+    }
 }
 
 static void note_unknown_topic(struct restore_source *s, struct uuid topic_id, const char *text)
@@ -209,7 +221,7 @@ static void take_key(struct restore_source *s, const struct bucket_object *objec
     struct remote_partition p = { .partition = 0 };
     char id[UUID_TEXT_SIZE], *end = NULL;
     if (strncmp(object->key, BACKUP_OFFSETS_PREFIX, strlen(BACKUP_OFFSETS_PREFIX)) == 0)
-        s->preview.lacks_offsets = false;
+        s->preview.lacks_offsets = s->preview.lost_offsets_backups.n > 0;
     if (slash == NULL || (size_t)(slash - object->key) != sizeof id - 1) return;
     slice_to_text(slice_of(object->key, sizeof id - 1), id, sizeof id);
     if (!uuid_from_text(id, &p.topic_id)) return;
@@ -244,8 +256,8 @@ static void on_listed(struct bucket_request *request, const struct bucket_result
     s->keys += result->objects_n;
     if (!result->has_more) {
         finish_partition(s);
-        s->reads = 0;
-        check_next_offsets(s);
+        finish_vanished_partitions(s);
+        s->state = SOURCE_READY;
         return;
     }
     snprintf(s->last_key, sizeof s->last_key, "%s", result->objects[result->objects_n - 1].key);
@@ -397,7 +409,8 @@ static void on_downloaded(struct bucket_request *request, const struct bucket_re
     enum status status =
         result->outcome == BUCKET_OK ? read_backup(s, result->body, &err) : STATUS_IO;
     if (status == STATUS_OK) {
-        list_next(s);
+        s->reads = 0;
+        check_next_offsets(s);
     } else if ((is_missing || status == STATUS_CORRUPT) && ++s->reads < READS_MAX) {
         download(s);
     } else {

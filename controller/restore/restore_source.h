@@ -9,6 +9,7 @@
 #include "common/remote/bucket.h"
 #include "common/remote/restore_chain.h"
 #include "common/security/access.h"
+#include "controller/restore/expected_ends.h"
 #include "controller/state/query.h"
 #include "proto/gen/cluster_image.h"
 #include "proto/gen/restore_cluster.h"
@@ -62,6 +63,7 @@ struct restore_source {
     char last_key[BUCKET_KEY_SIZE];
     struct remote_partition listed; /* whose keys `listing` has */
     struct restore_listing listing;
+    struct expected_ends expected;
     struct uuid last_unknown;
 };
 
