@@ -405,7 +405,7 @@ remote.list_every: 1d
 remote.object_bytes: 64MiB
 
 # How long an object that is no longer needed stays in the bucket for reads that are in
-# progress.
+# progress. On controllers, how long a deleted topic can be restored.
 # Allowed: 100ms to 365d, in ms, s, m, h or d.
 remote.delete_after: 10m
 

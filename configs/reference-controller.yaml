@@ -161,7 +161,8 @@ http_insecure: false
 console: true
 
 # Comma-separated host names under which browsers may reach the console, besides localhost and
-# the hosts of http and advertised.
+# the hosts of http and advertised. With insecure, setting it also serves a console without
+# authentication beyond loopback, where its sign-in link can be overheard.
 # Allowed: text of 0 to 511 bytes.
 console_hosts: ""
 
@@ -321,3 +322,8 @@ remote.upload_every: 5m
 # missing ones. The objects of a deleted topic are purged again after this time.
 # Allowed: 1s to 365d, in ms, s, m, h or d.
 remote.list_every: 1d
+
+# How long an object that is no longer needed stays in the bucket for reads that are in
+# progress. On controllers, how long a deleted topic can be restored.
+# Allowed: 100ms to 365d, in ms, s, m, h or d.
+remote.delete_after: 10m
