@@ -49,9 +49,10 @@ struct fetch_part {
     struct partition_watch watch;
     bool has_read;
     bool is_idle; /* it is at the high watermark, and has been watched since `result` was filled */
-    bool is_confirmed;    /* a quorum has confirmed the leadership since the request arrived */
-    size_t refused_bytes; /* of its next batch, if that was read and did not fit into memory */
-    struct piece *pieces; /* room for what is found, in every pass the same */
+    bool is_confirmed;      /* a quorum has confirmed the leadership since the request arrived */
+    uint64_t idle_until_ms; /* see fetch_idle_until_ms; 0 until a later pass needs it */
+    size_t refused_bytes;   /* of its next batch, if that was read and did not fit into memory */
+    struct piece *pieces;   /* room for what is found, in every pass the same */
     size_t pieces_max;
     struct fetch_aborted_transaction *aborted; /* from malloc, because every pass has its own */
     struct piece one;                          /* whatever there is of memory: a batch comes */
@@ -210,6 +211,7 @@ static void part_fail(struct fetch_part *part, enum kafka_error error, const str
 static void result_reset(struct fetch_part *part)
 {
     part->is_idle = false;
+    part->idle_until_ms = 0;
     fetch_partition_result_init(part->result);
     part->result->index = part->q->index;
     part->result->high_watermark = -1;
@@ -594,9 +596,13 @@ static bool choose_parts(struct fetch *f)
     struct fetch_conditions now = conditions_now(f);
     bool has_changed = !fetch_conditions_equal(&now, &f->conditions);
     f->conditions = now;
-    if (fetch_session_has_unparked(&f->session, &now)) return lay_out_again(f);
+    /* The clock is read afresh, because this very iteration may have stalled. */
+    uint64_t now_ms = env_clock_us(f->broker->env) / 1000;
+    if (fetch_session_has_unparked(&f->session, &now, now_ms)) return lay_out_again(f);
     for (struct fetch_part *part = f->parts; part < f->parts + f->parts_n; part++) {
-        if (has_changed) part->is_idle = false;
+        if (part->is_idle && part->idle_until_ms <= now_ms)
+            part->idle_until_ms = fetch_idle_until_ms(part->partition);
+        if (has_changed || part->idle_until_ms <= now_ms) part->is_idle = false;
         if (!part->is_idle) partition_unwatch(&part->watch);
     }
     return true;

@@ -9,6 +9,7 @@
 #include "common/base/limits.h"
 #include "common/base/list.h"
 #include "common/base/rng.h"
+#include "common/raft/replica_contacts.h"
 
 /* Whoever reads comes back within its max.wait.ms; who does not is as good as gone, or has little use
  * for a session. */
@@ -43,7 +44,8 @@ struct session {
     struct wanted *wanted;
     struct list active, parked;
     uint64_t next_rank;
-    bool has_unparked;                  /* since the active partitions were last listed */
+    uint64_t parked_until_ms; /* the earliest fetch_idle_until_ms of the parked partitions */
+    bool has_unparked;        /* since the active partitions were last listed */
     struct fetch_conditions conditions; /* under which the parked partitions were visited */
     struct fetch_session_link *link;    /* NULL unless a Fetch is in progress */
     size_t bytes;
@@ -501,24 +503,36 @@ bool fetch_session_has_parked(const struct fetch_session_link *link)
     return link->session != NULL && !list_is_empty(&link->session->parked);
 }
 
-/* A broker that stalls or is isolated stops serving before its replicas change their roles (P3).
- * That affects many partitions at once, so each pass examines one parked partition, in turn. */
-static bool next_parked_is_served(struct session *x)
+uint64_t fetch_idle_until_ms(const struct partition *p)
 {
-    struct list *node = list_pop_front(&x->parked);
-    if (node == NULL) return true;
-    list_push_back(&x->parked, node);
     struct partition_facts facts;
-    partition_facts(LIST_ENTRY(node, struct wanted, node)->partition, &facts);
-    return facts.is_serving || facts.is_following;
+    partition_facts(p, &facts);
+    if (facts.is_serving) return replica_majority_expires_ms(partition_replica(p));
+    return facts.is_following ? UINT64_MAX : 0;
 }
 
-bool fetch_session_has_unparked(struct fetch_session_link *link, const struct fetch_conditions *now)
+static void unpark_unserved(struct session *x, uint64_t now_ms)
+{
+    x->parked_until_ms = UINT64_MAX;
+    for (struct list *node = x->parked.next; node != &x->parked;) {
+        struct wanted *w = LIST_ENTRY(node, struct wanted, node);
+        uint64_t until_ms = fetch_idle_until_ms(w->partition);
+        node = node->next;
+        if (until_ms <= now_ms)
+            unpark(w);
+        else if (until_ms < x->parked_until_ms)
+            x->parked_until_ms = until_ms;
+    }
+}
+
+bool fetch_session_has_unparked(struct fetch_session_link *link, const struct fetch_conditions *now,
+                                uint64_t now_ms)
 {
     struct session *x = link->session;
     if (x == NULL) return false;
-    if (!fetch_conditions_equal(&x->conditions, now) || !next_parked_is_served(x))
+    if (!fetch_conditions_equal(&x->conditions, now))
         while (!list_is_empty(&x->parked)) unpark(LIST_ENTRY(x->parked.next, struct wanted, node));
+    if (x->parked_until_ms <= now_ms) unpark_unserved(x, now_ms);
     x->conditions = *now;
     return x->has_unparked;
 }
@@ -536,6 +550,8 @@ void fetch_session_park(struct fetch_session_link *link, struct slice name, stru
     struct wanted *w = wanted_find(x, topic_of(x->by_id, &name, &topic_id), index);
     ASSERT(w != NULL && w->partition == NULL);
     ASSERT(w->asked.fetch_offset == w->high_watermark);
+    uint64_t until_ms = fetch_idle_until_ms(p);
+    if (until_ms < x->parked_until_ms) x->parked_until_ms = until_ms;
     w->partition = p;
     partition_watch(p, &w->watch);
     list_remove(&w->node);

@@ -46,6 +46,10 @@ struct fetch_conditions {
 };
 bool fetch_conditions_equal(const struct fetch_conditions *a, const struct fetch_conditions *b);
 
+/* A leader that loses its majority stops serving before it steps down, which calls no watch. An idle
+ * partition may therefore be skipped only until this time (P3). Followers rely on the period. */
+uint64_t fetch_idle_until_ms(const struct partition *p);
+
 /* Connects an incremental Fetch in progress with its session. The Fetch owns it. */
 struct fetch_session_link {
     /* A parked partition has moved; or the link is gone, because the session has ended or has got a
@@ -62,8 +66,8 @@ void fetch_session_unlink(struct fetch_session_link *link);
 bool fetch_session_is_linked(const struct fetch_session_link *link);
 bool fetch_session_has_parked(const struct fetch_session_link *link);
 /* Applies the conditions. True: the last list lacks a partition that must be visited. */
-bool fetch_session_has_unparked(struct fetch_session_link *link,
-                                const struct fetch_conditions *now);
+bool fetch_session_has_unparked(struct fetch_session_link *link, const struct fetch_conditions *now,
+                                uint64_t now_ms);
 /* The partitions that are not parked, in their order of reading. False: the arena is full. */
 bool fetch_session_list(struct fetch_session_link *link, struct fetch_topic_array *out,
                         struct arena *a);

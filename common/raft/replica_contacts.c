@@ -1,5 +1,7 @@
 /* Which members a leader has heard within the election timeout, and what they said about their disks.
  * That decides whether the leader answers clients (P3) and whether it accepts writes (P9). */
+#include "common/raft/replica_contacts.h"
+
 #include "common/raft/replica_private.h"
 
 /* In a follower's answers (peer.schema). libraft makes nothing of that field: it has no threshold (guard.c). */
@@ -44,14 +46,18 @@ struct contact *replica_contact(const struct replica *r, uint64_t replica_id)
     return NULL;
 }
 
+static uint64_t last_heard_ms(const struct replica *r, const struct contact *contact)
+{
+    uint64_t pulse_ms = sleep_heard_ms(r, contact->replica_id);
+    return pulse_ms > contact->at_ms ? pulse_ms : contact->at_ms;
+}
+
 /* NULL: it was not heard within the election timeout. */
 static const struct contact *contact_if_heard(const struct replica *r, uint64_t replica_id)
 {
     const struct contact *contact = replica_contact(r, replica_id);
     if (contact == NULL) return NULL;
-    uint64_t heard_ms = sleep_heard_ms(r, replica_id);
-    if (heard_ms < contact->at_ms) heard_ms = contact->at_ms;
-    uint64_t silent_ms = env_now_ms(r->host->env) - heard_ms;
+    uint64_t silent_ms = env_now_ms(r->host->env) - last_heard_ms(r, contact);
     return silent_ms < r->host->options.election_timeout_ms ? contact : NULL;
 }
 
@@ -84,6 +90,28 @@ static bool holds_for_majority(const struct replica *r,
         n += holds(r, c->members[i].replica_id);
     }
     return n > voters / 2;
+}
+
+static uint64_t contact_expires_ms(const struct replica *r, uint64_t replica_id)
+{
+    if (replica_id == r->key.replica_id) return UINT64_MAX;
+    const struct contact *contact = replica_contact(r, replica_id);
+    return contact != NULL ? last_heard_ms(r, contact) + r->host->options.election_timeout_ms : 0;
+}
+
+uint64_t replica_majority_expires_ms(const struct replica *r)
+{
+    const struct configuration *c = replica_configuration(r);
+    uint64_t latest_first[MEMBERS_MAX] = { 0 };
+    size_t voters = 0;
+    for (const struct member *m = c->members; m < c->members + c->n; m++) {
+        if (m->role != MEMBER_VOTER) continue;
+        uint64_t ms = contact_expires_ms(r, m->replica_id);
+        size_t at = voters++;
+        for (; at > 0 && latest_first[at - 1] < ms; at--) latest_first[at] = latest_first[at - 1];
+        latest_first[at] = ms;
+    }
+    return latest_first[voters / 2];
 }
 
 bool replica_may_answer(const struct replica *r)

@@ -191,21 +191,72 @@ TEST(a_broker_stops_while_partitions_are_parked)
     assert_int_equal(fetch_next(s).error, KAFKA_FETCH_SESSION_ID_NOT_FOUND);
 }
 
+/* Returns as soon as the leader of "full" refuses a Fetch without a session. */
+static void isolate_leader(struct scene *sessionless)
+{
+    struct flotilla *f = sessionless->f;
+    int leader = flotilla_partition_leader(f, "full", 0);
+    sessionless->q.max_wait_ms = 0;
+    for (int n = 1; n <= 3; n++)
+        if (n != leader)
+            sim_cut(flotilla_process(f, BROKER(n)), flotilla_process(f, BROKER(leader)),
+                    SIM_BOTH_WAYS);
+    for (int i = 0; i < 1000 && fetch(sessionless).errors[0] == KAFKA_NONE; i++) flotilla_run(f, 5);
+}
+
 TEST_WITH(an_isolated_leader_refuses_a_parked_partition_as_early_as_any_other, setup_three_brokers,
           teardown)
 {
     struct scene *s = *state;
     struct scene sessionless = *s;
     open_session(s);
-    s->q.max_wait_ms = sessionless.q.max_wait_ms = 0;
-    int leader = flotilla_partition_leader(s->f, "full", 0);
-    for (int n = 1; n <= 3; n++)
-        if (n != leader)
-            sim_cut(flotilla_process(s->f, BROKER(n)), flotilla_process(s->f, BROKER(leader)),
-                    SIM_BOTH_WAYS);
-    for (int i = 0; i < 1000 && fetch(&sessionless).errors[0] == KAFKA_NONE; i++)
-        flotilla_run(s->f, 5);
+    s->q.max_wait_ms = 0;
+    isolate_leader(&sessionless);
     assert_int_equal(fetch_next(s).errors[0], KAFKA_NOT_LEADER_OR_FOLLOWER);
+}
+
+/* Adds a topic that the leader of "full" still serves when it is isolated. */
+static struct uuid want_single_replica(struct scene *s)
+{
+    struct uuid alone[4];
+    int leader = flotilla_partition_leader(s->f, "full", 0);
+    create_alone(s, alone);
+    s->at = kafka_at(s->k, leader);
+    want(s, alone[leader], 1);
+    return alone[leader];
+}
+
+TEST(an_isolated_leader_refuses_a_parked_partition_beside_one_that_it_still_serves)
+{
+    for (int earlier_requests = 0; earlier_requests < 2; earlier_requests++) {
+        teardown(state);
+        setup_three_brokers(state);
+        struct scene *s = *state;
+        want_single_replica(s);
+        struct scene sessionless = *s;
+        open_session(s);
+        s->q.max_wait_ms = 0;
+        for (int i = 0; i < earlier_requests; i++) fetch_next(s);
+        isolate_leader(&sessionless);
+        assert_int_equal(fetch_next(s).errors[0], KAFKA_NOT_LEADER_OR_FOLLOWER);
+    }
+}
+
+TEST_WITH(a_waiting_fetch_reports_no_high_watermark_once_the_majority_is_lost, setup_three_brokers,
+          teardown)
+{
+    struct scene *s = *state;
+    struct question x;
+    struct uuid alone = want_single_replica(s);
+    struct scene other = *s;
+    other.k = kafka_new(s->f, "other", (int[]){ flotilla_partition_leader(s->f, "full", 0), 0 });
+    other.at = 0;
+    s->q.max_wait_ms = 5000;
+    fetch_send(s, &x);
+    isolate_leader(&other);
+    write_one(&other, alone);
+    assert_int_equal(fetch_see(s, &x).errors[0], KAFKA_NOT_LEADER_OR_FOLLOWER);
+    kafka_free(other.k);
 }
 
 TEST_FIXTURE(setup, teardown)
