@@ -29,11 +29,16 @@ void delay_meter_add(struct delay_meter *m, struct delay_sample sample, uint64_t
     uint64_t quiet_ms = now_ms - m->late_at_ms;
     if (is_late) quiet_ms -= least(quiet_ms, sample.duration_ms);
     uint64_t repaid_ms = quiet_ms / REPAYMENT_DIVISOR;
+    uint64_t of_excess_ms = least(repaid_ms, m->excess_ms);
+    repaid_ms -= of_excess_ms;
     if (repaid_ms >= m->debt_ms || quiet_ms >= DELAY_QUIET_TIMEOUTS * election_timeout_ms)
         *m = (struct delay_meter){ 0 };
     if (!is_late) return;
+    uint64_t capped_ms = least(sample.duration_ms, SAMPLE_MAX * floor_ms);
+    m->excess_ms -= least(of_excess_ms, m->excess_ms);
+    m->excess_ms = least(m->excess_ms + sample.duration_ms - capped_ms, SAMPLE_MAX * floor_ms);
     m->debt_ms -= least(repaid_ms, m->debt_ms);
-    m->debt_ms = least(m->debt_ms + least(sample.duration_ms, SAMPLE_MAX * floor_ms), slow_ms);
+    m->debt_ms = least(m->debt_ms + capped_ms, slow_ms);
     m->late_at_ms = now_ms;
     /* The margin allows for what the short gaps between three long delays have repaid. */
     m->is_slow |= m->debt_ms + floor_ms >= slow_ms;

@@ -15,6 +15,7 @@ enum { DELAY_QUIET_TIMEOUTS = 20 };
 /* A zeroed struct is ready for use. */
 struct delay_meter {
     uint64_t debt_ms;
+    uint64_t excess_ms;  /* of long samples over their cap; it is repaid before the debt */
     uint64_t late_at_ms; /* when the last late sample ended */
     bool is_suspect;     /* halfway to slow, or slow */
     bool is_slow;

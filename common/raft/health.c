@@ -241,13 +241,19 @@ static void judge(struct host *h, struct delay_meter *meter, struct delay_sample
     delay_meter_add(meter, sample, now_ms(h), h->options.election_timeout_ms);
 }
 
+/* On a saturated link, a few probes take many seconds each. A peer that is heard meanwhile has not
+ * merely paused, so its probe counts while it waits. */
 static void judge_peer(struct host *h, struct peer *p)
 {
     struct peer_health *x = &p->health;
-    if (!x->has_sample) return;
+    bool is_queued = x->heard_ms > x->judged_ms &&
+                     x->heard_ms > x->sent_ms + h->options.election_timeout_ms && x->round != 0;
+    if (!x->has_sample && !is_queued) return;
+    uint64_t since_ms = greatest(x->sent_ms, x->judged_ms);
+    uint64_t delay_ms = x->has_sample ? x->round_trip_ms : unanswered_ms(h, p);
     x->has_sample = false;
-    struct delay_sample sample = { .delay_ms = x->round_trip_ms,
-                                   .duration_ms = now_ms(h) - x->sent_ms };
+    x->judged_ms = now_ms(h);
+    struct delay_sample sample = { .delay_ms = delay_ms, .duration_ms = x->judged_ms - since_ms };
     if (!x->meter.is_suspect) x->suspected_ms = now_ms(h);
     judge(h, &x->meter, sample, p, round_trip_of);
 }
@@ -285,6 +291,8 @@ static enum slow_reason verdict(const struct host *h)
         accusers += p->health.heard.finds_you_slow;
         slow_peers += p->health.heard.is_slow;
     }
+    /* A link that has become too slow to carry the peers' opinions has not recovered. */
+    if (x->slow_reason == SLOW_NETWORK && accusers == peers) return SLOW_NETWORK;
     if (!x->disk.is_slow && (accusers < 2 || 2 * accusers <= peers)) return SLOW_NONE;
     if (x->slow_reason != SLOW_NONE) return x->slow_reason;
     if (2 * (slow_peers + 1) > peers) return SLOW_NONE;

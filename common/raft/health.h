@@ -27,6 +27,7 @@ struct peer_health {
     uint64_t sent_ms; /* when that was first sent */
     bool has_sample;  /* the next tick judges `round_trip_ms` */
     uint64_t round_trip_ms, sampled_ms;
+    uint64_t judged_ms; /* the meter has accounted for the time up to here */
     struct recent_peak peak;
     struct delay_meter meter;
     uint64_t suspected_ms; /* when the meter last became suspect */

@@ -218,6 +218,45 @@ TEST(a_broker_with_a_slow_link_hands_over)
     sim_for_seeds(1, 2, one_is_sick, &slow_link);
 }
 
+TEST(a_broker_with_rare_long_stalls_is_named)
+{
+    struct scene s;
+    scene_begin(&s, 1, BROKERS);
+    for (int i = 0; i < 3; i++) {
+        sim_process_stall(flotilla_process(s.f, BROKER(SICK)), 3000);
+        flotilla_run(s.f, 15000);
+    }
+    expect_status(&s, SLOW_CPU);
+    assert_false(sick_leads(&s));
+    scene_end(&s);
+}
+
+TEST(a_link_that_queues_for_seconds_is_found_before_three_probes_have_returned)
+{
+    static const struct sickness saturated = { SLOW_NETWORK, .one_way_ms = 890 };
+    struct scene s;
+    scene_begin(&s, 1, BROKERS);
+    sicken(&s, SICK, &saturated);
+    flotilla_run(s.f, saturated.one_way_ms * 2 * 3);
+    assert_true(host_peer_is_slow(flotilla_node(s.f, BROKER(2))->host, SICK));
+    heal(&s, SICK);
+    scene_end(&s);
+}
+
+TEST(a_slow_broker_that_hears_no_peer_any_more_does_not_count_as_well)
+{
+    struct scene s;
+    scene_begin(&s, 1, BROKERS);
+    sicken(&s, SICK, &slow_link);
+    flotilla_run(s.f, ONSET_MS);
+    for (int other = 2; other <= BROKERS; other++) delay_link(&s, SICK, other, 20000);
+    flotilla_run(s.f, 18000);
+    expect_status(&s, SLOW_NETWORK);
+    heal(&s, SICK);
+    WANT(s.f, flotilla_run_until(s.f, sick_leads, &s, TIMEOUT_MS));
+    scene_end(&s);
+}
+
 static void expect_no_slow_broker(struct scene *s)
 {
     for (int ms = 0; ms < WATCHED_S * 1000; ms += 100) {
