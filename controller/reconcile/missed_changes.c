@@ -70,23 +70,51 @@ static bool refuse_for(const struct orphan *o, struct err *why)
     uuid_to_text(o->replica.topic_id, id);
     err_set(why,
             "Broker %d has partition %d of this topic, which a recovery of the controllers "
-            "missed. Run: flotilla topic adopt %s --id %s",
+            "missed. Once it has a leader, run: flotilla topic adopt %s --id %s",
             (int)o->view.node_id, (int)o->replica.partition,
             o->topic[0] != '\0' ? o->topic : "NAME", id);
     return false;
 }
 
-/* Internal topics have fixed ids. A leaderless remnant must not block its name for ever, because
- * it cannot be adopted. */
-static bool may_create(struct reconciler *r, const struct metadata_command_create_topic *x,
+static bool may_vote(const struct reconciler *r, const struct seen *seen, uint64_t raft_group,
+                     const struct seen_member *m)
+{
+    const struct wanted w = wanted_cache_brokers(r->cache);
+    const struct wanted_broker *broker = wanted_broker_find(&w, m->node_id);
+    if (broker == NULL) return false;
+    for (const struct orphan *o = orphans_of(r->orphans, raft_group); o != NULL; o = o->next)
+        if (o->replica.replica_id == m->replica_id)
+            return seen_runs(&o->replica) || o->replica.state == SEEN_OPENING;
+    return orphans_may_be_on(broker, seen);
+}
+
+/* After an outage, brokers return one by one, and a producer would create the topic automatically
+ * before its partitions have elected their leaders. */
+static bool may_get_leader(struct reconciler *r, const struct orphan *o)
+{
+    struct seen seen;
+    size_t voters = 0, possible = 0;
+    sessions_seen(r->opts.sessions, &seen);
+    reconciler_add_history(r, &seen);
+    for (size_t i = 0; i < o->view.members_n; i++) {
+        if (!o->view.members[i].voter) continue;
+        voters++;
+        possible += may_vote(r, &seen, o->replica.raft_group, &o->view.members[i]);
+    }
+    return 2 * possible > voters || o->replica.state == SEEN_OPENING;
+}
+
+/* Internal topics have fixed ids. A remnant that can never be adopted must not block its name. */
+static bool may_create(struct reconciler *r, struct slice name, struct uuid topic_id,
                        struct err *why)
 {
     for (const struct orphan *o = NULL; (o = missed_changes_next(r, o)) != NULL;) {
         bool is_same =
-            uuid_equal(o->replica.topic_id, x->topic_id) || slice_equal_text(x->name, o->topic);
-        if (is_same && wanted_cache_topic(r->cache, o->replica.topic_id) == NULL &&
-            missed_changes_is_adoptable(r, o))
-            return refuse_for(o, why);
+            uuid_equal(o->replica.topic_id, topic_id) || slice_equal_text(name, o->topic);
+        if (!is_same || wanted_cache_topic(r->cache, o->replica.topic_id) != NULL ||
+            is_staging_topic(o->replica.topic_id))
+            continue;
+        if (missed_changes_is_adoptable(r, o) || may_get_leader(r, o)) return refuse_for(o, why);
     }
     return true;
 }
@@ -121,7 +149,9 @@ static bool admits(void *reconciler, const struct metadata_command *c, struct er
 {
     if (!refound_has_happened(store_of(reconciler))) return true;
     if (c->kind == METADATA_COMMAND_CREATE_TOPIC)
-        return may_create(reconciler, &c->create_topic, why);
+        return may_create(reconciler, c->create_topic.name, c->create_topic.topic_id, why);
+    if (c->kind == METADATA_COMMAND_RESTORE_TOPIC)
+        return may_create(reconciler, c->restore_topic.name, c->restore_topic.plan.topic_id, why);
     if (c->kind == METADATA_COMMAND_CREATE_PARTITIONS)
         return may_grow(reconciler, &c->create_partitions, why);
     return true;

@@ -172,6 +172,7 @@ static void miss_changes(struct scene *s, uint64_t seed, const char *moved_to)
     move(s, "grown", 1, "456");
     create(s->k, "orders", 1, 3);
     create(s->k, "payments", 1, 3);
+    move(s, "payments", 0, "345");
     write_to_all(s);
     flotilla_kill(s->f, BROKER(3), SIM_KILL);
     move(s, "moved", 0, moved_to);
@@ -264,6 +265,21 @@ static void recover_without_brokers(void *arg, uint64_t seed)
 TEST(changes_on_brokers_that_were_offline_win_and_no_command_covers_them)
 {
     sim_for_seeds(1, 5, recover_without_brokers, NULL);
+}
+
+TEST(a_missed_topic_keeps_its_name_while_it_waits_for_its_majority)
+{
+    struct scene s;
+    miss_changes(&s, 1, "456");
+    recover(&s, "12456");
+    start(&s, "3");
+    flotilla_run(s.f, 10000);
+    struct kafka *k = kafka_new(s.f, "creator", (const int[]){ 3, 0 });
+    assert_int_not_equal(kafka_create_topic(k, "payments", 1, 1, 5000, s.text), 0);
+    assert_non_null(strstr(s.text, "flotilla topic adopt payments"));
+    kafka_free(k);
+    start(&s, "12456");
+    finish(&s, "456");
 }
 
 TEST(a_moved_partition_that_lost_its_majority_is_recovered_from_its_new_replica)
