@@ -30,7 +30,6 @@ struct status_answer {
     struct cluster_status_response a;
     /* Set by add_brokers. Each call of reconciler_wanted visits all partitions. */
     const struct wanted *wanted;
-    size_t machines; /* see machines_count */
     struct survival best_survival[LIMIT_REPLICATION + 1];
 };
 
@@ -229,7 +228,6 @@ static bool add_brokers(struct status_answer *x)
         !cluster_status_broker_array_init(&x->a.brokers, x->arena, (uint32_t)rows.n))
         return false;
     x->wanted = w;
-    x->machines = machines_count(w);
     machines_best_survival(w, x->best_survival);
     for (size_t i = 0; i < rows.n; i++) {
         const struct broker_row *row = &rows.at[i];
@@ -314,7 +312,8 @@ static bool add_partition(struct status_answer *x, const struct seen *seen,
     to->partition = p->partition;
     to->raft_group = p->raft_group;
     to->is_deleting = p->deleting;
-    to->shares_machine = machines_are_shared(x->wanted, x->machines, p);
+    to->shares_machine =
+        machines_are_shared(x->wanted, x->best_survival[wanted_assignment(p).n].machines_used, p);
     to->quorum_domain = slice_of_text(machines_quorum_domain(x->wanted, x->best_survival, p));
     if (group != NULL) {
         to->leader_broker_id = group->leader.node_id;

@@ -1,5 +1,6 @@
 /* Steps 1 to 3 of balance.h, which look at one partition at a time. */
 #include "controller/plan/balance_model.h"
+#include "controller/plan/crowd.h"
 
 size_t balance_copies(const struct balance_partition *p)
 {
@@ -33,15 +34,9 @@ static int best_target(struct model *m, int partition, int from)
     return best;
 }
 
-/* Whether the broker's machine or rack would have half of the replicas, or more. */
-static bool concentrates_quorum(const struct model *m, int partition, int from, int to)
+static enum exposure exposure_on(const struct model *m, int partition, int from, int to)
 {
-    size_t requested = m->plan->partitions[partition].replication;
-    size_t replicas = requested > 0 ? requested : m->placements[partition].n;
-    int crowd = model_crowd(m, partition, to, from);
-    size_t on_machine = 1 + (size_t)(crowd / PLACEMENT_CROWD_MACHINE);
-    size_t in_rack = 1 + (size_t)(crowd % PLACEMENT_CROWD_MACHINE / PLACEMENT_CROWD_RACK);
-    return 2 * on_machine >= replicas || 2 * in_rack >= replicas;
+    return crowd_exposure(model_crowd(m, partition, to, from));
 }
 
 /* Like best_target, but it waits for a frozen broker rather than let one machine or rack hold the
@@ -49,13 +44,12 @@ static bool concentrates_quorum(const struct model *m, int partition, int from, 
 static int safe_target(struct model *m, int partition, int from)
 {
     int to = best_target(m, partition, from);
-    if (to == MODEL_NONE || !concentrates_quorum(m, partition, from, to) ||
-        (from != MODEL_NONE && m->plan->brokers[from].is_offline))
-        return to;
-    for (int other = 0; other < (int)m->plan->brokers_n; other++) {
+    if (to == MODEL_NONE || (from != MODEL_NONE && m->plan->brokers[from].is_offline)) return to;
+    enum exposure exposure = exposure_on(m, partition, from, to);
+    for (int other = 0; exposure != EXPOSURE_NONE && other < (int)m->plan->brokers_n; other++) {
         if (m->plan->brokers[other].role != BALANCE_FROZEN ||
             placement_has(&m->placements[partition], other) ||
-            concentrates_quorum(m, partition, from, other))
+            exposure_on(m, partition, from, other) >= exposure)
             continue;
         m->plan->partitions[partition].awaited = &m->plan->brokers[other];
         return MODEL_NONE;
@@ -83,10 +77,51 @@ static int most_dispensable(const struct model *m, int partition)
     return best;
 }
 
+/* What dropping the surplus replicas would lead to. It leaves the model as it was. */
+static enum exposure exposure_after_lowering(struct model *m, int partition)
+{
+    struct placement *p = &m->placements[partition];
+    const struct placement before = *p;
+    enum exposure worst = EXPOSURE_NONE;
+    while (p->n > m->plan->partitions[partition].replication) {
+        int dropped = most_dispensable(m, partition);
+        size_t kept = 0;
+        for (size_t i = 0; i < p->n; i++)
+            if (p->brokers[i] != dropped) p->brokers[kept++] = p->brokers[i];
+        p->n = kept;
+    }
+    for (size_t i = 0; i < p->n; i++) {
+        enum exposure exposure = exposure_on(m, partition, p->brokers[i], p->brokers[i]);
+        if (exposure > worst) worst = exposure;
+    }
+    *p = before;
+    return worst;
+}
+
+/* Replicas on frozen brokers are dropped first. Returns a frozen broker whose return would give a
+ * safer result, or NULL. */
+static const struct balance_broker *awaited_for_lowering(struct model *m, int partition)
+{
+    const struct placement *p = &m->placements[partition];
+    for (size_t i = 0; i < p->n; i++) {
+        struct balance_broker *b = &m->plan->brokers[p->brokers[i]];
+        if (b->role != BALANCE_FROZEN) continue;
+        b->role = BALANCE_OPEN;
+        enum exposure after_return = exposure_after_lowering(m, partition);
+        b->role = BALANCE_FROZEN;
+        if (after_return < exposure_after_lowering(m, partition)) return b;
+    }
+    return NULL;
+}
+
 static void set_replication(struct model *m, int partition)
 {
     const struct placement *p = &m->placements[partition];
     size_t replication = m->plan->partitions[partition].replication;
+    if (replication > 0 && p->n > replication) {
+        m->plan->partitions[partition].awaited = awaited_for_lowering(m, partition);
+        if (m->plan->partitions[partition].awaited != NULL) return;
+    }
     while (replication > 0 && p->n > replication)
         model_move(m, partition, most_dispensable(m, partition), MODEL_NONE, BALANCE_REPLICATION);
     while (p->n < replication) {
@@ -129,15 +164,29 @@ static void drain(struct model *m, int partition)
     if (p->brokers[0] != leader) prefer_least_leading(m, partition);
 }
 
+static bool move_apart(struct model *m, int partition, int from)
+{
+    int crowd = model_crowd(m, partition, from, from);
+    int to = crowd > 0 ? best_target(m, partition, from) : MODEL_NONE;
+    if (to == MODEL_NONE || model_crowd(m, partition, to, from) >= crowd) return false;
+    model_move(m, partition, from, to, BALANCE_EVENNESS);
+    return true;
+}
+
+/* If the most crowded replica has no better place, another may still have a free machine in its rack. */
 static void spread(struct model *m, int partition)
 {
-    for (;;) {
+    const struct placement *p = &m->placements[partition];
+    for (bool has_moved = true; has_moved && model_has_budget(m);) {
         int from = most_dispensable(m, partition);
-        int crowd = model_crowd(m, partition, from, from);
-        if (crowd == 0 || m->plan->brokers[from].role != BALANCE_OPEN) return;
-        int to = best_target(m, partition, from);
-        if (to == MODEL_NONE || model_crowd(m, partition, to, from) >= crowd) return;
-        model_move(m, partition, from, to, BALANCE_EVENNESS);
+        if (m->plan->brokers[from].role != BALANCE_OPEN) return;
+        has_moved = move_apart(m, partition, from);
+        if (has_moved || exposure_on(m, partition, from, from) == EXPOSURE_MACHINE) continue;
+        for (size_t i = 0; i < p->n && !has_moved; i++) {
+            int other = p->brokers[i];
+            int sum = model_crowd(m, partition, other, other) % CROWD_PER_EXPOSURE;
+            has_moved = sum >= PLACEMENT_CROWD_MACHINE && move_apart(m, partition, other);
+        }
     }
 }
 

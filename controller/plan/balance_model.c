@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "common/base/assert.h"
+#include "controller/plan/crowd.h"
 
 /* A step is a look at one partition or broker. The budget takes about a tenth of a second. */
 enum { STEPS_MAX = 4000000, TOPIC_LOADS_MAX = 1 << 20 };
@@ -190,7 +191,8 @@ int model_crowd(const struct model *m, int partition, int broker, int except)
         if (machine != 0 && m->plan->brokers[other].machine == machine)
             crowd += PLACEMENT_CROWD_MACHINE;
     }
-    return crowd;
+    size_t requested = m->plan->partitions[partition].replication;
+    return crowd_with_exposure(crowd, (int)(requested > 0 ? requested : p->n));
 }
 
 bool model_can_add(const struct model *m, int partition, int broker)

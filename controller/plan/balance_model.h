@@ -51,7 +51,7 @@ uint64_t model_size(const struct model *m, int partition);
 /* What the partition's replica on `broker` adds to that broker's traffic. */
 uint64_t model_traffic(const struct model *m, int partition, int broker,
                        enum balance_measure measure);
-/* The sum of PLACEMENT_CROWD_ weights between `broker` and the partition's replicas, not counting one
+/* The crowd (crowd.h) between `broker` and the partition's replicas, not counting one
  * on `except`. */
 int model_crowd(const struct model *m, int partition, int broker, int except);
 /* The broker is open, has room and has no replica of the partition. */

@@ -50,6 +50,7 @@ static struct survival survival_of(const struct wanted *w, const struct placemen
             on_machine += on[i]->machine != 0 && on[i]->machine == on[j]->machine;
             in_rack += on[i]->rack[0] != '\0' && strcmp(on[i]->rack, on[j]->rack) == 0;
         }
+        survives.machines_used += on_machine == 1;
         survives.machine &= 2 * on_machine < p->n;
         survives.rack &= 2 * in_rack < p->n;
     }

@@ -12,6 +12,7 @@ bool machines_are_shared(const struct wanted *w, size_t machines, const struct w
 /* Whether a partition keeps its quorum after the loss of any one machine, and of any one rack. */
 struct survival {
     bool machine, rack;
+    size_t machines_used;
 };
 /* Fills best[n] with what a new partition of n replicas would survive if all brokers were online. */
 void machines_best_survival(const struct wanted *w, struct survival best[LIMIT_REPLICATION + 1]);

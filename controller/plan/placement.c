@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "common/base/assert.h"
+#include "controller/plan/crowd.h"
 
 int placement_replication(int wish, size_t brokers_usable)
 {
@@ -135,7 +136,7 @@ static bool is_better(const struct placement_broker *a, uint32_t crowd_a,
 }
 
 static struct placement_broker *next_best(struct placement_broker *brokers, size_t n,
-                                          const struct placement *p)
+                                          int replication, const struct placement *p)
 {
     const struct chosen chosen = chosen_of(p, brokers, n);
     struct placement_broker *best = NULL;
@@ -143,7 +144,7 @@ static struct placement_broker *next_best(struct placement_broker *brokers, size
     for (size_t i = 0; i < n; i++) {
         struct placement_broker *b = &brokers[i];
         if (!b->usable || placement_has(p, b->node_id)) continue;
-        uint32_t crowd = crowd_of(b, &chosen);
+        uint32_t crowd = (uint32_t)crowd_with_exposure((int)crowd_of(b, &chosen), replication);
         if (best == NULL || is_better(b, crowd, best, crowd_best, p->n == 0)) {
             best = b;
             crowd_best = crowd;
@@ -157,7 +158,7 @@ void placement_extend(struct placement_broker *brokers, size_t n, int replicatio
 {
     ASSERT(replication <= LIMIT_REPLICATION);
     while (out->n < (size_t)replication) {
-        struct placement_broker *b = next_best(brokers, n, out);
+        struct placement_broker *b = next_best(brokers, n, replication, out);
         if (b == NULL) return;
         out->brokers[out->n++] = b->node_id;
         b->replicas++;

@@ -148,7 +148,8 @@ static bool assess_replication(struct assessment *a)
         const struct balance_partition *p = &s->plan.partitions[i];
         const struct survey_partition *x = &s->partitions[i];
         if (!uuid_equal(x->wanted->topic_id, a->operation->topic_id)) continue;
-        if (p->to.n < p->replication && !s->plan.is_partial) lacks_broker(a, i);
+        if ((p->to.n < p->replication || p->awaited != NULL) && !s->plan.is_partial)
+            lacks_broker(a, i);
         if (p->from.n != p->replication || x->is_changing) is_reached = false;
     }
     return is_reached;

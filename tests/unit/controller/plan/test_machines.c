@@ -202,3 +202,72 @@ TEST(a_higher_replication_factor_waits_for_the_only_broker_of_the_third_machine)
     balance_plan(&c.plan);
     assert_int_equal(c.partitions[0].to.n, 2);
 }
+
+static void set_racks(struct cluster *c, const char *machines, const char *racks)
+{
+    struct placement_broker places[BROKERS_MAX];
+    size_t n = brokers_of(machines, racks, places);
+    for (size_t i = 0; i < n; i++) c->brokers[i].rack = places[i].rack;
+}
+
+TEST(a_decommission_also_waits_if_all_machines_are_in_one_rack)
+{
+    struct cluster c;
+    cluster_init(&c, "112233", (struct placement){ { 1, 3, 5 }, 3 });
+    set_racks(&c, "112233", "aaaaaa");
+    c.brokers[0].role = BALANCE_DRAINED;
+    c.brokers[1].role = BALANCE_FROZEN;
+    balance_plan(&c.plan);
+    assert_int_equal(c.brokers[0].after.replicas, PARTITIONS);
+}
+
+TEST(a_lower_replication_factor_waits_only_for_a_broker_that_keeps_the_quorum_spread)
+{
+    struct cluster c;
+    cluster_init(&c, "11223", (struct placement){ { 1, 2, 3, 4, 5 }, 5 });
+    c.partitions[0].replication = 3;
+    c.brokers[4].role = BALANCE_FROZEN;
+    balance_plan(&c.plan);
+    assert_int_equal(c.partitions[0].to.n, 5);
+    assert_ptr_equal(c.partitions[0].awaited, &c.brokers[4]);
+    c.brokers[4].role = BALANCE_OPEN;
+    c.brokers[0].role = BALANCE_FROZEN;
+    balance_plan(&c.plan);
+    assert_int_equal(c.partitions[0].to.n, 3);
+    assert_false(placement_has(&c.partitions[0].to, 1));
+    assert_int_equal(distinct("11223", &c.partitions[0].to), 3);
+}
+
+static void assert_two_per_rack_at_most(const char *racks, const struct placement *p)
+{
+    int in_rack[128] = { 0 };
+    for (size_t i = 0; i < p->n; i++)
+        assert_true(++in_rack[(unsigned char)racks[p->brokers[i] - 1]] <= 2);
+}
+
+/* Only a placement with three replicas in rack b uses five machines. */
+TEST(five_replicas_share_a_machine_rather_than_depend_on_one_rack)
+{
+    const char *machines = "11223455", *racks = "aabbbbcc";
+    struct placement_broker brokers[BROKERS_MAX];
+    struct placement p;
+    placement_choose(brokers, brokers_of(machines, racks, brokers), 5, &p);
+    assert_two_per_rack_at_most(racks, &p);
+    assert_string_equal(quorum_domain(machines, racks, (struct placement){ { 1, 3, 5, 6, 7 }, 5 }),
+                        "rack");
+    for (unsigned set = 0; set < 1U << BROKERS_MAX; set++) {
+        struct cluster c;
+        if (__builtin_popcount(set) != 5) continue;
+        p.n = 0;
+        for (int32_t i = 0; i < BROKERS_MAX; i++)
+            if ((set >> i & 1) != 0) p.brokers[p.n++] = i + 1;
+        cluster_init(&c, machines, p);
+        set_racks(&c, machines, racks);
+        c.plan.evens_out = true;
+        balance_plan(&c.plan);
+        for (size_t i = 0; i < PARTITIONS; i++) {
+            assert_two_per_rack_at_most(racks, &c.partitions[i].to);
+            assert_int_equal(distinct(machines, &c.partitions[i].to), 4);
+        }
+    }
+}
