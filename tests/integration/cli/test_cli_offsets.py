@@ -45,8 +45,9 @@ def test_start_offsets_are_shown(cluster):
 
 def test_staging_topics_are_marked(cluster):
     cluster.flotilla("topic", "create", "later", "--deliver-to", "a")
-    listed = {line.split()[0]: line.split()[-1] for line in cluster.flotilla("topic", "list").splitlines()}
-    assert (listed["later"], listed["a"]) == ("staging", "active")
+    listed = {line.split()[0]: line.split() for line in cluster.flotilla("topic", "list").splitlines()}
+    assert listed["later"][-1] == "staging"
+    assert "active" in listed["a"] and "staging" not in listed["a"]
     assert ["staging topic" in cluster.flotilla("topic", "describe", t) for t in ("later", "a")] == [True, False]
     assert [cluster.topic(t)["is_staging"] for t in ("later", "a")] == [True, False]
 

@@ -113,7 +113,8 @@ def test_rules_and_dashboard_use_only_metrics_and_labels_that_exist(start_cluste
     alerts = re.findall(r"expr: (.*?)\n +(?:for|labels):", (PROMETHEUS / "alerts.yaml").read_text(), re.S)
     variables = [variable["query"] for variable in DASHBOARD["templating"]["list"] if "{" in variable["query"]]
     assert len(alerts) > 10
-    for query in alerts + QUERIES + variables:
+    # The two sides of `unless` are grouped separately.
+    for query in (side for whole in alerts + QUERIES + variables for side in whole.split("unless on")):
         selectors = re.findall(r"(\w+)\{(.*?)\}", query, re.S)
         assert selectors, query
         for name, matchers in selectors:

@@ -627,6 +627,7 @@ CASES = [
     Case("ImportUsers", on(CLUSTER, "Alter", error=31), lambda s: {"users": []}),
     Case("DescribeRemote", on(CLUSTER, "Describe", error=DENIED), lambda s: {}),
     Case("CheckRemote", on(CLUSTER, "Describe", error=DENIED), lambda s: {}),
+    Case("CheckRemote", on(CLUSTER, "Alter", error=DENIED), lambda s: {"job": {"kind": "upload", "id": 1}}, "upload"),
     Case("PurgeRemote", on(CLUSTER, "Alter", error=DENIED), lambda s: {"topic": "absent"}),
     Case("RestoreCluster", on(CLUSTER, "Alter", error=DENIED), lambda s: {"action": "status"}),
     Case("Backup", on(CLUSTER, "Alter", error=DENIED), lambda s: {"timeout_ms": 60000}),
