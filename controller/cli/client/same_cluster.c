@@ -102,6 +102,36 @@ static bool uses_variable(const struct cli *cli, const char *option, const char 
     return !args_has(cli->args, option) && value != NULL && value[0] != '\0';
 }
 
+/* The commands with which an operator looks into an outage. */
+static bool only_reports(const struct command *command)
+{
+    static const char *const names[] = { "status",     "list",          "describe",
+                                         "discover",   "verify",        "disk",
+                                         "operations", "reassignments", "bundle" };
+    for (size_t i = 0; i < sizeof names / sizeof *names; i++)
+        if (strcmp(command->name, names[i]) == 0) return true;
+    return false;
+}
+
+static bool allows_silent_brokers(struct cli *cli)
+{
+    static const char doubt[] = "the brokers in FLOTILLA_BOOTSTRAP do not respond, and may belong "
+                                "to another cluster than FLOTILLA_CONTROLLERS";
+    if (only_reports(cli->args->command)) {
+        cli_warn(cli, "%s", doubt);
+        return true;
+    }
+    cli_fail(cli, CLI_USAGE, "%s; unset one of them, or choose with --controllers or --bootstrap",
+             doubt);
+    return false;
+}
+
+/* These use only the brokers, and wait for them. */
+static bool ignores_controllers(const struct command *command)
+{
+    return strcmp(command->name, "produce") == 0 || strcmp(command->name, "consume") == 0;
+}
+
 bool same_cluster_check_variables(struct cli *cli)
 {
     if (cli->opts->relay != NULL || cli->uses_profile ||
@@ -117,11 +147,8 @@ bool same_cluster_check_variables(struct cli *cli)
     char id[UUID_TEXT_SIZE];
     uuid_to_text(image.cluster_id, id);
     struct slice other_id = cluster_id_of_brokers(cli);
-    if (slice_is_null(other_id)) {
-        cli_warn(cli, "the brokers in FLOTILLA_BOOTSTRAP do not respond, and may belong to another "
-                      "cluster than FLOTILLA_CONTROLLERS");
-        return true;
-    }
+    if (slice_is_null(other_id))
+        return ignores_controllers(cli->args->command) || allows_silent_brokers(cli);
     if (slice_equal_text(other_id, id)) return true;
     cli_fail(cli, CLI_USAGE,
              "FLOTILLA_CONTROLLERS names cluster %s, but FLOTILLA_BOOTSTRAP names cluster %.*s; "

@@ -4,6 +4,7 @@ import json
 import os
 import pty
 import signal
+import socket
 import subprocess
 import tarfile
 import time
@@ -349,6 +350,18 @@ def test_variables_that_name_two_clusters_are_refused(cluster, start_cluster, sh
         sh(f"FLOTILLA_CONTROLLERS={other.controller_addresses} flotilla {command}", status=2)
         assert "but FLOTILLA_BOOTSTRAP names cluster" in sh.errors
     sh(f"FLOTILLA_CONTROLLERS={cluster.controller_addresses} flotilla topic delete twin")
+
+
+def test_leftover_controllers_change_nothing_while_the_named_brokers_are_down(cluster, sh):
+    cluster.flotilla("topic", "create", "spared", "--wait")
+    with socket.socket() as down:
+        down.bind(("127.0.0.1", 0))
+        flotilla = (f"FLOTILLA_CONTROLLERS={cluster.controller_addresses} "
+                    f"FLOTILLA_BOOTSTRAP=127.0.0.1:{down.getsockname()[1]} flotilla")
+        sh(f"{flotilla} topic delete spared", status=2)
+        assert "may belong to another cluster" in sh.errors
+        assert " active " in sh(f"{flotilla} topic list spared")
+        sh(f"{flotilla} topic delete spared --controllers {cluster.controller_addresses}")
 
 
 def test_topic_list_shows_the_size_of_each_topic(sh):
