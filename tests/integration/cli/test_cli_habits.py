@@ -342,7 +342,7 @@ def test_line_that_may_surprise_its_author_causes_a_warning(cluster, case):
     check(run, effect)
 
 
-@pytest.mark.parametrize("key", ["user1", "42", """'{"id":7}'"""])
+@pytest.mark.parametrize("key", ["user1", "42", "ключ", """'{"id":7}'"""])
 def test_a_key_given_as_the_separator_writes_no_record_without_a_key(cluster, key):
     run = prepared(cluster, written("", ""))
     done = run(f"flotilla topic produce $T -k {key}")

@@ -19,14 +19,26 @@ static uint8_t next_visible(struct slice text, size_t i)
     return i < text.n ? text.at[i] : 0;
 }
 
+bool copied_text_is_json_list(struct slice text)
+{
+    bool has_separator = false;
+    for (size_t i = 0; i < text.n; i++) {
+        if (!isspace(text.at[i]) && !is_one_of(text.at[i], "[]{},.+-0123456789E true false null"))
+            return false;
+        has_separator |= is_one_of(text.at[i], "[]{},");
+    }
+    return has_separator;
+}
+
 struct slice copied_text_as_json(struct slice text, struct arena *a)
 {
     const uint8_t *quote = memchr(text.at, '"', text.n);
-    if (quote == NULL) return SLICE_NULL;
+    if (quote == NULL && !copied_text_is_json_list(text)) return SLICE_NULL;
     uint8_t *compact = arena_alloc(a, text.n);
     ASSERT(compact != NULL);
     /* The piece may begin inside a string, which its first quote then closes. */
-    bool is_in_string = is_one_of(next_visible(text, (size_t)(quote - text.at) + 1), ":,}]");
+    bool is_in_string =
+        quote != NULL && is_one_of(next_visible(text, (size_t)(quote - text.at) + 1), ":,}]");
     bool is_escaped = false;
     size_t n = 0;
     for (size_t i = 0; i < text.n; i++) {

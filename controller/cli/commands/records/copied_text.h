@@ -12,4 +12,7 @@ struct slice copied_text_as_json(struct slice text, struct arena *a);
 /* The bytes of 0xff00, of ff 00, or of at least eight hex digits. */
 struct slice copied_text_as_bytes(struct slice text, struct arena *a);
 
+/* Whether the text may be a piece of JSON without strings, such as [1,2,null]. */
+bool copied_text_is_json_list(struct slice text);
+
 #endif

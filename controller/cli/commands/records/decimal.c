@@ -31,10 +31,12 @@ static bool parse_exponent(struct slice text, size_t i, int64_t *out)
 bool decimal_parse(struct slice text, struct decimal *out)
 {
     bool is_negative = has_at(text, 0, '-');
-    size_t first = is_negative ? 1 : 0, point = skip_digits(text, first);
+    size_t first = is_negative || has_at(text, 0, '+') ? 1 : 0, point = skip_digits(text, first);
     size_t end = has_at(text, point, '.') ? skip_digits(text, point + 1) : point;
-    if (point == first || !parse_exponent(text, end, &out->exponent)) return false;
-    out->is_plain = end == text.n && (text.at[first] != '0' || point == first + 1);
+    bool has_digits = point > first || end > point + 1;
+    if (!has_digits || !parse_exponent(text, end, &out->exponent)) return false;
+    out->is_plain = end == text.n && point > first && text.at[0] != '+' &&
+                    (text.at[first] != '0' || point == first + 1);
     while (first < end && (text.at[first] == '0' || text.at[first] == '.')) first++;
     out->sign = first == end ? 0 : is_negative ? -1 : 1;
     out->digits = slice_of(text.at + first, end - first);

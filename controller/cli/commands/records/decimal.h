@@ -12,7 +12,7 @@ struct decimal {
     bool is_plain; /* written without an exponent or padding, unlike 1e5 and 007 */
 };
 
-/* Accepts JSON's numbers, and also leading zeros. */
+/* Accepts JSON's numbers, and also 007, +1 and .5. */
 bool decimal_parse(struct slice text, struct decimal *out);
 /* Returns -1, 0 or 1. */
 int decimal_compare(const struct decimal *a, const struct decimal *b);

@@ -288,7 +288,11 @@ static bool check_separator(struct producing *p, struct err *err)
     if (p->lines_count > 1) return true;
     const char *text = args_text(p->cli->args, "key", "");
     bool is_word = false;
-    for (const char *c = text; *c != '\0'; c++) is_word |= isalnum((unsigned char)*c) != 0;
+    size_t non_ascii_n = 0; /* one such character is more likely a separator */
+    for (const unsigned char *c = (const unsigned char *)text; *c != '\0'; c++) {
+        non_ascii_n += *c >= 0xc0;
+        is_word |= isalnum(*c) != 0 || non_ascii_n > 1;
+    }
     if (!is_word || strchr(text, '\\') != NULL) return true;
     err_set(err,
             "it does not contain '%s', which --key (-k) names as the separator of key and value; "

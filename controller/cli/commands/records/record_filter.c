@@ -124,8 +124,8 @@ const struct record_filter_doubts *record_filter_doubts(const struct record_filt
 
 static struct slice trimmed(struct slice s)
 {
-    while (s.n > 0 && s.at[0] == ' ') s = slice_of(s.at + 1, s.n - 1);
-    while (s.n > 0 && s.at[s.n - 1] == ' ') s.n--;
+    while (s.n > 0 && isspace(s.at[0])) s = slice_of(s.at + 1, s.n - 1);
+    while (s.n > 0 && isspace(s.at[s.n - 1])) s.n--;
     return s;
 }
 
@@ -233,11 +233,38 @@ static bool joins_tests(struct slice path, struct slice operand)
            contains(operand, " or ");
 }
 
+static size_t count_of(struct slice s, const char *characters)
+{
+    size_t n = 0;
+    for (size_t i = 0; i < s.n; i++) n += strchr(characters, s.at[i]) != NULL;
+    return n;
+}
+
+/* What is wrong with a test that would silently be compared as text, or NULL. The operand still has
+ * its quotes. */
+static const char *find_slip(const struct condition *c, struct slice operand)
+{
+    static const char signs[] = "expected one of =, !=, <, <=, >, >= and ~, and then an operand";
+    unsigned accepted = c->relation->accepted;
+    struct decimal number;
+    if (accepted == 0) return c->name.n > 0 && c->name.at[c->name.n - 1] == '!' ? signs : NULL;
+    if (c->is_quoted) return NULL;
+    if (accepted == EQUAL || accepted == (LESS | GREATER)) {
+        if (operand.n == 0 || strchr("=<>", operand.at[0]) == NULL) return NULL;
+        struct slice rest = trimmed(slice_of(operand.at + 1, operand.n - 1));
+        return operand.at[0] == '=' || decimal_parse(rest, &number) ? signs : NULL;
+    }
+    if (operand.n == 0 || count_of(operand, "=<>") > 0) return signs;
+    bool is_grouped =
+        count_of(operand, ",_'") > 0 && count_of(operand, ",_'.-0123456789") == operand.n;
+    return is_grouped ? "expected a number such as 1000.5, without other separators" : NULL;
+}
+
 static bool parse_field(struct condition *c, const char *text, struct err *err)
 {
     split(c, text, "=~!<>");
     struct slice operand = c->relation != NULL ? trimmed(c->matcher.text) : slice_of_text("");
-    c->name = trimmed(c->name);
+    c->name = without_quotes(trimmed(c->name));
     c->matcher.text = without_quotes(operand);
     c->is_quoted = c->matcher.text.n < operand.n;
     c->has_instant =
@@ -245,6 +272,11 @@ static bool parse_field(struct condition *c, const char *text, struct err *err)
     if (joins_tests(c->name, operand)) {
         err_set(err, "a field test has one comparison; repeat --grep-field in the CLI for tests "
                      "that must all pass, or put the operand in quotes if it is one text");
+        return false;
+    }
+    const char *slip = c->relation != NULL ? find_slip(c, operand) : NULL;
+    if (slip != NULL) {
+        err_set(err, "%s; put the operand in quotes if it is text", slip);
         return false;
     }
     err_set(err, "expected a path and a comparison, such as customer.id=17");
@@ -255,6 +287,7 @@ static bool parse_contained(struct record_filter *f, struct condition *c, struct
 {
     c->matcher.how = TEXT_CONTAINS;
     c->has_json_syntax |= memchr(c->matcher.text.at, '\\', c->matcher.text.n) != NULL;
+    c->has_json_syntax |= copied_text_is_json_list(c->matcher.text);
     c->copied_bytes = copied_text_as_bytes(c->matcher.text, &f->arena);
     c->copied_json = c->matcher;
     c->copied_json.text = copied_text_as_json(c->matcher.text, &f->arena);

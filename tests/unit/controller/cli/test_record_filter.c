@@ -350,3 +350,32 @@ TEST(value_in_an_unknown_format_is_a_doubt_and_a_tombstone_is_none)
     assert_int_equal(doubts_about(RECORD_VALUE_CONTAINS, BYTES("other text")), 0);
     assert_int_equal(doubts_about(RECORD_HAS_FIELD, SLICE_NULL), 0);
 }
+
+TEST(field_test_accepts_other_spellings_of_numbers_and_paths)
+{
+    static const char value[] =
+        "{\"n\": 0.5, \"phone\": \"+49\", \"tag\": \"<b>\", \"s\": \"1,5\"}";
+    static const char *const matching[] = { "n=.5",      "n>-.5",     "n<+1",      "n=0.5\t",
+                                            "\"n\"=0.5", "phone=+49", "phone!=49", "tag=<b>",
+                                            "s=1,5",     "s>\"1,0\"" };
+    for (size_t i = 0; i < sizeof matching / sizeof *matching; i++)
+        if (!FINDS(RECORD_HAS_FIELD, matching[i], BYTES(value))) fail_msg("missed %s", matching[i]);
+}
+
+TEST(field_test_with_a_foreign_comparison_or_number_is_rejected)
+{
+    static const char *const slips[] = { "n=>1",      "n =< 1",  "n<>1",   "n===1",
+                                         "n!==\"a\"", "n!~a",    "n>",     "1<n<2",
+                                         "n>1 n<2",   "n>1,000", "n>1_000" };
+    for (size_t i = 0; i < sizeof slips / sizeof *slips; i++) {
+        struct search s = { .kind = RECORD_HAS_FIELD, .text = slips[i] };
+        if (run(s, (struct record){ 0 }).is_valid) fail_msg("accepted %s", slips[i]);
+    }
+}
+
+TEST(list_of_numbers_is_found_however_it_is_spaced)
+{
+    assert_true(CONTAINS("[1,2,null]", "{\"position\": [1, 2, null]}"));
+    assert_true(CONTAINS("48.1, 11.5", "{\"position\":[48.1,11.5]}"));
+    assert_false(CONTAINS("[1,3", "{\"position\": [1, 2, 3]}"));
+}
