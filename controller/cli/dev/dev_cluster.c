@@ -197,7 +197,10 @@ static void configure(struct dev_cluster *d)
     server_set(c, "log_level=%s", log_level);
     if (!config_address_is_loopback(&d->bind)) {
         server_set(c, "insecure=true");
-        server_set(c, "console_hosts=%s", d->web.host);
+        if (o->console_hosts != NULL)
+            server_set(c, "console_hosts=%s,%s", d->web.host, o->console_hosts);
+        else
+            server_set(c, "console_hosts=%s", d->web.host);
     }
 
     struct server *b = &d->broker;

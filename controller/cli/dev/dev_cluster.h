@@ -26,6 +26,7 @@ struct dev_cluster_opts {
     uint16_t console_port; /* 0 = the default one, or any free port */
     /* HOST:PORT for clients, or a file that will contain it. Both NULL: the bound address. */
     const char *advertised, *advertised_file;
+    const char *console_hosts;          /* those of the controller's file, or NULL */
     const char *const *broker_settings; /* KEY=VALUE */
     size_t broker_settings_n;
     const char *controller_config_file; /* may be NULL */

@@ -43,6 +43,15 @@ def test_dev_on_all_addresses_still_requires_the_token_and_a_known_host(tmp_path
         assert client_of(address, host).login(token=token).status == 401
 
 
+def test_dev_keeps_the_console_hosts_of_the_controllers_file(tmp_path):
+    config = tmp_path / "controller.yaml"
+    config.write_text("console_hosts: box.invalid\n")
+    words = ["--port", 0, "--bind", "0.0.0.0", "--controller-config", config]
+    with dev_process(FLOTILLA, "--dir", tmp_path / "data", *words) as dev:
+        page, _, token = read_addresses(dev)["console"].partition("#token=")
+        assert client_of(urlsplit(page).netloc, "box.invalid").login(token=token).status == 200
+
+
 @pytest.mark.parametrize(("settings", "reason"), [
     (["http_insecure=true"], "`authentication` is not set"),
     (["insecure=true", "authentication=SCRAM-SHA-256"], "`http_tls` is not set"),

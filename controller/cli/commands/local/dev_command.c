@@ -2,9 +2,12 @@
 #include <arpa/inet.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 
 #include "common/config/address.h"
 #include "common/config/text.h"
+#include "common/env/small_file.h"
+#include "controller/cli/commands/cluster/option_file.h"
 #include "controller/cli/commands/local/local_commands.h"
 #include "controller/cli/dev/dev_cluster.h"
 
@@ -68,6 +71,26 @@ static int check(struct cli *cli, const struct dev_cluster_opts *o)
     return CLI_DONE;
 }
 
+/* NULL if --controller-config names none. The controller reports what is wrong with the file. */
+static const char *configured_console_hosts(struct cli *cli)
+{
+    const char *path = args_text(cli->args, "controller-config", NULL);
+    struct stat about;
+    struct small_file text;
+    struct option_file file;
+    struct err ignored;
+    /* A pipe can be read only once. */
+    if (path == NULL || stat(path, &about) != 0 || !S_ISREG(about.st_mode) ||
+        small_file_read(cli->opts->env, path, SMALL_FILE_PUBLIC, &text, &ignored) != STATUS_OK)
+        return NULL;
+    bool is_valid =
+        option_file_parse(path, slice_of(text.text, text.size_bytes), &cli->arena, &file, &ignored);
+    small_file_close(&text);
+    const struct option_file_entry *hosts =
+        is_valid ? option_file_find(&file, "console_hosts") : NULL;
+    return hosts != NULL && hosts->values != NULL ? hosts->values->text : NULL;
+}
+
 int dev_command_run(struct cli *cli, const struct args *args)
 {
     const char *settings[ARGS_OPTIONS_MAX];
@@ -79,6 +102,7 @@ int dev_command_run(struct cli *cli, const struct args *args)
         .console_port = (uint16_t)args_number(args, "console-port", 0),
         .advertised = args_text(args, "advertise", NULL),
         .advertised_file = args_text(args, "advertise-file", NULL),
+        .console_hosts = configured_console_hosts(cli),
         .broker_settings = settings,
         .controller_config_file = args_text(args, "controller-config", NULL),
         .is_verbose = args_has(args, "verbose"),
