@@ -23,7 +23,7 @@ const partitionCount = ({ partition_count: all, reported_partitions: reported })
 
 /** @param {import("../lib/remote.js").Backup} backup */
 const backupAges = ({ records, offsets, metadata }) => ({
-  "Age of records": [uploadLag(records.age_ms), `a restore returns ${bytes(records.size_bytes)}`],
+  "Age of records": [uploadLag(records.age_ms), `a restore returns ${bytes(records.size_bytes)} of tiered topics`],
   "Age of offsets": [uploadLag(offsets.age_ms), `a restore returns ${plural(offsets.groups, "group")}`],
   "Age of metadata": [uploadLag(metadata.age_ms), `the bucket has ${plural(metadata.backups, "backup")}`],
 });
