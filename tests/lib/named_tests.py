@@ -46,11 +46,12 @@ class Source:
     def names(self) -> set[str]:
         names = {str(self.path), self.path.name, self.program or self.subject, f"{self.path.parts[1]}/{self.subject}"}
         directories = self.path.parts[:-1]
+        spellings = (self.subject, self.subject + self.path.suffix, self.path.stem, self.path.name)
         for first in range(len(directories) + 1):
-            names |= {"/".join([*directories[first:], last]) for last in (self.subject, self.path.stem)}
+            names |= {"/".join([*directories[first:], last]) for last in spellings}
         # A directory names its tests, and a source directory such as common/storage names its unit tests.
         for directory in map(str, self.path.parents[:-2]):
-            names |= {directory, directory.removeprefix("tests/unit/")}
+            names |= {directory, directory.removeprefix("tests/"), directory.removeprefix("tests/unit/")}
         return names
 
     def tests(self) -> list[str]:
@@ -78,6 +79,8 @@ def select_one(name: str, sources: list[Source]) -> Selection:
     found = tests_named(test, files) if test else {source: [] for source in files} or tests_named(name, sources)
     if found:
         return found
+    if not files and (ROOT / file).is_file() and Path(file).match("tests/*/test_*.py"):
+        raise UnknownName(f"{file} needs a setup of its own, so it cannot be named; see docs/development/testing.md")
     known = {known for source in files or sources for known in (*source.names(), *source.tests())}
     close = difflib.get_close_matches(test if files else file, known, cutoff=0.75)
     advice = f"did you mean {' or '.join(close)}?" if close else "see tests/run --help"

@@ -15,7 +15,8 @@ def run_for(*names):
 
 
 @pytest.mark.parametrize("name", ["common/rpc/throttle", "rpc/test_throttle", "test_common_rpc_throttle",
-                                  "./tests/unit/common/rpc/test_throttle.c"])
+                                  "./tests/unit/common/rpc/test_throttle.c", "rpc/test_throttle.c",
+                                  "common/rpc/throttle.c"])
 def test_each_spelling_of_a_file_runs_its_program(name):
     assert run_for(name) == [[THROTTLE]]
 
@@ -42,6 +43,11 @@ def test_source_directory_selects_its_unit_tests():
 def test_unknown_name_beside_a_known_one_fails_with_a_suggestion(name):
     with pytest.raises(UnknownName, match="did you mean nodes_are_exempt"):
         run_for("rpc/throttle", name)
+
+
+def test_file_with_a_setup_of_its_own_is_not_reported_as_unknown():
+    with pytest.raises(UnknownName, match="needs a setup of its own"):
+        run_for("tests/packages/test_packages.py")
 
 
 def test_no_c_program_bypasses_the_shared_runner():
