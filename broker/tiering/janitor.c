@@ -48,7 +48,8 @@ struct janitor {
     uint64_t unmarked_since_ms;           /* 0 if the chain has a marker */
     ARRAY_OF(struct garbage) garbage;     /* oldest first, from garbage_first on */
     size_t garbage_first;
-    struct listing *listing; /* NULL unless one is running */
+    uint64_t job_serial, job_start_offset; /* of the newest upload job */
+    struct listing *listing;               /* NULL unless one is running */
     uint64_t listing_due_ms;
     bool has_listing_turn;
 };
@@ -111,6 +112,7 @@ static uint64_t marker_due_ms(const struct janitor *j)
 {
     if (is_marker_current(j)) return NEVER;
     if (j->marked.generation != j->tp->manifest.chain.generation ||
+        j->marked.log_start_offset < j->job_start_offset ||
         j->marked.first_offset != restored_marker_offset(j->tp))
         return 0;
     const struct config_remote *c = config_of(j);
@@ -122,6 +124,16 @@ bool janitor_has_marked(const struct janitor *j)
 {
     uint64_t generation = j->tp->manifest.chain.generation;
     return generation == 0 || j->marked.generation == generation;
+}
+
+bool janitor_mark_now(struct janitor *j, uint64_t serial)
+{
+    if (serial > j->job_serial) {
+        j->job_serial = serial;
+        j->job_start_offset = wanted_marker(j).log_start_offset;
+        janitor_wake(j);
+    }
+    return is_marker_current(j) || j->marked.log_start_offset >= j->job_start_offset;
 }
 
 uint64_t janitor_unmarked_ms(const struct janitor *j)

@@ -1,6 +1,7 @@
 /* A leader's part of `flotilla remote verify`. It reads the bucket as a restore would, past the cache:
  *
  * 1. List the partition and choose the chain (restore_chain.h), which must reach the manifest's end.
+ *    Partition 0 first looks for a deletion marker of the topic.
  * 2. For a job of the kind `read`, download each object of that chain and verify its checksums.
  *
  * Merges and retention delete objects meanwhile, and a store can return a wrong result once. So after a
@@ -27,6 +28,7 @@ struct verdict {
     uint64_t serial;
     uint64_t end_offset, size_bytes; /* that a restore would reach */
     char *fault;                     /* NULL if there is none */
+    struct remote_object refused;    /* by the store; all zeros unless that is the fault */
 };
 
 struct partition_verifier {
@@ -40,6 +42,7 @@ struct partition_verifier {
     struct env_timer timer;
     struct bucket_request request;
     unsigned attempts;
+    bool seeks_deletion_marker;
     uint64_t expected_end_offset, verified_offset, read_bytes;
     struct restore_listing listing;
     char *after; /* the last listed key; NULL before the first page */
@@ -213,8 +216,10 @@ static void on_read(struct bucket_request *request, const struct bucket_result *
     } else if (result->outcome != BUCKET_OK) {
         const struct remote_key_text key = remote_object_key(tiered_id(v->tp), o);
         struct err text;
-        err_set(&text, "cannot read %s: %s", key.text, result->message);
-        finish(v, o->first_offset, text.text);
+        const struct remote_object unread = *o;
+        err_set(&text, "`flotilla remote verify` cannot read %s: %s", key.text, result->message);
+        finish(v, unread.first_offset, text.text);
+        if (result->outcome == BUCKET_REJECTED) v->verdict.refused = unread;
     } else if (v->step == STEP_FOOTER) {
         verify_footer(v, result->body);
     } else {
@@ -332,6 +337,36 @@ static void list_page(struct partition_verifier *v)
                 &(struct bucket_list){ .prefix = prefix.text, .start_after = v->after });
 }
 
+/* A former owner of the bucket, or controllers that were restored since, can have left the marker. */
+static void on_deletion_marker_listed(struct bucket_request *request,
+                                      const struct bucket_result *result)
+{
+    struct partition_verifier *v = CONTAINER_OF(request, struct partition_verifier, request);
+    struct err text;
+    leave_turn(v->tp->service);
+    v->seeks_deletion_marker = false;
+    if (result->outcome != BUCKET_OK) {
+        err_set(&text, "cannot list the objects: %s", result->message);
+        finish(v, 0, text.text);
+    } else if (result->objects_n > 0) {
+        err_set(
+            &text,
+            "a restore would take the topic for deleted, and purge it; remove %s from the bucket",
+            result->objects->key);
+        finish(v, 0, text.text);
+    }
+    await_turn(v);
+}
+
+static void list_deletion_marker(struct partition_verifier *v)
+{
+    char id[UUID_TEXT_SIZE], key[BUCKET_KEY_SIZE];
+    uuid_to_text(tiered_id(v->tp).topic_id, id);
+    snprintf(key, sizeof key, "%s/" REMOTE_DELETION_MARKER, id);
+    v->request.cb = on_deletion_marker_listed;
+    bucket_list(v->tp->service->opts.bucket, &v->request, &(struct bucket_list){ .prefix = key });
+}
+
 static void on_turn(struct env_deferred *d)
 {
     struct tiering_service *s = CONTAINER_OF(d, struct tiering_service, verifier_turn);
@@ -343,7 +378,9 @@ static void on_turn(struct env_deferred *d)
             continue;
         }
         s->verifiers_running++;
-        if (v->step == STEP_LIST)
+        if (v->seeks_deletion_marker)
+            list_deletion_marker(v);
+        else if (v->step == STEP_LIST)
             list_page(v);
         else
             read_range(v);
@@ -373,6 +410,7 @@ static void work_for(struct partition_verifier *v, uint64_t serial)
     if (serial > v->serial && (v->step == STEP_DONE || is_abandoned(v))) {
         reset(v, STEP_LIST);
         v->serial = serial;
+        v->seeks_deletion_marker = tiered_id(v->tp).partition == 0;
         v->attempts = 0;
         v->verified_offset = v->read_bytes = 0;
     }
@@ -398,6 +436,14 @@ void partition_verifier_report(struct tiered_partition *tp, enum backup_job_kind
     if (verdict->fault == NULL) return;
     p->faults = 1;
     p->fault = slice_of_text(verdict->fault);
+}
+
+const char *partition_verifier_refusal(const struct tiered_partition *tp)
+{
+    const struct partition_verifier *v = tp->read_verifier;
+    bool is_refused = v != NULL && v->verdict.refused.end_offset > 0 &&
+                      chain_lookup(&tp->manifest.chain, &v->verdict.refused) != NULL;
+    return is_refused ? v->verdict.fault : NULL;
 }
 
 static void verifier_free(struct partition_verifier *v)

@@ -23,7 +23,8 @@ struct upload_progress tiering_upload_progress(const struct tiering_service *s, 
     uint64_t end_offset = restorable_end_offset(tp, &facts);
     bool has_objects = tp != NULL && end_offset > facts.log_start_offset;
     return (struct upload_progress){
-        .high_watermark = facts.high_watermark,
+        /* A partition that is being restored has no new records that an offset could wait for. */
+        .high_watermark = partition_is_restoring(p) ? 0 : facts.high_watermark,
         .restorable_end_offset = end_offset,
         .generation = has_objects ? tp->manifest.chain.generation : 0,
         .metadata_version = cluster_version(s->opts.cluster),
@@ -64,8 +65,18 @@ static struct backup_progress known_progress(const struct tiered_partition *tp,
         if (age_ms > p.age_ms) p.age_ms = age_ms;
     }
     if (p.waiting_offsets > 0) p.delay = slice_of_text(status.error);
-    p.faults = tp->damage_text != NULL;
-    if (p.faults > 0) p.fault = slice_of_text(tp->damage_text);
+    const char *fault = tp->damage_text != NULL ? tp->damage_text : partition_verifier_refusal(tp);
+    p.faults = fault != NULL;
+    if (fault != NULL) p.fault = slice_of_text(fault);
+    return p;
+}
+
+static struct backup_progress progress_of_restore(const struct backup_job *job)
+{
+    struct backup_progress p = backup_progress_none();
+    p.partitions = p.unreported = 1;
+    p.pending = job->kind != BACKUP_JOB_KIND_NONE;
+    p.delay = slice_of_text("it is being restored from the bucket");
     return p;
 }
 
@@ -75,6 +86,10 @@ bool tiering_backup_report(struct partition *p, const struct backup_job *job,
     struct tiered_partition *tp = partition_extension(p, EXTENSION_TIERING);
     struct partition_facts facts;
     partition_facts(p, &facts);
+    if (tp != NULL && tp->restorer != NULL) {
+        *out = progress_of_restore(job);
+        return true;
+    }
     if (tp == NULL || tp->leader == NULL || !facts.is_serving || tiered_topic(tp) == NULL ||
         tp->service->opts.bucket == NULL)
         return false;
@@ -85,6 +100,7 @@ bool tiering_backup_report(struct partition *p, const struct backup_job *job,
         uint64_t end_offset = restorable_end_offset(tp, &facts);
         out->pending = end_offset < target_offset;
         out->waiting_offsets = out->pending > 0 ? target_offset - end_offset : 0;
+        out->pending |= !janitor_mark_now(tp->janitor, serial);
     } else if (job->kind >= BACKUP_JOB_KIND_LIST) {
         partition_verifier_report(tp, job->kind, serial, out);
     }

@@ -171,8 +171,12 @@ const char *janitor_error(const struct janitor *j);
 bool janitor_has_marked(const struct janitor *j);
 /* How long it has been trying to write that marker; 0 if it has. */
 uint64_t janitor_unmarked_ms(const struct janitor *j);
+/* Works on an upload job. Returns whether the marker has the log start offset of the job's beginning. */
+bool janitor_mark_now(struct janitor *j, uint64_t serial);
 
 /* partition_verifier.c */
+/* The fault of the last job of the kind `read` if the store has refused an object, or NULL. */
+const char *partition_verifier_refusal(const struct tiered_partition *tp);
 /* Works on a job of the kind `list` or `read`, and puts its findings into `p`. */
 void partition_verifier_report(struct tiered_partition *tp, enum backup_job_kind kind,
                                uint64_t serial, struct backup_progress *p);

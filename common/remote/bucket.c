@@ -12,6 +12,7 @@
 #include <string.h>
 
 #include "common/remote/bucket_private.h"
+#include "common/remote/remote_key.h"
 
 enum {
     BACKOFF_MIN_MS = 100,
@@ -263,6 +264,13 @@ static void start_attempt(struct bucket_operation *op)
     env->object_store->start(env->object_store, &op->attempt);
 }
 
+/* A topic's deletion marker makes the next restore purge it, so it is guarded like a DELETE. */
+static enum bucket_verb effect_of(const struct object_attempt *a)
+{
+    const char *name = strrchr(a->key, '/');
+    return name != NULL && strcmp(name + 1, REMOTE_DELETION_MARKER) == 0 ? BUCKET_DELETE : a->verb;
+}
+
 static void dispatch_operation(struct bucket_operation *op)
 {
     struct bucket *b = op->bucket;
@@ -278,7 +286,7 @@ static void dispatch_operation(struct bucket_operation *op)
         complete(op);
         return;
     }
-    switch (op->needs_owner ? owner_check_permit(b, op->attempt.verb) : WRITE_ALLOWED) {
+    switch (op->needs_owner ? owner_check_permit(b, effect_of(&op->attempt)) : WRITE_ALLOWED) {
     case WRITE_ALLOWED: start_attempt(op); break;
     case WRITE_FENCED:
         set_failure(&op->attempt, BUCKET_FENCED, b->owner.fenced_message);

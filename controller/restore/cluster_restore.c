@@ -246,8 +246,7 @@ static struct metadata_command step_command(const struct cluster_restore *r,
     struct metadata_command c = { .kind = METADATA_COMMAND_STEP_RESTORE };
     c.step_restore.step = step;
     c.step_restore.at_ms = env_wall_ms(r->env);
-    if (r->source->consumer_offsets != NULL)
-        c.step_restore.offsets_partitions = r->source->consumer_offsets->row.partitions;
+    c.step_restore.offsets_partitions = r->source->offsets_backups;
     return c;
 }
 

@@ -15,6 +15,7 @@
 #include "common/remote/offsets_backup_file.h"
 #include "common/security/backup_cipher.h"
 #include "common/storage/durable.h"
+#include "controller/plan/placement.h"
 #include "controller/state/backup.h"
 #include "controller/state/group_configs.h"
 #include "controller/state/query_mirrors.h"
@@ -31,6 +32,7 @@ enum {
 static void download(struct restore_source *s);
 static void list_next(struct restore_source *s);
 static void check_next_offsets(struct restore_source *s);
+static void list_offsets(struct restore_source *s, const char *start_after);
 
 static struct restore_source *source_new(const struct restore_source_opts *opts)
 {
@@ -166,6 +168,9 @@ static void finish_partition(struct restore_source *s)
         struct restore_chain chain = restore_chain_bridge(&s->listing, s->opts.gaps);
         expected_ends_apply(&s->expected, s->listed, &chain);
         add_chain(&t->summary, s->listed.partition, &chain);
+        for (uint32_t i = 0; i < s->partitions.n; i++)
+            if (s->partitions.at[i] == s->listed.partition)
+                s->preview.restored_end_offsets.at[i] = (int64_t)chain.end_offset;
         if (t->retention_ms >= 0)
             t->summary.expired_offsets +=
                 expired_offsets(&chain, env_wall_ms(s->opts.env) - t->retention_ms);
@@ -194,12 +199,28 @@ static void note_unknown_topic(struct restore_source *s, struct uuid topic_id, c
     TRACE_INFO(s->opts.env->trace, "bucket has a topic that the backup lacks topic_id=%s", text);
 }
 
+static bool is_unfinished_copy(const struct topic_restore_plan *plan)
+{
+    return !plan->is_done && !uuid_equal(plan->source_topic_id, plan->topic_id);
+}
+
+/* The objects of such a topic may be the only ones with its records, so they are not purged. */
+static bool was_being_copied(const struct restore_source *s, struct uuid topic_id)
+{
+    for (uint32_t i = 0; i < s->topic_restores.n; i++)
+        if (is_unfinished_copy(&s->topic_restores.at[i]) &&
+            uuid_equal(s->topic_restores.at[i].source_topic_id, topic_id))
+            return true;
+    return false;
+}
+
 /* The marker is the topic's last key. Undoing a deletion is a reason to choose an older backup. */
 static void note_deletion(struct restore_source *s, struct uuid topic_id)
 {
     struct source_topic *t = restore_source_topic(s, topic_id);
     struct uuid_array *ids = &s->preview.unknown_topic_ids;
-    if (t != NULL && (s->chosen_backup_ms != 0 || s->prefix[0] != '\0')) {
+    if (was_being_copied(s, topic_id) ||
+        (t != NULL && (s->chosen_backup_ms != 0 || s->prefix[0] != '\0'))) {
         ARRAY_APPEND(&s->revived_topics, topic_id);
         return;
     }
@@ -313,6 +334,9 @@ static void summarize(struct restore_source *s, struct source_topic *t)
                                         .topic_id = t->row.topic_id,
                                         .partitions = t->row.partitions,
                                         .newest_ms = -1 };
+    for (uint32_t i = 0; i < s->topic_restores.n; i++)
+        if (uuid_equal(s->topic_restores.at[i].topic_id, t->row.topic_id))
+            t->summary.is_unfinished_copy = is_unfinished_copy(&s->topic_restores.at[i]);
     if (is_staging_topic(t->row.topic_id)) {
         t->summary.kind = RESTORE_CLUSTER_TOPIC_KIND_STAGING;
     } else if (config.is_tiered && !t->row.is_internal) {
@@ -326,10 +350,11 @@ static bool read_topics(struct restore_source *s, struct store *store)
     struct topic_rows rows;
     struct config_rows configs;
     if (query_topics(store, &s->arena, &rows) != STATUS_OK) return false;
-    s->topics = arena_array(&s->arena, rows.n, sizeof *s->topics);
+    /* There is room for assume_consumer_offsets. */
+    s->topics = arena_array(&s->arena, rows.n + 1, sizeof *s->topics);
     for (size_t j = 0; j < rows.n; j++) {
         const struct topic_row *row = &rows.at[j];
-        if (row->state != TOPIC_ACTIVE && !row->is_internal)
+        if (row->state != TOPIC_ACTIVE && !row->is_internal && !was_being_copied(s, row->topic_id))
             ARRAY_APPEND(&s->deleted_topics, row->topic_id);
         if (row->state != TOPIC_ACTIVE || (row->is_internal && internal_topic_of(row->topic_id) !=
                                                                    INTERNAL_TOPIC_CONSUMER_OFFSETS))
@@ -352,6 +377,7 @@ static void read_tables(struct restore_source *s, struct store *store)
     struct mirror_rows mirrors;
     bool fits = query_cluster_configs(store, &s->arena, &configs) == STATUS_OK;
     s->cluster_configs = entries_of(s, &configs);
+    s->topic_restores = restore_plan_of(store, &s->arena).topics;
     fits = fits && read_topics(s, store) &&
            group_configs_all(store, &s->arena, &s->group_configs) == STATUS_OK &&
            query_mirrors(store, &s->arena, &mirrors) == STATUS_OK;
@@ -359,11 +385,8 @@ static void read_tables(struct restore_source *s, struct store *store)
     struct remote_purge_row purge;
     for (bool is_found = query_next_remote_purge(store, NULL, &purge); is_found;
          is_found = query_next_remote_purge(store, &purge, &purge))
-        ARRAY_APPEND(&s->deleted_topics, purge.topic_id);
+        if (!was_being_copied(s, purge.topic_id)) ARRAY_APPEND(&s->deleted_topics, purge.topic_id);
     s->preview.lacks_offsets = s->consumer_offsets != NULL;
-    if (s->consumer_offsets != NULL)
-        s->preview.lost_offsets_backups.at =
-            arena_array(&s->arena, (size_t)s->consumer_offsets->row.partitions, sizeof(int32_t));
     s->feature_level = store_feature_level(store);
     s->next_producer_id = restore_next_producer_id(store);
     s->access = access_ref(store_access(store));
@@ -399,6 +422,71 @@ static enum status read_backup(struct restore_source *s, struct buf *object, str
     return status;
 }
 
+static void note_offsets_backup(struct restore_source *s, const char *number)
+{
+    char *end = NULL;
+    long partition = strtol(number, &end, 10);
+    if (*end == '\0' && partition >= s->listed_offsets_backups &&
+        partition < LIMIT_PARTITIONS_PER_TOPIC - 1)
+        s->listed_offsets_backups = (int32_t)partition + 1;
+}
+
+/* The first group can be newer than the backup of the metadata. The listing shows only the least
+ * number of partitions that __consumer_offsets had. With a different number of backups, each
+ * coordinator searches all of them for its groups. */
+static void assume_consumer_offsets(struct restore_source *s)
+{
+    const struct uuid id =
+        internal_topic_id(slice_of_text(CONSUMER_OFFSETS_TOPIC), s->preview.cluster_id);
+    struct source_topic *t = &s->topics[s->topics_n++];
+    const char *name, *value;
+    *t = (struct source_topic){ .row = { .topic_id = id,
+                                         .name = CONSUMER_OFFSETS_TOPIC,
+                                         .replication_wish = REPLICATION_WISH,
+                                         .partitions = s->listed_offsets_backups,
+                                         .is_internal = true } };
+    while (internal_topic_setting(INTERNAL_TOPIC_CONSUMER_OFFSETS, t->configs.n, &name, &value))
+        t->configs.n++;
+    t->configs.at = arena_array(&s->arena, t->configs.n, sizeof *t->configs.at);
+    for (size_t i = 0; internal_topic_setting(INTERNAL_TOPIC_CONSUMER_OFFSETS, i, &name, &value);
+         i++)
+        t->configs.at[i] =
+            (struct config_entry){ .name = slice_of_text(name), .value = slice_of_text(value) };
+    summarize(s, t);
+    qsort(s->topics, s->topics_n, sizeof *s->topics, by_id);
+    s->consumer_offsets = restore_source_topic(s, id);
+    s->offsets_backups = s->listed_offsets_backups + 1;
+}
+
+static void begin_checking_offsets(struct restore_source *s)
+{
+    s->preview.lost_offsets_backups.at = arena_array(&s->arena, (size_t)s->offsets_backups, sizeof(int32_t));
+    s->reads = 0;
+    check_next_offsets(s);
+}
+
+static void on_offsets_listed(struct bucket_request *request, const struct bucket_result *result)
+{
+    struct restore_source *s = CONTAINER_OF(request, struct restore_source, request);
+    for (size_t i = 0; i < result->objects_n; i++)
+        note_offsets_backup(s, result->objects[i].key + strlen(BACKUP_OFFSETS_PREFIX));
+    if (result->outcome != BUCKET_OK) {
+        err_set(&s->detail, "the bucket cannot be listed: %s", result->message);
+        s->state = SOURCE_FAILED;
+    } else if (result->has_more) {
+        list_offsets(s, result->objects[result->objects_n - 1].key);
+    } else {
+        if (s->listed_offsets_backups > 0) assume_consumer_offsets(s);
+        begin_checking_offsets(s);
+    }
+}
+
+static void list_offsets(struct restore_source *s, const char *start_after)
+{
+    s->request = (struct bucket_request){ .cb = on_offsets_listed, .retry_ms = RETRY_MS };
+    bucket_list(s->opts.bucket, &s->request, &(struct bucket_list){ .prefix = BACKUP_OFFSETS_PREFIX, .start_after = start_after });
+}
+
 static void on_downloaded(struct bucket_request *request, const struct bucket_result *result)
 {
     struct restore_source *s = CONTAINER_OF(request, struct restore_source, request);
@@ -408,9 +496,11 @@ static void on_downloaded(struct bucket_request *request, const struct bucket_re
     err_set(&err, "%s", is_missing ? BACKUP_IS_MISSING : result->message);
     enum status status =
         result->outcome == BUCKET_OK ? read_backup(s, result->body, &err) : STATUS_IO;
-    if (status == STATUS_OK) {
-        s->reads = 0;
-        check_next_offsets(s);
+    if (status == STATUS_OK && s->consumer_offsets == NULL) {
+        list_offsets(s, NULL);
+    } else if (status == STATUS_OK) {
+        s->offsets_backups = s->consumer_offsets->row.partitions;
+        begin_checking_offsets(s);
     } else if ((is_missing || status == STATUS_CORRUPT) && ++s->reads < READS_MAX) {
         download(s);
     } else {
@@ -477,6 +567,9 @@ struct restore_source *restore_source_of_topic(const struct restore_source_opts 
     s->partitions.at = arena_array(&s->arena, partitions.n, sizeof *partitions.at);
     for (; s->partitions.n < partitions.n; s->partitions.n++)
         s->partitions.at[s->partitions.n] = partitions.at[s->partitions.n];
+    s->preview.restored_end_offsets =
+        (struct int64_array){ .at = arena_array(&s->arena, partitions.n, sizeof(int64_t)),
+                              .n = partitions.n };
     s->topics = arena_alloc(&s->arena, sizeof *s->topics);
     s->topics[s->topics_n++] = *topic;
     summarize(s, s->topics);

@@ -13,6 +13,7 @@
 #include "controller/state/query.h"
 #include "proto/gen/cluster_image.h"
 #include "proto/gen/restore_cluster.h"
+#include "proto/gen/restore_plan.h"
 
 struct source_topic {
     struct topic_row row;
@@ -43,17 +44,19 @@ struct restore_source {
     struct source_topic *topics;            /* ordered by id; of the internal ones, only the next */
     size_t topics_n;
     const struct source_topic *consumer_offsets; /* NULL if the cluster had none */
+    int32_t offsets_backups;                     /* how many the coordinators look for */
     struct config_entry_array cluster_configs;
     struct cluster_image_group_array group_configs;
     struct access *access;
     uint64_t next_producer_id;
     ARRAY_OF(struct uuid) deleted_topics; /* whose objects may still be in the bucket */
-    ARRAY_OF(struct uuid)
-    revived_topics;           /* deleted after the backup that the operator has chosen */
+    /* Deleted after the backup that the operator has chosen, or the source of an unfinished copy. */
+    ARRAY_OF(struct uuid) revived_topics;
     int64_t chosen_backup_ms; /* 0: the newest */
     /* private */
     int32_t feature_level; /* of the backup */
-    int32_t offsets_partition;
+    int32_t offsets_partition, listed_offsets_backups;
+    struct topic_restore_plan_array topic_restores; /* of the backup */
     char backup_key[BUCKET_KEY_SIZE], prefix[UUID_TEXT_SIZE + 1];
     struct int32_array partitions; /* of the one topic; empty: all */
     struct arena arena;

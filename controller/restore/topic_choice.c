@@ -15,7 +15,7 @@ struct choosing {
     const struct cluster_restore_opts *opts;
     struct store *store;
     const struct restore_cluster_topic_choice *asked;
-    bool is_forced;
+    bool is_forced, skips_gaps;
     struct arena *arena;
     struct err *err;
     struct topic_choice *out;
@@ -179,6 +179,37 @@ static bool is_repeated(const struct choosing *c, const struct topic_restore_pla
            (slice_is_null(c->asked->new_name) || slice_equal(c->asked->name, earlier->source_name));
 }
 
+/* Why an earlier copy is not what the request asks for, or NULL. */
+static const char *difference_of_copy(const struct choosing *c,
+                                      const struct topic_restore_plan *earlier)
+{
+    struct topic_row live;
+    if (uuid_equal(earlier->source_topic_id, earlier->topic_id) || c->asked->only_follows)
+        return NULL;
+    if (earlier->partitions.n > 0 && c->asked->partition < 0 && c->out->topic.row.partitions > 1)
+        return "but only of one partition";
+    if (c->skips_gaps && !earlier->skips_gaps) return "but without --on-missing skip";
+    if (uuid_is_zero(c->asked->topic_id) &&
+        query_topic_by_name(c->store, c->arena, c->asked->name, &live) == STATUS_OK &&
+        !uuid_equal(live.topic_id, earlier->source_topic_id) &&
+        !uuid_equal(live.topic_id, earlier->topic_id))
+        return "whose name now belongs to another topic";
+    return NULL;
+}
+
+static enum status follow(const struct choosing *c, const struct topic_restore_plan *earlier)
+{
+    char id[UUID_TEXT_SIZE];
+    const char *difference = difference_of_copy(c, earlier);
+    if (difference == NULL) return STATUS_OK;
+    uuid_to_text(earlier->source_topic_id, id);
+    err_set(c->err,
+            "the topic exists as a copy of topic id %s, %s. Make another copy with --as NAME and "
+            "--topic-id ID; a deleted topic stays only for remote.delete_after",
+            id, difference);
+    return STATUS_EXISTS;
+}
+
 /* After a recovery of the controllers, a partition may live on replicas that the tables lack. */
 static bool may_live_elsewhere(const struct choosing *c, struct uuid topic_id)
 {
@@ -231,7 +262,7 @@ static enum status choose_for_existing(const struct choosing *c, const struct to
         if (s != STATUS_OK) return s;
         if (c->out->partitions.n > 0) return choose_in_place(c, row);
     }
-    if (is_repeated(c, earlier)) return STATUS_OK;
+    if (is_repeated(c, earlier)) return follow(c, earlier);
     err_set(
         c->err,
         "topic %s exists%s. To restore a copy, or a deleted topic of that name, choose a free name with --as",
@@ -247,6 +278,7 @@ enum status topic_choice_make(const struct cluster_restore_opts *o, struct resto
                                 .store = restore_store(o),
                                 .asked = call->request->topic,
                                 .is_forced = call->request->is_forced,
+                                .skips_gaps = call->request->skips_gaps,
                                 .arena = &call->arena,
                                 .err = &call->err,
                                 .out = out };

@@ -177,6 +177,22 @@ static const struct restore_source *list_source(struct topic_restore *r,
     return slot->source;
 }
 
+/* A deleted topic's grace period does not wait for a broker. So a minority of a copy's replicas may
+ * be on brokers that are offline, as when a topic is created. */
+static void add_offline_brokers(const struct cluster_restore_opts *o,
+                                const struct restore_target *target, int32_t replication,
+                                struct arena *arena)
+{
+    struct placement_broker *all;
+    size_t n;
+    int32_t usable = (int32_t)placement_usable(target->brokers, target->brokers_n);
+    if (usable <= replication / 2 || !reconciler_placement(o->reconciler, arena, &all, &n)) return;
+    for (size_t i = 0; i < n && i < target->brokers_n && usable < replication; i++) {
+        usable += all[i].usable && !target->brokers[i].usable;
+        target->brokers[i].usable = all[i].usable;
+    }
+}
+
 static void describe_preview(const struct topic_restore *r, struct topic_choice *choice,
                              const struct restore_source *source, struct restore_call *call)
 {
@@ -188,10 +204,13 @@ static void describe_preview(const struct topic_restore *r, struct topic_choice 
     struct err why;
     *p = (struct restore_cluster_preview){ .topics = { .at = summary, .n = 1 } };
     call->response.state = RESTORE_CLUSTER_STATE_READY;
-    if (is_copy)
+    if (is_copy) {
         choice->topic.row.partitions = summary->partitions;
-    else
+        add_offline_brokers(r->opts, &target, choice->topic.row.replication_wish, &call->arena);
+    } else {
         p->lost_partitions = choice->partitions;
+        p->restored_end_offsets = source->preview.restored_end_offsets;
+    }
     if (summary->kind != RESTORE_CLUSTER_TOPIC_KIND_TIERED)
         p->obstacle = slice_of_text("the topic is not tiered");
     else if (is_copy &&

@@ -29,6 +29,8 @@ static json_t *loss_of(const struct restore_cluster_topic *t)
     case RESTORE_CLUSTER_TOPIC_KIND_DELETED: return json_string("the topic: it was deleted");
     case RESTORE_CLUSTER_TOPIC_KIND_TIERED: break;
     }
+    if (t->is_unfinished_copy)
+        return json_string("the records that `flotilla topic restore` had not copied yet");
     if (t->gaps == 0 && t->offsets == 0) return json_string("all records: none is in the bucket");
     char expired[96] = "";
     if (t->expired_offsets > 0)
@@ -49,13 +51,14 @@ static json_t *topic_rows(const struct restore_cluster_preview *p)
         const struct restore_cluster_topic *t = &p->topics.at[j];
         char size[16];
         json_array_append_new(
-            rows, json_pack("{s:o, s:s, s:i, s:I, s:I, s:I, s:s, s:o, s:i, s:o, s:o}", "topic",
+            rows, json_pack("{s:o, s:s, s:i, s:I, s:I, s:I, s:s, s:o, s:i, s:o, s:o, s:b}", "topic",
                             show_text(t->name), "kind", restore_cluster_topic_kind_text(t->kind),
                             "partitions", t->partitions, "offsets", (json_int_t)t->offsets,
                             "expired_offsets", (json_int_t)t->expired_offsets, "size_bytes",
                             (json_int_t)t->size_bytes, "size", show_bytes(t->size_bytes, size),
                             "newest_record", show_time(t->newest_ms), "partitions_with_gaps",
-                            t->gaps, "loses", loss_of(t), "topic_id", show_uuid(t->topic_id)));
+                            t->gaps, "loses", loss_of(t), "topic_id", show_uuid(t->topic_id),
+                            "leaves_objects", t->has_unused_objects || t->is_unfinished_copy));
     }
     return rows;
 }
@@ -63,11 +66,14 @@ static json_t *topic_rows(const struct restore_cluster_preview *p)
 json_t *restore_topic_tree(const struct restore_cluster_preview *p)
 {
     json_t *rows = topic_rows(p), *tree = json_incref(json_array_get(rows, 0)),
-           *lost = json_array();
+           *lost = json_array(), *ends = json_array();
     json_decref(rows);
     for (uint32_t i = 0; i < p->lost_partitions.n; i++)
         json_array_append_new(lost, json_integer(p->lost_partitions.at[i]));
     json_object_set_new(tree, "lost_partitions", lost);
+    for (uint32_t i = 0; i < p->restored_end_offsets.n; i++)
+        json_array_append_new(ends, json_integer(p->restored_end_offsets.at[i]));
+    json_object_set_new(tree, "restored_end_offsets", ends);
     json_object_set_new(tree, "blocked_by", show_text(p->obstacle));
     return tree;
 }
@@ -139,8 +145,9 @@ char *restore_topic_text(const struct restore_cluster_preview *p)
     else
         config_text_add(
             &text, "These partitions get new replicas, which begin with the bucket's records:");
-    for (uint32_t i = 0; i < p->lost_partitions.n; i++)
-        config_text_add(&text, "%s %d", i > 0 ? "," : "", p->lost_partitions.at[i]);
+    for (uint32_t i = 0; i < p->lost_partitions.n && i < p->restored_end_offsets.n; i++)
+        config_text_add(&text, "%s %d (restored end %" PRId64 ")", i > 0 ? "," : "",
+                        p->lost_partitions.at[i], p->restored_end_offsets.at[i]);
     config_text_add(&text, ".\n");
     add_topics(&text, p);
     return config_text_take(&text);
@@ -160,10 +167,11 @@ static void add_lost_offsets(struct config_text *text, const struct restore_clus
 static void add_unknown_topics(struct config_text *text, const struct restore_cluster_preview *p)
 {
     if (p->unknown_topics > 0)
-        config_text_add(text,
-                        "\nTopics that are newer than the backup are not restored (%d). Their "
-                        "objects stay in the bucket, from which you can restore them afterwards.\n",
-                        p->unknown_topics);
+        config_text_add(
+            text,
+            "\nTopics that are newer than the backup are not restored (%d), nor are deleted ones that were being copied. Their "
+            "objects stay in the bucket, from which you can restore them afterwards.\n",
+            p->unknown_topics);
     for (uint32_t i = 0; i < p->unknown_topic_ids.n; i++) {
         char id[UUID_TEXT_SIZE];
         uuid_to_text(p->unknown_topic_ids.at[i], id);

@@ -61,6 +61,17 @@ TEST(an_owner_without_a_heartbeat_that_has_just_uploaded_needs_a_confirmation)
     restore(HERE, REQUEST(START, .is_confirmed = true));
 }
 
+TEST(a_former_owner_that_deletes_its_topic_does_not_mark_that_of_its_successor)
+{
+    begin_with_events("delete");
+    const char *marker = arena_printf(&arena, "%s/deleted", prefix_of("events"));
+    start_other_cluster();
+    restore(OTHER, REQUEST(START, .is_forced = true));
+    assert_int_equal(kafka_delete_topic(HERE->client, "events", PATIENCE_MS, NULL), 0);
+    flotilla_run(HERE->f, GRACE_MS);
+    assert_null(sim_bucket_find(bucket, marker));
+}
+
 TEST(an_abandoned_restore_does_not_take_the_bucket_back_from_the_next_attempt)
 {
     begin_with_events("delete");

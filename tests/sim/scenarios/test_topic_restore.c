@@ -1,6 +1,7 @@
 /* Restores of one topic or partition into a running cluster. */
 #include "tests/lib/c/test.h"
 
+#include "broker/tiering/tiering_backup.h"
 #include "tests/sim/cluster/restore_story.h"
 
 TEST_FIXTURE(NULL, restore_story_end)
@@ -88,6 +89,55 @@ TEST(a_slow_restore_keeps_its_source_takes_no_writes_and_can_be_canceled_and_rep
     intercept(NULL, NULL);
     restore_admin_finish_topic(HERE, of_topic("events", NULL));
     assert_string_equal(readable(HERE, "events"), "[0,30)");
+}
+
+TEST(a_cluster_that_is_lost_during_a_copy_keeps_the_deleted_source)
+{
+    begin_with_events();
+    struct restore_cluster_request again = of_topic("again", NULL);
+    again.topic->topic_id = local_topic("events")->topic_id;
+    delete_topic("events");
+    intercept(hold_copies, NULL);
+    assert_int_equal(start(of_topic("events", NULL)).state, RESTORE_CLUSTER_STATE_RUNNING);
+    flotilla_run(HERE->f, UPLOAD_MS);
+    lose_all_disks();
+    intercept(NULL, NULL);
+    const struct restore_cluster_preview *p =
+        restore_admin_ask(HERE, RESTORE_CLUSTER_ACTION_PREVIEW, &arena).preview;
+    assert_true(p->topics.at->is_unfinished_copy && p->unknown_topics == 1);
+    restore(HERE, REQUEST(START));
+    flotilla_run(HERE->f, UPLOAD_MS);
+    lose_all_disks();
+    restore(HERE, REQUEST(START));
+    flotilla_run(HERE->f, 2 * GRACE_MS);
+    restore_admin_finish_topic(HERE, again);
+    assert_string_equal(readable(HERE, "again"), "[0,30)");
+}
+
+static enum sim_bucket_fault hold_last_import(void *source, const struct sim_bucket_request *r)
+{
+    bool is_held = r->verb == BUCKET_GET && strstr(r->key, source) == NULL &&
+                   strstr(r->key, "/00000000000000000020-") != NULL;
+    return is_held ? SIM_BUCKET_FAIL : SIM_BUCKET_NO_FAULT;
+}
+
+TEST(the_download_of_a_compacted_copy_holds_up_no_backup_of_offsets)
+{
+    restore_story_begin(1, 1, 1);
+    create_tiered("table", "compact");
+    upload_objects("table", 3);
+    intercept(hold_last_import, prefix_of("table"));
+    assert_int_equal(start(of_topic("table", "copy")).state, RESTORE_CLUSTER_STATE_RUNNING);
+    flotilla_run(HERE->f, UPLOAD_MS);
+    struct partition *copy = (struct partition *)leader_of("copy");
+    EVENTUALLY(partition_high_watermark(copy) == 20);
+    const struct upload_progress progress =
+        tiering_upload_progress(flotilla_broker(HERE->f, 1)->tiering, copy, 0);
+    assert_true(progress.restorable_end_offset >= progress.high_watermark);
+    struct backup_progress report;
+    assert_true(
+        tiering_backup_report(copy, &(struct backup_job){ .kind = BACKUP_JOB_KIND_NONE }, &report));
+    expect_words(report.delay, "being restored");
 }
 
 TEST(a_name_that_a_client_has_taken_again_is_never_mistaken_for_the_deleted_topic)

@@ -123,12 +123,31 @@ static bool has_gaps(const json_t *preview_row)
     return json_integer_value(json_object_get(preview_row, "partitions_with_gaps")) > 0;
 }
 
+static bool leaves_objects(const json_t *preview_row)
+{
+    return json_is_true(json_object_get(preview_row, "leaves_objects"));
+}
+
+static void add_previewed_losses(json_t *problems, const json_t *preview,
+                                 bool (*is_loss)(const json_t *row))
+{
+    const json_t *rows = json_object_get(preview, "topics");
+    for (size_t i = 0; i < json_array_size(rows); i++) {
+        const json_t *row = json_array_get(rows, i);
+        const char *name = json_string_value(json_object_get(row, "topic"));
+        if (is_loss(row) && json_object_get(problems, name) == NULL)
+            json_object_set_new(problems, name,
+                                json_sprintf("the restore lost %s",
+                                             json_string_value(json_object_get(row, "loses"))));
+    }
+}
+
 /* Returns an object with a text for each affected topic. Only the brokers find corrupt objects, and
  * only the preview covers the partitions whose leaders do not report. `preview` may be JSON null. */
 static json_t *problems_of(const json_t *preview, const struct describe_remote_response *remote)
 {
     json_t *problems = json_object();
-    const json_t *rows = json_object_get(preview, "topics");
+    add_previewed_losses(problems, preview, leaves_objects);
     for (uint32_t i = 0; i < remote->topics.n; i++) {
         const struct describe_remote_topic *t = &remote->topics.at[i];
         if (t->total.error.n == 0) continue;
@@ -136,14 +155,7 @@ static json_t *problems_of(const json_t *preview, const struct describe_remote_r
         json_object_set_new(problems, json_string_value(name), show_text(t->total.error));
         json_decref(name);
     }
-    for (size_t i = 0; i < json_array_size(rows); i++) {
-        const json_t *row = json_array_get(rows, i);
-        const char *name = json_string_value(json_object_get(row, "topic"));
-        if (has_gaps(row) && json_object_get(problems, name) == NULL)
-            json_object_set_new(problems, name,
-                                json_sprintf("the restore lost %s",
-                                             json_string_value(json_object_get(row, "loses"))));
-    }
+    add_previewed_losses(problems, preview, has_gaps);
     return problems;
 }
 
@@ -153,7 +165,8 @@ static bool has_lost_records(const json_t *preview, const struct describe_remote
     for (uint32_t i = 0; i < remote->topics.n; i++)
         if (remote->topics.at[i].total.lost_offsets > 0) return true;
     for (size_t i = 0; i < json_array_size(rows); i++)
-        if (has_gaps(json_array_get(rows, i))) return true;
+        if (has_gaps(json_array_get(rows, i)) || leaves_objects(json_array_get(rows, i)))
+            return true;
     return false;
 }
 

@@ -126,6 +126,13 @@ static json_t *problems_of(const struct backup_health *h)
     return problems;
 }
 
+static bool omits_topics(const struct backup_health *h)
+{
+    for (uint32_t i = 0; i < h->topics.n; i++)
+        if (h->topics.at[i].is_paused) return true;
+    return h->untiered_topics > 0;
+}
+
 static int show_result(const struct job_run *run, json_t *problems, const char *success)
 {
     const struct backup_health *h = run->response.backup;
@@ -146,6 +153,10 @@ static int show_result(const struct job_run *run, json_t *problems, const char *
     backup_view_add_parts(&text, h);
     backup_view_add_problems(&text, problems);
     if (has_passed) config_text_add(&text, "\n%s\n", success);
+    if (has_passed && run->job.kind != BACKUP_JOB_KIND_NONE && omits_topics(h))
+        config_text_add(
+            &text,
+            "That excludes the records of topics that are untiered or have stopped their uploads.\n");
     return cli_print(run->cli, config_text_take(&text));
 }
 

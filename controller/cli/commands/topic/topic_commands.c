@@ -289,8 +289,35 @@ static int delete_topic(struct cli *cli, const char *name)
     return deleted(cli, name, topic_id);
 }
 
+static void note_tiering(const struct describe_configs_config_array *configs, const char *setting,
+                         bool *is_tiered)
+{
+    for (uint32_t i = 0; i < configs->n; i++)
+        if (slice_equal_text(configs->at[i].name, setting))
+            *is_tiered = slice_equal_text(configs->at[i].value, "true");
+}
+
+/* The id tells the deleted topic from one that a running producer creates under its name. */
+static int note_restore(struct undo *restore, struct slice topic, struct uuid topic_id,
+                        const struct describe_configs_config_array *configs)
+{
+    struct describe_configs_config_array defaults;
+    char id[UUID_TEXT_SIZE];
+    bool is_tiered = false;
+    int failed = topic_config_own(restore->cli, NULL, &defaults);
+    note_tiering(&defaults, "log.remote.storage.enable", &is_tiered);
+    note_tiering(configs, "remote.storage.enable", &is_tiered);
+    if (!is_tiered) return failed;
+    uuid_to_text(topic_id, id);
+    undo_command(restore, "topic restore");
+    undo_option(restore, "topic-id", slice_of_text(id));
+    undo_word(restore, topic);
+    return failed;
+}
+
 /* Notes nothing for a topic that the user may delete but not describe. */
-static int note_recreation(struct cli *cli, const char *name, struct undo *undo)
+static int note_recreation(struct cli *cli, const char *name, struct undo *undo,
+                           struct undo *restore)
 {
     struct slice topic = slice_of_text(name);
     struct cluster_status_response s;
@@ -326,14 +353,17 @@ static int note_recreation(struct cli *cli, const char *name, struct undo *undo)
         undo_format(undo, "config", "%s=%s", arena_text(&cli->arena, configs.at[i].name),
                     configs.at[i].value.n > 0 ? arena_text(&cli->arena, configs.at[i].value) : "");
     undo_word(undo, topic);
-    return CLI_DONE;
+    return is_denied ? CLI_DONE : note_restore(restore, topic, id, &configs);
 }
 
 static int delete_undoably(struct cli *cli, const char *name)
 {
-    struct undo undo = { .cli = cli };
-    int result = note_recreation(cli, name, &undo);
+    struct undo undo = { .cli = cli }, restore = { .cli = cli };
+    int result = note_recreation(cli, name, &undo, &restore);
     if (result == CLI_DONE) result = delete_topic(cli, name);
+    result = undo_finish(
+        &restore, result,
+        "To restore its uploaded records, within remote.delete_after and from feature level 4:");
     return undo_finish(&undo, result, "To create the topic again, without its records:");
 }
 

@@ -103,6 +103,17 @@ static int show_result(struct cli *cli, const char *target, json_t *tree)
     return failed == CLI_DONE && (has_gaps || total.lost_offsets > 0) ? CLI_DONE_WITH_LOSS : failed;
 }
 
+static void warn_of_incomplete_copy(const struct restore_client *c)
+{
+    char id[UUID_TEXT_SIZE];
+    uuid_to_text(c->request.topic->topic_id, id);
+    cli_warn(c->cli,
+             "only the source has what was not copied, and a deleted source stays only for "
+             "remote.delete_after. `flotilla topic restore NAME --topic-id %s --on-missing skip` "
+             "copies all that is readable",
+             id);
+}
+
 static int restore(struct restore_client *c, const char *target)
 {
     const struct restore_cluster_preview *p = c->response.preview;
@@ -110,14 +121,18 @@ static int restore(struct restore_client *c, const char *target)
                              "changed", c->response.state != RESTORE_CLUSTER_STATE_DONE, "preview",
                              p != NULL ? restore_topic_tree(p) : json_null());
     bool is_in_place = p != NULL && p->lost_partitions.n > 0;
+    bool is_new_copy = p != NULL && !is_in_place;
     int failed = p != NULL ? begin(c) : CLI_DONE;
     c->request.topic->only_follows = true;
     if (failed == CLI_DONE) failed = restore_client_await(c, RESTORE_CLUSTER_ACTION_PREVIEW_TOPIC);
     if (failed == CLI_DONE && is_in_place)
         cli_warn(
             c->cli,
-            "offsets beyond the restored end are used again; correct groups that had read further with `flotilla group reset`");
+            "offsets beyond the restored end are used again, so a group that had read further would skip new records; move it to that end with `flotilla group reset`");
     if (failed == CLI_DONE) failed = show_result(c->cli, target, tree);
+    if (is_new_copy && ((failed == CLI_DONE_WITH_LOSS && !c->request.skips_gaps) ||
+                        (failed == CLI_DONE && c->request.topic->partition >= 0)))
+        warn_of_incomplete_copy(c);
     json_decref(tree);
     return failed;
 }
