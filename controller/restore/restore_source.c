@@ -460,7 +460,8 @@ static void assume_consumer_offsets(struct restore_source *s)
 
 static void begin_checking_offsets(struct restore_source *s)
 {
-    s->preview.lost_offsets_backups.at = arena_array(&s->arena, (size_t)s->offsets_backups, sizeof(int32_t));
+    s->preview.lost_offsets_backups.at =
+        arena_array(&s->arena, (size_t)s->offsets_backups, sizeof(int32_t));
     s->reads = 0;
     check_next_offsets(s);
 }
@@ -484,7 +485,9 @@ static void on_offsets_listed(struct bucket_request *request, const struct bucke
 static void list_offsets(struct restore_source *s, const char *start_after)
 {
     s->request = (struct bucket_request){ .cb = on_offsets_listed, .retry_ms = RETRY_MS };
-    bucket_list(s->opts.bucket, &s->request, &(struct bucket_list){ .prefix = BACKUP_OFFSETS_PREFIX, .start_after = start_after });
+    bucket_list(s->opts.bucket, &s->request,
+                &(struct bucket_list){ .prefix = BACKUP_OFFSETS_PREFIX,
+                                       .start_after = start_after });
 }
 
 static void on_downloaded(struct bucket_request *request, const struct bucket_result *result)

@@ -114,13 +114,20 @@ def test_an_older_backup_keeps_the_first_groups_and_reports_a_topic_that_was_tie
 
 
 @pytest.mark.full
-def test_with_a_broker_offline_a_deleted_topic_returns_and_a_lost_partition_names_its_end(tmp_path: Path) -> None:
+def test_with_a_broker_offline_a_deleted_topic_returns_and_a_lost_partition_rewinds_groups(tmp_path: Path) -> None:
     with FakeStore(tmp_path / "store") as store, start(tmp_path / "cluster", store, 3) as cluster:
         fill(cluster, "orders", "--partitions", 3, "--replication", 3)
         fill(cluster, "single", "--place", 3)
+        cluster.flotilla("produce", "single", stdin=RECORDS)
+        for group, offset in (("behind", 20), ("ahead", 80)):
+            cluster.flotilla("group", "reset", group, "single", "--to", offset, "--yes")
         cluster.flotilla("topic", "delete", "orders")
         cluster["broker3"].kill()
         eventually("the broker is offline", lambda: "--force" in cluster.run("topic", "restore", "single").stderr)
         cluster.flotilla("topic", "restore", "orders")
         assert cluster.flotilla("consume", "orders") == RECORDS
+        eventually("the group has a coordinator", lambda: "ahead would be moved back" in output(
+            cluster, 0, "topic", "restore", "single", "--force", "--dry-run"))
         assert "0 (restored end 50)" in cluster.flotilla("topic", "restore", "single", "--force")
+        for group, offset in (("behind", 20), ("ahead", 50)):
+            assert cluster.ask("group", "describe", group)["partitions"][0]["committed"] == offset

@@ -1,8 +1,10 @@
 #include "controller/cli/commands/topic/topic_restore.h"
 
+#include "controller/cli/client/brokers.h"
 #include "controller/cli/client/confirm.h"
 #include "controller/cli/client/remote_client.h"
 #include "controller/cli/client/restore_client.h"
+#include "controller/cli/commands/topic/group_rewind.h"
 #include "controller/cli/views/restore_view.h"
 
 const char topic_restore_help[] =
@@ -37,6 +39,7 @@ const struct option topic_restore_options[] = {
       .kind = OPTION_FLAG,
       .help = "print what would return, and change nothing" },
     CONFIRM_OPTION,
+    BROKERS_OPTIONS,
     { 0 },
 };
 
@@ -63,7 +66,9 @@ static int dry_run(const struct restore_client *c, const char *target)
             c->response.state == RESTORE_CLUSTER_STATE_DONE ? "ended" : "begun");
     int failed = c->cli->is_json ? cli_show(c->cli, restore_topic_tree(p), NULL)
                                  : cli_print(c->cli, restore_topic_text(p));
-    return failed == CLI_DONE ? check_preview(c) : failed;
+    if (failed == CLI_DONE) failed = check_preview(c);
+    if (failed == CLI_DONE) group_rewind_all(c->cli, p);
+    return failed;
 }
 
 static int begin(struct restore_client *c)
@@ -75,6 +80,7 @@ static int begin(struct restore_client *c)
     if (p->lost_partitions.n > 0 &&
         !confirm(c->cli, "Give up the old replicas, and the records that they have not uploaded?"))
         return CLI_FAILED;
+    group_rewind_all(c->cli, p);
     c->request.topic->topic_id =
         p->topics.at->topic_id; /* the name may mean another topic by now */
     c->request.topic->confirmed_partitions =
@@ -128,7 +134,7 @@ static int restore(struct restore_client *c, const char *target)
     if (failed == CLI_DONE && is_in_place)
         cli_warn(
             c->cli,
-            "offsets beyond the restored end are used again, so a group that had read further would skip new records; move it to that end with `flotilla group reset`");
+            "offsets beyond the restored end are used again, so a group that had read further and was not moved back can skip new records; move it to that end with `flotilla group reset`");
     if (failed == CLI_DONE) failed = show_result(c->cli, target, tree);
     if (is_new_copy && ((failed == CLI_DONE_WITH_LOSS && !c->request.skips_gaps) ||
                         (failed == CLI_DONE && c->request.topic->partition >= 0)))

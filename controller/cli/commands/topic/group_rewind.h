@@ -1,0 +1,12 @@
+/* Moves consumer groups back to the ends that a restore will give to lost partitions. It runs before
+ * that restore, while no producer can use the later offsets again. */
+#ifndef FLOTILLA_CLI_GROUP_REWIND_H
+#define FLOTILLA_CLI_GROUP_REWIND_H
+
+#include "controller/cli/client/cli.h"
+#include "proto/gen/restore_cluster.h"
+
+/* Prints each move, and each group that refuses one. With --dry-run it only prints. */
+void group_rewind_all(struct cli *cli, const struct restore_cluster_preview *preview);
+
+#endif
