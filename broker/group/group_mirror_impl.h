@@ -41,6 +41,7 @@ struct mirrored_group {
     bool is_listed;           /* by the source, within the last ABSENT_LISTINGS listings */
     bool is_share;            /* at the source */
     bool is_active;           /* the last listing gave a state that has members */
+    bool may_be_lost;         /* it vanished from the source together with most others */
     uint32_t absent_listings; /* complete ones in a row, up to ABSENT_LISTINGS */
     uint64_t listing;         /* the last one that named it */
     uint64_t listed_ms;

@@ -84,11 +84,26 @@ static void count_absences(struct group_mirror *m, struct desk *d)
     }
 }
 
+/* A source that has lost its offsets responds as if the groups had been deleted. Operators rarely delete
+ * most groups at once, and a copy that is kept by mistake is reported and can be deleted. */
+static bool have_most_groups_vanished(const struct group_mirror *m)
+{
+    size_t vanished = 0, remaining = 0;
+    for (const struct mirrored_group *g = m->groups; g != NULL; g = g->hh.next) {
+        if (g->absent_listings > 0 || !group_mirror_has_copies(m, g->id)) continue;
+        vanished += g->listing != m->listings;
+        remaining += g->listing == m->listings;
+    }
+    return vanished > 1 && vanished > remaining;
+}
+
 static void conclude(struct group_mirror *m)
 {
+    bool is_loss = have_most_groups_vanished(m);
     for (struct mirrored_group *g = m->groups; g != NULL; g = g->hh.next) {
         if (g->listing == m->listings) continue;
         g->is_active = false;
+        g->may_be_lost |= is_loss;
         if (g->absent_listings < ABSENT_LISTINGS) g->absent_listings++;
         if (g->absent_listings == ABSENT_LISTINGS) g->is_listed = false;
         if (group_mirror_has_copies(m, g->id))
@@ -142,6 +157,7 @@ static struct mirrored_group *note_group(struct listing *l, const struct stored_
         desk_mark(d, m->since_version, g->id) == MIRROR_MARK_NONE)
         g->current_ms = m->covered_start_ms; /* the group did not exist then */
     g->is_listed = true;
+    g->may_be_lost = false;
     g->absent_listings = 0;
     g->is_share = is_word(row->group_type, SHARE_PROTOCOL_TYPE) ||
                   is_word(row->protocol_type, SHARE_PROTOCOL_TYPE);

@@ -63,10 +63,22 @@ static int compare_offsets(const void *left, const void *right)
     return order != 0 ? order : (a->partition > b->partition) - (a->partition < b->partition);
 }
 
+/* A takeover or a refresh goes on with the copies. */
+static bool keeps_copies(struct job_item *item)
+{
+    if (!item->group->may_be_lost || item->offsets_n > 0) return false;
+    if (item->job->kind == JOB_PERIODIC)
+        job_item_hold(item, MIRROR_GROUP_STATE_FAILED,
+                      "the source has lost it together with other groups, so its offsets are kept; "
+                      "if it was deleted on purpose, run `flotilla group delete` here too");
+    return true;
+}
+
 static void select_offsets(struct job_item *item, const struct stored_mirror *goal)
 {
     struct mirror_job *j = item->job;
-    bool is_complete = !j->is_share && item->outcome == MIRROR_GROUP_STATE_COPYING;
+    bool is_complete =
+        !j->is_share && item->outcome == MIRROR_GROUP_STATE_COPYING && !keeps_copies(item);
     const struct ledger_group *g = is_complete ? copied_group(j->mirror, item->group->id) : NULL;
     struct source_offset *all =
         arena_array(&j->arena, (size_t)item->offsets_n + (g != NULL ? g->offsets_n : 0),

@@ -18,6 +18,7 @@
 #include "common/security/mirror_access.h"
 #include "controller/mirror/access_plan.h"
 #include "controller/mirror/topic_plan.h"
+#include "controller/state/query.h"
 #include "proto/gen/api.h"
 #include "proto/kafka_error.h"
 #include "proto/mirror_selection.h"
@@ -165,6 +166,33 @@ static void refresh_topics(struct access_sync *s,
     kafka_refresh_start(s->watch->client, &s->refresh);
 }
 
+static int64_t created_ms_of(struct access_sync *s, const struct mirror_topic_row *row)
+{
+    struct topic_row topic;
+    enum status status =
+        query_topic_by_id(mirror_watch_store(s->watch), &s->topics_arena, row->topic_id, &topic);
+    return status == STATUS_OK ? topic.created_ms : 0;
+}
+
+/* Clients soon create topics at a source that has returned empty. Only a topic that is as old as a
+ * lost one shows that the source has kept its disks. A topic that was promoted as planned may be
+ * deleted there on purpose. */
+static bool has_only_newer_topics(struct access_sync *s, const struct source_losses *l)
+{
+    enum { SAME_ROUND_MS = 2000 };
+    int64_t newest_ms = -1;
+    for (size_t i = 0; i < l->lost.n; i++) {
+        const struct mirror_topic_row *row = &l->lost.at[i];
+        if (!mirror_phase_is_copying(row->stored.phase) && !row->stored.is_failover) continue;
+        int64_t created_ms = created_ms_of(s, row);
+        if (created_ms > newest_ms) newest_ms = created_ms;
+    }
+    if (newest_ms < 0) return false;
+    for (size_t i = 0; i < l->present.n; i++)
+        if (created_ms_of(s, &l->present.at[i]) <= newest_ms + SAME_ROUND_MS) return false;
+    return true;
+}
+
 /* Returns false if the round cannot go on. The result is valid in this loop iteration. */
 static bool find_losses(struct access_sync *s, enum status refreshed, struct source_losses *out)
 {
@@ -187,6 +215,7 @@ static bool find_losses(struct access_sync *s, enum status refreshed, struct sou
         struct mirror_topic_rows *list = is_present ? &out->present : &out->lost;
         list->at[list->n++] = *row;
     }
+    if (has_only_newer_topics(s, out)) out->present.n = 0;
     return true;
 }
 

@@ -129,8 +129,9 @@ static void count_marked_rows(const struct mirror_watch *w, struct describe_mirr
 }
 
 static const char kept_rules_text[] =
-    "the source has lost topics together with ACLs or quotas, which stay in force here; fail those "
-    "topics over and exclude them, or copy them again";
+    "the source has lost topics together with ACLs or quotas, which stay in force here; after a "
+    "disaster, fail the whole mirror over; to let the deletions through, fail those topics over and "
+    "exclude them";
 
 static const char *access_problem_of(const struct mirror_watch *w)
 {

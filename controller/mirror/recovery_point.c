@@ -49,6 +49,9 @@ struct records_age recovery_point_of_records(const struct mirror_watch *w)
     if (w->topics_compared_ms == 0) sum.all_ms = sum.awaited_ms = AGE_UNKNOWN;
     for (size_t i = 0; i < w->topics.n; i++) {
         const struct mirror_topic_row *row = &w->topics.at[i];
+        /* A new topic of that name may be getting records. Offsets do not wait for those. */
+        if (mirror_phase_is_copying(row->stored.phase) && row->stored.is_source_deleted)
+            add_age(&sum, row->name, AGE_UNKNOWN);
         if (!follows_source(row)) continue;
         ARRAY_RESERVE(&partitions, (size_t)row->partitions);
         broker_reports_of_topic(w->all->reports, row, partitions.at);

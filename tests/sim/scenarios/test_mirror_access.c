@@ -216,6 +216,25 @@ TEST(source_that_returns_empty_erases_no_rule)
     assert_string_equal(rules(), "bob:** ann:t* here:t ann:u* ann=100* ");
 }
 
+TEST(new_topic_at_a_source_that_returned_empty_erases_no_rule)
+{
+    enum { TWO_COMPARISONS_MS = 65000 };
+    copy_rules_of_two_topics();
+    assert_int_equal(kafka_delete_topic(t.source.client, "t", PATIENCE_MS, NULL), 0);
+    lose_topic_and_all_rules("u");
+    fill(SOURCE, "canary", 1);
+    await_end(TARGET, "canary", 10);
+    flotilla_run(t.target.f, TWO_COMPARISONS_MS);
+    assert_string_equal(rules(), "bob:** ann:t* here:t ann:u* ann=100* ");
+}
+
+TEST(loss_of_the_first_topic_alone_does_not_stop_other_revocations)
+{
+    copy_rules_of_two_topics();
+    lose_topic_and_all_rules("t");
+    await_rules("ann:t* here:t ");
+}
+
 TEST(lost_topic_keeps_its_acls_and_other_revocations_are_copied)
 {
     copy_rules_of_two_topics();

@@ -167,6 +167,39 @@ TEST(deleted_offset_and_deleted_group_are_deleted_here)
     EVENTUALLY(copied("u") == -1 && describe()->groups.n == 0);
 }
 
+TEST(groups_that_vanish_together_are_kept_and_reported_until_deleted_or_taken_over)
+{
+    struct slice ids[] = { slice_of_text("h"), slice_of_text("g") };
+    struct delete_groups_request q = { .groups_names = { .at = ids, .n = 2 } };
+    struct delete_groups_response a;
+    mirror_offsets_commit(SOURCE, "h", "t", 0, 3);
+    EVENTUALLY(mirror_offsets_read(TARGET, "h", "t", 0) == 3);
+    CALL(SOURCE, 1, API_DELETE_GROUPS, delete_groups, 2, &q, &a);
+    EVENTUALLY(contains(findings(), "its offsets are kept"));
+    flotilla_stop(t.target.f, BROKER(1));
+    flotilla_start(t.target.f, BROKER(1));
+    flotilla_run(t.target.f, THREE_ROUNDS_MS);
+    q.groups_names.n = 1;
+    CALL(TARGET, 1, API_DELETE_GROUPS, delete_groups, 2, &q, &a);
+    assert_int_equal(a.results.at->error_code, 0);
+    flotilla_run(t.target.f, THREE_ROUNDS_MS);
+    assert_true(contains(findings(), "group_not_copied: group g:"));
+    EVENTUALLY(heartbeat(TARGET, JOIN) == 0);
+    assert_int_equal(copied("t"), 2);
+    EVENTUALLY(findings().n == 0);
+}
+
+TEST(recreated_topic_makes_the_records_age_unknown_and_holds_no_offsets)
+{
+    assert_int_equal(kafka_delete_topic(t.source.client, "u", PATIENCE_MS, NULL), 0);
+    EVENTUALLY(kafka_create_topic(t.source.client, "u", 1, 1, PATIENCE_MS, NULL) == 0);
+    await_blocked(TARGET, "u", MIRROR_REASON_SOURCE_DELETED, "created again");
+    commit(SOURCE, "t", 6);
+    EVENTUALLY(copied("t") == 6);
+    assert_true(describe()->records_age_ms < 0);
+    expect_words(describe()->slowest_topic, "u");
+}
+
 TEST(offsets_stay_if_their_topic_is_lost_or_promoted)
 {
     steer(ALTER_MIRROR_ACTION_PROMOTE, "u");
