@@ -168,6 +168,20 @@ def test_offsets_and_acls_that_only_the_copy_has_differ(source, target):
     assert set(findings(report, "difference")) == {subject, ("groups", "extra-readers")}
 
 
+def test_a_group_that_a_drill_has_advanced_stops_the_migration(source, target):
+    subject = ("groups", "drill-readers")
+    fill(source, "drill")
+    source.flotilla("group", "reset", "drill-readers", "drill", "--to", 2)
+    create(source, target, "drill")
+    target.flotilla("group", "reset", "drill-readers", "drill", "--to", 9)
+    assert "skip" in findings(verify(target, "drill"), "warning")[subject]
+    source.flotilla("group", "reset", "drill-readers", "drill", "--to", 3)
+    eventually("the group differs", lambda: subject in findings(verify(target, "drill"), "difference"), 60)
+    assert subject in findings(dry_run(target, source.bootstrap, "--name", "drill"), "blocker")
+    assert target.run("migrate", source.bootstrap, "--name", "drill", "--yes").returncode == 1
+    assert "mirror resume --group" in target.run("mirror", "promote", "drill").stderr
+
+
 def test_many_groups_take_few_requests_and_an_offset_beyond_the_end_stops_nothing(source, target):
     fill(source, "many")
     source.flotilla("group", "reset", "many-0", "many")

@@ -151,7 +151,7 @@ static int find_earlier_run(struct migration *m)
     struct describe_mirrors_mirror_array found;
     struct err err;
     if (cli_controllers(m->cli) == NULL) return CLI_USAGE;
-    int result = mirrors_describe_quietly(m->cli, m->name, MIRROR_TOPICS, &m->arena, &found, &err);
+    int result = mirrors_describe_quietly(m->cli, m->name, MIRROR_GROUPS, &m->arena, &found, &err);
     if (result == CLI_NOT_FOUND) return CLI_DONE;
     if (result != CLI_DONE) return cli_fail(m->cli, (enum cli_exit)result, "%s", err.text);
     m->resumed = found.at;

@@ -238,6 +238,20 @@ static int take_over_groups(struct cli *cli, struct alter_mirror_request *q)
                     "mirror %s: these groups no longer wait for the source\n", name_of(cli));
 }
 
+/* After the promotion, a diverged group is no longer reported, and cannot be copied again. */
+static void warn_of_group_problem(struct cli *cli)
+{
+    struct describe_mirrors_mirror_array found;
+    struct arena arena;
+    struct err ignored;
+    arena_init(&arena, MIRROR_ARENA_BYTES);
+    int result =
+        mirrors_describe_quietly(cli, name_of(cli), MIRROR_TOPICS, &arena, &found, &ignored);
+    if (result == CLI_DONE && found.at[0].group_problem.n > 0)
+        cli_warn(cli, "%s", arena_text(&cli->arena, found.at[0].group_problem));
+    arena_close(&arena);
+}
+
 static int run_promote(struct cli *cli, const struct args *args)
 {
     struct alter_mirror_request q = request_of(cli, ALTER_MIRROR_ACTION_PROMOTE);
@@ -255,6 +269,8 @@ static int run_promote(struct cli *cli, const struct args *args)
             cli, &q,
             "held; producers retry until flotilla mirror promote, but those with acks=0 lose their records");
     }
+    if (cli_controllers(cli) == NULL) return CLI_USAGE;
+    warn_of_group_problem(cli);
     if (!confirm(cli, "End the copying for good, as soon as the source's producers have stopped?"))
         return CLI_FAILED;
     if (!args_has(args, "wait"))

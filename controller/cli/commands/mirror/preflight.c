@@ -139,6 +139,18 @@ static void check_earlier_run(struct inspection *x)
     }
 }
 
+/* This cannot wait for the verification. Resuming updates the mirror's source, and the brokers then
+ * forget that they have seen a group move there. */
+static void check_diverged_groups(struct inspection *x)
+{
+    for (uint32_t i = 0; i < x->resumed->groups.n && !x->verify->skips[VERIFY_GROUPS]; i++) {
+        const struct mirror_group_report *g = &x->resumed->groups.at[i];
+        if (g->conflict == MIRROR_GROUP_CONFLICT_GROUP_DIVERGED)
+            findings_add(x->findings, FINDING_BLOCKER, "groups", text_of(x, g->group_id), "%s",
+                         text_of(x, g->detail));
+    }
+}
+
 void preflight_run(struct cli *cli, const struct preflight_opts *opts, struct preflight *out)
 {
     struct inspection x = { .cli = cli,
@@ -161,6 +173,7 @@ void preflight_run(struct cli *cli, const struct preflight_opts *opts, struct pr
         x.status = (struct cluster_status_response){ 0 };
     if (x.resumed == NULL) check_creation(&x);
     if (x.resumed != NULL && opts->is_dry_run) check_earlier_run(&x);
+    if (x.resumed != NULL) check_diverged_groups(&x);
     check_topics(&x);
     check_settings(&x);
     preflight_check_disks(&x);

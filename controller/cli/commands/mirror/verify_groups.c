@@ -79,6 +79,20 @@ static bool is_clamped(struct groups_check *c, const char *key, json_int_t there
     return end != NULL && json_integer_value(end) == here;
 }
 
+/* Until the group goes on in one of the clusters, a drill looks like a move. */
+static void warn_if_unused(const struct verification *v, struct group_check *g, const char *key,
+                           json_int_t there, json_int_t here)
+{
+    const struct mirror_group_report *report = report_of(v, g->id);
+    if (report == NULL || report->has_local_members || v->mirror.phase != MIRROR_PHASE_MIRRORING)
+        return;
+    g->kind = FINDING_WARNING;
+    err_set(&g->problem,
+            "it was used here, and %s is at offset %lld here, but at %lld at the source; if that "
+            "was a drill, run flotilla mirror resume --group, or it will skip those records",
+            key, here, there);
+}
+
 /* A group that has moved goes on here, so it may be ahead. */
 static bool has_source_offsets(struct groups_check *c, struct group_check *g, const json_t *local,
                                const json_t *second)
@@ -92,6 +106,7 @@ static bool has_source_offsets(struct groups_check *c, struct group_check *g, co
         if (now == NULL || !is_on_mirror_topic(c->v, key)) continue;
         json_int_t from = json_integer_value(first), to = json_integer_value(now);
         json_int_t offset = here != NULL ? json_integer_value(here) : -1;
+        if (may_be_ahead && offset > to) warn_if_unused(c->v, g, key, to, offset);
         if (offset == to || (offset >= from && (offset <= to || may_be_ahead))) continue;
         g->kind = is_clamped(c, key, to, offset) ? FINDING_WARNING : FINDING_DIFFERENCE;
         if (here == NULL)
@@ -129,6 +144,13 @@ static bool lacks_other_offsets(const struct verification *v, struct group_check
 static void check_group(struct groups_check *c, struct group_check *g, json_t *local,
                         const json_t *second)
 {
+    const struct mirror_group_report *report = report_of(c->v, g->id);
+    if (report != NULL && report->conflict == MIRROR_GROUP_CONFLICT_GROUP_DIVERGED) {
+        g->kind = FINDING_DIFFERENCE;
+        g->is_settled = true; /* waiting cannot help, since the group is not copied */
+        err_set(&g->problem, "%s", arena_text(&c->v->arena, report->detail));
+        return;
+    }
     const json_t *failure = json_is_string(g->first) ? g->first
                             : json_is_string(local)  ? local
                                                      : second;
