@@ -7,7 +7,7 @@
 
 #include "controller/cli/client/cli.h"
 #include "controller/cli/commands/cluster/deployment.h"
-#include "controller/cli/commands/cluster/option_file.h"
+#include "controller/cli/files/option_file.h"
 
 #define DEPLOYMENT_COMMON_FILE "common.yaml"
 

@@ -7,9 +7,9 @@
 #include "common/config/address.h"
 #include "common/config/text.h"
 #include "common/env/small_file.h"
-#include "controller/cli/commands/cluster/option_file.h"
 #include "controller/cli/commands/local/local_commands.h"
 #include "controller/cli/dev/dev_cluster.h"
+#include "controller/cli/files/option_file.h"
 
 static const char *directory_of(const struct cli *cli)
 {

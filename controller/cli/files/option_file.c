@@ -1,4 +1,4 @@
-#include "controller/cli/commands/cluster/option_file.h"
+#include "controller/cli/files/option_file.h"
 
 #include <ctype.h>
 #include <jansson.h>
