@@ -8,12 +8,10 @@
 
 #include "common/base/slice.h"
 #include "controller/decode/format.h"
-#include "proto/record.h"
+#include "proto/schema_frame.h"
 
 struct decoder;
 struct registry;
-
-enum record_part { RECORD_KEY, RECORD_VALUE };
 
 struct decode_input {
     /* It gives the registry's subject, and FORMAT_AUTO recognizes the internal topics by it. May be

@@ -180,7 +180,7 @@ enum status schema_decoder_decode(struct schema_decoder *d, const struct decode_
     struct job j = { .part = in->part, .frame = frame, .err = err };
     struct slice json = SLICE_NULL;
     bool is_guid = strchr(frame->id, '-') != NULL; /* it is unique in all contexts */
-    if (!is_guid) schema_frame_subject(in, j.subject);
+    if (!is_guid) default_subject(in, j.subject);
     snprintf(j.key, sizeof j.key, "%s %s", frame->id, j.subject);
     enum status s = decode(d, &j, type, &json);
     uint32_t crowd = j.crowd;

@@ -4,8 +4,8 @@
 #ifndef FLOTILLA_DECODE_SCHEMA_DECODER_H
 #define FLOTILLA_DECODE_SCHEMA_DECODER_H
 
+#include "controller/decode/default_subject.h"
 #include "controller/decode/printer.h"
-#include "controller/decode/schema_frame.h"
 
 struct schema_decoder;
 
