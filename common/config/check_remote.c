@@ -13,6 +13,11 @@ const struct config_remote *config_remote(const struct config *c)
     return c->program == CONFIG_BROKER ? &c->values.broker.remote : &c->values.controller.remote;
 }
 
+const struct config_mirror *config_mirror(const struct config *c)
+{
+    return c->program == CONFIG_BROKER ? &c->values.broker.mirror : &c->values.controller.mirror;
+}
+
 void config_remote_location(const struct config_remote *remote,
                             char out[CONFIG_REMOTE_LOCATION_SIZE])
 {

@@ -21,7 +21,7 @@ struct config_origin {
     const struct config_alias *alias; /* the name that was used, or NULL for the option's own */
 };
 
-enum { CONFIG_OPTIONS_MAX = 128, CONFIG_KEY_SIZE = 128, CONFIG_WHERE_SIZE = 256 };
+enum { CONFIG_OPTIONS_MAX = 160, CONFIG_KEY_SIZE = 128, CONFIG_WHERE_SIZE = 256 };
 enum { CONFIG_WARNINGS_MAX = 64 }; /* the last one says that more were left out */
 
 struct config {

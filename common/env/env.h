@@ -23,6 +23,7 @@
 #include "common/base/status.h"
 #include "common/base/trace.h"
 
+struct cloud;
 struct env;
 struct env_codec;
 struct env_ops;
@@ -37,6 +38,7 @@ struct env {
     struct secure *secure; /* this process's TLS (common/net/secure.h); NULL if it has none */
     /* Behind the bucket of tiered storage (common/remote/object_store.h); NULL if there is none. */
     struct object_store *object_store;
+    struct cloud *cloud; /* reaches identity services (common/cloud/cloud.h); may be NULL */
     size_t
         streams_n; /* open streams that count towards env_descriptor_limit; kept by the backend */
     /* Shifts the steps of coarse timers. A backend whose machines share one clock sets it. */

@@ -3,6 +3,7 @@
 #ifndef FLOTILLA_KAFKA_CLIENT_SOURCE_H
 #define FLOTILLA_KAFKA_CLIENT_SOURCE_H
 
+#include "common/cloud/token_settings.h"
 #include "common/env/env.h"
 #include "common/net/secure.h"
 
@@ -19,9 +20,11 @@ struct kafka_source {
      * the key is not encrypted. */
     struct slice ca, certificate, key;
     /* PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512. The three are set together. With a user but without a
-     * mechanism, the client uses whichever SCRAM mechanism accepts the password. */
+     * mechanism, the client uses whichever SCRAM mechanism accepts the password. For OAUTHBEARER
+     * and AWS_MSK_IAM, see `token`. */
     struct slice mechanism, user, password;
-    bool allows_cleartext_password; /* PLAIN may be used without TLS */
+    struct token_settings token;
+    bool allows_cleartext_password; /* PLAIN and tokens may be used without TLS */
     bool skips_host_check;          /* a broker's certificate may name any host */
 };
 

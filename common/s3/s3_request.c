@@ -5,7 +5,7 @@
 #include <openssl/evp.h>
 #include <time.h>
 
-#include "common/s3/sigv4.h"
+#include "common/cloud/sigv4.h"
 
 enum { MD5_BYTES = 16, MD5_TEXT_SIZE = 25 };
 

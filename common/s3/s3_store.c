@@ -44,7 +44,7 @@ struct transfer {
     CURL *curl;
     atomic_bool is_canceled;
     /* The rest belongs to the job. */
-    struct s3_credentials credentials;
+    struct aws_credentials credentials;
     size_t piece, piece_position; /* of the next byte to send */
     size_t range_n;               /* received into attempt->body */
     ARRAY_OF(uint8_t) received;   /* any other body */
@@ -53,12 +53,12 @@ struct transfer {
     char curl_error[CURL_ERROR_SIZE];
 };
 
-static enum status read_credentials(struct env *env, const char *path, struct s3_credentials *out,
+static enum status read_credentials(struct env *env, const char *path, struct aws_credentials *out,
                                     struct err *err)
 {
     struct small_file file;
     enum status s = small_file_read(env, path, SMALL_FILE_SECRET, &file, err);
-    if (s == STATUS_OK && !s3_credentials_parse(slice_of(file.text, file.size_bytes), out, err)) {
+    if (s == STATUS_OK && !aws_credentials_parse(slice_of(file.text, file.size_bytes), out, err)) {
         err_wrap(err, "%s", path);
         s = STATUS_INVALID;
     }
@@ -279,7 +279,7 @@ static void work(struct env_job *job)
         a->outcome = a->verb == BUCKET_LIST ? list(t) : access_object(t);
     }
     if (a->outcome != BUCKET_OK)
-        s3_credentials_redact(&t->credentials, t->failure, a->message, sizeof a->message);
+        aws_credentials_redact(&t->credentials, t->failure, a->message, sizeof a->message);
     explicit_bzero(&t->credentials, sizeof t->credentials);
     t->store->lib.easy_reset(t->curl); /* it points into the transfer */
 }
@@ -344,7 +344,9 @@ enum status s3_store_open(struct env *env, const struct config_remote *config,
 {
     struct s3_store *s = calloc(1, sizeof *s);
     ASSERT(s != NULL);
-    *s = (struct s3_store){ .base = { start, cancel }, .env = env, .config = config };
+    *s = (struct s3_store){ .base = { .start = start, .cancel = cancel },
+                            .env = env,
+                            .config = config };
     enum status status = load(s, err);
     if (status == STATUS_OK)
         *out = &s->base;
@@ -366,7 +368,7 @@ void s3_store_free(struct object_store *store)
 enum status s3_store_check(struct env *env, const struct config_remote *config, struct err *err)
 {
     struct object_store *store = NULL;
-    struct s3_credentials credentials;
+    struct aws_credentials credentials;
     enum status s = s3_store_open(env, config, &store, err);
     s3_store_free(store);
     if (s == STATUS_OK) s = read_credentials(env, config->credentials_file, &credentials, err);

@@ -1,4 +1,4 @@
-#include "common/s3/sigv4.h"
+#include "common/cloud/sigv4.h"
 
 #include <openssl/hmac.h>
 #include <stdio.h>
@@ -40,7 +40,7 @@ static void sign(const struct sigv4_request *r, const char *secret, const char *
                  char out[SIGV4_HASH_TEXT_SIZE])
 {
     const char *const steps[] = { r->region, "s3", "aws4_request", text };
-    char first_key[4 + S3_KEY_SIZE];
+    char first_key[4 + AWS_KEY_SIZE];
     uint8_t key[HASH_BYTES];
     snprintf(first_key, sizeof first_key, "AWS4%s", secret);
     hmac(slice_of_text(first_key), slice_of(r->time, DATE_LENGTH), key);
@@ -51,7 +51,7 @@ static void sign(const struct sigv4_request *r, const char *secret, const char *
 }
 
 const char *sigv4_authorization(struct arena *arena, const struct sigv4_request *r,
-                                const struct s3_credentials *credentials)
+                                const struct aws_credentials *credentials)
 {
     const char *lines = "", *names = "";
     for (size_t i = 0; i < r->headers_n; i++) {

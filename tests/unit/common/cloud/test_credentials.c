@@ -1,7 +1,7 @@
-#include "common/s3/credentials.h"
+#include "common/cloud/aws_credentials.h"
 #include "tests/lib/c/test.h"
 
-static struct s3_credentials c;
+static struct aws_credentials c;
 
 TEST(files_are_read_as_people_write_them)
 {
@@ -12,7 +12,7 @@ TEST(files_are_read_as_people_write_them)
         "[default]\naws_access_key_id=id\naws_secret_access_key=a/b=\n[b]\naws_session_token=other\n",
     };
     for (size_t i = 0; i < sizeof texts / sizeof *texts; i++) {
-        assert_true(s3_credentials_parse(slice_of_text(texts[i]), &c, NULL));
+        assert_true(aws_credentials_parse(slice_of_text(texts[i]), &c, NULL));
         assert_string_equal(c.access_key_id, "id");
         assert_string_equal(c.secret_access_key, "a/b=");
         assert_string_equal(c.session_token, "");
@@ -30,7 +30,7 @@ TEST(errors_name_the_cause_and_no_value)
     };
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
         struct err err;
-        assert_false(s3_credentials_parse(slice_of_text(cases[i][0]), &c, &err));
+        assert_false(aws_credentials_parse(slice_of_text(cases[i][0]), &c, &err));
         assert_non_null(strstr(err.text, cases[i][1]));
         assert_null(strstr(err.text, "hunter2"));
     }
@@ -39,7 +39,7 @@ TEST(errors_name_the_cause_and_no_value)
 TEST(stores_message_loses_credentials_and_control_characters)
 {
     char line[100];
-    c = (struct s3_credentials){ "AKID", "secretsecret", "a-very-long-token" };
-    s3_credentials_redact(&c, "\"AKID\"\n\x1b secretsecret\xff a-very-long", line, sizeof line);
+    c = (struct aws_credentials){ "AKID", "secretsecret", "a-very-long-token" };
+    aws_credentials_redact(&c, "\"AKID\"\n\x1b secretsecret\xff a-very-long", line, sizeof line);
     assert_string_equal(line, "'[redacted]'   [redacted]? [redacted]");
 }

@@ -1,4 +1,4 @@
-#include "common/s3/credentials.h"
+#include "common/cloud/aws_credentials.h"
 
 #include <strings.h>
 
@@ -44,7 +44,7 @@ static bool set_value(struct slice value, char *out, size_t size)
     return value.n < size && slice_to_text(value, out, size);
 }
 
-static bool read_assignment(struct slice line, struct s3_credentials *c, struct err *err)
+static bool read_assignment(struct slice line, struct aws_credentials *c, struct err *err)
 {
     const struct {
         const char *name;
@@ -77,7 +77,7 @@ static size_t count_profiles(struct slice text)
     return n;
 }
 
-bool s3_credentials_parse(struct slice text, struct s3_credentials *out, struct err *err)
+bool aws_credentials_parse(struct slice text, struct aws_credentials *out, struct err *err)
 {
     bool has_several = count_profiles(text) > 1, is_wanted = true;
     memset(out, 0, sizeof *out);
@@ -96,7 +96,7 @@ bool s3_credentials_parse(struct slice text, struct s3_credentials *out, struct 
 }
 
 /* A text may have been cut in the middle of a credential. */
-static size_t credential_length(const struct s3_credentials *c, const char *text)
+static size_t credential_length(const struct aws_credentials *c, const char *text)
 {
     const char *all[] = { c->access_key_id, c->secret_access_key, c->session_token };
     size_t longest = 0;
@@ -108,7 +108,8 @@ static size_t credential_length(const struct s3_credentials *c, const char *text
     return longest;
 }
 
-void s3_credentials_redact(const struct s3_credentials *c, const char *text, char *out, size_t size)
+void aws_credentials_redact(const struct aws_credentials *c, const char *text, char *out,
+                            size_t size)
 {
     size_t n = 0;
     while (*text != '\0' && n + 1 < size) {

@@ -1,11 +1,11 @@
 /* AWS Signature Version 4 for S3. The functions are pure.
  *
  * libcurl can sign too, but the versions in Debian get the payload hash or the query wrong. */
-#ifndef FLOTILLA_S3_SIGV4_H
-#define FLOTILLA_S3_SIGV4_H
+#ifndef FLOTILLA_CLOUD_SIGV4_H
+#define FLOTILLA_CLOUD_SIGV4_H
 
 #include "common/base/arena.h"
-#include "common/s3/credentials.h"
+#include "common/cloud/aws_credentials.h"
 
 enum { SIGV4_HASH_TEXT_SIZE = 65 };
 
@@ -29,7 +29,7 @@ struct sigv4_request {
 
 /* The value of the Authorization header. */
 const char *sigv4_authorization(struct arena *arena, const struct sigv4_request *request,
-                                const struct s3_credentials *credentials);
+                                const struct aws_credentials *credentials);
 
 enum sigv4_part { SIGV4_PATH, SIGV4_QUERY_VALUE };
 const char *sigv4_encode(struct arena *arena, const char *text, enum sigv4_part part);
