@@ -8,6 +8,9 @@
 
 #include "proto/record.h"
 
+#define SCHEMA_KEY_HEADER "__key_schema_id"
+#define SCHEMA_VALUE_HEADER "__value_schema_id"
+
 enum record_part { RECORD_KEY, RECORD_VALUE };
 enum { SCHEMA_MAGIC_ID = 0, SCHEMA_MAGIC_GUID = 1 };
 enum { SCHEMA_ID_SIZE = 40 }; /* a number or a GUID as text, with the NUL */
