@@ -16,7 +16,8 @@ struct host {
     struct env *env;
     struct rlog_shard shard;
     struct guard_hits hits;
-    uint64_t elections;       /* begun here, by replicas that are gone too */
+    uint64_t elections; /* begun here, by replicas that are gone too */
+    uint64_t messages_sent;
     struct replica *replicas; /* hash by replica_key */
     size_t replicas_n;
     struct peer *peers; /* hash by node id */
