@@ -114,7 +114,8 @@ add_library(re2_shim STATIC common/regex/re2_shim.cc)
 set_target_properties(re2_shim PROPERTIES CXX_STANDARD 17
                       COMPILE_OPTIONS "-O2;-Wall;-fstack-protector-strong")
 target_link_libraries(re2_shim PRIVATE ${RE2_LIBRARY})
-add_library(protobuf_shim STATIC controller/decode/helper/protobuf_shim.cc controller/decode/helper/protobuf_json.cc)
+file(GLOB protobuf_sources CONFIGURE_DEPENDS controller/decode/helper/*.cc)
+add_library(protobuf_shim STATIC ${protobuf_sources})
 set_target_properties(protobuf_shim PROPERTIES CXX_STANDARD 17
                       COMPILE_OPTIONS "-O1;-Wall;-fstack-protector-strong")
 target_link_libraries(protobuf_shim PRIVATE PkgConfig::PROTOBUF)
@@ -242,7 +243,7 @@ flotilla_library(controller_recovery   DIR controller/recovery   LIBS controller
 flotilla_library(controller_api        DIR controller/api        LIBS controller_context)
 flotilla_library(controller            DIR controller            LIBS controller_api controller_recovery)
 flotilla_library(decode                DIR controller/decode     LIBS proto config env curl_loader PkgConfig::JANSSON)
-flotilla_library(decode_helper         DIR controller/decode/helper LIBS decode protobuf_shim)
+flotilla_library(decode_helper         DIR controller/decode/helper LIBS decode protobuf_shim regex PkgConfig::CRYPTO)
 
 flotilla_library(cli_format      DIR controller/cli/format               LIBS storage rpc tls config PkgConfig::JANSSON PkgConfig::SMARTCOLS)
 flotilla_library(cli_arguments   DIR controller/cli/arguments            LIBS cli_format)
