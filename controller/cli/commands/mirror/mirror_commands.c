@@ -2,6 +2,7 @@
 #include <stdlib.h>
 
 #include "controller/cli/client/confirm.h"
+#include "controller/cli/commands/mirror/failover_warnings.h"
 #include "controller/cli/commands/mirror/mirror_client.h"
 #include "controller/cli/commands/mirror/mirror_view.h"
 #include "controller/cli/commands/mirror/mirror_wait.h"
@@ -194,7 +195,12 @@ static int run_status(struct cli *cli, const struct args *args)
 static int run_pause(struct cli *cli, const struct args *args)
 {
     struct alter_mirror_request q = request_of(cli, ALTER_MIRROR_ACTION_PAUSE);
-    return alter_and_show(cli, &q, "paused");
+    int result = alter_and_show(cli, &q, "paused");
+    if (result == CLI_DONE && q.topics.n > 0)
+        cli_warn(
+            cli,
+            "during the pause, no group of this mirror advances here, because a job may write its results to a paused topic");
+    return result;
 }
 
 static int run_resume(struct cli *cli, const struct args *args)
@@ -354,6 +360,8 @@ static int run_failover(struct cli *cli, const struct args *args)
     };
     struct alter_mirror_request q = request_of(cli, ALTER_MIRROR_ACTION_FAILOVER);
     json_t *rows = NULL;
+    if (cli_controllers(cli) == NULL) return CLI_USAGE;
+    failover_warnings_print(cli, name_of(cli));
     if (!confirm(cli, "End the copying now? Records that are not here yet will not be copied."))
         return CLI_FAILED;
     int result = mirror_alter(cli, &q, NULL);
@@ -379,6 +387,7 @@ static int run_delete(struct cli *cli, const struct args *args)
     if (cli_controllers(cli) == NULL) return CLI_USAGE;
     if (keeps) q.unpromoted_topics = ALTER_MIRROR_UNPROMOTED_TOPICS_KEEP;
     if (deletes) q.unpromoted_topics = ALTER_MIRROR_UNPROMOTED_TOPICS_DELETE;
+    if (keeps) failover_warnings_print(cli, name_of(cli));
     if (!confirm(cli, "Delete mirror %s%s?", name_of(cli),
                  deletes ? ", and its unpromoted topics with all their records"
                  : keeps ? ", and make its topics writable as they are"
