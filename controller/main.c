@@ -3,9 +3,11 @@
 #include <unistd.h>
 
 #include "common/base/assert.h"
+#include "common/config/point_in_time.h"
 #include "common/program/program.h"
 #include "controller/console/console.h"
 #include "controller/controller.h"
+#include "controller/recovery/bucket_verifier.h"
 #include "controller/recovery/refounder.h"
 #include "controller/recovery/restorer.h"
 
@@ -56,10 +58,11 @@ static struct metrics *metrics_of(void *self)
     return ((struct controller *)self)->node.metrics;
 }
 
-/* One of the two runs. */
+/* One of these runs. */
 struct recovery {
     struct refounder *refounder;
     struct restorer *restorer;
+    struct bucket_verifier *verifier;
 };
 
 static void *recover(struct env *env, const struct config *config,
@@ -68,20 +71,35 @@ static void *recover(struct env *env, const struct config *config,
 {
     struct recovery *r = calloc(1, sizeof *r);
     ASSERT(r != NULL);
-    if (arguments->backup_file != NULL || arguments->is_backup_in_bucket ||
-        config_address_is_set(&arguments->restore_broker.address))
+    int64_t backup_ms = arguments->backup_time != NULL
+                            ? point_in_time_upper_bound(arguments->backup_time, env_wall_ms(env))
+                            : 0;
+    if (arguments->verifies_bucket)
+        r->verifier = bucket_verifier_start(
+            &(struct bucket_verifier_opts){ .env = env,
+                                            .config = config_controller(config),
+                                            .backup_ms = backup_ms,
+                                            .on_done = on_done,
+                                            .owner = arg });
+    else if (arguments->backup_file != NULL || arguments->is_backup_in_bucket ||
+             config_address_is_set(&arguments->restore_broker.address))
         r->restorer = restorer_start(
             &(struct restorer_opts){ .env = env,
                                      .config = config_controller(config),
                                      .path = arguments->backup_file,
                                      .is_backup_in_bucket = arguments->is_backup_in_bucket,
+                                     .backup_ms = backup_ms,
                                      .broker = arguments->restore_broker,
                                      .is_forced = arguments->is_forced,
                                      .on_done = on_done,
                                      .owner = arg });
     else
-        r->refounder = refounder_start(&(struct refounder_opts){
-            .env = env, .config = config_controller(config), .on_done = on_done, .owner = arg });
+        r->refounder =
+            refounder_start(&(struct refounder_opts){ .env = env,
+                                                      .config = config_controller(config),
+                                                      .is_forced = arguments->is_forced,
+                                                      .on_done = on_done,
+                                                      .owner = arg });
     return r;
 }
 
@@ -90,6 +108,7 @@ static void free_recovery(void *recovery)
     struct recovery *r = recovery;
     if (r->refounder != NULL) refounder_free(r->refounder);
     if (r->restorer != NULL) restorer_free(r->restorer);
+    bucket_verifier_free(r->verifier);
     free(r);
 }
 

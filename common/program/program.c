@@ -211,7 +211,7 @@ static int recover(struct running *r, const struct config *config)
     struct err err;
     r->is_recovering = true;
     enum status s = reloader_open(&r->command_line, &r->reloader, &err);
-    if (s == STATUS_OK && arguments.is_backup_in_bucket &&
+    if (s == STATUS_OK && (arguments.is_backup_in_bucket || arguments.verifies_bucket) &&
         config_remote_is_set(config_remote(config)))
         s = s3_store_open(r->env, config_remote(config), &r->env->object_store, &err);
     if (s != STATUS_OK) {

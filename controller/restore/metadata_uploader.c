@@ -7,6 +7,7 @@
 #include "common/remote/backup_object.h"
 #include "common/remote/bucket_node.h"
 #include "common/security/backup_cipher.h"
+#include "controller/restore/history_check.h"
 #include "controller/restore/metadata_history.h"
 #include "controller/state/backup.h"
 #include "controller/state/query.h"
@@ -32,6 +33,10 @@ struct metadata_uploader {
     /* The rest is of one term. */
     struct backup_object object;
     struct metadata_history history;
+    struct history_check history_check;
+    uint64_t checking_serial,
+        checked_serial;         /* of the jobs for which that was started, and has ended */
+    struct err history_warning; /* of the last check that has ended */
     struct backup_facts made, stored;
     bool is_sending; /* `made` has not been stored yet */
     bool needs_copy; /* `stored` has not been given to the history yet */
@@ -223,6 +228,7 @@ void metadata_uploader_stop(struct metadata_uploader *u)
 {
     backup_object_close(&u->object);
     metadata_history_close(&u->history);
+    history_check_close(&u->history_check);
     *u = initial_state(u->env, u->bucket, u->metadata, u->config);
 }
 
@@ -259,12 +265,30 @@ uint64_t metadata_uploader_note_job(struct metadata_uploader *u, const struct ba
     return u->job_version;
 }
 
+/* A newer job waits for the running check, or overlapping jobs would never end. */
+static void report_history_check(struct metadata_uploader *u, uint64_t serial,
+                                 struct backup_health *out)
+{
+    if (!u->history_check.is_running) {
+        u->checked_serial = u->checking_serial;
+        u->history_warning = u->history_check.warning;
+    }
+    if (serial <= u->checked_serial) {
+        out->history_warning = slice_of_text(u->history_warning.text);
+        return;
+    }
+    out->metadata.pending = 1;
+    if (u->history_check.is_running) return;
+    u->checking_serial = serial;
+    history_check_start(&u->history_check, u->env, u->bucket, u->config->remote.backup_key_file);
+}
+
 void metadata_uploader_report(struct metadata_uploader *u, const struct backup_job *job,
                               uint64_t needed_version, struct backup_health *out)
 {
     uint64_t serial = backup_jobs_serial(&u->jobs, job);
     out->metadata = backup_progress_none();
-    out->key_id = slice_of_text("");
+    out->key_id = out->history_warning = slice_of_text("");
     if (!is_needed(u)) return;
     if (needed_version < u->job_version) needed_version = u->job_version;
     if (serial != 0 && u->made.version < needed_version && u->make_error.text[0] == '\0')
@@ -280,4 +304,5 @@ void metadata_uploader_report(struct metadata_uploader *u, const struct backup_j
     if (u->error.text[0] != '\0') out->metadata.delay = slice_of_text(u->error.text);
     out->key_id = slice_of_text(u->stored.key_id);
     out->metadata_backups = u->history.kept;
+    if (job->kind == BACKUP_JOB_KIND_READ) report_history_check(u, serial, out);
 }

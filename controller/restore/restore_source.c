@@ -27,6 +27,7 @@ enum {
     RETRY_MS = 10000,
     READS_MAX = 3, /* of a backup that seems to be missing or corrupt */
     UNKNOWN_TOPICS_LOGGED_MAX = 100,
+    BACKUPS_SHOWN_MAX = 1000,
 };
 
 static void download(struct restore_source *s);
@@ -50,6 +51,7 @@ void restore_source_free(struct restore_source *s)
     if (s == NULL) return;
     bucket_cancel(&s->request);
     restore_listing_close(&s->listing);
+    history_listing_close(&s->history);
     expected_ends_close(&s->expected);
     ARRAY_FREE(&s->deleted_topics);
     ARRAY_FREE(&s->revived_topics);
@@ -168,6 +170,7 @@ static void finish_partition(struct restore_source *s)
         struct restore_chain chain = restore_chain_bridge(&s->listing, s->opts.gaps);
         expected_ends_apply(&s->expected, s->listed, &chain);
         add_chain(&t->summary, s->listed.partition, &chain);
+        if (s->opts.on_chain != NULL) s->opts.on_chain(s->opts.arg, s->listed, &chain);
         for (uint32_t i = 0; i < s->partitions.n; i++)
             if (s->partitions.at[i] == s->listed.partition)
                 s->preview.restored_end_offsets.at[i] = (int64_t)chain.end_offset;
@@ -405,7 +408,8 @@ static enum status read_backup(struct restore_source *s, struct buf *object, str
     struct backup_body body;
     struct store *store = NULL;
     char path[STORAGE_PATH_SIZE];
-    path_join(path, s->opts.config->data, "lost-cluster.db");
+    path_join(path, s->opts.config->data,
+              s->opts.scratch_name != NULL ? s->opts.scratch_name : "lost-cluster.db");
     enum status status = backup_decrypt_object(s->opts.env, s->opts.config->remote.backup_key_file,
                                                object, &file, err);
     if (status == STATUS_OK) status = backup_file_decode(buf_slice(file), &body, err);
@@ -522,27 +526,21 @@ static void download(struct restore_source *s)
                                      .is_whole = true });
 }
 
-/* The uploader keeps far fewer backups than one page holds. */
-static void on_history_listed(struct bucket_request *request, const struct bucket_result *result)
+static void on_history_listed(struct history_listing *history)
 {
-    struct restore_source *s = CONTAINER_OF(request, struct restore_source, request);
-    struct int64_array *history = &s->backups_ms;
-    history->at = arena_array(&s->arena, result->objects_n, sizeof *history->at);
-    for (size_t i = 0; i < result->objects_n; i++) {
-        int64_t created_ms;
-        if (!backup_history_parse(result->objects[i].key, &created_ms)) continue;
-        history->at[history->n++] = created_ms;
-        if (created_ms > s->opts.backup_ms) continue;
-        s->chosen_backup_ms = created_ms;
-        backup_history_key(created_ms, s->backup_key);
+    struct restore_source *s = CONTAINER_OF(history, struct restore_source, history);
+    size_t n = history->times_ms.n, shown = n < BACKUPS_SHOWN_MAX ? n : BACKUPS_SHOWN_MAX;
+    if (shown > 0)
+        s->backups_ms =
+            (struct int64_array){ .at = history->times_ms.at + (n - shown), .n = (uint32_t)shown };
+    if (s->opts.backup_ms != 0) {
+        s->chosen_backup_ms = history_listing_choose(history, s->opts.backup_ms, &s->detail);
+        backup_history_key(s->chosen_backup_ms, s->backup_key);
     }
-    if (s->opts.backup_ms == 0 || s->chosen_backup_ms != 0) {
+    if (s->opts.backup_ms == 0 || s->chosen_backup_ms != 0)
         download(s);
-        return;
-    }
-    err_set(&s->detail, "no backup of the metadata was found at or before that time%s%s",
-            result->outcome != BUCKET_OK ? ": " : "", result->message);
-    s->state = SOURCE_FAILED;
+    else
+        s->state = SOURCE_FAILED;
 }
 
 struct restore_source *restore_source_new(const struct restore_source_opts *opts)
@@ -550,9 +548,7 @@ struct restore_source *restore_source_new(const struct restore_source_opts *opts
     struct restore_source *s = source_new(opts);
     err_set(&s->detail, "reading the backup of the metadata");
     snprintf(s->backup_key, sizeof s->backup_key, BACKUP_METADATA_KEY);
-    s->request = (struct bucket_request){ .cb = on_history_listed, .retry_ms = RETRY_MS };
-    bucket_list(s->opts.bucket, &s->request,
-                &(struct bucket_list){ .prefix = BACKUP_HISTORY_PREFIX });
+    history_listing_start(&s->history, s->opts.bucket, on_history_listed);
     return s;
 }
 

@@ -411,6 +411,7 @@ static void recovery_begin(void *arg)
     x->refounder =
         refounder_start(&(struct refounder_opts){ .env = sim_process_env(x->node->process),
                                                   .config = config_controller(x->node->config),
+                                                  .is_forced = x->is_forced,
                                                   .on_done = on_recovered,
                                                   .owner = x });
 }
@@ -453,6 +454,11 @@ static bool run_recovery(struct flotilla *f, int node, struct recovery x, char t
 bool flotilla_recover(struct flotilla *f, int node, char text[2048])
 {
     return run_recovery(f, node, (struct recovery){ 0 }, text);
+}
+
+bool flotilla_force_recover(struct flotilla *f, int node, char text[2048])
+{
+    return run_recovery(f, node, (struct recovery){ .is_forced = true }, text);
 }
 
 bool flotilla_restore(struct flotilla *f, int node, const char *path, char text[2048])

@@ -63,6 +63,7 @@ void flotilla_stop(struct flotilla *f, int node);
 bool flotilla_try_stop(struct flotilla *f, int node);
 /* `--recover` of a dead controller. False: it was refused, or died meanwhile; `text` has what it said. */
 bool flotilla_recover(struct flotilla *f, int node, char text[2048]);
+bool flotilla_force_recover(struct flotilla *f, int node, char text[2048]);
 /* The same for `--restore`, from a file on its own disk. */
 bool flotilla_restore(struct flotilla *f, int node, const char *path, char text[2048]);
 bool flotilla_force_restore(struct flotilla *f, int node, const char *path, char text[2048]);
