@@ -19,7 +19,7 @@ struct running_consumer {
     enum step step;
     size_t broker; /* the next one is tried after each error */
     int32_t epoch; /* 0: it must join */
-    bool is_stopped;
+    bool is_stopped, is_paused;
     struct consumed_log log;
 };
 
@@ -195,6 +195,10 @@ static void send_step(void *consumer)
     struct running_consumer *c = consumer;
     struct writer w;
     if (c->is_stopped) return;
+    if (c->is_paused) {
+        sim_at(c->k->sim, PAUSE_MS, send_step, c);
+        return;
+    }
     kafka_begin_as(c->k, &c->request, c->broker % c->k->brokers_n, steps[c->step].api_key,
                    steps[c->step].version, &w);
     steps[c->step].encode(c, &w, steps[c->step].version);
@@ -222,6 +226,11 @@ void running_consumer_free(struct running_consumer *c)
     kafka_free(c->k);
     consumed_log_close(&c->log);
     free(c);
+}
+
+void running_consumer_set_paused(struct running_consumer *c, bool is_paused)
+{
+    c->is_paused = is_paused;
 }
 
 const struct consumed_log *running_consumer_log(const struct running_consumer *c)

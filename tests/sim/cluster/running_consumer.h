@@ -14,6 +14,8 @@ struct running_consumer *running_consumer_new(struct flotilla *f, const char *gr
                                               const char *topic);
 /* Runs the world for a moment. */
 void running_consumer_free(struct running_consumer *c);
+/* A paused consumer sends nothing, and keeps its position. */
+void running_consumer_set_paused(struct running_consumer *c, bool is_paused);
 /* Everything that it has processed, with repetitions. */
 const struct consumed_log *running_consumer_log(const struct running_consumer *c);
 

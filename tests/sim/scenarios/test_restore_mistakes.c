@@ -411,6 +411,7 @@ static void consume_across_a_restore(void *arg, uint64_t seed)
     lose_all_disks();
     intercept(NULL, NULL);
     int64_t passed_offset = running_consumer_log(c)->position;
+    running_consumer_set_paused(c, seed % 2 == 1); /* until its position is in range again */
     restore_admin_start_with(HERE, REQUEST(START, .uses_latest_offsets = seed % 2 == 1));
     flotilla_run(HERE->f, draw(4000));
     crash_a_node();
@@ -418,6 +419,8 @@ static void consume_across_a_restore(void *arg, uint64_t seed)
     WANT(HERE->f, kafka_writer_run(w, (uint64_t)passed_offset, PATIENCE_MS));
     struct consumed_log log = consumed_log_read(HERE->client, "events", 0, ISOLATION_COMMITTED);
     assert_in_range(passed_offset, 1, log.position);
+    running_consumer_set_paused(c, false);
+    flotilla_run(HERE->f, UPLOAD_MS);
     EVENTUALLY(running_consumer_log(c)->position >= log.position);
     for (size_t i = 0; i < log.records.n; i++)
         if (!has_processed(c, log.records.at[i].value))
