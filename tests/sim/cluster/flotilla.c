@@ -393,6 +393,8 @@ static void on_recovered(void *arg, bool is_done, const char *text)
 static void recovery_begin(void *arg)
 {
     struct recovery *x = arg;
+    if (x->node->f->opts.before_open != NULL)
+        x->node->f->opts.before_open(x->node->number, sim_process_env(x->node->process));
     if (x->backup_path != NULL || x->first_broker != 0) {
         struct restorer_opts opts = {
             .env = sim_process_env(x->node->process),
