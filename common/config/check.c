@@ -58,6 +58,11 @@ static size_t collect_bound(struct config *c, struct bound out[BOUND_MAX])
                                    cluster_remedy(s) };
         out[n++] = (struct bound){ config_slot_named(c, "http"), &c->values.controller.http,
                                    http_remedy(s) };
+        const struct config_address *registry = &c->values.controller.schema_registry.listen;
+        bool is_secure = s->http_tls.enabled && c->values.controller.authentication != 0;
+        if (config_address_is_set(registry))
+            out[n++] = (struct bound){ config_slot_named(c, "schema_registry.listen"), registry,
+                                       is_secure ? NULL : "set http_tls and authentication" };
     }
     return n;
 }

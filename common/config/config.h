@@ -128,8 +128,9 @@ struct config_broker {
     struct config_mirror mirror;
 };
 
-/* The schema registry that the console uses. An empty text means "not set". */
+/* The built-in schema registry, or an outside one for the console. An empty text means "not set". */
 struct config_schema_registry {
+    struct config_address listen;
     char url[CONFIG_TEXT_SIZE];
     char credentials_file[CONFIG_TEXT_SIZE];
     char ca[CONFIG_TEXT_SIZE];

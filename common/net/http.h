@@ -20,8 +20,15 @@ struct http_files {
     const char *cert, *key, *token;
 };
 
+struct http_limits {
+    unsigned connections, connections_per_ip, idle_timeout_s;
+    size_t buffer_bytes; /* of all large bodies that are being received or sent */
+};
+
 struct http_opts {
     struct env *env;
+    const char *option;        /* that has the address, for errors; NULL means "http" */
+    struct http_limits limits; /* all zero: those for probes and the console */
     struct env_address at;
     /* Called on the loop; NULL means always ready. Fills `reason` when it returns false. */
     bool (*is_ready)(void *owner, char reason[256]);

@@ -4,8 +4,8 @@
 #define FLOTILLA_CONTROLLER_CONSOLE_RUNNER_H
 
 #include "common/net/http_site.h"
+#include "controller/bridge/bridge.h"
 #include "controller/console/actions.h"
-#include "controller/console/bridge.h"
 #include "controller/context/context.h"
 
 struct runner_opts {

@@ -3,7 +3,7 @@
 #ifndef FLOTILLA_CONTROLLER_CONSOLE_USERS_H
 #define FLOTILLA_CONTROLLER_CONSOLE_USERS_H
 
-#include "controller/console/bridge.h"
+#include "controller/bridge/bridge.h"
 #include "controller/context/context.h"
 
 struct users {

@@ -14,6 +14,7 @@ from suite import (
     quotas,
     reads,
     regression,
+    schema_registry,
     search,
     security,
     simulated,
@@ -41,6 +42,6 @@ OTHERS: tuple[type[Workload], ...] = (
     search.Search, *tiering.ALL, overload.Starved, regression.Regression,
     outages.Startup, partitions.Lifecycle, quotas.Quotas, console.Console, *dimensions.ALL,
     groups.FirstGroup, groups.GroupFailover, groups.Heartbeats, groups.Commits, groups.Offsets,
-    simulated.LargeCluster, simulated.StandIns,
+    simulated.LargeCluster, simulated.StandIns, schema_registry.SchemaRegistry,
 )
 WORKLOADS = {kind.name: kind for kind in (*OTHERS, *COMPARED)}

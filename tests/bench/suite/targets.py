@@ -63,6 +63,9 @@ CPU_US, LOOP_CPU_US = "cpu_s_per_million", "loop_cpu_s_per_million"
 RELEASE_TITLE = TITLES[RELEASE].lower()
 
 TARGETS = (
+    Target("A schema by its id, among 100,000 versions, ms", "schema-registry", "many_lookup_ms", 1),
+    Target("Registering among 100,000 versions: within 10 % of that among 1,000, ms", "schema-registry",
+           "many_register_ms", 1.1, ("schema-registry", FLOTILLA, "few_register_ms")),
     _relative(f"Written with TLS: 0.7 times the CPU of {RELEASE_TITLE}, µs", "tls-write", CPU_US, 0.7, RELEASE),
     _relative(f"Read with TLS: 0.8 times the CPU of {RELEASE_TITLE}, µs", "tls-read", CPU_US, 0.8, RELEASE),
     _relative(f"Read from a backlog: 0.65 times the CPU of {RELEASE_TITLE}, µs", "read", CPU_US, 0.65, RELEASE),

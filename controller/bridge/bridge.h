@@ -1,8 +1,10 @@
 /* Lets an HTTP thread run an asynchronous operation on the controller's event loop and wait for it.
  *
- * Owned by struct console. bridge_run is for the HTTP threads; everything else runs on the loop. */
-#ifndef FLOTILLA_CONTROLLER_CONSOLE_BRIDGE_H
-#define FLOTILLA_CONTROLLER_CONSOLE_BRIDGE_H
+ * Each HTTP site owns one. bridge_run is for the HTTP threads; everything else runs on the loop. */
+#ifndef FLOTILLA_CONTROLLER_BRIDGE_BRIDGE_H
+#define FLOTILLA_CONTROLLER_BRIDGE_BRIDGE_H
+
+#include <pthread.h>
 
 #include "common/env/env.h"
 
@@ -17,6 +19,7 @@ struct bridge_call {
     /* private */
     struct bridge *bridge;
     struct list node;
+    pthread_cond_t finished;
     enum { BRIDGE_CALL_WAITING, BRIDGE_CALL_FINISHED, BRIDGE_CALL_REJECTED } state;
 };
 
