@@ -235,7 +235,8 @@ flotilla_library(controller_plan       DIR controller/plan       LIBS proto)
 flotilla_library(controller_state      DIR controller/state      LIBS controller_plan node PkgConfig::SQLITE)
 flotilla_library(controller_bootstrap  DIR controller/bootstrap  LIBS controller_state config)
 flotilla_library(controller_reconcile  DIR controller/reconcile  LIBS controller_state config)
-flotilla_library(controller_mirror     DIR controller/mirror     LIBS controller_reconcile kafka_client)
+flotilla_library(controller_registry   DIR controller/registry   LIBS controller_state decode)
+flotilla_library(controller_mirror     DIR controller/mirror     LIBS controller_reconcile controller_registry kafka_client)
 flotilla_library(controller_remote     DIR controller/remote     LIBS controller_state)
 flotilla_library(controller_restore    DIR controller/restore    LIBS controller_reconcile controller_remote)
 flotilla_library(controller_context    DIR controller/context    LIBS controller_bootstrap controller_mirror controller_restore)
@@ -279,10 +280,12 @@ add_custom_command(OUTPUT ${console_assets}
                    COMMAND ${Python3_EXECUTABLE} -B ${console_dir}/embed.py ${console_dir}/web ${console_assets}
                    DEPENDS ${console_dir}/embed.py ${console_web}
                    COMMENT "controller/console/web -> C" VERBATIM)
-flotilla_library(console DIR controller/console SOURCES ${console_assets} LIBS controller_api cli net_http env_uv)
+flotilla_library(console DIR controller/console SOURCES ${console_assets} LIBS controller_api cli net_http bridge)
+flotilla_library(bridge        DIR controller/bridge        LIBS env_uv)
+flotilla_library(registry_http DIR controller/registry/http LIBS controller_api net_http bridge)
 
 flotilla_program(flotilla-broker     MAIN broker/main.c         LIBS broker program)
-flotilla_program(flotilla-controller MAIN controller/main.c     LIBS controller console program)
+flotilla_program(flotilla-controller MAIN controller/main.c     LIBS controller console registry_http program)
 flotilla_program(flotilla            MAIN controller/cli/main.c LIBS cli env_uv)
 flotilla_program(flotilla-schema-helper MAIN controller/decode/helper/main.c LIBS decode_helper)
 add_dependencies(flotilla flotilla-schema-helper) # which it starts, as the controller does

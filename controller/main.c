@@ -10,6 +10,7 @@
 #include "controller/recovery/bucket_verifier.h"
 #include "controller/recovery/refounder.h"
 #include "controller/recovery/restorer.h"
+#include "controller/registry/http/registry_server.h"
 
 static enum status open_controller(struct env *env, const struct config *config, void **out,
                                    struct err *err)
@@ -17,6 +18,7 @@ static enum status open_controller(struct env *env, const struct config *config,
     struct controller *c = NULL;
     enum status s = controller_open(env, config_controller(config), &c, err);
     if (s == STATUS_OK) c->console = console_new(c);
+    if (s == STATUS_OK) s = registry_server_open(c, &c->registry_server, err);
     *out = c;
     return s;
 }
@@ -24,17 +26,20 @@ static enum status open_controller(struct env *env, const struct config *config,
 static void stop_controller(void *self, void (*on_stopped)(void *arg), void *arg)
 {
     console_stop(((struct controller *)self)->console);
+    registry_server_stop(((struct controller *)self)->registry_server);
     controller_stop(self, on_stopped, arg);
 }
 
 static void free_controller(void *self)
 {
     console_free(((struct controller *)self)->console);
+    registry_server_free(((struct controller *)self)->registry_server);
     controller_free(self);
 }
 
 static void reload(void *self)
 {
+    registry_server_reload(((struct controller *)self)->registry_server);
     controller_reload(self);
 }
 

@@ -227,10 +227,14 @@ const struct config_option config_options[] = {
       .help =
           "Comma-separated host names under which browsers may reach the console, besides localhost and the hosts of http and advertised. "
           "With insecure, setting it also serves a console without authentication beyond loopback, where its sign-in link can be overheard." },
+    { "schema_registry.listen", CONFIG_ADDRESS, .preset = "", OF_CONTROLLER(schema_registry.listen),
+      .help =
+          "Address on which the built-in schema registry serves Confluent's REST API, usually port 8081. It uses HTTPS if http_tls is set, and requires a login if authentication is set. Empty turns the server off." },
     { "schema_registry.url", OPTIONAL_TEXT, .is_private = true, OF_CONTROLLER(schema_registry.url),
-      .help = "http:// or https:// URL of the schema registry with which the console decodes Avro, "
-              "Protobuf and JSON Schema records. The schema_registry options can be set only in "
-              "the configuration file." },
+      .help =
+          "http:// or https:// URL of an outside schema registry with which the console decodes Avro, "
+          "Protobuf and JSON Schema records. This option and the next two can be set only in "
+          "the configuration file." },
     { "schema_registry.credentials_file", OPTIONAL_TEXT, .is_private = true,
       OF_CONTROLLER(schema_registry.credentials_file),
       .help = "File with one line for the schema registry: USER:PASSWORD, or Bearer TOKEN. It is "

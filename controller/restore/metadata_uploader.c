@@ -9,9 +9,10 @@
 #include "common/security/backup_cipher.h"
 #include "controller/restore/history_check.h"
 #include "controller/restore/metadata_history.h"
-#include "controller/state/backup.h"
+#include "controller/state/backup_task.h"
 #include "controller/state/query.h"
 #include "controller/state/restore_state.h"
+#include "controller/state/schemas.h"
 
 enum {
     RETRY_MS = 30000,
@@ -67,35 +68,32 @@ static double lag_seconds(void *uploader)
 /* ---- uploading ---- */
 
 /* NULL after a failure. A key file that cannot be used never leads to a plaintext backup. */
-static struct buf *make_file(struct metadata_uploader *u, struct backup_facts *facts,
-                             struct err *err)
+static struct buf *encrypt_file(struct metadata_uploader *u, struct buf *file,
+                                struct backup_facts *facts, struct err *err)
 {
     const char *key_file = u->config->remote.backup_key_file;
-    struct buf *file = NULL, *encrypted = NULL;
+    struct buf *encrypted = NULL;
     struct backup_body body;
     if (backup_key_id(u->env, key_file, facts->key_id, err) != STATUS_OK) return NULL;
-    enum status s =
-        backup_make(store_of(u), u->config->data,
-                    key_file[0] != '\0' ? SNAPSHOT_WITH_SECRETS : SNAPSHOT_WITHOUT_SECRETS, &file);
-    if (s != STATUS_OK) {
-        err_set(err, "the database cannot be copied: %s", status_text(s));
-        return NULL;
-    }
-    s = backup_file_decode(buf_slice(file), &body, err);
+    enum status s = backup_file_decode(buf_slice(file), &body, err);
     ASSERT(s == STATUS_OK);
     facts->version = body.version;
     facts->created_ms = body.created_ms;
-    if (key_file[0] == '\0') return file;
+    if (key_file[0] == '\0') return buf_ref(file);
     (void)backup_encrypt(u->env, key_file, buf_slice(file), &encrypted, err);
-    buf_unref(file);
     return encrypted;
 }
 
-static void make_backup(struct metadata_uploader *u)
+static void send_backup(void *arg, enum status result, struct buf *plain)
 {
+    struct metadata_uploader *u = arg;
     uint64_t pause_ms = (uint64_t)u->config->remote.upload_every_ms;
     struct backup_facts facts;
-    struct buf *file = make_file(u, &facts, &u->make_error);
+    struct buf *file = NULL;
+    if (result == STATUS_OK)
+        file = encrypt_file(u, plain, &facts, &u->make_error);
+    else
+        err_set(&u->make_error, "the database cannot be copied: %s", status_text(result));
     u->due_ms = env_now_ms(u->env) + (file == NULL && pause_ms > RETRY_MS ? RETRY_MS : pause_ms);
     if (file == NULL) return;
     u->make_error.text[0] = '\0';
@@ -104,6 +102,22 @@ static void make_backup(struct metadata_uploader *u)
     u->is_sending = true;
     u->has_new_key = false;
     backup_object_set(&u->object, file);
+}
+
+static void make_backup(struct metadata_uploader *u)
+{
+    bool has_key = u->config->remote.backup_key_file[0] != '\0';
+    enum snapshot_secrets secrets = has_key ? SNAPSHOT_WITH_SECRETS : SNAPSHOT_WITHOUT_SECRETS;
+    struct store *store = store_of(u);
+    struct buf *file = NULL;
+    if (backup_task_is_running(store, BACKUP_FOR_BUCKET)) return;
+    if (backup_size_bytes(store) > BACKUP_INLINE_BYTES_MAX) {
+        backup_task_make(store, BACKUP_FOR_BUCKET, u->config->data, secrets, send_backup, u);
+        return;
+    }
+    enum status result = backup_make(store, u->config->data, secrets, &file);
+    send_backup(u, result, file);
+    buf_unref(file);
 }
 
 static void note_stored(struct metadata_uploader *u)
@@ -132,7 +146,8 @@ static void note_error(struct metadata_uploader *u)
 static bool is_needed(const struct metadata_uploader *u)
 {
     return store_feature_level(store_of(u)) >= FEATURE_LEVEL_3 &&
-           (u->made.version != 0 || query_topic_count(store_of(u)) > 0);
+           (u->made.version != 0 || query_topic_count(store_of(u)) > 0 ||
+            schemas_state(store_of(u)).versions > 0);
 }
 
 /* A backup is not replaced on its way to the bucket, or a slow store would never finish one. */
@@ -226,6 +241,7 @@ struct metadata_uploader *metadata_uploader_new(struct env *env, struct node *no
 
 void metadata_uploader_stop(struct metadata_uploader *u)
 {
+    backup_tasks_abandon(store_of(u), u);
     backup_object_close(&u->object);
     metadata_history_close(&u->history);
     history_check_close(&u->history_check);

@@ -16,11 +16,12 @@
 #include "common/security/backup_cipher.h"
 #include "common/storage/durable.h"
 #include "controller/plan/placement.h"
-#include "controller/state/backup.h"
+#include "controller/state/backup_task.h"
 #include "controller/state/group_configs.h"
 #include "controller/state/query_mirrors.h"
 #include "controller/state/remote_purges.h"
 #include "controller/state/restore_state.h"
+#include "controller/state/schemas.h"
 #include "proto/gen/access_tables.h"
 
 enum {
@@ -46,9 +47,25 @@ static struct restore_source *source_new(const struct restore_source_opts *opts)
     return s;
 }
 
+static void backup_path(const struct restore_source *s, char path[STORAGE_PATH_SIZE])
+{
+    path_join(path, s->opts.config->data,
+              s->opts.scratch_name != NULL ? s->opts.scratch_name : "lost-cluster.db");
+}
+
+static void close_backup(const struct restore_source *s, struct store *take_store)
+{
+    char path[STORAGE_PATH_SIZE];
+    backup_path(s, path);
+    store_close(take_store);
+    backup_remove(s->opts.env, path);
+}
+
 void restore_source_free(struct restore_source *s)
 {
     if (s == NULL) return;
+    if (s->opts.store != NULL) backup_tasks_abandon(s->opts.store, s);
+    if (s->schemas != NULL) close_backup(s, s->schemas);
     bucket_cancel(&s->request);
     restore_listing_close(&s->listing);
     history_listing_close(&s->history);
@@ -402,28 +419,14 @@ static void read_tables(struct restore_source *s, struct store *store)
     s->preview.mirrors = (int32_t)mirrors.n;
 }
 
-static enum status read_backup(struct restore_source *s, struct buf *object, struct err *err)
+/* Reading a full registry at once would stall the event loop. */
+static void keep_schemas(struct restore_source *s, struct store *store)
 {
-    struct buf *file = NULL;
-    struct backup_body body;
-    struct store *store = NULL;
-    char path[STORAGE_PATH_SIZE];
-    path_join(path, s->opts.config->data,
-              s->opts.scratch_name != NULL ? s->opts.scratch_name : "lost-cluster.db");
-    enum status status = backup_decrypt_object(s->opts.env, s->opts.config->remote.backup_key_file,
-                                               object, &file, err);
-    if (status == STATUS_OK) status = backup_file_decode(buf_slice(file), &body, err);
-    if (status == STATUS_OK) status = backup_load(s->opts.env, &body, path, &store, err);
-    if (status == STATUS_OK) {
-        s->preview.cluster_id = body.cluster_id;
-        s->preview.backup_ms = body.created_ms;
-        s->preview.lacks_secrets = body.lacks_secrets;
-        read_tables(s, store);
-    }
-    store_close(store);
-    backup_remove(s->opts.env, path);
-    buf_unref(file);
-    return status;
+    const struct schemas_state state = schemas_state(store);
+    uint64_t chance;
+    env_random(s->opts.env, &chance, sizeof chance);
+    s->next_schema_id = schemas_id_after_loss(state.next_id, chance);
+    if (state.revision != 0) s->schemas = store;
 }
 
 static void note_offsets_backup(struct restore_source *s, const char *number)
@@ -494,27 +497,72 @@ static void list_offsets(struct restore_source *s, const char *start_after)
                                        .start_after = start_after });
 }
 
-static void on_downloaded(struct bucket_request *request, const struct bucket_result *result)
+static void after_reading(struct restore_source *s, enum status status, const struct err *err)
 {
-    struct restore_source *s = CONTAINER_OF(request, struct restore_source, request);
     char location[CONFIG_REMOTE_LOCATION_SIZE];
-    struct err err;
-    bool is_missing = result->outcome == BUCKET_NOT_FOUND;
-    err_set(&err, "%s", is_missing ? BACKUP_IS_MISSING : result->message);
-    enum status status =
-        result->outcome == BUCKET_OK ? read_backup(s, result->body, &err) : STATUS_IO;
     if (status == STATUS_OK && s->consumer_offsets == NULL) {
         list_offsets(s, NULL);
     } else if (status == STATUS_OK) {
         s->offsets_backups = s->consumer_offsets->row.partitions;
         begin_checking_offsets(s);
-    } else if ((is_missing || status == STATUS_CORRUPT) && ++s->reads < READS_MAX) {
+    } else if ((status == STATUS_NOT_FOUND || status == STATUS_CORRUPT) && ++s->reads < READS_MAX) {
         download(s);
     } else {
         config_remote_location(&s->opts.config->remote, location);
-        err_set(&s->detail, "%s/%s: %s", location, s->backup_key, err.text);
+        err_set(&s->detail, "%s/%s: %s", location, s->backup_key, err->text);
         s->state = SOURCE_FAILED;
     }
+}
+
+static void on_loaded(void *arg, enum status status, struct store *take_backup,
+                      const struct err *err)
+{
+    struct restore_source *s = arg;
+    if (status == STATUS_OK) {
+        read_tables(s, take_backup);
+        keep_schemas(s, take_backup);
+    }
+    if (s->schemas == NULL) close_backup(s, take_backup);
+    after_reading(s, status, err);
+}
+
+static void load_backup(struct restore_source *s, struct buf *file, const struct backup_body *body)
+{
+    struct store *backup = NULL;
+    struct err err = { "" };
+    char path[STORAGE_PATH_SIZE];
+    backup_path(s, path);
+    s->preview.cluster_id = body->cluster_id;
+    s->preview.backup_ms = body->created_ms;
+    s->preview.lacks_secrets = body->lacks_secrets;
+    if (s->opts.store != NULL && backup_task_is_running(s->opts.store, BACKUP_LOADING)) {
+        after_reading(s, STATUS_BUSY,
+                      &(struct err){ "an earlier reading has not ended yet; try again" });
+    } else if (s->opts.store != NULL && body->database.n > BACKUP_INLINE_BYTES_MAX) {
+        backup_task_load(s->opts.store, file, body, path, on_loaded, s);
+    } else {
+        enum status status = backup_load(s->opts.env, body, path, &backup, &err);
+        on_loaded(s, status, backup, &err);
+    }
+}
+
+static void on_downloaded(struct bucket_request *request, const struct bucket_result *result)
+{
+    struct restore_source *s = CONTAINER_OF(request, struct restore_source, request);
+    struct buf *file = NULL;
+    struct backup_body body;
+    struct err err;
+    enum status status = result->outcome == BUCKET_NOT_FOUND ? STATUS_NOT_FOUND : STATUS_IO;
+    err_set(&err, "%s", status == STATUS_NOT_FOUND ? BACKUP_IS_MISSING : result->message);
+    if (result->outcome == BUCKET_OK)
+        status = backup_decrypt_object(s->opts.env, s->opts.config->remote.backup_key_file,
+                                       result->body, &file, &err);
+    if (status == STATUS_OK) status = backup_file_decode(buf_slice(file), &body, &err);
+    if (status == STATUS_OK)
+        load_backup(s, file, &body);
+    else
+        after_reading(s, status, &err);
+    buf_unref(file);
 }
 
 static void download(struct restore_source *s)

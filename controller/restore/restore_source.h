@@ -27,6 +27,7 @@ enum source_state { SOURCE_READING, SOURCE_READY, SOURCE_FAILED };
 
 struct restore_source_opts {
     struct env *env;
+    struct store *store; /* this cluster's; if it is NULL, loading the backup may block */
     struct bucket *bucket;
     const struct config_controller *config;
     int64_t default_retention_ms; /* of this cluster's brokers; negative if they have no limit */
@@ -54,6 +55,8 @@ struct restore_source {
     struct cluster_image_group_array group_configs;
     struct access *access;
     uint64_t next_producer_id;
+    struct store *schemas;  /* the backup, which stays open; NULL if its registry was never used */
+    int64_t next_schema_id; /* above those that the cluster may have used after the backup */
     ARRAY_OF(struct uuid) deleted_topics; /* whose objects may still be in the bucket */
     /* Deleted after the backup that the operator has chosen, or the source of an unfinished copy. */
     ARRAY_OF(struct uuid) revived_topics;

@@ -10,7 +10,9 @@
 #include "controller/controller.h"
 #include "controller/recovery/refounder.h"
 #include "controller/recovery/restorer.h"
+#include "controller/registry/schema_registry.h"
 #include "tests/sim/cluster/sim_bucket.h"
+#include "tests/sim/cluster/sim_schema_checker.h"
 
 enum { CONFIG_TEXT = 2048 };
 /* More than FLOTILLA_NODES, which sizes the workloads and checkers of the randomized runs. */
@@ -261,6 +263,8 @@ static void program_open(void *arg)
             controller_open(env, config_controller(n->config), &run->controller, &run->err);
     else
         run->opened = broker_open(env, config_broker(n->config), &run->broker, &run->err);
+    if (is_controller(n->number) && run->opened == STATUS_OK)
+        schema_registry_set_checker(run->controller->registry, &sim_schema_checker);
 }
 
 static bool start(struct node_of_flotilla *n)
