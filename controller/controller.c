@@ -292,6 +292,7 @@ static void open_parts(struct controller *c)
         .env = c->env,
         .node = &c->node,
         .metadata = c->metadata,
+        .registry = c->registry,
         .place = mirror_place_topics,
         .on_created = mirror_on_created,
         .on_reported = on_mirrors_reported,

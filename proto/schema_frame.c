@@ -17,7 +17,7 @@ enum schema_frame_result schema_frame_parse(const struct record *record, enum re
 {
     struct slice bytes = part == RECORD_KEY ? record->key : record->value;
     struct slice header =
-        schema_frame_header(record, part == RECORD_KEY ? "__key_schema_id" : "__value_schema_id");
+        schema_frame_header(record, part == RECORD_KEY ? SCHEMA_KEY_HEADER : SCHEMA_VALUE_HEADER);
     *out = (struct schema_frame){ .is_in_header = !slice_is_null(header), .payload = bytes };
     struct reader r = reader_of(out->is_in_header ? header : bytes);
     uint8_t magic = read_uint8(&r);

@@ -156,7 +156,8 @@ static void describe_topic(struct describe *d)
         const struct topic_option *o = topic_option(i);
         struct shown shown = { .name = o->name, .help = o->help, .type = o->type };
         find_origins(d, t, o, &shown);
-        show(d, &shown);
+        bool is_wanted = shown.origins[0].source == SOURCE_TOPIC || d->resource->keys.n > 0;
+        if (is_wanted || !topic_option_is_validation(o)) show(d, &shown);
     }
 }
 

@@ -3,6 +3,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 
+#include "controller/state/mirrored_registry.h"
 #include "controller/state/restore_state.h"
 
 enum { MESSAGE_SIZE = 4096 };
@@ -132,6 +133,7 @@ bool rest_need_version(struct rest_call *c, enum version_filter filter)
 
 bool rest_may_change(struct rest_call *c)
 {
+    struct err why;
     if (c->op->authority != REST_AS_LEADER)
         rest_fail(
             c, REST_NO_LEADER,
@@ -140,6 +142,8 @@ bool rest_may_change(struct rest_call *c)
         rest_fail(
             c, REST_UNAVAILABLE,
             "Schemas cannot change while the cluster is restored from its bucket. Try again.");
+    else if (mirrored_registry_source(c->store, &why) != 0)
+        rest_fail(c, REST_NOT_PERMITTED, "%s", why.text);
     return c->status == 0;
 }
 

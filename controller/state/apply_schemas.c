@@ -6,8 +6,10 @@
 #include <stdlib.h>
 
 #include "common/base/array.h"
+#include "controller/state/mirrored_registry.h"
 #include "controller/state/restore_state.h"
 #include "controller/state/schemas.h"
+#include "controller/state/validated_topics.h"
 
 enum { QUOTED_BYTES_MAX = 100 };
 
@@ -176,6 +178,7 @@ static void put_version(struct change *c, const struct stored_version *v)
         subject.highest_version = v->version;
         put_subject(c->s, &subject);
         write_version(c->s, v);
+        validated_topic_touch(c->a, v->subject);
         c->state.versions += !exists;
     }
 }
@@ -191,6 +194,7 @@ static void erase_version(struct change *c, const struct stored_version *v)
 static void delete_versions(struct change *c, const struct version_deletion *d)
 {
     struct stored_version v;
+    validated_topic_touch(c->a, d->subject);
     int32_t highest = d->version == 0 ? INT32_MAX : d->version;
     while (schemas_version_at_most(c->s, d->subject, highest, VERSIONS_ALL, &v) &&
            v.version >= d->version) {
@@ -264,6 +268,12 @@ static bool admits(struct applying *a, const struct metadata_command_change_sche
              x->checked_revision != schemas_state(a->s).revision)
         reject(a, STATUS_FENCED, KAFKA_POLICY_VIOLATION,
                "The schema registry has changed since the request was checked.");
+    else if (x->origin == SCHEMA_CHANGE_ORIGIN_CLIENT && mirrored_registry_source(a->s, &err) != 0)
+        reject(a, STATUS_FENCED, KAFKA_POLICY_VIOLATION, "%s", err.text);
+    else if (x->mirror_source_version != 0 &&
+             x->mirror_source_version != mirrored_registry_source(a->s, &err))
+        reject(a, STATUS_FENCED, KAFKA_POLICY_VIOLATION,
+               "The mirror no longer copies that registry.");
     return !is_rejected(a);
 }
 

@@ -15,7 +15,7 @@
 
 struct bench {
     const char *bootstrap, *topic_name, *what, *certs;
-    int64_t partitions, replication, bytes, seconds, warm_up_s, records, linger_ms;
+    int64_t partitions, replication, bytes, seconds, warm_up_s, records, schema_id, linger_ms;
 
     rd_kafka_t *client;
     rd_kafka_topic_t *topic;
@@ -147,6 +147,9 @@ static void producer_open(struct bench *b, int64_t linger_ms, int64_t requests)
     client_open(b, RD_KAFKA_PRODUCER, conf);
     b->value = allocate_zeroed((size_t)b->bytes, 1);
     for (int64_t i = 0; i < b->bytes; i++) b->value[i] = (char)('a' + i % 26);
+    /* Confluent's wire format: a zero byte and the id. */
+    for (int64_t i = 0; b->schema_id > 0 && i < 5 && i < b->bytes; i++)
+        b->value[i] = (char)(b->schema_id >> (32 - 8 * i));
 }
 
 static void producer_close(struct bench *b)
@@ -278,6 +281,7 @@ int main(int argc, char **argv)
         { "partitions", .number = &b.partitions, .meaning = "of the topic" },
         { "replication", .number = &b.replication, .meaning = "create" },
         { "bytes", .number = &b.bytes, .meaning = "of a value" },
+        { "schema-id", .number = &b.schema_id, .meaning = "that each value begins with; 0: none" },
         { "seconds", .number = &b.seconds, .meaning = "at most so long" },
         { "warm-up", .number = &b.warm_up_s, .meaning = "write: seconds before it counts" },
         { "records", .number = &b.records, .meaning = "fill, ask, read: at most so many" },

@@ -22,6 +22,7 @@ from suite import (
     tiering,
     traffic,
     transactions,
+    validation,
 )
 from suite.workload import Workload
 
@@ -42,6 +43,6 @@ OTHERS: tuple[type[Workload], ...] = (
     search.Search, *tiering.ALL, overload.Starved, regression.Regression,
     outages.Startup, partitions.Lifecycle, quotas.Quotas, console.Console, *dimensions.ALL,
     groups.FirstGroup, groups.GroupFailover, groups.Heartbeats, groups.Commits, groups.Offsets,
-    simulated.LargeCluster, simulated.StandIns, schema_registry.SchemaRegistry,
+    simulated.LargeCluster, simulated.StandIns, schema_registry.SchemaRegistry, validation.Validation,
 )
 WORKLOADS = {kind.name: kind for kind in (*OTHERS, *COMPARED)}

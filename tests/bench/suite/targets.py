@@ -63,6 +63,9 @@ CPU_US, LOOP_CPU_US = "cpu_s_per_million", "loop_cpu_s_per_million"
 RELEASE_TITLE = TITLES[RELEASE].lower()
 
 TARGETS = (
+    *(Target(f"Schema validation of {size:,} B records: 1.1 times the CPU without it, µs", "validation",
+             f"validated_{size}_{CPU_US}", 1.1, ("validation", FLOTILLA, f"plain_{size}_{CPU_US}"))
+      for size in (1024, 100)),
     Target("A schema by its id, among 100,000 versions, ms", "schema-registry", "many_lookup_ms", 1),
     Target("Registering among 100,000 versions: within 10 % of that among 1,000, ms", "schema-registry",
            "many_register_ms", 1.1, ("schema-registry", FLOTILLA, "few_register_ms")),

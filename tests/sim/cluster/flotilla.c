@@ -8,9 +8,11 @@
 #include "common/base/assert.h"
 #include "common/raft/replica_private.h"
 #include "controller/controller.h"
+#include "controller/mirror/mirroring.h"
 #include "controller/recovery/refounder.h"
 #include "controller/recovery/restorer.h"
 #include "controller/registry/schema_registry.h"
+#include "tests/sim/cluster/scripted_registry.h"
 #include "tests/sim/cluster/sim_bucket.h"
 #include "tests/sim/cluster/sim_schema_checker.h"
 
@@ -263,8 +265,10 @@ static void program_open(void *arg)
             controller_open(env, config_controller(n->config), &run->controller, &run->err);
     else
         run->opened = broker_open(env, config_broker(n->config), &run->broker, &run->err);
-    if (is_controller(n->number) && run->opened == STATUS_OK)
+    if (is_controller(n->number) && run->opened == STATUS_OK) {
         schema_registry_set_checker(run->controller->registry, &sim_schema_checker);
+        mirroring_set_transport(run->controller->mirroring, &scripted_registry_transport);
+    }
 }
 
 static bool start(struct node_of_flotilla *n)
