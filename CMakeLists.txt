@@ -101,6 +101,7 @@ pkg_check_modules(CODECS REQUIRED IMPORTED_TARGET liblz4 libzstd snappy zlib)
 # Not through pkg-config, which needs seconds for each query where RE2 depends on Abseil.
 find_library(RE2_LIBRARY re2 REQUIRED)
 pkg_check_modules(PROTOBUF REQUIRED IMPORTED_TARGET protobuf) # only for flotilla-schema-helper
+pkg_check_modules(PCRE2 REQUIRED IMPORTED_TARGET libpcre2-8) # likewise
 pkg_check_modules(CRYPTO REQUIRED IMPORTED_TARGET libcrypto>=3.0)
 pkg_check_modules(SSL REQUIRED IMPORTED_TARGET libssl>=3.0)
 pkg_check_modules(CJOSE REQUIRED IMPORTED_TARGET cjose)
@@ -245,7 +246,7 @@ flotilla_library(controller_recovery   DIR controller/recovery   LIBS controller
 flotilla_library(controller_api        DIR controller/api        LIBS controller_context)
 flotilla_library(controller            DIR controller            LIBS controller_api controller_recovery)
 flotilla_library(decode                DIR controller/decode     LIBS proto config env curl_loader PkgConfig::JANSSON)
-flotilla_library(decode_helper         DIR controller/decode/helper LIBS decode protobuf_shim regex PkgConfig::CRYPTO)
+flotilla_library(decode_helper         DIR controller/decode/helper LIBS protobuf_shim decode regex PkgConfig::CRYPTO PkgConfig::PCRE2)
 
 flotilla_library(cli_format      DIR controller/cli/format               LIBS storage rpc tls config PkgConfig::JANSSON PkgConfig::SMARTCOLS)
 flotilla_library(cli_arguments   DIR controller/cli/arguments            LIBS cli_format)

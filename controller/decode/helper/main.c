@@ -117,8 +117,11 @@ static bool handle(struct helper *h, enum helper_request request, struct loaded_
 {
     switch (request) {
     case HELPER_LOAD_AVRO:
+    case HELPER_LOAD_JSON:
     case HELPER_LOAD_PROTOBUF: return loaded_schema_parse(schema, request, body, err);
     case HELPER_DECODE: return decode(h, schema, body, err);
+    case HELPER_ENCODE: return loaded_schema_encode(schema, body, &h->text, err);
+    case HELPER_SELECT_UNFRAMED: return loaded_schema_select_unframed(schema, body, err);
     case HELPER_DESCRIBE:
     case HELPER_COMPARE: return registry_request_serve(request, body, &h->text, err);
     default: _exit(HELPER_EXIT_USAGE);

@@ -109,12 +109,29 @@ void separate_field_names(pb::DescriptorProto *type)
     }
 }
 
+// No other option changes how a field is read or written, and newer versions allow more values. A
+// type that has only a name yet may be a message, which must not be packed.
+void keep_only_packing(pb::FieldDescriptorProto *field)
+{
+    pb::FieldOptions options = field->options();
+    for (const pb::UninterpretedOption &option : field->options().uninterpreted_option())
+        if (option.name_size() == 1 && option.name(0).name_part() == "packed")
+            options.set_packed(option.identifier_value() == "true");
+    const bool is_packable = field->label() == field->LABEL_REPEATED && field->has_type() &&
+        pb::FieldDescriptor::IsTypePackable(static_cast<pb::FieldDescriptor::Type>(field->type()));
+    field->clear_options();
+    if (options.has_packed() && (is_packable || !options.packed()))
+        field->mutable_options()->set_packed(options.packed());
+}
+
 void prepare(protobuf_shim *s, const std::string &prefix, pb::DescriptorProto *type)
 {
+    for (pb::FieldDescriptorProto &field : *type->mutable_field()) {
+        if (field.has_json_name())
+            s->json_names[prefix + type->name() + " " + field.json_name()] = field.number();
+        if (!s->keeps_options) keep_only_packing(&field);
+    }
     separate_field_names(type);
-    // No option of a field changes how it is read, and newer versions allow more values.
-    for (pb::FieldDescriptorProto &field : *type->mutable_field())
-        if (!s->keeps_options) field.clear_options();
     if (is_declared_entry(*type)) s->declared_entries.insert(prefix + type->name());
     for (pb::DescriptorProto &inner : *type->mutable_nested_type())
         prepare(s, prefix + type->name() + ".", &inner);
@@ -158,8 +175,7 @@ enum class counted_entries { declared, all, none };
 bool is_counted(const protobuf_shim *s, const pb::Descriptor *type, counted_entries counted)
 {
     if (!type->options().map_entry() || counted == counted_entries::all) return true;
-    return counted == counted_entries::declared &&
-           (s->is_descriptor || s->declared_entries.count(type->full_name()) > 0);
+    return counted == counted_entries::declared && s->declares(type);
 }
 
 const pb::Descriptor *find_type(const protobuf_shim *s, const int32_t *indexes, size_t indexes_n,
@@ -239,6 +255,13 @@ bool protobuf_shim_decode(protobuf_shim *s, const int32_t *indexes, size_t index
     }
     s->text = best.problem.empty() ? std::move(best.text) : best.problem;
     return best.problem.empty();
+}
+
+bool protobuf_shim_decode_selected(protobuf_shim *s, const void *payload, size_t n)
+{
+    protobuf_json json = decode_as(s, s->type, payload, n);
+    s->text = json.problem.empty() ? std::move(json.text) : json.problem;
+    return json.problem.empty();
 }
 
 const char *protobuf_shim_type(const protobuf_shim *s)

@@ -6,6 +6,7 @@
 #include <google/protobuf/dynamic_message.h>
 #include <google/protobuf/io/tokenizer.h>
 
+#include <map>
 #include <set>
 
 #include "controller/decode/helper/protobuf_shim.h"
@@ -24,6 +25,15 @@ struct protobuf_shim final : pb::io::ErrorCollector, pb::DescriptorPool::ErrorCo
     std::string text;
     bool keeps_options = false;
     pb::FileDescriptorProto written; // with keeps_options, the last file before it was prepared
+    // The number of each field that has a json_name, by its message's full name, a space and that name.
+    std::map<std::string, int> json_names;
+
+    // Whether a nested type counts towards a message index.
+    bool declares(const pb::Descriptor *nested) const
+    {
+        return !nested->options().map_entry() || is_descriptor ||
+               declared_entries.count(nested->full_name()) > 0;
+    }
 
     // Keeps the first reason.
     bool fail(const std::string &reason)

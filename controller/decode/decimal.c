@@ -1,4 +1,4 @@
-#include "controller/cli/commands/records/decimal.h"
+#include "controller/decode/decimal.h"
 
 #include <ctype.h>
 
@@ -59,4 +59,45 @@ int decimal_compare(const struct decimal *a, const struct decimal *b)
         if (left != right) return left < right ? -a->sign : a->sign;
     }
     return 0;
+}
+
+int64_t decimal_places(const struct decimal *d)
+{
+    size_t n = d->digits.n;
+    if (d->sign == 0) return 0;
+    while (d->digits.at[n - 1] == '0' || d->digits.at[n - 1] == '.') n--;
+    return (int64_t)n - (memchr(d->digits.at, '.', n) != NULL) - d->exponent;
+}
+
+unsigned decimal_next_digit(const struct decimal *d, size_t *position)
+{
+    return (unsigned)(next_digit(d->digits, position) - '0');
+}
+
+bool decimal_magnitude(const struct decimal *d, uint64_t *out)
+{
+    size_t position = 0;
+    *out = 0;
+    for (int64_t i = 0; d->sign != 0 && i < d->exponent; i++)
+        if (__builtin_mul_overflow(*out, 10, out) ||
+            __builtin_add_overflow(*out, decimal_next_digit(d, &position), out))
+            return false;
+    return decimal_places(d) <= 0;
+}
+
+/* Both numbers are shifted until the divisor is whole. It has fewer than 64 factors of 2 or 5, so
+ * further zeros at the end of the dividend change nothing. */
+bool decimal_is_multiple(const struct decimal *d, const struct decimal *divisor)
+{
+    struct decimal whole = *divisor;
+    int64_t places = decimal_places(d), zeros = decimal_places(divisor) - places;
+    uint64_t modulus;
+    size_t position = 0;
+    __uint128_t rest = 0;
+    whole.exponent += decimal_places(divisor);
+    if (!decimal_magnitude(&whole, &modulus) || modulus == 0) return false;
+    if (d->sign == 0 || zeros < 0) return d->sign == 0;
+    for (int64_t n = d->exponent + places + (zeros < 64 ? zeros : 64); n > 0; n--)
+        rest = (rest * 10 + decimal_next_digit(d, &position)) % modulus;
+    return rest == 0;
 }
