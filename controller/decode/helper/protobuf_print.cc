@@ -46,8 +46,10 @@ void restore_names(const Message &written, const string &scope, Message *built)
         const Field &from = written.field(i);
         Field *field = built->mutable_field(i);
         field->set_name(from.name());
-        field->set_json_name(from.json_name().empty() ? default_json_name(from.name()) : from.json_name());
-        if (type_names.count(field->type_name()) > 0) field->set_type_name(type_names[field->type_name()]);
+        field->set_json_name(from.json_name().empty() ? default_json_name(from.name())
+                                                      : from.json_name());
+        if (type_names.count(field->type_name()) > 0)
+            field->set_type_name(type_names[field->type_name()]);
     }
 }
 
@@ -73,9 +75,12 @@ string text_of(const pb::UninterpretedOption &option)
 
 string text_of(const pb::Message &options, const pb::FieldDescriptor *field, int index)
 {
-    if (field->number() == pb::FileOptions::kUninterpretedOptionFieldNumber && !field->is_extension()) {
+    if (field->number() == pb::FileOptions::kUninterpretedOptionFieldNumber &&
+        !field->is_extension()) {
         pb::UninterpretedOption option;
-        option.ParsePartialFromString(options.GetReflection()->GetRepeatedMessage(options, field, index).SerializePartialAsString());
+        option.ParsePartialFromString(options.GetReflection()
+                                          ->GetRepeatedMessage(options, field, index)
+                                          .SerializePartialAsString());
         return text_of(option);
     }
     pb::TextFormat::Printer printer;
@@ -93,14 +98,17 @@ strings options_of(protobuf_shim *s, const pb::Message &built)
     strings result;
     if (built.ByteSizeLong() == 0) return result;
     const pb::Descriptor *type = s->pool.FindMessageTypeByName(built.GetTypeName());
-    bool is_builtin = type != nullptr && type->file()->name() == built.GetDescriptor()->file()->name();
-    std::unique_ptr<pb::Message> options(is_builtin ? s->factory.GetPrototype(type)->New() : built.New());
+    bool is_builtin =
+        type != nullptr && type->file()->name() == built.GetDescriptor()->file()->name();
+    std::unique_ptr<pb::Message> options(is_builtin ? s->factory.GetPrototype(type)->New()
+                                                    : built.New());
     options->ParsePartialFromString(built.SerializePartialAsString());
     std::vector<const pb::FieldDescriptor *> fields;
     options->GetReflection()->ListFields(*options, &fields);
     for (const pb::FieldDescriptor *field : fields) {
         if (!field->is_repeated()) result.push_back(text_of(*options, field, -1));
-        for (int i = 0; field->is_repeated() && i < options->GetReflection()->FieldSize(*options, field); i++)
+        for (int i = 0;
+             field->is_repeated() && i < options->GetReflection()->FieldSize(*options, field); i++)
             result.push_back(text_of(*options, field, i));
     }
     return result;
@@ -118,7 +126,9 @@ string range(int first, int last)
 
 string type_of(const Field &field)
 {
-    return field.has_type_name() ? field.type_name() : pb::FieldDescriptor::TypeName(pb::FieldDescriptor::Type(field.type()));
+    return field.has_type_name()
+               ? field.type_name()
+               : pb::FieldDescriptor::TypeName(pb::FieldDescriptor::Type(field.type()));
 }
 
 // ---- declarations ----
@@ -129,7 +139,8 @@ struct scope {
     std::map<string, const Message *> unprinted;
     bool spells_entries = false;
 
-    scope(string name_prefix, const pb::RepeatedPtrField<Message> &messages) : prefix(std::move(name_prefix))
+    scope(string name_prefix, const pb::RepeatedPtrField<Message> &messages)
+        : prefix(std::move(name_prefix))
     {
         for (const Message &message : messages) unprinted[prefix + message.name()] = &message;
     }
@@ -139,7 +150,8 @@ struct scope {
         auto found = unprinted.find(field.type_name());
         if (found == unprinted.end()) return nullptr;
         const Message *type = found->second;
-        if (field.type() != Field::TYPE_GROUP && (spells_entries || !type->options().map_entry())) return nullptr;
+        if (field.type() != Field::TYPE_GROUP && (spells_entries || !type->options().map_entry()))
+            return nullptr;
         unprinted.erase(found);
         return type;
     }
@@ -179,12 +191,15 @@ struct file_printer {
     }
 
     // The first `fixed` elements keep their places.
-    template <class T> std::vector<const T *> ordered(const pb::RepeatedPtrField<T> &list, int fixed = 0) const
+    template <class T>
+    std::vector<const T *> ordered(const pb::RepeatedPtrField<T> &list, int fixed = 0) const
     {
         std::multimap<int64_t, const T *> by_number;
         std::vector<const T *> result;
         for (int i = 0; i < list.size(); i++)
-            by_number.emplace(form == PROTOBUF_NORMALIZED && i >= fixed ? list[i].number() : INT64_MIN, &list[i]);
+            by_number.emplace(form == PROTOBUF_NORMALIZED && i >= fixed ? list[i].number()
+                                                                        : INT64_MIN,
+                              &list[i]);
         for (const auto &entry : by_number) result.push_back(entry.second);
         return result;
     }
@@ -199,8 +214,10 @@ struct file_printer {
         strings options = options_of(shim, field.options());
         const pb::UnknownFieldSet &unknown = field.options().unknown_fields();
         for (int i = 0; i < unknown.field_count(); i++)
-            if (unknown.field(i).number() == debug_redact_number && unknown.field(i).type() == pb::UnknownField::TYPE_VARINT)
-                options.push_back(string("debug_redact = ") + (unknown.field(i).varint() != 0 ? "true" : "false"));
+            if (unknown.field(i).number() == debug_redact_number &&
+                unknown.field(i).type() == pb::UnknownField::TYPE_VARINT)
+                options.push_back(string("debug_redact = ") +
+                                  (unknown.field(i).varint() != 0 ? "true" : "false"));
         string value = field.default_value(); // that of bytes is escaped already
         if (field.type() == Field::TYPE_STRING) value = literal(value);
         if (field.type() == Field::TYPE_BYTES) value = '"' + value + '"';
@@ -214,7 +231,8 @@ struct file_printer {
     {
         if (field.label() == Field::LABEL_REPEATED) return "repeated ";
         if (field.label() == Field::LABEL_REQUIRED) return "required ";
-        return field.proto3_optional() || !(is_proto3 || field.has_oneof_index()) ? "optional " : "";
+        return field.proto3_optional() || !(is_proto3 || field.has_oneof_index()) ? "optional "
+                                                                                  : "";
     }
 
     void print_field(const Field &field, scope *in)
@@ -226,7 +244,8 @@ struct file_printer {
         else if (field.type() == Field::TYPE_GROUP)
             print_message(label_of(field) + "group " + own->name() + tail, *own, in->prefix);
         else
-            line("map<" + type_of(own->field(0)) + ", " + type_of(own->field(1)) + "> " + field.name() + tail + ";");
+            line("map<" + type_of(own->field(0)) + ", " + type_of(own->field(1)) + "> " +
+                 field.name() + tail + ";");
     }
 
     // Oneofs follow the other fields, as in the text that Confluent's Java client sends.
@@ -255,15 +274,19 @@ struct file_printer {
         strings reserved;
         open("enum " + type.name());
         print_options(type.options());
-        for (const auto &r : type.reserved_range()) reserved.push_back("reserved " + range(r.start(), r.end()));
-        for (const string &name : type.reserved_name()) reserved.push_back("reserved " + literal(name));
+        for (const auto &r : type.reserved_range())
+            reserved.push_back("reserved " + range(r.start(), r.end()));
+        for (const string &name : type.reserved_name())
+            reserved.push_back("reserved " + literal(name));
         statements(reserved);
         for (const auto *value : ordered(type.value(), 1)) // the first value is the default
-            line(value->name() + " = " + to_string(value->number()) + bracketed(options_of(shim, value->options())) + ";");
+            line(value->name() + " = " + to_string(value->number()) +
+                 bracketed(options_of(shim, value->options())) + ";");
         close();
     }
 
-    template <class Parent> void print_types(const Parent &parent, const pb::RepeatedPtrField<Message> &messages, scope *in)
+    template <class Parent>
+    void print_types(const Parent &parent, const pb::RepeatedPtrField<Message> &messages, scope *in)
     {
         for (const Field *field : ordered(parent.extension())) {
             open("extend " + field->extendee());
@@ -271,7 +294,8 @@ struct file_printer {
             close();
         }
         for (const Message &message : messages)
-            if (in->unprinted.count(in->prefix + message.name()) > 0) print_message("message " + message.name(), message, in->prefix);
+            if (in->unprinted.count(in->prefix + message.name()) > 0)
+                print_message("message " + message.name(), message, in->prefix);
         for (const auto &type : parent.enum_type()) print_enum(type);
     }
 
@@ -281,12 +305,16 @@ struct file_printer {
         scope in(prefix + message.name() + ".", nested);
         strings ranges;
         for (int i = 1; form == PROTOBUF_INDEXED && i < nested.size(); i++)
-            in.spells_entries |= nested[i - 1].options().map_entry() && !nested[i].options().map_entry();
+            in.spells_entries |=
+                nested[i - 1].options().map_entry() && !nested[i].options().map_entry();
         open(head);
         print_options(message.options());
-        for (const auto &r : message.reserved_range()) ranges.push_back("reserved " + range(r.start(), std::max(r.end(), 1) - 1));
-        for (const string &name : message.reserved_name()) ranges.push_back("reserved " + literal(name));
-        for (const auto &r : message.extension_range()) ranges.push_back("extensions " + range(r.start(), r.end() - 1));
+        for (const auto &r : message.reserved_range())
+            ranges.push_back("reserved " + range(r.start(), std::max(r.end(), 1) - 1));
+        for (const string &name : message.reserved_name())
+            ranges.push_back("reserved " + literal(name));
+        for (const auto &r : message.extension_range())
+            ranges.push_back("extensions " + range(r.start(), r.end() - 1));
         statements(ranges);
         print_fields(message, &in);
         print_types(message, nested, &in);
@@ -298,8 +326,10 @@ struct file_printer {
         open("service " + service.name());
         print_options(service.options());
         for (const auto &method : service.method()) {
-            open("rpc " + method.name() + (method.client_streaming() ? "(stream " : "(") + method.input_type() +
-                 (method.server_streaming() ? ") returns (stream " : ") returns (") + method.output_type() + ")");
+            open("rpc " + method.name() + (method.client_streaming() ? "(stream " : "(") +
+                 method.input_type() +
+                 (method.server_streaming() ? ") returns (stream " : ") returns (") +
+                 method.output_type() + ")");
             print_options(method.options());
             close();
         }
@@ -313,7 +343,8 @@ struct file_printer {
         line(is_proto3 ? "syntax = \"proto3\";" : "syntax = \"proto2\";");
         if (!file.package().empty()) line("package " + file.package() + ";");
         for (const string &name : file.dependency()) imports.push_back("import " + literal(name));
-        for (int i : file.public_dependency()) imports[i] = "import public " + literal(file.dependency(i));
+        for (int i : file.public_dependency())
+            imports[i] = "import public " + literal(file.dependency(i));
         statements(imports);
         print_options(file.options());
         print_types(file, file.message_type(), &in);

@@ -242,6 +242,8 @@ TEST(avro_changes_follow_schema_resolution)
         { RECORD(""), FIELD("'int'"), "READER_FIELD_MISSING_DEFAULT_VALUE at R.a:" },
         { RECORD(""), FIELD("'int','default':null"), "READER_FIELD_MISSING_DEFAULT_VALUE at R.a:" },
         { FIELD("'int'"), RECORD("{'name':'b','type':'int','aliases':['a']}"), "" },
+        { RECORD("{'name':'a','type':'int'},{'name':'b','type':'int'}"),
+          FIELD("'int','aliases':['b']"), "AMBIGUOUS_ALIAS at R.a:" },
         { FIELD("['null','R']"), FIELD("['R']"), "MISSING_UNION_BRANCH at R.a:" },
         { RECORD(""), "{'type':'record','name':'S','fields':[]}", "NAME_MISMATCH at S:" },
         { "{'type':'enum','name':'E','symbols':['A','B']}",
