@@ -266,7 +266,8 @@ flotilla_library(cli_group       DIR controller/cli/commands/group       LIBS cl
 flotilla_library(cli_queues      DIR controller/cli/commands/queues      LIBS cli_group cli_records)
 flotilla_library(cli_mirror      DIR controller/cli/commands/mirror      LIBS cli_group cli_records cli_security)
 flotilla_library(cli_remote      DIR controller/cli/commands/remote      LIBS cli_client)
-flotilla_library(cli             DIR controller/cli                      LIBS cli_cluster cli_local cli_mirror cli_queues cli_remote cli_security cli_transaction)
+flotilla_library(cli_schema      DIR controller/cli/commands/schema      LIBS cli_client)
+flotilla_library(cli             DIR controller/cli                      LIBS cli_cluster cli_local cli_mirror cli_queues cli_remote cli_schema cli_security cli_transaction)
 
 set(install_script controller/cli/commands/cluster/install.sh)
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${install_script})
