@@ -254,7 +254,7 @@ static void show_options(struct describe *d)
     for (size_t i = 0; i < config_options_count; i++) {
         const struct config_option *o = &config_options[i];
         if (config_option_is_of(o, CONFIG_BROKER) && config_is_kafka_name(o->key) &&
-            !is_topic_default(o->key))
+            !o->is_private && !is_topic_default(o->key))
             show_option(d, o);
     }
 }

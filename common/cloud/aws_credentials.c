@@ -2,7 +2,7 @@
 
 #include <strings.h>
 
-enum { REDACTED_MIN = 8 }; /* so many first characters of a credential count as the credential */
+#include "common/cloud/redact.h"
 
 static bool is_blank(uint8_t c)
 {
@@ -95,32 +95,9 @@ bool aws_credentials_parse(struct slice text, struct aws_credentials *out, struc
     return false;
 }
 
-/* A text may have been cut in the middle of a credential. */
-static size_t credential_length(const struct aws_credentials *c, const char *text)
-{
-    const char *all[] = { c->access_key_id, c->secret_access_key, c->session_token };
-    size_t longest = 0;
-    for (size_t i = 0; i < sizeof all / sizeof *all; i++) {
-        size_t n = 0;
-        while (all[i][n] != '\0' && all[i][n] == text[n]) n++;
-        if ((all[i][n] == '\0' || n >= REDACTED_MIN) && n > longest) longest = n;
-    }
-    return longest;
-}
-
 void aws_credentials_redact(const struct aws_credentials *c, const char *text, char *out,
                             size_t size)
 {
-    size_t n = 0;
-    while (*text != '\0' && n + 1 < size) {
-        size_t secret_n = credential_length(c, text);
-        if (secret_n > 0) {
-            for (const char *at = "[redacted]"; *at != '\0' && n + 1 < size; at++) out[n++] = *at;
-            text += secret_n;
-            continue;
-        }
-        uint8_t byte = (uint8_t)*text++;
-        out[n++] = (char)(byte < ' ' ? ' ' : byte > '~' ? '?' : byte == '"' ? '\'' : byte);
-    }
-    out[n] = '\0';
+    const char *secrets[] = { c->access_key_id, c->secret_access_key, c->session_token, NULL };
+    redact_line(secrets, text, out, size);
 }

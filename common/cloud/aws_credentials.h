@@ -1,4 +1,4 @@
-/* The credentials file of the bucket, in the format of ~/.aws/credentials or of a file of
+/* AWS credentials, and their file in the format of ~/.aws/credentials or of a file of
  * environment variables. The functions are pure, and no error repeats anything from the file. */
 #ifndef FLOTILLA_CLOUD_AWS_CREDENTIALS_H
 #define FLOTILLA_CLOUD_AWS_CREDENTIALS_H

@@ -1,4 +1,4 @@
-/* AWS Signature Version 4 for S3. The functions are pure.
+/* AWS Signature Version 4 for S3 and MSK. The functions are pure.
  *
  * libcurl can sign too, but the versions in Debian get the payload hash or the query wrong. */
 #ifndef FLOTILLA_CLOUD_SIGV4_H
@@ -27,9 +27,15 @@ struct sigv4_request {
 
 /* The results are allocated from the arena, which must have no limit. */
 
-/* The value of the Authorization header. */
+/* The value of the Authorization header for S3. */
 const char *sigv4_authorization(struct arena *arena, const struct sigv4_request *request,
                                 const struct aws_credentials *credentials);
+
+/* The URL that MSK accepts as a login for 15 minutes. */
+const char *sigv4_presign_msk(struct arena *arena, const struct aws_credentials *credentials,
+                              const char *region, int64_t wall_ms);
+
+const char *sigv4_time(struct arena *arena, int64_t wall_ms);
 
 enum sigv4_part { SIGV4_PATH, SIGV4_QUERY_VALUE };
 const char *sigv4_encode(struct arena *arena, const char *text, enum sigv4_part part);

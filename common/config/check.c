@@ -306,6 +306,6 @@ static bool complete_controller(struct config *c, struct err *err)
 
 bool config_complete(struct config *c, struct err *err)
 {
-    if (!config_complete_remote(c, err)) return false;
+    if (!config_complete_remote(c, err) || !config_check_identities(c, err)) return false;
     return c->program == CONFIG_BROKER ? complete_broker(c, err) : complete_controller(c, err);
 }

@@ -86,6 +86,8 @@ bool config_complete(struct config *c, struct err *err);
 bool config_complete_security(struct config *c, struct err *err);
 /* check_remote.c: the part of config_complete that concerns the bucket. */
 bool config_complete_remote(struct config *c, struct err *err);
+/* check_identity.c */
+bool config_check_identities(struct config *c, struct err *err);
 /* check_schema_registry.c */
 bool config_check_schema_registry(struct config *c, struct err *err);
 /* check_principals.c: after config_complete_security. */

@@ -32,6 +32,10 @@ struct kafka_source {
 enum status kafka_source_check(struct env *env, const struct kafka_source *source, struct err *err);
 bool kafka_source_equal(const struct kafka_source *a, const struct kafka_source *b);
 
+struct mirror_source;
+/* Borrows the texts of a mirror's row. */
+struct kafka_source kafka_source_of_row(const struct mirror_source *source);
+
 /* A copy with its own bytes. */
 struct kafka_source *kafka_source_copy(const struct kafka_source *source);
 /* Wipes the secrets. Accepts NULL. */
@@ -51,6 +55,7 @@ const char *kafka_source_text(struct slice text, char *out, size_t size);
 enum status kafka_source_check_form(const struct kafka_source *source, struct err *err);
 /* Borrows the source's texts. */
 struct secure_profile kafka_source_profile(const struct kafka_source *source);
+struct token_login_opts kafka_source_token_login(const struct kafka_source *source);
 /* Returns false if the host or the port is invalid. */
 bool kafka_address_init(struct env_address *out, struct slice host, int64_t port);
 

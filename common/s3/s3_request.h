@@ -6,7 +6,7 @@
 #include "common/config/remote.h"
 #include "common/remote/object_store.h"
 
-enum { S3_HEADERS_MAX = 8 };
+enum { S3_HEADERS_MAX = 11 };
 
 struct s3_request_input {
     const struct config_remote *config;

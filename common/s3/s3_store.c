@@ -2,7 +2,8 @@
  *
  * 1. The event loop takes an idle libcurl handle, which may have an open connection, and allocates
  *    the body of a ranged GET.
- * 2. A job reads the credentials, signs the request, transfers it and interprets the response.
+ * 2. A job reads the credentials unless the attempt has them, signs the request, transfers it
+ *    and interprets the response.
  * 3. The event loop takes the handle back and calls `done`. */
 #include "common/s3/s3_store.h"
 
@@ -165,9 +166,7 @@ static bool configure(struct transfer *t, const struct s3_request *request,
         .cas = slice_of(s->cas.text, s->cas.size_bytes),
         .is_canceled = &t->is_canceled,
     };
-    /* An empty proxy makes libcurl ignore the proxy variables of the environment. */
-    return libcurl_configure(lib, curl, &common) &&
-           lib->easy_setopt(curl, CURLOPT_PROXY, "") == CURLE_OK;
+    return libcurl_configure(lib, curl, &common) && libcurl_set_proxy(lib, curl, s->config->proxy);
 }
 
 static CURLcode perform(struct transfer *t, const char *continuation_token)
@@ -271,7 +270,8 @@ static void work(struct env_job *job)
     struct transfer *t = CONTAINER_OF(job, struct transfer, job);
     struct object_attempt *a = t->attempt;
     struct err err;
-    if (read_credentials(t->store->env, t->store->config->credentials_file, &t->credentials,
+    if (t->credentials.access_key_id[0] == '\0' &&
+        read_credentials(t->store->env, t->store->config->credentials_file, &t->credentials,
                          &err) != STATUS_OK) {
         a->outcome = BUCKET_REJECTED;
         snprintf(t->failure, sizeof t->failure, "%s", err.text);
@@ -309,6 +309,7 @@ static void start(struct object_store *store, struct object_attempt *a)
     ASSERT(t != NULL);
     t->store = s;
     t->attempt = a;
+    if (a->credentials != NULL) t->credentials = *a->credentials;
     t->curl = s->idle.n > 0 ? s->idle.at[--s->idle.n] : s->lib.easy_init();
     ASSERT(t->curl != NULL);
     if (a->verb == BUCKET_GET && !a->is_whole) a->body = buf_new(a->account, a->size_bytes);
@@ -371,7 +372,8 @@ enum status s3_store_check(struct env *env, const struct config_remote *config, 
     struct aws_credentials credentials;
     enum status s = s3_store_open(env, config, &store, err);
     s3_store_free(store);
-    if (s == STATUS_OK) s = read_credentials(env, config->credentials_file, &credentials, err);
+    if (s == STATUS_OK && config->credentials_file[0] != '\0')
+        s = read_credentials(env, config->credentials_file, &credentials, err);
     explicit_bzero(&credentials, sizeof credentials);
     return s;
 }

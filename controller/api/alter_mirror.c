@@ -480,6 +480,8 @@ static const char *find_level_4_feature(const struct alter_mirror_request *q)
         return "Copying a schema registry";
     if (q->replication_factor != 0) return "A mirror's replication factor";
     if (q->source != NULL && q->source->skips_host_check) return "A source without a host check";
+    if (q->source != NULL && mechanism_uses_token(q->source->mechanism))
+        return "A login with OAUTHBEARER or AWS_MSK_IAM";
     if (q->selection != NULL && q->selection->topic_excludes.n + q->selection->group_excludes.n > 0)
         return "Excluding only a topic or only a group";
     return NULL;

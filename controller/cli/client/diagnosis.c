@@ -53,8 +53,9 @@ bool diagnose_missing_login(struct cli *cli, struct brokers *b, struct err *err)
     char *offered = config_text_take(&list);
     err_set(err, "the listener at %s requires a login with %s; %s", brokers_last_address(b),
             offered,
-            has_scram ? "pass --user and --password-file, or --command-config"
-                      : "use a listener that offers SCRAM, or --command-config for PLAIN");
+            has_scram
+                ? "pass --user and --password-file, or --command-config"
+                : "use a listener that offers SCRAM, or --command-config for PLAIN or a token");
     free(offered);
     return true;
 }

@@ -17,6 +17,10 @@ const struct profile_setting profile_settings[] = {
     { "user", "FLOTILLA_USER", .is_path = false },
     { "password-file", "FLOTILLA_PASSWORD_FILE", .is_path = true },
     { "sasl-mechanism", "FLOTILLA_SASL_MECHANISM", .is_path = false },
+    { "oauth-url", "FLOTILLA_OAUTH_URL", .is_path = false },
+    { "oauth-scope", "FLOTILLA_OAUTH_SCOPE", .is_path = false },
+    { "oauth-ca", "FLOTILLA_OAUTH_CA", .is_path = true },
+    { "aws-credentials", "FLOTILLA_AWS_CREDENTIALS", .is_path = false },
     { "command-config", "FLOTILLA_COMMAND_CONFIG", .is_path = true },
     { 0 },
 };
@@ -117,13 +121,15 @@ int profiles_save(struct cli *cli, const json_t *file)
     return s == STATUS_OK ? CLI_DONE : cli_fail(cli, CLI_FAILED, "%s", err.text);
 }
 
-/* The environment's password file stays, for a profile that names only a user. */
+/* The environment's password file stays, for a profile that names only a user. So does its source of
+ * AWS credentials, which a properties file cannot name. */
 static bool is_replaced(const char *assignment)
 {
     for (const struct profile_setting *s = profile_settings; s->option != NULL; s++) {
         size_t n = strlen(s->variable);
         if (strncmp(assignment, s->variable, n) == 0 && assignment[n] == '=')
-            return strcmp(s->option, "password-file") != 0;
+            return strcmp(s->option, "password-file") != 0 &&
+                   strcmp(s->option, "aws-credentials") != 0;
     }
     return false;
 }

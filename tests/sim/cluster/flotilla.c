@@ -14,6 +14,7 @@
 #include "controller/registry/schema_registry.h"
 #include "tests/sim/cluster/scripted_registry.h"
 #include "tests/sim/cluster/sim_bucket.h"
+#include "tests/sim/cluster/sim_identity.h"
 #include "tests/sim/cluster/sim_schema_checker.h"
 
 enum { CONFIG_TEXT = 2048 };
@@ -27,6 +28,7 @@ struct incarnation {
     struct node_of_flotilla *node;
     struct broker *broker;
     struct controller *controller;
+    struct sim_identity_node *identity;
     enum status opened;
     struct err err;
     bool is_stopped;
@@ -259,6 +261,8 @@ static void program_open(void *arg)
     struct node_of_flotilla *n = run->node;
     struct env *env = sim_process_env(n->process);
     if (n->f->opts.bucket != NULL) sim_bucket_attach(n->f->opts.bucket, n->process);
+    if (n->f->opts.identity != NULL)
+        run->identity = sim_identity_attach(n->f->opts.identity, n->process);
     if (n->f->opts.before_open != NULL) n->f->opts.before_open(n->number, env);
     if (is_controller(n->number))
         run->opened =
@@ -346,6 +350,7 @@ static void program_free(void *arg)
         broker_free(run->broker);
     else
         controller_free(run->controller);
+    sim_identity_detach(run->identity);
 }
 
 bool flotilla_try_stop(struct flotilla *f, int node)

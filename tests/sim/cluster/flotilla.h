@@ -33,6 +33,7 @@ struct flotilla_opts {
     int namesake;              /* the last broker says that it is this one; 0: it is itself */
     struct sim_bucket *bucket; /* that all nodes are configured with; may be NULL */
     uint32_t nodes_without_bucket; /* exceptions: bit 1 << node */
+    struct sim_identity *identity; /* gives the nodes their credentials and tokens; may be NULL */
     /* Called at each start of a node, before its program opens. May be NULL. */
     void (*before_open)(int node, struct env *env);
 };

@@ -176,6 +176,12 @@ struct mirror_source mirror_source_of(struct cli *cli, const struct kafka_source
         .password = not_null(source->password),
         .allows_cleartext_password = source->allows_cleartext_password,
         .skips_host_check = skips_host_check,
+        .token_url = not_null(source->token.url),
+        .token_scope = not_null(source->token.scope),
+        .token_audience = not_null(source->token.audience),
+        .token_ca_pem = not_null(source->token.ca),
+        .token_extensions = not_null(source->token.extensions),
+        .token_region = not_null(source->token.region),
     };
 }
 

@@ -98,11 +98,11 @@ static int run_create(struct cli *cli, const struct args *args)
 static int check_nothing_dropped(struct cli *cli, const struct describe_mirrors_mirror *m,
                                  const struct kafka_source *source)
 {
-    const char *dropped = m->uses_tls && !source->uses_tls       ? "TLS"
-                          : m->user.n > 0 && source->user.n == 0 ? "a login"
-                          : m->has_client_certificate && source->certificate.n == 0
-                              ? "a client certificate"
-                              : NULL;
+    const char *dropped =
+        m->uses_tls && !source->uses_tls                                              ? "TLS"
+        : m->user.n + m->mechanism.n > 0 && source->user.n + source->mechanism.n == 0 ? "a login"
+        : m->has_client_certificate && source->certificate.n == 0 ? "a client certificate"
+                                                                  : NULL;
     if (dropped == NULL || args_has(cli->args, "force")) return CLI_DONE;
     return cli_fail(cli, CLI_USAGE,
                     "mirror %s uses %s, but these options do not. They replace all of the source's "
