@@ -500,6 +500,18 @@ bool controller_is_ready(const struct controller *c, char reason[256])
     return false;
 }
 
+bool controller_has_caught_up(struct controller *c, char reason[256])
+{
+    if (c->has_caught_up) return true;
+    if (!controller_is_ready(c, reason)) return false;
+    const struct replica *r = metadata_group_replica(c->metadata);
+    const char *obstacle = catch_up_poll(&c->catch_up, r);
+    if (obstacle == NULL && !catch_up_is_voter(r)) obstacle = "is not a voter yet";
+    if (obstacle != NULL) snprintf(reason, 256, "this controller %s", obstacle);
+    c->has_caught_up = obstacle == NULL;
+    return c->has_caught_up;
+}
+
 /* ---- the end ---- */
 
 void controller_stop(struct controller *c, void (*on_stopped_cb)(void *arg), void *arg)

@@ -32,6 +32,8 @@ struct http_opts {
     struct env_address at;
     /* Called on the loop; NULL means always ready. Fills `reason` when it returns false. */
     bool (*is_ready)(void *owner, char reason[256]);
+    /* The same for /readyz/caught-up. It is also called every second until it first returns true. */
+    bool (*has_caught_up)(void *owner, char reason[256]);
     struct metrics *metrics; /* may be NULL */
     void *owner;
     uint64_t stall_ms; /* without a response from the loop, after which it counts as hung; 0: 2 s */

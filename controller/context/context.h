@@ -7,6 +7,7 @@
 
 #include "common/config/config.h"
 #include "common/node/node.h"
+#include "common/raft/catch_up.h"
 #include "controller/bootstrap/founder.h"
 #include "controller/context/outsiders.h"
 #include "controller/reconcile/quorum.h"
@@ -73,6 +74,8 @@ struct controller {
     struct env_deferred peers; /* whom to be linked to */
     struct command_op found;
     bool is_finding;
+    struct catch_up catch_up;
+    bool has_caught_up;
     int closing;
     void (*on_stopped)(void *arg);
     void *on_stopped_arg;
