@@ -53,6 +53,11 @@ static bool is_ready(void *self, char reason[256])
     return controller_is_ready(self, reason);
 }
 
+static bool has_caught_up(void *self, char reason[256])
+{
+    return controller_has_caught_up(self, reason);
+}
+
 static struct diagnostics *diagnostics_of(void *self)
 {
     return &((struct controller *)self)->node.diagnostics;
@@ -125,6 +130,7 @@ int main(int argc, char **argv)
         .stop = stop_controller,
         .free = free_controller,
         .is_ready = is_ready,
+        .has_caught_up = has_caught_up,
         .site = site_of,
         .metrics = metrics_of,
         .diagnostics = diagnostics_of,

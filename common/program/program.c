@@ -108,6 +108,12 @@ static bool is_ready(void *owner, char reason[256])
     return r->program->is_ready(r->self, reason);
 }
 
+static bool has_caught_up(void *owner, char reason[256])
+{
+    struct running *r = owner;
+    return r->is_stopping ? is_ready(r, reason) : r->program->has_caught_up(r->self, reason);
+}
+
 static void on_memory_timer(struct env_timer *t)
 {
     struct running *r = CONTAINER_OF(t, struct running, memory_timer);
@@ -132,6 +138,7 @@ static enum status http_begin(struct running *r, const struct config *config, st
     if (!config_address_is_set(at)) return STATUS_OK;
     struct http_opts opts = { .env = r->env,
                               .is_ready = is_ready,
+                              .has_caught_up = has_caught_up,
                               .metrics = m,
                               .owner = r,
                               .files = http_files_of(config),

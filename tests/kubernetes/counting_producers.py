@@ -92,6 +92,6 @@ def producing(installation: Installation, *producers: CountingProducer,
     records = [line.split() for line in installation.flotilla("consume", TOPIC).splitlines()]
     for producer in producers:
         print(f"{producer.name}: {len(producer.waits)} acknowledged, longest wait {max(producer.waits):.2f} s")
-        assert (producer.errors, len(producer.waits)) == ([], producer.sent)
+        assert (producer.errors, len(producer.waits)) == ([], producer.sent), producer.errors
         assert sorted(int(n) for prefix, n in records if prefix == producer.prefix) == list(range(producer.sent))
     assert max(wait for producer in producers for wait in producer.waits) < wait_seconds_max
