@@ -29,13 +29,15 @@ static struct rlog *log_of(struct journal_member *m)
 
 static void encode_entries(const struct rlog *l, uint64_t first, uint64_t last, struct writer *w)
 {
-    for (uint64_t index = first; index <= last; index++)
-        journal_record_encode(w, &(struct journal_record){
-                                     .raft_group = l->meta.id.raft_group,
-                                     .replica_id = l->meta.id.replica_id,
-                                     .index = index,
-                                     .term_before = rlog_term(l, index - 1),
-                                     .batch = tail_at(&l->tail, index)->entry.piece.slice });
+    for (uint64_t index = first; index <= last; index++) {
+        struct piece batch = tail_at(&l->tail, index)->entry.piece;
+        journal_record_encode(w, &(struct journal_record){ .raft_group = l->meta.id.raft_group,
+                                                           .replica_id = l->meta.id.replica_id,
+                                                           .index = index,
+                                                           .term_before = rlog_term(l, index - 1),
+                                                           .batch = batch.slice,
+                                                           .batch_buf = batch.buf });
+    }
 }
 
 /* ---- 1 ---- */

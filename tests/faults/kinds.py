@@ -322,8 +322,8 @@ def power(trial):
 def power_bulk(trial: Trial) -> None:
     """power fails everywhere while batches of 16 KiB are journaled and larger ones are appended in parallel"""
     # The limit ends a generator that is too slow for its rate.
-    loads = [trial.add_load(trial.stage.bootstrap, rate=60, limit=300, producers=1, bytes=16_000),
-             trial.add_load(trial.stage.bootstrap, rate=60, limit=300, producers=1, bytes=60_000, linger_ms=400)]
+    loads = [trial.add_load(trial.stage.bootstrap, rate=60, records=300, producers=1, bytes=16_000),
+             trial.add_load(trial.stage.bootstrap, rate=60, records=300, producers=1, bytes=60_000, linger_ms=400)]
     eventually("both sizes are acknowledged", lambda: all(load.acked >= 60 for load in loads), 120)
     power(trial)
     for load in loads:

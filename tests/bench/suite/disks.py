@@ -12,7 +12,7 @@ from suite import generators, machine, systems, topics, traffic
 from suite.generators import Figures
 from suite.workload import Metric, Workload
 
-WRITE_METRICS = (Metric("mb_per_s", "Write, MB/s", higher_is_better=True, charted=True),
+WRITE_METRICS = (Metric("mb_per_s", "Written, MB/s", higher_is_better=True, charted=True),
                  Metric("cpu_s_per_million", "CPU µs per record", charted=True))
 
 
