@@ -102,7 +102,7 @@ def test_the_template_unit_differs_from_the_plain_one_only_in_its_instance():
 def test_three_machines_with_two_brokers_each_survive_the_loss_of_one(tmp_path):
     if not machines.are_available():
         pytest.skip("namespaces need root")
-    set_up, check, _ = code_blocks("docs/operations/deployment.md", "sh")
+    set_up, check, *_ = code_blocks("docs/operations/deployment.md", "sh")
     with machines.Network(tmp_path, 3) as network:
         admin = network.admin
         (admin.home / "flotilla_test.deb").touch()
