@@ -21,7 +21,6 @@ INSTALLED = (
     "examples/**/*",
     "configs/*.yaml",
     "configs/grafana/*",
-    "configs/helm/flotilla/**/*",
     "configs/kubernetes/*",
     "configs/prometheus/*",
 )

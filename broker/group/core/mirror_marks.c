@@ -78,7 +78,8 @@ void mirror_marks_set(struct mirror_marks *all, uint64_t mirror, struct slice gr
         return;
     }
     if (g == NULL) g = add(all, mirror, group_id);
-    g->value = value;
+    g->mark = value.mark;
+    g->resume_version = value.resume_version;
 }
 
 const struct marked_group *mirror_marks_find(const struct mirror_marks *all, uint64_t mirror,
@@ -91,7 +92,7 @@ enum mirror_mark mirror_marks_get(const struct mirror_marks *all, uint64_t mirro
                                   struct slice group_id)
 {
     const struct marked_group *g = find(all, mirror, group_id);
-    return g != NULL ? g->value.mark : MIRROR_MARK_NONE;
+    return g != NULL ? g->mark : MIRROR_MARK_NONE;
 }
 
 uint64_t mirror_marks_next_mirror(const struct mirror_marks *all, uint64_t after)

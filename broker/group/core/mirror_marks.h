@@ -11,7 +11,8 @@
 
 struct marked_group {
     struct slice id;
-    struct mirror_mark_value value;
+    enum mirror_mark mark;
+    uint64_t resume_version;
     /* private */
     UT_hash_handle hh;
 };

@@ -3,12 +3,9 @@
 from suite import (
     console,
     dimensions,
-    disks,
     groups,
     growth,
-    idle_fetches,
     internals,
-    java_defaults,
     mirroring,
     outages,
     overload,
@@ -17,7 +14,6 @@ from suite import (
     quotas,
     reads,
     regression,
-    schema_registry,
     search,
     security,
     simulated,
@@ -25,7 +21,6 @@ from suite import (
     tiering,
     traffic,
     transactions,
-    validation,
 )
 from suite.workload import Workload
 
@@ -34,8 +29,6 @@ from suite.workload import Workload
 # a restarted JVM is cold. Those with TLS get a Kafka of their own.
 COMPARED: tuple[type[Workload], ...] = (
     traffic.Small, traffic.Keyed, traffic.Latency, traffic.Write, traffic.Backlog, traffic.Retention,
-    java_defaults.Java, java_defaults.JavaKeyed, disks.Bulk, disks.BulkDelayed, java_defaults.JavaWide,
-    java_defaults.JavaThrottled, idle_fetches.IdleFetch, idle_fetches.MirroredWrite, reads.ReadCost,
     partitions.Wide, partitions.Rest, partitions.Large, reads.Fanout, reads.Read,
     mirroring.Copy, mirroring.Lag, mirroring.Standby, groups.FirstRecord,
     transactions.Transactions, transactions.TransactionRates, queues.Share, queues.ShareRates,
@@ -48,6 +41,6 @@ OTHERS: tuple[type[Workload], ...] = (
     search.Search, *tiering.ALL, overload.Starved, regression.Regression,
     outages.Startup, partitions.Lifecycle, quotas.Quotas, console.Console, *dimensions.ALL,
     groups.FirstGroup, groups.GroupFailover, groups.Heartbeats, groups.Commits, groups.Offsets,
-    simulated.LargeCluster, simulated.StandIns, schema_registry.SchemaRegistry, validation.Validation,
+    simulated.LargeCluster, simulated.StandIns,
 )
 WORKLOADS = {kind.name: kind for kind in (*OTHERS, *COMPARED)}
