@@ -2,6 +2,7 @@
 
 import time
 
+from cluster import eventually
 from hosts import system_calls
 
 from suite import generators, systems, topics
@@ -35,6 +36,7 @@ class Sync(Workload):
         def count_syncs() -> None:
             before, began = system.metric("log_syncs_total"), time.monotonic()
             self.wait()
+            eventually("a sync has finished", lambda: system.metric("log_syncs_total") > before, topics.TIMEOUT_S)
             figures["syncs_per_s"] = (system.metric("log_syncs_total") - before) / (time.monotonic() - began)
 
         topic = system.create_topic(f"{self.name}-{partitions}", partitions)
