@@ -101,6 +101,7 @@ pkg_check_modules(CODECS REQUIRED IMPORTED_TARGET liblz4 libzstd snappy zlib)
 # Not through pkg-config, which needs seconds for each query where RE2 depends on Abseil.
 find_library(RE2_LIBRARY re2 REQUIRED)
 pkg_check_modules(PROTOBUF REQUIRED IMPORTED_TARGET protobuf) # only for flotilla-schema-helper
+pkg_check_modules(PCRE2 REQUIRED IMPORTED_TARGET libpcre2-8) # likewise
 pkg_check_modules(CRYPTO REQUIRED IMPORTED_TARGET libcrypto>=3.0)
 pkg_check_modules(SSL REQUIRED IMPORTED_TARGET libssl>=3.0)
 pkg_check_modules(CJOSE REQUIRED IMPORTED_TARGET cjose)
@@ -114,7 +115,8 @@ add_library(re2_shim STATIC common/regex/re2_shim.cc)
 set_target_properties(re2_shim PROPERTIES CXX_STANDARD 17
                       COMPILE_OPTIONS "-O2;-Wall;-fstack-protector-strong")
 target_link_libraries(re2_shim PRIVATE ${RE2_LIBRARY})
-add_library(protobuf_shim STATIC controller/decode/helper/protobuf_shim.cc controller/decode/helper/protobuf_json.cc)
+file(GLOB protobuf_sources CONFIGURE_DEPENDS controller/decode/helper/*.cc)
+add_library(protobuf_shim STATIC ${protobuf_sources})
 set_target_properties(protobuf_shim PROPERTIES CXX_STANDARD 17
                       COMPILE_OPTIONS "-O1;-Wall;-fstack-protector-strong")
 target_link_libraries(protobuf_shim PRIVATE PkgConfig::PROTOBUF)
@@ -201,12 +203,13 @@ flotilla_library(identity DIR common/identity                          LIBS env 
 flotilla_library(security DIR common/security                          LIBS env proto PkgConfig::CRYPTO)
 flotilla_library(tls      DIR common/tls                               LIBS net security PkgConfig::SSL)
 flotilla_library(net_http DIR common/net     ONLY ^http                LIBS net tls PkgConfig::MICROHTTPD)
-flotilla_library(rpc      DIR common/rpc                               LIBS identity net security)
+flotilla_library(cloud    DIR common/cloud                             LIBS env config curl_loader PkgConfig::CRYPTO PkgConfig::EXPAT PkgConfig::JANSSON)
+flotilla_library(rpc      DIR common/rpc                               LIBS cloud identity net security)
 flotilla_library(kafka_client DIR common/kafka_client                  LIBS rpc)
 flotilla_library(curl_loader DIR common/curl                           LIBS base ${CMAKE_DL_LIBS})
 flotilla_library(oauth    DIR common/oauth                             LIBS security tls curl_loader PkgConfig::CJOSE PkgConfig::JANSSON)
 flotilla_library(remote   DIR common/remote                            LIBS env proto config storage)
-flotilla_library(s3       DIR common/s3                                LIBS remote tls curl_loader PkgConfig::EXPAT)
+flotilla_library(s3       DIR common/s3                                LIBS cloud remote tls)
 flotilla_library(node     DIR common/node                              LIBS raft rpc config oauth remote)
 flotilla_library(program  DIR common/program                           LIBS config env_uv net_http oauth s3 tls)
 
@@ -233,7 +236,9 @@ flotilla_library(controller_plan       DIR controller/plan       LIBS proto)
 flotilla_library(controller_state      DIR controller/state      LIBS controller_plan node PkgConfig::SQLITE)
 flotilla_library(controller_bootstrap  DIR controller/bootstrap  LIBS controller_state config)
 flotilla_library(controller_reconcile  DIR controller/reconcile  LIBS controller_state config)
-flotilla_library(controller_mirror     DIR controller/mirror     LIBS controller_reconcile kafka_client)
+flotilla_library(controller_registry   DIR controller/registry   LIBS controller_state decode)
+flotilla_library(controller_schema_copy DIR controller/schema_copy LIBS controller_registry)
+flotilla_library(controller_mirror     DIR controller/mirror     LIBS controller_reconcile controller_schema_copy kafka_client)
 flotilla_library(controller_remote     DIR controller/remote     LIBS controller_state)
 flotilla_library(controller_restore    DIR controller/restore    LIBS controller_reconcile controller_remote)
 flotilla_library(controller_context    DIR controller/context    LIBS controller_bootstrap controller_mirror controller_restore)
@@ -241,7 +246,7 @@ flotilla_library(controller_recovery   DIR controller/recovery   LIBS controller
 flotilla_library(controller_api        DIR controller/api        LIBS controller_context)
 flotilla_library(controller            DIR controller            LIBS controller_api controller_recovery)
 flotilla_library(decode                DIR controller/decode     LIBS proto config env curl_loader PkgConfig::JANSSON)
-flotilla_library(decode_helper         DIR controller/decode/helper LIBS decode protobuf_shim)
+flotilla_library(decode_helper         DIR controller/decode/helper LIBS protobuf_shim decode regex PkgConfig::CRYPTO PkgConfig::PCRE2)
 
 flotilla_library(cli_format      DIR controller/cli/format               LIBS storage rpc tls config PkgConfig::JANSSON PkgConfig::SMARTCOLS)
 flotilla_library(cli_arguments   DIR controller/cli/arguments            LIBS cli_format)
@@ -261,7 +266,8 @@ flotilla_library(cli_group       DIR controller/cli/commands/group       LIBS cl
 flotilla_library(cli_queues      DIR controller/cli/commands/queues      LIBS cli_group cli_records)
 flotilla_library(cli_mirror      DIR controller/cli/commands/mirror      LIBS cli_group cli_records cli_security)
 flotilla_library(cli_remote      DIR controller/cli/commands/remote      LIBS cli_client)
-flotilla_library(cli             DIR controller/cli                      LIBS cli_cluster cli_local cli_mirror cli_queues cli_remote cli_security cli_transaction)
+flotilla_library(cli_schema      DIR controller/cli/commands/schema      LIBS cli_client)
+flotilla_library(cli             DIR controller/cli                      LIBS cli_cluster cli_local cli_mirror cli_queues cli_remote cli_schema cli_security cli_transaction)
 
 set(install_script controller/cli/commands/cluster/install.sh)
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${install_script})
@@ -277,10 +283,12 @@ add_custom_command(OUTPUT ${console_assets}
                    COMMAND ${Python3_EXECUTABLE} -B ${console_dir}/embed.py ${console_dir}/web ${console_assets}
                    DEPENDS ${console_dir}/embed.py ${console_web}
                    COMMENT "controller/console/web -> C" VERBATIM)
-flotilla_library(console DIR controller/console SOURCES ${console_assets} LIBS controller_api cli net_http env_uv)
+flotilla_library(console DIR controller/console SOURCES ${console_assets} LIBS controller_api cli net_http bridge)
+flotilla_library(bridge        DIR controller/bridge        LIBS env_uv)
+flotilla_library(registry_http DIR controller/registry/http LIBS controller_api net_http bridge)
 
 flotilla_program(flotilla-broker     MAIN broker/main.c         LIBS broker program)
-flotilla_program(flotilla-controller MAIN controller/main.c     LIBS controller console program)
+flotilla_program(flotilla-controller MAIN controller/main.c     LIBS controller console registry_http program)
 flotilla_program(flotilla            MAIN controller/cli/main.c LIBS cli env_uv)
 flotilla_program(flotilla-schema-helper MAIN controller/decode/helper/main.c LIBS decode_helper)
 add_dependencies(flotilla flotilla-schema-helper) # which it starts, as the controller does

@@ -8,7 +8,8 @@
 #   docker compose down                                      with -v, the data and the CA go too
 #
 # Each node mounts only its own certificate. The CA key stays in the volume "admin".
-# The web console is not reachable from the host, because passwords would need HTTPS.
+# The web console and the schema registry's REST API stay on loopback, because passwords would need
+# HTTPS. `flotilla schema` works in the container "admin".
 name: flotilla-secure
 
 x-tls: &tls
@@ -22,6 +23,7 @@ x-controller: &controller
   environment:
     <<: *tls
     FLOTILLA_HTTP: 127.0.0.1:9645
+    FLOTILLA_SCHEMA_REGISTRY__LISTEN: 127.0.0.1:8081
   depends_on: &after-certs
     certs: {condition: service_completed_successfully}
 

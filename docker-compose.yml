@@ -2,6 +2,7 @@
 #
 #   docker compose up -d --wait      builds the image, returns when every node is ready
 #   kcat -b localhost:19092 -L       from this machine; in the compose network: broker1:9092
+#   curl localhost:18081/subjects    the schema registry; in the compose network: controller1:8081
 #   docker compose exec controller1 flotilla cluster status      or produce, consume, ...
 #   docker compose exec controller1 cat console-url              a link that signs in to the web console once
 #   docker compose down              stops it and keeps the data; with -v the data goes, too
@@ -47,19 +48,22 @@ services:
       FLOTILLA_NODE_ID: 1
       FLOTILLA_HTTP: 0.0.0.0:9645
       FLOTILLA_CONSOLE_HOSTS: 127.0.0.1
-    ports: ["127.0.0.1:9645:9645"]
+      FLOTILLA_SCHEMA_REGISTRY__LISTEN: 0.0.0.0:8081
+    ports: ["127.0.0.1:9645:9645", "127.0.0.1:18081:8081"]
     volumes: [controller1:/var/lib/flotilla]
   controller2:
     <<: *controller
     environment:
       <<: *common
       FLOTILLA_NODE_ID: 2
+      FLOTILLA_SCHEMA_REGISTRY__LISTEN: 0.0.0.0:8081
     volumes: [controller2:/var/lib/flotilla]
   controller3:
     <<: *controller
     environment:
       <<: *common
       FLOTILLA_NODE_ID: 3
+      FLOTILLA_SCHEMA_REGISTRY__LISTEN: 0.0.0.0:8081
     volumes: [controller3:/var/lib/flotilla]
 
   # The listeners stand in configs/container-broker.yaml; here is what each broker calls them:

@@ -10,6 +10,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "broker/agent/topic_schemas.h"
 #include "broker/broker_metrics.h"
 #include "broker/group/coordinator.h"
 #include "broker/group/group_mirror.h"
@@ -274,6 +275,7 @@ static enum status open_agent(struct broker *b, struct err *err)
     partition_shard_extend(catalog_shard(b->catalog), EXTENSION_TRANSACTIONS,
                            &transaction_store_content, NULL);
     b->compactor = compactor_new(b->env, b->catalog, (uint64_t)c->compaction_look_ms);
+    b->topic_schemas = topic_schemas_new(b->env, b->cluster, b->forward_client);
     b->auto_create = auto_create_new(b->env, b->config, b->forward_client);
     b->leader_channel = leader_channel_new(&(struct leader_channel_opts){
         .env = b->env,
@@ -546,6 +548,7 @@ void broker_free(struct broker *b)
 {
     fetch_sessions_free(b->fetch_sessions);
     topic_traffic_free(b->traffic);
+    topic_schemas_free(b->topic_schemas);
     auto_create_free(b->auto_create);
     agent_free(b->agent);
     tiering_heartbeat_free(b->tiering_heartbeat);

@@ -1,5 +1,6 @@
 #include <unistd.h>
 
+#include "broker/agent/caught_up.h"
 #include "broker/broker.h"
 #include "common/program/program.h"
 
@@ -32,6 +33,11 @@ static bool is_ready(void *self, char reason[256])
     return broker_is_ready(self, reason);
 }
 
+static bool has_caught_up(void *self, char reason[256])
+{
+    return caught_up_poll(((struct broker *)self)->agent, reason);
+}
+
 static struct metrics *metrics_of(void *self)
 {
     return ((struct broker *)self)->node.metrics;
@@ -50,6 +56,7 @@ int main(int argc, char **argv)
         .stop = stop_broker,
         .free = free_broker,
         .is_ready = is_ready,
+        .has_caught_up = has_caught_up,
         .metrics = metrics_of,
         .diagnostics = diagnostics_of,
         .reload = reload,

@@ -375,10 +375,47 @@ remote.ca: ""
 remote.insecure: false
 
 # File with aws_access_key_id, aws_secret_access_key and optionally aws_session_token, one name
-# = value on each line. It must not be world-readable. Changes take effect without a restart. No
-# other source of credentials is used.
+# = value on each line. It must not be world-readable. Changes take effect without a restart.
 # Allowed: text of 0 to 511 bytes.
 remote.credentials_file: ""
+
+# Where this node gets temporary credentials for the bucket, instead of remote.credentials_file.
+# No other source is tried if it fails.
+# Allowed: none, web_identity, container or instance.
+remote.identity.source: none
+
+# URL of the identity service. Empty means the platform's AWS_* variable for that source, or
+# else Amazon's address.
+# Allowed: text of 0 to 511 bytes.
+remote.identity.endpoint: ""
+
+# Role that web_identity assumes. Empty means $AWS_ROLE_ARN.
+# Allowed: text of 0 to 511 bytes.
+remote.identity.role_arn: ""
+
+# File with the token for web_identity or container, which is read for each renewal. Empty means
+# the platform's AWS_* variable.
+# Allowed: text of 0 to 511 bytes.
+remote.identity.token_file: ""
+
+# PEM file with the CAs that verify the identity service. Empty means the system's CAs.
+# Allowed: text of 0 to 511 bytes.
+remote.identity.ca: ""
+
+# HTTP proxy for the bucket and for web_identity, as http://[USER:PASSWORD@]HOST:PORT. Variables
+# such as https_proxy are ignored.
+# Allowed: text of 0 to 511 bytes.
+remote.proxy: ""
+
+# Id, alias or ARN of the KMS key with which the store encrypts new objects. Empty means the
+# bucket's default.
+# Allowed: text of 0 to 511 bytes.
+remote.kms_key: ""
+
+# Storage class of new objects that hold records, such as STANDARD_IA. Empty means the bucket's
+# default.
+# Allowed: text of 0 to 511 bytes.
+remote.storage_class: ""
 
 # File with the secret that encrypts the metadata backups in the bucket. Without it, they omit
 # the users' credentials. Keep a copy outside the cluster.
@@ -413,6 +450,41 @@ remote.delete_after: 10m
 # needed.
 # Allowed: 16MiB to 1TiB, with a unit such as KiB, MiB, GiB, MB or GB.
 remote.memory: 256MiB
+
+# Where this node gets the AWS credentials with which mirrors log in to MSK (AWS_MSK_IAM). The
+# bucket's credentials are never used for that.
+# Allowed: none, web_identity, container or instance.
+mirror.identity.source: none
+
+# Like remote.identity.endpoint, for mirrors.
+# Allowed: text of 0 to 511 bytes.
+mirror.identity.endpoint: ""
+
+# Like remote.identity.role_arn, for mirrors.
+# Allowed: text of 0 to 511 bytes.
+mirror.identity.role_arn: ""
+
+# Like remote.identity.token_file, for mirrors.
+# Allowed: text of 0 to 511 bytes.
+mirror.identity.token_file: ""
+
+# Like remote.identity.ca, for mirrors.
+# Allowed: text of 0 to 511 bytes.
+mirror.identity.ca: ""
+
+# File with keys for MSK, instead of mirror.identity.source. It has the format of
+# remote.credentials_file.
+# Allowed: text of 0 to 511 bytes.
+mirror.credentials_file: ""
+
+# Brokers that may receive this node's IAM login, as HOST or *.DOMAIN, separated by commas. A
+# receiver can use the login itself for 15 minutes.
+# Allowed: text of 0 to 511 bytes.
+mirror.iam_hosts: ""
+
+# Like remote.proxy, for the token endpoints of mirrors. Kafka connections do not use it.
+# Allowed: text of 0 to 511 bytes.
+mirror.proxy: ""
 
 # Number of partitions of __consumer_offsets, over whose leaders the consumer groups are spread.
 # The topic is created with the first consumer group, and the number cannot be changed

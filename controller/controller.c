@@ -20,10 +20,13 @@
 #include "controller/api/backup_monitor.h"
 #include "controller/api/handlers.h"
 #include "controller/api/mirror_requests.h"
+#include "controller/api/registry_route.h"
 #include "controller/context/peers.h"
 #include "controller/reconcile/broker_rules.h"
+#include "controller/registry/schema_registry.h"
 #include "controller/remote/purger.h"
 #include "controller/restore/cluster_restore.h"
+#include "controller/state/backup_task.h"
 #include "controller/state/page_scrub.h"
 
 enum {
@@ -283,10 +286,13 @@ static void open_parts(struct controller *c)
         .on_compared = on_compared,
         .owner = c,
     });
+    c->registry = schema_registry_new(c->env, &c->node, c->metadata);
+    c->registry_router = registry_router_new(c);
     c->mirroring = mirroring_new(&(struct mirroring_opts){
         .env = c->env,
         .node = &c->node,
         .metadata = c->metadata,
+        .registry = c->registry,
         .place = mirror_place_topics,
         .on_created = mirror_on_created,
         .on_reported = on_mirrors_reported,
@@ -494,6 +500,18 @@ bool controller_is_ready(const struct controller *c, char reason[256])
     return false;
 }
 
+bool controller_has_caught_up(struct controller *c, char reason[256])
+{
+    if (c->has_caught_up) return true;
+    if (!controller_is_ready(c, reason)) return false;
+    const struct replica *r = metadata_group_replica(c->metadata);
+    const char *obstacle = catch_up_poll(&c->catch_up, r);
+    if (obstacle == NULL && !catch_up_is_voter(r)) obstacle = "is not a voter yet";
+    if (obstacle != NULL) snprintf(reason, 256, "this controller %s", obstacle);
+    c->has_caught_up = obstacle == NULL;
+    return c->has_caught_up;
+}
+
 /* ---- the end ---- */
 
 void controller_stop(struct controller *c, void (*on_stopped_cb)(void *arg), void *arg)
@@ -502,6 +520,8 @@ void controller_stop(struct controller *c, void (*on_stopped_cb)(void *arg), voi
     c->on_stopped = on_stopped_cb;
     c->on_stopped_arg = arg;
     page_scrub_stop(c->page_scrub);
+    registry_router_stop(c->registry_router);
+    schema_registry_stop(c->registry);
     founder_close(c->founder, on_founder_closed, c);
 }
 
@@ -529,7 +549,9 @@ static void on_replicas_closed(void *owner)
 static void on_node_closed(void *arg)
 {
     struct controller *c = arg;
-    c->closing = 3;
+    c->closing = 4;
+    c->closing += backup_tasks_await(metadata_group_store(c->metadata), on_part_closed, c);
+    schema_registry_close(c->registry, on_part_closed, c);
     mirroring_close(c->mirroring, on_part_closed, c);
     allow_close(c->allow, on_part_closed, c);
     allow_close(c->controllers, on_part_closed, c);
@@ -549,6 +571,8 @@ void controller_free(struct controller *c)
     env_defer_cancel(&c->peers);
     page_scrub_free(c->page_scrub);
     mirroring_free(c->mirroring);
+    registry_router_free(c->registry_router);
+    schema_registry_free(c->registry);
     remote_purger_free(c->remote_purger);
     broker_buckets_clear(&c->broker_buckets);
     backup_monitor_free(c->backups);

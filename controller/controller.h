@@ -19,5 +19,7 @@ void controller_free(struct controller *c);
 void controller_reload(struct controller *c);
 /* Member of a founded cluster with a known leader; else why not. */
 bool controller_is_ready(const struct controller *c, char reason[256]);
+/* Whether a call since the start has found it to be a voter that has caught up; else why not. */
+bool controller_has_caught_up(struct controller *c, char reason[256]);
 
 #endif

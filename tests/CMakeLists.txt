@@ -137,7 +137,7 @@ foreach(target ${fuzz_targets})
 endforeach()
 
 # Preloaded into the programs: they must not bring a sanitizer's runtime along.
-foreach(preloaded lossdisk ailing)
+foreach(preloaded lossdisk ailing slowdisk)
     file(GLOB sources CONFIGURE_DEPENDS lib/preload/${preloaded}*.c)
     add_library(${preloaded} MODULE ${sources})
     target_compile_options(${preloaded} PRIVATE -fno-sanitize=all)

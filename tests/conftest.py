@@ -27,6 +27,13 @@ def no_client_outlives_its_file():
     assert librdkafka_clients() <= before, "a client of confluent_kafka is still referenced"
 
 
+@pytest.fixture(autouse=True)
+def own_verification_checkpoints(request: pytest.FixtureRequest) -> None:
+    """`migrate` and `mirror verify` write to the user's cache. The other suites keep it for their build tools."""
+    if request.path.parent.name in ("mirroring", "migration"):
+        request.getfixturevalue("monkeypatch").setenv("XDG_CACHE_HOME", str(request.getfixturevalue("tmp_path")))
+
+
 @pytest.fixture
 def start_cluster(tmp_path):
     """Starts a ready cluster that only this test uses. The arguments are those of TestCluster."""

@@ -58,3 +58,47 @@ jobs:
             build/*.log
             build/parts/*.log
             build/storms
+
+  kubernetes:
+    runs-on: ubuntu-24.04 # has Docker, kind and kubectl
+    timeout-minutes: 180
+    env:
+      TESTS_KUBERNETES_CONFIG: ${{ github.workspace }}/build/kubeconfig
+      TESTS_KUBERNETES_CONTEXT: kind-flotilla
+      TESTS_KUBERNETES_IMAGE: flotilla:nightly
+      TESTS_KUBERNETES_PREVIOUS_IMAGE: flotilla:previous
+      TESTS_KUBERNETES_KILL_NODE: docker kill "$1"
+      TESTS_KUBERNETES_BOOT_NODE: docker start "$1"
+      TESTS_WORK: /tmp/flotilla-tests
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          fetch-depth: 0
+          persist-credentials: false
+      - name: Build the images of this commit and of 0.3.0
+        run: |
+          docker build --tag flotilla:nightly --build-arg COMMIT="$GITHUB_SHA" .
+          git archive bc0d0c27 | docker build --tag flotilla:previous -
+      - name: Use the image's flotilla command, because the sources build only on Debian
+        run: |
+          mkdir -p build/release/bin "$TESTS_WORK"
+          cat > build/release/bin/flotilla <<'END'
+          #!/bin/sh
+          exec docker run --rm --user "$(id -u)" --volume "$PWD:$PWD" --workdir "$PWD" flotilla:nightly flotilla "$@"
+          END
+          chmod +x build/release/bin/flotilla
+          tests/lib/deps --only pytest python3-confluent-kafka helm
+      - name: Start a cluster with three workers
+        run: |
+          kind create cluster --name flotilla --kubeconfig "$TESTS_KUBERNETES_CONFIG" --wait 5m --config - <<'END'
+          apiVersion: kind.x-k8s.io/v1alpha4
+          kind: Cluster
+          nodes: [{role: control-plane}, {role: worker}, {role: worker}, {role: worker}]
+          END
+          kind load docker-image --name flotilla flotilla:nightly flotilla:previous
+      - run: tests/parts/64-kubernetes
+      - if: failure()
+        uses: actions/upload-artifact@v4
+        with:
+          name: kubernetes-logs
+          path: /tmp/flotilla-tests/**/pods.log

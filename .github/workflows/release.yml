@@ -1,4 +1,4 @@
-# Builds the packages and the image for a tag such as v0.3.0, and keeps them as artifacts of the run.
+# Builds the packages, image and chart for a tag such as v0.3.0, and keeps them as artifacts of the run.
 # It publishes nothing.
 name: Release
 
@@ -74,4 +74,25 @@ jobs:
         with:
           name: image
           path: ${{ runner.temp }}/flotilla-image.tar
+          if-no-files-found: error
+
+  chart:
+    needs: version
+    runs-on: ubuntu-24.04
+    timeout-minutes: 10
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - name: Package the Helm chart, which must have the tag's version
+        run: |
+          tests/lib/deps --only helm
+          PATH=$HOME/.cache/flotilla-helm/bin:$PATH
+          helm lint --strict --kube-version 1.31.0 configs/helm/flotilla
+          helm package configs/helm/flotilla --destination "$RUNNER_TEMP/chart"
+          ls "$RUNNER_TEMP/chart/flotilla-${GITHUB_REF_NAME#v}.tgz"
+      - uses: actions/upload-artifact@v4
+        with:
+          name: chart
+          path: ${{ runner.temp }}/chart/*.tgz
           if-no-files-found: error

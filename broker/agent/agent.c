@@ -508,6 +508,7 @@ void agent_free(struct agent *a)
     if (a == NULL) return;
     session_free(a->session);
     leaders_free(a->leaders);
+    caught_up_close(&a->caught_up);
     producer_ids_free(a->ids);
     image_file_free(a->image);
     fence_free(a->fence);

@@ -4,6 +4,7 @@
 #define FLOTILLA_BROKER_AGENT_AGENT_IMPL_H
 
 #include "broker/agent/agent.h"
+#include "broker/agent/caught_up.h"
 #include "broker/agent/fence.h"
 #include "broker/agent/leaders.h"
 #include "broker/agent/session.h"
@@ -18,6 +19,7 @@ struct agent {
     struct env_timer doubt; /* of our folder: from a restart until the registration */
     struct session *session;
     struct leaders *leaders;
+    struct caught_up caught_up;
     int32_t *wanted; /* brokers that the mesh keeps links to for us */
     size_t wanted_n;
     struct list commands; /* struct command: being obeyed */

@@ -21,6 +21,7 @@ struct share_service;
 struct tiering_service;
 struct transaction_coordinator;
 struct tiering_heartbeat;
+struct topic_schemas;
 struct topic_traffic;
 
 struct broker {
@@ -51,6 +52,7 @@ struct broker {
     struct tiering_service *tiering;
     struct tiering_heartbeat *tiering_heartbeat; /* NULL without a bucket */
     struct topic_traffic *traffic;
+    struct topic_schemas *topic_schemas;
     struct txn_verifier *txn_verifier; /* reaches the transaction coordinators, for Produce */
     struct allow *allow;               /* the configured list */
     struct allow *controllers;         /* addresses of the configured controllers */

@@ -184,8 +184,11 @@ struct mirror_mark_value group_mirror_mark_value(const struct desk *d, uint64_t 
     if (goal != NULL && goal->resumed_groups.n > 0)
         value.resume_version = goal->resumed_groups.at[goal->resumed_groups.n - 1].version;
     /* An earlier coordinator may have had newer metadata. */
-    if (before != NULL && before->resume_version > value.resume_version)
-        value.resume_version = before->resume_version;
+    if (before != NULL && before->value.resume_version > value.resume_version)
+        value.resume_version = before->value.resume_version;
+    const struct group_mirror *m = mirror_of(d->coordinator->mirrors, mirror);
+    if (m != NULL && group_mirror_goal(m) != NULL && mark > MIRROR_MARK_COPYING)
+        source_usage_save(m, d, id, &value);
     return value;
 }
 
@@ -290,8 +293,8 @@ static bool is_resumed(const struct desk *d, const struct stored_mirror *goal, s
     const struct mirror_group_resumption_array *all = &goal->resumed_groups;
     const struct marked_group *x =
         mirror_marks_find(ledger_marks(d->ledger), goal->since_version, id);
-    if (x == NULL || x->mark == MIRROR_MARK_COPYING) return false;
-    for (uint32_t i = all->n; i > 0 && all->at[i - 1].version > x->resume_version; i--)
+    if (x == NULL || x->value.mark == MIRROR_MARK_COPYING) return false;
+    for (uint32_t i = all->n; i > 0 && all->at[i - 1].version > x->value.resume_version; i--)
         if (mirror_pattern_matches(all->at[i - 1].pattern, id)) return true;
     return false;
 }
@@ -324,6 +327,19 @@ static void resume_groups(struct group_mirror *m, struct desk *d)
          (x = mirror_marks_next(ledger_marks(d->ledger), m->since_version, x)) != NULL;)
         if (is_resumed(d, goal, x->id) && !coordinator_writes_concern(&d->shard, x->id))
             resume_group(m, d, x->id);
+}
+
+/* A new mark would decline a resumption that is still pending. */
+static void save_source_usages(struct group_mirror *m, struct desk *d)
+{
+    if (coordinator_writes_in_doubt(&d->shard)) return;
+    for (const struct marked_group *x = NULL;
+         (x = mirror_marks_next(ledger_marks(d->ledger), m->since_version, x)) != NULL;) {
+        if (x->value.has_diverged) (void)mirrored_group_get(m, x->id); /* for the reports */
+        if (source_usage_is_unsaved(m, d, x) && !is_resumed(d, group_mirror_goal(m), x->id) &&
+            !coordinator_writes_concern(&d->shard, x->id))
+            group_mirror_write_mark(d, m->since_version, x->id, x->value.mark);
+    }
 }
 
 struct desk *group_mirror_copy_desk(const struct group_mirror *m, struct slice id)
@@ -484,6 +500,8 @@ static void tick_mirror(struct group_mirror *m)
     const struct stored_mirror *goal = group_mirror_goal(m);
     struct coordinator *c = m->all->coordinator;
     forget_unused_groups(m);
+    for (struct desk *d = NULL; (d = coordinator_next_desk(c, d)) != NULL;)
+        save_source_usages(m, d);
     if (goal->is_paused || m->client == NULL) return;
     /* No client may have needed a coordinator so far. */
     if (coordinator_topic_metadata(&c->topic) == NULL && !goal->are_groups_released)

@@ -6,7 +6,10 @@
  * 3. Once that has passed the noted time, a job stores the offsets.
  *
  * A group holds one set, the oldest, so it advances even while the records are always behind. A set
- * that is lost with its coordinator is replaced in the next round. */
+ * that is lost with its coordinator is replaced in the next round.
+ *
+ * A consumer without an offset, or with one below the log start, begins at the end by default. While a
+ * copy cannot follow the source, it is therefore raised to the local log start. */
 #include <stdlib.h>
 
 #include "broker/group/group_mirror_impl.h"
@@ -95,4 +98,46 @@ void held_offsets_release(struct group_mirror *m, int64_t copied_until_ms)
     }
     if (consumers != NULL) mirror_job_store(consumers);
     if (shares != NULL) mirror_job_store(shares);
+}
+
+/* The source's offsets are unknown, so they set no limit. */
+static void add_copies_to_job(struct mirror_job *j, struct mirrored_group *g,
+                              const struct ledger_group *stored)
+{
+    mirror_job_add(j, g);
+    struct job_item *item = &j->items.at[j->items.n - 1];
+    item->has_offsets = true;
+    item->ticket = g->stored_ticket;
+    item->offsets = arena_array(&j->arena, stored->offsets_n, sizeof *item->offsets);
+    for (const struct ledger_topic *t = NULL; (t = ledger_next_topic(stored, t)) != NULL;) {
+        const struct cluster_topic *topic = group_mirror_topic(j->mirror, t->name);
+        if (topic == NULL) continue;
+        struct source_offset o = { .topic = arena_slice(&j->arena, t->name),
+                                   .offset = INT64_MAX,
+                                   .has_topic = true,
+                                   .topic_id = topic->mirror->source_topic_id };
+        for (uint32_t i = 0; i < t->offsets_n; i++) {
+            o.partition = t->offsets[i].partition;
+            if (t->offsets[i].is_copy) item->offsets[item->offsets_n++] = o;
+        }
+    }
+}
+
+void unlisted_offsets_raise(struct group_mirror *m)
+{
+    struct mirror_job *job = NULL;
+    for (struct desk *d = NULL; (d = coordinator_next_desk(m->all->coordinator, d)) != NULL;) {
+        for (const struct marked_group *x = NULL;
+             (x = mirror_marks_next(ledger_marks(d->ledger), m->since_version, x)) != NULL;) {
+            struct mirrored_group *g =
+                group_mirror_has_copies(m, x->id) ? mirrored_group_get(m, x->id) : NULL;
+            if (g == NULL || g->listing == m->listings || g->jobs > 0) continue;
+            if (job == NULL) job = mirror_job_new(m, JOB_RAISE, false);
+            add_copies_to_job(job, g, ledger_group(d->ledger, x->id));
+            if (job->items.n < GROUPS_PER_RELEASE) continue;
+            mirror_job_store(job);
+            job = NULL;
+        }
+    }
+    if (job != NULL) mirror_job_store(job);
 }

@@ -26,6 +26,7 @@ enum {
 
 /* A group's last offsets at the source, compared with the local ones. */
 struct source_usage {
+    bool is_observed; /* by this coordinator; until then, only the mark knows anything */
     bool reads_promoted_topic;
     /* Of the offsets that are no longer copied, although their topics are. */
     uint32_t uncopied_n;
@@ -70,7 +71,13 @@ struct mirrored_group {
     UT_hash_handle hh;
 };
 
-enum job_kind { JOB_PERIODIC, JOB_REFRESH, JOB_TAKEOVER, JOB_RELEASE /* of held offsets */ };
+enum job_kind {
+    JOB_PERIODIC,
+    JOB_REFRESH,
+    JOB_TAKEOVER,
+    JOB_RELEASE, /* of held offsets */
+    JOB_RAISE,   /* of copies to the local log start, while the source does not respond */
+};
 
 struct job_queue {
     struct list waiting;
@@ -247,6 +254,8 @@ void mirror_job_identify_topics(struct mirror_job *j);
 void held_offsets_keep(const struct job_item *item);
 void held_offsets_drop(struct mirrored_group *g);
 void held_offsets_release(struct group_mirror *m, int64_t copied_until_ms);
+/* Starts JOB_RAISE for the copied groups that the last listing has not reached. */
+void unlisted_offsets_raise(struct group_mirror *m);
 
 /* ---- group_mirror_watch.c ---- */
 
@@ -256,6 +265,11 @@ bool group_mirror_partition_is_local(const struct job_item *item, const struct d
 void source_usage_update(struct job_item *item);
 enum mirror_group_conflict source_usage_conflict(const struct group_mirror *m, const struct desk *d,
                                                  const struct mirrored_group *g);
+/* Adds to a mark what the next coordinator needs in order to report a divergence. */
+void source_usage_save(const struct group_mirror *m, const struct desk *d, struct slice id,
+                       struct mirror_mark_value *value);
+bool source_usage_is_unsaved(const struct group_mirror *m, const struct desk *d,
+                             const struct marked_group *x);
 
 /* ---- group_mirror_store.c ---- */
 

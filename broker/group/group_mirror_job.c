@@ -459,6 +459,7 @@ static void publish_outcome(const struct mirror_job *j, const struct job_item *i
 {
     struct mirrored_group *g = item->group;
     uint64_t now_ms = env_now_ms(mirror_opts(j->mirror)->env);
+    if (j->kind == JOB_RAISE) return;
     if (j->kind == JOB_TAKEOVER) {
         g->next_takeover_ms = now_ms + TAKEOVER_PAUSE_MS;
         log_takeover_failure(j, item);

@@ -120,6 +120,7 @@ static void listing_end(struct listing *l)
 {
     struct group_mirror *m = l->mirror;
     if (!l->has_failed && group_mirror_goal(m) != NULL) conclude(m);
+    if (l->has_failed && group_mirror_goal(m) != NULL) unlisted_offsets_raise(m);
     free(l->brokers);
     free(l);
     m->is_listing = false;

@@ -29,7 +29,7 @@ struct end_key {
 
 struct local_end {
     struct end_key key;
-    int64_t offset; /* -1: unknown */
+    int64_t offset, start_offset; /* -1: unknown */
     struct mirror_job *job;
     struct leader_call call;
     UT_hash_handle hh;
@@ -44,9 +44,10 @@ struct item_store {
     struct job_item *item;
     struct source_offset *changed; /* clamped */
     uint32_t changed_n;
-    bool has_held;    /* some change waits for the records */
-    bool has_omitted; /* some offset is not stored, because its partition's end is unknown */
-    size_t writes;    /* in flight */
+    uint32_t raised_n; /* of those, the ones that are only the local log start */
+    bool has_held;     /* some change waits for the records */
+    bool has_omitted;  /* some offset is not stored, because its partition's end is unknown */
+    size_t writes;     /* in flight */
     void (*next_step)(struct job_item *item, struct desk *d);
     struct share_offsets_change share;
     uint64_t share_digest;
@@ -103,10 +104,19 @@ enum { DIGEST_EMPTY = 1 };
 static bool must_wait_for_records(const struct mirror_job *j, const struct ledger_offset *stored,
                                   const struct source_offset *o)
 {
+    if (j->kind == JOB_RAISE) return true;
     if (j->kind != JOB_PERIODIC || group_mirror_goal(j->mirror)->phase >= MIRROR_PHASE_ENDING)
         return false;
     if (stored != NULL && o->offset != OFFSET_DELETED && o->offset <= stored->offset) return false;
     return j->mirror->has_caught_up || (stored != NULL && stored->is_copy);
+}
+
+/* For an offset that waits. Normally the records arrive before the next round. */
+static bool may_raise(const struct job_item *item, const struct source_offset *o)
+{
+    const struct mirror_job *j = item->job;
+    return (j->kind == JOB_RAISE || item->group->held != NULL) && !j->is_share &&
+           o->offset != OFFSET_DELETED && has_feature_level_4(j->mirror);
 }
 
 /* ---- local ends ---- */
@@ -126,6 +136,8 @@ static void on_end(struct leader_call *call, enum kafka_error error, struct slic
     struct reader r = reader_of(reply);
     int64_t offset = error == KAFKA_NONE ? read_int64(&r) : -1;
     if (reader_ok(&r)) e->offset = offset;
+    if (error == KAFKA_NONE && reader_left(&r) >= sizeof e->start_offset)
+        e->start_offset = read_int64(&r);
     if (--e->job->waiting == 0) store_items(e->job);
 }
 
@@ -135,6 +147,7 @@ static void ask_end(struct mirror_job *j, const struct cluster_topic *t, int32_t
     struct local_end *e = arena_alloc(&j->arena, sizeof *e);
     *e = (struct local_end){ .key = { t->topic_id, partition },
                              .offset = -1,
+                             .start_offset = -1,
                              .job = j,
                              .call = { .kind = LEADER_CALL_HIGH_WATERMARK,
                                        .topic_id = t->topic_id,
@@ -143,7 +156,9 @@ static void ask_end(struct mirror_job *j, const struct cluster_topic *t, int32_t
                                        .cb = on_end } };
     HASH_ADD(hh, j->ends, key, sizeof e->key, e);
     j->waiting++;
-    leader_call_start(mirror_opts(j->mirror)->channel, &e->call, buf_copy(NULL, slice_of("", 0)));
+    bool wants_start = has_feature_level_4(j->mirror);
+    leader_call_start(mirror_opts(j->mirror)->channel, &e->call,
+                      buf_copy(NULL, slice_of("\1", wants_start ? 1 : 0)));
 }
 
 static void ask_ends(struct job_item *item)
@@ -158,7 +173,7 @@ static void ask_ends(struct job_item *item)
         const struct cluster_topic *t = group_mirror_topic(m, o->topic);
         if (t == NULL || cluster_partition(t, o->partition) == NULL) continue;
         const struct ledger_offset *stored = stored_offset(g, t, o);
-        if (must_wait_for_records(item->job, stored, o)) continue;
+        if (must_wait_for_records(item->job, stored, o) && !may_raise(item, o)) continue;
         if (stored == NULL || stored->offset < wanted_offset(t, o) || goal->is_reverse)
             ask_end(item->job, t, o->partition);
     }
@@ -214,6 +229,19 @@ static const struct cluster_topic *destination_of(struct job_item *item,
     return NULL;
 }
 
+static void raise_to_log_start(struct job_item *item, const struct cluster_topic *t,
+                               const struct ledger_offset *stored, struct source_offset o)
+{
+    const struct local_end *e = find_end(item->job, t, o.partition);
+    struct item_store *s = item->store;
+    if (e == NULL) return;
+    if (e->start_offset < o.offset) o.offset = e->start_offset;
+    if (o.offset <= (stored != NULL ? stored->offset : -1)) return;
+    o.metadata = slice_of("", 0);
+    s->changed[s->changed_n++] = o;
+    s->raised_n++;
+}
+
 static void plan_offset(struct job_item *item, const struct ledger_group *g, struct source_offset o)
 {
     const struct cluster_topic *t = destination_of(item, &o);
@@ -224,6 +252,7 @@ static void plan_offset(struct job_item *item, const struct ledger_group *g, str
     if (must_wait_for_records(item->job, stored, &o)) {
         s->has_held = true;
         item->group->offsets += stored != NULL || item->job->is_share;
+        if (may_raise(item, &o)) raise_to_log_start(item, t, stored, o);
         return;
     }
     if (o.offset == OFFSET_DELETED) {
@@ -364,7 +393,9 @@ static void note_stored(const struct job_item *item)
     struct mirrored_group *g = item->group;
     bool is_complete =
         item->outcome == MIRROR_GROUP_STATE_COPYING || item->job->kind == JOB_RELEASE;
-    if (!is_complete || item->store->has_held || item->store->has_omitted) return;
+    if (!is_complete || item->job->kind == JOB_RAISE || item->store->has_held ||
+        item->store->has_omitted)
+        return;
     if (!g->usage.is_ahead && item->asked_ms > g->current_ms) g->current_ms = item->asked_ms;
     if (item->job->kind != JOB_RELEASE) held_offsets_drop(g);
 }
@@ -458,8 +489,10 @@ static void store_items(struct mirror_job *j)
         g->is_storing = true;
         j->waiting++;
         plan(item, d);
-        if (!item->store->has_held || item->store->changed_n > 0) g->stored_ticket = item->ticket;
-        if (item->store->has_held && item->outcome != MIRROR_GROUP_STATE_FAILED)
+        if (!item->store->has_held || item->store->changed_n > item->store->raised_n)
+            g->stored_ticket = item->ticket;
+        if (item->store->has_held && j->kind != JOB_RAISE &&
+            item->outcome != MIRROR_GROUP_STATE_FAILED)
             held_offsets_keep(item);
         write_changes(item, d);
     }

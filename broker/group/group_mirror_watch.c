@@ -28,6 +28,24 @@ static void compare(struct source_usage *u, const struct source_offset *o,
         u->local_commit_wall_ms = local->commit_ms;
 }
 
+static struct mirror_mark_value saved_mark(const struct group_mirror *m, const struct desk *d,
+                                           struct slice id)
+{
+    const struct marked_group *x = mirror_marks_find(ledger_marks(d->ledger), m->since_version, id);
+    return x != NULL ? x->value : (struct mirror_mark_value){ .mark = MIRROR_MARK_NONE };
+}
+
+static struct source_usage last_usage(const struct group_mirror *m, const struct desk *d,
+                                      struct slice id)
+{
+    const struct mirrored_group *g = mirrored_group_find(m, id);
+    if (g != NULL && g->usage.is_observed) return g->usage;
+    const struct mirror_mark_value saved = saved_mark(m, d, id);
+    return (struct source_usage){ .uncopied_n = saved.source_offsets,
+                                  .digest = saved.source_digest,
+                                  .moved_wall_ms = saved.source_moved_ms };
+}
+
 void source_usage_update(struct job_item *item)
 {
     const struct mirror_job *j = item->job;
@@ -39,7 +57,8 @@ void source_usage_update(struct job_item *item)
         return;
     const struct ledger_group *stored = ledger_group(d->ledger, g->id);
     bool is_copied = group_mirror_copy_desk(j->mirror, g->id) != NULL;
-    struct source_usage u = { .moved_wall_ms = g->usage.moved_wall_ms };
+    const struct source_usage last = last_usage(j->mirror, d, g->id);
+    struct source_usage u = { .is_observed = true, .moved_wall_ms = last.moved_wall_ms };
     for (uint32_t i = 0; i < item->offsets_n; i++) {
         const struct source_offset *o = &item->offsets[i];
         const struct cluster_topic *t =
@@ -61,7 +80,7 @@ void source_usage_update(struct job_item *item)
     }
     if (!u.differs)
         u.moved_wall_ms = 0;
-    else if (u.uncopied_n == g->usage.uncopied_n && u.digest != g->usage.digest)
+    else if (u.uncopied_n == last.uncopied_n && u.digest != last.digest)
         u.moved_wall_ms = env_wall_ms(mirror_opts(j->mirror)->env);
     g->usage = u;
 }
@@ -82,10 +101,15 @@ enum mirror_group_conflict source_usage_conflict(const struct group_mirror *m, c
     const struct source_usage *u = &g->usage;
     if (g->absent_listings > 0 || !mirror_selects_group(&goal->selection, g->id))
         return MIRROR_GROUP_CONFLICT_NONE;
-    bool has_members = g->is_active && env_now_ms(env) - g->listed_ms < LISTING_COUNTS_MS;
+    bool is_recent = env_now_ms(env) - g->listed_ms < LISTING_COUNTS_MS;
+    bool has_members = g->is_active && is_recent;
     if (has_members && (u->reads_promoted_topic || has_promoted_everything(goal)))
         return MIRROR_GROUP_CONFLICT_CONSUMER_LEFT_BEHIND;
-    if (!u->differs || goal->phase >= MIRROR_PHASE_ENDING) return MIRROR_GROUP_CONFLICT_NONE;
+    if (goal->phase >= MIRROR_PHASE_ENDING) return MIRROR_GROUP_CONFLICT_NONE;
+    /* The finding matters most when the source is lost. */
+    if ((!u->is_observed || !is_recent) && saved_mark(m, d, g->id).has_diverged)
+        return MIRROR_GROUP_CONFLICT_GROUP_DIVERGED;
+    if (!u->differs) return MIRROR_GROUP_CONFLICT_NONE;
     bool has_moved =
         u->moved_wall_ms != 0 && (u->moved_wall_ms > u->local_commit_wall_ms ||
                                   env_wall_ms(env) - u->moved_wall_ms < MOVE_COUNTS_MS);
@@ -93,4 +117,30 @@ enum mirror_group_conflict source_usage_conflict(const struct group_mirror *m, c
     return has_members || has_moved || (u->is_ahead && !group_has_local_members(d, g->id))
                ? MIRROR_GROUP_CONFLICT_GROUP_DIVERGED
                : MIRROR_GROUP_CONFLICT_NONE;
+}
+
+void source_usage_save(const struct group_mirror *m, const struct desk *d, struct slice id,
+                       struct mirror_mark_value *value)
+{
+    const struct mirrored_group *g = mirrored_group_find(m, id);
+    const struct source_usage u = last_usage(m, d, id);
+    if (!has_feature_level_4(m)) return;
+    value->source_offsets = u.uncopied_n;
+    value->source_digest = u.digest;
+    value->source_moved_ms = u.moved_wall_ms;
+    value->has_diverged =
+        g != NULL ? source_usage_conflict(m, d, g) == MIRROR_GROUP_CONFLICT_GROUP_DIVERGED
+                  : saved_mark(m, d, id).has_diverged;
+}
+
+/* The further moves of a diverged group are not written. The next coordinator sees them as one. */
+bool source_usage_is_unsaved(const struct group_mirror *m, const struct desk *d,
+                             const struct marked_group *x)
+{
+    struct mirror_mark_value now = x->value;
+    if (now.mark == MIRROR_MARK_COPYING) return false;
+    source_usage_save(m, d, x->id, &now);
+    return now.has_diverged != x->value.has_diverged ||
+           now.source_offsets != x->value.source_offsets ||
+           (!now.has_diverged && now.source_digest != x->value.source_digest);
 }

@@ -28,6 +28,7 @@ enum {
     TICK_MS = 1000,
     POLLS_PER_INTERVAL = 16,
     POLL_MIN_MS = 100,
+    FIRST_COMMITS_EVERY_MS = 10000,
     /* The safe offsets are normally up to two intervals old. Beyond that and this, they are held back. */
     HELD_BACK_MS = 5000,
 };
@@ -46,7 +47,9 @@ struct shard_backup {
     struct offsets_uploader *uploader;
     struct offsets_capture *capture; /* NULL unless one runs */
     struct moment capturing;
-    uint64_t round; /* of the latest capture */
+    uint64_t round;   /* of the latest capture */
+    size_t offsets_n; /* in the ledger at counted_ms */
+    int64_t counted_ms;
     struct snapshot latest, awaited, safe;
     bool is_partial;  /* `latest` lacks a start offset, so it never becomes safe as a whole */
     bool is_behind;   /* `latest` has an offset above the safe one */
@@ -256,11 +259,27 @@ static void on_captured(void *backup, const struct captured_offsets *result)
     wake(b->uploader);
 }
 
+/* Returns whether the ledger has more groups and offsets than at the last call. */
+static bool count_offsets(struct shard_backup *b, const struct ledger *ledger)
+{
+    size_t before_n = b->offsets_n;
+    b->offsets_n = 0;
+    b->counted_ms = now_ms(b->uploader);
+    for (const struct ledger_group *g = NULL; (g = ledger_next_group(ledger, g)) != NULL;)
+        b->offsets_n += 1 + g->offsets_n;
+    return b->offsets_n > before_n;
+}
+
+/* A first commit does not wait for the next round. Without an offset, a restored consumer would start
+ * at the end by default. */
 static void capture_if_due(struct offsets_uploader *u, struct desk *d)
 {
     struct shard_backup *b = d->backup;
     bool must_repeat = b->is_partial && now_ms(u) - b->capturing.at_ms >= TICK_MS;
-    if (b->capture != NULL || (b->round == u->round && !must_repeat)) return;
+    if (b->capture != NULL) return;
+    if (b->round != u->round || now_ms(u) - b->counted_ms >= FIRST_COMMITS_EVERY_MS)
+        must_repeat |= count_offsets(b, d->ledger) && has_level_4(u);
+    if (b->round == u->round && !must_repeat) return;
     b->capturing = (struct moment){ now_ms(u), u->upload_serial };
     b->capture = offsets_capture_start(d, on_captured, b);
     if (b->capture != NULL) b->round = u->round;

@@ -26,6 +26,7 @@ extern const struct forward_api forward_describe_quorum;
 extern const struct forward_api forward_elect_leaders;
 extern const struct forward_api forward_incremental_alter_configs;
 extern const struct forward_api forward_list_partition_reassignments;
+extern const struct forward_api forward_schema_registry;
 extern const struct forward_api forward_unregister_broker;
 extern const struct forward_api forward_update_features;
 
@@ -186,6 +187,9 @@ const struct api_row broker_api_table[] = {
     { API_REMOTE_REPORT, API_CONTROLLER, LISTENER_CONTROL, "remote_report", handle_remote_report,
       NULL, .rule = "A controller" },
     KAFKA(API_DESCRIBE_REMOTE, API_METADATA_READ, handle_cluster_status, "Describe on Cluster"),
+    FORWARDED(
+        API_SCHEMA_REGISTRY, API_METADATA_WRITE, forward_schema_registry,
+        "Read, Write, Delete or AlterConfigs on the subject's Topic; AlterConfigs on Cluster for global settings and imports"),
 };
 
 const size_t broker_api_table_n = sizeof broker_api_table / sizeof *broker_api_table;

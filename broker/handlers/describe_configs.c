@@ -156,7 +156,8 @@ static void describe_topic(struct describe *d)
         const struct topic_option *o = topic_option(i);
         struct shown shown = { .name = o->name, .help = o->help, .type = o->type };
         find_origins(d, t, o, &shown);
-        show(d, &shown);
+        bool is_wanted = shown.origins[0].source == SOURCE_TOPIC || d->resource->keys.n > 0;
+        if (is_wanted || !topic_option_is_validation(o)) show(d, &shown);
     }
 }
 
@@ -253,7 +254,7 @@ static void show_options(struct describe *d)
     for (size_t i = 0; i < config_options_count; i++) {
         const struct config_option *o = &config_options[i];
         if (config_option_is_of(o, CONFIG_BROKER) && config_is_kafka_name(o->key) &&
-            !is_topic_default(o->key))
+            !o->is_private && !is_topic_default(o->key))
             show_option(d, o);
     }
 }

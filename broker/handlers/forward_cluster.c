@@ -5,6 +5,7 @@
 #include "proto/gen/describe_quorum.h"
 #include "proto/gen/elect_leaders.h"
 #include "proto/gen/list_partition_reassignments.h"
+#include "proto/gen/schema_registry.h"
 #include "proto/gen/unregister_broker.h"
 #include "proto/gen/update_features.h"
 #include "proto/kafka_error_map.h"
@@ -121,4 +122,20 @@ static bool fail_update_features(struct request *r, struct writer *w, const char
 const struct forward_api forward_update_features = {
     .fail = fail_update_features,
     FORWARD_TIMEOUT(update_features),
+};
+
+/* ---- SchemaRegistry ---- */
+
+static bool fail_schema_registry(struct request *r, struct writer *w, const char *why)
+{
+    struct schema_registry_response a;
+    schema_registry_response_init(&a);
+    a.error_code = KAFKA_REQUEST_TIMED_OUT;
+    a.error_message = slice_of_text(why);
+    schema_registry_response_encode(w, request_version(r), &a);
+    return true;
+}
+
+const struct forward_api forward_schema_registry = {
+    .fail = fail_schema_registry,
 };

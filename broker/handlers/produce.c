@@ -6,6 +6,7 @@
  * 5 produce_answer    when the last one is done      acks=0: nothing, or the connection ends
  * gone                the client left: what was appended stays, and acks=0 batches still go in */
 #include "proto/gen/produce.h"
+#include "broker/agent/topic_schemas.h"
 #include "broker/context/context.h"
 #include "broker/forwarding/forward_access.h"
 #include "broker/handlers/handlers.h"
@@ -181,6 +182,7 @@ static void part_start(struct produce_part *part, struct piece records)
         .batch = piece_keep(&p->broker->node.account, records),
         .timeout_ms = patience_ms(p),
         .needs_validation = true,
+        .schemas = topic_schemas_for_append(p->broker->topic_schemas, t.topic),
         .is_acks_all = p->q.acks == -1,
         .cb = on_appended,
     };
@@ -256,6 +258,12 @@ static const char *mirror_refusal(const struct produce_part *part)
     return mirror_refusal_text(t.topic, &p->request->arena);
 }
 
+/* The reasons of rejected records are freed after on_appended, and the response may leave later. */
+static const char *keep_reason(struct produce *p, const char *reason)
+{
+    return arena_text(&p->request->arena, slice_of_text(reason));
+}
+
 /* KIP-467: the producer can tell the bad records from those that only shared their batch. */
 static void name_bad_records(struct produce_part *part)
 {
@@ -267,7 +275,9 @@ static void name_bad_records(struct produce_part *part)
     if (n == 0 || !produce_record_error_array_init(&errors, &p->request->arena, n)) return;
     for (uint32_t i = 0; i < n; i++) {
         errors.at[i].batch_index = append->faults[i].index;
-        errors.at[i].message = slice_of_text(append->faults[i].reason);
+        errors.at[i].message = i > 0 && append->faults[i].reason == append->faults[i - 1].reason
+                                   ? errors.at[i - 1].message
+                                   : slice_of_text(keep_reason(p, append->faults[i].reason));
     }
     part->result->record_errors = errors;
     p->record_errors_n += n;
@@ -287,7 +297,7 @@ static void on_appended(struct partition_append *append, enum status result)
     } else if (result == STATUS_DENIED) {
         part_fail(part, error_of(part, result), mirror_refusal(part));
     } else {
-        part_fail(part, error_of(part, result), reason_of(append, result));
+        part_fail(part, error_of(part, result), keep_reason(p, reason_of(append, result)));
         name_bad_records(part);
     }
     ASSERT(p->waiting > 0);

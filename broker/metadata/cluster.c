@@ -31,6 +31,7 @@ void cluster_topic_free(struct cluster_topic *t)
     config_texts_free(&configs);
     for (size_t i = 0; i < t->partitions_n; i++) free(t->partitions[i].out_of_sync);
     free((void *)t->mirror);
+    allowed_schemas_unref(t->schemas);
     free(t->missed_groups);
     free(t->replicas);
     free(t->partitions);

@@ -105,6 +105,7 @@ struct cluster_topic {
     size_t partitions_n;
     /* NULL for an ordinary topic. See cluster_mirrors.h. */
     const struct stored_mirror_topic *mirror;
+    struct allowed_schemas *schemas; /* NULL unless Produce validates schemas */
     /* private */
     struct cluster_replica *replicas; /* of all its partitions */
     size_t initial_partitions_n;      /* it was created with so many; 0 if first seen after that */

@@ -220,6 +220,7 @@ static bool draft_topic(struct draft *d, const struct cluster_image_topic *from)
     t->configs = configs.at;
     t->configs_n = configs.n;
     t->mirror = cluster_mirror_topic_copy(from->mirror);
+    t->schemas = allowed_schemas_new(from);
     HASH_ADD(by_id, d->topics, topic_id, sizeof t->topic_id, t);
     if (!is_deleting) HASH_ADD_KEYPTR(by_name, d->names, t->name, from->name.n, t);
     return draft_partitions(d, from, t);

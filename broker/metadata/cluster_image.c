@@ -89,6 +89,7 @@ static bool put_topic(struct arena *a, const struct cluster_topic *from,
         from->is_deleting ? CLUSTER_IMAGE_TOPIC_STATE_DELETING : CLUSTER_IMAGE_TOPIC_STATE_ACTIVE;
     out->is_internal = from->is_internal;
     out->mirror = (struct stored_mirror_topic *)from->mirror;
+    allowed_schemas_export(from->schemas, out);
     if (!put_configs(a, from->configs, from->configs_n, &out->configs)) return false;
     if (!cluster_image_partition_array_init(&out->partitions, a, (uint32_t)from->partitions_n))
         return false;

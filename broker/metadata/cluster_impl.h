@@ -7,6 +7,7 @@
 #include "broker/metadata/cluster.h"
 #include "broker/metadata/partition_index.h"
 #include "common/security/access.h"
+#include "proto/allowed_schemas.h"
 
 /* A leader of a raft group that no image named yet: announcements overtake images. */
 struct early_leader {

@@ -2,8 +2,10 @@
 
 #include <stdlib.h>
 
+#include "broker/partition/schema_validator.h"
 #include "common/base/assert.h"
 #include "common/compress/recompress.h"
+#include "proto/allowed_schemas.h"
 #include "proto/record.h"
 
 /* Walking this many bytes of the smallest records takes a few milliseconds. */
@@ -57,18 +59,25 @@ static bool timestamps_need_records(const struct record_batch *batch,
            is_later(batch->max_timestamp_ms, now_ms, config->timestamp_after_max_ms);
 }
 
-enum batch_validation_plan batch_validation_plan(const struct record_batch *batch,
-                                                 const struct topic_config *config, int64_t now_ms)
+enum batch_validation_plan batch_validation_plan_with(const struct record_batch *batch,
+                                                      const struct topic_config *config,
+                                                      struct schema_rule rule, int64_t now_ms)
 {
     bool is_compressed = record_batch_codec(batch) != CODEC_NONE;
     if (codec_to_store(batch, config) != record_batch_codec(batch)) return BATCH_VALIDATION_JOB;
     bool limits_record_size = is_compressed && config->max_decompressed_bytes <
                                                    topic_config_default().max_decompressed_bytes;
-    if (!config->is_compacted && !limits_record_size &&
+    if (rule.allowed == NULL && !config->is_compacted && !limits_record_size &&
         !timestamps_need_records(batch, config, now_ms))
         return BATCH_VALIDATION_NONE;
     return is_compressed || batch->bytes.n > INLINE_BYTES_MAX ? BATCH_VALIDATION_JOB
                                                               : BATCH_VALIDATION_INLINE;
+}
+
+enum batch_validation_plan batch_validation_plan(const struct record_batch *batch,
+                                                 const struct topic_config *config, int64_t now_ms)
+{
+    return batch_validation_plan_with(batch, config, (struct schema_rule){ 0 }, now_ms);
 }
 
 /* ---- the records ---- */
@@ -182,8 +191,9 @@ static void open_records(const struct record_batch *batch, struct decompressed *
         reject(v, STATUS_INVALID, "The batch cannot be decompressed with the codec that it names.");
 }
 
-struct batch_verdict batch_validate(const struct record_batch *batch,
-                                    const struct topic_config *config, int64_t now_ms)
+struct batch_verdict batch_validate_with(const struct record_batch *batch,
+                                         const struct topic_config *config, struct schema_rule rule,
+                                         int64_t now_ms)
 {
     struct batch_verdict v = { .result = STATUS_OK };
     struct decompressed plain;
@@ -192,9 +202,22 @@ struct batch_verdict batch_validate(const struct record_batch *batch,
     unflagged.attributes &= (uint16_t)~BATCH_LOG_APPEND_TIME;
     open_records(&unflagged, &plain, &v);
     if (v.result != STATUS_OK) return v;
-    check_records(&unflagged, plain.bytes, config, now_ms, &v);
+    bool are_schemas_fine =
+        rule.allowed != NULL && allowed_schemas_accept_all(rule.allowed, batch, plain.bytes);
+    if (are_schemas_fine && batch_validation_plan(batch, config, now_ms) == BATCH_VALIDATION_NONE)
+        v.max_timestamp_ms = batch->max_timestamp_ms;
+    else
+        check_records(&unflagged, plain.bytes, config, now_ms, &v);
+    if (v.result == STATUS_OK && rule.allowed != NULL && !are_schemas_fine)
+        schema_validate(&unflagged, plain.bytes, rule, &v);
     if (v.result == STATUS_OK && codec_to_store(batch, config) != record_batch_codec(batch))
         convert(&unflagged, plain.bytes, config, &v);
     decompressed_close(&plain);
     return v;
+}
+
+struct batch_verdict batch_validate(const struct record_batch *batch,
+                                    const struct topic_config *config, int64_t now_ms)
+{
+    return batch_validate_with(batch, config, (struct schema_rule){ 0 }, now_ms);
 }

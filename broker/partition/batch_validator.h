@@ -18,7 +18,7 @@ enum batch_validation_plan {
 /* One rejected record (KIP-467). */
 struct record_fault {
     int32_t index;      /* in its batch */
-    const char *reason; /* static */
+    const char *reason; /* static, or in the allocation of the faults */
 };
 
 /* Further rejected records of a batch are not listed. */
@@ -27,9 +27,10 @@ enum { RECORD_FAULTS_MAX = 1000 };
 struct batch_verdict {
     /* OK; INVALID (malformed, keyless or oversized records); BAD_TIMESTAMP; TOO_BIG; NO_MEMORY. */
     enum status result;
-    const char *reason;          /* static; NULL with OK */
+    const char *reason;          /* valid as long as the faults; NULL with OK */
     struct record_fault *faults; /* the caller frees them */
     uint32_t faults_n;
+    bool has_unknown_schema; /* newer metadata may change the verdict */
     /* With OK: the largest timestamp of the records, and the batch in the topic's codec, which is
      * NULL if the batch already has that codec. The caller owns it, and it has no account. */
     int64_t max_timestamp_ms;
@@ -41,5 +42,18 @@ enum batch_validation_plan batch_validation_plan(const struct record_batch *batc
                                                  const struct topic_config *config, int64_t now_ms);
 struct batch_verdict batch_validate(const struct record_batch *batch,
                                     const struct topic_config *config, int64_t now_ms);
+
+struct schema_rule {
+    struct allowed_schemas *allowed; /* NULL: there is no rule */
+    bool is_staging;                 /* commands are exempt, because they are not delivered */
+};
+
+/* The same two for a topic that may validate schemas. */
+enum batch_validation_plan batch_validation_plan_with(const struct record_batch *batch,
+                                                      const struct topic_config *config,
+                                                      struct schema_rule rule, int64_t now_ms);
+struct batch_verdict batch_validate_with(const struct record_batch *batch,
+                                         const struct topic_config *config, struct schema_rule rule,
+                                         int64_t now_ms);
 
 #endif

@@ -21,9 +21,15 @@ static void disk_work(struct env_job *job);
 static void on_disk_seen(struct env_job *job);
 static void on_retention(struct env_timer *t);
 
+static enum sleep_policy sleep_policy_of(const struct catalog *c)
+{
+    if (shard_feature_level(&c->shard) >= FEATURE_LEVEL_4) return SLEEP_BETWEEN_WRITES;
+    return shard_feature_level(&c->shard) >= FEATURE_LEVEL_2 ? SLEEP_WHEN_IDLE : SLEEP_NEVER;
+}
+
 void watch_feature_level(struct catalog *c)
 {
-    host_allow_sleep(c->opts.host, shard_feature_level(&c->shard) >= FEATURE_LEVEL_2);
+    host_allow_sleep(c->opts.host, sleep_policy_of(c));
     host_allow_probes(c->opts.host, shard_feature_level(&c->shard) >= FEATURE_LEVEL_4);
 }
 

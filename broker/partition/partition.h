@@ -14,6 +14,7 @@
 #include "broker/partition/batch_validator.h"
 #include "broker/partition/cleaning.h"
 #include "broker/partition/producers.h"
+#include "broker/partition/schema_directory.h"
 #include "broker/partition/txn_verifier.h"
 #include "common/config/topic.h"
 #include "common/raft/host.h"
@@ -167,6 +168,7 @@ struct partition_append {
     /* Only for a batch with BATCH_TRANSACTIONAL. The broker's own batches may have the base sequence
      * -1, which skips the sequence check. */
     struct append_txn txn;
+    struct append_schemas schemas; /* only with needs_validation */
     /* Exactly once, never from inside partition_append_start.
      * OK: base_offset. Nothing was appended: NOT_LEADER, OUT_OF_ORDER, PRODUCER_FENCED, TOO_BIG,
      * DISK_FULL, BUSY, DELETED, CLOSED, and the results of batch_validate. Outcome unknown: TIMED_OUT

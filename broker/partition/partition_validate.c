@@ -5,6 +5,8 @@
  *    later batches cannot overtake it, and a partition has at most one place in the queue.
  * 3. A job validates it against a copy of the topic's settings.
  * 4. The result is applied to the append, and the line moves on.
+ * 5. A batch with an unknown schema id instead stays at the head until the metadata is refreshed,
+ *    and starts again at step 1. Its second verdict is final.
  *
  * If the append fails while its job runs (a timeout, or lost leadership), it leaves the line at
  * once, but its callback waits for the job, which still reads the batch. */
@@ -13,6 +15,8 @@
 #include <stdlib.h>
 
 #include "common/base/assert.h"
+#include "common/config/staging_topic.h"
+#include "proto/allowed_schemas.h"
 
 /* Each job holds up to DECOMPRESS_BYTES_MAX of records and as much output. This leaves half of the
  * ENV_JOB_READ threads to fetches. */
@@ -25,11 +29,38 @@ struct append_validation {
     struct env_job job;
     struct record_batch batch;
     struct topic_config config;
+    struct schema_rule rule; /* holds a reference */
     int64_t now_ms;
     struct batch_verdict verdict;
 };
 
 static void on_validated(struct env_job *job);
+
+static void validation_free(struct append_validation *v)
+{
+    if (v != NULL) allowed_schemas_unref(v->rule.allowed);
+    free(v);
+}
+
+static struct schema_rule schema_rule_of(const struct partition_append *a)
+{
+    struct schema_directory *d = a->schemas.directory;
+    if (d == NULL) return (struct schema_rule){ 0 };
+    struct uuid topic_id = a->partition->spec.id.topic_id;
+    return (struct schema_rule){ .allowed = d->find(d, topic_id),
+                                 .is_staging = is_staging_topic(topic_id) };
+}
+
+static enum status await_schemas(struct partition_append *a)
+{
+    if (a->schemas.state != SCHEMAS_REFRESHING) return STATUS_OK;
+    enum status s = a->schemas.directory->refresh(a->schemas.directory, a->schemas.ticket);
+    if (s == STATUS_OK) a->schemas.state = SCHEMAS_CURRENT;
+    if (s == STATUS_UNREACHABLE)
+        a->reason = "A record names a schema that this broker does not know, and no controller "
+                    "responds to say whether it is registered.";
+    return s;
+}
 
 static void use_recompressed(struct partition_append *a, struct buf *take_batch)
 {
@@ -42,8 +73,14 @@ static void use_recompressed(struct partition_append *a, struct buf *take_batch)
     shard->recompressed_bytes += a->recompressed_bytes;
 }
 
+/* BUSY: the batch must be validated again. */
 static enum status apply_verdict(struct partition_append *a, const struct batch_verdict *v)
 {
+    if (v->has_unknown_schema && a->schemas.state != SCHEMAS_CURRENT) {
+        a->schemas.state = SCHEMAS_REFRESHING;
+        free(v->faults);
+        return STATUS_BUSY;
+    }
     a->needs_validation = false;
     a->reason = v->reason;
     a->faults = v->faults;
@@ -63,7 +100,7 @@ static enum status apply_verdict(struct partition_append *a, const struct batch_
 static void validate_work(struct env_job *job)
 {
     struct append_validation *v = CONTAINER_OF(job, struct append_validation, job);
-    v->verdict = batch_validate(&v->batch, &v->config, v->now_ms);
+    v->verdict = batch_validate_with(&v->batch, &v->config, v->rule, v->now_ms);
 }
 
 /* Small requests can expand to large batches, so the limit on reading sockets does not bound them.
@@ -81,14 +118,17 @@ static void start_jobs(struct partition_shard *shard)
     }
 }
 
-static void enqueue(struct partition_append *a, int64_t now_ms)
+static void enqueue(struct partition_append *a, struct schema_rule rule, int64_t now_ms)
 {
     struct partition_shard *shard = a->partition->shard;
     struct append_validation *v = malloc(sizeof *v);
     ASSERT(v != NULL);
-    *v = (struct append_validation){
-        .append = a, .batch = a->view, .config = a->partition->spec.config, .now_ms = now_ms
-    };
+    *v = (struct append_validation){ .append = a,
+                                     .batch = a->view,
+                                     .config = a->partition->spec.config,
+                                     .rule = rule,
+                                     .now_ms = now_ms };
+    allowed_schemas_ref(rule.allowed);
     a->validation = v;
     if (shard->validations_waiting.next == NULL) list_init(&shard->validations_waiting);
     list_init(&v->node);
@@ -96,20 +136,31 @@ static void enqueue(struct partition_append *a, int64_t now_ms)
     start_jobs(shard);
 }
 
+static enum status validate(struct partition_append *a)
+{
+    struct schema_rule rule = schema_rule_of(a);
+    const struct topic_config *config = &a->partition->spec.config;
+    int64_t now_ms = env_wall_ms(a->partition->shard->env);
+    enum batch_validation_plan plan = batch_validation_plan_with(&a->view, config, rule, now_ms);
+    if (plan == BATCH_VALIDATION_NONE) return STATUS_OK;
+    if (plan == BATCH_VALIDATION_JOB) {
+        enqueue(a, rule, now_ms);
+        return STATUS_BUSY;
+    }
+    struct batch_verdict verdict = batch_validate_with(&a->view, config, rule, now_ms);
+    return apply_verdict(a, &verdict);
+}
+
 enum status append_validate(struct partition_append *a)
 {
     if (!a->needs_validation) return STATUS_OK;
     if (a->validation != NULL) return STATUS_BUSY;
-    const struct topic_config *config = &a->partition->spec.config;
-    int64_t now_ms = env_wall_ms(a->partition->shard->env);
-    enum batch_validation_plan plan = batch_validation_plan(&a->view, config, now_ms);
-    if (plan == BATCH_VALIDATION_NONE) return STATUS_OK;
-    if (plan == BATCH_VALIDATION_JOB) {
-        enqueue(a, now_ms);
-        return STATUS_BUSY;
+    if (a->schemas.state == SCHEMAS_UNCONFIRMED) {
+        enum status first = validate(a);
+        if (a->schemas.state == SCHEMAS_UNCONFIRMED) return first;
     }
-    struct batch_verdict verdict = batch_validate(&a->view, config, now_ms);
-    return apply_verdict(a, &verdict);
+    enum status s = await_schemas(a);
+    return s == STATUS_OK ? validate(a) : s;
 }
 
 static void on_validated(struct env_job *job)
@@ -125,8 +176,8 @@ static void on_validated(struct env_job *job)
         buf_unref(v->verdict.recompressed);
         free(v->verdict.faults);
     }
-    free(v);
-    if (s != STATUS_OK) append_answer_later(a, s);
+    validation_free(v);
+    if (s != STATUS_OK && (s != STATUS_BUSY || has_failed_meanwhile)) append_answer_later(a, s);
     start_jobs(p->shard);
     appends_drain(p);
     partition_release(p);
@@ -141,7 +192,7 @@ void append_validation_close(struct partition_append *a)
 {
     ASSERT(!partition_append_is_validating(a));
     if (a->validation != NULL) list_remove(&a->validation->node);
-    free(a->validation);
+    validation_free(a->validation);
     a->validation = NULL;
     if (a->recompressed_bytes == 0) return;
     struct partition_shard *shard = a->partition->shard;

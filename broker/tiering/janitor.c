@@ -1,6 +1,6 @@
 /* The leader's housekeeping in the bucket. It sends one request at a time, apart from the uploads:
  *
- * 1. Write the marker, which tells a restore the log start offset.
+ * 1. Write the marker, which tells a restore the log start offset, and the empty objects of holes.
  * 2. Delete what has left the manifest, once a later marker exists and remote.delete_after has
  *    passed. That time is for the reads and restores that still use it.
  * 3. List the partition soon after the election, and then every remote.list_every. Orphans go to
@@ -21,7 +21,7 @@ enum {
 
 #define NEVER UINT64_MAX
 
-enum task { TASK_MARK, TASK_LIST, TASK_DELETE, TASKS };
+enum task { TASK_MARK, TASK_MARK_HOLE, TASK_LIST, TASK_DELETE, TASKS };
 
 struct garbage {
     struct remote_key key;
@@ -48,8 +48,9 @@ struct janitor {
     uint64_t unmarked_since_ms;           /* 0 if the chain has a marker */
     ARRAY_OF(struct garbage) garbage;     /* oldest first, from garbage_first on */
     size_t garbage_first;
-    uint64_t job_serial, job_start_offset; /* of the newest upload job */
-    struct listing *listing;               /* NULL unless one is running */
+    uint64_t holes_marked_offset, holes_marking_offset; /* the holes below it have their objects */
+    uint64_t job_serial, job_start_offset;              /* of the newest upload job */
+    struct listing *listing;                            /* NULL unless one is running */
     uint64_t listing_due_ms;
     bool has_listing_turn;
 };
@@ -76,9 +77,12 @@ static void leave_turn(struct tiering_service *s)
 /* Returns whether the request has succeeded. */
 static bool end_request(struct janitor *j, enum task task, const struct bucket_result *result)
 {
-    static const char *const failures[TASKS] = { [TASK_MARK] = "cannot write the start marker",
-                                                 [TASK_LIST] = "cannot list the objects",
-                                                 [TASK_DELETE] = "cannot delete an object" };
+    static const char *const failures[TASKS] = {
+        [TASK_MARK] = "cannot write the start marker",
+        [TASK_MARK_HOLE] = "cannot record the offsets that a restore left out",
+        [TASK_LIST] = "cannot list the objects",
+        [TASK_DELETE] = "cannot delete an object"
+    };
     leave_turn(j->tp->service);
     janitor_wake(j);
     if (result->outcome == BUCKET_OK)
@@ -170,6 +174,34 @@ static void write_marker(struct janitor *j)
                &(struct bucket_put){ .key = key.text, .is_marker = true });
 }
 
+/* NULL if there is none. */
+static const struct remote_object *next_unmarked_hole(struct janitor *j)
+{
+    const struct object_chain *chain = &j->tp->manifest.chain;
+    for (size_t i = chain_find(chain, j->holes_marked_offset); i < chain->objects.n; i++) {
+        if (restore_is_hole(&chain->objects.at[i])) return &chain->objects.at[i];
+        j->holes_marked_offset = chain_object_end(chain, i);
+    }
+    return NULL;
+}
+
+static void on_hole_marked(struct bucket_request *request, const struct bucket_result *result)
+{
+    struct janitor *j = CONTAINER_OF(request, struct janitor, request);
+    if (end_request(j, TASK_MARK_HOLE, result)) j->holes_marked_offset = j->holes_marking_offset;
+}
+
+static void mark_hole(struct janitor *j)
+{
+    const struct remote_object *hole = next_unmarked_hole(j);
+    ASSERT(hole != NULL);
+    const struct remote_key_text key = remote_object_key(tiered_id(j->tp), hole);
+    j->holes_marking_offset = hole->end_offset;
+    j->request.cb = on_hole_marked;
+    bucket_put(j->tp->service->opts.bucket, &j->request,
+               &(struct bucket_put){ .key = key.text, .is_marker = true });
+}
+
 /* ---- step 2 ---- */
 
 void janitor_discard(struct janitor *j, const struct remote_key *key)
@@ -217,8 +249,10 @@ static void report_missing_before(struct janitor *j, size_t end)
 {
     const struct object_chain *chain = &j->tp->manifest.chain;
     for (size_t i = chain_find(chain, j->listing->checked_offset);
-         i < end && chain_object_end(chain, i) <= j->listing->changed_offset; i++)
+         i < end && chain_object_end(chain, i) <= j->listing->changed_offset; i++) {
+        if (restore_is_hole(&chain->objects.at[i])) j->holes_marked_offset = 0;
         damage_note(j->tp, (struct damaged_object){ chain->objects.at[i], .is_missing = true });
+    }
 }
 
 static void check_referenced(struct janitor *j, const struct remote_object *o, uint64_t size_bytes)
@@ -370,11 +404,12 @@ static enum task due_task(struct janitor *j)
 {
     if (j->tp->manifest.chain.generation == 0) discard_marker(j);
     uint64_t due_ms[TASKS] = { [TASK_MARK] = marker_due_ms(j),
+                               [TASK_MARK_HOLE] = next_unmarked_hole(j) != NULL ? 0 : NEVER,
                                [TASK_LIST] = listing_due_ms(j),
                                [TASK_DELETE] = deletion_due_ms(j) };
     uint64_t first_ms = NEVER;
     for (enum task task = 0; task < TASKS; task++) {
-        if (due_ms[task] == NEVER && task == TASK_MARK) failure_clear(&j->failures[task]);
+        if (due_ms[task] == NEVER && task <= TASK_MARK_HOLE) failure_clear(&j->failures[task]);
         uint64_t at_ms =
             due_ms[task] > j->failures[task].until_ms ? due_ms[task] : j->failures[task].until_ms;
         if (at_ms <= now_ms(j)) return task;
@@ -413,6 +448,8 @@ static void advance(struct janitor *j)
     leave_queue(j);
     if (task == TASK_MARK)
         write_marker(j);
+    else if (task == TASK_MARK_HOLE)
+        mark_hole(j);
     else if (task == TASK_LIST)
         list_page(j);
     else

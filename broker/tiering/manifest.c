@@ -53,8 +53,7 @@ static void chain_drop(struct object_chain *chain, size_t from, size_t end,
     if (from == end) return;
     for (size_t i = from; i < end; i++) {
         chain->size_bytes -= at[i].size_bytes;
-        if (c != NULL && c->on_dropped != NULL && !restore_is_hole(&at[i]))
-            c->on_dropped(c->arg, &at[i]);
+        if (c != NULL && c->on_dropped != NULL) c->on_dropped(c->arg, &at[i]);
     }
     memmove(at + from, at + end, (chain->objects.n - end) * sizeof *at);
     chain->objects.n -= end - from;

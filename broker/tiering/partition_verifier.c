@@ -27,6 +27,7 @@ enum verifier_step { STEP_LIST, STEP_FOOTER, STEP_BLOCKS, STEP_DONE };
 struct verdict {
     uint64_t serial;
     uint64_t end_offset, size_bytes; /* that a restore would reach */
+    uint64_t hole_offsets;           /* below that end, which an earlier restore has left out */
     char *fault;                     /* NULL if there is none */
     struct remote_object refused;    /* by the store; all zeros unless that is the fault */
 };
@@ -104,6 +105,16 @@ static void reset(struct partition_verifier *v, enum verifier_step step)
 
 /* ---- findings ---- */
 
+static uint64_t count_hole_offsets(const struct restore_chain *chain, uint64_t end_offset)
+{
+    uint64_t n = 0;
+    for (size_t i = 0; i < chain->objects.n; i++) {
+        const struct remote_object *o = &chain->objects.at[i];
+        if (restore_is_hole(o) && o->end_offset <= end_offset) n += o->end_offset - o->first_offset;
+    }
+    return n;
+}
+
 static void finish(struct partition_verifier *v, uint64_t end_offset, const char *fault)
 {
     ASSERT(fault != NULL || end_offset >= v->expected_end_offset);
@@ -111,6 +122,7 @@ static void finish(struct partition_verifier *v, uint64_t end_offset, const char
     v->verdict = (struct verdict){ .serial = v->serial,
                                    .end_offset = end_offset,
                                    .size_bytes = v->chain.size_bytes,
+                                   .hole_offsets = count_hole_offsets(&v->chain, end_offset),
                                    .fault = fault != NULL ? strdup(fault) : NULL };
     ASSERT((fault == NULL) == (v->verdict.fault == NULL));
     reset(v, STEP_DONE);
@@ -149,7 +161,8 @@ static const struct remote_object *current_object(const struct partition_verifie
 
 static void next_object(struct partition_verifier *v)
 {
-    while (v->object < v->chain.objects.n && current_object(v)->end_offset <= v->verified_offset)
+    while (v->object < v->chain.objects.n && (restore_is_hole(current_object(v)) ||
+                                              current_object(v)->end_offset <= v->verified_offset))
         v->object++;
     if (!v->reads_objects || v->object == v->chain.objects.n) {
         finish(v, v->chain.end_offset, NULL);
@@ -271,21 +284,19 @@ static void found_gap(struct partition_verifier *v)
     const struct object_chain *known = &v->tp->manifest.chain;
     size_t i = chain_find(known, v->chain.end_offset);
     struct err text;
-    if (i < known->objects.n && restore_is_hole(&known->objects.at[i])) {
-        err_set(&text,
-                "an earlier restore has left out the offsets %" PRIu64 " to %" PRIu64
-                ", so the next needs --on-missing skip until retention or a trim has passed them",
-                v->chain.end_offset, chain_object_end(known, i) - 1);
-        finish(v, v->chain.end_offset, text.text);
-    } else if (i < known->objects.n && !is_listed(v, &known->objects.at[i])) {
+    bool is_at_hole = false;
+    for (; i < known->objects.n && restore_is_hole(&known->objects.at[i]); i++) is_at_hole = true;
+    if (i < known->objects.n && !is_listed(v, &known->objects.at[i])) {
         found_damage(v, (struct damaged_object){ known->objects.at[i], .is_missing = true });
     } else if (!look_again(v)) {
         const struct remote_key_text prefix = remote_key_prefix(tiered_id(v->tp));
         janitor_list_soon(v->tp->janitor);
         err_set(&text,
                 "a restore would end at offset %" PRIu64 " instead of %" PRIu64
-                ", because a start marker is missing under %s",
-                v->chain.end_offset, v->expected_end_offset, prefix.text);
+                ", because %s is missing under %s",
+                v->chain.end_offset, v->expected_end_offset,
+                is_at_hole ? "the record of an earlier restore's gap" : "a start marker",
+                prefix.text);
         finish(v, v->chain.end_offset, text.text);
     }
 }
@@ -430,8 +441,8 @@ void partition_verifier_report(struct tiered_partition *tp, enum backup_job_kind
     if (bucket_request_failure(&v->request)[0] != '\0')
         p->delay = slice_of_text(bucket_request_failure(&v->request));
     if (p->pending > 0) return;
-    uint64_t first_offset = log_start_offset(v);
-    p->offsets = verdict->end_offset > first_offset ? verdict->end_offset - first_offset : 0;
+    uint64_t absent = log_start_offset(v) + verdict->hole_offsets;
+    p->offsets = verdict->end_offset > absent ? verdict->end_offset - absent : 0;
     p->size_bytes = verdict->size_bytes;
     if (verdict->fault == NULL) return;
     p->faults = 1;

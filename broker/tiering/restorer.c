@@ -43,6 +43,9 @@ struct restorer {
     struct restore_listing listing;
     char after[BUCKET_KEY_SIZE];
     bool is_listed, has_begun;
+    /* A policy can refuse the partition's prefix, and still allow the listing of all keys that the
+     * controller has just made. The two forms therefore take turns after a refusal. */
+    bool lists_all_keys;
     struct restore_chain chain;
     struct proposal proposal;
     bool is_proposing;
@@ -136,11 +139,21 @@ static void copy_next(struct restorer *r)
     wake(r);
 }
 
+static bool is_past_partition(const struct restorer *r, const char *key)
+{
+    const struct remote_key_text prefix = remote_key_prefix(r->listed);
+    return strncmp(key, prefix.text, strlen(prefix.text)) > 0;
+}
+
 static void on_listed(struct bucket_request *request, const struct bucket_result *result)
 {
     struct restorer *r = CONTAINER_OF(request, struct restorer, request);
     bool has_room = true;
     wake(r);
+    if (result->outcome == BUCKET_REJECTED) {
+        r->lists_all_keys = !r->lists_all_keys;
+        if (r->lists_all_keys) return;
+    }
     if (result->outcome != BUCKET_OK) {
         failure_note(r->tp, &r->failure, result->outcome, "cannot list the objects to restore",
                      result->message);
@@ -158,7 +171,7 @@ static void on_listed(struct bucket_request *request, const struct bucket_result
     failure_clear(&r->failure);
     if (result->has_more) {
         snprintf(r->after, sizeof r->after, "%s", result->objects[result->objects_n - 1].key);
-        return;
+        if (!is_past_partition(r, r->after)) return;
     }
     end_listing(r);
 }
@@ -175,10 +188,12 @@ static void list_page(struct restorer *r)
     } else if (!bucket_confirm_ownership(r->tp->service->opts.bucket)) {
         env_timer_start(env, &r->timer, RETRY_MS, on_timer);
     } else {
+        struct bucket_list list = { .prefix = prefix.text };
+        if (r->lists_all_keys)
+            list = (struct bucket_list){ .prefix = "", .start_after = prefix.text };
+        if (r->after[0] != '\0') list.start_after = r->after;
         r->request.cb = on_listed;
-        bucket_list(r->tp->service->opts.bucket, &r->request,
-                    &(struct bucket_list){ .prefix = prefix.text,
-                                           .start_after = r->after[0] != '\0' ? r->after : NULL });
+        bucket_list(r->tp->service->opts.bucket, &r->request, &list);
     }
 }
 

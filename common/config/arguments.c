@@ -6,6 +6,7 @@
 
 #include "common/config/kafka_names.h"
 #include "common/config/option.h"
+#include "common/config/point_in_time.h"
 #include "common/config/text.h"
 #include "common/config/value.h"
 
@@ -39,8 +40,16 @@ static const struct word words[] = {
       "Like --restore, but without a backup: fill an empty data directory from the metadata that "
       "the running brokers have cached, and exit. Give the node id and the control listener of any "
       "one broker." },
+    { "--verify-bucket", false, ARGUMENTS_RECOVER, "--verify-bucket",
+      "Read everything that flotilla cluster restore would use from the bucket, print what would "
+      "return, and exit: with 1 if anything is missing or corrupt. This needs no running node, and "
+      "only permission to read and list. For a running cluster, use flotilla remote verify." },
+    { "--backup", true, ARGUMENTS_RECOVER, "--backup TIME",
+      "With --restore-from-bucket or --verify-bucket, use the last backup of the metadata up to this "
+      "time, such as 2026-01-31T12:00:00Z or -2h." },
     { "--force", false, ARGUMENTS_RECOVER, "--force",
-      "With any restore, go on although half of the brokers or more do not respond." },
+      "With --recover or any restore, go on although half of the brokers or more do not respond. "
+      "Changes that only they know are undone, which can lose records." },
     { "--version", false, ARGUMENTS_VERSION, "--version", "Print the version and exit." },
     { "--help", false, ARGUMENTS_HELP, "--help", "Print this help and exit." },
     { "-h", false, ARGUMENTS_HELP, NULL, NULL },
@@ -95,6 +104,12 @@ static bool take_value(struct arguments *a, const struct word *w, const char *va
         a->backup_file = value;
         return true;
     }
+    if (strcmp(w->name, "--backup") == 0) {
+        if (a->backup_time != NULL) return refuse(err, w->name, "given twice");
+        a->backup_time = value;
+        return point_in_time_upper_bound(value, 0) != 0 ||
+               refuse(err, w->name, "needs " POINT_IN_TIME_FORMS);
+    }
     if (strcmp(w->name, "--restore-from-brokers") == 0)
         return take_restore_broker(a, w, value, err);
     if (a->sets_count == ARGUMENTS_SETS_MAX)
@@ -111,8 +126,25 @@ static void take_action(struct arguments *a, enum arguments_action action)
     if (is_one_of_two ? a->action < ARGUMENTS_VERSION : action > a->action) a->action = action;
 }
 
+static bool check_recovery(const struct arguments *a, bool has_recover, struct err *err)
+{
+    bool has_broker = config_address_is_set(&a->restore_broker.address);
+    bool rebuilds = has_recover || has_broker || a->backup_file != NULL || a->is_backup_in_bucket;
+    if (has_broker && a->backup_file != NULL)
+        return refuse(err, "--restore-from-brokers", "cannot be combined with --restore");
+    if (a->is_backup_in_bucket && (has_broker || a->backup_file != NULL))
+        return refuse(err, "--restore-from-bucket", "cannot be combined with another restore");
+    if (a->verifies_bucket && rebuilds)
+        return refuse(err, "--verify-bucket", "cannot be combined with --recover or a restore");
+    if (a->backup_time != NULL && !a->is_backup_in_bucket && !a->verifies_bucket)
+        return refuse(err, "--backup", "needs --restore-from-bucket or --verify-bucket");
+    if (a->is_forced && !rebuilds) return refuse(err, "--force", "needs --restore or --recover");
+    return true;
+}
+
 static bool parse(int argc, char *const *argv, struct arguments *a, struct err *err)
 {
+    bool has_recover = false;
     for (int i = 1; i < argc; i++) {
         const char *value;
         const struct word *w = word_find(argv[i], &value);
@@ -129,16 +161,11 @@ static bool parse(int argc, char *const *argv, struct arguments *a, struct err *
             return false;
         a->is_forced |= strcmp(w->name, "--force") == 0;
         a->is_backup_in_bucket |= strcmp(w->name, "--restore-from-bucket") == 0;
+        a->verifies_bucket |= strcmp(w->name, "--verify-bucket") == 0;
+        has_recover |= strcmp(w->name, "--recover") == 0;
         take_action(a, w->action);
     }
-    bool has_broker = config_address_is_set(&a->restore_broker.address);
-    if (has_broker && a->backup_file != NULL)
-        return refuse(err, "--restore-from-brokers", "cannot be combined with --restore");
-    if (a->is_backup_in_bucket && (has_broker || a->backup_file != NULL))
-        return refuse(err, "--restore-from-bucket", "cannot be combined with another restore");
-    if (a->is_forced && a->backup_file == NULL && !has_broker && !a->is_backup_in_bucket)
-        return refuse(err, "--force", "needs --restore");
-    return true;
+    return check_recovery(a, has_recover, err);
 }
 
 enum status arguments_parse(int argc, char *const *argv, struct arguments *out, struct err *err)

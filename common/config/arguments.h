@@ -30,6 +30,8 @@ struct arguments {
     /* Of --restore-from-brokers, whose action is also RECOVER; the address is not set without it. */
     struct config_controller_address restore_broker;
     bool is_backup_in_bucket; /* --restore-from-bucket */
+    bool verifies_bucket;     /* --verify-bucket, whose action is also RECOVER */
+    const char *backup_time;  /* of --backup, for those two; NULL: the newest */
     bool is_forced;
 };
 

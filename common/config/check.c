@@ -58,6 +58,11 @@ static size_t collect_bound(struct config *c, struct bound out[BOUND_MAX])
                                    cluster_remedy(s) };
         out[n++] = (struct bound){ config_slot_named(c, "http"), &c->values.controller.http,
                                    http_remedy(s) };
+        const struct config_address *registry = &c->values.controller.schema_registry.listen;
+        bool is_secure = s->http_tls.enabled && c->values.controller.authentication != 0;
+        if (config_address_is_set(registry))
+            out[n++] = (struct bound){ config_slot_named(c, "schema_registry.listen"), registry,
+                                       is_secure ? NULL : "set http_tls and authentication" };
     }
     return n;
 }
@@ -301,6 +306,6 @@ static bool complete_controller(struct config *c, struct err *err)
 
 bool config_complete(struct config *c, struct err *err)
 {
-    if (!config_complete_remote(c, err)) return false;
+    if (!config_complete_remote(c, err) || !config_check_identities(c, err)) return false;
     return c->program == CONFIG_BROKER ? complete_broker(c, err) : complete_controller(c, err);
 }

@@ -13,6 +13,11 @@ const struct config_remote *config_remote(const struct config *c)
     return c->program == CONFIG_BROKER ? &c->values.broker.remote : &c->values.controller.remote;
 }
 
+const struct config_mirror *config_mirror(const struct config *c)
+{
+    return c->program == CONFIG_BROKER ? &c->values.broker.mirror : &c->values.controller.mirror;
+}
+
 void config_remote_location(const struct config_remote *remote,
                             char out[CONFIG_REMOTE_LOCATION_SIZE])
 {
@@ -110,6 +115,21 @@ static bool check_sources(struct config *c, bool has_bucket, struct err *err)
     return true;
 }
 
+static bool check_headers(struct config *c, const struct config_remote *r, struct err *err)
+{
+    if (!consists_of(r->kms_key, ALPHANUMERIC "._-:/"))
+        return refuse(c, "remote.kms_key", "must be the id, alias or ARN of a KMS key", err);
+    if (!consists_of(r->storage_class, "ABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-"))
+        return refuse(c, "remote.storage_class",
+                      "must be a name in upper case, such as STANDARD_IA", err);
+    if (strcmp(r->storage_class, "GLACIER") == 0 || strcmp(r->storage_class, "DEEP_ARCHIVE") == 0)
+        return refuse(
+            c, "remote.storage_class",
+            "archives objects, which consumers then cannot read; use STANDARD_IA or GLACIER_IR",
+            err);
+    return true;
+}
+
 bool config_complete_remote(struct config *c, struct err *err)
 {
     struct config_remote *r =
@@ -117,8 +137,12 @@ bool config_complete_remote(struct config *c, struct err *err)
     struct config_address host;
     if (!check_sources(c, config_remote_is_set(r), err)) return false;
     if (!config_remote_is_set(r)) return true;
-    if (r->endpoint[0] == '\0' || r->credentials_file[0] == '\0')
-        return refuse(c, "remote.bucket", "needs remote.endpoint and remote.credentials_file", err);
+    if (r->endpoint[0] == '\0' ||
+        (r->credentials_file[0] == '\0' && r->identity.source == CONFIG_IDENTITY_NONE))
+        return refuse(
+            c, "remote.bucket",
+            "needs remote.endpoint and either remote.credentials_file or remote.identity.source",
+            err);
     if (!consists_of(r->bucket, ALPHANUMERIC "._-") || !isalnum((unsigned char)r->bucket[0]))
         return refuse(c, "remote.bucket",
                       "must be only the bucket's name, without s3:// or a path; a path belongs in "
@@ -126,7 +150,9 @@ bool config_complete_remote(struct config *c, struct err *err)
                       err);
     if (!consists_of(r->region, ALPHANUMERIC "_-"))
         return refuse(c, "remote.region", "must be the name of a region, such as eu-west-1", err);
-    if (!complete_endpoint(c, r, &host, err) || !complete_prefix(c, r, err)) return false;
+    if (!complete_endpoint(c, r, &host, err) || !complete_prefix(c, r, err) ||
+        !check_headers(c, r, err))
+        return false;
     /* Amazon's wildcard certificate does not cover a name with a dot. */
     if (config_slot_named(c, "remote.path_style").origin->source == CONFIG_FROM_DEFAULT)
         r->path_style = !ends_with(host.host, ".amazonaws.com") || strchr(r->bucket, '.') != NULL;

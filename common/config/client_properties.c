@@ -4,7 +4,9 @@
 #include <strings.h>
 
 #include "common/base/assert.h"
+#include "common/config/client_token.h"
 #include "common/config/java_properties.h"
+#include "common/config/url.h"
 
 enum setting {
     BOOTSTRAP,
@@ -27,6 +29,14 @@ enum setting {
     HOST_CHECK,
     CERTIFICATE_CHECK,
     PROVIDERS,
+    TOKEN_URL,
+    CLIENT_ID,
+    CLIENT_SECRET,
+    SCOPE,
+    EXTENSIONS,
+    TOKEN_TRUST_PATH,
+    TOKEN_TRUST_PEM,
+    LOGIN_HANDLER,
     /* The settings from here on do not concern the connection to the brokers. */
     REGISTRY_URLS,
     REGISTRY_LOGIN_SOURCE,
@@ -72,6 +82,16 @@ static const struct key {
     { "ssl.endpoint.identification.algorithm", HOST_CHECK, BOTH },
     { "enable.ssl.certificate.verification", CERTIFICATE_CHECK, LIBRDKAFKA },
     { "config.providers", PROVIDERS, JAVA },
+    { "sasl.oauthbearer.token.endpoint.url", TOKEN_URL, BOTH },
+    { "sasl.oauthbearer.client.id", CLIENT_ID, LIBRDKAFKA },
+    { "sasl.oauthbearer.client.credentials.client.id", CLIENT_ID, BOTH },
+    { "sasl.oauthbearer.client.secret", CLIENT_SECRET, LIBRDKAFKA },
+    { "sasl.oauthbearer.client.credentials.client.secret", CLIENT_SECRET, BOTH },
+    { "sasl.oauthbearer.scope", SCOPE, BOTH },
+    { "sasl.oauthbearer.extensions", EXTENSIONS, LIBRDKAFKA },
+    { "https.ca.location", TOKEN_TRUST_PATH, LIBRDKAFKA },
+    { "https.ca.pem", TOKEN_TRUST_PEM, LIBRDKAFKA },
+    { "sasl.login.callback.handler.class", LOGIN_HANDLER, JAVA },
     { "schema.registry.url", REGISTRY_URLS, BOTH },
     { "basic.auth.credentials.source", REGISTRY_LOGIN_SOURCE, BOTH },
     { "schema.registry.basic.auth.credentials.source", REGISTRY_LOGIN_SOURCE, BOTH },
@@ -166,8 +186,8 @@ static bool take_login(const struct values *v, struct client_properties *p, stru
         if (is(&v->of[MECHANISM], mechanisms[i])) p->mechanism = mechanisms[i];
     if (p->mechanism == NULL)
         return refuse(err, "sasl.mechanism",
-                      "must be PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512; OAUTHBEARER and the default, "
-                      "GSSAPI, are not supported here");
+                      "must be PLAIN, SCRAM-SHA-256, SCRAM-SHA-512, OAUTHBEARER or AWS_MSK_IAM; "
+                      "the default, GSSAPI, is not supported here");
     const char *why = v->of[JAAS].text != NULL ? jaas_entry_parse(v->of[JAAS].text, &entry) : NULL;
     if (why != NULL) return refuse(err, v->of[JAAS].key, why);
     if (entry.uses_delegation_token)
@@ -194,6 +214,41 @@ static struct client_store store_of(const struct value *pem, const struct value 
         return (struct client_store){ .setting = pem->key, .pem = pem->text, .password = password };
     if (path->text == NULL) return (struct client_store){ 0 };
     return (struct client_store){ .setting = path->key, .path = path->text, .password = password };
+}
+
+static bool take_token_login(const struct value *of, struct client_properties *p, struct err *err)
+{
+    const char *handler = of[LOGIN_HANDLER].text;
+    bool is_iam = is(&of[MECHANISM], "AWS_MSK_IAM") ||
+                  (handler != NULL && strstr(handler, ".msk.auth.iam.") != NULL);
+    struct client_token *t = &p->token;
+    struct jaas_options options = { .n = 0 };
+    *t = (struct client_token){ .mechanism = is_iam ? "AWS_MSK_IAM" : "OAUTHBEARER",
+                                .url = of[TOKEN_URL].text,
+                                .client_id = of[CLIENT_ID].text,
+                                .client_secret = of[CLIENT_SECRET].text,
+                                .scope = of[SCOPE].text };
+    if (!is(&of[TOKEN_TRUST_PATH], "probe"))
+        t->trust = store_of(&of[TOKEN_TRUST_PEM], &of[TOKEN_TRUST_PATH], NULL);
+    if (of[EXTENSIONS].text != NULL &&
+        !slice_to_text(slice_of_text(of[EXTENSIONS].text), t->extensions, sizeof t->extensions))
+        return refuse(err, of[EXTENSIONS].key, "is longer than 1023 bytes");
+    if (of[JAAS].text != NULL) {
+        const char *why =
+            jaas_entry_parse(of[JAAS].text, &(struct jaas_entry){ .options = &options });
+        if (why == NULL) why = client_token_add_options(t, &options);
+        if (why != NULL) return refuse(err, of[JAAS].key, why);
+    } else if (!is_iam && t->client_id == NULL) {
+        p->mechanism_without_login = t->mechanism;
+        p->jaas_path = of[JAAS_PATH].text;
+    }
+    return true;
+}
+
+static bool has_cleartext_token_url(const struct client_properties *p)
+{
+    struct config_url url;
+    return config_url_parse(slice_of_text(p->token.url), &url) && !config_url_is_confidential(&url);
 }
 
 static struct client_registry registry_of(const struct value *of)
@@ -236,12 +291,15 @@ static const char *warning_of(const struct values *v, const struct client_proper
     const struct value *of = v->of;
     bool has_unknown_check =
         of[HOST_CHECK].key != NULL && !p->skips_host_check && !is(&of[HOST_CHECK], "https");
-    if (p->user == NULL && (of[JAAS].text != NULL || of[USER].text != NULL))
+    if (p->user == NULL && p->token.mechanism == NULL &&
+        (of[CLIENT_ID].text != NULL || of[JAAS].text != NULL || of[USER].text != NULL))
         return "its login is not used, because security.protocol is not SASL_SSL or SASL_PLAINTEXT";
     if (!p->uses_tls && (of[TRUST_PATH].text != NULL || of[TRUST_PEM].text != NULL))
         return "TLS is not used, because security.protocol is not SSL or SASL_SSL";
     if (p->uses_tls && (has_unknown_check || is(&of[CERTIFICATE_CHECK], "false")))
         return "it turns off a check of the brokers' certificates, but they are verified anyway";
+    if (has_cleartext_token_url(p))
+        return "its token endpoint is http://, so the client secret is not encrypted";
     if (p->skips_host_check)
         return "it turns off the check of host names, so any certificate from a trusted CA can pose as a broker";
     return NULL;
@@ -255,9 +313,12 @@ static bool interpret(const struct values *v, struct client_properties *p, struc
     p->uses_tls = is(protocol, "SASL_SSL") || is(protocol, "SSL");
     if (protocol->text != NULL && !uses_sasl && !p->uses_tls && !is(protocol, "PLAINTEXT"))
         return refuse(err, protocol->key, "must be PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL");
-    if ((uses_sasl && !take_login(v, p, err)) || (p->uses_tls && !take_stores(v, p, err)))
+    bool uses_token = is(&v->of[MECHANISM], "OAUTHBEARER") || is(&v->of[MECHANISM], "AWS_MSK_IAM");
+    if (uses_sasl && !(uses_token ? take_token_login(v->of, p, err) : take_login(v, p, err)))
         return false;
+    if (p->uses_tls && !take_stores(v, p, err)) return false;
     p->has_secret = p->password != NULL || p->key.pem != NULL || p->key.password != NULL;
+    p->has_secret |= p->token.client_secret != NULL;
     p->registry = registry_of(v->of);
     p->has_secret |= p->registry.user_info != NULL || p->registry.token != NULL;
     p->warning = warning_of(v, p);
@@ -287,18 +348,21 @@ enum status client_properties_parse(struct slice text, struct client_properties 
 enum status client_properties_add_jaas(struct client_properties *p, struct slice text,
                                        struct err *err)
 {
-    struct jaas_entry entry;
+    struct jaas_options options = { .n = 0 };
+    struct jaas_entry entry = { .options = p->token.mechanism != NULL ? &options : NULL };
     ASSERT(p->mechanism_without_login != NULL && p->jaas_text == NULL);
     p->jaas_bytes = text.n + 1;
     p->jaas_text = malloc(p->jaas_bytes);
     ASSERT(p->jaas_text != NULL);
     slice_to_text(text, p->jaas_text, p->jaas_bytes);
     const char *why = jaas_file_parse(p->jaas_text, &entry);
+    if (why == NULL) why = client_token_add_options(&p->token, &options);
     if (why == NULL && entry.uses_delegation_token) why = "delegation tokens are not supported";
     if (why != NULL) {
         err_set(err, "%s", why);
         return STATUS_INVALID;
     }
+    if (p->token.mechanism != NULL) return STATUS_OK;
     p->mechanism = p->mechanism_without_login;
     p->user = entry.user;
     p->password = entry.password;

@@ -26,9 +26,18 @@ struct client_registry {
     struct client_store trust;
 };
 
+/* A login with a token, which replaces the mechanism, user and password of the properties. */
+struct client_token {
+    const char *mechanism; /* OAUTHBEARER or AWS_MSK_IAM; NULL if there is no such login */
+    const char *url, *client_id, *client_secret, *scope, *audience;
+    char extensions[1024];     /* "name=value,name=value" */
+    struct client_store trust; /* for `url` */
+};
+
 /* A text that is absent is NULL. All texts live until client_properties_close. */
 struct client_properties {
     struct client_registry registry;
+    struct client_token token;
     const char *bootstrap;
     bool uses_tls;
     bool skips_host_check; /* only with TLS */

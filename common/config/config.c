@@ -61,7 +61,7 @@ bool config_refuse(const struct config *c, const struct config_slot *slot, struc
     vsnprintf(text, sizeof text, why, args);
     va_end(args);
     err_set(err, "%s: %s: '%s' %s", config_where(c, slot->origin, slot->key, where), slot->key,
-            trace_escape(value, escaped), text);
+            slot->option->is_private ? "..." : trace_escape(value, escaped), text);
     return false;
 }
 

@@ -125,10 +125,12 @@ struct config_broker {
     int64_t transactional_id_expiration_ms;
     struct config_security security;
     struct config_remote remote;
+    struct config_mirror mirror;
 };
 
-/* The schema registry that the console uses. An empty text means "not set". */
+/* The built-in schema registry, or an outside one for the console. An empty text means "not set". */
 struct config_schema_registry {
+    struct config_address listen;
     char url[CONFIG_TEXT_SIZE];
     char credentials_file[CONFIG_TEXT_SIZE];
     char ca[CONFIG_TEXT_SIZE];
@@ -164,6 +166,7 @@ struct config_controller {
     unsigned authentication; /* of administrators: enum config_authentication, or-ed */
     struct config_security security;
     struct config_remote remote;
+    struct config_mirror mirror;
 };
 
 /* Weakest first: defaults < file < environment < set. */
@@ -189,6 +192,7 @@ const struct config_broker *config_broker(const struct config *c);
 const struct config_controller *config_controller(const struct config *c);
 const struct config_security *config_security(const struct config *c);
 const struct config_remote *config_remote(const struct config *c);
+const struct config_mirror *config_mirror(const struct config *c);
 
 /* Copies the options that can change while a process runs: `allow`, `tls`, `authorization`,
  * `deny_principals`, `log_level`, and the paths of the certificates of TLS listeners and of the HTTP

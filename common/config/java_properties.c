@@ -182,7 +182,8 @@ const char *jaas_entry_parse(char *text, struct jaas_entry *out)
     static const char expected[] =
         "expected LOGIN_MODULE required username=\"...\" password=\"...\"; on one line, or with a "
         "backslash as the last character of each line but the last";
-    *out = (struct jaas_entry){ 0 };
+    struct jaas_options *all = out->options;
+    *out = (struct jaas_entry){ .options = all };
     (void)take_word(&text); /* the module follows from the mechanism */
     struct slice flag = take_word(&text);
     if (!is_word(flag, "required") && !is_word(flag, "requisite") && !is_word(flag, "sufficient") &&
@@ -192,6 +193,8 @@ const char *jaas_entry_parse(char *text, struct jaas_entry *out)
         if (*text != '=') return expected;
         const char *value = take_option_value(&text);
         if (value == NULL) return "a quote is not closed";
+        if (all != NULL && all->n == JAAS_OPTIONS_MAX) return "it has more than 32 options";
+        if (all != NULL) all->at[all->n++] = (struct jaas_option){ option, value };
         if (is_word(option, "username")) out->user = value;
         if (is_word(option, "password")) out->password = value;
         if (is_word(option, "tokenauth"))
@@ -199,7 +202,7 @@ const char *jaas_entry_parse(char *text, struct jaas_entry *out)
     }
     text += *text == ';';
     if (text[strspn(text, white_space)] != '\0') return expected;
-    return out->user == NULL || out->password == NULL ? expected : NULL;
+    return all == NULL && (out->user == NULL || out->password == NULL) ? expected : NULL;
 }
 
 /* Returns the next of the characters `set` outside quotes, or the end. Comments on the way become blanks. */

@@ -20,8 +20,20 @@ enum java_properties_syntax {
 const char *java_properties_take_value(struct slice *text, enum java_properties_syntax syntax,
                                        char *out);
 
+enum { JAAS_OPTIONS_MAX = 32 };
+
+/* All options of an entry, for the login modules that take no user and password. */
+struct jaas_options {
+    struct jaas_option {
+        struct slice name;
+        const char *value;
+    } at[JAAS_OPTIONS_MAX];
+    size_t n;
+};
+
 struct jaas_entry {
-    const char *user, *password; /* NULL if the entry has no such option */
+    struct jaas_options *options; /* input: if it is set, it is filled, and no login is required */
+    const char *user, *password;  /* NULL if the entry has no such option */
     bool uses_delegation_token;
 };
 

@@ -29,6 +29,7 @@ static const char *why_left_out(const struct topic_option *option)
     if (has_prefix(option, "remote.") || has_prefix(option, "local.retention."))
         return "tiering settings are not copied";
     if (strstr(option->name, ".throttled.replicas") != NULL) return "it names the source's brokers";
+    if (topic_option_is_validation(option)) return "it is copied only with --source-registry";
     if (has_prefix(option, "flotilla.")) return "only staging topics have it";
     if (option->support == TOPIC_OPTION_FALSE_ONLY) return "Flotilla does not support it";
     return NULL;
@@ -37,6 +38,12 @@ static const char *why_left_out(const struct topic_option *option)
 bool mirror_setting_is_copied(const struct topic_option *option)
 {
     return why_left_out(option) == NULL;
+}
+
+bool mirror_settings_decide(const struct mirror_settings *plan, const struct topic_option *option)
+{
+    return mirror_setting_is_copied(option) ||
+           (plan->copies_schemas && topic_option_is_validation(option));
 }
 
 /* The controllers do not know the defaults in the brokers' configuration files. And a later change of
@@ -119,9 +126,9 @@ static void plan_option(struct planning *p, const struct topic_option *option)
     if (s == NULL && has_prefix(option, "message.timestamp.") && option->type == TOPIC_OPTION_LONG)
         s = find(p, TIMESTAMP_DIFFERENCE);
     if (s == NULL) return;
-    const char *why = why_left_out(option);
-    if (why != NULL) {
-        if (!s->is_default && !slice_equal_text(s->value, option->preset)) skip(p, s, why);
+    if (!mirror_settings_decide(p->out, option)) {
+        if (!s->is_default && !slice_equal_text(s->value, option->preset))
+            skip(p, s, why_left_out(option));
         return;
     }
     struct topic_value value, local;
@@ -134,12 +141,13 @@ static void plan_option(struct planning *p, const struct topic_option *option)
 }
 
 bool mirror_settings_plan(const struct source_setting *source, size_t n,
-                          const struct topic_config *local_defaults, struct arena *a,
-                          struct mirror_settings *out)
+                          const struct topic_config *local_defaults, bool copies_schemas,
+                          struct arena *a, struct mirror_settings *out)
 {
     struct planning p = { source, n, local_defaults, a, out, .is_full = false };
     *out = (struct mirror_settings){
         .copied = arena_array(a, topic_options_count(), sizeof *out->copied),
+        .copies_schemas = copies_schemas,
     };
     if (out->copied == NULL) return false;
     for (size_t i = 0; i < topic_options_count(); i++) plan_option(&p, topic_option(i));

@@ -25,16 +25,19 @@ struct mirror_settings {
     /* "name=value: why", for those that are left out or changed. Printable ASCII. */
     const char *skipped[MIRROR_SETTINGS_SKIPPED_MAX];
     size_t skipped_n;
+    bool copies_schemas; /* without them, a validated topic would reject every record */
 };
 
 /* A value is copied if it differs from `local_defaults`. The cleanup policy, and settings whose
  * default a broker's own file can change, are always copied. The results are in the arena; returns
  * false if that is full. */
 bool mirror_settings_plan(const struct source_setting *source, size_t n,
-                          const struct topic_config *local_defaults, struct arena *a,
-                          struct mirror_settings *out);
+                          const struct topic_config *local_defaults, bool copies_schemas,
+                          struct arena *a, struct mirror_settings *out);
 
 /* Whether the source decides this setting of a mirror topic. The operator may change the others. */
 bool mirror_setting_is_copied(const struct topic_option *option);
+/* The same, but it includes schema validation if the mirror copies schemas. */
+bool mirror_settings_decide(const struct mirror_settings *plan, const struct topic_option *option);
 
 #endif

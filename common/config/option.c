@@ -34,6 +34,8 @@ static const char *const log_format_names[] = { "text", "json", NULL };
 static const char *const sync_names[] = { "auto", "file", "filesystem", NULL };
 static const char *const kind_names[] = { "kafka", "control", NULL };
 static const char *const cluster_tls_names[] = { "off", "accept", "dial", "require", NULL };
+static const char *const identity_names[] = { "none", "web_identity", "container", "instance",
+                                              NULL };
 static const char *const principal_names[] = { "cn", "dn", NULL };
 static const char *const authorization_names[] = { "off", "audit", "enforce", NULL };
 /* In the order of the bits of enum config_authentication. */
@@ -227,10 +229,14 @@ const struct config_option config_options[] = {
       .help =
           "Comma-separated host names under which browsers may reach the console, besides localhost and the hosts of http and advertised. "
           "With insecure, setting it also serves a console without authentication beyond loopback, where its sign-in link can be overheard." },
+    { "schema_registry.listen", CONFIG_ADDRESS, .preset = "", OF_CONTROLLER(schema_registry.listen),
+      .help =
+          "Address on which the built-in schema registry serves Confluent's REST API, usually port 8081. It uses HTTPS if http_tls is set, and requires a login if authentication is set. Empty turns the server off." },
     { "schema_registry.url", OPTIONAL_TEXT, .is_private = true, OF_CONTROLLER(schema_registry.url),
-      .help = "http:// or https:// URL of the schema registry with which the console decodes Avro, "
-              "Protobuf and JSON Schema records. The schema_registry options can be set only in "
-              "the configuration file." },
+      .help =
+          "http:// or https:// URL of an outside schema registry with which the console decodes Avro, "
+          "Protobuf and JSON Schema records. This option and the next two can be set only in "
+          "the configuration file." },
     { "schema_registry.credentials_file", OPTIONAL_TEXT, .is_private = true,
       OF_CONTROLLER(schema_registry.credentials_file),
       .help = "File with one line for the schema registry: USER:PASSWORD, or Bearer TOKEN. It is "
@@ -388,7 +394,32 @@ const struct config_option config_options[] = {
     { "remote.credentials_file", OPTIONAL_TEXT, OF_BOTH(remote.credentials_file),
       .help = "File with aws_access_key_id, aws_secret_access_key and optionally "
               "aws_session_token, one name = value on each line. It must not be world-readable. "
-              "Changes take effect without a restart. No other source of credentials is used." },
+              "Changes take effect without a restart." },
+    { "remote.identity.source", CONFIG_ENUM, .names = identity_names, .preset = "none",
+      OF_BOTH(remote.identity.source),
+      .help = "Where this node gets temporary credentials for the bucket, instead of "
+              "remote.credentials_file. No other source is tried if it fails." },
+    { "remote.identity.endpoint", OPTIONAL_TEXT, .is_private = true,
+      OF_BOTH(remote.identity.endpoint),
+      .help = "URL of the identity service. Empty means the platform's AWS_* variable for that "
+              "source, or else Amazon's address." },
+    { "remote.identity.role_arn", OPTIONAL_TEXT, OF_BOTH(remote.identity.role_arn),
+      .help = "Role that web_identity assumes. Empty means $AWS_ROLE_ARN." },
+    { "remote.identity.token_file", OPTIONAL_TEXT, OF_BOTH(remote.identity.token_file),
+      .help = "File with the token for web_identity or container, which is read for each "
+              "renewal. Empty means the platform's AWS_* variable." },
+    { "remote.identity.ca", OPTIONAL_TEXT, OF_BOTH(remote.identity.ca),
+      .help = "PEM file with the CAs that verify the identity service. Empty means the system's"
+              " CAs." },
+    { "remote.proxy", OPTIONAL_TEXT, .is_private = true, OF_BOTH(remote.proxy),
+      .help = "HTTP proxy for the bucket and for web_identity, as "
+              "http://[USER:PASSWORD@]HOST:PORT. Variables such as https_proxy are ignored." },
+    { "remote.kms_key", OPTIONAL_TEXT, OF_BOTH(remote.kms_key),
+      .help = "Id, alias or ARN of the KMS key with which the store encrypts new objects. Empty"
+              " means the bucket's default." },
+    { "remote.storage_class", OPTIONAL_TEXT, OF_BOTH(remote.storage_class),
+      .help = "Storage class of new objects that hold records, such as STANDARD_IA. Empty means"
+              " the bucket's default." },
     { "remote.backup_key_file", OPTIONAL_TEXT, OF_BOTH(remote.backup_key_file),
       .help = "File with the secret that encrypts the metadata backups in the bucket. Without it, "
               "they omit the users' credentials. Keep a copy outside the cluster." },
@@ -416,6 +447,28 @@ const struct config_option config_options[] = {
       OF_BROKER(remote.memory_bytes),
       .help = "Memory budget for uploads and for the cache of remote records. It is allocated "
               "only when it is needed." },
+
+    { "mirror.identity.source", CONFIG_ENUM, .names = identity_names, .preset = "none",
+      OF_BOTH(mirror.identity.source),
+      .help = "Where this node gets the AWS credentials with which mirrors log in to MSK "
+              "(AWS_MSK_IAM). The bucket's credentials are never used for that." },
+    { "mirror.identity.endpoint", OPTIONAL_TEXT, .is_private = true,
+      OF_BOTH(mirror.identity.endpoint), .help = "Like remote.identity.endpoint, for mirrors." },
+    { "mirror.identity.role_arn", OPTIONAL_TEXT, OF_BOTH(mirror.identity.role_arn),
+      .help = "Like remote.identity.role_arn, for mirrors." },
+    { "mirror.identity.token_file", OPTIONAL_TEXT, OF_BOTH(mirror.identity.token_file),
+      .help = "Like remote.identity.token_file, for mirrors." },
+    { "mirror.identity.ca", OPTIONAL_TEXT, OF_BOTH(mirror.identity.ca),
+      .help = "Like remote.identity.ca, for mirrors." },
+    { "mirror.credentials_file", OPTIONAL_TEXT, OF_BOTH(mirror.credentials_file),
+      .help = "File with keys for MSK, instead of mirror.identity.source. It has the format of "
+              "remote.credentials_file." },
+    { "mirror.iam_hosts", OPTIONAL_TEXT, OF_BOTH(mirror.iam_hosts),
+      .help = "Brokers that may receive this node's IAM login, as HOST or *.DOMAIN, separated "
+              "by commas. A receiver can use the login itself for 15 minutes." },
+    { "mirror.proxy", OPTIONAL_TEXT, .is_private = true, OF_BOTH(mirror.proxy),
+      .help = "Like remote.proxy, for the token endpoints of mirrors. Kafka connections do not "
+              "use it." },
 
     { "offsets.topic.num.partitions", CONFIG_INT, 1, LIMIT_PARTITIONS_PER_TOPIC, .preset = "50",
       OF_BROKER(offsets_partitions),

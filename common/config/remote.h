@@ -2,7 +2,7 @@
 #ifndef FLOTILLA_CONFIG_REMOTE_H
 #define FLOTILLA_CONFIG_REMOTE_H
 
-#include "common/config/security.h"
+#include "common/config/identity.h"
 
 enum {
     CONFIG_REMOTE_ENDPOINT_MAX = 200,
@@ -18,6 +18,10 @@ struct config_remote {
     char prefix[CONFIG_TEXT_SIZE]; /* without slashes at its ends; may be empty */
     char ca[CONFIG_TEXT_SIZE];
     char credentials_file[CONFIG_TEXT_SIZE];
+    struct config_identity identity;
+    char proxy[CONFIG_TEXT_SIZE];
+    char kms_key[CONFIG_TEXT_SIZE];
+    char storage_class[CONFIG_TEXT_SIZE];
     char backup_key_file[CONFIG_TEXT_SIZE];
     bool path_style;
     bool insecure;

@@ -79,6 +79,7 @@ enum config_start config_start(enum config_program program, int argc, char *cons
     if (a.action == ARGUMENTS_RECOVER && program != CONFIG_CONTROLLER) {
         err_set(&err, "%s: only flotilla-controller has this option; see --help",
                 a.backup_file != NULL                              ? "--restore"
+                : a.verifies_bucket                                ? "--verify-bucket"
                 : a.is_backup_in_bucket                            ? "--restore-from-bucket"
                 : config_address_is_set(&a.restore_broker.address) ? "--restore-from-brokers"
                                                                    : "--recover");

@@ -21,7 +21,7 @@ struct config_origin {
     const struct config_alias *alias; /* the name that was used, or NULL for the option's own */
 };
 
-enum { CONFIG_OPTIONS_MAX = 128, CONFIG_KEY_SIZE = 128, CONFIG_WHERE_SIZE = 256 };
+enum { CONFIG_OPTIONS_MAX = 160, CONFIG_KEY_SIZE = 128, CONFIG_WHERE_SIZE = 256 };
 enum { CONFIG_WARNINGS_MAX = 64 }; /* the last one says that more were left out */
 
 struct config {
@@ -86,6 +86,8 @@ bool config_complete(struct config *c, struct err *err);
 bool config_complete_security(struct config *c, struct err *err);
 /* check_remote.c: the part of config_complete that concerns the bucket. */
 bool config_complete_remote(struct config *c, struct err *err);
+/* check_identity.c */
+bool config_check_identities(struct config *c, struct err *err);
 /* check_schema_registry.c */
 bool config_check_schema_registry(struct config *c, struct err *err);
 /* check_principals.c: after config_complete_security. */

@@ -117,6 +117,14 @@ static const struct row rows[] = {
       FIELD(is_dead_letter_topic) },
     { .option = { "file.delete.delay.ms", TOPIC_OPTION_LONG, "60000", "log.segment.delete.delay.ms", TOPIC_OPTION_NO_EFFECT,
         "An expired segment is deleted as soon as no read uses it.", 0, INT64_MAX } },
+    { { TOPIC_KEY_VALIDATION, TOPIC_OPTION_BOOLEAN, "false", NULL, TOPIC_OPTION_HONOURED,
+        .help = "Whether each non-null key must name a schema of the subject TOPIC-key in "
+                "the built-in registry. Produce rejects any other with INVALID_RECORD." },
+      FIELD(validates_keys) },
+    { { TOPIC_VALUE_VALIDATION, TOPIC_OPTION_BOOLEAN, "false", NULL, TOPIC_OPTION_HONOURED,
+        .help = "Whether each non-null value must name a schema of the subject TOPIC-value in "
+                "the built-in registry. Produce rejects any other with INVALID_RECORD." },
+      FIELD(validates_values) },
     { .option = { "flush.messages", TOPIC_OPTION_LONG, FOREVER, "log.flush.interval.messages", TOPIC_OPTION_NO_EFFECT,
         ALWAYS_SYNCED, 1, INT64_MAX } },
     { .option = { "flush.ms", TOPIC_OPTION_LONG, FOREVER, "log.flush.interval.ms", TOPIC_OPTION_NO_EFFECT,
@@ -282,6 +290,11 @@ const struct topic_option *topic_option_of_broker(struct slice broker_option)
         if (o->broker_option != NULL && slice_equal_text(broker_option, o->broker_option)) return o;
     }
     return NULL;
+}
+
+bool topic_option_is_validation(const struct topic_option *option)
+{
+    return is_named(option, TOPIC_KEY_VALIDATION) || is_named(option, TOPIC_VALUE_VALIDATION);
 }
 
 /* ---- values ---- */
@@ -516,6 +529,7 @@ int32_t topic_value_feature_level(const struct topic_option *option, const char 
      * value has no effect. */
     struct topic_config c = topic_config_default();
     topic_config_apply(&c, slice_of_text(option->name), slice_of_text(value));
+    if (c.validates_keys || c.validates_values) return FEATURE_LEVEL_4;
     if (c.is_tiered) return FEATURE_LEVEL_3;
     int64_t insync_max = replication > 0 ? replication / 2 + 1 : LIMIT_REPLICATION;
     bool is_new = is_staging_option(option) || c.compression != TOPIC_COMPRESSION_PRODUCER ||

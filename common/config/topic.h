@@ -15,6 +15,9 @@
 #include "common/base/slice.h"
 #include "common/base/status.h"
 
+#define TOPIC_KEY_VALIDATION "flotilla.key.schema.validation"
+#define TOPIC_VALUE_VALIDATION "flotilla.value.schema.validation"
+
 enum topic_compression {
     TOPIC_COMPRESSION_PRODUCER, /* batches are stored as they arrive */
     TOPIC_COMPRESSION_NONE,
@@ -48,6 +51,7 @@ struct topic_config {
     bool is_tiered;                /* remote.storage.enable */
     bool is_upload_disabled;       /* remote.log.copy.disable */
     bool deletes_on_disable;       /* remote.log.delete.on.disable */
+    bool validates_keys, validates_values;
 };
 
 /* The numbers are those of DescribeConfigs. */
@@ -77,15 +81,18 @@ struct topic_option {
     int64_t min, max; /* of INT and LONG */
 };
 
-/* Kafka's settings, which every topic has. */
+/* The settings that every topic has: Kafka's, and those of schema validation. */
 size_t topic_options_count(void);
 /* The same, and those of staging topics (staging_topic.h). */
 size_t topic_options_count_with_staging(void);
-/* Kafka's settings in ascending order of name, then those of staging topics. */
+/* The former in ascending order of name, then those of staging topics. */
 const struct topic_option *topic_option(size_t i);
 /* NULL if there is no such setting. */
 const struct topic_option *topic_option_find(struct slice name);
 const struct topic_option *topic_option_of_broker(struct slice broker_option);
+/* Such a setting is reported only where it is set or requested by name, because tools that copy a
+ * topic to Kafka send every reported setting. */
+bool topic_option_is_validation(const struct topic_option *option);
 
 /* ---- values ---- */
 

@@ -239,7 +239,11 @@ bool config_value_parse(const struct config_option *o, struct slice text, void *
         return true;
     case CONFIG_ENUM: return enum_parse(o, text, field, why);
     case CONFIG_TEXT: return text_parse(o, text, field, why);
-    case CONFIG_ADDRESS: return address_parse(text, field, why);
+    case CONFIG_ADDRESS:
+        if (text.n > 0 || o->preset == NULL || o->preset[0] != '\0')
+            return address_parse(text, field, why);
+        *(struct config_address *)field = (struct config_address){ 0 }; /* an optional one is off */
+        return true;
     case CONFIG_CONTROLLERS: return controllers_add(o, text, field, why);
     case CONFIG_NETWORKS: return networks_add(text, field, why);
     case CONFIG_FLAGS: return flags_add(o, text, field, why);
@@ -406,7 +410,12 @@ void config_value_print(const struct config_option *o, const void *field, struct
         break;
     case CONFIG_ENUM: config_text_add(out, "%s", o->names[*(const int *)field]); break;
     case CONFIG_TEXT: print_text(field, out); break;
-    case CONFIG_ADDRESS: print_address(config_address_text(field, text), out); break;
+    case CONFIG_ADDRESS:
+        if (config_address_is_set(field))
+            print_address(config_address_text(field, text), out);
+        else
+            config_text_add(out, "\"\"");
+        break;
     case CONFIG_CONTROLLERS: print_controllers(field, out); break;
     case CONFIG_NETWORKS: print_networks(field, out); break;
     case CONFIG_FLAGS: print_flags(o, *(const unsigned *)field, out); break;

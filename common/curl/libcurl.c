@@ -61,3 +61,9 @@ bool libcurl_configure(const struct libcurl *lib, CURL *curl, const struct libcu
     return lib->easy_setopt(curl, CURLOPT_PROTOCOLS_STR, t->protocol) == CURLE_OK &&
            lib->easy_setopt(curl, CURLOPT_URL, t->url) == CURLE_OK;
 }
+
+bool libcurl_set_proxy(const struct libcurl *lib, CURL *curl, const char *proxy)
+{
+    return lib->easy_setopt(curl, CURLOPT_PROXY, proxy) == CURLE_OK &&
+           lib->easy_setopt(curl, CURLOPT_NOPROXY, "") == CURLE_OK;
+}

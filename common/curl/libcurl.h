@@ -23,7 +23,7 @@ struct libcurl {
     const char *(*easy_strerror)(CURLcode code);
 };
 
-/* For start-up. The library stays loaded until the process ends. On failure, `err` reads
+/* For start-up or a job. The library stays loaded until the process ends. On failure, `err` reads
  * "libcurl.so.4, which cannot be loaded (...)". */
 bool libcurl_load(struct libcurl *out, struct err *err);
 
@@ -37,5 +37,7 @@ struct libcurl_transfer {
 /* Sets the options that all transfers share; none follows a redirect. Returns false if libcurl does
  * not know an option on which safety depends. */
 bool libcurl_configure(const struct libcurl *lib, CURL *curl, const struct libcurl_transfer *t);
+/* Uses exactly this proxy, or none if it is empty, whatever the environment's variables say. */
+bool libcurl_set_proxy(const struct libcurl *lib, CURL *curl, const char *proxy);
 
 #endif

@@ -23,6 +23,7 @@
 #include "common/base/status.h"
 #include "common/base/trace.h"
 
+struct cloud;
 struct env;
 struct env_codec;
 struct env_ops;
@@ -37,6 +38,7 @@ struct env {
     struct secure *secure; /* this process's TLS (common/net/secure.h); NULL if it has none */
     /* Behind the bucket of tiered storage (common/remote/object_store.h); NULL if there is none. */
     struct object_store *object_store;
+    struct cloud *cloud; /* reaches identity services (common/cloud/cloud.h); may be NULL */
     size_t
         streams_n; /* open streams that count towards env_descriptor_limit; kept by the backend */
     /* Shifts the steps of coarse timers. A backend whose machines share one clock sets it. */
@@ -196,6 +198,11 @@ enum status env_file_writev(struct env_file *file, const struct slice *pieces, s
 enum { ENV_DIRECT_ALIGNMENT = 4096 };
 enum status env_file_write_direct(struct env_file *file, const void *at, size_t n,
                                   uint64_t position);
+/* Like env_file_read, but bypasses the page cache, under the rules of env_file_write_direct. */
+enum status env_file_read_direct(struct env_file *file, void *at, size_t n, uint64_t position,
+                                 size_t *got);
+/* Whether the page cache holds the byte at `position`. True if the system does not tell. */
+bool env_file_is_cached(struct env_file *file, uint64_t position);
 enum status env_file_size(struct env_file *file, uint64_t *out);
 enum status env_file_truncate(struct env_file *file, uint64_t size_bytes);
 enum status env_file_datasync(struct env_file *file);
@@ -376,6 +383,10 @@ struct env_file_ops {
                           uint64_t position);
     /* may be NULL */
     enum status (*write_direct)(struct env_file *file, const void *at, size_t n, uint64_t position);
+    /* may be NULL */
+    enum status (*read_direct)(struct env_file *file, void *at, size_t n, uint64_t position,
+                               size_t *got);
+    bool (*is_cached)(struct env_file *file, uint64_t position); /* may be NULL */
     enum status (*size)(struct env_file *file, uint64_t *out);
     enum status (*truncate)(struct env_file *file, uint64_t size_bytes);
     enum status (*datasync)(struct env_file *file);

@@ -22,7 +22,7 @@
 /* How many jobs of a class run at once. One thread each, so that a class never waits for another. */
 enum {
     WIDTH_HARD_STATE = 1,
-    WIDTH_SYNC = 17, /* 16 fdatasync of a round, 1 for the other duties of a group commit */
+    WIDTH_SYNC = 25, /* 16 syncs of a round, 8 large appends and the journal */
     WIDTH_READ = 8,
     WIDTH_OTHER = 4,
     WIDTH_IDLE = 1,

@@ -2,6 +2,7 @@
 #include <stdio.h>
 
 #include "common/base/assert.h"
+#include "common/cloud/token_login.h"
 #include "common/kafka_client/client_private.h"
 #include "common/security/principal.h"
 
@@ -211,6 +212,10 @@ struct kafka_client *kafka_client_new(const struct kafka_client_opts *opts)
     if (kafka_source_check_form(source, &c->invalid) == STATUS_OK && source->uses_tls &&
         c->env->secure == NULL)
         err_set(&c->invalid, "TLS is not available in this process");
+    if (c->invalid.text[0] == '\0' && mechanism_uses_token(source->mechanism)) {
+        struct token_login_opts login = kafka_source_token_login(source);
+        c->token = token_login_new(c->env, &login, &c->invalid);
+    }
     if (c->invalid.text[0] != '\0') set_state(c, KAFKA_CLIENT_INCOMPATIBLE, c->invalid.text);
     return c;
 }
@@ -225,6 +230,7 @@ static void on_closing(struct env_deferred *d)
     void (*on_closed)(void *arg) = c->on_closed;
     void *arg = c->on_closed_arg;
     kafka_metadata_close(&c->metadata);
+    token_login_free(c->token);
     kafka_source_free(c->source);
     free(c);
     if (on_closed != NULL) on_closed(arg);

@@ -28,7 +28,8 @@ struct kafka_client {
     enum link_peer peer;
     struct kafka_source *source;
     struct secure_profile profile;
-    struct err invalid; /* why `source` is unusable; empty if it is not */
+    struct token_login *token; /* NULL unless the source's login uses one */
+    struct err invalid;        /* why `source` is unusable; empty if it is not */
     struct env_address bootstrap[KAFKA_SOURCE_ADDRESSES_MAX];
     size_t bootstrap_n;
     enum scram_mechanism mechanism; /* the configured one, or the last that worked */
@@ -68,7 +69,6 @@ struct kafka_connection {
 
     bool is_up;
     bool is_silent;               /* a request has timed out, and no response has come since */
-    uint64_t renew_us;            /* when the SASL session is about to expire; 0 = never */
     struct kafka_failure failure; /* the latest */
     uint64_t backoff_ms, retry_us;
     struct env_timer pause;

@@ -2,14 +2,15 @@
  *
  * 1. The link connects, with TLS if the source uses it.
  * 2. ApiVersions tells which versions the broker has.
- * 3. The client logs in, if the source has a user.
+ * 3. The client logs in, if the source has a user or a token.
  * 4. Metadata tells the cluster id, because an address can pass to another cluster at any time.
  * 5. The link is up, and the waiting attempts are sent.
  *
  * A failure fails the waiting attempts, and the connection backs off. Shortly before a SASL session
  * expires, new attempts wait until the link is idle, and it starts again at step 1.
  *
- * A direct client leaves out steps 2 and 4, the back-off and the renewal. */
+ * A direct client leaves out steps 2 and 4 and the back-off. It re-authenticates on the same
+ * connection, because closing that would end a share session. */
 #include <stdio.h>
 
 #include "common/base/assert.h"
@@ -31,7 +32,6 @@ enum {
     SENT_MAX = 64,
     HELLO_ARENA_BYTES = 1 << 20,
     METADATA_VERSION_MIN = 7, /* the first with leader epochs */
-    SESSION_USED_PERCENT = 75,
 };
 
 static uint64_t now_us(const struct kafka_connection *k)
@@ -74,6 +74,9 @@ void kafka_connection_note_failure(struct kafka_connection *k, enum status statu
     if (k->client->is_direct) {
         describe(k, &k->failure, status, KAFKA_CLIENT_UNREACHABLE,
                  tls_problem != NULL ? tls_problem : status_text(status));
+        const struct credentials *login = k->client->direct_credentials;
+        if (status == STATUS_DENIED && login != NULL && login->rejection.text[0] != '\0')
+            k->failure.err = login->rejection;
         return;
     }
     if (why == NULL && status == STATUS_NOT_FOUND) why = "the host name cannot be resolved";
@@ -139,7 +142,7 @@ static void on_metadata(struct call *call, enum status result, struct reader *bo
         kafka_client_version(k->client, API_METADATA) < 0)
         describe(k, &k->hello_failure, STATUS_DENIED, KAFKA_CLIENT_LOGIN_FAILED,
                  "the broker closed the connection at the first request, so it probably requires "
-                 "a user and a password");
+                 "a user and a password, or a token");
     if (!has_response(k, result)) return;
     arena_init(&arena, HELLO_ARENA_BYTES);
     metadata_response_decode(body, metadata_version(k), &arena, &response);
@@ -168,9 +171,6 @@ static void ask_for_cluster_id(struct kafka_connection *k)
 static void on_logged_in(void *arg)
 {
     struct kafka_connection *k = arg;
-    uint64_t session_ms = login_session_ms(k->login);
-    if (session_ms > 0 && session_ms <= UINT32_MAX)
-        k->renew_us = now_us(k) + session_ms * 10 * SESSION_USED_PERCENT;
     k->client->mechanism = k->credentials.mechanism;
     ask_for_cluster_id(k);
 }
@@ -227,7 +227,6 @@ static void on_connected(void *owner, struct link *link)
 {
     struct kafka_connection *k = owner;
     k->is_secured = true;
-    k->renew_us = 0;
     if (!k->client->is_direct)
         ask_for_versions(k);
     else if (k->login != NULL)
@@ -330,6 +329,11 @@ static void connect_or_pause(struct kafka_connection *k)
     }
 }
 
+static void on_renewed(void *arg)
+{
+    send_waiting(arg);
+}
+
 static void on_turn(struct env_deferred *d)
 {
     struct kafka_connection *k = CONTAINER_OF(d, struct kafka_connection, turn);
@@ -337,8 +341,10 @@ static void on_turn(struct env_deferred *d)
     if (link_state(k->link) == LINK_DOWN) {
         connect_or_pause(k);
     } else if (k->is_up && link_is_up(k->link)) {
-        if (k->renew_us == 0 || now_us(k) < k->renew_us)
+        if (!login_is_due(k->login))
             send_waiting(k);
+        else if (k->sent_n == 0 && k->client->is_direct)
+            login_renew(k->login, on_renewed, k);
         else if (k->sent_n == 0)
             link_cut(k->link);
     }
@@ -370,10 +376,11 @@ struct kafka_connection *kafka_connection_new(struct kafka_client *c, const stru
         .user = c->source->user,
         .password = c->source->password,
         .uses_plain = auth_method_of(c->source->mechanism) == AUTH_PLAIN,
+        .token = c->token,
     };
     if (c->is_direct)
         k->login = login_new(c->env, c->direct_credentials);
-    else if (c->source->user.n > 0)
+    else if (c->source->user.n > 0 || c->token != NULL)
         k->login = login_new(c->env, &k->credentials);
     k->link = link_new(&(struct link_opts){
         .env = c->env,

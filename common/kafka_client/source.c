@@ -4,12 +4,14 @@
 #include <strings.h>
 
 #include "common/base/assert.h"
+#include "common/cloud/token_login.h"
 #include "common/net/secure.h"
 #include "common/security/principal.h"
 #include "common/security/sasl_message.h"
 #include "common/security/utf8.h"
+#include "proto/gen/mirror_tables.h"
 
-enum { DEFAULT_PORT = 9092, TEXTS = 7 };
+enum { DEFAULT_PORT = 9092, TEXTS = 13 };
 
 const char *kafka_source_text(struct slice text, char *out, size_t size)
 {
@@ -94,12 +96,33 @@ size_t kafka_source_addresses(const struct kafka_source *source,
 
 /* ---- checks ---- */
 
+struct token_login_opts kafka_source_token_login(const struct kafka_source *source)
+{
+    return (struct token_login_opts){ .mechanism = source->mechanism,
+                                      .client_id = source->user,
+                                      .client_secret = source->password,
+                                      .settings = source->token,
+                                      .allows_cleartext = source->allows_cleartext_password };
+}
+
+static const char *token_problem(const struct kafka_source *s)
+{
+    struct token_login_opts login = kafka_source_token_login(s);
+    if (slice_equal_text(s->mechanism, MECHANISM_MSK_IAM) && !s->uses_tls)
+        return "AWS_MSK_IAM needs TLS; add --source-tls";
+    if (mechanism_uses_token(s->mechanism) && !s->uses_tls && !s->allows_cleartext_password)
+        return "OAUTHBEARER without TLS sends the token unencrypted; add --source-ca FILE or "
+               "--source-tls, or accept the risk with --source-insecure-cleartext-password";
+    return token_login_problem(&login);
+}
+
 static const char *login_problem(const struct kafka_source *s)
 {
+    if (slice_equal_text(s->mechanism, MECHANISM_MSK_IAM)) return NULL;
     enum auth_method method = auth_method_of(s->mechanism);
     if (s->mechanism.n > 0 && method != AUTH_PLAIN && method != AUTH_SCRAM_SHA_256 &&
-        method != AUTH_SCRAM_SHA_512)
-        return "the source's SASL mechanism must be SCRAM-SHA-256, SCRAM-SHA-512 or PLAIN";
+        method != AUTH_SCRAM_SHA_512 && method != AUTH_OAUTHBEARER)
+        return "the source's SASL mechanism must be SCRAM-SHA-256, SCRAM-SHA-512, PLAIN, OAUTHBEARER or AWS_MSK_IAM";
     if (s->mechanism.n == 0 && s->user.n == 0 && s->password.n == 0) return NULL;
     if (s->user.n == 0 || s->password.n == 0)
         return "a login at the source needs both a user and a password";
@@ -147,7 +170,7 @@ static const char *scheme_problem(const struct kafka_source *s)
     if (names_tls && !s->uses_tls)
         return "the prefix of the source's address names TLS, but does not turn it on; add "
                "--source-ca FILE or --source-tls, or remove the prefix";
-    if (has_prefix_with(s->bootstrap, "sasl") && s->user.n == 0)
+    if (has_prefix_with(s->bootstrap, "sasl") && s->user.n + s->mechanism.n == 0)
         return "the prefix of the source's address names SASL, but there is no login; add "
                "--source-user and --source-password-file, or remove the prefix";
     return NULL;
@@ -157,7 +180,8 @@ enum status kafka_source_check_form(const struct kafka_source *source, struct er
 {
     struct env_address addresses[KAFKA_SOURCE_ADDRESSES_MAX];
     if (kafka_source_addresses(source, addresses, err) == 0) return STATUS_INVALID;
-    const char *problem = login_problem(source);
+    const char *problem = token_problem(source);
+    if (problem == NULL) problem = login_problem(source);
     if (problem == NULL) problem = tls_problem(source);
     if (problem == NULL) problem = scheme_problem(source);
     if (problem == NULL) return STATUS_OK;
@@ -183,6 +207,28 @@ enum status kafka_source_check(struct env *env, const struct kafka_source *sourc
 
 /* ---- copies ---- */
 
+struct kafka_source kafka_source_of_row(const struct mirror_source *source)
+{
+    return (struct kafka_source){
+        .bootstrap = source->bootstrap,
+        .uses_tls = source->uses_tls,
+        .ca = source->ca_pem,
+        .certificate = source->certificate_pem,
+        .key = source->key_pem,
+        .mechanism = source->mechanism,
+        .user = source->user,
+        .password = source->password,
+        .token = { .url = source->token_url,
+                   .scope = source->token_scope,
+                   .audience = source->token_audience,
+                   .ca = source->token_ca_pem,
+                   .extensions = source->token_extensions,
+                   .region = source->token_region },
+        .allows_cleartext_password = source->allows_cleartext_password,
+        .skips_host_check = source->skips_host_check,
+    };
+}
+
 struct texts {
     struct slice *at[TEXTS];
     size_t size_bytes;
@@ -191,7 +237,9 @@ struct texts {
 static struct texts texts_of(struct kafka_source *s)
 {
     struct texts texts = { .at = { &s->bootstrap, &s->ca, &s->certificate, &s->key, &s->mechanism,
-                                   &s->user, &s->password } };
+                                   &s->user, &s->password, &s->token.url, &s->token.scope,
+                                   &s->token.audience, &s->token.ca, &s->token.extensions,
+                                   &s->token.region } };
     for (size_t i = 0; i < TEXTS; i++) texts.size_bytes += texts.at[i]->n;
     return texts;
 }

@@ -3,6 +3,7 @@
 #ifndef FLOTILLA_KAFKA_CLIENT_SOURCE_H
 #define FLOTILLA_KAFKA_CLIENT_SOURCE_H
 
+#include "common/cloud/token_settings.h"
 #include "common/env/env.h"
 #include "common/net/secure.h"
 
@@ -19,15 +20,21 @@ struct kafka_source {
      * the key is not encrypted. */
     struct slice ca, certificate, key;
     /* PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512. The three are set together. With a user but without a
-     * mechanism, the client uses whichever SCRAM mechanism accepts the password. */
+     * mechanism, the client uses whichever SCRAM mechanism accepts the password. For OAUTHBEARER
+     * and AWS_MSK_IAM, see `token`. */
     struct slice mechanism, user, password;
-    bool allows_cleartext_password; /* PLAIN may be used without TLS */
+    struct token_settings token;
+    bool allows_cleartext_password; /* PLAIN and tokens may be used without TLS */
     bool skips_host_check;          /* a broker's certificate may name any host */
 };
 
 /* OK, or INVALID with the cause, which contains no secret. It parses the PEM texts if `env` has TLS. */
 enum status kafka_source_check(struct env *env, const struct kafka_source *source, struct err *err);
 bool kafka_source_equal(const struct kafka_source *a, const struct kafka_source *b);
+
+struct mirror_source;
+/* Borrows the texts of a mirror's row. */
+struct kafka_source kafka_source_of_row(const struct mirror_source *source);
 
 /* A copy with its own bytes. */
 struct kafka_source *kafka_source_copy(const struct kafka_source *source);
@@ -48,6 +55,7 @@ const char *kafka_source_text(struct slice text, char *out, size_t size);
 enum status kafka_source_check_form(const struct kafka_source *source, struct err *err);
 /* Borrows the source's texts. */
 struct secure_profile kafka_source_profile(const struct kafka_source *source);
+struct token_login_opts kafka_source_token_login(const struct kafka_source *source);
 /* Returns false if the host or the port is invalid. */
 bool kafka_address_init(struct env_address *out, struct slice host, int64_t port);
 

@@ -26,17 +26,20 @@
 #include "common/base/host_port.h"
 #include "common/net/http_credentials.h"
 #include "common/net/http_probes.h"
+#include "common/net/http_upload.h"
 
 enum {
-    CONNECTIONS_MAX = 128,
-    CONNECTIONS_PER_IP_MAX = 32,
     CONNECTION_MEMORY_BYTES = 16 << 10, /* MHD rejects a longer head with status 431 */
-    CONNECTION_TIMEOUT_S = 10,
     RELOAD_EVERY_MS = 10000,
+};
+
+static const struct http_limits default_limits = {
+    .connections = 128, .connections_per_ip = 32, .idle_timeout_s = 10, .buffer_bytes = 256 << 20
 };
 
 struct http {
     struct http_opts opts;
+    struct http_budget budget;
     struct http_probes *probes;
     struct sockaddr_storage address;
     uint16_t port;
@@ -55,12 +58,6 @@ struct http {
 
 /* ---- requests ---- */
 
-/* What libmicrohttpd keeps for us between the calls for one request. */
-struct upload {
-    size_t n, capacity;
-    uint8_t bytes[];
-};
-
 static const char *site_path(const struct http *h, const char *path)
 {
     const struct http_site *site = h->opts.site;
@@ -77,10 +74,32 @@ static bool leads_to_site(const struct http *h, const char *path)
     return strcmp(path, "/") == 0 || (strlen(path) == n && memcmp(path, site->prefix, n) == 0);
 }
 
-/* Returns NULL after filling in the rejection. */
-static struct upload *accept_head(const struct http_request *request, bool is_for_site,
-                                  struct http_response *rejection)
+static size_t body_bytes_max(const struct http_site *site)
 {
+    return site != NULL && site->body_bytes_max > 0 ? site->body_bytes_max : HTTP_BODY_BYTES_MAX;
+}
+
+static void reject_body(struct http_site *site, enum http_code why, struct http_response *response)
+{
+    char *text = NULL;
+    if (site->reject != NULL) {
+        site->reject(site, why, response);
+    } else if (why == HTTP_CONTENT_TOO_LARGE) {
+        int n = asprintf(&text, "the request is larger than the limit of %zu KiB\n",
+                         body_bytes_max(site) >> 10);
+        ASSERT(n > 0);
+        http_respond_owned(response, why, "text/plain; charset=utf-8", text, (size_t)n);
+    } else {
+        http_respond_text(response, why, "the server is busy; try again\n");
+    }
+}
+
+/* Returns false after filling in the rejection. */
+static bool accept_head(const struct http_request *request, struct http_site *site,
+                        struct http_response *rejection)
+{
+    bool is_for_site = site != NULL;
+    if (is_for_site && site->reject != NULL) return true;
     const char *length = http_request_header(request, MHD_HTTP_HEADER_CONTENT_LENGTH);
     unsigned long long size_bytes = length != NULL ? strtoull(length, NULL, 10) : 0;
     bool is_chunked = http_request_header(request, MHD_HTTP_HEADER_TRANSFER_ENCODING) != NULL;
@@ -92,17 +111,31 @@ static struct upload *accept_head(const struct http_request *request, bool is_fo
         http_respond_text(rejection, HTTP_CONTENT_TOO_LARGE, "a request body is not allowed\n");
     } else if (is_chunked) {
         http_respond_text(rejection, HTTP_LENGTH_REQUIRED, "a body needs a Content-Length\n");
-    } else if (size_bytes > HTTP_BODY_BYTES_MAX) {
-        http_respond_text(rejection, HTTP_CONTENT_TOO_LARGE,
-                          "the request is larger than the limit of 64 KiB\n");
-    } else {
-        struct upload *upload = malloc(sizeof *upload + size_bytes);
-        ASSERT(upload != NULL);
-        upload->n = 0;
-        upload->capacity = size_bytes;
-        return upload;
+    } else if (is_for_site && size_bytes > body_bytes_max(site)) {
+        reject_body(site, HTTP_CONTENT_TOO_LARGE, rejection);
     }
-    return NULL;
+    return rejection->code == 0;
+}
+
+static void serve_site(struct http_site *site, struct http_request *request,
+                       struct http_upload *upload, struct http_response *response)
+{
+    if (upload->rejection != 0) {
+        reject_body(site, upload->rejection, response);
+        return;
+    }
+    request->target = upload->target;
+    request->body = http_upload_body(upload);
+    site->serve(site, request, response);
+    if (response->owned_body == NULL || http_upload_reserve(upload, response->body.n)) return;
+    free(response->owned_body);
+    *response = (struct http_response){ 0 };
+    reject_body(site, HTTP_UNAVAILABLE, response);
+}
+
+static void *on_request_line(void *arg, const char *target, struct MHD_Connection *connection)
+{
+    return http_upload_new(target, &((struct http *)arg)->budget);
 }
 
 static bool is_trusted(struct http *h, const struct http_request *request)
@@ -123,23 +156,21 @@ static enum MHD_Result on_request(void *arg, struct MHD_Connection *connection, 
                                   size_t *size_bytes, void **state)
 {
     struct http *h = arg;
-    struct upload *upload = *state;
+    struct http_upload *upload = *state;
     struct http_request request = { .method = method, .path = site_path(h, path) };
     struct http_response response = { 0 };
     struct http_site *site = request.path != NULL ? h->opts.site : NULL;
     http_request_init(&request, connection);
-    if (upload == NULL) {
-        *state = accept_head(&request, site != NULL, &response);
-        if (*state != NULL) return MHD_YES;
+    if (!upload->has_head) {
+        upload->has_head = true;
+        if (accept_head(&request, site, &response)) return MHD_YES;
     } else if (*size_bytes > 0) {
-        if (*size_bytes > upload->capacity - upload->n) return MHD_NO;
-        memcpy(upload->bytes + upload->n, bytes, *size_bytes);
-        upload->n += *size_bytes;
+        bool goes_on =
+            http_upload_append(upload, slice_of(bytes, *size_bytes), body_bytes_max(site));
         *size_bytes = 0;
-        return MHD_YES;
+        return goes_on ? MHD_YES : MHD_NO;
     } else if (site != NULL) {
-        request.body = slice_of(upload->bytes, upload->n);
-        site->serve(site, &request, &response);
+        serve_site(site, &request, upload, &response);
     } else if (leads_to_site(h, path)) {
         http_respond_text(&response, HTTP_FOUND, "redirecting\n");
         http_response_add_header(&response, MHD_HTTP_HEADER_LOCATION, h->opts.site->prefix);
@@ -153,9 +184,7 @@ static enum MHD_Result on_request(void *arg, struct MHD_Connection *connection, 
 static void on_request_end(void *arg, struct MHD_Connection *connection, void **state,
                            enum MHD_RequestTerminationCode why)
 {
-    struct upload *upload = *state;
-    if (upload != NULL) explicit_bzero(upload->bytes, upload->n); /* it may hold a password */
-    free(upload);
+    http_upload_free(*state);
     *state = NULL;
 }
 
@@ -177,10 +206,10 @@ static struct MHD_Daemon *start_daemon(struct http *h, const struct http_credent
     struct MHD_OptionItem options[] = {
         take_socket >= 0 ? (struct MHD_OptionItem){ MHD_OPTION_LISTEN_SOCKET, take_socket, NULL }
                          : (struct MHD_OptionItem){ MHD_OPTION_SOCK_ADDR, 0, &h->address },
-        { MHD_OPTION_CONNECTION_LIMIT, CONNECTIONS_MAX, NULL },
-        { MHD_OPTION_PER_IP_CONNECTION_LIMIT, CONNECTIONS_PER_IP_MAX, NULL },
+        { MHD_OPTION_CONNECTION_LIMIT, h->opts.limits.connections, NULL },
+        { MHD_OPTION_PER_IP_CONNECTION_LIMIT, h->opts.limits.connections_per_ip, NULL },
         { MHD_OPTION_CONNECTION_MEMORY_LIMIT, CONNECTION_MEMORY_BYTES, NULL },
-        { MHD_OPTION_CONNECTION_TIMEOUT, CONNECTION_TIMEOUT_S, NULL },
+        { MHD_OPTION_CONNECTION_TIMEOUT, h->opts.limits.idle_timeout_s, NULL },
         /* Without a certificate, the list ends here. */
         { credentials->cert.text != NULL ? MHD_OPTION_HTTPS_MEM_CERT : MHD_OPTION_END, 0,
           credentials->cert.text },
@@ -196,7 +225,8 @@ static struct MHD_Daemon *start_daemon(struct http *h, const struct http_credent
     return MHD_start_daemon(flags, 0, NULL, NULL, on_request, h,
                             /* first, so that failures during the start are logged */
                             MHD_OPTION_EXTERNAL_LOGGER, on_mhd_log, h, MHD_OPTION_NOTIFY_COMPLETED,
-                            on_request_end, NULL, MHD_OPTION_ARRAY, options, MHD_OPTION_END);
+                            on_request_end, NULL, MHD_OPTION_URI_LOG_CALLBACK, on_request_line, h,
+                            MHD_OPTION_ARRAY, options, MHD_OPTION_END);
 }
 
 static void explain_bad_certificate(const struct http_paths *paths, struct err *err)
@@ -314,25 +344,25 @@ static enum status explain_start_failure(struct http *h, struct err *err)
     if (plain != NULL) {
         MHD_stop_daemon(plain);
         explain_bad_certificate(&h->paths, err);
-        err_wrap(err, "http");
+        err_wrap(err, "%s", h->opts.option);
         return STATUS_INVALID;
     }
     err_set(
         err,
-        "http: cannot listen on %s (the address is in use or is not an address of this machine); check the option `http`",
-        host_port_text(h->opts.at.host, h->opts.at.port, text));
+        "%s: cannot listen on %s (the address is in use or is not an address of this machine); check the option `%s`",
+        h->opts.option, host_port_text(h->opts.at.host, h->opts.at.port, text), h->opts.option);
     return STATUS_EXISTS;
 }
 
 static enum status start(struct http *h, struct err *err)
 {
     if (!sockaddr_of(&h->opts.at, &h->address)) {
-        err_set(err, "http: '%s' is not an address of this machine", h->opts.at.host);
+        err_set(err, "%s: '%s' is not an address of this machine", h->opts.option, h->opts.at.host);
         return STATUS_INVALID;
     }
     enum status s = http_credentials_read(h->opts.env, &h->paths, &h->credentials, err);
     if (s != STATUS_OK) {
-        err_wrap(err, "http");
+        err_wrap(err, "%s", h->opts.option);
         return s;
     }
     h->daemon = start_daemon(h, &h->credentials, -1);
@@ -351,6 +381,9 @@ enum status http_open(const struct http_opts *opts, struct http **out, struct er
     struct http *h = calloc(1, sizeof *h);
     ASSERT(h != NULL);
     h->opts = *opts;
+    if (opts->option == NULL) h->opts.option = "http";
+    if (opts->limits.connections == 0) h->opts.limits = default_limits;
+    h->budget.bytes_max = h->opts.limits.buffer_bytes;
     h->paths = http_paths_of(opts->files);
     h->probes = http_probes_new(&h->opts);
     pthread_mutex_init(&h->mutex, NULL);

@@ -20,11 +20,20 @@ struct http_files {
     const char *cert, *key, *token;
 };
 
+struct http_limits {
+    unsigned connections, connections_per_ip, idle_timeout_s;
+    size_t buffer_bytes; /* of all large bodies that are being received or sent */
+};
+
 struct http_opts {
     struct env *env;
+    const char *option;        /* that has the address, for errors; NULL means "http" */
+    struct http_limits limits; /* all zero: those for probes and the console */
     struct env_address at;
     /* Called on the loop; NULL means always ready. Fills `reason` when it returns false. */
     bool (*is_ready)(void *owner, char reason[256]);
+    /* The same for /readyz/caught-up. It is also called every second until it first returns true. */
+    bool (*has_caught_up)(void *owner, char reason[256]);
     struct metrics *metrics; /* may be NULL */
     void *owner;
     uint64_t stall_ms; /* without a response from the loop, after which it counts as hung; 0: 2 s */

@@ -10,21 +10,29 @@
 
 enum {
     TICK_MS = 200,
+    CATCH_UP_TICKS = 5,
     FRESH_US = 900000, /* a publication serves all requests within this time */
     STALL_MS_DEFAULT = 2000,
     /* An overloaded process is the one whose metrics matter. Prometheus waits for 10 s by default. */
     METRICS_STALLS = 4,
 };
 
+struct verdict {
+    bool passes;
+    char reason[256];
+};
+
 struct http_probes {
     const struct http_opts *opts;
     struct env_timer tick;
+    uint64_t ticks;
+    bool has_caught_up;
     atomic_bool is_asked;
     pthread_mutex_t mutex; /* guards what follows; not held while rendering or sending */
     pthread_cond_t published;
     uint64_t published_us; /* 0: never */
-    bool is_ready, is_stopped;
-    char reason[256];
+    bool is_stopped;
+    struct verdict ready, caught_up;
     struct metrics_text metrics;
 };
 
@@ -46,19 +54,26 @@ struct timespec http_deadline(struct env *env, uint64_t delay_ms)
 
 /* ---- on the loop ---- */
 
+static struct verdict verdict_of(bool (*check)(void *owner, char reason[256]), void *owner)
+{
+    struct verdict v = { .reason = "" };
+    v.passes = check == NULL || check(owner, v.reason);
+    v.reason[sizeof v.reason - 1] = '\0';
+    return v;
+}
+
 static void publish(struct http_probes *p)
 {
     const struct http_opts *o = p->opts;
     struct metrics_text text = { 0 };
-    char reason[sizeof p->reason] = "";
-    bool is_ready = o->is_ready == NULL || o->is_ready(o->owner, reason);
+    struct verdict ready = verdict_of(o->is_ready, o->owner);
+    struct verdict caught_up = verdict_of(o->has_caught_up, o->owner);
     if (o->metrics != NULL) metrics_render(o->metrics, &text);
     pthread_mutex_lock(&p->mutex);
     struct metrics_text old = p->metrics;
     p->metrics = text;
-    p->is_ready = is_ready;
-    memcpy(p->reason, reason, sizeof reason);
-    p->reason[sizeof p->reason - 1] = '\0';
+    p->ready = ready;
+    p->caught_up = caught_up;
     p->published_us = env_clock_us(o->env);
     pthread_cond_broadcast(&p->published);
     pthread_mutex_unlock(&p->mutex);
@@ -68,6 +83,9 @@ static void publish(struct http_probes *p)
 static void on_tick(struct env_timer *t)
 {
     struct http_probes *p = CONTAINER_OF(t, struct http_probes, tick);
+    /* The node must notice that it has caught up even if no request comes at that time. */
+    if (!p->has_caught_up && ++p->ticks % CATCH_UP_TICKS == 0)
+        p->has_caught_up = verdict_of(p->opts->has_caught_up, p->opts->owner).passes;
     if (atomic_exchange(&p->is_asked, false)) publish(p);
     env_timer_start_coarse(p->opts->env, &p->tick, TICK_MS, on_tick);
 }
@@ -127,18 +145,28 @@ static void serve_health(const struct http_probes *p, bool is_trusted, struct ht
     http_respond_text(r, HTTP_OK, "ok\n");
 }
 
-static void serve_ready(const struct http_probes *p, bool is_trusted, struct http_response *r)
+static void serve_verdict(const struct verdict *v, bool is_trusted, struct http_response *r)
 {
-    if (p->is_ready) {
+    if (v->passes) {
         http_respond_text(r, HTTP_OK, "ready\n");
     } else if (!is_trusted) {
         http_respond_text(r, HTTP_UNAVAILABLE, "not ready\n");
     } else {
         char *text = NULL;
-        int n = asprintf(&text, "not ready: %s\n", p->reason);
+        int n = asprintf(&text, "not ready: %s\n", v->reason);
         ASSERT(n > 0);
         http_respond_owned(r, HTTP_UNAVAILABLE, "text/plain; charset=utf-8", text, (size_t)n);
     }
+}
+
+static void serve_ready(const struct http_probes *p, bool is_trusted, struct http_response *r)
+{
+    serve_verdict(&p->ready, is_trusted, r);
+}
+
+static void serve_caught_up(const struct http_probes *p, bool is_trusted, struct http_response *r)
+{
+    serve_verdict(&p->caught_up, is_trusted, r);
 }
 
 static void serve_metrics(const struct http_probes *p, bool is_trusted, struct http_response *r)
@@ -155,6 +183,7 @@ static const struct page {
 } pages[] = {
     { .path = "/healthz", .stalls = 1, .serve = serve_health },
     { .path = "/readyz", .stalls = 1, .serve = serve_ready },
+    { .path = "/readyz/caught-up", .stalls = 1, .serve = serve_caught_up },
     { .path = "/metrics", .needs_trust = true, .stalls = METRICS_STALLS, .serve = serve_metrics },
 };
 

@@ -1,8 +1,8 @@
-/* The pages for machines: /healthz, /readyz and /metrics.
+/* The pages for machines: /healthz, /readyz, /readyz/caught-up and /metrics.
  *
  * A request asks the event loop for a publication and waits for it. A timer of the loop makes one
  * at most five times a second, and only when asked. A loop that hangs publishes nothing, so all
- * three pages then respond with status 503.
+ * pages then respond with status 503.
  *
  * Owned by struct http. http_probes_serve runs on a connection's thread, the rest on the loop. */
 #ifndef FLOTILLA_NET_HTTP_PROBES_H

@@ -6,7 +6,7 @@
 #include "common/env/env.h"
 
 enum {
-    HTTP_BODY_BYTES_MAX = 64 << 10, /* of a request; a larger one gets status 413 */
+    HTTP_BODY_BYTES_MAX = 64 << 10, /* of a request, unless its site allows more */
     HTTP_RESPONSE_HEADERS_MAX = 4,
 };
 
@@ -30,7 +30,8 @@ struct MHD_Connection;
 
 struct http_request {
     const char *method;
-    const char *path; /* behind the site's prefix */
+    const char *path;   /* behind the site's prefix */
+    const char *target; /* the whole path and the query, still percent-encoded */
     struct slice body;
     struct env_ip ip;
     char address[ENV_PEER_TEXT_SIZE]; /* numeric, with port */
@@ -75,9 +76,13 @@ void http_response_add_header(struct http_response *r, const char *name, const c
 struct http_site {
     const char *prefix;                /* "/console/"; requests for "/" are redirected to it */
     const struct http_header *headers; /* of every response */
+    size_t body_bytes_max;             /* 0 means HTTP_BODY_BYTES_MAX */
     /* Runs on the connection's thread, for several requests at once, and may block. */
     void (*serve)(struct http_site *site, const struct http_request *request,
                   struct http_response *response);
+    /* May be NULL. A site that has it also accepts chunked bodies, and words the response to a body
+     * that is HTTP_CONTENT_TOO_LARGE, or for which memory is HTTP_UNAVAILABLE. */
+    void (*reject)(struct http_site *site, enum http_code why, struct http_response *response);
     /* Runs on the loop's thread when the server closes. From then on, no call of `serve` may wait
      * for the loop. */
     void (*stop)(struct http_site *site);

@@ -2,13 +2,14 @@
 
 #include <stdio.h>
 #include <stdlib.h>
+#include <unistd.h>
 
 #include "common/base/assert.h"
 #include "common/env/env_uv.h"
 #include "common/net/http_credentials.h"
 #include "common/oauth/oauth.h"
+#include "common/program/cloud_access.h"
 #include "common/program/reloader.h"
-#include "common/s3/s3_store.h"
 #include "common/security/backup_cipher.h"
 #include "common/tls/tls.h"
 
@@ -55,8 +56,8 @@ bool check_files(enum config_program program, const struct config *config)
     if (s == STATUS_OK && config_address_is_set(http)) s = check_http(env, security, &err);
     if (s == STATUS_OK && security->oauth.jwks[0] != '\0')
         s = oauth_check(env, security->oauth.jwks, security->oauth.jwks_ca, &err);
-    if (s == STATUS_OK && config_remote_is_set(config_remote(config)))
-        s = s3_store_check(env, config_remote(config), &err);
+    struct cloud_access cloud = { .env = env, .config = config, .environment = environ };
+    if (s == STATUS_OK) s = cloud_access_check(&cloud, &err);
     const char *key_file = config_remote(config)->backup_key_file;
     if (s == STATUS_OK && program == CONFIG_CONTROLLER && key_file[0] != '\0')
         s = backup_key_check(env, key_file, &err);

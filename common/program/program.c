@@ -12,10 +12,10 @@
 #include "common/env/small_file.h"
 #include "common/net/http.h"
 #include "common/program/check_files.h"
+#include "common/program/cloud_access.h"
 #include "common/program/notify.h"
 #include "common/program/process_metrics.h"
 #include "common/program/reloader.h"
-#include "common/s3/s3_store.h"
 
 enum { EXIT_AT_ONCE = 130, DESCRIPTORS_WANTED = 65536, MEMORY_LOOK_MS = 10000 };
 enum { STANDS_STILL_MS_MAX = 30000 }; /* as a sync that does not end */
@@ -28,6 +28,7 @@ struct running {
     struct notifier *notifier;
     struct reloader_opts command_line;
     struct reloader *reloader;
+    struct cloud_access cloud;
     void *self;
     struct env_timer memory_timer;
     struct process_metrics process_metrics;
@@ -107,6 +108,12 @@ static bool is_ready(void *owner, char reason[256])
     return r->program->is_ready(r->self, reason);
 }
 
+static bool has_caught_up(void *owner, char reason[256])
+{
+    struct running *r = owner;
+    return r->is_stopping ? is_ready(r, reason) : r->program->has_caught_up(r->self, reason);
+}
+
 static void on_memory_timer(struct env_timer *t)
 {
     struct running *r = CONTAINER_OF(t, struct running, memory_timer);
@@ -131,6 +138,7 @@ static enum status http_begin(struct running *r, const struct config *config, st
     if (!config_address_is_set(at)) return STATUS_OK;
     struct http_opts opts = { .env = r->env,
                               .is_ready = is_ready,
+                              .has_caught_up = has_caught_up,
                               .metrics = m,
                               .owner = r,
                               .files = http_files_of(config),
@@ -158,8 +166,7 @@ static int run(struct running *r, const struct config *config)
                    "environment variables override the configuration file variables=\"%s\"",
                    config_variables(config));
     enum status s = reloader_open(&r->command_line, &r->reloader, &err);
-    if (s == STATUS_OK && config_remote_is_set(config_remote(config)))
-        s = s3_store_open(r->env, config_remote(config), &r->env->object_store, &err);
+    if (s == STATUS_OK) s = cloud_access_open(&r->cloud, &err);
     if (s == STATUS_OK) s = r->program->open(r->env, config, &r->self, &err);
     if (s == STATUS_OK) reloader_add_metrics(r->reloader, r->program->metrics(r->self));
     if (s == STATUS_OK) s = http_begin(r, config, &err);
@@ -182,7 +189,7 @@ static int run(struct running *r, const struct config *config)
     if (r->http != NULL) http_close(r->http);
     close_reloader(r);
     r->program->free(r->self);
-    s3_store_free(r->env->object_store);
+    cloud_access_close(&r->cloud);
     return 0;
 }
 
@@ -211,19 +218,19 @@ static int recover(struct running *r, const struct config *config)
     struct err err;
     r->is_recovering = true;
     enum status s = reloader_open(&r->command_line, &r->reloader, &err);
-    if (s == STATUS_OK && arguments.is_backup_in_bucket &&
-        config_remote_is_set(config_remote(config)))
-        s = s3_store_open(r->env, config_remote(config), &r->env->object_store, &err);
+    if (s == STATUS_OK && (arguments.is_backup_in_bucket || arguments.verifies_bucket))
+        s = cloud_access_open_bucket(&r->cloud, &err);
     if (s != STATUS_OK) {
         fprintf(stderr, "%s: %s\n", config_program_name(r->program->which), err.text);
         if (r->reloader != NULL) close_reloader(r);
+        cloud_access_close(&r->cloud);
         return 1;
     }
     void *recovery = r->program->recover(r->env, config, &arguments, on_recovered, &x);
     env_uv_run(r->uv);
     close_reloader(r);
     r->program->recover_free(recovery);
-    s3_store_free(r->env->object_store);
+    cloud_access_close(&r->cloud);
     return x.is_done ? 0 : 1;
 }
 
@@ -282,6 +289,7 @@ int program_main(const struct program *program, int argc, char *const *argv,
                                              .descriptors_wanted = DESCRIPTORS_WANTED,
                                              .stands_still_ms_max = STANDS_STILL_MS_MAX });
     r.env = env_uv_env(r.uv);
+    r.cloud = (struct cloud_access){ .env = r.env, .config = config, .environment = environment };
     r.command_line = (struct reloader_opts){ .env = r.env,
                                              .program = program->which,
                                              .config = config,

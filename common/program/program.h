@@ -25,6 +25,7 @@ struct program {
     void (*stop)(void *self, void (*on_stopped)(void *arg), void *arg);
     void (*free)(void *self);
     bool (*is_ready)(void *self, char reason[256]);
+    bool (*has_caught_up)(void *self, char reason[256]);
     struct http_site *(*site)(void *self); /* may be NULL, and may return NULL */
     struct metrics *(*metrics)(void *self);
     struct diagnostics *(*diagnostics)(void *self);

@@ -82,6 +82,11 @@ static void emit_elections(void *arg, struct metrics_reading *into)
     metrics_emit(into, NULL, (double)((struct host *)arg)->elections);
 }
 
+static void emit_messages(void *arg, struct metrics_reading *into)
+{
+    metrics_emit(into, NULL, (double)((struct host *)arg)->messages_sent);
+}
+
 static double queued_count(void *arg)
 {
     return (double)((struct host *)arg)->campaigns.waiting_n;
@@ -151,6 +156,9 @@ static void host_metrics(struct host *h, struct metrics *m)
                   damaged_count, h);
     metrics_read(m, METRIC_COUNTER, "raft_elections_total",
                  "Elections started by replicas of this process.", NULL, 0, emit_elections, h);
+    metrics_read(m, METRIC_COUNTER, "raft_messages_sent_total",
+                 "Raft messages sent to other processes. One network write carries many.", NULL, 0,
+                 emit_messages, h);
     metrics_gauge(m, "raft_elections_queued",
                   "Replicas that wait for their turn to start an election.", queued_count, h);
     metrics_gauge(m, "raft_lag_seconds",

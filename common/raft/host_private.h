@@ -8,6 +8,7 @@
 #include "common/raft/host.h"
 #include "common/raft/peer_codec.h"
 #include "common/raft/peers.h"
+#include "common/raft/sleep.h"
 #include "common/raft/throttle.h"
 
 struct host {
@@ -15,7 +16,8 @@ struct host {
     struct env *env;
     struct rlog_shard shard;
     struct guard_hits hits;
-    uint64_t elections;       /* begun here, by replicas that are gone too */
+    uint64_t elections; /* begun here, by replicas that are gone too */
+    uint64_t messages_sent;
     struct replica *replicas; /* hash by replica_key */
     size_t replicas_n;
     struct peer *peers; /* hash by node id */
@@ -70,7 +72,7 @@ struct host {
 
     uint64_t lag_max_ms; /* a follower that is behind for longer leaves the ISR */
 
-    bool is_sleep_allowed;
+    enum sleep_policy sleep_policy;
     struct list active;   /* replicas that host_each_active visits */
     size_t asleep_n;      /* replicas */
     uint64_t sleep_round; /* numbers the SLEEP requests of all leaders here */

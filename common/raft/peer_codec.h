@@ -33,6 +33,10 @@ struct frame {
 
 void frame_init(struct frame *f);
 void frame_close(struct frame *f);
+static inline uint32_t frame_messages(const struct frame *f)
+{
+    return f->n;
+}
 static inline bool frame_is_empty(const struct frame *f)
 {
     return f->n == 0;

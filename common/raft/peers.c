@@ -132,6 +132,7 @@ static void flush(struct host *h, struct peer *p, struct frame *f)
         lag_report(h, p, f);
         if (frame_is_empty(f)) return; /* all of it was outdated, or waits for the disk */
         struct message m;
+        h->messages_sent += frame_messages(f);
         frame_finish(f, h->options.boot, p->generation, h->options.account, &m);
         enum status s = h->options.send_frame(h->options.owner, p->id, m.at, m.n);
         free(m.at); /* the pieces' references are gone with the call */

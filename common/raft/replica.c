@@ -540,6 +540,33 @@ static void tell_role(struct replica *r)
     r->spec.machine->role_changed(r->spec.machine_arg, r->role, r->term, r->leader);
 }
 
+void replica_commit_whole_log(struct replica *r)
+{
+    ASSERT(r->role == REPLICA_FOLLOWER && r->effects == EFFECTS_NONE && r->receiving == NULL);
+    uint64_t last = guard_last_index(&r->guard);
+    char address[MEMBER_ADDRESS_SIZE];
+    member_address(&(struct member){ .node_id = r->leader_node, .replica_id = r->leader }, address);
+    struct raft_message heartbeat = {
+        .type = RAFT_APPEND_ENTRIES,
+        .server_id = r->leader,
+        .server_address = address,
+        .append_entries = { .term = r->term,
+                            .prev_log_index = last,
+                            .prev_log_term = r->term,
+                            .leader_commit = last },
+    };
+    campaign_on_message(r, &heartbeat);
+    note_leader_commit(r, last);
+    enum guard_verdict v = guard_receive(&r->guard, now_ms(r), &heartbeat, &r->update);
+    r->update.flags &= ~(unsigned)UPDATE_MESSAGES;
+    received(r, v, &heartbeat);
+    replica_wake(r);
+    /* A new role and a committed configuration come before entries, so those wait for replica_run. */
+    if (r->reopen == REOPEN_NOT && !r->role_is_untold &&
+        r->raft.configuration_uncommitted_index == 0)
+        apply_run(r);
+}
+
 static void tell_serving(struct replica *r)
 {
     if (r->serving || !replica_is_leader(r) || r->role_is_untold ||

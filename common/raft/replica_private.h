@@ -102,6 +102,7 @@ enum partner_state {
     PARTNER_ASKED,   /* a follower that has not confirmed yet */
     PARTNER_ASLEEP,  /* the pulses of its process count for it */
     PARTNER_OFFLINE, /* a follower without a link; the others are a majority */
+    PARTNER_AWAKE,   /* a leader whose WAKE is being handled */
 };
 
 /* A follower of a sleeping leader, or the leader of a sleeping follower. */
@@ -117,10 +118,10 @@ struct sleep {
     uint64_t since_ms;
     uint64_t active_ms; /* when it last ran */
     /* leader only */
-    uint64_t round;      /* of its SLEEP request */
-    uint64_t idle_index; /* applied at the last tick */
-    uint32_t idle_ticks;
-    bool has_failed; /* the last sleep ended before every follower had confirmed it */
+    uint64_t round;                  /* of its SLEEP request */
+    uint64_t ticked_index;           /* the log's last index at the last tick */
+    uint32_t idle_ticks, busy_ticks; /* in a row, without and with a write */
+    uint32_t retry_ticks; /* left to wait, after a sleep that a follower did not confirm */
     struct sleep_partner partners[LIMIT_REPLICATION];
 };
 
@@ -254,6 +255,9 @@ void replica_wake_for_heartbeat(struct replica *r);
 void replica_run(struct replica *r);
 /* A follower gives up its leader without campaigning, so that it grants votes. Only between steps. */
 void replica_forget_leader(struct replica *r);
+/* A follower commits and applies its log, which its leader has reported as committed. It acts as on a
+ * heartbeat, but sends no response. Only between steps. */
+void replica_commit_whole_log(struct replica *r);
 /* Performs the effects of the step that just was. */
 void replica_effects(struct replica *r);
 /* It stops by itself and stays so: CONFLICT, FAULTY. */

@@ -1,13 +1,15 @@
 /* An idle Raft group sleeps. One pulse per tick between two processes (pulse.h) then stands for the
  * heartbeats and responses of all sleeping groups that they share.
  *
- * 1. A leader that was idle for IDLE_TICKS sends SLEEP in place of a heartbeat, and stops ticking.
- * 2. A follower that has applied the same log stops its election timer and responds with ASLEEP.
- *    Any other follower responds with WAKE.
+ * 1. A leader whose whole log is committed, and stored by its followers, sends SLEEP in place of a
+ *    heartbeat, and stops ticking.
+ * 2. A follower with the same log takes the commit index from that message, stops its election timer
+ *    and responds with ASLEEP. Any other follower responds with WAKE.
  * 3. From its ASLEEP on, each pulse of the follower's process counts as a response to the leader.
  *    Each pulse of the leader's process counts as a heartbeat for the follower.
  * 4. A replica wakes when libraft takes any step, when it has work that needs ticks, or when it
- *    closes. It always sends WAKE to the replicas that it slept with.
+ *    closes. It sends WAKE to the replicas that it slept with. Only a follower that its leader's
+ *    WAKE woke sends none: that leader counts no pulse until the follower confirms its next round.
  *
  * WAKE travels ahead of the next pulse. A pulse therefore proves that the follower had not voted for
  * another leader when it was sent, as a response does, and reads stay fresh (P3).
@@ -22,15 +24,18 @@
 #include "common/raft/replica_private.h"
 
 enum {
-    /* Falling asleep and waking cost as much as two rounds of heartbeats. */
+    /* Under SLEEP_WHEN_IDLE. The heartbeats of these ticks carry the commit index. */
     IDLE_TICKS = 3,
+    /* Falling asleep and waking cost half as much again as a round of heartbeats, so a group stays
+     * awake once it was written in this many ticks in a row. */
+    BUSY_TICKS = 4,
     /* After an attempt that a follower did not confirm. */
     RETRY_TICKS = 20,
 };
 
-void host_allow_sleep(struct host *h, bool is_allowed)
+void host_allow_sleep(struct host *h, enum sleep_policy policy)
 {
-    h->is_sleep_allowed = is_allowed;
+    h->sleep_policy = policy;
 }
 
 bool replica_is_asleep(const struct replica *r)
@@ -87,12 +92,16 @@ static bool has_chores(const struct replica *r)
            !list_is_empty(&r->transfers);
 }
 
-static bool is_idle(const struct replica *r)
+static bool is_at_rest(const struct replica *r)
 {
     if (!r->raft_is_up || !replica_can_step(r) || r->reopen != REOPEN_NOT || r->closing != NULL)
         return false;
-    return r->mailbox.n == 0 && r->hint_ends_ms == 0 && r->closing_index == 0 &&
-           log_is_settled(r) && !has_chores(r);
+    return r->mailbox.n == 0 && r->hint_ends_ms == 0 && r->closing_index == 0 && !has_chores(r);
+}
+
+static bool is_idle(const struct replica *r)
+{
+    return is_at_rest(r) && log_is_settled(r);
 }
 
 /* ---- partners ---- */
@@ -202,6 +211,20 @@ static void begin_as_leader(struct replica *r)
     }
 }
 
+/* Counts this tick, and returns whether the writes are rare enough for the group to sleep. */
+static bool is_time_to_sleep(struct replica *r)
+{
+    struct sleep *s = &r->sleep;
+    uint64_t last = guard_last_index(&r->guard);
+    bool was_written = s->ticked_index != last;
+    s->ticked_index = last;
+    s->idle_ticks = was_written ? 0 : s->idle_ticks + 1;
+    s->busy_ticks = was_written ? s->busy_ticks + 1 : 0;
+    if (s->retry_ticks > 0 && --s->retry_ticks > 0) return false;
+    if (r->host->sleep_policy == SLEEP_BETWEEN_WRITES) return s->busy_ticks < BUSY_TICKS;
+    return r->host->sleep_policy == SLEEP_WHEN_IDLE && s->idle_ticks >= IDLE_TICKS;
+}
+
 bool sleep_takes_tick(struct replica *r)
 {
     struct host *h = r->host;
@@ -210,11 +233,8 @@ bool sleep_takes_tick(struct replica *r)
         env_now_ms(h->env) - s->since_ms >= silence_max_ms(h) / 2 + lag_voters_grace_ms(r))
         sleep_end(r);
     if (replica_is_asleep(r)) return true;
-    bool may_sleep = h->is_sleep_allowed && host_is_healthy(h) && r->serving && is_idle(r) &&
-                     s->idle_index == r->applied_index && raft_transferee(&r->raft) == 0;
-    s->idle_index = r->applied_index;
-    s->idle_ticks = may_sleep ? s->idle_ticks + 1 : 0;
-    if (s->idle_ticks < (s->has_failed ? RETRY_TICKS : IDLE_TICKS) || !followers_are_ready(r))
+    if (!is_time_to_sleep(r) || !host_is_healthy(h) || !r->serving || !is_idle(r) ||
+        raft_transferee(&r->raft) != 0 || !followers_are_ready(r))
         return false;
     begin_as_leader(r);
     return true;
@@ -222,12 +242,25 @@ bool sleep_takes_tick(struct replica *r)
 
 /* ---- 2: notices ---- */
 
-static bool may_follow_into_sleep(const struct replica *r, const struct peer *p,
-                                  const struct peer_message *m)
+/* Two logs that end with the same index and term are equal. A serving leader's last entry is of its
+ * own term. */
+static bool has_log_of_leader(const struct replica *r, const struct peer *p,
+                              const struct peer_message *m)
 {
-    return is_idle(r) && host_is_healthy(r->host) && p->is_up && r->role == REPLICA_FOLLOWER &&
-           r->term == m->rpc.sleep.term && r->leader == m->from_replica_id &&
-           r->leader_node == p->id.node_id && r->applied_index == m->rpc.sleep.last_index;
+    const struct peer_rpc_sleep *request = &m->rpc.sleep;
+    return r->role == REPLICA_FOLLOWER && r->term == request->term &&
+           r->leader == m->from_replica_id && r->leader_node == p->id.node_id &&
+           guard_last_index(&r->guard) == request->last_index &&
+           guard_term_at(&r->guard, request->last_index) == request->term;
+}
+
+/* Returns whether the follower can sleep. */
+static bool prepare_to_follow(struct replica *r, const struct peer *p, const struct peer_message *m)
+{
+    sleep_end(r);
+    if (!is_at_rest(r) || !has_log_of_leader(r, p, m)) return false;
+    if (!log_is_settled(r)) replica_commit_whole_log(r);
+    return is_idle(r) && host_is_healthy(r->host) && p->is_up;
 }
 
 static void on_sleep(struct host *h, struct replica *r, struct peer *p,
@@ -237,8 +270,7 @@ static void on_sleep(struct host *h, struct replica *r, struct peer *p,
                                      .from_replica_id = m->to_replica_id,
                                      .to_replica_id = m->from_replica_id,
                                      .rpc.kind = PEER_RPC_WAKE };
-    if (r != NULL) sleep_end(r);
-    if (r != NULL && may_follow_into_sleep(r, p, m)) {
+    if (r != NULL && prepare_to_follow(r, p, m)) {
         begin(r, SLEEP_FOLLOWING);
         partner_add(r, p, m->from_replica_id, PARTNER_ASLEEP);
         r->timeout_is_due = false;
@@ -258,10 +290,13 @@ void sleep_on_notice(struct host *h, struct peer *p, const struct peer_message *
     }
     struct sleep_partner *partner = r != NULL ? partner_on(r, p, m->from_replica_id) : NULL;
     if (partner == NULL) return;
-    if (m->rpc.kind == PEER_RPC_WAKE)
+    if (m->rpc.kind == PEER_RPC_WAKE) {
+        /* A follower's WAKE may be older than the leader's last SLEEP, so a leader always responds. */
+        if (r->sleep.state == SLEEP_FOLLOWING) partner->state = PARTNER_AWAKE;
         sleep_end(r);
-    else if (partner->state == PARTNER_ASKED && m->rpc.asleep.round == r->sleep.round)
+    } else if (partner->state == PARTNER_ASKED && m->rpc.asleep.round == r->sleep.round) {
         partner->state = PARTNER_ASLEEP;
+    }
 }
 
 /* ---- 4: waking ---- */
@@ -302,10 +337,14 @@ void sleep_end(struct replica *r)
         resume_leading(r);
     else
         resume_following(r);
-    s->has_failed = awaits_confirmation(r);
+    /* A write that overtakes the confirmations says nothing about the followers. */
+    if (awaits_confirmation(r) && guard_last_index(&r->guard) == s->ticked_index)
+        s->retry_ticks = RETRY_TICKS;
+    if (env_now_ms(r->host->env) - s->since_ms > r->host->options.tick_ms) s->busy_ticks = 0;
     for (const struct sleep_partner *at = s->partners; at < s->partners + s->partners_n; at++) {
         if (at->state == PARTNER_OFFLINE) continue;
         at->peer->pulse.sleepers--;
+        if (at->state == PARTNER_AWAKE) continue;
         notify(r, at, (struct peer_rpc){ .kind = PEER_RPC_WAKE });
     }
     s->state = SLEEP_AWAKE;

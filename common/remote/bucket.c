@@ -115,6 +115,12 @@ struct bucket_health bucket_health(const struct bucket *b)
         health.message = b->owner.fenced_message;
         return health;
     }
+    const struct object_store *store = b->opts.env->object_store;
+    const char *fault = store->fault != NULL ? store->fault(store, &health.failing_ms) : NULL;
+    if (fault != NULL) {
+        health.outcome = BUCKET_UNAVAILABLE;
+        health.message = fault;
+    }
     for (const struct bucket_failure *f = b->failures; f <= b->failures + FAILURE_OF_OWNER_CHECK;
          f++) {
         if (f->outcome == BUCKET_OK || now_ms - f->last_ms > FAILURE_KEPT_MS) continue;

@@ -14,6 +14,8 @@ enum {
     OBJECT_STALL_MS = 30000, /* an attempt that makes no progress for so long fails */
 };
 
+struct aws_credentials;
+
 /* The attempt and all that it points to stay in place until `done`. */
 struct object_attempt {
     enum bucket_verb verb;
@@ -26,6 +28,8 @@ struct object_attempt {
     size_t size_bytes; /* GET as in struct bucket_get; PUT: of all pieces */
     bool is_whole;
     struct account *account;
+    /* Of a cloud identity, and valid only during `start`. NULL means remote.credentials_file. */
+    const struct aws_credentials *credentials;
     /* Runs exactly once, also after a cancellation, and never from inside start or cancel. */
     void (*done)(struct object_attempt *attempt);
 
@@ -45,6 +49,8 @@ struct object_store {
     void (*start)(struct object_store *store, struct object_attempt *attempt);
     /* Ends the attempt within about a second. */
     void (*cancel)(struct object_store *store, struct object_attempt *attempt);
+    /* May be NULL. Returns NULL, or a fault that will make attempts fail even if they still work. */
+    const char *(*fault)(const struct object_store *store, uint64_t *failing_ms);
 };
 
 #endif

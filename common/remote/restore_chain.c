@@ -6,9 +6,13 @@ bool restore_listing_add(struct restore_listing *listing, struct remote_partitio
                          const struct bucket_object *listed)
 {
     struct remote_key key;
-    if (listing->objects.n + listing->markers.n >= RESTORE_KEYS_MAX) return false;
+    if (listing->objects.n + listing->markers.n + listing->holes.n >= RESTORE_KEYS_MAX)
+        return false;
     if (!remote_key_parse(p, listed->key, &key)) return true;
     if (key.kind == REMOTE_KEY_MARKER) ARRAY_APPEND(&listing->markers, key.marker);
+    if (key.kind == REMOTE_KEY_OBJECT && listed->size_bytes == 0 && key.object.term == 0 &&
+        key.object.nonce == 0)
+        ARRAY_APPEND(&listing->holes, key.object);
     if (key.kind == REMOTE_KEY_OBJECT && listed->size_bytes > REMOTE_TRAILER_BYTES &&
         listed->size_bytes <= UINT32_MAX) {
         key.object.size_bytes = (uint32_t)listed->size_bytes;
@@ -22,6 +26,7 @@ void restore_listing_close(struct restore_listing *listing)
 {
     ARRAY_FREE(&listing->objects);
     ARRAY_FREE(&listing->markers);
+    ARRAY_FREE(&listing->holes);
 }
 
 void restore_chain_close(struct restore_chain *chain)
@@ -99,17 +104,32 @@ static void note_gap(struct restore_chain *chain, uint64_t from_offset, uint64_t
     if (end_offset > chain->lost_end_offset) chain->lost_end_offset = end_offset;
 }
 
-static bool may_skip(const struct restore_chain *chain, enum restore_gaps gaps)
+static bool is_listed_hole(const struct restore_listing *listing, const struct remote_object *gap)
 {
-    return gaps == RESTORE_GAPS_SKIP_ALL ||
-           (gaps == RESTORE_GAPS_SKIP_LEADING &&
-            (chain->objects.n == 0 || restore_is_hole(&chain->objects.at[chain->objects.n - 1])));
+    uint64_t covered = gap->first_offset;
+    for (size_t i = 0; i < listing->holes.n && covered < gap->end_offset; i++) {
+        const struct remote_object *hole = &listing->holes.at[i];
+        if (hole->generation == gap->generation && hole->first_offset <= covered &&
+            hole->end_offset > covered)
+            covered = hole->end_offset;
+    }
+    return covered >= gap->end_offset;
+}
+
+static bool may_skip(const struct restore_chain *chain, const struct restore_listing *listing,
+                     const struct remote_object *gap, enum restore_gaps gaps)
+{
+    size_t n = chain->objects.n;
+    while (n > 0 && restore_is_hole(&chain->objects.at[n - 1])) n--;
+    return gaps == RESTORE_GAPS_SKIP_ALL || (gaps == RESTORE_GAPS_SKIP_LEADING && n == 0) ||
+           (gaps != RESTORE_GAPS_STOP && is_listed_hole(listing, gap));
 }
 
 /* Of the objects that hold the chain's end, the one that reaches furthest is taken. `marker` is one
  * that find_limits has left. */
-static void follow_generation(struct restore_chain *chain, const struct remote_object *objects,
-                              size_t n, const struct remote_marker *marker, enum restore_gaps gaps)
+static void follow_generation(struct restore_chain *chain, const struct restore_listing *listing,
+                              const struct remote_object *objects, size_t n,
+                              const struct remote_marker *marker, enum restore_gaps gaps)
 {
     uint64_t limit = marker->first_offset;
     size_t i = 0;
@@ -123,8 +143,9 @@ static void follow_generation(struct restore_chain *chain, const struct remote_o
             continue;
         }
         uint64_t next = i < n && objects[i].first_offset < limit ? objects[i].first_offset : limit;
-        if (next == UINT64_MAX || !may_skip(chain, gaps)) break;
+        if (next == UINT64_MAX) break;
         const struct remote_object hole = restore_hole(marker->generation, chain->end_offset, next);
+        if (!may_skip(chain, listing, &hole, gaps)) break;
         take(chain, &hole, limit);
     }
     for (; i < n && objects[i].first_offset < limit; i++) {
@@ -147,7 +168,7 @@ static bool may_assume_marker(const struct restore_listing *listing, enum restor
     while (has_successor && n > 0 && objects[n - 1].generation >= listing->markers.at[0].generation)
         n--;
     return n > 0 && objects[0].generation == objects[n - 1].generation &&
-           (has_successor ? gaps != RESTORE_GAPS_STOP : gaps == RESTORE_GAPS_SKIP_ALL);
+           (has_successor ? gaps >= RESTORE_GAPS_SKIP_LEADING : gaps == RESTORE_GAPS_SKIP_ALL);
 }
 
 /* A generation's first object can reach the bucket before the marker that lowers its first offset. */
@@ -211,7 +232,8 @@ struct restore_chain restore_chain_bridge(struct restore_listing *listing, enum 
         while (end < n && objects[end].generation < marker->generation) end++;
         size_t first = end;
         while (end < n && objects[end].generation == marker->generation) end++;
-        follow_generation(&chain, first < end ? &objects[first] : NULL, end - first, marker, gaps);
+        follow_generation(&chain, listing, first < end ? &objects[first] : NULL, end - first,
+                          marker, gaps);
     }
     restore_listing_close(&limits);
     add_up(&chain);
@@ -220,5 +242,5 @@ struct restore_chain restore_chain_bridge(struct restore_listing *listing, enum 
 
 struct restore_chain restore_chain_choose(struct restore_listing *listing)
 {
-    return restore_chain_bridge(listing, RESTORE_GAPS_STOP);
+    return restore_chain_bridge(listing, RESTORE_GAPS_SKIP_LISTED);
 }

@@ -20,6 +20,7 @@ enum {
 struct restore_listing {
     ARRAY_OF(struct remote_object) objects;
     ARRAY_OF(struct remote_marker) markers;
+    ARRAY_OF(struct remote_object) holes; /* that an earlier restore has left */
 };
 
 /* Ignores keys that are not the partition's. Returns false if there are already RESTORE_KEYS_MAX. */
@@ -27,8 +28,8 @@ bool restore_listing_add(struct restore_listing *listing, struct remote_partitio
                          const struct bucket_object *listed);
 void restore_listing_close(struct restore_listing *listing);
 
-/* A hole stands in a chain for offsets whose object is lost. It has no key in the bucket, and
- * readers get empty batches. Feature level 4. */
+/* A hole stands in a chain for offsets whose object is lost. Readers get empty batches. The bucket
+ * has an empty object for it, so that every later restore bridges the same gap. Feature level 4. */
 struct remote_object restore_hole(uint64_t generation, uint64_t first_offset, uint64_t end_offset);
 
 static inline bool restore_is_hole(const struct remote_object *o)
@@ -37,7 +38,8 @@ static inline bool restore_is_hole(const struct remote_object *o)
 }
 
 enum restore_gaps {
-    RESTORE_GAPS_STOP,
+    RESTORE_GAPS_STOP, /* below feature level 4, which has no holes */
+    RESTORE_GAPS_SKIP_LISTED,
     RESTORE_GAPS_SKIP_LEADING, /* stopping before the first object would keep nothing */
     RESTORE_GAPS_SKIP_ALL,
 };
@@ -54,7 +56,7 @@ struct restore_chain {
     uint64_t missing_end_offset, lost_end_offset;
 };
 
-/* Both sort the listing. The second stops at the first gap. */
+/* Both sort the listing. The second stops at the first gap that is not a listed hole. */
 struct restore_chain restore_chain_bridge(struct restore_listing *listing, enum restore_gaps gaps);
 struct restore_chain restore_chain_choose(struct restore_listing *listing);
 void restore_chain_close(struct restore_chain *chain);

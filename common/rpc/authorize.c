@@ -7,7 +7,7 @@
 #include "common/security/audit.h"
 #include "proto/config_resource.h"
 
-static struct authorizer_client client_of(const struct request *r)
+struct authorizer_client request_client(const struct request *r)
 {
     struct authorizer_client client = {
         .principal = &r->principal,
@@ -27,14 +27,14 @@ static struct authorizer_client client_of(const struct request *r)
 
 static bool check(const struct request *r, struct authorizer_action action)
 {
-    struct authorizer_client client = client_of(r);
+    struct authorizer_client client = request_client(r);
     return authorizer_check(service_authorizer(r->service), &client, &action);
 }
 
 static enum authorizer_verdict verdict_on(const struct request *r, enum acl_operation operation,
                                           enum acl_resource_type type, struct slice name)
 {
-    struct authorizer_client client = client_of(r);
+    struct authorizer_client client = request_client(r);
     struct authorizer_action action = { .operation = operation,
                                         .resource_type = type,
                                         .resource_name = name };
@@ -124,7 +124,7 @@ void request_audit_change(const struct request *r, enum acl_resource_type type, 
     if (error_code != 0)
         snprintf(failure, sizeof failure, "error_code=%d%s%s", error_code,
                  detail != NULL ? " " : "", detail != NULL ? detail : "");
-    struct authorizer_client client = client_of(r);
+    struct authorizer_client client = request_client(r);
     struct audit_event event = {
         .kind = AUDIT_CHANGE,
         .outcome = error_code == 0 ? AUDIT_SUCCESS : AUDIT_FAILURE,

@@ -16,6 +16,9 @@ struct forwarded_client {
     struct authorizer_origin origin;
 };
 
+/* For code that asks the authorizer itself. Valid as long as the request. */
+struct authorizer_client request_client(const struct request *r);
+
 /* Whether the request may go ahead. A denial is counted, logged and audited. */
 bool request_may(const struct request *r, enum acl_operation operation, enum acl_resource_type type,
                  struct slice name);

@@ -238,6 +238,10 @@ static void on_watch(struct env_timer *t)
         return;
     }
     struct writer w;
+    if (link_is_up(cl->beside) && login_is_due(cl->login_beside)) {
+        link_cut(cl->beside);
+        link_redial_now(cl->beside);
+    }
     call_begin(&cl->look, cl->beside, API_API_VERSIONS, 0, &w);
     call_send(&cl->look, &w, PING_TIMEOUT_MS, on_looked);
 }
@@ -306,6 +310,9 @@ static void try(struct ask *a)
 {
     struct link *k = a->client->links[a->at].link;
     struct writer w;
+    bool needs_login =
+        link_is_up(k) && link_requests(k) == 0 && login_is_due(a->client->links[a->at].login);
+    if (needs_login) link_cut(k);
     if (is_doubtful(a, k)) link_cut(k);
     link_redial_now(k);
     call_begin(&a->call, k, a->api_key, a->version, &w);

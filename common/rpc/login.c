@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "common/base/assert.h"
+#include "common/cloud/token_login.h"
 #include "common/security/principal.h"
 #include "common/security/sasl_message.h"
 #include "common/security/scram_exchange.h"
@@ -12,6 +13,7 @@
 #include "proto/kafka_error.h"
 
 enum { HANDSHAKE_VERSION = 1, AUTHENTICATE_VERSION = 1, RESPONSE_ARENA_BYTES = 64 << 10 };
+enum { SESSION_USED_PERCENT = 75, RENEWAL_TIMEOUT_MS = 10000, TOKEN_RETRY_MS = 15000 };
 
 struct login {
     struct env *env;
@@ -21,7 +23,11 @@ struct login {
     enum scram_mechanism mechanism;
     bool has_proved;
     struct scram_exchange exchange;
-    uint64_t session_ms;
+    uint64_t due_ms;               /* when the session is about to expire; 0 = never */
+    void (*on_renewed)(void *arg); /* NULL unless it is re-authenticating */
+    struct credential_waiter waiter;
+    struct token_message bearer;
+    struct arena bearer_arena;
     /* The server's challenge, or its error message. One more byte lets a parser see an overlong one. */
     uint8_t received[SCRAM_MESSAGE_BYTES_MAX + 1];
     size_t challenge_bytes, message_bytes;
@@ -46,7 +52,10 @@ struct login *login_new(struct env *env, struct credentials *credentials)
 
 void login_free(struct login *l)
 {
-    if (l != NULL) explicit_bzero(l, sizeof *l);
+    if (l == NULL) return;
+    credential_waiter_cancel(&l->waiter);
+    arena_close(&l->bearer_arena);
+    explicit_bzero(l, sizeof *l);
     free(l);
 }
 
@@ -61,9 +70,9 @@ void login_close(struct login *l, void (*on_closed)(void *arg), void *arg)
     on_closed(arg);
 }
 
-uint64_t login_session_ms(const struct login *l)
+bool login_is_due(const struct login *l)
 {
-    return l->session_ms;
+    return l != NULL && l->due_ms != 0 && env_now_ms(l->env) >= l->due_ms;
 }
 
 struct slice login_server_message(const struct login *l)
@@ -78,9 +87,40 @@ static size_t keep(struct login *l, struct slice bytes)
     return n;
 }
 
-static void succeed(struct login *l)
+/* False if the connection on which the login began is gone. */
+static bool is_connected(const struct login *l)
 {
-    if (l->on_logged_in != NULL)
+    return link_state(l->link) == (l->on_renewed != NULL ? LINK_UP : LINK_HELLO) &&
+           link_generation(l->link) == l->generation;
+}
+
+static void abandon(struct login *l, enum status why)
+{
+    if (l->on_renewed != NULL)
+        link_cut(l->link);
+    else
+        link_reject(l->link, why);
+}
+
+static void send_request(struct login *l, struct writer *take_w,
+                         void (*cb)(struct call *call, enum status result, struct reader *body))
+{
+    if (l->on_renewed != NULL)
+        call_send(&l->call, take_w, RENEWAL_TIMEOUT_MS, cb);
+    else
+        call_send_hello(&l->call, take_w, cb);
+}
+
+static void succeed(struct login *l, int64_t session_ms)
+{
+    void (*on_renewed)(void *arg) = l->on_renewed;
+    bool expires = session_ms > 0 && session_ms <= UINT32_MAX;
+    l->due_ms =
+        expires ? env_now_ms(l->env) + (uint64_t)session_ms * SESSION_USED_PERCENT / 100 : 0;
+    l->on_renewed = NULL;
+    if (on_renewed != NULL)
+        on_renewed(l->arg);
+    else if (l->on_logged_in != NULL)
         l->on_logged_in(l->arg);
     else
         link_accept(l->link);
@@ -88,6 +128,7 @@ static void succeed(struct login *l)
 
 static const char *mechanism_name(const struct login *l)
 {
+    if (l->credentials->token != NULL) return MECHANISM_OAUTH;
     return l->credentials->uses_plain ? auth_method_name(AUTH_PLAIN)
                                       : scram_mechanism_name(l->mechanism);
 }
@@ -95,16 +136,21 @@ static const char *mechanism_name(const struct login *l)
 static void give_up(struct login *l, const char *why)
 {
     const struct credentials *c = l->credentials;
-    err_set(&l->credentials->rejection, "cannot log in to %s as %.*s with %s: %s",
-            link_name(l->link), (int)c->user.n, (const char *)c->user.at, mechanism_name(l), why);
-    link_reject(l->link, STATUS_DENIED);
+    struct err *rejection = l->on_renewed == NULL ? &l->credentials->rejection : NULL;
+    if (c->token != NULL)
+        err_set(rejection, "cannot log in to %s with %s: %s", link_name(l->link),
+                token_login_mechanism(c->token), why);
+    else
+        err_set(rejection, "cannot log in to %s as %.*s with %s: %s", link_name(l->link),
+                (int)c->user.n, (const char *)c->user.at, mechanism_name(l), why);
+    abandon(l, STATUS_DENIED);
 }
 
 /* Whether there is a response to look at. If the link has failed, it has dealt with that itself. */
 static bool has_response(struct login *l, enum status result)
 {
-    if (link_state(l->link) != LINK_HELLO) return false;
-    if (result != STATUS_OK) link_reject(l->link, result);
+    if (!is_connected(l)) return false;
+    if (result != STATUS_OK) abandon(l, result);
     return result == STATUS_OK;
 }
 
@@ -116,7 +162,7 @@ static void send_token(struct login *l, struct slice token)
     call_begin(&l->call, l->link, API_SASL_AUTHENTICATE, AUTHENTICATE_VERSION, &w);
     sasl_authenticate_request_encode(&w, AUTHENTICATE_VERSION,
                                      &(struct sasl_authenticate_request){ .auth_bytes = token });
-    call_send_hello(&l->call, &w, on_token);
+    send_request(l, &w, on_token);
 }
 
 static void prove(struct env_job *job)
@@ -135,7 +181,7 @@ static void on_proved(struct env_job *job)
         login_close(l, l->on_closed, l->arg);
         return;
     }
-    if (link_state(l->link) != LINK_HELLO || link_generation(l->link) != l->generation) return;
+    if (!is_connected(l)) return;
     if (l->problem != NULL)
         give_up(l, l->problem);
     else
@@ -162,11 +208,24 @@ static void on_accepted_token(struct login *l, const struct sasl_authenticate_re
         return;
     }
     const char *why = uses_scram ? scram_client_verify(&l->exchange, response->auth_bytes) : NULL;
-    if (response->session_lifetime_ms > 0) l->session_ms = (uint64_t)response->session_lifetime_ms;
     if (why != NULL)
         give_up(l, why);
     else
-        succeed(l);
+        succeed(l, response->session_lifetime_ms);
+}
+
+/* RFC 7628 reports an invalid token as a challenge, without an error code. */
+static void on_bearer_response(struct login *l, const struct sasl_authenticate_response *r)
+{
+    struct err why;
+    if (r->error_code == KAFKA_NONE && r->auth_bytes.n == 0) {
+        succeed(l, r->session_lifetime_ms);
+        return;
+    }
+    token_login_note_refusal(l->credentials->token, l->bearer,
+                             r->error_code != KAFKA_NONE ? r->error_message : r->auth_bytes, &why);
+    err_wrap(&why, "the server refuses the token");
+    give_up(l, why.text);
 }
 
 static void on_token(struct call *call, enum status result, struct reader *body)
@@ -178,7 +237,9 @@ static void on_token(struct call *call, enum status result, struct reader *body)
     arena_init(&arena, RESPONSE_ARENA_BYTES);
     sasl_authenticate_response_decode(body, AUTHENTICATE_VERSION, &arena, &response);
     if (!reader_ok(body)) {
-        link_reject(l->link, STATUS_MALFORMED);
+        abandon(l, STATUS_MALFORMED);
+    } else if (l->credentials->token != NULL) {
+        on_bearer_response(l, &response);
     } else if (response.error_code != KAFKA_NONE) {
         l->message_bytes = keep(l, response.error_message);
         give_up(l, "the user or the password is wrong, or the user is denied");
@@ -195,7 +256,7 @@ static void on_mechanism_unsupported(struct login *l, const struct string_array 
     for (uint32_t i = 0; i < offered->n && l->credentials->may_switch_mechanism; i++) {
         if (!slice_equal_text(offered->at[i], scram_mechanism_name(other))) continue;
         l->credentials->mechanism = other;
-        link_reject(l->link, STATUS_BUSY);
+        abandon(l, STATUS_BUSY);
         return;
     }
     give_up(l, "the listener does not offer that mechanism");
@@ -222,6 +283,38 @@ static void send_password(struct login *l)
     explicit_bzero(token, sizeof token);
 }
 
+/* A rejection ends a command for good, which a short outage of the identity service must not do. */
+static bool may_retry_token(const struct login *l)
+{
+    const struct credential_failure *failure =
+        credential_cache_failure(token_login_cache(l->credentials->token));
+    return l->on_logged_in == NULL && failure != NULL && !failure->is_rejected &&
+           env_now_ms(l->env) - failure->since_ms < TOKEN_RETRY_MS;
+}
+
+static void send_bearer(struct credential_waiter *w)
+{
+    struct login *l = CONTAINER_OF(w, struct login, waiter);
+    struct err err;
+    if (!is_connected(l)) return;
+    arena_close(&l->bearer_arena);
+    arena_init(&l->bearer_arena, SIZE_MAX);
+    l->bearer = token_login_message(l->credentials->token, link_address(l->link)->host,
+                                    &l->bearer_arena, &err);
+    if (l->bearer.text != NULL)
+        send_token(l, slice_of_text(l->bearer.text));
+    else if (may_retry_token(l))
+        abandon(l, STATUS_UNREACHABLE);
+    else
+        give_up(l, err.text);
+}
+
+static void await_bearer(struct login *l)
+{
+    l->waiter.cb = send_bearer;
+    credential_cache_wait(token_login_cache(l->credentials->token), &l->waiter);
+}
+
 static void on_handshake(struct call *call, enum status result, struct reader *body)
 {
     struct login *l = CONTAINER_OF(call, struct login, call);
@@ -231,21 +324,37 @@ static void on_handshake(struct call *call, enum status result, struct reader *b
     arena_init(&arena, RESPONSE_ARENA_BYTES);
     sasl_handshake_response_decode(body, HANDSHAKE_VERSION, &arena, &response);
     if (!reader_ok(body))
-        link_reject(l->link, STATUS_MALFORMED);
+        abandon(l, STATUS_MALFORMED);
+    else if (response.error_code == KAFKA_NONE && l->credentials->token != NULL)
+        await_bearer(l);
     else if (response.error_code == KAFKA_NONE && l->credentials->uses_plain)
         send_password(l);
     else if (response.error_code == KAFKA_NONE)
         begin_exchange(l);
-    else if (response.error_code == KAFKA_ILLEGAL_SASL_STATE)
-        succeed(l);
+    else if (response.error_code == KAFKA_ILLEGAL_SASL_STATE && l->on_renewed == NULL)
+        succeed(l, 0);
     else
         on_mechanism_unsupported(l, &response.mechanisms);
     arena_close(&arena);
 }
 
-void login_start(struct login *l, struct link *k)
+static void send_handshake(struct login *l)
 {
     struct writer w;
+    credential_waiter_cancel(&l->waiter);
+    l->generation = link_generation(l->link);
+    l->message_bytes = 0;
+    l->mechanism = l->credentials->mechanism;
+    l->has_proved = false;
+    call_begin(&l->call, l->link, API_SASL_HANDSHAKE, HANDSHAKE_VERSION, &w);
+    sasl_handshake_request_encode(&w, HANDSHAKE_VERSION,
+                                  &(struct sasl_handshake_request){
+                                      slice_of_text(mechanism_name(l)) });
+    send_request(l, &w, on_handshake);
+}
+
+void login_start(struct login *l, struct link *k)
+{
     if (l->credentials->rejection.text[0] != '\0') {
         link_reject(k, STATUS_DENIED);
         return;
@@ -255,15 +364,18 @@ void login_start(struct login *l, struct link *k)
         return;
     }
     l->link = k;
-    l->generation = link_generation(k);
-    l->session_ms = l->message_bytes = 0;
-    l->mechanism = l->credentials->mechanism;
-    l->has_proved = false;
-    call_begin(&l->call, k, API_SASL_HANDSHAKE, HANDSHAKE_VERSION, &w);
-    sasl_handshake_request_encode(&w, HANDSHAKE_VERSION,
-                                  &(struct sasl_handshake_request){
-                                      slice_of_text(mechanism_name(l)) });
-    call_send_hello(&l->call, &w, on_handshake);
+    l->on_renewed = NULL;
+    l->due_ms = 0;
+    send_handshake(l);
+}
+
+void login_renew(struct login *l, void (*on_renewed)(void *arg), void *arg)
+{
+    if (l->on_renewed != NULL) return;
+    ASSERT(link_is_up(l->link) && !l->is_working);
+    l->on_renewed = on_renewed;
+    l->arg = arg;
+    send_handshake(l);
 }
 
 void login_start_then(struct login *l, struct link *k, void (*on_logged_in)(void *arg), void *arg)

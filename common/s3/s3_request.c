@@ -3,9 +3,8 @@
 #include <inttypes.h>
 #include <openssl/err.h>
 #include <openssl/evp.h>
-#include <time.h>
 
-#include "common/s3/sigv4.h"
+#include "common/cloud/sigv4.h"
 
 enum { MD5_BYTES = 16, MD5_TEXT_SIZE = 25 };
 
@@ -50,13 +49,17 @@ static const char *range(struct arena *arena, const struct object_attempt *a)
                         a->position + a->size_bytes - 1);
 }
 
-static const char *time_text(struct arena *arena, int64_t wall_ms)
+/* Cheaper classes charge for a minimum size and lifetime. Markers are empty, and backups and
+ * heartbeats are rewritten every few minutes, so they keep the bucket's default. */
+static const char *storage_class(const struct s3_request_input *in)
 {
-    time_t seconds = (time_t)(wall_ms / 1000);
-    struct tm t;
-    gmtime_r(&seconds, &t);
-    return arena_printf(arena, "%04d%02d%02dT%02d%02d%02dZ", t.tm_year + 1900, t.tm_mon + 1,
-                        t.tm_mday, t.tm_hour, t.tm_min, t.tm_sec);
+    const struct object_attempt *a = in->attempt;
+    if (in->config->storage_class[0] == '\0' || a->verb != BUCKET_PUT || a->size_bytes == 0)
+        return NULL;
+    size_t prefix_n = strlen(in->config->prefix);
+    const char *key = a->key + prefix_n + (prefix_n > 0);
+    bool is_rewritten = strncmp(key, "backup/", 7) == 0 || strncmp(key, "owner/", 6) == 0;
+    return is_rewritten ? NULL : in->config->storage_class;
 }
 
 static const char *list_query(struct arena *arena, const struct s3_request_input *in)
@@ -95,11 +98,12 @@ struct s3_request s3_request_build(struct arena *arena, const struct s3_request_
     const char *host =
         config->path_style ? authority : arena_printf(arena, "%s.%s", config->bucket, authority);
     const char *token = in->credentials->session_token;
+    bool uses_kms = a->verb == BUCKET_PUT && config->kms_key[0] != '\0';
     struct sigv4_request r = { .method = methods[a->verb],
                                .path = path_of(arena, in),
                                .query = a->verb == BUCKET_LIST ? list_query(arena, in) : "",
                                .payload_hash = payload_hash(arena, a),
-                               .time = time_text(arena, in->wall_ms),
+                               .time = sigv4_time(arena, in->wall_ms),
                                .region = config->region };
     struct sigv4_header headers[S3_HEADERS_MAX - 1] = {
         { "content-md5", content_md5(arena, a) },
@@ -109,6 +113,9 @@ struct s3_request s3_request_build(struct arena *arena, const struct s3_request_
         { "x-amz-content-sha256", r.payload_hash },
         { "x-amz-date", r.time },
         { "x-amz-security-token", token[0] != '\0' ? token : NULL },
+        { "x-amz-server-side-encryption", uses_kms ? "aws:kms" : NULL },
+        { "x-amz-server-side-encryption-aws-kms-key-id", uses_kms ? config->kms_key : NULL },
+        { "x-amz-storage-class", storage_class(in) },
     };
     struct s3_request out = { .method = r.method };
     for (size_t i = 0; i < sizeof headers / sizeof *headers; i++) {

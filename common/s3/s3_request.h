@@ -2,15 +2,15 @@
 #ifndef FLOTILLA_S3_S3_REQUEST_H
 #define FLOTILLA_S3_S3_REQUEST_H
 
+#include "common/cloud/aws_credentials.h"
 #include "common/config/remote.h"
 #include "common/remote/object_store.h"
-#include "common/s3/credentials.h"
 
-enum { S3_HEADERS_MAX = 8 };
+enum { S3_HEADERS_MAX = 11 };
 
 struct s3_request_input {
     const struct config_remote *config;
-    const struct s3_credentials *credentials;
+    const struct aws_credentials *credentials;
     const struct object_attempt *attempt;
     const char *continuation_token; /* LIST: of the previous response, or NULL */
     bool omits_condition;           /* PUT: the store has refused If-None-Match */

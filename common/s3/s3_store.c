@@ -2,7 +2,8 @@
  *
  * 1. The event loop takes an idle libcurl handle, which may have an open connection, and allocates
  *    the body of a ranged GET.
- * 2. A job reads the credentials, signs the request, transfers it and interprets the response.
+ * 2. A job reads the credentials unless the attempt has them, signs the request, transfers it
+ *    and interprets the response.
  * 3. The event loop takes the handle back and calls `done`. */
 #include "common/s3/s3_store.h"
 
@@ -44,7 +45,7 @@ struct transfer {
     CURL *curl;
     atomic_bool is_canceled;
     /* The rest belongs to the job. */
-    struct s3_credentials credentials;
+    struct aws_credentials credentials;
     size_t piece, piece_position; /* of the next byte to send */
     size_t range_n;               /* received into attempt->body */
     ARRAY_OF(uint8_t) received;   /* any other body */
@@ -53,12 +54,12 @@ struct transfer {
     char curl_error[CURL_ERROR_SIZE];
 };
 
-static enum status read_credentials(struct env *env, const char *path, struct s3_credentials *out,
+static enum status read_credentials(struct env *env, const char *path, struct aws_credentials *out,
                                     struct err *err)
 {
     struct small_file file;
     enum status s = small_file_read(env, path, SMALL_FILE_SECRET, &file, err);
-    if (s == STATUS_OK && !s3_credentials_parse(slice_of(file.text, file.size_bytes), out, err)) {
+    if (s == STATUS_OK && !aws_credentials_parse(slice_of(file.text, file.size_bytes), out, err)) {
         err_wrap(err, "%s", path);
         s = STATUS_INVALID;
     }
@@ -165,9 +166,7 @@ static bool configure(struct transfer *t, const struct s3_request *request,
         .cas = slice_of(s->cas.text, s->cas.size_bytes),
         .is_canceled = &t->is_canceled,
     };
-    /* An empty proxy makes libcurl ignore the proxy variables of the environment. */
-    return libcurl_configure(lib, curl, &common) &&
-           lib->easy_setopt(curl, CURLOPT_PROXY, "") == CURLE_OK;
+    return libcurl_configure(lib, curl, &common) && libcurl_set_proxy(lib, curl, s->config->proxy);
 }
 
 static CURLcode perform(struct transfer *t, const char *continuation_token)
@@ -271,7 +270,8 @@ static void work(struct env_job *job)
     struct transfer *t = CONTAINER_OF(job, struct transfer, job);
     struct object_attempt *a = t->attempt;
     struct err err;
-    if (read_credentials(t->store->env, t->store->config->credentials_file, &t->credentials,
+    if (t->credentials.access_key_id[0] == '\0' &&
+        read_credentials(t->store->env, t->store->config->credentials_file, &t->credentials,
                          &err) != STATUS_OK) {
         a->outcome = BUCKET_REJECTED;
         snprintf(t->failure, sizeof t->failure, "%s", err.text);
@@ -279,7 +279,7 @@ static void work(struct env_job *job)
         a->outcome = a->verb == BUCKET_LIST ? list(t) : access_object(t);
     }
     if (a->outcome != BUCKET_OK)
-        s3_credentials_redact(&t->credentials, t->failure, a->message, sizeof a->message);
+        aws_credentials_redact(&t->credentials, t->failure, a->message, sizeof a->message);
     explicit_bzero(&t->credentials, sizeof t->credentials);
     t->store->lib.easy_reset(t->curl); /* it points into the transfer */
 }
@@ -309,6 +309,7 @@ static void start(struct object_store *store, struct object_attempt *a)
     ASSERT(t != NULL);
     t->store = s;
     t->attempt = a;
+    if (a->credentials != NULL) t->credentials = *a->credentials;
     t->curl = s->idle.n > 0 ? s->idle.at[--s->idle.n] : s->lib.easy_init();
     ASSERT(t->curl != NULL);
     if (a->verb == BUCKET_GET && !a->is_whole) a->body = buf_new(a->account, a->size_bytes);
@@ -344,7 +345,9 @@ enum status s3_store_open(struct env *env, const struct config_remote *config,
 {
     struct s3_store *s = calloc(1, sizeof *s);
     ASSERT(s != NULL);
-    *s = (struct s3_store){ .base = { start, cancel }, .env = env, .config = config };
+    *s = (struct s3_store){ .base = { .start = start, .cancel = cancel },
+                            .env = env,
+                            .config = config };
     enum status status = load(s, err);
     if (status == STATUS_OK)
         *out = &s->base;
@@ -366,10 +369,11 @@ void s3_store_free(struct object_store *store)
 enum status s3_store_check(struct env *env, const struct config_remote *config, struct err *err)
 {
     struct object_store *store = NULL;
-    struct s3_credentials credentials;
+    struct aws_credentials credentials;
     enum status s = s3_store_open(env, config, &store, err);
     s3_store_free(store);
-    if (s == STATUS_OK) s = read_credentials(env, config->credentials_file, &credentials, err);
+    if (s == STATUS_OK && config->credentials_file[0] != '\0')
+        s = read_credentials(env, config->credentials_file, &credentials, err);
     explicit_bzero(&credentials, sizeof credentials);
     return s;
 }

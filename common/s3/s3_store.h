@@ -1,7 +1,7 @@
 /* The object store of real processes: S3 over libcurl, with one job for each attempt.
  *
- * It connects only to the configured endpoint: it uses no proxy, follows no redirect, and takes
- * credentials only from remote.credentials_file, which it reads for every request.
+ * It connects only to the configured endpoint or proxy, and follows no redirect. Unless an attempt
+ * brings credentials (identity_store.h), it reads remote.credentials_file for every request.
  *
  * Owned by the program's main function, and used only on the event loop. */
 #ifndef FLOTILLA_S3_S3_STORE_H

@@ -1,15 +1,19 @@
-/* Group commit                              and when it fails
- * 1 group_commit_add   gather               -
- * 2 round_start        ask each what        it has nothing any more: it is left out
- *                      is to be written
- * 3 round_work         write, in order      no room: that member alone hears it. Anything else, and
- *                                           nobody knows what the file holds: the end
- *                      sync, if one call     fdatasync failed: the end. syncfs failed: some file of
- *                      does it               the file system was hit; fdatasync of ours says which
- * 4 round_on_written   else 16 jobs sync    any failed: the end
- * 5 round_done         everybody hears      -
+/* A round of the group commit:
  *
- * The end is env_fatal: after a failed sync the kernel may call pages clean that never reached the
+ * 1. Members gather while the previous round runs.
+ * 2. Each member hands over its bytes. One that has none any more is left out.
+ * 3. One job writes them in order, and syncs them if one call can do that.
+ * 4. Otherwise up to 16 jobs sync the files.
+ * 5. Each member gets its result, in the order of step 1.
+ *
+ * A large append takes steps 2, 3 and 5 alone, in one of eight jobs that run beside the rounds. The
+ * disk then has several requests to work on, and a small write does not wait for bulk data. It is
+ * synced with fdatasync, so it covers no stamp.
+ *
+ * A write that finds the disk full fails only its member. After a failed syncfs, fdatasync tells
+ * whether one of the round's files was hit. Any other failure stops the process.
+ *
+ * That is because after a failed sync the kernel may call pages clean that never reached the
  * disk, and the next sync says OK (Rebello et al., "Can Applications Recover from fsync Failures?",
  * ATC 2020). What was not synced is read back, rewritten and synced by the next start.
  *
@@ -26,6 +30,7 @@
 
 enum {
     SYNC_JOBS = 16,
+    LARGE_APPENDS = 8,
     USUAL_CLASSES = 16, /* usual times are kept by the power of two of a round's members */
     SLOW_FACTOR = 4,
     SLOW_US_MIN = 50000, /* below this nothing is slow, whatever is usual */
@@ -38,6 +43,14 @@ struct sync_job {
     struct group_commit *gc;
     size_t first; /* syncs the files at first, first + jobs, first + 2 jobs ... */
     size_t step;
+};
+
+struct large_append {
+    struct env_job job;
+    struct group_commit *gc;
+    struct commit_member *member; /* NULL: this slot is free */
+    uint64_t began_us;
+    struct direct_buffer direct;
 };
 
 struct group_commit {
@@ -61,6 +74,10 @@ struct group_commit {
     struct sync_job jobs[SYNC_JOBS];
     size_t jobs_running;
     struct direct_buffer direct;
+
+    struct list large_queue; /* members that wait for a free slot of `large` */
+    struct env_deferred large_start;
+    struct large_append large[LARGE_APPENDS];
 
     /* stamps are numbers of rounds */
     uint64_t rounds_started;
@@ -107,6 +124,7 @@ enum status group_commit_new(struct env *env, const char *folder, enum sync_mode
     gc->env = env;
     gc->mode = mode;
     list_init(&gc->gathering);
+    list_init(&gc->large_queue);
     enum status s = mode == SYNC_FILE ? STATUS_OK : anchor_open(gc, folder);
     if (s != STATUS_OK) {
         free(gc);
@@ -120,7 +138,9 @@ void group_commit_free(struct group_commit *gc)
 {
     if (gc == NULL) return;
     env_defer_cancel(&gc->start);
+    env_defer_cancel(&gc->large_start);
     env_file_close(gc->anchor);
+    for (size_t i = 0; i < LARGE_APPENDS; i++) direct_buffer_close(&gc->large[i].direct);
     direct_buffer_close(&gc->direct);
     free(gc->members);
     free(gc);
@@ -137,6 +157,7 @@ void group_commit_add(struct group_commit *gc, struct commit_member *m)
 {
     if (m->node.next == NULL) list_init(&m->node);
     if (list_is_linked(&m->node)) return;
+    m->is_large = false;
     list_push_back(&gc->gathering, &m->node);
     if (!gc->runs) env_defer(gc->env, &gc->start, round_start);
 }
@@ -148,12 +169,18 @@ void group_commit_remove(struct commit_member *m)
 
 /* ---- 2 the round begins ---- */
 
-static void round_join(struct group_commit *gc, struct commit_member *m)
+/* Returns false if the member has nothing to write. */
+static bool member_take(struct commit_member *m)
 {
     m->count = m->take(m, &m->file, &m->position, &m->pieces);
-    if (m->count == 0) return;
     m->result = STATUS_OK;
     m->was_cold = m->is_cold;
+    return m->count > 0;
+}
+
+static void round_join(struct group_commit *gc, struct commit_member *m)
+{
+    if (!member_take(m)) return;
     if (gc->n == gc->capacity) {
         gc->capacity = gc->capacity == 0 ? 64 : 2 * gc->capacity;
         gc->members = realloc(gc->members, gc->capacity * sizeof(struct commit_member *));
@@ -195,9 +222,10 @@ static _Noreturn void member_fatal(struct group_commit *gc, enum status why, con
     durable_fatal(gc->env, why, operation, failure.path[0] != '\0' ? failure.path : "log segment");
 }
 
-static void member_write(struct group_commit *gc, struct commit_member *m)
+static void member_write(struct group_commit *gc, struct commit_member *m,
+                         struct direct_buffer *direct)
 {
-    m->result = m->was_cold ? direct_append(&gc->direct, m->file, m->pieces, m->count, m->position)
+    m->result = m->was_cold ? direct_append(direct, m->file, m->pieces, m->count, m->position)
                             : env_file_writev(m->file, m->pieces, m->count, m->position);
     if (m->result != STATUS_OK && m->result != STATUS_DISK_FULL)
         member_fatal(gc, m->result, "write");
@@ -226,7 +254,7 @@ static void round_work(struct env_job *job)
     struct group_commit *gc = CONTAINER_OF(job, struct group_commit, job);
     size_t written = 0;
     for (size_t i = 0; i < gc->n; i++) {
-        member_write(gc, gc->members[i]);
+        member_write(gc, gc->members[i], &gc->direct);
         written += gc->members[i]->result == STATUS_OK;
     }
     gc->all_synced = written < 2 || gc->by_syncfs;
@@ -324,6 +352,67 @@ static void round_done(struct group_commit *gc)
     if (!list_is_empty(&gc->gathering)) env_defer(gc->env, &gc->start, round_start);
 }
 
+/* ---- large appends ---- */
+
+static void large_start(struct env_deferred *d);
+
+static void large_work(struct env_job *job)
+{
+    struct large_append *append = CONTAINER_OF(job, struct large_append, job);
+    member_write(append->gc, append->member, &append->direct);
+    member_sync(append->gc, append->member);
+}
+
+/* The statistics count it as a round of one member. */
+static void large_done(struct env_job *job)
+{
+    struct large_append *append = CONTAINER_OF(job, struct large_append, job);
+    struct group_commit *gc = append->gc;
+    struct commit_member *m = append->member;
+    append->member = NULL;
+    direct_buffer_close(&append->direct);
+    gc->stats.rounds++;
+    gc->stats.members++;
+    gc->stats.syncs += m->result == STATUS_OK;
+    gc->stats.last_us = append->began_us;
+    gc->stats.duration_last_us = env_clock_us(gc->env) - append->began_us;
+    if (!list_is_empty(&gc->large_queue)) env_defer(gc->env, &gc->large_start, large_start);
+    m->done(m, m->result);
+}
+
+static struct commit_member *large_take_next(struct group_commit *gc)
+{
+    for (struct list *node; (node = list_pop_front(&gc->large_queue)) != NULL;) {
+        struct commit_member *m = LIST_ENTRY(node, struct commit_member, node);
+        if (member_take(m)) return m;
+    }
+    return NULL;
+}
+
+static void large_start(struct env_deferred *d)
+{
+    struct group_commit *gc = CONTAINER_OF(d, struct group_commit, large_start);
+    for (struct large_append *append = gc->large; append < gc->large + LARGE_APPENDS; append++) {
+        if (append->member != NULL) continue;
+        append->member = large_take_next(gc);
+        if (append->member == NULL) return;
+        append->gc = gc;
+        append->began_us = env_clock_us(gc->env);
+        env_spawn(gc->env, &append->job, ENV_JOB_SYNC, large_work, large_done);
+    }
+}
+
+void group_commit_add_large(struct group_commit *gc, struct commit_member *m)
+{
+    for (size_t i = 0; i < LARGE_APPENDS; i++) ASSERT(gc->large[i].member != m);
+    if (m->node.next == NULL) list_init(&m->node);
+    if (list_is_linked(&m->node) && m->is_large) return;
+    list_remove(&m->node);
+    m->is_large = true;
+    list_push_back(&gc->large_queue, &m->node);
+    env_defer(gc->env, &gc->large_start, large_start);
+}
+
 /* ---- facts ---- */
 
 void group_commit_stats(const struct group_commit *gc, struct group_commit_stats *out)
@@ -335,7 +424,12 @@ void group_commit_stats(const struct group_commit *gc, struct group_commit_stats
 
 uint64_t group_commit_age_us(const struct group_commit *gc)
 {
-    return gc->runs ? env_clock_us(gc->env) - gc->began_us : 0;
+    uint64_t oldest_us = gc->runs ? gc->began_us : UINT64_MAX;
+    for (size_t i = 0; i < LARGE_APPENDS; i++) {
+        const struct large_append *append = &gc->large[i];
+        if (append->member != NULL && append->began_us < oldest_us) oldest_us = append->began_us;
+    }
+    return oldest_us == UINT64_MAX ? 0 : env_clock_us(gc->env) - oldest_us;
 }
 
 uint64_t group_commit_stamp(const struct group_commit *gc)

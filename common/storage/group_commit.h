@@ -1,17 +1,11 @@
-/* group_commit -- one sync round for all logs of a shard that have bytes to write.
+/* The group commit writes and syncs the segments of a shard's logs. Small writes share rounds, of
+ * which one runs at a time. A large append has a job of its own, beside the rounds.
  *
- *   1 group_commit_add      a log says "I have bytes"; it is put in the gathering round
- *   2 round_start           no round runs: every gathered log's pending pieces are taken
- *   3 round_work (job)      per log: pwritev; then one fdatasync (one file), or one syncfs, or
- *                           fdatasync of each by several jobs; which: see ARCHITECTURE.md
- *   4 round_done (loop)     each log hears the outcome, in the order they were added; 2 again
+ * A write counts as durable only after a sync that began after it. If a write finds the disk full,
+ * only its member gets DISK_FULL. Any other failed write, and any failed fdatasync, stops the
+ * process (P8).
  *
- * A write that is in a round counts as durable only by a sync that began after it: the round's own.
- * ENOSPC of a write: that log alone hears DISK_FULL, the others go on. Any other failed write, and
- * any failed sync, ends the process (env_fatal). A failed syncfs: fdatasync of each file of the
- * round, once; any error there ends the process.
- * A round far beyond its usual time with syncfs (somebody else's data): mode `file` for a minute.
- * owner   struct host, one per shard; loop thread */
+ * One per shard, owned by struct host and used only on the event loop. */
 #ifndef FLOTILLA_STORAGE_GROUP_COMMIT_H
 #define FLOTILLA_STORAGE_GROUP_COMMIT_H
 
@@ -35,6 +29,7 @@ struct commit_member {
     bool is_cold;
     /* private */
     bool was_cold; /* when the round began */
+    bool is_large; /* which queue `node` is in */
     struct list node;
     struct env_file *file;
     uint64_t position;
@@ -58,10 +53,12 @@ void group_commit_free(struct group_commit *gc);
 bool group_commit_reaches(const struct group_commit *gc, uint64_t disk_id);
 /* Idempotent while waiting; a member in the running round is put in the next. */
 void group_commit_add(struct group_commit *gc, struct commit_member *m);
+/* Queues the member for a job of its own instead. It must have no write in progress. */
+void group_commit_add_large(struct group_commit *gc, struct commit_member *m);
 /* Takes it out of the gathering round; a running round still calls done. */
 void group_commit_remove(struct commit_member *m);
 void group_commit_stats(const struct group_commit *gc, struct group_commit_stats *out);
-/* How long the present round has been running; 0: none is. */
+/* How long the oldest round or large append has been running; 0: none is. */
 uint64_t group_commit_age_us(const struct group_commit *gc);
 
 /* For bytes of little hurry (index records) that ride on somebody else's syncfs: take a stamp when

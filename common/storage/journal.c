@@ -1,3 +1,4 @@
+#include <inttypes.h>
 #include <stdlib.h>
 
 #include "common/base/assert.h"
@@ -62,6 +63,36 @@ struct journal_stats journal_stats(const struct journal *j)
     struct journal_stats stats = j->stats;
     stats.frame_age_us = j->write.runs ? env_clock_us(j->env) - j->write.began_us : 0;
     return stats;
+}
+
+/* ---- which appends it takes ---- */
+
+/* A small journal would otherwise rotate after every few appends. */
+uint64_t journal_large_bytes(const struct journal *j)
+{
+    enum { APPENDS_PER_FILE_MIN = 8 };
+    if (j == NULL || !journal_is_enabled(j)) return JOURNAL_MEDIUM_BYTES;
+    uint64_t bytes = j->options.file_bytes / APPENDS_PER_FILE_MIN;
+    if (bytes < JOURNAL_SMALL_BYTES) return JOURNAL_SMALL_BYTES;
+    return bytes < JOURNAL_MEDIUM_BYTES ? bytes : JOURNAL_MEDIUM_BYTES;
+}
+
+uint64_t journal_append_bytes_max(const struct journal *j)
+{
+    return journal_policy_takes_medium(&j->policy) ? journal_large_bytes(j) : JOURNAL_SMALL_BYTES;
+}
+
+void journal_count_append(struct journal *j, uint64_t bytes, uint64_t wait_us)
+{
+    struct journal_policy *p = &j->policy;
+    if (!journal_is_enabled(j)) return;
+    bool was_trying = p->state == JOURNAL_POLICY_TRYING;
+    journal_policy_count(p, env_now_us(j->env), bytes, wait_us);
+    if (was_trying && p->state == JOURNAL_POLICY_BYPASSING)
+        TRACE_INFO(j->env->trace,
+                   "disk is short of bandwidth, journaling only small appends for a while "
+                   "directory=%s journal_wait_us=%" PRIu64 " segment_wait_us=%" PRIu64,
+                   j->folder, p->journal_wait_us, p->segment_wait_us);
 }
 
 /* ---- members ---- */

@@ -59,6 +59,12 @@ struct journal_member {
 
 /* Whether frames are being written now. If not, asking makes the journal start when it can. */
 bool journal_is_ready(struct journal *j);
+/* An append above this size is large, and is never journaled. `j` may be NULL. */
+uint64_t journal_large_bytes(const struct journal *j);
+/* The largest append that the journal takes now. It is lower on a disk that lacks bandwidth. */
+uint64_t journal_append_bytes_max(const struct journal *j);
+/* Reports an append that has become durable, here or in its segment; see journal_policy.h. */
+void journal_count_append(struct journal *j, uint64_t bytes, uint64_t wait_us);
 /* Queues the member for the next frame. Idempotent. */
 void journal_add(struct journal *j, struct journal_member *m);
 /* The segment is synced up to `stored_index`, and the log has durably lost what followed

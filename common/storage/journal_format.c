@@ -73,14 +73,16 @@ enum status journal_frame_decode(const uint8_t at[JOURNAL_HEAD_BYTES], uint32_t 
     return STATUS_OK;
 }
 
+/* The fields of disk_journal_record, whose generated encoder always copies the batch. */
 void journal_record_encode(struct writer *w, const struct journal_record *record)
 {
-    disk_journal_record_encode(w, FORMAT,
-                               &(struct disk_journal_record){ .raft_group = record->raft_group,
-                                                              .replica = record->replica_id,
-                                                              .index = record->index,
-                                                              .term_before = record->term_before,
-                                                              .batch = record->batch });
+    ASSERT(record->batch.n <= INT32_MAX);
+    write_uint64(w, record->raft_group);
+    write_uint64(w, record->replica_id);
+    write_uint64(w, record->index);
+    write_uint32(w, record->term_before);
+    write_int32(w, (int32_t)record->batch.n);
+    writer_splice(w, (struct piece){ record->batch_buf, record->batch });
 }
 
 bool journal_record_next(struct reader *r, struct journal_record *out)

@@ -41,6 +41,7 @@ struct journal_record {
     uint64_t index;
     uint32_t term_before;
     struct slice batch;
+    struct buf *batch_buf; /* holds `batch`, which the encoder then need not copy; may be NULL */
 };
 
 void journal_record_encode(struct writer *w, const struct journal_record *record);

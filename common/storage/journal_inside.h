@@ -9,6 +9,7 @@
 #include "common/base/hash_table.h"
 #include "common/storage/journal.h"
 #include "common/storage/journal_format.h"
+#include "common/storage/journal_policy.h"
 
 /* The journal's slot in the hard state is this replica of Raft group 0. */
 #define JOURNAL_SLOT UINT64_MAX
@@ -96,6 +97,7 @@ struct journal {
     uint64_t last_frame_ms;
     struct journal_current current;
     struct journal_write write;
+    struct journal_policy policy;
 
     enum journal_phase phase;
     bool is_starting;            /* this round of recycling introduces a new salt */

@@ -55,6 +55,8 @@ static enum status open_file(struct journal *j, const char *path)
 
 static size_t growth_bytes(const struct journal *j, uint64_t end)
 {
+    /* The next such frame would reach past the zeros, so they would save nothing. */
+    if (j->write.size_bytes > GROWTH_BYTES_MAX / 2) return 0;
     uint64_t step = j->current.allocated_bytes;
     uint64_t left = j->options.file_bytes > end ? j->options.file_bytes - end : 0;
     if (step < GROWTH_BYTES_MIN) step = GROWTH_BYTES_MIN;

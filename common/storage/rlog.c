@@ -59,6 +59,7 @@ void rlog_free(struct rlog *l)
     rlog_compact_close(l);
     rlog_checkpoint_close(l);
     rlog_reads_close(l);
+    rlog_read_ahead_close(l);
     if (l->tail_member.drop != NULL) tail_member_close(&l->tail_member);
     tail_close(&l->tail);
     if (l->shard->tail != NULL) l->shard->tail->used_bytes -= l->tail_counted;
@@ -300,6 +301,7 @@ void rlog_append(struct rlog *l, const struct entry *e)
     l->last_index = e->index;
     l->last_term = e->term;
     l->offset_end = entry_offset_end(e);
+    rlog_journal_time_append(l);
     rlog_roll_if_full(l, 0);
     rlog_tail_changed(l);
     rlog_dirty(l);

@@ -124,6 +124,7 @@ struct rlog_shard { /* what the logs of one loop share */
     uint64_t finds[LOG_FINDS_N]; /* how many starts found it */
     uint64_t durable_entries, durable_bytes; /* counted once, however often they were written */
     size_t reads_n;                          /* read jobs of all logs that have not ended */
+    size_t read_ahead_bytes;                 /* held by all logs for their next reads */
     struct file_slots file_slots;
 };
 

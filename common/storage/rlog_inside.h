@@ -8,6 +8,7 @@
  *   rlog_compact    segments written anew; they take their place by a checkpoint
  *   rlog_files      the files of the active segment, opened on demand
  *   rlog_read, rlog_find
+ *   rlog_read_ahead the next range of a reader that bypasses the page cache
  *   rlog_mend       damage in sealed bytes, undone in place with what another replica has
  *   rlog_mark       damage that stays, remembered for the next start
  *   rlog_recover    from a folder to a struct rlog; rlog_adopt, rlog_create, rlog_close, rlog_remove
@@ -68,6 +69,8 @@ struct rlog_journal {
     /* While the log opens, the records to replay. During a cut, those from before it. Else NULL. */
     struct buf *backlog;
     uint64_t recalled_replica_id; /* whose backlog was looked up */
+    /* One entry at a time is timed from its append until it is durable. Index 0: none is. */
+    uint64_t timed_index, timed_since_us;
 };
 
 struct cut_run;
@@ -156,7 +159,8 @@ struct rlog {
     char stale_state[64]; /* a state file that no meta names any more; "" = none */
     struct trim_run *trim;
 
-    struct list reads; /* struct read_job: running on other threads */
+    struct list reads;             /* struct read_job: running on other threads */
+    struct read_ahead *read_ahead; /* NULL unless a backlog was read directly of late */
     struct compaction_run *compaction;
 };
 
@@ -223,6 +227,9 @@ enum status rlog_journal_flush_to(struct rlog *l, uint64_t index);
 /* After a round that found the disk full. False: the log cannot go on without that round. */
 bool rlog_journal_postpone_flush(struct rlog *l);
 void rlog_journal_stored(struct rlog *l);
+/* After an append, and when `bytes` of entries up to `index` have become durable. */
+void rlog_journal_time_append(struct rlog *l);
+void rlog_journal_time_durable(struct rlog *l, uint64_t index, uint64_t bytes);
 /* Before the entries leave memory, and after they have left the disk. */
 void rlog_journal_before_cut(struct rlog *l);
 void rlog_journal_after_cut(struct rlog *l);
@@ -302,6 +309,24 @@ struct segment *rlog_segment_of_offset(const struct rlog *l, uint64_t offset);
 struct segment *rlog_segment_from(const struct rlog *l, uint64_t index);
 void rlog_read_note_cut(struct rlog *l, uint64_t index);
 bool rlog_reads_older_than_cut(const struct rlog *l);
+
+/* ---- rlog_read_ahead.c ---- */
+/* The part of a large read that lets it bypass the page cache. Zeroed at first. */
+struct direct_read {
+    bool is_allowed;
+    size_t bytes_max;
+    struct segment_window window; /* owned by the read */
+    /* Set by a job that has used `window` and left entries behind: the next read's range. */
+    uint64_t next_position;
+    size_t next_bytes;
+    void (*start)(struct direct_read *read); /* spawns the job */
+};
+/* Fills `read` and calls its `start`: at once, or when the running read-ahead has ended. */
+void rlog_read_ahead_claim(struct rlog *l, const struct rlog_read *op, struct direct_read *read);
+/* After the job, while it still pins its segment. `first` is the first entry that it has read. */
+void rlog_read_ahead_next(struct rlog *l, const struct read_job *job,
+                          const struct direct_read *read, const struct entry *first);
+void rlog_read_ahead_close(struct rlog *l);
 
 /* ---- rlog_close.c ---- */
 void rlog_close_next(struct rlog *l);

@@ -3,7 +3,7 @@
  * 1. While the entries that wait are few, they go into the journal's next frame. They are durable
  *    when that is synced, and stay in the tail, where readers find them.
  * 2. A flush is an ordinary round of the group commit, which writes everything that the segment
- *    lacks. It runs beside later frames. A large append is such a round too, so it leaves no hole.
+ *    lacks. It runs beside later frames. A large append writes all that too, so it leaves no hole.
  * 3. After each round the log tells the journal what it may forget.
  *
  * A flush is due when the journal recycles a file, and before a checkpoint, a roll or a close. If it
@@ -17,8 +17,6 @@
 #include "proto/record_batch.h"
 
 enum {
-    /* Larger appends go straight to the segment, so that bulk data is written once. */
-    JOURNAL_APPEND_BYTES_MAX = 8 << 10,
     /* Keeps a single flush from occupying the disk for long. */
     FLUSH_BYTES = 1 << 20,
     FLUSH_RETRY_MS = 1000,
@@ -31,13 +29,15 @@ static struct rlog *log_of(struct journal_member *m)
 
 static void encode_entries(const struct rlog *l, uint64_t first, uint64_t last, struct writer *w)
 {
-    for (uint64_t index = first; index <= last; index++)
-        journal_record_encode(w, &(struct journal_record){
-                                     .raft_group = l->meta.id.raft_group,
-                                     .replica_id = l->meta.id.replica_id,
-                                     .index = index,
-                                     .term_before = rlog_term(l, index - 1),
-                                     .batch = tail_at(&l->tail, index)->entry.piece.slice });
+    for (uint64_t index = first; index <= last; index++) {
+        struct piece batch = tail_at(&l->tail, index)->entry.piece;
+        journal_record_encode(w, &(struct journal_record){ .raft_group = l->meta.id.raft_group,
+                                                           .replica_id = l->meta.id.replica_id,
+                                                           .index = index,
+                                                           .term_before = rlog_term(l, index - 1),
+                                                           .batch = batch.slice,
+                                                           .batch_buf = batch.buf });
+    }
 }
 
 /* ---- 1 ---- */
@@ -56,8 +56,8 @@ static bool may_journal(const struct rlog *l)
     if (l->data != DATA_IDLE && l->data != DATA_COMMIT) return false;
     if (l->writing != rlog_segment_last(l) || l->stored_index < segment_first(l->writing))
         return false;
-    return rlog_unwritten_bytes(l) <= JOURNAL_APPEND_BYTES_MAX && !is_short_of_memory(l) &&
-           journal_is_ready(l->shard->journal);
+    return rlog_unwritten_bytes(l) <= journal_append_bytes_max(l->shard->journal) &&
+           !is_short_of_memory(l) && journal_is_ready(l->shard->journal);
 }
 
 bool rlog_journal_next(struct rlog *l)
@@ -136,6 +136,25 @@ void rlog_journal_stored(struct rlog *l)
         journal_release(l->shard->journal, &l->journal.member, l->stored_index, UINT64_MAX);
 }
 
+/* ---- how long appends wait ---- */
+
+void rlog_journal_time_append(struct rlog *l)
+{
+    if (l->journal.timed_index != 0) return;
+    l->journal.timed_index = l->last_index;
+    l->journal.timed_since_us = env_now_us(l->env);
+}
+
+void rlog_journal_time_durable(struct rlog *l, uint64_t index, uint64_t bytes)
+{
+    uint64_t wait_us = 0;
+    if (l->journal.timed_index != 0 && l->journal.timed_index <= index) {
+        wait_us = env_now_us(l->env) - l->journal.timed_since_us;
+        l->journal.timed_index = 0;
+    }
+    if (l->shard->journal != NULL) journal_count_append(l->shard->journal, bytes, wait_us);
+}
+
 /* ---- cuts ---- */
 
 static struct buf *encode_backlog(const struct rlog *l)
@@ -152,6 +171,7 @@ static struct buf *encode_backlog(const struct rlog *l)
 void rlog_journal_before_cut(struct rlog *l)
 {
     if (l->journal.backlog == NULL) l->journal.backlog = encode_backlog(l);
+    l->journal.timed_index = 0;
 }
 
 void rlog_journal_after_cut(struct rlog *l)

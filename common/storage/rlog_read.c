@@ -8,6 +8,7 @@
  *                     each checked
  * 4 read_done         what a cut took away      nothing that this reader can use so far: 2 again,
  *                     meanwhile is left out     with the next segment or with memory
+ * A large read of uncached batches bypasses the page cache; rlog_read_ahead.c says when.
  * A short answer is fine: the reader asks again from where it ended. */
 #include <stdlib.h>
 
@@ -29,6 +30,9 @@ struct read_run {
     uint64_t to_index; /* of this segment */
     size_t bytes_max;
     bool skip_internal, uncaches;
+    uint64_t segment_bytes;
+    struct direct_read direct;
+    bool is_cached; /* the job has found that the page cache has its range */
     struct entry *entries;
     size_t n, capacity;
     size_t bytes;
@@ -176,6 +180,7 @@ static void read_run_free(struct read_job *job)
     struct read_run *run = CONTAINER_OF(job, struct read_run, base);
     expect_bytes(run, 0);
     run_entries_close(run);
+    segment_window_close(&run->direct.window);
     free(run);
 }
 
@@ -341,6 +346,13 @@ static void answer_later(struct read_run *run, enum status result)
     env_defer(run->log->env, &run->base.later, on_later);
 }
 
+static void read_spawn(struct direct_read *direct)
+{
+    struct read_run *run = CONTAINER_OF(direct, struct read_run, direct);
+    env_spawn(run->log->env, &run->base.job, run->op->from_disk ? ENV_JOB_IDLE : ENV_JOB_READ,
+              read_work, read_done);
+}
+
 static void read_next(struct read_run *run)
 {
     struct rlog *l = run->log;
@@ -369,8 +381,12 @@ static void read_next(struct read_run *run)
     expect_bytes(run, run->bytes_max < s->size_bytes ? run->bytes_max : (size_t)s->size_bytes);
     rlog_read_job_pin(l, &run->base, s);
     if (!run->op->from_disk) run->base.awaited_ms = env_now_ms(l->env);
-    env_spawn(l->env, &run->base.job, run->op->from_disk ? ENV_JOB_IDLE : ENV_JOB_READ, read_work,
-              read_done);
+    run->segment_bytes = s->size_bytes;
+    run->direct = (struct direct_read){ .start = read_spawn };
+    if (run->op->from_disk || run->bytes_max < PREFETCH_BYTES_MIN)
+        read_spawn(&run->direct);
+    else
+        rlog_read_ahead_claim(l, run->op, &run->direct);
 }
 
 /* ---- 3 records, then batches ---- */
@@ -421,17 +437,17 @@ static size_t choose(const struct read_run *run, const struct index_record *reco
 }
 
 static void add_batches(struct read_run *run, uint64_t from, const struct index_record *records,
-                        size_t n, struct buf *take_bytes)
+                        size_t n, struct piece take_bytes)
 {
     for (size_t i = 0; i < n; i++) {
         if (!is_wanted(run, &records[i])) continue;
         struct entry e = index_record_entry(&records[i], from + i);
-        e.piece.buf = buf_ref(take_bytes);
-        e.piece.slice = slice_of(take_bytes->bytes + (records[i].position - records[0].position),
+        e.piece.buf = buf_ref(take_bytes.buf);
+        e.piece.slice = slice_of(take_bytes.slice.at + (records[i].position - records[0].position),
                                  records[i].length_bytes);
         add_entry(run, &e);
     }
-    buf_unref(take_bytes);
+    buf_unref(take_bytes.buf);
 }
 
 /* Some of them are damaged: what stands before those is sound. */
@@ -444,17 +460,75 @@ static enum status read_one_by_one(struct read_run *run, struct segment_files *f
         run->looked_at = (struct rlog_range){ from + i, from + n };
         s = segment_read_batches(&run->view, files->log, from + i, &records[i], 1, &bytes,
                                  &run->err);
-        if (s == STATUS_OK) add_batches(run, from + i, &records[i], 1, bytes);
+        if (s == STATUS_OK)
+            add_batches(run, from + i, &records[i], 1, (struct piece){ bytes, buf_slice(bytes) });
     }
     return s;
 }
 
+static enum status read_cached(struct read_run *run, struct segment_files *files, uint64_t from,
+                               const struct index_record *records, size_t n)
+{
+    struct buf *bytes;
+    enum status s =
+        segment_read_batches(&run->view, files->log, from, records, n, &bytes, &run->err);
+    if (s == STATUS_OK)
+        add_batches(run, from, records, n, (struct piece){ bytes, buf_slice(bytes) });
+    return s == STATUS_FAULTY ? read_one_by_one(run, files, from, records, n) : s;
+}
+
+/* How much of the file a read of up to `room` bytes covers if it begins with these records. It is an
+ * estimate if the read goes beyond them. */
+static size_t span_bytes(const struct read_run *run, uint64_t from,
+                         const struct index_record *records, size_t n, size_t room)
+{
+    uint64_t span = 0, wanted = 0;
+    size_t i = 0;
+    if (room > CHUNK_BYTES) room = CHUNK_BYTES;
+    for (; i < n && (wanted == 0 || wanted + records[i].length_bytes <= room); i++) {
+        span += records[i].length_bytes;
+        if (is_wanted(run, &records[i])) wanted += records[i].length_bytes;
+    }
+    if (i == n && from + n <= run->to_index && wanted < room) span += room - wanted;
+    uint64_t position = records[0].position;
+    uint64_t left = position < run->segment_bytes ? run->segment_bytes - position : 0;
+    return span < left ? span : left;
+}
+
+/* Reads the first `n` of `known_n` records past the page cache. If it returns false, read_cached
+ * takes over, and reports whatever is wrong with them. */
+static bool read_direct(struct read_run *run, struct env_file *log, uint64_t from,
+                        const struct index_record *records, size_t n, size_t known_n)
+{
+    struct segment_window *window = &run->direct.window;
+    struct piece bytes;
+    if (!run->direct.is_allowed || run->is_cached) return false;
+    if (!segment_window_batches(window, from, records, n, &bytes)) {
+        size_t room = run->bytes < run->bytes_max ? run->bytes_max - run->bytes : 0;
+        size_t span = span_bytes(run, from, records, known_n, room);
+        if (span < PREFETCH_BYTES_MIN) return false;
+        /* The ends of a range say little, because direct_append caches the ends of each write. */
+        run->is_cached = env_file_is_cached(log, records[0].position + span / 2);
+        if (run->is_cached) return false;
+        segment_window_read(window, log, records[0].position, span);
+        if (!segment_window_batches(window, from, records, n, &bytes)) return false;
+    }
+    add_batches(run, from, records, n, bytes);
+    return true;
+}
+
 /* Each job opens the file again, so the kernel cannot tell that the reads are sequential. The disk
- * would otherwise be idle while the response is sent. */
-static void prefetch(const struct read_run *run, struct env_file *log, uint64_t position)
+ * would otherwise be idle while the response is sent. `records` follow those that were read. */
+static void prefetch(struct read_run *run, struct env_file *log, uint64_t from,
+                     const struct index_record *records, size_t n)
 {
     if (run->bytes < PREFETCH_BYTES_MIN || run->base.job.job_class == ENV_JOB_IDLE) return;
-    env_file_prefetch(log, position, run->bytes);
+    if (run->direct.window.piece.buf == NULL || run->is_cached) {
+        env_file_prefetch(log, records[0].position, run->bytes);
+        return;
+    }
+    run->direct.next_position = records[0].position;
+    run->direct.next_bytes = span_bytes(run, from, records, n, run->bytes_max);
 }
 
 static enum status read_entries(struct read_run *run, struct segment_files *files, uint64_t from)
@@ -468,17 +542,13 @@ static enum status read_entries(struct read_run *run, struct segment_files *file
         if (s != STATUS_OK) return s;
         size_t looked_at = choose(run, records, n, &begin, &end, &full);
         if (end > begin) {
-            struct buf *bytes;
             run->looked_at = (struct rlog_range){ from + begin, from + end };
-            s = segment_read_batches(&run->view, files->log, from + begin, records + begin,
-                                     end - begin, &bytes, &run->err);
-            if (s == STATUS_OK)
-                add_batches(run, from + begin, records + begin, end - begin, bytes);
-            else if (s == STATUS_FAULTY)
-                s = read_one_by_one(run, files, from + begin, records + begin, end - begin);
+            if (!read_direct(run, files->log, from + begin, records + begin, end - begin,
+                             n - begin))
+                s = read_cached(run, files, from + begin, records + begin, end - begin);
             if (s != STATUS_OK) return s;
         }
-        if (full && end < n) prefetch(run, files->log, records[end].position);
+        if (full && end < n) prefetch(run, files->log, from + end, records + end, n - end);
         from += looked_at;
     }
     return STATUS_OK;
@@ -519,6 +589,9 @@ static void read_done(struct env_job *job)
 {
     struct read_run *run = CONTAINER_OF(job, struct read_run, base.job);
     struct rlog *l = run->log;
+    segment_window_close(&run->direct.window);
+    if (run->direct.is_allowed && run->n > 0)
+        rlog_read_ahead_next(l, &run->base, &run->direct, &run->entries[0]);
     rlog_read_job_unpin(l, &run->base);
     leave_out_cut(run);
     bool more = run->result == STATUS_OK && !run->has_use && run->to_index < run->op->to_index &&

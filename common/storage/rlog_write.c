@@ -133,7 +133,11 @@ void rlog_write_next(struct rlog *l)
         return;
     }
     if (!can_write(l) || (is_journaled && !rlog_journal_flush_is_due(l))) return;
-    if (rlog_files_ready(l)) group_commit_add(l->shard->group_commit, &l->member);
+    if (!rlog_files_ready(l)) return;
+    if (!is_journaled && rlog_unwritten_bytes(l) > journal_large_bytes(l->shard->journal))
+        group_commit_add_large(l->shard->group_commit, &l->member);
+    else
+        group_commit_add(l->shard->group_commit, &l->member);
 }
 
 /* ---- 3 a round begins ---- */
@@ -177,8 +181,11 @@ static size_t take(struct commit_member *m, struct env_file **file, uint64_t *po
 void rlog_made_durable(struct rlog *l, uint64_t index)
 {
     if (index <= l->durable_index) return;
+    uint64_t bytes = 0;
     for (uint64_t i = l->durable_index + 1; i <= index; i++)
-        l->shard->durable_bytes += tail_at(&l->tail, i)->entry.length_bytes;
+        bytes += tail_at(&l->tail, i)->entry.length_bytes;
+    rlog_journal_time_durable(l, index, bytes);
+    l->shard->durable_bytes += bytes;
     l->shard->durable_entries += index - l->durable_index;
     l->durable_index = index;
     rlog_tail_changed(l);

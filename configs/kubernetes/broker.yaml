@@ -1,128 +1,289 @@
-# Three brokers. docs/operations/kubernetes.md creates the secret that they need.
+# Generated from the Helm chart by configs/helm/generate-manifests. Change it with a kustomize patch.
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: flotilla-broker
+  namespace: "flotilla"
+  labels:
+    app.kubernetes.io/name: flotilla-broker
+    app.kubernetes.io/instance: "flotilla"
+spec:
+  maxUnavailable: 1
+  selector: {matchLabels: {app.kubernetes.io/name: flotilla-broker}}
+---
 apiVersion: v1
 kind: ConfigMap
 metadata:
-  name: flotilla-broker
+  name: flotilla-broker-config
+  namespace: "flotilla"
+  labels:
+    app.kubernetes.io/name: flotilla-broker-config
+    app.kubernetes.io/instance: "flotilla"
 data:
   broker.yaml: |
-    data: /var/lib/flotilla/data
+    allow:
+    - 10.0.0.0/8
+    - 100.64.0.0/10
+    - 172.16.0.0/12
+    - 192.168.0.0/16
     controllers:
-      - 1@flotilla-controller-1.flotilla-controller.flotilla.svc:9190
-      - 2@flotilla-controller-2.flotilla-controller.flotilla.svc:9190
-      - 3@flotilla-controller-3.flotilla-controller.flotilla.svc:9190
-    listeners:
-      kafka: {kind: kafka, bind: "0.0.0.0:9092", tls: {enabled: true}, authentication: [mtls, scram-sha-512]}
-      control: {kind: control, bind: "0.0.0.0:9093"}
-    low_disk: 2GiB
-    # Pod addresses change, so all private ranges are allowed. Narrow this to the pod network.
-    allow: [10.0.0.0/8, 100.64.0.0/10, 172.16.0.0/12, 192.168.0.0/16]
-    tls.ca: /etc/flotilla/secret/ca.pem
+    - 1@flotilla-controller-1.flotilla.svc:9190
+    - 2@flotilla-controller-2.flotilla.svc:9190
+    - 3@flotilla-controller-3.flotilla.svc:9190
+    data: /var/lib/flotilla/data
     http: 0.0.0.0:9644
     http_tls: true
-    http_token_file: /etc/flotilla/secret/metrics-token
+    listeners.control.bind: 0.0.0.0:9093
+    listeners.control.kind: control
+    listeners.kafka.authentication:
+    - mtls
+    - scram-sha-512
+    listeners.kafka.bind: 0.0.0.0:9092
+    listeners.kafka.kind: kafka
+    listeners.kafka.tls.enabled: true
+    low_disk: 2GiB
+  start-broker: |
+    set -eua
+    id=$FLOTILLA_NODE_ID
+    [ -z "$NODE_ZONE" ] || FLOTILLA_RACK=$NODE_ZONE
+    FLOTILLA_MACHINE=$NODE_NAME
+    FLOTILLA_LISTENERS__CONTROL__ADVERTISED=flotilla-broker-$id.flotilla.svc:9093
+    FLOTILLA_LISTENERS__KAFKA__ADVERTISED=flotilla-broker-$id.flotilla.svc:9092
+    tls=/etc/flotilla/tls
+    FLOTILLA_TLS__CA=$tls/$id/ca.pem
+    FLOTILLA_TLS__CERT=$tls/$id/cert.pem
+    FLOTILLA_TLS__KEY=$tls/$id/key.pem
+    FLOTILLA_HTTP_TOKEN_FILE=$tls/token
+    if [ ! -e "$FLOTILLA_TLS__CERT" ] && [ -e "$tls/$id-cert.pem" ]; then
+        FLOTILLA_TLS__CA=$tls/ca.pem
+        FLOTILLA_TLS__CERT=$tls/$id-cert.pem
+        FLOTILLA_TLS__KEY=$tls/$id-key.pem
+        FLOTILLA_HTTP_TOKEN_FILE=$tls/metrics-token
+        # A certificate in the shared Secret has only the pod's name.
+        FLOTILLA_LISTENERS__KAFKA__ADVERTISED=flotilla-broker-$id.flotilla-broker.flotilla.svc:9092
+    fi
+    if [ ! -e "$FLOTILLA_TLS__CERT" ]; then
+        echo "The Secret flotilla-broker-$id is missing. Create it with: flotilla cert init DIR" \
+            "--kubernetes flotilla --namespace flotilla | kubectl create -f -" \
+            "(with cert issue instead if the cluster already has a CA)" >&2
+        exit 1
+    fi
+    if [ ! -e "$FLOTILLA_HTTP_TOKEN_FILE" ]; then
+        # Without the Secret flotilla-metrics, a random token keeps /metrics closed.
+        FLOTILLA_HTTP_TOKEN_FILE=$(mktemp -p /dev/shm)
+        head -c 24 /dev/urandom | base64 > "$FLOTILLA_HTTP_TOKEN_FILE"
+    fi
+    exec flotilla-broker --config /etc/flotilla/config/broker.yaml "$@"
 ---
 apiVersion: v1
 kind: Service
 metadata:
   name: flotilla-broker
+  namespace: "flotilla"
+  labels:
+    app.kubernetes.io/name: flotilla-broker
+    app.kubernetes.io/instance: "flotilla"
 spec:
   clusterIP: None
-  publishNotReadyAddresses: true # the nodes must find each other to become ready
   selector: {app.kubernetes.io/name: flotilla-broker}
+  publishNotReadyAddresses: true # the nodes must reach each other to become ready
   ports:
-    - {name: kafka, port: 9092}
     - {name: control, port: 9093}
     - {name: http, port: 9644}
+    - {name: kafka, port: 9092}
 ---
-apiVersion: policy/v1
-kind: PodDisruptionBudget
+apiVersion: v1
+kind: Service
 metadata:
-  name: flotilla-broker
+  name: flotilla-broker-1
+  namespace: "flotilla"
+  labels:
+    app.kubernetes.io/name: flotilla-broker-1
+    app.kubernetes.io/instance: "flotilla"
 spec:
-  maxUnavailable: 1
-  selector:
-    matchLabels: {app.kubernetes.io/name: flotilla-broker}
+  selector: {statefulset.kubernetes.io/pod-name: flotilla-broker-1}
+  publishNotReadyAddresses: true # the nodes must reach each other to become ready
+  ports:
+    - {name: control, port: 9093}
+    - {name: http, port: 9644}
+    - {name: kafka, port: 9092}
+---
+apiVersion: v1
+kind: Service
+metadata:
+  name: flotilla-broker-2
+  namespace: "flotilla"
+  labels:
+    app.kubernetes.io/name: flotilla-broker-2
+    app.kubernetes.io/instance: "flotilla"
+spec:
+  selector: {statefulset.kubernetes.io/pod-name: flotilla-broker-2}
+  publishNotReadyAddresses: true # the nodes must reach each other to become ready
+  ports:
+    - {name: control, port: 9093}
+    - {name: http, port: 9644}
+    - {name: kafka, port: 9092}
+---
+apiVersion: v1
+kind: Service
+metadata:
+  name: flotilla-broker-3
+  namespace: "flotilla"
+  labels:
+    app.kubernetes.io/name: flotilla-broker-3
+    app.kubernetes.io/instance: "flotilla"
+spec:
+  selector: {statefulset.kubernetes.io/pod-name: flotilla-broker-3}
+  publishNotReadyAddresses: true # the nodes must reach each other to become ready
+  ports:
+    - {name: control, port: 9093}
+    - {name: http, port: 9644}
+    - {name: kafka, port: 9092}
 ---
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
   name: flotilla-broker
+  namespace: "flotilla"
+  labels:
+    app.kubernetes.io/name: flotilla-broker
+    app.kubernetes.io/instance: "flotilla"
 spec:
   serviceName: flotilla-broker
   replicas: 3
   ordinals: {start: 1} # the ordinal is the node id
-  podManagementPolicy: Parallel # a new cluster needs all controllers at once
-  minReadySeconds: 30 # time to catch up before the next pod restarts
-  selector:
-    matchLabels: {app.kubernetes.io/name: flotilla-broker}
+  podManagementPolicy: Parallel # a node needs the others to become ready
+  persistentVolumeClaimRetentionPolicy: {whenDeleted: Retain, whenScaled: Retain}
+  selector: {matchLabels: {app.kubernetes.io/name: flotilla-broker}}
   template:
     metadata:
-      labels: {app.kubernetes.io/name: flotilla-broker}
+      labels:
+        app.kubernetes.io/name: flotilla-broker
+        app.kubernetes.io/instance: "flotilla"
+      annotations:
+        checksum/config: "04cf775c23d4a91df981b4e2850e827f55cafcb29e9efc4b1369d25af5542564"
     spec:
-      automountServiceAccountToken: false
+      serviceAccountName: flotilla-node
       enableServiceLinks: false # they would set FLOTILLA_* variables
       terminationGracePeriodSeconds: 120
+      automountServiceAccountToken: false
       securityContext:
-        runAsNonRoot: true
-        runAsUser: 10001
-        runAsGroup: 10001
         fsGroup: 10001
         fsGroupChangePolicy: OnRootMismatch
-        seccompProfile: {type: RuntimeDefault}
+        runAsGroup: 10001
+        runAsNonRoot: true
+        runAsUser: 10001
+        seccompProfile:
+          type: RuntimeDefault
       affinity:
         podAntiAffinity:
           requiredDuringSchedulingIgnoredDuringExecution:
             - topologyKey: kubernetes.io/hostname
-              labelSelector:
-                matchLabels: {app.kubernetes.io/name: flotilla-broker}
+              labelSelector: {matchLabels: {app.kubernetes.io/name: flotilla-broker}}
+      topologySpreadConstraints:
+        - topologyKey: topology.kubernetes.io/zone
+          maxSkew: 1
+          whenUnsatisfiable: ScheduleAnyway # a pod must be able to return to its volume
+          labelSelector: {matchLabels: {app.kubernetes.io/name: flotilla-broker}}
       containers:
         - name: broker
-          image: flotilla
-          command: [flotilla-broker, --config, /etc/flotilla/config/broker.yaml]
+          image: "flotilla:latest"
+          terminationMessagePolicy: FallbackToLogsOnError
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities: {drop: [ALL]}
+          command: [sh, /etc/flotilla/config/start-broker]
           env:
             - name: FLOTILLA_NODE_ID
-              valueFrom:
-                fieldRef:
-                  fieldPath: metadata.labels['apps.kubernetes.io/pod-index']
-            - name: FLOTILLA_TLS__CERT
-              value: /etc/flotilla/secret/$(FLOTILLA_NODE_ID)-cert.pem
-            - name: FLOTILLA_TLS__KEY
-              value: /etc/flotilla/secret/$(FLOTILLA_NODE_ID)-key.pem
-            - name: FLOTILLA_LISTENERS__KAFKA__ADVERTISED
-              value: flotilla-broker-$(FLOTILLA_NODE_ID).flotilla-broker.flotilla.svc:9092
-            - name: FLOTILLA_LISTENERS__CONTROL__ADVERTISED
-              value: flotilla-broker-$(FLOTILLA_NODE_ID).flotilla-broker.flotilla.svc:9093
+              valueFrom: {fieldRef: {fieldPath: "metadata.labels['apps.kubernetes.io/pod-index']"}}
+            - name: NODE_ZONE
+              valueFrom: {fieldRef: {fieldPath: "metadata.labels['topology.kubernetes.io/zone']"}}
+            - name: NODE_NAME
+              valueFrom: {fieldRef: {fieldPath: spec.nodeName}}
+            - name: NODE_IP
+              valueFrom: {fieldRef: {fieldPath: status.hostIP}}
           ports:
-            - {name: kafka, containerPort: 9092}
             - {name: control, containerPort: 9093}
             - {name: http, containerPort: 9644}
+            - {name: kafka, containerPort: 9092}
           startupProbe:
             httpGet: {path: /healthz, port: http, scheme: HTTPS}
             periodSeconds: 2
+            timeoutSeconds: 5
             failureThreshold: 450
           livenessProbe:
             httpGet: {path: /healthz, port: http, scheme: HTTPS}
             timeoutSeconds: 5
             failureThreshold: 6
           readinessProbe:
-            httpGet: {path: /readyz, port: http, scheme: HTTPS}
-            periodSeconds: 5
+            httpGet: {path: /readyz/caught-up, port: http, scheme: HTTPS}
+            periodSeconds: 3
             timeoutSeconds: 5
           resources:
-            requests: {cpu: "1", memory: 1Gi}
-          securityContext:
-            allowPrivilegeEscalation: false
-            readOnlyRootFilesystem: true
-            capabilities: {drop: [ALL]}
+            requests:
+              cpu: "1"
+              memory: 1Gi
           volumeMounts:
             - {name: data, mountPath: /var/lib/flotilla}
             - {name: config, mountPath: /etc/flotilla/config, readOnly: true}
-            - {name: secret, mountPath: /etc/flotilla/secret, readOnly: true}
+            - {name: tls, mountPath: /etc/flotilla/tls, readOnly: true}
       volumes:
-        - name: config
-          configMap: {name: flotilla-broker}
-        - name: secret
-          secret: {secretName: flotilla-broker, defaultMode: 288} # 0440
+        - {name: config, configMap: {name: flotilla-broker-config}}
+        - name: tls
+          projected:
+            defaultMode: 288 # 0440
+            sources:
+              - secret: {name: flotilla-metrics, optional: true, items: [{key: token, path: token}]}
+              - secret: {name: flotilla-broker, optional: true}
+              - secret:
+                  name: flotilla-broker-1
+                  optional: true
+                  items: [{key: ca.crt, path: 1/ca.pem}, {key: tls.crt, path: 1/cert.pem}, {key: tls.key, path: 1/key.pem}]
+              - secret:
+                  name: flotilla-broker-2
+                  optional: true
+                  items: [{key: ca.crt, path: 2/ca.pem}, {key: tls.crt, path: 2/cert.pem}, {key: tls.key, path: 2/key.pem}]
+              - secret:
+                  name: flotilla-broker-3
+                  optional: true
+                  items: [{key: ca.crt, path: 3/ca.pem}, {key: tls.crt, path: 3/cert.pem}, {key: tls.key, path: 3/key.pem}]
+              - secret:
+                  name: flotilla-broker-4
+                  optional: true
+                  items: [{key: ca.crt, path: 4/ca.pem}, {key: tls.crt, path: 4/cert.pem}, {key: tls.key, path: 4/key.pem}]
+              - secret:
+                  name: flotilla-broker-5
+                  optional: true
+                  items: [{key: ca.crt, path: 5/ca.pem}, {key: tls.crt, path: 5/cert.pem}, {key: tls.key, path: 5/key.pem}]
+              - secret:
+                  name: flotilla-broker-6
+                  optional: true
+                  items: [{key: ca.crt, path: 6/ca.pem}, {key: tls.crt, path: 6/cert.pem}, {key: tls.key, path: 6/key.pem}]
+              - secret:
+                  name: flotilla-broker-7
+                  optional: true
+                  items: [{key: ca.crt, path: 7/ca.pem}, {key: tls.crt, path: 7/cert.pem}, {key: tls.key, path: 7/key.pem}]
+              - secret:
+                  name: flotilla-broker-8
+                  optional: true
+                  items: [{key: ca.crt, path: 8/ca.pem}, {key: tls.crt, path: 8/cert.pem}, {key: tls.key, path: 8/key.pem}]
+              - secret:
+                  name: flotilla-broker-9
+                  optional: true
+                  items: [{key: ca.crt, path: 9/ca.pem}, {key: tls.crt, path: 9/cert.pem}, {key: tls.key, path: 9/key.pem}]
+              - secret:
+                  name: flotilla-broker-10
+                  optional: true
+                  items: [{key: ca.crt, path: 10/ca.pem}, {key: tls.crt, path: 10/cert.pem}, {key: tls.key, path: 10/key.pem}]
+              - secret:
+                  name: flotilla-broker-11
+                  optional: true
+                  items: [{key: ca.crt, path: 11/ca.pem}, {key: tls.crt, path: 11/cert.pem}, {key: tls.key, path: 11/key.pem}]
+              - secret:
+                  name: flotilla-broker-12
+                  optional: true
+                  items: [{key: ca.crt, path: 12/ca.pem}, {key: tls.crt, path: 12/cert.pem}, {key: tls.key, path: 12/key.pem}]
   volumeClaimTemplates:
     - metadata:
         name: data

@@ -1,119 +1,253 @@
-# Three controllers. docs/operations/kubernetes.md creates the secret that they need.
+# Generated from the Helm chart by configs/helm/generate-manifests. Change it with a kustomize patch.
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: flotilla-controller
+  namespace: "flotilla"
+  labels:
+    app.kubernetes.io/name: flotilla-controller
+    app.kubernetes.io/instance: "flotilla"
+spec:
+  maxUnavailable: 1
+  selector: {matchLabels: {app.kubernetes.io/name: flotilla-controller}}
+---
+apiVersion: v1
+kind: ServiceAccount
+metadata:
+  name: flotilla-node
+  namespace: "flotilla"
+  labels:
+    app.kubernetes.io/name: flotilla-node
+    app.kubernetes.io/instance: "flotilla"
+automountServiceAccountToken: false
+---
 apiVersion: v1
 kind: ConfigMap
 metadata:
-  name: flotilla-controller
+  name: flotilla-controller-config
+  namespace: "flotilla"
+  labels:
+    app.kubernetes.io/name: flotilla-controller-config
+    app.kubernetes.io/instance: "flotilla"
 data:
   controller.yaml: |
-    data: /var/lib/flotilla/data
+    allow:
+    - 10.0.0.0/8
+    - 100.64.0.0/10
+    - 172.16.0.0/12
+    - 192.168.0.0/16
+    console_hosts: localhost,flotilla-console,flotilla-console.flotilla,flotilla-console.flotilla.svc,flotilla-console.flotilla.svc.cluster.local
     controllers:
-      - 1@flotilla-controller-1.flotilla-controller.flotilla.svc:9190
-      - 2@flotilla-controller-2.flotilla-controller.flotilla.svc:9190
-      - 3@flotilla-controller-3.flotilla-controller.flotilla.svc:9190
-    listen: 0.0.0.0:9190
-    # Pod addresses change, so all private ranges are allowed. Narrow this to the pod network.
-    allow: [10.0.0.0/8, 100.64.0.0/10, 172.16.0.0/12, 192.168.0.0/16]
-    tls.ca: /etc/flotilla/secret/ca.pem
+    - 1@flotilla-controller-1.flotilla.svc:9190
+    - 2@flotilla-controller-2.flotilla.svc:9190
+    - 3@flotilla-controller-3.flotilla.svc:9190
+    data: /var/lib/flotilla/data
     http: 0.0.0.0:9645
     http_tls: true
-    http_token_file: /etc/flotilla/secret/metrics-token
+    listen: 0.0.0.0:9190
+  start-controller: |
+    set -eua
+    id=$FLOTILLA_NODE_ID
+    tls=/etc/flotilla/tls
+    FLOTILLA_TLS__CA=$tls/$id/ca.pem
+    FLOTILLA_TLS__CERT=$tls/$id/cert.pem
+    FLOTILLA_TLS__KEY=$tls/$id/key.pem
+    FLOTILLA_HTTP_TOKEN_FILE=$tls/token
+    if [ ! -e "$FLOTILLA_TLS__CERT" ] && [ -e "$tls/$id-cert.pem" ]; then
+        FLOTILLA_TLS__CA=$tls/ca.pem
+        FLOTILLA_TLS__CERT=$tls/$id-cert.pem
+        FLOTILLA_TLS__KEY=$tls/$id-key.pem
+        FLOTILLA_HTTP_TOKEN_FILE=$tls/metrics-token
+    fi
+    if [ ! -e "$FLOTILLA_TLS__CERT" ]; then
+        echo "The Secret flotilla-controller-$id is missing. Create it with: flotilla cert init DIR" \
+            "--kubernetes flotilla --namespace flotilla | kubectl create -f -" \
+            "(with cert issue instead if the cluster already has a CA)" >&2
+        exit 1
+    fi
+    if [ ! -e "$FLOTILLA_HTTP_TOKEN_FILE" ]; then
+        # Without the Secret flotilla-metrics, a random token keeps /metrics closed.
+        FLOTILLA_HTTP_TOKEN_FILE=$(mktemp -p /dev/shm)
+        head -c 24 /dev/urandom | base64 > "$FLOTILLA_HTTP_TOKEN_FILE"
+    fi
+    exec flotilla-controller --config /etc/flotilla/config/controller.yaml "$@"
 ---
 apiVersion: v1
 kind: Service
 metadata:
   name: flotilla-controller
+  namespace: "flotilla"
+  labels:
+    app.kubernetes.io/name: flotilla-controller
+    app.kubernetes.io/instance: "flotilla"
 spec:
   clusterIP: None
-  publishNotReadyAddresses: true # the nodes must find each other to become ready
   selector: {app.kubernetes.io/name: flotilla-controller}
+  publishNotReadyAddresses: true # the nodes must reach each other to become ready
   ports:
     - {name: control, port: 9190}
     - {name: http, port: 9645}
 ---
-apiVersion: policy/v1
-kind: PodDisruptionBudget
+apiVersion: v1
+kind: Service
 metadata:
-  name: flotilla-controller
+  name: flotilla-controller-1
+  namespace: "flotilla"
+  labels:
+    app.kubernetes.io/name: flotilla-controller-1
+    app.kubernetes.io/instance: "flotilla"
 spec:
-  maxUnavailable: 1
-  selector:
-    matchLabels: {app.kubernetes.io/name: flotilla-controller}
+  selector: {statefulset.kubernetes.io/pod-name: flotilla-controller-1}
+  publishNotReadyAddresses: true # the nodes must reach each other to become ready
+  ports:
+    - {name: control, port: 9190}
+    - {name: http, port: 9645}
+---
+apiVersion: v1
+kind: Service
+metadata:
+  name: flotilla-controller-2
+  namespace: "flotilla"
+  labels:
+    app.kubernetes.io/name: flotilla-controller-2
+    app.kubernetes.io/instance: "flotilla"
+spec:
+  selector: {statefulset.kubernetes.io/pod-name: flotilla-controller-2}
+  publishNotReadyAddresses: true # the nodes must reach each other to become ready
+  ports:
+    - {name: control, port: 9190}
+    - {name: http, port: 9645}
+---
+apiVersion: v1
+kind: Service
+metadata:
+  name: flotilla-controller-3
+  namespace: "flotilla"
+  labels:
+    app.kubernetes.io/name: flotilla-controller-3
+    app.kubernetes.io/instance: "flotilla"
+spec:
+  selector: {statefulset.kubernetes.io/pod-name: flotilla-controller-3}
+  publishNotReadyAddresses: true # the nodes must reach each other to become ready
+  ports:
+    - {name: control, port: 9190}
+    - {name: http, port: 9645}
+---
+apiVersion: v1
+kind: Service
+metadata:
+  name: flotilla-console
+  namespace: "flotilla"
+  labels:
+    app.kubernetes.io/name: flotilla-console
+    app.kubernetes.io/instance: "flotilla"
+spec:
+  selector: {app.kubernetes.io/name: flotilla-controller}
+  sessionAffinity: ClientIP # a session exists on one controller
+  ports:
+    - {name: https, port: 9645}
 ---
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
   name: flotilla-controller
+  namespace: "flotilla"
+  labels:
+    app.kubernetes.io/name: flotilla-controller
+    app.kubernetes.io/instance: "flotilla"
 spec:
   serviceName: flotilla-controller
   replicas: 3
   ordinals: {start: 1} # the ordinal is the node id
-  podManagementPolicy: Parallel # a new cluster needs all controllers at once
-  minReadySeconds: 30 # time to catch up before the next pod restarts
-  selector:
-    matchLabels: {app.kubernetes.io/name: flotilla-controller}
+  podManagementPolicy: Parallel # a node needs the others to become ready
+  persistentVolumeClaimRetentionPolicy: {whenDeleted: Retain, whenScaled: Retain}
+  selector: {matchLabels: {app.kubernetes.io/name: flotilla-controller}}
   template:
     metadata:
-      labels: {app.kubernetes.io/name: flotilla-controller}
+      labels:
+        app.kubernetes.io/name: flotilla-controller
+        app.kubernetes.io/instance: "flotilla"
+      annotations:
+        checksum/config: "32d0a028d92845079aa38da6ed4eeb79b1f47ac2566e5c89b92e2c586e16036d"
     spec:
-      automountServiceAccountToken: false
+      serviceAccountName: flotilla-node
       enableServiceLinks: false # they would set FLOTILLA_* variables
       terminationGracePeriodSeconds: 120
+      automountServiceAccountToken: false
       securityContext:
-        runAsNonRoot: true
-        runAsUser: 10001
-        runAsGroup: 10001
         fsGroup: 10001
         fsGroupChangePolicy: OnRootMismatch
-        seccompProfile: {type: RuntimeDefault}
+        runAsGroup: 10001
+        runAsNonRoot: true
+        runAsUser: 10001
+        seccompProfile:
+          type: RuntimeDefault
       affinity:
         podAntiAffinity:
           requiredDuringSchedulingIgnoredDuringExecution:
             - topologyKey: kubernetes.io/hostname
-              labelSelector:
-                matchLabels: {app.kubernetes.io/name: flotilla-controller}
+              labelSelector: {matchLabels: {app.kubernetes.io/name: flotilla-controller}}
+      topologySpreadConstraints:
+        - topologyKey: topology.kubernetes.io/zone
+          maxSkew: 1
+          whenUnsatisfiable: ScheduleAnyway # a pod must be able to return to its volume
+          labelSelector: {matchLabels: {app.kubernetes.io/name: flotilla-controller}}
       containers:
         - name: controller
-          image: flotilla
-          command: [flotilla-controller, --config, /etc/flotilla/config/controller.yaml]
+          image: "flotilla:latest"
+          terminationMessagePolicy: FallbackToLogsOnError
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities: {drop: [ALL]}
+          command: [sh, /etc/flotilla/config/start-controller]
           env:
             - name: FLOTILLA_NODE_ID
-              valueFrom:
-                fieldRef:
-                  fieldPath: metadata.labels['apps.kubernetes.io/pod-index']
-            - name: FLOTILLA_TLS__CERT
-              value: /etc/flotilla/secret/$(FLOTILLA_NODE_ID)-cert.pem
-            - name: FLOTILLA_TLS__KEY
-              value: /etc/flotilla/secret/$(FLOTILLA_NODE_ID)-key.pem
+              valueFrom: {fieldRef: {fieldPath: "metadata.labels['apps.kubernetes.io/pod-index']"}}
           ports:
             - {name: control, containerPort: 9190}
             - {name: http, containerPort: 9645}
           startupProbe:
             httpGet: {path: /healthz, port: http, scheme: HTTPS}
             periodSeconds: 2
+            timeoutSeconds: 5
             failureThreshold: 450
           livenessProbe:
             httpGet: {path: /healthz, port: http, scheme: HTTPS}
             timeoutSeconds: 5
             failureThreshold: 6
           readinessProbe:
-            httpGet: {path: /readyz, port: http, scheme: HTTPS}
-            periodSeconds: 5
+            httpGet: {path: /readyz/caught-up, port: http, scheme: HTTPS}
+            periodSeconds: 3
             timeoutSeconds: 5
           resources:
-            requests: {cpu: 250m, memory: 256Mi}
-          securityContext:
-            allowPrivilegeEscalation: false
-            readOnlyRootFilesystem: true
-            capabilities: {drop: [ALL]}
+            requests:
+              cpu: 250m
+              memory: 256Mi
           volumeMounts:
             - {name: data, mountPath: /var/lib/flotilla}
             - {name: config, mountPath: /etc/flotilla/config, readOnly: true}
-            - {name: secret, mountPath: /etc/flotilla/secret, readOnly: true}
+            - {name: tls, mountPath: /etc/flotilla/tls, readOnly: true}
       volumes:
-        - name: config
-          configMap: {name: flotilla-controller}
-        - name: secret
-          secret: {secretName: flotilla-controller, defaultMode: 288} # 0440
+        - {name: config, configMap: {name: flotilla-controller-config}}
+        - name: tls
+          projected:
+            defaultMode: 288 # 0440
+            sources:
+              - secret: {name: flotilla-metrics, optional: true, items: [{key: token, path: token}]}
+              - secret: {name: flotilla-controller, optional: true}
+              - secret:
+                  name: flotilla-controller-1
+                  optional: true
+                  items: [{key: ca.crt, path: 1/ca.pem}, {key: tls.crt, path: 1/cert.pem}, {key: tls.key, path: 1/key.pem}]
+              - secret:
+                  name: flotilla-controller-2
+                  optional: true
+                  items: [{key: ca.crt, path: 2/ca.pem}, {key: tls.crt, path: 2/cert.pem}, {key: tls.key, path: 2/key.pem}]
+              - secret:
+                  name: flotilla-controller-3
+                  optional: true
+                  items: [{key: ca.crt, path: 3/ca.pem}, {key: tls.crt, path: 3/cert.pem}, {key: tls.key, path: 3/key.pem}]
   volumeClaimTemplates:
     - metadata:
         name: data

@@ -21,6 +21,7 @@ INSTALLED = (
     "examples/**/*",
     "configs/*.yaml",
     "configs/grafana/*",
+    "configs/helm/flotilla/**/*",
     "configs/kubernetes/*",
     "configs/prometheus/*",
 )

@@ -15,7 +15,9 @@
 #include "common/net/secure.h"
 #include "controller/api/access_change.h"
 #include "controller/api/handlers.h"
+#include "controller/mirror/schema_checks.h"
 #include "controller/mirror/source_probe.h"
+#include "controller/schema_copy/source_transport.h"
 #include "controller/state/query_mirrors.h"
 #include "proto/mirror_secrets.h"
 #include "proto/mirror_selection.h"
@@ -76,6 +78,9 @@ static void audit(const struct alteration *x, enum status status)
     if (q->source != NULL && status == STATUS_OK)
         config_text_add(&text, " source=%.*s", (int)q->source->bootstrap.n,
                         (const char *)q->source->bootstrap.at);
+    if (q->registry != NULL && status == STATUS_OK)
+        config_text_add(&text, " registry=%.*s", (int)q->registry->url.n,
+                        (const char *)q->registry->url.at);
     if (q->repair != ALTER_MIRROR_REPAIR_NONE)
         config_text_add(&text, " repair=%s", alter_mirror_repair_text(q->repair));
     if (q->action == ALTER_MIRROR_ACTION_DELETE)
@@ -139,6 +144,7 @@ static void propose_create(struct alteration *take_x)
     m->name = q->name;
     m->created_ms = env_wall_ms(take_x->call->controller->env);
     m->source = *q->source;
+    m->source.registry = q->registry;
     m->source_cluster_id = slice_of_text(take_x->probe.cluster_id);
     if (q->selection != NULL) m->selection = *q->selection;
     m->bytes_per_second = q->bytes_per_second > 0 ? (uint64_t)q->bytes_per_second : 0;
@@ -164,6 +170,7 @@ static void propose_update(struct alteration *take_x)
     } else {
         update->replication_factor = q->replication_factor;
         update->source = q->source;
+        update->registry = q->registry;
         update->selection = q->selection;
         update->bytes_per_second = q->bytes_per_second;
     }
@@ -393,6 +400,51 @@ static void repair(struct alteration *take_x)
     wait_start(c, &take_x->wait, REPORTS_WAIT_MS);
 }
 
+/* ---- the schema registry ---- */
+
+static bool check_registry(const struct alteration *x, struct err *err)
+{
+    const struct mirror_registry *r = x->q->registry;
+    if (r == NULL || (r->url.n == 0 && x->q->action == ALTER_MIRROR_ACTION_UPDATE)) return true;
+    const char *problem = source_transport_problem(r);
+    if (x->call->controller->config->schema_registry.url[0] != '\0')
+        problem =
+            "this cluster uses an outside registry; replace the controllers' schema_registry.url with schema_registry.listen";
+    if (mirror_registry_has_secrets(r) && replicates_in_plaintext(x))
+        problem =
+            "its credentials would travel between the controllers unencrypted; enable TLS between this cluster's nodes first";
+    if (problem != NULL) err_set(err, "The source's registry cannot be copied: %s.", problem);
+    return problem == NULL;
+}
+
+static void note_missing_listener(struct admin_call *c, struct schema_finding_array *findings)
+{
+    struct schema_finding *all = arena_array(c->arena, findings->n + 1, sizeof *all);
+    if (all == NULL || config_address_is_set(&c->controller->config->schema_registry.listen))
+        return;
+    memcpy(all, findings->at, findings->n * sizeof *all);
+    all[findings->n++] = (struct schema_finding){
+        SCHEMA_FINDING_KIND_NOTE,
+        slice_of_text(
+            "applications cannot reach this registry until the controllers have schema_registry.listen")
+    };
+    findings->at = all;
+}
+
+static void compare_schemas(struct alteration *take_x)
+{
+    struct admin_call *c = take_x->call;
+    struct alter_mirror_response a = { .leader_id = controller_leader(c->controller) };
+    struct err err;
+    enum status status =
+        schema_checks_poll(c->controller->mirroring, take_x->q, c->arena, &a.schemas, &err);
+    if (a.schemas != NULL) note_missing_listener(c, &a.schemas->findings);
+    if (status == STATUS_OK)
+        ADMIN_RESPOND(c, alter_mirror, &a);
+    else
+        finish(take_x, status, slice_of_text(err.text));
+}
+
 /* ---- the request ---- */
 
 /* A field that the action would ignore is refused: `delete` with topics must not delete them all. */
@@ -404,6 +456,11 @@ static const char *find_misplaced_field(const struct alter_mirror_request *q)
                            q->action == ALTER_MIRROR_ACTION_RESUME_GROUPS;
     if (!is_definition && (q->source != NULL || q->selection != NULL))
         return "Only create and update take a source or a selection.";
+    bool is_comparison = q->action == ALTER_MIRROR_ACTION_COMPARE_SCHEMAS;
+    if (!is_definition && !is_comparison && q->registry != NULL)
+        return "This action takes no schema registry.";
+    if (is_comparison == uuid_is_zero(q->check_id))
+        return "A comparison of schemas needs a check id, and no other action does.";
     if (!is_definition && q->replication_factor != 0)
         return "Only create and update take a replication factor.";
     if (q->topics.n > 0 &&
@@ -419,8 +476,12 @@ static const char *find_misplaced_field(const struct alter_mirror_request *q)
 static const char *find_level_4_feature(const struct alter_mirror_request *q)
 {
     if (q->action == ALTER_MIRROR_ACTION_RESUME_GROUPS) return "Copying a group again";
+    if (q->registry != NULL || q->action == ALTER_MIRROR_ACTION_COMPARE_SCHEMAS)
+        return "Copying a schema registry";
     if (q->replication_factor != 0) return "A mirror's replication factor";
     if (q->source != NULL && q->source->skips_host_check) return "A source without a host check";
+    if (q->source != NULL && mechanism_uses_token(q->source->mechanism))
+        return "A login with OAUTHBEARER or AWS_MSK_IAM";
     if (q->selection != NULL && q->selection->topic_excludes.n + q->selection->group_excludes.n > 0)
         return "Excluding only a topic or only a group";
     return NULL;
@@ -439,6 +500,7 @@ static enum status check(const struct alteration *x, struct err *err)
     if (q->replication_factor != 0 &&
         !mirror_check_replication(x->call, q->replication_factor, err))
         return STATUS_INVALID;
+    if (!check_registry(x, err)) return STATUS_INVALID;
     if (!topic_name_is_valid(q->name) || q->name.n > MIRROR_NAME_BYTES_MAX)
         err_set(err, "A mirror's name must have 1 to %d characters from [a-zA-Z0-9._-].",
                 MIRROR_NAME_BYTES_MAX);
@@ -474,6 +536,7 @@ static void dispatch(struct alteration *take_x, bool exists)
     case ALTER_MIRROR_ACTION_CANCEL_PROMOTION: steer(take_x, COMMAND_MIRROR_STEP_CANCEL); return;
     case ALTER_MIRROR_ACTION_FAILOVER: steer(take_x, COMMAND_MIRROR_STEP_FAILOVER); return;
     case ALTER_MIRROR_ACTION_DELETE: delete_mirror(take_x); return;
+    case ALTER_MIRROR_ACTION_COMPARE_SCHEMAS: compare_schemas(take_x); return;
     }
 }
 
@@ -486,7 +549,11 @@ void serve_alter_mirror(struct request *take_r)
 {
     struct admin_call *c = admin_call_of(take_r);
     if (c == NULL) return;
-    struct admin_outcome refusal = access_check_read(c, ACL_OP_ALTER);
+    const struct alter_mirror_request *q = ADMIN_DECODED(c, alter_mirror);
+    bool is_comparison = q->action == ALTER_MIRROR_ACTION_COMPARE_SCHEMAS;
+    /* Only an administrator may make the controller connect to a new address. */
+    struct admin_outcome refusal =
+        access_check_read(c, is_comparison && q->registry == NULL ? ACL_OP_DESCRIBE : ACL_OP_ALTER);
     if (refusal.code != 0) {
         respond(c, mirror_refusal_status(refusal), refusal.text, (struct string_array){ 0 });
         return;
@@ -497,7 +564,7 @@ void serve_alter_mirror(struct request *take_r)
         return;
     }
     x->call = c;
-    x->q = ADMIN_DECODED(c, alter_mirror);
+    x->q = q;
     struct err err;
     enum status status = check(x, &err);
     if (status != STATUS_OK) {
@@ -507,7 +574,7 @@ void serve_alter_mirror(struct request *take_r)
     status = query_mirror(store_of(x), c->arena, x->q->name, &x->mirror);
     if (status == STATUS_NO_MEMORY)
         finish(x, status, admin_out_of_memory().text);
-    else if (status != STATUS_OK && x->q->action != ALTER_MIRROR_ACTION_CREATE)
+    else if (status != STATUS_OK && x->q->action != ALTER_MIRROR_ACTION_CREATE && !is_comparison)
         fail(x, status, "Mirror '%.*s' does not exist.", (int)x->q->name.n,
              (const char *)x->q->name.at);
     else

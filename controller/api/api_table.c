@@ -32,6 +32,7 @@ extern const struct admin_api describe_user_scram_credentials_admin_api;
 extern const struct admin_api elect_leaders_admin_api;
 extern const struct admin_api incremental_alter_configs_admin_api;
 extern const struct admin_api list_partition_reassignments_admin_api;
+extern const struct admin_api schema_registry_admin_api;
 extern const struct admin_api unregister_broker_admin_api;
 extern const struct admin_api update_features_admin_api;
 
@@ -106,7 +107,8 @@ const struct api_row controller_api_table[] = {
       node_refuse_log_level,
       .rule = "AlterConfigs on Cluster; DescribeConfigs on Cluster to read" },
     ROW(API_BACKUP, API_METADATA_WRITE, "backup", backup, "Alter on Cluster"),
-    ROW(API_ALTER_MIRROR, API_METADATA_WRITE, "alter_mirror", alter_mirror, "Alter on Cluster"),
+    ROW(API_ALTER_MIRROR, API_METADATA_WRITE, "alter_mirror", alter_mirror,
+        "Alter on Cluster; Describe on Cluster to verify schemas"),
     ROW(API_DESCRIBE_MIRRORS, API_METADATA_READ, "describe_mirrors", describe_mirrors,
         "Describe on Cluster"),
     { API_REMOTE_REPORT, API_CONTROLLER, LISTENER_CONTROL, "remote_report", serve_remote_report,
@@ -119,6 +121,9 @@ const struct api_row controller_api_table[] = {
       refuse_remote_request, .rule = "Alter on Cluster" },
     ROW(API_RESTORE_CLUSTER, API_METADATA_WRITE, "restore_cluster", restore_cluster,
         "Alter on Cluster"),
+    ADMIN(
+        API_SCHEMA_REGISTRY, API_METADATA_WRITE, schema_registry_admin_api,
+        "Read, Write, Delete or AlterConfigs on the subject's Topic; AlterConfigs on Cluster for global settings and imports"),
 };
 
 const size_t controller_api_table_n = sizeof controller_api_table / sizeof *controller_api_table;

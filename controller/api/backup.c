@@ -1,11 +1,11 @@
 /* Backup responds with a complete backup file.
  *
  * The database is copied in one turn of the event loop, so no entry and no snapshot from another
- * controller can change it meanwhile. That blocks the loop for a few milliseconds per megabyte. */
+ * controller can change it meanwhile. A job turns a large copy into the file. */
 #include "proto/gen/backup.h"
 #include "common/security/access.h"
 #include "controller/api/handlers.h"
-#include "controller/state/backup.h"
+#include "controller/state/backup_task.h"
 #include "controller/state/query_mirrors.h"
 #include "proto/status_code.h"
 
@@ -45,23 +45,18 @@ static enum status check(struct request *r, const char **why)
     *why = "it would contain the credentials of users or mirrors, which are sent only over TLS or "
            "loopback; use --certs, or run the command on the controller leader's machine";
     struct store *store = metadata_group_store(c->metadata);
+    if (backup_task_is_running(store, BACKUP_FOR_CLIENT)) {
+        *why = "another backup is being made; try again in a few seconds";
+        return STATUS_BUSY;
+    }
     bool has_secrets =
         access_rows(store_access(store))->credentials.n > 0 || query_mirrors_have_secrets(store);
     return has_secrets && !request_is_confidential(r) ? STATUS_DENIED : STATUS_OK;
 }
 
-void serve_backup(struct request *take_r)
+static void on_made(void *arg, enum status s, struct buf *file)
 {
-    const char *why = NULL;
-    enum status s = check(take_r, &why);
-    if (s != STATUS_OK) {
-        refuse_backup(take_r, s, why);
-        return;
-    }
-    struct buf *file = NULL;
-    struct controller *c = controller_of(take_r);
-    s = backup_make(metadata_group_store(c->metadata), c->config->data, SNAPSHOT_WITH_SECRETS,
-                    &file);
+    struct request *take_r = arg;
     request_audit_change(take_r, ACL_RESOURCE_CLUSTER, SLICE_NULL, "backup", status_code(s));
     if (s != STATUS_OK) {
         refuse_backup(take_r, s,
@@ -74,5 +69,30 @@ void serve_backup(struct request *take_r)
     backup_response_init(&a);
     a.file = buf_slice(file);
     answer(take_r, &a);
-    buf_unref(file);
+}
+
+static void on_gone(struct request *r)
+{
+    backup_tasks_abandon(metadata_group_store(controller_of(r)->metadata), r);
+    request_drop(r);
+}
+
+void serve_backup(struct request *take_r)
+{
+    const char *why = NULL, *directory = controller_of(take_r)->config->data;
+    struct store *store = metadata_group_store(controller_of(take_r)->metadata);
+    enum status s = check(take_r, &why);
+    if (s != STATUS_OK) {
+        refuse_backup(take_r, s, why);
+    } else if (backup_size_bytes(store) > BACKUP_INLINE_BYTES_MAX) {
+        take_r->on_gone = on_gone;
+        request_let_pass(take_r);
+        backup_task_make(store, BACKUP_FOR_CLIENT, directory, SNAPSHOT_WITH_SECRETS, on_made,
+                         take_r);
+    } else {
+        struct buf *file = NULL;
+        s = backup_make(store, directory, SNAPSHOT_WITH_SECRETS, &file);
+        on_made(take_r, s, file);
+        buf_unref(file);
+    }
 }

@@ -136,12 +136,15 @@ static void describe(struct creation *x)
     r->replication_factor = (int16_t)x->replication;
     size_t n = topic_options_count_of(x->topic_id);
     if (!create_topics_config_result_array_init(&r->configs, c->arena, (uint32_t)n)) return;
+    r->configs.n = 0;
     for (size_t i = 0; i < n; i++) {
         const struct topic_option *option = topic_option(i);
+        if (!topic_settings_is_listed(&x->settings, option)) continue;
+        struct create_topics_config_result *config = &r->configs.at[r->configs.n++];
         enum setting_source source;
-        r->configs.at[i].name = slice_of_text(option->name);
-        r->configs.at[i].value = slice_of_text(topic_settings_value(&x->settings, option, &source));
-        r->configs.at[i].source = (int8_t)source;
+        config->name = slice_of_text(option->name);
+        config->value = slice_of_text(topic_settings_value(&x->settings, option, &source));
+        config->source = (int8_t)source;
     }
 }
 

@@ -88,7 +88,9 @@ static void describe_topic(struct describe *x, const struct describe_configs_res
     }
     r->configs.n = 0;
     for (size_t i = 0; i < topic_options_count_of(topic.topic_id); i++)
-        if (is_asked(asked, topic_option(i)->name)) show(x, r, topic_option(i), &settings);
+        if (is_asked(asked, topic_option(i)->name) &&
+            (asked->keys.n > 0 || topic_settings_is_listed(&settings, topic_option(i))))
+            show(x, r, topic_option(i), &settings);
 }
 
 static void serve_describe_configs(struct admin_call *take_c)

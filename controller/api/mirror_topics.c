@@ -38,13 +38,25 @@ static bool is_change(const struct config_rows *stored, const struct config_entr
     return !slice_is_null(entry->value);
 }
 
+static bool is_decided_by_source(struct admin_call *c, struct uuid topic_id,
+                                 const struct topic_option *option)
+{
+    struct store *store = metadata_group_store(c->controller->metadata);
+    struct stored_mirror_topic *t;
+    struct mirror_row m;
+    if (!topic_option_is_validation(option)) return mirror_setting_is_copied(option);
+    return query_mirror_topic(store, c->arena, topic_id, &t) == STATUS_OK && t != NULL &&
+           query_mirror(store, c->arena, t->mirror, &m) == STATUS_OK &&
+           m.stored.first_copied_id != 0;
+}
+
 struct admin_outcome mirror_check_settings(struct admin_call *c, struct uuid topic_id,
                                            const struct config_rows *stored,
                                            const struct config_entry_array *changes)
 {
     for (uint32_t i = 0; i < changes->n; i++) {
         const struct topic_option *option = topic_option_find(changes->at[i].name);
-        if (option == NULL || !mirror_setting_is_copied(option) ||
+        if (option == NULL || !is_decided_by_source(c, topic_id, option) ||
             !is_change(stored, &changes->at[i]))
             continue;
         struct err refused;

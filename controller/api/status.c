@@ -17,6 +17,7 @@
 #include "controller/plan/seen.h"
 #include "controller/restore/cluster_restore.h"
 #include "controller/state/query.h"
+#include "controller/state/schemas.h"
 #include "proto/gen/cluster_status.h"
 #include "proto/status_code.h"
 
@@ -413,7 +414,8 @@ void serve_cluster_status(struct request *take_r)
     x.a.feature_level = store_facts(store)->feature_level;
     x.a.applied_index = store_facts(store)->applied_index;
     /* Hashing more would stall the event loop for about an election timeout. */
-    if (reconciler_partition_count(x.controller->reconciler) <= HASHED_PARTITIONS_MAX)
+    if (reconciler_partition_count(x.controller->reconciler) <= HASHED_PARTITIONS_MAX &&
+        schemas_are_few(store))
         x.a.state_hash = store_hash(store);
     if (!leads) {
         x.a.error_code = status_code(STATUS_NOT_LEADER);

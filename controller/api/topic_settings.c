@@ -57,6 +57,11 @@ const char *topic_settings_value(const struct topic_settings *s, const struct to
     return s->cluster[i] != NULL ? s->cluster[i] : option->preset;
 }
 
+bool topic_settings_is_listed(const struct topic_settings *s, const struct topic_option *option)
+{
+    return !topic_option_is_validation(option) || s->topic[index_of(option)] != NULL;
+}
+
 struct topic_config topic_settings_config(const struct topic_settings *s)
 {
     struct topic_config config = topic_config_default();
@@ -82,6 +87,12 @@ struct admin_outcome topic_settings_set(struct topic_settings *s, enum setting_s
                               topic_value_feature_level(option, parsed.text, replication),
                               feature.text, &err) != STATUS_OK)
         return admin_fail(c, KAFKA_INVALID_CONFIG, "%s", err.text);
+    if (topic_option_is_validation(option) && strcmp(parsed.text, "true") == 0 &&
+        c->controller->config->schema_registry.url[0] != '\0')
+        return admin_fail(
+            c, KAFKA_INVALID_CONFIG,
+            "%s needs the built-in schema registry, but schema_registry.url names an outside one.",
+            option->name);
     const char *before = *slot_of(s, scope, option);
     if (strcmp(option->name, STAGING_CHECK_TOPIC) == 0 &&
         (before == NULL || strcmp(before, parsed.text) != 0)) {

@@ -31,6 +31,8 @@ struct admin_outcome topic_settings_load(struct topic_settings *s, struct admin_
                                          const struct config_rows *topic_rows);
 const char *topic_settings_value(const struct topic_settings *s, const struct topic_option *option,
                                  enum setting_source *source);
+/* Whether a description of all settings has this one. See topic_option_is_validation. */
+bool topic_settings_is_listed(const struct topic_settings *s, const struct topic_option *option);
 struct topic_config topic_settings_config(const struct topic_settings *s);
 
 /* Checks a value, including the feature level that it needs, and sets it for the topic or the

@@ -99,6 +99,12 @@ struct admin_outcome topic_staging_check_settings(const struct topic_settings *s
         return admin_fail(s->call, KAFKA_INVALID_CONFIG,
                           STAGING_CHECK_TOPIC " must differ from " STAGING_DELIVER_TO
                                               ", or consumers would see undecided messages.");
+    struct topic_config config = topic_settings_config(s);
+    if (config.validates_keys || config.validates_values)
+        return admin_fail(
+            s->call, KAFKA_INVALID_CONFIG,
+            "A staging topic validates schemas as its target does. Turn that on for '%s' instead.",
+            target);
     const char *name, *fixed;
     for (size_t i = 0; staging_topic_fixed_setting(i, &name, &fixed); i++)
         if (own_value(s, name) != NULL && !is_same(own_value(s, name), fixed))

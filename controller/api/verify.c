@@ -14,6 +14,7 @@ struct verify {
     struct request *request;
     struct controller *controller;
     struct confirm_op confirm;
+    struct replica_confirm read_index;
     struct env_timer deadline;
 };
 
@@ -30,7 +31,14 @@ static void answer(struct request *take_r, bool is_leader)
     a.term = metadata_group_term(c->metadata);
     a.cluster_id = c->node.identity.cluster_id;
     a.leader_id = controller_leader(c);
+    if (is_leader && REQUEST_DECODED(take_r, controller_verify)->wants_version)
+        a.version = store_facts(metadata_group_store(c->metadata))->version;
     REQUEST_RESPOND(take_r, controller_verify, &a);
+}
+
+static void on_read_index(struct replica_confirm *confirm, enum status result)
+{
+    answer(CONTAINER_OF(confirm, struct verify, read_index)->request, result == STATUS_OK);
 }
 
 void serve_controller_verify(struct request *take_r)
@@ -45,6 +53,13 @@ void serve_controller_verify(struct request *take_r)
     v->confirm.cb = on_confirmed;
     if (!metadata_group_leads(v->controller->metadata)) {
         answer(take_r, false);
+        return;
+    }
+    /* Any producer can make a broker ask for the version, so that must not write to the log. */
+    if (REQUEST_DECODED(take_r, controller_verify)->wants_version) {
+        request_let_pass(take_r);
+        v->read_index.cb = on_read_index;
+        replica_confirm_start(metadata_group_replica(v->controller->metadata), &v->read_index);
         return;
     }
     env_timer_start(v->controller->env, &v->deadline, CONFIRM_MS, on_deadline);

@@ -13,6 +13,7 @@ extern const struct command staged_commands[];
 extern const struct command mirror_commands[];
 extern const struct command migrate_commands[];
 extern const struct command remote_commands[];
+extern const struct command schema_commands[];
 extern const struct command user_commands[];
 extern const struct command acl_commands[];
 extern const struct command quota_commands[];
@@ -35,6 +36,8 @@ const struct command_group command_groups[] = {
       NULL },
     { "transaction", "Inspect and abort transactions", transaction_commands, NULL },
     { "staged", "Inspect, cancel and commit delayed and half messages", staged_commands, NULL },
+    { "schema", "Register, check and inspect the built-in registry's schemas", schema_commands,
+      NULL },
     { "mirror", "Copy another cluster's topics, groups and ACLs at the same offsets",
       mirror_commands, NULL },
     { "remote", "Test and inspect the bucket of tiered storage", remote_commands, NULL },

@@ -2,6 +2,7 @@
 #include <sys/ioctl.h>
 #include <unistd.h>
 
+#include "common/cloud/cloud.h"
 #include "common/env/env_uv.h"
 #include "controller/cli/cli_main.h"
 
@@ -24,6 +25,8 @@ static size_t width_of(int fd)
 int main(int argc, char **argv)
 {
     struct env_uv *uv = env_uv_new(&(struct env_uv_opts){ .trace_level_min = TRACE_ERROR });
+    struct cloud cloud = { .http = http_client_of_curl(env_uv_env(uv)) };
+    env_uv_env(uv)->cloud = &cloud;
     int result = cli_main(&(struct cli_opts){ .env = env_uv_env(uv),
                                               .run = run,
                                               .stop = stop,
@@ -35,5 +38,6 @@ int main(int argc, char **argv)
                                               .out_width = width_of(STDOUT_FILENO),
                                               .err_width = width_of(STDERR_FILENO) },
                           argc, argv);
+    credential_cache_free(cloud.msk);
     return env_uv_end(uv, result);
 }

@@ -2,6 +2,7 @@
 
 #include "common/base/assert.h"
 #include "controller/cli/cli_main.h"
+#include "controller/console/view_registry.h"
 #include "controller/console/view_schemas.h"
 #include "controller/console/views.h"
 
@@ -67,6 +68,11 @@ static const struct console_action actions[] = {
     { "remote/status", .group = "remote", .command = "status" },
     { "schema/subjects", .view = view_schema_subjects },
     { "schema/version", .view = view_schema_version },
+    { "schema/settings", .view = view_schema_settings },
+    { "schema/check", .view = view_schema_check },
+    { "schema/register", .view = view_schema_register, .is_change = true },
+    { "schema/configure", .view = view_schema_configure, .is_change = true },
+    { "schema/delete", .view = view_schema_delete, .is_change = true },
     { "user/list", .group = "user", .command = "list" },
     { "user/create", .view = view_user_create, .is_change = true },
     { "user/password", .view = view_user_password, .is_change = true },

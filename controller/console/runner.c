@@ -6,6 +6,7 @@
 #include "controller/api/relay.h"
 #include "controller/cli/client/relay.h"
 #include "controller/console/command_env.h"
+#include "controller/console/users.h"
 
 enum { RUN_MS_MAX = 60000 };
 #define RESPONSES_BYTES_MAX MIB(128)
@@ -160,6 +161,15 @@ static int run_view(struct cli *cli, const struct args *args)
 {
     const struct runner_opts *o = CONTAINER_OF(cli->opts->relay, struct run, relay)->opts;
     return o->action->view(cli, o->parameters);
+}
+
+bool runner_user_may(struct cli *cli, enum authorizer_mode mode, struct authorizer_action action)
+{
+    const struct runner_opts *o = CONTAINER_OF(cli->opts->relay, struct run, relay)->opts;
+    struct authorizer_client client = { .principal = o->user,
+                                        .ip = &o->request->ip,
+                                        .origin.mode = mode };
+    return users_may((struct users){ o->controller, o->bridge }, &client, &action);
 }
 
 /* command_env_step returns by itself. */

@@ -4,8 +4,9 @@
 #define FLOTILLA_CONTROLLER_CONSOLE_RUNNER_H
 
 #include "common/net/http_site.h"
+#include "common/security/authorizer.h"
+#include "controller/bridge/bridge.h"
 #include "controller/console/actions.h"
-#include "controller/console/bridge.h"
 #include "controller/context/context.h"
 
 struct runner_opts {
@@ -20,6 +21,10 @@ struct runner_opts {
 
 /* The response is {"result": ..., "warning": "..."} or {"error": "..."}. */
 void runner_run(const struct runner_opts *opts, struct http_response *response);
+
+/* For a view: whether this controller's ACLs allow its user an action, if they are applied at least
+ * as strictly as `mode` says. It is only advice, because the handlers decide. */
+bool runner_user_may(struct cli *cli, enum authorizer_mode mode, struct authorizer_action action);
 
 /* Responds with JSON. */
 void console_respond(struct http_response *response, enum http_code code, json_t *take_tree);

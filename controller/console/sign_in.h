@@ -8,7 +8,7 @@
 #include <jansson.h>
 
 #include "common/net/http_site.h"
-#include "controller/console/bridge.h"
+#include "controller/bridge/bridge.h"
 #include "controller/context/context.h"
 
 struct sign_in;

@@ -14,6 +14,8 @@ struct question {
     struct slice name, password;
     struct principal user;
     uint32_t password_stamp;
+    const struct authorizer_client *client;
+    const struct authorizer_action *action;
     enum user_verdict verdict;
     struct sasl_server *server;
     struct env_timer delay;
@@ -138,6 +140,23 @@ bool users_is_super_user(struct users users, const struct principal *user)
 {
     struct question q = { .call = { .start = start_super_user }, .user = *user };
     return ask(users, &q) == USER_ACCEPTED;
+}
+
+static void start_deciding(struct bridge_call *call)
+{
+    struct question *q = question_of(call);
+    const struct authorizer *authorizer = service_authorizer(q->controller->node.service);
+    bool is_denied =
+        authorizer_decide(authorizer, q->client, q->action).verdict == AUTHORIZER_DENIED;
+    q->verdict = is_denied ? USER_REJECTED : USER_ACCEPTED;
+    bridge_finish(call);
+}
+
+bool users_may(struct users users, const struct authorizer_client *client,
+               const struct authorizer_action *action)
+{
+    struct question q = { .call = { .start = start_deciding }, .client = client, .action = action };
+    return ask(users, &q) != USER_REJECTED;
 }
 
 static void start_audit(struct bridge_call *call)

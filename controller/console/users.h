@@ -3,7 +3,8 @@
 #ifndef FLOTILLA_CONTROLLER_CONSOLE_USERS_H
 #define FLOTILLA_CONTROLLER_CONSOLE_USERS_H
 
-#include "controller/console/bridge.h"
+#include "common/security/authorizer.h"
+#include "controller/bridge/bridge.h"
 #include "controller/context/context.h"
 
 struct users {
@@ -26,6 +27,9 @@ enum user_verdict users_check_password(struct users users, const struct env_ip *
 enum user_verdict users_admit(struct users users, const struct principal *user,
                               uint32_t password_stamp);
 bool users_is_super_user(struct users users, const struct principal *user);
+/* Asks this controller's ACLs, and reports no denial. True if the controller is stopping. */
+bool users_may(struct users users, const struct authorizer_client *client,
+               const struct authorizer_action *action);
 void users_audit_token(struct users users, const struct env_ip *ip, bool is_success);
 
 #endif

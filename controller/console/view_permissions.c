@@ -1,11 +1,12 @@
 /* Tells a page which actions the user would be denied, so that it can disable their controls. This
- * is only advice: the handlers decide. The source is the authorized_operations of Kafka's
- * responses, so no change is tried. What is not known counts as allowed. */
+ * is only advice: the handlers decide. The sources are the authorized_operations of Kafka's
+ * responses and the controller's ACLs, so no change is tried. What is not known counts as allowed. */
 #include "common/security/acl.h"
 #include "controller/cli/client/groups.h"
+#include "controller/console/runner.h"
+#include "controller/console/view_schemas.h"
 #include "controller/console/views.h"
 #include "proto/gen/api.h"
-#include "proto/gen/describe_acls.h"
 #include "proto/gen/describe_groups.h"
 #include "proto/gen/metadata.h"
 #include "proto/kafka_error.h"
@@ -24,7 +25,6 @@ static const struct need {
     enum acl_operation operation;
     enum acl_resource_type resource;
 } needs[] = {
-    { "topic/create", ACL_OP_CREATE, ACL_RESOURCE_CLUSTER },
     { "topic/configure", ACL_OP_ALTER_CONFIGS, ACL_RESOURCE_TOPIC },
     { "topic/grow", ACL_OP_ALTER, ACL_RESOURCE_TOPIC },
     { "topic/trim", ACL_OP_DELETE, ACL_RESOURCE_TOPIC },
@@ -57,7 +57,6 @@ static const struct need {
 /* Version 10 is the last that reports the operations on the cluster. */
 static const struct exchange metadata = EXCHANGE(API_METADATA, 10);
 static const struct exchange describe_groups = EXCHANGE(API_DESCRIBE_GROUPS, 5);
-static const struct exchange describe_acls = EXCHANGE(API_DESCRIBE_ACLS, 3);
 
 /* The operations that the user is known to lack, as bits. */
 struct lacking {
@@ -115,44 +114,62 @@ static uint32_t ask_about_group(struct cli *cli, struct brokers *b, const char *
                       s == STATUS_OK && described_code(&r) == KAFKA_GROUP_AUTHORIZATION_FAILED);
 }
 
-/* Whether an ACL allows the principal to create some topic. Also true if that is not known. */
-static bool may_create_some_topic(struct cli *cli, struct brokers *b, const char *principal)
+/* The brokers withhold an operation only if they enforce ACLs, which a controller need not do. */
+static enum authorizer_mode mode_of_brokers(const struct lacking *lacking)
 {
-    struct describe_acls_request q = { .resource_type = ACL_RESOURCE_TOPIC,
-                                       .pattern_type = ACL_PATTERN_ANY,
-                                       .principal = slice_of_text(principal),
-                                       .operation = ACL_OP_ANY,
-                                       .permission = ACL_PERMISSION_ALLOW };
-    struct describe_acls_response r;
-    struct err err;
-    enum status s =
-        brokers_ask(b, BROKERS_ANY, &describe_acls, &q, REQUEST_MS, &cli->arena, &r, &err);
-    if (s != STATUS_OK || r.error_code != 0) return true;
-    for (uint32_t i = 0; i < r.resources.n; i++) {
-        const struct describe_acls_entry_array *acls = &r.resources.at[i].acls;
-        for (uint32_t j = 0; j < acls->n; j++)
-            if (acls->at[j].operation == ACL_OP_CREATE || acls->at[j].operation == ACL_OP_ALL)
-                return true;
-    }
-    return false;
+    return lacking->on[ACL_RESOURCE_CLUSTER] != 0 ? AUTHORIZER_ENFORCE : AUTHORIZER_OFF;
 }
 
-/* Creating and deleting a topic are allowed by a permission on either the topic or the cluster.
- * Only an ACL for all operations gives Delete on the cluster. */
-static bool has_alternative(struct cli *cli, struct brokers *b, const char *action,
-                            const struct lacking *lacking, const char *user)
+static struct authorizer_action on_cluster(enum acl_operation operation)
 {
-    if (strcmp(action, "topic/delete") == 0) return lacking->on[ACL_RESOURCE_CLUSTER] == 0;
-    if (strcmp(action, "topic/create") != 0) return false;
-    return user == NULL || may_create_some_topic(cli, b, "User:*") ||
-           may_create_some_topic(cli, b, arena_printf(&cli->arena, "User:%s", user));
+    return (struct authorizer_action){ .operation = operation,
+                                       .resource_type = ACL_RESOURCE_CLUSTER,
+                                       .resource_name = slice_of_text(ACL_CLUSTER_NAME) };
+}
+
+/* A null name stands for at least one topic. */
+static struct authorizer_action on_topic(enum acl_operation operation, struct slice name)
+{
+    return (struct authorizer_action){ .operation = operation,
+                                       .resource_type = ACL_RESOURCE_TOPIC,
+                                       .resource_name = name,
+                                       .is_any_resource = slice_is_null(name) };
+}
+
+static void deny(json_t *denied, const char *action, enum acl_operation operation,
+                 enum acl_resource_type resource)
+{
+    json_object_set_new(denied, action,
+                        json_pack("{s:s, s:s}", "operation", acl_operation_name(operation),
+                                  "resource", acl_resource_type_name(resource)));
+}
+
+/* For the actions on topics that need not exist. `subject` may be NULL. */
+static void ask_controller(struct cli *cli, enum authorizer_mode mode, const char *subject,
+                           json_t *denied)
+{
+    struct slice topic = subject != NULL ? view_subject_topic(slice_of_text(subject)) : SLICE_NULL;
+    const struct {
+        const char *action;
+        struct authorizer_action need;
+    } rows[] = {
+        { "schema/register", on_topic(ACL_OP_WRITE, topic) },
+        { "schema/delete", on_topic(ACL_OP_DELETE, topic) },
+        { "schema/configure", subject != NULL ? on_topic(ACL_OP_ALTER_CONFIGS, topic)
+                                              : on_cluster(ACL_OP_ALTER_CONFIGS) },
+    };
+    for (size_t i = 0; i < sizeof rows / sizeof *rows; i++)
+        if (!runner_user_may(cli, mode, rows[i].need))
+            deny(denied, rows[i].action, rows[i].need.operation, rows[i].need.resource_type);
+    if (!runner_user_may(cli, mode, on_cluster(ACL_OP_CREATE)) &&
+        !runner_user_may(cli, mode, on_topic(ACL_OP_CREATE, SLICE_NULL)))
+        deny(denied, "topic/create", ACL_OP_CREATE, ACL_RESOURCE_CLUSTER);
 }
 
 int view_permissions(struct cli *cli, const json_t *parameters)
 {
     enum cli_exit exit;
     struct lacking lacking = { { 0 } };
-    const char *user = view_name(cli, parameters, "user");
     const char *group = view_name(cli, parameters, "group");
     bool has_topic = json_object_get(parameters, "topic") != NULL;
     const char *topic = has_topic ? view_topic(cli, parameters) : NULL;
@@ -162,14 +179,13 @@ int view_permissions(struct cli *cli, const json_t *parameters)
     ask_about_cluster_and_topic(cli, b, topic, &lacking);
     if (group != NULL) lacking.on[ACL_RESOURCE_GROUP] = ask_about_group(cli, b, group);
     json_t *denied = json_object();
-    for (const struct need *n = needs; n < needs + sizeof needs / sizeof *needs; n++) {
-        if ((lacking.on[n->resource] & BIT(n->operation)) == 0 ||
-            has_alternative(cli, b, n->action, &lacking, user))
-            continue;
-        json_object_set_new(denied, n->action,
-                            json_pack("{s:s, s:s}", "operation", acl_operation_name(n->operation),
-                                      "resource", acl_resource_type_name(n->resource)));
-    }
+    for (const struct need *n = needs; n < needs + sizeof needs / sizeof *needs; n++)
+        if ((lacking.on[n->resource] & BIT(n->operation)) != 0)
+            deny(denied, n->action, n->operation, n->resource);
+    /* Delete on the cluster also allows it, and only an ACL for all operations gives that. */
+    if (lacking.on[ACL_RESOURCE_CLUSTER] == 0) json_object_del(denied, "topic/delete");
+    ask_controller(cli, mode_of_brokers(&lacking),
+                   json_string_value(json_object_get(parameters, "subject")), denied);
     return view_print(cli, denied);
 }
 

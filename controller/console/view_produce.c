@@ -2,10 +2,13 @@
  * acks=all: without a producer id, a retry could write it twice. */
 #include "common/base/assert.h"
 #include "controller/cli/client/brokers.h"
+#include "controller/cli/client/decoding.h"
 #include "controller/cli/records/partitioner.h"
 #include "controller/cli/records/record_view.h"
+#include "controller/console/view_schemas.h"
 #include "controller/console/views.h"
 #include "controller/decode/encode.h"
+#include "controller/decode/schema_choice.h"
 #include "proto/gen/api.h"
 #include "proto/gen/produce.h"
 #include "proto/record.h"
@@ -65,12 +68,54 @@ static int read_headers(struct cli *cli, const json_t *headers, struct record *o
     return failed;
 }
 
+/* The parameter key_NAME or value_NAME, or "". */
+static const char *part_parameter(struct cli *cli, const json_t *parameters, enum record_part part,
+                                  const char *name)
+{
+    const json_t *value = json_object_get(parameters, arena_printf(&cli->arena, "%s_%s",
+                                                                   record_part_name(part), name));
+    if (json_is_integer(value))
+        return arena_printf(&cli->arena, "%" JSON_INTEGER_FORMAT, json_integer_value(value));
+    return json_is_string(value) ? json_string_value(value) : "";
+}
+
+/* As read_field, but a key or a value can also have a schema. */
+static int read_part(struct cli *cli, struct decoder *d, const json_t *parameters,
+                     enum record_part part, struct record *out)
+{
+    const char *name = record_part_name(part), *topic = view_topic(cli, parameters);
+    struct schema_choice schema =
+        schema_choice_parse(part_parameter(cli, parameters, part, "schema"), topic, part,
+                            &cli->arena);
+    struct encode_input in = { .topic = topic,
+                               .part = part,
+                               .text = slice_of_text(
+                                   json_string_value(json_object_get(parameters, name))),
+                               .schema = schema.id,
+                               .type = part_parameter(cli, parameters, part, "type") };
+    struct err err;
+    if (slice_is_null(in.text) ||
+        !data_format_parse(part_parameter(cli, parameters, part, "format"), &in.format) ||
+        !data_format_has_schema(in.format))
+        return read_field(cli, parameters, name, arena_printf(&cli->arena, "the %s", name),
+                          record_part_of(out, part));
+    int failed = view_schema_authorize_use(cli, topic, schema.subject);
+    if (failed != CLI_DONE) return failed;
+    if (schema_choice_resolve(&schema, decoder_registry(d), &err) == STATUS_OK &&
+        decoder_encode(d, &in, out, &cli->arena, &err))
+        return CLI_DONE;
+    return cli_fail(cli, CLI_USAGE, "cannot encode the %s: %s", name, err.text);
+}
+
+/* The headers come first, because a schema's id may have to go into one of them. */
 static int read_record(struct cli *cli, const json_t *parameters, struct record *out)
 {
+    struct decoder *d = cli_decoder(cli);
     *out = (struct record){ .timestamp_ms = env_wall_ms(cli->loop.env) };
-    int failed = read_field(cli, parameters, "key", "the key", &out->key);
-    if (failed == CLI_DONE) failed = read_field(cli, parameters, "value", "the value", &out->value);
-    if (failed == CLI_DONE) failed = read_headers(cli, json_object_get(parameters, "headers"), out);
+    int failed = read_headers(cli, json_object_get(parameters, "headers"), out);
+    if (failed == CLI_DONE) failed = read_part(cli, d, parameters, RECORD_KEY, out);
+    if (failed == CLI_DONE) failed = read_part(cli, d, parameters, RECORD_VALUE, out);
+    cli_decoder_free(cli, d);
     return failed;
 }
 
@@ -133,13 +178,14 @@ int view_produce(struct cli *cli, const json_t *parameters)
     struct topic_place place;
     struct record record;
     const char *topic = view_topic(cli, parameters);
-    if (topic == NULL || read_record(cli, parameters, &record) != CLI_DONE) return CLI_USAGE;
+    int failed = topic != NULL ? read_record(cli, parameters, &record) : CLI_USAGE;
+    if (failed != CLI_DONE) return failed;
     struct brokers *b = cli_brokers(cli, &exit);
     if (b == NULL) return exit;
     int32_t partition =
         (int32_t)view_number(parameters, "partition", -1, LIMIT_PARTITIONS_PER_TOPIC);
-    int failed = brokers_topic(b, topic, partition, loop_now_ms(&cli->loop) + LEADER_MS,
-                               &cli->arena, &place);
+    failed = brokers_topic(b, topic, partition, loop_now_ms(&cli->loop) + LEADER_MS, &cli->arena,
+                           &place);
     if (failed == CLI_DONE)
         failed = view_check_partition(cli, topic, partition, place.partitions_n);
     if (failed != CLI_DONE) return failed;

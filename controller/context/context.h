@@ -7,6 +7,7 @@
 
 #include "common/config/config.h"
 #include "common/node/node.h"
+#include "common/raft/catch_up.h"
 #include "controller/bootstrap/founder.h"
 #include "controller/context/outsiders.h"
 #include "controller/reconcile/quorum.h"
@@ -23,7 +24,10 @@ struct listener;
 struct cluster_restore;
 struct mirroring;
 struct page_scrub;
+struct registry_router;
+struct registry_server;
 struct remote_purger;
+struct schema_registry;
 
 struct controller {
     struct env *env;
@@ -35,6 +39,8 @@ struct controller {
     struct broker_rules *broker_rules;
     struct reconciler *reconciler;
     struct mirroring *mirroring;
+    struct schema_registry *registry;
+    struct registry_router *registry_router;
     struct broker_buckets broker_buckets;
     struct remote_purger *remote_purger; /* NULL without a bucket */
     struct cluster_restore *restore;     /* NULL without a bucket */
@@ -46,7 +52,8 @@ struct controller {
     struct allow *allow;           /* the configured list */
     struct allow *controllers;     /* addresses of controllers, configured and members */
     struct listener *listener;
-    struct console *console; /* main's; NULL if it is off, and in the simulator */
+    struct console *console;                 /* main's; NULL if it is off, and in the simulator */
+    struct registry_server *registry_server; /* likewise */
     bool is_stopping;
     uint64_t leading_since_ms; /* right after that not every broker was heard of */
     /* Counts changes of who is alive: told to brokers with the metadata. */
@@ -67,6 +74,8 @@ struct controller {
     struct env_deferred peers; /* whom to be linked to */
     struct command_op found;
     bool is_finding;
+    struct catch_up catch_up;
+    bool has_caught_up;
     int closing;
     void (*on_stopped)(void *arg);
     void *on_stopped_arg;

@@ -4,6 +4,7 @@
 
 #include "common/base/assert.h"
 #include "common/config/internal_topic.h"
+#include "controller/decode/encode.h"
 #include "controller/decode/internal_records.h"
 #include "controller/decode/limits.h"
 #include "controller/decode/plain.h"
@@ -19,8 +20,10 @@ struct result {
 
 struct decoder {
     struct registry *registry;
-    struct schema_decoder *schemas; /* NULL without a registry */
-    struct result results[2];       /* by enum record_part */
+    struct schema_decoder *schemas;
+    /* By enum record_part: */
+    const struct schema_file *files[2]; /* may be NULL */
+    struct result results[2];
 };
 
 struct decoder *decoder_new(struct registry *registry)
@@ -28,7 +31,7 @@ struct decoder *decoder_new(struct registry *registry)
     struct decoder *d = calloc(1, sizeof *d);
     ASSERT(d != NULL);
     d->registry = registry;
-    if (registry != NULL) d->schemas = schema_decoder_new(registry);
+    d->schemas = schema_decoder_new(registry);
     return d;
 }
 
@@ -75,27 +78,45 @@ static const char *printable(char *text)
     return text;
 }
 
+static bool check_format(enum data_format wanted, enum data_format found, struct err *err)
+{
+    if (wanted <= FORMAT_REGISTRY || wanted == found) return true;
+    err_set(err, "its type is %s, not %s", data_format_name(found), data_format_name(wanted));
+    return false;
+}
+
+static void name_schema(const struct schema_use *use, struct err *err)
+{
+    err_wrap(err, "schema %.200s", use->file != NULL ? use->file->path : use->id);
+}
+
 static enum status decode_framed(struct decoder *d, const struct decode_input *in,
                                  const struct schema_frame *frame, struct decoded *out)
 {
     struct result *r = &d->results[in->part];
-    enum status s = STATUS_NOT_FOUND;
+    struct schema_use use = { .in = in, .id = frame->id, .file = d->files[in->part] };
     snprintf(out->schema, sizeof out->schema, "%s", frame->id);
-    if (d->schemas == NULL)
-        err_set(&r->reason, "no schema registry is configured");
-    else
-        s = schema_decoder_decode(d->schemas, in, frame, &r->type, &r->text, &r->reason);
+    enum status s = schema_decoder_decode(d->schemas, &use, frame, &r->type, &r->text, &r->reason);
     out->format = r->type.format;
-    if (s == STATUS_OK && in->format > FORMAT_REGISTRY && in->format != out->format) {
-        err_set(&r->reason, "its type is %s, not %s", data_format_name(out->format),
-                data_format_name(in->format));
-        s = STATUS_INVALID;
-    }
-    if (s != STATUS_OK) err_wrap(&r->reason, "schema %s", frame->id);
+    if (s == STATUS_OK && !check_format(in->format, out->format, &r->reason)) s = STATUS_INVALID;
+    if (s != STATUS_OK) name_schema(&use, &r->reason);
     if (s == STATUS_OK && r->type.name[0] != '\0') out->type = printable(r->type.name);
     out->text = printer_text(&r->text);
     out->is_json = true;
     return s;
+}
+
+static bool decode_by_file(struct decoder *d, const struct decode_input *in, struct slice bytes,
+                           struct decoded *out)
+{
+    struct schema_frame frame = { .payload = bytes };
+    if (decode_framed(d, in, &frame, out) == STATUS_OK) return true;
+    if (schema_frame_find(in->record, in->part, &frame) == SCHEMA_FRAME_FOUND &&
+        !frame.is_in_header)
+        err_wrap(&d->results[in->part].reason,
+                 "it may begin with the schema id %s, which needs the registry instead of a file",
+                 frame.id);
+    return false;
 }
 
 /* For FORMAT_AUTO and the formats that need a registry. */
@@ -142,10 +163,52 @@ void decoder_decode(struct decoder *d, const struct decode_input *in, struct dec
         is_decoded = plain_decode(format, bytes, &r->text, out, &r->reason);
     } else if (format == FORMAT_CONSUMER_OFFSETS || format == FORMAT_TRANSACTION_STATE) {
         is_decoded = decode_internal(format, in, r, out);
+    } else if (d->files[in->part] != NULL) {
+        is_decoded = decode_by_file(d, in, bytes, out);
     } else {
         is_decoded = decode_by_schema(d, in, bytes, out);
     }
     if (is_decoded) return;
     plain_decode(FORMAT_HEX, bytes, &r->text, out, NULL);
     out->reason = printable(r->reason.text);
+}
+
+bool decoder_use_file(struct decoder *d, enum record_part part, const struct schema_file *file,
+                      struct err *err)
+{
+    struct schema_use use = { .in = &(struct decode_input){ .part = part }, .file = file };
+    d->files[part] = file;
+    if (schema_decoder_load(d->schemas, &use, err) == STATUS_OK) return true;
+    name_schema(&use, err);
+    return false;
+}
+
+static bool put_payload(const struct schema_use *use, const struct schema_payload *payload,
+                        struct record *record, struct arena *a, struct err *err)
+{
+    struct slice *bytes = record_part_of(record, use->in->part);
+    err_set(err, "the encoded record is too large");
+    if (use->file == NULL) return schema_framing_apply(record, use->in->part, use->id, payload, a);
+    *bytes = arena_slice(a, payload->bytes);
+    return !slice_is_null(*bytes);
+}
+
+bool decoder_encode(struct decoder *d, const struct encode_input *in, struct record *record,
+                    struct arena *a, struct err *err)
+{
+    struct decode_input place = { .topic = in->topic, .record = record, .part = in->part };
+    struct schema_use use = { .in = &place, .id = in->schema, .file = d->files[in->part] };
+    struct slice *bytes = record_part_of(record, in->part);
+    struct schema_payload payload;
+    if (!data_format_has_schema(in->format))
+        return encode_typed(in->format, in->text, a, bytes, err);
+    *bytes = SLICE_NULL;
+    if (slice_is_null(in->text)) return true;
+    if (schema_decoder_encode(d->schemas, &use, in, &payload, err) == STATUS_OK &&
+        check_format(in->format, payload.format, err) &&
+        put_payload(&use, &payload, record, a, err))
+        return true;
+    name_schema(&use, err);
+    printable(err->text);
+    return false;
 }

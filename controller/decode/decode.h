@@ -1,4 +1,4 @@
-/* Turns the key or the value of a record into text that a person can read.
+/* Turns the key or the value of a record into text that a person can read, and back.
  *
  * A decoder serves one command or one console request, on one thread. Decoding a record that names
  * a schema blocks while the schema is downloaded and while the helper process works, so it must
@@ -6,14 +6,13 @@
 #ifndef FLOTILLA_DECODE_DECODE_H
 #define FLOTILLA_DECODE_DECODE_H
 
-#include "common/base/slice.h"
+#include "common/base/arena.h"
+#include "common/base/err.h"
 #include "controller/decode/format.h"
-#include "proto/record.h"
+#include "proto/schema_frame.h"
 
 struct decoder;
 struct registry;
-
-enum record_part { RECORD_KEY, RECORD_VALUE };
 
 struct decode_input {
     /* It gives the registry's subject, and FORMAT_AUTO recognizes the internal topics by it. May be
@@ -53,5 +52,37 @@ struct registry *decoder_registry(const struct decoder *d);
 
 /* Always gives a result: what cannot be decoded is returned as hex, with the reason. */
 void decoder_decode(struct decoder *d, const struct decode_input *in, struct decoded *out);
+
+struct schema_file;
+
+/* From now on this part has no schema id, and is decoded and encoded with the file, which must
+ * outlive the decoder. Returns false if `err` says why the file cannot be used. */
+bool decoder_use_file(struct decoder *d, enum record_part part, const struct schema_file *file,
+                      struct err *err);
+
+struct encode_input {
+    const char *topic;
+    enum record_part part;
+    enum data_format format;
+    struct slice text; /* as decoder_decode gives it; a null slice stays null */
+    /* For a format with a schema, unless the part has a file: */
+    const char *schema; /* an id that schema_choice.h has found */
+    const char *type;   /* a Protobuf message or a branch of an Avro union; may be NULL */
+};
+
+/* Sets the part of the record, and the header with its schema id if it has one. The bytes are in
+ * the arena, or are the text itself. An error is valid UTF-8, and names the field. */
+bool decoder_encode(struct decoder *d, const struct encode_input *in, struct record *record,
+                    struct arena *a, struct err *err);
+
+static inline const char *record_part_name(enum record_part part)
+{
+    return part == RECORD_KEY ? "key" : "value";
+}
+
+static inline struct slice *record_part_of(struct record *record, enum record_part part)
+{
+    return part == RECORD_KEY ? &record->key : &record->value;
+}
 
 #endif

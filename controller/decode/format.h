@@ -7,7 +7,7 @@
 /* Numbers are big-endian, as Kafka's serializers write them. */
 enum data_format {
     FORMAT_AUTO,
-    /* The plain formats, which can also be encoded. */
+    /* The plain formats, which need nothing but the bytes. */
     FORMAT_TEXT,
     FORMAT_JSON,
     FORMAT_HEX,
@@ -26,7 +26,7 @@ enum data_format {
     /* Kafka's internal topics. */
     FORMAT_CONSUMER_OFFSETS,
     FORMAT_TRANSACTION_STATE,
-    /* Formats that need a schema registry. FORMAT_REGISTRY asks for whichever the schema has. */
+    /* Formats that need a schema. FORMAT_REGISTRY asks for whichever the schema has. */
     FORMAT_REGISTRY,
     FORMAT_AVRO,
     FORMAT_PROTOBUF,
@@ -36,9 +36,9 @@ enum data_format {
 /* The names, in the order of the enum, as the choices of a command-line option. */
 #define FORMAT_PLAIN_CHOICES                                                                       \
     "text|json|hex|int8|int16|int32|int64|uint8|uint16|uint32|uint64|float32|float64|uuid|msgpack"
+#define FORMAT_SCHEMA_CHOICES "registry|avro|protobuf|json-schema"
 #define FORMAT_CHOICES                                                                             \
-    "auto|" FORMAT_PLAIN_CHOICES                                                                   \
-    "|consumer-offsets|transaction-state|registry|avro|protobuf|json-schema"
+    "auto|" FORMAT_PLAIN_CHOICES "|consumer-offsets|transaction-state|" FORMAT_SCHEMA_CHOICES
 
 const char *data_format_name(enum data_format format);
 /* Returns false if no format has this name. */
@@ -54,6 +54,11 @@ static inline bool data_format_is_signed(enum data_format format)
 static inline bool data_format_is_plain(enum data_format format)
 {
     return format >= FORMAT_TEXT && format <= FORMAT_MSGPACK;
+}
+
+static inline bool data_format_has_schema(enum data_format format)
+{
+    return format >= FORMAT_REGISTRY;
 }
 
 #endif

@@ -89,6 +89,12 @@ static int stop(struct helper_process *h)
     return status;
 }
 
+/* Between calls, the socket becomes readable only when the helper closes it. */
+void helper_process_reap(struct helper_process *h)
+{
+    if (h->pid != 0 && poll(&(struct pollfd){ .fd = h->fd, .events = POLLIN }, 1, 0) > 0) stop(h);
+}
+
 void helper_process_close(struct helper_process *h)
 {
     if (h->pid != 0) stop(h);

@@ -37,6 +37,9 @@ enum helper_result {
 /* Starts the process if none runs. *text is valid until the next call. */
 enum helper_result helper_process_call(struct helper_process *h, const struct helper_call *call,
                                        struct slice *text, struct err *err);
+/* Forgets a process that has ended since the last call, and its schemas, so that the next call starts
+ * a new one and is not blamed for that end. */
+void helper_process_reap(struct helper_process *h);
 /* Kills the process, if one runs. The struct can be used again. */
 void helper_process_close(struct helper_process *h);
 

@@ -3,8 +3,9 @@
 #define FLOTILLA_DECODE_LIMITS_H
 
 enum {
-    DECODE_DEPTH_MAX = 100,           /* nested objects and arrays, in a record or in a schema */
-    DECODE_TEXT_BYTES_MAX = 16 << 20, /* of the JSON that one key or value expands to */
+    DECODE_DEPTH_MAX = 100,            /* nested objects and arrays, in a record or in a schema */
+    DECODE_TEXT_BYTES_MAX = 16 << 20,  /* of the JSON that one key or value expands to */
+    ENCODE_TREE_BYTES_MAX = 128 << 20, /* of parsed JSON, which takes 80 bytes for each value */
 
     REGISTRY_TIMEOUT_MS = 5000,
     REGISTRY_RESPONSE_BYTES_MAX = 2 << 20,

@@ -1,8 +1,8 @@
 #include "controller/decode/msgpack.h"
 
-#include <jansson.h>
 #include <stdio.h>
 
+#include "controller/decode/json_tree.h"
 #include "controller/decode/limits.h"
 #include "controller/decode/scalar.h"
 #include "proto/wire.h"
@@ -228,47 +228,52 @@ static void pack_count(struct printer *out, int fixed_tag, int tag16, size_t n)
         pack_shortest(out, tag16, 1, n, n);
 }
 
-static void pack(struct printer *out, json_t *value)
+/* A number with a point or an exponent is a float, and so is -0. */
+static bool pack_number(struct printer *out, const struct json_node *node, struct err *err)
 {
-    const char *name;
-    json_t *member;
-    double real = json_real_value(value);
+    int64_t integer;
     uint64_t bits;
-    switch (json_typeof(value)) {
-    case JSON_NULL: print_char(out, (char)NIL); break;
-    case JSON_TRUE: print_char(out, (char)BOOL_TRUE); break;
-    case JSON_FALSE: print_char(out, (char)BOOL_FALSE); break;
-    case JSON_INTEGER: pack_integer(out, json_integer_value(value)); break;
-    case JSON_STRING: pack_string(out, json_string_value(value), json_string_length(value)); break;
-    case JSON_REAL:
+    double real;
+    if (strspn(node->text, "-0123456789") < node->text_bytes ||
+        slice_equal_text(json_tree_text(node), "-0")) {
+        if (!json_node_float(node, sizeof real, &real, err)) return false;
         memcpy(&bits, &real, sizeof bits);
         pack_tagged(out, FLOAT64, bits, sizeof bits);
-        break;
-    case JSON_ARRAY:
-        pack_count(out, FIXARRAY, ARRAY16, json_array_size(value));
-        for (size_t i = 0; i < json_array_size(value); i++) pack(out, json_array_get(value, i));
-        break;
-    case JSON_OBJECT:
-        pack_count(out, FIXMAP, MAP16, json_object_size(value));
-        json_object_foreach(value, name, member)
-        {
-            pack_string(out, name, strlen(name));
-            pack(out, member);
-        }
-        break;
+    } else if (json_node_signed(node, sizeof integer, &integer, NULL)) {
+        pack_integer(out, integer);
+    } else if (json_node_unsigned(node, sizeof bits, &bits, NULL)) {
+        pack_shortest(out, UINT8, 0, bits, bits);
+    } else {
+        return json_node_fail_expected(node, "an integer of at most 64 bits", err);
     }
+    return true;
+}
+
+static bool pack(struct printer *out, const struct json_node *node, struct err *err)
+{
+    if (node->name != NULL) pack_string(out, node->name, node->name_bytes);
+    switch (node->kind) {
+    case JSON_NODE_NULL: print_char(out, (char)NIL); break;
+    case JSON_NODE_BOOLEAN:
+        print_char(out, (char)(node->text[0] == 't' ? BOOL_TRUE : BOOL_FALSE));
+        break;
+    case JSON_NODE_NUMBER: return pack_number(out, node, err);
+    case JSON_NODE_STRING: pack_string(out, node->text, node->text_bytes); break;
+    case JSON_NODE_ARRAY: pack_count(out, FIXARRAY, ARRAY16, node->children_n); break;
+    case JSON_NODE_OBJECT: pack_count(out, FIXMAP, MAP16, node->children_n); break;
+    }
+    for (const struct json_node *child = node->first; child != NULL; child = child->next)
+        if (!pack(out, child, err)) return false;
+    return true;
 }
 
 bool msgpack_from_json(struct slice text, struct printer *out, struct err *err)
 {
-    json_error_t error;
-    json_t *value = json_loadb((const char *)text.at, text.n,
-                               JSON_DECODE_ANY | JSON_ALLOW_NUL | JSON_REJECT_DUPLICATES, &error);
-    if (value == NULL) {
-        err_set(err, "MessagePack is typed as JSON, and this cannot be converted: %s", error.text);
-        return false;
-    }
-    pack(out, value);
-    json_decref(value);
-    return printer_check(out, err);
+    struct arena a;
+    arena_init(&a, ENCODE_TREE_BYTES_MAX);
+    const struct json_node *value = json_tree_parse(text, &a, err);
+    bool is_packed = value != NULL && json_tree_check(value, err) && pack(out, value, err);
+    arena_close(&a);
+    if (!is_packed) err_wrap(err, "MessagePack is typed as JSON, and this cannot be converted");
+    return is_packed && printer_check(out, err);
 }

@@ -60,6 +60,26 @@ void print_hex(struct printer *p, struct slice bytes)
     }
 }
 
+void print_field(struct printer *p, struct slice bytes)
+{
+    uint8_t size[4];
+    scalar_store(bytes.n, size, sizeof size);
+    print_raw(p, slice_of(size, sizeof size));
+    print_raw(p, bytes);
+}
+
+void print_varint(struct printer *p, int64_t value)
+{
+    uint64_t rest = (uint64_t)value << 1 ^ (value < 0 ? UINT64_MAX : 0);
+    for (; rest >= 0x80; rest >>= 7) print_char(p, (char)(rest | 0x80));
+    print_char(p, (char)rest);
+}
+
+void print_little_endian(struct printer *p, uint64_t value, size_t width)
+{
+    for (size_t i = 0; i < width; i++) print_char(p, (char)(value >> 8 * i));
+}
+
 static void separate(struct printer *p)
 {
     uint8_t last = p->bytes.n > 0 ? p->bytes.at[p->bytes.n - 1] : '[';

@@ -25,6 +25,11 @@ bool printer_check(const struct printer *p, struct err *err);
 void print_raw(struct printer *p, struct slice bytes);
 void print_char(struct printer *p, char c);
 void print_hex(struct printer *p, struct slice bytes);
+/* An int32 size and the bytes, which is a `field` of helper_protocol.h. */
+void print_field(struct printer *p, struct slice bytes);
+/* A zigzag varint, as in Avro and in the message indexes of Protobuf. */
+void print_varint(struct printer *p, int64_t value);
+void print_little_endian(struct printer *p, uint64_t value, size_t width);
 
 /* Each of these begins a JSON value, and prints the comma before it if one is needed. Close a
  * bracket with print_char. */

@@ -20,6 +20,8 @@ enum { HTTP_OK = 200, HTTP_UNAUTHORIZED = 401, HTTP_FORBIDDEN = 403, HTTP_NOT_FO
 static const char bearer[] = "Bearer ";
 
 struct registry {
+    struct registry_transport transport;
+    bool may_not_exist; /* it is the built-in one, and has not responded yet */
     struct libcurl curl;
     const char *protocol;
     char *url;         /* without a slash at its end */
@@ -28,7 +30,7 @@ struct registry {
     struct err problem;
     const char *warning;
     struct schema_cache *cache;
-    atomic_bool is_canceled;
+    atomic_bool is_canceled, is_silent;
     pthread_mutex_t lock; /* of the fields below */
     int64_t retry_at_ms;
     struct err outage;
@@ -123,7 +125,9 @@ struct registry *registry_new(const struct registry_opts *opts)
     ASSERT(r != NULL);
     pthread_mutex_init(&r->lock, NULL);
     r->cache = schema_cache_new();
-    set_up(r, opts);
+    r->transport = opts->transport;
+    r->may_not_exist = r->transport.get != NULL;
+    if (r->transport.get == NULL) set_up(r, opts);
     return r;
 }
 
@@ -152,6 +156,11 @@ void registry_free(struct registry *r)
     free(r->cas);
     free(r->url);
     free(r);
+}
+
+bool registry_is_silent(const struct registry *r)
+{
+    return atomic_load(&r->is_silent);
 }
 
 struct schema_cache *registry_cache(struct registry *r)
@@ -208,10 +217,37 @@ static bool is_usable(struct registry *r, struct err *err)
     return why == NULL;
 }
 
-/* libcurl's detailed message would name the host. */
-static void note_outage(struct registry *r, CURLcode code, struct err *err)
+/* Returns whether the registry has responded. Detailed messages would name the host. */
+static bool fetch(struct registry *r, const char *path, struct printer *body, long *status,
+                  struct err *err)
 {
-    err_set(err, "cannot reach the schema registry: %s", r->curl.easy_strerror(code));
+    if (r->transport.get == NULL) {
+        CURLcode code = download(r, path, body, status);
+        if (code != CURLE_OK)
+            err_set(err, "cannot reach the schema registry: %s", r->curl.easy_strerror(code));
+        atomic_store(&r->is_silent, code != CURLE_OK);
+        return code == CURLE_OK;
+    }
+    enum status s = r->transport.get(r->transport.arg, path, body, status, err);
+    atomic_store(&r->is_silent, s != STATUS_OK && s != STATUS_NOT_FOUND);
+    if (s == STATUS_OK)
+        r->may_not_exist = false;
+    else if (s == STATUS_NOT_FOUND)
+        err_set(err, "no schema registry is configured");
+    else
+        err_set(err, "cannot reach the cluster's schema registry: %s", status_text(s));
+    return s == STATUS_OK;
+}
+
+/* Many records only look as if they had a schema id. Without evidence that the cluster has schemas,
+ * an outage of the controllers must not change how they are shown. */
+static enum status status_of_outage(const struct registry *r)
+{
+    return r->may_not_exist ? STATUS_NOT_FOUND : STATUS_UNREACHABLE;
+}
+
+static void note_outage(struct registry *r, const struct err *err)
+{
     pthread_mutex_lock(&r->lock);
     r->outage = *err;
     r->retry_at_ms = monotonic_ms() + SCHEMA_RETRY_MS;
@@ -241,14 +277,14 @@ static enum status request(struct registry *r, const char *path, json_type type,
     struct printer body = { 0 };
     long status = 0;
     *out = NULL;
-    if (!is_usable(r, err)) return STATUS_UNREACHABLE;
+    if (!is_usable(r, err)) return status_of_outage(r);
     printer_reset(&body, REGISTRY_RESPONSE_BYTES_MAX);
-    CURLcode code = download(r, path, &body, &status);
+    bool has_responded = fetch(r, path, &body, &status, err);
     if (body.is_full)
         err_set(err, "the schema registry's response is larger than %d MiB",
                 REGISTRY_RESPONSE_BYTES_MAX >> 20);
-    else if (code != CURLE_OK)
-        note_outage(r, code, err);
+    else if (!has_responded)
+        note_outage(r, err);
     else if (status == HTTP_NOT_FOUND)
         err_set(err, "not found in the schema registry");
     else if (status != HTTP_OK)
@@ -259,7 +295,7 @@ static enum status request(struct registry *r, const char *path, json_type type,
     printer_close(&body);
     if (*out != NULL) return STATUS_OK;
     if (status == HTTP_FORBIDDEN) return STATUS_DENIED;
-    return status == HTTP_NOT_FOUND ? STATUS_NOT_FOUND : STATUS_UNREACHABLE;
+    return status == HTTP_NOT_FOUND ? STATUS_NOT_FOUND : status_of_outage(r);
 }
 
 static enum status get(struct registry *r, const char *path, json_type type, json_t **out,

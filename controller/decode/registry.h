@@ -13,8 +13,17 @@
 #include "common/base/status.h"
 
 struct env;
+struct printer;
 struct registry;
 struct schema_cache;
+
+/* Carries the requests in place of HTTP, for the built-in registry. */
+struct registry_transport {
+    /* Returns STATUS_NOT_FOUND if the cluster does not use its registry. */
+    enum status (*get)(void *arg, const char *target, struct printer *body, long *http_status,
+                       struct err *err);
+    void *arg;
+};
 
 /* The files are optional: NULL or "" means none. */
 struct registry_opts {
@@ -22,7 +31,8 @@ struct registry_opts {
     const char *url;
     const char *credentials_file; /* one line: USER:PASSWORD, or Bearer TOKEN */
     const char *ca_file;
-    const char *credentials, *cas; /* the content, for where there is no file */
+    const char *credentials, *cas;       /* the content, for where there is no file */
+    struct registry_transport transport; /* if it is set, nothing else is needed */
 };
 
 /* Why this is not the address of a registry, or NULL. */
@@ -39,6 +49,10 @@ const char *registry_warning(const struct registry *r);
 void registry_cancel(struct registry *r);
 /* Accepts NULL. */
 void registry_free(struct registry *r);
+
+/* Whether the latest request got no response. The built-in registry then returns STATUS_NOT_FOUND,
+ * unless it has responded before. */
+bool registry_is_silent(const struct registry *r);
 
 struct schema_cache *registry_cache(struct registry *r);
 

@@ -6,9 +6,9 @@
 #define FLOTILLA_DECODE_SCHEMA_CACHE_H
 
 #include "controller/decode/schema_source.h"
+#include "proto/schema_frame.h"
 
 enum {
-    SCHEMA_ID_SIZE = 40,       /* a number or a GUID as text, with the NUL */
     SCHEMA_SUBJECT_SIZE = 256, /* a topic's name and -value */
     /* Both identify a schema, because each context of a registry has its own numbers. */
     SCHEMA_KEY_SIZE = SCHEMA_ID_SIZE + SCHEMA_SUBJECT_SIZE,

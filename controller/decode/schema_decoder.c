@@ -1,10 +1,13 @@
-/* A payload is decoded in these steps:
+/* A payload is decoded or encoded in these steps:
  *
  * 1. Unless the schema is loaded already, take its text from the cache or download it.
  * 2. Have the helper process parse it, and keep it there in a slot.
- * 3. Send the payload to the helper, and check that the response is JSON.
+ * 3. Send the payload or the JSON to the helper, and check the form of the response.
  *
- * JSON Schema needs only step 1, because its payload is JSON. A failure of step 1 or 2 goes into the
+ * A local file replaces step 1. Decoding with a JSON Schema needs only step 1, because its payload is
+ * JSON.
+ *
+ * A failure of step 1 or 2 goes into the
  * cache, so the next records do not repeat it. If the helper dies, its slots are lost, and the next
  * record starts at step 1 again. If it held other schemas, they may have taken its memory, so the
  * record is tried once more; if that succeeds, later helpers get half as many schemas. */
@@ -29,10 +32,13 @@ struct failures {
     int64_t last_ms;
 };
 
-/* The decoding of one key or value. */
+/* The work on one key or value. */
 struct job {
-    enum record_part part;
-    const struct schema_frame *frame;
+    const struct schema_use *use;
+    enum schema_purpose purpose;
+    struct slice body[2];    /* message indexes and a payload, or a type's name and JSON */
+    enum data_format format; /* of the schema, once it is loaded */
+    struct slice response;
     char subject[SCHEMA_SUBJECT_SIZE];
     char key[SCHEMA_KEY_SIZE];
     uint32_t crowd; /* how many other schemas the helper held, if it died */
@@ -84,7 +90,7 @@ static enum helper_result call_helper(struct schema_decoder *d, struct job *j,
     }
     enum helper_result result = helper_process_call(&d->helper, call, text, j->err);
     if (result == HELPER_CALL_DIED) {
-        j->crowd = schema_slots_used(&d->slots) - (call->request == HELPER_DECODE);
+        j->crowd = schema_slots_used(&d->slots) - (schema_slots_find(&d->slots, j->key) != NULL);
         if (j->crowd == 0) count(&d->deaths);
     }
     if (result == HELPER_CALL_DIED || result == HELPER_CALL_UNAVAILABLE)
@@ -93,14 +99,17 @@ static enum helper_result call_helper(struct schema_decoder *d, struct job *j,
 }
 
 /* Parses the source into an empty slot. */
-static enum status parse(struct schema_decoder *d, struct job *j,
-                         const struct schema_source *source)
+static enum status parse(struct schema_decoder *d, struct job *j, enum data_format format,
+                         struct slice files)
 {
+    static const enum helper_request requests[] = { [FORMAT_AVRO] = HELPER_LOAD_AVRO,
+                                                    [FORMAT_PROTOBUF] = HELPER_LOAD_PROTOBUF,
+                                                    [FORMAT_JSON_SCHEMA] = HELPER_LOAD_JSON };
     struct slice ignored;
     struct helper_call call = {
-        .request = source->format == FORMAT_AVRO ? HELPER_LOAD_AVRO : HELPER_LOAD_PROTOBUF,
+        .request = requests[format],
         .slot = schema_slots_vacate(&d->slots),
-        .body = { slice_of(source->bytes, source->size_bytes) },
+        .body = { files },
     };
     enum helper_result result = call_helper(d, j, &call, &ignored);
     if (result == HELPER_CALL_OK) return STATUS_OK;
@@ -111,15 +120,19 @@ static enum status parse(struct schema_decoder *d, struct job *j,
 
 static enum status fetch(struct schema_decoder *d, const struct job *j, struct schema_source *out)
 {
+    if (d->registry == NULL) {
+        err_set(j->err, "no schema registry is configured");
+        return STATUS_NOT_FOUND;
+    }
     struct schema_cache *cache = registry_cache(d->registry);
-    struct failures *failed = &d->failed_loads[j->part];
+    struct failures *failed = &d->failed_loads[j->use->in->part];
     if (!schema_cache_get(cache, j->key, monotonic_ms(), out)) {
         if (recent(failed) >= FAILED_REQUESTS_MAX) {
             err_set(j->err, "not looked up, because %d requests for other ids failed just before",
                     FAILED_REQUESTS_MAX);
             return STATUS_NOT_FOUND;
         }
-        schema_source_download(d->registry, j->frame->id, j->subject, out);
+        schema_source_download(d->registry, j->use->id, j->subject, j->purpose, out);
         schema_cache_put(cache, j->key, monotonic_ms(), out);
         if (out->status != STATUS_OK) count(failed);
         /* The registry was asked both with the subject and without it. */
@@ -129,12 +142,33 @@ static enum status fetch(struct schema_decoder *d, const struct job *j, struct s
     return out->status;
 }
 
+static bool needs_helper(const struct job *j, enum data_format format)
+{
+    return format != FORMAT_JSON_SCHEMA || j->purpose == SCHEMA_FOR_ENCODING;
+}
+
+static enum status load_file(struct schema_decoder *d, struct job *j, struct schema_slot **out)
+{
+    const struct schema_file *file = j->use->file;
+    enum status s = parse(d, j, file->format, file->files);
+    if (s != STATUS_OK) return s;
+    struct helper_call call = { .request = HELPER_SELECT_UNFRAMED,
+                                .slot = schema_slots_vacate(&d->slots),
+                                .body = { slice_of_text(file->type) } };
+    if (call_helper(d, j, &call, &j->response) != HELPER_CALL_OK) return STATUS_INVALID;
+    *out = schema_slots_fill(&d->slots, j->key, file->format);
+    return STATUS_OK;
+}
+
 static enum status load(struct schema_decoder *d, struct job *j, struct schema_slot **out)
 {
     struct schema_source source = { 0 };
+    *out = schema_slots_find(&d->slots, j->key);
+    if (*out != NULL) return STATUS_OK;
+    if (j->use->file != NULL) return load_file(d, j, out);
     enum status s = fetch(d, j, &source);
-    if (s == STATUS_OK && source.format != FORMAT_JSON_SCHEMA) {
-        s = parse(d, j, &source);
+    if (s == STATUS_OK && needs_helper(j, source.format)) {
+        s = parse(d, j, source.format, slice_of(source.bytes, source.size_bytes));
         if (s == STATUS_INVALID) {
             free(source.bytes);
             source = schema_source_failure(s, j->err->text);
@@ -146,47 +180,98 @@ static enum status load(struct schema_decoder *d, struct job *j, struct schema_s
     return s;
 }
 
-static enum status decode(struct schema_decoder *d, struct job *j, struct schema_type *type,
-                          struct slice *json)
+static void job_init(struct job *j, const struct schema_use *use, enum schema_purpose purpose,
+                     struct err *err)
 {
-    struct schema_slot *slot = schema_slots_find(&d->slots, j->key);
-    j->crowd = 0;
-    enum status s = slot != NULL ? STATUS_OK : load(d, j, &slot);
-    if (s != STATUS_OK) return s;
-    *type = (struct schema_type){ .format = slot->format };
-    *json = j->frame->payload;
-    if (slot->format == FORMAT_JSON_SCHEMA) return STATUS_OK;
-    struct helper_call call = {
-        .request = HELPER_DECODE,
-        .slot = slot->number,
-        .body = { slot->format == FORMAT_PROTOBUF ? j->frame->header_rest : SLICE_NULL,
-                  j->frame->payload },
-    };
-    enum helper_result result = call_helper(d, j, &call, json);
-    if (result != HELPER_CALL_OK)
-        return result == HELPER_CALL_REJECTED ? STATUS_MALFORMED : STATUS_UNREACHABLE;
-    const uint8_t *line_feed = memchr(json->at, '\n', json->n);
-    if (line_feed == NULL) return STATUS_OK;
-    size_t json_bytes = (size_t)(line_feed - json->at);
-    slice_to_text(slice_of(line_feed + 1, json->n - json_bytes - 1), type->name, sizeof type->name);
-    json->n = json_bytes;
-    return STATUS_OK;
+    *j = (struct job){ .use = use, .purpose = purpose, .err = err };
+    if (use->file != NULL) {
+        snprintf(j->key, sizeof j->key, "file %s", record_part_name(use->in->part));
+        return;
+    }
+    bool is_guid = strchr(use->id, '-') != NULL; /* it is unique in all contexts */
+    if (!is_guid) default_subject(use->in, j->subject);
+    snprintf(j->key, sizeof j->key, "%s%c%s", use->id, purpose == SCHEMA_FOR_DECODING ? '<' : '>',
+             j->subject);
 }
 
-enum status schema_decoder_decode(struct schema_decoder *d, const struct decode_input *in,
+static enum status attempt(struct schema_decoder *d, struct job *j)
+{
+    struct schema_slot *slot;
+    bool is_encoding = j->purpose == SCHEMA_FOR_ENCODING;
+    j->crowd = 0;
+    enum status s = load(d, j, &slot);
+    if (s != STATUS_OK) return s;
+    j->format = slot->format;
+    j->response = j->body[1];
+    if (!needs_helper(j, slot->format)) return STATUS_OK;
+    struct helper_call call = {
+        .request = is_encoding ? HELPER_ENCODE : HELPER_DECODE,
+        .slot = slot->number,
+        .body = { is_encoding || slot->format == FORMAT_PROTOBUF ? j->body[0] : SLICE_NULL,
+                  j->body[1] },
+    };
+    enum helper_result result = call_helper(d, j, &call, &j->response);
+    if (result == HELPER_CALL_OK) return STATUS_OK;
+    return result == HELPER_CALL_REJECTED ? STATUS_MALFORMED : STATUS_UNREACHABLE;
+}
+
+static enum status run(struct schema_decoder *d, struct job *j, struct slice head,
+                       struct slice rest)
+{
+    j->body[0] = head;
+    j->body[1] = rest;
+    enum status s = attempt(d, j);
+    uint32_t crowd = j->crowd;
+    if (crowd > 0) s = attempt(d, j);
+    if (s == STATUS_OK && crowd / 2 >= SLOTS_MIN) d->slots.capacity = crowd / 2;
+    return s;
+}
+
+enum status schema_decoder_load(struct schema_decoder *d, const struct schema_use *use,
+                                struct err *err)
+{
+    struct schema_slot *slot;
+    struct job j;
+    job_init(&j, use, SCHEMA_FOR_DECODING, err);
+    return load(d, &j, &slot);
+}
+
+enum status schema_decoder_decode(struct schema_decoder *d, const struct schema_use *use,
                                   const struct schema_frame *frame, struct schema_type *type,
                                   struct printer *out, struct err *err)
 {
-    struct job j = { .part = in->part, .frame = frame, .err = err };
-    struct slice json = SLICE_NULL;
-    bool is_guid = strchr(frame->id, '-') != NULL; /* it is unique in all contexts */
-    if (!is_guid) schema_frame_subject(in, j.subject);
-    snprintf(j.key, sizeof j.key, "%s %s", frame->id, j.subject);
-    enum status s = decode(d, &j, type, &json);
-    uint32_t crowd = j.crowd;
-    if (crowd > 0) s = decode(d, &j, type, &json);
+    struct job j;
+    job_init(&j, use, SCHEMA_FOR_DECODING, err);
+    enum status s = run(d, &j, frame->header_rest, frame->payload);
     if (s != STATUS_OK) return s;
-    if (crowd / 2 >= SLOTS_MIN) d->slots.capacity = crowd / 2;
+    struct slice json = j.response;
+    const uint8_t *line_feed = needs_helper(&j, j.format) ? memchr(json.at, '\n', json.n) : NULL;
+    *type = (struct schema_type){ .format = j.format };
+    if (line_feed != NULL) {
+        json.n = (size_t)(line_feed - json.at);
+        slice_to_text(slice_of(line_feed + 1, j.response.n - json.n - 1), type->name,
+                      sizeof type->name);
+    }
     printer_reset(out, SIZE_MAX);
     return json_text_compact(json, out, err) ? STATUS_OK : STATUS_MALFORMED;
+}
+
+enum status schema_decoder_encode(struct schema_decoder *d, const struct schema_use *use,
+                                  const struct encode_input *in, struct schema_payload *out,
+                                  struct err *err)
+{
+    struct printer type = { 0 };
+    struct job j;
+    job_init(&j, use, SCHEMA_FOR_ENCODING, err);
+    printer_reset(&type, SIZE_MAX);
+    print_field(&type, slice_of_text(in->type));
+    enum status s = run(d, &j, printer_text(&type), in->text);
+    printer_close(&type);
+    if (s != STATUS_OK) return s;
+    struct reader r = reader_of(j.response);
+    out->format = j.format;
+    out->indexes = read_bytes(&r, WIRE_CLASSIC);
+    out->bytes = read_rest(&r);
+    if (!reader_ok(&r)) err_set(err, "the response of " HELPER_PROGRAM " is malformed");
+    return reader_done(&r);
 }

@@ -4,7 +4,6 @@
 #include "controller/decode/clock.h"
 #include "controller/decode/limits.h"
 #include "controller/decode/printer.h"
-#include "controller/decode/scalar.h"
 
 struct download {
     struct registry *registry;
@@ -34,14 +33,6 @@ static struct slice string_at(const json_t *object, const char *key)
 {
     const json_t *string = json_object_get(object, key);
     return slice_of(json_string_value(string), json_string_length(string));
-}
-
-static void add_field(struct printer *files, struct slice bytes)
-{
-    uint8_t size[4];
-    scalar_store(bytes.n, size, sizeof size);
-    print_raw(files, slice_of(size, sizeof size));
-    print_raw(files, bytes);
 }
 
 /* The prefix :.CONTEXT: of a subject. Empty if it has none. */
@@ -105,8 +96,8 @@ static enum status add_schema(struct download *d, struct slice name, const json_
     }
     for (size_t i = 0; s == STATUS_OK && i < json_array_size(references); i++)
         s = add_reference(d, json_array_get(references, i), context);
-    add_field(&d->files, name);
-    add_field(&d->files, text);
+    print_field(&d->files, name);
+    print_field(&d->files, text);
     return s;
 }
 
@@ -142,7 +133,7 @@ static enum status read_type(const json_t *schema, enum data_format *out, struct
 }
 
 void schema_source_download(struct registry *r, const char *id, const char *subject,
-                            struct schema_source *out)
+                            enum schema_purpose purpose, struct schema_source *out)
 {
     struct download d = { .registry = r,
                           .seen = json_object(),
@@ -152,7 +143,8 @@ void schema_source_download(struct registry *r, const char *id, const char *subj
     printer_reset(&d.files, SIZE_MAX);
     enum status s = registry_get_schema(r, id, subject, &schema, &d.err);
     if (s == STATUS_OK) s = read_type(schema, &format, &d.err);
-    if (s == STATUS_OK && format != FORMAT_JSON_SCHEMA) s = add_root(&d, id, subject, schema);
+    if (s == STATUS_OK && (format != FORMAT_JSON_SCHEMA || purpose == SCHEMA_FOR_ENCODING))
+        s = add_root(&d, id, subject, schema);
     struct slice files = printer_text(&d.files);
     *out = s != STATUS_OK
                ? schema_source_failure(s, d.err.text)

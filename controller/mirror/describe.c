@@ -7,6 +7,7 @@
 #include "controller/mirror/group_status.h"
 #include "controller/mirror/promotion_plan.h"
 #include "controller/mirror/recovery_point.h"
+#include "controller/mirror/schema_sync.h"
 #include "controller/mirror/status_plan.h"
 #include "proto/mirror_selection.h"
 
@@ -48,7 +49,9 @@ static struct slice describe_wait(const struct mirror_watch *w, const struct obs
     if (phase != MIRROR_PHASE_PROMOTING) return SLICE_NULL;
     if (held_back != NULL) return slice_of_text(held_back);
     if (promotion_plan_is_ready(t, w->confirmed_ms, env_now_ms(w->env), &why))
-        return slice_of_text("it is ready, and waits for the other topics");
+        return slice_of_text(w->row.stored.first_copied_id != 0
+                                 ? "it is ready, and waits for the other topics and the schemas"
+                                 : "it is ready, and waits for the other topics");
     return arena_slice(a, slice_of_text(why.text));
 }
 
@@ -179,7 +182,8 @@ static bool describe_mirror(const struct mirror_watch *w, const struct describe_
         out->group_problem = arena_slice(a, slice_of_text(problems[0].detail.text));
         if (slice_is_null(out->group_problem)) return false;
     }
-    return add_texts(&out->late_topics, &w->late_topics, a) &&
+    return schema_sync_describe(w->schema_sync, &source, a, out) &&
+           add_texts(&out->late_topics, &w->late_topics, a) &&
            add_texts(&out->notes, &w->topic_notes, a) &&
            add_texts(&out->notes, &w->access_notes, a) && describe_topics(w, q, a, &out->topics) &&
            (!q->wants_groups || group_status_describe(w, a, out));
@@ -279,6 +283,9 @@ static void find_in_mirror(struct findings *f)
     struct group_problem problems[GROUP_PROBLEM_KINDS];
     for (size_t i = 0, n = group_status_problems(w, problems); i < n && is_shown(f); i++)
         add_finding(f, NULL, problems[i].kind, slice_of_text(problems[i].detail.text));
+    const char *of_schemas = schema_sync_finding(w->schema_sync, &detail);
+    if (of_schemas != NULL && is_shown(f))
+        add_finding(f, NULL, of_schemas, slice_of_text(detail.text));
     for (size_t i = 0; i < w->late_topics.texts.n; i++)
         if (is_shown(f))
             add_finding(f, w->late_topics.texts.at[i], "source_written",

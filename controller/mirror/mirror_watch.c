@@ -5,6 +5,7 @@
 
 #include "common/base/assert.h"
 #include "common/security/audit.h"
+#include "controller/mirror/schema_sync.h"
 #include "controller/mirror/source_probe.h"
 #include "proto/mirror_selection.h"
 
@@ -205,6 +206,7 @@ struct mirror_watch *mirror_watch_new(struct mirroring *m, const struct mirror_r
     w->client = connect_to_source(w);
     w->topic_sync = topic_sync_new(w);
     w->access_sync = access_sync_new(w);
+    w->schema_sync = schema_sync_new(w);
     w->source_ends = source_ends_new(w);
     return w;
 }
@@ -212,6 +214,7 @@ struct mirror_watch *mirror_watch_new(struct mirroring *m, const struct mirror_r
 void mirror_watch_close(struct mirror_watch *w, void (*on_closed)(void *watch))
 {
     w->is_closing = true;
+    schema_sync_stop(w->schema_sync);
     kafka_client_close(w->client, on_closed, w);
 }
 
@@ -220,6 +223,7 @@ void mirror_watch_free(struct mirror_watch *w)
     if (w->is_proposing_promotion) command_forget(&w->promotion_op);
     topic_sync_free(w->topic_sync);
     access_sync_free(w->access_sync);
+    schema_sync_free(w->schema_sync);
     source_ends_free(w->source_ends);
     struct watched_topic *t = w->watched;
     HASH_CLEAR(hh, w->watched);

@@ -23,6 +23,8 @@ struct mirroring {
     uint64_t loaded_version;                 /* of the metadata that the watches have */
     size_t closing_watches;
     struct broker_reports *reports;
+    struct copy_host *copy_host;
+    struct schema_check *checks; /* private to schema_checks.c */
     struct env_timer timer;
     uint64_t due_ms;
     uint64_t announced_ms; /* when it last worked out how far the records are copied */
@@ -87,6 +89,7 @@ struct mirror_watch {
 
     struct topic_sync *topic_sync;
     struct access_sync *access_sync;
+    struct schema_sync *schema_sync;
     struct source_ends *source_ends;
     struct command_op promotion_op;
     bool is_proposing_promotion;

@@ -5,6 +5,9 @@
 #include "common/base/assert.h"
 #include "controller/mirror/mirror_watch.h"
 #include "controller/mirror/recovery_point.h"
+#include "controller/mirror/schema_checks.h"
+#include "controller/mirror/schema_sync.h"
+#include "controller/schema_copy/copy_round.h"
 
 enum {
     SOON_MS = 10, /* a burst of events causes one step */
@@ -29,8 +32,14 @@ static void on_close_done(struct env_deferred *d)
 
 static void close_if_idle(struct mirroring *m)
 {
-    if (m->on_closed != NULL && m->closing_watches == 0 && broker_reports_is_idle(m->reports))
+    if (m->on_closed != NULL && m->closing_watches == 0 && m->copy_host->jobs == 0 &&
+        broker_reports_is_idle(m->reports))
         env_defer(m->opts.env, &m->closed, on_close_done);
+}
+
+static void on_copy_job_ended(void *owner)
+{
+    close_if_idle(owner);
 }
 
 static void on_watch_closed(void *watch)
@@ -141,6 +150,7 @@ static void on_timer(struct env_timer *t)
         access_sync_step(w->access_sync);
         source_ends_step(w->source_ends);
         promotion_step(w);
+        schema_sync_step(w->schema_sync);
         is_busy |= w->topics_in[MIRROR_PHASE_PROMOTING] + w->topics_in[MIRROR_PHASE_ENDING] > 0;
         if (mirror_phase_is_copying(w->row.stored.phase)) reports_ms = COPYING_REPORTS_MS;
     }
@@ -183,7 +193,20 @@ struct mirroring *mirroring_new(const struct mirroring_opts *opts)
         .on_response = on_report,
         .owner = m,
     });
+    m->copy_host = malloc(sizeof *m->copy_host);
+    ASSERT(m->copy_host != NULL);
+    *m->copy_host = (struct copy_host){ .env = opts->env,
+                                        .metadata = opts->metadata,
+                                        .registry = opts->registry,
+                                        .transport = &source_transport_http,
+                                        .on_job_ended = on_copy_job_ended,
+                                        .owner = m };
     return m;
+}
+
+void mirroring_set_transport(struct mirroring *m, const struct source_transport *transport)
+{
+    m->copy_host->transport = transport;
 }
 
 void mirroring_lead(struct mirroring *m)
@@ -205,6 +228,7 @@ void mirroring_follow(struct mirroring *m)
     env_timer_stop(m->opts.env, &m->timer);
     for (size_t i = 0; i < m->watches.n; i++) close_watch(m, m->watches.at[i]);
     ARRAY_FREE(&m->watches);
+    schema_checks_clear(m);
     broker_reports_clear(m->reports);
 }
 
@@ -221,5 +245,6 @@ void mirroring_free(struct mirroring *m)
     if (m == NULL) return;
     ASSERT(m->watches.n == 0 && m->closing_watches == 0);
     broker_reports_free(m->reports);
+    free(m->copy_host);
     free(m);
 }

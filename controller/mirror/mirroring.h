@@ -13,6 +13,8 @@
 #include "proto/gen/describe_mirrors.h"
 
 struct mirroring;
+struct source_transport;
+struct schema_registry;
 
 /* A new topic, or more partitions of an existing one. */
 struct topic_placement {
@@ -29,6 +31,7 @@ struct mirroring_opts {
     struct env *env;
     struct node *node;
     struct metadata_group *metadata;
+    struct schema_registry *registry;
     /* Checks and places them as CreateTopics and CreatePartitions would. */
     void (*place)(void *owner, struct arena *a, struct topic_placement *topics, size_t n);
     /* Partitions were created, and their preferred replicas should lead. */
@@ -39,6 +42,8 @@ struct mirroring_opts {
 };
 
 struct mirroring *mirroring_new(const struct mirroring_opts *opts);
+/* The default is HTTP through libcurl. */
+void mirroring_set_transport(struct mirroring *m, const struct source_transport *transport);
 void mirroring_lead(struct mirroring *m);
 void mirroring_follow(struct mirroring *m);
 /* The metadata has changed. */

@@ -1,7 +1,8 @@
 /* A confirmed promotion ends in these steps:
  *
  * 1. Compare topics, settings, ACLs and quotas once more, until nothing is left to change.
- * 2. Wait until every topic that is being promoted is ready (promotion_plan.h).
+ * 2. Wait until every topic that is being promoted is ready (promotion_plan.h), and then copy the
+ *    schemas once more.
  * 3. Commit the phase `ending` for all of them at once, with the source's ends. A cancellation that is
  *    committed first makes this command fail.
  * 4. Wait until the leaders of a topic report their end entries, and commit `ended` with the offsets.
@@ -11,6 +12,7 @@
 
 #include "common/base/assert.h"
 #include "controller/mirror/promotion_plan.h"
+#include "controller/mirror/schema_sync.h"
 
 static const struct watched_topic *find_uncreated(const struct mirror_watch *w)
 {
@@ -37,7 +39,7 @@ bool promotion_is_held_back(const struct mirror_watch *w, struct err *why)
     else if (is_whole && w->access_settled_ms < w->confirmed_ms)
         err_set(why, "ACLs and quotas are being compared once more");
     else
-        return false;
+        return schema_sync_holds_back(w->schema_sync, why);
     return true;
 }
 
@@ -124,7 +126,8 @@ void promotion_step(struct mirror_watch *w)
     x->topics.n = 0;
     plan_ended(w, &arena, x);
     bool has_ended = x->topics.n > 0;
-    if (has_ended || (is_promoting && plan_ending(w, &arena, x))) {
+    if (has_ended ||
+        (is_promoting && schema_sync_finish(w->schema_sync, plan_ending(w, &arena, x)))) {
         w->is_proposing_promotion = true;
         w->promotion_op = (struct command_op){ .cb = has_ended ? on_proposed : on_ending };
         mirror_watch_propose(w, &w->promotion_op, &command);

@@ -1,6 +1,7 @@
 #include "controller/mirror/recovery_point.h"
 
 #include "controller/mirror/group_status.h"
+#include "controller/mirror/schema_sync.h"
 
 /* A transaction can stay open for minutes, or hang. It must not stop the offsets of all groups. */
 enum { LONG_TRANSACTION_MS = 5000 };
@@ -84,6 +85,7 @@ int64_t recovery_point_of_metadata(const struct mirror_watch *w)
 {
     int64_t age_ms =
         older_of(age_of_time(w, w->topics_compared_ms), age_of_time(w, w->access_current_ms));
+    age_ms = older_of(age_ms, schema_sync_age_ms(w->schema_sync));
     for (const struct watched_topic *t = w->watched; t != NULL; t = t->hh.next) {
         const struct mirror_topic_row *row = mirror_watch_row(w, slice_of_text(t->name));
         if (row != NULL ? !follows_source(row) : !mirror_watch_is_uncreated(w, t)) continue;

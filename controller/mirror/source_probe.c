@@ -4,22 +4,6 @@
 
 #include "common/base/list.h"
 
-struct kafka_source kafka_source_of_row(const struct mirror_source *source)
-{
-    return (struct kafka_source){
-        .bootstrap = source->bootstrap,
-        .uses_tls = source->uses_tls,
-        .ca = source->ca_pem,
-        .certificate = source->certificate_pem,
-        .key = source->key_pem,
-        .mechanism = source->mechanism,
-        .user = source->user,
-        .password = source->password,
-        .allows_cleartext_password = source->allows_cleartext_password,
-        .skips_host_check = source->skips_host_check,
-    };
-}
-
 static void on_closed(void *arg)
 {
     struct source_probe *probe = arg;

@@ -22,7 +22,4 @@ void source_probe_start(struct source_probe *probe, struct env *env, struct acco
 /* Makes the callback come soon. */
 void source_probe_cancel(struct source_probe *probe);
 
-/* The result borrows from the row. */
-struct kafka_source kafka_source_of_row(const struct mirror_source *source);
-
 #endif

@@ -216,7 +216,8 @@ static enum status plan_settings(struct planning *p, struct watched_topic *t,
         source[i] =
             (struct source_setting){ c->name, c->value, c->source == CONFIG_SOURCE_DEFAULT };
     }
-    ASSERT(mirror_settings_plan(source, r->configs.n, &p->defaults, a, &wanted));
+    bool copies_schemas = p->batch->watch->row.stored.first_copied_id != 0;
+    ASSERT(mirror_settings_plan(source, r->configs.n, &p->defaults, copies_schemas, a, &wanted));
     text_list_clear(&t->skipped_settings);
     for (size_t i = 0; i < wanted.skipped_n; i++)
         text_list_add(&t->skipped_settings, "%s", wanted.skipped[i]);

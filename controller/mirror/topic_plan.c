@@ -68,7 +68,7 @@ enum status topic_plan_settings(const struct mirror_settings *wanted,
     out->n = 0;
     for (size_t i = 0; i < topic_options_count(); i++) {
         const struct topic_option *option = topic_option(i);
-        if (!mirror_setting_is_copied(option)) continue;
+        if (!mirror_settings_decide(wanted, option)) continue;
         struct config_entry entry = { slice_of_text(option->name),
                                       slice_of_text(wanted_value(wanted, option)) };
         struct slice before = slice_of_text(stored_value(stored, option));

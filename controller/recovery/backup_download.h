@@ -10,11 +10,15 @@
 
 struct backup_download;
 
-/* `env` has an object_store. The callback runs once, and never from inside this function. `object` is
- * NULL after a failure, which `why` describes. */
-struct backup_download *
-backup_download_start(struct env *env, const struct config_remote *config,
-                      void (*cb)(void *owner, struct buf *object, const char *why), void *owner);
+/* `object` is NULL after a failure, which `why` describes. */
+typedef void (*backup_download_cb)(void *owner, const char *key, struct buf *object,
+                                   const char *why);
+
+/* Takes the last backup of the history up to `backup_ms`, or with 0 the newest. `env` has an
+ * object_store. The callback runs once, and never from inside this function. */
+struct backup_download *backup_download_start(struct env *env, const struct config_remote *config,
+                                              int64_t backup_ms, backup_download_cb cb,
+                                              void *owner);
 /* Call it after the callback. Accepts NULL. */
 void backup_download_free(struct backup_download *d);
 

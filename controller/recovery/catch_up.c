@@ -49,16 +49,27 @@ static void on_surveyed(void *owner)
     struct config_text report = { 0 };
     struct err err = { { 0 } };
     enum status s = STATUS_OK;
+    if (found->brokers > 0 && !survey_has_majority(found) && !c->opts.is_forced) {
+        s = STATUS_UNREACHABLE;
+        err_set(&err, "only %u of %u brokers responded. Not reached: %.400s", found->responded,
+                found->brokers, found->silent.text);
+    }
+    if (s != STATUS_OK || c->opts.is_dry_run) {
+        c->opts.cb(c->opts.owner, s, &err);
+        return;
+    }
     config_text_add(&report, "%u of %u brokers responded.\n", found->responded, found->brokers);
     if (is_newer(found->newest, store_facts(c->opts.store)))
         s = merge(c->opts.store, *found->newest, &report, &err);
     if (found->responded < found->brokers)
         config_text_add(&report, "Not reached: %s.\n", found->silent.text);
     if (found->responded < found->brokers || found->brokers == 0)
-        config_text_add(&report,
-                        "Possibly lost: changes that only the other controllers and unreached "
-                        "brokers knew. Their records stay\non the brokers, and `flotilla cluster "
-                        "status` lists the topics to adopt.\n");
+        config_text_add(
+            &report,
+            "Possibly lost: changes that only the other controllers and unreached "
+            "brokers knew. Their records stay\non the brokers, and `flotilla cluster "
+            "status` lists the topics to adopt.\n"
+            "Empty the data directory of any broker that `flotilla partition recover` has given up.\n");
     c->report = config_text_take(&report);
     c->opts.cb(c->opts.owner, s, &err);
 }
@@ -76,6 +87,7 @@ struct catch_up *catch_up_start(const struct catch_up_opts *opts)
                                                     .account = opts->account,
                                                     .self = opts->self,
                                                     .backup = &c->nodes,
+                                                    .ends_at_majority = opts->is_dry_run,
                                                     .cb = on_surveyed,
                                                     .owner = c });
     return c;

@@ -16,7 +16,10 @@ struct catch_up_opts {
     struct account *account;
     struct identity *self;
     struct store *store;
-    /* Brokers that do not respond are no failure. After a failure, the tables are unchanged. */
+    bool is_dry_run; /* only finds out whether enough brokers respond */
+    bool is_forced;
+    /* UNREACHABLE: half of the brokers or more are silent, and it is not forced. After a failure, the
+     * tables are unchanged. */
     void (*cb)(void *owner, enum status result, const struct err *err);
     void *owner;
 };

@@ -3,6 +3,7 @@
  * 2 on_log_opened   its log, which says who votes      cannot be read: said, the tables count
  *   on_checked      read, as a start would
  * 3 on_answers      what those others say              they need no recovery: refused
+ *   count_brokers   whether most brokers respond       they do not: refused, unless it is forced
  * 4 begin           `founding` says REFOUNDING         a crash before: nothing has happened
  *                                                      after: a normal start is refused, the next
  *                                                      --recover goes on here
@@ -66,6 +67,7 @@ struct refounder {
     size_t peers_n;
     bool votes;
     bool has_bad_entry;
+    struct catch_up *broker_count;
     /* 5 */
     struct state_import import;
     char import_path[320];
@@ -146,6 +148,7 @@ static void on_node_closed(void *arg)
 void refounder_free(struct refounder *r)
 {
     catch_up_free(r->catch_up);
+    catch_up_free(r->broker_count);
     inquiry_free(r->inquiry);
     if (r->is_node_open) node_free(&r->node);
     free(r);
@@ -469,6 +472,39 @@ static bool has_metadata(const struct refounder *r)
            (f.last_index > FOUNDING_INDEX && !has_gap);
 }
 
+static void refuse_without_brokers(struct refounder *r, const struct err *why)
+{
+    say(r,
+        "Cannot recover: %s.\n"
+        "The brokers know the changes that this controller missed, and undoing those can lose records. %s\n"
+        "Start the brokers, which need no controller for that, and run --recover again. If they are permanently lost, add --force.\n",
+        why->text,
+        r->state.phase == FOUNDING_REFOUNDING ? "The recovery has started and must be completed."
+                                              : "Nothing was changed.");
+    r->is_refused = true;
+    close_log(r);
+}
+
+static void on_brokers_counted(void *owner, enum status result, const struct err *err)
+{
+    if (result == STATUS_OK)
+        begin(owner);
+    else
+        refuse_without_brokers(owner, err);
+}
+
+/* Step 5 asks them again, because the log may name more brokers than the tables do. */
+static void count_brokers(struct refounder *r)
+{
+    r->broker_count = catch_up_start(&(struct catch_up_opts){ .env = r->env,
+                                                              .account = &r->node.account,
+                                                              .self = &r->node.identity,
+                                                              .store = r->store,
+                                                              .is_dry_run = true,
+                                                              .cb = on_brokers_counted,
+                                                              .owner = r });
+}
+
 static void on_answers(void *owner)
 {
     struct refounder *r = owner;
@@ -487,8 +523,10 @@ static void on_answers(void *owner)
         .peers_n = r->peers_n,
     };
     refounding_decide(&facts, &decision);
-    if (decision.verdict == REFOUNDING_GOES)
+    if (decision.verdict == REFOUNDING_GOES && r->opts.is_forced)
         begin(r);
+    else if (decision.verdict == REFOUNDING_GOES)
+        count_brokers(r);
     else if (decision.verdict == REFOUNDING_GOES_ON)
         replay(r);
     else
@@ -624,6 +662,8 @@ static void on_caught_up(void *owner, enum status result, const struct err *err)
     if (term > r->term) r->term = term;
     if (result == STATUS_DISK_FULL)
         no_room(r);
+    else if (result == STATUS_UNREACHABLE)
+        refuse_without_brokers(r, err);
     else if (result != STATUS_OK)
         fail(r, err);
     else
@@ -636,6 +676,7 @@ static void ask_brokers(struct refounder *r)
                                                           .account = &r->node.account,
                                                           .self = &r->node.identity,
                                                           .store = r->store,
+                                                          .is_forced = r->opts.is_forced,
                                                           .cb = on_caught_up,
                                                           .owner = r });
 }

@@ -20,6 +20,7 @@ struct refounder_opts {
     struct env *env;
     const struct config_controller *config;
     bool has_asked_brokers; /* a restore has already merged their metadata */
+    bool is_forced;         /* go on although half of the brokers or more do not respond */
     /* Done, also if it was done before; else refused or failed, and `text` says why. It is for people, in
      * whole lines. */
     void (*on_done)(void *owner, bool is_done, const char *text);

@@ -21,7 +21,6 @@
 #include "common/base/assert.h"
 #include "common/base/host_port.h"
 #include "common/config/text.h"
-#include "common/remote/backup_keys.h"
 #include "common/security/backup_cipher.h"
 #include "common/storage/durable.h"
 #include "controller/bootstrap/founding_file.h"
@@ -49,6 +48,7 @@ struct restorer {
     struct arena arena;
     /* Only the cluster's id, the version and the nodes. Without a backup, only the first broker. */
     struct cluster_image backup;
+    bool has_opened_backup;
     bool lacks_secrets; /* the backup was made for a bucket, without a key */
     struct inquiry_peer peers[PEERS_MAX];
     size_t peers_n;
@@ -72,14 +72,18 @@ static void close_directory(struct restorer *r)
 static void on_failed(struct env_deferred *d)
 {
     struct restorer *r = CONTAINER_OF(d, struct restorer, next);
-    char text[sizeof r->err.text + 64];
+    char text[sizeof r->err.text + 192];
+    bool suggests_older = r->download != NULL && !r->has_opened_backup;
     if (r->staging != NULL) {
         store_close(r->staging);
         r->staging = NULL;
         backup_remove(r->env, r->staging_path);
     }
     close_directory(r);
-    snprintf(text, sizeof text, "Cannot restore: %s.\n", r->err.text);
+    snprintf(text, sizeof text, "Cannot restore: %s.\n%s", r->err.text,
+             suggests_older
+                 ? "--verify-bucket lists the older backups, and --backup TIME chooses one.\n"
+                 : "");
     r->opts.on_done(r->opts.owner, false, text);
 }
 
@@ -250,7 +254,7 @@ static void use_survey(struct restorer *r)
         err_set(&r->err, "the backup lists no broker, so topics created after it cannot be "
                          "adopted. Use a later backup, or add --force to accept that");
         fail(r);
-    } else if (found->responded <= found->brokers / 2 && !r->opts.is_forced) {
+    } else if (!survey_has_majority(found) && !r->opts.is_forced) {
         err_set(&r->err,
                 "only %u of %u brokers responded, so the latest changes could be lost. "
                 "Start the brokers, or add --force to accept that. Not reached: %.300s",
@@ -357,6 +361,7 @@ static enum status open_backup(struct restorer *r, struct buf *stored, struct bu
                         : backup_decrypt(r->env, key_file, stored, file, &r->err);
     if (s == STATUS_OK) s = backup_file_decode(buf_slice(*file), body, &r->err);
     if (s != STATUS_OK) err_wrap(&r->err, "%s", r->opts.path);
+    r->has_opened_backup = s == STATUS_OK;
     return s;
 }
 
@@ -466,18 +471,25 @@ static void read_file(struct restorer *r)
     buf_unref(stored);
 }
 
+static void on_downloaded(void *owner, const char *key, struct buf *stored, const char *why)
+{
+    struct restorer *r = owner;
+    char location[CONFIG_REMOTE_LOCATION_SIZE];
+    config_remote_location(&r->opts.config->remote, location);
+    r->opts.path = arena_printf(&r->arena, "%s/%s", location, key);
+    config_text_add(&r->report, "Read %s.\n", r->opts.path);
+    on_backup_read(r, stored, why);
+}
+
 static void download(struct restorer *r)
 {
     const struct config_remote *remote = &r->opts.config->remote;
-    char location[CONFIG_REMOTE_LOCATION_SIZE];
     if (!config_remote_is_set(remote)) {
         err_set(&r->err, "the configuration has no remote.bucket");
         fail(r);
         return;
     }
-    config_remote_location(remote, location);
-    r->opts.path = arena_printf(&r->arena, "%s/" BACKUP_METADATA_KEY, location);
-    r->download = backup_download_start(r->env, remote, on_backup_read, r);
+    r->download = backup_download_start(r->env, remote, r->opts.backup_ms, on_downloaded, r);
 }
 
 struct restorer *restorer_start(const struct restorer_opts *opts)

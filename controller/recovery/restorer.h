@@ -17,6 +17,7 @@ struct restorer_opts {
     const struct config_controller *config;
     const char *path;                        /* of the backup; NULL: there is none */
     bool is_backup_in_bucket;                /* instead of `path` */
+    int64_t backup_ms;                       /* the last one there up to this time; 0: the newest */
     struct config_controller_address broker; /* without a backup: the broker that is asked first */
     bool is_forced; /* go on although half of the brokers or more do not respond */
     /* `text` says in whole lines what was restored, or why nothing was. */

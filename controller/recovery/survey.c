@@ -140,7 +140,8 @@ static void on_round(struct env_timer *t)
         note_silent(s, b);
         if (!is_late && !b->is_asking && mesh_is_up(s->mesh, process_of(b->node_id))) ask(s, b);
     }
-    s->is_closing = is_late || s->result.responded == s->result.brokers;
+    s->is_closing = is_late || s->result.responded == s->result.brokers ||
+                    (s->opts.ends_at_majority && survey_has_majority(&s->result));
     if (s->is_closing)
         mesh_close(s->mesh, s->opts.cb, s->opts.owner);
     else

@@ -19,6 +19,7 @@ struct survey_opts {
     struct identity *self;
     /* The backup's version and brokers, or version 0 and one broker. It must outlive the survey. */
     const struct cluster_image *backup;
+    bool ends_at_majority; /* the remaining brokers are not awaited */
     void (*cb)(void *owner);
     void *owner;
 };
@@ -28,6 +29,11 @@ struct survey_result {
     uint32_t brokers, responded;        /* of the active brokers in `newest` */
     struct err silent;                  /* names those that did not respond, with the reasons */
 };
+
+static inline bool survey_has_majority(const struct survey_result *found)
+{
+    return found->responded > found->brokers / 2;
+}
 
 struct survey *survey_start(const struct survey_opts *opts);
 /* After the callback. The result lives as long as the survey. */

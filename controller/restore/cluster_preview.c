@@ -69,6 +69,11 @@ static const char *obstacle_in_cluster(const struct cluster_preview *p, struct r
         return "the backup is this cluster's own, and a restore needs a new cluster";
     if (has_used_bucket(p, &call->arena))
         return "this cluster has used a bucket before, and a restore needs a new cluster";
+    if (schemas_state(target.store).versions > 0)
+        return "this cluster has schemas, whose ids the restored records may use for others. Stop the clients that have "
+               "registered them, because they remember the ids. Then delete the subjects permanently with `flotilla schema delete`";
+    if (p->source->schemas != NULL && store_feature_level(target.store) < FEATURE_LEVEL_4)
+        return "the backup has schemas, which need feature level 4; see `flotilla cluster upgrade`";
     if (topics > 0 && !call->request->deletes_topics)
         return arena_printf(
             &call->arena,

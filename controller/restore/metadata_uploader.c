@@ -7,10 +7,12 @@
 #include "common/remote/backup_object.h"
 #include "common/remote/bucket_node.h"
 #include "common/security/backup_cipher.h"
+#include "controller/restore/history_check.h"
 #include "controller/restore/metadata_history.h"
-#include "controller/state/backup.h"
+#include "controller/state/backup_task.h"
 #include "controller/state/query.h"
 #include "controller/state/restore_state.h"
+#include "controller/state/schemas.h"
 
 enum {
     RETRY_MS = 30000,
@@ -32,6 +34,10 @@ struct metadata_uploader {
     /* The rest is of one term. */
     struct backup_object object;
     struct metadata_history history;
+    struct history_check history_check;
+    uint64_t checking_serial,
+        checked_serial;         /* of the jobs for which that was started, and has ended */
+    struct err history_warning; /* of the last check that has ended */
     struct backup_facts made, stored;
     bool is_sending; /* `made` has not been stored yet */
     bool needs_copy; /* `stored` has not been given to the history yet */
@@ -62,35 +68,32 @@ static double lag_seconds(void *uploader)
 /* ---- uploading ---- */
 
 /* NULL after a failure. A key file that cannot be used never leads to a plaintext backup. */
-static struct buf *make_file(struct metadata_uploader *u, struct backup_facts *facts,
-                             struct err *err)
+static struct buf *encrypt_file(struct metadata_uploader *u, struct buf *file,
+                                struct backup_facts *facts, struct err *err)
 {
     const char *key_file = u->config->remote.backup_key_file;
-    struct buf *file = NULL, *encrypted = NULL;
+    struct buf *encrypted = NULL;
     struct backup_body body;
     if (backup_key_id(u->env, key_file, facts->key_id, err) != STATUS_OK) return NULL;
-    enum status s =
-        backup_make(store_of(u), u->config->data,
-                    key_file[0] != '\0' ? SNAPSHOT_WITH_SECRETS : SNAPSHOT_WITHOUT_SECRETS, &file);
-    if (s != STATUS_OK) {
-        err_set(err, "the database cannot be copied: %s", status_text(s));
-        return NULL;
-    }
-    s = backup_file_decode(buf_slice(file), &body, err);
+    enum status s = backup_file_decode(buf_slice(file), &body, err);
     ASSERT(s == STATUS_OK);
     facts->version = body.version;
     facts->created_ms = body.created_ms;
-    if (key_file[0] == '\0') return file;
+    if (key_file[0] == '\0') return buf_ref(file);
     (void)backup_encrypt(u->env, key_file, buf_slice(file), &encrypted, err);
-    buf_unref(file);
     return encrypted;
 }
 
-static void make_backup(struct metadata_uploader *u)
+static void send_backup(void *arg, enum status result, struct buf *plain)
 {
+    struct metadata_uploader *u = arg;
     uint64_t pause_ms = (uint64_t)u->config->remote.upload_every_ms;
     struct backup_facts facts;
-    struct buf *file = make_file(u, &facts, &u->make_error);
+    struct buf *file = NULL;
+    if (result == STATUS_OK)
+        file = encrypt_file(u, plain, &facts, &u->make_error);
+    else
+        err_set(&u->make_error, "the database cannot be copied: %s", status_text(result));
     u->due_ms = env_now_ms(u->env) + (file == NULL && pause_ms > RETRY_MS ? RETRY_MS : pause_ms);
     if (file == NULL) return;
     u->make_error.text[0] = '\0';
@@ -99,6 +102,22 @@ static void make_backup(struct metadata_uploader *u)
     u->is_sending = true;
     u->has_new_key = false;
     backup_object_set(&u->object, file);
+}
+
+static void make_backup(struct metadata_uploader *u)
+{
+    bool has_key = u->config->remote.backup_key_file[0] != '\0';
+    enum snapshot_secrets secrets = has_key ? SNAPSHOT_WITH_SECRETS : SNAPSHOT_WITHOUT_SECRETS;
+    struct store *store = store_of(u);
+    struct buf *file = NULL;
+    if (backup_task_is_running(store, BACKUP_FOR_BUCKET)) return;
+    if (backup_size_bytes(store) > BACKUP_INLINE_BYTES_MAX) {
+        backup_task_make(store, BACKUP_FOR_BUCKET, u->config->data, secrets, send_backup, u);
+        return;
+    }
+    enum status result = backup_make(store, u->config->data, secrets, &file);
+    send_backup(u, result, file);
+    buf_unref(file);
 }
 
 static void note_stored(struct metadata_uploader *u)
@@ -127,7 +146,8 @@ static void note_error(struct metadata_uploader *u)
 static bool is_needed(const struct metadata_uploader *u)
 {
     return store_feature_level(store_of(u)) >= FEATURE_LEVEL_3 &&
-           (u->made.version != 0 || query_topic_count(store_of(u)) > 0);
+           (u->made.version != 0 || query_topic_count(store_of(u)) > 0 ||
+            schemas_state(store_of(u)).versions > 0);
 }
 
 /* A backup is not replaced on its way to the bucket, or a slow store would never finish one. */
@@ -221,8 +241,10 @@ struct metadata_uploader *metadata_uploader_new(struct env *env, struct node *no
 
 void metadata_uploader_stop(struct metadata_uploader *u)
 {
+    backup_tasks_abandon(store_of(u), u);
     backup_object_close(&u->object);
     metadata_history_close(&u->history);
+    history_check_close(&u->history_check);
     *u = initial_state(u->env, u->bucket, u->metadata, u->config);
 }
 
@@ -259,12 +281,30 @@ uint64_t metadata_uploader_note_job(struct metadata_uploader *u, const struct ba
     return u->job_version;
 }
 
+/* A newer job waits for the running check, or overlapping jobs would never end. */
+static void report_history_check(struct metadata_uploader *u, uint64_t serial,
+                                 struct backup_health *out)
+{
+    if (!u->history_check.is_running) {
+        u->checked_serial = u->checking_serial;
+        u->history_warning = u->history_check.warning;
+    }
+    if (serial <= u->checked_serial) {
+        out->history_warning = slice_of_text(u->history_warning.text);
+        return;
+    }
+    out->metadata.pending = 1;
+    if (u->history_check.is_running) return;
+    u->checking_serial = serial;
+    history_check_start(&u->history_check, u->env, u->bucket, u->config->remote.backup_key_file);
+}
+
 void metadata_uploader_report(struct metadata_uploader *u, const struct backup_job *job,
                               uint64_t needed_version, struct backup_health *out)
 {
     uint64_t serial = backup_jobs_serial(&u->jobs, job);
     out->metadata = backup_progress_none();
-    out->key_id = slice_of_text("");
+    out->key_id = out->history_warning = slice_of_text("");
     if (!is_needed(u)) return;
     if (needed_version < u->job_version) needed_version = u->job_version;
     if (serial != 0 && u->made.version < needed_version && u->make_error.text[0] == '\0')
@@ -280,4 +320,5 @@ void metadata_uploader_report(struct metadata_uploader *u, const struct backup_j
     if (u->error.text[0] != '\0') out->metadata.delay = slice_of_text(u->error.text);
     out->key_id = slice_of_text(u->stored.key_id);
     out->metadata_backups = u->history.kept;
+    if (job->kind == BACKUP_JOB_KIND_READ) report_history_check(u, serial, out);
 }

@@ -29,8 +29,8 @@ uint64_t metadata_uploader_version(const struct metadata_uploader *u);
 /* Starts work on a job unless it is known. Returns the version of the metadata at the start of the newest
  * job. Call it only while metadata_uploader_step may be called, like the next. */
 uint64_t metadata_uploader_note_job(struct metadata_uploader *u, const struct backup_job *job);
-/* Sets `metadata`, `key_id` and `metadata_backups`. The job also waits for `needed_version`. The texts
- * are valid in this iteration of the event loop. */
+/* Sets `metadata`, `key_id`, `metadata_backups` and `history_warning`. The job also waits for
+ * `needed_version`. The texts are valid in this iteration of the event loop. */
 void metadata_uploader_report(struct metadata_uploader *u, const struct backup_job *job,
                               uint64_t needed_version, struct backup_health *out);
 

@@ -14,6 +14,7 @@ struct making {
     struct arena *arena;
     struct metadata_command *out;
     struct err *why;
+    struct restore_schemas_cursor *schemas;
 };
 
 /* Each of these returns COMPLETE when its table has no more rows. */
@@ -99,6 +100,27 @@ static enum restore_next next_revocation(const struct making *m)
     return RESTORE_COMMAND;
 }
 
+static enum restore_next next_schema_id(const struct making *m)
+{
+    if ((*m->row)++ > 0 || store_feature_level(m->target->store) < FEATURE_LEVEL_4)
+        return RESTORE_COMPLETE;
+    *m->out = (struct metadata_command){
+        .kind = METADATA_COMMAND_CHANGE_SCHEMAS,
+        .change_schemas = { .origin = SCHEMA_CHANGE_ORIGIN_RESTORE,
+                            .id_floor = m->source->next_schema_id },
+    };
+    return RESTORE_COMMAND;
+}
+
+static enum restore_next next_schemas(const struct making *m)
+{
+    m->out->kind = METADATA_COMMAND_CHANGE_SCHEMAS;
+    bool has_more =
+        m->source->schemas != NULL &&
+        restore_schemas_next(m->source->schemas, m->schemas, m->arena, &m->out->change_schemas);
+    return has_more ? RESTORE_COMMAND : RESTORE_COMPLETE;
+}
+
 bool restore_can_place(const struct source_topic *t, size_t usable_brokers, struct err *why)
 {
     int needed = t->row.replication_wish == REPLICATION_WISH ? 1 : t->row.replication_wish;
@@ -176,11 +198,12 @@ enum restore_next restore_next_command(const struct restore_source *source,
                                        struct metadata_command *out, struct err *why)
 {
     static enum restore_next (*const tables[])(const struct making *m) = {
-        next_cluster_configs, next_group_configs, next_users, next_acls,
-        next_quotas,          next_revocation,    next_topic, next_purge,
+        next_cluster_configs, next_group_configs, next_users,   next_acls,  next_quotas,
+        next_revocation,      next_schema_id,     next_schemas, next_topic, next_purge,
     };
-    const struct making m = { source, access_rows(source->access), target, &cursor->row, arena, out,
-                              why };
+    const struct making m = {
+        source, access_rows(source->access), target, &cursor->row, arena, out, why, &cursor->schemas
+    };
     for (; cursor->table < sizeof tables / sizeof *tables; cursor->table++, cursor->row = 0) {
         enum restore_next next = tables[cursor->table](&m);
         if (next != RESTORE_COMPLETE) return next;

@@ -1,17 +1,19 @@
 /* Turns a lost cluster's metadata into the commands that recreate it, one at a time: settings, users,
- * ACLs, quotas and revocations first, so that no topic is ever unprotected, then the topics, and then
- * the purges of deleted topics.
+ * ACLs, quotas and revocations first, so that no topic is ever unprotected, then the schemas, the
+ * topics, and the purges of deleted topics.
  *
  * Every command may be repeated, so a new controller leader starts from a zeroed cursor. */
 #ifndef FLOTILLA_CONTROLLER_RESTORE_RESTORE_COMMANDS_H
 #define FLOTILLA_CONTROLLER_RESTORE_RESTORE_COMMANDS_H
 
 #include "controller/plan/placement.h"
+#include "controller/restore/restore_schemas.h"
 #include "controller/restore/restore_source.h"
 #include "proto/gen/metadata_commands.h"
 
 struct restore_cursor {
     size_t table, row;
+    struct restore_schemas_cursor schemas;
 };
 
 struct restore_target {

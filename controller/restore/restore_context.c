@@ -18,6 +18,7 @@ struct restore_source_opts restore_source_opts_of(const struct cluster_restore_o
     enum restore_gaps gaps = skips_gaps ? RESTORE_GAPS_SKIP_ALL : RESTORE_GAPS_SKIP_LEADING;
     return (struct restore_source_opts){
         .env = o->env,
+        .store = restore_store(o),
         .bucket = o->node->bucket,
         .config = o->config,
         .default_retention_ms = shortest_default_retention_ms(o->broker_buckets),

@@ -16,17 +16,19 @@
 #include "common/security/backup_cipher.h"
 #include "common/storage/durable.h"
 #include "controller/plan/placement.h"
-#include "controller/state/backup.h"
+#include "controller/state/backup_task.h"
 #include "controller/state/group_configs.h"
 #include "controller/state/query_mirrors.h"
 #include "controller/state/remote_purges.h"
 #include "controller/state/restore_state.h"
+#include "controller/state/schemas.h"
 #include "proto/gen/access_tables.h"
 
 enum {
     RETRY_MS = 10000,
     READS_MAX = 3, /* of a backup that seems to be missing or corrupt */
     UNKNOWN_TOPICS_LOGGED_MAX = 100,
+    BACKUPS_SHOWN_MAX = 1000,
 };
 
 static void download(struct restore_source *s);
@@ -45,11 +47,28 @@ static struct restore_source *source_new(const struct restore_source_opts *opts)
     return s;
 }
 
+static void backup_path(const struct restore_source *s, char path[STORAGE_PATH_SIZE])
+{
+    path_join(path, s->opts.config->data,
+              s->opts.scratch_name != NULL ? s->opts.scratch_name : "lost-cluster.db");
+}
+
+static void close_backup(const struct restore_source *s, struct store *take_store)
+{
+    char path[STORAGE_PATH_SIZE];
+    backup_path(s, path);
+    store_close(take_store);
+    backup_remove(s->opts.env, path);
+}
+
 void restore_source_free(struct restore_source *s)
 {
     if (s == NULL) return;
+    if (s->opts.store != NULL) backup_tasks_abandon(s->opts.store, s);
+    if (s->schemas != NULL) close_backup(s, s->schemas);
     bucket_cancel(&s->request);
     restore_listing_close(&s->listing);
+    history_listing_close(&s->history);
     expected_ends_close(&s->expected);
     ARRAY_FREE(&s->deleted_topics);
     ARRAY_FREE(&s->revived_topics);
@@ -168,6 +187,7 @@ static void finish_partition(struct restore_source *s)
         struct restore_chain chain = restore_chain_bridge(&s->listing, s->opts.gaps);
         expected_ends_apply(&s->expected, s->listed, &chain);
         add_chain(&t->summary, s->listed.partition, &chain);
+        if (s->opts.on_chain != NULL) s->opts.on_chain(s->opts.arg, s->listed, &chain);
         for (uint32_t i = 0; i < s->partitions.n; i++)
             if (s->partitions.at[i] == s->listed.partition)
                 s->preview.restored_end_offsets.at[i] = (int64_t)chain.end_offset;
@@ -399,27 +419,14 @@ static void read_tables(struct restore_source *s, struct store *store)
     s->preview.mirrors = (int32_t)mirrors.n;
 }
 
-static enum status read_backup(struct restore_source *s, struct buf *object, struct err *err)
+/* Reading a full registry at once would stall the event loop. */
+static void keep_schemas(struct restore_source *s, struct store *store)
 {
-    struct buf *file = NULL;
-    struct backup_body body;
-    struct store *store = NULL;
-    char path[STORAGE_PATH_SIZE];
-    path_join(path, s->opts.config->data, "lost-cluster.db");
-    enum status status = backup_decrypt_object(s->opts.env, s->opts.config->remote.backup_key_file,
-                                               object, &file, err);
-    if (status == STATUS_OK) status = backup_file_decode(buf_slice(file), &body, err);
-    if (status == STATUS_OK) status = backup_load(s->opts.env, &body, path, &store, err);
-    if (status == STATUS_OK) {
-        s->preview.cluster_id = body.cluster_id;
-        s->preview.backup_ms = body.created_ms;
-        s->preview.lacks_secrets = body.lacks_secrets;
-        read_tables(s, store);
-    }
-    store_close(store);
-    backup_remove(s->opts.env, path);
-    buf_unref(file);
-    return status;
+    const struct schemas_state state = schemas_state(store);
+    uint64_t chance;
+    env_random(s->opts.env, &chance, sizeof chance);
+    s->next_schema_id = schemas_id_after_loss(state.next_id, chance);
+    if (state.revision != 0) s->schemas = store;
 }
 
 static void note_offsets_backup(struct restore_source *s, const char *number)
@@ -490,27 +497,72 @@ static void list_offsets(struct restore_source *s, const char *start_after)
                                        .start_after = start_after });
 }
 
-static void on_downloaded(struct bucket_request *request, const struct bucket_result *result)
+static void after_reading(struct restore_source *s, enum status status, const struct err *err)
 {
-    struct restore_source *s = CONTAINER_OF(request, struct restore_source, request);
     char location[CONFIG_REMOTE_LOCATION_SIZE];
-    struct err err;
-    bool is_missing = result->outcome == BUCKET_NOT_FOUND;
-    err_set(&err, "%s", is_missing ? BACKUP_IS_MISSING : result->message);
-    enum status status =
-        result->outcome == BUCKET_OK ? read_backup(s, result->body, &err) : STATUS_IO;
     if (status == STATUS_OK && s->consumer_offsets == NULL) {
         list_offsets(s, NULL);
     } else if (status == STATUS_OK) {
         s->offsets_backups = s->consumer_offsets->row.partitions;
         begin_checking_offsets(s);
-    } else if ((is_missing || status == STATUS_CORRUPT) && ++s->reads < READS_MAX) {
+    } else if ((status == STATUS_NOT_FOUND || status == STATUS_CORRUPT) && ++s->reads < READS_MAX) {
         download(s);
     } else {
         config_remote_location(&s->opts.config->remote, location);
-        err_set(&s->detail, "%s/%s: %s", location, s->backup_key, err.text);
+        err_set(&s->detail, "%s/%s: %s", location, s->backup_key, err->text);
         s->state = SOURCE_FAILED;
     }
+}
+
+static void on_loaded(void *arg, enum status status, struct store *take_backup,
+                      const struct err *err)
+{
+    struct restore_source *s = arg;
+    if (status == STATUS_OK) {
+        read_tables(s, take_backup);
+        keep_schemas(s, take_backup);
+    }
+    if (s->schemas == NULL) close_backup(s, take_backup);
+    after_reading(s, status, err);
+}
+
+static void load_backup(struct restore_source *s, struct buf *file, const struct backup_body *body)
+{
+    struct store *backup = NULL;
+    struct err err = { "" };
+    char path[STORAGE_PATH_SIZE];
+    backup_path(s, path);
+    s->preview.cluster_id = body->cluster_id;
+    s->preview.backup_ms = body->created_ms;
+    s->preview.lacks_secrets = body->lacks_secrets;
+    if (s->opts.store != NULL && backup_task_is_running(s->opts.store, BACKUP_LOADING)) {
+        after_reading(s, STATUS_BUSY,
+                      &(struct err){ "an earlier reading has not ended yet; try again" });
+    } else if (s->opts.store != NULL && body->database.n > BACKUP_INLINE_BYTES_MAX) {
+        backup_task_load(s->opts.store, file, body, path, on_loaded, s);
+    } else {
+        enum status status = backup_load(s->opts.env, body, path, &backup, &err);
+        on_loaded(s, status, backup, &err);
+    }
+}
+
+static void on_downloaded(struct bucket_request *request, const struct bucket_result *result)
+{
+    struct restore_source *s = CONTAINER_OF(request, struct restore_source, request);
+    struct buf *file = NULL;
+    struct backup_body body;
+    struct err err;
+    enum status status = result->outcome == BUCKET_NOT_FOUND ? STATUS_NOT_FOUND : STATUS_IO;
+    err_set(&err, "%s", status == STATUS_NOT_FOUND ? BACKUP_IS_MISSING : result->message);
+    if (result->outcome == BUCKET_OK)
+        status = backup_decrypt_object(s->opts.env, s->opts.config->remote.backup_key_file,
+                                       result->body, &file, &err);
+    if (status == STATUS_OK) status = backup_file_decode(buf_slice(file), &body, &err);
+    if (status == STATUS_OK)
+        load_backup(s, file, &body);
+    else
+        after_reading(s, status, &err);
+    buf_unref(file);
 }
 
 static void download(struct restore_source *s)
@@ -522,27 +574,21 @@ static void download(struct restore_source *s)
                                      .is_whole = true });
 }
 
-/* The uploader keeps far fewer backups than one page holds. */
-static void on_history_listed(struct bucket_request *request, const struct bucket_result *result)
+static void on_history_listed(struct history_listing *history)
 {
-    struct restore_source *s = CONTAINER_OF(request, struct restore_source, request);
-    struct int64_array *history = &s->backups_ms;
-    history->at = arena_array(&s->arena, result->objects_n, sizeof *history->at);
-    for (size_t i = 0; i < result->objects_n; i++) {
-        int64_t created_ms;
-        if (!backup_history_parse(result->objects[i].key, &created_ms)) continue;
-        history->at[history->n++] = created_ms;
-        if (created_ms > s->opts.backup_ms) continue;
-        s->chosen_backup_ms = created_ms;
-        backup_history_key(created_ms, s->backup_key);
+    struct restore_source *s = CONTAINER_OF(history, struct restore_source, history);
+    size_t n = history->times_ms.n, shown = n < BACKUPS_SHOWN_MAX ? n : BACKUPS_SHOWN_MAX;
+    if (shown > 0)
+        s->backups_ms =
+            (struct int64_array){ .at = history->times_ms.at + (n - shown), .n = (uint32_t)shown };
+    if (s->opts.backup_ms != 0) {
+        s->chosen_backup_ms = history_listing_choose(history, s->opts.backup_ms, &s->detail);
+        backup_history_key(s->chosen_backup_ms, s->backup_key);
     }
-    if (s->opts.backup_ms == 0 || s->chosen_backup_ms != 0) {
+    if (s->opts.backup_ms == 0 || s->chosen_backup_ms != 0)
         download(s);
-        return;
-    }
-    err_set(&s->detail, "no backup of the metadata was found at or before that time%s%s",
-            result->outcome != BUCKET_OK ? ": " : "", result->message);
-    s->state = SOURCE_FAILED;
+    else
+        s->state = SOURCE_FAILED;
 }
 
 struct restore_source *restore_source_new(const struct restore_source_opts *opts)
@@ -550,9 +596,7 @@ struct restore_source *restore_source_new(const struct restore_source_opts *opts
     struct restore_source *s = source_new(opts);
     err_set(&s->detail, "reading the backup of the metadata");
     snprintf(s->backup_key, sizeof s->backup_key, BACKUP_METADATA_KEY);
-    s->request = (struct bucket_request){ .cb = on_history_listed, .retry_ms = RETRY_MS };
-    bucket_list(s->opts.bucket, &s->request,
-                &(struct bucket_list){ .prefix = BACKUP_HISTORY_PREFIX });
+    history_listing_start(&s->history, s->opts.bucket, on_history_listed);
     return s;
 }
 

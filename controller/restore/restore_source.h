@@ -10,6 +10,7 @@
 #include "common/remote/restore_chain.h"
 #include "common/security/access.h"
 #include "controller/restore/expected_ends.h"
+#include "controller/restore/history_listing.h"
 #include "controller/state/query.h"
 #include "proto/gen/cluster_image.h"
 #include "proto/gen/restore_cluster.h"
@@ -26,19 +27,24 @@ enum source_state { SOURCE_READING, SOURCE_READY, SOURCE_FAILED };
 
 struct restore_source_opts {
     struct env *env;
+    struct store *store; /* this cluster's; if it is NULL, loading the backup may block */
     struct bucket *bucket;
     const struct config_controller *config;
     int64_t default_retention_ms; /* of this cluster's brokers; negative if they have no limit */
     enum restore_gaps gaps;
     int64_t backup_ms;   /* use the last backup of the history up to this time; 0: the newest */
     bool checks_offsets; /* download the backups of the offsets, to find those that are lost */
+    const char *scratch_name; /* of a temporary database in the data directory; NULL: the default */
+    /* May be NULL. Gets each partition's chain, also if its topic then turns out to be deleted. */
+    void (*on_chain)(void *arg, struct remote_partition p, const struct restore_chain *chain);
+    void *arg;
 };
 
 struct restore_source {
     struct restore_source_opts opts;
     enum source_state state;
     struct err detail;             /* what is being read, or why that failed */
-    struct int64_array backups_ms; /* the history, oldest first; also after a failure */
+    struct int64_array backups_ms; /* the end of the history, oldest first; also after a failure */
     /* Complete once the state is READY. */
     struct restore_cluster_preview preview; /* without its topics and its obstacle */
     struct source_topic *topics;            /* ordered by id; of the internal ones, only the next */
@@ -49,6 +55,8 @@ struct restore_source {
     struct cluster_image_group_array group_configs;
     struct access *access;
     uint64_t next_producer_id;
+    struct store *schemas;  /* the backup, which stays open; NULL if its registry was never used */
+    int64_t next_schema_id; /* above those that the cluster may have used after the backup */
     ARRAY_OF(struct uuid) deleted_topics; /* whose objects may still be in the bucket */
     /* Deleted after the backup that the operator has chosen, or the source of an unfinished copy. */
     ARRAY_OF(struct uuid) revived_topics;
@@ -60,6 +68,7 @@ struct restore_source {
     char backup_key[BUCKET_KEY_SIZE], prefix[UUID_TEXT_SIZE + 1];
     struct int32_array partitions; /* of the one topic; empty: all */
     struct arena arena;
+    struct history_listing history;
     struct bucket_request request;
     int reads;
     size_t keys;

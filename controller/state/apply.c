@@ -8,6 +8,7 @@
 #include "controller/state/access_deltas.h"
 #include "controller/state/apply_mirrors.h"
 #include "controller/state/apply_operations.h"
+#include "controller/state/apply_schemas.h"
 #include "controller/state/applying.h"
 #include "controller/state/group_configs.h"
 #include "controller/state/remote_purges.h"
@@ -100,6 +101,7 @@ static void dispatch(struct applying *a, const struct metadata_command *c)
     case METADATA_COMMAND_UPDATE_RESTORE_PLAN:
         apply_update_restore_plan(a, &c->update_restore_plan);
         return;
+    case METADATA_COMMAND_CHANGE_SCHEMAS: apply_change_schemas(a, &c->change_schemas); return;
     case METADATA_COMMAND_MOVE_CONTROLLER: apply_move_controller(a, &c->move_controller); return;
     case METADATA_COMMAND_SET_FEATURE_LEVEL:
         apply_set_feature_level(a, &c->set_feature_level);

@@ -4,6 +4,7 @@
 
 #include "common/base/assert.h"
 #include "common/base/limits.h"
+#include "controller/state/mirrored_registry.h"
 #include "proto/mirror_selection.h"
 
 /* One mirror while a command changes it. */
@@ -170,6 +171,8 @@ void apply_create_mirror(struct applying *a, const struct metadata_command_creat
     else if (count_rows(a->s, "SELECT count(*) FROM mirrors WHERE version > ?", 0) >= MIRRORS_MAX)
         reject(a, STATUS_INVALID, KAFKA_POLICY_VIOLATION, "A cluster can have at most %d mirrors.",
                MIRRORS_MAX);
+    else if (m.source.registry != NULL)
+        mirrored_registry_begin(a, &m);
     if (is_rejected(a)) return;
     m.since_version = m.source_version = a->index;
     put_mirror(a, &m);
@@ -228,13 +231,29 @@ static void resume_groups(struct editing *e, struct slice pattern)
     after->at[after->n++] = (struct mirror_group_resumption){ pattern, e->a->index };
 }
 
+/* The brokers' settings and the registry's are replaced independently. */
+static void change_source(struct editing *e, const struct metadata_command_update_mirror *x)
+{
+    struct stored_mirror *m = &e->row.stored;
+    struct mirror_source before;
+    ASSERT(query_mirror_source(e->a->s, &e->arena, m->name, &before) == STATUS_OK);
+    struct mirror_source source = x->source != NULL ? *x->source : before;
+    source.registry = x->registry != NULL ? x->registry : before.registry;
+    if (source.registry != NULL && source.registry->url.n > 0) {
+        mirrored_registry_begin(e->a, m);
+    } else {
+        mirrored_registry_end(e->a, m, COPY_END_ABRUPT);
+        m->first_copied_id = 0;
+        source.registry = NULL;
+    }
+    m->source_version = e->a->index;
+    put_source(e->a, m->name, &source);
+}
+
 static void update(struct editing *e, const struct metadata_command_update_mirror *x)
 {
     struct stored_mirror *m = &e->row.stored;
-    if (x->source != NULL) {
-        m->source_version = e->a->index;
-        put_source(e->a, m->name, x->source);
-    }
+    if (x->source != NULL || x->registry != NULL) change_source(e, x);
     if (x->selection != NULL) change_selection(e, x->selection);
     if (x->bytes_per_second >= 0) m->bytes_per_second = (uint64_t)x->bytes_per_second;
     if (x->replication_factor != 0)
@@ -283,6 +302,8 @@ static void steer(struct editing *e, const struct metadata_command_steer_mirror 
     for (size_t i = 0; i < topics.n; i++)
         if (mirror_steer_topic(&topics.at[i].stored, slice_of_text(topics.at[i].name), x))
             put_topic(e->a, topics.at[i].topic_id, &topics.at[i].stored);
+    if (x->step == COMMAND_MIRROR_STEP_FAILOVER && x->topics.n == 0)
+        mirrored_registry_end(e->a, &e->row.stored, COPY_END_ABRUPT);
     if (mirror_steer(&e->row.stored, x)) put_mirror(e->a, &e->row.stored);
     finish_ending(e);
 }
@@ -324,6 +345,7 @@ static void delete_mirror(struct editing *e, const struct metadata_command_delet
         access_delete_copies(a, x->name, topics_of(e).n > 0);
     topics = topics_of(e);
     for (size_t i = 0; i < topics.n; i++) release_topic(e, &topics.at[i]);
+    mirrored_registry_end(a, &e->row.stored, COPY_END_ABRUPT);
     run_for_name(a, "DELETE FROM mirrors WHERE name = ?", x->name);
     run_for_name(a, "DELETE FROM mirror_sources WHERE name = ?", x->name);
     access_unmark(a, x->name);
@@ -445,6 +467,7 @@ static void change_topics(struct editing *e, const struct metadata_command_chang
     }
     if (is_rejected(e->a)) return;
     if (x->ends_mirror && e->row.stored.phase == MIRROR_PHASE_PROMOTING) {
+        mirrored_registry_end(e->a, &e->row.stored, COPY_END_COMPLETE);
         e->row.stored.phase = MIRROR_PHASE_ENDING;
         put_mirror(e->a, &e->row.stored);
     }
@@ -557,7 +580,9 @@ void mirrors_replace(struct applying *a, const struct cluster_image *image)
     editing_init(&e, a);
     for (uint32_t i = 0; i < image->mirrors.n; i++) {
         const struct stored_mirror *m = &image->mirrors.at[i];
-        if (!m->are_secrets_withheld || !has_same_source(&e, m)) put_source(a, m->name, &m->source);
+        bool may_lack_secrets = m->are_secrets_withheld || (m->source.registry != NULL &&
+                                                            m->source.registry->credentials.n == 0);
+        if (!may_lack_secrets || !has_same_source(&e, m)) put_source(a, m->name, &m->source);
         put_mirror(a, m);
     }
     arena_close(&e.arena);

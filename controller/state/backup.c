@@ -7,9 +7,15 @@
 enum status backup_make(struct store *s, const char *directory, enum snapshot_secrets secrets,
                         struct buf **out)
 {
-    struct buf *database = NULL;
     char path[STORAGE_PATH_SIZE];
     path_join(path, directory, "backup.tmp");
+    return backup_make_at(s, path, secrets, out);
+}
+
+enum status backup_make_at(struct store *s, const char *path, enum snapshot_secrets secrets,
+                           struct buf **out)
+{
+    struct buf *database = NULL;
     enum status status = snapshot_export_now(s, path, secrets);
     if (status == STATUS_OK) status = durable_read(s->env, path, LIMIT_BACKUP_BYTES, &database);
     durable_unlink(s->env, path);
@@ -36,13 +42,26 @@ void backup_remove(struct env *env, const char *path)
 enum status backup_load(struct env *env, const struct backup_body *body, const char *path,
                         struct store **out, struct err *err)
 {
+    *out = store_new(env, path);
+    return backup_load_into(*out, body, err);
+}
+
+enum status backup_load_into(struct store *store, const struct backup_body *body, struct err *err)
+{
+    struct env *env = store->env;
+    const char *path = store->path;
     char snapshot[STORAGE_PATH_SIZE];
     path_append(snapshot, path, ".snapshot");
     backup_remove(env, path);
     enum status s = durable_replace_private(env, snapshot, body->database);
     if (s != STATUS_OK) err_set(err, "%s: %s", snapshot, status_text(s));
-    if (s == STATUS_OK) s = store_open(env, path, out, err);
-    if (s == STATUS_OK) s = snapshot_import(*out, snapshot, body->applied_index, err);
+    if (s == STATUS_OK) s = store_reopen(store, err);
+    if (s == STATUS_OK) s = snapshot_import(store, snapshot, body->applied_index, err);
     durable_unlink(env, snapshot);
     return s;
+}
+
+uint64_t backup_size_bytes(struct store *s)
+{
+    return (uint64_t)store_number(s->db, "PRAGMA page_count", 0) * VFS_PAGE_BYTES;
 }

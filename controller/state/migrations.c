@@ -1,6 +1,8 @@
 #include "controller/state/migrations.h"
 
 #include "common/base/assert.h"
+#include "controller/state/apply_schemas.h"
+#include "controller/state/refound.h"
 #include "controller/state/store_private.h"
 
 /* A migration never changes once its level has been released: databases at that level would no
@@ -183,7 +185,70 @@ static const struct schema_table level_3_tables[] = {
 static const char level_4_sql[] =
     /* Both hold structs of restore_plan.schema, and are empty until they are needed. */
     "ALTER TABLE restore_state ADD COLUMN plan BLOB NOT NULL DEFAULT x'';"
-    "ALTER TABLE remote_purges ADD COLUMN definition BLOB NOT NULL DEFAULT x'';";
+    "ALTER TABLE remote_purges ADD COLUMN definition BLOB NOT NULL DEFAULT x'';"
+
+    /* The schema registry: see schemas.h and schema_tables.schema. */
+    "CREATE TABLE schema_state ("
+    " id INTEGER PRIMARY KEY CHECK (id = 1),"
+    " revision INTEGER NOT NULL,"
+    " next_id INTEGER NOT NULL,"
+    " schemas INTEGER NOT NULL,"
+    " versions INTEGER NOT NULL,"
+    " size_bytes INTEGER NOT NULL"
+    ") STRICT;"
+    "INSERT INTO schema_state VALUES (1, 0, 1, 0, 0, 0);"
+    "CREATE TABLE schemas ("
+    " id INTEGER PRIMARY KEY,"
+    " guid BLOB NOT NULL,"
+    " text_hash BLOB NOT NULL,"
+    " fingerprint BLOB NOT NULL,"
+    " normalized_fingerprint BLOB NOT NULL,"
+    " type INTEGER NOT NULL,"
+    " metadata TEXT NOT NULL,"
+    " packed_text BLOB NOT NULL"
+    ") STRICT;"
+    "CREATE INDEX schemas_by_guid ON schemas (guid);"
+    "CREATE INDEX schemas_by_text_hash ON schemas (text_hash);"
+    "CREATE INDEX schemas_by_fingerprint ON schemas (fingerprint);"
+    "CREATE INDEX schemas_by_normalized_fingerprint ON schemas (normalized_fingerprint);"
+    "CREATE TABLE retired_schemas ("
+    " id INTEGER PRIMARY KEY,"
+    " text_hash BLOB NOT NULL,"
+    " fingerprint BLOB NOT NULL"
+    ") STRICT;"
+    "CREATE TABLE schema_references ("
+    " id INTEGER NOT NULL,"
+    " position INTEGER NOT NULL,"
+    " name TEXT NOT NULL,"
+    " subject TEXT NOT NULL,"
+    " version INTEGER NOT NULL,"
+    " PRIMARY KEY (id, position)"
+    ") STRICT, WITHOUT ROWID;"
+    "CREATE INDEX schema_references_by_target ON schema_references (subject, version, id);"
+    "CREATE TABLE schema_versions ("
+    " subject TEXT NOT NULL,"
+    " version INTEGER NOT NULL,"
+    " id INTEGER NOT NULL,"
+    " is_deleted INTEGER NOT NULL,"
+    " PRIMARY KEY (subject, version)"
+    ") STRICT, WITHOUT ROWID;"
+    "CREATE INDEX schema_versions_by_id ON schema_versions (id, subject, version, is_deleted);"
+    "CREATE TABLE schema_subjects ("
+    " subject TEXT PRIMARY KEY,"
+    " compatibility INTEGER NOT NULL,"
+    " mode INTEGER NOT NULL,"
+    " normalization INTEGER NOT NULL,"
+    " highest_version INTEGER NOT NULL"
+    ") STRICT, WITHOUT ROWID;";
+
+static const struct schema_table level_4_tables[] = {
+    { "schema_state", "SELECT * FROM schema_state ORDER BY id" },
+    { "schemas", "SELECT * FROM schemas ORDER BY id" },
+    { "retired_schemas", "SELECT * FROM retired_schemas ORDER BY id" },
+    { "schema_references", "SELECT * FROM schema_references ORDER BY id, position" },
+    { "schema_versions", "SELECT * FROM schema_versions ORDER BY subject, version" },
+    { "schema_subjects", "SELECT * FROM schema_subjects ORDER BY subject" },
+};
 
 const struct migration migrations[] = {
     { .level = FEATURE_LEVEL_2,
@@ -194,7 +259,10 @@ const struct migration migrations[] = {
       .sql = level_3_sql,
       .tables = level_3_tables,
       .tables_n = sizeof level_3_tables / sizeof *level_3_tables },
-    { .level = FEATURE_LEVEL_4, .sql = level_4_sql },
+    { .level = FEATURE_LEVEL_4,
+      .sql = level_4_sql,
+      .tables = level_4_tables,
+      .tables_n = sizeof level_4_tables / sizeof *level_4_tables },
 };
 const size_t migrations_n = sizeof migrations / sizeof *migrations;
 
@@ -220,5 +288,9 @@ void migrations_raise_level(struct store *s, int32_t level, int64_t since_ms)
     }
     /* Without free space the table may be missing, and preparing the statement would fail. */
     if (level >= FEATURE_LEVEL_2 && !s->is_full) record_level(s, level, since_ms);
+    /* The recovery may have undone this upgrade, and the registrations that followed it. It has
+     * also made the version random. */
+    bool may_have_lost_ids = s->facts.feature_level < FEATURE_LEVEL_4 && refound_has_happened(s);
     s->facts.feature_level = level;
+    if (may_have_lost_ids) schemas_skip_lost_ids(s, s->facts.version);
 }

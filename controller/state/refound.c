@@ -1,6 +1,7 @@
 #include "controller/state/refound.h"
 
 #include "common/base/assert.h"
+#include "controller/state/apply_schemas.h"
 #include "controller/state/migrations.h"
 #include "controller/state/snapshot.h"
 #include "controller/state/sql.h"
@@ -86,6 +87,7 @@ enum status refound_tables(struct store *s, const struct refound *x)
         s->facts.cluster_id = x->cluster_id;
         if (s->facts.feature_level == FEATURE_LEVEL_UNKNOWN)
             migrations_raise_level(s, x->feature_level, 0);
+        schemas_skip_lost_ids(s, x->chance);
         status = store_commit(s, index, x->term);
     }
     return status == STATUS_OK ? snapshot_checkpoint(s, &index) : status;

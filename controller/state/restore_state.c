@@ -2,6 +2,7 @@
 
 #include "common/base/assert.h"
 #include "controller/state/applying.h"
+#include "controller/state/schemas.h"
 
 struct restore_state restore_state_of(struct store *s)
 {
@@ -98,6 +99,11 @@ static void delete_topics(struct applying *a)
 
 static void begin(struct applying *a, const struct metadata_command_step_restore *x)
 {
+    if (schemas_state(a->s).versions > 0) {
+        reject(a, STATUS_CONFLICT, KAFKA_POLICY_VIOLATION,
+               "A restore needs a cluster without schemas.");
+        return;
+    }
     if (x->plan != NULL) restore_plan_begin_cluster(a, x->plan);
     if (x->deletes_topics) {
         delete_topics(a);

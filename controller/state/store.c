@@ -410,13 +410,20 @@ void store_disconnect(struct store *s)
     s->db = NULL;
 }
 
-enum status store_open(struct env *env, const char *path, struct store **out, struct err *err)
+struct store *store_new(struct env *env, const char *path)
 {
     struct store *s = calloc(1, sizeof *s);
     ASSERT(s != NULL);
     ASSERT((size_t)snprintf(s->path, sizeof s->path, "%s", path) < sizeof s->path);
     s->env = env;
     s->vfs = vfs_new(env);
+    list_init(&s->backup_tasks);
+    return s;
+}
+
+enum status store_open(struct env *env, const char *path, struct store **out, struct err *err)
+{
+    struct store *s = store_new(env, path);
     *out = NULL;
     enum status status = store_reopen(s, err);
     if (status == STATUS_OK)

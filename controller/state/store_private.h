@@ -10,7 +10,7 @@
 #include "controller/state/touches.h"
 #include "controller/state/vfs.h"
 
-enum { STATEMENTS_MAX = 256, STORE_PATH_SIZE = 320 };
+enum { STATEMENTS_MAX = 384, STORE_PATH_SIZE = 320 };
 
 struct store {
     struct env *env;
@@ -29,6 +29,7 @@ struct store {
     struct access *access;            /* see store_access; NULL until it is first needed */
     struct kept_delta *access_deltas; /* the newest first; see access_deltas.h */
     uint64_t access_checked_version;  /* the metadata version at which it was last up to date */
+    struct list backup_tasks;         /* see backup_task.h */
 };
 
 /* ---- transactions: all or nothing, with the applied index ---- */
@@ -56,6 +57,8 @@ int64_t store_number(sqlite3 *db, const char *text, int64_t otherwise);
 /* quick_check, and the tables' format. CORRUPT, UNSUPPORTED_VERSION. */
 enum status store_verify(sqlite3 *db, struct err *err);
 uint64_t store_hash_of(sqlite3 *db);
+/* A store without a connection. It registers a VFS, so it needs the event loop. */
+struct store *store_new(struct env *env, const char *path);
 /* Opens s->path anew (after an import replaced it), or for the first time. */
 enum status store_reopen(struct store *s, struct err *err);
 void store_disconnect(struct store *s);

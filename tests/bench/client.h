@@ -70,6 +70,31 @@ static inline void conf_set_producer(rd_kafka_conf_t *conf, int64_t linger_ms, i
     conf_set_number(conf, "max.in.flight", in_flight);
 }
 
+/* Without idempotence, because librdkafka spins while a partition has five batches in flight. */
+static inline void conf_set_unbatched(rd_kafka_conf_t *conf)
+{
+    conf_set(conf, "enable.idempotence", "false");
+    conf_set(conf, "max.in.flight", "1000");
+    conf_set(conf, "batch.num.messages", "1");
+}
+
+/* Uses TLS with the files in the directory `certs`, unless that is NULL. */
+static inline rd_kafka_conf_t *conf_new_with_certs(const char *bootstrap, const char *certs)
+{
+    static const char *const files[][2] = { { "ssl.ca.location", "ca.pem" },
+                                            { "ssl.certificate.location", "cert.pem" },
+                                            { "ssl.key.location", "key.pem" } };
+    rd_kafka_conf_t *conf = conf_new(bootstrap);
+    if (certs == NULL) return conf;
+    conf_set(conf, "security.protocol", "SSL");
+    for (size_t i = 0; i < sizeof files / sizeof *files; i++) {
+        char path[4096];
+        snprintf(path, sizeof path, "%s/%s", certs, files[i][1]);
+        conf_set(conf, files[i][0], path);
+    }
+    return conf;
+}
+
 /* librdkafka stops fetching for up to a second when its queue is full, so the queue is large. */
 static inline void conf_set_consumer(rd_kafka_conf_t *conf)
 {

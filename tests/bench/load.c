@@ -15,7 +15,8 @@
 
 struct bench {
     const char *bootstrap, *topic_name, *what, *certs;
-    int64_t partitions, replication, bytes, seconds, warm_up_s, records, linger_ms;
+    int64_t partitions, replication, bytes, seconds, warm_up_s, records, schema_id, linger_ms;
+    bool is_unbatched;
 
     rd_kafka_t *client;
     rd_kafka_topic_t *topic;
@@ -32,18 +33,7 @@ struct bench {
 
 static rd_kafka_conf_t *bench_conf(const struct bench *b)
 {
-    static const char *const files[][2] = { { "ssl.ca.location", "ca.pem" },
-                                            { "ssl.certificate.location", "cert.pem" },
-                                            { "ssl.key.location", "key.pem" } };
-    rd_kafka_conf_t *conf = conf_new(b->bootstrap);
-    if (b->certs == NULL) return conf;
-    conf_set(conf, "security.protocol", "SSL");
-    for (size_t i = 0; i < sizeof files / sizeof *files; i++) {
-        char path[4096];
-        snprintf(path, sizeof path, "%s/%s", b->certs, files[i][1]);
-        conf_set(conf, files[i][0], path);
-    }
-    return conf;
+    return conf_new_with_certs(b->bootstrap, b->certs);
 }
 
 static void client_open(struct bench *b, rd_kafka_type_t type, rd_kafka_conf_t *take_conf)
@@ -142,11 +132,15 @@ static void producer_open(struct bench *b, int64_t linger_ms, int64_t requests)
 {
     rd_kafka_conf_t *conf = bench_conf(b);
     conf_set_producer(conf, linger_ms, requests);
+    if (b->is_unbatched) conf_set_unbatched(conf);
     rd_kafka_conf_set_dr_msg_cb(conf, on_delivery);
     rd_kafka_conf_set_opaque(conf, b);
     client_open(b, RD_KAFKA_PRODUCER, conf);
     b->value = allocate_zeroed((size_t)b->bytes, 1);
     for (int64_t i = 0; i < b->bytes; i++) b->value[i] = (char)('a' + i % 26);
+    /* Confluent's wire format: a zero byte and the id. */
+    for (int64_t i = 0; b->schema_id > 0 && i < 5 && i < b->bytes; i++)
+        b->value[i] = (char)(b->schema_id >> (32 - 8 * i));
 }
 
 static void producer_close(struct bench *b)
@@ -278,10 +272,12 @@ int main(int argc, char **argv)
         { "partitions", .number = &b.partitions, .meaning = "of the topic" },
         { "replication", .number = &b.replication, .meaning = "create" },
         { "bytes", .number = &b.bytes, .meaning = "of a value" },
+        { "schema-id", .number = &b.schema_id, .meaning = "that each value begins with; 0: none" },
         { "seconds", .number = &b.seconds, .meaning = "at most so long" },
         { "warm-up", .number = &b.warm_up_s, .meaning = "write: seconds before it counts" },
         { "records", .number = &b.records, .meaning = "fill, ask, read: at most so many" },
         { "linger-ms", .number = &b.linger_ms, .meaning = "write: a batch waits for more" },
+        { "unbatched", .flag = &b.is_unbatched, .meaning = "one record per request" },
     };
     static const struct {
         const char *name;

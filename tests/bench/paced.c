@@ -33,9 +33,9 @@ struct latencies {
 };
 
 struct paced {
-    const char *bootstrap, *follow_at, *topic_name, *deliver_to;
+    const char *bootstrap, *certs, *follow_at, *topic_name, *deliver_to;
     int64_t partitions, producers, rate, bytes, seconds, linger_ms, groups;
-    bool keyed, follow;
+    bool unbatched, keyed, follow;
 
     _Atomic uint64_t from_us, until_us; /* The measured window. UINT64_MAX until known. */
     _Atomic uint64_t producers_ready, partitions_seen;
@@ -178,8 +178,9 @@ static void *producer_run(void *arg)
 static void producer_start(struct producer *producer, int64_t in_flight)
 {
     struct paced *paced = producer->paced;
-    rd_kafka_conf_t *conf = conf_new(paced->bootstrap);
+    rd_kafka_conf_t *conf = conf_new_with_certs(paced->bootstrap, paced->certs);
     conf_set_producer(conf, paced->linger_ms, in_flight);
+    if (paced->unbatched) conf_set_unbatched(conf);
     conf_set(conf, "topic.metadata.refresh.interval.ms", "300000"); /* librdkafka's default */
     rd_kafka_conf_set_dr_msg_cb(conf, on_delivery);
     rd_kafka_conf_set_opaque(conf, paced);
@@ -209,7 +210,8 @@ static void on_record(rd_kafka_message_t *message, void *arg)
 static void *follower_run(void *arg)
 {
     struct paced *paced = ((struct consumer *)arg)->paced;
-    rd_kafka_conf_t *conf = conf_new(paced->follow_at ? paced->follow_at : paced->bootstrap);
+    rd_kafka_conf_t *conf =
+        conf_new_with_certs(paced->follow_at ? paced->follow_at : paced->bootstrap, paced->certs);
     conf_set_consumer(conf);
     rd_kafka_t *client = client_new(RD_KAFKA_CONSUMER, conf);
     const char *topic_name = paced->deliver_to ? paced->deliver_to : paced->topic_name;
@@ -225,7 +227,7 @@ static void *member_run(void *arg)
     struct paced *paced = ((struct consumer *)arg)->paced;
     char group[64];
     snprintf(group, sizeof group, "bench-%" PRIu64 "-%p", now_us(), arg);
-    rd_kafka_conf_t *conf = conf_new(paced->bootstrap);
+    rd_kafka_conf_t *conf = conf_new_with_certs(paced->bootstrap, paced->certs);
     conf_set_consumer(conf);
     conf_set(conf, "group.id", group);
     conf_set(conf, "auto.commit.interval.ms", "1000");
@@ -298,6 +300,8 @@ int main(int argc, char **argv)
         { "bytes", .number = &paced.bytes, .meaning = "size of a value, at least 16" },
         { "seconds", .number = &paced.seconds, .meaning = "longest time to measure" },
         { "linger-ms", .number = &paced.linger_ms, .meaning = "the producers' linger.ms" },
+        { "certs", .text = &paced.certs, .meaning = "use TLS, with the files in this directory" },
+        { "unbatched", .flag = &paced.unbatched, .meaning = "one record per request" },
         { "keyed", .flag = &paced.keyed, .meaning = "partition by random keys, not in turn" },
         { "follow", .flag = &paced.follow, .meaning = "measure end-to-end latency too" },
         { "groups", .number = &paced.groups, .meaning = "consumer groups that follow" },
@@ -315,7 +319,8 @@ int main(int argc, char **argv)
     paced.acknowledged.values_us = allocate_zeroed(LATENCIES_MAX, sizeof(uint32_t));
     paced.received.values_us = allocate_zeroed(LATENCIES_MAX, sizeof(uint32_t));
     struct producer *producers = allocate_zeroed((size_t)paced.producers, sizeof *producers);
-    int64_t in_flight = in_flight_limit(conf_new(paced.bootstrap), paced.topic_name);
+    int64_t in_flight =
+        in_flight_limit(conf_new_with_certs(paced.bootstrap, paced.certs), paced.topic_name);
     if (paced.follow) consumer_start_thread(&paced, follower_run);
     for (int64_t i = 0; i < paced.groups; i++) consumer_start_thread(&paced, member_run);
     for (int64_t i = 0; i < paced.producers; i++) {

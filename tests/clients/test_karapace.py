@@ -11,6 +11,8 @@ import json
 import os
 import subprocess
 import urllib.request
+from collections.abc import Callable
+from pathlib import Path
 from urllib.parse import quote
 
 from cluster import TestCluster, eventually, free_ports
@@ -97,3 +99,41 @@ def test_karapace_serves_the_decoder_and_keeps_its_ids_through_a_migration(tmp_p
             assert {subject["name"] for subject in console.call("schema/subjects")["subjects"]} == set(subjects)
             assert "message Shipment" in console.call("schema/version", subject="protobuf-value")["schema"]
             assert register(url, "new-value", {"schema": '"double"'}) == max(ids.values()) + 1
+
+
+def test_source_registry_copies_karapace_into_the_built_in_registry(
+        tmp_path: Path, start_cluster: Callable[..., TestCluster]) -> None:
+    port, listen = free_ports(), f"127.0.0.1:{free_ports()}"
+    old, new = f"http://127.0.0.1:{port}", f"http://{listen}"
+    source = os.environ.get("SOURCE") or start_cluster().bootstrap
+    target = start_cluster(settings=[f"controller:schema_registry.listen={listen}"])
+
+    def listing(url: str, query: str) -> list[tuple]:
+        rows = [call(f"{url}/subjects/{subject}/versions/{version}{query}")
+                for subject in call(f"{url}/subjects{query}")
+                for version in call(f"{url}/subjects/{subject}/versions{query}")]
+        return sorted((r["subject"], r["version"], r["id"], r["schema"], r.get("references") or []) for r in rows)
+
+    with karapace(source, port, tmp_path):
+        ids = [register(old, schema["subject"], schema) for schema in SCHEMAS]
+        register(old, "retired", {"schema": '"float"'})
+        call(f"{old}/config/retired", {"compatibility": "NONE"}, "PUT")
+        highest = register(old, "retired", {"schema": '{"type":"array","items":"int"}'})
+        call(f"{old}/subjects/retired/versions/1", method="DELETE")
+        register(old, "gone", {"schema": '"float"'})
+        call(f"{old}/subjects/gone", method="DELETE")
+
+        result = target.ask("migrate", source, "--source-registry", old, "--yes", seconds=300)
+        assert result["verification"]["compared"]["schemas"] == len(listing(old, "?deleted=true"))
+        assert [row for row in result["verification"]["findings"] if row["area"] == "schemas"] == []
+        for query in ("", "?deleted=true"):
+            assert listing(new, query) == listing(old, query)
+        assert call(f"{new}/config/retired")["compatibilityLevel"] == "NONE"
+        for schema, schema_id in zip(SCHEMAS, ids, strict=True):
+            # From a descriptor, Karapace stores a text in which maps have become repeated messages.
+            is_descriptor = schema.get("schemaType") == "PROTOBUF" and not schema["schema"].startswith("syntax")
+            stored = {"schema": call(f"{old}/schemas/ids/{schema_id}")["schema"]} if is_descriptor else {}
+            assert register(new, schema["subject"], schema | stored) == schema_id
+        assert register(new, "new-value", {"schema": '"double"'}) == highest + 10_000
+        late = register(old, "late-value", {"schema": '"boolean"'})
+        assert f"id {late} is registered at the source" in target.run("mirror", "verify", "migration").stdout

@@ -10,7 +10,7 @@ from cluster import TestCluster, build_bin, eventually, free_ports
 import features
 import kinds_machines
 import storm
-from harness import PARTITIONS, Load, Wrong
+from harness import PARTITIONS, Load, Trial, Wrong
 from world import byte_at
 
 # ---- brokers ----------------------------------------------------------------------------------------
@@ -319,6 +319,17 @@ def power(trial):
         trial.strikes["log restored from the journal"] += int(replayed)
 
 
+def power_bulk(trial: Trial) -> None:
+    """power fails everywhere while batches of 16 KiB are journaled and larger ones are appended in parallel"""
+    # The limit ends a generator that is too slow for its rate.
+    loads = [trial.add_load(trial.stage.bootstrap, rate=60, records=300, producers=1, bytes=16_000),
+             trial.add_load(trial.stage.bootstrap, rate=60, records=300, producers=1, bytes=60_000, linger_ms=400)]
+    eventually("both sizes are acknowledged", lambda: all(load.acked >= 60 for load in loads), 120)
+    power(trial)
+    for load in loads:
+        load.stop()
+
+
 def power_one(trial):
     """power fails at one broker: what it promised it still has"""
     node = trial.dice.choice(trial.stage.brokers())
@@ -355,6 +366,7 @@ KINDS = {
     "controllers": {"act": controllers, "chief": True, "stage": {"brokers": 5}},
     "birth": {"act": birth, "chief": True, "stage": None},
     "power": {"act": power, "stage": {"lossdisk": True}, "strikes": (3, ("log restored from the journal",))},
+    "power-bulk": {"act": power_bulk, "stage": {"lossdisk": True}, "strikes": (3, ("log restored from the journal",))},
     "power-one": {"act": power_one, "stage": {"lossdisk": True}},
     **kinds_machines.KINDS,
     **storm.KINDS,

@@ -36,6 +36,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         check_text(&p, p.bootstrap);
         check_text(&p, p.user);
         check_text(&p, p.password);
+        check_text(&p, p.token.client_secret);
+        ASSERT(p.token.mechanism == NULL || p.mechanism == NULL);
         check_store(&p, &p.trust);
         check_store(&p, &p.certificate);
         check_store(&p, &p.key);

@@ -1,6 +1,6 @@
 /* links: s3 */
 /* What a store may send, as a listing and as an error; and the same bytes as a credentials file. */
-#include "common/s3/credentials.h"
+#include "common/cloud/aws_credentials.h"
 #include "common/s3/s3_response.h"
 #include "common/s3/s3_xml.h"
 
@@ -19,21 +19,21 @@ static void check_listing(struct slice input)
 
 static void check_error(struct slice input)
 {
-    static const struct s3_credentials credentials = { "AKIDEXAMPLE", "examplesecret", "" };
+    static const struct aws_credentials credentials = { "AKIDEXAMPLE", "examplesecret", "" };
     char failure[S3_FAILURE_SIZE], line[OBJECT_MESSAGE_SIZE];
     enum bucket_outcome outcome =
         s3_response_outcome(&(struct object_attempt){ .verb = BUCKET_PUT },
                             &(struct s3_response){ .status = 403, .body = input }, failure);
     ASSERT(outcome == BUCKET_REJECTED || outcome == BUCKET_UNAVAILABLE);
-    s3_credentials_redact(&credentials, failure, line, sizeof line);
+    aws_credentials_redact(&credentials, failure, line, sizeof line);
     ASSERT(strstr(line, "AKIDEXAMPLE") == NULL && strstr(line, "examplesecret") == NULL);
     for (const char *at = line; *at != '\0'; at++) ASSERT(*at >= ' ' && *at <= '~' && *at != '"');
 }
 
 static void check_credentials(struct slice input)
 {
-    struct s3_credentials c;
-    if (!s3_credentials_parse(input, &c, NULL)) return;
+    struct aws_credentials c;
+    if (!aws_credentials_parse(input, &c, NULL)) return;
     ASSERT(strpbrk(c.access_key_id, " \r\n") == NULL && strpbrk(c.session_token, " \r\n") == NULL);
 }
 

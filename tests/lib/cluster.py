@@ -156,6 +156,7 @@ class TestCluster(local_cluster.Cluster):
         """The command as it is: a CompletedProcess, whatever it ended with."""
         environment = {k: v for k, v in os.environ.items() if not k.startswith("FLOTILLA_")}
         environment["FLOTILLA_CONTROLLERS"] = self.controller_addresses
+        environment.setdefault("XDG_CACHE_HOME", str(self.folder / "cache"))
         return subprocess.run([str(self.binary("flotilla")), *map(str, words)], input=stdin, text=True,
                               capture_output=True, timeout=seconds, env=environment, check=False, **more)
 

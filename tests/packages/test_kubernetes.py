@@ -1,13 +1,13 @@
 """The Kubernetes manifests fit the API schema, and give every pod a valid configuration."""
 
-import os
+import re
 import subprocess
 import sys
 
 import pytest
-import yaml
-from cluster import ROOT, build_bin
-from manual.doc_pages import code_blocks
+from cluster import ROOT
+from hosts import chart
+from release import V0_3
 
 MANIFESTS = ROOT / "configs/kubernetes"
 VALIDATOR = "kubernetes-validate==1.37.0"
@@ -39,20 +39,14 @@ def test_the_manifests_fit_the_api_schema(tmp_path):
 
 @pytest.mark.parametrize("role", ["controller", "broker"])
 def test_every_pod_has_a_valid_configuration(role, tmp_path):
-    binaries = build_bin("release")
-    (script,) = code_blocks("docs/operations/kubernetes.md", "sh")
+    """With the Secrets that the manual of 0.3.0 created. test_helm_chart.py has today's."""
+    page = subprocess.check_output(["git", "show", f"{V0_3.commit}:docs/operations/kubernetes.md"], cwd=ROOT, text=True)
+    script = re.search(r"```sh\n(.*?)```", page, re.DOTALL)[1]
     subprocess.run(["bash", "-euo", "pipefail", "-c", KUBECTL + script], cwd=tmp_path, check=True,
-                   env={"PATH": f"{binaries}:{os.environ['PATH']}"})
-    text = (MANIFESTS / f"{role}.yaml").read_text()
-    text = text.replace("/etc/flotilla/secret", f"{tmp_path}/flotilla-{role}").replace("/etc/flotilla/config", ".")
-    objects = {document["kind"]: document for document in yaml.safe_load_all(text)}
-    (tmp_path / f"{role}.yaml").write_text(objects["ConfigMap"]["data"][f"{role}.yaml"])
-    (container,) = objects["StatefulSet"]["spec"]["template"]["spec"]["containers"]
-    program, *arguments = container["command"]
-    for node_id in "123":
-        environment = {variable["name"]: variable.get("value", node_id).replace("$(FLOTILLA_NODE_ID)", node_id)
-                       for variable in container["env"]}
-        done = subprocess.run([binaries / program, *arguments, "--check-config"], cwd=tmp_path, env=environment,
-                              capture_output=True, text=True, check=False)
+                   env=chart.environment())
+    name = f"flotilla-{role}"
+    secrets = {name: {path.name: path.read_bytes() for path in (tmp_path / name).iterdir()}}
+    pod = chart.Pod(chart.parse((MANIFESTS / f"{role}.yaml").read_text()), name, secrets, tmp_path / "pod")
+    for node_id in (1, 2, 3):
+        done = pod.start(node_id, "--check-config")
         assert (done.returncode, done.stderr) == (0, "")
-        assert os.path.isfile(environment["FLOTILLA_TLS__KEY"])

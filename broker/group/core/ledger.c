@@ -508,7 +508,7 @@ static void freeze_pending(struct frozen *f, struct slice group_id, const struct
 
 static void freeze_mark(struct frozen *f, uint64_t mirror, const struct marked_group *g)
 {
-    struct mirror_mark_value value = { .mark = g->mark, .resume_version = g->resume_version };
+    struct mirror_mark_value value = g->value;
     struct stored s = { { COORDINATOR_KEY_MIRROR_MARK, .mirror_mark = { g->id, mirror } }, &value };
     struct writer w;
     writer_init(&w, NULL);

@@ -78,8 +78,7 @@ void mirror_marks_set(struct mirror_marks *all, uint64_t mirror, struct slice gr
         return;
     }
     if (g == NULL) g = add(all, mirror, group_id);
-    g->mark = value.mark;
-    g->resume_version = value.resume_version;
+    g->value = value;
 }
 
 const struct marked_group *mirror_marks_find(const struct mirror_marks *all, uint64_t mirror,
@@ -92,7 +91,7 @@ enum mirror_mark mirror_marks_get(const struct mirror_marks *all, uint64_t mirro
                                   struct slice group_id)
 {
     const struct marked_group *g = find(all, mirror, group_id);
-    return g != NULL ? g->mark : MIRROR_MARK_NONE;
+    return g != NULL ? g->value.mark : MIRROR_MARK_NONE;
 }
 
 uint64_t mirror_marks_next_mirror(const struct mirror_marks *all, uint64_t after)

@@ -11,8 +11,7 @@
 
 struct marked_group {
     struct slice id;
-    enum mirror_mark mark;
-    uint64_t resume_version;
+    struct mirror_mark_value value;
     /* private */
     UT_hash_handle hh;
 };

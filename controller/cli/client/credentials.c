@@ -6,6 +6,7 @@
 #include "common/env/small_file.h"
 #include "common/security/sasl_message.h"
 #include "controller/cli/client/command_config.h"
+#include "controller/cli/client/token_options.h"
 
 struct stored_credentials {
     struct credentials credentials;
@@ -77,11 +78,73 @@ static bool take_from_file(struct cli *cli, const struct client_properties *file
     return true;
 }
 
+/* The client id and secret. The environment's password file belongs to no client of a properties file. */
+static bool read_client(struct cli *cli, const struct client_token *file,
+                        struct stored_credentials *out)
+{
+    const char *user = text_option(cli, "user", "FLOTILLA_USER");
+    const char *path = user != NULL ? text_option(cli, "password-file", "FLOTILLA_PASSWORD_FILE")
+                                    : args_text(cli->args, "password-file", NULL);
+    out->credentials.user = slice_of_text(user != NULL ? user : file->client_id);
+    out->credentials.password = slice_of_text(file->client_secret);
+    return path == NULL || read_password(cli, path, out);
+}
+
+static bool open_token_login(struct cli *cli, struct slice mechanism,
+                             const struct client_token *file)
+{
+    const struct token_options given = {
+        .url = text_option(cli, "oauth-url", "FLOTILLA_OAUTH_URL"),
+        .scope = text_option(cli, "oauth-scope", "FLOTILLA_OAUTH_SCOPE"),
+        .ca_path = text_option(cli, "oauth-ca", "FLOTILLA_OAUTH_CA")
+    };
+    /* As with PLAIN, a properties file is taken at its word, after a warning. */
+    struct token_login_opts opts = { .mechanism = mechanism,
+                                     .allows_cleartext = given.url == NULL };
+    struct stored_credentials *stored = arena_alloc(&cli->arena, sizeof *stored);
+    struct err err;
+    ASSERT(stored != NULL);
+    if (!read_client(cli, file, stored) ||
+        !token_options_read(cli, mechanism, &given, file, &opts.settings) ||
+        !token_options_prepare(cli, mechanism))
+        return false;
+    opts.client_id = stored->credentials.user;
+    opts.client_secret = stored->credentials.password;
+    if (cli->tls == NULL &&
+        (file->mechanism == NULL || slice_equal_text(mechanism, MECHANISM_MSK_IAM)))
+        err_set(&err, "a login with a token needs TLS; pass --ca FILE");
+    else
+        stored->credentials.token = token_login_new(cli->opts->env, &opts, &err);
+    if (stored->credentials.token == NULL) {
+        cli_fail(cli, CLI_USAGE, "%s", err.text);
+        return false;
+    }
+    cli->credentials = &stored->credentials;
+    token_options_await(cli, cli->credentials->token, &cli->credentials->rejection);
+    return true;
+}
+
+static struct slice wanted_mechanism(const struct cli *cli, const struct client_token *file)
+{
+    const char *named = text_option(cli, "sasl-mechanism", "FLOTILLA_SASL_MECHANISM");
+    bool has_url = text_option(cli, "oauth-url", "FLOTILLA_OAUTH_URL") != NULL;
+    return slice_of_text(named != NULL ? named : has_url ? MECHANISM_OAUTH : file->mechanism);
+}
+
 bool credentials_open(struct cli *cli)
 {
     const struct client_properties *file;
     if (cli->credentials != NULL) return true;
     if (!command_config_get(cli, &file)) return false;
+    const struct client_token none = { 0 }, *token = file != NULL ? &file->token : &none;
+    struct slice wanted = wanted_mechanism(cli, token);
+    if (mechanism_uses_token(wanted)) return open_token_login(cli, wanted, token);
+    if (args_has(cli->args, "oauth-scope") || args_has(cli->args, "oauth-ca") ||
+        args_text(cli->args, "oauth-url", "")[0] != '\0') {
+        cli_fail(cli, CLI_USAGE,
+                 "the --oauth options need --oauth-url and the mechanism OAUTHBEARER");
+        return false;
+    }
     if (file != NULL && file->user != NULL && !args_has(cli->args, "user") &&
         !args_has(cli->args, "password-file"))
         return take_from_file(cli, file);
@@ -92,7 +155,7 @@ bool credentials_open(struct cli *cli)
     enum auth_method method = auth_method_of(slice_of_text(mechanism));
     if (mechanism != NULL && method != AUTH_SCRAM_SHA_256 && method != AUTH_SCRAM_SHA_512)
         why = "the SASL mechanism of the profile or of $FLOTILLA_SASL_MECHANISM must be "
-              "SCRAM-SHA-256 or SCRAM-SHA-512";
+              "SCRAM-SHA-256, SCRAM-SHA-512, OAUTHBEARER or AWS_MSK_IAM";
     if (why != NULL) {
         cli_fail(cli, CLI_USAGE, "%s", why);
         return false;
@@ -119,7 +182,7 @@ static bool is_input(const struct cli *cli, const char *path)
 
 int credentials_leave_input(struct cli *cli)
 {
-    static const char *const options[] = { "password-file", "command-config", "ca" };
+    static const char *const options[] = { "password-file", "command-config", "ca", "oauth-ca" };
     for (size_t i = 0; i < sizeof options / sizeof *options; i++) {
         const char *inherited = i == 0 ? cli_variable(cli, "FLOTILLA_PASSWORD_FILE") : NULL;
         if (is_input(cli, args_text(cli->args, options[i], inherited)))
@@ -136,5 +199,6 @@ void credentials_close(struct cli *cli)
     if (cli->credentials == NULL) return;
     struct stored_credentials *stored =
         CONTAINER_OF(cli->credentials, struct stored_credentials, credentials);
+    token_login_free(stored->credentials.token);
     explicit_bzero(stored->password, sizeof stored->password);
 }

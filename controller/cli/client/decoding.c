@@ -1,9 +1,53 @@
 #include "controller/cli/client/decoding.h"
 
+#include "controller/cli/client/builtin_registry.h"
 #include "controller/cli/client/command_config.h"
 #include "controller/cli/client/profiles.h"
 #include "controller/cli/client/relay.h"
 #include "controller/decode/registry.h"
+#include "controller/decode/schema_file.h"
+
+/* ---- local files ---- */
+
+const char *cli_part_option(struct cli *cli, enum record_part part, const char *name)
+{
+    return args_text(cli->args, arena_printf(&cli->arena, "%s-%s", record_part_name(part), name),
+                     NULL);
+}
+
+static void list_values(const struct args *args, const char *name,
+                        const char *out[ARGS_OPTIONS_MAX + 1])
+{
+    for (size_t i = 0; (out[i] = args_repeated(args, name, i)) != NULL; i++) continue;
+}
+
+static int use_file(struct cli *cli, struct decoder *d, enum record_part part)
+{
+    const char *paths[ARGS_OPTIONS_MAX + 1], *directories[ARGS_OPTIONS_MAX + 1];
+    struct schema_file_opts opts = { .env = cli->opts->env,
+                                     .paths = paths,
+                                     .directories = directories,
+                                     .type = cli_part_option(cli, part, "type") };
+    struct schema_file *file = arena_alloc(&cli->arena, sizeof *file);
+    struct err err;
+    list_values(cli->args, part == RECORD_KEY ? "key-schema-file" : "value-schema-file", paths);
+    list_values(cli->args, "schema-path", directories);
+    if (paths[0] == NULL) return CLI_DONE;
+    if (schema_file_read(&opts, &cli->arena, file, &err) && decoder_use_file(d, part, file, &err))
+        return CLI_DONE;
+    if (file->missing_import != NULL)
+        cli_warn(cli, "the import %s was not found; give its directory with --schema-path",
+                 file->missing_import);
+    return cli_fail(cli, CLI_USAGE, "%s", err.text);
+}
+
+int cli_decoder_use_files(struct cli *cli, struct decoder *d)
+{
+    int failed = use_file(cli, d, RECORD_KEY);
+    return failed != CLI_DONE ? failed : use_file(cli, d, RECORD_VALUE);
+}
+
+/* ---- the registry ---- */
 
 /* Saved credentials go only to the registry with which they were saved. */
 static bool may_inherit(const struct registry_opts *opts, const char *url)
@@ -53,9 +97,16 @@ static void inherit_from_properties(struct cli *cli, struct registry_opts *opts)
     small_file_close(&cas);
 }
 
+/* The console's outside registry, or NULL. */
+static struct registry *shared_registry(const struct cli *cli)
+{
+    return cli->opts->relay != NULL ? cli->opts->relay->registry : NULL;
+}
+
 struct decoder *cli_decoder(struct cli *cli)
 {
-    if (cli->opts->relay != NULL) return decoder_new(cli->opts->relay->registry);
+    if (shared_registry(cli) != NULL) return decoder_new(shared_registry(cli));
+    if (cli->opts->relay != NULL) return decoder_new(builtin_registry_client(cli));
     struct registry_opts opts = {
         .env = cli->opts->env,
         .url = args_text(cli->args, "registry", NULL),
@@ -66,7 +117,8 @@ struct decoder *cli_decoder(struct cli *cli)
     inherit_from_properties(cli, &opts);
     if (opts.url == NULL) opts.url = cli_variable(cli, "FLOTILLA_REGISTRY");
     if (opts.url == NULL || opts.url[0] == '\0') {
-        if (opts.credentials_file == NULL && opts.ca_file == NULL) return decoder_new(NULL);
+        if (opts.credentials_file == NULL && opts.ca_file == NULL)
+            return decoder_new(builtin_registry_client(cli));
         cli_fail(cli, CLI_USAGE, "--registry-credentials and --registry-ca need --registry URL");
         return NULL;
     }
@@ -80,7 +132,7 @@ struct decoder *cli_decoder(struct cli *cli)
 
 void cli_decoder_free(struct cli *cli, struct decoder *d)
 {
-    struct registry *own = d != NULL && cli->opts->relay == NULL ? decoder_registry(d) : NULL;
+    struct registry *own = d != NULL && shared_registry(cli) == NULL ? decoder_registry(d) : NULL;
     decoder_free(d);
     registry_free(own);
 }

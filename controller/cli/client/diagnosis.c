@@ -5,6 +5,7 @@
 #include "common/config/text.h"
 #include "proto/gen/api.h"
 #include "proto/gen/api_versions.h"
+#include "proto/gen/metadata.h"
 #include "proto/gen/sasl_handshake.h"
 #include "proto/kafka_error.h"
 #include "proto/message_type.h"
@@ -35,6 +36,17 @@ static const struct api_versions_api_key *find_api(const struct api_versions_res
     return NULL;
 }
 
+/* A broker that stops also closes its connections, and its name may then lead to another broker,
+ * which offers SASL even to a client whose certificate has logged it in. */
+static bool closes_on_metadata(struct cli *cli, struct brokers *b)
+{
+    static const struct exchange metadata = EXCHANGE(API_METADATA, 10);
+    struct api_versions_response apis;
+    struct metadata_request q = { .topics = { .n = 0 } };
+    struct metadata_response r;
+    return list_apis(cli, b, &apis) && probe(cli, b, &metadata, &q, &r) == STATUS_CLOSED;
+}
+
 /* A handshake for a mechanism that does not exist is answered with those that do. */
 bool diagnose_missing_login(struct cli *cli, struct brokers *b, struct err *err)
 {
@@ -42,6 +54,7 @@ bool diagnose_missing_login(struct cli *cli, struct brokers *b, struct err *err)
     struct sasl_handshake_response r;
     struct config_text list = { 0 };
     bool has_scram = false;
+    if (!closes_on_metadata(cli, b)) return false;
     if (probe(cli, b, &sasl_handshake, &q, &r) != STATUS_OK ||
         r.error_code != KAFKA_UNSUPPORTED_SASL_MECHANISM || r.mechanisms.n == 0)
         return false;
@@ -53,8 +66,9 @@ bool diagnose_missing_login(struct cli *cli, struct brokers *b, struct err *err)
     char *offered = config_text_take(&list);
     err_set(err, "the listener at %s requires a login with %s; %s", brokers_last_address(b),
             offered,
-            has_scram ? "pass --user and --password-file, or --command-config"
-                      : "use a listener that offers SCRAM, or --command-config for PLAIN");
+            has_scram
+                ? "pass --user and --password-file, or --command-config"
+                : "use a listener that offers SCRAM, or --command-config for PLAIN or a token");
     free(offered);
     return true;
 }

@@ -126,8 +126,8 @@ static bool is_repeatable(enum admin_command_kind kind)
 }
 
 /* A command whose outcome was lost with the controller leader is sent again, where that is harmless. */
-static int ask(struct cli *cli, const struct operation_order *order,
-               struct admin_command_response *r)
+int operation_ask(struct cli *cli, const struct operation_order *order,
+                  struct admin_command_response *r)
 {
     struct admin_command_request q = order->request;
     uint64_t until_ms = loop_now_ms(&cli->loop) + cli->timeout_ms;
@@ -163,7 +163,7 @@ int operation_send(struct cli *cli, const struct operation_order *order)
 {
     struct admin_command_response r;
     int failed = operation_require_level(cli);
-    if (failed == CLI_DONE) failed = ask(cli, order, &r);
+    if (failed == CLI_DONE) failed = operation_ask(cli, order, &r);
     if (failed != CLI_DONE) return failed;
     if (r.plan != NULL)
         return cli->is_json ? cli_show(cli, plan_tree(r.plan, r.message), NULL)

@@ -22,6 +22,9 @@ struct operation_order {
 struct operation_order operation_order(enum admin_command_kind kind, const char *what);
 /* These return an enum cli_exit. Commands that call operation_send have the option --wait. */
 int operation_send(struct cli *cli, const struct operation_order *order);
+/* Only sends the command, and prints nothing unless it fails. */
+int operation_ask(struct cli *cli, const struct operation_order *order,
+                  struct admin_command_response *r);
 /* Waits until the operation is done or, for maintenance, has taken effect. Id 0 stands for the
  * reassignments that belong to no operation. */
 int operation_wait(struct cli *cli, uint64_t operation_id);

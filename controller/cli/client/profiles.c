@@ -17,6 +17,10 @@ const struct profile_setting profile_settings[] = {
     { "user", "FLOTILLA_USER", .is_path = false },
     { "password-file", "FLOTILLA_PASSWORD_FILE", .is_path = true },
     { "sasl-mechanism", "FLOTILLA_SASL_MECHANISM", .is_path = false },
+    { "oauth-url", "FLOTILLA_OAUTH_URL", .is_path = false },
+    { "oauth-scope", "FLOTILLA_OAUTH_SCOPE", .is_path = false },
+    { "oauth-ca", "FLOTILLA_OAUTH_CA", .is_path = true },
+    { "aws-credentials", "FLOTILLA_AWS_CREDENTIALS", .is_path = false },
     { "command-config", "FLOTILLA_COMMAND_CONFIG", .is_path = true },
     { 0 },
 };
@@ -117,13 +121,15 @@ int profiles_save(struct cli *cli, const json_t *file)
     return s == STATUS_OK ? CLI_DONE : cli_fail(cli, CLI_FAILED, "%s", err.text);
 }
 
-/* The environment's password file stays, for a profile that names only a user. */
+/* The environment's password file stays, for a profile that names only a user. So does its source of
+ * AWS credentials, which a properties file cannot name. */
 static bool is_replaced(const char *assignment)
 {
     for (const struct profile_setting *s = profile_settings; s->option != NULL; s++) {
         size_t n = strlen(s->variable);
         if (strncmp(assignment, s->variable, n) == 0 && assignment[n] == '=')
-            return strcmp(s->option, "password-file") != 0;
+            return strcmp(s->option, "password-file") != 0 &&
+                   strcmp(s->option, "aws-credentials") != 0;
     }
     return false;
 }
@@ -166,12 +172,35 @@ static bool is_local(const struct args *args)
     return strcmp(command_group_of(args->groups, c->name)->heading, "local") == 0;
 }
 
+/* In a script, an empty name comes from a variable that was not set. The command must not reach the
+ * default cluster instead, nor, for --profile, one that is left in the environment. */
+static int check_empty_name(struct cli *cli, bool names_cluster)
+{
+    const struct args *args = cli->args;
+    if (args_has(args, "controllers") || args_has(args, "bootstrap") ||
+        args_has(args, "command-config") || strcmp(args->command->name, "init") == 0)
+        return CLI_DONE;
+    if (args_has(args, "profile"))
+        return cli_fail(cli, CLI_USAGE,
+                        "--profile is empty; name a profile, or pass --bootstrap or --controllers");
+    if (names_cluster) return CLI_DONE;
+    json_t *file = profiles_load(cli);
+    if (file == NULL) return CLI_USAGE;
+    bool has_profiles = json_object_size(json_object_get(file, "profiles")) > 0;
+    json_decref(file);
+    return has_profiles
+               ? cli_fail(cli, CLI_USAGE, "FLOTILLA_PROFILE is empty; name a profile, or unset it")
+               : CLI_DONE;
+}
+
 static int select_named(struct cli *cli)
 {
     const char *name = args_text(cli->args, "profile", cli_variable(cli, "FLOTILLA_PROFILE"));
     const char *path = cli_variable(cli, "FLOTILLA_COMMAND_CONFIG");
     bool has_file = args_has(cli->args, "command-config") || (path != NULL && path[0] != '\0');
-    if (name != NULL ? name[0] == '\0' : has_address(cli) || has_file) return CLI_DONE;
+    bool names_cluster = has_address(cli) || has_file;
+    if (name != NULL && name[0] == '\0') return check_empty_name(cli, names_cluster);
+    if (name == NULL && names_cluster) return CLI_DONE;
     json_t *file = profiles_load(cli);
     if (file == NULL) return CLI_USAGE;
     if (name == NULL) name = json_string_value(json_object_get(file, "current"));

@@ -3,6 +3,7 @@
 #include <strings.h>
 
 #include "common/config/text.h"
+#include "controller/cli/client/admin.h"
 #include "controller/cli/client/brokers.h"
 #include "proto/gen/api.h"
 #include "proto/gen/get_topic_metadata.h"
@@ -47,18 +48,22 @@ static struct config_address resolve_localhost(struct config_address address)
     return (struct config_address){ .host = "127.0.0.1", .port = address.port };
 }
 
+static bool is_address(struct config_address address, struct slice host, uint16_t port)
+{
+    struct config_address other = { .port = port };
+    if (!slice_to_text(host, other.host, sizeof other.host)) return false;
+    address = resolve_localhost(address);
+    other = resolve_localhost(other);
+    return config_address_equal(&address, &other);
+}
+
 static bool is_listener(const struct cluster_image *image, struct config_address address)
 {
-    address = resolve_localhost(address);
     for (uint32_t i = 0; i < image->brokers.n; i++) {
         const struct cluster_image_broker *b = &image->brokers.at[i];
         if (b->state == CLUSTER_IMAGE_BROKER_STATE_REMOVED) continue;
-        for (uint32_t j = 0; j < b->listeners.n; j++) {
-            struct config_address own = { .port = b->listeners.at[j].port };
-            if (!slice_to_text(b->listeners.at[j].host, own.host, sizeof own.host)) continue;
-            own = resolve_localhost(own);
-            if (config_address_equal(&own, &address)) return true;
-        }
+        for (uint32_t j = 0; j < b->listeners.n; j++)
+            if (is_address(address, b->listeners.at[j].host, b->listeners.at[j].port)) return true;
     }
     return false;
 }
@@ -113,10 +118,8 @@ static bool only_reports(const struct command *command)
     return false;
 }
 
-static bool allows_silent_brokers(struct cli *cli)
+static bool allows_doubt(struct cli *cli, const char *doubt)
 {
-    static const char doubt[] = "the brokers in FLOTILLA_BOOTSTRAP do not respond, and may belong "
-                                "to another cluster than FLOTILLA_CONTROLLERS";
     if (only_reports(cli->args->command)) {
         cli_warn(cli, "%s", doubt);
         return true;
@@ -124,6 +127,43 @@ static bool allows_silent_brokers(struct cli *cli)
     cli_fail(cli, CLI_USAGE, "%s; unset one of them, or choose with --controllers or --bootstrap",
              doubt);
     return false;
+}
+
+static bool allows_silent_brokers(struct cli *cli)
+{
+    return allows_doubt(cli, "the brokers in FLOTILLA_BOOTSTRAP do not respond, and may belong "
+                             "to another cluster than FLOTILLA_CONTROLLERS");
+}
+
+static bool names_a_controller(const struct cli *cli, const struct controller_member_array *members)
+{
+    struct slice list = slice_of_text(cli_variable(cli, "FLOTILLA_CONTROLLERS")), item;
+    struct config_controller_address named;
+    const char *why;
+    while (config_list_next(&list, &item) && config_controller_address_parse(item, &named, &why))
+        for (uint32_t i = 0; i < members->n; i++)
+            if (is_address(named.address, members->at[i].host, members->at[i].port)) return true;
+    return false;
+}
+
+/* A broker passes the request on to its own controllers. If those are silent too, that fits the
+ * named ones, and the brokers work without them. Kafka closes the connection instead. */
+static bool allows_silent_controllers(struct cli *cli)
+{
+    struct controller_discover_request q = { .node_id = -1 };
+    struct controller_discover_response r;
+    struct err err;
+    enum cli_exit exit;
+    struct brokers *brokers = cli_brokers(cli, &exit);
+    if (brokers == NULL || !brokers_have_responded(brokers)) return true;
+    enum status s = brokers_ask(brokers, BROKERS_ANY, &admin_discover, &q, probe_ms(cli),
+                                &cli->arena, &r, &err);
+    bool has_others =
+        s == STATUS_OK && r.error_code == 0 && !names_a_controller(cli, &r.controllers);
+    if (!has_others && s != STATUS_CLOSED) return true;
+    return allows_doubt(
+        cli,
+        "the controllers in FLOTILLA_CONTROLLERS do not respond, and the brokers in FLOTILLA_BOOTSTRAP do not name them as theirs");
 }
 
 /* These use only the brokers, and wait for them. */
@@ -141,14 +181,15 @@ bool same_cluster_check_variables(struct cli *cli)
     struct cluster_image image;
     struct controllers *controllers = cli_controllers(cli);
     if (controllers == NULL) return false;
-    if (!get_image(cli, controllers, &image) || image.brokers.n == 0 || has_brokers(cli, &image))
-        return true;
+    if (!get_image(cli, controllers, &image)) return allows_silent_controllers(cli);
+    if (has_brokers(cli, &image)) return true;
     /* The address may still be this cluster's, such as that of a load balancer. */
     char id[UUID_TEXT_SIZE];
     uuid_to_text(image.cluster_id, id);
     struct slice other_id = cluster_id_of_brokers(cli);
     if (slice_is_null(other_id))
-        return ignores_controllers(cli->args->command) || allows_silent_brokers(cli);
+        return image.brokers.n == 0 || ignores_controllers(cli->args->command) ||
+               allows_silent_brokers(cli);
     if (slice_equal_text(other_id, id)) return true;
     cli_fail(cli, CLI_USAGE,
              "FLOTILLA_CONTROLLERS names cluster %s, but FLOTILLA_BOOTSTRAP names cluster %.*s; "

@@ -12,7 +12,7 @@ bool same_cluster_has_brokers(struct cli *cli, struct controllers *controllers);
 /* If the command takes its addresses from FLOTILLA_CONTROLLERS and FLOTILLA_BOOTSTRAP, one of them
  * may be left over from work on another cluster. Returns false after reporting that they differ.
  * Brokers that are silent and unknown to the controllers also stop a command that may change the
- * controllers' cluster. Silent controllers stop nothing, because the brokers work without them. */
+ * controllers' cluster. So do silent controllers, if the brokers have other ones. */
 bool same_cluster_check_variables(struct cli *cli);
 
 #endif

@@ -27,7 +27,15 @@
 
 #define LOOPBACK "127.0.0.1"
 
-enum port_use { PORT_KAFKA, PORT_CONSOLE, PORT_CONTROL, PORT_BROKER_HTTP, PORT_CONTROLLER, PORTS };
+enum port_use {
+    PORT_KAFKA,
+    PORT_CONSOLE,
+    PORT_REGISTRY,
+    PORT_CONTROL,
+    PORT_BROKER_HTTP,
+    PORT_CONTROLLER,
+    PORTS
+};
 enum { FILE_CHECK_MS = 20, SLOW_START_MS = 3000 };
 
 struct dev_cluster {
@@ -80,17 +88,25 @@ static const char *bound_address(const struct dev_cluster *d, enum port_use use,
     return host_port_text(host_of(d, use), d->ports[use], out);
 }
 
+static const char *option_of(enum port_use use)
+{
+    if (use == PORT_REGISTRY) return "--registry-port";
+    return use == PORT_CONSOLE ? "--console-port" : "--port";
+}
+
 /* Only the cluster on Kafka's default port takes the other default ports, so several can run at once. */
 static bool choose_ports(struct dev_cluster *d, struct err *err)
 {
-    static const uint16_t defaults[PORTS] = { DEV_KAFKA_PORT, 9645, 9093, 9644,
-                                              DEV_CONTROLLER_PORT };
-    const uint16_t given[PORTS] = {
-        [PORT_KAFKA] = d->opts->port, [PORT_CONSOLE] = d->opts->console_port
-    };
+    static const uint16_t defaults[PORTS] = { DEV_KAFKA_PORT, 9645, 8081,
+                                              9093,           9644, DEV_CONTROLLER_PORT };
+    const uint16_t given[PORTS] = { [PORT_KAFKA] = d->opts->port,
+                                    [PORT_CONSOLE] = d->opts->console_port,
+                                    [PORT_REGISTRY] = d->opts->registry_port };
     for (enum port_use i = 0; i < PORTS; i++) {
-        bool takes_default =
-            given[i] == 0 && d->opts->port == DEV_KAFKA_PORT && defaults[i] != given[PORT_CONSOLE];
+        if (i == PORT_REGISTRY && d->opts->has_outside_registry) continue;
+        bool takes_default = given[i] == 0 && d->opts->port == DEV_KAFKA_PORT &&
+                             defaults[i] != given[PORT_CONSOLE] &&
+                             defaults[i] != given[PORT_REGISTRY];
         d->ports[i] = takes_default ? defaults[i] : given[i];
         int fd = reserve_port(host_of(d, i), &d->ports[i]);
         if (fd < 0 && takes_default) {
@@ -104,7 +120,7 @@ static bool choose_ports(struct dev_cluster *d, struct err *err)
         }
         if (fd < 0) {
             err_set(err, "cannot listen on port %u: %s; choose another port with %s", d->ports[i],
-                    strerror(errno), i == PORT_CONSOLE ? "--console-port" : "--port");
+                    strerror(errno), option_of(i));
             return false;
         }
         d->reservations[d->reservations_n++] = fd;
@@ -180,6 +196,9 @@ static void find_links(struct dev_cluster *d)
     if (!read_first_line(path, d->addresses.console))
         snprintf(d->addresses.console, DEV_ADDRESS_SIZE, "http://%s/console/",
                  host_port_text(d->web.host, d->ports[PORT_CONSOLE], address));
+    if (!d->opts->has_outside_registry)
+        snprintf(d->addresses.schema_registry, DEV_ADDRESS_SIZE, "http://%s",
+                 host_port_text(d->web.host, d->ports[PORT_REGISTRY], address));
     snprintf(d->addresses.metrics, DEV_ADDRESS_SIZE, "http://%s/metrics",
              host_port_text(d->web.host, d->ports[PORT_BROKER_HTTP], address));
 }
@@ -194,6 +213,8 @@ static void configure(struct dev_cluster *d)
     server_set(c, "data=%s/controller", o->directory);
     server_set(c, "listen=%s", bound_address(d, PORT_CONTROLLER, address));
     server_set(c, "http=%s", bound_address(d, PORT_CONSOLE, address));
+    if (!o->has_outside_registry)
+        server_set(c, "schema_registry.listen=%s", bound_address(d, PORT_REGISTRY, address));
     server_set(c, "log_level=%s", log_level);
     if (!config_address_is_loopback(&d->bind)) {
         server_set(c, "insecure=true");

@@ -16,14 +16,17 @@ struct dev_addresses {
     char bootstrap[DEV_ADDRESS_SIZE];
     char console[DEV_ADDRESS_SIZE]; /* a link that signs in once */
     char metrics[DEV_ADDRESS_SIZE];
+    char schema_registry[DEV_ADDRESS_SIZE]; /* empty if an outside one is configured */
     uint16_t controller_port;
 };
 
 struct dev_cluster_opts {
     const char *directory;
-    const char *bind_host; /* an IP address */
-    uint16_t port;         /* 0 = any free port */
-    uint16_t console_port; /* 0 = the default one, or any free port */
+    const char *bind_host;  /* an IP address */
+    uint16_t port;          /* 0 = any free port */
+    uint16_t console_port;  /* 0 = the default one, or any free port */
+    uint16_t registry_port; /* likewise */
+    bool has_outside_registry;
     /* HOST:PORT for clients, or a file that will contain it. Both NULL: the bound address. */
     const char *advertised, *advertised_file;
     const char *console_hosts;          /* those of the controller's file, or NULL */

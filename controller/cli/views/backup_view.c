@@ -74,6 +74,7 @@ json_t *backup_view_tree(const struct backup_health *h)
     put_number(offsets, "groups", h->offsets.groups);
     put_number(metadata, "backups", h->metadata_backups);
     json_object_set_new(metadata, "key_id", optional_text(h->key_id));
+    json_object_set_new(metadata, "history_warning", optional_text(h->history_warning));
     return json_pack("{s:o, s:o, s:o, s:I, s:I, s:o}", "records", records_row(&h->records),
                      "offsets", offsets, "metadata", metadata, "max_age_ms",
                      (json_int_t)h->age_max_ms, "untiered_topics", (json_int_t)h->untiered_topics,

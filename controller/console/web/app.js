@@ -44,10 +44,10 @@ function addressSegments() {
 }
 
 // The brokers report the permissions, and they may not know that the controllers treat this user as a
-// super user. Only the list of topics needs the user's name, to find out whether it may create any.
+// super user.
 function permissionScope(page, parameters) {
   if (!page || session.is_super_user) return null;
-  return { topic: parameters.topic, group: parameters.group, user: page.path === "topics" ? session.user : undefined };
+  return { topic: parameters.topic, group: parameters.group, subject: parameters.subject };
 }
 
 // On a narrow screen the navigation is folded behind a button.

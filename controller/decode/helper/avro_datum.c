@@ -132,16 +132,13 @@ static void print_value(struct datum *d, const struct avro_type *type, int depth
     }
 }
 
-bool avro_datum_to_json(const struct avro_type *type, struct slice payload, struct printer *out,
-                        struct err *err)
+bool avro_datum_unframed_to_json(const struct avro_type *type, struct slice payload,
+                                 struct printer *out, struct err *err)
 {
     struct datum d = { .r = reader_of(payload),
                        .out = out,
                        .problem = "it ends too early, or a number is too large" };
-    if (type->kind == AVRO_BYTES) /* Confluent's serializers write these without a length */
-        print_binary(&d, type, read_rest(&d.r));
-    else
-        print_value(&d, type, 0);
+    print_value(&d, type, 0);
     if (!printer_check(out, err)) return false;
     if (reader_done(&d.r) == STATUS_OK) return true;
     if (reader_ok(&d.r))
@@ -152,6 +149,15 @@ bool avro_datum_to_json(const struct avro_type *type, struct slice payload, stru
         err_set(err, "%s", d.problem);
     err_wrap(err, "the record does not fit it");
     return false;
+}
+
+bool avro_datum_to_json(const struct avro_type *type, struct slice payload, struct printer *out,
+                        struct err *err)
+{
+    if (type->kind != AVRO_BYTES) return avro_datum_unframed_to_json(type, payload, out, err);
+    /* Confluent's serializers write these without a length. */
+    print_binary(&(struct datum){ .out = out }, type, payload);
+    return printer_check(out, err);
 }
 
 const char *avro_datum_type_name(const struct avro_type *type, struct slice payload)

@@ -12,6 +12,9 @@
  * a few bytes announce billions of nulls. */
 bool avro_datum_to_json(const struct avro_type *type, struct slice payload, struct printer *out,
                         struct err *err);
+/* The same for a payload without a schema id, in which bytes at the top have their length. */
+bool avro_datum_unframed_to_json(const struct avro_type *type, struct slice payload,
+                                 struct printer *out, struct err *err);
 /* The full name of the datum's type, or of its branch of a union. NULL if that has none. */
 const char *avro_datum_type_name(const struct avro_type *type, struct slice payload);
 

@@ -1,10 +1,9 @@
 #include "controller/decode/helper/avro_schema.h"
 
-#include <jansson.h>
-
 #include "common/base/arena.h"
 #include "common/base/array.h"
 #include "common/base/assert.h"
+#include "controller/decode/helper/schema_json.h"
 #include "controller/decode/limits.h"
 
 enum { ARENA_BYTES_MAX = 64 << 20 };
@@ -13,6 +12,7 @@ struct avro_schema {
     struct arena arena;
     json_t *indexes; /* from a full name to its index in `named` */
     ARRAY_OF(const struct avro_type *) named;
+    json_t *documents; /* the types point into them */
 };
 
 struct scope {
@@ -27,7 +27,7 @@ static const char *const kind_names[] = {
     [AVRO_LONG] = "long",   [AVRO_FLOAT] = "float",     [AVRO_DOUBLE] = "double",
     [AVRO_BYTES] = "bytes", [AVRO_STRING] = "string",   [AVRO_RECORD] = "record",
     [AVRO_ENUM] = "enum",   [AVRO_FIXED] = "fixed",     [AVRO_ARRAY] = "array",
-    [AVRO_MAP] = "map",
+    [AVRO_MAP] = "map",     [AVRO_UNION] = "union",
 };
 
 static const struct {
@@ -58,6 +58,7 @@ struct avro_schema *avro_schema_new(void)
     ASSERT(s != NULL);
     arena_init(&s->arena, ARENA_BYTES_MAX);
     s->indexes = json_object();
+    s->documents = json_array();
     return s;
 }
 
@@ -65,6 +66,7 @@ void avro_schema_free(struct avro_schema *s)
 {
     arena_close(&s->arena);
     json_decref(s->indexes);
+    json_decref(s->documents);
     ARRAY_FREE(&s->named);
     free(s);
 }
@@ -103,6 +105,22 @@ static const char *full_name(const struct scope *s, struct slice space, const ch
     return arena_printf(a, "%.*s.%s", (int)space.n, (const char *)space.at, name);
 }
 
+static bool parse_aliases(const struct scope *s, const json_t *json, struct slice space,
+                          struct avro_aliases *out)
+{
+    const json_t *list = json_object_get(json, "aliases");
+    if (json_array_size(list) == 0) return true;
+    out->at = (const char **)arena_array(&s->schema->arena, json_array_size(list), sizeof *out->at);
+    if (!is_allocated(s, (const void *)out->at)) return false;
+    for (size_t i = 0; i < json_array_size(list); i++) {
+        const char *alias = json_string_value(json_array_get(list, i));
+        if (alias == NULL) continue;
+        out->at[out->n] = full_name(s, space, alias);
+        if (!is_allocated(s, out->at[out->n++])) return false;
+    }
+    return true;
+}
+
 /* Registers the type before its members are parsed, so that they can refer to it. */
 static bool define(struct scope *s, const json_t *json, struct avro_type *type)
 {
@@ -115,7 +133,7 @@ static bool define(struct scope *s, const json_t *json, struct avro_type *type)
     s->space = slice_of(full, dot != NULL ? (size_t)(dot - full) : 0);
     json_object_set_new(s->schema->indexes, full, json_integer((json_int_t)s->schema->named.n));
     ARRAY_APPEND(&s->schema->named, type);
-    return true;
+    return parse_aliases(s, json, s->space, &type->aliases);
 }
 
 static const struct avro_type *look_up(const struct scope *s, const char *name)
@@ -143,6 +161,11 @@ static bool parse_member(const struct scope *s, enum avro_kind kind, const json_
         if (!is_allocated(s, out->name)) return false;
     }
     if (kind == AVRO_ENUM) return true;
+    if (kind == AVRO_RECORD) {
+        out->json = json;
+        out->default_value = json_object_get(json, "default");
+        if (!parse_aliases(s, json, SLICE_NULL, &out->aliases)) return false;
+    }
     out->type = parse(*s, kind == AVRO_UNION ? json : json_object_get(json, "type"));
     return out->type != NULL;
 }
@@ -170,6 +193,7 @@ static void parse_logical(const json_t *json, struct avro_type *type)
         type->logical = logical_types[i].logical;
         type->scale = logical_types[i].scale;
     }
+    type->precision = count_at(json, "precision");
     if (type->logical != AVRO_DECIMAL || json_object_get(json, "scale") == NULL) return;
     type->scale = count_at(json, "scale");
     if (type->scale < 0) type->logical = AVRO_PLAIN;
@@ -183,6 +207,7 @@ static bool parse_attributes(struct scope *s, const json_t *json, struct avro_ty
     case AVRO_RECORD:
         return define(s, json, type) && parse_members(s, json_object_get(json, "fields"), type);
     case AVRO_ENUM:
+        type->default_symbol = text_at(json, "default");
         return define(s, json, type) && parse_members(s, json_object_get(json, "symbols"), type);
     case AVRO_FIXED:
         if (count_at(json, "size") < 0) return fail(s, "a fixed has no valid size");
@@ -225,19 +250,35 @@ static const struct avro_type *parse(struct scope s, const json_t *json)
     struct avro_type *type = arena_alloc(&s.schema->arena, sizeof *type);
     if (!is_allocated(&s, type)) return NULL;
     type->kind = kind;
+    type->json = json;
     return parse_attributes(&s, json, type) ? type : NULL;
 }
 
 const struct avro_type *avro_schema_add(struct avro_schema *s, struct slice text, struct err *err)
 {
-    json_error_t error;
-    json_t *json = json_loadb((const char *)text.at, text.n,
-                              JSON_DECODE_ANY | JSON_DECODE_INT_AS_REAL | JSON_ALLOW_NUL, &error);
-    if (json == NULL) {
-        err_set(err, "it is not valid JSON: %s", error.text);
-        return NULL;
-    }
-    const struct avro_type *type = parse((struct scope){ .schema = s, .err = err }, json);
-    json_decref(json);
-    return type;
+    json_t *json = schema_json_parse(text, err);
+    if (json == NULL) return NULL;
+    json_array_append_new(s->documents, json);
+    return parse((struct scope){ .schema = s, .err = err }, json);
+}
+
+const json_t *avro_schema_last_document(const struct avro_schema *s)
+{
+    return json_array_get(s->documents, json_array_size(s->documents) - 1);
+}
+
+const char *avro_kind_name(enum avro_kind kind)
+{
+    return kind_names[kind];
+}
+
+const char *avro_type_name(const struct avro_type *type)
+{
+    return type->name != NULL ? type->name : kind_names[type->kind];
+}
+
+const char *avro_simple_name(const struct avro_type *type)
+{
+    const char *name = avro_type_name(type), *dot = strrchr(name, '.');
+    return dot != NULL ? dot + 1 : name;
 }

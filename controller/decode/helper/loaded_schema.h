@@ -1,4 +1,4 @@
-/* One parsed schema of either type, in the helper process. Pure. */
+/* One parsed schema of any type, in the helper process. Pure. */
 #ifndef FLOTILLA_DECODE_HELPER_LOADED_SCHEMA_H
 #define FLOTILLA_DECODE_HELPER_LOADED_SCHEMA_H
 
@@ -12,13 +12,18 @@ struct loaded_schema {
     struct avro_schema *avro;
     const struct avro_type *avro_root;
     struct protobuf_shim *protobuf;
+    struct json_validator *json;
+    bool is_unframed;
 };
 
-/* `files` and `payload` are as in the requests of helper_protocol.h. */
+/* The inputs and outputs are those of the requests of helper_protocol.h. */
 bool loaded_schema_parse(struct loaded_schema *s, enum helper_request request, struct slice files,
                          struct err *err);
 bool loaded_schema_decode(struct loaded_schema *s, struct slice payload, struct printer *out,
                           struct err *err);
+bool loaded_schema_encode(struct loaded_schema *s, struct slice type_and_json, struct printer *out,
+                          struct err *err);
+bool loaded_schema_select_unframed(struct loaded_schema *s, struct slice type, struct err *err);
 void loaded_schema_close(struct loaded_schema *s);
 
 #endif

@@ -1,5 +1,7 @@
 /* flotilla-schema-helper serves the requests of helper_protocol.h until its input ends. It confines
  * itself first, so that a hostile schema or record can only end this process. */
+#include <jansson.h>
+#include <openssl/crypto.h>
 #include <stdio.h>
 #include <sys/resource.h>
 #include <sys/time.h>
@@ -8,6 +10,7 @@
 #include "common/base/assert.h"
 #include "controller/decode/helper/loaded_schema.h"
 #include "controller/decode/helper/protobuf_shim.h"
+#include "controller/decode/helper/registry_requests.h"
 #include "controller/decode/limits.h"
 #include "controller/decode/scalar.h"
 #include "proto/wire.h"
@@ -51,11 +54,22 @@ static void volunteer_for_oom_kill(void)
     fclose(file);
 }
 
+/* jansson reports a failed allocation like a missing value, which could pass for a result. */
+static void *allocate_or_exit(size_t size_bytes)
+{
+    void *memory = malloc(size_bytes);
+    if (memory == NULL) _exit(HELPER_EXIT_NO_MEMORY);
+    return memory;
+}
+
 /* Afterwards the process cannot open a file or a socket, start a process, or dump core. */
 static void confine(void)
 {
     volunteer_for_oom_kill();
     protobuf_shim_exit_without_memory(HELPER_EXIT_NO_MEMORY);
+    json_set_alloc_funcs(allocate_or_exit, free);
+    json_object_seed(0); /* it reads /dev/urandom */
+    OPENSSL_init_crypto(OPENSSL_INIT_NO_LOAD_CONFIG, NULL);
     lower_limit(RLIMIT_AS, mapped_bytes() + HELPER_MEMORY_BYTES_MAX);
     lower_limit(RLIMIT_NOFILE, 0);
     lower_limit(RLIMIT_NPROC, 0);
@@ -87,6 +101,33 @@ static bool respond(struct helper *h, enum helper_response response, struct slic
     return fflush(h->out) == 0;
 }
 
+static bool decode(struct helper *h, struct loaded_schema *schema, struct slice payload,
+                   struct err *err)
+{
+    if (!loaded_schema_decode(schema, payload, &h->text, err)) return false;
+    if (h->names_types && schema->type_name != NULL) {
+        print_char(&h->text, '\n');
+        print_raw(&h->text, slice_of_text(schema->type_name));
+    }
+    return true;
+}
+
+static bool handle(struct helper *h, enum helper_request request, struct loaded_schema *schema,
+                   struct slice body, struct err *err)
+{
+    switch (request) {
+    case HELPER_LOAD_AVRO:
+    case HELPER_LOAD_JSON:
+    case HELPER_LOAD_PROTOBUF: return loaded_schema_parse(schema, request, body, err);
+    case HELPER_DECODE: return decode(h, schema, body, err);
+    case HELPER_ENCODE: return loaded_schema_encode(schema, body, &h->text, err);
+    case HELPER_SELECT_UNFRAMED: return loaded_schema_select_unframed(schema, body, err);
+    case HELPER_DESCRIBE:
+    case HELPER_COMPARE: return registry_request_serve(request, body, &h->text, err);
+    default: _exit(HELPER_EXIT_USAGE);
+    }
+}
+
 static bool serve(struct helper *h)
 {
     struct reader r = reader_of(slice_of(h->request.at, h->request.n));
@@ -97,13 +138,7 @@ static bool serve(struct helper *h)
     ASSERT(reader_ok(&r) && slot < HELPER_SCHEMAS_MAX);
     restart_cpu_timer();
     printer_reset(&h->text, DECODE_TEXT_BYTES_MAX);
-    bool is_done = request == HELPER_DECODE
-                       ? loaded_schema_decode(&h->slots[slot], body, &h->text, &err)
-                       : loaded_schema_parse(&h->slots[slot], request, body, &err);
-    if (is_done && h->names_types && h->slots[slot].type_name != NULL) {
-        print_char(&h->text, '\n');
-        print_raw(&h->text, slice_of_text(h->slots[slot].type_name));
-    }
+    bool is_done = handle(h, request, &h->slots[slot], body, &err);
     return is_done ? respond(h, HELPER_OK, printer_text(&h->text))
                    : respond(h, HELPER_REJECTED, slice_of_text(err.text));
 }

@@ -80,21 +80,6 @@ std::string scalar(const pb::Message &m, const Field *f, int index)
 #undef GET
 }
 
-// A schema may define another message under the name of a well-known type.
-bool has_special_form(const pb::Descriptor *type)
-{
-    if (type->well_known_type() == pb::Descriptor::WELLKNOWNTYPE_UNSPECIFIED) return false;
-    const pb::Descriptor *own =
-        pb::DescriptorPool::generated_pool()->FindMessageTypeByName(type->full_name());
-    if (own == nullptr || own->field_count() != type->field_count()) return false;
-    for (int i = 0; i < own->field_count(); i++) {
-        const Field *a = own->field(i), *b = type->field(i);
-        if (a->number() != b->number() || a->type() != b->type() || a->label() != b->label())
-            return false;
-    }
-    return true;
-}
-
 // The text of a Timestamp, a Duration or a FieldMask. Empty if its value is outside the type's range.
 template <typename Type>
 std::string special_text(const pb::Message &m, bool (*to_text)(const Type &, std::string *))
@@ -208,9 +193,7 @@ struct printer : protobuf_json {
     std::unique_ptr<pb::Message> unpack(const std::string &url, const std::string &bytes)
     {
         std::string type_name = url.substr(url.rfind('/') + 1);
-        const pb::Descriptor *type = pool->FindMessageTypeByName(type_name);
-        if (type == nullptr)
-            type = pb::DescriptorPool::generated_pool()->FindMessageTypeByName(type_name);
+        const pb::Descriptor *type = protobuf_type_of_url(pool, url);
         if (type == nullptr) {
             problem = "an Any holds the type " + type_name + ", which the schema does not import";
             return nullptr;
@@ -228,7 +211,7 @@ struct printer : protobuf_json {
         text += '{';
         if (auto inner = url.empty() && bytes.empty() ? nullptr : unpack(url, bytes)) {
             text += "\"@type\":" + json_string(url);
-            if (has_special_form(inner->GetDescriptor())) {
+            if (protobuf_has_special_form(inner->GetDescriptor())) {
                 name("\"value\"");
                 message(*inner);
             } else {
@@ -275,7 +258,7 @@ struct printer : protobuf_json {
         size_t size_before = text.size();
         depth_left--;
         count_unknown(m);
-        if (has_special_form(m.GetDescriptor())) special_form(m);
+        if (protobuf_has_special_form(m.GetDescriptor())) special_form(m);
         if (text.size() == size_before) {
             text += '{';
             members(m);
@@ -286,6 +269,28 @@ struct printer : protobuf_json {
 };
 
 } // namespace
+
+// A schema may define another message under the name of a well-known type.
+bool protobuf_has_special_form(const pb::Descriptor *type)
+{
+    if (type->well_known_type() == pb::Descriptor::WELLKNOWNTYPE_UNSPECIFIED) return false;
+    const pb::Descriptor *own =
+        pb::DescriptorPool::generated_pool()->FindMessageTypeByName(type->full_name());
+    if (own == nullptr || own->field_count() != type->field_count()) return false;
+    for (int i = 0; i < own->field_count(); i++) {
+        const Field *a = own->field(i), *b = type->field(i);
+        if (a->number() != b->number() || a->type() != b->type() || a->label() != b->label())
+            return false;
+    }
+    return true;
+}
+
+const pb::Descriptor *protobuf_type_of_url(const pb::DescriptorPool *pool, const std::string &url)
+{
+    const std::string name = url.substr(url.rfind('/') + 1);
+    const pb::Descriptor *type = pool->FindMessageTypeByName(name);
+    return type != nullptr ? type : pb::DescriptorPool::generated_pool()->FindMessageTypeByName(name);
+}
 
 protobuf_json protobuf_json_of(const pb::Message &message, pb::MessageFactory *factory,
                                int depth_max)

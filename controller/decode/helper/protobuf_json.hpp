@@ -17,4 +17,9 @@ struct protobuf_json {
 protobuf_json protobuf_json_of(const google::protobuf::Message &message,
                                google::protobuf::MessageFactory *factory, int depth_max);
 
+// Whether it is a well-known type that the mapping does not write as an object of its fields.
+bool protobuf_has_special_form(const google::protobuf::Descriptor *type);
+// The type that an Any names, from the pool or from libprotobuf's own. Null if there is none.
+const google::protobuf::Descriptor *protobuf_type_of_url(const google::protobuf::DescriptorPool *pool, const std::string &url);
+
 #endif

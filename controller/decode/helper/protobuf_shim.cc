@@ -1,4 +1,4 @@
-#include "controller/decode/helper/protobuf_shim.h"
+#include "controller/decode/helper/protobuf_shim.hpp"
 
 #include <google/protobuf/compiler/parser.h>
 #include <google/protobuf/descriptor.pb.h>
@@ -11,38 +11,6 @@
 #include <set>
 
 #include "controller/decode/helper/protobuf_json.hpp"
-
-namespace pb = google::protobuf;
-
-struct protobuf_shim final : pb::io::ErrorCollector, pb::DescriptorPool::ErrorCollector {
-    const char *(*builtin)(const char *name) = nullptr;
-    int depth_max = 0;
-    pb::DescriptorPool pool;
-    pb::DynamicMessageFactory factory{ &pool };
-    const pb::FileDescriptor *last = nullptr;
-    std::set<std::string> declared_entries; // map entry types that a file's text spells out
-    bool is_descriptor = false;             // the last file came in base64, not as text
-    const pb::Descriptor *type = nullptr;   // of the last record
-    std::string text;
-
-    // Keeps the first reason.
-    bool fail(const std::string &reason)
-    {
-        if (text.empty()) text = reason;
-        return false;
-    }
-
-    void AddError(int line, int column, const std::string &message) override
-    {
-        fail("line " + std::to_string(line + 1) + ": " + message);
-    }
-
-    void AddError(const std::string &file, const std::string &element, const pb::Message *,
-                  ErrorLocation, const std::string &message) override
-    {
-        fail(message);
-    }
-};
 
 namespace
 {
@@ -72,6 +40,9 @@ bool has_edition(protobuf_shim *s, const std::string &source)
 bool parse(protobuf_shim *s, std::string source, pb::FileDescriptorProto *file)
 {
     // libprotobuf 3.21 rejects these as values of options, which play no part in decoding.
+    // It accepts them as defaults, which a second space keeps from being replaced.
+    for (const char *value : { "default=-inf", "default = -inf" })
+        source = pb::StringReplace(source, value, "default =  -inf", true);
     for (const char *value : { "=-inf", "= -inf", "=-nan", "= -nan" })
         source = pb::StringReplace(source, value, "= inf", true);
     if (has_edition(s, source))
@@ -138,11 +109,29 @@ void separate_field_names(pb::DescriptorProto *type)
     }
 }
 
+// No other option changes how a field is read or written, and newer versions allow more values. A
+// type that has only a name yet may be a message, which must not be packed.
+void keep_only_packing(pb::FieldDescriptorProto *field)
+{
+    pb::FieldOptions options = field->options();
+    for (const pb::UninterpretedOption &option : field->options().uninterpreted_option())
+        if (option.name_size() == 1 && option.name(0).name_part() == "packed")
+            options.set_packed(option.identifier_value() == "true");
+    const bool is_packable = field->label() == field->LABEL_REPEATED && field->has_type() &&
+        pb::FieldDescriptor::IsTypePackable(static_cast<pb::FieldDescriptor::Type>(field->type()));
+    field->clear_options();
+    if (options.has_packed() && (is_packable || !options.packed()))
+        field->mutable_options()->set_packed(options.packed());
+}
+
 void prepare(protobuf_shim *s, const std::string &prefix, pb::DescriptorProto *type)
 {
+    for (pb::FieldDescriptorProto &field : *type->mutable_field()) {
+        if (field.has_json_name())
+            s->json_names[prefix + type->name() + " " + field.json_name()] = field.number();
+        if (!s->keeps_options) keep_only_packing(&field);
+    }
     separate_field_names(type);
-    // No option of a field changes how it is read, and newer versions allow more values.
-    for (pb::FieldDescriptorProto &field : *type->mutable_field()) field.clear_options();
     if (is_declared_entry(*type)) s->declared_entries.insert(prefix + type->name());
     for (pb::DescriptorProto &inner : *type->mutable_nested_type())
         prepare(s, prefix + type->name() + ".", &inner);
@@ -186,8 +175,7 @@ enum class counted_entries { declared, all, none };
 bool is_counted(const protobuf_shim *s, const pb::Descriptor *type, counted_entries counted)
 {
     if (!type->options().map_entry() || counted == counted_entries::all) return true;
-    return counted == counted_entries::declared &&
-           (s->is_descriptor || s->declared_entries.count(type->full_name()) > 0);
+    return counted == counted_entries::declared && s->declares(type);
 }
 
 const pb::Descriptor *find_type(const protobuf_shim *s, const int32_t *indexes, size_t indexes_n,
@@ -243,7 +231,9 @@ bool protobuf_shim_add(protobuf_shim *s, const char *name, const void *text, siz
     s->text.clear();
     std::string source(static_cast<const char *>(text), n), serialized;
     s->is_descriptor = pb::Base64Unescape(source, &serialized) && file.ParseFromString(serialized);
-    return (s->is_descriptor || parse(s, source, &file)) && build(s, name, &file);
+    if (!s->is_descriptor && !parse(s, source, &file)) return false;
+    if (s->keeps_options) s->written = file;
+    return build(s, name, &file);
 }
 
 bool protobuf_shim_decode(protobuf_shim *s, const int32_t *indexes, size_t indexes_n,
@@ -265,6 +255,13 @@ bool protobuf_shim_decode(protobuf_shim *s, const int32_t *indexes, size_t index
     }
     s->text = best.problem.empty() ? std::move(best.text) : best.problem;
     return best.problem.empty();
+}
+
+bool protobuf_shim_decode_selected(protobuf_shim *s, const void *payload, size_t n)
+{
+    protobuf_json json = decode_as(s, s->type, payload, n);
+    s->text = json.problem.empty() ? std::move(json.text) : json.problem;
+    return json.problem.empty();
 }
 
 const char *protobuf_shim_type(const protobuf_shim *s)

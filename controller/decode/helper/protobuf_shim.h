@@ -25,6 +25,8 @@ bool protobuf_shim_add(struct protobuf_shim *s, const char *name, const void *te
 /* Decodes the message of the last file that the indexes lead to, into proto3's JSON mapping. */
 bool protobuf_shim_decode(struct protobuf_shim *s, const int32_t *indexes, size_t indexes_n,
                           const void *payload, size_t n);
+/* The same for the message that protobuf_select has chosen. */
+bool protobuf_shim_decode_selected(struct protobuf_shim *s, const void *payload, size_t n);
 /* The full name of that message, after a call that succeeded. */
 const char *protobuf_shim_type(const struct protobuf_shim *s);
 /* The JSON of the last call, or the reason why it failed. Valid until the next call. */

@@ -3,9 +3,12 @@
 from suite import (
     console,
     dimensions,
+    disks,
     groups,
     growth,
+    idle_fetches,
     internals,
+    java_defaults,
     mirroring,
     outages,
     overload,
@@ -14,6 +17,7 @@ from suite import (
     quotas,
     reads,
     regression,
+    schema_registry,
     search,
     security,
     simulated,
@@ -21,6 +25,7 @@ from suite import (
     tiering,
     traffic,
     transactions,
+    validation,
 )
 from suite.workload import Workload
 
@@ -29,6 +34,8 @@ from suite.workload import Workload
 # a restarted JVM is cold. Those with TLS get a Kafka of their own.
 COMPARED: tuple[type[Workload], ...] = (
     traffic.Small, traffic.Keyed, traffic.Latency, traffic.Write, traffic.Backlog, traffic.Retention,
+    java_defaults.Java, java_defaults.JavaKeyed, disks.Bulk, disks.BulkDelayed, java_defaults.JavaWide,
+    java_defaults.JavaThrottled, idle_fetches.IdleFetch, idle_fetches.MirroredWrite, reads.ReadCost,
     partitions.Wide, partitions.Rest, partitions.Large, reads.Fanout, reads.Read,
     mirroring.Copy, mirroring.Lag, mirroring.Standby, groups.FirstRecord,
     transactions.Transactions, transactions.TransactionRates, queues.Share, queues.ShareRates,
@@ -41,6 +48,6 @@ OTHERS: tuple[type[Workload], ...] = (
     search.Search, *tiering.ALL, overload.Starved, regression.Regression,
     outages.Startup, partitions.Lifecycle, quotas.Quotas, console.Console, *dimensions.ALL,
     groups.FirstGroup, groups.GroupFailover, groups.Heartbeats, groups.Commits, groups.Offsets,
-    simulated.LargeCluster, simulated.StandIns,
+    simulated.LargeCluster, simulated.StandIns, schema_registry.SchemaRegistry, validation.Validation,
 )
 WORKLOADS = {kind.name: kind for kind in (*OTHERS, *COMPARED)}

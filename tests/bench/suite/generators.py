@@ -79,9 +79,13 @@ def _class_path(program: str, client: str) -> str:
     return f"{classes}:{libraries}"
 
 
+def java_command(program: str, client: str = "4.4") -> list[str]:
+    return ["java", "-Xmx512m", "-XX:+UseSerialGC", "-cp", _class_path(program, client), program]
+
+
 def run_java(program: str, system: System, *words: object, client: str = "4.4") -> float:
     """Runs a program of tests/clients/java with that version of Kafka's client, and returns the figure it prints."""
-    command = ["java", "-Xmx512m", "-XX:+UseSerialGC", "-cp", _class_path(program, client), program, system.bootstrap]
+    command = [*java_command(program, client), system.bootstrap]
     done = subprocess.run([*command, *map(str, words)], capture_output=True, text=True, check=False)
     if done.returncode:
         raise GeneratorError(f"{program} {' '.join(map(str, words))} failed: {done.stderr.strip()[-500:]}")

@@ -1,12 +1,14 @@
 """The machine's own limits: what its disk and its loopback interface do without any broker."""
 
 import contextlib
+import fcntl
 import mmap
 import os
 import socket
 import statistics
 import time
 from collections.abc import Callable, Iterator
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 from suite.generators import Figures
@@ -15,6 +17,7 @@ from suite.workload import Metric
 NAME = "machine"
 LARGE_BYTES, SMALL_BYTES = 1 << 20, 4096
 SECONDS = 0.5
+WRITERS = 8
 METRICS = (
     Metric("disk_mb_per_s", "Disk: 1 MiB appends, each synced, the faster of the next two, MB/s"),
     Metric("buffered_mb_per_s", "Disk: through the page cache, MB/s"),
@@ -58,6 +61,32 @@ def _synced_appends(directory: Path, size_bytes: int, flags: int = 0) -> list[fl
         finally:
             os.close(descriptor)
             path.unlink()
+
+
+def parallel_mb_per_s(directory: Path, seconds: float, delay_s: float) -> float:
+    """The rate of eight threads that append 1 MiB directly and sync it. Both steps take `delay_s` longer."""
+
+    def write(number: int) -> int:
+        with mmap.mmap(-1, LARGE_BYTES) as block, open(directory / f"probe-{number}", "wb", buffering=0) as file:
+            block.write(content)
+            with contextlib.suppress(OSError):  # Some file systems have no direct I/O.
+                fcntl.fcntl(file, fcntl.F_SETFL, os.O_DIRECT)
+            while time.monotonic() < began + seconds:
+                file.write(block)
+                time.sleep(2 * delay_s)
+                os.fdatasync(file)
+            return file.tell()
+
+    content, began = os.urandom(LARGE_BYTES), time.monotonic()
+    with ThreadPoolExecutor(WRITERS) as pool:
+        return sum(pool.map(write, range(WRITERS))) / 1e6 / (time.monotonic() - began)
+
+
+def disk_requests(directory: Path) -> int | None:
+    """The write requests that the directory's device has completed for all processes. None without a device."""
+    device = directory.stat().st_dev
+    counters = Path(f"/sys/dev/block/{os.major(device)}:{os.minor(device)}/stat")
+    return int(counters.read_text().split()[4]) if counters.exists() else None
 
 
 @contextlib.contextmanager

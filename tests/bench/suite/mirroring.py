@@ -2,9 +2,9 @@
 
 import tempfile
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from pathlib import Path
-from typing import Any
+from typing import Any, ClassVar
 
 from cluster import TestCluster, eventually
 from servers.apache_kafka import ApacheKafka
@@ -18,7 +18,7 @@ TIMEOUT_S = 900
 
 
 class Mirroring(Workload):
-    runs_on = (systems.FLOTILLA,)
+    runs_on: ClassVar[Sequence[str]] = (systems.FLOTILLA,)
     system: systems.Flotilla
     source: Any
 

@@ -1,5 +1,8 @@
 """Workloads that measure what a record costs the servers when consumers read it."""
 
+from collections.abc import Sequence
+from typing import ClassVar
+
 from suite import generators, systems
 from suite.generators import Figures
 from suite.traffic import PARTITIONS
@@ -10,7 +13,7 @@ class Read(Workload):
     """A consumer reads a backlog of 1 KiB records, from the page cache and from the disk."""
 
     name = "read"
-    runs_on = systems.UNSYNCED_KAFKA
+    runs_on: ClassVar[Sequence[str]] = systems.UNSYNCED_KAFKA
     scales = "records"
     metrics: tuple[Metric, ...] = (
         Metric("cpu_s_per_million", "From the page cache: CPU µs per record", charted=True),
@@ -29,7 +32,31 @@ class Read(Workload):
 
     def sample(self) -> Figures:
         self.system.evict_page_cache()
-        return prefixed("cold", self.read()) | self.read()
+        cold = self.read()
+        self.system.fill_page_cache()
+        return prefixed("cold", cold) | self.read()
+
+
+class ReadCost(Read):
+    """The workload read beside the last release alone, and a backlog of one-record batches."""
+
+    name = "read-cost"
+    runs_on = systems.FLOTILLAS
+    scales = ""
+    metrics = (*Read.metrics, Metric("single_cpu_s_per_million", "One-record batches: CPU µs per record"),
+               Metric("single_mb_per_s", "One-record batches: MB/s", higher_is_better=True))
+    SINGLE_RECORDS = 200_000
+
+    def prepare(self) -> None:
+        """The large records come last, and displace the small ones from the brokers' memory."""
+        self.single = {"topic": self.system.create_topic("single", PARTITIONS), "bytes": 200,
+                       "records": self.sized(self.SINGLE_RECORDS)}
+        generators.run("bench_load", self.system, do="fill", unbatched=True, **self.single)
+        super().prepare()
+
+    def sample(self) -> Figures:
+        figures = super().sample()
+        return figures | prefixed("single", generators.run("bench_load", self.system, do="read", **self.single))
 
 
 class Fanout(Workload):

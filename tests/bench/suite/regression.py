@@ -6,7 +6,7 @@ from suite.workload import Metric, Workload, prefixed
 
 
 class Regression(Workload):
-    """Short forms of the workloads write, small and latency, beside version 0.2.0."""
+    """Short forms of the workloads write, small and latency, beside the last release."""
 
     name = "regression"
     runs_on = systems.FLOTILLAS

@@ -22,7 +22,7 @@ from suite import topics
 FLOTILLA, RELEASE, KAFKA, KAFKA_SYNC = ALL = ("flotilla", "release", "kafka", "kafka-sync")
 FLOTILLAS = (FLOTILLA, RELEASE)
 UNSYNCED_KAFKA = (*FLOTILLAS, KAFKA)  # all but the Kafka that syncs
-RELEASE_VERSION = "0.2.0"
+RELEASE_VERSION = "0.3.0"
 TITLES = {FLOTILLA: "Flotilla", RELEASE: f"Version {RELEASE_VERSION}", KAFKA: "Kafka", KAFKA_SYNC: "Kafka, syncing"}
 
 # The flags of "Java Version" in Kafka's operations guide, with the heap of kafka-server-start.sh, because three
@@ -130,6 +130,13 @@ class System(ABC):
             with contextlib.suppress(FileNotFoundError, IsADirectoryError), path.open("rb") as file:
                 os.posix_fadvise(file.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
 
+    def fill_page_cache(self) -> None:
+        """A consumer does not do that on Flotilla, which reads a cold backlog directly."""
+        for path in self.directory.rglob("*.log") if self.directory else ():
+            with contextlib.suppress(FileNotFoundError), path.open("rb") as file:
+                while file.read(1 << 20):
+                    pass
+
 
 class Flotilla(System):
     def __init__(self, name: str, directory: Path, binaries: Path, settings: Sequence[str] = (),
@@ -138,6 +145,7 @@ class Flotilla(System):
         self.directory, self.binaries, self.settings = directory, binaries, settings
         self.controllers, self.brokers = controllers, brokers
         self.cluster: Any = None
+        self.environment: dict[str, str] = {}  # of its processes
 
     @property
     def bootstrap(self) -> str:
@@ -150,6 +158,7 @@ class Flotilla(System):
         """Starts the processes of a new cluster, and does not wait for them."""
         self.cluster = TestCluster(self.directory, self.controllers, self.brokers, [*self.settings, *settings],
                                    binaries=self.binaries)
+        self.cluster.environment.update(self.environment)
         self.cluster.up(wait=False)
 
     def start(self, settings: Sequence[str] = ()) -> None:

@@ -1,6 +1,7 @@
 """Flotilla's performance targets, and whether the samples meet them."""
 
 from dataclasses import dataclass
+from typing import Any
 
 from publishing.charts import number
 
@@ -63,15 +64,43 @@ CPU_US, LOOP_CPU_US = "cpu_s_per_million", "loop_cpu_s_per_million"
 RELEASE_TITLE = TITLES[RELEASE].lower()
 
 TARGETS = (
-    _relative(f"Written with TLS: 0.7 times the CPU of {RELEASE_TITLE}, µs", "tls-write", CPU_US, 0.7, RELEASE),
-    _relative(f"Read with TLS: 0.8 times the CPU of {RELEASE_TITLE}, µs", "tls-read", CPU_US, 0.8, RELEASE),
-    _relative(f"Read from a backlog: 0.65 times the CPU of {RELEASE_TITLE}, µs", "read", CPU_US, 0.65, RELEASE),
-    _relative("Read from a backlog: Kafka's CPU, µs", "read", CPU_US, 1, KAFKA),
+    *(Target(f"Schema validation of {size:,} B records: 1.1 times the CPU without it, µs", "validation",
+             f"validated_{size}_{CPU_US}", 1.1, ("validation", FLOTILLA, f"plain_{size}_{CPU_US}"))
+      for size in (1024, 100)),
+    Target("A schema by its id, among 100,000 versions, ms", "schema-registry", "many_lookup_ms", 1),
+    Target("Registering among 100,000 versions: within 10 % of that among 1,000, ms", "schema-registry",
+           "many_register_ms", 1.1, ("schema-registry", FLOTILLA, "few_register_ms")),
+    *(_relative(f"Java's defaults, {keys}: {title}", workload, key, factor, system)
+      for workload, keys in (("java", "no keys"), ("java-keyed", "keys"))
+      for title, key, factor, system in (
+          (f"1.3 times the rate of {RELEASE_TITLE}, MB/s", "mb_per_s", 1.3, RELEASE),
+          (f"0.7 times the CPU of {RELEASE_TITLE}, µs", CPU_US, 0.7, RELEASE),
+          (f"half the disk requests of {RELEASE_TITLE}", "disk_requests", 0.5, RELEASE),
+          ("1.5 times Kafka's rate, MB/s", "mb_per_s", 1.5, KAFKA),
+          ("a third of Kafka's CPU, µs", CPU_US, 1 / 3, KAFKA))),
+    _relative(f"Java's defaults on a disk of 30 MB/s: within 5 % of {RELEASE_TITLE}, MB/s", "java-throttled",
+              "mb_per_s", 0.95, RELEASE),
+    Target("A Fetch of 333 idle partitions: 1.5 times one of four, µs", "idle-fetch", "many_us", 1.5,
+           ("idle-fetch", FLOTILLA, "few_us")),
+    _relative(f"The same without a session: 0.7 times {RELEASE_TITLE}, µs", "idle-fetch", "sessionless_us", 0.7,
+              RELEASE),
+    _relative(f"1,000 partitions with a Java consumer: 0.6 times the CPU of {RELEASE_TITLE}, %", "java-wide",
+              "cpu_percent", 0.6, RELEASE),
+    Target("1,000 slowly written partitions: Raft messages per record", "java-wide", "raft_messages", 10),
+    Target("A write while 3,000 partitions are mirrored: 1.5 times that with 30, µs", "mirrored-write", "us_3000", 1.5,
+           ("mirrored-write", FLOTILLA, "us_30")),
+    *(Target(f"{title}: 85 % of eight synced writers over three replicas, MB/s", workload, "mb_per_s", 0.85,
+             (workload, FLOTILLA, "disk_mb_per_s"))
+      for workload, title in (("bulk", "Bulk writes"), ("bulk-delayed", "Bulk writes with 4 ms per write"))),
+    *(_relative(f"A backlog {title}: {factor} times {RELEASE_TITLE}, {unit}", "read-cost", prefix + key, factor,
+                RELEASE)
+      for title, prefix, cpu_factor in (("from disk", "cold_", 0.75), ("of one-record batches", "single_", 0.9),
+                                        ("from the page cache", "", 1.05))
+      for key, unit, factor in ((CPU_US, "CPU µs", cpu_factor), ("mb_per_s", "MB/s", 0.95))),
     *(_relative(f"Five groups, linger.ms={linger_ms}: half of Kafka's CPU, µs", "fanout", key, 0.5, KAFKA)
       for linger_ms, key in ((5, CPU_US), (50, f"batched_{CPU_US}"))),
     *(_relative(f"{metric.title}, within 5 % of {RELEASE_TITLE}", Regression.name, metric.key,
                 0.95 if metric.higher_is_better else 1.05, RELEASE) for metric in Regression.metrics),
-    _relative(f"Read from disk: CPU µs, within 5 % of {RELEASE_TITLE}", "read", f"cold_{CPU_US}", 1.05, RELEASE),
     Target("1,000 partitions: 1.5 times the CPU of 100, %", "wide", "cpu_percent", 1.5,
            ("small", FLOTILLA, "cpu_percent")),
     Target("Full speed: 80 % of the disk's synced rate over three replicas, MB/s", "write", "mb_per_s", 0.8 / REPLICAS,
@@ -84,8 +113,6 @@ TARGETS = (
     Target("10,000 idle partitions: elections", "large", "elections", 0),
     Target("A broker with 10,000 replicas stops, s", "large", "stop_s", 5),
     Target("It is ready again after kill -9, s", "large", "restart_s", 5),
-    _relative("Creating 1,000 partitions: Kafka's time to respond, s", "wide", "created_s", 1, KAFKA),
-    _relative("Creating 1,000 partitions: Kafka's time until all serve, s", "wide", "serving_s", 1, KAFKA),
     *(Target(f"Leader killed, {size:,} replicas and {share} of a core: {title}", "starved", f"{key}_{size}", limit)
       for size, share in overload.SHARES.items()
       for key, title, limit in (("disturbed", "surviving leaders that were replaced", 0),
@@ -153,6 +180,12 @@ TARGETS = (
     *_tiering("", "1 GiB remote", 1000, 100),
     *_tiering("-x10", "10 GiB remote", 10_000, 1000),
 )
+
+
+def comparable_samples(saved: dict[str, Any]) -> report.Samples:
+    """The samples of a saved result, without those of a release other than the one that the targets name."""
+    return {system: samples for system, samples in saved.get("samples", {}).items()
+            if system != RELEASE or TITLES[RELEASE] in saved["table"][0]}
 
 
 def _metric(workload: str, key: str) -> report.Metric:

@@ -261,7 +261,7 @@ class IdleTiered(Tiering):
 
 
 class NoBucket(partitions.Idle):
-    """100 idle partitions in a cluster without a bucket, beside version 0.2.0."""
+    """100 idle partitions in a cluster without a bucket, beside the last release."""
 
     name = "no-bucket"
     runs_on = systems.FLOTILLAS

@@ -72,5 +72,11 @@
         <dependency><groupId>org.apache.spark</groupId><artifactId>spark-sql-kafka-0-10_2.13</artifactId><version>4.3.0</version></dependency>
       </dependencies>
     </profile>
+    <profile>
+      <id>avro</id> <!-- the oracle for the compatibility of Avro schemas -->
+      <dependencies>
+        <dependency><groupId>org.apache.avro</groupId><artifactId>avro</artifactId><version>1.12.1</version></dependency>
+      </dependencies>
+    </profile>
   </profiles>
 </project>

@@ -152,6 +152,21 @@ def test_small_appends_to_many_partitions_share_writes_and_syncs(cluster):
         assert_within({"calls": 7, "syncs": 0.6, "file_writes": 1.5}, lambda: cost_of(cluster, small_appends))
 
 
+def test_batches_of_javas_default_size_go_through_the_journal(cluster: TestCluster) -> None:
+    def journal_bytes() -> float:
+        return sum(cluster.metrics(broker.name)["journal_written_bytes_total"] for broker in cluster.brokers())
+
+    batch = recent_batch([bytes(1024)] * 15)
+    with Topic(cluster, 12) as topic:
+        def medium_appends() -> dict[str, float]:
+            before = journal_bytes()
+            stored_bytes = topic.produce(batch, times=10) * len(batch) * REPLICAS
+            return {"share_synced_in_segments": 1 - (journal_bytes() - before) / stored_bytes}
+
+        topic.produce(batch)
+        assert_within({"share_synced_in_segments": 0.3}, medium_appends)
+
+
 def test_bulk_produce_takes_few_calls_per_mib_and_stores_each_replica_once(cluster, bulk_batch):
     with Topic(cluster, 1) as topic:
         def bulk_appends():

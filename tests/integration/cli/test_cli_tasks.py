@@ -335,10 +335,12 @@ def test_a_command_for_another_cluster_never_reaches_the_local_one(sh):
         delete --command-config ""
         flotilla profile create down --bootstrap 127.0.0.1:29092 --use > /dev/null
         FLOTILLA_COMMAND_CONFIG= delete
+        FLOTILLA_PROFILE= delete
+        delete --profile ""
         ln -sf unmounted .config/flotilla/profiles.json
         delete
         flotilla topic list --controllers 127.0.0.1:9190""")
-    assert output.startswith("status 3\nstatus 2\nstatus 3\nstatus 2\n")
+    assert output.startswith("status 3\nstatus 2\nstatus 3\nstatus 2\nstatus 2\nstatus 2\n")
     assert " active " in output
 
 
@@ -362,6 +364,38 @@ def test_leftover_controllers_change_nothing_while_the_named_brokers_are_down(cl
         assert "may belong to another cluster" in sh.errors
         assert " active " in sh(f"{flotilla} topic list spared")
         sh(f"{flotilla} topic delete spared --controllers {cluster.controller_addresses}")
+
+
+def test_leftover_brokers_change_nothing_while_the_named_controllers_are_down(cluster, sh):
+    sh("flotilla topic create untouched --wait")
+    with socket.socket() as down:
+        down.bind(("127.0.0.1", 0))
+        sh(f"FLOTILLA_CONTROLLERS=127.0.0.1:{down.getsockname()[1]} flotilla produce untouched <<< x", status=2)
+    assert "do not name them as theirs" in sh.errors
+    assert sh("flotilla consume untouched") == ""
+
+
+@pytest.mark.full
+def test_brokers_are_used_while_their_own_controllers_are_down(start_cluster, tmp_path):
+    own = start_cluster()
+    sh = Shell(tmp_path, FLOTILLA_BOOTSTRAP=own.bootstrap, FLOTILLA_CONTROLLERS=own.controller_addresses)
+    sh("flotilla topic create orders --wait; flotilla produce orders <<< x")
+    own["controller1"].kill()
+    assert sh("flotilla consume orders") == "x\n"
+
+
+def test_completion_survives_variables_that_may_name_two_clusters(cluster, sh):
+    with socket.socket() as down:
+        down.bind(("127.0.0.1", 0))
+        sh(f"FLOTILLA_CONTROLLERS={cluster.controller_addresses} FLOTILLA_BOOTSTRAP=127.0.0.1:{down.getsockname()[1]} "
+           "flotilla complete -- topic describe ''")
+
+
+def test_an_empty_profile_name_does_not_select_the_cluster_in_the_environment(cluster, sh):
+    sh("flotilla topic create unnamed --wait")
+    sh("flotilla topic delete unnamed --profile ''", status=2)
+    assert "--profile is empty" in sh.errors
+    sh(f"flotilla topic delete unnamed --profile '' --bootstrap {cluster.bootstrap}")
 
 
 def test_topic_list_shows_the_size_of_each_topic(sh):

@@ -205,7 +205,7 @@ def test_a_record_is_produced_in_each_format_that_the_dialog_offers(cluster, bro
     browser.go("topics", "typed")
     browser.click("Produce record")
     offered = browser.run("return [...document.querySelectorAll('dialog [name=value_format] *')].map((o) => o.value)")
-    assert offered == [*ENCODINGS, "null"]
+    assert offered == ["registry", *ENCODINGS, "null"]
     browser.choose("key_format", "int64")
     browser.type("key", "twelve")
     browser.choose("value_format", "null")
@@ -584,6 +584,7 @@ def test_user_who_may_only_consume_reaches_the_records_without_an_error(cluster,
     browser.go("overview")
     browser.driver.refresh()
     wait_column(browser, "Topic", ["orders"])
+    browser.wait("the button is disabled", lambda: browser.text("header.page button:disabled") == "Create topic")
     assert browser.text(".notice.bad") == ""
     browser.click("orders")
     wait_row(browser, Value='{"id": 1}')

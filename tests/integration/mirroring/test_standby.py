@@ -38,3 +38,20 @@ def test_a_forgotten_consumer_fails_the_check_but_not_the_migration(start_cluste
         eventually("the check names the group",
                    lambda: "group billing" in target.run("mirror", "status", "migration", "--check").stderr, 120)
     eventually("the check passes", lambda: target.run("mirror", "status", "migration", "--check").returncode == 0, 120)
+
+
+@pytest.mark.full
+@pytest.mark.parametrize("command", ["failover east", "delete east --keep-topics"])
+def test_the_end_of_the_copying_warns_of_a_drill(start_cluster: Callable[..., TestCluster], command: str) -> None:
+    source, standby = start_cluster(settings=SMALL), start_cluster(settings=SMALL)
+    fill(source, "orders", 100)
+    for group in ("billing", "shipping"):
+        source.flotilla("group", "reset", group, "orders", "--to", 10)
+    standby.flotilla("mirror", "create", "east", source.bootstrap, "--wait", *PATIENCE)
+    standby.flotilla("consume", "orders", "--group", "billing")
+    source.flotilla("group", "reset", "billing", "orders", "--to", 20)
+    eventually("it is found", lambda: "billing" in standby.run("mirror", "status", "east", "--check").stderr, 120)
+    source["broker1"].kill()
+    done = standby.run("mirror", *command.split())
+    assert (done.returncode, re.findall(r"group (\w+) .*group_diverged", done.stderr)) == (0, ["billing"]), done.stderr
+    assert "shipping" not in done.stderr

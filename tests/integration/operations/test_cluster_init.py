@@ -146,6 +146,7 @@ def test_update_warns_if_the_earlier_options_are_gone(root):
 @pytest.mark.parametrize(
     ("text", "value", "roles"),
     [
+        ("schema_registry.listen: 0.0.0.0:8081\n", "0.0.0.0:8081", {"controller"}),
         ("schema_registry:\n  url: https://registry.example:8081\n", "registry.example", {"controller"}),
         ("log.retention.hours: 31\n", "hours: 31", {"broker"}),
         ("\ufeff---\r\nlog_level: debug\r\n...\r\n", "debug", {"broker", "controller"}),

@@ -100,6 +100,13 @@ def test_targets_are_met_or_missed_by_their_limit_or_their_ratio():
     assert rows["large", "stop_s"][1:] == ["-", "-", "not measured"]
 
 
+def test_targets_ignore_the_saved_samples_of_an_older_release() -> None:
+    samples = {systems.FLOTILLA: [{CPU.key: 1}], systems.RELEASE: [{CPU.key: 2}]}
+    assert targets.comparable_samples({"samples": samples, "table": report.table([CPU], samples)}) == samples
+    older = {"samples": samples, "table": [["", "Flotilla", "Version 0.1.0"]]}
+    assert list(targets.comparable_samples(older)) == [systems.FLOTILLA]
+
+
 def test_bars_are_proportional_to_their_values():
     panels = report.chart([CPU], {"flotilla": [{CPU.key: 10}], "kafka": [{CPU.key: 50}]})
     _, ours, theirs = ElementTree.fromstring(charts.svg(panels)).findall("{*}rect")

@@ -10,6 +10,7 @@ from pathlib import Path
 import pytest
 from cluster import eventually
 from servers.buckets import BucketCluster, FakeStore, error
+from servers.mirrors import GroupMember
 from test_cluster_restore import PATIENCE_S, RECORDS, TIERED
 
 SETTINGS = ["brokers:offsets.topic.num.partitions=3"]
@@ -60,7 +61,7 @@ def test_an_earlier_copy_does_not_count_for_a_command_that_asks_for_more(cluster
 def test_a_deletion_prints_the_command_that_restores_the_topic(cluster: BucketCluster) -> None:
     fill(cluster, "deleted")
     (words,) = re.findall(r"flotilla topic restore .*(--topic-id .*)", output(cluster, 0, "topic", "delete", "deleted"))
-    cluster.flotilla("topic", "restore", *shlex.split(words))
+    assert "no group has offsets" in output(cluster, 0, "topic", "restore", *shlex.split(words))
     assert cluster.flotilla("consume", "deleted") == RECORDS
 
 
@@ -95,6 +96,44 @@ def test_the_status_keeps_a_refused_object_until_a_verification_reads_it(cluster
     assert cluster.ask("remote", "status")["backup"]["problems"] == []
 
 
+def test_verify_names_an_older_backup_that_is_corrupt(cluster: BucketCluster, monkeypatch: pytest.MonkeyPatch) -> None:
+    fill(cluster, "history")
+    assert cluster.ask("remote", "verify")["metadata"]["history_warning"] is None
+    key = cluster.store.keys("backup/history/")[-1]
+    fill(cluster, "history-later")
+    monkeypatch.setitem(cluster.store.objects, key, b"corrupt")
+    assert f"1 of the older backups cannot be used: {key}" in output(cluster, 0, "remote", "verify")
+
+
+def test_a_backup_is_chosen_from_all_pages_of_the_history(
+        cluster: BucketCluster, monkeypatch: pytest.MonkeyPatch) -> None:
+    for topic in ("paged", "paged-later"):
+        fill(cluster, topic)
+    monkeypatch.setattr(cluster.store, "page_size", 1)
+    assert "paged-later" in output(cluster, 0, "cluster", "restore", "--dry-run", "--backup", "2999-01-01")
+
+
+@pytest.mark.full
+def test_a_lost_partition_is_not_restored_under_a_group_that_would_skip(tmp_path: Path) -> None:
+    restore = ("topic", "restore", "single", "--force")
+    with FakeStore(tmp_path / "store") as store, start(tmp_path / "cluster", store, 3) as cluster:
+        fill(cluster, "single", "--place", 3)
+        cluster.flotilla("produce", "single", stdin=RECORDS)
+        for group in ("idle", "running"):
+            cluster.flotilla("group", "reset", group, "single", "--to", 100, "--yes")
+        cluster["broker3"].kill()
+        with GroupMember(cluster.bootstrap, "running", "single", []):
+            eventually("the member has joined", lambda: cluster.ask("group", "describe", "running")["members"], 120)
+            eventually("both groups are found", lambda: all(f"group {group} " in cluster.run(
+                *restore, "--dry-run", "--ignore-groups").stderr for group in ("idle", "running")), 120)
+            refusal = output(cluster, 1, *restore)
+            assert ("until its consumers stop" in refusal, "group idle was" in refusal) == (True, False)
+        cluster["broker2"].kill()
+        eventually("unlisted groups stop it", lambda: "has no leader" in cluster.run(*restore, "--dry-run").stderr, 120)
+        output(cluster, 1, *restore)
+        assert "flotilla group reset" in output(cluster, 0, *restore, "--ignore-groups")
+
+
 @pytest.mark.full
 def test_an_older_backup_keeps_the_first_groups_and_reports_a_topic_that_was_tiered_later(tmp_path: Path) -> None:
     with FakeStore(tmp_path / "store") as store:
@@ -126,8 +165,9 @@ def test_with_a_broker_offline_a_deleted_topic_returns_and_a_lost_partition_rewi
         eventually("the broker is offline", lambda: "--force" in cluster.run("topic", "restore", "single").stderr)
         cluster.flotilla("topic", "restore", "orders")
         assert cluster.flotilla("consume", "orders") == RECORDS
-        eventually("the group has a coordinator", lambda: "ahead would be moved back" in output(
-            cluster, 0, "topic", "restore", "single", "--force", "--dry-run"))
+        eventually("the group has a coordinator", lambda: "ahead would be moved back" in cluster.run(
+            "topic", "restore", "single", "--force", "--dry-run").stderr)
+        output(cluster, 0, "topic", "restore", "single", "--force", "--dry-run")
         assert "0 (restored end 50)" in cluster.flotilla("topic", "restore", "single", "--force")
         for group, offset in (("behind", 20), ("ahead", 50)):
             assert cluster.ask("group", "describe", group)["partitions"][0]["committed"] == offset

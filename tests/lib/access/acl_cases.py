@@ -107,6 +107,13 @@ def named_topics(s: Scene, partition: Any) -> list[Fields]:
     return [{"name": s.topic, "partitions": [partition]}]
 
 
+def registry_case(resource: str, operation: str, method: str, target: str, body: bytes = b"") -> Case:
+    def request(s: Scene) -> Fields:
+        return {"method": method, "target": target.format(s.topic), "body": body}
+
+    return Case("SchemaRegistry", on(resource, operation, error=31), request, operation + resource, is_like_kafka=False)
+
+
 def creation(name: str, **more: Any) -> Fields:
     return {"topics": [{"name": name, "num_partitions": 1, "replication_factor": 1}], "timeout_ms": 60000, **more}
 
@@ -630,6 +637,11 @@ CASES = [
     Case("CheckRemote", on(CLUSTER, "Alter", error=DENIED), lambda s: {"job": {"kind": "upload", "id": 1}}, "upload"),
     Case("PurgeRemote", on(CLUSTER, "Alter", error=DENIED), lambda s: {"topic": "absent"}),
     Case("RestoreCluster", on(CLUSTER, "Alter", error=DENIED), lambda s: {"action": "status"}),
+    replace(registry_case(TOPIC, "Read", "GET", "/subjects/{}-value/versions"), alternatives=("Write",)),
+    registry_case(TOPIC, "Write", "POST", "/subjects/{}-value/versions", b'{"schema": "\\"int\\""}'),
+    registry_case(TOPIC, "Delete", "DELETE", "/subjects/{}-value"),
+    registry_case(TOPIC, "AlterConfigs", "PUT", "/config/{}-value", b'{"compatibility": "FULL"}'),
+    registry_case(CLUSTER, "AlterConfigs", "DELETE", "/config"),
     Case("Backup", on(CLUSTER, "Alter", error=DENIED), lambda s: {"timeout_ms": 60000}),
     Case(
         "AlterMirror",

@@ -16,6 +16,7 @@ CODECS = "none, gzip, snappy, lz4, zstd"
 ADMIN_CALLS = {"create": "creating topics", "delete": "deleting records"}
 SIZING_ROWS = {"produce_ms": "A Produce request, on three replicas", "written_ms": "A MiB written, on three replicas",
                "fetch_ms": "A Fetch request", "read_ms": "A MiB read"}
+REQUEST_RATES = (500, 2000, 5000, 10_000, 20_000)  # of the sizing curve, per second over three brokers
 HALF_A_LOOP_MS = 500  # per second
 
 

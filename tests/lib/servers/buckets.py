@@ -32,11 +32,12 @@ from cluster import HOST, TestCluster, eventually, free_ports, release_ports
 KEY_ID = "FLOTILLATESTKEYID"
 SECRET = "flotilla/test+secret"
 BUCKET = "records"
+CACHE = Path(os.environ.get("XDG_CACHE_HOME", Path.home() / ".cache"))
 Response = tuple[int, dict[str, str], bytes]
 
 
 def find_store(program: str, environment: str = "flotilla-stores") -> str | None:
-    cached = Path(os.environ.get("XDG_CACHE_HOME", Path.home() / ".cache")) / environment / "bin" / program
+    cached = CACHE / environment / "bin" / program
     return str(cached) if cached.exists() else shutil.which(program)
 
 
@@ -47,7 +48,8 @@ def find_weed() -> str | None:
 NO_SEAWEEDFS = "SeaweedFS (weed) is not installed, so only the fake S3 store was tested"
 
 
-def authorization(method: str, target: str, headers: Mapping[str, str], key_id: str, secret: str) -> str:
+def authorization(method: str, target: str, headers: Mapping[str, str], key_id: str, secret: str,
+                  service: str = "s3") -> str:
     """Signature Version 4 over all `headers`, whose names are in lower case."""
     path, _, query = target.partition("?")
     pairs = sorted(urllib.parse.parse_qsl(query, keep_blank_values=True))
@@ -55,7 +57,7 @@ def authorization(method: str, target: str, headers: Mapping[str, str], key_id: 
     canonical = "\n".join([method, path, urllib.parse.urlencode(pairs, quote_via=urllib.parse.quote),
                            *(f"{name}:{headers[name]}" for name in sorted(headers)), "", names,
                            headers["x-amz-content-sha256"]])
-    scope = f"{headers['x-amz-date'][:8]}/us-east-1/s3/aws4_request"
+    scope = f"{headers['x-amz-date'][:8]}/us-east-1/{service}/aws4_request"
     text = f"AWS4-HMAC-SHA256\n{headers['x-amz-date']}\n{scope}\n{hashlib.sha256(canonical.encode()).hexdigest()}"
     key = f"AWS4{secret}".encode()
     for step in [*scope.split("/"), text]:

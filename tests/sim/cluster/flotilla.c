@@ -8,9 +8,14 @@
 #include "common/base/assert.h"
 #include "common/raft/replica_private.h"
 #include "controller/controller.h"
+#include "controller/mirror/mirroring.h"
 #include "controller/recovery/refounder.h"
 #include "controller/recovery/restorer.h"
+#include "controller/registry/schema_registry.h"
+#include "tests/sim/cluster/scripted_registry.h"
 #include "tests/sim/cluster/sim_bucket.h"
+#include "tests/sim/cluster/sim_identity.h"
+#include "tests/sim/cluster/sim_schema_checker.h"
 
 enum { CONFIG_TEXT = 2048 };
 /* More than FLOTILLA_NODES, which sizes the workloads and checkers of the randomized runs. */
@@ -23,6 +28,7 @@ struct incarnation {
     struct node_of_flotilla *node;
     struct broker *broker;
     struct controller *controller;
+    struct sim_identity_node *identity;
     enum status opened;
     struct err err;
     bool is_stopped;
@@ -255,12 +261,18 @@ static void program_open(void *arg)
     struct node_of_flotilla *n = run->node;
     struct env *env = sim_process_env(n->process);
     if (n->f->opts.bucket != NULL) sim_bucket_attach(n->f->opts.bucket, n->process);
+    if (n->f->opts.identity != NULL)
+        run->identity = sim_identity_attach(n->f->opts.identity, n->process);
     if (n->f->opts.before_open != NULL) n->f->opts.before_open(n->number, env);
     if (is_controller(n->number))
         run->opened =
             controller_open(env, config_controller(n->config), &run->controller, &run->err);
     else
         run->opened = broker_open(env, config_broker(n->config), &run->broker, &run->err);
+    if (is_controller(n->number) && run->opened == STATUS_OK) {
+        schema_registry_set_checker(run->controller->registry, &sim_schema_checker);
+        mirroring_set_transport(run->controller->mirroring, &scripted_registry_transport);
+    }
 }
 
 static bool start(struct node_of_flotilla *n)
@@ -338,6 +350,7 @@ static void program_free(void *arg)
         broker_free(run->broker);
     else
         controller_free(run->controller);
+    sim_identity_detach(run->identity);
 }
 
 bool flotilla_try_stop(struct flotilla *f, int node)
@@ -393,6 +406,8 @@ static void on_recovered(void *arg, bool is_done, const char *text)
 static void recovery_begin(void *arg)
 {
     struct recovery *x = arg;
+    if (x->node->f->opts.before_open != NULL)
+        x->node->f->opts.before_open(x->node->number, sim_process_env(x->node->process));
     if (x->backup_path != NULL || x->first_broker != 0) {
         struct restorer_opts opts = {
             .env = sim_process_env(x->node->process),
@@ -411,6 +426,7 @@ static void recovery_begin(void *arg)
     x->refounder =
         refounder_start(&(struct refounder_opts){ .env = sim_process_env(x->node->process),
                                                   .config = config_controller(x->node->config),
+                                                  .is_forced = x->is_forced,
                                                   .on_done = on_recovered,
                                                   .owner = x });
 }
@@ -453,6 +469,11 @@ static bool run_recovery(struct flotilla *f, int node, struct recovery x, char t
 bool flotilla_recover(struct flotilla *f, int node, char text[2048])
 {
     return run_recovery(f, node, (struct recovery){ 0 }, text);
+}
+
+bool flotilla_force_recover(struct flotilla *f, int node, char text[2048])
+{
+    return run_recovery(f, node, (struct recovery){ .is_forced = true }, text);
 }
 
 bool flotilla_restore(struct flotilla *f, int node, const char *path, char text[2048])

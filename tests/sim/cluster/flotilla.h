@@ -33,6 +33,7 @@ struct flotilla_opts {
     int namesake;              /* the last broker says that it is this one; 0: it is itself */
     struct sim_bucket *bucket; /* that all nodes are configured with; may be NULL */
     uint32_t nodes_without_bucket; /* exceptions: bit 1 << node */
+    struct sim_identity *identity; /* gives the nodes their credentials and tokens; may be NULL */
     /* Called at each start of a node, before its program opens. May be NULL. */
     void (*before_open)(int node, struct env *env);
 };
@@ -63,6 +64,7 @@ void flotilla_stop(struct flotilla *f, int node);
 bool flotilla_try_stop(struct flotilla *f, int node);
 /* `--recover` of a dead controller. False: it was refused, or died meanwhile; `text` has what it said. */
 bool flotilla_recover(struct flotilla *f, int node, char text[2048]);
+bool flotilla_force_recover(struct flotilla *f, int node, char text[2048]);
 /* The same for `--restore`, from a file on its own disk. */
 bool flotilla_restore(struct flotilla *f, int node, const char *path, char text[2048]);
 bool flotilla_force_restore(struct flotilla *f, int node, const char *path, char text[2048]);

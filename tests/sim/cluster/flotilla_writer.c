@@ -47,6 +47,7 @@ struct kafka_writer {
     int32_t sequence_next;
     uint64_t value_next;
     uint64_t keys; /* 0: one, its name */
+    size_t padding_bytes_max;
     struct list batches;
     size_t in_flight;
     struct kafka_request ask;
@@ -99,6 +100,11 @@ struct kafka_writer *kafka_writer_new(struct kafka *k, const char *name, const c
 void kafka_writer_keys(struct kafka_writer *w, uint64_t keys)
 {
     w->keys = keys;
+}
+
+void kafka_writer_pad(struct kafka_writer *w, size_t bytes_max)
+{
+    w->padding_bytes_max = bytes_max;
 }
 
 uint64_t kafka_writer_key(const struct kafka_writer *w, uint64_t value)
@@ -213,10 +219,16 @@ static struct buf *batch_bytes(const struct kafka_batch *b)
                                       .key = slice_of_text(keys[i]),
                                       .value = slice_of_text(values[i]) };
     }
-    return record_batch_new(NULL, records, b->n,
-                            (struct record_batch_options){ .producer_id = w->producer_id,
-                                                           .producer_epoch = w->epoch,
-                                                           .base_sequence = b->sequence });
+    size_t key_bytes = records[0].key.n + (b->first * 104729) % (w->padding_bytes_max + 1);
+    uint8_t *key = memset(malloc(key_bytes), '.', key_bytes);
+    records[0].key = slice_of(memcpy(key, keys[0], records[0].key.n), key_bytes);
+    struct buf *batch =
+        record_batch_new(NULL, records, b->n,
+                         (struct record_batch_options){ .producer_id = w->producer_id,
+                                                        .producer_epoch = w->epoch,
+                                                        .base_sequence = b->sequence });
+    free(key);
+    return batch;
 }
 
 static void batch_send(struct kafka_batch *b)

@@ -16,6 +16,7 @@
 #include "proto/header.h"
 #include "proto/kafka_error.h"
 #include "proto/record_batch.h"
+#include "tests/sim/cluster/sim_identity.h"
 
 enum { NODE_ID = 1, PORT = 9092, IDLE_WAIT_MS = 100, EARLIEST_TIMESTAMP = -2 };
 
@@ -25,12 +26,14 @@ struct connection {
     struct env_stream *stream;
     uint8_t input[8192];
     size_t input_n;
-    struct buf *delayed; /* the response to a Fetch that found nothing */
+    uint64_t token_expiry_ms; /* 0 without a token */
+    struct buf *delayed;      /* the response to a Fetch that found nothing */
     struct env_timer delay;
 };
 
 struct exchange {
     struct scripted_source *source;
+    struct connection *connection;
     int16_t version;
     struct reader request;
     struct writer response;
@@ -173,6 +176,11 @@ static void serve_handshake(struct exchange *x)
     sasl_handshake_response_encode(&x->response, x->version, &a);
 }
 
+static uint64_t now_ms(const struct scripted_source *s)
+{
+    return sim_now_ms(sim_process_sim(s->process));
+}
+
 static void serve_login(struct exchange *x)
 {
     struct sasl_authenticate_request q;
@@ -180,7 +188,11 @@ static void serve_login(struct exchange *x)
     sasl_authenticate_request_decode(&x->request, x->version, &x->arena, &q);
     sasl_authenticate_response_init(&a);
     struct slice wanted = slice_of_text(x->source->password), given = q.auth_bytes;
-    if (given.n < wanted.n || memcmp(given.at + given.n - wanted.n, wanted.at, wanted.n) != 0) {
+    uint64_t expiry_ms = x->connection->token_expiry_ms = sim_identity_token_expiry_ms(given);
+    if (expiry_ms != 0) {
+        a.session_lifetime_ms = (int64_t)(expiry_ms - now_ms(x->source));
+    } else if (given.n < wanted.n ||
+               memcmp(given.at + given.n - wanted.n, wanted.at, wanted.n) != 0) {
         a.error_code = KAFKA_SASL_AUTHENTICATION_FAILED;
         a.error_message = slice_of_text("Invalid username or password");
     }
@@ -247,7 +259,7 @@ static void on_delay_over(struct env_timer *t)
 
 static void serve(struct connection *c, struct slice frame)
 {
-    struct exchange x = { .source = c->source, .request = reader_of(frame) };
+    struct exchange x = { .source = c->source, .connection = c, .request = reader_of(frame) };
     struct request_header header;
     struct writer w;
     ASSERT(request_header_decode(&x.request, &header) == STATUS_OK && c->delayed == NULL);
@@ -257,6 +269,8 @@ static void serve(struct connection *c, struct slice frame)
     response_header_encode(&x.response, header.api_key, x.version, header.correlation_id);
     for (size_t i = 0; i < APIS; i++)
         if (apis[i].key == header.api_key) apis[i].serve(&x);
+    c->source->expired_requests +=
+        c->token_expiry_ms != 0 && now_ms(c->source) >= c->token_expiry_ms;
     struct buf *body = writer_finish_buf(&x.response);
     ASSERT(body != NULL);
     if (header.api_key == c->source->corruption.api_key) {

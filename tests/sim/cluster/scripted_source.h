@@ -21,7 +21,9 @@ struct scripted_batch {
 struct scripted_source {
     const char *cluster_id, *cleanup_policy, *delete_retention_ms;
     const char *password; /* that a PLAIN login needs; a client need not log in */
-    int32_t epoch;        /* of the leader */
+    /* Requests with a token of sim_identity.h that had expired, or in its session. */
+    uint32_t expired_requests;
+    int32_t epoch; /* of the leader */
     int64_t start_offset, end_offset;
     int16_t fetch_error;
     /* As in a tiered Kafka 3.6, a Fetch that allows less time than this gets no records. */

@@ -321,7 +321,9 @@ void sim_bucket_attach(struct sim_bucket *b, struct sim_process *process)
 {
     struct client *client = calloc(1, sizeof *client);
     ASSERT(client != NULL);
-    *client = (struct client){ { start, cancel }, b, process, sim_process_env(process) };
+    *client = (struct client){
+        { .start = start, .cancel = cancel }, b, process, sim_process_env(process)
+    };
     client->env->object_store = &client->store;
     ARRAY_APPEND(&b->clients, client);
 }

@@ -31,6 +31,7 @@ struct tiered *tiered_new(const struct tiered_opts *opts)
         .controllers = 1,
         .brokers = opts->brokers != 0 ? opts->brokers : 3,
         .bucket = t->bucket,
+        .identity = opts->identity,
         .controller_sets = { "auto.leader.rebalance.enable=false" },
         .broker_sets = { "log.retention.check.interval.ms=500ms", "log.cleaner.backoff.ms=500ms",
                          "remote.object_bytes=16KiB", "remote.upload_every=1s",

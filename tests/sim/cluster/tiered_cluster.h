@@ -28,6 +28,7 @@ struct tiered_opts {
     int32_t partitions;       /* 0 means 1 */
     const char *settings[14]; /* names and values in turn, besides remote.storage.enable=true */
     const char *broker_sets[4];
+    struct sim_identity *identity; /* may be NULL */
 };
 
 struct tiered {

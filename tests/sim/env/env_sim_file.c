@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "tests/sim/env/env_sim.h"
+#include "tests/sim/env/env_sim_device.h"
 #include "tests/sim/env/env_sim_private.h"
 
 struct sim_file {
@@ -310,6 +311,21 @@ static enum status write_bytes(struct sim_file *f, struct verdict v, uint8_t *by
     return STATUS_OK;
 }
 
+void sim_disk_limit_bandwidth(struct sim_disk *d, uint64_t mb_per_s)
+{
+    d->mb_per_s = mb_per_s;
+}
+
+static void wait_for_bandwidth(struct sim_env *e, size_t n)
+{
+    struct sim_disk *d = e->process->disk;
+    uint64_t now_us = e->sim->now_us + e->cost_us;
+    if (d->mb_per_s == 0) return;
+    if (d->busy_until_us < now_us) d->busy_until_us = now_us;
+    d->busy_until_us += n / d->mb_per_s;
+    sim_spend(e, d->busy_until_us - now_us);
+}
+
 static enum status file_writev(struct env_file *file, const struct slice *pieces, size_t count,
                                uint64_t position)
 {
@@ -318,6 +334,7 @@ static enum status file_writev(struct env_file *file, const struct slice *pieces
     struct verdict v = op_begin(f->env, SIM_OP_WRITE, f->path);
     size_t n;
     uint8_t *bytes = join(pieces, count, &n);
+    if (!v.refused) wait_for_bandwidth(f->env, n);
     sim_mix(f->env->sim, position, n);
     sim_mix_bytes(f->env->sim, bytes, n);
     enum status s = write_bytes(f, v, bytes, n, position);
@@ -476,7 +493,32 @@ uint64_t sim_disk_prefetched_bytes(const struct sim_disk *d)
     return d->prefetched_bytes;
 }
 
+static enum status file_read_direct(struct env_file *file, void *at, size_t n, uint64_t position,
+                                    size_t *got)
+{
+    enum status s = file_read(file, at, n, position, got);
+    if (s == STATUS_OK) file_of(file)->inode->disk->direct_read_bytes += *got;
+    return s;
+}
+
+uint64_t sim_disk_direct_read_bytes(const struct sim_disk *d)
+{
+    return d->direct_read_bytes;
+}
+
+static bool file_is_cached(struct env_file *file, uint64_t position)
+{
+    return !file_of(file)->env->process->disk->is_evicted;
+}
+
+void sim_disk_evict(struct sim_disk *d)
+{
+    d->is_evicted = true;
+}
+
 static const struct env_file_ops file_ops = {
+    .read_direct = file_read_direct,
+    .is_cached = file_is_cached,
     .prefetch = file_prefetch,
     .close = file_close,
     .read = file_read,

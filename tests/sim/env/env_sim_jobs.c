@@ -26,7 +26,7 @@ struct sim_job {
 };
 
 static const unsigned class_width[ENV_JOB_CLASSES] = {
-    [ENV_JOB_HARD_STATE] = 1,     [ENV_JOB_SYNC] = 17,   [ENV_JOB_READ] = 8,
+    [ENV_JOB_HARD_STATE] = 1,     [ENV_JOB_SYNC] = 25,   [ENV_JOB_READ] = 8,
     [ENV_JOB_OTHER] = 4,          [ENV_JOB_IDLE] = 1,    [ENV_JOB_CRYPTO] = 1,
     [ENV_JOB_CLUSTER_CRYPTO] = 1, [ENV_JOB_REMOTE] = 16,
 };

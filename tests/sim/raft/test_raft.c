@@ -229,7 +229,7 @@ static void compact(struct storm *s)
 
 static void write_some(struct storm *s)
 {
-    if (s->is_mostly_idle && !chance(s, 8)) return;
+    if (s->is_mostly_idle && !chance(s, s->seed % 2 == 0 ? 8 : 80)) return;
     uint64_t n = below(s, s->writes + 1);
     uint64_t leader = cluster_leader(s->c);
     for (uint64_t i = 0; leader != 0 && i < n; i++)
@@ -336,6 +336,7 @@ static void run(void *arg, uint64_t seed)
                                      .has_state_files = chance(&s, 500),
                                      .has_cold_keys = true,
                                      .sleeps = true,
+                                     .sleeps_only_when_idle = seed % 4 == 0,
                                      .hints = chance(&s, 500),
                                      .datagrams = chance(&s, 150),
                                      .link_ms = { 1, 1 + below(&s, 5) },

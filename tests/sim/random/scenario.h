@@ -87,7 +87,8 @@ struct verb {
     X(access, access_workload, 23)                                                                 \
     X(operations, operations, 19)                                                                  \
     X(mirroring, mirroring_run, 29)                                                                \
-    X(tiering, tiering_workload, 31)
+    X(tiering, tiering_workload, 31)                                                               \
+    X(schemas, registry_workload, 37)
 
 enum { SCENARIO_COMBINED_EVERY = 17 };
 

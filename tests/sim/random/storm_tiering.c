@@ -7,6 +7,7 @@
 
 #include "broker/broker.h"
 #include "broker/tiering/tiering_status.h"
+#include "tests/sim/cluster/sim_identity.h"
 #include "tests/sim/cluster/tiering_inspector.h"
 #include "tests/sim/random/storm_restore.h"
 #include "tests/sim/random/storm_tally.h"
@@ -20,6 +21,7 @@ struct replay {
 
 struct tiering_workload {
     struct sim_bucket *bucket;
+    struct sim_identity identity; /* of a quarter of the runs */
     struct tiering_inspector *inspector;
     struct restore_checker *restore;
     struct replay replays[REPLAYS_MAX];
@@ -35,7 +37,9 @@ static void set_faults(struct tiering_workload *w, enum sim_bucket_fault main_fa
                                                    SIM_BUCKET_FALSE_404 };
     uint32_t *chances = sim_bucket_options(w->bucket)->percent;
     sim_bucket_heal(w->bucket);
+    w->identity.fault = SIM_IDENTITY_NO_FAULT;
     if (w->is_calm) return;
+    w->identity.fault = (enum sim_identity_fault)(percent % SIM_IDENTITY_FAULTS);
     for (size_t i = 0; i < sizeof usual / sizeof *usual; i++) chances[usual[i]] = BASE_PERCENT;
     if (main_fault != SIM_BUCKET_NO_FAULT) chances[main_fault] = percent;
 }
@@ -86,6 +90,8 @@ static void configure(struct storm *s, struct flotilla_opts *opts)
     bucket->stall_ms = STALL_MS;
     bucket->late_ms_max = LATE_MS;
     bucket->page_size = 5;
+    w->identity.lifetime_s = 4;
+    if (s->scenario->world % 4 == 0) opts->identity = &w->identity;
 }
 
 static void set_default(struct storm *s, const char *name, const char *value)
@@ -113,7 +119,7 @@ static void begin(struct storm *s)
 static void calm(struct storm *s)
 {
     s->tiering->is_calm = true;
-    sim_bucket_heal(s->tiering->bucket);
+    set_faults(s->tiering, SIM_BUCKET_NO_FAULT, 0);
 }
 
 static void count_if_uploaded(void *count, struct partition *p)
@@ -153,6 +159,7 @@ static void judge(struct storm *s)
                  tiering_inspector_await_cleanup(w->inspector, STORM_CALM_MS));
     struct sim_bucket_counts counts = sim_bucket_counts(w->bucket);
     tally_corner(s->tally, "bucket faults", counts.faults);
+    tally_corner(s->tally, "credentials requested", w->identity.requests);
     tally_corner(s->tally, "objects written", counts.requests[BUCKET_PUT]);
     tally_corner(s->tally, "objects deleted", counts.requests[BUCKET_DELETE]);
     tiering_inspector_free(w->inspector);

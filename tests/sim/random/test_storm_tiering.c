@@ -30,3 +30,8 @@ TEST(share_groups_finish_remote_records)
 {
     sim_for_seeds(11, 1, one_storm, NULL);
 }
+
+TEST(expiring_credentials_survive_a_failing_identity_service)
+{
+    sim_for_seeds(4, 1, one_storm, NULL);
+}

@@ -31,6 +31,7 @@ static struct served_cluster here;
 static struct tiered world;
 static const char *refused_keys; /* the bucket fails every write to a key that contains this */
 static uint64_t last_job_id;
+static uint64_t losses; /* each new cluster needs another seed, or it gets the same id */
 
 /* ---- clusters ---- */
 
@@ -66,6 +67,7 @@ static void create_tiered(const char *topic)
 static void begin_world(uint64_t seed, int brokers, const char *interval)
 {
     arena_init(&arena, SIZE_MAX);
+    losses = 0;
     refused_keys = NULL;
     start_cluster(seed, sim_bucket_new(seed), brokers, interval);
     sim_bucket_options(world.bucket)->on_request = on_request;
@@ -86,12 +88,17 @@ static void end_world(void)
     arena_close(&arena);
 }
 
-static void lose_and_restore(void)
+static void lose_cluster(void)
 {
     struct sim_bucket *copy = sim_bucket_copy(world.bucket, 1);
     int brokers = flotilla_brokers(here.f);
     end_cluster();
-    start_cluster(UINT32_MAX, copy, brokers, "remote.upload_every=1s");
+    start_cluster(UINT32_MAX + losses++, copy, brokers, "remote.upload_every=1s");
+}
+
+static void lose_and_restore(void)
+{
+    lose_cluster();
     restore_admin_start(&here);
     restore_admin_await(&here);
 }
@@ -315,6 +322,29 @@ TEST(a_stuck_partition_is_named_and_keeps_no_group_out_of_the_backup)
     end_world();
 }
 
+TEST(stopping_the_uploads_of_a_stuck_topic_lets_the_offsets_through)
+{
+    begin_world(1, 1, "remote.upload_every=1s");
+    refused_keys = "/0/";
+    int64_t offset = process_batch();
+    AWAIT(status_says("newer offsets wait for the upload of events-0"));
+    assert_int_equal(tiered_set(&world, "remote.log.copy.disable", "true"), 0);
+    AWAIT(backed_up_offset().offset == offset);
+    end_world();
+}
+
+TEST(a_first_commit_reaches_the_backup_before_the_next_interval)
+{
+    begin_world(1, 1, "remote.upload_every=1h");
+    process_batch();
+    run_job(BACKUP_JOB_KIND_UPLOAD);
+    AWAIT(try_commit("new", 70));
+    flotilla_run(here.f, 15000);
+    lose_and_restore();
+    assert_in_range(committed("new"), 0, 70);
+    end_world();
+}
+
 /* ---- K2 ---- */
 
 enum damage { DAMAGE_REMOVE, DAMAGE_FLIP, DAMAGE_TRUNCATE, DAMAGES };
@@ -374,6 +404,36 @@ static void verify_until_it_passes(void *arg, uint64_t seed)
 TEST(a_restore_brings_back_what_a_passed_verification_claimed)
 {
     sim_for_seeds(1, 15, verify_until_it_passes, NULL);
+}
+
+TEST(after_a_skipped_object_the_verification_passes_and_a_plain_restore_keeps_its_claim)
+{
+    begin_world(1, 1, "remote.upload_every=1h");
+    for (int i = 0; i < 4; i++) {
+        process_batch();
+        run_job(BACKUP_JOB_KIND_UPLOAD);
+    }
+    damage_object("/00000000000000000005-", DAMAGE_REMOVE);
+    lose_cluster();
+    restore_admin_start_with(&here,
+                             (struct restore_cluster_request){
+                                 .action = RESTORE_CLUSTER_ACTION_START, .skips_gaps = true });
+    restore_admin_await(&here);
+    assert_int_equal(run_job(BACKUP_JOB_KIND_READ)->faults.n, 0);
+    const char *hole = damage_object("/00000000000000000005-", DAMAGE_REMOVE);
+    const struct backup_health *claim;
+    AWAIT((claim = run_job(BACKUP_JOB_KIND_READ))->faults.n == 0);
+    assert_non_null(sim_bucket_find(world.bucket, hole));
+    assert_int_equal(claim->records.offsets, INPUT_RECORDS + 15);
+
+    lose_and_restore();
+    assert_int_equal(blocking_log_end(here.client, TIERED_TOPIC, OUTPUT), 20);
+    const char *later = damage_object("/00000000000000000010-", DAMAGE_FLIP);
+    expect_words(run_job(BACKUP_JOB_KIND_READ)->records.fault, later);
+    sim_bucket_remove(world.bucket, later); /* the operator has not accepted this loss */
+    lose_and_restore();
+    assert_int_equal(blocking_log_end(here.client, TIERED_TOPIC, OUTPUT), 5);
+    end_world();
 }
 
 TEST(a_restore_brings_back_everything_before_a_finished_upload)

@@ -518,6 +518,16 @@ static const char *stored_settings(const char *topic)
     return text;
 }
 
+/* The numbered records name no schema. */
+static void set_validation(const char *topic, const char *value)
+{
+    assert_int_equal(sysadmin_set(here.admin, SYSADMIN_TOPIC, topic, TOPIC_KEY_VALIDATION, value),
+                     0);
+    assert_int_equal(sysadmin_set(here.admin, SYSADMIN_TOPIC, topic, TOPIC_VALUE_VALIDATION, value),
+                     0);
+    flotilla_run(here.f, 1000);
+}
+
 /* Redpanda 13727: a topic with certain settings could not be restored. */
 TEST(every_topic_setting_is_restored)
 {
@@ -533,7 +543,9 @@ TEST(every_topic_setting_is_restored)
                 (const char *[]){ STAGING_DELIVER_TO, "all", STAGING_CHECK_MAX, "3", NULL });
     assert_int_equal(sysadmin_set(here.admin, SYSADMIN_BROKER, "", "log.retention.ms", "777000"),
                      0);
+    set_validation("all", "false");
     assert_int_equal(produce_numbered(-1, -1, "all"), 0);
+    set_validation("all", "true");
     flotilla_run(here.f, QUIET_MS);
     const char *all = stored_settings("all"), *timers = stored_settings("timers");
     restore_small_cluster();
@@ -542,6 +554,7 @@ TEST(every_topic_setting_is_restored)
     assert_string_equal(stored_settings("timers"), timers);
     assert_int_equal(cluster_topic_defaults(flotilla_broker(here.f, 1)->cluster)->retention_ms,
                      777000);
+    set_validation("all", "false");
     assert_int_equal(produce_numbered(-1, -1, "all"), 1);
     end_world();
 }

@@ -92,6 +92,42 @@ TEST(group_that_goes_on_at_the_source_after_a_drill_is_reported_and_copied_again
     assert_int_equal(copied("t"), 5);
 }
 
+static void restart_standby(void)
+{
+    flotilla_kill(t.target.f, BROKER(1), SIM_POWER_LOSS);
+    flotilla_start(t.target.f, BROKER(1));
+    flotilla_run(t.target.f, TWO_ROUNDS_MS);
+}
+
+TEST(divergence_outlasts_a_restart_and_the_loss_of_the_source)
+{
+    commit(TARGET, "t", 9);
+    flotilla_run(t.target.f, THREE_ROUNDS_MS);
+    commit(SOURCE, "t", 4);
+    flotilla_run(t.target.f, THREE_ROUNDS_MS);
+    restart_standby();
+    expect_words(describe()->group_problem, "mirror resume --group");
+    flotilla_kill(t.source.f, BROKER(1), SIM_POWER_LOSS);
+    restart_standby();
+    expect_words(findings(), "group_diverged: group g");
+    flotilla_start(t.source.f, BROKER(1));
+    act_on_groups(ALTER_MIRROR_ACTION_RESUME_GROUPS, "g");
+    EVENTUALLY(copied("t") == 4 && findings().n == 0);
+}
+
+TEST(move_at_the_source_while_the_coordinator_is_down_is_a_divergence)
+{
+    EVENTUALLY(heartbeat(TARGET, JOIN) == 0);
+    assert_int_equal(heartbeat(TARGET, LEAVE), 0);
+    commit(TARGET, "t", 9);
+    restart_standby();
+    assert_int_equal(findings().n, 0);
+    flotilla_kill(t.target.f, BROKER(1), SIM_POWER_LOSS);
+    commit(SOURCE, "t", 4);
+    flotilla_start(t.target.f, BROKER(1));
+    EVENTUALLY(contains(findings(), "group_diverged: group g"));
+}
+
 TEST(commit_without_a_join_takes_over_only_its_partition)
 {
     commit(TARGET, "t", 5);
@@ -225,6 +261,30 @@ TEST(offsets_wait_for_the_records_of_other_topics_and_the_ages_say_so)
     expect_words(m->slowest_topic, "u");
     steer(ALTER_MIRROR_ACTION_RESUME, "");
     EVENTUALLY(copied("t") == 6 && describe()->offsets_age_ms < THREE_ROUNDS_MS);
+}
+
+TEST(waiting_offsets_are_neither_absent_nor_below_the_log_start)
+{
+    steer(ALTER_MIRROR_ACTION_PAUSE, "u");
+    commit(SOURCE, "t", 8);
+    mirror_offsets_commit(SOURCE, "new", "t", 0, 7);
+    EVENTUALLY(mirror_offsets_read(TARGET, "new", "t", 0) == 0);
+    assert_int_equal(blocking_delete_records(t.source.client, "t", 0, 5), 0);
+    EVENTUALLY(copied("t") == 5);
+    assert_true(describe()->offsets_age_ms > 5000);
+    steer(ALTER_MIRROR_ACTION_FAILOVER, "u");
+    EVENTUALLY(copied("t") == 8 && mirror_offsets_read(TARGET, "new", "t", 0) == 7);
+}
+
+TEST(offset_follows_a_trim_that_was_copied_just_before_the_source_was_lost)
+{
+    commit(SOURCE, "t", 8);
+    assert_int_equal(blocking_delete_records(t.source.client, "t", 0, 5), 0);
+    EVENTUALLY(blocking_log_start(t.target.client, "t", 0) == 5);
+    flotilla_kill(t.source.f, BROKER(1), SIM_POWER_LOSS);
+    assert_int_equal(copied("t"), 2);
+    EVENTUALLY(copied("t") == 5);
+    assert_int_equal(copied("u"), 2);
 }
 
 static void trim_ahead_of_the_mirror(const char *topic)

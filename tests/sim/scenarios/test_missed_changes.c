@@ -183,8 +183,10 @@ static void miss_changes(struct scene *s, uint64_t seed, const char *moved_to)
 
 static void recover(struct scene *s, const char *offline)
 {
+    bool needs_force = strlen(offline) >= BROKERS / 2;
     for (; *offline != '\0'; offline++) flotilla_kill(s->f, BROKER(*offline - '0'), SIM_POWER_LOSS);
-    WANT(s->f, flotilla_recover(s->f, CONTROLLER(1), s->text));
+    WANT(s->f,
+         (needs_force ? flotilla_force_recover : flotilla_recover)(s->f, CONTROLLER(1), s->text));
     flotilla_start(s->f, CONTROLLER(1));
     flotilla_run(s->f, 1000);
 }
@@ -237,6 +239,26 @@ static void recover_beside_running_brokers(void *arg, uint64_t seed)
 TEST(a_recovery_takes_the_missed_changes_from_running_brokers)
 {
     sim_for_seeds(1, 2, recover_beside_running_brokers, NULL);
+}
+
+TEST(a_recovery_is_refused_until_most_brokers_respond_and_changes_nothing_meanwhile)
+{
+    struct scene s;
+    miss_changes(&s, 1, "456");
+    for (const char *n = "12456"; *n != '\0'; n++) flotilla_kill(s.f, BROKER(*n - '0'), SIM_KILL);
+    assert_false(flotilla_recover(s.f, CONTROLLER(1), s.text));
+    assert_non_null(strstr(s.text, "only 0 of 6 brokers responded"));
+    start(&s, "123");
+    assert_false(flotilla_recover(s.f, CONTROLLER(1), s.text));
+    assert_non_null(strstr(s.text, "only 3 of 6 brokers responded"));
+    flotilla_start(s.f, CONTROLLER(1)); /* a recovery that had begun would prevent this */
+    flotilla_run(s.f, 1000);
+    assert_non_null(flotilla_controller(s.f, 1));
+    flotilla_kill(s.f, CONTROLLER(1), SIM_KILL);
+    start(&s, "456");
+    recover(&s, "");
+    assert_non_null(strstr(s.text, "Topics adopted with their records: 2."));
+    finish(&s, "456");
 }
 
 static void recover_without_brokers(void *arg, uint64_t seed)
@@ -302,7 +324,7 @@ TEST(a_second_recovery_from_a_newer_controller_erases_nothing_that_the_first_mis
     start(&s, "123");
     flotilla_run(s.f, 10000);
     flotilla_kill(s.f, CONTROLLER(1), SIM_KILL);
-    WANT(s.f, flotilla_recover(s.f, CONTROLLER(2), s.text));
+    WANT(s.f, flotilla_force_recover(s.f, CONTROLLER(2), s.text));
     flotilla_start(s.f, CONTROLLER(2));
     start(&s, "456");
     flotilla_run(s.f, 10000);

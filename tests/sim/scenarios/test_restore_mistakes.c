@@ -7,6 +7,7 @@
 #include "controller/controller.h"
 #include "proto/gen/metadata.h"
 #include "tests/sim/cluster/restore_story.h"
+#include "tests/sim/cluster/running_consumer.h"
 
 TEST_FIXTURE(NULL, restore_story_end)
 
@@ -211,6 +212,21 @@ TEST(a_store_that_refuses_everything_delays_a_restore_and_costs_no_record)
     assert_string_equal(readable(HERE, "events"), "[0,30)");
 }
 
+static enum sim_bucket_fault reject_listings_of(void *words, const struct sim_bucket_request *r)
+{
+    return r->verb == BUCKET_LIST && strstr(r->key, words) != NULL ? SIM_BUCKET_REJECT
+                                                                   : SIM_BUCKET_NO_FAULT;
+}
+
+TEST(a_refused_listing_of_one_partition_neither_delays_a_restore_nor_costs_a_record)
+{
+    begin_with_events("delete");
+    intercept(reject_listings_of, prefix_of("events"));
+    sim_bucket_options(bucket)->page_size = 2;
+    lose_and_restore(REQUEST(START));
+    assert_string_equal(readable(HERE, "events"), "[0,30)");
+}
+
 struct read_rounds {
     const char *prefix;
     uint64_t last_ms, n;
@@ -364,4 +380,57 @@ static void run_across_a_restore(void *arg, uint64_t seed)
 TEST(no_acknowledged_record_is_missing_after_a_rehearsal_and_a_restore_under_running_clients)
 {
     sim_for_seeds(1, 2, run_across_a_restore, NULL);
+}
+
+static enum sim_bucket_fault fail_writes_of(void *words, const struct sim_bucket_request *r)
+{
+    return r->verb == BUCKET_PUT && strstr(r->key, words) != NULL ? SIM_BUCKET_FAIL
+                                                                  : SIM_BUCKET_NO_FAULT;
+}
+
+static bool has_processed(const struct running_consumer *c, const char *value)
+{
+    const struct consumed_log *log = running_consumer_log(c);
+    for (size_t i = 0; i < log->records.n; i++)
+        if (strcmp(log->records.at[i].value, value) == 0) return true;
+    return false;
+}
+
+/* Invariant: a group that keeps running gets every record of the restored cluster, also those at
+ * offsets that it had already passed in the lost one. */
+static void consume_across_a_restore(void *arg, uint64_t seed)
+{
+    restore_story_begin(seed, 1, 3);
+    create_tiered("events", "delete");
+    struct kafka_writer *w =
+        kafka_writer_new(HERE->client, "w", "events", 0, (struct sim_range){ 50, 200 });
+    struct running_consumer *c = running_consumer_new(HERE->f, "billing", "events");
+    flotilla_run(HERE->f, 3 * UPLOAD_MS);
+    intercept(fail_writes_of, prefix_of("events"));
+    flotilla_run(HERE->f, 4 * UPLOAD_MS + draw(1000));
+    lose_all_disks();
+    intercept(NULL, NULL);
+    int64_t passed_offset = running_consumer_log(c)->position;
+    running_consumer_set_paused(c, seed % 2 == 1); /* until its position is in range again */
+    restore_admin_start_with(HERE, REQUEST(START, .uses_latest_offsets = seed % 2 == 1));
+    flotilla_run(HERE->f, draw(4000));
+    crash_a_node();
+    restore_admin_await(HERE);
+    WANT(HERE->f, kafka_writer_run(w, (uint64_t)passed_offset, PATIENCE_MS));
+    struct consumed_log log = consumed_log_read(HERE->client, "events", 0, ISOLATION_COMMITTED);
+    assert_in_range(passed_offset, 1, log.position);
+    running_consumer_set_paused(c, false);
+    flotilla_run(HERE->f, UPLOAD_MS);
+    EVENTUALLY(running_consumer_log(c)->position >= log.position);
+    for (size_t i = 0; i < log.records.n; i++)
+        if (!has_processed(c, log.records.at[i].value))
+            fail_msg("the group has skipped offset %zu", i);
+    consumed_log_close(&log);
+    running_consumer_free(c);
+    restore_story_end(NULL);
+}
+
+TEST(a_consumer_that_keeps_running_across_a_restore_skips_no_record)
+{
+    sim_for_seeds(1, 2, consume_across_a_restore, NULL);
 }

@@ -12,6 +12,7 @@
 #include "controller/cli/commands/cluster/restore_command.h"
 #include "controller/cli/commands/cluster/upgrade_command.h"
 #include "controller/cli/commands/operations/operation_commands.h"
+#include "controller/cli/commands/operations/scale_command.h"
 #include "controller/cli/views/forward_status.h"
 #include "controller/cli/views/leadership_view.h"
 #include "controller/cli/views/machine_view.h"
@@ -223,6 +224,13 @@ const struct command cluster_commands[] = {
                   "flotilla cluster rebalance --wait --timeout 2h\n",
       .options = cluster_rebalance_options,
       .run = cluster_rebalance_run },
+    { .group = "cluster",
+      .name = "scale",
+      .summary = "Decommission or take in brokers until there are N",
+      .help = cluster_scale_help,
+      .examples = cluster_scale_examples,
+      .options = cluster_scale_options,
+      .run = cluster_scale_run },
     { .group = "cluster",
       .name = "operations",
       .summary = "List rebalances, decommissions and other operations with their progress",

@@ -33,7 +33,8 @@ const char cluster_init_help[] =
     "DIR gets one directory for each machine. Copy it there and run its install.sh as root.\n"
     "DIR/certs has the CA and the administrator's certificate, and belongs on none of the machines.\n"
     "If you create DIR/common.yaml, each of its options is added to the nodes that have it. Put the\n"
-    "`remote` section of a bucket there, so that --update keeps it.\n";
+    "`remote` section of a bucket there, so that --update keeps it. The line\n"
+    "`schema_registry.listen: 0.0.0.0:8081` there makes the controllers serve the schema registry.\n";
 
 const char cluster_init_examples[] =
     "flotilla cluster init cluster node1 node2 node3 --allow 10.0.0.0/24\n"
@@ -387,6 +388,11 @@ static int print_next_steps(struct init *x)
             &text,
             "Sign in to the web console at https://%s/console/ (its CA is %s/" CERT_CA_FILE ").\n",
             deployment_console_address(&x->deployment, console), x->certs.path);
+    if (option_file_find(&x->common.options, "schema_registry.listen") == NULL &&
+        option_file_find(&x->common.options, "schema_registry.url") == NULL)
+        config_text_add(
+            &text,
+            "For a schema registry, add `schema_registry.listen: 0.0.0.0:8081` to common.yaml, and use --update.\n");
     config_text_add(&text,
                     "Keep %s off the machines: its " CERT_CA_KEY_FILE " can issue any identity.\n",
                     x->certs.path);

@@ -1,6 +1,6 @@
 #include "controller/cli/commands/cluster/restore_command.h"
 
-#include "controller/cli/arguments/start_at.h"
+#include "common/config/point_in_time.h"
 #include "controller/cli/client/confirm.h"
 #include "controller/cli/client/remote_client.h"
 #include "controller/cli/client/restore_client.h"
@@ -49,7 +49,6 @@ static int read_options(struct restore_client *c, const struct args *args)
 {
     struct restore_cluster_request *q = &c->request;
     const char *backup = args_text(args, "backup", NULL);
-    struct start_at at;
     q->is_rehearsal = args_has(args, "rehearse");
     q->skips_gaps = strcmp(args_text(args, "on-missing", "stop"), "skip") == 0;
     q->uses_latest_offsets = args_has(args, "latest-offsets");
@@ -58,14 +57,9 @@ static int read_options(struct restore_client *c, const struct args *args)
     if (q->is_rehearsal && q->is_forced)
         return cli_fail(c->cli, CLI_USAGE, "--force cannot be used with --rehearse");
     if (backup == NULL) return CLI_DONE;
-    if (!start_at_parse(backup, env_wall_ms(c->cli->opts->env), &at, NULL) ||
-        at.kind != START_AT_TIME || at.number <= 0 || at.number > INT64_MAX - 999)
-        return cli_fail(
-            c->cli, CLI_USAGE,
-            "--backup: '%s' is not a time such as 2026-01-31T12:00:00Z, -2h or @MILLISECONDS",
-            backup);
-    /* The list shows whole seconds. */
-    q->backup_ms = at.number + (backup[0] != '@' && at.number % 1000 == 0 ? 999 : 0);
+    q->backup_ms = point_in_time_upper_bound(backup, env_wall_ms(c->cli->opts->env));
+    if (q->backup_ms == 0)
+        return cli_fail(c->cli, CLI_USAGE, "--backup: '%s' is not " POINT_IN_TIME_FORMS, backup);
     return CLI_DONE;
 }
 

@@ -173,7 +173,8 @@ static void ask_cluster(struct cli *cli, const struct command_line *line, enum n
                         const char *typed)
 {
     static const struct option options[] = { BROKERS_OPTIONS, { 0 } };
-    const struct command command = { .options = options,
+    const struct command command = { .name = "list",
+                                     .options = options,
                                      .run = kind == NAME_TOPIC ? run_for_topics : run_for_groups };
     struct args args = { .command = &command, .positionals = { typed }, .positionals_n = 1 };
     struct cli_opts opts = *cli->opts;

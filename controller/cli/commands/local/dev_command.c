@@ -31,13 +31,16 @@ static void on_ready(void *arg, const struct dev_addresses *a)
     snprintf(controllers, sizeof controllers, "127.0.0.1:%u", a->controller_port);
     if (a->controller_port != DEV_CONTROLLER_PORT)
         snprintf(export, sizeof export, "  export FLOTILLA_CONTROLLERS=%s\n", controllers);
+    const char *registry = a->schema_registry[0] != '\0' ? a->schema_registry : NULL;
     cli_progress(cli, NULL);
     cli_done(cli,
-             json_pack("{s:s, s:s, s:s, s:s}", "bootstrap", a->bootstrap, "console", a->console,
-                       "controllers", controllers, "metrics", a->metrics),
+             json_pack("{s:s, s:s, s:s, s:s, s:s?}", "bootstrap", a->bootstrap, "console",
+                       a->console, "controllers", controllers, "metrics", a->metrics,
+                       "schema_registry", registry),
              "Flotilla is ready. Press Ctrl-C to stop it.\n\n"
              "  Kafka clients  %s\n"
              "  Web console    %s\n"
+             "  Schemas        %s\n"
              "  Metrics        %s\n"
              "  Data           %s\n\n"
              "Try this in another terminal:\n\n"
@@ -45,7 +48,8 @@ static void on_ready(void *arg, const struct dev_addresses *a)
              "  flotilla topic create greetings\n"
              "  echo hello | flotilla produce greetings\n"
              "  flotilla consume greetings --from beginning\n",
-             a->bootstrap, a->console, a->metrics, directory_of(cli), export);
+             a->bootstrap, a->console, registry != NULL ? registry : "see --controller-config",
+             a->metrics, directory_of(cli), export);
 }
 
 static int check(struct cli *cli, const struct dev_cluster_opts *o)
@@ -62,6 +66,9 @@ static int check(struct cli *cli, const struct dev_cluster_opts *o)
     if (o->console_port != 0 && o->console_port == o->port)
         return cli_fail(cli, CLI_USAGE,
                         "--console-port must differ from the port for Kafka clients");
+    if (o->registry_port != 0 &&
+        (o->registry_port == o->port || o->registry_port == o->console_port))
+        return cli_fail(cli, CLI_USAGE, "--registry-port must differ from the other ports");
     if (o->advertised != NULL && o->advertised_file != NULL)
         return cli_fail(cli, CLI_USAGE, "give either --advertise or --advertise-file, not both");
     if (o->advertised != NULL &&
@@ -71,24 +78,33 @@ static int check(struct cli *cli, const struct dev_cluster_opts *o)
     return CLI_DONE;
 }
 
-/* NULL if --controller-config names none. The controller reports what is wrong with the file. */
-static const char *configured_console_hosts(struct cli *cli)
+static const char *value_of(const struct option_file *file, const char *key)
 {
-    const char *path = args_text(cli->args, "controller-config", NULL);
+    const struct option_file_entry *entry = option_file_find(file, key);
+    return entry != NULL && entry->values != NULL ? entry->values->text : NULL;
+}
+
+/* The controller reports what is wrong with the file. */
+static void read_controller_config(struct cli *cli, struct dev_cluster_opts *opts)
+{
+    const char *path = opts->controller_config_file;
     struct stat about;
     struct small_file text;
     struct option_file file;
     struct err ignored;
-    /* A pipe can be read only once. */
-    if (path == NULL || stat(path, &about) != 0 || !S_ISREG(about.st_mode) ||
+    if (path == NULL) return;
+    /* A pipe can be read only once, and may name an outside registry. */
+    opts->has_outside_registry = !args_has(cli->args, "registry-port");
+    if (stat(path, &about) != 0 || !S_ISREG(about.st_mode) ||
         small_file_read(cli->opts->env, path, SMALL_FILE_PUBLIC, &text, &ignored) != STATUS_OK)
-        return NULL;
-    bool is_valid =
-        option_file_parse(path, slice_of(text.text, text.size_bytes), &cli->arena, &file, &ignored);
+        return;
+    if (option_file_parse(path, slice_of(text.text, text.size_bytes), &cli->arena, &file,
+                          &ignored)) {
+        const char *url = value_of(&file, "schema_registry.url");
+        opts->console_hosts = value_of(&file, "console_hosts");
+        opts->has_outside_registry &= url != NULL && url[0] != '\0';
+    }
     small_file_close(&text);
-    const struct option_file_entry *hosts =
-        is_valid ? option_file_find(&file, "console_hosts") : NULL;
-    return hosts != NULL && hosts->values != NULL ? hosts->values->text : NULL;
 }
 
 int dev_command_run(struct cli *cli, const struct args *args)
@@ -100,9 +116,9 @@ int dev_command_run(struct cli *cli, const struct args *args)
         .bind_host = args_text(args, "bind", "127.0.0.1"),
         .port = (uint16_t)args_number(args, "port", DEV_KAFKA_PORT),
         .console_port = (uint16_t)args_number(args, "console-port", 0),
+        .registry_port = (uint16_t)args_number(args, "registry-port", 0),
         .advertised = args_text(args, "advertise", NULL),
         .advertised_file = args_text(args, "advertise-file", NULL),
-        .console_hosts = configured_console_hosts(cli),
         .broker_settings = settings,
         .controller_config_file = args_text(args, "controller-config", NULL),
         .is_verbose = args_has(args, "verbose"),
@@ -113,6 +129,7 @@ int dev_command_run(struct cli *cli, const struct args *args)
     };
     for (const char *s; (s = args_repeated(args, "set", opts.broker_settings_n)) != NULL;)
         settings[opts.broker_settings_n++] = s;
+    read_controller_config(cli, &opts);
     int failed = check(cli, &opts);
     if (failed != CLI_DONE) return failed;
     return dev_cluster_run(&opts, &err) ? CLI_DONE : cli_fail(cli, CLI_FAILED, "%s", err.text);

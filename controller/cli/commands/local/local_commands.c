@@ -14,6 +14,12 @@ static const struct option dev_options[] = {
       .min = 1,
       .max = UINT16_MAX,
       .help = "port of the web console. Default: 9645, or a free one if --port is not 9092" },
+    { .name = "registry-port",
+      .kind = OPTION_NUMBER,
+      .value = "PORT",
+      .max = UINT16_MAX,
+      .help =
+          "port of the schema registry. Default: 8081, or a free one if that is taken or --port is not 9092" },
     { .name = "dir",
       .letter = 'd',
       .kind = OPTION_TEXT,
@@ -22,9 +28,10 @@ static const struct option dev_options[] = {
     { .name = "bind",
       .kind = OPTION_TEXT,
       .value = "IP",
-      .help = "address for Kafka clients, the console and the metrics. Nothing is encrypted, and "
-              "only the console requires a sign-in. "
-              "Use 0.0.0.0 in a container. Default: 127.0.0.1" },
+      .help =
+          "address for Kafka clients, schemas, the console and the metrics. Nothing is encrypted, and "
+          "only the console requires a sign-in. "
+          "Use 0.0.0.0 in a container. Default: 127.0.0.1" },
     { .name = "advertise",
       .kind = OPTION_TEXT,
       .value = "HOST:PORT",

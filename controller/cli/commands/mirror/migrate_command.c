@@ -22,6 +22,7 @@
 #include "controller/cli/commands/mirror/preflight.h"
 #include "controller/cli/commands/mirror/source_activity.h"
 #include "controller/cli/commands/mirror/source_options.h"
+#include "controller/cli/commands/mirror/source_registry.h"
 #include "controller/cli/commands/mirror/verify.h"
 #include "controller/cli/files/lines.h"
 
@@ -140,6 +141,11 @@ static int adopt_options(struct migration *m)
             m->cli, CLI_EXISTS,
             "mirror %s was created with another --replication; change its topics with flotilla topic replication, and later ones with flotilla mirror update",
             m->name);
+    if (q->registry != NULL && earlier->registry_url.n == 0 && m->stage >= STAGE_PROMOTING)
+        return cli_fail(
+            m->cli, CLI_EXISTS,
+            "mirror %s is already being promoted without schemas; copy them in another migration, with --name",
+            m->name);
     q->replication_factor = earlier->replication_factor;
     q->skips_acls = earlier->skips_acls;
     q->skips_quotas = earlier->skips_quotas;
@@ -208,6 +214,7 @@ static int update(struct migration *m)
 {
     struct alter_mirror_request q = mirror_request(m->cli, ALTER_MIRROR_ACTION_UPDATE, m->name);
     q.source = m->creation.source; /* the password may have changed */
+    q.registry = m->creation.registry;
     if (args_has(m->cli->args, "rate")) q.bytes_per_second = m->creation.bytes_per_second;
     return mirror_alter(m->cli, &q, NULL);
 }
@@ -431,6 +438,7 @@ static const struct option migrate_options[] = {
       .help =
           "go on although the checks find blockers, or a transaction stays open at the source" },
     SOURCE_OPTIONS,
+    SOURCE_REGISTRY_OPTIONS,
     MIRROR_COPY_OPTIONS,
     MIRROR_ACCESS_OPTIONS,
     VERIFY_OPTIONS,

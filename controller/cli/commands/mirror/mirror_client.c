@@ -5,7 +5,9 @@
 #include "common/config/quantity.h"
 #include "common/config/text.h"
 #include "controller/cli/client/admin.h"
+#include "controller/cli/commands/mirror/source_registry.h"
 #include "proto/gen/api.h"
+#include "proto/mirror_secrets.h"
 #include "proto/status_code.h"
 
 static bool is_elsewhere(int16_t code)
@@ -109,14 +111,22 @@ struct alter_mirror_request mirror_request(const struct cli *cli, enum alter_mir
     return q;
 }
 
+int mirror_alter_ask(struct cli *cli, const struct alter_mirror_request *q, struct arena *a,
+                     struct alter_mirror_response *out, struct err *err)
+{
+    struct exchange x = alter_mirror;
+    x.is_idempotent = q->action == ALTER_MIRROR_ACTION_COMPARE_SCHEMAS;
+    x.has_secrets = (q->source != NULL && mirror_source_has_secrets(q->source)) ||
+                    mirror_registry_has_secrets(q->registry);
+    int result = ask(cli, &x, q, a, out, err);
+    return result == CLI_DONE ? check_code(out->error_code, out->error_message, err) : result;
+}
+
 int mirror_alter_quietly(struct cli *cli, const struct alter_mirror_request *q,
                          struct string_array *changed, struct err *err)
 {
     struct alter_mirror_response r;
-    struct exchange x = alter_mirror;
-    x.has_secrets = q->source != NULL && (q->source->password.n > 0 || q->source->key_pem.n > 0);
-    int result = ask(cli, &x, q, &cli->arena, &r, err);
-    if (result == CLI_DONE) result = check_code(r.error_code, r.error_message, err);
+    int result = mirror_alter_ask(cli, q, &cli->arena, &r, err);
     if (result == CLI_DONE && changed != NULL) *changed = r.topics;
     return result;
 }
@@ -137,7 +147,7 @@ static struct slice not_null(struct slice s)
 
 /* A controller of 0.3.0 would ignore the fields of feature level 4 without an error. If the level is
  * unknown, the request that follows reports why. */
-static bool is_below_level_4(struct cli *cli)
+bool mirror_is_below_level_4(struct cli *cli)
 {
     struct controllers *controllers = cli_controllers(cli);
     struct cluster_status_response r;
@@ -150,7 +160,7 @@ static bool is_below_level_4(struct cli *cli)
 
 struct mirror_source mirror_source_of(struct cli *cli, const struct kafka_source *source)
 {
-    bool skips_host_check = source->skips_host_check && !is_below_level_4(cli);
+    bool skips_host_check = source->skips_host_check && !mirror_is_below_level_4(cli);
     if (skips_host_check != source->skips_host_check)
         cli_warn(
             cli,
@@ -166,6 +176,12 @@ struct mirror_source mirror_source_of(struct cli *cli, const struct kafka_source
         .password = not_null(source->password),
         .allows_cleartext_password = source->allows_cleartext_password,
         .skips_host_check = skips_host_check,
+        .token_url = not_null(source->token.url),
+        .token_scope = not_null(source->token.scope),
+        .token_audience = not_null(source->token.audience),
+        .token_ca_pem = not_null(source->token.ca),
+        .token_extensions = not_null(source->token.extensions),
+        .token_region = not_null(source->token.region),
     };
 }
 
@@ -219,7 +235,7 @@ static void read_exclusions(struct cli *cli, const char *option, struct string_a
 {
     const char *first = args_repeated(cli->args, option, 0);
     if (first == NULL) return;
-    bool has_own_list = !is_below_level_4(cli);
+    bool has_own_list = !mirror_is_below_level_4(cli);
     if (!has_own_list)
         cli_warn(
             cli,
@@ -232,7 +248,7 @@ static void read_exclusions(struct cli *cli, const char *option, struct string_a
 int mirror_replication_read(struct cli *cli, int16_t *factor)
 {
     if (!args_has(cli->args, "replication")) return CLI_DONE;
-    if (is_below_level_4(cli))
+    if (mirror_is_below_level_4(cli))
         return cli_fail(cli, CLI_FAILED,
                         "--replication needs feature level 4; see flotilla cluster upgrade");
     *factor = (int16_t)args_number(cli->args, "replication", 0);
@@ -271,5 +287,6 @@ int mirror_creation_read(struct cli *cli, const char *name, const struct kafka_s
     out->skips_quotas = args_has(cli->args, "no-quotas");
     int result = mirror_selection_read(cli, out->selection);
     if (result == CLI_DONE) result = mirror_replication_read(cli, &out->replication_factor);
+    if (result == CLI_DONE) result = source_registry_read(cli, &out->registry);
     return result == CLI_DONE ? mirror_rate_read(cli, &out->bytes_per_second) : result;
 }

@@ -53,6 +53,9 @@ int mirror_alter(struct cli *cli, const struct alter_mirror_request *q,
                  struct string_array *changed);
 int mirror_alter_quietly(struct cli *cli, const struct alter_mirror_request *q,
                          struct string_array *changed, struct err *err);
+int mirror_alter_ask(struct cli *cli, const struct alter_mirror_request *q, struct arena *a,
+                     struct alter_mirror_response *out, struct err *err);
+bool mirror_is_below_level_4(struct cli *cli);
 
 /* Borrows the source's bytes. Warns of a setting that the cluster's feature level cannot store. */
 struct mirror_source mirror_source_of(struct cli *cli, const struct kafka_source *source);

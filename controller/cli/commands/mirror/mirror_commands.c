@@ -2,11 +2,13 @@
 #include <stdlib.h>
 
 #include "controller/cli/client/confirm.h"
+#include "controller/cli/commands/mirror/failover_warnings.h"
 #include "controller/cli/commands/mirror/mirror_client.h"
 #include "controller/cli/commands/mirror/mirror_view.h"
 #include "controller/cli/commands/mirror/mirror_wait.h"
 #include "controller/cli/commands/mirror/resume_groups.h"
 #include "controller/cli/commands/mirror/source_options.h"
+#include "controller/cli/commands/mirror/source_registry.h"
 #include "controller/cli/commands/mirror/verify.h"
 #include "proto/mirror_selection.h"
 
@@ -78,6 +80,7 @@ static int run_create(struct cli *cli, const struct args *args)
     int result = mirror_creation_read(cli, name, source, &q);
     warn_of_shared_exclusions(cli);
     q.is_reverse = args_has(args, "reverse");
+    if (result == CLI_DONE) result = source_registry_check(cli, &q, NULL);
     if (result == CLI_DONE) result = mirror_alter(cli, &q, NULL);
     kafka_source_free(source);
     if (result == CLI_DONE && args_has(args, "wait"))
@@ -95,11 +98,11 @@ static int run_create(struct cli *cli, const struct args *args)
 static int check_nothing_dropped(struct cli *cli, const struct describe_mirrors_mirror *m,
                                  const struct kafka_source *source)
 {
-    const char *dropped = m->uses_tls && !source->uses_tls       ? "TLS"
-                          : m->user.n > 0 && source->user.n == 0 ? "a login"
-                          : m->has_client_certificate && source->certificate.n == 0
-                              ? "a client certificate"
-                              : NULL;
+    const char *dropped =
+        m->uses_tls && !source->uses_tls                                              ? "TLS"
+        : m->user.n + m->mechanism.n > 0 && source->user.n + source->mechanism.n == 0 ? "a login"
+        : m->has_client_certificate && source->certificate.n == 0 ? "a client certificate"
+                                                                  : NULL;
     if (dropped == NULL || args_has(cli->args, "force")) return CLI_DONE;
     return cli_fail(cli, CLI_USAGE,
                     "mirror %s uses %s, but these options do not. They replace all of the source's "
@@ -121,19 +124,34 @@ static int update_with_source(struct cli *cli, const struct describe_mirrors_mir
     return result;
 }
 
+static int read_registry_change(struct cli *cli, struct mirror_registry **out)
+{
+    int result = source_registry_read(cli, out);
+    if (result != CLI_DONE || !args_has(cli->args, "no-source-registry")) return result;
+    if (*out != NULL)
+        return cli_fail(cli, CLI_USAGE,
+                        "--source-registry and --no-source-registry exclude each other");
+    *out = arena_alloc(&cli->arena, sizeof **out);
+    mirror_registry_init(*out);
+    return CLI_DONE;
+}
+
 static int run_update(struct cli *cli, const struct args *args)
 {
     struct alter_mirror_request q = request_of(cli, ALTER_MIRROR_ACTION_UPDATE);
     struct describe_mirrors_mirror m;
     bool has_source = args_has(args, "source") || source_options_are_given(args);
-    if (!has_source && !mirror_selection_is_given(args) && !args_has(args, "rate") &&
-        !args_has(args, "replication"))
+    int result = read_registry_change(cli, &q.registry);
+    if (result != CLI_DONE) return result;
+    if (!has_source && q.registry == NULL && !mirror_selection_is_given(args) &&
+        !args_has(args, "rate") && !args_has(args, "replication"))
         return cli_fail(cli, CLI_USAGE, "nothing to change; see flotilla mirror update --help");
-    int result = mirror_rate_read(cli, &q.bytes_per_second);
+    result = mirror_rate_read(cli, &q.bytes_per_second);
     if (result == CLI_DONE)
         result = mirror_describe(cli, name_of(cli), MIRROR_TOPICS, &cli->arena, &m);
     if (result == CLI_DONE) result = mirror_selection_read(cli, &m.selection);
     if (result == CLI_DONE) result = mirror_replication_read(cli, &q.replication_factor);
+    if (result == CLI_DONE) result = source_registry_check(cli, &q, &m);
     if (result != CLI_DONE) return result;
     warn_of_shared_exclusions(cli);
     if (mirror_selection_is_given(args)) q.selection = &m.selection;
@@ -194,7 +212,12 @@ static int run_status(struct cli *cli, const struct args *args)
 static int run_pause(struct cli *cli, const struct args *args)
 {
     struct alter_mirror_request q = request_of(cli, ALTER_MIRROR_ACTION_PAUSE);
-    return alter_and_show(cli, &q, "paused");
+    int result = alter_and_show(cli, &q, "paused");
+    if (result == CLI_DONE && q.topics.n > 0)
+        cli_warn(
+            cli,
+            "during the pause, no group of this mirror advances here, because a job may write its results to a paused topic");
+    return result;
 }
 
 static int run_resume(struct cli *cli, const struct args *args)
@@ -354,6 +377,8 @@ static int run_failover(struct cli *cli, const struct args *args)
     };
     struct alter_mirror_request q = request_of(cli, ALTER_MIRROR_ACTION_FAILOVER);
     json_t *rows = NULL;
+    if (cli_controllers(cli) == NULL) return CLI_USAGE;
+    failover_warnings_print(cli, name_of(cli));
     if (!confirm(cli, "End the copying now? Records that are not here yet will not be copied."))
         return CLI_FAILED;
     int result = mirror_alter(cli, &q, NULL);
@@ -379,6 +404,7 @@ static int run_delete(struct cli *cli, const struct args *args)
     if (cli_controllers(cli) == NULL) return CLI_USAGE;
     if (keeps) q.unpromoted_topics = ALTER_MIRROR_UNPROMOTED_TOPICS_KEEP;
     if (deletes) q.unpromoted_topics = ALTER_MIRROR_UNPROMOTED_TOPICS_DELETE;
+    if (keeps) failover_warnings_print(cli, name_of(cli));
     if (!confirm(cli, "Delete mirror %s%s?", name_of(cli),
                  deletes ? ", and its unpromoted topics with all their records"
                  : keeps ? ", and make its topics writable as they are"
@@ -402,6 +428,7 @@ static int run_delete(struct cli *cli, const struct args *args)
 
 static const struct option create_options[] = {
     SOURCE_OPTIONS,
+    SOURCE_REGISTRY_OPTIONS,
     MIRROR_COPY_OPTIONS,
     MIRROR_ACCESS_OPTIONS,
     { .name = "reverse",
@@ -417,6 +444,10 @@ static const struct option update_options[] = {
       .value = "ADDRESSES",
       .help = "new addresses of the same source, as HOST:PORT,..." },
     SOURCE_OPTIONS,
+    SOURCE_REGISTRY_OPTIONS,
+    { .name = "no-source-registry",
+      .kind = OPTION_FLAG,
+      .help = "stop copying schemas. Those that are here stay, and the registry becomes writable" },
     MIRROR_COPY_OPTIONS,
     { .name = "force",
       .kind = OPTION_FLAG,
@@ -533,7 +564,7 @@ const struct command mirror_commands[] = {
       .positionals = "MIRROR",
       .summary = "Compare the copy with its source",
       .help =
-          "Compares topics, settings, ACLs, quotas, users, group offsets and every committed record.\n"
+          "Compares topics, settings, ACLs, quotas, users, schemas, offsets and every committed record.\n"
           "The source may still be in use. This machine reads both clusters, so it needs the\n"
           "--source options. Exits with 1 for any difference, and if something cannot be compared.\n"
           "After an interruption, the same command resumes.\n",

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "common/config/text.h"
+#include "controller/cli/commands/mirror/schemas_view.h"
 
 enum describe_mirrors_state mirror_view_state(const struct describe_mirrors_mirror *m)
 {
@@ -115,8 +116,8 @@ bool mirror_view_has_problem(const struct describe_mirrors_mirror *m, struct err
     else if (m->access_problem.n > 0)
         err_set(why, "%.*s", (int)m->access_problem.n, (const char *)m->access_problem.at);
     else
-        return group_has_problem(m, why) || lag_is_unknown(m, why) ||
-               mirror_view_is_incomplete(m, why);
+        return schemas_view_has_problem(m, why) || group_has_problem(m, why) ||
+               lag_is_unknown(m, why) || mirror_view_is_incomplete(m, why);
     return true;
 }
 
@@ -280,6 +281,7 @@ json_t *mirror_view_summary(const struct describe_mirrors_mirror *m)
         m->bytes_per_second > 0 ? json_integer((json_int_t)m->bytes_per_second) : json_null());
     set(row, "acls", m->skips_acls ? json_null() : json_integer(m->acls));
     set(row, "quotas", m->skips_quotas ? json_null() : json_integer(m->quotas));
+    set(row, "schemas", schemas_view_tree(m));
     add_totals(row, m);
     set(row, "records_age_ms", show_id(m->records_age_ms));
     set(row, "offsets_age_ms", show_id(m->offsets_age_ms));
@@ -464,6 +466,7 @@ static void add_heading(struct config_text *t, const json_t *m)
     if (number_of(m, "acls") + number_of(m, "quotas") > 0)
         config_text_add(t, "copied:   acls %lld, quotas %lld\n", number_of(m, "acls"),
                         number_of(m, "quotas"));
+    schemas_view_add_heading(t, json_object_get(m, "schemas"));
     add_ages(t, m);
     if (text_of(m, "problem") != NULL)
         config_text_add(t, "problem:  %s\n", text_of(m, "problem"));
@@ -554,5 +557,6 @@ char *mirror_view_text(const json_t *tree)
     add_topics(&t, json_object_get(tree, "topics"));
     add_table(&t, json_incref(json_object_get(tree, "groups")), group_columns);
     add_notes(&t, tree);
+    schemas_view_add_findings(&t, json_object_get(tree, "schemas"));
     return config_text_take(&t);
 }

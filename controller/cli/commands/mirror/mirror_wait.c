@@ -2,6 +2,7 @@
 
 #include "controller/cli/commands/mirror/mirror_client.h"
 #include "controller/cli/commands/mirror/mirror_view.h"
+#include "controller/cli/commands/mirror/schemas_view.h"
 
 enum { POLL_MS = 250, REST_PER_WORK = 4, REST_MS_MAX = 5000, LOG_LINE_MS = 5000 };
 
@@ -30,6 +31,9 @@ static int look(struct cli *cli, const char *name, enum mirror_goal goal, struct
                                            : progress_of_copy(progress, found.at, now_ms, line);
     if (*verdict == PROGRESS_DONE && goal == MIRROR_COMPLETE &&
         mirror_view_is_incomplete(found.at, line))
+        *verdict = PROGRESS_WAITING;
+    if (*verdict == PROGRESS_DONE && goal != MIRROR_PROMOTED &&
+        schemas_view_is_pending(found.at, line))
         *verdict = PROGRESS_WAITING;
     arena_close(&arena);
     return result;

@@ -10,6 +10,7 @@
 #include "controller/cli/commands/mirror/mirror_view.h"
 #include "controller/cli/commands/mirror/preflight_impl.h"
 #include "controller/cli/commands/mirror/source_activity.h"
+#include "controller/cli/commands/mirror/source_registry.h"
 #include "proto/mirror_selection.h"
 
 /* ---- topics ---- */
@@ -94,7 +95,8 @@ static void check_settings(struct inspection *x)
                          t->failure);
             continue;
         }
-        bool fits = mirror_settings_plan(t->at, t->n, &defaults, &x->arena, &plan);
+        bool fits = mirror_settings_plan(t->at, t->n, &defaults, preflight_copies_schemas(x),
+                                         &x->arena, &plan);
         ASSERT(fits);
         for (size_t i = 0; i < plan.skipped_n; i++)
             findings_add(x->findings, FINDING_WARNING, "settings", name, "%s", plan.skipped[i]);
@@ -166,6 +168,7 @@ void preflight_run(struct cli *cli, const struct preflight_opts *opts, struct pr
     struct err ignored;
     *out = (struct preflight){ .findings = findings_new(),
                                .bytes = -1,
+                               .schema_versions = -1,
                                .bytes_per_offset = json_object() };
     arena_init(&x.arena, SIZE_MAX / 2);
     if (admin_cluster_status(cli_controllers(cli), &(struct string_array){ 0 }, cli->timeout_ms,
@@ -186,6 +189,7 @@ void preflight_run(struct cli *cli, const struct preflight_opts *opts, struct pr
     if (opts->is_dry_run) source_activity_note(x.source, x.creation->selection, x.findings);
     preflight_check_broker_settings(&x);
     preflight_check_access(&x);
+    preflight_check_schemas(&x);
     json_decref(x.acl_users);
     arena_close(&x.arena);
 }
@@ -206,13 +210,13 @@ static const struct {
 
 json_t *preflight_tree(const struct preflight *p)
 {
-    return json_pack("{s:I, s:I, s:I, s:I, s:I, s:o, s:i, s:o, s:o, s:s, s:o}", "topics",
+    return json_pack("{s:I, s:I, s:I, s:I, s:I, s:o, s:i, s:o, s:o, s:s, s:o, s:o}", "topics",
                      (json_int_t)p->topics, "partitions", (json_int_t)p->partitions, "groups",
                      (json_int_t)p->groups, "acls", (json_int_t)p->acls, "quotas",
                      (json_int_t)p->quotas, "bytes", show_id(p->bytes), "replication",
                      p->replication, "needed_bytes", show_id(p->needed_bytes), "free_bytes",
                      show_id(p->free_bytes), "disks", disk_verdicts[p->disks].name, "findings",
-                     findings_tree(&p->findings));
+                     findings_tree(&p->findings), "schema_versions", show_id(p->schema_versions));
 }
 
 static const char *size_text(int64_t bytes, char out[16])
@@ -229,6 +233,8 @@ char *preflight_text(const struct preflight *p)
         "%sto copy: topics %lld, partitions %lld, groups %lld, acls %lld, quotas %lld, size %s\n",
         findings, (long long)p->topics, (long long)p->partitions, (long long)p->groups,
         (long long)p->acls, (long long)p->quotas, size_text(p->bytes, bytes));
+    if (p->schema_versions >= 0)
+        config_text_add(&t, "schemas: versions %lld\n", (long long)p->schema_versions);
     config_text_add(&t, "disks: %s; %s needed with replication factor %d, %s free\n",
                     disk_verdicts[p->disks].text, size_text(p->needed_bytes, needed),
                     p->replication, size_text(p->free_bytes, free_bytes));

@@ -14,7 +14,8 @@ enum disk_verdict { DISKS_UNKNOWN, DISKS_LARGE_ENOUGH, DISKS_TOO_SMALL };
 struct preflight {
     struct findings findings;
     int64_t topics, partitions, groups, acls, quotas;
-    int64_t bytes; /* of one replica of everything */
+    int64_t schema_versions; /* -1 if no registry is copied */
+    int64_t bytes;           /* of one replica of everything */
     int32_t replication;
     int64_t needed_bytes, free_bytes; /* on this cluster's disks */
     enum disk_verdict disks;

@@ -28,6 +28,11 @@ static inline const char *text_of(struct inspection *x, struct slice text)
     return arena_text(&x->arena, text);
 }
 
+static inline bool preflight_copies_schemas(const struct inspection *x)
+{
+    return x->creation->registry != NULL || (x->resumed != NULL && x->resumed->registry_url.n > 0);
+}
+
 /* Whether an earlier run has created the topic here. */
 bool preflight_is_resumed(const struct inspection *x, struct slice topic);
 

@@ -5,6 +5,7 @@
 #include "common/base/assert.h"
 #include "common/config/topic.h"
 #include "controller/cli/client/certs.h"
+#include "controller/cli/client/token_options.h"
 #include "controller/cli/commands/mirror/mirror_client.h"
 #include "proto/gen/api.h"
 
@@ -156,6 +157,7 @@ int remote_open_source(struct remote *r, struct cli *cli, const struct kafka_sou
 {
     *r = (struct remote){ .cli = cli, .name = "the source" };
     if (source->uses_tls && !certs_open_for_source(cli)) return CLI_USAGE;
+    if (!token_options_prepare(cli, source->mechanism)) return CLI_USAGE;
     r->source = kafka_source_copy(source);
     r->brokers = brokers_of_source(cli, source, cluster_id);
     return list_first(r);

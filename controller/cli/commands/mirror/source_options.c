@@ -4,6 +4,7 @@
 #include "common/tls/keystore.h"
 #include "controller/cli/client/certs.h"
 #include "controller/cli/client/command_config.h"
+#include "controller/cli/client/token_options.h"
 
 static const struct option options[] = { SOURCE_OPTIONS };
 
@@ -61,7 +62,9 @@ static bool read_password(struct cli *cli, struct source_files *f, struct kafka_
 {
     const char *path = args_text(cli->args, "source-password-file", NULL);
     struct err err;
-    out->password = slice_of_text(f->properties.password);
+    const struct client_properties *p = &f->properties;
+    out->password =
+        slice_of_text(mechanism_uses_token(out->mechanism) ? p->token.client_secret : p->password);
     if (path == NULL) return true;
     if (small_file_read(cli->opts->env, path, SMALL_FILE_SECRET, &f->password, &err) == STATUS_OK) {
         out->password = slice_of(f->password.text, strcspn(f->password.text, "\n"));
@@ -79,6 +82,9 @@ static bool is_cleartext(const struct kafka_source *s)
 
 static const char *login_mistake(const struct kafka_source *s)
 {
+    if (slice_equal_text(s->mechanism, MECHANISM_MSK_IAM)) return NULL;
+    if (mechanism_uses_token(s->mechanism) && (s->token.url.n == 0 || s->user.n == 0))
+        return "OAUTHBEARER needs --source-oauth-url, --source-user and --source-password-file";
     if (s->user.n == 0)
         return s->password.n > 0 || s->mechanism.n > 0
                    ? "--source-password-file and --source-mechanism need --source-user"
@@ -93,10 +99,17 @@ static const char *login_mistake(const struct kafka_source *s)
 static bool read_login(struct cli *cli, struct source_files *f, struct kafka_source *out)
 {
     const struct args *args = cli->args;
-    out->user = slice_of_text(args_text(args, "source-user", f->properties.user));
     const struct client_properties *p = &f->properties;
     const char *mechanism = p->mechanism != NULL ? p->mechanism : p->mechanism_without_login;
+    const struct token_options given = { .url = args_text(args, "source-oauth-url", NULL),
+                                         .scope = args_text(args, "source-oauth-scope", NULL),
+                                         .ca_path = args_text(args, "source-oauth-ca", NULL) };
+    if (p->token.mechanism != NULL) mechanism = p->token.mechanism;
+    if (given.url != NULL) mechanism = MECHANISM_OAUTH;
     out->mechanism = slice_of_text(args_text(args, "source-mechanism", mechanism));
+    const char *user = mechanism_uses_token(out->mechanism) ? p->token.client_id : p->user;
+    out->user = slice_of_text(args_text(args, "source-user", user));
+    if (!token_options_read(cli, out->mechanism, &given, &p->token, &out->token)) return false;
     out->allows_cleartext_password = args_has(args, "source-insecure-cleartext-password");
     if (!read_password(cli, f, out)) return false;
     const char *mistake = login_mistake(out);

@@ -15,9 +15,16 @@
     { .name = "source-password-file", .kind = OPTION_TEXT, .value = "FILE",                        \
       .help = "file whose first line is that user's password; it must not be world-readable" },    \
     { .name = "source-mechanism", .kind = OPTION_CHOICE, .value = "NAME",                          \
-      .choices = "SCRAM-SHA-256|SCRAM-SHA-512|PLAIN",                                              \
-      .help = "SCRAM-SHA-256, SCRAM-SHA-512 or PLAIN. Default: the SCRAM mechanism that accepts "  \
-              "the password" },                                                                    \
+      .choices = "SCRAM-SHA-256|SCRAM-SHA-512|PLAIN|OAUTHBEARER|AWS_MSK_IAM",                      \
+      .help = "SCRAM-SHA-256, SCRAM-SHA-512, PLAIN, OAUTHBEARER or AWS_MSK_IAM. Default: the "     \
+              "SCRAM mechanism that accepts the password" },                                       \
+    { .name = "source-oauth-url", .kind = OPTION_TEXT, .value = "URL",                             \
+      .help = "log in to the source with a token from this endpoint; the user and the password "   \
+              "are the client id and secret" },                                                    \
+    { .name = "source-oauth-scope", .kind = OPTION_TEXT, .value = "SCOPE",                         \
+      .help = "scope to request for that token" },                                                 \
+    { .name = "source-oauth-ca", .kind = OPTION_TEXT, .value = "FILE",                             \
+      .help = "CAs that verify that endpoint. Default: the system's" },                            \
     { .name = "source-tls", .kind = OPTION_FLAG,                                                   \
       .help = "use TLS to the source, and trust the system's CAs" },                               \
     { .name = "source-ca", .kind = OPTION_TEXT, .value = "FILE",                                   \
@@ -27,7 +34,7 @@
     { .name = "source-key", .kind = OPTION_TEXT, .value = "FILE",                                  \
       .help = "its private key. Default: the file of --source-cert" },                             \
     { .name = "source-insecure-cleartext-password", .kind = OPTION_FLAG,                           \
-      .help = "allow PLAIN without TLS, which sends the password unencrypted" }
+      .help = "allow PLAIN or OAuth without TLS, which sends the secret unencrypted" }
 /* clang-format on */
 
 bool source_options_are_given(const struct args *args);

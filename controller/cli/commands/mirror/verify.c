@@ -10,6 +10,7 @@
 #include "controller/cli/commands/mirror/mirror_client.h"
 #include "controller/cli/commands/mirror/mirror_wait.h"
 #include "controller/cli/commands/mirror/source_options.h"
+#include "controller/cli/commands/mirror/source_registry.h"
 
 enum { CATCH_UP_MS = 35000 /* settings and ACLs are copied every 30 s */, PAUSE_MS = 1000 };
 
@@ -22,6 +23,7 @@ static const struct area {
     [VERIFY_ACLS] = { "acls", verify_acls },
     [VERIFY_QUOTAS] = { "quotas", verify_quotas },
     [VERIFY_USERS] = { "users", verify_users },
+    [VERIFY_SCHEMAS] = { "schemas", verify_schemas },
     [VERIFY_GROUPS] = { "groups", verify_groups },
     [VERIFY_RECORDS] = { "records", verify_records },
 };
@@ -40,8 +42,8 @@ int verify_opts_read(struct cli *cli, struct verify_opts *out)
         while (area < VERIFY_AREAS && !slice_equal_text(*name, areas[area].name)) area++;
         if (area == VERIFY_AREAS)
             return cli_fail(cli, CLI_USAGE,
-                            "--skip: '%.*s' is not one of records, settings, groups, acls, quotas "
-                            "and users",
+                            "--skip: '%.*s' is not one of records, settings, groups, acls, quotas, "
+                            "users and schemas",
                             (int)name->n, (const char *)name->at);
         out->skips[area] = true;
     }
@@ -103,6 +105,11 @@ static bool is_skipped(const struct verification *v, enum verify_area area)
            (area == VERIFY_QUOTAS && v->mirror.skips_quotas);
 }
 
+static bool is_compared(const struct verification *v, enum verify_area area)
+{
+    return !is_skipped(v, area) && (area != VERIFY_SCHEMAS || v->mirror.registry_url.n > 0);
+}
+
 static void check_area(struct verification *v, const char *name, enum verify_area area,
                        uint64_t until_ms, struct arena *described)
 {
@@ -160,7 +167,7 @@ static int print_report(const struct verification *v)
     config_text_add(&t, "%scompared: partitions %lld", findings, (long long)v->partitions);
     free(findings);
     for (enum verify_area area = VERIFY_SETTINGS; area < VERIFY_AREAS; area++)
-        if (!is_skipped(v, area))
+        if (is_compared(v, area))
             config_text_add(&t, ", %s %lld", areas[area].name, (long long)v->compared[area]);
     if (!is_skipped(v, VERIFY_RECORDS))
         config_text_add(&t, " (%s)", show_bytes((uint64_t)v->bytes, bytes));
@@ -192,7 +199,7 @@ int verify_mirror(struct cli *cli, const char *name, struct remote *source, stru
                      ? CLI_DONE
                      : cli_fail(cli, CLI_FAILED, "cannot verify mirror %s: %s", name, err.text);
     for (enum verify_area area = 0; result == CLI_DONE && area < VERIFY_AREAS; area++)
-        if (!is_skipped(&v, area) || area == VERIFY_RECORDS) /* its offsets are always compared */
+        if (is_compared(&v, area) || area == VERIFY_RECORDS) /* its offsets are always compared */
             check_area(&v, name, area, until_ms, &described);
     cli_progress(cli, NULL);
     *report = result == CLI_DONE ? report_of(&v) : NULL;

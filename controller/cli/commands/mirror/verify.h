@@ -12,7 +12,7 @@
 /* clang-format off */
 #define VERIFY_OPTIONS                                                                             \
     { .name = "skip", .kind = OPTION_TEXT, .value = "AREA,...", .is_repeatable = true,             \
-      .help = "do not compare these: records, settings, groups, acls, quotas or users" },          \
+      .help = "do not compare these: records, settings, groups, acls, quotas, users or schemas" }, \
     { .name = "last", .kind = OPTION_NUMBER, .value = "N", .min = 1, .max = INT64_MAX,             \
       .help = "compare the records of only the last N offsets of each partition. Default: all" },  \
     { .name = "from-start", .kind = OPTION_FLAG,                                                   \
@@ -29,6 +29,7 @@ enum verify_area {
     VERIFY_ACLS,
     VERIFY_QUOTAS,
     VERIFY_USERS,
+    VERIFY_SCHEMAS,
     VERIFY_GROUPS,
     VERIFY_RECORDS,
     VERIFY_AREAS,

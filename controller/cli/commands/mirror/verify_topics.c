@@ -90,7 +90,8 @@ static void compare_settings(struct verification *v, const struct topic_settings
         return;
     }
     /* With the copy's own settings as the defaults, the plan holds every value that may differ. */
-    bool fits = mirror_settings_plan(source->at, source->n, &config, &v->arena, &plan);
+    bool fits = mirror_settings_plan(source->at, source->n, &config, v->mirror.registry_url.n > 0,
+                                     &v->arena, &plan);
     ASSERT(fits);
     v->compared[VERIFY_SETTINGS] += (int64_t)source->n;
     for (const struct mirror_setting *s = plan.copied; s < plan.copied + plan.copied_n; s++) {

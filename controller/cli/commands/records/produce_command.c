@@ -19,7 +19,7 @@
 #include "controller/cli/client/brokers.h"
 #include "controller/cli/client/credentials.h"
 #include "controller/cli/commands/records/record_commands.h"
-#include "controller/cli/commands/records/record_input.h"
+#include "controller/cli/commands/records/record_encoding.h"
 #include "controller/cli/commands/records/staged_options.h"
 #include "controller/cli/files/lines.h"
 #include "controller/cli/records/partitioner.h"
@@ -53,6 +53,7 @@ struct producing {
     struct brokers *brokers;
     const char *topic;
     struct record_input input;
+    struct record_encoding encoding;
     struct arena step_arena; /* what the records of one step need besides their lines */
     struct slice fixed_key;  /* null without --fixed-key */
     enum decompress_codec codec;
@@ -301,19 +302,31 @@ static bool check_separator(struct producing *p, struct err *err)
     return false;
 }
 
-static bool sort_line(struct producing *p, struct slice line, int64_t now_ms, struct err *err)
+/* Returns as record_input_parse does. */
+static enum status read_line(struct producing *p, struct slice line, struct input_line *out,
+                             struct err *err)
 {
-    struct record record = { .timestamp_ms = now_ms };
-    int32_t partition = p->partition;
-    enum status s = record_input_parse(&p->input, line, &p->step_arena, &record, &partition, err);
-    if (s != STATUS_OK) return s == STATUS_NOT_FOUND;
-    if (slice_is_null(record.key)) record.key = p->fixed_key;
-    if (slice_is_null(record.key) && !check_separator(p, err)) return false;
-    if (!slice_is_null(p->input.separator) && slice_is_null(record.key) && p->keyless_count++ == 0)
+    struct slice *key = &out->record.key;
+    enum status s = record_input_parse(&p->input, line, &p->step_arena, out, err);
+    if (s != STATUS_OK) return s;
+    if (slice_is_null(*key)) *key = p->fixed_key;
+    if (slice_is_null(*key) && !check_separator(p, err)) return STATUS_INVALID;
+    if (!slice_is_null(p->input.separator) && slice_is_null(*key) && p->keyless_count++ == 0)
         cli_warn(p->cli,
                  "line %" PRIu64
                  " does not contain the key separator '%s' and is written without a key",
                  p->lines_count, args_text(p->cli->args, "key", NULL));
+    return record_encoding_apply(&p->encoding, out, &p->step_arena, err) ? STATUS_OK
+                                                                         : STATUS_INVALID;
+}
+
+static bool sort_line(struct producing *p, struct slice line, int64_t now_ms, struct err *err)
+{
+    struct input_line parsed = { .record.timestamp_ms = now_ms, .partition = p->partition };
+    enum status s = read_line(p, line, &parsed, err);
+    if (s != STATUS_OK) return s == STATUS_NOT_FOUND;
+    struct record record = parsed.record;
+    int32_t partition = parsed.partition;
     if (unix_time_guess(record.timestamp_ms) == UNIX_TIME_SECONDS && p->in_seconds_count++ == 0)
         cli_warn(p->cli,
                  "the timestamp in line %" PRIu64 " looks like seconds, but is written as "
@@ -442,6 +455,7 @@ static void producing_close(struct producing *p)
 {
     for (uint32_t i = 0; i < p->lanes_n && p->lanes != NULL; i++) free(p->lanes[i].records);
     free(p->lanes);
+    record_encoding_close(&p->encoding);
     arena_close(&p->arena);
     arena_close(&p->step_arena);
 }
@@ -512,6 +526,8 @@ int produce_command_run(struct cli *cli, const struct args *args)
     arena_init(&p.step_arena, STEP_ARENA_LIMIT);
     int result = record_input_init(&p.input, cli);
     if (result == CLI_DONE) result = credentials_leave_input(cli);
+    if (result == CLI_DONE) result = record_encoding_open(&p.encoding, cli, &p.input);
+    p.input.skips_blank_lines = record_encoding_needs_json(&p.encoding);
     if (result == CLI_DONE) result = staged_options_apply(cli, &p.input);
     if (result == CLI_DONE) result = begin(&p);
     if (result == CLI_DONE) result = produce_all(&p);

@@ -66,8 +66,33 @@ static const struct option produce_options[] = {
       .kind = OPTION_CHOICE,
       .value = "FORM",
       .choices = "lines|json",
-      .help = "with json, each line is an object as consume -o json prints it. Its key, value, "
-              "headers and timestamp are used. Default: lines" },
+      .help = "with json, each line is an object as consume -o json prints it, with or without "
+              "--decode. Its key, value, headers and timestamp are used. Default: lines" },
+    { .name = "encode",
+      .kind = OPTION_FLAG,
+      .help =
+          "read values as JSON, and encode them with the latest schema of the subject TOPIC-value; "
+          "also keys, if TOPIC-key exists. With --input json, write an edited value_decoded or "
+          "key_decoded instead of the line's bytes" },
+    { .name = "value-schema",
+      .kind = OPTION_TEXT,
+      .value = "SCHEMA",
+      .help =
+          "encode values with this schema of the registry: latest, an id, SUBJECT or SUBJECT:VERSION" },
+    { .name = "key-schema", .kind = OPTION_TEXT, .value = "SCHEMA", .help = "the same for keys" },
+    { .name = "value-format",
+      .kind = OPTION_CHOICE,
+      .value = "FORMAT",
+      .choices = FORMAT_PLAIN_CHOICES "|" FORMAT_SCHEMA_CHOICES,
+      .help =
+          "encode values in this format, from the text that consume --decode prints. Default: text" },
+    { .name = "key-format",
+      .kind = OPTION_CHOICE,
+      .value = "FORMAT",
+      .choices = FORMAT_PLAIN_CHOICES "|" FORMAT_SCHEMA_CHOICES,
+      .help = "the same for keys" },
+    SCHEMA_FILE_OPTIONS,
+    REGISTRY_OPTIONS,
     { .name = "raw",
       .kind = OPTION_FLAG,
       .help = "keep carriage returns and byte order marks, and do not convert UTF-16 to UTF-8" },
@@ -220,6 +245,8 @@ const struct command record_commands[] = {
                   "echo hello | flotilla produce orders --header source=cli\n"
                   "echo remind | flotilla produce orders.later --delay 15m\n"
                   "flotilla produce orders --input json < exported.jsonl\n"
+                  "echo '{\"id\": 1}' | flotilla produce orders --encode\n"
+                  "flotilla produce orders --value-schema-file order.proto < orders.jsonl\n"
                   "flotilla produce orders --partition 0 --bootstrap 127.0.0.1:29091 < lines.txt\n",
       .options = produce_options,
       .run = produce_command_run },

@@ -9,14 +9,14 @@
 #include "common/config/unix_time.h"
 #include "controller/cli/arguments/start_at.h"
 #include "controller/cli/commands/records/copied_text.h"
-#include "controller/cli/commands/records/decimal.h"
 #include "controller/cli/commands/records/json_field.h"
 #include "controller/cli/commands/records/text_matcher.h"
+#include "controller/decode/decimal.h"
+#include "controller/decode/decode.h"
 #include "controller/decode/encode.h"
 #include "controller/decode/json_escape.h"
 #include "controller/decode/limits.h"
 #include "controller/decode/scalar.h"
-#include "controller/decode/schema_frame.h"
 
 enum { ENCODINGS_MAX = 6, NUMBER_BYTES_MAX = 64, TIME_BYTES_MAX = 64, UUID_BYTES = 16 };
 enum { TEXT_SAMPLE_BYTES = 16 };

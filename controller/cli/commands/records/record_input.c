@@ -57,35 +57,94 @@ int record_input_init(struct record_input *in, struct cli *cli)
 
 /* ---- JSON ---- */
 
-/* Reads `name` or `name_base64`; null if there is neither. */
-static bool bytes_of(const json_t *object, const char *name, struct arena *a, struct slice *out,
-                     struct err *err)
+static const struct json_node *member_of(const struct json_node *object, const char *name,
+                                         const char *suffix)
 {
-    char base64_name[16];
-    snprintf(base64_name, sizeof base64_name, "%s_base64", name);
-    const json_t *plain = json_object_get(object, name);
-    const json_t *base64 = json_object_get(object, base64_name);
-    *out = SLICE_NULL;
-    if (base64 != NULL) {
-        err_set(err, "\"%s\" must be a string in base64, and excludes \"%s\"", base64_name, name);
-        return plain == NULL && json_is_string(base64) && base64_bytes(show_string(base64), a, out);
-    }
-    if (json_is_string(plain)) *out = arena_slice(a, show_string(plain));
-    err_set(err, "\"%s\" must be a string or null", name);
-    return plain == NULL || json_is_null(plain) || json_is_string(plain);
+    char joined[16];
+    snprintf(joined, sizeof joined, "%s%s", name, suffix);
+    return json_node_member(object, joined);
 }
 
-static bool headers_of(const struct record_input *in, const json_t *array, struct arena *a,
-                       struct record *record, struct err *err)
+static bool is_bytes(const struct json_node *node)
 {
-    uint32_t own = (uint32_t)json_array_size(array);
+    return node == NULL || node->kind == JSON_NODE_NULL || node->kind == JSON_NODE_STRING;
+}
+
+/* Reads `name` or `name_base64`; null if there is neither. */
+static bool bytes_of(const struct json_node *object, const char *name, struct arena *a,
+                     struct slice *out, struct err *err)
+{
+    const struct json_node *plain = json_node_member(object, name);
+    const struct json_node *base64 = member_of(object, name, "_base64");
+    *out = json_tree_string(plain);
+    if (base64 != NULL) {
+        err_set(err, "\"%s_base64\" must be a string in base64, and excludes \"%s\"", name, name);
+        return plain == NULL && base64->kind == JSON_NODE_STRING &&
+               base64_bytes(json_tree_text(base64), a, out);
+    }
+    err_set(err, "\"%s\" must be a string or null", name);
+    return plain == NULL || (is_bytes(plain) && json_tree_check(plain, err));
+}
+
+/* Reads the members that consume --decode adds to `name_decoded`. */
+static bool description_of(const struct json_node *object, const char *name, struct arena *a,
+                           struct input_part *out, struct err *err)
+{
+    const struct json_node *format = member_of(object, name, "_format");
+    const struct json_node *schema = member_of(object, name, "_schema");
+    if (schema != NULL && schema->kind != JSON_NODE_NULL) {
+        out->schema = arena_text(a, json_tree_text(schema));
+        out->format = FORMAT_REGISTRY;
+    }
+    if (format != NULL && !data_format_parse(arena_text(a, json_tree_text(format)), &out->format))
+        return json_node_fail_expected(format, "the name of a format", err);
+    if (!data_format_has_schema(out->format)) out->schema = NULL;
+    if (out->format != FORMAT_AVRO) /* its JSON names the branch of a union */
+        out->message = arena_text(a, json_tree_string(member_of(object, name, "_type")));
+    return true;
+}
+
+static bool part_of(const struct json_node *object, enum record_part part, struct arena *a,
+                    struct input_line *line, struct err *err)
+{
+    const char *name = record_part_name(part);
+    const struct json_node *plain = json_node_member(object, name);
+    struct input_part *out = &line->parts[part];
+    out->decoded = member_of(object, name, "_decoded");
+    out->is_undecodable = member_of(object, name, "_error") != NULL;
+    if (out->decoded == NULL && !is_bytes(plain)) {
+        out->decoded = plain;
+        plain = NULL;
+    }
+    out->has_bytes = plain != NULL || member_of(object, name, "_base64") != NULL;
+    if (out->has_bytes && !bytes_of(object, name, a, record_part_of(&line->record, part), err))
+        return false;
+    if (out->decoded != NULL) return description_of(object, name, a, out, err);
+    if (out->has_bytes) return true;
+    if (member_of(object, name, "_format") != NULL || out->is_undecodable) {
+        err_set(
+            err,
+            "the line describes a %s, but has neither its bytes nor \"%s_decoded\"; keep one of them, or omit --decode from the consume command",
+            name, name);
+        return false;
+    }
+    err_set(err, "expected an object with \"value\", \"value_base64\" or \"value_decoded\"");
+    return part == RECORD_KEY;
+}
+
+static bool headers_of(const struct record_input *in, const struct json_node *array,
+                       struct arena *a, struct record *record, struct err *err)
+{
+    uint32_t own = array != NULL ? array->children_n : 0;
     struct record_header *headers = arena_array(a, own + in->headers_n, sizeof *headers);
-    bool is_valid = array == NULL || json_is_array(array);
+    bool is_valid =
+        array == NULL || (array->kind == JSON_NODE_ARRAY && json_tree_check(array, NULL));
     ASSERT(headers != NULL);
-    for (uint32_t i = 0; is_valid && i < own; i++)
-        is_valid = bytes_of(json_array_get(array, i), "key", a, &headers[i].key, NULL) &&
-                   bytes_of(json_array_get(array, i), "value", a, &headers[i].value, NULL) &&
-                   !slice_is_null(headers[i].key);
+    for (const struct json_node *h = own > 0 ? array->first : NULL; is_valid && h != NULL;
+         h = h->next)
+        is_valid = bytes_of(h, "key", a, &headers[h->index].key, NULL) &&
+                   bytes_of(h, "value", a, &headers[h->index].value, NULL) &&
+                   !slice_is_null(headers[h->index].key);
     if (!is_valid) {
         err_set(err, "\"headers\" must be an array of objects with the strings key and value");
         return false;
@@ -96,73 +155,64 @@ static bool headers_of(const struct record_input *in, const json_t *array, struc
     return true;
 }
 
-static bool is_added_by_decode(const char *key)
-{
-    static const char *const names[] = { "key_format",   "key_decoded",  "key_schema",
-                                         "key_error",    "value_format", "value_decoded",
-                                         "value_schema", "value_error",  "key_type",
-                                         "value_type" };
-    for (size_t i = 0; i < sizeof names / sizeof *names; i++)
-        if (strcmp(names[i], key) == 0) return true;
-    return false;
-}
-
-/* A misspelled key must not silently drop a part of the record. */
-static bool check_keys(json_t *object, struct err *err)
+/* A misspelled or repeated key must not silently drop a part of the record. */
+static bool check_keys(const struct json_node *object, struct err *err)
 {
     static const char *const known[] = {
-        "key",          "key_base64", "value",     "value_base64", "headers",
-        "timestamp_ms", "topic",      "partition", "offset",       NULL
+        "key",          "key_base64",   "key_decoded", "key_format",   "key_schema",
+        "key_type",     "key_error",    "value",       "value_base64", "value_decoded",
+        "value_format", "value_schema", "value_type",  "value_error",  "headers",
+        "timestamp_ms", "topic",        "partition",   "offset",       NULL
     };
-    const char *key;
-    json_t *value;
-    json_object_foreach(object, key, value)
-    {
+    if (object->kind != JSON_NODE_OBJECT)
+        return json_node_fail_expected(object, "one JSON object per line", err);
+    for (const struct json_node *m = object->first; m != NULL; m = m->next) {
         const char *const *name = known;
-        while (*name != NULL && strcmp(*name, key) != 0) name++;
-        if (*name != NULL) continue;
-        err_set(err, "unknown key \"%s\"; %s", key,
-                is_added_by_decode(key)
-                    ? "omit --decode from the consume command that wrote this line"
-                    : "to send JSON lines as values, omit --input json");
-        return false;
+        while (*name != NULL && !slice_equal_text(json_tree_name(m), *name)) name++;
+        if (*name == NULL)
+            return json_node_fail(
+                object, err,
+                "unknown key \"%.*s\"; to send JSON lines as values, omit --input json",
+                (int)m->name_bytes, m->name);
+        if (json_node_member(object, *name) != m) return json_node_fail(m, err, "it occurs twice");
     }
-    err_set(err, "expected an object with \"value\" or \"value_base64\"");
-    return json_object_get(object, "value") != NULL ||
-           json_object_get(object, "value_base64") != NULL;
+    return true;
 }
 
-static bool timestamp_of(const json_t *timestamp, struct record *record, struct err *err)
+static bool integer_of(const struct json_node *node, size_t width, int64_t *out)
+{
+    return node != NULL && node->kind == JSON_NODE_NUMBER &&
+           json_node_signed(node, width, out, NULL);
+}
+
+static bool timestamp_of(const struct json_node *timestamp, struct record *record, struct err *err)
 {
     if (timestamp == NULL) return true;
-    record->timestamp_ms = json_integer_value(timestamp);
     err_set(err, "\"timestamp_ms\" must be a whole number of milliseconds since 1970");
-    return json_is_integer(timestamp) && record->timestamp_ms >= -1; /* -1: none */
+    return integer_of(timestamp, 8, &record->timestamp_ms) &&
+           record->timestamp_ms >= -1; /* -1: none */
 }
 
-static void partition_of(const struct record_input *in, const json_t *object, int32_t *partition)
+static void partition_of(const struct record_input *in, const struct json_node *object,
+                         int32_t *partition)
 {
-    const char *topic = json_string_value(json_object_get(object, "topic"));
-    const json_t *number = json_object_get(object, "partition");
-    json_int_t n = json_is_integer(number) ? json_integer_value(number) : -1;
-    if (topic != NULL && strcmp(topic, in->topic) == 0 && n >= 0 && n <= INT32_MAX)
+    int64_t n;
+    if (slice_equal_text(json_tree_string(json_node_member(object, "topic")), in->topic) &&
+        integer_of(json_node_member(object, "partition"), 4, &n) && n >= 0)
         *partition = (int32_t)n;
 }
 
 static bool parse_json(const struct record_input *in, struct slice line, struct arena *a,
-                       struct record *record, int32_t *partition, struct err *err)
+                       struct input_line *out, struct err *err)
 {
-    json_error_t syntax;
-    json_t *object =
-        json_loadb((const char *)line.at, line.n, JSON_ALLOW_NUL | JSON_REJECT_DUPLICATES, &syntax);
-    if (object == NULL) err_set(err, "expected one JSON object per line: %s", syntax.text);
+    const struct json_node *object = json_tree_parse(line, a, err);
+    if (object == NULL) err_wrap(err, "expected one JSON object per line");
     bool is_valid = object != NULL && check_keys(object, err) &&
-                    bytes_of(object, "key", a, &record->key, err) &&
-                    bytes_of(object, "value", a, &record->value, err) &&
-                    timestamp_of(json_object_get(object, "timestamp_ms"), record, err) &&
-                    headers_of(in, json_object_get(object, "headers"), a, record, err);
-    if (is_valid) partition_of(in, object, partition);
-    json_decref(object);
+                    part_of(object, RECORD_KEY, a, out, err) &&
+                    part_of(object, RECORD_VALUE, a, out, err) &&
+                    timestamp_of(json_node_member(object, "timestamp_ms"), &out->record, err) &&
+                    headers_of(in, json_node_member(object, "headers"), a, &out->record, err);
+    if (is_valid) partition_of(in, object, &out->partition);
     return is_valid;
 }
 
@@ -174,15 +224,15 @@ static bool is_blank(struct slice line)
 }
 
 enum status record_input_parse(const struct record_input *in, struct slice line, struct arena *a,
-                               struct record *record, int32_t *partition, struct err *err)
+                               struct input_line *out, struct err *err)
 {
-    if (in->is_json && is_blank(line)) return STATUS_NOT_FOUND;
-    if (in->is_json)
-        return parse_json(in, line, a, record, partition, err) ? STATUS_OK : STATUS_INVALID;
+    struct record *record = &out->record;
+    if ((in->is_json || in->skips_blank_lines) && is_blank(line)) return STATUS_NOT_FOUND;
+    if (in->is_json) return parse_json(in, line, a, out, err) ? STATUS_OK : STATUS_INVALID;
     record->headers_n = in->headers_n;
     record->headers = encode_headers(in->headers, in->headers_n, a);
     if (in->format.parts != NULL) {
-        if (record_format_scan(&in->format, line, record, partition, err)) return STATUS_OK;
+        if (record_format_scan(&in->format, line, record, &out->partition, err)) return STATUS_OK;
         return is_blank(line) ? STATUS_NOT_FOUND : STATUS_INVALID;
     }
     line_split(line, in->separator, &record->key, &record->value);

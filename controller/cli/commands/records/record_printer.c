@@ -11,23 +11,35 @@
 
 enum { WARNINGS_MAX = 10 };
 
-static const char *const part_names[] = { [RECORD_KEY] = "key", [RECORD_VALUE] = "value" };
+static int read_part_options(struct record_printer *p, enum record_part part)
+{
+    const char *name = record_part_name(part), *format = cli_part_option(p->cli, part, "format");
+    bool has_file = cli_part_option(p->cli, part, "schema-file") != NULL;
+    bool is_known = format == NULL || data_format_parse(format, &p->decoding.formats[part]);
+    ASSERT(is_known); /* the parser has checked the choice */
+    p->is_decoding |= format != NULL || has_file;
+    if (has_file && data_format_is_plain(p->decoding.formats[part]))
+        return cli_fail(p->cli, CLI_USAGE, "--%s-format %s takes no schema file", name, format);
+    if (!has_file && cli_part_option(p->cli, part, "type") != NULL)
+        return cli_fail(
+            p->cli, CLI_USAGE,
+            "--%s-type needs --%s-schema-file; a record with a schema id names its own type", name,
+            name);
+    return CLI_DONE;
+}
 
 static int open_decoding(struct record_printer *p, bool is_searching)
 {
-    static const char *const options[] = { "key-format", "value-format" };
     const struct args *args = p->cli->args;
     p->is_decoding =
         args_has(args, "decode") || args_has(args, "registry") || p->cli->opts->relay != NULL;
-    for (enum record_part part = RECORD_KEY; part <= RECORD_VALUE; part++) {
-        bool is_known =
-            data_format_parse(args_text(args, options[part], "auto"), &p->decoding.formats[part]);
-        ASSERT(is_known); /* the parser has checked the choice */
-        p->is_decoding |= args_has(args, options[part]);
-    }
+    if (read_part_options(p, RECORD_KEY) != CLI_DONE ||
+        read_part_options(p, RECORD_VALUE) != CLI_DONE)
+        return CLI_USAGE;
     if (!p->is_decoding && !is_searching) return CLI_DONE;
     p->decoding.decoder = cli_decoder(p->cli);
-    return p->decoding.decoder != NULL ? CLI_DONE : CLI_USAGE;
+    if (p->decoding.decoder == NULL) return CLI_USAGE;
+    return cli_decoder_use_files(p->cli, p->decoding.decoder);
 }
 
 int record_printer_open(struct record_printer *p, struct cli *cli)
@@ -116,7 +128,7 @@ void record_printer_print_tree(struct record_printer *p, json_t *take_tree, cons
          part++) {
         struct decoded d;
         record_decode(&p->decoding, topic, record, part, &d);
-        print_decoded_members(part_names[part], &d, out);
+        print_decoded_members(record_part_name(part), &d, out);
     }
     fputc('}', out);
 }
@@ -140,7 +152,7 @@ static bool prints_part(const struct record_printer *p, enum record_part part)
 {
     if (p->format.parts == NULL) return part == RECORD_VALUE || !slice_is_null(p->separator);
     for (const struct record_format_part *f = p->format.parts; f->field != '\0'; f++)
-        if (f->field == part_names[part][0]) return true;
+        if (f->field == record_part_name(part)[0]) return true;
     return false;
 }
 
@@ -153,7 +165,7 @@ static void decode_part(struct record_printer *p, const char *topic, int32_t par
     if (!slice_is_null(d.text)) *(part == RECORD_KEY ? &shown->key : &shown->value) = d.text;
     if (d.reason != NULL && p->undecoded_n++ < WARNINGS_MAX)
         cli_warn(p->cli, "%s-%d, at offset %" PRId64 ": cannot decode the %s: %s", topic, partition,
-                 record->offset, part_names[part], d.reason);
+                 record->offset, record_part_name(part), d.reason);
 }
 
 struct record record_printer_decode(struct record_printer *p, const char *topic, int32_t partition,

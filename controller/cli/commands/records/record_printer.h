@@ -13,7 +13,7 @@
       .kind = OPTION_FLAG,                                                                         \
       .help = "detect the format of keys and values, and print them as text or JSON. "             \
               "What cannot be decoded is printed as hex, with a warning. "                         \
-              "The format options and --registry imply it" },                                      \
+              "The format options, a schema file and --registry imply it" },                       \
         { .name = "key-format",                                                                    \
           .kind = OPTION_CHOICE,                                                                   \
           .value = "FORMAT",                                                                       \
@@ -24,7 +24,7 @@
           .value = "FORMAT",                                                                       \
           .choices = FORMAT_CHOICES,                                                               \
           .help = "decode values in this format. Default: auto" },                                 \
-        REGISTRY_OPTIONS
+        SCHEMA_FILE_OPTIONS, REGISTRY_OPTIONS
 
 struct record_printer {
     struct record_decoding decoding; /* its decoder is NULL unless an option needs one */

@@ -285,6 +285,8 @@ int remote_verify_run(struct cli *cli, const struct args *args)
         json_t *problems = problems_of(h);
         if (key_problem(h, key_id) != NULL)
             json_array_append_new(problems, json_string(key_problem(h, key_id)));
+        if (h->history_warning.n > 0)
+            cli_warn(cli, "%s", arena_text(&run.arena, h->history_warning));
         failed = finish(&run, problems, verified_text(run.job.kind));
     }
     arena_close(&run.arena);

@@ -9,6 +9,7 @@
 #include "common/tls/pem.h"
 #include "controller/cli/client/cli.h"
 #include "controller/cli/commands/security/cert_directory.h"
+#include "controller/cli/commands/security/cert_kubernetes.h"
 #include "proto/gen/api.h"
 #include "proto/gen/revoke_certificate.h"
 #include "proto/status_code.h"
@@ -119,6 +120,9 @@ static int plan_add(struct cli *cli, struct plan *plan, const char *option,
     *entry = (struct cert_entry){ .identity.kind = kind };
     bool is_node = secure_peer_is_node(&entry->identity);
     const char *why = is_node ? parse_node(cli, plan, text, entry) : NULL;
+    if (why != NULL && args_has(cli->args, "kubernetes"))
+        return cli_fail(cli, CLI_USAGE, "--%s-host or --cluster-domain is not valid: %s", option,
+                        why);
     if (why != NULL)
         return cli_fail(cli, CLI_USAGE, "--%s: '%s' is not ID=HOST,...: %s", option, text, why);
     if (!is_node && principal_name_is_reserved(slice_of_text(text)))
@@ -137,6 +141,42 @@ static int plan_add(struct cli *cli, struct plan *plan, const char *option,
     return is_node && plan->is_renewal ? keep_hosts(cli, option, entry) : CLI_DONE;
 }
 
+static void count_host(void *arg, const char *host)
+{
+    ++*(size_t *)arg;
+}
+
+/* The entry has the hosts of its old certificate, so an equal number means that none is new. */
+static bool is_current(struct cli *cli, const struct cert_entry *entry)
+{
+    const char *path =
+        arena_printf(&cli->arena, "%s/%s/cert.pem", args_positional(cli->args, 0), entry->name);
+    size_t hosts_n = 0;
+    struct err err;
+    return tls_certificate_read_hosts(cli->opts->env, path, count_host, &hosts_n, &err) ==
+               STATUS_OK &&
+           hosts_n == entry->hosts_n;
+}
+
+static int plan_release(struct cli *cli, struct plan *plan)
+{
+    int brokers = cert_kubernetes_brokers(cli);
+    plan->entries = arena_array(&cli->arena, (size_t)brokers + KUBERNETES_CONTROLLERS + 1,
+                                sizeof *plan->entries);
+    int failed = plan_add(cli, plan, "admin", SECURE_PEER_ADMIN, "admin");
+    for (int id = 1; failed == CLI_DONE && id <= KUBERNETES_CONTROLLERS; id++)
+        failed = plan_add(cli, plan, "controller", SECURE_PEER_CONTROLLER,
+                          cert_kubernetes_node(cli, "controller", id));
+    for (int id = 1; failed == CLI_DONE && id <= brokers; id++)
+        failed = plan_add(cli, plan, "broker", SECURE_PEER_BROKER,
+                          cert_kubernetes_node(cli, "broker", id));
+    if (!plan->is_renewal || args_has(cli->args, "renew") || args_has(cli->args, "replace-hosts"))
+        return failed;
+    for (size_t i = 0; i < plan->n; i++)
+        plan->entries[i].is_current = is_current(cli, &plan->entries[i]);
+    return failed;
+}
+
 static int plan_parse(struct cli *cli, struct plan *plan)
 {
     static const struct {
@@ -152,6 +192,8 @@ static int plan_parse(struct cli *cli, struct plan *plan)
     if (args_has(cli->args, "user"))
         failed = cli_fail(cli, CLI_USAGE,
                           "--user logs in to a cluster; to issue a certificate, use --for-user");
+    if (failed == CLI_DONE) failed = cert_kubernetes_check(cli);
+    if (failed == CLI_DONE && args_has(cli->args, "kubernetes")) return plan_release(cli, plan);
     plan->entries = arena_alloc(&cli->arena, (cli->args->options_n + 1) * sizeof *plan->entries);
     for (size_t k = 0; k < sizeof kinds / sizeof *kinds; k++) {
         const char *text;
@@ -208,6 +250,7 @@ static int issue_all(struct cli *cli, const struct plan *plan)
     for (size_t i = 0; ok && i < plan->n; i++) {
         const struct cert_entry *entry = &plan->entries[i];
         struct tls_issued issued;
+        if (entry->is_current) continue;
         tls_issue(ca,
                   &(struct tls_issue_request){
                       .identity = entry->identity,
@@ -220,8 +263,9 @@ static int issue_all(struct cli *cli, const struct plan *plan)
         tls_issued_close(&issued);
     }
     tls_ca_free(ca);
-    if (ok) return cli_show(cli, rows, columns);
+    if (ok && !args_has(cli->args, "kubernetes")) return cli_show(cli, rows, columns);
     json_decref(rows);
+    if (ok) return cert_kubernetes_print(cli, &directory, plan->entries, plan->n);
     return cli_fail(cli, CLI_FAILED, "%s", err.text);
 }
 
@@ -231,7 +275,7 @@ static int run_init(struct cli *cli, const struct args *args)
     struct plan plan = { .is_renewal = false };
     struct err err;
     int failed = plan_parse(cli, &plan);
-    if (failed == CLI_DONE && !args_has(args, "admin"))
+    if (failed == CLI_DONE && !args_has(args, "admin") && !args_has(args, "kubernetes"))
         failed = plan_add(cli, &plan, "admin", SECURE_PEER_ADMIN, "admin");
     if (failed != CLI_DONE) return failed;
     if (cert_directory_has(&directory, CERT_CA_KEY_FILE) ||
@@ -244,7 +288,7 @@ static int run_init(struct cli *cli, const struct args *args)
     if (cert_directory_create_ca(&directory, CA_DAYS * DAY_MS, &err) != STATUS_OK)
         return cli_fail(cli, CLI_FAILED, "%s", err.text);
     failed = issue_all(cli, &plan);
-    if (failed != CLI_DONE || cli->is_json) return failed;
+    if (failed != CLI_DONE || cli->is_json || args_has(args, "kubernetes")) return failed;
     return cli_done(
         cli, NULL,
         "\nCopy each node's directory to that node, and add its tls.yaml to the node's configuration.\n"
@@ -254,7 +298,7 @@ static int run_init(struct cli *cli, const struct args *args)
 
 static int run_issue(struct cli *cli, const struct args *args)
 {
-    struct plan plan = { .is_renewal = args_has(args, "renew") };
+    struct plan plan = { .is_renewal = args_has(args, "renew") || args_has(args, "kubernetes") };
     int failed = plan_parse(cli, &plan);
     if (failed != CLI_DONE) return failed;
     if (plan.n == 0)
@@ -405,6 +449,37 @@ static const struct option issue_options[] = {
       .value = "PATH",
       .help =
           "directory that will hold a node's files on that node, for the paths in tls.yaml. Default: where they are written" },
+    { .name = "kubernetes",
+      .kind = OPTION_TEXT,
+      .value = "NAME",
+      .help =
+          "issue the certificates for this release of the Helm chart, and print them with their keys as Secrets for kubectl" },
+    { .name = "namespace",
+      .kind = OPTION_TEXT,
+      .value = "NAME",
+      .help = "the namespace of the release. Required with --kubernetes" },
+    { .name = "max-brokers",
+      .kind = OPTION_NUMBER,
+      .value = "N",
+      .min = 1,
+      .max = KUBERNETES_BROKERS_MAX,
+      .help = "with --kubernetes, the chart's maxBrokers. Default: 12, or as many as DIR has" },
+    { .name = "cluster-domain",
+      .kind = OPTION_TEXT,
+      .value = "DOMAIN",
+      .help =
+          "with --kubernetes, the DNS domain of the Kubernetes cluster. Default: cluster.local" },
+    { .name = "broker-host",
+      .kind = OPTION_TEXT,
+      .value = "HOST,...",
+      .is_repeatable = 1,
+      .help =
+          "with --kubernetes, names and addresses that external clients connect to; {id} stands for the broker's id" },
+    { .name = "controller-host",
+      .kind = OPTION_TEXT,
+      .value = "HOST,...",
+      .is_repeatable = 1,
+      .help = "with --kubernetes, further names of the console and the schema registry" },
     { 0 },
 };
 
@@ -428,7 +503,8 @@ const struct command cert_commands[] = {
           "A node's directory also has tls.yaml, the lines for its configuration file. Unless --admin\n"
           "is given, DIR/admin holds the certificate of the super user Admin:admin, for --certs.\n",
       .examples =
-          "flotilla cert init certs --controller 1=c1.example --broker 1=b1.example,10.0.0.5\n",
+          "flotilla cert init certs --controller 1=c1.example --broker 1=b1.example,10.0.0.5\n"
+          "flotilla cert init certs --kubernetes flotilla --namespace flotilla | kubectl create -f -\n",
       .options = issue_options + 2,
       .run = run_init },
     { .group = "cert",
@@ -437,7 +513,10 @@ const struct command cert_commands[] = {
       .summary = "Add or renew certificates of nodes, administrators and users",
       .help =
           "Works offline, with the CA that flotilla cert init created in DIR. A running node loads\n"
-          "renewed files within 10 seconds, or on SIGHUP.\n",
+          "renewed files within 10 seconds, or on SIGHUP.\n"
+          "\n"
+          "With --kubernetes, it issues the certificates that are missing or lack a host, or all with\n"
+          "--renew, and prints every Secret of the release.\n",
       .examples =
           "flotilla cert issue certs --broker 4=b4.example\nflotilla cert issue certs --for-user alice --days 90\n"
           "flotilla cert issue certs --renew --broker 1\n",

@@ -29,7 +29,8 @@ struct cert_entry {
     struct secure_peer identity;
     const char *hosts[CERT_HOSTS_MAX];
     size_t hosts_n;
-    char name[96]; /* of its directory */
+    bool is_current; /* its existing certificate has all of the hosts, and stays */
+    char name[96];   /* of its directory */
 };
 
 /* Sets entry->name; `kind` is "broker", "controller", "admin" or "user". */

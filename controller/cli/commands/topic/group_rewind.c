@@ -2,6 +2,9 @@
 
 #include <inttypes.h>
 
+#include "common/base/array.h"
+#include "common/config/internal_topic.h"
+#include "controller/cli/client/admin.h"
 #include "controller/cli/client/groups.h"
 #include "controller/cli/client/membership.h"
 #include "controller/cli/client/scratch.h"
@@ -16,10 +19,18 @@ static const struct exchange list_groups = EXCHANGE(API_LIST_GROUPS, 5);
 static const struct exchange offset_fetch = EXCHANGE(API_OFFSET_FETCH, 7);
 static const struct exchange offset_commit = EXCHANGE(API_OFFSET_COMMIT, 8);
 
+struct group_move {
+    const char *group;
+    int32_t partition;
+    int64_t committed_offset;
+};
+
 struct group_rewind {
     struct cli *cli;
     struct brokers *brokers;
     const struct restore_cluster_preview *preview;
+    ARRAY_OF(struct group_move) moves;
+    bool is_incomplete; /* a group may stay beyond the restored end */
 };
 
 static int64_t restored_end(const struct restore_cluster_preview *p, int32_t partition)
@@ -50,10 +61,14 @@ static bool commit(const struct group_rewind *r, const char *group, int32_t part
 
 static int16_t fetched_code(const void *response)
 {
-    return ((const struct offset_fetch_response *)response)->error_code;
+    const struct offset_fetch_response *r = response;
+    int16_t code = r->error_code;
+    for (uint32_t i = 0; code == 0 && r->topics.n > 0 && i < r->topics.at->partitions.n; i++)
+        code = r->topics.at->partitions.at[i].error_code;
+    return code;
 }
 
-static void rewind_group(const struct group_rewind *r, const char *group)
+static void plan_group(struct group_rewind *r, const char *group, bool has_members)
 {
     struct offset_fetch_topic topic = { .name = r->preview->topics.at->name,
                                         .partition_indexes = r->preview->lost_partitions };
@@ -61,23 +76,27 @@ static void rewind_group(const struct group_rewind *r, const char *group)
                                       .topics = { .at = &topic, .n = 1 } };
     struct offset_fetch_response response;
     const struct group_question ask = { group, &offset_fetch, &q, fetched_code };
-    if (groups_ask(r->cli, r->brokers, &ask, &response, NULL) != CLI_DONE || response.topics.n != 1)
+    if (groups_ask(r->cli, r->brokers, &ask, &response, NULL) != CLI_DONE ||
+        response.topics.n != 1) {
+        r->is_incomplete = true;
         return;
+    }
     for (uint32_t i = 0; i < response.topics.at->partitions.n; i++) {
-        int32_t partition = response.topics.at->partitions.at[i].partition_index;
-        int64_t committed = response.topics.at->partitions.at[i].committed_offset;
-        int64_t end = restored_end(r->preview, partition);
-        const char *outcome = "would be";
-        if (committed <= end) continue;
-        if (!args_has(r->cli->args, "dry-run"))
-            outcome = commit(r, group, partition, end) ? "was" : "could not be";
-        cli_warn(r->cli,
-                 "group %s %s moved back from offset %" PRId64 " to %" PRId64 " in partition %d",
-                 cli_name(r->cli, group), outcome, committed, end, partition);
+        const struct offset_fetch_partition_result *p = &response.topics.at->partitions.at[i];
+        if (p->committed_offset <= restored_end(r->preview, p->partition_index)) continue;
+        r->is_incomplete |= has_members;
+        if (has_members)
+            cli_warn(r->cli,
+                     "group %s is at offset %" PRId64
+                     " in partition %d, and cannot be moved back until its consumers stop",
+                     cli_name(r->cli, group), p->committed_offset, p->partition_index);
+        else
+            ARRAY_APPEND(&r->moves,
+                         (struct group_move){ group, p->partition_index, p->committed_offset });
     }
 }
 
-static void rewind_groups_of(const struct group_rewind *r, int32_t broker)
+static void plan_groups_of(struct group_rewind *r, int32_t broker)
 {
     struct list_groups_request q;
     struct list_groups_response response;
@@ -88,24 +107,94 @@ static void rewind_groups_of(const struct group_rewind *r, int32_t broker)
     if (s != STATUS_OK || response.error_code != 0) {
         cli_warn(r->cli, "cannot list the groups of broker %d: %s", broker,
                  s != STATUS_OK ? err.text : failure_of_kafka(response.error_code).text);
+        r->is_incomplete = true;
         return;
     }
     for (uint32_t i = 0; i < response.groups.n; i++) {
-        if (slice_equal_text(response.groups.at[i].group_type, "share")) continue;
+        const struct list_groups_group *g = &response.groups.at[i];
+        if (slice_equal_text(g->group_type, "share")) continue;
+        const char *group = arena_text(&r->cli->arena, g->group_id);
         struct arena outer = scratch_begin(r->cli);
-        rewind_group(r, arena_text(&r->cli->arena, response.groups.at[i].group_id));
+        plan_group(r, group, !slice_equal_text(g->group_state, "Empty"));
         scratch_end(r->cli, outer);
     }
 }
 
-void group_rewind_all(struct cli *cli, const struct restore_cluster_preview *preview)
+/* No broker lists the groups of a partition without a leader, and they may return later. */
+static void plan_coordinators(struct group_rewind *r,
+                              const struct cluster_status_partition_array *all)
 {
-    enum cli_exit ignored;
+    for (uint32_t i = 0; i < all->n; i++) {
+        int32_t leader = all->at[i].leader_broker_id;
+        uint32_t first = 0;
+        while (all->at[first].leader_broker_id != leader) first++;
+        if (first < i) continue;
+        r->is_incomplete |= leader < 0;
+        if (leader < 0)
+            cli_warn(r->cli,
+                     "cannot list all groups, because " CONSUMER_OFFSETS_TOPIC "-%d has no leader",
+                     all->at[i].partition);
+        else
+            plan_groups_of(r, leader);
+    }
+}
+
+static void plan(struct group_rewind *r)
+{
+    struct cli *cli = r->cli;
+    struct slice name = slice_of_text(CONSUMER_OFFSETS_TOPIC);
+    struct cluster_status_response status;
     struct int32_array ids;
-    if (preview->lost_partitions.n == 0) return;
-    const struct group_rewind r = { cli, cli_brokers(cli, &ignored), preview };
-    if (r.brokers == NULL || brokers_all(r.brokers, loop_now_ms(&cli->loop) + cli->timeout_ms,
-                                         &cli->arena, &ids) != CLI_DONE)
+    struct err err;
+    enum cli_exit ignored;
+    enum status s =
+        admin_cluster_status(cli_controllers(cli), &(struct string_array){ .at = &name, .n = 1 },
+                             cli->timeout_ms, &cli->arena, &status, &err);
+    if (s == STATUS_OK && status.error_code != 0 &&
+        failure_of_code(status.error_code).exit == CLI_NOT_FOUND)
         return;
-    for (uint32_t i = 0; i < ids.n; i++) rewind_groups_of(&r, ids.at[i]);
+    if (s != STATUS_OK || status.error_code != 0)
+        cli_warn(cli, "cannot find the groups' coordinators: %s",
+                 s != STATUS_OK ? err.text : failure_of_code(status.error_code).text);
+    else
+        r->brokers = cli_brokers(cli, &ignored);
+    r->is_incomplete =
+        r->brokers == NULL || brokers_all(r->brokers, loop_now_ms(&cli->loop) + cli->timeout_ms,
+                                          &cli->arena, &ids) != CLI_DONE;
+    if (!r->is_incomplete) plan_coordinators(r, &status.partitions);
+}
+
+static void move_back(struct group_rewind *r, const struct group_move *m)
+{
+    int64_t end = restored_end(r->preview, m->partition);
+    const char *outcome = "would be";
+    struct arena outer = scratch_begin(r->cli);
+    if (!args_has(r->cli->args, "dry-run")) {
+        bool is_moved = commit(r, m->group, m->partition, end);
+        r->is_incomplete |= !is_moved;
+        outcome = is_moved ? "was" : "could not be";
+    }
+    cli_warn(r->cli,
+             "group %s %s moved back from offset %" PRId64 " to %" PRId64 " in partition %d",
+             cli_name(r->cli, m->group), outcome, m->committed_offset, end, m->partition);
+    scratch_end(r->cli, outer);
+}
+
+int group_rewind_all(struct cli *cli, const struct restore_cluster_preview *preview)
+{
+    static const char risk[] =
+        "the offsets beyond the restored end are used again, so a group that is not moved back skips new records";
+    struct group_rewind r = { .cli = cli, .preview = preview };
+    bool goes_on = args_has(cli->args, "ignore-groups");
+    if (preview->lost_partitions.n == 0) return CLI_DONE;
+    plan(&r);
+    for (size_t i = 0; i < r.moves.n && (goes_on || !r.is_incomplete); i++)
+        move_back(&r, &r.moves.at[i]);
+    ARRAY_FREE(&r.moves);
+    if (!r.is_incomplete) return CLI_DONE;
+    if (!goes_on)
+        return cli_fail(cli, CLI_FAILED,
+                        "%s; remove the cause above, or accept that with --ignore-groups", risk);
+    cli_warn(cli, "%s; move it with `flotilla group reset`", risk);
+    return CLI_DONE;
 }

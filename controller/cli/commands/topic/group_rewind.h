@@ -6,7 +6,8 @@
 #include "controller/cli/client/cli.h"
 #include "proto/gen/restore_cluster.h"
 
-/* Prints each move, and each group that refuses one. With --dry-run it only prints. */
-void group_rewind_all(struct cli *cli, const struct restore_cluster_preview *preview);
+/* Prints each move; with --dry-run it only prints. Returns an enum cli_exit. Without --ignore-groups it
+ * fails if a group has members or cannot be read, and then moves none. */
+int group_rewind_all(struct cli *cli, const struct restore_cluster_preview *preview);
 
 #endif

@@ -35,6 +35,10 @@ const struct option topic_restore_options[] = {
       .kind = OPTION_FLAG,
       .help =
           "give up replicas that are offline or faulty, with the records that they have not uploaded" },
+    { .name = "ignore-groups",
+      .kind = OPTION_FLAG,
+      .help =
+          "restore a lost partition although some groups cannot be moved back to its end; they may skip new records" },
     { .name = "dry-run",
       .kind = OPTION_FLAG,
       .help = "print what would return, and change nothing" },
@@ -67,7 +71,7 @@ static int dry_run(const struct restore_client *c, const char *target)
     int failed = c->cli->is_json ? cli_show(c->cli, restore_topic_tree(p), NULL)
                                  : cli_print(c->cli, restore_topic_text(p));
     if (failed == CLI_DONE) failed = check_preview(c);
-    if (failed == CLI_DONE) group_rewind_all(c->cli, p);
+    if (failed == CLI_DONE) failed = group_rewind_all(c->cli, p);
     return failed;
 }
 
@@ -80,7 +84,8 @@ static int begin(struct restore_client *c)
     if (p->lost_partitions.n > 0 &&
         !confirm(c->cli, "Give up the old replicas, and the records that they have not uploaded?"))
         return CLI_FAILED;
-    group_rewind_all(c->cli, p);
+    failed = group_rewind_all(c->cli, p);
+    if (failed != CLI_DONE) return failed;
     c->request.topic->topic_id =
         p->topics.at->topic_id; /* the name may mean another topic by now */
     c->request.topic->confirmed_partitions =
@@ -134,7 +139,11 @@ static int restore(struct restore_client *c, const char *target)
     if (failed == CLI_DONE && is_in_place)
         cli_warn(
             c->cli,
-            "offsets beyond the restored end are used again, so a group that had read further and was not moved back can skip new records; move it to that end with `flotilla group reset`");
+            "share groups have lost their position in the restored partitions, and consumers that keep their own offsets must go back to the restored end");
+    if (failed == CLI_DONE && is_new_copy)
+        cli_warn(
+            c->cli,
+            "no group has offsets in the new topic, so consumers that reset to `latest` skip its records; set their offsets with `flotilla group reset`");
     if (failed == CLI_DONE) failed = show_result(c->cli, target, tree);
     if (is_new_copy && ((failed == CLI_DONE_WITH_LOSS && !c->request.skips_gaps) ||
                         (failed == CLI_DONE && c->request.topic->partition >= 0)))

@@ -41,6 +41,15 @@ export function nameConfirmation(name) {
   };
 }
 
+// A preview throws this to block the form, and to show more than a sentence about why.
+export class Objection extends Error {
+  /** @param {string} message @param {string} tone @param {any} [details] */
+  constructor(message, tone, details) {
+    super(message);
+    this.content = [notice(message, tone), details];
+  }
+}
+
 const valuesOf = (form) => Object.fromEntries(new FormData(form));
 
 // Keeps the result of `preview(values)` in `place`. The form can be submitted only while the preview of
@@ -52,7 +61,7 @@ function watchPreview(form, confirm, place, preview) {
 
   async function load(asked) {
     const [content, reason] = await preview(valuesOf(form))
-      .then((result) => [result, ""], (error) => [notice(error.message, "bad"), error.message]);
+      .then((result) => [result, ""], (error) => [error.content ?? notice(error.message, "bad"), error.message]);
     if (asked !== previewed) return;
     fill(place, content);
     block(reason);

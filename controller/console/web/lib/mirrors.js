@@ -11,6 +11,7 @@ import { badge, twoLines } from "./widgets.js";
  * @typedef {{mirror: string, state: string, is_paused: boolean, is_held: boolean, problem: ?string,
  *   reason: ?string, source: {bootstrap: string, user: ?string, uses_tls: boolean},
  *   topic_count: number, topics_blocked: number, topics_promoted: number, size_bytes: number,
+ *   schemas: ?{findings: {detail: string}[]},
  *   lag_offsets: ?number, lag_ms: ?number, notes: string[], late_topics: string[], groups_detail: ?string,
  *   records_age_ms: ?number, offsets_age_ms: ?number, metadata_age_ms: ?number, slowest_topic: ?string,
  *   are_groups_complete: boolean, topics: MirrorTopic[], groups: MirrorGroup[]}} Mirror

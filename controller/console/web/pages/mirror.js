@@ -57,6 +57,7 @@ function omissions(mirror) {
   return [
     ...mirror.late_topics.map((subject) => ({ subject, why: "It came too late for this mirror" })),
     ...mirror.notes.map((why) => ({ subject: "The mirror", why })),
+    ...(mirror.schemas?.findings ?? []).map(({ detail }) => ({ subject: "Schemas", why: detail })),
     ...mirror.topics.flatMap((t) => t.skipped_settings.map((why) => ({ subject: t.topic, why }))),
   ];
 }

@@ -1,17 +1,20 @@
 // The dialog that produces a record, either a new one or an edited copy. The controller encodes
-// what is typed (controller/decode/encode.h).
+// what is typed (controller/console/view_produce.c).
 import { call } from "../lib/api.js";
 import { h, icon } from "../lib/dom.js";
 import { number } from "../lib/format.js";
 import { field, openDialog, optionalNumber, select } from "../lib/forms.js";
+import { prettyJson } from "../lib/json.js";
 import { button, notice, toast } from "../lib/widgets.js";
 
 /**
  * @typedef {Record<string, any>} Holder a record or a header, as `flotilla consume -o json` prints it
- * @typedef {{format: string, text: string}} Shown
+ * @typedef {{format: string, text: string, schema?: string, type?: string}} Shown
  */
 
 const NULL = "null";
+const SCHEMA = "registry";
+const SCHEMA_FORMATS = ["avro", "protobuf", "json-schema"];
 // A request has 64 KiB, and what the user leaves alone is sent in base64.
 const COPIED_BYTES_MAX = 47 * 1024;
 const TOO_LARGE = "The console can send only about 47 KiB, and this record is larger. Shorten it, or use " +
@@ -49,6 +52,11 @@ function bytesOf(holder, name) {
 function editable(holder, name, hasLines, shown) {
   const bytes = bytesOf(holder, name);
   if (bytes === null) return { format: NULL, text: "" };
+  if (shown && SCHEMA_FORMATS.includes(shown.format)) {
+    const text = hasLines ? prettyJson(shown.text).textContent : shown.text;
+    // The JSON of an Avro union names its own branch.
+    return { format: SCHEMA, text, schema: shown.schema, type: shown.format === "protobuf" ? shown.type : undefined };
+  }
   const isTextual = !shown || shown.format === "text" || shown.format === "json";
   if (shown && !isTextual && Object.hasOwn(FORMATS, shown.format)) return shown;
   const text = holder[name];
@@ -59,17 +67,38 @@ function editable(holder, name, hasLines, shown) {
 }
 
 /**
- * A text control and the choice of its format.
- * @param {{name: string, label: string, nullLabel: string, control: HTMLInputElement, original?: Holder,
- *   shown?: ?Shown, isNullIfEmpty?: boolean}} options
+ * The fields that choose a schema of the registry.
+ * @param {{name: string, label: string, subject?: string}} part
+ * @param {Shown} initial
  */
-function editor({ name, label, nullLabel, control, original, shown, isNullIfEmpty }) {
+function schemaFields({ name, label, subject }, initial) {
+  /** @type {(suffix: "schema" | "type", placeholder: string) => HTMLInputElement} */
+  const input = (suffix, placeholder) => h("input", {
+    name: `${name}_${suffix}`, value: initial[suffix], placeholder, autocomplete: "off", autocapitalize: "none",
+  });
+  const inputs = [input("schema", `${subject}:latest`), input("type", "The first")];
+  return {
+    node: h("div.fields", field(`${label} schema`, inputs[0], "An id, a subject or SUBJECT:VERSION"),
+      field(`${label} message`, inputs[1], "Only for Protobuf")),
+    isUntouched: () => inputs.every((one) => one.value === one.defaultValue),
+    parameters: () => Object.fromEntries(inputs.map((one) => [one.name, one.value.trim()])),
+  };
+}
+
+/**
+ * A text control and the choice of its format. With a `subject`, the format can be a schema.
+ * @param {{name: string, label: string, nullLabel: string, control: HTMLInputElement, original?: Holder,
+ *   shown?: ?Shown, isNullIfEmpty?: boolean, subject?: string}} options
+ */
+function editor({ name, label, nullLabel, control, original, shown, isNullIfEmpty, subject }) {
   const hasLines = control.tagName === "TEXTAREA";
   const initial = original ? editable(original, name, hasLines, shown) : { format: "text", text: "" };
   const format = select({ name: `${control.name}_format`, "aria-label": `${label} format`, onchange: adapt },
-    [...Object.entries(FORMATS), [NULL, nullLabel]]);
+    [...(subject ? [[SCHEMA, "Schema (from JSON)"]] : []), ...Object.entries(FORMATS), [NULL, nullLabel]]);
+  const schema = schemaFields({ name, label, subject }, initial);
   function adapt() {
     control.disabled = format.value === NULL;
+    schema.node.hidden = format.value !== SCHEMA;
   }
   format.value = initial.format;
   control.value = initial.text;
@@ -78,15 +107,23 @@ function editor({ name, label, nullLabel, control, original, shown, isNullIfEmpt
   return {
     control,
     format,
+    schemaNode: schema.node,
+    // Chooses the topic's schema if it has one, unless the user has begun meanwhile.
+    async suggestSchema() {
+      const latest = await call("schema/version", { subject }).catch(() => null);
+      if (!latest?.versions.length || control.value !== "" || format.value !== initial.format) return;
+      format.value = SCHEMA;
+      adapt();
+    },
     isTextAsHex: initial.format === "hex" && (shown?.format === "text" || shown?.format === "json"),
     // The parameters of record/produce. What the user left alone keeps its exact bytes.
     parameters() {
       if (format.value === NULL) return {};
-      if (original && format.value === initial.format && control.value === untouched) {
+      if (original && format.value === initial.format && control.value === untouched && schema.isUntouched()) {
         return { [`${name}_base64`]: btoa(bytesOf(original, name) ?? "") };
       }
       if (isNullIfEmpty && control.value === "") return {};
-      return { [name]: control.value, [`${name}_format`]: format.value };
+      return { [name]: control.value, [`${name}_format`]: format.value, ...(format.value === SCHEMA && schema.parameters()) };
     },
   };
 }
@@ -144,31 +181,37 @@ export function produceRecord(topic, onProduced, original, shown = {}) {
     return;
   }
   const key = editor({
-    name: "key", label: "Key", nullLabel: "No key", original, shown: shown.key, isNullIfEmpty: true,
+    name: "key", label: "Key", nullLabel: "No key", original, shown: shown.key, isNullIfEmpty: true, subject: `${topic}-key`,
     control: h("input", { name: "key", placeholder: "None", autocomplete: "off", spellcheck: "false" }),
   });
   const value = editor({
-    name: "value", label: "Value", nullLabel: "Tombstone (no value)", original, shown: shown.value,
+    name: "value", label: "Value", nullLabel: "Tombstone (no value)", original, shown: shown.value, subject: `${topic}-value`,
     control: h("textarea", { name: "value", rows: 8, spellcheck: "false" }),
   });
   const headers = headersEditor(original?.headers ?? []);
-  const hasSchema = [shown.key, shown.value].some((one) => one && !Object.hasOwn(FORMATS, one.format));
+  const isInternal = [shown.key, shown.value]
+    .some((one) => one && !Object.hasOwn(FORMATS, one.format) && !SCHEMA_FORMATS.includes(one.format));
+  if (!original) for (const part of [key, value]) part.suggestSchema();
   const partition = h("input", {
     name: "partition", type: "number", min: 0, placeholder: "By key, or any", value: original?.partition,
   });
   // Another key usually belongs in another partition.
   const forgetPartition = () => partition.value === String(original?.partition) && (partition.value = "");
-  for (const control of [key.control, key.format]) control.addEventListener("input", forgetPartition, { once: true });
+  for (const control of [key.control, key.format, key.schemaNode]) {
+    control.addEventListener("input", forgetPartition, { once: true });
+  }
   openDialog({
     title: original ? `Produce a copy of offset ${number(original.offset)}` : "Produce record",
     action: "Produce",
     isWide: true,
     content: [
       original?.size_bytes > COPIED_BYTES_MAX && notice(TOO_LARGE, "warn"),
-      hasSchema && notice("The console cannot encode this record's format, so it is edited as bytes.", "plain"),
+      isInternal && notice("The console cannot encode this record's format, so it is edited as bytes.", "plain"),
       (key.isTextAsHex || value.isTextAsHex) && notice(TEXT_AS_HEX, "plain"),
       h("div.typed", field("Key", key.control), key.format),
+      key.schemaNode,
       h("div.typed", field("Value", value.control), value.format),
+      value.schemaNode,
       headers.node,
       h("div.fields", field("Partition", partition,
         original && "The original stays in the topic. Editing the key clears this field, so that the new key decides.")),

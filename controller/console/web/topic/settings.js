@@ -7,6 +7,13 @@ import { actionsColumn } from "../lib/table.js";
 import { button, card, toast } from "../lib/widgets.js";
 
 const EVERY_MS = 15000;
+// The brokers list these only where they are set.
+const UNLISTED = ["flotilla.key.schema.validation", "flotilla.value.schema.validation"];
+
+function withUnlisted(rows) {
+  const missing = UNLISTED.filter((name) => !rows.some((row) => row.name === name));
+  return [...rows, ...missing.map((name) => ({ name, value: "false", source: "default" }))];
+}
 
 export function settingsTab(view, topic) {
   async function change(options, done) {
@@ -39,6 +46,8 @@ export function settingsTab(view, topic) {
   const list = settingsTable(isOwn, [
     actionsColumn((row) => [isOwn(row) && control("Use default", () => restore(row)), control("Edit", () => edit(row))]),
   ]);
-  const refresh = view.poll(async (load) => list.update(await load("topic/settings", { args: [topic] })), EVERY_MS);
+  const refresh = view.poll(async (load) => {
+    list.update(withUnlisted(await load("topic/settings", { args: [topic] })));
+  }, EVERY_MS);
   return { node: card(null, list.node) };
 }

@@ -3,6 +3,8 @@
 
 #define SASL "security.protocol=SASL_SSL\nsasl.mechanism=PLAIN\n"
 #define JAAS(options) SASL "sasl.jaas.config=a.b.PlainLoginModule required " options "\n"
+#define OAUTH "security.protocol=SASL_SSL\nsasl.mechanism=OAUTHBEARER\n"
+#define IAM "security.protocol=SASL_SSL\nsasl.mechanism=AWS_MSK_IAM\n"
 
 static struct client_properties parsed(const char *text)
 {
@@ -73,6 +75,8 @@ TEST(a_refusal_names_the_setting_and_no_secret)
         { "security.protocol=TLS", "security.protocol: must be" },
         { "security.protocol=SASL_SSL", "GSSAPI" },
         { SASL "sasl.password=hunter2", "SASL needs" },
+        { IAM "sasl.jaas.config=M required awsRoleArn=hunter2;", "awsRoleArn" },
+        { OAUTH "sasl.jaas.config=M required oauth.refresh.token=hunter2;", "client_credentials" },
         { JAAS("username=\"ana\" password=\"hunter2;"), "quote is not closed" },
         { JAAS("\n username=\"ana\" password=\"hunter2\";"), "with a backslash" },
         { JAAS("username=ana password=hunter2 hunter2;"), "sasl.jaas.config: expected" },
@@ -115,4 +119,43 @@ TEST(a_jaas_file_gives_the_login_of_its_client_section)
             assert_null(strstr(err.text, "hunter2"));
         client_properties_close(&p);
     }
+}
+
+TEST(each_spelling_of_client_credentials_gives_the_same_login)
+{
+#define URL "sasl.oauthbearer.token.endpoint.url=https://a.test/t\n"
+#define ENTRY "M required clientId=ana clientSecret='s' scope='a b' extension_pool=p extension_x=y;"
+    static const char *const texts[] = {
+        OAUTH URL,
+        OAUTH URL "sasl.jaas.config=" ENTRY,
+        OAUTH URL "sasl.oauthbearer.client.id=ana\nsasl.oauthbearer.client.secret=s\n"
+                  "sasl.oauthbearer.scope=a b\nsasl.oauthbearer.extensions=pool=p,x=y",
+        OAUTH
+        "sasl.jaas.config=M required oauth.client.id=ana oauth.client.secret=s oauth.scope='a b' "
+        "oauth.token.endpoint.uri='https://a.test/t' extension_pool=p extension_x=y;",
+    };
+    for (size_t i = 0; i < sizeof texts / sizeof *texts; i++) {
+        struct client_properties p = parsed(texts[i]);
+        const struct client_token *t = &p.token;
+        struct err all;
+        if (i == 0)
+            assert_int_equal(client_properties_add_jaas(&p,
+                                                        slice_of_text("KafkaClient {" ENTRY "};"),
+                                                        NULL),
+                             STATUS_OK);
+        err_set(&all, "%s|%s|%s|%s|%s|%s", t->mechanism, t->url, t->client_id, t->client_secret,
+                t->scope, t->extensions);
+        assert_string_equal(all.text, "OAUTHBEARER|https://a.test/t|ana|s|a b|pool=p,x=y");
+        assert_true(p.warning == NULL && p.password == NULL && p.has_secret == (i > 0));
+        client_properties_close(&p);
+    }
+}
+
+TEST(amazons_callback_handler_turns_oauthbearer_into_an_iam_login)
+{
+    struct client_properties p =
+        parsed(OAUTH "sasl.jaas.config=M required;\nsasl.login.callback.handler.class="
+                     "software.amazon.msk.auth.iam.IAMOAuthBearerLoginCallbackHandler");
+    assert_string_equal(p.token.mechanism, "AWS_MSK_IAM");
+    client_properties_close(&p);
 }

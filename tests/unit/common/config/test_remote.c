@@ -64,3 +64,24 @@ TEST(mistakes_are_named)
     assert_error(AT("https://s3.test"), (const char *const[]){ "remote.bucket=other", NULL },
                  "only in the configuration file");
 }
+
+TEST(ambiguous_or_unsafe_cloud_options_are_refused)
+{
+#define STORE(options) "remote: {endpoint: 'https://s3.test', bucket: b, " options "}\n"
+    static const char *const cases[][2] = {
+        { STORE("credentials_file: k, identity: {source: container}"), "exactly one source" },
+        { STORE("credentials_file: k, identity: {endpoint: e}"), "without identity.source" },
+        { STORE("identity: {source: container, role_arn: r}"), "the platform chooses the role" },
+        { STORE("credentials_file: k, storage_class: GLACIER"), "cannot read" },
+        { STORE("credentials_file: k, kms_key: 'a b'"), "remote.kms_key" },
+        { STORE("credentials_file: k, proxy: 'http://a:b@c@proxy.test:1'"), "percent-encoded" },
+        { "remote: {identity: {source: container}}", "without remote.bucket" },
+        { "mirror: {identity: {source: container}}", "needs mirror.iam_hosts" },
+        { "mirror: {credentials_file: k, iam_hosts: '*.a.test, *'}", "HOST or *.DOMAIN" },
+        { "mirror: {credentials_file: k, iam_hosts: 'a.test:9098'}", "without ports" },
+    };
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++)
+        assert_error(cases[i][0], NO_SETS, cases[i][1]);
+    assert_error(STORE("prefix: p"), (const char *[]){ "remote.identity.source=container", NULL },
+                 "only in the configuration file");
+}

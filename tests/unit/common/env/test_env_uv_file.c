@@ -81,6 +81,23 @@ TEST(direct_writes_mix_with_cached_writes_and_reads)
     env_file_close(file);
 }
 
+TEST(direct_read_sees_unsynced_writes_and_ends_with_the_file)
+{
+    enum { BLOCK = ENV_DIRECT_ALIGNMENT, SIZE = 3 * BLOCK + 10 };
+    static uint8_t bytes[SIZE];
+    static _Alignas(BLOCK) uint8_t got[4 * BLOCK];
+    struct env_file *file = create(*state, "a");
+    size_t n;
+    for (size_t i = 0; i < SIZE; i++) bytes[i] = (uint8_t)(i * 7 + i / 256);
+    assert_int_equal(env_file_write(file, bytes, SIZE, 0), STATUS_OK);
+    assert_int_equal(env_file_read_direct(file, got, sizeof got, BLOCK, &n), STATUS_OK);
+    assert_int_equal(n, SIZE - BLOCK);
+    assert_memory_equal(got, bytes + BLOCK, n);
+    assert_int_equal(env_file_read_direct(file, got, BLOCK, sizeof got, &n), STATUS_OK);
+    assert_int_equal(n, 0);
+    env_file_close(file);
+}
+
 TEST(open_tells_what_is_there_from_what_is_not)
 {
     struct fixture *f = *state;

@@ -1,4 +1,5 @@
 #include "common/kafka_client/client.h"
+#include "common/rpc/login.h"
 #include "proto/gen/api_versions.h"
 #include "proto/gen/fetch.h"
 #include "proto/gen/find_coordinator.h"
@@ -255,6 +256,38 @@ TEST(login_finds_the_mechanism_and_outlives_its_sessions)
         assert_int_equal(fetch(kafka_broker(1)), STATUS_OK);
         sim_run_for(f.w->sim, 1000);
     }
+}
+
+static void require_one_connection(void *arg, const struct sim_sent *sent)
+{
+    uint64_t *first = arg;
+    if (*first == UINT64_MAX) *first = sent->connection;
+    assert_int_equal(sent->connection, *first);
+}
+
+TEST(direct_client_reauthenticates_on_its_connection)
+{
+    static const struct fetch_request request = { .replica_id = -1, .replica_state = { -1, -1 } };
+    static const struct env_address address = { "server", LOGIN_PORT };
+    static struct credentials login;
+    login = (struct credentials){ .user = slice_of_text("alice"),
+                                  .password = slice_of_text(PASSWORD),
+                                  .mechanism = SCRAM_SHA_256 };
+    f.client = kafka_client_new_direct(
+        &(struct kafka_direct_opts){ .env = sim_process_env(f.w->remote), .credentials = &login });
+    uint64_t first_connection = UINT64_MAX;
+    sim_on_sent(f.w->sim, require_one_connection, &first_connection);
+    for (uint64_t pause_ms = 0; pause_ms <= 2 * SESSION_MS; pause_ms += 1000) {
+        sim_run_for(f.w->sim, pause_ms);
+        f.call = (struct kafka_call){ .api_key = API_FETCH,
+                                      .version_max = 11,
+                                      .to = { .kind = KAFKA_TO_ADDRESS, .address = &address },
+                                      .request = &request,
+                                      .cb = on_done };
+        kafka_call_start(f.client, &f.call);
+        assert_int_equal(await_result(), STATUS_OK);
+    }
+    sim_on_sent(f.w->sim, NULL, NULL);
 }
 
 TEST(failed_login_is_explained_in_the_words_of_the_source)

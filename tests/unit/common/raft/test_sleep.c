@@ -108,6 +108,77 @@ TEST(without_permission_no_message_of_level_2_is_sent)
     raft_cluster_free(c);
 }
 
+enum { WRITES = 40 };
+
+/* Writes one record every `ticks` ticks. Each must be applied everywhere in the tick after its own. */
+static struct wire wire_of_paced_writes(enum sleep_policy policy, uint64_t ticks)
+{
+    uint64_t leader;
+    struct cluster *c = given_a_group(true, 1, &leader);
+    struct wire w = { .deaf = 0 };
+    host_allow_sleep(cluster_host(c, (int)leader), policy);
+    cluster_run(c, CLUSTER_TICK_MS / 3);
+    cluster_on_frame(c, on_frame, &w);
+    for (int i = 0; i < WRITES; i++) {
+        assert_int_equal(cluster_propose(c, leader, 10), STATUS_OK);
+        for (uint64_t tick = 0; tick < ticks; tick++) {
+            cluster_run(c, CLUSTER_TICK_MS);
+            assert_true(cluster_may_answer(c, leader));
+            assert_int_equal(in_sync(c, leader), 3);
+            for (uint64_t id = 1; tick > 0 && id <= 3; id++)
+                assert_int_equal(cluster_facts(c, id).applied_index,
+                                 cluster_facts(c, leader).last_index);
+        }
+    }
+    raft_cluster_free(c);
+    return w;
+}
+
+TEST(a_record_of_a_slowly_written_group_costs_ten_messages)
+{
+    struct wire w = wire_of_paced_writes(SLEEP_BETWEEN_WRITES, 5);
+    size_t messages = 0;
+    for (int kind = 1; kind <= PEER_RPC_WAKE; kind++)
+        if (kind != PEER_RPC_PULSE) messages += w.seen[kind];
+    assert_int_equal(messages, 10 * WRITES);
+}
+
+TEST(a_group_that_is_written_in_every_tick_stays_awake)
+{
+    assert_in_range(wire_of_paced_writes(SLEEP_BETWEEN_WRITES, 1).seen[PEER_RPC_SLEEP], 0, 6);
+}
+
+TEST(below_level_4_heartbeats_carry_the_commit_index)
+{
+    assert_int_equal(wire_of_paced_writes(SLEEP_WHEN_IDLE, 2).seen[PEER_RPC_SLEEP], 0);
+}
+
+TEST(a_delayed_sleep_request_commits_no_later_entry)
+{
+    uint64_t leader;
+    struct cluster *c = given_a_group(true, 1, &leader);
+    uint64_t follower = other_than(leader, 0);
+    struct replica_facts before = cluster_facts(c, leader);
+    struct wire w = { .deaf = (int)leader };
+    cluster_on_frame(c, on_frame, &w);
+    assert_int_equal(cluster_propose(c, leader, 10), STATUS_OK);
+    cluster_run(c, CLUSTER_TICK_MS / 2);
+    assert_int_equal(cluster_facts(c, follower).durable_index, before.last_index + 1);
+
+    struct replica *r = cluster_replica(c, follower);
+    struct peer_message request = {
+        .raft_group = r->key.raft_group,
+        .from_replica_id = leader,
+        .to_replica_id = follower,
+        .rpc = { .kind = PEER_RPC_SLEEP,
+                 .sleep = { .term = before.term, .last_index = before.last_index } },
+    };
+    sleep_on_notice(r->host, peers_get(r->host, (int32_t)leader), &request);
+    assert_false(replica_is_asleep(r));
+    assert_int_equal(r->commit_index, before.last_index);
+    raft_cluster_free(c);
+}
+
 enum failure { KILLED, HUNG, DEAF, MUTE, STOPPED, FAILURES };
 
 static uint64_t failover_ms(enum failure failure, bool sleeps, uint64_t seed)

@@ -1,7 +1,7 @@
 /* The expected signatures are those of the four examples in Amazon's S3 API reference, "Signature
  * Calculations for the Authorization Header: Transferring Payload in a Single Chunk". */
+#include "common/cloud/sigv4.h"
 #include "common/s3/s3_request.h"
-#include "common/s3/sigv4.h"
 #include "tests/lib/c/test.h"
 
 #define EMPTY_HASH "e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855"
@@ -9,8 +9,8 @@
 #define HOST "examplebucket.s3.amazonaws.com"
 #define TIME "20130524T000000Z"
 
-static const struct s3_credentials example = { "AKIAIOSFODNN7EXAMPLE",
-                                               "wJalrXUtnFEMI/K7MDENG/bPxRfiCYEXAMPLEKEY", "" };
+static const struct aws_credentials example = { "AKIAIOSFODNN7EXAMPLE",
+                                                "wJalrXUtnFEMI/K7MDENG/bPxRfiCYEXAMPLEKEY", "" };
 static const struct config_remote amazon = { .endpoint = "https://s3.amazonaws.com",
                                              .region = "us-east-1",
                                              .bucket = "examplebucket" };
@@ -90,7 +90,7 @@ TEST(put_hashes_all_pieces_and_signs_its_condition_and_token)
     struct object_attempt put = {
         .verb = BUCKET_PUT, .key = "k", .pieces = pieces, .pieces_n = 2, .if_absent = true
     };
-    struct s3_credentials temporary = { "a", "b", "token" };
+    struct aws_credentials temporary = { "a", "b", "token" };
     struct s3_request r = build(
         (struct s3_request_input){ .config = &amazon, .credentials = &temporary, .attempt = &put });
     assert_string_equal(header(&r, "x-amz-content-sha256"), WELCOME_HASH);

@@ -423,7 +423,8 @@ static inline void append_records(struct world *w, uint32_t records, size_t valu
 /* Too large for the journal. */
 static inline void append_large(struct world *w)
 {
-    append_records(w, 1, KIB(9));
+    if (!alive(w)) return;
+    append_records(w, 1, journal_large_bytes(w->shard.journal) + KIB(1));
 }
 
 /* Records with one of few keys, every sixth a tombstone, compressed as it comes. */

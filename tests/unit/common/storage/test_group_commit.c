@@ -129,6 +129,23 @@ static void settle(struct fixture *f)
     sim_run_until_idle(f->s.sim, 600000);
 }
 
+static void add_large_call(void *arg)
+{
+    struct add_call *call = arg;
+    for (size_t i = call->from; i < call->from + call->n; i++) {
+        struct member *x = &call->f->members[i];
+        x->wants++;
+        group_commit_add(call->f->gc, &x->m); /* It was small at first. */
+        group_commit_add_large(call->f->gc, &x->m);
+        group_commit_add_large(call->f->gc, &x->m);
+    }
+}
+
+static void add_large(struct fixture *f, size_t from, size_t n)
+{
+    sim_process_call(f->s.process, add_large_call, &(struct add_call){ f, from, n });
+}
+
 /* ---- */
 
 TEST(members_of_one_turn_share_a_round_and_hear_in_order)
@@ -340,5 +357,75 @@ TEST(a_stamp_is_covered_by_a_later_syncfs_and_not_after_a_failed_one)
     add(f, 0, 4);
     settle(f);
     assert_false(group_commit_covers(f->gc, stamp)); /* whose page it was nobody knows */
+    fixture_free(f);
+}
+
+/* ---- large appends ---- */
+
+TEST(eight_large_appends_run_at_once_and_the_others_follow)
+{
+    struct fixture *f = fixture_new(SYNC_AUTO, true);
+    sim_disk_fail_always(f->s.disk, SIM_OP_WRITE, "file*", SIM_FAULT_HANG, 1000);
+    add_large(f, 0, 20);
+    sim_run_for(f->s.sim, 500);
+    assert_int_equal(sim_disk_ops(f->s.disk, SIM_OP_WRITE), 8);
+    group_commit_remove(&f->members[19].m);
+    settle(f);
+    assert_int_equal(f->done_n, 19);
+    assert_int_equal(stats_of(f).syncs, 19);
+    assert_false(group_commit_covers(f->gc, 0));
+    fixture_free(f);
+}
+
+TEST(parallel_appends_that_were_reported_survive_a_power_loss_at_every_operation)
+{
+    bool has_crashed = true;
+    for (uint64_t operation = 1; has_crashed; operation++) {
+        struct fixture *f = fixture_new(SYNC_FILE, true);
+        sim_disk_options(f->s.disk)->loss = SIM_LOSS_ALL;
+        sim_disk_crash_at(f->s.disk, operation, SIM_POWER_LOSS);
+        add_large(f, 0, 20);
+        add(f, 20, 4);
+        settle(f);
+        for (size_t i = 0; i < f->done_n; i++) {
+            size_t n = 0;
+            (void)sim_disk_peek_durable(f->s.disk, f->members[f->done_order[i]].path, &n);
+            assert_int_equal(n, 10);
+        }
+        has_crashed = !sim_process_is_alive(f->s.process);
+        assert_true(has_crashed || f->done_n == 24);
+        fixture_free(f);
+    }
+}
+
+TEST(hung_large_append_shows_in_the_age_while_other_writes_finish)
+{
+    struct fixture *f = fixture_new(SYNC_AUTO, true);
+    sim_disk_fail_next(f->s.disk, SIM_OP_SYNC, "file01", 1, SIM_FAULT_HANG, 60000);
+    add_large(f, 0, 12);
+    add(f, 20, 1);
+    sim_run_for(f->s.sim, 10000);
+    assert_int_equal(f->done_n, 12);
+    add_large(f, 0, 1);
+    add(f, 20, 1);
+    assert_true(group_commit_age_us(f->gc) >= 9000000);
+    settle(f);
+    assert_int_equal(group_commit_age_us(f->gc), 0);
+    fixture_free(f);
+}
+
+TEST(large_append_reports_a_full_disk_and_stops_the_process_after_a_failed_sync)
+{
+    struct fixture *f = fixture_new(SYNC_AUTO, true);
+    sim_disk_fail_next(f->s.disk, SIM_OP_WRITE, "file01", 1, SIM_FAULT_FULL, 0);
+    add_large(f, 0, 2);
+    settle(f);
+    assert_int_equal(f->members[0].result, STATUS_OK);
+    assert_int_equal(f->members[1].result, STATUS_DISK_FULL);
+    sim_disk_fail_next(f->s.disk, SIM_OP_SYNC, "file02", 1, SIM_FAULT_IO, 1);
+    add_large(f, 2, 1);
+    settle(f);
+    assert_false(sim_process_is_alive(f->s.process));
+    assert_int_equal(f->members[2].done, 0);
     fixture_free(f);
 }

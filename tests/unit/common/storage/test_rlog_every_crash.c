@@ -8,6 +8,7 @@
  *          at again. A sector that was being written is old or new, as ARCHITECTURE's disk model has it,
  *          never torn.
  * journal  seeds 5 to 8, 13 to 16 and so on write through a journal with very small files
+ * sizes    in seeds 6, 14 and so on, some journaled entries span many blocks
  * size     CRASH_STEPS, CRASH_OUTCOMES and SEED in the environment; tests/crashes/run does all of it */
 #include <uthash.h>
 
@@ -16,6 +17,7 @@
 #include "tests/unit/common/storage/fixture.h"
 
 enum { QUICK_STEPS = 60, QUICK_OUTCOMES = 64 };
+enum { MEDIUM_JOURNAL_BYTES = 136 << 10 }; /* It takes appends of up to 17 KiB. */
 enum { SEGMENTS_MAX = 16 }; /* of a compacted log: each outcome copies and opens them all */
 
 /* The disk as it was before an operation, and what had been told by then. */
@@ -289,6 +291,8 @@ static void some_step(struct life *l)
     if (dice < 45) {
         if (w->journal_bytes > 0 && dice % 22 == 0)
             append_large(w);
+        else if (w->journal_bytes == MEDIUM_JOURNAL_BYTES && dice % 4 == 1)
+            append_records(w, 1, KIB(8) + draw(l, KIB(8)));
         else if (l->compacts)
             append_keyed(w, 1 + (uint32_t)draw(l, 6), draw(l, 60));
         else
@@ -350,6 +354,10 @@ static void live(uint64_t seed, uint64_t steps, size_t outcomes)
         l->w->journal_bytes = KIB(12) << seed % 2;
         l->w->segment_bytes *= 6;
     }
+    if (seed % 8 == 6) {
+        l->w->journal_bytes = MEDIUM_JOURNAL_BYTES;
+        l->w->segment_bytes = KIB(64);
+    }
     l->compacts = seed % 4 == 3;
     l->w->sync_mode = seed % 2 == 0 ? SYNC_FILE : SYNC_AUTO;
     /* records and their data meet on the way to the disk */
@@ -380,5 +388,5 @@ TEST(whatever_a_power_loss_leaves_starts_with_all_that_was_durable)
         live(seed, steps, outcomes);
         return;
     }
-    for (seed = 1; seed <= 5; seed++) live(seed, steps, outcomes);
+    for (seed = 1; seed <= 6; seed++) live(seed, steps, outcomes);
 }

@@ -107,7 +107,7 @@ TEST(validate_only_makes_nothing_and_tells_what_would_be)
     assert_int_equal(a.topics.at[0].error_code, 0);
     assert_int_equal(a.topics.at[0].num_partitions, 4);
     assert_int_equal(a.topics.at[0].replication_factor, 3);
-    assert_int_equal(a.topics.at[0].configs.n, topic_options_count());
+    assert_int_equal(a.topics.at[0].configs.n, 37); /* as many as Kafka has */
     for (uint32_t i = 0; i < a.topics.at[0].configs.n; i++)
         if (slice_equal_text(a.topics.at[0].configs.at[i].name, "retention.ms"))
             assert_true(slice_equal_text(a.topics.at[0].configs.at[i].value, "1000"));

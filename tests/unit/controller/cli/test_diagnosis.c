@@ -6,7 +6,7 @@
 #include "tests/lib/c/test.h"
 #include "tests/unit/controller/cli/cli_fixture.h"
 
-enum server_kind { KAFKA, KAFKA_WITH_LOGIN, FIRST_FLOTILLA };
+enum server_kind { KAFKA, KAFKA_WITH_LOGIN, FIRST_FLOTILLA, STOPPING, LOGIN_IS_OPTIONAL };
 
 static void answer_metadata(int16_t version, struct writer *w)
 {
@@ -25,6 +25,10 @@ static bool answer(struct fake *f, int server, int16_t api_key, int16_t version,
                    struct reader *body, struct writer *w)
 {
     enum server_kind kind = *(enum server_kind *)f->user;
+    if (kind == STOPPING) {
+        *(enum server_kind *)f->user = LOGIN_IS_OPTIONAL;
+        return false;
+    }
     struct api_versions_api_key apis[] = { { API_METADATA, 0, 13 }, { API_DESCRIBE_ACLS, 1, 3 } };
     struct slice mechanism = slice_of_text("SCRAM-SHA-512");
     struct api_versions_response versions;
@@ -35,7 +39,8 @@ static bool answer(struct fake *f, int server, int16_t api_key, int16_t version,
         api_versions_response_encode(w, version, &versions);
     else if (api_key == API_METADATA && kind != KAFKA_WITH_LOGIN)
         answer_metadata(version, w);
-    else if (api_key == API_SASL_HANDSHAKE && kind == KAFKA_WITH_LOGIN)
+    else if (api_key == API_SASL_HANDSHAKE &&
+             (kind == KAFKA_WITH_LOGIN || kind == LOGIN_IS_OPTIONAL))
         sasl_handshake_response_encode(w, version,
                                        &(struct sasl_handshake_response){
                                            KAFKA_UNSUPPORTED_SASL_MECHANISM,
@@ -63,6 +68,11 @@ TEST(a_missing_login_is_named_at_once)
     static const char text[] = "requires a login with SCRAM-SHA-512; pass --user";
     assert_outcome(KAFKA_WITH_LOGIN, "topic list", CLI_USAGE, text);
     assert_outcome(KAFKA_WITH_LOGIN, "produce orders", CLI_FAILED, text);
+}
+
+TEST(a_stopping_broker_is_not_taken_for_a_missing_login)
+{
+    assert_outcome(STOPPING, "topic list", CLI_DONE, "orders");
 }
 
 TEST(kafka_is_told_from_the_first_release_at_once)

@@ -202,7 +202,7 @@ static struct planned_settings plan_settings(const char *const given[][2], size_
     for (size_t i = 0; i < n; i++)
         source[i] = (struct source_setting){ slice_of_text(given[i][0]), slice_of_text(given[i][1]),
                                              .is_default = false };
-    assert_true(mirror_settings_plan(source, n, &defaults, &arena, &plan));
+    assert_true(mirror_settings_plan(source, n, &defaults, false, &arena, &plan));
     struct planned_settings out = { "", "", plan.skipped_n };
     for (size_t i = 0; i < plan.copied_n; i++)
         out.copied = arena_printf(&arena, "%s%s=%s ", out.copied, plan.copied[i].option->name,

@@ -1,0 +1,103 @@
+#include "common/cloud/aws_credentials.h"
+
+#include <strings.h>
+
+#include "common/cloud/redact.h"
+
+static bool is_blank(uint8_t c)
+{
+    return c == ' ' || c == '\t' || c == '\r';
+}
+
+static struct slice trim(struct slice s)
+{
+    while (s.n > 0 && is_blank(s.at[0])) s = slice_of(s.at + 1, s.n - 1);
+    while (s.n > 0 && is_blank(s.at[s.n - 1])) s.n--;
+    return s;
+}
+
+/* Returns what precedes the separator, and leaves what follows it. */
+static struct slice take_until(struct slice *rest, char separator)
+{
+    const uint8_t *end = rest->n > 0 ? memchr(rest->at, separator, rest->n) : NULL;
+    struct slice head = slice_of(rest->at, end != NULL ? (size_t)(end - rest->at) : rest->n);
+    size_t used = head.n + (end != NULL);
+    *rest = slice_of(rest->at + used, rest->n - used);
+    return trim(head);
+}
+
+static bool is_name(struct slice name, const char *wanted)
+{
+    static const char shell[] = "export ";
+    if (name.n > strlen(shell) && memcmp(name.at, shell, strlen(shell)) == 0)
+        name = trim(slice_of(name.at + strlen(shell), name.n - strlen(shell)));
+    return name.n == strlen(wanted) && strncasecmp((const char *)name.at, wanted, name.n) == 0;
+}
+
+static bool set_value(struct slice value, char *out, size_t size)
+{
+    if (value.n >= 2 && (value.at[0] == '"' || value.at[0] == '\'') &&
+        value.at[value.n - 1] == value.at[0])
+        value = slice_of(value.at + 1, value.n - 2);
+    for (size_t i = 0; i < value.n; i++)
+        if (value.at[i] <= ' ' || value.at[i] > '~') return false;
+    return value.n < size && slice_to_text(value, out, size);
+}
+
+static bool read_assignment(struct slice line, struct aws_credentials *c, struct err *err)
+{
+    const struct {
+        const char *name;
+        char *value;
+        size_t size;
+    } fields[] = {
+        { "aws_access_key_id", c->access_key_id, sizeof c->access_key_id },
+        { "aws_secret_access_key", c->secret_access_key, sizeof c->secret_access_key },
+        { "aws_session_token", c->session_token, sizeof c->session_token },
+    };
+    struct slice name = take_until(&line, '=');
+    for (size_t i = 0; i < sizeof fields / sizeof *fields; i++) {
+        if (!is_name(name, fields[i].name) ||
+            set_value(trim(line), fields[i].value, fields[i].size))
+            continue;
+        err_set(err, "%s must be at most %zu printable ASCII characters, without spaces",
+                fields[i].name, fields[i].size - 1);
+        return false;
+    }
+    return true;
+}
+
+static size_t count_profiles(struct slice text)
+{
+    size_t n = 0;
+    while (text.n > 0) {
+        struct slice line = take_until(&text, '\n');
+        n += line.n > 0 && line.at[0] == '[';
+    }
+    return n;
+}
+
+bool aws_credentials_parse(struct slice text, struct aws_credentials *out, struct err *err)
+{
+    bool has_several = count_profiles(text) > 1, is_wanted = true;
+    memset(out, 0, sizeof *out);
+    while (text.n > 0) {
+        struct slice line = take_until(&text, '\n');
+        if (line.n > 0 && line.at[0] == '[')
+            is_wanted = !has_several || slice_equal_text(line, "[default]");
+        else if (is_wanted && !read_assignment(line, out, err))
+            return false;
+    }
+    if (out->access_key_id[0] != '\0' && out->secret_access_key[0] != '\0') return true;
+    err_set(err, "%s no line `%s = ...`",
+            has_several ? "of its several profiles only [default] is used, which has" : "it has",
+            out->access_key_id[0] == '\0' ? "aws_access_key_id" : "aws_secret_access_key");
+    return false;
+}
+
+void aws_credentials_redact(const struct aws_credentials *c, const char *text, char *out,
+                            size_t size)
+{
+    const char *secrets[] = { c->access_key_id, c->secret_access_key, c->session_token, NULL };
+    redact_line(secrets, text, out, size);
+}

@@ -1,0 +1,45 @@
+/* AWS Signature Version 4 for S3 and MSK. The functions are pure.
+ *
+ * libcurl can sign too, but the versions in Debian get the payload hash or the query wrong. */
+#ifndef FLOTILLA_CLOUD_SIGV4_H
+#define FLOTILLA_CLOUD_SIGV4_H
+
+#include "common/base/arena.h"
+#include "common/cloud/aws_credentials.h"
+
+enum { SIGV4_HASH_TEXT_SIZE = 65 };
+
+struct sigv4_header {
+    const char *name; /* in lower case */
+    const char *value;
+};
+
+struct sigv4_request {
+    const char *method;
+    const char *path;                   /* encoded */
+    const char *query;                  /* encoded, and sorted by name */
+    const struct sigv4_header *headers; /* sorted by name; all are signed */
+    size_t headers_n;
+    const char *payload_hash; /* SHA-256 in hex */
+    const char *time;         /* as in x-amz-date: "20130524T000000Z" */
+    const char *region;
+};
+
+/* The results are allocated from the arena, which must have no limit. */
+
+/* The value of the Authorization header for S3. */
+const char *sigv4_authorization(struct arena *arena, const struct sigv4_request *request,
+                                const struct aws_credentials *credentials);
+
+/* The URL that MSK accepts as a login for 15 minutes. */
+const char *sigv4_presign_msk(struct arena *arena, const struct aws_credentials *credentials,
+                              const char *region, int64_t wall_ms);
+
+const char *sigv4_time(struct arena *arena, int64_t wall_ms);
+
+enum sigv4_part { SIGV4_PATH, SIGV4_QUERY_VALUE };
+const char *sigv4_encode(struct arena *arena, const char *text, enum sigv4_part part);
+
+void sigv4_hex(const uint8_t hash[32], char out[SIGV4_HASH_TEXT_SIZE]);
+
+#endif

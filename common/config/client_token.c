@@ -1,0 +1,56 @@
+#include "common/config/client_token.h"
+
+#include <stdio.h>
+
+static const char *add_extension(struct client_token *t, const struct jaas_option *o)
+{
+    static const char prefix[] = "extension_";
+    size_t prefix_n = strlen(prefix), used = strlen(t->extensions),
+           room = sizeof t->extensions - used;
+    if (o->name.n < prefix_n || memcmp(o->name.at, prefix, prefix_n) != 0) return NULL;
+    if (strchr(o->value, ',') != NULL) return "the value of an extension must not contain a comma";
+    int n = snprintf(t->extensions + used, room, "%s%.*s=%s", used > 0 ? "," : "",
+                     (int)(o->name.n - prefix_n), (const char *)o->name.at + prefix_n, o->value);
+    return (size_t)n < room ? NULL : "the extensions are longer than 1023 bytes";
+}
+
+static const char *add_option(struct client_token *t, const struct jaas_option *o)
+{
+    const struct {
+        const char *kafka_name, *strimzi_name;
+        const char **field;
+    } rows[] = {
+        { "clientId", "oauth.client.id", &t->client_id },
+        { "clientSecret", "oauth.client.secret", &t->client_secret },
+        { "scope", "oauth.scope", &t->scope },
+        { "", "oauth.audience", &t->audience },
+        { "", "oauth.token.endpoint.uri", &t->url },
+        { "ssl.truststore.location", "oauth.ssl.truststore.location", &t->trust.path },
+        { "ssl.truststore.certificates", "oauth.ssl.truststore.certificates", &t->trust.pem },
+        { "ssl.truststore.password", "oauth.ssl.truststore.password", &t->trust.password },
+    };
+    /* Ignoring these would log in with another identity than the file's. */
+    if (slice_equal_text(o->name, "awsRoleArn") || slice_equal_text(o->name, "awsProfileName"))
+        return "awsRoleArn and awsProfileName are not supported; remove them, and name a source of "
+               "that role's credentials with --aws-credentials";
+    if (slice_equal_text(o->name, "oauth.refresh.token") ||
+        slice_equal_text(o->name, "oauth.password.grant.username"))
+        return "only the client_credentials grant is supported";
+    for (size_t i = 0; i < sizeof rows / sizeof *rows; i++)
+        if (*rows[i].field == NULL && (slice_equal_text(o->name, rows[i].kafka_name) ||
+                                       slice_equal_text(o->name, rows[i].strimzi_name)))
+            *rows[i].field = o->value;
+    return add_extension(t, o);
+}
+
+const char *client_token_add_options(struct client_token *t, const struct jaas_options *options)
+{
+    for (size_t i = 0; i < options->n; i++) {
+        const char *why = add_option(t, &options->at[i]);
+        if (why != NULL) return why;
+    }
+    if (t->trust.pem != NULL) t->trust.path = NULL;
+    if (t->trust.setting == NULL && (t->trust.pem != NULL || t->trust.path != NULL))
+        t->trust.setting = "the truststore of the JAAS entry";
+    return NULL;
+}

@@ -1,0 +1,81 @@
+/* The policy takes one step at the end of each period:
+ *
+ * 1. Watching: medium appends are journaled. It goes on if there are many, and they wait long.
+ * 2. Measuring: the same once more. Only now does the wait include the competition of the flushes.
+ * 3. Settling: medium appends go to their segments, and take the journaled entries along.
+ * 4. Trying: it measures the wait on that path.
+ * 5. Keeping or bypassing: the faster path is used for at least 30 times as long as the trial took.
+ *    Step 1 follows.
+ *
+ * If the load ends during steps 2 to 4, the policy returns to step 1. */
+#include "common/storage/journal_policy.h"
+
+enum {
+    /* A period has both of these. With default settings, it then spans a rotation and its flushes. */
+    PERIOD_BYTES = 16 << 20,
+    PERIOD_MIN_US = 250 * 1000,
+    PERIOD_MAX_US = 8 * 1000 * 1000,
+    LONG_WAIT_US = 2000,
+    HOLD_FACTOR = 30,
+    HOLD_MIN_US = 30 * 1000 * 1000,
+};
+
+static uint64_t mean_wait_us(const struct journal_period *period)
+{
+    if (period->timed_bytes == 0) return 0;
+    return (uint64_t)(period->waited_byte_us / (double)period->timed_bytes);
+}
+
+static bool is_under_pressure(const struct journal_period *period)
+{
+    return period->medium_bytes >= period->bytes / 8 && mean_wait_us(period) >= LONG_WAIT_US;
+}
+
+/* The journal wins a close result, because it needs less CPU time. */
+static enum journal_policy_state end_trial(struct journal_policy *p, uint64_t now_us)
+{
+    uint64_t hold_us = HOLD_FACTOR * (now_us - p->trial_began_us);
+    p->holds_until_us = now_us + (hold_us > HOLD_MIN_US ? hold_us : HOLD_MIN_US);
+    p->segment_wait_us = mean_wait_us(&p->period);
+    return p->segment_wait_us * 10 < p->journal_wait_us * 9 ? JOURNAL_POLICY_BYPASSING
+                                                            : JOURNAL_POLICY_KEEPING;
+}
+
+static enum journal_policy_state end_period(struct journal_policy *p, uint64_t now_us)
+{
+    if (now_us < p->holds_until_us) return p->state;
+    if (p->period.bytes < PERIOD_BYTES) return JOURNAL_POLICY_WATCHING;
+    switch (p->state) {
+    case JOURNAL_POLICY_WATCHING:
+        return is_under_pressure(&p->period) ? JOURNAL_POLICY_MEASURING : JOURNAL_POLICY_WATCHING;
+    case JOURNAL_POLICY_MEASURING:
+        p->journal_wait_us = mean_wait_us(&p->period);
+        p->trial_began_us = now_us;
+        return is_under_pressure(&p->period) ? JOURNAL_POLICY_SETTLING : JOURNAL_POLICY_WATCHING;
+    case JOURNAL_POLICY_SETTLING: return JOURNAL_POLICY_TRYING;
+    case JOURNAL_POLICY_TRYING: return end_trial(p, now_us);
+    case JOURNAL_POLICY_KEEPING:
+    case JOURNAL_POLICY_BYPASSING: break;
+    }
+    return JOURNAL_POLICY_WATCHING;
+}
+
+void journal_policy_count(struct journal_policy *p, uint64_t now_us, uint64_t bytes,
+                          uint64_t wait_us)
+{
+    struct journal_period *period = &p->period;
+    period->bytes += bytes;
+    if (bytes > JOURNAL_SMALL_BYTES && bytes <= JOURNAL_MEDIUM_BYTES) period->medium_bytes += bytes;
+    if (wait_us > 0) period->timed_bytes += bytes;
+    period->waited_byte_us += (double)bytes * (double)wait_us;
+    uint64_t length_us = period->bytes >= PERIOD_BYTES ? PERIOD_MIN_US : PERIOD_MAX_US;
+    if (now_us - period->began_us < length_us) return;
+    p->state = end_period(p, now_us);
+    *period = (struct journal_period){ .began_us = now_us };
+}
+
+bool journal_policy_takes_medium(const struct journal_policy *p)
+{
+    return p->state == JOURNAL_POLICY_WATCHING || p->state == JOURNAL_POLICY_MEASURING ||
+           p->state == JOURNAL_POLICY_KEEPING;
+}

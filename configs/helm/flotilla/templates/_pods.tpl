@@ -1,0 +1,99 @@
+{{/* Fields of every pod. */}}
+{{- define "flotilla.pod" -}}
+automountServiceAccountToken: false
+securityContext:
+  {{- toYaml .Values.podSecurityContext | nindent 2 }}
+{{- with .Values.image.pullSecrets }}
+imagePullSecrets:
+  {{- range . }}
+  - name: {{ quote . }}
+  {{- end }}
+{{- end }}
+{{- end }}
+
+{{/* Takes the values of a role. */}}
+{{- define "flotilla.placement" -}}
+{{- range $key, $value := pick . "nodeSelector" "tolerations" "priorityClassName" }}
+{{- if $value }}
+{{- dict $key $value | toYaml | nindent 6 }}
+{{- end }}
+{{- end }}
+{{- end }}
+
+{{/* Fields of every container. */}}
+{{- define "flotilla.container" -}}
+imagePullPolicy: {{ .Values.image.pullPolicy }}
+terminationMessagePolicy: FallbackToLogsOnError
+securityContext:
+  allowPrivilegeEscalation: false
+  readOnlyRootFilesystem: true
+  capabilities: {drop: [ALL]}
+{{- end }}
+
+{{/* Takes (list $ ROLE). The source of the volume with the certificates of all its nodes. */}}
+{{- define "flotilla.nodeSecrets" -}}
+{{- $ := first . }}{{ $role := last . }}{{ $f := include "flotilla.facts" $ | fromYaml -}}
+projected:
+  defaultMode: 288 # 0440
+  sources:
+    - secret: {name: {{ $f.name }}-metrics, optional: true, items: [{key: token, path: token}]}
+    {{- if $.Values.tls.sharedSecrets }}
+    - secret: {name: {{ $f.name }}-{{ $role }}, optional: true}
+    {{- end }}
+    {{- range (get $f $role).mountedIds }}
+    - secret:
+        name: {{ $f.name }}-{{ $role }}-{{ . }}
+        optional: true
+        items: [{key: ca.crt, path: {{ . }}/ca.pem}, {key: tls.crt, path: {{ . }}/cert.pem}, {key: tls.key, path: {{ . }}/key.pem}]
+    {{- end }}
+{{- end }}
+
+{{/*
+The rest of the spec of a pod that runs a script with the flotilla command, as the administrator.
+Takes a dict of root and script, and optionally users and certificateIsOptional.
+*/}}
+{{- define "flotilla.toolsPod" -}}
+{{- $ := .root }}{{ $f := include "flotilla.facts" $ | fromYaml }}
+      {{- include "flotilla.pod" $ | nindent 6 }}
+      {{- include "flotilla.placement" $.Values.controller }}
+      terminationGracePeriodSeconds: 1
+      containers:
+        - name: flotilla
+          image: {{ quote $f.toolsImage }}
+          {{- include "flotilla.container" $ | nindent 10 }}
+          workingDir: /dev/shm # writable, and unlike an emptyDir no obstacle to kubectl drain
+          command:
+            - sh
+            - -euc
+            {{- /* The kubelet expands $(NAME), and reduces $$ to $. */}}
+            - |
+              {{- .script | replace "$" "$$" | nindent 14 }}
+          env:
+            - name: FLOTILLA_CONTROLLERS
+              value: {{ range $i, $id := $f.controller.ids }}{{ if $i }},{{ end }}{{ $f.name }}-controller-{{ $id }}.{{ $f.domain }}:9190{{ end }}
+            {{- if $f.secure }}
+            - {name: FLOTILLA_CERTS, value: /etc/flotilla/admin}
+            {{- end }}
+          resources:
+            requests: {cpu: 10m, memory: 32Mi}
+            limits: {memory: 1Gi}
+          {{- if $f.secure }}
+          volumeMounts:
+            - {name: admin, mountPath: /etc/flotilla/admin, readOnly: true}
+      volumes:
+        - name: admin
+          projected:
+            defaultMode: 288 # 0440
+            sources:
+              - secret:
+                  name: {{ $f.name }}-admin
+                  optional: {{ not (empty .certificateIsOptional) }}
+                  items: [{key: ca.crt, path: ca.pem}, {key: tls.crt, path: cert.pem}, {key: tls.key, path: key.pem}]
+              {{- range $i, $user := .users }}
+              - secret:
+                  name: {{ quote $user.passwordSecret.name }}
+                  optional: true # so that the script can name a missing one
+                  items: [{key: {{ quote $user.passwordSecret.key }}, path: password-{{ $i }}}]
+              {{- end }}
+        {{- end }}
+{{- end }}

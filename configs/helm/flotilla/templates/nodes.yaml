@@ -1,0 +1,159 @@
+{{- $f := include "flotilla.facts" . | fromYaml }}
+apiVersion: v1
+kind: ServiceAccount
+metadata:
+  {{- include "flotilla.metadata" (list $ "node") | nindent 2 }}
+  {{- with .Values.serviceAccount.annotations }}
+  annotations:
+    {{- toYaml . | nindent 4 }}
+  {{- end }}
+automountServiceAccountToken: false
+{{- range $role := list "controller" "broker" }}
+{{- $values := get $.Values $role }}
+{{- $config := include "flotilla.config" (list $ $role) }}
+{{- $script := include "flotilla.startScript" (list $ $role) }}
+{{- $selector := printf "{matchLabels: {app.kubernetes.io/name: %s-%s}}" $f.name $role }}
+{{- $scheme := ternary "HTTPS" "HTTP" $f.secure }}
+---
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  {{- include "flotilla.metadata" (list $ (print $role "-config")) | nindent 2 }}
+data:
+  {{ $role }}.yaml: |
+    {{- $config | nindent 4 }}
+  start-{{ $role }}: |
+    {{- $script | nindent 4 }}
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  {{- include "flotilla.metadata" (list $ $role) | nindent 2 }}
+spec:
+  maxUnavailable: 1
+  selector: {{ $selector }}
+---
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  {{- include "flotilla.metadata" (list $ $role) | nindent 2 }}
+spec:
+  serviceName: {{ $f.name }}-{{ $role }}
+  replicas: {{ len (get $f $role).ids }}
+  ordinals: {start: 1} # the ordinal is the node id
+  podManagementPolicy: Parallel # a node needs the others to become ready
+  persistentVolumeClaimRetentionPolicy: {whenDeleted: Retain, whenScaled: Retain}
+  selector: {{ $selector }}
+  template:
+    metadata:
+      labels:
+        {{- include "flotilla.labels" (list $ $role) | nindent 8 }}
+        {{- with $values.podLabels }}{{ toYaml . | nindent 8 }}{{ end }}
+      annotations:
+        checksum/config: {{ print $config $script | sha256sum | quote }}
+        {{- with $values.podAnnotations }}{{ toYaml . | nindent 8 }}{{ end }}
+    spec:
+      serviceAccountName: {{ $f.name }}-node
+      enableServiceLinks: false # they would set FLOTILLA_* variables
+      terminationGracePeriodSeconds: 120
+      {{- include "flotilla.pod" $ | nindent 6 }}
+      {{- include "flotilla.placement" $values }}
+      affinity:
+        podAntiAffinity:
+          {{- if $values.onePerNode }}
+          requiredDuringSchedulingIgnoredDuringExecution:
+            - topologyKey: kubernetes.io/hostname
+              labelSelector: {{ $selector }}
+          {{- else }}
+          preferredDuringSchedulingIgnoredDuringExecution:
+            - weight: 100
+              podAffinityTerm:
+                topologyKey: kubernetes.io/hostname
+                labelSelector: {{ $selector }}
+          {{- end }}
+      topologySpreadConstraints:
+        - topologyKey: topology.kubernetes.io/zone
+          maxSkew: 1
+          whenUnsatisfiable: ScheduleAnyway # a pod must be able to return to its volume
+          labelSelector: {{ $selector }}
+      containers:
+        - name: {{ $role }}
+          image: {{ quote $f.image }}
+          {{- include "flotilla.container" $ | nindent 10 }}
+          command: [sh, /etc/flotilla/config/start-{{ $role }}]
+          env:
+            - name: FLOTILLA_NODE_ID
+              valueFrom: {fieldRef: {fieldPath: "metadata.labels['apps.kubernetes.io/pod-index']"}}
+            {{- if eq $role "broker" }}
+            - name: NODE_ZONE
+              valueFrom: {fieldRef: {fieldPath: "metadata.labels['topology.kubernetes.io/zone']"}}
+            - name: NODE_NAME
+              valueFrom: {fieldRef: {fieldPath: spec.nodeName}}
+            - name: NODE_IP
+              valueFrom: {fieldRef: {fieldPath: status.hostIP}}
+            {{- end }}
+          ports:
+            {{- range $name, $port := (get $f $role).ports }}
+            - {name: {{ $name }}, containerPort: {{ $port }}}
+            {{- end }}
+          startupProbe:
+            httpGet: {path: /healthz, port: http, scheme: {{ $scheme }}}
+            periodSeconds: 2
+            timeoutSeconds: 5
+            failureThreshold: 450
+          livenessProbe:
+            httpGet: {path: /healthz, port: http, scheme: {{ $scheme }}}
+            timeoutSeconds: 5
+            failureThreshold: 6
+          readinessProbe:
+            httpGet: {path: {{ $.Values.readinessPath }}, port: http, scheme: {{ $scheme }}}
+            {{- if eq $.Values.readinessPath "/readyz" }}
+            initialDelaySeconds: 30 # time to catch up, for which this path does not wait
+            {{- end }}
+            periodSeconds: 3
+            timeoutSeconds: 5
+          resources:
+            {{- if $.Values.dev }}
+            requests: {cpu: 50m, memory: 128Mi}
+            {{- else }}
+            {{- toYaml $values.resources | nindent 12 }}
+            {{- end }}
+          volumeMounts:
+            - {name: data, mountPath: /var/lib/flotilla}
+            - {name: config, mountPath: /etc/flotilla/config, readOnly: true}
+            {{- if $f.secure }}
+            - {name: tls, mountPath: /etc/flotilla/tls, readOnly: true}
+            {{- end }}
+            {{- if $.Values.serviceAccount.tokenAudience }}
+            - {name: identity, mountPath: /etc/flotilla/identity, readOnly: true}
+            {{- end }}
+            {{- range $i, $secret := $.Values.secretMounts }}
+            - {name: secret-{{ $i }}, mountPath: /etc/flotilla/secrets/{{ $secret }}, readOnly: true}
+            {{- end }}
+      volumes:
+        - {name: config, configMap: {name: {{ $f.name }}-{{ $role }}-config}}
+        {{- if $f.secure }}
+        - name: tls
+          {{- include "flotilla.nodeSecrets" (list $ $role) | nindent 10 }}
+        {{- end }}
+        {{- with $.Values.serviceAccount.tokenAudience }}
+        - name: identity
+          projected:
+            defaultMode: 288
+            sources:
+              - serviceAccountToken: {audience: {{ quote . }}, path: token}
+        {{- end }}
+        {{- range $i, $secret := $.Values.secretMounts }}
+        - {name: secret-{{ $i }}, secret: {secretName: {{ quote $secret }}, defaultMode: 288}}
+        {{- end }}
+  volumeClaimTemplates:
+    - metadata:
+        name: data
+      spec:
+        accessModes: [ReadWriteOnce]
+        {{- with $values.storage.className }}
+        storageClassName: {{ quote . }}
+        {{- end }}
+        resources:
+          requests: {storage: {{ if $.Values.dev }}2Gi{{ else }}{{ $values.storage.size }}{{ end }}}
+{{- end }}

@@ -1,0 +1,110 @@
+# docs/reference/helm-chart.md explains these values.
+
+# One broker and one controller, insecure and with small volumes, for tests.
+dev: false
+# No TLS and no authentication: every pod that reaches the cluster can read and delete its data.
+insecure: false
+# Starts the name of every object. Empty means the release's name. It cannot change later.
+fullnameOverride: ""
+
+image:
+  repository: flotilla # where you pushed the image that the Dockerfile builds
+  tag: "" # empty means the chart's version
+  toolsTag: "" # for the hooks and the admin pod; empty means the same as tag
+  pullPolicy: IfNotPresent
+  pullSecrets: []
+
+# Options of both brokers and controllers, such as remote.bucket.
+config: {}
+
+broker:
+  replicas: 3
+  config: {}
+  storage: {size: 100Gi, className: ""} # fixed at installation
+  resources:
+    requests: {cpu: "1", memory: 1Gi}
+  onePerNode: true # false spreads the pods over the nodes only where possible
+  nodeSelector: {}
+  tolerations: []
+  priorityClassName: ""
+  podAnnotations: {}
+  podLabels: {}
+
+controller:
+  replicas: 3 # 1, 3 or 5; fixed at installation
+  config: {}
+  storage: {size: 2Gi, className: ""}
+  resources:
+    requests: {cpu: 250m, memory: 256Mi}
+  onePerNode: true
+  nodeSelector: {}
+  tolerations: []
+  priorityClassName: ""
+  podAnnotations: {}
+  podLabels: {}
+
+# The brokers mount this many certificates, so that growing up to it restarts nothing.
+maxBrokers: 12
+
+# By default, the Secrets of `flotilla cert init --kubernetes` must exist.
+tls:
+  sharedSecrets: false # also accept one Secret for each role, as the manifests of 0.3.0 had
+  certManager:
+    enabled: false
+    issuerRef: {} # a CA of this cluster only; empty creates one
+    brokerHosts: [] # further names and addresses; {id} is the broker's id
+
+# Clients outside Kubernetes.
+external:
+  type: none # NodePort or LoadBalancer
+  host: "" # what a broker advertises, with {id}, {nodeIP} or {nodeName}
+  nodePort: 31090 # of the bootstrap Service; broker N has this plus N
+  port: 9094 # of each load balancer
+  annotations: {} # {id} is the broker's id, or "bootstrap"
+  sourceRanges: []
+
+console:
+  hosts: [] # further names that browsers use
+
+schemaRegistry:
+  enabled: false
+
+# A hook creates those that are missing. It changes and deletes nothing.
+topics: [] # {name: orders, partitions: 6, config: {retention.ms: 604800000}}
+users: [] # {name: shop, passwordSecret: {name: shop, key: password}}
+acls: [] # {principal: shop, producer: true, topics: [orders]}
+
+# A pod with the flotilla command and the administrator's certificate, for kubectl exec.
+admin:
+  enabled: true
+
+hooks:
+  requireHealthy: true # refuse an upgrade while `flotilla cluster status --check` fails
+  timeout: 24h # for decommissions and new brokers; Helm's own --timeout applies too
+  podAnnotations: {}
+
+serviceAccount:
+  annotations: {} # such as eks.amazonaws.com/role-arn
+  tokenAudience: "" # mounts a token with this audience at /etc/flotilla/identity/token
+
+# Each of these Secrets is mounted at /etc/flotilla/secrets/NAME.
+secretMounts: []
+
+# Both need the Prometheus operator.
+monitoring:
+  podMonitor: false
+  rules: "" # --set-file monitoring.rules=configs/prometheus/alerts.yaml
+  labels: {}
+
+ipv6: false
+clusterDomain: cluster.local
+readinessPath: /readyz/caught-up # an image of 0.3.0 has only /readyz
+
+# Set the three ids to null where the platform assigns them.
+podSecurityContext:
+  runAsNonRoot: true
+  runAsUser: 10001
+  runAsGroup: 10001
+  fsGroup: 10001
+  fsGroupChangePolicy: OnRootMismatch
+  seccompProfile: {type: RuntimeDefault}

@@ -1,0 +1,198 @@
+#include "controller/api/registry_route.h"
+
+#include <stdlib.h>
+
+#include "controller/state/schemas.h"
+#include "proto/gen/api.h"
+#include "proto/gen/schema_registry.h"
+
+enum {
+    READ_TIMEOUT_MS = 3000,
+    CHANGE_TIMEOUT_MS = REST_TIMEOUT_MS + 1000,
+    RETRY_FOR_MS = 5000,
+    RETRY_PAUSE_MS = 200,
+    MODE_LIFETIME_MS = 10000,
+};
+
+struct registry_router {
+    struct controller *controller;
+    struct list routes;
+    bool is_stopped;
+    /* What the leader's responses have said. */
+    uint64_t revision;
+    enum authorizer_mode mode; /* the strictest of the cluster, which only the leader knows */
+    uint64_t mode_expires_ms;
+};
+
+static void ask_leader(struct registry_route *route);
+
+static void respond(struct registry_route *route, const struct rest_response *response)
+{
+    list_remove(&route->node);
+    route->cb(route, response);
+}
+
+static struct env *env_of(const struct registry_route *route)
+{
+    return route->router->controller->env;
+}
+
+static void on_paused(struct env_timer *t)
+{
+    ask_leader(CONTAINER_OF(t, struct registry_route, pause));
+}
+
+static void on_local_response(struct rest_op *op, const struct rest_response *response)
+{
+    struct registry_route *route = CONTAINER_OF(op, struct registry_route, local);
+    if (response->status != 503 || route->router->is_stopped ||
+        env_now_ms(env_of(route)) >= route->retry_until_ms)
+        respond(route, response);
+    else if (route->has_asked_leader)
+        env_timer_start(env_of(route), &route->pause, RETRY_PAUSE_MS, on_paused);
+    else
+        ask_leader(route);
+}
+
+static void ask_locally(struct registry_route *route)
+{
+    route->local.request = route->request;
+    route->local.client.principal = &route->principal;
+    route->local.client.ip = &route->ip;
+    route->local.client.origin.mode = route->router->mode;
+    route->local.client.api = api_find(API_SCHEMA_REGISTRY)->name;
+    route->local.authority = REST_AS_REPLICA;
+    route->local.cb = on_local_response;
+    rest_op_start(route->router->controller->registry, &route->local);
+}
+
+static void pass_on(struct registry_route *route, const struct schema_registry_response *a)
+{
+    struct registry_router *router = route->router;
+    if (a->revision > router->revision) router->revision = a->revision;
+    router->mode =
+        a->authorization_mode < AUTHORIZER_ENFORCE ? a->authorization_mode : AUTHORIZER_ENFORCE;
+    respond(route, &(struct rest_response){ a->http_status, a->body, a->is_plain_text });
+}
+
+static void fall_back(struct registry_route *route, enum status why)
+{
+    /* A repeated deletion would fail, or delete a second "latest" version. */
+    bool may_have_deleted =
+        why != STATUS_UNREACHABLE && slice_equal_text(route->request.method, "DELETE");
+    if (may_have_deleted) route->retry_until_ms = 0;
+    ask_locally(route);
+}
+
+static void on_relayed(struct relay_route *relay, enum status result, struct piece body,
+                       const char *text)
+{
+    static const char locked_out[] =
+        "{\"error_code\":40301,\"message\":\"The user is in the deny_principals of a node.\"}";
+    struct registry_route *route = CONTAINER_OF(relay, struct registry_route, relay);
+    struct schema_registry_response a = { 0 };
+    struct arena arena;
+    route->is_relaying = false;
+    route->router->mode_expires_ms = env_now_ms(env_of(route)) + MODE_LIFETIME_MS;
+    arena_init(&arena, LIMIT_REQUEST_ARENA_SHORT_BYTES);
+    if (result == STATUS_OK) {
+        struct reader r = reader_of(body.slice);
+        schema_registry_response_decode(&r, 0, &arena, &a);
+        result = a.http_status == 0 ? STATUS_UNREACHABLE : reader_done(&r);
+    }
+    if (result == STATUS_OK)
+        pass_on(route, &a);
+    else if (result == STATUS_DENIED)
+        respond(route, &(struct rest_response){ .status = 403, .body = slice_of_text(locked_out) });
+    else
+        fall_back(route, result);
+    arena_close(&arena);
+}
+
+static void ask_leader(struct registry_route *route)
+{
+    struct controller *c = route->router->controller;
+    const struct rest_request *request = &route->request;
+    struct writer w;
+    writer_init(&w, &c->node.account);
+    schema_registry_request_encode(&w, 0,
+                                   &(struct schema_registry_request){ .method = request->method,
+                                                                      .target = request->target,
+                                                                      .body = request->body });
+    struct buf *bytes = writer_finish_buf(&w);
+    route->has_asked_leader = true;
+    if (bytes == NULL) {
+        writer_close(&w);
+        ask_locally(route);
+        return;
+    }
+    struct piece body = { bytes, buf_slice(bytes) };
+    struct relay_request q = {
+        .principal = slice_of_text(principal_text(&route->principal)),
+        .client_address = slice_of_text(route->address),
+        .client_ip = slice_of(route->ip.bytes, sizeof route->ip.bytes),
+        .target = RELAY_TARGET_CONTROLLER_LEADER,
+        .timeout_ms = rest_kind_of(request) == REST_CHANGE ? CHANGE_TIMEOUT_MS : READ_TIMEOUT_MS,
+        .api_key = API_SCHEMA_REGISTRY,
+        .body = records_of(&body),
+    };
+    route->is_relaying = true;
+    route->relay = (struct relay_route){ .cb = on_relayed };
+    relay_route_start(c, &route->relay, &q);
+    buf_unref(bytes);
+}
+
+/* The copy must include the changes that this controller has acknowledged. */
+static bool prefers_own_copy(const struct registry_route *route)
+{
+    const struct registry_router *router = route->router;
+    struct store *store = metadata_group_store(router->controller->metadata);
+    if (store_feature_level(store) < FEATURE_LEVEL_4) return true; /* the leader may be too old */
+    return rest_kind_of(&route->request) == REST_IMMUTABLE &&
+           env_now_ms(env_of(route)) < router->mode_expires_ms &&
+           schemas_state(store).revision >= router->revision;
+}
+
+void registry_route_start(struct registry_router *router, struct registry_route *route)
+{
+    ASSERT(!router->is_stopped);
+    route->router = router;
+    list_init(&route->node);
+    list_push_back(&router->routes, &route->node);
+    route->retry_until_ms = env_now_ms(env_of(route)) + RETRY_FOR_MS;
+    if (prefers_own_copy(route))
+        ask_locally(route);
+    else
+        ask_leader(route);
+}
+
+static void abandon(struct registry_route *route)
+{
+    if (route->is_relaying) {
+        relay_route_abandon(&route->relay);
+    } else if (env_timer_is_running(&route->pause)) {
+        env_timer_stop(env_of(route), &route->pause);
+        ask_locally(route);
+    }
+}
+
+struct registry_router *registry_router_new(struct controller *controller)
+{
+    struct registry_router *router = calloc(1, sizeof *router);
+    ASSERT(router != NULL);
+    router->controller = controller;
+    list_init(&router->routes);
+    return router;
+}
+
+void registry_router_stop(struct registry_router *router)
+{
+    router->is_stopped = true;
+    LIST_FOR_EACH_SAFE(it, &router->routes) abandon(LIST_ENTRY(it, struct registry_route, node));
+}
+
+void registry_router_free(struct registry_router *router)
+{
+    ASSERT(list_is_empty(&router->routes));
+    free(router);
+}

@@ -1,0 +1,40 @@
+#include "controller/cli/commands/mirror/failover_warnings.h"
+
+#include "controller/cli/commands/mirror/mirror_client.h"
+
+/* NULL if there is nothing to say. A failed group keeps its last copy, and only repeats records. */
+static const char *risk_of(const struct mirror_group_report *g)
+{
+    if (g->conflict == MIRROR_GROUP_CONFLICT_GROUP_DIVERGED)
+        return "was used here, but went on at the source (group_diverged)";
+    bool is_uncopied =
+        g->state == MIRROR_GROUP_STATE_TAKEN_OVER || g->state == MIRROR_GROUP_STATE_LOCAL;
+    if (is_uncopied && !g->has_local_members) return "was used here, and has not been copied since";
+    if (g->state == MIRROR_GROUP_STATE_FAILED && g->offsets == 0) return "could not be copied";
+    return NULL;
+}
+
+static void warn_of_groups(struct cli *cli, const struct describe_mirrors_mirror *m,
+                           struct arena *arena)
+{
+    for (uint32_t i = 0; i < m->groups.n; i++) {
+        const char *risk = risk_of(&m->groups.at[i]);
+        if (risk != NULL)
+            cli_warn(
+                cli,
+                "group %s %s, so its consumers may skip or repeat records; check it with `flotilla group describe`, and correct it with `flotilla group reset`",
+                cli_name(cli, arena_text(arena, m->groups.at[i].group_id)), risk);
+    }
+}
+
+void failover_warnings_print(struct cli *cli, const char *mirror)
+{
+    struct describe_mirrors_mirror_array found;
+    struct arena arena;
+    struct err ignored; /* the failover itself reports it */
+    arena_init(&arena, MIRROR_ARENA_BYTES);
+    int result = mirrors_describe_quietly(cli, mirror, MIRROR_GROUPS, &arena, &found, &ignored);
+    if (result == CLI_DONE && found.at->phase < MIRROR_PHASE_ENDING)
+        warn_of_groups(cli, found.at, &arena);
+    arena_close(&arena);
+}

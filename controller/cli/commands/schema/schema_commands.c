@@ -1,0 +1,338 @@
+/* flotilla schema ...: the subjects and versions of the built-in schema registry. */
+#include "controller/cli/client/builtin_registry.h"
+#include "controller/cli/client/confirm.h"
+#include "controller/cli/commands/schema/schema_config.h"
+#include "controller/cli/commands/schema/schema_request.h"
+#include "controller/cli/commands/schema/schema_submit.h"
+
+enum { PAGE_ROWS_MAX = 16384 };
+
+static int fail_without_subject(struct cli *cli, const char *subject)
+{
+    return cli_fail(cli, CLI_NOT_FOUND, "subject %s does not exist; see flotilla schema list",
+                    cli_name(cli, subject));
+}
+
+/* ---- list ---- */
+
+/* The registry selects by prefix, so the subject's own versions come first. Returns their number. */
+static size_t append_rows(json_t *rows, const json_t *page, const char *subject)
+{
+    size_t n = 0;
+    for (; n < json_array_size(page); n++) {
+        const json_t *version = json_array_get(page, n);
+        if (subject != NULL &&
+            !slice_equal_text(show_string(json_object_get(version, "subject")), subject))
+            break;
+        json_array_append_new(rows, schema_version_row(version));
+    }
+    return n;
+}
+
+/* A page includes the texts, so it is halved until it fits a response. */
+static int fetch_rows(struct cli *cli, const char *subject, json_t *rows)
+{
+    const char *filter = subject == NULL
+                             ? "latestOnly=true"
+                             : arena_printf(&cli->arena, "subjectPrefix=%s",
+                                            builtin_registry_escape(cli, slice_of_text(subject)));
+    for (size_t limit = PAGE_ROWS_MAX;;) {
+        struct schema_request request = {
+            .method = "GET",
+            .target = arena_printf(&cli->arena, "/schemas?%s&deleted=%s&offset=%zu&limit=%zu",
+                                   filter, args_has(cli->args, "deleted") ? "true" : "false",
+                                   json_array_size(rows), limit),
+            .expected = { limit > 1 ? SCHEMA_ERROR_TOO_LARGE : 0 },
+        };
+        int result = schema_request_send(cli, &request);
+        size_t n = append_rows(rows, request.reply, subject);
+        json_decref(request.reply);
+        if (result != CLI_DONE || (request.error_code == 0 && n < limit)) return result;
+        if (request.error_code != 0) limit /= 2;
+    }
+}
+
+static int run_list(struct cli *cli, const struct args *args)
+{
+    const struct column columns[] = {
+        { "SUBJECT", "subject", COLUMN_TEXT },
+        { "VERSION", "version", COLUMN_NUMBER },
+        { "ID", "id", COLUMN_NUMBER },
+        { "TYPE", "type", COLUMN_TEXT },
+        { args_has(args, "deleted") ? "DELETED" : NULL, "deleted", COLUMN_TEXT },
+        { 0 },
+    };
+    const char *subject = args_positional(args, 0);
+    json_t *rows = json_array();
+    int result = schema_check_arguments(cli, subject, NULL);
+    if (result == CLI_DONE) result = fetch_rows(cli, subject, rows);
+    if (result == CLI_DONE && subject != NULL && json_array_size(rows) == 0)
+        result = fail_without_subject(cli, subject);
+    if (result == CLI_DONE) return cli_show(cli, rows, columns);
+    json_decref(rows);
+    return result;
+}
+
+/* ---- show ---- */
+
+/* A file gets the exact text. A terminal gets JSON indented, and control characters escaped. */
+static int print_text(struct cli *cli, struct slice text)
+{
+    const char *end = text.n > 0 && text.at[text.n - 1] == '\n' ? "" : "\n";
+    if (cli->opts->out_width == 0) {
+        fprintf(cli->opts->out, "%.*s%s", (int)text.n, (const char *)text.at, end);
+        return cli_flush(cli);
+    }
+    json_t *tree = json_loadb((const char *)text.at, text.n, 0, NULL);
+    char *shown =
+        tree != NULL
+            ? show_json(tree)
+            : strdup(arena_printf(&cli->arena, "%.*s%s", (int)text.n, (const char *)text.at, end));
+    json_decref(tree);
+    for (char *at = shown; at != NULL && (at = strpbrk(at, "\t\r")) != NULL;) *at = ' ';
+    return cli_print(cli, shown);
+}
+
+static int show_schema(struct cli *cli, const json_t *reply)
+{
+    if (!cli->is_json) return print_text(cli, show_string(json_object_get(reply, "schema")));
+    json_t *row = schema_version_row(reply), *references = json_array();
+    json_array_extend(references, json_object_get(reply, "references"));
+    if (args_has(cli->args, "id"))
+        json_object_set_new(row, "id", json_integer(args_number(cli->args, "id", 0)));
+    json_object_set(row, "guid", json_object_get(reply, "guid"));
+    json_object_set_new(row, "references", references);
+    json_object_set(row, "schema", json_object_get(reply, "schema"));
+    return cli_show(cli, row, NULL);
+}
+
+static int run_show(struct cli *cli, const struct args *args)
+{
+    const char *subject = args_positional(args, 0), *version = args_positional(args, 1);
+    struct schema_request request = {
+        .method = "GET", .expected = { subject != NULL ? SCHEMA_ERROR_NO_SUBJECT : 0 }
+    };
+    if ((subject != NULL) == args_has(args, "id"))
+        return cli_fail(cli, CLI_USAGE, "give either a subject or --id");
+    if (schema_check_arguments(cli, subject, version) != CLI_DONE) return CLI_USAGE;
+    if (subject == NULL)
+        request.target =
+            arena_printf(&cli->arena, "/schemas/ids/%d", (int)args_number(args, "id", 0));
+    else
+        request.target = arena_printf(&cli->arena, "%s%s?deleted=%s",
+                                      schema_target(cli, "subjects", subject, "/versions/"),
+                                      version != NULL ? version : "latest",
+                                      args_has(args, "deleted") ? "true" : "false");
+    int result = schema_request_send(cli, &request);
+    if (result == CLI_DONE)
+        result = request.error_code == 0 ? show_schema(cli, request.reply)
+                                         : fail_without_subject(cli, subject);
+    json_decref(request.reply);
+    return result;
+}
+
+/* ---- delete ---- */
+
+static int report_deletion(struct cli *cli, const char *subject, const char *what,
+                           const struct schema_request *request)
+{
+    bool is_permanent = args_has(cli->args, "permanent");
+    if (request->error_code == SCHEMA_ERROR_SUBJECT_NOT_DELETED ||
+        request->error_code == SCHEMA_ERROR_VERSION_NOT_DELETED)
+        return cli_fail(cli, CLI_FAILED, "cannot erase %s: first delete it without --permanent",
+                        what);
+    const char *absence = request->error_code <= SCHEMA_ERROR_NO_VERSION
+                              ? "it does not exist"
+                              : "it is deleted already, and --permanent erases it";
+    if (request->error_code != 0 && !args_has(cli->args, "if-exists"))
+        return cli_fail(cli, CLI_NOT_FOUND, "cannot delete %s: %s", what, absence);
+    json_t *versions =
+        json_is_integer(request->reply) ? json_pack("[O]", request->reply) : json_array();
+    json_array_extend(versions, request->reply);
+    json_t *tree = json_pack("{s:o, s:o, s:b}", "subject", show_text(slice_of_text(subject)),
+                             "versions", versions, "permanent", is_permanent);
+    if (request->error_code != 0)
+        return cli_done(cli, tree, "Did not delete %s: %s.", what, absence);
+    return cli_done(cli, tree, "Deleted %s%s.", what, is_permanent ? " permanently" : "");
+}
+
+static int run_delete(struct cli *cli, const struct args *args)
+{
+    const char *subject = args_positional(args, 0), *version = args_positional(args, 1);
+    bool is_permanent = args_has(args, "permanent");
+    if (schema_check_arguments(cli, subject, version) != CLI_DONE) return CLI_USAGE;
+    if (version != NULL &&
+        strcmp(version, "latest") == 0) /* a retry would delete a second version */
+        return cli_fail(cli, CLI_USAGE, "name the version by its number; see flotilla schema list");
+    const char *what = arena_printf(&cli->arena, "subject %s", cli_name(cli, subject));
+    const char *target = schema_target(cli, "subjects", subject, "");
+    if (version != NULL) {
+        what = arena_printf(&cli->arena, "version %s of %s", version, what);
+        target = arena_printf(&cli->arena, "%s/versions/%s", target, version);
+    }
+    if (is_permanent && !confirm_is_explicit(cli))
+        return cli_fail(cli, CLI_USAGE,
+                        "--permanent can make records unreadable, so a script must add --yes");
+    if (!confirm(cli, "Delete %s%s", what,
+                 is_permanent ? " permanently? Its records can become unreadable."
+                              : "? Its records stay readable."))
+        return CLI_FAILED;
+    struct schema_request request = {
+        .method = "DELETE",
+        .target = arena_printf(&cli->arena, "%s%s", target, is_permanent ? "?permanent=true" : ""),
+        .expected = { SCHEMA_ERROR_NO_SUBJECT, SCHEMA_ERROR_NO_VERSION,
+                      is_permanent ? SCHEMA_ERROR_SUBJECT_NOT_DELETED
+                                   : SCHEMA_ERROR_SUBJECT_DELETED,
+                      is_permanent ? SCHEMA_ERROR_VERSION_NOT_DELETED
+                                   : SCHEMA_ERROR_VERSION_DELETED },
+    };
+    int result = schema_request_send(cli, &request);
+    if (result == CLI_DONE) result = report_deletion(cli, subject, what, &request);
+    json_decref(request.reply);
+    return result;
+}
+
+/* ---- the table ---- */
+
+/* clang-format off */
+#define DELETED_OPTION { .name = "deleted", .kind = OPTION_FLAG, .help = "include deleted versions" }
+#define FILE_OPTIONS                                                                               \
+    { .name = "subject", .kind = OPTION_TEXT, .value = "SUBJECT",                                  \
+      .help = "the subject, usually TOPIC-value or TOPIC-key. Default: the file's name without "   \
+              "its extension, if it has that form" },                                              \
+    { .name = "type", .kind = OPTION_CHOICE, .value = "TYPE",                                      \
+      .choices = "avro|protobuf|json-schema",                                                      \
+      .help = "avro, protobuf or json-schema. Default: by the extension .avsc, .proto or .json" }, \
+    { .name = "reference", .kind = OPTION_TEXT, .value = "REF", .is_repeatable = 1,                \
+      .help = "a registered schema that this one uses, as NAME=SUBJECT[:VERSION]. NAME is the "    \
+              "Avro type, the imported path or the $ref. Default version: the latest" },           \
+    { .name = "normalize", .kind = OPTION_FLAG,                                                    \
+      .help = "treat schemas as equal if they differ only in an order that has no meaning" }
+/* clang-format on */
+
+static const struct option list_options[] = { DELETED_OPTION, { 0 } };
+static const struct option show_options[] = {
+    { .name = "id",
+      .kind = OPTION_NUMBER,
+      .value = "ID",
+      .min = 1,
+      .max = INT32_MAX,
+      .help = "the schema with this id, instead of a subject's" },
+    DELETED_OPTION,
+    { 0 },
+};
+static const struct option register_options[] = { FILE_OPTIONS, { 0 } };
+static const struct option check_options[] = {
+    FILE_OPTIONS,
+    { .name = "allow-new",
+      .kind = OPTION_FLAG,
+      .help = "accept a valid schema whose subject does not exist yet" },
+    { 0 },
+};
+static const struct option delete_options[] = {
+    { .name = "permanent",
+      .kind = OPTION_FLAG,
+      .help =
+          "erase what was deleted before. Its records become unreadable, unless another subject has the same schema" },
+    { .name = "if-exists", .kind = OPTION_FLAG, .help = "succeed if there is nothing to delete" },
+    CONFIRM_OPTION,
+    { 0 },
+};
+static const struct option config_options[] = {
+    { .name = "compatibility",
+      .kind = OPTION_CHOICE,
+      .value = "LEVEL",
+      .choices =
+          "BACKWARD|FORWARD|FULL|BACKWARD_TRANSITIVE|FORWARD_TRANSITIVE|FULL_TRANSITIVE|NONE",
+      .help = "what a new version must be compatible with" },
+    { .name = "normalize",
+      .kind = OPTION_CHOICE,
+      .value = "BOOL",
+      .choices = "true|false",
+      .help = "true normalizes every schema that is registered or looked up" },
+    { .name = "mode",
+      .kind = OPTION_CHOICE,
+      .value = "MODE",
+      .choices = "READWRITE|READONLY|READONLY_OVERRIDE|IMPORT",
+      .help =
+          "READWRITE; READONLY; READONLY_OVERRIDE, which overrides the modes of subjects; or IMPORT, in which REST clients choose the ids" },
+    { .name = "force", .kind = OPTION_FLAG, .help = "allow IMPORT although schemas exist" },
+    { .name = "reset",
+      .kind = OPTION_FLAG,
+      .help = "first return all three settings to their defaults" },
+    { .name = "global", .kind = OPTION_FLAG, .help = "change the defaults of all subjects" },
+    { 0 },
+};
+
+const struct command schema_commands[] = {
+    { .group = "schema",
+      .name = "list",
+      .positionals = "[SUBJECT]",
+      .summary = "List the subjects, or the versions of one",
+      .help = "Without a subject, shows the latest version of each subject that you may read.\n",
+      .examples = "flotilla schema list\n"
+                  "flotilla schema list orders-value --deleted\n",
+      .options = list_options,
+      .run = run_list },
+    { .group = "schema",
+      .name = "show",
+      .positionals = "[SUBJECT] [VERSION]",
+      .summary = "Print a schema",
+      .help =
+          "Prints the text of a version, by default the latest. -o json adds its id and references.\n",
+      .examples = "flotilla schema show orders-value 2\n"
+                  "flotilla schema show --id 17\n",
+      .options = show_options,
+      .run = run_show },
+    { .group = "schema",
+      .name = "register",
+      .positionals = "FILE",
+      .summary = "Add a schema to a subject",
+      .help =
+          "The schema must meet the subject's compatibility level. If the subject has it already,\n"
+          "nothing changes, and its version and id are printed.\n",
+      .examples =
+          "flotilla schema register orders-value.avsc\n"
+          "flotilla schema register order.proto --subject orders-value --reference money.proto=money:1\n",
+      .options = register_options,
+      .run = schema_submit_register },
+    { .group = "schema",
+      .name = "check",
+      .positionals = "FILE...",
+      .summary = "Test schemas for validity and compatibility, without registering them",
+      .help =
+          "Names the field and the rule of each incompatibility. It needs only Read on the topic.\n"
+          "The exit status is 1 if a file is invalid or incompatible, 3 if the cluster gave no verdict,\n"
+          "and 4 if a subject does not exist, so that a misspelled name cannot pass.\n",
+      .examples = "flotilla schema check orders-value.avsc payments-value.proto\n"
+                  "flotilla schema check order.avsc --subject orders-value -o json\n",
+      .options = check_options,
+      .run = schema_submit_check },
+    { .group = "schema",
+      .name = "delete",
+      .positionals = "SUBJECT [VERSION]",
+      .summary = "Delete a subject, or one of its versions",
+      .help =
+          "A deleted version leaves the listings and the compatibility checks, but consumers still find\n"
+          "it by its id. A version that another schema refers to cannot be deleted.\n",
+      .examples = "flotilla schema delete orders-value 3\n"
+                  "flotilla schema delete orders-value 3 --permanent --yes\n",
+      .options = delete_options,
+      .run = run_delete },
+    { .group = "schema",
+      .name = "config",
+      .positionals = "[SUBJECT]",
+      .summary = "Show or change the compatibility level and the mode",
+      .help =
+          "Prints the settings that apply to the subject, or the defaults of all subjects. LEVEL is:\n"
+          "  BACKWARD  the new version reads records of the latest one; upgrade consumers first\n"
+          "  FORWARD   the latest version reads records of the new one; upgrade producers first\n"
+          "  FULL      both\n"
+          "  NONE      no check\n"
+          "BACKWARD_TRANSITIVE, FORWARD_TRANSITIVE and FULL_TRANSITIVE compare with every version.\n",
+      .examples = "flotilla schema config orders-value --compatibility FULL_TRANSITIVE\n"
+                  "flotilla schema config --global --mode READONLY\n",
+      .options = config_options,
+      .run = schema_config_run },
+    { 0 },
+};

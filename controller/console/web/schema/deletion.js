@@ -1,0 +1,27 @@
+// The dialog that deletes a version or a subject. What was deleted once can be deleted permanently.
+import { h } from "../lib/dom.js";
+import { change, nameConfirmation, openDialog } from "../lib/forms.js";
+
+const SOFT = "It is left out of listings and compatibility checks. Its ids still resolve, so existing records stay readable.";
+const PERMANENT = "Records that were written with it can never be decoded again, unless another version has the same id. " +
+  "This cannot be undone.";
+
+/**
+ * @param {{subject: string, version?: number, is_permanent: boolean}} target
+ * @param {() => void} onDeleted
+ */
+export function deleteSchema(target, onDeleted) {
+  const { subject, version, is_permanent: isPermanent } = target;
+  const what = `${version ? `version ${version} of` : "subject"} ${subject}${isPermanent ? " permanently" : ""}`;
+  openDialog({
+    title: `Delete ${what}`,
+    action: "Delete",
+    kind: "danger",
+    content: h("p", isPermanent ? PERMANENT : SOFT),
+    confirmation: nameConfirmation(subject),
+    async submit() {
+      await change("schema/delete", target, `Deleted ${what}.`);
+      onDeleted();
+    },
+  });
+}

@@ -1,0 +1,57 @@
+// The state behind protobuf_shim.h, for the helper's other C++ files.
+#ifndef FLOTILLA_DECODE_HELPER_PROTOBUF_SHIM_HPP
+#define FLOTILLA_DECODE_HELPER_PROTOBUF_SHIM_HPP
+
+#include <google/protobuf/descriptor.pb.h>
+#include <google/protobuf/dynamic_message.h>
+#include <google/protobuf/io/tokenizer.h>
+
+#include <map>
+#include <set>
+
+#include "controller/decode/helper/protobuf_shim.h"
+
+namespace pb = google::protobuf;
+
+struct protobuf_shim final : pb::io::ErrorCollector, pb::DescriptorPool::ErrorCollector {
+    const char *(*builtin)(const char *name) = nullptr;
+    int depth_max = 0;
+    pb::DescriptorPool pool;
+    pb::DynamicMessageFactory factory{ &pool };
+    const pb::FileDescriptor *last = nullptr;
+    std::set<std::string> declared_entries; // map entry types that a file's text spells out
+    bool is_descriptor = false;             // the last file came in base64, not as text
+    const pb::Descriptor *type = nullptr;   // of the last record
+    std::string text;
+    bool keeps_options = false;
+    pb::FileDescriptorProto written; // with keeps_options, the last file before it was prepared
+    // The number of each field that has a json_name, by its message's full name, a space and that name.
+    std::map<std::string, int> json_names;
+
+    // Whether a nested type counts towards a message index.
+    bool declares(const pb::Descriptor *nested) const
+    {
+        return !nested->options().map_entry() || is_descriptor ||
+               declared_entries.count(nested->full_name()) > 0;
+    }
+
+    // Keeps the first reason.
+    bool fail(const std::string &reason)
+    {
+        if (text.empty()) text = reason;
+        return false;
+    }
+
+    void AddError(int line, int column, const std::string &message) override
+    {
+        fail("line " + std::to_string(line + 1) + ": " + message);
+    }
+
+    void AddError(const std::string &file, const std::string &element, const pb::Message *,
+                  ErrorLocation, const std::string &message) override
+    {
+        fail(message);
+    }
+};
+
+#endif

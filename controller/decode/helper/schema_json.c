@@ -1,0 +1,115 @@
+#include "controller/decode/helper/schema_json.h"
+
+#include <stdio.h>
+
+static json_t *load(struct slice text, size_t flags, json_error_t *error)
+{
+    return json_loadb((const char *)text.at, text.n, JSON_DECODE_ANY | JSON_ALLOW_NUL | flags,
+                      error);
+}
+
+json_t *schema_json_parse(struct slice text, struct err *err)
+{
+    json_error_t error;
+    json_t *json = load(text, 0, &error);
+    if (json == NULL && json_error_code(&error) == json_error_numeric_overflow)
+        json = load(text, JSON_DECODE_INT_AS_REAL, &error);
+    if (json == NULL) err_set(err, "it is not valid JSON: %s (line %d)", error.text, error.line);
+    return json;
+}
+
+bool schema_json_is_exact(struct slice text)
+{
+    json_t *json = load(text, 0, NULL);
+    bool is_exact = json != NULL;
+    json_decref(json);
+    return is_exact;
+}
+
+static int compare_names(const void *a, const void *b)
+{
+    return strcmp(*(const char *const *)a, *(const char *const *)b);
+}
+
+static void print_object(const json_t *object, enum member_order order, struct printer *out)
+{
+    ARRAY_OF(const char *) names = { 0 };
+    const char *name;
+    json_t *value;
+    json_object_foreach((json_t *)object, name, value)
+    {
+        ARRAY_APPEND(&names, name);
+    }
+    if (order == MEMBERS_SORTED && names.n > 1)
+        qsort((void *)names.at, names.n, sizeof *names.at, compare_names);
+    print_open(out, '{');
+    for (size_t i = 0; i < names.n; i++) {
+        print_name(out, slice_of_text(names.at[i]));
+        schema_json_print(json_object_get(object, names.at[i]), order, out);
+    }
+    print_char(out, '}');
+    ARRAY_FREE(&names);
+}
+
+static void print_real(double value, struct printer *out)
+{
+    if (value > -0x1p63 && value < 0x1p63 && value == (double)(int64_t)value)
+        print_int(out, (int64_t)value);
+    else
+        print_float(out, value, sizeof value);
+}
+
+void schema_json_print(const json_t *json, enum member_order order, struct printer *out)
+{
+    switch (json_typeof(json)) {
+    case JSON_OBJECT: print_object(json, order, out); break;
+    case JSON_ARRAY:
+        print_open(out, '[');
+        for (size_t i = 0; i < json_array_size(json); i++)
+            schema_json_print(json_array_get(json, i), order, out);
+        print_char(out, ']');
+        break;
+    case JSON_STRING:
+        print_string(out, slice_of(json_string_value(json), json_string_length(json)));
+        break;
+    case JSON_INTEGER: print_int(out, json_integer_value(json)); break;
+    case JSON_REAL: print_real(json_real_value(json), out); break;
+    case JSON_TRUE: print_literal(out, "true"); break;
+    case JSON_FALSE: print_literal(out, "false"); break;
+    case JSON_NULL: print_literal(out, "null"); break;
+    }
+}
+
+long double schema_json_number(const json_t *number)
+{
+    if (json_is_integer(number)) return (long double)json_integer_value(number);
+    return json_real_value(number);
+}
+
+bool schema_json_equal(const json_t *a, const json_t *b)
+{
+    if (json_is_number(a) && json_is_number(b))
+        return schema_json_number(a) == schema_json_number(b);
+    if (json_is_array(a) && json_is_array(b)) {
+        for (size_t i = 0; i < json_array_size(a); i++)
+            if (!schema_json_equal(json_array_get(a, i), json_array_get(b, i))) return false;
+        return json_array_size(a) == json_array_size(b);
+    }
+    if (json_is_object(a) && json_is_object(b)) {
+        const char *name;
+        json_t *value;
+        json_object_foreach((json_t *)a, name, value)
+        {
+            if (!schema_json_equal(value, json_object_get(b, name))) return false;
+        }
+        return json_object_size(a) == json_object_size(b);
+    }
+    return a == b || json_equal(a, b);
+}
+
+struct address_key address_key_of(const void *address)
+{
+    struct address_key key;
+    snprintf(key.text, sizeof key.text, "%p", address);
+    return key;
+}

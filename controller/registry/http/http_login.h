@@ -1,0 +1,30 @@
+/* Authenticates one HTTP request by its Authorization header: Basic for a SCRAM user's password, or
+ * Bearer for an OAuth token. It uses the SASL mechanisms PLAIN and OAUTHBEARER, and so shares their
+ * cache of checked passwords, their delays after failures and `deny_principals`.
+ *
+ * Used only on the event loop. The struct stays in place until the callback. */
+#ifndef FLOTILLA_CONTROLLER_REGISTRY_HTTP_HTTP_LOGIN_H
+#define FLOTILLA_CONTROLLER_REGISTRY_HTTP_HTTP_LOGIN_H
+
+#include "common/rpc/service.h"
+#include "common/security/sasl_server.h"
+
+struct http_login {
+    struct env *env;
+    struct service *service;
+    const struct env_ip *ip;
+    /* Runs exactly once, never from inside a function of this file, and never with SASL_CONTINUE. */
+    void (*cb)(struct http_login *login, enum sasl_result result);
+    struct principal principal; /* with SASL_SUCCESS */
+    /* private */
+    enum auth_method method;
+    struct sasl_server *server;
+    char *token_message;
+    struct env_timer deadline;
+};
+
+void http_login_start(struct http_login *login, const char *authorization);
+/* Makes the callback come as soon as possible. */
+void http_login_abandon(struct http_login *login);
+
+#endif

@@ -1,0 +1,184 @@
+/* The routes that return an array. Each step reads one row after the cursor at.version, so a listing
+ * is not a snapshot. It has every row that exists from its start to its end. */
+#include "controller/registry/handlers.h"
+#include "controller/registry/permissions.h"
+
+enum { SHORT_LISTING_BYTES = 128 << 10 };
+
+static void begin_listing(struct rest_call *c, struct stored_version cursor, rest_step *next_row)
+{
+    c->at.version = cursor;
+    print_open(&c->out, '[');
+    rest_continue(c, next_row);
+}
+
+static void end_listing(struct rest_call *c)
+{
+    print_char(&c->out, ']');
+    c->status = 200;
+    if (c->out.is_full)
+        rest_fail(c, REST_TOO_LARGE,
+                  "The listing is larger than %d MiB. Fetch it in parts with 'offset' and 'limit'.",
+                  (int)(LIMIT_REGISTRY_LISTING_BYTES >> 20));
+}
+
+static bool is_page_full(const struct rest_call *c)
+{
+    return c->in.limit >= 0 && c->at.rows >= c->in.offset + c->in.limit;
+}
+
+/* Counts a row, and returns whether it belongs to the requested page. */
+static bool count_row(struct rest_call *c)
+{
+    return !is_page_full(c) && c->at.rows++ >= c->in.offset;
+}
+
+/* Long listings run one at a time, which bounds their memory. */
+static void go_on(struct rest_call *c, bool has_row)
+{
+    if (!has_row || c->out.is_full || is_page_full(c))
+        end_listing(c);
+    else if (printer_text(&c->out).n + c->arena.used_bytes > SHORT_LISTING_BYTES)
+        rest_lock(c, LOCK_LONG_LISTING, c->step);
+    else
+        rest_continue(c, c->step);
+}
+
+static bool passes_filter(const struct rest_call *c, bool is_deleted)
+{
+    return c->in.deleted_only ? is_deleted : c->in.deleted || !is_deleted;
+}
+
+static bool is_listed(const struct rest_call *c, const struct stored_version *v)
+{
+    return passes_filter(c, v->is_deleted) && rest_can_read(c, v->subject);
+}
+
+/* ---- all subjects ---- */
+
+static bool next_with_prefix(struct rest_call *c)
+{
+    struct stored_version *v = &c->at.version;
+    size_t n = strlen(c->in.subject_prefix);
+    return schemas_next_version(c->store, &c->arena, v) && v->subject.n >= n &&
+           memcmp(v->subject.at, c->in.subject_prefix, n) == 0;
+}
+
+static void next_subject(struct rest_call *c)
+{
+    struct stored_version *v = &c->at.version;
+    bool has_row = next_with_prefix(c);
+    if (has_row && v->is_deleted) v->is_deleted = !rest_has_versions(c, v->subject, VERSIONS_LIVE);
+    if (has_row && is_listed(c, v) && count_row(c)) print_string(&c->out, v->subject);
+    v->version = INT32_MAX;
+    go_on(c, has_row);
+}
+
+void rest_list_subjects(struct rest_call *c)
+{
+    begin_listing(c, (struct stored_version){ .subject = slice_of_text(c->in.subject_prefix) },
+                  next_subject);
+}
+
+static void print_schema(struct rest_call *c, const struct stored_version *v)
+{
+    struct arena scratch;
+    struct stored_schema schema;
+    arena_init(&scratch, SIZE_MAX);
+    bool exists = schemas_get(c->store, &scratch, v->id, &schema);
+    ASSERT(exists);
+    rest_print(c, rest_version_json(v, &schema, schemas_text(&scratch, &schema)));
+    arena_close(&scratch);
+}
+
+static void next_schema(struct rest_call *c)
+{
+    struct stored_version *v = &c->at.version;
+    bool has_row = next_with_prefix(c);
+    bool is_wanted =
+        has_row &&
+        (!c->in.latest_only || rest_find_version(c, v->subject, VERSION_LATEST, rest_filter(c), v));
+    if (is_wanted && is_listed(c, v) && count_row(c)) print_schema(c, v);
+    if (c->in.latest_only) v->version = INT32_MAX;
+    go_on(c, has_row);
+}
+
+void rest_list_schemas(struct rest_call *c)
+{
+    begin_listing(c, (struct stored_version){ .subject = slice_of_text(c->in.subject_prefix) },
+                  next_schema);
+}
+
+/* ---- one subject ---- */
+
+static void next_version(struct rest_call *c)
+{
+    struct stored_version *v = &c->at.version;
+    bool has_row =
+        schemas_next_version(c->store, &c->arena, v) && slice_equal(v->subject, c->subject);
+    if (has_row && passes_filter(c, v->is_deleted) && count_row(c)) print_int(&c->out, v->version);
+    go_on(c, has_row);
+}
+
+void rest_list_versions(struct rest_call *c)
+{
+    if (rest_authorize_read(c, c->subject) && rest_need_subject(c, rest_filter(c)))
+        begin_listing(c, (struct stored_version){ .subject = c->subject }, next_version);
+}
+
+static void next_referrer(struct rest_call *c)
+{
+    c->at.last_id = schemas_next_referrer(c->store, &c->at.version, rest_filter(c), c->at.last_id);
+    if (c->at.last_id != 0 && count_row(c)) print_int(&c->out, c->at.last_id);
+    go_on(c, c->at.last_id != 0);
+}
+
+void rest_list_referrers(struct rest_call *c)
+{
+    enum version_filter filter = c->in.version == VERSION_LATEST ? rest_filter(c) : VERSIONS_ALL;
+    if (rest_authorize_read(c, c->subject) && rest_need_version(c, filter))
+        begin_listing(c, c->at.version, next_referrer);
+}
+
+/* ---- one id ---- */
+
+static void next_subject_of_id(struct rest_call *c)
+{
+    struct stored_version *v = &c->at.version;
+    bool has_row = schemas_next_use(c->store, &c->arena, v);
+    if (has_row && is_listed(c, v)) {
+        if (count_row(c)) print_string(&c->out, v->subject);
+        v->version = INT32_MAX;
+    }
+    go_on(c, has_row);
+}
+
+static void begin_subjects_of_id(struct rest_call *c)
+{
+    begin_listing(c, (struct stored_version){ .id = c->in.id }, next_subject_of_id);
+}
+
+void rest_list_subjects_of_id(struct rest_call *c)
+{
+    rest_authorize_id(c, begin_subjects_of_id);
+}
+
+static void next_version_of_id(struct rest_call *c)
+{
+    struct stored_version *v = &c->at.version;
+    bool has_row = schemas_next_use(c->store, &c->arena, v);
+    if (has_row && is_listed(c, v) && count_row(c))
+        rest_print(c, json_pack("{s:s%, s:i}", "subject", v->subject.at, v->subject.n, "version",
+                                v->version));
+    go_on(c, has_row);
+}
+
+static void begin_versions_of_id(struct rest_call *c)
+{
+    begin_listing(c, (struct stored_version){ .id = c->in.id }, next_version_of_id);
+}
+
+void rest_list_versions_of_id(struct rest_call *c)
+{
+    rest_authorize_id(c, begin_versions_of_id);
+}

@@ -1,0 +1,133 @@
+#include "controller/registry/permissions.h"
+
+#include <stdlib.h>
+
+static struct authorizer_action action_on(enum acl_operation operation, struct slice subject)
+{
+    if (subject.n == 0)
+        return (struct authorizer_action){ .operation = operation,
+                                           .resource_type = ACL_RESOURCE_CLUSTER,
+                                           .resource_name = slice_of_text(ACL_CLUSTER_NAME) };
+    const uint8_t *hyphen = memrchr(subject.at + 1, '-', subject.n - 1);
+    if (hyphen != NULL) subject.n = (size_t)(hyphen - subject.at);
+    return (struct authorizer_action){ .operation = operation,
+                                       .resource_type = ACL_RESOURCE_TOPIC,
+                                       .resource_name = subject };
+}
+
+static enum authorizer_verdict verdict_on(const struct rest_call *c, enum acl_operation operation,
+                                          struct slice subject)
+{
+    struct authorizer_action action = action_on(operation, subject);
+    return authorizer_decide(c->authorizer, &c->op->client, &action).verdict;
+}
+
+static enum authorizer_verdict verdict_on_reading(const struct rest_call *c, struct slice subject)
+{
+    if (verdict_on(c, ACL_OP_READ, subject) == AUTHORIZER_GRANTED ||
+        verdict_on(c, ACL_OP_WRITE, subject) == AUTHORIZER_GRANTED)
+        return AUTHORIZER_GRANTED;
+    return verdict_on(c, ACL_OP_DESCRIBE_CONFIGS, SLICE_NULL);
+}
+
+bool rest_can_read(const struct rest_call *c, struct slice subject)
+{
+    return verdict_on_reading(c, subject) != AUTHORIZER_DENIED;
+}
+
+bool rest_authorize(struct rest_call *c, enum acl_operation operation, struct slice subject)
+{
+    struct authorizer_action action = action_on(operation, subject);
+    if (authorizer_check(c->authorizer, &c->op->client, &action)) return true;
+    rest_fail(c, REST_DENIED, "%s is not authorized: the request needs %s on %s '%.*s'.",
+              principal_text(c->op->client.principal), acl_operation_name(operation),
+              acl_resource_type_name(action.resource_type), (int)action.resource_name.n,
+              (const char *)action.resource_name.at);
+    return false;
+}
+
+bool rest_authorize_read(struct rest_call *c, struct slice subject)
+{
+    return verdict_on_reading(c, subject) == AUTHORIZER_GRANTED ||
+           rest_authorize(c, ACL_OP_READ, subject);
+}
+
+/* ---- reading through references ---- */
+
+static void add_id(struct reach *r, int32_t id)
+{
+    if (json_object_getn(r->seen, (const char *)&id, sizeof id) != NULL) return;
+    json_object_setn_new_nocheck(r->seen, (const char *)&id, sizeof id, json_null());
+    ARRAY_APPEND(&r->ids, id);
+}
+
+/* A newer copy of the tables may have the schema that grants the access, so a denial counts as a
+ * miss. It is reported only once, when it is final. */
+static void deny(struct rest_call *c)
+{
+    const struct reach *r = &c->at.reach;
+    bool is_final = c->has_confirmed_leadership;
+    if (r->subject.n > 0 && (is_final || rest_can_read(c, r->subject)) &&
+        rest_authorize_read(c, r->subject)) {
+        rest_continue(c, r->then); /* `authorization` is `audit` */
+    } else if (r->hides_denial || !is_final) {
+        rest_fail(c, REST_NO_SCHEMA, "Schema not found");
+    }
+}
+
+/* A breadth-first search from a schema to its versions, and from a version to the schemas that
+ * refer to it. Each step reads one row. */
+static void search(struct rest_call *c)
+{
+    struct reach *r = &c->at.reach;
+    if (r->is_adding_referrers) {
+        r->referrer = schemas_next_referrer(c->store, &r->use, VERSIONS_ALL, r->referrer);
+        r->is_adding_referrers = r->referrer != 0;
+        if (r->referrer != 0) add_id(r, r->referrer);
+    } else if (r->use.id != 0 && schemas_next_use(c->store, &c->arena, &r->use)) {
+        if (verdict_on_reading(c, r->use.subject) == AUTHORIZER_GRANTED) {
+            rest_continue(c, r->then);
+            return;
+        }
+        if (r->subject.n == 0) r->subject = r->use.subject;
+        r->is_adding_referrers = true;
+    } else if (r->done < r->ids.n) {
+        r->use = (struct stored_version){ .id = r->ids.at[r->done++] };
+    } else {
+        deny(c);
+        return;
+    }
+    rest_continue(c, search);
+}
+
+static struct reach *start_search(struct rest_call *c, rest_step *next)
+{
+    struct reach *r = &c->at.reach;
+    ARRAY_FREE(&r->ids);
+    json_decref(r->seen);
+    *r = (struct reach){ .seen = json_object(), .then = next };
+    rest_continue(c, search);
+    return r;
+}
+
+void rest_authorize_version(struct rest_call *c, struct slice subject, int32_t version,
+                            rest_step *next)
+{
+    if (verdict_on_reading(c, subject) == AUTHORIZER_GRANTED) {
+        rest_continue(c, next);
+        return;
+    }
+    struct reach *r = start_search(c, next);
+    r->subject = subject;
+    r->use = (struct stored_version){ .subject = subject, .version = version };
+    r->is_adding_referrers = true;
+}
+
+void rest_authorize_id(struct rest_call *c, rest_step *next)
+{
+    struct reach *r = start_search(c, next);
+    r->hides_denial = true;
+    if (c->in.id != 0) add_id(r, c->in.id);
+    for (int32_t id = 0; (id = schemas_find(c->store, SCHEMA_KEY_GUID, c->in.guid, id)) != 0;)
+        add_id(r, id);
+}

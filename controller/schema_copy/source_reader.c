@@ -1,0 +1,427 @@
+/* The source is read in these steps:
+ *
+ * 1. List the subjects, and the contexts.
+ * 2. List all versions with /schemas, and then the live ones. The difference is soft-deleted.
+ * 3. Read version by version each subject that step 2 has not settled. Redpanda has no /schemas.
+ * 4. Read the settings.
+ *
+ * The first failure ends the reading, so that no outage is taken for a deletion. What concerns only
+ * one subject or version becomes a blocker instead, and the others are still read. */
+#include "controller/schema_copy/source_reader.h"
+
+#include <ctype.h>
+#include <stdio.h>
+
+#include "common/base/assert.h"
+#include "controller/registry/schema_json.h"
+
+enum { PATH_SIZE = 3 * LIMIT_SUBJECT_BYTES + 96, ATTEMPTS_MAX = 3 };
+/* Pages overlap, so that a deletion between two requests cannot make the reader miss a row. */
+enum { PAGE_ROWS = 1000, OVERLAP_ROWS = 16 };
+enum {
+    HTTP_OK = 200,
+    HTTP_UNAUTHORIZED = 401,
+    HTTP_FORBIDDEN = 403,
+    HTTP_NOT_FOUND = 404,
+    HTTP_TIMEOUT = 408,
+    HTTP_TOO_LARGE = 413,
+    HTTP_TOO_MANY_REQUESTS = 429,
+    HTTP_BAD_GATEWAY = 502,
+};
+
+/* ---- requests ---- */
+
+struct reply {
+    int status;
+    json_t *body; /* NULL unless the status is 200 */
+};
+
+static bool has_failed(const struct source_reader *r)
+{
+    return r->report->error.text[0] != '\0';
+}
+
+static void fail_with_status(const struct source_reader *r, const char *path, int status)
+{
+    const char *advice = "";
+    if (status == HTTP_UNAUTHORIZED || status == HTTP_FORBIDDEN)
+        advice = "; check --source-registry-credentials";
+    if (status == HTTP_NOT_FOUND) advice = "; check the address";
+    if (status / 100 == 3) advice = "; redirects are not followed, so give the final address";
+    if (!has_failed(r))
+        err_set(&r->report->error, "GET %.300s has HTTP status %d%s", path, status, advice);
+}
+
+static void fail_as_malformed(const struct source_reader *r, const char *path)
+{
+    if (!has_failed(r))
+        err_set(&r->report->error, "the response to GET %.300s is not that of a schema registry",
+                path);
+}
+
+static bool is_transient(int status)
+{
+    return status == HTTP_TIMEOUT || status == HTTP_TOO_MANY_REQUESTS || status >= HTTP_BAD_GATEWAY;
+}
+
+static bool may_go_on(const struct source_reader *r)
+{
+    if (atomic_load(r->is_canceled)) err_set(&r->report->error, "the reading was cancelled");
+    if (r->listing->arena.used_bytes > LIMIT_SOURCE_LISTING_BYTES)
+        err_set(&r->report->error, "it is far larger than the built-in registry's limits");
+    return !has_failed(r);
+}
+
+/* Fails the reading unless the source has said something about this very resource. */
+static struct reply get(const struct source_reader *r, const char *path, json_type type)
+{
+    struct reply reply = { 0 };
+    struct printer body = { 0 };
+    struct err err;
+    if (!may_go_on(r)) return reply;
+    for (int i = 0; i == 0 || (i < ATTEMPTS_MAX && is_transient(reply.status)); i++) {
+        printer_reset(&body, LIMIT_SOURCE_RESPONSE_BYTES);
+        reply.status = r->transport->get(r->connection, path, &body, &err);
+    }
+    struct slice text = printer_text(&body);
+    if (body.is_full) reply.status = HTTP_TOO_LARGE;
+    if (reply.status == 0) r->report->error = err;
+    if (reply.status == HTTP_UNAUTHORIZED || is_transient(reply.status))
+        fail_with_status(r, path, reply.status);
+    if (reply.status == HTTP_OK)
+        reply.body = json_loadb((const char *)text.at, text.n, JSON_ALLOW_NUL, NULL);
+    if (reply.status == HTTP_OK && (reply.body == NULL || json_typeof(reply.body) != type))
+        fail_as_malformed(r, path);
+    printer_close(&body);
+    return reply;
+}
+
+static struct reply get_for_subject(const struct source_reader *r, const char *prefix,
+                                    struct slice subject, const char *suffix, json_type type)
+{
+    char path[PATH_SIZE], *to = stpcpy(path, prefix);
+    ASSERT(subject.n <= LIMIT_SUBJECT_BYTES);
+    if (subject.n > 0) *to++ = '/';
+    for (size_t i = 0; i < subject.n; i++) {
+        uint8_t c = subject.at[i];
+        if (c < 0x80 && (isalnum(c) || c == '-' || c == '_' || c == '.'))
+            *to++ = (char)c;
+        else
+            to += snprintf(to, 4, "%%%02X", c);
+    }
+    snprintf(to, sizeof path - (size_t)(to - path), "%s", suffix);
+    return get(r, path, type);
+}
+
+static struct slice text_of(const json_t *string)
+{
+    return json_is_string(string) ? slice_of(json_string_value(string), json_string_length(string))
+                                  : slice_of_text("");
+}
+
+/* 0 unless it is a positive int32. */
+static int32_t number_of(const json_t *integer)
+{
+    json_int_t n = json_integer_value(integer);
+    return n > 0 && n <= INT32_MAX ? (int32_t)n : 0;
+}
+
+/* ---- subjects ---- */
+
+static void read_subjects(const struct source_reader *r)
+{
+    static const char path[] = "/subjects?deleted=true";
+    struct reply reply = get(r, path, JSON_ARRAY);
+    if (reply.body == NULL) fail_with_status(r, path, reply.status);
+    for (size_t i = 0; i < json_array_size(reply.body) && may_go_on(r); i++) {
+        struct slice name = text_of(json_array_get(reply.body, i));
+        const char *problem = subject_name_problem(name);
+        if (problem == NULL)
+            source_listing_add_subject(r->listing, name);
+        else
+            copy_report_add(r->report, SCHEMA_FINDING_KIND_BLOCKER, name, 0, "%s", problem);
+    }
+    json_decref(reply.body);
+}
+
+static void read_contexts(const struct source_reader *r)
+{
+    json_t *contexts = get(r, "/contexts", JSON_ARRAY).body;
+    for (size_t i = 0; i < json_array_size(contexts); i++) {
+        const char *name = json_string_value(json_array_get(contexts, i));
+        if (name != NULL && strcmp(name, ".") != 0)
+            copy_report_add(r->report, SCHEMA_FINDING_KIND_BLOCKER, SLICE_NULL, 0,
+                            "the source has the context %.200s, and contexts are not supported",
+                            name);
+    }
+    json_decref(contexts);
+}
+
+/* For a path that only one product has. Others may respond in any way, which gives NULL. */
+static json_t *get_if_offered(const struct source_reader *r, const char *path)
+{
+    struct copy_report ignored = { 0 };
+    struct source_reader lenient = *r;
+    lenient.report = &ignored;
+    return has_failed(r) ? NULL : get(&lenient, path, JSON_OBJECT).body;
+}
+
+/* A Flotilla source may have skipped or deleted ids, which no listing shows. */
+static void read_next_id(const struct source_reader *r)
+{
+    json_t *body = get_if_offered(r, "/flotilla/next-id");
+    int32_t highest_id = number_of(json_object_get(body, "nextId")) - 1;
+    if (highest_id > r->listing->highest_id) r->listing->highest_id = highest_id;
+    json_decref(body);
+}
+
+/* ---- versions ---- */
+
+static void add_version(const struct source_reader *r, struct stored_version row,
+                        const json_t *object)
+{
+    struct listed_version *v = source_listing_add_version(r->listing, row);
+    struct stored_schema schema;
+    struct slice text;
+    struct arena scratch;
+    struct err err = { "the source gives it no valid id" };
+    arena_init(&scratch, SIZE_MAX);
+    v->is_refused =
+        row.id == 0 || schema_from_json(object, &scratch, &schema, &text, &err) != STATUS_OK;
+    if (v->is_refused)
+        copy_report_add(r->report, SCHEMA_FINDING_KIND_BLOCKER, row.subject, row.version, "%s",
+                        err.text);
+    else
+        v->schema = source_listing_add_schema(r->listing, r->previous, schema, text);
+    arena_close(&scratch);
+}
+
+static void take_row(const struct source_reader *r, const json_t *object, enum version_filter from)
+{
+    struct stored_version row = { .subject = text_of(json_object_get(object, "subject")),
+                                  .version = number_of(json_object_get(object, "version")),
+                                  .id = number_of(json_object_get(object, "id")),
+                                  .is_deleted = from == VERSIONS_ALL };
+    if (row.subject.n == 0 || row.version == 0) fail_as_malformed(r, "/schemas");
+    /* read_subjects reports a bad name. */
+    if (!may_go_on(r) || subject_name_problem(row.subject) != NULL) return;
+    struct listed_version *known = source_listing_version(r->listing, row.subject, row.version);
+    /* It was registered a moment ago, or this is Karapace 6.2, which inverts `deleted`. */
+    if (known == NULL && from == VERSIONS_LIVE)
+        source_listing_add_subject(r->listing, row.subject)->is_doubtful = true;
+    if (known == NULL)
+        add_version(r, row, object);
+    else
+        known->row.is_deleted = row.is_deleted;
+}
+
+static bool is_same_version(const json_t *a, const json_t *b)
+{
+    return json_equal(json_object_get(a, "subject"), json_object_get(b, "subject")) &&
+           json_equal(json_object_get(a, "version"), json_object_get(b, "version"));
+}
+
+/* Returns how many rows follow `last`, the end of the previous page. */
+static size_t take_page(const struct source_reader *r, const json_t *page, const json_t *last,
+                        enum version_filter filter)
+{
+    size_t n = json_array_size(page), first_new = 0;
+    for (size_t i = 0; i < n; i++) {
+        take_row(r, json_array_get(page, i), filter);
+        if (last != NULL && is_same_version(json_array_get(page, i), last)) first_new = i + 1;
+    }
+    if (last != NULL && first_new == 0 && !has_failed(r))
+        err_set(&r->report->error, "its list of schemas changed while it was read");
+    return n - first_new;
+}
+
+/* A short page is not the end, because a server may have a lower limit of its own. Karapace ignores
+ * `offset` and `limit`. Returns false if the source does not offer the whole list. */
+static bool read_list(const struct source_reader *r, enum version_filter filter)
+{
+    json_t *last = NULL;
+    bool is_offered = true;
+    for (size_t offset = 0, fresh = 1; fresh > 0 && !has_failed(r);) {
+        char path[96];
+        snprintf(path, sizeof path, "/schemas?deleted=%s&offset=%zu&limit=%d",
+                 filter == VERSIONS_ALL ? "true" : "false", offset, PAGE_ROWS);
+        json_t *page =
+            offset <= (size_t)2 * LIMIT_SCHEMA_VERSIONS ? get(r, path, JSON_ARRAY).body : NULL;
+        size_t n = json_array_size(page);
+        is_offered = page != NULL;
+        fresh = is_offered ? take_page(r, page, last, filter) : 0;
+        if (n > PAGE_ROWS || n < 2) fresh = 0;
+        offset += n / 2 > OVERLAP_ROWS ? n - OVERLAP_ROWS : n / 2;
+        json_decref(last);
+        last = json_incref(json_array_get(page, n - 1));
+        json_decref(page);
+    }
+    json_decref(last);
+    return is_offered;
+}
+
+/* Status 404 means that it has been deleted meanwhile. */
+static bool is_readable(const struct source_reader *r, struct reply reply, struct slice subject,
+                        const char *what)
+{
+    if (reply.body != NULL || reply.status == HTTP_NOT_FOUND) return true;
+    copy_report_add(r->report, SCHEMA_FINDING_KIND_BLOCKER, subject, 0,
+                    "the source refuses to show %s, with HTTP status %d", what, reply.status);
+    return false;
+}
+
+static bool read_version(const struct source_reader *r, struct stored_version row)
+{
+    char suffix[48];
+    snprintf(suffix, sizeof suffix, "/versions/%d?deleted=true", row.version);
+    struct reply reply = get_for_subject(r, "/subjects", row.subject, suffix, JSON_OBJECT);
+    bool is_known = is_readable(r, reply, row.subject, "a version");
+    row.id = number_of(json_object_get(reply.body, "id"));
+    if (reply.body != NULL) add_version(r, row, reply.body);
+    json_decref(reply.body);
+    return is_known;
+}
+
+static bool read_versions(const struct source_reader *r, struct slice subject,
+                          enum version_filter filter)
+{
+    const char *suffix = filter == VERSIONS_ALL ? "/versions?deleted=true" : "/versions";
+    struct reply reply = get_for_subject(r, "/subjects", subject, suffix, JSON_ARRAY);
+    bool is_complete = is_readable(r, reply, subject, "the versions");
+    for (size_t i = 0; i < json_array_size(reply.body) && !has_failed(r); i++) {
+        struct stored_version row = { .subject = subject,
+                                      .version = number_of(json_array_get(reply.body, i)),
+                                      .is_deleted = filter == VERSIONS_ALL };
+        struct listed_version *known = source_listing_version(r->listing, subject, row.version);
+        if (row.version == 0)
+            fail_as_malformed(r, "/subjects/SUBJECT/versions");
+        else if (known != NULL)
+            known->row.is_deleted = row.is_deleted;
+        else
+            is_complete &= read_version(r, row);
+    }
+    json_decref(reply.body);
+    return is_complete;
+}
+
+/* A subject that is known only in part is left alone, because the rest would seem to be deleted. */
+static void read_singly(const struct source_reader *r, struct listed_subject *s)
+{
+    if (s->is_incomplete) return;
+    s->is_incomplete = !read_versions(r, s->row.subject, VERSIONS_ALL) ||
+                       !read_versions(r, s->row.subject, VERSIONS_LIVE);
+    for (struct listed_version *v = s->versions; v != NULL; v = v->hh.next)
+        v->is_refused |= s->is_incomplete;
+}
+
+/* A version may have been registered after its subject was read, but before its referrer was. */
+static void read_missing_references(const struct source_reader *r, const struct stored_schema *of)
+{
+    for (uint32_t i = 0; i < of->references.n; i++) {
+        struct stored_version row = { .subject = of->references.at[i].subject,
+                                      .version = of->references.at[i].version };
+        if (row.version > 0 && subject_name_problem(row.subject) == NULL &&
+            source_listing_version(r->listing, row.subject, row.version) == NULL)
+            read_singly(r, source_listing_add_subject(r->listing, row.subject));
+    }
+}
+
+static void read_all_versions(const struct source_reader *r)
+{
+    bool is_listed = read_list(r, VERSIONS_ALL) && read_list(r, VERSIONS_LIVE);
+    for (struct listed_subject *s = r->listing->subjects->hh.next; s != NULL; s = s->hh.next)
+        if (!is_listed || s->is_doubtful || s->versions == NULL) read_singly(r, s);
+    for (const struct listed_schema *s = r->listing->schemas; s != NULL; s = s->hh.next)
+        read_missing_references(r, &s->row);
+}
+
+/* ---- settings ---- */
+
+static void take_config(const struct source_reader *r, struct listed_subject *s,
+                        const json_t *config)
+{
+    static const struct {
+        const char *name;
+        enum schema_finding_kind kind;
+    } unsupported[] = {
+        { "defaultRuleSet", SCHEMA_FINDING_KIND_BLOCKER },
+        { "overrideRuleSet", SCHEMA_FINDING_KIND_BLOCKER },
+        { "alias", SCHEMA_FINDING_KIND_NOTE },
+        { "compatibilityGroup", SCHEMA_FINDING_KIND_NOTE },
+        { "defaultMetadata", SCHEMA_FINDING_KIND_NOTE },
+        { "overrideMetadata", SCHEMA_FINDING_KIND_NOTE },
+    };
+    const json_t *normalize = json_object_get(config, "normalize");
+    s->row.compatibility =
+        compatibility_level_parse(json_string_value(json_object_get(config, "compatibilityLevel")));
+    if (json_is_boolean(normalize))
+        s->row.normalization =
+            json_is_true(normalize) ? SCHEMA_NORMALIZATION_ON : SCHEMA_NORMALIZATION_OFF;
+    for (size_t i = 0; i < sizeof unsupported / sizeof *unsupported; i++) {
+        if (!schema_member_is_set(config, unsupported[i].name)) continue;
+        s->has_findings = true;
+        copy_report_add(r->report, unsupported[i].kind, s->row.subject, 0,
+                        "the setting %s is not supported", unsupported[i].name);
+    }
+}
+
+/* Some registries have no modes, or show them only to administrators. */
+static void read_settings(const struct source_reader *r, struct listed_subject *s)
+{
+    struct reply config = get_for_subject(r, "/config", s->row.subject, "", JSON_OBJECT);
+    struct reply mode = get_for_subject(r, "/mode", s->row.subject, "", JSON_OBJECT);
+    s->has_config = is_readable(r, config, s->row.subject, "the compatibility level");
+    s->has_findings = !s->has_config;
+    take_config(r, s, config.body);
+    s->has_mode = mode.body != NULL || mode.status == HTTP_NOT_FOUND;
+    s->row.mode = registry_mode_parse(json_string_value(json_object_get(mode.body, "mode")));
+    /* Karapace reports the global mode for every subject. */
+    if (s->row.subject.n > 0 && s->row.mode == r->listing->subjects->row.mode)
+        s->row.mode = REGISTRY_MODE_UNSET;
+    json_decref(config.body);
+    json_decref(mode.body);
+}
+
+static void keep_settings(struct listed_subject *s, const struct listed_subject *before)
+{
+    struct slice name = s->row.subject;
+    s->row = before->row;
+    s->row.subject = name;
+    s->has_config = before->has_config;
+    s->has_mode = before->has_mode;
+}
+
+static void read_all_settings(const struct source_reader *r)
+{
+    size_t from = r->previous != NULL ? r->previous->settings_from : 0, position = 0;
+    size_t end = from + SETTINGS_REFRESHED_MAX;
+    for (struct listed_subject *s = r->listing->subjects; s != NULL; s = s->hh.next, position++) {
+        const struct listed_subject *before = source_listing_subject(r->previous, s->row.subject);
+        bool is_due = position == 0 || (position >= from && position < end);
+        if (is_due || before == NULL || before->has_findings)
+            read_settings(r, s);
+        else
+            keep_settings(s, before);
+    }
+    r->listing->settings_from = end < position ? end : 0;
+}
+
+/* Karapace has no setting for it, but always sorts the keys of JSON. Without normalization, a
+ * producer would no longer find the schema that it has registered there. */
+static void read_implied_normalization(const struct source_reader *r)
+{
+    json_t *body = get_if_offered(r, "/master_available");
+    if (json_object_get(body, "master_available") != NULL)
+        r->listing->subjects->row.normalization = SCHEMA_NORMALIZATION_ON;
+    json_decref(body);
+}
+
+void source_reader_run(const struct source_reader *r)
+{
+    read_subjects(r);
+    read_contexts(r);
+    read_next_id(r);
+    read_all_versions(r);
+    read_all_settings(r);
+    read_implied_normalization(r);
+}

@@ -1,0 +1,26 @@
+"""Reads a reader's and a writer's JSON Schema from each line, and looks for a document that only the writer accepts."""
+
+import json
+import random
+import sys
+
+from jsonschema import Draft202012Validator
+from random_schemas import SCALARS, json_document
+
+
+def main() -> None:
+    rng = random.Random(1)
+    pool = [json_document(rng) for _ in range(2000)]
+    counterexamples, tried = [], 0
+    for line in sys.stdin:
+        reader, writer = (Draft202012Validator(json.loads(text)) for text in line.split("\t"))
+        documents = list(filter(writer.is_valid, [*SCALARS, *rng.sample(pool, 40)]))
+        tried += len(documents)
+        counterexamples += [(line, document) for document in documents if not reader.is_valid(document)][:1]
+    json.dump(
+        {"documents": tried, "counterexamples": sorted(counterexamples, key=lambda found: len(found[0]))}, sys.stdout
+    )
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,158 @@
+"""`flotilla produce` with the schemas of a registry and of local files."""
+
+import base64
+import json
+import uuid
+from collections.abc import Iterator
+from pathlib import Path
+from typing import Any
+
+import pytest
+from servers.schema_registry import RECORDING, SchemaRegistry, framed, produce, recorded_records
+
+RECORDS = recorded_records()
+ORDER = {"type": "record", "name": "Order", "fields": [{"name": "id", "type": "long"}]}
+Row = dict[str, Any]
+
+
+class Topic:
+    def __init__(self, cluster: Any, partitions: int = 1) -> None:
+        self.cluster, self.name = cluster, f"encode-{uuid.uuid4().hex}"
+        cluster.flotilla("topic", "create", self.name, "--partitions", partitions, "--replication", 1, "--wait")
+
+    def fill(self, *records: Any) -> None:
+        produce({"bootstrap.servers": self.cluster.bootstrap}, self.name, list(records))
+
+    def produce(self, lines: str | list[Row], *options: Any, status: int = 0) -> str:
+        """Returns what the command wrote to standard error."""
+        if not isinstance(lines, str):
+            lines, options = "".join(json.dumps(row) + "\n" for row in lines), (*options, "--input", "json")
+        done = self.cluster.run("produce", self.name, *options, stdin=lines)
+        assert done.returncode == status, done.stderr
+        return str(done.stderr)
+
+    def rows(self, *options: Any) -> list[Row]:
+        lines = self.cluster.flotilla("consume", self.name, "-o", "json", *options)
+        return [json.loads(line) for line in lines.splitlines()]
+
+    def raw(self, part: str = "value") -> list[bytes | None]:
+        return [base64.b64decode(row[f"{part}_base64"]) if part not in row
+                else None if row[part] is None else row[part].encode() for row in self.rows()]
+
+
+@pytest.fixture
+def registry() -> Iterator[SchemaRegistry]:
+    with SchemaRegistry() as running:
+        running.load_recording()
+        yield running
+
+
+@pytest.fixture
+def topic(shared_cluster: Any) -> Topic:
+    return Topic(shared_cluster)
+
+
+def without(rows: list[Row], *names: str) -> list[Row]:
+    return [{name: value for name, value in row.items() if name not in names} for row in rows]
+
+
+def test_decoded_records_of_real_serializers_are_encoded_to_the_same_bytes(registry: Any, topic: Topic) -> None:
+    topic.fill(*RECORDS.values())
+    rows = without(topic.rows("--registry", registry.url), "value", "value_base64", "topic")
+    copy = Topic(topic.cluster)
+    copy.produce(rows, "--registry", registry.url)
+    assert without(copy.rows("--registry", registry.url), "value", "value_base64", "topic") == rows
+    # Python writes JSON with spaces, and counts map entries in the indexes of a nested message.
+    # A timestamp of MessagePack becomes a string.
+    differing = {name for name, value in zip(RECORDS, copy.raw(), strict=True) if value != RECORDS[name]["value"]}
+    assert differing <= {"json", "json_header", "protobuf_nested", "msgpack"}
+
+
+def test_unedited_lines_keep_their_bytes_and_an_edit_needs_encode(registry: Any, topic: Topic) -> None:
+    topic.fill(*RECORDS.values(), RECORDS["protobuf"]["value"] + b"\xf8\1\1", framed(999, b"\2a"), b"text", b"")
+    rows, copy = topic.rows("--registry", registry.url), Topic(topic.cluster)
+    copy.produce(rows, "--registry", registry.url)
+    assert without(copy.rows(), "topic") == without(topic.rows(), "topic")
+    assert "omit --decode" in copy.produce(rows, status=1)
+    rows[0]["value_decoded"]["large"] -= 1
+    assert "add --encode" in copy.produce(rows, "--registry", registry.url, status=1)
+    copy.produce(rows, "--registry", registry.url, "--encode")
+    assert copy.rows("--registry", registry.url)[len(rows)]["value_decoded"] == rows[0]["value_decoded"]
+    assert copy.raw()[len(rows) + 1:] == topic.raw()[1:]
+
+
+def test_the_schema_is_the_latest_of_the_subject_unless_an_option_chooses(registry: Any, topic: Topic) -> None:
+    old, new = (registry.add(f"{topic.name}-value", ORDER | {"doc": doc}) for doc in "ab")
+    other = registry.add("a/b:c", ORDER)
+    choices = {"latest": new, ":1": old, f"{topic.name}-value:1": old, "a/b:c": other, str(old): old}
+    topic.produce('k={"id":1}\n\nk={"id":1}\n', "--registry", registry.url, "--key", "=")
+    assert len(registry.requests) == len(set(registry.requests))
+    for choice in choices:
+        topic.produce('{"id":1}\n', "--registry", registry.url, "--value-schema", choice)
+    assert topic.raw() == [framed(schema_id, b"\2") for schema_id in (new, new, *choices.values())]
+    assert topic.raw("key")[0] == b"k"
+
+
+def test_a_key_goes_to_the_partition_of_its_encoded_bytes(registry: Any, shared_cluster: Any) -> None:
+    topic = Topic(shared_cluster, partitions=3)
+    key_id = registry.add(f"{topic.name}-key", '"int"')
+    topic.produce([{"key": n, "value": None} for n in range(20)], "--registry", registry.url, "--encode")
+    topic.produce([{"key": framed(key_id, bytes([2 * n])).decode(), "value": None} for n in range(20)])
+    assert len({(row["key"], row["partition"]) for row in topic.rows()}) == 20
+    assert topic.raw() == [None] * 40
+
+
+def test_a_schema_id_in_a_header_is_replaced(registry: Any, topic: Topic) -> None:
+    topic.fill(RECORDS["avro_header"])
+    new = registry.add("new", ["null", "string"])
+    topic.produce(topic.rows("--registry", registry.url), "--registry", registry.url, "--value-schema", "new")
+    row = topic.rows("--registry", registry.url)[1]
+    assert (row["value_schema"], row["value_decoded"], len(row["headers"])) == (str(new), "plain", 1)
+
+
+def test_a_mistake_names_its_line_and_field_and_ends_the_input(registry: Any, topic: Topic) -> None:
+    def error(lines: str, *options: str) -> str:
+        return topic.produce(lines, "--registry", registry.url, *options, status=1)
+
+    assert f"subject {topic.name}-value: not found" in error("{}\n")
+    schema_id = registry.add(f"{topic.name}-value", {"items": {"$ref": "event.json"}}, "JSON",
+                             [{"name": "event.json", "subject": "json-value", "version": 1}])
+    assert f"line 2: cannot encode the value: schema {schema_id}: field [0].n: expected" in error('[]\n[{"n":""}]\n[]')
+    assert "its type is json-schema, not avro" in error("[]\n", "--value-format", "avro")
+    assert "to write a tombstone" in error("k=\n", "--key", "=")
+    registry.overrides[f"/subjects/{topic.name}-key/versions/latest"] = (500, b"")
+    assert "cannot encode the key" in error("k=[]\n", "--key", "=")
+    assert topic.raw() == [framed(schema_id, b"[]")]
+
+
+def test_plain_formats_need_no_registry(topic: Topic) -> None:
+    topic.produce("-2=00ff\n", "--key", "=", "--key-format", "int16", "--value-format", "hex")
+    assert (topic.raw("key"), topic.raw()) == ([b"\xff\xfe"], [b"\0\xff"])
+    assert "must be a string or null" in topic.produce([{"value": {"a": 1}}], status=1)
+
+
+def test_a_proto_file_and_its_imports_encode_and_decode_without_an_id(topic: Topic, tmp_path: Path) -> None:
+    record, alone = RECORDS["protobuf"], tmp_path / "order.proto"
+    alone.write_text('// import "a.proto";\n' + (RECORDING.parent / "order.proto").read_text(), encoding="utf-8-sig")
+    file, path = ("--value-schema-file", alone), ("--schema-path", RECORDING.parent)
+    assert "the import customer.proto was not found" in topic.produce("", *file, status=2)
+    assert "one of shop.Order, shop.Shipment" in topic.produce("", *file, *path, status=2)
+    topic.produce(json.dumps(record["shown"]), *file, *path, "--value-type", "Order")
+    assert topic.raw() == [record["value"][6:]]
+    topic.fill(record)
+    bare, with_id = topic.rows("--value-schema-file", RECORDING.parent / "order.proto", "--value-type", "shop.Order")
+    assert (bare["value_decoded"], bare["value_type"]) == (record["shown"], "shop.Order")
+    assert "may begin with the schema id 8" in with_id["value_error"]
+
+
+def test_avsc_files_encode_decode_and_search_keys_and_values(topic: Topic, tmp_path: Path) -> None:
+    options: list[Any] = []
+    for n, (part, schema) in enumerate([("key", "bytes"), ("value", ORDER), ("value", ["null", "Order"])]):
+        (tmp_path / f"{n}.avsc").write_text(json.dumps(schema))
+        options += [f"--{part}-schema-file", tmp_path / f"{n}.avsc"]
+    lines = '"0xff"={"id":1}\n={"id":2}\n'
+    topic.produce(lines, "--key", "=", *options)
+    assert (topic.raw("key"), topic.raw()) == ([b"\2\xff", None], [b"\2\2", b"\2\4"])
+    assert topic.cluster.flotilla("consume", topic.name, "--key", "=", *options) == lines
+    assert [row["offset"] for row in topic.rows("--grep-field", "id=2", *options)] == [1]
+    assert "gone.avsc" in topic.produce("", "--value-schema-file", tmp_path / "gone.avsc", status=2)

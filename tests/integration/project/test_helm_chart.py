@@ -1,0 +1,189 @@
+"""The Helm chart without a cluster. tests/kubernetes installs it on a real one."""
+
+import re
+
+import pytest
+import yaml
+from cluster import ROOT
+from cryptography import x509
+from hosts.chart import CHART, Pod, render, run, secrets_of, template
+
+RELEASE = ("--kubernetes", "my-log", "--namespace", "shop")
+BALANCERS = {"type": "LoadBalancer", "host": "kafka-{id}.example.com", "annotations": {"dns": "kafka-{id}"}}
+ALERTS = (ROOT / "configs/prometheus/alerts.yaml").read_text()
+
+
+def cert(*words):
+    done = run("flotilla", "cert", *words)
+    assert (done.returncode, done.stderr) == (0, "")
+    return secrets_of(done.stdout)
+
+
+def names_in(secret, kind=x509.DNSName):
+    extensions = x509.load_pem_x509_certificate(secret["tls.crt"]).extensions
+    return set(extensions.get_extension_for_class(x509.SubjectAlternativeName).value.get_values_for_type(kind))
+
+
+def pod_templates(objects):
+    return {name: each["spec"]["template"] for name, each in objects.items() if name.startswith("StatefulSet/")}
+
+
+@pytest.fixture(scope="module")
+def secrets(tmp_path_factory):
+    hosts = "kafka-{id}.example.com,kafka-bootstrap.example.com,192.0.2.7"
+    return cert("init", tmp_path_factory.mktemp("certs"), *RELEASE, "--broker-host", hosts)
+
+
+def test_the_chart_passes_lint_and_has_the_version_of_the_sources():
+    done = run("helm", "lint", "--strict", CHART, "--kube-version", "1.31.0")
+    assert done.returncode == 0, done.stdout
+    version = re.search(r'FLOTILLA_VERSION "(.*)"', (ROOT / "common/base/version.h").read_text())[1]
+    chart = yaml.safe_load((CHART / "Chart.yaml").read_text())
+    assert chart["version"] == chart["appVersion"] == version
+
+
+def test_the_values_are_short_and_in_the_reference():
+    def names(values, prefix=""):
+        for key, value in values.items():
+            is_group = isinstance(value, dict) and value and key not in ("resources", "podSecurityContext")
+            yield from names(value, f"{prefix}{key}.") if is_group else [prefix + key]
+
+    text, page = (CHART / "values.yaml").read_text(), (ROOT / "docs/reference/helm-chart.md").read_text()
+    assert len(text.splitlines()) < 150
+    values = {re.sub(r"^(broker|controller)\.", "ROLE.", name) for name in names(yaml.safe_load(text))}
+    assert {name for name in values if f"`{name}`" not in page} == set()
+
+
+def test_the_manifests_are_generated_from_the_chart(tmp_path):
+    assert run(ROOT / "configs/helm/generate-manifests", tmp_path).returncode == 0
+    for name in ("broker.yaml", "controller.yaml"):
+        assert (tmp_path / name).read_text() == (ROOT / "configs/kubernetes" / name).read_text()
+
+
+@pytest.mark.parametrize(("values", "expected"), [
+    ({}, ["my-log-broker-2.shop.svc:9092", "zone-b", "worker-7"]),
+    ({"dev": True}, ["insecure: true"]),
+    ({"ipv6": True, "controller": {"replicas": 5}}, ["[::]:9092"]),
+    ({"external": {"type": "NodePort", "host": "{nodeIP}"}}, ["192.0.2.7:31092"]),
+    ({"external": BALANCERS}, ["kafka-2.example.com:9094"]),
+    ({"broker": {"config": {"log": {"retention.ms": 259200000}, "rack": "east", "low_disk": "5GiB"}}},
+     ["3d", "east", "5GiB"]),
+])
+def test_every_pod_has_a_valid_configuration_and_certificate(values, expected, secrets, tmp_path):
+    objects, printed = render(**values), ""
+    for role, node_id in (("controller", 1), ("broker", 2)):
+        pod = Pod(objects, f"my-log-{role}", secrets, tmp_path / role)
+        done = pod.start(node_id, "--check-config")
+        assert (done.returncode, done.stderr) == (0, "")
+        printed += pod.start(node_id, "--print-config").stdout
+    assert [text for text in expected if text not in printed] == []
+
+
+def test_a_pod_names_its_missing_secret_and_needs_no_metrics_token(secrets, tmp_path):
+    pod = Pod(render(), "my-log-broker", {"my-log-broker-1": secrets["my-log-broker-1"]}, tmp_path)
+    assert pod.start(1, "--check-config").returncode == 0
+    assert "The Secret my-log-broker-2 is missing" in pod.start(2, "--check-config").stderr
+
+
+def test_only_a_change_of_its_configuration_restarts_a_pod():
+    objects = render(external=BALANCERS)
+    assert render(external=BALANCERS) == objects
+    before = pod_templates(objects)
+    assert pod_templates(render(external=BALANCERS, broker={"replicas": 7}, topics=[{"name": "a"}])) == before
+    after = pod_templates(render(external=BALANCERS, broker={"config": {"memory": "1GiB"}}))
+    assert [name for name in before if before[name] != after[name]] == ["StatefulSet/my-log-broker"]
+
+
+def test_cert_manager_is_asked_for_the_names_that_the_command_issues(secrets):
+    objects = render(external=BALANCERS, tls={"certManager": {"enabled": True, "brokerHosts": ["192.0.2.7"]}})
+    for name in ("my-log-broker-3", "my-log-controller-2", "my-log-admin"):
+        spec = objects[f"Certificate/{name}"]["spec"]
+        assert set(spec.get("dnsNames", [])) == names_in(secrets[spec["secretName"]])
+        assert set(spec["uris"]) == names_in(secrets[name], x509.UniformResourceIdentifier)
+    assert objects["Certificate/my-log-broker-3"]["spec"]["ipAddresses"] == ["192.0.2.7"]
+    assert objects["Service/my-log-external-3"]["metadata"]["annotations"] == {"dns": "kafka-3"}
+
+
+def test_monitoring_and_an_assigned_user_id_are_rendered():
+    objects = render(monitoring={"podMonitor": True, "rules": ALERTS, "labels": {"release": "prometheus"}},
+                     podSecurityContext={"runAsUser": None})
+    assert objects["PrometheusRule/my-log-alerts"]["spec"] == yaml.safe_load(ALERTS)
+    assert objects["PodMonitor/my-log-broker"]["metadata"]["labels"]["release"] == "prometheus"
+    assert "runAsUser" not in str(objects)
+
+
+@pytest.mark.parametrize(("values", "name"), [
+    ({"broker": {"replica": 3}}, "replica"),
+    ({"broker": {"replicas": 0}}, "broker.replicas"),
+    ({"broker": {"replicas": 13}}, "maxBrokers"),
+    ({"controller": {"replicas": 2}}, "controller.replicas"),
+    ({"broker": {"storage": {"size": "10GB"}}}, "broker.storage.size"),
+    ({"broker": {"config": {"tls": {"cert": "x"}}}}, "broker.config.tls.cert"),
+    ({"image": {"repository": "flotilla:1"}}, "image.repository"),
+    ({"fullnameOverride": "a.b"}, "fullnameOverride"),
+    ({"external": {"type": "NodePort"}}, "external.host"),
+    ({"external": {"type": "NodePort", "host": "$(id)"}}, "external.host"),
+    ({"external": {"type": "LoadBalancer", "host": "kafka.example.com"}}, "external.host"),
+    ({"external": BALANCERS, "insecure": True}, "external.type"),
+    ({"topics": [{"name": "a", "replication": 5}]}, r"topics\[0].replication"),
+    ({"acls": [{"principal": "a"}]}, r"acls\[0]"),
+])
+def test_a_bad_value_is_named(values, name):
+    done = template(values)
+    assert done.returncode != 0 and re.search(name, done.stderr)
+
+
+def run_hook(objects, name, cluster, controllers=0, brokers=0):
+    """Runs its script as if the Services of so many nodes existed."""
+    *shell, script = objects[f"Job/my-log-{name}"]["spec"]["template"]["spec"]["containers"][0]["command"]
+    script = script.replace("$$", "$").replace("my-log-controller.shop.svc:9190", cluster.controller_addresses)
+    links = {f"MY_LOG_{role}_{n + 1}_SERVICE_HOST": "192.0.2.1"
+             for role, count in (("CONTROLLER", controllers), ("BROKER", brokers)) for n in range(count)}
+    return run(*shell, script, FLOTILLA_CONTROLLERS=cluster.controller_addresses, **links)
+
+
+def test_the_hooks_provision_and_guard_a_cluster(start_cluster):
+    cluster = start_cluster(brokers=2)
+    principal = "o'neil $(id) `id`"
+    objects = render(controller={"replicas": 1}, broker={"replicas": 2},
+                     topics=[{"name": "orders", "replication": 2, "config": {"retention.ms": 259200000}}],
+                     acls=[{"principal": principal, "producer": True, "topics": ["orders"]}])
+    for name in ("provision", "provision", "check-replicas", "check-health"):
+        done = run_hook(objects, name, cluster, controllers=1, brokers=2)
+        assert done.returncode == 0, done.stderr
+    assert "259200000" in cluster.flotilla("topic", "config", "orders", "-o", "json")
+    assert principal in cluster.flotilla("acl", "list", "-o", "json")
+
+    smaller, more_controllers = render(dev=True), render()
+    for services in ({"controllers": 1, "brokers": 2}, {}):
+        done = run_hook(smaller, "check-replicas", cluster, **services)
+        assert done.returncode == 1 and "broker.replicas was not lowered" in done.stderr
+        done = run_hook(more_controllers, "check-replicas", cluster, **services)
+        assert done.returncode == 1 and "controller.replicas cannot change from 1 to 3" in done.stderr
+
+
+def test_cert_issue_replaces_only_the_secrets_that_lack_something(tmp_path):
+    def changed(before, after):
+        return {name.removeprefix("my-log-") for name in after if before.get(name) != after[name]}
+
+    first = cert("init", tmp_path, *RELEASE, "--broker-host", "old.example")
+    assert (tmp_path / "ca-key.pem").read_bytes() not in [data for each in first.values() for data in each.values()]
+    more = cert("issue", tmp_path, *RELEASE, "--max-brokers", "13")
+    assert changed(first, more) == {"broker-13"}
+    named = cert("issue", tmp_path, *RELEASE, "--broker-host", "b{id}.example")
+    assert changed(more, named) == {f"broker-{n}" for n in range(1, 14)}
+    assert {"old.example", "b2.example"} <= names_in(named["my-log-broker-2"])
+    assert changed(named, cert("issue", tmp_path, *RELEASE, "--renew")) == changed({}, named) - {"metrics"}
+
+
+@pytest.mark.parametrize(("options", "message"), [
+    (RELEASE[:2], "needs --namespace"),
+    (RELEASE[2:], "needs --kubernetes"),
+    (("--kubernetes", "My.Log", *RELEASE[2:]), "not a valid release name"),
+    ((*RELEASE, "--broker", "1=a"), "cannot be combined"),
+    ((*RELEASE, "--broker-host", "{nodeIP}"), "--broker-host"),
+])
+def test_cert_init_writes_nothing_for_a_wrong_release(options, message, tmp_path):
+    done = run("flotilla", "cert", "init", tmp_path, *options)
+    assert (done.returncode, done.stdout, list(tmp_path.iterdir())) == (2, "", [])
+    assert message in done.stderr

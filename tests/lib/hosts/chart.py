@@ -1,0 +1,82 @@
+"""Renders the Helm chart, and starts a pod's program from rendered objects as the kubelet would."""
+
+import base64
+import os
+import subprocess
+from pathlib import Path
+from typing import Any
+
+import yaml
+from cluster import ROOT, build_bin
+
+CHART = ROOT / "configs/helm/flotilla"
+PINNED_HELM = Path(os.environ.get("XDG_CACHE_HOME", Path.home() / ".cache")) / "flotilla-helm/bin"
+Objects = dict[str, Any]  # by "Kind/name"
+
+
+def environment() -> dict[str, str]:
+    """Has this build's programs and the helm of tests/lib/deps, and names no Kubernetes cluster."""
+    return {"PATH": f"{build_bin()}:{PINNED_HELM}:{os.environ['PATH']}", "KUBECONFIG": os.devnull}
+
+
+def run(*command: str | Path, stdin: str = "", **variables: str) -> subprocess.CompletedProcess[str]:
+    return subprocess.run(command, input=stdin, env=environment() | variables, capture_output=True, text=True,
+                          check=False)
+
+
+def template(values: dict[str, Any]) -> subprocess.CompletedProcess[str]:
+    """Of the release my-log in the namespace shop."""
+    return run("helm", "template", "my-log", CHART, "--namespace", "shop", "--kube-version", "1.31.0", "--values", "-",
+               stdin=yaml.safe_dump(values))
+
+
+def parse(text: str) -> Objects:
+    return {f"{each['kind']}/{each['metadata']['name']}": each for each in yaml.safe_load_all(text) if each}
+
+
+def render(**values: Any) -> Objects:
+    done = template(values)
+    assert done.returncode == 0, done.stderr
+    return parse(done.stdout)
+
+
+def secrets_of(text: str) -> dict[str, dict[str, bytes]]:
+    """Decodes the output of `flotilla cert init --kubernetes`."""
+    return {secret["metadata"]["name"]: {key: base64.b64decode(value) for key, value in secret["data"].items()}
+            for secret in yaml.safe_load(text)["items"]}
+
+
+class Pod:
+    """The mounts of a StatefulSet's pods, in a directory that stands for /etc/flotilla."""
+
+    def __init__(self, objects: Objects, name: str, secrets: dict[str, dict[str, bytes]], directory: Path) -> None:
+        spec = objects[f"StatefulSet/{name}"]["spec"]["template"]["spec"]
+        (container,) = spec["containers"]
+        self.directory = directory
+        self.command = [self._local(word) for word in container["command"]]
+        mounts = {mount["name"]: Path(self._local(mount["mountPath"])) for mount in container["volumeMounts"]}
+        for volume in spec["volumes"]:
+            for file, content in self._files(volume, objects, secrets).items():
+                path = mounts[volume["name"]] / file
+                path.parent.mkdir(parents=True, exist_ok=True)
+                path.write_bytes(content)
+                path.chmod(0o440)
+
+    def _local(self, text: str) -> str:
+        return text.replace("/dev/shm", "/etc/flotilla").replace("/etc/flotilla", str(self.directory))
+
+    def _files(self, volume: Any, objects: Objects, secrets: dict[str, dict[str, bytes]]) -> dict[str, bytes]:
+        if "configMap" in volume:
+            texts = objects[f"ConfigMap/{volume['configMap']['name']}"]["data"]
+            return {name: self._local(text).encode() for name, text in texts.items()}
+        files: dict[str, bytes] = {}
+        for source in volume.get("projected", {}).get("sources", []):
+            if data := secrets.get(source.get("secret", {}).get("name")):
+                items = source["secret"].get("items")
+                files |= {item["path"]: data[item["key"]] for item in items} if items else data
+        return files
+
+    def start(self, node_id: int, option: str, node_ip: str = "192.0.2.7") -> subprocess.CompletedProcess[str]:
+        """The option is --check-config or --print-config."""
+        return run(*self.command, option, FLOTILLA_NODE_ID=str(node_id), NODE_ZONE="zone-b", NODE_NAME="worker-7",
+                   NODE_IP=node_ip)
