@@ -50,7 +50,7 @@ struct fetch_part {
     bool has_read;
     bool is_idle; /* it is at the high watermark, and has been watched since `result` was filled */
     bool is_confirmed;      /* a quorum has confirmed the leadership since the request arrived */
-    uint64_t idle_until_ms; /* see fetch_idle_until_ms; 0 until a later pass needs it */
+    uint64_t idle_until_ms; /* see fetch_idle_until_ms */
     size_t refused_bytes;   /* of its next batch, if that was read and did not fit into memory */
     struct piece *pieces;   /* room for what is found, in every pass the same */
     size_t pieces_max;
@@ -544,6 +544,7 @@ static bool part_read(struct fetch_part *part)
     if ((uint64_t)part->q->fetch_offset == t.facts.high_watermark && is_in_range(part, &t)) {
         part->result->records = (struct records){ .n = 0 };
         part->is_idle = true;
+        part->idle_until_ms = fetch_idle_until_ms_from(part->partition, &t.facts);
         partition_watch(part->partition, &part->watch);
         return true;
     }

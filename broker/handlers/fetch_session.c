@@ -503,12 +503,17 @@ bool fetch_session_has_parked(const struct fetch_session_link *link)
     return link->session != NULL && !list_is_empty(&link->session->parked);
 }
 
+uint64_t fetch_idle_until_ms_from(const struct partition *p, const struct partition_facts *facts)
+{
+    if (facts->is_serving) return replica_majority_expires_ms(partition_replica(p));
+    return facts->is_following ? UINT64_MAX : 0;
+}
+
 uint64_t fetch_idle_until_ms(const struct partition *p)
 {
     struct partition_facts facts;
     partition_facts(p, &facts);
-    if (facts.is_serving) return replica_majority_expires_ms(partition_replica(p));
-    return facts.is_following ? UINT64_MAX : 0;
+    return fetch_idle_until_ms_from(p, &facts);
 }
 
 static void unpark_unserved(struct session *x, uint64_t now_ms)

@@ -18,6 +18,7 @@
 
 struct fetch_sessions;
 struct partition;
+struct partition_facts;
 
 struct fetch_sessions *fetch_sessions_new(uint64_t seed, size_t bytes_max);
 void fetch_sessions_free(struct fetch_sessions *s);
@@ -49,6 +50,8 @@ bool fetch_conditions_equal(const struct fetch_conditions *a, const struct fetch
 /* A leader that loses its majority stops serving before it steps down, which calls no watch. An idle
  * partition may therefore be skipped only until this time (P3). Followers rely on the period. */
 uint64_t fetch_idle_until_ms(const struct partition *p);
+/* The same for a caller that has just read the facts. */
+uint64_t fetch_idle_until_ms_from(const struct partition *p, const struct partition_facts *facts);
 
 /* Connects an incremental Fetch in progress with its session. The Fetch owns it. */
 struct fetch_session_link {
