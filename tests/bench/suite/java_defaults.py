@@ -45,7 +45,7 @@ class JavaLoad(Workload):
     mode = "plain"
     partitions, record_bytes, rate = traffic.PARTITIONS, 1024, 0
     warm_up_s = 1
-    CLIENT_WARM_UP_S = 8
+    CLIENT_WARM_UP_S = 25  # On two cores, the JIT compiler still takes a third of the machine after 15 s.
 
     def prepare(self) -> None:
         self.topic = self.system.create_topic(self.name, self.sized(self.partitions, smoke=traffic.PARTITIONS))
