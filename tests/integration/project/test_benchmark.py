@@ -82,21 +82,15 @@ def test_targets_are_met_or_missed_by_their_limit_or_their_ratio():
     measured = {
         "regression": {"flotilla": [{"small_cpu_percent": 30, "latency_p50_ms": 11.9}],
                        "release": [{"small_cpu_percent": 40, "latency_p50_ms": 10}]},
-        "tls-latency": {"flotilla": [{"p50_ms": 11.95}]},
-        "pending": {"flotilla": [{"growth_mib": 1}]},
-        "pending-x10": {"flotilla": [{"growth_mib": 40}]},
         "gap": {"flotilla": [{"busy_ms": ms, "busy_worst_ms": ms} for ms in (100, 120, 900)]},
-        "write": {"flotilla": [{"mb_per_s": 200}]},
-        "machine": {"machine": [{"disk_mb_per_s": 900}]},
+        "bulk": {"flotilla": [{"mb_per_s": 200, "disk_mb_per_s": 300}]},
     }
     rows = dict(zip(((t.workload, t.key) for t in targets.TARGETS), targets.table(measured)[1:], strict=True))
     assert rows["regression", "small_cpu_percent"][1:] == ["30", "≤ 42", "met"]
     assert rows["regression", "latency_p50_ms"][1:] == ["11.9", "≤ 10.5", "**missed**"]
-    assert rows["tls-latency", "p50_ms"][-1] == "met"
-    assert rows["pending-x10", "growth_mib"][1:] == ["40", "≤ 32", "**missed**"]
     assert rows["gap", "busy_ms"][1:] == ["120", "≤ 150", "met"]
     assert rows["gap", "busy_worst_ms"][1:] == ["900", "≤ 500", "**missed**"]
-    assert rows["write", "mb_per_s"][1:] == ["200", "≥ 240", "**missed**"]
+    assert rows["bulk", "mb_per_s"][1:] == ["200", "≥ 255", "**missed**"]
     assert rows["large", "stop_s"][1:] == ["-", "-", "not measured"]
 
 

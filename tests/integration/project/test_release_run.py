@@ -77,10 +77,10 @@ def test_only_the_parts_that_fit_into_the_time_start(tmp_path, monkeypatch):
     assert run.remaining() == parts[:1]
 
 
-def test_the_list_has_the_faults_and_the_benchmarks_of_both_sizes():
+def test_the_list_has_the_faults_and_the_benchmarks():
     listed = subprocess.run([ROOT / "tests/release", "--list"], text=True, capture_output=True, check=True).stdout
     names = {row.split()[0] for row in listed.splitlines()}
-    assert {"full", "faults-features", "bench-traffic", "bench-tiered-x10"} <= names
+    assert {"full", "faults-features", "bench-traffic", "bench-tiered"} <= names
 
 
 def test_every_saved_benchmark_is_measured_again(monkeypatch):
@@ -89,6 +89,5 @@ def test_every_saved_benchmark_is_measured_again(monkeypatch):
     measured = set()
     for part in runpy.run_path(str(ROOT / "tests/release"))["PARTS"]:
         for command in (command for command in part.commands if command[0] == "tests/bench/run"):
-            size = "-x10" if "--scale" in command else ""
-            measured |= {f"bench-{name}{size}" for name in command[command.index("--only") + 1].split(",")}
+            measured |= {f"bench-{name}" for name in command[command.index("--only") + 1].split(",")}
     assert measured == {path.stem for path in results.FOLDER.glob("bench-*.json")}
