@@ -8,7 +8,9 @@
  *
  * A large append takes steps 2, 3 and 5 alone, in one of eight jobs that run beside the rounds. The
  * disk then has several requests to work on, and a small write does not wait for bulk data. It is
- * synced with fdatasync, so it covers no stamp.
+ * synced with fdatasync, so it covers no stamp. The jobs take the waiting appends in waves, and an
+ * append's age counts from the start of its wave. A slow disk thus shows as it does in a round,
+ * even if each single job is short.
  *
  * A write that finds the disk full fails only its member. After a failed syncfs, fdatasync tells
  * whether one of the round's files was hit. Any other failure stops the process.
@@ -49,7 +51,7 @@ struct large_append {
     struct env_job job;
     struct group_commit *gc;
     struct commit_member *member; /* NULL: this slot is free */
-    uint64_t began_us;
+    uint64_t began_us;            /* of its wave */
     struct direct_buffer direct;
 };
 
@@ -75,7 +77,9 @@ struct group_commit {
     size_t jobs_running;
     struct direct_buffer direct;
 
-    struct list large_queue; /* members that wait for a free slot of `large` */
+    struct list large_queue; /* members that wait for the next wave */
+    struct list wave;        /* members that wait for a free slot of `large` */
+    uint64_t wave_began_us;
     struct env_deferred large_start;
     struct large_append large[LARGE_APPENDS];
 
@@ -125,6 +129,7 @@ enum status group_commit_new(struct env *env, const char *folder, enum sync_mode
     gc->mode = mode;
     list_init(&gc->gathering);
     list_init(&gc->large_queue);
+    list_init(&gc->wave);
     enum status s = mode == SYNC_FILE ? STATUS_OK : anchor_open(gc, folder);
     if (s != STATUS_OK) {
         free(gc);
@@ -356,6 +361,11 @@ static void round_done(struct group_commit *gc)
 
 static void large_start(struct env_deferred *d);
 
+static bool has_waiting_large(const struct group_commit *gc)
+{
+    return !list_is_empty(&gc->wave) || !list_is_empty(&gc->large_queue);
+}
+
 static void large_work(struct env_job *job)
 {
     struct large_append *append = CONTAINER_OF(job, struct large_append, job);
@@ -376,14 +386,18 @@ static void large_done(struct env_job *job)
     gc->stats.syncs += m->result == STATUS_OK;
     gc->stats.last_us = append->began_us;
     gc->stats.duration_last_us = env_clock_us(gc->env) - append->began_us;
-    if (!list_is_empty(&gc->large_queue)) env_defer(gc->env, &gc->large_start, large_start);
+    if (has_waiting_large(gc)) env_defer(gc->env, &gc->large_start, large_start);
     m->done(m, m->result);
 }
 
 static struct commit_member *large_take_next(struct group_commit *gc)
 {
-    for (struct list *node; (node = list_pop_front(&gc->large_queue)) != NULL;) {
-        struct commit_member *m = LIST_ENTRY(node, struct commit_member, node);
+    while (has_waiting_large(gc)) {
+        if (list_is_empty(&gc->wave)) {
+            list_splice_back(&gc->wave, &gc->large_queue);
+            gc->wave_began_us = env_clock_us(gc->env);
+        }
+        struct commit_member *m = LIST_ENTRY(list_pop_front(&gc->wave), struct commit_member, node);
         if (member_take(m)) return m;
     }
     return NULL;
@@ -397,7 +411,7 @@ static void large_start(struct env_deferred *d)
         append->member = large_take_next(gc);
         if (append->member == NULL) return;
         append->gc = gc;
-        append->began_us = env_clock_us(gc->env);
+        append->began_us = gc->wave_began_us;
         env_spawn(gc->env, &append->job, ENV_JOB_SYNC, large_work, large_done);
     }
 }

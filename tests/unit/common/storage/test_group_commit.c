@@ -414,6 +414,21 @@ TEST(hung_large_append_shows_in_the_age_while_other_writes_finish)
     fixture_free(f);
 }
 
+TEST(age_includes_the_time_in_which_large_appends_queue_for_a_slow_disk)
+{
+    struct fixture *f = fixture_new(SYNC_AUTO, true);
+    sim_disk_fail_always(f->s.disk, SIM_OP_WRITE, "file*", SIM_FAULT_HANG, 2000);
+    add_large(f, 0, MEMBERS);
+    sim_run_for(f->s.sim, 7000);
+    assert_in_range(group_commit_age_us(f->gc), 6000000, 8000000);
+    add_large(f, 0, 16);
+    sim_run_for(f->s.sim, 4000); /* Only the later ones are left. */
+    assert_in_range(group_commit_age_us(f->gc), 1, 4000000);
+    settle(f);
+    assert_int_equal(f->done_n, MEMBERS + 16);
+    fixture_free(f);
+}
+
 TEST(large_append_reports_a_full_disk_and_stops_the_process_after_a_failed_sync)
 {
     struct fixture *f = fixture_new(SYNC_AUTO, true);
