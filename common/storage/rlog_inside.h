@@ -316,6 +316,8 @@ struct direct_read {
     bool is_allowed;
     size_t bytes_max;
     struct segment_window window; /* owned by the read */
+    /* The window is too large for a response to keep, so the read copies its batches out of it. */
+    bool is_borrowed;
     /* Set by a job that has used `window` and left entries behind: the next read's range. */
     uint64_t next_position;
     size_t next_bytes;
@@ -323,9 +325,10 @@ struct direct_read {
 };
 /* Fills `read` and calls its `start`: at once, or when the running read-ahead has ended. */
 void rlog_read_ahead_claim(struct rlog *l, const struct rlog_read *op, struct direct_read *read);
-/* After the job, while it still pins its segment. `first` is the first entry that it has read. */
-void rlog_read_ahead_next(struct rlog *l, const struct read_job *job,
-                          const struct direct_read *read, const struct entry *first);
+/* After a job that has read `n` entries, while it still pins its segment. It may take a borrowed
+ * window back. */
+void rlog_read_ahead_next(struct rlog *l, const struct read_job *job, struct direct_read *read,
+                          const struct entry *entries, size_t n);
 void rlog_read_ahead_close(struct rlog *l);
 
 /* ---- rlog_close.c ---- */

@@ -349,6 +349,7 @@ static void answer_later(struct read_run *run, enum status result)
 static void read_spawn(struct direct_read *direct)
 {
     struct read_run *run = CONTAINER_OF(direct, struct read_run, direct);
+    if (direct->is_borrowed) expect_bytes(run, run->expected_bytes + direct->window.piece.slice.n);
     env_spawn(run->log->env, &run->base.job, run->op->from_disk ? ENV_JOB_IDLE : ENV_JOB_READ,
               read_work, read_done);
 }
@@ -482,12 +483,15 @@ static enum status read_cached(struct read_run *run, struct segment_files *files
 static size_t span_bytes(const struct read_run *run, uint64_t from,
                          const struct index_record *records, size_t n, size_t room)
 {
-    uint64_t span = 0, wanted = 0;
+    uint64_t span = 0, passed = 0, wanted = 0;
     size_t i = 0;
     if (room > CHUNK_BYTES) room = CHUNK_BYTES;
-    for (; i < n && (wanted == 0 || wanted + records[i].length_bytes <= room); i++) {
-        span += records[i].length_bytes;
-        if (is_wanted(run, &records[i])) wanted += records[i].length_bytes;
+    for (; i < n; i++) {
+        passed += records[i].length_bytes;
+        if (!is_wanted(run, &records[i])) continue;
+        if (wanted > 0 && wanted + records[i].length_bytes > room) break;
+        wanted += records[i].length_bytes;
+        span = passed;
     }
     if (i == n && from + n <= run->to_index && wanted < room) span += room - wanted;
     uint64_t position = records[0].position;
@@ -495,26 +499,52 @@ static size_t span_bytes(const struct read_run *run, uint64_t from,
     return span < left ? span : left;
 }
 
-/* Reads the first `n` of `known_n` records past the page cache. If it returns false, read_cached
- * takes over, and reports whatever is wrong with them. */
-static bool read_direct(struct read_run *run, struct env_file *log, uint64_t from,
-                        const struct index_record *records, size_t n, size_t known_n)
+/* Adds the first of these records as far as the window has them, and returns their number. */
+static size_t add_from_window(struct read_run *run, uint64_t from,
+                              const struct index_record *records, size_t n)
 {
-    struct segment_window *window = &run->direct.window;
     struct piece bytes;
-    if (!run->direct.is_allowed || run->is_cached) return false;
-    if (!segment_window_batches(window, from, records, n, &bytes)) {
-        size_t room = run->bytes < run->bytes_max ? run->bytes_max - run->bytes : 0;
-        size_t span = span_bytes(run, from, records, known_n, room);
-        if (span < PREFETCH_BYTES_MIN) return false;
-        /* The ends of a range say little, because direct_append caches the ends of each write. */
-        run->is_cached = env_file_is_cached(log, records[0].position + span / 2);
-        if (run->is_cached) return false;
-        segment_window_read(window, log, records[0].position, span);
-        if (!segment_window_batches(window, from, records, n, &bytes)) return false;
+    n = segment_window_count(&run->direct.window, records, n);
+    if (n == 0 || !segment_window_batches(&run->direct.window, from, records, n, &bytes)) return 0;
+    if (run->direct.is_borrowed) {
+        struct buf *copy = buf_copy(NULL, bytes.slice);
+        buf_unref(bytes.buf);
+        bytes = (struct piece){ copy, buf_slice(copy) };
     }
     add_batches(run, from, records, n, bytes);
-    return true;
+    return n;
+}
+
+/* Reads up to `n` of `known_n` records past the page cache, and returns their number. If that is 0,
+ * read_cached takes over, and reports whatever is wrong with them. */
+static size_t read_direct(struct read_run *run, struct env_file *log, uint64_t from,
+                          const struct index_record *records, size_t n, size_t known_n)
+{
+    if (!run->direct.is_allowed || run->is_cached) return 0;
+    size_t added = add_from_window(run, from, records, n);
+    if (added > 0) return added;
+    size_t room = run->bytes < run->bytes_max ? run->bytes_max - run->bytes : 0;
+    size_t span = span_bytes(run, from, records, known_n, room);
+    if (span < PREFETCH_BYTES_MIN) return 0;
+    /* The ends of a range say little, because direct_append caches the ends of each write. */
+    run->is_cached = env_file_is_cached(log, records[0].position + span / 2);
+    if (run->is_cached) return 0;
+    segment_window_read(&run->direct.window, log, records[0].position, span);
+    run->direct.is_borrowed = false;
+    return add_from_window(run, from, records, n);
+}
+
+/* Reads the first `n` of `known_n` records. */
+static enum status read_batches(struct read_run *run, struct segment_files *files, uint64_t from,
+                                const struct index_record *records, size_t n, size_t known_n)
+{
+    for (size_t i = 0; i < n;) {
+        run->looked_at = (struct rlog_range){ from + i, from + n };
+        size_t added = read_direct(run, files->log, from + i, records + i, n - i, known_n - i);
+        if (added == 0) return read_cached(run, files, from + i, records + i, n - i);
+        i += added;
+    }
+    return STATUS_OK;
 }
 
 /* Each job opens the file again, so the kernel cannot tell that the reads are sequential. The disk
@@ -541,15 +571,10 @@ static enum status read_entries(struct read_run *run, struct segment_files *file
         enum status s = segment_read_records(&run->view, files->index, from, n, records, &run->err);
         if (s != STATUS_OK) return s;
         size_t looked_at = choose(run, records, n, &begin, &end, &full);
-        if (end > begin) {
-            run->looked_at = (struct rlog_range){ from + begin, from + end };
-            if (!read_direct(run, files->log, from + begin, records + begin, end - begin,
-                             n - begin))
-                s = read_cached(run, files, from + begin, records + begin, end - begin);
-            if (s != STATUS_OK) return s;
-        }
-        if (full && end < n) prefetch(run, files->log, from + end, records + end, n - end);
+        s = read_batches(run, files, from + begin, records + begin, end - begin, n - begin);
+        if (s != STATUS_OK) return s;
         from += looked_at;
+        if (full) prefetch(run, files->log, from, records + looked_at, n - looked_at);
     }
     return STATUS_OK;
 }
@@ -589,9 +614,9 @@ static void read_done(struct env_job *job)
 {
     struct read_run *run = CONTAINER_OF(job, struct read_run, base.job);
     struct rlog *l = run->log;
-    segment_window_close(&run->direct.window);
     if (run->direct.is_allowed && run->n > 0)
-        rlog_read_ahead_next(l, &run->base, &run->direct, &run->entries[0]);
+        rlog_read_ahead_next(l, &run->base, &run->direct, run->entries, run->n);
+    segment_window_close(&run->direct.window);
     rlog_read_job_unpin(l, &run->base);
     leave_out_cut(run);
     bool more = run->result == STATUS_OK && !run->has_use && run->to_index < run->op->to_index &&

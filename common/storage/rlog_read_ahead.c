@@ -2,9 +2,12 @@
  *
  * 1. A direct read that leaves entries behind names the range that will be read next.
  * 2. A job reads that range into a window, while the response is sent.
- * 3. The log's next large read takes the window, and waits for the job if that still runs.
+ * 3. The log's next large read takes the window. If the job still runs, only a read that begins
+ *    with that range waits for it.
  * 4. That read checks the window's bytes against the index, like any others. A truncation,
  *    compaction or repair therefore need not invalidate a window.
+ * 5. A read with a higher limit reads the rest from the disk. One with a lower limit only borrows
+ *    the window: it copies its part, and leaves the rest for the next read.
  *
  * A read that does not begin after the previous one shows that the backlog has several readers.
  * They then share the page cache, so that the disk is read once. Reads also use the page cache while
@@ -24,11 +27,13 @@ struct read_ahead {
     struct env_timer expiry;
     uint64_t first_index, first_offset; /* where the latest direct read began */
     size_t bytes_max;                   /* of that read */
+    uint64_t next_index, next_offset;   /* where it ended */
     bool is_shared;
 
     size_t size_bytes; /* of the range; counted in the shard until the window is gone */
     uint64_t position;
     struct segment_window window; /* the job's while it runs */
+    bool was_borrowed;            /* a part of the window has been served */
     bool runs;
     struct read_job base;
     struct segment_view view;
@@ -73,33 +78,37 @@ static void on_expiry(struct env_timer *t)
 
 static void hand_over(struct read_ahead *a, struct direct_read *read)
 {
-    ASSERT(read->window.piece.buf == NULL);
+    ASSERT(read->window.piece.buf == NULL && a->size_bytes > WINDOW_SLACK_BYTES);
+    /* A single batch can exceed any limit, so an unchanged limit always fits. */
+    bool fits =
+        a->size_bytes - WINDOW_SLACK_BYTES <= read->bytes_max || a->bytes_max <= read->bytes_max;
+    read->is_borrowed = a->was_borrowed || !fits;
     read->window = a->window;
     a->window = (struct segment_window){ .position = 0 };
     drop_window(a);
     read->start(read);
 }
 
-static bool moves_on(const struct read_ahead *a, const struct rlog_read *op)
+/* A job may hang on a bad sector, which must not hold up the readers of other ranges. */
+static bool is_same_reader(const struct read_ahead *a, const struct rlog_read *op)
 {
-    return op->from_index != 0 ? op->from_index > a->first_index
-                               : op->from_offset > a->first_offset;
+    bool by_index = op->from_index != 0;
+    if (a->waiter != NULL) return false;
+    if (a->runs)
+        return by_index ? op->from_index == a->next_index : op->from_offset == a->next_offset;
+    return by_index ? op->from_index > a->first_index : op->from_offset > a->first_offset;
 }
 
 void rlog_read_ahead_claim(struct rlog *l, const struct rlog_read *op, struct direct_read *read)
 {
     struct read_ahead *a = l->read_ahead;
-    if (a != NULL && (a->waiter != NULL || !moves_on(a, op))) a->is_shared = true;
+    if (a != NULL && !is_same_reader(a, op)) a->is_shared = true;
     if (a != NULL && a->is_shared) {
         if (!a->runs) drop_window(a);
         read->start(read);
         return;
     }
-    /* A response keeps its whole window, which must not be much more than the reader may take.
-     * A single batch can exceed any limit. */
-    bool takes_window =
-        a != NULL && a->size_bytes > WINDOW_SLACK_BYTES &&
-        (a->size_bytes - WINDOW_SLACK_BYTES <= op->bytes_max || a->bytes_max <= op->bytes_max);
+    bool takes_window = a != NULL && a->size_bytes > 0;
     read->bytes_max = op->bytes_max;
     read->is_allowed = takes_window || has_budget(l->shard, op->bytes_max);
     if (!takes_window)
@@ -154,10 +163,28 @@ static void ahead_start(struct read_ahead *a, struct segment *s, const struct di
     env_spawn(l->env, &a->base.job, ENV_JOB_READ, ahead_work, ahead_done);
 }
 
-/* ---- 1 ---- */
+/* ---- 1, 5 ---- */
 
-void rlog_read_ahead_next(struct rlog *l, const struct read_job *job,
-                          const struct direct_read *read, const struct entry *first)
+/* Returns false if the read has left no window that is worth keeping. */
+static bool take_back(struct read_ahead *a, struct direct_read *read)
+{
+    const struct piece *bytes = &read->window.piece;
+    size_t left_bytes = segment_window_bytes_from(&read->window, read->next_position);
+    if (!read->is_borrowed || left_bytes <= WINDOW_SLACK_BYTES ||
+        !has_budget(a->log->shard, bytes->slice.n))
+        return false;
+    /* The next job changes the reference count, which is not atomic. */
+    ASSERT(bytes->buf->refs == 1 && bytes->buf->account == NULL);
+    a->size_bytes = bytes->slice.n;
+    a->log->shard->read_ahead_bytes += a->size_bytes;
+    a->was_borrowed = true;
+    a->window = read->window;
+    read->window = (struct segment_window){ .position = 0 };
+    return true;
+}
+
+void rlog_read_ahead_next(struct rlog *l, const struct read_job *job, struct direct_read *read,
+                          const struct entry *entries, size_t n)
 {
     struct read_ahead *a = l->read_ahead;
     if (a != NULL && (a->runs || a->is_shared)) return;
@@ -168,10 +195,13 @@ void rlog_read_ahead_next(struct rlog *l, const struct read_job *job,
     l->read_ahead = a = calloc(1, sizeof *a);
     ASSERT(a != NULL);
     a->log = l;
-    a->first_index = first->index;
-    a->first_offset = first->offset;
+    a->first_index = entries[0].index;
+    a->first_offset = entries[0].offset;
+    a->next_index = entries[n - 1].index + 1;
+    a->next_offset = entry_offset_end(&entries[n - 1]);
     a->bytes_max = read->bytes_max;
     env_timer_start(l->env, &a->expiry, EXPIRY_MS, on_expiry);
+    if (take_back(a, read)) return;
     if (read->next_bytes > WINDOW_SLACK_BYTES && has_budget(l->shard, read->next_bytes))
         ahead_start(a, job->segment, read);
 }

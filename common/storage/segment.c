@@ -329,6 +329,20 @@ void segment_window_read(struct segment_window *w, struct env_file *log, uint64_
         segment_window_close(w);
 }
 
+size_t segment_window_bytes_from(const struct segment_window *w, uint64_t position)
+{
+    uint64_t end = w->position + w->piece.slice.n;
+    return position >= w->position && position < end ? end - position : 0;
+}
+
+size_t segment_window_count(const struct segment_window *w, const struct index_record *records,
+                            size_t n)
+{
+    size_t left = segment_window_bytes_from(w, records[0].position), i = 0;
+    for (; i < n && records[i].length_bytes <= left; i++) left -= records[i].length_bytes;
+    return i;
+}
+
 bool segment_window_batches(const struct segment_window *w, uint64_t from,
                             const struct index_record *records, size_t n, struct piece *out)
 {

@@ -13,19 +13,30 @@ static void append_backlog(struct world *w, int entries, size_t value_bytes)
     run_ms(w, 1100);
 }
 
-/* After the restart no entry is in memory, and all can still be truncated. */
-static struct world *cold_world(int entries, size_t value_bytes)
+static struct world *empty_world(uint64_t segment_bytes)
 {
     struct world *w = malloc(sizeof *w);
     world_init(w, 1, NULL);
     w->tail_bytes = 0;
-    w->segment_bytes = MIB(1) * 6 / 5;
+    w->segment_bytes = segment_bytes;
     assert_int_equal(world_start(w), STATUS_OK);
     assert_true(world_promise(w));
-    append_backlog(w, entries, value_bytes);
+    return w;
+}
+
+/* After the restart no entry is in memory, and all can still be truncated. */
+static void make_cold(struct world *w)
+{
     assert_true(world_close(w));
     assert_int_equal(world_reopen(w), STATUS_OK);
     sim_disk_evict(w->s.disk);
+}
+
+static struct world *cold_world(int entries, size_t value_bytes)
+{
+    struct world *w = empty_world(MIB(1) * 6 / 5);
+    append_backlog(w, entries, value_bytes);
+    make_cold(w);
     return w;
 }
 
@@ -38,16 +49,33 @@ static struct read_call call_at(struct world *w, uint64_t offset)
                                        .cb = on_read } };
 }
 
+/* The memory that a response with these entries keeps. */
+static size_t pinned_bytes(const struct rlog_read *op)
+{
+    size_t bytes = 0;
+    for (size_t i = 0; i < op->n; i++)
+        if (i == 0 || op->entries[i].piece.buf != op->entries[i - 1].piece.buf)
+            bytes += op->entries[i].piece.buf->size_bytes;
+    return bytes;
+}
+
 /* Checks what is served, and returns the offset behind it. */
-static uint64_t read_at(struct world *w, uint64_t offset)
+static uint64_t read_up_to(struct world *w, uint64_t offset, size_t bytes_max)
 {
     struct read_call call = call_at(w, offset);
+    call.op.bytes_max = bytes_max;
     assert_int_equal(read_log(w, &call), STATUS_OK);
     assert_true(call.op.n > 0);
     for (size_t i = 0; i < call.op.n; i++)
         assert_true(same_entry(&call.op.entries[i], model(w)->at[offset++]));
+    if (call.op.n > 1) assert_in_range(pinned_bytes(&call.op), 0, bytes_max + KIB(128));
     rlog_read_close(&call.op);
     return offset;
+}
+
+static uint64_t read_at(struct world *w, uint64_t offset)
+{
+    return read_up_to(w, offset, READ_BYTES);
 }
 
 TEST(lone_reader_gets_each_byte_from_one_direct_read)
@@ -64,6 +92,49 @@ TEST(lone_reader_gets_each_byte_from_one_direct_read)
         assert_int_equal(w->shard.read_ahead_bytes, 0);
         world_free(w);
     }
+}
+
+/* A Fetch's limit for a partition depends on the other partitions and on the free memory. */
+TEST(reader_with_changing_limits_reads_the_disk_once)
+{
+    static const size_t limits_kib[] = { 1024, 200, 300, 1024, 900, 1000, 500 };
+    enum { BATCHES = 600, LIMITS = sizeof limits_kib / sizeof *limits_kib };
+    struct world *w = empty_world(MIB(16));
+    append_backlog(w, BATCHES, KIB(16));
+    make_cold(w);
+    for (uint64_t offset = 0, i = 0; offset < BATCHES; i++)
+        offset = read_up_to(w, offset, KIB(limits_kib[i % LIMITS]));
+    assert_in_range(sim_disk_direct_read_bytes(w->s.disk), BATCHES * KIB(15), BATCHES * KIB(17));
+    assert_int_equal(w->shard.read_ahead_bytes, 0);
+    world_free(w);
+}
+
+TEST(read_that_spans_several_windows_stays_within_its_limit)
+{
+    struct world *w = empty_world(MIB(16));
+    append_backlog(w, 2400, 4200);
+    make_cold(w);
+    assert_true(read_up_to(w, 0, MIB(9)) > 2000);
+    world_free(w);
+}
+
+TEST(consumer_neither_reads_nor_keeps_the_internal_entries_behind_its_records)
+{
+    static char payload[ENTRY_BYTES];
+    struct world *w = empty_world(MIB(16));
+    memset(payload, 'x', sizeof payload - 1);
+    append_records(w, 1, KIB(200));
+    for (int i = 0; i < 30; i++) append_internal(w, INTERNAL_TIMERS, payload);
+    append_backlog(w, 1, KIB(200));
+    make_cold(w);
+    struct read_call call = call_at(w, 0);
+    call.op.skip_internal = true;
+    assert_int_equal(read_log(w, &call), STATUS_OK);
+    assert_in_range(pinned_bytes(&call.op), KIB(200), READ_BYTES);
+    settle(w);
+    assert_in_range(sim_disk_direct_read_bytes(w->s.disk), KIB(400), KIB(420));
+    rlog_read_close(&call.op);
+    world_free(w);
 }
 
 TEST(next_range_is_read_ahead_and_expires)
@@ -91,6 +162,17 @@ TEST(reader_that_waits_for_a_hung_read_ahead_is_noticed_and_then_served)
     assert_int_equal(call.op.n, 3);
     rlog_read_close(&call.op);
     world_free(w); /* The close waits for the next read-ahead. */
+}
+
+TEST(hung_read_ahead_does_not_hold_up_a_reader_of_other_records)
+{
+    struct world *w = cold_world(ENTRIES, ENTRY_BYTES);
+    sim_disk_fail_next(w->s.disk, SIM_OP_READ, "*.log", 2, SIM_FAULT_HANG, 30000);
+    read_at(w, 0);
+    run_ms(w, 100);
+    read_at(w, ENTRIES - 1);
+    assert_int_equal(w->shard.reads_n, 1); /* The read-ahead still hangs. */
+    world_free(w);
 }
 
 TEST(corrupt_or_unreadable_batch_is_never_served)
@@ -158,4 +240,64 @@ TEST(reader_uses_the_page_cache_if_the_budget_has_no_room_for_a_window)
     assert_true(sim_disk_direct_read_bytes(w->s.disk) > 0);
     assert_int_equal(account.used_bytes, 0);
     world_free(w);
+}
+
+/* ---- concurrent readers ---- */
+
+struct random_reader {
+    struct read_call call;
+    const struct version *version; /* of the log when the running read began; NULL: none runs */
+    uint64_t offset;
+};
+
+static void finish_read(struct random_reader *r)
+{
+    assert_int_equal(r->call.result, STATUS_OK);
+    for (size_t i = 0; i < r->call.op.n; i++)
+        assert_true(same_entry(&r->call.op.entries[i], r->version->at[r->offset++]));
+    rlog_read_close(&r->call.op);
+    r->version = NULL;
+}
+
+static void step_reader(struct world *w, struct random_reader *r, struct rng *dice)
+{
+    if (r->version != NULL && !r->call.is_done) return;
+    if (r->version != NULL) finish_read(r);
+    if (rng_below(dice, 10) == 0) r->offset += rng_below(dice, 20);
+    r->offset %= model(w)->n;
+    r->version = model(w);
+    r->call = call_at(w, r->offset);
+    r->call.op.bytes_max = KIB(64) + rng_below(dice, KIB(600));
+    sim_process_call(w->s.process, read_call, &r->call);
+}
+
+static void read_randomly(void *arg, uint64_t seed)
+{
+    struct rng dice = { seed };
+    struct random_reader readers[2] = { { .offset = 0 }, { .offset = 50 } };
+    struct world *w = empty_world(MIB(2));
+    struct account account;
+    for (int i = 0; i < 150; i++) append_records(w, 1, rng_below(&dice, KIB(i % 30 ? 40 : 500)));
+    make_cold(w);
+    account_init(&account, MIB(6));
+    w->shard.account = &account;
+    for (int step = 1; step <= 100; step++) {
+        step_reader(w, &readers[rng_below(&dice, 12) == 0], &dice);
+        if (step % 30 == 0) cut(w, model_last(w) - rng_below(&dice, 40));
+        if (rng_below(&dice, 4) == 0)
+            sim_disk_fail_next(w->s.disk, SIM_OP_READ, "*.log", 2, SIM_FAULT_HANG, 5);
+        run_ms(w, rng_below(&dice, 8) == 0 ? 11000 : rng_below(&dice, 4));
+        assert_true(w->shard.read_ahead_bytes <= account.limit_bytes / 8);
+    }
+    assert_true(world_close(w));
+    for (size_t i = 0; i < 2; i++)
+        if (readers[i].version != NULL) finish_read(&readers[i]);
+    assert_true(sim_disk_direct_read_bytes(w->s.disk) > 0);
+    assert_int_equal(w->shard.read_ahead_bytes + account.used_bytes, 0);
+    world_free(w);
+}
+
+TEST(readers_that_seek_beside_truncations_get_their_records_and_leak_no_budget)
+{
+    sim_for_seeds(1, 4, read_randomly, NULL);
 }
