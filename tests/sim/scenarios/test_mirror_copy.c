@@ -2,6 +2,7 @@
 #include <stdlib.h>
 
 #include "broker/broker.h"
+#include "broker/handlers/fetch_session.h"
 #include "broker/mirror/mirror_impl.h"
 #include "common/raft/host_private.h"
 #include "proto/gen/add_partitions_to_txn.h"
@@ -533,6 +534,33 @@ TEST(idle_partitions_sleep_and_report_no_lag)
     assert_in_range(await(DESCRIBE_MIRRORS_STATE_MIRRORING, MIRROR_REASON_NONE)->lag_ms, 0, 3000);
     write_to(SOURCE, PARTITIONS - 1, 1);
     WANT(t.target.f, blocking_wait_for_end(t.target.client, "t", PARTITIONS - 1, 1, 100));
+}
+
+static uint64_t source_visits(void)
+{
+    uint64_t sum = 0;
+    for (int n = 1; n <= BROKERS; n++) {
+        const struct broker *b = flotilla_broker(t.source.f, n);
+        sum += fetch_sessions_facts(b->fetch_sessions).partition_visits;
+    }
+    return sum;
+}
+
+TEST(a_mirrored_write_makes_the_source_visit_no_idle_partition)
+{
+    enum { PARTITIONS = 45, WRITES = 40, VISITS_PER_WRITE = 3 };
+    create(t.source.client, "t", PARTITIONS, BROKERS);
+    write_to(SOURCE, 0, 1);
+    mirror_admin_create(TARGET, SOURCE_BOOTSTRAP);
+    expect_mirrored();
+    run(15000);
+    uint64_t before = source_visits();
+    for (int i = 1; i <= WRITES; i++) {
+        write_to(SOURCE, 0, 1);
+        WANT(t.target.f, blocking_wait_for_end(t.target.client, "t", 0, 1 + i, 100));
+    }
+    /* The limit allows for one periodic visit of every partition. */
+    assert_in_range(source_visits() - before, WRITES, WRITES * VISITS_PER_WRITE + PARTITIONS);
 }
 
 TEST(an_idle_partition_reports_no_lag_after_a_pause)

@@ -56,6 +56,22 @@ TEST(incremental_fetch_is_denied_for_a_topic_that_it_does_not_name)
     assert_denied(fetch(s));
 }
 
+TEST(idle_partition_of_a_session_is_denied_after_a_revocation)
+{
+    struct scene *s = *state;
+    use_acls(s, may_read);
+    want(s, s->full, 3);
+    s->q.max_wait_ms = 0;
+    s->q.session_epoch = 0;
+    s->q.session_id = fetch(s).session;
+    s->q.topics.n = 0;
+    s->q.session_epoch = 1;
+    assert_int_equal(fetch(s).errors[0], KAFKA_NONE);
+    use_acls(s, may_describe);
+    s->q.session_epoch = 2;
+    assert_denied(fetch(s));
+}
+
 TEST(records_read_from_disk_during_a_revocation_are_withheld)
 {
     struct scene *s = *state;

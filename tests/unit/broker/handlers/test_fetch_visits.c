@@ -3,6 +3,7 @@
 #include "broker/broker.h"
 #include "broker/handlers/fetch_session.h"
 #include "tests/lib/c/test.h"
+#include "tests/sim/cluster/blocking_client.h"
 #include "tests/unit/broker/handlers/fetch_fixture.h"
 
 enum { WIDE = 40, FULL_END = 3, PERIOD_MS = 10000 };
@@ -161,6 +162,15 @@ TEST(the_deletion_of_a_parked_partition_is_reported)
     open_session(s);
     assert_int_equal(kafka_delete_topic(s->k, "full", 20000, NULL), 0);
     assert_int_not_equal(fetch_next(s).errors[0], KAFKA_NONE);
+}
+
+TEST(a_new_log_start_of_a_parked_partition_is_reported)
+{
+    struct scene *s = *state;
+    open_session(s);
+    assert_int_equal(blocking_delete_records(s->k, "full", 0, FULL_END), KAFKA_NONE);
+    assert_int_equal(fetch_next(s).high_watermark, FULL_END); /* The response names it. */
+    assert_int_equal(fetch_next(s).high_watermark, 0);
 }
 
 TEST(a_newer_request_takes_the_session_from_a_waiting_one)

@@ -98,6 +98,21 @@ TEST(direct_read_sees_unsynced_writes_and_ends_with_the_file)
     env_file_close(file);
 }
 
+/* procfs refuses O_DIRECT and mmap, as some FUSE file systems do. */
+TEST(direct_read_works_on_a_file_system_without_direct_io)
+{
+    static _Alignas(ENV_DIRECT_ALIGNMENT) uint8_t got[ENV_DIRECT_ALIGNMENT];
+    struct fixture *f = *state;
+    struct env_file *file;
+    size_t n;
+    assert_int_equal(env_file_open(f->env, "/proc/version", ENV_OPEN_READ, &file), STATUS_OK);
+    assert_true(env_file_is_cached(file, 0));
+    assert_int_equal(env_file_read_direct(file, got, sizeof got, 0, &n), STATUS_OK);
+    assert_in_range(n, 5, sizeof got - 1);
+    assert_memory_equal(got, "Linux", 5);
+    env_file_close(file);
+}
+
 TEST(open_tells_what_is_there_from_what_is_not)
 {
     struct fixture *f = *state;

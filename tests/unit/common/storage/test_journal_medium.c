@@ -95,6 +95,24 @@ TEST(mixed_sizes_survive_a_power_loss_at_every_operation)
     }
 }
 
+TEST(mixed_sizes_survive_a_full_disk_at_every_write_and_then_a_power_loss)
+{
+    bool was_full = true;
+    for (uint64_t write = 1; was_full; write++) {
+        struct world *w = journaling_world(write);
+        uint64_t before = sim_disk_ops(w->s.disk, SIM_OP_WRITE);
+        rlog_set_cold(w->log, true);
+        sim_disk_fail_next(w->s.disk, SIM_OP_WRITE, "*", write, SIM_FAULT_FULL, 0);
+        mix_sizes_and_truncate(w);
+        assert_true(alive(w));
+        was_full = sim_disk_ops(w->s.disk, SIM_OP_WRITE) - before >= write;
+        sim_disk_heal(w->s.disk);
+        expect_start(w, world_restart(w, SIM_POWER_LOSS));
+        expect_goes_on(w);
+        world_free(w);
+    }
+}
+
 static bool is_all_durable(void *arg)
 {
     struct world *w = arg;

@@ -1,0 +1,65 @@
+"""Parallel appends, medium journal entries and direct reads on real threads. ThreadSanitizer runs this too."""
+
+import itertools
+import os
+from collections.abc import Callable
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+
+import pytest
+from cluster import TestCluster
+from wire import Connection, recent_batch
+
+pytestmark = pytest.mark.full
+
+TIMEOUT_S = 120
+PARTITIONS = 10  # more than the jobs for large appends
+BATCHES = 30
+STAMP_BYTES = 16  # The broker writes the offset and the leader epoch into these.
+
+
+def produce(address: str, log: list[bytes]) -> None:
+    with Connection(address, TIMEOUT_S) as connection:
+        for batch in log:
+            topic = {"name": "bulk", "partitions": [{"index": index, "records": batch} for index in range(PARTITIONS)]}
+            response = connection.ask("Produce", 7, acks=-1, timeout_ms=TIMEOUT_S * 1000, topics=[topic])
+            assert not any(row["error_code"] for row in response["topics"][0]["partitions"])
+
+
+def expect_log(address: str, partition: int, log: list[bytes]) -> None:
+    """The changing limits make reads take, outgrow and borrow the ranges that were read ahead."""
+    offset, limits = 0, itertools.cycle([400_000, 400_000, 800_000, 250_000])
+    with Connection(address, TIMEOUT_S) as connection:
+        while offset < len(log):
+            wanted = {"index": partition, "fetch_offset": offset, "max_bytes": next(limits)}
+            response = connection.ask("Fetch", 11, min_bytes=1, max_wait_ms=TIMEOUT_S * 1000,
+                                      topics=[{"name": "bulk", "partitions": [wanted]}])
+            row = response["topics"][0]["partitions"][0]
+            assert row["error_code"] == 0
+            records = row["records"]
+            while records and offset < len(log):
+                assert records[STAMP_BYTES:len(log[offset])] == log[offset][STAMP_BYTES:]
+                records, offset = records[len(log[offset]):], offset + 1
+
+
+def evict(data: Path) -> None:
+    for path in data.rglob("*.log"):
+        with path.open("rb") as file:
+            os.posix_fadvise(file.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
+
+
+def test_an_uncached_backlog_is_read_intact_while_its_segments_grow(start_cluster: Callable[..., TestCluster]) -> None:
+    # With this little memory, the backlog is too large for the broker's own cache.
+    cluster = start_cluster(settings=["election_timeout=10s", "brokers:memory=48MiB"])
+    broker = cluster["broker1"]
+    address = broker.address("kafka")
+    cluster.flotilla("topic", "create", "bulk", "--partitions", PARTITIONS, "--wait", "--timeout", "100s")
+    log = [recent_batch([os.urandom(size)]) for size in (16_000, 120_000, 200_000)] * (BATCHES // 3)
+    produce(address, log)
+    evict(broker.data)
+    with ThreadPoolExecutor(PARTITIONS + 2) as pool:
+        clients = [pool.submit(expect_log, address, partition, log * 2) for partition in (0, *range(PARTITIONS))]
+        clients.append(pool.submit(produce, address, log))
+        for client in clients:
+            client.result()
+    assert broker.state() == "running"
