@@ -37,6 +37,8 @@ enum setting {
     TOKEN_TRUST_PATH,
     TOKEN_TRUST_PEM,
     LOGIN_HANDLER,
+    GRANT_TYPE,
+    OTHER_GRANT,
     /* The settings from here on do not concern the connection to the brokers. */
     REGISTRY_URLS,
     REGISTRY_LOGIN_SOURCE,
@@ -92,6 +94,9 @@ static const struct key {
     { "https.ca.location", TOKEN_TRUST_PATH, LIBRDKAFKA },
     { "https.ca.pem", TOKEN_TRUST_PEM, LIBRDKAFKA },
     { "sasl.login.callback.handler.class", LOGIN_HANDLER, JAVA },
+    { "sasl.oauthbearer.grant.type", GRANT_TYPE, LIBRDKAFKA },
+    { "sasl.oauthbearer.assertion.file", OTHER_GRANT, BOTH },
+    { "sasl.oauthbearer.assertion.private.key.file", OTHER_GRANT, BOTH },
     { "schema.registry.url", REGISTRY_URLS, BOTH },
     { "basic.auth.credentials.source", REGISTRY_LOGIN_SOURCE, BOTH },
     { "schema.registry.basic.auth.credentials.source", REGISTRY_LOGIN_SOURCE, BOTH },
@@ -216,6 +221,22 @@ static struct client_store store_of(const struct value *pem, const struct value 
     return (struct client_store){ .setting = path->key, .path = path->text, .password = password };
 }
 
+/* Each of these would otherwise log in with another identity or scope than the file's. */
+static bool check_token_login(const struct value *of, struct err *err)
+{
+    const char *jaas = of[JAAS].text;
+    if (of[GRANT_TYPE].text != NULL && !is(&of[GRANT_TYPE], "client_credentials"))
+        return refuse(err, of[GRANT_TYPE].key, CLIENT_TOKEN_OTHER_GRANT);
+    if (of[OTHER_GRANT].text != NULL)
+        return refuse(err, of[OTHER_GRANT].key, CLIENT_TOKEN_OTHER_GRANT);
+    /* All options are optional, so only the semicolon shows that no line was cut off. */
+    if (jaas != NULL && jaas[strlen(jaas) - 1] != ';')
+        return refuse(
+            err, of[JAAS].key,
+            "must end with a semicolon; to continue it on another line, make a backslash the line's last character");
+    return true;
+}
+
 static bool take_token_login(const struct value *of, struct client_properties *p, struct err *err)
 {
     const char *handler = of[LOGIN_HANDLER].text;
@@ -223,6 +244,7 @@ static bool take_token_login(const struct value *of, struct client_properties *p
                   (handler != NULL && strstr(handler, ".msk.auth.iam.") != NULL);
     struct client_token *t = &p->token;
     struct jaas_options options = { .n = 0 };
+    if (!check_token_login(of, err)) return false;
     *t = (struct client_token){ .mechanism = is_iam ? "AWS_MSK_IAM" : "OAUTHBEARER",
                                 .url = of[TOKEN_URL].text,
                                 .client_id = of[CLIENT_ID].text,

@@ -2,12 +2,31 @@
 
 #include <stdio.h>
 
+/* The length of the prefix, or 0 if the option's name does not begin with it. */
+static size_t prefix_length(const struct jaas_option *o, const char *prefix)
+{
+    size_t n = strlen(prefix);
+    return o->name.n >= n && memcmp(o->name.at, prefix, n) == 0 ? n : 0;
+}
+
+static bool selects_other_grant(const struct jaas_option *o)
+{
+    static const char *const names[] = {
+        "oauth.access.token",           "oauth.access.token.location",
+        "oauth.refresh.token",          "oauth.refresh.token.location",
+        "oauth.client.assertion",       "oauth.client.assertion.location",
+        "oauth.password.grant.username"
+    };
+    for (size_t i = 0; i < sizeof names / sizeof *names; i++)
+        if (slice_equal_text(o->name, names[i])) return true;
+    return false;
+}
+
 static const char *add_extension(struct client_token *t, const struct jaas_option *o)
 {
-    static const char prefix[] = "extension_";
-    size_t prefix_n = strlen(prefix), used = strlen(t->extensions),
-           room = sizeof t->extensions - used;
-    if (o->name.n < prefix_n || memcmp(o->name.at, prefix, prefix_n) != 0) return NULL;
+    size_t prefix_n = prefix_length(o, "extension_") + prefix_length(o, "oauth.sasl.extension.");
+    size_t used = strlen(t->extensions), room = sizeof t->extensions - used;
+    if (prefix_n == 0) return NULL;
     if (strchr(o->value, ',') != NULL) return "the value of an extension must not contain a comma";
     int n = snprintf(t->extensions + used, room, "%s%.*s=%s", used > 0 ? "," : "",
                      (int)(o->name.n - prefix_n), (const char *)o->name.at + prefix_n, o->value);
@@ -33,9 +52,7 @@ static const char *add_option(struct client_token *t, const struct jaas_option *
     if (slice_equal_text(o->name, "awsRoleArn") || slice_equal_text(o->name, "awsProfileName"))
         return "awsRoleArn and awsProfileName are not supported; remove them, and name a source of "
                "that role's credentials with --aws-credentials";
-    if (slice_equal_text(o->name, "oauth.refresh.token") ||
-        slice_equal_text(o->name, "oauth.password.grant.username"))
-        return "only the client_credentials grant is supported";
+    if (selects_other_grant(o)) return CLIENT_TOKEN_OTHER_GRANT;
     for (size_t i = 0; i < sizeof rows / sizeof *rows; i++)
         if (*rows[i].field == NULL && (slice_equal_text(o->name, rows[i].kafka_name) ||
                                        slice_equal_text(o->name, rows[i].strimzi_name)))

@@ -9,4 +9,7 @@
 /* Fills in what the properties themselves have left empty. */
 const char *client_token_add_options(struct client_token *t, const struct jaas_options *options);
 
+#define CLIENT_TOKEN_OTHER_GRANT                                                                   \
+    "only the client_credentials grant with a client secret is supported"
+
 #endif

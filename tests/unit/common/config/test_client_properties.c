@@ -75,6 +75,13 @@ TEST(a_refusal_names_the_setting_and_no_secret)
         { "security.protocol=TLS", "security.protocol: must be" },
         { "security.protocol=SASL_SSL", "GSSAPI" },
         { SASL "sasl.password=hunter2", "SASL needs" },
+        { IAM "sasl.jaas.config=M required \\ \n awsRoleArn=hunter2;", "semicolon" },
+        { OAUTH "sasl.jaas.config=M required clientSecret=hunter2\n scope=read;", "semicolon" },
+        { OAUTH "sasl.jaas.config=M required oauth.refresh.token.location=hunter2;",
+          "client_credentials" },
+        { OAUTH "sasl.jaas.config=M required oauth.access.token=hunter2;", "client_credentials" },
+        { OAUTH "sasl.oauthbearer.grant.type=hunter2", "client_credentials" },
+        { OAUTH "sasl.oauthbearer.assertion.file=hunter2", "client_credentials" },
         { IAM "sasl.jaas.config=M required awsRoleArn=hunter2;", "awsRoleArn" },
         { OAUTH "sasl.jaas.config=M required oauth.refresh.token=hunter2;", "client_credentials" },
         { JAAS("username=\"ana\" password=\"hunter2;"), "quote is not closed" },
@@ -132,7 +139,7 @@ TEST(each_spelling_of_client_credentials_gives_the_same_login)
                   "sasl.oauthbearer.scope=a b\nsasl.oauthbearer.extensions=pool=p,x=y",
         OAUTH
         "sasl.jaas.config=M required oauth.client.id=ana oauth.client.secret=s oauth.scope='a b' "
-        "oauth.token.endpoint.uri='https://a.test/t' extension_pool=p extension_x=y;",
+        "oauth.token.endpoint.uri='https://a.test/t' oauth.sasl.extension.pool=p extension_x=y;",
     };
     for (size_t i = 0; i < sizeof texts / sizeof *texts; i++) {
         struct client_properties p = parsed(texts[i]);
