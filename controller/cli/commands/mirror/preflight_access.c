@@ -144,8 +144,19 @@ static void check_users(struct inspection *x)
     json_decref(local);
 }
 
+/* No request shows the policies, so the comparison of ACLs passes without them. */
+static void warn_of_iam_policies(struct inspection *x)
+{
+    if (!slice_equal_text(x->creation->source->mechanism, MECHANISM_MSK_IAM)) return;
+    findings_add(
+        x->findings, FINDING_WARNING, "acls", NULL,
+        "IAM policies are neither copied nor compared, and applications cannot log in here "
+        "with IAM; create users and ACLs for them before they move");
+}
+
 void preflight_check_access(struct inspection *x)
 {
+    warn_of_iam_policies(x);
     if (!x->creation->skips_acls) check_acls(x);
     if (!x->creation->skips_quotas) check_quotas(x);
     check_users(x);
