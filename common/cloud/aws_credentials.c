@@ -77,22 +77,40 @@ static size_t count_profiles(struct slice text)
     return n;
 }
 
-bool aws_credentials_parse(struct slice text, struct aws_credentials *out, struct err *err)
+static bool opens_profile(struct slice line, const char *name)
 {
-    bool has_several = count_profiles(text) > 1, is_wanted = true;
+    (void)take_until(&line, '[');
+    return slice_equal_text(take_until(&line, ']'), name);
+}
+
+bool aws_credentials_parse_profile(struct slice text, const char *profile,
+                                   struct aws_credentials *out, struct err *err)
+{
+    bool is_named = profile[0] != '\0', is_wanted = true;
+    bool must_choose = count_profiles(text) > (is_named ? 0 : 1);
+    if (!is_named) profile = "default";
     memset(out, 0, sizeof *out);
     while (text.n > 0) {
         struct slice line = take_until(&text, '\n');
         if (line.n > 0 && line.at[0] == '[')
-            is_wanted = !has_several || slice_equal_text(line, "[default]");
+            is_wanted = !must_choose || opens_profile(line, profile);
         else if (is_wanted && !read_assignment(line, out, err))
             return false;
     }
     if (out->access_key_id[0] != '\0' && out->secret_access_key[0] != '\0') return true;
-    err_set(err, "%s no line `%s = ...`",
-            has_several ? "of its several profiles only [default] is used, which has" : "it has",
-            out->access_key_id[0] == '\0' ? "aws_access_key_id" : "aws_secret_access_key");
+    const char *missing =
+        out->access_key_id[0] == '\0' ? "aws_access_key_id" : "aws_secret_access_key";
+    if (must_choose)
+        err_set(err, "of its profiles only [%s] is used, which has no line `%s = ...`", profile,
+                missing);
+    else
+        err_set(err, "it has no line `%s = ...`", missing);
     return false;
+}
+
+bool aws_credentials_parse(struct slice text, struct aws_credentials *out, struct err *err)
+{
+    return aws_credentials_parse_profile(text, "", out, err);
 }
 
 void aws_credentials_redact(const struct aws_credentials *c, const char *text, char *out,

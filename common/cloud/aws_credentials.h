@@ -17,6 +17,9 @@ struct aws_credentials {
 
 /* Of a file with several profiles, it takes [default]. */
 bool aws_credentials_parse(struct slice text, struct aws_credentials *out, struct err *err);
+/* The same if `profile` is empty. Otherwise a file that has profiles must have that one. */
+bool aws_credentials_parse_profile(struct slice text, const char *profile,
+                                   struct aws_credentials *out, struct err *err);
 
 /* Makes one line for logs and the status out of a store's text: printable ASCII without double
  * quotes, in which the credentials are replaced, because stores like to repeat them. */

@@ -41,7 +41,8 @@ struct credential_cache {
     struct cloud_identity *identity;
 
     struct cloud_credential credential;
-    uint64_t obtained_ms, usable_until_ms;
+    uint64_t usable_until_ms;
+    uint64_t next_early_renewal_ms;
     struct credential_failure failure;
     uint64_t backoff_ms; /* 0 unless the latest renewal has failed */
     uint64_t quiet_until_ms;
@@ -53,6 +54,7 @@ struct credential_cache {
     struct identity_exchange exchange;
 
     struct list waiters;
+    struct list renewal_waiters; /* they join `waiters` when the running renewal ends */
     struct env_deferred wake;
 };
 
@@ -94,6 +96,19 @@ void credential_cache_wait(struct credential_cache *c, struct credential_waiter 
     env_defer(c->env, &c->wake, on_wake);
 }
 
+void credential_cache_wait_renewed(struct credential_cache *c, struct credential_waiter *w)
+{
+    credential_cache_wait(c, w);
+    if (!is_renewing(c)) return;
+    list_remove(&w->node);
+    list_push_back(&c->renewal_waiters, &w->node);
+}
+
+bool credential_waiter_is_waiting(const struct credential_waiter *w)
+{
+    return w->node.next != NULL && list_is_linked(&w->node);
+}
+
 void credential_waiter_cancel(struct credential_waiter *w)
 {
     if (w->node.next != NULL) list_remove(&w->node);
@@ -114,6 +129,7 @@ static void finish(struct credential_cache *c, uint64_t next_ms)
     if (next_ms < PAUSE_MIN_MS) next_ms = PAUSE_MIN_MS;
     env_timer_start(c->env, &c->timer, next_ms - random % (next_ms / 8), on_timer);
     identity_exchange_close(&c->exchange);
+    list_splice_back(&c->waiters, &c->renewal_waiters);
     env_defer(c->env, &c->wake, on_wake);
 }
 
@@ -161,8 +177,8 @@ static void note_credential(struct credential_cache *c)
     if (c->backoff_ms > 0 || c->usable_until_ms == 0)
         TRACE_INFO(c->env->trace, "credentials obtained source=%s lifetime_ms=%" PRIu64,
                    cloud_identity_kind_name(c->identity->kind), left_ms);
+    c->exchange.credential.generation = c->credential.generation + 1;
     c->credential = c->exchange.credential;
-    c->obtained_ms = now_ms;
     c->usable_until_ms =
         now_ms + left_ms - (left_ms / 10 < MARGIN_MAX_MS ? left_ms / 10 : MARGIN_MAX_MS);
     c->backoff_ms = 0;
@@ -234,10 +250,16 @@ void credential_cache_renew(struct credential_cache *c)
     env_spawn(c->env, &c->read->job, ENV_JOB_REMOTE, read_file, on_file_read);
 }
 
-void credential_cache_note_refusal(struct credential_cache *c)
+bool credential_cache_note_refusal(struct credential_cache *c, uint64_t generation)
 {
-    if (c->backoff_ms == 0 && env_now_ms(c->env) - c->obtained_ms >= REFUSAL_PAUSE_MS)
-        credential_cache_renew(c);
+    uint64_t now_ms = env_now_ms(c->env);
+    ASSERT(generation > 0 && generation <= c->credential.generation);
+    if (generation < c->credential.generation || is_renewing(c)) return true;
+    if (c->backoff_ms > 0) return !c->failure.is_rejected;
+    if (now_ms < c->next_early_renewal_ms) return false;
+    c->next_early_renewal_ms = now_ms + REFUSAL_PAUSE_MS;
+    credential_cache_renew(c);
+    return true;
 }
 
 /* ---- lifetime ---- */
@@ -252,6 +274,7 @@ struct credential_cache *credential_cache_new(struct http_client *http,
     c->identity = take_identity;
     c->call.cb = on_response;
     list_init(&c->waiters);
+    list_init(&c->renewal_waiters);
     return c;
 }
 
@@ -275,7 +298,7 @@ enum status credential_cache_check(struct credential_cache *c, struct err *err)
 void credential_cache_free(struct credential_cache *c)
 {
     if (c == NULL) return;
-    ASSERT(list_is_empty(&c->waiters));
+    ASSERT(list_is_empty(&c->waiters) && list_is_empty(&c->renewal_waiters));
     if (c->read != NULL) c->read->cache = NULL;
     if (c->call.backend != NULL) c->http->cancel(&c->call);
     env_timer_stop(c->env, &c->timer);

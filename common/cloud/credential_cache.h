@@ -40,12 +40,16 @@ struct credential_waiter {
 /* Calls back, never from inside, as soon as the cache has a credential or else a failure. It waits for
  * a running renewal, but not for a retry. */
 void credential_cache_wait(struct credential_cache *c, struct credential_waiter *w);
+/* The same, but it waits for a running renewal even if the current credential is valid. */
+void credential_cache_wait_renewed(struct credential_cache *c, struct credential_waiter *w);
+bool credential_waiter_is_waiting(const struct credential_waiter *w);
 /* Accepts an idle waiter. */
 void credential_waiter_cancel(struct credential_waiter *w);
 
 /* Starts a renewal now, unless one is running. */
 void credential_cache_renew(struct credential_cache *c);
-/* A server has refused the credential, which may have been revoked. It is renewed early. */
-void credential_cache_note_refusal(struct credential_cache *c);
+/* A server has refused the credential of that generation, which may have been revoked. It is renewed
+ * early. Returns whether a newer one has arrived or is expected, so that a retry may succeed. */
+bool credential_cache_note_refusal(struct credential_cache *c, uint64_t generation);
 
 #endif

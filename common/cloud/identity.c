@@ -5,7 +5,6 @@
 
 #include "common/config/remote.h"
 #include "common/config/url.h"
-#include "common/env/small_file.h"
 
 #define ECS_AGENT_HOST "169.254.170.2"
 
@@ -14,7 +13,7 @@ struct cloud_identity *cloud_identity_new(enum cloud_identity_kind kind)
     struct cloud_identity *id = calloc(1, sizeof *id);
     ASSERT(id != NULL);
     id->kind = kind;
-    id->url = id->cas = id->proxy = id->secret = id->secret_file = "";
+    id->url = id->cas = id->proxy = id->secret = id->secret_file = id->profile = "";
     id->role_arn = id->session_name = id->client_id = id->scope = id->audience = "";
     arena_init(&id->arena, SIZE_MAX);
     return id;
@@ -156,21 +155,7 @@ static bool check_url(const struct resolver *r)
     return false;
 }
 
-static bool read_cas(const struct resolver *r, struct env *env)
-{
-    const char *path = r->opts->config->ca;
-    struct small_file file;
-    if (path[0] == '\0') return true;
-    if (small_file_read(env, path, SMALL_FILE_PUBLIC, &file, r->err) != STATUS_OK) return false;
-    r->id->cas = cloud_identity_keep(r->id, slice_of_text(file.text));
-    small_file_close(&file);
-    if (strstr(r->id->cas, "CERTIFICATE-----") != NULL) return true;
-    err_set(r->err, "%s holds no certificate in PEM format", path);
-    return false;
-}
-
-struct cloud_identity *aws_identity_new(struct env *env, const struct aws_identity_opts *opts,
-                                        struct err *err)
+struct cloud_identity *aws_identity_new(const struct aws_identity_opts *opts, struct err *err)
 {
     static const struct {
         enum cloud_identity_kind kind;
@@ -183,7 +168,7 @@ struct cloud_identity *aws_identity_new(struct env *env, const struct aws_identi
     enum config_identity_source source = opts->config->source;
     ASSERT(source != CONFIG_IDENTITY_NONE);
     const struct resolver r = { cloud_identity_new(sources[source].kind), opts, err };
-    if (sources[source].resolve(&r) && check_url(&r) && read_cas(&r, env)) return r.id;
+    if (sources[source].resolve(&r) && check_url(&r)) return r.id;
     if (opts->section != NULL) err_wrap(err, "%s", opts->section);
     cloud_identity_free(r.id);
     return NULL;

@@ -24,6 +24,7 @@ struct cloud_identity {
     const char *url, *cas, *proxy;
     const char *secret;
     const char *secret_file; /* replaces `secret`, and is read for each renewal */
+    const char *profile;     /* of a credentials file */
     const char *role_arn, *session_name;
     const char *client_id, *scope, *audience;
     struct arena arena; /* holds the texts */
@@ -35,6 +36,7 @@ struct cloud_credential {
         char access_token[LIMIT_IDENTITY_TOKEN_BYTES + 1]; /* CLOUD_OAUTH */
     };
     int64_t lifetime_ms; /* from its arrival; above 0 */
+    uint64_t generation; /* its cache counts its credentials from 1 */
 };
 
 struct cloud_identity *cloud_identity_new(enum cloud_identity_kind kind);
@@ -53,9 +55,8 @@ struct aws_identity_opts {
     bool allows_cleartext;
 };
 
-/* Reads the CA file, but sends nothing. Returns NULL if the settings are incomplete or unsafe. */
-struct cloud_identity *aws_identity_new(struct env *env, const struct aws_identity_opts *opts,
-                                        struct err *err);
+/* Pure, so the caller sets `cas`. Returns NULL if the settings are incomplete or unsafe. */
+struct cloud_identity *aws_identity_new(const struct aws_identity_opts *opts, struct err *err);
 struct cloud_identity *aws_identity_of_file(const char *path);
 
 bool aws_region_is_valid(struct slice region);

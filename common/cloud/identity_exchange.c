@@ -10,7 +10,9 @@
 
 enum {
     HTTP_OK = 200,
+    HTTP_BAD_REQUEST = 400,
     HTTP_UNAUTHORIZED = 401,
+    HTTP_FORBIDDEN = 403,
     HTTP_NOT_FOUND = 404,
     HTTP_REQUEST_TIMEOUT = 408,
     HTTP_TOO_MANY_REQUESTS = 429,
@@ -29,11 +31,22 @@ char *identity_base64(struct arena *arena, const char *text)
     return encoded;
 }
 
+/* The path of ECS's endpoint ends with an id that is enough to get the task's credentials. */
+static const char *secret_of_url(const struct cloud_identity *id)
+{
+    struct config_url url;
+    if (id->kind != CLOUD_CONTAINER || !config_url_parse(slice_of_text(id->url), &url) ||
+        url.path.n == 0)
+        return "";
+    const char *last = strrchr(id->url, '/') + 1;
+    return strlen(last) > strlen("credentials") ? last : "";
+}
+
 static enum identity_result fail(struct identity_exchange *x, enum identity_result result,
                                  const char *why)
 {
     const char *secrets[] = { x->secret, sigv4_encode(&x->arena, x->secret, SIGV4_QUERY_VALUE),
-                              x->basic_login, NULL };
+                              secret_of_url(x->identity), x->basic_login, NULL };
     redact_line(secrets, why, x->failure.text, sizeof x->failure.text);
     return result;
 }
@@ -48,6 +61,7 @@ static const char *field(struct identity_exchange *x, const char *name, const ch
 
 static struct slice trimmed(struct slice text)
 {
+    while (text.n > 0 && isspace(text.at[0])) text = slice_of(text.at + 1, text.n - 1);
     while (text.n > 0 && isspace(text.at[text.n - 1])) text.n--;
     return text;
 }
@@ -88,6 +102,8 @@ static enum identity_result begin_web_identity(struct identity_exchange *x)
 
 static enum identity_result begin_container(struct identity_exchange *x)
 {
+    if (x->secret[0] == '\0' && x->identity->secret_file[0] != '\0')
+        return fail(x, IDENTITY_REJECTED, "the token file is empty");
     if (strpbrk(x->secret, "\r\n") != NULL)
         return fail(x, IDENTITY_REJECTED, "the authorization token must be a single line");
     x->request.method = "GET";
@@ -138,7 +154,8 @@ static enum identity_result begin_instance(struct identity_exchange *x)
 static enum identity_result begin_keys(struct identity_exchange *x)
 {
     x->credential.lifetime_ms = KEYS_LIFETIME_MS;
-    return aws_credentials_parse(slice_of_text(x->secret), &x->credential.aws, &x->failure)
+    return aws_credentials_parse_profile(slice_of_text(x->secret), x->identity->profile,
+                                         &x->credential.aws, &x->failure)
                ? IDENTITY_OBTAINED
                : IDENTITY_REJECTED;
 }
@@ -148,8 +165,10 @@ static enum identity_result begin_keys(struct identity_exchange *x)
 static enum identity_result on_access_token(struct identity_exchange *x, struct slice body,
                                             int64_t wall_ms)
 {
-    return identity_parse_oauth(body, &x->credential, &x->failure) ? IDENTITY_OBTAINED
-                                                                   : IDENTITY_REJECTED;
+    struct err err;
+    return identity_parse_oauth(body, wall_ms, &x->credential, &err)
+               ? IDENTITY_OBTAINED
+               : fail(x, IDENTITY_REJECTED, err.text);
 }
 
 /* Like Kafka's clients, it does not percent-encode the login, although RFC 6749 asks for that. */
@@ -170,9 +189,17 @@ static enum identity_result begin_oauth(struct identity_exchange *x)
     return IDENTITY_SEND;
 }
 
-/* For a provider that takes only client_secret_post, or that decodes the header's login. */
-static enum identity_result retry_with_form(struct identity_exchange *x)
+/* RFC 6749 asks for 401 and invalid_client, but providers differ. */
+static bool may_refuse_basic_login(long status, const char *code)
 {
+    if (strcmp(code, "invalid_scope") == 0) return false;
+    return status == HTTP_BAD_REQUEST || status == HTTP_UNAUTHORIZED || status == HTTP_FORBIDDEN;
+}
+
+/* For a provider that takes only client_secret_post, or that decodes the header's login. */
+static enum identity_result retry_with_form(struct identity_exchange *x, const char *why)
+{
+    x->basic_failure = why;
     x->may_retry_with_form = false;
     x->request.headers[2] = NULL;
     x->request.body = arena_printf(&x->arena, "%s%s%s", x->request.body,
@@ -182,15 +209,6 @@ static enum identity_result retry_with_form(struct identity_exchange *x)
 }
 
 /* ---- all kinds ---- */
-
-/* An unencrypted request to loopback is safe only as long as it does not leave the machine. */
-static const char *proxy_of(const struct cloud_identity *id)
-{
-    struct config_url url;
-    bool is_local = config_url_parse(slice_of_text(id->url), &url) && !url.is_https &&
-                    config_address_is_loopback(&url.address);
-    return is_local ? "" : id->proxy;
-}
 
 enum identity_result identity_exchange_begin(struct identity_exchange *x,
                                              const struct cloud_identity *identity,
@@ -207,9 +225,10 @@ enum identity_result identity_exchange_begin(struct identity_exchange *x,
     arena_init(&x->arena, SIZE_MAX);
     x->identity = identity;
     x->secret = arena_text(&x->arena, trimmed(slice_of_text(secret)));
-    x->request = (struct http_call_request){ .url = identity->url,
-                                             .proxy = proxy_of(identity),
-                                             .cas = identity->cas };
+    x->request =
+        (struct http_call_request){ .url = identity->url,
+                                    .proxy = config_url_proxy_for(identity->url, identity->proxy),
+                                    .cas = identity->cas };
     return begin[identity->kind](x);
 }
 
@@ -218,6 +237,7 @@ static const char *hint_for(const struct identity_exchange *x, long status)
     if (status / 100 == 3) return " (redirects are not followed)";
     if (x->on_body == on_instance_token && status == 0)
         return " (in a container, the instance's metadata hop limit must be at least 2)";
+    if (x->on_body == on_instance_token && status / 100 == 4) return " (only IMDSv2 is supported)";
     return x->on_body == on_instance_role && status == HTTP_NOT_FOUND
                ? " (the instance has no role)"
                : "";
@@ -227,16 +247,17 @@ static enum identity_result on_error(struct identity_exchange *x, const struct h
 {
     struct identity_error e;
     identity_parse_error(r->body, &e);
-    if (x->may_retry_with_form &&
-        (r->status == HTTP_UNAUTHORIZED || strcmp(e.code, "invalid_client") == 0))
-        return retry_with_form(x);
+    const char *why =
+        arena_printf(&x->arena, "HTTP %ld%s%s%s%s%s", r->status, e.code[0] != '\0' ? " " : "",
+                     e.code, e.message[0] != '\0' ? ": " : "", e.message, hint_for(x, r->status));
+    if (x->may_retry_with_form && may_refuse_basic_login(r->status, e.code))
+        return retry_with_form(x, why);
+    if (x->basic_failure != NULL && strcmp(x->basic_failure, why) != 0)
+        why = arena_printf(&x->arena, "%s; with the secret in the form: %s", x->basic_failure, why);
     bool may_pass = r->status / 100 == 5 || r->status == HTTP_REQUEST_TIMEOUT ||
                     r->status == HTTP_TOO_MANY_REQUESTS || strcmp(e.code, "Throttling") == 0 ||
                     strcmp(e.code, "IDPCommunicationError") == 0;
-    return fail(x, may_pass ? IDENTITY_UNAVAILABLE : IDENTITY_REJECTED,
-                arena_printf(&x->arena, "HTTP %ld%s%s%s%s%s", r->status,
-                             e.code[0] != '\0' ? " " : "", e.code, e.message[0] != '\0' ? ": " : "",
-                             e.message, hint_for(x, r->status)));
+    return fail(x, may_pass ? IDENTITY_UNAVAILABLE : IDENTITY_REJECTED, why);
 }
 
 enum identity_result identity_exchange_receive(struct identity_exchange *x,

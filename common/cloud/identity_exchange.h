@@ -24,6 +24,7 @@ struct identity_exchange {
     enum identity_result (*on_body)(struct identity_exchange *x, struct slice body,
                                     int64_t wall_ms);
     bool may_retry_with_form;
+    const char *basic_failure; /* why the secret is now in the form; NULL before that */
 };
 
 /* `secret` is the identity's, or the content of its file. Close the exchange whatever the result. */

@@ -2,6 +2,7 @@
 
 #include <ctype.h>
 #include <jansson.h>
+#include <openssl/evp.h>
 #include <stdlib.h>
 #include <time.h>
 
@@ -150,25 +151,56 @@ bool identity_parse_role(struct slice json, int64_t wall_ms, struct cloud_creden
 
 /* ---- OAuth ---- */
 
-/* Some providers send the number as a string, and some send 0 for a token that never expires. */
-static int64_t lifetime_ms_of(const json_t *expires_in)
+/* The claim `exp` in seconds, or 0 if the token is opaque. It only times the renewal, so the signature
+ * does not matter. */
+static double jwt_expiry_s(const char *token)
 {
-    double seconds = json_is_string(expires_in) ? strtod(json_string_value(expires_in), NULL)
-                                                : json_number_value(expires_in);
-    if (seconds > LIFETIME_MAX_S) seconds = LIFETIME_MAX_S;
-    return (int64_t)(1000 * (seconds >= 1 ? seconds : UNSTATED_LIFETIME_S));
+    const char *dot = strchr(token, '.');
+    if (dot == NULL) return 0;
+    struct arena arena;
+    arena_init(&arena, SIZE_MAX);
+    int n = (int)strcspn(dot + 1, ".=");
+    char *base64 = arena_printf(&arena, "%.*s%.*s", n, dot + 1, (4 - n % 4) % 4, "===");
+    for (char *at = base64; (at = strpbrk(at, "-_")) != NULL;) *at = *at == '-' ? '+' : '/';
+    uint8_t *decoded = arena_alloc(&arena, strlen(base64) + 1);
+    bool is_base64 = EVP_DecodeBlock(decoded, (const uint8_t *)base64, (int)strlen(base64)) > 0;
+    json_t *claims = is_base64 ? load_json(slice_of(decoded, (size_t)n * 3 / 4)) : NULL;
+    double expiry_s = json_number_value(json_object_get(claims, "exp"));
+    json_decref(claims);
+    arena_close(&arena);
+    return expiry_s;
 }
 
-bool identity_parse_oauth(struct slice json, struct cloud_credential *out, struct err *err)
+/* Some providers send the number as a string, and some send 0 for a token that never expires. A cache
+ * in front of a provider repeats the original expires_in, so the token's own expiry limits it. */
+static int64_t lifetime_ms_of(const json_t *expires_in, const char *token, int64_t wall_ms)
+{
+    double stated_s = json_is_string(expires_in) ? strtod(json_string_value(expires_in), NULL)
+                                                 : json_number_value(expires_in);
+    double left_s = jwt_expiry_s(token) - (double)wall_ms / 1000;
+    bool is_stated = stated_s >= 1;
+    double seconds = is_stated ? stated_s : UNSTATED_LIFETIME_S;
+    if (left_s > 0 && (!is_stated || left_s < stated_s)) seconds = left_s > 1 ? left_s : 1;
+    return (int64_t)(1000 * (seconds < LIFETIME_MAX_S ? seconds : LIFETIME_MAX_S));
+}
+
+bool identity_parse_oauth(struct slice json, int64_t wall_ms, struct cloud_credential *out,
+                          struct err *err)
 {
     json_t *object = load_json(json);
     copy_token(string_of(object, "access_token"), out->access_token, sizeof out->access_token);
-    out->lifetime_ms = lifetime_ms_of(json_object_get(object, "expires_in"));
+    out->lifetime_ms =
+        lifetime_ms_of(json_object_get(object, "expires_in"), out->access_token, wall_ms);
+    bool ok = out->access_token[0] != '\0';
+    const char *code = string_of(object, "error"),
+               *message = string_of(object, "error_description");
+    if (!ok && code != NULL)
+        err_set(err, "%s: %s", code, message != NULL ? message : "no token was issued");
+    else if (!ok)
+        err_set(err, "the response has no valid access_token of at most %d bytes",
+                LIMIT_IDENTITY_TOKEN_BYTES);
     json_decref(object);
-    if (out->access_token[0] != '\0') return true;
-    err_set(err, "the response has no valid access_token of at most %d bytes",
-            LIMIT_IDENTITY_TOKEN_BYTES);
-    return false;
+    return ok;
 }
 
 /* ---- errors ---- */

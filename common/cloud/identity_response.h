@@ -11,7 +11,9 @@ bool identity_parse_sts(struct slice xml, int64_t wall_ms, struct cloud_credenti
 bool identity_parse_role(struct slice json, int64_t wall_ms, struct cloud_credential *out,
                          struct err *err);
 
-bool identity_parse_oauth(struct slice json, struct cloud_credential *out, struct err *err);
+/* The lifetime is always positive. */
+bool identity_parse_oauth(struct slice json, int64_t wall_ms, struct cloud_credential *out,
+                          struct err *err);
 
 struct identity_error {
     char code[64];

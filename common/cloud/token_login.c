@@ -17,6 +17,7 @@
 struct token_login {
     struct env *env;
     struct credential_cache *oauth; /* NULL for MSK, which uses the process's identity */
+    uint64_t refused_generation;    /* the first since the latest successful login; or 0 */
     char region[CONFIG_REMOTE_NAME_MAX + 1];
     char extensions[LIMIT_TOKEN_SETTING_BYTES + 1];
 };
@@ -181,15 +182,26 @@ static const char *msk_token(const struct token_login *t, const struct aws_crede
 
 /* ---- messages ---- */
 
+void token_login_wait(struct token_login *t, struct credential_waiter *w)
+{
+    if (t->refused_generation != 0)
+        credential_cache_wait_renewed(token_login_cache(t), w);
+    else
+        credential_cache_wait(token_login_cache(t), w);
+}
+
 struct token_message token_login_message(const struct token_login *t, const char *host,
                                          struct arena *arena, struct err *err)
 {
     const struct cloud_credential *credential = credential_cache_get(token_login_cache(t));
     struct token_message m = { 0 };
     if (credential == NULL) {
-        *err = credential_cache_failure(token_login_cache(t))->err;
+        const struct credential_failure *failure = credential_cache_failure(token_login_cache(t));
+        *err = failure->err;
+        m.is_retriable = !failure->is_rejected;
         return m;
     }
+    m.generation = credential->generation;
     m.token = t->oauth != NULL ? arena_text(arena, slice_of_text(credential->access_token))
                                : msk_token(t, &credential->aws, host, arena, err);
     if (m.token == NULL) return m;
@@ -203,7 +215,7 @@ struct token_message token_login_message(const struct token_login *t, const char
     return m;
 }
 
-void token_login_note_refusal(struct token_login *t, struct token_message sent, struct slice said,
+bool token_login_note_refusal(struct token_login *t, struct token_message sent, struct slice said,
                               struct err *out)
 {
     const struct cloud_credential *credential = credential_cache_get(token_login_cache(t));
@@ -216,5 +228,15 @@ void token_login_note_refusal(struct token_login *t, struct token_message sent, 
     redact_line(secrets, said.n > 0 ? arena_text(&arena, said) : "it gives no reason", out->text,
                 sizeof out->text);
     arena_close(&arena);
-    credential_cache_note_refusal(token_login_cache(t));
+    /* MSK reports its limit on the rate of connections as a failed login. */
+    if (t->oauth == NULL && strstr(out->text, "Too many connects") != NULL) return true;
+    if (t->refused_generation == 0) t->refused_generation = sent.generation;
+    bool is_replaced = credential_cache_note_refusal(token_login_cache(t), sent.generation);
+    /* If the replacement is refused too, the cause is not the credential's age. */
+    return is_replaced && sent.generation <= t->refused_generation;
+}
+
+void token_login_note_success(struct token_login *t)
+{
+    t->refused_generation = 0;
 }

@@ -26,20 +26,25 @@ struct token_login *token_login_new(struct env *env, const struct token_login_op
                                     struct err *err);
 /* Accepts NULL. */
 void token_login_free(struct token_login *t);
-/* Wait for it before each token_login_message. */
 struct credential_cache *token_login_cache(const struct token_login *t);
 const char *token_login_mechanism(const struct token_login *t);
 
 struct token_message {
     const char *text; /* NULL after a failure */
     const char *token;
+    uint64_t generation; /* of its credential */
+    bool is_retriable;   /* the failure may pass by itself */
 };
 
+/* Call token_login_message from the callback. */
+void token_login_wait(struct token_login *t, struct credential_waiter *w);
 /* The message for the broker at `host`, allocated from an arena without a limit. */
 struct token_message token_login_message(const struct token_login *t, const char *host,
                                          struct arena *arena, struct err *err);
-/* Call it when a broker has refused the message. `out` gets the broker's words without secrets. */
-void token_login_note_refusal(struct token_login *t, struct token_message sent, struct slice said,
+/* Call it when a broker has refused the message. `out` gets the broker's words without secrets.
+ * Returns whether another login may succeed. */
+bool token_login_note_refusal(struct token_login *t, struct token_message sent, struct slice said,
                               struct err *out);
+void token_login_note_success(struct token_login *t);
 
 #endif

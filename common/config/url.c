@@ -48,3 +48,11 @@ bool config_url_is_proxy(const char *text)
     if (rest.n > 0 && rest.at[rest.n - 1] == '/') rest.n--;
     return parse_authority(rest, "", &address);
 }
+
+const char *config_url_proxy_for(const char *url, const char *proxy)
+{
+    struct config_url parsed;
+    bool is_local = config_url_parse(slice_of_text(url), &parsed) && !parsed.is_https &&
+                    config_address_is_loopback(&parsed.address);
+    return is_local ? "" : proxy;
+}

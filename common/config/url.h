@@ -21,5 +21,8 @@ static inline bool config_url_is_confidential(const struct config_url *url)
 
 #define CONFIG_PROXY_FORM "http://[USER:PASSWORD@]HOST:PORT, with a percent-encoded password"
 bool config_url_is_proxy(const char *text);
+/* Returns `proxy`, or an empty text for http:// on loopback, which is confidential only as long as it
+ * does not leave the machine. */
+const char *config_url_proxy_for(const char *url, const char *proxy);
 
 #endif

@@ -68,10 +68,12 @@ static void on_deadline(struct env_timer *timer)
     struct kafka_connection *k = a->connection;
     if (a->client->is_direct) kafka_connection_note_failure(k, STATUS_TIMED_OUT, NULL);
     if (a->failure.status == STATUS_OK && !k->is_up) a->failure = k->failure;
+    const char *delay = login_delay_reason(k->login, STATUS_TIMED_OUT);
     if (a->failure.status == STATUS_OK)
         err_set(&a->failure.err, "%s: %s", link_name(k->link),
-                k->is_up ? "earlier requests took too long"
-                         : "the connection was not made in time");
+                delay != NULL ? delay
+                : k->is_up    ? "earlier requests took too long"
+                              : "the connection was not made in time");
     finish(a, a->failure.state > KAFKA_CLIENT_UNREACHABLE ? a->failure.status : STATUS_TIMED_OUT,
            NULL);
 }

@@ -72,8 +72,10 @@ void kafka_connection_note_failure(struct kafka_connection *k, enum status statu
 {
     const char *tls_problem = link_tls_problem(k->link);
     if (k->client->is_direct) {
-        describe(k, &k->failure, status, KAFKA_CLIENT_UNREACHABLE,
-                 tls_problem != NULL ? tls_problem : status_text(status));
+        why = tls_problem != NULL ? tls_problem : login_delay_reason(k->login, status);
+        /* UNREACHABLE tells the caller that its request was never sent. */
+        describe(k, &k->failure, status == STATUS_NOT_READY ? STATUS_UNREACHABLE : status,
+                 KAFKA_CLIENT_UNREACHABLE, why != NULL ? why : status_text(status));
         const struct credentials *login = k->client->direct_credentials;
         if (status == STATUS_DENIED && login != NULL && login->rejection.text[0] != '\0')
             k->failure.err = login->rejection;
@@ -290,6 +292,14 @@ static void on_failed(void *owner, struct link *link, enum status why)
     struct kafka_connection *k = owner;
     if (why == STATUS_CANCELED ||
         (k->credentials.rejection.text[0] != '\0' && note_rejected_login(k))) {
+        kafka_connection_wake(k);
+        return;
+    }
+    const char *delay = why == STATUS_NOT_READY ? login_delay_reason(k->login, why) : NULL;
+    if (delay != NULL && !k->client->is_direct) {
+        /* The attempts keep waiting for as long as the back-off is within PAUSE_MAX_US. */
+        describe(k, &k->failure, STATUS_DENIED, KAFKA_CLIENT_LOGIN_FAILED, delay);
+        back_off(k);
         kafka_connection_wake(k);
         return;
     }

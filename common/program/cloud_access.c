@@ -3,13 +3,32 @@
 #include "common/config/url.h"
 #include "common/s3/identity_store.h"
 #include "common/s3/s3_store.h"
+#include "common/tls/pem.h"
+
+static bool read_cas(struct env *env, const char *path, struct cloud_identity *identity,
+                     struct err *err)
+{
+    if (path[0] == '\0') return true;
+    STACK_OF(X509) *cas = pem_read_certificates(env, path, err);
+    if (cas == NULL) return false;
+    struct small_file pem = pem_certificates_text(NULL, cas);
+    identity->cas = cloud_identity_keep(identity, slice_of(pem.text, pem.size_bytes));
+    small_file_close(&pem);
+    pem_free_certificates(cas);
+    return true;
+}
 
 static enum status open_cache(struct cloud_access *a, const struct aws_identity_opts *opts,
                               struct credential_cache **out, struct err *err)
 {
     if (opts->config->source == CONFIG_IDENTITY_NONE) return STATUS_OK;
-    struct cloud_identity *identity = aws_identity_new(a->env, opts, err);
+    struct cloud_identity *identity = aws_identity_new(opts, err);
     if (identity == NULL) return STATUS_INVALID;
+    if (!read_cas(a->env, opts->config->ca, identity, err)) {
+        err_wrap(err, "%s.ca", opts->section);
+        cloud_identity_free(identity);
+        return STATUS_INVALID;
+    }
     *out = credential_cache_new(&a->cloud.http, identity);
     return STATUS_OK;
 }

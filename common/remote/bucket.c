@@ -115,12 +115,6 @@ struct bucket_health bucket_health(const struct bucket *b)
         health.message = b->owner.fenced_message;
         return health;
     }
-    const struct object_store *store = b->opts.env->object_store;
-    const char *fault = store->fault != NULL ? store->fault(store, &health.failing_ms) : NULL;
-    if (fault != NULL) {
-        health.outcome = BUCKET_UNAVAILABLE;
-        health.message = fault;
-    }
     for (const struct bucket_failure *f = b->failures; f <= b->failures + FAILURE_OF_OWNER_CHECK;
          f++) {
         if (f->outcome == BUCKET_OK || now_ms - f->last_ms > FAILURE_KEPT_MS) continue;
@@ -129,6 +123,13 @@ struct bucket_health bucket_health(const struct bucket *b)
         health.message = f->message;
         health.failing_ms = now_ms - f->first_ms;
     }
+    /* The store's fault takes precedence, because the failed attempts may only be its result. */
+    const struct object_store *store = b->opts.env->object_store;
+    uint64_t fault_ms = 0;
+    const char *fault = store->fault != NULL ? store->fault(store, &fault_ms) : NULL;
+    if (fault != NULL) health.message = fault;
+    if (fault != NULL && health.outcome == BUCKET_OK) health.outcome = BUCKET_UNAVAILABLE;
+    if (fault_ms > health.failing_ms) health.failing_ms = fault_ms;
     return health;
 }
 
@@ -392,6 +393,11 @@ void bucket_put(struct bucket *b, struct bucket_request *request, const struct b
     op->lane = LANE_MAINTENANCE;
     list_remove(&op->in_queue);
     list_push_back(&b->lanes[op->lane].queue, &op->in_queue);
+}
+
+void bucket_mark_as_check(struct bucket_request *request)
+{
+    request->operation->attempt.is_check = true;
 }
 
 void bucket_get(struct bucket *b, struct bucket_request *request, const struct bucket_get *get)

@@ -79,6 +79,8 @@ void owner_heartbeat_start(struct bucket *b);
 void owner_heartbeat_stop(struct bucket *b);
 
 /* bucket.c */
+/* Sets object_attempt.is_check for a request that has just been made. */
+void bucket_mark_as_check(struct bucket_request *request);
 void bucket_on_owner_checked(struct bucket *b, enum bucket_outcome outcome, const char *message);
 
 #endif

@@ -50,7 +50,7 @@ struct bucket_probe {
     enum step step;
     uint64_t step_started_ms;
     struct remote_check_step results[STEPS];
-    char failure[OBJECT_MESSAGE_SIZE];
+    char failure[OBJECT_MESSAGE_SIZE], put_warning[OBJECT_MESSAGE_SIZE];
 };
 
 struct remote_bucket_report bucket_report(const struct bucket *b)
@@ -80,6 +80,7 @@ static void put(struct bucket_probe *p)
                                      .pieces_n = 1,
                                      .if_absent = p->step == STEP_CONDITIONAL_PUT,
                                      .is_marker = true });
+    if (p->step == STEP_PUT) bucket_mark_as_check(&p->request);
     buf_unref(body);
 }
 
@@ -149,6 +150,12 @@ static bool is_as_expected(const struct bucket_probe *p, const struct bucket_res
 static void on_result(struct bucket_request *request, const struct bucket_result *r)
 {
     struct bucket_probe *p = CONTAINER_OF(request, struct bucket_probe, request);
+    bool has_warning = p->step == STEP_PUT && r->outcome == BUCKET_OK && r->message[0] != '\0';
+    if (has_warning) {
+        snprintf(p->put_warning, sizeof p->put_warning, "%s", r->message);
+        end_step(p, REMOTE_STEP_RESULT_WARNING, p->put_warning);
+        return;
+    }
     if (is_as_expected(p, r))
         end_step(p, REMOTE_STEP_RESULT_PASSED, "");
     else if (r->outcome != BUCKET_OK)

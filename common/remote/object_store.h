@@ -24,6 +24,9 @@ struct object_attempt {
     const struct piece *pieces;        /* PUT */
     size_t pieces_n;
     bool if_absent;
+    /* The first PUT of `remote check`. It needs new credentials, and may succeed with a warning in
+     * `message`. */
+    bool is_check;
     uint64_t position; /* GET */
     size_t size_bytes; /* GET as in struct bucket_get; PUT: of all pieces */
     bool is_whole;

@@ -416,6 +416,8 @@ static const char *reason(const struct ask *a, enum status result)
 {
     const char *tls_problem = link_tls_problem(a->client->links[a->at].link);
     if (tls_problem != NULL) return tls_problem;
+    const char *delay = login_delay_reason(a->client->links[a->at].login, result);
+    if (delay != NULL) return delay;
     if (result == STATUS_NOT_FOUND) return "unknown host name";
     if (result == STATUS_CLOSED && a->is_for_any)
         return "the peer closed the connection; check that this is a controller's address";

@@ -13,7 +13,7 @@
 #include "proto/kafka_error.h"
 
 enum { HANDSHAKE_VERSION = 1, AUTHENTICATE_VERSION = 1, RESPONSE_ARENA_BYTES = 64 << 10 };
-enum { SESSION_USED_PERCENT = 75, RENEWAL_TIMEOUT_MS = 10000, TOKEN_RETRY_MS = 15000 };
+enum { SESSION_USED_PERCENT = 75, RENEWAL_TIMEOUT_MS = 10000 };
 
 struct login {
     struct env *env;
@@ -28,6 +28,7 @@ struct login {
     struct credential_waiter waiter;
     struct token_message bearer;
     struct arena bearer_arena;
+    struct err delay; /* the latest retriable failure since the latest success; may be empty */
     /* The server's challenge, or its error message. One more byte lets a parser see an overlong one. */
     uint8_t received[SCRAM_MESSAGE_BYTES_MAX + 1];
     size_t challenge_bytes, message_bytes;
@@ -73,6 +74,14 @@ void login_close(struct login *l, void (*on_closed)(void *arg), void *arg)
 bool login_is_due(const struct login *l)
 {
     return l != NULL && l->due_ms != 0 && env_now_ms(l->env) >= l->due_ms;
+}
+
+const char *login_delay_reason(const struct login *l, enum status failure)
+{
+    if (l == NULL || (failure != STATUS_NOT_READY && failure != STATUS_TIMED_OUT)) return NULL;
+    if (l->delay.text[0] != '\0') return l->delay.text;
+    return credential_waiter_is_waiting(&l->waiter) ? "the identity service has not responded"
+                                                    : NULL;
 }
 
 struct slice login_server_message(const struct login *l)
@@ -144,6 +153,17 @@ static void give_up(struct login *l, const char *why)
         err_set(rejection, "cannot log in to %s as %.*s with %s: %s", link_name(l->link),
                 (int)c->user.n, (const char *)c->user.at, mechanism_name(l), why);
     abandon(l, STATUS_DENIED);
+}
+
+/* A rejection is final, which an outage of the identity service or a revoked token must not be. */
+static void fail_bearer(struct login *l, const struct err *why, bool is_retriable)
+{
+    if (!is_retriable) {
+        give_up(l, why->text);
+        return;
+    }
+    l->delay = *why;
+    abandon(l, STATUS_NOT_READY);
 }
 
 /* Whether there is a response to look at. If the link has failed, it has dealt with that itself. */
@@ -219,13 +239,17 @@ static void on_bearer_response(struct login *l, const struct sasl_authenticate_r
 {
     struct err why;
     if (r->error_code == KAFKA_NONE && r->auth_bytes.n == 0) {
+        l->delay.text[0] = '\0';
+        token_login_note_success(l->credentials->token);
         succeed(l, r->session_lifetime_ms);
         return;
     }
-    token_login_note_refusal(l->credentials->token, l->bearer,
-                             r->error_code != KAFKA_NONE ? r->error_message : r->auth_bytes, &why);
+    bool is_retriable =
+        token_login_note_refusal(l->credentials->token, l->bearer,
+                                 r->error_code != KAFKA_NONE ? r->error_message : r->auth_bytes,
+                                 &why);
     err_wrap(&why, "the server refuses the token");
-    give_up(l, why.text);
+    fail_bearer(l, &why, is_retriable);
 }
 
 static void on_token(struct call *call, enum status result, struct reader *body)
@@ -283,15 +307,6 @@ static void send_password(struct login *l)
     explicit_bzero(token, sizeof token);
 }
 
-/* A rejection ends a command for good, which a short outage of the identity service must not do. */
-static bool may_retry_token(const struct login *l)
-{
-    const struct credential_failure *failure =
-        credential_cache_failure(token_login_cache(l->credentials->token));
-    return l->on_logged_in == NULL && failure != NULL && !failure->is_rejected &&
-           env_now_ms(l->env) - failure->since_ms < TOKEN_RETRY_MS;
-}
-
 static void send_bearer(struct credential_waiter *w)
 {
     struct login *l = CONTAINER_OF(w, struct login, waiter);
@@ -303,16 +318,14 @@ static void send_bearer(struct credential_waiter *w)
                                     &l->bearer_arena, &err);
     if (l->bearer.text != NULL)
         send_token(l, slice_of_text(l->bearer.text));
-    else if (may_retry_token(l))
-        abandon(l, STATUS_UNREACHABLE);
     else
-        give_up(l, err.text);
+        fail_bearer(l, &err, l->bearer.is_retriable);
 }
 
 static void await_bearer(struct login *l)
 {
     l->waiter.cb = send_bearer;
-    credential_cache_wait(token_login_cache(l->credentials->token), &l->waiter);
+    token_login_wait(l->credentials->token, &l->waiter);
 }
 
 static void on_handshake(struct call *call, enum status result, struct reader *body)

@@ -1,5 +1,6 @@
 /* The client's side of SCRAM, PLAIN or OAUTHBEARER on a link. A login runs each time the link
  * connects, and then accepts the link or rejects it. DENIED means that trying again is pointless.
+ * NOT_READY means that a login with a token has failed for a reason that may pass.
  *
  * Owned by the link's owner and used only on its loop. */
 #ifndef FLOTILLA_RPC_LOGIN_H
@@ -36,6 +37,9 @@ bool login_is_due(const struct login *l);
 /* Re-authenticates (KIP-368) on a link that is up and idle, unless that is under way. The link must
  * stay idle until `on_renewed`. A failure cuts the link instead, and the next login tells why. */
 void login_renew(struct login *l, void (*on_renewed)(void *arg), void *arg);
+/* Explains a failure of the link or of a request if a login with a token has caused it, without
+ * being rejected for good. Otherwise it returns NULL. Accepts NULL. */
+const char *login_delay_reason(const struct login *l, enum status failure);
 /* The server's unchecked words if it rejected the password of the latest login. */
 struct slice login_server_message(const struct login *l);
 /* The events of a link that does nothing else, and whose owner is its login. */

@@ -1,3 +1,9 @@
+/* One attempt:
+ *
+ * 1. Wait for a credential. A check asks for a new one, so that it tests the identity service too.
+ * 2. Pass the attempt on to the inner store.
+ * 3. If the store rejects it, the credential may have been revoked. Repeat step 2 once with its
+ *    replacement, because the bucket's callers take a rejection as final. */
 #include "common/s3/identity_store.h"
 
 #include <stdlib.h>
@@ -15,7 +21,9 @@ struct relay {
     struct object_attempt *outer, inner;
     struct credential_waiter waiter;
     struct env_deferred cancellation;
-    bool is_passed_on;
+    uint64_t generation; /* of the credential that was sent */
+    bool is_passed_on, is_canceled;
+    bool needs_new_credential;
 };
 
 static void finish(struct relay *take_r)
@@ -39,8 +47,16 @@ static void fail(struct relay *take_r, const char *why)
 static void on_inner_done(struct object_attempt *a)
 {
     struct relay *r = CONTAINER_OF(a, struct relay, inner);
-    if (a->outcome == BUCKET_REJECTED) credential_cache_note_refusal(r->store->cache);
-    finish(r);
+    if (a->outcome != BUCKET_REJECTED || r->is_canceled || r->needs_new_credential ||
+        !credential_cache_note_refusal(r->store->cache, r->generation)) {
+        finish(r);
+        return;
+    }
+    ASSERT(a->body == NULL);
+    a->message[0] = '\0';
+    r->is_passed_on = false;
+    r->needs_new_credential = true;
+    credential_cache_wait_renewed(r->store->cache, &r->waiter);
 }
 
 static void on_credential(struct credential_waiter *w)
@@ -48,11 +64,13 @@ static void on_credential(struct credential_waiter *w)
     struct relay *r = CONTAINER_OF(w, struct relay, waiter);
     struct identity_store *s = r->store;
     const struct cloud_credential *credential = credential_cache_get(s->cache);
-    if (credential == NULL) {
-        fail(r, credential_cache_failure(s->cache)->err.text);
+    const struct credential_failure *failure = credential_cache_failure(s->cache);
+    if (credential == NULL || (r->needs_new_credential && failure != NULL)) {
+        fail(r, failure->err.text);
         return;
     }
     r->is_passed_on = true;
+    r->generation = credential->generation;
     r->inner.credentials = &credential->aws;
     r->inner.done = on_inner_done;
     s->inner->start(s->inner, &r->inner);
@@ -64,7 +82,13 @@ static void start(struct object_store *store, struct object_attempt *a)
     struct relay *r = a->backend = malloc(sizeof *r);
     ASSERT(r != NULL);
     *r = (struct relay){ .store = s, .outer = a, .inner = *a, .waiter.cb = on_credential };
-    credential_cache_wait(s->cache, &r->waiter);
+    if (a->is_check) {
+        r->needs_new_credential = true;
+        credential_cache_renew(s->cache);
+        credential_cache_wait_renewed(s->cache, &r->waiter);
+    } else {
+        credential_cache_wait(s->cache, &r->waiter);
+    }
 }
 
 static void on_canceled(struct env_deferred *d)
@@ -75,6 +99,7 @@ static void on_canceled(struct env_deferred *d)
 static void cancel(struct object_store *store, struct object_attempt *a)
 {
     struct relay *r = a->backend;
+    r->is_canceled = true;
     credential_waiter_cancel(&r->waiter);
     if (r->is_passed_on)
         r->store->inner->cancel(r->store->inner, &r->inner);

@@ -11,6 +11,7 @@
 #include <stdlib.h>
 
 #include "common/base/array.h"
+#include "common/config/url.h"
 #include "common/curl/libcurl.h"
 #include "common/env/small_file.h"
 #include "common/s3/s3_request.h"
@@ -166,7 +167,9 @@ static bool configure(struct transfer *t, const struct s3_request *request,
         .cas = slice_of(s->cas.text, s->cas.size_bytes),
         .is_canceled = &t->is_canceled,
     };
-    return libcurl_configure(lib, curl, &common) && libcurl_set_proxy(lib, curl, s->config->proxy);
+    return libcurl_configure(lib, curl, &common) &&
+           libcurl_set_proxy(lib, curl,
+                             config_url_proxy_for(s->config->endpoint, s->config->proxy));
 }
 
 static CURLcode perform(struct transfer *t, const char *continuation_token)
@@ -265,6 +268,16 @@ static enum bucket_outcome list(struct transfer *t)
     return BUCKET_UNAVAILABLE;
 }
 
+/* A store without KMS may accept the headers, and keep the object unencrypted. */
+static void check_encryption(const struct transfer *t)
+{
+    if (t->store->config->kms_key[0] == '\0') return;
+    const char *applied = response_header(t, "x-amz-server-side-encryption");
+    if (applied != NULL && strstr(applied, "aws:kms") != NULL) return;
+    snprintf(t->attempt->message, sizeof t->attempt->message,
+             "the store does not confirm remote.kms_key, so objects may not be encrypted");
+}
+
 static void work(struct env_job *job)
 {
     struct transfer *t = CONTAINER_OF(job, struct transfer, job);
@@ -280,6 +293,8 @@ static void work(struct env_job *job)
     }
     if (a->outcome != BUCKET_OK)
         aws_credentials_redact(&t->credentials, t->failure, a->message, sizeof a->message);
+    else if (a->is_check)
+        check_encryption(t);
     explicit_bzero(&t->credentials, sizeof t->credentials);
     t->store->lib.easy_reset(t->curl); /* it points into the transfer */
 }

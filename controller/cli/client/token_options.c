@@ -61,11 +61,31 @@ static struct cloud_identity *identity_of_variables(struct cli *cli, struct err 
     return id;
 }
 
+/* A user who has selected a profile must not act as [default], which may have more rights. */
+static struct cloud_identity *identity_of_file(const struct cli *cli, const char *path)
+{
+    struct cloud_identity *id = aws_identity_of_file(path);
+    const char *profile = variable_or(cli, "AWS_PROFILE", cli_variable(cli, "AWS_DEFAULT_PROFILE"));
+    id->profile = cloud_identity_keep(id, slice_of_text(profile));
+    return id;
+}
+
+static bool read_ca_bundle(struct cli *cli, struct cloud_identity *id)
+{
+    const struct client_store bundle = { .setting = "$AWS_CA_BUNDLE",
+                                         .path = variable_or(cli, "AWS_CA_BUNDLE", NULL) };
+    struct slice cas = SLICE_NULL;
+    if (id->kind != CLOUD_KEYS && bundle.path != NULL && !read_cas(cli, &bundle, &cas))
+        return false;
+    id->cas = cloud_identity_keep(id, cas);
+    return true;
+}
+
 static struct cloud_identity *identity_named(struct cli *cli, const char *name, struct err *err)
 {
     struct env *env = cli->opts->env;
     struct config_identity config = { .source = CONFIG_IDENTITY_NONE };
-    if (name[0] == '/') return aws_identity_of_file(name);
+    if (name[0] == '/') return identity_of_file(cli, name);
     if (strcmp(name, "environment") == 0) return identity_of_variables(cli, err);
     if (strcmp(name, "web_identity") == 0) config.source = CONFIG_IDENTITY_WEB_IDENTITY;
     if (strcmp(name, "container") == 0) config.source = CONFIG_IDENTITY_CONTAINER;
@@ -76,12 +96,10 @@ static struct cloud_identity *identity_named(struct cli *cli, const char *name, 
                 "container, instance, environment, or the absolute path of a credentials file");
         return NULL;
     }
-    slice_to_text(slice_of_text(variable_or(cli, "AWS_CA_BUNDLE", "")), config.ca,
-                  sizeof config.ca);
     const struct aws_identity_opts opts = { .config = &config,
                                             .environment = cli->opts->environment,
                                             .proxy = env->cloud->proxy };
-    return aws_identity_new(env, &opts, err);
+    return aws_identity_new(&opts, err);
 }
 
 bool token_options_prepare(struct cli *cli, struct slice mechanism)
@@ -98,11 +116,13 @@ bool token_options_prepare(struct cli *cli, struct slice mechanism)
     const char *name =
         args_text(cli->args, "aws-credentials", variable_or(cli, "FLOTILLA_AWS_CREDENTIALS", ""));
     struct cloud_identity *identity = identity_named(cli, name, &err);
-    if (identity != NULL)
-        cloud->msk = credential_cache_new(&cloud->http, identity);
-    else
-        cli_fail(cli, CLI_USAGE, "--aws-credentials: %s", err.text);
-    return identity != NULL;
+    if (identity == NULL) cli_fail(cli, CLI_USAGE, "--aws-credentials: %s", err.text);
+    if (identity == NULL || !read_ca_bundle(cli, identity)) {
+        cloud_identity_free(identity);
+        return false;
+    }
+    cloud->msk = credential_cache_new(&cloud->http, identity);
+    return true;
 }
 
 void token_options_await(struct cli *cli, const struct token_login *login, struct err *err)

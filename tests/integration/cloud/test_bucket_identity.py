@@ -8,9 +8,10 @@ from pathlib import Path
 import pytest
 from cloud_checks import assert_no_secret, await_bucket
 from cluster import eventually
-from servers.buckets import BucketCluster, MinIO, find_store
+from servers.buckets import BucketCluster, FakeStore, MinIO, find_store
 from servers.cloud import SOURCES, HttpProxy, IdentityService, RoleStore
 from servers.identity_provider import AUDIENCE, ISSUER, IdentityProvider, public_jwk
+from test_backup import run_controller
 from test_remote_commands import FAST, RECORDS, SETTINGS, fill_tiered
 
 
@@ -43,12 +44,63 @@ def test_nodes_tier_through_the_proxy_with_the_headers(tmp_path: Path, service: 
 def test_check_config_names_what_the_identity_lacks(tmp_path: Path, service: IdentityService) -> None:
     with RoleStore(tmp_path / "store", service, "web_identity") as store:
         cluster = BucketCluster(tmp_path / "cluster", store)
-        for change, expected in (({"token_file": str(tmp_path / "absent")}, "absent"),
+        (tmp_path / "cut.pem").write_text(service.ca.read_text()[:200])
+        (tmp_path / "empty").touch()
+        container = {"source": "container", "role_arn": ""}
+        for change, expected in (({"ca": str(tmp_path / "cut.pem")}, "remote.identity.ca"),
+                                 (container | {"token_file": str(tmp_path / "empty")}, "is empty"),
+                                 ({"token_file": str(tmp_path / "absent")}, "absent"),
                                  ({"token_file": str(service.ca)}, "one token and nothing else"),
-                                 ({"ca": str(service.token_file)}, "holds no certificate")):
+                                 ({"ca": str(service.token_file)}, "contains no certificate")):
             identity = service.options("web_identity") | change
             done = cluster.check_config("controller1", store.options() | {"identity": identity})
             assert (done.returncode, expected in done.stderr) == (1, True), done.stderr
+
+
+@pytest.fixture
+def cluster(tmp_path: Path, service: IdentityService) -> Iterator[BucketCluster]:
+    remote = FAST | {"kms_key": "alias/records"}
+    with RoleStore(tmp_path / "store", service, "container") as store, \
+            BucketCluster(tmp_path / "cluster", store, remote=remote, settings=SETTINGS) as running:
+        await_bucket(running)
+        yield running
+
+
+def test_check_warns_of_a_store_that_ignores_the_kms_key(cluster: BucketCluster) -> None:
+    assert "remote.kms_key" not in cluster.flotilla("remote", "check")
+    cluster.store.has_kms = False
+    assert "does not confirm remote.kms_key" in cluster.flotilla("remote", "check")
+
+
+@pytest.mark.full
+def test_check_fails_if_only_the_old_credentials_work(cluster: BucketCluster, service: IdentityService) -> None:
+    service.intercept = lambda request: (403, "The role was deleted")
+    done = cluster.run("remote", "check")
+    assert (done.returncode, done.stdout.count("HTTP 403")) == (1, 2), done.stdout
+    service.intercept = lambda request: None
+    cluster.flotilla("remote", "check")
+
+
+@pytest.mark.full
+def test_verifications_and_a_rehearsal_outlive_revoked_credentials(cluster: BucketCluster, service: IdentityService,
+                                                                   tmp_path: Path) -> None:
+    fill_tiered(cluster, "events")
+    cluster.flotilla("remote", "upload")
+    with BucketCluster(tmp_path / "rehearsal", cluster.store, remote=FAST, settings=SETTINGS) as second:
+        second.flotilla("cluster", "restore", "--rehearse", "--dry-run")
+        service.issued.clear()
+        cluster.flotilla("remote", "verify")
+        second.flotilla("cluster", "restore", "--rehearse", "--yes")
+        assert second.flotilla("consume", "events") == RECORDS
+    done = run_controller(second["controller1"], "--verify-bucket")
+    assert (done.returncode, "events: 3000 offsets" in done.stdout) == (0, True), done.stderr
+
+
+def test_unencrypted_store_on_loopback_is_not_reached_through_the_proxy(tmp_path: Path) -> None:
+    with FakeStore(tmp_path / "store") as store, IdentityService(tmp_path / "proxy", uses_tls=False) as proxy, \
+            BucketCluster(tmp_path / "cluster", store, remote={"proxy": proxy.url}) as cluster:
+        eventually("a request arrives", lambda: store.keys() or proxy.requests, 120)
+        assert (proxy.requests, cluster.store.keys() != []) == ([], True)
 
 
 @pytest.mark.full

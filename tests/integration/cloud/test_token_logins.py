@@ -11,7 +11,17 @@ import pytest
 from access.pki import write_secret
 from cloud_checks import assert_no_secret, msk_properties, run_cli
 from cluster import HOST, TestCluster, eventually
-from servers.cloud import CLIENT_ID, CLIENT_SECRET, HIDDEN, ROLE_ARN, SOURCES, FakeMsk, HttpProxy, IdentityService
+from servers.cloud import (
+    CLIENT_ID,
+    CLIENT_SECRET,
+    HIDDEN,
+    ROLE_ARN,
+    SOURCES,
+    FakeMsk,
+    HttpProxy,
+    IdentityService,
+    decode_msk_token,
+)
 from servers.identity_provider import IdentityProvider, OAuthCluster
 from servers.mirrors import PATIENCE, SMALL, fill, wait_copied
 
@@ -88,6 +98,53 @@ def test_idle_producer_survives_an_expired_token_and_a_busy_provider(source: OAu
     assert (producer.returncode, source.flotilla("consume", "idle")) == (0, "before\nafter\n")
 
 
+@pytest.mark.full
+def test_consumer_outlives_a_long_outage_of_the_provider(source: OAuthCluster, service: IdentityService) -> None:
+    service.lifetime_s = 3
+    fill(source, "followed", 1)
+    command = [source.binary("flotilla"), "consume", "followed", "--follow", "-b", source.bootstrap, *PATIENCE,
+               *oauth_options(source, service)]
+    with subprocess.Popen(command, stdout=subprocess.PIPE, text=True) as consumer:
+        try:
+            assert consumer.stdout.readline() == "v0\n"
+            failures = [(503, "Busy")] * 6  # With the back-off, they last for half a minute.
+            service.intercept = lambda request: failures.pop() if failures else None
+            eventually("the outage ends", lambda: not failures, 120)
+            source.flotilla("produce", "followed", stdin="after\n")
+            assert consumer.stdout.readline() == "after\n"
+        finally:
+            consumer.kill()
+
+
+@pytest.mark.full
+def test_command_that_times_out_quotes_the_provider(source: OAuthCluster, service: IdentityService) -> None:
+    service.lifetime_s = 3
+    service.intercept = lambda request: (503, "Busy") if len(service.requests) > 1 else None
+    done = run_cli("consume", "orders", "--follow", "--timeout", "10s", "-b", source.bootstrap,
+                   *oauth_options(source, service))
+    assert (done.returncode, "HTTP 503: Busy" in done.stderr) == (3, True), done.stderr
+
+
+def mirroring_cluster(folder: Path, section: dict[str, Any]) -> TestCluster:
+    """Its nodes have that `mirror` section, unless it is empty."""
+    cluster = TestCluster(folder, 1, 1, settings=[*SMALL, "log_level=debug"])
+    for node in cluster.nodes.values() if section else ():
+        node.configuration = lambda node=node: f"{type(node).configuration(node)}mirror: {json.dumps(section)}\n"
+    return cluster
+
+
+@pytest.mark.full
+def test_mirror_gets_its_tokens_through_the_proxy_from_a_busy_provider(source: OAuthCluster, service: IdentityService,
+                                                                       tmp_path: Path) -> None:
+    service.intercept = lambda request: (503, "Busy") if len(service.requests) == 1 else None
+    with HttpProxy() as proxy, mirroring_cluster(tmp_path / "target", {"proxy": proxy.url}) as target:
+        target.flotilla("mirror", "create", "m", source.bootstrap, *oauth_options(source, service, "source-"),
+                        *PATIENCE)
+        wait_copied(source, target, "orders")
+        assert_no_secret(target, tmp_path)
+    assert proxy.reached == {service.url}
+
+
 def test_migrate_takes_oauth_from_properties(source: OAuthCluster, service: IdentityService, start_cluster: Any,
                                              tmp_path: Path) -> None:
     target = start_cluster(settings=[*SMALL, "log_level=debug"])
@@ -138,14 +195,52 @@ def test_command_uses_only_the_aws_source_that_is_named(msk: FakeMsk, service: I
     assert {request[:2] for request in service.requests} == {("GET", "/")}
 
 
+@pytest.mark.parametrize(("refusals", "credentials"), [(["Session too short"], 2), (["Too many connects"] * 3, 1)])
+def test_command_retries_a_refusal_that_passes(msk: FakeMsk, tmp_path: Path, refusals: list[str],
+                                               credentials: int) -> None:
+    msk.refusals += refusals
+    done = run_cli("topic", "list", "-F", msk_properties(tmp_path, msk), "--aws-credentials", "container",
+                   **platform_variables(msk.service))
+    assert (done.returncode, len(msk.service.requests)) == (0, credentials), done.stderr
+
+
+def aws_profile(name: str, keys: dict[str, str]) -> str:
+    return (f"[{name}]\naws_access_key_id={keys['AccessKeyId']}\naws_secret_access_key={keys['SecretAccessKey']}\n"
+            f"aws_session_token={keys['Token']}\n")
+
+
+def test_command_does_not_replace_the_selected_profile_with_the_default(msk: FakeMsk, tmp_path: Path) -> None:
+    reader = msk.service.issue()
+    keys = write_secret(tmp_path / "keys", aws_profile("default", msk.service.issue()) + aws_profile("reader", reader))
+    words = ("topic", "list", "-F", msk_properties(tmp_path, msk), "--aws-credentials", keys)
+    assert run_cli(*words, AWS_REGION=msk.REGION, AWS_PROFILE="reader").returncode == 0
+    assert {decode_msk_token(token)[1]["X-Amz-Security-Token"] for token in msk.tokens} == {reader["Token"]}
+    assert "only [absent]" in run_cli(*words, AWS_REGION=msk.REGION, AWS_PROFILE="absent").stderr
+
+
+@pytest.mark.full
+def test_mirror_reads_its_credentials_file_again_after_a_refusal(msk: FakeMsk, shared_cluster: Any,
+                                                                 tmp_path: Path) -> None:
+    keys = write_secret(tmp_path / "keys", aws_profile("default", msk.service.issue()))
+    with mirroring_cluster(tmp_path / "target", {"credentials_file": str(keys), "iam_hosts": HOST}) as target:
+        for name in ("before", "after"):
+            fill(shared_cluster, name)
+            done = run_cli("mirror", "create", name, "--topic", name, "--source-config", msk_properties(tmp_path, msk),
+                           "-c", target.controller_addresses, *PATIENCE, AWS_REGION=msk.REGION)
+            assert done.returncode == 0, done.stderr
+            wait_copied(shared_cluster, target, name)
+            (revoked,) = msk.service.issued
+            write_secret(tmp_path / "new", aws_profile("default", msk.service.issue())).rename(keys)
+            del msk.service.issued[revoked]
+        assert_no_secret(target, tmp_path)
+
+
 @pytest.mark.parametrize(("hosts", "refusal"), [
     (HOST, ""), ("*.msk.test", "mirror.iam_hosts does not include"), ("", "needs mirror.identity.source")])
 def test_mirror_uses_the_nodes_role_only_for_listed_hosts(msk: FakeMsk, shared_cluster: Any, tmp_path: Path, hosts: str,
                                                           refusal: str) -> None:
-    target = TestCluster(tmp_path / "target", 1, 1, settings=[*SMALL, "log_level=debug"])
-    section = json.dumps({"identity": msk.service.options("container"), "iam_hosts": hosts})
-    for node in target.nodes.values() if hosts else ():
-        node.configuration = lambda node=node: f"{type(node).configuration(node)}mirror: {section}\n"
+    section = {"identity": msk.service.options("container"), "iam_hosts": hosts}
+    target = mirroring_cluster(tmp_path / "target", section if hosts else {})
     words = ("--source-config", msk_properties(tmp_path, msk), "-c", target.controller_addresses, *PATIENCE)
     with target:
         if refusal:
@@ -154,7 +249,8 @@ def test_mirror_uses_the_nodes_role_only_for_listed_hosts(msk: FakeMsk, shared_c
             return
         fill(shared_cluster, "payments")
         done = run_cli("migrate", *words, "--topic", "payments", "--no-promote", "--aws-credentials", "instance",
-                       **platform_variables(msk.service))
+                       XDG_CACHE_HOME=tmp_path, **platform_variables(msk.service))
         assert done.returncode == 0, done.stderr
+        assert "IAM policies are neither copied" in done.stdout
         wait_copied(shared_cluster, target, "payments")
         assert_no_secret(target, tmp_path, msk.tokens[0][:30])

@@ -31,6 +31,7 @@ HIDDEN = "classified"  # Every secret begins with this.
 ROLE_ARN = "arn:aws:iam::123456789012:role/flotilla"
 CLIENT_ID, CLIENT_SECRET = "mover", f"{HIDDEN}+client/secret"
 SOURCES = ("web_identity", "container", "instance")
+ENCRYPTION = "x-amz-server-side-encryption"
 ROLES = "/latest/meta-data/iam/security-credentials/"
 
 
@@ -149,6 +150,7 @@ class RoleStore(FakeStore):
         context, self.ca = server_tls(folder)
         super().__init__(folder, context)
         self.service, self.source = service, source
+        self.has_kms = True
         self.requests: list[Request] = []
 
     def options(self) -> dict[str, Any]:
@@ -162,7 +164,10 @@ class RoleStore(FakeStore):
         if not session.secret:
             return error(400, "ExpiredToken", f"The token {session.token} has expired.")
         self.requests.append(Request(method, target, headers, body))
-        return FakeStore.serve(session, method, target, headers, body)
+        status, returned, content = FakeStore.serve(session, method, target, headers, body)
+        if self.has_kms and ENCRYPTION in headers:
+            returned[ENCRYPTION] = headers[ENCRYPTION]
+        return status, returned, content
 
 
 class _Tunnel(http.server.BaseHTTPRequestHandler):
@@ -212,8 +217,11 @@ class _MskRelay(socketserver.StreamRequestHandler):
         api, fields = BY_KEY[key], {}
         if api.name == "SaslAuthenticate":
             message = api.decode("request", version, request[10 + max(client_id_bytes, 0):])["auth_bytes"].decode()
-            self.is_logged_in = self.server.accepts(message.removeprefix("n,,\1auth=Bearer ").removesuffix("\1\1"))
-            fields = {} if self.is_logged_in else {"error_code": 58, "error_message": f"Access denied: {message}"}
+            refusal = self.server.refusals.pop() if self.server.refusals else None
+            if not self.server.accepts(message.removeprefix("n,,\1auth=Bearer ").removesuffix("\1\1")):
+                refusal = f"Access denied: {message}"
+            self.is_logged_in = refusal is None
+            fields = {} if self.is_logged_in else {"error_code": 58, "error_message": refusal}
         if api.name.startswith("Sasl"):
             return request[4:8] + bytes(api.encode("response", version, fields))
         if not self.is_logged_in and api.name != "ApiVersions":
@@ -231,6 +239,7 @@ class FakeMsk(KafkaProxy):
         self._tls, self.ca = server_tls(folder)
         self.service = service
         self.tokens: list[str] = []
+        self.refusals: list[str] = []  # Each fails one login.
         super().__init__(broker)
 
     def finish_request(self, request: Any, client_address: Any) -> None:

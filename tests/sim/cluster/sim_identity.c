@@ -93,6 +93,7 @@ static void respond(struct env_timer *t)
                                    .body =
                                        slice_of_text("{\"Token\":\"" SIM_IDENTITY_SECRET "\"}") },
     };
+    x.node->service->responses++;
     cancel_call(x.call);
     x.call->cb(x.call, &results[x.fault]);
     require(x.node, sim_process_trace_count(x.node->process, SIM_IDENTITY_SECRET) == 0,

@@ -23,7 +23,7 @@ enum sim_identity_fault {
 struct sim_identity {
     unsigned lifetime_s;
     enum sim_identity_fault fault;
-    uint64_t requests;
+    uint64_t requests, responses;
     uint64_t late_renewals; /* requests of a node whose bucket credentials had already expired */
 };
 

@@ -97,6 +97,41 @@ TEST(credentials_that_the_store_refuses_are_renewed_early)
     tiered_free(t);
 }
 
+static enum sim_bucket_fault reject_until_renewal(void *arg,
+                                                  const struct sim_bucket_request *request)
+{
+    return service.responses == 0 ? SIM_BUCKET_REJECT : SIM_BUCKET_NO_FAULT;
+}
+
+TEST(request_with_revoked_credentials_is_repeated_with_new_ones)
+{
+    struct tiered *t = start_tiered();
+    service.lifetime_s = 3600;
+    flotilla_run(t->f, LIFETIME_MS);
+    int64_t end = upload(t);
+    service.responses = 0;
+    sim_bucket_options(t->bucket)->on_request = reject_until_renewal;
+    assert_int_equal(tiered_consume(t, 0, 0, ISOLATION_UNCOMMITTED), end);
+    assert_int_equal(service.responses, 1);
+    assert_int_equal(sim_process_trace_count(flotilla_process(t->f, BROKER(1)),
+                                             "bucket request failed"),
+                     0);
+    tiered_free(t);
+}
+
+TEST(earlier_failure_of_the_store_does_not_hide_the_message_of_the_service)
+{
+    struct tiered *t = start_tiered();
+    service.lifetime_s = 3600;
+    flotilla_run(t->f, LIFETIME_MS);
+    service.fault = SIM_IDENTITY_REJECT;
+    tiered_fail_bucket(t, SIM_BUCKET_REJECT);
+    tiered_produce(t, 0, 1);
+    flotilla_run(t->f, LIFETIME_MS);
+    assert_non_null(strstr(health(t).message, "No role for"));
+    tiered_free(t);
+}
+
 /* ---- mirrors ---- */
 
 static void install_certificate(int node, struct env *env)

@@ -6,6 +6,9 @@
 #define ROLE(token, expiration)                                                                    \
     "{\"AccessKeyId\":\"a\",\"SecretAccessKey\":\"b\",\"Token\":\"" token                          \
     "\",\"Expiration\":\"" expiration "\"}"
+/* Its claim `exp` is 5 minutes after noon, or 5 minutes before. */
+#define JWT "\"access_token\":\"h.eyJleHAiOjE4OTM0OTk1MDAsImEiOiI_Pz8ifQ.s\""
+#define PAST_JWT "\"access_token\":\"h.eyJleHAiOjE4OTM0OTg5MDAsImEiOiI_Pz8ifQ.s\""
 #define WEB "AWS_WEB_IDENTITY_TOKEN_FILE=/t", "AWS_ROLE_ARN=r"
 
 TEST(only_the_named_source_reads_its_variables)
@@ -41,7 +44,7 @@ TEST(only_the_named_source_reads_its_variables)
                                                 .environment =
                                                     (char *const *)cases[i].environment };
         struct err err;
-        struct cloud_identity *id = aws_identity_new(NULL, &opts, &err);
+        struct cloud_identity *id = aws_identity_new(&opts, &err);
         if (id != NULL) assert_string_equal(id->url, cases[i].expected);
         if (id == NULL && strstr(err.text, cases[i].expected) == NULL)
             fail_msg("case %zu: %s", i, err.text);
@@ -57,7 +60,7 @@ TEST(token_for_another_store_does_not_go_to_amazon_by_default)
                                             .region = "us-east-1",
                                             .is_outside_amazon = true };
     struct err err;
-    assert_null(aws_identity_new(NULL, &opts, &err));
+    assert_null(aws_identity_new(&opts, &err));
     assert_non_null(strstr(err.text, "needs remote.identity.endpoint"));
 }
 
@@ -88,11 +91,22 @@ TEST(response_gives_a_lifetime_or_a_failure_without_secrets)
         { CLOUD_OAUTH, 200, "{\"access_token\":\"t\\u0001x=y\"}", "no valid access_token" },
         { CLOUD_OAUTH, 400, "{\"error\":\"invalid_scope\",\"error_description\":\"OmErc2VjcmV0\"}",
           "invalid_scope: [redacted]" },
+        { CLOUD_OAUTH, 200, "{" JWT ",\"expires_in\":3600}", "lasts 300 s" },
+        { CLOUD_OAUTH, 200, "{" JWT ",\"expires_in\":60}", "lasts 60 s" },
+        { CLOUD_OAUTH, 200, "{" JWT "}", "lasts 300 s" },
+        { CLOUD_OAUTH, 200, "{" PAST_JWT ",\"expires_in\":60}", "lasts 60 s" },
+        { CLOUD_OAUTH, 200, "{\"access_token\":\"a.b\"}", "lasts 120 s" },
+        { CLOUD_OAUTH, 200, "{\"error\":\"locked\",\"error_description\":\"a+secret\"}",
+          "locked: [redacted]" },
+        { CLOUD_CONTAINER, 404, "No credentials for 5f1c9a7e-0b2d",
+          "No credentials for [redacted]" },
+        { CLOUD_OAUTH, 400, "{\"error\":\"unauthorized_client\"}", "&client_secret=a%2Bsecret" },
         { CLOUD_OAUTH, 401, "", "&client_secret=a%2Bsecret" },
     };
     static struct identity_exchange x;
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
         struct cloud_identity *id = cloud_identity_new(cases[i].kind);
+        id->url = "https://identity.test/5f1c9a7e-0b2d";
         struct http_call_result response = { .status = 200, .body = slice_of_text("name\n") };
         assert_int_equal(identity_exchange_begin(&x, id, "a+secret\n"), IDENTITY_SEND);
         for (int step = 0; id->kind == CLOUD_INSTANCE && step < 2; step++)
@@ -108,4 +122,19 @@ TEST(response_gives_a_lifetime_or_a_failure_without_secrets)
         identity_exchange_close(&x);
         cloud_identity_free(id);
     }
+}
+
+TEST(failed_retry_with_the_form_keeps_the_first_message)
+{
+    static struct identity_exchange x;
+    const struct http_call_result first = { .status = 401, .body = slice_of_text("Expired") };
+    const struct http_call_result second = { .status = 401, .body = slice_of_text("Use Basic") };
+    struct cloud_identity *id = cloud_identity_new(CLOUD_OAUTH);
+    assert_int_equal(identity_exchange_begin(&x, id, "hunter2"), IDENTITY_SEND);
+    assert_int_equal(identity_exchange_receive(&x, &first, NOON_MS), IDENTITY_SEND);
+    assert_int_equal(identity_exchange_receive(&x, &second, NOON_MS), IDENTITY_REJECTED);
+    assert_string_equal(x.failure.text,
+                        "HTTP 401: Expired; with the secret in the form: HTTP 401: Use Basic");
+    identity_exchange_close(&x);
+    cloud_identity_free(id);
 }
