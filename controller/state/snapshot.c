@@ -3,7 +3,9 @@
  * 2 copy_slice              some pages a turn; what   no room: the target is removed
  *                           is applied meanwhile goes
  *                           to both sides
- * 3 seal                    index and hash, as of the crash before it: a file without a seal, which
+ * 3 hash_slice              some rows of the copy
+ *                           in each iteration
+ * 4 seal                    index and hash, as of the crash before it: a file without a seal, which
  *                           last page; synced         no import takes
  *
  * Import                                        and when it fails
@@ -24,7 +26,7 @@
 #include "controller/state/store_private.h"
 #include "proto/mirror_secrets.h"
 
-enum { SLICE_PAGES = 32 /* 128 KiB */, SLICE_PAUSE_US = 500 };
+enum { SLICE_PAGES = 32 /* 128 KiB */, SLICE_HASHED_BYTES = 512 << 10, SLICE_PAUSE_US = 500 };
 
 /* ---- checkpoint ---- */
 
@@ -61,6 +63,7 @@ struct run {
     struct snapshot_export *x;
     sqlite3 *to;
     sqlite3_backup *backup;
+    struct store_hasher *hasher;
     enum snapshot_secrets secrets;
 };
 
@@ -71,6 +74,7 @@ static enum status close_target(struct store *s, struct run *run, enum status st
         int rc = sqlite3_backup_finish(run->backup);
         if (status == STATUS_OK) status = store_result(s, run->to, rc);
     }
+    store_hasher_free(run->hasher);
     if (run->to != NULL) ASSERT(sqlite3_close(run->to) == SQLITE_OK);
     free(run);
     return status;
@@ -133,8 +137,8 @@ static enum status seal(struct store *s, sqlite3 *to, uint64_t hash)
     snprintf(text, sizeof text,
              "PRAGMA journal_mode = DELETE; PRAGMA synchronous = FULL;"
              "CREATE TABLE seal (applied_index INTEGER NOT NULL, hash INTEGER NOT NULL) STRICT;"
-             "INSERT INTO seal VALUES (%lld, %lld)",
-             (long long)s->facts.applied_index, (long long)hash);
+             "INSERT INTO seal SELECT applied_index, %lld FROM meta",
+             (long long)hash);
     return store_exec(s, to, text);
 }
 
@@ -147,10 +151,28 @@ static enum status finish_copy(struct store *s, struct run *run, int rc)
         run->backup = NULL;
         status = store_result(s, run->to, rc);
     }
+    return status;
+}
+
+static enum status copy_and_seal(struct store *s, struct run *run)
+{
+    enum status status = finish_copy(s, run, sqlite3_backup_step(run->backup, -1));
     if (status != STATUS_OK) return status;
     if (run->secrets == SNAPSHOT_WITH_SECRETS) return seal(s, run->to, store_hash(s));
     status = remove_secrets(s, run->to);
     return status == STATUS_OK ? seal(s, run->to, store_hash_of(run->to)) : status;
+}
+
+/* Hashing a full schema registry at once would delay the leader's heartbeats. */
+static void hash_slice(struct env_timer *t)
+{
+    struct snapshot_export *x = CONTAINER_OF(t, struct snapshot_export, timer);
+    struct run *run = x->run;
+    uint64_t hash;
+    if (store_hasher_step(run->hasher, SLICE_HASHED_BYTES, &hash))
+        end_export(x, seal(x->store, run->to, hash));
+    else
+        env_timer_start_us(x->store->env, &x->timer, SLICE_PAUSE_US, hash_slice);
 }
 
 static void copy_slice(struct env_timer *t)
@@ -164,7 +186,15 @@ static void copy_slice(struct env_timer *t)
         return;
     }
     x->index = s->facts.applied_index;
-    end_export(x, finish_copy(s, run, rc));
+    enum status status = finish_copy(s, run, rc);
+    /* The copy's header now asks for a WAL, which reading it would create. */
+    if (status == STATUS_OK) status = store_exec(s, run->to, "PRAGMA journal_mode = DELETE");
+    if (status != STATUS_OK) {
+        end_export(x, status);
+        return;
+    }
+    run->hasher = store_hasher_new(run->to);
+    hash_slice(t);
 }
 
 static void fail_export(struct env_timer *t)
@@ -201,9 +231,7 @@ enum status snapshot_export_now(struct store *s, const char *path, enum snapshot
     ASSERT(run != NULL);
     run->secrets = secrets;
     remove_database(s->env, path);
-    enum status status = open_target(s, run, path)
-                             ? finish_copy(s, run, sqlite3_backup_step(run->backup, -1))
-                             : STATUS_DISK_FULL;
+    enum status status = open_target(s, run, path) ? copy_and_seal(s, run) : STATUS_DISK_FULL;
     status = close_target(s, run, status);
     if (status != STATUS_OK) remove_database(s->env, path);
     return status;

@@ -118,12 +118,16 @@ uint64_t store_draw(struct store *s, const char *counter, uint64_t n)
 
 struct hash {
     uint64_t state;
+    size_t hashed_bytes;
 };
+
+static const struct hash empty_hash = { .state = UINT64_C(0xcbf29ce484222325) };
 
 static void hash_bytes(struct hash *h, const void *at, size_t n)
 {
     const uint8_t *bytes = at;
     for (size_t i = 0; i < n; i++) h->state = (h->state ^ bytes[i]) * UINT64_C(0x100000001b3);
+    h->hashed_bytes += n;
 }
 
 static void hash_number(struct hash *h, uint64_t number)
@@ -155,11 +159,17 @@ static void hash_column(struct hash *h, sqlite3_stmt *row, int column)
     hash_bytes(h, at, n);
 }
 
+static bool hash_next_row(struct hash *h, sqlite3_stmt *rows)
+{
+    if (rows == NULL || sqlite3_step(rows) != SQLITE_ROW) return false;
+    for (int i = 0; i < sqlite3_column_count(rows); i++) hash_column(h, rows, i);
+    return true;
+}
+
 static void hash_table(struct hash *h, const struct schema_table *table, sqlite3_stmt *rows)
 {
     hash_bytes(h, table->name, strlen(table->name));
-    while (rows != NULL && sqlite3_step(rows) == SQLITE_ROW)
-        for (int i = 0; i < sqlite3_column_count(rows); i++) hash_column(h, rows, i);
+    while (hash_next_row(h, rows)) continue;
 }
 
 static int64_t stored_level(sqlite3 *db)
@@ -179,23 +189,57 @@ static const struct schema_table *table_at(int64_t level, size_t i)
     return NULL;
 }
 
+struct store_hasher {
+    struct hash hash;
+    sqlite3 *db;
+    int64_t level;
+    size_t next_table;
+    sqlite3_stmt *rows; /* of the current table; NULL if it could not be prepared */
+};
+
+struct store_hasher *store_hasher_new(sqlite3 *db)
+{
+    struct store_hasher *h = malloc(sizeof *h);
+    ASSERT(h != NULL);
+    *h = (struct store_hasher){ .hash = empty_hash, .db = db, .level = stored_level(db) };
+    return h;
+}
+
+bool store_hasher_step(struct store_hasher *h, size_t bytes_max, uint64_t *hash)
+{
+    for (h->hash.hashed_bytes = 0; h->hash.hashed_bytes < bytes_max;) {
+        if (hash_next_row(&h->hash, h->rows)) continue;
+        sqlite3_finalize(h->rows);
+        h->rows = NULL;
+        const struct schema_table *table = table_at(h->level, h->next_table++);
+        if (table == NULL) {
+            *hash = h->hash.state;
+            return true;
+        }
+        hash_bytes(&h->hash, table->name, strlen(table->name));
+        sqlite3_prepare_v2(h->db, table->select, -1, &h->rows, NULL);
+    }
+    return false;
+}
+
+void store_hasher_free(struct store_hasher *h)
+{
+    if (h != NULL) sqlite3_finalize(h->rows);
+    free(h);
+}
+
 uint64_t store_hash_of(sqlite3 *db)
 {
-    struct hash h = { UINT64_C(0xcbf29ce484222325) };
-    int64_t level = stored_level(db);
-    const struct schema_table *table;
-    for (size_t i = 0; (table = table_at(level, i)) != NULL; i++) {
-        sqlite3_stmt *rows = NULL; /* stays so if it is not prepared */
-        sqlite3_prepare_v2(db, table->select, -1, &rows, NULL);
-        hash_table(&h, table, rows);
-        sqlite3_finalize(rows);
-    }
-    return h.state;
+    uint64_t hash = 0;
+    struct store_hasher *h = store_hasher_new(db);
+    store_hasher_step(h, SIZE_MAX, &hash);
+    store_hasher_free(h);
+    return hash;
 }
 
 uint64_t store_hash(struct store *s)
 {
-    struct hash h = { UINT64_C(0xcbf29ce484222325) };
+    struct hash h = empty_hash;
     const struct schema_table *table;
     for (size_t i = 0; (table = table_at(s->facts.feature_level, i)) != NULL; i++) {
         struct sql q = sql_begin(s, table->select);
@@ -256,7 +300,7 @@ static enum status check_format(sqlite3 *db, struct err *err)
 /* Tables and columns, by name and type, but for an export's seal. 0: that cannot be read. */
 static uint64_t hash_of_tables(sqlite3 *db)
 {
-    struct hash h = { UINT64_C(0xcbf29ce484222325) };
+    struct hash h = empty_hash;
     sqlite3_stmt *rows = NULL;
     int rc =
         sqlite3_prepare_v2(db,

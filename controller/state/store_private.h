@@ -57,6 +57,12 @@ int64_t store_number(sqlite3 *db, const char *text, int64_t otherwise);
 /* quick_check, and the tables' format. CORRUPT, UNSUPPORTED_VERSION. */
 enum status store_verify(sqlite3 *db, struct err *err);
 uint64_t store_hash_of(sqlite3 *db);
+/* The same hash in parts, of a database that does not change meanwhile. */
+struct store_hasher *store_hasher_new(sqlite3 *db);
+/* Hashes about `bytes_max` more. Returns true, and sets *hash, once nothing is left. */
+bool store_hasher_step(struct store_hasher *h, size_t bytes_max, uint64_t *hash);
+/* Must precede the closing of the database. Accepts NULL. */
+void store_hasher_free(struct store_hasher *h);
 /* A store without a connection. It registers a VFS, so it needs the event loop. */
 struct store *store_new(struct env *env, const char *path);
 /* Opens s->path anew (after an import replaced it), or for the first time. */

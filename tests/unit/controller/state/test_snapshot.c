@@ -171,6 +171,35 @@ TEST(an_export_larger_than_the_cache_is_whole)
     fixture_close(&f);
 }
 
+static void export_until_copied(struct fixture *f, struct exporting *e)
+{
+    start_export(f, e, EXPORT_PATH);
+    while (e->x.index == 0) assert_true(sim_step(f->sim.sim));
+    assert_int_equal(e->calls, 0);
+}
+
+TEST(a_large_export_is_hashed_in_slices_between_which_it_can_be_cancelled_or_commands_apply)
+{
+    struct fixture f;
+    struct exporting e;
+    struct err err;
+    fixture_orders(&f, 3);
+    store_exec(
+        f.store, f.store->db,
+        "INSERT INTO cluster_configs VALUES ('a', hex(zeroblob(300000))), ('b', hex(zeroblob(300000)))");
+    uint64_t hash = store_hash(f.store);
+    export_until_copied(&f, &e);
+    snapshot_export_cancel(&e.x);
+    export_until_copied(&f, &e);
+    create(&f, 9, "later", "1 2");
+    finish_export(&f, &e);
+    struct store *other = open_other(&f);
+    assert_int_equal(snapshot_import(other, EXPORT_PATH, e.x.index, &err), STATUS_OK);
+    assert_int_equal(store_hash(other), hash);
+    store_close(other);
+    fixture_close(&f);
+}
+
 TEST(an_export_without_room_says_so_and_leaves_nothing)
 {
     for (uint32_t nth = 1; nth < 400; nth += 9) {
