@@ -2,6 +2,8 @@
 
 #include <stdlib.h>
 
+#include "common/security/access.h"
+#include "controller/state/mirrored_registry.h"
 #include "controller/state/schemas.h"
 #include "proto/gen/api.h"
 #include "proto/gen/schema_registry.h"
@@ -11,17 +13,25 @@ enum {
     CHANGE_TIMEOUT_MS = REST_TIMEOUT_MS + 1000,
     RETRY_FOR_MS = 5000,
     RETRY_PAUSE_MS = 200,
-    MODE_LIFETIME_MS = 10000,
+    RULES_LIFETIME_MS = 10000,
+    USERS_MAX = 256,
+};
+
+/* How the leader has treated a user. Only it knows the brokers' `authorization` and `deny_principals`. */
+struct user_rules {
+    struct principal principal;
+    bool is_known, is_locked_out;
+    enum authorizer_mode mode;
+    uint64_t expires_ms; /* from then on, a lookup asks the leader again */
 };
 
 struct registry_router {
     struct controller *controller;
     struct list routes;
     bool is_stopped;
-    /* What the leader's responses have said. */
-    uint64_t revision;
-    enum authorizer_mode mode; /* the strictest of the cluster, which only the leader knows */
-    uint64_t mode_expires_ms;
+    uint64_t revision; /* the highest in the leader's responses */
+    bool has_enforced; /* in its latest response, to any user */
+    struct user_rules users[USERS_MAX];
 };
 
 static void ask_leader(struct registry_route *route);
@@ -42,9 +52,21 @@ static void on_paused(struct env_timer *t)
     ask_leader(CONTAINER_OF(t, struct registry_route, pause));
 }
 
-static void on_local_response(struct rest_op *op, const struct rest_response *response)
+/* A new user replaces the one that has been absent longest. */
+static struct user_rules *rules_of(const struct registry_route *route)
 {
-    struct registry_route *route = CONTAINER_OF(op, struct registry_route, local);
+    struct user_rules *users = route->router->users, *oldest = users;
+    for (struct user_rules *u = users; u < users + USERS_MAX; u++) {
+        if (principal_equal(&u->principal, &route->principal)) return u;
+        if (u->expires_ms < oldest->expires_ms) oldest = u;
+    }
+    *oldest = (struct user_rules){ .principal = route->principal };
+    return oldest;
+}
+
+/* Tries again for a while if the status is 503. */
+static void conclude(struct registry_route *route, const struct rest_response *response)
+{
     if (response->status != 503 || route->router->is_stopped ||
         env_now_ms(env_of(route)) >= route->retry_until_ms)
         respond(route, response);
@@ -54,12 +76,33 @@ static void on_local_response(struct rest_op *op, const struct rest_response *re
         ask_leader(route);
 }
 
+static void on_local_response(struct rest_op *op, const struct rest_response *response)
+{
+    static const char undecided[] =
+        "{\"error_code\":50004,\"message\":\"No ACL allows the request, and no controller leader "
+        "has said whether ACLs are enforced. Try again.\"}";
+    struct registry_route *route = CONTAINER_OF(op, struct registry_route, local);
+    if (response->status == 403 && !rules_of(route)->is_known)
+        conclude(route, &(struct rest_response){ .status = 503, .body = slice_of_text(undecided) });
+    else
+        conclude(route, response);
+}
+
+static enum authorizer_mode assumed_mode(const struct registry_router *router)
+{
+    const struct access *access = router->controller->access;
+    bool has_acls = access != NULL && access_rows(access)->acls.n > 0;
+    return has_acls || router->has_enforced ? AUTHORIZER_ENFORCE : AUTHORIZER_OFF;
+}
+
 static void ask_locally(struct registry_route *route)
 {
+    const struct user_rules *rules = rules_of(route);
     route->local.request = route->request;
     route->local.client.principal = &route->principal;
     route->local.client.ip = &route->ip;
-    route->local.client.origin.mode = route->router->mode;
+    route->local.client.origin.mode = rules->is_known ? rules->mode : assumed_mode(route->router);
+    route->local.client.is_locked_out = rules->is_locked_out;
     route->local.client.api = api_find(API_SCHEMA_REGISTRY)->name;
     route->local.authority = REST_AS_REPLICA;
     route->local.cb = on_local_response;
@@ -68,11 +111,29 @@ static void ask_locally(struct registry_route *route)
 
 static void pass_on(struct registry_route *route, const struct schema_registry_response *a)
 {
+    static const char not_copied[] =
+        "{\"error_code\":50003,\"message\":\"A mirror copies this registry, and has not brought a "
+        "schema with that id yet. Try again.\"}";
     struct registry_router *router = route->router;
     if (a->revision > router->revision) router->revision = a->revision;
-    router->mode =
-        a->authorization_mode < AUTHORIZER_ENFORCE ? a->authorization_mode : AUTHORIZER_ENFORCE;
-    respond(route, &(struct rest_response){ a->http_status, a->body, a->is_plain_text });
+    /* Records arrive before their schemas do, and a deserializer takes 404 as final. */
+    if (a->http_status == 404 && route->expects_copy)
+        conclude(route,
+                 &(struct rest_response){ .status = 503, .body = slice_of_text(not_copied) });
+    else
+        respond(route, &(struct rest_response){ a->http_status, a->body, a->is_plain_text });
+}
+
+/* A failure also extends the old rules, so that not every lookup waits for a silent leader. */
+static void note_rules(const struct registry_route *route, enum status result, uint8_t mode)
+{
+    struct user_rules *rules = rules_of(route);
+    rules->expires_ms = env_now_ms(env_of(route)) + RULES_LIFETIME_MS;
+    if (result != STATUS_OK && result != STATUS_DENIED) return;
+    rules->is_known = true;
+    rules->is_locked_out = result == STATUS_DENIED;
+    rules->mode = mode < AUTHORIZER_ENFORCE ? mode : AUTHORIZER_ENFORCE;
+    route->router->has_enforced = rules->mode == AUTHORIZER_ENFORCE || rules->is_locked_out;
 }
 
 static void fall_back(struct registry_route *route, enum status why)
@@ -93,13 +154,13 @@ static void on_relayed(struct relay_route *relay, enum status result, struct pie
     struct schema_registry_response a = { 0 };
     struct arena arena;
     route->is_relaying = false;
-    route->router->mode_expires_ms = env_now_ms(env_of(route)) + MODE_LIFETIME_MS;
     arena_init(&arena, LIMIT_REQUEST_ARENA_SHORT_BYTES);
     if (result == STATUS_OK) {
         struct reader r = reader_of(body.slice);
         schema_registry_response_decode(&r, 0, &arena, &a);
         result = a.http_status == 0 ? STATUS_UNREACHABLE : reader_done(&r);
     }
+    note_rules(route, result, a.authorization_mode);
     if (result == STATUS_OK)
         pass_on(route, &a);
     else if (result == STATUS_DENIED)
@@ -121,6 +182,8 @@ static void ask_leader(struct registry_route *route)
                                                                       .body = request->body });
     struct buf *bytes = writer_finish_buf(&w);
     route->has_asked_leader = true;
+    route->expects_copy =
+        mirrored_registry_expects(metadata_group_store(c->metadata), rest_id_of(request));
     if (bytes == NULL) {
         writer_close(&w);
         ask_locally(route);
@@ -149,7 +212,7 @@ static bool prefers_own_copy(const struct registry_route *route)
     struct store *store = metadata_group_store(router->controller->metadata);
     if (store_feature_level(store) < FEATURE_LEVEL_4) return true; /* the leader may be too old */
     return rest_kind_of(&route->request) == REST_IMMUTABLE &&
-           env_now_ms(env_of(route)) < router->mode_expires_ms &&
+           env_now_ms(env_of(route)) < rules_of(route)->expires_ms &&
            schemas_state(store).revision >= router->revision;
 }
 

@@ -6,6 +6,8 @@
  * 4. If that is not possible either, step 2 is repeated for as long as an election takes. The
  *    response then has the status 503.
  *
+ * Step 4 also follows if the leader lacks an id that a mirror may be about to copy.
+ *
  * Used only on the event loop. */
 #ifndef FLOTILLA_CONTROLLER_API_REGISTRY_ROUTE_H
 #define FLOTILLA_CONTROLLER_API_REGISTRY_ROUTE_H
@@ -34,7 +36,7 @@ struct registry_route {
     struct relay_route relay;
     struct env_timer pause;
     uint64_t retry_until_ms;
-    bool is_relaying, has_asked_leader;
+    bool is_relaying, has_asked_leader, expects_copy;
 };
 
 void registry_route_start(struct registry_router *router, struct registry_route *route);

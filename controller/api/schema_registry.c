@@ -51,6 +51,8 @@ static void serve(struct admin_call *take_c)
     s->op = (struct rest_op){ .request = { q->method, q->target, q->body },
                               .client = request_client(take_c->request),
                               .authority = REST_AS_LEADER,
+                              .has_outside_registry =
+                                  take_c->controller->config->schema_registry.url[0] != '\0',
                               .cb = on_served };
     rest_op_start(take_c->controller->registry, &s->op);
 }

@@ -4,11 +4,12 @@
 
 #include "common/base/assert.h"
 #include "controller/mirror/recovery_point.h"
+#include "controller/registry/schema_registry.h"
 #include "controller/schema_copy/copy_round.h"
 #include "controller/state/mirrored_registry.h"
 
 /* From the end of one round to the start of the next. */
-enum { SCHEMAS_EVERY_MS = 30000, RETRY_MS = 5000 };
+enum { SCHEMAS_EVERY_MS = 30000, RETRY_MS = 5000, ON_DEMAND_MS = 2000 };
 
 struct schema_sync {
     struct mirror_watch *watch;
@@ -19,7 +20,7 @@ struct schema_sync {
     struct copy_report report;
     bool has_report, is_hurried;
     /* All are times of env_now_ms, or 0. */
-    uint64_t began_ms, due_ms;
+    uint64_t began_ms, ended_ms, due_ms;
     uint64_t copied_ms; /* when the last successful round began */
     uint64_t ready_ms;  /* since when only the schemas delay a promotion */
 };
@@ -67,7 +68,8 @@ static void on_round(void *arg, struct copy_result *result)
     s->has_report = true;
     bool is_urgent =
         is_copying(s) && (!has_succeeded || s->watch->topics_in[MIRROR_PHASE_PROMOTING] > 0);
-    s->due_ms = env_now_ms(s->watch->env) + (is_urgent ? RETRY_MS : SCHEMAS_EVERY_MS);
+    s->ended_ms = env_now_ms(s->watch->env);
+    s->due_ms = s->ended_ms + (is_urgent ? RETRY_MS : SCHEMAS_EVERY_MS);
     mirroring_step_soon(s->watch->all);
 }
 
@@ -96,6 +98,15 @@ static void start_round(struct schema_sync *s)
     arena_close(&arena);
 }
 
+/* Whether a consumer waits for an id that the last round cannot have seen. */
+static bool is_demanded(const struct schema_sync *s)
+{
+    const struct mirror_watch *w = s->watch;
+    return is_copying(s) &&
+           schema_registry_copy_wanted_ms(w->all->copy_host->registry) > s->began_ms &&
+           env_now_ms(w->env) >= s->ended_ms + ON_DEMAND_MS;
+}
+
 void schema_sync_step(struct schema_sync *s)
 {
     const struct mirror_watch *w = s->watch;
@@ -104,7 +115,8 @@ void schema_sync_step(struct schema_sync *s)
     if (purpose != s->purpose || w->row.stored.is_paused) schema_sync_stop(s);
     s->purpose = purpose;
     if (s->round != NULL || w->row.stored.is_paused) return;
-    if (s->is_hurried || s->began_ms < s->ready_ms || env_now_ms(w->env) >= s->due_ms)
+    if (s->is_hurried || is_demanded(s) || s->began_ms < s->ready_ms ||
+        env_now_ms(w->env) >= s->due_ms)
         start_round(s);
 }
 

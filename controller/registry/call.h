@@ -57,6 +57,8 @@ struct rest_parameters {
     int32_t id;
     struct uuid guid;
     const char *subject_prefix;
+    const char *from_subject; /* with from_version, the first row of /schemas; may be NULL */
+    int64_t from_version;
     bool normalize, serialized, deleted, deleted_only, latest_only, permanent, verbose, force;
     bool default_to_global;
     int64_t offset, limit; /* a negative limit means none */
@@ -87,12 +89,14 @@ struct rest_progress {
     enum compatibility_level level;
     struct slice problems;
     rest_step *after_helper, *after_identifying, *after_comparing;
+    rest_step *after_commit; /* if set, it runs instead of the response to rest_propose */
     struct reach reach;
     int64_t rows; /* of a listing, including those before the offset */
     int32_t last_id;
-    uint64_t revision;        /* when the request got LOCK_CHANGE */
-    json_t *committed_reply;  /* the response if the proposed command succeeds */
-    const char *audit_detail; /* set once a change has been attempted */
+    ARRAY_OF(int32_t) deleted_versions; /* newest first */
+    uint64_t revision;                  /* when the request got LOCK_CHANGE */
+    json_t *committed_reply;            /* the response if the proposed command succeeds */
+    const char *audit_detail;           /* set once a change has been attempted */
 };
 
 struct rest_call {

@@ -2,19 +2,64 @@
 #include "controller/registry/handlers.h"
 #include "controller/registry/permissions.h"
 
+/* Every controller applies a command in one iteration of its event loop. */
+enum { VERSIONS_PER_COMMAND = 250 };
+
 static const char *verb_of(const struct rest_call *c)
 {
     return c->in.permanent ? "delete permanently" : "delete";
 }
 
-static json_t *version_numbers(struct rest_call *c)
+static enum version_filter affected_versions(const struct rest_call *c)
 {
-    json_t *numbers = json_array();
-    struct stored_version v = { .subject = c->subject };
-    while (schemas_next_version(c->store, &c->arena, &v) && slice_equal(v.subject, c->subject))
-        if (c->in.permanent || !v.is_deleted)
-            json_array_append_new(numbers, json_integer(v.version));
-    return numbers;
+    return c->in.permanent ? VERSIONS_ALL : VERSIONS_LIVE;
+}
+
+static void reply_with_deleted_versions(struct rest_call *c)
+{
+    print_open(&c->out, '[');
+    for (size_t i = c->at.deleted_versions.n; i-- > 0;)
+        print_int(&c->out, c->at.deleted_versions.at[i]);
+    print_char(&c->out, ']');
+    c->status = 200;
+}
+
+/* Deletes from at.version downwards, because a version may refer to an older one of its subject. */
+static void delete_some_versions(struct rest_call *c)
+{
+    struct stored_version *v = &c->at.version;
+    struct version_deletion rows[VERSIONS_PER_COMMAND];
+    struct stored_subject no_settings = { .subject = c->subject };
+    struct metadata_command_change_schemas change = { .deletions.at = rows,
+                                                      .subjects.at = &no_settings };
+    bool has_more = true;
+    while (has_more && change.deletions.n < VERSIONS_PER_COMMAND) {
+        rows[change.deletions.n++] =
+            (struct version_deletion){ c->subject, v->version, .is_permanent = c->in.permanent };
+        ARRAY_APPEND(&c->at.deleted_versions, v->version);
+        has_more =
+            schemas_version_at_most(c->store, c->subject, v->version - 1, affected_versions(c), v);
+    }
+    if (c->in.permanent && !has_more) change.subjects.n = 1;
+    c->at.after_commit = has_more ? delete_some_versions : reply_with_deleted_versions;
+    rest_propose(c, change, NULL);
+}
+
+/* A reference must stop the deletion before its first command. */
+static void delete_all_versions(struct rest_call *c)
+{
+    int32_t referrer = schemas_outside_referrer(c->store, c->subject, affected_versions(c));
+    if (referrer != 0) {
+        rest_fail(c, REST_REFERENCED,
+                  "One or more references exist to subject '%s'. First delete the versions that "
+                  "have schema %d%s.",
+                  c->in.subject, referrer, c->in.permanent ? " permanently" : "");
+        return;
+    }
+    bool exists =
+        rest_find_version(c, c->subject, VERSION_LATEST, affected_versions(c), &c->at.version);
+    ASSERT(exists);
+    delete_some_versions(c);
 }
 
 static void delete_subject(struct rest_call *c)
@@ -31,13 +76,7 @@ static void delete_subject(struct rest_call *c)
                   "Subject '%s' was soft deleted. Set permanent=true to delete permanently",
                   c->in.subject);
     } else {
-        struct version_deletion all = { .subject = c->subject, .is_permanent = c->in.permanent };
-        struct stored_subject no_settings = { .subject = c->subject };
-        rest_propose(c,
-                     (struct metadata_command_change_schemas){
-                         .deletions = { .at = &all, .n = 1 },
-                         .subjects = { .at = &no_settings, .n = c->in.permanent ? 1 : 0 } },
-                     version_numbers(c));
+        delete_all_versions(c);
     }
 }
 

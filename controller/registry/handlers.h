@@ -6,7 +6,6 @@
 
 /* lookups.c */
 rest_step rest_get_root, rest_get_types, rest_get_contexts, rest_get_schema, rest_get_version;
-rest_step rest_get_next_id;
 /* Responds with the schema at.version.id, and with at.version itself if that has a subject. */
 rest_step rest_reply_with_schema;
 json_t *rest_version_json(const struct stored_version *v, const struct stored_schema *schema,
@@ -14,7 +13,7 @@ json_t *rest_version_json(const struct stored_version *v, const struct stored_sc
 
 /* listings.c */
 rest_step rest_list_schemas, rest_list_subjects, rest_list_versions, rest_list_referrers;
-rest_step rest_list_subjects_of_id, rest_list_versions_of_id;
+rest_step rest_list_subjects_of_id, rest_list_versions_of_id, rest_get_next_id;
 
 /* submissions.c */
 rest_step rest_look_up, rest_register, rest_test_compatibility;

@@ -1,4 +1,4 @@
-/* The routes that return an array. Each step reads one row after the cursor at.version, so a listing
+/* The routes that read many rows. Each step reads one row after the cursor at.version, so a listing
  * is not a snapshot. It has every row that exists from its start to its end. */
 #include "controller/registry/handlers.h"
 #include "controller/registry/permissions.h"
@@ -34,14 +34,20 @@ static bool count_row(struct rest_call *c)
 }
 
 /* Long listings run one at a time, which bounds their memory. */
+static void repeat_step(struct rest_call *c)
+{
+    if (printer_text(&c->out).n + c->arena.used_bytes > SHORT_LISTING_BYTES)
+        rest_lock(c, LOCK_LONG_LISTING, c->step);
+    else
+        rest_continue(c, c->step);
+}
+
 static void go_on(struct rest_call *c, bool has_row)
 {
     if (!has_row || c->out.is_full || is_page_full(c))
         end_listing(c);
-    else if (printer_text(&c->out).n + c->arena.used_bytes > SHORT_LISTING_BYTES)
-        rest_lock(c, LOCK_LONG_LISTING, c->step);
     else
-        rest_continue(c, c->step);
+        repeat_step(c);
 }
 
 static bool passes_filter(const struct rest_call *c, bool is_deleted)
@@ -105,8 +111,37 @@ static void next_schema(struct rest_call *c)
 
 void rest_list_schemas(struct rest_call *c)
 {
-    begin_listing(c, (struct stored_version){ .subject = slice_of_text(c->in.subject_prefix) },
-                  next_schema);
+    struct stored_version cursor = { .subject = slice_of_text(c->in.subject_prefix) };
+    if (c->in.from_subject != NULL && strcmp(c->in.from_subject, c->in.subject_prefix) >= 0)
+        cursor = (struct stored_version){ .subject = slice_of_text(c->in.from_subject),
+                                          .version = (int32_t)c->in.from_version - 1 };
+    begin_listing(c, cursor, next_schema);
+}
+
+/* ---- what a mirror cannot learn from the listings ---- */
+
+static void find_hidden_subject(struct rest_call *c)
+{
+    struct stored_version *v = &c->at.version;
+    char cluster_id[UUID_TEXT_SIZE];
+    bool has_row = schemas_next_version(c->store, &c->arena, v);
+    if (has_row && rest_can_read(c, v->subject)) {
+        v->version = INT32_MAX;
+        repeat_step(c);
+        return;
+    }
+    uuid_to_text(store_facts(c->store)->cluster_id, cluster_id);
+    rest_reply(c,
+               json_pack("{s:I, s:s, s:b}", "nextId", (json_int_t)schemas_state(c->store).next_id,
+                         "clusterId", cluster_id, "hasHiddenSubjects", has_row));
+}
+
+void rest_get_next_id(struct rest_call *c)
+{
+    if (c->op->authority == REST_AS_LEADER)
+        rest_continue(c, find_hidden_subject);
+    else
+        rest_fail(c, REST_NO_LEADER, "Only the controller leader knows the next id. Try again.");
 }
 
 /* ---- one subject ---- */

@@ -17,12 +17,6 @@ void rest_get_contexts(struct rest_call *c)
     rest_reply(c, json_pack("[s]", "."));
 }
 
-/* For mirrors, which must also avoid the ids that were deleted or skipped here. */
-void rest_get_next_id(struct rest_call *c)
-{
-    rest_reply(c, json_pack("{s:I}", "nextId", (json_int_t)schemas_state(c->store).next_id));
-}
-
 json_t *rest_version_json(const struct stored_version *v, const struct stored_schema *schema,
                           struct slice text)
 {

@@ -37,6 +37,7 @@ struct schema_registry {
         used_us; /* the latest turn of the event loop with a step, and its steps' time */
     struct helper_job helper;
     struct metric_family *helper_results;
+    uint64_t copy_wanted_ms;
     bool is_stopped;
     struct env_deferred closed;
     void (*on_closed)(void *arg);

@@ -185,13 +185,18 @@ static bool parse_query(struct rest_call *c, struct slice query)
             c->in.serialized = strcasecmp(value, "serialized") == 0;
         else if (slice_equal_text(name, "subjectPrefix"))
             c->in.subject_prefix = without_context(value);
+        else if (slice_equal_text(name, "fromSubject"))
+            c->in.from_subject = value;
+        else if (slice_equal_text(name, "fromVersion"))
+            is_valid = parse_number(value, 0, &c->in.from_version);
         else if (slice_equal_text(name, "offset"))
             is_valid = parse_number(value, 0, &c->in.offset);
         else if (slice_equal_text(name, "limit"))
             is_valid = parse_number(value, INT32_MIN, &c->in.limit);
     }
     if (!is_valid)
-        rest_fail(c, REST_BAD_REQUEST, "'offset' and 'limit' must be integers from 0 to 2^31-1.");
+        rest_fail(c, REST_BAD_REQUEST,
+                  "'offset', 'limit' and 'fromVersion' must be integers from 0 to 2^31-1.");
     return is_valid;
 }
 
@@ -225,12 +230,26 @@ static bool parse_version(struct rest_call *c, struct slice segment)
     return false;
 }
 
+static int32_t id_of(const struct match *m)
+{
+    char text[16];
+    int64_t id;
+    return m->id.n > 0 && slice_to_text(m->id, text, sizeof text) && parse_number(text, 1, &id)
+               ? (int32_t)id
+               : 0;
+}
+
+int32_t rest_id_of(const struct rest_request *request)
+{
+    struct match m = match_request(request);
+    return m.route != NULL ? id_of(&m) : 0;
+}
+
 /* A malformed id or GUID stays zero, which no schema has. */
 static void parse_identifiers(struct rest_call *c, const struct match *m)
 {
-    int64_t id;
     struct uuid guid;
-    if (m->id.n > 0 && parse_number(arena_text(&c->arena, m->id), 1, &id)) c->in.id = (int32_t)id;
+    c->in.id = id_of(m);
     if (schema_guid_parse(m->guid, &guid)) c->in.guid = guid;
 }
 

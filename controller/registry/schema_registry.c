@@ -13,6 +13,7 @@
 #include "common/rpc/service.h"
 #include "common/security/audit.h"
 #include "controller/registry/registry_private.h"
+#include "controller/state/mirrored_registry.h"
 #include "controller/state/restore_state.h"
 
 enum { TURN_SHARE_US = 5000, BODY_BYTES_MAX = 64 << 20 };
@@ -94,6 +95,7 @@ static void forget_progress(struct rest_call *c)
     for (enum rest_lock lock = 0; lock < LOCKS; lock++)
         if (c->registry->locks[lock].holder == c) unlock(c->registry, lock);
     ARRAY_FREE(&c->at.reach.ids);
+    ARRAY_FREE(&c->at.deleted_versions);
     json_decref(c->at.reach.seen);
     json_decref(c->at.committed_reply);
     c->at = (struct rest_progress){ 0 };
@@ -176,6 +178,8 @@ static void conclude(struct rest_call *c)
         rest_fail(c, REST_UNAVAILABLE, "The cluster is being restored from its bucket. Try again.");
         finish(c);
     } else {
+        if (mirrored_registry_expects(c->store, c->in.id))
+            c->registry->copy_wanted_ms = env_now_ms(c->registry->env);
         forget_progress(c);
         c->confirmation.cb = on_confirmed;
         confirm_start(c->registry->metadata, &c->confirmation);
@@ -255,6 +259,11 @@ static void on_applied(struct command_op *op, enum status result)
     struct rest_call *c = CONTAINER_OF(op, struct rest_call, command);
     if (result == STATUS_OK && op->applied.status == STATUS_FENCED) {
         start_over(c);
+        return;
+    }
+    if (result == STATUS_OK && op->applied.status == STATUS_OK && c->at.after_commit != NULL) {
+        c->at.revision = op->applied.index;
+        rest_continue(c, c->at.after_commit);
         return;
     }
     if (result == STATUS_DISK_FULL)
@@ -353,6 +362,11 @@ void schema_registry_set_checker(struct schema_registry *r, const struct schema_
 const struct schema_checker *schema_registry_checker(const struct schema_registry *r)
 {
     return r->checker;
+}
+
+uint64_t schema_registry_copy_wanted_ms(const struct schema_registry *r)
+{
+    return r->copy_wanted_ms;
 }
 
 void schema_registry_stop(struct schema_registry *r)

@@ -42,6 +42,7 @@ struct rest_op {
     struct rest_request request;
     struct authorizer_client client;
     enum rest_authority authority;
+    bool has_outside_registry; /* the controller has schema_registry.url */
     /* Runs exactly once, never from inside rest_op_start. The response is borrowed. */
     void (*cb)(struct rest_op *op, const struct rest_response *response);
 };
@@ -51,6 +52,8 @@ struct schema_registry *schema_registry_new(struct env *env, struct node *node,
 /* The default is the helper process. */
 void schema_registry_set_checker(struct schema_registry *r, const struct schema_checker *checker);
 const struct schema_checker *schema_registry_checker(const struct schema_registry *r);
+/* When a client last asked this leader for an id that a mirror may be about to copy, or 0. */
+uint64_t schema_registry_copy_wanted_ms(const struct schema_registry *r);
 /* Fails the waiting requests and all later ones. */
 void schema_registry_stop(struct schema_registry *r);
 /* Calls back when no job runs, never from inside. */
@@ -65,5 +68,7 @@ enum rest_kind {
     REST_CHANGE,    /* or a check, which may take as long */
 };
 enum rest_kind rest_kind_of(const struct rest_request *request);
+/* The schema id in the path, or 0. */
+int32_t rest_id_of(const struct rest_request *request);
 
 #endif

@@ -284,7 +284,12 @@ static void add_version(struct rest_call *c)
     int64_t version = c->at.given_version > 0 ? c->at.given_version : next_version(c);
     c->at.audit_detail = is_import ? "import" : "register";
     if (!rest_may_write(c) || !rest_may_grow(c)) return;
-    if (is_import != (rest_settings(c).mode == REGISTRY_MODE_IMPORT))
+    if (c->op->has_outside_registry)
+        rest_fail(
+            c, REST_NOT_PERMITTED,
+            "This cluster uses an outside registry (schema_registry.url), in which an id of the "
+            "built-in one would mean another schema. Register the schema there.");
+    else if (is_import != (rest_settings(c).mode == REGISTRY_MODE_IMPORT))
         rest_fail(c, REST_NOT_PERMITTED, "Subject '%s' is %s.", c->in.subject,
                   is_import ? "not in import mode, so the request cannot choose an id"
                             : "in import mode, so the request needs an id");

@@ -83,7 +83,7 @@ static bool is_blocked(const struct copy_plan *p, const struct listed_version *v
     else if (rival != NULL && rival->id < p->first_copied_id)
         err_set(why, "it has id %d at the source, but %d here; delete it here permanently", id,
                 rival->id);
-    else if (referrer != 0)
+    else if (referrer != 0 && !schemas_has_content(p->store, rival->id, *schema))
         err_set(why, "it has id %d at the source, but %d here, where schema %d refers to it", id,
                 rival->id, referrer);
     else if (reference != NULL)
@@ -128,11 +128,24 @@ static void watch_version(const struct copy_plan *p, const struct listed_version
         schemas_version(p->store, v->row.subject, v->row.version, &local)
             ? local.id == v->row.id
             : v->row.version <= schemas_subject(p->store, v->row.subject).highest_version;
+    if (v->row.id == 0) return; /* the source has not shown it, which is a blocker already */
     if (!was_copied || (v->schema != NULL && schemas_id_conflicts(p->store, &v->schema->row)))
         copy_report_add(
             p->report, SCHEMA_FINDING_KIND_SOURCE_WRITTEN, v->row.subject, v->row.version,
             "id %d is registered at the source, but was not copied before the promotion",
             v->row.id);
+}
+
+/* A text may become parsable later, such as when its reference appears. Without its fingerprints,
+ * a producer would find it only in the source's spelling. */
+static void add_fingerprints(struct copy_plan *p, const struct stored_schema *schema)
+{
+    struct stored_schema stored;
+    if (!uuid_is_zero(schema->fingerprint) &&
+        schemas_find(p->store, SCHEMA_KEY_FINGERPRINT, schema->fingerprint, schema->id - 1) !=
+            schema->id &&
+        schemas_get(p->store, &p->arena, schema->id, &stored) && uuid_is_zero(stored.fingerprint))
+        put_schema(p, schema);
 }
 
 void copy_plan_version(struct copy_plan *p, struct listed_version *v)
@@ -144,6 +157,7 @@ void copy_plan_version(struct copy_plan *p, struct listed_version *v)
     bool exists = schemas_version(p->store, v->row.subject, v->row.version, &local);
     const struct stored_version *rival = exists && local.id != v->row.id ? &local : NULL;
     v->is_refused = is_blocked(p, v, rival, &why);
+    if (!v->is_refused && p->purpose == COPY_TO_STORE) add_fingerprints(p, &v->schema->row);
     if (v->is_refused)
         copy_report_add(p->report, SCHEMA_FINDING_KIND_BLOCKER, v->row.subject, v->row.version,
                         "%s", why.text);

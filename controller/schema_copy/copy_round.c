@@ -230,6 +230,8 @@ struct copy_round *copy_round_start(struct copy_host *host, const struct copy_ro
         .previous = opts->take_previous,
         .report = &r->result.report,
     };
+    uuid_to_text(store_facts(metadata_group_store(host->metadata))->cluster_id,
+                 r->reader.own_cluster_id);
     r->plan = (struct copy_plan){ .purpose = opts->purpose,
                                   .first_copied_id = opts->first_copied_id,
                                   .report = &r->result.report };

@@ -196,6 +196,7 @@ static void describe(struct source_listing *l, struct listed_schema *s,
     enum helper_result result = s->is_described
                                     ? checker->describe(helper, &bundle, &description, &b.problem)
                                     : HELPER_CALL_REJECTED;
+    if (result == HELPER_CALL_DIED) s->is_described = false; /* the text may not be the cause */
     if (result == HELPER_CALL_UNAVAILABLE) *error = b.problem;
     if (result != HELPER_CALL_OK)
         s->why_unparsed = arena_text(&l->arena, slice_of_text(b.problem.text));

@@ -48,6 +48,7 @@ struct source_listing {
     struct listed_schema *schemas;   /* by id */
     ARRAY_OF(struct listed_version *) order; /* each version follows those that it refers to */
     int32_t highest_id;
+    bool is_flotilla;
     size_t settings_from; /* the position of the subject whose settings are refreshed next */
     struct arena arena;
 };

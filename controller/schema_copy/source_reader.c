@@ -3,7 +3,8 @@
  * 1. List the subjects, and the contexts.
  * 2. List all versions with /schemas, and then the live ones. The difference is soft-deleted.
  * 3. Read version by version each subject that step 2 has not settled. Redpanda has no /schemas.
- * 4. Read the settings.
+ * 4. Check that no live subject has been missed.
+ * 5. Read the settings.
  *
  * The first failure ends the reading, so that no outage is taken for a deletion. What concerns only
  * one subject or version becomes a blocker instead, and the others are still read. */
@@ -15,7 +16,9 @@
 #include "common/base/assert.h"
 #include "controller/registry/schema_json.h"
 
-enum { PATH_SIZE = 3 * LIMIT_SUBJECT_BYTES + 96, ATTEMPTS_MAX = 3 };
+enum { PATH_SIZE = 3 * LIMIT_SUBJECT_BYTES + 96 };
+/* The pause doubles with each attempt, so a rate limit has 16 s to recover. */
+enum { ATTEMPTS_MAX = 3, THROTTLED_ATTEMPTS_MAX = 7, FIRST_PAUSE_MS = 250 };
 /* Pages overlap, so that a deletion between two requests cannot make the reader miss a row. */
 enum { PAGE_ROWS = 1000, OVERLAP_ROWS = 16 };
 enum {
@@ -64,6 +67,12 @@ static bool is_transient(int status)
     return status == HTTP_TIMEOUT || status == HTTP_TOO_MANY_REQUESTS || status >= HTTP_BAD_GATEWAY;
 }
 
+static int attempts_for(int status)
+{
+    if (status == HTTP_TOO_MANY_REQUESTS) return THROTTLED_ATTEMPTS_MAX;
+    return is_transient(status) ? ATTEMPTS_MAX : 1;
+}
+
 static bool may_go_on(const struct source_reader *r)
 {
     if (atomic_load(r->is_canceled)) err_set(&r->report->error, "the reading was cancelled");
@@ -79,7 +88,8 @@ static struct reply get(const struct source_reader *r, const char *path, json_ty
     struct printer body = { 0 };
     struct err err;
     if (!may_go_on(r)) return reply;
-    for (int i = 0; i == 0 || (i < ATTEMPTS_MAX && is_transient(reply.status)); i++) {
+    for (int i = 0; i < attempts_for(reply.status); i++) {
+        if (i > 0) r->transport->pause(r->connection, (uint64_t)FIRST_PAUSE_MS << (i - 1));
         printer_reset(&body, LIMIT_SOURCE_RESPONSE_BYTES);
         reply.status = r->transport->get(r->connection, path, &body, &err);
     }
@@ -96,12 +106,13 @@ static struct reply get(const struct source_reader *r, const char *path, json_ty
     return reply;
 }
 
+/* The subject becomes the next segment of the path, or continues the query if there is one. */
 static struct reply get_for_subject(const struct source_reader *r, const char *prefix,
                                     struct slice subject, const char *suffix, json_type type)
 {
     char path[PATH_SIZE], *to = stpcpy(path, prefix);
     ASSERT(subject.n <= LIMIT_SUBJECT_BYTES);
-    if (subject.n > 0) *to++ = '/';
+    if (subject.n > 0 && strchr(prefix, '?') == NULL) *to++ = '/';
     for (size_t i = 0; i < subject.n; i++) {
         uint8_t c = subject.at[i];
         if (c < 0x80 && (isalnum(c) || c == '-' || c == '_' || c == '.'))
@@ -157,21 +168,34 @@ static void read_contexts(const struct source_reader *r)
     json_decref(contexts);
 }
 
-/* For a path that only one product has. Others may respond in any way, which gives NULL. */
+/* For a path that only one product has. Others may respond in any way, which gives NULL. An
+ * outage says nothing about the product, so it fails the reading. */
 static json_t *get_if_offered(const struct source_reader *r, const char *path)
 {
     struct copy_report ignored = { 0 };
     struct source_reader lenient = *r;
     lenient.report = &ignored;
-    return has_failed(r) ? NULL : get(&lenient, path, JSON_OBJECT).body;
+    if (has_failed(r)) return NULL;
+    struct reply reply = get(&lenient, path, JSON_OBJECT);
+    if (reply.status == 0 || is_transient(reply.status)) r->report->error = ignored.error;
+    return reply.body;
 }
 
-/* A Flotilla source may have skipped or deleted ids, which no listing shows. */
+/* A Flotilla source may have skipped ids or hidden subjects, which no listing shows. */
 static void read_next_id(const struct source_reader *r)
 {
     json_t *body = get_if_offered(r, "/flotilla/next-id");
     int32_t highest_id = number_of(json_object_get(body, "nextId")) - 1;
     if (highest_id > r->listing->highest_id) r->listing->highest_id = highest_id;
+    struct slice cluster_id = text_of(json_object_get(body, "clusterId"));
+    r->listing->is_flotilla = cluster_id.n > 0;
+    if (slice_equal_text(cluster_id, r->own_cluster_id))
+        err_set(&r->report->error,
+                "on the controller leader, the address leads to this cluster's own registry");
+    if (json_is_true(json_object_get(body, "hasHiddenSubjects")))
+        copy_report_add(
+            r->report, SCHEMA_FINDING_KIND_BLOCKER, SLICE_NULL, 0,
+            "the source hides subjects from this login; allow it DescribeConfigs on the source cluster");
     json_decref(body);
 }
 
@@ -235,6 +259,24 @@ static size_t take_page(const struct source_reader *r, const json_t *page, const
     return n - first_new;
 }
 
+/* An offset makes the source read all earlier rows again, so Flotilla continues at `last`. */
+static json_t *get_page(const struct source_reader *r, enum version_filter filter, size_t offset,
+                        const json_t *last)
+{
+    const char *deleted = filter == VERSIONS_ALL ? "true" : "false";
+    struct slice subject = text_of(json_object_get(last, "subject"));
+    char path[96];
+    if (r->listing->is_flotilla && subject_name_problem(subject) == NULL) {
+        snprintf(path, sizeof path,
+                 "/schemas?deleted=%s&limit=%d&fromVersion=%d&fromSubject=", deleted, PAGE_ROWS,
+                 number_of(json_object_get(last, "version")));
+        return get_for_subject(r, path, subject, "", JSON_ARRAY).body;
+    }
+    snprintf(path, sizeof path, "/schemas?deleted=%s&offset=%zu&limit=%d", deleted, offset,
+             PAGE_ROWS);
+    return get(r, path, JSON_ARRAY).body;
+}
+
 /* A short page is not the end, because a server may have a lower limit of its own. Karapace ignores
  * `offset` and `limit`. Returns false if the source does not offer the whole list. */
 static bool read_list(const struct source_reader *r, enum version_filter filter)
@@ -242,11 +284,8 @@ static bool read_list(const struct source_reader *r, enum version_filter filter)
     json_t *last = NULL;
     bool is_offered = true;
     for (size_t offset = 0, fresh = 1; fresh > 0 && !has_failed(r);) {
-        char path[96];
-        snprintf(path, sizeof path, "/schemas?deleted=%s&offset=%zu&limit=%d",
-                 filter == VERSIONS_ALL ? "true" : "false", offset, PAGE_ROWS);
         json_t *page =
-            offset <= (size_t)2 * LIMIT_SCHEMA_VERSIONS ? get(r, path, JSON_ARRAY).body : NULL;
+            offset <= (size_t)2 * LIMIT_SCHEMA_VERSIONS ? get_page(r, filter, offset, last) : NULL;
         size_t n = json_array_size(page);
         is_offered = page != NULL;
         fresh = is_offered ? take_page(r, page, last, filter) : 0;
@@ -270,16 +309,33 @@ static bool is_readable(const struct source_reader *r, struct reply reply, struc
     return false;
 }
 
-static bool read_version(const struct source_reader *r, struct stored_version row)
+static bool is_still_listed(const struct source_reader *r, struct stored_version row)
+{
+    struct reply reply =
+        get_for_subject(r, "/subjects", row.subject, "/versions?deleted=true", JSON_ARRAY);
+    bool is_listed = reply.body == NULL && reply.status != HTTP_NOT_FOUND;
+    for (size_t i = 0; i < json_array_size(reply.body); i++)
+        is_listed |= number_of(json_array_get(reply.body, i)) == row.version;
+    json_decref(reply.body);
+    return is_listed;
+}
+
+/* Status 404 need not mean a deletion: the source may fail to resolve the version's references. */
+static void read_version(const struct source_reader *r, struct stored_version row)
 {
     char suffix[48];
     snprintf(suffix, sizeof suffix, "/versions/%d?deleted=true", row.version);
     struct reply reply = get_for_subject(r, "/subjects", row.subject, suffix, JSON_OBJECT);
-    bool is_known = is_readable(r, reply, row.subject, "a version");
     row.id = number_of(json_object_get(reply.body, "id"));
-    if (reply.body != NULL) add_version(r, row, reply.body);
+    if (reply.body != NULL) {
+        add_version(r, row, reply.body);
+    } else if (is_still_listed(r, row)) {
+        source_listing_add_version(r->listing, row)->is_refused = true;
+        copy_report_add(r->report, SCHEMA_FINDING_KIND_BLOCKER, row.subject, row.version,
+                        "the source lists it, but refuses to show it, with HTTP status %d",
+                        reply.status);
+    }
     json_decref(reply.body);
-    return is_known;
 }
 
 static bool read_versions(const struct source_reader *r, struct slice subject,
@@ -298,20 +354,51 @@ static bool read_versions(const struct source_reader *r, struct slice subject,
         else if (known != NULL)
             known->row.is_deleted = row.is_deleted;
         else
-            is_complete &= read_version(r, row);
+            read_version(r, row);
     }
     json_decref(reply.body);
     return is_complete;
 }
 
 /* A subject that is known only in part is left alone, because the rest would seem to be deleted. */
+static void mark_incomplete(struct listed_subject *s)
+{
+    s->is_incomplete = true;
+    for (struct listed_version *v = s->versions; v != NULL; v = v->hh.next) v->is_refused = true;
+}
+
 static void read_singly(const struct source_reader *r, struct listed_subject *s)
 {
-    if (s->is_incomplete) return;
-    s->is_incomplete = !read_versions(r, s->row.subject, VERSIONS_ALL) ||
-                       !read_versions(r, s->row.subject, VERSIONS_LIVE);
-    for (struct listed_version *v = s->versions; v != NULL; v = v->hh.next)
-        v->is_refused |= s->is_incomplete;
+    if (!s->is_incomplete && (!read_versions(r, s->row.subject, VERSIONS_ALL) ||
+                              !read_versions(r, s->row.subject, VERSIONS_LIVE)))
+        mark_incomplete(s);
+}
+
+static bool seems_deleted(const struct listed_subject *s)
+{
+    for (const struct listed_version *v = s->versions; v != NULL; v = v->hh.next)
+        if (!v->row.is_deleted) return false;
+    return !s->is_incomplete;
+}
+
+/* A proxy that decodes the slashes in a subject's name gives status 404, just as a deletion does. */
+static void check_live_subjects(const struct source_reader *r)
+{
+    static const char path[] = "/subjects";
+    struct reply reply = get(r, path, JSON_ARRAY);
+    if (reply.body == NULL) fail_with_status(r, path, reply.status);
+    for (size_t i = 0; i < json_array_size(reply.body); i++) {
+        struct slice name = text_of(json_array_get(reply.body, i));
+        struct listed_subject *s = source_listing_subject(r->listing, name);
+        if (s == NULL || name.n == 0 || !seems_deleted(s)) continue;
+        read_singly(r, s); /* it may have been registered again meanwhile */
+        if (!seems_deleted(s)) continue;
+        mark_incomplete(s);
+        copy_report_add(
+            r->report, SCHEMA_FINDING_KIND_BLOCKER, name, 0,
+            "the source lists it, but shows no live version of it; a proxy must not decode %%2F");
+    }
+    json_decref(reply.body);
 }
 
 /* A version may have been registered after its subject was read, but before its referrer was. */
@@ -331,6 +418,7 @@ static void read_all_versions(const struct source_reader *r)
     bool is_listed = read_list(r, VERSIONS_ALL) && read_list(r, VERSIONS_LIVE);
     for (struct listed_subject *s = r->listing->subjects->hh.next; s != NULL; s = s->hh.next)
         if (!is_listed || s->is_doubtful || s->versions == NULL) read_singly(r, s);
+    check_live_subjects(r);
     for (const struct listed_schema *s = r->listing->schemas; s != NULL; s = s->hh.next)
         read_missing_references(r, &s->row);
 }
@@ -375,9 +463,13 @@ static void read_settings(const struct source_reader *r, struct listed_subject *
     take_config(r, s, config.body);
     s->has_mode = mode.body != NULL || mode.status == HTTP_NOT_FOUND;
     s->row.mode = registry_mode_parse(json_string_value(json_object_get(mode.body, "mode")));
-    /* Karapace reports the global mode for every subject. */
-    if (s->row.subject.n > 0 && s->row.mode == r->listing->subjects->row.mode)
+    /* Karapace reports the global mode for every subject. If that is READONLY, the subject may or
+     * may not have been locked before the source was frozen, so its mode here stays. */
+    if (s->row.subject.n > 0 && mode.body != NULL && !r->listing->is_flotilla &&
+        s->row.mode == r->listing->subjects->row.mode) {
+        s->has_mode = s->row.mode == REGISTRY_MODE_READWRITE;
         s->row.mode = REGISTRY_MODE_UNSET;
+    }
     json_decref(config.body);
     json_decref(mode.body);
 }

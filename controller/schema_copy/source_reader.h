@@ -15,6 +15,7 @@ struct source_reader {
     const struct source_transport *transport;
     void *connection;
     atomic_bool *is_canceled;
+    char own_cluster_id[UUID_TEXT_SIZE];
     const struct source_listing *previous; /* may be NULL */
     struct source_listing *listing;        /* starts empty */
     struct copy_report *report;

@@ -2,13 +2,14 @@
 
 #include <stdio.h>
 #include <strings.h>
+#include <time.h>
 
 #include "common/base/assert.h"
 #include "common/curl/libcurl.h"
 #include "controller/decode/registry.h"
 
 enum { URL_BYTES_MAX = 1024, CREDENTIALS_BYTES_MAX = 16 << 10, CA_BYTES_MAX = 256 << 10 };
-enum { CONNECT_TIMEOUT_MS = 5000, REQUEST_TIMEOUT_MS = 60000 };
+enum { CONNECT_TIMEOUT_MS = 5000, REQUEST_TIMEOUT_MS = 60000, PAUSE_SLICE_MS = 50 };
 
 static const char bearer[] = "Bearer ";
 
@@ -127,6 +128,14 @@ static int http_get(void *connection, const char *path, struct printer *body, st
     return (int)status;
 }
 
+static void http_pause(void *connection, uint64_t ms)
+{
+    const struct http_connection *c = connection;
+    for (uint64_t done_ms = 0; done_ms < ms && !atomic_load(c->is_canceled);
+         done_ms += PAUSE_SLICE_MS)
+        nanosleep(&(struct timespec){ .tv_nsec = PAUSE_SLICE_MS * 1000000L }, NULL);
+}
+
 static void http_close(void *take_connection)
 {
     struct http_connection *c = take_connection;
@@ -136,4 +145,5 @@ static void http_close(void *take_connection)
     free(c);
 }
 
-const struct source_transport source_transport_http = { http_open, http_get, http_close };
+const struct source_transport source_transport_http = { http_open, http_get, http_pause,
+                                                        http_close };

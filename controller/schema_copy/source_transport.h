@@ -15,6 +15,8 @@ struct source_transport {
     void *(*open)(const struct mirror_registry *source, atomic_bool *is_canceled);
     /* Blocks. Returns the HTTP status, or 0 with the reason in `err`. */
     int (*get)(void *connection, const char *path, struct printer *body, struct err *err);
+    /* Blocks before a retry. A cancellation ends it early. */
+    void (*pause)(void *connection, uint64_t ms);
     void (*close)(void *take_connection);
 };
 

@@ -173,6 +173,8 @@ void apply_create_mirror(struct applying *a, const struct metadata_command_creat
                MIRRORS_MAX);
     else if (m.source.registry != NULL)
         mirrored_registry_begin(a, &m);
+    else
+        mirrored_registry_avoid_source_ids(a);
     if (is_rejected(a)) return;
     m.since_version = m.source_version = a->index;
     put_mirror(a, &m);

@@ -122,8 +122,19 @@ static void insert_schema(struct store *s, const struct stored_schema *schema)
 
 static bool guid_conflicts(struct store *s, struct stored_schema schema)
 {
-    schema.id = schemas_find(s, SCHEMA_KEY_GUID, schema.guid, 0);
-    return schema.id != 0 && schemas_id_conflicts(s, &schema);
+    int32_t id = schemas_find(s, SCHEMA_KEY_GUID, schema.guid, 0);
+    return id != 0 && !schemas_has_content(s, id, schema);
+}
+
+/* A mirror may have stored the text before it could be parsed. */
+static void add_missing_fingerprints(struct store *s, const struct stored_schema *schema)
+{
+    struct sql q = sql_begin(s, "UPDATE schemas SET fingerprint = ?, normalized_fingerprint = ?"
+                                " WHERE id = ? AND fingerprint = zeroblob(16)");
+    sql_bind_uuid(&q, schema->fingerprint);
+    sql_bind_uuid(&q, schema->normalized_fingerprint);
+    sql_bind_int(&q, schema->id);
+    sql_run(&q);
 }
 
 static void put_schema(struct change *c, const struct stored_schema *schema)
@@ -139,7 +150,9 @@ static void put_schema(struct change *c, const struct stored_schema *schema)
     } else if (guid_conflicts(c->s, *schema)) {
         reject(c->a, STATUS_CONFLICT, KAFKA_POLICY_VIOLATION,
                "The GUID of schema %d is the GUID of another schema.", schema->id);
-    } else if (!has_schema(c->s, schema->id)) {
+    } else if (has_schema(c->s, schema->id)) {
+        add_missing_fingerprints(c->s, schema);
+    } else {
         run_with_id(c->s, forget_retired, schema->id);
         insert_schema(c->s, schema);
         c->state.schemas++;
@@ -228,7 +241,12 @@ static void need_references(struct change *c, const struct stored_schema *schema
 static void need_no_referrer(struct change *c, const struct stored_version *v)
 {
     struct stored_version now;
-    bool remains = schemas_version(c->s, v->subject, v->version, &now) && now.id == v->id;
+    struct stored_schema successor;
+    bool exists = schemas_version(c->s, v->subject, v->version, &now);
+    bool remains = exists && now.id == v->id;
+    if (exists && !remains && schemas_get(c->s, &c->arena, now.id, &successor) &&
+        schemas_has_content(c->s, v->id, successor))
+        return; /* only the version's id has changed, so its referrers mean the same */
     int32_t referrer = schemas_next_referrer(c->s, v, remains ? VERSIONS_LIVE : VERSIONS_ALL, 0);
     if (referrer != 0)
         reject(c->a, STATUS_BUSY, KAFKA_POLICY_VIOLATION,

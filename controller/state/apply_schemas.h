@@ -9,7 +9,7 @@
  * STATUS_TOO_BIG if the registry is full, and STATUS_INVALID otherwise. */
 void apply_change_schemas(struct applying *a, const struct metadata_command_change_schemas *x);
 
-/* Within a transaction of a recovery: see schemas_id_after_loss. */
+/* Within the transaction of a recovery or a command: see schemas_id_after_loss. */
 void schemas_skip_lost_ids(struct store *s, uint64_t chance);
 
 #endif

@@ -19,8 +19,14 @@ bool mirror_copies_schemas(const struct stored_mirror *m);
 uint64_t mirrored_registry_source(struct store *s, struct err *why);
 /* What a mirror that starts to copy now gets as its first_copied_id. */
 int64_t mirrored_registry_first_id(struct store *s, bool is_reverse);
+/* Whether a mirror copies schemas, and its source may have given out this id since the last copy. */
+bool mirrored_registry_expects(struct store *s, int32_t id);
 
 /* ---- for the commands ---- */
+
+/* For a mirror that copies no schemas. Its records may still name ids of the source's registry,
+ * which must not get another meaning here. */
+void mirrored_registry_avoid_source_ids(struct applying *a);
 
 /* Rejects the command if the mirror cannot start to copy schemas. */
 void mirrored_registry_begin(struct applying *a, struct stored_mirror *m);
@@ -29,7 +35,7 @@ enum copy_end {
     COPY_END_COMPLETE, /* a promotion, which has just read the source */
     COPY_END_ABRUPT,   /* the source may have ids that were never seen here */
 };
-/* `m` is the mirror before the change. Does nothing unless it copies schemas. */
+/* `m` is the mirror before the change. */
 void mirrored_registry_end(struct applying *a, const struct stored_mirror *m, enum copy_end how);
 
 #endif

@@ -7,8 +7,6 @@
 
 enum {
     ZSTD_LEVEL = 3,
-    /* Ten times as many as the registry can hold. */
-    LOST_IDS_MAX = 1000000,
     LOST_IDS_SPREAD = 20000000,
     /* For everything else in the database to grow into. */
     BACKUP_RESERVE_BYTES = 8 << 20,
@@ -138,6 +136,12 @@ bool schemas_id_conflicts(struct store *s, const struct stored_schema *schema)
     return !is_same;
 }
 
+bool schemas_has_content(struct store *s, int32_t id, struct stored_schema schema)
+{
+    schema.id = id;
+    return !schemas_id_conflicts(s, &schema);
+}
+
 int32_t schemas_find(struct store *s, enum schema_key key, struct uuid value, int32_t after_id)
 {
     static const char *const statements[] = {
@@ -255,6 +259,18 @@ int32_t schemas_next_referrer(struct store *s, const struct stored_version *targ
     sql_bind_text(&q, target->subject);
     sql_bind_int(&q, target->version);
     sql_bind_int(&q, after_id);
+    sql_bind_int(&q, filter == VERSIONS_ALL);
+    return first_number(&q);
+}
+
+int32_t schemas_outside_referrer(struct store *s, struct slice subject, enum version_filter filter)
+{
+    struct sql q = sql_begin(
+        s,
+        "SELECT r.id FROM schema_references r CROSS JOIN schema_versions USING (subject, version)"
+        " WHERE r.subject = ?1 AND EXISTS (SELECT 1 FROM schema_versions v"
+        " WHERE v.id = r.id AND v.subject != ?1 AND v.is_deleted <= ?2) LIMIT 1");
+    sql_bind_text(&q, subject);
     sql_bind_int(&q, filter == VERSIONS_ALL);
     return first_number(&q);
 }

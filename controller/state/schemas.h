@@ -19,6 +19,8 @@
 #define LIMIT_SCHEMA_VERSIONS 100000
 /* Long enough for a topic's name followed by a record's. */
 #define LIMIT_SUBJECT_BYTES 1024
+/* The fewest ids that are skipped after a loss: ten times as many as the registry can hold. */
+enum { LOST_IDS_MAX = 1000000 };
 
 struct schemas_state {
     uint64_t revision; /* the index of the latest change; 0 if there was none */
@@ -43,6 +45,8 @@ struct slice schemas_pack_text(struct arena *a, struct slice text);
 struct slice schemas_text(struct arena *a, const struct stored_schema *schema);
 /* Whether the schema's id means, or once meant, something else here. */
 bool schemas_id_conflicts(struct store *s, const struct stored_schema *schema);
+/* Whether the stored schema `id` has the same content as `schema`, whose own id does not count. */
+bool schemas_has_content(struct store *s, int32_t id, struct stored_schema schema);
 
 enum schema_key {
     SCHEMA_KEY_GUID,
@@ -78,6 +82,8 @@ bool schemas_next_use(struct store *s, struct arena *a, struct stored_version *c
 /* The next id above `after_id` of a schema that refers to the version, or 0. */
 int32_t schemas_next_referrer(struct store *s, const struct stored_version *target,
                               enum version_filter filter, int32_t after_id);
+/* The id of a schema of another subject that refers to a version of this one, or 0. */
+int32_t schemas_outside_referrer(struct store *s, struct slice subject, enum version_filter filter);
 
 /* ---- subjects ---- */
 

@@ -1,5 +1,6 @@
 """The schema registry of flotilla dev."""
 
+import json
 import socket
 import subprocess
 import sys
@@ -9,7 +10,7 @@ from urllib.parse import urlsplit
 import pytest
 from cluster import HOST, build_bin
 from servers.builtin_registry import Registry, record
-from servers.dev_cluster import dev_process, read_addresses
+from servers.dev_cluster import dev_process, read_addresses, run_against
 
 FLOTILLA = [build_bin() / "flotilla"]
 WITH_PORT_8081_TAKEN = """
@@ -21,7 +22,7 @@ os.execv(sys.argv[1], sys.argv[1:])
 """
 
 
-def test_two_clusters_have_their_own_registries(tmp_path: Path) -> None:
+def test_two_clusters_have_their_own_registries_and_decode_without_configuration(tmp_path: Path) -> None:
     with (
         dev_process(FLOTILLA, "--port", 0, "--dir", tmp_path / "a") as first,
         dev_process(FLOTILLA, "--port", 0, "--dir", tmp_path / "b") as second,
@@ -30,6 +31,11 @@ def test_two_clusters_have_their_own_registries(tmp_path: Path) -> None:
         registry, other = (Registry(urlsplit(addresses["schema_registry"]).port) for addresses in (a, b))
         assert registry.as_user("of", "production").register("orders-value", record("Order", count="int")) == 1
         assert other.get("/subjects") == []
+        run_against(FLOTILLA, a, "topic", "create", "orders")
+        run_against(FLOTILLA, a, "produce", "orders", stdin="\0\0\0\0\1\x54\n")
+        for route in ("controllers", "bootstrap"):
+            words = ["consume", "orders", "--from", "beginning", "-n", "1", "--decode", f"--{route}", a[route]]
+            assert json.loads(subprocess.check_output([*FLOTILLA, *words], timeout=120)) == {"count": 42}
 
 
 def test_a_taken_default_port_is_replaced_by_a_free_one(tmp_path: Path) -> None:
@@ -53,4 +59,9 @@ def test_an_outside_registry_takes_the_place_of_the_built_in_one(tmp_path: Path)
     with socket.create_server((HOST, 0)) as outside:
         config.write_text(f"schema_registry:\n  url: http://{HOST}:{outside.getsockname()[1]}\n")
         with dev_process(FLOTILLA, "--port", 0, "--dir", tmp_path / "data", "--controller-config", config) as dev:
-            assert read_addresses(dev)["schema_registry"] is None
+            addresses = read_addresses(dev)
+            assert addresses["schema_registry"] is None
+            (tmp_path / "orders-value.avsc").write_text(record("Order"))
+            words = ["schema", "register", tmp_path / "orders-value.avsc", "--controllers", addresses["controllers"]]
+            done = subprocess.run([*FLOTILLA, *words], capture_output=True, text=True, check=False, timeout=120)
+            assert done.returncode != 0 and "outside registry" in done.stderr

@@ -242,6 +242,7 @@ def test_listings_are_paged(rest: Registry) -> None:
     assert rest.get("/subjects?subjectPrefix=page-&offset=1&limit=1") == ["page-b"]
     assert rest.get("/subjects?subjectPrefix=page-&offset=2&limit=-1") == ["page-c"]
     assert rest.get("/subjects?limit=0") == []
+    assert rest.get("/schemas?fromSubject=page-b&fromVersion=2&limit=3") == rest.get("/schemas?subjectPrefix=page-")[3:]
     assert [row["version"] for row in rest.get("/schemas?subjectPrefix=page-&offset=3")] == [2, 1, 2]
     assert [row["version"] for row in rest.get("/schemas?subjectPrefix=page-&latestOnly=true")] == [2, 2, 2]
 
@@ -351,9 +352,12 @@ def test_a_backup_of_a_large_registry_restores_it(tmp_path: Path) -> None:
         cluster.flotilla("cluster", "backup", tmp_path / "backup")
         assert (tmp_path / "backup").stat().st_size > 4 * 2**20
         lost = rest.register("lost", '"int"')
+        cluster.flotilla("topic", "create", "after-backup", "--wait")
         controller.stop()
         controller.wipe()
-        subprocess.run([*controller.command(), "--restore", tmp_path / "backup"], check=True, timeout=300)
+        command = [*controller.command(), "--restore", tmp_path / "backup"]
+        report = subprocess.check_output(command, stderr=subprocess.STDOUT, text=True, timeout=300)
+        assert "Brokers keep no schemas" in report
         cluster.up()
         eventually("the controller leads", lambda: rest.error("GET", f"/schemas/ids/{lost}") == 40403)
         assert rest.get("/schemas/ids/9") == before

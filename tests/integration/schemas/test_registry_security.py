@@ -115,6 +115,7 @@ def test_a_user_sees_its_subjects_and_what_they_refer_to_and_nothing_else(user: 
         assert shop.request("GET", f"/schemas/{path}") == shop.request("GET", "/schemas/ids/999999")
     assert shop.get("/subjects") == shop.get(f"/schemas/ids/{own}/subjects") == ["shop-value"]
     assert len(shop.get("/schemas")) == len(shop.get(f"/schemas/ids/{own}/versions")) == 1
+    assert [registry.get("/flotilla/next-id")["hasHiddenSubjects"] for registry in (shop, root)] == [True, False]
 
 
 def test_changes_and_denials_are_audited(cluster: TestCluster, user: User) -> None:
@@ -143,6 +144,33 @@ def test_every_controller_applies_the_acls_that_only_the_brokers_enforce(tmp_pat
             )
         for registry in registries:
             assert registry.error("GET", "/schemas/ids/1") == 40403
+
+
+def test_a_user_that_a_broker_locks_out_cannot_look_up_ids(tmp_path: Path) -> None:
+    with with_registry(TestCluster(tmp_path / "cluster", 1, 1, ["broker:deny_principals=User:ann"])) as open_cluster:
+        anyone = registry_of(open_cluster)
+        ann = anyone.as_user("ann", PASSWORD)
+        open_cluster.flotilla("user", "create", "ann", stdin=PASSWORD)
+        eventually("the broker has reported", lambda: ann.request("GET", "/subjects")[0] == 403)
+        assert ann.error("GET", f"/schemas/ids/{anyone.register('orders-value', record('Order'))}") == 40301
+
+
+@pytest.mark.full
+def test_a_controller_that_starts_without_a_quorum_applies_the_acls(tmp_path: Path) -> None:
+    with with_registry(TestCluster(tmp_path / "cluster", 3, 1, ["broker:authorization=enforce"])) as open_cluster:
+        open_cluster.flotilla("user", "create", "ann", stdin=PASSWORD)
+        allow(open_cluster, "ann", "Write", "orders")
+        leader = open_cluster.leading_controller()
+        stranger = registry_of(open_cluster, leader.number)
+        ann = stranger.as_user("ann", PASSWORD)
+        eventually("the user is known", lambda: ann.request("POST", "/subjects/orders/versions", INT)[0] == 200)
+        for node in open_cluster.controllers():
+            node.stop()
+        leader.start()
+        eventually("the controller serves its copy", lambda: ann.request("GET", "/schemas/ids/1")[0] == 200)
+        assert stranger.get("/schemas") == []
+        for target in ("/schemas/ids/1", "/subjects/orders/versions"):
+            assert stranger.error("GET", target) == 50004
 
 
 @pytest.mark.parametrize(

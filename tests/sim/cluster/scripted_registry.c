@@ -36,10 +36,23 @@ static bool is_route(const char *path, const char *route)
     return slice_equal_text(slice_of(path, strcspn(path, "?")), route);
 }
 
+static bool starts_page(const json_t *row, const char *path)
+{
+    char query[PATH_SIZE];
+    snprintf(query, sizeof query, "fromVersion=%lld&fromSubject=%s",
+             json_integer_value(json_object_get(row, "version")),
+             json_string_value(json_object_get(row, "subject")));
+    const char *from = strstr(path, "fromVersion=");
+    return from == NULL || strcmp(from, query) == 0;
+}
+
 static void keep_page(json_t *rows, const char *path)
 {
-    long offset = strtol(strstr(path, "offset=") + strlen("offset="), NULL, 10);
-    while (offset-- > 0) json_array_remove(rows, 0);
+    const char *parameter = strstr(path, "offset=");
+    long offset = parameter != NULL ? strtol(parameter + strlen("offset="), NULL, 10) : 0;
+    while (json_array_size(rows) > 0 &&
+           (offset-- > 0 || !starts_page(json_array_get(rows, 0), path)))
+        json_array_remove(rows, 0);
     while (json_array_size(rows) > PAGE_ROWS_MAX) json_array_remove(rows, PAGE_ROWS_MAX);
 }
 
@@ -92,9 +105,14 @@ static void *open_connection(const struct mirror_registry *source, atomic_bool *
     return NULL;
 }
 
+static void pause_connection(void *connection, uint64_t ms)
+{
+    scripted_registry.paused_ms += ms;
+}
+
 static void close_connection(void *connection)
 {
 }
 
 const struct source_transport scripted_registry_transport = { open_connection, get,
-                                                              close_connection };
+                                                              pause_connection, close_connection };

@@ -17,8 +17,9 @@ enum registry_dialect {
 struct scripted_registry {
     enum registry_dialect dialect;
     bool is_down;
-    json_t *versions;  /* the rows of /schemas; a soft-deleted one has "deleted": true */
-    json_t *responses; /* by path, with its query: a body, or an HTTP status */
+    uint64_t paused_ms; /* the sum of the reader's pauses, which take no simulated time */
+    json_t *versions;   /* the rows of /schemas; a soft-deleted one has "deleted": true */
+    json_t *responses;  /* by path, with its query: a body, or an HTTP status */
     void (*before_request)(const char *path); /* may be NULL */
 };
 

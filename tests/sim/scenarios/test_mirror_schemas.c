@@ -3,6 +3,7 @@
 #include "tests/lib/c/test.h"
 
 #include "controller/state/mirrored_registry.h"
+#include "tests/sim/cluster/registry_client.h"
 #include "tests/sim/cluster/schema_story.h"
 #include "tests/sim/cluster/scripted_registry.h"
 
@@ -86,6 +87,13 @@ static void set(json_t *row, const char *key, const char *json)
 static void refer(json_t *row, const char *subject)
 {
     set(row, "references", TEXT("[{\"name\":\"r\",\"subject\":\"%s\",\"version\":1}]", subject));
+}
+
+static const char *referring_body(const char *text, const char *subject)
+{
+    return TEXT(
+        "{\"schema\":\"%s\",\"references\":[{\"name\":\"r\",\"subject\":\"%s\",\"version\":1}]}",
+        text, subject);
 }
 
 /* ---- copying ---- */
@@ -251,6 +259,103 @@ TEST(paused_mirror_copies_nothing_and_the_comparison_says_so)
     flotilla_stop(t.target.f, CONTROLLER(1));
 }
 
+TEST(what_the_source_lists_but_does_not_show_is_a_blocker_and_stops_no_other_version)
+{
+    begin_with(12, 1);
+    scripted_registry.dialect = DIALECT_UNLISTED;
+    for (int i = 1; i <= 3; i++) scripted_registry_add("a", i, i, TEXT("s%d", i));
+    scripted_registry_add("b/c", 1, 4, "its encoded name is not found");
+    scripted_registry_respond("/subjects/a/versions/1?deleted=true", "404");
+    scripted_registry_respond("/subjects/a/versions/2?deleted=true", "500");
+    struct slice status = start_copying();
+    expect_words(status, "blocker: subject a, version 1: the source lists it");
+    expect_words(status, "blocker: subject a, version 2: the source lists it");
+    expect_words(status, "blocker: subject b/c: the source lists it");
+    assert_true(has_versions("a", "[3]"));
+}
+
+TEST(subjects_that_a_flotilla_source_hides_are_a_blocker)
+{
+    begin_with(13, 1);
+    scripted_registry_add("a", 1, 1, "visible");
+    scripted_registry_respond("/flotilla/next-id", "{\"nextId\":3,\"hasHiddenSubjects\":true}");
+    expect_words(compare(), "blocker: the source hides subjects");
+}
+
+TEST(own_registry_is_refused_as_the_source)
+{
+    begin_with(14, 1);
+    scripted_registry_respond("/flotilla/next-id",
+                              arena_text(&arena, rest_get(TARGET, "/flotilla/next-id")));
+    expect_words(compare(), "this cluster's own registry");
+}
+
+TEST(outage_of_a_products_own_path_fails_the_reading_but_a_denial_does_not)
+{
+    begin_with(15, 1);
+    scripted_registry_respond("/flotilla/next-id", "401");
+    scripted_registry_respond("/master_available", "503");
+    expect_words(compare(), "GET /master_available has HTTP status 503");
+}
+
+static void end_throttling_after_pauses(const char *path)
+{
+    if (scripted_registry.paused_ms >= 3000) json_object_clear(scripted_registry.responses);
+}
+
+TEST(rate_limit_of_the_source_slows_the_reading_down)
+{
+    begin_with(16, 1);
+    scripted_registry_add("a", 1, 1, "only");
+    scripted_registry_respond("/config/a", "429");
+    scripted_registry.before_request = end_throttling_after_pauses;
+    assert_string_equal(arena_text(&arena, start_copying()), "");
+}
+
+TEST(schema_whose_reference_appears_later_is_found_in_another_spelling)
+{
+    begin_with(17, 1);
+    json_t *row = scripted_registry_add("a", 1, 2, "referrer");
+    refer(row, "z");
+    expect_words(start_copying(), "unparsed");
+    scripted_registry_add("z", 1, 1, "base");
+    EVENTUALLY(resolves(TARGET, 1, "base"));
+    expect_words(rest(TARGET, "POST", "/subjects/a", referring_body("refer rer", "z")).body,
+                 "\"id\":2");
+}
+
+TEST(freezing_the_source_neither_unlocks_nor_locks_a_subject)
+{
+    static const char read_only[] = "{\"mode\":\"READONLY\"}";
+    begin_with(18, 1);
+    scripted_registry_add("locked", 1, 1, "first");
+    scripted_registry_add("open", 1, 2, "second");
+    scripted_registry_respond("/mode/locked", read_only);
+    start_copying();
+    scripted_registry_respond("/mode", read_only);
+    scripted_registry_respond("/mode/open", read_only);
+    steer(ALTER_MIRROR_ACTION_PROMOTE, "");
+    EVENTUALLY(has_ended(TARGET));
+    expect_words(rest_get(TARGET, "/mode/locked"), "READONLY");
+    must_register(TARGET, "open", "third");
+}
+
+TEST(lookup_of_an_id_that_is_not_copied_yet_fetches_it_and_is_no_miss)
+{
+    begin_with(19, 1);
+    scripted_registry_add("a", 1, 5, "old");
+    start_copying();
+    scripted_registry_add("a", 2, 6, "new");
+    struct registry_client *client = registry_client_new(t.target.f);
+    assert_int_equal(registry_client_ask(client, 1, "GET", "/schemas/ids/6", NULL)->status, 200);
+    assert_int_equal(registry_client_ask(client, 1, "GET", "/schemas/ids/4", NULL)->status, 404);
+    scripted_registry.is_down = true;
+    assert_int_equal(registry_client_ask(client, 1, "GET", "/schemas/ids/7", NULL)->status, 503);
+    steer(ALTER_MIRROR_ACTION_FAILOVER, "");
+    assert_int_equal(registry_client_ask(client, 1, "GET", "/schemas/ids/7", NULL)->status, 404);
+    registry_client_free(client);
+}
+
 /* ---- the end of the copying ---- */
 
 TEST(promotion_copies_once_more_and_then_reports_registrations_at_the_source)
@@ -286,6 +391,17 @@ TEST(mirror_without_a_registry_does_not_copy_the_validation)
                          "--source-registry"));
     steer(ALTER_MIRROR_ACTION_FAILOVER, "");
     EVENTUALLY(produce_one(TARGET, "t") == 0);
+}
+
+TEST(mirror_without_a_registry_leaves_the_ids_in_its_records_unused)
+{
+    begin_with(20, 1);
+    int32_t theirs = must_register(SOURCE, "t-value", "theirs");
+    start_mirror("", "");
+    int32_t ours = must_register(TARGET, "t-value", "ours");
+    assert_true(ours > theirs + PROMOTION_ID_GAP);
+    steer(ALTER_MIRROR_ACTION_FAILOVER, "");
+    assert_int_equal(must_register(TARGET, "t-value", "next"), ours + 1);
 }
 
 TEST(failover_and_deletion_before_the_first_copy_still_skip_the_sources_ids)
@@ -410,6 +526,27 @@ static void run_switches(void *arg, uint64_t seed)
 TEST(acknowledged_id_keeps_its_meaning_through_failovers_and_the_way_back)
 {
     sim_for_seeds(1, 5, run_switches, NULL);
+}
+
+/* After a failover, producers register again what the standby had not copied. */
+TEST(way_back_replaces_a_referenced_version_only_with_an_equal_one)
+{
+    begin_with(21, 1);
+    must_register(TARGET, "same", "base");
+    rest(TARGET, "POST", "/subjects/a/versions", referring_body("first", "same"));
+    must_register(TARGET, "other", "mine");
+    rest(TARGET, "POST", "/subjects/b/versions", referring_body("second", "other"));
+    scripted_registry_add("same", 1, 101, "base");
+    refer(scripted_registry_add("a", 1, 102, "first"), "same");
+    scripted_registry_add("other", 1, 103, "theirs");
+    struct alter_mirror_request q = creation_with_registry(SOURCE);
+    q.is_reverse = true;
+    require(TARGET, q);
+    EVENTUALLY(describe()->schemas != NULL);
+    assert_true(resolves(TARGET, 101, "base") && resolves(TARGET, 102, "first"));
+    assert_true(resolves(TARGET, 1, "base") && resolves(TARGET, 2, "first"));
+    expect_words(text_of(describe()->schemas), "3 here, where schema 4 refers to it");
+    expect_words(rest_get(TARGET, "/subjects/other/versions/1"), "mine");
 }
 
 TEST(promotion_skips_the_ids_that_a_flotilla_source_has_skipped)

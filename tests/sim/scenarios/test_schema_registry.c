@@ -1,6 +1,7 @@
 /* The schema registry while controllers crash, are cut off, and are recovered or restored. The
  * invariants S1 to S4 are in registry_workload.h. */
 #include "controller/state/backup_task.h"
+#include "controller/state/schemas.h"
 #include "tests/lib/c/test.h"
 #include "tests/sim/cluster/registry_client.h"
 #include "tests/sim/cluster/registry_workload.h"
@@ -120,6 +121,7 @@ TEST(a_controller_without_a_quorum_serves_what_it_has_and_never_reports_a_miss)
                      known);
     assert_int_equal(must_register(cut_off, "a", "o l d"), known);
     assert_int_equal(registry_exchange_await(submit(cut_off, "a", "third"))->status, 503);
+    assert_int_equal(get(cut_off, "/flotilla/next-id")->status, 503);
     assert_int_equal(get(cut_off, "/associations/resources/-/a")->status, 404);
 }
 
@@ -159,6 +161,28 @@ TEST(changes_beyond_the_limit_of_waiting_requests_get_status_503)
     }
     assert_in_range(accepted, LIMIT_REGISTRY_WAITING, REQUESTS - 1);
     assert_int_equal(json_array_size(get(1, "/subjects/a/versions")->body), accepted);
+}
+
+TEST(a_large_subject_is_deleted_in_several_commands_unless_it_is_referenced)
+{
+    enum { VERSIONS = 300 };
+    begin_cluster(11, 1);
+    for (int i = 0; i < VERSIONS; i++) must_register(1, "a", arena_printf(&arena, "%d", i));
+    must("POST", "/subjects/b/versions",
+         "{\"schema\":\"x\",\"references\":[{\"name\":\"r\",\"subject\":\"a\",\"version\":1}]}");
+    struct store *store = metadata_group_store(flotilla_controller(HERE->f, 1)->metadata);
+    for (int is_permanent = 0; is_permanent <= 1; is_permanent++) {
+        const char *query = is_permanent ? "?permanent=true" : "";
+        const char *target = arena_printf(&arena, "/subjects/a%s", query);
+        assert_int_equal(registry_client_ask(client, 1, "DELETE", target, NULL)->status, 422);
+        must("DELETE", arena_printf(&arena, "/subjects/b%s", query), NULL);
+        uint64_t revision = schemas_state(store).revision;
+        const json_t *numbers = registry_client_ask(client, 1, "DELETE", target, NULL)->body;
+        assert_int_equal(json_array_size(numbers), VERSIONS);
+        assert_int_equal(json_integer_value(json_array_get(numbers, 0)), 1);
+        assert_true(schemas_state(store).revision > revision + 1);
+    }
+    assert_int_equal(schemas_state(store).versions, 0);
 }
 
 TEST(a_controller_that_stops_responds_to_every_request)
