@@ -176,7 +176,7 @@ TEST(a_canceled_deferral_never_comes)
 
 /* ---- jobs ---- */
 
-enum { BLOCKED = 20 };
+enum { BLOCKED = 28 };
 
 struct gate {
     pthread_mutex_t mutex;
@@ -232,8 +232,8 @@ static void on_quick(struct env_job *job)
 {
     struct quick *q = CONTAINER_OF(job, struct quick, job);
     q->done_on = pthread_self();
-    for (int ms = 0; ms < 30000 && count_inside(q->gate) < 17; ms++) usleep(1000);
-    usleep(20000); /* An eighteenth job would enter meanwhile. */
+    for (int ms = 0; ms < 30000 && count_inside(q->gate) < 25; ms++) usleep(1000);
+    usleep(20000); /* One more job would enter meanwhile. */
     pthread_mutex_lock(&q->gate->mutex);
     q->inside_seen = q->gate->inside;
     q->gate->is_open = true;
@@ -241,7 +241,7 @@ static void on_quick(struct env_job *job)
     pthread_mutex_unlock(&q->gate->mutex);
 }
 
-/* 17 syncs run, three wait; a vote passes them all. */
+/* 25 syncs run, three wait; a vote passes them all. */
 TEST(no_job_waits_behind_another_class_and_a_class_keeps_its_width)
 {
     struct fixture *f = *state;
@@ -255,7 +255,7 @@ TEST(no_job_waits_behind_another_class_and_a_class_keeps_its_width)
     }
     env_spawn(f->env, &q.job, ENV_JOB_HARD_STATE, work_quickly, on_quick);
     fixture_run(f);
-    assert_int_equal(q.inside_seen, 17);
+    assert_int_equal(q.inside_seen, 25);
     assert_int_equal(gate.inside, BLOCKED);
     assert_false(pthread_equal(q.worked_on, pthread_self()));
     assert_true(pthread_equal(q.done_on, pthread_self()));
