@@ -1,6 +1,7 @@
 #include "controller/decode/schema_file.h"
 
 #include <ctype.h>
+#include <strings.h>
 
 #include "common/base/assert.h"
 #include "common/env/small_file.h"
@@ -112,9 +113,10 @@ static bool add_import(struct reading *r, struct slice import)
     enum status s = STATUS_NOT_FOUND;
     for (const char *const *d = r->opts->directories; *d != NULL && s == STATUS_NOT_FOUND; d++)
         s = add_file(r, arena_printf(r->arena, "%s/%s", *d, name), name);
-    if (s == STATUS_NOT_FOUND)
-        s = add_file(r, arena_printf(r->arena, "%.*s%s", (int)(base_name(root) - root), root, name),
-                     name);
+    /* An import's path starts at the root of its tree, which is usually above the schema. */
+    for (int n = (int)strlen(root); n > 0 && s == STATUS_NOT_FOUND; n--)
+        if (root[n - 1] == '/')
+            s = add_file(r, arena_printf(r->arena, "%.*s%s", n, root, name), name);
     if (s == STATUS_NOT_FOUND) s = add_file(r, name, name);
     if (s == STATUS_NOT_FOUND && !is_built_in(name)) r->out->missing_import = name;
     return s == STATUS_OK || s == STATUS_NOT_FOUND;
@@ -122,10 +124,17 @@ static bool add_import(struct reading *r, struct slice import)
 
 static enum data_format format_of(const char *path)
 {
-    struct slice ending = slice_of_text(strrchr(path, '.'));
-    if (slice_equal_text(ending, ".avsc")) return FORMAT_AVRO;
-    if (slice_equal_text(ending, ".proto")) return FORMAT_PROTOBUF;
-    return slice_equal_text(ending, ".json") ? FORMAT_JSON_SCHEMA : FORMAT_AUTO;
+    const char *ending = strrchr(path, '.');
+    if (ending == NULL) return FORMAT_AUTO;
+    if (strcasecmp(ending, ".avsc") == 0) return FORMAT_AVRO;
+    if (strcasecmp(ending, ".proto") == 0) return FORMAT_PROTOBUF;
+    return strcasecmp(ending, ".json") == 0 ? FORMAT_JSON_SCHEMA : FORMAT_AUTO;
+}
+
+/* The name by which the schema finds one of the files that are given before it. */
+static const char *reference_name(enum data_format format, const char *path)
+{
+    return format == FORMAT_JSON_SCHEMA ? path : base_name(path);
 }
 
 bool schema_file_read(const struct schema_file_opts *opts, struct arena *a, struct schema_file *out,
@@ -140,7 +149,8 @@ bool schema_file_read(const struct schema_file_opts *opts, struct arena *a, stru
         err_set(err, "the name of the schema file %s must end in .avsc, .proto or .json", *last);
     printer_reset(&r.files, SCHEMA_BYTES_MAX);
     for (const char *const *path = opts->paths; is_read && path <= last; path++)
-        is_read = add_file(&r, *path, path == last ? "" : base_name(*path)) == STATUS_OK;
+        is_read = add_file(&r, *path, path == last ? "" : reference_name(out->format, *path)) ==
+                  STATUS_OK;
     if (is_read && !r.files.is_full) out->files = arena_slice(a, printer_text(&r.files));
     if (is_read && slice_is_null(out->files))
         err_set(err, "%s with its imports is larger than %d MiB", *last, SCHEMA_BYTES_MAX >> 20);

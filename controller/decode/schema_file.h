@@ -14,7 +14,7 @@ struct schema_file_opts {
     struct env *env;
     /* The last is the schema, and its ending gives the format. The others define what it uses. */
     const char *const *paths;
-    /* Imports are looked for in these, then beside the schema, then in the working directory. */
+    /* Imports are looked for in these, then along the schema's path, then in the working directory. */
     const char *const *directories;
     const char *type; /* the name of a message or of an Avro type; may be NULL */
 };

@@ -1,5 +1,8 @@
 #include "controller/decode/helper/avro_compare.h"
 
+#include "controller/decode/decimal.h"
+#include "controller/decode/helper/schema_json.h"
+
 static bool can_read(struct comparison *c, const struct avro_type *reader,
                      const struct avro_type *writer);
 
@@ -36,6 +39,22 @@ static bool is_text(const json_t *value, const char *text)
     return json_is_string(value) && strcmp(json_string_value(value), text) == 0;
 }
 
+static bool is_integer_within(const json_t *value, int64_t min, int64_t max)
+{
+    long double number = schema_json_number(value);
+    return json_is_number(value) && number >= (long double)min && number <= (long double)max &&
+           number == (long double)(int64_t)number;
+}
+
+/* Apache Avro for Java also reads a floating-point default from a string. */
+static bool is_float(const json_t *value)
+{
+    struct decimal ignored;
+    if (!json_is_string(value)) return json_is_number(value);
+    return is_text(value, "NaN") || is_text(value, "Infinity") || is_text(value, "-Infinity") ||
+           decimal_parse(slice_of_text(json_string_value(value)), &ignored);
+}
+
 static bool decide_fit(struct comparison *c, const struct comparison_question *q)
 {
     const struct avro_type *type = q->reader;
@@ -43,10 +62,10 @@ static bool decide_fit(struct comparison *c, const struct comparison_question *q
     switch (type->kind) {
     case AVRO_NULL: return json_is_null(value);
     case AVRO_BOOLEAN: return json_is_boolean(value);
-    case AVRO_INT:
-    case AVRO_LONG: return json_is_number(value);
+    case AVRO_INT: return is_integer_within(value, INT32_MIN, INT32_MAX);
+    case AVRO_LONG: return is_integer_within(value, INT64_MIN, INT64_MAX);
     case AVRO_FLOAT:
-    case AVRO_DOUBLE: return json_is_number(value) || json_is_string(value); /* such as "NaN" */
+    case AVRO_DOUBLE: return is_float(value);
     case AVRO_RECORD: return json_is_object(value) && fits_fields(c, type, value);
     case AVRO_ARRAY: return json_is_array(value) && fits_items(c, type->items, value);
     case AVRO_MAP: return json_is_object(value) && fits_items(c, type->items, value);

@@ -7,6 +7,7 @@
 #include "controller/decode/limits.h"
 
 enum { ARENA_BYTES_MAX = 64 << 20 };
+enum { WRAPPED_ERROR_BYTES_MAX = 200 }; /* the names of further fields would displace the cause */
 
 struct avro_schema {
     struct arena arena;
@@ -167,6 +168,8 @@ static bool parse_member(const struct scope *s, enum avro_kind kind, const json_
         if (!parse_aliases(s, json, SLICE_NULL, &out->aliases)) return false;
     }
     out->type = parse(*s, kind == AVRO_UNION ? json : json_object_get(json, "type"));
+    if (out->type == NULL && kind == AVRO_RECORD && strlen(s->err->text) < WRAPPED_ERROR_BYTES_MAX)
+        err_wrap(s->err, "field %.60s", out->name);
     return out->type != NULL;
 }
 
@@ -256,7 +259,9 @@ static const struct avro_type *parse(struct scope s, const json_t *json)
 
 const struct avro_type *avro_schema_add(struct avro_schema *s, struct slice text, struct err *err)
 {
-    json_t *json = schema_json_parse(text, err);
+    struct printer plain = schema_json_without_comments(text);
+    json_t *json = schema_json_parse(printer_text(&plain), err);
+    printer_close(&plain);
     if (json == NULL) return NULL;
     json_array_append_new(s->documents, json);
     return parse((struct scope){ .schema = s, .err = err }, json);

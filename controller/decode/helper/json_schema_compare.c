@@ -61,14 +61,23 @@ struct documents {
     size_t index;
 };
 
+/* An enumeration with titles is a "oneOf" of hundreds of constants. Remembering a result for each
+ * pair of them would exceed the helper's limits. */
+static bool constants_differ(const json_t *a, const json_t *b)
+{
+    const json_t *x = json_object_get(a, "const"), *y = json_object_get(b, "const");
+    return x != NULL && y != NULL && !schema_json_equal(x, y);
+}
+
 /* A document of the writer's "oneOf" fails its other branches, and whatever implies one of them. */
 static bool all_fail(struct comparison *c, const struct documents *d, const json_t *branch,
                      size_t hint)
 {
-    if (json_schema_disjoint(c, branch, d->schema, d->kind)) return true;
+    if (constants_differ(branch, d->schema) || json_schema_disjoint(c, branch, d->schema, d->kind))
+        return true;
     for (size_t i = 0, n = json_array_size(d->choice.branches); d->choice.is_exclusive && i < n;
          i++) {
-        size_t other = (hint + i) % n;
+        size_t other = index_near(hint, i, n);
         if (other != d->index &&
             would_accept(c, json_array_get(d->choice.branches, other), branch, d->kind))
             return true;
@@ -94,8 +103,9 @@ static bool pass_choice(struct comparison *c, const struct documents *d, struct 
     const json_t *nearest = NULL;
     size_t n = json_array_size(reader.branches);
     for (size_t i = 0; i < n; i++) {
-        size_t index = (d->index + i) % n;
+        size_t index = index_near(d->index, i, n);
         const json_t *branch = json_array_get(reader.branches, index);
+        if (constants_differ(branch, d->schema)) continue;
         if (would_accept(c, branch, d->schema, d->kind))
             return !reader.is_exclusive || pass_only(c, d, reader.branches, index);
         if (nearest == NULL && (json_schema_kinds(json_schema_resolved(c, branch)) & d->kind) != 0)
@@ -209,7 +219,8 @@ bool json_schema_accepts(struct comparison *c, const json_t *reader, const json_
 
 bool json_schema_compare(struct comparison *c, struct json_schema reader, struct json_schema writer)
 {
-    struct json_schema_pair pair = { reader, writer };
+    struct json_schema_pair pair = { reader, writer,
+                                     json_schema_refs_equal(reader.refs, writer.refs) };
     size_t mark = comparison_enter(c, "", "$");
     c->context = &pair;
     bool holds = json_schema_accepts(c, reader.root, writer.root, KINDS_ALL);

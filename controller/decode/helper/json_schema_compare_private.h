@@ -10,7 +10,14 @@
 /* The context of the comparison. */
 struct json_schema_pair {
     struct json_schema reader, writer;
+    bool has_equal_documents;
 };
+
+/* For i from 0 to n - 1, gives each index below n once: hint, hint - 1, hint + 1 and so on. */
+static inline size_t index_near(size_t hint, size_t i, size_t n)
+{
+    return (i % 2 == 0 ? hint + i / 2 : hint + n - (i + 1) / 2) % n;
+}
 
 /* ---- json_schema_relations.c: these report nothing ---- */
 
@@ -22,7 +29,7 @@ const json_t *json_schema_resolved(const struct comparison *c, const json_t *sch
 unsigned json_schema_kinds(const json_t *schema);
 /* The i-th value of "const" or else of "enum", or NULL behind the last. */
 const json_t *json_schema_listed(const json_t *schema, size_t i);
-/* Searches from index `hint` on, so that comparing two similar lists takes linear time. */
+/* Searches outward from index `hint`, so that comparing two similar lists takes linear time. */
 bool json_list_contains(const json_t *list, const json_t *value, size_t hint);
 /* Whether they differ at most in annotations, also behind their references. */
 bool json_schema_same(struct comparison *c, const json_t *a, const json_t *b);

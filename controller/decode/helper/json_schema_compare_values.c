@@ -130,8 +130,9 @@ static bool accepts_unchangeable(struct comparison *c, const json_t *reader, con
             if (!json_schema_same_keyword(c, reader, writer, *name))
                 holds = comparison_fail(
                     c, "KEYWORD_CHANGED",
-                    "\"%s\" differs, so the %s schema may reject documents of the %s one", *name,
-                    c->reader, c->writer);
+                    "\"%s\" %s, so the %s schema may reject documents of the %s one", *name,
+                    **name == '$' ? "may lead to a changed schema" : "differs", c->reader,
+                    c->writer);
     }
     for (size_t i = 0; i < sizeof unevaluated / sizeof *unevaluated; i++)
         if (applies(reader, unevaluated[i], kinds) &&

@@ -78,6 +78,42 @@ size_t json_schema_keyword_count(const json_t *schema)
     return n;
 }
 
+int json_schema_draft(const json_t *document)
+{
+    static const struct {
+        const char *path;
+        int draft;
+    } drafts[] = {
+        { "/draft-04/", 4 },   { "/draft-06/", 6 },   { "/draft-07/", 7 },
+        { "/2019-09/", 2019 }, { "/2020-12/", 2020 },
+    };
+    const char *uri = json_string_value(json_object_get(document, "$schema"));
+    for (size_t i = 0; uri != NULL && i < sizeof drafts / sizeof *drafts; i++)
+        if (strstr(uri, drafts[i].path) != NULL) return drafts[i].draft;
+    return 0;
+}
+
+bool json_schema_draft_ignores(int draft, const json_t *schema, const char *name)
+{
+    static const struct {
+        int draft;
+        const char *names[8];
+    } additions[] = {
+        { 6, { "const", "contains", "propertyNames" } },
+        { 7, { "if", "then", "else" } },
+        { 2019,
+          { "$recursiveRef", "dependentRequired", "dependentSchemas", "minContains", "maxContains",
+            "unevaluatedItems", "unevaluatedProperties" } },
+        { 2020, { "$dynamicRef", "prefixItems" } },
+    };
+    if (draft == 0 || json_schema_keyword(name) == NULL) return false;
+    if (draft <= 7 && json_object_get(schema, "$ref") != NULL) return strcmp(name, "$ref") != 0;
+    for (size_t i = 0; i < sizeof additions / sizeof *additions; i++)
+        for (const char *const *added = additions[i].names; *added != NULL; added++)
+            if (strcmp(*added, name) == 0) return draft < additions[i].draft;
+    return draft > 7 && strcmp(name, "dependencies") == 0;
+}
+
 static unsigned kinds_named(const json_t *name)
 {
     for (size_t i = 0; json_is_string(name) && i < sizeof types / sizeof *types; i++)

@@ -51,6 +51,11 @@ const struct json_schema_keyword *json_schema_keyword(const char *name);
 /* The number of keywords that a schema has. */
 size_t json_schema_keyword_count(const json_t *schema);
 
+/* The draft that a document's "$schema" names: 4, 6, 7, 2019 or 2020. Otherwise 0. */
+int json_schema_draft(const json_t *document);
+/* Whether the member `name` of a schema is a keyword that has no effect in this draft. */
+bool json_schema_draft_ignores(int draft, const json_t *schema, const char *name);
+
 /* The kinds that a value of "type" allows: all if it is NULL, and none if it is invalid. */
 unsigned json_kinds_of_type(const json_t *type);
 unsigned json_kinds_of_value(const json_t *value);

@@ -9,10 +9,20 @@
 
 enum { URI_SIZE = 2048 }; /* a longer one does not resolve */
 
+struct subschema {
+    json_t *schema;
+    const json_t *document;
+};
+
 struct json_schema_refs {
     json_t *documents;
     json_t *by_uri; /* documents, and schemas that have an id or an anchor */
     json_t *scopes; /* from the address of a schema with "$ref" to [base URI, resource, document] */
+    bool matches_paths;
+    /* For json_schema_refs_apply_drafts: */
+    ARRAY_OF(struct subschema) unapplied;
+    json_t *targets; /* from the address of a schema with "$ref" to its target */
+    json_t *removed; /* keeps the values of removed keywords alive */
 };
 
 struct scope {
@@ -25,12 +35,19 @@ struct json_schema_refs *json_schema_refs_new(void)
 {
     struct json_schema_refs *refs = malloc(sizeof *refs);
     ASSERT(refs != NULL);
-    *refs = (struct json_schema_refs){ json_array(), json_object(), json_object() };
+    *refs = (struct json_schema_refs){ .documents = json_array(),
+                                       .by_uri = json_object(),
+                                       .scopes = json_object(),
+                                       .targets = json_object(),
+                                       .removed = json_array() };
     return refs;
 }
 
 void json_schema_refs_free(struct json_schema_refs *refs)
 {
+    ARRAY_FREE(&refs->unapplied);
+    json_decref(refs->targets);
+    json_decref(refs->removed);
     json_decref(refs->scopes);
     json_decref(refs->by_uri);
     json_decref(refs->documents);
@@ -159,6 +176,7 @@ static void index_schema(struct json_schema_refs *refs, json_t *schema, struct s
         index_schema(refs, json_array_get(schema, i), outer);
     if (!json_is_object(schema)) return;
     struct scope scope = enter(refs, schema, outer);
+    ARRAY_APPEND(&refs->unapplied, ((struct subschema){ schema, scope.document }));
     if (text_at(schema, "$ref") != NULL)
         json_object_set_new(refs->scopes, address_key_of(schema).text,
                             json_pack("[OOO]", scope.base, scope.resource, scope.document));
@@ -184,17 +202,53 @@ json_t *json_schema_refs_add(struct json_schema_refs *refs, const char *name, st
     return document;
 }
 
+/* ---- targets ---- */
+
+void json_schema_refs_match_paths(struct json_schema_refs *refs)
+{
+    refs->matches_paths = true;
+}
+
+static struct slice without_dot_segments(const char *path)
+{
+    while (strncmp(path, "./", 2) == 0 || strncmp(path, "../", 3) == 0)
+        path += strcspn(path, "/") + 1;
+    return slice_of(path, strcspn(path, "#"));
+}
+
+static bool path_ends_with(struct slice path, struct slice end)
+{
+    if (end.n == 0 || end.n > path.n) return false;
+    size_t start = path.n - end.n;
+    return (start == 0 || path.at[start - 1] == '/') && memcmp(path.at + start, end.at, end.n) == 0;
+}
+
+static json_t *find_file(const struct json_schema_refs *refs, const char *reference)
+{
+    struct slice wanted = without_dot_segments(reference);
+    json_t *found = NULL, *document;
+    const char *name;
+    json_object_foreach(refs->by_uri, name, document)
+    {
+        struct slice path = without_dot_segments(name);
+        if (!path_ends_with(path, wanted) && !path_ends_with(wanted, path)) continue;
+        if (found != NULL && found != document) return NULL;
+        found = document;
+    }
+    return found;
+}
+
 /* The name of a registry's reference is either the resolved URI or the text as it was written. */
 static json_t *find_resource(const struct json_schema_refs *refs, const char *base,
                              const char *reference)
 {
     char uri[URI_SIZE];
     json_t *found = resolve(base, reference, uri) ? json_object_get(refs->by_uri, uri) : NULL;
-    return found != NULL ? found
-                         : json_object_getn(refs->by_uri, reference, strcspn(reference, "#"));
+    if (found == NULL) found = json_object_getn(refs->by_uri, reference, strcspn(reference, "#"));
+    return found == NULL && refs->matches_paths ? find_file(refs, reference) : found;
 }
 
-json_t *json_schema_refs_target(const struct json_schema_refs *refs, const json_t *schema)
+static json_t *find_target(const struct json_schema_refs *refs, const json_t *schema)
 {
     const char *reference = text_at(schema, "$ref");
     struct scope scope;
@@ -213,4 +267,49 @@ json_t *json_schema_refs_target(const struct json_schema_refs *refs, const json_
     json_t *target = follow_pointer(resource, fragment);
     /* Generators give every property an id, and still point from the top of the document. */
     return target == NULL && is_local ? follow_pointer(scope.document, fragment) : target;
+}
+
+json_t *json_schema_refs_target(const struct json_schema_refs *refs, const json_t *schema)
+{
+    if (text_at(schema, "$ref") == NULL) return NULL;
+    json_t *known = json_object_get(refs->targets, address_key_of(schema).text);
+    return known != NULL ? known : find_target(refs, schema);
+}
+
+/* ---- all documents ---- */
+
+static void remove_ignored(struct json_schema_refs *refs, json_t *schema, int draft)
+{
+    const char *name;
+    json_t *value;
+    void *next;
+    json_object_foreach_safe(schema, next, name, value)
+    {
+        if (!json_schema_draft_ignores(draft, schema, name)) continue;
+        json_array_append(refs->removed, value);
+        json_object_del(schema, name);
+    }
+}
+
+bool json_schema_refs_apply_drafts(struct json_schema_refs *refs)
+{
+    const json_t *last = json_array_get(refs->documents, json_array_size(refs->documents) - 1);
+    size_t removed_before = json_array_size(refs->removed);
+    /* A pointer may lead through a keyword that is removed below. */
+    for (size_t i = 0; i < refs->unapplied.n; i++) {
+        json_t *schema = refs->unapplied.at[i].schema, *target = find_target(refs, schema);
+        if (target != NULL) json_object_set(refs->targets, address_key_of(schema).text, target);
+    }
+    for (size_t i = 0; i < refs->unapplied.n; i++) {
+        int draft = json_schema_draft(refs->unapplied.at[i].document);
+        remove_ignored(refs, refs->unapplied.at[i].schema,
+                       draft != 0 ? draft : json_schema_draft(last));
+    }
+    refs->unapplied.n = 0;
+    return json_array_size(refs->removed) > removed_before;
+}
+
+bool json_schema_refs_equal(const struct json_schema_refs *a, const struct json_schema_refs *b)
+{
+    return schema_json_equal(a->documents, b->documents);
 }

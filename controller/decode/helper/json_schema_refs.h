@@ -19,5 +19,12 @@ json_t *json_schema_refs_add(struct json_schema_refs *refs, const char *name, st
 /* Where the "$ref" of `schema` leads. NULL if it has none, if the target does not exist, or if
  * `schema` is not part of these documents. */
 json_t *json_schema_refs_target(const struct json_schema_refs *refs, const json_t *schema);
+/* Says that the documents' names are the paths of local files. Such a path starts in the working
+ * directory, so a reference then also finds the only file whose path ends like its own. */
+void json_schema_refs_match_paths(struct json_schema_refs *refs);
+/* Removes the keywords that have no effect in the draft which their document names, or else the last
+ * document. References keep their targets. Returns whether this call has removed any. */
+bool json_schema_refs_apply_drafts(struct json_schema_refs *refs);
+bool json_schema_refs_equal(const struct json_schema_refs *a, const struct json_schema_refs *b);
 
 #endif

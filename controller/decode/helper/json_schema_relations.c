@@ -35,7 +35,7 @@ unsigned json_schema_kinds(const json_t *schema)
 bool json_list_contains(const json_t *list, const json_t *value, size_t hint)
 {
     for (size_t i = 0, n = json_array_size(list); i < n; i++)
-        if (schema_json_equal(json_array_get(list, (hint + i) % n), value)) return true;
+        if (schema_json_equal(json_array_get(list, index_near(hint, i, n)), value)) return true;
     return false;
 }
 
@@ -58,9 +58,14 @@ static bool same_maps(struct comparison *c, const json_t *a, const json_t *b)
 bool json_schema_same_keyword(struct comparison *c, const json_t *a, const json_t *b,
                               const char *name)
 {
+    const struct json_schema_pair *pair = c->context;
     enum keyword_shape shape = json_schema_keyword(name)->shape;
     const json_t *x = json_object_get(a, name), *y = json_object_get(b, name);
     if (x == NULL || y == NULL) return x == y;
+    /* The target of a dynamic reference depends on the way to it, so any change may affect it. */
+    if (!pair->has_equal_documents &&
+        (strcmp(name, "$dynamicRef") == 0 || strcmp(name, "$recursiveRef") == 0))
+        return false;
     if (shape == KEYWORD_REFERENCE)
         return json_schema_same(c, json_schema_target(c, a), json_schema_target(c, b));
     if (shape < KEYWORD_SCHEMA) return schema_json_equal(x, y);

@@ -10,6 +10,7 @@ struct walk {
     const struct json_schema_refs *refs;
     ARRAY_OF(const json_t *) referrers; /* one for each target, which is checked in its turn */
     json_t *targets;                    /* the set of their addresses */
+    json_t *finite;                     /* the set of the addresses that have passed is_finite */
     char pointer[256];
     struct err *err;
 };
@@ -78,9 +79,7 @@ static bool check_reference(struct walk *w, const json_t *schema)
     if (json_object_get(w->targets, address_key_of(target).text) != NULL) return true;
     json_object_set(w->targets, address_key_of(target).text, json_true());
     ARRAY_APPEND(&w->referrers, schema);
-    for (int i = 0; target != NULL && i < DECODE_DEPTH_MAX; i++)
-        target = json_schema_refs_target(w->refs, target);
-    return expect(w, target == NULL, "a reference to a schema, not a cycle of references");
+    return true;
 }
 
 static bool check_value(struct walk *w, const json_t *value, enum keyword_shape shape, int depth)
@@ -135,18 +134,81 @@ static bool check_schema(struct walk *w, const json_t *schema, int depth)
                   "a schema: an object, true or false");
 }
 
+/* ---- cycles ---- */
+
+static bool is_finite(struct walk *w, const json_t *schema, int depth);
+
+static bool is_finite_keyword(struct walk *w, const struct json_schema_keyword *keyword,
+                              json_t *value, int depth)
+{
+    if (keyword->shape == KEYWORD_DEPENDENCIES || strcmp(keyword->name, "dependentSchemas") == 0) {
+        const char *name;
+        json_t *schema;
+        json_object_foreach(value, name, schema)
+        {
+            if (!is_finite(w, schema, depth)) return false;
+        }
+    }
+    if (keyword->shape < KEYWORD_SCHEMA || keyword->kinds != KINDS_ALL) return true;
+    for (size_t i = 0; i < json_array_size(value); i++)
+        if (!is_finite(w, json_array_get(value, i), depth)) return false;
+    return is_finite(w, value, depth);
+}
+
+/* Follows the keywords that apply another schema to the same value. No validator leaves a cycle of
+ * them, and the comparison would take such a cycle for a proof of whatever it was asked. */
+static bool is_finite(struct walk *w, const json_t *schema, int depth)
+{
+    const char *name;
+    json_t *value;
+    if (!json_is_object(schema) || json_object_get(w->finite, address_key_of(schema).text) != NULL)
+        return true;
+    if (depth > DECODE_DEPTH_MAX ||
+        !is_finite(w, json_schema_refs_target(w->refs, schema), depth + 1))
+        return false;
+    json_object_foreach((json_t *)schema, name, value)
+    {
+        const struct json_schema_keyword *keyword = json_schema_keyword(name);
+        if (keyword != NULL && !is_finite_keyword(w, keyword, value, depth + 1)) return false;
+    }
+    json_object_set(w->finite, address_key_of(schema).text, json_true());
+    return true;
+}
+
+/* ---- the whole schema ---- */
+
+/* Both are often saved as .json. The second would pass for a schema that accepts everything. */
+static bool check_language(const json_t *root, struct err *err)
+{
+    if (slice_equal_text(slice_of_text(json_string_value(json_object_get(root, "type"))), "record"))
+        err_set(err,
+                "it is an Avro schema, not a JSON Schema; the name of an Avro file ends in .avsc");
+    else if (json_is_string(json_object_get(root, "schema")) &&
+             json_schema_keyword_count(root) == 0)
+        err_set(err, "it is a request or a response of a registry; use the text of its \"schema\"");
+    else
+        return true;
+    return false;
+}
+
 bool json_schema_syntax_check(const struct json_schema_refs *refs, const json_t *root,
                               struct err *err)
 {
-    struct walk w = { .refs = refs, .targets = json_object(), .pointer = "#", .err = err };
-    bool is_valid = check_schema(&w, root, 0);
+    struct walk w = {
+        .refs = refs, .targets = json_object(), .finite = json_object(), .pointer = "#", .err = err
+    };
+    bool is_valid = check_language(root, err) && check_schema(&w, root, 0);
     for (size_t i = 0; is_valid && i < w.referrers.n; i++) {
         const json_t *referrer = w.referrers.at[i];
         snprintf(w.pointer, sizeof w.pointer, "%s",
                  json_string_value(json_object_get(referrer, "$ref")));
-        is_valid = check_schema(&w, json_schema_refs_target(refs, referrer), 0);
+        const json_t *target = json_schema_refs_target(refs, referrer);
+        is_valid = check_schema(&w, target, 0) &&
+                   expect(&w, is_finite(&w, target, 0),
+                          "free of any cycle of references that passes no property or item");
     }
     ARRAY_FREE(&w.referrers);
     json_decref(w.targets);
+    json_decref(w.finite);
     return is_valid;
 }

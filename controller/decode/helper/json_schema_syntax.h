@@ -1,5 +1,6 @@
-/* Checks that a JSON Schema is well-formed: each keyword has a value of its shape, and each
- * reference has a target. Definitions that nothing refers to are not checked. Pure. */
+/* Checks that a JSON Schema is well-formed: each keyword has a value of its shape, each reference has
+ * a target, and no schema applies itself to the same value again. Definitions that nothing refers to
+ * are not checked. Pure. */
 #ifndef FLOTILLA_DECODE_HELPER_JSON_SCHEMA_SYNTAX_H
 #define FLOTILLA_DECODE_HELPER_JSON_SCHEMA_SYNTAX_H
 

@@ -6,7 +6,7 @@
 #include "common/base/assert.h"
 #include "controller/decode/decimal.h"
 #include "controller/decode/helper/json_pattern.h"
-#include "controller/decode/helper/json_schema_refs.h"
+#include "controller/decode/helper/json_schema_syntax.h"
 #include "controller/decode/scalar.h"
 
 /* References can form a cycle that never descends into the document, and nested alternatives take
@@ -17,7 +17,6 @@ struct json_validator {
     struct json_schema_refs *refs;
     struct json_patterns patterns;
     json_t *root;
-    bool is_legacy; /* it names draft 4, 6 or 7 */
     /* Of the current document: */
     int64_t steps_left;
     struct err obstacle; /* why it cannot be checked, or empty */
@@ -58,9 +57,13 @@ bool json_validator_add(struct json_validator *v, const char *name, struct slice
                         struct err *err)
 {
     v->root = json_schema_refs_add(v->refs, name, text, err);
-    const char *draft = json_string_value(json_object_get(v->root, "$schema"));
-    v->is_legacy = draft != NULL && strstr(draft, "/draft-0") != NULL;
     return v->root != NULL;
+}
+
+bool json_validator_use_files(struct json_validator *v, struct err *err)
+{
+    json_schema_refs_match_paths(v->refs);
+    return json_schema_syntax_check(v->refs, v->root, err);
 }
 
 /* ---- reading the schema ---- */
@@ -68,12 +71,6 @@ bool json_validator_add(struct json_validator *v, const char *name, struct slice
 static json_t *keyword(const struct check *c, const char *name)
 {
     return json_object_get(c->schema, name);
-}
-
-/* For the keywords that came after draft 7. */
-static json_t *recent_keyword(const struct check *c, const char *name)
-{
-    return c->validator->is_legacy ? NULL : keyword(c, name);
 }
 
 static struct slice string_of(const json_t *string)
@@ -226,7 +223,7 @@ static bool check_reference(const struct check *c)
 {
     struct json_validator *v = c->validator;
     const char *reference = json_string_value(keyword(c, "$ref"));
-    if (recent_keyword(c, "$dynamicRef") != NULL || recent_keyword(c, "$recursiveRef") != NULL)
+    if (keyword(c, "$dynamicRef") != NULL || keyword(c, "$recursiveRef") != NULL)
         return json_node_fail(c->node, &v->obstacle,
                               "$dynamicRef and $recursiveRef are not supported");
     if (reference == NULL) return true;
@@ -293,18 +290,18 @@ static bool check_string(const struct check *c)
 
 static bool check_contains(const struct check *c)
 {
-    json_t *wanted = keyword(c, "contains"), *min = recent_keyword(c, "minContains");
+    json_t *wanted = keyword(c, "contains"), *min = keyword(c, "minContains");
     size_t n = 0;
     if (wanted == NULL) return true;
     for (const struct json_node *item = c->node->first; item != NULL; item = item->next)
         n += apply_to_child(*c, wanted, item);
     if (n == 0 && min == NULL) return fail_expected(c, "an item that fits", wanted);
-    return check_count(c, n, min, recent_keyword(c, "maxContains"), "items that fit `contains`");
+    return check_count(c, n, min, keyword(c, "maxContains"), "items that fit `contains`");
 }
 
 static bool check_array(const struct check *c)
 {
-    json_t *prefix = recent_keyword(c, "prefixItems"), *rest = keyword(c, "items");
+    json_t *prefix = keyword(c, "prefixItems"), *rest = keyword(c, "items");
     if (json_is_array(rest)) {
         prefix = rest;
         rest = keyword(c, "additionalItems");
@@ -370,8 +367,8 @@ static bool check_object(const struct check *c)
     for (const struct json_node *m = c->node->first; m != NULL; m = m->next)
         if (!check_name(*c, m) || !check_member(c, m) ||
             !check_dependents(c, keyword(c, "dependencies"), m) ||
-            !check_dependents(c, recent_keyword(c, "dependentRequired"), m) ||
-            !check_dependents(c, recent_keyword(c, "dependentSchemas"), m))
+            !check_dependents(c, keyword(c, "dependentRequired"), m) ||
+            !check_dependents(c, keyword(c, "dependentSchemas"), m))
             return false;
     return check_required(c, keyword(c, "required")) &&
            check_count(c, c->node->children_n, keyword(c, "minProperties"),
@@ -383,8 +380,6 @@ static bool check_object(const struct check *c)
 static bool check_keywords(const struct check *c)
 {
     if (!check_reference(c)) return false;
-    if (c->validator->is_legacy && keyword(c, "$ref") != NULL)
-        return true; /* it hides the others */
     if (!check_type(c) || !check_constants(c) || !check_combinations(c)) return false;
     switch (c->node->kind) {
     case JSON_NODE_NUMBER: return check_number(c);
@@ -423,8 +418,7 @@ static bool apply(struct check c, json_t *schema)
                               "references and alternatives take too many steps");
     c.schema = schema;
     json_t *unevaluated =
-        recent_keyword(&c, c.node->kind == JSON_NODE_ARRAY ? "unevaluatedItems"
-                                                           : "unevaluatedProperties");
+        keyword(&c, c.node->kind == JSON_NODE_ARRAY ? "unevaluatedItems" : "unevaluatedProperties");
     if (unevaluated == NULL && c.evaluated == NULL) return check_keywords(&c);
     return check_with_unevaluated(c, unevaluated);
 }
@@ -433,6 +427,7 @@ bool json_validator_check(struct json_validator *v, const struct json_node *docu
                           struct err *err)
 {
     struct failure failure = { 0 };
+    json_schema_refs_apply_drafts(v->refs);
     v->obstacle.text[0] = '\0';
     v->steps_left = STEPS_MIN + (int64_t)document->source_bytes * STEPS_PER_BYTE;
     bool is_valid =

@@ -12,6 +12,9 @@ void json_validator_free(struct json_validator *v);
 /* Adds a schema after those that it refers to. The last one is used for checking. */
 bool json_validator_add(struct json_validator *v, const char *name, struct slice text,
                         struct err *err);
+/* Says that the schemas came from local files, whose paths are their names. No registry has checked
+ * them, so this fails unless they are well-formed. */
+bool json_validator_use_files(struct json_validator *v, struct err *err);
 /* `document` must have passed json_tree_check. It is also rejected if it cannot be checked, for
  * example because a $ref leads nowhere. */
 bool json_validator_check(struct json_validator *v, const struct json_node *document,

@@ -70,7 +70,7 @@ bool loaded_schema_select_unframed(struct loaded_schema *s, struct slice type, s
     s->is_unframed = true;
     if (s->protobuf != NULL)
         return protobuf_select(s->protobuf, name, PROTOBUF_DEFAULT_NONE, indexes, err) > 0;
-    if (type.n == 0) return true;
+    if (type.n == 0) return s->json == NULL || json_validator_use_files(s->json, err);
     err_set(err, "a JSON Schema has no types to choose from");
     return s->avro != NULL && select_avro(s, type, err);
 }

@@ -1,5 +1,7 @@
 #include "controller/decode/helper/parsed_bundle.h"
 
+#include <ctype.h>
+
 #include "controller/decode/helper/json_schema_syntax.h"
 #include "controller/decode/helper/protobuf_builtins.h"
 #include "controller/decode/limits.h"
@@ -22,11 +24,17 @@ static const char *builtin(const char *name)
     return strcmp(name, "confluent/meta.proto") == 0 ? confluent_meta : protobuf_builtin(name);
 }
 
+static bool is_blank(struct slice text)
+{
+    while (text.n > 0 && isspace(text.at[text.n - 1])) text.n--;
+    return text.n == 0;
+}
+
 static bool add_file(struct parsed_bundle *p, const char *name, struct slice text, struct err *err)
 {
-    if (text.n == 0 || scalar_utf8_prefix_bytes(text) < text.n ||
+    if (is_blank(text) || scalar_utf8_prefix_bytes(text) < text.n ||
         memchr(text.at, '\0', text.n) != NULL) {
-        err_set(err, "it is %s", text.n == 0 ? "empty" : "not text in UTF-8");
+        err_set(err, "it is %s", is_blank(text) ? "empty" : "not text in UTF-8");
         return false;
     }
     if (p->avro != NULL) {

@@ -37,7 +37,25 @@ std::string type_of(const Field *field)
 // The shim keeps the name that a field was declared with in json_name.
 std::string place_of(const Field *field)
 {
+    if (field->is_extension()) return field->full_name();
     return field->containing_type()->full_name() + "." + field->json_name();
+}
+
+// Whether the reader still has the writer's oneof, possibly under another name.
+bool has_oneof(const pb::Descriptor *reader, const pb::OneofDescriptor *written)
+{
+    for (int i = 0; i < written->field_count(); i++) {
+        const Field *read = reader->FindFieldByNumber(written->field(i)->number());
+        if (read != nullptr && read->real_containing_oneof() != nullptr) return true;
+    }
+    return reader->FindOneofByName(written->name()) != nullptr;
+}
+
+const Field *field_or_extension(const pb::Descriptor *message, int number)
+{
+    const Field *field = message->FindFieldByNumber(number);
+    return field != nullptr ? field
+                            : message->file()->pool()->FindExtensionByNumber(message, number);
 }
 
 struct checker {
@@ -102,13 +120,13 @@ struct checker {
 
     void compare_field(const pb::Descriptor *reader, const Field *written)
     {
-        const Field *read = reader->FindFieldByNumber(written->number());
+        const Field *read = field_or_extension(reader, written->number());
         const pb::OneofDescriptor *oneof = written->real_containing_oneof();
         if (read == nullptr && written->is_required())
             fail("REQUIRED_FIELD_REMOVED", place_of(written),
                  reader_name + " lacks this required field");
-        if (oneof != nullptr && reader->FindOneofByName(oneof->name()) != nullptr &&
-            (read == nullptr || read->real_containing_oneof() == nullptr))
+        if (oneof != nullptr && (read == nullptr || read->real_containing_oneof() == nullptr) &&
+            has_oneof(reader, oneof))
             fail("ONEOF_FIELD_REMOVED", place_of(written),
                  reader_name + " lacks this field of the oneof " + oneof->name());
         if (const char *rule = read != nullptr ? compare_types(read, written) : nullptr)
@@ -140,6 +158,9 @@ struct checker {
     void compare_message(const pb::Descriptor *reader, const pb::Descriptor *writer)
     {
         for (int i = 0; i < writer->field_count(); i++) compare_field(reader, writer->field(i));
+        std::vector<const Field *> extensions;
+        writer->file()->pool()->FindAllExtensions(writer, &extensions);
+        for (const Field *extension : extensions) compare_field(reader, extension);
         for (int i = 0; i < reader->field_count(); i++) {
             const Field *read = reader->field(i),
                         *written = writer->FindFieldByNumber(read->number());

@@ -55,13 +55,24 @@ bool parse(protobuf_shim *s, std::string source, pb::FileDescriptorProto *file)
     return is_shallow(s, source) && parser.Parse(&tokens, file);
 }
 
+std::string missing_imports(const pb::FileDescriptor *file)
+{
+    std::string names;
+    for (int i = 0; i < file->dependency_count(); i++)
+        if (file->pool()->FindFileByName(file->dependency(i)->name()) == nullptr)
+            names += (names.empty() ? "; no reference or file was given for " : ", ") +
+                     file->dependency(i)->name();
+    return names;
+}
+
 // A field whose type is a placeholder would be shown as empty.
 bool has_all_types(protobuf_shim *s, const pb::Descriptor *type)
 {
     for (int i = 0; i < type->field_count(); i++) {
         const pb::Descriptor *inner = type->field(i)->message_type();
         if (inner != nullptr && inner->is_placeholder())
-            return s->fail("the type " + inner->full_name() + " is not defined");
+            return s->fail("the type " + inner->full_name() + " is not defined" +
+                           missing_imports(type->file()));
     }
     for (int i = 0; i < type->nested_type_count(); i++)
         if (!has_all_types(s, type->nested_type(i))) return false;

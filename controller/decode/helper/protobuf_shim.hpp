@@ -50,7 +50,7 @@ struct protobuf_shim final : pb::io::ErrorCollector, pb::DescriptorPool::ErrorCo
     void AddError(const std::string &file, const std::string &element, const pb::Message *,
                   ErrorLocation, const std::string &message) override
     {
-        fail(message);
+        fail(element == file ? message : element + ": " + message);
     }
 };
 

@@ -43,7 +43,10 @@ static bool print_avro_forms(struct slice text, const struct parsed_bundle *pars
                              struct printer forms[FORMS_N], struct err *err)
 {
     json_t *json = avro_canonical(avro_schema_last_document(parsed->avro), parsed->avro_root, err);
-    bool is_valid = json != NULL && print_json_forms(text, json, MEMBERS_SORTED, forms, err);
+    struct printer plain = schema_json_without_comments(text);
+    bool is_valid =
+        json != NULL && print_json_forms(printer_text(&plain), json, MEMBERS_SORTED, forms, err);
+    printer_close(&plain);
     json_decref(json);
     return is_valid;
 }
@@ -57,6 +60,11 @@ static bool print_protobuf_forms(struct schema_bundle schema, struct protobuf_sh
                                  struct printer forms[FORMS_N], struct err *err)
 {
     struct parsed_bundle normalized;
+    /* The parser goes on after an error in a token, such as an open comment, but protoc fails. */
+    if (protobuf_shim_text(shim)[0] != '\0') {
+        err_set(err, "%s", protobuf_shim_text(shim));
+        return false;
+    }
     if (protobuf_schema_came_as_descriptor(shim))
         print_protobuf(&forms[FORM_TEXT], shim, PROTOBUF_INDEXED);
     else
@@ -154,27 +162,47 @@ static void compare(struct comparison c, const struct parsed_bundle *reader,
     comparison_close(&c);
 }
 
+static void compare_versions(const struct parsed_bundle *newer, const struct parsed_bundle *older,
+                             enum schema_direction direction, struct printer *out)
+{
+    if (direction != SCHEMA_DIRECTION_FORWARD)
+        compare((struct comparison){ .reader = "new", .writer = "old", .problems = out }, newer,
+                older);
+    if (direction != SCHEMA_DIRECTION_BACKWARD)
+        compare((struct comparison){ .reader = "old", .writer = "new", .problems = out }, older,
+                newer);
+}
+
+/* Some validators obey every keyword of a JSON Schema, and others only those of its draft. Returns
+ * whether that makes a difference, and the schemas must be compared again. */
+static bool apply_drafts(struct parsed_bundle *newer, struct parsed_bundle *older)
+{
+    if (newer->json.refs == NULL) return false;
+    bool has_changed = json_schema_refs_apply_drafts(newer->json.refs);
+    return json_schema_refs_apply_drafts(older->json.refs) || has_changed;
+}
+
 bool registry_request_compare(const struct schema_bundle *new_schema,
                               const struct schema_bundle *old_schema,
                               enum schema_direction direction, struct printer *out, struct err *err)
 {
     static const char *const languages[] = { "Avro", "Protobuf", "JSON Schema" };
-    struct comparison backward = { .reader = "new", .writer = "old", .problems = out };
-    struct comparison forward = { .reader = "old", .writer = "new", .problems = out };
+    struct comparison whole = { .problems = out };
     struct parsed_bundle newer, older = { 0 };
     if (!parsed_bundle_init(&newer, new_schema, err)) {
         parsed_bundle_close(&newer);
         return false;
     }
     if (new_schema->language != old_schema->language) {
-        comparison_fail(&backward, "SCHEMA_TYPE_CHANGED",
+        comparison_fail(&whole, "SCHEMA_TYPE_CHANGED",
                         "the old schema is %s, and the new one is %s",
                         languages[old_schema->language], languages[new_schema->language]);
     } else if (!parsed_bundle_init(&older, old_schema, err)) {
-        comparison_fail(&backward, "OLD_SCHEMA_INVALID", "%s", err->text);
+        comparison_fail(&whole, "OLD_SCHEMA_INVALID", "%s", err->text);
     } else {
-        if (direction != SCHEMA_DIRECTION_FORWARD) compare(backward, &newer, &older);
-        if (direction != SCHEMA_DIRECTION_BACKWARD) compare(forward, &older, &newer);
+        compare_versions(&newer, &older, direction, out);
+        if (printer_text(out).n == 0 && apply_drafts(&newer, &older))
+            compare_versions(&newer, &older, direction, out);
     }
     parsed_bundle_close(&newer);
     parsed_bundle_close(&older);

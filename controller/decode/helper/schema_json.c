@@ -18,6 +18,41 @@ json_t *schema_json_parse(struct slice text, struct err *err)
     return json;
 }
 
+/* The size of the comment that begins the text, or 0. */
+static size_t comment_bytes(struct slice text)
+{
+    if (text.n < 2 || text.at[0] != '/') return 0;
+    if (text.at[1] == '/') {
+        size_t n = 2;
+        while (n < text.n && text.at[n] != '\n' && text.at[n] != '\r') n++;
+        return n;
+    }
+    const uint8_t *end = text.at[1] == '*' ? memmem(text.at + 2, text.n - 2, "*/", 2) : NULL;
+    return end != NULL ? (size_t)(end - text.at) + 2 : 0;
+}
+
+struct printer schema_json_without_comments(struct slice text)
+{
+    struct printer out = { 0 };
+    bool is_in_string = false;
+    size_t printed = 0;
+    printer_reset(&out, SIZE_MAX);
+    for (size_t i = 0; i < text.n;) {
+        if (is_in_string || text.at[i] != '/') {
+            is_in_string ^= text.at[i] == '"';
+            i += text.at[i] == '\\' ? 2 : 1;
+            continue;
+        }
+        size_t end = i + comment_bytes(slice_of(text.at + i, text.n - i));
+        if (end == i) break; /* the parser reports it */
+        print_raw(&out, slice_of(text.at + printed, i - printed));
+        for (; i < end; i++) print_char(&out, text.at[i] == '\n' ? '\n' : ' ');
+        printed = end;
+    }
+    if (printed < text.n) print_raw(&out, slice_of(text.at + printed, text.n - printed));
+    return out;
+}
+
 bool schema_json_is_exact(struct slice text)
 {
     json_t *json = load(text, 0, NULL);

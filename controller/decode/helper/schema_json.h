@@ -11,6 +11,9 @@ enum member_order { MEMBERS_AS_WRITTEN, MEMBERS_SORTED };
 /* Returns a new reference, or NULL. If an integer does not fit 64 bits, all numbers of the document
  * are rounded to doubles. */
 json_t *schema_json_parse(struct slice text, struct err *err);
+/* Apache Avro for Java allows the comments of C, so many .avsc files begin with a license. Line
+ * numbers stay the same. The caller closes the result. */
+struct printer schema_json_without_comments(struct slice text);
 /* Whether schema_json_parse keeps every integer of this valid document. */
 bool schema_json_is_exact(struct slice text);
 /* Prints equal strings and numbers alike, however the document spelled them. Stored fingerprints

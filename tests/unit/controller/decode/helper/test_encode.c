@@ -275,3 +275,11 @@ TEST(document_that_cannot_be_checked_is_rejected_even_below_not)
           { "{'not':{'$dynamicRef':'#a'}}", "1", "not supported" },
           { "{'anyOf':[{'$ref':'#'},{'$ref':'#'}]}", "1", "too many steps" });
 }
+
+TEST(pattern_may_use_the_syntax_that_only_ecmascript_has)
+{
+    CHECK(HELPER_LOAD_JSON, decodes_as,
+          { "{'pattern':'^[\\\\w-.]+[+-\\\\d]\\\\d-$'}", "'a-.-1-'", NULL },
+          { "{'pattern':'^[^\\\\ud800-\\\\udfff]\\\\u{e9}$'}", "'aé'", NULL });
+    CHECK(HELPER_LOAD_JSON, is_rejected, { "{'pattern':'[+-\\\\d]'}", "','", "a match of" });
+}

@@ -333,3 +333,104 @@ TEST(an_old_schema_that_cannot_be_compared_is_incompatible)
     assert_problem(bundle_of(JSON, "{}", &a), bundle_of(JSON, "{", &b), SCHEMA_DIRECTION_FULL,
                    "OLD_SCHEMA_INVALID");
 }
+
+static void assert_invalid(enum schema_language language, const char *text, const char *reason)
+{
+    struct written w;
+    struct described d;
+    describe_bundle(bundle_of(language, text, &w), &d);
+    if (strstr(d.err.text, reason) == NULL) fail_msg("%s: \"%s\"", w.text, d.err.text);
+}
+
+#define DRAFT(path, members) "{'$schema':'http://json-schema.org/" path "/schema#'," members "}"
+#define BESIDE_REF "'$ref':'#/items','items':{'type':'number'},'minimum':1"
+
+TEST(json_schema_keyword_that_its_draft_ignores_proves_nothing)
+{
+    const struct change changes[] = {
+        { DRAFT("draft-07", BESIDE_REF), DRAFT("draft/2020-12", BESIDE_REF), "BOUND_NARROWED" },
+        { DRAFT("draft/2020-12", BESIDE_REF), DRAFT("draft-07", BESIDE_REF), "" },
+        { DRAFT("draft-04", "'const':1"), DRAFT("draft-04", "'enum':[1]"), "ENUM_NARROWED" },
+        { "r|{'const':1}|" DRAFT("draft-04", "'$ref':'r'"), "{'const':1}", "ENUM_NARROWED" },
+        { "r|" DRAFT("draft-06", "'const':1") "|" DRAFT("draft-04", "'$ref':'r'"), "{'const':1}",
+          "" },
+        { 0 },
+    };
+    assert_changes(JSON, changes);
+}
+
+#define DYNAMIC(type)                                                                              \
+    "{'items':{'$dynamicRef':'#t'},'$defs':{'t':{'$dynamicAnchor':'t','type':" type "}}}"
+
+TEST(json_schema_change_behind_a_dynamic_reference_is_incompatible)
+{
+    const struct change changes[] = {
+        { DYNAMIC("'number'"), DYNAMIC("'null'"), "KEYWORD_CHANGED at $[]:" },
+        { 0 },
+    };
+    assert_changes(JSON, changes);
+}
+
+TEST(json_schema_that_applies_itself_to_the_same_value_is_invalid)
+{
+    assert_invalid(JSON, "{'anyOf':[{'$ref':'#/child'}],'child':{'allOf':[{'$ref':'#'}]}}",
+                   "cycle");
+    assert_invalid(JSON, "{'items':{'not':{'$ref':'#/items'}}}", "cycle");
+    assert_invalid(JSON, "{'dependentSchemas':{'a':{'$ref':'#'}}}", "cycle");
+}
+
+TEST(other_json_is_not_taken_for_a_json_schema)
+{
+    assert_invalid(JSON, "{'schemaType':'JSON','schema':'{}'}", "a request or a response");
+    assert_invalid(JSON, RECORD(""), "an Avro schema");
+}
+
+TEST(avro_default_that_is_no_number_of_its_type_does_not_count)
+{
+    const struct change changes[] = {
+        { RECORD(""), FIELD("'long','default':0.5"), "READER_FIELD_MISSING_DEFAULT" },
+        { RECORD(""), FIELD("'int','default':2147483648"), "READER_FIELD_MISSING_DEFAULT" },
+        { RECORD(""), FIELD("['null','float'],'default':'null'"), "READER_FIELD_MISSING_DEFAULT" },
+        { RECORD(""), FIELD("'long','default':9223372036854775807"), "" },
+        { RECORD(""), FIELD("'float','default':'NaN'"), "" },
+        { 0 },
+    };
+    assert_changes(AVRO, changes);
+}
+
+TEST(avro_comments_are_ignored_and_not_served)
+{
+    struct described d;
+    describe(AVRO, "/* a ' */{'type':'int', // b\n'doc':'\\'//'}//", &d);
+    assert_true(slice_equal_text(d.is.text, "{\"type\":\"int\",\"doc\":\"\\\"//\"}"));
+    assert_invalid(AVRO, "/*\n*/'int' /* open", "(line 2)");
+}
+
+TEST(protobuf_file_that_is_blank_or_has_a_malformed_token_is_invalid)
+{
+    assert_invalid(PROTOBUF, MESSAGE("") " /* message N {}", "block comment");
+    assert_invalid(PROTOBUF, "\n", "empty");
+    assert_invalid(PROTOBUF, PROTO3 "option go_package = '\\q';", "escape");
+}
+
+TEST(protobuf_extensions_and_renamed_oneofs_are_compared)
+{
+    const struct change changes[] = {
+        { "message M { extensions 1; } extend M { optional bool x = 1; }",
+          "message M { extensions 1; } extend M { optional float x = 1; }",
+          "FIELD_SCALAR_KIND_CHANGED at x:" },
+        { MESSAGE("oneof o { M a = 1; M b = 2; }"), MESSAGE("oneof p { M a = 1; M b = 2; }"), "" },
+        { MESSAGE("oneof o { M a = 1; M b = 2; }"), MESSAGE("oneof p { M b = 2; }"),
+          "ONEOF_FIELD_REMOVED at M.a:" },
+        { 0 },
+    };
+    assert_changes(PROTOBUF, changes);
+}
+
+TEST(error_in_a_schema_names_its_field_or_import)
+{
+    assert_invalid(AVRO, RECORD("{'name':'b'}"), "field b: a type is missing");
+    assert_invalid(PROTOBUF, MESSAGE("bool b = 0;"), "M.b: ");
+    assert_invalid(PROTOBUF, PROTO3 "import 'n.proto'; message M { N n = 1; }",
+                   "given for n.proto");
+}
