@@ -187,7 +187,12 @@ enum helper_result helper_process_call(struct helper_process *h, const struct he
     }
     if (h->pid == 0 && !start(h, err)) return HELPER_CALL_UNAVAILABLE;
     int64_t until_ms = monotonic_ms() + HELPER_WAIT_MS_MAX;
-    if (!exchange(h, call, until_ms)) return explain_end(stop(h), monotonic_ms() >= until_ms, err);
+    if (!exchange(h, call, until_ms)) {
+        int status = stop(h);
+        h->was_interrupted =
+            WIFSIGNALED(status) && (WTERMSIG(status) == SIGKILL || WTERMSIG(status) == SIGTERM);
+        return explain_end(status, monotonic_ms() >= until_ms, err);
+    }
     *text = slice_of(h->response.at + 1, h->response.n - 1);
     if (h->response.at[0] == HELPER_OK) return HELPER_CALL_OK;
     slice_to_text(*text, err->text, sizeof err->text);

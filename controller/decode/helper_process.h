@@ -15,6 +15,8 @@
 
 /* All zeros is a helper that has not been started. */
 struct helper_process {
+    /* After HELPER_CALL_DIED: another process has killed it, or it got too little CPU. */
+    bool was_interrupted;
     /* private */
     pid_t pid;
     int fd;

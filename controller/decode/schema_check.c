@@ -38,7 +38,7 @@ static enum helper_result call(struct helper_process *h, enum helper_request req
     enum helper_result result = helper_process_call(h, &sent, response, err);
     buf_unref(body);
     writer_close(take_body);
-    return result;
+    return result == HELPER_CALL_DIED && h->was_interrupted ? HELPER_CALL_UNAVAILABLE : result;
 }
 
 static void read_fingerprint(struct reader *r, uint8_t out[SCHEMA_FINGERPRINT_BYTES])
