@@ -57,6 +57,22 @@ def test_check_gives_each_verdict_and_registers_nothing(shared_cluster: TestClus
     assert versions(cluster, "checked-value") == [1]
 
 
+def test_check_fails_a_revert_that_cannot_read_the_latest_version(shared_cluster: TestCluster, tmp_path: Path) -> None:
+    cluster, file = shared_cluster, tmp_path / "reverted-value.avsc"
+    history = [ID | {"type": "int"}, ID, ID | {"doc": "the latest"}]
+    for field in history:
+        cluster.flotilla("schema", "register", avro_file(file, field))
+    assert check(cluster, avro_file(file, history[0])) == (1, ["superseded"])
+    assert check(cluster, avro_file(file, history[1])) == (0, ["registered"])
+    cluster.flotilla("schema", "config", "reverted-value", "--compatibility", "FULL_TRANSITIVE")
+    assert check(cluster, avro_file(file, history[2])) == (0, ["registered"])
+
+
+def test_check_goes_on_after_a_file_that_cannot_be_read(shared_cluster: TestCluster, tmp_path: Path) -> None:
+    files = avro_file(tmp_path / "a-key.avsc"), tmp_path / "b-key.avsc", avro_file(tmp_path / "c-key.avsc", ID, ID)
+    assert check(shared_cluster, *files, "--allow-new") == (2, ["new", "invalid"])
+
+
 def test_check_compares_the_referenced_versions(shared_cluster: TestCluster, tmp_path: Path) -> None:
     cluster, part, whole = shared_cluster, tmp_path / "part.json", tmp_path / "whole-value.json"
     for kind in ("integer", "number"):
@@ -130,3 +146,23 @@ def test_a_schema_beyond_a_limit_does_not_affect_the_next(
     file.write_text(text)
     done = shared_cluster.run("schema", "check", file, avro_file(tmp_path / "small-value.avsc"), "--allow-new")
     assert done.returncode == 1 and reason in done.stdout and "valid as the first version of small-value" in done.stdout
+
+
+def test_results_are_whole_lines_and_an_extension_has_any_case(shared_cluster: TestCluster, tmp_path: Path) -> None:
+    delete = ["delete", "line-key", "--if-exists"]
+    for words in (["register", avro_file(tmp_path / "line-key.AVSC")], delete, delete):
+        assert shared_cluster.flotilla("schema", *words).endswith(".\n")
+
+
+@pytest.mark.full
+@pytest.mark.parametrize(("keyword", "count"), [("enum", 30_000), ("oneOf", 800)])
+def test_a_long_enumeration_is_compared_within_the_limits(
+    shared_cluster: TestCluster, tmp_path: Path, keyword: str, count: int
+) -> None:
+    file = tmp_path / f"{keyword}-value.json"
+    values = [f"v{i}" if keyword == "enum" else {"const": f"v{i}"} for i in range(count)]
+    file.write_text(json.dumps({keyword: values[1:]}))
+    shared_cluster.flotilla("schema", "register", file)
+    for changed, result in ((values, (0, ["compatible"])), (values[2:], (1, ["incompatible"]))):
+        file.write_text(json.dumps({keyword: changed}))
+        assert check(shared_cluster, file) == result

@@ -152,8 +152,8 @@ static int report_deletion(struct cli *cli, const char *subject, const char *wha
     json_t *tree = json_pack("{s:o, s:o, s:b}", "subject", show_text(slice_of_text(subject)),
                              "versions", versions, "permanent", is_permanent);
     if (request->error_code != 0)
-        return cli_done(cli, tree, "Did not delete %s: %s.", what, absence);
-    return cli_done(cli, tree, "Deleted %s%s.", what, is_permanent ? " permanently" : "");
+        return cli_done(cli, tree, "Did not delete %s: %s.\n", what, absence);
+    return cli_done(cli, tree, "Deleted %s%s.\n", what, is_permanent ? " permanently" : "");
 }
 
 static int run_delete(struct cli *cli, const struct args *args)

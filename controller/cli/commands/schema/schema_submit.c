@@ -1,6 +1,7 @@
 #include "controller/cli/commands/schema/schema_submit.h"
 
 #include <stdlib.h>
+#include <strings.h>
 
 #include "common/base/assert.h"
 #include "common/env/small_file.h"
@@ -28,10 +29,10 @@ static bool ends_with(const char *text, const char *end)
 
 static const char *type_of(const struct cli *cli, const char *path)
 {
-    const char *given = args_text(cli->args, "type", NULL);
+    const char *given = args_text(cli->args, "type", NULL), *extension = strrchr(path, '.');
     for (size_t i = 0; i < sizeof types / sizeof *types; i++)
         if (given != NULL ? strcmp(given, types[i].option) == 0
-                          : ends_with(path, types[i].extension))
+                          : extension != NULL && strcasecmp(extension, types[i].extension) == 0)
             return types[i].name;
     return NULL;
 }
@@ -120,7 +121,7 @@ int schema_submit_register(struct cli *cli, const struct args *args)
     if (result == CLI_DONE) result = submit(cli, &s, "subjects", "/versions", &request);
     if (result == CLI_DONE)
         result = cli_done(cli, schema_version_row(request.reply),
-                          "The schema is version %lld of %s, with id %lld.",
+                          "The schema is version %lld of %s, with id %lld.\n",
                           number_at(request.reply, "version"), cli_name(cli, s.subject),
                           number_at(request.reply, "id"));
     json_decref(request.reply);
@@ -137,6 +138,7 @@ enum verdict {
     VERDICT_NEW,
     VERDICT_NO_SUBJECT,
     VERDICT_INCOMPATIBLE,
+    VERDICT_SUPERSEDED,
     VERDICT_INVALID
 };
 
@@ -151,11 +153,13 @@ static const struct {
     [VERDICT_NO_SUBJECT] = { "no_subject", "needs --allow-new, because there is no subject",
                              CLI_NOT_FOUND },
     [VERDICT_INCOMPATIBLE] = { "incompatible", "incompatible with", CLI_FAILED },
+    [VERDICT_SUPERSEDED] = { "superseded", "an earlier version that is now incompatible with",
+                             CLI_FAILED },
     [VERDICT_INVALID] = { "invalid", "not a valid schema for", CLI_FAILED },
 };
 
 struct check {
-    struct schema_request test, lookup, config;
+    struct schema_request test, lookup, latest, config;
 };
 
 struct report {
@@ -164,12 +168,22 @@ struct report {
     enum cli_exit exit;
 };
 
-/* The same as registering would give, which accepts any version that the subject has. */
+static bool is_compatible(const struct check *c)
+{
+    return json_is_true(json_object_get(c->test.reply, "is_compatible"));
+}
+
+/* Registering accepts any version that the subject has. But a file that was reverted to an earlier
+ * version breaks its applications like any other incompatible change. */
 static enum verdict verdict_of(const struct cli *cli, const struct check *c)
 {
     if (c->test.error_code != 0) return VERDICT_INVALID;
-    if (c->lookup.error_code == 0) return VERDICT_REGISTERED;
-    if (!json_is_true(json_object_get(c->test.reply, "is_compatible"))) return VERDICT_INCOMPATIBLE;
+    if (c->lookup.error_code == 0)
+        return is_compatible(c) || number_at(c->lookup.reply, "version") ==
+                                       number_at(c->latest.reply, "version")
+                   ? VERDICT_REGISTERED
+                   : VERDICT_SUPERSEDED;
+    if (!is_compatible(c)) return VERDICT_INCOMPATIBLE;
     if (c->lookup.error_code == SCHEMA_ERROR_NO_SUBJECT)
         return args_has(cli->args, "allow-new") ? VERDICT_NEW : VERDICT_NO_SUBJECT;
     return strcmp(text_at(c->config.reply, "compatibilityLevel"), "NONE") == 0 ? VERDICT_UNCHECKED
@@ -184,7 +198,7 @@ static void report_check(struct cli *cli, const char *path, const char *subject,
     json_t *problems = json_array();
     if (verdict == VERDICT_INVALID)
         json_array_append(problems, json_object_get(c->test.reply, "message"));
-    if (verdict == VERDICT_INCOMPATIBLE)
+    if (verdict == VERDICT_INCOMPATIBLE || verdict == VERDICT_SUPERSEDED)
         json_array_extend(problems, json_object_get(c->test.reply, "messages"));
     fprintf(report->lines, "%s: %s %s", cli_name(cli, path), verdicts[verdict].phrase,
             cli_name(cli, subject));
@@ -213,6 +227,8 @@ static int check_file(struct cli *cli, const char *path, struct report *report)
     struct check c = {
         .test = { .expected = { SCHEMA_ERROR_INVALID, SCHEMA_ERROR_TOO_LARGE } },
         .lookup = { .expected = { SCHEMA_ERROR_NO_SUBJECT, SCHEMA_ERROR_NO_SCHEMA } },
+        .latest = { .method = "GET",
+                    .target = schema_target(cli, "subjects", s.subject, "/versions/latest") },
         .config = { .method = "GET",
                     .target = schema_target(cli, "config", s.subject, "?defaultToGlobal=true") },
     };
@@ -220,10 +236,13 @@ static int check_file(struct cli *cli, const char *path, struct report *report)
         result = submit(cli, &s, "compatibility/subjects", "/versions", &c.test);
     if (result == CLI_DONE && c.test.error_code == 0)
         result = submit(cli, &s, "subjects", "", &c.lookup);
+    if (result == CLI_DONE && number_at(c.lookup.reply, "version") > 0 && !is_compatible(&c))
+        result = schema_request_send(cli, &c.latest);
     if (result == CLI_DONE) result = schema_request_send(cli, &c.config);
     if (result == CLI_DONE) report_check(cli, path, s.subject, &c, report);
     json_decref(c.test.reply);
     json_decref(c.lookup.reply);
+    json_decref(c.latest.reply);
     json_decref(c.config.reply);
     json_decref(s.body);
     return result;
@@ -236,12 +255,17 @@ int schema_submit_check(struct cli *cli, const struct args *args)
     struct report report = { .rows = json_array(), .lines = open_memstream(&text, &text_bytes) };
     int result = CLI_DONE;
     ASSERT(report.lines != NULL);
-    for (size_t i = 0; result == CLI_DONE && i < args->positionals_n; i++)
-        result = check_file(cli, args_positional(args, i), &report);
+    /* A file that gets no verdict does not hide those of the others, but an outage would repeat. */
+    for (size_t i = 0; result != CLI_TIMED_OUT && i < args->positionals_n; i++) {
+        int failed = check_file(cli, args_positional(args, i), &report);
+        if (failed != CLI_DONE) result = failed;
+    }
     fclose(report.lines);
-    if (result == CLI_DONE)
-        result = cli->is_json ? cli_show(cli, json_incref(report.rows), NULL)
-                              : cli_print(cli, strdup(text));
+    if (json_array_size(report.rows) > 0) {
+        int shown = cli->is_json ? cli_show(cli, json_incref(report.rows), NULL)
+                                 : cli_print(cli, strdup(text));
+        if (result == CLI_DONE) result = shown;
+    }
     json_decref(report.rows);
     free(text);
     return result != CLI_DONE ? result : (int)report.exit;
