@@ -15,6 +15,7 @@
 #include "controller/decode/schema_cache.h"
 
 enum { SUBJECT_BYTES_MAX = 1024, PATH_SIZE = 3 * SUBJECT_BYTES_MAX + 64 };
+enum { RETRY_DOUBLINGS_MAX = 5 };
 enum { HTTP_OK = 200, HTTP_UNAUTHORIZED = 401, HTTP_FORBIDDEN = 403, HTTP_NOT_FOUND = 404 };
 
 static const char bearer[] = "Bearer ";
@@ -33,6 +34,7 @@ struct registry {
     atomic_bool is_canceled, is_silent;
     pthread_mutex_t lock; /* of the fields below */
     int64_t retry_at_ms;
+    int retry_doublings;
     struct err outage;
 };
 
@@ -250,7 +252,11 @@ static void note_outage(struct registry *r, const struct err *err)
 {
     pthread_mutex_lock(&r->lock);
     r->outage = *err;
-    r->retry_at_ms = monotonic_ms() + SCHEMA_RETRY_MS;
+    /* Each attempt stalls a consumer whose records may have no schema at all. */
+    bool backs_off = r->may_not_exist && registry_is_silent(r);
+    r->retry_at_ms =
+        monotonic_ms() + ((int64_t)SCHEMA_RETRY_MS << (backs_off ? r->retry_doublings : 0));
+    if (backs_off && r->retry_doublings < RETRY_DOUBLINGS_MAX) r->retry_doublings++;
     pthread_mutex_unlock(&r->lock);
 }
 

@@ -58,7 +58,7 @@ struct schema_cache *registry_cache(struct registry *r);
 
 /* These return STATUS_OK and the response in *out, which the caller releases; STATUS_NOT_FOUND; or
  * STATUS_UNREACHABLE for any other failure. After the registry has failed to respond, they fail at
- * once for SCHEMA_RETRY_MS. */
+ * once for at least SCHEMA_RETRY_MS. */
 
 /* An object whose `schema` is a string. `id` is a number or a GUID. Unless `subject` is "", the
  * registry first looks in the context that has this subject. */

@@ -65,15 +65,20 @@ const char *builtin_registry_escape(struct cli *cli, struct slice segment)
 static enum status get(void *arg, const char *target, struct printer *body, long *http_status,
                        struct err *err)
 {
+    struct cli *cli = arg;
     struct schema_registry_request q = { .method = slice_of_text("GET"),
                                          .target = slice_of_text(target),
                                          .body = slice_of_text("") };
     struct schema_registry_response response;
     struct arena scratch;
     arena_init(&scratch, SIZE_MAX);
-    enum status s = ask(arg, &q, REGISTRY_TIMEOUT_MS, &scratch, &response, err);
+    enum status s = ask(cli, &q, REGISTRY_TIMEOUT_MS, &scratch, &response, err);
     if (s == STATUS_UNSUPPORTED_VERSION || (s == STATUS_OK && !response.is_in_use))
         s = STATUS_NOT_FOUND;
+    /* A short record with a schema id is now shown as a number, with no error of its own. */
+    if (s == STATUS_TIMED_OUT && cli->opts->relay == NULL)
+        cli_warn(cli, "schemas cannot be looked up, because the registry does not respond: %s",
+                 err->text);
     if (s == STATUS_OK) {
         *http_status = response.http_status;
         print_raw(body, response.body);

@@ -8,6 +8,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
+from cluster import TestCluster
 from servers.schema_registry import RECORDING, SchemaRegistry, framed, produce, recorded_records
 
 RECORDS = recorded_records()
@@ -156,3 +157,55 @@ def test_avsc_files_encode_decode_and_search_keys_and_values(topic: Topic, tmp_p
     assert topic.cluster.flotilla("consume", topic.name, "--key", "=", *options) == lines
     assert [row["offset"] for row in topic.rows("--grep-field", "id=2", *options)] == [1]
     assert "gone.avsc" in topic.produce("", "--value-schema-file", tmp_path / "gone.avsc", status=2)
+
+
+def test_an_edit_of_every_line_replaces_no_tombstone_and_no_undecoded_value(registry: Any, topic: Topic) -> None:
+    registry.add(f"{topic.name}-value", ORDER)
+    topic.fill({"value": None, "headers": []}, framed(999, b"\2a"))
+    options = ("--registry", registry.url)
+    for row, reason in zip(topic.rows(*options), ("is null", "could not be decoded"), strict=True):
+        assert reason in topic.produce([row | {"value_decoded": {"id": 1}}], *options, "--encode", status=1)
+    assert len(topic.raw()) == 2
+
+
+def test_json_over_several_lines_is_explained(registry: Any, topic: Topic) -> None:
+    registry.add(f"{topic.name}-value", ORDER)
+    assert "on one line" in topic.produce(json.dumps({"id": 1}, indent=2), "--registry", registry.url, status=1)
+
+
+def schema_files(root: Path, texts: dict[str, str]) -> list[str]:
+    """Writes the files, and returns an option for each."""
+    for name, text in texts.items():
+        (root / name).parent.mkdir(exist_ok=True)
+        (root / name).write_text(text)
+    return [f"--value-schema-file={root / name}" for name in texts]
+
+
+def test_json_schema_files_are_found_by_their_directories(topic: Topic, tmp_path: Path) -> None:
+    pair = json.dumps({"prefixItems": [{"$ref": "../a/id.json"}, {"$ref": "../b/id.json#"}]})
+    a, b, root = schema_files(tmp_path, {"a/id.json": '{"const": 1}', "b/id.json": '{"const": 2}', "c/p.json": pair})
+    assert "field [1]: expected the value 2" in topic.produce("[1,2]\n[1,1]\n", a, b, root, status=1)
+    assert "../b/id.json" in topic.produce("[1,1]\n", a, root, status=2)
+    assert topic.raw() == [b"[1,2]"]
+
+
+def test_a_proto_import_is_found_above_the_file(topic: Topic, tmp_path: Path) -> None:
+    texts = {"a/n.proto": "message N {}", "b/M.PROTO": 'import "a/n.proto"; message M { optional N n = 1; }'}
+    topic.produce('{"n": {}}', schema_files(tmp_path, texts)[1])
+    assert topic.raw() == [b"\n\0"]
+
+
+def test_a_malformed_json_schema_file_lets_nothing_pass(topic: Topic, tmp_path: Path) -> None:
+    for option in schema_files(tmp_path, {"typo.json": '{"required": "id"}', "avro.json": json.dumps([ORDER])}):
+        assert "must be" in topic.produce("{}", option, status=2)
+
+
+@pytest.mark.full
+def test_decoding_without_controllers_warns_that_schemas_are_missing(tmp_path: Path) -> None:
+    with TestCluster(tmp_path / "cluster", controllers=1, brokers=1) as cluster:
+        topic = Topic(cluster)
+        topic.fill(framed(1, b"\0\0\0"))
+        cluster["controller1"].kill()
+        done = cluster.run("consume", topic.name, "--decode", "--bootstrap", cluster.bootstrap)
+        assert done.stdout == f"{1 << 24}\n" and "schemas cannot be looked up" in done.stderr, done
+        cluster["controller1"].start()

@@ -76,6 +76,17 @@ static struct slice text_for(const struct job *j, enum data_format format)
     return takes_json ? json_tree_source(node) : json_tree_text(node);
 }
 
+/* Explains the two usual slips: JSON over several lines, and a string without its quotes. */
+static void explain_invalid_json(const struct job *j, struct slice text)
+{
+    struct err why;
+    if (json_tree_parse(text, j->arena, &why) != NULL) return;
+    err_set(
+        j->err,
+        "%.300s; a %s must be JSON on one line, as jq -c prints it, and a string needs its quotes",
+        why.text, record_part_name(j->part));
+}
+
 static bool encode_as(const struct job *j, enum data_format format, struct schema_choice *schema)
 {
     struct decoder *d = j->encoding->decoder;
@@ -95,7 +106,9 @@ static bool encode_as(const struct job *j, enum data_format format, struct schem
     if (data_format_has_schema(format) && !j->options->has_file &&
         schema_choice_resolve(schema, decoder_registry(d), j->err) != STATUS_OK)
         return false;
-    return decoder_encode(d, &in, j->record, j->arena, j->err);
+    if (decoder_encode(d, &in, j->record, j->arena, j->err)) return true;
+    if (data_format_has_schema(format)) explain_invalid_json(j, in.text);
+    return false;
 }
 
 /* Whether the line's bytes still decode to what it says. If not, j->err says how to go on. */

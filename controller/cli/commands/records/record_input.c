@@ -119,6 +119,16 @@ static bool part_of(const struct json_node *object, enum record_part part, struc
     out->has_bytes = plain != NULL || member_of(object, name, "_base64") != NULL;
     if (out->has_bytes && !bytes_of(object, name, a, record_part_of(&line->record, part), err))
         return false;
+    /* A tool such as jq creates the member when it assigns a field of it in every line. */
+    bool is_null = plain != NULL && plain->kind == JSON_NODE_NULL;
+    if (out->decoded != NULL && (is_null || out->is_undecodable)) {
+        err_set(
+            err,
+            "the line has \"%s_decoded\", although its %s %s; remove either that member or \"%s%s\"",
+            name, name, is_null ? "is null" : "could not be decoded", name,
+            is_null ? "" : "_error");
+        return false;
+    }
     if (out->decoded != NULL) return description_of(object, name, a, out, err);
     if (out->has_bytes) return true;
     if (member_of(object, name, "_format") != NULL || out->is_undecodable) {
