@@ -3,8 +3,10 @@
 #include <stdlib.h>
 
 #include "common/config/text.h"
+#include "controller/cli/client/admin.h"
 #include "proto/gen/api.h"
 #include "proto/gen/api_versions.h"
+#include "proto/gen/controller_discover.h"
 #include "proto/gen/metadata.h"
 #include "proto/gen/sasl_handshake.h"
 #include "proto/kafka_error.h"
@@ -73,6 +75,13 @@ bool diagnose_missing_login(struct cli *cli, struct brokers *b, struct err *err)
     return true;
 }
 
+static bool knows_controllers(struct cli *cli, struct brokers *b)
+{
+    struct controller_discover_request q = { .node_id = -1 };
+    struct controller_discover_response r;
+    return probe(cli, b, &admin_discover, &q, &r) == STATUS_OK;
+}
+
 enum diagnosis diagnose_unsupported(struct cli *cli, struct brokers *b, const struct exchange *x,
                                     const void *request, struct err *err)
 {
@@ -96,6 +105,11 @@ enum diagnosis diagnose_unsupported(struct cli *cli, struct brokers *b, const st
                 "the broker at %s runs Flotilla 0.1.0, which needs --controllers for this command",
                 address);
         return DIAGNOSIS_OLD_FLOTILLA;
+    }
+    if (knows_controllers(cli, b)) {
+        err_set(err, "the broker at %s runs a release of Flotilla that is too old for this command",
+                address);
+        return DIAGNOSIS_UNSUPPORTED;
     }
     err_set(err,
             "the broker at %s speaks the Kafka protocol but is not Flotilla, and this command "

@@ -1,12 +1,20 @@
 /* The CLI against servers that close the connection instead of responding. */
 #include "proto/gen/api_versions.h"
+#include "proto/gen/controller_discover.h"
 #include "proto/gen/metadata.h"
 #include "proto/gen/sasl_handshake.h"
 #include "proto/kafka_error.h"
 #include "tests/lib/c/test.h"
 #include "tests/unit/controller/cli/cli_fixture.h"
 
-enum server_kind { KAFKA, KAFKA_WITH_LOGIN, FIRST_FLOTILLA, STOPPING, LOGIN_IS_OPTIONAL };
+enum server_kind {
+    KAFKA,
+    KAFKA_WITH_LOGIN,
+    FIRST_FLOTILLA,
+    OLDER_FLOTILLA,
+    STOPPING,
+    LOGIN_IS_OPTIONAL
+};
 
 static void answer_metadata(int16_t version, struct writer *w)
 {
@@ -37,6 +45,9 @@ static bool answer(struct fake *f, int server, int16_t api_key, int16_t version,
     versions.api_keys.n = kind == FIRST_FLOTILLA ? 1 : 2;
     if (api_key == API_API_VERSIONS)
         api_versions_response_encode(w, version, &versions);
+    else if (api_key == API_CONTROLLER_DISCOVER && kind == OLDER_FLOTILLA)
+        controller_discover_response_encode(w, version,
+                                            &(struct controller_discover_response){ 0 });
     else if (api_key == API_METADATA && kind != KAFKA_WITH_LOGIN)
         answer_metadata(version, w);
     else if (api_key == API_SASL_HANDSHAKE &&
@@ -83,6 +94,11 @@ TEST(kafka_is_told_from_the_first_release_at_once)
                    "does not support version 1 of describe_client");
     assert_outcome(FIRST_FLOTILLA, "cluster status", CLI_FAILED,
                    "0.1.0, which needs --controllers");
+}
+
+TEST(release_that_lacks_a_request_is_not_taken_for_kafka)
+{
+    assert_outcome(OLDER_FLOTILLA, "schema list", CLI_FAILED, "too old for this command");
 }
 
 TEST(topics_are_listed_from_any_kafka_broker)
