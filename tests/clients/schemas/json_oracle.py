@@ -5,6 +5,7 @@ import random
 import sys
 
 from jsonschema import Draft202012Validator
+from jsonschema.validators import validator_for
 from random_schemas import SCALARS, json_document
 
 
@@ -13,7 +14,8 @@ def main() -> None:
     pool = [json_document(rng) for _ in range(2000)]
     counterexamples, tried = [], 0
     for line in sys.stdin:
-        reader, writer = (Draft202012Validator(json.loads(text)) for text in line.split("\t"))
+        schemas = map(json.loads, line.split("\t"))
+        reader, writer = (validator_for(schema, Draft202012Validator)(schema) for schema in schemas)
         documents = list(filter(writer.is_valid, [*SCALARS, *rng.sample(pool, 40)]))
         tried += len(documents)
         counterexamples += [(line, document) for document in documents if not reader.is_valid(document)][:1]

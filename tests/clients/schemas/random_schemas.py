@@ -126,6 +126,7 @@ VALUES: dict[str, Sequence[Any]] = {
     ),
     (0, 1, 2),
 )
+DRAFTS = ({}, {}, *({"$schema": f"http://json-schema.org/draft-0{number}/schema#"} for number in (6, 7)))
 IN_PLACE = ("allOf", "anyOf", "oneOf", "not", "if", "then", "else", "dependentSchemas")
 THEMES = (
     ("type", "enum", "const", "minimum", "maximum", "exclusiveMinimum", "exclusiveMaximum", "multipleOf"),
@@ -175,7 +176,7 @@ def json_subschema(pick: Choices, place: str, depth: int, targets: Sequence[str]
 
 
 def json_schema(pick: Choices) -> dict[str, Any]:
-    root = json_subschema(pick, "", 0, ["#/$defs/d"])
+    root = json_subschema(pick, "", 0, ["#/$defs/d"]) | pick("draft", DRAFTS)
     return root | {"$defs": {"d": json_subschema(pick, "d", 1, [])}} if "$defs" in str(root) else root
 
 

@@ -16,9 +16,10 @@ from servers.apache_kafka import jars
 
 
 def random_pairs(make: Callable[[Choices], Any], count: int) -> list[tuple[str, ...]]:
+    """Returns `count` different pairs, each in both orders."""
     rng = random.Random(os.environ.get("SCHEMA_SEED", "1"))
     pairs: dict[tuple[str, ...], None] = {}
-    while len(pairs) < count:
+    while len(pairs) < 2 * count:
         first, second = map(json.dumps, pair(rng, make))
         pairs[first, second] = pairs[second, first] = None
     return list(pairs)
@@ -49,12 +50,12 @@ def test_avro_verdicts_agree_with_apache_avro() -> None:
             if verdict != ("INCOMPATIBLE" if problems(*schemas) else "COMPATIBLE")
         ]
     assert not differences, f"{len(differences)}, such as {min(differences, key=lambda found: len(str(found)))}"
-    assert min(counts["COMPATIBLE"], counts["INCOMPATIBLE"]) > 15_000
+    assert min(counts["COMPATIBLE"], counts["INCOMPATIBLE"]) > 30_000
 
 
 def test_documents_of_a_json_schema_pass_every_compatible_one() -> None:
     with checker(JSON) as problems:
-        compatible = [schemas for schemas in random_pairs(json_schema, 20_000) if not problems(*schemas)]
+        compatible = [schemas for schemas in random_pairs(json_schema, 10_000) if not problems(*schemas)]
     result = json.loads(run(python(), "-B", HERE / "json_oracle.py", input=lines(compatible)))
     print(f"{len(compatible)} compatible pairs, {result['documents']} documents")
     assert not result["counterexamples"], str(result["counterexamples"][:3])
