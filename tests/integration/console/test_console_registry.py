@@ -64,12 +64,15 @@ def choose_from_menu(browser: Browser, label: str) -> None:
 
 
 def test_an_incompatibility_is_explained_before_a_version_is_registered(browser: Browser, tmp_path: Path) -> None:
-    (tmp_path / "order.avsc").write_text(order())
+    (tmp_path / "order.avsc").write_text(order(), encoding="utf-16")
     browser.go("schemas")
     browser.click("Register schema")
     paste(browser, "subject", "orders-value")
     paste(browser, "schema", '"Missing"')
     wait_for(browser, "dialog .notice.bad", "Missing")
+    (tmp_path / "latin.avsc").write_text('"Größe"', encoding="latin-1")
+    browser.driver.find_element("css selector", "dialog [type=file]").send_keys(str(tmp_path / "latin.avsc"))
+    wait_for(browser, "dialog", "Save it as UTF-8")
     browser.driver.find_element("css selector", "dialog [type=file]").send_keys(str(tmp_path / "order.avsc"))
     browser.submit("Register")
 
@@ -129,6 +132,9 @@ def test_a_record_is_typed_copied_and_shown_as_a_dead_letter_in_json(
         paste(browser, name, text)
     browser.click("Produce", within="//dialog")
     wait_for(browser, "dialog .notice.bad", "field id: expected a whole number")
+    assert browser.run("""
+        const bottom = (selector) => document.querySelector(selector).getBoundingClientRect().bottom;
+        return bottom('dialog footer') <= bottom('dialog');""")
     assert presentation_faults(browser) == []
     paste(browser, "value", '{"id": 9223372036854775807}')
     browser.submit("Produce")

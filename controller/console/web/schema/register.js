@@ -1,6 +1,6 @@
 // The dialog that registers a schema. Its preview explains an incompatibility before anything changes.
 import { call } from "../lib/api.js";
-import { h } from "../lib/dom.js";
+import { fill, h } from "../lib/dom.js";
 import { field, nonEmptyLines, Objection, openDialog, select } from "../lib/forms.js";
 import { notice, toast } from "../lib/widgets.js";
 import { schemaDiff } from "./diff.js";
@@ -58,15 +58,29 @@ async function preview(values) {
   return [level === "NONE" ? notice(rule, "warn") : notice(`The schema is compatible (${LEVELS[level][0]}).`, "good"), changes];
 }
 
-/** @type {(schema: HTMLTextAreaElement, type: HTMLSelectElement) => HTMLElement} */
-function fileButton(schema, type) {
+/**
+ * Windows PowerShell saves UTF-16. Bytes of any other encoding are an error, and are not replaced.
+ * @type {(file: File) => Promise<string>}
+ */
+async function textOf(file) {
+  const bytes = new Uint8Array(await file.arrayBuffer());
+  const encoding = bytes[0] === 0xff ? "utf-16le" : bytes[0] === 0xfe ? "utf-16be" : "utf-8";
+  return new TextDecoder(encoding, { fatal: true }).decode(bytes);
+}
+
+/** @type {(schema: HTMLTextAreaElement, type: HTMLSelectElement, problem: HTMLElement) => HTMLElement} */
+function fileButton(schema, type, problem) {
   const input = h("input", {
     type: "file", accept: ".avsc,.proto,.json", hidden: true, async onchange() {
       const [file] = input.files;
       if (!file) return;
-      schema.value = await file.text();
-      type.value = TYPES_BY_ENDING.get(file.name.split(".").at(-1)) ?? type.value;
+      const text = await textOf(file).catch(() => null);
       input.value = ""; // so that the same file can be chosen again after an edit
+      fill(problem, text === null && notice(`${file.name} cannot be read as text. Save it as UTF-8.`, "bad"));
+      problem.hidden = text !== null;
+      if (text === null) return;
+      schema.value = text;
+      type.value = TYPES_BY_ENDING.get(file.name.toLowerCase().split(".").at(-1)) ?? type.value;
       schema.dispatchEvent(new Event("input", { bubbles: true }));
     },
   });
@@ -82,6 +96,7 @@ export function registerSchema(onRegistered, model) {
   const schema = h("textarea", { name: "schema", rows: 10, required: true, spellcheck: "false", autofocus: Boolean(model) },
     model && readableText(model.schema));
   const references = model?.references.map((r) => `${r.name}=${r.subject}:${r.version}`).join("\n");
+  const fileProblem = h("div", { hidden: true });
   type.value = model?.type ?? "AVRO";
   openDialog({
     title: model ? "New version" : "Register schema",
@@ -94,7 +109,8 @@ export function registerSchema(onRegistered, model) {
           value: model?.subject, readonly: Boolean(model),
         }), !model && "Serializers use TOPIC-value and TOPIC-key."),
         field("Type", type)),
-      h("div.typed", field("Schema", schema), fileButton(schema, type)),
+      h("div.typed", field("Schema", schema), fileButton(schema, type, fileProblem)),
+      fileProblem,
       h("details", { open: Boolean(references) }, h("summary", "References"),
         field("One NAME=SUBJECT:VERSION on each line", h("textarea", {
           name: "references", rows: 2, spellcheck: "false", placeholder: "customer.proto=customers-value:1",
