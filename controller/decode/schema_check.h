@@ -17,7 +17,7 @@ enum {
 /* The values are part of the helper's protocol. */
 enum schema_language { SCHEMA_LANGUAGE_AVRO, SCHEMA_LANGUAGE_PROTOBUF, SCHEMA_LANGUAGE_JSON };
 
-struct schema_file {
+struct bundle_file {
     struct slice name; /* the name of the reference: a type, an import path or a URL */
     struct slice text;
 };
@@ -26,7 +26,7 @@ struct schema_bundle {
     enum schema_language language;
     struct slice text; /* for Protobuf, a .proto file or a FileDescriptorProto in base64 */
     /* Direct and indirect references. Each one follows those that it refers to. */
-    const struct schema_file *references;
+    const struct bundle_file *references;
     size_t references_n;
 };
 

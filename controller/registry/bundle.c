@@ -8,7 +8,7 @@ struct loader {
     struct err *err;
     struct slice names[SCHEMA_REFERENCES_MAX]; /* of the files that are loaded or being loaded */
     size_t names_n;
-    struct schema_file *files;
+    struct bundle_file *files;
     size_t files_n, size_bytes;
 };
 
@@ -42,7 +42,7 @@ static enum status load_references(struct loader *l, const struct stored_schema 
         if (is_known(l, r->name)) continue;
         enum status s = find(l, r, schema->type, &target);
         if (s != STATUS_OK) return s;
-        struct schema_file file = { arena_slice(l->arena, r->name),
+        struct bundle_file file = { arena_slice(l->arena, r->name),
                                     schemas_text(l->arena, &target) };
         l->size_bytes += file.text.n;
         if (l->names_n == SCHEMA_REFERENCES_MAX || l->size_bytes > SCHEMA_BYTES_MAX) {

@@ -145,7 +145,7 @@ static void visit(struct source_listing *l, struct listed_version *v, int depth)
 struct bundling {
     const struct source_listing *listing;
     struct arena arena;
-    struct schema_file files[SCHEMA_REFERENCES_MAX];
+    struct bundle_file files[SCHEMA_REFERENCES_MAX];
     size_t files_n, entered_n, size_bytes;
     struct err problem;
 };
@@ -177,7 +177,7 @@ static bool add_references(struct bundling *b, const struct stored_schema *schem
             return false;
         }
         if (!add_references(b, &v->schema->row)) return false;
-        b->files[b->files_n++] = (struct schema_file){ r->name, text };
+        b->files[b->files_n++] = (struct bundle_file){ r->name, text };
     }
     return true;
 }

@@ -50,7 +50,7 @@ static bool add_file(struct parsed_bundle *p, const char *name, struct slice tex
     return false;
 }
 
-static bool add_reference(struct parsed_bundle *p, const struct schema_file *file, struct err *err)
+static bool add_reference(struct parsed_bundle *p, const struct bundle_file *file, struct err *err)
 {
     char name[2048];
     if (!slice_to_text(file->name, name, sizeof name) || strcmp(name, ROOT_FILE) == 0)

@@ -212,7 +212,7 @@ bool registry_request_compare(const struct schema_bundle *new_schema,
 /* ---- the protocol ---- */
 
 static struct schema_bundle read_bundle(struct reader *r,
-                                        struct schema_file references[SCHEMA_REFERENCES_MAX])
+                                        struct bundle_file references[SCHEMA_REFERENCES_MAX])
 {
     struct schema_bundle bundle = { .language = read_uint8(r), .references = references };
     bundle.references_n = read_uint8(r);
@@ -229,7 +229,7 @@ static struct schema_bundle read_bundle(struct reader *r,
 bool registry_request_serve(enum helper_request request, struct slice body, struct printer *out,
                             struct err *err)
 {
-    struct schema_file references[2][SCHEMA_REFERENCES_MAX];
+    struct bundle_file references[2][SCHEMA_REFERENCES_MAX];
     struct reader r = reader_of(body);
     struct schema_bundle schema = read_bundle(&r, references[0]);
     bool is_served;

@@ -16,7 +16,7 @@
 
 struct written {
     char text[4096];
-    struct schema_file reference;
+    struct bundle_file reference;
     struct schema_bundle bundle;
 };
 
