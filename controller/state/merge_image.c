@@ -43,6 +43,13 @@ const struct merged_table merged_tables[] = {
     { "mirror_sources", TABLE_FROM_IMAGE },
     { "mirror_topics", TABLE_FROM_IMAGE },
     { "mirror_state", TABLE_DERIVED },
+    /* feature level 4; brokers keep no schemas */
+    { "schema_state", TABLE_FROM_BACKUP },
+    { "schemas", TABLE_FROM_BACKUP },
+    { "retired_schemas", TABLE_FROM_BACKUP },
+    { "schema_references", TABLE_FROM_BACKUP },
+    { "schema_versions", TABLE_FROM_BACKUP },
+    { "schema_subjects", TABLE_FROM_BACKUP },
 };
 const size_t merged_tables_n = sizeof merged_tables / sizeof *merged_tables;
 
