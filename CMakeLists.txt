@@ -285,7 +285,7 @@ add_custom_command(OUTPUT ${console_assets}
                    COMMENT "controller/console/web -> C" VERBATIM)
 flotilla_library(console DIR controller/console SOURCES ${console_assets} LIBS controller_api cli net_http bridge)
 flotilla_library(bridge        DIR controller/bridge        LIBS env_uv)
-flotilla_library(registry_http DIR controller/registry/http LIBS controller_api net_http bridge)
+flotilla_library(registry_http DIR controller/registry/http LIBS console controller_api net_http bridge)
 
 flotilla_program(flotilla-broker     MAIN broker/main.c         LIBS broker program)
 flotilla_program(flotilla-controller MAIN controller/main.c     LIBS controller console registry_http program)

@@ -21,6 +21,12 @@ static bool same_name(struct slice a, struct slice b)
     return a.n == b.n && strncasecmp((const char *)a.at, (const char *)b.at, a.n) == 0;
 }
 
+bool origin_host_is(const char *host, const char *name)
+{
+    struct slice given = name_of(host);
+    return !slice_is_null(given) && same_name(given, slice_of_text(name));
+}
+
 bool origin_host_is_known(const struct config_controller *config, const char *host)
 {
     struct slice name = host != NULL ? name_of(host) : SLICE_NULL;

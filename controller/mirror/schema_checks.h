@@ -1,5 +1,5 @@
 /* Comparisons of schema registries that a dry run or `mirror verify` has requested. Each reads the
- * source anew, and changes nothing. That can take minutes, so the client repeats its request, with
+ * source again, and changes nothing. That can take minutes, so the client repeats its request, with
  * the same check_id, until the result is there. A new leader starts again. */
 #ifndef FLOTILLA_CONTROLLER_MIRROR_SCHEMA_CHECKS_H
 #define FLOTILLA_CONTROLLER_MIRROR_SCHEMA_CHECKS_H

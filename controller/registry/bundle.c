@@ -76,3 +76,27 @@ enum status bundle_load(struct store *s, struct arena *a, const struct stored_sc
                                    .references_n = l.files_n };
     return status;
 }
+
+static bool agrees_with(const struct schema_bundle *bundle, const struct bundle_file *file)
+{
+    for (size_t i = 0; i < bundle->references_n; i++)
+        if (slice_equal(bundle->references[i].name, file->name))
+            return slice_equal(bundle->references[i].text, file->text);
+    return true;
+}
+
+bool bundle_resolves_alike(struct store *s, const struct stored_schema *one,
+                           const struct stored_schema *other)
+{
+    struct arena scratch;
+    struct schema_bundle left, right;
+    struct err ignored;
+    arena_init(&scratch, SIZE_MAX);
+    bool is_alike =
+        bundle_load(s, &scratch, one, slice_of_text(""), &left, &ignored) == STATUS_OK &&
+        bundle_load(s, &scratch, other, slice_of_text(""), &right, &ignored) == STATUS_OK;
+    for (size_t i = 0; is_alike && i < left.references_n; i++)
+        is_alike = agrees_with(&right, &left.references[i]);
+    arena_close(&scratch);
+    return is_alike;
+}

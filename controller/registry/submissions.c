@@ -7,6 +7,7 @@
  *
  * A registration of a new version then takes LOCK_CHANGE, compares the schema with the subject's
  * versions, newest first, and proposes it. */
+#include "controller/registry/bundle.h"
 #include "controller/registry/handlers.h"
 #include "controller/registry/permissions.h"
 
@@ -69,6 +70,13 @@ static bool resolve(struct rest_call *c, struct stored_reference *r, enum versio
             r->version, (int)r->subject.n, (const char *)r->subject.at);
     rest_fail_schema(c, STATUS_NOT_FOUND, &err);
     return false;
+}
+
+static bool has_live_references(struct rest_call *c)
+{
+    for (uint32_t i = 0; i < c->at.schema.references.n; i++)
+        if (!resolve(c, &c->at.schema.references.at[i], VERSIONS_LIVE)) return false;
+    return true;
 }
 
 static void resolve_reference(struct rest_call *c);
@@ -172,6 +180,7 @@ static void reply_with_verdict(struct rest_call *c)
 
 static void test_compatibility(struct rest_call *c)
 {
+    if (!find_in_subject(c, VERSIONS_LIVE) && !has_live_references(c)) return;
     if (c->in.version <= 0 || rest_need_version(c, VERSIONS_LIVE))
         check_compatibility(c, reply_with_verdict);
 }
@@ -226,9 +235,31 @@ static void propose_version(struct rest_call *c, int64_t version, struct slice t
                  rest_version_json(&v, schema, text));
 }
 
+/* A mirror may have copied a reference to a version that its source lacked. Only an import may
+ * supply that version, because it decides what the referring schema means. */
 static int64_t next_version(const struct rest_call *c)
 {
-    return (int64_t)schemas_subject(c->store, c->subject).highest_version + 1;
+    int64_t version = (int64_t)schemas_subject(c->store, c->subject).highest_version + 1;
+    for (; version <= INT32_MAX; version++) {
+        struct stored_version v = { .subject = c->subject, .version = (int32_t)version };
+        if (schemas_next_referrer(c->store, &v, VERSIONS_ALL, 0) == 0) break;
+    }
+    return version;
+}
+
+/* Equal schemas may list their references in different orders. */
+static bool may_share_id(struct rest_call *c, int32_t id)
+{
+    struct stored_schema stored;
+    if (!schemas_get(c->store, &c->arena, id, &stored) ||
+        bundle_resolves_alike(c->store, &c->at.schema, &stored))
+        return true;
+    rest_fail(
+        c, REST_INVALID_SCHEMA,
+        "The references lead to two versions of one name, and the equal schema %d uses the "
+        "other one. Refer to a single version, or list the references in that schema's order.",
+        id);
+    return false;
 }
 
 static void fail_as_incompatible(struct rest_call *c)
@@ -255,6 +286,7 @@ static void add_if_compatible(struct rest_call *c)
         schema_set_hashes(schema, d->text, d);
     }
     int64_t id = schemas_find(c->store, SCHEMA_KEY_FINGERPRINT, schema->fingerprint, 0);
+    if (id != 0 && !may_share_id(c, (int32_t)id)) return;
     if (id == 0) id = schemas_state(c->store).next_id;
     if (id > INT32_MAX) {
         rest_fail(
@@ -265,13 +297,6 @@ static void add_if_compatible(struct rest_call *c)
     schema->id = (int32_t)id;
     schema->guid = (struct uuid){ { 0 } }; /* only an import may choose it */
     propose_version(c, next_version(c), d->text);
-}
-
-static bool has_live_references(struct rest_call *c)
-{
-    for (uint32_t i = 0; i < c->at.schema.references.n; i++)
-        if (!resolve(c, &c->at.schema.references.at[i], VERSIONS_LIVE)) return false;
-    return true;
 }
 
 static void add_version(struct rest_call *c)

@@ -63,6 +63,11 @@ static const struct stored_reference *find_unusable_reference(const struct copy_
         const struct listed_subject *s = source_listing_subject(p->source, r->subject);
         const struct listed_version *v = source_listing_version(p->source, r->subject, r->version);
         if ((s != NULL && s->is_incomplete) || (v != NULL && v->is_refused)) return r;
+        struct stored_version local;
+        if (v == NULL && !has_id(p, schema->id) &&
+            schemas_version(p->store, r->subject, r->version, &local) &&
+            local.id < p->first_copied_id)
+            return r;
     }
     return NULL;
 }
@@ -97,8 +102,10 @@ static bool is_blocked(const struct copy_plan *p, const struct listed_version *v
 /* Records may still name the id, so its schema moves to a soft-deleted version of another subject. */
 static void displace(struct copy_plan *p, const struct stored_version *rival)
 {
-    const char *subject = arena_printf(&p->arena, "%.*s" DISPLACED_SUFFIX, (int)rival->subject.n,
-                                       (const char *)rival->subject.at);
+    /* The part before the last hyphen names the topic whose ACLs apply, and must not change. */
+    bool has_hyphen = memchr(rival->subject.at + 1, '-', rival->subject.n - 1) != NULL;
+    const char *subject = arena_printf(&p->arena, "%.*s%s" DISPLACED_SUFFIX, (int)rival->subject.n,
+                                       (const char *)rival->subject.at, has_hyphen ? "" : "-");
     ARRAY_APPEND(&p->deletions,
                  (struct version_deletion){ rival->subject, rival->version, .is_permanent = true });
     put_version(p, (struct stored_version){ .subject = slice_of_text(subject),
@@ -120,6 +127,12 @@ static void add_missing(struct copy_plan *p, const struct listed_version *v,
     put_version(p, v->row);
 }
 
+static bool has_had_id(const struct copy_plan *p, int32_t id)
+{
+    struct retired_schema retired = { .id = id - 1 };
+    return has_id(p, id) || (schemas_next_retired(p->store, &retired) && retired.id == id);
+}
+
 /* A version that was copied may have been deleted here since. */
 static void watch_version(const struct copy_plan *p, const struct listed_version *v)
 {
@@ -127,7 +140,8 @@ static void watch_version(const struct copy_plan *p, const struct listed_version
     bool was_copied =
         schemas_version(p->store, v->row.subject, v->row.version, &local)
             ? local.id == v->row.id
-            : v->row.version <= schemas_subject(p->store, v->row.subject).highest_version;
+            : v->row.version <= schemas_subject(p->store, v->row.subject).highest_version &&
+                  has_had_id(p, v->row.id);
     if (v->row.id == 0) return; /* the source has not shown it, which is a blocker already */
     if (!was_copied || (v->schema != NULL && schemas_id_conflicts(p->store, &v->schema->row)))
         copy_report_add(
@@ -207,6 +221,27 @@ static bool is_displaced(struct slice subject)
     return subject.n > n && memcmp(subject.at + subject.n - n, DISPLACED_SUFFIX, n) == 0;
 }
 
+static enum compatibility_level level_or_default(enum compatibility_level level)
+{
+    return level == COMPATIBILITY_LEVEL_UNSET ? COMPATIBILITY_LEVEL_BACKWARD : level;
+}
+
+/* The global level is copied, and then also applies to the subjects that only this registry has. */
+static void note_inherited_level(const struct copy_plan *p, const struct stored_version *local)
+{
+    const struct listed_subject *global = p->source->subjects;
+    enum compatibility_level copied = level_or_default(global->row.compatibility);
+    struct stored_version earlier;
+    if (global->has_config &&
+        copied != level_or_default(schemas_subject(p->store, global->row.subject).compatibility) &&
+        schemas_subject(p->store, local->subject).compatibility == COMPATIBILITY_LEVEL_UNSET &&
+        !schemas_version_at_most(p->store, local->subject, local->version - 1, VERSIONS_LIVE,
+                                 &earlier))
+        copy_report_add(p->report, SCHEMA_FINDING_KIND_NOTE, local->subject, 0,
+                        "it gets the source's global compatibility level %s, unless it has its own",
+                        compatibility_level_name(copied));
+}
+
 /* A subject that the source does not list may only be hidden, or lost in the very disaster against
  * which the mirror protects. It therefore stays as it is. */
 void copy_plan_local_version(struct copy_plan *p, struct stored_version local)
@@ -220,6 +255,7 @@ void copy_plan_local_version(struct copy_plan *p, struct stored_version local)
                         "it keeps id %d, whose version the source has given to another schema",
                         local.id);
     if (local.is_deleted) return;
+    if (s == NULL && p->purpose == COPY_TO_COMPARE) note_inherited_level(p, &local);
     if (s == NULL || s->versions == NULL || local.id < p->first_copied_id ||
         schemas_next_referrer(p->store, &local, VERSIONS_LIVE, 0) != 0) {
         copy_report_add(p->report, SCHEMA_FINDING_KIND_NOTE, local.subject, local.version,

@@ -29,6 +29,7 @@ enum {
     HTTP_TIMEOUT = 408,
     HTTP_TOO_LARGE = 413,
     HTTP_TOO_MANY_REQUESTS = 429,
+    HTTP_SERVER_ERROR = 500,
     HTTP_BAD_GATEWAY = 502,
 };
 
@@ -137,6 +138,23 @@ static int32_t number_of(const json_t *integer)
     return n > 0 && n <= INT32_MAX ? (int32_t)n : 0;
 }
 
+/* Status 404 means that it has been deleted meanwhile. */
+static bool is_readable(const struct source_reader *r, struct reply reply, struct slice subject,
+                        const char *what)
+{
+    if (reply.body != NULL || reply.status == HTTP_NOT_FOUND) return true;
+    copy_report_add(r->report, SCHEMA_FINDING_KIND_BLOCKER, subject, 0,
+                    "the source refuses to show %s, with HTTP status %d", what, reply.status);
+    return false;
+}
+
+/* For a feature that the source may lack, which it says with any status but 500. */
+static bool is_readable_if_offered(const struct source_reader *r, struct reply reply,
+                                   struct slice subject, const char *what)
+{
+    return reply.status != HTTP_SERVER_ERROR || is_readable(r, reply, subject, what);
+}
+
 /* ---- subjects ---- */
 
 static void read_subjects(const struct source_reader *r)
@@ -157,7 +175,9 @@ static void read_subjects(const struct source_reader *r)
 
 static void read_contexts(const struct source_reader *r)
 {
-    json_t *contexts = get(r, "/contexts", JSON_ARRAY).body;
+    struct reply reply = get(r, "/contexts", JSON_ARRAY);
+    if (!is_readable_if_offered(r, reply, SLICE_NULL, "the contexts")) return;
+    json_t *contexts = reply.body;
     for (size_t i = 0; i < json_array_size(contexts); i++) {
         const char *name = json_string_value(json_array_get(contexts, i));
         if (name != NULL && strcmp(name, ".") != 0)
@@ -299,16 +319,6 @@ static bool read_list(const struct source_reader *r, enum version_filter filter)
     return is_offered;
 }
 
-/* Status 404 means that it has been deleted meanwhile. */
-static bool is_readable(const struct source_reader *r, struct reply reply, struct slice subject,
-                        const char *what)
-{
-    if (reply.body != NULL || reply.status == HTTP_NOT_FOUND) return true;
-    copy_report_add(r->report, SCHEMA_FINDING_KIND_BLOCKER, subject, 0,
-                    "the source refuses to show %s, with HTTP status %d", what, reply.status);
-    return false;
-}
-
 static bool is_still_listed(const struct source_reader *r, struct stored_version row)
 {
     struct reply reply =
@@ -401,6 +411,20 @@ static void check_live_subjects(const struct source_reader *r)
     json_decref(reply.body);
 }
 
+/* Such a proxy also hides soft-deleted subjects, whose ids old records still name. */
+static void check_deleted_subjects(const struct source_reader *r)
+{
+    for (struct listed_subject *s = r->listing->subjects->hh.next; s != NULL; s = s->hh.next) {
+        struct slice name = s->row.subject;
+        if (s->versions != NULL || s->is_incomplete || memchr(name.at, '/', name.n) == NULL)
+            continue;
+        mark_incomplete(s);
+        copy_report_add(
+            r->report, SCHEMA_FINDING_KIND_BLOCKER, name, 0,
+            "the source lists it, but shows no version of it; a proxy must not decode %%2F");
+    }
+}
+
 /* A version may have been registered after its subject was read, but before its referrer was. */
 static void read_missing_references(const struct source_reader *r, const struct stored_schema *of)
 {
@@ -419,6 +443,7 @@ static void read_all_versions(const struct source_reader *r)
     for (struct listed_subject *s = r->listing->subjects->hh.next; s != NULL; s = s->hh.next)
         if (!is_listed || s->is_doubtful || s->versions == NULL) read_singly(r, s);
     check_live_subjects(r);
+    check_deleted_subjects(r);
     for (const struct listed_schema *s = r->listing->schemas; s != NULL; s = s->hh.next)
         read_missing_references(r, &s->row);
 }
@@ -459,7 +484,8 @@ static void read_settings(const struct source_reader *r, struct listed_subject *
     struct reply config = get_for_subject(r, "/config", s->row.subject, "", JSON_OBJECT);
     struct reply mode = get_for_subject(r, "/mode", s->row.subject, "", JSON_OBJECT);
     s->has_config = is_readable(r, config, s->row.subject, "the compatibility level");
-    s->has_findings = !s->has_config;
+    s->has_findings =
+        !is_readable_if_offered(r, mode, s->row.subject, "the mode") || !s->has_config;
     take_config(r, s, config.body);
     s->has_mode = mode.body != NULL || mode.status == HTTP_NOT_FOUND;
     s->row.mode = registry_mode_parse(json_string_value(json_object_get(mode.body, "mode")));

@@ -9,6 +9,7 @@
 #include "common/security/access.h"
 #include "controller/api/registry_route.h"
 #include "controller/bridge/bridge.h"
+#include "controller/console/origin.h"
 #include "controller/registry/http/http_login.h"
 
 enum { IDLE_TIMEOUT_S = 60, BUFFER_BYTES_MAX = 128 << 20 };
@@ -145,6 +146,16 @@ static void abandon(struct bridge_call *call)
 
 /* ---- on the connection's thread ---- */
 
+/* A web page can make its own host name resolve to loopback, and then reads without an Origin. */
+static bool has_foreign_host(const struct config_controller *config,
+                             const struct http_request *request)
+{
+    const char *host = http_request_header(request, "Host");
+    const struct config_address *at = &config->schema_registry.listen;
+    return host != NULL && config->authentication == 0 && config_address_is_loopback(at) &&
+           !origin_host_is(host, at->host) && !origin_host_is_known(config, host);
+}
+
 static void serve(struct http_site *site, const struct http_request *request,
                   struct http_response *response)
 {
@@ -157,6 +168,9 @@ static void serve(struct http_site *site, const struct http_request *request,
     if (http_request_header(request, "Origin") != NULL)
         set_error(response, HTTP_FORBIDDEN, 40301,
                   "Requests from web pages, which have an Origin header, are not accepted.");
+    else if (has_foreign_host(x.server->controller->config, request))
+        set_error(response, HTTP_FORBIDDEN, 40301,
+                  "The Host header is unknown. Use localhost, or add the name to console_hosts.");
     else if (!bridge_run(x.server->bridge, &x.call))
         set_error(response, HTTP_UNAVAILABLE, 50003,
                   "The controller is stopping. Try another one.");

@@ -362,3 +362,29 @@ def test_a_backup_of_a_large_registry_restores_it(tmp_path: Path) -> None:
         eventually("the controller leads", lambda: rest.error("GET", f"/schemas/ids/{lost}") == 40403)
         assert rest.get("/schemas/ids/9") == before
         assert rest.register("later", '"long"') > lost
+
+
+def test_an_id_is_not_shared_if_the_order_of_references_changes_its_meaning(rest: Registry) -> None:
+    for version, name in enumerate(("Left", "Right"), start=1):
+        rest.register("diamond.base", record("Base", f"field{version}"))
+        rest.register(f"diamond.{name}", record(name, base="Base"),
+                      references=[reference("Base", "diamond.base", version)])
+    text = record("Top", left="Left", right="Right")
+    references = [reference(name, f"diamond.{name}") for name in ("Left", "Right")]
+    schema_id = rest.register("diamond.one", text, references=references)
+    reordered = {"schema": text, "references": references[::-1]}
+    assert rest.error("POST", "/subjects/diamond.two/versions", reordered) == 42201
+    assert rest.register("diamond.two", text, references=references) == schema_id
+
+
+def test_a_compatibility_check_rejects_a_deleted_reference_as_registering_does(rest: Registry) -> None:
+    rest.register("withdrawn", record("Withdrawn", "note"))
+    rest.ok("DELETE", "/subjects/withdrawn")
+    body = {"schema": record("Late", part="Withdrawn"), "references": [reference("Withdrawn", "withdrawn")]}
+    for prefix in ("", "/compatibility"):
+        assert rest.error("POST", f"{prefix}/subjects/late.user/versions", body) == 42201
+
+
+def test_a_web_page_cannot_read_a_loopback_registry_under_its_own_host_name(rest: Registry) -> None:
+    assert rest.with_header("Host", "rebound.example").error("GET", "/subjects") == 40301
+    assert rest.with_header("Host", "localhost:1").request("GET", "/subjects")[0] == 200

@@ -4,11 +4,16 @@
 #include <strings.h>
 
 #include "common/env/small_file.h"
+#include "controller/cli/client/builtin_registry.h"
 #include "controller/cli/commands/mirror/mirror_wait.h"
 #include "controller/cli/commands/mirror/preflight_impl.h"
 #include "proto/mirror_selection.h"
 
-enum { POLL_MS = 100 };
+enum { POLL_MS = 100, HTTP_OK = 200 };
+
+static const char ids_in_use[] =
+    "this cluster's registry has schemas, so a record that names an id of another registry may be "
+    "decoded with the wrong schema; --source-registry URL compares the ids";
 
 /* ---- options ---- */
 
@@ -83,10 +88,22 @@ compare(struct cli *cli, const struct alter_mirror_request *of, struct arena *a,
     return NULL;
 }
 
+static bool has_own_schemas(struct cli *cli)
+{
+    struct schema_registry_response r;
+    struct err ignored;
+    return !mirror_is_below_level_4(cli) &&
+           builtin_registry_ask(cli, "GET", "/subjects?deleted=true&limit=1", NULL, &r, &ignored) ==
+               STATUS_OK &&
+           r.http_status == HTTP_OK && !slice_equal_text(r.body, "[]");
+}
+
 int source_registry_check(struct cli *cli, const struct alter_mirror_request *q,
                           const struct describe_mirrors_mirror *existing)
 {
     struct err err;
+    if (existing == NULL && q->registry == NULL && has_own_schemas(cli))
+        cli_warn(cli, "%s", ids_in_use);
     if (q->registry == NULL || q->registry->url.n == 0) return CLI_DONE;
     if (existing != NULL && existing->has_registry_login && q->registry->credentials.n == 0 &&
         !args_has(cli->args, "force"))
@@ -116,6 +133,8 @@ void preflight_check_schemas(struct inspection *x)
     struct err err;
     if (!preflight_copies_schemas(x)) {
         suggest_registry(x);
+        if (has_own_schemas(x->cli))
+            findings_add(x->findings, FINDING_WARNING, "schemas", NULL, "%s", ids_in_use);
         return;
     }
     const struct schema_comparison *c = compare(x->cli, x->creation, &x->arena, &err);
@@ -124,6 +143,9 @@ void preflight_check_schemas(struct inspection *x)
         return;
     }
     x->out->schema_versions = c->versions;
+    if (c->versions == 0)
+        findings_add(x->findings, FINDING_BLOCKER, "schemas", NULL,
+                     "there is no schema to copy; correct --source-registry, or leave it out");
     for (uint32_t i = 0; i < c->findings.n; i++) {
         const struct schema_finding *f = &c->findings.at[i];
         if (f->kind == SCHEMA_FINDING_KIND_DIFFERENCE) continue;
@@ -143,6 +165,9 @@ void verify_schemas(struct verification *v)
         return;
     }
     v->compared[VERIFY_SCHEMAS] = c->versions;
+    if (c->versions == 0)
+        findings_add(v->findings, FINDING_UNCHECKED, "schemas", NULL,
+                     "the source has no schema to compare; if that is right, add --skip schemas");
     for (uint32_t i = 0; i < c->findings.n; i++) {
         const struct schema_finding *f = &c->findings.at[i];
         bool is_note =
