@@ -83,8 +83,18 @@ static bool opens_profile(struct slice line, const char *name)
     return slice_equal_text(take_until(&line, ']'), name);
 }
 
-bool aws_credentials_parse_profile(struct slice text, const char *profile,
-                                   struct aws_credentials *out, struct err *err)
+enum role_handling { ROLE_IGNORED, ROLE_REFUSED };
+
+/* Amazon's tools would assume the role, which may have fewer rights than the keys. */
+static bool check_role(struct slice line, enum role_handling role, struct err *err)
+{
+    if (role == ROLE_IGNORED || !is_name(take_until(&line, '='), "role_arn")) return true;
+    err_set(err, "role_arn is not supported; give the credentials of that role instead");
+    return false;
+}
+
+static bool parse(struct slice text, const char *profile, enum role_handling role,
+                  struct aws_credentials *out, struct err *err)
 {
     bool is_named = profile[0] != '\0', is_wanted = true;
     bool must_choose = count_profiles(text) > (is_named ? 0 : 1);
@@ -94,7 +104,7 @@ bool aws_credentials_parse_profile(struct slice text, const char *profile,
         struct slice line = take_until(&text, '\n');
         if (line.n > 0 && line.at[0] == '[')
             is_wanted = !must_choose || opens_profile(line, profile);
-        else if (is_wanted && !read_assignment(line, out, err))
+        else if (is_wanted && (!check_role(line, role, err) || !read_assignment(line, out, err)))
             return false;
     }
     if (out->access_key_id[0] != '\0' && out->secret_access_key[0] != '\0') return true;
@@ -108,9 +118,16 @@ bool aws_credentials_parse_profile(struct slice text, const char *profile,
     return false;
 }
 
+bool aws_credentials_parse_profile(struct slice text, const char *profile,
+                                   struct aws_credentials *out, struct err *err)
+{
+    return parse(text, profile, ROLE_REFUSED, out, err);
+}
+
+/* A bucket's file with a role works in 0.3.0, and must keep working. */
 bool aws_credentials_parse(struct slice text, struct aws_credentials *out, struct err *err)
 {
-    return aws_credentials_parse_profile(text, "", out, err);
+    return parse(text, "", ROLE_IGNORED, out, err);
 }
 
 void aws_credentials_redact(const struct aws_credentials *c, const char *text, char *out,

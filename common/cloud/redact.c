@@ -1,17 +1,52 @@
 #include "common/cloud/redact.h"
 
 #include <stdint.h>
+#include <stdio.h>
+#include <string.h>
+#include <strings.h>
 
-enum { REDACTED_MIN = 8 }; /* so many first characters of a credential count as the credential */
+enum { REDACTED_MIN = 8 }; /* so many consecutive characters count as the credential */
+
+/* The length of `c` at the start of the text, plain or percent-encoded, or 0. */
+static size_t spelling_length(char c, const char *text)
+{
+    char escape[4];
+    if (text[0] == '%') {
+        snprintf(escape, sizeof escape, "%%%02X", (uint8_t)c);
+        if (strncasecmp(text, escape, 3) == 0) return 3;
+    }
+    return text[0] == c;
+}
 
 /* A text may have been cut in the middle of a credential. */
+static size_t match_length(const char *secret, const char *text)
+{
+    size_t matched = 0, length = 0;
+    for (; secret[matched] != '\0'; matched++) {
+        size_t n = spelling_length(secret[matched], text + length);
+        if (n == 0) break;
+        length += n;
+    }
+    return secret[matched] == '\0' || matched >= REDACTED_MIN ? length : 0;
+}
+
+/* A server may escape a credential in any way when it quotes it, so inner parts count too. */
+static size_t inner_length(const char *secret, const char *text)
+{
+    if (strnlen(text, REDACTED_MIN) < REDACTED_MIN) return 0;
+    const char *inner = memmem(secret, strlen(secret), text, REDACTED_MIN);
+    size_t n = 0;
+    while (inner != NULL && inner[n] != '\0' && inner[n] == text[n]) n++;
+    return n;
+}
+
 static size_t credential_length(const char *const *secrets, const char *text)
 {
     size_t longest = 0;
     for (size_t i = 0; secrets[i] != NULL; i++) {
-        size_t n = 0;
-        while (secrets[i][n] != '\0' && secrets[i][n] == text[n]) n++;
-        if ((secrets[i][n] == '\0' || n >= REDACTED_MIN) && n > longest) longest = n;
+        size_t whole = match_length(secrets[i], text), inner = inner_length(secrets[i], text);
+        if (whole > longest) longest = whole;
+        if (inner > longest) longest = inner;
     }
     return longest;
 }

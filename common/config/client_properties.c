@@ -260,8 +260,9 @@ static bool take_token_login(const struct value *of, struct client_properties *p
             jaas_entry_parse(of[JAAS].text, &(struct jaas_entry){ .options = &options });
         if (why == NULL) why = client_token_add_options(t, &options);
         if (why != NULL) return refuse(err, of[JAAS].key, why);
-    } else if (!is_iam && t->client_id == NULL) {
-        p->mechanism_without_login = t->mechanism;
+    } else {
+        p->is_jaas_file_optional = is_iam || t->client_id != NULL;
+        if (!p->is_jaas_file_optional) p->mechanism_without_login = t->mechanism;
         p->jaas_path = of[JAAS_PATH].text;
     }
     return true;
@@ -372,7 +373,8 @@ enum status client_properties_add_jaas(struct client_properties *p, struct slice
 {
     struct jaas_options options = { .n = 0 };
     struct jaas_entry entry = { .options = p->token.mechanism != NULL ? &options : NULL };
-    ASSERT(p->mechanism_without_login != NULL && p->jaas_text == NULL);
+    ASSERT((p->mechanism_without_login != NULL || p->is_jaas_file_optional) &&
+           p->jaas_text == NULL);
     p->jaas_bytes = text.n + 1;
     p->jaas_text = malloc(p->jaas_bytes);
     ASSERT(p->jaas_text != NULL);

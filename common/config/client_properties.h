@@ -47,6 +47,8 @@ struct client_properties {
     const char *mechanism, *user, *password;
     /* The mechanism, if the file asks for SASL but leaves the login to a JAAS file, which it may name. */
     const char *mechanism_without_login, *jaas_path;
+    /* The token login is complete, but a JAAS file may still change its role or scope. */
+    bool is_jaas_file_optional;
     bool has_secret;     /* a password or private key stands in the file */
     const char *warning; /* about a setting that has no effect, or is unsafe */
     /* private */
@@ -57,7 +59,7 @@ struct client_properties {
 /* `text` has line feeds, as small_file_read returns it. After INVALID, *out is empty. */
 enum status client_properties_parse(struct slice text, struct client_properties *out,
                                     struct err *err);
-/* Takes the login for `mechanism_without_login` from the text of a JAAS file. Call it at most once. */
+/* Takes the login, or the rest of it, from the text of a JAAS file. Call it at most once. */
 enum status client_properties_add_jaas(struct client_properties *p, struct slice text,
                                        struct err *err);
 /* Wipes the secrets. A zeroed struct is allowed. */

@@ -19,7 +19,8 @@ static bool selects_other_grant(const struct jaas_option *o)
     };
     for (size_t i = 0; i < sizeof names / sizeof *names; i++)
         if (slice_equal_text(o->name, names[i])) return true;
-    return false;
+    return slice_equal_text(o->name, "oauth.client.credentials.grant.type") &&
+           strcmp(o->value, "client_credentials") != 0;
 }
 
 static const char *add_extension(struct client_token *t, const struct jaas_option *o)
@@ -60,9 +61,18 @@ static const char *add_option(struct client_token *t, const struct jaas_option *
     return add_extension(t, o);
 }
 
+/* The last of several options with one name counts. */
+static bool is_replaced(const struct jaas_options *options, size_t i)
+{
+    for (size_t later = i + 1; later < options->n; later++)
+        if (slice_equal(options->at[later].name, options->at[i].name)) return true;
+    return false;
+}
+
 const char *client_token_add_options(struct client_token *t, const struct jaas_options *options)
 {
     for (size_t i = 0; i < options->n; i++) {
+        if (is_replaced(options, i)) continue;
         const char *why = add_option(t, &options->at[i]);
         if (why != NULL) return why;
     }

@@ -2,6 +2,7 @@
 #ifndef FLOTILLA_CONTROLLER_MIRROR_SOURCE_PROBE_H
 #define FLOTILLA_CONTROLLER_MIRROR_SOURCE_PROBE_H
 
+#include "common/cloud/credential_cache.h"
 #include "common/kafka_client/client.h"
 #include "proto/gen/mirror_tables.h"
 
@@ -13,6 +14,8 @@ struct source_probe {
     struct err err;
     /* private */
     struct kafka_client *client;
+    struct credential_cache *identity; /* NULL unless the login is AWS_MSK_IAM */
+    struct credential_waiter renewal;
     struct kafka_refresh refresh;
     enum status result;
 };

@@ -53,6 +53,7 @@ static enum status read_jaas_file(struct cli *cli, const char *user_option,
 {
     const char *path = p->jaas_path != NULL ? p->jaas_path : jaas_path_of_environment(cli);
     struct small_file file;
+    if (path == NULL && p->is_jaas_file_optional) return STATUS_OK;
     if (path == NULL) {
         err_set(
             err,
@@ -79,7 +80,8 @@ bool command_config_read(struct cli *cli, const char *option, const char *user_o
     enum status s = small_file_read(cli->opts->env, path, SMALL_FILE_PUBLIC, &file, &err);
     if (s == STATUS_OK) {
         s = client_properties_parse(slice_of(file.text, file.size_bytes), out, &err);
-        if (s == STATUS_OK && out->mechanism_without_login != NULL &&
+        if (s == STATUS_OK &&
+            (out->mechanism_without_login != NULL || out->is_jaas_file_optional) &&
             !args_has(cli->args, user_option))
             s = read_jaas_file(cli, user_option, out, &err);
         if (s != STATUS_OK) client_properties_close(out);

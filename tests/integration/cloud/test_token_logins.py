@@ -251,6 +251,31 @@ def test_mirror_uses_the_nodes_role_only_for_listed_hosts(msk: FakeMsk, shared_c
         done = run_cli("migrate", *words, "--topic", "payments", "--no-promote", "--aws-credentials", "instance",
                        XDG_CACHE_HOME=tmp_path, **platform_variables(msk.service))
         assert done.returncode == 0, done.stderr
+        assert "only the controller leader" in done.stdout
         assert "IAM policies are neither copied" in done.stdout
         wait_copied(shared_cluster, target, "payments")
         assert_no_secret(target, tmp_path, msk.tokens[0][:30])
+
+
+def test_command_does_not_ignore_a_role_in_a_jaas_or_credentials_file(msk: FakeMsk, tmp_path: Path) -> None:
+    properties, profile = msk_properties(tmp_path, msk), aws_profile("default", msk.service.issue())
+    properties.write_text(properties.read_text().replace("sasl.jaas.config", "# sasl.jaas.config"))
+    jaas = write_secret(tmp_path / "jaas", 'KafkaClient { M required awsProfileName="reader"; };')
+    words = ("topic", "list", "-F", properties, "--aws-credentials", write_secret(tmp_path / "keys", profile))
+    assert run_cli(*words, AWS_REGION=msk.REGION).returncode == 0
+    done = run_cli(*words, AWS_REGION=msk.REGION, KAFKA_OPTS=f"-Djava.security.auth.login.config={jaas}")
+    assert "awsProfileName are not supported" in done.stderr
+    write_secret(tmp_path / "keys", f"{profile}\nrole_arn={ROLE_ARN}\n")
+    assert "role_arn is not supported" in run_cli(*words, AWS_REGION=msk.REGION).stderr
+
+
+def test_new_mirror_is_refused_once_the_role_is_withdrawn(msk: FakeMsk, tmp_path: Path) -> None:
+    section = {"identity": msk.service.options("container"), "iam_hosts": HOST}
+    with mirroring_cluster(tmp_path / "target", section) as target:
+        def create(name: str) -> subprocess.CompletedProcess[str]:
+            return run_cli("mirror", "create", name, "--topic", name, "--source-config", msk_properties(tmp_path, msk),
+                           "-c", target.controller_addresses, *PATIENCE, AWS_REGION=msk.REGION)
+
+        assert create("granted").returncode == 0
+        msk.service.intercept = lambda request: (403, "No role")
+        assert "HTTP 403: No role" in create("withdrawn").stderr

@@ -145,18 +145,21 @@ static void check_users(struct inspection *x)
 }
 
 /* No request shows the policies, so the comparison of ACLs passes without them. */
-static void warn_of_iam_policies(struct inspection *x)
+static void warn_of_iam_gaps(struct inspection *x)
 {
     if (!slice_equal_text(x->creation->source->mechanism, MECHANISM_MSK_IAM)) return;
     findings_add(
         x->findings, FINDING_WARNING, "acls", NULL,
         "IAM policies are neither copied nor compared, and applications cannot log in here "
         "with IAM; create users and ACLs for them before they move");
+    findings_add(
+        x->findings, FINDING_WARNING, "source", NULL,
+        "only the controller leader's IAM login was tried; each broker and controller needs the same `mirror` options and role");
 }
 
 void preflight_check_access(struct inspection *x)
 {
-    warn_of_iam_policies(x);
+    warn_of_iam_gaps(x);
     if (!x->creation->skips_acls) check_acls(x);
     if (!x->creation->skips_quotas) check_quotas(x);
     check_users(x);

@@ -43,3 +43,12 @@ TEST(stores_message_loses_credentials_and_control_characters)
     aws_credentials_redact(&c, "\"AKID\"\n\x1b secretsecret\xff a-very-long", line, sizeof line);
     assert_string_equal(line, "'[redacted]'   [redacted]? [redacted]");
 }
+
+TEST(secret_is_redacted_although_the_server_has_escaped_it)
+{
+    c = (struct aws_credentials){ .secret_access_key = "abc8Q~TOP",
+                                  .session_token = "a\\cdefghijkl" };
+    char line[64];
+    aws_credentials_redact(&c, "abc8Q%7eTOP a\\\\cdefghijkl", line, sizeof line);
+    assert_string_equal(line, "[redacted] a\\[redacted]");
+}

@@ -80,6 +80,8 @@ TEST(a_refusal_names_the_setting_and_no_secret)
         { OAUTH "sasl.jaas.config=M required oauth.refresh.token.location=hunter2;",
           "client_credentials" },
         { OAUTH "sasl.jaas.config=M required oauth.access.token=hunter2;", "client_credentials" },
+        { OAUTH "sasl.jaas.config=M required oauth.client.credentials.grant.type=hunter2;",
+          "client_credentials" },
         { OAUTH "sasl.oauthbearer.grant.type=hunter2", "client_credentials" },
         { OAUTH "sasl.oauthbearer.assertion.file=hunter2", "client_credentials" },
         { IAM "sasl.jaas.config=M required awsRoleArn=hunter2;", "awsRoleArn" },
@@ -164,5 +166,15 @@ TEST(amazons_callback_handler_turns_oauthbearer_into_an_iam_login)
         parsed(OAUTH "sasl.jaas.config=M required;\nsasl.login.callback.handler.class="
                      "software.amazon.msk.auth.iam.IAMOAuthBearerLoginCallbackHandler");
     assert_string_equal(p.token.mechanism, "AWS_MSK_IAM");
+    client_properties_close(&p);
+}
+
+TEST(last_of_two_jaas_options_with_one_name_counts)
+{
+    static const char text[] = OAUTH "sasl.jaas.config=M required clientId=admin clientId=reader;";
+    struct client_properties p;
+    struct err err;
+    assert_int_equal(client_properties_parse(slice_of_text(text), &p, &err), STATUS_OK);
+    assert_string_equal(p.token.client_id, "reader");
     client_properties_close(&p);
 }
