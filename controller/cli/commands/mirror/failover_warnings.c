@@ -38,3 +38,22 @@ void failover_warnings_print(struct cli *cli, const char *mirror)
         warn_of_groups(cli, found.at, &arena);
     arena_close(&arena);
 }
+
+int failover_warnings_check_promotion(struct cli *cli, const struct describe_mirrors_mirror *m)
+{
+    if (m->group_problem.n > 0) cli_warn(cli, "%s", arena_text(&cli->arena, m->group_problem));
+    if (m->phase >= MIRROR_PHASE_PROMOTING || args_has(cli->args, "force")) return CLI_DONE;
+    if (!m->are_groups_complete)
+        cli_warn(
+            cli,
+            "some groups could not be checked, because their coordinators have not listed the source's groups");
+    for (uint32_t i = 0; i < m->groups.n; i++) {
+        const struct mirror_group_report *g = &m->groups.at[i];
+        if (g->conflict == MIRROR_GROUP_CONFLICT_GROUP_DIVERGED)
+            return cli_fail(
+                cli, CLI_FAILED,
+                "group %s has diverged, and may skip records after the promotion; copy it again first, or accept that with --force",
+                cli_name(cli, arena_text(&cli->arena, g->group_id)));
+    }
+    return CLI_DONE;
+}

@@ -4,8 +4,11 @@
 #define FLOTILLA_CLI_FAILOVER_WARNINGS_H
 
 #include "controller/cli/client/cli.h"
+#include "proto/gen/describe_mirrors.h"
 
 /* It only warns, because nothing may stop a failover. The command has its controllers already. */
 void failover_warnings_print(struct cli *cli, const char *mirror);
+/* A promotion can wait, so it fails for a group that may skip records, unless --force is given. */
+int failover_warnings_check_promotion(struct cli *cli, const struct describe_mirrors_mirror *m);
 
 #endif

@@ -216,7 +216,7 @@ static int run_pause(struct cli *cli, const struct args *args)
     if (result == CLI_DONE && q.topics.n > 0)
         cli_warn(
             cli,
-            "during the pause, no group of this mirror advances here, because a job may write its results to a paused topic");
+            "once a paused topic gets records at the source, no group of this mirror advances here, because those may be its results");
     return result;
 }
 
@@ -262,17 +262,15 @@ static int take_over_groups(struct cli *cli, struct alter_mirror_request *q)
 }
 
 /* After the promotion, a diverged group is no longer reported, and cannot be copied again. */
-static void warn_of_group_problem(struct cli *cli)
+static int check_groups(struct cli *cli)
 {
-    struct describe_mirrors_mirror_array found;
+    struct describe_mirrors_mirror m;
     struct arena arena;
-    struct err ignored;
     arena_init(&arena, MIRROR_ARENA_BYTES);
-    int result =
-        mirrors_describe_quietly(cli, name_of(cli), MIRROR_TOPICS, &arena, &found, &ignored);
-    if (result == CLI_DONE && found.at[0].group_problem.n > 0)
-        cli_warn(cli, "%s", arena_text(&cli->arena, found.at[0].group_problem));
+    int result = mirror_describe(cli, name_of(cli), MIRROR_GROUPS, &arena, &m);
+    if (result == CLI_DONE) result = failover_warnings_check_promotion(cli, &m);
     arena_close(&arena);
+    return result;
 }
 
 static int run_promote(struct cli *cli, const struct args *args)
@@ -293,12 +291,13 @@ static int run_promote(struct cli *cli, const struct args *args)
             "held; producers retry until flotilla mirror promote, but those with acks=0 lose their records");
     }
     if (cli_controllers(cli) == NULL) return CLI_USAGE;
-    warn_of_group_problem(cli);
+    int result = check_groups(cli);
+    if (result != CLI_DONE) return result;
     if (!confirm(cli, "End the copying for good, as soon as the source's producers have stopped?"))
         return CLI_FAILED;
     if (!args_has(args, "wait"))
         return alter_and_show(cli, &q, "will be promoted once the source has stood still for 10 s");
-    int result = mirror_alter(cli, &q, &changed);
+    result = mirror_alter(cli, &q, &changed);
     if (result == CLI_DONE)
         result = mirror_wait(cli, name_of(cli), MIRROR_PROMOTED,
                              &(struct progress){ .topics = q.topics });
@@ -379,6 +378,10 @@ static int run_failover(struct cli *cli, const struct args *args)
     json_t *rows = NULL;
     if (cli_controllers(cli) == NULL) return CLI_USAGE;
     failover_warnings_print(cli, name_of(cli));
+    if (q.topics.n > 0)
+        cli_warn(
+            cli,
+            "group offsets no longer wait for these topics, so a job that writes to them at the source skips that input here");
     if (!confirm(cli, "End the copying now? Records that are not here yet will not be copied."))
         return CLI_FAILED;
     int result = mirror_alter(cli, &q, NULL);
@@ -505,6 +508,9 @@ static const struct option promote_options[] = {
       .is_repeatable = true,
       .help = "instead of promoting topics, let these groups start here without asking the "
               "source. Their consumers may repeat records" },
+    { .name = "force",
+      .kind = OPTION_FLAG,
+      .help = "promote although a group has diverged; its consumers may skip records" },
     WAIT_OPTION("wait until the topics are writable; only --timeout limits that"),
     CONFIRM_OPTION,
     { 0 },
