@@ -45,6 +45,7 @@ void mirrored_group_free(struct group_mirror *m, struct mirrored_group *g)
     ASSERT(g->jobs == 0);
     HASH_DEL(m->groups, g);
     held_offsets_drop(g);
+    free(g->refreshed);
     free(g->detail);
     free(g);
 }
@@ -441,8 +442,7 @@ uint64_t group_mirror_refresh(struct desk *d, struct slice group_id)
         const struct stored_mirror *goal = group_mirror_goal(m);
         if (goal->is_paused || !is_reachable(m) || !is_mirrored(d, goal, group_id)) continue;
         struct mirrored_group *g = mirrored_group_get(m, group_id);
-        /* While the group runs at the source, the caller can only be a monitor. That must not move
-         * the offsets ahead of the records. */
+        /* While the group runs at the source, the caller can only be a monitor. */
         if (g == NULL || g->is_active) continue;
         if (ticket == 0) ticket = ++all->tickets;
         g->wanted_ticket = ticket;
@@ -461,6 +461,35 @@ bool group_mirror_is_refreshed(const struct coordinator *c, struct slice group_i
             return false;
     }
     return true;
+}
+
+bool group_mirror_refreshed_offset(const struct coordinator *c, struct slice group_id,
+                                   uint64_t ticket, struct slice topic, int32_t partition,
+                                   struct ledger_offset *out)
+{
+    LIST_FOR_EACH(node, &c->mirrors->open)
+    {
+        const struct group_mirror *m = LIST_ENTRY(node, struct group_mirror, node);
+        const struct mirrored_group *g = mirrored_group_find(m, group_id);
+        const struct source_offset *o =
+            g != NULL ? refreshed_offsets_find(g, ticket, topic, partition) : NULL;
+        const struct desk *d = o != NULL ? group_mirror_copy_desk(m, group_id) : NULL;
+        if (d == NULL || group_mirror_partition_is_local(m, d, group_id, o)) continue;
+        *out = (struct ledger_offset){
+            .partition = partition, .leader_epoch = -1, .offset = o->offset, .metadata = o->metadata
+        };
+        return true;
+    }
+    return false;
+}
+
+bool group_mirror_may_trail(const struct cluster *c, struct slice group_id,
+                            const struct cluster_topic *t)
+{
+    const struct stored_mirror *goal =
+        t->mirror != NULL ? cluster_mirror(c, t->mirror->mirror) : NULL;
+    return goal == NULL || t->mirror->is_failover || t->mirror->is_source_deleted ||
+           group_mirror_is_released(goal, group_id);
 }
 
 bool group_mirror_retains(const struct desk *d, struct slice group_id)

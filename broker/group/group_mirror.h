@@ -30,6 +30,14 @@ enum kafka_error group_mirror_admit_commit(struct desk *d, struct slice group_id
 uint64_t group_mirror_refresh(struct desk *d, struct slice group_id);
 /* Whether the refreshes with tickets up to this one have ended for the group, even in failure. */
 bool group_mirror_is_refreshed(const struct coordinator *c, struct slice group_id, uint64_t ticket);
+/* Returns whether that refresh has found a newer offset than the stored one. `out` is valid in this
+ * loop iteration, and has the offset -1 if the source has deleted it. */
+bool group_mirror_refreshed_offset(const struct coordinator *c, struct slice group_id,
+                                   uint64_t ticket, struct slice topic, int32_t partition,
+                                   struct ledger_offset *out);
+/* Whether the group's copies in this topic may have stopped short of the source's last offsets. */
+bool group_mirror_may_trail(const struct cluster *c, struct slice group_id,
+                            const struct cluster_topic *t);
 
 /* Whether a mirror still copies the group, so that its offsets must not expire. */
 bool group_mirror_retains(const struct desk *d, struct slice group_id);

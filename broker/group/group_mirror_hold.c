@@ -8,6 +8,9 @@
  * A group holds one set, the oldest, so it advances even while the records are always behind. A set
  * that is lost with its coordinator is replaced in the next round.
  *
+ * A refresh waits too, because its client may be a lag monitor. In case it is a consumer, the response
+ * has the source's current offsets from memory.
+ *
  * A consumer without an offset, or with one below the log start, begins at the end by default. While a
  * copy cannot follow the source, it is therefore raised to the local log start. */
 #include <stdlib.h>
@@ -55,19 +58,43 @@ static void copy_with_texts(struct source_offset *to, const struct source_offset
     }
 }
 
+static struct held_offsets *held_offsets_new(const struct job_item *item,
+                                             const struct source_offset *offsets, uint32_t n)
+{
+    struct held_offsets *held = malloc(sizeof *held + size_with_texts(offsets, n));
+    ASSERT(held != NULL);
+    *held = (struct held_offsets){ .ticket = item->ticket,
+                                   .asked_ms = item->asked_ms,
+                                   .fetched_ms = item->fetched_ms,
+                                   .is_share = item->job->is_share,
+                                   .n = n };
+    copy_with_texts(held->at, offsets, n);
+    return held;
+}
+
 void held_offsets_keep(const struct job_item *item)
 {
     struct mirrored_group *g = item->group;
     if (g->held != NULL && g->held->ticket >= g->stored_ticket) return;
     held_offsets_drop(g);
-    g->held = malloc(sizeof *g->held + size_with_texts(item->offsets, item->offsets_n));
-    ASSERT(g->held != NULL);
-    *g->held = (struct held_offsets){ .ticket = item->ticket,
-                                      .asked_ms = item->asked_ms,
-                                      .fetched_ms = item->fetched_ms,
-                                      .is_share = item->job->is_share,
-                                      .n = item->offsets_n };
-    copy_with_texts(g->held->at, item->offsets, item->offsets_n);
+    g->held = held_offsets_new(item, item->offsets, item->offsets_n);
+}
+
+void refreshed_offsets_keep(const struct job_item *item, const struct source_offset *offsets,
+                            uint32_t n)
+{
+    struct mirrored_group *g = item->group;
+    free(g->refreshed);
+    g->refreshed = held_offsets_new(item, offsets, n);
+    qsort(g->refreshed->at, n, sizeof *offsets, source_offsets_compare);
+}
+
+const struct source_offset *refreshed_offsets_find(const struct mirrored_group *g, uint64_t ticket,
+                                                   struct slice topic, int32_t partition)
+{
+    const struct source_offset key = { .topic = topic, .partition = partition };
+    if (g->refreshed == NULL || g->refreshed->ticket < ticket) return NULL;
+    return bsearch(&key, g->refreshed->at, g->refreshed->n, sizeof key, source_offsets_compare);
 }
 
 static void move_to_job(struct mirror_job *j, struct mirrored_group *g)

@@ -47,7 +47,8 @@ struct mirrored_group {
     uint64_t listing;         /* the last one that named it */
     uint64_t listed_ms;
     struct source_usage usage;
-    struct held_offsets *held; /* may be NULL */
+    struct held_offsets *held;      /* may be NULL */
+    struct held_offsets *refreshed; /* only for the response to an OffsetFetch; may be NULL */
     bool has_release_failed;
     int64_t current_ms; /* the copy has the offsets that the source had then; -1: unknown */
 
@@ -243,6 +244,8 @@ job_item_hold(struct job_item *item, enum mirror_group_state outcome, const char
 const struct cluster_topic *group_mirror_topic(const struct group_mirror *m, struct slice name);
 /* Whether the offset belongs to the very topic of which `t` is a copy. */
 bool source_offset_is_of(const struct source_offset *o, const struct cluster_topic *t);
+/* By topic and partition, which is the order of an item's fetched offsets. */
+int source_offsets_compare(const void *left, const void *right);
 /* Whether the group has offsets here that a deletion at the source would remove. */
 bool group_mirror_has_copies(const struct group_mirror *m, struct slice id);
 /* Completes the offsets that the job's last call has fetched, and goes on to mirror_job_store. */
@@ -254,14 +257,20 @@ void mirror_job_identify_topics(struct mirror_job *j);
 void held_offsets_keep(const struct job_item *item);
 void held_offsets_drop(struct mirrored_group *g);
 void held_offsets_release(struct group_mirror *m, int64_t copied_until_ms);
+/* Keeps those offsets of a refresh that cannot be stored yet. They are already clamped. */
+void refreshed_offsets_keep(const struct job_item *item, const struct source_offset *offsets,
+                            uint32_t n);
+/* NULL unless a refresh that began after `ticket` has kept an offset for the partition. */
+const struct source_offset *refreshed_offsets_find(const struct mirrored_group *g, uint64_t ticket,
+                                                   struct slice topic, int32_t partition);
 /* Starts JOB_RAISE for the copied groups that the last listing has not reached. */
 void unlisted_offsets_raise(struct group_mirror *m);
 
 /* ---- group_mirror_watch.c ---- */
 
 /* Whether a commit has taken this partition over, in a group whose other ones are copied. */
-bool group_mirror_partition_is_local(const struct job_item *item, const struct desk *d,
-                                     const struct source_offset *o);
+bool group_mirror_partition_is_local(const struct group_mirror *m, const struct desk *d,
+                                     struct slice id, const struct source_offset *o);
 void source_usage_update(struct job_item *item);
 enum mirror_group_conflict source_usage_conflict(const struct group_mirror *m, const struct desk *d,
                                                  const struct mirrored_group *g);

@@ -21,7 +21,8 @@ static bool describe_state(const struct group_mirror *m, const struct desk *d,
     enum mirror_mark mark = desk_mark(d, m->since_version, out->group_id);
     const struct ledger_group *stored = ledger_group(d->ledger, out->group_id);
     bool is_waited_for = g != NULL && env_now_ms(mirror_opts(m)->env) < g->client_waits_until_ms;
-    if (mark == MIRROR_MARK_LOCAL) {
+    if (mark == MIRROR_MARK_LOCAL ||
+        group_mirror_finds_local(d, group_mirror_goal(m), out->group_id)) {
         out->state = MIRROR_GROUP_STATE_LOCAL;
         return g != NULL && g->is_listed; /* otherwise the source has no group of that name */
     }

@@ -2,7 +2,7 @@
  *
  * 1. Ask the leaders for the local ends, but only of partitions in which an offset has advanced.
  * 2. Clamp each offset, and write those that changed, with the group's mark in every write. A round
- *    leaves advances and deletions for later (group_mirror_hold.c).
+ *    or a refresh leaves advances and deletions for later (group_mirror_hold.c).
  * 3. For a share group, reset its start offsets instead, after the mark has committed.
  * 4. For a takeover in which nothing was clamped or has failed, write the mark that ends the copying.
  *
@@ -44,10 +44,12 @@ struct item_store {
     struct job_item *item;
     struct source_offset *changed; /* clamped */
     uint32_t changed_n;
-    uint32_t raised_n; /* of those, the ones that are only the local log start */
-    bool has_held;     /* some change waits for the records */
-    bool has_omitted;  /* some offset is not stored, because its partition's end is unknown */
-    size_t writes;     /* in flight */
+    uint32_t raised_n;               /* of those, the ones that are only the local log start */
+    struct source_offset *refreshed; /* of a refresh, the changes that wait; otherwise NULL */
+    uint32_t refreshed_n;
+    bool has_held;    /* some change waits for the records */
+    bool has_omitted; /* some offset is not stored, because its partition's end is unknown */
+    size_t writes;    /* in flight */
     void (*next_step)(struct job_item *item, struct desk *d);
     struct share_offsets_change share;
     uint64_t share_digest;
@@ -99,24 +101,35 @@ static uint64_t digest_add(uint64_t digest, const struct cluster_topic *t, int32
 }
 enum { DIGEST_EMPTY = 1 };
 
+static bool is_copied_share_group(const struct job_item *item)
+{
+    const struct group_mirror *m = item->job->mirror;
+    const struct desk *d = item->job->is_share ? group_mirror_copy_desk(m, item->group->id) : NULL;
+    return d != NULL && has_feature_level_4(m) &&
+           desk_mark(d, m->since_version, item->group->id) == MIRROR_MARK_COPYING;
+}
+
 /* Before the mirror has first caught up, a group without offsets would be worse off: by default, its
  * consumers start at the end. */
-static bool must_wait_for_records(const struct mirror_job *j, const struct ledger_offset *stored,
+static bool must_wait_for_records(const struct job_item *item, const struct ledger_offset *stored,
                                   const struct source_offset *o)
 {
+    const struct mirror_job *j = item->job;
     if (j->kind == JOB_RAISE) return true;
-    if (j->kind != JOB_PERIODIC || group_mirror_goal(j->mirror)->phase >= MIRROR_PHASE_ENDING)
+    if (j->kind == JOB_TAKEOVER || j->kind == JOB_RELEASE ||
+        group_mirror_goal(j->mirror)->phase >= MIRROR_PHASE_ENDING)
         return false;
     if (stored != NULL && o->offset != OFFSET_DELETED && o->offset <= stored->offset) return false;
-    return j->mirror->has_caught_up || (stored != NULL && stored->is_copy);
+    return j->mirror->has_caught_up || (stored != NULL && stored->is_copy) ||
+           is_copied_share_group(item);
 }
 
 /* For an offset that waits. Normally the records arrive before the next round. */
 static bool may_raise(const struct job_item *item, const struct source_offset *o)
 {
     const struct mirror_job *j = item->job;
-    return (j->kind == JOB_RAISE || item->group->held != NULL) && !j->is_share &&
-           o->offset != OFFSET_DELETED && has_feature_level_4(j->mirror);
+    return (j->kind == JOB_RAISE || item->group->held != NULL) && o->offset != OFFSET_DELETED &&
+           has_feature_level_4(j->mirror);
 }
 
 /* ---- local ends ---- */
@@ -173,7 +186,9 @@ static void ask_ends(struct job_item *item)
         const struct cluster_topic *t = group_mirror_topic(m, o->topic);
         if (t == NULL || cluster_partition(t, o->partition) == NULL) continue;
         const struct ledger_offset *stored = stored_offset(g, t, o);
-        if (must_wait_for_records(item->job, stored, o) && !may_raise(item, o)) continue;
+        if (item->job->kind != JOB_REFRESH && must_wait_for_records(item, stored, o) &&
+            !may_raise(item, o))
+            continue;
         if (stored == NULL || stored->offset < wanted_offset(t, o) || goal->is_reverse)
             ask_end(item->job, t, o->partition);
     }
@@ -229,17 +244,48 @@ static const struct cluster_topic *destination_of(struct job_item *item,
     return NULL;
 }
 
+static bool lacks_share_state(const struct job_item *item, const struct cluster_topic *t,
+                              int32_t partition)
+{
+    struct desk *d = group_mirror_copy_desk(item->job->mirror, item->group->id);
+    struct share_group *g = NULL;
+    enum kafka_error error = share_group_open(d, item->group->id, &g);
+    if (error != KAFKA_NONE) return error == KAFKA_GROUP_ID_NOT_FOUND;
+    const struct share_topic *known =
+        share_topics_find(share_group_topics(g), slice_of_text(t->name));
+    return known == NULL || !uuid_equal(known->topic_id, t->topic_id) ||
+           (uint32_t)partition >= known->slots_n;
+}
+
+/* A share group follows the log start by itself, once the partition has state for it. */
 static void raise_to_log_start(struct job_item *item, const struct cluster_topic *t,
                                const struct ledger_offset *stored, struct source_offset o)
 {
     const struct local_end *e = find_end(item->job, t, o.partition);
     struct item_store *s = item->store;
-    if (e == NULL) return;
+    if (e == NULL || (item->job->is_share && !lacks_share_state(item, t, o.partition))) return;
     if (e->start_offset < o.offset) o.offset = e->start_offset;
+    /* A reset starts the topic's other partitions at their ends, so none may be left out. */
+    if (item->job->is_share && o.offset < 0) o.offset = 0;
     if (o.offset <= (stored != NULL ? stored->offset : -1)) return;
     o.metadata = slice_of("", 0);
     s->changed[s->changed_n++] = o;
     s->raised_n++;
+}
+
+static struct slice storable_metadata(struct slice metadata)
+{
+    return metadata.n == 0 || metadata.n > METADATA_BYTES_MAX ? slice_of("", 0) : metadata;
+}
+
+static void add_refreshed(struct job_item *item, const struct cluster_topic *t,
+                          const struct ledger_offset *stored, struct source_offset o)
+{
+    int64_t wanted = wanted_offset(t, &o), end = known_end(item->job, t, stored, o.partition);
+    if (end < 0) return;
+    o.offset = end < wanted ? end : wanted;
+    o.metadata = storable_metadata(o.metadata);
+    item->store->refreshed[item->store->refreshed_n++] = o;
 }
 
 static void plan_offset(struct job_item *item, const struct ledger_group *g, struct source_offset o)
@@ -249,10 +295,11 @@ static void plan_offset(struct job_item *item, const struct ledger_group *g, str
     if (t == NULL) return;
     const struct ledger_offset *stored = stored_offset(g, t, &o);
     if (o.offset == OFFSET_DELETED && stored == NULL) return;
-    if (must_wait_for_records(item->job, stored, &o)) {
+    if (must_wait_for_records(item, stored, &o)) {
         s->has_held = true;
         item->group->offsets += stored != NULL || item->job->is_share;
         if (may_raise(item, &o)) raise_to_log_start(item, t, stored, o);
+        if (s->refreshed != NULL) add_refreshed(item, t, stored, o);
         return;
     }
     if (o.offset == OFFSET_DELETED) {
@@ -267,7 +314,7 @@ static void plan_offset(struct job_item *item, const struct ledger_group *g, str
     s->has_omitted |= end < 0;
     if (end < 0) return;
     o.offset = wanted < end ? wanted : end;
-    if (o.metadata.n == 0 || o.metadata.n > METADATA_BYTES_MAX) o.metadata = slice_of("", 0);
+    o.metadata = storable_metadata(o.metadata);
     item->group->offsets++;
     s->share_digest = digest_add(s->share_digest, t, o.partition, o.offset);
     if (!is_current(item->job->mirror, stored, &o)) s->changed[s->changed_n++] = o;
@@ -280,17 +327,20 @@ static void plan(struct job_item *item, const struct desk *d)
     const struct ledger_group *g = ledger_group(d->ledger, item->group->id);
     s->item = item;
     s->changed = arena_array(&j->arena, item->offsets_n, sizeof *s->changed);
+    if (j->kind == JOB_REFRESH && !j->is_share)
+        s->refreshed = arena_array(&j->arena, item->offsets_n, sizeof *s->refreshed);
     s->share_digest = DIGEST_EMPTY;
     item->group->offsets = item->group->clamped_offsets = 0;
     for (uint32_t i = 0; i < item->offsets_n; i++) {
-        if (group_mirror_partition_is_local(item, d, &item->offsets[i]))
+        if (group_mirror_partition_is_local(j->mirror, d, item->group->id, &item->offsets[i]))
             item->group->offsets++;
         else
             plan_offset(item, g, item->offsets[i]);
     }
+    if (j->kind == JOB_REFRESH) refreshed_offsets_keep(item, s->refreshed, s->refreshed_n);
     s->has_held |= j->kind == JOB_PERIODIC && item->group->clamped_offsets > 0;
     if (j->is_share && s->share_digest == item->group->share_digest && j->kind != JOB_TAKEOVER &&
-        share_group_has_id(d, item->group->id))
+        s->raised_n == 0 && share_group_has_id(d, item->group->id))
         s->changed_n = 0;
 }
 

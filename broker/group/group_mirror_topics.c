@@ -56,7 +56,7 @@ bool group_mirror_has_copies(const struct group_mirror *m, struct slice id)
     return false;
 }
 
-static int compare_offsets(const void *left, const void *right)
+int source_offsets_compare(const void *left, const void *right)
 {
     const struct source_offset *a = left, *b = right;
     int order = slice_compare(a->topic, b->topic);
@@ -89,7 +89,7 @@ static void select_offsets(struct job_item *item, const struct stored_mirror *go
         if (mirror_selects_topic(&goal->selection, item->offsets[i].topic) ||
             group_mirror_topic(j->mirror, item->offsets[i].topic) != NULL)
             all[fetched_n++] = item->offsets[i];
-    qsort(all, fetched_n, sizeof *all, compare_offsets);
+    qsort(all, fetched_n, sizeof *all, source_offsets_compare);
     item->offsets = all;
     item->offsets_n = fetched_n;
     for (const struct ledger_topic *t = NULL; g != NULL && (t = ledger_next_topic(g, t)) != NULL;) {
@@ -98,7 +98,7 @@ static void select_offsets(struct job_item *item, const struct stored_mirror *go
                                    .offset = OFFSET_DELETED };
         for (uint32_t i = 0; i < t->offsets_n; i++) {
             o.partition = t->offsets[i].partition;
-            if (bsearch(&o, all, fetched_n, sizeof o, compare_offsets) == NULL)
+            if (bsearch(&o, all, fetched_n, sizeof o, source_offsets_compare) == NULL)
                 all[item->offsets_n++] = o;
         }
     }

@@ -9,12 +9,11 @@ enum {
     MOVE_COUNTS_MS = 60000,    /* or until the next local commit, if that is later */
 };
 
-bool group_mirror_partition_is_local(const struct job_item *item, const struct desk *d,
-                                     const struct source_offset *o)
+bool group_mirror_partition_is_local(const struct group_mirror *m, const struct desk *d,
+                                     struct slice id, const struct source_offset *o)
 {
-    if (desk_mark(d, item->job->mirror->since_version, item->group->id) != MIRROR_MARK_BY_PARTITION)
-        return false;
-    const struct ledger_group *g = ledger_group(d->ledger, item->group->id);
+    if (desk_mark(d, m->since_version, id) != MIRROR_MARK_BY_PARTITION) return false;
+    const struct ledger_group *g = ledger_group(d->ledger, id);
     const struct ledger_offset *stored = ledger_offset(g, o->topic, o->partition);
     return (stored != NULL && !stored->is_copy) || ledger_is_pending(g, o->topic, o->partition);
 }
@@ -67,7 +66,7 @@ void source_usage_update(struct job_item *item)
             o->offset == OFFSET_DELETED || !source_offset_is_of(o, t))
             continue;
         u.reads_promoted_topic |= t->mirror->phase == MIRROR_PHASE_ENDED;
-        bool is_local = !is_copied || group_mirror_partition_is_local(item, d, o);
+        bool is_local = !is_copied || group_mirror_partition_is_local(j->mirror, d, g->id, o);
         /* A takeover records where the source stood, so that the next round sees any move. */
         if (t->mirror->phase >= MIRROR_PHASE_ENDING || (!is_local && j->kind != JOB_TAKEOVER))
             continue;
@@ -110,6 +109,9 @@ enum mirror_group_conflict source_usage_conflict(const struct group_mirror *m, c
     if ((!u->is_observed || !is_recent) && saved_mark(m, d, g->id).has_diverged)
         return MIRROR_GROUP_CONFLICT_GROUP_DIVERGED;
     if (!u->differs) return MIRROR_GROUP_CONFLICT_NONE;
+    /* These members may be left over from before a crash, so they do not show that the group runs here. */
+    if (goal->is_reverse && group_mirror_finds_local(d, goal, g->id))
+        return MIRROR_GROUP_CONFLICT_GROUP_DIVERGED;
     bool has_moved =
         u->moved_wall_ms != 0 && (u->moved_wall_ms > u->local_commit_wall_ms ||
                                   env_wall_ms(env) - u->moved_wall_ms < MOVE_COUNTS_MS);

@@ -8,11 +8,12 @@
 #include "broker/context/context.h"
 #include "broker/group/consumer_group.h"
 #include "broker/group/group_mirror.h"
+#include "broker/group/log_starts.h"
 #include "broker/handlers/assent.h"
 #include "broker/handlers/handlers.h"
 #include "broker/handlers/target.h"
 
-enum { REFRESH_WAIT_MS = 2000 };
+enum { REFRESH_WAIT_MS = 2000, LOG_STARTS_WAIT_MS = 5000 };
 
 struct offset_fetch {
     struct request *request;
@@ -23,6 +24,7 @@ struct offset_fetch {
     struct coordinator_wait refresh;
     uint64_t refresh_until_ms;
     uint64_t *refresh_tickets; /* by group; 0: it is not refreshed */
+    struct log_starts log_starts;
 };
 
 /* ---- the answer ---- */
@@ -72,13 +74,40 @@ static bool is_unstable(const struct offset_fetch *f, const struct ledger_group 
     return f->q.require_stable && ledger_is_pending(known, topic, partition);
 }
 
-static bool fill_asked(struct offset_fetch *f, const struct ledger_group *known,
-                       const struct offset_fetch_topic *q, enum kafka_error error,
-                       struct offset_fetch_topic_result *out)
+static const struct cluster_topic *asked_topic(const struct offset_fetch *f,
+                                               const struct offset_fetch_topic *q)
+{
+    return request_version(f->request) >= 10 ? cluster_topic_by_id(f->broker->cluster, q->topic_id)
+                                             : cluster_topic_by_name(f->broker->cluster, q->name);
+}
+
+/* A mirror copies a trim sooner than the commit that preceded it. After a failover in between, the
+ * consumer would be out of range, and by default skip to the end. `stored` may be NULL. */
+static void say_position(const struct offset_fetch *f, const struct offset_fetch_group *group,
+                         const struct cluster_topic *t, int32_t partition,
+                         const struct ledger_offset *stored,
+                         struct offset_fetch_partition_result *out)
+{
+    uint64_t ticket = f->refresh_tickets[group - f->q.groups.at];
+    struct ledger_offset refreshed;
+    if (ticket != 0 &&
+        group_mirror_refreshed_offset(f->broker->coordinator, group->group_id, ticket,
+                                      slice_of_text(t->name), partition, &refreshed)) {
+        say(out, partition, &refreshed, KAFKA_NONE);
+        return;
+    }
+    say(out, partition, stored, KAFKA_NONE);
+    if (stored == NULL || !stored->is_copy) return;
+    int64_t start_offset = log_starts_get(&f->log_starts, t->topic_id, partition);
+    if (start_offset > stored->offset) out->committed_offset = start_offset;
+}
+
+static bool fill_asked(struct offset_fetch *f, const struct offset_fetch_group *group,
+                       const struct ledger_group *known, const struct offset_fetch_topic *q,
+                       enum kafka_error error, struct offset_fetch_topic_result *out)
 {
     bool by_id = request_version(f->request) >= 10;
-    const struct cluster_topic *t = by_id ? cluster_topic_by_id(f->broker->cluster, q->topic_id)
-                                          : cluster_topic_by_name(f->broker->cluster, q->name);
+    const struct cluster_topic *t = asked_topic(f, q);
     struct slice name = !by_id ? q->name : t != NULL ? slice_of_text(t->name) : SLICE_NULL;
     if (error == KAFKA_NONE)
         error = target_authorize(f->request, ACL_OP_DESCRIBE, name, q->topic_id);
@@ -94,6 +123,8 @@ static bool fill_asked(struct offset_fetch *f, const struct ledger_group *known,
                                 : NULL;
         if (error == KAFKA_NONE && is_unstable(f, known, name, partition))
             say(&out->partitions.at[i], partition, NULL, KAFKA_UNSTABLE_OFFSET_COMMIT);
+        else if (error == KAFKA_NONE && t != NULL)
+            say_position(f, group, t, partition, o, &out->partitions.at[i]);
         else
             say(&out->partitions.at[i], partition, o, error);
     }
@@ -152,7 +183,7 @@ static bool fill(struct offset_fetch *f, const struct offset_fetch_group *q,
     if (!offset_fetch_topic_result_array_init(&out->topics, &f->request->arena, q->topics.n))
         return false;
     for (uint32_t i = 0; i < q->topics.n; i++)
-        if (!fill_asked(f, known, &q->topics.at[i], error, &out->topics.at[i])) return false;
+        if (!fill_asked(f, q, known, &q->topics.at[i], error, &out->topics.at[i])) return false;
     return true;
 }
 
@@ -181,6 +212,7 @@ static void on_assent(struct assent *a)
         fits = fill(f, q, error == KAFKA_NONE ? ledger_group(desk->ledger, q->group_id) : NULL,
                     error, &f->a.groups.at[i]);
     }
+    log_starts_close(&f->log_starts);
     if (fits)
         answer(f);
     else
@@ -188,6 +220,22 @@ static void on_assent(struct assent *a)
 }
 
 /* ---- mirrored groups ---- */
+
+static void ask_log_starts(struct offset_fetch *f, const struct offset_fetch_group *q,
+                           const struct ledger_group *known)
+{
+    for (uint32_t i = 0; i < q->topics.n; i++) {
+        const struct cluster_topic *t = asked_topic(f, &q->topics.at[i]);
+        const struct int32_array *partitions = &q->topics.at[i].partition_indexes;
+        if (t == NULL || !group_mirror_may_trail(f->broker->cluster, q->group_id, t)) continue;
+        for (uint32_t k = 0; k < partitions->n; k++) {
+            const struct ledger_offset *o =
+                ledger_offset(known, slice_of_text(t->name), partitions->at[k]);
+            if (o != NULL && o->is_copy && uuid_equal(o->topic_id, t->topic_id))
+                log_starts_ask(&f->log_starts, t->topic_id, o->partition);
+        }
+    }
+}
 
 /* Consumers name their partitions. Monitors and other mirrors ask for all topics, and a refresh for
  * those would make two clusters that mirror each other ask each other endlessly. */
@@ -198,8 +246,10 @@ static void start_refreshes(struct offset_fetch *f)
         struct desk *desk = NULL;
         if (!q->topics.is_null &&
             coordinator_desk(f->broker->coordinator, q->group_id, &desk) == KAFKA_NONE &&
-            request_may_quietly(f->request, ACL_OP_DESCRIBE, ACL_RESOURCE_GROUP, q->group_id))
+            request_may_quietly(f->request, ACL_OP_DESCRIBE, ACL_RESOURCE_GROUP, q->group_id)) {
             f->refresh_tickets[i] = group_mirror_refresh(desk, q->group_id);
+            ask_log_starts(f, q, ledger_group(desk->ledger, q->group_id));
+        }
     }
     f->refresh_until_ms = env_now_ms(f->broker->env) + REFRESH_WAIT_MS;
 }
@@ -223,6 +273,11 @@ static void confirm_when_refreshed(struct coordinator_wait *w)
     assent_end(&f->assent);
 }
 
+static void on_log_starts(struct log_starts *s)
+{
+    confirm_when_refreshed(&CONTAINER_OF(s, struct offset_fetch, log_starts)->refresh);
+}
+
 /* ---- the request ---- */
 
 static bool lay_out(struct offset_fetch *f)
@@ -239,6 +294,10 @@ static bool lay_out(struct offset_fetch *f)
         f->a.groups.at[i].group_id = f->q.groups.at[i].group_id;
     f->assent.cb = on_assent;
     f->refresh.cb = confirm_when_refreshed;
+    f->log_starts = (struct log_starts){ .channel = f->broker->leader_channel,
+                                         .arena = a,
+                                         .timeout_ms = LOG_STARTS_WAIT_MS,
+                                         .cb = on_log_starts };
     f->refresh_tickets = arena_array(a, f->q.groups.n, sizeof *f->refresh_tickets);
     return f->refresh_tickets != NULL && assent_begin(&f->assent, f->request, f->q.groups.n);
 }
@@ -254,5 +313,5 @@ void handle_offset_fetch(struct request *take_r)
         return;
     }
     start_refreshes(f);
-    confirm_when_refreshed(&f->refresh);
+    if (!log_starts_await(&f->log_starts)) confirm_when_refreshed(&f->refresh);
 }

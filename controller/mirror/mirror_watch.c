@@ -141,6 +141,9 @@ static void note_phase(struct mirror_watch *w, const struct mirror_topic_row *ro
     w->topics_in[row->stored.phase]++;
     if (is_confirmed && !t->is_confirmed) w->confirmed_ms = env_now_ms(w->env);
     t->is_confirmed = is_confirmed;
+    if (row->stored.is_failover && !t->is_failed_over) w->failover_ms = env_now_ms(w->env);
+    t->is_failed_over = row->stored.is_failover;
+    w->paused_topics += row->stored.is_paused;
     if (row->stored.phase == MIRROR_PHASE_MIRRORING || !uuid_equal(t->ends_of, row->topic_id))
         ARRAY_FREE(&t->ends);
     t->ends_of = row->topic_id;
@@ -167,6 +170,7 @@ bool mirror_watch_load(struct mirror_watch *w)
     w->row = row;
     ASSERT(query_mirror_topics(store, &w->rows_arena, name, &w->topics) == STATUS_OK);
     memset(w->topics_in, 0, sizeof w->topics_in);
+    w->paused_topics = 0;
     for (size_t i = 0; i < w->topics.n; i++) note_phase(w, &w->topics.at[i]);
     return true;
 }

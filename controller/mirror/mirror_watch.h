@@ -47,6 +47,7 @@ struct watched_topic {
     uint64_t round;          /* the last comparison that had it */
     uint32_t missing_rounds; /* consecutive comparisons in which the source lacked it */
     bool is_confirmed;       /* its promotion is known to be confirmed */
+    bool is_failed_over;     /* its failover has been noticed */
     bool is_returned;        /* as in struct observed_topic */
     ARRAY_OF(struct source_end) ends;
     struct uuid ends_of; /* the local topic for which they were observed */
@@ -67,6 +68,7 @@ struct mirror_watch {
     struct mirror_row row;
     struct mirror_topic_rows topics;
     size_t topics_in[MIRROR_PHASE_ENDED + 1]; /* by phase */
+    size_t paused_topics;
 
     struct watched_topic *watched; /* by name */
     enum mirror_reason reason;     /* why the source cannot be read */
@@ -80,6 +82,7 @@ struct mirror_watch {
 
     /* All are times of env_now_ms, or 0. */
     uint64_t confirmed_ms; /* when the latest confirmation of a promotion was noticed */
+    uint64_t failover_ms;  /* when the latest failover of a topic was noticed */
     uint64_t topics_compared_ms, access_compared_ms;
     /* When the last comparison began that covered everything and found nothing to change. */
     uint64_t topics_settled_ms, access_settled_ms;

@@ -3,9 +3,6 @@
 #include "controller/mirror/group_status.h"
 #include "controller/mirror/schema_sync.h"
 
-/* A transaction can stay open for minutes, or hang. It must not stop the offsets of all groups. */
-enum { LONG_TRANSACTION_MS = 5000 };
-
 static int64_t older_of(int64_t a_ms, int64_t b_ms)
 {
     if (a_ms < 0 || b_ms < 0) return AGE_UNKNOWN;
@@ -29,18 +26,27 @@ static void add_age(struct records_age *sum, const char *topic, int64_t age_ms)
     sum->slowest_topic = topic;
 }
 
-static void add_partition(struct records_age *sum, const char *topic,
-                          const struct reported_partition *p)
+/* The age of the last sign that a paused partition lacks nothing. `r` may be NULL. */
+static int64_t age_if_idle(const struct mirror_watch *w, const struct mirror_topic_row *row,
+                           const struct mirror_partition_report *r)
+{
+    if (!row->stored.is_paused || r == NULL || r->reason != MIRROR_REASON_NONE) return AGE_UNKNOWN;
+    const struct watched_topic *t = mirror_watch_find(w, slice_of_text(row->name));
+    if (t == NULL || t->ends.n != (size_t)row->partitions) return AGE_UNKNOWN;
+    const struct source_end *end = &t->ends.at[r->partition];
+    return end->offset == r->copied_offset ? age_of_time(w, end->confirmed_ms) : AGE_UNKNOWN;
+}
+
+static void add_partition(struct records_age *sum, const struct mirror_watch *w,
+                          const struct mirror_topic_row *row, const struct reported_partition *p)
 {
     const struct mirror_partition_report *r = p->report;
     int64_t age_ms = AGE_UNKNOWN;
     /* A broker of 0.3.0 reports only its lag. */
     if (r != NULL && r->lag_ms >= 0) age_ms = (r->age_ms >= 0 ? r->age_ms : r->lag_ms) + p->age_ms;
-    add_age(sum, topic, age_ms);
-    bool is_behind_transaction = r != NULL && r->reason == MIRROR_REASON_NONE &&
-                                 r->stable_still_ms >= LONG_TRANSACTION_MS &&
-                                 r->copied_offset >= r->source_stable_offset;
-    if (!is_behind_transaction) sum->awaited_ms = older_of(sum->awaited_ms, age_ms);
+    add_age(sum, row->name, age_ms);
+    int64_t idle_ms = age_if_idle(w, row, r);
+    sum->awaited_ms = older_of(sum->awaited_ms, idle_ms >= 0 ? idle_ms : age_ms);
 }
 
 struct records_age recovery_point_of_records(const struct mirror_watch *w)
@@ -57,7 +63,7 @@ struct records_age recovery_point_of_records(const struct mirror_watch *w)
         ARRAY_RESERVE(&partitions, (size_t)row->partitions);
         broker_reports_of_topic(w->all->reports, row, partitions.at);
         for (int32_t p = 0; p < row->partitions; p++)
-            add_partition(&sum, row->name, &partitions.at[p]);
+            add_partition(&sum, w, row, &partitions.at[p]);
     }
     ARRAY_FREE(&partitions);
     for (const struct watched_topic *t = w->watched; t != NULL; t = t->hh.next) {
@@ -65,6 +71,9 @@ struct records_age recovery_point_of_records(const struct mirror_watch *w)
         add_age(&sum, t->name, AGE_UNKNOWN);
         if (t->reason == MIRROR_REASON_NONE) sum.awaited_ms = AGE_UNKNOWN;
     }
+    /* A lost source may be failed over topic by topic. The first must not release the others' offsets. */
+    if (w->failover_ms != 0 && sum.awaited_ms >= age_of_time(w, w->failover_ms))
+        sum.awaited_ms = AGE_UNKNOWN;
     return sum;
 }
 

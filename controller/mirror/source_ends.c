@@ -1,5 +1,6 @@
 /* Watches the ends of the source's partitions: before a promotion to see them stand still, and after
- * it to notice a producer that was left behind.
+ * it to notice a producer that was left behind. The ends of a paused topic show whether group offsets
+ * must wait for it.
  *
  * A round sends ListOffsets to each leader of the source. Before a promotion it sends a second request
  * for the last stable offsets. A partition that fails keeps its last observation, which then ages, and
@@ -194,13 +195,15 @@ void source_ends_step(struct source_ends *s)
     uint64_t every_ms = w->topics_in[MIRROR_PHASE_PROMOTING] > 0 ? PROMOTING_EVERY_MS
                         : w->topics_in[MIRROR_PHASE_HOLDING] > 0 ? HOLDING_EVERY_MS
                                                                  : ENDED_EVERY_MS;
-    if (s->running > 0 || w->topics_in[MIRROR_PHASE_MIRRORING] == w->topics.n ||
-        w->topics_compared_ms == 0 || w->reason != MIRROR_REASON_NONE ||
-        (s->sent_ms != 0 && now_ms - s->sent_ms < every_ms))
+    bool is_needed = w->topics_in[MIRROR_PHASE_MIRRORING] < w->topics.n || w->paused_topics > 0;
+    if (s->running > 0 || !is_needed || w->topics_compared_ms == 0 ||
+        w->reason != MIRROR_REASON_NONE || (s->sent_ms != 0 && now_ms - s->sent_ms < every_ms))
         return;
     s->sent_ms = now_ms;
     for (size_t i = 0; i < w->topics.n; i++)
-        if (w->topics.at[i].stored.phase != MIRROR_PHASE_MIRRORING) add_topic(s, &w->topics.at[i]);
+        if (w->topics.at[i].stored.phase != MIRROR_PHASE_MIRRORING ||
+            w->topics.at[i].stored.is_paused)
+            add_topic(s, &w->topics.at[i]);
     for (size_t i = 0; i < s->queries.n; i++)
         send_query(s->queries.at[i], every_ms != ENDED_EVERY_MS);
     if (s->running == 0) end_round(s);

@@ -7,6 +7,7 @@ import subprocess
 
 import pytest
 from cluster import TestCluster, eventually
+from confluent_kafka import Producer
 from servers.kafka_proxy import KafkaProxy
 from servers.mirrors import PATIENCE, SMALL, fill, wait_topic
 from servers.secure_cluster import SecureCluster
@@ -179,7 +180,27 @@ def test_a_group_that_a_drill_has_advanced_stops_the_migration(source, target):
     eventually("the group differs", lambda: subject in findings(verify(target, "drill"), "difference"), 60)
     assert subject in findings(dry_run(target, source.bootstrap, "--name", "drill"), "blocker")
     assert target.run("migrate", source.bootstrap, "--name", "drill", "--yes").returncode == 1
-    assert "mirror resume --group" in target.run("mirror", "promote", "drill").stderr
+    refused = target.run("mirror", "promote", "drill", "--yes")
+    assert refused.returncode == 1 and "mirror resume --group" in refused.stderr
+    target.flotilla("mirror", "promote", "drill", "--force")
+
+
+@pytest.mark.full
+def test_a_group_that_waits_for_a_long_transaction_gets_a_warning(source: TestCluster, target: TestCluster) -> None:
+    fill(source, "slow")
+    source.flotilla("group", "reset", "slow-readers", "slow", "--to", 2)
+    create(source, target, "slow")
+    producer = Producer({"bootstrap.servers": source.bootstrap, "transactional.id": "slow",
+                         "transaction.timeout.ms": 600_000})
+    producer.init_transactions(120)
+    producer.begin_transaction()
+    producer.produce("slow", "undecided")
+    assert producer.flush(120) == 0
+    source.flotilla("group", "reset", "slow-readers", "slow", "--to", 9)
+    report = verify(target, "slow", "--catch-up", "60s")
+    producer.abort_transaction(120)
+    assert report["is_equal"]
+    assert "stays at 2 here until an open transaction" in findings(report, "warning")["groups", "slow-readers"]
 
 
 def test_many_groups_take_few_requests_and_an_offset_beyond_the_end_stops_nothing(source, target):

@@ -1,7 +1,12 @@
 /* What a standby's group offsets and findings say after drills, deletions and other slips. */
+#include "proto/gen/alter_share_group_offsets.h"
 #include "proto/gen/consumer_group_heartbeat.h"
 #include "proto/gen/delete_groups.h"
+#include "proto/gen/describe_share_group_offsets.h"
+#include "proto/gen/find_coordinator.h"
+#include "proto/gen/init_producer_id.h"
 #include "proto/gen/offset_delete.h"
+#include "proto/gen/offset_fetch.h"
 #include "tests/lib/c/test.h"
 #include "tests/sim/cluster/mirror_offsets.h"
 #include "tests/sim/cluster/mirror_story.h"
@@ -11,6 +16,19 @@ enum { JOIN = 0, LEAVE = -1, THREE_ROUNDS_MS = 16000 };
 static int64_t copied(const char *topic)
 {
     return mirror_offsets_read(TARGET, "g", topic, 0);
+}
+
+/* What a consumer of "t" is told, or a lag monitor that names the partition. */
+static int64_t position(void)
+{
+    struct offset_fetch_topic topic = { .name = slice_of_text("t"),
+                                        .partition_indexes = { .at = &(int32_t){ 0 }, .n = 1 } };
+    struct offset_fetch_request q = { .group_id = slice_of_text("g"),
+                                      .topics = { .at = &topic, .n = 1 } };
+    struct offset_fetch_response a;
+    CALL(TARGET, 1, API_OFFSET_FETCH, offset_fetch, 7, &q, &a);
+    assert_int_equal(a.error_code, 0);
+    return a.topics.at->partitions.at->committed_offset;
 }
 
 static void commit(struct served_cluster *c, const char *topic, int64_t offset)
@@ -56,7 +74,9 @@ static void promote(void)
 /* The group "g" is at offset 2 of the topics "t" and "u", in both clusters. */
 static int set_up(void **state)
 {
-    struct flotilla_opts opts = { ONE_BROKER, .broker_sets = { "offsets.topic.num.partitions=1" } };
+    struct flotilla_opts opts = { ONE_BROKER,
+                                  .broker_sets = { "offsets.topic.num.partitions=1",
+                                                   "transaction.state.log.num.partitions=1" } };
     mirror_story_begin(1, &opts, &opts);
     fill(SOURCE, "t", 1);
     fill(SOURCE, "u", 1);
@@ -249,9 +269,16 @@ TEST(offsets_stay_if_their_topic_is_lost_or_promoted)
 
 /* ---- ages and findings ---- */
 
-TEST(offsets_wait_for_the_records_of_other_topics_and_the_ages_say_so)
+static void write_result_that_is_not_copied(void)
 {
     steer(ALTER_MIRROR_ACTION_PAUSE, "u");
+    EVENTUALLY(local_topic("u")->mirror->is_paused);
+    assert_int_equal(produce_one(SOURCE, "u"), 0);
+}
+
+TEST(offsets_wait_for_the_records_of_other_topics_and_the_ages_say_so)
+{
+    write_result_that_is_not_copied();
     commit(SOURCE, "t", 6);
     flotilla_run(t.target.f, THREE_ROUNDS_MS);
     assert_int_equal(copied("t"), 2);
@@ -265,7 +292,7 @@ TEST(offsets_wait_for_the_records_of_other_topics_and_the_ages_say_so)
 
 TEST(waiting_offsets_are_neither_absent_nor_below_the_log_start)
 {
-    steer(ALTER_MIRROR_ACTION_PAUSE, "u");
+    write_result_that_is_not_copied();
     commit(SOURCE, "t", 8);
     mirror_offsets_commit(SOURCE, "new", "t", 0, 7);
     EVENTUALLY(mirror_offsets_read(TARGET, "new", "t", 0) == 0);
@@ -285,6 +312,117 @@ TEST(offset_follows_a_trim_that_was_copied_just_before_the_source_was_lost)
     assert_int_equal(copied("t"), 2);
     EVENTUALLY(copied("t") == 5);
     assert_int_equal(copied("u"), 2);
+}
+
+TEST(consumer_resumes_at_a_trim_that_was_copied_just_before_the_failover)
+{
+    commit(SOURCE, "t", 8);
+    assert_int_equal(blocking_delete_records(t.source.client, "t", 0, 5), 0);
+    EVENTUALLY(blocking_log_start(t.target.client, "t", 0) == 5);
+    steer(ALTER_MIRROR_ACTION_FAILOVER, "");
+    await_state("t", DESCRIBE_MIRRORS_STATE_PROMOTED);
+    assert_int_equal(position(), 5);
+    steer(ALTER_MIRROR_ACTION_DELETE, "");
+    EVENTUALLY(local_topic("t")->mirror == NULL);
+    assert_int_equal(position(), 5);
+    commit(TARGET, "t", 1); /* a client's own offset is returned as it is */
+    assert_int_equal(position(), 1);
+}
+
+TEST(paused_topic_without_new_records_holds_no_offsets)
+{
+    steer(ALTER_MIRROR_ACTION_PAUSE, "u");
+    commit(SOURCE, "t", 6);
+    EVENTUALLY(copied("t") == 6);
+}
+
+TEST(lag_monitor_does_not_move_an_offset_ahead_of_its_results)
+{
+    write_result_that_is_not_copied();
+    commit(SOURCE, "t", 6);
+    assert_int_equal(position(), 6);
+    steer(ALTER_MIRROR_ACTION_FAILOVER, "");
+    await_state("t", DESCRIBE_MIRRORS_STATE_PROMOTED);
+    assert_int_equal(position(), 2);
+}
+
+TEST(failover_of_one_topic_of_a_lost_source_releases_no_offsets)
+{
+    write_result_that_is_not_copied();
+    commit(SOURCE, "t", 6);
+    flotilla_run(t.target.f, THREE_ROUNDS_MS);
+    flotilla_kill(t.source.f, BROKER(1), SIM_POWER_LOSS);
+    steer(ALTER_MIRROR_ACTION_FAILOVER, "u");
+    flotilla_run(t.target.f, THREE_ROUNDS_MS);
+    assert_int_equal(copied("t"), 2);
+}
+
+static bool opens_transaction(const char *topic, int32_t timeout_ms)
+{
+    struct find_coordinator_request finding = { .key = slice_of_text("x"), .key_type = 1 };
+    struct find_coordinator_response found; /* creates __transaction_state */
+    struct init_producer_id_request q = { finding.key, .transaction_timeout_ms = timeout_ms,
+                                          .producer_id = -1, .producer_epoch = -1 };
+    struct init_producer_id_response id;
+    struct record record = { .value = slice_of_text("undecided") };
+    CALL(SOURCE, 1, API_FIND_COORDINATOR, find_coordinator, 3, &finding, &found);
+    CALL(SOURCE, 1, API_INIT_PRODUCER_ID, init_producer_id, 5, &q, &id);
+    struct record_batch_options options = { id.producer_id, id.producer_epoch, 0,
+                                            BATCH_TRANSACTIONAL };
+    return id.error_code == 0 &&
+           blocking_produce_as(t.source.client, "x", topic, 0,
+                               record_batch_new(NULL, &record, 1, options), NULL) == 0;
+}
+
+TEST(offsets_wait_for_results_behind_a_long_transaction)
+{
+    EVENTUALLY(opens_transaction("u", 2 * THREE_ROUNDS_MS));
+    assert_int_equal(produce_one(SOURCE, "u"), 0);
+    commit(SOURCE, "t", 6);
+    EVENTUALLY(copied("t") == 6);
+    assert_true(blocking_log_end(t.target.client, "u", 0) > 11);
+}
+
+static void move_share_group_at_source(int64_t offset)
+{
+    struct alter_share_group_offsets_partition p = { .start_offset = offset };
+    struct alter_share_group_offsets_topic topic = { .name = slice_of_text("t"),
+                                                     .partitions = { .at = &p, .n = 1 } };
+    struct alter_share_group_offsets_request q = { .group_id = slice_of_text("s"),
+                                                   .topics = { .at = &topic, .n = 1 } };
+    struct alter_share_group_offsets_response a;
+    CALL(SOURCE, 1, API_ALTER_SHARE_GROUP_OFFSETS, alter_share_group_offsets, 0, &q, &a);
+    assert_int_equal(a.error_code, 0);
+}
+
+static int64_t copied_share_start(void)
+{
+    struct describe_share_group_offsets_group group = { .group_id = slice_of_text("s"),
+                                                        .topics.is_null = true };
+    struct describe_share_group_offsets_request q = { .groups = { .at = &group, .n = 1 } };
+    struct describe_share_group_offsets_response a;
+    CALL(TARGET, 1, API_DESCRIBE_SHARE_GROUP_OFFSETS, describe_share_group_offsets, 1, &q, &a);
+    return a.groups.at->topics.n == 1 ? a.groups.at->topics.at->partitions.at->start_offset : -1;
+}
+
+TEST(new_share_group_waits_at_the_log_start)
+{
+    write_result_that_is_not_copied();
+    flotilla_run(t.target.f, THREE_ROUNDS_MS);
+    move_share_group_at_source(4);
+    EVENTUALLY(copied_share_start() == 0);
+    steer(ALTER_MIRROR_ACTION_RESUME, "");
+    EVENTUALLY(copied_share_start() == 4);
+}
+
+TEST(share_group_keeps_waiting_after_a_restart)
+{
+    move_share_group_at_source(4);
+    EVENTUALLY(copied_share_start() == 4);
+    write_result_that_is_not_copied();
+    move_share_group_at_source(8);
+    restart_standby();
+    assert_int_equal(copied_share_start(), 4);
 }
 
 static void trim_ahead_of_the_mirror(const char *topic)
@@ -382,6 +520,20 @@ TEST(standby_follows_again_after_a_return_without_a_new_copy)
     reverse(TARGET, SOURCE);
     EVENTUALLY(copied("t") == 12);
     assert_true(uuid_equal(local_topic("t")->topic_id, id));
+}
+
+TEST(members_from_before_a_crash_do_not_end_the_copying_on_the_way_back)
+{
+    assert_int_equal(heartbeat(SOURCE, JOIN), 0);
+    flotilla_kill(t.source.f, BROKER(1), SIM_POWER_LOSS);
+    steer(ALTER_MIRROR_ACTION_FAILOVER, "");
+    commit(TARGET, "t", 7);
+    flotilla_start(t.source.f, BROKER(1));
+    reverse(SOURCE, TARGET);
+    flotilla_run(t.target.f, THREE_ROUNDS_MS);
+    expect_words(mirror_admin_describe(SOURCE, &arena)->group_problem, "group g");
+    EVENTUALLY(mirror_offsets_read(SOURCE, "g", "t", 0) == 7);
+    EVENTUALLY(mirror_admin_describe(SOURCE, &arena)->group_problem.n == 0);
 }
 
 TEST(reverse_mirror_on_the_wrong_cluster_leaves_its_topics_writable)

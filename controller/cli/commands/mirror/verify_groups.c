@@ -8,11 +8,12 @@
 #include "controller/cli/commands/mirror/group_offsets.h"
 #include "controller/cli/commands/mirror/inventory.h"
 #include "controller/cli/commands/mirror/left_behind.h"
+#include "controller/cli/commands/mirror/mirror_client.h"
 #include "controller/cli/commands/mirror/mirror_wait.h"
 #include "controller/cli/commands/mirror/verify.h"
 #include "proto/mirror_selection.h"
 
-enum { PAUSE_MS = 500, MISSING_MS = 30000 };
+enum { PAUSE_MS = 500, MISSING_MS = 30000, LONG_TRANSACTION_MS = 5000 };
 
 struct group_check {
     struct slice id;
@@ -27,6 +28,7 @@ struct groups_check {
     struct group_check *groups;
     size_t n;
     json_t *source_ends; /* by "TOPIC/PARTITION"; NULL until a check of this round needs them */
+    const char *awaited_topic; /* where a long transaction holds all copies back; may be NULL */
 };
 
 static bool is_on_mirror_topic(const struct verification *v, const char *key)
@@ -93,6 +95,41 @@ static void warn_if_unused(const struct verification *v, struct group_check *g, 
             key, here, there);
 }
 
+static const char *find_long_transaction(struct verification *v, struct arena *a)
+{
+    struct describe_mirrors_mirror_array found;
+    struct err ignored; /* the groups then count as different */
+    if (mirrors_describe_quietly(v->cli, arena_text(a, v->mirror.name), MIRROR_PARTITIONS, a,
+                                 &found, &ignored) != CLI_DONE)
+        return NULL;
+    for (uint32_t i = 0; i < found.at->topics.n; i++) {
+        const struct describe_mirrors_topic *t = &found.at->topics.at[i];
+        for (uint32_t p = 0; t->phase < MIRROR_PHASE_ENDING && p < t->partitions.n; p++) {
+            const struct mirror_partition_report *r = t->partitions.at[p].report;
+            if (r != NULL && r->stable_still_ms >= LONG_TRANSACTION_MS)
+                return arena_text(&v->arena, t->name);
+        }
+    }
+    return NULL;
+}
+
+/* Like the records behind that transaction, such an offset is not due yet. A promotion waits for the
+ * transaction, and a takeover fetches the current offset. */
+static bool warn_if_held(const struct groups_check *c, struct group_check *g, const char *key,
+                         json_int_t there, json_int_t here)
+{
+    const struct mirror_group_report *report = report_of(c->v, g->id);
+    if (c->awaited_topic == NULL || here < 0 || here > there ||
+        (report != NULL && report->state != MIRROR_GROUP_STATE_COPYING))
+        return false;
+    g->kind = FINDING_WARNING;
+    err_set(
+        &g->problem,
+        "%s is at offset %lld at the source, but stays at %lld here until an open transaction in %s ends; a failover now would repeat those records",
+        key, there, here, c->awaited_topic);
+    return true;
+}
+
 /* A group that has moved goes on here, so it may be ahead. */
 static bool has_source_offsets(struct groups_check *c, struct group_check *g, const json_t *local,
                                const json_t *second)
@@ -108,6 +145,7 @@ static bool has_source_offsets(struct groups_check *c, struct group_check *g, co
         json_int_t offset = here != NULL ? json_integer_value(here) : -1;
         if (may_be_ahead && offset > to) warn_if_unused(c->v, g, key, to, offset);
         if (offset == to || (offset >= from && (offset <= to || may_be_ahead))) continue;
+        if (warn_if_held(c, g, key, to, offset)) continue;
         g->kind = is_clamped(c, key, to, offset) ? FINDING_WARNING : FINDING_DIFFERENCE;
         if (here == NULL)
             err_set(&g->problem, "%s is at offset %lld at the source, but has no offset here", key,
@@ -294,6 +332,7 @@ void verify_groups(struct verification *v)
         ticker_show(v->cli, &ticker,
                     arena_printf(&scratch, "verifying: waiting for %zu groups to catch up", left));
         loop_sleep(loop, PAUSE_MS);
+        if (c.awaited_topic == NULL) c.awaited_topic = find_long_transaction(v, &scratch);
         left = list_both(v, &scratch, listed) ? check_all(&c, listed) : 0;
         arena_close(&scratch);
     }
