@@ -192,6 +192,8 @@ static void write_committed(struct offsets_loader *l, struct desk *d,
     struct offset_commit_value values[RECORDS_PER_WRITE];
     struct stored records[RECORDS_PER_WRITE];
     uint32_t n = 0;
+    /* OffsetFetch keeps a copy within the log, whose start may move before the consumer returns. */
+    bool has_level_4 = cluster_feature_level(opts_of(l)->cluster) >= FEATURE_LEVEL_4;
     for (size_t i = 0; i < g->offsets.n; i++) {
         const struct offsets_backup_offset *o = &g->offsets.at[i];
         const struct cluster_topic *t = topic_of(l, o);
@@ -205,7 +207,8 @@ static void write_committed(struct offsets_loader *l, struct desk *d,
                                           .metadata = o->metadata,
                                           .commit_timestamp_ms = env_wall_ms(opts_of(l)->env),
                                           .expire_timestamp_ms = -1,
-                                          .topic_id = o->topic_id };
+                                          .topic_id = o->topic_id,
+                                          .is_copy = has_level_4 };
         records[n] = (struct stored){ { COORDINATOR_KEY_OFFSET_COMMIT,
                                         .offset_commit = { g->group_id, topic, o->partition } },
                                       &values[n] };

@@ -81,8 +81,8 @@ static const struct cluster_topic *asked_topic(const struct offset_fetch *f,
                                              : cluster_topic_by_name(f->broker->cluster, q->name);
 }
 
-/* A mirror copies a trim sooner than the commit that preceded it. After a failover in between, the
- * consumer would be out of range, and by default skip to the end. `stored` may be NULL. */
+/* An offset from a mirror or a restore is older than the group's last commit, so a trim can pass it.
+ * The consumer would be out of range, and by default skip to the end. `stored` may be NULL. */
 static void say_position(const struct offset_fetch *f, const struct offset_fetch_group *group,
                          const struct cluster_topic *t, int32_t partition,
                          const struct ledger_offset *stored,

@@ -24,7 +24,7 @@ struct ledger_offset {
     int64_t expire_ms;    /* -1: by the broker's rule */
     struct uuid topic_id; /* that was meant; zero = not said */
     struct slice metadata;
-    bool is_copy; /* a mirror wrote it; never set below feature level 4 */
+    bool is_copy; /* a mirror or a restore wrote it; never set below feature level 4 */
 };
 
 struct ledger_topic {

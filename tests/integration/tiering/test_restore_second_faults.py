@@ -9,6 +9,7 @@ from pathlib import Path
 
 import pytest
 from cluster import eventually
+from confluent_kafka import Consumer, TopicPartition
 from servers.buckets import BucketCluster, FakeStore, error
 from servers.mirrors import GroupMember
 from test_cluster_restore import PATIENCE_S, RECORDS, TIERED
@@ -171,3 +172,18 @@ def test_with_a_broker_offline_a_deleted_topic_returns_and_a_lost_partition_rewi
         assert "0 (restored end 50)" in cluster.flotilla("topic", "restore", "single", "--force")
         for group, offset in (("behind", 20), ("ahead", 50)):
             assert cluster.ask("group", "describe", group)["partitions"][0]["committed"] == offset
+
+
+@pytest.mark.full
+def test_a_restored_offset_follows_the_log_start_until_its_consumer_returns(tmp_path: Path) -> None:
+    with FakeStore(tmp_path / "store") as store:
+        with start(tmp_path / "lost", store) as lost:
+            fill(lost, "orders", "--partitions", 1)
+            lost.flotilla("group", "reset", "billing", "orders", "--to", 5, "--yes")
+            lost.flotilla("remote", "upload")
+            lost.flotilla("group", "reset", "billing", "orders", "--to", 30, "--yes")
+        with BucketCluster(tmp_path / "new", store) as new:
+            new.flotilla("cluster", "restore", "--force")
+            new.flotilla("topic", "trim", "orders", "--to", 20, "--yes")
+            with contextlib.closing(Consumer({"bootstrap.servers": new.bootstrap, "group.id": "billing"})) as consumer:
+                assert 20 <= consumer.committed([TopicPartition("orders", 0)], PATIENCE_S)[0].offset <= 30
