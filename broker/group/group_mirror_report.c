@@ -64,6 +64,10 @@ static bool describe(const struct group_mirror *m, const struct desk *d, struct 
     out->conflict = source_usage_conflict(m, d, g);
     if (out->conflict == MIRROR_GROUP_CONFLICT_NONE) return is_shown;
     out->detail = slice_of_text(conflict_details[out->conflict]);
+    if (out->conflict == MIRROR_GROUP_CONFLICT_GROUP_DIVERGED && group_mirror_goal(m)->is_reverse &&
+        group_mirror_finds_local(d, group_mirror_goal(m), id))
+        out->detail = slice_of_text(
+            "it is not copied while it has members here; stop them, or if they are from before a crash, wait until their sessions expire");
     return true;
 }
 

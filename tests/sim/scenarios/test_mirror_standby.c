@@ -531,7 +531,8 @@ TEST(members_from_before_a_crash_do_not_end_the_copying_on_the_way_back)
     flotilla_start(t.source.f, BROKER(1));
     reverse(SOURCE, TARGET);
     flotilla_run(t.target.f, THREE_ROUNDS_MS);
-    expect_words(mirror_admin_describe(SOURCE, &arena)->group_problem, "group g");
+    expect_words(mirror_admin_describe(SOURCE, &arena)->group_problem,
+                 "until their sessions expire");
     EVENTUALLY(mirror_offsets_read(SOURCE, "g", "t", 0) == 7);
     EVENTUALLY(mirror_admin_describe(SOURCE, &arena)->group_problem.n == 0);
 }
