@@ -166,9 +166,15 @@ console: true
 # Allowed: text of 0 to 511 bytes.
 console_hosts: ""
 
-# http:// or https:// URL of the schema registry with which the console decodes Avro, Protobuf
-# and JSON Schema records. The schema_registry options can be set only in the configuration
-# file.
+# Address on which the built-in schema registry serves Confluent's REST API, usually port 8081.
+# It uses HTTPS if http_tls is set, and requires a login if authentication is set. Empty turns
+# the server off.
+# Allowed: HOST:PORT, as in 10.0.0.1:9092 or "[::1]:9092".
+schema_registry.listen: ""
+
+# http:// or https:// URL of an outside schema registry with which the console decodes Avro,
+# Protobuf and JSON Schema records. This option and the next two can be set only in the
+# configuration file.
 # Allowed: text of 0 to 511 bytes.
 schema_registry.url: ""
 
