@@ -7,6 +7,7 @@
  * 3. The event loop takes the handle back and calls `done`. */
 #include "common/s3/s3_store.h"
 
+#include <openssl/crypto.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -295,7 +296,7 @@ static void work(struct env_job *job)
         aws_credentials_redact(&t->credentials, t->failure, a->message, sizeof a->message);
     else if (a->is_check)
         check_encryption(t);
-    explicit_bzero(&t->credentials, sizeof t->credentials);
+    OPENSSL_cleanse(&t->credentials, sizeof t->credentials);
     t->store->lib.easy_reset(t->curl); /* it points into the transfer */
 }
 
