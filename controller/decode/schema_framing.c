@@ -32,10 +32,32 @@ static bool set_header(struct record *record, const char *name, struct slice val
     return !slice_is_null(value) && !slice_is_null(record->headers);
 }
 
+static const char *header_of(enum record_part part)
+{
+    return part == RECORD_KEY ? "__key_schema_id" : "__value_schema_id";
+}
+
+bool schema_framing_drop_header(struct record *record, enum record_part part, struct arena *a)
+{
+    struct reader r = reader_of(record->headers);
+    struct record_header header;
+    struct writer w;
+    if (slice_is_null(schema_frame_header(record, header_of(part)))) return true;
+    writer_init(&w, NULL);
+    while (record_header_next(&r, &header)) {
+        if (slice_equal_text(header.key, header_of(part)))
+            record->headers_n--;
+        else
+            record_header_encode(&w, header.key, header.value);
+    }
+    record->headers = finish(&w, a);
+    return record->headers_n == 0 || !slice_is_null(record->headers);
+}
+
 bool schema_framing_apply(struct record *record, enum record_part part, const char *id,
                           const struct schema_payload *payload, struct arena *a)
 {
-    const char *header = part == RECORD_KEY ? "__key_schema_id" : "__value_schema_id";
+    const char *header = header_of(part);
     struct slice *bytes = record_part_of(record, part);
     struct uuid guid;
     struct writer w;

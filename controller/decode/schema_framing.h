@@ -15,5 +15,7 @@ struct schema_payload {
  * struct schema_frame. Returns false if the arena is full. */
 bool schema_framing_apply(struct record *record, enum record_part part, const char *id,
                           const struct schema_payload *payload, struct arena *a);
+/* For a part that no longer has the schema that its header names. False if the arena is full. */
+bool schema_framing_drop_header(struct record *record, enum record_part part, struct arena *a);
 
 #endif

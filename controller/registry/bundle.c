@@ -6,18 +6,40 @@ struct loader {
     struct store *store;
     struct arena *arena;
     struct err *err;
-    struct slice names[SCHEMA_REFERENCES_MAX]; /* of the files that are loaded or being loaded */
-    size_t names_n;
+    bool refuses_rivals;
+    /* The references to the files that are loaded or being loaded. */
+    const struct stored_reference *named[SCHEMA_REFERENCES_MAX];
+    size_t named_n;
     struct bundle_file *files;
     size_t files_n, size_bytes;
 };
 
-/* If two references have one name, the first counts, as in Confluent's registry and its clients. */
-static bool is_known(const struct loader *l, struct slice name)
+/* If two references of a stored schema have one name, the first counts. */
+static const struct stored_reference *first_with_name(const struct loader *l, struct slice name)
 {
-    for (size_t i = 0; i < l->names_n; i++)
-        if (slice_equal(l->names[i], name)) return true;
-    return false;
+    for (size_t i = 0; i < l->named_n; i++)
+        if (slice_equal(l->named[i]->name, name)) return l->named[i];
+    return NULL;
+}
+
+static bool are_rivals(struct loader *l, const struct stored_reference *a,
+                       const struct stored_reference *b)
+{
+    struct stored_version one, other;
+    struct stored_schema schema;
+    if ((a->version == b->version && slice_equal(a->subject, b->subject)) ||
+        !schemas_version(l->store, a->subject, a->version, &one) ||
+        !schemas_version(l->store, b->subject, b->version, &other) || one.id == other.id ||
+        !schemas_get(l->store, l->arena, other.id, &schema) ||
+        schemas_has_content(l->store, one.id, schema))
+        return false;
+    err_set(l->err,
+            "the name '%.*s' leads to version %d of subject '%.*s' and to version %d of '%.*s', "
+            "and clients would choose differently; refer to only one of them",
+            (int)a->name.n, (const char *)a->name.at, a->version, (int)a->subject.n,
+            (const char *)a->subject.at, b->version, (int)b->subject.n,
+            (const char *)b->subject.at);
+    return true;
 }
 
 static enum status find(struct loader *l, const struct stored_reference *r, enum schema_type type,
@@ -39,19 +61,21 @@ static enum status load_references(struct loader *l, const struct stored_schema 
     for (uint32_t i = 0; i < schema->references.n; i++) {
         const struct stored_reference *r = &schema->references.at[i];
         struct stored_schema target;
-        if (is_known(l, r->name)) continue;
+        const struct stored_reference *first = first_with_name(l, r->name);
+        if (first != NULL && l->refuses_rivals && are_rivals(l, first, r)) return STATUS_CONFLICT;
+        if (first != NULL) continue;
         enum status s = find(l, r, schema->type, &target);
         if (s != STATUS_OK) return s;
         struct bundle_file file = { arena_slice(l->arena, r->name),
                                     schemas_text(l->arena, &target) };
         l->size_bytes += file.text.n;
-        if (l->names_n == SCHEMA_REFERENCES_MAX || l->size_bytes > SCHEMA_BYTES_MAX) {
+        if (l->named_n == SCHEMA_REFERENCES_MAX || l->size_bytes > SCHEMA_BYTES_MAX) {
             err_set(l->err,
                     "with its direct and indirect references, it exceeds %d MiB or %d references",
                     SCHEMA_BYTES_MAX >> 20, SCHEMA_REFERENCES_MAX);
             return STATUS_TOO_BIG;
         }
-        l->names[l->names_n++] = file.name;
+        l->named[l->named_n++] = r;
         s = load_references(l, &target);
         if (s != STATUS_OK) return s;
         l->files[l->files_n++] = file;
@@ -77,26 +101,13 @@ enum status bundle_load(struct store *s, struct arena *a, const struct stored_sc
     return status;
 }
 
-static bool agrees_with(const struct schema_bundle *bundle, const struct bundle_file *file)
-{
-    for (size_t i = 0; i < bundle->references_n; i++)
-        if (slice_equal(bundle->references[i].name, file->name))
-            return slice_equal(bundle->references[i].text, file->text);
-    return true;
-}
-
-bool bundle_resolves_alike(struct store *s, const struct stored_schema *one,
-                           const struct stored_schema *other)
+bool bundle_is_unambiguous(struct store *s, const struct stored_schema *schema, struct err *err)
 {
     struct arena scratch;
-    struct schema_bundle left, right;
-    struct err ignored;
     arena_init(&scratch, SIZE_MAX);
-    bool is_alike =
-        bundle_load(s, &scratch, one, slice_of_text(""), &left, &ignored) == STATUS_OK &&
-        bundle_load(s, &scratch, other, slice_of_text(""), &right, &ignored) == STATUS_OK;
-    for (size_t i = 0; is_alike && i < left.references_n; i++)
-        is_alike = agrees_with(&right, &left.references[i]);
+    struct loader l = { .store = s, .arena = &scratch, .err = err, .refuses_rivals = true };
+    l.files = arena_array(&scratch, SCHEMA_REFERENCES_MAX, sizeof *l.files);
+    enum status status = load_references(&l, schema);
     arena_close(&scratch);
-    return is_alike;
+    return status != STATUS_CONFLICT;
 }

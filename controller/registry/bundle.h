@@ -9,8 +9,7 @@
  * copy of `text`, is in the arena. Fails with STATUS_NOT_FOUND, STATUS_INVALID or STATUS_TOO_BIG. */
 enum status bundle_load(struct store *s, struct arena *a, const struct stored_schema *schema,
                         struct slice text, struct schema_bundle *out, struct err *err);
-/* Whether each name that the references of both schemas reach has the same text for both. */
-bool bundle_resolves_alike(struct store *s, const struct stored_schema *one,
-                           const struct stored_schema *other);
+/* False if the direct and indirect references give one name two different schemas. */
+bool bundle_is_unambiguous(struct store *s, const struct stored_schema *schema, struct err *err);
 
 #endif

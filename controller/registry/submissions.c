@@ -72,11 +72,14 @@ static bool resolve(struct rest_call *c, struct stored_reference *r, enum versio
     return false;
 }
 
-static bool has_live_references(struct rest_call *c)
+static bool has_usable_references(struct rest_call *c)
 {
     for (uint32_t i = 0; i < c->at.schema.references.n; i++)
         if (!resolve(c, &c->at.schema.references.at[i], VERSIONS_LIVE)) return false;
-    return true;
+    struct err err;
+    if (bundle_is_unambiguous(c->store, &c->at.schema, &err)) return true;
+    rest_fail_schema(c, STATUS_INVALID, &err);
+    return false;
 }
 
 static void resolve_reference(struct rest_call *c);
@@ -180,7 +183,7 @@ static void reply_with_verdict(struct rest_call *c)
 
 static void test_compatibility(struct rest_call *c)
 {
-    if (!find_in_subject(c, VERSIONS_LIVE) && !has_live_references(c)) return;
+    if (!find_in_subject(c, VERSIONS_LIVE) && !has_usable_references(c)) return;
     if (c->in.version <= 0 || rest_need_version(c, VERSIONS_LIVE))
         check_compatibility(c, reply_with_verdict);
 }
@@ -247,21 +250,6 @@ static int64_t next_version(const struct rest_call *c)
     return version;
 }
 
-/* Equal schemas may list their references in different orders. */
-static bool may_share_id(struct rest_call *c, int32_t id)
-{
-    struct stored_schema stored;
-    if (!schemas_get(c->store, &c->arena, id, &stored) ||
-        bundle_resolves_alike(c->store, &c->at.schema, &stored))
-        return true;
-    rest_fail(
-        c, REST_INVALID_SCHEMA,
-        "The references lead to two versions of one name, and the equal schema %d uses the "
-        "other one. Refer to a single version, or list the references in that schema's order.",
-        id);
-    return false;
-}
-
 static void fail_as_incompatible(struct rest_call *c)
 {
     char *details = arena_text(&c->arena, slice_of(c->at.problems.at, c->at.problems.n - 1));
@@ -286,7 +274,6 @@ static void add_if_compatible(struct rest_call *c)
         schema_set_hashes(schema, d->text, d);
     }
     int64_t id = schemas_find(c->store, SCHEMA_KEY_FINGERPRINT, schema->fingerprint, 0);
-    if (id != 0 && !may_share_id(c, (int32_t)id)) return;
     if (id == 0) id = schemas_state(c->store).next_id;
     if (id > INT32_MAX) {
         rest_fail(
@@ -324,7 +311,7 @@ static void add_version(struct rest_call *c)
         rest_fail(c, REST_INVALID_SCHEMA,
                   "Version is not one more than previous version: the next is %lld.",
                   (long long)next_version(c));
-    else if (has_live_references(c))
+    else if (has_usable_references(c))
         check_compatibility(c, add_if_compatible);
 }
 

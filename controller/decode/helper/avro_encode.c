@@ -220,6 +220,7 @@ enum rank {
     /* The value would be printed differently. */
     RANK_CONVERTED,
     RANK_CONVERTED_DOUBLE,
+    RANK_QUOTED_INTEGER, /* a double would round it */
     /* The value would be printed as it was given. */
     RANK_EXACT_FLOAT,
     RANK_EXACT_DOUBLE,
@@ -276,7 +277,10 @@ static enum rank rank_of(const struct choice *c, const struct trial *t)
 {
     bool is_exact = is_printed_as_given(c, printer_text(&t->bytes));
     if (t->branch->kind == AVRO_DOUBLE) return is_exact ? RANK_EXACT_DOUBLE : RANK_CONVERTED_DOUBLE;
-    if (!is_exact) return RANK_CONVERTED;
+    bool is_quoted_integer = c->node->kind == JSON_NODE_STRING &&
+                             t->branch->logical == AVRO_PLAIN &&
+                             (t->branch->kind == AVRO_INT || t->branch->kind == AVRO_LONG);
+    if (!is_exact) return is_quoted_integer ? RANK_QUOTED_INTEGER : RANK_CONVERTED;
     return t->branch->kind == AVRO_FLOAT ? RANK_EXACT_FLOAT : RANK_EXACT;
 }
 

@@ -8,7 +8,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from cluster import TestCluster
+from cluster import TestCluster, eventually
 from servers.schema_registry import RECORDING, SchemaRegistry, framed, produce, recorded_records
 
 RECORDS = recorded_records()
@@ -209,3 +209,24 @@ def test_decoding_without_controllers_warns_that_schemas_are_missing(tmp_path: P
         done = cluster.run("consume", topic.name, "--decode", "--bootstrap", cluster.bootstrap)
         assert done.stdout == f"{1 << 24}\n" and "schemas cannot be looked up" in done.stderr, done
         cluster["controller1"].start()
+
+
+def test_a_staging_topic_uses_the_subjects_of_its_target(registry: Any, topic: Topic) -> None:
+    key_id, value_id = (registry.add(f"{topic.name}-{part}", '"int"') for part in ("key", "value"))
+    staging = f"{topic.name}.later"
+    topic.cluster.flotilla("topic", "create", staging, "--deliver-to", topic.name, "--replication", 1, "--wait")
+    topic.cluster.flotilla("produce", staging, "--registry", registry.url, "--encode", "--key", "=", stdin="1=2\n")
+    eventually("the record is delivered", topic.rows)
+    assert (topic.raw("key"), topic.raw()) == ([framed(key_id, b"\2")], [framed(value_id, b"\4")])
+
+
+def test_a_schema_id_in_a_header_is_dropped_with_the_schema(registry: Any, topic: Topic) -> None:
+    topic.fill(RECORDS["avro_header"])
+    topic.produce(topic.rows("--registry", registry.url), "--value-format", "json")
+    assert [len(row.get("headers", [])) for row in topic.rows()] == [1, 0]
+
+
+def test_a_quoted_long_is_not_rounded_to_a_double(registry: Any, topic: Topic) -> None:
+    registry.add(f"{topic.name}-value", ["null", "long", "double"])
+    topic.produce('"9007199254740993"\n"1.5"\n', "--registry", registry.url)
+    assert [row["value_decoded"] for row in topic.rows("--registry", registry.url)] == [9007199254740993, 1.5]

@@ -364,17 +364,19 @@ def test_a_backup_of_a_large_registry_restores_it(tmp_path: Path) -> None:
         assert rest.register("later", '"long"') > lost
 
 
-def test_an_id_is_not_shared_if_the_order_of_references_changes_its_meaning(rest: Registry) -> None:
+def test_references_that_give_one_name_two_schemas_are_refused(rest: Registry) -> None:
     for version, name in enumerate(("Left", "Right"), start=1):
         rest.register("diamond.base", record("Base", f"field{version}"))
         rest.register(f"diamond.{name}", record(name, base="Base"),
                       references=[reference("Base", "diamond.base", version)])
     text = record("Top", left="Left", right="Right")
     references = [reference(name, f"diamond.{name}") for name in ("Left", "Right")]
-    schema_id = rest.register("diamond.one", text, references=references)
-    reordered = {"schema": text, "references": references[::-1]}
-    assert rest.error("POST", "/subjects/diamond.two/versions", reordered) == 42201
-    assert rest.register("diamond.two", text, references=references) == schema_id
+    for prefix in ("", "/compatibility"):
+        for order in (references, references[::-1]):
+            body = {"schema": text, "references": order}
+            assert rest.error("POST", f"{prefix}/subjects/diamond.top/versions", body) == 42201
+    rest.register("diamond.top", record("Top", left="Left", base="Base"),
+                  references=[references[0], reference("Base", "diamond.base")])
 
 
 def test_a_compatibility_check_rejects_a_deleted_reference_as_registering_does(rest: Registry) -> None:

@@ -470,6 +470,8 @@ static int begin(struct producing *p)
     /* Any other topic would pass the records on to its consumers at once. */
     if (failed == CLI_DONE && p->needs_staging_topic)
         failed = staged_require_topic(p->cli, p->topic, p->place.id);
+    if (failed == CLI_DONE && is_staging_topic(p->place.id))
+        failed = record_encoding_use_target(&p->encoding, p->brokers);
     if (failed != CLI_DONE) return failed;
     p->lanes_n = p->place.partitions_n;
     if (p->partition >= (int32_t)p->lanes_n)

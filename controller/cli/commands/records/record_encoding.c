@@ -1,6 +1,8 @@
 #include "controller/cli/commands/records/record_encoding.h"
 
 #include "common/base/assert.h"
+#include "controller/cli/commands/records/staged_options.h"
+#include "controller/decode/schema_framing.h"
 
 /* ---- options ---- */
 
@@ -41,6 +43,24 @@ int record_encoding_open(struct record_encoding *e, struct cli *cli, const struc
     if (!e->has_encode_option && !has_registry && !has_schema) return CLI_DONE;
     e->decoder = cli_decoder(cli);
     return e->decoder != NULL ? cli_decoder_use_files(cli, e->decoder) : CLI_USAGE;
+}
+
+static bool needs_topic_subject(const struct record_encoding *e, enum record_part part)
+{
+    const struct part_encoding *o = &e->parts[part];
+    const char *schema = cli_part_option(e->cli, part, "schema");
+    if (schema != NULL) return schema[0] == ':' || strcmp(schema, "latest") == 0;
+    return o->format == FORMAT_AUTO ? e->has_encode_option
+                                    : data_format_has_schema(o->format) && !o->has_file;
+}
+
+int record_encoding_use_target(struct record_encoding *e, struct brokers *brokers)
+{
+    if (!needs_topic_subject(e, RECORD_KEY) && !needs_topic_subject(e, RECORD_VALUE))
+        return CLI_DONE;
+    int failed = staged_find_target(e->cli, brokers, e->topic, &e->topic);
+    if (failed == CLI_DONE) failed = read_options(e, RECORD_KEY);
+    return failed != CLI_DONE ? failed : read_options(e, RECORD_VALUE);
 }
 
 void record_encoding_close(struct record_encoding *e)
@@ -106,6 +126,12 @@ static bool encode_as(const struct job *j, enum data_format format, struct schem
     if (data_format_has_schema(format) && !j->options->has_file &&
         schema_choice_resolve(schema, decoder_registry(d), j->err) != STATUS_OK)
         return false;
+    bool loses_id =
+        j->given->schema != NULL && (!data_format_has_schema(format) || j->options->has_file);
+    if (loses_id && !schema_framing_drop_header(j->record, j->part, j->arena)) {
+        err_set(j->err, "the encoded record is too large");
+        return false;
+    }
     if (decoder_encode(d, &in, j->record, j->arena, j->err)) return true;
     if (data_format_has_schema(format)) explain_invalid_json(j, in.text);
     return false;

@@ -27,6 +27,8 @@ struct record_encoding {
 
 /* Returns CLI_DONE, or CLI_USAGE after reporting a mistake in the options. */
 int record_encoding_open(struct record_encoding *e, struct cli *cli, const struct record_input *in);
+/* For a staging topic, whose records have the subjects of its target. Returns an enum cli_exit. */
+int record_encoding_use_target(struct record_encoding *e, struct brokers *brokers);
 void record_encoding_close(struct record_encoding *e);
 
 /* Whether each value is JSON for a schema, so that a blank line cannot be a record. */

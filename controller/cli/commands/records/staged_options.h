@@ -18,5 +18,8 @@ int staged_options_apply(struct cli *cli, struct record_input *input);
 bool staged_options_are_given(const struct args *args);
 /* CLI_DONE, or it was reported that the topic is not a staging topic. */
 int staged_require_topic(struct cli *cli, const char *topic, struct uuid topic_id);
+/* Sets *target to the topic that the staging topic delivers to, or reports why it cannot. */
+int staged_find_target(struct cli *cli, struct brokers *brokers, const char *topic,
+                       const char **target);
 
 #endif
