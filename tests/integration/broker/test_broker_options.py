@@ -9,7 +9,7 @@ from txn_wire import RawProducer, find_coordinator
 from wire import ROOT, Connection
 
 INITIAL_DELAY_MS = 1000
-OWN_SECTIONS = ("listeners.", "tls.", "oauth.")
+OWN_SECTIONS = ("listeners.", "tls.", "oauth.", "mirror.")
 
 
 @pytest.fixture(scope="module")
