@@ -237,6 +237,13 @@ static bool check_token_login(const struct value *of, struct err *err)
     return true;
 }
 
+/* librdkafka reads no JAAS file, so one in $KAFKA_OPTS belongs to another client. */
+static bool is_librdkafka_login(const struct value *of)
+{
+    return of[CLIENT_ID].text != NULL &&
+           strcmp(of[CLIENT_ID].key, "sasl.oauthbearer.client.id") == 0;
+}
+
 static bool take_token_login(const struct value *of, struct client_properties *p, struct err *err)
 {
     const char *handler = of[LOGIN_HANDLER].text;
@@ -260,7 +267,7 @@ static bool take_token_login(const struct value *of, struct client_properties *p
             jaas_entry_parse(of[JAAS].text, &(struct jaas_entry){ .options = &options });
         if (why == NULL) why = client_token_add_options(t, &options);
         if (why != NULL) return refuse(err, of[JAAS].key, why);
-    } else {
+    } else if (!is_librdkafka_login(of)) {
         p->is_jaas_file_optional = is_iam || t->client_id != NULL;
         if (!p->is_jaas_file_optional) p->mechanism_without_login = t->mechanism;
         p->jaas_path = of[JAAS_PATH].text;

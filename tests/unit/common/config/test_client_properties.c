@@ -178,3 +178,14 @@ TEST(last_of_two_jaas_options_with_one_name_counts)
     assert_string_equal(p.token.client_id, "reader");
     client_properties_close(&p);
 }
+
+TEST(token_login_of_librdkafka_takes_no_jaas_file)
+{
+    static const char text[] = OAUTH "sasl.oauthbearer.client.id=reader";
+    struct client_properties p;
+    struct err err;
+    assert_int_equal(client_properties_parse(slice_of_text(text), &p, &err), STATUS_OK);
+    assert_false(p.is_jaas_file_optional);
+    assert_null(p.mechanism_without_login);
+    client_properties_close(&p);
+}
