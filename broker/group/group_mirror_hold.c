@@ -6,7 +6,7 @@
  * 3. Once that has passed the noted time, a job stores the offsets.
  *
  * A group holds one set, the oldest, so it advances even while the records are always behind. A set
- * that is lost with its coordinator is replaced in the next round.
+ * that is lost with its coordinator, or that a rewind supersedes, is replaced in the next round.
  *
  * A refresh waits too, because its client may be a lag monitor. In case it is a consumer, the response
  * has the source's current offsets from memory.
@@ -72,10 +72,28 @@ static struct held_offsets *held_offsets_new(const struct job_item *item,
     return held;
 }
 
+/* Whether the group has been rewound, or created again, since the held offsets were fetched. */
+static bool is_superseded(const struct held_offsets *held, const struct job_item *item)
+{
+    if (item->ticket <= held->ticket) return false;
+    struct held_offsets *newer = held_offsets_new(item, item->offsets, item->offsets_n);
+    bool is_found = false;
+    qsort(newer->at, newer->n, sizeof *newer->at, source_offsets_compare);
+    for (const struct source_offset *old = held->at; old < held->at + held->n && !is_found; old++) {
+        const struct source_offset *now =
+            bsearch(old, newer->at, newer->n, sizeof *old, source_offsets_compare);
+        is_found = now != NULL && now->offset != OFFSET_DELETED &&
+                   (old->offset == OFFSET_DELETED || now->offset < old->offset);
+    }
+    free(newer);
+    return is_found;
+}
+
 void held_offsets_keep(const struct job_item *item)
 {
     struct mirrored_group *g = item->group;
-    if (g->held != NULL && g->held->ticket >= g->stored_ticket) return;
+    if (g->held != NULL && g->held->ticket >= g->stored_ticket && !is_superseded(g->held, item))
+        return;
     held_offsets_drop(g);
     g->held = held_offsets_new(item, item->offsets, item->offsets_n);
 }

@@ -14,6 +14,8 @@
 #include "broker/handlers/target.h"
 
 enum { REFRESH_WAIT_MS = 2000, LOG_STARTS_WAIT_MS = 5000 };
+/* A request for all topics may come from a mirror, which gives up after five seconds. */
+enum { ALL_LOG_STARTS_WAIT_MS = 2000 };
 
 struct offset_fetch {
     struct request *request;
@@ -83,6 +85,16 @@ static const struct cluster_topic *asked_topic(const struct offset_fetch *f,
 
 /* An offset from a mirror or a restore is older than the group's last commit, so a trim can pass it.
  * The consumer would be out of range, and by default skip to the end. `stored` may be NULL. */
+static void say_stored(const struct offset_fetch *f, int32_t partition,
+                       const struct ledger_offset *stored,
+                       struct offset_fetch_partition_result *out)
+{
+    say(out, partition, stored, KAFKA_NONE);
+    if (stored == NULL || !stored->is_copy) return;
+    int64_t start_offset = log_starts_get(&f->log_starts, stored->topic_id, partition);
+    if (start_offset > stored->offset) out->committed_offset = start_offset;
+}
+
 static void say_position(const struct offset_fetch *f, const struct offset_fetch_group *group,
                          const struct cluster_topic *t, int32_t partition,
                          const struct ledger_offset *stored,
@@ -96,10 +108,7 @@ static void say_position(const struct offset_fetch *f, const struct offset_fetch
         say(out, partition, &refreshed, KAFKA_NONE);
         return;
     }
-    say(out, partition, stored, KAFKA_NONE);
-    if (stored == NULL || !stored->is_copy) return;
-    int64_t start_offset = log_starts_get(&f->log_starts, t->topic_id, partition);
-    if (start_offset > stored->offset) out->committed_offset = start_offset;
+    say_stored(f, partition, stored, out);
 }
 
 static bool fill_asked(struct offset_fetch *f, const struct offset_fetch_group *group,
@@ -154,7 +163,7 @@ static bool fill_known(struct offset_fetch *f, const struct ledger_group *group,
         if (is_unstable(f, group, known->name, o->partition))
             say(result, o->partition, NULL, KAFKA_UNSTABLE_OFFSET_COMMIT);
         else
-            say(result, o->partition, o, KAFKA_NONE);
+            say_stored(f, o->partition, o, result);
     }
     topics->n += out->partitions.n > 0;
     return true;
@@ -237,6 +246,20 @@ static void ask_log_starts(struct offset_fetch *f, const struct offset_fetch_gro
     }
 }
 
+static void ask_all_log_starts(struct offset_fetch *f, struct slice group_id,
+                               const struct ledger_group *known)
+{
+    if (known == NULL) return;
+    f->log_starts.timeout_ms = ALL_LOG_STARTS_WAIT_MS;
+    for (const struct ledger_topic *at = NULL; (at = ledger_next_topic(known, at)) != NULL;) {
+        const struct cluster_topic *t = cluster_topic_by_name(f->broker->cluster, at->name);
+        if (t == NULL || !group_mirror_may_trail(f->broker->cluster, group_id, t)) continue;
+        for (uint32_t i = 0; i < at->offsets_n; i++)
+            if (at->offsets[i].is_copy && uuid_equal(at->offsets[i].topic_id, t->topic_id))
+                log_starts_ask(&f->log_starts, t->topic_id, at->offsets[i].partition);
+    }
+}
+
 /* Consumers name their partitions. Monitors and other mirrors ask for all topics, and a refresh for
  * those would make two clusters that mirror each other ask each other endlessly. */
 static void start_refreshes(struct offset_fetch *f)
@@ -244,9 +267,12 @@ static void start_refreshes(struct offset_fetch *f)
     for (uint32_t i = 0; i < f->q.groups.n; i++) {
         const struct offset_fetch_group *q = &f->q.groups.at[i];
         struct desk *desk = NULL;
-        if (!q->topics.is_null &&
-            coordinator_desk(f->broker->coordinator, q->group_id, &desk) == KAFKA_NONE &&
-            request_may_quietly(f->request, ACL_OP_DESCRIBE, ACL_RESOURCE_GROUP, q->group_id)) {
+        if (coordinator_desk(f->broker->coordinator, q->group_id, &desk) != KAFKA_NONE ||
+            !request_may_quietly(f->request, ACL_OP_DESCRIBE, ACL_RESOURCE_GROUP, q->group_id))
+            continue;
+        if (q->topics.is_null) {
+            ask_all_log_starts(f, q->group_id, ledger_group(desk->ledger, q->group_id));
+        } else {
             f->refresh_tickets[i] = group_mirror_refresh(desk, q->group_id);
             ask_log_starts(f, q, ledger_group(desk->ledger, q->group_id));
         }

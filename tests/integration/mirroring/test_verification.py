@@ -304,3 +304,15 @@ def test_hidden_topics_and_changed_passwords_are_found(start_cluster, tmp_path):
         set_password_as_kafka_does(source, "ann", b"the second salt")
         eventually("the password differs",
                    lambda: set(findings(verify(target, "m", *login), "difference")) == {("users", "ann")}, 60)
+
+
+def test_promotion_is_refused_while_a_group_coordinator_is_down(source, tmp_path):
+    fill(source, "unseen")
+    source.flotilla("group", "reset", "unseen-readers", "unseen", "--to", 2)
+    with TestCluster(tmp_path / "standby", 1, 1, SMALL) as standby:
+        create(source, standby, "unseen")
+        standby["broker1"].stop()
+        eventually("the reports are gone", lambda: "have not listed" in standby.flotilla("mirror", "status", "unseen"),
+                   120)
+        refused = standby.run("mirror", "promote", "unseen", "--yes", "--timeout", "5s")
+        assert (refused.returncode, "cannot be checked" in refused.stderr) == (1, True), refused

@@ -322,11 +322,36 @@ TEST(consumer_resumes_at_a_trim_that_was_copied_just_before_the_failover)
     steer(ALTER_MIRROR_ACTION_FAILOVER, "");
     await_state("t", DESCRIBE_MIRRORS_STATE_PROMOTED);
     assert_int_equal(position(), 5);
+    assert_int_equal(copied("t"), 5); /* a reverse mirror asks in this way */
     steer(ALTER_MIRROR_ACTION_DELETE, "");
     EVENTUALLY(local_topic("t")->mirror == NULL);
     assert_int_equal(position(), 5);
     commit(TARGET, "t", 1); /* a client's own offset is returned as it is */
     assert_int_equal(position(), 1);
+}
+
+static void expect_only_the_newer_offset(void)
+{
+    flotilla_run(t.target.f, THREE_ROUNDS_MS);
+    commit(SOURCE, "t", 4);
+    flotilla_run(t.target.f, THREE_ROUNDS_MS);
+    steer(ALTER_MIRROR_ACTION_RESUME, "");
+    EVENTUALLY(copied("t") != 2);
+    assert_int_equal(copied("t"), 4);
+}
+
+TEST(held_offset_is_not_stored_after_a_rewind)
+{
+    write_result_that_is_not_copied();
+    commit(SOURCE, "t", 8);
+    expect_only_the_newer_offset();
+}
+
+TEST(held_deletion_is_not_stored_after_a_new_commit)
+{
+    write_result_that_is_not_copied();
+    delete_source_group();
+    expect_only_the_newer_offset();
 }
 
 TEST(paused_topic_without_new_records_holds_no_offsets)

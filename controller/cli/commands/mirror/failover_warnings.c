@@ -39,14 +39,20 @@ void failover_warnings_print(struct cli *cli, const char *mirror)
     arena_close(&arena);
 }
 
+bool failover_warnings_lack_groups(const struct cli *cli, const struct describe_mirrors_mirror *m)
+{
+    return !m->are_groups_complete && !m->are_groups_released &&
+           m->phase < MIRROR_PHASE_PROMOTING && !args_has(cli->args, "force");
+}
+
 int failover_warnings_check_promotion(struct cli *cli, const struct describe_mirrors_mirror *m)
 {
     if (m->group_problem.n > 0) cli_warn(cli, "%s", arena_text(&cli->arena, m->group_problem));
     if (m->phase >= MIRROR_PHASE_PROMOTING || args_has(cli->args, "force")) return CLI_DONE;
-    if (!m->are_groups_complete)
-        cli_warn(
-            cli,
-            "some groups could not be checked, because their coordinators have not listed the source's groups");
+    if (failover_warnings_lack_groups(cli, m))
+        return cli_fail(
+            cli, CLI_FAILED,
+            "some groups cannot be checked, because their coordinators are down or have not listed the source's groups; see flotilla mirror status, or accept that with --force");
     for (uint32_t i = 0; i < m->groups.n; i++) {
         const struct mirror_group_report *g = &m->groups.at[i];
         if (g->conflict == MIRROR_GROUP_CONFLICT_GROUP_DIVERGED)

@@ -10,5 +10,7 @@
 void failover_warnings_print(struct cli *cli, const char *mirror);
 /* A promotion can wait, so it fails for a group that may skip records, unless --force is given. */
 int failover_warnings_check_promotion(struct cli *cli, const struct describe_mirrors_mirror *m);
+/* Whether that check needs reports of coordinators that the description does not have yet. */
+bool failover_warnings_lack_groups(const struct cli *cli, const struct describe_mirrors_mirror *m);
 
 #endif

@@ -264,10 +264,19 @@ static int take_over_groups(struct cli *cli, struct alter_mirror_request *q)
 /* After the promotion, a diverged group is no longer reported, and cannot be copied again. */
 static int check_groups(struct cli *cli)
 {
+    enum { RETRY_MS = 250 };
+    uint64_t until_ms = loop_now_ms(&cli->loop) + cli->timeout_ms;
     struct describe_mirrors_mirror m;
     struct arena arena;
-    arena_init(&arena, MIRROR_ARENA_BYTES);
-    int result = mirror_describe(cli, name_of(cli), MIRROR_GROUPS, &arena, &m);
+    int result;
+    for (;; loop_sleep(&cli->loop, RETRY_MS)) {
+        arena_init(&arena, MIRROR_ARENA_BYTES);
+        result = mirror_describe(cli, name_of(cli), MIRROR_GROUPS, &arena, &m);
+        if (result != CLI_DONE || !failover_warnings_lack_groups(cli, &m) ||
+            loop_now_ms(&cli->loop) >= until_ms)
+            break;
+        arena_close(&arena);
+    }
     if (result == CLI_DONE) result = failover_warnings_check_promotion(cli, &m);
     arena_close(&arena);
     return result;
