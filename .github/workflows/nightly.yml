@@ -96,7 +96,7 @@ jobs:
           nodes: [{role: control-plane}, {role: worker}, {role: worker}, {role: worker}]
           END
           kind load docker-image --name flotilla flotilla:nightly flotilla:previous
-      - run: tests/parts/64-kubernetes
+      - run: tests/parts/65-kubernetes
       - if: failure()
         uses: actions/upload-artifact@v4
         with:
