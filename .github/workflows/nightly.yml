@@ -96,6 +96,16 @@ jobs:
           nodes: [{role: control-plane}, {role: worker}, {role: worker}, {role: worker}]
           END
           kind load docker-image --name flotilla flotilla:nightly flotilla:previous
+      - name: Let CoreDNS cache the cluster's own names, which kubeadm turns off
+        env:
+          KUBECONFIG: ${{ env.TESTS_KUBERNETES_CONFIG }}
+        run: |
+          kubectl --namespace kube-system get configmap coredns --output yaml |
+            sed -E '/^ *disable (success|denial) /d' > "$RUNNER_TEMP/coredns.yaml"
+          grep 'cache 30' "$RUNNER_TEMP/coredns.yaml"
+          kubectl replace --filename "$RUNNER_TEMP/coredns.yaml"
+          kubectl --namespace kube-system rollout restart deployment coredns
+          kubectl --namespace kube-system rollout status deployment coredns --timeout 5m
       - run: tests/parts/65-kubernetes
       - if: failure()
         uses: actions/upload-artifact@v4
