@@ -1,4 +1,213 @@
 # Generated from the Helm chart by configs/helm/generate-manifests. Change it with a kustomize patch.
+apiVersion: v1
+kind: Service
+metadata:
+  name: flotilla-broker
+  namespace: "flotilla"
+  labels:
+    app.kubernetes.io/name: flotilla-broker
+    app.kubernetes.io/instance: "flotilla"
+spec:
+  clusterIP: None
+  selector: {app.kubernetes.io/name: flotilla-broker}
+  publishNotReadyAddresses: true # the nodes must reach each other to become ready
+  ports:
+    - {name: control, port: 9093}
+    - {name: http, port: 9644}
+    - {name: kafka, port: 9092}
+---
+apiVersion: v1
+kind: Service
+metadata:
+  name: flotilla-broker-1
+  namespace: "flotilla"
+  labels:
+    app.kubernetes.io/name: flotilla-broker-1
+    app.kubernetes.io/instance: "flotilla"
+spec:
+  selector: {statefulset.kubernetes.io/pod-name: flotilla-broker-1}
+  publishNotReadyAddresses: true # the nodes must reach each other to become ready
+  ports:
+    - {name: control, port: 9093}
+    - {name: http, port: 9644}
+    - {name: kafka, port: 9092}
+---
+apiVersion: v1
+kind: Service
+metadata:
+  name: flotilla-broker-2
+  namespace: "flotilla"
+  labels:
+    app.kubernetes.io/name: flotilla-broker-2
+    app.kubernetes.io/instance: "flotilla"
+spec:
+  selector: {statefulset.kubernetes.io/pod-name: flotilla-broker-2}
+  publishNotReadyAddresses: true # the nodes must reach each other to become ready
+  ports:
+    - {name: control, port: 9093}
+    - {name: http, port: 9644}
+    - {name: kafka, port: 9092}
+---
+apiVersion: v1
+kind: Service
+metadata:
+  name: flotilla-broker-3
+  namespace: "flotilla"
+  labels:
+    app.kubernetes.io/name: flotilla-broker-3
+    app.kubernetes.io/instance: "flotilla"
+spec:
+  selector: {statefulset.kubernetes.io/pod-name: flotilla-broker-3}
+  publishNotReadyAddresses: true # the nodes must reach each other to become ready
+  ports:
+    - {name: control, port: 9093}
+    - {name: http, port: 9644}
+    - {name: kafka, port: 9092}
+---
+apiVersion: v1
+kind: Service
+metadata:
+  name: flotilla-broker-4
+  namespace: "flotilla"
+  labels:
+    app.kubernetes.io/name: flotilla-broker-4
+    app.kubernetes.io/instance: "flotilla"
+spec:
+  selector: {statefulset.kubernetes.io/pod-name: flotilla-broker-4}
+  publishNotReadyAddresses: true # the nodes must reach each other to become ready
+  ports:
+    - {name: control, port: 9093}
+    - {name: http, port: 9644}
+    - {name: kafka, port: 9092}
+---
+apiVersion: v1
+kind: Service
+metadata:
+  name: flotilla-broker-5
+  namespace: "flotilla"
+  labels:
+    app.kubernetes.io/name: flotilla-broker-5
+    app.kubernetes.io/instance: "flotilla"
+spec:
+  selector: {statefulset.kubernetes.io/pod-name: flotilla-broker-5}
+  publishNotReadyAddresses: true # the nodes must reach each other to become ready
+  ports:
+    - {name: control, port: 9093}
+    - {name: http, port: 9644}
+    - {name: kafka, port: 9092}
+---
+apiVersion: v1
+kind: Service
+metadata:
+  name: flotilla-broker-6
+  namespace: "flotilla"
+  labels:
+    app.kubernetes.io/name: flotilla-broker-6
+    app.kubernetes.io/instance: "flotilla"
+spec:
+  selector: {statefulset.kubernetes.io/pod-name: flotilla-broker-6}
+  publishNotReadyAddresses: true # the nodes must reach each other to become ready
+  ports:
+    - {name: control, port: 9093}
+    - {name: http, port: 9644}
+    - {name: kafka, port: 9092}
+---
+apiVersion: v1
+kind: Service
+metadata:
+  name: flotilla-broker-7
+  namespace: "flotilla"
+  labels:
+    app.kubernetes.io/name: flotilla-broker-7
+    app.kubernetes.io/instance: "flotilla"
+spec:
+  selector: {statefulset.kubernetes.io/pod-name: flotilla-broker-7}
+  publishNotReadyAddresses: true # the nodes must reach each other to become ready
+  ports:
+    - {name: control, port: 9093}
+    - {name: http, port: 9644}
+    - {name: kafka, port: 9092}
+---
+apiVersion: v1
+kind: Service
+metadata:
+  name: flotilla-broker-8
+  namespace: "flotilla"
+  labels:
+    app.kubernetes.io/name: flotilla-broker-8
+    app.kubernetes.io/instance: "flotilla"
+spec:
+  selector: {statefulset.kubernetes.io/pod-name: flotilla-broker-8}
+  publishNotReadyAddresses: true # the nodes must reach each other to become ready
+  ports:
+    - {name: control, port: 9093}
+    - {name: http, port: 9644}
+    - {name: kafka, port: 9092}
+---
+apiVersion: v1
+kind: Service
+metadata:
+  name: flotilla-broker-9
+  namespace: "flotilla"
+  labels:
+    app.kubernetes.io/name: flotilla-broker-9
+    app.kubernetes.io/instance: "flotilla"
+spec:
+  selector: {statefulset.kubernetes.io/pod-name: flotilla-broker-9}
+  publishNotReadyAddresses: true # the nodes must reach each other to become ready
+  ports:
+    - {name: control, port: 9093}
+    - {name: http, port: 9644}
+    - {name: kafka, port: 9092}
+---
+apiVersion: v1
+kind: Service
+metadata:
+  name: flotilla-broker-10
+  namespace: "flotilla"
+  labels:
+    app.kubernetes.io/name: flotilla-broker-10
+    app.kubernetes.io/instance: "flotilla"
+spec:
+  selector: {statefulset.kubernetes.io/pod-name: flotilla-broker-10}
+  publishNotReadyAddresses: true # the nodes must reach each other to become ready
+  ports:
+    - {name: control, port: 9093}
+    - {name: http, port: 9644}
+    - {name: kafka, port: 9092}
+---
+apiVersion: v1
+kind: Service
+metadata:
+  name: flotilla-broker-11
+  namespace: "flotilla"
+  labels:
+    app.kubernetes.io/name: flotilla-broker-11
+    app.kubernetes.io/instance: "flotilla"
+spec:
+  selector: {statefulset.kubernetes.io/pod-name: flotilla-broker-11}
+  publishNotReadyAddresses: true # the nodes must reach each other to become ready
+  ports:
+    - {name: control, port: 9093}
+    - {name: http, port: 9644}
+    - {name: kafka, port: 9092}
+---
+apiVersion: v1
+kind: Service
+metadata:
+  name: flotilla-broker-12
+  namespace: "flotilla"
+  labels:
+    app.kubernetes.io/name: flotilla-broker-12
+    app.kubernetes.io/instance: "flotilla"
+spec:
+  selector: {statefulset.kubernetes.io/pod-name: flotilla-broker-12}
+  publishNotReadyAddresses: true # the nodes must reach each other to become ready
+  ports:
+    - {name: control, port: 9093}
+    - {name: http, port: 9644}
+    - {name: kafka, port: 9092}
+---
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
@@ -75,71 +284,6 @@ data:
     fi
     exec flotilla-broker --config /etc/flotilla/config/broker.yaml "$@"
 ---
-apiVersion: v1
-kind: Service
-metadata:
-  name: flotilla-broker
-  namespace: "flotilla"
-  labels:
-    app.kubernetes.io/name: flotilla-broker
-    app.kubernetes.io/instance: "flotilla"
-spec:
-  clusterIP: None
-  selector: {app.kubernetes.io/name: flotilla-broker}
-  publishNotReadyAddresses: true # the nodes must reach each other to become ready
-  ports:
-    - {name: control, port: 9093}
-    - {name: http, port: 9644}
-    - {name: kafka, port: 9092}
----
-apiVersion: v1
-kind: Service
-metadata:
-  name: flotilla-broker-1
-  namespace: "flotilla"
-  labels:
-    app.kubernetes.io/name: flotilla-broker-1
-    app.kubernetes.io/instance: "flotilla"
-spec:
-  selector: {statefulset.kubernetes.io/pod-name: flotilla-broker-1}
-  publishNotReadyAddresses: true # the nodes must reach each other to become ready
-  ports:
-    - {name: control, port: 9093}
-    - {name: http, port: 9644}
-    - {name: kafka, port: 9092}
----
-apiVersion: v1
-kind: Service
-metadata:
-  name: flotilla-broker-2
-  namespace: "flotilla"
-  labels:
-    app.kubernetes.io/name: flotilla-broker-2
-    app.kubernetes.io/instance: "flotilla"
-spec:
-  selector: {statefulset.kubernetes.io/pod-name: flotilla-broker-2}
-  publishNotReadyAddresses: true # the nodes must reach each other to become ready
-  ports:
-    - {name: control, port: 9093}
-    - {name: http, port: 9644}
-    - {name: kafka, port: 9092}
----
-apiVersion: v1
-kind: Service
-metadata:
-  name: flotilla-broker-3
-  namespace: "flotilla"
-  labels:
-    app.kubernetes.io/name: flotilla-broker-3
-    app.kubernetes.io/instance: "flotilla"
-spec:
-  selector: {statefulset.kubernetes.io/pod-name: flotilla-broker-3}
-  publishNotReadyAddresses: true # the nodes must reach each other to become ready
-  ports:
-    - {name: control, port: 9093}
-    - {name: http, port: 9644}
-    - {name: kafka, port: 9092}
----
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -161,7 +305,7 @@ spec:
         app.kubernetes.io/name: flotilla-broker
         app.kubernetes.io/instance: "flotilla"
       annotations:
-        checksum/config: "04cf775c23d4a91df981b4e2850e827f55cafcb29e9efc4b1369d25af5542564"
+        checksum/config: "776e29449167fdcc3095e6360068727ab0797776dae5f9266528941c381e42ac"
     spec:
       serviceAccountName: flotilla-node
       enableServiceLinks: false # they would set FLOTILLA_* variables
@@ -218,6 +362,9 @@ spec:
             failureThreshold: 6
           readinessProbe:
             httpGet: {path: /readyz/caught-up, port: http, scheme: HTTPS}
+            # DNS caches keep the pod addresses behind the bootstrap name for 30 seconds. One of them
+            # stays valid only if replacing three pods takes longer. Evictions ignore minReadySeconds.
+            initialDelaySeconds: 15
             periodSeconds: 3
             timeoutSeconds: 5
           resources:

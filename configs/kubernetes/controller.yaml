@@ -1,77 +1,4 @@
 # Generated from the Helm chart by configs/helm/generate-manifests. Change it with a kustomize patch.
-apiVersion: policy/v1
-kind: PodDisruptionBudget
-metadata:
-  name: flotilla-controller
-  namespace: "flotilla"
-  labels:
-    app.kubernetes.io/name: flotilla-controller
-    app.kubernetes.io/instance: "flotilla"
-spec:
-  maxUnavailable: 1
-  selector: {matchLabels: {app.kubernetes.io/name: flotilla-controller}}
----
-apiVersion: v1
-kind: ServiceAccount
-metadata:
-  name: flotilla-node
-  namespace: "flotilla"
-  labels:
-    app.kubernetes.io/name: flotilla-node
-    app.kubernetes.io/instance: "flotilla"
-automountServiceAccountToken: false
----
-apiVersion: v1
-kind: ConfigMap
-metadata:
-  name: flotilla-controller-config
-  namespace: "flotilla"
-  labels:
-    app.kubernetes.io/name: flotilla-controller-config
-    app.kubernetes.io/instance: "flotilla"
-data:
-  controller.yaml: |
-    allow:
-    - 10.0.0.0/8
-    - 100.64.0.0/10
-    - 172.16.0.0/12
-    - 192.168.0.0/16
-    console_hosts: localhost,flotilla-console,flotilla-console.flotilla,flotilla-console.flotilla.svc,flotilla-console.flotilla.svc.cluster.local
-    controllers:
-    - 1@flotilla-controller-1.flotilla.svc:9190
-    - 2@flotilla-controller-2.flotilla.svc:9190
-    - 3@flotilla-controller-3.flotilla.svc:9190
-    data: /var/lib/flotilla/data
-    http: 0.0.0.0:9645
-    http_tls: true
-    listen: 0.0.0.0:9190
-  start-controller: |
-    set -eua
-    id=$FLOTILLA_NODE_ID
-    tls=/etc/flotilla/tls
-    FLOTILLA_TLS__CA=$tls/$id/ca.pem
-    FLOTILLA_TLS__CERT=$tls/$id/cert.pem
-    FLOTILLA_TLS__KEY=$tls/$id/key.pem
-    FLOTILLA_HTTP_TOKEN_FILE=$tls/token
-    if [ ! -e "$FLOTILLA_TLS__CERT" ] && [ -e "$tls/$id-cert.pem" ]; then
-        FLOTILLA_TLS__CA=$tls/ca.pem
-        FLOTILLA_TLS__CERT=$tls/$id-cert.pem
-        FLOTILLA_TLS__KEY=$tls/$id-key.pem
-        FLOTILLA_HTTP_TOKEN_FILE=$tls/metrics-token
-    fi
-    if [ ! -e "$FLOTILLA_TLS__CERT" ]; then
-        echo "The Secret flotilla-controller-$id is missing. Create it with: flotilla cert init DIR" \
-            "--kubernetes flotilla --namespace flotilla | kubectl create -f -" \
-            "(with cert issue instead if the cluster already has a CA)" >&2
-        exit 1
-    fi
-    if [ ! -e "$FLOTILLA_HTTP_TOKEN_FILE" ]; then
-        # Without the Secret flotilla-metrics, a random token keeps /metrics closed.
-        FLOTILLA_HTTP_TOKEN_FILE=$(mktemp -p /dev/shm)
-        head -c 24 /dev/urandom | base64 > "$FLOTILLA_HTTP_TOKEN_FILE"
-    fi
-    exec flotilla-controller --config /etc/flotilla/config/controller.yaml "$@"
----
 apiVersion: v1
 kind: Service
 metadata:
@@ -147,6 +74,79 @@ spec:
   ports:
     - {name: https, port: 9645}
 ---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: flotilla-controller
+  namespace: "flotilla"
+  labels:
+    app.kubernetes.io/name: flotilla-controller
+    app.kubernetes.io/instance: "flotilla"
+spec:
+  maxUnavailable: 1
+  selector: {matchLabels: {app.kubernetes.io/name: flotilla-controller}}
+---
+apiVersion: v1
+kind: ServiceAccount
+metadata:
+  name: flotilla-node
+  namespace: "flotilla"
+  labels:
+    app.kubernetes.io/name: flotilla-node
+    app.kubernetes.io/instance: "flotilla"
+automountServiceAccountToken: false
+---
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: flotilla-controller-config
+  namespace: "flotilla"
+  labels:
+    app.kubernetes.io/name: flotilla-controller-config
+    app.kubernetes.io/instance: "flotilla"
+data:
+  controller.yaml: |
+    allow:
+    - 10.0.0.0/8
+    - 100.64.0.0/10
+    - 172.16.0.0/12
+    - 192.168.0.0/16
+    console_hosts: localhost,flotilla-console,flotilla-console.flotilla,flotilla-console.flotilla.svc,flotilla-console.flotilla.svc.cluster.local
+    controllers:
+    - 1@flotilla-controller-1.flotilla.svc:9190
+    - 2@flotilla-controller-2.flotilla.svc:9190
+    - 3@flotilla-controller-3.flotilla.svc:9190
+    data: /var/lib/flotilla/data
+    http: 0.0.0.0:9645
+    http_tls: true
+    listen: 0.0.0.0:9190
+  start-controller: |
+    set -eua
+    id=$FLOTILLA_NODE_ID
+    tls=/etc/flotilla/tls
+    FLOTILLA_TLS__CA=$tls/$id/ca.pem
+    FLOTILLA_TLS__CERT=$tls/$id/cert.pem
+    FLOTILLA_TLS__KEY=$tls/$id/key.pem
+    FLOTILLA_HTTP_TOKEN_FILE=$tls/token
+    if [ ! -e "$FLOTILLA_TLS__CERT" ] && [ -e "$tls/$id-cert.pem" ]; then
+        FLOTILLA_TLS__CA=$tls/ca.pem
+        FLOTILLA_TLS__CERT=$tls/$id-cert.pem
+        FLOTILLA_TLS__KEY=$tls/$id-key.pem
+        FLOTILLA_HTTP_TOKEN_FILE=$tls/metrics-token
+    fi
+    if [ ! -e "$FLOTILLA_TLS__CERT" ]; then
+        echo "The Secret flotilla-controller-$id is missing. Create it with: flotilla cert init DIR" \
+            "--kubernetes flotilla --namespace flotilla | kubectl create -f -" \
+            "(with cert issue instead if the cluster already has a CA)" >&2
+        exit 1
+    fi
+    if [ ! -e "$FLOTILLA_HTTP_TOKEN_FILE" ]; then
+        # Without the Secret flotilla-metrics, a random token keeps /metrics closed.
+        FLOTILLA_HTTP_TOKEN_FILE=$(mktemp -p /dev/shm)
+        head -c 24 /dev/urandom | base64 > "$FLOTILLA_HTTP_TOKEN_FILE"
+    fi
+    exec flotilla-controller --config /etc/flotilla/config/controller.yaml "$@"
+---
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -168,7 +168,7 @@ spec:
         app.kubernetes.io/name: flotilla-controller
         app.kubernetes.io/instance: "flotilla"
       annotations:
-        checksum/config: "32d0a028d92845079aa38da6ed4eeb79b1f47ac2566e5c89b92e2c586e16036d"
+        checksum/config: "9b056f092f24f516c09b8c67d671ab4b76c280988955202009263d1c7e08ed6a"
     spec:
       serviceAccountName: flotilla-node
       enableServiceLinks: false # they would set FLOTILLA_* variables

@@ -43,7 +43,7 @@ def runs_previous_version(installation):
 
 
 def test_helm_takes_over_and_goes_back_and_forth_between_the_versions(old):
-    with producing(old, Inside(old)):
+    with producing(old, Inside(old), wait_seconds_max=5):
         old.follow_manual("--take-ownership")
         old.await_health()
     assert runs_previous_version(old) == [False] * 3

@@ -7,11 +7,13 @@ import re
 import ssl
 import subprocess
 import urllib.request
+from pathlib import Path
 
 import pytest
 from cluster import eventually
 from confluent_kafka import OFFSET_BEGINNING, Consumer, Producer, TopicPartition
 from counting_producers import PARTITIONS, TOPIC, Inside, Outside, producing
+from hosts import chart
 from installation import PATIENCE_SECONDS, is_ready, new_namespace, setting
 
 pytestmark = [pytest.mark.full, pytest.mark.timeout(1800)]
@@ -54,14 +56,14 @@ def under_load(release, wait_seconds_max=5):
     return producing(release, Inside(release), Outside(client_properties(release)), wait_seconds_max=wait_seconds_max)
 
 
-def get(release, service, port, path, headers):
+def fetch(release, service, port, path, headers, body=None):
     """Through kubectl port-forward, with the certificate verified."""
     with subprocess.Popen(["kubectl", "port-forward", f"service/flotilla-{service}", f":{port}"], text=True,
                           env=release.environment, stdout=subprocess.PIPE) as forward:
         try:
             local_port = re.search(r":(\d+) ->", forward.stdout.readline())[1]
             context = ssl.create_default_context(cafile=release.directory / "certs/ca.pem")
-            request = urllib.request.Request(f"https://localhost:{local_port}{path}", headers=headers)
+            request = urllib.request.Request(f"https://localhost:{local_port}{path}", body, headers)
             with urllib.request.urlopen(request, context=context, timeout=60) as response:
                 return response.read().decode()
         finally:
@@ -72,14 +74,20 @@ def test_the_notes_lead_to_a_record_and_the_console(release):
     commands = re.findall(r"^  (.*)", release.run("helm", "get", "notes", "flotilla"), re.MULTILINE)
     assert "port-forward service/flotilla-console 9645" in commands.pop()
     assert "hello\n" in release.shell("\n".join(commands), stdin=f"{PASSWORD}\n")
-    assert "<title>" in get(release, "console", 9645, "/console/", {})
+    assert "<title>" in fetch(release, "console", 9645, "/console/", {})
     token = (release.directory / "certs/metrics-token").read_text()
-    assert "metadata_leader" in get(release, "console", 9645, "/metrics", {"Authorization": f"Bearer {token}"})
+    assert "metadata_leader" in fetch(release, "console", 9645, "/metrics", {"Authorization": f"Bearer {token}"})
 
 
 def test_the_schema_registry_serves_a_user(release):
     login = base64.b64encode(f"shop:{PASSWORD}".encode()).decode()
-    assert json.loads(get(release, "registry", 8081, "/subjects", {"Authorization": f"Basic {login}"})) == []
+    headers = {"Authorization": f"Basic {login}", "Content-Type": "application/json",
+               "Host": f"flotilla-registry.{release.namespace}.svc:8081"}
+    assert json.loads(fetch(release, "registry", 8081, "/subjects", headers)) == []
+    # Protobuf needs the helper process, which must start under the pod's restrictions.
+    schema = {"schemaType": "PROTOBUF", "schema": 'syntax = "proto3"; message Order { int64 id = 1; }'}
+    fetch(release, "registry", 8081, "/subjects/outside-value/versions", headers, json.dumps(schema).encode())
+    assert "outside-value" in release.flotilla("schema", "list")
 
 
 def test_a_broker_has_its_zone_as_rack_and_its_node_as_machine(release):
@@ -101,6 +109,7 @@ def test_rejected_and_unchanged_values_restart_nothing(release):
     before = release.processes()
     for value, message in (("broker.config.memroy=1GiB", "memroy"),
                            ("controller.replicas=1", "controller.replicas cannot change"),
+                           ("insecure=true,users=null,acls=null", "insecure cannot change"),
                            ("broker.replicas=2", "has 3 replicas")):
         done = release.try_upgrade("--set", value)
         assert done.returncode != 0 and message in done.stdout + done.stderr
@@ -210,3 +219,13 @@ def test_a_dev_release_needs_no_secret_and_keeps_its_volumes_when_uninstalled(tm
         dev.run("helm", "uninstall", "flotilla", "--wait")
         dev.upgrade("--wait")
         assert dev.kubectl(*admin, "consume", TOPIC, "--timeout", "2m") == "kept\n"
+
+
+def test_a_parent_chart_whose_pod_needs_a_topic_becomes_ready(tmp_path):
+    with new_namespace("flotilla-test-parent", tmp_path) as parent:
+        directory = chart.write_parent(tmp_path / "parent", "log")
+        (directory / "templates/application.yaml").write_text((Path(__file__).parent / "application.yaml").read_text())
+        values = {"log": parent.values | {"dev": True, "topics": [{"name": TOPIC}]}}
+        parent.run("helm", "install", "shop", "parent", "--values", "-", "--wait", f"--timeout={PATIENCE_SECONDS}s",
+                   stdin=json.dumps(values))
+        assert is_ready(parent.items("pods")["application"])

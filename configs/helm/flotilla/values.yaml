@@ -4,7 +4,7 @@
 dev: false
 # No TLS and no authentication: every pod that reaches the cluster can read and delete its data.
 insecure: false
-# Starts the name of every object. Empty means the release's name. It cannot change later.
+# Starts the name of every object. Empty means the release's name, and RELEASE-flotilla in a subchart.
 fullnameOverride: ""
 
 image:
@@ -79,9 +79,14 @@ admin:
   enabled: true
 
 hooks:
-  requireHealthy: true # refuse an upgrade while `flotilla cluster status --check` fails
+  requireHealthy: true # refuse to restart pods while `flotilla cluster status --check` fails
   timeout: 24h # for decommissions and new brokers; Helm's own --timeout applies too
   podAnnotations: {}
+  # These two are also the admin pod's.
+  podLabels: {}
+  resources:
+    requests: {cpu: 10m, memory: 32Mi}
+    limits: {memory: 1Gi}
 
 serviceAccount:
   annotations: {} # such as eks.amazonaws.com/role-arn

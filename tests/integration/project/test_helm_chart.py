@@ -6,7 +6,7 @@ import pytest
 import yaml
 from cluster import ROOT
 from cryptography import x509
-from hosts.chart import CHART, Pod, render, run, secrets_of, template
+from hosts.chart import CHART, Pod, parse, render, run, secrets_of, template, write_parent
 
 RELEASE = ("--kubernetes", "my-log", "--namespace", "shop")
 BALANCERS = {"type": "LoadBalancer", "host": "kafka-{id}.example.com", "annotations": {"dns": "kafka-{id}"}}
@@ -94,6 +94,31 @@ def test_only_a_change_of_its_configuration_restarts_a_pod():
     assert [name for name in before if before[name] != after[name]] == ["StatefulSet/my-log-broker"]
 
 
+def test_another_cloud_role_restarts_the_pods():
+    before, after = (pod_templates(render(serviceAccount={"annotations": {"role": role}})) for role in "ab")
+    assert all(before[name] != after[name] for name in before)
+
+
+def test_the_manifests_have_a_service_for_each_broker_whose_secret_they_mount():
+    text = (ROOT / "configs/kubernetes/broker.yaml").read_text()
+    assert {f"Service/{name}" for name in re.findall(r"flotilla-broker-\d+", text)} <= set(parse(text))
+
+
+def test_subcharts_have_names_of_their_own_and_provision_without_a_hook(tmp_path):
+    objects = render(write_parent(tmp_path, "east", "west"), east={"dev": True, "topics": [{"name": "a"}]})
+    assert {name.split("-")[2] for name in objects} == {"east", "west"}
+    (job,) = [each for each in objects.values() if each["kind"] == "Job" and "annotations" not in each["metadata"]]
+    assert job["spec"] == objects["Job/my-log-east-provision"]["spec"]
+
+
+def test_every_pod_can_have_the_labels_and_limits_that_a_namespace_requires():
+    required = {"podLabels": {"team": "a"}, "resources": {"limits": {"cpu": 2}}}
+    for each in render(broker=required, controller=required, hooks=required).values():
+        if pod := each.get("spec", {}).get("template"):
+            assert pod["metadata"]["labels"]["team"] == "a"
+            assert all(container["resources"]["limits"]["cpu"] == 2 for container in pod["spec"]["containers"])
+
+
 def test_cert_manager_is_asked_for_the_names_that_the_command_issues(secrets):
     objects = render(external=BALANCERS, tls={"certManager": {"enabled": True, "brokerHosts": ["192.0.2.7"]}})
     for name in ("my-log-broker-3", "my-log-controller-2", "my-log-admin"):
@@ -120,6 +145,9 @@ def test_monitoring_and_an_assigned_user_id_are_rendered():
     ({"broker": {"storage": {"size": "10GB"}}}, "broker.storage.size"),
     ({"broker": {"config": {"tls": {"cert": "x"}}}}, "broker.config.tls.cert"),
     ({"image": {"repository": "flotilla:1"}}, "image.repository"),
+    ({"image": {"tag": "@sha256:" + "0" * 64}}, "image.tag"),
+    ({"broker": {"resources": {"limits": {"memory": "4GiB"}}}}, "broker.resources.limits.memory"),
+    ({"tls": {"certManager": {"issuerRef": {"kind": "Issuer"}}}}, "issuerRef"),
     ({"fullnameOverride": "a.b"}, "fullnameOverride"),
     ({"external": {"type": "NodePort"}}, "external.host"),
     ({"external": {"type": "NodePort", "host": "$(id)"}}, "external.host"),
@@ -131,35 +159,6 @@ def test_monitoring_and_an_assigned_user_id_are_rendered():
 def test_a_bad_value_is_named(values, name):
     done = template(values)
     assert done.returncode != 0 and re.search(name, done.stderr)
-
-
-def run_hook(objects, name, cluster, controllers=0, brokers=0):
-    """Runs its script as if the Services of so many nodes existed."""
-    *shell, script = objects[f"Job/my-log-{name}"]["spec"]["template"]["spec"]["containers"][0]["command"]
-    script = script.replace("$$", "$").replace("my-log-controller.shop.svc:9190", cluster.controller_addresses)
-    links = {f"MY_LOG_{role}_{n + 1}_SERVICE_HOST": "192.0.2.1"
-             for role, count in (("CONTROLLER", controllers), ("BROKER", brokers)) for n in range(count)}
-    return run(*shell, script, FLOTILLA_CONTROLLERS=cluster.controller_addresses, **links)
-
-
-def test_the_hooks_provision_and_guard_a_cluster(start_cluster):
-    cluster = start_cluster(brokers=2)
-    principal = "o'neil $(id) `id`"
-    objects = render(controller={"replicas": 1}, broker={"replicas": 2},
-                     topics=[{"name": "orders", "replication": 2, "config": {"retention.ms": 259200000}}],
-                     acls=[{"principal": principal, "producer": True, "topics": ["orders"]}])
-    for name in ("provision", "provision", "check-replicas", "check-health"):
-        done = run_hook(objects, name, cluster, controllers=1, brokers=2)
-        assert done.returncode == 0, done.stderr
-    assert "259200000" in cluster.flotilla("topic", "config", "orders", "-o", "json")
-    assert principal in cluster.flotilla("acl", "list", "-o", "json")
-
-    smaller, more_controllers = render(dev=True), render()
-    for services in ({"controllers": 1, "brokers": 2}, {}):
-        done = run_hook(smaller, "check-replicas", cluster, **services)
-        assert done.returncode == 1 and "broker.replicas was not lowered" in done.stderr
-        done = run_hook(more_controllers, "check-replicas", cluster, **services)
-        assert done.returncode == 1 and "controller.replicas cannot change from 1 to 3" in done.stderr
 
 
 def test_cert_issue_replaces_only_the_secrets_that_lack_something(tmp_path):

@@ -2,6 +2,7 @@
 
 import base64
 import os
+import shutil
 import subprocess
 from pathlib import Path
 from typing import Any
@@ -24,9 +25,9 @@ def run(*command: str | Path, stdin: str = "", **variables: str) -> subprocess.C
                           check=False)
 
 
-def template(values: dict[str, Any]) -> subprocess.CompletedProcess[str]:
+def template(values: dict[str, Any], chart: Path = CHART) -> subprocess.CompletedProcess[str]:
     """Of the release my-log in the namespace shop."""
-    return run("helm", "template", "my-log", CHART, "--namespace", "shop", "--kube-version", "1.31.0", "--values", "-",
+    return run("helm", "template", "my-log", chart, "--namespace", "shop", "--kube-version", "1.31.0", "--values", "-",
                stdin=yaml.safe_dump(values))
 
 
@@ -34,10 +35,20 @@ def parse(text: str) -> Objects:
     return {f"{each['kind']}/{each['metadata']['name']}": each for each in yaml.safe_load_all(text) if each}
 
 
-def render(**values: Any) -> Objects:
-    done = template(values)
+def render(chart: Path = CHART, **values: Any) -> Objects:
+    done = template(values, chart)
     assert done.returncode == 0, done.stderr
     return parse(done.stdout)
+
+
+def write_parent(directory: Path, *aliases: str) -> Path:
+    """Writes a chart without templates that has this chart as a subchart, once for each alias."""
+    shutil.copytree(CHART, directory / "charts/flotilla")
+    (directory / "templates").mkdir()
+    dependencies = [{"name": "flotilla", "version": ">=0.0.0-0", "alias": alias} for alias in aliases]
+    (directory / "Chart.yaml").write_text(
+        yaml.safe_dump({"apiVersion": "v2", "name": "parent", "version": "1.0.0", "dependencies": dependencies}))
+    return directory
 
 
 def secrets_of(text: str) -> dict[str, dict[str, bytes]]:
@@ -47,15 +58,17 @@ def secrets_of(text: str) -> dict[str, dict[str, bytes]]:
 
 
 class Pod:
-    """The mounts of a StatefulSet's pods, in a directory that stands for /etc/flotilla."""
+    """The mounts of the last container of a StatefulSet or Job, in a directory that stands for /etc/flotilla."""
 
     def __init__(self, objects: Objects, name: str, secrets: dict[str, dict[str, bytes]], directory: Path) -> None:
-        spec = objects[f"StatefulSet/{name}"]["spec"]["template"]["spec"]
-        (container,) = spec["containers"]
+        pod = (objects.get(f"StatefulSet/{name}") or objects[f"Job/{name}"])["spec"]["template"]
+        container = pod["spec"]["containers"][-1]
+        self.annotations = pod["metadata"]["annotations"]
         self.directory = directory
-        self.command = [self._local(word) for word in container["command"]]
+        self.command = [self._local(word).replace("$$", "$") for word in container["command"]]
         mounts = {mount["name"]: Path(self._local(mount["mountPath"])) for mount in container["volumeMounts"]}
-        for volume in spec["volumes"]:
+        for volume in (each for each in pod["spec"]["volumes"] if each["name"] in mounts):
+            mounts[volume["name"]].mkdir(parents=True)
             for file, content in self._files(volume, objects, secrets).items():
                 path = mounts[volume["name"]] / file
                 path.parent.mkdir(parents=True, exist_ok=True)
@@ -69,6 +82,11 @@ class Pod:
         if "configMap" in volume:
             texts = objects[f"ConfigMap/{volume['configMap']['name']}"]["data"]
             return {name: self._local(text).encode() for name, text in texts.items()}
+        if "downwardAPI" in volume:
+            return {item["path"]: self._local(self.annotations[item["fieldRef"]["fieldPath"].split("'")[1]]).encode()
+                    for item in volume["downwardAPI"]["items"]}
+        if "secret" in volume:
+            return secrets.get(volume["secret"]["secretName"], {})
         files: dict[str, bytes] = {}
         for source in volume.get("projected", {}).get("sources", []):
             if data := secrets.get(source.get("secret", {}).get("name")):

@@ -1,11 +1,19 @@
+{{/* A subchart adds its name or alias, because RELEASE-admin and the like may be its parent's. */}}
+{{- define "flotilla.defaultName" -}}
+{{ .Release.Name }}{{ if not .Chart.IsRoot }}-{{ .Chart.Name | lower | replace "_" "-" }}{{ end }}
+{{- end }}
+
+{{- define "flotilla.name" -}}
+{{ .Values.fullnameOverride | default (include "flotilla.defaultName" .) }}
+{{- end }}
+
 {{/*
 What the templates derive from the values. Each template starts with
 `$f := include "flotilla.facts" . | fromYaml`. `flotilla cert --kubernetes` builds the same names.
 */}}
 {{- define "flotilla.facts" -}}
-{{- $name := .Values.fullnameOverride | default .Release.Name -}}
 {{- $tag := .Values.image.tag | default .Chart.AppVersion -}}
-name: {{ quote $name }}
+name: {{ include "flotilla.name" . | quote }}
 domain: {{ .Release.Namespace }}.svc
 secure: {{ not (or .Values.insecure .Values.dev) }}
 external: {{ ne .Values.external.type "none" }}
@@ -28,14 +36,14 @@ toolsImage: {{ printf "%s:%s" .Values.image.repository (.Values.image.toolsTag |
 {{/* Takes (list $ SUFFIX). No label has a version, which would restart the pods. */}}
 {{- define "flotilla.labels" -}}
 {{- $ := first . -}}
-app.kubernetes.io/name: {{ $.Values.fullnameOverride | default $.Release.Name }}-{{ last . }}
+app.kubernetes.io/name: {{ include "flotilla.name" $ }}-{{ last . }}
 app.kubernetes.io/instance: {{ quote $.Release.Name }}
 {{- end }}
 
 {{/* Takes (list $ SUFFIX). It ends with the labels, so that more can follow. */}}
 {{- define "flotilla.metadata" -}}
 {{- $ := first . -}}
-name: {{ $.Values.fullnameOverride | default $.Release.Name }}-{{ last . }}
+name: {{ include "flotilla.name" $ }}-{{ last . }}
 namespace: {{ quote $.Release.Namespace }}
 labels:
   {{- include "flotilla.labels" . | nindent 2 }}
@@ -44,7 +52,7 @@ labels:
 {{/* Takes (list $ SUFFIX). Every spelling of that Service's name, separated by commas. */}}
 {{- define "flotilla.serviceNames" -}}
 {{- $ := first . -}}
-{{- $short := printf "%s-%s" ($.Values.fullnameOverride | default $.Release.Name) (last .) -}}
+{{- $short := printf "%s-%s" (include "flotilla.name" $) (last .) -}}
 {{- $long := printf "%s.%s" $short $.Release.Namespace -}}
 {{ $short }},{{ $long }},{{ $long }}.svc,{{ $long }}.svc.{{ $.Values.clusterDomain }}
 {{- end }}

@@ -13,6 +13,12 @@ metadata:
     helm.sh/hook-weight: {{ index . 3 | quote }}
     helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
     helm.sh/hook-output-log-policy: hook-failed
+{{ include "flotilla.jobSpec" . }}
+{{- end }}
+
+{{/* The spec of a Job, up to its pod's annotations. Takes (list $ NAME). */}}
+{{- define "flotilla.jobSpec" -}}
+{{- $ := first . -}}
 spec:
   backoffLimit: 0
   podFailurePolicy:
@@ -22,60 +28,117 @@ spec:
     metadata:
       labels:
         {{- include "flotilla.labels" (slice . 0 2) | nindent 8 }}
+        {{- with $.Values.hooks.podLabels }}{{ toYaml . | nindent 8 }}{{ end }}
       annotations:
         flotilla/hook: {{ index . 1 }}
         {{- with $.Values.hooks.podAnnotations }}{{ toYaml . | nindent 8 }}{{ end }}
 {{- end }}
 
-{{/*
-The kubelet sets a variable for each existing Service. That tells a hook what is installed, without
-the Kubernetes API, and without taking a failed DNS lookup for an absent cluster.
-*/}}
-{{- define "flotilla.installedFunction" -}}
-installed() {
-    env | grep -c "^{{ .Values.fullnameOverride | default .Release.Name | upper | replace "-" "_" }}_$1_[0-9]*_SERVICE_HOST=" || true
+{{/* The values that an installed release cannot change, as words of the form NAME=VALUE. */}}
+{{- define "flotilla.fixedValues" -}}
+{{- $f := include "flotilla.facts" . | fromYaml -}}
+fullnameOverride={{ $f.name }} dev={{ not (empty .Values.dev) }} insecure={{ not $f.secure }}
+{{- range $role := list "broker" "controller" }}
+{{- $storage := (get $.Values $role).storage }} {{ $role }}.storage.className={{ $storage.className }}
+{{- if not $.Values.dev }} {{ $role }}.storage.size={{ $storage.size }}{{ end }}
+{{- end }}
+{{- end }}
+
+{{/* Changes whenever an upgrade restarts a node. */}}
+{{- define "flotilla.podsChecksum" -}}
+{{ regexReplaceAll "\n  replicas: [0-9]+" (include (print .Template.BasePath "/nodes.yaml") .) "" | sha256sum }}
+{{- end }}
+
+{{- define "flotilla.failFunction" -}}
+fail() {
+    echo "$*" >&2
+    exit 1
 }
 {{- end }}
 
-{{- define "flotilla.shrinkScript" -}}
+{{/*
+Takes (list $ ROLE). --check-config also reads the files that the options name. Those of cert-manager,
+of a cloud identity and of a parent chart do not exist before the release does.
+*/}}
+{{- define "flotilla.configScript" -}}
+{{- $ := first . }}{{ $role := last . }}{{ $f := include "flotilla.facts" $ | fromYaml }}
+{{- $hasIdentity := contains ".identity.source:" (include "flotilla.config" .) }}
+{{- $filesComeLater := or $.Values.tls.certManager.enabled $hasIdentity (and $.Values.secretMounts (not $.Chart.IsRoot)) -}}
+{{ include "flotilla.failFunction" . }}
+{{- range ternary $.Values.secretMounts list $.Chart.IsRoot }}
+[ -n "$(ls /etc/flotilla/secrets/{{ . }})" ] || fail "secretMounts: the Secret {{ . }} is missing or empty."
+{{- end }}
+# The node is not known yet, so the certificates need not name this one.
+export NODE_ZONE=zone NODE_NAME=unknown-node NODE_IP=unknown-node
+for id in {{ join " " (get $f $role).ids }}; do
+    output=$(FLOTILLA_NODE_ID=$id sh /etc/flotilla/config/start-{{ $role }} \
+        --{{ if $filesComeLater }}print{{ else }}check{{ end }}-config 2>&1 > /dev/null) || fail "$output"
+    if echo "$output" | grep 'does not name the advertised host' | grep -v unknown-node >&2; then
+        fail "Clients would reject the Secret {{ $f.name }}-{{ $role }}-$id. Run flotilla cert issue DIR" \
+            "--kubernetes {{ $f.name }} --namespace {{ $.Release.Namespace }}, with --broker-host for external.host."
+    fi
+done
+{{- end }}
+
+{{/*
+Ends the script if the cluster is new, and otherwise sets $controllers to their number. The kubelet
+sets a variable for each existing Service. That tells a hook what is installed, without the Kubernetes
+API, and without taking a failed DNS lookup for an absent cluster.
+*/}}
+{{- define "flotilla.findCluster" -}}
 {{- $f := include "flotilla.facts" . | fromYaml -}}
-{{ include "flotilla.installedFunction" . }}
-controllers=$(installed CONTROLLER)
-if [ "$controllers" = 0 ]; then
-    # This is a new cluster, unless the release takes over pods that have only a headless Service.
-    FLOTILLA_CONTROLLERS={{ $f.name }}-controller.{{ $f.domain }}:9190
-    members=$(flotilla controller list --output json --timeout 3s 2> /dev/null) || exit 0
-    controllers=$(echo "$members" | grep -o '"node_id": *[0-9]*' | sort -u | wc -l)
-elif [ "$controllers" = {{ len $f.controller.ids }} ] && [ "$(installed BROKER)" -le {{ len $f.broker.ids }} ]; then
-    exit 0
-fi
-if [ "$controllers" != {{ len $f.controller.ids }} ]; then
-    echo "controller.replicas cannot change from $controllers to {{ len $f.controller.ids }}." >&2
-    exit 1
-fi
-flotilla cluster scale --brokers {{ len $f.broker.ids }} --shrink-only --timeout {{ .Values.hooks.timeout }} || {
-    echo "broker.replicas was not lowered to {{ len $f.broker.ids }}, and no pod was removed." >&2
-    exit 1
+services() {
+    env | grep -c "^{{ $f.name | upper | replace "-" "_" }}_$1_[0-9]*_SERVICE_HOST=" || true
 }
+controllers=$(services CONTROLLER)
+if [ "$controllers" = 0 ]; then
+    # The manifests of 0.3.0 have only headless Services, which get no variable.
+    FLOTILLA_CONTROLLERS={{ $f.name }}-controller.{{ $f.domain }}:9190
+    if [ -n "${INSTALLED_MANIFESTS-}" ]; then
+        members=$(flotilla controller list --output json) ||
+            fail "The ConfigMap {{ $f.name }}-controller belongs to a cluster that could not be examined." \
+                "Check its pods and the Secret {{ $f.name }}-admin. If that cluster is gone, delete the ConfigMap."
+    else
+        members=$(flotilla controller list --output json --timeout 3s 2> /dev/null) || exit 0
+    fi
+    controllers=$(echo "$members" | grep -o '"node_id": *[0-9]*' | sort -u | wc -l)
+fi
+{{- end }}
+
+{{/* The decommission cannot be undone, so it comes last. */}}
+{{- define "flotilla.changesScript" -}}
+{{- $f := include "flotilla.facts" . | fromYaml -}}
+{{ include "flotilla.failFunction" . }}
+for new in {{ include "flotilla.fixedValues" . }}; do
+    for old in ${INSTALLED_VALUES-}; do
+        if [ "${old%=*}" = "${new%=*}" ] && [ "$old" != "$new" ]; then
+            fail "${new%=*} cannot change from '${old#*=}' to '${new#*=}'. Nothing was changed." \
+                "See \"Fixed values\" in docs/reference/helm-chart.md."
+        fi
+    done
+done
+{{ include "flotilla.findCluster" . }}
+[ "$controllers" = {{ len $f.controller.ids }} ] || fail "controller.replicas cannot change from $controllers to {{ len $f.controller.ids }}."
+brokers=$(services BROKER)
+if [ "$brokers" = 0 ] || [ "$brokers" -gt {{ len $f.broker.ids }} ]; then
+    flotilla cluster scale --brokers {{ len $f.broker.ids }} --shrink-only --timeout {{ .Values.hooks.timeout }} ||
+        fail "broker.replicas was not lowered to {{ len $f.broker.ids }}, and no pod was removed."
+fi
 {{- end }}
 
 {{/* A StatefulSet starts a rolling update even while another of its pods is not ready. */}}
 {{- define "flotilla.healthScript" -}}
-{{ include "flotilla.installedFunction" . }}
-[ "$(installed CONTROLLER)" != 0 ] || exit 0
-flotilla cluster status --wait --check --timeout 90s || {
-    echo "The cluster is not healthy, so a restart could take a quorum away. No pod was changed." \
-        "To upgrade anyway, set hooks.requireHealthy=false." >&2
-    exit 1
-}
+{{ include "flotilla.failFunction" . }}
+[ "${INSTALLED_PODS-}" != {{ include "flotilla.podsChecksum" . }} ] || exit 0
+{{ include "flotilla.findCluster" . }}
+flotilla cluster status --wait --check --timeout 90s ||
+    fail "The cluster is not healthy, so a restart could take a quorum away. No pod was changed." \
+        "To upgrade anyway, set hooks.requireHealthy=false."
 {{- end }}
 
 {{- define "flotilla.provisionScript" -}}
 {{- $f := include "flotilla.facts" . | fromYaml -}}
-fail() {
-    echo "$1" >&2
-    exit 1
-}
+{{ include "flotilla.failFunction" . }}
 # The pods may be starting or restarting. Exit status 3 means that the cluster did not respond.
 run() {
     value=$1 input=$2
@@ -102,11 +165,16 @@ password=/etc/flotilla/admin/password-{{ $i }}
 [ -e $password ] || fail "users[{{ $i }}].passwordSecret: there is no Secret {{ .passwordSecret.name }} with the key {{ .passwordSecret.key }}."
 run 'users[{{ $i }}]' $password user create --if-not-exists -- {{ include "flotilla.word" .name }}
 {{- end }}
-{{- range $i, $acl := .Values.acls }}
+{{- /* Denials come first, so that a failure leaves no user with more access than the values give. */}}
+{{- range $allows := list false true }}
+{{- range $i, $acl := $.Values.acls }}
+{{- if eq $allows (not .deny) }}
 run 'acls[{{ $i }}]' /dev/null acl add
 {{- range $flag := list "producer" "consumer" "cluster" "prefixed" "deny" }}{{ if get $acl $flag }} --{{ $flag }}{{ end }}{{ end }}
 {{- range $option, $words := dict "operation" .operations "topic" .topics "group" .groups "transactional-id" .transactionalIds }}
 {{- range $words }} --{{ $option }}={{ include "flotilla.word" . }}{{ end }}
 {{- end }} -- {{ include "flotilla.word" .principal }}
+{{- end }}
+{{- end }}
 {{- end }}
 {{- end }}

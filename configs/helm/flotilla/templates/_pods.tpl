@@ -50,7 +50,7 @@ projected:
 
 {{/*
 The rest of the spec of a pod that runs a script with the flotilla command, as the administrator.
-Takes a dict of root and script, and optionally users and certificateIsOptional.
+Takes a dict of root and script, and optionally users and runsBeforeRelease.
 */}}
 {{- define "flotilla.toolsPod" -}}
 {{- $ := .root }}{{ $f := include "flotilla.facts" $ | fromYaml }}
@@ -74,9 +74,13 @@ Takes a dict of root and script, and optionally users and certificateIsOptional.
             {{- if $f.secure }}
             - {name: FLOTILLA_CERTS, value: /etc/flotilla/admin}
             {{- end }}
-          resources:
-            requests: {cpu: 10m, memory: 32Mi}
-            limits: {memory: 1Gi}
+          {{- if .runsBeforeRelease }}
+            - name: INSTALLED_MANIFESTS
+              valueFrom: {configMapKeyRef: {name: {{ $f.name }}-controller, key: controller.yaml, optional: true}}
+          envFrom:
+            - configMapRef: {name: {{ include "flotilla.defaultName" $ }}-installed, optional: true}
+          {{- end }}
+          resources: {{ toJson $.Values.hooks.resources }}
           {{- if $f.secure }}
           volumeMounts:
             - {name: admin, mountPath: /etc/flotilla/admin, readOnly: true}
@@ -87,7 +91,7 @@ Takes a dict of root and script, and optionally users and certificateIsOptional.
             sources:
               - secret:
                   name: {{ $f.name }}-admin
-                  optional: {{ not (empty .certificateIsOptional) }}
+                  optional: {{ not (empty .runsBeforeRelease) }}
                   items: [{key: ca.crt, path: ca.pem}, {key: tls.crt, path: cert.pem}, {key: tls.key, path: key.pem}]
               {{- range $i, $user := .users }}
               - secret:

@@ -12,6 +12,7 @@ spec:
     metadata:
       labels:
         {{- include "flotilla.labels" (list $ "admin") | nindent 8 }}
+        {{- with .Values.hooks.podLabels }}{{ toYaml . | nindent 8 }}{{ end }}
     spec:
       enableServiceLinks: false
       {{- include "flotilla.toolsPod" (dict "root" $ "script" "exec sleep inf") }}

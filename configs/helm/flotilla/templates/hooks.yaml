@@ -23,20 +23,21 @@ have the old one, so the files come from this pod's annotations.
             - sh
             - -euc
             - |
-              export NODE_ZONE=zone NODE_NAME=node NODE_IP=192.0.2.1
-              for id in {{ join " " (get $f .).ids }}; do
-                  FLOTILLA_NODE_ID=$id sh /etc/flotilla/config/start-{{ . }} --print-config > /dev/null
-              done
-          resources:
-            requests: {cpu: 10m, memory: 32Mi}
-            limits: {memory: 256Mi}
+              {{- include "flotilla.configScript" (list $ .) | replace "$" "$$" | nindent 14 }}
+          resources: {{ toJson $.Values.hooks.resources }}
           volumeMounts:
             - {name: config, mountPath: /etc/flotilla/config, readOnly: true}
             {{- if $f.secure }}
             - {name: {{ . }}-tls, mountPath: /etc/flotilla/tls, readOnly: true}
             {{- end }}
+            {{- range $i, $secret := $.Values.secretMounts }}
+            - {name: secret-{{ $i }}, mountPath: /etc/flotilla/secrets/{{ $secret }}, readOnly: true}
+            {{- end }}
         {{- end }}
       volumes:
+        {{- range $i, $secret := .Values.secretMounts }}
+        - {name: secret-{{ $i }}, secret: {secretName: {{ quote $secret }}, defaultMode: 288, optional: true}}
+        {{- end }}
         - name: config
           downwardAPI:
             items:
@@ -48,22 +49,42 @@ have the old one, so the files come from this pod's annotations.
           {{- include "flotilla.nodeSecrets" (list $ .) | nindent 10 }}
         {{- end }}
 ---
-{{ include "flotilla.hook" (list $ "check-replicas" "pre-install,pre-upgrade,pre-rollback" 2) }}
+{{ include "flotilla.hook" (list $ "check-changes" "pre-install,pre-upgrade,pre-rollback" 2) }}
     spec:
       restartPolicy: Never
       enableServiceLinks: true
-      {{- include "flotilla.toolsPod" (dict "root" $ "script" (include "flotilla.shrinkScript" $) "certificateIsOptional" true) }}
+      {{- include "flotilla.toolsPod" (dict "root" $ "script" (include "flotilla.changesScript" $) "runsBeforeRelease" true) }}
 {{- if and .Values.hooks.requireHealthy (not .Values.dev) }}
 ---
-{{ include "flotilla.hook" (list $ "check-health" "pre-upgrade" 3) }}
+{{ include "flotilla.hook" (list $ "check-health" "pre-install,pre-upgrade" 3) }}
     spec:
       restartPolicy: Never
       enableServiceLinks: true
-      {{- include "flotilla.toolsPod" (dict "root" $ "script" (include "flotilla.healthScript" $) "certificateIsOptional" true) }}
+      {{- include "flotilla.toolsPod" (dict "root" $ "script" (include "flotilla.healthScript" $) "runsBeforeRelease" true) }}
 {{- end }}
+{{- $provisionPod := include "flotilla.toolsPod" (dict "root" $ "script" (include "flotilla.provisionScript" $) "users" .Values.users) }}
 ---
 {{ include "flotilla.hook" (list $ "provision" "post-install,post-upgrade,post-rollback" 1) }}
     spec:
       restartPolicy: Never
       enableServiceLinks: false
-      {{- include "flotilla.toolsPod" (dict "root" $ "script" (include "flotilla.provisionScript" $) "users" .Values.users) }}
+      {{- $provisionPod }}
+{{- /*
+With --wait, that hook runs only once the parent chart's pods are ready, and they may need the topics
+for that. A subchart therefore also runs it as an ordinary Job. A Job cannot change or run again, so
+each revision has another name.
+*/}}
+{{- if and (not .Chart.IsRoot) (or .Values.topics .Values.users .Values.acls) }}
+{{- $spec := include "flotilla.jobSpec" (list $ "provision") }}
+---
+apiVersion: batch/v1
+kind: Job
+metadata:
+  {{- $checksum := print .Release.Revision $spec $provisionPod | sha256sum | trunc 8 }}
+  {{- include "flotilla.metadata" (list $ (print "provision-" $checksum)) | nindent 2 }}
+{{ $spec }}
+    spec:
+      restartPolicy: Never
+      enableServiceLinks: false
+      {{- $provisionPod }}
+{{- end }}

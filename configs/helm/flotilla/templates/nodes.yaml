@@ -50,7 +50,8 @@ spec:
         {{- include "flotilla.labels" (list $ $role) | nindent 8 }}
         {{- with $values.podLabels }}{{ toYaml . | nindent 8 }}{{ end }}
       annotations:
-        checksum/config: {{ print $config $script | sha256sum | quote }}
+        {{- /* A pod gets the service account's cloud identity only when it is created. */}}
+        checksum/config: {{ print $config $script (toJson $.Values.serviceAccount.annotations) | sha256sum | quote }}
         {{- with $values.podAnnotations }}{{ toYaml . | nindent 8 }}{{ end }}
     spec:
       serviceAccountName: {{ $f.name }}-node
@@ -109,6 +110,10 @@ spec:
             httpGet: {path: {{ $.Values.readinessPath }}, port: http, scheme: {{ $scheme }}}
             {{- if eq $.Values.readinessPath "/readyz" }}
             initialDelaySeconds: 30 # time to catch up, for which this path does not wait
+            {{- else if and (eq $role "broker") (not $.Values.dev) }}
+            # DNS caches keep the pod addresses behind the bootstrap name for 30 seconds. One of them
+            # stays valid only if replacing three pods takes longer. Evictions ignore minReadySeconds.
+            initialDelaySeconds: 15
             {{- end }}
             periodSeconds: 3
             timeoutSeconds: 5

@@ -22,7 +22,7 @@
 {{- end }}
 {{- end }}
 
-{{- range $role := list "broker" "controller" }}
+{{- range $role := list "broker" "controller" "hooks" }}
 {{- if pick ((get $v $role).podLabels | default dict) "app.kubernetes.io/name" "app.kubernetes.io/instance" }}
 {{- fail (printf "%s.podLabels cannot replace the chart's own labels" $role) }}
 {{- end }}
@@ -41,6 +41,9 @@
 {{- end }}
 {{- if and (eq $v.external.type "LoadBalancer") (or (not (contains "{id}" $v.external.host)) (contains "{node" $v.external.host)) }}
 {{- fail "external.host must contain {id} and no other placeholder, because each broker has its own load balancer" }}
+{{- end }}
+{{- if and $v.tls.certManager.issuerRef (not $v.tls.certManager.issuerRef.name) }}
+{{- fail "tls.certManager.issuerRef needs a name" }}
 {{- end }}
 {{- if and $v.external.sourceRanges (ne $v.external.type "LoadBalancer") }}
 {{- fail "external.sourceRanges restricts only load balancers, but external.type is not LoadBalancer" }}
