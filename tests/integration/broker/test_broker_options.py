@@ -9,7 +9,7 @@ from txn_wire import RawProducer, find_coordinator
 from wire import ROOT, Connection
 
 INITIAL_DELAY_MS = 1000
-OWN_SECTIONS = ("listeners.", "tls.", "oauth.", "mirror.")
+OWN_SECTIONS = ("listeners.", "tls.", "oauth.", "mirror.", "remote.identity.")
 
 
 @pytest.fixture(scope="module")
@@ -34,6 +34,7 @@ def test_every_option_with_a_kafka_name_is_described_once(cluster):
     rows = re.findall(r'^    \{ "([a-z_.*]+)",(.*?)\.help =', page, re.MULTILINE | re.DOTALL)
     of_broker = {key for key, row in rows if "OF_BROKER" in row or "OF_BOTH" in row}
     expected = {key for key in of_broker if "." in key and not key.startswith(OWN_SECTIONS)}
+    expected.remove("remote.proxy")  # Its URL may hold a password.
     assert "transaction.max.timeout.ms" in expected
 
     names = [config["name"] for config in described(cluster)]

@@ -89,6 +89,7 @@ def test_every_operations_page_is_followed_by_a_test():
     tests = "".join(path.read_text() for path in (ROOT / "tests").rglob("test_*.py"))
     followed = set(re.findall(r'\b(?:Security)?Page\("([\w-]+)"', tests))
     followed |= set(re.findall(r'code_blocks\("docs/operations/([\w-]+)\.md", "sh"\)', tests))
+    followed |= set(re.findall(r'operations/([\w-]+)\.md', (ROOT / "tests/kubernetes/installation.py").read_text()))
     # tests/packages and tests/upgrade follow the steps of these pages, not their text.
     assert pages - followed == {"install", "upgrades"}
 

@@ -55,6 +55,7 @@ def test_scale_undoes_an_unfinished_shrink_and_refuses_gaps_in_the_ids(start_clu
     assert scale(cluster, 3, "--shrink-only") == [("recommission", 3)]
 
     cluster["broker3"].start()
+    cluster.flotilla("cluster", "status", "--wait", "--check", "--timeout", "100s")
     cluster.flotilla("broker", "decommission", 2, "--wait", "--timeout", "100s")
     refused = cluster.run("cluster", "scale", "--brokers", "2")
     assert refused.returncode == 1 and "broker 2 is not in the cluster" in refused.stderr

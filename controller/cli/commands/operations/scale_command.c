@@ -1,7 +1,7 @@
 /* The command keeps no state. It derives its steps from the status, so a second run continues:
  *
  * 1. Refuse a number that cannot be reached. The controllers check each decommission on its own, by
- *    when an earlier one may have removed its broker for good.
+ *    when an earlier one may have removed its broker permanently.
  * 2. Recommission the brokers up to N that are being decommissioned.
  * 3. Start all decommissions before waiting for any, so that no replica moves twice.
  * 4. If there were none, wait for the missing brokers, and rebalance if a broker is new. */
