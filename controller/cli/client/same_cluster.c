@@ -118,9 +118,15 @@ static bool only_reports(const struct command *command)
     return false;
 }
 
+/* These use only the brokers, and wait for them. */
+static bool ignores_controllers(const struct command *command)
+{
+    return strcmp(command->name, "produce") == 0 || strcmp(command->name, "consume") == 0;
+}
+
 static bool allows_doubt(struct cli *cli, const char *doubt)
 {
-    if (only_reports(cli->args->command)) {
+    if (only_reports(cli->args->command) || ignores_controllers(cli->args->command)) {
         cli_warn(cli, "%s", doubt);
         return true;
     }
@@ -164,12 +170,6 @@ static bool allows_silent_controllers(struct cli *cli)
     return allows_doubt(
         cli,
         "the controllers in FLOTILLA_CONTROLLERS do not respond, and the brokers in FLOTILLA_BOOTSTRAP do not name them as theirs");
-}
-
-/* These use only the brokers, and wait for them. */
-static bool ignores_controllers(const struct command *command)
-{
-    return strcmp(command->name, "produce") == 0 || strcmp(command->name, "consume") == 0;
 }
 
 bool same_cluster_check_variables(struct cli *cli)

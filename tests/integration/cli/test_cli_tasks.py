@@ -366,13 +366,15 @@ def test_leftover_controllers_change_nothing_while_the_named_brokers_are_down(cl
         sh(f"{flotilla} topic delete spared --controllers {cluster.controller_addresses}")
 
 
-def test_leftover_brokers_change_nothing_while_the_named_controllers_are_down(cluster, sh):
+def test_leftover_brokers_lose_nothing_while_the_named_controllers_are_down(cluster, sh):
     sh("flotilla topic create untouched --wait")
     with socket.socket() as down:
         down.bind(("127.0.0.1", 0))
-        sh(f"FLOTILLA_CONTROLLERS=127.0.0.1:{down.getsockname()[1]} flotilla produce untouched <<< x", status=2)
-    assert "do not name them as theirs" in sh.errors
-    assert sh("flotilla consume untouched") == ""
+        flotilla = f"FLOTILLA_CONTROLLERS=127.0.0.1:{down.getsockname()[1]} flotilla"
+        for words, status in (("produce untouched <<< x", 0), ("topic trim untouched --to 1 --yes", 2)):
+            sh(f"{flotilla} {words}", status=status)
+            assert "do not name them as theirs" in sh.errors
+    assert sh("flotilla consume untouched") == "x\n"
 
 
 @pytest.mark.full
