@@ -648,6 +648,13 @@ CASES = [
         on(CLUSTER, "Alter", error=DENIED),
         lambda s: {"action": "pause", "name": "absent", "repair": "none", "unpromoted_topics": "refuse"},
     ),
+    Case(
+        "AlterMirror",
+        on(CLUSTER, "Describe", error=DENIED),
+        lambda s: {"action": "compare_schemas", "name": "absent", "repair": "none", "unpromoted_topics": "refuse",
+                   "check_id": uuid.uuid4()},
+        "compare",
+    ),
     Case("DescribeMirrors", on(CLUSTER, "Describe", error=DENIED), lambda s: {}),
     Case("RevokeCertificate", on(CLUSTER, "Describe", error=DENIED), lambda s: {"action": "list"}, "list"),
     Case(
