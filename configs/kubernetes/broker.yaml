@@ -282,7 +282,20 @@ data:
         FLOTILLA_HTTP_TOKEN_FILE=$(mktemp -p /dev/shm)
         head -c 24 /dev/urandom | base64 > "$FLOTILLA_HTTP_TOKEN_FILE"
     fi
-    exec flotilla-broker --config /etc/flotilla/config/broker.yaml "$@"
+    # Clients reconnect just after a broker stops. If the pod's address is gone by then, but still behind
+    # its Service, they wait for their connect timeout. The pod therefore stays to refuse them.
+    set +e
+    linger_seconds=0
+    flotilla-broker --config /etc/flotilla/config/broker.yaml "$@" &
+    trap 'linger_seconds=5; kill -TERM $!' TERM
+    trap 'kill -HUP $!' HUP
+    while true; do
+        wait $!
+        status=$?
+        kill -0 $! 2> /dev/null || break # a signal also ends the wait
+    done
+    sleep $linger_seconds
+    exit $status
 ---
 apiVersion: apps/v1
 kind: StatefulSet
@@ -305,7 +318,7 @@ spec:
         app.kubernetes.io/name: flotilla-broker
         app.kubernetes.io/instance: "flotilla"
       annotations:
-        checksum/config: "776e29449167fdcc3095e6360068727ab0797776dae5f9266528941c381e42ac"
+        checksum/config: "96f5586ccf83e74c6ca9f64c9bc611b4435f16f955cd76321014b46ee4e5a497"
     spec:
       serviceAccountName: flotilla-node
       enableServiceLinks: false # they would set FLOTILLA_* variables

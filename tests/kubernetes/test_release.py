@@ -121,7 +121,9 @@ def test_rejected_and_unchanged_values_restart_nothing(release):
 def test_a_rolling_update_delays_no_write(release):
     before = release.processes()
     release.values["config"] = {"memory": "200MiB"}
-    with under_load(release):
+    # These try to reconnect at different moments while a stopped broker's pod is removed.
+    slower = [Outside(client_properties(release) | {"reconnect.backoff.ms": ms}) for ms in (300, 450, 600)]
+    with under_load(release), producing(release, *slower, wait_seconds_max=5):
         release.upgrade()
         release.await_health()
     assert not release.processes() & before

@@ -107,5 +107,22 @@ if [ ! -e "$FLOTILLA_HTTP_TOKEN_FILE" ]; then
     head -c 24 /dev/urandom | base64 > "$FLOTILLA_HTTP_TOKEN_FILE"
 fi
 {{- end }}
+{{- if or (eq $role "controller") $.Values.dev }}
 exec flotilla-{{ $role }} --config /etc/flotilla/config/{{ $role }}.yaml "$@"
+{{- else }}
+# Clients reconnect just after a broker stops. If the pod's address is gone by then, but still behind
+# its Service, they wait for their connect timeout. The pod therefore stays to refuse them.
+set +e
+linger_seconds=0
+flotilla-broker --config /etc/flotilla/config/broker.yaml "$@" &
+trap 'linger_seconds=5; kill -TERM $!' TERM
+trap 'kill -HUP $!' HUP
+while true; do
+    wait $!
+    status=$?
+    kill -0 $! 2> /dev/null || break # a signal also ends the wait
+done
+sleep $linger_seconds
+exit $status
+{{- end }}
 {{- end }}
