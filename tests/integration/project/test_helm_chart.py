@@ -154,6 +154,7 @@ def test_monitoring_and_an_assigned_user_id_are_rendered():
     ({"external": {"type": "LoadBalancer", "host": "kafka.example.com"}}, "external.host"),
     ({"external": BALANCERS, "insecure": True}, "external.type"),
     ({"topics": [{"name": "a", "replication": 5}]}, r"topics\[0].replication"),
+    ({"acls": [{"principal": "a", "consumer": True, "topics": ["t"]}]}, "consumer needs topics and groups"),
     ({"acls": [{"principal": "a"}]}, r"acls\[0]"),
 ])
 def test_a_bad_value_is_named(values, name):

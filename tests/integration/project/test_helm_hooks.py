@@ -33,7 +33,7 @@ def test_the_hooks_provision_and_guard_a_cluster(start_cluster):
     objects = render(controller={"replicas": 1}, broker={"replicas": 2},
                      topics=[{"name": "orders", "replication": 2, "config": {"retention.ms": 259200000}}],
                      acls=[{"principal": principal, "producer": True, "topics": ["orders"]}])
-    for name in ("provision", "provision", "check-changes", "check-health"):
+    for name in ("provision", "provision", "grow", "check-changes", "check-health"):
         done = run_hook(objects, name, cluster, controllers=1, brokers=2)
         assert done.returncode == 0, done.stderr
     assert "259200000" in cluster.flotilla("topic", "config", "orders", "-o", "json")
@@ -99,3 +99,21 @@ def test_the_secrets_are_checked_before_a_pod_gets_them(values, message, secrets
 def test_the_secrets_of_cert_manager_need_not_exist_yet(tmp_path):
     done = run(*Pod(render(tls={"certManager": {"enabled": True}}), "my-log-check-config", {}, tmp_path).command)
     assert (done.returncode, done.stderr) == (0, "")
+
+
+def test_cert_manager_does_not_replace_the_ca_of_a_running_cluster(shared_cluster):
+    own, other = ({"certManager": {"enabled": True, "issuerRef": issuer}} for issuer in ({}, {"name": "other"}))
+    objects = render(tls=own)
+    assert run_hook(objects, "check-changes", shared_cluster, 3, 3, **installed(tls=own)).returncode == 0
+    for variables in (installed(), installed(tls=other), {"INSTALLED_MANIFESTS": "data: x"}):
+        done = run_hook(objects, "check-changes", shared_cluster, 3, 3, **variables)
+        assert done.returncode == 1 and "tls.certManager" in done.stderr
+
+
+def test_denials_precede_users_and_a_rollback_creates_neither():
+    objects = render(users=[{"name": "ann", "passwordSecret": {"name": "ann", "key": "password"}}],
+                     acls=[{"principal": "ann", "operations": ["read"], "topics": ["t"], "deny": True}])
+    provision = str(objects["Job/my-log-provision"])
+    assert provision.index("acl add") < provision.index("user create")
+    rollback = str([each for each in objects.values() if "rollback" in str(each["metadata"])])
+    assert "--background" in rollback and "acl add" not in rollback and "user create" not in rollback

@@ -38,6 +38,9 @@ spec:
 {{- define "flotilla.fixedValues" -}}
 {{- $f := include "flotilla.facts" . | fromYaml -}}
 fullnameOverride={{ $f.name }} dev={{ not (empty .Values.dev) }} insecure={{ not $f.secure }}
+{{- with .Values.tls.certManager }} tls.certManager.enabled={{ .enabled }}
+{{- if .enabled }} tls.certManager.issuerRef={{ with .issuerRef }}{{ .kind | default "Issuer" }}/{{ .name }}{{ end }}{{ end }}
+{{- end }}
 {{- range $role := list "broker" "controller" }}
 {{- $storage := (get $.Values $role).storage }} {{ $role }}.storage.className={{ $storage.className }}
 {{- if not $.Values.dev }} {{ $role }}.storage.size={{ $storage.size }}{{ end }}
@@ -117,6 +120,10 @@ for new in {{ include "flotilla.fixedValues" . }}; do
         fi
     done
 done
+{{- if .Values.tls.certManager.enabled }}
+[ -z "${INSTALLED_MANIFESTS-}" ] || [ -n "${INSTALLED_VALUES-}" ] ||
+    fail "tls.certManager.enabled would replace the CA of the running cluster. Nothing was changed."
+{{- end }}
 {{ include "flotilla.findCluster" . }}
 [ "$controllers" = {{ len $f.controller.ids }} ] || fail "controller.replicas cannot change from $controllers to {{ len $f.controller.ids }}."
 brokers=$(services BROKER)
@@ -136,7 +143,7 @@ flotilla cluster status --wait --check --timeout 90s ||
         "To upgrade anyway, set hooks.requireHealthy=false."
 {{- end }}
 
-{{- define "flotilla.provisionScript" -}}
+{{- define "flotilla.growScript" -}}
 {{- $f := include "flotilla.facts" . | fromYaml -}}
 {{ include "flotilla.failFunction" . }}
 # The pods may be starting or restarting. Exit status 3 means that the cluster did not respond.
@@ -154,6 +161,12 @@ run() {
 run controller.replicas /dev/null controller list
 flotilla cluster scale --brokers {{ len $f.broker.ids }} --background --timeout {{ .Values.hooks.timeout }} ||
     fail "broker.replicas could not be applied."
+{{- end }}
+
+{{/* Denials come first, so that a failure leaves no user with more access than the values give. */}}
+{{- define "flotilla.provisionScript" -}}
+{{ include "flotilla.growScript" . }}
+{{- include "flotilla.aclCommands" (list $ "deny") }}
 {{- range $i, $topic := .Values.topics }}
 run 'topics[{{ $i }}]' /dev/null topic create --if-not-exists
 {{- with .partitions }} --partitions {{ . }}{{ end }}
@@ -165,16 +178,19 @@ password=/etc/flotilla/admin/password-{{ $i }}
 [ -e $password ] || fail "users[{{ $i }}].passwordSecret: there is no Secret {{ .passwordSecret.name }} with the key {{ .passwordSecret.key }}."
 run 'users[{{ $i }}]' $password user create --if-not-exists -- {{ include "flotilla.word" .name }}
 {{- end }}
-{{- /* Denials come first, so that a failure leaves no user with more access than the values give. */}}
-{{- range $allows := list false true }}
-{{- range $i, $acl := $.Values.acls }}
+{{- include "flotilla.aclCommands" (list $ "allow") }}
+{{- end }}
+
+{{/* Takes (list $ PERMISSION), which is "allow" or "deny". */}}
+{{- define "flotilla.aclCommands" -}}
+{{- $allows := eq (last .) "allow" }}
+{{- range $i, $acl := (first .).Values.acls }}
 {{- if eq $allows (not .deny) }}
 run 'acls[{{ $i }}]' /dev/null acl add
 {{- range $flag := list "producer" "consumer" "cluster" "prefixed" "deny" }}{{ if get $acl $flag }} --{{ $flag }}{{ end }}{{ end }}
 {{- range $option, $words := dict "operation" .operations "topic" .topics "group" .groups "transactional-id" .transactionalIds }}
 {{- range $words }} --{{ $option }}={{ include "flotilla.word" . }}{{ end }}
 {{- end }} -- {{ include "flotilla.word" .principal }}
-{{- end }}
 {{- end }}
 {{- end }}
 {{- end }}

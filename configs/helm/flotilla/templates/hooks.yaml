@@ -62,9 +62,16 @@ have the old one, so the files come from this pod's annotations.
       enableServiceLinks: true
       {{- include "flotilla.toolsPod" (dict "root" $ "script" (include "flotilla.healthScript" $) "runsBeforeRelease" true) }}
 {{- end }}
+{{- /* An old revision's users and ACLs may have been revoked since, so a rollback only scales. */}}
+---
+{{ include "flotilla.hook" (list $ "grow" "post-rollback" 1) }}
+    spec:
+      restartPolicy: Never
+      enableServiceLinks: false
+      {{- include "flotilla.toolsPod" (dict "root" $ "script" (include "flotilla.growScript" $)) }}
 {{- $provisionPod := include "flotilla.toolsPod" (dict "root" $ "script" (include "flotilla.provisionScript" $) "users" .Values.users) }}
 ---
-{{ include "flotilla.hook" (list $ "provision" "post-install,post-upgrade,post-rollback" 1) }}
+{{ include "flotilla.hook" (list $ "provision" "post-install,post-upgrade" 1) }}
     spec:
       restartPolicy: Never
       enableServiceLinks: false

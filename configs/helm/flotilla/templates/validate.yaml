@@ -61,6 +61,9 @@
 {{- if not (and (or $acl.operations $acl.producer $acl.consumer) (or $acl.topics $acl.groups $acl.transactionalIds $acl.cluster)) }}
 {{- fail (printf "acls[%d] needs one of operations, producer and consumer, and one of topics, groups, transactionalIds and cluster" $i) }}
 {{- end }}
+{{- if or (and $acl.producer (not $acl.topics)) (and $acl.consumer (not (and $acl.topics $acl.groups))) }}
+{{- fail (printf "acls[%d]: producer needs topics, and consumer needs topics and groups" $i) }}
+{{- end }}
 {{- end }}
 {{- if and $v.monitoring.rules (not (fromYaml $v.monitoring.rules).groups) }}
 {{- fail "monitoring.rules must be the text of a Prometheus rule file; use --set-file" }}
