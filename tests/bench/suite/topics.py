@@ -10,6 +10,7 @@ from wire import Connection, WireError, recent_batch
 
 Message = dict[str, Any]
 
+UNKNOWN_TOPIC_OR_PARTITION = 3
 REPLICAS = 3
 TIMEOUT_S = 120
 LATEST, EARLIEST = -1, -2
@@ -34,7 +35,8 @@ def create(bootstrap: str, topic: str, partitions: int, configs: dict[str, int],
 
 def delete(bootstrap: str, topic: str) -> None:
     result = _ask(bootstrap, "DeleteTopics", 4, timeout_ms=TIMEOUT_S * 1000, topic_names=[topic])["topics"][0]
-    if result["error_code"]:
+    # An overloaded Kafka can report a topic as unknown while it deletes it. The caller waits for its files to go.
+    if result["error_code"] not in (0, UNKNOWN_TOPIC_OR_PARTITION):
         raise ClusterError(f"cannot delete {topic}: {result}")
 
 
