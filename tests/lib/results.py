@@ -177,7 +177,8 @@ def generated_files():
     clients = result_views.client_table(*(found[name]["table"] for name in ("clients", "client-security", "apps")))
     files[ROOT / CLIENTS] = filled(ROOT / CLIENTS, [clients])
     sizing = result_views.sizing(found["bench-sizing"], found["bench-tls-sizing"])
-    files[ROOT / SIZING] = filled(ROOT / SIZING, [markdown(sizing)])
+    curve = result_views.sizing_curve(found["bench-sizing"], found["bench-tls-sizing"])
+    files[ROOT / SIZING] = filled(ROOT / SIZING, [markdown(sizing), table_text(curve)])
     files[ROOT / README] = filled(ROOT / README, [table_text(result_summary.readme_table(found))])
     return files
 

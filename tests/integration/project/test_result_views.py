@@ -32,12 +32,23 @@ def test_the_client_table_claims_only_what_passed():
 
 def test_the_sizing_table_gives_the_rates_that_take_half_an_event_loop():
     def result(*times_ms):
+        unreached = {f"{rate}_records_per_s": 0 for rate in result_views.REQUEST_RATES}
         return {"command": "run --only sizing",
-                "samples": {"flotilla": [dict.fromkeys(result_views.SIZING_ROWS, ms) for ms in times_ms]}}
+                "samples": {"flotilla": [dict.fromkeys(result_views.SIZING_ROWS, ms) | unreached for ms in times_ms]}}
 
     shown = result_views.sizing(result(9, 0.25, 0.1), result(3))
     assert shown["table"][1][1:] == ["0.250", "3", "2,000", "170"]
     assert shown["command"] == "run --only sizing,tls-sizing"
+
+
+def test_the_sizing_table_prices_a_request_at_the_highest_sustained_rate_within_half_a_loop() -> None:
+    sample: dict[str, float] = dict.fromkeys(result_views.SIZING_ROWS, 1)
+    for rate, loop_us in {500: 600, 2000: 400, 5000: 250, 10_000: 200, 20_000: 40}.items():
+        sample |= {f"{rate}_records_per_s": min(rate, 12_000), f"{rate}_loop_cpu_s_per_million": loop_us,
+                   f"{rate}_p50_ms": 2}
+    saved = {"command": "", "samples": {"flotilla": [sample]}}
+    assert result_views.sizing(saved, saved)["table"][1][1] == "0.250"
+    assert [row[1] for row in result_views.sizing_curve(saved, saved)[-2:]] == ["0.200", "not reached"]
 
 
 def test_the_readme_has_kafkas_medians_beside_flotillas():

@@ -17,6 +17,7 @@ ADMIN_CALLS = {"create": "creating topics", "delete": "deleting records"}
 SIZING_ROWS = {"produce_ms": "A Produce request, on three replicas", "written_ms": "A MiB written, on three replicas",
                "fetch_ms": "A Fetch request", "read_ms": "A MiB read"}
 REQUEST_RATES = (500, 2000, 5000, 10_000, 20_000)  # of the sizing curve, per second over three brokers
+SIZING_BROKERS = 3
 HALF_A_LOOP_MS = 500  # per second
 
 
@@ -63,11 +64,40 @@ def client_table(clients: Table, security: Table, apps: Table) -> str:
     return "\n".join(lines)
 
 
+def _median(saved: Result, key: str) -> float:
+    return statistics.median(sample[key] for sample in saved["samples"]["flotilla"])
+
+
+def _request_ms(saved: Result, rate: int) -> float:
+    return _median(saved, f"{rate}_loop_cpu_s_per_million") / 1000
+
+
+def _is_sustained(saved: Result, rate: int) -> bool:
+    return _median(saved, f"{rate}_records_per_s") >= 0.95 * rate
+
+
+def _busy_request_ms(saved: Result) -> float:
+    """At the highest rate that was sustained with event loops that were at most half busy."""
+    rates = [rate for rate in REQUEST_RATES
+             if _is_sustained(saved, rate) and rate * _request_ms(saved, rate) <= SIZING_BROKERS * HALF_A_LOOP_MS]
+    return _request_ms(saved, max(rates)) if rates else _median(saved, "produce_ms")
+
+
+def sizing_curve(plaintext: Result, tls: Result) -> Table:
+    """The cost and the latency of a Produce request over the request rate."""
+    def cells(saved: Result, rate: int) -> list[str]:
+        figures = (_request_ms(saved, rate), _median(saved, f"{rate}_p50_ms"))
+        return [number(figure) if _is_sustained(saved, rate) else "not reached" for figure in figures]
+
+    return [["Produce requests/s, three brokers", "Event loops, ms", "Latency p50, ms", "TLS: loops", "TLS: latency"],
+            *([f"{rate:,}", *cells(plaintext, rate), *cells(tls, rate)] for rate in REQUEST_RATES)]
+
+
 def sizing(plaintext: Result, tls: Result) -> Result:
     """The event loops' time for each kind of work, and the rate per broker at which that work takes half a loop."""
     table = [["", "Event loops, ms", "With TLS", "Per broker and second", "With TLS"]]
     for key, title in SIZING_ROWS.items():
-        times_ms = [statistics.median(sample[key] for sample in saved["samples"]["flotilla"])
+        times_ms = [_busy_request_ms(saved) if key == "produce_ms" else _median(saved, key)
                     for saved in (plaintext, tls)]
         rates = [float(f"{HALF_A_LOOP_MS / ms:.2g}") for ms in times_ms]
         table.append([title, *map(number, [*times_ms, *rates])])
