@@ -220,7 +220,8 @@ static bool is_time_to_sleep(struct replica *r)
     s->ticked_index = last;
     s->idle_ticks = was_written ? 0 : s->idle_ticks + 1;
     s->busy_ticks = was_written ? s->busy_ticks + 1 : 0;
-    if (s->retry_ticks > 0 && --s->retry_ticks > 0) return false;
+    if (s->retry_ticks > 0) s->retry_ticks--;
+    if (s->retry_ticks > 0) return false;
     if (r->host->sleep_policy == SLEEP_BETWEEN_WRITES) return s->busy_ticks < BUSY_TICKS;
     return r->host->sleep_policy == SLEEP_WHEN_IDLE && s->idle_ticks >= IDLE_TICKS;
 }
