@@ -6,7 +6,9 @@ import pytest
 import yaml
 from cluster import ROOT
 from cryptography import x509
-from hosts.chart import CHART, Pod, parse, render, run, secrets_of, template, write_parent
+from hosts.chart import CHART, Pod, has_helm, parse, render, run, secrets_of, template, write_parent
+
+pytestmark = pytest.mark.skipif(not has_helm(), reason="Helm is not installed")
 
 RELEASE = ("--kubernetes", "my-log", "--namespace", "shop")
 BALANCERS = {"type": "LoadBalancer", "host": "kafka-{id}.example.com", "annotations": {"dns": "kafka-{id}"}}

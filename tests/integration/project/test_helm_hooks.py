@@ -1,7 +1,9 @@
 """The scripts of the Helm chart's hooks, with the variables and files that the kubelet would give them."""
 
 import pytest
-from hosts.chart import Pod, render, run, secrets_of
+from hosts.chart import Pod, has_helm, render, run, secrets_of
+
+pytestmark = pytest.mark.skipif(not has_helm(), reason="Helm is not installed")
 
 SINGLE = {"controller": {"replicas": 1}, "broker": {"replicas": 1}}
 TOKEN_LOGIN = {"oauth": {"jwks": "/etc/flotilla/secrets/keys/jwks", "issuer": "shop", "audience": "log"}}

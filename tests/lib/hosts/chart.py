@@ -20,6 +20,10 @@ def environment() -> dict[str, str]:
     return {"PATH": f"{build_bin()}:{PINNED_HELM}:{os.environ['PATH']}", "KUBECONFIG": os.devnull}
 
 
+def has_helm() -> bool:
+    return shutil.which("helm", path=environment()["PATH"]) is not None
+
+
 def run(*command: str | Path, stdin: str = "", **variables: str) -> subprocess.CompletedProcess[str]:
     return subprocess.run(command, input=stdin, env=environment() | variables, capture_output=True, text=True,
                           check=False)
