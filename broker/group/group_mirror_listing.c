@@ -167,7 +167,7 @@ static struct mirrored_group *note_group(struct listing *l, const struct stored_
     if (env_now_ms(mirror_opts(m)->env) >= g->client_waits_until_ms)
         g->source_members = row->group_state.n > 0 && !g->is_active ? 0 : -1;
     /* A cluster that returns from a crash keeps its members until their sessions expire. On the way
-     * back, only a client's join or commit therefore makes a group local for good. */
+     * back, only a client's join or commit therefore makes a group permanently local. */
     if (!goal->is_reverse && group_mirror_finds_local(d, goal, g->id))
         group_mirror_write_mark(d, m->since_version, g->id, MIRROR_MARK_LOCAL);
     return g;

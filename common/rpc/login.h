@@ -38,7 +38,7 @@ bool login_is_due(const struct login *l);
  * stay idle until `on_renewed`. A failure cuts the link instead, and the next login tells why. */
 void login_renew(struct login *l, void (*on_renewed)(void *arg), void *arg);
 /* Explains a failure of the link or of a request if a login with a token has caused it, without
- * being rejected for good. Otherwise it returns NULL. Accepts NULL. */
+ * being rejected permanently. Otherwise it returns NULL. Accepts NULL. */
 const char *login_delay_reason(const struct login *l, enum status failure);
 /* The server's unchecked words if it rejected the password of the latest login. */
 struct slice login_server_message(const struct login *l);
