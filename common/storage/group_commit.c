@@ -36,6 +36,7 @@ enum {
     USUAL_CLASSES = 16, /* usual times are kept by the power of two of a round's members */
     SLOW_FACTOR = 4,
     SLOW_US_MIN = 50000, /* below this nothing is slow, whatever is usual */
+    SLOW_DISK_BYTES_PER_US = 20,
     SLOW_REST_US = 60 * 1000 * 1000,
     ALWAYS_SYNCFS_FILES = 128, /* syncing so many one by one is slower than a slow syncfs */
 };
@@ -312,6 +313,16 @@ static uint64_t *usual_of(struct group_commit *gc)
     return &gc->usual_us[class];
 }
 
+/* How long a slow disk takes for the round's own bytes. A flush of the journal has as many members
+ * as other rounds but many times their bytes, so its duration is no sign of foreign data. */
+static uint64_t round_transfer_us(const struct group_commit *gc)
+{
+    uint64_t bytes = 0;
+    for (size_t i = 0; i < gc->n; i++)
+        for (size_t k = 0; k < gc->members[i]->count; k++) bytes += gc->members[i]->pieces[k].n;
+    return bytes / SLOW_DISK_BYTES_PER_US;
+}
+
 /* Decides whether the next rounds go by syncfs, and learns what is usual. */
 static void round_judge(struct group_commit *gc, uint64_t took_us)
 {
@@ -327,7 +338,7 @@ static void round_judge(struct group_commit *gc, uint64_t took_us)
     uint64_t *usual_us = usual_of(gc);
     uint64_t slow_us = *usual_us * SLOW_FACTOR;
     if (slow_us < SLOW_US_MIN) slow_us = SLOW_US_MIN;
-    if (*usual_us > 0 && took_us > slow_us && gc->mode != SYNC_FILESYSTEM) {
+    if (*usual_us > 0 && took_us > slow_us + round_transfer_us(gc) && gc->mode != SYNC_FILESYSTEM) {
         gc->file_mode_until_us = env_now_us(gc->env) + SLOW_REST_US;
         TRACE_INFO(
             gc->env->trace,

@@ -36,7 +36,7 @@ static size_t take(struct commit_member *m, struct env_file **file, uint64_t *po
     if (x->wants == 0) return 0;
     x->wants--;
     x->taken++;
-    x->piece = slice_of("0123456789", 10);
+    if (x->piece.n == 0) x->piece = slice_of("0123456789", 10);
     *file = x->file;
     *position = x->position;
     *pieces = &x->piece;
@@ -48,7 +48,7 @@ static void done(struct commit_member *m, enum status result)
     struct member *x = (struct member *)m;
     x->done++;
     x->result = result;
-    if (result == STATUS_OK) x->position += 10;
+    if (result == STATUS_OK) x->position += x->piece.n;
     x->f->done_order[x->f->done_n++] = (size_t)(x - x->f->members);
     if (x->again) {
         x->again = false;
@@ -333,6 +333,28 @@ TEST(a_round_far_beyond_its_usual_time_turns_syncfs_off_for_a_minute)
     add(f, 0, 8);
     settle(f);
     assert_int_equal(sim_disk_ops(f->s.disk, SIM_OP_SYNCFS), 22);
+    fixture_free(f);
+}
+
+static void run_delayed_round(struct fixture *f, unsigned delay_ms)
+{
+    sim_disk_fail_next(f->s.disk, SIM_OP_SYNCFS, NULL, 1, SIM_FAULT_HANG, delay_ms);
+    add(f, 0, 8);
+    settle(f);
+}
+
+TEST(round_that_is_slow_only_for_its_own_bytes_keeps_syncfs_on)
+{
+    static uint8_t flush[1 << 20];
+    struct fixture *f = fixture_new(SYNC_AUTO, true);
+    add(f, 0, 8);
+    settle(f);
+    for (size_t i = 0; i < 8; i++) f->members[i].piece = slice_of(flush, sizeof flush);
+    run_delayed_round(f, 200);
+    assert_true(stats_of(f).using_syncfs);
+    run_delayed_round(f, 3000);
+    assert_int_equal(sim_disk_ops(f->s.disk, SIM_OP_SYNC), 0);
+    assert_false(stats_of(f).using_syncfs);
     fixture_free(f);
 }
 
