@@ -426,8 +426,8 @@ remote.backup_key_file: ""
 # Allowed: 0 to 1TiB, with a unit such as KiB, MiB, GiB, MB or GB.
 remote.upload_rate: 0
 
-# Longest time for which records, offsets and metadata wait for their upload. A restore loses
-# about this much. A shorter time costs more requests.
+# Longest time for which records and metadata wait for their upload; offsets can wait twice as
+# long. A restore loses about this much. A shorter time costs more requests.
 # Allowed: 100ms to 1d, in ms, s, m, h or d.
 remote.upload_every: 5m
 

@@ -236,9 +236,9 @@ broker.session.timeout.ms: 9s
 # Allowed: true or false.
 auto.leader.rebalance.enable: true
 
-# Move replicas whenever their numbers, leaders or disk use are uneven, as flotilla cluster
-# rebalance does, and replace the replicas of a broker that stays offline. This also overrides
-# manual reassignments. Use the same value on all controllers.
+# Move replicas whenever their numbers, leaders, disk use or traffic are uneven, as flotilla
+# cluster rebalance does, and replace the replicas of a broker that stays offline. This also
+# overrides manual reassignments. Use the same value on all controllers.
 # Allowed: true or false.
 auto_rebalance: false
 
@@ -356,8 +356,8 @@ remote.backup_key_file: ""
 # Allowed: 0 to 1TiB, with a unit such as KiB, MiB, GiB, MB or GB.
 remote.upload_rate: 0
 
-# Longest time for which records, offsets and metadata wait for their upload. A restore loses
-# about this much. A shorter time costs more requests.
+# Longest time for which records and metadata wait for their upload; offsets can wait twice as
+# long. A restore loses about this much. A shorter time costs more requests.
 # Allowed: 100ms to 1d, in ms, s, m, h or d.
 remote.upload_every: 5m
 

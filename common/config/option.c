@@ -298,9 +298,10 @@ const struct config_option config_options[] = {
               "has caught up. If false, leadership stays where it is until a preferred leader "
               "election is requested, for example with flotilla partition elect." },
     { "auto_rebalance", CONFIG_BOOL, .preset = "false", OF_CONTROLLER(auto_rebalance),
-      .help = "Move replicas whenever their numbers, leaders or disk use are uneven, as flotilla "
-              "cluster rebalance does, and replace the replicas of a broker that stays offline. "
-              "This also overrides manual reassignments. Use the same value on all controllers." },
+      .help = "Move replicas whenever their numbers, leaders, disk use or traffic are uneven, as "
+              "flotilla cluster rebalance does, and replace the replicas of a broker that stays "
+              "offline. This also overrides manual reassignments. Use the same value on all "
+              "controllers." },
     { "evacuate_after", CONFIG_DURATION, 0, DAYS(365), .preset = "15m",
       OF_CONTROLLER(evacuate_after_ms),
       .help = "With auto_rebalance, the time that a broker may be offline before its replicas are "
@@ -428,8 +429,9 @@ const struct config_option config_options[] = {
       .help = "Bytes per second that this node uploads at most, on average. 0 means no limit." },
     { "remote.upload_every", CONFIG_DURATION, 100, DAYS(1), .preset = "5m",
       OF_BOTH(remote.upload_every_ms),
-      .help = "Longest time for which records, offsets and metadata wait for their upload. A "
-              "restore loses about this much. A shorter time costs more requests." },
+      .help = "Longest time for which records and metadata wait for their upload; offsets can "
+              "wait twice as long. A restore loses about this much. A shorter time costs more "
+              "requests." },
     { "remote.list_every", CONFIG_DURATION, SECONDS(1), DAYS(365), .preset = "24h",
       OF_BOTH(remote.list_every_ms),
       .help =

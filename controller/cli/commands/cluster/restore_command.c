@@ -8,8 +8,8 @@
 
 const char restore_command_help[] =
     "Run it on a new cluster without topics whose nodes have the `remote` options of the lost one. It\n"
-    "brings back the topics, their uploaded records, the settings, users, ACLs, quotas and the groups'\n"
-    "offsets. This cluster takes the bucket over, which is refused while the old one still runs.\n"
+    "brings back the topics, their uploaded records, the settings, users, ACLs, quotas, schemas and\n"
+    "group offsets. This cluster takes the bucket over, which is refused while the old one still runs.\n"
     "With --rehearse it only reads the bucket, now and later, so discard it afterwards.\n"
     "On the cluster that owns the bucket, --dry-run shows what a restore would bring back now.\n"
     "\n"

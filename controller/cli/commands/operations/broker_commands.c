@@ -129,6 +129,7 @@ const struct command broker_commands[] = {
           "STATE is one of:\n"
           "  active                the broker is serving\n"
           "  disk full             free space is below low_disk, so it does not count towards write quorums\n"
+          "  slow (REASON)         its cpu, disk or network is slow, so it gives up its leaderships\n"
           "  offline               it has stopped sending heartbeats (silent in JSON)\n"
           "  unknown               it has not reported to a new controller leader yet\n"
           "  awaiting replacement  its data directory is new; see flotilla broker replace (held in JSON)\n"
