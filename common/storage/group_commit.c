@@ -33,6 +33,7 @@
 enum {
     SYNC_JOBS = 16,
     LARGE_APPENDS = 8,
+    BUFFERS_IDLE_MS = 1000,
     USUAL_CLASSES = 16, /* usual times are kept by the power of two of a round's members */
     SLOW_FACTOR = 4,
     SLOW_US_MIN = 50000, /* below this nothing is slow, whatever is usual */
@@ -83,6 +84,7 @@ struct group_commit {
     uint64_t wave_began_us;
     struct env_deferred large_start;
     struct large_append large[LARGE_APPENDS];
+    struct env_timer buffers_idle;
 
     /* stamps are numbers of rounds */
     uint64_t rounds_started;
@@ -145,6 +147,7 @@ void group_commit_free(struct group_commit *gc)
     if (gc == NULL) return;
     env_defer_cancel(&gc->start);
     env_defer_cancel(&gc->large_start);
+    env_timer_stop(gc->env, &gc->buffers_idle);
     env_file_close(gc->anchor);
     for (size_t i = 0; i < LARGE_APPENDS; i++) direct_buffer_close(&gc->large[i].direct);
     direct_buffer_close(&gc->direct);
@@ -384,6 +387,14 @@ static void large_work(struct env_job *job)
     member_sync(append->gc, append->member);
 }
 
+/* The slots keep their buffers while the load lasts, because a new one costs page faults. */
+static void free_idle_buffers(struct env_timer *t)
+{
+    struct group_commit *gc = CONTAINER_OF(t, struct group_commit, buffers_idle);
+    for (size_t i = 0; i < LARGE_APPENDS; i++)
+        if (gc->large[i].member == NULL) direct_buffer_close(&gc->large[i].direct);
+}
+
 /* The statistics count it as a round of one member. */
 static void large_done(struct env_job *job)
 {
@@ -391,7 +402,8 @@ static void large_done(struct env_job *job)
     struct group_commit *gc = append->gc;
     struct commit_member *m = append->member;
     append->member = NULL;
-    direct_buffer_close(&append->direct);
+    if (append->direct.bytes != NULL)
+        env_timer_start(gc->env, &gc->buffers_idle, BUFFERS_IDLE_MS, free_idle_buffers);
     gc->stats.rounds++;
     gc->stats.members++;
     gc->stats.syncs += m->result == STATUS_OK;
@@ -443,6 +455,8 @@ void group_commit_add_large(struct group_commit *gc, struct commit_member *m)
 void group_commit_stats(const struct group_commit *gc, struct group_commit_stats *out)
 {
     *out = gc->stats;
+    for (const struct large_append *a = gc->large; a < gc->large + LARGE_APPENDS; a++)
+        out->idle_buffers += a->member == NULL && a->direct.bytes != NULL;
     out->using_syncfs = gc->anchor != NULL && (gc->mode == SYNC_FILESYSTEM ||
                                                env_now_us(gc->env) >= gc->file_mode_until_us);
 }

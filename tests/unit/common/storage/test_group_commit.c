@@ -451,6 +451,24 @@ TEST(age_includes_the_time_in_which_large_appends_queue_for_a_slow_disk)
     fixture_free(f);
 }
 
+TEST(large_appends_keep_their_buffers_until_the_load_ends)
+{
+    static uint8_t batch[256 << 10];
+    struct fixture *f = fixture_new(SYNC_AUTO, true);
+    for (size_t i = 0; i < 3; i++) {
+        f->members[i].piece = slice_of(batch, sizeof batch);
+        f->members[i].m.is_cold = true;
+    }
+    for (int round = 0; round < 4; round++) {
+        add_large(f, 0, 3);
+        sim_run_for(f->s.sim, 600);
+        assert_int_equal(stats_of(f).idle_buffers, 3);
+    }
+    sim_run_for(f->s.sim, 1000);
+    assert_int_equal(stats_of(f).idle_buffers, 0);
+    fixture_free(f);
+}
+
 TEST(large_append_reports_a_full_disk_and_stops_the_process_after_a_failed_sync)
 {
     struct fixture *f = fixture_new(SYNC_AUTO, true);
