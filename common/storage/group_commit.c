@@ -455,8 +455,6 @@ void group_commit_add_large(struct group_commit *gc, struct commit_member *m)
 void group_commit_stats(const struct group_commit *gc, struct group_commit_stats *out)
 {
     *out = gc->stats;
-    for (const struct large_append *a = gc->large; a < gc->large + LARGE_APPENDS; a++)
-        out->idle_buffers += a->member == NULL && a->direct.bytes != NULL;
     out->using_syncfs = gc->anchor != NULL && (gc->mode == SYNC_FILESYSTEM ||
                                                env_now_us(gc->env) >= gc->file_mode_until_us);
 }

@@ -42,7 +42,6 @@ struct group_commit_stats {
     uint64_t rounds, syncs, members; /* members / rounds = logs per sync */
     uint64_t last_us;                /* when the latest round began */
     uint64_t duration_last_us, duration_usual_us;
-    unsigned idle_buffers; /* kept for the next large appends */
     bool using_syncfs;
 };
 

@@ -451,6 +451,15 @@ TEST(age_includes_the_time_in_which_large_appends_queue_for_a_slow_disk)
     fixture_free(f);
 }
 
+static unsigned aligned_allocations;
+
+void *aligned_alloc(size_t alignment, size_t size)
+{
+    void *bytes = NULL;
+    aligned_allocations++;
+    return posix_memalign(&bytes, alignment, size) == 0 ? bytes : NULL;
+}
+
 TEST(large_appends_keep_their_buffers_until_the_load_ends)
 {
     static uint8_t batch[256 << 10];
@@ -459,13 +468,16 @@ TEST(large_appends_keep_their_buffers_until_the_load_ends)
         f->members[i].piece = slice_of(batch, sizeof batch);
         f->members[i].m.is_cold = true;
     }
+    aligned_allocations = 0;
     for (int round = 0; round < 4; round++) {
         add_large(f, 0, 3);
         sim_run_for(f->s.sim, 600);
-        assert_int_equal(stats_of(f).idle_buffers, 3);
+        assert_int_equal(aligned_allocations, 3);
     }
     sim_run_for(f->s.sim, 1000);
-    assert_int_equal(stats_of(f).idle_buffers, 0);
+    add_large(f, 0, 3);
+    settle(f);
+    assert_int_equal(aligned_allocations, 6);
     fixture_free(f);
 }
 
