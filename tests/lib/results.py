@@ -3,7 +3,8 @@
 
     results.py            writes the tables into their pages, between the two markers, and draws the charts
     results.py --check    fails if the pages or the charts are out of date; writes nothing
-    results.py --release  also fails if proto/ or broker/handlers has changed since all clients were tested
+    results.py --release  also fails if proto/ or broker/handlers has changed since all clients were tested,
+                          or if the summary is not from one run beside a steady Kafka
 
 A script saves its figures, with the commit, the date and the machine, by calling
 
@@ -199,14 +200,22 @@ def write():
             path.write_text(text, encoding="utf-8")
 
 
+def check_release() -> None:
+    """Exits with the reasons if the saved results are not fit for a release."""
+    flaws = result_summary.flaws({row.result: load(row.result) for row in result_summary.ROWS})
+    if load("clients").get("served") != served():
+        flaws.append(f"{' or '.join(SERVES)} has changed since all clients were tried: run tests/clients/run --all")
+    if flaws:
+        sys.exit("\n".join(flaws))
+
+
 def main():
     if sys.argv[1:] in (["--check"], ["--release"]):
         for path, text in generated_files().items():
             if not path.exists() or text != path.read_text(encoding="utf-8"):
                 sys.exit(f"{path} shows other figures than tests/results: run tests/lib/results.py")
-        tried = load("clients").get("served")
-        if sys.argv[1] == "--release" and tried != served():
-            sys.exit(f"{' or '.join(SERVES)} has changed since all clients were tried: run tests/clients/run --all")
+        if sys.argv[1] == "--release":
+            check_release()
     elif sys.argv[1:]:
         sys.exit(__doc__)
     else:

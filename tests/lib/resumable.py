@@ -20,6 +20,7 @@ class Sharing(enum.Enum):
 
     ALONE = enum.auto()  # It measures speed, or uses all cores itself.
     IN_FRONT = enum.auto()  # It mostly waits for real processes.
+    BESIDE = enum.auto()  # The same, in a second lane. It publishes no latency.
     BEHIND = enum.auto()  # No check depends on its speed, so it runs at low priority beside the parts in front.
 
 

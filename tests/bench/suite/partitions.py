@@ -20,6 +20,7 @@ class Wide(Workload):
     """Creating 1,000 partitions, and 2,000 records/s of 200 B over them."""
 
     name = "wide"
+    runs_on = systems.UNSYNCED_KAFKA
     starts_empty = True
     load = {**traffic.Small.load, "partitions": 1000}
     metrics = (*traffic.Small.metrics, Metric("created_s", "Creation until CreateTopics responds, s"),

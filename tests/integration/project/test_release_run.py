@@ -8,6 +8,7 @@ import sys
 
 import results
 from cluster import ROOT
+from publishing import result_summary
 from resumable import Part, Run
 
 
@@ -80,7 +81,7 @@ def test_only_the_parts_that_fit_into_the_time_start(tmp_path, monkeypatch):
 def test_the_list_has_the_faults_and_the_benchmarks():
     listed = subprocess.run([ROOT / "tests/release", "--list"], text=True, capture_output=True, check=True).stdout
     names = {row.split()[0] for row in listed.splitlines()}
-    assert {"full", "faults-features", "bench-traffic", "bench-tiered"} <= names
+    assert {"full", "faults-features", "bench-summary", "bench-features"} <= names
 
 
 def test_every_saved_benchmark_is_measured_again(monkeypatch):
@@ -91,3 +92,19 @@ def test_every_saved_benchmark_is_measured_again(monkeypatch):
         for command in (command for command in part.commands if command[0] == "tests/bench/run"):
             measured |= {f"bench-{name}" for name in command[command.index("--only") + 1].split(",")}
     assert measured == {path.stem for path in results.FOLDER.glob("bench-*.json")}
+
+
+def test_one_command_measures_the_whole_summary(monkeypatch):
+    monkeypatch.setattr(sys, "path", sys.path.copy())
+    parts = {part.name: part for part in runpy.run_path(str(ROOT / "tests/release"))["PARTS"]}
+    [command] = parts["bench-summary"].commands
+    assert {row.result for row in result_summary.ROWS} <= {f"bench-{name}" for name in command[-1].split(",")}
+
+
+def test_a_summary_from_two_runs_or_beside_a_cold_kafka_is_refused():
+    good = {"commit": "one", "machine": {"cores": 2}, "notes": ["Kafka was then steady."]}
+    assert result_summary.flaws({"write": good, "read": good}) == []
+    for change, reason in (({"commit": "two"}, "mixes"), ({"machine": {"cores": 4}}, "mixes"),
+                           ({"notes": [f"Kafka {result_summary.UNSTEADY}."]}, "not steady in read")):
+        [flaw] = result_summary.flaws({"write": good, "read": good | change})
+        assert reason in flaw

@@ -8,6 +8,7 @@ from publishing.charts import Panel
 from publishing.result_views import Result, Table, user_chart
 
 COLUMNS = ("Flotilla", "Kafka", "Kafka, syncing", "÷ Kafka", "÷ Kafka, syncing")
+UNSTEADY = "was not yet steady, so a longer warm-up may favor it"  # in a result's note on Kafka
 
 
 @dataclass(frozen=True)
@@ -60,6 +61,15 @@ def readme_table(found: dict[str, Result]) -> Table:
     systems = [column for column in COLUMNS if "÷" not in column]
     return [["", *systems], *([row.title, *(cell.partition(" (")[0] for cell in _cells(row, found)[:len(systems)])]
                               for row in ROWS if row.is_in_readme)]
+
+
+def flaws(shown: dict[str, Result]) -> list[str]:
+    """Why these results would make an unfair summary."""
+    found = [f"Kafka was not steady in {name}: raise --warm-up" for name, saved in shown.items()
+             if any(UNSTEADY in note for note in saved["notes"])]
+    if len({(saved["commit"], str(saved["machine"])) for saved in shown.values()}) > 1:
+        found.append("the summary mixes commits or machines: run tests/release --redo bench-summary")
+    return found
 
 
 def charts(found: dict[str, Result]) -> dict[str, list[Panel]]:
