@@ -36,7 +36,7 @@ static void track(int fd, int flags)
     struct stat st;
     if (fd < 0) return;
     snprintf(link, sizeof link, "/proc/self/fd/%d", fd);
-    ssize_t n = syscall(SYS_readlink, link, path, sizeof path - 1);
+    ssize_t n = syscall(SYS_readlinkat, AT_FDCWD, link, path, sizeof path - 1);
     if (n < 0) lossdisk_die("has no name", link);
     path[n] = '\0';
     struct disk *d = disk_of(path);
