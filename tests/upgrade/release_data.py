@@ -18,9 +18,11 @@ from typing import Any
 
 import level_2_data
 import level_3_data
+import level_4_data
 import workload
 from cluster import TestCluster, build_bin
 from release import V0_1, Release, binaries
+from servers.builtin_registry import with_registry
 
 CONTROLLERS, BROKERS = 1, 3
 PAYMENTS = 5  # batches of the idempotent producer, one record each
@@ -93,6 +95,7 @@ def observe(cluster: TestCluster, release: Release) -> dict[str, Any]:
         "group_without_members": _offsets(cluster, "audit"),
         **(level_2_data.observe(cluster) if release.feature_level >= 2 else {}),
         **(level_3_data.observe(cluster) if release.feature_level >= 3 else {}),
+        **(level_4_data.observe(cluster) if release.feature_level >= 4 else {}),
     }
 
 
@@ -100,13 +103,16 @@ def manifest_of(release: Release) -> dict[str, Any]:
     return json.loads((release.fixtures / "data.json").read_text())
 
 
-def cluster_class(release: Release) -> type[TestCluster]:
-    return level_3_data.ClusterWithStore if release.feature_level >= 3 else TestCluster
+def cluster_for(release: Release, directory: Path, **options: Any) -> TestCluster:
+    """A cluster with the bucket and the listeners that the release's data needs. It is not started yet."""
+    kind = level_3_data.ClusterWithStore if release.feature_level >= 3 else TestCluster
+    cluster = kind(directory, CONTROLLERS, BROKERS, **options)
+    return with_registry(cluster) if release.feature_level >= 4 else cluster
 
 
 def restore(directory: Path, release: Release = V0_1) -> TestCluster:
     """A cluster of this build on a copy of the data. It is not started yet."""
-    cluster = cluster_class(release)(directory, CONTROLLERS, BROKERS, settings=workload.GROUP_SETTINGS)
+    cluster = cluster_for(release, directory, settings=workload.GROUP_SETTINGS)
     if release.feature_level >= 2:
         level_2_data.configure(cluster)
     subprocess.run(["tar", "-xJf", release.fixtures / "data.tar.xz", "-C", cluster.folder], check=True)
@@ -188,8 +194,8 @@ def _set_clock_ahead(cluster: TestCluster) -> None:
 
 def record(directory: Path, release: Release) -> None:
     settings = (*workload.GROUP_SETTINGS, "brokers:log.cleaner.backoff.ms=100", "brokers:erase_grace=0ms")
-    cluster = cluster_class(release)(directory / "cluster", CONTROLLERS, BROKERS, settings=settings,
-                                     binaries=binaries(release), port=RECORDING_PORT)
+    cluster = cluster_for(release, directory / "cluster", settings=settings, binaries=binaries(release),
+                          port=RECORDING_PORT)
     has_level_2 = release.feature_level >= 2
     if has_level_2:
         level_2_data.configure(cluster)
@@ -199,6 +205,7 @@ def record(directory: Path, release: Release) -> None:
         if release.feature_level >= 3:
             with level_3_data.new_source(directory / "source", binaries(release), MIRROR_SOURCE_PORT) as source:
                 level_3_data.write(cluster, source)
+                manifest |= level_4_data.write(cluster, source) if release.feature_level >= 4 else {}
             level_3_data.move_archive_off_the_disk(cluster)
         manifest["observed"] = observe(cluster, release)
         if has_level_2:

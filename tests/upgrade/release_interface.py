@@ -16,20 +16,23 @@ import socket
 import subprocess
 import urllib.error
 import urllib.request
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 from pathlib import Path
 from typing import Any
 
 import level_2_data
 import level_3_data
+import level_4_data
 import workload
 from cluster import HOST, TestCluster, eventually
 from release import Release
 from release import binaries as binaries_of
-from release_data import cluster_class
+from release_data import cluster_for
+from servers.builtin_registry import registry_of
 from wire import Connection
 
 SERVERS = ("flotilla-broker", "flotilla-controller")
+ROUTES = ("/healthz", "/readyz", "/metrics")
 # JSON keys whose values are enumerations.
 ENUMERATED = {"role", "state", "verdict", "type", "protocol", "source"}
 # Metrics whose label values depend on timing or the version, or name internals. Only their label names are recorded.
@@ -91,8 +94,15 @@ def _http_get(cluster: TestCluster, node: str, route: str) -> tuple[int, str]:
         return error.code, ""
 
 
-def route_facts(cluster: TestCluster, node: str) -> Facts:
-    return {f"{route} {_http_get(cluster, node, route)[0]}" for route in ("/healthz", "/readyz", "/metrics")}
+def route_facts(cluster: TestCluster, node: str, routes: Sequence[str] = ROUTES) -> Facts:
+    return {f"{route} {_http_get(cluster, node, route)[0]}" for route in routes}
+
+
+def registry_facts(cluster: TestCluster, route: str) -> Facts:
+    registry = registry_of(cluster)
+    schema_id = registry.get("/subjects/money/versions/1")["id"]
+    status, response = registry.request("GET", route.replace("$ID", str(schema_id)))
+    return {f"status {status}", *json_facts(response)}
 
 
 def metric_facts(cluster: TestCluster, role: str) -> Facts:
@@ -265,6 +275,45 @@ LEVEL_3_READING_COMMANDS = (
     "remote status missing",
 )
 LEVEL_3_FINAL_COMMANDS = ("mirror pause old", "mirror failover old --yes", "mirror delete old --yes")
+# Those of feature level 4 run on the data of level_4_data.py.
+LEVEL_4_READING_COMMANDS = (
+    "schema list",
+    "schema list invoices-value --deleted",
+    "schema show invoices-value",
+    "schema config invoices-value",
+    "schema check $DIR/spare-value.avsc --allow-new",
+    "consume invoices --decode",
+    "mirror status narrow",
+    "topic restore regretted --dry-run",
+    "remote upload",
+    "remote verify --key-file $DIR/store/backup.key --max-age 1h",
+    "cluster scale --brokers 3 --dry-run",
+    # Failures, for their exit codes.
+    "schema show missing",
+    "schema check $DIR/spare-value.avsc --subject invoices-value",
+    "topic restore missing --dry-run",
+)
+LEVEL_4_FINAL_COMMANDS = (
+    "schema register $DIR/spare-value.avsc",
+    "schema delete spare-value --yes",
+    "topic restore regretted --yes",
+)
+REGISTRY_ROUTES = (
+    "/subjects",
+    "/subjects/invoices-value/versions",
+    "/subjects/invoices-value/versions/latest",
+    "/subjects/money/versions/1/referencedby",
+    "/subjects/missing/versions",
+    "/schemas",
+    "/schemas/ids/$ID",
+    "/schemas/ids/$ID/subjects",
+    "/schemas/ids/$ID/versions",
+    "/schemas/types",
+    "/config/invoices-value",
+    "/mode",
+    "/contexts",
+    "/flotilla/next-id",
+)
 
 
 def probes(cluster: TestCluster, release: Release) -> Iterator[tuple[str, Callable[[], Facts]]]:
@@ -295,6 +344,15 @@ def probes(cluster: TestCluster, release: Release) -> Iterator[tuple[str, Callab
             yield from map(once, LEVEL_3_SETUP_COMMANDS)
             yield from (repeatable(line, source.bootstrap) for line in LEVEL_3_READING_COMMANDS)
             yield from map(once, LEVEL_3_FINAL_COMMANDS)
+    if release.feature_level >= 4:
+        with level_3_data.new_source(cluster.folder / "second-source", cluster.binaries) as source:
+            level_4_data.write(cluster, source)
+        (cluster.folder / "spare-value.avsc").write_text('"string"')
+        yield from map(repeatable, LEVEL_4_READING_COMMANDS)
+        yield from map(once, LEVEL_4_FINAL_COMMANDS)
+        for route in REGISTRY_ROUTES:
+            yield f"registry {route}", lambda route=route: registry_facts(cluster, route)
+        yield "readiness for Kubernetes", lambda: route_facts(cluster, "broker1", ["/readyz/caught-up"])
     yield "environment of flotilla", lambda: environment_facts(cluster)
     yield "topic settings", lambda: topic_config_facts(cluster)
     yield "APIs of a broker", lambda: api_facts(cluster, "broker1", "kafka")
@@ -306,7 +364,7 @@ def probes(cluster: TestCluster, release: Release) -> Iterator[tuple[str, Callab
 
 def new_cluster(directory: Path, release: Release, binaries: Path | None = None) -> TestCluster:
     settings = (*workload.GROUP_SETTINGS, "brokers:transaction.state.log.num.partitions=2")
-    return cluster_class(release)(directory, 1, 3, settings=settings, binaries=binaries)
+    return cluster_for(release, directory, settings=settings, binaries=binaries)
 
 
 # ---- recording ----
@@ -316,13 +374,18 @@ SAMPLE_VALUES = {"TIME": "1s", "DURATION": "1s", "FORM": "json", "FORMAT": "json
 SAMPLES_BY_OPTION = {
     "--ack": "accept",
     "--by": "topic",
+    "--compatibility": "FULL",
     "--compression": "gzip",
     "--isolation": "committed",
     "--iterations": "4096",
+    "--mode": "READONLY",
+    "--normalize": "true",
+    "--on-missing": "skip",
     "--only": "leaderless",
     "--reason": "rejected",
     "--sasl-mechanism": "SCRAM-SHA-256",
     "--source-mechanism": "PLAIN",
+    "--type": "avro",
 }
 HELP_OPTION = re.compile(r"^  (?:(-\w), |    )(--[a-z-]+)(?: ([A-Z=]+)\b)?", re.M)
 

@@ -4,11 +4,12 @@ import subprocess
 
 import level_2_data
 import level_3_data
+import level_4_data
 import pytest
 import release_data
 import workload
 from cluster import eventually
-from release import NEWEST_LEVEL, RECORDED, V0_3
+from release import NEWEST_LEVEL, RECORDED
 from release_data import PAYMENTS
 
 
@@ -57,14 +58,19 @@ def test_data_of_the_release_is_read_back_before_and_after_finalizing(tmp_path, 
             level_2_data.resume(cluster, manifest)
         if level >= 3:
             level_3_data.resume(cluster)
+        if level >= 4:
+            level_4_data.resume(cluster, manifest)
 
 
-def test_a_new_cluster_is_restored_from_the_bucket_of_the_release(tmp_path):
-    observed = release_data.manifest_of(V0_3)["observed"]
-    cluster = level_3_data.ClusterWithStore(tmp_path / "cluster", 1, 3, settings=workload.GROUP_SETTINGS)
-    subprocess.run(["tar", "-xJf", V0_3.fixtures / "data.tar.xz", "-C", cluster.folder, level_3_data.OBJECTS_FILE],
+@pytest.mark.parametrize("release", [release for release in RECORDED if release.feature_level >= 3], ids=str)
+def test_a_new_cluster_is_restored_from_the_bucket_of_the_release(tmp_path, release):
+    observed = release_data.manifest_of(release)["observed"]
+    cluster = release_data.cluster_for(release, tmp_path / "cluster", settings=workload.GROUP_SETTINGS)
+    subprocess.run(["tar", "-xJf", release.fixtures / "data.tar.xz", "-C", cluster.folder, level_3_data.OBJECTS_FILE],
                    check=True)
     with cluster:
         cluster.flotilla("cluster", "restore")
         assert level_3_data.observe_bucket(cluster).items() <= observed.items()
         assert [row["user"] for row in cluster.ask("user", "list")] == [row[0] for row in observed["users"]]
+        if release.feature_level >= 4:
+            assert level_4_data.observe_bucket(cluster).items() <= observed.items()
