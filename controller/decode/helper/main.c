@@ -62,6 +62,16 @@ static void *allocate_or_exit(size_t size_bytes)
     return memory;
 }
 
+#ifdef __SANITIZE_ADDRESS__
+#include <sanitizer/asan_interface.h>
+
+/* ASan ignores the new-handler, and deadlocks when its report of the failure needs memory too. */
+void __asan_on_error(void)
+{
+    if (strcmp(__asan_get_report_description(), "out-of-memory") == 0) _exit(HELPER_EXIT_NO_MEMORY);
+}
+#endif
+
 /* Afterwards the process cannot open a file or a socket, start a process, or dump core. */
 static void confine(void)
 {
