@@ -102,9 +102,11 @@ def test_one_command_measures_the_whole_summary(monkeypatch):
 
 
 def test_a_summary_from_two_runs_or_beside_a_cold_kafka_is_refused():
-    good = {"commit": "one", "machine": {"cores": 2}, "notes": ["Kafka was then steady."]}
+    good = {"commit": "one", "machine": {"cores": 2}, "notes": ["Kafka was then steady."],
+            "samples": {"kafka": [{"mb_per_s": 1}]}}
     assert result_summary.flaws({"write": good, "read": good}) == []
     for change, reason in (({"commit": "two"}, "mixes"), ({"machine": {"cores": 4}}, "mixes"),
+                           ({"notes": [], "samples": {}}, "no sample of Kafka"),
                            ({"notes": [f"Kafka {result_summary.UNSTEADY}."]}, "not steady in read")):
         [flaw] = result_summary.flaws({"write": good, "read": good | change})
         assert reason in flaw

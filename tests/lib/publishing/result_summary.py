@@ -67,6 +67,7 @@ def flaws(shown: dict[str, Result]) -> list[str]:
     """Why these results would make an unfair summary."""
     found = [f"Kafka was not steady in {name}: raise --warm-up" for name, saved in shown.items()
              if any(UNSTEADY in note for note in saved["notes"])]
+    found += [f"{name} has no sample of Kafka" for name, saved in shown.items() if not saved["samples"].get("kafka")]
     if len({(saved["commit"], str(saved["machine"])) for saved in shown.values()}) > 1:
         found.append("the summary mixes commits or machines: run tests/release --redo bench-summary")
     return found
