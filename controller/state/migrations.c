@@ -250,6 +250,8 @@ static const struct schema_table level_4_tables[] = {
     { "schema_subjects", "SELECT * FROM schema_subjects ORDER BY subject" },
 };
 
+static const char level_5_sql[] = "";
+
 const struct migration migrations[] = {
     { .level = FEATURE_LEVEL_2,
       .sql = level_2_sql,
@@ -263,6 +265,7 @@ const struct migration migrations[] = {
       .sql = level_4_sql,
       .tables = level_4_tables,
       .tables_n = sizeof level_4_tables / sizeof *level_4_tables },
+    { .level = FEATURE_LEVEL_5, .sql = level_5_sql },
 };
 const size_t migrations_n = sizeof migrations / sizeof *migrations;
 
