@@ -81,6 +81,7 @@ static void audit(const struct alteration *x, enum status status)
     if (q->registry != NULL && status == STATUS_OK)
         config_text_add(&text, " registry=%.*s", (int)q->registry->url.n,
                         (const char *)q->registry->url.at);
+    if (q->is_standby) config_text_add(&text, " standby=true");
     if (q->repair != ALTER_MIRROR_REPAIR_NONE)
         config_text_add(&text, " repair=%s", alter_mirror_repair_text(q->repair));
     if (q->action == ALTER_MIRROR_ACTION_DELETE)
@@ -149,6 +150,7 @@ static void propose_create(struct alteration *take_x)
     if (q->selection != NULL) m->selection = *q->selection;
     m->bytes_per_second = q->bytes_per_second > 0 ? (uint64_t)q->bytes_per_second : 0;
     m->is_reverse = q->is_reverse;
+    m->is_standby = q->is_standby;
     m->skips_acls = q->skips_acls;
     m->skips_quotas = q->skips_quotas;
     if (q->replication_factor > 0) m->replication_factor = q->replication_factor;
@@ -169,6 +171,7 @@ static void propose_update(struct alteration *take_x)
         update->resumed_groups = q->groups;
     } else {
         update->replication_factor = q->replication_factor;
+        update->becomes_standby = q->is_standby;
         update->source = q->source;
         update->registry = q->registry;
         update->selection = q->selection;
@@ -463,6 +466,7 @@ static const char *find_misplaced_field(const struct alter_mirror_request *q)
         return "A comparison of schemas needs a check id, and no other action does.";
     if (!is_definition && q->replication_factor != 0)
         return "Only create and update take a replication factor.";
+    if (!is_definition && q->is_standby) return "Only create and update make a standby.";
     if (q->topics.n > 0 &&
         (is_definition || is_about_groups || q->action == ALTER_MIRROR_ACTION_DELETE))
         return "This action applies to the whole mirror, and not to single topics.";
@@ -496,6 +500,9 @@ static enum status check(const struct alteration *x, struct err *err)
         return STATUS_UNSUPPORTED_VERSION;
     if (feature != NULL && feature_level_require(store_feature_level(store_of(x)), FEATURE_LEVEL_4,
                                                  feature, err) != STATUS_OK)
+        return STATUS_UNSUPPORTED_VERSION;
+    if (q->is_standby && feature_level_require(store_feature_level(store_of(x)), FEATURE_LEVEL_5,
+                                               "A standby mirror", err) != STATUS_OK)
         return STATUS_UNSUPPORTED_VERSION;
     if (q->replication_factor != 0 &&
         !mirror_check_replication(x->call, q->replication_factor, err))

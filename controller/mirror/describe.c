@@ -165,6 +165,7 @@ static bool describe_mirror(const struct mirror_watch *w, const struct describe_
     out->replication_factor = m->replication_factor;
     out->is_paused = m->is_paused;
     out->is_reverse = m->is_reverse;
+    out->is_standby = m->is_standby;
     out->skips_acls = m->skips_acls;
     out->skips_quotas = m->skips_quotas;
     out->phase = m->phase;

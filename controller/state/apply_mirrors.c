@@ -258,6 +258,10 @@ static void update(struct editing *e, const struct metadata_command_update_mirro
     if (x->source != NULL || x->registry != NULL) change_source(e, x);
     if (x->selection != NULL) change_selection(e, x->selection);
     if (x->bytes_per_second >= 0) m->bytes_per_second = (uint64_t)x->bytes_per_second;
+    if (x->becomes_standby && !m->is_standby && !mirror_phase_is_copying(m->phase))
+        reject(e->a, STATUS_CONFLICT, KAFKA_INVALID_REQUEST,
+               "The mirror has been promoted, so it cannot become a standby.");
+    m->is_standby |= x->becomes_standby;
     if (x->replication_factor != 0)
         m->replication_factor = (int16_t)(x->replication_factor > 0 ? x->replication_factor : 0);
     for (uint32_t i = 0; i < x->resumed_groups.n; i++) resume_groups(e, x->resumed_groups.at[i]);

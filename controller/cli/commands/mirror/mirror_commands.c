@@ -80,6 +80,7 @@ static int run_create(struct cli *cli, const struct args *args)
     int result = mirror_creation_read(cli, name, source, &q);
     warn_of_shared_exclusions(cli);
     q.is_reverse = args_has(args, "reverse");
+    q.is_standby = args_has(args, "standby");
     if (result == CLI_DONE) result = source_registry_check(cli, &q, NULL);
     if (result == CLI_DONE) result = mirror_alter(cli, &q, NULL);
     kafka_source_free(source);
@@ -143,8 +144,9 @@ static int run_update(struct cli *cli, const struct args *args)
     bool has_source = args_has(args, "source") || source_options_are_given(args);
     int result = read_registry_change(cli, &q.registry);
     if (result != CLI_DONE) return result;
+    q.is_standby = args_has(args, "standby");
     if (!has_source && q.registry == NULL && !mirror_selection_is_given(args) &&
-        !args_has(args, "rate") && !args_has(args, "replication"))
+        !args_has(args, "rate") && !args_has(args, "replication") && !q.is_standby)
         return cli_fail(cli, CLI_USAGE, "nothing to change; see flotilla mirror update --help");
     result = mirror_rate_read(cli, &q.bytes_per_second);
     if (result == CLI_DONE)
@@ -437,12 +439,20 @@ static int run_delete(struct cli *cli, const struct args *args)
 
 #define WAIT_OPTION(what) { .name = "wait", .letter = 'w', .kind = OPTION_FLAG, .help = what }
 #define WAIT_FOR_COPY WAIT_OPTION("wait until the copy has caught up; only --timeout limits that")
+#define STANDBY_OPTION                                                                                                                                                         \
+    {                                                                                                                                                                          \
+        .name = "standby",                                                                                                                                                     \
+        .kind = OPTION_FLAG,                                                                                                                                                   \
+        .help =                                                                                                                                                                \
+            "treat commits in this cluster as provisional, so that a trial consumer cannot make its group skip records after a switch. promote --group moves a group for good" \
+    }
 
 static const struct option create_options[] = {
     SOURCE_OPTIONS,
     SOURCE_REGISTRY_OPTIONS,
     MIRROR_COPY_OPTIONS,
     MIRROR_ACCESS_OPTIONS,
+    STANDBY_OPTION,
     { .name = "reverse",
       .kind = OPTION_FLAG,
       .help = "continue the topics that the source once mirrored from this cluster" },
@@ -461,6 +471,7 @@ static const struct option update_options[] = {
       .kind = OPTION_FLAG,
       .help = "stop copying schemas. Those that are here stay, and the registry becomes writable" },
     MIRROR_COPY_OPTIONS,
+    STANDBY_OPTION,
     { .name = "force",
       .kind = OPTION_FLAG,
       .help = "stop using TLS, a login or a client certificate that is not given again" },
@@ -515,7 +526,7 @@ static const struct option promote_options[] = {
       .kind = OPTION_TEXT,
       .value = "PATTERN,...",
       .is_repeatable = true,
-      .help = "instead of promoting topics, let these groups start here without asking the "
+      .help = "instead of promoting topics, move these groups here for good, without asking the "
               "source. Their consumers may repeat records" },
     { .name = "force",
       .kind = OPTION_FLAG,

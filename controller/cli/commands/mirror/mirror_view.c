@@ -259,6 +259,7 @@ json_t *mirror_view_summary(const struct describe_mirrors_mirror *m)
     set(row, "is_held", json_boolean(m->phase == MIRROR_PHASE_HOLDING));
     set(row, "may_alter", json_boolean(m->may_alter));
     set(row, "is_reverse", json_boolean(m->is_reverse));
+    set(row, "is_standby", json_boolean(m->is_standby));
     set(row, "reason", reason_tree(m->reason));
     set(row, "detail", optional_text(m->detail));
     set(row, "problem",
