@@ -27,12 +27,13 @@ static bool fail_delete_topics(struct request *r, struct writer *w, const char *
 {
     const struct delete_topics_request *q = REQUEST_DECODED(r, delete_topics);
     struct delete_topics_response a;
-    bool by_struct = request_version(r) >= 6;
-    uint32_t n = by_struct ? q->topics.n : q->topic_names.n;
+    bool by_struct = request_version(r) >= 6 && q->preview_names.n == 0;
+    struct string_array names = q->preview_names.n > 0 ? q->preview_names : q->topic_names;
+    uint32_t n = by_struct ? q->topics.n : names.n;
     delete_topics_response_init(&a);
     if (!delete_topics_topic_result_array_init(&a.topics, &r->arena, n)) return false;
     for (uint32_t i = 0; i < n; i++) {
-        a.topics.at[i].name = by_struct ? q->topics.at[i].name : q->topic_names.at[i];
+        a.topics.at[i].name = by_struct ? q->topics.at[i].name : names.at[i];
         a.topics.at[i].topic_id = by_struct ? q->topics.at[i].topic_id : (struct uuid){ { 0 } };
         a.topics.at[i].error_code = KAFKA_REQUEST_TIMED_OUT;
         a.topics.at[i].error_message = slice_of_text(why);

@@ -85,7 +85,10 @@ void admin_command_propose(struct admin_command *take_c, const struct metadata_c
     }
     take_c->message = message;
     take_c->op.cb = on_applied;
-    admin_propose(take_c->request, &take_c->op, m);
+    if (take_c->q.is_dry_run)
+        command_preview(take_c->controller->metadata, &take_c->op, m);
+    else
+        admin_propose(take_c->request, &take_c->op, m);
 }
 
 static void on_applied(struct command_op *op, enum status result)
@@ -102,8 +105,17 @@ static void on_applied(struct command_op *op, enum status result)
 
 static bool has_dry_run(enum admin_command_kind kind)
 {
-    return kind == ADMIN_COMMAND_KIND_REBALANCE || kind == ADMIN_COMMAND_KIND_BROKER_DECOMMISSION ||
-           kind == ADMIN_COMMAND_KIND_TOPIC_REPLICATION;
+    switch (kind) {
+    case ADMIN_COMMAND_KIND_CONTROLLER_REMOVE:
+    case ADMIN_COMMAND_KIND_BROKER_REPLACE:
+    case ADMIN_COMMAND_KIND_BROKER_REMOVE:
+    case ADMIN_COMMAND_KIND_PARTITION_REASSIGN:
+    case ADMIN_COMMAND_KIND_PARTITION_REPLACE:
+    case ADMIN_COMMAND_KIND_REBALANCE:
+    case ADMIN_COMMAND_KIND_BROKER_DECOMMISSION:
+    case ADMIN_COMMAND_KIND_TOPIC_REPLICATION: return true;
+    default: return false;
+    }
 }
 
 void serve_admin_command(struct request *take_r)

@@ -49,9 +49,15 @@ static void done(struct delete *x)
     if (--x->waiting == 0) answer(x);
 }
 
+static bool is_dry_run(const struct delete *x)
+{
+    return x->q.preview_names.n > 0;
+}
+
 static void finish(struct deletion *d, struct admin_outcome o)
 {
-    admin_audit(d->all->call, ACL_RESOURCE_TOPIC, d->result->name, NULL, o);
+    if (!is_dry_run(d->all))
+        admin_audit(d->all->call, ACL_RESOURCE_TOPIC, d->result->name, NULL, o);
     d->result->error_code = o.code;
     d->result->error_message = o.text;
     done(d->all);
@@ -60,12 +66,13 @@ static void finish(struct deletion *d, struct admin_outcome o)
 /* Up to version 5 topics are named, later each by name or by id. */
 static bool results_init(struct delete *x)
 {
-    bool has_ids = x->call->version >= 6;
-    uint32_t n = has_ids ? x->q.topics.n : x->q.topic_names.n;
+    bool has_ids = x->call->version >= 6 && !is_dry_run(x);
+    struct string_array names = is_dry_run(x) ? x->q.preview_names : x->q.topic_names;
+    uint32_t n = has_ids ? x->q.topics.n : names.n;
     delete_topics_response_init(&x->a);
     if (!delete_topics_topic_result_array_init(&x->a.topics, x->call->arena, n)) return false;
     for (uint32_t i = 0; i < n; i++) {
-        x->a.topics.at[i].name = has_ids ? x->q.topics.at[i].name : x->q.topic_names.at[i];
+        x->a.topics.at[i].name = has_ids ? x->q.topics.at[i].name : names.at[i];
         if (has_ids) x->a.topics.at[i].topic_id = x->q.topics.at[i].topic_id;
     }
     return true;
@@ -146,7 +153,8 @@ static void begin(struct deletion *d)
     if (o.code == 0 && has_begun(d->all, row.topic_id))
         o = admin_fail(c, KAFKA_INVALID_REQUEST, "The request names this topic twice.");
     if (o.code == 0) o = mirror_check_topic(c, row.topic_id, "it cannot be deleted");
-    if (o.code == 0) o = admin_admit_mutations(c, API_DELETE_TOPICS, row.partitions);
+    if (o.code == 0 && !is_dry_run(d->all))
+        o = admin_admit_mutations(c, API_DELETE_TOPICS, row.partitions);
     if (o.code != 0) {
         finish(d, o);
         return;
@@ -158,7 +166,10 @@ static void begin(struct deletion *d)
     m.delete_topic.topic_id = row.topic_id;
     m.delete_topic.deleted_ms = env_wall_ms(c->controller->env);
     d->op.cb = on_deleting;
-    admin_propose(c->request, &d->op, &m);
+    if (is_dry_run(d->all))
+        command_preview(c->controller->metadata, &d->op, &m);
+    else
+        admin_propose(c->request, &d->op, &m);
 }
 
 static void on_deleting(struct command_op *op, enum status result)

@@ -237,10 +237,10 @@ static void finish_purge(struct admin_call *take_c, enum status result, const ch
                                      a.error_message };
     char id[UUID_TEXT_SIZE];
     uuid_to_text(q->topic_id, id);
-    if (slice_is_null(q->topic))
+    if (!q->is_dry_run && slice_is_null(q->topic))
         admin_audit(take_c, ACL_RESOURCE_CLUSTER, slice_of_text(ACL_CLUSTER_NAME),
                     arena_printf(take_c->arena, "purge topic_id=%s", id), outcome);
-    else
+    else if (!q->is_dry_run)
         admin_audit(take_c, ACL_RESOURCE_TOPIC, q->topic,
                     arena_printf(take_c->arena, "purge partition=%d", q->partition), outcome);
     request_count_error(take_c->request, a.error_code);
@@ -277,6 +277,8 @@ static void purge_preserved(struct admin_call *take_c, const struct purge_remote
         refuse_purge(take_c, STATUS_NOT_FOUND, "The topic does not exist.");
     else if (q->partition < -1 || q->partition >= topic.partitions)
         refuse_purge(take_c, STATUS_NOT_FOUND, "The topic has no such partition.");
+    else if (q->is_dry_run)
+        finish_purge(take_c, STATUS_OK, NULL, (struct int32_array){ 0 });
     else
         survey(take_c,
                &(struct remote_report_request){ .action = REMOTE_REPORT_ACTION_PURGE,
@@ -309,9 +311,12 @@ static void purge_prefix(struct admin_call *take_c, struct uuid topic_id)
         return;
     }
     *x = (struct purge_command){ .call = take_c, .op.cb = on_purge_committed };
-    admin_propose(take_c->request, &x->op,
-                  &(struct metadata_command){ .kind = METADATA_COMMAND_SET_REMOTE_PURGE,
-                                              .set_remote_purge.topic_id = topic_id });
+    struct metadata_command m = { .kind = METADATA_COMMAND_SET_REMOTE_PURGE,
+                                  .set_remote_purge.topic_id = topic_id };
+    if (ADMIN_DECODED(take_c, purge_remote)->is_dry_run)
+        command_preview(take_c->controller->metadata, &x->op, &m);
+    else
+        admin_propose(take_c->request, &x->op, &m);
 }
 
 void serve_purge_remote(struct request *take_r)

@@ -393,7 +393,8 @@ static enum status adopt_prefix(struct bucket *bucket, struct restore_call *call
     err_set(&call->err, "another cluster owns the prefix, and only a restore can take it over");
     if (ownership == BUCKET_OWNER_OTHER || bucket_is_rehearsal(bucket)) return STATUS_CONFLICT;
     call->response.state = RESTORE_CLUSTER_STATE_DONE;
-    if (ownership == BUCKET_OWNER_SELF) return STATUS_OK;
+    if (ownership == BUCKET_OWNER_SELF || call->request->action != RESTORE_CLUSTER_ACTION_CLAIM)
+        return STATUS_OK;
     bucket_adopt(bucket);
     err_set(&call->err, "the prefix has no owner yet; see `flotilla remote status`");
     return STATUS_NOT_READY;
@@ -402,7 +403,8 @@ static enum status adopt_prefix(struct bucket *bucket, struct restore_call *call
 enum status cluster_restore_describe(struct cluster_restore *r, struct restore_call *call)
 {
     enum restore_cluster_action action = call->request->action;
-    if (action == RESTORE_CLUSTER_ACTION_CLAIM) return adopt_prefix(r->opts.node->bucket, call);
+    if (action == RESTORE_CLUSTER_ACTION_CLAIM || action == RESTORE_CLUSTER_ACTION_PREVIEW_CLAIM)
+        return adopt_prefix(r->opts.node->bucket, call);
     if (action == RESTORE_CLUSTER_ACTION_PREVIEW_TOPIC ||
         action == RESTORE_CLUSTER_ACTION_START_TOPIC)
         return topic_restore_describe(&r->topics, call);

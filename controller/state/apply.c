@@ -168,6 +168,20 @@ enum status apply_command(struct store *s, uint64_t index, uint32_t term, struct
     return status;
 }
 
+enum status apply_preview(struct store *s, const struct metadata_command *command,
+                          struct apply_result *out)
+{
+    struct applying a = { s, s->facts.applied_index + 1, out, slice_of_text("") };
+    begin_result(&a);
+    store_begin(s);
+    if (restore_admits(&a, command)) dispatch(&a, command);
+    enum status status = s->is_full ? STATUS_DISK_FULL : STATUS_OK;
+    store_abort(s);
+    forget_results(&a);
+    out->version = s->facts.version;
+    return status;
+}
+
 enum status apply_nothing(struct store *s, uint64_t index, uint32_t term)
 {
     if (index <= s->facts.applied_index) return STATUS_OK;

@@ -43,6 +43,11 @@ struct apply_result {
  * controller must stop: it cannot know what the others made of it. */
 enum status apply_command(struct store *s, uint64_t index, uint32_t term, struct slice command,
                           struct apply_result *out);
+/* What the command would come to as the next entry. It runs in a transaction that is rolled back, so
+ * a dry run has the same checks as the real one. Returns OK or DISK_FULL. */
+struct metadata_command;
+enum status apply_preview(struct store *s, const struct metadata_command *command,
+                          struct apply_result *out);
 /* An entry without a command (barrier, configuration): moves the applied index. */
 enum status apply_nothing(struct store *s, uint64_t index, uint32_t term);
 

@@ -444,6 +444,18 @@ void command_start_as(struct metadata_group *g, struct command_op *op,
     propose_held(g);
 }
 
+void command_preview(struct metadata_group *g, struct command_op *op,
+                     const struct metadata_command *command)
+{
+    *op = (struct command_op){ .cb = op->cb, .group = g };
+    list_init(&op->node);
+    if (!passes_guard(g, op, command)) return;
+    list_push_back(&g->commands, &op->node);
+    finish(op, metadata_group_leads(g)
+                   ? apply_preview(metadata_group_store(g), command, &op->applied)
+                   : STATUS_NOT_LEADER);
+}
+
 /* Its place in the log is free. */
 static void leave(struct command_op *op)
 {

@@ -98,6 +98,9 @@ void command_start(struct metadata_group *g, struct command_op *op,
 /* The same for a command that a client requested. The log entry records the principal. */
 void command_start_as(struct metadata_group *g, struct command_op *op,
                       const struct metadata_command *command, struct slice principal);
+/* A dry run: the callback gets the outcome that the command would have now. Nothing is proposed. */
+void command_preview(struct metadata_group *g, struct command_op *op,
+                     const struct metadata_command *command);
 /* The callback does not come any more; what was proposed stays proposed. Idempotent. */
 void command_forget(struct command_op *op);
 

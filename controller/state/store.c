@@ -79,11 +79,16 @@ static void write_meta(struct store *s)
     sql_run(&q);
 }
 
-static enum status give_up(struct store *s)
+void store_abort(struct store *s)
 {
     if (!sqlite3_get_autocommit(s->db)) store_exec(s, s->db, "ROLLBACK");
     s->facts = s->facts_before;
     s->is_full = false;
+}
+
+static enum status give_up(struct store *s)
+{
+    store_abort(s);
     return STATUS_DISK_FULL;
 }
 

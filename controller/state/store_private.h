@@ -39,6 +39,8 @@ void store_begin(struct store *s);
 enum status store_commit(struct store *s, uint64_t index, uint32_t term);
 /* Takes back what the transaction did so far; it goes on. */
 void store_undo(struct store *s);
+/* Instead of store_commit: nothing of the transaction remains, and the applied index stays. */
+void store_abort(struct store *s);
 /* Something changed that readers see: the metadata's version is the index of this entry. */
 void store_changed(struct store *s, uint64_t index);
 /* n consecutive numbers, never given out before; the first. */
