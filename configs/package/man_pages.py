@@ -50,7 +50,7 @@ def page(program: Path) -> str:
     if program.name == "flotilla":
         parts.append(".SH COMMANDS")
         for words in commands(program):
-            text = re.sub(r"^global options:\n(?: .*\n)+\n?", "", output_of(program, *words, "--help"), flags=re.M)
+            text = re.sub(r"\nRun flotilla --help for .*\n", "", output_of(program, *words, "--help"), flags=re.M)
             parts += [f".SS flotilla {escape(' '.join(words))}", as_roff(text)]
     others = [rf"\fB{escape(name)}\fP({number})" for name, (number, _) in PAGES.items() if name != program.name]
     return "\n".join([*parts, ".SH SEE ALSO", ", ".join(others), ""])

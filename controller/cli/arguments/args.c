@@ -276,3 +276,17 @@ const char *args_positional(const struct args *a, size_t i)
 {
     return i < a->positionals_n ? a->positionals[i] : NULL;
 }
+
+bool args_is_dry_run(const struct args *a)
+{
+    return args_has_option(a, "dry-run") && args_has(a, "dry-run");
+}
+
+bool args_is_read_only(const struct args *a)
+{
+    const struct command *c = a->command;
+    if (args_is_dry_run(a)) return true;
+    for (size_t i = 0; i < a->options_n; i++)
+        if (a->options[i].option->is_change) return false;
+    return c->is_read_only && !(c->is_argument_a_change && a->positionals_n > 0);
+}

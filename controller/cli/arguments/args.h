@@ -54,4 +54,8 @@ const char *args_repeated(const struct args *a, const char *name, size_t i);
 /* NULL if there are not so many. */
 const char *args_positional(const struct args *a, size_t i);
 
+bool args_is_dry_run(const struct args *a);
+/* Whether this command line cannot change a cluster. */
+bool args_is_read_only(const struct args *a);
+
 #endif

@@ -3,6 +3,7 @@
 #ifndef FLOTILLA_CLI_COMMAND_H
 #define FLOTILLA_CLI_COMMAND_H
 
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -28,6 +29,7 @@ struct option {
     int64_t min, max;
     const char *choices; /* "table|json" */
     unsigned is_repeatable : 1;
+    unsigned is_change : 1; /* with it, a read-only command changes the cluster */
 };
 
 struct command {
@@ -41,6 +43,10 @@ struct command {
     const struct option *options; /* NULL = only those of all commands */
     /* An enum cli_exit. */
     int (*run)(struct cli *cli, const struct args *args);
+    bool is_read_only;         /* see args_is_read_only */
+    bool is_argument_a_change; /* like an option with is_change */
+    bool uses_only_brokers;    /* and waits for them */
+    bool is_local;             /* it contacts no cluster */
 };
 
 struct command_group {

@@ -143,8 +143,7 @@ const struct habit_option habit_options[] = {
     { NULL, "--dry", NULL, "--dry-run" },
     { "topic/create", "-d --dry --dry-run --validate-only", NULL,
       "this command has no preview; nothing was created", HABIT_REFUSED },
-    { "acl/delete", "-d --dry --dry-run", NULL,
-      "this command has no preview; see the ACLs with flotilla acl list", HABIT_REFUSED },
+    { "acl/delete", "-d", NULL, "--dry-run" },
     { "topic/config", "-d --dry --dry-run", NULL,
       "this command has no preview; see the settings with flotilla topic config TOPIC", HABIT_REFUSED },
 

@@ -18,13 +18,25 @@ static const char surroundings[] =
     "  FLOTILLA_CONTROLLERS      default for --controllers\n"
     "  FLOTILLA_BOOTSTRAP        default for --bootstrap\n"
     "  FLOTILLA_PROFILE          default for --profile\n"
+    "  FLOTILLA_COMMAND_CONFIG   default for --command-config\n"
+    "  FLOTILLA_CERTS            default for --certs\n"
+    "  FLOTILLA_CA               default for --ca\n"
+    "  FLOTILLA_USER             default for --user\n"
+    "  FLOTILLA_PASSWORD_FILE    default for --password-file\n"
+    "  FLOTILLA_SASL_MECHANISM   default for --sasl-mechanism\n"
+    "  FLOTILLA_OAUTH_URL        default for --oauth-url\n"
+    "  FLOTILLA_OAUTH_SCOPE      default for --oauth-scope\n"
+    "  FLOTILLA_OAUTH_CA         default for --oauth-ca\n"
+    "  FLOTILLA_AWS_CREDENTIALS  default for --aws-credentials\n"
+    "  FLOTILLA_REGISTRY         default for --registry\n"
+    "  FLOTILLA_TOKEN_PROXY      proxy for requests to token endpoints\n"
     "\n"
     "exit status:\n"
     "  0  success\n"
     "  1  the request was rejected or failed; standard error gives the reason\n"
     "  2  the command line is invalid\n"
     "  3  timeout or no response; the request may still take effect\n"
-    "  4  the topic, partition, consumer group, broker or controller does not exist\n"
+    "  4  the named object, such as a topic, group, node, user, ACL, mirror or schema, does not exist\n"
     "  5  the object to be created already exists\n"
     "  6  a restore has ended, but some records, offsets or topics have not returned\n";
 
@@ -55,20 +67,11 @@ static void add_row(struct config_text *t, const char *left, const char *words)
     free(lines);
 }
 
-static bool has_letter(const struct option *table, char letter)
-{
-    for (const struct option *o = table; o != NULL && o->name != NULL; o++)
-        if (o->letter == letter) return true;
-    return false;
-}
-
-/* The letters of `overriding` mean something else for this command. */
-static void add_options(struct config_text *t, const struct option *table,
-                        const struct option *overriding)
+static void add_options(struct config_text *t, const struct option *table)
 {
     for (const struct option *o = table; o != NULL && o->name != NULL; o++) {
         char letter[3] = { '-', o->letter, '\0' };
-        bool is_short = o->letter != '\0' && !has_letter(overriding, o->letter);
+        bool is_short = o->letter != '\0';
         struct config_text left = { 0 };
         config_text_add(&left, "%s%s--%s%s%s", is_short ? letter : "", is_short ? ", " : "    ",
                         o->name, o->value != NULL ? " " : "", o->value != NULL ? o->value : "");
@@ -113,13 +116,14 @@ static void help_of_command(struct config_text *t, const struct command *c)
     if (c->help != NULL) config_text_add(t, "%s\n", c->help);
     if (c->options != NULL) {
         config_text_add(t, "options:\n");
-        add_options(t, c->options, NULL);
+        add_options(t, c->options);
         config_text_add(t, "\n");
     }
-    config_text_add(t, "global options:\n");
-    add_options(t, common_options, c->options);
-    config_text_add(t, "\nexamples:\n");
+    config_text_add(t, "examples:\n");
     add_indented(t, c->examples);
+    config_text_add(
+        t,
+        "\nRun flotilla --help for the global options: addresses, logins, --json and --timeout.\n");
 }
 
 static void help_of_group(struct config_text *t, const struct command_group *g)
@@ -144,7 +148,7 @@ static void help_of_all(struct config_text *t, const struct command_group *group
         for (const struct command *c = g->commands; c->name != NULL; c++) add_command_row(t, c);
     }
     config_text_add(t, "\nglobal options:\n");
-    add_options(t, common_options, NULL);
+    add_options(t, common_options);
     config_text_add(
         t,
         "\n"

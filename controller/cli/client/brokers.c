@@ -232,9 +232,7 @@ struct brokers *brokers_find(struct cli *cli, enum cli_exit *exit)
     }
     b->client = kafka_client_new_direct(
         &(struct kafka_direct_opts){ .env = cli->opts->env, .credentials = cli->credentials });
-    const char *text = args_text(cli->args, "bootstrap", NULL);
-    if (text == NULL && !args_has(cli->args, "controllers"))
-        text = cli_variable(cli, "FLOTILLA_BOOTSTRAP");
+    const char *text = cli->cluster.bootstrap;
     *exit = text == NULL              ? (enum cli_exit)begin_at_known(b)
             : begin_at_given(b, text) ? CLI_DONE
                                       : CLI_USAGE;

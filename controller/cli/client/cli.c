@@ -15,10 +15,10 @@
 #include "controller/cli/client/admin.h"
 #include "controller/cli/client/brokers.h"
 #include "controller/cli/client/certs.h"
+#include "controller/cli/client/cluster_sources.h"
 #include "controller/cli/client/command_config.h"
 #include "controller/cli/client/credentials.h"
 #include "controller/cli/client/gateway.h"
-#include "controller/cli/client/profiles.h"
 #include "controller/cli/client/same_cluster.h"
 #include "controller/cli/format/escape.h"
 
@@ -221,11 +221,8 @@ struct controllers *cli_controllers(struct cli *cli)
 {
     if (variables_conflict(cli)) return NULL;
     if (cli->controllers != NULL) return cli->controllers;
-    if (gateway_is_wanted(cli)) return cli->controllers = controllers_of_brokers(cli);
-    const char *text = args_text(cli->args, "controllers", NULL);
-    if (text == NULL) text = cli_variable(cli, "FLOTILLA_CONTROLLERS");
-    if (text == NULL) text = CONFIG_DEFAULT_CONTROLLER_ADDRESS;
-    return cli->controllers = controllers_at(cli, text);
+    if (cli->cluster.controllers == NULL) return cli->controllers = controllers_of_brokers(cli);
+    return cli->controllers = controllers_at(cli, cli->cluster.controllers);
 }
 
 int cli_status(struct cli *cli, const char *topic, struct cluster_status_response *out)
@@ -270,6 +267,7 @@ static void begin(struct cli *cli, const struct cli_opts *opts, const struct arg
         .is_json =
             args_has(args, "json") || strcmp(args_text(args, "output", "table"), "json") == 0,
         .timeout_ms = (uint64_t)args_number(args, "timeout", TIMEOUT_MS),
+        .cluster = cluster_choose((struct cluster_source[CLUSTER_FROM_DEFAULT]){ { 0 } }),
     };
     /* A full arena can trip an assertion, which must not end the controller that hosts a relayed
      * command. The relay limits the size of the responses instead. */
@@ -315,7 +313,7 @@ int cli_run_line(const struct cli_opts *opts, const struct command_group *groups
         if (t.warning != NULL) cli_warn(&cli, "%s", t.warning);
         switch (args.action) {
         case ARGS_RUN:
-            result = profiles_select(&cli);
+            result = args.command->is_local ? CLI_DONE : cluster_sources_select(&cli, NULL);
             if (result == CLI_DONE) result = args.command->run(&cli, &args);
             break;
         case ARGS_HELP:

@@ -12,6 +12,7 @@
 
 #include "common/base/arena.h"
 #include "controller/cli/arguments/args.h"
+#include "controller/cli/arguments/cluster_choice.h"
 #include "controller/cli/client/controllers.h"
 #include "controller/cli/client/loop.h"
 #include "controller/cli/format/failure.h"
@@ -42,8 +43,9 @@ struct cli {
     const struct args *args;
     bool is_json;
     uint64_t timeout_ms;
+    struct cluster_choice cluster;
     /* private */
-    bool is_progressing, uses_profile;
+    bool is_progressing;
     bool has_checked_variables, do_variables_conflict;
     struct controllers *controllers;
     struct brokers *brokers;

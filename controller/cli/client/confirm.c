@@ -33,6 +33,7 @@ static bool read_yes(int fd)
 
 bool confirm(struct cli *cli, const char *question_format, ...)
 {
+    ASSERT(!args_is_dry_run(cli->args));
     if (args_has(cli->args, "yes") || !is_interactive(cli)) return true;
     char *question = NULL;
     va_list list;
@@ -49,4 +50,18 @@ bool confirm(struct cli *cli, const char *question_format, ...)
     if (read_yes(cli->opts->in)) return true;
     cli_fail(cli, CLI_FAILED, "not confirmed; nothing was changed");
     return false;
+}
+
+int dry_run_done(struct cli *cli, json_t *take_tree, const char *action_format, ...)
+{
+    char *action = NULL;
+    va_list list;
+    va_start(list, action_format);
+    int n = vasprintf(&action, action_format, list);
+    va_end(list);
+    ASSERT(n >= 0);
+    json_object_set_new(take_tree, "is_dry_run", json_true());
+    int result = cli_done(cli, take_tree, "Dry run: would %s\n", action);
+    free(action);
+    return result;
 }

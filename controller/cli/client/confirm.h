@@ -5,7 +5,12 @@
 
 #include "controller/cli/client/cli.h"
 
-/* Every command that calls confirm has this option. */
+/* Every command that calls confirm has these two options. */
+#define DRY_RUN_OPTION                                                                             \
+    { .name = "dry-run",                                                                           \
+      .letter = 'n',                                                                               \
+      .kind = OPTION_FLAG,                                                                         \
+      .help = "show the plan and change nothing" }
 #define CONFIRM_OPTION                                                                             \
     { .name = "yes",                                                                               \
       .letter = 'y',                                                                               \
@@ -14,8 +19,14 @@
 
 /* Whether a confirmation is the user's own: with --yes, or on a terminal. */
 bool confirm_is_explicit(const struct cli *cli);
-/* False if the user declined. That has been reported, and the command exits with CLI_FAILED. */
+/* A dry run must not get here. False if the user declined.
+ * That has been reported, and the command exits with CLI_FAILED. */
 __attribute__((format(printf, 2, 3))) bool confirm(struct cli *cli, const char *question_format,
                                                    ...);
+
+/* Ends a dry run that has met no obstacle. It prints "Dry run: would ...", or the JSON object with
+ * "is_dry_run" added. */
+__attribute__((format(printf, 3, 4))) int dry_run_done(struct cli *cli, json_t *take_tree,
+                                                       const char *action_format, ...);
 
 #endif

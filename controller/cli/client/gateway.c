@@ -11,20 +11,13 @@
 
 enum { PAUSE_MS = 200, TRY_MS = 10000 };
 
-bool gateway_is_wanted(const struct cli *cli)
-{
-    if (cli->opts->relay != NULL || args_has(cli->args, "controllers")) return false;
-    return args_has(cli->args, "bootstrap") || (cli_variable(cli, "FLOTILLA_BOOTSTRAP") != NULL &&
-                                                cli_variable(cli, "FLOTILLA_CONTROLLERS") == NULL);
-}
-
 bool gateway_gives_way(struct cli *cli, struct controllers *fallback)
 {
-    if (args_has(cli->args, "bootstrap") || cli->uses_profile) return false;
+    if (cli->cluster.origin != CLUSTER_FROM_VARIABLES) return false;
     struct controller_discover_request q = { .node_id = -1 };
     struct controller_discover_response r;
     struct err err;
-    const char *addresses = cli_variable(cli, "FLOTILLA_BOOTSTRAP");
+    const char *addresses = cli->cluster.bootstrap;
     do { /* BROKERS_ANY takes the next address after each failure */
         enum status s = brokers_ask(cli->brokers, BROKERS_ANY, &admin_discover, &q, cli->timeout_ms,
                                     &cli->arena, &r, &err);

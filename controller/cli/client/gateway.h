@@ -8,8 +8,6 @@
 
 #include "controller/cli/client/cli.h"
 
-/* Whether the user gave broker addresses that take precedence over any controller address. */
-bool gateway_is_wanted(const struct cli *cli);
 /* Version 0.1.0 used the default controller when only FLOTILLA_BOOTSTRAP was set. That still happens,
  * with a warning, if the brokers are down or too old to pass requests on, but only if they are
  * registered with that controller, `fallback`. Call cli_brokers first. */

@@ -4,13 +4,8 @@
 #define FLOTILLA_CLI_OPERATION_H
 
 #include "controller/cli/client/cli.h"
+#include "controller/cli/client/confirm.h"
 #include "proto/gen/admin_command.h"
-
-#define DRY_RUN_OPTION                                                                             \
-    { .name = "dry-run",                                                                           \
-      .letter = 'n',                                                                               \
-      .kind = OPTION_FLAG,                                                                         \
-      .help = "show the plan and change nothing" }
 
 struct operation_order {
     struct admin_command_request request;

@@ -3,7 +3,9 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/base/assert.h"
 #include "controller/cli/client/admin.h"
+#include "controller/cli/client/operation.h"
 #include "proto/status_code.h"
 
 /* What follows the id that text begins with; NULL: it begins with none. */
@@ -64,6 +66,7 @@ int order_send(struct cli *cli, const struct admin_command_request *q, const cha
     struct admin_command_response r;
     struct err err;
     struct controllers *controllers = cli_controllers(cli);
+    ASSERT(q->is_dry_run || !args_is_dry_run(cli->args));
     if (controllers == NULL) return CLI_USAGE;
     sent.timeout_ms = (int32_t)cli->timeout_ms;
     enum status s = admin_command(controllers, &sent, cli_patience_ms(cli), &cli->arena, &r, &err);
@@ -80,4 +83,18 @@ int order_send(struct cli *cli, const struct admin_command_request *q, const cha
                               show_text(r.message), "version", (json_int_t)r.version),
                     "%s: %.*s\n%s", what, (int)said.n, (const char *)said.at,
                     waits ? "Finished.\n" : "");
+}
+
+int order_preview(struct cli *cli, const struct admin_command_request *q, const char *action,
+                  const char *what)
+{
+    struct operation_order order = { .request = *q, .what = what };
+    struct admin_command_response r;
+    order.request.is_dry_run = true;
+    /* A controller of 0.1.0 would ignore the flag, and carry the command out. */
+    int result = operation_require_level(cli);
+    if (result == CLI_DONE) result = operation_ask(cli, &order, &r);
+    if (result != CLI_DONE) return result;
+    return dry_run_done(cli, json_pack("{s:o}", "what", show_text(slice_of_text(what))), "%s %s",
+                        action, what);
 }

@@ -19,5 +19,9 @@ bool order_parse_partition(struct cli *cli, const char *text, struct slice *topi
  * says what the controllers said. */
 int order_send(struct cli *cli, const struct admin_command_request *q, const char *what,
                const struct await *await);
+/* The dry run of order_send: the controllers check the request, and change nothing. `action` is a verb
+ * phrase whose object is `what`. */
+int order_preview(struct cli *cli, const struct admin_command_request *q, const char *action,
+                  const char *what);
 
 #endif

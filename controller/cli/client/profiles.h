@@ -21,12 +21,6 @@ extern const struct profile_setting profile_registry_settings[];
 json_t *profiles_load(struct cli *cli);
 int profiles_save(struct cli *cli, const json_t *file);
 
-/* Chooses the command's profile, and puts its settings in place of the environment variables. A
- * profile is used whole or not at all, so that the settings of two clusters never mix. */
-int profiles_select(struct cli *cli);
-/* The same for any command. It fails silently if the callback objects to the paths that the
- * options, the environment and the profile name, before any of them is read. */
-int profiles_select_checked(struct cli *cli, bool (*may_read_files)(const struct cli *cli));
 /* A setting of the profile that was selected, in the command's arena. NULL if there is none. */
 const char *profiles_selected_setting(struct cli *cli, const char *option);
 /* Whether it has an address, or a properties file that can give one. */

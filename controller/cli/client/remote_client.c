@@ -67,7 +67,8 @@ int remote_check(struct cli *cli, struct backup_job *job, struct arena *arena,
 int remote_purge(struct cli *cli, const struct purge_remote_request *q,
                  struct purge_remote_response *out)
 {
-    int failed = ask(cli, (struct exchange)EXCHANGE(API_PURGE_REMOTE, 0), q, out);
+    int failed =
+        ask(cli, (struct exchange)EXCHANGE(API_PURGE_REMOTE, q->is_dry_run ? 1 : 0), q, out);
     if (failed != CLI_DONE) return failed;
     return check_code(cli, out->error_code, out->error_message, "cannot purge");
 }

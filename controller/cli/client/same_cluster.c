@@ -70,7 +70,7 @@ static bool is_listener(const struct cluster_image *image, struct config_address
 
 static bool has_brokers(const struct cli *cli, const struct cluster_image *image)
 {
-    struct slice list = slice_of_text(cli_variable(cli, "FLOTILLA_BOOTSTRAP")), item;
+    struct slice list = slice_of_text(cli->cluster.bootstrap), item;
     while (config_list_next(&list, &item)) {
         struct config_address address;
         const char *why;
@@ -101,32 +101,14 @@ static struct slice cluster_id_of_brokers(struct cli *cli)
     return s == STATUS_OK ? r.cluster_id : SLICE_NULL;
 }
 
-static bool uses_variable(const struct cli *cli, const char *option, const char *variable)
+static bool is_set(const char *value)
 {
-    const char *value = cli_variable(cli, variable);
-    return !args_has(cli->args, option) && value != NULL && value[0] != '\0';
-}
-
-/* The commands with which an operator looks into an outage. */
-static bool only_reports(const struct command *command)
-{
-    static const char *const names[] = { "status",     "list",          "describe",
-                                         "discover",   "verify",        "disk",
-                                         "operations", "reassignments", "bundle" };
-    for (size_t i = 0; i < sizeof names / sizeof *names; i++)
-        if (strcmp(command->name, names[i]) == 0) return true;
-    return false;
-}
-
-/* These use only the brokers, and wait for them. */
-static bool ignores_controllers(const struct command *command)
-{
-    return strcmp(command->name, "produce") == 0 || strcmp(command->name, "consume") == 0;
+    return value != NULL && value[0] != '\0';
 }
 
 static bool allows_doubt(struct cli *cli, const char *doubt)
 {
-    if (only_reports(cli->args->command) || ignores_controllers(cli->args->command)) {
+    if (args_is_read_only(cli->args) || cli->args->command->uses_only_brokers) {
         cli_warn(cli, "%s", doubt);
         return true;
     }
@@ -143,7 +125,7 @@ static bool allows_silent_brokers(struct cli *cli)
 
 static bool names_a_controller(const struct cli *cli, const struct controller_member_array *members)
 {
-    struct slice list = slice_of_text(cli_variable(cli, "FLOTILLA_CONTROLLERS")), item;
+    struct slice list = slice_of_text(cli->cluster.controllers), item;
     struct config_controller_address named;
     const char *why;
     while (config_list_next(&list, &item) && config_controller_address_parse(item, &named, &why))
@@ -174,9 +156,8 @@ static bool allows_silent_controllers(struct cli *cli)
 
 bool same_cluster_check_variables(struct cli *cli)
 {
-    if (cli->opts->relay != NULL || cli->uses_profile ||
-        !uses_variable(cli, "controllers", "FLOTILLA_CONTROLLERS") ||
-        !uses_variable(cli, "bootstrap", "FLOTILLA_BOOTSTRAP"))
+    if (cli->cluster.origin != CLUSTER_FROM_VARIABLES || !is_set(cli->cluster.controllers) ||
+        !is_set(cli->cluster.bootstrap))
         return true;
     struct cluster_image image;
     struct controllers *controllers = cli_controllers(cli);
@@ -188,7 +169,7 @@ bool same_cluster_check_variables(struct cli *cli)
     uuid_to_text(image.cluster_id, id);
     struct slice other_id = cluster_id_of_brokers(cli);
     if (slice_is_null(other_id))
-        return image.brokers.n == 0 || ignores_controllers(cli->args->command) ||
+        return image.brokers.n == 0 || cli->args->command->uses_only_brokers ||
                allows_silent_brokers(cli);
     if (slice_equal_text(other_id, id)) return true;
     cli_fail(cli, CLI_USAGE,

@@ -1,6 +1,7 @@
 """The CLI connects with the properties file of a Java or librdkafka client."""
 
 import json
+import re
 import shutil
 import subprocess
 
@@ -54,8 +55,8 @@ def write(cluster, settings, encoding="utf-8"):
     return path
 
 
-def assert_is_ana(done):
-    assert (done.returncode, done.stderr) == (0, "")
+def assert_is_ana(done, stderr=""):
+    assert done.returncode == 0 and re.fullmatch(stderr, done.stderr), done.stderr
     assert [t["topic"] for t in json.loads(done.stdout)] == ["orders"]
 
 
@@ -84,7 +85,7 @@ def test_the_file_replaces_the_environment_and_options_override_it(cluster, tmp_
     path = write(cluster, "security.protocol=SASL_SSL\nsasl.mechanism=PLAIN\n" + LOGIN, "utf-16")
     listing = ["topic", "list", "--json", "--command-config", path]
     assert_is_ana(flotilla(cluster, *listing, SSL_CERT_FILE=cluster.ca, FLOTILLA_CERTS=cluster.admin,
-                           FLOTILLA_CONTROLLERS="not an address"))
+                           FLOTILLA_CONTROLLERS="not an address"), stderr=".*precedence over FLOTILLA_CONTROLLERS\n")
     assert_is_ana(flotilla(cluster, *listing, "--ca", cluster.ca))
     assert "payroll" in flotilla(cluster, *listing, "--certs", cluster.admin, "--user", "").stdout
     assert flotilla(cluster, "profile", "create", "p", "-F", path, HOME=tmp_path).returncode == 0

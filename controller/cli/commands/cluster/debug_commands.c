@@ -193,6 +193,7 @@ static const struct option bundle_options[] = { BROKERS_OPTIONS, { 0 } };
 const struct command debug_commands[] = {
     { .group = "debug",
       .name = "bundle",
+      .is_read_only = true,
       .positionals = "[FILE]",
       .summary = "Collect the status, configuration, metrics and recent logs of every node",
       .help =

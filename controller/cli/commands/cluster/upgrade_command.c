@@ -19,6 +19,7 @@ const char upgrade_command_examples[] = "flotilla cluster upgrade\n"
 
 const struct option upgrade_command_options[] = {
     { .name = "finalize",
+      .is_change = 1,
       .kind = OPTION_FLAG,
       .help = "raise the feature level to the newest one. This cannot be undone: older programs "
               "can no longer run in the cluster" },

@@ -11,21 +11,19 @@
 #include "controller/cli/client/share_groups.h"
 #include "controller/cli/commands/group/group_config.h"
 #include "controller/cli/commands/group/group_delete.h"
+#include "controller/cli/commands/group/group_description.h"
 #include "controller/cli/commands/group/group_pending.h"
 #include "controller/cli/commands/group/group_positions.h"
 #include "controller/cli/commands/group/group_reset.h"
 #include "controller/cli/format/escape.h"
 #include "controller/cli/views/group_view.h"
 #include "proto/gen/api.h"
-#include "proto/gen/consumer_group_describe.h"
 #include "proto/gen/list_groups.h"
 #include "proto/kafka_error.h"
 
 enum { REQUEST_MS = 10000, PAUSE_MS = 100, ENDS_MS = 3000 };
 
 static const struct exchange list_groups = EXCHANGE(API_LIST_GROUPS, 5);
-static const struct exchange describe_groups = EXCHANGE(API_DESCRIBE_GROUPS, 5);
-static const struct exchange consumer_group_describe = EXCHANGE(API_CONSUMER_GROUP_DESCRIBE, 0);
 
 /* ---- list ---- */
 
@@ -125,101 +123,6 @@ static int run_list(struct cli *cli, const struct args *args)
 
 /* ---- describe ---- */
 
-static int16_t described_code(const void *response)
-{
-    const struct describe_groups_response *r = response;
-    return r->groups.n == 1 ? r->groups.at[0].error_code : KAFKA_INVALID_REQUEST;
-}
-
-static int16_t modern_code(const void *response)
-{
-    const struct consumer_group_describe_response *r = response;
-    if (r->groups.n != 1) return KAFKA_INVALID_REQUEST;
-    if (r->groups.at[0].error_code == KAFKA_GROUP_ID_NOT_FOUND) return 0; /* see describe_modern */
-    return r->groups.at[0].error_code;
-}
-
-/* The consumer group, what it has committed, and who coordinates it. */
-struct described {
-    struct group_facts group;
-    struct group_lines lines;
-    int32_t coordinator;
-    bool is_share;
-};
-
-static int too_large(struct cli *cli, const char *name)
-{
-    return cli_fail(cli, CLI_FAILED,
-                    "consumer group %s is too large to describe within this "
-                    "command's memory limit",
-                    name);
-}
-
-static int describe_share(struct cli *cli, struct brokers *b, const char *name,
-                          struct described *out)
-{
-    struct share_group_describe_group group;
-    struct describe_share_group_offsets_topic_result_array offsets;
-    int failed = share_groups_has(cli, b, name, &out->is_share);
-    if (failed == CLI_DONE && !out->is_share)
-        return cli_fail(cli, CLI_NOT_FOUND, "consumer group %s: %s", name,
-                        failure_of_kafka(KAFKA_GROUP_ID_NOT_FOUND).text);
-    if (failed == CLI_DONE) failed = share_groups_describe(cli, b, name, &group);
-    if (failed == CLI_DONE) failed = share_groups_offsets(cli, b, name, &offsets);
-    if (failed != CLI_DONE) return failed;
-    return group_facts_of_share(&group, &cli->arena, &out->group) &&
-                   group_lines_of_share(&out->group, &offsets, &cli->arena, &out->lines)
-               ? CLI_DONE
-               : too_large(cli, name);
-}
-
-static int describe_modern(struct cli *cli, struct brokers *b, const char *name,
-                           struct described *out)
-{
-    struct slice id = slice_of_text(name);
-    struct consumer_group_describe_request q;
-    struct consumer_group_describe_response r;
-    consumer_group_describe_request_init(&q);
-    q.group_ids = (struct string_array){ .at = &id, .n = 1 };
-    struct group_question ask = { name, &consumer_group_describe, &q, modern_code };
-    int failed = groups_ask(cli, b, &ask, &r, &out->coordinator);
-    if (failed != CLI_DONE) return failed;
-    if (r.groups.at[0].error_code == KAFKA_GROUP_ID_NOT_FOUND)
-        return describe_share(cli, b, name, out);
-    return group_facts_of_modern(&r.groups.at[0], &cli->arena, &out->group) ? CLI_DONE
-                                                                            : too_large(cli, name);
-}
-
-/* "Dead" is the answer about those that speak another protocol than the classic one, too. */
-static int describe_members(struct cli *cli, struct brokers *b, const char *name,
-                            struct described *out)
-{
-    struct slice id = slice_of_text(name);
-    struct describe_groups_request q;
-    struct describe_groups_response r;
-    describe_groups_request_init(&q);
-    q.groups = (struct string_array){ .at = &id, .n = 1 };
-    struct group_question ask = { name, &describe_groups, &q, described_code };
-    int failed = groups_ask(cli, b, &ask, &r, &out->coordinator);
-    if (failed != CLI_DONE) return failed;
-    if (slice_equal_text(r.groups.at[0].group_state, "Dead"))
-        return describe_modern(cli, b, name, out);
-    return group_facts_of_classic(&r.groups.at[0], &cli->arena, &out->group) ? CLI_DONE
-                                                                             : too_large(cli, name);
-}
-
-static int describe(struct cli *cli, struct brokers *b, const char *name, struct described *out)
-{
-    struct offset_fetch_topic_result_array offsets;
-    int failed = describe_members(cli, b, name, out);
-    if (failed != CLI_DONE || out->is_share) return failed;
-    failed = group_committed(cli, b, slice_of_text(name), &offsets);
-    if (failed != CLI_DONE) return failed;
-    return group_lines_collect(&out->group, &offsets, &cli->arena, &out->lines)
-               ? CLI_DONE
-               : too_large(cli, name);
-}
-
 /* The end offsets by partition, -1 where unknown. `ends` keeps them for the next group. */
 static const json_t *ends_of(struct cli *cli, struct brokers *b, const char *topic, json_t *ends)
 {
@@ -303,7 +206,7 @@ static void add_table(struct config_text *text, json_t *take_rows, const struct 
     json_decref(take_rows);
 }
 
-static char *described_words(struct cli *cli, const char *name, const struct described *d)
+static char *described_words(struct cli *cli, const char *name, const struct group_description *d)
 {
     const struct group_facts *g = &d->group;
     struct config_text text = { 0 };
@@ -323,7 +226,7 @@ static char *described_words(struct cli *cli, const char *name, const struct des
     return config_text_take(&text);
 }
 
-static json_t *described_tree(const char *name, const struct described *d)
+static json_t *described_tree(const char *name, const struct group_description *d)
 {
     const struct group_facts *g = &d->group;
     return json_pack("{s:o, s:s, s:o, s:o, s:o, s:o, s:i, s:I, s:o, s:o}", "group",
@@ -338,10 +241,10 @@ static int run_describe(struct cli *cli, const struct args *args)
 {
     const char *name = args_positional(args, 0);
     enum cli_exit exit;
-    struct described d = { 0 };
+    struct group_description d = { 0 };
     struct brokers *b = cli_brokers(cli, &exit);
     if (b == NULL) return exit;
-    int failed = describe(cli, b, name, &d);
+    int failed = group_description_get(cli, b, name, &d);
     if (failed != CLI_DONE) return failed;
     find_ends(cli, b, &d.lines);
     return cli->is_json ? cli_show(cli, described_tree(name, &d), NULL)
@@ -362,6 +265,7 @@ static const struct option list_options[] = {
 const struct command group_commands[] = {
     { .group = "group",
       .name = "list",
+      .is_read_only = true,
       .summary = "List consumer groups and share groups",
       .help =
           "STATE is Stable (every member has its assignment), PreparingRebalance, CompletingRebalance or\n"
@@ -377,6 +281,7 @@ const struct command group_commands[] = {
       .run = run_list },
     { .group = "group",
       .name = "describe",
+      .is_read_only = true,
       .positionals = "GROUP",
       .summary = "Show a group's members, offsets and lag",
       .help =
@@ -432,6 +337,7 @@ const struct command group_commands[] = {
       .run = group_delete_offsets_run },
     { .group = "group",
       .name = "config",
+      .is_read_only = true,
       .positionals = "GROUP",
       .summary = "Show or change a group's settings",
       .help =
@@ -446,6 +352,7 @@ const struct command group_commands[] = {
       .run = group_config_run },
     { .group = "group",
       .name = "pending",
+      .is_read_only = true,
       .positionals = "GROUP [TOPIC]",
       .summary = "List the unfinished records of a share group",
       .help =

@@ -24,6 +24,7 @@ static const struct exchange describe_configs = EXCHANGE(API_DESCRIBE_CONFIGS, 4
 const struct option group_config_options[] = {
     TOPIC_CONFIG_CHANGE_OPTIONS,
     { .name = "dead-letters",
+      .is_change = 1,
       .kind = OPTION_TEXT,
       .value = "TOPIC",
       .help =

@@ -3,6 +3,7 @@
 #include "common/base/assert.h"
 #include "controller/cli/client/confirm.h"
 #include "controller/cli/client/groups.h"
+#include "controller/cli/commands/group/group_description.h"
 #include "controller/cli/commands/group/group_positions.h"
 #include "proto/gen/api.h"
 #include "proto/gen/delete_groups.h"
@@ -16,12 +17,38 @@ static const struct exchange delete_share_offsets = EXCHANGE(API_DELETE_SHARE_GR
 
 /* ---- the group ---- */
 
-const struct option group_delete_options[] = { CONFIRM_OPTION, BROKERS_OPTIONS, { 0 } };
+const struct option group_delete_options[] = {
+    DRY_RUN_OPTION, CONFIRM_OPTION, BROKERS_OPTIONS, { 0 }
+};
 
 static int16_t deleted_code(const void *response)
 {
     const struct delete_groups_response *r = response;
     return r->results.n == 1 ? r->results.at[0].error_code : KAFKA_INVALID_REQUEST;
+}
+
+static bool has_reader(const struct group_facts *g, const char *topic)
+{
+    for (uint32_t i = 0; i < g->members_n; i++)
+        for (uint32_t j = 0; j < g->members[i].reads.n; j++)
+            if (slice_equal_text(g->members[i].reads.at[j].name, topic)) return true;
+    return false;
+}
+
+/* Fails as the coordinator would. `topic` is NULL if the whole group is to be deleted. */
+static int preview(struct cli *cli, struct brokers *b, const char *group, const char *topic,
+                   const char *what)
+{
+    struct group_description d = { 0 };
+    int failed = group_description_get(cli, b, group, &d);
+    if (failed != CLI_DONE) return failed;
+    if (d.group.members_n > 0 && (topic == NULL || d.is_share))
+        return cli_fail_with(cli, failure_of_kafka(KAFKA_NON_EMPTY_GROUP), group, SLICE_NULL);
+    if (topic != NULL && has_reader(&d.group, topic))
+        return cli_fail_with(cli, failure_of_kafka(KAFKA_GROUP_SUBSCRIBED_TO_TOPIC), group,
+                             SLICE_NULL);
+    return dry_run_done(cli, json_pack("{s:o}", "group", show_text(slice_of_text(group))),
+                        "delete %s", what);
 }
 
 int group_delete_run(struct cli *cli, const struct args *args)
@@ -38,6 +65,10 @@ int group_delete_run(struct cli *cli, const struct args *args)
     bool is_share;
     int failed = group_positions(cli, b, name, &offsets, &is_share);
     if (failed != CLI_DONE) return failed;
+    if (args_is_dry_run(cli->args))
+        return preview(cli, b, name, NULL,
+                       arena_printf(&cli->arena, "%s %s and its offsets", group_kind(is_share),
+                                    cli_name(cli, name)));
     if (!confirm(cli, "Delete %s %s and its offsets?", group_kind(is_share), name))
         return CLI_FAILED;
     for (uint32_t i = 0; i < offsets.n; i++)
@@ -61,6 +92,7 @@ const struct option group_delete_offsets_options[] = {
       .min = 0,
       .max = LIMIT_PARTITIONS_PER_TOPIC,
       .help = "only this partition; not for a share group. Default: all partitions" },
+    DRY_RUN_OPTION,
     CONFIRM_OPTION,
     BROKERS_OPTIONS,
     { 0 },
@@ -142,6 +174,7 @@ int group_delete_offsets_run(struct cli *cli, const struct args *args)
     const char *what =
         arena_printf(&cli->arena, "%u offset%s of %s %s in topic %s", n, n == 1 ? "" : "s",
                      group_kind(is_share), cli_name(cli, group), topic);
+    if (args_is_dry_run(cli->args)) return preview(cli, b, group, topic, what);
     if (!confirm(cli, "Delete %s?", what)) return CLI_FAILED;
     group_positions_note(&undo, group, is_share, &t);
     failed = is_share ? delete_shared(cli, b, group, t.name) : delete_committed(cli, b, group, &t);

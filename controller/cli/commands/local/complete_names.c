@@ -5,6 +5,7 @@
 
 #include "controller/cli/arguments/habits.h"
 #include "controller/cli/client/brokers.h"
+#include "controller/cli/client/cluster_sources.h"
 #include "controller/cli/client/profiles.h"
 #include "controller/cli/format/escape.h"
 #include "proto/gen/api.h"
@@ -130,7 +131,7 @@ static int offer_names(struct cli *cli,
     struct offering o = { .out = cli->opts->out,
                           .typed = slice_of_text(args_positional(cli->args, 0)) };
     enum cli_exit exit;
-    if (profiles_select_checked(cli, has_only_plain_files) == CLI_DONE &&
+    if (cluster_sources_select(cli, has_only_plain_files) == CLI_DONE &&
         cli_brokers(cli, &exit) != NULL && brokers_have_responded(cli->brokers))
         offer_all(cli, until_ms, &o);
     return CLI_DONE;
@@ -174,6 +175,7 @@ static void ask_cluster(struct cli *cli, const struct command_line *line, enum n
 {
     static const struct option options[] = { BROKERS_OPTIONS, { 0 } };
     const struct command command = { .name = "list",
+                                     .is_read_only = true,
                                      .options = options,
                                      .run = kind == NAME_TOPIC ? run_for_topics : run_for_groups };
     struct args args = { .command = &command, .positionals = { typed }, .positionals_n = 1 };

@@ -25,7 +25,7 @@ static void on_waiting(void *arg, const char *what)
 }
 
 /* The shell command that removes the caller's variables for another cluster. Two of them would
- * override the address silently, and may be set only in the other terminal, so they are always named. */
+ * override the address, and may be set only in the other terminal, so they are always named. */
 static const char *unset_command(struct cli *cli)
 {
     const char *names = " FLOTILLA_PROFILE FLOTILLA_COMMAND_CONFIG";

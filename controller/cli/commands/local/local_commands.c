@@ -57,6 +57,7 @@ static const struct option dev_options[] = {
 
 const struct command local_commands[] = {
     { .name = "dev",
+      .is_local = true,
       .summary = "Run a controller and a broker in the foreground",
       .help =
           "The cluster needs no configuration, and stops on Ctrl-C. It has one copy of each\n"
@@ -68,6 +69,7 @@ const struct command local_commands[] = {
       .options = dev_options,
       .run = dev_command_run },
     { .name = "complete",
+      .is_local = true,
       .positionals = "[WORD...]",
       .summary = "List the completions of a command line, for shells",
       .help =

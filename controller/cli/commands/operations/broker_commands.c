@@ -24,6 +24,7 @@ static int run_order(struct cli *cli, const struct args *args, enum admin_comman
     q.kind = kind;
     if (!order_parse_id(cli, "broker", args_positional(args, 0), &q.broker_id)) return CLI_USAGE;
     snprintf(what, sizeof what, "broker %d", q.broker_id);
+    if (args_is_dry_run(cli->args)) return order_preview(cli, &q, args->command->name, what);
     if (!confirm(cli, "%s This cannot be undone. Continue with %s?", consequence, what))
         return CLI_FAILED;
     if (kind == ADMIN_COMMAND_KIND_BROKER_REPLACE) a.broker = q.broker_id;
@@ -110,12 +111,14 @@ static const struct option maintenance_options[] = {
 };
 
 static const struct option replace_options[] = {
+    DRY_RUN_OPTION,
     CONFIRM_OPTION,
     AWAIT_OPTION("wait until all of the broker's replicas are rebuilt"),
     { 0 },
 };
 
 static const struct option remove_options[] = {
+    DRY_RUN_OPTION,
     CONFIRM_OPTION,
     AWAIT_OPTION("wait until every partition is healthy without the broker"),
     { 0 },
@@ -124,6 +127,7 @@ static const struct option remove_options[] = {
 const struct command broker_commands[] = {
     { .group = "broker",
       .name = "list",
+      .is_read_only = true,
       .summary = "List the brokers",
       .help =
           "STATE is one of:\n"

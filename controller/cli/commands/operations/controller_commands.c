@@ -255,13 +255,14 @@ static int run_remove(struct cli *cli, const struct args *args)
     q.kind = ADMIN_COMMAND_KIND_CONTROLLER_REMOVE;
     if (!order_parse_id(cli, "controller", args_positional(args, 0), &q.node_id)) return CLI_USAGE;
     snprintf(what, sizeof what, "controller %d", q.node_id);
+    if (args_is_dry_run(cli->args)) return order_preview(cli, &q, "remove", what);
     if (!confirm(cli, "Remove %s from the quorum? It can return only with an empty data directory.",
                  what))
         return CLI_FAILED;
     return order_send(cli, &q, what, NULL);
 }
 
-static const struct option remove_options[] = { CONFIRM_OPTION, { 0 } };
+static const struct option remove_options[] = { DRY_RUN_OPTION, CONFIRM_OPTION, { 0 } };
 
 static const struct option add_options[] = {
     { .name = "replaces",
@@ -278,6 +279,7 @@ static const struct option add_options[] = {
 const struct command controller_commands[] = {
     { .group = "controller",
       .name = "list",
+      .is_read_only = true,
       .summary = "List the controllers, as their leader reports them",
       .help =
           "INDEX is each controller's position in the metadata log. A controller with a much lower index\n"
@@ -287,6 +289,7 @@ const struct command controller_commands[] = {
       .run = run_list },
     { .group = "controller",
       .name = "discover",
+      .is_read_only = true,
       .summary = "Show each controller's own view of the quorum",
       .help =
           "Works without a leader and before the cluster is bootstrapped, when each controller reports "
@@ -301,6 +304,7 @@ const struct command controller_commands[] = {
       .run = run_discover },
     { .group = "controller",
       .name = "verify",
+      .is_read_only = true,
       .summary = "Check that a majority confirms exactly one controller leader",
       .help =
           "A controller that considers itself the leader confirms this with a majority before it "

@@ -57,6 +57,11 @@ static int run_reassign(struct cli *cli, const struct args *args)
     int failed = cli_status(cli, a.topic, &s);
     if (failed != CLI_DONE) return failed;
     int replicas = list_assignment(&s, q.partition, before);
+    if (args_is_dry_run(cli->args))
+        return order_preview(cli, &q,
+                             arena_printf(&cli->arena, "move from brokers %s to %s the replicas of",
+                                          before, brokers),
+                             partition);
     if (!operation_confirm_replicas(cli, partition, replicas, (int)q.brokers.n)) return CLI_FAILED;
     failed = order_send(cli, &q, partition, &a);
     if (failed == CLI_DONE && replicas > 0 && !cli->is_json)
@@ -96,10 +101,15 @@ static int run_replace(struct cli *cli, const struct args *args)
     if (!begin(cli, ADMIN_COMMAND_KIND_PARTITION_REPLACE, &q, &a) ||
         !order_parse_id(cli, "broker", args_positional(args, 1), &q.broker_id))
         return CLI_USAGE;
+    q.is_forced = args_has(args, "force");
+    if (args_is_dry_run(cli->args))
+        return order_preview(cli, &q,
+                             arena_printf(&cli->arena, "replace broker %d's replica of",
+                                          q.broker_id),
+                             args_positional(args, 0));
     if (!confirm(cli, "Discard the replica of %s on broker %d and copy it again?",
                  args_positional(args, 0), q.broker_id))
         return CLI_FAILED;
-    q.is_forced = args_has(args, "force");
     return order_send(cli, &q, args_positional(args, 0), &a);
 }
 
@@ -131,6 +141,7 @@ static const struct option reassign_options[] = {
       .value = "LIST",
       .help = "brokers that should hold the replicas, as in 1,2,3; the first is the preferred "
               "leader" },
+    DRY_RUN_OPTION,
     CONFIRM_OPTION,
     AWAIT_OPTION("wait until the new replicas have caught up and the old ones are removed"),
     { 0 },
@@ -151,6 +162,7 @@ static const struct option settle_options[] = {
 };
 
 static const struct option replace_options[] = {
+    DRY_RUN_OPTION,
     CONFIRM_OPTION,
     { .name = "force",
       .kind = OPTION_FLAG,
@@ -188,6 +200,7 @@ const struct command partition_commands[] = {
       .run = run_reassign },
     { .group = "partition",
       .name = "reassignments",
+      .is_read_only = true,
       .positionals = "[TOPIC]",
       .summary = "List the partitions that are moving",
       .help =

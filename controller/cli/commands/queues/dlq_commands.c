@@ -391,6 +391,7 @@ static const struct option replay_options[] = {
 const struct command dlq_commands[] = {
     { .group = "dlq",
       .name = "list",
+      .is_read_only = true,
       .positionals = "GROUP",
       .summary = "List the dead letters of a share group",
       .help =

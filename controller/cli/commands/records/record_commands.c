@@ -234,6 +234,7 @@ static const struct option consume_options[] = {
 
 const struct command record_commands[] = {
     { .name = "produce",
+      .uses_only_brokers = true,
       .positionals = "TOPIC",
       .summary = "Write lines of standard input to a topic",
       .help =
@@ -251,6 +252,7 @@ const struct command record_commands[] = {
       .options = produce_options,
       .run = produce_command_run },
     { .name = "consume",
+      .uses_only_brokers = true,
       .positionals = "TOPIC...",
       .summary = "Read the records of topics",
       .help =

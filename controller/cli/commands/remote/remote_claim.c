@@ -9,20 +9,32 @@ const char remote_claim_help[] =
     "lost. The leaders then upload what is still on their disks, and the backups in the prefix are\n"
     "replaced. It never takes a prefix that another cluster owns.\n";
 
-const struct option remote_claim_options[] = { CONFIRM_OPTION, { 0 } };
+const struct option remote_claim_options[] = { DRY_RUN_OPTION, CONFIRM_OPTION, { 0 } };
+
+static int ask(struct cli *cli, enum restore_cluster_action action)
+{
+    struct restore_client c;
+    restore_client_init(&c, cli, "cannot claim the prefix");
+    int failed = restore_client_ask(&c, action);
+    restore_client_close(&c);
+    return failed;
+}
 
 int remote_claim_run(struct cli *cli, const struct args *args)
 {
-    struct restore_client c;
+    if (args_is_dry_run(args)) {
+        int failed = ask(cli, RESTORE_CLUSTER_ACTION_PREVIEW_CLAIM);
+        return failed != CLI_DONE
+                   ? failed
+                   : dry_run_done(cli, json_object(), "make this cluster the owner of the prefix");
+    }
     if (!confirm_is_explicit(cli))
         return cli_fail(cli, CLI_USAGE, "this cannot be undone, so a script needs --yes");
     if (!confirm(
             cli,
             "Records that are only in another bucket or prefix stay unreadable. Use this one?"))
         return CLI_FAILED;
-    restore_client_init(&c, cli, "cannot claim the prefix");
-    int failed = restore_client_ask(&c, RESTORE_CLUSTER_ACTION_CLAIM);
-    restore_client_close(&c);
+    int failed = ask(cli, RESTORE_CLUSTER_ACTION_CLAIM);
     return failed != CLI_DONE ? failed
                               : cli_done(cli, json_pack("{s:b}", "owned", true),
                                          "This cluster owns the prefix.\n");

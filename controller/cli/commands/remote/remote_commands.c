@@ -95,10 +95,15 @@ static int purge_prefix(struct cli *cli, const char *id)
             "--topic-id: '%s' is not a topic id, which has 22 characters and begins the "
             "keys of the topic's objects",
             id);
-    if (!confirm(cli, "Delete all objects of the topic with id %s from the bucket?", id))
+    q.is_dry_run = args_is_dry_run(cli->args);
+    if (!q.is_dry_run &&
+        !confirm(cli, "Delete all objects of the topic with id %s from the bucket?", id))
         return CLI_FAILED;
     int failed = remote_purge(cli, &q, &r);
     if (failed != CLI_DONE) return failed;
+    if (q.is_dry_run)
+        return dry_run_done(cli, json_pack("{s:s}", "topic_id", id),
+                            "delete all objects of topic id %s", id);
     return cli_done(cli, json_pack("{s:s}", "topic_id", id),
                     "Objects of topic id %s, if the bucket has any, are being deleted; see "
                     "flotilla remote status.\n",
@@ -109,13 +114,20 @@ static int purge_preserved(struct cli *cli, const char *topic, int32_t partition
 {
     struct purge_remote_request q = { .topic = slice_of_text(topic), .partition = partition };
     struct purge_remote_response r;
-    if (!confirm(cli,
+    q.is_dry_run = args_is_dry_run(cli->args);
+    if (!q.is_dry_run &&
+        !confirm(cli,
                  "The objects that a recovery of %s has left may be the only copy of acknowledged "
                  "records. Delete them?",
                  cli_name(cli, topic)))
         return CLI_FAILED;
     int failed = remote_purge(cli, &q, &r);
     if (failed != CLI_DONE) return failed;
+    if (q.is_dry_run)
+        return dry_run_done(
+            cli, json_pack("{s:o}", "topic", show_text(q.topic)),
+            "delete the unreferenced objects of %s, which flotilla remote status counts",
+            cli_name(cli, topic));
     json_t *partitions = json_array();
     for (uint32_t i = 0; i < r.partitions.n; i++)
         json_array_append_new(partitions, json_integer(r.partitions.at[i]));
@@ -147,6 +159,7 @@ static const struct option purge_options[] = {
       .kind = OPTION_TEXT,
       .value = "ID",
       .help = "delete all objects of a topic that the cluster no longer knows" },
+    DRY_RUN_OPTION,
     CONFIRM_OPTION,
     { 0 },
 };
@@ -154,6 +167,7 @@ static const struct option purge_options[] = {
 const struct command remote_commands[] = {
     { .group = "remote",
       .name = "check",
+      .is_read_only = true,
       .summary = "Test every kind of request to the bucket from every node",
       .help =
           "Each broker and controller writes, reads, lists and deletes a small object under check/.\n"
@@ -164,6 +178,7 @@ const struct command remote_commands[] = {
       .run = run_check },
     { .group = "remote",
       .name = "status",
+      .is_read_only = true,
       .positionals = "[TOPIC]",
       .summary = "Show the size, upload lag and errors of tiered topics",
       .help =
@@ -188,6 +203,7 @@ const struct command remote_commands[] = {
       .run = remote_upload_run },
     { .group = "remote",
       .name = "verify",
+      .is_read_only = true,
       .summary = "Read the bucket, and show what a restore would bring back and how old that is",
       .help =
           "The nodes download every object that a restore would use, which the store may charge for.\n"

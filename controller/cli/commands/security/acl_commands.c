@@ -131,83 +131,6 @@ static int run_add(struct cli *cli, const struct args *args)
     return cli_show(cli, rows, acl_columns);
 }
 
-/* ---- delete ---- */
-
-static int parse_delete_all(struct cli *cli, struct acl_list *out)
-{
-    for (const struct option *o = cli->args->command->options; o->name != NULL; o++)
-        if (args_has(cli->args, o->name) && strcmp(o->name, "all") != 0 &&
-            strcmp(o->name, "if-exists") != 0)
-            return cli_fail(cli, CLI_USAGE, "--all deletes every ACL of the principal; remove --%s",
-                            o->name);
-    *out = (struct acl_list){ arena_alloc(&cli->arena, sizeof *out->at), 1 };
-    if (out->at == NULL) return out_of_memory(cli);
-    out->at[0] = (struct acl_binding){ .principal = acl_options_principal(cli),
-                                       .resource_type = ACL_RESOURCE_ANY,
-                                       .pattern_type = ACL_PATTERN_ANY,
-                                       .operation = ACL_OP_ANY,
-                                       .permission = ACL_PERMISSION_ANY };
-    return CLI_DONE;
-}
-
-static json_t *deleted_rows(const struct delete_acls_response *r)
-{
-    json_t *rows = json_array();
-    for (uint32_t i = 0; i < r->results.n; i++)
-        for (uint32_t j = 0; j < r->results.at[i].matches.n; j++) {
-            const struct delete_acls_match *match = &r->results.at[i].matches.at[j];
-            struct acl_binding acl = {
-                .resource_type = (enum acl_resource_type)match->resource_type,
-                .resource_name = match->resource_name,
-                .pattern_type = (enum acl_pattern_type)match->pattern_type,
-                .principal = match->principal,
-                .host = match->host,
-                .operation = (enum acl_operation)match->operation,
-                .permission = (enum acl_permission)match->permission,
-            };
-            json_array_append_new(rows, acl_tree(&acl));
-        }
-    return rows;
-}
-
-static int run_delete(struct cli *cli, const struct args *args)
-{
-    struct acl_list acls = { 0 };
-    struct delete_acls_request q;
-    struct delete_acls_response r;
-    int result = args_has(args, "all") ? parse_delete_all(cli, &acls) : parse_bindings(cli, &acls);
-    if (result != CLI_DONE) return result;
-    if (!confirm(cli, "Delete these ACLs? They will be printed, so that you can add them again."))
-        return CLI_FAILED;
-    if (!delete_acls_filter_array_init(&q.filters, &cli->arena, acls.n)) return out_of_memory(cli);
-    for (uint32_t i = 0; i < acls.n; i++)
-        q.filters.at[i] = (struct delete_acls_filter){
-            .resource_type = (int8_t)acls.at[i].resource_type,
-            .resource_name = acls.at[i].resource_name,
-            .pattern_type = (int8_t)acls.at[i].pattern_type,
-            .principal = acls.at[i].principal,
-            .host = acls.at[i].host,
-            .operation = (int8_t)acls.at[i].operation,
-            .permission = (int8_t)acls.at[i].permission,
-        };
-    result = access_client_ask(cli, &delete_acls, &q, &r);
-    if (result == CLI_DONE) result = access_client_check_count(cli, r.results.n, acls.n);
-    uint32_t deleted = 0;
-    for (uint32_t i = 0; i < acls.n && result == CLI_DONE; i++) {
-        result = access_client_check(cli, "cannot delete the ACLs", r.results.at[i].error_code,
-                                     r.results.at[i].error_message);
-        deleted += r.results.at[i].matches.n;
-    }
-    if (result != CLI_DONE) return result;
-    if (deleted == 0 && !args_has(args, "if-exists"))
-        return cli_fail(cli, CLI_NOT_FOUND,
-                        "no ACL matches these options exactly; see flotilla acl list");
-    access_client_warn_if_stale(cli);
-    return cli_show(cli, deleted_rows(&r), acl_columns);
-}
-
-/* ---- list ---- */
-
 /* A null principal fetches all. */
 static int fetch_acls(struct cli *cli, struct slice principal, struct acl_list *out)
 {
@@ -240,6 +163,121 @@ static int fetch_acls(struct cli *cli, struct slice principal, struct acl_list *
     }
     return CLI_DONE;
 }
+
+/* ---- delete ---- */
+
+static int parse_delete_all(struct cli *cli, struct acl_list *out)
+{
+    for (const struct option *o = cli->args->command->options; o->name != NULL; o++)
+        if (args_has(cli->args, o->name) && strcmp(o->name, "all") != 0 &&
+            strcmp(o->name, "if-exists") != 0 && strcmp(o->name, "yes") != 0 &&
+            strcmp(o->name, "dry-run") != 0)
+            return cli_fail(cli, CLI_USAGE, "--all deletes every ACL of the principal; remove --%s",
+                            o->name);
+    *out = (struct acl_list){ arena_alloc(&cli->arena, sizeof *out->at), 1 };
+    if (out->at == NULL) return out_of_memory(cli);
+    out->at[0] = (struct acl_binding){ .principal = acl_options_principal(cli),
+                                       .resource_type = ACL_RESOURCE_ANY,
+                                       .pattern_type = ACL_PATTERN_ANY,
+                                       .operation = ACL_OP_ANY,
+                                       .permission = ACL_PERMISSION_ANY };
+    return CLI_DONE;
+}
+
+static json_t *deleted_rows(const struct delete_acls_response *r)
+{
+    json_t *rows = json_array();
+    for (uint32_t i = 0; i < r->results.n; i++)
+        for (uint32_t j = 0; j < r->results.at[i].matches.n; j++) {
+            const struct delete_acls_match *match = &r->results.at[i].matches.at[j];
+            struct acl_binding acl = {
+                .resource_type = (enum acl_resource_type)match->resource_type,
+                .resource_name = match->resource_name,
+                .pattern_type = (enum acl_pattern_type)match->pattern_type,
+                .principal = match->principal,
+                .host = match->host,
+                .operation = (enum acl_operation)match->operation,
+                .permission = (enum acl_permission)match->permission,
+            };
+            json_array_append_new(rows, acl_tree(&acl));
+        }
+    return rows;
+}
+
+static int fail_without_match(struct cli *cli)
+{
+    return cli_fail(cli, CLI_NOT_FOUND,
+                    "no ACL matches these options exactly; see flotilla acl list");
+}
+
+static bool matches_any(const struct acl_binding *acl, const struct acl_list *filters)
+{
+    for (uint32_t i = 0; i < filters->n; i++) {
+        const struct acl_binding *f = &filters->at[i];
+        struct acl_filter filter = { .resource_type = f->resource_type,
+                                     .resource_name = f->resource_name,
+                                     .pattern_type = f->pattern_type,
+                                     .principal = f->principal,
+                                     .host = f->host,
+                                     .operation = f->operation,
+                                     .permission = f->permission };
+        if (acl_filter_matches(&filter, acl)) return true;
+    }
+    return false;
+}
+
+static int preview_delete(struct cli *cli, const struct acl_list *filters)
+{
+    struct acl_list acls = { 0 };
+    int result = fetch_acls(cli, SLICE_NULL, &acls);
+    if (result != CLI_DONE) return result;
+    json_t *rows = json_array();
+    for (uint32_t i = 0; i < acls.n; i++)
+        if (matches_any(&acls.at[i], filters)) json_array_append_new(rows, acl_tree(&acls.at[i]));
+    if (json_array_size(rows) == 0 && !args_has(cli->args, "if-exists")) {
+        json_decref(rows);
+        return fail_without_match(cli);
+    }
+    cli_warn(cli, "dry run: no ACLs were deleted");
+    return cli_show(cli, rows, acl_columns);
+}
+
+static int run_delete(struct cli *cli, const struct args *args)
+{
+    struct acl_list acls = { 0 };
+    struct delete_acls_request q;
+    struct delete_acls_response r;
+    int result = args_has(args, "all") ? parse_delete_all(cli, &acls) : parse_bindings(cli, &acls);
+    if (result != CLI_DONE) return result;
+    if (args_is_dry_run(cli->args)) return preview_delete(cli, &acls);
+    if (!confirm(cli, "Delete these ACLs? They will be printed, so that you can add them again."))
+        return CLI_FAILED;
+    if (!delete_acls_filter_array_init(&q.filters, &cli->arena, acls.n)) return out_of_memory(cli);
+    for (uint32_t i = 0; i < acls.n; i++)
+        q.filters.at[i] = (struct delete_acls_filter){
+            .resource_type = (int8_t)acls.at[i].resource_type,
+            .resource_name = acls.at[i].resource_name,
+            .pattern_type = (int8_t)acls.at[i].pattern_type,
+            .principal = acls.at[i].principal,
+            .host = acls.at[i].host,
+            .operation = (int8_t)acls.at[i].operation,
+            .permission = (int8_t)acls.at[i].permission,
+        };
+    result = access_client_ask(cli, &delete_acls, &q, &r);
+    if (result == CLI_DONE) result = access_client_check_count(cli, r.results.n, acls.n);
+    uint32_t deleted = 0;
+    for (uint32_t i = 0; i < acls.n && result == CLI_DONE; i++) {
+        result = access_client_check(cli, "cannot delete the ACLs", r.results.at[i].error_code,
+                                     r.results.at[i].error_message);
+        deleted += r.results.at[i].matches.n;
+    }
+    if (result != CLI_DONE) return result;
+    if (deleted == 0 && !args_has(args, "if-exists")) return fail_without_match(cli);
+    access_client_warn_if_stale(cli);
+    return cli_show(cli, deleted_rows(&r), acl_columns);
+}
+
+/* ---- list ---- */
 
 static bool applies_to_any(const struct acl_binding *acl, const struct acl_list *resources)
 {
@@ -388,6 +426,7 @@ static const struct option delete_options[] = {
       .kind = OPTION_FLAG,
       .help = "delete every ACL of the principal, including those that deny" },
     { .name = "if-exists", .kind = OPTION_FLAG, .help = "succeed if no ACL matches" },
+    DRY_RUN_OPTION,
     CONFIRM_OPTION,
     { 0 },
 };
@@ -411,6 +450,7 @@ const struct command acl_commands[] = {
       .run = run_add },
     { .group = "acl",
       .name = "list",
+      .is_read_only = true,
       .positionals = "[PRINCIPAL]",
       .summary = "List ACLs",
       .help =
@@ -435,6 +475,7 @@ const struct command acl_commands[] = {
       .run = run_delete },
     { .group = "acl",
       .name = "explain",
+      .is_read_only = true,
       .positionals = "PRINCIPAL",
       .summary = "Show which ACL allows or denies an operation",
       .help =
@@ -448,6 +489,7 @@ const struct command acl_commands[] = {
       .run = run_explain },
     { .group = "acl",
       .name = "paths",
+      .is_read_only = true,
       .summary = "List where brokers copy records, and on whose behalf",
       .help =
           "Lists the targets and check topics of staging topics, and the dead-letter topics of groups.\n"

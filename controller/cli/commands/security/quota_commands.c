@@ -156,7 +156,8 @@ static int change_quotas(struct cli *cli, struct entity *entity,
 {
     struct alter_client_quotas_entry entry = { .entity = { .at = entity->at, .n = entity->n },
                                                .ops = ops };
-    struct alter_client_quotas_request q = { .entries = { .at = &entry, .n = 1 } };
+    struct alter_client_quotas_request q = { .entries = { .at = &entry, .n = 1 },
+                                             .validate_only = args_is_dry_run(cli->args) };
     struct alter_client_quotas_response r;
     int result = access_client_ask(cli, &alter_quotas, &q, &r);
     if (result == CLI_DONE) result = access_client_check_count(cli, r.entries.n, 1);
@@ -290,8 +291,11 @@ static int run_delete(struct cli *cli, const struct args *args)
     }
     if (n == 0 && !args_has(args, "if-exists"))
         return cli_fail(cli, CLI_NOT_FOUND, "no such quota is set; see flotilla quota list");
-    if (n > 0 &&
-        !confirm(cli, "Delete these quotas? They will be printed, so that you can set them again."))
+    if (args_is_dry_run(args))
+        cli_warn(cli, "dry run: no quotas were deleted");
+    else if (n > 0 &&
+             !confirm(cli,
+                      "Delete these quotas? They will be printed, so that you can set them again."))
         return CLI_FAILED;
     if (n > 0)
         result =
@@ -317,6 +321,7 @@ static const struct option entity_options[] = { ENTITY_OPTIONS, { 0 } };
 static const struct option delete_options[] = {
     ENTITY_OPTIONS,
     { .name = "if-exists", .kind = OPTION_FLAG, .help = "succeed if no such quota is set" },
+    DRY_RUN_OPTION,
     CONFIRM_OPTION,
     { 0 },
 };
@@ -341,6 +346,7 @@ const struct command quota_commands[] = {
       .run = run_set },
     { .group = "quota",
       .name = "list",
+      .is_read_only = true,
       .summary = "List quotas",
       .help =
           "Without options, lists all quotas. PROBLEM marks those whose name looks like a mistake.\n",

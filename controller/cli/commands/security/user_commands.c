@@ -175,6 +175,9 @@ static int run_delete(struct cli *cli, const struct args *args)
     if (credentials.n == 0)
         return args_has(args, "if-exists") ? done(cli, name, "deleted", false, "does not exist")
                                            : no_such_user(cli, name);
+    if (args_is_dry_run(cli->args))
+        return dry_run_done(cli, json_pack("{s:o}", "user", show_text(slice_of_text(name))),
+                            "delete user %s and close its connections", cli_name(cli, name));
     if (!confirm(cli, "Delete user %s and close its connections? Its password cannot be restored.",
                  cli_name(cli, name)))
         return CLI_FAILED;
@@ -252,6 +255,7 @@ static const struct option password_options[] = {
 
 static const struct option delete_options[] = {
     { .name = "if-exists", .kind = OPTION_FLAG, .help = "succeed if the user does not exist" },
+    DRY_RUN_OPTION,
     CONFIRM_OPTION,
     { 0 },
 };
@@ -279,6 +283,7 @@ const struct command user_commands[] = {
       .run = run_create },
     { .group = "user",
       .name = "list",
+      .is_read_only = true,
       .summary = "List the users that have a password",
       .help =
           "Users that log in with a certificate or a token are not stored, so they are not listed.\n",

@@ -197,6 +197,7 @@ static const struct option delete_options[] = {
     { .name = "if-exists", .kind = OPTION_FLAG, .help = "succeed if the topic does not exist" },
     AWAIT_OPTION("wait until the name can be used again"),
     TOPIC_SET_REGEX_OPTION,
+    DRY_RUN_OPTION,
     CONFIRM_OPTION,
     { 0 },
 };
@@ -242,6 +243,10 @@ static int check_may_force(struct cli *cli)
 
 static int deleted(struct cli *cli, const char *name, struct uuid topic_id)
 {
+    if (args_is_dry_run(cli->args))
+        return dry_run_done(cli,
+                            json_pack("{s:s, s:o}", "topic", name, "topic_id", show_uuid(topic_id)),
+                            "delete topic %s with all records", name);
     int failed = CLI_DONE;
     if (args_has(cli->args, "wait")) {
         struct await a = AWAIT_ALL;
@@ -263,17 +268,25 @@ static int delete_topic(struct cli *cli, const char *name)
     struct controllers *controllers = cli_controllers(cli);
     if (controllers == NULL) return CLI_USAGE;
     delete_topics_request_init(&q);
-    delete_topics_topic_array_init(&q.topics, &cli->arena, 1);
-    q.topics.at[0].name = slice_of_text(name);
+    struct delete_topics_topic topic = { .name = slice_of_text(name) };
+    bool is_dry_run = args_is_dry_run(args);
+    if (is_dry_run)
+        q.preview_names = (struct string_array){ .at = &topic.name, .n = 1 };
+    else
+        q.topics = (struct delete_topics_topic_array){ .at = &topic, .n = 1 };
     q.timeout_ms = (int32_t)cli->timeout_ms;
     enum status s =
         admin_delete_topics(controllers, &q, cli_patience_ms(cli), &cli->arena, &r, &err);
     if (s != STATUS_OK) return cli_fail_unanswered(cli, s, &err);
     if (r.topics.n != 1)
-        return cli_fail(cli, CLI_FAILED, "the server's response does not match the request");
+        return cli_fail(cli, CLI_FAILED,
+                        is_dry_run
+                            ? "this dry run needs a controller leader of version 0.5.0 or later"
+                            : "the server's response does not match the request");
     int16_t code = r.topics.at[0].error_code;
     struct uuid topic_id = code == 0 ? r.topics.at[0].topic_id : (struct uuid){ { 0 } };
-    if (args_has(args, "force") && (code == 0 || code == KAFKA_UNKNOWN_TOPIC_OR_PARTITION)) {
+    if (!is_dry_run && args_has(args, "force") &&
+        (code == 0 || code == KAFKA_UNKNOWN_TOPIC_OR_PARTITION)) {
         bool was_taken = false;
         int failed = free_name(cli, name, topic_id, &was_taken);
         if (failed != CLI_DONE) return failed;
@@ -376,6 +389,7 @@ static int run_delete(struct cli *cli, const struct args *args)
     if (failed == CLI_DONE && args_has(args, "force")) failed = check_may_force(cli);
     if (failed == CLI_DONE) failed = topic_dependents_warn(cli, &topics);
     if (failed != CLI_DONE) return failed;
+    if (args_is_dry_run(cli->args)) return topic_set_each(cli, &topics, delete_topic);
     for (size_t i = 0; i < topics.n; i++) has_internal |= topic_set_is_internal(topics.names[i]);
     if (!confirm(cli, "%sDelete %s with all records?",
                  has_internal ? "Internal topics hold the offsets of all consumer groups and the "
@@ -460,6 +474,7 @@ const struct command topic_commands[] = {
       .run = run_create },
     { .group = "topic",
       .name = "list",
+      .is_read_only = true,
       .positionals = "[TOPIC...]",
       .summary = "List topics",
       .help =
@@ -473,6 +488,7 @@ const struct command topic_commands[] = {
       .run = topic_list_run },
     { .group = "topic",
       .name = "describe",
+      .is_read_only = true,
       .positionals = "[TOPIC...]",
       .summary = "Show a topic's partitions, their replicas and any problems",
       .help =
@@ -487,6 +503,7 @@ const struct command topic_commands[] = {
       .run = topic_describe_run },
     { .group = "topic",
       .name = "offsets",
+      .is_read_only = true,
       .positionals = "TOPIC...",
       .summary = "Show the start and end offsets of a topic's partitions",
       .help =
@@ -547,6 +564,7 @@ const struct command topic_commands[] = {
       .run = topic_replication_run },
     { .group = "topic",
       .name = "config",
+      .is_read_only = true,
       .positionals = "TOPIC...",
       .summary = "Show or change a topic's configuration",
       .help = "Without --set and --unset, shows the effective value and the source of each "

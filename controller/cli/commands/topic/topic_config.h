@@ -8,12 +8,14 @@
 
 #define TOPIC_CONFIG_CHANGE_OPTIONS                                                                \
     { .name = "set",                                                                               \
+      .is_change = 1,                                                                              \
       .kind = OPTION_TEXT,                                                                         \
       .value = "NAME=VALUE",                                                                       \
       .is_repeatable = 1,                                                                          \
       .help = "change a setting, by its Kafka name. Durations and sizes may have a unit, such as " \
               "7d or 64MiB. Can be repeated" },                                                    \
         { .name = "unset",                                                                         \
+          .is_change = 1,                                                                          \
           .kind = OPTION_TEXT,                                                                     \
           .value = "NAME",                                                                         \
           .is_repeatable = 1,                                                                      \

@@ -217,6 +217,10 @@ static int abort_by_fencing(struct cli *cli, struct brokers *b, const char *name
             name);
     bool is_ongoing = slice_equal_text(t.state, "Ongoing");
     if (is_ongoing) {
+        if (args_is_dry_run(cli->args))
+            return dry_run_done(
+                cli, json_pack("{s:o}", "transactional_id", show_text(slice_of_text(name))),
+                "abort the transaction of %s and fence its producer", cli_name(cli, name));
         if (!confirm(cli, "Abort the transaction of %s and fence its producer?",
                      cli_name(cli, name)))
             return CLI_FAILED;
@@ -315,6 +319,7 @@ static const struct option abort_options[] = {
       .min = 0,
       .max = INT64_MAX,
       .help = "the producer of an orphaned transaction, from flotilla transaction list --topic" },
+    DRY_RUN_OPTION,
     CONFIRM_OPTION,
     BROKERS_OPTIONS,
     { 0 },
@@ -323,6 +328,7 @@ static const struct option abort_options[] = {
 const struct command transaction_commands[] = {
     { .group = "transaction",
       .name = "list",
+      .is_read_only = true,
       .summary = "List transactional ids, or the open transactions of a topic",
       .help =
           "STATE is Empty (no transaction yet), Ongoing, PrepareCommit or PrepareAbort (decided, and\n"
@@ -335,6 +341,7 @@ const struct command transaction_commands[] = {
       .run = run_list },
     { .group = "transaction",
       .name = "describe",
+      .is_read_only = true,
       .positionals = "ID",
       .summary = "Show the state and partitions of a transactional id",
       .help = "OPEN is the age of the open transaction. The coordinator aborts it at TIMEOUT.\n",

@@ -87,6 +87,10 @@ static int write_abort_marker(struct offsets *topic, int32_t partition,
                                                .coordinator_epoch = p->coordinator_epoch };
     struct write_txn_markers_request q = { .markers = { .at = &marker, .n = 1 } };
     struct write_txn_markers_response r;
+    if (args_is_dry_run(topic->cli->args))
+        return dry_run_done(topic->cli, row_of(topic->topic, partition, p),
+                            "abort the transaction of producer %" PRId64 " in %s-%d",
+                            p->producer_id, topic->topic, partition);
     if (!confirm(topic->cli, "Abort the transaction of producer %" PRId64 " in %s-%d?",
                  p->producer_id, topic->topic, partition))
         return CLI_FAILED;

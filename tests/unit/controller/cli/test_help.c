@@ -164,3 +164,23 @@ TEST(the_nearest_word_is_near)
     assert_null(
         command_nearest(command_groups, NULL, "a-word-that-is-longer-than-any-command-of-ours"));
 }
+
+TEST(a_commands_help_refers_to_the_global_options)
+{
+    char *help = help_text(command_groups, NULL,
+                           command_find(command_group_find(command_groups, "topic"), "delete"));
+    assert_null(strstr(help, "--oauth-url"));
+    assert_non_null(strstr(help, "Run flotilla --help for the global options"));
+    free(help);
+}
+
+TEST(the_overview_lists_the_variable_of_every_global_option)
+{
+    char *help = help_text(command_groups, NULL, NULL);
+    for (const struct option *o = common_options; o->name != NULL; o++) {
+        char row[64];
+        snprintf(row, sizeof row, "default for --%s\n", o->name);
+        if (strstr(o->help, "$FLOTILLA_") != NULL) assert_non_null(strstr(help, row));
+    }
+    free(help);
+}
