@@ -49,6 +49,7 @@ enum status mirror_selection_check(const struct mirror_selection *s, struct err 
     if (status == STATUS_OK) status = mirror_patterns_check(&s->groups, err);
     if (status == STATUS_OK) status = mirror_patterns_check(&s->topic_excludes, err);
     if (status == STATUS_OK) status = mirror_patterns_check(&s->group_excludes, err);
+    if (status == STATUS_OK) status = mirror_patterns_check(&s->user_excludes, err);
     return status == STATUS_OK ? mirror_patterns_check(&s->excludes, err) : status;
 }
 

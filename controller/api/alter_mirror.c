@@ -117,7 +117,7 @@ static void on_applied(struct command_op *op, enum status result)
 {
     struct alteration *x = CONTAINER_OF(op, struct alteration, op);
     struct admin_outcome outcome = admin_outcome_of(x->call, result, &op->applied);
-    if (outcome.code == 0)
+    if (outcome.code == 0 && !x->q->validate_only)
         TRACE_INFO(x->call->controller->env->trace, "mirror changed mirror=%.*s action=%s",
                    (int)x->q->name.n, (const char *)x->q->name.at,
                    alter_mirror_action_text(x->q->action));
@@ -126,12 +126,11 @@ static void on_applied(struct command_op *op, enum status result)
 
 static void propose(struct alteration *take_x, const struct metadata_command *command)
 {
-    if (take_x->q->validate_only) {
-        finish(take_x, STATUS_OK, SLICE_NULL);
-        return;
-    }
     take_x->op.cb = on_applied;
-    admin_propose(take_x->call->request, &take_x->op, command);
+    if (take_x->q->validate_only)
+        command_preview(take_x->call->controller->metadata, &take_x->op, command);
+    else
+        admin_propose(take_x->call->request, &take_x->op, command);
 }
 
 /* ---- create and update ---- */
@@ -364,6 +363,14 @@ static void delete_mirror(struct alteration *take_x)
                         } });
 }
 
+static void restart(struct alteration *take_x)
+{
+    int64_t now_ms = env_wall_ms(take_x->call->controller->env);
+    propose(take_x, &(struct metadata_command){
+                        .kind = METADATA_COMMAND_DELETE_MIRROR,
+                        .delete_mirror = { .name = take_x->q->name, .restarted_ms = now_ms } });
+}
+
 /* ---- repairs ---- */
 
 static bool has_reports(struct wait *w)
@@ -468,7 +475,8 @@ static const char *find_misplaced_field(const struct alter_mirror_request *q)
         return "Only create and update take a replication factor.";
     if (!is_definition && q->is_standby) return "Only create and update make a standby.";
     if (q->topics.n > 0 &&
-        (is_definition || is_about_groups || q->action == ALTER_MIRROR_ACTION_DELETE))
+        (is_definition || is_about_groups || q->action == ALTER_MIRROR_ACTION_DELETE ||
+         q->action == ALTER_MIRROR_ACTION_RESTART))
         return "This action applies to the whole mirror, and not to single topics.";
     if (is_about_groups != (q->groups.n > 0))
         return "A takeover needs groups, as does resuming them, and no other action does.";
@@ -491,6 +499,15 @@ static const char *find_level_4_feature(const struct alter_mirror_request *q)
     return NULL;
 }
 
+static const char *find_level_5_feature(const struct alter_mirror_request *q)
+{
+    if (q->is_standby) return "A standby mirror";
+    if (q->action == ALTER_MIRROR_ACTION_RESTART) return "Restarting a mirror";
+    if (q->action == ALTER_MIRROR_ACTION_WITHDRAW_PROMOTION) return "Withdrawing a promotion";
+    if (q->selection != NULL && q->selection->user_excludes.n > 0) return "Excluding a user";
+    return NULL;
+}
+
 static enum status check(const struct alteration *x, struct err *err)
 {
     const struct alter_mirror_request *q = x->q;
@@ -501,8 +518,9 @@ static enum status check(const struct alteration *x, struct err *err)
     if (feature != NULL && feature_level_require(store_feature_level(store_of(x)), FEATURE_LEVEL_4,
                                                  feature, err) != STATUS_OK)
         return STATUS_UNSUPPORTED_VERSION;
-    if (q->is_standby && feature_level_require(store_feature_level(store_of(x)), FEATURE_LEVEL_5,
-                                               "A standby mirror", err) != STATUS_OK)
+    feature = find_level_5_feature(q);
+    if (feature != NULL && feature_level_require(store_feature_level(store_of(x)), FEATURE_LEVEL_5,
+                                                 feature, err) != STATUS_OK)
         return STATUS_UNSUPPORTED_VERSION;
     if (q->replication_factor != 0 &&
         !mirror_check_replication(x->call, q->replication_factor, err))
@@ -542,6 +560,10 @@ static void dispatch(struct alteration *take_x, bool exists)
     case ALTER_MIRROR_ACTION_PROMOTE: steer(take_x, COMMAND_MIRROR_STEP_PROMOTE); return;
     case ALTER_MIRROR_ACTION_CANCEL_PROMOTION: steer(take_x, COMMAND_MIRROR_STEP_CANCEL); return;
     case ALTER_MIRROR_ACTION_FAILOVER: steer(take_x, COMMAND_MIRROR_STEP_FAILOVER); return;
+    case ALTER_MIRROR_ACTION_WITHDRAW_PROMOTION:
+        steer(take_x, COMMAND_MIRROR_STEP_WITHDRAW);
+        return;
+    case ALTER_MIRROR_ACTION_RESTART: restart(take_x); return;
     case ALTER_MIRROR_ACTION_DELETE: delete_mirror(take_x); return;
     case ALTER_MIRROR_ACTION_COMPARE_SCHEMAS: compare_schemas(take_x); return;
     }

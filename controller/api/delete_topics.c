@@ -152,7 +152,7 @@ static void begin(struct deletion *d)
     struct admin_outcome o = find_authorized(c, r, &row);
     if (o.code == 0 && has_begun(d->all, row.topic_id))
         o = admin_fail(c, KAFKA_INVALID_REQUEST, "The request names this topic twice.");
-    if (o.code == 0) o = mirror_check_topic(c, row.topic_id, "it cannot be deleted");
+    if (o.code == 0) o = mirror_check_deletion(c, row.topic_id);
     if (o.code == 0 && !is_dry_run(d->all))
         o = admin_admit_mutations(c, API_DELETE_TOPICS, row.partitions);
     if (o.code != 0) {

@@ -18,6 +18,8 @@ enum status mirror_refusal_status(struct admin_outcome refusal);
  * the sentence "Until it is promoted, ...". */
 struct admin_outcome mirror_check_topic(struct admin_call *c, struct uuid topic_id,
                                         const char *refused);
+/* The same for a deletion, which is allowed once the source has deleted its topic. */
+struct admin_outcome mirror_check_deletion(struct admin_call *c, struct uuid topic_id);
 /* The same if `changes` would alter a setting that the mirror copies. */
 struct admin_outcome mirror_check_settings(struct admin_call *c, struct uuid topic_id,
                                            const struct config_rows *stored,

@@ -29,6 +29,15 @@ struct admin_outcome mirror_check_topic(struct admin_call *c, struct uuid topic_
     return outcome;
 }
 
+struct admin_outcome mirror_check_deletion(struct admin_call *c, struct uuid topic_id)
+{
+    struct store *store = metadata_group_store(c->controller->metadata);
+    struct stored_mirror_topic *t;
+    bool is_orphan = query_mirror_topic(store, c->arena, topic_id, &t) == STATUS_OK && t != NULL &&
+                     mirror_topic_is_orphan(store, t);
+    return is_orphan ? admin_fine() : mirror_check_topic(c, topic_id, "it cannot be deleted");
+}
+
 static bool is_change(const struct config_rows *stored, const struct config_entry *entry)
 {
     for (size_t i = 0; i < stored->n; i++)

@@ -395,7 +395,7 @@ static bool plan_acls_despite(struct access_sync *s, const struct source_losses 
         if (access_plan_has_acl(&s->acls, &all->at[i]) ||
             !access_plan_keeps_acl(&s->watch->row.stored, losses, &all->at[i]))
             rest.at[rest.n++] = all->at[i];
-    s->has_kept_rules |= rest.n < all->n;
+    s->has_kept_rules |= rest.n < all->n && source_is_emptied(losses);
     return plan_acls(s, &rest);
 }
 

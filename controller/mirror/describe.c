@@ -1,13 +1,12 @@
 /* Builds the responses about mirrors from the rows, the comparisons and the brokers' reports. */
 #include "controller/mirror/mirror_watch.h"
 
-#include <inttypes.h>
-
 #include "common/security/access.h"
 #include "controller/mirror/group_status.h"
 #include "controller/mirror/promotion_plan.h"
 #include "controller/mirror/recovery_point.h"
 #include "controller/mirror/schema_sync.h"
+#include "controller/mirror/source_items.h"
 #include "controller/mirror/status_plan.h"
 #include "proto/mirror_selection.h"
 
@@ -19,11 +18,6 @@ static bool add_texts(struct string_array *to, const struct text_list *from, str
     for (size_t i = 0; i < from->texts.n; i++) texts[to->n++] = slice_of_text(from->texts.at[i]);
     to->at = texts;
     return true;
-}
-
-static int64_t ms_ago(const struct mirror_watch *w, uint64_t then_ms)
-{
-    return then_ms == 0 ? -1 : (int64_t)(env_now_ms(w->env) - then_ms);
 }
 
 /* ---- topics ---- */
@@ -85,6 +79,7 @@ static void describe_uncreated(const struct mirror_watch *w, const struct watche
     out->state = is_passing ? DESCRIBE_MIRRORS_STATE_UNKNOWN : DESCRIBE_MIRRORS_STATE_BLOCKED;
     const struct kafka_topic *source =
         kafka_metadata_topic(kafka_client_metadata(w->client), out->name);
+    if (source != NULL) out->source_topic_id = source->id;
     out->partition_count = out->unknown_partitions =
         source != NULL ? (int32_t)source->partitions_n : 0;
 }
@@ -131,21 +126,6 @@ static void count_marked_rows(const struct mirror_watch *w, struct describe_mirr
         out->quotas += slice_equal_text(tables->quotas.at[i].mirror, w->name);
 }
 
-static const char kept_rules_text[] =
-    "the source has lost topics together with ACLs or quotas, which stay in force here; after a "
-    "disaster, fail the whole mirror over; to let the deletions through, fail those topics over and "
-    "exclude them";
-
-static const char *access_problem_of(const struct mirror_watch *w)
-{
-    if (!mirror_phase_is_copying(w->row.stored.phase)) return NULL;
-    if (w->are_acls_outdated) return "the source's ACLs cannot be copied";
-    if (w->refused_denials > 0)
-        return "a Deny ACL of the source cannot be copied, so this cluster allows more";
-    if (w->has_kept_rules) return kept_rules_text;
-    return w->are_quotas_outdated ? "the source's quotas cannot be copied" : NULL;
-}
-
 static bool describe_mirror(const struct mirror_watch *w, const struct describe_mirrors_request *q,
                             struct arena *a, struct describe_mirrors_mirror *out)
 {
@@ -173,9 +153,8 @@ static bool describe_mirror(const struct mirror_watch *w, const struct describe_
     out->forced_groups = m->forced_groups;
     out->reason = w->reason;
     if (w->reason != MIRROR_REASON_NONE) out->detail = slice_of_text(w->detail.text);
-    out->topics_compared_ms_ago = ms_ago(w, w->topics_compared_ms);
-    out->access_compared_ms_ago = ms_ago(w, w->access_compared_ms);
-    out->access_problem = slice_of_text(access_problem_of(w));
+    out->topics_compared_ms_ago = mirror_watch_age_ms(w, w->topics_compared_ms);
+    out->access_compared_ms_ago = mirror_watch_age_ms(w, w->access_compared_ms);
     count_marked_rows(w, out);
     if (mirror_phase_is_copying(m->phase)) describe_ages(w, out);
     struct group_problem problems[GROUP_PROBLEM_KINDS];
@@ -183,7 +162,8 @@ static bool describe_mirror(const struct mirror_watch *w, const struct describe_
         out->group_problem = arena_slice(a, slice_of_text(problems[0].detail.text));
         if (slice_is_null(out->group_problem)) return false;
     }
-    return schema_sync_describe(w->schema_sync, &source, a, out) &&
+    return source_items_describe(w, a, out) &&
+           schema_sync_describe(w->schema_sync, &source, a, out) &&
            add_texts(&out->late_topics, &w->late_topics, a) &&
            add_texts(&out->notes, &w->topic_notes, a) &&
            add_texts(&out->notes, &w->access_notes, a) && describe_topics(w, q, a, &out->topics) &&
@@ -205,119 +185,15 @@ bool mirroring_describe(struct mirroring *m, const struct describe_mirrors_reque
     return true;
 }
 
-/* ---- findings ---- */
-
-enum { FINDINGS_PER_MIRROR = 20 };
-
-struct findings {
-    const struct mirror_watch *watch;
-    struct arena *arena;
-    struct cluster_status_mirror_finding_array *out;
-    size_t count; /* of this mirror, also those that are not shown */
-};
-
-static bool is_shown(struct findings *f)
+void mirror_watch_take_inventory(const struct mirror_watch *w, struct mirror_inventory *inv)
 {
-    return ++f->count <= FINDINGS_PER_MIRROR;
-}
-
-static void add_finding(struct findings *f, const char *topic, const char *kind,
-                        struct slice detail)
-{
-    f->out->at[f->out->n++] = (struct cluster_status_mirror_finding){
-        .mirror = slice_of_text(f->watch->name),
-        .topic = slice_of_text(topic),
-        .kind = slice_of_text(kind),
-        .detail = arena_slice(f->arena, detail.n > 0 ? detail : slice_of_text("")),
-    };
-}
-
-static void find_in_copy(struct findings *f, const struct mirror_topic_row *row,
-                         struct arena *scratch)
-{
-    const struct mirror_watch *w = f->watch;
-    struct observed_topic t;
-    struct describe_mirrors_topic summary;
-    struct err detail;
-    char ranges[256];
-    if (!mirror_watch_observe(w, row, scratch, &t) ||
-        !status_plan_topic(&w->row.stored, &t, scratch, &summary))
-        return;
-    /* A source that cannot be read is one finding, and not one for each topic. */
-    bool is_repeated = w->reason != MIRROR_REASON_NONE && !mirror_reason_blocks(summary.reason);
-    if (summary.reason != MIRROR_REASON_NONE && !is_repeated && is_shown(f))
-        add_finding(f, row->name, mirror_reason_text(summary.reason), summary.detail);
-    if (status_plan_has_lost_records(&t) && is_shown(f)) {
-        err_set(&detail,
-                "the source's retention removed %" PRId64 " offsets before they were copied; "
-                "`flotilla mirror resume %s %s --keep` accepts that",
-                summary.lost_offsets, w->name, row->name);
-        add_finding(f, row->name, "records_lost", slice_of_text(detail.text));
-    }
-    if (status_plan_uncopied(&t, ranges, sizeof ranges) > 0 && is_shown(f)) {
-        err_set(&detail,
-                "the source has %" PRId64 " offsets that were not copied (partition:offsets %s)",
-                summary.uncopied_offsets, ranges);
-        add_finding(f, row->name, "source_written", slice_of_text(detail.text));
-    }
-}
-
-static void find_in_mirror(struct findings *f)
-{
-    const struct mirror_watch *w = f->watch;
-    bool is_copying = mirror_phase_is_copying(w->row.stored.phase);
-    struct err detail;
-    /* After the promotion, the source is expected to go away. */
-    if (w->reason != MIRROR_REASON_NONE && is_copying && !w->row.stored.is_paused && is_shown(f))
-        add_finding(f, NULL, mirror_reason_text(w->reason), slice_of_text(w->detail.text));
-    if (w->refused_denials > 0 && is_copying && is_shown(f)) {
-        err_set(&detail,
-                "%zu of the source's Deny ACLs cannot be copied, so this cluster allows more",
-                w->refused_denials);
-        add_finding(f, NULL, "acl_refused", slice_of_text(detail.text));
-    }
-    if (w->has_kept_rules && is_copying && is_shown(f))
-        add_finding(f, NULL, "acls_kept", slice_of_text(kept_rules_text));
-    if (w->are_acls_outdated && is_copying && is_shown(f))
-        add_finding(f, NULL, "acls_not_copied",
-                    slice_of_text("changes of the source's ACLs do not reach this cluster"));
-    struct group_problem problems[GROUP_PROBLEM_KINDS];
-    for (size_t i = 0, n = group_status_problems(w, problems); i < n && is_shown(f); i++)
-        add_finding(f, NULL, problems[i].kind, slice_of_text(problems[i].detail.text));
-    const char *of_schemas = schema_sync_finding(w->schema_sync, &detail);
-    if (of_schemas != NULL && is_shown(f))
-        add_finding(f, NULL, of_schemas, slice_of_text(detail.text));
-    for (size_t i = 0; i < w->late_topics.texts.n; i++)
-        if (is_shown(f))
-            add_finding(f, w->late_topics.texts.at[i], "source_written",
-                        slice_of_text("the source has this topic, but it was not copied before "
-                                      "the promotion"));
-    for (size_t i = 0; i < w->topics.n; i++) {
-        struct arena scratch;
-        arena_init(&scratch, SIZE_MAX);
-        find_in_copy(f, &w->topics.at[i], &scratch);
-        arena_close(&scratch);
-    }
-    for (const struct watched_topic *t = w->watched; t != NULL; t = t->hh.next)
-        if (t->reason != MIRROR_REASON_NONE && mirror_watch_is_uncreated(w, t) && is_shown(f))
-            add_finding(f, t->name, mirror_reason_text(t->reason), slice_of_text(t->detail));
-    if (f->count <= FINDINGS_PER_MIRROR) return;
-    err_set(&detail, "%zu further findings are not shown", f->count - FINDINGS_PER_MIRROR);
-    add_finding(f, NULL, "more", slice_of_text(detail.text));
-}
-
-bool mirroring_findings(struct mirroring *m, struct arena *a,
-                        struct cluster_status_mirror_finding_array *out)
-{
-    mirroring_load(m);
-    if (!cluster_status_mirror_finding_array_init(out, a,
-                                                  (uint32_t)m->watches.n *
-                                                      (FINDINGS_PER_MIRROR + 1)))
-        return false;
-    out->n = 0;
-    for (size_t i = 0; i < m->watches.n; i++)
-        find_in_mirror(&(struct findings){ m->watches.at[i], a, out, 0 });
-    for (uint32_t i = 0; i < out->n; i++)
-        if (slice_is_null(out->at[i].detail)) return false;
-    return true;
+    const struct describe_mirrors_request q = { .wants_groups = true };
+    struct describe_mirrors_mirror description;
+    struct arena arena;
+    arena_init(&arena, SIZE_MAX); /* the limits on topics and reports bound it */
+    describe_mirrors_mirror_init(&description);
+    bool fits = describe_mirror(w, &q, &arena, &description);
+    ASSERT(fits);
+    mirror_inventory_take(inv, &description);
+    arena_close(&arena);
 }

@@ -7,6 +7,8 @@
 #include "common/security/audit.h"
 #include "controller/mirror/schema_sync.h"
 #include "controller/mirror/source_probe.h"
+#include "controller/mirror/topic_plan.h"
+#include "controller/mirror/user_check.h"
 #include "proto/mirror_selection.h"
 
 /* ---- texts ---- */
@@ -96,9 +98,21 @@ bool mirror_watch_is_uncreated(const struct mirror_watch *w, const struct watche
 {
     struct slice name = slice_of_text(t->name);
     const struct stored_mirror *m = &w->row.stored;
-    return mirror_watch_row(w, name) == NULL && mirror_phase_is_copying(m->phase) &&
-           mirror_selects_topic(&m->selection, name) &&
-           !mirror_patterns_match(&m->deleted_topics, name);
+    if (mirror_watch_row(w, name) != NULL) return false;
+    const struct kafka_topic *source = kafka_metadata_topic(kafka_client_metadata(w->client), name);
+    return source != NULL && topic_plan_wants(m, source);
+}
+
+bool mirror_watch_lacks(const struct mirror_watch *w, const struct watched_topic *t)
+{
+    return mirror_watch_is_uncreated(w, t) ||
+           (t->is_recreated &&
+            mirror_selects_topic(&w->row.stored.selection, slice_of_text(t->name)));
+}
+
+int64_t mirror_watch_age_ms(const struct mirror_watch *w, uint64_t then_ms)
+{
+    return then_ms == 0 ? -1 : (int64_t)(env_now_ms(w->env) - then_ms);
 }
 
 bool mirror_watch_observe(const struct mirror_watch *w, const struct mirror_topic_row *row,
@@ -120,6 +134,9 @@ bool mirror_watch_observe(const struct mirror_watch *w, const struct mirror_topi
         .ends_error = w->reason != MIRROR_REASON_NONE ? w->detail.text : t->ends_error,
         .reason = t->reason,
         .detail = t->detail,
+        .is_missing = t->missing_rounds > 0,
+        .is_recreated = t->is_recreated,
+        .successor_id = t->successor_id,
         .is_returned = t->is_returned,
         .is_excluded = !mirror_selects_topic(&w->row.stored.selection, name),
         .is_listed = w->reason == MIRROR_REASON_NONE && source != NULL && source->error_code == 0,
@@ -212,6 +229,7 @@ struct mirror_watch *mirror_watch_new(struct mirroring *m, const struct mirror_r
     w->access_sync = access_sync_new(w);
     w->schema_sync = schema_sync_new(w);
     w->source_ends = source_ends_new(w);
+    w->user_check = user_check_new(w);
     return w;
 }
 
@@ -228,6 +246,7 @@ void mirror_watch_free(struct mirror_watch *w)
     topic_sync_free(w->topic_sync);
     access_sync_free(w->access_sync);
     schema_sync_free(w->schema_sync);
+    user_check_free(w->user_check);
     source_ends_free(w->source_ends);
     struct watched_topic *t = w->watched;
     HASH_CLEAR(hh, w->watched);

@@ -10,10 +10,11 @@
 #include "common/base/hash_table.h"
 #include "common/kafka_client/client.h"
 #include "common/security/acl.h"
+#include "controller/inventory/mirror_inventory.h"
 #include "controller/mirror/broker_reports.h"
 #include "controller/mirror/mirroring.h"
 
-enum { TOPICS_EVERY_MS = 5000, SETTINGS_EVERY_MS = 30000 };
+enum { TOPICS_EVERY_MS = 5000, SETTINGS_EVERY_MS = MIRROR_METADATA_EVERY_MS };
 enum { MIRROR_PARTS = 3 }; /* records, offsets and metadata */
 
 struct mirroring {
@@ -49,6 +50,8 @@ struct watched_topic {
     bool is_confirmed;       /* its promotion is known to be confirmed */
     bool is_failed_over;     /* its failover has been noticed */
     bool is_returned;        /* as in struct observed_topic */
+    bool is_recreated; /* the source has another topic of this name than the one that was copied */
+    struct uuid successor_id;
     ARRAY_OF(struct source_end) ends;
     struct uuid ends_of; /* the local topic for which they were observed */
     char *ends_error;
@@ -84,6 +87,7 @@ struct mirror_watch {
     uint64_t confirmed_ms; /* when the latest confirmation of a promotion was noticed */
     uint64_t failover_ms;  /* when the latest failover of a topic was noticed */
     uint64_t topics_compared_ms, access_compared_ms;
+    uint64_t topics_listed_ms; /* when the last listing began whose topics are all watched */
     /* When the last comparison began that covered everything and found nothing to change. */
     uint64_t topics_settled_ms, access_settled_ms;
     uint64_t access_current_ms; /* the ACLs and quotas are those that the source had then */
@@ -94,6 +98,7 @@ struct mirror_watch {
     struct access_sync *access_sync;
     struct schema_sync *schema_sync;
     struct source_ends *source_ends;
+    struct user_check *user_check;
     struct command_op promotion_op;
     bool is_proposing_promotion;
 };
@@ -116,6 +121,8 @@ void mirror_watch_close(struct mirror_watch *w, void (*on_closed)(void *watch));
 void mirror_watch_free(struct mirror_watch *w);
 
 struct store *mirror_watch_store(const struct mirror_watch *w);
+/* -1 if `then_ms` is 0. */
+int64_t mirror_watch_age_ms(const struct mirror_watch *w, uint64_t then_ms);
 /* Both return NULL for an unknown name. */
 const struct mirror_topic_row *mirror_watch_row(const struct mirror_watch *w, struct slice name);
 struct watched_topic *mirror_watch_find(const struct mirror_watch *w, struct slice name);
@@ -123,6 +130,8 @@ struct watched_topic *mirror_watch_topic(struct mirror_watch *w, const char *nam
 void mirror_watch_forget(struct mirror_watch *w, struct watched_topic *take_t);
 /* Whether the mirror wants the topic, and has no copy of it. */
 bool mirror_watch_is_uncreated(const struct mirror_watch *w, const struct watched_topic *t);
+/* Whether the source has a selected topic of this name, of which there is no copy. */
+bool mirror_watch_lacks(const struct mirror_watch *w, const struct watched_topic *t);
 /* Valid until the caller returns to the loop. Returns false if the arena is full. */
 bool mirror_watch_observe(const struct mirror_watch *w, const struct mirror_topic_row *row,
                           struct arena *a, struct observed_topic *out);
@@ -140,6 +149,11 @@ void text_replace(char **text, const char *copied);
 __attribute__((format(printf, 2, 3))) void text_list_add(struct text_list *list, const char *format,
                                                          ...);
 void text_list_clear(struct text_list *list);
+
+/* ---- describe.c ---- */
+
+/* Initializes `inv`. Of the groups, it may have only some that have a problem. */
+void mirror_watch_take_inventory(const struct mirror_watch *w, struct mirror_inventory *inv);
 
 /* ---- the parts of a watch ----
  *

@@ -7,6 +7,7 @@
 #include "controller/mirror/recovery_point.h"
 #include "controller/mirror/schema_checks.h"
 #include "controller/mirror/schema_sync.h"
+#include "controller/mirror/user_check.h"
 #include "controller/schema_copy/copy_round.h"
 
 enum {
@@ -148,6 +149,7 @@ static void on_timer(struct env_timer *t)
         struct mirror_watch *w = m->watches.at[i];
         topic_sync_step(w->topic_sync);
         access_sync_step(w->access_sync);
+        user_check_step(w->user_check);
         source_ends_step(w->source_ends);
         promotion_step(w);
         schema_sync_step(w->schema_sync);

@@ -29,7 +29,10 @@ struct observed_topic {
     const char *ends_error;    /* may be NULL */
     enum mirror_reason reason; /* from the comparison with the source */
     const char *detail;
-    bool is_listed;   /* the source has a topic of this name */
+    bool is_listed;    /* the source has a topic of this name */
+    bool is_missing;   /* the last listing lacked the topic that was copied */
+    bool is_recreated; /* that listing had another of this name, with the id `successor_id` */
+    struct uuid successor_id;
     bool is_returned; /* it is promoted, and a mirror of the source has copied it back since */
     bool is_excluded; /* it is promoted, and the operator has removed it from the selection */
 };

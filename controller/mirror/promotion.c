@@ -17,7 +17,7 @@
 static const struct watched_topic *find_uncreated(const struct mirror_watch *w)
 {
     for (const struct watched_topic *t = w->watched; t != NULL; t = t->hh.next)
-        if (mirror_watch_is_uncreated(w, t)) return t;
+        if (mirror_watch_lacks(w, t)) return t;
     return NULL;
 }
 
@@ -29,6 +29,9 @@ bool promotion_is_held_back(const struct mirror_watch *w, struct err *why)
         err_set(why, "the mirror is paused");
     else if (w->reason != MIRROR_REASON_NONE)
         err_set(why, "the source cannot be read: %.400s", w->detail.text);
+    else if (uncreated != NULL && uncreated->is_recreated)
+        err_set(why, "topic %s was created again at the source, and is not copied",
+                uncreated->name);
     else if (uncreated != NULL && uncreated->reason == MIRROR_REASON_NONE)
         err_set(why, "topic %s is being created", uncreated->name);
     else if (uncreated != NULL)
@@ -84,7 +87,8 @@ static bool plan_ending(const struct mirror_watch *w, struct arena *a,
             !promotion_plan_is_ready(&t, w->confirmed_ms, env_now_ms(w->env), &why))
             return false;
         int64_t *offsets = add_change(x, row, COMMAND_MIRROR_CHANGE_ENDING, a)->offsets.at;
-        for (int32_t p = 0; p < row->partitions; p++) offsets[p] = t.ends[p].offset;
+        for (int32_t p = 0; p < row->partitions; p++)
+            offsets[p] = row->stored.is_source_deleted ? -1 : t.ends[p].offset;
     }
     x->ends_mirror = w->row.stored.phase == MIRROR_PHASE_PROMOTING;
     return true;

@@ -74,6 +74,7 @@ static bool has_stood_still(const struct observed_topic *t, struct err *why)
 bool promotion_plan_is_ready(const struct observed_topic *t, uint64_t confirmed_ms, uint64_t now_ms,
                              struct err *why)
 {
+    if (t->row->stored.is_source_deleted && !t->is_listed) return true;
     enum mirror_reason reason =
         t->row->stored.is_source_deleted ? MIRROR_REASON_SOURCE_DELETED : t->reason;
     if (t->row->stored.is_paused || reason != MIRROR_REASON_NONE) {
@@ -137,8 +138,8 @@ static enum status plan_recopy(const struct observed_topic *t,
     if (!is_blocked) return STATUS_NOT_FOUND;
     if (!t->is_listed) {
         err_set(err,
-                "The source does not list topic '%s', so this may be its only copy. To keep or "
-                "delete it, fail it over.",
+                "The source does not list topic '%s', so this may be its only copy. To give it "
+                "up, delete the topic.",
                 t->row->name);
         return STATUS_INVALID;
     }
@@ -206,6 +207,11 @@ static enum status plan_skip(const struct observed_topic *t, const struct alter_
     return STATUS_OK;
 }
 
+static bool is_named(const struct string_array *patterns, const char *topic)
+{
+    return patterns->n == 1 && slice_equal_text(patterns->at[0], topic);
+}
+
 enum status promotion_plan_repair(const struct observed_topic *t,
                                   const struct alter_mirror_request *q, struct arena *a,
                                   struct metadata_command_changed_topic *out, struct err *err)
@@ -213,6 +219,9 @@ enum status promotion_plan_repair(const struct observed_topic *t,
     metadata_command_changed_topic_init(out);
     out->topic_id = t->row->topic_id;
     if (!mirror_phase_is_copying(t->row->stored.phase)) return STATUS_NOT_FOUND;
+    /* The copy of a deleted topic needs no repair, and must not stop that of the others. */
+    if (t->row->stored.is_source_deleted && !t->is_listed && !is_named(&q->topics, t->row->name))
+        return STATUS_NOT_FOUND;
     if (q->repair == ALTER_MIRROR_REPAIR_RECOPY) return plan_recopy(t, out, err);
     out->offsets.n = (uint32_t)t->row->partitions;
     out->offsets.at = arena_array(a, out->offsets.n, sizeof *out->offsets.at);

@@ -9,11 +9,6 @@ static int64_t older_of(int64_t a_ms, int64_t b_ms)
     return a_ms > b_ms ? a_ms : b_ms;
 }
 
-static int64_t age_of_time(const struct mirror_watch *w, uint64_t then_ms)
-{
-    return then_ms == 0 ? AGE_UNKNOWN : (int64_t)(env_now_ms(w->env) - then_ms);
-}
-
 static bool follows_source(const struct mirror_topic_row *row)
 {
     return mirror_phase_is_copying(row->stored.phase) && !row->stored.is_source_deleted;
@@ -34,7 +29,8 @@ static int64_t age_if_idle(const struct mirror_watch *w, const struct mirror_top
     const struct watched_topic *t = mirror_watch_find(w, slice_of_text(row->name));
     if (t == NULL || t->ends.n != (size_t)row->partitions) return AGE_UNKNOWN;
     const struct source_end *end = &t->ends.at[r->partition];
-    return end->offset == r->copied_offset ? age_of_time(w, end->confirmed_ms) : AGE_UNKNOWN;
+    return end->offset == r->copied_offset ? mirror_watch_age_ms(w, end->confirmed_ms)
+                                           : AGE_UNKNOWN;
 }
 
 static void add_partition(struct records_age *sum, const struct mirror_watch *w,
@@ -53,12 +49,10 @@ struct records_age recovery_point_of_records(const struct mirror_watch *w)
 {
     struct records_age sum = { 0 };
     ARRAY_OF(struct reported_partition) partitions = { 0 };
-    if (w->topics_compared_ms == 0) sum.all_ms = sum.awaited_ms = AGE_UNKNOWN;
+    /* The source may have created a topic since the last listing. */
+    sum.all_ms = sum.awaited_ms = mirror_watch_age_ms(w, w->topics_listed_ms);
     for (size_t i = 0; i < w->topics.n; i++) {
         const struct mirror_topic_row *row = &w->topics.at[i];
-        /* A new topic of that name may be getting records. Offsets do not wait for those. */
-        if (mirror_phase_is_copying(row->stored.phase) && row->stored.is_source_deleted)
-            add_age(&sum, row->name, AGE_UNKNOWN);
         if (!follows_source(row)) continue;
         ARRAY_RESERVE(&partitions, (size_t)row->partitions);
         broker_reports_of_topic(w->all->reports, row, partitions.at);
@@ -67,12 +61,12 @@ struct records_age recovery_point_of_records(const struct mirror_watch *w)
     }
     ARRAY_FREE(&partitions);
     for (const struct watched_topic *t = w->watched; t != NULL; t = t->hh.next) {
-        if (!mirror_watch_is_uncreated(w, t)) continue;
+        if (!mirror_watch_lacks(w, t)) continue;
         add_age(&sum, t->name, AGE_UNKNOWN);
-        if (t->reason == MIRROR_REASON_NONE) sum.awaited_ms = AGE_UNKNOWN;
+        sum.awaited_ms = AGE_UNKNOWN;
     }
     /* A lost source may be failed over topic by topic. The first must not release the others' offsets. */
-    if (w->failover_ms != 0 && sum.awaited_ms >= age_of_time(w, w->failover_ms))
+    if (w->failover_ms != 0 && sum.awaited_ms >= mirror_watch_age_ms(w, w->failover_ms))
         sum.awaited_ms = AGE_UNKNOWN;
     return sum;
 }
@@ -92,14 +86,15 @@ int64_t recovery_point_of_offsets(const struct mirror_watch *w)
 
 int64_t recovery_point_of_metadata(const struct mirror_watch *w)
 {
-    int64_t age_ms =
-        older_of(age_of_time(w, w->topics_compared_ms), age_of_time(w, w->access_current_ms));
+    int64_t age_ms = older_of(mirror_watch_age_ms(w, w->topics_compared_ms),
+                              mirror_watch_age_ms(w, w->access_current_ms));
     age_ms = older_of(age_ms, schema_sync_age_ms(w->schema_sync));
     for (const struct watched_topic *t = w->watched; t != NULL; t = t->hh.next) {
         const struct mirror_topic_row *row = mirror_watch_row(w, slice_of_text(t->name));
         if (row != NULL ? !follows_source(row) : !mirror_watch_is_uncreated(w, t)) continue;
         bool is_copied = row != NULL && t->reason == MIRROR_REASON_NONE;
-        age_ms = older_of(age_ms, is_copied ? age_of_time(w, t->described_ms) : AGE_UNKNOWN);
+        age_ms =
+            older_of(age_ms, is_copied ? mirror_watch_age_ms(w, t->described_ms) : AGE_UNKNOWN);
     }
     return age_ms;
 }

@@ -11,7 +11,7 @@ enum { AGE_UNKNOWN = -1 };
 struct records_age {
     int64_t all_ms;
     const char *slowest_topic; /* NULL if none is to blame; valid in this loop iteration */
-    /* What group offsets wait for. It leaves out topics that cannot be created here, and counts a paused
+    /* What group offsets wait for. It counts a paused
      * partition as current while the source has nothing more. */
     int64_t awaited_ms;
 };

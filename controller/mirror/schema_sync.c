@@ -165,22 +165,6 @@ int64_t schema_sync_age_ms(const struct schema_sync *s)
     return (int64_t)(env_now_ms(s->watch->env) - s->copied_ms);
 }
 
-const char *schema_sync_finding(const struct schema_sync *s, struct err *detail)
-{
-    enum schema_finding_kind kind =
-        is_copying(s) ? SCHEMA_FINDING_KIND_BLOCKER : SCHEMA_FINDING_KIND_SOURCE_WRITTEN;
-    size_t n = s->report.counts[kind];
-    if (is_copying(s) && has_failed(s) && !s->watch->row.stored.is_paused)
-        *detail = s->report.error;
-    else if (n == 1)
-        err_set(detail, "%s", copy_report_first(&s->report, kind));
-    else if (n > 1)
-        err_set(detail, "%.450s (and %zu more)", copy_report_first(&s->report, kind), n - 1);
-    else
-        return NULL;
-    return is_copying(s) ? "schemas_not_copied" : "source_written";
-}
-
 bool schema_sync_describe(const struct schema_sync *s, const struct mirror_source *source,
                           struct arena *a, struct describe_mirrors_mirror *out)
 {

@@ -21,8 +21,6 @@ bool schema_sync_holds_back(const struct schema_sync *s, struct err *why);
 /* As in recovery_point.h. */
 int64_t schema_sync_age_ms(const struct schema_sync *s);
 
-/* The kind of a finding for the cluster's status, or NULL. */
-const char *schema_sync_finding(const struct schema_sync *s, struct err *detail);
 /* Returns false if the arena is full. */
 bool schema_sync_describe(const struct schema_sync *s, const struct mirror_source *source,
                           struct arena *a, struct describe_mirrors_mirror *out);

@@ -72,6 +72,7 @@ int64_t status_plan_uncopied(const struct observed_topic *t, char *ranges, size_
 
 static void sum_partitions(const struct observed_topic *t, struct describe_mirrors_topic *out)
 {
+    enum { LONG_TRANSACTION_MS = 3000 };
     out->lag_offsets = out->lag_ms = 0;
     for (int32_t i = 0; i < t->row->partitions; i++) {
         const struct reported_partition *p = &t->partitions[i];
@@ -84,6 +85,7 @@ static void sum_partitions(const struct observed_topic *t, struct describe_mirro
             out->lag_ms = p->report->lag_ms + p->age_ms;
         out->unknown_partitions += p->report == NULL;
         if (p->report == NULL) continue;
+        out->has_open_transaction |= p->report->stable_still_ms >= LONG_TRANSACTION_MS;
         out->size_bytes += p->report->size_bytes;
         out->lost_offsets = add_saturating(out->lost_offsets, p->report->lost_offsets);
     }
@@ -122,8 +124,8 @@ static bool find_reason(const struct observed_topic *t, struct arena *a,
 {
     if (t->row->stored.is_source_deleted) {
         out->reason = MIRROR_REASON_SOURCE_DELETED;
-        out->detail = slice_of_text(t->is_listed ? "the source's topic was created again"
-                                                 : "the source's topic was deleted");
+        out->detail = slice_of_text(t->is_recreated ? "the source's topic was created again"
+                                                    : "the source's topic was deleted");
         return true;
     }
     out->reason = t->reason;
@@ -158,11 +160,25 @@ static enum describe_mirrors_state state_of(const struct stored_mirror *m,
                                      : DESCRIBE_MIRRORS_STATE_MIRRORING;
 }
 
+/* A partition's leader notices a deletion before the controllers have confirmed it. */
+static enum describe_mirrors_at_source at_source_of(const struct observed_topic *t,
+                                                    enum mirror_reason reason)
+{
+    const struct stored_mirror_topic *stored = &t->row->stored;
+    if (!stored->is_source_deleted && mirror_phase_is_copying(stored->phase))
+        return t->is_missing || reason == MIRROR_REASON_SOURCE_DELETED
+                   ? DESCRIBE_MIRRORS_AT_SOURCE_MISSING
+                   : DESCRIBE_MIRRORS_AT_SOURCE_PRESENT;
+    if (t->is_recreated) return DESCRIBE_MIRRORS_AT_SOURCE_RECREATED;
+    return stored->is_source_deleted && !t->is_listed ? DESCRIBE_MIRRORS_AT_SOURCE_DELETED
+                                                      : DESCRIBE_MIRRORS_AT_SOURCE_PRESENT;
+}
+
 bool status_plan_topic(const struct stored_mirror *m, const struct observed_topic *t,
                        struct arena *a, struct describe_mirrors_topic *out)
 {
     const struct stored_mirror_topic *stored = &t->row->stored;
-    char ranges[8];
+    char ranges[256];
     describe_mirrors_topic_init(out);
     out->name = slice_of_text(t->row->name);
     out->topic_id = t->row->topic_id;
@@ -174,7 +190,11 @@ bool status_plan_topic(const struct stored_mirror *m, const struct observed_topi
     sum_partitions(t, out);
     if (mirror_phase_is_copying(stored->phase) && !find_reason(t, a, out)) return false;
     out->state = state_of(m, stored, out);
-    return true;
+    out->at_source = at_source_of(t, out->reason);
+    out->successor_id = t->successor_id;
+    out->has_unaccepted_loss = status_plan_has_lost_records(t);
+    out->uncopied_ranges = arena_slice(a, slice_of_text(ranges));
+    return !slice_is_null(out->uncopied_ranges);
 }
 
 /* Kafka Streams deletes the records of such a topic as soon as it has processed them. */

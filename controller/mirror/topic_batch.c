@@ -10,6 +10,7 @@
 
 #include "common/base/assert.h"
 #include "controller/mirror/topic_plan.h"
+#include "controller/state/former_topics.h"
 #include "proto/config_resource.h"
 #include "proto/gen/api.h"
 #include "proto/kafka_error.h"
@@ -149,6 +150,7 @@ static void plan_creation(struct planning *p, struct slice name, const struct ka
     struct mirror_watch *w = p->batch->watch;
     struct metadata_command_create_topic *x =
         &add_change(p, name, METADATA_COMMAND_CREATE_TOPIC)->create_topic;
+    const struct mirror_recopied_topic *before = former_topics_recopied(&w->row.stored, name);
     uint8_t random[16];
     env_random(w->env, random, sizeof random);
     metadata_command_create_topic_init(x);
@@ -161,7 +163,8 @@ static void plan_creation(struct planning *p, struct slice name, const struct ka
     x->source_topic_id = source->id;
     p->placements[p->placements_n++] = (struct topic_placement){
         .topic_id = x->topic_id,
-        .replication_wish = w->row.stored.replication_factor,
+        .replication_wish =
+            before != NULL ? before->replication_wish : w->row.stored.replication_factor,
         .partitions = (int32_t)source->partitions_n,
     };
 }
@@ -224,7 +227,11 @@ static enum status plan_settings(struct planning *p, struct watched_topic *t,
     if (row != NULL)
         ASSERT(query_topic_configs(mirror_watch_store(p->batch->watch), a, row->topic_id,
                                    &stored) == STATUS_OK);
-    return topic_plan_settings(&wanted, &stored, &p->defaults, a, out, err);
+    enum status status = topic_plan_settings(&wanted, &stored, &p->defaults, a, out, err);
+    const struct stored_mirror *m = &p->batch->watch->row.stored;
+    if (status == STATUS_OK && row == NULL)
+        topic_plan_inherit(&wanted, former_topics_recopied(m, slice_of_text(t->name)), out);
+    return status;
 }
 
 static void plan_topic(struct planning *p, struct slice name,

@@ -2,27 +2,35 @@
 
 #include <stdlib.h>
 
+#include "common/base/assert.h"
 #include "common/config/staging_topic.h"
+#include "controller/state/former_topics.h"
 #include "proto/kafka_error.h"
 #include "proto/mirror_selection.h"
 
-static bool is_selected(const struct stored_mirror *m, const struct kafka_topic *source)
+enum topic_interest topic_plan_interest(const struct stored_mirror *m,
+                                        const struct kafka_topic *source)
 {
     struct slice name = slice_of_text(source->name);
-    return source->error_code != KAFKA_UNKNOWN_TOPIC_OR_PARTITION &&
-           !mirror_topic_is_internal(name, source->is_internal) && !is_staging_topic(source->id) &&
-           mirror_selects_topic(&m->selection, name) &&
-           !mirror_patterns_match(&m->deleted_topics, name);
+    if (source->error_code == KAFKA_UNKNOWN_TOPIC_OR_PARTITION ||
+        mirror_topic_is_internal(name, source->is_internal))
+        return TOPIC_IS_IGNORED;
+    if (!mirror_selects_topic(&m->selection, name)) return TOPIC_IS_LEFT_OUT;
+    if (is_staging_topic(source->id)) return TOPIC_IS_UNSUPPORTED;
+    if (!mirror_patterns_match(&m->deleted_topics, name)) return TOPIC_IS_WANTED;
+    struct uuid deleted_id = former_topics_deleted_id(m, name);
+    if (uuid_is_zero(deleted_id) || uuid_is_zero(source->id)) return TOPIC_MAY_BE_LEFT_OUT;
+    return uuid_equal(deleted_id, source->id) ? TOPIC_IS_LEFT_OUT : TOPIC_IS_WANTED;
 }
 
 bool topic_plan_wants(const struct stored_mirror *m, const struct kafka_topic *source)
 {
-    return mirror_phase_is_copying(m->phase) && is_selected(m, source);
+    return mirror_phase_is_copying(m->phase) && topic_plan_interest(m, source) == TOPIC_IS_WANTED;
 }
 
 bool topic_plan_is_late(const struct stored_mirror *m, const struct kafka_topic *source)
 {
-    return !mirror_phase_is_copying(m->phase) && is_selected(m, source);
+    return !mirror_phase_is_copying(m->phase) && topic_plan_interest(m, source) == TOPIC_IS_WANTED;
 }
 
 enum source_presence topic_plan_presence(const struct mirror_topic_row *copy,
@@ -78,6 +86,18 @@ enum status topic_plan_settings(const struct mirror_settings *wanted,
             out->at[out->n++] = entry;
     }
     return topic_config_check(&result, err);
+}
+
+void topic_plan_inherit(const struct mirror_settings *wanted,
+                        const struct mirror_recopied_topic *before, struct config_entry_array *out)
+{
+    for (uint32_t i = 0; before != NULL && i < before->settings.n; i++) {
+        const struct mirror_kept_setting *s = &before->settings.at[i];
+        const struct topic_option *option = topic_option_find(s->name);
+        if (option == NULL || mirror_settings_decide(wanted, option)) continue;
+        ASSERT(out->n < topic_options_count());
+        out->at[out->n++] = (struct config_entry){ s->name, s->value };
+    }
 }
 
 /* ---- the way back ---- */

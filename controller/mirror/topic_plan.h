@@ -8,6 +8,17 @@
 #include "controller/state/query_mirrors.h"
 #include "proto/gen/describe_mirrors.h"
 
+enum topic_interest {
+    TOPIC_IS_IGNORED, /* it is internal, or does not exist */
+    TOPIC_IS_WANTED,
+    TOPIC_IS_LEFT_OUT,     /* it is not selected, or its promoted copy was deleted here */
+    TOPIC_MAY_BE_LEFT_OUT, /* a promoted copy of that name was deleted, but its id is unknown */
+    TOPIC_IS_UNSUPPORTED,
+};
+
+enum topic_interest topic_plan_interest(const struct stored_mirror *m,
+                                        const struct kafka_topic *source);
+
 /* Whether the mirror should have a copy of this topic of the source. */
 bool topic_plan_wants(const struct stored_mirror *m, const struct kafka_topic *source);
 
@@ -31,6 +42,11 @@ enum status topic_plan_settings(const struct mirror_settings *wanted,
                                 const struct config_rows *stored,
                                 const struct topic_config *defaults, struct arena *a,
                                 struct config_entry_array *out, struct err *err);
+
+/* Adds to the result of topic_plan_settings the local settings, such as tiering, that the topic had
+ * before it was deleted for a new copy. `before` may be NULL. */
+void topic_plan_inherit(const struct mirror_settings *wanted,
+                        const struct mirror_recopied_topic *before, struct config_entry_array *out);
 
 /* Whether one of the source's mirrors, which `theirs` describes, copies this topic back from `m`. */
 bool topic_plan_is_returned(const struct stored_mirror *m,

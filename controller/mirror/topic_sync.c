@@ -174,8 +174,12 @@ static void compare_copy(struct topic_sync *s, const struct mirror_topic_row *ro
     if (row->stored.phase == MIRROR_PHASE_ENDED && s->theirs != NULL)
         t->is_returned |= topic_plan_is_returned(&s->watch->row.stored, &s->theirs->mirrors,
                                                  row->name, row->topic_id);
-    if (!mirror_phase_is_copying(row->stored.phase)) return;
     enum source_presence presence = topic_plan_presence(row, source);
+    /* A source that copies the topic back may have deleted its own for that. */
+    t->is_recreated = presence == SOURCE_LACKS_TOPIC && source->error_code == 0 && !t->is_returned;
+    t->successor_id = t->is_recreated ? source->id : (struct uuid){ 0 };
+    if (presence != SOURCE_LACKS_TOPIC) t->missing_rounds = 0;
+    if (!mirror_phase_is_copying(row->stored.phase)) return;
     if (presence == SOURCE_LACKS_TOPIC) {
         set_aside(t, MIRROR_REASON_SOURCE_UNREACHABLE, "the source does not list the topic");
         if (row->stored.is_source_deleted) return;
@@ -187,7 +191,6 @@ static void compare_copy(struct topic_sync *s, const struct mirror_topic_row *ro
     } else if (presence == SOURCE_IS_UNSURE) {
         set_aside(t, MIRROR_REASON_SOURCE_UNREACHABLE, "the source has no metadata for the topic");
     } else {
-        t->missing_rounds = 0;
         bool has_grown = source->partitions_n > (uint32_t)row->partitions;
         if (row->stored.is_source_deleted)
             add_change(s, row, COMMAND_MIRROR_CHANGE_SOURCE_RETURNED);
@@ -246,13 +249,14 @@ static void compare_new(struct topic_sync *s, const struct kafka_topic *source)
     struct topic_row local;
     t->round = s->round;
     t->missing_rounds = 0;
+    t->is_recreated = false;
     arena_init(&scratch, SIZE_MAX);
     bool exists = query_topic_by_name(mirror_watch_store(s->watch), &scratch,
                                       slice_of_text(source->name), &local) == STATUS_OK;
     if (source->error_code != 0 || source->partitions_n == 0) {
         set_aside(t, MIRROR_REASON_SOURCE_UNREACHABLE, "the source has no metadata for the topic");
     } else if (exists && local.state == TOPIC_DELETING) {
-        set_aside(t, MIRROR_REASON_TOPIC_EXISTS,
+        set_aside(t, MIRROR_REASON_NONE,
                   "a topic of this name is being deleted here; copying starts after that");
         topic_sync_hurry(s);
     } else if (exists) {
@@ -387,6 +391,7 @@ static void compare(struct topic_sync *s)
     {
         if (t->round != s->round) mirror_watch_forget(w, t);
     }
+    w->topics_listed_ms = s->started_ms;
     if (s->promoted_here != NULL) refuse_wrong_direction(s);
     note_unmatched_patterns(w);
     note_late_topics(s);
@@ -433,7 +438,8 @@ static bool has_source_grown(const struct mirror_watch *w, const struct mirror_t
         .is_excluded = !mirror_selects_topic(&w->row.stored.selection, slice_of_text(row->name)),
     };
     char ranges[8];
-    return status_plan_uncopied(&observed, ranges, sizeof ranges) > 0;
+    return (t->is_recreated && row->stored.phase == MIRROR_PHASE_ENDED) ||
+           status_plan_uncopied(&observed, ranges, sizeof ranges) > 0;
 }
 
 static bool may_be_returned(const struct mirror_watch *w, const struct kafka_topic *source)

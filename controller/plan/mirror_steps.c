@@ -10,6 +10,8 @@ static enum mirror_phase phase_after(enum mirror_phase phase, enum command_mirro
     case COMMAND_MIRROR_STEP_RESUME: break;
     case COMMAND_MIRROR_STEP_HOLD:
         return phase == MIRROR_PHASE_MIRRORING ? MIRROR_PHASE_HOLDING : phase;
+    case COMMAND_MIRROR_STEP_WITHDRAW:
+        return phase == MIRROR_PHASE_PROMOTING ? MIRROR_PHASE_HOLDING : phase;
     case COMMAND_MIRROR_STEP_PROMOTE: return MIRROR_PHASE_PROMOTING;
     case COMMAND_MIRROR_STEP_CANCEL: return MIRROR_PHASE_MIRRORING;
     case COMMAND_MIRROR_STEP_FAILOVER: return MIRROR_PHASE_ENDING;
@@ -22,7 +24,8 @@ bool mirror_steer(struct stored_mirror *m, const struct metadata_command_steer_m
     const struct stored_mirror before = *m;
     bool is_whole = x->topics.n == 0;
     /* The mirror as a whole cannot be promoted once one of its topics is not. */
-    if (is_whole || x->step == COMMAND_MIRROR_STEP_CANCEL)
+    if (is_whole || x->step == COMMAND_MIRROR_STEP_CANCEL ||
+        x->step == COMMAND_MIRROR_STEP_WITHDRAW)
         m->phase = phase_after(m->phase, x->step);
     if (is_whole && x->step == COMMAND_MIRROR_STEP_PAUSE) m->is_paused = true;
     if (is_whole && x->step == COMMAND_MIRROR_STEP_RESUME) m->is_paused = false;

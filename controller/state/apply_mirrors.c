@@ -4,6 +4,7 @@
 
 #include "common/base/assert.h"
 #include "common/base/limits.h"
+#include "controller/state/former_topics.h"
 #include "controller/state/mirrored_registry.h"
 #include "proto/mirror_selection.h"
 
@@ -144,16 +145,27 @@ static void finish_ending(struct editing *e)
     put_mirror(e->a, &e->row.stored);
 }
 
+static bool has_text(const struct string_array *list, struct slice text)
+{
+    for (uint32_t i = 0; i < list->n; i++)
+        if (slice_equal(list->at[i], text)) return true;
+    return false;
+}
+
 /* Does nothing if the list has the text. */
 static void append_text(struct editing *e, struct string_array *list, struct slice text)
 {
-    for (uint32_t i = 0; i < list->n; i++)
-        if (slice_equal(list->at[i], text)) return;
+    if (has_text(list, text)) return;
     struct slice *texts = arena_array(&e->arena, list->n + 1, sizeof *texts);
     ASSERT(texts != NULL);
     if (list->n > 0) memcpy(texts, list->at, list->n * sizeof *texts);
     texts[list->n++] = text;
     list->at = texts;
+}
+
+static bool has_level_5(const struct applying *a)
+{
+    return a->s->facts.feature_level >= FEATURE_LEVEL_5;
 }
 
 /* ---- create, update, steer, delete ---- */
@@ -181,23 +193,29 @@ void apply_create_mirror(struct applying *a, const struct metadata_command_creat
     put_source(a, m.name, &m.source);
 }
 
+/* The end of a copy cannot be undone, so a prefix or an omission does not suffice. */
+static void leave_out(struct editing *e, struct mirror_topic_row *t)
+{
+    const struct metadata_command_steer_mirror failover = { .step = COMMAND_MIRROR_STEP_FAILOVER };
+    struct slice name = slice_of_text(t->name);
+    if (!has_level_5(e->a) || !has_text(&e->row.stored.selection.topic_excludes, name))
+        reject(e->a, STATUS_INVALID, KAFKA_INVALID_REQUEST,
+               "The selection leaves out topic '%.100s', which is being mirrored. Promote it "
+               "or fail it over first.",
+               t->name);
+    else if (mirror_steer_topic(&t->stored, name, &failover))
+        put_topic(e->a, t->topic_id, &t->stored);
+}
+
 static void change_selection(struct editing *e, const struct mirror_selection *selection)
 {
-    struct stored_mirror *m = &e->row.stored;
     struct mirror_topic_rows topics = topics_of(e);
+    e->row.stored.selection = *selection;
     for (size_t i = 0; i < topics.n; i++)
         if (mirror_phase_is_copying(topics.at[i].stored.phase) &&
             !mirror_selects_topic(selection, slice_of_text(topics.at[i].name)))
-            reject(e->a, STATUS_INVALID, KAFKA_INVALID_REQUEST,
-                   "The selection leaves out topic '%.100s', which is being mirrored. Promote it "
-                   "or fail it over first.",
-                   topics.at[i].name);
-    m->selection = *selection;
-    uint32_t kept = 0;
-    for (uint32_t i = 0; i < m->deleted_topics.n; i++)
-        if (mirror_selects_topic(selection, m->deleted_topics.at[i]))
-            m->deleted_topics.at[kept++] = m->deleted_topics.at[i];
-    m->deleted_topics.n = kept;
+            leave_out(e, &topics.at[i]);
+    former_topics_forget(&e->row.stored, SLICE_NULL);
 }
 
 static void unforce_groups(struct editing *e, struct slice pattern)
@@ -303,7 +321,8 @@ static void need_cancellable(struct editing *e, const struct mirror_topic_rows *
 static void steer(struct editing *e, const struct metadata_command_steer_mirror *x)
 {
     struct mirror_topic_rows topics = topics_of(e);
-    if (x->step == COMMAND_MIRROR_STEP_CANCEL) need_cancellable(e, &topics, x);
+    if (x->step == COMMAND_MIRROR_STEP_CANCEL || x->step == COMMAND_MIRROR_STEP_WITHDRAW)
+        need_cancellable(e, &topics, x);
     if (is_rejected(e->a)) return;
     for (size_t i = 0; i < topics.n; i++)
         if (mirror_steer_topic(&topics.at[i].stored, slice_of_text(topics.at[i].name), x))
@@ -358,11 +377,38 @@ static void delete_mirror(struct editing *e, const struct metadata_command_delet
     touch_mirror_list(a);
 }
 
+/* The mirror keeps its source, its options and the marks on its ACLs and quotas. */
+static void restart_mirror(struct editing *e, int64_t restarted_ms)
+{
+    struct stored_mirror m = e->row.stored;
+    if (m.phase != MIRROR_PHASE_ENDED) {
+        reject(e->a, STATUS_CONFLICT, KAFKA_INVALID_REQUEST, "The mirror is not promoted.");
+        return;
+    }
+    ASSERT(query_mirror_source(e->a->s, &e->arena, m.name, &m.source) == STATUS_OK);
+    struct mirror_topic_rows topics = topics_of(e);
+    for (size_t i = 0; i < topics.n; i++) release_topic(e, &topics.at[i]);
+    run_for_name(e->a, "DELETE FROM mirrors WHERE name = ?", m.name);
+    m.created_ms = restarted_ms;
+    m.phase = MIRROR_PHASE_MIRRORING;
+    m.is_reverse = m.is_standby = true;
+    m.is_paused = m.are_groups_released = false;
+    m.forced_groups.n = m.resumed_groups.n = 0;
+    m.deleted_topics.n = m.deleted_ids.n = m.recopied_topics.n = 0;
+    m.first_copied_id = 0;
+    apply_create_mirror(e->a, &(struct metadata_command_create_mirror){ .mirror = m });
+}
+
 void apply_delete_mirror(struct applying *a, const struct metadata_command_delete_mirror *x)
 {
     struct editing e;
     editing_init(&e, a);
-    if (need_mirror(&e, x->name, 0)) delete_mirror(&e, x);
+    if (need_mirror(&e, x->name, 0)) {
+        if (x->restarted_ms != 0)
+            restart_mirror(&e, x->restarted_ms);
+        else
+            delete_mirror(&e, x);
+    }
     arena_close(&e.arena);
 }
 
@@ -449,6 +495,8 @@ static void change_topic(struct editing *e, const struct metadata_command_change
         return;
     }
     if (x->change == COMMAND_MIRROR_CHANGE_RECOPY) {
+        if (has_level_5(e->a))
+            former_topics_add_recopied(&e->row.stored, e->a->s, &e->arena, x->topic_id);
         delete_copy(e->a, x->topic_id, t->mirror);
         return;
     }
@@ -462,6 +510,7 @@ static void change_topic(struct editing *e, const struct metadata_command_change
 
 static void change_topics(struct editing *e, const struct metadata_command_change_mirror_topics *x)
 {
+    uint32_t recopied_before = e->row.stored.recopied_topics.n;
     if (e->row.version != x->checked_version)
         reject(e->a, STATUS_CONFLICT, KAFKA_INVALID_REQUEST,
                "The mirror was changed in the meantime. Try again.");
@@ -472,6 +521,7 @@ static void change_topics(struct editing *e, const struct metadata_command_chang
             change_topic(e, &x->topics.at[i]);
     }
     if (is_rejected(e->a)) return;
+    if (e->row.stored.recopied_topics.n > recopied_before) put_mirror(e->a, &e->row.stored);
     if (x->ends_mirror && e->row.stored.phase == MIRROR_PHASE_PROMOTING) {
         mirrored_registry_end(e->a, &e->row.stored, COPY_END_COMPLETE);
         e->row.stored.phase = MIRROR_PHASE_ENDING;
@@ -507,6 +557,8 @@ void mirrors_add_topic(struct applying *a, const struct metadata_command_create_
         need_selected(&e, x->name)) {
         struct stored_mirror_topic t = new_topic(&e, x->source_topic_id);
         put_topic(a, x->topic_id, &t);
+        if (has_level_5(a) && former_topics_forget(&e.row.stored, x->name))
+            put_mirror(a, &e.row.stored);
     }
     arena_close(&e.arena);
 }
@@ -523,7 +575,7 @@ void mirrors_grow_topic(struct applying *a, struct uuid topic_id)
     arena_close(&e.arena);
 }
 
-static void remember_deletion(struct editing *e, struct uuid topic_id)
+static void remember_deletion(struct editing *e, struct uuid topic_id, struct uuid source_topic_id)
 {
     struct stored_mirror *m = &e->row.stored;
     struct topic_row topic;
@@ -532,6 +584,8 @@ static void remember_deletion(struct editing *e, struct uuid topic_id)
     /* An ended mirror would only report the source's topic, which is no reason to refuse. */
     if (!mirror_phase_is_copying(m->phase) && m->deleted_topics.n == MIRROR_PATTERNS_MAX) return;
     append_text(e, &m->deleted_topics, slice_of_text(topic.name));
+    if (has_level_5(e->a))
+        former_topics_add_deleted(m, &e->arena, slice_of_text(topic.name), source_topic_id);
     if (m->deleted_topics.n > MIRROR_PATTERNS_MAX)
         reject(e->a, STATUS_INVALID, KAFKA_POLICY_VIOLATION,
                "Mirror '%.*s' would copy the topic again. Exclude it from the mirror first.",
@@ -544,12 +598,14 @@ void mirrors_forget_topic(struct applying *a, struct uuid topic_id)
     struct editing e;
     editing_init(&e, a);
     const struct stored_mirror_topic *t = topic_of(&e, topic_id);
-    if (t != NULL && t->phase != MIRROR_PHASE_ENDED) {
+    if (t != NULL && mirror_topic_is_orphan(a->s, t)) {
+        drop_topic(a, topic_id, t->mirror);
+    } else if (t != NULL && t->phase != MIRROR_PHASE_ENDED) {
         reject(a, STATUS_CONFLICT, KAFKA_POLICY_VIOLATION, "The topic belongs to mirror '%.*s'.",
                (int)t->mirror.n, (const char *)t->mirror.at);
     } else if (t != NULL && need_mirror(&e, t->mirror, 0)) {
         drop_topic(a, topic_id, t->mirror);
-        remember_deletion(&e, topic_id);
+        remember_deletion(&e, topic_id, t->source_topic_id);
     } else if (a->s->facts.feature_level >= FEATURE_LEVEL_4) {
         drop_topic(a, topic_id, MIRROR_DELETED);
     }

@@ -174,3 +174,9 @@ enum status query_mirror_topic(struct store *s, struct arena *a, struct uuid top
         *out = NULL;
     return status;
 }
+
+bool mirror_topic_is_orphan(struct store *s, const struct stored_mirror_topic *t)
+{
+    return t->is_source_deleted && t->phase != MIRROR_PHASE_ENDING &&
+           store_feature_level(s) >= FEATURE_LEVEL_5;
+}

@@ -59,4 +59,7 @@ enum status query_mirror_topic(struct store *s, struct arena *a, struct uuid top
 enum status query_mirror_origin(struct store *s, struct arena *a, struct uuid topic_id,
                                 struct stored_mirror_topic **out);
 
+/* Whether the copy may be deleted without a promotion, because the source has deleted its topic. */
+bool mirror_topic_is_orphan(struct store *s, const struct stored_mirror_topic *t);
+
 #endif

@@ -245,13 +245,14 @@ TEST(groups_that_vanish_together_are_kept_and_reported_until_deleted_or_taken_ov
     EVENTUALLY(findings().n == 0);
 }
 
-TEST(recreated_topic_makes_the_records_age_unknown_and_holds_no_offsets)
+TEST(recreated_topic_makes_the_records_age_unknown_and_holds_the_offsets)
 {
     assert_int_equal(kafka_delete_topic(t.source.client, "u", PATIENCE_MS, NULL), 0);
     EVENTUALLY(kafka_create_topic(t.source.client, "u", 1, 1, PATIENCE_MS, NULL) == 0);
     await_blocked(TARGET, "u", MIRROR_REASON_SOURCE_DELETED, "created again");
     commit(SOURCE, "t", 6);
-    EVENTUALLY(copied("t") == 6);
+    flotilla_run(t.target.f, THREE_ROUNDS_MS);
+    assert_true(copied("t") < 6);
     assert_true(describe()->records_age_ms < 0);
     expect_words(describe()->slowest_topic, "u");
 }

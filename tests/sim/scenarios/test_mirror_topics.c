@@ -171,6 +171,8 @@ TEST(copy_of_a_deleted_topic_stays_and_is_replaced_only_on_request)
 
     delete_topic(SOURCE, "t");
     await_blocked(TARGET, "t", MIRROR_REASON_SOURCE_DELETED, "was deleted");
+    expect_refusal(recopy, STATUS_INVALID, "No selected topic");
+    recopy.topics = words_of("t");
     expect_refusal(recopy, STATUS_INVALID, "may be its only copy");
     create(t.source.client, "t", 2, 1);
     assert_int_equal(blocking_produce_values(t.source.client, "t", 0, 0, 15), 0);

@@ -145,9 +145,9 @@ static struct slice not_null(struct slice s)
     return slice_is_null(s) ? slice_of_text("") : s;
 }
 
-/* A controller of 0.3.0 would ignore the fields of feature level 4 without an error. If the level is
+/* An older controller would ignore the fields of a newer feature level without an error. If the level is
  * unknown, the request that follows reports why. */
-bool mirror_is_below_level_4(struct cli *cli)
+bool mirror_is_below_level(struct cli *cli, int32_t level)
 {
     struct controllers *controllers = cli_controllers(cli);
     struct cluster_status_response r;
@@ -155,7 +155,12 @@ bool mirror_is_below_level_4(struct cli *cli)
     return controllers != NULL &&
            admin_cluster_status(controllers, &(struct string_array){ 0 }, cli->timeout_ms,
                                 &cli->arena, &r, &ignored) == STATUS_OK &&
-           r.error_code == 0 && r.feature_level < FEATURE_LEVEL_4;
+           r.error_code == 0 && r.feature_level < level;
+}
+
+bool mirror_is_below_level_4(struct cli *cli)
+{
+    return mirror_is_below_level(cli, FEATURE_LEVEL_4);
 }
 
 struct mirror_source mirror_source_of(struct cli *cli, const struct kafka_source *source)
@@ -204,7 +209,8 @@ struct string_array mirror_option_list(struct cli *cli, const char *option)
 bool mirror_selection_is_given(const struct args *args)
 {
     return args_has(args, "topic") || args_has(args, "group") || args_has(args, "exclude") ||
-           args_has(args, "exclude-topic") || args_has(args, "exclude-group");
+           args_has(args, "exclude-topic") || args_has(args, "exclude-group") ||
+           args_has(args, "exclude-user");
 }
 
 /* An empty list selects everything, which is not what an unset shell variable should do. */
@@ -245,6 +251,18 @@ static void read_exclusions(struct cli *cli, const char *option, struct string_a
     add_patterns(cli, has_own_list ? own : shared, mirror_option_list(cli, option));
 }
 
+static int read_user_exclusions(struct cli *cli, struct string_array *list)
+{
+    const char *first = args_repeated(cli->args, "exclude-user", 0);
+    if (first == NULL) return CLI_DONE;
+    if (mirror_is_below_level(cli, FEATURE_LEVEL_5))
+        return cli_fail(cli, CLI_FAILED,
+                        "--exclude-user needs feature level 5; see flotilla cluster upgrade");
+    if (first[0] == '\0') list->n = 0;
+    add_patterns(cli, list, mirror_option_list(cli, "exclude-user"));
+    return CLI_DONE;
+}
+
 int mirror_replication_read(struct cli *cli, int16_t *factor)
 {
     if (!args_has(cli->args, "replication")) return CLI_DONE;
@@ -261,6 +279,7 @@ int mirror_selection_read(struct cli *cli, struct mirror_selection *selection)
     read_exclusions(cli, "exclude-topic", &selection->topic_excludes, &selection->excludes);
     read_exclusions(cli, "exclude-group", &selection->group_excludes, &selection->excludes);
     int result = read_patterns(cli, "topic", &selection->topics);
+    if (result == CLI_DONE) result = read_user_exclusions(cli, &selection->user_excludes);
     return result == CLI_DONE ? read_patterns(cli, "group", &selection->groups) : result;
 }
 

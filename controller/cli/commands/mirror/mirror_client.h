@@ -23,6 +23,8 @@
       .help = "leave out these topics" },                                                          \
     { .name = "exclude-group", .kind = OPTION_TEXT, .value = "PATTERN,...", .is_repeatable = true, \
       .help = "leave out these groups" },                                                          \
+    { .name = "exclude-user", .kind = OPTION_TEXT, .value = "PATTERN,...", .is_repeatable = true,  \
+      .help = "accept that these users of the source cannot log in here" },                        \
     { .name = "replication", .kind = OPTION_NUMBER, .value = "N", .min = 1, .max = LIMIT_REPLICATION, \
       .help = "replication factor of the topics that the mirror creates from now on. Default: "    \
               "this cluster's default.replication.factor" },                                       \
@@ -55,6 +57,7 @@ int mirror_alter_quietly(struct cli *cli, const struct alter_mirror_request *q,
                          struct string_array *changed, struct err *err);
 int mirror_alter_ask(struct cli *cli, const struct alter_mirror_request *q, struct arena *a,
                      struct alter_mirror_response *out, struct err *err);
+bool mirror_is_below_level(struct cli *cli, int32_t level);
 bool mirror_is_below_level_4(struct cli *cli);
 
 /* Borrows the source's bytes. Warns of a setting that the cluster's feature level cannot store. */

@@ -3,6 +3,7 @@
 
 #include "controller/cli/client/confirm.h"
 #include "controller/cli/commands/mirror/failover_warnings.h"
+#include "controller/cli/commands/mirror/inventory_view.h"
 #include "controller/cli/commands/mirror/mirror_client.h"
 #include "controller/cli/commands/mirror/mirror_view.h"
 #include "controller/cli/commands/mirror/mirror_wait.h"
@@ -189,11 +190,22 @@ static int show_status(struct cli *cli, const struct describe_mirrors_mirror *m)
     return cli_print(cli, text);
 }
 
+static int check_inventory(struct cli *cli, const struct describe_mirrors_mirror *m)
+{
+    struct mirror_inventory inv;
+    mirror_inventory_take(&inv, m);
+    const struct mirror_item *worst =
+        mirror_inventory_worst(&inv, args_number(cli->args, "max-age", MIRROR_MAX_AGE_MS));
+    int result = CLI_DONE;
+    if (worst != NULL) result = cli_fail(cli, CLI_FAILED, "%s", inventory_view_advice(&inv, worst));
+    mirror_inventory_close(&inv);
+    return result;
+}
+
 static int run_status(struct cli *cli, const struct args *args)
 {
     struct describe_mirrors_mirror m;
     struct arena arena;
-    struct err problem;
     unsigned details = MIRROR_GROUPS | (args_has(args, "partitions") ? MIRROR_PARTITIONS : 0);
     if (cli_controllers(cli) == NULL) return CLI_USAGE;
     int result = args_has(args, "wait")
@@ -203,8 +215,8 @@ static int run_status(struct cli *cli, const struct args *args)
     arena_init(&arena, MIRROR_ARENA_BYTES);
     result = mirror_describe(cli, name_of(cli), details, &arena, &m);
     if (result == CLI_DONE) result = show_status(cli, &m);
-    if (result == CLI_DONE && args_has(args, "check") && mirror_view_has_problem(&m, &problem))
-        result = cli_fail(cli, CLI_FAILED, "%s", problem.text);
+    if (result == CLI_DONE && (args_has(args, "check") || args_has(args, "max-age")))
+        result = check_inventory(cli, &m);
     arena_close(&arena);
     return result;
 }
@@ -482,7 +494,14 @@ static const struct option status_options[] = {
     { .name = "partitions", .kind = OPTION_FLAG, .help = "also show each partition" },
     { .name = "check",
       .kind = OPTION_FLAG,
-      .help = "exit with 1 if anything is blocked, paused, failing or unknown" },
+      .help =
+          "exit with 1 unless everything that the source has is known to be copied, or is left out" },
+    { .name = "max-age",
+      .kind = OPTION_DURATION,
+      .value = "DURATION",
+      .max = INT64_MAX,
+      .help =
+          "how old the copy of records and offsets may be; metadata may be 30 s older. Implies --check. Default: 5m" },
     WAIT_FOR_COPY,
     { 0 },
 };

@@ -4,13 +4,22 @@
 #include <stdlib.h>
 
 #include "common/config/text.h"
+#include "controller/cli/commands/mirror/inventory_view.h"
 #include "controller/cli/commands/mirror/schemas_view.h"
+
+/* The copy of a deleted topic has that state too, but needs no operator. */
+static bool is_blocked(const struct describe_mirrors_topic *t)
+{
+    return t->state == DESCRIBE_MIRRORS_STATE_BLOCKED && !mirror_topic_is_gone(t);
+}
 
 enum describe_mirrors_state mirror_view_state(const struct describe_mirrors_mirror *m)
 {
     uint32_t in[DESCRIBE_MIRRORS_STATE_PROMOTED + 1] = { 0 };
-    for (uint32_t i = 0; i < m->topics.n; i++) in[m->topics.at[i].state]++;
-    if (in[DESCRIBE_MIRRORS_STATE_BLOCKED] > 0) return DESCRIBE_MIRRORS_STATE_BLOCKED;
+    for (uint32_t i = 0; i < m->topics.n; i++) {
+        if (is_blocked(&m->topics.at[i])) return DESCRIBE_MIRRORS_STATE_BLOCKED;
+        in[m->topics.at[i].state]++;
+    }
     if (m->phase == MIRROR_PHASE_ENDED && in[DESCRIBE_MIRRORS_STATE_PROMOTED] == m->topics.n)
         return DESCRIBE_MIRRORS_STATE_PROMOTED;
     if (m->is_paused) return DESCRIBE_MIRRORS_STATE_PAUSED;
@@ -37,88 +46,36 @@ void mirror_view_topic_line(const struct describe_mirrors_topic *t, struct err *
     free(line);
 }
 
-static bool topic_has_problem(const struct describe_mirrors_topic *t, struct err *why)
-{
-    int n = (int)t->name.n;
-    const char *name = (const char *)t->name.at;
-    if (t->uncopied_offsets > 0)
-        err_set(why, "topic %.*s was written at the source after its promotion", n, name);
-    else if (t->state == DESCRIBE_MIRRORS_STATE_PROMOTED)
-        return false;
-    else if (t->reason != MIRROR_REASON_NONE || t->state == DESCRIBE_MIRRORS_STATE_UNKNOWN ||
-             t->state == DESCRIBE_MIRRORS_STATE_PAUSED ||
-             t->obstacle != DESCRIBE_MIRRORS_OBSTACLE_NONE)
-        mirror_view_topic_line(t, why);
-    else
-        return false;
-    return true;
-}
-
-static bool lag_is_unknown(const struct describe_mirrors_mirror *m, struct err *why)
-{
-    for (uint32_t i = 0; i < m->topics.n; i++) {
-        const struct describe_mirrors_topic *t = &m->topics.at[i];
-        if (t->phase >= MIRROR_PHASE_ENDING || (t->lag_offsets >= 0 && t->lag_ms >= 0)) continue;
-        err_set(why,
-                t->lag_offsets < 0 ? "the lag of topic %.*s is unknown"
-                                   : "topic %.*s has not caught up yet",
-                (int)t->name.n, (const char *)t->name.at);
-        return true;
-    }
-    return false;
-}
-
-static bool group_has_problem(const struct describe_mirrors_mirror *m, struct err *why)
-{
-    for (uint32_t i = 0; i < m->groups.n; i++) {
-        const struct mirror_group_report *g = &m->groups.at[i];
-        if (g->state != MIRROR_GROUP_STATE_FAILED) continue;
-        err_set(why, "the offsets of group %.*s cannot be copied: %.*s", (int)g->group_id.n,
-                g->group_id.n > 0 ? (const char *)g->group_id.at : "", (int)g->detail.n,
-                g->detail.n > 0 ? (const char *)g->detail.at : "");
-        return true;
-    }
-    if (m->group_problem.n == 0) return false;
-    err_set(why, "%.*s", (int)m->group_problem.n, (const char *)m->group_problem.at);
-    return true;
-}
-
 bool mirror_view_is_incomplete(const struct describe_mirrors_mirror *m, struct err *why)
 {
-    if (m->phase >= MIRROR_PHASE_ENDING) return false;
-    if (m->topics_compared_ms_ago < 0)
-        err_set(why, "the source's topics are not listed yet");
-    else if (m->access_compared_ms_ago < 0)
-        err_set(why, "the source's ACLs and quotas are not compared yet");
-    else if (m->groups_detail.n > 0)
-        err_set(why, "groups may be missing: %.*s", (int)m->groups_detail.n,
-                (const char *)m->groups_detail.at);
-    else
-        return false;
-    return true;
+    struct mirror_inventory inv;
+    const struct mirror_item *pending = NULL;
+    bool can_complete = true;
+    mirror_inventory_take(&inv, m);
+    for (size_t i = 0; i < inv.items.n; i++) {
+        const struct mirror_item *item = &inv.items.at[i];
+        if (item->state == MIRROR_ITEM_STATE_PENDING && pending == NULL) pending = item;
+        /* Such an item can leave the ages of others unknown for good. */
+        if (item->state == MIRROR_ITEM_STATE_NOT_COPIED && item->kind != MIRROR_ITEM_KIND_USER)
+            can_complete = false;
+    }
+    for (uint32_t i = 0; i < m->topics.n; i++)
+        can_complete &= !m->topics.at[i].has_open_transaction;
+    bool is_incomplete = pending != NULL && (can_complete || m->groups_detail.n > 0);
+    if (is_incomplete) mirror_item_line(pending, why);
+    mirror_inventory_close(&inv);
+    return is_incomplete;
 }
 
 bool mirror_view_has_problem(const struct describe_mirrors_mirror *m, struct err *why)
 {
-    bool is_over = m->phase == MIRROR_PHASE_ENDED;
-    if (m->reason != MIRROR_REASON_NONE && !is_over) {
-        err_set(why, "the source cannot be read (%s): %.*s", mirror_reason_text(m->reason),
-                (int)m->detail.n, m->detail.n > 0 ? (const char *)m->detail.at : "");
-        return true;
-    }
-    for (uint32_t i = 0; i < m->topics.n; i++)
-        if (topic_has_problem(&m->topics.at[i], why)) return true;
-    if (m->is_paused && !is_over)
-        err_set(why, "the mirror is paused");
-    else if (m->late_topics.n > 0)
-        err_set(why, "the source has topic %.*s, which was not copied before the promotion",
-                (int)m->late_topics.at[0].n, (const char *)m->late_topics.at[0].at);
-    else if (m->access_problem.n > 0)
-        err_set(why, "%.*s", (int)m->access_problem.n, (const char *)m->access_problem.at);
-    else
-        return schemas_view_has_problem(m, why) || group_has_problem(m, why) ||
-               lag_is_unknown(m, why) || mirror_view_is_incomplete(m, why);
-    return true;
+    struct mirror_inventory inv;
+    mirror_inventory_take(&inv, m);
+    const struct mirror_item *worst = mirror_inventory_worst(&inv, MIRROR_MAX_AGE_MS);
+    bool has_problem = worst != NULL;
+    if (has_problem) err_set(why, "%s", inventory_view_advice(&inv, worst));
+    mirror_inventory_close(&inv);
+    return has_problem;
 }
 
 const char *mirror_view_remedy(const struct describe_mirrors_topic *t)
@@ -129,10 +86,10 @@ const char *mirror_view_remedy(const struct describe_mirrors_topic *t)
     if (t->obstacle == DESCRIBE_MIRRORS_OBSTACLE_OPEN_TRANSACTION)
         return "let its producer end it, or abort it at the source with kafka-transactions.sh "
                "(find-hanging, abort)";
-    /* The details of the other reasons say what to do themselves. */
+    /* The inventory has the remedies of the other reasons. */
     if (t->reason != MIRROR_REASON_SOURCE_DELETED) return NULL;
-    return "keep the copy with flotilla mirror failover MIRROR TOPIC, or copy a new topic "
-           "of that name with flotilla mirror resume MIRROR TOPIC --recopy";
+    if (mirror_topic_is_gone(t)) return "the copy stays until flotilla topic delete TOPIC";
+    return "replace the old copy with flotilla mirror resume MIRROR TOPIC --recopy";
 }
 
 /* ---- JSON ---- */
@@ -195,6 +152,8 @@ static json_t *topic_tree(const struct describe_mirrors_topic *t)
     set(row, "topic", show_text(t->name));
     set(row, "state", json_string(describe_mirrors_state_text(t->state)));
     set(row, "is_held", json_boolean(t->phase == MIRROR_PHASE_HOLDING));
+    set(row, "is_deleted",
+        json_boolean(mirror_topic_is_deleted(t) && t->phase < MIRROR_PHASE_ENDING));
     set(row, "is_failover", json_boolean(t->is_failover));
     set(row, "reason", reason_tree(t->reason));
     set(row, "detail", optional_text(t->detail));
@@ -232,9 +191,9 @@ static void add_totals(json_t *row, const struct describe_mirrors_mirror *m)
     for (size_t i = 0; i < m->topics.n; i++) {
         const struct describe_mirrors_topic *t = &m->topics.at[i];
         size_bytes += (int64_t)t->size_bytes;
-        blocked += t->state == DESCRIBE_MIRRORS_STATE_BLOCKED;
+        blocked += is_blocked(t);
         promoted += t->state == DESCRIBE_MIRRORS_STATE_PROMOTED;
-        if (t->state == DESCRIBE_MIRRORS_STATE_PROMOTED) continue;
+        if (t->state == DESCRIBE_MIRRORS_STATE_PROMOTED || mirror_topic_is_deleted(t)) continue;
         is_known = is_known && t->lag_offsets >= 0 &&
                    !__builtin_add_overflow(lag_offsets, t->lag_offsets, &lag_offsets);
         is_time_known = is_time_known && t->lag_ms >= 0;
@@ -277,6 +236,8 @@ json_t *mirror_view_summary(const struct describe_mirrors_mirror *m)
                   mirror_view_strings(&m->selection.excludes), "topic_excludes",
                   mirror_view_strings(&m->selection.topic_excludes), "group_excludes",
                   mirror_view_strings(&m->selection.group_excludes)));
+    set(json_object_get(row, "selection"), "user_excludes",
+        mirror_view_strings(&m->selection.user_excludes));
     set(row, "replication_factor", show_id(m->replication_factor > 0 ? m->replication_factor : -1));
     set(row, "bytes_per_second",
         m->bytes_per_second > 0 ? json_integer((json_int_t)m->bytes_per_second) : json_null());
@@ -302,6 +263,7 @@ json_t *mirror_view_tree(const struct describe_mirrors_mirror *m)
     set(tree, "late_topics", mirror_view_strings(&m->late_topics));
     set(tree, "topics", topics);
     set(tree, "groups", groups);
+    set(tree, "inventory", inventory_view_tree(m));
     set(tree, "are_groups_complete", json_boolean(m->are_groups_complete));
     set(tree, "groups_detail", optional_text(m->groups_detail));
     return tree;
@@ -375,6 +337,8 @@ static json_t *readable(const json_t *row)
     if (json_is_integer(json_object_get(row, "lag_ms")))
         set(copy, "behind", json_string(mirror_view_duration(number_of(row, "lag_ms"), text)));
     set(copy, "size", json_string(show_bytes((uint64_t)number_of(row, "size_bytes"), text)));
+    if (json_is_true(json_object_get(row, "is_deleted")))
+        set(copy, "state", json_string("deleted"));
     set(copy, "remark", remark_of(row));
     return copy;
 }
@@ -427,12 +391,11 @@ static void add_age(struct config_text *t, const char *label, const json_t *age_
         config_text_add(t, "%s of unknown age", label);
 }
 
-static void add_ages(struct config_text *t, const json_t *m)
+void mirror_view_add_ages(struct config_text *t, const json_t *m)
 {
     enum { USUAL_AGE_MS = 5000 };
     const json_t *records_ms = json_object_get(m, "records_age_ms");
-    if (strcmp(text_of(m, "state"), "promoted") == 0) return;
-    add_age(t, "failover: would bring back records", records_ms);
+    add_age(t, "records", records_ms);
     if (text_of(m, "slowest_topic") != NULL &&
         (json_is_null(records_ms) || json_integer_value(records_ms) > USUAL_AGE_MS))
         config_text_add(t, " (topic %s)", text_of(m, "slowest_topic"));
@@ -459,6 +422,7 @@ static void add_heading(struct config_text *t, const json_t *m)
     add_patterns(t, "excluded: ", json_object_get(selection, "excludes"));
     add_patterns(t, "excluded: topics ", json_object_get(selection, "topic_excludes"));
     add_patterns(t, "excluded: groups ", json_object_get(selection, "group_excludes"));
+    add_patterns(t, "excluded: users ", json_object_get(selection, "user_excludes"));
     if (number_of(m, "replication_factor") > 0)
         config_text_add(t, "replicas: %lld\n", number_of(m, "replication_factor"));
     if (number_of(m, "bytes_per_second") > 0)
@@ -468,7 +432,10 @@ static void add_heading(struct config_text *t, const json_t *m)
         config_text_add(t, "copied:   acls %lld, quotas %lld\n", number_of(m, "acls"),
                         number_of(m, "quotas"));
     schemas_view_add_heading(t, json_object_get(m, "schemas"));
-    add_ages(t, m);
+    if (strcmp(text_of(m, "state"), "promoted") != 0) {
+        config_text_add(t, "failover: would bring back ");
+        mirror_view_add_ages(t, m);
+    }
     if (text_of(m, "problem") != NULL)
         config_text_add(t, "problem:  %s\n", text_of(m, "problem"));
     else if (text_of(m, "detail") != NULL)
@@ -559,5 +526,6 @@ char *mirror_view_text(const json_t *tree)
     add_table(&t, json_incref(json_object_get(tree, "groups")), group_columns);
     add_notes(&t, tree);
     schemas_view_add_findings(&t, json_object_get(tree, "schemas"));
+    inventory_view_add_table(&t, json_object_get(tree, "inventory"));
     return config_text_take(&t);
 }

@@ -3,14 +3,15 @@
 #define FLOTILLA_CLI_MIRROR_VIEW_H
 
 #include "common/base/err.h"
+#include "common/config/text.h"
 #include "controller/cli/format/show.h"
-#include "proto/gen/describe_mirrors.h"
+#include "controller/inventory/mirror_inventory.h"
 
 /* The state of the mirror as a whole. */
 enum describe_mirrors_state mirror_view_state(const struct describe_mirrors_mirror *m);
 /* Whether the mirror needs an operator, or is not known to work. If so, `why` names one cause. */
 bool mirror_view_has_problem(const struct describe_mirrors_mirror *m, struct err *why);
-/* Whether some of the source's topics, rules or groups have not been listed. That is a problem too. */
+/* Whether the inventory has a pending item that is worth waiting for. */
 bool mirror_view_is_incomplete(const struct describe_mirrors_mirror *m, struct err *why);
 /* What the operator can do, with the placeholders MIRROR and TOPIC. May be NULL. */
 const char *mirror_view_remedy(const struct describe_mirrors_topic *t);
@@ -25,6 +26,9 @@ json_t *mirror_view_strings(const struct string_array *strings);
 /* Text from malloc, made of an array of summaries and of a tree. */
 char *mirror_view_list_text(const json_t *summaries);
 char *mirror_view_text(const json_t *tree);
+
+/* The line "records 2 s old, offsets 7 s old, metadata 20 s old", from the summary `m`. */
+void mirror_view_add_ages(struct config_text *t, const json_t *m);
 
 /* "45 s", "12 min" or "3 h 20 min". Returns `out`. */
 const char *mirror_view_duration(int64_t ms, char out[32]);

@@ -5,9 +5,9 @@
 #include "common/base/assert.h"
 #include "common/config/staging_topic.h"
 #include "common/config/text.h"
+#include "controller/cli/commands/mirror/inventory_view.h"
 #include "controller/cli/commands/mirror/left_behind.h"
 #include "controller/cli/commands/mirror/mirror_client.h"
-#include "controller/cli/commands/mirror/mirror_view.h"
 #include "controller/cli/commands/mirror/preflight_impl.h"
 #include "controller/cli/commands/mirror/source_activity.h"
 #include "controller/cli/commands/mirror/source_registry.h"
@@ -131,14 +131,15 @@ static void check_creation(struct inspection *x)
 
 static void check_earlier_run(struct inspection *x)
 {
-    for (uint32_t i = 0; i < x->resumed->topics.n; i++) {
-        const struct describe_mirrors_topic *t = &x->resumed->topics.at[i];
-        struct err line;
-        if (t->state != DESCRIBE_MIRRORS_STATE_BLOCKED && t->state != DESCRIBE_MIRRORS_STATE_PAUSED)
-            continue;
-        mirror_view_topic_line(t, &line);
-        findings_add(x->findings, FINDING_BLOCKER, "mirror", NULL, "%s", line.text);
+    struct mirror_inventory inv;
+    mirror_inventory_take(&inv, x->resumed);
+    for (size_t i = 0; i < inv.items.n; i++) {
+        const struct mirror_item *item = &inv.items.at[i];
+        if (mirror_item_needs_repair(item) || slice_equal_text(item->reason, "paused"))
+            findings_add(x->findings, FINDING_BLOCKER, "mirror", NULL, "%s",
+                         inventory_view_advice(&inv, item));
     }
+    mirror_inventory_close(&inv);
 }
 
 /* This cannot wait for the verification. Resuming updates the mirror's source, and the brokers then

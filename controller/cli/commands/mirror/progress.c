@@ -26,7 +26,8 @@ static enum progress_verdict obstacle_of(const struct progress *p,
     const struct describe_mirrors_topic *retried = NULL;
     for (uint32_t i = 0; i < m->topics.n; i++) {
         const struct describe_mirrors_topic *t = &m->topics.at[i];
-        if (!is_awaited(p, t) || t->phase >= MIRROR_PHASE_ENDING) continue;
+        if (!is_awaited(p, t) || t->phase >= MIRROR_PHASE_ENDING || mirror_topic_is_gone(t))
+            continue;
         if (t->state == DESCRIBE_MIRRORS_STATE_BLOCKED ||
             t->state == DESCRIBE_MIRRORS_STATE_PAUSED) {
             mirror_view_topic_line(t, line);
@@ -64,7 +65,7 @@ static void add_topic(const struct progress *p, const struct describe_mirrors_to
 {
     b->topics++;
     b->bytes_copied += (double)t->size_bytes;
-    if (t->state == DESCRIBE_MIRRORS_STATE_PROMOTED) return;
+    if (t->state == DESCRIBE_MIRRORS_STATE_PROMOTED || mirror_topic_is_deleted(t)) return;
     if (t->partitions.n == 0)
         b->unknown_partitions += t->partition_count > 0 ? (uint32_t)t->partition_count : 1;
     for (uint32_t i = 0; i < t->partitions.n; i++) {

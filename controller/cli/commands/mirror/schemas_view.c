@@ -14,19 +14,6 @@ bool schemas_view_is_pending(const struct describe_mirrors_mirror *m, struct err
     return true;
 }
 
-bool schemas_view_has_problem(const struct describe_mirrors_mirror *m, struct err *why)
-{
-    enum schema_finding_kind serious = m->phase < MIRROR_PHASE_ENDING
-                                           ? SCHEMA_FINDING_KIND_BLOCKER
-                                           : SCHEMA_FINDING_KIND_SOURCE_WRITTEN;
-    for (uint32_t i = 0; m->schemas != NULL && i < m->schemas->findings.n; i++) {
-        if (m->schemas->findings.at[i].kind != serious) continue;
-        slice_to_text(m->schemas->findings.at[i].detail, why->text, sizeof why->text);
-        return true;
-    }
-    return schemas_view_is_pending(m, why);
-}
-
 json_t *schemas_view_tree(const struct describe_mirrors_mirror *m)
 {
     if (m->registry_url.n == 0) return json_null();

@@ -9,7 +9,6 @@
 
 /* Whether the mirror copies schemas, and its latest attempt has not got to the end. */
 bool schemas_view_is_pending(const struct describe_mirrors_mirror *m, struct err *why);
-bool schemas_view_has_problem(const struct describe_mirrors_mirror *m, struct err *why);
 
 /* JSON null, or an object with the keys registry, subjects, versions, error and findings. */
 json_t *schemas_view_tree(const struct describe_mirrors_mirror *m);

@@ -11,6 +11,7 @@
 #include "controller/cli/commands/mirror/mirror_wait.h"
 #include "controller/cli/commands/mirror/source_options.h"
 #include "controller/cli/commands/mirror/source_registry.h"
+#include "proto/mirror_selection.h"
 
 enum { CATCH_UP_MS = 35000 /* settings and ACLs are copied every 30 s */, PAUSE_MS = 1000 };
 
@@ -101,7 +102,9 @@ static bool look(struct verification *v, const char *name, struct arena *describ
 
 static bool is_skipped(const struct verification *v, enum verify_area area)
 {
-    return v->opts.skips[area] || (area == VERIFY_ACLS && v->mirror.skips_acls) ||
+    bool skips_users = mirror_patterns_match(&v->mirror.selection.user_excludes, slice_of_text(""));
+    return v->opts.skips[area] || (area == VERIFY_USERS && skips_users) ||
+           (area == VERIFY_ACLS && v->mirror.skips_acls) ||
            (area == VERIFY_QUOTAS && v->mirror.skips_quotas);
 }
 

@@ -1,9 +1,8 @@
 /* Compares the lists of topics, their partition counts and their settings. */
 #include "common/base/assert.h"
-#include "common/config/staging_topic.h"
 #include "controller/cli/commands/mirror/inventory.h"
+#include "controller/cli/commands/mirror/inventory_view.h"
 #include "controller/cli/commands/mirror/left_behind.h"
-#include "controller/cli/commands/mirror/mirror_view.h"
 #include "controller/cli/commands/mirror/verify.h"
 #include "proto/mirror_selection.h"
 
@@ -20,11 +19,15 @@ static void check_mirror_topic(struct verification *v, const struct describe_mir
     struct err line;
     v->compared[VERIFY_TOPICS]++;
     v->comparable_topics += verification_is_comparable(v, t);
-    if (t->state == DESCRIBE_MIRRORS_STATE_BLOCKED) {
-        mirror_view_topic_line(t, &line);
-        findings_add(v->findings, FINDING_DIFFERENCE, "topics", NULL, "%s", line.text);
+    if (t->at_source == DESCRIBE_MIRRORS_AT_SOURCE_MISSING ||
+        (mirror_topic_is_deleted(t) && source != NULL)) {
+        differs(v, t->name, "the source has just deleted it, or created it again");
+        v->may_yet_agree = true;
+    } else if (t->state == DESCRIBE_MIRRORS_STATE_BLOCKED || mirror_topic_is_deleted(t)) {
+        return; /* report_inventory names it */
     } else if (source == NULL) {
         differs(v, t->name, "not at the source, or its user may not describe it");
+        v->may_yet_agree |= verification_is_copying(t);
     } else if (local == NULL || uuid_is_zero(t->topic_id)) {
         differs(v, t->name, "not here, or this user may not describe it");
         v->may_yet_agree = true;
@@ -45,18 +48,45 @@ static void check_mirror_topic(struct verification *v, const struct describe_mir
                      (long long)t->lost_offsets);
 }
 
+static bool is_setting(const struct mirror_item *item)
+{
+    return item->kind == MIRROR_ITEM_KIND_GROUP_SETTING ||
+           item->kind == MIRROR_ITEM_KIND_DEFAULT_SETTING;
+}
+
+/* Adds what the controllers know, and this command does not compare itself. */
+static void report_inventory(struct verification *v, enum verify_area area)
+{
+    struct mirror_inventory inv;
+    mirror_inventory_take(&inv, &v->mirror);
+    for (size_t i = 0; i < inv.items.n; i++) {
+        const struct mirror_item *item = &inv.items.at[i];
+        if (area == VERIFY_TOPICS && item->state == MIRROR_ITEM_STATE_DELETED) {
+            findings_add(v->findings, FINDING_NOTE, "topics", arena_text(&v->arena, item->name),
+                         "deleted at the source; the copy is kept");
+        } else if (area == VERIFY_TOPICS && mirror_item_needs_repair(item)) {
+            findings_add(v->findings, FINDING_DIFFERENCE, "topics", NULL, "%s",
+                         inventory_view_advice(&inv, item));
+        } else if (area == VERIFY_SETTINGS && is_setting(item) &&
+                   mirror_item_fails_check(item, MIRROR_MAX_AGE_MS)) {
+            findings_add(v->findings, FINDING_DIFFERENCE, "settings", NULL, "%s",
+                         inventory_view_advice(&inv, item));
+            v->may_yet_agree = true;
+        }
+    }
+    mirror_inventory_close(&inv);
+}
+
 void verify_topics(struct verification *v)
 {
     const struct mirror_selection *selection = &v->mirror.selection;
     struct remote *source = v->remotes[SIDE_SOURCE];
     v->comparable_topics = 0;
+    report_inventory(v, VERIFY_TOPICS);
     for (uint32_t i = 0; i < v->mirror.topics.n; i++)
         check_mirror_topic(v, &v->mirror.topics.at[i]);
     for (uint32_t i = 0; i < source->metadata.topics.n; i++) {
         const struct metadata_topic_result *t = &source->metadata.topics.at[i];
-        if (mirror_selects_topic(selection, t->name) && is_staging_topic(t->topic_id))
-            findings_add(v->findings, FINDING_NOTE, "topics", arena_text(&v->arena, t->name),
-                         "staging topics are not copied");
         if (!inventory_is_copied(selection, t) || verification_topic(v, t->name) != NULL) continue;
         differs(v, t->name, "selected at the source, but not in the mirror");
         v->may_yet_agree = true;
@@ -124,6 +154,7 @@ void verify_settings(struct verification *v)
 {
     struct topic_settings *settings[SIDES];
     size_t n = verification_settings(v, settings);
+    report_inventory(v, VERIFY_SETTINGS);
     for (size_t i = 0; i < n; i++)
         compare_settings(v, &settings[SIDE_SOURCE][i], &settings[SIDE_LOCAL][i]);
 }

@@ -152,11 +152,11 @@ TEST(the_check_fails_for_whatever_is_unknown_denied_or_failed)
     struct slice late = slice_of_text("late");
     struct mirror_group_report failed = { .group_id = slice_of_text("billing"),
                                           .state = MIRROR_GROUP_STATE_FAILED };
-    EXPECT_PROBLEM(f.topic.lag_offsets = -1, "the lag of topic orders is unknown");
-    EXPECT_PROBLEM(f.topic.lag_ms = -1, "topic orders has not caught up");
+    EXPECT_PROBLEM(f.topic.lag_offsets = -1, "topic orders: its lag is unknown");
+    EXPECT_PROBLEM(f.topic.lag_ms = -1, "topic orders: it has not caught up");
     EXPECT_PROBLEM(f.topic.obstacle = DESCRIBE_MIRRORS_OBSTACLE_OPEN_TRANSACTION, "topic orders");
     EXPECT_PROBLEM(f.mirror.access_problem = slice_of_text("denied"), "denied");
-    EXPECT_PROBLEM(f.mirror.access_compared_ms_ago = -1, "not compared yet");
+    EXPECT_PROBLEM(f.mirror.access_compared_ms_ago = -1, "ACLs: the age");
     EXPECT_PROBLEM(f.mirror.groups_detail = slice_of_text("not listed"), "not listed");
     EXPECT_PROBLEM((f.mirror.groups.at = &failed, f.mirror.groups.n = 1), "group billing");
     EXPECT_PROBLEM((f.mirror.late_topics.at = &late, f.mirror.late_topics.n = 1), "topic late");
