@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "common/base/host_port.h"
+#include "common/health/health.h"
 #include "common/security/access.h"
 #include "controller/api/handlers.h"
 #include "controller/api/remote_agreement.h"
@@ -126,6 +127,7 @@ static bool add_controllers(struct status_answer *x)
         to->port = row->port;
         to->role = m != NULL && m->role == MEMBER_VOTER ? GROUP_ROLE_VOTER : GROUP_ROLE_STANDBY;
         to->is_connected = quorum_is_present(&c->node, row);
+        to->has_new_directory = !to->is_connected && !row->leaving && is_wiped(&c->node, row);
         to->match_index = m != NULL ? facts.match_index[at] : 0;
         enum member_sync sync = m != NULL ? facts.sync[at] : SYNC_CATCHING_UP;
         to->problem = slice_of_text(problem_of(x, row, m, sync, to->is_connected));
@@ -193,6 +195,8 @@ static bool add_session(struct status_answer *x, const struct strangers *running
     if (f.is_alive) to->slow_reason = (uint8_t)f.slow_reason;
     if (f.is_alive && !f.is_shutting_down) to->leaders = (int32_t)f.leaderships;
     if (f.heard_ms != 0) to->heard_ms_ago = (int64_t)(env_now_ms(x->controller->env) - f.heard_ms);
+    to->is_heartbeat_overdue =
+        to->heard_ms_ago > (int64_t)x->controller->config->broker_session_timeout_ms / 2;
     to->disk_free_bytes = f.disk_free_bytes + f.disk_low_free_bytes;
     if (f.is_disk_low) to->state = slice_of_text("disk full");
     to->disk_total_bytes = f.disk_total_bytes;
@@ -216,6 +220,13 @@ static void add_restore(struct status_answer *x)
     const char *detail = cluster_restore_detail(r), *error = cluster_restore_backup_error(r);
     if (detail[0] != '\0') x->a.restore = slice_of_text(detail);
     if (error[0] != '\0') x->a.backup_error = slice_of_text(error);
+}
+
+static bool is_spare(struct status_answer *x, int32_t broker)
+{
+    struct seen seen;
+    sessions_seen(x->controller->sessions, &seen);
+    return reconcile_can_spare_broker(x->wanted, &seen, broker);
 }
 
 static bool add_brokers(struct status_answer *x)
@@ -242,6 +253,7 @@ static bool add_brokers(struct status_answer *x)
         to->replicas = b != NULL ? (int32_t)b->place.replicas : 0;
         if (!add_listeners(x, row, &to->listeners) || !add_session(x, &strangers, to)) return false;
         to->state = slice_of_text(state_of(row, to));
+        to->is_spare = row->state == BROKER_HELD && is_spare(x, row->node_id);
         bool is_awaited = reconciler_awaits_broker(x->controller->reconciler, row->node_id);
         if (is_awaited) to->state = slice_of_text("unknown");
         if (row->state == BROKER_REMOVED || is_awaited) to->is_access_stale = false;
@@ -284,7 +296,19 @@ static struct slice kept(struct status_answer *x, const char *text)
     return slice_of_text(arena_text(x->arena, slice_of_text(text)));
 }
 
-static void add_verdict(struct status_answer *x, const struct seen *seen,
+static bool add_last_resort(struct status_answer *x, const struct last_resort *r,
+                            struct cluster_status_partition *to)
+{
+    if (r->survivor == NULL && !r->may_restore && !r->may_delete) return true;
+    to->last_resort = arena_alloc(x->arena, sizeof *to->last_resort);
+    if (to->last_resort == NULL) return false;
+    to->last_resort->recover_from = r->survivor != NULL ? r->survivor->broker : -1;
+    to->last_resort->may_restore = r->may_restore && x->controller->node.bucket != NULL;
+    to->last_resort->may_delete = r->may_delete;
+    return true;
+}
+
+static bool add_verdict(struct status_answer *x, const struct seen *seen,
                         const struct wanted_partition *p, struct cluster_status_partition *to)
 {
     static const enum cluster_status_verdict verdicts[] = {
@@ -302,6 +326,8 @@ static void add_verdict(struct status_answer *x, const struct seen *seen,
     if (v.next_action[0] != '\0') to->next_action = kept(x, v.next_action);
     if (v.next_try_ms != 0)
         to->next_try_ms = v.next_try_ms > now_ms ? (int64_t)(v.next_try_ms - now_ms) : 0;
+    for (size_t i = 0; i < p->n; i++) to->replicas.at[i].is_replaceable = v.is_replaceable[i];
+    return v.kind != VERDICT_BLOCKED || add_last_resort(x, &v.last_resort, to);
 }
 
 static bool add_partition(struct status_answer *x, const struct seen *seen,
@@ -326,13 +352,12 @@ static bool add_partition(struct status_answer *x, const struct seen *seen,
             to->forward_wait = report.forward_wait;
         }
     }
-    add_verdict(x, seen, p, to);
     if (!cluster_status_replica_array_init(&to->replicas, x->arena, (uint32_t)p->n)) return false;
     for (size_t i = 0; i < p->n; i++)
         if (!add_replica(x, p, &p->replicas[i], group != NULL ? &group->leader : NULL,
                          &to->replicas.at[i]))
             return false;
-    return true;
+    return add_verdict(x, seen, p, to);
 }
 
 static int compare_names(const void *a, const void *b)
@@ -392,6 +417,29 @@ static bool add_upgrade(struct status_answer *x)
     return x->a.upgrade != NULL;
 }
 
+static bool add_leader_facts(struct status_answer *x)
+{
+    struct controller *c = x->controller;
+    if (!add_brokers(x) || !add_partitions(x) || !add_upgrade(x)) return false;
+    if (!status_add_remote(c, x->arena, &x->a)) return false;
+    if (!status_add_outsiders(c, x->arena, &x->a)) return false;
+    if (x->q.first_partition == 0 &&
+        !mirroring_findings(c->mirroring, x->arena, &x->a.mirror_findings))
+        return false;
+    if (!status_add_operations(c, x->arena, &x->a)) return false;
+    security_report_add(c, x->arena, &x->a);
+    add_restore(x);
+    return true;
+}
+
+/* Some of the topics are no evidence of health. */
+static bool add_problems(struct status_answer *x)
+{
+    if (!x->q.topics.is_null) return true;
+    return health_evaluate(&x->a, x->q.first_partition > 0 ? HEALTH_LATER_PAGE : HEALTH_FIRST_PAGE,
+                           x->arena);
+}
+
 void serve_cluster_status(struct request *take_r)
 {
     struct status_answer x = { .request = take_r,
@@ -421,19 +469,11 @@ void serve_cluster_status(struct request *take_r)
         x.a.error_code = status_code(STATUS_NOT_LEADER);
         x.a.error_message = slice_of_text("this controller is not the leader");
     }
-    if (!add_controllers(&x) ||
-        (leads && (!add_brokers(&x) || !add_partitions(&x) || !add_upgrade(&x) ||
-                   !status_add_remote(x.controller, x.arena, &x.a) ||
-                   !status_add_outsiders(x.controller, x.arena, &x.a) ||
-                   (x.q.first_partition == 0 &&
-                    !mirroring_findings(x.controller->mirroring, x.arena, &x.a.mirror_findings)) ||
-                   !status_add_operations(x.controller, x.arena, &x.a)))) {
+    if (!add_controllers(&x) || (leads && (!add_leader_facts(&x) || !add_problems(&x)))) {
         refuse_cluster_status(take_r, STATUS_NO_MEMORY,
                               "the response exceeds the memory limit of a request: request fewer "
                               "partitions");
         return;
     }
-    if (leads) security_report_add(x.controller, x.arena, &x.a);
-    if (leads) add_restore(&x);
     answer(take_r, &x.a);
 }

@@ -85,6 +85,11 @@ static bool may_return(const struct planning *g, const struct wanted_partition *
     return may_have_log(g, p, r) && (b == NULL || !b->connected || is_intact(g, p, r));
 }
 
+static void offer(struct planning *g, struct last_resort last_resort)
+{
+    if (g->verdict != NULL) g->verdict->last_resort = last_resort;
+}
+
 /* Nothing acts alone: what a person can do, to the letter. */
 static void tell_lost_majority(struct planning *g, const struct wanted_partition *p, size_t running,
                                size_t voters)
@@ -96,6 +101,12 @@ static void tell_lost_majority(struct planning *g, const struct wanted_partition
         has_log |= may_have_log(g, p, &p->replicas[i]);
         has_hope |= may_return(g, p, &p->replicas[i]);
     }
+    if (p->deleting)
+        offer(g, (struct last_resort){ .may_delete = true });
+    else if (survivor != NULL)
+        offer(g, (struct last_resort){ .survivor = survivor });
+    else if (!has_hope)
+        offer(g, (struct last_resort){ .may_restore = true, .may_delete = true });
     if (p->deleting)
         planning_blocked(g,
                          "deletion needs a majority of the replicas. If the offline ones are "
@@ -164,18 +175,20 @@ static void tell_leaderless(struct planning *g, const struct wanted_partition *p
         planning_blocked(g, "no leader yet: %zu of %zu voters online", running, voters);
     else if (orphans_may_supersede(g->w, p, g->s, &why))
         planning_blocked(g, "%s", why.text);
-    else if (!p->founded && !p->deleting && founder_is_lost(p))
+    else if (!p->founded && !p->deleting && founder_is_lost(p)) {
+        offer(g, (struct last_resort){ .survivor = survivor_of(g, p) });
         planning_blocked(g,
                          "the log chosen for forced recovery is lost. To recover from another "
                          "replica, run: flotilla partition recover %s-%d",
                          p->topic, (int)p->partition);
-    else if (!p->founded && !p->deleting && founding_voter_is_gone(g, p))
+    } else if (!p->founded && !p->deleting && founding_voter_is_gone(g, p)) {
+        offer(g, (struct last_resort){ .may_delete = true });
         planning_blocked(g,
                          "the partition never had a leader: %zu of %zu initial voters online, and "
                          "other replicas cannot take their place. If they are permanently lost, "
                          "create the topic again after running: flotilla topic delete %s --force",
                          running, voters, p->topic);
-    else if (!p->founded && !p->deleting)
+    } else if (!p->founded && !p->deleting)
         planning_blocked(g, "waiting for the first leader: %zu of %zu initial voters online",
                          running, voters);
     else

@@ -45,6 +45,7 @@ void plan_replace_replica(struct planning *g, const struct wanted_partition *p,
     uint64_t due_ms =
         ailments_due_ms(g->s->ailments, (struct ailment_key){ p->raft_group, r->replica_id });
     bool is_spare = plan_can_spare(g, p, r->replica_id);
+    if (g->verdict != NULL) g->verdict->is_replaceable[r - p->replicas] = is_spare;
     struct action x = planning_action(p, ACTION_REPLACE_REPLICA);
     x.replica_id = r->replica_id;
     x.broker = r->broker;
@@ -75,6 +76,11 @@ static bool can_be_spared(const struct planning *g, int32_t broker)
                 return false;
     }
     return true;
+}
+
+bool reconcile_can_spare_broker(const struct wanted *w, const struct seen *s, int32_t broker)
+{
+    return can_be_spared(&(struct planning){ .w = w, .s = s }, broker);
 }
 
 void plan_held_brokers(struct planning *g)

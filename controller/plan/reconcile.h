@@ -231,6 +231,12 @@ enum verdict_kind {
     VERDICT_BLOCKED, /* waits for a broker, for a retry, or for an operator */
 };
 
+/* What an operator can do about a partition whose missing replicas never return. */
+struct last_resort {
+    const struct wanted_replica *survivor; /* to recover from; may be NULL */
+    bool may_restore, may_delete;
+};
+
 struct verdict {
     enum verdict_kind kind;
     char wanted[192]; /* "voters on brokers 1, 2, 3" */
@@ -238,12 +244,17 @@ struct verdict {
     char blocked[1024];    /* "broker 3 is not connected"; "" if SETTLED */
     char next_action[192]; /* "start replica 7 on broker 2"; "" = none until something changes */
     uint64_t next_try_ms;  /* on the plan's clock; 0 = it is under way, or there is none */
+    struct last_resort last_resort;
+    bool is_replaceable[PLAN_REPLICAS_MAX]; /* it is damaged or gone, and can be spared */
 };
 
 /* The same comparison, told instead of done. p is one of w->partitions. */
 void reconcile_explain(const struct wanted *w, const struct wanted_partition *p,
                        const struct seen *s, const struct attempts *a, uint64_t now_ms,
                        struct verdict *out);
+
+/* Whether every partition of the broker has a leader and a sound majority without it. */
+bool reconcile_can_spare_broker(const struct wanted *w, const struct seen *s, int32_t broker);
 
 const char *verdict_name(enum verdict_kind kind);
 

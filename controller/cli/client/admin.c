@@ -1,5 +1,6 @@
 #include "controller/cli/client/admin.h"
 
+#include "common/health/health.h"
 #include "proto/gen/api.h"
 #include "proto/kafka_error.h"
 #include "proto/status_code.h"
@@ -166,6 +167,18 @@ static bool append_partitions(struct cluster_status_partition_array *to,
     return true;
 }
 
+static bool append_problems(struct problem_array *to, const struct problem_array *more,
+                            struct arena *a)
+{
+    if (more->n == 0) return true;
+    struct problem *all = arena_array(a, (size_t)to->n + more->n, sizeof *all);
+    if (all == NULL) return false;
+    if (to->n > 0) memcpy(all, to->at, to->n * sizeof *all);
+    memcpy(all + to->n, more->at, more->n * sizeof *all);
+    *to = (struct problem_array){ .at = all, .n = to->n + more->n };
+    return true;
+}
+
 enum status admin_cluster_status(struct controllers *s, const struct string_array *topics,
                                  uint64_t timeout_ms, struct arena *a,
                                  struct cluster_status_response *r, struct err *err)
@@ -180,10 +193,16 @@ enum status admin_cluster_status(struct controllers *s, const struct string_arra
         status = controllers_ask(s, &admin_status, &q, timeout_ms, a, &page, err);
         if (status != STATUS_OK) break;
         if (!append_partitions(&r->partitions, &page.partitions, a)) status = STATUS_NO_MEMORY;
+        if (!append_problems(&r->problems, &page.problems, a)) status = STATUS_NO_MEMORY;
+        r->is_evaluated &= page.is_evaluated;
         r->error_code = page.error_code;
         r->error_message = page.error_message;
         /* A page that leads back would never end. */
         r->next_partition = page.next_partition > q.first_partition ? page.next_partition : -1;
     }
+    /* A controller older than 0.5.0 sends only the facts. */
+    if (status == STATUS_OK && r->error_code == 0 && topics == NULL && !r->is_evaluated &&
+        !health_evaluate(r, HEALTH_FIRST_PAGE, a))
+        return STATUS_NO_MEMORY;
     return status;
 }

@@ -13,6 +13,7 @@
 #include "controller/cli/views/missed_topic_view.h"
 #include "controller/cli/views/operation_view.h"
 #include "controller/cli/views/outsider_view.h"
+#include "controller/cli/views/problem_view.h"
 #include "controller/cli/views/remote_view.h"
 #include "controller/cli/views/security_view.h"
 #include "proto/forward_wait.h"
@@ -525,6 +526,7 @@ json_t *status_tree(const struct cluster_status_response *s)
 {
     struct status_counts c = status_count(s, NULL);
     json_t *o = json_object();
+    if (s->is_evaluated) problem_view_put(&s->problems, o);
     put(o, "cluster_id", show_uuid(s->cluster_id));
     put(o, "leader_id", show_id(s->leader_id));
     put(o, "term", json_integer(s->term));

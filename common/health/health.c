@@ -1,0 +1,37 @@
+#include "common/health/health.h"
+
+#include "common/base/assert.h"
+
+static void health_of_restore(struct problems *ps, const struct cluster_status_response *s)
+{
+    if (s->restore.n > 0 &&
+        problems_add(ps, PROBLEM_RESTORE_RUNNING, "",
+                     "the cluster is being restored from its bucket, and takes no writes: %s",
+                     problems_copy(ps, s->restore)))
+        remedy_wait(ps);
+}
+
+/* Causes come before their effects, so that the first problem of a severity is the one to fix. */
+bool health_evaluate(struct cluster_status_response *s, enum health_page page, struct arena *a)
+{
+    struct problems ps = { .arena = a, .list = &s->problems, .feature_level = s->feature_level };
+    s->problems = (struct problem_array){ 0 };
+    if (page == HEALTH_FIRST_PAGE) {
+        health_of_restore(&ps, s);
+        health_of_controllers(&ps, s);
+        health_of_brokers(&ps, s);
+        health_of_listeners(&ps, s);
+        health_of_topics(&ps, s);
+    }
+    health_of_partitions(&ps, s);
+    for (uint32_t i = 0; i < s->problems.n; i++) ASSERT(s->problems.at[i].remedies.n > 0);
+    s->is_evaluated = !ps.is_incomplete;
+    return s->is_evaluated;
+}
+
+void health_add_unavailable(struct problems *ps, const char *why)
+{
+    if (problems_add(ps, PROBLEM_CONTROLLERS_UNAVAILABLE, "", "%s", why))
+        remedy_act(ps, REMEDY_START, REMEDY_CONTROLLER(-1),
+                   "start the controllers, or repair the connection to them");
+}

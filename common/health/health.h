@@ -1,0 +1,31 @@
+/* Finds the problems in the facts of a ClusterStatus response. All functions are pure.
+ *
+ * The controller leader evaluates its own response. The CLI evaluates that of a controller older than
+ * 0.5.0, which lacks some facts and so gets fewer problems and remedies. */
+#ifndef FLOTILLA_HEALTH_HEALTH_H
+#define FLOTILLA_HEALTH_HEALTH_H
+
+#include "common/health/problems.h"
+#include "proto/gen/cluster_status.h"
+
+/* A response has one page of the partitions. All other problems belong to the first page. */
+enum health_page { HEALTH_FIRST_PAGE, HEALTH_LATER_PAGE };
+
+/* Replaces s->problems. Returns false if the arena is full. */
+bool health_evaluate(struct cluster_status_response *s, enum health_page page, struct arena *a);
+
+/* For a caller that got no status. */
+void health_add_unavailable(struct problems *ps, const char *why);
+
+/* The rules that health_evaluate applies. */
+void health_of_controllers(struct problems *ps, const struct cluster_status_response *s);
+void health_of_brokers(struct problems *ps, const struct cluster_status_response *s);
+void health_of_listeners(struct problems *ps, const struct cluster_status_response *s);
+void health_of_topics(struct problems *ps, const struct cluster_status_response *s);
+void health_of_partitions(struct problems *ps, const struct cluster_status_response *s);
+
+/* Whether clients are directed to this broker, and to this listener. */
+bool health_broker_serves(const struct cluster_status_broker *b);
+bool health_listener_is_for_clients(const struct listener_address *l);
+
+#endif

@@ -1,0 +1,183 @@
+/* The problems of partitions and their replicas. The planner's verdict is the evidence: a partition
+ * is settled only if its leader has reported that every replica has caught up. */
+#include <inttypes.h>
+
+#include "common/health/health.h"
+#include "proto/forward_wait.h"
+
+#define SLICE_ARGS(s) (int)(s).n, (s).n > 0 ? (const char *)(s).at : ""
+
+struct examined {
+    struct problems *ps;
+    const struct cluster_status_partition *p;
+    const char *name; /* NULL until a problem needs it */
+};
+
+static const char *name_of(struct examined *x)
+{
+    if (x->name == NULL)
+        x->name = problems_text(x->ps, "%.*s-%d", SLICE_ARGS(x->p->topic), x->p->partition);
+    return x->name;
+}
+
+static const struct cluster_status_replica *
+replica_in_state(const struct cluster_status_partition *p, const char *state)
+{
+    for (uint32_t i = 0; i < p->replicas.n; i++)
+        if (slice_equal_text(p->replicas.at[i].state, state)) return &p->replicas.at[i];
+    return NULL;
+}
+
+static void advise_return(struct examined *x)
+{
+    const struct cluster_status_replica *away = replica_in_state(x->p, "away");
+    if (away != NULL)
+        remedy_act(x->ps, REMEDY_START, REMEDY_BROKER(away->broker_id),
+                   "start broker %d, or repair the connection to it", away->broker_id);
+    else
+        remedy_act(x->ps, REMEDY_REPAIR, REMEDY_BROKER(-1),
+                   "fix the problems of its brokers and replicas, or the network between them");
+}
+
+static void advise_last_resort(struct examined *x)
+{
+    struct problems *ps = x->ps;
+    const struct cluster_status_last_resort *r = x->p->last_resort;
+    if (r == NULL) return;
+    const char *topic = problems_copy(ps, x->p->topic);
+    if (r->recover_from >= 0)
+        remedy_run(
+            ps, &(struct remedy_command){
+                    "only if the other replicas are permanently lost, continue from the survivor",
+                    "partition recover", .operands = { name_of(x) },
+                    .options = { "--from", problems_text(ps, "%d", r->recover_from), "--force" },
+                    .is_lossy = true });
+    if (r->may_restore)
+        remedy_run(ps, &(struct remedy_command){
+                           "if the topic is tiered, continue from its uploaded records",
+                           "topic restore", .operands = { topic },
+                           .options = { "--partition", problems_text(ps, "%d", x->p->partition),
+                                        "--force" },
+                           .is_lossy = true });
+    if (r->may_delete)
+        remedy_run(ps, &(struct remedy_command){
+                           "only if its replicas are permanently lost, give up the whole topic",
+                           "topic delete", .operands = { topic }, .options = { "--force" },
+                           .is_lossy = true });
+}
+
+static void check_verdict(struct examined *x)
+{
+    const struct cluster_status_partition *p = x->p;
+    if (p->verdict == CLUSTER_STATUS_VERDICT_SETTLED) return;
+    struct slice why = p->blocked_by.n > 0    ? p->blocked_by
+                       : p->next_action.n > 0 ? p->next_action
+                                              : p->actual;
+    if (p->verdict == CLUSTER_STATUS_VERDICT_WORKING) {
+        if (problems_add(x->ps, PROBLEM_PARTITION_CHANGING, name_of(x), "%s: %s%.*s", name_of(x),
+                         p->next_action.n > 0 ? "next: " : "", SLICE_ARGS(why)))
+            remedy_wait(x->ps);
+        return;
+    }
+    enum problem_code code =
+        p->leader_broker_id < 0 ? PROBLEM_PARTITION_UNAVAILABLE : PROBLEM_PARTITION_DEGRADED;
+    if (!problems_add(x->ps, code, name_of(x), "%s: %.*s", name_of(x), SLICE_ARGS(why))) return;
+    advise_return(x);
+    advise_last_resort(x);
+}
+
+static void add_damaged(struct examined *x, const struct cluster_status_replica *r)
+{
+    if (!problems_add(x->ps, PROBLEM_REPLICA_DAMAGED, name_of(x),
+                      "%s: the replica on broker %d is %.*s%s%.*s", name_of(x), r->broker_id,
+                      SLICE_ARGS(r->state), r->problem.n > 0 ? ": " : "", SLICE_ARGS(r->problem)))
+        return;
+    if (r->is_replaceable)
+        remedy_run(x->ps,
+                   &(struct remedy_command){
+                       "copy it again from the other replicas", "partition replace",
+                       .operands = { name_of(x), problems_text(x->ps, "%d", r->broker_id) } });
+    else
+        remedy_act(
+            x->ps, REMEDY_REPAIR, REMEDY_BROKER(-1),
+            "keep it until a majority of the other replicas is healthy; see flotilla topic describe");
+}
+
+static void check_replica(struct examined *x, const struct cluster_status_replica *r)
+{
+    bool is_full = slice_equal_text(r->state, "without room");
+    if (!r->is_wanted) return;
+    if (r->is_replaceable || slice_equal_text(r->state, "faulty") ||
+        slice_equal_text(r->state, "damaged")) {
+        add_damaged(x, r);
+    } else if (is_full || slice_equal_text(r->state, "inaccessible")) {
+        struct slice why = r->problem.n > 0 ? r->problem : slice_of_text("the disk is full");
+        if (problems_add(x->ps, PROBLEM_REPLICA_OFFLINE, name_of(x),
+                         "%s: the replica on broker %d is offline: %.*s", name_of(x), r->broker_id,
+                         SLICE_ARGS(why)))
+            remedy_act(x->ps, is_full ? REMEDY_FREE_SPACE : REMEDY_REPAIR,
+                       REMEDY_BROKER(r->broker_id),
+                       "fix that cause on broker %d, which then restarts the replica",
+                       r->broker_id);
+    }
+}
+
+static void check_placement(struct examined *x)
+{
+    static const struct remedy_command rebalance = { .description = "spread the replicas",
+                                                     .name = "cluster rebalance" };
+    if (x->p->shares_machine &&
+        problems_add(x->ps, PROBLEM_PARTITION_SHARES_MACHINE, name_of(x),
+                     "%s has several replicas on one machine and none on another", name_of(x)))
+        remedy_run(x->ps, &rebalance);
+    if (x->p->quorum_domain.n > 0 &&
+        problems_add(x->ps, PROBLEM_PARTITION_QUORUM_EXPOSED, name_of(x),
+                     "%s would not survive the loss of one %.*s", name_of(x),
+                     SLICE_ARGS(x->p->quorum_domain)))
+        remedy_run(x->ps, &rebalance);
+}
+
+static void check_flow(struct examined *x)
+{
+    const struct cluster_status_partition *p = x->p;
+    if (p->forward_wait != FORWARD_WAIT_NONE &&
+        problems_add(x->ps, PROBLEM_FORWARDING_STALLED, name_of(x),
+                     "%s: records wait to be forwarded, because %s", name_of(x),
+                     forward_wait_text(p->forward_wait)))
+        remedy_act(x->ps, REMEDY_REPAIR, REMEDY_NO_NODE,
+                   "repair the target, which the log of broker %d names", p->leader_broker_id);
+    if (p->overdue_transaction_minutes > 0 &&
+        problems_add(x->ps, PROBLEM_TRANSACTION_OVERDUE, name_of(x),
+                     "%s: a transaction has been open for %" PRIu32 " min, longer than "
+                     "transaction.max.timeout.ms, and blocks read_committed consumers",
+                     name_of(x), p->overdue_transaction_minutes))
+        remedy_act(
+            x->ps, REMEDY_REPAIR, REMEDY_NO_NODE,
+            "find its producer with flotilla transaction list --topic %.*s, and end the transaction",
+            SLICE_ARGS(p->topic));
+}
+
+/* A deletion is an everyday event, unless it has lost the majority that it needs. */
+static void check_deletion(struct examined *x)
+{
+    if (x->p->last_resort != NULL) check_verdict(x);
+    if (x->p->partition != 0) return;
+    const char *topic = problems_copy(x->ps, x->p->topic);
+    if (problems_add(x->ps, PROBLEM_TOPIC_DELETING, topic, "topic %s is being deleted", topic))
+        remedy_wait(x->ps);
+}
+
+void health_of_partitions(struct problems *ps, const struct cluster_status_response *s)
+{
+    for (uint32_t i = 0; i < s->partitions.n; i++) {
+        struct examined x = { .ps = ps, .p = &s->partitions.at[i] };
+        if (x.p->is_deleting) {
+            check_deletion(&x);
+            continue;
+        }
+        for (uint32_t j = 0; j < x.p->replicas.n; j++) check_replica(&x, &x.p->replicas.at[j]);
+        check_verdict(&x);
+        check_placement(&x);
+        check_flow(&x);
+    }
+}

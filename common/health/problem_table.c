@@ -1,0 +1,249 @@
+#include "common/health/problem_table.h"
+
+#include "common/base/assert.h"
+#include "common/base/feature_level.h"
+
+/* clang-format off */
+static const struct problem_row rows[PROBLEM_CODES] = {
+    /* Controllers */
+    [PROBLEM_CONTROLLERS_UNAVAILABLE] = {
+        "controllers_unavailable", PROBLEM_SEVERITY_CRITICAL, "cluster",
+        .forbids_stop = true,
+        .meaning = "No controller leader responds, so the metadata cannot change and nothing "
+                   "else is known.",
+        .remedy = "Start the controllers. If most are permanently lost, recover them.",
+        .page = "operations/recover-controllers.md",
+    },
+    [PROBLEM_CONTROLLER_OFFLINE] = {
+        "controller_offline", PROBLEM_SEVERITY_ERROR, "controller",
+        .forbids_stop = true,
+        .meaning = "The leader is not connected to this member of the quorum.",
+        .remedy = "Start it.",
+        .page = "operations/recover-controllers.md",
+    },
+    [PROBLEM_CONTROLLER_DATA_LOST] = {
+        "controller_data_lost", PROBLEM_SEVERITY_ERROR, "controller",
+        .forbids_stop = true,
+        .meaning = "The controller runs with a new data directory.",
+        .remedy = "Mount the old one, or run `flotilla controller add --replaces`.",
+        .page = "operations/recover-controllers.md",
+    },
+    [PROBLEM_CONTROLLER_NOT_IN_SYNC] = {
+        "controller_not_in_sync", PROBLEM_SEVERITY_ERROR, "controller",
+        .forbids_stop = true,
+        .meaning = "The controller is joining, leaving or catching up, or cannot use its log.",
+        .remedy = "Wait with `flotilla cluster status --wait --check`.",
+    },
+    [PROBLEM_CONTROLLER_NOT_MEMBER] = {
+        "controller_not_member", PROBLEM_SEVERITY_ERROR, "controller",
+        .forbids_stop = true,
+        .meaning = "The option `controllers` lists it, but the quorum does not.",
+        .remedy = "Run `flotilla controller add`, or correct the option.",
+        .page = "operations/recover-controllers.md",
+    },
+
+    /* Brokers */
+    [PROBLEM_NO_ACTIVE_BROKER] = {
+        "no_active_broker", PROBLEM_SEVERITY_CRITICAL, "cluster",
+        .meaning = "No broker can take records.",
+        .remedy = "Start a broker.",
+    },
+    [PROBLEM_BROKER_OFFLINE] = {
+        "broker_offline", PROBLEM_SEVERITY_ERROR, "broker",
+        .forbids_stop = true,
+        .meaning = "The broker has no session, or is shutting down.",
+        .remedy = "Start it. If it is permanently lost, replace or decommission it.",
+        .page = "operations/replace-broker.md",
+    },
+    [PROBLEM_BROKER_UNREPORTED] = {
+        "broker_unreported", PROBLEM_SEVERITY_ERROR, "broker",
+        .forbids_stop = true,
+        .meaning = "The controller leader has no recent heartbeat of the broker, so its state is "
+                   "unknown.",
+        .remedy = "Wait with `flotilla cluster status --wait --check`.",
+    },
+    [PROBLEM_BROKER_DATA_LOST] = {
+        "broker_data_lost", PROBLEM_SEVERITY_ERROR, "broker",
+        .forbids_stop = true,
+        .meaning = "The broker runs with a new data directory, and awaits replacement.",
+        .remedy = "Mount the old one, or run `flotilla broker replace`. That is lossy if a "
+                  "partition needs the old directory for a majority.",
+        .page = "operations/replace-broker.md",
+    },
+    [PROBLEM_BROKER_DISK_FULL] = {
+        "broker_disk_full", PROBLEM_SEVERITY_ERROR, "broker",
+        .forbids_stop = true, .makes_unready = true,
+        .meaning = "The broker has less than `low_disk` free, and has left the write quorums.",
+        .remedy = "Free some space.",
+        .page = "operations/disk-full.md",
+    },
+    [PROBLEM_BROKER_SLOW] = {
+        "broker_slow", PROBLEM_SEVERITY_ERROR, "broker",
+        .forbids_stop = true,
+        .meaning = "The broker is much slower than its peers, and has given up its leaderships.",
+        .remedy = "Repair its disk, CPU or network.",
+        .page = "operations/broker-maintenance.md",
+    },
+    [PROBLEM_BROKER_REJECTED] = {
+        "broker_rejected", PROBLEM_SEVERITY_WARNING, "broker",
+        .meaning = "The controller leader has just rejected the handshake of a process with this "
+                   "id.",
+        .remedy = "Stop that process, or correct its configuration.",
+    },
+
+    /* Listeners */
+    [PROBLEM_LISTENER_MISSING] = {
+        "listener_missing", PROBLEM_SEVERITY_CRITICAL, "broker",
+        .feature_level = FEATURE_LEVEL_5,
+        .meaning = "The broker lacks a listener that others have, so its clients cannot reach "
+                   "what this broker leads.",
+        .remedy = "Add the listener, and restart the broker.",
+    },
+    [PROBLEM_LISTENER_ADDRESS_SHARED] = {
+        "listener_address_shared", PROBLEM_SEVERITY_CRITICAL, "broker",
+        .feature_level = FEATURE_LEVEL_5,
+        .meaning = "Two brokers advertise the same address to clients.",
+        .remedy = "Correct `advertised`, and restart the broker.",
+    },
+    [PROBLEM_LISTENER_UNREACHABLE] = {
+        "listener_unreachable", PROBLEM_SEVERITY_CRITICAL, "broker",
+        .feature_level = FEATURE_LEVEL_5, .is_seen_by_client = true,
+        .meaning = "The broker does not respond at an advertised address, or another one does.",
+        .remedy = "Open the firewall, or correct `advertised`.",
+    },
+    [PROBLEM_LISTENER_UNCHECKED] = {
+        "listener_unchecked", PROBLEM_SEVERITY_WARNING, "listener",
+        .is_seen_by_client = true,
+        .meaning = "The command cannot use this listener from its machine, or with its TLS "
+                   "settings.",
+        .remedy = "Run `flotilla cluster status --check --listener NAME` where its clients run.",
+    },
+
+    /* Partitions and replicas */
+    [PROBLEM_PARTITION_UNAVAILABLE] = {
+        "partition_unavailable", PROBLEM_SEVERITY_CRITICAL, "partition",
+        .forbids_stop = true,
+        .meaning = "The partition has no leader.",
+        .remedy = "Start its brokers. If they are permanently lost, run `flotilla partition "
+                  "recover`, `topic restore` or `topic delete`, which are lossy.",
+        .page = "operations/recover-partition.md",
+    },
+    [PROBLEM_PARTITION_DEGRADED] = {
+        "partition_degraded", PROBLEM_SEVERITY_ERROR, "partition",
+        .forbids_stop = true,
+        .meaning = "The partition has a leader, but a replica cannot follow it.",
+        .remedy = "Start that broker, or repair what the message names.",
+    },
+    [PROBLEM_PARTITION_CHANGING] = {
+        "partition_changing", PROBLEM_SEVERITY_ERROR, "partition",
+        .forbids_stop = true,
+        .meaning = "Replicas are starting, moving or catching up, or the leader is about to "
+                   "change.",
+        .remedy = "Wait with `flotilla cluster status --wait --check`.",
+    },
+    [PROBLEM_PARTITION_SHARES_MACHINE] = {
+        "partition_shares_machine", PROBLEM_SEVERITY_ERROR, "partition",
+        .feature_level = FEATURE_LEVEL_3,
+        .meaning = "Two replicas are on one machine, although another machine has none.",
+        .remedy = "Run `flotilla cluster rebalance`.",
+        .page = "reference/machines.md",
+    },
+    [PROBLEM_PARTITION_QUORUM_EXPOSED] = {
+        "partition_quorum_exposed", PROBLEM_SEVERITY_ERROR, "partition",
+        .feature_level = FEATURE_LEVEL_4,
+        .meaning = "The quorum needlessly depends on one machine or rack.",
+        .remedy = "Run `flotilla cluster rebalance`.",
+        .page = "reference/machines.md",
+    },
+    [PROBLEM_REPLICA_DAMAGED] = {
+        "replica_damaged", PROBLEM_SEVERITY_ERROR, "partition",
+        .forbids_stop = true, .makes_unready = true,
+        .meaning = "A replica's log is missing, or has corruption that cannot be repaired in "
+                   "place.",
+        .remedy = "Run `flotilla partition replace`, or wait for `replace_after`.",
+        .page = "operations/replace-broker.md",
+    },
+    [PROBLEM_REPLICA_OFFLINE] = {
+        "replica_offline", PROBLEM_SEVERITY_ERROR, "partition",
+        .forbids_stop = true, .makes_unready = true,
+        .meaning = "A replica has stopped, because its disk is full or a file cannot be opened.",
+        .remedy = "Free some space, or repair the permission, mount or limit. The broker retries "
+                  "by itself.",
+        .page = "operations/disk-full.md",
+    },
+    [PROBLEM_REPLICA_LEFTOVER] = {
+        "replica_leftover", PROBLEM_SEVERITY_ERROR, "topic",
+        .feature_level = FEATURE_LEVEL_5,
+        .meaning = "A broker runs a replica of a partition that the metadata lacks and that has "
+                   "no leader. Its topic was deleted or missed before a recovery of the "
+                   "controllers.",
+        .remedy = "Start all brokers. If the topic was deleted, run `flotilla topic discard`, "
+                  "which is lossy.",
+        .page = "operations/recover-controllers.md",
+    },
+
+    /* Topics */
+    [PROBLEM_TOPIC_DELETING] = {
+        "topic_deleting", PROBLEM_SEVERITY_WARNING, "topic",
+        .meaning = "The topic is being deleted, and its name is not free yet.",
+        .remedy = "Wait with `flotilla cluster status --wait --check`.",
+    },
+    [PROBLEM_TOPIC_NOT_ADOPTED] = {
+        "topic_not_adopted", PROBLEM_SEVERITY_ERROR, "topic",
+        .feature_level = FEATURE_LEVEL_4,
+        .meaning = "Brokers run partitions that a recovery of the controllers missed.",
+        .remedy = "Run `flotilla topic adopt`.",
+        .page = "operations/recover-controllers.md",
+    },
+    [PROBLEM_TOPIC_SCHEMA_MISSING] = {
+        "topic_schema_missing", PROBLEM_SEVERITY_CRITICAL, "topic",
+        .feature_level = FEATURE_LEVEL_5,
+        .meaning = "The topic validates schemas, but its subject has no version, so it rejects "
+                   "every record. A topic that has had neither records nor a schema is exempt.",
+        .remedy = "Register the schema, or turn the validation off with `flotilla topic config`.",
+        .page = "operations/schemas.md",
+    },
+    [PROBLEM_TRANSACTION_OVERDUE] = {
+        "transaction_overdue", PROBLEM_SEVERITY_CRITICAL, "partition",
+        .meaning = "A transaction has outlived `transaction.max.timeout.ms`, and blocks "
+                   "`read_committed` consumers.",
+        .remedy = "Run `flotilla transaction abort`, which is lossy.",
+        .page = "transactions.md",
+    },
+    [PROBLEM_FORWARDING_STALLED] = {
+        "forwarding_stalled", PROBLEM_SEVERITY_CRITICAL, "partition",
+        .meaning = "Delayed messages or dead letters cannot reach their target. None is lost.",
+        .remedy = "Repair the target.",
+        .page = "reference/queues.md",
+    },
+
+    /* Mirrors */
+
+    /* The bucket */
+    [PROBLEM_RESTORE_RUNNING] = {
+        "restore_running", PROBLEM_SEVERITY_ERROR, "cluster",
+        .meaning = "The cluster is being restored from its bucket, and takes no writes.",
+        .remedy = "Wait with `flotilla cluster status --wait --check`.",
+        .page = "operations/restore-cluster.md",
+    },
+};
+/* clang-format on */
+
+const struct problem_row *problem_row(enum problem_code code)
+{
+    ASSERT(code < PROBLEM_CODES && rows[code].code != NULL);
+    return &rows[code];
+}
+
+enum problem_code problem_code_of(struct slice code)
+{
+    enum problem_code i = 0;
+    while (i < PROBLEM_CODES && !slice_equal_text(code, rows[i].code)) i++;
+    return i;
+}
+
+enum problem_severity problem_severity_at(enum problem_code code, int32_t feature_level)
+{
+    const struct problem_row *row = problem_row(code);
+    return feature_level < row->feature_level ? PROBLEM_SEVERITY_WARNING : row->severity;
+}

@@ -1,0 +1,79 @@
+/* The table of problems. A cluster is healthy if it has none above the severity `warning`.
+ *
+ * The status, the console, the metric cluster_problems, the readiness probe and
+ * docs/reference/problems.md derive from it. docs/internals/health.md says how to add a row. */
+#ifndef FLOTILLA_HEALTH_PROBLEM_TABLE_H
+#define FLOTILLA_HEALTH_PROBLEM_TABLE_H
+
+#include "proto/gen/problem_common.h"
+
+/* The numbers are neither stored nor sent. */
+enum problem_code {
+    /* Controllers */
+    PROBLEM_CONTROLLERS_UNAVAILABLE,
+    PROBLEM_CONTROLLER_OFFLINE,
+    PROBLEM_CONTROLLER_DATA_LOST,
+    PROBLEM_CONTROLLER_NOT_IN_SYNC,
+    PROBLEM_CONTROLLER_NOT_MEMBER,
+
+    /* Brokers */
+    PROBLEM_NO_ACTIVE_BROKER,
+    PROBLEM_BROKER_OFFLINE,
+    PROBLEM_BROKER_UNREPORTED,
+    PROBLEM_BROKER_DATA_LOST,
+    PROBLEM_BROKER_DISK_FULL,
+    PROBLEM_BROKER_SLOW,
+    PROBLEM_BROKER_REJECTED,
+
+    /* Listeners */
+    PROBLEM_LISTENER_MISSING,
+    PROBLEM_LISTENER_ADDRESS_SHARED,
+    PROBLEM_LISTENER_UNREACHABLE,
+    PROBLEM_LISTENER_UNCHECKED,
+
+    /* Partitions and replicas */
+    PROBLEM_PARTITION_UNAVAILABLE,
+    PROBLEM_PARTITION_DEGRADED,
+    PROBLEM_PARTITION_CHANGING,
+    PROBLEM_PARTITION_SHARES_MACHINE,
+    PROBLEM_PARTITION_QUORUM_EXPOSED,
+    PROBLEM_REPLICA_DAMAGED,
+    PROBLEM_REPLICA_OFFLINE,
+    PROBLEM_REPLICA_LEFTOVER,
+
+    /* Topics */
+    PROBLEM_TOPIC_DELETING,
+    PROBLEM_TOPIC_NOT_ADOPTED,
+    PROBLEM_TOPIC_SCHEMA_MISSING,
+    PROBLEM_TRANSACTION_OVERDUE,
+    PROBLEM_FORWARDING_STALLED,
+
+    /* Mirrors */
+
+    /* The bucket */
+    PROBLEM_RESTORE_RUNNING,
+
+    PROBLEM_CODES
+};
+
+struct problem_row {
+    const char *code; /* part of the public interface, so it never changes */
+    enum problem_severity severity;
+    const char *object_kind;
+    /* Below this feature level it is only a warning, so that a rolling upgrade does not stop at a
+     * condition that the previous release accepted. */
+    int32_t feature_level;
+    bool forbids_stop;      /* stopping another node may take a quorum away */
+    bool makes_unready;     /* the broker that has it fails /readyz/caught-up */
+    bool is_seen_by_client; /* only the CLI can find it, so it has no metric */
+    /* For the manual. */
+    const char *meaning, *remedy;
+    const char *page; /* relative to docs/; may be NULL */
+};
+
+const struct problem_row *problem_row(enum problem_code code);
+/* Returns PROBLEM_CODES for a code of a later release. */
+enum problem_code problem_code_of(struct slice code);
+enum problem_severity problem_severity_at(enum problem_code code, int32_t feature_level);
+
+#endif

@@ -1,0 +1,133 @@
+#include "controller/cli/views/problem_view.h"
+
+#include <stdlib.h>
+
+#include "controller/cli/format/escape.h"
+#include "controller/cli/format/show.h"
+
+enum { SHOWN_PER_CODE = 3 };
+
+/* The result comes from malloc, and is quoted for a shell. */
+static char *command_line(const struct remedy *r)
+{
+    struct config_text line = { 0 };
+    for (uint32_t i = 0; i < r->command.n; i++) {
+        char *word = escape_shell_word(r->command.at[i]);
+        config_text_add(&line, "%s%s", i > 0 ? " " : "", word);
+        free(word);
+    }
+    return config_text_take(&line);
+}
+
+static json_t *remedy_tree(const struct remedy *r)
+{
+    json_t *arguments = r->command.n > 0 ? json_array() : NULL;
+    char *line = r->command.n > 0 ? command_line(r) : NULL;
+    for (uint32_t i = 0; i < r->command.n; i++)
+        json_array_append_new(arguments, show_text(r->command.at[i]));
+    json_t *tree =
+        json_pack("{s:o, s:o, s:s?, s:o?, s:o, s:o, s:b}", "action", show_text(r->action),
+                  "description", show_text(r->description), "command", line, "arguments", arguments,
+                  "node_role", show_text(r->node_role), "node_id", show_id(r->node_id), "is_lossy",
+                  r->is_lossy);
+    free(line);
+    return tree;
+}
+
+static json_t *problem_tree(const struct problem *p)
+{
+    json_t *remedies = json_array();
+    for (uint32_t i = 0; i < p->remedies.n; i++)
+        json_array_append_new(remedies, remedy_tree(&p->remedies.at[i]));
+    return json_pack("{s:o, s:s, s:o, s:o, s:b, s:o, s:o, s:I}", "code", show_text(p->code),
+                     "severity", problem_severity_text(p->severity), "object_kind",
+                     show_text(p->object_kind), "object",
+                     p->object.n > 0 ? show_text(p->object) : json_null(), "forbids_stop",
+                     p->forbids_stop, "message", show_text(p->message), "remedies", remedies,
+                     "omitted", (json_int_t)p->omitted);
+}
+
+void problem_view_put(const struct problem_array *problems, json_t *object)
+{
+    json_t *all = json_array();
+    for (unsigned severity = PROBLEM_SEVERITY_CRITICAL; severity >= PROBLEM_SEVERITY_WARNING;
+         severity--)
+        for (uint32_t i = 0; i < problems->n; i++)
+            if (problems->at[i].severity == severity)
+                json_array_append_new(all, problem_tree(&problems->at[i]));
+    json_object_set_new(object, "is_healthy", json_boolean(problems_worst(problems) == NULL));
+    json_object_set_new(object, "may_stop_node", json_boolean(!problems_forbid_stop(problems)));
+    json_object_set_new(object, "problems", all);
+}
+
+/* A name must not be able to forge a line with a remedy. */
+static void add_line(struct config_text *text, const char *prefix, struct slice words)
+{
+    char *escaped = escape_line(words);
+    config_text_add(text, "%s%s\n", prefix, escaped);
+    free(escaped);
+}
+
+static void add_problem(const struct problem *p, struct config_text *text)
+{
+    config_text_add(text, "\n%s %.*s", problem_severity_text(p->severity), (int)p->code.n,
+                    (const char *)p->code.at);
+    add_line(text, ": ", p->message);
+    for (uint32_t i = 0; i < p->remedies.n; i++) {
+        const struct remedy *r = &p->remedies.at[i];
+        config_text_add(text, "  %-8s", i == 0 ? "remedy" : "or");
+        add_line(text, r->is_lossy ? "(MAY LOSE RECORDS) " : "", r->description);
+        if (r->command.n == 0) continue;
+        char *line = command_line(r);
+        config_text_add(text, "            %s\n", line);
+        free(line);
+    }
+}
+
+static bool is_first_of_code(const struct problem_array *problems, uint32_t index)
+{
+    for (uint32_t i = 0; i < index; i++)
+        if (slice_equal(problems->at[i].code, problems->at[index].code)) return false;
+    return true;
+}
+
+static void add_code(const struct problem_array *problems, struct slice code,
+                     struct config_text *text)
+{
+    size_t shown = 0, count = problems_count(problems, code);
+    for (uint32_t i = 0; i < problems->n && shown < SHOWN_PER_CODE; i++) {
+        if (!slice_equal(problems->at[i].code, code)) continue;
+        add_problem(&problems->at[i], text);
+        shown++;
+    }
+    if (count > shown)
+        config_text_add(text, "\n... and %zu more with the code %.*s; see -o json\n", count - shown,
+                        (int)code.n, (const char *)code.at);
+}
+
+void problem_view_add(const struct problem_array *problems, struct config_text *text)
+{
+    for (unsigned severity = PROBLEM_SEVERITY_CRITICAL; severity >= PROBLEM_SEVERITY_WARNING;
+         severity--)
+        for (uint32_t i = 0; i < problems->n; i++)
+            if (problems->at[i].severity == severity && is_first_of_code(problems, i))
+                add_code(problems, problems->at[i].code, text);
+}
+
+json_t *problem_view_table(void)
+{
+    json_t *rows = json_array();
+    for (enum problem_code code = 0; code < PROBLEM_CODES; code++) {
+        const struct problem_row *r = problem_row(code);
+        json_array_append_new(rows, json_pack("{s:s, s:s, s:s, s:o, s:b, s:b, s:b, s:s, s:s, s:s?}",
+                                              "code", r->code, "severity",
+                                              problem_severity_text(r->severity), "object_kind",
+                                              r->object_kind, "feature_level",
+                                              show_id(r->feature_level > 0 ? r->feature_level : -1),
+                                              "forbids_stop", r->forbids_stop, "makes_unready",
+                                              r->makes_unready, "has_metric", !r->is_seen_by_client,
+                                              "meaning", r->meaning, "remedy", r->remedy, "page",
+                                              r->page));
+    }
+    return rows;
+}

@@ -1,0 +1,17 @@
+/* Shows a list of problems, and the table of their codes. Pure. */
+#ifndef FLOTILLA_CLI_PROBLEM_VIEW_H
+#define FLOTILLA_CLI_PROBLEM_VIEW_H
+
+#include <jansson.h>
+
+#include "common/config/text.h"
+#include "common/health/problems.h"
+
+/* Sets is_healthy, may_stop_node and problems in a JSON object. */
+void problem_view_put(const struct problem_array *problems, json_t *object);
+/* Adds a paragraph with the remedies for each of the first few problems of a code. */
+void problem_view_add(const struct problem_array *problems, struct config_text *text);
+/* One object for each row of the table. */
+json_t *problem_view_table(void);
+
+#endif
