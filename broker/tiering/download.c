@@ -7,7 +7,7 @@
  * 3. Verify the bytes in a job.
  * 4. Wake the partition's readers.
  *
- * A missing object or a bad checksum is tried once more, and then reported as damage. A failure is
+ * A missing object or a bad checksum is reported as damage. A failure is
  * cached for a moment, so that all readers see it.
  *
  * A download that no reader has finished is safe from eviction for a while. Otherwise more readers
@@ -20,7 +20,6 @@ enum {
     RANGE_BLOCKS = 4,
     TAIL_GUESS_BYTES = 16 << 10,
     CHARGE_MIN_BYTES = 64 << 10, /* bounds the number of entries */
-    ATTEMPTS = 2,
     RETRY_MS = 2000,
     PROTECTED_MS = 2000,
     FAILURE_KEPT_MS = 1000,
@@ -35,7 +34,6 @@ enum {
 enum download_state {
     DOWNLOAD_WAITING,
     DOWNLOAD_FETCHING,
-    DOWNLOAD_VERIFYING,
     DOWNLOAD_READY,
     DOWNLOAD_FAILED,
 };
@@ -60,11 +58,8 @@ struct download {
     uint64_t position;
     size_t size_bytes, charge_bytes;
     struct buf *bytes;
-    unsigned attempts;
     uint64_t ended_ms, used_ms;
     struct bucket_request request;
-    struct env_job job;
-    enum status verdict;
     struct shared_footer *job_footer; /* the event loop reads `footer` while the job runs */
 };
 
@@ -87,7 +82,7 @@ static void footer_unref(struct shared_footer *f)
 
 static bool is_running(const struct download *d)
 {
-    return d->state == DOWNLOAD_FETCHING || d->state == DOWNLOAD_VERIFYING;
+    return d->state == DOWNLOAD_FETCHING;
 }
 
 static void download_free(struct download *d)
@@ -188,7 +183,7 @@ void downloads_forget(struct tiered_partition *tp)
     for (struct list *node; (node = list_pop_front(&tp->downloads)) != NULL;) {
         struct download *d = LIST_ENTRY(node, struct download, in_partition);
         d->tp = NULL;
-        if (d->state != DOWNLOAD_VERIFYING) download_free(d);
+        if (bucket_try_cancel(&d->request)) download_free(d);
     }
 }
 
@@ -213,13 +208,12 @@ static void fail(struct download *d, const char *message)
     end(d, DOWNLOAD_FAILED);
 }
 
-static void retry_or_report(struct download *d, struct damaged_object damage)
+static void report_damage(struct download *d, enum bucket_outcome outcome)
 {
+    struct damaged_object damage = { d->object, .is_missing = outcome == BUCKET_NOT_FOUND };
     struct err text;
-    if (++d->attempts < ATTEMPTS) {
-        fetch(d);
-        return;
-    }
+    damage.offset = d->is_for_footer ? d->object.first_offset
+                                     : d->footer->footer.blocks.at[d->first_block].first_offset;
     /* Objects seldom vanish alone, and the others may still have a copy on the disks. */
     if (damage_note(d->tp, damage) && damage.is_missing && d->tp->janitor != NULL)
         janitor_list_soon(d->tp->janitor);
@@ -246,92 +240,58 @@ static void note_success(struct download *d)
 
 /* ---- step 3 ---- */
 
-static enum status verify_footer(struct download *d)
+static bool is_intact(struct bucket_request *request, struct buf *body)
 {
+    struct download *d = CONTAINER_OF(request, struct download, request);
+    if (!d->is_for_footer)
+        return object_blocks_verify(&d->footer->footer, d->first_block, d->end_block,
+                                    buf_slice(body)) == STATUS_OK;
+    if (object_tail_needed(buf_slice(body), &d->object) > 0) return true;
     struct shared_footer *f = calloc(1, sizeof *f);
     ASSERT(f != NULL);
     f->refs = 1;
     arena_init(&f->arena, 4 * REMOTE_FOOTER_BYTES_MAX);
-    enum status s =
-        object_footer_parse(buf_slice(d->bytes), d->id, &d->object, &f->arena, &f->footer);
-    if (s == STATUS_OK && d->position == 0) {
-        const struct remote_block *last = &f->footer.blocks.at[f->footer.blocks.n - 1];
-        s = object_blocks_verify(&f->footer, 0, f->footer.blocks.n,
-                                 slice_of(d->bytes->bytes, last->position + last->size_bytes));
-    }
-    if (s == STATUS_OK)
+    if (object_tail_verify(buf_slice(body), d->id, &d->object, &f->arena, &f->footer))
         d->job_footer = f;
     else
         footer_unref(f);
-    return s;
+    return d->job_footer != NULL;
 }
 
-static void verify_work(struct env_job *job)
+static void keep(struct download *d, struct buf *body)
 {
-    struct download *d = CONTAINER_OF(job, struct download, job);
-    d->verdict = d->is_for_footer ? verify_footer(d)
-                                  : object_blocks_verify(&d->footer->footer, d->first_block,
-                                                         d->end_block, buf_slice(d->bytes));
-}
-
-static void on_verified(struct env_job *job)
-{
-    struct download *d = CONTAINER_OF(job, struct download, job);
-    if (d->is_for_footer) d->footer = d->job_footer;
-    bool has_blocks = d->verdict == STATUS_OK && (!d->is_for_footer || d->position == 0);
-    if (!has_blocks) {
-        buf_unref(d->bytes);
-        d->bytes = NULL;
+    if (!d->is_for_footer || d->position == 0) d->bytes = buf_ref(body);
+    if (d->is_for_footer) {
+        d->end_block = d->bytes != NULL ? d->footer->footer.blocks.n : 0;
+        d->charge_bytes += d->footer->arena.used_bytes;
+        d->service->cache_bytes += d->footer->arena.used_bytes;
     }
-    if (d->tp == NULL) {
-        download_free(d);
-    } else if (d->verdict != STATUS_OK) {
-        uint64_t offset = d->is_for_footer
-                              ? d->object.first_offset
-                              : d->footer->footer.blocks.at[d->first_block].first_offset;
-        retry_or_report(d, (struct damaged_object){ .object = d->object, .offset = offset });
-    } else {
-        if (d->is_for_footer) {
-            d->end_block = has_blocks ? d->footer->footer.blocks.n : 0;
-            d->charge_bytes += d->footer->arena.used_bytes;
-            d->service->cache_bytes += d->footer->arena.used_bytes;
-        }
-        note_success(d);
-        end(d, DOWNLOAD_READY);
-    }
+    note_success(d);
+    end(d, DOWNLOAD_READY);
 }
 
 /* ---- step 2 ---- */
 
-/* Returns true if it has widened the download to a footer that did not fit. */
-static bool widen_to_footer(struct download *d, struct slice tail)
-{
-    size_t tail_bytes;
-    if (!d->is_for_footer || object_tail_bytes(tail, &tail_bytes) != STATUS_OK ||
-        tail_bytes <= tail.n || tail_bytes >= d->object.size_bytes)
-        return false;
-    d->size_bytes = tail_bytes;
-    d->position = d->object.size_bytes - tail_bytes;
-    return true;
-}
-
 static void on_fetched(struct bucket_request *request, const struct bucket_result *result)
 {
     struct download *d = CONTAINER_OF(request, struct download, request);
-    if (result->outcome == BUCKET_NOT_FOUND) {
-        retry_or_report(d, (struct damaged_object){ .object = d->object, .is_missing = true });
+    if (d->is_for_footer) d->footer = d->job_footer;
+    if (d->tp == NULL) {
+        download_free(d);
+    } else if (bucket_is_damage(result->outcome)) {
+        report_damage(d, result->outcome);
     } else if (result->outcome != BUCKET_OK) {
         struct err text;
         const struct remote_key_text key = remote_object_key(d->id, &d->object);
         err_set(&text, "%.300s (object %s)", result->message, key.text);
         d->tp->is_read_rejected = result->outcome == BUCKET_REJECTED;
         fail(d, text.text);
-    } else if (widen_to_footer(d, buf_slice(result->body))) {
+    } else if (d->footer == NULL) {
+        d->size_bytes = object_tail_needed(buf_slice(result->body), &d->object);
+        d->position = d->object.size_bytes - d->size_bytes;
         fetch(d);
     } else {
-        d->state = DOWNLOAD_VERIFYING;
-        d->bytes = buf_ref(result->body);
-        env_spawn(d->service->opts.env, &d->job, ENV_JOB_READ, verify_work, on_verified);
+        keep(d, result->body);
     }
 }
 
@@ -341,8 +301,8 @@ static void fetch(struct download *d)
     d->state = DOWNLOAD_FETCHING;
     d->request = (struct bucket_request){ .cb = on_fetched, .retry_ms = RETRY_MS };
     bucket_get(d->service->opts.bucket, &d->request,
-               &(struct bucket_get){
-                   .key = key.text, .position = d->position, .size_bytes = d->size_bytes });
+               &(struct bucket_get){ key.text, d->position, d->size_bytes, .is_intact = is_intact,
+                                     .verifies_in_job = true });
 }
 
 /* ---- step 1 ---- */

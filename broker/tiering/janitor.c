@@ -322,6 +322,7 @@ static void on_listed(struct bucket_request *request, const struct bucket_result
 {
     struct janitor *j = CONTAINER_OF(request, struct janitor, request);
     if (!end_request(j, TASK_LIST, result)) return;
+    archived_note(j->tp, result);
     for (size_t i = 0; i < result->objects_n; i++) judge(j, &result->objects[i]);
     if (result->has_more)
         snprintf(j->listing->after, sizeof j->listing->after, "%s",

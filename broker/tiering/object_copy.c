@@ -46,8 +46,6 @@ struct transfer {
     size_t charge_bytes;
     struct bucket_request request;
     struct env_timer timer;
-    struct env_job job;
-    bool is_verifying;
     struct buf *body, *tail;
     struct unreadable_object unreadable;
     struct err error;
@@ -156,34 +154,18 @@ static void upload(struct transfer *t)
 
 /* ---- step 2 ---- */
 
-static void verify_work(struct env_job *job)
+static bool is_intact(struct bucket_request *request, struct buf *body)
 {
-    struct transfer *t = CONTAINER_OF(job, struct transfer, job);
+    struct transfer *t = CONTAINER_OF(request, struct transfer, request);
     struct remote_footer footer;
     struct arena arena;
     arena_init(&arena, 4 * REMOTE_FOOTER_BYTES_MAX);
-    if (object_footer_parse(buf_slice(t->body), t->from, &t->key.object, &arena, &footer) ==
-        STATUS_OK) {
+    if (object_tail_verify(buf_slice(body), t->from, &t->key.object, &arena, &footer)) {
         footer.topic_id = t->to.topic_id;
-        struct buf *tail = object_tail_new(&footer);
-        struct slice blocks = slice_of(t->body->bytes, t->body->size_bytes - tail->size_bytes);
-        if (object_blocks_verify(&footer, 0, footer.blocks.n, blocks) == STATUS_OK)
-            t->tail = buf_ref(tail);
-        buf_unref(tail);
+        t->tail = object_tail_new(&footer);
     }
     arena_close(&arena);
-}
-
-static void on_verified(struct env_job *job)
-{
-    struct transfer *t = CONTAINER_OF(job, struct transfer, job);
-    t->is_verifying = false;
-    if (t->copy == NULL)
-        transfer_free(t);
-    else if (t->tail == NULL)
-        fail_download(t, READ_DAMAGED, "the object is corrupt");
-    else
-        upload(t);
+    return t->tail != NULL;
 }
 
 /* ---- step 1 ---- */
@@ -191,12 +173,15 @@ static void on_verified(struct env_job *job)
 static void on_downloaded(struct bucket_request *request, const struct bucket_result *result)
 {
     struct transfer *t = CONTAINER_OF(request, struct transfer, request);
-    if (result->outcome == BUCKET_OK) {
+    if (t->copy == NULL) {
+        transfer_free(t);
+    } else if (result->outcome == BUCKET_OK) {
         t->body = buf_ref(result->body);
-        t->is_verifying = true;
-        env_spawn(t->service->opts.env, &t->job, ENV_JOB_READ, verify_work, on_verified);
-    } else if (result->outcome == BUCKET_NOT_FOUND) {
-        fail_download(t, READ_DAMAGED, "the object is missing");
+        upload(t);
+    } else if (bucket_is_damage(result->outcome)) {
+        fail_download(t, READ_DAMAGED,
+                      result->outcome == BUCKET_CORRUPT ? result->message
+                                                        : "the object is missing");
     } else {
         fail_download(t, result->outcome == BUCKET_REJECTED ? READ_REJECTED : READ_UNAVAILABLE,
                       result->message);
@@ -206,11 +191,10 @@ static void on_downloaded(struct bucket_request *request, const struct bucket_re
 static void download(struct transfer *t)
 {
     const struct remote_key_text key = remote_key_text(t->from, &t->key);
-    buf_unref(t->body);
-    t->body = NULL;
     t->request = (struct bucket_request){ .cb = on_downloaded };
     bucket_get(t->service->opts.bucket, &t->request,
-               &(struct bucket_get){ .key = key.text, .size_bytes = t->key.object.size_bytes });
+               &(struct bucket_get){ key.text, .size_bytes = t->key.object.size_bytes,
+                                     .is_intact = is_intact, .verifies_in_job = true });
 }
 
 /* False if the broker's budget has no room. */
@@ -323,7 +307,7 @@ void object_copy_free(struct object_copy *c)
     for (struct list *node; (node = list_pop_front(&c->transfers)) != NULL;) {
         struct transfer *t = LIST_ENTRY(node, struct transfer, node);
         t->copy = NULL;
-        if (!t->is_verifying) transfer_free(t);
+        if (bucket_try_cancel(&t->request)) transfer_free(t);
     }
     struct known_object *next = c->known;
     HASH_CLEAR(hh, c->known);

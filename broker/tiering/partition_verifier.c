@@ -2,27 +2,27 @@
  *
  * 1. List the partition and choose the chain (restore_chain.h), which must reach the manifest's end.
  *    Partition 0 first looks for a deletion marker of the topic.
- * 2. For a job of the kind `read`, download each object of that chain and verify its checksums.
+ * 2. For a job of the kind `read`, verify each object of that chain (object_verifier.h).
  *
- * Merges and retention delete objects meanwhile, and a store can return a wrong result once. So after a
+ * Merges and retention delete objects meanwhile, so after a
  * finding it lists again and continues where it was, and only a finding that stays is a fault. A damaged
  * object is also noted for its repair. The work pauses while the job is not polled. */
 #include <inttypes.h>
 #include <stdio.h>
 
 #include "broker/tiering/tiering_impl.h"
+#include "common/remote/object_verifier.h"
 
 enum {
     RUNNING_MAX = 4, /* requests of all partitions; the other reads are left to consumers */
     RANGE_BLOCKS = 4,
-    TAIL_GUESS_BYTES = 16 << 10,
     ATTEMPTS = 3,
     PAUSE_MS = 300,
     RETRY_MS = 20000,
     ABANDONED_MS = 10000,
 };
 
-enum verifier_step { STEP_LIST, STEP_FOOTER, STEP_BLOCKS, STEP_DONE };
+enum verifier_step { STEP_LIST, STEP_READ, STEP_DONE };
 
 struct verdict {
     uint64_t serial;
@@ -46,11 +46,9 @@ struct partition_verifier {
     bool seeks_deletion_marker;
     uint64_t expected_end_offset, verified_offset, read_bytes;
     struct restore_listing listing;
-    char *after; /* the last listed key; NULL before the first page */
     struct restore_chain chain;
-    size_t object, tail_bytes, block, end_block;
-    struct arena arena; /* of the footer */
-    struct remote_footer footer;
+    size_t object;
+    struct object_verifier reader;
 };
 
 static void on_turn(struct env_deferred *d);
@@ -69,14 +67,19 @@ static bool is_abandoned(const struct partition_verifier *v)
     return env_now_ms(tiered_env(v->tp)) - v->polled_ms >= ABANDONED_MS;
 }
 
+static const struct bucket_request *request_of(const struct partition_verifier *v)
+{
+    return v->step == STEP_READ ? &v->reader.request : &v->request;
+}
+
 static void await_turn(struct partition_verifier *v)
 {
     struct tiering_service *s = v->tp->service;
     if (v->step == STEP_DONE || list_is_linked(&v->node) || env_timer_is_running(&v->timer) ||
-        bucket_request_is_running(&v->request))
+        bucket_request_is_running(request_of(v)))
         return;
     /* A partition that has begun goes first, so that few hold their listings at a time. */
-    if (v->step != STEP_LIST || v->after != NULL)
+    if (v->step != STEP_LIST)
         list_insert_between(&v->node, &s->verifiers_waiting, s->verifiers_waiting.next);
     else
         list_push_back(&s->verifiers_waiting, &v->node);
@@ -91,15 +94,13 @@ static void leave_turn(struct tiering_service *s)
 
 static void reset(struct partition_verifier *v, enum verifier_step step)
 {
-    if (bucket_request_is_running(&v->request)) leave_turn(v->tp->service);
+    if (bucket_request_is_running(request_of(v))) leave_turn(v->tp->service);
     bucket_cancel(&v->request);
     list_remove(&v->node);
     env_timer_stop(tiered_env(v->tp), &v->timer);
     restore_listing_close(&v->listing);
     restore_chain_close(&v->chain);
-    arena_close(&v->arena);
-    free(v->after);
-    v->after = NULL;
+    object_verifier_stop(&v->reader);
     v->step = step;
 }
 
@@ -164,99 +165,34 @@ static void next_object(struct partition_verifier *v)
     while (v->object < v->chain.objects.n && (restore_is_hole(current_object(v)) ||
                                               current_object(v)->end_offset <= v->verified_offset))
         v->object++;
-    if (!v->reads_objects || v->object == v->chain.objects.n) {
-        finish(v, v->chain.end_offset, NULL);
-        return;
-    }
-    size_t size_bytes = current_object(v)->size_bytes;
-    bool is_small = size_bytes <= RANGE_BLOCKS * v->tp->service->block_bytes + TAIL_GUESS_BYTES;
-    v->tail_bytes = is_small ? size_bytes : TAIL_GUESS_BYTES;
-    v->step = STEP_FOOTER;
+    v->step = STEP_READ;
+    if (!v->reads_objects || v->object == v->chain.objects.n) finish(v, v->chain.end_offset, NULL);
 }
 
-/* `bytes` begins with the blocks from v->block to v->end_block. */
-static void verify_blocks(struct partition_verifier *v, const struct buf *bytes)
+static void on_read(struct object_verifier *reader, const struct bucket_result *result)
 {
-    const struct remote_object *o = current_object(v);
-    const struct remote_block *first = &v->footer.blocks.at[v->block];
-    for (; v->block < v->end_block; v->block++) {
-        const struct remote_block *b = &v->footer.blocks.at[v->block];
-        struct slice batches =
-            slice_of(bytes->bytes + (b->position - first->position), b->size_bytes);
-        if (object_blocks_verify(&v->footer, v->block, v->block + 1, batches) != STATUS_OK) {
-            found_damage(v, (struct damaged_object){ .object = *o, .offset = b->first_offset });
-            return;
-        }
-    }
-    if (v->block < v->footer.blocks.n) return;
-    damage_clear(v->tp, o->nonce);
-    v->verified_offset = o->end_offset;
-    v->read_bytes += o->size_bytes;
-    v->attempts = 0;
-    if (++v->object < v->chain.objects.n) v->verified_offset = current_object(v)->first_offset;
-    next_object(v);
-}
-
-static void verify_footer(struct partition_verifier *v, const struct buf *tail)
-{
-    const struct remote_object *o = current_object(v);
-    size_t tail_bytes;
-    if (object_tail_bytes(buf_slice(tail), &tail_bytes) == STATUS_OK &&
-        tail_bytes > v->tail_bytes && tail_bytes <= o->size_bytes) {
-        v->tail_bytes = tail_bytes;
-        return;
-    }
-    arena_close(&v->arena);
-    arena_init(&v->arena, 4 * REMOTE_FOOTER_BYTES_MAX);
-    if (object_footer_parse(buf_slice(tail), tiered_id(v->tp), o, &v->arena, &v->footer) !=
-        STATUS_OK) {
-        found_damage(v, (struct damaged_object){ .object = *o, .offset = o->first_offset });
-        return;
-    }
-    v->step = STEP_BLOCKS;
-    v->block = 0;
-    v->end_block = v->footer.blocks.n;
-    if (tail->size_bytes == o->size_bytes) verify_blocks(v, tail);
-}
-
-static void on_read(struct bucket_request *request, const struct bucket_result *result)
-{
-    struct partition_verifier *v = CONTAINER_OF(request, struct partition_verifier, request);
-    const struct remote_object *o = current_object(v);
+    struct partition_verifier *v = CONTAINER_OF(reader, struct partition_verifier, reader);
+    const struct remote_object *o = &reader->object;
     leave_turn(v->tp->service);
-    if (result->outcome == BUCKET_NOT_FOUND) {
-        found_damage(v, (struct damaged_object){ .object = *o, .is_missing = true });
+    if (bucket_is_damage(result->outcome)) {
+        found_damage(v,
+                     (struct damaged_object){ *o, .offset = reader->offset,
+                                              .is_missing = result->outcome == BUCKET_NOT_FOUND });
     } else if (result->outcome != BUCKET_OK) {
-        const struct remote_key_text key = remote_object_key(tiered_id(v->tp), o);
+        const struct remote_key_text key = remote_object_key(reader->partition, o);
         struct err text;
-        const struct remote_object unread = *o;
         err_set(&text, "`flotilla remote verify` cannot read %s: %s", key.text, result->message);
-        finish(v, unread.first_offset, text.text);
-        if (result->outcome == BUCKET_REJECTED) v->verdict.refused = unread;
-    } else if (v->step == STEP_FOOTER) {
-        verify_footer(v, result->body);
+        finish(v, o->first_offset, text.text);
+        if (result->outcome == BUCKET_REJECTED) v->verdict.refused = *o;
     } else {
-        verify_blocks(v, result->body);
+        damage_clear(v->tp, o->nonce);
+        v->verified_offset = o->end_offset;
+        v->read_bytes += o->size_bytes;
+        v->attempts = 0;
+        if (++v->object < v->chain.objects.n) v->verified_offset = current_object(v)->first_offset;
+        next_object(v);
     }
     await_turn(v);
-}
-
-static void read_range(struct partition_verifier *v)
-{
-    const struct remote_key_text key = remote_object_key(tiered_id(v->tp), current_object(v));
-    struct bucket_get get = { .key = key.text,
-                              .position = current_object(v)->size_bytes - v->tail_bytes,
-                              .size_bytes = v->tail_bytes };
-    if (v->step == STEP_BLOCKS) {
-        const struct remote_block_array *blocks = &v->footer.blocks;
-        get.position = blocks->at[v->block].position;
-        get.size_bytes = 0;
-        for (v->end_block = v->block; v->end_block < blocks->n &&
-                                      get.size_bytes < RANGE_BLOCKS * v->tp->service->block_bytes;)
-            get.size_bytes += blocks->at[v->end_block++].size_bytes;
-    }
-    v->request.cb = on_read;
-    bucket_get(v->tp->service->opts.bucket, &v->request, &get);
 }
 
 /* ---- step 1 ---- */
@@ -316,66 +252,45 @@ static void compare_with_manifest(struct partition_verifier *v)
     }
 }
 
+/* A former owner of the bucket, or controllers that were restored since, can have left a deletion marker. */
 static void on_listed(struct bucket_request *request, const struct bucket_result *result)
 {
     struct partition_verifier *v = CONTAINER_OF(request, struct partition_verifier, request);
     bool has_room = true;
     struct err text;
-    leave_turn(v->tp->service);
+    if (!result->has_more) leave_turn(v->tp->service);
+    archived_note(v->tp, result);
     for (size_t i = 0; i < result->objects_n && has_room; i++)
         has_room = restore_listing_add(&v->listing, tiered_id(v->tp), &result->objects[i]);
     if (result->outcome != BUCKET_OK || !has_room) {
         err_set(&text, "cannot list the objects: %s",
                 has_room ? result->message : "the partition has more than 1,000,000 keys");
         finish(v, 0, text.text);
-    } else if (result->has_more) {
-        free(v->after);
-        v->after = strdup(result->objects[result->objects_n - 1].key);
-        ASSERT(v->after != NULL);
-    } else {
-        compare_with_manifest(v);
-    }
-    await_turn(v);
-}
-
-static void list_page(struct partition_verifier *v)
-{
-    const struct object_chain *known = &v->tp->manifest.chain;
-    const struct remote_key_text prefix = remote_key_prefix(tiered_id(v->tp));
-    if (v->after == NULL) v->expected_end_offset = known->objects.n > 0 ? known->end_offset : 0;
-    v->request.cb = on_listed;
-    bucket_list(v->tp->service->opts.bucket, &v->request,
-                &(struct bucket_list){ .prefix = prefix.text, .start_after = v->after });
-}
-
-/* A former owner of the bucket, or controllers that were restored since, can have left the marker. */
-static void on_deletion_marker_listed(struct bucket_request *request,
-                                      const struct bucket_result *result)
-{
-    struct partition_verifier *v = CONTAINER_OF(request, struct partition_verifier, request);
-    struct err text;
-    leave_turn(v->tp->service);
-    v->seeks_deletion_marker = false;
-    if (result->outcome != BUCKET_OK) {
-        err_set(&text, "cannot list the objects: %s", result->message);
-        finish(v, 0, text.text);
-    } else if (result->objects_n > 0) {
+    } else if (v->seeks_deletion_marker && result->objects_n > 0) {
         err_set(
             &text,
             "a restore would take the topic for deleted, and purge it; remove %s from the bucket",
             result->objects->key);
         finish(v, 0, text.text);
+    } else if (!v->seeks_deletion_marker && !result->has_more) {
+        compare_with_manifest(v);
     }
+    v->seeks_deletion_marker = false;
     await_turn(v);
 }
 
-static void list_deletion_marker(struct partition_verifier *v)
+static void list(struct partition_verifier *v)
 {
-    char id[UUID_TEXT_SIZE], key[BUCKET_KEY_SIZE];
+    const struct object_chain *known = &v->tp->manifest.chain;
+    struct remote_key_text prefix = remote_key_prefix(tiered_id(v->tp));
+    char id[UUID_TEXT_SIZE];
     uuid_to_text(tiered_id(v->tp).topic_id, id);
-    snprintf(key, sizeof key, "%s/" REMOTE_DELETION_MARKER, id);
-    v->request.cb = on_deletion_marker_listed;
-    bucket_list(v->tp->service->opts.bucket, &v->request, &(struct bucket_list){ .prefix = key });
+    if (v->seeks_deletion_marker)
+        snprintf(prefix.text, sizeof prefix.text, "%s/" REMOTE_DELETION_MARKER, id);
+    v->expected_end_offset = known->objects.n > 0 ? known->end_offset : 0;
+    v->request.cb = on_listed;
+    bucket_list(v->tp->service->opts.bucket, &v->request,
+                &(struct bucket_list){ prefix.text, .wants_all_pages = true });
 }
 
 static void on_turn(struct env_deferred *d)
@@ -389,12 +304,10 @@ static void on_turn(struct env_deferred *d)
             continue;
         }
         s->verifiers_running++;
-        if (v->seeks_deletion_marker)
-            list_deletion_marker(v);
-        else if (v->step == STEP_LIST)
-            list_page(v);
+        if (v->step == STEP_LIST)
+            list(v);
         else
-            read_range(v);
+            object_verifier_start(&v->reader, tiered_id(v->tp), current_object(v));
     }
 }
 
@@ -411,6 +324,8 @@ static struct partition_verifier *verifier_for(struct tiered_partition *tp,
     *v = (struct partition_verifier){
         .tp = tp, .reads_objects = reads_objects, .step = STEP_DONE, .request.retry_ms = RETRY_MS
     };
+    v->reader = (struct object_verifier){ tp->service->opts.bucket,
+                                          RANGE_BLOCKS * tp->service->block_bytes, .cb = on_read };
     list_init(&v->node);
     return v;
 }
@@ -438,8 +353,8 @@ void partition_verifier_report(struct tiered_partition *tp, enum backup_job_kind
     p->pending = verdict->serial < serial;
     if (p->pending > 0) work_for(v, serial);
     p->read_bytes = v->read_bytes;
-    if (bucket_request_failure(&v->request)[0] != '\0')
-        p->delay = slice_of_text(bucket_request_failure(&v->request));
+    if (bucket_request_failure(request_of(v))[0] != '\0')
+        p->delay = slice_of_text(bucket_request_failure(request_of(v)));
     if (p->pending > 0) return;
     uint64_t absent = log_start_offset(v) + verdict->hole_offsets;
     p->offsets = verdict->end_offset > absent ? verdict->end_offset - absent : 0;

@@ -65,7 +65,8 @@ static struct backup_progress known_progress(const struct tiered_partition *tp,
         if (age_ms > p.age_ms) p.age_ms = age_ms;
     }
     if (p.waiting_offsets > 0) p.delay = slice_of_text(status.error);
-    const char *fault = tp->damage_text != NULL ? tp->damage_text : partition_verifier_refusal(tp);
+    const char *fault = tp->damage_text != NULL ? tp->damage_text : archived_fault(tp);
+    if (fault == NULL) fault = partition_verifier_refusal(tp);
     p.faults = fault != NULL;
     if (fault != NULL) p.fault = slice_of_text(fault);
     return p;

@@ -88,6 +88,34 @@ void read_error_note(struct tiered_partition *tp, const char *message)
     tp->read_error_ms = env_now_ms(tiered_env(tp));
 }
 
+/* ---- archived objects ---- */
+
+/* They are not repaired like damaged ones, because the lifecycle rule would archive the new copy. */
+void archived_note(struct tiered_partition *tp, const struct bucket_result *page)
+{
+    for (size_t i = 0; i < page->objects_n; i++) {
+        const struct bucket_object *listed = &page->objects[i];
+        struct remote_key key;
+        struct err text;
+        if (listed->size_bytes == 0 || !remote_key_parse(tiered_id(tp), listed->key, &key) ||
+            key.kind != REMOTE_KEY_OBJECT)
+            continue;
+        if (key.object.nonce == tp->archived.nonce) tp->archived.end_offset = 0;
+        if (!listed->is_archived || chain_lookup(&tp->manifest.chain, &key.object) == NULL)
+            continue;
+        tp->archived = key.object;
+        err_set(&text, "objects such as %s " BUCKET_ARE_ARCHIVED, listed->key);
+        replace_text(&tp->archived_text, text.text);
+    }
+}
+
+const char *archived_fault(const struct tiered_partition *tp)
+{
+    bool is_needed =
+        tp->archived.end_offset > 0 && chain_lookup(&tp->manifest.chain, &tp->archived) != NULL;
+    return is_needed ? tp->archived_text : NULL;
+}
+
 /* ---- damaged objects ---- */
 
 static struct damaged_object *find(const struct tiered_partition *tp, uint64_t nonce)

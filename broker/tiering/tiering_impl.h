@@ -83,6 +83,8 @@ struct tiered_partition {
     char *damage_text;              /* of the first one, or NULL */
     char *read_error;               /* NULL if there is none */
     uint64_t read_error_ms;
+    struct remote_object archived; /* the newest that a listing has shown so; zero if none */
+    char *archived_text;
     bool is_read_rejected; /* the store has rejected the latest download that failed */
     char *restore_loss;    /* what the manifest says was lost in a restore, or NULL */
     uint64_t restore_lost_offsets;
@@ -227,6 +229,9 @@ void outage_note(struct tiering_service *s, enum bucket_outcome outcome, const s
 void outage_clear(struct tiering_service *s);
 /* NULL unless the broker's latest upload has failed, and that is recent. */
 const struct upload_outage *outage_find(const struct tiering_service *s);
+void archived_note(struct tiered_partition *tp, const struct bucket_result *page);
+/* NULL unless the latest listing has shown that an object of the manifest is archived. */
+const char *archived_fault(const struct tiered_partition *tp);
 void read_error_note(struct tiered_partition *tp, const char *message);
 /* Returns whether the damage is news. */
 bool damage_note(struct tiered_partition *tp, struct damaged_object damage);

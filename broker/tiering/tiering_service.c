@@ -63,6 +63,7 @@ static void destroy(void *state)
     manifest_close(&tp->manifest);
     damage_clear_all(tp);
     free(tp->read_error);
+    free(tp->archived_text);
     free(tp->restore_loss);
     free(tp);
 }

@@ -15,7 +15,6 @@
 enum {
     PUTS_AT_ONCE = 4, /* that the bucket sends */
     RETRY_MS = 30000,
-    READ_BACK_ATTEMPTS = 2,
 };
 
 enum upload_state { UPLOAD_WAITING, UPLOAD_BUILDING, UPLOAD_SENDING };
@@ -38,7 +37,6 @@ struct upload {
     struct object_writer writer;
     struct remote_object object;
     struct bucket_request request;
-    unsigned read_backs;
 };
 
 static void read_next(struct upload *u);
@@ -138,18 +136,18 @@ static struct slice tail_of(const struct upload *u)
     return u->writer.pieces.at[u->writer.pieces.n - 1].slice;
 }
 
-static void read_back(struct upload *u);
+static bool is_unchanged(struct bucket_request *request, struct buf *body)
+{
+    return slice_equal(buf_slice(body), tail_of(CONTAINER_OF(request, struct upload, request)));
+}
 
 static void on_read_back(struct bucket_request *request, const struct bucket_result *result)
 {
     struct upload *u = CONTAINER_OF(request, struct upload, request);
-    bool has_responded = result->outcome == BUCKET_OK || result->outcome == BUCKET_NOT_FOUND;
-    if (result->outcome == BUCKET_OK && slice_equal(buf_slice(result->body), tail_of(u)))
+    if (result->outcome == BUCKET_OK)
         finish(u, (struct upload_result){ .status = STATUS_OK });
-    else if (!has_responded)
+    else if (!bucket_is_damage(result->outcome))
         fail_in_bucket(u, result->outcome, result->message);
-    else if (u->read_backs < READ_BACK_ATTEMPTS)
-        read_back(u);
     else
         fail_in_bucket(u, BUCKET_UNAVAILABLE,
                        "the store acknowledged an object, but does not return it unchanged");
@@ -158,12 +156,12 @@ static void on_read_back(struct bucket_request *request, const struct bucket_res
 static void read_back(struct upload *u)
 {
     struct remote_key_text key = remote_object_key(u->id, &u->object);
-    u->read_backs++;
     u->request.cb = on_read_back;
     bucket_get(u->service->opts.bucket, &u->request,
                &(struct bucket_get){ .key = key.text,
                                      .position = u->object.size_bytes - tail_of(u).n,
-                                     .size_bytes = tail_of(u).n });
+                                     .size_bytes = tail_of(u).n,
+                                     .is_intact = is_unchanged });
 }
 
 static void on_put(struct bucket_request *request, const struct bucket_result *result)

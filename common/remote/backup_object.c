@@ -4,7 +4,7 @@ enum {
     CHECK_EVERY_MS = 5 * 60 * 1000,
     RETRY_STEP_MS = 1000,
     RETRY_STEPS_MAX = 10,
-    READS_MAX = 3, /* of an object that seems to be missing or corrupt */
+    FAILURES_OF_FAULT = 3, /* requests in a row, after which an unread backup counts as unusable */
 };
 
 static void replace(struct buf **slot, struct buf *take_bytes)
@@ -48,7 +48,7 @@ void backup_object_check_soon(struct backup_object *o)
 /* Returns whether the store has responded. */
 static bool note_result(struct backup_object *o, const char *verb, const struct bucket_result *r)
 {
-    if (r->outcome == BUCKET_OK || r->outcome == BUCKET_NOT_FOUND) {
+    if (r->outcome == BUCKET_OK || bucket_is_damage(r->outcome)) {
         o->error.text[0] = '\0';
         o->failures = 0;
         return true;
@@ -86,7 +86,7 @@ static void put(struct backup_object *o)
 
 static void note_fault(struct backup_object *o, const struct bucket_result *result)
 {
-    if (result->outcome == BUCKET_OK)
+    if (result->outcome == BUCKET_CORRUPT)
         err_set(&o->fault, "%s is corrupt or has been overwritten", o->key);
     else if (result->outcome == BUCKET_NOT_FOUND)
         err_set(&o->fault, "%s is missing from the bucket", o->key);
@@ -98,26 +98,25 @@ static void note_fault(struct backup_object *o, const struct bucket_result *resu
     o->fault_serial = o->asked_serial;
 }
 
-/* Returns false if a bad result is to be confirmed by another read. */
-static bool end_read(struct backup_object *o, bool is_good)
+static bool is_intact(struct bucket_request *request, struct buf *body)
 {
-    if (!is_good && ++o->reads < READS_MAX) return false;
-    o->reads = 0;
-    o->check_at_ms = env_now_ms(o->env) + backup_check_every_ms(o->config);
-    return true;
+    const struct backup_object *o = CONTAINER_OF(request, struct backup_object, request);
+    if (o->stored == NULL) return o->is_valid(buf_slice(body));
+    return slice_equal(buf_slice(body), buf_slice(o->stored));
 }
 
-static void on_checked(struct bucket_request *request, const struct bucket_result *result)
+static void on_read(struct bucket_request *request, const struct bucket_result *result)
 {
     struct backup_object *o = CONTAINER_OF(request, struct backup_object, request);
-    bool has_responded = note_result(o, "read", result);
-    bool is_good =
-        result->outcome == BUCKET_OK && slice_equal(buf_slice(result->body), buf_slice(o->stored));
-    if (is_good) {
+    bool has_responded = note_result(o, "read", result), is_good = result->outcome == BUCKET_OK;
+    if (has_responded) o->check_at_ms = env_now_ms(o->env) + backup_check_every_ms(o->config);
+    if (o->stored == NULL) {
+        o->is_loaded = has_responded;
+        o->stored = is_good ? buf_ref(result->body) : NULL;
+    } else if (is_good) {
         o->checked_serial = o->reading_serial;
         o->is_faulty = false;
-    }
-    if (end_read(o, is_good) && !is_good) {
+    } else if (has_responded || o->failures >= FAILURES_OF_FAULT) {
         note_fault(o, result);
         /* A store that drops every write must not cause an upload after each read. */
         o->retry_at_ms = env_now_ms(o->env) + RETRY_STEP_MS;
@@ -126,22 +125,13 @@ static void on_checked(struct bucket_request *request, const struct bucket_resul
     o->on_change(o);
 }
 
-static void on_loaded(struct bucket_request *request, const struct bucket_result *result)
-{
-    struct backup_object *o = CONTAINER_OF(request, struct backup_object, request);
-    bool is_good = result->outcome == BUCKET_OK && o->is_valid(buf_slice(result->body));
-    if (is_good) o->stored = buf_ref(result->body);
-    o->is_loaded = note_result(o, "read", result) && end_read(o, is_good);
-    o->on_change(o);
-}
-
-static void get(struct backup_object *o,
-                void (*cb)(struct bucket_request *request, const struct bucket_result *result))
+static void get(struct backup_object *o)
 {
     o->reading_serial = o->asked_serial;
-    o->request.cb = cb;
+    o->request.cb = on_read;
     bucket_get(o->bucket, &o->request,
-               &(struct bucket_get){ .key = o->key, .size_bytes = o->bytes_max, .is_whole = true });
+               &(struct bucket_get){ o->key, .size_bytes = o->bytes_max, .is_whole = true,
+                                     .is_intact = is_intact });
 }
 
 /* ---- choosing the next request ---- */
@@ -154,12 +144,11 @@ void backup_object_step(struct backup_object *o)
     bool must_write = o->wanted != NULL && o->wanted != o->stored;
     bool must_check = o->stored != NULL && (now_ms >= o->check_at_ms || o->is_faulty ||
                                             o->checked_serial < o->asked_serial);
-    if (must_check && !(must_write && o->failures > 0))
-        get(o, on_checked);
+    bool must_load = o->wanted == NULL && o->is_valid != NULL && !o->is_loaded;
+    if (must_load || (must_check && !(must_write && o->failures > 0)))
+        get(o);
     else if (must_write)
         put(o);
-    else if (o->wanted == NULL && o->is_valid != NULL && !o->is_loaded)
-        get(o, on_loaded);
 }
 
 struct backup_progress backup_object_report(struct backup_object *o, enum backup_job_kind kind,

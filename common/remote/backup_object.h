@@ -32,7 +32,7 @@ struct backup_object {
     struct bucket_request request;
     struct buf *sending;
     uint64_t retry_at_ms, check_at_ms;
-    unsigned reads, failures;
+    unsigned failures;
     uint64_t asked_serial, reading_serial, checked_serial;
     struct err fault;
     uint64_t fault_serial; /* the jobs up to this one have seen the fault */

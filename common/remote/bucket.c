@@ -3,8 +3,10 @@
  * 1. The operation waits in its lane for a free slot, and an upload also for the rate limit.
  * 2. A PUT or DELETE waits for an owner check if the latest one is too old.
  * 3. The object store makes one attempt.
- * 4. After a failure that may pass, the operation waits and returns to step 1.
- * 5. The callback gets the last attempt's result.
+ * 4. The starter of a GET verifies the bytes. If they are missing or corrupt, the operation returns
+ *    to step 1 at once, up to BUCKET_READS_MAX reads.
+ * 5. After a failure that may pass, the operation waits and returns to step 1.
+ * 6. The callback gets the last attempt's result.
  *
  * A failed owner check counts as a failed attempt of every write that waited for it. */
 #include <stdio.h>
@@ -34,7 +36,11 @@ struct bucket_operation {
     struct list in_bucket, in_queue;
     enum bucket_lane_id lane;
     bool needs_owner;
-    bool is_attempting;
+    bool is_attempting, is_verifying;
+    bool (*is_intact)(struct bucket_request *request, struct buf *body);
+    bool verifies_in_job, wants_all_pages;
+    unsigned bad_reads;
+    struct env_job job;
     uint64_t started_ms, backoff_ms;
     struct env_timer retry;
     char failure[OBJECT_MESSAGE_SIZE];
@@ -47,7 +53,8 @@ static void on_dispatch(struct env_deferred *d);
 const char *bucket_outcome_name(enum bucket_outcome outcome)
 {
     static const char *const names[BUCKET_OUTCOMES] = { "ok",          "not_found", "exists",
-                                                        "unavailable", "rejected",  "fenced" };
+                                                        "unavailable", "rejected",  "fenced",
+                                                        "corrupt" };
     return names[outcome];
 }
 
@@ -171,6 +178,10 @@ static void complete(struct bucket_operation *op)
     size_t prefix_n = strlen(op->bucket->key_prefix);
     for (size_t i = 0; i < a->objects_n; i++) a->objects[i].key += prefix_n;
     request->operation = NULL;
+    if (op->wants_all_pages && a->has_more)
+        bucket_list(op->bucket, request,
+                    &(struct bucket_list){ a->key + prefix_n, a->objects[a->objects_n - 1].key,
+                                           .wants_all_pages = true });
     request->cb(request, &(struct bucket_result){ .outcome = a->outcome,
                                                   .message = a->message,
                                                   .body = a->body,
@@ -201,6 +212,11 @@ static uint64_t next_delay_ms(struct bucket_operation *op)
 static void retry_or_complete(struct bucket_operation *op)
 {
     struct env *env = op->bucket->opts.env;
+    if (op->is_intact != NULL && bucket_is_damage(op->attempt.outcome) &&
+        ++op->bad_reads < BUCKET_READS_MAX) {
+        on_retry(&op->retry);
+        return;
+    }
     if (is_failure(op->attempt.outcome) && !op->bucket->is_closing) {
         uint64_t delay_ms = next_delay_ms(op);
         if (env_now_ms(env) - op->started_ms + delay_ms <= op->request->retry_ms) {
@@ -212,13 +228,30 @@ static void retry_or_complete(struct bucket_operation *op)
     complete(op);
 }
 
+static void verify_work(struct env_job *job)
+{
+    struct bucket_operation *op = CONTAINER_OF(job, struct bucket_operation, job);
+    if (!op->is_intact(op->request, op->attempt.body)) op->attempt.outcome = BUCKET_CORRUPT;
+}
+
+static void on_verified(struct env_job *job)
+{
+    struct bucket_operation *op = CONTAINER_OF(job, struct bucket_operation, job);
+    op->is_verifying = false;
+    if (op->attempt.outcome == BUCKET_CORRUPT)
+        set_failure(&op->attempt, BUCKET_CORRUPT, "the object is corrupt");
+    dispatch_later(op->bucket); /* the bucket may be waiting to close */
+    retry_or_complete(op);
+}
+
 /* Callers delete and restore what a listing names, and page by its last key. */
 static bool listing_matches_request(const struct object_attempt *a)
 {
     const char *previous = a->start_after;
     for (size_t i = 0; i < a->objects_n; previous = a->objects[i++].key)
         if (strncmp(a->objects[i].key, a->key, strlen(a->key)) != 0 ||
-            strcmp(a->objects[i].key, previous) <= 0)
+            strcmp(a->objects[i].key, previous) <= 0 ||
+            strlen(a->objects[i].key) >= OBJECT_KEY_SIZE)
             return false;
     return a->objects_n > 0 || !a->has_more;
 }
@@ -238,7 +271,15 @@ static void on_attempt_done(struct object_attempt *a)
         set_failure(a, BUCKET_UNAVAILABLE,
                     "the store's listing is not in order, or is not the one that was requested");
     if (!b->is_closing) note_attempt(b, op);
-    retry_or_complete(op);
+    op->is_verifying = a->outcome == BUCKET_OK && op->is_intact != NULL;
+    if (!op->is_verifying) {
+        retry_or_complete(op);
+    } else if (op->verifies_in_job) {
+        env_spawn(b->opts.env, &op->job, ENV_JOB_READ, verify_work, on_verified);
+    } else {
+        verify_work(&op->job);
+        on_verified(&op->job);
+    }
 }
 
 /* ---- the queues ---- */
@@ -403,7 +444,10 @@ void bucket_mark_as_check(struct bucket_request *request)
 void bucket_get(struct bucket *b, struct bucket_request *request, const struct bucket_get *get)
 {
     ASSERT(get->size_bytes > 0 && (!get->is_whole || get->position == 0));
-    struct object_attempt *a = &operation_new(b, request, BUCKET_GET, get->key, 0)->attempt;
+    struct bucket_operation *op = operation_new(b, request, BUCKET_GET, get->key, 0);
+    struct object_attempt *a = &op->attempt;
+    op->is_intact = get->is_intact;
+    op->verifies_in_job = get->verifies_in_job;
     a->position = get->position;
     a->size_bytes = get->size_bytes;
     a->is_whole = get->is_whole;
@@ -419,13 +463,24 @@ void bucket_delete(struct bucket *b, struct bucket_request *request, const char 
 void bucket_list(struct bucket *b, struct bucket_request *request, const struct bucket_list *list)
 {
     struct object_attempt *a = &operation_new(b, request, BUCKET_LIST, list->prefix, 0)->attempt;
+    request->operation->wants_all_pages = list->wants_all_pages;
     if (list->start_after != NULL) whole_key(b, list->start_after, a->start_after);
+}
+
+bool bucket_try_cancel(struct bucket_request *request)
+{
+    if (request->operation != NULL && request->operation->is_verifying)
+        request->operation->bad_reads = BUCKET_READS_MAX;
+    else
+        bucket_cancel(request);
+    return request->operation == NULL;
 }
 
 void bucket_cancel(struct bucket_request *request)
 {
     struct bucket_operation *op = request->operation;
     if (op == NULL) return;
+    ASSERT(!op->is_verifying);
     struct object_store *store = op->bucket->opts.env->object_store;
     request->operation = NULL;
     op->request = NULL;
@@ -492,7 +547,7 @@ void bucket_close(struct bucket *b, void (*on_closed)(void *arg), void *arg)
         struct bucket_operation *op = LIST_ENTRY(it, struct bucket_operation, in_bucket);
         if (op->is_attempting) {
             env->object_store->cancel(env->object_store, &op->attempt);
-        } else {
+        } else if (!op->is_verifying) {
             env_timer_stop(env, &op->retry);
             list_remove(&op->in_queue);
             on_retry(&op->retry);

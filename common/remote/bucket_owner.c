@@ -217,7 +217,7 @@ static void on_heartbeat_read(struct bucket_request *request, const struct bucke
     struct bucket *b = bucket_of(request);
     struct owner_heartbeat beat;
     bool has_beat = result->outcome == BUCKET_OK && owner_heartbeat_parse(result->body, &beat);
-    if (result->outcome != BUCKET_OK && result->outcome != BUCKET_NOT_FOUND) {
+    if (result->outcome != BUCKET_OK && !bucket_is_damage(result->outcome)) {
         finish(b, result->outcome, result->message);
     } else if (has_beat && uuid_equal(beat.cluster_id, *b->opts.cluster_id)) {
         create_owner(b, beat.owner_number);

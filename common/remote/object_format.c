@@ -185,6 +185,23 @@ enum status object_footer_parse(struct slice tail, struct remote_partition p,
     return is_valid ? STATUS_OK : STATUS_CORRUPT;
 }
 
+size_t object_tail_needed(struct slice tail, const struct remote_object *object)
+{
+    size_t n;
+    return object_tail_bytes(tail, &n) == STATUS_OK && n > tail.n && n < object->size_bytes ? n : 0;
+}
+
+bool object_tail_verify(struct slice tail, struct remote_partition p,
+                        const struct remote_object *object, struct arena *arena,
+                        struct remote_footer *out)
+{
+    if (object_footer_parse(tail, p, object, arena, out) != STATUS_OK) return false;
+    if (tail.n < object->size_bytes) return true;
+    const struct remote_block *last = &out->blocks.at[out->blocks.n - 1];
+    struct slice blocks = slice_of(tail.at, last->position + last->size_bytes);
+    return object_blocks_verify(out, 0, out->blocks.n, blocks) == STATUS_OK;
+}
+
 size_t object_block_of(const struct remote_footer *footer, uint64_t offset)
 {
     ASSERT(offset >= footer->blocks.at[0].first_offset && offset < footer->end_offset);

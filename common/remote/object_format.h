@@ -50,6 +50,12 @@ enum status object_tail_bytes(struct slice tail, size_t *out);
 enum status object_footer_parse(struct slice tail, struct remote_partition p,
                                 const struct remote_object *object, struct arena *arena,
                                 struct remote_footer *out);
+/* 0, or the size of the longer suffix that must be read because `tail` lacks part of the footer. */
+size_t object_tail_needed(struct slice tail, const struct remote_object *object);
+/* As object_footer_parse, but it also verifies all blocks if `tail` is the whole object. */
+bool object_tail_verify(struct slice tail, struct remote_partition p,
+                        const struct remote_object *object, struct arena *arena,
+                        struct remote_footer *out);
 /* The block that holds an offset of the object. */
 size_t object_block_of(const struct remote_footer *footer, uint64_t offset);
 uint64_t object_block_end(const struct remote_footer *footer, size_t block);

@@ -9,7 +9,7 @@
 #include "common/remote/bucket.h"
 
 enum {
-    OBJECT_KEY_SIZE = 2 * BUCKET_KEY_SIZE, /* with the configured prefix */
+    OBJECT_KEY_SIZE = 1025, /* S3's limit, because a page may end with a key of another program */
     OBJECT_MESSAGE_SIZE = 400,
     OBJECT_STALL_MS = 30000, /* an attempt that makes no progress for so long fails */
 };

@@ -8,12 +8,18 @@ enum { HEARTBEAT_BYTES_MAX = 1024 };
 
 static void on_timer(struct env_timer *t);
 
+static bool is_intact(struct bucket_request *request, struct buf *body)
+{
+    return owner_heartbeat_parse(body, &(struct owner_heartbeat){ 0 });
+}
+
 void owner_heartbeat_get(struct bucket *b, struct bucket_request *request)
 {
     bucket_get(b, request,
                &(struct bucket_get){ .key = OWNER_HEARTBEAT_KEY,
                                      .size_bytes = HEARTBEAT_BYTES_MAX,
-                                     .is_whole = true });
+                                     .is_whole = true,
+                                     .is_intact = is_intact });
 }
 
 bool owner_heartbeat_parse(const struct buf *body, struct owner_heartbeat *out)

@@ -65,6 +65,8 @@ static bool is_transient(long status, const char *code)
                                                       "XAmzContentSHA256Mismatch" };
     for (size_t i = 0; i < sizeof damaged_in_transit / sizeof *damaged_in_transit; i++)
         if (strcmp(code, damaged_in_transit[i]) == 0) return true;
+    /* KMS and some stores report throttling with the status 400 or 403. */
+    if (strstr(code, "Throttl") != NULL || strcmp(code, "SlowDown") == 0) return true;
     return (status / 100 == 5 && status != HTTP_NOT_IMPLEMENTED) ||
            status == HTTP_REQUEST_TIMEOUT || status == HTTP_CONFLICT ||
            status == HTTP_TOO_MANY_REQUESTS;
@@ -105,7 +107,13 @@ enum bucket_outcome s3_response_outcome(const struct object_attempt *a, const st
     return classify_error(a, r->status, e.code);
 }
 
-bool s3_response_may_refuse_header(long status)
+bool s3_response_refuses_condition(long status, struct slice body)
 {
-    return status == HTTP_NOT_IMPLEMENTED || status == HTTP_BAD_REQUEST;
+    struct s3_error e;
+    if (status != HTTP_BAD_REQUEST) return status == HTTP_NOT_IMPLEMENTED;
+    s3_xml_parse_error(body, &e);
+    bool is_about_input =
+        strcmp(e.code, "InvalidArgument") == 0 || strcmp(e.code, "InvalidRequest") == 0;
+    return strcmp(e.code, "NotImplemented") == 0 || strcmp(e.code, "UnsupportedHeader") == 0 ||
+           (is_about_input && strcasestr(e.message, "If-None-Match") != NULL);
 }

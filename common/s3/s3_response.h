@@ -18,7 +18,7 @@ struct s3_response {
  * sent. The body of a listing is not examined. */
 enum bucket_outcome s3_response_outcome(const struct object_attempt *a, const struct s3_response *r,
                                         char failure[S3_FAILURE_SIZE]);
-/* Whether a store that does not implement one of a request's headers would respond with this status. */
-bool s3_response_may_refuse_header(long status);
+/* Whether the response says that the store does not implement If-None-Match. */
+bool s3_response_refuses_condition(long status, struct slice body);
 
 #endif

@@ -233,8 +233,9 @@ static enum bucket_outcome exchange(struct transfer *t, const char *continuation
 static enum bucket_outcome access_object(struct transfer *t)
 {
     enum bucket_outcome outcome = exchange(t, NULL);
-    t->omits_condition = outcome == BUCKET_REJECTED && t->attempt->if_absent &&
-                         s3_response_may_refuse_header(response_status(t));
+    t->omits_condition =
+        outcome == BUCKET_REJECTED && t->attempt->if_absent &&
+        s3_response_refuses_condition(response_status(t), slice_of(t->received.at, t->received.n));
     return t->omits_condition ? exchange(t, NULL) : outcome;
 }
 

@@ -28,7 +28,7 @@ static bool add_object(struct listing_walk *l)
     if (l->object.key == NULL || !l->has_size || l->out->objects_n == BUCKET_LIST_PAGE_MAX)
         return false;
     l->out->objects[l->out->objects_n++] = l->object;
-    l->object.key = NULL;
+    l->object = (struct bucket_object){ .key = NULL };
     l->has_size = false;
     return true;
 }
@@ -46,6 +46,10 @@ static bool on_listing_element(struct xml_walk *w)
                       strspn(w->text, "0123456789") == w->text_n;
         return l->has_size;
     }
+    /* GLACIER_IR, and Google's ARCHIVE, can be read at once. */
+    if (xml_walk_is_at(w, "/ListBucketResult/Contents/StorageClass"))
+        l->object.is_archived =
+            strcmp(w->text, "GLACIER") == 0 || strcmp(w->text, "DEEP_ARCHIVE") == 0;
     if (xml_walk_is_at(w, "/ListBucketResult/IsTruncated")) {
         l->out->is_truncated = strcmp(w->text, "true") == 0;
         l->has_truncation_flag = l->out->is_truncated || strcmp(w->text, "false") == 0;

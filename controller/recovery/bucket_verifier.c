@@ -1,5 +1,5 @@
 /* 1. Read the backups and the listing as the preview of a restore does, and check the older backups.
- * 2. Download the objects of each partition's chain, and verify their checksums.
+ * 2. Verify the objects of each partition's chain (object_verifier.h).
  * 3. Report, and close the bucket.
  *
  * Without a usable backup of the metadata, step 2 is left out. It also ends at PROBLEMS_MAX, so that an
@@ -14,16 +14,15 @@
 #include "common/config/text.h"
 #include "common/remote/backup_keys.h"
 #include "common/remote/bucket_node.h"
-#include "common/remote/object_format.h"
+#include "common/remote/object_verifier.h"
 #include "controller/restore/history_check.h"
 #include "controller/restore/restore_source.h"
 
 enum {
     POLL_MS = 50,
     PROGRESS_EVERY_MS = 10000,
-    RETRY_MS = 20000,
+    RANGE_BYTES = 8 << 20,
     DOWNLOADS_MAX = 4,
-    READS_MAX = 3, /* of an object that seems to be missing or corrupt */
     PROBLEMS_MAX = 100,
 };
 
@@ -34,9 +33,7 @@ struct chained_object {
 
 struct object_read {
     struct bucket_verifier *verifier;
-    struct bucket_request request;
-    const struct chained_object *what;
-    unsigned reads;
+    struct object_verifier reader;
 };
 
 struct bucket_verifier {
@@ -92,6 +89,7 @@ static void report_losses(struct bucket_verifier *v)
                             ? "; the later ones need --on-missing skip, and were not read"
                             : "",
                         t->gaps > 1 ? "; other partitions have gaps too" : "");
+        if (t->archived_objects > 0) add_problem(v, "objects of %s " BUCKET_ARE_ARCHIVED, name);
         if (t->has_unused_objects)
             add_problem(v, "%s has objects, but is not tiered in this backup", name);
         if (t->is_unfinished_copy) add_problem(v, "%s was still being restored", name);
@@ -168,58 +166,29 @@ static void finish(struct bucket_verifier *v)
 
 /* ---- step 2 ---- */
 
-static bool is_intact(const struct chained_object *o, struct slice bytes)
-{
-    struct arena arena;
-    struct remote_footer footer;
-    arena_init(&arena, 4 * REMOTE_FOOTER_BYTES_MAX);
-    enum status s = object_footer_parse(bytes, o->partition, &o->object, &arena, &footer);
-    for (size_t i = 0; s == STATUS_OK && i < footer.blocks.n; i++) {
-        const struct remote_block *b = &footer.blocks.at[i];
-        s = object_blocks_verify(&footer, i, i + 1,
-                                 slice_of(bytes.at + b->position, b->size_bytes));
-    }
-    arena_close(&arena);
-    return s == STATUS_OK;
-}
-
-static void download(struct object_read *r)
-{
-    const struct remote_key_text key = remote_object_key(r->what->partition, &r->what->object);
-    r->reads++;
-    bucket_get(r->verifier->bucket, &r->request,
-               &(struct bucket_get){ .key = key.text, .size_bytes = r->what->object.size_bytes });
-}
-
-static const struct source_topic *topic_of(const struct object_read *r)
-{
-    return restore_source_topic(r->verifier->source, r->what->partition.topic_id);
-}
-
 static void download_next(struct object_read *r)
 {
     struct bucket_verifier *v = r->verifier;
-    while (!bucket_request_is_running(&r->request) && v->next_object < v->objects.n &&
+    while (!bucket_request_is_running(&r->reader.request) && v->next_object < v->objects.n &&
            v->problems < PROBLEMS_MAX) {
-        r->what = &v->objects.at[v->next_object++];
-        r->reads = 0;
-        if (topic_of(r)->summary.kind == RESTORE_CLUSTER_TOPIC_KIND_TIERED) download(r);
+        const struct chained_object *o = &v->objects.at[v->next_object++];
+        const struct source_topic *t = restore_source_topic(v->source, o->partition.topic_id);
+        if (t->summary.kind == RESTORE_CLUSTER_TOPIC_KIND_TIERED)
+            object_verifier_start(&r->reader, o->partition, &o->object);
     }
 }
 
-static void on_downloaded(struct bucket_request *request, const struct bucket_result *result)
+static void on_verified(struct object_verifier *reader, const struct bucket_result *result)
 {
-    struct object_read *r = CONTAINER_OF(request, struct object_read, request);
-    const struct remote_key_text key = remote_object_key(r->what->partition, &r->what->object);
-    bool has_responded = result->outcome == BUCKET_OK || result->outcome == BUCKET_NOT_FOUND;
-    if (result->outcome == BUCKET_OK && is_intact(r->what, buf_slice(result->body)))
+    struct object_read *r = CONTAINER_OF(reader, struct object_read, reader);
+    const struct remote_partition p = reader->partition;
+    const struct remote_key_text key = remote_object_key(p, &reader->object);
+    if (result->outcome == BUCKET_OK)
         r->verifier->intact_objects++;
-    else if (has_responded && r->reads < READS_MAX)
-        download(r);
     else
-        add_problem(r->verifier, "%s-%d: %s: %s", topic_of(r)->row.name,
-                    r->what->partition.partition, key.text,
-                    result->outcome == BUCKET_OK ? "the object is corrupt" : result->message);
+        add_problem(r->verifier, "%s-%d: %s: %s",
+                    restore_source_topic(r->verifier->source, p.topic_id)->row.name, p.partition,
+                    key.text, result->message);
     download_next(r);
 }
 
@@ -234,7 +203,7 @@ static void on_timer(struct env_timer *t)
     bool is_busy = v->source->state == SOURCE_READING || v->history.is_running;
     for (size_t i = 0; i < DOWNLOADS_MAX && v->source->state == SOURCE_READY; i++) {
         download_next(&v->downloads[i]);
-        is_busy |= bucket_request_is_running(&v->downloads[i].request);
+        is_busy |= bucket_request_is_running(&v->downloads[i].reader.request);
     }
     if (env_now_ms(env) - v->progress_ms >= PROGRESS_EVERY_MS) {
         v->progress_ms = env_now_ms(env);
@@ -289,6 +258,8 @@ static void open_bucket(struct bucket_verifier *v)
                                                           .scratch_name = "verified-backup.db",
                                                           .on_chain = on_chain,
                                                           .arg = v });
+    for (size_t i = 0; i < DOWNLOADS_MAX; i++)
+        v->downloads[i] = (struct object_read){ v, { v->bucket, RANGE_BYTES, .cb = on_verified } };
     history_check_start(&v->history, v->opts.env, v->bucket, remote->backup_key_file);
 }
 
@@ -299,10 +270,6 @@ struct bucket_verifier *bucket_verifier_start(const struct bucket_verifier_opts 
     *v = (struct bucket_verifier){ .opts = *opts,
                                    .metrics = metrics_new(),
                                    .progress_ms = env_now_ms(opts->env) };
-    for (size_t i = 0; i < DOWNLOADS_MAX; i++)
-        v->downloads[i] =
-            (struct object_read){ .verifier = v,
-                                  .request = { .cb = on_downloaded, .retry_ms = RETRY_MS } };
     if (!config_remote_is_set(&opts->config->remote))
         add_problem(v, "the configuration has no remote.bucket");
     else if (provide_directory(v))

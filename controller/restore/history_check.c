@@ -1,11 +1,6 @@
 #include "controller/restore/history_check.h"
 
-#include "common/base/limits.h"
-#include "common/remote/backup_keys.h"
-#include "common/security/backup_cipher.h"
-#include "common/storage/backup_file.h"
-
-enum { RETRY_MS = 10000, READS_MAX = 3 /* a store can return a wrong result once */ };
+enum { RETRY_MS = 10000 };
 
 static int64_t current_ms(const struct history_check *c)
 {
@@ -14,45 +9,24 @@ static int64_t current_ms(const struct history_check *c)
 
 static void read_next(struct history_check *c)
 {
-    char key[BUCKET_KEY_SIZE];
     c->is_running = c->listing.times_ms.n > 0 && c->intact_n + c->unusable_n < HISTORY_CHECKED_MAX;
     if (c->is_running)
-        bucket_get(c->bucket, &c->request,
-                   &(struct bucket_get){ .key = backup_history_key(current_ms(c), key),
-                                         .size_bytes = LIMIT_BACKUP_BYTES + KIB(1),
-                                         .is_whole = true });
+        metadata_download_start(&c->download, current_ms(c));
     else if (c->unusable_n > 0)
         err_wrap(&c->warning, "%u of the older backups cannot be used", c->unusable_n);
 }
 
-static bool can_open(const struct history_check *c, struct buf *object, struct err *why)
-{
-    struct buf *file = NULL;
-    struct backup_body body;
-    enum status s = backup_decrypt_object(c->env, c->key_file, object, &file, why);
-    if (s == STATUS_OK) s = backup_file_decode(buf_slice(file), &body, why);
-    buf_unref(file);
-    return s == STATUS_OK;
-}
-
 /* A backup that is not found has expired since the listing. */
-static void on_read(struct bucket_request *request, const struct bucket_result *result)
+static void on_read(struct metadata_download *d, const struct bucket_result *result)
 {
-    struct history_check *c = CONTAINER_OF(request, struct history_check, request);
-    char key[BUCKET_KEY_SIZE];
-    struct err why;
-    err_set(&why, "%s", result->message);
-    if (result->outcome == BUCKET_OK && can_open(c, result->body, &why)) {
+    struct history_check *c = CONTAINER_OF(d, struct history_check, download);
+    if (result->outcome == BUCKET_OK) {
         c->intact_ms[c->intact_n++] = current_ms(c);
-    } else if (result->outcome <= BUCKET_NOT_FOUND && ++c->reads < READS_MAX) {
-        read_next(c);
-        return;
     } else if (result->outcome != BUCKET_NOT_FOUND && c->unusable_n++ == 0) {
-        err_set(&c->warning, "%s: %s", backup_history_key(current_ms(c), key), why.text);
-        c->request.retry_ms = 0; /* the waits for many archived objects would add up */
+        err_set(&c->warning, "%s: %s", d->key, d->why.text);
+        d->request.retry_ms = 0; /* the waits for many archived objects would add up */
     }
     c->listing.times_ms.n--;
-    c->reads = 0;
     read_next(c);
 }
 
@@ -68,16 +42,14 @@ void history_check_start(struct history_check *c, struct env *env, struct bucket
 {
     history_check_close(c);
     *c = (struct history_check){ .is_running = true,
-                                 .env = env,
-                                 .bucket = bucket,
-                                 .key_file = key_file,
-                                 .request = { .cb = on_read, .retry_ms = RETRY_MS } };
+                                 .download = { env, bucket, key_file, on_read,
+                                               .request.retry_ms = RETRY_MS } };
     history_listing_start(&c->listing, bucket, on_listed);
 }
 
 void history_check_close(struct history_check *c)
 {
-    bucket_cancel(&c->request);
+    bucket_cancel(&c->download.request);
     history_listing_close(&c->listing);
     c->is_running = false;
 }

@@ -6,6 +6,7 @@
 #define FLOTILLA_CONTROLLER_RESTORE_HISTORY_CHECK_H
 
 #include "controller/restore/history_listing.h"
+#include "controller/restore/metadata_download.h"
 
 /* The newest so many are read. The uploader keeps fewer, unless the store refuses to delete them. */
 enum { HISTORY_CHECKED_MAX = 64 };
@@ -16,12 +17,8 @@ struct history_check {
     uint32_t intact_n, unusable_n;
     struct err warning; /* empty if all can be used */
     /* private */
-    struct env *env;
-    struct bucket *bucket;
-    const char *key_file;
     struct history_listing listing;
-    struct bucket_request request;
-    unsigned reads;
+    struct metadata_download download;
 };
 
 /* Replaces an earlier check. `key_file` may be empty, and must outlive the check. */

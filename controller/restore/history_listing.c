@@ -4,13 +4,6 @@
 
 enum { RETRY_MS = 10000, LISTED_MAX = 1000000 };
 
-static void list_page(struct history_listing *l, const char *start_after)
-{
-    bucket_list(l->bucket, &l->request,
-                &(struct bucket_list){ .prefix = BACKUP_HISTORY_PREFIX,
-                                       .start_after = start_after });
-}
-
 static void on_page(struct bucket_request *request, const struct bucket_result *page)
 {
     struct history_listing *l = CONTAINER_OF(request, struct history_listing, request);
@@ -19,10 +12,8 @@ static void on_page(struct bucket_request *request, const struct bucket_result *
         if (backup_history_parse(page->objects[i].key, &created_ms))
             ARRAY_APPEND(&l->times_ms, created_ms);
     }
-    if (page->has_more && l->times_ms.n < LISTED_MAX) {
-        list_page(l, page->objects[page->objects_n - 1].key);
-        return;
-    }
+    if (page->has_more && l->times_ms.n < LISTED_MAX) return;
+    bucket_cancel(request);
     if (page->has_more || page->outcome != BUCKET_OK)
         err_set(&l->error, "the older backups cannot be listed: %s",
                 page->has_more ? "there are more than 1,000,000" : page->message);
@@ -32,10 +23,9 @@ static void on_page(struct bucket_request *request, const struct bucket_result *
 void history_listing_start(struct history_listing *l, struct bucket *bucket,
                            void (*cb)(struct history_listing *l))
 {
-    *l = (struct history_listing){ .bucket = bucket,
-                                   .request = { .cb = on_page, .retry_ms = RETRY_MS },
-                                   .cb = cb };
-    list_page(l, NULL);
+    *l = (struct history_listing){ .request = { .cb = on_page, .retry_ms = RETRY_MS }, .cb = cb };
+    bucket_list(bucket, &l->request,
+                &(struct bucket_list){ BACKUP_HISTORY_PREFIX, .wants_all_pages = true });
 }
 
 void history_listing_close(struct history_listing *l)

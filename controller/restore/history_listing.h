@@ -13,7 +13,6 @@ struct history_listing {
     ARRAY_OF(int64_t) times_ms; /* oldest first */
     struct err error;           /* empty unless the list is incomplete */
     /* private */
-    struct bucket *bucket;
     struct bucket_request request;
     void (*cb)(struct history_listing *l);
 };

@@ -3,7 +3,6 @@
 enum {
     READ_EVERY_MS = 500,
     RETRY_MS = 10000,
-    READS_MAX = 3,   /* of a heartbeat that seems to be missing or corrupt */
     SLACK_MS = 3000, /* for a slow write, or an election among the owner's controllers */
 };
 
@@ -25,7 +24,6 @@ static void compare(struct owner_watch *w, const struct owner_heartbeat *beat)
         w->state = OWNER_SILENT;
     }
     w->has_read = true;
-    w->failures = 0;
     err_set(&w->detail, "checking that the bucket's owner has stopped, for up to %u s",
             (unsigned)(silence_ms / 1000));
     if (w->state == OWNER_WATCHING) env_timer_start(w->env, &w->timer, READ_EVERY_MS, on_timer);
@@ -37,11 +35,9 @@ static void on_read(struct bucket_request *request, const struct bucket_result *
     struct owner_heartbeat beat;
     if (result->outcome == BUCKET_OK && owner_heartbeat_parse(result->body, &beat)) {
         compare(w, &beat);
-    } else if (++w->failures < READS_MAX) {
-        read_heartbeat(w);
     } else {
         w->state = result->outcome == BUCKET_NOT_FOUND ? OWNER_WITHOUT_HEARTBEAT : OWNER_UNREADABLE;
-        err_set(&w->detail, "%s", result->outcome == BUCKET_OK ? "it is corrupt" : result->message);
+        err_set(&w->detail, "%s", result->message);
     }
 }
 
@@ -57,7 +53,6 @@ void owner_watch_start(struct owner_watch *w)
     owner_watch_stop(w);
     w->state = OWNER_WATCHING;
     w->has_read = false;
-    w->failures = 0;
     err_set(&w->detail, "reading the heartbeat of the bucket's owner");
     read_heartbeat(w);
 }

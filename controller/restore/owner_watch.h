@@ -28,7 +28,6 @@ struct owner_watch {
     uint64_t seen_ms;  /* since when the heartbeat has had that content */
     uint64_t asked_ms; /* when the running request began */
     bool has_read;     /* in this watch */
-    int failures;
     struct bucket_request request;
     struct env_timer timer;
 };

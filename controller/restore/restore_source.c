@@ -13,7 +13,6 @@
 #include "common/config/topic.h"
 #include "common/remote/backup_keys.h"
 #include "common/remote/offsets_backup_file.h"
-#include "common/security/backup_cipher.h"
 #include "common/storage/durable.h"
 #include "controller/plan/placement.h"
 #include "controller/state/backup_task.h"
@@ -26,15 +25,13 @@
 
 enum {
     RETRY_MS = 10000,
-    READS_MAX = 3, /* of a backup that seems to be missing or corrupt */
+    OFFSETS_RETRY_MS = 30000, /* a backup that stays unread counts as lost */
     UNKNOWN_TOPICS_LOGGED_MAX = 100,
     BACKUPS_SHOWN_MAX = 1000,
 };
 
-static void download(struct restore_source *s);
-static void list_next(struct restore_source *s);
+static void list_bucket(struct restore_source *s);
 static void check_next_offsets(struct restore_source *s);
-static void list_offsets(struct restore_source *s, const char *start_after);
 
 static struct restore_source *source_new(const struct restore_source_opts *opts)
 {
@@ -67,6 +64,7 @@ void restore_source_free(struct restore_source *s)
     if (s->opts.store != NULL) backup_tasks_abandon(s->opts.store, s);
     if (s->schemas != NULL) close_backup(s, s->schemas);
     bucket_cancel(&s->request);
+    bucket_cancel(&s->download.request);
     restore_listing_close(&s->listing);
     history_listing_close(&s->history);
     expected_ends_close(&s->expected);
@@ -80,8 +78,9 @@ void restore_source_free(struct restore_source *s)
 /* ---- 2 ---- */
 
 /* False if the file is corrupt. */
-static bool read_offsets(struct restore_source *s, const struct buf *file)
+static bool read_offsets(struct bucket_request *request, struct buf *file)
 {
+    struct restore_source *s = CONTAINER_OF(request, struct restore_source, request);
     struct arena arena;
     struct offsets_backup backup;
     arena_init(&arena, SIZE_MAX);
@@ -96,14 +95,10 @@ static void on_offsets_read(struct bucket_request *request, const struct bucket_
 {
     struct restore_source *s = CONTAINER_OF(request, struct restore_source, request);
     struct int32_array *lost = &s->preview.lost_offsets_backups;
-    bool is_usable = result->outcome == BUCKET_OK ? read_offsets(s, result->body)
-                                                  : result->outcome == BUCKET_NOT_FOUND &&
-                                                        s->feature_level < FEATURE_LEVEL_4;
-    if (is_usable || ++s->reads == READS_MAX) {
-        if (!is_usable) lost->at[lost->n++] = s->offsets_partition;
-        s->offsets_partition++;
-        s->reads = 0;
-    }
+    bool is_usable = result->outcome == BUCKET_OK ||
+                     (result->outcome == BUCKET_NOT_FOUND && s->feature_level < FEATURE_LEVEL_4);
+    if (!is_usable) lost->at[lost->n++] = s->offsets_partition;
+    s->offsets_partition++;
     check_next_offsets(s);
 }
 
@@ -112,15 +107,16 @@ static void check_next_offsets(struct restore_source *s)
     char key[BUCKET_KEY_SIZE];
     if (!s->opts.checks_offsets || s->consumer_offsets == NULL ||
         s->offsets_partition == s->consumer_offsets->row.partitions) {
-        list_next(s);
+        list_bucket(s);
         return;
     }
     err_set(&s->detail, "reading the backups of the groups' offsets");
-    s->request = (struct bucket_request){ .cb = on_offsets_read, .retry_ms = RETRY_MS };
+    s->request = (struct bucket_request){ .cb = on_offsets_read, .retry_ms = OFFSETS_RETRY_MS };
     bucket_get(s->opts.bucket, &s->request,
                &(struct bucket_get){ .key = backup_offsets_key(s->offsets_partition, key),
                                      .size_bytes = OFFSETS_BACKUP_BYTES_MAX,
-                                     .is_whole = true });
+                                     .is_whole = true,
+                                     .is_intact = read_offsets });
 }
 
 /* ---- 3 ---- */
@@ -281,6 +277,7 @@ static void take_key(struct restore_source *s, const struct bucket_object *objec
     if (!uuid_equal(p.topic_id, s->listed.topic_id) || p.partition != s->listed.partition)
         finish_partition(s);
     s->listed = p;
+    t->summary.archived_objects += object->is_archived && object->size_bytes > 0;
     /* The partition's leader reports a listing that is too long. */
     (void)restore_listing_add(&s->listing, p, object);
 }
@@ -295,23 +292,19 @@ static void on_listed(struct bucket_request *request, const struct bucket_result
     }
     for (size_t i = 0; i < result->objects_n; i++) take_key(s, &result->objects[i]);
     s->keys += result->objects_n;
-    if (!result->has_more) {
-        finish_partition(s);
-        finish_vanished_partitions(s);
-        s->state = SOURCE_READY;
-        return;
-    }
-    snprintf(s->last_key, sizeof s->last_key, "%s", result->objects[result->objects_n - 1].key);
-    list_next(s);
+    err_set(&s->detail, "listing the bucket: %zu objects so far", s->keys);
+    if (result->has_more) return;
+    finish_partition(s);
+    finish_vanished_partitions(s);
+    s->state = SOURCE_READY;
 }
 
-static void list_next(struct restore_source *s)
+static void list_bucket(struct restore_source *s)
 {
-    err_set(&s->detail, "listing the bucket: %zu objects so far", s->keys);
+    err_set(&s->detail, "listing the bucket");
     s->request = (struct bucket_request){ .cb = on_listed, .retry_ms = RETRY_MS };
     bucket_list(s->opts.bucket, &s->request,
-                &(struct bucket_list){ .prefix = s->prefix,
-                                       .start_after = s->keys > 0 ? s->last_key : NULL });
+                &(struct bucket_list){ s->prefix, .wants_all_pages = true });
 }
 
 /* ---- 1 ---- */
@@ -469,7 +462,6 @@ static void begin_checking_offsets(struct restore_source *s)
 {
     s->preview.lost_offsets_backups.at =
         arena_array(&s->arena, (size_t)s->offsets_backups, sizeof(int32_t));
-    s->reads = 0;
     check_next_offsets(s);
 }
 
@@ -481,35 +473,25 @@ static void on_offsets_listed(struct bucket_request *request, const struct bucke
     if (result->outcome != BUCKET_OK) {
         err_set(&s->detail, "the bucket cannot be listed: %s", result->message);
         s->state = SOURCE_FAILED;
-    } else if (result->has_more) {
-        list_offsets(s, result->objects[result->objects_n - 1].key);
-    } else {
+    } else if (!result->has_more) {
         if (s->listed_offsets_backups > 0) assume_consumer_offsets(s);
         begin_checking_offsets(s);
     }
-}
-
-static void list_offsets(struct restore_source *s, const char *start_after)
-{
-    s->request = (struct bucket_request){ .cb = on_offsets_listed, .retry_ms = RETRY_MS };
-    bucket_list(s->opts.bucket, &s->request,
-                &(struct bucket_list){ .prefix = BACKUP_OFFSETS_PREFIX,
-                                       .start_after = start_after });
 }
 
 static void after_reading(struct restore_source *s, enum status status, const struct err *err)
 {
     char location[CONFIG_REMOTE_LOCATION_SIZE];
     if (status == STATUS_OK && s->consumer_offsets == NULL) {
-        list_offsets(s, NULL);
+        s->request = (struct bucket_request){ .cb = on_offsets_listed, .retry_ms = RETRY_MS };
+        bucket_list(s->opts.bucket, &s->request,
+                    &(struct bucket_list){ BACKUP_OFFSETS_PREFIX, .wants_all_pages = true });
     } else if (status == STATUS_OK) {
         s->offsets_backups = s->consumer_offsets->row.partitions;
         begin_checking_offsets(s);
-    } else if ((status == STATUS_NOT_FOUND || status == STATUS_CORRUPT) && ++s->reads < READS_MAX) {
-        download(s);
     } else {
         config_remote_location(&s->opts.config->remote, location);
-        err_set(&s->detail, "%s/%s: %s", location, s->backup_key, err->text);
+        err_set(&s->detail, "%s/%s: %s", location, s->download.key, err->text);
         s->state = SOURCE_FAILED;
     }
 }
@@ -546,32 +528,13 @@ static void load_backup(struct restore_source *s, struct buf *file, const struct
     }
 }
 
-static void on_downloaded(struct bucket_request *request, const struct bucket_result *result)
+static void on_downloaded(struct metadata_download *d, const struct bucket_result *result)
 {
-    struct restore_source *s = CONTAINER_OF(request, struct restore_source, request);
-    struct buf *file = NULL;
-    struct backup_body body;
-    struct err err;
-    enum status status = result->outcome == BUCKET_NOT_FOUND ? STATUS_NOT_FOUND : STATUS_IO;
-    err_set(&err, "%s", status == STATUS_NOT_FOUND ? BACKUP_IS_MISSING : result->message);
+    struct restore_source *s = CONTAINER_OF(d, struct restore_source, download);
     if (result->outcome == BUCKET_OK)
-        status = backup_decrypt_object(s->opts.env, s->opts.config->remote.backup_key_file,
-                                       result->body, &file, &err);
-    if (status == STATUS_OK) status = backup_file_decode(buf_slice(file), &body, &err);
-    if (status == STATUS_OK)
-        load_backup(s, file, &body);
+        load_backup(s, d->file, &d->body);
     else
-        after_reading(s, status, &err);
-    buf_unref(file);
-}
-
-static void download(struct restore_source *s)
-{
-    s->request = (struct bucket_request){ .cb = on_downloaded, .retry_ms = RETRY_MS };
-    bucket_get(s->opts.bucket, &s->request,
-               &(struct bucket_get){ .key = s->backup_key,
-                                     .size_bytes = LIMIT_BACKUP_BYTES + KIB(1),
-                                     .is_whole = true });
+        after_reading(s, STATUS_IO, &d->why);
 }
 
 static void on_history_listed(struct history_listing *history)
@@ -581,12 +544,10 @@ static void on_history_listed(struct history_listing *history)
     if (shown > 0)
         s->backups_ms =
             (struct int64_array){ .at = history->times_ms.at + (n - shown), .n = (uint32_t)shown };
-    if (s->opts.backup_ms != 0) {
+    if (s->opts.backup_ms != 0)
         s->chosen_backup_ms = history_listing_choose(history, s->opts.backup_ms, &s->detail);
-        backup_history_key(s->chosen_backup_ms, s->backup_key);
-    }
     if (s->opts.backup_ms == 0 || s->chosen_backup_ms != 0)
-        download(s);
+        metadata_download_start(&s->download, s->chosen_backup_ms);
     else
         s->state = SOURCE_FAILED;
 }
@@ -595,7 +556,9 @@ struct restore_source *restore_source_new(const struct restore_source_opts *opts
 {
     struct restore_source *s = source_new(opts);
     err_set(&s->detail, "reading the backup of the metadata");
-    snprintf(s->backup_key, sizeof s->backup_key, BACKUP_METADATA_KEY);
+    s->download =
+        (struct metadata_download){ opts->env, opts->bucket, opts->config->remote.backup_key_file,
+                                    on_downloaded, .request.retry_ms = RETRY_MS };
     history_listing_start(&s->history, s->opts.bucket, on_history_listed);
     return s;
 }
@@ -624,6 +587,6 @@ struct restore_source *restore_source_of_topic(const struct restore_source_opts 
     s->topics->configs = (struct config_entry_array){ 0 };
     uuid_to_text(topic->row.topic_id, id);
     snprintf(s->prefix, sizeof s->prefix, "%s/", id);
-    list_next(s);
+    list_bucket(s);
     return s;
 }

@@ -11,6 +11,7 @@
 #include "common/security/access.h"
 #include "controller/restore/expected_ends.h"
 #include "controller/restore/history_listing.h"
+#include "controller/restore/metadata_download.h"
 #include "controller/state/query.h"
 #include "proto/gen/cluster_image.h"
 #include "proto/gen/restore_cluster.h"
@@ -65,14 +66,13 @@ struct restore_source {
     int32_t feature_level; /* of the backup */
     int32_t offsets_partition, listed_offsets_backups;
     struct topic_restore_plan_array topic_restores; /* of the backup */
-    char backup_key[BUCKET_KEY_SIZE], prefix[UUID_TEXT_SIZE + 1];
+    char prefix[UUID_TEXT_SIZE + 1];
     struct int32_array partitions; /* of the one topic; empty: all */
     struct arena arena;
     struct history_listing history;
     struct bucket_request request;
-    int reads;
+    struct metadata_download download;
     size_t keys;
-    char last_key[BUCKET_KEY_SIZE];
     struct remote_partition listed; /* whose keys `listing` has */
     struct restore_listing listing;
     struct expected_ends expected;

@@ -16,7 +16,8 @@ static void add_key(struct restore_listing *listing, struct slice name)
     if (remote_key_parse(partition, text.text, &key) && key.kind == REMOTE_KEY_OBJECT)
         ASSERT(key.object.first_offset < key.object.end_offset &&
                key.object.end_offset <= INT64_MAX);
-    restore_listing_add(listing, partition, &(struct bucket_object){ text.text, 1000 });
+    restore_listing_add(listing, partition,
+                        &(struct bucket_object){ text.text, .size_bytes = 1000 });
 }
 
 static void check_chain(const struct restore_chain *chain)

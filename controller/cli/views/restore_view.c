@@ -3,6 +3,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "common/remote/bucket.h"
 #include "controller/cli/views/status_view.h"
 
 static const struct column columns[] = {
@@ -32,6 +33,8 @@ static json_t *loss_of(const struct restore_cluster_topic *t)
     if (t->is_unfinished_copy)
         return json_string("the records that `flotilla topic restore` had not copied yet");
     if (t->gaps == 0 && t->offsets == 0) return json_string("all records: none is in the bucket");
+    if (t->gaps == 0 && t->archived_objects > 0)
+        return json_string("the records in archived objects, until those are copied back");
     char expired[96] = "";
     if (t->expired_offsets > 0)
         snprintf(expired, sizeof expired,
@@ -51,14 +54,16 @@ static json_t *topic_rows(const struct restore_cluster_preview *p)
         const struct restore_cluster_topic *t = &p->topics.at[j];
         char size[16];
         json_array_append_new(
-            rows, json_pack("{s:o, s:s, s:i, s:I, s:I, s:I, s:s, s:o, s:i, s:o, s:o, s:b}", "topic",
-                            show_text(t->name), "kind", restore_cluster_topic_kind_text(t->kind),
-                            "partitions", t->partitions, "offsets", (json_int_t)t->offsets,
-                            "expired_offsets", (json_int_t)t->expired_offsets, "size_bytes",
-                            (json_int_t)t->size_bytes, "size", show_bytes(t->size_bytes, size),
-                            "newest_record", show_time(t->newest_ms), "partitions_with_gaps",
-                            t->gaps, "loses", loss_of(t), "topic_id", show_uuid(t->topic_id),
-                            "leaves_objects", t->has_unused_objects || t->is_unfinished_copy));
+            rows,
+            json_pack("{s:o, s:s, s:i, s:I, s:I, s:I, s:s, s:o, s:i, s:o, s:o, s:b, s:I}", "topic",
+                      show_text(t->name), "kind", restore_cluster_topic_kind_text(t->kind),
+                      "partitions", t->partitions, "offsets", (json_int_t)t->offsets,
+                      "expired_offsets", (json_int_t)t->expired_offsets, "size_bytes",
+                      (json_int_t)t->size_bytes, "size", show_bytes(t->size_bytes, size),
+                      "newest_record", show_time(t->newest_ms), "partitions_with_gaps", t->gaps,
+                      "loses", loss_of(t), "topic_id", show_uuid(t->topic_id), "leaves_objects",
+                      t->has_unused_objects || t->is_unfinished_copy, "archived_objects",
+                      (json_int_t)t->archived_objects));
     }
     return rows;
 }
@@ -121,6 +126,9 @@ static void add_topics(struct config_text *text, const struct restore_cluster_pr
     status_add_table(text, topic_rows(p), columns);
     for (uint32_t i = 0; i < p->topics.n; i++) {
         const struct restore_cluster_topic *t = &p->topics.at[i];
+        if (t->archived_objects > 0)
+            config_text_add(text, "\nObjects of %.*s (%" PRIu32 ") " BUCKET_ARE_ARCHIVED ".\n",
+                            (int)t->name.n, (const char *)t->name.at, t->archived_objects);
         if (t->has_unused_objects)
             config_text_add(
                 text,

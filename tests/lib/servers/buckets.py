@@ -230,6 +230,7 @@ class FakeStore(Store):
     def __init__(self, folder: Path, tls: ssl.SSLContext | None = None, host: str = HOST) -> None:
         super().__init__(folder)
         self.objects: dict[str, bytes] = {}
+        self.storage_classes: dict[str, str] = {}  # as listings show them
         self.secret, self.token = SECRET, ""
         self.page_size = 1000
         self.intercept: Callable[[str, str], Response | None] = lambda method, key: None
@@ -291,7 +292,8 @@ class FakeStore(Store):
         keys = [key for key in self.keys(query.get("prefix", "")) if key > after]
         xml = f"<IsTruncated>{str(len(keys) > self.page_size).lower()}</IsTruncated>"
         for key in keys[:self.page_size]:
-            xml += f"<Contents><Key>{escape(key)}</Key><Size>{len(self.objects.get(key, b''))}</Size></Contents>"
+            xml += (f"<Contents><Key>{escape(key)}</Key><Size>{len(self.objects.get(key, b''))}</Size>"
+                    f"<StorageClass>{self.storage_classes.get(key, 'STANDARD')}</StorageClass></Contents>")
         return 200, {}, f"<ListBucketResult>{xml}</ListBucketResult>".encode()
 
 

@@ -241,8 +241,8 @@ static void check_no_skip(void *output, enum bucket_verb verb, const char *key)
     struct restore_listing listing = { .objects.n = 0 };
     for (size_t i = 0, n = sim_bucket_objects(world.bucket, "", &objects); i < n; i++)
         (void)restore_listing_add(&listing, *(struct remote_partition *)output,
-                                  &(struct bucket_object){ objects[i].key,
-                                                           objects[i].body->size_bytes });
+                                  &(struct bucket_object){
+                                      objects[i].key, .size_bytes = objects[i].body->size_bytes });
     struct restore_chain chain = restore_chain_choose(&listing);
     if ((uint64_t)backed_up_offset().offset > chain.end_offset)
         kafka_fail(here.client, "K1: the job would resume at %" PRId64 " with %" PRIu64 " results",

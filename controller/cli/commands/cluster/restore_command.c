@@ -114,7 +114,8 @@ static int begin(struct restore_client *c)
 
 static bool has_gaps(const json_t *preview_row)
 {
-    return json_integer_value(json_object_get(preview_row, "partitions_with_gaps")) > 0;
+    return json_integer_value(json_object_get(preview_row, "partitions_with_gaps")) > 0 ||
+           json_integer_value(json_object_get(preview_row, "archived_objects")) > 0;
 }
 
 static bool leaves_objects(const json_t *preview_row)

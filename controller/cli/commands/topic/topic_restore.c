@@ -109,8 +109,9 @@ static int show_result(struct cli *cli, const char *target, json_t *tree)
     failed = cli_done(cli, json_incref(tree), "Topic %s %s restored.\n", cli_name(cli, target),
                       json_is_true(json_object_get(tree, "changed")) ? "is" : "has already been");
     if (total.error.n > 0) cli_warn(cli, "%.*s", (int)total.error.n, (const char *)total.error.at);
-    bool has_gaps = json_integer_value(json_object_get(json_object_get(tree, "preview"),
-                                                       "partitions_with_gaps")) > 0;
+    const json_t *preview = json_object_get(tree, "preview");
+    bool has_gaps = json_integer_value(json_object_get(preview, "partitions_with_gaps")) > 0 ||
+                    json_integer_value(json_object_get(preview, "archived_objects")) > 0;
     return failed == CLI_DONE && (has_gaps || total.lost_offsets > 0) ? CLI_DONE_WITH_LOSS : failed;
 }
 

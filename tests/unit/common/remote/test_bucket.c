@@ -151,7 +151,7 @@ TEST(requests_use_the_prefix_and_listings_hide_it)
     await(&c);
     assert_string_equal(c.text, "t/1 t/2 ");
     assert_true(c.has_more);
-    bucket_list(f.a.bucket, fresh(&c, 0), &(struct bucket_list){ "t/", "t/2" });
+    bucket_list(f.a.bucket, fresh(&c, 0), &(struct bucket_list){ "t/", .start_after = "t/2" });
     await(&c);
     assert_string_equal(c.text, "t/3 ");
     assert_false(c.has_more);
@@ -161,6 +161,53 @@ TEST(requests_use_the_prefix_and_listings_hide_it)
     bucket_get(f.a.bucket, fresh(&c, BUCKET_RETRY_FOREVER),
                &(struct bucket_get){ .key = "t/1", .size_bytes = 1 });
     assert_int_equal(await(&c), BUCKET_NOT_FOUND);
+}
+
+TEST(listing_of_all_pages_continues_after_the_longest_key_that_s3_allows)
+{
+    char key[OBJECT_KEY_SIZE];
+    struct call c;
+    snprintf(key, sizeof key, "p/t/%01020d", 0);
+    sim_bucket_store(f.store, key, slice_of_text("foreign"));
+    sim_bucket_store(f.store, "p/t/1", slice_of_text("own"));
+    sim_bucket_options(f.store)->page_size = 1;
+    bucket_list(f.a.bucket, fresh(&c, 0), &(struct bucket_list){ "t/", .wants_all_pages = true });
+    await(&c);
+    assert_true(c.has_more);
+    c.is_done = false;
+    await(&c);
+    assert_string_equal(c.text, "t/1 ");
+    assert_false(bucket_request_is_running(&c.request));
+}
+
+static bool is_hello(struct bucket_request *request, struct buf *body)
+{
+    return slice_equal_text(buf_slice(body), "hello");
+}
+
+static enum sim_bucket_fault spoil_reads(void *count, const struct sim_bucket_request *request)
+{
+    int *left = count;
+    if (*left == 0) return SIM_BUCKET_NO_FAULT;
+    return --*left % 2 == 0 ? SIM_BUCKET_CORRUPT : SIM_BUCKET_FALSE_404;
+}
+
+TEST(verified_get_reports_damage_only_if_every_read_is_bad)
+{
+    struct bucket_get get = { .key = "k", .size_bytes = 5, .is_intact = is_hello };
+    struct call c;
+    int left;
+    assert_int_equal(put(&f.a, "k", "hello"), BUCKET_OK);
+    sim_bucket_options(f.store)->on_request = spoil_reads;
+    sim_bucket_options(f.store)->arg = &left;
+    for (int i = 0; i < 2 * (BUCKET_READS_MAX + 1); i++) {
+        left = i / 2;
+        get.verifies_in_job = i % 2 == 1;
+        bucket_get(f.a.bucket, fresh(&c, 0), &get);
+        assert_int_equal(await(&c), i / 2 < BUCKET_READS_MAX ? BUCKET_OK : BUCKET_CORRUPT);
+        assert_int_equal(left, 0);
+    }
+    sim_bucket_options(f.store)->on_request = NULL;
 }
 
 TEST(outage_is_retried_with_a_back_off_and_shown_until_it_ends)

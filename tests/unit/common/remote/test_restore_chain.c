@@ -11,7 +11,8 @@ static void list(struct remote_key key)
     const struct remote_partition p = { .topic_id = { { 1 } } };
     const struct remote_key_text text = remote_key_text(p, &key);
     assert_true(
-        restore_listing_add(&listing, p, &(struct bucket_object){ text.text, OBJECT_BYTES }));
+        restore_listing_add(&listing, p,
+                            &(struct bucket_object){ text.text, .size_bytes = OBJECT_BYTES }));
 }
 
 static void object(uint64_t generation, uint64_t first_offset, uint64_t end_offset)

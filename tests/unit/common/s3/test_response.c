@@ -25,6 +25,7 @@ TEST(errors_are_classified_by_status_and_code)
         { BUCKET_PUT, 409, ERROR("ConditionalRequestConflict"), BUCKET_UNAVAILABLE },
         { BUCKET_PUT, 400, ERROR("BadDigest"), BUCKET_UNAVAILABLE },
         { BUCKET_PUT, 400, ERROR("ExpiredToken"), BUCKET_REJECTED },
+        { BUCKET_PUT, 400, ERROR("KMS.ThrottlingException"), BUCKET_UNAVAILABLE },
         { BUCKET_PUT, 500, "", BUCKET_UNAVAILABLE },
         { BUCKET_PUT, 503, ERROR("SlowDown"), BUCKET_UNAVAILABLE },
         { BUCKET_PUT, 200, "<html>welcome</html>", BUCKET_UNAVAILABLE },
@@ -103,4 +104,18 @@ TEST(incomplete_listing_is_not_taken_for_an_empty_one)
         if (s3_xml_parse_listing(slice_of_text(texts[i]), &arena, &l)) fail_msg("%s", texts[i]);
         arena_close(&arena);
     }
+}
+
+TEST(condition_is_dropped_only_if_the_store_says_that_it_lacks_it)
+{
+    static const char *const others[] = { "", ERROR("ThrottlingException"), ERROR("ExpiredToken"),
+                                          ERROR("InvalidArgument") };
+    for (size_t i = 0; i < sizeof others / sizeof *others; i++)
+        assert_false(s3_response_refuses_condition(400, slice_of_text(others[i])));
+    assert_true(s3_response_refuses_condition(501, slice_of_text("")));
+    assert_true(s3_response_refuses_condition(400, slice_of_text(ERROR("NotImplemented"))));
+    assert_true(s3_response_refuses_condition(
+        400,
+        slice_of_text(
+            "<Error><Code>InvalidArgument</Code><Message>if-none-match is not supported</Message></Error>")));
 }
