@@ -219,7 +219,7 @@ flotilla_library(broker_partition      DIR broker/partition      LIBS raft confi
 flotilla_library(broker_agent          DIR broker/agent          LIBS broker_metadata broker_partition node)
 flotilla_library(broker_coordinator    DIR broker/coordinator    LIBS broker_partition broker_metadata)
 flotilla_library(broker_forwarding     DIR broker/forwarding     LIBS broker_coordinator)
-flotilla_library(broker_staging        DIR broker/staging        LIBS broker_forwarding)
+flotilla_library(broker_staging        DIR broker/staging        LIBS broker_forwarding broker_mirror)
 flotilla_library(broker_mirror         DIR broker/mirror         LIBS broker_coordinator kafka_client)
 flotilla_library(broker_tiering        DIR broker/tiering        LIBS broker_partition broker_metadata remote)
 flotilla_library(broker_transactions   DIR broker/transactions   LIBS broker_coordinator broker_agent)

@@ -96,6 +96,7 @@ static void on_metadata(void *owner)
     struct broker *b = owner;
     update_bucket_role(b);
     mirror_service_on_metadata(b->mirrors);
+    staging_on_metadata(b->staging);
     tiering_service_on_metadata(b->tiering);
     if (b->agent != NULL)
         producer_ids_follow_restore(agent_producer_ids(b->agent), cluster_restore_id(b->cluster));
@@ -359,6 +360,7 @@ static void open_staging(struct broker *b)
         .catalog = b->catalog,
         .cluster = b->cluster,
         .forwarder = b->forwarder,
+        .channel = b->leader_channel,
     });
 }
 

@@ -20,7 +20,7 @@ bool mirror_patterns_match(const struct string_array *patterns, struct slice nam
 
 /* Whether the source's brokers keep the topic for themselves. `is_internal` is from Metadata. */
 bool mirror_topic_is_internal(struct slice name, bool is_internal);
-/* Internal and staging topics are skipped even if they are selected. */
+/* Internal topics are skipped even if they are selected. */
 bool mirror_selects_topic(const struct mirror_selection *s, struct slice name);
 bool mirror_selects_group(const struct mirror_selection *s, struct slice group_id);
 /* Whether some name that begins with `prefix` could be selected. `includes` is `&s->topics` or

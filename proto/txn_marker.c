@@ -9,6 +9,7 @@ enum { KEY_BYTES = 4, VALUE_BYTES = 6, VERSION_BYTES = 2 };
 enum { LAST_OFFSET_DELTA_AT = 23 }; /* in the batch header */
 
 static const char number_header[] = "flotilla.txn";
+static const char receipt_header[] = "flotilla.receipt";
 
 static struct buf *encode_number_header(int64_t txn_number)
 {
@@ -59,6 +60,42 @@ struct buf *txn_marker_gap_batch(uint64_t fetch_offset, uint64_t end_offset, uin
     record_batch_stamp(batch, buf_slice(batch), (int64_t)fetch_offset - 1, leader_epoch);
     record_batch_seal(batch, buf_slice(batch));
     return batch;
+}
+
+struct buf *txn_marker_receipt_batch(struct account *account, struct slice payload,
+                                     int64_t timestamp_ms)
+{
+    uint8_t key[KEY_BYTES] = { 0 }, value[VALUE_BYTES] = { 0 };
+    bytes_put_u16(key + VERSION_BYTES, TXN_COMMIT);
+    struct writer w;
+    writer_init(&w, NULL);
+    record_header_encode(&w, slice_of_text(receipt_header), payload);
+    struct buf *header = writer_finish_buf(&w);
+    struct record record = { .timestamp_ms = timestamp_ms,
+                             .key = slice_of(key, sizeof key),
+                             .value = slice_of(value, sizeof value),
+                             .headers_n = 1,
+                             .headers = buf_slice(header) };
+    struct record_batch_options options = RECORD_BATCH_PLAIN;
+    options.attributes = BATCH_TRANSACTIONAL | BATCH_CONTROL;
+    struct buf *batch = record_batch_new(account, &record, 1, options);
+    buf_unref(header);
+    return batch;
+}
+
+struct slice txn_marker_receipt_payload(const struct record_batch *b)
+{
+    struct record_iterator it;
+    struct record record;
+    struct record_header h;
+    if (!record_batch_is_marker(b) || b->producer_id >= 0 || b->count != 1 ||
+        b->last_offset_delta != 0 || record_batch_codec(b) != CODEC_NONE)
+        return SLICE_NULL;
+    record_iterator_init(&it, b, b->records);
+    if (!record_next(&it, &record)) return SLICE_NULL;
+    struct reader headers = reader_of(record.headers);
+    return record_header_next(&headers, &h) && slice_equal_text(h.key, receipt_header) ? h.value
+                                                                                       : SLICE_NULL;
 }
 
 static int64_t number_of(const struct record *record)

@@ -40,6 +40,12 @@ struct buf *txn_marker_batch(struct account *account, const struct txn_marker *m
  * `fetch_offset`, so a client skips it even if it does not know control records. A batch spans at
  * most INT32_MAX offsets, so it may end earlier. The caller owns one reference. */
 struct buf *txn_marker_gap_batch(uint64_t fetch_offset, uint64_t end_offset, uint32_t leader_epoch);
+/* A batch in which a staging partition records deliveries. It is a commit marker of no producer, with
+ * the payload in a header, so clients skip it. The caller owns one reference. */
+struct buf *txn_marker_receipt_batch(struct account *account, struct slice payload,
+                                     int64_t timestamp_ms);
+/* The payload of such a batch, or null for any other. */
+struct slice txn_marker_receipt_payload(const struct record_batch *b);
 /* Returns MALFORMED unless the batch is a marker. */
 enum status txn_marker_parse(const struct record_batch *b, struct txn_marker *out);
 

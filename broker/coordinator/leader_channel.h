@@ -26,6 +26,7 @@ enum leader_call_kind {
     LEADER_CALL_SHARE = 3,              /* struct share_call */
     LEADER_CALL_HIGH_WATERMARK = 4,     /* empty; the reply is an int64. Feature level 3. */
     LEADER_CALL_UPLOAD_PROGRESS = 5,    /* struct upload_progress_call. Feature level 4. */
+    LEADER_CALL_COPY_END = 6, /* empty; the reply is a staging_copy_end. Feature level 5. */
     LEADER_CALL_KINDS
 };
 

@@ -28,10 +28,11 @@ struct forward_sender {
     struct partition *partition;
     struct batch_maps *maps; /* NULL once it is canceled */
     struct open_intent *open;
-    void (*on_sent)(void *arg); /* NULL once it is canceled */
+    void (*on_sent)(void *arg, uint64_t target_end_offset); /* NULL once it is canceled */
     void *arg;
     enum sender_state state;
     uint32_t next; /* the first item that the target is not known to have */
+    uint64_t target_end_offset;
     uint64_t progress_ms;
     enum forward_wait failure; /* the latest since then */
     struct forward_originals originals;
@@ -78,7 +79,7 @@ static void advance(struct forward_sender *s, uint32_t next)
     s->progress_ms = env_now_ms(env_of(s));
     s->failure = FORWARD_WAIT_NONE;
     if (next == s->open->intent.n) {
-        s->on_sent(s->arg);
+        s->on_sent(s->arg, s->target_end_offset);
         sender_free(s);
         return;
     }
@@ -124,6 +125,9 @@ static void on_reply(struct leader_call *call, enum kafka_error error, struct sl
         pause_after(s, wait_of(error));
         return;
     }
+    struct forward_reply_end end = { .end_offset = 0 };
+    if (reader_left(&r) > 0) forward_reply_end_decode(&r, 0, NULL, &end);
+    s->target_end_offset = end.end_offset;
     uint64_t next = reply.next_sequence - s->open->first_sequence;
     advance(s, next < s->open->intent.n ? (uint32_t)next : s->open->intent.n);
 }
@@ -235,7 +239,8 @@ static void on_begin(struct env_deferred *d)
 
 struct forward_sender *forward_sender_start(struct forwarder *f, struct partition *p,
                                             struct batch_maps *maps, struct open_intent *open,
-                                            void (*on_sent)(void *arg), void *arg)
+                                            void (*on_sent)(void *arg, uint64_t target_end_offset),
+                                            void *arg)
 {
     struct forward_sender *s = calloc(1, sizeof *s);
     ASSERT(s != NULL);

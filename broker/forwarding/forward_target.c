@@ -59,6 +59,9 @@ static void on_appended(struct partition_append *append, enum status result)
         struct writer w;
         writer_init(&w, NULL);
         forward_reply_encode(&w, 0, &reply);
+        forward_reply_end_encode(&w, 0,
+                                 &(struct forward_reply_end){
+                                     partition_high_watermark(a->partition) });
         leader_reply(a->caller, KAFKA_NONE, writer_finish_buf(&w));
     } else {
         leader_reply(a->caller, error_of(result), NULL);

@@ -28,6 +28,7 @@ struct lane {
     uint64_t since_ms;          /* of the oldest records in it */
     struct proposal opening;
     struct forward_sender *sender;
+    uint64_t target_end_offset; /* in SENT */
     struct list node;
 };
 
@@ -115,11 +116,23 @@ static void on_opened(struct proposal *proposal, enum status result)
     if (result == STATUS_OK) lane_enter(CONTAINER_OF(proposal, struct lane, opening), LANE_OPEN);
 }
 
-static void on_sent(void *arg)
+static void on_sent(void *arg, uint64_t target_end_offset)
 {
     struct lane *lane = arg;
+    lane->target_end_offset = target_end_offset;
     lane->sender = NULL;
     lane_enter(lane, LANE_SENT);
+}
+
+static bool tell_source(const struct lane *lane)
+{
+    const struct forwarding *x = lane->forwarding;
+    const struct forward_intent *intent =
+        &forward_state_find(&x->state, slice_of_text(lane->target))->intent;
+    const struct forward_source *source = x->forwarder->sources[intent->source];
+    return source->on_sent == NULL ||
+           source->on_sent(partition_extension(x->partition, intent->source), intent,
+                           lane->target_end_offset);
 }
 
 static void lane_step(struct lane *lane)
@@ -132,7 +145,7 @@ static void lane_step(struct lane *lane)
         if (open != NULL)
             lane->sender =
                 forward_sender_start(x->forwarder, x->partition, &x->maps, open, on_sent, lane);
-    } else if (lane->state == LANE_SENT) {
+    } else if (lane->state == LANE_SENT && tell_source(lane)) {
         struct forward_entry entry = { .kind = FORWARD_ENTRY_CLOSE };
         struct proposal proposal = { .cb = NULL };
         entry.close.target = slice_of_text(lane->target);
@@ -372,6 +385,12 @@ static uint64_t first_needed_offset(const void *state)
         if (x->forwarder->sources[o->intent.source]->pins_log && o->offset_min < first)
             first = o->offset_min;
     return first;
+}
+
+uint64_t forwarder_first_open_offset(const struct partition *p)
+{
+    const struct forwarding *x = partition_extension(p, EXTENSION_FORWARD);
+    return x != NULL ? first_needed_offset(x) : UINT64_MAX;
 }
 
 static const struct extension_type extension = {

@@ -61,6 +61,9 @@ struct forward_source {
      * items obsolete, so it may remove items or shorten the context. `time_ms` is the leader's wall
      * clock. Any result but OK ends the process. */
     enum status (*take)(void *state, struct forward_intent *intent, int64_t time_ms);
+    /* Optional. On the leader, at least once before step 4. The copies lie below that offset of
+     * the target. It may propose. False repeats the call later. */
+    bool (*on_sent)(void *state, const struct forward_intent *intent, uint64_t target_end_offset);
     /* Optional. Step 4, on every replica and deterministic: the target has committed the copies. */
     void (*done)(void *state, const struct forward_intent *intent);
     /* Step 3, on a worker thread, so it sees only `copy`. False sends nothing for this item. */
@@ -104,5 +107,7 @@ void forwarder_report_wait(struct partition *p, struct slice target, enum forwar
 /* Step 1. The intent is copied, and has 1 to FORWARD_ITEMS_MAX items. True: `take` follows unless
  * leadership is lost. False: nothing happened, and `on_ready` follows. Not from `apply_*`. */
 bool forwarder_submit(struct partition *p, const struct forward_intent *intent);
+/* The lowest offset in the open intents that pin the log; UINT64_MAX if there is none. */
+uint64_t forwarder_first_open_offset(const struct partition *p);
 
 #endif

@@ -33,7 +33,8 @@ struct forward_sender;
 /* Calls back, never from inside, when the target has committed all copies; the sender is then gone. */
 struct forward_sender *forward_sender_start(struct forwarder *f, struct partition *p,
                                             struct batch_maps *maps, struct open_intent *open,
-                                            void (*on_sent)(void *arg), void *arg);
+                                            void (*on_sent)(void *arg, uint64_t target_end_offset),
+                                            void *arg);
 /* The callback will not run. */
 void forward_sender_cancel(struct forward_sender *take_s);
 /* Why it has made no progress for a while; FORWARD_WAIT_NONE if it has. */

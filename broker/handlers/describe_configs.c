@@ -15,9 +15,11 @@
 #include "broker/handlers/handlers.h"
 #include "broker/handlers/target.h"
 #include "broker/metadata/transfer_rate.h"
+#include "common/base/feature_level.h"
 #include "common/config/kafka_names.h"
 #include "common/config/option.h"
 #include "common/config/staging_topic.h"
+#include "common/security/copy_path.h"
 #include "proto/config_resource.h"
 #include "proto/gen/describe_configs.h"
 #include "proto/kafka_error_map.h"
@@ -31,7 +33,7 @@ enum config_source {
     SOURCE_DEFAULT = 5,
     SOURCE_GROUP = 8
 };
-enum { ORIGINS_MAX = 4, COMPUTED_OPTIONS_MAX = 32 };
+enum { ORIGINS_MAX = 4, COMPUTED_OPTIONS_MAX = 32, HIDDEN_ENTRIES_MAX = COPY_PATH_KINDS + 1 };
 enum { HOUR_MS = 3600 * 1000 };
 
 struct origin {
@@ -120,6 +122,22 @@ static void add_origin(struct shown *s, const char *name, const char *value,
     s->origins[s->origins_n++] = (struct origin){ name, value, source };
 }
 
+/* A mirror asks for these entries by name. They are no settings, so other clients do not see them. */
+static void show_hidden(struct describe *d, const char *name, const char *value)
+{
+    struct shown shown = { .name = name, .type = TOPIC_OPTION_STRING, .is_read_only = true };
+    add_origin(&shown, NULL, value, SOURCE_DEFAULT);
+    if (d->resource->keys.n > 0) show(d, &shown);
+}
+
+static void show_owners(struct describe *d, const struct config_entry_text *entries, size_t n)
+{
+    for (size_t i = 0; i < n; i++)
+        for (enum copy_path_kind kind = 0; kind < COPY_PATH_KINDS; kind++)
+            if (strcmp(entries[i].name, copy_path_type(kind)->owner_entry) == 0)
+                show_hidden(d, entries[i].name, entries[i].value);
+}
+
 /* ---- topics ---- */
 
 /* From the topic (t may be NULL) down to Kafka's default. Stored values are reported as they were
@@ -151,7 +169,7 @@ static void describe_topic(struct describe *d)
         fail(d, target_doubt(d->broker, TARGET_AS_ANY_BROKER, error), NULL);
         return;
     }
-    if (!reserve(d, topic_options_count_of(t->topic_id))) return;
+    if (!reserve(d, topic_options_count_of(t->topic_id) + HIDDEN_ENTRIES_MAX)) return;
     for (size_t i = 0; i < topic_options_count_of(t->topic_id); i++) {
         const struct topic_option *o = topic_option(i);
         struct shown shown = { .name = o->name, .help = o->help, .type = o->type };
@@ -159,6 +177,10 @@ static void describe_topic(struct describe *d)
         bool is_wanted = shown.origins[0].source == SOURCE_TOPIC || d->resource->keys.n > 0;
         if (is_wanted || !topic_option_is_validation(o)) show(d, &shown);
     }
+    show_owners(d, t->configs, t->configs_n);
+    if (is_staging_topic(t->topic_id) &&
+        cluster_feature_level(d->broker->cluster) >= FEATURE_LEVEL_5)
+        show_hidden(d, STAGING_HAS_RECEIPTS, "true");
 }
 
 /* ---- brokers ---- */
@@ -403,9 +425,10 @@ static void describe_group(struct describe *d)
         fail(d, KAFKA_INVALID_REQUEST, "The group name is empty.");
         return;
     }
-    if (!reserve(d, group_options_count())) return;
+    if (!reserve(d, group_options_count() + HIDDEN_ENTRIES_MAX)) return;
     const struct cluster_group *g = cluster_group(d->broker->cluster, d->resource->name);
     for (size_t i = 0; i < group_options_count(); i++) show_of_group(d, g, group_option(i));
+    if (g != NULL) show_owners(d, g->configs, g->configs_n);
 }
 
 void handle_describe_configs(struct request *take_r)

@@ -3,6 +3,7 @@
 #include "broker/forwarding/forward_access.h"
 #include "broker/handlers/handlers.h"
 #include "broker/handlers/target.h"
+#include "broker/mirror/mirror_service.h"
 #include "broker/staging/staging_query.h"
 #include "common/config/staging_topic.h"
 
@@ -32,6 +33,8 @@ static void on_done(struct staged_query *query, enum status result)
     struct staged_messages *x = CONTAINER_OF(query, struct staged_messages, query);
     if (result == STATUS_OK)
         respond(x, KAFKA_NONE, NULL);
+    else if (result == STATUS_DENIED)
+        respond(x, KAFKA_POLICY_VIOLATION, mirror_refusal_text(NULL, NULL));
     else
         respond(x,
                 result == STATUS_INVALID ? KAFKA_INVALID_REQUEST

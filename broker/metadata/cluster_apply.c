@@ -9,6 +9,7 @@
 
 #include "broker/metadata/cluster_impl.h"
 #include "common/base/assert.h"
+#include "common/base/feature_level.h"
 #include "common/config/staging_topic.h"
 #include "common/config/topic.h"
 
@@ -65,6 +66,19 @@ static void topic_configure(const struct cluster *c, struct cluster_topic *t)
     for (size_t i = 0; i < t->configs_n; i++)
         set_if_known(&t->config, t->configs[i].name, t->configs[i].value);
     if (t->is_internal || is_staging_topic(t->topic_id)) t->config.is_tiered = false;
+}
+
+/* A staging topic is backed up whenever its target is tiered. */
+static void inherit_tiering(const struct cluster *c, struct cluster_topic *staging)
+{
+    const struct cluster_topic *target = NULL;
+    for (size_t i = 0; i < staging->configs_n; i++)
+        if (strcmp(staging->configs[i].name, STAGING_DELIVER_TO) == 0)
+            target = cluster_topic_by_name(c, slice_of_text(staging->configs[i].value));
+    if (target != NULL && is_staging_topic(target->topic_id)) target = NULL;
+    staging->config.is_tiered = target != NULL && target->config.is_tiered;
+    staging->config.is_upload_disabled = target != NULL && target->config.is_upload_disabled;
+    staging->config.deletes_on_disable = target != NULL && target->config.deletes_on_disable;
 }
 
 /* For the whole cluster a default is set by the topic's name of it or by the broker's. */
@@ -537,6 +551,9 @@ enum status cluster_apply(struct cluster *c, const struct cluster_image *image, 
     take_topics(c, &d);
     cluster_groups_take(c, image);
     if (image->is_full || image->are_brokers_full) take_brokers(c, &d);
+    for (struct cluster_topic *t = c->topics_by_id; t != NULL; t = t->by_id.next)
+        if (c->feature_level >= FEATURE_LEVEL_5 && is_staging_topic(t->topic_id))
+            inherit_tiering(c, t);
     draft_close(&d);
     return STATUS_OK;
 }

@@ -13,6 +13,7 @@
 
 #include "broker/mirror/mirror_impl.h"
 #include "broker/partition/partition_import.h"
+#include "common/config/staging_topic.h"
 
 enum {
     /* Enough for one partition to fetch while its last two responses commit. */
@@ -20,6 +21,8 @@ enum {
     SYNC_INTERVAL_MIN_MS = 1000,
     /* A shorter delete.retention.ms would let every change of leader block the partition. */
     TOMBSTONE_LAG_MIN_MS = 5000,
+    /* Batches that wait for another partition hold memory which that partition may need. */
+    TARGET_WAIT_MAX_MS = 5000,
 };
 
 /* ---- memory ---- */
@@ -229,6 +232,28 @@ static enum status append_current(struct copier *c)
     return STATUS_OK;
 }
 
+/* Returns false if the current batch must wait. Otherwise its action may have changed. */
+static bool check_current(struct copier *c)
+{
+    struct fetched *f = &c->fetched;
+    switch (partition_import_check(c->partition, &f->current.view, f->received_ms)) {
+    case IMPORT_APPEND: return true;
+    case IMPORT_OMIT: f->current.action = SOURCE_BATCH_SKIP; return true;
+    case IMPORT_INVALID:
+        f->current.action = SOURCE_BATCH_UNREADABLE;
+        f->current.fault = "a staging topic cannot apply it";
+        return true;
+    case IMPORT_BUSY: return false;
+    case IMPORT_AWAITS_TARGET:
+        if (env_now_ms(copier_env(c)) - f->received_ms > TARGET_WAIT_MAX_MS)
+            copier_fail(
+                c, MIRROR_REASON_NONE,
+                "The copy waits for that of the topic which this staging topic delivers to.");
+        return false;
+    }
+    UNREACHABLE();
+}
+
 /* Returns OK when the batches are used up, also by a failure, or when a job is running. */
 static enum status append_batches(struct copier *c, size_t *appended_bytes)
 {
@@ -239,6 +264,7 @@ static enum status append_batches(struct copier *c, size_t *appended_bytes)
         if (b->action == SOURCE_BATCH_NONE) *b = source_batches_next(&f->batches);
         if (b->shows_compaction && may_have_missed_tombstones(c))
             return copier_block(c, MIRROR_REASON_TOMBSTONES_MISSED, b->from_offset);
+        if (b->action == SOURCE_BATCH_COPY && !check_current(c)) return STATUS_BUSY;
         switch (b->action) {
         case SOURCE_BATCH_NONE:
             s = fill_in_epoch(c, f->last_epoch, (uint64_t)f->batches.next_offset);
@@ -267,6 +293,8 @@ static enum status jump_to_source_start(struct copier *c)
     if (to <= partition_import_end(c->partition)) return STATUS_OK;
     /* What the source had removed before the mirror began is not lost. */
     bool is_loss = c->state.synced_ms != 0 || c->state.begin_offset > 0;
+    /* Nor is anything that a staging topic has removed: those messages have finished. */
+    if (is_staging_topic(partition_spec(c->partition)->id.topic_id)) is_loss = false;
     enum status s = is_loss ? copier_record_loss(c, to) : STATUS_OK;
     return s != STATUS_OK ? s : copier_skip_to(c, to);
 }
@@ -310,6 +338,7 @@ static void keep_batches(struct copier *c, const struct fetch_partition_result *
     c->fetched = (struct fetched){
         .buf = buf_ref(records.buf),
         .aborted = aborted.at,
+        .received_ms = env_now_ms(copier_env(c)),
         .batches = { .rest = records.slice,
                      .next_offset = (int64_t)c->fetch_offset,
                      .stable_offset = result->last_stable_offset,

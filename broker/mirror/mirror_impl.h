@@ -55,6 +55,7 @@ struct fetched {
     struct buf *trimmed;         /* replaces `buf` as the owner of `current` */
     struct trim_job *trim;
     int32_t last_epoch; /* of the last batch that was taken */
+    uint64_t received_ms;
 };
 
 struct uncommitted {

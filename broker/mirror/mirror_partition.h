@@ -12,5 +12,7 @@ struct mirror_facts {
 };
 
 struct mirror_facts mirror_partition_facts(const struct partition *p);
+/* The leader has all that the source had so long ago; -1 if that is unknown. */
+int64_t mirror_partition_age_ms(const struct partition *p);
 
 #endif

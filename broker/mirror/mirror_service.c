@@ -132,6 +132,15 @@ struct mirror_facts mirror_partition_facts(const struct partition *p)
                                   .end_offset = mp->state.end_offset };
 }
 
+int64_t mirror_partition_age_ms(const struct partition *p)
+{
+    const struct mirror_partition *mp = partition_extension(p, EXTENSION_MIRROR);
+    if (mp == NULL || mp->copier == NULL) return -1;
+    copier_update_lag(mp->copier);
+    int64_t caught_up_ms = mp->copier->age.caught_up_ms;
+    return caught_up_ms >= 0 ? mirror_now_ms(mp->service) - caught_up_ms : -1;
+}
+
 const char *mirror_refusal_text(const struct cluster_topic *topic, struct arena *a)
 {
     const char *text = NULL;

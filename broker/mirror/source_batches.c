@@ -10,7 +10,8 @@ enum { MAGIC_AT = 16 }; /* in every message format */
 /* Flotilla sends this instead of empty batches at the end of a log: see txn_marker_gap_batch. */
 static bool is_gap(const struct record_batch *b)
 {
-    return record_batch_is_marker(b) && b->producer_id < 0;
+    return record_batch_is_marker(b) && b->producer_id < 0 &&
+           slice_is_null(txn_marker_receipt_payload(b));
 }
 
 static bool is_empty(const struct record_batch *b)
@@ -34,7 +35,8 @@ static const char *fault_of(const struct record_batch *b)
         return "its record count does not match its offsets or its size";
     if ((uint32_t)b->last_offset_delta >= INDEX_COUNT_MAX) return "it spans 2^28 offsets or more";
     if (record_batch_codec(b) >= CODEC_COUNT) return "it names an unknown compression codec";
-    if (record_batch_is_marker(b) && txn_marker_parse(b, &marker) != STATUS_OK)
+    if (record_batch_is_marker(b) && b->producer_id >= 0 &&
+        txn_marker_parse(b, &marker) != STATUS_OK)
         return "it is a malformed transaction marker";
     return NULL;
 }

@@ -31,8 +31,9 @@ struct cleaning_state {
     uint64_t rests_until_ms;     /* after a run that failed or changed nothing */
     /* The segment that holds both deleted and live records, and since when (0: none does). */
     uint64_t partial_offset_base, partial_since_ms;
-    uint64_t purge_offset;  /* as in struct cleaning_log */
-    uint64_t purged_offset; /* of the last purge that succeeded */
+    uint64_t purge_offset;    /* as in struct cleaning_log */
+    uint64_t purged_offset;   /* of the last purge that succeeded */
+    uint64_t unneeded_offset; /* a staging partition's first needed offset at the last check */
 };
 
 struct cleaning cleaning_plan(const struct cleaning_log *log, const struct topic_config *config,

@@ -99,12 +99,29 @@ static void on_retained(struct partition_trim *t, enum status result)
     t->partition->is_retaining = false;
 }
 
+/* A staging partition needs no record below `unneeded_offset`, but its copies do: those records say
+ * which messages were delivered or canceled. They stay until the next check, so that mirrors can
+ * fetch them, and until they are uploaded. */
+static uint64_t staging_log_start(struct partition *p, uint64_t unneeded_offset)
+{
+    uint64_t start = p->cleaning.unneeded_offset;
+    p->cleaning.unneeded_offset = unneeded_offset;
+    if (append_check_place(p) == STATUS_DISK_FULL) return unneeded_offset;
+    if (unneeded_offset < start) start = unneeded_offset;
+    void *state;
+    const struct remote_log *remote = remote_log_of(p, &state);
+    if (remote == NULL || !p->spec.config.is_tiered || p->spec.config.is_upload_disabled)
+        return start;
+    uint64_t uploaded_offset = remote->compaction_end_offset(state);
+    return uploaded_offset < start ? uploaded_offset : start;
+}
+
 /* Where the leader wants the log to start. */
-static uint64_t wanted_log_start(const struct partition *p, const struct rlog *log, int64_t wall_ms)
+static uint64_t wanted_log_start(struct partition *p, const struct rlog *log, int64_t wall_ms)
 {
     uint64_t limit = partition_last_stable_offset(p), needed = extensions_first_needed_offset(p);
     if (needed < limit) limit = needed;
-    if (extensions_replace_retention(p)) return limit;
+    if (extensions_replace_retention(p)) return staging_log_start(p, limit);
     if (!p->spec.config.is_deleted) return p->log_start_offset;
     size_t n;
     struct rlog_segment_facts *segments = rlog_all_segments(log, &n);

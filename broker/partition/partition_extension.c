@@ -3,6 +3,7 @@
 #include "broker/partition/partition_impl.h"
 #include "common/base/assert.h"
 #include "common/raft/sleep.h"
+#include "proto/txn_marker.h"
 
 static_assert((int)ENTRY_SHARE == (int)INTERNAL_SHARE, "one numbering on disk");
 static_assert((int)ENTRY_FORWARD == (int)INTERNAL_FORWARD, "one numbering on disk");
@@ -154,9 +155,33 @@ enum status partition_propose(struct partition *p, enum extension_kind kind, str
     return s;
 }
 
+enum status partition_propose_control(struct partition *p, struct buf *take_batch)
+{
+    struct proposal proposal = { .type = ENTRY_BATCH,
+                                 .piece = { take_batch, buf_slice(take_batch) },
+                                 .count = 1 };
+    enum status s = may_lead(p) ? STATUS_OK : STATUS_NOT_LEADER;
+    if (s == STATUS_OK && partition_check_writable(p) != STATUS_OK) s = STATUS_DENIED;
+    if (s == STATUS_OK) s = replica_propose(p->replica, &proposal);
+    proposal_forget(&proposal);
+    buf_unref(take_batch);
+    return s;
+}
+
+enum import_verdict partition_import_check(struct partition *p, const struct record_batch *b,
+                                           uint64_t read_ms)
+{
+    for (size_t kind = 0; kind < EXTENSION_KINDS; kind++)
+        if (p->extensions[kind] != NULL && type_of(p, kind)->check_import != NULL)
+            return is_leading(p, kind)
+                       ? type_of(p, kind)->check_import(p->extensions[kind], b, read_ms)
+                       : IMPORT_BUSY;
+    return record_batch_is_marker(b) && b->producer_id < 0 ? IMPORT_OMIT : IMPORT_APPEND;
+}
+
 /* ---- the log ---- */
 
-enum status extensions_apply_entry(struct partition *p, const struct entry *e,
+static enum status apply_own_entry(struct partition *p, const struct entry *e,
                                    const struct internal_batch *b)
 {
     for (size_t kind = 0; kind < EXTENSION_KINDS; kind++) {
@@ -165,6 +190,18 @@ enum status extensions_apply_entry(struct partition *p, const struct entry *e,
             return type->apply_entry(create_if_missing(p, kind), b, e->index);
     }
     return STATUS_UNSUPPORTED_VERSION;
+}
+
+enum status extensions_apply_entry(struct partition *p, const struct entry *e,
+                                   const struct internal_batch *b)
+{
+    bool was_importing = extensions_are_importing(p);
+    enum status s = apply_own_entry(p, e, b);
+    if (!was_importing || extensions_are_importing(p)) return s;
+    for (size_t kind = 0; kind < EXTENSION_KINDS; kind++)
+        if (p->extensions[kind] != NULL && type_of(p, kind)->apply_import_end != NULL)
+            type_of(p, kind)->apply_import_end(p->extensions[kind], b->timestamp_ms);
+    return s;
 }
 
 enum status extensions_apply_batch(struct partition *p, const struct record_batch *b)

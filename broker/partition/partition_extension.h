@@ -7,6 +7,7 @@
 #ifndef FLOTILLA_BROKER_PARTITION_PARTITION_EXTENSION_H
 #define FLOTILLA_BROKER_PARTITION_PARTITION_EXTENSION_H
 
+#include "broker/partition/partition_import.h"
 #include "broker/partition/partition_remote.h"
 #include "proto/internal_batch.h"
 
@@ -69,6 +70,12 @@ struct extension_type {
      * must refuse whenever the next batch would be applied as an imported one. */
     enum status (*check_writable)(void *owner, const struct partition *p);
 
+    /* Optional, between lead and resign: the result of partition_import_check. */
+    enum import_verdict (*check_import)(void *state, const struct record_batch *b,
+                                        uint64_t read_ms);
+    /* Optional, like `apply_*`: the entry that was just applied has made `is_importing` false. */
+    void (*apply_import_end)(void *state, int64_t time_ms);
+
     /* Optional. Retention keeps the records from this offset on; UINT64_MAX if none is needed.
      * DeleteRecords may pass it. */
     uint64_t (*first_needed_offset)(const void *state);
@@ -93,6 +100,10 @@ void *partition_extension_attach(struct partition *p, enum extension_kind kind);
  * admits it. The results are those of replica_propose, and UNSUPPORTED_VERSION below level 2. */
 enum status partition_propose(struct partition *p, enum extension_kind kind, struct slice payload,
                               struct proposal *proposal);
+
+/* Appends a control batch of one record and no producer. A low disk admits it. The results are those of
+ * replica_propose, and DENIED unless the partition is writable. */
+enum status partition_propose_control(struct partition *p, struct buf *take_batch);
 
 /* Sets what partition_forward_wait returns. The next heartbeat reports it. */
 void partition_set_forward_wait(struct partition *p, enum forward_wait wait);

@@ -14,6 +14,18 @@
 
 #include "broker/partition/partition.h"
 
+enum import_verdict {
+    IMPORT_APPEND,
+    IMPORT_OMIT,
+    IMPORT_BUSY,          /* ask again after a commit */
+    IMPORT_AWAITS_TARGET, /* it records deliveries that this cluster does not have yet */
+    IMPORT_INVALID,       /* the replicas could not apply it */
+};
+/* Replicas of a staging partition interpret its batches, so ask before importing each one. It was
+ * read from the other log by `read_ms`, a time of env_now_ms. */
+enum import_verdict partition_import_check(struct partition *p, const struct record_batch *b,
+                                           uint64_t read_ms);
+
 /* The offset that the next batch would get, counting those that have not committed. */
 uint64_t partition_import_end(const struct partition *p);
 /* One Kafka batch with a valid CRC, which starts at or above partition_import_end and takes at most

@@ -22,6 +22,7 @@ uint64_t partition_local_start_offset(const struct partition *p)
 /* A mirror holds back only the log start, and never reads its own log. */
 uint64_t partition_first_locally_needed_offset(const struct partition *p)
 {
+    if (extensions_replace_retention(p)) return 0; /* the bucket has no internal entries */
     return extensions_are_importing(p) ? UINT64_MAX : extensions_first_needed_offset(p);
 }
 

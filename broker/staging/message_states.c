@@ -71,27 +71,28 @@ void message_states_set(struct message_states *m, uint64_t offset, enum message_
     memmove(page, page + 1, (--m->pages_n - at) * sizeof *page);
 }
 
-/* The first pending offset that is at least `from`, which lies in or before the first page. */
-static uint64_t first_pending_from(const struct message_states *m, uint64_t from)
+uint64_t message_states_next_pending(const struct message_states *m, uint64_t from, uint64_t end)
 {
-    if (m->pages_n == 0) return UINT64_MAX;
-    const struct state_page *page = m->pages;
-    uint64_t base = page->number * STATE_PAGE_OFFSETS;
-    uint32_t slot = from > base ? (uint32_t)(from - base) : 0;
-    while (state_in(page->bits, slot) == MESSAGE_FINISHED) slot++;
-    return base + slot;
+    for (size_t i = position_of(m, from / STATE_PAGE_OFFSETS); i < m->pages_n; i++) {
+        uint64_t base = m->pages[i].number * STATE_PAGE_OFFSETS;
+        for (uint64_t at = from > base ? from : base; at < base + STATE_PAGE_OFFSETS; at++) {
+            if (at >= end) return end;
+            if (state_in(m->pages[i].bits, (uint32_t)(at - base)) != MESSAGE_FINISHED) return at;
+        }
+    }
+    return end;
 }
 
 uint64_t message_states_first_pending(const struct message_states *m)
 {
-    return first_pending_from(m, 0);
+    return message_states_next_pending(m, 0, UINT64_MAX);
 }
 
-uint64_t message_states_finish_below(struct message_states *m, uint64_t offset)
+uint64_t message_states_finish_range(struct message_states *m, uint64_t from, uint64_t end)
 {
     uint64_t finished = 0;
-    for (uint64_t at = 0; (at = first_pending_from(m, at)) < offset; finished++)
-        message_states_set(m, at, MESSAGE_FINISHED);
+    for (; (from = message_states_next_pending(m, from, end)) < end; finished++)
+        message_states_set(m, from, MESSAGE_FINISHED);
     return finished;
 }
 

@@ -1,6 +1,7 @@
 /* Attaches staging to partitions and to the forwarder, and keeps its metrics. */
 #include <stdlib.h>
 
+#include "broker/staging/receipt_gate.h"
 #include "broker/staging/staging_impl.h"
 #include "common/base/assert.h"
 
@@ -30,6 +31,8 @@ static void start_expiry_count(const struct staging_partition *x)
 static void report_counts(struct staging_partition *x)
 {
     const char *topic = partition_spec(x->partition)->topic;
+    if (partition_check_writable(x->partition) != STATUS_OK)
+        reset_counts(&x->state); /* the source has counted them */
     for (size_t i = 0; i < OUTCOMES; i++)
         if (x->state.finished[i] > 0)
             *metric_counter(x->staging->finished, (const char *[]){ topic, outcome_names[i] }) +=
@@ -119,6 +122,7 @@ static void *create(void *owner, struct partition *p)
     staging_state_init(&x->state);
     x->state.on_command = staged_query_on_command;
     list_init(&x->commands);
+    list_init(&x->leader_node);
     return x;
 }
 
@@ -155,6 +159,8 @@ static enum status load(void *extension, struct slice bytes)
 
 static void lead(void *extension)
 {
+    struct staging_partition *x = extension;
+    list_push_back(&x->staging->leaders, &x->leader_node);
     reset_counts(state_of(extension));
     start_expiry_count(extension);
     staging_leader_start(extension);
@@ -164,6 +170,7 @@ static void resign(void *extension)
 {
     struct staging_partition *x = extension;
     while (!list_is_empty(&x->commands)) list_remove(x->commands.next);
+    list_remove(&x->leader_node);
     staging_leader_stop(x);
 }
 
@@ -176,6 +183,18 @@ static void applied(void *extension)
 static enum status admit(void *extension, struct partition_append *a, const struct record_batch *b)
 {
     return staging_leader_admit(extension, a, b);
+}
+
+static enum import_verdict check_import(void *extension, const struct record_batch *b,
+                                        uint64_t read_ms)
+{
+    return staging_leader_check_import(extension, b, read_ms);
+}
+
+static void apply_import_end(void *extension, int64_t time_ms)
+{
+    struct staging_partition *x = extension;
+    staging_state_apply_import_end(&x->state, partition_high_watermark(x->partition), time_ms);
 }
 
 static uint64_t first_needed_offset(const void *extension)
@@ -199,6 +218,8 @@ static const struct extension_type extension_type = {
     .resign = resign,
     .applied = applied,
     .admit = admit,
+    .check_import = check_import,
+    .apply_import_end = apply_import_end,
     .first_needed_offset = first_needed_offset,
     .replaces_retention = true,
 };
@@ -210,6 +231,12 @@ static enum status take(void *extension, struct forward_intent *intent, int64_t 
     return staging_state_apply_intent(state_of(extension), intent, time_ms);
 }
 
+static bool on_sent(void *extension, const struct forward_intent *intent,
+                    uint64_t target_end_offset)
+{
+    return staging_leader_write_receipt(extension, intent, target_end_offset);
+}
+
 static void on_ready(void *extension)
 {
     staging_leader_retry(extension);
@@ -217,6 +244,7 @@ static void on_ready(void *extension)
 
 static const struct forward_source source = {
     .take = take,
+    .on_sent = on_sent,
     .done = report_lateness,
     .compose = staging_compose,
     .on_ready = on_ready,
@@ -228,6 +256,8 @@ struct staging *staging_new(const struct staging_opts *opts)
     struct staging *s = calloc(1, sizeof *s);
     ASSERT(s != NULL);
     s->opts = *opts;
+    list_init(&s->leaders);
+    receipt_gate_serve(opts->channel);
     partition_shard_extend(catalog_shard(opts->catalog), EXTENSION_STAGING, &extension_type, s);
     forwarder_add_source(opts->forwarder, EXTENSION_STAGING, &source);
     open_metrics(s);
@@ -237,4 +267,12 @@ struct staging *staging_new(const struct staging_opts *opts)
 void staging_free(struct staging *s)
 {
     free(s);
+}
+
+void staging_on_metadata(struct staging *s)
+{
+    LIST_FOR_EACH(node, &s->leaders)
+    {
+        staging_leader_applied(LIST_ENTRY(node, struct staging_partition, leader_node));
+    }
 }

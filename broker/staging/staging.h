@@ -16,10 +16,13 @@ struct staging_opts {
     struct catalog *catalog;
     const struct cluster *cluster;
     struct forwarder *forwarder;
+    struct leader_channel *channel;
 };
 
 /* Call it before the catalog opens a partition, and free it after the catalog. */
 struct staging *staging_new(const struct staging_opts *opts);
 void staging_free(struct staging *s);
+/* A change of the metadata can end a pause or a restore, or raise the feature level. */
+void staging_on_metadata(struct staging *s);
 
 #endif

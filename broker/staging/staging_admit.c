@@ -73,13 +73,17 @@ static bool check_records(const struct admission *a, const struct record_batch *
     return has_message;
 }
 
+static bool has_backlog(const struct staging_state *s, uint64_t uncommitted_records)
+{
+    return s->queues[QUEUE_DELIVERY].buffer_n + s->queues[QUEUE_CHECK].buffer_n +
+               uncommitted_records >
+           STAGING_BACKLOG_MAX;
+}
+
 struct admission_verdict staging_admit(const struct admission *a, const struct record_batch *b)
 {
     struct admission_verdict v = { .result = STATUS_OK };
-    const struct timer_queue *queues = a->state->queues;
-    if (queues[QUEUE_DELIVERY].buffer_n + queues[QUEUE_CHECK].buffer_n + a->uncommitted_records >
-        STAGING_BACKLOG_MAX)
-        reject(&v, STATUS_BUSY, NULL);
+    if (has_backlog(a->state, a->uncommitted_records)) reject(&v, STATUS_BUSY, NULL);
     if (record_batch_codec(b) != CODEC_NONE) /* it was validated under other settings */
         reject(&v, STATUS_NOT_LEADER, NULL);
     if (b->count > STAGING_BATCH_RECORDS_MAX)
@@ -94,4 +98,30 @@ struct admission_verdict staging_admit(const struct admission *a, const struct r
             "The partition's index of pending messages has reached its limit of 32 MiB. Wait for "
             "deliveries, end open transactions, or add partitions.");
     return v;
+}
+
+static bool can_apply_records(const struct record_batch *b)
+{
+    struct record_iterator it;
+    int64_t next_offset = b->base_offset;
+    if (record_batch_codec(b) != CODEC_NONE || b->count > STAGING_BATCH_RECORDS_MAX) return false;
+    record_iterator_init(&it, b, b->records);
+    for (struct record r; record_next(&it, &r); next_offset = r.offset + 1) {
+        struct directive d;
+        if (r.offset < next_offset || directive_parse(&r, b->max_timestamp_ms, &d) != NULL)
+            return false;
+    }
+    return it.status == STATUS_OK && next_offset <= record_batch_offset_end(b);
+}
+
+enum import_verdict staging_admit_import(const struct staging_state *state,
+                                         uint64_t uncommitted_records, const struct record_batch *b)
+{
+    struct txn_marker marker;
+    if (has_backlog(state, uncommitted_records)) return IMPORT_BUSY;
+    if (record_batch_is_marker(b))
+        return txn_marker_parse(b, &marker) == STATUS_OK ? IMPORT_APPEND : IMPORT_INVALID;
+    /* A copy holds the timers of finished messages somewhat longer than its source did. */
+    bool fits = staging_state_bytes(state) <= 4 * STAGING_STATE_BYTES_MAX;
+    return fits && can_apply_records(b) ? IMPORT_APPEND : IMPORT_INVALID;
 }

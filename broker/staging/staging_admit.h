@@ -34,5 +34,10 @@ struct admission_verdict {
 
 /* The batch has passed batch_validate, so it is uncompressed. */
 struct admission_verdict staging_admit(const struct admission *a, const struct record_batch *b);
+/* The same for a batch of a mirror's source or the bucket, other than a receipt. That cluster has
+ * acknowledged it, so the topic's limits do not apply. */
+enum import_verdict staging_admit_import(const struct staging_state *state,
+                                         uint64_t uncommitted_records,
+                                         const struct record_batch *b);
 
 #endif

@@ -9,6 +9,7 @@
 struct staging {
     struct staging_opts opts;
     struct metric_family *finished, *checks, *lateness;
+    struct list leaders; /* struct staging_partition */
 };
 
 struct staging_partition {
@@ -16,7 +17,8 @@ struct staging_partition {
     struct partition *partition;
     struct staging_state state;
     struct staging_leader *leader; /* NULL unless it leads */
-    struct list commands;          /* of staging_query.c, while their batches are appended */
+    struct list leader_node;
+    struct list commands; /* of staging_query.c, while their batches are appended */
 };
 
 /* staging_leader.c */
@@ -28,6 +30,11 @@ void staging_leader_applied(struct staging_partition *x);
 void staging_leader_retry(struct staging_partition *x);
 enum status staging_leader_admit(struct staging_partition *x, struct partition_append *a,
                                  const struct record_batch *b);
+enum import_verdict staging_leader_check_import(struct staging_partition *x,
+                                                const struct record_batch *b, uint64_t read_ms);
+/* The `on_sent` of struct forward_source. */
+bool staging_leader_write_receipt(struct staging_partition *x, const struct forward_intent *intent,
+                                  uint64_t target_end_offset);
 
 /* staging_query.c */
 /* The append is about to get this offset. */

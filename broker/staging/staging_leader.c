@@ -6,18 +6,27 @@
  * 4. Unless more timers were due, pause briefly, so that the next entry takes many of them.
  *
  * Each queue has one such entry in flight at a time, so every decision rests on applied state. A new
- * leader therefore has nothing to recover. */
+ * leader therefore has nothing to recover.
+ *
+ * A partition that is paused, mirrored or being restored submits nothing, but still spills and skips. */
 #include <stdlib.h>
 
+#include "broker/metadata/cluster_restore.h"
+#include "broker/staging/receipt_gate.h"
+#include "broker/staging/receipts.h"
 #include "broker/staging/staging_impl.h"
 #include "common/base/assert.h"
 #include "common/base/feature_level.h"
+#include "proto/gen/mirror_tables.h"
+#include "proto/txn_marker.h"
 
 enum {
     SLEEP_MAX_MS = 1000, /* the wall clock may jump meanwhile */
     RETRY_MS = 50,
     /* An intent costs three Raft commits, however few messages it has. */
     INTENT_INTERVAL_MS = 10,
+    /* While deliveries are held, only timers of this age are looked at. A mirror has their receipts. */
+    HELD_TIMER_AGE_MS = 60000,
     RUN_TIMERS_MIN = 8,
     SEGMENT_BYTES_PER_TIMER = 1024, /* keeps an entry small beside the topic's segments */
 };
@@ -40,9 +49,12 @@ struct staging_leader {
     struct staging_partition *x;
     struct env *env;
     struct staging_config config;
-    uint64_t config_version;    /* of the cluster's metadata */
-    int64_t check_after_ms;     /* as of the newest entry, committed or not */
-    struct staging_rules rules; /* likewise */
+    uint64_t config_version;                       /* of the cluster's metadata */
+    int64_t check_after_ms;                        /* as of the newest entry, committed or not */
+    struct staging_rules rules;                    /* likewise */
+    bool has_baseline;                             /* likewise */
+    uint64_t baseline_offset, baseline_end_offset; /* what is left of it; 0 before it begins */
+    struct receipt_gate *gate;
     struct queue_leader queues[QUEUE_KINDS];
     struct env_deferred step;
     struct env_timer timer;
@@ -80,6 +92,59 @@ static enum status propose(struct staging_leader *l, const struct staging_entry 
     proposal_forget(&proposal);
     buf_unref(payload);
     return s;
+}
+
+static bool is_held(const struct staging_leader *l)
+{
+    return l->config.is_paused || partition_check_writable(l->x->partition) != STATUS_OK ||
+           cluster_restore_id(l->x->staging->opts.cluster) != 0;
+}
+
+/* ---- receipts ---- */
+
+static bool writes_receipts(const struct staging_leader *l)
+{
+    return l->has_baseline || cluster_feature_level(l->x->staging->opts.cluster) >= FEATURE_LEVEL_5;
+}
+
+static enum status append_receipt(struct staging_leader *l, struct buf *take_payload)
+{
+    if (take_payload == NULL) return STATUS_OK;
+    struct buf *batch = txn_marker_receipt_batch(l->x->staging->opts.account,
+                                                 buf_slice(take_payload), env_wall_ms(l->env));
+    buf_unref(take_payload);
+    return partition_propose_control(l->x->partition, batch);
+}
+
+bool staging_leader_write_receipt(struct staging_partition *x, const struct forward_intent *intent,
+                                  uint64_t target_end_offset)
+{
+    if (x->leader == NULL) return false;
+    if (!writes_receipts(x->leader)) return true;
+    enum status s = append_receipt(x->leader, receipt_of_intent(intent, target_end_offset));
+    return s == STATUS_OK || s == STATUS_DENIED; /* a reverse mirror has taken the log over */
+}
+
+/* Writes the next part of the baseline, if any. Returns how long it may sleep, like step_queue. */
+static uint64_t step_baseline(struct staging_leader *l)
+{
+    if (l->has_baseline || !writes_receipts(l)) return UINT64_MAX;
+    struct partition_facts facts;
+    partition_facts(l->x->partition, &facts);
+    if (l->baseline_end_offset == 0) {
+        l->baseline_offset = facts.log_start_offset;
+        l->baseline_end_offset = facts.high_watermark;
+    }
+    /* The messages of an open intent have finished, but may not have reached their target. */
+    uint64_t offset = l->baseline_offset, end_offset = forwarder_first_open_offset(l->x->partition);
+    if (end_offset > l->baseline_end_offset) end_offset = l->baseline_end_offset;
+    if (append_receipt(l, receipt_of_baseline(&l->x->state.messages, &offset, end_offset)) !=
+        STATUS_OK)
+        return SLEEP_MAX_MS;
+    l->baseline_offset = offset;
+    struct staging_entry entry = { .kind = STAGING_ENTRY_BASELINE, .baseline.end_offset = offset };
+    l->has_baseline = offset == l->baseline_end_offset && propose(l, &entry) == STATUS_OK;
+    return l->has_baseline ? UINT64_MAX : RETRY_MS;
 }
 
 /* ---- one queue ---- */
@@ -193,7 +258,9 @@ static void serve_due(struct queue_leader *q, int64_t now_ms)
 {
     struct timer_pick first;
     timer_queue_pick(q->timers, now_ms, 1, &first);
-    if (first.n > 0) {
+    if (first.n > 0 && is_held(q->leader)) {
+        q->paused_until_ms = env_now_ms(q->leader->env) + SLEEP_MAX_MS;
+    } else if (first.n > 0) {
         forward_due(q, now_ms);
     } else if (first.progress.buffered.n > 0 || first.progress.cursors.n > 0) {
         struct staging_entry entry = { .kind = STAGING_ENTRY_SKIP };
@@ -214,7 +281,7 @@ static bool is_in_flight(const struct queue_leader *q)
 static uint64_t step_queue(struct queue_leader *q)
 {
     if (is_in_flight(q)) return UINT64_MAX;
-    int64_t now_ms = env_wall_ms(q->leader->env);
+    int64_t now_ms = env_wall_ms(q->leader->env) - (is_held(q->leader) ? HELD_TIMER_AGE_MS : 0);
     if (q->timers->buffer_n >= timers_per_run(q->leader)) {
         spill(q);
     } else if (q->reading == NULL && !q->awaits_target) {
@@ -242,8 +309,8 @@ static void report_missing_target(const struct staging_leader *l)
 static void step(struct staging_leader *l)
 {
     bool is_known = refresh_config(l);
-    if (is_known) report_missing_target(l);
-    uint64_t sleep_ms = is_known ? UINT64_MAX : RETRY_MS;
+    if (is_known && !is_held(l)) report_missing_target(l);
+    uint64_t sleep_ms = is_known ? step_baseline(l) : RETRY_MS;
     for (size_t queue = 0; queue < QUEUE_KINDS && is_known; queue++) {
         uint64_t queue_ms = step_queue(&l->queues[queue]);
         if (queue_ms < sleep_ms) sleep_ms = queue_ms;
@@ -275,6 +342,8 @@ void staging_leader_start(struct staging_partition *x)
     l->env = x->staging->opts.env;
     l->check_after_ms = x->state.check_after_ms;
     l->rules = x->state.rules;
+    l->has_baseline = x->state.copying.has_baseline;
+    l->gate = receipt_gate_new(&x->staging->opts, x->partition);
     for (size_t queue = 0; queue < QUEUE_KINDS; queue++)
         l->queues[queue] = (struct queue_leader){ .leader = l,
                                                   .timers = &x->state.queues[queue],
@@ -290,6 +359,7 @@ void staging_leader_stop(struct staging_partition *x)
         if (l->queues[queue].reading != NULL) l->queues[queue].reading->queue = NULL;
     env_defer_cancel(&l->step);
     env_timer_stop(l->env, &l->timer);
+    receipt_gate_free(l->gate);
     free(l);
     x->leader = NULL;
 }
@@ -330,11 +400,25 @@ static enum status replicate_rules(struct staging_leader *l)
     return s;
 }
 
+/* Producers still hold the ids of messages that a failover or restore has lost. If new messages got
+ * those offsets, a late commit or cancellation would decide the wrong one. */
+static enum status skip_lost_ids(const struct staging_partition *x)
+{
+    if (partition_high_watermark(x->partition) >= x->state.copying.unused_offset) return STATUS_OK;
+    const struct cluster_topic *t =
+        cluster_topic_by_id(x->staging->opts.cluster, partition_spec(x->partition)->id.topic_id);
+    if (t->mirror != NULL && !t->mirror->is_failover) return STATUS_OK;
+    enum status s = partition_import_fill(x->partition, x->state.copying.unused_offset);
+    return s == STATUS_OK ? STATUS_BUSY : s;
+}
+
 enum status staging_leader_admit(struct staging_partition *x, struct partition_append *a,
                                  const struct record_batch *b)
 {
     struct staging_leader *l = x->leader;
     if (l == NULL || !refresh_config(l)) return STATUS_NOT_LEADER;
+    enum status s = skip_lost_ids(x);
+    if (s != STATUS_OK) return s;
     struct partition_facts facts;
     partition_facts(x->partition, &facts);
     const struct cluster_topic *target =
@@ -351,6 +435,17 @@ enum status staging_leader_admit(struct staging_partition *x, struct partition_a
     a->faults_n = v.faults_n;
     if (v.result != STATUS_OK) return v.result;
     staged_query_note_offset(x, a, facts.offset_end);
-    enum status s = replicate_rules(l);
+    s = replicate_rules(l);
     return s == STATUS_OK && v.has_half ? replicate_settings(l) : s;
+}
+
+enum import_verdict staging_leader_check_import(struct staging_partition *x,
+                                                const struct record_batch *b, uint64_t read_ms)
+{
+    struct staging_leader *l = x->leader;
+    if (!refresh_config(l) || replicate_rules(l) != STATUS_OK || replicate_settings(l) != STATUS_OK)
+        return IMPORT_BUSY;
+    if (batch_is_receipt(b)) return receipt_gate_check(l->gate, b, read_ms);
+    return staging_admit_import(
+        &x->state, partition_import_end(x->partition) - partition_high_watermark(x->partition), b);
 }

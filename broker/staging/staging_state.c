@@ -2,6 +2,7 @@
 
 #include <stdlib.h>
 
+#include "broker/staging/receipts.h"
 #include "common/base/assert.h"
 #include "common/base/hash_table.h"
 #include "common/config/staging_topic.h"
@@ -204,24 +205,37 @@ static bool execute(struct staging_state *s, const struct staging_snapshot_actio
     UNREACHABLE();
 }
 
-static enum status apply_marker(struct staging_state *s, const struct record_batch *b)
+static void end_transaction(struct staging_state *s, struct staged_transaction *t,
+                            enum txn_outcome outcome, int64_t time_ms)
 {
-    struct txn_marker marker;
-    if (txn_marker_parse(b, &marker) != STATUS_OK) return STATUS_MALFORMED;
-    struct staged_transaction *t = transaction_find(s, b->producer_id);
-    if (t == NULL) return STATUS_OK;
     struct new_timers timers = { .capacity = t->actions.n };
     for (uint32_t i = 0; i < t->actions.n; i++) {
         const struct staging_snapshot_action *action = &t->actions.at[i];
-        if (marker.outcome == TXN_COMMIT)
-            execute(s, action, b->max_timestamp_ms, &timers);
+        if (outcome == TXN_COMMIT)
+            execute(s, action, time_ms, &timers);
         else if (!directive_is_command((enum directive_kind)action->kind) &&
                  message_states_get(&s->messages, action->offset) != MESSAGE_FINISHED)
             finish(s, action->offset, OUTCOME_ABORTED);
     }
     new_timers_finish(&timers, s);
     transaction_free(s, t);
+}
+
+static enum status apply_marker(struct staging_state *s, const struct record_batch *b)
+{
+    struct txn_marker marker;
+    if (txn_marker_parse(b, &marker) != STATUS_OK) return STATUS_MALFORMED;
+    struct staged_transaction *t = transaction_find(s, b->producer_id);
+    if (t != NULL) end_transaction(s, t, marker.outcome, b->max_timestamp_ms);
     return STATUS_OK;
+}
+
+void staging_state_apply_import_end(struct staging_state *s, uint64_t end_offset, int64_t time_ms)
+{
+    struct staged_transaction *t, *next;
+    HASH_ITER(hh, s->transactions, t, next)
+    end_transaction(s, t, TXN_COMMIT, time_ms);
+    s->copying.unused_offset = end_offset + STAGING_LOST_OFFSETS_MAX;
 }
 
 static bool apply_record(struct staging_state *s, const struct record_batch *b,
@@ -244,6 +258,7 @@ static bool apply_record(struct staging_state *s, const struct record_batch *b,
 
 enum status staging_state_apply_batch(struct staging_state *s, const struct record_batch *b)
 {
+    if (batch_is_receipt(b)) return receipt_apply(b, &s->messages);
     if (record_batch_is_marker(b)) return apply_marker(s, b);
     if (record_batch_codec(b) != CODEC_NONE) return STATUS_MALFORMED;
     struct new_timers timers = { .capacity = (size_t)b->count };
@@ -280,6 +295,7 @@ static bool apply_decoded(struct staging_state *s, uint64_t index,
         q = step_queue(s, entry->skip.queue);
         return q != NULL && timer_queue_advance(q, &entry->skip.progress);
     case STAGING_ENTRY_RULES: s->rules = entry->rules.in_force; return true;
+    case STAGING_ENTRY_BASELINE: s->copying.has_baseline = true; return true;
     }
     UNREACHABLE();
 }
@@ -347,7 +363,7 @@ enum status staging_state_apply_intent(struct staging_state *s, struct forward_i
 
 void staging_state_apply_log_start(struct staging_state *s, uint64_t offset)
 {
-    s->finished[OUTCOME_PURGED] += message_states_finish_below(&s->messages, offset);
+    s->finished[OUTCOME_PURGED] += message_states_finish_range(&s->messages, 0, offset);
     for (size_t queue = 0; queue < QUEUE_KINDS; queue++)
         timer_queue_forget_below(&s->queues[queue], offset);
 }
@@ -387,7 +403,9 @@ struct buf *staging_state_save(const struct staging_state *s)
     struct writer w;
     writer_init(&w, NULL);
     staging_snapshot_encode(&w, 0, &snapshot);
-    if (s->rules.keeps_early_commits) staging_rules_encode(&w, 0, &s->rules);
+    bool has_copying = s->copying.has_baseline || s->copying.unused_offset > 0;
+    if (s->rules.keeps_early_commits || has_copying) staging_rules_encode(&w, 0, &s->rules);
+    if (has_copying) staging_copying_encode(&w, 0, &s->copying);
     struct buf *bytes = writer_finish_buf(&w);
     ASSERT(bytes != NULL);
     arena_close(&arena);
@@ -429,6 +447,7 @@ enum status staging_state_load(struct staging_state *s, struct slice bytes)
     arena_init(&arena, MIB(256)); /* decoding an array takes up to four times its size */
     staging_snapshot_decode(&r, 0, &arena, &snapshot);
     if (reader_ok(&r) && reader_left(&r) > 0) staging_rules_decode(&r, 0, NULL, &s->rules);
+    if (reader_ok(&r) && reader_left(&r) > 0) staging_copying_decode(&r, 0, NULL, &s->copying);
     bool is_valid = reader_done(&r) == STATUS_OK && load_decoded(s, &snapshot);
     arena_close(&arena);
     return is_valid ? STATUS_OK : STATUS_MALFORMED;

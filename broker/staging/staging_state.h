@@ -17,6 +17,8 @@
 #include "broker/staging/timer_queue.h"
 
 enum { CHECK_INTERVAL_FIRST_MS = 5000 };
+/* How far a copy is assumed to have been behind its original, at most. */
+enum { STAGING_LOST_OFFSETS_MAX = 100000000 };
 
 enum staging_outcome {
     OUTCOME_DELIVERED,
@@ -38,6 +40,7 @@ struct staging_state {
     struct open_half *open_halves;           /* their uncommitted half messages, by offset */
     size_t transactions_bytes;               /* of both tables */
     struct staging_rules rules;
+    struct staging_copying copying;
 
     /* The rest is not replicated. The owner may reset the counts. */
     uint64_t finished[OUTCOMES], checks;
@@ -62,6 +65,8 @@ enum status staging_state_apply_entry(struct staging_state *s, uint64_t index,
 enum status staging_state_apply_intent(struct staging_state *s, struct forward_intent *intent,
                                        int64_t time_ms);
 void staging_state_apply_log_start(struct staging_state *s, uint64_t offset);
+/* A copy has ended. It has only committed records, so transactions without a marker take effect. */
+void staging_state_apply_import_end(struct staging_state *s, uint64_t end_offset, int64_t time_ms);
 
 struct buf *staging_state_save(const struct staging_state *s);
 /* Into an empty state. */

@@ -4,7 +4,7 @@
  *    topic, list that one too, and copy its chain (object_copy.h).
  * 2. Put its objects into the manifest, with as many entries as that takes.
  * 3. Advance the log to the chain's end: with fillers if the records may stay in the bucket, and for
- *    a compacted topic by downloading and importing them.
+ *    a compacted or staging topic by downloading and importing them.
  * 4. Commit the log start offset and the entry that ends the restore, and tell the controllers.
  *
  * A new leader starts again at step 1 until step 2 is complete, and later continues at the log's
@@ -19,6 +19,7 @@
 #include "broker/tiering/object_copy.h"
 #include "broker/tiering/unreadable_object.h"
 #include "common/base/feature_level.h"
+#include "common/config/staging_topic.h"
 #include "common/remote/bucket_node.h"
 #include "proto/txn_marker.h"
 
@@ -247,29 +248,39 @@ static void finish(struct restorer *r, uint64_t end_offset, bool is_remote)
                                               .restored.is_remote = is_remote });
 }
 
+static bool is_staging(const struct partition *p)
+{
+    return is_staging_topic(partition_spec(p)->id.topic_id);
+}
+
 /* Imported batches bypass the aborted-transaction index, so the aborted ones are left out. */
-static bool is_worth_importing(const struct partition_read *read, const struct entry *e)
+static enum import_verdict check_batch(struct tiered_partition *tp,
+                                       const struct partition_read *read, const struct entry *e)
 {
     struct record_batch b;
     enum status s = record_batch_view(e->piece.slice, &b);
     ASSERT(s == STATUS_OK);
-    if (b.count == 0 || record_batch_is_marker(&b)) return false;
+    if (b.count == 0 || (record_batch_is_marker(&b) && !is_staging(tp->partition)))
+        return IMPORT_OMIT;
     for (size_t i = 0; i < read->aborted.n && record_batch_is_transactional(&b); i++) {
         const struct aborted_txn *row = &read->aborted.rows[i];
         if (row->producer_id == b.producer_id && row->first_offset <= e->offset &&
             e->offset < row->marker_offset)
-            return false;
+            return IMPORT_OMIT;
     }
-    return true;
+    return partition_import_check(tp->partition, &b, env_now_ms(tiered_env(tp)));
 }
 
-static void import_batches(struct partition *p, const struct partition_read *read)
+static void import_batches(struct tiered_partition *tp, const struct partition_read *read)
 {
+    struct partition *p = tp->partition;
     enum status s = STATUS_OK;
     for (size_t i = 0; i < read->entries.n && s == STATUS_OK; i++) {
         const struct entry *e = &read->entries.entries[i];
-        if (e->offset >= partition_import_end(p) && is_worth_importing(read, e))
-            s = partition_import_batch(p, e->piece);
+        if (e->offset < partition_import_end(p)) continue;
+        enum import_verdict verdict = check_batch(tp, read, e);
+        if (verdict == IMPORT_BUSY || verdict == IMPORT_AWAITS_TARGET) return;
+        if (verdict == IMPORT_APPEND) s = partition_import_batch(p, e->piece);
     }
     if (s == STATUS_OK)
         (void)partition_import_fill(p,
@@ -329,7 +340,7 @@ static enum status import_downloaded(struct restorer *r)
         if (s == STATUS_OK) {
             if (!restore_is_hole(&chain->objects.at[chain_find(chain, read.offset)]))
                 r->unreadable = (struct unreadable_object){ 0 };
-            import_batches(tp->partition, &read);
+            import_batches(tp, &read);
             for (size_t i = 0; i < read.entries.n; i++)
                 bytes += read.entries.entries[i].length_bytes;
             if (next_import_offset(tp) == read.offset) s = STATUS_BUSY;
@@ -378,7 +389,7 @@ static void advance(struct restorer *r)
         janitor_wake(tp->janitor);
     } else if (m->restore.phase == RESTORE_PHASE_IMPORTING) {
         restore_chain_close(&r->chain);
-        if (partition_spec(tp->partition)->config.is_compacted)
+        if (partition_spec(tp->partition)->config.is_compacted || is_staging(tp->partition))
             import_next(r);
         else
             finish(r, m->chain.end_offset, true);

@@ -328,7 +328,7 @@ enum status tiering_purge_preserved(struct tiering_service *s, struct partition 
     struct uuid topic_id = partition_spec(p)->id.topic_id;
     struct partition_facts facts;
     partition_facts(p, &facts);
-    if (s->opts.bucket == NULL || is_staging_topic(topic_id) ||
+    if (s->opts.bucket == NULL || (is_staging_topic(topic_id) && tiering_manifest(p) == NULL) ||
         internal_topic_of(topic_id) != INTERNAL_TOPIC_NONE)
         return STATUS_NOT_FOUND;
     if (tiering_is_restoring(s, p)) return STATUS_BUSY;

@@ -83,6 +83,8 @@ void staging_config_apply(struct staging_config *c, const char *name, const char
         slice_to_text(slice_of_text(parsed.text), c->target, sizeof c->target);
     else if (strcmp(name, STAGING_CHECK_TOPIC) == 0)
         slice_to_text(slice_of_text(parsed.text), c->check_topic, sizeof c->check_topic);
+    else if (strcmp(name, STAGING_DELIVER_PAUSED) == 0)
+        c->is_paused = strcmp(parsed.text, "true") == 0;
     else if (strcmp(name, STAGING_DELAY_MAX_MS) == 0)
         c->delay_max_ms = number;
     else if (strcmp(name, STAGING_CHECK_AFTER_MS) == 0)

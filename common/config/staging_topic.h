@@ -11,11 +11,14 @@
 #include "common/config/topic.h"
 
 #define STAGING_DELIVER_TO "flotilla.deliver.to"
+#define STAGING_DELIVER_PAUSED "flotilla.deliver.paused"
 #define STAGING_DELAY_MAX_MS "flotilla.delay.max.ms"
 #define STAGING_CHECK_TOPIC "flotilla.check.topic"
 #define STAGING_CHECK_AFTER_MS "flotilla.check.after.ms"
 #define STAGING_CHECK_INTERVAL_MAX_MS "flotilla.check.interval.max.ms"
 #define STAGING_CHECK_MAX "flotilla.check.max"
+/* No setting. DescribeConfigs returns it on request if the log records deliveries, as a mirror needs. */
+#define STAGING_HAS_RECEIPTS "flotilla.deliver.receipts"
 
 /* The ceiling of every duration above: 100 years, so that no sum of times overflows. */
 #define STAGING_TIME_MAX_MS (INT64_C(36500) * 24 * 3600 * 1000)
@@ -49,6 +52,7 @@ struct staging_config {
     char check_topic[LIMIT_TOPIC_NAME + 1]; /* "": none */
     int64_t delay_max_ms;
     int64_t check_after_ms, check_interval_max_ms, check_max;
+    bool is_paused;
 };
 
 struct staging_config staging_config_default(void);

@@ -225,12 +225,15 @@ static const struct row rows[] = {
         .help = "Topic that receives check requests. Without one, Produce rejects half messages." } },
     { .option = { STAGING_DELAY_MAX_MS, TOPIC_OPTION_LONG, "3456000000", NULL, TOPIC_OPTION_HONOURED,
         "Longest delay. Produce rejects a longer one with INVALID_RECORD.", 0, STAGING_TIME_MAX_MS } },
+    { .option = { STAGING_DELIVER_PAUSED, TOPIC_OPTION_BOOLEAN, "false", NULL, TOPIC_OPTION_HONOURED,
+        .help = "Holds back deliveries, check requests and expiries. Set it on a mirror's source before "
+                "a promotion. The mirror's copy does not inherit it." } },
     { .option = { STAGING_DELIVER_TO, TOPIC_OPTION_STRING, "", NULL, TOPIC_OPTION_HONOURED,
         .help = "Makes a new topic a staging topic that delivers to this one. It cannot be changed." } },
 };
 /* clang-format on */
 
-enum { ROWS = sizeof rows / sizeof *rows, STAGING_ROWS = 6 };
+enum { ROWS = sizeof rows / sizeof *rows, STAGING_ROWS = 7 };
 
 static const struct row *row_of(const struct topic_option *option)
 {
@@ -244,7 +247,7 @@ static bool is_replica_list(const struct topic_option *option)
 }
 
 /* Nor are these: see struct staging_config. */
-static bool is_staging_option(const struct topic_option *option)
+bool topic_option_is_staging(const struct topic_option *option)
 {
     return row_of(option) >= rows + ROWS - STAGING_ROWS;
 }
@@ -252,7 +255,7 @@ static bool is_staging_option(const struct topic_option *option)
 static bool is_in_config(const struct topic_option *option)
 {
     return option->support == TOPIC_OPTION_HONOURED && !is_replica_list(option) &&
-           !is_staging_option(option);
+           !topic_option_is_staging(option);
 }
 
 static bool is_named(const struct topic_option *option, const char *name)
@@ -452,7 +455,7 @@ static bool parse_text(const struct topic_option *o, struct topic_value *v, stru
     switch (o->type) {
     case TOPIC_OPTION_BOOLEAN: return parse_boolean(v, expected);
     case TOPIC_OPTION_STRING:
-        if (is_staging_option(o)) return parse_topic_name(v, expected);
+        if (topic_option_is_staging(o)) return parse_topic_name(v, expected);
         return parse_choice(row_of(o)->choices, v, expected);
     case TOPIC_OPTION_SHORT:
     case TOPIC_OPTION_INT:
@@ -529,10 +532,11 @@ int32_t topic_value_feature_level(const struct topic_option *option, const char 
      * value has no effect. */
     struct topic_config c = topic_config_default();
     topic_config_apply(&c, slice_of_text(option->name), slice_of_text(value));
+    if (is_named(option, STAGING_DELIVER_PAUSED)) return FEATURE_LEVEL_5;
     if (c.validates_keys || c.validates_values) return FEATURE_LEVEL_4;
     if (c.is_tiered) return FEATURE_LEVEL_3;
     int64_t insync_max = replication > 0 ? replication / 2 + 1 : LIMIT_REPLICATION;
-    bool is_new = is_staging_option(option) || c.compression != TOPIC_COMPRESSION_PRODUCER ||
+    bool is_new = topic_option_is_staging(option) || c.compression != TOPIC_COMPRESSION_PRODUCER ||
                   c.max_message_bytes > (int64_t)LIMIT_BATCH_BYTES_LEVEL_1 ||
                   c.max_decompressed_bytes != DECOMPRESSED_BYTES_UNLIMITED ||
                   c.min_insync_replicas > insync_max ||

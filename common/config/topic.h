@@ -85,6 +85,7 @@ struct topic_option {
 size_t topic_options_count(void);
 /* The same, and those of staging topics (staging_topic.h). */
 size_t topic_options_count_with_staging(void);
+bool topic_option_is_staging(const struct topic_option *option);
 /* The former in ascending order of name, then those of staging topics. */
 const struct topic_option *topic_option(size_t i);
 /* NULL if there is no such setting. */

@@ -53,6 +53,7 @@ static bool is_decided_by_source(struct admin_call *c, struct uuid topic_id,
     struct store *store = metadata_group_store(c->controller->metadata);
     struct stored_mirror_topic *t;
     struct mirror_row m;
+    if (topic_option_is_staging(option)) return true;
     if (!topic_option_is_validation(option)) return mirror_setting_is_copied(option);
     return query_mirror_topic(store, c->arena, topic_id, &t) == STATUS_OK && t != NULL &&
            query_mirror(store, c->arena, t->mirror, &m) == STATUS_OK &&

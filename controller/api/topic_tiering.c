@@ -150,8 +150,9 @@ struct admin_outcome topic_tiering_check(const struct topic_settings *s,
     bool is_topic = !slice_is_null(name);
     if (is_topic && is_never_tiered(s, name)) {
         if (!after.is_tiered || !sets_itself(s, "remote.storage.enable")) return admin_fine();
-        return admin_fail(s->call, KAFKA_INVALID_CONFIG,
-                          "remote.storage.enable cannot be set for internal and staging topics.");
+        return admin_fail(
+            s->call, KAFKA_INVALID_CONFIG,
+            "remote.storage.enable cannot be set for internal and staging topics. A staging topic is backed up if its target is tiered.");
     }
     struct admin_outcome o = admin_fine();
     if (before != NULL && is_topic) {

@@ -1,7 +1,7 @@
-/* Copies a source's ACLs and quotas, every 30 s:
+/* Copies a source's ACLs, group settings and quotas, every 30 s:
  *
  * 1. List the source's ACLs, and commit the difference to the rows that the mirror has marked.
- * 2. Do the same for its quotas.
+ * 2. Do the same for its group settings (group_settings_sync.h), and then for its quotas.
  * 3. If anything was changed, start again, because one command holds only so many changes.
  *
  * Before it deletes rules, it asks for the source's topics and plans again. Rules that have vanished
@@ -17,6 +17,7 @@
 #include "common/security/access_rows.h"
 #include "common/security/mirror_access.h"
 #include "controller/mirror/access_plan.h"
+#include "controller/mirror/group_settings_sync.h"
 #include "controller/mirror/topic_plan.h"
 #include "controller/state/query.h"
 #include "proto/gen/api.h"
@@ -39,6 +40,7 @@ struct access_sync {
     struct kafka_call call;
     struct metadata_command command;
     struct command_op op;
+    struct group_settings_sync groups;
 };
 
 static void list_quotas(struct access_sync *s);
@@ -56,6 +58,7 @@ struct access_sync *access_sync_new(struct mirror_watch *w)
 void access_sync_free(struct access_sync *s)
 {
     if (s->is_proposing) command_forget(&s->op);
+    group_settings_close(&s->groups);
     text_list_clear(&s->notes);
     arena_close(&s->arena);
     arena_close(&s->topics_arena);
@@ -80,7 +83,8 @@ static void finish(struct access_sync *s)
     if (!s->is_incomplete) w->access_compared_ms = now_ms;
     if (!s->is_incomplete) w->has_kept_rules = s->has_kept_rules;
     if (!s->is_incomplete && !s->has_changed) w->access_settled_ms = s->started_ms;
-    if (w->access_settled_ms == s->started_ms && !w->are_acls_outdated && !w->are_quotas_outdated)
+    if (w->access_settled_ms == s->started_ms && !w->are_acls_outdated && !w->are_quotas_outdated &&
+        w->group_settings_failure.text[0] == '\0')
         w->access_current_ms = s->started_ms;
     text_list_clear(&w->access_notes);
     w->access_notes = s->notes;
@@ -313,6 +317,57 @@ static void list_quotas(struct access_sync *s)
     start_listing(s, API_DESCRIBE_CLIENT_QUOTAS, &s->quotas_request, on_quotas);
 }
 
+/* ---- group settings ---- */
+
+static void on_groups_done(struct group_settings_sync *groups)
+{
+    struct access_sync *s = CONTAINER_OF(groups, struct access_sync, groups);
+    s->is_incomplete |= groups->is_incomplete;
+    s->has_changed |= groups->has_changed;
+    if (!groups->is_incomplete) s->watch->group_settings_failure = groups->failure;
+    group_settings_close(groups);
+    list_quotas(s);
+}
+
+static void commit_groups(struct group_settings_sync *groups)
+{
+    groups->cb = on_groups_done;
+    if (!groups->is_incomplete && groups->updates.n + groups->removals.n > 0)
+        group_settings_commit(groups);
+    else
+        on_groups_done(groups);
+}
+
+static void on_topics_for_groups(struct kafka_refresh *refresh, enum status result)
+{
+    struct access_sync *s = CONTAINER_OF(refresh, struct access_sync, refresh);
+    struct source_losses losses;
+    s->groups.is_incomplete = !find_losses(s, result, &losses);
+    if (!s->groups.is_incomplete && source_is_emptied(&losses)) s->groups.removals.n = 0;
+    commit_groups(&s->groups);
+}
+
+static void on_groups_compared(struct group_settings_sync *groups)
+{
+    if (!groups->is_incomplete && groups->removals.n > 0)
+        refresh_topics(CONTAINER_OF(groups, struct access_sync, groups), on_topics_for_groups);
+    else
+        commit_groups(groups);
+}
+
+static void list_groups(struct access_sync *s)
+{
+    const struct mirror_selection *selection = &s->watch->row.stored.selection;
+    s->groups = (struct group_settings_sync){ .watch = s->watch,
+                                              .notes = &s->notes,
+                                              .cb = on_groups_compared };
+    if (!s->watch->is_closing &&
+        mirror_selects_prefix(selection, &selection->groups, slice_of_text("")))
+        group_settings_compare(&s->groups);
+    else
+        on_groups_done(&s->groups);
+}
+
 /* ---- ACLs ---- */
 
 static void audit_acls(const struct access_sync *s, const char *api,
@@ -335,7 +390,7 @@ static void on_acls_changed(struct command_op *op, enum status result)
         audit_acls(s, "DeleteAcls", &s->command.alter_acls.deletions);
         audit_acls(s, "CreateAcls", &s->command.alter_acls.creations);
     }
-    list_quotas(s);
+    list_groups(s);
 }
 
 static bool fail_for_size(struct access_sync *s)
@@ -406,7 +461,7 @@ static void on_topics_for_acls(struct kafka_refresh *refresh, enum status result
     if (find_losses(s, result, &losses) && plan_acls_despite(s, &losses))
         propose(s, on_acls_changed);
     else
-        list_quotas(s);
+        list_groups(s);
 }
 
 static void on_acls(struct kafka_call *call, enum status result, void *response)
@@ -419,7 +474,7 @@ static void on_acls(struct kafka_call *call, enum status result, void *response)
     if (!is_listed(s, "ACLs", result, a != NULL ? a->error_code : 0,
                    a != NULL ? a->error_message : SLICE_NULL) ||
         !select_acls(s, a) || !plan_acls(s, &local_tables(s)->acls))
-        list_quotas(s);
+        list_groups(s);
     else if (s->command.alter_acls.deletions.n > 0)
         refresh_topics(s, on_topics_for_acls);
     else
@@ -439,7 +494,7 @@ void access_sync_step(struct access_sync *s)
     s->has_changed = s->is_incomplete = s->has_kept_rules = false;
     s->started_ms = now_ms;
     if (m->skips_acls) {
-        list_quotas(s);
+        list_groups(s);
         return;
     }
     s->acls_request = (struct describe_acls_request){ .resource_type = ACL_RESOURCE_ANY,

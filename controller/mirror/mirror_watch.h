@@ -78,6 +78,7 @@ struct mirror_watch {
     struct err detail;
     struct text_list topic_notes, access_notes;
     struct text_list late_topics; /* that the source has, and that came too late to be copied */
+    struct err group_settings_failure; /* empty if the last comparison has copied them all */
     size_t refused_denials;
     /* The last listing was denied, or could not be stored. */
     bool are_acls_outdated, are_quotas_outdated;

@@ -2,6 +2,7 @@
 
 #include <inttypes.h>
 
+#include "common/config/staging_topic.h"
 #include "proto/mirror_selection.h"
 
 void source_end_observe(struct source_end *end, int64_t offset, uint64_t sent_ms, uint64_t now_ms)
@@ -97,8 +98,11 @@ enum describe_mirrors_obstacle promotion_plan_obstacle(const struct observed_top
         if (end->moved_after_ms < late_ms ||
             end->confirmed_ms >= end->since_ms + PROMOTION_STILL_MS)
             continue;
-        err_set(why, "partition %zu of the source was written in the last %d s", i,
-                PROMOTION_STILL_MS / 1000);
+        err_set(why, "partition %zu of the source was written in the last %d s%s", i,
+                PROMOTION_STILL_MS / 1000,
+                is_staging_topic(t->row->topic_id)
+                    ? "; to stop its deliveries, set " STAGING_DELIVER_PAUSED "=true there"
+                    : "");
         return DESCRIBE_MIRRORS_OBSTACLE_SOURCE_BUSY;
     }
     for (size_t i = 0; i < t->ends_n; i++) {

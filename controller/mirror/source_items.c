@@ -26,12 +26,6 @@ static void list_other_topic(const struct mirror_watch *w, const struct kafka_to
         mirror_inventory_advise(inv, REMEDY_GIVES_UP_DATA, "mirror", "update", w->name,
                                 "--exclude-topic", source->name, NULL);
         break;
-    case TOPIC_IS_UNSUPPORTED:
-        mirror_inventory_not_copied(inv, kind, name, "topic_refused",
-                                    "it is a staging topic, whose pending messages are not copied");
-        mirror_inventory_advise(inv, REMEDY_GIVES_UP_DATA, "mirror", "update", w->name,
-                                "--exclude-topic", source->name, NULL);
-        break;
     }
     inv->items.at[inv->items.n - 1].source_id = source->id;
 }
@@ -80,12 +74,20 @@ static void list_quotas(const struct mirror_watch *w, struct mirror_inventory *i
                                 mirror_watch_age_ms(w, w->access_settled_ms));
 }
 
+static void list_group_settings(const struct mirror_watch *w, struct mirror_inventory *inv)
+{
+    const enum mirror_item_kind kind = MIRROR_ITEM_KIND_GROUP_SETTING;
+    if (w->group_settings_failure.text[0] != '\0')
+        mirror_inventory_not_copied(inv, kind, SLICE_NULL, "group_settings_not_copied", "%s",
+                                    w->group_settings_failure.text);
+    else
+        mirror_inventory_copied(inv, kind, SLICE_NULL,
+                                mirror_watch_age_ms(w, w->access_settled_ms));
+}
+
 /* Each function accounts for one part of the source. */
 static void (*const listers[])(const struct mirror_watch *w, struct mirror_inventory *inv) = {
-    list_other_topics,
-    list_acls,
-    list_quotas,
-    user_check_list,
+    list_other_topics, list_acls, list_quotas, list_group_settings, user_check_list,
 };
 
 static bool is_access_problem(const struct mirror_item *item)

@@ -9,6 +9,8 @@
 #include <stdio.h>
 
 #include "common/base/assert.h"
+#include "common/config/staging_topic.h"
+#include "controller/mirror/queue_plan.h"
 #include "controller/mirror/topic_plan.h"
 #include "controller/state/former_topics.h"
 #include "proto/config_resource.h"
@@ -46,6 +48,13 @@ static void refuse(struct topic_batch *b, struct slice name, const char *why)
     if (t != NULL) watched_topic_set_reason(t, MIRROR_REASON_TOPIC_REFUSED, why);
 }
 
+static bool is_staging(const struct mirror_watch *w, const char *name)
+{
+    const struct kafka_topic *source =
+        kafka_metadata_topic(kafka_client_metadata(w->client), slice_of_text(name));
+    return source != NULL && is_staging_topic(source->id);
+}
+
 /* ---- 3 ---- */
 
 static void record(const struct topic_change *c)
@@ -70,7 +79,9 @@ static void on_applied(struct command_op *op, enum status result)
     struct topic_change *c = CONTAINER_OF(op, struct topic_change, op);
     struct topic_batch *b = c->batch;
     c->is_proposing = false;
-    if (result != STATUS_OK) {
+    /* A staging topic may have grown with its target meanwhile. */
+    if (result != STATUS_OK || (c->command.kind == METADATA_COMMAND_CREATE_PARTITIONS &&
+                                op->applied.status == STATUS_CONFLICT)) {
         b->is_incomplete = true;
     } else if (op->applied.status != STATUS_OK) {
         refuse(b, c->name, op->applied.text);
@@ -155,6 +166,7 @@ static void plan_creation(struct planning *p, struct slice name, const struct ka
     env_random(w->env, random, sizeof random);
     metadata_command_create_topic_init(x);
     x->topic_id = uuid_from_random(random);
+    if (is_staging_topic(source->id)) x->topic_id = staging_topic_id(x->topic_id);
     x->name = name;
     x->created_ms = env_wall_ms(w->env);
     x->configs = *settings;
@@ -231,7 +243,10 @@ static enum status plan_settings(struct planning *p, struct watched_topic *t,
     const struct stored_mirror *m = &p->batch->watch->row.stored;
     if (status == STATUS_OK && row == NULL)
         topic_plan_inherit(&wanted, former_topics_recopied(m, slice_of_text(t->name)), out);
-    return status;
+    const struct mirror_watch *w = p->batch->watch;
+    if (status != STATUS_OK || !is_staging(w, t->name)) return status;
+    return queue_plan_staging(store_feature_level(mirror_watch_store(w)), &r->configs, &stored, a,
+                              out, err);
 }
 
 static void plan_topic(struct planning *p, struct slice name,
@@ -316,6 +331,8 @@ void topic_batch_start(struct topic_batch *b, struct mirror_watch *w, const char
         b->request.resources.at[i].type = CONFIG_RESOURCE_TOPIC;
         b->request.resources.at[i].name = slice_of_text(names[i]);
         b->request.resources.at[i].keys.is_null = true;
+        if (is_staging(w, names[i]))
+            b->request.resources.at[i].keys = queue_plan_keys(ACL_RESOURCE_TOPIC, &b->arena);
     }
     b->call = (struct kafka_call){ .api_key = API_DESCRIBE_CONFIGS,
                                    .request = &b->request,

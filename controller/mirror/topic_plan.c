@@ -3,7 +3,6 @@
 #include <stdlib.h>
 
 #include "common/base/assert.h"
-#include "common/config/staging_topic.h"
 #include "controller/state/former_topics.h"
 #include "proto/kafka_error.h"
 #include "proto/mirror_selection.h"
@@ -16,7 +15,6 @@ enum topic_interest topic_plan_interest(const struct stored_mirror *m,
         mirror_topic_is_internal(name, source->is_internal))
         return TOPIC_IS_IGNORED;
     if (!mirror_selects_topic(&m->selection, name)) return TOPIC_IS_LEFT_OUT;
-    if (is_staging_topic(source->id)) return TOPIC_IS_UNSUPPORTED;
     if (!mirror_patterns_match(&m->deleted_topics, name)) return TOPIC_IS_WANTED;
     struct uuid deleted_id = former_topics_deleted_id(m, name);
     if (uuid_is_zero(deleted_id) || uuid_is_zero(source->id)) return TOPIC_MAY_BE_LEFT_OUT;
@@ -94,7 +92,9 @@ void topic_plan_inherit(const struct mirror_settings *wanted,
     for (uint32_t i = 0; before != NULL && i < before->settings.n; i++) {
         const struct mirror_kept_setting *s = &before->settings.at[i];
         const struct topic_option *option = topic_option_find(s->name);
-        if (option == NULL || mirror_settings_decide(wanted, option)) continue;
+        if (option == NULL || topic_option_is_staging(option) ||
+            mirror_settings_decide(wanted, option))
+            continue;
         ASSERT(out->n < topic_options_count());
         out->at[out->n++] = (struct config_entry){ s->name, s->value };
     }

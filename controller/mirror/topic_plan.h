@@ -13,7 +13,6 @@ enum topic_interest {
     TOPIC_IS_WANTED,
     TOPIC_IS_LEFT_OUT,     /* it is not selected, or its promoted copy was deleted here */
     TOPIC_MAY_BE_LEFT_OUT, /* a promoted copy of that name was deleted, but its id is unknown */
-    TOPIC_IS_UNSUPPORTED,
 };
 
 enum topic_interest topic_plan_interest(const struct stored_mirror *m,

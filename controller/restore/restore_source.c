@@ -21,6 +21,7 @@
 #include "controller/state/remote_purges.h"
 #include "controller/state/restore_state.h"
 #include "controller/state/schemas.h"
+#include "proto/config_entries.h"
 #include "proto/gen/access_tables.h"
 
 enum {
@@ -231,6 +232,30 @@ static bool was_being_copied(const struct restore_source *s, struct uuid topic_i
 }
 
 /* The marker is the topic's last key. Undoing a deletion is a reason to choose an older backup. */
+static bool has_tiered_target(const struct restore_source *s, const struct source_topic *staging)
+{
+    struct slice target = config_entries_value(&staging->configs, STAGING_DELIVER_TO);
+    for (const struct source_topic *t = s->topics; t < s->topics + s->topics_n; t++)
+        if (slice_equal_text(target, t->row.name))
+            return t->summary.kind == RESTORE_CLUSTER_TOPIC_KIND_TIERED &&
+                   !is_staging_topic(t->row.topic_id);
+    return false;
+}
+
+/* Brokers back a staging topic up, and restore it, only together with its target. */
+static void classify_staging_topics(struct restore_source *s)
+{
+    if (s->feature_level < FEATURE_LEVEL_5) return;
+    for (struct source_topic *t = s->topics; t < s->topics + s->topics_n; t++) {
+        if (!is_staging_topic(t->row.topic_id) ||
+            t->summary.kind == RESTORE_CLUSTER_TOPIC_KIND_DELETED)
+            continue;
+        t->retention_ms = -1;
+        t->summary.kind = has_tiered_target(s, t) ? RESTORE_CLUSTER_TOPIC_KIND_TIERED
+                                                  : RESTORE_CLUSTER_TOPIC_KIND_STAGING;
+    }
+}
+
 static void note_deletion(struct restore_source *s, struct uuid topic_id)
 {
     struct source_topic *t = restore_source_topic(s, topic_id);
@@ -295,6 +320,7 @@ static void on_listed(struct bucket_request *request, const struct bucket_result
     err_set(&s->detail, "listing the bucket: %zu objects so far", s->keys);
     if (result->has_more) return;
     finish_partition(s);
+    classify_staging_topics(s); /* the listing may have shown that a target is deleted */
     finish_vanished_partitions(s);
     s->state = SOURCE_READY;
 }
@@ -401,6 +427,7 @@ static void read_tables(struct restore_source *s, struct store *store)
         if (!was_being_copied(s, purge.topic_id)) ARRAY_APPEND(&s->deleted_topics, purge.topic_id);
     s->preview.lacks_offsets = s->consumer_offsets != NULL;
     s->feature_level = store_feature_level(store);
+    classify_staging_topics(s);
     s->next_producer_id = restore_next_producer_id(store);
     s->access = access_ref(store_access(store));
     const struct access_tables *tables = access_rows(s->access);

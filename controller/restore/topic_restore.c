@@ -211,7 +211,9 @@ static void describe_preview(const struct topic_restore *r, struct topic_choice 
         p->lost_partitions = choice->partitions;
         p->restored_end_offsets = source->preview.restored_end_offsets;
     }
-    if (summary->kind != RESTORE_CLUSTER_TOPIC_KIND_TIERED)
+    if (summary->kind == RESTORE_CLUSTER_TOPIC_KIND_STAGING)
+        p->obstacle = slice_of_text("a staging topic returns only with `flotilla cluster restore`");
+    else if (summary->kind != RESTORE_CLUSTER_TOPIC_KIND_TIERED)
         p->obstacle = slice_of_text("the topic is not tiered");
     else if (is_copy &&
              (summary->offsets == 0 || call->request->topic->partition >= summary->partitions))

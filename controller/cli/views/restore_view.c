@@ -26,7 +26,7 @@ static json_t *loss_of(const struct restore_cluster_topic *t)
     switch (t->kind) {
     case RESTORE_CLUSTER_TOPIC_KIND_UNTIERED: return json_string("all records: it was not tiered");
     case RESTORE_CLUSTER_TOPIC_KIND_STAGING:
-        return json_string("all messages: it is a staging topic");
+        return json_string("all messages: it is a staging topic that was not backed up");
     case RESTORE_CLUSTER_TOPIC_KIND_DELETED: return json_string("the topic: it was deleted");
     case RESTORE_CLUSTER_TOPIC_KIND_TIERED: break;
     }

@@ -5,7 +5,7 @@
 #include "common/base/assert.h"
 #include "proto/gen/api.h"
 #include "proto/gen/fetch.h"
-#include "tests/sim/cluster/flotilla_kafka_private.h"
+#include "tests/sim/cluster/blocking_client.h"
 
 enum { READ_MS = 60000, FETCH_BYTES = 1 << 20 };
 
@@ -31,6 +31,19 @@ struct buf *staged_batch_new(const struct staged_record *records, uint32_t n,
     struct buf *batch = record_batch_around(NULL, buf_slice(encoded), n, 0, 0, options);
     buf_unref(encoded);
     return batch;
+}
+
+int64_t staged_send(struct kafka *k, const char *topic, struct staged_record record)
+{
+    struct record_batch_options producer = { .producer_id = kafka_init_producer(k, READ_MS) };
+    int64_t offset;
+    for (uint64_t end_ms = sim_now_ms(k->sim) + READ_MS;; sim_run_for(k->sim, KAFKA_RETRY_MS)) {
+        int16_t error =
+            blocking_produce(k, topic, 0, staged_batch_new(&record, 1, producer), &offset);
+        if (error == 0) return offset;
+        if (sim_now_ms(k->sim) > end_ms)
+            kafka_fail(k, "%s keeps refusing with error %d", topic, error);
+    }
 }
 
 struct reading {

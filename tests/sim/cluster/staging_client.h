@@ -14,6 +14,10 @@ struct staged_record {
 struct buf *staged_batch_new(const struct staged_record *records, uint32_t n,
                              struct record_batch_options options);
 
+/* Writes one record to partition 0, and returns its offset. It runs the world, and repeats the
+ * request for up to a minute. */
+int64_t staged_send(struct kafka *k, const char *topic, struct staged_record record);
+
 struct staged_copy {
     char value[32];          /* its beginning */
     char id[STAGED_ID_SIZE]; /* "" without the header */

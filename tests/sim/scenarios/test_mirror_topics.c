@@ -30,7 +30,7 @@ static void delete_topic(struct served_cluster *c, const char *topic)
 
 /* ---- selection ---- */
 
-TEST(selection_takes_names_and_prefixes_but_no_internal_or_staging_topic)
+TEST(selection_takes_names_and_prefixes_but_no_internal_topic)
 {
     static const char *const staging[] = { STAGING_DELIVER_TO, "app.a", NULL };
     static const char *const names[] = { "app.a", "app.b",    "app.skip.1",
@@ -42,7 +42,7 @@ TEST(selection_takes_names_and_prefixes_but_no_internal_or_staging_topic)
                      0);
     start_mirror("app.* _* typo", "app.skip*");
     await_end(TARGET, "app.b", 10);
-    assert_string_equal(listed_topics(), "_schemas app.a app.b");
+    assert_string_equal(listed_topics(), "_schemas app.a app.b app.later");
     assert_true(has_text(&describe()->notes, "no topic is copied for 'typo'"));
     assert_false(has_text(&describe()->notes, "app.*"));
 
@@ -51,7 +51,7 @@ TEST(selection_takes_names_and_prefixes_but_no_internal_or_staging_topic)
     expect_refusal(narrower, STATUS_INVALID, "leaves out topic 'app.b'");
     reselect("", "");
     await_end(TARGET, "other", 10);
-    assert_string_equal(listed_topics(), "_schemas app.a app.b app.skip.1 other");
+    assert_string_equal(listed_topics(), "_schemas app.a app.b app.later app.skip.1 other");
     assert_int_equal(findings().n, 0);
 }
 

@@ -3,7 +3,6 @@
 #include <stdlib.h>
 
 #include "common/base/assert.h"
-#include "common/config/staging_topic.h"
 #include "common/security/acl.h"
 #include "controller/cli/commands/mirror/mirror_client.h"
 #include "proto/config_resource.h"
@@ -55,7 +54,7 @@ static bool is_accepted(const struct remote *r, int16_t error_code, struct slice
 bool inventory_is_copied(const struct mirror_selection *selection,
                          const struct metadata_topic_result *topic)
 {
-    return mirror_selects_topic(selection, topic->name) && !is_staging_topic(topic->topic_id) &&
+    return mirror_selects_topic(selection, topic->name) &&
            !mirror_topic_is_internal(topic->name, topic->is_internal);
 }
 

@@ -69,13 +69,14 @@ static void check_topics(struct inspection *x)
         const struct metadata_topic_result *t = &topics->at[i];
         if (inventory_is_copied(x->creation->selection, t))
             check_topic(x, t);
-        else if (is_staging_topic(t->topic_id) &&
-                 mirror_selects_topic(x->creation->selection, t->name))
-            findings_add(x->findings, FINDING_WARNING, "topics", text_of(x, t->name),
-                         "staging topics and their pending messages are not copied");
         else if (!mirror_topic_is_internal(t->name, t->is_internal))
             findings_add(x->findings, FINDING_NOTE, "topics", text_of(x, t->name),
                          "is not selected, and stays behind");
+        if (is_staging_topic(t->topic_id) && inventory_is_copied(x->creation->selection, t))
+            findings_add(
+                x->findings, FINDING_WARNING, "topics", text_of(x, t->name),
+                "a staging topic needs feature level 5 on both clusters; before a promotion, set " STAGING_DELIVER_PAUSED
+                "=true on it at the source");
     }
     x->out->topics = (int64_t)x->topics_n;
     left_behind_hidden_topics(x->source, x->creation->selection, FINDING_BLOCKER, x->findings);

@@ -137,7 +137,7 @@ TEST(the_log_start_follows_the_oldest_pending_message_whatever_the_retention)
     assert_int_equal(log_start(s), 1);
     expect_delivered(s, "ac");
     flotilla_run(s->f, 2500);
-    assert_int_equal(log_start(s), 3);
+    assert_int_equal(log_start(s), partition_high_watermark(source_partition(s)));
     expect_delivered(s, "acb");
 }
 

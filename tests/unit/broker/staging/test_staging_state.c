@@ -1,6 +1,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "broker/staging/receipts.h"
 #include "broker/staging/staging_admit.h"
 #include "common/base/rng.h"
 #include "proto/txn_marker.h"
@@ -480,6 +481,56 @@ TEST(a_full_partition_refuses_messages_but_takes_commands)
     assert_int_equal(admit(&d, (struct staged_record){ .value = "v" }, NULL), STATUS_OK);
     d.admission.uncommitted_records = STAGING_BACKLOG_MAX + 1;
     assert_int_equal(admit(&d, (struct staged_record){ .value = "v" }, NULL), STATUS_BUSY);
+}
+
+TEST(end_of_an_import_commits_transactions_without_a_marker_and_survives_a_restart)
+{
+    struct replica_model *m = *state;
+    put_in_transaction(m, HEADER_DELAY_MS, "5");
+    staging_state_apply_import_end(&m->s, m->next_offset, NOW_MS);
+    struct buf *saved = staging_state_save(&m->s);
+    staging_state_close(&m->s);
+    staging_state_init(&m->s);
+    assert_int_equal(staging_state_load(&m->s, buf_slice(saved)), STATUS_OK);
+    buf_unref(saved);
+    assert_int_equal(timer_queue_next_due_ms(&m->s.queues[QUEUE_DELIVERY]), NOW_MS + 5);
+    assert_int_equal(m->s.copying.unused_offset, 1 + STAGING_LOST_OFFSETS_MAX);
+}
+
+TEST(baseline_of_several_receipts_finishes_the_same_messages_in_a_copy)
+{
+    enum { END = 3 * STATE_PAGE_OFFSETS };
+    struct replica_model *m = *state;
+    struct message_states original = { 0 };
+    for (uint64_t i = 0; i < END; i++) {
+        message_states_set(&m->s.messages, i, MESSAGE_DELAYED);
+        if (i % 7 < 2 && i / STATE_PAGE_OFFSETS != 1)
+            message_states_set(&original, i, MESSAGE_DELAYED);
+    }
+    m->next_offset = END;
+    for (uint64_t offset = 0; offset < END;) {
+        struct buf *payload = receipt_of_baseline(&original, &offset, END);
+        apply(m, txn_marker_receipt_batch(NULL, buf_slice(payload), NOW_MS));
+        buf_unref(payload);
+    }
+    assert_true(m->next_offset > END + 1);
+    for (uint64_t i = 0; i < END; i++)
+        assert_int_equal(state_at(m, i), message_states_get(&original, i));
+    message_states_close(&original);
+}
+
+TEST(import_refuses_a_batch_that_replicas_could_not_apply)
+{
+    struct replica_model *m = *state;
+    struct buf *batches[] = { batch_of(HEADER_DELAY_MS, "soon", 0),
+                              batch_of(HEADER_DELAY_MS, "5", CODEC_GZIP),
+                              batch_of(HEADER_DELAY_MS, "5", BATCH_CONTROL) };
+    for (size_t i = 0; i < sizeof batches / sizeof(struct buf *); i++) {
+        struct record_batch b;
+        assert_int_equal(record_batch_view(buf_slice(batches[i]), &b), STATUS_OK);
+        assert_int_equal(staging_admit_import(&m->s, 0, &b), IMPORT_INVALID);
+        buf_unref(batches[i]);
+    }
 }
 
 TEST_FIXTURE(setup, teardown)

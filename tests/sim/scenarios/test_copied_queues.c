@@ -1,0 +1,305 @@
+/* Staged messages and group settings across promotions, failovers, returns and restores. */
+#include "common/base/feature_level.h"
+#include "tests/lib/c/test.h"
+#include "tests/sim/cluster/restore_story.h"
+#include "tests/sim/cluster/share_admin.h"
+#include "tests/sim/cluster/staging_client.h"
+
+#define SETTINGS(...) ((const char *const[]){ __VA_ARGS__, NULL })
+#define LIMIT "share.delivery.count.limit"
+#define DEAD_LETTERS "errors.deadletterqueue.topic.name"
+
+static int end_story(void **state)
+{
+    if (bucket == NULL) return mirror_story_end(state);
+    restore_story_end(state);
+    bucket = NULL;
+    return 0;
+}
+
+static void create_staging(struct served_cluster *c)
+{
+    create(c->client, "checks", 1, -1);
+    const char *const *settings =
+        SETTINGS(STAGING_DELIVER_TO, "jobs", STAGING_CHECK_TOPIC, "checks", STAGING_CHECK_AFTER_MS,
+                 "600000", "segment.bytes", "1048576");
+    assert_int_equal(kafka_create_configured(c->client, "later", 1, settings, PATIENCE_MS, NULL),
+                     0);
+}
+
+static void begin_queue(void)
+{
+    mirror_story_begin(1, NULL, &(struct flotilla_opts){ .controllers = 1, .brokers = 3 });
+    create(SOURCE->client, "jobs", 1, 1);
+    create_staging(SOURCE);
+}
+
+/* Returns the record's id. */
+static const char *stage(struct served_cluster *c, const char *value, const char *header,
+                         const char *argument)
+{
+    struct staged_record r = { .value = value, .headers = { { header, argument } } };
+    return staged_id_text(0, (uint64_t)staged_send(c->client, "later", r),
+                          arena_alloc(&arena, STAGED_ID_SIZE));
+}
+
+static const char *values(struct served_cluster *c, const char *topic)
+{
+    struct consumed_log log = consumed_log_read(c->client, topic, 0, ISOLATION_COMMITTED);
+    const char *text = "";
+    for (size_t i = 0; i < log.records.n; i++)
+        text = arena_printf(&arena, "%s%s%s", text, i > 0 ? " " : "", log.records.at[i].value);
+    consumed_log_close(&log);
+    return text;
+}
+
+static void expect_jobs_after(struct served_cluster *c, uint64_t ms, const char *expected)
+{
+    flotilla_run(c->f, ms);
+    assert_string_equal(values(c, "jobs"), expected);
+}
+
+static void await_copy(void)
+{
+    await_end(TARGET, "later", blocking_log_end(SOURCE->client, "later", 0));
+}
+
+static void switch_to(struct served_cluster *c, enum alter_mirror_action action)
+{
+    struct alter_mirror_request q = step_of(action, "");
+    mirror_admin_require(c, &q);
+    EVENTUALLY(mirror_admin_describe(c, &arena)->phase == MIRROR_PHASE_ENDED);
+}
+
+static void pause_deliveries(struct served_cluster *c)
+{
+    share_admin_configure_topic(c->client, "later", SETTINGS(STAGING_DELIVER_PAUSED, "true"));
+}
+
+/* ---- mirrors ---- */
+
+TEST(planned_switch_and_return_deliver_each_message_once)
+{
+    begin_queue();
+    const char *half = stage(SOURCE, "half", HEADER_HALF, "shop");
+    stage(SOURCE, "a", HEADER_DELAY_MS, "0");
+    stage(SOURCE, "b", HEADER_DELAY_MS, "5000");
+    stage(SOURCE, NULL, HEADER_CANCEL, stage(SOURCE, "canceled", HEADER_DELAY_MS, "5000"));
+    stage(SOURCE, "d", HEADER_DELAY_MS, "200000");
+    expect_jobs_after(SOURCE, 1000, "a");
+    pause_deliveries(SOURCE);
+    start_mirror("", "");
+    expect_jobs_after(TARGET, 20000, "a");
+    switch_to(TARGET, ALTER_MIRROR_ACTION_PROMOTE);
+    expect_jobs_after(TARGET, 2000, "a b");
+
+    struct alter_mirror_request q = creation_from(TARGET);
+    q.is_reverse = true;
+    mirror_admin_require(SOURCE, &q);
+    pause_deliveries(TARGET);
+    stage(TARGET, "c", HEADER_DELAY_MS, "0");
+    expect_jobs_after(SOURCE, 10000, "a b");
+    switch_to(SOURCE, ALTER_MIRROR_ACTION_PROMOTE);
+    stage(SOURCE, NULL, HEADER_COMMIT, half);
+    expect_jobs_after(SOURCE, 2000, "a b c half");
+    expect_jobs_after(SOURCE, 200000, "a b c half d");
+}
+
+TEST(failover_delivers_a_message_whose_delivery_was_not_copied)
+{
+    begin_queue();
+    start_mirror("", "");
+    stage(SOURCE, "a", HEADER_DELAY_MS, "20000");
+    await_copy();
+    steer(ALTER_MIRROR_ACTION_PAUSE, "jobs");
+    expect_jobs_after(SOURCE, 40000, "a");
+    switch_to(TARGET, ALTER_MIRROR_ACTION_FAILOVER);
+    expect_jobs_after(TARGET, 2000, "a");
+}
+
+TEST(standby_delivers_nothing_even_to_a_writable_target)
+{
+    begin_queue();
+    create(TARGET->client, "jobs", 1, -1);
+    start_mirror("later", "");
+    stage(SOURCE, "a", HEADER_DELAY_MS, "20000");
+    await_copy();
+    clusters_cut(SOURCE->f, TARGET->f);
+    expect_jobs_after(TARGET, 100000, "");
+    switch_to(TARGET, ALTER_MIRROR_ACTION_FAILOVER);
+    expect_jobs_after(TARGET, 2000, "a");
+}
+
+TEST(command_for_a_lost_message_does_not_decide_a_new_one)
+{
+    begin_queue();
+    start_mirror("", "");
+    stage(SOURCE, "copied", HEADER_HALF, "shop");
+    await_copy();
+    clusters_cut(SOURCE->f, TARGET->f);
+    const char *lost = stage(SOURCE, "lost", HEADER_HALF, "shop");
+    switch_to(TARGET, ALTER_MIRROR_ACTION_FAILOVER);
+    kill_all(TARGET);
+    start_all(TARGET);
+    stage(TARGET, "new", HEADER_DELAY_MS, "5000");
+    stage(TARGET, NULL, HEADER_CANCEL, lost);
+    expect_jobs_after(TARGET, 7000, "new");
+    flotilla_run(TARGET->f, 590000);
+    EVENTUALLY(contains(slice_of_text(values(TARGET, "checks")), "copied"));
+}
+
+TEST(expired_half_message_cannot_be_committed_after_a_switch)
+{
+    begin_queue();
+    share_admin_configure_topic(SOURCE->client, "later",
+                                SETTINGS(STAGING_CHECK_AFTER_MS, "100", STAGING_CHECK_MAX, "0"));
+    const char *half = stage(SOURCE, "half", HEADER_HALF, "shop");
+    await_end(SOURCE, "checks", 1);
+    stage(SOURCE, NULL, HEADER_COMMIT, half);
+    start_mirror("", "");
+    switch_to(TARGET, ALTER_MIRROR_ACTION_PROMOTE);
+    expect_jobs_after(TARGET, 2000, "");
+}
+
+TEST(copy_of_many_timers_spills_and_grows_with_its_target)
+{
+    enum { BATCHES = 100, RECORDS = 1000 };
+    struct staged_record records[RECORDS];
+    begin_queue();
+    for (size_t i = 0; i < RECORDS; i++)
+        records[i] = (struct staged_record){
+            .value = "v", .headers = { { HEADER_DELAY_MS, i % 2 == 0 ? "0" : "120000" } }
+        };
+    for (int i = 0; i < BATCHES; i++)
+        EVENTUALLY(blocking_produce(SOURCE->client, "later", 0,
+                                    staged_batch_new(records, RECORDS, RECORD_BATCH_PLAIN),
+                                    NULL) == 0);
+    start_mirror("", "");
+    await_end(TARGET, "jobs", BATCHES * RECORDS / 2);
+    assert_int_equal(kafka_grow_topic(SOURCE->client, "jobs", 2, PATIENCE_MS, NULL), 0);
+    EVENTUALLY(local_topic("later")->partitions_n == 2);
+    assert_int_equal(mirror_admin_topic(TARGET, "later", &arena)->reason, MIRROR_REASON_NONE);
+    switch_to(TARGET, ALTER_MIRROR_ACTION_PROMOTE);
+    flotilla_run(TARGET->f, 130000);
+    assert_int_equal(blocking_log_end(TARGET->client, "jobs", 0), BATCHES * RECORDS);
+}
+
+TEST(older_source_is_reported_and_repeats_no_delivery_after_its_upgrade)
+{
+    mirror_story_begin(1, &(struct flotilla_opts){ .controllers = 3, .brokers = 1 }, NULL);
+    kill_all(SOURCE);
+    for (int n = 1; n <= 3; n++) flotilla_wipe(SOURCE->f, CONTROLLER(n));
+    flotilla_wipe(SOURCE->f, BROKER(1));
+    flotilla_start_all(SOURCE->f);
+    flotilla_controller(SOURCE->f, 1)->node.identity.feature_level_max = FEATURE_LEVEL_4;
+    flotilla_settle(SOURCE->f, PATIENCE_MS);
+    create(SOURCE->client, "jobs", 1, 1);
+    create_staging(SOURCE);
+    const char *half = stage(SOURCE, "half", HEADER_HALF, "shop");
+    stage(SOURCE, "a", HEADER_DELAY_MS, "0");
+    start_mirror("", "");
+    await_blocked(TARGET, "later", MIRROR_REASON_TOPIC_REFUSED, "upgrade the source");
+    expect_jobs_after(SOURCE, 1000, "a");
+    assert_int_equal(blocking_log_end(SOURCE->client, "later", 0), 2);
+
+    char text[512];
+    struct admin_command_request q = sysadmin_request(ADMIN_COMMAND_KIND_FEATURE_LEVEL);
+    q.level = FEATURE_LEVEL_5;
+    flotilla_kill(SOURCE->f, CONTROLLER(1), SIM_KILL);
+    flotilla_start(SOURCE->f, CONTROLLER(1));
+    EVENTUALLY(sysadmin_command(SOURCE->admin, &q, 2000, text) == 0);
+    EVENTUALLY(local_topic("later") != NULL);
+    switch_to(TARGET, ALTER_MIRROR_ACTION_PROMOTE);
+    stage(TARGET, NULL, HEADER_COMMIT, half);
+    expect_jobs_after(TARGET, 2000, "a half");
+}
+
+/* ---- the bucket ---- */
+
+static enum sim_bucket_fault fail_uploads_of(void *prefix, const struct sim_bucket_request *r)
+{
+    return r->verb == BUCKET_PUT && strstr(r->key, prefix) != NULL ? SIM_BUCKET_FAIL
+                                                                   : SIM_BUCKET_NO_FAULT;
+}
+
+static void restore_with_a_stuck_target(void *arg, uint64_t seed)
+{
+    restore_story_begin(seed, 1, 3);
+    create_tiered("jobs", "delete");
+    create_staging(HERE);
+    /* Without an older pending message, the log start passes each delivery. */
+    const char *half = seed % 2 == 0 ? stage(HERE, "half", HEADER_HALF, "shop") : NULL;
+    stage(HERE, "a", HEADER_DELAY_MS, "0");
+    stage(HERE, "b", HEADER_DELAY_MS, "10000");
+    stage(HERE, NULL, HEADER_CANCEL, stage(HERE, "canceled", HEADER_DELAY_MS, "10000"));
+    stage(HERE, "c", HEADER_DELAY_MS, "120000");
+    if (half == NULL) half = stage(HERE, "half", HEADER_HALF, "shop");
+    flotilla_run(HERE->f, UPLOAD_MS);
+    intercept(fail_uploads_of, prefix_of("jobs"));
+    expect_jobs_after(HERE, 30000, "a b");
+    lose_all_disks();
+    intercept(NULL, NULL);
+    restore_admin_start(HERE);
+    flotilla_run(HERE->f, draw(1000));
+    crash_a_node();
+    restore_admin_await(HERE);
+    stage(HERE, NULL, HEADER_COMMIT, half);
+    expect_jobs_after(HERE, 10000, "a b half");
+
+    lose_all_disks();
+    restore(HERE, REQUEST(START));
+    expect_jobs_after(HERE, 120000, "a b half c");
+    end_story(NULL);
+}
+
+TEST(restore_returns_pending_messages_and_those_whose_delivery_is_lost)
+{
+    sim_for_seeds(2, 1, restore_with_a_stuck_target, NULL);
+}
+
+/* ---- group settings ---- */
+
+static bool has_setting(struct served_cluster *c, const char *group, const char *name,
+                        const char *value)
+{
+    const struct cluster_group *g =
+        cluster_group(flotilla_broker(c->f, 1)->cluster, slice_of_text(group));
+    for (size_t i = 0; g != NULL && i < g->configs_n; i++)
+        if (strcmp(g->configs[i].name, name) == 0)
+            return strstr(g->configs[i].value, value) != NULL;
+    return false;
+}
+
+static void set_limit(struct served_cluster *c, const char *group, const char *value)
+{
+    share_admin_configure_group(c->client, group, SETTINGS(LIMIT, value));
+}
+
+TEST(group_settings_follow_the_source_and_return_with_a_reverse_mirror)
+{
+    begin_queue();
+    share_admin_configure_group(SOURCE->client, "workers",
+                                SETTINGS(DEAD_LETTERS, "dlq.jobs", LIMIT, "2"));
+    set_limit(SOURCE, "excluded", "2");
+    set_limit(SOURCE, "local", "2");
+    set_limit(TARGET, "local", "9");
+    start_mirror("", "excluded");
+    EVENTUALLY(has_setting(TARGET, "workers", DEAD_LETTERS, "dlq.jobs"));
+    set_limit(TARGET, "workers", "7");
+    flotilla_run(TARGET->f, TWO_ROUNDS_MS);
+    assert_true(has_setting(TARGET, "workers", LIMIT, "7"));
+    assert_true(has_setting(TARGET, "local", LIMIT, "9"));
+    assert_false(has_setting(TARGET, "excluded", LIMIT, "2"));
+    assert_true(has_text(&describe()->notes, "group local: the group has other settings here"));
+
+    set_limit(SOURCE, "workers", "3");
+    switch_to(TARGET, ALTER_MIRROR_ACTION_PROMOTE);
+    assert_true(has_setting(TARGET, "workers", LIMIT, "3"));
+    set_limit(TARGET, "workers", "4");
+    struct alter_mirror_request q = creation_from(TARGET);
+    q.is_reverse = true;
+    mirror_admin_require(SOURCE, &q);
+    EVENTUALLY(has_setting(SOURCE, "workers", LIMIT, "4"));
+}
+
+TEST_FIXTURE(NULL, end_story)
