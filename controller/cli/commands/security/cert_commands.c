@@ -163,7 +163,8 @@ static int plan_release(struct cli *cli, struct plan *plan)
     int brokers = cert_kubernetes_brokers(cli);
     plan->entries = arena_array(&cli->arena, (size_t)brokers + KUBERNETES_CONTROLLERS + 1,
                                 sizeof *plan->entries);
-    int failed = plan_add(cli, plan, "admin", SECURE_PEER_ADMIN, "admin");
+    int failed = plan->is_renewal ? cert_kubernetes_check_directory(cli) : CLI_DONE;
+    if (failed == CLI_DONE) failed = plan_add(cli, plan, "admin", SECURE_PEER_ADMIN, "admin");
     for (int id = 1; failed == CLI_DONE && id <= KUBERNETES_CONTROLLERS; id++)
         failed = plan_add(cli, plan, "controller", SECURE_PEER_CONTROLLER,
                           cert_kubernetes_node(cli, "controller", id));
@@ -280,9 +281,10 @@ static int run_init(struct cli *cli, const struct args *args)
     if (failed != CLI_DONE) return failed;
     if (cert_directory_has(&directory, CERT_CA_KEY_FILE) ||
         cert_directory_has(&directory, CERT_CA_FILE))
-        return cli_fail(cli, CLI_EXISTS,
-                        "%s already has a CA; add or renew certificates with flotilla cert issue",
-                        directory.path);
+        return cli_fail(
+            cli, CLI_EXISTS,
+            "%s already has a CA. Another cluster needs a new directory; for the same cluster, add or renew certificates with flotilla cert issue",
+            directory.path);
     failed = check_absent(cli, &plan, "choose an empty directory");
     if (failed != CLI_DONE) return failed;
     if (cert_directory_create_ca(&directory, CA_DAYS * DAY_MS, &err) != STATUS_OK)

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "common/config/text.h"
+#include "common/tls/identity.h"
 #include "controller/cli/files/output_file.h"
 #include "controller/cli/records/record_view.h"
 
@@ -54,6 +55,40 @@ int cert_kubernetes_check(struct cli *cli)
     return refuse_any(cli, excluded,
                       "cannot be combined with --kubernetes; use --broker-host, --controller-host, "
                       "or a separate flotilla cert issue");
+}
+
+struct host_search {
+    const char *service, *pod; /* the manifests of 0.3.0 have only the pod's name */
+    bool is_found;
+};
+
+static void compare_host(void *arg, const char *host)
+{
+    struct host_search *s = arg;
+    s->is_found |= strcmp(host, s->service) == 0 || strcmp(host, s->pod) == 0;
+}
+
+int cert_kubernetes_check_directory(struct cli *cli)
+{
+    struct cert_directory d = { .env = cli->opts->env, .path = args_positional(cli->args, 0) };
+    const char *release = args_text(cli->args, "kubernetes", ""),
+               *namespace = args_text(cli->args, "namespace", "");
+    if (!cert_directory_has(&d, "admin") && !cert_directory_has(&d, "controller-1"))
+        return CLI_DONE;
+    struct host_search search = {
+        .service = arena_printf(&cli->arena, "%s-controller-1.%s.svc", release, namespace),
+        .pod = arena_printf(&cli->arena, "%s-controller-1.%s-controller.%s.svc", release, release,
+                            namespace),
+    };
+    const char *path = arena_printf(&cli->arena, "%s/controller-1/cert.pem", d.path);
+    struct err err;
+    if (tls_certificate_read_hosts(d.env, path, compare_host, &search, &err) == STATUS_OK &&
+        search.is_found)
+        return CLI_DONE;
+    return cli_fail(
+        cli, CLI_FAILED,
+        "%s belongs to another cluster, because %s does not name %s. Clusters that share a CA can administer each other; run flotilla cert init with a new directory",
+        d.path, path, search.service);
 }
 
 /* A renewal must not skip the brokers that an earlier --max-brokers added. */

@@ -14,6 +14,9 @@ enum {
 
 /* Validates the options that belong to --kubernetes, also if that is absent. Returns an enum cli_exit. */
 int cert_kubernetes_check(struct cli *cli);
+/* Fails if the directory has the certificates of another cluster, whose CA and administrator's key the
+ * release would receive. Returns an enum cli_exit. */
+int cert_kubernetes_check_directory(struct cli *cli);
 /* The number of brokers that get a certificate. */
 int cert_kubernetes_brokers(struct cli *cli);
 /* The node as "ID=HOST,...", in the arena. `role` is "broker" or "controller". */
