@@ -212,7 +212,7 @@ flotilla_library(oauth    DIR common/oauth                             LIBS secu
 flotilla_library(remote   DIR common/remote                            LIBS env proto config storage)
 flotilla_library(s3       DIR common/s3                                LIBS cloud remote tls)
 flotilla_library(node     DIR common/node                              LIBS raft rpc config oauth remote health)
-flotilla_library(program  DIR common/program                           LIBS config env_uv net_http oauth s3 tls)
+flotilla_library(program  DIR common/program                           LIBS config env_uv identity net_http oauth s3 tls)
 
 flotilla_library(broker_metadata       DIR broker/metadata       LIBS rpc storage config)
 flotilla_library(broker_partition      DIR broker/partition      LIBS raft config)

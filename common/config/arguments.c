@@ -24,7 +24,7 @@ static const struct word words[] = {
       "Read the configuration from FILE (YAML). By default no file is read." },
     { "--set", true, ARGUMENTS_RUN, "--set KEY=VALUE", "Set one option. Can be repeated." },
     { "--check-config", false, ARGUMENTS_CHECK_CONFIG, "--check-config",
-      "Validate the configuration and the certificates, keys and key set that it names, and exit: with 2 for a wrong option, and with 1 for an unusable file." },
+      "Validate the configuration and the files and data directory that it names, and exit: with 2 for a wrong option, and with 1 for an unusable file." },
     { "--print-config", false, ARGUMENTS_PRINT_CONFIG, "--print-config",
       "Print the effective configuration as YAML, with the source of each value, and exit." },
     { "--recover", false, ARGUMENTS_RECOVER, "--recover",

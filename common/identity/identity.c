@@ -253,6 +253,28 @@ static enum status identity_begin(struct identity *id, struct err *err)
     return s;
 }
 
+static bool set_folder(struct identity *out, const char *folder, struct err *err)
+{
+    if (strlen(folder) > IDENTITY_FOLDER_MAX) {
+        err_set(
+            err,
+            "the path of the data directory %.40s... is longer than %d bytes; use a shorter one",
+            folder, IDENTITY_FOLDER_MAX);
+        return false;
+    }
+    strcpy(out->folder, folder);
+    return true;
+}
+
+enum status identity_check(struct env *env, const char *folder, struct process_id process,
+                           struct err *err)
+{
+    struct identity id = { .env = env, .process = process };
+    if (!set_folder(&id, folder, err)) return STATUS_INVALID;
+    enum status s = identity_read(&id, err);
+    return s == STATUS_CONFLICT || s == STATUS_UNSUPPORTED_VERSION ? s : STATUS_OK;
+}
+
 enum status identity_open(struct env *env, const char *folder, struct process_id process,
                           struct identity *out, struct err *err)
 {
@@ -260,14 +282,7 @@ enum status identity_open(struct env *env, const char *folder, struct process_id
                               .process = process,
                               .feature_level = FEATURE_LEVEL_OLDEST,
                               .feature_level_max = FEATURE_LEVEL_NEWEST };
-    if (strlen(folder) > IDENTITY_FOLDER_MAX) {
-        err_set(
-            err,
-            "the path of the data directory %.40s... is longer than %d bytes; use a shorter one",
-            folder, IDENTITY_FOLDER_MAX);
-        return STATUS_INVALID;
-    }
-    strcpy(out->folder, folder);
+    if (!set_folder(out, folder, err)) return STATUS_INVALID;
     enum status s = lock_folder(out, err);
     if (s != STATUS_OK) goto fail;
     reserve_give_up(env, folder);

@@ -1,11 +1,16 @@
 #include "common/program/check_files.h"
 
+#include <errno.h>
+#include <netdb.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "common/base/assert.h"
 #include "common/env/env_uv.h"
+#include "common/identity/identity.h"
 #include "common/net/http_credentials.h"
 #include "common/oauth/oauth.h"
 #include "common/program/cloud_access.h"
@@ -44,6 +49,76 @@ static enum status check_http(struct env *env, const struct config_security *sec
     return s;
 }
 
+static enum status check_data(struct env *env, const char *data, struct process_id self,
+                              struct err *err)
+{
+    struct stat about;
+    if (stat(data, &about) == 0 ? S_ISDIR(about.st_mode) : errno != ENOTDIR)
+        return identity_check(env, data, self, err);
+    err_set(err, "data: %s is not a directory", data);
+    return STATUS_INVALID;
+}
+
+/* A start creates the file, and the data directory with its parents, but no other directory.
+ * The systemd units create their log directory. */
+static enum status check_audit_file(const char *path, const char *data, struct err *err)
+{
+    struct stat about;
+    const char *slash = strrchr(path, '/');
+    size_t n = slash != NULL ? (size_t)(slash - path) : 0;
+    err_set(err, "audit_file: %s must be a regular file", path);
+    if (stat(path, &about) == 0) return S_ISREG(about.st_mode) ? STATUS_OK : STATUS_INVALID;
+    if (n == 0 || (strncmp(path, data, n) == 0 && (data[n] == '/' || data[n] == '\0')))
+        return STATUS_OK;
+    char *directory = strndup(path, n + 1);
+    ASSERT(directory != NULL);
+    bool is_missing = stat(directory, &about) != 0 && errno != EACCES &&
+                      strcmp(directory, "/var/log/flotilla/") != 0;
+    err_set(err, "audit_file: the directory %s was not found; create it", directory);
+    free(directory);
+    return is_missing ? STATUS_NOT_FOUND : STATUS_OK;
+}
+
+/* Only a warning, because a configuration may be checked on another machine. The port is not tried,
+ * because the node may be running. */
+static void check_address(enum config_program program, const struct config_address *at)
+{
+    struct addrinfo hints = { .ai_flags = AI_NUMERICHOST, .ai_socktype = SOCK_STREAM }, *found;
+    if (!config_address_is_set(at) || getaddrinfo(at->host, NULL, &hints, &found) != 0) return;
+    int fd = socket(found->ai_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    if (fd >= 0 && bind(fd, found->ai_addr, found->ai_addrlen) != 0 && errno == EADDRNOTAVAIL)
+        fprintf(
+            stderr,
+            "%s: warning: this machine cannot listen on %s, which is not one of its addresses\n",
+            config_program_name(program), at->host);
+    if (fd >= 0) close(fd);
+    freeaddrinfo(found);
+}
+
+static enum status check_machine(struct env *env, enum config_program program,
+                                 const struct config *config, struct err *err)
+{
+    const char *data, *audit_file = config_security(config)->audit_file;
+    struct process_id self;
+    if (program == CONFIG_BROKER) {
+        const struct config_broker *b = config_broker(config);
+        data = b->data;
+        self = (struct process_id){ .role = PROCESS_BROKER, .node_id = b->node_id };
+        for (size_t i = 0; i < b->listeners.count; i++)
+            check_address(program, &b->listeners.item[i].bind);
+        check_address(program, &b->http);
+    } else {
+        const struct config_controller *c = config_controller(config);
+        data = c->data;
+        self = (struct process_id){ .role = PROCESS_CONTROLLER, .node_id = c->node_id };
+        check_address(program, &c->listen);
+        check_address(program, &c->schema_registry.listen);
+        check_address(program, &c->http);
+    }
+    enum status s = check_data(env, data, self, err);
+    return s == STATUS_OK && audit_file[0] != '\0' ? check_audit_file(audit_file, data, err) : s;
+}
+
 bool check_files(enum config_program program, const struct config *config)
 {
     const struct config_security *security = config_security(config);
@@ -53,7 +128,11 @@ bool check_files(enum config_program program, const struct config *config)
     struct env *env = env_uv_env(uv);
     struct err err;
     enum status s = check_tls(env, program, config, &err);
-    if (s == STATUS_OK && config_address_is_set(http)) s = check_http(env, security, &err);
+    if (s == STATUS_OK) s = check_machine(env, program, config, &err);
+    bool has_registry = program == CONFIG_CONTROLLER &&
+                        config_address_is_set(&config_controller(config)->schema_registry.listen);
+    if (s == STATUS_OK && (config_address_is_set(http) || has_registry))
+        s = check_http(env, security, &err);
     if (s == STATUS_OK && security->oauth.jwks[0] != '\0')
         s = oauth_check(env, security->oauth.jwks, security->oauth.jwks_ca, &err);
     struct cloud_access cloud = { .env = env, .config = config, .environment = environ };
