@@ -118,6 +118,8 @@ def commands(selection: Selection, build: Path) -> list[list[str]]:
 def run(selection: Selection) -> str | None:
     preset = os.environ["TESTS_PRESET"]
     targets = {target for source in selection for target in (source.program or "programs tools").split()}
+    print(f"building {' '.join(sorted(targets))}, which takes minutes the first time; "
+          f"the log is {os.environ['TESTS_BUILD']}/{preset}.log", flush=True)
     if subprocess.call(["bash", "-c", '. tests/lib/build && build_preset "$@"', "build", preset, *targets], cwd=ROOT):
         return "no test was run"
     build = Path(os.environ["TESTS_BUILD"], preset)

@@ -126,10 +126,21 @@ def table_text(table: result_views.Table) -> str:
     return "\n".join([head, "|---|" + "---:|" * (len(table[0]) - 1), *rows])
 
 
+def with_row_origins(saved: result_views.Result) -> result_views.Table:
+    """For a result whose rows come from different runs."""
+    head, *rows = saved["table"]
+    return [[*head, "commit", "machine"],
+            *([*row, kind["commit"], machine_text(kind) if "machine" in kind else "not recorded"]
+              for row, kind in zip(rows, saved["kinds"].values(), strict=True))]
+
+
 def markdown(saved: result_views.Result) -> str:
     """One result file: its origin, its table and its notes."""
     origin = f"`{saved['command']}`, {saved['date']}, commit {saved['commit']}, {machine_text(saved)}:"
-    return "\n\n".join(filter(None, [origin, table_text(saved["table"]), "\n".join(saved.get("notes") or [])]))
+    table = saved["table"]
+    if "kinds" in saved:
+        origin, table = f"`{saved['command']}`, last run on {saved['date']}:", with_row_origins(saved)
+    return "\n\n".join(filter(None, [origin, table_text(table), "\n".join(saved.get("notes") or [])]))
 
 
 def marked(kind, text):

@@ -2,6 +2,7 @@
 
 #include <errno.h>
 #include <fnmatch.h>
+#include <netinet/in.h>
 #include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -38,6 +39,28 @@ int test_file_setup(void **state)
 int test_file_teardown(void **state)
 {
     return file_teardown != NULL ? file_teardown(state) : 0;
+}
+
+void test_skip(const char *test, const char *reason)
+{
+    if (getenv("TESTS_MAY_SKIP") != NULL) fail_msg("TESTS_MAY_SKIP is set, but %s", reason);
+    const char *path = getenv("TESTS_SKIPPED");
+    FILE *list = path != NULL ? fopen(path, "ae") : NULL;
+    if (list != NULL) {
+        fprintf(list, "  %s %s: %s\n", program_invocation_short_name, test, reason);
+        fclose(list);
+    }
+    _skip(__FILE__, __LINE__);
+}
+
+bool test_machine_has_ipv6(void)
+{
+    struct sockaddr_in6 at = { .sin6_family = AF_INET6, .sin6_addr = IN6ADDR_LOOPBACK_INIT };
+    int fd = socket(AF_INET6, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    if (fd < 0) return false;
+    bool is_bound = bind(fd, (struct sockaddr *)&at, sizeof at) == 0;
+    close(fd);
+    return is_bound;
 }
 
 /* The name of a test also selects its variants, which are called "name (variant)". */

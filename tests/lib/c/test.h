@@ -15,6 +15,7 @@
 
 #include <setjmp.h>
 #include <stdarg.h>
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -45,6 +46,14 @@
  * The arguments are shell patterns that select tests by name; without any, SIM_TEST is the pattern.
  * Selecting no test is a failure. The argument --list prints the names instead. */
 int test_main(int argc, char **argv);
+
+/* Skips the running test, and adds it to the file TESTS_SKIPPED. With TESTS_MAY_SKIP set, the test
+ * fails instead. It replaces cmocka's skip(), which leaves no trace in the exit status. */
+#undef skip
+#define SKIP(reason) test_skip(__func__, reason)
+void test_skip(const char *test, const char *reason);
+/* Asks the kernel, so that a fault of the product cannot pass for a machine without IPv6. */
+bool test_machine_has_ipv6(void);
 
 void test_register(struct CMUnitTest test);
 void test_set_file_fixture(CMFixtureFunction setup, CMFixtureFunction teardown);

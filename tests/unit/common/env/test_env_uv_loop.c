@@ -475,7 +475,8 @@ TEST(counting_descriptors_costs_little_however_many_are_open)
     enum { MANY = 800, LOOKS = 100 };
     struct stat st;
     int open_more[MANY];
-    if (stat("/proc/self/fd", &st) != 0 || st.st_size == 0) skip(); /* before Linux 6.2 */
+    if (stat("/proc/self/fd", &st) != 0 || st.st_size == 0)
+        SKIP("the kernel is older than Linux 6.2");
     uint64_t few = env_uv_descriptors_open(), begin_us = cpu_us();
     for (int i = 0; i < LOOKS; i++) env_uv_descriptors_open();
     uint64_t few_us = cpu_us() - begin_us;

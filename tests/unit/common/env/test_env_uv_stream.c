@@ -183,7 +183,8 @@ TEST(ipv6_works_where_the_machine_has_it)
     struct env_listen_op op = { .on_accept = on_accept, .owner = &p };
     char text[ENV_PEER_TEXT_SIZE];
     struct env_ip ip;
-    if (env_listen(f->env, &at, op, &p.listener) != STATUS_OK) skip();
+    if (!test_machine_has_ipv6()) SKIP("the machine has no IPv6");
+    assert_int_equal(env_listen(f->env, &at, op, &p.listener), STATUS_OK);
     env_listener_close(p.listener);
     pair_open(f, &p, "::1", "::1", 1);
     env_stream_peer(p.b.stream, text, &ip);

@@ -224,7 +224,8 @@ TEST(a_name_of_this_machine_is_an_address_as_good_as_any)
     struct addrinfo *found;
     struct http_opts opts = { .env = f->env };
     gethostname(opts.at.host, sizeof opts.at.host);
-    if (getaddrinfo(opts.at.host, NULL, NULL, &found) != 0) skip(); /* it does not know its name */
+    if (getaddrinfo(opts.at.host, NULL, NULL, &found) != 0)
+        SKIP("the machine cannot resolve its own name");
     freeaddrinfo(found);
     assert_int_equal(http_open(&opts, &h, &err), STATUS_OK);
     http_close(h);
@@ -237,8 +238,9 @@ TEST(all_addresses_are_those_of_both_families)
     struct http *h;
     struct err err;
     struct http_opts opts = { .env = f->env, .at = { .host = "::" } };
-    if (http_open(&opts, &h, &err) != STATUS_OK) skip(); /* no IPv6 here */
-    int fd = plain_connect(http_port(h));                /* to 127.0.0.1 */
+    if (!test_machine_has_ipv6()) SKIP("the machine has no IPv6");
+    assert_int_equal(http_open(&opts, &h, &err), STATUS_OK);
+    int fd = plain_connect(http_port(h)); /* to 127.0.0.1 */
     close(fd);
     http_close(h);
 }
