@@ -84,7 +84,8 @@ def test_release_cluster_moves_to_tls_and_acls_without_a_failed_produce(tmp_path
         eventually(
             "an audited denial", lambda: any("User:ANONYMOUS" in log.read_text() for log in audit_logs), PATIENCE_S
         )
-        password = (cluster.folder / "password.txt").read_text().strip()
+        password = "the password of the service"
+        cluster.flotilla("user", "create", "orders-service", *as_admin, stdin=password)
         settings = {
             "bootstrap.servers": ",".join(map(secure_address, cluster.brokers())),
             "ssl.ca.location": str(cluster.certs / "ca.pem"),

@@ -268,7 +268,11 @@ def test_broker_authenticates_and_denies_alone_after_a_restart(tmp_path):
 def test_authentication_page(cluster, tmp_path):
     with Page("authentication", cluster) as page:
         page.replacements |= {"cluster/certs/": f"{cluster.certs}/", "node1.example:9092": cluster.bootstrap}
-        page.run("flotilla user create", prelude=f"cd {tmp_path}; export FLOTILLA_CERTS={cluster.certs}/admin")
+        (tmp_path / "password.txt").touch(0o600)
+        (tmp_path / "password.txt").write_text("the-password-of-shop\n")
+        cluster.flotilla("user", "create", "shop", stdin="the-password-of-shop\n")
+        cluster.flotilla("topic", "create", "orders")
+        cluster.flotilla("acl", "add", "shop", "--producer", "--topic", "orders")
         assert "orders" in page.run("--password-file", prelude=f"cd {tmp_path}")
         assert '"orders"' in page.run("kcat", prelude=f"cd {tmp_path}")
 
