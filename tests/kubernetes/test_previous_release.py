@@ -49,7 +49,7 @@ def test_helm_takes_over_and_goes_back_and_forth_between_the_versions(old):
     assert runs_previous_version(old) == [False] * 3
     with producing(old, Inside(old), wait_seconds_max=5):
         old.follow_manual("readinessPath", ("=0.3.0", "=" + setting("PREVIOUS_IMAGE").rsplit(":", 1)[1]),
-                          ("=0.4.0", "=" + old.values["image"]["tag"]))
+                          ("=0.5.0", "=" + old.values["image"]["tag"]))
         old.await_health()
         assert runs_previous_version(old) == [True] * 3
         old.run("helm", "rollback", "flotilla")

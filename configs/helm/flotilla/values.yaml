@@ -43,6 +43,9 @@ controller:
   podAnnotations: {}
   podLabels: {}
 
+# Gives the claims the label app.kubernetes.io/instance. Kubernetes allows that only at installation.
+labelClaims: false
+
 # The brokers mount this many certificates, so that growing up to it restarts nothing.
 maxBrokers: 12
 
@@ -79,7 +82,8 @@ admin:
   enabled: true
 
 hooks:
-  requireHealthy: true # refuse to restart pods while `flotilla cluster status --check` fails
+  requireHealthy: true # refuse to restart pods while that could take a quorum away
+  admissionPolicy: true # guards the StatefulSets where kubectl applies the rendered chart
   timeout: 24h # for decommissions and new brokers; Helm's own --timeout applies too
   podAnnotations: {}
   # These two are also the admin pod's.

@@ -108,7 +108,7 @@ def test_the_manifests_have_a_service_for_each_broker_whose_secret_they_mount():
 
 def test_subcharts_have_names_of_their_own_and_provision_without_a_hook(tmp_path):
     objects = render(write_parent(tmp_path, "east", "west"), east={"dev": True, "topics": [{"name": "a"}]})
-    assert {name.split("-")[2] for name in objects} == {"east", "west"}
+    assert {re.split("[-.]", name)[2] for name in objects} == {"east", "west"}
     (job,) = [each for each in objects.values() if each["kind"] == "Job" and "annotations" not in each["metadata"]]
     assert job["spec"] == objects["Job/my-log-east-provision"]["spec"]
 
@@ -157,6 +157,7 @@ def test_monitoring_and_an_assigned_user_id_are_rendered():
     ({"external": BALANCERS, "insecure": True}, "external.type"),
     ({"topics": [{"name": "a", "replication": 5}]}, r"topics\[0].replication"),
     ({"acls": [{"principal": "a", "consumer": True, "topics": ["t"]}]}, "consumer needs topics and groups"),
+    ({"config": {"log.retention.ms": 1000, "log": {"retention": {"ms": 2000}}}}, "log.retention.ms is set twice"),
     ({"acls": [{"principal": "a"}]}, r"acls\[0]"),
 ])
 def test_a_bad_value_is_named(values, name):
@@ -189,3 +190,35 @@ def test_cert_init_writes_nothing_for_a_wrong_release(options, message, tmp_path
     done = run("flotilla", "cert", "init", tmp_path, *options)
     assert (done.returncode, done.stdout, list(tmp_path.iterdir())) == (2, "", [])
     assert message in done.stderr
+
+
+@pytest.mark.parametrize("other", [("--kubernetes", "my-log", "--namespace", "staging"),
+                                   ("--kubernetes", "log", "--namespace", "shop")])
+def test_a_second_release_does_not_get_the_first_ones_keys(other, tmp_path):
+    first = cert("init", tmp_path, *RELEASE)
+    for verb in ("init", "issue"):
+        done = run("flotilla", "cert", verb, tmp_path, *other)
+        assert done.returncode != 0 and done.stdout == "" and "new directory" in done.stderr
+    assert cert("issue", tmp_path, *RELEASE) == first
+
+
+def test_no_alias_of_an_option_loses_silently():
+    source = (ROOT / "common/config/kafka_names.c").read_text()
+    aliases = re.findall(r'\{ "(.*?)", "(.*?)"', source[:source.index("config_aliases_count")])
+    assert aliases
+    for alias, option in aliases:
+        assert re.search("set twice|cannot be set", template({"config": {option: 1}, "broker": {"config": {alias: 2}}}).stderr)
+
+
+@pytest.mark.parametrize("values", [{"topics": [{"name": "a"}]}, {"hooks": {"timeout": "1h"}},
+                                    {"acls": [{"principal": "a", "producer": True, "topics": ["t"], "deny": True}]}])
+def test_a_value_that_only_hooks_use_changes_an_ordinary_object(values):
+    assert render(**values)["ConfigMap/my-log-installed"] != render()["ConfigMap/my-log-installed"]
+
+
+def test_claims_get_the_instance_label_only_on_request():
+    def claim(**values):
+        return render(**values)["StatefulSet/my-log-broker"]["spec"]["volumeClaimTemplates"][0]["metadata"]
+
+    assert claim() == {"name": "data"}  # any other template would stop the upgrade of an existing release
+    assert claim(labelClaims=True)["labels"] == {"app.kubernetes.io/instance": "my-log"}

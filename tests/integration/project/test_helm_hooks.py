@@ -1,7 +1,8 @@
 """The scripts of the Helm chart's hooks, with the variables and files that the kubelet would give them."""
 
 import pytest
-from hosts.chart import Pod, has_helm, render, run, secrets_of
+from cluster import eventually
+from hosts.chart import Pod, has_helm, render, run, secrets_of, write_parent
 
 pytestmark = pytest.mark.skipif(not has_helm(), reason="Helm is not installed")
 
@@ -43,7 +44,7 @@ def test_the_hooks_provision_and_guard_a_cluster(start_cluster):
 
     smaller, more_controllers = render(dev=True), render()
     for services in ({"controllers": 1, "brokers": 2}, {}):
-        done = run_hook(smaller, "check-changes", cluster, **services)
+        done = run_hook(smaller, "check-changes", cluster, **services, **installed(dev=True))
         assert done.returncode == 1 and "broker.replicas was not lowered" in done.stderr
         done = run_hook(more_controllers, "check-changes", cluster, **services)
         assert done.returncode == 1 and "controller.replicas cannot change from 1 to 3" in done.stderr
@@ -119,3 +120,29 @@ def test_denials_precede_users_and_a_rollback_creates_neither():
     assert provision.index("acl add") < provision.index("user create")
     rollback = str([each for each in objects.values() if "rollback" in str(each["metadata"])])
     assert "--background" in rollback and "acl add" not in rollback and "user create" not in rollback
+
+
+@pytest.mark.parametrize("name", ["check-changes", "provision"])
+def test_an_installation_with_fewer_brokers_decommissions_none(name, start_cluster):
+    cluster = start_cluster(brokers=2)
+    done = run_hook(render(**SINGLE), name, cluster)
+    assert done.returncode == 1 and "No broker was removed" in done.stderr
+    assert [(each["state"] != "removed", each["mode"]) for each in cluster.ask("broker", "list")] == [(True, None)] * 2
+
+
+@pytest.mark.parametrize(("broken", "status"), [(2, 1), (3, 0)])
+def test_a_rollback_passes_only_if_it_replaces_the_broken_broker_first(broken, status, start_cluster):
+    cluster = start_cluster(brokers=3)
+    cluster.flotilla("topic", "create", "orders", "--wait")
+    cluster.nodes[f"broker{broken}"].stop(60)
+    eventually("it is missed", lambda: cluster.cluster_status()["impaired_nodes"] == [f"broker-{broken}"])
+    one = {"controller": {"replicas": 1}}
+    done = run_hook(render(**one), "check-rollback", cluster, 1, 3, **installed(**one, image={"tag": "next"}))
+    assert done.returncode == status, done.stderr
+    assert "status=pending-rollback" in done.stdout
+
+
+def test_a_parent_chart_may_bring_the_certificates(tmp_path):
+    objects = render(write_parent(tmp_path / "parent", "log"))
+    done = run(*Pod(objects, "my-log-log-check-config", {}, tmp_path / "pod").command)
+    assert (done.returncode, done.stderr) == (0, "")

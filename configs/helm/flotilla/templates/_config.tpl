@@ -5,6 +5,9 @@
 {{- if kindIs "map" $value }}
 {{- include "flotilla.flatten" (list $out (print $prefix $key ".") $value) }}
 {{- else if not (kindIs "invalid" $value) }}
+{{- if and (hasKey $out (print $prefix $key)) (ne (toJson (get $out (print $prefix $key))) (toJson $value)) }}
+{{- fail (printf "the option %s%s is set twice, with dots and with nested keys; use one spelling (--set needs \\. for a dot in a key)" $prefix $key) }}
+{{- end }}
 {{- $_ := set $out (print $prefix $key) $value }}
 {{- end }}
 {{- end }}
@@ -50,8 +53,11 @@ listeners.{{ $listener }}.authentication: [mtls, scram-sha-512]
 {{- define "flotilla.config" -}}
 {{- $ := first . }}
 {{- $options := include "flotilla.defaultConfig" . | fromYaml }}
-{{- include "flotilla.flatten" (list $options "" $.Values.config) }}
-{{- include "flotilla.flatten" (list $options "" (get $.Values (last .)).config) }}
+{{- range $config := list $.Values.config (get $.Values (last .)).config }}
+{{- $layer := dict }}
+{{- include "flotilla.flatten" (list $layer "" $config) }}
+{{- range $key, $value := $layer }}{{ $_ := set $options $key $value }}{{ end }}
+{{- end }}
 {{- toYaml $options }}
 {{- end }}
 
@@ -94,7 +100,7 @@ if [ ! -e "$FLOTILLA_TLS__CERT" ] && [ -e "$tls/$id-cert.pem" ]; then
 fi
 {{- end }}
 {{- if not $.Values.tls.certManager.enabled }}
-if [ ! -e "$FLOTILLA_TLS__CERT" ]; then
+if [ ! -e "$FLOTILLA_TLS__CERT" ]{{ if not $.Chart.IsRoot }} && [ "${1-}" != --print-config ]{{ end }}; then
     echo "The Secret {{ $f.name }}-{{ $role }}-$id is missing. Create it with: flotilla cert init DIR" \
         "--kubernetes {{ $f.name }} --namespace {{ $.Release.Namespace }} | kubectl create -f -" \
         "(with cert issue instead if the cluster already has a CA)" >&2

@@ -37,7 +37,7 @@ spec:
 {{/* The values that an installed release cannot change, as words of the form NAME=VALUE. */}}
 {{- define "flotilla.fixedValues" -}}
 {{- $f := include "flotilla.facts" . | fromYaml -}}
-fullnameOverride={{ $f.name }} dev={{ not (empty .Values.dev) }} insecure={{ not $f.secure }}
+fullnameOverride={{ $f.name }} dev={{ not (empty .Values.dev) }} insecure={{ not $f.secure }} labelClaims={{ not (empty .Values.labelClaims) }}
 {{- with .Values.tls.certManager }} tls.certManager.enabled={{ .enabled }}
 {{- if .enabled }} tls.certManager.issuerRef={{ with .issuerRef }}{{ .kind | default "Issuer" }}/{{ .name }}{{ end }}{{ end }}
 {{- end }}
@@ -55,6 +55,7 @@ fullnameOverride={{ $f.name }} dev={{ not (empty .Values.dev) }} insecure={{ not
 {{- define "flotilla.failFunction" -}}
 fail() {
     echo "$*" >&2
+    echo "${next_step-Correct that, and run helm upgrade --install again.}" >&2
     exit 1
 }
 {{- end }}
@@ -74,8 +75,11 @@ of a cloud identity and of a parent chart do not exist before the release does.
 # The node is not known yet, so the certificates need not name this one.
 export NODE_ZONE=zone NODE_NAME=unknown-node NODE_IP=unknown-node
 for id in {{ join " " (get $f $role).ids }}; do
-    output=$(FLOTILLA_NODE_ID=$id sh /etc/flotilla/config/start-{{ $role }} \
-        --{{ if $filesComeLater }}print{{ else }}check{{ end }}-config 2>&1 > /dev/null) || fail "$output"
+    option=--{{ if $filesComeLater }}print{{ else }}check{{ end }}-config
+    {{- if and $f.secure (not $.Chart.IsRoot) }}
+    [ -e /etc/flotilla/tls/$id/cert.pem ] || option=--print-config
+    {{- end }}
+    output=$(FLOTILLA_NODE_ID=$id sh /etc/flotilla/config/start-{{ $role }} $option 2>&1 > /dev/null) || fail "$output"
     if echo "$output" | grep 'does not name the advertised host' | grep -v unknown-node >&2; then
         fail "Clients would reject the Secret {{ $f.name }}-{{ $role }}-$id. Run flotilla cert issue DIR" \
             "--kubernetes {{ $f.name }} --namespace {{ $.Release.Namespace }}, with --broker-host for external.host."
@@ -108,10 +112,10 @@ if [ "$controllers" = 0 ]; then
 fi
 {{- end }}
 
-{{/* The decommission cannot be undone, so it comes last. */}}
-{{- define "flotilla.changesScript" -}}
+{{- define "flotilla.fixedValuesScript" -}}
 {{- $f := include "flotilla.facts" . | fromYaml -}}
 {{ include "flotilla.failFunction" . }}
+case ${INSTALLED_VALUES-labelClaims} in *labelClaims*) ;; *) INSTALLED_VALUES="$INSTALLED_VALUES labelClaims=false" ;; esac
 for new in {{ include "flotilla.fixedValues" . }}; do
     for old in ${INSTALLED_VALUES-}; do
         if [ "${old%=*}" = "${new%=*}" ] && [ "$old" != "$new" ]; then
@@ -126,21 +130,82 @@ done
 {{- end }}
 {{ include "flotilla.findCluster" . }}
 [ "$controllers" = {{ len $f.controller.ids }} ] || fail "controller.replicas cannot change from $controllers to {{ len $f.controller.ids }}."
+{{- end }}
+
+{{/* Only a lower number than that of an installed release asks for a decommission. */}}
+{{- define "flotilla.keepBrokers" -}}
+{{- $count := len (include "flotilla.facts" . | fromYaml).broker.ids -}}
+plan=$(flotilla cluster scale --brokers {{ $count }} --shrink-only --dry-run --output json --timeout 5m) &&
+    ! echo "$plan" | grep -q '"decommission"' ||
+    fail "The cluster has brokers above broker.replicas={{ $count }}, or did not respond. No broker was removed." \
+        "Set broker.replicas to the highest id in flotilla broker list. A later upgrade can lower it."
+{{- end }}
+
+{{/* Takes (list $ GUARD). A decommission cannot be undone, so the script GUARD must pass first. */}}
+{{- define "flotilla.shrinkScript" -}}
+{{- $ := first . }}{{ $count := len (include "flotilla.facts" $ | fromYaml).broker.ids -}}
 brokers=$(services BROKER)
-if [ "$brokers" = 0 ] || [ "$brokers" -gt {{ len $f.broker.ids }} ]; then
-    flotilla cluster scale --brokers {{ len $f.broker.ids }} --shrink-only --timeout {{ .Values.hooks.timeout }} ||
-        fail "broker.replicas was not lowered to {{ len $f.broker.ids }}, and no pod was removed."
+[ "$brokers" = 0 ] || [ "$brokers" -gt {{ $count }} ] || exit 0
+if [ -z "${INSTALLED_VALUES-}" ]; then
+    {{- include "flotilla.keepBrokers" $ | nindent 4 }}
+    exit 0
 fi
+{{ last . }}
+flotilla cluster scale --brokers {{ $count }} --shrink-only --timeout {{ $.Values.hooks.timeout }} ||
+    fail "broker.replicas was not lowered to {{ $count }}, and no pod was removed."
 {{- end }}
 
 {{/* A StatefulSet starts a rolling update even while another of its pods is not ready. */}}
-{{- define "flotilla.healthScript" -}}
-{{ include "flotilla.failFunction" . }}
-[ "${INSTALLED_PODS-}" != {{ include "flotilla.podsChecksum" . }} ] || exit 0
-{{ include "flotilla.findCluster" . }}
-flotilla cluster status --wait --check --timeout 90s ||
+{{- define "flotilla.requireSpare" -}}
+{{- if and .Values.hooks.requireHealthy (not .Values.dev) -}}
+[ "${INSTALLED_PODS-}" = {{ include "flotilla.podsChecksum" . }} ] ||
+    flotilla cluster status --output json | grep -q '^  "may_stop_node": true' ||
+    flotilla cluster status --wait --check --timeout 90s ||
     fail "The cluster is not healthy, so a restart could take a quorum away. No pod was changed." \
         "To upgrade anyway, set hooks.requireHealthy=false."
+{{- end }}
+{{- end }}
+
+{{- define "flotilla.changesScript" -}}
+{{ include "flotilla.fixedValuesScript" . }}
+{{ include "flotilla.shrinkScript" (list . (include "flotilla.requireSpare" .)) }}
+{{- end }}
+
+{{- define "flotilla.healthScript" -}}
+{{ include "flotilla.failFunction" . }}
+{{ include "flotilla.findCluster" . }}
+{{ include "flotilla.requireSpare" . }}
+{{- end }}
+
+{{/* It is printed at once, because Helm's own timeout leaves the same state as a refusal. */}}
+{{- define "flotilla.rollbackAdvice" -}}
+next_step=
+echo "If this hook fails, Helm may leave the release in the state pending-rollback. To unlock it, run:"
+echo "  kubectl --namespace {{ .Release.Namespace }} delete secret --selector owner=helm,name={{ .Release.Name }},status=pending-rollback"
+{{- end }}
+
+{{/*
+A rollback must be able to undo an upgrade that broke the first pod that it replaced. That pod has the
+highest id, and the rollback replaces it first too. It is the only node of its role that may be impaired.
+*/}}
+{{- define "flotilla.rollbackScript" -}}
+{{- $f := include "flotilla.facts" . | fromYaml -}}
+{{ include "flotilla.rollbackAdvice" . }}
+{{ include "flotilla.fixedValuesScript" . }}
+{{- if not .Values.dev }}
+if [ "${INSTALLED_PODS-}" != {{ include "flotilla.podsChecksum" . }} ]; then
+    advice='No pod was changed. See "Replacing a broken pod first" in docs/reference/helm-chart.md.'
+    status=$(flotilla cluster status --output json) || fail "The cluster's health is not known. $advice"
+    nodes=$(echo "$status" | tr -d ' \n' | grep -o '"impaired_nodes":[^]]*') ||
+        flotilla cluster status --check || fail "The cluster is not healthy. $advice"
+    for node in $(echo "$nodes" | grep -o '[a-z]*-[0-9]*'); do
+        case $node in broker-*) last={{ len $f.broker.ids }} ;; *) last={{ len $f.controller.ids }} ;; esac
+        [ "${node#*-}" -ge $last ] ||
+            fail "{{ $f.name }}-$node is impaired, and the rollback would stop another pod before it. $advice"
+    done
+fi
+{{- end }}
+{{ include "flotilla.shrinkScript" (list . "") }}
 {{- end }}
 
 {{- define "flotilla.growScript" -}}
@@ -159,6 +224,7 @@ run() {
     [ "$status" = 0 ] || fail "$value could not be applied."
 }
 run controller.replicas /dev/null controller list
+{{ include "flotilla.keepBrokers" . }}
 flotilla cluster scale --brokers {{ len $f.broker.ids }} --background --timeout {{ .Values.hooks.timeout }} ||
     fail "broker.replicas could not be applied."
 {{- end }}

@@ -49,7 +49,7 @@ have the old one, so the files come from this pod's annotations.
           {{- include "flotilla.nodeSecrets" (list $ .) | nindent 10 }}
         {{- end }}
 ---
-{{ include "flotilla.hook" (list $ "check-changes" "pre-install,pre-upgrade,pre-rollback" 2) }}
+{{ include "flotilla.hook" (list $ "check-changes" "pre-install,pre-upgrade" 2) }}
     spec:
       restartPolicy: Never
       enableServiceLinks: true
@@ -62,13 +62,19 @@ have the old one, so the files come from this pod's annotations.
       enableServiceLinks: true
       {{- include "flotilla.toolsPod" (dict "root" $ "script" (include "flotilla.healthScript" $) "runsBeforeRelease" true) }}
 {{- end }}
+---
+{{ include "flotilla.hook" (list $ "check-rollback" "pre-rollback" 1) }}
+    spec:
+      restartPolicy: Never
+      enableServiceLinks: true
+      {{- include "flotilla.toolsPod" (dict "root" $ "script" (include "flotilla.rollbackScript" $) "runsBeforeRelease" true) }}
 {{- /* An old revision's users and ACLs may have been revoked since, so a rollback only scales. */}}
 ---
 {{ include "flotilla.hook" (list $ "grow" "post-rollback" 1) }}
     spec:
       restartPolicy: Never
       enableServiceLinks: false
-      {{- include "flotilla.toolsPod" (dict "root" $ "script" (include "flotilla.growScript" $)) }}
+      {{- include "flotilla.toolsPod" (dict "root" $ "script" (print (include "flotilla.rollbackAdvice" $) "\n" (include "flotilla.growScript" $))) }}
 {{- $provisionPod := include "flotilla.toolsPod" (dict "root" $ "script" (include "flotilla.provisionScript" $) "users" .Values.users) }}
 ---
 {{ include "flotilla.hook" (list $ "provision" "post-install,post-upgrade" 1) }}

@@ -12,3 +12,5 @@ metadata:
 data:
   INSTALLED_VALUES: {{ include "flotilla.fixedValues" . | quote }}
   INSTALLED_PODS: {{ include "flotilla.podsChecksum" . | quote }}
+  {{- /* Argo CD runs hooks only when an ordinary object differs. */}}
+  VALUES_CHECKSUM: {{ toJson .Values | sha256sum | quote }}

@@ -154,6 +154,9 @@ spec:
   volumeClaimTemplates:
     - metadata:
         name: data
+        {{- if $.Values.labelClaims }}
+        labels: {app.kubernetes.io/instance: {{ quote $.Release.Name }}}
+        {{- end }}
       spec:
         accessModes: [ReadWriteOnce]
         {{- with $values.storage.className }}

@@ -22,6 +22,18 @@
 {{- end }}
 {{- end }}
 
+{{- /* A node prefers one name of an option, whichever of them was meant as the override. */}}
+{{- range $role := list "broker" "controller" }}
+{{- $options := include "flotilla.config" (list $ $role) | fromYaml }}
+{{- range list "rack broker.rack" "election_timeout controller.quorum.election.timeout.ms" "log.retention.ms log.retention.minutes log.retention.hours" "log.roll.ms log.roll.hours" }}
+{{- $names := list }}
+{{- range splitList " " . }}{{ if hasKey $options . }}{{ $names = append $names . }}{{ end }}{{ end }}
+{{- if gt (len $names) 1 }}
+{{- fail (printf "an option is set twice, as %s; use one spelling in config and %s.config" (join " and " $names) $role) }}
+{{- end }}
+{{- end }}
+{{- end }}
+
 {{- range $role := list "broker" "controller" "hooks" }}
 {{- if pick ((get $v $role).podLabels | default dict) "app.kubernetes.io/name" "app.kubernetes.io/instance" }}
 {{- fail (printf "%s.podLabels cannot replace the chart's own labels" $role) }}
