@@ -13,6 +13,7 @@ struct allowed_schemas {
     uint32_t refs;
     bool validates[PARTS];
     struct subject_schemas parts[PARTS]; /* both arrays are sorted */
+    struct allowed_schemas *shared; /* has the lists of SUBJECT_SCOPE_RECORD_NAME as its values */
     char topic[LIMIT_TOPIC_NAME + 1];
 };
 
@@ -48,7 +49,8 @@ static void copy_part(struct allowed_schemas *s, enum record_part part,
     to->guids.at = sorted_copy(from->guids.at, from->guids.n, sizeof(struct uuid), compare_guids);
 }
 
-struct allowed_schemas *allowed_schemas_new(const struct cluster_image_topic *topic)
+struct allowed_schemas *allowed_schemas_new(const struct cluster_image_topic *topic,
+                                            struct allowed_schemas *shared)
 {
     if (topic->key_schemas == NULL && topic->value_schemas == NULL) return NULL;
     struct allowed_schemas *s = calloc(1, sizeof *s);
@@ -57,7 +59,18 @@ struct allowed_schemas *allowed_schemas_new(const struct cluster_image_topic *to
     slice_to_text(topic->name, s->topic, sizeof s->topic);
     copy_part(s, RECORD_KEY, topic->key_schemas);
     copy_part(s, RECORD_VALUE, topic->value_schemas);
+    if (s->parts[RECORD_KEY].scope == SUBJECT_SCOPE_RECORD_NAME ||
+        s->parts[RECORD_VALUE].scope == SUBJECT_SCOPE_RECORD_NAME)
+        s->shared = allowed_schemas_ref(shared);
     return s;
+}
+
+struct allowed_schemas *allowed_schemas_new_shared(const struct cluster_image *image)
+{
+    return allowed_schemas_new(&(struct cluster_image_topic){ .name = slice_of_text(""),
+                                                              .value_schemas =
+                                                                  image->record_name_schemas },
+                               NULL);
 }
 
 struct allowed_schemas *allowed_schemas_ref(struct allowed_schemas *s)
@@ -66,6 +79,7 @@ struct allowed_schemas *allowed_schemas_ref(struct allowed_schemas *s)
     return s;
 }
 
+/* NOLINTNEXTLINE(misc-no-recursion): a shared set has no shared set */
 void allowed_schemas_unref(struct allowed_schemas *s)
 {
     if (s == NULL || --s->refs > 0) return;
@@ -73,23 +87,40 @@ void allowed_schemas_unref(struct allowed_schemas *s)
         free(s->parts[i].ids.at);
         free(s->parts[i].guids.at);
     }
+    allowed_schemas_unref(s->shared);
     free(s);
 }
 
-void allowed_schemas_export(struct allowed_schemas *s, struct cluster_image_topic *out)
+void allowed_schemas_export(struct allowed_schemas *s, struct cluster_image *image,
+                            struct cluster_image_topic *out)
 {
+    if (s != NULL && s->shared != NULL)
+        image->record_name_schemas = &s->shared->parts[RECORD_VALUE];
     out->key_schemas = s != NULL && s->validates[RECORD_KEY] ? &s->parts[RECORD_KEY] : NULL;
     out->value_schemas = s != NULL && s->validates[RECORD_VALUE] ? &s->parts[RECORD_VALUE] : NULL;
 }
 
-const char *allowed_schemas_topic(const struct allowed_schemas *s)
+void allowed_schemas_name_subjects(const struct allowed_schemas *s, enum record_part part,
+                                   struct err *out)
 {
-    return s->topic;
+    if (s->parts[part].scope == SUBJECT_SCOPE_RECORD_NAME)
+        err_set(out, "a subject that has its record's name (RecordNameStrategy)");
+    else if (s->parts[part].scope == SUBJECT_SCOPE_TOPIC_RECORD_NAME)
+        err_set(out, "a subject %s-RECORD (TopicRecordNameStrategy)", s->topic);
+    else
+        err_set(out, "subject %s-%s", s->topic, part == RECORD_KEY ? "key" : "value");
 }
 
 bool allowed_schemas_validates(const struct allowed_schemas *s, enum record_part part)
 {
     return s->validates[part];
+}
+
+static const struct subject_schemas *lists_of(const struct allowed_schemas *s,
+                                              enum record_part part)
+{
+    bool is_shared = s->parts[part].scope == SUBJECT_SCOPE_RECORD_NAME && s->shared != NULL;
+    return is_shared ? &s->shared->parts[RECORD_VALUE] : &s->parts[part];
 }
 
 static bool has_id(const struct subject_schemas *s, int32_t id)
@@ -106,8 +137,8 @@ bool allowed_schemas_has(const struct allowed_schemas *s, enum record_part part,
                          const struct schema_frame *frame)
 {
     ASSERT(s->validates[part]);
-    return frame->number > 0 ? has_id(&s->parts[part], frame->number)
-                             : has_guid(&s->parts[part], frame->guid.bytes);
+    return frame->number > 0 ? has_id(lists_of(s, part), frame->number)
+                             : has_guid(lists_of(s, part), frame->guid.bytes);
 }
 
 /* ---- the quick walk ----
@@ -171,11 +202,11 @@ STEP bool accepts_part(struct walk *w, enum record_part part, struct slice bytes
 {
     if (!w->allowed->validates[part] || slice_is_null(bytes)) return true;
     if (header.n >= GUID_BYTES && header.at[0] == SCHEMA_MAGIC_GUID)
-        return has_guid(&w->allowed->parts[part], header.at + 1);
+        return has_guid(lists_of(w->allowed, part), header.at + 1);
     if (!slice_is_null(header)) bytes = header;
     if (bytes.n < ID_BYTES || bytes.at[0] != SCHEMA_MAGIC_ID) return false;
     uint32_t id = bytes_get_u32(bytes.at + 1);
-    if (id != w->last_id[part] && !has_id(&w->allowed->parts[part], (int32_t)id)) return false;
+    if (id != w->last_id[part] && !has_id(lists_of(w->allowed, part), (int32_t)id)) return false;
     w->last_id[part] = id;
     return true;
 }

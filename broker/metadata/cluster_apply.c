@@ -15,6 +15,7 @@
 
 struct draft {
     const struct cluster_image *image;
+    struct allowed_schemas *record_name_schemas;
     struct cluster_topic *topics; /* by id */
     struct cluster_topic *names;  /* the active ones among them */
     struct partition_index groups;
@@ -234,7 +235,7 @@ static bool draft_topic(struct draft *d, const struct cluster_image_topic *from)
     t->configs = configs.at;
     t->configs_n = configs.n;
     t->mirror = cluster_mirror_topic_copy(from->mirror);
-    t->schemas = allowed_schemas_new(from);
+    t->schemas = allowed_schemas_new(from, d->record_name_schemas);
     HASH_ADD(by_id, d->topics, topic_id, sizeof t->topic_id, t);
     if (!is_deleting) HASH_ADD_KEYPTR(by_name, d->names, t->name, from->name.n, t);
     return draft_partitions(d, from, t);
@@ -288,6 +289,7 @@ static void draft_controllers(struct draft *d)
 
 static bool draft_all(struct draft *d)
 {
+    d->record_name_schemas = allowed_schemas_new_shared(d->image);
     for (uint32_t i = 0; i < d->image->topics.n; i++)
         if (!draft_topic(d, &d->image->topics.at[i])) return false;
     for (uint32_t i = 0; i < d->image->brokers.n; i++)
@@ -301,6 +303,7 @@ static bool draft_all(struct draft *d)
 /* What was not taken over. */
 static void draft_close(struct draft *d)
 {
+    allowed_schemas_unref(d->record_name_schemas);
     partition_index_clear(&d->groups);
     HASH_CLEAR(by_name, d->names);
     struct cluster_topic *t, *next;

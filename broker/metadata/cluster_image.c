@@ -89,7 +89,6 @@ static bool put_topic(struct arena *a, const struct cluster_topic *from,
         from->is_deleting ? CLUSTER_IMAGE_TOPIC_STATE_DELETING : CLUSTER_IMAGE_TOPIC_STATE_ACTIVE;
     out->is_internal = from->is_internal;
     out->mirror = (struct stored_mirror_topic *)from->mirror;
-    allowed_schemas_export(from->schemas, out);
     if (!put_configs(a, from->configs, from->configs_n, &out->configs)) return false;
     if (!cluster_image_partition_array_init(&out->partitions, a, (uint32_t)from->partitions_n))
         return false;
@@ -103,8 +102,10 @@ static bool put_topics(const struct cluster *c, struct arena *a, struct cluster_
     if (!cluster_image_topic_array_init(&out->topics, a, HASH_CNT(by_id, c->topics_by_id)))
         return false;
     uint32_t i = 0;
-    for (const struct cluster_topic *t = c->topics_by_id; t != NULL; t = t->by_id.next)
+    for (const struct cluster_topic *t = c->topics_by_id; t != NULL; t = t->by_id.next) {
+        allowed_schemas_export(t->schemas, out, &out->topics.at[i]);
         if (!put_topic(a, t, &out->topics.at[i++])) return false;
+    }
     return true;
 }
 

@@ -15,29 +15,29 @@ struct rejections {
     size_t reasons_n;
 };
 
-static void explain(const char *topic, const struct record *r, enum record_part part,
-                    struct err *out)
+static void explain(const struct allowed_schemas *allowed, const struct record *r,
+                    enum record_part part, struct err *out)
 {
     const char *name = part == RECORD_KEY ? "key" : "value";
     struct schema_frame frame;
+    struct err subjects;
+    allowed_schemas_name_subjects(allowed, part, &subjects);
     switch (schema_frame_find(r, part, &frame)) {
     case SCHEMA_FRAME_FOUND:
         err_set(out,
-                "A record's %s has schema id %s, which is not a version of subject %s-%s. Register "
+                "A record's %s has schema id %s, which is not a version of %s. Register "
                 "the schema under that subject in this cluster's registry.",
-                name, frame.id, topic, name);
+                name, frame.id, subjects.text);
         return;
     case SCHEMA_FRAME_NONE:
         err_set(out,
-                "A record's %s has no schema id, but must name a schema of subject %s-%s. Write it "
+                "A record's %s has no schema id, but must name a schema of %s. Write it "
                 "with a serializer that uses the schema registry.",
-                name, topic, name);
+                name, subjects.text);
         return;
     case SCHEMA_FRAME_BAD_HEADER:
-        err_set(out,
-                "A record's header __%s_schema_id is malformed. It must name a schema of subject "
-                "%s-%s.",
-                name, topic, name);
+        err_set(out, "A record's header __%s_schema_id is malformed. It must name a schema of %s.",
+                name, subjects.text);
         return;
     }
 }
@@ -72,7 +72,7 @@ static bool check_part(const struct allowed_schemas *allowed, const struct recor
     bool has_id = schema_frame_parse(r, part, &frame) == SCHEMA_FRAME_FOUND;
     if (has_id && allowed_schemas_has(allowed, part, &frame)) return true;
     v->has_unknown_schema |= has_id;
-    explain(allowed_schemas_topic(allowed), r, part, &reason);
+    explain(allowed, r, part, &reason);
     add_fault(v, index, &reason);
     return false;
 }

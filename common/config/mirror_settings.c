@@ -120,9 +120,31 @@ static bool parse(struct planning *p, const struct topic_option *option,
     return is_clamped;
 }
 
+/* A setting of schema validation is copied under Flotilla's name, whichever name the source uses. */
+static const struct source_setting *find_by_any_name(const struct planning *p,
+                                                     const struct topic_option *option)
+{
+    const struct topic_option *synonym = topic_option_synonym(option);
+    const struct source_setting *s = find(p, option->name);
+    if (topic_option_has_confluent_name(option)) return NULL;
+    return s == NULL && synonym != NULL ? find(p, synonym->name) : s;
+}
+
+/* With the default strategy in place of the source's own class, the topic would reject its records. */
+static bool needs_unknown_strategy(const struct planning *p, const struct topic_option *option)
+{
+    bool is_key = strcmp(option->name, TOPIC_KEY_VALIDATION) == 0;
+    if (!is_key && strcmp(option->name, TOPIC_VALUE_VALIDATION) != 0) return false;
+    const struct topic_option *strategy =
+        topic_option_find(slice_of_text(is_key ? TOPIC_KEY_STRATEGY : TOPIC_VALUE_STRATEGY));
+    const struct source_setting *s = find_by_any_name(p, strategy);
+    struct topic_value value;
+    return s != NULL && topic_value_parse(strategy, s->value, &value, NULL) != STATUS_OK;
+}
+
 static void plan_option(struct planning *p, const struct topic_option *option)
 {
-    const struct source_setting *s = find(p, option->name);
+    const struct source_setting *s = find_by_any_name(p, option);
     if (s == NULL && has_prefix(option, "message.timestamp.") && option->type == TOPIC_OPTION_LONG)
         s = find(p, TIMESTAMP_DIFFERENCE);
     if (s == NULL) return;
@@ -135,6 +157,10 @@ static void plan_option(struct planning *p, const struct topic_option *option)
     if (!parse(p, option, s, &value)) return;
     topic_config_text(p->defaults, option, &local);
     if (strcmp(value.text, local.text) == 0 && !is_always_copied(option)) return;
+    if (needs_unknown_strategy(p, option)) {
+        skip(p, s, "its subject name strategy is not supported, so the copy is not validated");
+        return;
+    }
     const char *kept = arena_text(p->arena, slice_of_text(value.text));
     p->is_full |= kept == NULL;
     if (kept != NULL) p->out->copied[p->out->copied_n++] = (struct mirror_setting){ option, kept };

@@ -17,8 +17,8 @@
 struct row {
     struct topic_option option;
     const char *const *choices; /* of a STRING, or of the items of a LIST; NULL at the end */
-    /* An honoured INT or LONG is the int64_t at this position in struct topic_config, and a BOOLEAN
-     * the bool. */
+    /* An honoured INT or LONG is the int64_t at this position in struct topic_config, a BOOLEAN
+     * the bool, and a strategy the enum. */
     size_t position;
     /* Other honoured settings convert their value themselves. */
     void (*set)(struct topic_config *c, const char *value);
@@ -31,11 +31,26 @@ static const char *const timestamp_types[] = { "CreateTime", "LogAppendTime", NU
 static const char *const compressions[] = { "producer", "uncompressed", "gzip", "snappy",
                                             "lz4",      "zstd",         NULL };
 
+/* In the order of enum subject_strategy. */
+static const char *const strategies[] = { "TopicNameStrategy", "TopicRecordNameStrategy",
+                                          "RecordNameStrategy", NULL };
+
+#define STRATEGY_PACKAGE "io.confluent.kafka.serializers.subject."
+#define DEFAULT_STRATEGY STRATEGY_PACKAGE "TopicNameStrategy"
+
 static int choice_index(const char *const *choices, struct slice value)
 {
     for (int i = 0; choices[i] != NULL; i++)
         if (slice_equal_text(value, choices[i])) return i;
     return -1;
+}
+
+static int strategy_index(const char *value)
+{
+    size_t n = strlen(STRATEGY_PACKAGE);
+    return choice_index(strategies,
+                        slice_of_text(strncmp(value, STRATEGY_PACKAGE, n) == 0 ? value + n
+                                                                               : value));
 }
 
 static void set_policy(struct topic_config *c, const char *value)
@@ -109,6 +124,18 @@ static const struct row rows[] = {
     { { "compression.zstd.level", TOPIC_OPTION_INT, "3", "compression.zstd.level", TOPIC_OPTION_HONOURED,
         "Level at which the leader compresses batches when compression.type is zstd.", -131072, 22 },
       FIELD(zstd_level) },
+    { { "confluent.key.schema.validation", TOPIC_OPTION_BOOLEAN, "false", NULL, TOPIC_OPTION_HONOURED,
+        .help = "Another name for " TOPIC_KEY_VALIDATION "." },
+      FIELD(validates_keys) },
+    { { "confluent.key.subject.name.strategy", TOPIC_OPTION_STRING, DEFAULT_STRATEGY, NULL, TOPIC_OPTION_HONOURED,
+        .help = "Another name for " TOPIC_KEY_STRATEGY "." },
+      .choices = strategies, FIELD(key_strategy) },
+    { { "confluent.value.schema.validation", TOPIC_OPTION_BOOLEAN, "false", NULL, TOPIC_OPTION_HONOURED,
+        .help = "Another name for " TOPIC_VALUE_VALIDATION "." },
+      FIELD(validates_values) },
+    { { "confluent.value.subject.name.strategy", TOPIC_OPTION_STRING, DEFAULT_STRATEGY, NULL, TOPIC_OPTION_HONOURED,
+        .help = "Another name for " TOPIC_VALUE_STRATEGY "." },
+      .choices = strategies, FIELD(value_strategy) },
     { { "delete.retention.ms", TOPIC_OPTION_LONG, "86400000", "log.cleaner.delete.retention.ms", TOPIC_OPTION_HONOURED,
         "How long a compacted topic keeps a tombstone after compaction first processes it.", 0, INT64_MAX },
       FIELD(delete_retention_ms) },
@@ -121,10 +148,18 @@ static const struct row rows[] = {
         .help = "Whether each non-null key must name a schema of the subject TOPIC-key in "
                 "the built-in registry. Produce rejects any other with INVALID_RECORD." },
       FIELD(validates_keys) },
+    { { TOPIC_KEY_STRATEGY, TOPIC_OPTION_STRING, DEFAULT_STRATEGY, NULL, TOPIC_OPTION_HONOURED,
+        .help = "Which subjects a validated key may use instead of TOPIC-key: "
+                "TopicRecordNameStrategy or RecordNameStrategy. The Java package is optional." },
+      .choices = strategies, FIELD(key_strategy) },
     { { TOPIC_VALUE_VALIDATION, TOPIC_OPTION_BOOLEAN, "false", NULL, TOPIC_OPTION_HONOURED,
         .help = "Whether each non-null value must name a schema of the subject TOPIC-value in "
                 "the built-in registry. Produce rejects any other with INVALID_RECORD." },
       FIELD(validates_values) },
+    { { TOPIC_VALUE_STRATEGY, TOPIC_OPTION_STRING, DEFAULT_STRATEGY, NULL, TOPIC_OPTION_HONOURED,
+        .help = "Which subjects a validated value may use instead of TOPIC-value: "
+                "TopicRecordNameStrategy or RecordNameStrategy. The Java package is optional." },
+      .choices = strategies, FIELD(value_strategy) },
     { .option = { "flush.messages", TOPIC_OPTION_LONG, FOREVER, "log.flush.interval.messages", TOPIC_OPTION_NO_EFFECT,
         ALWAYS_SYNCED, 1, INT64_MAX } },
     { .option = { "flush.ms", TOPIC_OPTION_LONG, FOREVER, "log.flush.interval.ms", TOPIC_OPTION_NO_EFFECT,
@@ -297,7 +332,21 @@ const struct topic_option *topic_option_of_broker(struct slice broker_option)
 
 bool topic_option_is_validation(const struct topic_option *option)
 {
-    return is_named(option, TOPIC_KEY_VALIDATION) || is_named(option, TOPIC_VALUE_VALIDATION);
+    return strstr(option->name, ".schema.validation") != NULL ||
+           strstr(option->name, ".subject.name.strategy") != NULL;
+}
+
+bool topic_option_has_confluent_name(const struct topic_option *option)
+{
+    return strncmp(option->name, "confluent.", strlen("confluent.")) == 0;
+}
+
+const struct topic_option *topic_option_synonym(const struct topic_option *option)
+{
+    if (!topic_option_is_validation(option)) return NULL;
+    const struct row *own = row_of(option), *other = rows;
+    while (other == own || other->position != own->position) other++;
+    return &other->option;
 }
 
 /* ---- values ---- */
@@ -456,6 +505,7 @@ static bool parse_text(const struct topic_option *o, struct topic_value *v, stru
     case TOPIC_OPTION_BOOLEAN: return parse_boolean(v, expected);
     case TOPIC_OPTION_STRING:
         if (topic_option_is_staging(o)) return parse_topic_name(v, expected);
+        if (row_of(o)->choices == strategies && strategy_index(v->text) >= 0) return true;
         return parse_choice(row_of(o)->choices, v, expected);
     case TOPIC_OPTION_SHORT:
     case TOPIC_OPTION_INT:
@@ -533,7 +583,11 @@ int32_t topic_value_feature_level(const struct topic_option *option, const char 
     struct topic_config c = topic_config_default();
     topic_config_apply(&c, slice_of_text(option->name), slice_of_text(value));
     if (is_named(option, STAGING_DELIVER_PAUSED)) return FEATURE_LEVEL_5;
-    if (c.validates_keys || c.validates_values) return FEATURE_LEVEL_4;
+    if (c.key_strategy != SUBJECT_STRATEGY_TOPIC_NAME ||
+        c.value_strategy != SUBJECT_STRATEGY_TOPIC_NAME)
+        return FEATURE_LEVEL_5;
+    if (c.validates_keys || c.validates_values)
+        return topic_option_has_confluent_name(option) ? FEATURE_LEVEL_5 : FEATURE_LEVEL_4;
     if (c.is_tiered) return FEATURE_LEVEL_3;
     int64_t insync_max = replication > 0 ? replication / 2 + 1 : LIMIT_REPLICATION;
     bool is_new = topic_option_is_staging(option) || c.compression != TOPIC_COMPRESSION_PRODUCER ||
@@ -590,6 +644,11 @@ void topic_config_apply(struct topic_config *c, struct slice name, struct slice 
         *(bool *)((char *)c + row->position) = strcmp(parsed.text, "true") == 0;
         return;
     }
+    if (row->choices == strategies) {
+        enum subject_strategy strategy = (enum subject_strategy)strategy_index(parsed.text);
+        memcpy((char *)c + row->position, &strategy, sizeof strategy);
+        return;
+    }
     int64_t number = strtoll(parsed.text, NULL, 10);
     memcpy((char *)c + row->position, &number, sizeof number);
     if (c->retention_bytes < 0) c->retention_bytes = -1;
@@ -616,6 +675,10 @@ void topic_config_text(const struct topic_config *c, const struct topic_option *
     } else if (option->type == TOPIC_OPTION_BOOLEAN) {
         bool is_true = *(const bool *)((const char *)c + row->position);
         snprintf(out->text, sizeof out->text, "%s", is_true ? "true" : "false");
+    } else if (row->choices == strategies) {
+        enum subject_strategy strategy;
+        memcpy(&strategy, (const char *)c + row->position, sizeof strategy);
+        snprintf(out->text, sizeof out->text, STRATEGY_PACKAGE "%s", strategies[strategy]);
     } else {
         int64_t number;
         memcpy(&number, (const char *)c + row->position, sizeof number);

@@ -17,6 +17,15 @@
 
 #define TOPIC_KEY_VALIDATION "flotilla.key.schema.validation"
 #define TOPIC_VALUE_VALIDATION "flotilla.value.schema.validation"
+#define TOPIC_KEY_STRATEGY "flotilla.key.subject.name.strategy"
+#define TOPIC_VALUE_STRATEGY "flotilla.value.subject.name.strategy"
+
+/* How serializers name the subject of a key or a value. */
+enum subject_strategy {
+    SUBJECT_STRATEGY_TOPIC_NAME,        /* TOPIC-key or TOPIC-value */
+    SUBJECT_STRATEGY_TOPIC_RECORD_NAME, /* TOPIC-RECORD */
+    SUBJECT_STRATEGY_RECORD_NAME,       /* RECORD */
+};
 
 enum topic_compression {
     TOPIC_COMPRESSION_PRODUCER, /* batches are stored as they arrive */
@@ -52,6 +61,7 @@ struct topic_config {
     bool is_upload_disabled;       /* remote.log.copy.disable */
     bool deletes_on_disable;       /* remote.log.delete.on.disable */
     bool validates_keys, validates_values;
+    enum subject_strategy key_strategy, value_strategy;
 };
 
 /* The numbers are those of DescribeConfigs. */
@@ -94,6 +104,11 @@ const struct topic_option *topic_option_of_broker(struct slice broker_option);
 /* Such a setting is reported only where it is set or requested by name, because tools that copy a
  * topic to Kafka send every reported setting. */
 bool topic_option_is_validation(const struct topic_option *option);
+/* Each of those settings also exists under Confluent's name. It is stored and reported under the name
+ * that was used, because tools such as Terraform read back what they have set. */
+bool topic_option_has_confluent_name(const struct topic_option *option);
+/* The same setting under its other name, or NULL. */
+const struct topic_option *topic_option_synonym(const struct topic_option *option);
 
 /* ---- values ---- */
 

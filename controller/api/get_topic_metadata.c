@@ -279,6 +279,7 @@ static void omit_hidden_settings(const struct request *r, struct cluster_image *
             topic->configs.n = 0;
         if (!is_broker(r->caller)) topic->key_schemas = topic->value_schemas = NULL;
     }
+    if (!is_broker(r->caller)) image->record_name_schemas = NULL;
     if (!request_may_quietly(r, ACL_OP_DESCRIBE_CONFIGS, ACL_RESOURCE_CLUSTER,
                              slice_of_text(ACL_CLUSTER_NAME)))
         image->cluster_configs.n = 0;

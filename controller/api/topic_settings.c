@@ -112,10 +112,33 @@ void topic_settings_unset(struct topic_settings *s, enum setting_source scope,
     *slot_of(s, scope, option) = NULL;
 }
 
+/* A setting of the topic that has no effect, because its synonym has another value; or NULL. */
+static const struct topic_option *find_overridden(const struct topic_settings *s,
+                                                  const struct topic_config *config)
+{
+    for (size_t i = 0; i < topic_options_count(); i++) {
+        const struct topic_option *option = topic_option(i);
+        if (s->topic[i] == NULL || topic_option_synonym(option) == NULL) continue;
+        struct topic_config alone = topic_config_default();
+        struct topic_value wanted, effective;
+        topic_config_apply(&alone, slice_of_text(option->name), slice_of_text(s->topic[i]));
+        topic_config_text(&alone, option, &wanted);
+        topic_config_text(config, option, &effective);
+        if (strcmp(wanted.text, effective.text) != 0) return option;
+    }
+    return NULL;
+}
+
 struct admin_outcome topic_settings_check(const struct topic_settings *s)
 {
     struct topic_config config = topic_settings_config(s);
     struct err err = { { 0 } };
+    const struct topic_option *overridden = find_overridden(s, &config);
+    if (overridden != NULL)
+        return admin_fail(
+            s->call, KAFKA_INVALID_CONFIG,
+            "%s and %s are one setting, but would have different values. Delete one of them.",
+            overridden->name, topic_option_synonym(overridden)->name);
     if (topic_config_check(&config, &err) == STATUS_OK) return topic_staging_check_settings(s);
     return admin_fail(s->call, KAFKA_INVALID_CONFIG, "%s", err.text);
 }

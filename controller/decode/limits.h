@@ -11,7 +11,7 @@ enum {
     REGISTRY_RESPONSE_BYTES_MAX = 2 << 20,
 
     SCHEMA_BYTES_MAX = 4 << 20, /* of a schema together with its references */
-    SCHEMA_REFERENCES_MAX = 100,
+    SCHEMA_REFERENCES_MAX = 250,
     SCHEMA_DOWNLOAD_MS_MAX = 15000, /* likewise */
     SCHEMA_CACHE_BYTES_MAX = 16 << 20,
     SCHEMA_CACHE_MS = 300000, /* ids are immutable, but a test registry may be emptied */

@@ -17,6 +17,8 @@ static bool is_within_limits(const struct schema_bundle *schema, struct err *err
     return false;
 }
 
+static_assert(SCHEMA_REFERENCES_MAX <= UINT8_MAX, "a bundle counts its references in one byte");
+
 static void write_bundle(struct writer *w, const struct schema_bundle *schema)
 {
     write_uint8(w, (uint8_t)schema->language);
@@ -56,6 +58,9 @@ bool schema_description_read(struct slice response, struct schema_description *o
     out->normalized_text = read_bytes(&r, WIRE_CLASSIC);
     out->descriptor = read_bytes(&r, WIRE_CLASSIC);
     out->normalized_descriptor = read_bytes(&r, WIRE_CLASSIC);
+    out->resolved_text = read_bytes(&r, WIRE_CLASSIC);
+    read_fingerprint(&r, out->loose.plain);
+    read_fingerprint(&r, out->loose.normalized);
     return reader_done(&r) == STATUS_OK;
 }
 

@@ -30,6 +30,13 @@ struct schema_bundle {
     size_t references_n;
 };
 
+/* These also ignore what Confluent's registry drops or reorders when it stores a schema. An Avro
+ * schema counts with its references written into it. They are never stored, so a release may change
+ * them. */
+struct loose_fingerprints {
+    uint8_t plain[SCHEMA_FINGERPRINT_BYTES], normalized[SCHEMA_FINGERPRINT_BYTES];
+};
+
 /* The slices are valid until the helper's next call. */
 struct schema_description {
     /* SHA-256 of the language and the content, without white space. References do not count.
@@ -41,6 +48,9 @@ struct schema_description {
     struct slice normalized_text;
     /* Protobuf only: the FileDescriptorProto of each text, in base64. */
     struct slice descriptor, normalized_descriptor;
+    /* Avro with references only: the schema as one document. Empty if that is too large. */
+    struct slice resolved_text;
+    struct loose_fingerprints loose;
 };
 
 enum schema_direction {

@@ -94,6 +94,11 @@ struct stored_subject rest_settings(const struct rest_call *c)
     return s;
 }
 
+bool rest_normalizes(const struct rest_call *c)
+{
+    return c->in.normalize || rest_settings(c).normalization == SCHEMA_NORMALIZATION_ON;
+}
+
 enum version_filter rest_filter(const struct rest_call *c)
 {
     return c->in.deleted || c->in.deleted_only ? VERSIONS_ALL : VERSIONS_LIVE;

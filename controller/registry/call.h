@@ -42,13 +42,18 @@ enum rest_error {
     REST_NO_LEADER = 50004,
 };
 
-enum { VERSION_LATEST = -1 };
+enum { VERSION_LATEST = -1, METADATA_PAIRS_MAX = 32 };
 
 struct rest_call;
 typedef void rest_step(struct rest_call *c);
 
 /* What only one request at a time may use. */
 enum rest_lock { LOCK_CHANGE, LOCK_HELPER, LOCK_LONG_LISTING, LOCKS };
+
+struct repeated_parameter {
+    const char *at[METADATA_PAIRS_MAX];
+    size_t n; /* also counts the values that did not fit */
+};
 
 /* What the path and the query say. */
 struct rest_parameters {
@@ -59,6 +64,8 @@ struct rest_parameters {
     const char *subject_prefix;
     const char *from_subject; /* with from_version, the first row of /schemas; may be NULL */
     int64_t from_version;
+    struct repeated_parameter keys, values; /* of a lookup by metadata */
+    bool resolved, aliases;
     bool normalize, serialized, deleted, deleted_only, latest_only, permanent, verbose, force;
     bool default_to_global;
     int64_t offset, limit; /* a negative limit means none */
@@ -74,7 +81,9 @@ struct reach {
     bool is_adding_referrers;
     struct slice subject; /* that a denial is reported for */
     bool hides_denial;
+    int32_t tried_version; /* not 0: the subject's older versions are tried after this one */
     rest_step *then;
+    rest_step *otherwise; /* if set, it runs instead of a denial */
 };
 
 /* What the steps have found so far. It is cleared when a request starts over. */
@@ -86,6 +95,9 @@ struct rest_progress {
     uint32_t references_checked;
     bool has_missed; /* the response is due to a row that this copy of the tables lacks */
     struct schema_description description;
+    int32_t similar_id; /* see similar_schemas.h */
+    uint32_t versions_searched;
+    rest_step *after_searching;
     enum compatibility_level level;
     struct slice problems;
     rest_step *after_helper, *after_identifying, *after_comparing;
@@ -107,7 +119,8 @@ struct rest_call {
     struct arena arena;
     const struct rest_route *route;
     struct rest_parameters in;
-    struct slice subject; /* in.subject */
+    struct slice subject;       /* in.subject */
+    struct slice named_subject; /* the one in the path, which may be an alias of `subject` */
     json_t *body;
     struct rest_progress at;
     /* The response; complete once the status is not 0. */
@@ -130,6 +143,7 @@ struct rest_route {
     enum rest_kind kind;
     rest_step *serve;
     bool returns_text; /* the schema's text alone */
+    bool is_dry_run;
 };
 
 /* ---- schema_registry.c ---- */
@@ -141,10 +155,12 @@ void rest_lock(struct rest_call *c, enum rest_lock lock, rest_step *next);
 void rest_propose(struct rest_call *c, struct metadata_command_change_schemas change,
                   json_t *take_reply);
 
-/* ---- helper_job.c: both work on at.schema and at.text, and respond if the helper fails ---- */
+/* ---- helper_job.c: they work on at.schema and at.text, and respond if the helper fails ---- */
 
 /* Sets at.description. */
 void rest_describe(struct rest_call *c, rest_step *next);
+/* Puts the loose fingerprints of at.version into the registry's cache, also if it has none. */
+void rest_describe_stored(struct rest_call *c, rest_step *next);
 /* Compares with at.version as at.level demands, and sets at.problems. */
 void rest_compare(struct rest_call *c, rest_step *next);
 
@@ -161,6 +177,7 @@ __attribute__((format(printf, 3, 4))) void rest_fail(struct rest_call *c, enum r
 void rest_fail_schema(struct rest_call *c, enum status why, const struct err *err);
 /* The subject's settings, with the global ones and the defaults filled in. */
 struct stored_subject rest_settings(const struct rest_call *c);
+bool rest_normalizes(const struct rest_call *c);
 /* As the parameters `deleted` and `deletedOnly` ask. */
 enum version_filter rest_filter(const struct rest_call *c);
 bool rest_has_versions(const struct rest_call *c, struct slice subject, enum version_filter filter);
@@ -182,5 +199,7 @@ bool rest_may_grow(struct rest_call *c);
 
 /* The first step. */
 void rest_dispatch(struct rest_call *c);
+/* The second step, and the first after a request has started over. */
+void rest_serve(struct rest_call *c);
 
 #endif

@@ -42,7 +42,10 @@ static void delete_some_versions(struct rest_call *c)
     }
     if (c->in.permanent && !has_more) change.subjects.n = 1;
     c->at.after_commit = has_more ? delete_some_versions : reply_with_deleted_versions;
-    rest_propose(c, change, NULL);
+    if (c->route->is_dry_run)
+        rest_continue(c, c->at.after_commit);
+    else
+        rest_propose(c, change, NULL);
 }
 
 /* A reference must stop the deletion before its first command. */
@@ -85,6 +88,18 @@ void rest_delete_subject(struct rest_call *c)
     if (rest_authorize(c, ACL_OP_DELETE, c->subject)) rest_lock(c, LOCK_CHANGE, delete_subject);
 }
 
+static void preview_version_deletion(struct rest_call *c)
+{
+    int32_t referrer = schemas_next_referrer(c->store, &c->at.version, affected_versions(c), 0);
+    if (referrer == 0)
+        rest_reply(c, json_integer(c->at.version.version));
+    else
+        rest_fail(
+            c, REST_REFERENCED,
+            "Schema %d refers to version %d of subject '%s'. First delete the versions that have it%s.",
+            referrer, c->at.version.version, c->in.subject, c->in.permanent ? " permanently" : "");
+}
+
 static void delete_version(struct rest_call *c)
 {
     const struct stored_version *v = &c->at.version;
@@ -103,6 +118,8 @@ static void delete_version(struct rest_call *c)
             c, REST_VERSION_SOFT_DELETED,
             "Subject '%s' Version %d was soft deleted. Set permanent=true to delete permanently",
             c->in.subject, v->version);
+    } else if (c->route->is_dry_run) {
+        preview_version_deletion(c);
     } else {
         struct version_deletion one = { .subject = c->subject,
                                         .version = v->version,

@@ -6,6 +6,9 @@
 
 /* lookups.c */
 rest_step rest_get_root, rest_get_types, rest_get_contexts, rest_get_schema, rest_get_version;
+rest_step rest_get_cluster_id, rest_get_release, rest_get_by_metadata;
+/* The text of at.description that the parameter `format` selects. Empty if there is none. */
+struct slice rest_formatted_text(const struct rest_call *c);
 /* Responds with the schema at.version.id, and with at.version itself if that has a subject. */
 rest_step rest_reply_with_schema;
 json_t *rest_version_json(const struct stored_version *v, const struct stored_schema *schema,

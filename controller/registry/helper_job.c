@@ -18,6 +18,13 @@ static void describe(struct env_job *job)
         registry_of(job)->checker->describe(&h->process, &h->schema, &h->description, &h->err);
 }
 
+static void describe_stored(struct env_job *job)
+{
+    struct helper_job *h = &registry_of(job)->helper;
+    if (h->result == HELPER_CALL_OK) describe(job);
+    if (h->result == HELPER_CALL_OK) h->stored.loose = h->description.loose;
+}
+
 static void compare(struct env_job *job)
 {
     struct helper_job *h = &registry_of(job)->helper;
@@ -30,6 +37,8 @@ static void deliver(const struct helper_job *h, struct rest_call *c)
     struct schema_description *d = &c->at.description;
     if (h->result == HELPER_CALL_UNAVAILABLE) {
         rest_fail(c, REST_STORE_FAILED, "The schema cannot be checked: %s", h->err.text);
+    } else if (h->job.work == describe_stored) {
+        c->registry->loose_cache[h->stored.id % LOOSE_CACHE_ENTRIES] = h->stored;
     } else if (h->result != HELPER_CALL_OK) {
         rest_fail_schema(c, STATUS_INVALID, &h->err);
     } else if (h->job.work == compare) {
@@ -39,6 +48,7 @@ static void deliver(const struct helper_job *h, struct rest_call *c)
         d->text = arena_slice(&c->arena, d->text);
         d->normalized_text = arena_slice(&c->arena, d->normalized_text);
         d->descriptor = arena_slice(&c->arena, d->descriptor);
+        d->resolved_text = arena_slice(&c->arena, d->resolved_text);
         d->normalized_descriptor = SLICE_NULL;
     }
     rest_continue(c, c->at.after_helper);
@@ -97,6 +107,30 @@ void rest_describe(struct rest_call *c, rest_step *next)
 {
     c->at.after_helper = next;
     rest_lock(c, LOCK_HELPER, start_describing);
+}
+
+/* A schema that cannot be loaded takes the same path as one that the helper rejects. */
+static void start_describing_stored(struct rest_call *c)
+{
+    struct helper_job *h = &c->registry->helper;
+    struct stored_schema s;
+    ASSERT(!h->is_running);
+    arena_init(&h->arena, SIZE_MAX);
+    bool is_loaded = schemas_get(c->store, &h->arena, c->at.version.id, &s) &&
+                     bundle_load(c->store, &h->arena, &s, schemas_text(&h->arena, &s), &h->schema,
+                                 &h->err) == STATUS_OK;
+    h->stored = (struct loose_cache_entry){ .id = s.id,
+                                            .text_hash = s.text_hash,
+                                            .fingerprint = s.fingerprint };
+    h->result = is_loaded ? HELPER_CALL_OK : HELPER_CALL_REJECTED;
+    h->is_running = true;
+    env_spawn(c->registry->env, &h->job, ENV_JOB_OTHER, describe_stored, on_done);
+}
+
+void rest_describe_stored(struct rest_call *c, rest_step *next)
+{
+    c->at.after_helper = next;
+    rest_lock(c, LOCK_HELPER, start_describing_stored);
 }
 
 static enum schema_direction direction_of(enum compatibility_level level)

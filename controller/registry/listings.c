@@ -2,6 +2,7 @@
  * is not a snapshot. It has every row that exists from its start to its end. */
 #include "controller/registry/handlers.h"
 #include "controller/registry/permissions.h"
+#include "controller/state/schema_aliases.h"
 
 enum { SHORT_LISTING_BYTES = 128 << 10 };
 
@@ -86,6 +87,17 @@ void rest_list_subjects(struct rest_call *c)
                   next_subject);
 }
 
+static json_t *aliases_json(const struct rest_call *c, struct arena *a, struct slice subject)
+{
+    struct stored_alias alias = { .target = subject };
+    json_t *names = json_array();
+    while (schema_alias_next_of_target(c->store, a, &alias))
+        if (rest_can_read(c, alias.subject))
+            json_array_append_new(names,
+                                  json_stringn((const char *)alias.subject.at, alias.subject.n));
+    return names;
+}
+
 static void print_schema(struct rest_call *c, const struct stored_version *v)
 {
     struct arena scratch;
@@ -93,7 +105,9 @@ static void print_schema(struct rest_call *c, const struct stored_version *v)
     arena_init(&scratch, SIZE_MAX);
     bool exists = schemas_get(c->store, &scratch, v->id, &schema);
     ASSERT(exists);
-    rest_print(c, rest_version_json(v, &schema, schemas_text(&scratch, &schema)));
+    json_t *row = rest_version_json(v, &schema, schemas_text(&scratch, &schema));
+    if (c->in.aliases) json_object_set_new(row, "aliases", aliases_json(c, &scratch, v->subject));
+    rest_print(c, row);
     arena_close(&scratch);
 }
 
@@ -120,20 +134,39 @@ void rest_list_schemas(struct rest_call *c)
 
 /* ---- what a mirror cannot learn from the listings ---- */
 
-static void find_hidden_subject(struct rest_call *c)
+static void reply_with_next_id(struct rest_call *c, bool has_hidden_subjects)
 {
-    struct stored_version *v = &c->at.version;
     char cluster_id[UUID_TEXT_SIZE];
-    bool has_row = schemas_next_version(c->store, &c->arena, v);
-    if (has_row && rest_can_read(c, v->subject)) {
-        v->version = INT32_MAX;
-        repeat_step(c);
-        return;
-    }
     uuid_to_text(store_facts(c->store)->cluster_id, cluster_id);
     rest_reply(c,
                json_pack("{s:I, s:s, s:b}", "nextId", (json_int_t)schemas_state(c->store).next_id,
-                         "clusterId", cluster_id, "hasHiddenSubjects", has_row));
+                         "clusterId", cluster_id, "hasHiddenSubjects", has_hidden_subjects));
+}
+
+static void find_hidden_alias(struct rest_call *c)
+{
+    struct stored_alias alias = { .subject = c->at.version.subject };
+    bool has_row = schema_alias_next(c->store, &c->arena, &alias);
+    c->at.version.subject = alias.subject;
+    if (has_row && rest_can_read(c, alias.subject))
+        repeat_step(c);
+    else
+        reply_with_next_id(c, has_row);
+}
+
+static void find_hidden_subject(struct rest_call *c)
+{
+    struct stored_version *v = &c->at.version;
+    bool has_row = schemas_next_version(c->store, &c->arena, v);
+    if (!has_row) {
+        v->subject = SLICE_NULL;
+        rest_continue(c, find_hidden_alias);
+    } else if (rest_can_read(c, v->subject)) {
+        v->version = INT32_MAX;
+        repeat_step(c);
+    } else {
+        reply_with_next_id(c, has_row);
+    }
 }
 
 void rest_get_next_id(struct rest_call *c)

@@ -2,6 +2,8 @@
 
 #include <stdlib.h>
 
+#include "controller/state/schema_aliases.h"
+
 static struct authorizer_action action_on(enum acl_operation operation, struct slice subject)
 {
     if (subject.n == 0)
@@ -22,17 +24,40 @@ static enum authorizer_verdict verdict_on(const struct rest_call *c, enum acl_op
     return authorizer_decide(c->authorizer, &c->op->client, &action).verdict;
 }
 
+static bool uses_topic_of(const struct rest_call *c, struct slice subject)
+{
+    return verdict_on(c, ACL_OP_READ, subject) == AUTHORIZER_GRANTED ||
+           verdict_on(c, ACL_OP_WRITE, subject) == AUTHORIZER_GRANTED;
+}
+
+static bool uses_alias_of(const struct rest_call *c, struct slice subject)
+{
+    struct arena scratch;
+    struct stored_alias alias = { .target = subject };
+    bool is_used = false;
+    arena_init(&scratch, SIZE_MAX);
+    while (!is_used && schema_alias_next_of_target(c->store, &scratch, &alias))
+        is_used = uses_topic_of(c, alias.subject);
+    arena_close(&scratch);
+    return is_used;
+}
+
 static enum authorizer_verdict verdict_on_reading(const struct rest_call *c, struct slice subject)
 {
-    if (verdict_on(c, ACL_OP_READ, subject) == AUTHORIZER_GRANTED ||
-        verdict_on(c, ACL_OP_WRITE, subject) == AUTHORIZER_GRANTED)
-        return AUTHORIZER_GRANTED;
-    return verdict_on(c, ACL_OP_DESCRIBE_CONFIGS, SLICE_NULL);
+    if (uses_topic_of(c, subject)) return AUTHORIZER_GRANTED;
+    enum authorizer_verdict verdict = verdict_on(c, ACL_OP_DESCRIBE_CONFIGS, SLICE_NULL);
+    return verdict != AUTHORIZER_GRANTED && uses_alias_of(c, subject) ? AUTHORIZER_GRANTED
+                                                                      : verdict;
 }
 
 bool rest_can_read(const struct rest_call *c, struct slice subject)
 {
     return verdict_on_reading(c, subject) != AUTHORIZER_DENIED;
+}
+
+bool rest_is_granted_reading(const struct rest_call *c, struct slice subject)
+{
+    return verdict_on_reading(c, subject) == AUTHORIZER_GRANTED;
 }
 
 bool rest_authorize(struct rest_call *c, enum acl_operation operation, struct slice subject)
@@ -52,6 +77,21 @@ bool rest_authorize_read(struct rest_call *c, struct slice subject)
            rest_authorize(c, ACL_OP_READ, subject);
 }
 
+bool rest_authorize_registration(struct rest_call *c)
+{
+    if (!schemas_registration_is_restricted(c->store))
+        return rest_authorize(c, ACL_OP_WRITE, c->subject);
+    if (rest_authorize(c, ACL_OP_ALTER_CONFIGS, c->subject))
+        return rest_authorize_read(c, c->subject);
+    struct slice topic = action_on(ACL_OP_ALTER_CONFIGS, c->subject).resource_name;
+    rest_fail(
+        c, REST_DENIED,
+        "%s is not authorized: registration is restricted, so a new version needs AlterConfigs on Topic '%.*s'. "
+        "Have the deployment pipeline register this schema first.",
+        principal_text(c->op->client.principal), (int)topic.n, (const char *)topic.at);
+    return false;
+}
+
 /* ---- reading through references ---- */
 
 static void add_id(struct reach *r, int32_t id)
@@ -67,12 +107,25 @@ static void deny(struct rest_call *c)
 {
     const struct reach *r = &c->at.reach;
     bool is_final = c->has_confirmed_leadership;
-    if (r->subject.n > 0 && (is_final || rest_can_read(c, r->subject)) &&
-        rest_authorize_read(c, r->subject)) {
+    if (r->otherwise != NULL && (is_final || rest_can_read(c, r->subject))) {
+        rest_continue(c, r->otherwise);
+    } else if (r->subject.n > 0 && (is_final || rest_can_read(c, r->subject)) &&
+               rest_authorize_read(c, r->subject)) {
         rest_continue(c, r->then); /* `authorization` is `audit` */
     } else if (r->hides_denial || !is_final) {
         rest_fail(c, REST_NO_SCHEMA, "Schema not found");
     }
+}
+
+static bool try_version_at_most(struct rest_call *c, int32_t version)
+{
+    struct reach *r = &c->at.reach;
+    if (!schemas_version_at_most(c->store, r->subject, version, rest_filter(c), &c->at.version))
+        return false;
+    r->tried_version = c->at.version.version;
+    r->use = (struct stored_version){ .subject = r->subject, .version = r->tried_version };
+    r->is_adding_referrers = true;
+    return true;
 }
 
 /* A breadth-first search from a schema to its versions, and from a version to the schemas that
@@ -93,7 +146,7 @@ static void search(struct rest_call *c)
         r->is_adding_referrers = true;
     } else if (r->done < r->ids.n) {
         r->use = (struct stored_version){ .id = r->ids.at[r->done++] };
-    } else {
+    } else if (r->tried_version == 0 || !try_version_at_most(c, r->tried_version - 1)) {
         deny(c);
         return;
     }
@@ -121,6 +174,21 @@ void rest_authorize_version(struct rest_call *c, struct slice subject, int32_t v
     r->subject = subject;
     r->use = (struct stored_version){ .subject = subject, .version = version };
     r->is_adding_referrers = true;
+}
+
+void rest_authorize_any_version(struct rest_call *c, rest_step *next)
+{
+    if (rest_is_granted_reading(c, c->subject)) {
+        rest_continue(c, next);
+        return;
+    }
+    start_search(c, next)->subject = c->subject;
+    try_version_at_most(c, INT32_MAX);
+}
+
+void rest_if_denied(struct rest_call *c, rest_step *otherwise)
+{
+    c->at.reach.otherwise = otherwise;
 }
 
 void rest_authorize_id(struct rest_call *c, rest_step *next)

@@ -1,9 +1,10 @@
-/* What schema_registry.c and helper_job.c share. */
+/* What schema_registry.c, helper_job.c and similar_schemas.c share. */
 #ifndef FLOTILLA_CONTROLLER_REGISTRY_REGISTRY_PRIVATE_H
 #define FLOTILLA_CONTROLLER_REGISTRY_REGISTRY_PRIVATE_H
 
 #include "controller/registry/call.h"
 #include "controller/registry/checker.h"
+#include "controller/registry/similar_schemas.h"
 
 /* It has a copy of its input, because its request may time out while it runs. */
 struct helper_job {
@@ -16,6 +17,7 @@ struct helper_job {
     enum helper_result result;
     struct schema_description description;
     struct slice problems;
+    struct loose_cache_entry stored; /* for rest_describe_stored */
     struct err err;
 };
 
@@ -36,6 +38,7 @@ struct schema_registry {
     uint64_t turn_us,
         used_us; /* the latest turn of the event loop with a step, and its steps' time */
     struct helper_job helper;
+    struct loose_cache_entry *loose_cache; /* NULL until it is needed */
     struct metric_family *helper_results;
     uint64_t copy_wanted_ms;
     bool is_stopped;

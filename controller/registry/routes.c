@@ -4,6 +4,7 @@
 #include <strings.h>
 
 #include "controller/registry/handlers.h"
+#include "controller/state/schema_aliases.h"
 
 enum {
     TARGET_BYTES_MAX = 8192,
@@ -16,6 +17,12 @@ static const struct rest_route routes[] = {
     { "GET", "", REST_IMMUTABLE, .serve = rest_get_root },
     { "GET", "/contexts", REST_IMMUTABLE, .serve = rest_get_contexts },
     { "GET", "/flotilla/next-id", REST_READ, .serve = rest_get_next_id },
+    { "GET", "/flotilla/deletable/{subject}", REST_CHANGE, .serve = rest_delete_subject,
+      .is_dry_run = true },
+    { "GET", "/flotilla/deletable/{subject}/versions/{version}", REST_CHANGE,
+      .serve = rest_delete_version, .is_dry_run = true },
+    { "GET", "/v1/metadata/id", REST_IMMUTABLE, .serve = rest_get_cluster_id },
+    { "GET", "/v1/metadata/version", REST_IMMUTABLE, .serve = rest_get_release },
     { "GET", "/schemas", REST_READ, .serve = rest_list_schemas },
     { "GET", "/schemas/types", REST_IMMUTABLE, .serve = rest_get_types },
     { "GET", "/schemas/guids/{guid}", REST_IMMUTABLE, .serve = rest_get_schema },
@@ -27,6 +34,7 @@ static const struct rest_route routes[] = {
     { "GET", "/subjects", REST_READ, .serve = rest_list_subjects },
     { "POST", "/subjects/{subject}", REST_READ, .serve = rest_look_up },
     { "DELETE", "/subjects/{subject}", REST_CHANGE, .serve = rest_delete_subject },
+    { "GET", "/subjects/{subject}/metadata", REST_READ, .serve = rest_get_by_metadata },
     { "GET", "/subjects/{subject}/versions", REST_READ, .serve = rest_list_versions },
     { "POST", "/subjects/{subject}/versions", REST_CHANGE, .serve = rest_register },
     { "GET", "/subjects/{subject}/versions/{version}", REST_READ, .serve = rest_get_version },
@@ -81,6 +89,19 @@ static struct slice without_leading_slashes(struct slice path)
     return path;
 }
 
+/* A client's configured URL may end in /contexts/ and the name of the default context. */
+static struct slice without_context_path(struct slice path)
+{
+    struct slice rest = path;
+    char context[sizeof "%3A.%3A"];
+    if (!slice_equal_text(split(&rest, '/'), "contexts") ||
+        !slice_to_text(split(&rest, '/'), context, sizeof context))
+        return path;
+    bool is_default = strcmp(context, ".") == 0 || strcmp(context, ":.:") == 0 ||
+                      strcasecmp(context, "%3A.%3A") == 0;
+    return is_default ? without_leading_slashes(rest) : path;
+}
+
 static bool match_path(const char *text, struct slice path, struct match *m)
 {
     struct slice pattern = without_leading_slashes(slice_of_text(text));
@@ -105,7 +126,7 @@ static struct match match_request(const struct rest_request *request)
 {
     struct match m = { .query = request->target };
     if (request->target.n > TARGET_BYTES_MAX) return m;
-    struct slice path = without_leading_slashes(split(&m.query, '?'));
+    struct slice path = without_context_path(without_leading_slashes(split(&m.query, '?')));
     for (size_t i = 0; i < sizeof routes / sizeof *routes && m.route == NULL; i++) {
         if (!match_path(routes[i].path, path, &m)) continue;
         m.is_path_known = true;
@@ -158,6 +179,7 @@ static bool *flag_named(struct rest_parameters *in, struct slice name)
         { "latestOnly", &in->latest_only },
         { "permanent", &in->permanent },
         { "verbose", &in->verbose },
+        { "aliases", &in->aliases },
         { "force", &in->force },
         { "defaultToGlobal", &in->default_to_global },
     };
@@ -172,6 +194,18 @@ static const char *without_context(const char *prefix)
     return strncmp(prefix, ":.:", 3) == 0 || strncmp(prefix, ":*:", 3) == 0 ? prefix + 3 : prefix;
 }
 
+static void add_value(struct repeated_parameter *p, const char *value)
+{
+    if (p->n < METADATA_PAIRS_MAX) p->at[p->n] = value;
+    p->n++;
+}
+
+static void set_format(struct rest_parameters *in, const char *format)
+{
+    in->serialized = strcasecmp(format, "serialized") == 0;
+    in->resolved = strcasecmp(format, "resolved") == 0;
+}
+
 static bool parse_query(struct rest_call *c, struct slice query)
 {
     bool is_valid = true;
@@ -182,11 +216,15 @@ static bool parse_query(struct rest_call *c, struct slice query)
         if (flag != NULL)
             *flag = strcasecmp(value, "true") == 0;
         else if (slice_equal_text(name, "format"))
-            c->in.serialized = strcasecmp(value, "serialized") == 0;
+            set_format(&c->in, value);
+        else if (slice_equal_text(name, "key"))
+            add_value(&c->in.keys, value);
+        else if (slice_equal_text(name, "value"))
+            add_value(&c->in.values, value);
         else if (slice_equal_text(name, "subjectPrefix"))
             c->in.subject_prefix = without_context(value);
         else if (slice_equal_text(name, "fromSubject"))
-            c->in.from_subject = value;
+            c->in.from_subject = without_context(value);
         else if (slice_equal_text(name, "fromVersion"))
             is_valid = parse_number(value, 0, &c->in.from_version);
         else if (slice_equal_text(name, "offset"))
@@ -200,13 +238,20 @@ static bool parse_query(struct rest_call *c, struct slice query)
     return is_valid;
 }
 
+static bool is_below(const struct rest_call *c, const char *prefix)
+{
+    return strncmp(c->route->path, prefix, strlen(prefix)) == 0;
+}
+
 static bool parse_subject(struct rest_call *c, struct slice segment)
 {
-    struct slice name = decode(&c->arena, segment, '+');
-    if (strncmp((const char *)name.at, ":.:", 3) == 0) name = slice_of(name.at + 3, name.n - 3);
-    c->subject = name;
+    struct slice name = subject_without_context(decode(&c->arena, segment, '+'));
+    /* The settings of the default context are the global ones. */
+    bool is_global =
+        name.n == 0 && segment.n > 0 && (is_below(c, "/config/") || is_below(c, "/mode/"));
+    c->subject = c->named_subject = name;
     c->in.subject = (const char *)name.at;
-    if (slice_is_null(segment) || subject_name_problem(name) == NULL) return true;
+    if (slice_is_null(segment) || is_global || subject_name_problem(name) == NULL) return true;
     rest_fail(c, REST_INVALID_SUBJECT, "The specified subject '%.100s' is not valid: %s.",
               c->in.subject, subject_name_problem(name));
     return false;
@@ -272,7 +317,7 @@ static bool is_too_complex(struct slice json)
 
 static bool parse_body(struct rest_call *c)
 {
-    struct slice body = c->op->request.body;
+    struct slice body = schema_without_bom(c->op->request.body);
     json_error_t error = { .text = "it is empty" };
     if (strcmp(c->route->method, "POST") != 0 && strcmp(c->route->method, "PUT") != 0) return true;
     if (body.n > LIMIT_REGISTRY_REQUEST_BYTES || is_too_complex(body)) {
@@ -301,6 +346,18 @@ static bool need_tables(struct rest_call *c)
     return c->status == 0;
 }
 
+/* A deletion does not follow an alias, so that removing an old name cannot remove the schemas. */
+void rest_serve(struct rest_call *c)
+{
+    if (is_below(c, "/compatibility/") ||
+        (is_below(c, "/subjects/") && strcmp(c->route->method, "DELETE") != 0)) {
+        struct slice target = schema_alias_target(c->store, &c->arena, c->named_subject);
+        c->subject = target.n > 0 ? target : c->named_subject;
+        c->in.subject = arena_text(&c->arena, c->subject);
+    }
+    c->route->serve(c);
+}
+
 void rest_dispatch(struct rest_call *c)
 {
     struct match m = match_request(&c->op->request);
@@ -313,6 +370,6 @@ void rest_dispatch(struct rest_call *c)
     } else if (need_tables(c) && parse_subject(c, m.subject) && parse_version(c, m.version) &&
                parse_query(c, m.query) && parse_body(c)) {
         parse_identifiers(c, &m);
-        rest_continue(c, m.route->serve);
+        rest_continue(c, rest_serve);
     }
 }

@@ -49,6 +49,23 @@ const char *registry_mode_name(enum registry_mode mode)
     return mode_names[mode];
 }
 
+static struct slice without_prefix(struct slice text, const char *prefix)
+{
+    size_t n = strlen(prefix);
+    return text.n >= n && memcmp(text.at, prefix, n) == 0 ? slice_of(text.at + n, text.n - n)
+                                                          : text;
+}
+
+struct slice subject_without_context(struct slice subject)
+{
+    return without_prefix(subject, ":.:");
+}
+
+struct slice schema_without_bom(struct slice text)
+{
+    return without_prefix(text, "\xef\xbb\xbf");
+}
+
 const char *subject_name_problem(struct slice subject)
 {
     if (subject.n == 0 || subject.n > LIMIT_SUBJECT_BYTES) return "it must have 1 to 1024 bytes";
@@ -138,7 +155,8 @@ static enum status read_references(const json_t *list, struct arena *a,
         const json_t *item = json_array_get(list, i);
         struct stored_reference *r = &out->at[i];
         r->name = arena_slice(a, string_of(json_object_get(item, "name")));
-        r->subject = arena_slice(a, string_of(json_object_get(item, "subject")));
+        r->subject =
+            arena_slice(a, subject_without_context(string_of(json_object_get(item, "subject"))));
         is_valid = !slice_is_null(r->name) && r->name.n <= LIMIT_SUBJECT_BYTES &&
                    subject_name_problem(r->subject) == NULL &&
                    schema_member_number(item, "version", &r->version) && r->version != 0;
@@ -215,20 +233,23 @@ enum status schema_from_json(const json_t *object, struct arena *a, struct store
 
 /* ---- to JSON ---- */
 
+json_t *schema_metadata_json(const struct stored_schema *schema)
+{
+    if (schema->metadata.n == 0) return json_object();
+    return json_loadb((const char *)schema->metadata.at, schema->metadata.n, JSON_ALLOW_NUL, NULL);
+}
+
 json_t *schema_to_json(const struct stored_schema *schema, struct slice text)
 {
     char guid[SCHEMA_GUID_TEXT_SIZE];
     json_t *references = schema->references.n > 0 ? json_array() : NULL;
-    json_t *metadata = NULL;
+    json_t *metadata = schema->metadata.n > 0 ? schema_metadata_json(schema) : NULL;
     for (uint32_t i = 0; i < schema->references.n; i++) {
         const struct stored_reference *r = &schema->references.at[i];
         json_array_append_new(references, json_pack("{s:s%, s:s%, s:i}", "name", r->name.at,
                                                     r->name.n, "subject", r->subject.at,
                                                     r->subject.n, "version", r->version));
     }
-    if (schema->metadata.n > 0)
-        metadata =
-            json_loadb((const char *)schema->metadata.at, schema->metadata.n, JSON_ALLOW_NUL, NULL);
     return json_pack("{s:s, s:s*, s:o*, s:o*, s:o?}", "guid", schema_guid_text(schema->guid, guid),
                      "schemaType",
                      schema->type == SCHEMA_TYPE_AVRO ? NULL : type_names[schema->type],

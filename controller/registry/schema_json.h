@@ -11,6 +11,9 @@
 /* Of the `metadata` object of one schema, which is stored uncompressed. */
 #define LIMIT_SCHEMA_METADATA_BYTES KIB(64)
 
+/* Flotilla's own member of the global configuration. */
+#define SETTING_RESTRICTION "restrictRegistration"
+
 enum { SCHEMA_GUID_TEXT_SIZE = 37 };
 
 /* Reads `schema`, `schemaType`, `references`, `metadata`, `id` and `guid`. An absent id or GUID is
@@ -19,6 +22,8 @@ enum status schema_from_json(const json_t *object, struct arena *a, struct store
                              struct slice *text, struct err *err);
 /* The same members, except for `id`. */
 json_t *schema_to_json(const struct stored_schema *schema, struct slice text);
+/* A new reference. The object is empty if the schema has no metadata. */
+json_t *schema_metadata_json(const struct stored_schema *schema);
 
 /* Clients send null, "", [], {} or an object of those for a member that they do not use. */
 bool schema_member_is_set(const json_t *object, const char *name);
@@ -31,6 +36,10 @@ void schema_set_hashes(struct stored_schema *schema, struct slice text,
 /* Follows schema_set_hashes. Compresses the text, and derives a GUID if the schema has none. */
 void schema_pack(struct stored_schema *schema, struct slice text, struct arena *a);
 
+/* Removes the prefix of the default context, which any subject may have. */
+struct slice subject_without_context(struct slice subject);
+/* Removes the byte order mark with which some editors begin a file. */
+struct slice schema_without_bom(struct slice text);
 /* Why this cannot name a subject, or NULL. */
 const char *subject_name_problem(struct slice subject);
 bool schema_guid_parse(struct slice text, struct uuid *out);

@@ -124,7 +124,8 @@ static void finish(struct rest_call *c)
 {
     struct schema_registry *r = c->registry;
     ASSERT(c->status != 0);
-    if (c->at.audit_detail != NULL && c->op->authority == REST_AS_LEADER) audit_change(c);
+    if (c->at.audit_detail != NULL && c->op->authority == REST_AS_LEADER && !c->route->is_dry_run)
+        audit_change(c);
     forget_progress(c);
     list_remove(&c->node);
     env_timer_stop(r->env, &c->deadline);
@@ -141,7 +142,7 @@ static void start_over(struct rest_call *c)
     forget_progress(c);
     c->status = c->error_code = 0;
     printer_reset(&c->out, LIMIT_REGISTRY_LISTING_BYTES);
-    rest_continue(c, c->route->serve);
+    rest_continue(c, rest_serve);
 }
 
 static void fail_unconfirmed(struct rest_call *c)
@@ -283,7 +284,7 @@ void rest_propose(struct rest_call *c, struct metadata_command_change_schemas ch
                   json_t *take_reply)
 {
     ASSERT(c->registry->locks[LOCK_CHANGE].holder == c && c->op->authority == REST_AS_LEADER);
-    ASSERT(c->at.audit_detail != NULL);
+    ASSERT(c->at.audit_detail != NULL && !c->route->is_dry_run);
     change.origin = SCHEMA_CHANGE_ORIGIN_CLIENT;
     change.checked_revision = c->at.revision;
     c->at.committed_reply = take_reply;
@@ -405,5 +406,6 @@ void schema_registry_free(struct schema_registry *r)
     env_defer_cancel(&r->run);
     env_timer_stop(r->env, &r->rest);
     helper_process_close(&r->helper.process);
+    free(r->loose_cache);
     free(r);
 }

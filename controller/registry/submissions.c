@@ -4,19 +4,20 @@
  * 2. Look for its exact text in the subject. That is what a starting producer sends, and it needs
  *    neither the helper nor a quorum.
  * 3. Otherwise have the helper parse it, which gives its fingerprints.
+ * 4. If no version has those, look for a similar one (similar_schemas.h).
  *
  * A registration of a new version then takes LOCK_CHANGE, compares the schema with the subject's
- * versions, newest first, and proposes it. */
+ * versions, newest first, and proposes it.
+ *
+ * Protobuf serializers look up or register every file that their schema imports. So finding a
+ * version needs only the permission to read that version, which a reference can give. */
 #include "controller/registry/bundle.h"
 #include "controller/registry/handlers.h"
 #include "controller/registry/permissions.h"
+#include "controller/registry/similar_schemas.h"
+#include "controller/state/schema_aliases.h"
 
 /* ---- finding an equal schema ---- */
-
-static bool normalizes(const struct rest_call *c)
-{
-    return c->in.normalize || rest_settings(c).normalization == SCHEMA_NORMALIZATION_ON;
-}
 
 static bool find_by(struct rest_call *c, enum schema_key key, struct uuid value,
                     enum version_filter filter)
@@ -30,14 +31,22 @@ static bool find_by(struct rest_call *c, enum schema_key key, struct uuid value,
     return best.version != 0;
 }
 
+static bool find_similar(struct rest_call *c, enum version_filter filter)
+{
+    return c->at.similar_id != 0 &&
+           schemas_version_with_id(c->store, c->subject, c->at.similar_id, &c->at.version) &&
+           (filter == VERSIONS_ALL || !c->at.version.is_deleted);
+}
+
 /* Sets at.version to the subject's version that equals the submitted schema. */
 static bool find_in_subject(struct rest_call *c, enum version_filter filter)
 {
     const struct stored_schema *s = &c->at.schema;
     return find_by(c, SCHEMA_KEY_TEXT_HASH, s->text_hash, filter) ||
            find_by(c, SCHEMA_KEY_FINGERPRINT, s->fingerprint, filter) ||
-           (normalizes(c) &&
-            find_by(c, SCHEMA_KEY_NORMALIZED_FINGERPRINT, s->normalized_fingerprint, filter));
+           (rest_normalizes(c) &&
+            find_by(c, SCHEMA_KEY_NORMALIZED_FINGERPRINT, s->normalized_fingerprint, filter)) ||
+           find_similar(c, filter);
 }
 
 /* ---- identifying the submitted schema ---- */
@@ -45,7 +54,10 @@ static bool find_in_subject(struct rest_call *c, enum version_filter filter)
 static void on_described(struct rest_call *c)
 {
     schema_set_hashes(&c->at.schema, c->at.text, &c->at.description);
-    c->at.after_identifying(c);
+    if (c->at.schema.id != 0 || find_in_subject(c, rest_filter(c)))
+        c->at.after_identifying(c);
+    else
+        rest_find_similar(c, c->at.after_identifying);
 }
 
 /* The next step runs at once, so that a version that was found is still there. */
@@ -74,8 +86,15 @@ static bool resolve(struct rest_call *c, struct stored_reference *r, enum versio
 
 static bool has_usable_references(struct rest_call *c)
 {
-    for (uint32_t i = 0; i < c->at.schema.references.n; i++)
-        if (!resolve(c, &c->at.schema.references.at[i], VERSIONS_LIVE)) return false;
+    for (uint32_t i = 0; i < c->at.schema.references.n; i++) {
+        struct stored_reference *r = &c->at.schema.references.at[i];
+        if (!resolve(c, r, VERSIONS_LIVE)) return false;
+        if (schema_alias_target(c->store, &c->arena, r->subject).n == 0) continue;
+        rest_fail(c, REST_INVALID_SCHEMA,
+                  "Invalid schema: it refers to the alias '%.*s'; refer to its target instead",
+                  (int)r->subject.n, (const char *)r->subject.at);
+        return false;
+    }
     struct err err;
     if (bundle_is_unambiguous(c->store, &c->at.schema, &err)) return true;
     rest_fail_schema(c, STATUS_INVALID, &err);
@@ -106,6 +125,7 @@ static bool read_schema(struct rest_call *c)
     struct err err;
     enum status s = schema_from_json(c->body, &c->arena, &c->at.schema, &c->at.text, &err);
     if (s != STATUS_OK) rest_fail_schema(c, s, &err);
+    c->at.text = schema_without_bom(c->at.text);
     return s == STATUS_OK;
 }
 
@@ -154,19 +174,27 @@ static void check_compatibility(struct rest_call *c, rest_step *next)
 
 /* ---- POST /subjects/{subject} ---- */
 
+static void reply_without_match(struct rest_call *c)
+{
+    rest_fail(c, REST_NO_SCHEMA, "Schema not found");
+}
+
 static void reply_with_match(struct rest_call *c)
 {
     if (find_in_subject(c, VERSIONS_LIVE) || (c->in.deleted && find_in_subject(c, VERSIONS_ALL)))
-        rest_reply_with_schema(c);
-    else
-        rest_fail(c, REST_NO_SCHEMA, "Schema not found");
+        rest_authorize_version(c, c->subject, c->at.version.version, rest_reply_with_schema);
+    else /* only a client that may read the whole subject learns what it lacks */
+        rest_authorize_version(c, c->subject, 0, reply_without_match);
+}
+
+static void look_up(struct rest_call *c)
+{
+    if (rest_need_subject(c, rest_filter(c)) && read_schema(c)) identify(c, reply_with_match);
 }
 
 void rest_look_up(struct rest_call *c)
 {
-    if (rest_authorize_read(c, c->subject) && rest_need_subject(c, rest_filter(c)) &&
-        read_schema(c))
-        identify(c, reply_with_match);
+    rest_authorize_any_version(c, look_up);
 }
 
 /* ---- POST /compatibility/subjects/{subject}/versions ---- */
@@ -230,8 +258,7 @@ static void propose_version(struct rest_call *c, int64_t version, struct slice t
     schema_pack(schema, text, &c->arena);
     c->at.audit_detail =
         arena_printf(&c->arena, "%s version=%d id=%d", c->at.audit_detail, v.version, v.id);
-    if (c->in.serialized && schema->type == SCHEMA_TYPE_PROTOBUF)
-        text = c->at.description.descriptor;
+    if (rest_formatted_text(c).n > 0) text = rest_formatted_text(c);
     rest_propose(c,
                  (struct metadata_command_change_schemas){ .schemas = { .at = schema, .n = 1 },
                                                            .versions = { .at = &v, .n = 1 } },
@@ -268,7 +295,7 @@ static void add_if_compatible(struct rest_call *c)
         fail_as_incompatible(c);
         return;
     }
-    if (normalizes(c)) {
+    if (rest_normalizes(c)) {
         d->text = d->normalized_text;
         memcpy(d->fingerprint, d->normalized_fingerprint, sizeof d->fingerprint);
         schema_set_hashes(schema, d->text, d);
@@ -286,8 +313,16 @@ static void add_if_compatible(struct rest_call *c)
     propose_version(c, next_version(c), d->text);
 }
 
+static bool authorize_addition(struct rest_call *c)
+{
+    if (c->at.schema.id != 0 || rest_authorize_registration(c)) return true;
+    c->at.has_missed = c->op->authority != REST_AS_LEADER; /* the leader may have the version */
+    return false;
+}
+
 static void add_version(struct rest_call *c)
 {
+    if (!authorize_addition(c)) return;
     if (is_registered(c)) { /* by a request that had the lock before this one */
         rest_reply_with_schema(c);
         return;
@@ -315,22 +350,43 @@ static void add_version(struct rest_call *c)
         check_compatibility(c, add_if_compatible);
 }
 
+/* A version that the client may not read gets the same denial as a new one. */
+static void reply_if_may_register(struct rest_call *c)
+{
+    if (authorize_addition(c)) rest_reply_with_schema(c);
+}
+
 static void register_identified(struct rest_call *c)
 {
-    if (is_registered(c))
-        rest_reply_with_schema(c);
-    else if (uuid_is_zero(c->at.schema.fingerprint)) /* a known text, but for another version */
+    if (is_registered(c)) {
+        rest_authorize_version(c, c->subject, c->at.version.version, rest_reply_with_schema);
+        rest_if_denied(c, reply_if_may_register);
+    } else if (uuid_is_zero(c->at.schema.fingerprint)) { /* a known text, but for another version */
         rest_describe(c, on_described);
-    else
+    } else {
         rest_lock(c, LOCK_CHANGE, add_version);
+    }
+}
+
+static void identify_registration(struct rest_call *c)
+{
+    identify(c, register_identified);
+}
+
+static void identify_if_may_register(struct rest_call *c)
+{
+    if (rest_authorize_registration(c)) identify_registration(c);
 }
 
 void rest_register(struct rest_call *c)
 {
     if (!read_schema(c)) return;
-    if (!schema_member_number(c->body, "version", &c->at.given_version))
+    if (!schema_member_number(c->body, "version", &c->at.given_version)) {
         rest_fail(c, REST_INVALID_VERSION, "'version' must be a positive 32-bit integer.");
-    else if (c->at.schema.id != 0 ? rest_authorize(c, ACL_OP_ALTER_CONFIGS, SLICE_NULL)
-                                  : rest_authorize(c, ACL_OP_WRITE, c->subject))
-        identify(c, register_identified);
+    } else if (c->at.schema.id == 0) {
+        rest_authorize_any_version(c, identify_registration);
+        rest_if_denied(c, identify_if_may_register);
+    } else if (rest_authorize(c, ACL_OP_ALTER_CONFIGS, SLICE_NULL)) {
+        identify_registration(c);
+    }
 }

@@ -74,6 +74,9 @@ static const char *obstacle_in_cluster(const struct cluster_preview *p, struct r
                "registered them, because they remember the ids. Then delete the subjects permanently with `flotilla schema delete`";
     if (p->source->schemas != NULL && store_feature_level(target.store) < FEATURE_LEVEL_4)
         return "the backup has schemas, which need feature level 4; see `flotilla cluster upgrade`";
+    if (p->source->schemas != NULL &&
+        store_feature_level(target.store) < store_feature_level(p->source->schemas))
+        return "the backup's schemas need a higher feature level; see `flotilla cluster upgrade`";
     if (topics > 0 && !call->request->deletes_topics)
         return arena_printf(
             &call->arena,

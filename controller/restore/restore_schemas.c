@@ -1,5 +1,7 @@
 #include "controller/restore/restore_schemas.h"
 
+#include "controller/state/schema_aliases.h"
+
 enum { ROWS_PER_COMMAND = 32, BYTES_PER_COMMAND = 64 << 10 };
 
 struct reading {
@@ -69,11 +71,30 @@ static bool read_subjects(const struct reading *r)
     return rows->n > 0;
 }
 
+static bool read_aliases(const struct reading *r)
+{
+    struct stored_alias_array *rows = &r->out->aliases;
+    struct stored_alias row = { .subject = last_subject(r->cursor) };
+    rows->at = arena_array(r->arena, ROWS_PER_COMMAND, sizeof row);
+    while (rows->n < ROWS_PER_COMMAND && schema_alias_next(r->backup, r->arena, &row))
+        rows->at[rows->n++] = row;
+    if (rows->n > 0) note_subject(r->cursor, row.subject);
+    return rows->n > 0;
+}
+
+static bool read_restriction(const struct reading *r)
+{
+    if (r->cursor->number++ > 0 || !schemas_registration_is_restricted(r->backup)) return false;
+    r->out->registration = REGISTRATION_CHANGE_RESTRICTED;
+    return true;
+}
+
 bool restore_schemas_next(struct store *backup, struct restore_schemas_cursor *cursor,
                           struct arena *arena, struct metadata_command_change_schemas *out)
 {
-    static bool (*const tables[])(const struct reading *r) = { read_schemas, read_retired,
-                                                               read_versions, read_subjects };
+    static bool (*const tables[])(const struct reading *r) = { read_schemas,  read_retired,
+                                                               read_versions, read_subjects,
+                                                               read_aliases,  read_restriction };
     const struct reading r = { backup, cursor, arena, out };
     *out = (struct metadata_command_change_schemas){ .origin = SCHEMA_CHANGE_ORIGIN_RESTORE };
     while (cursor->table < sizeof tables / sizeof *tables) {

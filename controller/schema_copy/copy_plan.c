@@ -2,6 +2,8 @@
 
 #include "common/base/assert.h"
 #include "controller/registry/schema_json.h"
+#include "controller/registry/similar_schemas.h"
+#include "controller/state/schema_aliases.h"
 
 enum { ROW_BYTES = 1024 }; /* stands for the work of applying a row */
 
@@ -11,6 +13,8 @@ void copy_plan_reset(struct copy_plan *p)
     ARRAY_FREE(&p->schemas);
     ARRAY_FREE(&p->versions);
     ARRAY_FREE(&p->subjects);
+    ARRAY_FREE(&p->aliases);
+    p->registration = REGISTRATION_CHANGE_UNCHANGED;
     arena_close(&p->arena);
     arena_init(&p->arena, SIZE_MAX);
     p->change_bytes = 0;
@@ -186,8 +190,63 @@ void copy_plan_version(struct copy_plan *p, struct listed_version *v)
 
 /* ---- settings ---- */
 
+/* For a differing setting that needs feature level 5. Returns whether the plan is to change it. */
+static bool note_newer_setting(struct copy_plan *p, struct slice subject, const char *name)
+{
+    if (store_feature_level(p->store) < FEATURE_LEVEL_5) {
+        copy_report_add(p->report, SCHEMA_FINDING_KIND_BLOCKER, subject, 0,
+                        "the setting %s needs feature level 5; see flotilla cluster upgrade", name);
+        return false;
+    }
+    if (p->purpose == COPY_TO_STORE)
+        p->change_bytes += ROW_BYTES + subject.n;
+    else
+        copy_report_add(p->report, SCHEMA_FINDING_KIND_DIFFERENCE, subject, 0,
+                        "the setting %s differs from the source's", name);
+    return p->purpose == COPY_TO_STORE;
+}
+
+static void plan_alias(struct copy_plan *p, const struct listed_subject *s)
+{
+    struct stored_version own;
+    struct slice name = s->row.subject;
+    if (slice_equal(s->alias_target, schema_alias_target(p->store, &p->arena, name))) return;
+    if (schemas_version_at_most(p->store, name, INT32_MAX, VERSIONS_LIVE, &own) &&
+        own.id < p->first_copied_id && source_listing_version(p->source, name, own.version) == NULL)
+        copy_report_add(
+            p->report, SCHEMA_FINDING_KIND_BLOCKER, name, 0,
+            "it is an alias at the source, which would hide its versions here; delete it here");
+    else if (note_newer_setting(p, name, "alias"))
+        ARRAY_APPEND(&p->aliases, (struct stored_alias){ name, s->alias_target });
+}
+
+/* An alias would hide the source's subject of that name. Any other is removed only if the source
+ * shows its target without it. */
+void copy_plan_local_alias(struct copy_plan *p, struct stored_alias local)
+{
+    const struct listed_subject *s = source_listing_subject(p->source, local.subject);
+    const struct listed_subject *target = source_listing_subject(p->source, local.target);
+    bool is_gone = s != NULL ? s->has_config && s->alias_target.n == 0
+                             : target != NULL && target->has_alias_list;
+    if (is_gone && p->purpose != COPY_TO_WATCH && note_newer_setting(p, local.subject, "alias"))
+        ARRAY_APPEND(&p->aliases, (struct stored_alias){ arena_slice(&p->arena, local.subject),
+                                                         slice_of_text("") });
+}
+
+/* A migration from another product keeps what the operator has chosen here. */
+static void plan_restriction(struct copy_plan *p)
+{
+    bool is_wanted = p->source->restricts_registration;
+    if (p->source->is_flotilla && is_wanted != schemas_registration_is_restricted(p->store) &&
+        note_newer_setting(p, SLICE_NULL, SETTING_RESTRICTION))
+        p->registration = is_wanted ? REGISTRATION_CHANGE_RESTRICTED : REGISTRATION_CHANGE_OPEN;
+}
+
 void copy_plan_settings(struct copy_plan *p, const struct listed_subject *s)
 {
+    if (p->purpose == COPY_TO_WATCH) return;
+    if (s->alias_target.n > 0) plan_alias(p, s);
+    if (s->row.subject.n == 0 && s->has_config) plan_restriction(p);
     const struct stored_subject local = schemas_subject(p->store, s->row.subject);
     struct stored_subject wanted = local;
     wanted.subject = s->row.subject;
@@ -268,16 +327,46 @@ void copy_plan_local_version(struct copy_plan *p, struct stored_version local)
 
 /* ---- the whole ---- */
 
+/* Only a parsed Protobuf schema can be served as a descriptor, which some deserializers need. */
+static void report_unparsed(const struct copy_plan *p, const struct listed_version *v)
+{
+    if (v->schema->row.type == SCHEMA_TYPE_PROTOBUF && !v->schema->lacks_reference &&
+        !p->source->is_flotilla && p->purpose != COPY_TO_WATCH)
+        copy_report_add(
+            p->report, SCHEMA_FINDING_KIND_BLOCKER, v->row.subject, v->row.version,
+            "consumers that ask for a descriptor, such as Python's, cannot read id %d, because it cannot be parsed here: %s",
+            v->row.id, v->schema->why_unparsed);
+    else
+        copy_report_add(
+            p->report, SCHEMA_FINDING_KIND_UNPARSED, v->row.subject, v->row.version,
+            "id %d is kept for old records, but producers find it only by its exact text and metadata, because it cannot be parsed here: %s",
+            v->row.id, v->schema->why_unparsed);
+}
+
+static void report_subject_limits(const struct copy_plan *p)
+{
+    size_t aliases = 0;
+    for (const struct listed_subject *s = p->source->subjects; s != NULL; s = s->hh.next) {
+        aliases += s->alias_target.n > 0;
+        if (HASH_COUNT(s->versions) > LIMIT_SIMILAR_VERSIONS && !p->source->is_flotilla)
+            copy_report_add(
+                p->report, SCHEMA_FINDING_KIND_NOTE, s->row.subject, 0,
+                "beyond its newest %d versions, producers find a schema only if they send it as the source has stored it",
+                LIMIT_SIMILAR_VERSIONS);
+    }
+    if (aliases > LIMIT_SCHEMA_ALIASES)
+        copy_report_add(p->report, SCHEMA_FINDING_KIND_BLOCKER, SLICE_NULL, 0,
+                        "the aliases exceed this registry's limit of %d", LIMIT_SCHEMA_ALIASES);
+}
+
 void copy_plan_finish(const struct copy_plan *p)
 {
     const struct schemas_state state = schemas_state(p->store);
     for (size_t i = 0; i < p->source->order.n; i++) {
         const struct listed_version *v = p->source->order.at[i];
-        if (!v->is_refused && v->schema->why_unparsed != NULL)
-            copy_report_add(p->report, SCHEMA_FINDING_KIND_UNPARSED, v->row.subject, v->row.version,
-                            "id %d is kept for old records, but cannot be parsed here: %s",
-                            v->row.id, v->schema->why_unparsed);
+        if (!v->is_refused && v->schema->why_unparsed != NULL) report_unparsed(p, v);
     }
+    report_subject_limits(p);
     bool had_schemas = p->purpose != COPY_TO_WATCH &&
                        schemas_next_id(p->store, (int32_t)(p->first_copied_id - 1)) != 0;
     if (p->source->order.n == 0)
@@ -303,6 +392,8 @@ struct metadata_command copy_plan_command(const struct copy_plan *p)
                             .schemas = { .at = p->schemas.at, .n = (uint32_t)p->schemas.n },
                             .versions = { .at = p->versions.at, .n = (uint32_t)p->versions.n },
                             .subjects = { .at = p->subjects.at, .n = (uint32_t)p->subjects.n },
+                            .aliases = { .at = p->aliases.at, .n = (uint32_t)p->aliases.n },
+                            .registration = p->registration,
                             .id_floor = (int64_t)p->source->highest_id + 1 },
     };
 }

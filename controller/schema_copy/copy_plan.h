@@ -30,6 +30,8 @@ struct copy_plan {
     ARRAY_OF(struct stored_schema) schemas;
     ARRAY_OF(struct stored_version) versions;
     ARRAY_OF(struct stored_subject) subjects;
+    ARRAY_OF(struct stored_alias) aliases;
+    enum registration_change registration;
     struct arena arena;
 };
 
@@ -41,6 +43,8 @@ void copy_plan_version(struct copy_plan *p, struct listed_version *v);
 void copy_plan_settings(struct copy_plan *p, const struct listed_subject *s);
 /* For each version of the built-in registry. */
 void copy_plan_local_version(struct copy_plan *p, struct stored_version local);
+/* For each of its aliases. */
+void copy_plan_local_alias(struct copy_plan *p, struct stored_alias local);
 /* After all of the above. */
 void copy_plan_finish(const struct copy_plan *p);
 

@@ -2,9 +2,9 @@
  *
  * 1. A job reads the source, and has the helper describe the schemas that are new.
  * 2. Raise the next id above the source's highest, also if some schemas cannot be stored.
- * 3. Compare the source's versions, references first, then its settings, and then the versions that
- *    are here. A slice of them is compared in each iteration of the event loop, and its changes are
- *    committed as one command before the next slice.
+ * 3. Compare the source's versions, references first, then its settings, and then the versions and
+ *    aliases that are here. A slice of them is compared in each iteration of the event loop, and its
+ *    changes are committed as one command before the next slice.
  *
  * If a command is rejected, its versions are tried one by one, so that one cannot block the others.
  * Any other failure ends the round. The next round starts from what is stored by then. */
@@ -13,7 +13,7 @@
 #include "common/base/assert.h"
 #include "controller/registry/schema_registry.h"
 #include "controller/schema_copy/source_reader.h"
-#include "controller/state/schemas.h"
+#include "controller/state/schema_aliases.h"
 
 enum { SLICE_ITEMS = 500, SLICE_BYTES = 256 << 10, REJECTIONS_MAX = 100 };
 
@@ -33,7 +33,8 @@ struct copy_round {
     const struct listed_subject *next_subject;
     struct stored_version last_local;
     uint8_t last_local_subject[LIMIT_SUBJECT_BYTES];
-    bool has_compared_all;
+    struct stored_alias last_alias;
+    bool has_compared_versions, has_compared_all;
     struct env_timer timer;
     struct command_op op;
 };
@@ -93,7 +94,8 @@ static void on_applied(struct command_op *op, enum status result)
 {
     struct copy_round *r = CONTAINER_OF(op, struct copy_round, op);
     bool is_stored = result == STATUS_OK && op->applied.status == STATUS_OK;
-    if (is_stored) r->result.stored_changes += r->plan.versions.n + r->plan.subjects.n;
+    if (is_stored)
+        r->result.stored_changes += r->plan.versions.n + r->plan.subjects.n + r->plan.aliases.n;
     if (is_stored || (result == STATUS_OK && take_rejection(r, &op->applied))) {
         continue_later(r);
         return;
@@ -147,13 +149,25 @@ static void compare_local_versions(struct copy_round *r)
     struct arena scratch;
     arena_init(&scratch, SIZE_MAX);
     for (size_t i = 0; has_room(r, i); i++) {
-        r->has_compared_all = !schemas_next_version(r->plan.store, &scratch, v);
-        if (r->has_compared_all) break;
+        r->has_compared_versions = !schemas_next_version(r->plan.store, &scratch, v);
+        if (r->has_compared_versions) break;
         ASSERT(v->subject.n <= sizeof r->last_local_subject);
         v->subject.at = memcpy(r->last_local_subject, v->subject.at, v->subject.n);
         copy_plan_local_version(&r->plan, *v);
     }
     arena_close(&scratch);
+}
+
+static void compare_local_aliases(struct copy_round *r)
+{
+    struct slice *name = &r->last_alias.subject;
+    for (size_t i = 0; has_room(r, i); i++) {
+        r->has_compared_all = !schema_alias_next(r->plan.store, &r->plan.arena, &r->last_alias);
+        if (r->has_compared_all) break;
+        ASSERT(name->n <= sizeof r->last_local_subject);
+        name->at = memcpy(r->last_local_subject, name->at, name->n);
+        copy_plan_local_alias(&r->plan, r->last_alias);
+    }
 }
 
 static void on_next_slice(struct env_timer *t)
@@ -176,8 +190,10 @@ static void on_next_slice(struct env_timer *t)
         compare_versions(r);
     else if (r->next_subject != NULL)
         compare_settings(r);
-    else
+    else if (!r->has_compared_versions)
         compare_local_versions(r);
+    else
+        compare_local_aliases(r);
     (r->plan.change_bytes > 0 ? propose : continue_later)(r);
 }
 

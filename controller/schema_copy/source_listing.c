@@ -148,6 +148,7 @@ struct bundling {
     struct bundle_file files[SCHEMA_REFERENCES_MAX];
     size_t files_n, entered_n, size_bytes;
     struct err problem;
+    bool lacks_reference;
 };
 
 static bool has_file(const struct bundling *b, struct slice name)
@@ -164,6 +165,7 @@ static bool add_references(struct bundling *b, const struct stored_schema *schem
         const struct stored_reference *r = &schema->references.at[i];
         const struct listed_version *v = source_listing_version(b->listing, r->subject, r->version);
         if (v == NULL || v->schema == NULL) {
+            b->lacks_reference = true;
             err_set(&b->problem, "it refers to version %d of subject %.*s, which is missing",
                     r->version, (int)r->subject.n, (const char *)r->subject.at);
             return false;
@@ -192,6 +194,7 @@ static void describe(struct source_listing *l, struct listed_schema *s,
     struct slice packed = s->row.packed_text, text = schemas_text(&b.arena, &s->row);
     b.size_bytes = text.n;
     s->is_described = add_references(&b, &s->row);
+    s->lacks_reference = b.lacks_reference;
     struct schema_bundle bundle = { (enum schema_language)s->row.type, text, b.files, b.files_n };
     enum helper_result result = s->is_described
                                     ? checker->describe(helper, &bundle, &description, &b.problem)

@@ -16,9 +16,10 @@
 
 struct listed_schema {
     struct stored_schema row;
-    bool has_guid;     /* from the source; otherwise it is derived from the content */
-    bool is_described; /* the helper has seen the text together with all its references */
-    bool is_counted;   /* towards the size of what is missing here */
+    bool has_guid;        /* from the source; otherwise it is derived from the content */
+    bool is_described;    /* the helper has seen the text together with all its references */
+    bool lacks_reference; /* so the source cannot parse it either */
+    bool is_counted;      /* towards the size of what is missing here */
     const char *why_unparsed;
     struct listed_schema *next; /* another text with the same id */
     UT_hash_handle hh;
@@ -35,7 +36,9 @@ struct listed_version {
 
 struct listed_subject {
     struct stored_subject row;
+    struct slice alias_target;       /* empty unless the subject is an alias */
     bool has_config, has_mode;       /* the source has said what they are, or that they are unset */
+    bool has_alias_list;             /* it is in /schemas, whose rows name its aliases */
     bool has_findings;               /* so its settings are read every time */
     bool is_doubtful;                /* the two lists of /schemas contradict each other about it */
     bool is_incomplete;              /* the source has refused to show some of its versions */
@@ -49,6 +52,7 @@ struct source_listing {
     ARRAY_OF(struct listed_version *) order; /* each version follows those that it refers to */
     int32_t highest_id;
     bool is_flotilla;
+    bool restricts_registration;
     size_t settings_from; /* the position of the subject whose settings are refreshed next */
     struct arena arena;
 };

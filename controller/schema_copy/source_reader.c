@@ -4,7 +4,7 @@
  * 2. List all versions with /schemas, and then the live ones. The difference is soft-deleted.
  * 3. Read version by version each subject that step 2 has not settled. Redpanda has no /schemas.
  * 4. Check that no live subject has been missed.
- * 5. Read the settings.
+ * 5. Read the settings. An alias without versions is known only from the rows of step 2.
  *
  * The first failure ends the reading, so that no outage is taken for a deletion. What concerns only
  * one subject or version becomes a blocker instead, and the others are still read. */
@@ -240,6 +240,22 @@ static void add_version(const struct source_reader *r, struct stored_version row
     arena_close(&scratch);
 }
 
+static void add_alias(const struct source_reader *r, struct slice name, struct slice target)
+{
+    name = subject_without_context(name);
+    target = subject_without_context(target);
+    const char *problem = subject_name_problem(name);
+    if (problem == NULL) problem = subject_name_problem(target);
+    if (problem != NULL) {
+        copy_report_add(r->report, SCHEMA_FINDING_KIND_BLOCKER, name, 0,
+                        "its alias cannot be copied: %s", problem);
+        return;
+    }
+    struct listed_subject *s = source_listing_add_subject(r->listing, name);
+    if (!slice_equal(s->alias_target, target) && !slice_equal(name, target))
+        s->alias_target = arena_slice(&r->listing->arena, target);
+}
+
 static void take_row(const struct source_reader *r, const json_t *object, enum version_filter from)
 {
     struct stored_version row = { .subject = text_of(json_object_get(object, "subject")),
@@ -250,6 +266,10 @@ static void take_row(const struct source_reader *r, const json_t *object, enum v
     /* read_subjects reports a bad name. */
     if (!may_go_on(r) || subject_name_problem(row.subject) != NULL) return;
     struct listed_version *known = source_listing_version(r->listing, row.subject, row.version);
+    source_listing_add_subject(r->listing, row.subject)->has_alias_list = true;
+    const json_t *aliases = json_object_get(object, "aliases");
+    for (size_t i = 0; known == NULL && i < json_array_size(aliases) && may_go_on(r); i++)
+        add_alias(r, text_of(json_array_get(aliases, i)), row.subject);
     /* It was registered a moment ago, or this is Karapace 6.2, which inverts `deleted`. */
     if (known == NULL && from == VERSIONS_LIVE)
         source_listing_add_subject(r->listing, row.subject)->is_doubtful = true;
@@ -283,7 +303,7 @@ static size_t take_page(const struct source_reader *r, const json_t *page, const
 static json_t *get_page(const struct source_reader *r, enum version_filter filter, size_t offset,
                         const json_t *last)
 {
-    const char *deleted = filter == VERSIONS_ALL ? "true" : "false";
+    const char *deleted = filter == VERSIONS_ALL ? "true&aliases=true" : "false";
     struct slice subject = text_of(json_object_get(last, "subject"));
     char path[96];
     if (r->listing->is_flotilla && subject_name_problem(subject) == NULL) {
@@ -377,8 +397,10 @@ static void mark_incomplete(struct listed_subject *s)
     for (struct listed_version *v = s->versions; v != NULL; v = v->hh.next) v->is_refused = true;
 }
 
+/* The routes of an alias would show the versions of its target. */
 static void read_singly(const struct source_reader *r, struct listed_subject *s)
 {
+    if (s->alias_target.n > 0) return;
     if (!s->is_incomplete && (!read_versions(r, s->row.subject, VERSIONS_ALL) ||
                               !read_versions(r, s->row.subject, VERSIONS_LIVE)))
         mark_incomplete(s);
@@ -416,7 +438,8 @@ static void check_deleted_subjects(const struct source_reader *r)
 {
     for (struct listed_subject *s = r->listing->subjects->hh.next; s != NULL; s = s->hh.next) {
         struct slice name = s->row.subject;
-        if (s->versions != NULL || s->is_incomplete || memchr(name.at, '/', name.n) == NULL)
+        if (s->versions != NULL || s->is_incomplete || s->alias_target.n > 0 ||
+            memchr(name.at, '/', name.n) == NULL)
             continue;
         mark_incomplete(s);
         copy_report_add(
@@ -459,7 +482,6 @@ static void take_config(const struct source_reader *r, struct listed_subject *s,
     } unsupported[] = {
         { "defaultRuleSet", SCHEMA_FINDING_KIND_BLOCKER },
         { "overrideRuleSet", SCHEMA_FINDING_KIND_BLOCKER },
-        { "alias", SCHEMA_FINDING_KIND_NOTE },
         { "compatibilityGroup", SCHEMA_FINDING_KIND_NOTE },
         { "defaultMetadata", SCHEMA_FINDING_KIND_NOTE },
         { "overrideMetadata", SCHEMA_FINDING_KIND_NOTE },
@@ -470,6 +492,13 @@ static void take_config(const struct source_reader *r, struct listed_subject *s,
     if (json_is_boolean(normalize))
         s->row.normalization =
             json_is_true(normalize) ? SCHEMA_NORMALIZATION_ON : SCHEMA_NORMALIZATION_OFF;
+    if (s->row.subject.n == 0) {
+        r->listing->restricts_registration =
+            json_is_true(json_object_get(config, SETTING_RESTRICTION));
+    } else if (schema_member_is_set(config, "alias")) {
+        s->has_findings |= s->alias_target.n == 0; /* keep_settings would lose it */
+        add_alias(r, s->row.subject, text_of(json_object_get(config, "alias")));
+    }
     for (size_t i = 0; i < sizeof unsupported / sizeof *unsupported; i++) {
         if (!schema_member_is_set(config, unsupported[i].name)) continue;
         s->has_findings = true;
@@ -534,6 +563,59 @@ static void read_implied_normalization(const struct source_reader *r)
     json_decref(body);
 }
 
+/* ---- what only some releases of Confluent's registry have ---- */
+
+/* Without associations, serializers fall back to the subject TOPIC-key or TOPIC-value. */
+static void check_associations(const struct source_reader *r, const json_t *row)
+{
+    const json_t *all = json_object_get(row, "associations");
+    struct slice subject = text_of(json_object_get(row, "subject"));
+    for (size_t i = 0; i < json_array_size(all); i++) {
+        const char *topic, *part;
+        char fallback[LIMIT_SUBJECT_BYTES];
+        if (json_unpack(json_array_get(all, i), "{s:s, s:s}", "resourceName", &topic,
+                        "associationType", &part) != 0)
+            continue;
+        snprintf(fallback, sizeof fallback, "%s-%s", topic, part);
+        const struct listed_subject *s =
+            source_listing_subject(r->listing, slice_of_text(fallback));
+        if (!slice_equal_text(subject, fallback) &&
+            (s == NULL || !slice_equal(s->alias_target, subject)))
+            copy_report_add(r->report, SCHEMA_FINDING_KIND_BLOCKER, subject, 0,
+                            "associations are not supported; at the source, make %s an alias of it",
+                            fallback);
+    }
+}
+
+static void read_associations(const struct source_reader *r)
+{
+    for (size_t offset = 0, n = 1; n > 0 && offset < HASH_COUNT(r->listing->subjects);
+         offset += n) {
+        char path[96];
+        snprintf(path, sizeof path, "/schemas?latestOnly=true&resourceType=topic&offset=%zu",
+                 offset);
+        json_t *page = get(r, path, JSON_ARRAY).body;
+        n = json_array_size(page);
+        for (size_t i = 0; i < n; i++) check_associations(r, json_array_get(page, i));
+        json_decref(page);
+    }
+}
+
+static void read_release_features(const struct source_reader *r)
+{
+    if (r->listing->is_flotilla) return;
+    json_t *body = get_if_offered(r, "/v1/metadata/version");
+    char *rest;
+    long major = strtol((const char *)text_of(json_object_get(body, "version")).at, &rest, 10);
+    long minor = *rest == '.' ? strtol(rest + 1, NULL, 10) : 0;
+    json_decref(body);
+    if (major >= 8) read_associations(r);
+    if (major == 7 && minor >= 4 && minor < 7)
+        copy_report_add(
+            r->report, SCHEMA_FINDING_KIND_NOTE, SLICE_NULL, 0,
+            "Confluent's registry lists its aliases only from release 7.7; if you use any, set them again after the promotion, with flotilla schema config --alias");
+}
+
 void source_reader_run(const struct source_reader *r)
 {
     read_subjects(r);
@@ -542,4 +624,5 @@ void source_reader_run(const struct source_reader *r)
     read_all_versions(r);
     read_all_settings(r);
     read_implied_normalization(r);
+    read_release_features(r);
 }

@@ -8,7 +8,7 @@
 #include "common/base/array.h"
 #include "controller/state/mirrored_registry.h"
 #include "controller/state/restore_state.h"
-#include "controller/state/schemas.h"
+#include "controller/state/schema_aliases.h"
 #include "controller/state/validated_topics.h"
 
 enum { QUOTED_BYTES_MAX = 100 };
@@ -54,7 +54,8 @@ static void raise_next_id(struct change *c, int64_t floor)
 static void put_subject(struct store *s, const struct stored_subject *row)
 {
     struct sql q =
-        sql_begin(s, "INSERT INTO schema_subjects VALUES (?1, ?2, ?3, ?4, ?5) ON CONFLICT"
+        sql_begin(s, "INSERT INTO schema_subjects (subject, compatibility, mode, normalization,"
+                     " highest_version) VALUES (?1, ?2, ?3, ?4, ?5) ON CONFLICT"
                      " DO UPDATE SET compatibility = ?2, mode = ?3, normalization = ?4,"
                      " highest_version = max(highest_version, ?5)");
     sql_bind_text(&q, row->subject);
@@ -191,6 +192,7 @@ static void put_version(struct change *c, const struct stored_version *v)
         subject.highest_version = v->version;
         put_subject(c->s, &subject);
         write_version(c->s, v);
+        if (!exists) validated_topic_note_record_name(c->s, v);
         validated_topic_touch(c->a, v->subject);
         c->state.versions += !exists;
     }
@@ -219,6 +221,27 @@ static void delete_versions(struct change *c, const struct version_deletion *d)
         ARRAY_APPEND(&c->deleted, v);
         highest = v.version - 1;
     }
+}
+
+/* ---- aliases and settings ---- */
+
+static void put_alias(struct change *c, const struct stored_alias *row)
+{
+    struct sql q =
+        sql_begin(c->s, row->target.n > 0 ? "INSERT OR REPLACE INTO schema_aliases VALUES (?, ?)"
+                                          : "DELETE FROM schema_aliases WHERE subject = ?");
+    sql_bind_text(&q, row->subject);
+    if (row->target.n > 0) sql_bind_text(&q, row->target);
+    sql_run(&q);
+    validated_topic_touch(c->a, row->subject);
+}
+
+static void change_registration(struct store *s, enum registration_change change)
+{
+    if (change == REGISTRATION_CHANGE_UNCHANGED) return;
+    struct sql q = sql_begin(s, "UPDATE schema_state SET is_restricted = ?");
+    sql_bind_int(&q, change == REGISTRATION_CHANGE_RESTRICTED);
+    sql_run(&q);
 }
 
 /* ---- the checks at the end ---- */
@@ -258,6 +281,10 @@ static void need_no_referrer(struct change *c, const struct stored_version *v)
 static void need_capacity(struct change *c, const struct schemas_state *before)
 {
     if (c->x->origin == SCHEMA_CHANGE_ORIGIN_RESTORE) return;
+    if (c->x->aliases.n > 0 &&
+        count_rows(c->s, "SELECT count(*) > ? FROM schema_aliases", LIMIT_SCHEMA_ALIASES) != 0)
+        reject(c->a, STATUS_TOO_BIG, KAFKA_POLICY_VIOLATION,
+               "The schema registry holds at most %d aliases.", LIMIT_SCHEMA_ALIASES);
     if (c->state.versions > before->versions && c->state.versions > LIMIT_SCHEMA_VERSIONS)
         reject(
             c->a, STATUS_TOO_BIG, KAFKA_POLICY_VIOLATION,
@@ -276,7 +303,11 @@ static void need_capacity(struct change *c, const struct schemas_state *before)
 static bool admits(struct applying *a, const struct metadata_command_change_schemas *x)
 {
     struct err err;
-    if (feature_level_require(store_feature_level(a->s), FEATURE_LEVEL_4, "The schema registry",
+    bool is_newer = x->aliases.n > 0 || x->registration != REGISTRATION_CHANGE_UNCHANGED;
+    if (feature_level_require(store_feature_level(a->s),
+                              is_newer ? FEATURE_LEVEL_5 : FEATURE_LEVEL_4,
+                              is_newer ? "An alias or a restricted registration"
+                                       : "The schema registry",
                               &err) != STATUS_OK)
         reject(a, STATUS_INVALID, KAFKA_UNSUPPORTED_VERSION, "%s", err.text);
     else if (x->origin != SCHEMA_CHANGE_ORIGIN_RESTORE && restore_state_of(a->s).restore_id != 0)
@@ -318,6 +349,9 @@ void apply_change_schemas(struct applying *a, const struct metadata_command_chan
     for (uint32_t i = 0; i < x->versions.n; i++) put_version(&c, &x->versions.at[i]);
     for (uint32_t i = 0; i < x->subjects.n; i++) put_subject(a->s, &x->subjects.at[i]);
     for (uint32_t i = 0; i < x->retired.n; i++) put_retired(&c, &x->retired.at[i]);
+    for (uint32_t i = 0; i < x->aliases.n; i++) put_alias(&c, &x->aliases.at[i]);
+    change_registration(a->s, x->registration);
+    validated_topics_touch_record_names(a);
     for (size_t i = 0; i < c.deleted.n; i++) retire_if_unused(&c, c.deleted.at[i].id);
     raise_next_id(&c, x->id_floor <= INT32_MAX ? x->id_floor : (int64_t)INT32_MAX + 1);
 

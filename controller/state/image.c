@@ -172,7 +172,7 @@ static enum status add_topic(const struct building *b, const struct topic_row *r
     to->is_internal = row->is_internal;
     enum status status = query_topic_configs(b->s, b->a, row->topic_id, &configs);
     if (status == STATUS_OK) status = add_configs(b, &configs, &to->configs);
-    if (status == STATUS_OK) status = validated_topic_add_schemas(b->s, b->a, to);
+    if (status == STATUS_OK) status = validated_topic_add_schemas(b->s, b->a, b->out, to);
     if (status == STATUS_OK) status = add_partitions(b, row, to);
     if (status == STATUS_OK) status = query_mirror_topic(b->s, b->a, row->topic_id, &to->mirror);
     return status;

@@ -50,6 +50,7 @@ const struct merged_table merged_tables[] = {
     { "schema_references", TABLE_FROM_BACKUP },
     { "schema_versions", TABLE_FROM_BACKUP },
     { "schema_subjects", TABLE_FROM_BACKUP },
+    { "schema_aliases", TABLE_FROM_BACKUP },
 };
 const size_t merged_tables_n = sizeof merged_tables / sizeof *merged_tables;
 

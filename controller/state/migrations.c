@@ -250,7 +250,21 @@ static const struct schema_table level_4_tables[] = {
     { "schema_subjects", "SELECT * FROM schema_subjects ORDER BY subject" },
 };
 
-static const char level_5_sql[] = "";
+static const char level_5_sql[] =
+    /* The schema registry: see schema_aliases.h, and validated_topics.h for record_name_at. */
+    "ALTER TABLE schema_state ADD COLUMN is_restricted INTEGER NOT NULL DEFAULT 0;"
+    "ALTER TABLE schema_subjects ADD COLUMN record_name_at INTEGER NOT NULL DEFAULT -1;"
+    "CREATE TABLE schema_aliases ("
+    " subject TEXT PRIMARY KEY,"
+    " target TEXT NOT NULL"
+    ") STRICT, WITHOUT ROWID;"
+    "CREATE INDEX schema_aliases_by_target ON schema_aliases (target, subject);"
+    "CREATE INDEX topic_configs_by_record_name ON topic_configs (topic_id)"
+    " WHERE value GLOB '*RecordNameStrategy' AND value NOT GLOB '*Topic*';";
+
+static const struct schema_table level_5_tables[] = {
+    { "schema_aliases", "SELECT * FROM schema_aliases ORDER BY subject" },
+};
 
 const struct migration migrations[] = {
     { .level = FEATURE_LEVEL_2,
@@ -265,7 +279,10 @@ const struct migration migrations[] = {
       .sql = level_4_sql,
       .tables = level_4_tables,
       .tables_n = sizeof level_4_tables / sizeof *level_4_tables },
-    { .level = FEATURE_LEVEL_5, .sql = level_5_sql },
+    { .level = FEATURE_LEVEL_5,
+      .sql = level_5_sql,
+      .tables = level_5_tables,
+      .tables_n = sizeof level_5_tables / sizeof *level_5_tables },
 };
 const size_t migrations_n = sizeof migrations / sizeof *migrations;
 

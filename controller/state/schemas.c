@@ -57,6 +57,13 @@ static int32_t first_number(struct sql *q)
     return number;
 }
 
+bool schemas_registration_is_restricted(struct store *s)
+{
+    if (store_feature_level(s) < FEATURE_LEVEL_5) return false;
+    struct sql q = sql_begin(s, "SELECT is_restricted FROM schema_state");
+    return first_number(&q) != 0;
+}
+
 /* ---- schemas ---- */
 
 static void read_references(struct store *s, struct arena *a, struct stored_schema *schema)

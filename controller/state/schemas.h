@@ -28,6 +28,8 @@ struct schemas_state {
     int64_t schemas, versions, size_bytes;
 };
 struct schemas_state schemas_state(struct store *s);
+/* Whether a new version needs AlterConfigs on its topic instead of Write. */
+bool schemas_registration_is_restricted(struct store *s);
 
 /* The first id that is safe if ids from `next_id` on may have been acknowledged and then lost. The
  * gap depends on the random number `chance`, so that two recoveries from one state do not meet. */

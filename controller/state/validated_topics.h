@@ -1,15 +1,26 @@
-/* Puts the versions of the subjects TOPIC-key and TOPIC-value into the metadata of a topic that
- * validates schemas. Private to controller/state. */
+/* Decides which schemas a topic that validates them accepts, and puts those into its metadata.
+ *
+ * Two strategies need to know which part of a subject is a record's name, although both a topic and
+ * a namespace can have hyphens. Applying a command must not parse a schema, so the name is taken to
+ * be the longest end of the subject whose dot-separated parts all occur in the schema's text. The
+ * column record_name_at has its position, or -1 if all versions are older than feature level 5.
+ *
+ * Private to controller/state. */
 #ifndef FLOTILLA_CONTROLLER_STATE_VALIDATED_TOPICS_H
 #define FLOTILLA_CONTROLLER_STATE_VALIDATED_TOPICS_H
 
 #include "controller/state/applying.h"
 #include "proto/gen/cluster_image.h"
 
-/* The topic has its name and its settings. NO_MEMORY: the arena is full. */
+/* The topic is one of the image's, and has its name and its settings. NO_MEMORY: the arena is full. */
 enum status validated_topic_add_schemas(struct store *s, struct arena *a,
+                                        struct cluster_image *image,
                                         struct cluster_image_topic *topic);
-/* The subject's versions have changed, so brokers must receive its topic again. */
+/* For a new version, whose schema and subject are stored. */
+void validated_topic_note_record_name(struct store *s, const struct stored_version *v);
+/* The subject's versions have changed, so brokers must again receive the topics that it names. */
 void validated_topic_touch(struct applying *a, struct slice subject);
+/* The same for the topics with RecordNameStrategy, after any change of the registry. */
+void validated_topics_touch_record_names(struct applying *a);
 
 #endif

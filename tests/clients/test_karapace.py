@@ -1,4 +1,4 @@
-"""Follows docs/operations/schemas.md with a real Karapace, which no Debian or PyPI package provides.
+"""Follows docs/operations/external-schema-registry.md with a real Karapace, which no Debian or PyPI package provides.
 
     KARAPACE=/path/to/karapace /usr/bin/python3 -m pytest -c tests/pytest.ini tests/clients/test_karapace.py
 

@@ -1,5 +1,6 @@
 #include "controller/cli/views/dead_rule.h"
 
+#include <ctype.h>
 #include <strings.h>
 
 #include "common/config/name_mistake.h"
@@ -96,6 +97,15 @@ static bool suggest_prefix(struct slice name, const char *option, struct err *wh
     return true;
 }
 
+/* A Protobuf import or a $ref has its path or URL as its subject, whose ACLs are those of a topic
+ * of that name. */
+static bool is_schema_path(struct slice name)
+{
+    for (size_t i = 0; i < name.n; i++)
+        if (!isalnum(name.at[i]) && strchr("./:_-", name.at[i]) == NULL) return false;
+    return has(name, '/');
+}
+
 static bool is_dead_name(const struct acl_binding *acl, const char *option, struct err *why)
 {
     struct slice name = acl->resource_name;
@@ -109,7 +119,7 @@ static bool is_dead_name(const struct acl_binding *acl, const char *option, stru
     }
     bool is_dots = slice_equal_text(name, ".") || slice_equal_text(name, "..");
     if (acl->resource_type != ACL_RESOURCE_TOPIC || topic_name_is_valid(name) ||
-        (is_prefixed && is_dots))
+        is_schema_path(name) || (is_prefixed && is_dots))
         return false;
     return dead(why, "the name of a topic has 1 to 249 letters, digits, dots, underscores and "
                      "hyphens");

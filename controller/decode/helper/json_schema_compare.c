@@ -69,6 +69,13 @@ static bool constants_differ(const json_t *a, const json_t *b)
     return x != NULL && y != NULL && !schema_json_equal(x, y);
 }
 
+/* The same holds for hundreds of event types. */
+static bool is_other_event(const struct comparison *c, const struct documents *d,
+                           const json_t *branch, size_t *hint)
+{
+    return d->kind == KINDS_OBJECT && json_schema_has_discriminator(c, d->schema, branch, hint);
+}
+
 /* A document of the writer's "oneOf" fails its other branches, and whatever implies one of them. */
 static bool all_fail(struct comparison *c, const struct documents *d, const json_t *branch,
                      size_t hint)
@@ -88,8 +95,9 @@ static bool all_fail(struct comparison *c, const struct documents *d, const json
 static bool pass_only(struct comparison *c, const struct documents *d, const json_t *branches,
                       size_t passed)
 {
-    for (size_t i = 0; i < json_array_size(branches); i++)
-        if (i != passed && !all_fail(c, d, json_array_get(branches, i), i))
+    for (size_t i = 0, hint = 0; i < json_array_size(branches); i++)
+        if (i != passed && !is_other_event(c, d, json_array_get(branches, i), &hint) &&
+            !all_fail(c, d, json_array_get(branches, i), i))
             return comparison_fail(
                 c, "ONE_OF_OVERLAPS",
                 "a document of the %s schema may pass both oneOf/%zu and oneOf/%zu of the %s schema; "
@@ -102,10 +110,11 @@ static bool pass_choice(struct comparison *c, const struct documents *d, struct 
 {
     const json_t *nearest = NULL;
     size_t n = json_array_size(reader.branches);
-    for (size_t i = 0; i < n; i++) {
+    for (size_t i = 0, hint = 0; i < n; i++) {
         size_t index = index_near(d->index, i, n);
         const json_t *branch = json_array_get(reader.branches, index);
         if (constants_differ(branch, d->schema)) continue;
+        if (nearest != NULL && is_other_event(c, d, branch, &hint)) continue;
         if (would_accept(c, branch, d->schema, d->kind))
             return !reader.is_exclusive || pass_only(c, d, reader.branches, index);
         if (nearest == NULL && (json_schema_kinds(json_schema_resolved(c, branch)) & d->kind) != 0)

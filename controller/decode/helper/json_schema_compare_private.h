@@ -37,6 +37,10 @@ bool json_schema_same_keyword(struct comparison *c, const json_t *a, const json_
                               const char *name);
 /* Whether it is certain that no document passes both. */
 bool json_schema_disjoint(struct comparison *c, const json_t *a, const json_t *b, unsigned kinds);
+/* A quick proof of the same for objects: `a` requires a property that `b` forbids, or for which it
+ * lists other values. *hint remembers that property for the next call. */
+bool json_schema_has_discriminator(const struct comparison *c, const json_t *a, const json_t *b,
+                                   size_t *hint);
 
 /* ---- whether the writer's documents pass the reader, or one group of its keywords ---- */
 

@@ -145,7 +145,40 @@ static bool decide_disjoint(struct comparison *c, const struct comparison_questi
            excludes(c, b, a, kinds);
 }
 
+static bool has_parts(const json_t *schema)
+{
+    return json_object_get(schema, "required") != NULL ||
+           json_object_get(schema, "allOf") != NULL || json_object_get(schema, "$ref") != NULL;
+}
+
 bool json_schema_disjoint(struct comparison *c, const json_t *a, const json_t *b, unsigned kinds)
 {
+    /* Without recursion, deciding is cheaper than remembering the result. */
+    if (!has_parts(a) && !has_parts(b))
+        return decide_disjoint(c, &(struct comparison_question){ NULL, a, b, kinds });
     return ask_muted(c, (struct comparison_question){ decide_disjoint, a, b, kinds });
+}
+
+/* A document must pass the target of a $ref, whatever is beside it. */
+static const json_t *followed(const struct comparison *c, const json_t *schema)
+{
+    return json_object_get(schema, "$ref") != NULL ? json_schema_target(c, schema) : schema;
+}
+
+bool json_schema_has_discriminator(const struct comparison *c, const json_t *a, const json_t *b,
+                                   size_t *hint)
+{
+    a = followed(c, a);
+    b = followed(c, b);
+    const json_t *required = json_object_get(a, "required");
+    for (size_t i = 0, n = json_array_size(required); i < n; i++) {
+        size_t index = (*hint + i) % n;
+        const char *name = json_string_value(json_array_get(required, index));
+        const json_t *other = property_of(b, name);
+        if (json_is_false(other) || list_different_values(property_of(a, name), other)) {
+            *hint = index;
+            return true;
+        }
+    }
+    return false;
 }

@@ -6,6 +6,7 @@
 #include "common/base/assert.h"
 #include "controller/decode/decimal.h"
 #include "controller/decode/helper/json_pattern.h"
+#include "controller/decode/helper/json_schema_keywords.h"
 #include "controller/decode/helper/json_schema_syntax.h"
 #include "controller/decode/scalar.h"
 
@@ -189,6 +190,16 @@ static bool check_constants(const struct check *c)
     return !json_is_array(choices) || fail_expected(c, "one of", choices);
 }
 
+static bool is_only_null(const struct check *c, const json_t *schema)
+{
+    const json_t *target = json_schema_refs_target(c->validator->refs, schema);
+    if (target != NULL) schema = target;
+    const json_t *choices = json_object_get(schema, "enum");
+    return json_kinds_of_type(json_object_get(schema, "type")) == KINDS_NULL ||
+           json_is_null(json_object_get(schema, "const")) ||
+           (json_array_size(choices) == 1 && json_is_null(json_array_get(choices, 0)));
+}
+
 static bool check_alternatives(const struct check *c, const char *name, size_t matches_max)
 {
     const json_t *alternatives = keyword(c, name);
@@ -196,10 +207,14 @@ static bool check_alternatives(const struct check *c, const char *name, size_t m
     struct failure closest = { .relevance = -1 };
     size_t matches = 0;
     for (size_t i = 0; i < json_array_size(alternatives); i++) {
-        if (apply(*c, json_array_get(alternatives, i)))
+        json_t *alternative = json_array_get(alternatives, i);
+        if (apply(*c, alternative)) {
             matches++;
-        else if (c->failure->relevance > closest.relevance)
-            closest = *c->failure;
+            continue;
+        }
+        /* An optional field's wrong value was meant for another alternative. */
+        if (is_only_null(c, alternative)) c->failure->relevance = 0;
+        if (c->failure->relevance > closest.relevance) closest = *c->failure;
     }
     if (matches > matches_max)
         return json_node_fail(c->node, blame(c), "it fits %zu alternatives of oneOf", matches);

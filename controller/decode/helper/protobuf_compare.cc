@@ -67,7 +67,8 @@ struct checker {
 
     void fail(const char *rule, const std::string &place, const std::string &explanation) const
     {
-        reporter.report(reporter.context, rule, place.c_str(), explanation.c_str());
+        reporter.report(reporter.context, rule, protobuf_written_text(place).c_str(),
+                        protobuf_written_text(explanation).c_str());
     }
 
     void queue(const pb::Descriptor *reader, const pb::Descriptor *writer)

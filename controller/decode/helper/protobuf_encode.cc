@@ -111,6 +111,9 @@ struct encoder {
         const pb::EnumDescriptor *type = f->enum_type();
         const bool is_open = f->file()->syntax() == pb::FileDescriptor::SYNTAX_PROTO3;
         const pb::EnumValueDescriptor *named = type->FindValueByName(text_of(node));
+        const auto renamed = shim->renamed_values.find(type->name() + "." + text_of(node));
+        if (named == nullptr && renamed != shim->renamed_values.end())
+            named = type->FindValueByName(renamed->second);
         int64_t number = 0;
         if (node->kind == JSON_NODE_NULL && is_null_enum(f)) named = type->value(0);
         if (named != nullptr) return PUT(Enum, named);
@@ -345,9 +348,11 @@ size_t protobuf_select(protobuf_shim *s, const char *name, protobuf_default othe
         collect_messages(s->last->message_type(i), s->depth_max, &all);
     const bool has_default =
         !all.empty() && (otherwise == PROTOBUF_DEFAULT_FIRST || s->last->message_type_count() == 1);
-    s->type = name[0] == '\0' && has_default ? all[0] : find_message(all, name + (name[0] == '.'));
+    const std::string wanted = protobuf_escaped_text(name + (name[0] == '.'));
+    s->type = name[0] == '\0' && has_default ? all[0] : find_message(all, wanted);
     if (s->type != nullptr) return find_indexes(s, s->type, indexes);
     for (const Type *type : all) names += (names.empty() ? "" : ", ") + type->full_name();
+    names = protobuf_written_text(names);
     if (all.empty())
         err_set(err, "it defines no message");
     else if (name[0] == '\0')

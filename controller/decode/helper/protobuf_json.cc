@@ -8,6 +8,8 @@
 #include <cmath>
 #include <map>
 
+#include "controller/decode/helper/protobuf_names.hpp"
+
 namespace pb = google::protobuf;
 
 namespace
@@ -58,8 +60,8 @@ std::string symbol(const pb::EnumDescriptor *type, int number)
 {
     if (type->full_name() == "google.protobuf.NullValue") return "null";
     const pb::EnumValueDescriptor *known = type->FindValueByNumber(number);
-    return known != nullptr && !type->is_placeholder() ? json_string(known->name())
-                                                       : std::to_string(number);
+    if (known == nullptr || type->is_placeholder()) return std::to_string(number);
+    return json_string(protobuf_written_text(known->name()));
 }
 
 std::string scalar(const pb::Message &m, const Field *f, int index)
@@ -183,7 +185,7 @@ struct printer : protobuf_json {
     void members(const pb::Message &m)
     {
         for (const Field *f : shown_fields(m)) {
-            name(json_string(f->is_extension()           ? '[' + f->full_name() + ']'
+            name(json_string(f->is_extension()           ? '[' + protobuf_written_text(f->full_name()) + ']'
                              : f->file()->pool() == pool ? f->json_name()
                                                          : f->name()));
             field(m, f);

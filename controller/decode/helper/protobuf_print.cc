@@ -114,6 +114,15 @@ strings options_of(protobuf_shim *s, const pb::Message &built)
     return result;
 }
 
+// Confluent's registry knows no extension but its own when it reads a descriptor.
+bool is_lost_from_descriptor(const string &option)
+{
+    for (const char *name : { "lazy ", "unverified_lazy ", "weak ", "message_set_wire_format ",
+                              "php_generic_services " })
+        if (pb::HasPrefixString(option, name)) return true;
+    return option[0] == '(' && !pb::HasPrefixString(option, "(confluent.");
+}
+
 string bracketed(const strings &options)
 {
     return options.empty() ? "" : " [" + pb::Join(options, ", ") + "]";
@@ -164,6 +173,16 @@ struct file_printer {
     string out;
     size_t depth = 0;
 
+    bool is_normalized() const
+    {
+        return form == PROTOBUF_NORMALIZED || form == PROTOBUF_LOOSE_NORMALIZED;
+    }
+
+    bool is_loose() const
+    {
+        return form == PROTOBUF_LOOSE || form == PROTOBUF_LOOSE_NORMALIZED;
+    }
+
     void line(const string &text)
     {
         out += string(2 * depth, ' ') + text + "\n";
@@ -185,7 +204,7 @@ struct file_printer {
     // Statements whose order has no meaning. A descriptor keeps only that of imports.
     void statements(strings texts)
     {
-        if (form == PROTOBUF_NORMALIZED || depth > 0) std::sort(texts.begin(), texts.end());
+        if (is_normalized() || depth > 0) std::sort(texts.begin(), texts.end());
         if (depth == 0 && !texts.empty()) out += "\n";
         for (const string &text : texts) line(text + ";");
     }
@@ -197,21 +216,52 @@ struct file_printer {
         std::multimap<int64_t, const T *> by_number;
         std::vector<const T *> result;
         for (int i = 0; i < list.size(); i++)
-            by_number.emplace(form == PROTOBUF_NORMALIZED && i >= fixed ? list[i].number()
-                                                                        : INT64_MIN,
+            by_number.emplace(is_normalized() && i >= fixed ? list[i].number() : INT64_MIN,
                               &list[i]);
         for (const auto &entry : by_number) result.push_back(entry.second);
         return result;
     }
 
+    // Confluent's registry prints groups last, and the extensions of one message together.
+    std::vector<const Field *> ordered_fields(const pb::RepeatedPtrField<Field> &list) const
+    {
+        std::vector<const Field *> fields = ordered(list);
+        if (is_loose())
+            std::stable_sort(fields.begin(), fields.end(), [](const Field *a, const Field *b) {
+                if (a->extendee() != b->extendee()) return a->extendee() < b->extendee();
+                return a->type() != Field::TYPE_GROUP && b->type() == Field::TYPE_GROUP;
+            });
+        return fields;
+    }
+
+    // The first value is the default, but Confluent's normalization sorts it too.
+    auto ordered_values(const pb::EnumDescriptorProto &type) const
+    {
+        auto values = ordered(type.value(), 1);
+        if (form == PROTOBUF_LOOSE_NORMALIZED)
+            std::sort(values.begin(), values.end(),
+                      [](const auto *a, const auto *b) { return a->name() < b->name(); });
+        return values;
+    }
+
+    strings kept_options(const pb::Message &options) const
+    {
+        strings kept;
+        for (const string &option : options_of(shim, options))
+            if (!is_loose() || !shim->is_descriptor || !is_lost_from_descriptor(option))
+                kept.push_back(option);
+        if (form == PROTOBUF_LOOSE_NORMALIZED) std::sort(kept.begin(), kept.end());
+        return kept;
+    }
+
     void print_options(const pb::Message &options)
     {
-        for (const string &option : options_of(shim, options)) line("option " + option + ";");
+        for (const string &option : kept_options(options)) line("option " + option + ";");
     }
 
     strings field_options(const Field &field) const
     {
-        strings options = options_of(shim, field.options());
+        strings options = kept_options(field.options());
         const pb::UnknownFieldSet &unknown = field.options().unknown_fields();
         for (int i = 0; i < unknown.field_count(); i++)
             if (unknown.field(i).number() == debug_redact_number &&
@@ -253,7 +303,7 @@ struct file_printer {
     {
         std::vector<std::vector<const Field *>> members(message.oneof_decl_size());
         std::vector<int> oneofs;
-        for (const Field *field : ordered(message.field())) {
+        for (const Field *field : ordered_fields(message.field())) {
             if (!field->has_oneof_index() || field->proto3_optional()) {
                 print_field(*field, in);
                 continue;
@@ -279,16 +329,16 @@ struct file_printer {
         for (const string &name : type.reserved_name())
             reserved.push_back("reserved " + literal(name));
         statements(reserved);
-        for (const auto *value : ordered(type.value(), 1)) // the first value is the default
+        for (const auto *value : ordered_values(type))
             line(value->name() + " = " + to_string(value->number()) +
-                 bracketed(options_of(shim, value->options())) + ";");
+                 bracketed(kept_options(value->options())) + ";");
         close();
     }
 
     template <class Parent>
     void print_types(const Parent &parent, const pb::RepeatedPtrField<Message> &messages, scope *in)
     {
-        for (const Field *field : ordered(parent.extension())) {
+        for (const Field *field : ordered_fields(parent.extension())) {
             open("extend " + field->extendee());
             print_field(*field, in);
             close();
@@ -345,6 +395,10 @@ struct file_printer {
         for (const string &name : file.dependency()) imports.push_back("import " + literal(name));
         for (int i : file.public_dependency())
             imports[i] = "import public " + literal(file.dependency(i));
+        if (is_loose()) // Confluent's registry prints public imports last
+            std::stable_partition(imports.begin(), imports.end(), [](const string &text) {
+                return !pb::HasPrefixString(text, "import public ");
+            });
         statements(imports);
         print_options(file.options());
         print_types(file, file.message_type(), &in);
@@ -373,11 +427,12 @@ const char *protobuf_schema_print(protobuf_shim *s, protobuf_form form)
     for (int i = 0; i < file.message_type_size(); i++)
         restore_names(s->written.message_type(i), prefix, file.mutable_message_type(i));
     if (form == PROTOBUF_DESCRIPTOR) {
+        protobuf_names_restore(&file);
         pb::Base64Escape(file.SerializePartialAsString(), &s->text);
     } else {
         file_printer printer{ s, form, file.syntax() == "proto3" };
         printer.print_file(file, prefix);
-        s->text = std::move(printer.out);
+        s->text = protobuf_written_text(printer.out);
     }
     return s->text.c_str();
 }

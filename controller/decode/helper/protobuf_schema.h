@@ -16,6 +16,10 @@ enum protobuf_form {
     PROTOBUF_NORMALIZED, /* the same with imports, fields and enum values in order */
     PROTOBUF_INDEXED, /* the canonical form with the map entries that a descriptor's indexes count */
     PROTOBUF_DESCRIPTOR, /* a FileDescriptorProto in base64 */
+    /* The first two for struct loose_fingerprints: imports, extensions and groups have a fixed order,
+     * and a descriptor loses the options that Confluent's registry does not read from one. */
+    PROTOBUF_LOOSE,
+    PROTOBUF_LOOSE_NORMALIZED,
 };
 
 /* Decoding drops the options of fields. Call this before adding the file that will be printed. */

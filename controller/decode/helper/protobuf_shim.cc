@@ -55,6 +55,16 @@ bool parse(protobuf_shim *s, std::string source, pb::FileDescriptorProto *file)
     return is_shallow(s, source) && parser.Parse(&tokens, file);
 }
 
+// Escapes could change a valid file, as in "reserved -5 to-1", so they are the second attempt.
+bool parse_any_package(protobuf_shim *s, const std::string &source, pb::FileDescriptorProto *file)
+{
+    if (parse(s, source, file)) return true;
+    s->text.clear();
+    if (!parse(s, protobuf_escaped_text(source), file)) return false;
+    protobuf_names_restore(file);
+    return true;
+}
+
 std::string missing_imports(const pb::FileDescriptor *file)
 {
     std::string names;
@@ -208,7 +218,7 @@ protobuf_json decode_as(protobuf_shim *s, const pb::Descriptor *type, const void
 {
     std::unique_ptr<pb::Message> message(s->factory.GetPrototype(type)->New());
     if (!message->ParseFromArray(payload, n))
-        return { "", "the record is not a valid " + type->full_name() };
+        return { "", "the record is not a valid " + protobuf_written_text(type->full_name()) };
     protobuf_json json = protobuf_json_of(*message, &s->factory, s->depth_max);
     if (!json.problem.empty()) json.problem.insert(0, "the record cannot be shown as JSON: ");
     return json;
@@ -242,8 +252,13 @@ bool protobuf_shim_add(protobuf_shim *s, const char *name, const void *text, siz
     s->text.clear();
     std::string source(static_cast<const char *>(text), n), serialized;
     s->is_descriptor = pb::Base64Unescape(source, &serialized) && file.ParseFromString(serialized);
-    if (!s->is_descriptor && !parse(s, source, &file)) return false;
+    if (protobuf_has_escape(s->is_descriptor ? serialized : source))
+        return s->fail("it has a name that Flotilla reserves");
+    if (!s->is_descriptor && !parse_any_package(s, source, &file)) return false;
+    file.clear_source_code_info();
     if (s->keeps_options) s->written = file;
+    if (s->pool.FindFileByName(name) == nullptr)
+        protobuf_names_escape(&file, s->pool, &s->renamed_values);
     return build(s, name, &file);
 }
 
@@ -277,7 +292,8 @@ bool protobuf_shim_decode_selected(protobuf_shim *s, const void *payload, size_t
 
 const char *protobuf_shim_type(const protobuf_shim *s)
 {
-    return s->type->full_name().c_str();
+    s->type_name = protobuf_written_text(s->type->full_name());
+    return s->type_name.c_str();
 }
 
 const char *protobuf_shim_text(const protobuf_shim *s)

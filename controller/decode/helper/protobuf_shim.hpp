@@ -9,6 +9,7 @@
 #include <map>
 #include <set>
 
+#include "controller/decode/helper/protobuf_names.hpp"
 #include "controller/decode/helper/protobuf_shim.h"
 
 namespace pb = google::protobuf;
@@ -27,6 +28,8 @@ struct protobuf_shim final : pb::io::ErrorCollector, pb::DescriptorPool::ErrorCo
     pb::FileDescriptorProto written; // with keeps_options, the last file before it was prepared
     // The number of each field that has a json_name, by its message's full name, a space and that name.
     std::map<std::string, int> json_names;
+    renamed_enum_values renamed_values;
+    mutable std::string type_name; // what protobuf_shim_type has returned
 
     // Whether a nested type counts towards a message index.
     bool declares(const pb::Descriptor *nested) const
@@ -38,7 +41,7 @@ struct protobuf_shim final : pb::io::ErrorCollector, pb::DescriptorPool::ErrorCo
     // Keeps the first reason.
     bool fail(const std::string &reason)
     {
-        if (text.empty()) text = reason;
+        if (text.empty()) text = protobuf_written_text(reason);
         return false;
     }
 

@@ -5,6 +5,7 @@
 #include "common/base/assert.h"
 #include "controller/decode/helper/avro_canonical.h"
 #include "controller/decode/helper/avro_compare.h"
+#include "controller/decode/helper/avro_resolved.h"
 #include "controller/decode/helper/parsed_bundle.h"
 #include "controller/decode/helper/schema_json.h"
 #include "controller/decode/json_text.h"
@@ -14,13 +15,16 @@
 
 /* ---- describe ---- */
 
-/* The canonical form is only hashed. The others are in the order of the response. */
+/* The canonical and the loose forms are only hashed. The others are in the order of the response. */
 enum form {
     FORM_CANONICAL,
     FORM_TEXT,
     FORM_NORMALIZED,
     FORM_DESCRIPTOR,
     FORM_NORMALIZED_DESCRIPTOR,
+    FORM_RESOLVED,
+    FORM_LOOSE,            /* empty if it is the canonical form */
+    FORM_LOOSE_NORMALIZED, /* empty if it is the normalized form */
     FORMS_N
 };
 
@@ -39,13 +43,28 @@ static bool print_json_forms(struct slice text, const json_t *json,
     return true;
 }
 
-static bool print_avro_forms(struct slice text, const struct parsed_bundle *parsed,
+/* A schema stays valid if it is too large for these forms. */
+static void print_resolved_forms(const struct schema_bundle *schema, const struct avro_type *root,
+                                 struct printer forms[FORMS_N])
+{
+    json_t *json = avro_resolved(root);
+    printer_reset(&forms[FORM_RESOLVED], SCHEMA_BYTES_MAX);
+    if (schema->references_n > 0)
+        schema_json_print(json, MEMBERS_AS_WRITTEN, &forms[FORM_RESOLVED]);
+    if (forms[FORM_RESOLVED].is_full) printer_reset(&forms[FORM_RESOLVED], SCHEMA_BYTES_MAX);
+    if (schema_json_is_exact(printer_text(&forms[FORM_TEXT])))
+        schema_json_print(json, MEMBERS_SORTED, &forms[FORM_LOOSE]);
+    json_decref(json);
+}
+
+static bool print_avro_forms(const struct schema_bundle *schema, const struct parsed_bundle *parsed,
                              struct printer forms[FORMS_N], struct err *err)
 {
     json_t *json = avro_canonical(avro_schema_last_document(parsed->avro), parsed->avro_root, err);
-    struct printer plain = schema_json_without_comments(text);
+    struct printer plain = schema_json_without_comments(schema->text);
     bool is_valid =
         json != NULL && print_json_forms(printer_text(&plain), json, MEMBERS_SORTED, forms, err);
+    if (is_valid) print_resolved_forms(schema, parsed->avro_root, forms);
     printer_close(&plain);
     json_decref(json);
     return is_valid;
@@ -72,6 +91,8 @@ static bool print_protobuf_forms(struct schema_bundle schema, struct protobuf_sh
     print_protobuf(&forms[FORM_CANONICAL], shim, PROTOBUF_CANONICAL);
     print_protobuf(&forms[FORM_NORMALIZED], shim, PROTOBUF_NORMALIZED);
     print_protobuf(&forms[FORM_DESCRIPTOR], shim, PROTOBUF_DESCRIPTOR);
+    print_protobuf(&forms[FORM_LOOSE], shim, PROTOBUF_LOOSE);
+    print_protobuf(&forms[FORM_LOOSE_NORMALIZED], shim, PROTOBUF_LOOSE_NORMALIZED);
     schema.text = printer_text(&forms[FORM_NORMALIZED]);
     bool is_valid = parsed_bundle_init(&normalized, &schema, err);
     if (is_valid)
@@ -86,7 +107,7 @@ static bool print_protobuf_forms(struct schema_bundle schema, struct protobuf_sh
 static bool print_forms(const struct schema_bundle *schema, const struct parsed_bundle *parsed,
                         struct printer forms[FORMS_N], struct err *err)
 {
-    if (parsed->avro != NULL) return print_avro_forms(schema->text, parsed, forms, err);
+    if (parsed->avro != NULL) return print_avro_forms(schema, parsed, forms, err);
     if (parsed->protobuf != NULL)
         return print_protobuf_forms(*schema, parsed->protobuf, forms, err);
     return print_json_forms(schema->text, parsed->json.root, MEMBERS_AS_WRITTEN, forms, err);
@@ -105,19 +126,28 @@ static void print_fingerprint(struct printer *out, enum schema_language language
     print_raw(out, slice_of(digest, sizeof digest));
 }
 
+static struct slice text_or(const struct printer *form, const struct printer *otherwise)
+{
+    return printer_text(form->is_full || printer_text(form).n == 0 ? otherwise : form);
+}
+
 static bool print_description(enum schema_language language, const struct printer forms[FORMS_N],
                               struct printer *out, struct err *err)
 {
     bool is_full = forms[FORM_CANONICAL].is_full;
     print_fingerprint(out, language, printer_text(&forms[FORM_CANONICAL]));
     print_fingerprint(out, language, printer_text(&forms[FORM_NORMALIZED]));
-    for (enum form form = FORM_TEXT; form < FORMS_N; form++) {
+    for (enum form form = FORM_TEXT; form < FORM_LOOSE; form++) {
         uint8_t size[4];
         scalar_store(printer_text(&forms[form]).n, size, sizeof size);
         print_raw(out, slice_of(size, sizeof size));
         print_raw(out, printer_text(&forms[form]));
-        is_full |= forms[form].is_full || out->is_full;
+        is_full |= forms[form].is_full;
     }
+    print_fingerprint(out, language, text_or(&forms[FORM_LOOSE], &forms[FORM_CANONICAL]));
+    print_fingerprint(out, language,
+                      text_or(&forms[FORM_LOOSE_NORMALIZED], &forms[FORM_NORMALIZED]));
+    is_full |= out->is_full;
     if (is_full) err_set(err, "it is too large when its names are written in full");
     return !is_full;
 }

@@ -66,6 +66,11 @@ static int compare_names(const void *a, const void *b)
     return strcmp(*(const char *const *)a, *(const char *const *)b);
 }
 
+void schema_json_sort_names(const char **names, size_t n)
+{
+    if (n > 1) qsort((void *)names, n, sizeof *names, compare_names);
+}
+
 static void print_object(const json_t *object, enum member_order order, struct printer *out)
 {
     ARRAY_OF(const char *) names = { 0 };
@@ -75,8 +80,7 @@ static void print_object(const json_t *object, enum member_order order, struct p
     {
         ARRAY_APPEND(&names, name);
     }
-    if (order == MEMBERS_SORTED && names.n > 1)
-        qsort((void *)names.at, names.n, sizeof *names.at, compare_names);
+    if (order == MEMBERS_SORTED) schema_json_sort_names(names.at, names.n);
     print_open(out, '{');
     for (size_t i = 0; i < names.n; i++) {
         print_name(out, slice_of_text(names.at[i]));

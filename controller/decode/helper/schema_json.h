@@ -19,6 +19,7 @@ bool schema_json_is_exact(struct slice text);
 /* Prints equal strings and numbers alike, however the document spelled them. Stored fingerprints
  * depend on this output. */
 void schema_json_print(const json_t *json, enum member_order order, struct printer *out);
+void schema_json_sort_names(const char **names, size_t n);
 /* Unlike json_equal, it takes 1 and 1.0 for equal, and so two missing values. */
 bool schema_json_equal(const json_t *a, const json_t *b);
 /* Exact for every 64-bit integer. */

@@ -170,7 +170,7 @@ def test_the_manuals_command_decodes_keys_and_values_and_warns_about_the_rest(sh
     fill_topic(shared_cluster, "orders", [
         {"key": header["value"], "headers": {"__key_schema_id": header["headers"][0][1]}, "value": GOOD["value"]},
         {"key": RECORDS["protobuf_nested"]["value"], "value": framed(999, b"\2")}])
-    command, _ = code_blocks("docs/operations/schemas.md", "sh")
+    command, _ = code_blocks("docs/operations/external-schema-registry.md", "sh")
     _, *words = command.replace("http://localhost:8081", registry.url).split()
     done = shared_cluster.run(*words, "--key", "|")
     assert (done.returncode, done.stdout.splitlines()) == \
@@ -185,9 +185,9 @@ def test_too_many_or_too_large_references_are_rejected(registry, topic, consume)
 
     registry.add("small", '"int"')
     registry.add("large", {"type": "int", "doc": "x" * 1_500_000})
-    name = topic(referring_to("small", 100), referring_to("small", 101), referring_to("large", 3))
+    name = topic(referring_to("small", 250), referring_to("small", 251), referring_to("large", 3))
     decoded, many, large = outcomes(consume(name, "--registry", registry.url))
-    assert decoded == 1 and many.endswith("more than 100 references") and large.endswith("larger than 4 MiB")
+    assert decoded == 1 and many.endswith("more than 250 references") and large.endswith("larger than 4 MiB")
 
 
 @pytest.mark.parametrize("count", [260, pytest.param(4200, marks=pytest.mark.full)])

@@ -22,7 +22,7 @@ def test_page_leads_to_a_validated_topic_and_a_second_version(tmp_path: Path) ->
         assert done.returncode == status, done
         return done.stdout + done.stderr
 
-    start, register, write, write_text, break_schema, evolve = code_blocks("docs/operations/use-schemas.md", "sh")
+    start, register, write, write_text, break_schema, evolve = code_blocks("docs/operations/register-schemas.md", "sh")
     assert start == "flotilla dev\n"
     with dev_process([build_bin() / "flotilla"], "--port", 0, "--dir", tmp_path / "cluster") as dev:
         controllers = read_addresses(dev)["controllers"]

@@ -66,6 +66,18 @@ def test_migration_brings_the_schemas_that_decode_its_records(
     assert registry_of(target).register("own", '"double"') > len(registry.schemas) + 10_000
 
 
+def test_migration_keeps_an_alias_and_translates_the_validation(clusters: list[TestCluster]) -> None:
+    source, target = clusters
+    settings = ("value.schema.validation=true", "value.subject.name.strategy=RecordNameStrategy")
+    source.flotilla("topic", "create", "events", "--wait", *(f"--config=confluent.{s}" for s in settings))
+    schema_id = registry_of(source).register("Order", record("Order"))
+    source.flotilla("schema", "config", "old-value", "--alias", "Order")
+    target.flotilla("migrate", source.bootstrap, "--source-registry", registry_of(source).url, "--yes", *PATIENCE)
+    assert registry_of(target).get("/subjects/old-value/versions/latest")["id"] == schema_id
+    produce({"bootstrap.servers": target.bootstrap}, "events", [framed(schema_id, b"")])
+    assert "RecordNameStrategy" in target.run("produce", "events", stdin="plain\n").stderr
+
+
 @pytest.mark.full
 def test_ids_and_validation_survive_a_failover_and_the_way_back(clusters: list[TestCluster]) -> None:
     east, west = clusters

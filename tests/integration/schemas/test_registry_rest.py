@@ -269,13 +269,13 @@ BAD_REQUESTS = {
     "deep schema": ("POST", BAD, {"schema": '{"type":"array","items":' * 5000 + '"int"' + "}" * 5000}, 42201),
     "type": ("POST", BAD, {"schema": '"int"', "schemaType": "XML"}, 42201),
     "missing reference": ("POST", BAD, {"schema": '"A"', "references": [reference("A", "absent")]}, 42201),
-    "many references": ("POST", BAD, {"schema": '"A"', "references": [reference("A", "a")] * 101}, 42209),
+    "many references": ("POST", BAD, {"schema": '"A"', "references": [reference("A", "a")] * 251}, 42209),
     "rule set": ("POST", BAD, {"schema": '"int"', "ruleSet": {"domainRules": [{"type": "ENCRYPT"}]}}, 42205),
     "large schema": ("POST", BAD, {"schema": '"int"' + " " * 2**20}, 42209),
     "large body": ("POST", BAD, {"schema": " " * 2**23}, 42209),
     "many values": ("POST", BAD, {"schema": '"int"', "unknown": [{}] * 100_000}, 42209),
     "level": ("PUT", "/config/bad", {"compatibility": "SIDEWAYS"}, 42203),
-    "alias": ("PUT", "/config/bad", {"alias": "other"}, 42205),
+    "alias": ("PUT", "/config/bad", {"alias": ":.context:other"}, 42208),
     "mode": ("PUT", "/mode/bad", {"mode": 1}, 42204),
 }
 

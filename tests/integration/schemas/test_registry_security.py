@@ -118,6 +118,53 @@ def test_a_user_sees_its_subjects_and_what_they_refer_to_and_nothing_else(user: 
     assert [registry.get("/flotilla/next-id")["hasHiddenSubjects"] for registry in (shop, root)] == [True, False]
 
 
+def test_a_producer_finds_the_imports_of_its_schema_and_nothing_newer(cluster: TestCluster, user: User) -> None:
+    root, till, path = user("client"), user("till", Write="till"), "/subjects/shop%2Fcoin.proto"
+    used, newer, unknown = (
+        {"schema": f'syntax = "proto3"; message Coin {{ int32 a = {n}; }}', "schemaType": "PROTOBUF"} for n in (1, 2, 3)
+    )
+    coin = root.register("shop/coin.proto", **used)
+    root.register("shop/coin.proto", **newer)
+    imports = [reference("coin.proto", "shop/coin.proto")]
+    root.register("till-value", 'import "coin.proto"; message Sale {}', schemaType="PROTOBUF", references=imports)
+
+    assert till.get(f"{path}/versions/latest")["id"] == coin
+    for route in (path, f"{path}/versions"):
+        assert till.ok("POST", route, used)["id"] == coin
+        assert till.error("POST", route, newer) == user("stranger").error("POST", route, used) == 40301
+        assert till.request("POST", route, newer) == till.request("POST", route, unknown)
+    allow(cluster, "till", "Read", "shop/coin.proto")
+    assert till.get(f"{path}/versions/latest")["version"] == 2
+
+
+def test_an_acl_can_name_any_existing_subject(user: User) -> None:
+    user("client").register("Sample Order", '"int"')
+    assert user("sampler", Read="Sample Order").get("/subjects") == ["Sample Order"]
+
+
+def test_restricted_registration_leaves_new_versions_to_the_pipeline(cluster: TestCluster, user: User) -> None:
+    app, pipeline = user("app", Write="ledger"), user("pipeline", AlterConfigs="ledger", Read="ledger")
+    restrict = ("schema", "config", "--global", "--restrict-registration")
+    assert cluster.ask(*restrict, "true")["restrict_registration"]
+    try:
+        user("client").ok("DELETE", "/config")
+        assert app.error("POST", "/subjects/ledger-value/versions", INT) == 40301
+        assert pipeline.error("PUT", "/config", {"restrictRegistration": False}) == 40301
+        assert pipeline.register("ledger-value", '"int"') == app.register("ledger-value", '{"type": "int"}')
+    finally:
+        cluster.flotilla(*restrict, "false")
+    assert app.register("ledger-value", '"long"')
+
+
+def test_an_alias_gives_only_the_reading_that_the_owner_of_its_target_grants(user: User) -> None:
+    root, team = user("client"), user("team", All="team")
+    schema_id = root.register("vault-value", record("Vault"))
+    assert team.error("PUT", "/config/team-value", {"alias": "vault-value"}) == 40301
+    root.ok("PUT", "/config/team-value", {"alias": "vault-value"})
+    assert team.register("team-value", team.get(f"/schemas/ids/{schema_id}")["schema"]) == schema_id
+    assert team.error("POST", "/subjects/team-value/versions", {"schema": record("Vault", "more")}) == 40301
+
+
 def test_changes_and_denials_are_audited(cluster: TestCluster, user: User) -> None:
     clerk = user("clerk", Write="books")
     schema_id = clerk.register("books-value", record("Book"))

@@ -12,6 +12,15 @@ uint8_t sim_schema_family(struct slice text)
     return at != NULL && at + strlen(key) < text.at + text.n ? at[strlen(key)] : 0;
 }
 
+/* FNV-1a, without spaces. */
+static void fingerprint(const uint8_t *at, const uint8_t *end, uint8_t *out)
+{
+    uint64_t hash = UINT64_C(14695981039346656037);
+    for (; at < end; at++)
+        if (*at != ' ') hash = (hash ^ *at) * UINT64_C(1099511628211);
+    memcpy(out, &hash, sizeof hash);
+}
+
 static enum helper_result describe(struct helper_process *h, const struct schema_bundle *schema,
                                    struct schema_description *out, struct err *err)
 {
@@ -19,14 +28,14 @@ static enum helper_result describe(struct helper_process *h, const struct schema
     err_set(err, "the text asks for a failure");
     if (find(text, "invalid") != NULL) return HELPER_CALL_REJECTED;
     if (find(text, "crash") != NULL) return HELPER_CALL_DIED;
-    uint64_t hash = UINT64_C(14695981039346656037); /* FNV-1a */
-    for (size_t i = 0; i < text.n; i++)
-        if (text.at[i] != ' ') hash = (hash ^ text.at[i]) * UINT64_C(1099511628211);
+    const uint8_t *end = text.at + text.n, *dropped = find(text, "dropped=");
     *out = (struct schema_description){
         .text = text, .normalized_text = text, .descriptor = text, .normalized_descriptor = text
     };
-    memcpy(out->fingerprint, &hash, sizeof hash);
-    memcpy(out->normalized_fingerprint, &hash, sizeof hash);
+    fingerprint(text.at, end, out->fingerprint);
+    fingerprint(text.at, end, out->normalized_fingerprint);
+    fingerprint(text.at, dropped != NULL ? dropped : end, out->loose.plain);
+    fingerprint(text.at, end, out->loose.normalized);
     return HELPER_CALL_OK;
 }
 

@@ -1,6 +1,7 @@
 /* The simulator's stand-in for the schema helper. It accepts any text, with these rules:
  *
  * - Spaces do not count.
+ * - The loose fingerprint ignores everything from "dropped=" on.
  * - A text with the word "invalid" is rejected, and one with "crash" makes the helper die.
  * - Two texts are incompatible if both have "family=", followed by different characters. */
 #ifndef FLOTILLA_TESTS_SIM_CLUSTER_SIM_SCHEMA_CHECKER_H

@@ -560,4 +560,53 @@ TEST(promotion_skips_the_ids_that_a_flotilla_source_has_skipped)
     assert_int_equal(must_register(TARGET, "b", "new"), 10000 + PROMOTION_ID_GAP);
 }
 
+TEST(producer_keeps_the_id_of_a_schema_that_the_source_has_rewritten)
+{
+    begin_with(31, 1);
+    json_object_set_new(scripted_registry_add("a", 1, 7, "old"), "metadata",
+                        json_pack("{s:{s:s}}", "properties", "owner", "shop"));
+    scripted_registry_add("a", 2, 8, "new");
+    scripted_registry_add("a", 3, 9, "invalid");
+    start_copying();
+    assert_int_equal(try_register(TARGET, "a", "old"), 7);
+    assert_int_equal(try_register(TARGET, "a", "new dropped=option"), 8);
+    assert_int_equal(try_register(TARGET, "a", "other"), 0);
+}
+
+TEST(aliases_and_the_restriction_follow_the_source)
+{
+    begin_with(32, 1);
+    must_register(TARGET, "taken", "mine");
+    json_t *row = scripted_registry_add("a", 1, 7, "theirs");
+    json_object_set_new(row, "aliases", json_pack("[s, s, s]", "kept", "old/name", "taken"));
+    scripted_registry_respond("/flotilla/next-id", "{\"clusterId\":\"other\"}");
+    scripted_registry_respond("/config", "{\"restrictRegistration\":true}");
+    expect_words(compare(), "difference: subject kept: the setting alias");
+    expect_words(start_copying(), "blocker: subject taken: it is an alias at the source");
+    assert_int_equal(try_register(TARGET, "old%2Fname", "theirs"), 7);
+    expect_words(rest_get(TARGET, "/config"), "\"restrictRegistration\":true");
+    json_object_set_new(row, "aliases", json_pack("[s]", "kept"));
+    EVENTUALLY(!has_versions("old%2Fname", "[1]"));
+    assert_true(has_versions("kept", "[1]"));
+    assert_false(contains(compare(), "alias"));
+}
+
+TEST(dry_run_names_what_would_stop_a_client)
+{
+    begin_with(33, 1);
+    json_object_set_new(scripted_registry_add("p", 1, 1, "invalid"), "schemaType",
+                        json_string("PROTOBUF"));
+    expect_words(compare(), "blocker: subject p, version 1: consumers that ask for a descriptor");
+    scripted_registry_respond("/v1/metadata/version", "{\"version\":\"7.5.3\"}");
+    expect_words(compare(), "lists its aliases only from release 7.7");
+    scripted_registry_respond("/v1/metadata/version", "{\"version\":\"8.2.0\"}");
+    json_t *row = scripted_registry_add("shared", 1, 2, "text");
+    json_object_set_new(row, "associations",
+                        json_pack("[{s:s, s:s}]", "resourceName", "orders", "associationType",
+                                  "value"));
+    expect_words(compare(), "make orders-value an alias of it");
+    json_object_set_new(row, "aliases", json_pack("[s]", "orders-value"));
+    assert_false(contains(compare(), "associations"));
+}
+
 TEST_FIXTURE(NULL, mirror_story_end)

@@ -284,6 +284,8 @@ static int32_t fill_registry(void)
     must("DELETE", "/subjects/erased?permanent=true", NULL);
     must("DELETE", "/subjects/s3/versions/1", NULL);
     must("PUT", "/config", "{\"compatibility\":\"FULL\"}");
+    must("PUT", "/config", "{\"restrictRegistration\":true}");
+    must("PUT", "/config/old", "{\"alias\":\"s1\"}");
     must("PUT", "/mode/imports", "{\"mode\":\"IMPORT\"}");
     return erased;
 }
@@ -307,6 +309,9 @@ TEST(a_restore_from_the_bucket_brings_the_registry_and_skips_the_ids_that_the_ba
     assert_null(
         registry_tables_violation(metadata_group_store(flotilla_controller(HERE->f, 1)->metadata)));
     assert_string_equal(registry_exchange_text(get(1, "/config"), "compatibilityLevel"), "FULL");
+    assert_true(json_is_true(json_object_get(get(1, "/config")->body, "restrictRegistration")));
+    assert_string_equal(registry_exchange_text(get(1, "/subjects/old/versions/1"), "subject"),
+                        "s1");
     assert_true(must_register(1, "erased", "later") > lost);
     assert_int_equal(get(1, "/subjects/erased/versions/2")->status, 200);
     const struct registry_exchange *x =

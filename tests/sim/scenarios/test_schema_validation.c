@@ -137,6 +137,63 @@ TEST(staging_topic_validates_for_its_target)
                      KAFKA_INVALID_CONFIG);
 }
 
+static void create_with_strategy(const char *topic, const char *strategy)
+{
+    create_configured(TARGET, topic,
+                      (const char *[]){ "confluent.value.schema.validation", "true",
+                                        TOPIC_VALUE_STRATEGY, strategy, NULL });
+}
+
+TEST(record_strategies_tell_a_hyphen_in_a_topic_from_one_in_a_namespace)
+{
+    static const struct {
+        const char *subject, *text, *accepted_by;
+    } cases[] = {
+        { "shop.Order", "shop Order", "rs" },    { "prod-db.Row", "prod-db Row", "rs" },
+        { "e-shop.Refund", "shop Refund", "e" }, { "e-prod-db.Key", "prod-db Key", "e" },
+        { "e-eu-shop.Tax", "shop Tax", "" },     { "e-value", "value", "" },
+        { "scratch", "shop Draft", "" },
+    };
+    begin_validating(6, 1);
+    create_with_strategy("e", "io.confluent.kafka.serializers.subject.TopicRecordNameStrategy");
+    create_with_strategy("r", "RecordNameStrategy");
+    create_with_strategy("s", "RecordNameStrategy");
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        int32_t id = must_register(TARGET, cases[i].subject, cases[i].text);
+        for (const char *topic = "ers"; *topic != '\0'; topic++)
+            assert_int_equal(produce_id(TARGET, TEXT("%c", *topic), id),
+                             strchr(cases[i].accepted_by, *topic) != NULL ? 0
+                                                                          : KAFKA_INVALID_RECORD);
+    }
+    int32_t id = must_register(TARGET, cases[0].subject, cases[0].text);
+    flotilla_run(t.target.f, 5000);
+    flotilla_kill(t.target.f, CONTROLLER(1), SIM_KILL);
+    flotilla_stop(t.target.f, BROKER(1));
+    flotilla_start(t.target.f, BROKER(1));
+    EVENTUALLY(produce_id(TARGET, "r", id) == 0 && produce_id(TARGET, "s", id) == 0);
+}
+
+TEST(both_names_of_a_setting_must_agree)
+{
+    static const char name[] = "confluent.value.schema.validation";
+    begin_validating(7, 1);
+    assert_int_equal(sysadmin_set(t.target.admin, SYSADMIN_TOPIC, "t", name, "false"),
+                     KAFKA_INVALID_CONFIG);
+    assert_int_equal(sysadmin_set(t.target.admin, SYSADMIN_TOPIC, "t", name, "true"), 0);
+}
+
+TEST(topic_whose_subject_is_an_alias_accepts_the_versions_of_its_target)
+{
+    begin_validating(8, 1);
+    assert_int_equal(rest(TARGET, "PUT", "/config/t-value", "{\"alias\":\"shared\"}").http_status,
+                     200);
+    EVENTUALLY(produce_id(TARGET, "t", own_id) == KAFKA_INVALID_RECORD);
+    flotilla_run(t.target.f, 5000);
+    assert_int_equal(produce_id(TARGET, "t", must_register(TARGET, "shared", "new")), 0);
+    assert_int_equal(rest(TARGET, "DELETE", "/config/t-value", "").http_status, 200);
+    assert_int_equal(produce_id(TARGET, "t", own_id), 0);
+}
+
 /* ---- under faults ---- */
 
 static int draw(int below)
@@ -159,11 +216,17 @@ static void inject_fault(void)
 static void run_with_faults(void *arg, uint64_t seed)
 {
     int64_t accepted = 0, in_doubt = 0;
+    static const char *const strategies[] = { "TopicNameStrategy", "TopicRecordNameStrategy",
+                                              "RecordNameStrategy" };
+    static const char *const subjects[] = { "t-value", "t-Event", "Event" };
     begin_validating(seed, 3);
+    assert_int_equal(sysadmin_set(t.target.admin, SYSADMIN_TOPIC, "t", TOPIC_VALUE_STRATEGY,
+                                  strategies[seed % 3]),
+                     0);
     for (int step = 0; step < 40; step++) {
         bool is_own = draw(2) == 0;
         inject_fault();
-        int32_t id = try_register(TARGET, is_own ? "t-value" : "u-value", TEXT("s%d", step));
+        int32_t id = try_register(TARGET, subjects[(seed + !is_own) % 3], TEXT("Event %d", step));
         if (id == 0) continue;
         int16_t error = blocking_produce(t.target.client, "t", 0,
                                          batch_with_id(TARGET, id, (unsigned)draw(2)), NULL);

@@ -153,32 +153,36 @@ static int report_deletion(struct cli *cli, const char *subject, const char *wha
                              "versions", versions, "permanent", is_permanent);
     if (request->error_code != 0)
         return cli_done(cli, tree, "Did not delete %s: %s.\n", what, absence);
+    if (args_has(cli->args, "dry-run"))
+        return dry_run_done(cli, tree, "delete %s%s", what, is_permanent ? " permanently" : "");
     return cli_done(cli, tree, "Deleted %s%s.\n", what, is_permanent ? " permanently" : "");
 }
 
 static int run_delete(struct cli *cli, const struct args *args)
 {
     const char *subject = args_positional(args, 0), *version = args_positional(args, 1);
-    bool is_permanent = args_has(args, "permanent");
+    bool is_permanent = args_has(args, "permanent"), is_dry_run = args_has(args, "dry-run");
     if (schema_check_arguments(cli, subject, version) != CLI_DONE) return CLI_USAGE;
     if (version != NULL &&
         strcmp(version, "latest") == 0) /* a retry would delete a second version */
         return cli_fail(cli, CLI_USAGE, "name the version by its number; see flotilla schema list");
     const char *what = arena_printf(&cli->arena, "subject %s", cli_name(cli, subject));
-    const char *target = schema_target(cli, "subjects", subject, "");
+    /* A dry run has its own route, because an older controller would ignore a parameter. */
+    const char *target =
+        schema_target(cli, is_dry_run ? "flotilla/deletable" : "subjects", subject, "");
     if (version != NULL) {
         what = arena_printf(&cli->arena, "version %s of %s", version, what);
         target = arena_printf(&cli->arena, "%s/versions/%s", target, version);
     }
-    if (is_permanent && !confirm_is_explicit(cli))
+    if (is_permanent && !is_dry_run && !confirm_is_explicit(cli))
         return cli_fail(cli, CLI_USAGE,
                         "--permanent can make records unreadable, so a script must add --yes");
-    if (!confirm(cli, "Delete %s%s", what,
-                 is_permanent ? " permanently? Its records can become unreadable."
-                              : "? Its records stay readable."))
+    if (!is_dry_run && !confirm(cli, "Delete %s%s", what,
+                                is_permanent ? " permanently? Its records can become unreadable."
+                                             : "? Its records stay readable."))
         return CLI_FAILED;
     struct schema_request request = {
-        .method = "DELETE",
+        .method = is_dry_run ? "GET" : "DELETE",
         .target = arena_printf(&cli->arena, "%s%s", target, is_permanent ? "?permanent=true" : ""),
         .expected = { SCHEMA_ERROR_NO_SUBJECT, SCHEMA_ERROR_NO_VERSION,
                       is_permanent ? SCHEMA_ERROR_SUBJECT_NOT_DELETED
@@ -235,6 +239,7 @@ static const struct option delete_options[] = {
       .help =
           "erase what was deleted before. Its records become unreadable, unless another subject has the same schema" },
     { .name = "if-exists", .kind = OPTION_FLAG, .help = "succeed if there is nothing to delete" },
+    DRY_RUN_OPTION,
     CONFIRM_OPTION,
     { 0 },
 };
@@ -259,11 +264,21 @@ static const struct option config_options[] = {
       .choices = "READWRITE|READONLY|READONLY_OVERRIDE|IMPORT",
       .help =
           "READWRITE; READONLY; READONLY_OVERRIDE, which overrides the modes of subjects; or IMPORT, in which REST clients choose the ids" },
+    { .name = "alias",
+      .kind = OPTION_TEXT,
+      .value = "TARGET",
+      .help = "make the subject another name for the subject TARGET; --reset removes that" },
+    { .name = "restrict-registration",
+      .kind = OPTION_CHOICE,
+      .value = "BOOL",
+      .choices = "true|false",
+      .help =
+          "with --global; true requires AlterConfigs on the topic for a new version, so that producers can only use registered schemas" },
     { .name = "force", .kind = OPTION_FLAG, .help = "allow IMPORT although schemas exist" },
     { .name = "reset",
       .is_change = 1,
       .kind = OPTION_FLAG,
-      .help = "first return all three settings to their defaults" },
+      .help = "first return all settings to their defaults, except --restrict-registration" },
     { .name = "global", .kind = OPTION_FLAG, .help = "change the defaults of all subjects" },
     { 0 },
 };

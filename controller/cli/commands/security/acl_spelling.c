@@ -3,6 +3,7 @@
 #include <strings.h>
 
 #include "controller/cli/client/admin.h"
+#include "controller/cli/client/builtin_registry.h"
 #include "controller/cli/views/dead_rule.h"
 #include "proto/gen/api.h"
 #include "proto/gen/describe_user_scram_credentials.h"
@@ -12,12 +13,29 @@ enum { LOOKUP_MS = 3000 };
 
 #define SHOWN(slice) (int)(slice).n, (const char *)(slice).at
 
+/* A subject has the ACLs of a topic, whose name need not be a valid one. */
+static bool names_subject(struct cli *cli, struct acl_binding acl)
+{
+    struct schema_registry_response r;
+    struct err ignored;
+    struct slice name = acl.resource_name;
+    acl.resource_name = slice_of_text(ACL_WILDCARD);
+    acl.pattern_type = ACL_PATTERN_LITERAL;
+    if (acl.resource_type != ACL_RESOURCE_TOPIC || dead_rule_acl(&acl, &ignored) ||
+        cli_controllers(cli) == NULL)
+        return false;
+    const char *target = arena_printf(&cli->arena, "/subjects?limit=1&subjectPrefix=%s",
+                                      builtin_registry_escape(cli, name));
+    return builtin_registry_ask(cli, "GET", target, NULL, &r, &ignored) == STATUS_OK &&
+           r.http_status == 200 && !slice_equal_text(r.body, "[]");
+}
+
 int acl_spelling_check(struct cli *cli, const struct acl_list *acls)
 {
     char rule[ACL_BINDING_TEXT_SIZE];
     struct err why;
     for (uint32_t i = 0; i < acls->n && !args_has(cli->args, "force"); i++) {
-        if (!dead_rule_acl(&acls->at[i], &why)) continue;
+        if (!dead_rule_acl(&acls->at[i], &why) || names_subject(cli, acls->at[i])) continue;
         acl_binding_text(&acls->at[i], rule);
         return cli_fail(cli, CLI_USAGE, "'%s' would never match: %s (--force adds it anyway)", rule,
                         why.text);

@@ -8,7 +8,8 @@ import { button, card, toast } from "../lib/widgets.js";
 
 const EVERY_MS = 15000;
 // The brokers list these only where they are set.
-const UNLISTED = ["flotilla.key.schema.validation", "flotilla.value.schema.validation"];
+const UNLISTED = ["flotilla.key.schema.validation", "flotilla.value.schema.validation",
+  "flotilla.key.subject.name.strategy", "flotilla.value.subject.name.strategy"];
 
 function withUnlisted(rows) {
   const missing = UNLISTED.filter((name) => !rows.some((row) => row.name === name));

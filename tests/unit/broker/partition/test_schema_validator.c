@@ -28,7 +28,7 @@ static int setup(void **state)
     struct cluster_image_topic topic = { .name = slice_of_text("orders"),
                                          .key_schemas = &keys,
                                          .value_schemas = &values };
-    rule = (struct schema_rule){ .allowed = allowed_schemas_new(&topic) };
+    rule = (struct schema_rule){ .allowed = allowed_schemas_new(&topic, NULL) };
     config = topic_config_default();
     verdict = (struct batch_verdict){ 0 };
     arena_init(&arena, SIZE_MAX);

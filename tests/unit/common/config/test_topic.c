@@ -32,7 +32,7 @@ static struct topic_config config_with(const char *name, const char *value)
 TEST(every_default_is_valid_and_equals_the_default_config)
 {
     struct topic_config c = topic_config_default();
-    assert_int_equal(topic_options_count(), 37 + 2); /* Kafka's, and schema validation */
+    assert_int_equal(topic_options_count(), 37 + 8); /* Kafka's, and schema validation */
     for (size_t i = 0; i < topic_options_count(); i++) {
         const struct topic_option *o = topic_option(i);
         struct topic_value text;
