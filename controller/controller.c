@@ -20,6 +20,7 @@
 #include "controller/api/backup_monitor.h"
 #include "controller/api/handlers.h"
 #include "controller/api/mirror_requests.h"
+#include "controller/api/problem_metrics.h"
 #include "controller/api/registry_route.h"
 #include "controller/context/peers.h"
 #include "controller/reconcile/broker_rules.h"
@@ -161,6 +162,7 @@ static void on_following(void *owner)
     bucket_set_leading(c->node.bucket, false);
     cluster_restore_follow(c->restore);
     backup_monitor_follow(c->backups);
+    problem_metrics_reset(c->problem_metrics);
     quorum_follow(c->quorum);
     sessions_clear(c->sessions);
     waits_end(c);
@@ -317,6 +319,7 @@ static void open_parts(struct controller *c)
             .purger = c->remote_purger,
         });
     c->backups = backup_monitor_new(c);
+    c->problem_metrics = problem_metrics_new(c);
     c->quorum = quorum_new(c->env, &c->node, c->metadata, &c->config->advertised);
     c->page_scrub =
         page_scrub_new(metadata_group_store(c->metadata), (uint64_t)c->config->scrub_every_ms);
@@ -502,6 +505,10 @@ bool controller_is_ready(const struct controller *c, char reason[256])
 
 bool controller_has_caught_up(struct controller *c, char reason[256])
 {
+    if (c->has_caught_up && metadata_group_problem(c->metadata) != NULL) {
+        c->has_caught_up = false;
+        c->catch_up = (struct catch_up){ 0 };
+    }
     if (c->has_caught_up) return true;
     if (!controller_is_ready(c, reason)) return false;
     const struct replica *r = metadata_group_replica(c->metadata);
@@ -539,6 +546,7 @@ static void on_replicas_closed(void *owner)
     remote_purger_follow(c->remote_purger);
     cluster_restore_follow(c->restore);
     backup_monitor_follow(c->backups);
+    problem_metrics_reset(c->problem_metrics);
     quorum_follow(c->quorum);
     waits_end(c);
     watches_close(c);
@@ -576,6 +584,7 @@ void controller_free(struct controller *c)
     remote_purger_free(c->remote_purger);
     broker_buckets_clear(&c->broker_buckets);
     backup_monitor_free(c->backups);
+    problem_metrics_free(c->problem_metrics);
     cluster_restore_free(c->restore);
     reconciler_free(c->reconciler);
     quorum_free(c->quorum);

@@ -7,6 +7,7 @@
 
 #include "broker/agent/agent_impl.h"
 #include "common/base/assert.h"
+#include "common/health/problem_table.h"
 #include "common/raft/catch_up.h"
 
 struct tracked_replica {
@@ -108,11 +109,56 @@ static void survey_topic(void *arg, const struct cluster_topic *t)
     for (size_t i = 0; i < t->partitions_n; i++) survey_partition(arg, t->name, &t->partitions[i]);
 }
 
+/* The problems that a broker can see on itself, and that take it out of a quorum. */
+struct own_problems {
+    const struct agent *agent;
+    bool has[PROBLEM_CODES];
+};
+
+static void find_stopped_replicas(void *arg, const struct cluster_topic *t)
+{
+    struct own_problems *own = arg;
+    const struct agent_opts *opts = &own->agent->opts;
+    for (size_t i = 0; i < t->partitions_n; i++) {
+        const struct cluster_partition *p = &t->partitions[i];
+        for (uint32_t j = 0; j < p->replicas_n; j++) {
+            const struct cluster_replica *r = &p->replicas[j];
+            if (r->broker != opts->config->node_id || !r->is_voter) continue;
+            own->has[PROBLEM_REPLICA_DAMAGED] |= r->is_lost;
+            struct partition *hosted = catalog_replica(opts->catalog, p->raft_group, r->replica_id);
+            if (hosted == NULL || partition_replica(hosted) == NULL) continue;
+            struct replica_facts facts;
+            replica_facts(partition_replica(hosted), &facts);
+            own->has[PROBLEM_REPLICA_DAMAGED] |= facts.state == REPLICA_FAULTY;
+            own->has[PROBLEM_REPLICA_OFFLINE] |= facts.state == REPLICA_FULL;
+        }
+    }
+}
+
+static bool has_own_problem(const struct agent *a, char reason[256])
+{
+    struct own_problems own = { .agent = a };
+    own.has[PROBLEM_BROKER_DISK_FULL] = catalog_disk_is_low(a->opts.catalog);
+    /* Otherwise the survey finds and names them. */
+    if (a->caught_up.is_reached) cluster_each_topic(a->opts.cluster, find_stopped_replicas, &own);
+    for (enum problem_code code = 0; code < PROBLEM_CODES; code++) {
+        const struct problem_row *row = problem_row(code);
+        if (!own.has[code] || !row->makes_unready) continue;
+        snprintf(reason, 256, "%s: %s", row->code, row->meaning);
+        return true;
+    }
+    return false;
+}
+
 bool caught_up_poll(struct agent *a, char reason[256])
 {
     struct caught_up *c = &a->caught_up;
+    if (!agent_is_ready(a, reason) || has_own_problem(a, reason)) {
+        c->is_reached = false;
+        caught_up_close(c);
+        return false;
+    }
     if (c->is_reached) return true;
-    if (!agent_is_ready(a, reason)) return false;
     /* Without controllers the state is CLUSTER_CUT_OFF, and the metadata on disk decides. */
     if (cluster_freshness(a->opts.cluster) == CLUSTER_BEHIND) {
         snprintf(reason, 256, "fetching the current metadata");

@@ -1,9 +1,9 @@
 /* Tracks whether each replica of this broker has been in the ISR since the process started, for
  * /readyz/caught-up.
  *
- * The result never becomes false again. Otherwise the failure of one broker could make an
- * orchestrator take all others for unready. Embedded, zeroed, in struct agent, and used only on the
- * event loop. */
+ * Only a problem of this broker itself makes the result false again, and its replicas must then catch
+ * up once more. The failure of one broker thus never makes the others unready. Embedded, zeroed, in
+ * struct agent, and used only on the event loop. */
 #ifndef FLOTILLA_BROKER_AGENT_CAUGHT_UP_H
 #define FLOTILLA_BROKER_AGENT_CAUGHT_UP_H
 

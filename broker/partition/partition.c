@@ -143,6 +143,12 @@ uint64_t partition_oldest_transaction_ms(const struct partition *p)
     return env_now_ms(p->shard->env) - since_ms;
 }
 
+int64_t partition_oldest_transaction_producer(const struct partition *p)
+{
+    struct producer_state oldest;
+    return oldest_open(p, &oldest) ? oldest.producer_id : -1;
+}
+
 const struct producers *partition_producers(const struct partition *p)
 {
     return p->producers;

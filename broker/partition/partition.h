@@ -126,6 +126,8 @@ uint64_t partition_high_watermark(const struct partition *p);
 const struct producers *partition_producers(const struct partition *p);
 /* How long the oldest open transaction has been open on this replica; 0 if there is none. */
 uint64_t partition_oldest_transaction_ms(const struct partition *p);
+/* Returns -1 if no transaction is open. */
+int64_t partition_oldest_transaction_producer(const struct partition *p);
 /* Why this leader cannot forward records to another topic. */
 enum forward_wait partition_forward_wait(const struct partition *p);
 

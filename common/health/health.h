@@ -19,6 +19,7 @@ void health_add_unavailable(struct problems *ps, const char *why);
 
 /* The rules that health_evaluate applies. */
 void health_of_controllers(struct problems *ps, const struct cluster_status_response *s);
+void health_of_membership(struct problems *ps, const struct cluster_status_response *s);
 void health_of_brokers(struct problems *ps, const struct cluster_status_response *s);
 void health_of_listeners(struct problems *ps, const struct cluster_status_response *s);
 void health_of_topics(struct problems *ps, const struct cluster_status_response *s);

@@ -60,6 +60,10 @@ static void add_missing_controller(struct problems *ps, const char *member, uint
 void health_of_controllers(struct problems *ps, const struct cluster_status_response *s)
 {
     for (uint32_t i = 0; i < s->controllers.n; i++) check_controller(ps, &s->controllers.at[i]);
+}
+
+void health_of_membership(struct problems *ps, const struct cluster_status_response *s)
+{
     for (uint32_t i = 0; i < s->missing_controllers.n; i++)
         add_missing_controller(ps, problems_copy(ps, s->missing_controllers.at[i]),
                                s->controllers.n);

@@ -137,7 +137,7 @@ static void check_placement(struct examined *x)
         remedy_run(x->ps, &rebalance);
 }
 
-static void check_flow(struct examined *x)
+static void check_forwarding(struct examined *x)
 {
     const struct cluster_status_partition *p = x->p;
     if (p->forward_wait != FORWARD_WAIT_NONE &&
@@ -146,15 +146,29 @@ static void check_flow(struct examined *x)
                      forward_wait_text(p->forward_wait)))
         remedy_act(x->ps, REMEDY_REPAIR, REMEDY_NO_NODE,
                    "repair the target, which the log of broker %d names", p->leader_broker_id);
-    if (p->overdue_transaction_minutes > 0 &&
-        problems_add(x->ps, PROBLEM_TRANSACTION_OVERDUE, name_of(x),
-                     "%s: a transaction has been open for %" PRIu32 " min, longer than "
-                     "transaction.max.timeout.ms, and blocks read_committed consumers",
-                     name_of(x), p->overdue_transaction_minutes))
-        remedy_act(
-            x->ps, REMEDY_REPAIR, REMEDY_NO_NODE,
-            "find its producer with flotilla transaction list --topic %.*s, and end the transaction",
-            SLICE_ARGS(p->topic));
+}
+
+static void check_transactions(struct examined *x)
+{
+    struct problems *ps = x->ps;
+    const struct cluster_status_partition *p = x->p;
+    if (p->overdue_transaction_minutes == 0 ||
+        !problems_add(ps, PROBLEM_TRANSACTION_OVERDUE, name_of(x),
+                      "%s: a transaction has been open for %" PRIu32 " min, longer than "
+                      "transaction.max.timeout.ms, and blocks read_committed consumers",
+                      name_of(x), p->overdue_transaction_minutes))
+        return;
+    const char *topic = problems_text(ps, "--topic=%.*s", SLICE_ARGS(p->topic));
+    remedy_act(ps, REMEDY_REPAIR, REMEDY_NO_NODE,
+               "have its producer end it; see flotilla transaction list %s", topic);
+    if (p->overdue_producer_id >= 0)
+        remedy_run(ps, &(struct remedy_command){
+                           "abort it here, although other partitions may have committed it",
+                           "transaction abort",
+                           .options = { topic, "--partition", problems_text(ps, "%d", p->partition),
+                                        "--producer-id",
+                                        problems_text(ps, "%" PRId64, p->overdue_producer_id) },
+                           .is_lossy = true });
 }
 
 /* A deletion is an everyday event, unless it has lost the majority that it needs. */
@@ -178,6 +192,7 @@ void health_of_partitions(struct problems *ps, const struct cluster_status_respo
         for (uint32_t j = 0; j < x.p->replicas.n; j++) check_replica(&x, &x.p->replicas.at[j]);
         check_verdict(&x);
         check_placement(&x);
-        check_flow(&x);
+        check_forwarding(&x);
+        check_transactions(&x);
     }
 }

@@ -2,6 +2,25 @@
 rule_files: [alerts.yaml]
 
 tests:
+  - name: each lasting problem alerts by its severity
+    interval: 1m
+    input_series:
+      - series: cluster_problems{job="flotilla", code="listener_missing", severity="critical"}
+        values: 1+0x70
+      - series: cluster_problems{job="flotilla", code="replica_leftover", severity="error"}
+        values: 1+0x70
+      - series: cluster_problems{job="flotilla", code="broker_rejected", severity="warning"}
+        values: 1+0x70
+      - series: cluster_problems{job="flotilla", code="broker_offline", severity="error"}
+        values: 0+0x60 1+0x9
+    promql_expr_test:
+      - expr: count by (alertname, code) (ALERTS{alertstate="firing"})
+        eval_time: 65m
+        exp_samples:
+          - {labels: '{alertname="FlotillaCriticalProblem", code="listener_missing"}', value: 1}
+          - {labels: '{alertname="FlotillaNotHealthy", code="replica_leftover"}', value: 1}
+          - {labels: '{alertname="FlotillaWarning", code="broker_rejected"}', value: 1}
+
   - name: a short election pages no one, but a lost quorum does
     interval: 1m
     input_series:

@@ -3,6 +3,36 @@
 # They expect one scrape job per cluster, whose name begins with "flotilla". Severity "page" needs an
 # operator now, and "ticket" can wait for working hours.
 groups:
+  # These cover every code of the table of problems. Those that they leave out have a rule below.
+  - name: flotilla-problems
+    rules:
+      - alert: FlotillaCriticalProblem
+        expr: >-
+          max by (job, code) (cluster_problems{job=~"flotilla.*", severity="critical",
+          code!~"controllers_unavailable|partition_unavailable|forwarding_stalled|transaction_overdue"}) > 0
+        for: 2m
+        labels: {severity: page}
+        annotations:
+          summary: "{{ $labels.job }} has the problem {{ $labels.code }}"
+          description: "`flotilla cluster status` prints the remedy. See docs/reference/problems.md."
+      - alert: FlotillaNotHealthy
+        expr: >-
+          max by (job, code) (cluster_problems{job=~"flotilla.*", severity="error",
+          code!~"broker_disk_full|broker_slow|partition_changing"}) > 0
+        for: 15m
+        labels: {severity: ticket}
+        annotations:
+          summary: "{{ $labels.job }} has the problem {{ $labels.code }}"
+          description: "`flotilla cluster status` prints the remedy. See docs/reference/problems.md."
+      - alert: FlotillaWarning
+        expr: >-
+          max by (job, code) (cluster_problems{job=~"flotilla.*", severity="warning"}) > 0
+        for: 1h
+        labels: {severity: ticket}
+        annotations:
+          summary: "{{ $labels.job }} has the problem {{ $labels.code }}"
+          description: "`flotilla cluster status` prints the remedy. See docs/reference/problems.md."
+
   - name: flotilla-availability
     rules:
       - alert: FlotillaNodeDown

@@ -113,6 +113,7 @@ static bool has_dry_run(enum admin_command_kind kind)
     case ADMIN_COMMAND_KIND_PARTITION_REPLACE:
     case ADMIN_COMMAND_KIND_REBALANCE:
     case ADMIN_COMMAND_KIND_BROKER_DECOMMISSION:
+    case ADMIN_COMMAND_KIND_TOPIC_DISCARD:
     case ADMIN_COMMAND_KIND_TOPIC_REPLICATION: return true;
     default: return false;
     }
@@ -148,6 +149,7 @@ void serve_admin_command(struct request *take_r)
     case ADMIN_COMMAND_KIND_PARTITION_RECOVER: admin_partition_recover(c); return;
     case ADMIN_COMMAND_KIND_PARTITION_ELECT: admin_partition_elect(c); return;
     case ADMIN_COMMAND_KIND_TOPIC_FREE_NAME: admin_topic_free_name(c); return;
+    case ADMIN_COMMAND_KIND_TOPIC_DISCARD: admin_topic_discard(c); return;
     case ADMIN_COMMAND_KIND_TOPIC_ADOPT: admin_topic_adopt(c); return;
     case ADMIN_COMMAND_KIND_FEATURE_LEVEL: admin_feature_level(c); return;
     case ADMIN_COMMAND_KIND_REBALANCE: admin_rebalance(c); return;

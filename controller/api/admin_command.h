@@ -42,6 +42,9 @@ void admin_topic_free_name(struct admin_command *take_c);
 /* admin_adopt.c */
 void admin_topic_adopt(struct admin_command *take_c);
 
+/* admin_discard.c */
+void admin_topic_discard(struct admin_command *take_c);
+
 /* admin_nodes.c */
 void admin_controller_add(struct admin_command *take_c);
 void admin_controller_remove(struct admin_command *take_c);

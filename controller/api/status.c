@@ -10,8 +10,10 @@
 #include "controller/api/handlers.h"
 #include "controller/api/remote_agreement.h"
 #include "controller/api/security_report.h"
+#include "controller/api/status.h"
 #include "controller/api/status_operations.h"
 #include "controller/api/status_outsiders.h"
+#include "controller/api/status_subjects.h"
 #include "controller/api/upgrade.h"
 #include "controller/mirror/mirroring.h"
 #include "controller/plan/machines.h"
@@ -349,6 +351,7 @@ static bool add_partition(struct status_answer *x, const struct seen *seen,
         if (sessions_report(x->controller->sessions, group->leader.node_id, p->raft_group,
                             group->leader.replica_id, &report)) {
             to->overdue_transaction_minutes = report.overdue_transaction_minutes;
+            to->overdue_producer_id = report.overdue_producer_id;
             to->forward_wait = report.forward_wait;
         }
     }
@@ -357,6 +360,10 @@ static bool add_partition(struct status_answer *x, const struct seen *seen,
         if (!add_replica(x, p, &p->replicas[i], group != NULL ? &group->leader : NULL,
                          &to->replicas.at[i]))
             return false;
+    for (size_t i = 0; i < p->n; i++)
+        to->replicas.at[i].is_lagging =
+            group == NULL ||
+            seen_progress(seen, p, &p->replicas[i], &group->leader) != PROGRESS_CAUGHT_UP;
     return add_verdict(x, seen, p, to);
 }
 
@@ -432,12 +439,60 @@ static bool add_leader_facts(struct status_answer *x)
     return true;
 }
 
-/* Some of the topics are no evidence of health. */
+static void find_later_namesakes(struct status_answer *x)
+{
+    if (x->a.next_partition < 0 || x->a.missed_topics.n == 0) return;
+    const struct wanted *w = reconciler_wanted(x->controller->reconciler);
+    for (size_t i = (size_t)x->a.next_partition; i < w->partitions_n;
+         i += wanted_same_topic(w, i)) {
+        const struct wanted_partition *p = &w->partitions[i];
+        for (uint32_t j = 0; j < x->a.missed_topics.n && !p->deleting; j++) {
+            struct cluster_status_missed_topic *t = &x->a.missed_topics.at[j];
+            t->has_namesake_on_later_page |=
+                slice_equal_text(t->topic, p->topic) && !uuid_equal(t->topic_id, p->topic_id);
+        }
+    }
+}
+
+/* Only a request for all topics has the evidence. */
 static bool add_problems(struct status_answer *x)
 {
     if (!x->q.topics.is_null) return true;
-    return health_evaluate(&x->a, x->q.first_partition > 0 ? HEALTH_LATER_PAGE : HEALTH_FIRST_PAGE,
-                           x->arena);
+    if (x->q.first_partition > 0) return health_evaluate(&x->a, HEALTH_LATER_PAGE, x->arena);
+    find_later_namesakes(x);
+    return status_add_missing_subjects(x->controller, x->arena, &x->a.missing_subjects) &&
+           health_evaluate(&x->a, HEALTH_FIRST_PAGE, x->arena);
+}
+
+static bool may_answer(struct controller *c)
+{
+    return controller_leads(c) && metadata_group_may_answer(c->metadata);
+}
+
+static void begin_answer(struct status_answer *x)
+{
+    struct store *store = metadata_group_store(x->controller->metadata);
+    cluster_status_response_init(&x->a);
+    x->a.cluster_id = x->controller->node.identity.cluster_id;
+    x->a.version = store_facts(store)->version;
+    x->a.term = metadata_group_term(x->controller->metadata);
+    x->a.leader_id = controller_leader(x->controller);
+    x->a.feature_level = store_facts(store)->feature_level;
+    x->a.applied_index = store_facts(store)->applied_index;
+}
+
+bool status_page(struct controller *c, int32_t first_partition, int32_t partitions_max,
+                 struct arena *arena, struct cluster_status_response *out)
+{
+    struct status_answer x = { .controller = c, .arena = arena };
+    if (!may_answer(c)) return false;
+    cluster_status_request_init(&x.q);
+    x.q.first_partition = first_partition;
+    x.q.partitions_max = partitions_max;
+    begin_answer(&x);
+    if (!add_controllers(&x) || !add_leader_facts(&x) || !add_problems(&x)) return false;
+    *out = x.a;
+    return true;
 }
 
 void serve_cluster_status(struct request *take_r)
@@ -452,15 +507,8 @@ void serve_cluster_status(struct request *take_r)
         return;
     }
     struct store *store = metadata_group_store(x.controller->metadata);
-    bool leads =
-        controller_leads(x.controller) && metadata_group_may_answer(x.controller->metadata);
-    cluster_status_response_init(&x.a);
-    x.a.cluster_id = x.controller->node.identity.cluster_id;
-    x.a.version = store_facts(store)->version;
-    x.a.term = metadata_group_term(x.controller->metadata);
-    x.a.leader_id = controller_leader(x.controller);
-    x.a.feature_level = store_facts(store)->feature_level;
-    x.a.applied_index = store_facts(store)->applied_index;
+    bool leads = may_answer(x.controller);
+    begin_answer(&x);
     /* Hashing more would stall the event loop for about an election timeout. */
     if (reconciler_partition_count(x.controller->reconciler) <= HASHED_PARTITIONS_MAX &&
         schemas_are_few(store))

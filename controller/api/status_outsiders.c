@@ -58,10 +58,39 @@ static bool add_missed_topics(struct controller *c, struct arena *arena,
     return true;
 }
 
+static bool lists_topic(const struct cluster_status_response *s, struct uuid topic_id)
+{
+    for (uint32_t i = 0; i < s->missed_topics.n; i++)
+        if (uuid_equal(s->missed_topics.at[i].topic_id, topic_id)) return true;
+    for (uint32_t i = 0; i < s->leftover_topics.n; i++)
+        if (uuid_equal(s->leftover_topics.at[i].topic_id, topic_id)) return true;
+    return false;
+}
+
+static bool add_leftover_topics(struct controller *c, struct arena *arena,
+                                struct cluster_status_response *s)
+{
+    struct cluster_status_leftover_topic_array *out = &s->leftover_topics;
+    if (s->missed_topics.n == MISSED_TOPICS_MAX) return true; /* others may be adoptable too */
+    out->at = arena_array(arena, MISSED_TOPICS_MAX, sizeof *out->at);
+    if (out->at == NULL) return false;
+    for (const struct orphan *o = NULL;
+         out->n < MISSED_TOPICS_MAX &&
+         (o = missed_changes_next_leftover(c->reconciler, o)) != NULL;) {
+        if (lists_topic(s, o->replica.topic_id) || !sessions_is_alive(c->sessions, o->view.node_id))
+            continue;
+        out->at[out->n++] =
+            (struct cluster_status_leftover_topic){ .topic_id = o->replica.topic_id,
+                                                    .topic = slice_of_text(o->topic),
+                                                    .broker_id = o->view.node_id };
+    }
+    return true;
+}
+
 bool status_add_outsiders(struct controller *c, struct arena *arena,
                           struct cluster_status_response *out)
 {
     return add_missing_controllers(c, arena, &out->missing_controllers) &&
-           add_missed_topics(c, arena, &out->missed_topics) &&
+           add_missed_topics(c, arena, &out->missed_topics) && add_leftover_topics(c, arena, out) &&
            add_rejected_brokers(c, arena, &out->rejected_brokers);
 }

@@ -1,6 +1,6 @@
 /* The views that show parts of the cluster status. */
 #include "common/base/assert.h"
-#include "controller/cli/client/await.h"
+#include "common/health/problems.h"
 #include "controller/cli/client/topic_status.h"
 #include "controller/cli/views/status_view.h"
 #include "controller/console/views.h"
@@ -37,19 +37,15 @@ static void set_count(json_t *tree, const char *key, size_t n)
 int view_cluster(struct cli *cli, const json_t *parameters)
 {
     struct cluster_status_response s;
-    struct await check = AWAIT_ALL;
-    char problem[AWAIT_LINE_SIZE];
     int failed = cli_status(cli, NULL, &s);
     if (failed != CLI_DONE) return failed;
-    check.needs_broker = check.prefers_all_nodes = true; /* as `cluster status --check` */
-    bool is_healthy = await_is_met(&check, &s, problem);
+    const struct problem *worst = problems_worst(&s.problems);
     struct status_counts counts = status_count(&s, NULL);
     size_t topics_n = 0;
     for (uint32_t i = 0; i < s.partitions.n; i++) topics_n += status_is_first_of_topic(&s, i);
     s.partitions = most_urgent(&s.partitions, &cli->arena);
     json_t *tree = status_tree(&s);
-    json_object_set_new(tree, "problem",
-                        is_healthy ? json_null() : show_text(slice_of_text(problem)));
+    json_object_set_new(tree, "problem", worst != NULL ? show_text(worst->message) : json_null());
     set_count(tree, "topic_count", topics_n);
     set_count(tree, "partitions_settled", counts.settled);
     set_count(tree, "partitions_working", counts.working);

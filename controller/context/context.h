@@ -24,6 +24,7 @@ struct listener;
 struct cluster_restore;
 struct mirroring;
 struct page_scrub;
+struct problem_metrics;
 struct registry_router;
 struct registry_server;
 struct remote_purger;
@@ -46,6 +47,7 @@ struct controller {
     struct cluster_restore *restore;     /* NULL without a bucket */
     struct backup_monitor *backups;      /* NULL without a bucket */
     struct quorum *quorum;
+    struct problem_metrics *problem_metrics;
     struct access *access;         /* the reference that the service borrows */
     uint64_t access_version;       /* when the service was last told of it */
     struct page_scrub *page_scrub; /* the log is scrubbed by the raft host */

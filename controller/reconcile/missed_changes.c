@@ -35,13 +35,21 @@ static bool has_tombstones(const struct reconciler *r, uint64_t raft_group)
     return w.tombstones_n > 0;
 }
 
-const struct orphan *missed_changes_next(struct reconciler *r, const struct orphan *previous)
+const struct orphan *missed_changes_next_leftover(struct reconciler *r,
+                                                  const struct orphan *previous)
 {
     const struct orphan *o = orphans_next(r->orphans, previous);
     if (o != NULL && previous == NULL && !reconciler_refresh(r)) return NULL;
-    while (o != NULL && (o->is_closing || reconciler_partition(r, o->replica.raft_group) != NULL ||
+    while (o != NULL && (reconciler_partition(r, o->replica.raft_group) != NULL ||
                          has_tombstones(r, o->replica.raft_group)))
         o = orphans_next(r->orphans, o);
+    return o;
+}
+
+const struct orphan *missed_changes_next(struct reconciler *r, const struct orphan *previous)
+{
+    const struct orphan *o = missed_changes_next_leftover(r, previous);
+    while (o != NULL && o->is_closing) o = missed_changes_next_leftover(r, o);
     return o;
 }
 

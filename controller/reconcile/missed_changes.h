@@ -16,6 +16,9 @@ const struct orphans *missed_changes_orphans(const struct reconciler *r);
 /* Iterates over the replicas of partitions that the metadata lacks and that were not being deleted,
  * beginning and ending with NULL. They are valid until the next heartbeat. */
 const struct orphan *missed_changes_next(struct reconciler *r, const struct orphan *previous);
+/* The same, including those that were being deleted. */
+const struct orphan *missed_changes_next_leftover(struct reconciler *r,
+                                                  const struct orphan *previous);
 /* Whether such a replica leads a partition that `flotilla topic adopt` can bring back. */
 bool missed_changes_is_adoptable(const struct reconciler *r, const struct orphan *o);
 /* See orphans_may_supersede. `p` is from the last reconciler_wanted. */

@@ -23,6 +23,7 @@ struct report {
     struct seen_replica seen;
     struct seen_group *group; /* NULL unless it leads */
     uint64_t offset_start, offset_end, transferred_bytes;
+    int64_t overdue_producer_id;
     uint32_t overdue_transaction_minutes;
     int8_t forward_wait;
     bool is_restored;
@@ -430,6 +431,7 @@ static bool take_replica(struct sessions *s, struct session *x,
     r->offset_end = q->offset_end;
     x->facts.size_bytes = x->facts.size_bytes - before.seen.size_bytes + q->size_bytes;
     r->transferred_bytes = q->transferred_bytes;
+    r->overdue_producer_id = q->overdue_producer_id;
     r->overdue_transaction_minutes = q->overdue_transaction_minutes;
     r->forward_wait = q->forward_wait;
     r->is_restored = q->is_restored;
@@ -613,6 +615,7 @@ bool sessions_report(const struct sessions *s, int32_t node_id, uint64_t raft_gr
                                     .last_index = r->seen.last_index,
                                     .size_bytes = r->seen.size_bytes,
                                     .transferred_bytes = r->transferred_bytes,
+                                    .overdue_producer_id = r->overdue_producer_id,
                                     .overdue_transaction_minutes = r->overdue_transaction_minutes,
                                     .forward_wait = r->forward_wait,
                                     .is_restored = r->is_restored,

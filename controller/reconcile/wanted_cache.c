@@ -223,6 +223,9 @@ static bool find_touched(struct wanted_cache *c, const struct touches *touches,
     if (!touches_since(touches, c->version, &i)) return false;
     for (; i < touches->n; i++) {
         const struct touch *x = &touches->at[i];
+        /* A discarded replica has a deletion marker, but never had a partition here. */
+        if (x->raft_group != 0 && wanted_cache_partition(c, x->raft_group) == NULL)
+            group_set_add(&c->changes->groups, x->raft_group);
         struct cached_topic *t = x->raft_group == 0 ? wanted_cache_topic(c, x->topic_id) : NULL;
         if (t != NULL) t->is_stale = true;
         if (x->raft_group != 0) group_set_add(stale, x->raft_group);

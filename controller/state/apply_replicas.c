@@ -238,6 +238,26 @@ void apply_tombstone_replicas(struct applying *a,
     }
 }
 
+/* A partition that was adopted in the meantime keeps its replicas. */
+void apply_discard_replicas(struct applying *a, const struct metadata_command_discard_replicas *x)
+{
+    for (uint32_t i = 0; i < x->replicas.n; i++) {
+        const struct metadata_command_discarded_replica *r = &x->replicas.at[i];
+        struct sql q = sql_begin(
+            a->s,
+            "INSERT OR IGNORE INTO tombstones"
+            " (raft_group, replica_id, topic_id, topic, partition, broker)"
+            " SELECT ?1, ?2, ?3, '', ?4, node_id FROM brokers WHERE node_id = ?5 AND state != 2"
+            " AND NOT EXISTS (SELECT 1 FROM partitions WHERE raft_group = ?1)");
+        sql_bind_u64(&q, r->raft_group);
+        sql_bind_u64(&q, r->replica_id);
+        sql_bind_uuid(&q, x->topic_id);
+        sql_bind_int(&q, r->partition);
+        sql_bind_int(&q, r->broker_id);
+        if (sql_run(&q) > 0) touch_partition(a, r->raft_group);
+    }
+}
+
 void apply_erased_replicas(struct applying *a, const struct metadata_command_erased_replicas *x)
 {
     for (uint32_t i = 0; i < x->replicas.n; i++) {

@@ -2,16 +2,11 @@
 
 #include <string.h>
 
+#include "common/health/problems.h"
 #include "controller/cli/client/admin.h"
 #include "controller/cli/client/topic_status.h"
-#include "controller/cli/views/forward_status.h"
 #include "controller/cli/views/leadership_view.h"
-#include "controller/cli/views/machine_view.h"
-#include "controller/cli/views/missed_topic_view.h"
 #include "controller/cli/views/operation_view.h"
-#include "controller/cli/views/outsider_view.h"
-#include "controller/cli/views/restore_view.h"
-#include "controller/cli/views/transaction_status.h"
 #include "proto/kafka_error.h"
 #include "proto/status_code.h"
 
@@ -54,10 +49,18 @@ static void say_moving(const struct cluster_status_response *s,
                  operation_progress_line(o, progress));
 }
 
-static bool has_broker(const struct cluster_status_response *s)
+static bool say_problem(const struct problem *p, char line[AWAIT_LINE_SIZE])
+{
+    if (p != NULL) slice_to_text(p->message, line, AWAIT_LINE_SIZE);
+    return p != NULL;
+}
+
+static bool has_broker(const struct cluster_status_response *s, char line[AWAIT_LINE_SIZE])
 {
     for (uint32_t i = 0; i < s->brokers.n; i++)
         if (slice_equal_text(s->brokers.at[i].state, "active")) return true;
+    if (!say_problem(problems_worst(&s->problems), line))
+        snprintf(line, AWAIT_LINE_SIZE, "no broker is active yet");
     return false;
 }
 
@@ -83,11 +86,7 @@ static bool partitions_are_settled(const struct await *a, const struct cluster_s
         say_moving(s, missing, settled, all, line);
     if (all == 0 && a->topic != NULL)
         snprintf(line, AWAIT_LINE_SIZE, "topic %s does not exist yet", a->topic);
-    if (a->needs_broker && !has_broker(s)) {
-        if (!outsider_view_rejected_broker(s, line, AWAIT_LINE_SIZE))
-            snprintf(line, AWAIT_LINE_SIZE, "no broker is active yet");
-        return false;
-    }
+    if (a->needs_broker && !has_broker(s, line)) return false;
     return missing == NULL && (all > 0 || a->topic == NULL);
 }
 
@@ -130,47 +129,14 @@ static bool controller_votes(const struct await *a, const struct cluster_status_
     return members > 0 && well == members;
 }
 
-bool await_nodes_are_healthy(const struct cluster_status_response *s, char line[AWAIT_LINE_SIZE])
-{
-    for (uint32_t i = 0; i < s->controllers.n; i++) {
-        const struct cluster_status_controller *c = &s->controllers.at[i];
-        struct slice problem = c->is_connected ? c->problem : slice_of_text("it is not connected");
-        if (problem.n == 0) continue;
-        snprintf(line, AWAIT_LINE_SIZE, "controller %d: %.*s", c->node_id, (int)problem.n,
-                 (const char *)problem.at);
-        return false;
-    }
-    for (uint32_t i = 0; i < s->brokers.n; i++) {
-        const struct cluster_status_broker *b = &s->brokers.at[i];
-        if (slice_equal_text(b->state, "removed")) continue;
-        if (slice_equal_text(b->state, "active") && !b->is_shutting_down) continue;
-        snprintf(line, AWAIT_LINE_SIZE, "broker %d %s", b->node_id,
-                 slice_equal_text(b->state, "unknown") ? "has not reported yet" : "is not active");
-        return false;
-    }
-    return true;
-}
-
-static bool records_flow(const struct cluster_status_response *s, char line[AWAIT_LINE_SIZE])
-{
-    return forward_status_is_clear(s, line, AWAIT_LINE_SIZE) &&
-           transaction_status_is_clear(s, line, AWAIT_LINE_SIZE);
-}
-
-bool await_is_met(const struct await *a, const struct cluster_status_response *s,
-                  char line[AWAIT_LINE_SIZE])
+static bool await_is_met(const struct await *a, const struct cluster_status_response *s,
+                         char line[AWAIT_LINE_SIZE])
 {
     line[0] = '\0';
     if (a->controller >= 0) return controller_votes(a, s, line);
     if (a->until_gone) return topic_is_gone(a, s, line);
-    return partitions_are_settled(a, s, line) &&
-           (!a->prefers_all_nodes ||
-            (await_nodes_are_healthy(s, line) &&
-             !leadership_view_slow_broker(s, line, AWAIT_LINE_SIZE) &&
-             missed_topic_view_is_clear(s, line, AWAIT_LINE_SIZE) &&
-             !outsider_view_missing_controller(s, line, AWAIT_LINE_SIZE) && records_flow(s, line) &&
-             machine_view_is_clear(s, line, AWAIT_LINE_SIZE) &&
-             restore_status_is_clear(s, line, AWAIT_LINE_SIZE)));
+    if (!partitions_are_settled(a, s, line)) return false;
+    return !a->prefers_health || !say_problem(problems_worst(&s->problems), line);
 }
 
 /* ---- asking until it is so ---- */
@@ -267,10 +233,10 @@ int await_cluster_until(struct cli *cli, const struct await *a, uint64_t until)
         loop_sleep(&cli->loop, PAUSE_MS);
         now = loop_now_ms(&cli->loop);
     }
-    if (!is_met && a->prefers_all_nodes) {
+    if (!is_met && a->prefers_health) {
         struct await required = *a;
         struct err err = { { 0 } };
-        required.prefers_all_nodes = required.awaits_leader_returns = false;
+        required.prefers_health = required.awaits_leader_returns = false;
         (void)look(cli, &required, cli->timeout_ms, &is_met, line, &err);
     }
     if (!is_met)

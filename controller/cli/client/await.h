@@ -14,7 +14,7 @@ struct await {
     uint32_t partitions_min; /* of the topic: a broker may not know the new ones yet */
     bool needs_broker;       /* a cluster without any takes no topic: that is not settled either */
     bool
-        prefers_all_nodes; /* also wait for await_nodes_are_healthy, but succeed at the timeout without it */
+        prefers_health; /* also wait for a healthy cluster, but succeed at the timeout without it */
     bool awaits_leader_returns; /* also wait for postponed ones that can end before the timeout */
     bool until_gone; /* the topic is gone, else: every partition meant above is settled */
 };
@@ -22,11 +22,6 @@ struct await {
 
 enum { AWAIT_LINE_SIZE = 1536 }; /* what helps stands at the end of what is in the way */
 
-/* Whether it is so; else the line says what is missing. Pure. */
-bool await_is_met(const struct await *a, const struct cluster_status_response *s,
-                  char line[AWAIT_LINE_SIZE]);
-/* Whether every controller and broker is connected and has no problem. If not, the line names one. */
-bool await_nodes_are_healthy(const struct cluster_status_response *s, char line[AWAIT_LINE_SIZE]);
 /* CLI_DONE, CLI_TIMED_OUT with what is missing, or why the status cannot be had. */
 int await_cluster(struct cli *cli, const struct await *a);
 /* The same with a deadline on the loop's clock, for a command that waits more than once. */

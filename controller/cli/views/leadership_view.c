@@ -3,23 +3,6 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#include "common/base/slow_reason.h"
-
-static bool describe_slow(const struct cluster_status_broker *b, char *line, size_t size)
-{
-    if (b->slow_reason == SLOW_NONE) return false;
-    snprintf(line, size, "broker %d is much slower than its peers: %s", b->node_id,
-             slow_reason_text(b->slow_reason));
-    return true;
-}
-
-bool leadership_view_slow_broker(const struct cluster_status_response *s, char *line, size_t size)
-{
-    for (uint32_t i = 0; i < s->brokers.n; i++)
-        if (describe_slow(&s->brokers.at[i], line, size)) return true;
-    return false;
-}
-
 bool leadership_view_returns_within(const struct cluster_status_response *s, uint64_t ms,
                                     char *line, size_t size)
 {
@@ -45,9 +28,6 @@ bool leadership_view_returns_within(const struct cluster_status_response *s, uin
 void leadership_view_add(const struct cluster_status_response *s, struct config_text *text)
 {
     char line[256];
-    for (uint32_t i = 0; i < s->brokers.n; i++)
-        if (describe_slow(&s->brokers.at[i], line, sizeof line))
-            config_text_add(text, "\n%s; other brokers lead until it recovers\n", line);
     if (leadership_view_returns_within(s, UINT64_MAX, line, sizeof line))
         config_text_add(text, "\n%s\n", line);
 }

@@ -60,6 +60,36 @@ void problem_view_put(const struct problem_array *problems, json_t *object)
     json_object_set_new(object, "problems", all);
 }
 
+static void add_once(json_t *array, json_t *take_name)
+{
+    size_t i = 0;
+    while (i < json_array_size(array) && !json_equal(json_array_get(array, i), take_name)) i++;
+    if (i == json_array_size(array)) json_array_append(array, take_name);
+    json_decref(take_name);
+}
+
+json_t *problem_view_impaired_nodes(const struct cluster_status_response *s)
+{
+    json_t *nodes = json_array();
+    for (uint32_t i = 0; i < s->problems.n; i++) {
+        const struct problem *p = &s->problems.at[i];
+        bool is_broker = slice_equal_text(p->object_kind, "broker");
+        if (p->forbids_stop && (is_broker || slice_equal_text(p->object_kind, "controller")))
+            add_once(nodes, json_sprintf("%s-%.*s", is_broker ? "broker" : "controller",
+                                         (int)p->object.n, (const char *)p->object.at));
+    }
+    for (uint32_t i = 0; i < s->partitions.n; i++) {
+        const struct cluster_status_partition *p = &s->partitions.at[i];
+        for (uint32_t j = 0; j < p->replicas.n && !p->is_deleting; j++) {
+            const struct cluster_status_replica *r = &p->replicas.at[j];
+            if (r->role == GROUP_ROLE_VOTER &&
+                (r->is_lagging || !slice_equal_text(r->state, "running")))
+                add_once(nodes, json_sprintf("broker-%d", r->broker_id));
+        }
+    }
+    return nodes;
+}
+
 /* A name must not be able to forge a line with a remedy. */
 static void add_line(struct config_text *text, const char *prefix, struct slice words)
 {

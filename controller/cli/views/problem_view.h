@@ -6,11 +6,14 @@
 
 #include "common/config/text.h"
 #include "common/health/problems.h"
+#include "proto/gen/cluster_status.h"
 
 /* Sets is_healthy, may_stop_node and problems in a JSON object. */
 void problem_view_put(const struct problem_array *problems, json_t *object);
 /* Adds a paragraph with the remedies for each of the first few problems of a code. */
 void problem_view_add(const struct problem_array *problems, struct config_text *text);
+/* The nodes that cannot be counted on for a quorum, as in ["broker-3"]. */
+json_t *problem_view_impaired_nodes(const struct cluster_status_response *s);
 /* One object for each row of the table. */
 json_t *problem_view_table(void);
 

@@ -223,20 +223,8 @@ char *restore_preview_text(const struct restore_cluster_preview *p)
     return config_text_take(&text);
 }
 
-bool restore_status_is_clear(const struct cluster_status_response *s, char *line, size_t size)
-{
-    if (s->restore.n > 0)
-        snprintf(line, size, "the cluster is being restored from its bucket: %.*s",
-                 (int)s->restore.n, (const char *)s->restore.at);
-    return s->restore.n == 0;
-}
-
 void restore_status_add(const struct cluster_status_response *s, struct config_text *text)
 {
-    if (s->restore.n > 0)
-        config_text_add(
-            text, "\nThe cluster is being restored from its bucket, and takes no writes: %.*s\n",
-            (int)s->restore.n, (const char *)s->restore.at);
     if (s->backup_error.n > 0)
         config_text_add(text, "\nThe metadata is not backed up to the bucket: %.*s\n",
                         (int)s->backup_error.n, (const char *)s->backup_error.at);

@@ -19,7 +19,5 @@ char *restore_history_text(const struct restore_cluster_response *r);
 bool restore_stops_at_gap(const struct restore_cluster_topic *t);
 
 void restore_status_add(const struct cluster_status_response *s, struct config_text *text);
-/* For --check: false, with the reason in `line`, while a restore runs. */
-bool restore_status_is_clear(const struct cluster_status_response *s, char *line, size_t size);
 
 #endif

@@ -10,7 +10,6 @@
 #include "common/base/slow_reason.h"
 #include "common/config/staging_topic.h"
 #include "controller/cli/views/mirror_findings.h"
-#include "controller/cli/views/missed_topic_view.h"
 #include "controller/cli/views/operation_view.h"
 #include "controller/cli/views/outsider_view.h"
 #include "controller/cli/views/problem_view.h"
@@ -305,6 +304,15 @@ json_t *status_assignment(const struct cluster_status_partition *p)
     return all;
 }
 
+/* The verdict "blocked" describes the repair. People ask whether the partition serves. */
+static const char *partition_state(const struct cluster_status_partition *p)
+{
+    if (p->verdict == CLUSTER_STATUS_VERDICT_SETTLED) return "healthy";
+    if (p->verdict == CLUSTER_STATUS_VERDICT_WORKING) return "working";
+    if (p->is_deleting) return "being deleted";
+    return p->leader_broker_id >= 0 ? "degraded" : "unavailable";
+}
+
 json_t *status_partition_rows(const struct cluster_status_response *s, const struct uuid *topic_id,
                               enum status_choice which)
 {
@@ -316,7 +324,7 @@ json_t *status_partition_rows(const struct cluster_status_response *s, const str
         json_t *row = partition_tree(p);
         put(row, "topic", show_text(p->topic));
         put(row, "on", status_assignment(p));
-        if (is_settled) put(row, "verdict", json_string("healthy"));
+        put(row, "verdict", json_string(partition_state(p)));
         append(rows, row);
     }
     return rows;
@@ -381,10 +389,10 @@ static void explain_partition(struct config_text *out, size_t width,
 {
     bool is_blocked = p->verdict == CLUSTER_STATUS_VERDICT_BLOCKED;
     config_text_add(out, "\n%.*s-%d is %s\n", (int)p->topic.n, (const char *)p->topic.at,
-                    p->partition, is_blocked ? "blocked" : "in progress");
+                    p->partition, is_blocked ? partition_state(p) : "in progress");
     explain_slice(out, "wanted", width, p->wanted);
     explain_slice(out, "actual", width, p->actual);
-    explain_slice(out, "blocked by", width, p->blocked_by);
+    explain_slice(out, "cause", width, p->blocked_by);
     explain_next(out, width, p);
 }
 
@@ -423,6 +431,7 @@ struct status_counts status_count(const struct cluster_status_response *s,
         c.settled += p->verdict == CLUSTER_STATUS_VERDICT_SETTLED;
         c.working += p->verdict == CLUSTER_STATUS_VERDICT_WORKING;
         c.blocked += p->verdict == CLUSTER_STATUS_VERDICT_BLOCKED;
+        c.degraded += p->verdict == CLUSTER_STATUS_VERDICT_BLOCKED && p->leader_broker_id >= 0;
         c.leaderless += p->leader_broker_id < 0 && !has_unknown_replica(p);
         c.unknown += p->leader_broker_id < 0 && has_unknown_replica(p);
         c.deleting += p->is_deleting;
@@ -439,7 +448,7 @@ const struct column status_topic_columns[] = {
     { "REPLICAS", "replication_range", COLUMN_NUMBER },
     { "WITHOUT LEADER", "leaderless", COLUMN_NUMBER },
     { "WORKING", "working", COLUMN_NUMBER },
-    { "BLOCKED", "blocked", COLUMN_NUMBER },
+    { "DEGRADED", "degraded", COLUMN_NUMBER },
     { "STATE", "state", COLUMN_TEXT },
     { "SIZE", "size_bytes", COLUMN_NUMBER },
     { "KIND", "kind", COLUMN_PROSE },
@@ -506,6 +515,7 @@ json_t *status_topic_rows(const struct cluster_status_response *s)
         put(o, "leaderless", json_integer((json_int_t)c.leaderless));
         put(o, "working", json_integer((json_int_t)c.working));
         put(o, "blocked", json_integer((json_int_t)c.blocked));
+        put(o, "degraded", json_integer((json_int_t)c.degraded));
         put(o, "state", json_string(c.deleting > 0 ? "deleting" : "active"));
         put(o, "is_staging", json_boolean(is_staging_topic(p->topic_id)));
         append(rows, o);
@@ -527,6 +537,7 @@ json_t *status_tree(const struct cluster_status_response *s)
     struct status_counts c = status_count(s, NULL);
     json_t *o = json_object();
     if (s->is_evaluated) problem_view_put(&s->problems, o);
+    if (s->is_evaluated) put(o, "impaired_nodes", problem_view_impaired_nodes(s));
     put(o, "cluster_id", show_uuid(s->cluster_id));
     put(o, "leader_id", show_id(s->leader_id));
     put(o, "term", json_integer(s->term));
@@ -536,7 +547,6 @@ json_t *status_tree(const struct cluster_status_response *s)
     put(o, "feature_level", json_integer(s->feature_level));
     put(o, "controllers", status_controllers(s));
     put(o, "brokers", status_brokers(s));
-    put(o, "missed_topics", missed_topic_view_tree(s));
     outsider_view_put(s, o);
     remote_findings_put(s, o);
     put(o, "restore", show_text(s->restore));

@@ -58,7 +58,8 @@ struct status_replication status_replication(const struct cluster_status_respons
 
 struct status_counts {
     size_t partitions, settled, working, blocked, leaderless, deleting;
-    size_t unknown; /* their leader may not have reported to a new controller leader yet */
+    size_t degraded; /* blocked, but with a leader */
+    size_t unknown;  /* their leader may not have reported to a new controller leader yet */
 };
 /* topic_id NULL: of all. */
 struct status_counts status_count(const struct cluster_status_response *s,

@@ -29,7 +29,7 @@ def test_check_fails_for_a_shared_machine_until_a_rebalance_separates_the_replic
         cluster.wait_settled()
         failed = cluster.run("cluster", "status", "--check")
         assert failed.returncode == 1
-        assert "1 partition has several replicas on one machine and none on another (orders-1)" in failed.stderr
+        assert "orders-1 has several replicas on one machine and none on another" in failed.stderr
         assert [broker["machine"] for broker in cluster.cluster_status()["brokers"]] == ["Big One", "big one", "b"]
         partitions = cluster.topic("orders")["partitions"]
         assert [partition["shares_machine"] for partition in partitions] == [False, True, False, False]

@@ -47,7 +47,7 @@ def test_quickstart_leaves_a_cluster_running_and_can_be_repeated(tmp_path):
 
     try:
         output = run("examples/quickstart", *where, "--port", free_ports())
-        assert "10000 of 10000" in output and "6 healthy, 0 working, 0 blocked" in output
+        assert "10000 of 10000" in output and "6 healthy, 0 working, 0 degraded" in output
         assert sign_in_link(local_cluster.Cluster(where[1])["controller1"]) in output
         assert run("bash", "-ec", output.partition("Type this next:")[2]).count("hello ") == 5
         assert "10000 of 10000" in run("examples/quickstart", *where)

@@ -172,8 +172,7 @@ def test_the_manual_finds_and_aborts_open_and_orphaned_transactions(start_cluste
         cluster["broker1"].start()
         line = "orders-0: a transaction has been open for"
         eventually("the status names the partition", lambda: line in cluster.flotilla("cluster", "status"), PATIENCE_S)
-        cause = "orders-0: an overdue transaction"
-        eventually("the check fails", lambda: cause in cluster.run("cluster", "status", "--check").stderr, PATIENCE_S)
+        eventually("the check fails", lambda: line in cluster.run("cluster", "status", "--check").stderr, PATIENCE_S)
         assert consume(cluster, "orders") == []
 
         page.replacements["4001"] = orphan.producer_id

@@ -3,10 +3,10 @@
 #include <string.h>
 
 #include "common/base/host_port.h"
+#include "common/health/health.h"
 #include "controller/cli/client/admin.h"
 #include "controller/cli/client/confirm.h"
 #include "controller/cli/client/order.h"
-#include "controller/cli/views/outsider_view.h"
 #include "controller/cli/views/status_view.h"
 
 enum { EACH_MS = 4000 };
@@ -204,18 +204,21 @@ static int run_verify(struct cli *cli, const struct args *args)
     size_t n = ask_each(cli, &admin_verify, &q, answers), leaders = 0;
     ask_each(cli, &admin_status, &no_topics, states);
     json_t *rows = json_array();
-    char missing[AWAIT_LINE_SIZE] = "";
+    struct problem_array missing = { 0 };
+    struct problems ps = { .arena = &cli->arena, .list = &missing };
     for (size_t i = 0; i < n; i++) {
         const struct controller_verify_response *v = answers[i].response;
-        if (states[i].status == STATUS_OK)
-            outsider_view_missing_controller(states[i].response, missing, sizeof missing);
+        if (states[i].status == STATUS_OK) health_of_membership(&ps, states[i].response);
         leaders += answers[i].status == STATUS_OK && v->is_leader;
         json_array_append_new(rows, verified(&answers[i], &states[i]));
     }
     int failed = cli_show(cli, rows, verify_columns);
     if (failed != CLI_DONE) return failed;
     if (leaders == 1)
-        return missing[0] == '\0' ? CLI_DONE : cli_fail(cli, CLI_FAILED, "%s", missing);
+        return missing.n == 0
+                   ? CLI_DONE
+                   : cli_fail(cli, CLI_FAILED, "%s; flotilla cluster status has the remedy",
+                              problems_copy(&ps, missing.at[0].message));
     return cli_fail(cli, CLI_FAILED,
                     "expected one leader confirmed by a majority, but found "
                     "%zu; see flotilla controller discover",

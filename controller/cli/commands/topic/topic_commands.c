@@ -16,6 +16,7 @@
 #include "controller/cli/commands/topic/topic_adopt.h"
 #include "controller/cli/commands/topic/topic_config.h"
 #include "controller/cli/commands/topic/topic_dependents.h"
+#include "controller/cli/commands/topic/topic_discard.h"
 #include "controller/cli/commands/topic/topic_offsets.h"
 #include "controller/cli/commands/topic/topic_restore.h"
 #include "controller/cli/commands/topic/topic_show.h"
@@ -479,7 +480,7 @@ const struct command topic_commands[] = {
       .summary = "List topics",
       .help =
           "Shows each topic with its number of partitions, and how many of them have no leader, are being\n"
-          "worked on, or are blocked. A topic that is being deleted is listed until its last replica has\n"
+          "worked on, or are degraded. A topic that is being deleted is listed until its last replica has\n"
           "stopped. Without Describe on the cluster, or while no controller responds, it lists what a\n"
           "broker reports to a Kafka client. KIND marks staging topics.\n",
       .examples = "flotilla topic list\n"
@@ -492,9 +493,10 @@ const struct command topic_commands[] = {
       .positionals = "[TOPIC...]",
       .summary = "Show a topic's partitions, their replicas and any problems",
       .help =
-          "STATE is healthy, working (the controllers are changing the partition) or blocked. BLOCKED BY\n"
-          "names the obstacle, and NEXT says what the controllers will try next and when. RAFT GROUP and\n"
-          "REPLICA are the ids used in log lines. A replica's directory is named "
+          "STATE is healthy, working (the controllers are changing the partition), degraded (it serves,\n"
+          "but lacks a replica) or unavailable. \"cause\" names the obstacle, and \"next\" says what the\n"
+          "controllers will try next and when.\n\nRAFT GROUP and "
+          "REPLICA are the ids used in log lines. A replica's directory is named\n"
           "TOPIC_ID-PARTITION-REPLICA.\n"
           "Offsets are as of each broker's last heartbeat. Without TOPIC, all topics are shown.\n",
       .examples = "flotilla topic describe orders\n"
@@ -583,6 +585,14 @@ const struct command topic_commands[] = {
       .examples = "flotilla topic adopt orders --id q3Xk0T5uQmKc8m1bJr9d2A --wait\n",
       .options = topic_adopt_options,
       .run = topic_adopt_run },
+    { .group = "topic",
+      .name = "discard",
+      .positionals = "TOPIC_ID",
+      .summary = "Erase the leftover replicas of a topic that the metadata lacks",
+      .help = topic_discard_help,
+      .examples = "flotilla topic discard q3Xk0T5uQmKc8m1bJr9d2A --dry-run\n",
+      .options = topic_discard_options,
+      .run = topic_discard_run },
     { .group = "topic",
       .name = "restore",
       .positionals = "TOPIC",

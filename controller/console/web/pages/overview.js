@@ -2,6 +2,7 @@ import { brokerBadge, diskColumn, STATUS_EVERY_MS, unhealthyTable } from "../lib
 import { h, link, patch } from "../lib/dom.js";
 import { bytes, number } from "../lib/format.js";
 import { mirrorProblem } from "../lib/mirrors.js";
+import { problemNotices } from "../lib/problems.js";
 import { numberColumn, table, textColumn } from "../lib/table.js";
 import { clusterTraffic, pollTraffic, rateColumn, sum, trafficCharts } from "../lib/traffic.js";
 import { badge, card, figures, notice } from "../lib/widgets.js";
@@ -9,8 +10,9 @@ import { badge, card, figures, notice } from "../lib/widgets.js";
 const TOP_ROWS = 5;
 
 function healthBadge(status) {
-  if (!status.problem) return badge("Healthy", "good");
-  return status.partitions_leaderless ? badge("Partly unavailable", "bad") : badge("Degraded", "warn");
+  if (status.is_healthy) return badge("Healthy", "good");
+  const isCritical = status.problems.some((problem) => problem.severity === "critical");
+  return isCritical ? badge("Partly unavailable", "bad") : badge("Degraded", "warn");
 }
 
 function statusFigures(status) {
@@ -37,7 +39,7 @@ function busiest(topics) {
 function render(view) {
   const health = h("div.line");
   const identity = h("span.remark");
-  const problem = h("div");
+  const problem = h("div.stack");
   const summary = figures("Brokers", "Controllers", "Topics", "Partitions", "Data on disk");
   const charts = trafficCharts(clusterTraffic);
   const unhealthy = unhealthyTable(TOP_ROWS);
@@ -71,10 +73,8 @@ function render(view) {
     const status = await call("cluster");
     patch(health, [healthBadge(status)]);
     const [bucket] = status.remote_findings;
-    patch(problem, [status.problem && notice(status.problem, "warn"),
+    patch(problem, [...problemNotices(status.problems),
       bucket && notice(`Tiered storage has a problem on ${bucket.node}: ${bucket.detail}`, "warn")]);
-    view.say("restore", status.restore &&
-      `The cluster is being restored from its bucket, and takes no writes: ${status.restore}`, "warn");
     view.say("backup", status.backup_error &&
       `The metadata is not backed up to the bucket: ${status.backup_error}`, "warn");
     view.say("mirrors", mirrorProblem(status.mirror_findings), "warn");

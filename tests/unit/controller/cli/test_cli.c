@@ -4,6 +4,7 @@
 #include "common/base/feature_level.h"
 #include "common/base/slow_reason.h"
 #include "proto/gen/admin_command.h"
+#include "proto/gen/api_versions.h"
 #include "proto/gen/cluster_status.h"
 #include "proto/gen/controller_discover.h"
 #include "proto/gen/controller_verify.h"
@@ -172,10 +173,10 @@ static void fill_nodes(struct story *s, struct cluster_status_response *a)
     a->brokers.at[0].disk_free_bytes = 3 << 20;
     listener_address_array_init(&a->brokers.at[0].listeners, arena, 2);
     a->brokers.at[0].listeners.at[0].name = slice_of_text("control");
-    a->brokers.at[0].listeners.at[0].host = slice_of_text("inside");
+    a->brokers.at[0].listeners.at[0].host = slice_of_text("::1");
     a->brokers.at[0].listeners.at[1].name = slice_of_text("kafka");
-    a->brokers.at[0].listeners.at[1].host = slice_of_text("fd00::1");
-    a->brokers.at[0].listeners.at[1].port = 9092;
+    a->brokers.at[0].listeners.at[1].host = slice_of_text("127.0.0.1");
+    a->brokers.at[0].listeners.at[1].port = fake_port(&s->fake, 0);
 }
 
 static void tell_status(struct story *s, int server, struct reader *body, struct writer *w)
@@ -230,6 +231,9 @@ static bool answer(struct fake *f, int server, int16_t api_key, int16_t version,
     if (s->is_no_controller) return false;
     switch (api_key) {
     case API_CONTROLLER_DISCOVER: tell_discover(s, server, w); return true;
+    case API_API_VERSIONS:
+        api_versions_response_encode(w, version, &(struct api_versions_response){ 0 });
+        return true;
     case API_CONTROLLER_VERIFY: tell_verify(server, w); return true;
     case API_CREATE_TOPICS:
         tell_created(s, server, version, body, w);
@@ -466,10 +470,10 @@ TEST(a_topic_is_described_with_what_blocks_it)
     s->settled_after = 100;
     assert_int_equal(flotilla(&s->fake, "topic describe orders"), CLI_DONE);
     assert_says(s->fake.out, "topic orders, id BwcHAAAAAAAAAAAAAAAAAA, active");
-    assert_says(s->fake.out, "\norders-1 is blocked\n"
+    assert_says(s->fake.out, "\norders-1 is unavailable\n"
                              "  wanted      voters on brokers 1, 2, 3\n"
                              "  actual      no leader\n"
-                             "  blocked by  broker 3 is not connected\n"
+                             "  cause       broker 3 is not connected\n"
                              "  next        start replica 9, in 2.5 s\n");
     assert_null(strstr(s->fake.out, "orders-0 is"));
     assert_int_equal(flotilla(&s->fake, "topic describe nothing"), CLI_NOT_FOUND);
@@ -610,14 +614,14 @@ TEST(the_status_shows_nodes_and_what_is_not_settled)
     s->settled_after = 100;
     assert_int_equal(flotilla(&s->fake, "cluster status"), CLI_DONE);
     assert_says(s->fake.out, "leader is controller 2 (term 5)");
-    assert_says(s->fake.out, "[fd00::1]:9092");
+    assert_says(s->fake.out, arena_printf(&s->fake.arena, "127.0.0.1:%u", fake_port(&s->fake, 0)));
     assert_says(s->fake.out, "3.0 MiB");
     assert_says(s->fake.out,
-                "3 partitions: 1 healthy, 0 working, 2 blocked; 2 without a leader and "
+                "3 partitions: 1 healthy, 0 working, 0 degraded; 2 without a leader and "
                 "unavailable\n");
     s->is_led = true;
     assert_int_equal(flotilla(&s->fake, "cluster status"), CLI_DONE);
-    assert_says(s->fake.out, "2 blocked; all have a leader\n");
+    assert_says(s->fake.out, "2 degraded; all have a leader\n");
     assert_int_equal(flotilla(&s->fake, "cluster status --check"), CLI_FAILED);
     s->looks = 100;
     assert_int_equal(flotilla(&s->fake, "cluster status --check"), CLI_DONE);
@@ -628,8 +632,8 @@ TEST(the_status_shows_nodes_and_what_is_not_settled)
     assert_int_equal(json_integer_value(json_object_get(tree, "partitions_settled")), 3);
     json_t *broker = json_array_get(json_object_get(tree, "brokers"), 0);
     assert_string_equal(json_string_value(
-                            json_object_get(json_object_get(broker, "listeners"), "kafka")),
-                        "[fd00::1]:9092");
+                            json_object_get(json_object_get(broker, "listeners"), "control")),
+                        "[::1]:0");
     json_decref(tree);
 }
 
@@ -661,8 +665,8 @@ TEST(what_nobody_leads_is_explained_first)
     s->settled_after = 100;
     s->is_second_led = true;
     assert_int_equal(flotilla(&s->fake, "cluster status"), CLI_DONE);
-    const char *served = strstr(s->fake.out, "orders-1 is blocked");
-    const char *not_served = strstr(s->fake.out, "orders-2 is blocked");
+    const char *served = strstr(s->fake.out, "partition_degraded: orders-1");
+    const char *not_served = strstr(s->fake.out, "partition_unavailable: orders-2");
     assert_non_null(served);
     assert_non_null(not_served);
     assert_true(not_served < served);

@@ -1,0 +1,194 @@
+#include "controller/cli/commands/cluster/status_command.h"
+
+#include <inttypes.h>
+
+#include "common/health/health.h"
+#include "controller/cli/client/await.h"
+#include "controller/cli/client/listener_probe.h"
+#include "controller/cli/views/leadership_view.h"
+#include "controller/cli/views/mirror_findings.h"
+#include "controller/cli/views/operation_view.h"
+#include "controller/cli/views/outsider_view.h"
+#include "controller/cli/views/problem_view.h"
+#include "controller/cli/views/remote_view.h"
+#include "controller/cli/views/restore_view.h"
+#include "controller/cli/views/security_view.h"
+#include "controller/cli/views/status_view.h"
+
+const char status_command_help[] =
+    "The cluster is healthy if it has no problem above the severity warning. Each problem has a\n"
+    "stable code and its remedies; flotilla cluster problem-codes lists them all. The command also\n"
+    "connects to each address that the brokers advertise to clients.\n"
+    "\n"
+    "A partition is healthy when it has a leader and all replicas have caught up, and working while\n"
+    "it gets there. A degraded one serves, but lacks a replica. An unavailable one has no leader.\n"
+    "\n"
+    "During a rolling restart, stop the next node only after --wait --check succeeds. --wait alone\n"
+    "does not wait for controllers. For the broker states, see flotilla broker list --help.\n";
+
+const char status_command_examples[] =
+    "flotilla cluster status\n"
+    "# after restarting a broker, wait until it is safe to stop the next one\n"
+    "flotilla cluster status --wait --check --timeout 5m\n"
+    "# for monitoring\n"
+    "flotilla cluster status --check -o json | jq -e .is_healthy\n";
+
+const struct option status_command_options[] = {
+    { .name = "all", .letter = 'a', .kind = OPTION_FLAG, .help = "also list healthy partitions" },
+    { .name = "check",
+      .kind = OPTION_FLAG,
+      .help = "exit with status 1 unless the cluster is healthy" },
+    AWAIT_OPTION("wait until a broker is active, all partitions are healthy, and no leader is due "
+                 "to move before the timeout"),
+    { .name = "listener",
+      .kind = OPTION_TEXT,
+      .value = "NAME",
+      .help = "connect only to this listener, on which every broker must then respond" },
+    { .name = "no-probe",
+      .kind = OPTION_FLAG,
+      .help = "do not connect to the advertised addresses, for a machine that cannot reach them" },
+    { 0 },
+};
+
+static char *status_words(struct cli *cli, const struct cluster_status_response *s)
+{
+    struct config_text text = { 0 };
+    struct status_counts c = status_count(s, NULL);
+    char id[UUID_TEXT_SIZE], leader[32], rate[16];
+    uuid_to_text(s->cluster_id, id);
+    if (s->leader_id >= 0)
+        snprintf(leader, sizeof leader, "leader is controller %d", s->leader_id);
+    else
+        snprintf(leader, sizeof leader, "no controller is leader");
+    config_text_add(&text, "cluster %s: %s (term %" PRIu32 "), metadata version %" PRIu64 "\n", id,
+                    leader, s->term, s->version);
+    status_add_table(&text, status_controller_rows(s), status_controller_columns);
+    status_add_table(&text, status_broker_rows(s), status_broker_columns);
+    outsider_view_add(s, &text);
+    security_view_add(s, env_wall_ms(cli->opts->env), &text);
+    if (cli->tls != NULL)
+        security_view_add_own_expiry(cli->opts->env->secure, env_wall_ms(cli->opts->env), &text);
+    status_add_table(&text, operation_rows(s, OPERATIONS_RUNNING), operation_columns);
+    if (s->transfer_bytes_per_second > 0)
+        config_text_add(&text, "\nReplica transfers are throttled to %s/s per broker.\n",
+                        show_bytes(s->transfer_bytes_per_second, rate));
+    config_text_add(&text, "\n%zu partition%s: %zu healthy, %zu working, %zu degraded",
+                    c.partitions, c.partitions == 1 ? "" : "s", c.settled, c.working, c.degraded);
+    /* What is not settled may well serve. */
+    if (c.leaderless > 0)
+        config_text_add(&text, "; %zu without a leader and unavailable\n", c.leaderless);
+    else if (c.unknown > 0)
+        config_text_add(&text, "; the leaders of %zu are not known yet\n", c.unknown);
+    else
+        config_text_add(&text, "%s\n", c.partitions > c.settled ? "; all have a leader" : "");
+    status_add_table(&text,
+                     status_partition_rows(s, NULL,
+                                           args_has(cli->args, "all")
+                                               ? STATUS_ALL_PARTITIONS
+                                               : STATUS_UNSETTLED_PARTITIONS),
+                     status_partition_columns);
+    leadership_view_add(s, &text);
+    restore_status_add(s, &text);
+    mirror_findings_add(s, &text);
+    remote_findings_add(s, &text);
+    problem_view_add(&s->problems, &text);
+    config_text_add(&text, "\nThe cluster is %s.%s\n",
+                    problems_worst(&s->problems) == NULL ? "healthy" : "not healthy",
+                    problems_forbid_stop(&s->problems) ? " Do not stop another node." : "");
+    return config_text_take(&text);
+}
+
+static bool has_unknown_broker(const struct cluster_status_response *s)
+{
+    for (uint32_t i = 0; i < s->brokers.n; i++)
+        if (slice_equal_text(s->brokers.at[i].state, "unknown")) return true;
+    return false;
+}
+
+/* Brokers report to a new controller leader within moments, and --check should not fail for that. */
+static int status_when_known(struct cli *cli, struct cluster_status_response *s)
+{
+    enum { PATIENCE_MS = 3000, PAUSE_MS = 200 };
+    uint64_t patience_ms = cli->timeout_ms < PATIENCE_MS ? cli->timeout_ms : PATIENCE_MS;
+    int failed = cli_status(cli, NULL, s);
+    uint64_t until_ms = loop_now_ms(&cli->loop) + patience_ms;
+    if (failed != CLI_DONE || !has_unknown_broker(s)) return failed;
+    /* No topic has the empty name, so these responses leave the partitions out. */
+    while (failed == CLI_DONE && has_unknown_broker(s) && loop_now_ms(&cli->loop) < until_ms) {
+        loop_sleep(&cli->loop, PAUSE_MS);
+        failed = cli_status(cli, "", s);
+    }
+    return failed == CLI_DONE ? cli_status(cli, NULL, s) : failed;
+}
+
+static int examine(struct cli *cli, struct cluster_status_response *s)
+{
+    int failed = status_when_known(cli, s);
+    /* A command that the console runs has no connections of its own. */
+    if (failed == CLI_DONE && !args_has(cli->args, "no-probe") && cli->opts->relay == NULL)
+        listener_probe(cli, args_text(cli->args, "listener", NULL), s, &cli->arena);
+    return failed;
+}
+
+/* The wait does not probe the listeners, and a node can drop out after it has ended. */
+static int examine_after_waiting(struct cli *cli, struct cluster_status_response *s)
+{
+    enum { PAUSE_MS = 200 };
+    uint64_t until_ms = loop_now_ms(&cli->loop) + cli->timeout_ms;
+    struct await a = AWAIT_ALL;
+    a.needs_broker = a.awaits_leader_returns = true;
+    a.prefers_health = args_has(cli->args, "check");
+    /* Each round keeps a status in the arena, so the pauses grow. */
+    for (uint64_t pause_ms = PAUSE_MS;; pause_ms += pause_ms / 2) {
+        int failed = await_cluster_until(cli, &a, until_ms);
+        if (failed == CLI_DONE) failed = examine(cli, s);
+        if (failed != CLI_DONE || !a.prefers_health) return failed;
+        const struct problem *worst = problems_worst(&s->problems);
+        if (worst == NULL || loop_now_ms(&cli->loop) + pause_ms + PAUSE_MS >= until_ms)
+            return CLI_DONE;
+        cli_progress(cli, arena_text(&cli->arena, worst->message));
+        loop_sleep(&cli->loop, pause_ms);
+    }
+}
+
+/* A monitor that reads the JSON through a pipe does not see the exit status. */
+static void show_unavailable(struct cli *cli)
+{
+    struct problem_array list = { 0 };
+    json_t *tree = json_object();
+    health_add_unavailable(&(struct problems){ .arena = &cli->arena, .list = &list },
+                           "the controllers gave no status; standard error has the reason");
+    problem_view_put(&list, tree);
+    (void)cli_show(cli, tree, NULL);
+}
+
+int status_command_run(struct cli *cli, const struct args *args)
+{
+    struct cluster_status_response s;
+    bool checks = args_has(args, "check"), waits = args_has(args, "wait");
+    if (args_has(args, "listener") && args_has(args, "no-probe"))
+        return cli_fail(cli, CLI_USAGE, "give either --listener or --no-probe");
+    int failed = CLI_USAGE;
+    if (cli_controllers(cli) != NULL)
+        failed = waits ? examine_after_waiting(cli, &s) : examine(cli, &s);
+    if (failed != CLI_DONE && checks && !waits && cli->is_json) show_unavailable(cli);
+    if (failed != CLI_DONE) return failed;
+    failed =
+        cli->is_json ? cli_show(cli, status_tree(&s), NULL) : cli_print(cli, status_words(cli, &s));
+    const struct problem *worst = problems_worst(&s.problems);
+    if (failed != CLI_DONE || !checks || worst == NULL) return failed;
+    return cli_fail(cli, CLI_FAILED, "check failed: %.*s", (int)worst->message.n,
+                    (const char *)worst->message.at);
+}
+
+int problem_codes_run(struct cli *cli, const struct args *args)
+{
+    static const struct column columns[] = {
+        { "CODE", "code", COLUMN_TEXT },
+        { "SEVERITY", "severity", COLUMN_TEXT },
+        { "FORBIDS STOP", "forbids_stop", COLUMN_TEXT },
+        { "MEANING", "meaning", COLUMN_PROSE },
+        { 0 },
+    };
+    return cli_show(cli, problem_view_table(), columns);
+}

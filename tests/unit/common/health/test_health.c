@@ -1,0 +1,131 @@
+#include <stdio.h>
+#include <string.h>
+
+#include "common/base/feature_level.h"
+#include "common/health/health.h"
+#include "tests/lib/c/test.h"
+
+struct found {
+    size_t count, listed;
+    bool is_healthy, is_lossy;
+    char command[512]; /* of the first problem's last remedy */
+};
+
+static struct found evaluate(struct cluster_status_response s, enum problem_code code)
+{
+    struct cluster_status_broker active = { .node_id = 1, .state = slice_of_text("active") };
+    struct arena arena;
+    if (s.brokers.n == 0) s.brokers = (struct cluster_status_broker_array){ .at = &active, .n = 1 };
+    arena_init(&arena, SIZE_MAX);
+    assert_true(health_evaluate(&s, HEALTH_FIRST_PAGE, &arena));
+    struct found f = { .count = problems_count(&s.problems, slice_of_text(problem_row(code)->code)),
+                       .is_healthy = problems_worst(&s.problems) == NULL };
+    for (uint32_t i = 0; i < s.problems.n; i++) {
+        const struct problem *p = &s.problems.at[i];
+        if (problem_code_of(p->code) != code || f.listed++ > 0) continue;
+        const struct remedy *r = &p->remedies.at[p->remedies.n - 1];
+        f.is_lossy = r->is_lossy;
+        for (size_t j = 0, n = 0; j < r->command.n; j++)
+            n += (size_t)snprintf(f.command + n, sizeof f.command - n, "%s%s", j > 0 ? " " : "",
+                                  arena_text(&arena, r->command.at[j]));
+    }
+    arena_close(&arena);
+    return f;
+}
+
+TEST(every_row_has_a_unique_code_and_its_texts)
+{
+    for (enum problem_code code = 0; code < PROBLEM_CODES; code++) {
+        const struct problem_row *row = problem_row(code);
+        assert_int_equal(problem_code_of(slice_of_text(row->code)), code);
+        assert_int_equal(strspn(row->code, "abcdefghijklmnopqrstuvwxyz_"), strlen(row->code));
+        assert_true(row->object_kind != NULL && row->meaning != NULL && row->remedy != NULL);
+    }
+}
+
+TEST(a_problem_that_forbids_a_stop_fails_the_check_at_every_feature_level)
+{
+    for (enum problem_code code = 0; code < PROBLEM_CODES; code++)
+        if (problem_row(code)->forbids_stop)
+            assert_true(problem_severity_at(code, FEATURE_LEVEL_1) > PROBLEM_SEVERITY_WARNING);
+}
+
+TEST(a_broker_in_an_unknown_state_or_without_a_recent_heartbeat_is_a_problem)
+{
+    struct cluster_status_broker b = { .state = slice_of_text("of a later release") };
+    const struct cluster_status_response s = { .brokers = { .at = &b, .n = 1 } };
+    assert_int_equal(evaluate(s, PROBLEM_BROKER_OFFLINE).count, 1);
+    b.state = slice_of_text("active");
+    assert_true(evaluate(s, PROBLEM_BROKER_UNREPORTED).is_healthy);
+    b.is_heartbeat_overdue = true;
+    assert_false(evaluate(s, PROBLEM_BROKER_UNREPORTED).is_healthy);
+}
+
+TEST(replacing_a_broker_is_lossy_unless_it_is_known_to_be_spare)
+{
+    struct cluster_status_broker b = { .state = slice_of_text("held") };
+    const struct cluster_status_response s = { .brokers = { .at = &b, .n = 1 } };
+    assert_true(evaluate(s, PROBLEM_BROKER_DATA_LOST).is_lossy);
+    b.is_spare = true;
+    assert_false(evaluate(s, PROBLEM_BROKER_DATA_LOST).is_lossy);
+}
+
+TEST(a_problem_that_an_older_release_accepted_is_a_warning_until_the_upgrade_is_finalized)
+{
+    struct cluster_status_leftover_topic t = { .topic_id = { { 1 } } };
+    struct cluster_status_response s = { .feature_level = FEATURE_LEVEL_4,
+                                         .leftover_topics = { .at = &t, .n = 1 } };
+    struct found f = evaluate(s, PROBLEM_REPLICA_LEFTOVER);
+    assert_true(f.count == 1 && f.is_healthy);
+    s.feature_level = FEATURE_LEVEL_5;
+    assert_false(evaluate(s, PROBLEM_REPLICA_LEFTOVER).is_healthy);
+}
+
+TEST(many_problems_are_counted_and_a_name_like_an_option_stays_an_operand)
+{
+    enum { PARTITIONS = PROBLEMS_LISTED_PER_CODE + 7 };
+    struct cluster_status_last_resort survivor = { .recover_from = 2 };
+    struct cluster_status_partition all[PARTITIONS];
+    for (int32_t i = 0; i < PARTITIONS; i++)
+        all[i] = (struct cluster_status_partition){ .topic = slice_of_text("-y"),
+                                                    .partition = i,
+                                                    .leader_broker_id = -1,
+                                                    .verdict = CLUSTER_STATUS_VERDICT_BLOCKED,
+                                                    .last_resort = &survivor };
+    struct found f =
+        evaluate((struct cluster_status_response){ .partitions = { .at = all, .n = PARTITIONS } },
+                 PROBLEM_PARTITION_UNAVAILABLE);
+    assert_true(f.count == PARTITIONS && f.listed == PROBLEMS_LISTED_PER_CODE && f.is_lossy);
+    assert_string_equal(f.command, "flotilla partition recover --from 2 --force -- -y-0");
+}
+
+TEST(a_full_arena_gives_no_verdict)
+{
+    struct cluster_status_response s = { 0 };
+    struct arena arena;
+    arena_init(&arena, 16);
+    assert_false(health_evaluate(&s, HEALTH_FIRST_PAGE, &arena));
+    arena_close(&arena);
+}
+
+static bool advises(struct uuid namesake_id, int32_t leader, const char *words)
+{
+    struct cluster_status_missed_topic missed = { .topic = slice_of_text("orders"),
+                                                  .topic_id = { { 1 } } };
+    struct cluster_status_partition namesake = { .topic = missed.topic,
+                                                 .topic_id = namesake_id,
+                                                 .leader_broker_id = leader };
+    const struct cluster_status_response s = { .missed_topics = { .at = &missed, .n = 1 },
+                                               .partitions = { .at = &namesake, .n = 1 } };
+    struct found f = evaluate(s, PROBLEM_TOPIC_NOT_ADOPTED);
+    return strstr(f.command, words) != NULL;
+}
+
+TEST(a_missed_topic_gets_another_name_only_if_a_working_topic_has_taken_its_own)
+{
+    const struct uuid same = { { 1 } }, other = { { 2 } };
+    assert_true(advises(other, 1, "adopt orders-recovered --id "));
+    assert_true(advises(other, 1, " --force"));
+    assert_true(advises(other, -1, "adopt orders --id "));
+    assert_true(advises(same, 1, "adopt orders --id "));
+}
