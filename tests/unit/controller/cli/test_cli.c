@@ -560,7 +560,7 @@ TEST(the_check_names_a_slow_broker_and_a_quorum_in_one_rack)
     s->slow_reason = SLOW_NONE;
     s->quorum_domain = "rack";
     assert_int_equal(flotilla(&s->fake, "cluster status --check"), CLI_FAILED);
-    assert_says(s->fake.err, "3 partitions would not survive the loss of one rack");
+    assert_says(s->fake.err, "orders-0 would not survive the loss of one rack");
 }
 
 TEST(a_cluster_without_brokers_is_not_settled)
