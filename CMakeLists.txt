@@ -227,9 +227,10 @@ flotilla_library(broker_group_core     DIR broker/group/core     LIBS broker_par
 flotilla_library(broker_group_classic  DIR broker/group/classic  LIBS broker_group_core)
 flotilla_library(broker_group_consumer DIR broker/group/consumer LIBS broker_group_classic broker_metadata)
 flotilla_library(broker_group_share    DIR broker/group/share    LIBS broker_group_core broker_metadata)
-flotilla_library(broker_group          DIR broker/group          LIBS broker_group_consumer broker_group_share broker_coordinator broker_mirror remote)
+flotilla_library(broker_group          DIR broker/group          LIBS broker_group_consumer broker_group_share broker_coordinator)
+flotilla_library(broker_recovery_point DIR broker/recovery_point LIBS broker_group broker_mirror broker_tiering)
 flotilla_library(broker_share          DIR broker/share          LIBS broker_forwarding broker_group_core)
-flotilla_library(broker_context        DIR broker/context        LIBS broker_share broker_staging broker_tiering broker_transactions broker_group)
+flotilla_library(broker_context        DIR broker/context        LIBS broker_share broker_staging broker_tiering broker_transactions broker_recovery_point)
 flotilla_library(broker_handlers       DIR broker/handlers       LIBS broker_context)
 flotilla_library(broker                DIR broker                LIBS broker_handlers)
 

@@ -13,7 +13,6 @@
 #include "broker/agent/topic_schemas.h"
 #include "broker/broker_metrics.h"
 #include "broker/group/coordinator.h"
-#include "broker/group/group_mirror.h"
 #include "broker/group/lag.h"
 #include "broker/handlers/admission.h"
 #include "broker/handlers/api_table.h"
@@ -25,6 +24,8 @@
 #include "broker/metadata/topic_traffic.h"
 #include "broker/mirror/mirror_service.h"
 #include "broker/partition/compactor.h"
+#include "broker/recovery_point/group_mirror.h"
+#include "broker/recovery_point/offsets_bucket.h"
 #include "broker/share/share_service.h"
 #include "broker/share/share_session.h"
 #include "broker/staging/staging.h"
@@ -253,6 +254,18 @@ static bool is_tombstoned(void *owner, uint64_t raft_group, uint64_t replica_id)
     return agent_has_tombstone(((struct broker *)owner)->agent, raft_group, replica_id);
 }
 
+static bool retains_group(void *owner, const struct desk *d, struct slice group_id)
+{
+    return group_mirror_retains(((struct broker *)owner)->group_mirrors, d, group_id);
+}
+
+static void on_desk_close(void *owner, const struct desk *d)
+{
+    struct broker *b = owner;
+    group_mirrors_forget(b->group_mirrors, d);
+    offsets_uploader_forget(b->offsets_uploader, d->shard.number);
+}
+
 static enum status open_agent(struct broker *b, struct err *err)
 {
     const struct config_broker *c = b->config;
@@ -300,8 +313,12 @@ static enum status open_agent(struct broker *b, struct err *err)
         .initial_delay_ms = (uint32_t)c->group_initial_delay_ms,
         .modern_session_timeout_ms = (int32_t)c->group_consumer_session_ms,
         .members_max = c->group_members_max,
+        .owner = b,
+        .retains_group = retains_group,
+        .on_desk_close = on_desk_close,
         .authorizer = service_authorizer(b->node.service),
     });
+    b->group_mirrors = group_mirrors_new(b->coordinator);
     b->lag = lag_new(&(struct lag_opts){ .env = b->env,
                                          .coordinator = b->coordinator,
                                          .catalog = b->catalog,
@@ -401,6 +418,9 @@ static void open_tiering(struct broker *b)
         .config = &b->config->remote,
     });
     leader_channel_serve(b->leader_channel, LEADER_CALL_UPLOAD_PROGRESS, serve_upload_progress, b);
+    if (b->node.bucket == NULL) return;
+    b->offsets_uploader = offsets_uploader_new(b->coordinator, b->tiering);
+    b->offsets_loader = offsets_loader_new(b->coordinator);
 }
 
 static enum status open_listeners(struct broker *b, struct err *err)
@@ -510,9 +530,12 @@ static void on_replicas_closed(void *owner)
 {
     struct broker *b = owner;
     lag_end(b->lag);
+    offsets_uploader_free(b->offsets_uploader);
+    b->offsets_uploader = NULL;
+    offsets_loader_end(b->offsets_loader);
     coordinator_end(b->coordinator);
     b->closing++;
-    group_mirrors_close(b->coordinator, on_part_closed, b);
+    group_mirrors_close(b->group_mirrors, on_part_closed, b);
     transaction_coordinator_end(b->transactions);
     leader_channel_end(b->leader_channel);
     catalog_end(b->catalog);
@@ -555,6 +578,8 @@ void broker_free(struct broker *b)
     agent_free(b->agent);
     tiering_heartbeat_free(b->tiering_heartbeat);
     lag_free(b->lag);
+    group_mirrors_free(b->group_mirrors);
+    offsets_loader_free(b->offsets_loader);
     coordinator_free(b->coordinator);
     compactor_free(b->compactor);
     catalog_free(b->catalog);

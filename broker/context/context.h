@@ -49,6 +49,9 @@ struct broker {
     struct fetch_sessions *fetch_sessions;
     struct share_service *shares; /* the partition side of share groups */
     struct mirror_service *mirrors;
+    struct group_mirrors *group_mirrors;
+    struct offsets_uploader *offsets_uploader; /* NULL without a bucket, like the next */
+    struct offsets_loader *offsets_loader;
     struct tiering_service *tiering;
     struct tiering_heartbeat *tiering_heartbeat; /* NULL without a bucket */
     struct topic_traffic *traffic;

@@ -3,8 +3,6 @@
 #include <stdlib.h>
 
 #include "broker/group/consumer_group.h"
-#include "broker/group/group_mirror.h"
-#include "broker/group/offsets_bucket.h"
 #include "broker/group/share_group.h"
 #include "broker/metadata/cluster_restore.h"
 #include "common/base/assert.h"
@@ -56,11 +54,6 @@ struct coordinator *coordinator_new(const struct coordinator_opts *opts)
                                         .trace = opts->env->trace };
     list_init(&c->waits);
     sweep_begin(c);
-    c->mirrors = group_mirrors_new(c);
-    if (opts->bucket != NULL) {
-        c->uploader = offsets_uploader_new(c);
-        c->loader = offsets_loader_new(c);
-    }
     return c;
 }
 
@@ -69,8 +62,6 @@ void coordinator_free(struct coordinator *c)
     if (c == NULL) return;
     ASSERT(coordinator_next_desk(c, NULL) == NULL);
     ASSERT(c->topic.batches == 0);
-    group_mirrors_free(c->mirrors);
-    offsets_loader_free(c->loader);
     free(c);
 }
 
@@ -116,7 +107,7 @@ static void desk_close(struct coordinator_shard *s)
     struct desk *d = CONTAINER_OF(s, struct desk, shard);
     consumer_groups_close(d);
     share_groups_close(d);
-    offsets_uploader_forget(d);
+    d->coordinator->opts.on_desk_close(d->coordinator->opts.owner, d);
     coordinator_shard_remove(s);
     TRACE_DEBUG(s->topic->env->trace,
                 "resigned as group coordinator topic=" CONSUMER_OFFSETS_TOPIC " partition=%d",
@@ -207,9 +198,6 @@ static void on_wait(struct env_timer *t)
 
 void coordinator_end(struct coordinator *c)
 {
-    offsets_uploader_free(c->uploader);
-    c->uploader = NULL;
-    offsets_loader_end(c->loader);
     coordinator_topic_end(&c->topic);
     env_timer_stop(c->opts.env, &c->wait_timer);
     sweep_end(c);

@@ -22,6 +22,7 @@ struct authorizer;
 struct auto_create;
 struct bucket;
 struct config_remote;
+struct desk;
 struct modern_groups;
 struct consumer_group;
 struct leader_channel;
@@ -43,6 +44,10 @@ struct coordinator_opts {
     uint32_t initial_delay_ms;         /* see classic_groups */
     int32_t modern_session_timeout_ms; /* of members of KIP-848's */
     int32_t members_max;               /* of one consumer group */
+    void *owner;
+    /* Whether the group's offsets must not expire. */
+    bool (*retains_group)(void *owner, const struct desk *d, struct slice group_id);
+    void (*on_desk_close)(void *owner, const struct desk *d);
 };
 
 struct coordinator *coordinator_new(const struct coordinator_opts *opts);
@@ -67,7 +72,6 @@ struct desk {
     /* private */
     struct consumer_group *groups;    /* that live, by id (consumer_group.h) */
     struct share_group *share_groups; /* in memory, by id (share_group.h) */
-    struct shard_backup *backup;      /* offsets_upload.c; may be NULL */
 };
 
 /* Where this consumer group is coordinated. NONE: at *out, valid in this turn. NOT_COORDINATOR: not

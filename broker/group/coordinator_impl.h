@@ -19,9 +19,6 @@ struct coordinator {
     struct env_timer sweep_timer;
     int32_t swept; /* the desk that was looked at last */
     uint64_t offsets_expired;
-    struct group_mirrors *mirrors;
-    struct offsets_uploader *uploader; /* NULL without a bucket, like the next */
-    struct offsets_loader *loader;
 };
 
 /* NULL unless this broker serves that partition of __consumer_offsets. */

@@ -8,7 +8,6 @@
 #include "broker/group/core/expiry.h"
 #include "broker/group/core/subscription.h"
 #include "broker/group/erasure.h"
-#include "broker/group/group_mirror.h"
 #include "broker/group/group_topics.h"
 #include "broker/group/share_group.h"
 #include "common/base/assert.h"
@@ -134,7 +133,7 @@ static void sweep_group(struct sweep *s, const struct desk *d, const struct ledg
                         .is_read = is_read,
                         .arg = &swept };
     if (g->pending != NULL) return; /* a transaction is about to commit offsets */
-    if (group_mirror_retains(d, g->id)) return;
+    if (c->opts.retains_group(c->opts.owner, d, g->id)) return;
     /* What has members lives: the ledger may have them in the other protocol, or not yet. */
     e.has_members = swept.live != NULL && consumer_group_members(swept.live) > 0;
     if (swept.live != NULL && !e.has_members) return; /* it is changing right now: the next time */

@@ -117,6 +117,17 @@ enum kafka_error share_group_delete_offsets(struct desk *d, struct share_offsets
     return KAFKA_NONE;
 }
 
+bool share_group_has_state(struct desk *d, struct slice group_id, const struct cluster_topic *t,
+                           int32_t partition)
+{
+    struct share_group *g = NULL;
+    enum kafka_error error = share_group_open(d, group_id, &g);
+    if (error != KAFKA_NONE) return error != KAFKA_GROUP_ID_NOT_FOUND;
+    const struct share_topic *known = share_topics_find(&g->topics, slice_of_text(t->name));
+    return known != NULL && uuid_equal(known->topic_id, t->topic_id) &&
+           (uint32_t)partition < known->slots_n;
+}
+
 /* ---- the group ---- */
 
 static bool has_no_state(const struct share_group *g, const struct share_wait *w)

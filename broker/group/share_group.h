@@ -87,6 +87,9 @@ bool share_group_has_id(const struct desk *d, struct slice group_id);
 uint32_t share_group_size(const struct desk *d, struct slice group_id);
 /* Finds an existing group, and loads it if necessary. */
 enum kafka_error share_group_open(struct desk *d, struct slice group_id, struct share_group **out);
+/* Whether the group has delivery state in the partition. True also if that cannot be told now. */
+bool share_group_has_state(struct desk *d, struct slice group_id, const struct cluster_topic *t,
+                           int32_t partition);
 const struct share_members *share_group_members(const struct share_group *g);
 const struct share_topics *share_group_topics(const struct share_group *g);
 

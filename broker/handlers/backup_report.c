@@ -1,7 +1,7 @@
 #include "broker/handlers/backup_report.h"
 
 #include "broker/context/context.h"
-#include "broker/group/offsets_bucket.h"
+#include "broker/recovery_point/offsets_bucket.h"
 #include "broker/tiering/tiering_backup.h"
 #include "common/config/internal_topic.h"
 #include "common/remote/backup_progress.h"
@@ -53,8 +53,7 @@ static void add_topic(void *visit, const struct cluster_topic *t)
         .progress = backup_progress_none(),
     };
     if (has_offsets)
-        offsets_uploader_report(v->broker->coordinator, v->request->job, v->request->backup_version,
-                                v->topic);
+        offsets_uploader_report(v->broker->offsets_uploader, v->request->job, v->topic);
     else
         catalog_each_of_topic(v->broker->catalog, t->topic_id, add_partition, v);
 }
@@ -64,6 +63,7 @@ struct backup_report *backup_report_of(const struct broker *b,
 {
     struct backup_report *report = arena_alloc(arena, sizeof *report);
     backup_report_init(report);
+    offsets_uploader_note_job(b->offsets_uploader, q->job, q->backup_version);
     report->metadata_version = cluster_version(b->cluster);
     report->upload_every_ms = (uint64_t)b->config->remote.upload_every_ms;
     report->topics.at = arena_array(arena, cluster_topics(b->cluster), sizeof *report->topics.at);

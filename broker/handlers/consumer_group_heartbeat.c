@@ -4,10 +4,10 @@
  * 2 on_answered  what it may use, once that is committed  fenced: it drops all, and comes again */
 #include "broker/context/context.h"
 #include "broker/group/consumer_group.h"
-#include "broker/group/group_mirror.h"
 #include "broker/group/share_group.h"
 #include "broker/handlers/client_host.h"
 #include "broker/handlers/handlers.h"
+#include "broker/recovery_point/group_mirror.h"
 
 struct beat {
     struct request *request;
@@ -80,7 +80,7 @@ static enum kafka_error check(struct beat *b, const char **text)
     if (located != KAFKA_NONE || b->q.member_epoch != 0 ||
         share_group_has_id(b->desk, b->q.group_id))
         return located;
-    return group_mirror_admit(b->desk, b->q.group_id);
+    return group_mirror_admit(broker_of(r)->group_mirrors, b->desk, b->q.group_id);
 }
 
 void handle_consumer_group_heartbeat(struct request *take_r)

@@ -1,13 +1,20 @@
 /* DeleteRecords (KIP-107): the log start moves, by an entry of the raft group, so that all replicas
- * agree; answered when it is applied here. */
+ * agree; answered when it is applied here.
+ *
+ * A job may purge its input as soon as it has written the results. If the bucket had neither, a restore
+ * would lose both, so a tiered partition first uploads what it is about to delete. */
 #include "proto/gen/delete_records.h"
 
 #include <inttypes.h>
 #include <stdio.h>
 
 #include "broker/context/context.h"
+#include "broker/group/coordinator.h"
 #include "broker/handlers/handlers.h"
 #include "broker/handlers/target.h"
+#include "broker/tiering/tiering_backup.h"
+
+enum { UPLOAD_WAIT_MS = 5000 };
 
 struct trim_part {
     struct delete_records *all;
@@ -15,7 +22,8 @@ struct trim_part {
     struct slice topic;
     struct partition *partition;
     struct partition_trim trim;
-    bool is_waiting;
+    struct uuid topic_id;
+    struct coordinator_wait upload;
 };
 
 struct delete_records {
@@ -25,6 +33,7 @@ struct delete_records {
     struct delete_records_response a;
     struct trim_part *parts;
     uint32_t parts_n, waiting;
+    uint64_t upload_until_ms;
 };
 
 static void on_trimmed(struct partition_trim *trim, enum status result);
@@ -56,6 +65,33 @@ static void on_trimmed(struct partition_trim *trim, enum status result)
     trims_done(part->all);
 }
 
+/* Kafka Streams repeats a purge that has failed. Any other caller may need the room or the erasure now. */
+static bool is_streams_purge(const struct cluster_topic *t)
+{
+    const char *suffix = strrchr(t->name, '-');
+    return suffix != NULL && strcmp(suffix, "-repartition") == 0;
+}
+
+static void trim_when_uploaded(struct coordinator_wait *w)
+{
+    struct trim_part *part = CONTAINER_OF(w, struct trim_part, upload);
+    struct broker *b = part->all->broker;
+    struct target t;
+    target_find(b, SLICE_NULL, part->topic_id, part->result->index, -1, &t);
+    if (t.error == KAFKA_UNKNOWN_TOPIC_ID) t.error = KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
+    if (t.error == KAFKA_NONE && tiering_hurry_before_trim(t.hosted, part->trim.offset)) {
+        if (env_now_ms(b->env) < part->all->upload_until_ms && coordinator_wait(b->coordinator, w))
+            return;
+        if (is_streams_purge(t.topic)) t.error = KAFKA_REQUEST_TIMED_OUT;
+    }
+    part->partition = t.hosted;
+    part->result->error_code = (int16_t)t.error;
+    if (t.error == KAFKA_NONE)
+        partition_trim_start(t.hosted, &part->trim);
+    else
+        trims_done(part->all);
+}
+
 static void part_start(struct trim_part *part, const struct delete_records_partition *q,
                        const struct target *t)
 {
@@ -74,13 +110,14 @@ static void part_start(struct trim_part *part, const struct delete_records_parti
         part->result->error_code = KAFKA_POLICY_VIOLATION; /* cleanup.policy=compact */
         return;
     }
-    part->partition = t->hosted;
+    part->topic_id = partition_spec(t->hosted)->id.topic_id;
+    part->upload.cb = trim_when_uploaded;
     part->trim = (struct partition_trim){
         .offset = q->offset == -1 ? t->facts.high_watermark : (uint64_t)q->offset,
         .cb = on_trimmed,
     };
     part->all->waiting++;
-    partition_trim_start(t->hosted, &part->trim);
+    trim_when_uploaded(&part->upload);
 }
 
 static bool start_all(struct delete_records *d)
@@ -122,6 +159,8 @@ void handle_delete_records(struct request *take_r)
     d->broker = broker_of(take_r);
     delete_records_response_init(&d->a);
     d->q = *REQUEST_DECODED(take_r, delete_records);
+    int32_t wait_ms = d->q.timeout_ms / 2 < UPLOAD_WAIT_MS ? d->q.timeout_ms / 2 : UPLOAD_WAIT_MS;
+    d->upload_until_ms = env_now_ms(d->broker->env) + (wait_ms > 0 ? (uint64_t)wait_ms : 0);
     d->waiting = 1; /* ours */
     if (!start_all(d)) {
         request_hang_up(take_r, "DeleteRecords request exceeds the memory limit of one request");

@@ -7,10 +7,10 @@
  *                      may come again, on another */
 #include "broker/context/context.h"
 #include "broker/group/consumer_group.h"
-#include "broker/group/group_mirror.h"
 #include "broker/group/share_group.h"
 #include "broker/handlers/client_host.h"
 #include "broker/handlers/handlers.h"
+#include "broker/recovery_point/group_mirror.h"
 
 struct join {
     struct request *request;
@@ -59,7 +59,8 @@ void handle_join_group(struct request *take_r)
     if (j->q.group_id.n == 0) error = KAFKA_INVALID_GROUP_ID;
     if (error == KAFKA_NONE && share_group_has_id(j->desk, j->q.group_id))
         error = KAFKA_INCONSISTENT_GROUP_PROTOCOL;
-    if (error == KAFKA_NONE) error = group_mirror_admit(j->desk, j->q.group_id);
+    if (error == KAFKA_NONE)
+        error = group_mirror_admit(broker_of(take_r)->group_mirrors, j->desk, j->q.group_id);
     if (error != KAFKA_NONE) {
         refuse(j, error);
         return;

@@ -8,10 +8,10 @@
 #include "broker/context/context.h"
 #include "broker/group/consumer/modern_group.h"
 #include "broker/group/consumer_group.h"
-#include "broker/group/group_mirror.h"
 #include "broker/group/share_group.h"
 #include "broker/handlers/handlers.h"
 #include "broker/handlers/target.h"
+#include "broker/recovery_point/group_mirror.h"
 #include "proto/gen/coordinator_value.h"
 
 enum { METADATA_BYTES_MAX = 4096 }; /* Kafka's offset.metadata.max.bytes */
@@ -184,7 +184,8 @@ void offset_commit_run(struct commit *c)
         return;
     }
     error = check_member(c, desk);
-    if (error == KAFKA_NONE && c->n > 0) error = group_mirror_admit_commit(desk, c->q.group_id);
+    if (error == KAFKA_NONE && c->n > 0)
+        error = group_mirror_admit_commit(c->broker->group_mirrors, desk, c->q.group_id);
     if (error != KAFKA_NONE) {
         refuse(c, error, true);
         return;
@@ -194,6 +195,8 @@ void offset_commit_run(struct commit *c)
         return;
     }
     keep_newer_topics(c, desk);
+    for (uint32_t i = 0; i < c->n; i++)
+        group_mirror_stamp(desk, &c->records[i].key.offset_commit, &c->values[i]);
     c->write.cb = on_written;
     coordinator_write_pending(desk, &c->write, c->txn, c->records, c->n);
 }

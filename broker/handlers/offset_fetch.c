@@ -7,15 +7,15 @@
 #include "proto/gen/offset_fetch.h"
 #include "broker/context/context.h"
 #include "broker/group/consumer_group.h"
-#include "broker/group/group_mirror.h"
-#include "broker/group/log_starts.h"
 #include "broker/handlers/assent.h"
 #include "broker/handlers/handlers.h"
 #include "broker/handlers/target.h"
+#include "broker/recovery_point/group_mirror.h"
+#include "broker/recovery_point/log_ranges.h"
 
-enum { REFRESH_WAIT_MS = 2000, LOG_STARTS_WAIT_MS = 5000 };
+enum { REFRESH_WAIT_MS = 2000, LOG_RANGES_WAIT_MS = 5000 };
 /* A request for all topics may come from a mirror, which gives up after five seconds. */
-enum { ALL_LOG_STARTS_WAIT_MS = 2000 };
+enum { ALL_LOG_RANGES_WAIT_MS = 2000 };
 
 struct offset_fetch {
     struct request *request;
@@ -26,7 +26,7 @@ struct offset_fetch {
     struct coordinator_wait refresh;
     uint64_t refresh_until_ms;
     uint64_t *refresh_tickets; /* by group; 0: it is not refreshed */
-    struct log_starts log_starts;
+    struct log_ranges log_ranges;
 };
 
 /* ---- the answer ---- */
@@ -83,32 +83,16 @@ static const struct cluster_topic *asked_topic(const struct offset_fetch *f,
                                              : cluster_topic_by_name(f->broker->cluster, q->name);
 }
 
-/* An offset from a mirror or a restore is older than the group's last commit, so a trim can pass it.
- * The consumer would be out of range, and by default skip to the end. `stored` may be NULL. */
-static void say_stored(const struct offset_fetch *f, int32_t partition,
-                       const struct ledger_offset *stored,
-                       struct offset_fetch_partition_result *out)
-{
-    say(out, partition, stored, KAFKA_NONE);
-    if (stored == NULL || !stored->is_copy) return;
-    int64_t start_offset = log_starts_get(&f->log_starts, stored->topic_id, partition);
-    if (start_offset > stored->offset) out->committed_offset = start_offset;
-}
-
-static void say_position(const struct offset_fetch *f, const struct offset_fetch_group *group,
+/* `t` and `stored` may be NULL. */
+static void say_position(struct offset_fetch *f, const struct offset_fetch_group *group,
                          const struct cluster_topic *t, int32_t partition,
                          const struct ledger_offset *stored,
                          struct offset_fetch_partition_result *out)
 {
-    uint64_t ticket = f->refresh_tickets[group - f->q.groups.at];
-    struct ledger_offset refreshed;
-    if (ticket != 0 &&
-        group_mirror_refreshed_offset(f->broker->coordinator, group->group_id, ticket,
-                                      slice_of_text(t->name), partition, &refreshed)) {
-        say(out, partition, &refreshed, KAFKA_NONE);
-        return;
-    }
-    say_stored(f, partition, stored, out);
+    struct offset_reading r = { group->group_id, t, partition, stored,
+                                f->refresh_tickets[group - f->q.groups.at] };
+    const struct ledger_offset o = group_mirror_read(f->broker->group_mirrors, &r, &f->log_ranges);
+    say(out, partition, &o, KAFKA_NONE);
 }
 
 static bool fill_asked(struct offset_fetch *f, const struct offset_fetch_group *group,
@@ -140,8 +124,8 @@ static bool fill_asked(struct offset_fetch *f, const struct offset_fetch_group *
     return true;
 }
 
-static bool fill_known(struct offset_fetch *f, const struct ledger_group *group,
-                       const struct ledger_topic *known,
+static bool fill_known(struct offset_fetch *f, const struct offset_fetch_group *q,
+                       const struct ledger_group *group, const struct ledger_topic *known,
                        struct offset_fetch_topic_result_array *topics)
 {
     const struct cluster_topic *t = cluster_topic_by_name(f->broker->cluster, known->name);
@@ -163,13 +147,14 @@ static bool fill_known(struct offset_fetch *f, const struct ledger_group *group,
         if (is_unstable(f, group, known->name, o->partition))
             say(result, o->partition, NULL, KAFKA_UNSTABLE_OFFSET_COMMIT);
         else
-            say_stored(f, o->partition, o, result);
+            say_position(f, q, t, o->partition, o, result);
     }
     topics->n += out->partitions.n > 0;
     return true;
 }
 
-static bool fill_all_known(struct offset_fetch *f, const struct ledger_group *known,
+static bool fill_all_known(struct offset_fetch *f, const struct offset_fetch_group *q,
+                           const struct ledger_group *known,
                            struct offset_fetch_topic_result_array *topics)
 {
     if (known == NULL) return true;
@@ -177,7 +162,7 @@ static bool fill_all_known(struct offset_fetch *f, const struct ledger_group *kn
         return false;
     topics->n = 0;
     for (const struct ledger_topic *t = NULL; (t = ledger_next_topic(known, t)) != NULL;)
-        if (!fill_known(f, known, t, topics)) return false;
+        if (!fill_known(f, q, known, t, topics)) return false;
     return true;
 }
 
@@ -186,7 +171,7 @@ static bool fill(struct offset_fetch *f, const struct offset_fetch_group *q,
                  struct offset_fetch_group_result *out)
 {
     out->error_code = (int16_t)error;
-    if (q->topics.is_null) return error != KAFKA_NONE || fill_all_known(f, known, &out->topics);
+    if (q->topics.is_null) return error != KAFKA_NONE || fill_all_known(f, q, known, &out->topics);
     /* With an error of the whole, versions from 2 on name no topics; 1 has no other place for it. */
     if (error != KAFKA_NONE && request_version(f->request) >= 2) return true;
     if (!offset_fetch_topic_result_array_init(&out->topics, &f->request->arena, q->topics.n))
@@ -221,7 +206,7 @@ static void on_assent(struct assent *a)
         fits = fill(f, q, error == KAFKA_NONE ? ledger_group(desk->ledger, q->group_id) : NULL,
                     error, &f->a.groups.at[i]);
     }
-    log_starts_close(&f->log_starts);
+    log_ranges_close(&f->log_ranges);
     if (fits)
         answer(f);
     else
@@ -230,34 +215,36 @@ static void on_assent(struct assent *a)
 
 /* ---- mirrored groups ---- */
 
-static void ask_log_starts(struct offset_fetch *f, const struct offset_fetch_group *q,
+static void ask_log_ranges(struct offset_fetch *f, const struct offset_fetch_group *q,
                            const struct ledger_group *known)
 {
+    struct offset_reading r = { q->group_id, .ticket = f->refresh_tickets[q - f->q.groups.at] };
+    if (q->topics.is_null) f->log_ranges.timeout_ms = ALL_LOG_RANGES_WAIT_MS;
     for (uint32_t i = 0; i < q->topics.n; i++) {
-        const struct cluster_topic *t = asked_topic(f, &q->topics.at[i]);
-        const struct int32_array *partitions = &q->topics.at[i].partition_indexes;
-        if (t == NULL || !group_mirror_may_trail(f->broker->cluster, q->group_id, t)) continue;
-        for (uint32_t k = 0; k < partitions->n; k++) {
-            const struct ledger_offset *o =
-                ledger_offset(known, slice_of_text(t->name), partitions->at[k]);
-            if (o != NULL && o->is_copy && uuid_equal(o->topic_id, t->topic_id))
-                log_starts_ask(&f->log_starts, t->topic_id, o->partition);
+        r.topic = asked_topic(f, &q->topics.at[i]);
+        for (uint32_t k = 0; r.topic != NULL && k < q->topics.at[i].partition_indexes.n; k++) {
+            r.partition = q->topics.at[i].partition_indexes.at[k];
+            r.stored = ledger_offset(known, slice_of_text(r.topic->name), r.partition);
+            group_mirror_prepare_read(f->broker->group_mirrors, &r, &f->log_ranges);
+        }
+    }
+    if (known == NULL || !q->topics.is_null) return;
+    for (const struct ledger_topic *t = NULL; (t = ledger_next_topic(known, t)) != NULL;) {
+        r.topic = cluster_topic_by_name(f->broker->cluster, t->name);
+        for (r.stored = t->offsets; r.stored < t->offsets + t->offsets_n; r.stored++) {
+            r.partition = r.stored->partition;
+            group_mirror_prepare_read(f->broker->group_mirrors, &r, &f->log_ranges);
         }
     }
 }
 
-static void ask_all_log_starts(struct offset_fetch *f, struct slice group_id,
-                               const struct ledger_group *known)
+/* NULL unless this broker coordinates the group, and the client may see it. */
+static struct desk *desk_of(const struct offset_fetch *f, struct slice group_id)
 {
-    if (known == NULL) return;
-    f->log_starts.timeout_ms = ALL_LOG_STARTS_WAIT_MS;
-    for (const struct ledger_topic *at = NULL; (at = ledger_next_topic(known, at)) != NULL;) {
-        const struct cluster_topic *t = cluster_topic_by_name(f->broker->cluster, at->name);
-        if (t == NULL || !group_mirror_may_trail(f->broker->cluster, group_id, t)) continue;
-        for (uint32_t i = 0; i < at->offsets_n; i++)
-            if (at->offsets[i].is_copy && uuid_equal(at->offsets[i].topic_id, t->topic_id))
-                log_starts_ask(&f->log_starts, t->topic_id, at->offsets[i].partition);
-    }
+    struct desk *desk = NULL;
+    if (coordinator_desk(f->broker->coordinator, group_id, &desk) != KAFKA_NONE) return NULL;
+    return request_may_quietly(f->request, ACL_OP_DESCRIBE, ACL_RESOURCE_GROUP, group_id) ? desk
+                                                                                          : NULL;
 }
 
 /* Consumers name their partitions. Monitors and other mirrors ask for all topics, and a refresh for
@@ -266,16 +253,10 @@ static void start_refreshes(struct offset_fetch *f)
 {
     for (uint32_t i = 0; i < f->q.groups.n; i++) {
         const struct offset_fetch_group *q = &f->q.groups.at[i];
-        struct desk *desk = NULL;
-        if (coordinator_desk(f->broker->coordinator, q->group_id, &desk) != KAFKA_NONE ||
-            !request_may_quietly(f->request, ACL_OP_DESCRIBE, ACL_RESOURCE_GROUP, q->group_id))
-            continue;
-        if (q->topics.is_null) {
-            ask_all_log_starts(f, q->group_id, ledger_group(desk->ledger, q->group_id));
-        } else {
-            f->refresh_tickets[i] = group_mirror_refresh(desk, q->group_id);
-            ask_log_starts(f, q, ledger_group(desk->ledger, q->group_id));
-        }
+        struct desk *desk = q->topics.is_null ? NULL : desk_of(f, q->group_id);
+        if (desk != NULL)
+            f->refresh_tickets[i] =
+                group_mirror_refresh(f->broker->group_mirrors, desk, q->group_id);
     }
     f->refresh_until_ms = env_now_ms(f->broker->env) + REFRESH_WAIT_MS;
 }
@@ -284,24 +265,30 @@ static bool awaits_refresh(const struct offset_fetch *f)
 {
     for (uint32_t i = 0; i < f->q.groups.n; i++)
         if (f->refresh_tickets[i] != 0 &&
-            !group_mirror_is_refreshed(f->broker->coordinator, f->q.groups.at[i].group_id,
+            !group_mirror_is_refreshed(f->broker->group_mirrors, f->q.groups.at[i].group_id,
                                        f->refresh_tickets[i]))
             return env_now_ms(f->broker->env) < f->refresh_until_ms;
     return false;
+}
+
+static void on_log_ranges(struct log_ranges *s)
+{
+    struct offset_fetch *f = CONTAINER_OF(s, struct offset_fetch, log_ranges);
+    for (uint32_t i = 0; i < f->q.groups.n; i++)
+        assent_ask_group(&f->assent, i, f->q.groups.at[i].group_id);
+    assent_end(&f->assent);
 }
 
 static void confirm_when_refreshed(struct coordinator_wait *w)
 {
     struct offset_fetch *f = CONTAINER_OF(w, struct offset_fetch, refresh);
     if (awaits_refresh(f) && coordinator_wait(f->broker->coordinator, w)) return;
-    for (uint32_t i = 0; i < f->q.groups.n; i++)
-        assent_ask_group(&f->assent, i, f->q.groups.at[i].group_id);
-    assent_end(&f->assent);
-}
-
-static void on_log_starts(struct log_starts *s)
-{
-    confirm_when_refreshed(&CONTAINER_OF(s, struct offset_fetch, log_starts)->refresh);
+    for (uint32_t i = 0; i < f->q.groups.n; i++) {
+        const struct offset_fetch_group *q = &f->q.groups.at[i];
+        const struct desk *desk = desk_of(f, q->group_id);
+        if (desk != NULL) ask_log_ranges(f, q, ledger_group(desk->ledger, q->group_id));
+    }
+    if (f->log_ranges.waiting == 0) on_log_ranges(&f->log_ranges);
 }
 
 /* ---- the request ---- */
@@ -320,10 +307,11 @@ static bool lay_out(struct offset_fetch *f)
         f->a.groups.at[i].group_id = f->q.groups.at[i].group_id;
     f->assent.cb = on_assent;
     f->refresh.cb = confirm_when_refreshed;
-    f->log_starts = (struct log_starts){ .channel = f->broker->leader_channel,
+    f->log_ranges = (struct log_ranges){ .channel = f->broker->leader_channel,
+                                         .cluster = f->broker->cluster,
                                          .arena = a,
-                                         .timeout_ms = LOG_STARTS_WAIT_MS,
-                                         .cb = on_log_starts };
+                                         .timeout_ms = LOG_RANGES_WAIT_MS,
+                                         .cb = on_log_ranges };
     f->refresh_tickets = arena_array(a, f->q.groups.n, sizeof *f->refresh_tickets);
     return f->refresh_tickets != NULL && assent_begin(&f->assent, f->request, f->q.groups.n);
 }
@@ -339,5 +327,5 @@ void handle_offset_fetch(struct request *take_r)
         return;
     }
     start_refreshes(f);
-    if (!log_starts_await(&f->log_starts)) confirm_when_refreshed(&f->refresh);
+    confirm_when_refreshed(&f->refresh);
 }

@@ -1,6 +1,6 @@
 #include "broker/handlers/share_requests.h"
 
-#include "broker/group/group_mirror.h"
+#include "broker/recovery_point/group_mirror.h"
 #include "common/base/feature_level.h"
 
 enum kafka_error share_requests_check_level(const struct request *r)
@@ -18,11 +18,13 @@ enum kafka_error share_requests_desk(const struct request *r, struct slice group
     return error != KAFKA_NONE ? error : coordinator_desk(broker_of(r)->coordinator, group_id, out);
 }
 
-enum kafka_error share_requests_admit(struct desk *d, struct slice group_id)
+enum kafka_error share_requests_admit(const struct request *r, struct desk *d,
+                                      struct slice group_id)
 {
     bool is_consumer_group =
         ledger_group(d->ledger, group_id) != NULL && !share_group_has_id(d, group_id);
-    return is_consumer_group ? KAFKA_GROUP_ID_NOT_FOUND : group_mirror_admit(d, group_id);
+    return is_consumer_group ? KAFKA_GROUP_ID_NOT_FOUND
+                             : group_mirror_admit(broker_of(r)->group_mirrors, d, group_id);
 }
 
 int16_t share_requests_code(enum kafka_error result)

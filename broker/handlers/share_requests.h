@@ -13,7 +13,8 @@ enum kafka_error share_requests_check_level(const struct request *r);
 enum kafka_error share_requests_desk(const struct request *r, struct slice group_id,
                                      struct desk **out);
 /* group_mirror_admit, except that a request with a consumer group's id must not take that over. */
-enum kafka_error share_requests_admit(struct desk *d, struct slice group_id);
+enum kafka_error share_requests_admit(const struct request *r, struct desk *d,
+                                      struct slice group_id);
 /* The error code for a result of share_group.h. */
 int16_t share_requests_code(enum kafka_error result);
 /* The message for such a result, in the request's arena or static. It is null if the code says all. */

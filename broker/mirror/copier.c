@@ -31,6 +31,7 @@ struct copier *copier_new(struct mirror_partition *mp)
     c->state = mp->state;
     c->log_start_offset = facts.log_start_offset;
     c->leads_since_ms = mirror_now_ms(c->service);
+    c->gap_ms = c->state.lost_to_offset > facts.log_start_offset ? c->leads_since_ms : -1;
     mirror_lag_init(&c->lag);
     mirror_lag_init(&c->age);
     list_init(&c->service_node);
@@ -132,6 +133,7 @@ static enum status begin(struct copier *c, const struct stored_mirror_topic *goa
     mirror_lag_init(&c->lag);
     mirror_lag_init(&c->age);
     c->hole_end_offset = 0;
+    c->source_start = (struct barrier){ 0 };
     c->log_start_offset = facts.log_start_offset;
     return copier_propose(c, (struct mirror_entry){ .kind = MIRROR_ENTRY_BEGIN,
                                                     .begin = { goal->since_version } });
@@ -142,6 +144,10 @@ static enum status end(struct copier *c, int64_t end_offset)
     copier_stop(c);
     copier_clear_failures(c);
     enum status s = end_offset >= 0 ? copier_skip_to(c, (uint64_t)end_offset) : STATUS_OK;
+    if (s == STATUS_OK && end_offset >= 0) { /* a promotion has copied all records */
+        barrier_open(&c->source_start, INT64_MAX);
+        s = copier_follow_log_start(c);
+    }
     if (s == STATUS_OK)
         s = copier_propose(c, (struct mirror_entry){ .kind = MIRROR_ENTRY_END,
                                                      .end = { c->state.since_version } });
@@ -233,7 +239,8 @@ void copier_advance(struct copier *c)
     copier_release_below(c, partition_high_watermark(c->partition));
     copier_update_lag(c);
     enum status s = follow_goal(c);
-    if (s == STATUS_OK)
+    /* No event reports a low disk, which ends the wait of a log start. */
+    if (s == STATUS_OK && (c->step != COPIER_FETCHING || !barrier_is_waiting(&c->source_start)))
         env_timer_stop(copier_env(c), &c->repeat_timer);
     else if (s == STATUS_DISK_FULL && c->step != COPIER_STOPPED)
         copier_fail(c, MIRROR_REASON_NONE,

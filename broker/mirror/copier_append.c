@@ -3,7 +3,7 @@
  * 1. Take the next batch (source_batches.h). If it begins below the log end, a job trims it.
  * 2. Append an epoch entry if the source's epoch has changed, then fillers, then the batch.
  * 3. After the last batch, fill the hole that skipped batches have left.
- * 4. Move the log start to the source's.
+ * 4. Move the log start to the source's, once the other partitions have what the source had by then.
  *
  * When Raft has too many uncommitted entries, the rest waits for the next commit, and the partition
  * is not fetched meanwhile. Any step may be the last before a change of leader. */
@@ -12,7 +12,9 @@
 #include <stdlib.h>
 
 #include "broker/mirror/mirror_impl.h"
+#include "broker/partition/partition_extension.h"
 #include "broker/partition/partition_import.h"
+#include "common/base/feature_level.h"
 #include "common/config/staging_topic.h"
 
 enum {
@@ -293,17 +295,28 @@ static enum status jump_to_source_start(struct copier *c)
     if (to <= partition_import_end(c->partition)) return STATUS_OK;
     /* What the source had removed before the mirror began is not lost. */
     bool is_loss = c->state.synced_ms != 0 || c->state.begin_offset > 0;
+    c->gap_ms = mirror_now_ms(c->service);
+    if (!is_loss) barrier_open(&c->source_start, INT64_MAX);
     /* Nor is anything that a staging topic has removed: those messages have finished. */
     if (is_staging_topic(partition_spec(c->partition)->id.topic_id)) is_loss = false;
     enum status s = is_loss ? copier_record_loss(c, to) : STATUS_OK;
     return s != STATUS_OK ? s : copier_skip_to(c, to);
 }
 
-static enum status follow_log_start(struct copier *c)
+enum status copier_follow_log_start(struct copier *c)
 {
     int64_t start =
         c->lag.source.start_offset > c->jump_offset ? c->lag.source.start_offset : c->jump_offset;
-    int64_t end = (int64_t)partition_import_end(c->partition);
+    int64_t end = (int64_t)partition_import_end(c->partition), now_ms = mirror_now_ms(c->service);
+    if (start >= 0)
+        barrier_observe(&c->source_start,
+                        (struct barrier_observation){ start, SLICE_NULL, now_ms, now_ms });
+    /* On a low disk the copy stops, so the barrier would never open. */
+    if (barrier_is_waiting(&c->source_start) &&
+        (replica_has_low_voter(partition_replica(c->partition)) ||
+         cluster_feature_level(c->service->opts.cluster) < FEATURE_LEVEL_4))
+        barrier_open(&c->source_start, INT64_MAX);
+    start = c->source_start.safe.offset;
     if (start > end || start <= (int64_t)c->log_start_offset) return STATUS_OK;
     enum status s = partition_import_log_start(c->partition, (uint64_t)start);
     if (s == STATUS_OK) c->log_start_offset = (uint64_t)start;
@@ -315,12 +328,12 @@ enum status copier_append(struct copier *c)
     if (c->step != COPIER_FETCHING) return STATUS_OK;
     uint64_t *copied_bytes = c->link->copied_bytes;
     size_t appended_bytes = 0;
-    enum status s = follow_log_start(c); /* first, because it makes room on a low disk */
+    enum status s = copier_follow_log_start(c); /* first, because it makes room on a low disk */
     if (s == STATUS_OK) s = jump_to_source_start(c);
     if (s == STATUS_OK && c->fetched.buf != NULL) s = append_batches(c, &appended_bytes);
     hold_uncommitted(c, appended_bytes);
     *copied_bytes += appended_bytes;
-    if (s == STATUS_OK && c->step == COPIER_FETCHING) s = follow_log_start(c);
+    if (s == STATUS_OK && c->step == COPIER_FETCHING) s = copier_follow_log_start(c);
     if (s == STATUS_OK && c->step == COPIER_FETCHING && c->has_response && c->state.synced_ms == 0)
         s = copier_record_sync(c, SYNC_INTERVAL_MIN_MS);
     return s;

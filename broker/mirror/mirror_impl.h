@@ -10,6 +10,7 @@
 #include "broker/mirror/mirror_service.h"
 #include "broker/mirror/mirror_state.h"
 #include "broker/mirror/source_batches.h"
+#include "common/base/barrier.h"
 #include "common/kafka_client/client.h"
 
 struct mirror_service {
@@ -66,8 +67,10 @@ struct uncommitted {
 struct copier {
     struct mirror_service *service;
     struct partition *partition;
-    struct mirror_state state; /* including the entries that this leader has proposed */
-    uint64_t log_start_offset; /* likewise */
+    struct mirror_state state;   /* including the entries that this leader has proposed */
+    uint64_t log_start_offset;   /* likewise */
+    struct barrier source_start; /* the source's log start offset */
+    int64_t gap_ms;              /* when the copy last skipped deleted records; -1: never */
     int64_t leads_since_ms;
     struct list service_node, due_node;
     struct env_timer repeat_timer; /* after the log has refused an entry */
@@ -219,6 +222,8 @@ int64_t copier_failing_ms(const struct copier *c);
 bool copier_take(struct copier *c, const struct fetch_partition_result *result);
 /* Appends what is waiting. The results are those of partition_import.h. */
 enum status copier_append(struct copier *c);
+/* Moves the log start to the source's, as far as that is safe. */
+enum status copier_follow_log_start(struct copier *c);
 /* Closes a hole that no batch of the source has announced. */
 enum status copier_skip_to(struct copier *c, uint64_t offset);
 /* Counts the offsets from the log end up to a higher one as lost. Call it before skipping them. */

@@ -3,6 +3,7 @@
 #include "broker/mirror/mirror_impl.h"
 #include "broker/mirror/mirror_partition.h"
 #include "broker/partition/partition_extension.h"
+#include "proto/gen/mirror_report.h"
 
 static const struct cluster_topic *topic_of(const struct mirror_service *m,
                                             const struct partition *p)
@@ -175,6 +176,17 @@ static void attach_if_mirrored(void *service, struct partition *p)
 void mirror_service_on_leadership(struct mirror_service *m, struct partition *p)
 {
     attach_if_mirrored(m, p);
+}
+
+void mirror_service_note_copied(struct mirror_service *m, const struct mirror_report_copied *copied)
+{
+    LIST_FOR_EACH(node, &m->copiers)
+    {
+        struct copier *c = LIST_ENTRY(node, struct copier, service_node);
+        if (c->link != NULL && c->link->since_version == copied->mirror &&
+            barrier_open(&c->source_start, copied->until_ms))
+            copier_wake(c);
+    }
 }
 
 void mirror_service_on_metadata(struct mirror_service *m)

@@ -9,6 +9,7 @@
 #include "broker/partition/catalog.h"
 #include "common/base/metrics.h"
 
+struct mirror_report_copied;
 struct mirror_service;
 struct mirror_report_topic_array;
 
@@ -29,6 +30,9 @@ void mirror_service_free(struct mirror_service *m);
 void mirror_service_on_metadata(struct mirror_service *m);
 void mirror_service_on_leadership(struct mirror_service *m, struct partition *p);
 
+/* Moves the log start offsets that have waited for these records. */
+void mirror_service_note_copied(struct mirror_service *m,
+                                const struct mirror_report_copied *copied);
 /* Describes the partitions of mirror topics that this broker leads. False: the arena is full. */
 bool mirror_service_report(struct mirror_service *m, struct arena *a,
                            struct mirror_report_topic_array *out);

@@ -1,6 +1,7 @@
 /* The leader's housekeeping in the bucket. It sends one request at a time, apart from the uploads:
  *
  * 1. Write the marker, which tells a restore the log start offset, and the empty objects of holes.
+ *    A new log start waits until the bucket has the records that all topics had by then.
  * 2. Delete what has left the manifest, once a later marker exists and remote.delete_after has
  *    passed. That time is for the reads and restores that still use it.
  * 3. List the partition soon after the election, and then every remote.list_every. Orphans go to
@@ -11,7 +12,10 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "broker/tiering/tiering_backup.h"
 #include "broker/tiering/tiering_impl.h"
+#include "common/base/barrier.h"
+#include "common/base/feature_level.h"
 
 enum {
     REQUESTS_MAX = 4,                    /* of all partitions */
@@ -44,9 +48,13 @@ struct janitor {
     struct bucket_request request;
     struct failure failures[TASKS];
     struct remote_marker marked, marking; /* generation 0: none */
-    uint64_t marked_ms, marking_ms;       /* when they described the partition */
-    uint64_t unmarked_since_ms;           /* 0 if the chain has a marker */
-    ARRAY_OF(struct garbage) garbage;     /* oldest first, from garbage_first on */
+    uint64_t marked_ms, marking_ms;       /* when they were sent */
+    int64_t covered_ms, covering_ms;      /* the partition still had their log start then */
+    struct barrier log_start;
+    uint64_t log_start_generation;    /* of the chain that log_start is about */
+    struct list held_node;            /* while log_start waits */
+    uint64_t unmarked_since_ms;       /* 0 if the chain has a marker */
+    ARRAY_OF(struct garbage) garbage; /* oldest first, from garbage_first on */
     size_t garbage_first;
     uint64_t holes_marked_offset, holes_marking_offset; /* the holes below it have their objects */
     uint64_t job_serial, job_start_offset;              /* of the newest upload job */
@@ -94,12 +102,47 @@ static bool end_request(struct janitor *j, enum task task, const struct bucket_r
 
 /* ---- step 1 ---- */
 
-static struct remote_marker wanted_marker(const struct janitor *j)
+/* A restore uses the highest marker of a generation, so a new leader can begin with the lowest. */
+static void observe_log_start(struct janitor *j)
 {
     const struct object_chain *chain = &j->tp->manifest.chain;
+    struct tiering_service *s = j->tp->service;
     struct partition_facts facts;
     partition_facts(j->tp->partition, &facts);
-    return (struct remote_marker){ chain->generation, facts.log_start_offset,
+    if (j->log_start_generation == 0 || (j->log_start_generation != chain->generation &&
+                                         chain->first_offset <= facts.log_start_offset))
+        barrier_reset(&j->log_start, (struct barrier_observation){ (int64_t)chain->first_offset,
+                                                                   .asked_ms = BARRIER_NEVER });
+    j->log_start_generation = chain->generation;
+    barrier_observe(&j->log_start,
+                    (struct barrier_observation){ (int64_t)facts.log_start_offset, SLICE_NULL,
+                                                  (int64_t)now_ms(j), (int64_t)now_ms(j) });
+    /* The objects before a gap cannot be restored together with those after it. */
+    if (chain->generation == 0 || (int64_t)j->tp->gap_end_offset > j->log_start.safe.offset ||
+        cluster_feature_level(s->opts.cluster) < FEATURE_LEVEL_4)
+        barrier_open(&j->log_start, INT64_MAX);
+    list_remove(&j->held_node);
+    if (barrier_is_waiting(&j->log_start)) list_push_back(&s->janitors_held, &j->held_node);
+}
+
+bool tiering_holds_log_starts(const struct tiering_service *s)
+{
+    return !list_is_empty(&s->janitors_held);
+}
+
+void tiering_open_log_starts(struct tiering_service *s, int64_t uploaded_until_ms)
+{
+    LIST_FOR_EACH(node, &s->janitors_held)
+    {
+        struct janitor *j = LIST_ENTRY(node, struct janitor, held_node);
+        if (barrier_open(&j->log_start, uploaded_until_ms)) janitor_wake(j);
+    }
+}
+
+static struct remote_marker wanted_marker(const struct janitor *j)
+{
+    return (struct remote_marker){ j->tp->manifest.chain.generation,
+                                   (uint64_t)j->log_start.safe.offset,
                                    restored_marker_offset(j->tp) };
 }
 
@@ -117,6 +160,7 @@ static uint64_t marker_due_ms(const struct janitor *j)
     if (is_marker_current(j)) return NEVER;
     if (j->marked.generation != j->tp->manifest.chain.generation ||
         j->marked.log_start_offset < j->job_start_offset ||
+        j->marked.log_start_offset < j->tp->gap_end_offset ||
         j->marked.first_offset != restored_marker_offset(j->tp))
         return 0;
     const struct config_remote *c = config_of(j);
@@ -134,10 +178,12 @@ bool janitor_mark_now(struct janitor *j, uint64_t serial)
 {
     if (serial > j->job_serial) {
         j->job_serial = serial;
-        j->job_start_offset = wanted_marker(j).log_start_offset;
+        observe_log_start(j);
+        j->job_start_offset = (uint64_t)j->log_start.latest.offset;
         janitor_wake(j);
     }
-    return is_marker_current(j) || j->marked.log_start_offset >= j->job_start_offset;
+    return j->tp->manifest.chain.generation == 0 ||
+           j->marked.log_start_offset >= j->job_start_offset;
 }
 
 uint64_t janitor_unmarked_ms(const struct janitor *j)
@@ -159,6 +205,7 @@ static void on_marked(struct bucket_request *request, const struct bucket_result
     discard_marker(j);
     j->marked = j->marking;
     j->marked_ms = j->marking_ms;
+    j->covered_ms = j->covering_ms;
     if (j->listing != NULL) j->listing->has_marker = true;
 }
 
@@ -166,6 +213,7 @@ static void write_marker(struct janitor *j)
 {
     j->marking = wanted_marker(j);
     j->marking_ms = now_ms(j);
+    j->covering_ms = j->log_start.safe.confirmed_ms;
     struct remote_key_text key =
         remote_key_text(tiered_id(j->tp),
                         &(struct remote_key){ .kind = REMOTE_KEY_MARKER, .marker = j->marking });
@@ -215,8 +263,8 @@ static uint64_t deletion_due_ms(const struct janitor *j)
 {
     if (j->garbage_first == j->garbage.n) return NEVER;
     uint64_t since_ms = j->garbage.at[j->garbage_first].since_ms;
-    bool is_covered =
-        is_marker_current(j) || (j->marked.generation != 0 && j->marked_ms > since_ms);
+    bool is_covered = (is_marker_current(j) && !barrier_is_waiting(&j->log_start)) ||
+                      (j->marked.generation != 0 && j->covered_ms > (int64_t)since_ms);
     return is_covered ? since_ms + (uint64_t)config_of(j)->delete_after_ms : NEVER;
 }
 
@@ -433,6 +481,7 @@ static void leave_queue(struct janitor *j)
 static void advance(struct janitor *j)
 {
     struct tiering_service *s = j->tp->service;
+    observe_log_start(j);
     if (janitor_has_marked(j))
         j->unmarked_since_ms = 0;
     else if (j->unmarked_since_ms == 0)
@@ -472,6 +521,7 @@ void janitor_start(struct tiered_partition *tp)
     ASSERT(j != NULL);
     j->tp = tp;
     list_init(&j->node);
+    list_init(&j->held_node);
     /* By then, the last requests of the previous leader have usually arrived. */
     j->listing_due_ms = now_ms(j) + (uint64_t)config_of(j)->delete_after_ms / 10;
     janitor_wake(j);
@@ -482,6 +532,7 @@ void janitor_stop(struct tiered_partition *tp)
     struct janitor *j = tp->janitor;
     leave_queue(j);
     if (bucket_request_is_running(&j->request)) leave_turn(tp->service);
+    list_remove(&j->held_node);
     bucket_cancel(&j->request);
     env_defer_cancel(&j->wake);
     env_timer_stop(tiered_env(tp), &j->timer);

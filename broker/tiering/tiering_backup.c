@@ -32,6 +32,21 @@ struct upload_progress tiering_upload_progress(const struct tiering_service *s, 
     };
 }
 
+bool tiering_hurry_before_trim(struct partition *p, uint64_t offset)
+{
+    const struct tiered_partition *tp = partition_extension(p, EXTENSION_TIERING);
+    const struct topic_config *config = &partition_spec(p)->config;
+    struct partition_facts facts;
+    partition_facts(p, &facts);
+    if (tp == NULL || tp->leader == NULL || tp->service->opts.bucket == NULL ||
+        !config->is_tiered || config->is_upload_disabled || offset > facts.high_watermark ||
+        offset <= facts.log_start_offset || offset <= tp->manifest.chain.end_offset ||
+        replica_has_low_voter(partition_replica(p)))
+        return false;
+    tiering_leader_hurry(tp->leader, offset);
+    return true;
+}
+
 /* By their timestamps, the records from this offset on are at least so old. */
 static uint64_t backlog_age_ms(const struct tiered_partition *tp, uint64_t offset)
 {

@@ -9,6 +9,13 @@
 struct upload_progress tiering_upload_progress(const struct tiering_service *s, struct partition *p,
                                                uint64_t urgent_end_offset);
 
+/* Whether the bucket lacks records below `offset` that it is going to get. Has them uploaded at once. */
+bool tiering_hurry_before_trim(struct partition *p, uint64_t offset);
+/* Whether the log start offset of some partition waits for tiering_open_log_starts. */
+bool tiering_holds_log_starts(const struct tiering_service *s);
+/* The bucket has all records that the cluster had before this monotonic time. */
+void tiering_open_log_starts(struct tiering_service *s, int64_t uploaded_until_ms);
+
 /* Works on the job. Returns false unless this replica serves as the leader of a tiered partition. The
  * texts are valid in this iteration of the event loop. */
 bool tiering_backup_report(struct partition *p, const struct backup_job *job,

@@ -39,6 +39,8 @@ struct tiering_service {
     struct upload_outage outage;
     /* janitor.c */
     struct list janitors_waiting;
+    struct list
+        janitors_held; /* whose log start offsets wait for the uploads of other partitions */
     size_t janitors_running;
     uint64_t next_listing_ms;
     /* tiering_backup.c and partition_verifier.c */
@@ -74,6 +76,7 @@ struct tiered_partition {
     /* The rest is this replica's own. */
     struct tiering_leader *leader; /* NULL unless it leads; likewise the janitor */
     struct janitor *janitor;
+    uint64_t gap_end_offset;   /* the last log start offset that passed the uploaded end */
     struct restorer *restorer; /* NULL unless it leads during a restore */
     struct partition_verifier *list_verifier,
         *read_verifier; /* a leader's, once a job needs them */

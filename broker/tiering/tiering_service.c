@@ -150,6 +150,7 @@ static enum status apply_batch(void *state, const struct record_batch *b)
 static void apply_log_start(void *state, uint64_t offset)
 {
     struct tiered_partition *tp = state;
+    if (offset > tp->manifest.chain.end_offset) tp->gap_end_offset = offset;
     manifest_apply_log_start(&tp->manifest, &(struct manifest_context){ .log_start_offset = offset,
                                                                         .on_dropped = on_dropped,
                                                                         .arg = tp });
@@ -394,6 +395,7 @@ struct tiering_service *tiering_service_new(const struct tiering_service_opts *o
     list_init(&s->retries_waiting);
     list_init(&s->verifiers_waiting);
     list_init(&s->janitors_waiting);
+    list_init(&s->janitors_held);
     list_init(&s->downloads_waiting);
     list_init(&s->cache);
     partition_shard_extend(catalog_shard(opts->catalog), EXTENSION_TIERING, &tiering_extension, s);

@@ -43,6 +43,8 @@ static void add_partition(struct records_age *sum, const struct mirror_watch *w,
     add_age(sum, row->name, age_ms);
     int64_t idle_ms = age_if_idle(w, row, r);
     sum->awaited_ms = older_of(sum->awaited_ms, idle_ms >= 0 ? idle_ms : age_ms);
+    if (r != NULL && r->gap_age_ms >= 0 && (sum->gap_ms == 0 || r->gap_age_ms < sum->gap_ms))
+        sum->gap_ms = r->gap_age_ms + 1;
 }
 
 struct records_age recovery_point_of_records(const struct mirror_watch *w)
@@ -60,6 +62,8 @@ struct records_age recovery_point_of_records(const struct mirror_watch *w)
             add_partition(&sum, w, row, &partitions.at[p]);
     }
     ARRAY_FREE(&partitions);
+    /* Only their later results can stand in for records that were purged before they were copied. */
+    if (sum.gap_ms != 0 && sum.awaited_ms >= sum.gap_ms) sum.awaited_ms = AGE_UNKNOWN;
     for (const struct watched_topic *t = w->watched; t != NULL; t = t->hh.next) {
         if (!mirror_watch_lacks(w, t)) continue;
         add_age(&sum, t->name, AGE_UNKNOWN);

@@ -14,6 +14,7 @@ struct records_age {
     /* What group offsets wait for. It counts a paused
      * partition as current while the source has nothing more. */
     int64_t awaited_ms;
+    int64_t gap_ms; /* since a partition last skipped deleted records; 0: never */
 };
 
 struct records_age recovery_point_of_records(const struct mirror_watch *w);

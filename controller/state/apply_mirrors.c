@@ -242,7 +242,6 @@ static void resume_groups(struct editing *e, struct slice pattern)
     if (!mirror_phase_is_copying(m->phase))
         reject(e->a, STATUS_CONFLICT, KAFKA_INVALID_REQUEST,
                "The mirror has been promoted, so this cluster's offsets are the current ones.");
-    unforce_groups(e, pattern);
     ASSERT(mirror_group_resumption_array_init(after, &e->arena, before.n + 1));
     after->n = 0;
     for (uint32_t i = before.n >= MIRROR_PATTERNS_MAX; i < before.n; i++)
@@ -276,13 +275,14 @@ static void update(struct editing *e, const struct metadata_command_update_mirro
     if (x->source != NULL || x->registry != NULL) change_source(e, x);
     if (x->selection != NULL) change_selection(e, x->selection);
     if (x->bytes_per_second >= 0) m->bytes_per_second = (uint64_t)x->bytes_per_second;
-    if (x->becomes_standby && !m->is_standby && !mirror_phase_is_copying(m->phase))
-        reject(e->a, STATUS_CONFLICT, KAFKA_INVALID_REQUEST,
-               "The mirror has been promoted, so it cannot become a standby.");
+    if (x->becomes_standby && !m->is_standby) resume_groups(e, slice_of_text("*"));
     m->is_standby |= x->becomes_standby;
     if (x->replication_factor != 0)
         m->replication_factor = (int16_t)(x->replication_factor > 0 ? x->replication_factor : 0);
-    for (uint32_t i = 0; i < x->resumed_groups.n; i++) resume_groups(e, x->resumed_groups.at[i]);
+    for (uint32_t i = 0; i < x->resumed_groups.n; i++) {
+        resume_groups(e, x->resumed_groups.at[i]);
+        unforce_groups(e, x->resumed_groups.at[i]);
+    }
     for (uint32_t i = 0; i < x->forced_groups.n; i++)
         append_text(e, &m->forced_groups, x->forced_groups.at[i]);
     if (m->forced_groups.n > MIRROR_PATTERNS_MAX)

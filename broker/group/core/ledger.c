@@ -298,6 +298,8 @@ static void put_offset(struct ledger *l, const struct coordinator_key_offset_com
         .expire_ms = value->expire_timestamp_ms,
         .topic_id = value->topic_id,
         .is_copy = value->is_copy,
+        .is_provisional = value->is_provisional,
+        .source_offset = value->source_offset,
         .metadata = text_copy(value->metadata),
     };
     l->bytes += offset_bytes(g, t, o);
@@ -562,7 +564,9 @@ static void save_offset(struct writer *w, const struct frozen_part *x,
                                          .commit_timestamp_ms = o->commit_ms,
                                          .expire_timestamp_ms = o->expire_ms,
                                          .topic_id = o->topic_id,
-                                         .is_copy = o->is_copy };
+                                         .is_copy = o->is_copy,
+                                         .is_provisional = o->is_provisional,
+                                         .source_offset = o->source_offset };
     struct stored s = { .key = { .kind = COORDINATOR_KEY_OFFSET_COMMIT,
                                  .offset_commit = { x->group_id, x->topic, o->partition } },
                         .value = &value };

@@ -25,6 +25,9 @@ struct ledger_offset {
     struct uuid topic_id; /* that was meant; zero = not said */
     struct slice metadata;
     bool is_copy; /* a mirror or a restore wrote it; never set below feature level 4 */
+    /* A client committed it on a standby, whose copy of the source's offset is then beside it. */
+    bool is_provisional;
+    int64_t source_offset;
 };
 
 struct ledger_topic {

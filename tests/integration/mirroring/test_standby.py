@@ -56,3 +56,17 @@ def test_the_end_of_the_copying_warns_of_a_drill(start_cluster: Callable[..., Te
     done = standby.run("mirror", *command.split())
     assert (done.returncode, re.findall(r"group (\w+) .*group_diverged", done.stderr)) == (0, ["billing"]), done.stderr
     assert "shipping" not in done.stderr
+
+
+@pytest.mark.full
+@pytest.mark.parametrize("is_standby", [True, False])
+def test_a_promotion_undoes_or_names_a_drill(start_cluster: Callable[..., TestCluster], is_standby: bool) -> None:
+    source, copy = start_cluster(settings=SMALL), start_cluster(settings=SMALL)
+    fill(source, "orders", 100)
+    source.flotilla("group", "reset", "nightly", "orders", "--to", 10)
+    copy.flotilla("mirror", "create", "east", source.bootstrap, *["--standby"] * is_standby, "--wait", *PATIENCE)
+    assert len(copy.flotilla("consume", "orders", "--group", "nightly").splitlines()) == 90
+    copy.flotilla("mirror", "verify", "east", *PATIENCE)
+    done = copy.run("mirror", "promote", "east", "--wait", *PATIENCE)
+    assert (done.returncode, "group nightly" in done.stderr) == (0, not is_standby), done.stderr
+    assert len(copy.flotilla("consume", "orders", "--group", "nightly").splitlines()) == (90 if is_standby else 0)

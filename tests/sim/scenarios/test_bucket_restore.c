@@ -272,7 +272,8 @@ static void lose_and_restore(void *arg, uint64_t seed)
     WANT(here.f, is_quiet ? end == events_end && keys_end == table_end : end >= 10 && keys_end > 0);
     WANT(here.f,
          committed("behind", "events") == 5 && committed("ahead", "events") == end); /* B3 */
-    WANT(here.f, committed("behind", "plain") == 0 && share_start("workers") == 7);
+    assert_int_equal(committed("behind", "plain"), 0);
+    assert_int_equal(share_start("workers"), 7);
 
     struct kafka_writer *later = kafka_writer_new(here.client, "later", "events", 0, brisk);
     WANT(here.f,

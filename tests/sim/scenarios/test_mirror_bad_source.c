@@ -441,6 +441,7 @@ TEST(retention_that_passes_a_paused_mirror_is_reported_as_lost)
     assert_int_equal(t->lost_offsets, 3);
     assert_int_equal(t->partitions.at->report->lost_from_offset, 2);
     assert_int_equal(t->partitions.at->report->lost_to_offset, 5);
+    flotilla_run(target.f, 12000); /* until the barrier lets the log start follow */
     expect_records("5f");
 }
 

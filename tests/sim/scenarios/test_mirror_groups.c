@@ -2,8 +2,8 @@
  * controller and put the mirror into its brokers' metadata themselves. The records are written to both
  * clusters beforehand, so each test decides exactly where the local ends are. */
 #include "broker/broker.h"
-#include "broker/group/group_mirror.h"
 #include "broker/group/share_group.h"
+#include "broker/recovery_point/group_mirror.h"
 #include "proto/gen/alter_share_group_offsets.h"
 #include "proto/gen/consumer_group_heartbeat.h"
 #include "proto/gen/delete_groups.h"
@@ -201,7 +201,9 @@ static const struct ledger_offset *stored(const char *group, const char *topic)
 static int state_of(const char *group)
 {
     struct mirror_report_coordinator_array rows;
-    assert_true(group_mirrors_report(desk_of(group)->coordinator, &arena, &rows));
+    assert_true(group_mirrors_report(
+        flotilla_broker(t.target.f, coordinator_of(TARGET, group))->group_mirrors,
+        &(struct mirror_report_request){ .wants_groups = true }, &arena, &rows));
     for (uint32_t i = 0; i < rows.at->groups.n; i++)
         if (slice_equal_text(rows.at->groups.at[i].group_id, group))
             return (int)rows.at->groups.at[i].state;
@@ -275,10 +277,22 @@ static int tear_down(void **state)
     return 0;
 }
 
+static void announce_copied_records(void *arg)
+{
+    struct broker *b = arg;
+    group_mirrors_note_copied(b->group_mirrors,
+                              &(struct mirror_report_copied){ mirror.since_version,
+                                                              (int64_t)env_now_ms(b->env) });
+}
+
 static void publish_and_copy(void)
 {
     publish();
     flotilla_run(t.target.f, TWO_ROUNDS_MS);
+    for (int n = 1; n <= flotilla_brokers(t.target.f); n++)
+        sim_process_call(flotilla_process(t.target.f, BROKER(n)), announce_copied_records,
+                         flotilla_broker(t.target.f, n));
+    flotilla_run(t.target.f, 1000);
 }
 
 /* ---- tests ---- */

@@ -7,6 +7,7 @@
 #include "proto/gen/init_producer_id.h"
 #include "proto/gen/offset_delete.h"
 #include "proto/gen/offset_fetch.h"
+#include "proto/gen/share_group_heartbeat.h"
 #include "tests/lib/c/test.h"
 #include "tests/sim/cluster/mirror_offsets.h"
 #include "tests/sim/cluster/mirror_story.h"
@@ -223,7 +224,7 @@ TEST(deleted_offset_and_deleted_group_are_deleted_here)
     EVENTUALLY(copied("u") == -1 && describe()->groups.n == 0);
 }
 
-TEST(groups_that_vanish_together_are_kept_and_reported_until_deleted_or_taken_over)
+TEST(groups_that_vanish_together_are_kept_without_an_alarm)
 {
     struct slice ids[] = { slice_of_text("h"), slice_of_text("g") };
     struct delete_groups_request q = { .groups_names = { .at = ids, .n = 2 } };
@@ -231,7 +232,7 @@ TEST(groups_that_vanish_together_are_kept_and_reported_until_deleted_or_taken_ov
     mirror_offsets_commit(SOURCE, "h", "t", 0, 3);
     EVENTUALLY(mirror_offsets_read(TARGET, "h", "t", 0) == 3);
     CALL(SOURCE, 1, API_DELETE_GROUPS, delete_groups, 2, &q, &a);
-    EVENTUALLY(contains(findings(), "its offsets are kept"));
+    EVENTUALLY(contains(describe()->groups.at->detail, "its copy stays"));
     flotilla_stop(t.target.f, BROKER(1));
     flotilla_start(t.target.f, BROKER(1));
     flotilla_run(t.target.f, THREE_ROUNDS_MS);
@@ -239,7 +240,9 @@ TEST(groups_that_vanish_together_are_kept_and_reported_until_deleted_or_taken_ov
     CALL(TARGET, 1, API_DELETE_GROUPS, delete_groups, 2, &q, &a);
     assert_int_equal(a.results.at->error_code, 0);
     flotilla_run(t.target.f, THREE_ROUNDS_MS);
-    assert_true(contains(findings(), "group_not_copied: group g:"));
+    assert_int_equal(findings().n, 0);
+    assert_in_range(describe()->offsets_age_ms, 0, THREE_ROUNDS_MS);
+    assert_int_equal(mirror_offsets_read(TARGET, "h", "t", 0), -1);
     EVENTUALLY(heartbeat(TARGET, JOIN) == 0);
     assert_int_equal(copied("t"), 2);
     EVENTUALLY(findings().n == 0);
@@ -291,33 +294,56 @@ TEST(offsets_wait_for_the_records_of_other_topics_and_the_ages_say_so)
     EVENTUALLY(copied("t") == 6 && describe()->offsets_age_ms < THREE_ROUNDS_MS);
 }
 
-TEST(waiting_offsets_are_neither_absent_nor_below_the_log_start)
+TEST(new_group_waits_at_the_log_start)
+{
+    assert_int_equal(blocking_delete_records(t.source.client, "t", 0, 1), 0);
+    EVENTUALLY(blocking_log_start(t.target.client, "t", 0) == 1);
+    write_result_that_is_not_copied();
+    mirror_offsets_commit(SOURCE, "new", "t", 0, 7);
+    EVENTUALLY(mirror_offsets_read(TARGET, "new", "t", 0) == 1);
+    steer(ALTER_MIRROR_ACTION_FAILOVER, "u");
+    EVENTUALLY(mirror_offsets_read(TARGET, "new", "t", 0) == 7);
+}
+
+static void fail_over(void)
+{
+    steer(ALTER_MIRROR_ACTION_FAILOVER, "");
+    await_state("t", DESCRIBE_MIRRORS_STATE_PROMOTED);
+}
+
+TEST(purge_waits_for_the_results_of_its_records)
 {
     write_result_that_is_not_copied();
     commit(SOURCE, "t", 8);
-    mirror_offsets_commit(SOURCE, "new", "t", 0, 7);
-    EVENTUALLY(mirror_offsets_read(TARGET, "new", "t", 0) == 0);
-    assert_int_equal(blocking_delete_records(t.source.client, "t", 0, 5), 0);
-    EVENTUALLY(copied("t") == 5);
-    assert_true(describe()->offsets_age_ms > 5000);
-    steer(ALTER_MIRROR_ACTION_FAILOVER, "u");
-    EVENTUALLY(copied("t") == 8 && mirror_offsets_read(TARGET, "new", "t", 0) == 7);
+    assert_int_equal(blocking_delete_records(t.source.client, "t", 0, 8), 0);
+    flotilla_run(t.target.f, THREE_ROUNDS_MS);
+    restart_standby();
+    fail_over();
+    assert_int_equal(blocking_log_start(t.target.client, "t", 0), 0);
+    assert_int_equal(position(), 2);
 }
 
-TEST(offset_follows_a_trim_that_was_copied_just_before_the_source_was_lost)
+/* The job's first stage writes to "middle", and its second to "u". */
+TEST(offset_waits_for_the_results_of_records_that_were_purged_before_their_copy)
 {
-    commit(SOURCE, "t", 8);
-    assert_int_equal(blocking_delete_records(t.source.client, "t", 0, 5), 0);
-    EVENTUALLY(blocking_log_start(t.target.client, "t", 0) == 5);
-    flotilla_kill(t.source.f, BROKER(1), SIM_POWER_LOSS);
+    fill(SOURCE, "middle", 1);
+    await_end(TARGET, "middle", 10);
+    steer(ALTER_MIRROR_ACTION_PAUSE, "middle");
+    flotilla_run(t.target.f, 1000);
+    assert_int_equal(produce_one(SOURCE, "middle"), 0);
+    commit(SOURCE, "t", 6);
+    flotilla_run(t.target.f, THREE_ROUNDS_MS);
+    write_result_that_is_not_copied();
+    assert_int_equal(blocking_delete_records(t.source.client, "middle", 0, 11), 0);
+    steer(ALTER_MIRROR_ACTION_RESUME, "middle");
+    flotilla_run(t.target.f, THREE_ROUNDS_MS);
     assert_int_equal(copied("t"), 2);
-    EVENTUALLY(copied("t") == 5);
-    assert_int_equal(copied("u"), 2);
+    steer(ALTER_MIRROR_ACTION_RESUME, "u");
+    EVENTUALLY(copied("t") == 6);
 }
 
-TEST(consumer_resumes_at_a_trim_that_was_copied_just_before_the_failover)
+TEST(consumer_resumes_at_a_trim_that_has_passed_its_copied_offset)
 {
-    commit(SOURCE, "t", 8);
     assert_int_equal(blocking_delete_records(t.source.client, "t", 0, 5), 0);
     EVENTUALLY(blocking_log_start(t.target.client, "t", 0) == 5);
     steer(ALTER_MIRROR_ACTION_FAILOVER, "");
@@ -405,11 +431,13 @@ TEST(offsets_wait_for_results_behind_a_long_transaction)
     EVENTUALLY(opens_transaction("u", 2 * THREE_ROUNDS_MS));
     assert_int_equal(produce_one(SOURCE, "u"), 0);
     commit(SOURCE, "t", 6);
+    flotilla_run(t.target.f, THREE_ROUNDS_MS);
+    assert_true(describe()->offsets_age_ms >= THREE_ROUNDS_MS);
     EVENTUALLY(copied("t") == 6);
     assert_true(blocking_log_end(t.target.client, "u", 0) > 11);
 }
 
-static void move_share_group_at_source(int64_t offset)
+static void move_share_group(struct served_cluster *c, int64_t offset)
 {
     struct alter_share_group_offsets_partition p = { .start_offset = offset };
     struct alter_share_group_offsets_topic topic = { .name = slice_of_text("t"),
@@ -417,7 +445,7 @@ static void move_share_group_at_source(int64_t offset)
     struct alter_share_group_offsets_request q = { .group_id = slice_of_text("s"),
                                                    .topics = { .at = &topic, .n = 1 } };
     struct alter_share_group_offsets_response a;
-    CALL(SOURCE, 1, API_ALTER_SHARE_GROUP_OFFSETS, alter_share_group_offsets, 0, &q, &a);
+    CALL(c, 1, API_ALTER_SHARE_GROUP_OFFSETS, alter_share_group_offsets, 0, &q, &a);
     assert_int_equal(a.error_code, 0);
 }
 
@@ -435,7 +463,7 @@ TEST(new_share_group_waits_at_the_log_start)
 {
     write_result_that_is_not_copied();
     flotilla_run(t.target.f, THREE_ROUNDS_MS);
-    move_share_group_at_source(4);
+    move_share_group(SOURCE, 4);
     EVENTUALLY(copied_share_start() == 0);
     steer(ALTER_MIRROR_ACTION_RESUME, "");
     EVENTUALLY(copied_share_start() == 4);
@@ -443,10 +471,10 @@ TEST(new_share_group_waits_at_the_log_start)
 
 TEST(share_group_keeps_waiting_after_a_restart)
 {
-    move_share_group_at_source(4);
+    move_share_group(SOURCE, 4);
     EVENTUALLY(copied_share_start() == 4);
     write_result_that_is_not_copied();
-    move_share_group_at_source(8);
+    move_share_group(SOURCE, 8);
     restart_standby();
     assert_int_equal(copied_share_start(), 4);
 }
@@ -475,6 +503,139 @@ TEST(each_loss_is_reported_until_it_is_accepted_and_a_repartition_purge_is_none)
         mirror_admin_require(TARGET, &keep);
         EVENTUALLY(findings().n == 0);
     }
+}
+
+/* ---- provisional commits ---- */
+
+static void become_standby(void)
+{
+    struct alter_mirror_request q = mirror_admin_request(ALTER_MIRROR_ACTION_UPDATE);
+    q.is_standby = true;
+    mirror_admin_require(TARGET, &q);
+    flotilla_run(t.target.f, 1000);
+}
+
+static void drill(void)
+{
+    become_standby();
+    commit(TARGET, "t", 9);
+    assert_int_equal(position(), 9);
+}
+
+TEST(drill_raises_no_alarm_and_a_failover_resumes_at_the_lower_offset)
+{
+    drill();
+    commit(TARGET, "u", 1);
+    commit(SOURCE, "t", 4);
+    flotilla_run(t.target.f, THREE_ROUNDS_MS);
+    assert_int_equal(findings().n, 0);
+    flotilla_kill(t.source.f, BROKER(1), SIM_POWER_LOSS);
+    flotilla_stop(t.target.f, BROKER(1));
+    flotilla_start(t.target.f, BROKER(1));
+    assert_int_equal(copied("t"), 9);
+    assert_int_equal(heartbeat(TARGET, JOIN), 0); /* killed before it can leave */
+    fail_over();
+    assert_int_equal(position(), 4);
+    assert_int_equal(copied("u"), 1);
+}
+
+TEST(promotion_undoes_a_drill_and_later_commits_are_final)
+{
+    drill();
+    promote();
+    assert_int_equal(position(), 2);
+    commit(TARGET, "t", 7);
+    commit(SOURCE, "u", 3); /* this consumer moves later */
+    restart_standby();
+    assert_int_equal(position(), 7);
+    assert_int_equal(copied("u"), 3);
+}
+
+static void delete_mirror_and_keep_topics(void)
+{
+    struct alter_mirror_request q = mirror_admin_request(ALTER_MIRROR_ACTION_DELETE);
+    q.unpromoted_topics = ALTER_MIRROR_UNPROMOTED_TOPICS_KEEP;
+    mirror_admin_require(TARGET, &q);
+    EVENTUALLY(local_topic("t")->mirror == NULL);
+}
+
+TEST(deleting_the_mirror_undoes_a_drill)
+{
+    drill();
+    delete_mirror_and_keep_topics();
+    assert_int_equal(position(), 2);
+}
+
+TEST(promoted_group_keeps_its_commits)
+{
+    drill();
+    act_on_groups(ALTER_MIRROR_ACTION_TAKE_OVER_GROUPS, "g");
+    flotilla_run(t.target.f, 2000);
+    delete_mirror_and_keep_topics();
+    assert_int_equal(position(), 9);
+}
+
+TEST(source_that_passes_a_drill_replaces_it)
+{
+    drill();
+    commit(SOURCE, "t", 10);
+    EVENTUALLY(copied("t") == 10);
+}
+
+TEST(drill_before_the_standby_or_the_group_existed_is_undone_but_a_local_group_stays)
+{
+    commit(TARGET, "t", 9);
+    become_standby();
+    mirror_offsets_commit(TARGET, "ours", "t", 0, 8);
+    mirror_offsets_commit(TARGET, "late", "t", 0, 8);
+    mirror_offsets_commit(TARGET, "late", "u", 0, 8);
+    mirror_offsets_commit(SOURCE, "late", "t", 0, 3);
+    flotilla_run(t.target.f, THREE_ROUNDS_MS);
+    fail_over();
+    assert_int_equal(position(), 2);
+    assert_int_equal(mirror_offsets_read(TARGET, "ours", "t", 0), 8);
+    assert_int_equal(mirror_offsets_read(TARGET, "late", "t", 0), 3);
+    assert_int_equal(mirror_offsets_read(TARGET, "late", "u", 0), 0);
+}
+
+TEST(group_that_is_deleted_after_a_drill_returns_without_the_source)
+{
+    struct delete_groups_request q = { .groups_names = words_of("g") };
+    struct delete_groups_response a;
+    drill();
+    flotilla_kill(t.source.f, BROKER(1), SIM_POWER_LOSS);
+    CALL(TARGET, 1, API_DELETE_GROUPS, delete_groups, 2, &q, &a);
+    EVENTUALLY(copied("t") == 2);
+}
+
+static int16_t share_heartbeat(int32_t epoch)
+{
+    struct share_group_heartbeat_request q = { .group_id = slice_of_text("s"),
+                                               .member_id = slice_of_text("m"),
+                                               .member_epoch = epoch,
+                                               .rack_id = SLICE_NULL,
+                                               .subscribed_topic_names = words_of("t") };
+    struct share_group_heartbeat_response a;
+    CALL(TARGET, 1, API_SHARE_GROUP_HEARTBEAT, share_group_heartbeat, 1, &q, &a);
+    return a.error_code;
+}
+
+TEST(share_group_returns_to_the_source_offset_when_its_trial_members_are_gone)
+{
+    become_standby();
+    move_share_group(SOURCE, 4);
+    EVENTUALLY(copied_share_start() == 4);
+    flotilla_run(t.target.f, 100);
+    move_share_group(TARGET, 9);
+    EVENTUALLY(share_heartbeat(JOIN) == 0);
+    move_share_group(SOURCE, 6);
+    flotilla_run(t.target.f, THREE_ROUNDS_MS);
+    assert_int_equal(findings().n, 0);
+    assert_int_equal(copied_share_start(), 4);
+    fail_over();
+    assert_int_equal(share_heartbeat(LEAVE), 0);
+    EVENTUALLY(share_heartbeat(JOIN) == 0);
+    assert_int_equal(copied_share_start(), 6);
 }
 
 /* ---- the definition ---- */

@@ -20,7 +20,7 @@ static void begin_with_bucket(struct served_cluster *tiered)
 {
     bucket = sim_bucket_new(1);
     struct flotilla_opts opts = {
-        ONE_BROKER, .bucket = bucket,
+        ONE_BROKER, .bucket = bucket, .controller_sets = { "remote.upload_every=1s" },
         .broker_sets = { "log.retention.check.interval.ms=500ms", "remote.object_bytes=4KiB",
                          "remote.upload_every=1s", "remote.delete_after=2s" }
     };

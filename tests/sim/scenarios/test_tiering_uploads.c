@@ -340,8 +340,7 @@ TEST(deleted_records_leave_the_bucket_only_after_the_marker_and_a_delay)
     assert_int_equal(blocking_delete_records(t->k, TIERED_TOPIC, 0, start), 0);
     flotilla_run(t->f, TIERED_DELETE_AFTER_MS - 200);
     assert_non_null(sim_bucket_find(t->bucket, first.text));
-    flotilla_run(t->f, 1000);
-    assert_null(sim_bucket_find(t->bucket, first.text));
+    TIERED_AWAIT(t, sim_bucket_find(t->bucket, first.text) == NULL);
     assert_int_equal(tiered_consume(t, 0, start, ISOLATION_UNCOMMITTED), end_offset - start);
 
     sim_bucket_options(t->bucket)->on_request = fail_markers;

@@ -9,6 +9,10 @@ static const char *risk_of(const struct mirror_group_report *g)
         return "was used here, but went on at the source (group_diverged)";
     bool is_uncopied =
         g->state == MIRROR_GROUP_STATE_TAKEN_OVER || g->state == MIRROR_GROUP_STATE_LOCAL;
+    if (is_uncopied && g->has_other_offsets)
+        return "was used here, and its offsets differ from the source's";
+    if (g->has_other_offsets && g->has_local_members)
+        return "has members here, which keep their positions";
     if (is_uncopied && !g->has_local_members) return "was used here, and has not been copied since";
     if (g->state == MIRROR_GROUP_STATE_FAILED && g->offsets == 0) return "could not be copied";
     return NULL;
@@ -48,6 +52,7 @@ bool failover_warnings_lack_groups(const struct cli *cli, const struct describe_
 int failover_warnings_check_promotion(struct cli *cli, const struct describe_mirrors_mirror *m)
 {
     if (m->group_problem.n > 0) cli_warn(cli, "%s", arena_text(&cli->arena, m->group_problem));
+    if (m->phase < MIRROR_PHASE_ENDING) warn_of_groups(cli, m, &cli->arena);
     if (m->phase >= MIRROR_PHASE_PROMOTING || args_has(cli->args, "force")) return CLI_DONE;
     if (failover_warnings_lack_groups(cli, m))
         return cli_fail(

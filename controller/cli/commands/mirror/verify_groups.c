@@ -189,6 +189,13 @@ static void check_group(struct groups_check *c, struct group_check *g, json_t *l
         err_set(&g->problem, "%s", arena_text(&c->v->arena, report->detail));
         return;
     }
+    if (report != NULL && report->state == MIRROR_GROUP_STATE_COPYING &&
+        report->has_other_offsets) {
+        g->kind = FINDING_WARNING;
+        g->is_settled = true;
+        err_set(&g->problem, "%s", arena_text(&c->v->arena, report->detail));
+        return;
+    }
     const json_t *failure = json_is_string(g->first) ? g->first
                             : json_is_string(local)  ? local
                                                      : second;

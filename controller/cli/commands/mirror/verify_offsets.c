@@ -124,8 +124,12 @@ static void check_offsets(struct records_check *c, struct partition_check *p, in
         findings_add(f, FINDING_NOTE, "offsets", partition_check_name(c, p),
                      "its oldest records have been deleted here since the promotion");
         p->start[SIDE_SOURCE] = p->start[SIDE_LOCAL];
-    } else if (p->promoted_at < 0 &&
-               (p->start[SIDE_LOCAL] < start || p->start[SIDE_LOCAL] > p->start[SIDE_SOURCE])) {
+    } else if (p->promoted_at < 0 && p->start[SIDE_LOCAL] < start) {
+        findings_add(f, FINDING_WARNING, "offsets", partition_check_name(c, p),
+                     "starts at %" PRId64 " at the source, but at %" PRId64
+                     " here until all topics have caught up",
+                     start, p->start[SIDE_LOCAL]);
+    } else if (p->promoted_at < 0 && p->start[SIDE_LOCAL] > p->start[SIDE_SOURCE]) {
         findings_add(f, FINDING_DIFFERENCE, "offsets", partition_check_name(c, p),
                      "starts at %" PRId64 " at the source, but at %" PRId64 " here",
                      p->start[SIDE_SOURCE], p->start[SIDE_LOCAL]);

@@ -1,6 +1,5 @@
 /* What a broker's coordinators tell the controller leader about mirrored groups. */
-#include "broker/group/group_mirror_impl.h"
-#include "broker/group/share_group.h"
+#include "broker/recovery_point/group_mirror_impl.h"
 
 enum { PROBLEMS_OF_A_KIND_MAX = 4, PROBLEM_KINDS = MIRROR_GROUP_CONFLICT_CONSUMER_LEFT_BEHIND + 1 };
 
@@ -14,20 +13,48 @@ static const char *const conflict_details[PROBLEM_KINDS] = {
         "the group out with `flotilla mirror update --exclude-group`",
 };
 
-/* Returns whether the group is worth a row. `g` may be NULL. */
+static const char *store_failure(enum kafka_error error)
+{
+    if (error == KAFKA_MESSAGE_TOO_LARGE)
+        return "the offsets cannot be stored: the group's partition of " CONSUMER_OFFSETS_TOPIC
+               " is full";
+    if (error == KAFKA_GROUP_ID_NOT_FOUND)
+        return "the offsets cannot be stored: a local group of another type has this id";
+    return "the offsets cannot be stored: the coordinator or a partition is unavailable";
+}
+
+/* Why the group's offsets may differ from the source's although nothing has failed, or NULL. */
+static const char *find_difference(const struct group_mirror *m, const struct desk *d,
+                                   const struct mirrored_group *g, enum mirror_group_state state)
+{
+    const struct ledger_group *stored = ledger_group(d->ledger, g->id);
+    bool is_provisional = desk_mark(d, m->since_version, g->id) == MIRROR_MARK_PROVISIONAL;
+    if (state == MIRROR_GROUP_STATE_TAKEN_OVER || state == MIRROR_GROUP_STATE_LOCAL)
+        return g->usage.differs ? "it was used here, and its offsets differ from the source's"
+                                : NULL;
+    if (state != MIRROR_GROUP_STATE_COPYING || stored == NULL) return NULL;
+    for (const struct ledger_topic *t = NULL; (t = ledger_next_topic(stored, t)) != NULL;)
+        for (uint32_t i = 0; i < t->offsets_n; i++) is_provisional |= t->offsets[i].is_provisional;
+    if (is_provisional) return "its progress here is provisional, and a switch undoes it";
+    bool is_kept =
+        g->presence == SOURCE_VANISHED || (g->absent_listings > 0 && share_group_has_id(d, g->id));
+    return is_kept ? "it was deleted at the source; its copy stays until it is deleted here" : NULL;
+}
+
+/* Returns whether the group is worth a row. */
 static bool describe_state(const struct group_mirror *m, const struct desk *d,
                            const struct mirrored_group *g, struct mirror_group_report *out)
 {
     enum mirror_mark mark = desk_mark(d, m->since_version, out->group_id);
     const struct ledger_group *stored = ledger_group(d->ledger, out->group_id);
-    bool is_waited_for = g != NULL && env_now_ms(mirror_opts(m)->env) < g->client_waits_until_ms;
+    bool is_waited_for = env_now_ms(mirror_opts(m)->env) < g->client_waits_until_ms;
     if (mark == MIRROR_MARK_LOCAL ||
         group_mirror_finds_local(d, group_mirror_goal(m), out->group_id)) {
         out->state = MIRROR_GROUP_STATE_LOCAL;
-        return g != NULL && g->is_listed; /* otherwise the source has no group of that name */
+        return is_listed(g); /* otherwise the source has no group of that name */
     }
     out->offsets = stored != NULL ? (int32_t)stored->offsets_n : 0;
-    if (g != NULL && g->stored_ticket != 0) out->offsets = g->offsets;
+    if (g->is_share) out->offsets = (int32_t)HASH_COUNT(g->offsets);
     if (mark == MIRROR_MARK_TAKEN_OVER ||
         group_mirror_is_released(group_mirror_goal(m), out->group_id)) {
         out->state = MIRROR_GROUP_STATE_TAKEN_OVER;
@@ -37,11 +64,13 @@ static bool describe_state(const struct group_mirror *m, const struct desk *d,
         out->state = MIRROR_GROUP_STATE_TAKEN_OVER;
         out->detail = slice_of_text("partitions without a commit here are still copied");
     }
-    if (g == NULL) return true;
     if (g->state == MIRROR_GROUP_STATE_FAILED ||
         (is_waited_for && g->state != MIRROR_GROUP_STATE_COPYING)) {
         out->state = g->state;
         out->detail = slice_of_text(g->detail);
+    } else if (g->store_error != KAFKA_NONE) {
+        out->state = MIRROR_GROUP_STATE_FAILED;
+        out->detail = slice_of_text(store_failure(g->store_error));
     }
     out->clamped_offsets = g->clamped_offsets;
     bool is_deleted = stored == NULL && g->absent_listings > 0;
@@ -49,17 +78,19 @@ static bool describe_state(const struct group_mirror *m, const struct desk *d,
            g->clamped_offsets > 0;
 }
 
-static bool describe(const struct group_mirror *m, const struct desk *d, struct slice id,
-                     struct mirror_group_report *out)
+static bool describe(const struct group_mirror *m, const struct desk *d,
+                     const struct mirrored_group *g, struct mirror_group_report *out)
 {
-    const struct mirrored_group *g = mirrored_group_find(m, id);
+    struct slice id = g->id;
     mirror_group_report_init(out);
     out->group_id = id;
-    out->is_share = share_group_has_id(d, id) || (g != NULL && g->is_share);
+    out->is_share = share_group_has_id(d, id) || g->is_share;
     out->has_local_members = group_has_local_members(d, id);
     out->detail = SLICE_NULL;
     bool is_shown = describe_state(m, d, g, out);
-    if (g == NULL) return is_shown;
+    const char *difference = find_difference(m, d, g, out->state);
+    out->has_other_offsets = difference != NULL;
+    if (difference != NULL && out->detail.n == 0) out->detail = slice_of_text(difference);
     out->source_members = g->source_members;
     out->conflict = source_usage_conflict(m, d, g);
     if (out->conflict == MIRROR_GROUP_CONFLICT_NONE) return is_shown;
@@ -75,45 +106,20 @@ static bool list_groups(const struct group_mirror *m, struct arena *a,
                         struct mirror_report_coordinator *row)
 {
     struct mirror_group_report_array *out = &row->groups;
-    struct coordinator *c = m->all->coordinator;
-    uint64_t mirror = m->since_version;
-    size_t most = HASH_COUNT(m->groups);
-    for (struct desk *d = NULL; (d = coordinator_next_desk(c, d)) != NULL;)
-        for (const struct marked_group *x = NULL;
-             (x = mirror_marks_next(ledger_marks(d->ledger), mirror, x)) != NULL;)
-            most += mirrored_group_find(m, x->id) == NULL;
-    if (!mirror_group_report_array_init(out, a, (uint32_t)most)) return false;
-    out->n = 0;
-    for (struct desk *d = NULL; (d = coordinator_next_desk(c, d)) != NULL;)
-        for (const struct marked_group *x = NULL;
-             (x = mirror_marks_next(ledger_marks(d->ledger), mirror, x)) != NULL;)
-            if (mirrored_group_find(m, x->id) == NULL)
-                out->n += describe(m, d, x->id, &out->at[out->n]);
-    for (const struct mirrored_group *g = m->groups; g != NULL; g = g->hh.next) {
-        struct desk *d = NULL;
-        if (coordinator_desk(c, g->id, &d) == KAFKA_NONE)
-            out->n += describe(m, d, g->id, &out->at[out->n]);
-    }
-    return true;
-}
-
-static bool list_problems(const struct group_mirror *m, struct arena *a,
-                          struct mirror_report_coordinator *row)
-{
-    struct mirror_group_report_array *out = &row->groups;
     uint32_t found[PROBLEM_KINDS] = { 0 };
-    if (!mirror_group_report_array_init(out, a, PROBLEM_KINDS * PROBLEMS_OF_A_KIND_MAX))
-        return false;
+    uint32_t most =
+        row->has_only_problems ? PROBLEM_KINDS * PROBLEMS_OF_A_KIND_MAX : HASH_COUNT(m->groups);
+    if (!mirror_group_report_array_init(out, a, most)) return false;
     out->n = 0;
-    row->has_only_problems = true;
     for (const struct mirrored_group *g = m->groups; g != NULL; g = g->hh.next) {
         struct desk *d = NULL;
         struct mirror_group_report r;
-        if (coordinator_desk(m->all->coordinator, g->id, &d) != KAFKA_NONE) continue;
-        bool has_conflict = source_usage_conflict(m, d, g) != MIRROR_GROUP_CONFLICT_NONE;
-        if (!has_conflict && g->state != MIRROR_GROUP_STATE_FAILED) continue;
-        if (describe(m, d, g->id, &r) && (has_conflict || r.state == MIRROR_GROUP_STATE_FAILED) &&
-            found[r.conflict]++ < PROBLEMS_OF_A_KIND_MAX)
+        if (coordinator_desk(m->all->coordinator, g->id, &d) != KAFKA_NONE ||
+            !describe(m, d, g, &r))
+            continue;
+        bool is_problem =
+            r.conflict != MIRROR_GROUP_CONFLICT_NONE || r.state == MIRROR_GROUP_STATE_FAILED;
+        if (!row->has_only_problems || (is_problem && found[r.conflict]++ < PROBLEMS_OF_A_KIND_MAX))
             out->at[out->n++] = r;
     }
     return true;
@@ -129,12 +135,13 @@ static void measure_age(const struct group_mirror *m, struct mirror_report_coord
             coordinator_desk(m->all->coordinator, g->id, &d) != KAFKA_NONE)
             continue;
         bool is_at_source =
-            g->is_listed && (g->absent_listings == 0 || g->state == MIRROR_GROUP_STATE_FAILED);
+            is_listed(g) && (g->absent_listings == 0 || g->state == MIRROR_GROUP_STATE_FAILED);
         bool is_copied = is_at_source && group_mirror_copy_desk(m, g->id) != NULL;
         if (is_copied || source_usage_conflict(m, d, g) == MIRROR_GROUP_CONFLICT_GROUP_DIVERGED)
             oldest_ms = g->current_ms;
         row->uncopied_groups += is_copied && g->current_ms < 0 && !g->usage.is_ahead &&
-                                g->state != MIRROR_GROUP_STATE_FAILED;
+                                g->state != MIRROR_GROUP_STATE_FAILED &&
+                                g->store_error == KAFKA_NONE;
     }
     if (oldest_ms >= 0) row->offsets_age_ms = (int64_t)env_now_ms(mirror_opts(m)->env) - oldest_ms;
 }
@@ -153,33 +160,21 @@ static void summarize(const struct group_mirror *m, struct mirror_report_coordin
     measure_age(m, row);
 }
 
-static bool report(struct coordinator *c, struct arena *a,
-                   struct mirror_report_coordinator_array *out,
-                   bool (*list)(const struct group_mirror *m, struct arena *a,
-                                struct mirror_report_coordinator *row))
+bool group_mirrors_report(struct group_mirrors *all, const struct mirror_report_request *q,
+                          struct arena *a, struct mirror_report_coordinator_array *out)
 {
-    group_mirrors_follow_metadata(c->mirrors);
-    if (!mirror_report_coordinator_array_init(out, a, cluster_mirrors(c->opts.cluster)->n))
+    group_mirrors_follow_metadata(all);
+    if (!mirror_report_coordinator_array_init(out, a,
+                                              cluster_mirrors(all->coordinator->opts.cluster)->n))
         return false;
     out->n = 0;
-    LIST_FOR_EACH(node, &c->mirrors->open)
+    LIST_FOR_EACH(node, &all->open)
     {
         const struct group_mirror *m = LIST_ENTRY(node, struct group_mirror, node);
         struct mirror_report_coordinator *row = &out->at[out->n++];
         summarize(m, row);
-        if (!list(m, a, row)) return false;
+        row->has_only_problems = !q->wants_groups;
+        if (!list_groups(m, a, row)) return false;
     }
     return true;
-}
-
-bool group_mirrors_report(struct coordinator *c, struct arena *a,
-                          struct mirror_report_coordinator_array *out)
-{
-    return report(c, a, out, list_groups);
-}
-
-bool group_mirrors_report_problems(struct coordinator *c, struct arena *a,
-                                   struct mirror_report_coordinator_array *out)
-{
-    return report(c, a, out, list_problems);
 }

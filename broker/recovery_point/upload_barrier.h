@@ -2,8 +2,8 @@
  * at the barrier's start. It compares offsets, not clocks. Feature level 4.
  *
  * Owned by the offsets uploader and used only on the event loop. */
-#ifndef FLOTILLA_BROKER_GROUP_UPLOAD_BARRIER_H
-#define FLOTILLA_BROKER_GROUP_UPLOAD_BARRIER_H
+#ifndef FLOTILLA_BROKER_RECOVERY_POINT_UPLOAD_BARRIER_H
+#define FLOTILLA_BROKER_RECOVERY_POINT_UPLOAD_BARRIER_H
 
 #include "broker/group/coordinator.h"
 #include "proto/gen/offsets_backup.h"

@@ -1,4 +1,4 @@
-#include "broker/group/offsets_capture.h"
+#include "broker/recovery_point/offsets_capture.h"
 
 #include <stdlib.h>
 
@@ -20,10 +20,10 @@ struct start_lookup {
 struct offsets_capture {
     const struct coordinator_opts *opts;
     struct arena arena;
-    struct captured_offsets result;
+    struct offsets_backup result;
     struct list lookups;
     struct env_deferred done;
-    void (*cb)(void *arg, const struct captured_offsets *result);
+    void (*cb)(void *arg, const struct offsets_backup *result);
     void *arg;
 };
 
@@ -39,7 +39,6 @@ void offsets_capture_cancel(struct offsets_capture *take_c)
 static void on_done(struct env_deferred *d)
 {
     struct offsets_capture *c = CONTAINER_OF(d, struct offsets_capture, done);
-    offsets_backup_sort(&c->result.backup);
     c->cb(c->arg, &c->result);
     offsets_capture_cancel(c);
 }
@@ -60,7 +59,6 @@ static void on_start_offset(struct leader_call *call, enum kafka_error error, st
         *l->out = reply.start_offset;
     else if (error != KAFKA_UNKNOWN_TOPIC_ID)
         *l->out = OFFSETS_BACKUP_UNKNOWN;
-    c->result.is_partial |= *l->out == OFFSETS_BACKUP_UNKNOWN;
     list_remove(&l->node);
     finish_if_done(c);
 }
@@ -103,7 +101,6 @@ static bool add_start_offsets(struct offsets_capture *c, struct desk *d,
             struct offsets_backup_offset *offset = &out->offsets.at[out->offsets.n++];
             *offset = (struct offsets_backup_offset){ .topic_id = t->topic_id,
                                                       .partition = (int32_t)i,
-                                                      .latest_offset = -1,
                                                       .metadata = slice_of_text("") };
             if (known->config.is_tiered) ask_start_offset(c, out->group_id, offset);
         }
@@ -123,8 +120,8 @@ static void add_committed(struct offsets_capture *c, const struct ledger_group *
             out->offsets.at[out->offsets.n++] = (struct offsets_backup_offset){
                 .topic_id = is_named_only ? known->topic_id : o->topic_id,
                 .partition = o->partition,
-                .offset = o->offset,
-                .latest_offset = -1,
+                .offset = o->is_provisional && o->source_offset < o->offset ? o->source_offset
+                                                                            : o->offset,
                 .metadata =
                     o->metadata.n > 0 ? arena_slice(&c->arena, o->metadata) : slice_of_text(""),
             };
@@ -133,7 +130,7 @@ static void add_committed(struct offsets_capture *c, const struct ledger_group *
 }
 
 struct offsets_capture *
-offsets_capture_start(struct desk *d, void (*cb)(void *arg, const struct captured_offsets *result),
+offsets_capture_start(struct desk *d, void (*cb)(void *arg, const struct offsets_backup *result),
                       void *arg)
 {
     struct offsets_capture *c = malloc(sizeof *c);
@@ -141,7 +138,7 @@ offsets_capture_start(struct desk *d, void (*cb)(void *arg, const struct capture
     *c = (struct offsets_capture){ .opts = &d->coordinator->opts, .cb = cb, .arg = arg };
     arena_init(&c->arena, SIZE_MAX); /* in proportion to one partition's content */
     list_init(&c->lookups);
-    struct offsets_backup_group_array *groups = &c->result.backup.groups;
+    struct offsets_backup_group_array *groups = &c->result.groups;
     groups->at = arena_array(&c->arena, ledger_groups(d->ledger), sizeof *groups->at);
     for (const struct ledger_group *g = NULL; (g = ledger_next_group(d->ledger, g)) != NULL;) {
         struct offsets_backup_group *out = &groups->at[groups->n];

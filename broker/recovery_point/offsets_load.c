@@ -10,38 +10,19 @@
  * already, so even a leader with outdated metadata cannot undo a client's commit. */
 #include <stdlib.h>
 
-#include "broker/coordinator/leader_channel.h"
 #include "broker/group/coordinator_impl.h"
-#include "broker/group/offsets_bucket.h"
 #include "broker/group/share_group.h"
 #include "broker/metadata/cluster_restore.h"
 #include "broker/partition/partition_restored.h"
+#include "broker/recovery_point/log_ranges.h"
+#include "broker/recovery_point/offset_batch.h"
+#include "broker/recovery_point/offsets_bucket.h"
 #include "common/base/assert.h"
-#include "common/base/feature_level.h"
 #include "common/remote/backup_keys.h"
 #include "common/remote/bucket_node.h"
 #include "common/remote/offsets_backup_file.h"
 
-enum {
-    LOOK_MS = 500,
-    CALL_TIMEOUT_MS = 5000,
-    READS_MAX = 4,           /* of a backup that seems to be missing or corrupt */
-    RECORDS_PER_WRITE = 200, /* they fit a batch even with the longest group id */
-};
-
-struct end_key {
-    struct uuid topic_id;
-    int64_t partition;
-};
-
-struct restored_end {
-    struct end_key key;
-    int64_t start_offset, offset;
-    struct offsets_loader *loader;
-    struct leader_call call;
-    bool is_calling;
-    UT_hash_handle hh;
-};
+enum { LOOK_MS = 500, CALL_TIMEOUT_MS = 5000 };
 
 struct offsets_write {
     struct offsets_loader *loader;
@@ -56,13 +37,12 @@ struct offsets_loader {
     /* The running load. */
     int32_t number;              /* of the coordinator partition */
     int32_t source, sources_end; /* the backups that are still to be read */
-    int reads;
     struct bucket_request get;
     struct buf *file;
     struct arena arena;
     struct offsets_backup backup;
-    struct restored_end *ends;
-    size_t waiting; /* calls or writes */
+    struct log_ranges ranges;
+    size_t waiting; /* writes */
     bool has_failed;
 };
 
@@ -86,7 +66,7 @@ struct offsets_loader *offsets_loader_new(struct coordinator *c)
 
 static void forget_backup(struct offsets_loader *l)
 {
-    HASH_CLEAR(hh, l->ends);
+    log_ranges_close(&l->ranges);
     arena_close(&l->arena);
     arena_init(&l->arena, SIZE_MAX);
     buf_unref(l->file);
@@ -97,8 +77,7 @@ void offsets_loader_end(struct offsets_loader *l)
 {
     if (l == NULL) return;
     l->is_ended = true;
-    for (struct restored_end *e = l->ends; e != NULL; e = e->hh.next)
-        if (e->is_calling) leader_call_cancel(&e->call);
+    log_ranges_close(&l->ranges);
     bucket_cancel(&l->get);
     env_timer_stop(opts_of(l)->env, &l->timer);
 }
@@ -118,7 +97,6 @@ static void next_backup(struct offsets_loader *l)
     if (l->is_ended) return;
     struct desk *d = coordinator_desk_numbered(l->coordinator, l->number);
     forget_backup(l);
-    l->reads = 0;
     if (d == NULL || l->has_failed) {
         env_timer_start(opts_of(l)->env, &l->timer, LOOK_MS, on_look);
     } else if (++l->source < l->sources_end) {
@@ -131,31 +109,26 @@ static void next_backup(struct offsets_loader *l)
 
 /* ---- 3 ---- */
 
-static struct restored_end *find_end(const struct offsets_loader *l,
-                                     const struct offsets_backup_offset *o)
-{
-    const struct end_key key = { o->topic_id, o->partition };
-    struct restored_end *e;
-    HASH_FIND(hh, l->ends, &key, sizeof key, e);
-    return e;
-}
-
-/* NULL unless the offset is valid and its partition has been restored. */
+/* NULL unless the offset is valid and its partition has been restored. An older backup of the metadata
+ * also brings back the offsets that were deleted after it. */
 static const struct cluster_topic *topic_of(const struct offsets_loader *l,
                                             const struct offsets_backup_offset *o)
 {
     const struct cluster_topic *t = cluster_topic_by_id(opts_of(l)->cluster, o->topic_id);
+    int64_t backup_ms = cluster_restore_plan(opts_of(l)->cluster)->cluster.backup_ms;
+    if (o->deleted_ms != 0 && (backup_ms == 0 || o->deleted_ms < backup_ms)) return NULL;
     return t != NULL && o->offset >= 0 && cluster_partition(t, o->partition) != NULL ? t : NULL;
 }
 
 static int64_t clamped(const struct offsets_loader *l, const struct offsets_backup_offset *o)
 {
-    const struct restored_end *e = find_end(l, o);
-    int64_t end = e != NULL ? e->offset : 0;
+    struct log_range range =
+        log_ranges_get(&l->ranges, (struct offset_key){ o->topic_id, o->partition });
+    int64_t end = range.end_offset > 0 ? range.end_offset : 0;
     bool uses_latest = cluster_restore_plan(opts_of(l)->cluster)->cluster.uses_latest_offsets;
     int64_t offset = uses_latest && o->latest_offset >= 0 ? o->latest_offset : o->offset;
     /* Below the log start, a consumer would reset its position, by default to the end. */
-    if (e != NULL && offset < e->start_offset) return e->start_offset;
+    if (offset < range.start_offset) return range.start_offset;
     return offset < end ? offset : end;
 }
 
@@ -185,15 +158,10 @@ static struct offsets_write *begin_write(struct offsets_loader *l)
     return w;
 }
 
-/* The lost cluster's leader epochs mean nothing here, and would stall or rewind a Java consumer. */
 static void write_committed(struct offsets_loader *l, struct desk *d,
                             const struct offsets_backup_group *g)
 {
-    struct offset_commit_value values[RECORDS_PER_WRITE];
-    struct stored records[RECORDS_PER_WRITE];
-    uint32_t n = 0;
-    /* OffsetFetch keeps a copy within the log, whose start may move before the consumer returns. */
-    bool has_level_4 = cluster_feature_level(opts_of(l)->cluster) >= FEATURE_LEVEL_4;
+    struct offset_batch batch = { .n = 0 };
     for (size_t i = 0; i < g->offsets.n; i++) {
         const struct offsets_backup_offset *o = &g->offsets.at[i];
         const struct cluster_topic *t = topic_of(l, o);
@@ -201,22 +169,13 @@ static void write_committed(struct offsets_loader *l, struct desk *d,
         struct slice topic = slice_of_text(t->name);
         if (ledger_offset(ledger_group(d->ledger, g->group_id), topic, o->partition) != NULL)
             continue;
-        values[n] =
-            (struct offset_commit_value){ .offset = clamped(l, o),
-                                          .leader_epoch = -1,
-                                          .metadata = o->metadata,
-                                          .commit_timestamp_ms = env_wall_ms(opts_of(l)->env),
-                                          .expire_timestamp_ms = -1,
-                                          .topic_id = o->topic_id,
-                                          .is_copy = has_level_4 };
-        records[n] = (struct stored){ { COORDINATOR_KEY_OFFSET_COMMIT,
-                                        .offset_commit = { g->group_id, topic, o->partition } },
-                                      &values[n] };
-        if (++n < RECORDS_PER_WRITE) continue;
-        coordinator_write_start(d, &begin_write(l)->committed, records, n);
-        n = 0;
+        offset_batch_add(&batch, g->group_id, topic, o->partition,
+                         offset_copy(opts_of(l), o->topic_id, clamped(l, o), o->metadata));
+        if (batch.n < OFFSET_BATCH_MAX) continue;
+        coordinator_write_start(d, &begin_write(l)->committed, batch.records, batch.n);
+        batch.n = 0;
     }
-    if (n > 0) coordinator_write_start(d, &begin_write(l)->committed, records, n);
+    if (batch.n > 0) coordinator_write_start(d, &begin_write(l)->committed, batch.records, batch.n);
 }
 
 static void reset_share_group(struct offsets_loader *l, struct desk *d,
@@ -239,14 +198,16 @@ static void reset_share_group(struct offsets_loader *l, struct desk *d,
 }
 
 /* A group of the other type may have taken the id before the restore began, and then keeps it. */
-static void write_groups(struct offsets_loader *l)
+static void write_groups(struct log_ranges *ranges)
 {
+    struct offsets_loader *l = CONTAINER_OF(ranges, struct offsets_loader, ranges);
     struct desk *d = coordinator_desk_numbered(l->coordinator, l->number);
-    l->has_failed |= d == NULL || coordinator_writes_in_doubt(&d->shard);
+    l->has_failed |= ranges->failures > 0 || d == NULL || coordinator_writes_in_doubt(&d->shard);
     l->waiting = 1; /* this function */
     for (uint32_t i = 0; !l->has_failed && i < l->backup.groups.n; i++) {
         const struct offsets_backup_group *g = &l->backup.groups.at[i];
-        if (g->is_share && ledger_group(d->ledger, g->group_id) == NULL)
+        if (g->is_share && ledger_group(d->ledger, g->group_id) == NULL &&
+            !coordinator_writes_concern(&d->shard, g->group_id))
             reset_share_group(l, d, g);
         else if (!g->is_share && !share_group_has_id(d, g->group_id))
             write_committed(l, d, g);
@@ -256,35 +217,11 @@ static void write_groups(struct offsets_loader *l)
 
 /* ---- 2 ---- */
 
-static void on_end(struct leader_call *call, enum kafka_error error, struct slice reply)
-{
-    struct restored_end *e = CONTAINER_OF(call, struct restored_end, call);
-    struct reader r = reader_of(reply);
-    e->is_calling = false;
-    e->offset = read_int64(&r);
-    if (reply.n > sizeof e->offset) e->start_offset = read_int64(&r);
-    e->loader->has_failed |= error != KAFKA_NONE || !reader_ok(&r);
-    if (--e->loader->waiting == 0) write_groups(e->loader);
-}
-
 static void ask_end(struct offsets_loader *l, const struct offsets_backup_offset *o)
 {
     const struct cluster_topic *t = topic_of(l, o);
-    if (t == NULL || !t->config.is_tiered || find_end(l, o) != NULL) return;
-    struct restored_end *e = arena_alloc(&l->arena, sizeof *e);
-    *e = (struct restored_end){ .key = { o->topic_id, o->partition },
-                                .loader = l,
-                                .call = { .kind = LEADER_CALL_HIGH_WATERMARK,
-                                          .topic_id = o->topic_id,
-                                          .partition = o->partition,
-                                          .timeout_ms = CALL_TIMEOUT_MS,
-                                          .cb = on_end },
-                                .is_calling = true };
-    HASH_ADD(hh, l->ends, key, sizeof e->key, e);
-    l->waiting++;
-    bool wants_start = cluster_feature_level(opts_of(l)->cluster) >= FEATURE_LEVEL_4;
-    leader_call_start(opts_of(l)->channel, &e->call,
-                      buf_copy(NULL, slice_of("\1", wants_start ? 1 : 0)));
+    if (t != NULL && t->config.is_tiered)
+        log_ranges_ask(&l->ranges, (struct offset_key){ o->topic_id, o->partition });
 }
 
 static int32_t local_partitions(const struct offsets_loader *l)
@@ -300,15 +237,18 @@ static void ask_ends(struct offsets_loader *l)
         if (coordinator_partition(groups->at[i].group_id, local_partitions(l)) == l->number)
             groups->at[kept++] = groups->at[i];
     groups->n = kept;
+    l->ranges = (struct log_ranges){ opts_of(l)->channel, opts_of(l)->cluster, &l->arena,
+                                     CALL_TIMEOUT_MS, .cb = write_groups };
     for (const struct offsets_backup_group *g = groups->at; g < groups->at + kept; g++)
         for (uint32_t i = 0; i < g->offsets.n; i++) ask_end(l, &g->offsets.at[i]);
-    if (l->waiting == 0) write_groups(l);
+    if (l->ranges.waiting == 0) write_groups(&l->ranges);
 }
 
 /* ---- 1 ---- */
 
-static bool decode(struct offsets_loader *l, struct buf *file)
+static bool decode(struct bucket_request *request, struct buf *file)
 {
+    struct offsets_loader *l = CONTAINER_OF(request, struct offsets_loader, get);
     if (!offsets_backup_file_decode(buf_slice(file), &l->arena, &l->backup)) return false;
     l->file = buf_ref(file);
     return true;
@@ -329,17 +269,12 @@ static void on_downloaded(struct bucket_request *request, const struct bucket_re
 {
     struct offsets_loader *l = CONTAINER_OF(request, struct offsets_loader, get);
     char key[BUCKET_KEY_SIZE];
-    if (result->outcome == BUCKET_OK && decode(l, result->body)) {
+    if (result->outcome == BUCKET_OK) {
         ask_ends(l);
         return;
     }
-    l->has_failed =
-        result->outcome != BUCKET_OK && result->outcome != BUCKET_NOT_FOUND && !is_known_as_lost(l);
-    if (!l->has_failed && ++l->reads < READS_MAX) {
-        download(l);
-        return;
-    }
-    if (result->outcome == BUCKET_OK)
+    l->has_failed = !bucket_is_damage(result->outcome) && !is_known_as_lost(l);
+    if (result->outcome == BUCKET_CORRUPT)
         TRACE_ERROR(opts_of(l)->env->trace,
                     "backup of offsets is corrupt, so its groups start without offsets key=%s",
                     backup_offsets_key(l->source, key));
@@ -354,7 +289,8 @@ static void download(struct offsets_loader *l)
     bucket_get(opts_of(l)->bucket, &l->get,
                &(struct bucket_get){ .key = backup_offsets_key(l->source, key),
                                      .size_bytes = OFFSETS_BACKUP_BYTES_MAX,
-                                     .is_whole = true });
+                                     .is_whole = true,
+                                     .is_intact = decode });
 }
 
 static void on_look(struct env_timer *t)

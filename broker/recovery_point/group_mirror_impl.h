@@ -4,17 +4,18 @@
  *   group_mirror_listing.c  the periodic listing of the source's groups
  *   group_mirror_job.c      the requests for some groups' members and offsets
  *   group_mirror_topics.c   which of the source's topics those offsets belong to
- *   group_mirror_store.c    clamping the offsets and writing them
- *   group_mirror_hold.c     offsets that wait for the records
+ *   group_mirror_store.c    clamping the safe offsets and writing them
+ *   group_mirror_standby.c  provisional commits
  *   group_mirror_watch.c    groups that go on at the source although they should not
  *   group_mirror_report.c   the reports for the controllers */
-#ifndef FLOTILLA_BROKER_GROUP_GROUP_MIRROR_IMPL_H
-#define FLOTILLA_BROKER_GROUP_GROUP_MIRROR_IMPL_H
+#ifndef FLOTILLA_BROKER_RECOVERY_POINT_GROUP_MIRROR_IMPL_H
+#define FLOTILLA_BROKER_RECOVERY_POINT_GROUP_MIRROR_IMPL_H
 
 #include "broker/group/coordinator_impl.h"
-#include "broker/group/group_mirror.h"
+#include "broker/group/share_group.h"
 #include "broker/metadata/cluster_mirrors.h"
-#include "common/base/feature_level.h"
+#include "broker/recovery_point/group_mirror.h"
+#include "broker/recovery_point/offset_batch.h"
 #include "common/kafka_client/client.h"
 
 enum {
@@ -36,49 +37,42 @@ struct source_usage {
     int64_t local_commit_wall_ms; /* the latest in the same partitions */
 };
 
+enum source_presence {
+    SOURCE_IDLE,     /* the group has no known members at the source, or was deleted there */
+    SOURCE_ACTIVE,   /* the last listing gave a state that has members */
+    SOURCE_VANISHED, /* together with most others, so its copy is kept */
+};
+
 /* What this broker has seen of one group. It is only a cache: the ledger has the group's mark. */
 struct mirrored_group {
     struct slice id;
-    bool is_listed;           /* by the source, within the last ABSENT_LISTINGS listings */
-    bool is_share;            /* at the source */
-    bool is_active;           /* the last listing gave a state that has members */
-    bool may_be_lost;         /* it vanished from the source together with most others */
-    uint32_t absent_listings; /* complete ones in a row, up to ABSENT_LISTINGS */
-    uint64_t listing;         /* the last one that named it */
-    uint64_t listed_ms;
-    struct source_usage usage;
-    struct held_offsets *held;      /* may be NULL */
-    struct held_offsets *refreshed; /* only for the response to an OffsetFetch; may be NULL */
-    bool has_release_failed;
-    int64_t current_ms; /* the copy has the offsets that the source had then; -1: unknown */
+    uint32_t jobs; /* that refer to it */
 
-    uint32_t jobs;            /* that refer to it */
-    bool has_urgent_job;      /* a takeover or a refresh is queued or runs */
-    bool is_storing;          /* a job's writes are in flight */
-    bool wants_takeover;      /* after the urgent job */
-    bool is_joining;          /* the last request for a takeover was not a commit */
-    uint64_t wanted_ticket;   /* of the last refresh that a client asked for */
-    uint64_t finished_ticket; /* of the last refresh that has ended */
-    uint64_t stored_ticket;   /* of the newest offsets that were written */
-    uint64_t next_takeover_ms;
-    bool has_warned;       /* that a takeover failed */
-    uint64_t share_digest; /* of the start offsets that were written last; 0: unknown */
+    bool is_share; /* at the source */
+    enum source_presence presence;
+    uint32_t absent_listings; /* complete ones in a row, up to ABSENT_LISTINGS */
+    int64_t listed_ms;        /* the start of the last round that listed it, or BARRIER_NEVER */
+    struct source_usage usage;
+
+    struct held_offset *offsets;
+    uint64_t ticket;                 /* of the job that fetched the latest ones */
+    int64_t observed_ms, current_ms; /* the latest and the stored offsets are complete up to then */
+    bool is_dirty;                   /* the stored offsets may differ from the safe ones */
+    bool is_storing;
+    enum kafka_error store_error;
+
+    uint64_t wanted_ticket, finished_ticket; /* of refreshes; one runs while the first is higher */
+    uint64_t next_takeover_ms;               /* UINT64_MAX during an attempt */
 
     /* For the report. The state is `copying`, `failed` or one of the waiting states. */
     enum mirror_group_state state;
     uint64_t client_waits_until_ms; /* a takeover's result is shown until then */
-    int32_t source_members, offsets, clamped_offsets;
+    int32_t source_members, clamped_offsets;
     char *detail;
     UT_hash_handle hh;
 };
 
-enum job_kind {
-    JOB_PERIODIC,
-    JOB_REFRESH,
-    JOB_TAKEOVER,
-    JOB_RELEASE, /* of held offsets */
-    JOB_RAISE,   /* of copies to the local log start, while the source does not respond */
-};
+enum job_kind { JOB_PERIODIC, JOB_REFRESH, JOB_TAKEOVER };
 
 struct job_queue {
     struct list waiting;
@@ -98,15 +92,13 @@ struct group_mirror {
 
     /* A round is a listing and the periodic jobs that it makes. */
     bool is_listing, is_in_round;
-    uint64_t listings;
     uint64_t next_round_ms;
     struct err round_error, last_error; /* the first of this round, and of the last one */
     ARRAY_OF(int32_t)
     round_desks, covered_desks; /* led at the start of this and the last good round */
     int64_t covered_ms;         /* -1: no round has succeeded */
     int64_t round_start_ms, covered_start_ms;
-    bool
-        has_caught_up; /* the controllers have reported a time up to which all records are copied */
+    bool has_barrier; /* the controllers have reported a time up to which all records are copied */
 };
 
 struct group_mirrors {
@@ -136,6 +128,46 @@ static inline bool has_feature_level_4(const struct group_mirror *m)
     return cluster_feature_level(mirror_opts(m)->cluster) >= FEATURE_LEVEL_4;
 }
 
+/* NULL unless the group has an offset for this very topic. */
+static inline const struct ledger_offset *
+desk_offset(const struct desk *d, struct slice id, const struct cluster_topic *t, int32_t partition)
+{
+    const struct ledger_offset *o =
+        ledger_offset(ledger_group(d->ledger, id), slice_of_text(t->name), partition);
+    return o != NULL && uuid_equal(o->topic_id, t->topic_id) ? o : NULL;
+}
+
+/* What a mirror has written into the stored offset, or 0. `o` may be NULL. */
+static inline int64_t copied_offset(const struct ledger_offset *o)
+{
+    return o == NULL ? 0 : o->is_copy ? o->offset : o->source_offset;
+}
+
+static inline struct held_offset *mirrored_offset(const struct mirrored_group *g,
+                                                  const struct cluster_topic *t, int32_t partition)
+{
+    return held_offsets_find(g->offsets, (struct offset_key){ t->topic_id, partition });
+}
+
+/* Within the last ABSENT_LISTINGS listings. `g` may be NULL. */
+static inline bool is_listed(const struct mirrored_group *g)
+{
+    return g != NULL && g->listed_ms != BARRIER_NEVER && g->absent_listings < ABSENT_LISTINGS;
+}
+
+/* `t` and the result may be NULL. */
+static inline const struct stored_mirror *mirror_of_topic(const struct cluster *c,
+                                                          const struct cluster_topic *t)
+{
+    return t != NULL && t->mirror != NULL ? cluster_mirror(c, t->mirror->mirror) : NULL;
+}
+
+static inline bool is_promoted_alone(const struct stored_mirror *goal,
+                                     const struct cluster_topic *t)
+{
+    return t->mirror->phase >= MIRROR_PHASE_ENDING && goal->phase < MIRROR_PHASE_PROMOTING;
+}
+
 /* ---- group_mirror.c ---- */
 
 void group_mirror_unref(struct group_mirror *m);
@@ -146,7 +178,9 @@ void group_mirrors_follow_metadata(struct group_mirrors *all);
 struct mirrored_group *mirrored_group_find(const struct group_mirror *m, struct slice id);
 /* Finds or adds the group. NULL if there are too many. */
 struct mirrored_group *mirrored_group_get(struct group_mirror *m, struct slice id);
-void mirrored_group_free(struct group_mirror *m, struct mirrored_group *g);
+/* `detail` may be NULL. */
+void mirrored_group_set_state(struct mirrored_group *g, enum mirror_group_state state,
+                              const char *detail);
 /* The group's desk if this broker coordinates it and may copy it now; otherwise NULL. */
 struct desk *group_mirror_copy_desk(const struct group_mirror *m, struct slice id);
 /* Whether the group has no mark, and local clients have used it. */
@@ -156,10 +190,11 @@ bool group_mirror_finds_local(const struct desk *d, const struct stored_mirror *
 bool group_mirror_is_released(const struct stored_mirror *goal, struct slice id);
 bool group_has_local_members(const struct desk *d, struct slice id);
 /* What to write for a new mark of the group. */
-struct mirror_mark_value group_mirror_mark_value(const struct desk *d, uint64_t mirror,
+struct mirror_mark_value group_mirror_mark_value(const struct group_mirror *m, const struct desk *d,
                                                  struct slice id, enum mirror_mark mark);
+void desk_write_unawaited(struct desk *d, const struct stored *records, uint32_t n);
 /* Writes or, with MIRROR_MARK_NONE, erases a mark without waiting for the result. */
-void group_mirror_write_mark(struct desk *d, uint64_t mirror, struct slice id,
+void group_mirror_write_mark(const struct group_mirror *m, struct desk *d, struct slice id,
                              enum mirror_mark mark);
 
 /* ---- group_mirror_listing.c ---- */
@@ -173,12 +208,12 @@ bool mirror_round_has_covered(const struct group_mirror *m, const struct desk *d
 
 /* ---- group_mirror_job.c ---- */
 
-enum { OFFSET_DELETED = -1, NODE_UNKNOWN = -1 };
+enum { NODE_UNKNOWN = -1 };
 
 struct source_offset {
     struct slice topic;
     int32_t partition;
-    int64_t offset; /* OFFSET_DELETED: only the copy has one */
+    int64_t offset; /* BARRIER_DELETED: only the copy has one */
     struct slice metadata;
     bool has_topic;       /* the source had a topic of that name after it had returned the offset */
     struct uuid topic_id; /* of that topic */
@@ -188,17 +223,12 @@ struct source_offset {
 struct job_item {
     struct mirror_job *job;
     struct mirrored_group *group;
-    bool has_offsets;  /* the source has responded without an error for the group */
-    bool is_postponed; /* another job was writing the group */
+    bool has_offsets; /* the source has responded without an error for the group */
     struct source_offset *offsets;
     uint32_t offsets_n;
-    uint64_t ticket;              /* of the job that fetched them */
-    int64_t asked_ms, fetched_ms; /* the source had them at some time between these */
     /* Anything but `copying` prevents a takeover. */
     enum mirror_group_state outcome;
     const char *detail;
-    /* private to group_mirror_store.c */
-    struct item_store *store;
 };
 
 struct mirror_job {
@@ -208,15 +238,14 @@ struct mirror_job {
     bool is_share;
     int32_t source_node; /* the coordinator; NODE_UNKNOWN: the only group's must be looked up */
     uint64_t ticket;
+    int64_t asked_ms; /* for the offsets */
     bool is_running;
     struct arena arena, response_arena;
     ARRAY_OF(struct job_item) items;
     struct kafka_call call;
     size_t next_describer;
-    bool is_found; /* the source has described the group */
-    /* private to group_mirror_store.c */
-    struct local_end *ends;
-    size_t waiting;
+    bool is_found;             /* the source has described the group */
+    enum mirror_mark takeover; /* the mark that a takeover of a consumer group writes */
 };
 
 struct error_name {
@@ -224,12 +253,9 @@ struct error_name {
 };
 struct error_name source_error_name(int16_t error_code);
 
-struct mirror_job *mirror_job_new(struct group_mirror *m, enum job_kind kind, bool is_share);
 struct mirror_job *mirror_job_queue(struct group_mirror *m, enum job_kind kind, int32_t source_node,
                                     bool is_share);
 void mirror_job_add(struct mirror_job *j, struct mirrored_group *g);
-/* Queues the takeover or refresh that the group wants, unless it has an urgent job. */
-void mirror_jobs_serve(struct group_mirror *m, struct mirrored_group *g);
 /* Starts queued jobs, or drops them if the mirror is closed. */
 void mirror_jobs_run(struct group_mirror *m);
 void mirror_job_finish(struct mirror_job *j);
@@ -244,33 +270,38 @@ job_item_hold(struct job_item *item, enum mirror_group_state outcome, const char
 const struct cluster_topic *group_mirror_topic(const struct group_mirror *m, struct slice name);
 /* Whether the offset belongs to the very topic of which `t` is a copy. */
 bool source_offset_is_of(const struct source_offset *o, const struct cluster_topic *t);
-/* By topic and partition, which is the order of an item's fetched offsets. */
-int source_offsets_compare(const void *left, const void *right);
+/* Lowers an offset to the end entry. Later records are local ones, which the source's group has not read. */
+int64_t group_mirror_limit(const struct cluster_topic *t, int32_t partition, int64_t offset);
 /* Whether the group has offsets here that a deletion at the source would remove. */
 bool group_mirror_has_copies(const struct group_mirror *m, struct slice id);
-/* Completes the offsets that the job's last call has fetched, and goes on to mirror_job_store. */
+/* Hands the offsets that the job's last call has fetched to their groups, and finishes the job. */
 void mirror_job_identify_topics(struct mirror_job *j);
 
-/* ---- group_mirror_hold.c ---- */
+/* ---- group_mirror_standby.c ---- */
 
-/* Keeps the item's offsets until their records are here, unless older ones are still waiting. */
-void held_offsets_keep(const struct job_item *item);
-void held_offsets_drop(struct mirrored_group *g);
-void held_offsets_release(struct group_mirror *m, int64_t copied_until_ms);
-/* Keeps those offsets of a refresh that cannot be stored yet. They are already clamped. */
-void refreshed_offsets_keep(const struct job_item *item, const struct source_offset *offsets,
-                            uint32_t n);
-/* NULL unless a refresh that began after `ticket` has kept an offset for the partition. */
-const struct source_offset *refreshed_offsets_find(const struct mirrored_group *g, uint64_t ticket,
-                                                   struct slice topic, int32_t partition);
-/* Starts JOB_RAISE for the copied groups that the last listing has not reached. */
-void unlisted_offsets_raise(struct group_mirror *m);
+/* Whether a client of a standby has committed the offset, which may be NULL. */
+bool standby_is_commit(const struct stored_mirror *goal, const struct ledger_offset *o);
+/* If `stored` is such a commit, changes the copy `v` so that it goes beside that commit. */
+void standby_keep_commit(const struct stored_mirror *goal, const struct desk *d, struct slice id,
+                         const struct ledger_offset *stored, struct offset_commit_value *v);
+/* What a stored offset means now. */
+struct ledger_offset standby_resolve(const struct cluster *c, struct slice id,
+                                     struct ledger_offset o);
+/* Whether the start offsets must stay in memory. Marks a group whose members came before its copy. */
+bool standby_is_drilling_share_group(struct group_mirror *m, struct desk *d,
+                                     const struct mirrored_group *g);
+/* Whether a share group is being reset, or is about to be. */
+bool standby_delays_clients(const struct group_mirror *m, const struct desk *d, struct slice id);
+void standby_admit(struct group_mirror *m, struct desk *d, struct slice id);
+/* For a marked group without writes in flight. */
+void standby_tick(struct group_mirror *m, struct desk *d, struct mirrored_group *g);
 
 /* ---- group_mirror_watch.c ---- */
 
 /* Whether a commit has taken this partition over, in a group whose other ones are copied. */
 bool group_mirror_partition_is_local(const struct group_mirror *m, const struct desk *d,
-                                     struct slice id, const struct source_offset *o);
+                                     struct slice id, const struct cluster_topic *t,
+                                     int32_t partition);
 void source_usage_update(struct job_item *item);
 enum mirror_group_conflict source_usage_conflict(const struct group_mirror *m, const struct desk *d,
                                                  const struct mirrored_group *g);
@@ -282,7 +313,14 @@ bool source_usage_is_unsaved(const struct group_mirror *m, const struct desk *d,
 
 /* ---- group_mirror_store.c ---- */
 
-/* Stores the items' offsets, and then calls mirror_job_finish, perhaps from inside. */
-void mirror_job_store(struct mirror_job *j);
+/* Starts to store the safe offsets of all dirty groups. */
+void mirrored_groups_store(struct group_mirror *m);
+/* Starts to store the group's latest offsets, and then the mark. */
+void mirrored_group_take_over(struct group_mirror *m, struct mirrored_group *g,
+                              enum mirror_mark mark);
+/* Remembers the start offsets of a finished reset, and returns its first error. */
+enum kafka_error mirrored_group_note_reset(const struct group_mirror *m, struct mirrored_group *g,
+                                           const struct share_offsets_change *c,
+                                           enum kafka_error result);
 
 #endif

@@ -1,7 +1,7 @@
 /* Notices groups that go on at the source although they should not: one that a local client has taken
  * over, as in a drill, and one whose topics are promoted. Rounds therefore fetch the offsets of all
  * selected groups, also of those that they do not copy. */
-#include "broker/group/group_mirror_impl.h"
+#include "broker/recovery_point/group_mirror_impl.h"
 #include "proto/mirror_selection.h"
 
 enum {
@@ -10,12 +10,17 @@ enum {
 };
 
 bool group_mirror_partition_is_local(const struct group_mirror *m, const struct desk *d,
-                                     struct slice id, const struct source_offset *o)
+                                     struct slice id, const struct cluster_topic *t,
+                                     int32_t partition)
 {
-    if (desk_mark(d, m->since_version, id) != MIRROR_MARK_BY_PARTITION) return false;
-    const struct ledger_group *g = ledger_group(d->ledger, id);
-    const struct ledger_offset *stored = ledger_offset(g, o->topic, o->partition);
-    return (stored != NULL && !stored->is_copy) || ledger_is_pending(g, o->topic, o->partition);
+    const struct stored_mirror *goal = group_mirror_goal(m);
+    if (desk_mark(d, m->since_version, id) != MIRROR_MARK_BY_PARTITION &&
+        (!goal->is_standby || t->mirror->phase < MIRROR_PHASE_ENDING))
+        return false;
+    if (share_group_has_id(d, id)) return is_promoted_alone(goal, t);
+    const struct ledger_offset *stored = desk_offset(d, id, t, partition);
+    return (stored != NULL && !stored->is_copy && !stored->is_provisional) ||
+           ledger_is_pending(ledger_group(d->ledger, id), slice_of_text(t->name), partition);
 }
 
 static void compare(struct source_usage *u, const struct source_offset *o,
@@ -51,8 +56,7 @@ void source_usage_update(struct job_item *item)
     const struct stored_mirror *goal = group_mirror_goal(j->mirror);
     struct mirrored_group *g = item->group;
     struct desk *d = NULL;
-    if (goal == NULL || !item->has_offsets || item->ticket < g->stored_ticket ||
-        coordinator_desk(j->mirror->all->coordinator, g->id, &d) != KAFKA_NONE)
+    if (goal == NULL || coordinator_desk(j->mirror->all->coordinator, g->id, &d) != KAFKA_NONE)
         return;
     const struct ledger_group *stored = ledger_group(d->ledger, g->id);
     bool is_copied = group_mirror_copy_desk(j->mirror, g->id) != NULL;
@@ -63,10 +67,11 @@ void source_usage_update(struct job_item *item)
         const struct cluster_topic *t =
             cluster_topic_by_name(mirror_opts(j->mirror)->cluster, o->topic);
         if (t == NULL || t->mirror == NULL || !slice_equal(t->mirror->mirror, goal->name) ||
-            o->offset == OFFSET_DELETED || !source_offset_is_of(o, t))
+            o->offset == BARRIER_DELETED || !source_offset_is_of(o, t))
             continue;
         u.reads_promoted_topic |= t->mirror->phase == MIRROR_PHASE_ENDED;
-        bool is_local = !is_copied || group_mirror_partition_is_local(j->mirror, d, g->id, o);
+        bool is_local =
+            !is_copied || group_mirror_partition_is_local(j->mirror, d, g->id, t, o->partition);
         /* A takeover records where the source stood, so that the next round sees any move. */
         if (t->mirror->phase >= MIRROR_PHASE_ENDING || (!is_local && j->kind != JOB_TAKEOVER))
             continue;
@@ -100,8 +105,8 @@ enum mirror_group_conflict source_usage_conflict(const struct group_mirror *m, c
     const struct source_usage *u = &g->usage;
     if (g->absent_listings > 0 || !mirror_selects_group(&goal->selection, g->id))
         return MIRROR_GROUP_CONFLICT_NONE;
-    bool is_recent = env_now_ms(env) - g->listed_ms < LISTING_COUNTS_MS;
-    bool has_members = g->is_active && is_recent;
+    bool is_recent = g->listed_ms > (int64_t)env_now_ms(env) - LISTING_COUNTS_MS;
+    bool has_members = g->presence == SOURCE_ACTIVE && is_recent;
     if (has_members && (u->reads_promoted_topic || has_promoted_everything(goal)))
         return MIRROR_GROUP_CONFLICT_CONSUMER_LEFT_BEHIND;
     if (goal->phase >= MIRROR_PHASE_ENDING) return MIRROR_GROUP_CONFLICT_NONE;

@@ -4,11 +4,12 @@
  * 1. Drops those of topics that are not selected, and adds an entry for each copy that is absent.
  * 2. Asks the same broker for the ids of these topics. It has accepted the commits, so it cannot know
  *    an older topic than they refer to.
+ * 3. Shows each offset to its barrier.
  *
- * If that request fails, the job stores nothing. */
+ * If that request fails, the job changes nothing. */
 #include <stdlib.h>
 
-#include "broker/group/group_mirror_impl.h"
+#include "broker/recovery_point/group_mirror_impl.h"
 #include "common/base/assert.h"
 #include "proto/gen/api.h"
 #include "proto/gen/metadata.h"
@@ -29,6 +30,13 @@ bool source_offset_is_of(const struct source_offset *o, const struct cluster_top
 {
     struct uuid copied_id = t->mirror->source_topic_id;
     return o->has_topic && (uuid_is_zero(copied_id) || uuid_equal(copied_id, o->topic_id));
+}
+
+int64_t group_mirror_limit(const struct cluster_topic *t, int32_t partition, int64_t offset)
+{
+    if (t->mirror->phase < MIRROR_PHASE_ENDING || offset == BARRIER_DELETED) return offset;
+    int64_t end_offset = cluster_mirror_partition(t, partition).end_offset;
+    return end_offset >= 0 && end_offset < offset ? end_offset : offset;
 }
 
 /* ---- step 1 ---- */
@@ -56,29 +64,18 @@ bool group_mirror_has_copies(const struct group_mirror *m, struct slice id)
     return false;
 }
 
-int source_offsets_compare(const void *left, const void *right)
+static int source_offsets_compare(const void *left, const void *right)
 {
     const struct source_offset *a = left, *b = right;
     int order = slice_compare(a->topic, b->topic);
     return order != 0 ? order : (a->partition > b->partition) - (a->partition < b->partition);
 }
 
-/* A takeover or a refresh goes on with the copies. */
-static bool keeps_copies(struct job_item *item)
-{
-    if (!item->group->may_be_lost || item->offsets_n > 0) return false;
-    if (item->job->kind == JOB_PERIODIC)
-        job_item_hold(item, MIRROR_GROUP_STATE_FAILED,
-                      "the source has lost it together with other groups, so its offsets are kept; "
-                      "if it was deleted on purpose, run `flotilla group delete` here too");
-    return true;
-}
-
 static void select_offsets(struct job_item *item, const struct stored_mirror *goal)
 {
     struct mirror_job *j = item->job;
-    bool is_complete =
-        !j->is_share && item->outcome == MIRROR_GROUP_STATE_COPYING && !keeps_copies(item);
+    bool is_complete = !j->is_share && item->outcome == MIRROR_GROUP_STATE_COPYING &&
+                       (item->group->presence != SOURCE_VANISHED || item->offsets_n > 0);
     const struct ledger_group *g = is_complete ? copied_group(j->mirror, item->group->id) : NULL;
     struct source_offset *all =
         arena_array(&j->arena, (size_t)item->offsets_n + (g != NULL ? g->offsets_n : 0),
@@ -95,7 +92,7 @@ static void select_offsets(struct job_item *item, const struct stored_mirror *go
     for (const struct ledger_topic *t = NULL; g != NULL && (t = ledger_next_topic(g, t)) != NULL;) {
         if (!follows_deletions(j->mirror, t->name)) continue;
         struct source_offset o = { .topic = arena_slice(&j->arena, t->name),
-                                   .offset = OFFSET_DELETED };
+                                   .offset = BARRIER_DELETED };
         for (uint32_t i = 0; i < t->offsets_n; i++) {
             o.partition = t->offsets[i].partition;
             if (bsearch(&o, all, fetched_n, sizeof o, source_offsets_compare) == NULL)
@@ -150,10 +147,84 @@ static void take_ids(struct mirror_job *j, struct metadata_topic_result_array *t
     }
 }
 
-static void watch_and_store(struct mirror_job *j)
+/* ---- step 3 ---- */
+
+/* Whether the controllers have yet to create the partition. */
+static bool is_still_to_come(const struct group_mirror *m, const struct source_offset *o)
 {
-    for (size_t i = 0; i < j->items.n; i++) source_usage_update(&j->items.at[i]);
-    mirror_job_store(j);
+    const struct stored_mirror *goal = group_mirror_goal(m);
+    const struct cluster_topic *t = group_mirror_topic(m, o->topic);
+    if (t != NULL) return o->partition >= 0 && t->mirror->phase < MIRROR_PHASE_ENDING;
+    return o->has_topic && cluster_topic_by_name(mirror_opts(m)->cluster, o->topic) == NULL &&
+           goal->phase < MIRROR_PHASE_ENDING && !mirror_topic_is_internal(o->topic, false) &&
+           !mirror_patterns_match(&goal->deleted_topics, o->topic);
+}
+
+/* What is safe until the barrier opens: the stored offset, or else 0, which readers get as the log
+ * start. Only its partition knows the start offset of a share group, and -1 leaves that alone. */
+static struct barrier_observation start_of(const struct job_item *item, struct desk *d,
+                                           const struct cluster_topic *t, int32_t partition)
+{
+    const struct stored_mirror *goal = group_mirror_goal(item->job->mirror);
+    const struct mirrored_group *g = item->group;
+    const struct ledger_offset *o = desk_offset(d, g->id, t, partition);
+    struct barrier_observation start = { .offset = copied_offset(o), .asked_ms = g->observed_ms };
+    if (o != NULL && o->offset >= 0 && !o->is_provisional && !standby_is_commit(goal, o))
+        start = (struct barrier_observation){ o->offset, o->metadata, .asked_ms = g->observed_ms };
+    if (g->is_share && share_group_has_state(d, g->id, t, partition) &&
+        (goal->is_reverse || desk_mark(d, goal->since_version, g->id) != MIRROR_MARK_NONE))
+        start.offset = -1;
+    return start;
+}
+
+static void observe_offset(struct job_item *item, struct desk *d, const struct source_offset *o)
+{
+    const struct group_mirror *m = item->job->mirror;
+    const struct cluster_topic *t = group_mirror_topic(m, o->topic);
+    bool exists = t != NULL && cluster_partition(t, o->partition) != NULL;
+    char topic[LIMIT_TOPIC_NAME + 1];
+    if (exists && source_offset_is_of(o, t)) {
+        if (group_mirror_partition_is_local(m, d, item->group->id, t, o->partition)) return;
+        struct barrier_observation seen = { o->offset, o->metadata, item->job->asked_ms,
+                                            (int64_t)env_now_ms(mirror_opts(m)->env) };
+        /* Below feature level 4, readers would not get the log start for 0. */
+        held_offsets_observe(&item->group->offsets,
+                             (struct offset_key){ t->topic_id, o->partition },
+                             has_feature_level_4(m) ? start_of(item, d, t, o->partition) : seen,
+                             seen);
+    } else if (o->offset != BARRIER_DELETED && is_still_to_come(m, o)) {
+        job_item_hold(item, MIRROR_GROUP_STATE_WAITING_FOR_RECORDS,
+                      "the group is at offset %lld of %s-%d at the source, and %s",
+                      (long long)o->offset, kafka_source_text(o->topic, topic, sizeof topic),
+                      o->partition,
+                      exists ? "the source no longer reports the topic that was copied"
+                             : "the mirror has not created that partition");
+    }
+}
+
+static void observe_group(struct job_item *item)
+{
+    const struct mirror_job *j = item->job;
+    struct mirrored_group *g = item->group;
+    struct desk *d = group_mirror_copy_desk(j->mirror, g->id);
+    if (!item->has_offsets || j->ticket < g->ticket) return;
+    source_usage_update(item);
+    if (d == NULL) return;
+    if (g->is_share != j->is_share || item->offsets_n == 0) held_offsets_clear(&g->offsets);
+    g->is_share = j->is_share;
+    g->ticket = j->ticket;
+    g->is_dirty = true;
+    for (uint32_t i = 0; i < item->offsets_n; i++) observe_offset(item, d, &item->offsets[i]);
+    if (item->outcome == MIRROR_GROUP_STATE_COPYING) g->observed_ms = j->asked_ms;
+    /* Controllers of 0.3.0 do not say how far the records are copied. */
+    if (!has_feature_level_4(j->mirror) && !j->mirror->has_barrier)
+        held_offsets_open(g->offsets, INT64_MAX);
+}
+
+static void observe_and_finish(struct mirror_job *j)
+{
+    for (size_t i = 0; i < j->items.n; i++) observe_group(&j->items.at[i]);
+    mirror_job_finish(j);
 }
 
 static void on_metadata(struct kafka_call *call, enum status result, void *response)
@@ -164,7 +235,7 @@ static void on_metadata(struct kafka_call *call, enum status result, void *respo
         return;
     }
     take_ids(j, &((struct metadata_response *)response)->topics);
-    watch_and_store(j);
+    observe_and_finish(j);
 }
 
 void mirror_job_identify_topics(struct mirror_job *j)
@@ -178,7 +249,7 @@ void mirror_job_identify_topics(struct mirror_job *j)
     struct metadata_request *q = arena_alloc(&j->arena, sizeof *q);
     *q = (struct metadata_request){ .topics = topics_of(j), .allow_auto_topic_creation = false };
     if (q->topics.n == 0) {
-        watch_and_store(j);
+        observe_and_finish(j);
         return;
     }
     int32_t coordinator = j->call.node_id;

@@ -1,9 +1,8 @@
-#include "broker/group/group_mirror_impl.h"
+#include "broker/recovery_point/group_mirror_impl.h"
 
 #include <stdlib.h>
 
 #include "broker/group/consumer_group.h"
-#include "broker/group/share_group.h"
 #include "broker/metadata/auto_create.h"
 #include "broker/mirror/mirror_source.h"
 #include "common/base/assert.h"
@@ -35,17 +34,33 @@ struct mirrored_group *mirrored_group_get(struct group_mirror *m, struct slice i
     if (id.n > 0) memcpy(g + 1, id.at, id.n);
     g->id = slice_of(g + 1, id.n);
     g->source_members = -1;
-    g->current_ms = -1;
+    g->listed_ms = g->observed_ms = g->current_ms = BARRIER_NEVER;
     HASH_ADD_KEYPTR(hh, m->groups, g->id.at, g->id.n, g);
     return g;
 }
 
-void mirrored_group_free(struct group_mirror *m, struct mirrored_group *g)
+void mirrored_group_set_state(struct mirrored_group *g, enum mirror_group_state state,
+                              const char *detail)
 {
-    ASSERT(g->jobs == 0);
+    g->state = state;
+    free(g->detail);
+    g->detail = detail != NULL ? strdup(detail) : NULL;
+}
+
+/* The next job starts again from the stored offsets. */
+static void forget_offsets(struct group_mirrors *all, struct mirrored_group *g)
+{
+    held_offsets_clear(&g->offsets);
+    g->usage = (struct source_usage){ 0 };
+    g->observed_ms = g->current_ms = BARRIER_NEVER;
+    g->ticket = ++all->tickets;
+}
+
+static void mirrored_group_free(struct group_mirror *m, struct mirrored_group *g)
+{
+    ASSERT(g->jobs == 0 && !g->is_storing);
     HASH_DEL(m->groups, g);
-    held_offsets_drop(g);
-    free(g->refreshed);
+    held_offsets_clear(&g->offsets);
     free(g->detail);
     free(g);
 }
@@ -58,9 +73,9 @@ static void forget_unused_groups(struct group_mirror *m)
     HASH_ITER(hh, m->groups, g, next)
     {
         struct desk *d = NULL;
-        if (g->jobs > 0 || now_ms < g->client_waits_until_ms) continue;
+        if (g->jobs > 0 || g->is_storing || now_ms < g->client_waits_until_ms) continue;
         if (coordinator_desk(m->all->coordinator, g->id, &d) != KAFKA_NONE ||
-            (!g->is_listed && desk_mark(d, m->since_version, g->id) == MIRROR_MARK_NONE))
+            (!is_listed(g) && desk_mark(d, m->since_version, g->id) == MIRROR_MARK_NONE))
             mirrored_group_free(m, g);
     }
 }
@@ -171,38 +186,49 @@ void group_mirrors_follow_metadata(struct group_mirrors *all)
 
 /* ---- marks ---- */
 
-static void on_mark_written(struct coordinator_write *w, enum kafka_error result)
+static void on_written(struct coordinator_write *w, enum kafka_error result)
 {
     free(w);
 }
 
-struct mirror_mark_value group_mirror_mark_value(const struct desk *d, uint64_t mirror,
+void desk_write_unawaited(struct desk *d, const struct stored *records, uint32_t n)
+{
+    struct coordinator_write *w = calloc(1, sizeof *w);
+    ASSERT(w != NULL);
+    w->cb = on_written;
+    coordinator_write_start(d, w, records, n);
+}
+
+/* NULL erases the mark. */
+static void write_mark_value(struct desk *d, uint64_t mirror, struct slice id,
+                             const struct mirror_mark_value *value)
+{
+    struct stored record = { { COORDINATOR_KEY_MIRROR_MARK, .mirror_mark = { id, mirror } },
+                             value };
+    desk_write_unawaited(d, &record, 1);
+}
+
+struct mirror_mark_value group_mirror_mark_value(const struct group_mirror *m, const struct desk *d,
                                                  struct slice id, enum mirror_mark mark)
 {
-    const struct stored_mirror *goal = goal_of(d->coordinator->opts.cluster, mirror);
-    const struct marked_group *before = mirror_marks_find(ledger_marks(d->ledger), mirror, id);
+    const struct stored_mirror *goal = group_mirror_goal(m);
+    const struct marked_group *before =
+        mirror_marks_find(ledger_marks(d->ledger), m->since_version, id);
     struct mirror_mark_value value = { .mark = mark };
-    if (goal != NULL && goal->resumed_groups.n > 0)
+    if (goal->resumed_groups.n > 0)
         value.resume_version = goal->resumed_groups.at[goal->resumed_groups.n - 1].version;
     /* An earlier coordinator may have had newer metadata. */
     if (before != NULL && before->value.resume_version > value.resume_version)
         value.resume_version = before->value.resume_version;
-    const struct group_mirror *m = mirror_of(d->coordinator->mirrors, mirror);
-    if (m != NULL && group_mirror_goal(m) != NULL && mark > MIRROR_MARK_COPYING)
-        source_usage_save(m, d, id, &value);
+    if (mark > MIRROR_MARK_COPYING) source_usage_save(m, d, id, &value);
     return value;
 }
 
-void group_mirror_write_mark(struct desk *d, uint64_t mirror, struct slice id,
+void group_mirror_write_mark(const struct group_mirror *m, struct desk *d, struct slice id,
                              enum mirror_mark mark)
 {
-    struct mirror_mark_value value = group_mirror_mark_value(d, mirror, id, mark);
-    struct stored record = { { COORDINATOR_KEY_MIRROR_MARK, .mirror_mark = { id, mirror } },
-                             mark != MIRROR_MARK_NONE ? &value : NULL };
-    struct coordinator_write *w = calloc(1, sizeof *w);
-    ASSERT(w != NULL);
-    w->cb = on_mark_written;
-    coordinator_write_start(d, w, &record, 1);
+    struct mirror_mark_value value = group_mirror_mark_value(m, d, id, mark);
+    write_mark_value(d, m->since_version, id, mark != MIRROR_MARK_NONE ? &value : NULL);
 }
 
 static bool is_deleted(const struct cluster *c, uint64_t mirror)
@@ -221,7 +247,7 @@ static void erase_marks_of_deleted_mirrors(struct desk *d)
              erased < MARKS_ERASED_PER_TICK &&
              (x = mirror_marks_next(ledger_marks(d->ledger), mirror, x)) != NULL;
              erased++)
-            group_mirror_write_mark(d, mirror, x->id, MIRROR_MARK_NONE);
+            write_mark_value(d, mirror, x->id, NULL);
     }
 }
 
@@ -273,6 +299,7 @@ bool group_mirror_finds_local(const struct desk *d, const struct stored_mirror *
 {
     const struct ledger_group *stored = ledger_group(d->ledger, id);
     if (desk_mark(d, goal->since_version, id) != MIRROR_MARK_NONE) return false;
+    if (goal->is_standby && goal->phase < MIRROR_PHASE_ENDING) return false;
     if (group_has_local_members(d, id)) return true;
     /* On the way back the groups exist already, with the offsets at which they left. */
     if (goal->is_reverse || stored == NULL) return false;
@@ -294,7 +321,9 @@ static bool is_resumed(const struct desk *d, const struct stored_mirror *goal, s
     const struct mirror_group_resumption_array *all = &goal->resumed_groups;
     const struct marked_group *x =
         mirror_marks_find(ledger_marks(d->ledger), goal->since_version, id);
-    if (x == NULL || x->value.mark == MIRROR_MARK_COPYING) return false;
+    if (x == NULL || x->value.mark == MIRROR_MARK_COPYING ||
+        x->value.mark == MIRROR_MARK_PROVISIONAL)
+        return false;
     for (uint32_t i = all->n; i > 0 && all->at[i - 1].version > x->value.resume_version; i--)
         if (mirror_pattern_matches(all->at[i - 1].pattern, id)) return true;
     return false;
@@ -306,40 +335,37 @@ static bool resume_group(struct group_mirror *m, struct desk *d, struct slice id
 {
     struct mirrored_group *g = mirrored_group_find(m, id);
     const struct ledger_group *stored = ledger_group(d->ledger, id);
-    bool is_accepted = g != NULL && g->is_listed && g->absent_listings == 0 &&
-                       !group_has_local_members(d, id) &&
+    bool is_accepted = is_listed(g) && g->absent_listings == 0 && !group_has_local_members(d, id) &&
                        (stored == NULL || stored->pending == NULL) &&
                        !group_mirror_is_released(group_mirror_goal(m), id);
-    group_mirror_write_mark(d, m->since_version, id,
+    group_mirror_write_mark(m, d, id,
                             is_accepted ? MIRROR_MARK_COPYING : desk_mark(d, m->since_version, id));
     if (!is_accepted) return false;
-    g->usage = (struct source_usage){ 0 };
-    g->share_digest = 0;
-    g->current_ms = -1;
+    forget_offsets(m->all, g);
     m->next_round_ms = 0;
     return true;
 }
 
-static void resume_groups(struct group_mirror *m, struct desk *d)
+/* A resumption comes first, because any new mark would decline it. */
+static void tick_marks(struct group_mirror *m, struct desk *d)
 {
     const struct stored_mirror *goal = group_mirror_goal(m);
-    if (goal->resumed_groups.n == 0 || !mirror_round_has_covered(m, d)) return;
-    for (const struct marked_group *x = NULL;
-         (x = mirror_marks_next(ledger_marks(d->ledger), m->since_version, x)) != NULL;)
-        if (is_resumed(d, goal, x->id) && !coordinator_writes_concern(&d->shard, x->id))
-            resume_group(m, d, x->id);
-}
-
-/* A new mark would decline a resumption that is still pending. */
-static void save_source_usages(struct group_mirror *m, struct desk *d)
-{
     if (coordinator_writes_in_doubt(&d->shard)) return;
     for (const struct marked_group *x = NULL;
          (x = mirror_marks_next(ledger_marks(d->ledger), m->since_version, x)) != NULL;) {
-        if (x->value.has_diverged) (void)mirrored_group_get(m, x->id); /* for the reports */
-        if (source_usage_is_unsaved(m, d, x) && !is_resumed(d, group_mirror_goal(m), x->id) &&
-            !coordinator_writes_concern(&d->shard, x->id))
-            group_mirror_write_mark(d, m->since_version, x->id, x->value.mark);
+        struct mirrored_group *g = mirrored_group_get(m, x->id);
+        if (g == NULL || coordinator_writes_concern(&d->shard, x->id)) continue;
+        if (is_resumed(d, goal, x->id)) {
+            if (!goal->is_paused && mirror_round_has_covered(m, d)) resume_group(m, d, x->id);
+        } else if (g->absent_listings == ABSENT_LISTINGS && g->jobs == 0 && !g->is_storing &&
+                   ledger_group(d->ledger, g->id) == NULL && !share_group_has_id(d, g->id)) {
+            held_offsets_clear(&g->offsets);
+            group_mirror_write_mark(m, d, g->id, MIRROR_MARK_NONE); /* neither cluster has it */
+        } else if (source_usage_is_unsaved(m, d, x)) {
+            group_mirror_write_mark(m, d, x->id, x->value.mark);
+        } else if (goal->is_standby) {
+            standby_tick(m, d, g);
+        }
     }
 }
 
@@ -363,10 +389,14 @@ static void request_takeover(struct group_mirror *m, struct slice id, enum entra
     struct mirrored_group *g = mirrored_group_get(m, id);
     if (g == NULL) return;
     g->client_waits_until_ms = now_ms + CLIENT_WAITS_MS;
-    g->is_joining = entrance == ENTRANCE_JOIN;
     if (now_ms < g->next_takeover_ms) return;
-    g->wants_takeover = true;
-    mirror_jobs_serve(m, g);
+    g->next_takeover_ms = UINT64_MAX;
+    struct mirror_job *j = mirror_job_queue(m, JOB_TAKEOVER, NODE_UNKNOWN, g->is_share);
+    /* Consumers that do not join a group move one by one, each with its own partitions. */
+    bool is_whole = entrance == ENTRANCE_JOIN || !has_feature_level_4(m);
+    j->takeover = is_whole ? MIRROR_MARK_TAKEN_OVER : MIRROR_MARK_BY_PARTITION;
+    mirror_job_add(j, g);
+    mirror_jobs_run(m);
 }
 
 /* The mark precedes the client's records in the log, so even a later coordinator with older metadata
@@ -377,15 +407,20 @@ static bool admits(struct group_mirror *m, struct desk *d, struct slice id, enum
     enum mirror_mark mark = desk_mark(d, m->since_version, id);
     if (is_resumed(d, goal, id) && resume_group(m, d, id)) return false;
     if (is_settled(mark)) return true;
+    if (goal->is_standby && standby_delays_clients(m, d, id)) return false;
+    if (goal->is_standby && is_mirrored(d, goal, id)) {
+        standby_admit(m, d, id);
+        return true;
+    }
     if (is_mirrored(d, goal, id)) {
         if (mark == MIRROR_MARK_BY_PARTITION && entrance == ENTRANCE_COMMIT) return true;
         request_takeover(m, id, entrance);
         return false;
     }
     if (mark != MIRROR_MARK_NONE)
-        group_mirror_write_mark(d, m->since_version, id, MIRROR_MARK_TAKEN_OVER);
+        group_mirror_write_mark(m, d, id, MIRROR_MARK_TAKEN_OVER);
     else if (mirror_selects_group(&goal->selection, id))
-        group_mirror_write_mark(d, m->since_version, id, MIRROR_MARK_LOCAL);
+        group_mirror_write_mark(m, d, id, MIRROR_MARK_LOCAL);
     return true;
 }
 
@@ -398,16 +433,16 @@ static bool is_copied_by_unknown_mirror(const struct desk *d, struct slice id)
     return false;
 }
 
-static enum kafka_error admit(struct desk *d, struct slice group_id, enum entrance entrance)
+static enum kafka_error admit(struct group_mirrors *all, struct desk *d, struct slice group_id,
+                              enum entrance entrance)
 {
-    struct group_mirrors *all = d->coordinator->mirrors;
     bool is_admitted = !is_copied_by_unknown_mirror(d, group_id);
     group_mirrors_follow_metadata(all);
     for (uint64_t mirror = 0;
          (mirror = mirror_marks_next_mirror(ledger_marks(d->ledger), mirror)) != 0;)
         if (is_deleted(d->coordinator->opts.cluster, mirror) &&
             desk_mark(d, mirror, group_id) == MIRROR_MARK_COPYING)
-            group_mirror_write_mark(d, mirror, group_id, MIRROR_MARK_NONE);
+            write_mark_value(d, mirror, group_id, NULL);
     LIST_FOR_EACH(node, &all->open)
     {
         is_admitted &= admits(LIST_ENTRY(node, struct group_mirror, node), d, group_id, entrance);
@@ -415,14 +450,16 @@ static enum kafka_error admit(struct desk *d, struct slice group_id, enum entran
     return is_admitted ? KAFKA_NONE : KAFKA_COORDINATOR_LOAD_IN_PROGRESS;
 }
 
-enum kafka_error group_mirror_admit(struct desk *d, struct slice group_id)
+enum kafka_error group_mirror_admit(struct group_mirrors *all, struct desk *d,
+                                    struct slice group_id)
 {
-    return admit(d, group_id, ENTRANCE_JOIN);
+    return admit(all, d, group_id, ENTRANCE_JOIN);
 }
 
-enum kafka_error group_mirror_admit_commit(struct desk *d, struct slice group_id)
+enum kafka_error group_mirror_admit_commit(struct group_mirrors *all, struct desk *d,
+                                           struct slice group_id)
 {
-    return admit(d, group_id, ENTRANCE_COMMIT);
+    return admit(all, d, group_id, ENTRANCE_COMMIT);
 }
 
 static bool is_reachable(const struct group_mirror *m)
@@ -431,9 +468,8 @@ static bool is_reachable(const struct group_mirror *m)
                                  kafka_client_state(m->client) == KAFKA_CLIENT_CONNECTING);
 }
 
-uint64_t group_mirror_refresh(struct desk *d, struct slice group_id)
+uint64_t group_mirror_refresh(struct group_mirrors *all, struct desk *d, struct slice group_id)
 {
-    struct group_mirrors *all = d->coordinator->mirrors;
     uint64_t ticket = 0;
     group_mirrors_follow_metadata(all);
     LIST_FOR_EACH(node, &all->open)
@@ -441,19 +477,24 @@ uint64_t group_mirror_refresh(struct desk *d, struct slice group_id)
         struct group_mirror *m = LIST_ENTRY(node, struct group_mirror, node);
         const struct stored_mirror *goal = group_mirror_goal(m);
         if (goal->is_paused || !is_reachable(m) || !is_mirrored(d, goal, group_id)) continue;
+        if (goal->is_standby && goal->phase == MIRROR_PHASE_MIRRORING) continue;
         struct mirrored_group *g = mirrored_group_get(m, group_id);
-        /* While the group runs at the source, the caller can only be a monitor. */
-        if (g == NULL || g->is_active) continue;
+        /* While the group runs only at the source, the caller is a monitor. */
+        if (g == NULL || (g->presence == SOURCE_ACTIVE && !group_has_local_members(d, group_id)))
+            continue;
         if (ticket == 0) ticket = ++all->tickets;
+        if (g->wanted_ticket <= g->finished_ticket)
+            mirror_job_add(mirror_job_queue(m, JOB_REFRESH, NODE_UNKNOWN, g->is_share), g);
         g->wanted_ticket = ticket;
-        mirror_jobs_serve(m, g);
+        mirror_jobs_run(m);
     }
     return ticket;
 }
 
-bool group_mirror_is_refreshed(const struct coordinator *c, struct slice group_id, uint64_t ticket)
+bool group_mirror_is_refreshed(const struct group_mirrors *all, struct slice group_id,
+                               uint64_t ticket)
 {
-    LIST_FOR_EACH(node, &c->mirrors->open)
+    LIST_FOR_EACH(node, &all->open)
     {
         const struct mirrored_group *g =
             mirrored_group_find(LIST_ENTRY(node, struct group_mirror, node), group_id);
@@ -463,36 +504,60 @@ bool group_mirror_is_refreshed(const struct coordinator *c, struct slice group_i
     return true;
 }
 
-bool group_mirror_refreshed_offset(const struct coordinator *c, struct slice group_id,
-                                   uint64_t ticket, struct slice topic, int32_t partition,
-                                   struct ledger_offset *out)
+/* The source's latest offset, if it is known, still copied, and fetched after the ticket. */
+static const struct barrier_position *latest_of(const struct group_mirrors *all,
+                                                const struct offset_reading *r)
 {
-    LIST_FOR_EACH(node, &c->mirrors->open)
-    {
-        const struct group_mirror *m = LIST_ENTRY(node, struct group_mirror, node);
-        const struct mirrored_group *g = mirrored_group_find(m, group_id);
-        const struct source_offset *o =
-            g != NULL ? refreshed_offsets_find(g, ticket, topic, partition) : NULL;
-        const struct desk *d = o != NULL ? group_mirror_copy_desk(m, group_id) : NULL;
-        if (d == NULL || group_mirror_partition_is_local(m, d, group_id, o)) continue;
-        *out = (struct ledger_offset){
-            .partition = partition, .leader_epoch = -1, .offset = o->offset, .metadata = o->metadata
-        };
-        return true;
+    const struct stored_mirror *goal = mirror_of_topic(all->coordinator->opts.cluster, r->topic);
+    const struct group_mirror *m = goal != NULL ? mirror_of(all, goal->since_version) : NULL;
+    const struct mirrored_group *g = m != NULL ? mirrored_group_find(m, r->group_id) : NULL;
+    const struct held_offset *h = g != NULL ? mirrored_offset(g, r->topic, r->partition) : NULL;
+    const struct desk *d = h != NULL ? group_mirror_copy_desk(m, g->id) : NULL;
+    if (d == NULL || g->is_share || g->ticket < r->ticket || standby_is_commit(goal, r->stored) ||
+        group_mirror_topic(m, slice_of_text(r->topic->name)) == NULL ||
+        group_mirror_partition_is_local(m, d, g->id, r->topic, r->partition))
+        return NULL;
+    return &h->barrier.latest;
+}
+
+/* A copy that equals the source's offset is returned as it is, even if it is out of range. */
+void group_mirror_prepare_read(const struct group_mirrors *all, const struct offset_reading *r,
+                               struct log_ranges *ranges)
+{
+    const struct barrier_position *latest = latest_of(all, r);
+    const struct ledger_offset *o = r->stored;
+    if (r->topic == NULL || (latest != NULL && o != NULL && latest->offset == o->offset)) return;
+    if ((latest != NULL && r->ticket != 0) || (o != NULL && (o->is_copy || o->is_provisional)))
+        log_ranges_ask(ranges, (struct offset_key){ r->topic->topic_id, r->partition });
+}
+
+struct ledger_offset group_mirror_read(const struct group_mirrors *all,
+                                       const struct offset_reading *r,
+                                       const struct log_ranges *ranges)
+{
+    const struct ledger_offset none = { .leader_epoch = -1,
+                                        .offset = -1,
+                                        .metadata = slice_of("", 0) };
+    const struct cluster *c = all->coordinator->opts.cluster;
+    struct ledger_offset o = r->stored != NULL ? standby_resolve(c, r->group_id, *r->stored) : none;
+    if (r->topic == NULL) return o;
+    struct log_range range =
+        log_ranges_get(ranges, (struct offset_key){ r->topic->topic_id, r->partition });
+    const struct barrier_position *latest = r->ticket != 0 ? latest_of(all, r) : NULL;
+    if (latest != NULL && latest->offset == BARRIER_DELETED) return none;
+    if (latest != NULL && range.end_offset >= 0) {
+        int64_t offset = latest->offset < range.end_offset ? latest->offset : range.end_offset;
+        o = none;
+        o.offset = group_mirror_limit(r->topic, r->partition, offset);
+        o.metadata = barrier_metadata(latest);
     }
-    return false;
+    /* Below the log start, a consumer would reset its position, by default to the end. */
+    if (o.is_copy && o.offset < range.start_offset) o.offset = range.start_offset;
+    return o;
 }
 
-bool group_mirror_may_trail(const struct cluster *c, struct slice group_id,
-                            const struct cluster_topic *t)
-{
-    const struct stored_mirror *goal =
-        t->mirror != NULL ? cluster_mirror(c, t->mirror->mirror) : NULL;
-    return goal == NULL || t->mirror->is_failover || t->mirror->is_source_deleted ||
-           group_mirror_is_released(goal, group_id);
-}
-
-bool group_mirror_retains(const struct desk *d, struct slice group_id)
+bool group_mirror_retains(const struct group_mirrors *all, const struct desk *d,
+                          struct slice group_id)
 {
     const struct cluster *cluster = d->coordinator->opts.cluster;
     for (uint64_t mirror = 0;
@@ -505,21 +570,27 @@ bool group_mirror_retains(const struct desk *d, struct slice group_id)
         /* The source may have lost the group together with its topics. */
         if (mark == MIRROR_MARK_COPYING && goal != NULL && goal->phase < MIRROR_PHASE_ENDING)
             return true;
-        const struct group_mirror *m = mirror_of(d->coordinator->mirrors, mirror);
+        const struct group_mirror *m = mirror_of(all, mirror);
         const struct mirrored_group *g = m != NULL ? mirrored_group_find(m, group_id) : NULL;
         if (g == NULL || g->absent_listings < ABSENT_LISTINGS) return true;
     }
     return false;
 }
 
-void group_mirrors_note_copied(struct coordinator *c, const struct mirror_report_copied *copied)
+static void open_barrier(struct group_mirror *m, int64_t copied_until_ms)
 {
-    group_mirrors_follow_metadata(c->mirrors);
-    struct group_mirror *m = mirror_of(c->mirrors, copied->mirror);
-    /* A time in the future refers to the clock of before a reboot. */
-    if (m == NULL || copied->until_ms > (int64_t)env_now_ms(c->opts.env)) return;
-    m->has_caught_up = true;
-    held_offsets_release(m, copied->until_ms);
+    for (struct mirrored_group *g = m->groups; g != NULL; g = g->hh.next)
+        g->is_dirty |= held_offsets_open(g->offsets, copied_until_ms);
+}
+
+void group_mirrors_note_copied(struct group_mirrors *all, const struct mirror_report_copied *copied)
+{
+    group_mirrors_follow_metadata(all);
+    struct group_mirror *m = mirror_of(all, copied->mirror);
+    if (m == NULL) return;
+    m->has_barrier = true;
+    open_barrier(m, copied->until_ms);
+    mirrored_groups_store(m);
 }
 
 /* ---- life ---- */
@@ -529,8 +600,11 @@ static void tick_mirror(struct group_mirror *m)
     const struct stored_mirror *goal = group_mirror_goal(m);
     struct coordinator *c = m->all->coordinator;
     forget_unused_groups(m);
-    for (struct desk *d = NULL; (d = coordinator_next_desk(c, d)) != NULL;)
-        save_source_usages(m, d);
+    for (struct desk *d = NULL; (d = coordinator_next_desk(c, d)) != NULL;) tick_marks(m, d);
+    /* A promotion has copied all records. */
+    if (goal->phase >= MIRROR_PHASE_ENDING && !goal->are_groups_released)
+        open_barrier(m, INT64_MAX);
+    mirrored_groups_store(m);
     if (goal->is_paused || m->client == NULL) return;
     /* No client may have needed a coordinator so far. */
     if (coordinator_topic_metadata(&c->topic) == NULL && !goal->are_groups_released)
@@ -538,7 +612,6 @@ static void tick_mirror(struct group_mirror *m)
     if (!m->is_in_round && env_now_ms(c->opts.env) >= m->next_round_ms &&
         coordinator_next_desk(c, NULL) != NULL)
         mirror_round_start(m);
-    for (struct desk *d = NULL; (d = coordinator_next_desk(c, d)) != NULL;) resume_groups(m, d);
 }
 
 static void on_tick(struct env_timer *t)
@@ -565,10 +638,22 @@ struct group_mirrors *group_mirrors_new(struct coordinator *c)
     return all;
 }
 
-void group_mirrors_close(struct coordinator *c, void (*on_closed)(void *arg), void *arg)
+void group_mirrors_forget(struct group_mirrors *all, const struct desk *d)
 {
-    struct group_mirrors *all = c->mirrors;
-    env_timer_stop(c->opts.env, &all->tick);
+    LIST_FOR_EACH(node, &all->open)
+    {
+        struct group_mirror *m = LIST_ENTRY(node, struct group_mirror, node);
+        const struct cluster_topic *t = coordinator_topic_metadata(&all->coordinator->topic);
+        for (struct mirrored_group *g = m->groups; g != NULL; g = g->hh.next)
+            if (t == NULL ||
+                coordinator_partition(g->id, (int32_t)t->partitions_n) == d->shard.number)
+                forget_offsets(all, g);
+    }
+}
+
+void group_mirrors_close(struct group_mirrors *all, void (*on_closed)(void *arg), void *arg)
+{
+    env_timer_stop(all->coordinator->opts.env, &all->tick);
     while (!list_is_empty(&all->open))
         mirror_close(LIST_ENTRY(all->open.next, struct group_mirror, node));
     all->on_closed = on_closed;
@@ -578,6 +663,6 @@ void group_mirrors_close(struct coordinator *c, void (*on_closed)(void *arg), vo
 
 void group_mirrors_free(struct group_mirrors *all)
 {
-    ASSERT(all->alive == 0);
+    ASSERT(all == NULL || all->alive == 0);
     free(all);
 }

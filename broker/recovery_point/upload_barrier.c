@@ -6,7 +6,7 @@
  *
  * A leader that does not respond is asked again. A partition drops out when its topic is deleted or
  * stops uploading. */
-#include "broker/group/upload_barrier.h"
+#include "broker/recovery_point/upload_barrier.h"
 
 #include <stdlib.h>
 

@@ -1,17 +1,16 @@
-/* A job copies some groups that have the same coordinator at the source:
+/* A job fetches the offsets of some groups that have the same coordinator at the source:
  *
  * 1. For a takeover, ask whether the group has members. Each type of group has its own request,
  *    and the others call it dead or unknown, so they are tried in turn.
  * 2. Fetch the committed offsets, or the start offsets of share groups.
- * 3. Find out which topics they belong to (group_mirror_topics.c).
- * 4. Store them (group_mirror_store.c).
+ * 3. Find out which topics they belong to, and put them behind the barrier (group_mirror_topics.c).
  *
  * Any error ends the job for that group. The next round or the client's next request starts another. */
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "broker/group/group_mirror_impl.h"
+#include "broker/recovery_point/group_mirror_impl.h"
 #include "common/base/assert.h"
 #include "proto/gen/api.h"
 #include "proto/gen/consumer_group_describe.h"
@@ -26,6 +25,7 @@ enum {
     TAKEOVER_PAUSE_MS = 250, /* between attempts, however many clients retry */
     RESPONSE_ARENA_BYTES = 64 << 20,
     DETAIL_SIZE = 512,
+    METADATA_BYTES_MAX = 4096, /* as for OffsetCommit */
     /* Versions of OffsetFetch. */
     ALL_TOPICS_FROM_VERSION = 2,
     STABLE_FROM_VERSION = 7,
@@ -102,6 +102,8 @@ static struct job_item *item_of(struct mirror_job *j, struct slice group_id, siz
 static void take_offset(struct job_item *item, struct source_offset offset, int16_t error_code)
 {
     char topic[LIMIT_TOPIC_NAME + 1];
+    if (offset.offset == BARRIER_DELETED) offset.offset--;
+    if (offset.metadata.n > METADATA_BYTES_MAX) offset.metadata.n = 0;
     if (error_code == KAFKA_NONE && offset.offset >= 0) item->offsets[item->offsets_n++] = offset;
     if (error_code == KAFKA_NONE || error_code == KAFKA_UNKNOWN_TOPIC_OR_PARTITION) return;
     kafka_source_text(offset.topic, topic, sizeof topic);
@@ -124,7 +126,6 @@ static bool begin_offsets(struct job_item *item, const char *request, int16_t er
         return false;
     }
     item->has_offsets = true;
-    item->fetched_ms = (int64_t)env_now_ms(mirror_opts(item->job->mirror)->env);
     item->offsets = arena_array(&item->job->arena, n, sizeof *item->offsets);
     return error_code == KAFKA_NONE;
 }
@@ -252,10 +253,7 @@ static const void *build_share_offsets(struct kafka_call *call, int16_t version,
 static void fetch_offsets(struct mirror_job *j)
 {
     j->ticket = ++j->mirror->all->tickets;
-    for (size_t i = 0; i < j->items.n; i++) {
-        j->items.at[i].ticket = j->ticket;
-        j->items.at[i].asked_ms = (int64_t)env_now_ms(mirror_opts(j->mirror)->env);
-    }
+    j->asked_ms = (int64_t)env_now_ms(mirror_opts(j->mirror)->env);
     if (j->is_share)
         call_source(j, (struct kafka_call){ .api_key = API_DESCRIBE_SHARE_GROUP_OFFSETS,
                                             .build = build_share_offsets,
@@ -359,7 +357,7 @@ static void on_described(struct kafka_call *call, enum status result, void *resp
         mirror_job_finish(j);
     } else {
         item->group->source_members = 0;
-        item->group->is_active = false;
+        item->group->presence = SOURCE_IDLE;
         j->is_found = true;
         j->is_share = call->api_key == API_SHARE_GROUP_DESCRIBE;
         fetch_offsets(j);
@@ -375,7 +373,8 @@ static void describe_next(struct mirror_job *j)
         call_source(j, (struct kafka_call){ .api_key = describers[j->next_describer++].api_key,
                                             .build = build_describe,
                                             .cb = on_described });
-    } else if (item->group->is_active) { /* as a streams group, which only the listing shows */
+    } else if (item->group->presence ==
+               SOURCE_ACTIVE) { /* as a streams group, which only the listing shows */
         job_item_hold(item, MIRROR_GROUP_STATE_WAITING_FOR_MEMBERS,
                       "the source lists the group as active");
         mirror_job_finish(j);
@@ -392,25 +391,18 @@ static struct job_queue *queue_of(struct group_mirror *m, enum job_kind kind)
     return kind == JOB_PERIODIC ? &m->periodic : &m->urgent;
 }
 
-struct mirror_job *mirror_job_new(struct group_mirror *m, enum job_kind kind, bool is_share)
+struct mirror_job *mirror_job_queue(struct group_mirror *m, enum job_kind kind, int32_t source_node,
+                                    bool is_share)
 {
     struct mirror_job *j = calloc(1, sizeof *j);
     ASSERT(j != NULL);
     *j = (struct mirror_job){
-        .mirror = m, .kind = kind, .source_node = NODE_UNKNOWN, .is_share = is_share
+        .mirror = m, .kind = kind, .source_node = source_node, .is_share = is_share
     };
     arena_init(&j->response_arena, RESPONSE_ARENA_BYTES);
     arena_init(&j->arena, SIZE_MAX); /* in proportion to the response */
     list_init(&j->node);
     m->references++;
-    return j;
-}
-
-struct mirror_job *mirror_job_queue(struct group_mirror *m, enum job_kind kind, int32_t source_node,
-                                    bool is_share)
-{
-    struct mirror_job *j = mirror_job_new(m, kind, is_share);
-    j->source_node = source_node;
     list_push_back(&queue_of(m, kind)->waiting, &j->node);
     return j;
 }
@@ -421,33 +413,13 @@ void mirror_job_add(struct mirror_job *j, struct mirrored_group *g)
     g->jobs++;
 }
 
-static void queue_urgent_job(struct group_mirror *m, struct mirrored_group *g)
-{
-    bool wants_refresh = g->wanted_ticket > g->finished_ticket;
-    if (g->has_urgent_job || m->is_closed || (!g->wants_takeover && !wants_refresh)) return;
-    /* A takeover can end before it fetches any offsets, so it cannot stand in for a refresh. */
-    enum job_kind kind = wants_refresh ? JOB_REFRESH : JOB_TAKEOVER;
-    if (kind == JOB_TAKEOVER) {
-        g->wants_takeover = false;
-        g->next_takeover_ms = UINT64_MAX;
-    }
-    g->has_urgent_job = true;
-    mirror_job_add(mirror_job_queue(m, kind, NODE_UNKNOWN, g->is_share), g);
-}
-
-void mirror_jobs_serve(struct group_mirror *m, struct mirrored_group *g)
-{
-    queue_urgent_job(m, g);
-    mirror_jobs_run(m);
-}
-
 static void log_takeover_failure(const struct mirror_job *j, const struct job_item *item)
 {
     const struct stored_mirror *goal = group_mirror_goal(j->mirror);
     char name[TRACE_ESCAPED_SIZE];
-    if (goal == NULL || item->outcome != MIRROR_GROUP_STATE_FAILED || item->group->has_warned)
+    if (goal == NULL || item->outcome != MIRROR_GROUP_STATE_FAILED ||
+        item->group->state == item->outcome)
         return;
-    item->group->has_warned = true;
     TRACE_WARN(mirror_opts(j->mirror)->env->trace,
                "clients wait to take a group over: if the source is gone, run `flotilla mirror "
                "promote --group` or delete the mirror mirror=%.*s group=%s error=\"%s\"",
@@ -459,19 +431,27 @@ static void publish_outcome(const struct mirror_job *j, const struct job_item *i
 {
     struct mirrored_group *g = item->group;
     uint64_t now_ms = env_now_ms(mirror_opts(j->mirror)->env);
-    if (j->kind == JOB_RAISE) return;
     if (j->kind == JOB_TAKEOVER) {
         g->next_takeover_ms = now_ms + TAKEOVER_PAUSE_MS;
         log_takeover_failure(j, item);
     } else if (now_ms < g->client_waits_until_ms) {
         return; /* the operator needs to see what the client waits for */
     }
-    /* While offsets are held, only their release shows whether they can be stored. */
-    if (j->kind == JOB_RELEASE) g->has_release_failed = item->outcome == MIRROR_GROUP_STATE_FAILED;
-    if (j->kind == JOB_PERIODIC && g->held != NULL && g->has_release_failed) return;
-    g->state = item->outcome;
-    free(g->detail);
-    g->detail = item->detail != NULL ? strdup(item->detail) : NULL;
+    mirrored_group_set_state(g, item->outcome, item->detail);
+}
+
+static void take_over_if_ready(const struct mirror_job *j)
+{
+    const struct job_item *item = &j->items.at[0];
+    const struct desk *d = group_mirror_copy_desk(j->mirror, item->group->id);
+    if (d == NULL || !item->has_offsets || item->outcome != MIRROR_GROUP_STATE_COPYING ||
+        item->group->ticket != j->ticket)
+        return;
+    enum mirror_mark mark = j->is_share ? MIRROR_MARK_TAKEN_OVER : j->takeover;
+    if (!j->is_found && item->offsets_n == 0 &&
+        desk_mark(d, j->mirror->since_version, item->group->id) == MIRROR_MARK_NONE)
+        mark = MIRROR_MARK_LOCAL;
+    mirrored_group_take_over(j->mirror, item->group, mark);
 }
 
 static void job_free(struct mirror_job *j)
@@ -490,11 +470,11 @@ static void job_end(struct mirror_job *j)
 {
     struct mirrored_group *first = j->items.at[0].group;
     for (size_t i = 0; i < j->items.n; i++) publish_outcome(j, &j->items.at[i]);
-    if (j->kind == JOB_REFRESH && !j->items.at[0].is_postponed) first->finished_ticket = j->ticket;
-    if (j->kind == JOB_REFRESH || j->kind == JOB_TAKEOVER) {
-        first->has_urgent_job = false;
-        queue_urgent_job(j->mirror, first);
-    }
+    if (j->kind == JOB_TAKEOVER) take_over_if_ready(j);
+    if (j->kind == JOB_REFRESH) first->finished_ticket = j->ticket;
+    if (j->kind == JOB_REFRESH && first->wanted_ticket > j->ticket)
+        mirror_job_add(mirror_job_queue(j->mirror, JOB_REFRESH, NODE_UNKNOWN, first->is_share),
+                       first);
     job_free(j);
 }
 

@@ -11,8 +11,7 @@
 #include <stdlib.h>
 #include <strings.h>
 
-#include "broker/group/group_mirror_impl.h"
-#include "broker/group/share_group.h"
+#include "broker/recovery_point/group_mirror_impl.h"
 #include "common/base/assert.h"
 #include "proto/gen/api.h"
 #include "proto/gen/list_groups.h"
@@ -56,6 +55,7 @@ void mirror_round_end_if_done(struct group_mirror *m)
                    "cannot copy all group offsets from the source mirror=%.*s error=\"%s\"",
                    (int)goal->name.n, (const char *)goal->name.at, m->round_error.text);
     m->last_error = m->round_error;
+    mirrored_groups_store(m);
     if (has_failed) return;
     m->covered_ms = (int64_t)env_now_ms(mirror_opts(m)->env);
     m->covered_start_ms = m->round_start_ms;
@@ -71,28 +71,15 @@ bool mirror_round_has_covered(const struct group_mirror *m, const struct desk *d
     return false;
 }
 
-/* A mark is needed while either cluster has the group. */
-static void count_absences(struct group_mirror *m, struct desk *d)
-{
-    for (const struct marked_group *x = NULL;
-         (x = mirror_marks_next(ledger_marks(d->ledger), m->since_version, x)) != NULL;) {
-        struct mirrored_group *g = mirrored_group_get(m, x->id);
-        if (g != NULL && g->absent_listings == ABSENT_LISTINGS && g->jobs == 0 &&
-            ledger_group(d->ledger, g->id) == NULL && !share_group_has_id(d, g->id) &&
-            !coordinator_writes_concern(&d->shard, g->id))
-            group_mirror_write_mark(d, m->since_version, g->id, MIRROR_MARK_NONE);
-    }
-}
-
 /* A source that has lost its offsets responds as if the groups had been deleted. Operators rarely delete
- * most groups at once, and a copy that is kept by mistake is reported and can be deleted. */
+ * most groups at once, and a copy that is kept by mistake does no harm. */
 static bool have_most_groups_vanished(const struct group_mirror *m)
 {
     size_t vanished = 0, remaining = 0;
     for (const struct mirrored_group *g = m->groups; g != NULL; g = g->hh.next) {
         if (g->absent_listings > 0 || !group_mirror_has_copies(m, g->id)) continue;
-        vanished += g->listing != m->listings;
-        remaining += g->listing == m->listings;
+        vanished += g->listed_ms != m->round_start_ms;
+        remaining += g->listed_ms == m->round_start_ms;
     }
     return vanished > 1 && vanished > remaining;
 }
@@ -101,18 +88,14 @@ static void conclude(struct group_mirror *m)
 {
     bool is_loss = have_most_groups_vanished(m);
     for (struct mirrored_group *g = m->groups; g != NULL; g = g->hh.next) {
-        if (g->listing == m->listings) continue;
-        g->is_active = false;
-        g->may_be_lost |= is_loss;
+        if (g->listed_ms == m->round_start_ms) continue;
+        if (g->presence != SOURCE_VANISHED) g->presence = is_loss ? SOURCE_VANISHED : SOURCE_IDLE;
         if (g->absent_listings < ABSENT_LISTINGS) g->absent_listings++;
-        if (g->absent_listings == ABSENT_LISTINGS) g->is_listed = false;
         if (group_mirror_has_copies(m, g->id))
             mirror_job_add(mirror_job_queue(m, JOB_PERIODIC, NODE_UNKNOWN, false), g);
         else if (env_now_ms(mirror_opts(m)->env) >= g->client_waits_until_ms)
             g->state = MIRROR_GROUP_STATE_COPYING; /* no later job would clear a failure */
     }
-    for (struct desk *d = NULL; (d = coordinator_next_desk(m->all->coordinator, d)) != NULL;)
-        if (!coordinator_writes_in_doubt(&d->shard)) count_absences(m, d);
     mirror_jobs_run(m);
 }
 
@@ -120,7 +103,6 @@ static void listing_end(struct listing *l)
 {
     struct group_mirror *m = l->mirror;
     if (!l->has_failed && group_mirror_goal(m) != NULL) conclude(m);
-    if (l->has_failed && group_mirror_goal(m) != NULL) unlisted_offsets_raise(m);
     free(l->brokers);
     free(l);
     m->is_listing = false;
@@ -151,25 +133,25 @@ static struct mirrored_group *note_group(struct listing *l, const struct stored_
     struct mirrored_group *g = mirrored_group_get(m, row->group_id);
     static_assert(MIRRORED_GROUPS_MAX == 100000, "the message names the limit");
     if (g == NULL) listing_fail(l, "a broker copies at most 100,000 groups: select fewer");
-    if (g == NULL || g->listing == m->listings) return NULL;
-    g->listing = m->listings;
-    g->listed_ms = env_now_ms(mirror_opts(m)->env);
-    if (!g->is_listed && mirror_round_has_covered(m, d) &&
+    if (g == NULL || g->listed_ms == m->round_start_ms) return NULL;
+    if (!is_listed(g) && mirror_round_has_covered(m, d) &&
         desk_mark(d, m->since_version, g->id) == MIRROR_MARK_NONE)
-        g->current_ms = m->covered_start_ms; /* the group did not exist then */
-    g->is_listed = true;
-    g->may_be_lost = false;
+        g->observed_ms = g->current_ms = m->covered_start_ms; /* the group did not exist then */
+    g->listed_ms = m->round_start_ms;
     g->absent_listings = 0;
-    g->is_share = is_word(row->group_type, SHARE_PROTOCOL_TYPE) ||
-                  is_word(row->protocol_type, SHARE_PROTOCOL_TYPE);
-    g->is_active = row->group_state.n > 0 && !is_word(row->group_state, "Empty") &&
-                   !is_word(row->group_state, "Dead");
+    bool is_share = is_word(row->group_type, SHARE_PROTOCOL_TYPE) ||
+                    is_word(row->protocol_type, SHARE_PROTOCOL_TYPE);
+    bool is_active = row->group_state.n > 0 && !is_word(row->group_state, "Empty") &&
+                     !is_word(row->group_state, "Dead");
+    if (is_share != g->is_share) held_offsets_clear(&g->offsets);
+    g->is_share = is_share;
+    g->presence = is_active ? SOURCE_ACTIVE : SOURCE_IDLE;
     if (env_now_ms(mirror_opts(m)->env) >= g->client_waits_until_ms)
-        g->source_members = row->group_state.n > 0 && !g->is_active ? 0 : -1;
+        g->source_members = row->group_state.n > 0 && !is_active ? 0 : -1;
     /* A cluster that returns from a crash keeps its members until their sessions expire. On the way
      * back, only a client's join or commit therefore makes a group permanently local. */
     if (!goal->is_reverse && group_mirror_finds_local(d, goal, g->id))
-        group_mirror_write_mark(d, m->since_version, g->id, MIRROR_MARK_LOCAL);
+        group_mirror_write_mark(m, d, g->id, MIRROR_MARK_LOCAL);
     return g;
 }
 
@@ -238,7 +220,6 @@ void mirror_round_start(struct group_mirror *m)
     struct listing *l = calloc(1, sizeof *l);
     ASSERT(l != NULL && !m->is_in_round);
     m->is_in_round = m->is_listing = true;
-    m->listings++;
     m->references++;
     m->next_round_ms = env_now_ms(mirror_opts(m)->env) + ROUND_MS;
     m->round_start_ms = (int64_t)env_now_ms(mirror_opts(m)->env);

@@ -1,0 +1,218 @@
+#include "broker/recovery_point/backup_table.h"
+
+#include <stdlib.h>
+
+#include "common/base/assert.h"
+#include "common/remote/offsets_backup_file.h"
+
+struct backed_up_group {
+    struct slice id;
+    bool is_share;
+    struct held_offset *offsets;
+    UT_hash_handle hh;
+};
+
+static struct backed_up_group *group_of(struct backup_table *t,
+                                        const struct offsets_backup_group *x)
+{
+    struct backed_up_group *g;
+    HASH_FIND(hh, t->groups[x->is_share], x->group_id.at, x->group_id.n, g);
+    if (g != NULL) return g;
+    g = malloc(sizeof *g + x->group_id.n);
+    ASSERT(g != NULL);
+    if (x->group_id.n > 0) memcpy(g + 1, x->group_id.at, x->group_id.n);
+    *g = (struct backed_up_group){ .id = slice_of(g + 1, x->group_id.n), .is_share = x->is_share };
+    HASH_ADD_KEYPTR(hh, t->groups[x->is_share], g->id.at, g->id.n, g);
+    return g;
+}
+
+/* NULL begins and ends. */
+static struct backed_up_group *next_group(const struct backup_table *t,
+                                          const struct backed_up_group *after)
+{
+    struct backed_up_group *g = after != NULL ? after->hh.next : t->groups[false];
+    return g != NULL || (after != NULL && after->is_share) ? g : t->groups[true];
+}
+
+static void remove_group(struct backup_table *t, struct backed_up_group *take_g)
+{
+    HASH_DEL(t->groups[take_g->is_share], take_g);
+    held_offsets_clear(&take_g->offsets);
+    free(take_g);
+}
+
+void backup_table_close(struct backup_table *t)
+{
+    for (struct backed_up_group *g; (g = next_group(t, NULL)) != NULL;) remove_group(t, g);
+    ARRAY_FREE(&t->ends);
+}
+
+static void summarize(struct backup_table *t)
+{
+    int64_t safe_ms = INT64_MAX;
+    for (const struct backed_up_group *g = NULL; (g = next_group(t, g)) != NULL;)
+        safe_ms = held_offsets_safe_ms(g->offsets, safe_ms);
+    t->is_waiting = safe_ms != INT64_MAX;
+    t->safe_ms = safe_ms < t->captured_ms ? safe_ms : t->captured_ms;
+}
+
+static void set_ends(struct backup_table *t, struct uploaded_end_array ends)
+{
+    t->ends.n = 0;
+    for (uint32_t i = 0; i < ends.n; i++) ARRAY_APPEND(&t->ends, ends.at[i]);
+}
+
+static void load_offset(struct backed_up_group *g, const struct offsets_backup_offset *o,
+                        int64_t at_ms)
+{
+    struct barrier_observation safe = { o->deleted_ms != 0 ? BARRIER_DELETED : o->offset,
+                                        o->metadata, at_ms, at_ms };
+    if (o->offset < 0) return;
+    struct held_offset *h =
+        held_offsets_observe(&g->offsets, (struct offset_key){ o->topic_id, o->partition }, safe,
+                             safe);
+    h->stored_offset = o->offset;
+    h->deleted_wall_ms = o->deleted_ms;
+}
+
+int64_t backup_table_load(struct backup_table *t, const struct buf *file, int64_t assumed_ms,
+                          int64_t boot_wall_ms)
+{
+    struct arena arena;
+    struct offsets_backup stored = { .groups.n = 0 };
+    arena_init(&arena, SIZE_MAX); /* in proportion to the file */
+    bool is_valid = file == NULL || offsets_backup_file_decode(buf_slice(file), &arena, &stored);
+    ASSERT(is_valid);
+    backup_table_close(t);
+    t->as_of_wall_ms = stored.as_of_ms;
+    bool is_older = stored.as_of_ms > 0 && stored.as_of_ms < boot_wall_ms + assumed_ms;
+    t->captured_ms = is_older ? stored.as_of_ms - boot_wall_ms : assumed_ms;
+    for (uint32_t i = 0; i < stored.groups.n; i++)
+        for (uint32_t k = 0; k < stored.groups.at[i].offsets.n; k++)
+            load_offset(group_of(t, &stored.groups.at[i]), &stored.groups.at[i].offsets.at[k],
+                        t->captured_ms);
+    set_ends(t, stored.uploaded_ends);
+    summarize(t);
+    arena_close(&arena);
+    return t->captured_ms;
+}
+
+static void observe_group(struct backup_table *t, const struct offsets_backup_group *x,
+                          struct barrier_observation seen)
+{
+    const struct barrier_observation start = { .offset = 0, .asked_ms = t->captured_ms };
+    struct backed_up_group *g = group_of(t, x);
+    for (const struct offsets_backup_offset *o = x->offsets.at; o < x->offsets.at + x->offsets.n;
+         o++) {
+        const struct offset_key key = { o->topic_id, o->partition };
+        bool is_unknown = x->is_share && o->offset == OFFSETS_BACKUP_UNKNOWN;
+        t->is_partial |= is_unknown;
+        seen.offset = o->offset < BARRIER_DELETED ? o->offset : BARRIER_DELETED - 1;
+        seen.metadata = o->metadata;
+        if (is_unknown ? held_offsets_find(g->offsets, key) == NULL : o->offset >= 0)
+            held_offsets_observe(&g->offsets, key, start, is_unknown ? start : seen);
+    }
+}
+
+void backup_table_observe(struct backup_table *t, const struct offsets_backup *latest,
+                          int64_t asked_ms, int64_t answered_ms)
+{
+    const struct barrier_observation deletion = { BARRIER_DELETED, SLICE_NULL, asked_ms,
+                                                  answered_ms };
+    t->is_partial = false;
+    t->groups_n = latest->groups.n;
+    for (uint32_t i = 0; i < latest->groups.n; i++)
+        observe_group(t, &latest->groups.at[i], deletion);
+    for (struct backed_up_group *g = NULL; !t->is_partial && (g = next_group(t, g)) != NULL;)
+        for (struct held_offset *h = g->offsets; h != NULL; h = h->hh.next)
+            if (h->barrier.latest.confirmed_ms < asked_ms) barrier_observe(&h->barrier, deletion);
+    if (!t->is_partial) t->captured_ms = asked_ms;
+    summarize(t);
+}
+
+bool backup_table_open(struct backup_table *t, int64_t uploaded_until_ms,
+                       struct uploaded_end_array ends)
+{
+    bool has_moved = false;
+    for (struct backed_up_group *g = NULL; (g = next_group(t, g)) != NULL;)
+        has_moved |= held_offsets_open(g->offsets, uploaded_until_ms);
+    if (has_moved) set_ends(t, ends);
+    summarize(t);
+    return has_moved;
+}
+
+static int newest_first(const void *left, const void *right)
+{
+    const int64_t *a = left, *b = right;
+    return (*a < *b) - (*a > *b);
+}
+
+/* Dates the new deletions, and returns the time up to which deletions are forgotten. */
+static int64_t date_deletions(struct backup_table *t, int64_t wall_ms, size_t deleted_max)
+{
+    ARRAY_OF(int64_t) times = { 0 };
+    int64_t expired_ms = wall_ms - DELETED_OFFSETS_DAYS * INT64_C(86400000);
+    for (struct backed_up_group *g = NULL; (g = next_group(t, g)) != NULL;) {
+        for (struct held_offset *h = g->offsets; h != NULL; h = h->hh.next) {
+            if (h->barrier.safe.offset != BARRIER_DELETED) continue;
+            if (h->deleted_wall_ms == 0) h->deleted_wall_ms = wall_ms;
+            if (h->deleted_wall_ms > expired_ms) ARRAY_APPEND(&times, h->deleted_wall_ms);
+        }
+    }
+    if (times.n > deleted_max) {
+        qsort(times.at, times.n, sizeof *times.at, newest_first);
+        expired_ms = times.at[deleted_max];
+    }
+    ARRAY_FREE(&times);
+    return expired_ms;
+}
+
+static struct offsets_backup_group encode_group(const struct backup_table *t,
+                                                struct backed_up_group *g, int64_t expired_ms,
+                                                struct arena *a)
+{
+    struct offsets_backup_group out = { .group_id = g->id, .is_share = g->is_share };
+    struct held_offset *h, *next;
+    out.offsets.at = arena_array(a, HASH_COUNT(g->offsets), sizeof *out.offsets.at);
+    HASH_ITER(hh, g->offsets, h, next)
+    {
+        const struct barrier *b = &h->barrier;
+        if (h->deleted_wall_ms != 0 && h->deleted_wall_ms <= expired_ms) {
+            held_offsets_remove(&g->offsets, h);
+            continue;
+        }
+        if (h->deleted_wall_ms == 0) h->stored_offset = b->safe.offset;
+        bool has_later =
+            t->as_of_wall_ms != 0 && barrier_is_waiting(b) && b->latest.offset != BARRIER_DELETED;
+        out.offsets.at[out.offsets.n++] =
+            (struct offsets_backup_offset){ h->key.topic_id,
+                                            h->key.partition,
+                                            h->stored_offset,
+                                            barrier_metadata(&b->safe),
+                                            .latest_offset = has_later ? b->latest.offset : -1,
+                                            .deleted_ms = h->deleted_wall_ms };
+    }
+    return out;
+}
+
+struct buf *backup_table_encode(struct backup_table *t, int64_t wall_ms, size_t deleted_max)
+{
+    struct arena arena;
+    struct offsets_backup out = { .as_of_ms = t->as_of_wall_ms };
+    int64_t expired_ms = date_deletions(t, wall_ms, deleted_max);
+    arena_init(&arena, SIZE_MAX); /* in proportion to the table */
+    out.groups.at = arena_array(&arena, HASH_COUNT(t->groups[false]) + HASH_COUNT(t->groups[true]),
+                                sizeof *out.groups.at);
+    for (struct backed_up_group *g = next_group(t, NULL), *next; g != NULL; g = next) {
+        next = next_group(t, g);
+        out.groups.at[out.groups.n] = encode_group(t, g, expired_ms, &arena);
+        out.groups.n += g->offsets != NULL;
+        if (g->offsets == NULL) remove_group(t, g);
+    }
+    if (out.groups.n > 0)
+        out.uploaded_ends =
+            (struct uploaded_end_array){ .at = t->ends.at, .n = (uint32_t)t->ends.n };
+    struct buf *file = offsets_backup_file_encode(&out);
+    arena_close(&arena);
+    return file;
+}

@@ -1,0 +1,64 @@
+#include "broker/recovery_point/log_ranges.h"
+
+#include "common/base/feature_level.h"
+
+struct range_lookup {
+    struct offset_key key;
+    struct log_range range;
+    struct log_ranges *owner; /* NULL once the call has ended */
+    struct leader_call call;
+    UT_hash_handle hh;
+};
+
+static struct range_lookup *find(const struct log_ranges *s, struct offset_key key)
+{
+    struct range_lookup *found;
+    HASH_FIND(hh, s->lookups, &key, sizeof key, found);
+    return found;
+}
+
+static void on_reply(struct leader_call *call, enum kafka_error error, struct slice reply)
+{
+    struct range_lookup *l = CONTAINER_OF(call, struct range_lookup, call);
+    struct log_ranges *s = l->owner;
+    struct reader r = reader_of(reply);
+    int64_t end_offset = read_int64(&r);
+    int64_t start_offset = reply.n > sizeof end_offset ? read_int64(&r) : -1;
+    if (error == KAFKA_NONE && reader_ok(&r))
+        l->range = (struct log_range){ start_offset, end_offset };
+    l->owner = NULL;
+    s->failures += l->range.end_offset < 0;
+    if (--s->waiting == 0) s->cb(s);
+}
+
+void log_ranges_ask(struct log_ranges *s, struct offset_key key)
+{
+    struct range_lookup *l = find(s, key) == NULL ? arena_alloc(s->arena, sizeof *l) : NULL;
+    if (l == NULL) return;
+    *l = (struct range_lookup){ .key = key,
+                                .range = { -1, -1 },
+                                .owner = s,
+                                .call = { .kind = LEADER_CALL_HIGH_WATERMARK,
+                                          .topic_id = key.topic_id,
+                                          .partition = key.partition,
+                                          .timeout_ms = s->timeout_ms,
+                                          .cb = on_reply } };
+    HASH_ADD(hh, s->lookups, key, sizeof key, l);
+    s->waiting++;
+    /* Any body makes the leader add the log start offset. */
+    size_t body_bytes = cluster_feature_level(s->cluster) >= FEATURE_LEVEL_4 ? 1 : 0;
+    leader_call_start(s->channel, &l->call, buf_copy(NULL, slice_of("\1", body_bytes)));
+}
+
+struct log_range log_ranges_get(const struct log_ranges *s, struct offset_key key)
+{
+    const struct range_lookup *l = find(s, key);
+    return l != NULL ? l->range : (struct log_range){ -1, -1 };
+}
+
+void log_ranges_close(struct log_ranges *s)
+{
+    for (struct range_lookup *l = s->lookups; l != NULL; l = l->hh.next)
+        if (l->owner != NULL) leader_call_cancel(&l->call);
+    HASH_CLEAR(hh, s->lookups);
+}

@@ -1,0 +1,34 @@
+/* Asks the leaders of some partitions where their logs start and end.
+ *
+ * Owned by one operation and used only on the event loop. The owner sets the public fields of a zeroed
+ * struct, and calls log_ranges_ask for each partition. */
+#ifndef FLOTILLA_BROKER_RECOVERY_POINT_LOG_RANGES_H
+#define FLOTILLA_BROKER_RECOVERY_POINT_LOG_RANGES_H
+
+#include "broker/coordinator/leader_channel.h"
+#include "broker/recovery_point/held_offsets.h"
+
+struct log_ranges {
+    struct leader_channel *channel;
+    const struct cluster *cluster;
+    struct arena *arena;
+    uint64_t timeout_ms;
+    void (*cb)(struct log_ranges *s); /* when `waiting` returns to 0 */
+    /* The owner may read these. */
+    size_t waiting, failures;
+    /* private */
+    struct range_lookup *lookups;
+};
+
+/* -1 is unknown, as every start is below feature level 4. */
+struct log_range {
+    int64_t start_offset, end_offset;
+};
+
+/* If the arena is full, the range stays unknown. */
+void log_ranges_ask(struct log_ranges *s, struct offset_key key);
+struct log_range log_ranges_get(const struct log_ranges *s, struct offset_key key);
+/* Cancels the calls that still run. */
+void log_ranges_close(struct log_ranges *s);
+
+#endif

@@ -1,0 +1,45 @@
+/* The records of one write of copied offsets to __consumer_offsets. Plain data. */
+#ifndef FLOTILLA_BROKER_RECOVERY_POINT_OFFSET_BATCH_H
+#define FLOTILLA_BROKER_RECOVERY_POINT_OFFSET_BATCH_H
+
+#include "broker/group/coordinator.h"
+#include "common/base/barrier.h"
+#include "common/base/feature_level.h"
+
+enum { OFFSET_BATCH_MAX = 200 }; /* they fit a record batch even with the longest group id */
+
+struct offset_batch {
+    struct offset_commit_value values[OFFSET_BATCH_MAX];
+    struct stored records[OFFSET_BATCH_MAX + 1]; /* with room for a mark */
+    uint32_t n;
+};
+
+/* Another cluster's leader epochs mean nothing here, and would stall or rewind a Java consumer. */
+static inline struct offset_commit_value offset_copy(const struct coordinator_opts *opts,
+                                                     struct uuid topic_id, int64_t offset,
+                                                     struct slice metadata)
+{
+    bool is_copy = cluster_feature_level(opts->cluster) >= FEATURE_LEVEL_4;
+    return (struct offset_commit_value){ .offset = offset,
+                                         .leader_epoch = -1,
+                                         .metadata = metadata,
+                                         .commit_timestamp_ms = env_wall_ms(opts->env),
+                                         .expire_timestamp_ms = -1,
+                                         .topic_id = topic_id,
+                                         .is_copy = is_copy };
+}
+
+/* A copy with the offset BARRIER_DELETED becomes a tombstone. */
+static inline void offset_batch_add(struct offset_batch *b, struct slice group_id,
+                                    struct slice topic, int32_t partition,
+                                    struct offset_commit_value v)
+{
+    b->values[b->n] = v;
+    b->records[b->n] = (struct stored){
+        { COORDINATOR_KEY_OFFSET_COMMIT, .offset_commit = { group_id, topic, partition } },
+        v.offset != BARRIER_DELETED || v.is_provisional ? &b->values[b->n] : NULL
+    };
+    b->n++;
+}
+
+#endif

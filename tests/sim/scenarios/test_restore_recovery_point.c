@@ -1,0 +1,119 @@
+/* A job reads "job-repartition", writes to "out", commits and purges. Whatever the bucket has received of
+ * that, a restore brings back each input or its result. */
+#include "proto/gen/delete_groups.h"
+#include "tests/lib/c/test.h"
+#include "tests/sim/cluster/mirror_offsets.h"
+#include "tests/sim/cluster/restore_story.h"
+
+#define INPUT "job-repartition"
+
+static enum sim_bucket_fault fail_writes_of(void *words, const struct sim_bucket_request *r)
+{
+    return r->verb == BUCKET_PUT && strstr(r->key, words) != NULL ? SIM_BUCKET_FAIL
+                                                                  : SIM_BUCKET_NO_FAULT;
+}
+
+static int set_up(void **state)
+{
+    restore_story_begin(1, 1, 1);
+    create_tiered(INPUT, "delete");
+    create_tiered("out", "delete");
+    mirror_offsets_commit(HERE, "job", INPUT, 0, 10);
+    upload_objects(INPUT, 3);
+    upload_objects("out", 1);
+    assert_int_equal(blocking_delete_records(HERE->client, INPUT, 0, 10), 0);
+    flotilla_run(HERE->f, GRACE_MS);
+    return 0;
+}
+
+TEST_FIXTURE(set_up, restore_story_end)
+
+static void write_results_that_are_not_uploaded(void)
+{
+    intercept(fail_writes_of, prefix_of("out"));
+    upload_objects("out", 1);
+    mirror_offsets_commit(HERE, "job", INPUT, 0, 20);
+}
+
+static void restart(void)
+{
+    flotilla_run(HERE->f, GRACE_MS);
+    kill_all(HERE);
+    start_all(HERE);
+}
+
+/* Returns the job's offset. */
+static int64_t lose_and_restore(int64_t backup_ms)
+{
+    flotilla_run(HERE->f, 3 * UPLOAD_MS);
+    lose_all_disks();
+    intercept(NULL, NULL);
+    restore(HERE, REQUEST(START, .backup_ms = backup_ms));
+    return mirror_offsets_read(HERE, "job", INPUT, 0);
+}
+
+static void delete_job(void)
+{
+    struct delete_groups_request q = { .groups_names = words_of("job") };
+    struct delete_groups_response a;
+    CALL(HERE, 1, API_DELETE_GROUPS, delete_groups, 2, &q, &a);
+    assert_int_equal(a.results.at->error_code, 0);
+}
+
+static int64_t wall_ms(void)
+{
+    return env_wall_ms(sim_process_env(kafka_process(HERE->client)));
+}
+
+TEST(purge_waits_for_the_results_also_under_a_new_leader)
+{
+    write_results_that_are_not_uploaded();
+    assert_int_equal(blocking_delete_records(HERE->client, INPUT, 0, 20), 0);
+    restart();
+    assert_int_equal(lose_and_restore(0), 10);
+    assert_string_equal(readable(HERE, INPUT), "[10,30)");
+}
+
+TEST(purged_records_are_uploaded_first)
+{
+    write_results_that_are_not_uploaded();
+    assert_int_equal(produce_one(HERE, INPUT), 0);
+    assert_int_equal(blocking_delete_records(HERE->client, INPUT, 0, 31), 0);
+    assert_int_equal(lose_and_restore(0), 10);
+    assert_int_equal(blocking_log_end(HERE->client, INPUT, 0), 31);
+}
+
+TEST(outage_of_the_bucket_fails_a_streams_purge_but_no_other_trim)
+{
+    intercept(fail_writes_of, "");
+    upload_objects(INPUT, 1);
+    upload_objects("out", 1);
+    assert_int_equal(blocking_delete_records(HERE->client, INPUT, 0, 35), KAFKA_REQUEST_TIMED_OUT);
+    assert_int_equal(blocking_delete_records(HERE->client, "out", 0, 15), 0);
+}
+
+TEST(deletion_of_a_group_waits_for_its_results)
+{
+    write_results_that_are_not_uploaded();
+    delete_job();
+    assert_int_equal(lose_and_restore(0), 10);
+}
+
+TEST(deleted_group_does_not_return_with_the_newest_metadata)
+{
+    delete_job();
+    assert_int_equal(lose_and_restore(0), -1);
+}
+
+TEST(older_metadata_brings_back_a_deleted_group_and_the_offsets_of_a_deleted_topic)
+{
+    mirror_offsets_commit(HERE, "job", "out", 0, 4);
+    flotilla_run(HERE->f, UPLOAD_MS);
+    int64_t before_ms = wall_ms();
+    delete_job();
+    restart();
+    mirror_offsets_commit(HERE, "job", "out", 0, 5);
+    assert_int_equal(kafka_delete_topic(HERE->client, INPUT, PATIENCE_MS, NULL), 0);
+    assert_int_equal(lose_and_restore(before_ms), 10);
+    assert_int_equal(mirror_offsets_read(HERE, "job", "out", 0), 5);
+}
