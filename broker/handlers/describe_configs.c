@@ -19,6 +19,7 @@
 #include "common/config/kafka_names.h"
 #include "common/config/option.h"
 #include "common/config/staging_topic.h"
+#include "common/config/topic_effective.h"
 #include "common/security/copy_path.h"
 #include "proto/config_resource.h"
 #include "proto/gen/describe_configs.h"
@@ -160,6 +161,32 @@ static void find_origins(struct describe *d, const struct cluster_topic *t,
     add_origin(s, o->broker_option, o->preset, SOURCE_DEFAULT);
 }
 
+/* The value in force counts as a default, so that no tool copies it or tries to remove it. */
+static void put_effective_first(struct describe *d, const struct topic_option *o,
+                                struct topic_traits topic, struct shown *s)
+{
+    struct topic_value value;
+    if (s->origins[0].source == SOURCE_TOPIC ||
+        !topic_effective_value(o, s->origins[0].value, topic, &value))
+        return;
+    /* It takes the place of Kafka's default, which is last. */
+    memmove(s->origins + 1, s->origins, (s->origins_n - 1) * sizeof *s->origins);
+    const char *text = arena_text(&d->request->arena, slice_of_text(value.text));
+    s->origins[0] = (struct origin){ o->broker_option, text, SOURCE_DEFAULT };
+}
+
+static struct topic_traits traits_of(const struct cluster_topic *t)
+{
+    struct topic_traits traits = { .topic_id = t->topic_id };
+    for (size_t i = 0; i < t->partitions_n; i++) {
+        const struct cluster_partition *p = &t->partitions[i];
+        int32_t voters = 0;
+        for (uint32_t k = 0; k < p->replicas_n; k++) voters += p->replicas[k].is_voter;
+        if (voters > traits.voters) traits.voters = voters;
+    }
+    return traits;
+}
+
 static void describe_topic(struct describe *d)
 {
     const struct cluster_topic *t = cluster_topic_by_name(d->broker->cluster, d->resource->name);
@@ -170,10 +197,12 @@ static void describe_topic(struct describe *d)
         return;
     }
     if (!reserve(d, topic_options_count_of(t->topic_id) + HIDDEN_ENTRIES_MAX)) return;
+    struct topic_traits traits = traits_of(t);
     for (size_t i = 0; i < topic_options_count_of(t->topic_id); i++) {
         const struct topic_option *o = topic_option(i);
         struct shown shown = { .name = o->name, .help = o->help, .type = o->type };
         find_origins(d, t, o, &shown);
+        put_effective_first(d, o, traits, &shown);
         bool is_wanted = shown.origins[0].source == SOURCE_TOPIC || d->resource->keys.n > 0;
         if (is_wanted || !topic_option_is_validation(o)) show(d, &shown);
     }
@@ -199,17 +228,43 @@ static const char *number_text(struct describe *d, int64_t value)
     return arena_printf(&d->request->arena, "%" PRId64, value);
 }
 
+static void count_if_active(void *count, const struct cluster_broker *b)
+{
+    *(int32_t *)count += b->is_active;
+}
+
+/* -1 stands for three replicas, or for one in a cluster of fewer brokers. */
+static int32_t replication_in_force(const struct describe *d, int32_t configured)
+{
+    int32_t brokers = 0;
+    if (configured > 0) return configured;
+    cluster_each_broker(d->broker->cluster, count_if_active, &brokers);
+    return brokers >= 3 ? 3 : 1;
+}
+
+static int32_t int_in_force(const struct describe *d, const int32_t *field)
+{
+    const struct config_broker *c = d->broker->config;
+    bool is_replication = field == &c->default_replication || field == &c->offsets_replication ||
+                          field == &c->transaction_replication;
+    return is_replication ? replication_in_force(d, *field) : *field;
+}
+
 /* What topics get that set nothing themselves, by the broker's names. For all brokers together: only
  * what was set for them. */
 static void show_defaults(struct describe *d, bool is_set_only)
 {
+    int32_t voters = replication_in_force(d, d->broker->config->default_replication);
     for (size_t i = 0; i < topic_options_count(); i++) {
         const struct topic_option *o = topic_option(i);
         if (o->broker_option == NULL) continue;
         struct shown shown = { .name = o->broker_option, .help = o->help, .type = o->type };
         find_origins(d, NULL, o, &shown);
         if (is_set_only && shown.origins[0].source != SOURCE_CLUSTER) continue;
-        if (is_set_only) shown.origins_n = 1;
+        if (is_set_only)
+            shown.origins_n = 1;
+        else
+            put_effective_first(d, o, (struct topic_traits){ .voters = voters }, &shown);
         show(d, &shown);
     }
 }
@@ -256,7 +311,7 @@ static void show_option(struct describe *d, const struct config_option *o)
         break;
     case CONFIG_INT:
         shown.type = number_type(o);
-        value = number_text(d, *(const int32_t *)field);
+        value = number_text(d, int_in_force(d, field));
         break;
     case CONFIG_BYTES:
     case CONFIG_DURATION:
@@ -337,6 +392,7 @@ static int64_t hours_of(int64_t ms)
 static void show_numbers(struct describe *d)
 {
     const struct config_broker *c = d->broker->config;
+    const struct topic_config *defaults = cluster_topic_defaults(d->broker->cluster);
     const struct {
         const char *name;
         enum topic_option_type type;
@@ -346,11 +402,13 @@ static void show_numbers(struct describe *d)
         { "connections.max.idle.ms", TOPIC_OPTION_LONG, LIMIT_CONN_IDLE_MS },
         { "group.consumer.heartbeat.interval.ms", TOPIC_OPTION_INT,
           coordinator_heartbeat_interval_ms(d->broker->coordinator) },
-        { "log.retention.hours", TOPIC_OPTION_INT, hours_of(c->retention_ms) },
-        { "log.roll.hours", TOPIC_OPTION_INT, hours_of(c->segment_ms) },
+        { "log.retention.hours", TOPIC_OPTION_INT, hours_of(defaults->retention_ms) },
+        { "log.roll.hours", TOPIC_OPTION_INT, hours_of(defaults->segment_ms) },
         { "node.id", TOPIC_OPTION_INT, c->node_id },
         { "producer.id.expiration.ms", TOPIC_OPTION_INT, PRODUCER_EXPIRATION_MS },
         { "socket.request.max.bytes", TOPIC_OPTION_INT, LIMIT_FRAME_BYTES },
+        { "transaction.state.log.min.isr", TOPIC_OPTION_INT,
+          (replication_in_force(d, c->transaction_replication) / 2) + 1 },
     };
     for (size_t i = 0; i < sizeof rows / sizeof *rows; i++)
         show_static(d, rows[i].name, rows[i].type, number_text(d, rows[i].value));

@@ -137,13 +137,15 @@ static void describe(struct creation *x)
     size_t n = topic_options_count_of(x->topic_id);
     if (!create_topics_config_result_array_init(&r->configs, c->arena, (uint32_t)n)) return;
     r->configs.n = 0;
+    struct topic_traits traits = { .topic_id = x->topic_id, .voters = r->replication_factor };
     for (size_t i = 0; i < n; i++) {
         const struct topic_option *option = topic_option(i);
         if (!topic_settings_is_listed(&x->settings, option)) continue;
         struct create_topics_config_result *config = &r->configs.at[r->configs.n++];
         enum setting_source source;
         config->name = slice_of_text(option->name);
-        config->value = slice_of_text(topic_settings_value(&x->settings, option, &source));
+        config->value =
+            slice_of_text(topic_settings_effective(&x->settings, option, traits, &source));
         config->source = (int8_t)source;
     }
 }

@@ -6,6 +6,7 @@
 #include "controller/api/handlers.h"
 #include "controller/api/topic_checks.h"
 #include "controller/api/topic_settings.h"
+#include "controller/reconcile/reconciler.h"
 #include "proto/config_resource.h"
 
 struct describe {
@@ -49,12 +50,13 @@ static bool is_asked(const struct describe_configs_resource *asked, const char *
 }
 
 static void show(struct describe *x, struct describe_configs_result *r,
-                 const struct topic_option *option, const struct topic_settings *settings)
+                 const struct topic_option *option, const struct topic_settings *settings,
+                 struct topic_traits traits)
 {
     struct describe_configs_config *c = &r->configs.at[r->configs.n++];
     enum setting_source source;
     c->name = slice_of_text(option->name);
-    c->value = slice_of_text(topic_settings_value(settings, option, &source));
+    c->value = slice_of_text(topic_settings_effective(settings, option, traits, &source));
     c->source = (int8_t)source;
     c->type = (int8_t)option->type;
     if (x->q.include_documentation) c->documentation = slice_of_text(option->help);
@@ -64,6 +66,18 @@ static void show(struct describe *x, struct describe_configs_result *r,
         c->synonyms.at[0].value = c->value;
         c->synonyms.at[0].source = c->source;
     }
+}
+
+static struct topic_traits traits_of(struct controller *c, const struct topic_row *t)
+{
+    struct topic_traits traits = { .topic_id = t->topic_id };
+    const struct wanted_partition *all = reconciler_topic_partitions(c->reconciler, t->topic_id);
+    for (int32_t i = 0; all != NULL && i < t->partitions; i++) {
+        int32_t voters = 0;
+        for (size_t k = 0; k < all[i].n; k++) voters += all[i].replicas[k].voter;
+        if (voters > traits.voters) traits.voters = voters;
+    }
+    return traits;
 }
 
 static void describe_topic(struct describe *x, const struct describe_configs_resource *asked,
@@ -87,10 +101,11 @@ static void describe_topic(struct describe *x, const struct describe_configs_res
         return;
     }
     r->configs.n = 0;
+    struct topic_traits traits = traits_of(c->controller, &topic);
     for (size_t i = 0; i < topic_options_count_of(topic.topic_id); i++)
         if (is_asked(asked, topic_option(i)->name) &&
             (asked->keys.n > 0 || topic_settings_is_listed(&settings, topic_option(i))))
-            show(x, r, topic_option(i), &settings);
+            show(x, r, topic_option(i), &settings, traits);
 }
 
 static void serve_describe_configs(struct admin_call *take_c)

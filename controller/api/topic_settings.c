@@ -57,6 +57,18 @@ const char *topic_settings_value(const struct topic_settings *s, const struct to
     return s->cluster[i] != NULL ? s->cluster[i] : option->preset;
 }
 
+const char *topic_settings_effective(const struct topic_settings *s,
+                                     const struct topic_option *option, struct topic_traits topic,
+                                     enum setting_source *source)
+{
+    struct topic_value effective;
+    const char *value = topic_settings_value(s, option, source);
+    if (*source == SETTING_SOURCE_TOPIC || !topic_effective_value(option, value, topic, &effective))
+        return value;
+    *source = SETTING_SOURCE_DEFAULT;
+    return arena_text(s->call->arena, slice_of_text(effective.text));
+}
+
 bool topic_settings_is_listed(const struct topic_settings *s, const struct topic_option *option)
 {
     return !topic_option_is_validation(option) || s->topic[index_of(option)] != NULL;

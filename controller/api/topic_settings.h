@@ -7,7 +7,7 @@
 #ifndef FLOTILLA_CONTROLLER_API_TOPIC_SETTINGS_H
 #define FLOTILLA_CONTROLLER_API_TOPIC_SETTINGS_H
 
-#include "common/config/topic.h"
+#include "common/config/topic_effective.h"
 #include "controller/api/admin.h"
 #include "controller/state/query.h"
 
@@ -31,6 +31,10 @@ struct admin_outcome topic_settings_load(struct topic_settings *s, struct admin_
                                          const struct config_rows *topic_rows);
 const char *topic_settings_value(const struct topic_settings *s, const struct topic_option *option,
                                  enum setting_source *source);
+/* The same for a response, which reports the value that is in force for this topic. */
+const char *topic_settings_effective(const struct topic_settings *s,
+                                     const struct topic_option *option, struct topic_traits topic,
+                                     enum setting_source *source);
 /* Whether a description of all settings has this one. See topic_option_is_validation. */
 bool topic_settings_is_listed(const struct topic_settings *s, const struct topic_option *option);
 struct topic_config topic_settings_config(const struct topic_settings *s);

@@ -1,0 +1,74 @@
+"""DescribeConfigs reports the values that are in force, and a resource's own settings as they were set."""
+
+import pytest
+from cluster import TestCluster, eventually
+from wire import Connection
+
+TOPIC, BROKER = 2, 4
+OF_TOPIC, OF_CLUSTER, DEFAULT = 1, 3, 5
+MIN_ISR = "min.insync.replicas"
+
+
+@pytest.fixture(scope="module")
+def cluster(tmp_path_factory):
+    with TestCluster(tmp_path_factory.mktemp("effective") / "cluster", 1, 3) as started:
+        yield started
+
+
+@pytest.fixture
+def broker(cluster):
+    with Connection(cluster["broker1"].address("kafka")) as connection:
+        yield connection
+
+
+def by_name(result):
+    assert result["error_code"] == 0
+    return {row["name"]: (row["value"], row["source"]) for row in result["configs"]}
+
+
+def described(connection, kind, name):
+    resources = [{"type": kind, "name": name, "keys": None}]
+    return by_name(connection.ask("DescribeConfigs", 4, resources=resources)["results"][0])
+
+
+def create(connection, name, replicas, own=None):
+    configs = [{"name": MIN_ISR, "value": own}] if own else []
+    topic = {"name": name, "num_partitions": 2, "replication_factor": replicas, "configs": configs}
+    return by_name(connection.ask("CreateTopics", 7, topics=[topic], timeout_ms=60000)["topics"][0])
+
+
+@pytest.mark.parametrize(("replicas", "majority"), [(1, "1"), (2, "2"), (3, "2")])
+def test_min_insync_replicas_is_the_majority_by_default(cluster, broker, replicas, majority):
+    name = f"replicas-{replicas}"
+    assert create(broker, name, replicas)[MIN_ISR] == (majority, DEFAULT)
+    assert described(broker, TOPIC, name)[MIN_ISR] == (majority, DEFAULT)
+    with Connection(cluster["controller1"].address("control")) as controller:
+        assert described(controller, TOPIC, name)[MIN_ISR] == (majority, DEFAULT)
+
+
+@pytest.mark.parametrize("own", ["1", "3", "7"])
+def test_a_topics_own_value_reads_as_it_was_set(broker, own):
+    assert create(broker, f"own-{own}", 3, own)[MIN_ISR] == (own, OF_TOPIC)
+    assert described(broker, TOPIC, f"own-{own}")[MIN_ISR] == (own, OF_TOPIC)
+
+
+def test_a_cluster_default_is_capped_at_the_replicas_of_each_topic(cluster, broker):
+    cluster.flotilla("cluster", "config", "set", MIN_ISR, "3")
+    try:
+        for replicas, expected in (1, ("1", DEFAULT)), (3, ("3", OF_CLUSTER)):
+            assert create(broker, f"capped-{replicas}", replicas)[MIN_ISR] == expected
+            assert described(broker, TOPIC, f"capped-{replicas}")[MIN_ISR] == expected
+        cluster.flotilla("cluster", "config", "set", MIN_ISR, "1")
+        eventually("the default arrives", lambda: described(broker, BROKER, "")[MIN_ISR] == ("1", OF_CLUSTER))
+        assert described(broker, TOPIC, "capped-3")[MIN_ISR] == ("2", DEFAULT)
+    finally:
+        cluster.flotilla("cluster", "config", "--unset", MIN_ISR)
+
+
+def test_a_broker_reports_what_a_new_topic_would_get(cluster, broker):
+    cluster.flotilla("cluster", "config", "set", "log.retention.ms", "5h")
+    eventually("the hours follow", lambda: described(broker, BROKER, "1")["log.retention.hours"][0] == "5")
+    values = {name: value for name, (value, _) in described(broker, BROKER, "1").items()}
+    assert values[MIN_ISR] == values["transaction.state.log.min.isr"] == "2"
+    for prefix in "default", "offsets.topic", "transaction.state.log":
+        assert values[f"{prefix}.replication.factor"] == "3"
