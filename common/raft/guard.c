@@ -1,6 +1,5 @@
 #include "common/raft/guard.h"
 
-#include <inttypes.h>
 #include <limits.h>
 #include <stdlib.h>
 
@@ -146,6 +145,24 @@ uint64_t guard_match(const struct guard *g, uint64_t replica_id)
 {
     raft_index match = 0;
     return raft_match_index(g->raft, replica_id, &match) == 0 ? match : 0;
+}
+
+/* raft.h only declares a leader's record of a follower. probe_progress checks this layout against
+ * the library that runs. */
+struct raft_progress {
+    unsigned short state, unused_flags[3];
+    raft_index next_index, match_index;
+    raft_time unused_times[2];
+    raft_index snapshot_index;
+    raft_time unused_snapshot_time;
+};
+enum { PROGRESS_PROBE, PROGRESS_PIPELINE };
+
+static struct raft_progress *progress_of(const struct guard *g, uint64_t replica_id)
+{
+    const struct raft_server *server = server_find(g, replica_id);
+    ASSERT(guard_is_leader(g) && server != NULL);
+    return &g->raft->leader_state.progress[server - g->raft->configuration.servers];
 }
 
 /* ---- one step ---- */
@@ -574,19 +591,26 @@ static bool snapshot_held(struct guard *g, struct raft_message *m)
            !snapshot_is_held_already(g, &m->install_snapshot);
 }
 
-/* progress.c:373 asserts, or wraps: that follower is never fed again. Its contact still counts. */
+bool guard_contradicts_match(const struct guard *g, const struct raft_message *m)
+{
+    const struct raft_append_entries_result *a = &m->append_entries_result;
+    if (m->type != RAFT_APPEND_ENTRIES_RESULT || a->rejected == 0) return false;
+    if (!guard_is_leader(g) || !is_current(g, m) || m->server_id == g->raft->id) return false;
+    uint64_t match = guard_match(g, m->server_id);
+    return a->rejected <= match || a->last_log_index < match;
+}
+
+/* libraft never lowers a match index: progress.c:373 asserts, or that follower gets no entry again.
+ * The guard therefore restores what a new leader knows about it. That is safe also if the response
+ * was only outdated, because a lower match index commits nothing. */
 static bool reject_below_match(struct guard *g, struct raft_message *m)
 {
-    struct raft_append_entries_result *a = &m->append_entries_result;
-    if (!guard_is_leader(g) || !is_current(g, m) || a->rejected == 0 ||
-        a->rejected > guard_match(g, m->server_id))
-        return false;
-    TRACE_WARN(g->trace,
-               "follower rejected an entry that it had acknowledged: it lost data or the "
-               "response is outdated replica=%s peer=%llu index=%llu match=%" PRIu64,
-               g->name, m->server_id, a->rejected, guard_match(g, m->server_id));
-    a->rejected = 0;
-    a->last_log_index = 0;
+    if (!guard_contradicts_match(g, m)) return false;
+    struct raft_progress *p = progress_of(g, m->server_id);
+    p->state = PROGRESS_PROBE;
+    p->match_index = p->snapshot_index = 0;
+    p->next_index = guard_last_index(g) + 1;
+    anchor_of(g, m->server_id)->index = 0;
     return true;
 }
 
@@ -988,6 +1012,18 @@ static bool probe_barrier(struct guard *g, struct raft_update *u)
            u->entries.batch == &g->raft->barrier && g->raft->trail.offset == 2;
 }
 
+static bool probe_progress(struct guard *g, struct raft_update *u)
+{
+    const struct raft_progress *p = progress_of(g, 2);
+    struct raft_message stored = { .type = RAFT_APPEND_ENTRIES_RESULT,
+                                   .server_id = 2,
+                                   .server_address = "2/2",
+                                   .append_entries_result = { .term = 2, .last_log_index = 4 } };
+    if (p->state != PROGRESS_PROBE || p->match_index != 0) return false;
+    return guard_receive(g, 0, &stored, u) == GUARD_STEPPED && p->state == PROGRESS_PIPELINE &&
+           p->match_index == 4 && p->next_index == 5 && p->snapshot_index == 0;
+}
+
 bool guard_library_is_known(void)
 {
     struct guard_hits hits = { .n = { 0 } };
@@ -1013,7 +1049,8 @@ bool guard_library_is_known(void)
                              .start_index = 3,
                              .entries = &entry,
                              .n = 1 };
-    bool known = guard_start(&g, 0, &s, &u) == GUARD_STEPPED && probe_barrier(&g, &u);
+    bool known = guard_start(&g, 0, &s, &u) == GUARD_STEPPED && probe_barrier(&g, &u) &&
+                 probe_progress(&g, &u);
     guard_close(&g);
     buf_unref(bytes);
     return known;

@@ -53,7 +53,7 @@
     X(SNAPSHOT_HELD, "L22", "hold: keep the log until the snapshot is transferred")                \
     X(STALE_RESULT, "L30", "correct: initialise the response to an outdated leader")               \
     /* -- results at a leader -- */                                                                \
-    X(REJECT_BELOW_MATCH, "L8", "correct: a follower rejects entries it acknowledged")             \
+    X(REJECT_BELOW_MATCH, "L8", "correct: resend entries that a follower has lost")                \
     X(RESULT_INDEX, "L8", "drop: acknowledges entries beyond the end of the log")                  \
     X(SNAPSHOT_MOVED, "L22", "correct: restart a snapshot that has been superseded")               \
     /* -- our own calls -- */                                                                      \
@@ -180,6 +180,8 @@ size_t guard_split(const struct raft_entry *entries, size_t n);
 /* An append that begins with a change proves the one before committed: its index, to be confirmed
  * with guard_configuration before this append is stepped; else 0. */
 uint64_t guard_unconfirmed(struct guard *g, const struct raft_message *m);
+/* A follower's response shows that it lacks entries which it has acknowledged to this leader. */
+bool guard_contradicts_match(const struct guard *g, const struct raft_message *m);
 /* Checks, mends and steps. Entries' batch fields are the guard's. */
 enum guard_verdict guard_receive(struct guard *g, uint64_t now_ms, struct raft_message *m,
                                  struct raft_update *u);

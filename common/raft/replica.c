@@ -426,8 +426,13 @@ static bool is_response_to_this_leader(const struct replica *r, const struct raf
            m->append_entries_result.term == raft_current_term(&r->raft);
 }
 
-static void note_leader_commit(struct replica *r, uint64_t index)
+static void note_leader_commit(struct replica *r, const struct raft_append_entries *append)
 {
+    uint64_t index = append->leader_commit;
+    if (append->term != r->read_floor.term || index < r->read_floor.index) {
+        r->read_floor.term = append->term;
+        r->read_floor.index = index;
+    }
     r->leader_commit = index;
     if (r->applied_index < r->goal_index) return;
     r->goal_index = index;
@@ -447,6 +452,7 @@ static bool step_message(struct replica *r)
     if (part.type == RAFT_APPEND_ENTRIES_RESULT)
         padding_take_request(r, &part.append_entries_result);
     if (is_response_to_this_leader(r, &part)) contact_heard(r, &part, m->said_ms);
+    if (guard_contradicts_match(&r->guard, &part)) sync_on_lost_entries(r, &part);
     campaign_on_message(r, &part);
     if (part.type == RAFT_REQUEST_VOTE && !part.request_vote.pre_vote &&
         part.request_vote.term == raft_current_term(&r->raft))
@@ -454,7 +460,7 @@ static bool step_message(struct replica *r)
     if (part.type == RAFT_APPEND_ENTRIES) {
         m->done += part.append_entries.n_entries;
         if (part.append_entries.term >= raft_current_term(&r->raft))
-            note_leader_commit(r, part.append_entries.leader_commit); /* before it is clamped */
+            note_leader_commit(r, &part.append_entries); /* before it is clamped */
     }
     r->receiving = m;
     received(r, guard_receive(&r->guard, now_ms(r), &part, &r->update), &part);
@@ -556,7 +562,7 @@ void replica_commit_whole_log(struct replica *r)
                             .leader_commit = last },
     };
     campaign_on_message(r, &heartbeat);
-    note_leader_commit(r, last);
+    note_leader_commit(r, &heartbeat.append_entries);
     enum guard_verdict v = guard_receive(&r->guard, now_ms(r), &heartbeat, &r->update);
     r->update.flags &= ~(unsigned)UPDATE_MESSAGES;
     received(r, v, &heartbeat);
@@ -576,6 +582,13 @@ static void tell_serving(struct replica *r)
     TRACE_INFO(r->host->env->trace, "became leader replica=%s term=%u first_index=%" PRIu64,
                r->name, r->term, r->own_first);
     r->spec.machine->serving(r->spec.machine_arg, r->term);
+}
+
+static void check_read_floor(struct replica *r)
+{
+    struct read_floor *f = &r->read_floor;
+    if (f->is_reached || f->term == 0 || r->applied_index < f->index) return;
+    f->is_reached = rlog_term(r->log, r->applied_index) >= f->term;
 }
 
 static void tell_sync(struct replica *r)
@@ -631,6 +644,7 @@ void replica_run(struct replica *r)
     if (r->reopen == REOPEN_NOT && r->raft_is_up) {
         tell_role(r); /* its losses come before what was committed since */
         apply_run(r);
+        check_read_floor(r);
     }
     if (r->reopen == REOPEN_NOT && r->raft_is_up) tell_serving(r);
     if (r->reopen == REOPEN_NOT && r->raft_is_up) tell_sync(r);

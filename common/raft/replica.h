@@ -163,7 +163,8 @@ bool replica_needs_low_disks(const struct replica *r);
 /* Of a leader: its own disk is low, or that of a voter that it hears. */
 bool replica_has_low_voter(const struct replica *r);
 /* A follower may serve reads: it heard its leader within the election timeout, and what it has
- * applied is at most REPLICA_LAG_ENTRIES and replica.lag.time.max.ms behind the leader's commits. */
+ * applied is at most REPLICA_LAG_ENTRIES and replica.lag.time.max.ms behind the leader's commits.
+ * After a restart, it has also applied all that it may have served before. */
 enum { REPLICA_LAG_ENTRIES = 4096 };
 bool replica_keeps_up(const struct replica *r);
 struct rlog *replica_log(struct replica *r); /* NULL unless RUNNING or HOLDING */

@@ -141,6 +141,7 @@ void replica_facts(const struct replica *r, struct replica_facts *out)
 bool replica_keeps_up(const struct replica *r)
 {
     if (host_slow_reason(r->host) != SLOW_NONE) return false;
+    if (!r->read_floor.is_reached) return false;
     uint64_t silent_at = r->raft_is_up ? replica_silent_at(r) : 0;
     return silent_at > env_now_ms(r->host->env) && !host_is_stalled(r->host) &&
            r->applied_index + REPLICA_LAG_ENTRIES >= r->leader_commit &&

@@ -125,6 +125,15 @@ struct sleep {
     struct sleep_partner partners[LIMIT_REPLICATION];
 };
 
+/* The commit index is not durable, so a restarted follower applies less at first than it has served
+ * before. All of that lies below the first entry of its leader's term, or at most at a commit index
+ * that this leader has sent since the restart. The follower serves once it has applied both (P2). */
+struct read_floor {
+    uint64_t term;  /* of the leader; 0 until one is heard */
+    uint64_t index; /* the lowest commit index heard in that term */
+    bool is_reached;
+};
+
 /* Why a replica's log is closed, and what comes after. */
 enum reopen { REOPEN_NOT, REOPEN_NOW, REOPEN_WITH_ROOM, REOPEN_ADOPTED, REOPEN_NEVER };
 
@@ -191,6 +200,7 @@ struct replica {
     uint64_t leader_commit; /* as its leader last said */
     /* Follower: leader_commit at goal_ms. It moves on when it has been applied. */
     uint64_t goal_index, goal_ms;
+    struct read_floor read_floor;
     uint64_t applied_index;
     uint64_t confirmed_index; /* newest configuration that libraft knows as committed */
     uint64_t closing_index;   /* of a closing entry in the log, 0 = none */
@@ -307,6 +317,8 @@ bool replica_majority_may_have_room(const struct replica *r);
 void sync_begin(struct replica *r);
 /* After libraft has processed an AppendEntries response of the current term. */
 void sync_on_response(struct replica *r, const struct raft_message *response);
+/* Before libraft processes a response for which guard_contradicts_match holds. */
+void sync_on_lost_entries(struct replica *r, const struct raft_message *response);
 void sync_on_tick(struct replica *r);
 /* A follower that slept had every entry at that time. */
 void sync_on_pulse(struct replica *r, uint64_t replica_id, uint64_t at_ms);

@@ -7,8 +7,11 @@
  *    for slow processes (lag.h).
  * 3. It leaves when that time is older than replica.lag.time.max.ms, when it stops responding, or
  *    when its connection closes. A restarted follower therefore always has to catch up first.
+ * 4. It also leaves when it turns out to lack entries that it has acknowledged.
  *
  * The ISR does not affect commits or elections, which need a majority of the voters. */
+#include <inttypes.h>
+
 #include "common/base/assert.h"
 #include "common/raft/replica_private.h"
 
@@ -118,6 +121,19 @@ void sync_on_response(struct replica *r, const struct raft_message *response)
     } else if (is_rejection || f->sync == SYNC_UNRESPONSIVE) {
         set_sync(r, f, SYNC_CATCHING_UP);
     }
+}
+
+void sync_on_lost_entries(struct replica *r, const struct raft_message *response)
+{
+    struct follower *f = follower_of(r, response->server_id);
+    TRACE_WARN(r->host->env->trace,
+               "follower lost acknowledged entries, sending them again replica=%s node=%d "
+               "last_index=%llu acknowledged_index=%" PRIu64,
+               r->name, replica_node_of(r, f->replica_id),
+               response->append_entries_result.last_log_index,
+               guard_match(&r->guard, f->replica_id));
+    set_sync(r, f, SYNC_CATCHING_UP);
+    f->goal_index = 0;
 }
 
 void sync_on_pulse(struct replica *r, uint64_t replica_id, uint64_t at_ms)

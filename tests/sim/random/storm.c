@@ -14,16 +14,17 @@
 #include "tests/sim/cluster/flotilla_crew.h"
 #include "tests/sim/cluster/two_clusters.h"
 #include "tests/sim/random/storm_promises.h"
+#include "tests/sim/random/storm_tails.h"
 #include "tests/sim/random/storm_tally.h"
 
 enum { ORDER_MS = 20000, WARM_MS = 500, READERS_MS = 1000 };
 
 /* Starvation and the weather are first: when they are calm, nothing is broken any more. */
 static const struct storm_part *const parts[] = {
-    &starvation_part,     &weather_part, &people_part,   &rot_part,
-    &strangers_part,      &crew_part,    &keys_part,     &ends_part,
-    &ghost_part,          &echo_part,    &commands_part, &orphans_part,
-    &liar_part,           &wanted_part,  &votes_part,    &firewall_part,
+    &starvation_part,     &weather_part, &people_part, &rot_part,    &strangers_part,
+    &crew_part,           &keys_part,    &ends_part,   &ghost_part,  &echo_part,
+    &commands_part,       &orphans_part, &liar_part,   &wanted_part, &votes_part,
+    &firewall_part,       &tails_part,
 #define X(name, tag, every) &name##_part,
     SCENARIO_WORKLOADS(X)
 #undef X

@@ -65,6 +65,7 @@ struct storm {
     struct liar *liars;
     struct wishes *wishes;
     struct votes *votes;
+    struct tails *tails;
     struct starvation *starvation;
 #define X(name, tag, every) struct tag *name; /* NULL in a run without that workload */
     SCENARIO_WORKLOADS(X)

@@ -10,6 +10,7 @@
 #include "common/storage/journal_inside.h"
 #include "common/storage/rlog_inside.h"
 #include "tests/sim/random/storm_disks.h"
+#include "tests/sim/random/storm_tails.h"
 
 /* One replica. What was judged as it is now is not judged again. */
 struct history {
@@ -61,7 +62,7 @@ static void who_goes_on_has_lost_nothing(const struct look *x)
 {
     const struct replica_facts *f = x->facts;
     uint64_t kept_index = f->commit_index < f->durable_index ? f->commit_index : f->durable_index;
-    if (f->last_index < x->h->kept_index)
+    if (f->last_index < x->h->kept_index && x->h->kept_index > storm_lost_tail_end(x->s, &f->id))
         storm_fail(x->s, "a replica goes on without what it had: %s, %" PRIu64 " of %" PRIu64,
                    x->folder, f->last_index, x->h->kept_index);
     if (kept_index > x->h->kept_index) x->h->kept_index = kept_index;

@@ -19,6 +19,7 @@
 #include "tests/sim/random/storm_disks.h"
 #include "tests/sim/random/storm_durable.h"
 #include "tests/sim/random/storm_seen.h"
+#include "tests/sim/random/storm_tails.h"
 #include "tests/sim/random/storm_tiering.h"
 
 enum {
@@ -209,6 +210,17 @@ static void the_high_watermark_never_falls(struct promises *p, const struct seen
     k->high_watermark = x->high_watermark;
 }
 
+/* I6, P2: also across restarts. */
+static void a_follower_serves_no_less_than_before(struct promises *p, const struct seen_now *x)
+{
+    struct highest_watermark *k = &promises_group(p, x->facts.id.raft_group)->watermarks[x->node];
+    if (k->replica_id != x->facts.id.replica_id || x->high_watermark >= k->offset)
+        *k = (struct highest_watermark){ x->facts.id.replica_id, x->high_watermark };
+    else if (replica_keeps_up(x->replica))
+        BROKEN(p, "a follower serves a lower high watermark: %s, %" PRIu64 " after %" PRIu64,
+               x->folder, x->high_watermark, k->offset);
+}
+
 /* A mirror topic is trimmed where its source is. One that is copied again leaves the metadata. */
 static bool may_follow_a_source(const struct promises *p, const struct seen_now *x)
 {
@@ -252,7 +264,8 @@ static void counts_only_what_is_durable(struct promises *p, const struct seen_no
     if (f->role != REPLICA_LEADER || f->term != g->term) return;
     if (leader->log == NULL || follower->log == NULL) return;
     for (size_t i = 0; i < f->members_n; i++)
-        if (g->id.replica_id == f->members[i].replica_id && f->match_index[i] > g->durable_index)
+        if (g->id.replica_id == f->members[i].replica_id && f->match_index[i] > g->durable_index &&
+            f->match_index[i] > storm_lost_tail_end(p->s, &g->id))
             BROKEN(p,
                    "a leader counts what is not durable: raft group %" PRIu64 ", %" PRIu64
                    " of %" PRIu64,
@@ -346,6 +359,7 @@ static void judge_replica(struct promises *p, const struct seen_now *x)
     if (!x->is_news) return;
     what_a_leader_commits_is_on_a_majority(p, x, x->known);
     the_commit_index_never_falls(p, x, x->known);
+    a_follower_serves_no_less_than_before(p, x);
     leaders_count_only_what_is_durable(p, x);
     who_leads_was_elected_and_alone(p, x);
     look_at_new_entries(p, x, x->known);

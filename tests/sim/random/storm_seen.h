@@ -30,6 +30,9 @@ struct known_group {
     uint64_t leaders[TERMS_MAX]; /* by term; 0: none was seen */
     uint64_t healed_end;         /* committed_end when the storm was over */
     uint64_t led_ms;             /* since then: when it had a leader last, or could have none */
+    struct highest_watermark {
+        uint64_t replica_id, offset;
+    } watermarks[FLOTILLA_NODES + 1];
     UT_hash_handle hh;
 };
 

@@ -767,18 +767,28 @@ TEST(the_answer_to_a_stale_leader_is_never_a_success)
 
 /* ---- results at a leader ---- */
 
-TEST(a_peer_that_rejects_what_it_acknowledged_does_not_wedge_the_leader)
+static void follower_loses_entries(uint64_t rejected)
 {
     struct engine e;
     given_leader(&e, "1v 2v 3v", 1, "1");
-    when_submitted_and_stored(&e, 3);
+    when_submitted_and_stored(&e, 4);
     when_acknowledged(&e, 2, 7);
-    assert_int_equal(receive(&e, result(2, 2, 5, 2)), GUARD_STEPPED);
+    assert_int_equal(receive(&e, result(2, 2, rejected, 4)), GUARD_STEPPED);
     assert_int_equal(e.hits.n[GUARD_REJECT_BELOW_MATCH], 1);
-    assert_int_equal(guard_match(&e.guard, 2), 7);
-    assert_int_equal(submit(&e), GUARD_STEPPED); /* and it is fed on */
-    assert_int_equal(sent(&e, 2, RAFT_APPEND_ENTRIES)->append_entries.n_entries, 1);
+    assert_int_equal(guard_match(&e.guard, 2), 0);
+    assert_int_equal(receive(&e, result(2, 2, 8, 4)), GUARD_STEPPED);
+    when_acknowledged(&e, 2, 5);
+    assert_int_equal(guard_match(&e.guard, 2), 5);
+    assert_int_equal(sent(&e, 2, RAFT_APPEND_ENTRIES)->append_entries.prev_log_index, 5);
+    assert_int_equal(sent(&e, 2, RAFT_APPEND_ENTRIES)->append_entries.n_entries, 3);
+    assert_int_equal(raft_commit_index(e.guard.raft), 7);
     engine_close(&e);
+}
+
+TEST(a_follower_that_lost_acknowledged_entries_gets_them_again)
+{
+    follower_loses_entries(7);
+    follower_loses_entries(8);
 }
 
 TEST(a_peer_cannot_acknowledge_what_was_never_appended)
