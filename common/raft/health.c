@@ -9,6 +9,7 @@
  * 3. It compares its own disk syncs with those that its peers report.
  * 4. It is slow if its disk is, or if most of its peers, and at least two, find it slow. One bad link
  *    between two brokers therefore blames neither. Only a minority of the brokers can become slow.
+ *    Delays that its load would cause on any broker do not count (saturation.h).
  * 5. A slow broker transfers its leaderships, campaigns late, and tells the controllers, which return
  *    none to it. It still replicates and votes, and leads where no other replica can. */
 #include "common/raft/health.h"
@@ -25,6 +26,7 @@ enum {
     /* A shorter stall does not explain a late probe. */
     STALL_MIN_MS = 50,
     TRANSFERS_MAX = 256,
+    SATURATED_PERIODS = 4,
 };
 
 static uint64_t least(uint64_t a, uint64_t b)
@@ -77,6 +79,12 @@ void host_allow_probes(struct host *h, bool is_allowed)
     h->health.is_enabled = is_allowed;
 }
 
+void host_count_responses(struct host *h, uint64_t (*total_bytes)(void *arg), void *arg)
+{
+    h->health.response_bytes = total_bytes;
+    h->health.response_bytes_arg = arg;
+}
+
 enum slow_reason host_slow_reason(const struct host *h)
 {
     return h->health.slow_reason;
@@ -96,7 +104,8 @@ bool host_newly_suspects(struct host *h, int32_t node_id)
 
 bool health_distrusts(const struct peer *p)
 {
-    return p->health.meter.is_suspect || p->health.heard.is_slow;
+    const struct peer_health *x = &p->health;
+    return (x->meter.is_suspect && x->saturated_periods == 0) || x->heard.is_slow;
 }
 
 /* ---- 1: probes ---- */
@@ -109,6 +118,15 @@ static bool is_watching(const struct host *h)
 static void watch_after(struct host *h, uint64_t delay_ms)
 {
     if (delay_ms >= floor_ms(h)) h->health.watching_until_ms = now_ms(h) + memory_ms(h);
+}
+
+/* A saturated broker keeps its grace. The notice is a Confirm result for Raft group 0, which every
+ * release drops, like a lag report. */
+static void add_saturation_notice(const struct host *h, struct frame *f)
+{
+    if (!is_watching(h) || !saturation_is_reached(&h->health.saturation)) return;
+    frame_add_rpc(f, &(struct replica_key){ .raft_group = 0 }, 0,
+                  &(struct peer_rpc){ .kind = PEER_RPC_CONFIRM_RESULT });
 }
 
 /* Each message repeats both rounds, so a closed link loses nothing. */
@@ -133,6 +151,7 @@ void health_fill(struct host *h, struct peer *p, struct frame *f)
                    .finds_you_slow = x->meter.is_slow,
                    .is_slow = h->health.slow_reason != SLOW_NONE },
     };
+    if (rides) add_saturation_notice(h, f);
     frame_add_rpc(f, &(struct replica_key){ .raft_group = 0 }, 0, &rpc);
     x->needs_frame = x->may_probe = x->owes_response = false;
 }
@@ -164,17 +183,24 @@ static void on_probe(struct host *h, struct peer *p, const struct peer_rpc_probe
         /* A process that stalls again and again may not live to see its next tick. */
         if (host_is_stalled(h)) request_frame(h, p);
     }
+    if (probe->is_slow && !x->heard.is_slow)
+        saturation_on_peer_handover(&h->health.saturation, now_ms(h));
     x->heard = *probe;
     x->heard_ms = now_ms(h);
 }
 
-/* Only a lag report can follow a probe in its frame. */
+/* A frame ends with the notice of saturation, the probe and the lag report, if it has them. */
 void health_receive(struct host *h, struct peer *p, const struct peer_frame *frame)
 {
     if (p->health.boot != frame->boot) p->health = (struct peer_health){ .boot = frame->boot };
-    for (uint32_t i = frame->messages.n > 2 ? frame->messages.n - 2 : 0; i < frame->messages.n; i++)
-        if (frame->messages.at[i].rpc.kind == PEER_RPC_PROBE && h->health.is_enabled)
-            on_probe(h, p, &frame->messages.at[i].rpc.probe);
+    if (!h->health.is_enabled) return;
+    uint32_t n = frame->messages.n;
+    for (uint32_t i = n > 3 ? n - 3 : 0; i < n; i++) {
+        const struct peer_message *m = &frame->messages.at[i];
+        if (m->rpc.kind == PEER_RPC_PROBE) on_probe(h, p, &m->rpc.probe);
+        if (m->rpc.kind == PEER_RPC_CONFIRM_RESULT && m->raft_group == 0)
+            p->health.saturated_periods = SATURATED_PERIODS;
+    }
 }
 
 static uint64_t unanswered_ms(const struct host *h, const struct peer *p)
@@ -258,10 +284,11 @@ static void judge_peer(struct host *h, struct peer *p)
     judge(h, &x->meter, sample, p, round_trip_of);
 }
 
-/* A sync counts once, when it has ended. host_watch.c deals with one that never does. */
+/* A sync counts once, when it has ended. One that hangs (host_watch.c) counts in every period. */
 static void track_sync(struct host *h, uint64_t *last_age_ms, uint64_t age_ms)
 {
     if (age_ms < *last_age_ms) peak_add(&h->health.sync, *last_age_ms);
+    if (h->is_disk_hung || h->is_sync_late) peak_add(&h->health.sync, age_ms);
     *last_age_ms = age_ms;
     watch_after(h, age_ms);
 }
@@ -275,28 +302,70 @@ static void end_period(struct host *h)
     judge(h, &x->disk, sample, NULL, sync_of);
     peak_end_period(&x->stall);
     peak_end_period(&x->sync);
-    for (struct peer *p = h->peers; p != NULL; p = p->hh.next) peak_end_period(&p->health.peak);
+    for (struct peer *p = h->peers; p != NULL; p = p->hh.next) {
+        peak_end_period(&p->health.peak);
+        if (p->health.saturated_periods > 0) p->health.saturated_periods--;
+    }
     x->period_began_ms = now_ms(h);
 }
 
 /* ---- 4: the verdict ---- */
 
-static enum slow_reason verdict(const struct host *h)
+/* Of the peers that were heard recently. */
+struct opinions {
+    size_t peers, accusers, slow_peers, suspects;
+};
+
+static struct opinions opinions_of(const struct host *h)
+{
+    struct opinions o = { 0 };
+    for (const struct peer *p = h->peers; p != NULL; p = p->hh.next) {
+        const struct peer_health *x = &p->health;
+        if (!is_recent(h, x->heard_ms)) continue;
+        o.peers++;
+        o.accusers += x->heard.finds_you_slow;
+        o.slow_peers += x->heard.is_slow;
+        o.suspects += x->meter.is_suspect && now_ms(h) - x->meter.late_at_ms < memory_ms(h) / 2;
+    }
+    return o;
+}
+
+static bool is_accused(struct opinions o)
+{
+    return o.accusers >= 2 && 2 * o.accusers > o.peers;
+}
+
+/* What this broker adds to every round trip: its own stalls, or the delay to its fastest peer. */
+static uint64_t own_delay_ms(const struct host *h)
+{
+    uint64_t ms = UINT32_MAX;
+    if (!is_watching(h)) return 0;
+    for (const struct peer *p = h->peers; p != NULL; p = p->hh.next)
+        if (p->is_up && is_recent(h, p->health.sampled_ms)) ms = least(ms, round_trip_of(h, p));
+    return greatest(ms, h->health.stall.current_ms);
+}
+
+static void measure_load(struct host *h, struct opinions o)
+{
+    struct health *x = &h->health;
+    struct saturation_sample sample = { .sent_bytes = x->frame_bytes,
+                                        .delay_ms = own_delay_ms(h),
+                                        .is_accused = is_accused(o),
+                                        .suspects_peer = o.suspects > 0 };
+    if (x->response_bytes != NULL) sample.sent_bytes += x->response_bytes(x->response_bytes_arg);
+    saturation_add(&x->saturation, sample, now_ms(h), h->options.election_timeout_ms);
+}
+
+static enum slow_reason verdict(const struct host *h, struct opinions o)
 {
     const struct health *x = &h->health;
-    size_t peers = 0, accusers = 0, slow_peers = 0;
-    for (const struct peer *p = h->peers; p != NULL; p = p->hh.next) {
-        if (!is_recent(h, p->health.heard_ms)) continue;
-        peers++;
-        accusers += p->health.heard.finds_you_slow;
-        slow_peers += p->health.heard.is_slow;
-    }
     /* A link that has become too slow to carry the peers' opinions has not recovered. */
-    if (x->slow_reason == SLOW_NETWORK && accusers == peers) return SLOW_NETWORK;
-    if (!x->disk.is_slow && (accusers < 2 || 2 * accusers <= peers)) return SLOW_NONE;
+    if (x->slow_reason == SLOW_NETWORK && o.accusers == o.peers) return SLOW_NETWORK;
+    if (!x->disk.is_slow && !is_accused(o)) return SLOW_NONE;
     if (x->slow_reason != SLOW_NONE) return x->slow_reason;
-    if (2 * (slow_peers + 1) > peers) return SLOW_NONE;
+    if (2 * (o.slow_peers + 1) > o.peers) return SLOW_NONE;
     if (x->disk.is_slow) return SLOW_DISK;
+    if (saturation_explains_delays(&x->saturation)) return SLOW_NONE;
     uint64_t usual_ms = least(STALL_MIN_MS + (2 * median_ms(h, NULL, stall_of)), floor_ms(h));
     return peak_ms(&x->stall) >= usual_ms ? SLOW_CPU : SLOW_NETWORK;
 }
@@ -304,6 +373,8 @@ static enum slow_reason verdict(const struct host *h)
 static void set_reason(struct host *h, enum slow_reason reason)
 {
     h->health.slow_reason = reason;
+    if (reason == SLOW_CPU || reason == SLOW_NETWORK)
+        saturation_on_own_handover(&h->health.saturation, now_ms(h));
     if (reason == SLOW_NONE)
         TRACE_INFO(h->env->trace, "broker keeps up with its peers again");
     else
@@ -339,8 +410,14 @@ void health_on_tick(struct host *h, uint64_t late_ms)
         schedule_probe(h, p);
     }
     bool ends_period = now_ms(h) - x->period_began_ms >= PERIOD_MS;
-    if (ends_period) end_period(h);
-    enum slow_reason reason = verdict(h);
+    struct opinions opinions = opinions_of(h);
+    if (ends_period) {
+        measure_load(h, opinions);
+        end_period(h);
+    }
+    if (is_accused(opinions))
+        saturation_on_accusation(&x->saturation, now_ms(h), h->options.election_timeout_ms);
+    enum slow_reason reason = verdict(h, opinions);
     bool has_changed = reason != x->slow_reason;
     if (has_changed) set_reason(h, reason);
     if (reason != SLOW_NONE && (has_changed || ends_period)) hand_over(h);

@@ -8,6 +8,7 @@
 
 #include "common/base/slow_reason.h"
 #include "common/raft/delay_meter.h"
+#include "common/raft/saturation.h"
 #include "proto/gen/peer.h"
 
 struct frame;
@@ -34,6 +35,7 @@ struct peer_health {
 
     struct peer_rpc_probe heard; /* its last message */
     uint64_t heard_ms, round_heard_ms;
+    uint8_t saturated_periods; /* for which its last notice of saturation still counts */
     bool owes_response;
     bool may_probe;   /* once per tick */
     bool needs_frame; /* otherwise the probe waits for a frame that is sent anyway */
@@ -48,12 +50,18 @@ struct health {
     struct recent_peak stall, sync;
     uint64_t vote_sync_ms, log_sync_ms; /* the ages of the running syncs at the last tick */
     struct delay_meter disk;
+    struct saturation saturation;
+    uint64_t frame_bytes; /* sent to peers so far */
+    uint64_t (*response_bytes)(void *arg);
+    void *response_bytes_arg;
 };
 
 /* ---- for the owner of a host ---- */
 
 /* Programs below feature level 4 reject probes. */
 void host_allow_probes(struct host *h, bool is_allowed);
+/* `total_bytes` returns what the process has sent in responses so far, which is part of its load. */
+void host_count_responses(struct host *h, uint64_t (*total_bytes)(void *arg), void *arg);
 enum slow_reason host_slow_reason(const struct host *h);
 /* That peer is slow, so consumers should not be sent to it. */
 bool host_peer_is_slow(struct host *h, int32_t node_id);

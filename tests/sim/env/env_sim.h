@@ -179,6 +179,8 @@ bool sim_is_cut(const struct sim_process *from, const struct sim_process *to);
 /* One-way delay of this link instead of the world's. */
 void sim_link_delay(struct sim_process *from, struct sim_process *to, enum sim_ways ways,
                     struct sim_range us);
+/* All that this host sends shares one queue with that rate. 0, the default, is no limit. */
+void sim_limit_uplink(struct sim_process *p, uint64_t bytes_per_s);
 /* Chance per segment on this link that its stream is reset, instead of the world's. */
 void sim_link_resets(struct sim_process *from, struct sim_process *to, enum sim_ways ways,
                      uint32_t ppm);

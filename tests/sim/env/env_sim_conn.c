@@ -116,10 +116,26 @@ size_t sim_end_take(struct end *end, struct env_room room)
     return n;
 }
 
+void sim_limit_uplink(struct sim_process *p, uint64_t bytes_per_s)
+{
+    p->sim->uplinks[p->host].bytes_per_s = bytes_per_s;
+}
+
+/* Returns how long it takes until these bytes have left the host. */
+static uint64_t uplink_enqueue(const struct end *end, size_t n)
+{
+    struct sim *sim = end->conn->sim;
+    struct sim_uplink *u = &sim->uplinks[end->at.host];
+    if (u->bytes_per_s == 0) return 0;
+    if (u->free_us < sim->now_us) u->free_us = sim->now_us;
+    u->free_us += n * 1000000 / u->bytes_per_s;
+    return u->free_us - sim->now_us;
+}
+
 uint8_t *sim_end_send(struct end *end, size_t n)
 {
     end->unacknowledged += n;
-    return segment_send(end, SEGMENT_DATA, n, 0)->bytes;
+    return segment_send(end, SEGMENT_DATA, n, uplink_enqueue(end, n))->bytes;
 }
 
 /* ---- arriving ---- */

@@ -69,6 +69,10 @@ struct sim {
     void (*on_sent)(void *arg, const struct sim_sent *x);
     void *on_sent_arg;
     struct sim_link links[SIM_HOSTS_MAX + 1][SIM_HOSTS_MAX + 1];
+    struct sim_uplink {
+        uint64_t bytes_per_s; /* 0: no limit */
+        uint64_t free_us;     /* when all that was sent has left */
+    } uplinks[SIM_HOSTS_MAX + 1];
 };
 
 void sim_event_arm(struct sim *sim, struct sim_event *ev, uint64_t at_us);

@@ -2,11 +2,13 @@
  *
  * S1  From ten seconds on, nine in ten records reach a consumer within a second.
  * S2  The status names that broker and the reason, and the broker leads nothing until it is well.
- * S3  No broker is named if all are equally sick, after one long pause, or for one slow link. */
+ * S3  No broker is named if all are equally sick, after one long pause, or for one slow link.
+ * S4  A load that saturates any of three equal brokers causes at most one hand-over. */
 #include "tests/lib/c/test.h"
 
 #include "common/node/node.h"
 #include "common/raft/replica_private.h"
+#include "tests/sim/cluster/blocking_client.h"
 #include "tests/sim/cluster/flotilla_story.h"
 #include "tests/sim/cluster/flotilla_sysadmin.h"
 
@@ -291,5 +293,82 @@ TEST(one_long_pause_or_one_slow_link_makes_no_broker_slow)
     expect_no_slow_broker(&s);
     delay_link(&s, 2, 3, slow_link.one_way_ms);
     expect_no_slow_broker(&s);
+    scene_end(&s);
+}
+
+TEST(a_broker_whose_log_syncs_hang_is_named)
+{
+    struct scene s;
+    scene_begin(&s, 1, BROKERS);
+    sim_disk_fail_always(flotilla_disk(s.f, BROKER(SICK)), SIM_OP_SYNC | SIM_OP_SYNCFS,
+                         "data/journal*", SIM_FAULT_STUCK, sim_now_ms(flotilla_sim(s.f)) + 20000);
+    flotilla_run(s.f, 15000);
+    expect_status(&s, SLOW_DISK);
+    scene_end(&s);
+}
+
+/* ---- load ---- */
+
+enum { UPLINK_BYTES_PER_S = 600 << 10, HOT_RECORDS = 10000 };
+
+/* Fills the only partition as fast as it can. Returns how often a broker became slow. */
+static int verdicts_under_load(struct scene *s, uint64_t ms)
+{
+    struct sim *sim = flotilla_sim(s->f);
+    bool was_slow[BROKERS + 1] = { false };
+    int verdicts = 0;
+    for (uint64_t end_ms = sim_now_ms(sim) + ms; sim_now_ms(sim) < end_ms;) {
+        blocking_produce_values(s->producer, "t", 0, 0, HOT_RECORDS);
+        for (int n = 1; n <= BROKERS; n++) {
+            bool is_slow = host_slow_reason(flotilla_node(s->f, BROKER(n))->host) != SLOW_NONE;
+            verdicts += is_slow && !was_slow[n];
+            was_slow[n] = is_slow;
+        }
+    }
+    return verdicts;
+}
+
+static void load_begin(struct scene *s, uint64_t seed, int narrow_uplinks)
+{
+    *s = (struct scene){ .f = begin(seed, 1, BROKERS) };
+    s->producer = kafka_new(s->f, "producer", (int[]){ 1, 2, 3, 0 });
+    s->admin = sysadmin_new(s->f, "operator");
+    create(s->producer, "t", 1, BROKERS);
+    WANT(s->f, sysadmin_settle(s->admin, TIMEOUT_MS));
+    assert_int_equal(flotilla_partition_leader(s->f, "t", 0), SICK);
+    for (int n = 1; n <= BROKERS; n++)
+        sim_limit_uplink(flotilla_process(s->f, BROKER(n)),
+                         n <= narrow_uplinks ? UPLINK_BYTES_PER_S : 4 * UPLINK_BYTES_PER_S);
+}
+
+static void saturated_then_sick(void *sickness, uint64_t seed)
+{
+    struct scene s;
+    load_begin(&s, seed, BROKERS);
+    assert_int_equal(verdicts_under_load(&s, 90000), 1);
+    expect_status(&s, SLOW_NONE);
+    assert_int_equal(flotilla_partition_leader(s.f, "t", 0), SICK);
+    assert_false(health_distrusts(peers_get(flotilla_node(s.f, BROKER(2))->host, SICK)));
+    expect_no_slow_broker(&s); /* the accusations outlast the load */
+    assert_int_equal(verdicts_under_load(&s, 15000), 0);
+
+    sicken(&s, SICK, sickness);
+    verdicts_under_load(&s, ONSET_MS);
+    assert_int_not_equal(flotilla_partition_leader(s.f, "t", 0), SICK);
+    heal(&s, SICK);
+    scene_end(&s);
+}
+
+TEST(equal_brokers_with_full_uplinks_settle_and_a_sick_one_still_hands_over)
+{
+    sim_for_seeds(1, 1, saturated_then_sick, &slow_link);
+    sim_for_seeds(2, 1, saturated_then_sick, &short_stalls);
+}
+
+TEST(a_broker_with_a_narrower_uplink_hands_over_whenever_the_load_returns)
+{
+    struct scene s;
+    load_begin(&s, 1, 1);
+    assert_true(verdicts_under_load(&s, 50000) >= 2);
     scene_end(&s);
 }
