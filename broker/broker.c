@@ -10,6 +10,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "broker/agent/stall_hold.h"
 #include "broker/agent/topic_schemas.h"
 #include "broker/broker_metrics.h"
 #include "broker/group/coordinator.h"
@@ -36,6 +37,7 @@
 #include "common/config/internal_topic.h"
 #include "common/net/allow.h"
 #include "common/node/node_security.h"
+#include "common/raft/health.h"
 #include "common/remote/bucket_node.h"
 
 enum { TRANSFER_MS = 3000, TICK_MS = 100 };
@@ -108,6 +110,18 @@ static void add_to_heartbeat(void *owner, struct arena *a, struct broker_heartbe
     const struct broker *b = owner;
     tiering_heartbeat_fill(b->tiering_heartbeat, a, q);
     if (q->bucket != NULL) q->default_retention_ms = b->topic_defaults.retention_ms;
+}
+
+static void add_bytes_out(void *sum, struct listener *l)
+{
+    *(uint64_t *)sum += listener_stats(l)->bytes_out;
+}
+
+static uint64_t response_bytes(void *service)
+{
+    uint64_t sum = 0;
+    service_each_listener(service, add_bytes_out, &sum);
+    return sum;
 }
 
 static void on_peer_up(void *owner, struct process_id p)
@@ -290,6 +304,7 @@ static enum status open_agent(struct broker *b, struct err *err)
                            &transaction_store_content, NULL);
     b->compactor = compactor_new(b->env, b->catalog, (uint64_t)c->compaction_look_ms);
     b->topic_schemas = topic_schemas_new(b->env, b->cluster, b->forward_client);
+    b->stall_hold = stall_hold_new(b->env, b->node.host, b->cluster, b->client);
     b->auto_create = auto_create_new(b->env, b->config, b->forward_client);
     b->leader_channel = leader_channel_new(&(struct leader_channel_opts){
         .env = b->env,
@@ -442,7 +457,9 @@ static enum status open_listeners(struct broker *b, struct err *err)
         };
         snprintf(opts.at.host, sizeof opts.at.host, "%s", l->bind.host);
         opts.at.port = l->bind.port;
-        s = service_listen(b->node.service, &opts, NULL, err);
+        struct listener *listener;
+        s = service_listen(b->node.service, &opts, &listener, err);
+        if (s == STATUS_OK) listener_set_hold(listener, stall_hold_for_listener(b->stall_hold));
         char at[LIMIT_ADDRESS], advertised[LIMIT_ADDRESS];
         if (s == STATUS_OK)
             TRACE_INFO(b->env->trace, "listening listener=%s address=%s advertised=%s", l->name,
@@ -467,6 +484,7 @@ enum status broker_open(struct env *env, const struct config_broker *config, str
     if (s == STATUS_OK) s = open_allow(b, err);
     if (s != STATUS_OK) return s; /* the process ends */
     host_set_lag_max(b->node.host, (uint64_t)config->replica_lag_max_ms);
+    host_count_responses(b->node.host, response_bytes, b->node.service);
     open_client(b);
     s = open_agent(b, err);
     if (s == STATUS_OK) s = open_listeners(b, err);
@@ -574,6 +592,7 @@ void broker_free(struct broker *b)
     fetch_sessions_free(b->fetch_sessions);
     topic_traffic_free(b->traffic);
     topic_schemas_free(b->topic_schemas);
+    stall_hold_free(b->stall_hold);
     auto_create_free(b->auto_create);
     agent_free(b->agent);
     tiering_heartbeat_free(b->tiering_heartbeat);

@@ -7,7 +7,7 @@ import os
 from pathlib import Path
 
 import pytest
-from cluster import TOLERATES_STALLS, TestCluster
+from cluster import TestCluster
 
 
 @pytest.hookimpl(hookwrapper=True)
@@ -59,5 +59,5 @@ def start_cluster(tmp_path):
 @pytest.fixture(scope="module")
 def shared_cluster(tmp_path_factory):
     """One controller and one broker for all tests of a file. Each test uses its own topics."""
-    with TestCluster(tmp_path_factory.mktemp("shared") / "cluster", 1, 1, [TOLERATES_STALLS]) as cluster:
+    with TestCluster(tmp_path_factory.mktemp("shared") / "cluster", controllers=1, brokers=1) as cluster:
         yield cluster

@@ -39,6 +39,7 @@ struct broker {
      * polls, and what clients ask for (a CreateTopics waits for what our own reports will say). */
     struct client *client, *poll_client, *forward_client;
     struct agent *agent;
+    struct stall_hold *stall_hold;
     struct auto_create *auto_create;
     struct leader_channel *leader_channel;
     struct forwarder *forwarder; /* of dead letters and staged messages */

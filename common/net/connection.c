@@ -32,6 +32,7 @@ enum {
     BUDGET_TURN_BYTES = 4 << 20,
     BUDGET_RESUMED_PER_TURN = 8,
     BUDGET_SLICE_US = 10000,
+    HOLD_POLL_MS = 2,
     /* See connection_restrict. */
     RESTRICTED_FRAME_BYTES = 64 << 10,
     RESTRICTED_READ_BYTES = 4 << 10,
@@ -262,12 +263,17 @@ static void await_next_turn(struct read_budget *b)
         env_timer_start(b->env, &b->next_turn, 0, on_budget_turn);
 }
 
+static bool is_held(const struct read_budget *b)
+{
+    return b != NULL && b->hold.is_held != NULL && b->hold.is_held(b->hold.arg);
+}
+
 static bool waits_for_slice(struct connection *c)
 {
     struct read_budget *b = c->opts.read_budget;
     if (b == NULL || inbox_bytes(framed_inbox(c->framed)) == 0) return false;
     if (list_is_linked(&c->budget_node)) return true;
-    if (!slice_is_over(b)) return false;
+    if (!slice_is_over(b) && !is_held(b)) return false;
     list_push_back(&b->waiting, &c->budget_node);
     await_next_turn(b);
     return true;
@@ -297,7 +303,7 @@ static void take_late(struct connection *c)
 {
     uint64_t late_us = c->progress_us + c->opts.limits.progress_short_ms * 1000;
     if (!has_room(c) || may_take(c) || now_us(c) < late_us) return;
-    take_frame(c);
+    if (!is_held(c->opts.read_budget)) take_frame(c);
 }
 
 /* A frame that has begun may be finished with memory above the limit, else frames that are all
@@ -357,6 +363,10 @@ static void on_budget_turn(struct env_timer *t)
     struct read_budget *b = CONTAINER_OF(t, struct read_budget, next_turn);
     b->used_bytes = 0;
     if (list_is_empty(&b->waiting)) return;
+    if (is_held(b)) {
+        env_timer_start(b->env, t, HOLD_POLL_MS, on_budget_turn);
+        return;
+    }
     begin_slice(b); /* or connections that have just been read would leave these no time */
     for (int large = 0; large < BUDGET_RESUMED_PER_TURN && !list_is_empty(&b->waiting);) {
         struct connection *c =
@@ -365,7 +375,7 @@ static void on_budget_turn(struct env_timer *t)
         large += !c->is_ending && uses_budget(c);
         read_or_pause(c);
         watch(c);
-        if (slice_is_over(b)) break;
+        if (slice_is_over(b) || is_held(b)) break;
     }
     if (!list_is_empty(&b->waiting)) await_next_turn(b);
 }

@@ -82,6 +82,13 @@ struct connection_stats {
     uint64_t paused;    /* reading stopped at a limit */
 };
 
+/* While `is_held` returns true, no connection starts a request, and further input stays in the
+ * sockets. It is asked before each request, and every few milliseconds while any waits. */
+struct request_hold {
+    bool (*is_held)(void *arg); /* NULL: never */
+    void *arg;
+};
+
 /* Bounds how much of large frames the connections of one listener read in one loop turn. Raft
  * traffic advances by one write per turn, so a turn that read from hundreds of producers would cost
  * this broker its leaderships. It also bounds the time for which they start requests of any size, so
@@ -94,6 +101,7 @@ struct read_budget {
     uint64_t slice_end_us; /* on the clock */
     struct list waiting;
     struct env_timer next_turn;
+    struct request_hold hold;
 };
 
 struct connection_opts {

@@ -220,6 +220,11 @@ enum status listener_open(const struct listener_opts *opts, struct listener **ou
     return STATUS_OK;
 }
 
+void listener_set_hold(struct listener *l, struct request_hold hold)
+{
+    l->read_budget.hold = hold;
+}
+
 uint16_t listener_port(const struct listener *l)
 {
     return l->port;

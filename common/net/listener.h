@@ -40,6 +40,8 @@ struct listener_opts {
 
 /* Binds and accepts from the next turn on. On failure err says why and *out is NULL. */
 enum status listener_open(const struct listener_opts *opts, struct listener **out, struct err *err);
+/* Has no effect on a listener with `limits.never_waits`. */
+void listener_set_hold(struct listener *l, struct request_hold hold);
 /* The port in use (also when 0 was asked for). */
 uint16_t listener_port(const struct listener *l);
 const char *listener_name(const struct listener *l);

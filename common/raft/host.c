@@ -200,6 +200,7 @@ static uint64_t now_ms(const struct host *h)
 static void note_alive(struct host *h)
 {
     uint64_t now = now_ms(h);
+    h->last_stall = stall_latest(h, now);
     if (now - h->alive_ms > h->options.election_timeout_ms / 2) {
         TRACE_WARN(h->env->trace,
                    "event loop stalled, reading pending messages before checking timeouts "
@@ -216,6 +217,7 @@ static void note_alive(struct host *h)
 static void on_stall_turn(struct env_timer *t)
 {
     struct host *h = CONTAINER_OF(t, struct host, stall_timer);
+    h->last_stall = stall_latest(h, now_ms(h));
     h->alive_ms = now_ms(h);
     if (--h->stall_turns > 0) {
         env_timer_start(h->env, &h->stall_timer, 0, on_stall_turn);

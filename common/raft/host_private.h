@@ -9,6 +9,7 @@
 #include "common/raft/peer_codec.h"
 #include "common/raft/peers.h"
 #include "common/raft/sleep.h"
+#include "common/raft/stall.h"
 #include "common/raft/throttle.h"
 
 struct host {
@@ -47,6 +48,7 @@ struct host {
     uint64_t awake_ms;    /* and ended; who slept has not listened */
     uint32_t stall_turns; /* > 0: waiting frames are being read first */
     struct env_timer stall_timer;
+    struct stall last_stall; /* also one that interrupted those turns */
 
     struct env_timer watch_timer;
     bool is_disk_hung; /* its hard states' sync is late, */

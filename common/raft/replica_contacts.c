@@ -114,12 +114,12 @@ uint64_t replica_majority_expires_ms(const struct replica *r)
     return latest_first[voters / 2];
 }
 
-/* After a stall, even the only voter refuses: its topic may have been deleted and created again
- * meanwhile, and a record that it acknowledged would be deleted with the old log. That only
- * narrows the window, because the refusal ends whether or not a controller was heard. */
+/* No other replica can have been elected while the only voter stalled. Its topic may have been
+ * deleted, so a broker holds new requests until it knows (broker/agent/stall_hold.h). */
 bool replica_may_answer(const struct replica *r)
 {
-    if (!r->serving || !replica_is_leader(r) || host_is_stalled(r->host)) return false;
+    if (!r->serving || !replica_is_leader(r)) return false;
+    if (host_is_stalled(r->host)) return guard_is_sole_voter(&r->guard);
     return holds_for_majority(r, replica_has_heard);
 }
 

@@ -108,8 +108,6 @@ def eventually(what, check, seconds=30, pause=0.1):
         time.sleep(pause)
 
 
-# A broker that stalls for half an election timeout rejects the requests that waited, and raw requests have no retries.
-TOLERATES_STALLS = "brokers:election_timeout=10s"
 HTTP_CACHE_S = 0.9  # FRESH_US in common/net/http_probes.c
 
 

@@ -9,7 +9,7 @@ import answers
 import golden_wire
 import kcat_roundtrip
 import pytest
-from cluster import ROOT, TOLERATES_STALLS, TestCluster, eventually
+from cluster import ROOT, TestCluster, eventually
 from wire import Connection, batches
 
 RECORDS = int(os.environ.get("TESTS_RECORDS", 100_000))
@@ -95,7 +95,7 @@ def test_every_advertised_version_accepts_the_bytes_of_kafkas_own_classes(cluste
 
 
 def test_responses_equal_those_recorded_from_kafka(start_cluster):
-    _, problems = answers.run(start_cluster(settings=[TOLERATES_STALLS]).bootstrap)
+    _, problems = answers.run(start_cluster().bootstrap)
     assert not problems, "\n".join(problems)
 
 

@@ -277,9 +277,9 @@ TEST(the_rest_of_a_turn_that_stood_still_answers_nothing)
     assert_false(answers_after_a_stall(2));
 }
 
-TEST(the_only_voter_does_not_answer_after_a_stall_either)
+TEST(the_only_voter_answers_after_a_stall)
 {
-    assert_false(answers_after_a_stall(1));
+    assert_true(answers_after_a_stall(1));
 }
 
 TEST(a_short_stall_of_all_costs_no_election)
