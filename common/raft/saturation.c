@@ -14,7 +14,7 @@ enum {
 static void learn(struct saturation *s, uint64_t rate, uint64_t now_ms)
 {
     if (rate < RATE_MIN) return;
-    s->busy_rate = rate / 2;
+    s->busy_rate = rate * 2 / 3;
     s->busy_ms = now_ms;
     s->unexplained = (struct delay_meter){ 0 };
 }

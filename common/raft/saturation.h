@@ -2,7 +2,7 @@
  *
  * Both are slower than their peers, so the first verdict is an experiment: if the delays move to
  * another broker with the leaderships, the load causes them. Both brokers then remember the rate at
- * which they were sending. Delays at half of that rate or more are no reason to hand over again,
+ * which they were sending. Delays from two thirds of that rate on cause no further hand-over,
  * unless the broker has since carried such a rate for a minute without any. */
 #ifndef FLOTILLA_RAFT_SATURATION_H
 #define FLOTILLA_RAFT_SATURATION_H

@@ -55,8 +55,8 @@ TEST(a_successor_is_excused_only_for_delays_that_came_with_the_load)
 TEST(a_rate_that_was_carried_without_delays_excuses_none)
 {
     struct saturation s = after_handover(FULL, 15, PEER_IS_LATE);
-    run(&s, 70, FULL * 2 / 3, WELL);
-    assert_false(is_excused(s, FULL * 2 / 3));
+    run(&s, 70, FULL * 3 / 4, WELL);
+    assert_false(is_excused(s, FULL * 3 / 4));
     assert_true(is_excused(s, FULL));
 }
 
