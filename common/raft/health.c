@@ -350,6 +350,7 @@ static void measure_load(struct host *h, struct opinions o)
     struct health *x = &h->health;
     struct saturation_sample sample = { .sent_bytes = x->frame_bytes,
                                         .delay_ms = own_delay_ms(h),
+                                        .stall_ms = x->stall.current_ms,
                                         .is_accused = is_accused(o),
                                         .suspects_peer = o.suspects > 0 };
     if (x->response_bytes != NULL) sample.sent_bytes += x->response_bytes(x->response_bytes_arg);

@@ -11,22 +11,23 @@ enum {
     RECOVERY_TIMEOUTS = DELAY_QUIET_TIMEOUTS + 12,
 };
 
-static void learn(struct saturation *s, uint64_t rate, uint64_t now_ms)
+static void learn(struct saturation *s, uint64_t rate, uint64_t stall_ms, uint64_t now_ms)
 {
     if (rate < RATE_MIN) return;
     s->busy_rate = rate * 2 / 3;
+    s->busy_stall_ms = stall_ms;
     s->busy_ms = now_ms;
     s->unexplained = (struct delay_meter){ 0 };
 }
 
 void saturation_on_own_handover(struct saturation *s, uint64_t now_ms)
 {
-    s->own = (struct handover_mark){ now_ms, s->rate };
+    s->own = (struct handover_mark){ now_ms, s->rate, s->stall_ms };
 }
 
 void saturation_on_peer_handover(struct saturation *s, uint64_t now_ms)
 {
-    s->peers = (struct handover_mark){ now_ms, s->rate };
+    s->peers = (struct handover_mark){ now_ms, s->rate, s->stall_ms };
 }
 
 /* The successor's view: the delays came with a peer's leaderships. */
@@ -34,7 +35,8 @@ void saturation_on_accusation(struct saturation *s, uint64_t now_ms, uint64_t el
 {
     bool has_taken_over =
         s->peers.at_ms != 0 && now_ms - s->peers.at_ms < DELAY_QUIET_TIMEOUTS * election_timeout_ms;
-    if (has_taken_over && s->rate > s->peers.rate + (s->peers.rate / 4)) learn(s, s->rate, now_ms);
+    if (has_taken_over && s->rate > s->peers.rate + (s->peers.rate / 4))
+        learn(s, s->rate, s->stall_ms, now_ms);
 }
 
 /* The first broker's view: it is well without its load, and another one is late. The experiment ends
@@ -47,7 +49,7 @@ static void judge_own_handover(struct saturation *s, struct saturation_sample sa
         if (now_ms - s->own.at_ms > RECOVERY_TIMEOUTS * election_timeout_ms) s->own.at_ms = 0;
         return;
     }
-    if (sample.suspects_peer) learn(s, s->own.rate, now_ms);
+    if (sample.suspects_peer) learn(s, s->own.rate, s->own.stall_ms, now_ms);
     if (sample.suspects_peer || s->rate >= s->own.rate / 2) s->own.at_ms = 0;
 }
 
@@ -71,12 +73,16 @@ void saturation_add(struct saturation *s, struct saturation_sample sample, uint6
     uint64_t elapsed_ms = now_ms - s->sampled_ms;
     if (elapsed_ms == 0 || sample.sent_bytes < s->sent_bytes) return;
     s->rate = (s->rate + ((sample.sent_bytes - s->sent_bytes) * 1000 / elapsed_ms)) / 2;
+    s->stall_ms = (s->stall_ms + sample.stall_ms) / 2;
     s->sent_bytes = sample.sent_bytes;
     s->sampled_ms = now_ms;
     judge_own_handover(s, sample, now_ms, election_timeout_ms);
     rule_out_easy_rates(s, sample.delay_ms >= delay_floor_ms(election_timeout_ms), now_ms);
-    struct delay_sample delay = { .delay_ms = saturation_is_reached(s) ? 0 : sample.delay_ms,
-                                  .duration_ms = elapsed_ms };
+    struct delay_sample delay = { .delay_ms = sample.delay_ms, .duration_ms = elapsed_ms };
+    if (saturation_is_reached(s)) {
+        delay.delay_ms = sample.stall_ms;
+        delay.peers_ms = s->busy_stall_ms;
+    }
     delay_meter_add(&s->unexplained, delay, now_ms, election_timeout_ms);
     if (sample.is_accused && saturation_is_reached(s)) s->busy_ms = now_ms;
     if (now_ms - s->busy_ms > MEMORY_MS) s->busy_rate = 0;

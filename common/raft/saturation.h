@@ -12,21 +12,23 @@
 /* A zeroed struct is ready for use. Rates are in bytes sent per second. */
 struct saturation {
     uint64_t sampled_ms, sent_bytes;
-    uint64_t rate;      /* smoothed over a few samples */
-    uint64_t busy_rate; /* from which delays are normal; 0: not known */
-    uint64_t busy_ms;   /* when that last explained a delay */
-    uint64_t easy_since_ms,
-        easy_bytes; /* since when it is that busy without delays, and sent_bytes then */
+    uint64_t rate, stall_ms; /* smoothed over a few samples */
+    uint64_t busy_rate;      /* from which delays are normal; 0: not known */
+    uint64_t busy_stall_ms;  /* usual under that load; much longer ones have another cause */
+    uint64_t busy_ms;        /* when that last explained a delay */
+    /* Since when it is that busy without delays, and sent_bytes then. */
+    uint64_t easy_since_ms, easy_bytes;
     struct delay_meter unexplained; /* of the delays at lower rates */
     /* When this broker, and when a peer, last began to hand over, with this broker's rate then. */
     struct handover_mark {
-        uint64_t at_ms, rate;
+        uint64_t at_ms, rate, stall_ms;
     } own, peers;
 };
 
 struct saturation_sample {
     uint64_t sent_bytes; /* since the start */
     uint64_t delay_ms;   /* that this broker causes */
+    uint64_t stall_ms;   /* the longest of its event loop */
     bool is_accused;     /* most peers find this broker slow */
     bool suspects_peer;  /* some peer is late now, and has been for a while */
 };
