@@ -217,7 +217,31 @@ static const struct problem_row rows[PROBLEM_CODES] = {
         .page = "reference/queues.md",
     },
 
-    /* Mirrors */
+    /* Mirrors. They are warnings, so that a lost source does not stop a rolling restart. */
+    [PROBLEM_MIRROR_SOURCE_UNREADABLE] = {
+        "mirror_source_unreadable", PROBLEM_SEVERITY_WARNING, "mirror",
+        .meaning = "The mirror cannot reach its source, or cannot log in.",
+        .remedy = "Repair the source or the login. If the source is lost, fail over.",
+        .page = "operations/disaster-recovery.md",
+    },
+    [PROBLEM_MIRROR_INCOMPLETE] = {
+        "mirror_incomplete", PROBLEM_SEVERITY_WARNING, "mirror",
+        .meaning = "A topic, group, setting, user, ACL, quota or schema of the source is not copied.",
+        .remedy = "Run the command that the problem names, or remove the cause.",
+        .page = "reference/mirroring.md",
+    },
+    [PROBLEM_MIRROR_BEHIND] = {
+        "mirror_behind", PROBLEM_SEVERITY_WARNING, "mirror",
+        .meaning = "A part of the copy has not been known to be current for five minutes.",
+        .remedy = "Resume the mirror, end the source's open transaction, or wait for the copy.",
+        .page = "operations/disaster-recovery.md",
+    },
+    [PROBLEM_MIRROR_SOURCE_USED] = {
+        "mirror_source_used", PROBLEM_SEVERITY_WARNING, "mirror",
+        .meaning = "After a switch, the source has records or consumers that this cluster lacks.",
+        .remedy = "Move its clients here. `flotilla mirror return` saves the records.",
+        .page = "operations/disaster-recovery.md",
+    },
 
     /* The bucket */
     [PROBLEM_RESTORE_RUNNING] = {

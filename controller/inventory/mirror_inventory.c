@@ -81,13 +81,23 @@ void mirror_inventory_advise(struct mirror_inventory *inv, enum remedy_risk risk
     item->is_lossy = risk == REMEDY_GIVES_UP_DATA;
     item->remedy.at = arena_array(&inv->arena, REMEDY_WORDS_MAX, sizeof *item->remedy.at);
     item->remedy.n = 0;
+    bool has_option = false, is_name_moved = false;
     va_list args;
     va_start(args, risk);
     for (const char *word; (word = va_arg(args, const char *)) != NULL;) {
-        ASSERT(item->remedy.n < REMEDY_WORDS_MAX);
+        ASSERT(item->remedy.n < REMEDY_WORDS_MAX - 2);
+        /* A name such as `--yes` must not become an option, so it goes behind `--`. */
+        if (word[0] == '-' && !has_option && !is_name_moved && slice_equal_text(item->name, word)) {
+            is_name_moved = true;
+            continue;
+        }
+        has_option |= word[0] == '-';
         item->remedy.at[item->remedy.n++] = own(inv, word);
     }
     va_end(args);
+    if (!is_name_moved) return;
+    item->remedy.at[item->remedy.n++] = slice_of_text("--");
+    item->remedy.at[item->remedy.n++] = item->name;
 }
 
 static bool copy_text(struct slice text, struct arena *a, struct slice *out)

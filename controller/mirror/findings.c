@@ -1,5 +1,6 @@
 /* Reports the items of each mirror's inventory that are not copied to `cluster status`. */
 #include "controller/mirror/mirror_watch.h"
+#include "controller/mirror/recovery_point.h"
 
 enum { FINDINGS_PER_MIRROR = 20 };
 
@@ -24,8 +25,24 @@ static bool add_finding(const struct mirror_watch *w, const struct mirror_item *
         .topic = is_topic && kept.name.n > 0 ? kept.name : SLICE_NULL,
         .kind = kept.reason,
         .detail = kept.detail,
+        .remedy = kept.remedy,
+        .is_lossy = kept.is_lossy,
     };
     return !slice_is_null(kept.detail);
+}
+
+/* A pause, or an item that is pending or old, becomes a finding only once it has lasted. */
+static bool add_delay(const struct mirror_watch *w, struct mirror_inventory *inv, struct arena *a,
+                      struct cluster_status_mirror_finding_array *out)
+{
+    const struct mirror_item *worst = mirror_inventory_worst(inv, MIRROR_MAX_AGE_MS);
+    struct err line;
+    if (worst == NULL || recovery_point_last_known_age_ms(w) <= MIRROR_MAX_AGE_MS) return true;
+    mirror_item_line(worst, &line);
+    const struct mirror_item delay = { .reason = slice_of_text("behind"),
+                                       .detail = slice_of_text(line.text),
+                                       .remedy = worst->remedy };
+    return add_finding(w, &delay, a, out);
 }
 
 static bool find_in_mirror(const struct mirror_watch *w, struct arena *a,
@@ -38,6 +55,7 @@ static bool find_in_mirror(const struct mirror_watch *w, struct arena *a,
     for (size_t i = 0; fits && i < inv.items.n; i++)
         if (is_finding(&inv.items.at[i]) && ++count <= FINDINGS_PER_MIRROR)
             fits = add_finding(w, &inv.items.at[i], a, out);
+    if (count == 0) fits = add_delay(w, &inv, a, out);
     if (fits && count > FINDINGS_PER_MIRROR) {
         mirror_inventory_not_copied(&inv, MIRROR_ITEM_KIND_SOURCE, SLICE_NULL, "more",
                                     "%zu further findings are not shown",

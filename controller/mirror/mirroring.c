@@ -126,8 +126,10 @@ static void announce_copied_records(struct mirroring *m)
     if (now_ms - m->announced_ms < COPYING_REPORTS_MS / 2) return;
     m->announced_ms = now_ms;
     for (size_t i = 0; i < m->watches.n; i++) {
-        const struct mirror_watch *w = m->watches.at[i];
-        int64_t age_ms = recovery_point_of_records(w).awaited_ms;
+        struct mirror_watch *w = m->watches.at[i];
+        struct records_age records = recovery_point_of_records(w);
+        int64_t age_ms = records.awaited_ms;
+        recovery_point_remember(w, records);
         if (age_ms >= 0 && mirror_phase_is_copying(w->row.stored.phase))
             copied[n++] = (struct mirror_report_copied){ w->row.stored.since_version,
                                                          (int64_t)now_ms - age_ms };

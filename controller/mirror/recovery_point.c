@@ -103,6 +103,23 @@ int64_t recovery_point_of_metadata(const struct mirror_watch *w)
     return age_ms;
 }
 
+void recovery_point_remember(struct mirror_watch *w, struct records_age records)
+{
+    const int64_t ages_ms[MIRROR_PARTS] = { records.all_ms, recovery_point_of_offsets(w),
+                                            recovery_point_of_metadata(w) };
+    for (size_t part = 0; part < MIRROR_PARTS; part++)
+        if (ages_ms[part] >= 0)
+            w->last_known_ms[part] = (int64_t)env_now_ms(w->env) - ages_ms[part];
+}
+
+int64_t recovery_point_last_known_age_ms(const struct mirror_watch *w)
+{
+    int64_t age_ms = 0;
+    for (size_t part = 0; part < MIRROR_PARTS; part++)
+        age_ms = older_of(age_ms, (int64_t)env_now_ms(w->env) - w->last_known_ms[part]);
+    return age_ms;
+}
+
 void mirroring_read_ages(struct mirroring *m, struct metrics_reading *into)
 {
     static const char *const parts[MIRROR_PARTS] = { "records", "offsets", "metadata" };
@@ -111,11 +128,8 @@ void mirroring_read_ages(struct mirroring *m, struct metrics_reading *into)
     for (size_t i = 0; i < m->watches.n; i++) {
         struct mirror_watch *w = m->watches.at[i];
         if (!mirror_phase_is_copying(w->row.stored.phase)) continue;
-        const int64_t ages_ms[MIRROR_PARTS] = { recovery_point_of_records(w).all_ms,
-                                                recovery_point_of_offsets(w),
-                                                recovery_point_of_metadata(w) };
+        recovery_point_remember(w, recovery_point_of_records(w));
         for (size_t part = 0; part < MIRROR_PARTS; part++) {
-            if (ages_ms[part] >= 0) w->last_known_ms[part] = now_ms - ages_ms[part];
             metrics_emit(into, (const char *[]){ w->name, parts[part] },
                          (double)(now_ms - w->last_known_ms[part]) / 1000);
         }

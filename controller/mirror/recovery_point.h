@@ -22,4 +22,9 @@ int64_t recovery_point_of_offsets(const struct mirror_watch *w);
 /* Of topics, settings, ACLs and quotas. */
 int64_t recovery_point_of_metadata(const struct mirror_watch *w);
 
+/* Notes the ages that are known now. `records` is the result of recovery_point_of_records. */
+void recovery_point_remember(struct mirror_watch *w, struct records_age records);
+/* Of the oldest part. It keeps growing while that part's age is unknown. */
+int64_t recovery_point_last_known_age_ms(const struct mirror_watch *w);
+
 #endif

@@ -8,6 +8,5 @@
 
 json_t *mirror_findings_rows(const struct cluster_status_response *s);
 /* Adds them for people. */
-void mirror_findings_add(const struct cluster_status_response *s, struct config_text *text);
 
 #endif

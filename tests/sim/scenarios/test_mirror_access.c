@@ -203,7 +203,6 @@ static void lose_topic_and_all_rules(const char *topic)
     assert_int_equal(kafka_delete_topic(t.source.client, topic, PATIENCE_MS, NULL), 0);
     assert_int_equal(delete_acls(SOURCE, NULL, ACL_OP_ANY), 0);
     assert_int_equal(set_quota(SOURCE, "ann", 0), 0);
-    EVENTUALLY(contains(findings(), "acls_kept"));
 }
 
 TEST(source_that_returns_empty_erases_no_rule)
@@ -211,6 +210,7 @@ TEST(source_that_returns_empty_erases_no_rule)
     copy_rules_of_two_topics();
     assert_int_equal(kafka_delete_topic(t.source.client, "t", PATIENCE_MS, NULL), 0);
     lose_topic_and_all_rules("u");
+    EVENTUALLY(contains(findings(), "acls_kept"));
     expect_words(describe()->access_problem, "stay in force here");
     steer(ALTER_MIRROR_ACTION_FAILOVER, "");
     assert_string_equal(rules(), "bob:** ann:t* here:t ann:u* ann=100* ");
@@ -222,6 +222,7 @@ TEST(new_topic_at_a_source_that_returned_empty_erases_no_rule)
     copy_rules_of_two_topics();
     assert_int_equal(kafka_delete_topic(t.source.client, "t", PATIENCE_MS, NULL), 0);
     lose_topic_and_all_rules("u");
+    EVENTUALLY(contains(findings(), "acls_kept"));
     fill(SOURCE, "canary", 1);
     await_end(TARGET, "canary", 10);
     flotilla_run(t.target.f, TWO_COMPARISONS_MS);
@@ -233,6 +234,8 @@ TEST(loss_of_the_first_topic_alone_does_not_stop_other_revocations)
     copy_rules_of_two_topics();
     lose_topic_and_all_rules("t");
     await_rules("ann:t* here:t ");
+    flotilla_run(t.target.f, TWO_ROUNDS_MS);
+    assert_int_equal(findings().n, 0);
 }
 
 TEST(lost_topic_keeps_its_acls_and_other_revocations_are_copied)

@@ -6,7 +6,6 @@
 #include "controller/cli/client/await.h"
 #include "controller/cli/client/listener_probe.h"
 #include "controller/cli/views/leadership_view.h"
-#include "controller/cli/views/mirror_findings.h"
 #include "controller/cli/views/operation_view.h"
 #include "controller/cli/views/outsider_view.h"
 #include "controller/cli/views/problem_view.h"
@@ -89,7 +88,6 @@ static char *status_words(struct cli *cli, const struct cluster_status_response 
                      status_partition_columns);
     leadership_view_add(s, &text);
     restore_status_add(s, &text);
-    mirror_findings_add(s, &text);
     remote_findings_add(s, &text);
     problem_view_add(&s->problems, &text);
     config_text_add(&text, "\nThe cluster is %s.%s\n",

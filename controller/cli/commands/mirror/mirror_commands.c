@@ -1,55 +1,26 @@
 /* flotilla mirror ...: creates, shows, changes and ends mirrors. */
 #include <stdlib.h>
 
+#include "common/base/feature_level.h"
 #include "controller/cli/client/confirm.h"
-#include "controller/cli/commands/mirror/failover_warnings.h"
 #include "controller/cli/commands/mirror/inventory_view.h"
+#include "controller/cli/commands/mirror/mirror_change.h"
 #include "controller/cli/commands/mirror/mirror_client.h"
 #include "controller/cli/commands/mirror/mirror_view.h"
 #include "controller/cli/commands/mirror/mirror_wait.h"
 #include "controller/cli/commands/mirror/resume_groups.h"
+#include "controller/cli/commands/mirror/return_command.h"
 #include "controller/cli/commands/mirror/source_options.h"
 #include "controller/cli/commands/mirror/source_registry.h"
+#include "controller/cli/commands/mirror/switch_commands.h"
 #include "controller/cli/commands/mirror/verify.h"
 #include "proto/mirror_selection.h"
-
-static const char *name_of(const struct cli *cli)
-{
-    return args_positional(cli->args, 0);
-}
-
-/* A request for the mirror and the topics that the arguments name. */
-static struct alter_mirror_request request_of(struct cli *cli, enum alter_mirror_action action)
-{
-    const struct args *args = cli->args;
-    struct alter_mirror_request q = mirror_request(cli, action, name_of(cli));
-    q.topics.at = arena_array(&cli->arena, args->positionals_n, sizeof *q.topics.at);
-    for (size_t i = 1; i < args->positionals_n; i++)
-        q.topics.at[q.topics.n++] = slice_of_text(args_positional(args, i));
-    return q;
-}
-
-/* `effect` completes the sentence "3 topics ...". */
-static int show_change(struct cli *cli, const struct string_array *changed, const char *effect)
-{
-    json_t *tree = json_pack("{s:o, s:o}", "mirror", show_text(slice_of_text(name_of(cli))),
-                             "topics", mirror_view_strings(changed));
-    return cli_done(cli, tree, "mirror %s: %u topic%s %s\n", name_of(cli), changed->n,
-                    changed->n == 1 ? "" : "s", effect);
-}
-
-static int alter_and_show(struct cli *cli, const struct alter_mirror_request *q, const char *effect)
-{
-    struct string_array changed;
-    int result = mirror_alter(cli, q, &changed);
-    return result != CLI_DONE ? result : show_change(cli, &changed, effect);
-}
 
 static int show_summary(struct cli *cli, const char *sentence)
 {
     struct describe_mirrors_mirror m;
     if (!cli->is_json) return cli_done(cli, NULL, "%s\n", sentence);
-    int result = mirror_describe(cli, name_of(cli), MIRROR_TOPICS, &cli->arena, &m);
+    int result = mirror_describe(cli, mirror_name_given(cli), MIRROR_TOPICS, &cli->arena, &m);
     return result != CLI_DONE ? result : cli_show(cli, mirror_view_summary(&m), NULL);
 }
 
@@ -75,7 +46,7 @@ static void warn_of_shared_exclusions(struct cli *cli)
 static int run_create(struct cli *cli, const struct args *args)
 {
     struct alter_mirror_request q;
-    const char *name = name_of(cli);
+    const char *name = mirror_name_given(cli);
     struct kafka_source *source = source_options_read(cli, args_positional(args, 1), NULL);
     if (source == NULL) return CLI_USAGE;
     int result = mirror_creation_read(cli, name, source, &q);
@@ -109,7 +80,7 @@ static int check_nothing_dropped(struct cli *cli, const struct describe_mirrors_
     return cli_fail(cli, CLI_USAGE,
                     "mirror %s uses %s, but these options do not. They replace all of the source's "
                     "settings, so give those again (--force drops it)",
-                    name_of(cli), dropped);
+                    mirror_name_given(cli), dropped);
 }
 
 static int update_with_source(struct cli *cli, const struct describe_mirrors_mirror *m,
@@ -138,9 +109,27 @@ static int read_registry_change(struct cli *cli, struct mirror_registry **out)
     return CLI_DONE;
 }
 
+/* `m` has the new selection. */
+static bool confirm_exclusions(struct cli *cli, const struct describe_mirrors_mirror *m)
+{
+    bool ends_copies = false;
+    for (uint32_t i = 0; i < m->topics.n; i++) {
+        const struct describe_mirrors_topic *t = &m->topics.at[i];
+        if (uuid_is_zero(t->topic_id) || t->phase >= MIRROR_PHASE_ENDING ||
+            !mirror_patterns_match(&m->selection.topic_excludes, t->name))
+            continue;
+        ends_copies = true;
+        cli_warn(
+            cli,
+            "excluding topic %s ends its copying for good, and makes it writable here. Group offsets no longer wait for it",
+            arena_text(&cli->arena, t->name));
+    }
+    return !ends_copies || args_has(cli->args, "dry-run") || confirm(cli, "Exclude these topics?");
+}
+
 static int run_update(struct cli *cli, const struct args *args)
 {
-    struct alter_mirror_request q = request_of(cli, ALTER_MIRROR_ACTION_UPDATE);
+    struct alter_mirror_request q = mirror_request_given(cli, ALTER_MIRROR_ACTION_UPDATE);
     struct describe_mirrors_mirror m;
     bool has_source = args_has(args, "source") || source_options_are_given(args);
     int result = read_registry_change(cli, &q.registry);
@@ -151,16 +140,21 @@ static int run_update(struct cli *cli, const struct args *args)
         return cli_fail(cli, CLI_USAGE, "nothing to change; see flotilla mirror update --help");
     result = mirror_rate_read(cli, &q.bytes_per_second);
     if (result == CLI_DONE)
-        result = mirror_describe(cli, name_of(cli), MIRROR_TOPICS, &cli->arena, &m);
+        result = mirror_describe(cli, mirror_name_given(cli), MIRROR_TOPICS, &cli->arena, &m);
     if (result == CLI_DONE) result = mirror_selection_read(cli, &m.selection);
     if (result == CLI_DONE) result = mirror_replication_read(cli, &q.replication_factor);
     if (result == CLI_DONE) result = source_registry_check(cli, &q, &m);
     if (result != CLI_DONE) return result;
     warn_of_shared_exclusions(cli);
+    if (!confirm_exclusions(cli, &m)) return CLI_FAILED;
     if (mirror_selection_is_given(args)) q.selection = &m.selection;
     result = has_source ? update_with_source(cli, &m, q) : mirror_alter(cli, &q, NULL);
     if (result != CLI_DONE) return result;
-    return show_summary(cli, arena_printf(&cli->arena, "updated mirror %s", name_of(cli)));
+    if (q.validate_only)
+        return dry_run_done(cli, json_pack("{s:o}", "mirror", show_text(q.name)),
+                            "update mirror %s", mirror_name_given(cli));
+    return show_summary(cli,
+                        arena_printf(&cli->arena, "updated mirror %s", mirror_name_given(cli)));
 }
 
 /* ---- list and status ---- */
@@ -208,12 +202,12 @@ static int run_status(struct cli *cli, const struct args *args)
     struct arena arena;
     unsigned details = MIRROR_GROUPS | (args_has(args, "partitions") ? MIRROR_PARTITIONS : 0);
     if (cli_controllers(cli) == NULL) return CLI_USAGE;
-    int result = args_has(args, "wait")
-                     ? mirror_wait(cli, name_of(cli), MIRROR_COMPLETE, &(struct progress){ 0 })
-                     : CLI_DONE;
+    int result = args_has(args, "wait") ? mirror_wait(cli, mirror_name_given(cli), MIRROR_COMPLETE,
+                                                      &(struct progress){ 0 })
+                                        : CLI_DONE;
     if (result != CLI_DONE) return result;
     arena_init(&arena, MIRROR_ARENA_BYTES);
-    result = mirror_describe(cli, name_of(cli), details, &arena, &m);
+    result = mirror_describe(cli, mirror_name_given(cli), details, &arena, &m);
     if (result == CLI_DONE) result = show_status(cli, &m);
     if (result == CLI_DONE && (args_has(args, "check") || args_has(args, "max-age")))
         result = check_inventory(cli, &m);
@@ -225,8 +219,8 @@ static int run_status(struct cli *cli, const struct args *args)
 
 static int run_pause(struct cli *cli, const struct args *args)
 {
-    struct alter_mirror_request q = request_of(cli, ALTER_MIRROR_ACTION_PAUSE);
-    int result = alter_and_show(cli, &q, "paused");
+    struct alter_mirror_request q = mirror_request_given(cli, ALTER_MIRROR_ACTION_PAUSE);
+    int result = mirror_change_run(cli, &q, "paused");
     if (result == CLI_DONE && q.topics.n > 0)
         cli_warn(
             cli,
@@ -236,7 +230,7 @@ static int run_pause(struct cli *cli, const struct args *args)
 
 static int run_resume(struct cli *cli, const struct args *args)
 {
-    struct alter_mirror_request q = request_of(cli, ALTER_MIRROR_ACTION_RESUME);
+    struct alter_mirror_request q = mirror_request_given(cli, ALTER_MIRROR_ACTION_RESUME);
     if (count_given(args, "keep", "recopy", "from") > 1)
         return cli_fail(cli, CLI_USAGE, "--keep, --recopy and --from exclude each other");
     if (args_has(args, "from") && q.topics.n != 1)
@@ -246,182 +240,33 @@ static int run_resume(struct cli *cli, const struct args *args)
     if (args_has(args, "group") &&
         (q.topics.n > 0 || count_given(args, "keep", "recopy", "from") > 0))
         return cli_fail(cli, CLI_USAGE, "--group excludes a TOPIC, --keep, --recopy and --from");
-    if (args_has(args, "group")) return resume_groups_run(cli, name_of(cli));
+    if (args_has(args, "group")) return resume_groups_run(cli, mirror_name_given(cli));
     q.repair = args_has(args, "keep")     ? ALTER_MIRROR_REPAIR_KEEP
                : args_has(args, "recopy") ? ALTER_MIRROR_REPAIR_RECOPY
                : args_has(args, "from")   ? ALTER_MIRROR_REPAIR_SKIP
                                           : ALTER_MIRROR_REPAIR_NONE;
     q.partition = (int32_t)args_number(args, "partition", -1);
     q.offset = args_number(args, "from", -1);
+    if (args_has(args, "recopy") && mirror_is_below_level(cli, FEATURE_LEVEL_5))
+        cli_warn(
+            cli,
+            "below feature level 5, a new copy loses the topic's local settings, such as tiering; set them again");
+    if (q.validate_only)
+        return mirror_change_preview(cli, &q,
+                                     args_has(args, "recopy") ? "delete and copy again" : "resume",
+                                     NULL);
     if (args_has(args, "recopy") &&
         !confirm(cli, "Delete the blocked topics' records here, and copy them again?"))
         return CLI_FAILED;
-    return alter_and_show(cli, &q, args_has(args, "recopy") ? "will be copied again" : "resumed");
-}
-
-/* ---- promote and failover ---- */
-
-static int take_over_groups(struct cli *cli, struct alter_mirror_request *q)
-{
-    if (q->topics.n > 0) return cli_fail(cli, CLI_USAGE, "--group cannot be combined with a TOPIC");
-    q->action = ALTER_MIRROR_ACTION_TAKE_OVER_GROUPS;
-    q->groups = mirror_option_list(cli, "group");
-    if (q->groups.n == 0) return cli_fail(cli, CLI_USAGE, "--group is empty");
-    int result = mirror_alter(cli, q, NULL);
-    if (result != CLI_DONE) return result;
-    return cli_done(cli,
-                    json_pack("{s:o, s:o}", "mirror", show_text(q->name), "groups",
-                              mirror_view_strings(&q->groups)),
-                    "mirror %s: these groups no longer wait for the source\n", name_of(cli));
-}
-
-/* After the promotion, a diverged group is no longer reported, and cannot be copied again. */
-static int check_groups(struct cli *cli)
-{
-    enum { RETRY_MS = 250 };
-    uint64_t until_ms = loop_now_ms(&cli->loop) + cli->timeout_ms;
-    struct describe_mirrors_mirror m;
-    struct arena arena;
-    int result;
-    for (;; loop_sleep(&cli->loop, RETRY_MS)) {
-        arena_init(&arena, MIRROR_ARENA_BYTES);
-        result = mirror_describe(cli, name_of(cli), MIRROR_GROUPS, &arena, &m);
-        if (result != CLI_DONE || !failover_warnings_lack_groups(cli, &m) ||
-            loop_now_ms(&cli->loop) >= until_ms)
-            break;
-        arena_close(&arena);
-    }
-    if (result == CLI_DONE) result = failover_warnings_check_promotion(cli, &m);
-    arena_close(&arena);
-    return result;
-}
-
-static int run_promote(struct cli *cli, const struct args *args)
-{
-    struct alter_mirror_request q = request_of(cli, ALTER_MIRROR_ACTION_PROMOTE);
-    struct string_array changed;
-    if (count_given(args, "hold", "cancel", "group") + args_has(args, "wait") > 1)
-        return cli_fail(cli, CLI_USAGE, "--hold, --cancel, --group and --wait exclude each other");
-    if (args_has(args, "group")) return take_over_groups(cli, &q);
-    if (args_has(args, "cancel")) {
-        q.action = ALTER_MIRROR_ACTION_CANCEL_PROMOTION;
-        return alter_and_show(cli, &q, "no longer promoting");
-    }
-    if (args_has(args, "hold")) {
-        q.action = ALTER_MIRROR_ACTION_HOLD;
-        return alter_and_show(
-            cli, &q,
-            "held; producers retry until flotilla mirror promote, but those with acks=0 lose their records");
-    }
-    if (cli_controllers(cli) == NULL) return CLI_USAGE;
-    int result = check_groups(cli);
-    if (result != CLI_DONE) return result;
-    if (!confirm(cli, "End the copying for good, as soon as the source's producers have stopped?"))
-        return CLI_FAILED;
-    if (!args_has(args, "wait"))
-        return alter_and_show(cli, &q, "will be promoted once the source has stood still for 10 s");
-    result = mirror_alter(cli, &q, &changed);
-    if (result == CLI_DONE)
-        result = mirror_wait(cli, name_of(cli), MIRROR_PROMOTED,
-                             &(struct progress){ .topics = q.topics });
-    return result != CLI_DONE ? result : show_change(cli, &changed, "promoted");
-}
-
-static json_t *failover_rows(const struct describe_mirrors_mirror *m,
-                             const struct string_array *patterns)
-{
-    json_t *rows = json_array();
-    for (size_t j = 0; j < m->topics.n; j++) {
-        const struct describe_mirrors_topic *t = &m->topics.at[j];
-        if (!t->is_failover || (patterns->n > 0 && !mirror_patterns_match(patterns, t->name)))
-            continue;
-        for (uint32_t i = 0; i < t->partitions.n; i++) {
-            const struct describe_mirrors_partition *p = &t->partitions.at[i];
-            json_array_append_new(rows,
-                                  json_pack("{s:o, s:i, s:o, s:o, s:o}", "topic",
-                                            show_text(t->name), "partition", p->partition,
-                                            "end_offset", show_id(p->end_offset), "lag_offsets",
-                                            show_id(p->lag_offsets), "lag_ms",
-                                            show_id(p->report != NULL ? p->report->lag_ms : -1)));
-        }
-    }
-    return rows;
-}
-
-static bool has_unknown_lag(const json_t *rows)
-{
-    for (size_t i = 0; i < json_array_size(rows); i++)
-        if (json_is_null(json_object_get(json_array_get(rows, i), "lag_offsets"))) return true;
-    return false;
-}
-
-/* A paused or blocked topic has no lag until the controllers have asked the source, if it responds. */
-static int read_failover_rows(struct cli *cli, const struct string_array *patterns, json_t **rows)
-{
-    enum { PATIENCE_MS = 6000, POLL_MS = 250 };
-    uint64_t until_ms = loop_now_ms(&cli->loop) + PATIENCE_MS;
-    for (;;) {
-        struct describe_mirrors_mirror m;
-        struct arena arena;
-        arena_init(&arena, MIRROR_ARENA_BYTES);
-        int result = mirror_describe(cli, name_of(cli), MIRROR_PARTITIONS, &arena, &m);
-        *rows = result == CLI_DONE ? failover_rows(&m, patterns) : NULL;
-        arena_close(&arena);
-        if (!has_unknown_lag(*rows) || m.reason != MIRROR_REASON_NONE ||
-            loop_now_ms(&cli->loop) >= until_ms)
-            return result;
-        json_decref(*rows);
-        loop_sleep(&cli->loop, POLL_MS);
-    }
-}
-
-static void add_behind_column(json_t *rows)
-{
-    for (size_t i = 0; i < json_array_size(rows); i++) {
-        json_t *row = json_array_get(rows, i), *lag_ms = json_object_get(row, "lag_ms");
-        char text[32];
-        if (json_is_integer(lag_ms))
-            json_object_set_new(row, "behind",
-                                json_string(
-                                    mirror_view_duration(json_integer_value(lag_ms), text)));
-    }
-}
-
-static int run_failover(struct cli *cli, const struct args *args)
-{
-    static const struct column columns[] = {
-        { "TOPIC", "topic", COLUMN_TEXT },
-        { "PARTITION", "partition", COLUMN_NUMBER },
-        { "WRITABLE FROM", "end_offset", COLUMN_NUMBER },
-        { "LAST KNOWN LAG", "lag_offsets", COLUMN_NUMBER },
-        { "BEHIND", "behind", COLUMN_NUMBER },
-        { 0 },
-    };
-    struct alter_mirror_request q = request_of(cli, ALTER_MIRROR_ACTION_FAILOVER);
-    json_t *rows = NULL;
-    if (cli_controllers(cli) == NULL) return CLI_USAGE;
-    failover_warnings_print(cli, name_of(cli));
-    if (q.topics.n > 0)
-        cli_warn(
-            cli,
-            "group offsets no longer wait for these topics, so a job that writes to them at the source skips that input here");
-    if (!confirm(cli, "End the copying now? Records that are not here yet will not be copied."))
-        return CLI_FAILED;
-    int result = mirror_alter(cli, &q, NULL);
-    if (result == CLI_DONE)
-        result = mirror_wait(cli, name_of(cli), MIRROR_PROMOTED,
-                             &(struct progress){ .topics = q.topics });
-    if (result == CLI_DONE) result = read_failover_rows(cli, &q.topics, &rows);
-    if (result != CLI_DONE) return result;
-    if (!cli->is_json) add_behind_column(rows);
-    return cli_show(cli, rows, columns);
+    return mirror_change_run(cli, &q,
+                             args_has(args, "recopy") ? "will be copied again" : "resumed");
 }
 
 /* ---- delete ---- */
 
 static int run_delete(struct cli *cli, const struct args *args)
 {
-    struct alter_mirror_request q = request_of(cli, ALTER_MIRROR_ACTION_DELETE);
+    struct alter_mirror_request q = mirror_request_given(cli, ALTER_MIRROR_ACTION_DELETE);
     struct string_array changed = { 0 };
     struct err err;
     bool keeps = args_has(args, "keep-topics"), deletes = args_has(args, "delete-topics");
@@ -430,11 +275,14 @@ static int run_delete(struct cli *cli, const struct args *args)
     if (cli_controllers(cli) == NULL) return CLI_USAGE;
     if (keeps) q.unpromoted_topics = ALTER_MIRROR_UNPROMOTED_TOPICS_KEEP;
     if (deletes) q.unpromoted_topics = ALTER_MIRROR_UNPROMOTED_TOPICS_DELETE;
-    if (keeps) failover_warnings_print(cli, name_of(cli));
-    if (!confirm(cli, "Delete mirror %s%s?", name_of(cli),
-                 deletes ? ", and its unpromoted topics with all their records"
-                 : keeps ? ", and make its topics writable as they are"
-                         : ""))
+    struct describe_mirrors_mirror_array found;
+    bool ends_copy = keeps && mirrors_describe_quietly(cli, mirror_name_given(cli), MIRROR_TOPICS,
+                                                       &cli->arena, &found, &err) == CLI_DONE;
+    if (ends_copy) failover_show_losses(cli, &q, NULL);
+    if (!q.validate_only && !confirm(cli, "Delete mirror %s%s?", mirror_name_given(cli),
+                                     deletes ? ", and its unpromoted topics with all their records"
+                                     : keeps ? ", and make its topics writable as they are"
+                                             : ""))
         return CLI_FAILED;
     int result = mirror_alter_quietly(cli, &q, &changed, &err);
     bool is_absent = result == CLI_NOT_FOUND && args_has(args, "if-exists");
@@ -442,8 +290,11 @@ static int run_delete(struct cli *cli, const struct args *args)
         return cli_fail(cli, (enum cli_exit)result, "%s", err.text);
     json_t *tree = json_pack("{s:o, s:o}", "mirror", show_text(q.name), "topics",
                              mirror_view_strings(&changed));
-    if (is_absent) return cli_done(cli, tree, "mirror %s does not exist\n", name_of(cli));
-    return cli_done(cli, tree, "deleted mirror %s%s\n", name_of(cli),
+    if (is_absent) return cli_done(cli, tree, "mirror %s does not exist\n", mirror_name_given(cli));
+    if (q.validate_only)
+        return dry_run_done(cli, tree, "delete mirror %s, and %s its %u unpromoted topics",
+                            mirror_name_given(cli), deletes ? "delete" : "keep", changed.n);
+    return cli_done(cli, tree, "deleted mirror %s%s\n", mirror_name_given(cli),
                     deletes ? " and its unpromoted topics" : "; its topics remain");
 }
 
@@ -487,6 +338,8 @@ static const struct option update_options[] = {
     { .name = "force",
       .kind = OPTION_FLAG,
       .help = "stop using TLS, a login or a client certificate that is not given again" },
+    DRY_RUN_OPTION,
+    CONFIRM_OPTION,
     { 0 },
 };
 
@@ -531,6 +384,7 @@ static const struct option resume_options[] = {
       .value = "N",
       .max = INT32_MAX,
       .help = "the partition of --from. Default: the topic's only unreadable one" },
+    DRY_RUN_OPTION,
     CONFIRM_OPTION,
     { 0 },
 };
@@ -549,13 +403,16 @@ static const struct option promote_options[] = {
               "source. Their consumers may repeat records" },
     { .name = "force",
       .kind = OPTION_FLAG,
-      .help = "promote although a group has diverged; its consumers may skip records" },
-    WAIT_OPTION("wait until the topics are writable; only --timeout limits that"),
+      .help =
+          "promote although a group, an ACL or another item is not copied; a diverged group may skip records" },
+    WAIT_OPTION(
+        "wait until the topics are writable, and cancel the promotion if that fails; only --timeout limits the wait"),
+    DRY_RUN_OPTION,
     CONFIRM_OPTION,
     { 0 },
 };
 
-static const struct option failover_options[] = { CONFIRM_OPTION, { 0 } };
+static const struct option failover_options[] = { DRY_RUN_OPTION, CONFIRM_OPTION, { 0 } };
 
 static const struct option delete_options[] = {
     { .name = "keep-topics",
@@ -566,6 +423,7 @@ static const struct option delete_options[] = {
       .help =
           "delete unpromoted topics, and the copied ACLs and quotas that no promoted topic needs" },
     { .name = "if-exists", .kind = OPTION_FLAG, .help = "succeed if there is no such mirror" },
+    DRY_RUN_OPTION,
     CONFIRM_OPTION,
     { 0 },
 };
@@ -659,7 +517,7 @@ const struct command mirror_commands[] = {
       .examples = "flotilla mirror promote east --wait\n"
                   "flotilla mirror promote east orders payments\n",
       .options = promote_options,
-      .run = run_promote },
+      .run = promote_command_run },
     { .group = "mirror",
       .name = "failover",
       .positionals = "MIRROR [TOPIC...]",
@@ -668,10 +526,25 @@ const struct command mirror_commands[] = {
           "For a source that is lost. Records that were not copied yet stay behind, and consumers\n"
           "may repeat a few seconds of work. Waits until the topics are writable, and prints each\n"
           "partition's last known lag, and under BEHIND the time since it last had everything. A\n"
-          "dash means unknown.\n",
+          "dash means unknown. Before it asks, it prints the age of the copy and what that lacks.\n",
       .examples = "flotilla mirror failover east\n",
       .options = failover_options,
-      .run = run_failover },
+      .run = failover_command_run },
+    { .group = "mirror",
+      .name = "return",
+      .positionals = "MIRROR",
+      .summary = "Go back to the primary after a failover or promotion",
+      .help =
+          "Run it against the standby, which has MIRROR. The command copies the standby to the primary,\n"
+          "asks you to stop the applications, makes the primary writable, and lets MIRROR follow it\n"
+          "again. Records that only the primary has are saved in files first. The --source options say\n"
+          "how the primary logs in to the standby. Both clusters must be Flotilla. The command may be\n"
+          "interrupted, and resumes when it is run again. Only --timeout limits its waits.\n",
+      .examples =
+          "flotilla mirror return east --to east1:9093 --dry-run\n"
+          "flotilla mirror return east --profile west --to east --source-config west.properties\n",
+      .options = return_command_options,
+      .run = return_command_run },
     { .group = "mirror",
       .name = "delete",
       .positionals = "MIRROR",

@@ -75,13 +75,15 @@ int resume_groups_run(struct cli *cli, const char *mirror)
     for (uint32_t i = 0; i < q.groups.n && result == CLI_DONE; i++)
         result = check_pattern(cli, &m, q.groups.at[i]);
     if (result != CLI_DONE) return result;
-    if (!confirm(cli, "Replace these groups' offsets here with those of the source?"))
+    q.validate_only = args_has(cli->args, "dry-run");
+    if (!q.validate_only &&
+        !confirm(cli, "Replace these groups' offsets here with those of the source?"))
         return CLI_FAILED;
     result = mirror_alter(cli, &q, NULL);
-    if (result == CLI_DONE) result = wait_until_copied(cli, mirror, &q.groups);
+    if (result == CLI_DONE && !q.validate_only) result = wait_until_copied(cli, mirror, &q.groups);
     if (result != CLI_DONE) return result;
-    return cli_done(cli,
-                    json_pack("{s:o, s:o}", "mirror", show_text(q.name), "groups",
-                              mirror_view_strings(&q.groups)),
-                    "mirror %s: these groups are copied again\n", mirror);
+    json_t *tree = json_pack("{s:o, s:o}", "mirror", show_text(q.name), "groups",
+                             mirror_view_strings(&q.groups));
+    if (q.validate_only) return dry_run_done(cli, tree, "copy these groups again");
+    return cli_done(cli, tree, "mirror %s: these groups are copied again\n", mirror);
 }

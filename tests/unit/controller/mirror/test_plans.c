@@ -73,7 +73,7 @@ TEST(each_doubt_holds_a_promotion_back_and_is_named)
     EXPECT_WAIT(report.copied_offset = 99, "1 offsets left");
     EXPECT_WAIT(report.copied_offset = 101, "is ahead");
     EXPECT_WAIT(report.reason = MIRROR_REASON_DIVERGED, "blocked: diverged");
-    EXPECT_WAIT(row.stored.is_source_deleted = true, "source_deleted");
+    EXPECT_WAIT(row.stored.is_source_deleted = topic.is_listed = true, "source_deleted");
     EXPECT_WAIT(row.stored.is_paused = true, "paused");
 }
 

@@ -1,0 +1,331 @@
+/* flotilla mirror return moves the applications from the standby back to the primary:
+ *
+ * 1. Read both clusters, and print the plan (return_plan.c). --dry-run ends here.
+ * 2. Create a reverse mirror on the primary, which makes its topics read-only.
+ * 3. Save the tail of each diverged topic (return_tails.c), and only then have the topic copied again.
+ * 4. Wait until the copy has caught up. --no-promote ends here.
+ * 5. Wait until the consumers have left the standby and their last offsets are copied, and promote.
+ * 6. Restart the standby's mirror, and delete the reverse mirror.
+ *
+ * The two mirrors are the only state, so the command may be killed at any point and run again. A
+ * promotion that fails is cancelled. */
+#include "controller/cli/commands/mirror/return_command.h"
+
+#include "controller/cli/client/brokers.h"
+#include "controller/cli/client/confirm.h"
+#include "controller/cli/commands/mirror/interrupt_notice.h"
+#include "controller/cli/commands/mirror/mirror_view.h"
+#include "controller/cli/commands/mirror/mirror_wait.h"
+#include "controller/cli/commands/mirror/promotion_client.h"
+#include "controller/cli/commands/mirror/return_impl.h"
+#include "controller/cli/commands/mirror/source_options.h"
+#include "controller/cli/commands/mirror/source_registry.h"
+
+enum { POLL_MS = 500, DIRECTORY_BYTES_MAX = 255 };
+
+static const char *const situations[] = {
+    [RETURN_NOT_BEGUN] = "Nothing was changed.",
+    [RETURN_COPYING] =
+        "The standby is still the cluster to use. The primary is read-only, and goes "
+        "on copying it. To resume, run the same command again.",
+    [RETURN_SWITCHED] =
+        "The primary is the cluster to use, but the standby does not follow it yet. "
+        "To resume, run the same command again.",
+    [RETURN_FOLLOWING] = "The primary is the cluster to use, and the standby is catching up. To "
+                         "finish, run the same command again.",
+};
+
+static void enter(struct mirror_return *r, enum return_stage stage)
+{
+    r->stage = stage;
+    interrupt_notice_set(r->cli, situations[stage]);
+}
+
+static void announce(struct cli *cli, const char *line)
+{
+    cli_progress(cli, NULL);
+    fprintf(cli->opts->err, "%s\n", line);
+    fflush(cli->opts->err);
+}
+
+/* ---- waiting for the reverse mirror ---- */
+
+struct waiting {
+    struct mirror_return *r;
+    struct cli *cli;
+    struct progress progress;
+    uint64_t vacated_ms; /* since when no group has members on the standby, or 0 */
+    bool is_over;
+    struct err line;
+};
+
+static int wait_for(struct mirror_return *r, struct cli *cli,
+                    int (*look)(struct waiting *w, const struct describe_mirrors_mirror *m))
+{
+    struct waiting w = { r, cli };
+    struct ticker ticker = { 0 };
+    for (uint64_t begun_ms = loop_now_ms(&cli->loop);; loop_sleep(&cli->loop, POLL_MS)) {
+        struct describe_mirrors_mirror m;
+        struct arena arena;
+        arena_init(&arena, MIRROR_ARENA_BYTES);
+        int result =
+            mirror_describe(cli, r->reverse_name, MIRROR_PARTITIONS | MIRROR_GROUPS, &arena, &m);
+        if (result == CLI_DONE) w.is_over = m.phase >= MIRROR_PHASE_ENDING;
+        if (result == CLI_DONE && !w.is_over) result = look(&w, &m);
+        arena_close(&arena);
+        if (result != CLI_DONE || w.is_over) return result;
+        if (args_has(cli->args, "timeout") && loop_now_ms(&cli->loop) - begun_ms >= cli->timeout_ms)
+            return cli_fail(cli, CLI_TIMED_OUT, "still waiting after %g s: %s",
+                            (double)cli->timeout_ms / 1000, w.line.text);
+        ticker_show(cli, &ticker, w.line.text);
+    }
+}
+
+/* ---- 2 to 4 ---- */
+
+static bool needs_new_copy(const struct describe_mirrors_topic *t)
+{
+    return t->reason == MIRROR_REASON_DIVERGED || t->reason == MIRROR_REASON_TOMBSTONES_MISSED;
+}
+
+/* A partition that neither copies nor is blocked may still turn out to have a tail. */
+static bool are_tails_known(const struct describe_mirrors_topic *t)
+{
+    for (uint32_t i = 0; i < t->partitions.n; i++) {
+        const struct mirror_partition_report *p = t->partitions.at[i].report;
+        if (p == NULL || (p->reason != MIRROR_REASON_DIVERGED &&
+                          p->reason != MIRROR_REASON_TOMBSTONES_MISSED && p->source_end_offset < 0))
+            return false;
+    }
+    return true;
+}
+
+static int replace_topic(struct waiting *w, const struct describe_mirrors_topic *t)
+{
+    struct alter_mirror_request q =
+        mirror_request(w->cli, ALTER_MIRROR_ACTION_RESUME, w->r->reverse_name);
+    struct slice name = t->name;
+    q.repair = ALTER_MIRROR_REPAIR_RECOPY;
+    q.topics = (struct string_array){ .at = &name, .n = 1 };
+    int result = return_save_tails(w->r, w->cli, t);
+    if (result != CLI_DONE) return result;
+    /* The request can collide with the creation of another topic. The next look repeats it. */
+    mirror_alter_quietly(w->cli, &q, NULL, &w->line);
+    err_wrap(&w->line, "copying topic %.*s again", (int)name.n, (const char *)name.at);
+    return CLI_DONE;
+}
+
+static int look_at_copy(struct waiting *w, const struct describe_mirrors_mirror *m)
+{
+    bool has_diverged = false;
+    int result = CLI_DONE;
+    for (uint32_t i = 0; result == CLI_DONE && i < m->topics.n; i++) {
+        const struct describe_mirrors_topic *t = &m->topics.at[i];
+        if (!needs_new_copy(t)) continue;
+        has_diverged = true;
+        err_set(&w->line, "topic %.*s waits for its leaders, or for an open transaction",
+                (int)t->name.n, (const char *)t->name.at);
+        if (are_tails_known(t)) result = replace_topic(w, t);
+    }
+    if (has_diverged) return result;
+    enum progress_verdict verdict =
+        progress_of_copy(&w->progress, m, loop_now_ms(&w->cli->loop), &w->line);
+    w->is_over = verdict == PROGRESS_DONE && !mirror_view_is_incomplete(m, &w->line);
+    if (verdict != PROGRESS_STUCK) return CLI_DONE;
+    return cli_fail(w->cli, CLI_FAILED, "%s; on the primary, see flotilla mirror status %s",
+                    w->line.text, w->r->reverse_name);
+}
+
+static int delete_reverse_mirror(struct mirror_return *r, struct cli *cli)
+{
+    struct alter_mirror_request q =
+        mirror_request(cli, ALTER_MIRROR_ACTION_DELETE, r->reverse_name);
+    return r->has_reverse_mirror ? mirror_alter(cli, &q, NULL) : CLI_DONE;
+}
+
+static int copy_back(struct mirror_return *r, struct cli *cli)
+{
+    struct alter_mirror_request q = r->creation;
+    int result = r->expects_tails ? return_prepare_directory(r, cli) : CLI_DONE;
+    if (result == CLI_DONE && r->stage == RETURN_NOT_BEGUN) result = delete_reverse_mirror(r, cli);
+    if (result != CLI_DONE) return result;
+    /* The password, the rate or the selection may have changed since the earlier run. */
+    if (r->stage == RETURN_COPYING) q.action = ALTER_MIRROR_ACTION_UPDATE;
+    enter(r, RETURN_COPYING);
+    result = mirror_alter(cli, &q, NULL);
+    if (result != CLI_DONE) return result;
+    r->has_reverse_mirror = true;
+    announce(cli, "The primary is copying the standby. The applications can go on meanwhile.");
+    return wait_for(r, cli, look_at_copy);
+}
+
+/* ---- 5 ---- */
+
+static int look_at_groups(struct waiting *w, const struct describe_mirrors_mirror *m)
+{
+    uint64_t now_ms = loop_now_ms(&w->cli->loop);
+    for (uint32_t i = 0; i < m->groups.n && !args_has(w->cli->args, "force"); i++) {
+        const struct mirror_group_report *g = &m->groups.at[i];
+        if (g->source_members <= 0) continue;
+        err_set(&w->line, "group %.*s still has members on the standby; stop them",
+                (int)g->group_id.n, g->group_id.n > 0 ? (const char *)g->group_id.at : "");
+        w->vacated_ms = 0;
+        return CLI_DONE;
+    }
+    if (w->vacated_ms == 0) w->vacated_ms = now_ms;
+    w->is_over =
+        args_has(w->cli->args, "force") || (m->are_groups_complete && m->offsets_age_ms >= 0 &&
+                                            (uint64_t)m->offsets_age_ms < now_ms - w->vacated_ms);
+    if (m->offsets_age_ms >= 0 || !mirror_view_has_problem(m, &w->line))
+        err_set(&w->line, "copying the groups' last offsets");
+    return CLI_DONE;
+}
+
+static int promote(struct mirror_return *r, struct cli *cli)
+{
+    struct alter_mirror_request q =
+        mirror_request(cli, ALTER_MIRROR_ACTION_PROMOTE, r->reverse_name);
+    enum mirror_phase before = MIRROR_PHASE_MIRRORING;
+    int result = wait_for(r, cli, look_at_groups);
+    if (result == CLI_DONE) result = promotion_check(cli, &q, &before);
+    if (result == CLI_DONE) result = promotion_complete(cli, &q, before, NULL);
+    if (result != CLI_DONE) return result;
+    enter(r, RETURN_SWITCHED);
+    announce(cli, "The primary is writable. Start the applications there now.");
+    return CLI_DONE;
+}
+
+static int switch_back(struct mirror_return *r)
+{
+    announce(r->cli, "The primary has caught up. Stop the applications on the standby now.");
+    if (!confirm(r->cli, "Switch to the primary once they have stopped?")) return CLI_FAILED;
+    return return_session(r, ON_PRIMARY, promote);
+}
+
+/* ---- 6 ---- */
+
+static int restart_mirror(struct mirror_return *r, struct cli *cli)
+{
+    struct alter_mirror_request q = mirror_request(cli, ALTER_MIRROR_ACTION_RESTART, r->name);
+    int result = mirror_alter(cli, &q, NULL);
+    if (result == CLI_DONE) enter(r, RETURN_FOLLOWING);
+    return result;
+}
+
+static int await_standby(struct mirror_return *r, struct cli *cli)
+{
+    return mirror_wait(cli, r->name, MIRROR_COMPLETE, &(struct progress){ 0 });
+}
+
+/* ---- the command ---- */
+
+static int make_plan(struct mirror_return *r)
+{
+    int result = return_session(r, ON_STANDBY, return_inspect_standby);
+    if (result == CLI_DONE) result = return_session(r, ON_PRIMARY, return_inspect_primary);
+    if (result == CLI_DONE && !r->cli->is_json) result = cli_print(r->cli, findings_text(&r->plan));
+    size_t blockers = findings_count(&r->plan, FINDING_BLOCKER);
+    if (result != CLI_DONE || blockers == 0) return result;
+    return cli_fail(r->cli, CLI_FAILED, "%zu blocker%s the return", blockers,
+                    blockers == 1 ? " stops" : "s stop");
+}
+
+static int carry_out(struct mirror_return *r)
+{
+    int result = CLI_DONE;
+    enter(r, r->stage);
+    if (r->stage < RETURN_SWITCHED) {
+        if (!confirm_is_explicit(r->cli))
+            return cli_fail(r->cli, CLI_FAILED,
+                            "there is no terminal to ask on; --yes goes on without asking");
+        if (!confirm(r->cli,
+                     "Make the primary read-only, and bring it up to date from the standby?"))
+            return CLI_FAILED;
+        result = return_session(r, ON_PRIMARY, copy_back);
+        if (result != CLI_DONE || args_has(r->cli->args, "no-promote")) return result;
+        result = switch_back(r);
+    }
+    if (result == CLI_DONE && r->stage == RETURN_SWITCHED)
+        result = return_session(r, ON_STANDBY, restart_mirror);
+    if (result == CLI_DONE) result = return_session(r, ON_PRIMARY, delete_reverse_mirror);
+    return result == CLI_DONE ? return_session(r, ON_STANDBY, await_standby) : result;
+}
+
+static int conclude(struct mirror_return *r, int result)
+{
+    struct cli *cli = r->cli;
+    bool is_switched = r->stage >= RETURN_SWITCHED;
+    json_t *tree = json_pack("{s:o, s:b, s:o, s:O}", "mirror", show_text(slice_of_text(r->name)),
+                             "is_switched", is_switched, "findings", findings_tree(&r->plan),
+                             "tails", r->saved_tails);
+    if (result != CLI_DONE) {
+        announce(cli, situations[r->stage]);
+        cli_done(cli, tree, "%s", "");
+        return result;
+    }
+    if (args_has(cli->args, "dry-run"))
+        return dry_run_done(cli, tree, "%slet mirror %s follow the primary again",
+                            is_switched ? "" : "copy the standby to the primary, switch back, and ",
+                            r->name);
+    if (!is_switched)
+        return cli_done(
+            cli, tree,
+            "the primary has caught up; to switch, run this again without --no-promote\n");
+    return cli_done(cli, tree, "returned to the primary; mirror %s follows it again\n", r->name);
+}
+
+int return_command_run(struct cli *cli, const struct args *args)
+{
+    struct mirror_return r = { .cli = cli, .name = args_positional(args, 0) };
+    if (args_text(args, "to", "")[0] == '\0')
+        return cli_fail(cli, CLI_USAGE,
+                        "name the primary with --to PROFILE, or --to HOST:PORT of its controllers");
+    r.reverse_name = arena_printf(&cli->arena, "%.57s-return", r.name);
+    r.tails_directory = args_text(args, "tails", arena_printf(&cli->arena, "%s-tails", r.name));
+    if (r.tails_directory[0] == '\0' || strlen(r.tails_directory) > DIRECTORY_BYTES_MAX)
+        return cli_fail(cli, CLI_USAGE, "--tails must have 1 to %d bytes", DIRECTORY_BYTES_MAX);
+    arena_init(&r.arena, SIZE_MAX / 2);
+    r.plan = findings_new();
+    r.saved_tails = json_array();
+    int result = make_plan(&r);
+    if (result == CLI_DONE && !args_has(args, "dry-run")) result = carry_out(&r);
+    interrupt_notice_clear();
+    result = conclude(&r, result);
+    json_decref(r.saved_tails);
+    findings_free(&r.plan);
+    kafka_source_free(r.source);
+    arena_close(&r.arena);
+    return result;
+}
+
+const struct option return_command_options[] = {
+    { .name = "to",
+      .kind = OPTION_TEXT,
+      .value = "CLUSTER",
+      .help =
+          "the primary: a profile, or HOST:PORT,... of its controllers if it accepts the same credentials as the standby" },
+    { .name = "tails",
+      .kind = OPTION_TEXT,
+      .value = "DIR",
+      .help = "where to save the records that only the primary has. Default: MIRROR-tails" },
+    { .name = "no-promote", .kind = OPTION_FLAG, .help = "stop when the primary has caught up" },
+    { .name = "force",
+      .kind = OPTION_FLAG,
+      .help =
+          "keep ACLs that only the primary has, and switch without waiting for the groups, which may repeat records" },
+    { .name = "rate",
+      .kind = OPTION_TEXT,
+      .value = "BYTES",
+      .help =
+          "how much each broker of the primary may fetch per second. Default: the mirror's rate" },
+    { .name = "source",
+      .kind = OPTION_TEXT,
+      .value = "ADDRESSES",
+      .help = "the standby's brokers, as the primary reaches them. Default: as this command does" },
+    SOURCE_OPTIONS,
+    SOURCE_REGISTRY_OPTIONS,
+    BROKERS_OPTIONS,
+    DRY_RUN_OPTION,
+    CONFIRM_OPTION,
+    { 0 },
+};

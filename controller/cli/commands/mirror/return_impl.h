@@ -1,0 +1,61 @@
+/* What the parts of `flotilla mirror return` share. The standby is the cluster that was switched to,
+ * and the primary is the one that its mirror had copied.
+ *
+ * A function that returns an int returns an enum cli_exit, and has printed the reason unless that is
+ * CLI_DONE. */
+#ifndef FLOTILLA_CLI_MIRROR_RETURN_IMPL_H
+#define FLOTILLA_CLI_MIRROR_RETURN_IMPL_H
+
+#include "controller/cli/commands/mirror/findings.h"
+#include "controller/cli/commands/mirror/mirror_client.h"
+
+/* How far earlier runs have come. */
+enum return_stage {
+    RETURN_NOT_BEGUN,
+    RETURN_COPYING,
+    RETURN_SWITCHED,  /* the primary is writable */
+    RETURN_FOLLOWING, /* and the standby's mirror copies it */
+};
+
+struct mirror_return {
+    struct cli *cli; /* of the command; it opens no connection itself */
+    struct arena arena;
+    const char *name;         /* of the standby's mirror */
+    const char *reverse_name; /* of the primary's temporary mirror */
+    const char *tails_directory;
+    struct describe_mirrors_mirror forward; /* the standby's mirror, with its partitions */
+    struct slice standby_id;
+    struct string_array paused_topics; /* staging topics of the standby that this run has paused */
+    struct kafka_source *source;       /* how the primary reaches the standby */
+    struct alter_mirror_request creation;
+    enum return_stage stage;
+    bool has_reverse_mirror, expects_tails;
+    struct findings plan;
+    json_t *saved_tails;
+};
+
+/* ---- return_session.c ---- */
+
+enum return_side { ON_STANDBY, ON_PRIMARY };
+typedef int (*return_step)(struct mirror_return *r, struct cli *cli);
+
+/* Runs the step with connections to that cluster, and closes them. A process has only one TLS
+ * identity at a time, so sessions do not nest. */
+int return_session(struct mirror_return *r, enum return_side side, return_step step);
+
+/* ---- return_plan.c ---- */
+
+/* These two change nothing. Together they fill in `r`. */
+int return_inspect_standby(struct mirror_return *r, struct cli *cli);
+int return_inspect_primary(struct mirror_return *r, struct cli *cli);
+/* The first offset of the primary's partition that the standby had not copied at the switch. */
+int64_t return_switch_offset(const struct mirror_return *r, struct slice topic, int32_t partition);
+
+/* ---- return_tails.c ---- */
+
+int return_prepare_directory(struct mirror_return *r, struct cli *cli);
+/* Durably saves the records of the topic's diverged partitions that only the primary has. */
+int return_save_tails(struct mirror_return *r, struct cli *cli,
+                      const struct describe_mirrors_topic *t);
+
+#endif

@@ -1,0 +1,323 @@
+/* Reads both clusters before a return: how far earlier runs have come, what happens to each topic, and
+ * what would stop the return. The dry run and the real run share all of it. */
+#include <inttypes.h>
+
+#include "common/base/feature_level.h"
+#include "common/security/access_rows.h"
+#include "common/security/mirror_access.h"
+#include "controller/cli/commands/mirror/inventory.h"
+#include "controller/cli/commands/mirror/left_behind.h"
+#include "controller/cli/commands/mirror/return_impl.h"
+#include "controller/cli/commands/mirror/source_options.h"
+#include "controller/cli/commands/mirror/source_registry.h"
+#include "proto/gen/cluster_status.h"
+#include "proto/mirror_selection.h"
+
+struct planning {
+    struct mirror_return *r;
+    struct remote primary, standby;
+    struct describe_mirrors_mirror_array mirrors; /* of the primary */
+};
+
+static int compare_name(const void *name, const void *topic)
+{
+    return slice_compare(*(const struct slice *)name,
+                         ((const struct describe_mirrors_topic *)topic)->name);
+}
+
+static const struct describe_mirrors_topic *topic_in(const struct describe_mirrors_mirror *m,
+                                                     struct slice name)
+{
+    if (m->topics.n == 0) return NULL;
+    return bsearch(&name, m->topics.at, m->topics.n, sizeof *m->topics.at, compare_name);
+}
+
+int64_t return_switch_offset(const struct mirror_return *r, struct slice topic, int32_t partition)
+{
+    const struct describe_mirrors_topic *t = topic_in(&r->forward, topic);
+    if (t == NULL || (uint32_t)partition >= t->partitions.n) return 0;
+    return t->partitions.at[partition].end_offset > 0 ? t->partitions.at[partition].end_offset : 0;
+}
+
+/* The brokers and the controllers can be named separately, so both must prove their cluster. */
+static int open_cluster(struct cli *cli, const char *role, struct remote *out)
+{
+    struct cluster_status_response status;
+    char id[UUID_TEXT_SIZE];
+    int result = cli_status(cli, NULL, &status);
+    if (result == CLI_DONE) result = remote_open_local(out, cli);
+    if (result != CLI_DONE) return result;
+    out->name = role;
+    uuid_to_text(status.cluster_id, id);
+    if (!slice_equal_text(out->metadata.cluster_id, id))
+        return cli_fail(cli, CLI_USAGE,
+                        "the brokers and controllers given for %s belong to different clusters",
+                        role);
+    if (status.feature_level < FEATURE_LEVEL_5)
+        return cli_fail(cli, CLI_FAILED, "%s needs feature level 5; see flotilla cluster upgrade",
+                        role);
+    return CLI_DONE;
+}
+
+/* ---- the standby ---- */
+
+static const char *addresses_of(const struct remote *cluster, struct arena *a)
+{
+    enum { ADDRESSES_MAX = 3 };
+    const char *list = "";
+    for (uint32_t i = 0; i < cluster->metadata.brokers.n && i < ADDRESSES_MAX; i++) {
+        const struct metadata_broker *b = &cluster->metadata.brokers.at[i];
+        const char *host = arena_text(a, b->host);
+        bool is_ipv6 = strchr(host, ':') != NULL;
+        list = arena_printf(a, "%s%s%s%s%s:%d", list, i > 0 ? "," : "", is_ipv6 ? "[" : "", host,
+                            is_ipv6 ? "]" : "", b->port);
+    }
+    return list;
+}
+
+static int check_restart(struct mirror_return *r, struct cli *cli)
+{
+    struct alter_mirror_request q = mirror_request(cli, ALTER_MIRROR_ACTION_RESTART, r->name);
+    if (r->forward.phase != MIRROR_PHASE_ENDED) return CLI_DONE;
+    if (r->forward.reason != MIRROR_REASON_NONE)
+        findings_add(
+            &r->plan, FINDING_WARNING, "mirror", r->name,
+            "the standby could not read the primary lately, and can follow it only once it does: %s",
+            arena_text(&r->arena, r->forward.detail));
+    q.validate_only = true;
+    return mirror_alter(cli, &q, NULL);
+}
+
+int return_inspect_standby(struct mirror_return *r, struct cli *cli)
+{
+    struct remote standby = { 0 };
+    int result = mirror_describe(cli, r->name, MIRROR_PARTITIONS, &r->arena, &r->forward);
+    if (result == CLI_NOT_FOUND)
+        cli_fail(cli, CLI_NOT_FOUND,
+                 "run this command against the standby, and name the primary with --to");
+    if (result == CLI_DONE) result = open_cluster(cli, "the standby", &standby);
+    if (result == CLI_DONE) result = check_restart(r, cli);
+    if (result == CLI_DONE) {
+        r->standby_id = arena_slice(&r->arena, standby.metadata.cluster_id);
+        r->source = source_options_read(cli, args_text(cli->args, "source", NULL),
+                                        addresses_of(&standby, &r->arena));
+        if (r->source == NULL) result = CLI_USAGE;
+    }
+    remote_close(&standby);
+    return result;
+}
+
+/* ---- topics ---- */
+
+static void plan_tails(struct planning *p, const struct metadata_topic_result *t, const char *name)
+{
+    struct mirror_return *r = p->r;
+    struct partition_offset *ends = arena_array(&r->arena, t->partitions.n, sizeof *ends);
+    uint32_t n = t->partitions.n;
+    int64_t tail_offsets = 0;
+    bool has_diverged = false;
+    for (uint32_t i = 0; i < n; i++)
+        ends[i] =
+            (struct partition_offset){ .topic = slice_of_text(name), .partition = (int32_t)i };
+    inventory_offsets(&p->primary, OFFSET_END, ends, n); /* may invalidate `t` */
+    for (uint32_t i = 0; i < n; i++) {
+        int64_t from = return_switch_offset(r, ends[i].topic, ends[i].partition);
+        if (ends[i].offset < 0) {
+            findings_add(
+                &r->plan, FINDING_BLOCKER, "topics", name,
+                "the primary does not serve partition %u; see flotilla cluster status there", i);
+            return;
+        }
+        has_diverged |= ends[i].offset != from;
+        if (ends[i].offset > from) tail_offsets += ends[i].offset - from;
+    }
+    r->expects_tails |= has_diverged;
+    if (has_diverged)
+        findings_add(&r->plan, FINDING_WARNING, "topics", name,
+                     "diverged: the %" PRId64 " offsets that only the primary has are saved in %s. "
+                     "The topic is then deleted there and copied again, with its local settings",
+                     tail_offsets, r->tails_directory);
+    else
+        findings_add(&r->plan, FINDING_NOTE, "topics", name, "continued without a new copy");
+}
+
+/* The mirror of the primary that copies the topic now, or NULL. */
+static const struct describe_mirrors_mirror *copier_of(const struct planning *p, struct slice name)
+{
+    for (uint32_t i = 0; i < p->mirrors.n; i++) {
+        const struct describe_mirrors_topic *t = topic_in(&p->mirrors.at[i], name);
+        if (t != NULL && !uuid_is_zero(t->topic_id) && t->phase != MIRROR_PHASE_ENDED)
+            return &p->mirrors.at[i];
+    }
+    return NULL;
+}
+
+static void plan_topic(struct planning *p, const struct metadata_topic_result *theirs)
+{
+    struct mirror_return *r = p->r;
+    const char *name = arena_text(&r->arena, theirs->name);
+    const struct metadata_topic_result *ours = remote_topic(&p->primary, theirs->name);
+    const struct describe_mirrors_topic *copy = topic_in(&r->forward, theirs->name);
+    const struct describe_mirrors_mirror *copier = copier_of(p, theirs->name);
+    if (!remote_may(theirs->authorized_operations, ACL_OP_READ))
+        findings_add(&r->plan, FINDING_BLOCKER, "permissions", name,
+                     "the user of the --source options may not read it on the standby");
+    else if (copier != NULL && !slice_equal_text(copier->name, r->reverse_name))
+        findings_add(&r->plan, FINDING_BLOCKER, "topics", name, "the primary's mirror %s copies it",
+                     arena_text(&r->arena, copier->name));
+    else if (copier != NULL && topic_in(copier, theirs->name)->reason != MIRROR_REASON_DIVERGED)
+        findings_add(&r->plan, FINDING_NOTE, "topics", name, "being copied since an earlier run");
+    else if (ours == NULL)
+        findings_add(&r->plan, FINDING_NOTE, "topics", name,
+                     "only on the standby, and copied in full");
+    else if (copy == NULL || !uuid_equal(copy->source_topic_id, ours->topic_id))
+        findings_add(
+            &r->plan, FINDING_BLOCKER, "topics", name,
+            "each cluster has a different topic of this name. Save one with flotilla consume %s -o json, and delete it with flotilla topic delete %s",
+            name, name);
+    else if (ours->partitions.n > theirs->partitions.n)
+        findings_add(
+            &r->plan, FINDING_BLOCKER, "topics", name,
+            "the primary has more partitions. On the standby, run: flotilla topic grow %s %u", name,
+            ours->partitions.n);
+    else
+        plan_tails(p, ours, name);
+}
+
+static void plan_topics(struct planning *p)
+{
+    struct mirror_return *r = p->r;
+    const struct metadata_topic_result_array *theirs = &p->standby.metadata.topics;
+    for (uint32_t i = 0; i < theirs->n; i++)
+        if (inventory_is_copied(&r->forward.selection, &theirs->at[i]))
+            plan_topic(p, &theirs->at[i]);
+    for (uint32_t i = 0; i < p->primary.metadata.topics.n; i++) {
+        const struct metadata_topic_result *t = &p->primary.metadata.topics.at[i];
+        if (inventory_is_copied(&r->forward.selection, t) &&
+            remote_topic(&p->standby, t->name) == NULL)
+            findings_add(&r->plan, FINDING_NOTE, "topics", arena_text(&r->arena, t->name),
+                         "only on the primary, and kept");
+    }
+    left_behind_hidden_topics(&p->standby, &r->forward.selection, FINDING_BLOCKER, &r->plan);
+}
+
+/* ---- ACLs ---- */
+
+static bool read_acls(struct mirror_return *r, struct remote *cluster, struct stored_acl_array *out)
+{
+    struct describe_acls_response response;
+    struct mirror_refusals refusals;
+    struct err err;
+    if (inventory_acls(cluster, &r->arena, &response, &err))
+        return mirror_acls_plan(&r->forward.selection, &response, &r->arena, out, &refusals);
+    findings_add(&r->plan, FINDING_BLOCKER, "acls", NULL, "%s", err.text);
+    return false;
+}
+
+/* A permission that was revoked on the standby would otherwise come back, on both clusters. */
+static void plan_acls(struct mirror_return *r, struct remote *primary, struct remote *standby)
+{
+    struct stored_acl_array ours, theirs;
+    if (r->forward.skips_acls || !read_acls(r, primary, &ours) || !read_acls(r, standby, &theirs))
+        return;
+    for (uint32_t i = 0; i < ours.n; i++) {
+        if (theirs.n > 0 && bsearch(&ours.at[i], theirs.at, theirs.n, sizeof *theirs.at,
+                                    stored_acl_compare) != NULL)
+            continue;
+        char text[ACL_BINDING_TEXT_SIZE];
+        struct acl_binding acl = access_acl_from_row(&ours.at[i]);
+        acl_binding_text(&acl, text);
+        bool blocks = acl.permission == ACL_PERMISSION_ALLOW && !args_has(r->cli->args, "force");
+        findings_add(
+            &r->plan, blocks ? FINDING_BLOCKER : FINDING_WARNING, "acls", text,
+            "only the primary has it. If it was revoked, delete it there with flotilla acl delete; otherwise add it on the standby, or use --force");
+    }
+}
+
+/* ---- the primary ---- */
+
+static int find_stage(struct planning *p, struct cli *cli)
+{
+    struct mirror_return *r = p->r;
+    const struct describe_mirrors_mirror *reverse = NULL;
+    struct err err;
+    int result = mirrors_describe_quietly(cli, NULL, MIRROR_TOPICS, &r->arena, &p->mirrors, &err);
+    if (result != CLI_DONE) return cli_fail(cli, (enum cli_exit)result, "%s", err.text);
+    for (uint32_t i = 0; i < p->mirrors.n; i++)
+        if (slice_equal_text(p->mirrors.at[i].name, r->reverse_name)) reverse = &p->mirrors.at[i];
+    if (reverse != NULL &&
+        (!reverse->is_reverse || !slice_equal(reverse->source_cluster_id, r->standby_id)))
+        return cli_fail(cli, CLI_EXISTS, "the primary has an unrelated mirror named %s",
+                        r->reverse_name);
+    r->has_reverse_mirror = reverse != NULL;
+    if (r->forward.phase == MIRROR_PHASE_MIRRORING && r->forward.is_reverse)
+        r->stage = RETURN_FOLLOWING;
+    else if (r->forward.phase != MIRROR_PHASE_ENDED)
+        return cli_fail(
+            cli, CLI_FAILED,
+            "mirror %s is neither promoted nor failed over, so there is nothing to return from",
+            r->name);
+    else if (reverse != NULL && reverse->phase != MIRROR_PHASE_ENDED)
+        r->stage = RETURN_COPYING;
+    /* An older reverse mirror is left over from the return before the last switch. */
+    else if (reverse != NULL &&
+             (!r->forward.is_reverse || reverse->created_ms > r->forward.created_ms))
+        r->stage = RETURN_SWITCHED;
+    return CLI_DONE;
+}
+
+/* The reverse mirror copies what the standby's mirror had copied. */
+static int plan_creation(struct mirror_return *r, struct cli *cli)
+{
+    struct alter_mirror_request *q = &r->creation;
+    *q = mirror_request(cli, ALTER_MIRROR_ACTION_CREATE, r->reverse_name);
+    q->source = arena_alloc(&r->arena, sizeof *q->source);
+    *q->source = mirror_source_of(cli, r->source);
+    q->selection = &r->forward.selection;
+    q->is_reverse = q->is_standby = true;
+    q->skips_acls = r->forward.skips_acls;
+    q->skips_quotas = r->forward.skips_quotas;
+    q->bytes_per_second = (int64_t)r->forward.bytes_per_second;
+    int result = mirror_rate_read(cli, &q->bytes_per_second);
+    if (result == CLI_DONE) result = source_registry_read(r->cli, &q->registry);
+    if (result != CLI_DONE) return result;
+    if (q->registry == NULL && r->forward.registry_url.n > 0 && r->stage == RETURN_NOT_BEGUN)
+        findings_add(
+            &r->plan, FINDING_BLOCKER, "schemas", NULL,
+            "the mirror copies schemas; give the standby's registry with --source-registry");
+    if (r->has_reverse_mirror) return CLI_DONE;
+    struct alter_mirror_request trial = *q;
+    trial.validate_only = true;
+    result = source_registry_check(cli, q, NULL);
+    return result == CLI_DONE ? mirror_alter(cli, &trial, NULL) : result;
+}
+
+static int plan_copy(struct planning *p, struct cli *cli)
+{
+    int result = remote_open_source(&p->standby, cli, p->r->source, p->r->standby_id);
+    if (result != CLI_DONE)
+        return cli_fail(cli, (enum cli_exit)result,
+                        "the --source options must say how the primary reaches the standby");
+    p->standby.name = "the standby";
+    plan_topics(p);
+    plan_acls(p->r, &p->primary, &p->standby);
+    return plan_creation(p->r, cli);
+}
+
+int return_inspect_primary(struct mirror_return *r, struct cli *cli)
+{
+    struct planning p = { .r = r };
+    int result = open_cluster(cli, "the primary", &p.primary);
+    if (result == CLI_DONE &&
+        !slice_equal(p.primary.metadata.cluster_id, r->forward.source_cluster_id))
+        result = cli_fail(
+            cli, CLI_FAILED,
+            "--to leads to cluster %s, but mirror %s has copied cluster %s. To move to a new cluster, use flotilla migrate",
+            arena_text(&r->arena, p.primary.metadata.cluster_id), r->name,
+            arena_text(&r->arena, r->forward.source_cluster_id));
+    if (result == CLI_DONE) result = find_stage(&p, cli);
+    if (result == CLI_DONE && r->stage < RETURN_SWITCHED) result = plan_copy(&p, cli);
+    remote_close(&p.standby);
+    remote_close(&p.primary);
+    return result;
+}

@@ -1,0 +1,103 @@
+/* Saves what only the primary has of a diverged topic, as `flotilla consume -o json` prints it. The
+ * file's name has the topic's id, which a new copy changes, so no later return overwrites it. */
+#include "common/base/assert.h"
+#include "common/storage/durable.h"
+#include "controller/cli/commands/mirror/return_impl.h"
+#include "controller/cli/commands/records/record_commands.h"
+#include "controller/cli/records/record_view.h"
+
+struct tail_file {
+    const char *topic;
+    struct env_file *file;
+    uint64_t size_bytes;
+    int64_t records;
+    enum status status; /* of the first operation that failed */
+};
+
+int return_prepare_directory(struct mirror_return *r, struct cli *cli)
+{
+    char parent[STORAGE_PATH_SIZE];
+    enum status s = env_path_make_folder(cli->opts->env, r->tails_directory);
+    path_parent(parent, r->tails_directory);
+    if (s == STATUS_OK) s = env_path_sync_folder(cli->opts->env, parent);
+    if (s == STATUS_OK) return CLI_DONE;
+    return cli_fail(cli, CLI_FAILED,
+                    "cannot create the directory %s: %s; name another with --tails",
+                    r->tails_directory, status_text(s));
+}
+
+static bool write_record(void *arg, struct consume_range *range, const struct record *record)
+{
+    struct tail_file *f = arg;
+    json_t *tree = record_tree(f->topic, range->partition, record);
+    char *line = json_dumps(tree, JSON_COMPACT);
+    ASSERT(line != NULL);
+    const struct slice pieces[] = { slice_of_text(line), slice_of_text("\n") };
+    if (f->status == STATUS_OK) f->status = env_file_writev(f->file, pieces, 2, f->size_bytes);
+    f->size_bytes += pieces[0].n + 1;
+    f->records++;
+    free(line);
+    json_decref(tree);
+    return f->status == STATUS_OK;
+}
+
+static int write_tails(const struct mirror_return *r, struct cli *cli,
+                       const struct describe_mirrors_topic *t, struct tail_file *f)
+{
+    enum cli_exit exit = CLI_DONE;
+    struct offsets at;
+    struct brokers *brokers = cli_brokers(cli, &exit);
+    if (brokers == NULL) return (int)exit;
+    int result = offsets_open(&at, cli, brokers, f->topic, -1);
+    at.is_read_committed = true;
+    for (uint32_t i = 0; result == CLI_DONE && i < t->partitions.n; i++) {
+        const struct mirror_partition_report *p = t->partitions.at[i].report;
+        int64_t from = return_switch_offset(r, t->name, p->partition);
+        struct consume_range range = {
+            .partition = p->partition,
+            .position = from > p->log_start_offset ? from : p->log_start_offset,
+            .end = p->log_end_offset,
+        };
+        if (p->reason == MIRROR_REASON_DIVERGED && range.position < range.end)
+            result = consume_ranges(&at, &range, 1, write_record, f);
+    }
+    offsets_close(&at);
+    return result;
+}
+
+int return_save_tails(struct mirror_return *r, struct cli *cli,
+                      const struct describe_mirrors_topic *t)
+{
+    struct env *env = cli->opts->env;
+    struct tail_file f = { .topic = arena_text(&r->arena, t->name) };
+    char id[UUID_TEXT_SIZE];
+    uuid_to_text(t->topic_id, id);
+    const char *path =
+        arena_printf(&r->arena, "%s/%.200s.%s.jsonl", r->tails_directory, f.topic, id);
+    const char *temporary = arena_printf(&r->arena, "%s.tmp", path);
+    int result = return_prepare_directory(r, cli);
+    if (result != CLI_DONE) return result;
+    env_path_unlink(env, temporary);
+    f.status =
+        env_file_open(env, temporary, ENV_OPEN_WRITE | ENV_OPEN_CREATE | ENV_OPEN_PRIVATE, &f.file);
+    if (f.status == STATUS_OK) {
+        result = write_tails(r, cli, t, &f);
+        if (f.status == STATUS_OK) f.status = env_file_datasync(f.file);
+        env_file_close(f.file);
+    }
+    bool has_tail = result == CLI_DONE && f.records > 0;
+    if (has_tail && f.status == STATUS_OK) f.status = env_path_rename(env, temporary, path);
+    if (has_tail && f.status == STATUS_OK) f.status = env_path_sync_folder(env, r->tails_directory);
+    env_path_unlink(env, temporary);
+    if (f.status != STATUS_OK)
+        return cli_fail(cli, CLI_FAILED, "cannot write %s: %s; topic %s keeps its records", path,
+                        status_text(f.status), f.topic);
+    if (!has_tail) return result;
+    json_array_append_new(r->saved_tails,
+                          json_pack("{s:s, s:I, s:o}", "topic", f.topic, "records",
+                                    (json_int_t)f.records, "file", show_text(slice_of_text(path))));
+    cli_progress(cli, NULL);
+    if (cli->is_json) return CLI_DONE;
+    return cli_done(cli, NULL, "saved %lld record%s of topic %s in %s\n", (long long)f.records,
+                    f.records == 1 ? "" : "s", f.topic, path);
+}
