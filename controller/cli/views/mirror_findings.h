@@ -2,11 +2,9 @@
 #ifndef FLOTILLA_CLI_MIRROR_FINDINGS_H
 #define FLOTILLA_CLI_MIRROR_FINDINGS_H
 
-#include "common/config/text.h"
 #include "controller/cli/format/show.h"
 #include "proto/gen/cluster_status.h"
 
 json_t *mirror_findings_rows(const struct cluster_status_response *s);
-/* Adds them for people. */
 
 #endif

@@ -286,10 +286,10 @@ def test_disaster_recovery_page_switches_over_and_returns(start_cluster, tmp_pat
     with Page("disaster-recovery", west) as page:
         for name, cluster in (("east.properties", east), ("west.properties", west)):
             page.replacements[name] = write_properties(tmp_path / name, bootstrap_servers=cluster.bootstrap)
+        page.replacements["east1:9093"] = f"{east.controllers} --yes --tails {tmp_path}"
         page.run("mirror create east")
         assert "no differences" in page.run("mirror verify")
         west.flotilla("consume", "orders", "--group", "billing", "--count", 1)
-        page.run("--group billing")
         if is_planned:
             page.take("failover")
             page.run("promote")
@@ -303,19 +303,8 @@ def test_disaster_recovery_page_switches_over_and_returns(start_cluster, tmp_pat
             east["broker1"].start()
             east.wait_settled()
             east.flotilla("produce", "orders", stdin="left behind\n")
-        page.cluster = east
-        said = page.run("--reverse", status=0 if is_planned else 1)
-        if not is_planned:
-            assert "diverged" in said
-            assert east.flotilla("consume", "orders", "--partition", 0, "--from", 10) == "left behind\n"
-            east.flotilla("mirror", "resume", "west", "--recopy")
-        wait_copied(west, east, "orders")
-        east.flotilla("mirror", "verify", "west")
-        east.flotilla("mirror", "promote", "west", "--wait", *PATIENCE)
-        east.flotilla("produce", "orders", stdin="home again\n")
-        assert east.flotilla("consume", "orders", "--group", "billing") == "home again\n"
-        page.cluster = west
-        page.run("mirror delete east")
-    east.flotilla("mirror", "delete", "west")
+        assert ("saved 1 record of topic orders" in page.run("mirror return")) != is_planned
+    east.flotilla("produce", "orders", stdin="home again\n")
+    assert east.flotilla("consume", "orders", "--group", "billing") == "home again\n"
     wait_copied(east, west, "orders")
     west.flotilla("mirror", "status", "east", "--check")

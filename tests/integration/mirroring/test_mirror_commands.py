@@ -269,12 +269,12 @@ def test_the_remedies_that_the_status_names_for_a_deleted_source_topic_work(sour
         wait_topic(target, "x", topic, state="blocked", reason="source_deleted")
     fill(source, "x-again", 3)
     eventually("the new topic is seen", lambda: "again" in topic_status(target, "x", "x-again")["detail"], 120)
-    remedy = topic_status(target, "x", "x-kept")["remedy"]
-    assert remedy in target.flotilla("mirror", "status", "x")
-    for topic, command in zip(("x-kept", "x-again"), re.findall(r"flotilla ([^,]*)", remedy), strict=True):
-        target.flotilla(*command.replace("MIRROR", "x").replace("TOPIC", topic).split())
-    eventually("the mirror is well", lambda: target.run("mirror", "status", "x", "--check").returncode == 0, 120)
     assert len(records(target, "x-kept")) == 10
+    for topic in ("x-again", "x-kept"):
+        remedy = topic_status(target, "x", topic)["remedy"]
+        assert remedy in target.flotilla("mirror", "status", "x")
+        target.flotilla(*remedy.split("flotilla ")[1].replace("MIRROR", "x").replace("TOPIC", topic).split())
+    eventually("the mirror is well", lambda: target.run("mirror", "status", "x", "--check").returncode == 0, 120)
     wait_copied(source, target, "x-again")
 
 

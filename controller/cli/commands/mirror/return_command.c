@@ -62,7 +62,7 @@ struct waiting {
 static int wait_for(struct mirror_return *r, struct cli *cli,
                     int (*look)(struct waiting *w, const struct describe_mirrors_mirror *m))
 {
-    struct waiting w = { r, cli };
+    struct waiting w = { .r = r, .cli = cli };
     struct ticker ticker = { 0 };
     for (uint64_t begun_ms = loop_now_ms(&cli->loop);; loop_sleep(&cli->loop, POLL_MS)) {
         struct describe_mirrors_mirror m;

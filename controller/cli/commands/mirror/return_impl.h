@@ -54,6 +54,8 @@ int64_t return_switch_offset(const struct mirror_return *r, struct slice topic, 
 /* ---- return_tails.c ---- */
 
 int return_prepare_directory(struct mirror_return *r, struct cli *cli);
+/* The same checks, but it leaves no new directory behind. */
+int return_try_directory(struct mirror_return *r, struct cli *cli);
 /* Durably saves the records of the topic's diverged partitions that only the primary has. */
 int return_save_tails(struct mirror_return *r, struct cli *cli,
                       const struct describe_mirrors_topic *t);

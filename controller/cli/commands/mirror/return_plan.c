@@ -159,7 +159,7 @@ static void plan_topic(struct planning *p, const struct metadata_topic_result *t
     const struct metadata_topic_result *ours = remote_topic(&p->primary, theirs->name);
     const struct describe_mirrors_topic *copy = topic_in(&r->forward, theirs->name);
     const struct describe_mirrors_mirror *copier = copier_of(p, theirs->name);
-    if (!remote_may(theirs->authorized_operations, ACL_OP_READ))
+    if (!remote_may(theirs->topic_authorized_operations, ACL_OP_READ))
         findings_add(&r->plan, FINDING_BLOCKER, "permissions", name,
                      "the user of the --source options may not read it on the standby");
     else if (copier != NULL && !slice_equal_text(copier->name, r->reverse_name))
@@ -301,7 +301,9 @@ static int plan_copy(struct planning *p, struct cli *cli)
     p->standby.name = "the standby";
     plan_topics(p);
     plan_acls(p->r, &p->primary, &p->standby);
-    return plan_creation(p->r, cli);
+    if (p->r->expects_tails && args_has(cli->args, "dry-run"))
+        result = return_try_directory(p->r, cli);
+    return result == CLI_DONE ? plan_creation(p->r, cli) : result;
 }
 
 int return_inspect_primary(struct mirror_return *r, struct cli *cli)

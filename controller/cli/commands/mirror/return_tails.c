@@ -20,10 +20,19 @@ int return_prepare_directory(struct mirror_return *r, struct cli *cli)
     enum status s = env_path_make_folder(cli->opts->env, r->tails_directory);
     path_parent(parent, r->tails_directory);
     if (s == STATUS_OK) s = env_path_sync_folder(cli->opts->env, parent);
+    if (s == STATUS_OK) s = env_path_sync_folder(cli->opts->env, r->tails_directory);
     if (s == STATUS_OK) return CLI_DONE;
     return cli_fail(cli, CLI_FAILED,
                     "cannot create the directory %s: %s; name another with --tails",
                     r->tails_directory, status_text(s));
+}
+
+int return_try_directory(struct mirror_return *r, struct cli *cli)
+{
+    bool is_new = env_path_sync_folder(cli->opts->env, r->tails_directory) == STATUS_NOT_FOUND;
+    int result = return_prepare_directory(r, cli);
+    if (is_new) env_path_remove_folder(cli->opts->env, r->tails_directory);
+    return result;
 }
 
 static bool write_record(void *arg, struct consume_range *range, const struct record *record)

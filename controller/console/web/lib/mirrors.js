@@ -26,8 +26,12 @@ const TONES = {
 /** @param {string} name a state or reason, such as "source_deleted" */
 export const words = (name) => sentence(name.replaceAll("_", " "));
 
-/** @param {{state: string, reason?: ?string, is_held?: boolean, conflict?: ?string}} row a mirror, topic or group */
-export function stateBadge({ state, reason, is_held: isHeld, conflict }) {
+/**
+ * @param {{state: string, reason?: ?string, is_held?: boolean, is_deleted?: boolean, conflict?: ?string}} row
+ *   a mirror, topic or group
+ */
+export function stateBadge({ state, reason, is_held: isHeld, is_deleted: isDeleted, conflict }) {
+  if (isDeleted) return badge("Deleted at the source");
   if (conflict) return badge(words(conflict), "bad");
   if (state === "unknown") return badge("Not reported yet");
   if (state === "promoting" && isHeld) return badge("Promoting, held", "warn");
@@ -45,9 +49,3 @@ export const prose = (first, second) => h("div.prose", twoLines(first, second));
 export const behind = (ms) => (ms != null && ms < 1000 ? "0 s" : duration(ms));
 
 export const LAG_COLUMNS = [numberColumn("Lag", "lag_offsets"), numberColumn("Behind", "lag_ms", behind)];
-
-/** @param {{mirror: string, topic: ?string, detail: string}[]} findings of the cluster's status */
-export function mirrorProblem([first, ...rest]) {
-  return first && `Mirror ${first.mirror}${first.topic ? `, topic ${first.topic}` : ""}: ${first.detail}` +
-    (rest.length > 0 ? ` (and ${rest.length} more; see Mirrors)` : "");
-}

@@ -1,7 +1,6 @@
 import { brokerBadge, diskColumn, STATUS_EVERY_MS, unhealthyTable } from "../lib/cluster.js";
 import { h, link, patch } from "../lib/dom.js";
 import { bytes, number } from "../lib/format.js";
-import { mirrorProblem } from "../lib/mirrors.js";
 import { problemNotices } from "../lib/problems.js";
 import { numberColumn, table, textColumn } from "../lib/table.js";
 import { clusterTraffic, pollTraffic, rateColumn, sum, trafficCharts } from "../lib/traffic.js";
@@ -77,7 +76,6 @@ function render(view) {
       bucket && notice(`Tiered storage has a problem on ${bucket.node}: ${bucket.detail}`, "warn")]);
     view.say("backup", status.backup_error &&
       `The metadata is not backed up to the bucket: ${status.backup_error}`, "warn");
-    view.say("mirrors", mirrorProblem(status.mirror_findings), "warn");
     identity.textContent = `Cluster ${status.cluster_id}`;
     summary.update(statusFigures(status));
     unhealthyCard.hidden = unhealthy.update(status) === 0;

@@ -1,0 +1,109 @@
+"""flotilla mirror return, between two clusters."""
+
+import json
+import re
+
+import pytest
+from cluster import eventually
+from servers.mirrors import PATIENCE, SMALL, GroupMember, fill, records, wait_copied
+
+pytestmark = pytest.mark.full
+
+
+@pytest.fixture
+def east(start_cluster):
+    return start_cluster(settings=SMALL)
+
+
+@pytest.fixture
+def west(start_cluster):
+    return start_cluster(settings=SMALL)
+
+
+def fail_over(east, west):
+    west.flotilla("mirror", "create", "east", east.bootstrap, "--standby", "--wait", *PATIENCE)
+    west.flotilla("mirror", "failover", "east")
+
+
+def go_back(east, west, tails, *options):
+    return west.run("mirror", "return", "east", "--to", east.controllers, "--tails", tails, "--json", *options)
+
+
+def test_return_saves_tails_and_keeps_local_settings_twice(east, west, tmp_path):
+    fill(east, "orders", 20, "--partitions", 3, "--config", "local.retention.ms=1h")
+    fill(east, "idle")
+    east.flotilla("group", "reset", "billing", "idle", "--to", 2)
+    west.flotilla("mirror", "create", "east", east.bootstrap, "--standby", "--wait", *PATIENCE)
+    for turn in range(2):
+        west.flotilla("mirror", "failover", "east")
+        before = set(east.flotilla("consume", "orders", "--json").splitlines())
+        for partition in (0, 2):
+            east.flotilla("produce", "orders", "--partition", partition, "--key", "=", "--header", "trace=7",
+                          stdin=f"key=left behind {turn}\n")
+        tail = set(east.flotilla("consume", "orders", "--json").splitlines()) - before
+        west.flotilla("produce", "orders", "--partition", 1, stdin="written in the west\n")
+        west.flotilla("consume", "idle", "--group", "billing", "--count", 3)
+        fill(west, f"new-{turn}")
+        expected = records(west, "orders")
+
+        assert "the 2 offsets that only the primary has" in go_back(east, west, tmp_path, "--dry-run").stdout
+        assert east.ask("mirror", "list") == []
+        done = go_back(east, west, tmp_path, "--yes", *PATIENCE)
+        assert done.returncode == 0, done.stderr
+        (saved,) = json.loads(done.stdout)["tails"]
+        assert set((tmp_path / saved["file"]).read_text().splitlines()) == tail
+        assert records(east, "orders") == expected
+        assert len(records(east, f"new-{turn}")) == 10
+        assert re.search(r"local.retention.ms +3600000", east.flotilla("topic", "config", "orders"))
+        assert east.ask("group", "describe", "billing")["partitions"][0]["committed"] == 5 + 3 * turn
+        assert east.ask("mirror", "list") == []
+        east.flotilla("produce", "orders", "--input", "json", stdin="\n".join(tail) + "\n")
+        wait_copied(east, west, "orders")
+        west.flotilla("mirror", "status", "east", "--check")
+    assert len(list(tmp_path.glob("orders.*.jsonl"))) == 2
+
+
+def test_dry_run_knows_the_obstacles_and_a_refused_return_changes_nothing(east, west, tmp_path):
+    acl = ("ann", "--operation", "read", "--topic", "orders")
+    fill(east, "orders")
+    east.flotilla("acl", "add", *acl)
+    fail_over(east, west)
+    west.flotilla("acl", "delete", *acl)
+    east.flotilla("topic", "grow", "orders", 2, "--wait")
+    for cluster in (east, west):
+        fill(cluster, "twice")
+    assert "--to leads to cluster" in go_back(west, west, tmp_path, "--yes").stderr
+    assert "against the standby" in go_back(west, east, tmp_path, "--yes").stderr
+    for option in ("--dry-run", "--yes"):
+        done = go_back(east, west, tmp_path, option)
+        blockers = [row["area"] for row in json.loads(done.stdout)["findings"] if row["kind"] == "blocker"]
+        assert (done.returncode, blockers) == (1, ["topics", "topics", "acls"])
+
+    east.flotilla("acl", "delete", *acl)
+    east.flotilla("topic", "delete", "twice", "--wait")
+    west.flotilla("topic", "grow", "orders", 2, "--wait")
+    east.flotilla("produce", "orders", "--partition", 1, stdin="still writable\n")
+    for option in ("--dry-run", "--yes"):
+        assert "--tails" in go_back(east, west, tmp_path / "no" / "such", option).stderr
+    assert "--yes" in go_back(east, west, tmp_path).stderr
+    assert east.ask("mirror", "list") == []
+    done = go_back(east, west, tmp_path, "--yes", *PATIENCE)
+    assert (done.returncode, [row["records"] for row in json.loads(done.stdout)["tails"]]) == (0, [1]), done.stderr
+
+
+def test_return_waits_for_consumers_and_resumes_from_each_stage(east, west, tmp_path):
+    fill(east, "orders")
+    fail_over(east, west)
+    with GroupMember(west.bootstrap, "billing", "orders", []) as consumer:
+        eventually("the consumer runs", lambda: consumer.count == 10, 120)
+        assert go_back(east, west, tmp_path, "--yes", "--no-promote", *PATIENCE).returncode == 0
+        eventually("the return names the group",
+                   lambda: "billing still has members" in go_back(east, west, tmp_path, "-y", "--timeout=15s").stderr, 120)
+    assert [row["state"] for row in east.ask("mirror", "list")] == ["mirroring"]
+    east.flotilla("mirror", "promote", "east-return", "--wait", *PATIENCE)
+    east.flotilla("produce", "orders", stdin="home again\n")
+    for _ in range(2):
+        done = go_back(east, west, tmp_path, "--yes", *PATIENCE)
+        assert done.returncode == 0, done.stderr
+    assert east.flotilla("consume", "orders", "--group", "billing") == "home again\n"
+    wait_copied(east, west, "orders")
