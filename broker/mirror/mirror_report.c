@@ -169,8 +169,8 @@ struct reading {
 
 static bool is_blocking(enum mirror_reason reason)
 {
-    return reason == MIRROR_REASON_SOURCE_DELETED || reason == MIRROR_REASON_DIVERGED ||
-           reason == MIRROR_REASON_TOMBSTONES_MISSED || reason == MIRROR_REASON_UNREADABLE;
+    return reason == MIRROR_REASON_DIVERGED || reason == MIRROR_REASON_TOMBSTONES_MISSED ||
+           reason == MIRROR_REASON_UNREADABLE;
 }
 
 /* Negative if it is unknown. */
@@ -196,7 +196,7 @@ static void read_topic(void *arg, const struct cluster_topic *topic)
     const struct reading *r = arg;
     const struct stored_mirror_topic *goal = topic->mirror;
     double total = -1;
-    if (goal == NULL || goal->phase == MIRROR_PHASE_ENDED) return;
+    if (goal == NULL || goal->phase == MIRROR_PHASE_ENDED || goal->is_source_deleted) return;
     for (size_t i = 0; i < topic->partitions_n; i++) {
         struct partition_facts facts;
         const struct mirror_partition *mp = find_led(r->service, topic, i, &facts);

@@ -59,7 +59,7 @@ def test_the_advice_for_a_recreated_topic_and_a_missing_user_is_accepted(source,
     assert "not fully copied: topic scratch" in standby.run("mirror", "failover", "east", "--dry-run").stderr
     follow_advice(standby, "created again")
     wait_copied(source, standby, "scratch")
-    source.flotilla("user", "create", "--", "--o'neil", stdin="a long password\n")
+    source.flotilla("user", "create", "--", "--yes", stdin="a long password\n")
     follow_advice(standby, "cannot log in here")
 
 

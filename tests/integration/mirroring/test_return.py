@@ -26,7 +26,7 @@ def fail_over(east, west):
 
 
 def go_back(east, west, tails, *options):
-    return west.run("mirror", "return", "east", "--to", east.controllers, "--tails", tails, "--json", *options)
+    return west.run("mirror", "return", "east", "--to", east.controller_addresses, "--tails", tails, "--json", *options)
 
 
 def test_return_saves_tails_and_keeps_local_settings_twice(east, west, tmp_path):

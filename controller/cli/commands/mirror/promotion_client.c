@@ -2,7 +2,6 @@
 
 #include "common/base/feature_level.h"
 #include "controller/cli/commands/mirror/failover_warnings.h"
-#include "controller/cli/commands/mirror/interrupt_notice.h"
 #include "controller/cli/commands/mirror/inventory_view.h"
 #include "controller/cli/commands/mirror/mirror_wait.h"
 #include "proto/mirror_selection.h"
@@ -118,15 +117,17 @@ static bool take_back(struct cli *cli, const struct alter_mirror_request *promot
     return mirror_alter(cli, &q, NULL) == CLI_DONE;
 }
 
+const char *promotion_notice(struct cli *cli, const char *mirror)
+{
+    return arena_printf(
+        &cli->arena, "The promotion goes on. To stop it, run: flotilla mirror promote %s --cancel",
+        mirror);
+}
+
 int promotion_complete(struct cli *cli, const struct alter_mirror_request *q,
                        enum mirror_phase before, struct string_array *changed)
 {
     const char *name = arena_text(&cli->arena, q->name);
-    const char *goes_on =
-        arena_printf(&cli->arena,
-                     "The promotion goes on. To stop it, run: flotilla mirror promote %s --cancel",
-                     name);
-    interrupt_notice_set(cli, goes_on);
     int result = mirror_alter(cli, q, changed);
     /* A request whose response was lost may have taken effect. */
     bool may_be_armed = result == CLI_DONE || result == CLI_TIMED_OUT;
@@ -137,8 +138,7 @@ int promotion_complete(struct cli *cli, const struct alter_mirror_request *q,
             cli_fail(cli, CLI_FAILED, "the promotion was cancelled, and the topics are %s again",
                      before == MIRROR_PHASE_HOLDING ? "held" : "mirroring");
         else
-            cli_fail(cli, CLI_FAILED, "%s", goes_on);
+            cli_fail(cli, CLI_FAILED, "%s", promotion_notice(cli, name));
     }
-    interrupt_notice_clear();
     return result;
 }

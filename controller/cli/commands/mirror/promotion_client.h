@@ -1,5 +1,5 @@
-/* A promotion that either completes or leaves the mirror as it was. Both functions return an enum
- * cli_exit, and have printed the reason unless that is CLI_DONE. The command has the option --force. */
+/* A promotion that either completes or leaves the mirror as it was. An int is an enum
+ * cli_exit, whose reason has been printed unless that is CLI_DONE. The command has the option --force. */
 #ifndef FLOTILLA_CLI_MIRROR_PROMOTION_CLIENT_H
 #define FLOTILLA_CLI_MIRROR_PROMOTION_CLIENT_H
 
@@ -13,6 +13,8 @@ int promotion_check(struct cli *cli, const struct alter_mirror_request *q,
 int promotion_complete(struct cli *cli, const struct alter_mirror_request *q,
                        enum mirror_phase before, struct string_array *changed);
 
+/* What to say if the command ends while the promotion goes on. In cli->arena. */
+const char *promotion_notice(struct cli *cli, const char *mirror);
 /* Whether a switch of these topics concerns the item. No patterns mean the whole mirror. */
 bool promotion_concerns(const struct string_array *topics, const struct mirror_item *item);
 

@@ -28,6 +28,8 @@ static const char *const situations[] = {
     [RETURN_COPYING] =
         "The standby is still the cluster to use. The primary is read-only, and goes "
         "on copying it. To resume, run the same command again.",
+    [RETURN_PROMOTING] =
+        "The switch to the primary is under way, and the standby's staging topics are paused. Keep the applications stopped, and run the same command again.",
     [RETURN_SWITCHED] =
         "The primary is the cluster to use, but the standby does not follow it yet. "
         "To resume, run the same command again.",
@@ -181,25 +183,53 @@ static int look_at_groups(struct waiting *w, const struct describe_mirrors_mirro
     return CLI_DONE;
 }
 
+static int await_groups(struct mirror_return *r, struct cli *cli)
+{
+    return wait_for(r, cli, look_at_groups);
+}
+
+static bool is_still_mirroring(struct mirror_return *r, struct cli *cli)
+{
+    struct describe_mirrors_mirror m;
+    return mirror_describe(cli, r->reverse_name, MIRROR_TOPICS, &r->arena, &m) == CLI_DONE &&
+           m.phase == MIRROR_PHASE_MIRRORING;
+}
+
 static int promote(struct mirror_return *r, struct cli *cli)
 {
     struct alter_mirror_request q =
         mirror_request(cli, ALTER_MIRROR_ACTION_PROMOTE, r->reverse_name);
-    enum mirror_phase before = MIRROR_PHASE_MIRRORING;
-    int result = wait_for(r, cli, look_at_groups);
-    if (result == CLI_DONE) result = promotion_check(cli, &q, &before);
-    if (result == CLI_DONE) result = promotion_complete(cli, &q, before, NULL);
+    enum mirror_phase before;
+    int result = promotion_check(cli, &q, &before);
     if (result != CLI_DONE) return result;
+    enter(r, RETURN_PROMOTING);
+    /* This also cancels the promotion of an interrupted run, if it fails. */
+    result = promotion_complete(cli, &q, MIRROR_PHASE_MIRRORING, NULL);
+    if (result != CLI_DONE) {
+        if (is_still_mirroring(r, cli)) enter(r, RETURN_COPYING);
+        return result;
+    }
     enter(r, RETURN_SWITCHED);
     announce(cli, "The primary is writable. Start the applications there now.");
     return CLI_DONE;
 }
 
-static int switch_back(struct mirror_return *r)
+static int vacate_standby(struct mirror_return *r)
 {
     announce(r->cli, "The primary has caught up. Stop the applications on the standby now.");
     if (!confirm(r->cli, "Switch to the primary once they have stopped?")) return CLI_FAILED;
-    return return_session(r, ON_PRIMARY, promote);
+    return return_session(r, ON_PRIMARY, await_groups);
+}
+
+static int switch_back(struct mirror_return *r)
+{
+    interrupt_notice_set(r->cli, situations[RETURN_PROMOTING]);
+    int result = return_session(r, ON_STANDBY, return_pause_deliveries);
+    if (result == CLI_DONE) result = return_session(r, ON_PRIMARY, promote);
+    if (r->stage == RETURN_COPYING && r->paused_topics.n > 0 &&
+        return_session(r, ON_STANDBY, return_resume_deliveries) != CLI_DONE)
+        cli_warn(r->cli, "the standby's staging topics may still be paused");
+    return result;
 }
 
 /* ---- 6 ---- */
@@ -234,7 +264,7 @@ static int carry_out(struct mirror_return *r)
 {
     int result = CLI_DONE;
     enter(r, r->stage);
-    if (r->stage < RETURN_SWITCHED) {
+    if (r->stage < RETURN_PROMOTING) {
         if (!confirm_is_explicit(r->cli))
             return cli_fail(r->cli, CLI_FAILED,
                             "there is no terminal to ask on; --yes goes on without asking");
@@ -243,8 +273,9 @@ static int carry_out(struct mirror_return *r)
             return CLI_FAILED;
         result = return_session(r, ON_PRIMARY, copy_back);
         if (result != CLI_DONE || args_has(r->cli->args, "no-promote")) return result;
-        result = switch_back(r);
+        result = vacate_standby(r);
     }
+    if (result == CLI_DONE && r->stage < RETURN_SWITCHED) result = switch_back(r);
     if (result == CLI_DONE && r->stage == RETURN_SWITCHED)
         result = return_session(r, ON_STANDBY, restart_mirror);
     if (result == CLI_DONE) result = return_session(r, ON_PRIMARY, delete_reverse_mirror);

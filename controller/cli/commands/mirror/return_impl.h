@@ -13,6 +13,7 @@
 enum return_stage {
     RETURN_NOT_BEGUN,
     RETURN_COPYING,
+    RETURN_PROMOTING, /* the primary may become writable at any moment */
     RETURN_SWITCHED,  /* the primary is writable */
     RETURN_FOLLOWING, /* and the standby's mirror copies it */
 };
@@ -50,6 +51,12 @@ int return_inspect_standby(struct mirror_return *r, struct cli *cli);
 int return_inspect_primary(struct mirror_return *r, struct cli *cli);
 /* The first offset of the primary's partition that the standby had not copied at the switch. */
 int64_t return_switch_offset(const struct mirror_return *r, struct slice topic, int32_t partition);
+
+/* ---- return_deliveries.c ---- */
+
+int return_pause_deliveries(struct mirror_return *r, struct cli *cli);
+/* Of the topics that this run has paused. */
+int return_resume_deliveries(struct mirror_return *r, struct cli *cli);
 
 /* ---- return_tails.c ---- */
 

@@ -258,7 +258,7 @@ static int find_stage(struct planning *p, struct cli *cli)
             "mirror %s is neither promoted nor failed over, so there is nothing to return from",
             r->name);
     else if (reverse != NULL && reverse->phase != MIRROR_PHASE_ENDED)
-        r->stage = RETURN_COPYING;
+        r->stage = reverse->phase < MIRROR_PHASE_PROMOTING ? RETURN_COPYING : RETURN_PROMOTING;
     /* An older reverse mirror is left over from the return before the last switch. */
     else if (reverse != NULL &&
              (!r->forward.is_reverse || reverse->created_ms > r->forward.created_ms))
@@ -318,7 +318,7 @@ int return_inspect_primary(struct mirror_return *r, struct cli *cli)
             arena_text(&r->arena, p.primary.metadata.cluster_id), r->name,
             arena_text(&r->arena, r->forward.source_cluster_id));
     if (result == CLI_DONE) result = find_stage(&p, cli);
-    if (result == CLI_DONE && r->stage < RETURN_SWITCHED) result = plan_copy(&p, cli);
+    if (result == CLI_DONE && r->stage < RETURN_PROMOTING) result = plan_copy(&p, cli);
     remote_close(&p.standby);
     remote_close(&p.primary);
     return result;

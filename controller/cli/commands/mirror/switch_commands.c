@@ -2,6 +2,7 @@
 
 #include "controller/cli/client/confirm.h"
 #include "controller/cli/commands/mirror/failover_warnings.h"
+#include "controller/cli/commands/mirror/interrupt_notice.h"
 #include "controller/cli/commands/mirror/mirror_change.h"
 #include "controller/cli/commands/mirror/mirror_view.h"
 #include "controller/cli/commands/mirror/mirror_wait.h"
@@ -58,7 +59,9 @@ int promote_command_run(struct cli *cli, const struct args *args)
     if (!args_has(args, "wait"))
         return mirror_change_run(cli, &q,
                                  "will be promoted once the source has stood still for 10 s");
+    interrupt_notice_set(cli, promotion_notice(cli, mirror_name_given(cli)));
     result = promotion_complete(cli, &q, before, &changed);
+    interrupt_notice_clear();
     return result != CLI_DONE ? result : mirror_change_show(cli, &changed, "promoted");
 }
 

@@ -1,0 +1,67 @@
+/* A staging topic writes to its target like a producer, so the standby's are paused for the promotion.
+ * The standby's mirror clears that setting when it follows the primary again. */
+#include "common/config/staging_topic.h"
+#include "controller/cli/commands/mirror/inventory.h"
+#include "controller/cli/commands/mirror/return_impl.h"
+#include "proto/config_resource.h"
+#include "proto/gen/api.h"
+#include "proto/gen/incremental_alter_configs.h"
+
+enum operation { OPERATION_SET, OPERATION_DELETE };
+
+static int change_pause(struct remote *standby, struct slice topic, enum operation operation)
+{
+    struct cli *cli = standby->cli;
+    struct incremental_alter_configs_config config = { slice_of_text(STAGING_DELIVER_PAUSED),
+                                                       (int8_t)operation, slice_of_text("true") };
+    struct incremental_alter_configs_resource resource = { CONFIG_RESOURCE_TOPIC,
+                                                           topic,
+                                                           { .at = &config, .n = 1 } };
+    struct incremental_alter_configs_request request = { .resources = { .at = &resource, .n = 1 } };
+    struct broker_request q = { API_INCREMENTAL_ALTER_CONFIGS, 1, BROKERS_ANY,
+                                .request = &request };
+    if (remote_ask(standby, &q, &cli->arena) == STATUS_OK) {
+        const struct incremental_alter_configs_response *a = q.response;
+        if (a->responses.n == 1 && a->responses.at->error_code == 0) return CLI_DONE;
+        if (a->responses.n == 1)
+            remote_explain(standby, a->responses.at->error_code, a->responses.at->error_message,
+                           &q.err);
+    }
+    return cli_fail(cli, CLI_FAILED, "cannot %s %s on the standby's topic %s: %s",
+                    operation == OPERATION_SET ? "set" : "unset", STAGING_DELIVER_PAUSED,
+                    arena_text(&cli->arena, topic), q.err.text);
+}
+
+int return_pause_deliveries(struct mirror_return *r, struct cli *cli)
+{
+    struct remote standby;
+    int result = remote_open_local(&standby, cli);
+    const struct metadata_topic_result_array *topics = &standby.metadata.topics;
+    r->paused_topics.at = arena_array(&r->arena, topics->n, sizeof *r->paused_topics.at);
+    for (uint32_t i = 0; result == CLI_DONE && i < topics->n; i++) {
+        const struct metadata_topic_result *t = &topics->at[i];
+        if (!is_staging_topic(t->topic_id) || !inventory_is_copied(&r->forward.selection, t))
+            continue;
+        struct topic_settings settings = { .topic = arena_slice(&r->arena, t->name) };
+        inventory_settings(&standby, &settings, 1, &r->arena);
+        if (slice_equal_text(inventory_setting(&settings, STAGING_DELIVER_PAUSED), "true")) {
+            cli_warn(cli, "the standby's topic %s already has %s, and keeps it if the switch fails",
+                     arena_text(&r->arena, t->name), STAGING_DELIVER_PAUSED);
+            continue;
+        }
+        r->paused_topics.at[r->paused_topics.n++] = settings.topic;
+        result = change_pause(&standby, settings.topic, OPERATION_SET);
+    }
+    remote_close(&standby);
+    return result;
+}
+
+int return_resume_deliveries(struct mirror_return *r, struct cli *cli)
+{
+    struct remote standby;
+    int result = remote_open_local(&standby, cli);
+    for (uint32_t i = 0; result == CLI_DONE && i < r->paused_topics.n; i++)
+        result = change_pause(&standby, r->paused_topics.at[i], OPERATION_DELETE);
+    remote_close(&standby);
+    return result;
+}

@@ -1,0 +1,178 @@
+/* A mirror's inventory while the source deletes and re-creates topics. */
+#include "tests/lib/c/test.h"
+
+#include "common/base/rng.h"
+#include "common/health/problems.h"
+#include "controller/inventory/mirror_inventory.h"
+#include "tests/sim/cluster/mirror_story.h"
+
+TEST_FIXTURE(NULL, mirror_story_end)
+
+static bool check_passes(int64_t max_age_ms)
+{
+    struct mirror_inventory inv;
+    mirror_inventory_take(&inv, describe());
+    bool passes = mirror_inventory_worst(&inv, max_age_ms) == NULL;
+    mirror_inventory_close(&inv);
+    return passes;
+}
+
+/* `expected` has the states of all items of that name, each followed by a space. */
+static bool has_states(const char *name, const char *expected)
+{
+    struct mirror_inventory inv;
+    const char *states = "";
+    mirror_inventory_take(&inv, describe());
+    for (size_t i = 0; i < inv.items.n; i++)
+        if (slice_equal_text(inv.items.at[i].name, name))
+            states = arena_printf(&arena, "%s%s ", states,
+                                  mirror_item_state_text(inv.items.at[i].state));
+    mirror_inventory_close(&inv);
+    return strcmp(states, expected) == 0;
+}
+
+static bool has_problem(const char *code)
+{
+    struct cluster_status_response status;
+    assert_true(sysadmin_status(t.target.admin, &arena, &status));
+    return problems_count(&status.problems, slice_of_text(code)) > 0;
+}
+
+static void mirror_two_topics(uint64_t seed)
+{
+    mirror_story_begin(seed, NULL, NULL);
+    fill(SOURCE, "orders", 1);
+    fill(SOURCE, "t", 1);
+    start_mirror("", "");
+    EVENTUALLY(check_passes(MIRROR_MAX_AGE_MS));
+}
+
+static void delete_t(struct served_cluster *c)
+{
+    assert_int_equal(kafka_delete_topic(c->client, "t", PATIENCE_MS, NULL), 0);
+}
+
+static void create_t_again(void)
+{
+    EVENTUALLY(kafka_create_topic(t.source.client, "t", 1, 1, PATIENCE_MS, NULL) == 0);
+    EVENTUALLY(blocking_produce_values(t.source.client, "t", 0, 0, 15) == 0);
+}
+
+TEST(deleted_topic_is_never_a_finding_and_is_promoted_with_the_rest)
+{
+    mirror_two_topics(1);
+    delete_t(SOURCE);
+    for (uint64_t until_ms = now_ms() + TWO_ROUNDS_MS; now_ms() < until_ms;) {
+        assert_int_equal(findings().n, 0);
+        flotilla_run(t.target.f, 200);
+    }
+    assert_true(has_states("t", "deleted "));
+    assert_true(check_passes(20000));
+    steer(ALTER_MIRROR_ACTION_PROMOTE, "");
+    await_state("t", DESCRIBE_MIRRORS_STATE_PROMOTED);
+    assert_int_equal(blocking_log_end(t.target.client, "t", 0), 10);
+}
+
+TEST(source_without_any_of_its_topics_fails_the_check)
+{
+    mirror_two_topics(2);
+    delete_t(SOURCE);
+    assert_int_equal(kafka_delete_topic(t.source.client, "orders", PATIENCE_MS, NULL), 0);
+    EVENTUALLY(contains(findings(), "none of the copied topics"));
+    assert_false(check_passes(INT64_MAX));
+}
+
+TEST(new_topic_behind_a_failed_over_copy_holds_the_promotion_until_it_is_copied)
+{
+    mirror_two_topics(3);
+    delete_t(SOURCE);
+    EVENTUALLY(has_states("t", "deleted "));
+    steer(ALTER_MIRROR_ACTION_FAILOVER, "t");
+    await_state("t", DESCRIBE_MIRRORS_STATE_PROMOTED);
+    create_t_again();
+    steer(ALTER_MIRROR_ACTION_PROMOTE, "");
+    flotilla_run(t.target.f, TWO_ROUNDS_MS);
+    assert_int_equal(describe()->phase, MIRROR_PHASE_PROMOTING);
+    assert_true(has_states("t", "deleted not_copied "));
+    delete_t(TARGET);
+    EVENTUALLY(describe()->phase == MIRROR_PHASE_ENDED);
+    assert_int_equal(blocking_log_end(t.target.client, "t", 0), 15);
+}
+
+TEST(topic_that_was_deleted_here_is_left_out_but_its_successor_is_copied)
+{
+    mirror_two_topics(4);
+    steer(ALTER_MIRROR_ACTION_FAILOVER, "t");
+    await_state("t", DESCRIBE_MIRRORS_STATE_PROMOTED);
+    delete_t(TARGET);
+    EVENTUALLY(has_states("t", "left_out "));
+    delete_t(SOURCE);
+    create_t_again();
+    await_end(TARGET, "t", 15);
+    EVENTUALLY(check_passes(MIRROR_MAX_AGE_MS));
+}
+
+TEST(each_problem_of_a_mirror_is_listed_and_ends)
+{
+    mirror_two_topics(5);
+    steer(ALTER_MIRROR_ACTION_PAUSE, "");
+    assert_false(has_problem("mirror_behind"));
+    flotilla_run(t.target.f, MIRROR_MAX_AGE_MS);
+    EVENTUALLY(has_problem("mirror_behind"));
+    steer(ALTER_MIRROR_ACTION_RESUME, "");
+    EVENTUALLY(findings().n == 0);
+
+    flotilla_stop(t.source.f, BROKER(1));
+    EVENTUALLY(has_problem("mirror_source_unreadable"));
+    flotilla_start(t.source.f, BROKER(1));
+    EVENTUALLY(findings().n == 0);
+
+    delete_t(SOURCE);
+    create_t_again();
+    EVENTUALLY(has_problem("mirror_incomplete"));
+    delete_t(TARGET);
+    await_end(TARGET, "t", 15);
+
+    steer(ALTER_MIRROR_ACTION_FAILOVER, "t");
+    await_state("t", DESCRIBE_MIRRORS_STATE_PROMOTED);
+    assert_int_equal(produce_one(SOURCE, "t"), 0);
+    EVENTUALLY(has_problem("mirror_source_used"));
+    reselect("", "t");
+    EVENTUALLY(findings().n == 0);
+}
+
+/* The test's own count of the source's records is the reference, and not the mirror's view. */
+TEST(check_passes_only_with_the_records_of_the_current_topic)
+{
+    enum { STEPS = 150 };
+    struct rng rng = { 6 };
+    int64_t source_end = 10; /* -1 while the source lacks the topic */
+    unsigned passes = 0;
+    mirror_two_topics(6);
+    for (int step = 0; step < STEPS; step++) {
+        struct alter_mirror_request q = step_of(ALTER_MIRROR_ACTION_FAILOVER, "t");
+        char ignored[512];
+        uint64_t choice = rng_below(&rng, 6);
+        if (choice < 3 && source_end >= 0) {
+            delete_t(SOURCE);
+            source_end = -1;
+        } else if (choice < 3) {
+            create_t_again();
+            assert_int_equal(blocking_produce_values(t.source.client, "t", 0, 0, step + 1), 0);
+            source_end = 15 + step + 1;
+        } else if (choice == 3 && has_states("t", "deleted ")) {
+            mirror_admin_alter(TARGET, &q, ignored);
+        } else if (choice == 4) {
+            flotilla_stop(t.target.f, CONTROLLER(1));
+            flotilla_start(t.target.f, CONTROLLER(1));
+        } else {
+            kafka_delete_topic(t.target.client, "t", PATIENCE_MS, NULL); /* may be refused */
+        }
+        uint64_t changed_ms = now_ms();
+        flotilla_run(t.target.f, rng_below(&rng, 30000));
+        if (source_end < 0 || !check_passes((int64_t)(now_ms() - changed_ms))) continue;
+        assert_int_equal(blocking_log_end(t.target.client, "t", 0), source_end);
+        passes++;
+    }
+    assert_true(passes > 0);
+}
