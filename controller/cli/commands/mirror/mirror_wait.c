@@ -15,6 +15,17 @@ void ticker_show(struct cli *cli, struct ticker *t, const char *line)
     cli_progress(cli, line);
 }
 
+int ticker_pause(struct cli *cli, struct ticker *t, uint64_t begun_ms, const char *line)
+{
+    enum { PAUSE_MS = 500 };
+    if (args_has(cli->args, "timeout") && loop_now_ms(&cli->loop) - begun_ms >= cli->timeout_ms)
+        return cli_fail(cli, CLI_TIMED_OUT, "gave up after %g s: %s",
+                        (double)cli->timeout_ms / 1000, line);
+    ticker_show(cli, t, line);
+    loop_sleep(&cli->loop, PAUSE_MS);
+    return CLI_DONE;
+}
+
 /* Returns CLI_DONE with a verdict, or the failure of the request. */
 static int look(struct cli *cli, const char *name, enum mirror_goal goal, struct progress *progress,
                 enum progress_verdict *verdict, struct err *line)

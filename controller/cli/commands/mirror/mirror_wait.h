@@ -13,6 +13,8 @@ struct ticker {
 
 /* On a terminal the line replaces the one before. Elsewhere one is printed every few seconds. */
 void ticker_show(struct cli *cli, struct ticker *t, const char *line);
+/* Shows the line and sleeps briefly. Returns CLI_DONE, or reports that a --timeout has passed. */
+int ticker_pause(struct cli *cli, struct ticker *t, uint64_t begun_ms, const char *line);
 
 enum mirror_goal {
     MIRROR_CAUGHT_UP,

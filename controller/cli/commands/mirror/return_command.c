@@ -21,7 +21,7 @@
 #include "controller/cli/commands/mirror/source_options.h"
 #include "controller/cli/commands/mirror/source_registry.h"
 
-enum { POLL_MS = 500, DIRECTORY_BYTES_MAX = 255 };
+enum { DIRECTORY_BYTES_MAX = 255 };
 
 static const char *const situations[] = {
     [RETURN_NOT_BEGUN] = "Nothing was changed.",
@@ -56,7 +56,7 @@ struct waiting {
     struct mirror_return *r;
     struct cli *cli;
     struct progress progress;
-    uint64_t vacated_ms; /* since when no group has members on the standby, or 0 */
+    uint64_t begun_ms;
     bool is_over;
     struct err line;
 };
@@ -64,9 +64,9 @@ struct waiting {
 static int wait_for(struct mirror_return *r, struct cli *cli,
                     int (*look)(struct waiting *w, const struct describe_mirrors_mirror *m))
 {
-    struct waiting w = { .r = r, .cli = cli };
+    struct waiting w = { .r = r, .cli = cli, .begun_ms = loop_now_ms(&cli->loop) };
     struct ticker ticker = { 0 };
-    for (uint64_t begun_ms = loop_now_ms(&cli->loop);; loop_sleep(&cli->loop, POLL_MS)) {
+    for (;;) {
         struct describe_mirrors_mirror m;
         struct arena arena;
         arena_init(&arena, MIRROR_ARENA_BYTES);
@@ -76,10 +76,8 @@ static int wait_for(struct mirror_return *r, struct cli *cli,
         if (result == CLI_DONE && !w.is_over) result = look(&w, &m);
         arena_close(&arena);
         if (result != CLI_DONE || w.is_over) return result;
-        if (args_has(cli->args, "timeout") && loop_now_ms(&cli->loop) - begun_ms >= cli->timeout_ms)
-            return cli_fail(cli, CLI_TIMED_OUT, "still waiting after %g s: %s",
-                            (double)cli->timeout_ms / 1000, w.line.text);
-        ticker_show(cli, &ticker, w.line.text);
+        result = ticker_pause(cli, &ticker, w.begun_ms, w.line.text);
+        if (result != CLI_DONE) return result;
     }
 }
 
@@ -163,29 +161,18 @@ static int copy_back(struct mirror_return *r, struct cli *cli)
 
 /* ---- 5 ---- */
 
-static int look_at_groups(struct waiting *w, const struct describe_mirrors_mirror *m)
+static int look_at_offsets(struct waiting *w, const struct describe_mirrors_mirror *m)
 {
-    uint64_t now_ms = loop_now_ms(&w->cli->loop);
-    for (uint32_t i = 0; i < m->groups.n && !args_has(w->cli->args, "force"); i++) {
-        const struct mirror_group_report *g = &m->groups.at[i];
-        if (g->source_members <= 0) continue;
-        err_set(&w->line, "group %.*s still has members on the standby; stop them",
-                (int)g->group_id.n, g->group_id.n > 0 ? (const char *)g->group_id.at : "");
-        w->vacated_ms = 0;
-        return CLI_DONE;
-    }
-    if (w->vacated_ms == 0) w->vacated_ms = now_ms;
-    w->is_over =
-        args_has(w->cli->args, "force") || (m->are_groups_complete && m->offsets_age_ms >= 0 &&
-                                            (uint64_t)m->offsets_age_ms < now_ms - w->vacated_ms);
-    if (m->offsets_age_ms >= 0 || !mirror_view_has_problem(m, &w->line))
+    uint64_t waited_ms = loop_now_ms(&w->cli->loop) - w->begun_ms;
+    w->is_over = m->offsets_age_ms >= 0 && (uint64_t)m->offsets_age_ms < waited_ms;
+    if (!mirror_view_has_problem(m, &w->line))
         err_set(&w->line, "copying the groups' last offsets");
     return CLI_DONE;
 }
 
-static int await_groups(struct mirror_return *r, struct cli *cli)
+static int await_offsets(struct mirror_return *r, struct cli *cli)
 {
-    return wait_for(r, cli, look_at_groups);
+    return wait_for(r, cli, look_at_offsets);
 }
 
 static bool is_still_mirroring(struct mirror_return *r, struct cli *cli)
@@ -218,7 +205,9 @@ static int vacate_standby(struct mirror_return *r)
 {
     announce(r->cli, "The primary has caught up. Stop the applications on the standby now.");
     if (!confirm(r->cli, "Switch to the primary once they have stopped?")) return CLI_FAILED;
-    return return_session(r, ON_PRIMARY, await_groups);
+    if (args_has(r->cli->args, "force")) return CLI_DONE;
+    int result = return_session(r, ON_STANDBY, return_await_consumers);
+    return result == CLI_DONE ? return_session(r, ON_PRIMARY, await_offsets) : result;
 }
 
 static int switch_back(struct mirror_return *r)

@@ -52,8 +52,10 @@ int return_inspect_primary(struct mirror_return *r, struct cli *cli);
 /* The first offset of the primary's partition that the standby had not copied at the switch. */
 int64_t return_switch_offset(const struct mirror_return *r, struct slice topic, int32_t partition);
 
-/* ---- return_deliveries.c ---- */
+/* ---- return_standby.c ---- */
 
+/* Waits until no selected group has members. */
+int return_await_consumers(struct mirror_return *r, struct cli *cli);
 int return_pause_deliveries(struct mirror_return *r, struct cli *cli);
 /* Of the topics that this run has paused. */
 int return_resume_deliveries(struct mirror_return *r, struct cli *cli);

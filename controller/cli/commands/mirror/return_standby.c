@@ -1,13 +1,63 @@
-/* A staging topic writes to its target like a producer, so the standby's are paused for the promotion.
+/* Brings the standby to rest before the switch.
+ *
+ * A staging topic writes to its target like a producer, so the standby's are paused for the promotion.
  * The standby's mirror clears that setting when it follows the primary again. */
 #include "common/config/staging_topic.h"
 #include "controller/cli/commands/mirror/inventory.h"
+#include "controller/cli/commands/mirror/mirror_wait.h"
 #include "controller/cli/commands/mirror/return_impl.h"
 #include "proto/config_resource.h"
 #include "proto/gen/api.h"
 #include "proto/gen/incremental_alter_configs.h"
+#include "proto/gen/list_groups.h"
+#include "proto/mirror_selection.h"
 
 enum operation { OPERATION_SET, OPERATION_DELETE };
+
+static bool may_have_consumers(const struct mirror_return *r, struct remote *standby,
+                               struct arena *a, struct err *why)
+{
+    const struct list_groups_request request = { 0 };
+    if (remote_refresh(standby, why) != STATUS_OK) return true;
+    const struct broker_request *calls = remote_ask_each(standby, API_LIST_GROUPS, 5, &request, a);
+    for (uint32_t b = 0; b < standby->metadata.brokers.n; b++) {
+        const struct list_groups_response *listed = calls[b].response;
+        if (listed == NULL || listed->error_code != 0) {
+            err_set(why, "broker %d of the standby does not list its groups", calls[b].node_id);
+            return true;
+        }
+        for (uint32_t i = 0; i < listed->groups.n; i++) {
+            const struct list_groups_group *g = &listed->groups.at[i];
+            if (slice_equal_text(g->group_state, "Empty") ||
+                slice_equal_text(g->group_state, "Dead") ||
+                !mirror_selects_group(&r->forward.selection, g->group_id))
+                continue;
+            err_set(why, "group %s still has members on the standby; stop them",
+                    arena_text(a, g->group_id));
+            return true;
+        }
+    }
+    return false;
+}
+
+int return_await_consumers(struct mirror_return *r, struct cli *cli)
+{
+    struct remote standby;
+    struct ticker ticker = { 0 };
+    uint64_t begun_ms = loop_now_ms(&cli->loop);
+    int result = remote_open_local(&standby, cli);
+    while (result == CLI_DONE) {
+        struct arena arena;
+        struct err why;
+        arena_init(&arena, MIRROR_ARENA_BYTES);
+        bool is_vacated = !may_have_consumers(r, &standby, &arena, &why);
+        arena_close(&arena);
+        if (is_vacated) break;
+        result = ticker_pause(cli, &ticker, begun_ms, why.text);
+    }
+    remote_close(&standby);
+    return result;
+}
 
 static int change_pause(struct remote *standby, struct slice topic, enum operation operation)
 {
