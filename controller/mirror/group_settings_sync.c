@@ -118,11 +118,28 @@ static void plan_group(struct group_settings_sync *s, struct slice id,
         ARRAY_APPEND(&s->updates, change);
 }
 
+/* A Flotilla returns owners only if they are asked for by name. Kafka must be asked for everything, so
+ * that the settings which Flotilla lacks are noticed. */
+static bool is_from_flotilla(const struct describe_configs_response *a)
+{
+    for (uint32_t i = 0; i < a->results.n; i++)
+        for (uint32_t k = 0; k < a->results.at[i].configs.n; k++)
+            if (slice_equal_text(a->results.at[i].configs.at[k].name, "share.ordering"))
+                return true;
+    return false;
+}
+
 static void on_described(struct kafka_call *call, enum status result, void *response)
 {
     struct group_settings_sync *s = CONTAINER_OF(call, struct group_settings_sync, call);
     const struct describe_configs_response *a = response;
     if (!should_go_on(s, result)) return;
+    if (!s->asks_by_name && is_from_flotilla(a)) {
+        s->asks_by_name = true;
+        s->next -= s->description.resources.n;
+        describe_next(s);
+        return;
+    }
     for (uint32_t i = 0; i < s->description.resources.n; i++) {
         struct slice id = s->description.resources.at[i].name;
         const struct describe_configs_result *r = NULL;
@@ -146,8 +163,7 @@ static void describe_next(struct group_settings_sync *s)
         return;
     }
     struct string_array keys = { .is_null = true };
-    if (kafka_client_version(s->watch->client, API_DESCRIBE_MIRRORS) >= 0)
-        keys = queue_plan_keys(ACL_RESOURCE_GROUP, &s->arena);
+    if (s->asks_by_name) keys = queue_plan_keys(ACL_RESOURCE_GROUP, &s->arena);
     describe_configs_request_init(&s->description);
     ASSERT(describe_configs_resource_array_init(&s->description.resources, &s->arena, (uint32_t)n));
     for (size_t i = 0; i < n; i++)

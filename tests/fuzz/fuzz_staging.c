@@ -10,7 +10,18 @@
 #include "common/base/assert.h"
 #include "proto/txn_marker.h"
 
-enum step { RECORDS, MARKER, ENTRY, INTENT, LOG_START, STATE_FILE, FORWARD_STATE_FILE, STEPS };
+enum step {
+    RECORDS,
+    MARKER,
+    ENTRY,
+    INTENT,
+    LOG_START,
+    STATE_FILE,
+    FORWARD_STATE_FILE,
+    RECEIPT,
+    IMPORT_END,
+    STEPS
+};
 enum { NOW_MS = 1000000, PRODUCER = 1 };
 
 struct partition_model {
@@ -78,6 +89,17 @@ static enum status take_intent(struct partition_model *m, struct slice context)
     return staging_state_apply_intent(&m->state, &intent, NOW_MS);
 }
 
+static enum status apply_receipt(struct partition_model *m, struct slice payload)
+{
+    struct record_batch b;
+    struct buf *batch = txn_marker_receipt_batch(NULL, payload, NOW_MS);
+    record_batch_stamp(batch, buf_slice(batch), (int64_t)m->offset++, 1);
+    ASSERT(record_batch_view(buf_slice(batch), &b) == STATUS_OK);
+    enum status s = staging_state_apply_batch(&m->state, &b);
+    buf_unref(batch);
+    return s;
+}
+
 static void load_forward_state(struct slice bytes)
 {
     struct forward_state s;
@@ -101,6 +123,8 @@ static enum status run_step(struct partition_model *m, enum step step, struct sl
         staging_state_init(&m->state);
         return staging_state_load(&m->state, bytes);
     case FORWARD_STATE_FILE: load_forward_state(bytes); break;
+    case RECEIPT: return apply_receipt(m, bytes);
+    case IMPORT_END: staging_state_apply_import_end(&m->state, (uint64_t)m->offset, NOW_MS); break;
     case STEPS: break;
     }
     return STATUS_OK;
@@ -133,7 +157,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     enum status result = STATUS_OK;
     staging_state_init(&m.state);
     while (result == STATUS_OK && reader_left(&r) > 0) {
-        enum step step = (enum step)(read_uint8(&r) % STEPS);
+        uint8_t byte = read_uint8(&r);
+        enum step step =
+            (enum step)(byte < STEPS ? byte : byte % RECEIPT); /* as the corpus expects */
         struct slice bytes = read_raw(&r, read_uint16(&r));
         result = reader_ok(&r) ? run_step(&m, step, bytes) : r.status;
     }

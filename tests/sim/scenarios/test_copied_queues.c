@@ -1,5 +1,9 @@
 /* Staged messages and group settings across promotions, failovers, returns and restores. */
 #include "common/base/feature_level.h"
+#include "common/security/acl.h"
+#include "proto/config_resource.h"
+#include "proto/gen/create_acls.h"
+#include "proto/gen/incremental_alter_configs.h"
 #include "tests/lib/c/test.h"
 #include "tests/sim/cluster/restore_story.h"
 #include "tests/sim/cluster/share_admin.h"
@@ -224,6 +228,7 @@ static enum sim_bucket_fault fail_uploads_of(void *prefix, const struct sim_buck
 
 static void restore_with_a_stuck_target(void *arg, uint64_t seed)
 {
+    OTHER->f = NULL; /* an earlier test has freed it */
     restore_story_begin(seed, 1, 3);
     create_tiered("jobs", "delete");
     create_staging(HERE);
@@ -254,7 +259,7 @@ static void restore_with_a_stuck_target(void *arg, uint64_t seed)
 
 TEST(restore_returns_pending_messages_and_those_whose_delivery_is_lost)
 {
-    sim_for_seeds(2, 1, restore_with_a_stuck_target, NULL);
+    sim_for_seeds(1, 2, restore_with_a_stuck_target, NULL);
 }
 
 /* ---- group settings ---- */
@@ -300,6 +305,70 @@ TEST(group_settings_follow_the_source_and_return_with_a_reverse_mirror)
     q.is_reverse = true;
     mirror_admin_require(SOURCE, &q);
     EVENTUALLY(has_setting(SOURCE, "workers", LIMIT, "4"));
+}
+
+TEST(deleted_group_setting_goes_unless_the_source_has_lost_its_topics)
+{
+    struct incremental_alter_configs_config deletion = { slice_of_text(LIMIT), .operation = 1 };
+    struct incremental_alter_configs_resource group = { CONFIG_RESOURCE_GROUP,
+                                                        slice_of_text("deleted"),
+                                                        { .at = &deletion, .n = 1 } };
+    struct incremental_alter_configs_request q = { .resources = { .at = &group, .n = 1 } };
+    struct incremental_alter_configs_response a;
+    mirror_story_begin(1, NULL, NULL);
+    fill(SOURCE, "jobs", 1);
+    set_limit(SOURCE, "deleted", "2");
+    set_limit(SOURCE, "lost", "2");
+    start_mirror("", "");
+    EVENTUALLY(has_setting(TARGET, "deleted", LIMIT, "2"));
+    CALL(SOURCE, 1, API_INCREMENTAL_ALTER_CONFIGS, incremental_alter_configs, 1, &q, &a);
+    EVENTUALLY(cluster_group(flotilla_broker(TARGET->f, 1)->cluster, group.name) == NULL);
+
+    assert_int_equal(kafka_delete_topic(SOURCE->client, "jobs", PATIENCE_MS, NULL), 0);
+    group.name = slice_of_text("lost");
+    CALL(SOURCE, 1, API_INCREMENTAL_ALTER_CONFIGS, incremental_alter_configs, 1, &q, &a);
+    flotilla_run(TARGET->f, TWO_ROUNDS_MS);
+    assert_true(has_setting(TARGET, "lost", LIMIT, "2"));
+}
+
+static void add_source_acl(enum acl_permission permission, enum acl_resource_type type,
+                           const char *name)
+{
+    struct create_acls_creation acl = { .resource_type = (int8_t)type,
+                                        .resource_name = slice_of_text(name),
+                                        .pattern_type = ACL_PATTERN_LITERAL,
+                                        .principal = slice_of_text("User:ANONYMOUS"),
+                                        .host = slice_of_text(ACL_WILDCARD),
+                                        .operation = ACL_OP_ALL,
+                                        .permission = (int8_t)permission };
+    struct create_acls_request q = { .creations = { .at = &acl, .n = 1 } };
+    struct create_acls_response a;
+    CALL(SOURCE, VIA_CONTROLLER, API_CREATE_ACLS, create_acls, 3, &q, &a);
+    assert_int_equal(a.results.at->error_code, 0);
+}
+
+TEST(owners_travel_with_their_settings_and_a_denied_group_is_reported)
+{
+    mirror_story_begin(
+        1, &(struct flotilla_opts){ ONE_BROKER, .broker_sets = { "authorization=enforce" } }, NULL);
+    add_source_acl(ACL_PERMISSION_ALLOW, ACL_RESOURCE_CLUSTER, ACL_CLUSTER_NAME);
+    add_source_acl(ACL_PERMISSION_ALLOW, ACL_RESOURCE_TOPIC, "*");
+    add_source_acl(ACL_PERMISSION_ALLOW, ACL_RESOURCE_GROUP, "*");
+    create(SOURCE->client, "jobs", 1, 1);
+    create_staging(SOURCE);
+    share_admin_configure_group(SOURCE->client, "workers", SETTINGS(DEAD_LETTERS, "dlq.jobs"));
+    set_limit(SOURCE, "denied", "2");
+    add_source_acl(ACL_PERMISSION_DENY, ACL_RESOURCE_GROUP, "denied");
+    start_mirror("", "");
+    EVENTUALLY(has_setting(TARGET, "workers", DEAD_LETTERS ".owner", "User:ANONYMOUS"));
+    const struct cluster_topic *copy = local_topic("later");
+    size_t owners = 0;
+    for (size_t i = 0; i < copy->configs_n; i++)
+        owners += strstr(copy->configs[i].value, "User:ANONYMOUS") != NULL;
+    assert_int_equal(owners, 2);
+    EVENTUALLY(contains(findings(), "group_settings_not_copied"));
+    reselect("", "denied");
+    EVENTUALLY(!contains(findings(), "group_settings_not_copied"));
 }
 
 TEST_FIXTURE(NULL, end_story)
