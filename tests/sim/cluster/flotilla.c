@@ -48,6 +48,7 @@ struct node_of_flotilla {
 struct flotilla {
     struct flotilla_opts opts;
     struct sim *sim;
+    uint64_t seed;
     const char *prefix;    /* of the host names */
     struct flotilla *next; /* in the ring of this world's clusters */
     bool is_freed;         /* it waits until the others are freed */
@@ -119,14 +120,17 @@ static void config_text(const struct flotilla *f, int node, char out[CONFIG_TEXT
             "remote: {endpoint: \"https://store.test\", bucket: sim, credentials_file: unused}\n");
 }
 
-static struct config *config_of(const struct flotilla *f, int node)
+static struct config *config_of(const struct flotilla *f, int node, const char *const *own_sets)
 {
     char text[CONFIG_TEXT];
     struct err err = { { 0 } };
     struct config *c = NULL;
-    const char *const *sets = is_controller(node) ? f->opts.controller_sets : f->opts.broker_sets;
+    const char *sets[2 * FLOTILLA_SETS];
+    const char *const *common = is_controller(node) ? f->opts.controller_sets : f->opts.broker_sets;
     size_t sets_n = 0;
-    while (sets_n < FLOTILLA_SETS && sets[sets_n] != NULL) sets_n++;
+    for (size_t i = 0; i < FLOTILLA_SETS && common[i] != NULL; i++) sets[sets_n++] = common[i];
+    for (size_t i = 0; own_sets != NULL && i < FLOTILLA_SETS && own_sets[i] != NULL; i++)
+        sets[sets_n++] = own_sets[i];
     config_text(f, node, text);
     struct config_sources from = { .program =
                                        is_controller(node) ? CONFIG_CONTROLLER : CONFIG_BROKER,
@@ -139,6 +143,13 @@ static struct config *config_of(const struct flotilla *f, int node)
         abort();
     }
     return c;
+}
+
+void flotilla_reconfigure(struct flotilla *f, int node, const char *const *sets)
+{
+    ASSERT(!flotilla_is_alive(f, node));
+    config_free(f->nodes[node].config);
+    f->nodes[node].config = config_of(f, node, sets);
 }
 
 /* ---- birth ---- */
@@ -174,7 +185,7 @@ static void node_init(struct flotilla *f, int node)
     ASSERT(length < (int)sizeof n->name);
     n->disk = sim_disk_new(f->sim, f->opts.disk);
     n->process = sim_process_new(f->sim, n->name, n->disk);
-    n->config = config_of(f, node);
+    n->config = config_of(f, node, NULL);
 }
 
 static bool exists(const struct flotilla *f, int node)
@@ -199,6 +210,7 @@ struct flotilla *flotilla_new(uint64_t seed, const struct flotilla_opts *opts)
     f->next = f;
     so.on_death = on_death;
     so.on_death_arg = f;
+    f->seed = seed;
     f->sim = sim_new(seed, &so);
     nodes_init(f);
     return f;
@@ -212,6 +224,7 @@ struct flotilla *flotilla_new_beside(struct flotilla *first, const char *prefix,
     f->opts = *opts;
     f->prefix = prefix;
     f->sim = first->sim;
+    f->seed = first->seed;
     f->next = first->next;
     first->next = f;
     nodes_init(f);
@@ -236,6 +249,11 @@ void flotilla_free(struct flotilla *f)
         nodes_free(other);
     }
     nodes_free(f);
+}
+
+uint64_t flotilla_seed(const struct flotilla *f)
+{
+    return f->seed;
 }
 
 struct sim *flotilla_sim(struct flotilla *f)

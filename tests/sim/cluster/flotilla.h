@@ -47,6 +47,7 @@ struct flotilla *flotilla_new_beside(struct flotilla *first, const char *prefix,
 /* Kills what lives. */
 void flotilla_free(struct flotilla *f);
 struct sim *flotilla_sim(struct flotilla *f);
+uint64_t flotilla_seed(const struct flotilla *f);
 int flotilla_controllers(const struct flotilla *f);
 int flotilla_brokers(const struct flotilla *f);
 
@@ -70,6 +71,8 @@ bool flotilla_restore(struct flotilla *f, int node, const char *path, char text[
 bool flotilla_force_restore(struct flotilla *f, int node, const char *path, char text[2048]);
 /* The same for `--restore-from-brokers`, which asks broker n first. */
 bool flotilla_restore_from_brokers(struct flotilla *f, int node, int broker, char text[2048]);
+/* Gives a dead node options of its own, as "key=value" with NULL at the end. NULL removes them. */
+void flotilla_reconfigure(struct flotilla *f, int node, const char *const *sets);
 /* Its disk is empty from now on. It is dead. */
 void flotilla_wipe(struct flotilla *f, int node);
 bool flotilla_is_alive(const struct flotilla *f, int node);

@@ -10,6 +10,7 @@
 #include "proto/gen/incremental_alter_configs.h"
 #include "proto/kafka_error.h"
 #include "proto/status_code.h"
+#include "tests/sim/cluster/problem_tally.h"
 
 struct sysadmin {
     struct flotilla *f;
@@ -66,6 +67,11 @@ void sysadmin_free(struct sysadmin *o)
 struct client *sysadmin_client(struct sysadmin *o)
 {
     return o->client;
+}
+
+struct sim_process *sysadmin_process(struct sysadmin *o)
+{
+    return o->process;
 }
 
 /* ---- asking ---- */
@@ -225,6 +231,7 @@ bool sysadmin_status(struct sysadmin *o, struct arena *a, struct cluster_status_
     buf_unref(body);
     cluster_status_response_decode(&rd, 0, a, out);
     ASSERT(reader_done(&rd) == STATUS_OK);
+    problem_tally_note(o->f, &out->problems);
     return out->error_code == 0;
 }
 
@@ -236,6 +243,7 @@ static bool status_read(struct sysadmin *o, struct arena *arena, struct buf **bo
     struct reader rd = reader_of(buf_slice(*body));
     cluster_status_response_decode(&rd, 0, arena, out);
     ASSERT(reader_done(&rd) == STATUS_OK);
+    problem_tally_note(o->f, &out->problems);
     return out->error_code == 0;
 }
 

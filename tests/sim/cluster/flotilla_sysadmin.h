@@ -13,6 +13,7 @@ struct sysadmin *sysadmin_new(struct flotilla *f, const char *host);
 void sysadmin_free(struct sysadmin *o);
 /* Its connection to the controllers, for other requests (common/rpc/client.h). */
 struct client *sysadmin_client(struct sysadmin *o);
+struct sim_process *sysadmin_process(struct sysadmin *o);
 
 /* A request of this kind with nothing said yet. */
 struct admin_command_request sysadmin_request(enum admin_command_kind kind);
