@@ -103,7 +103,7 @@ static const char *problem_of(struct status_answer *x, const struct controller_r
     struct metadata_group *g = x->controller->metadata;
     if (metadata_group_leads(g) && !replica_has_heard(metadata_group_replica(g), row->replica_id))
         return "it has not responded to Raft messages yet. If this lasts, check its log";
-    if (metadata_group_leads(g) && !member_sync_is_in_isr(sync))
+    if (metadata_group_leads(g) && sync != SYNC_CAUGHT_UP)
         return "it is catching up with the metadata log";
     return NULL;
 }

@@ -247,7 +247,7 @@ void apply_discard_replicas(struct applying *a, const struct metadata_command_di
             a->s,
             "INSERT OR IGNORE INTO tombstones"
             " (raft_group, replica_id, topic_id, topic, partition, broker)"
-            " SELECT ?1, ?2, ?3, '', ?4, node_id FROM brokers WHERE node_id = ?5 AND state != 2"
+            " SELECT ?1, ?2, ?3, 'discarded', ?4, node_id FROM brokers WHERE node_id = ?5 AND state != 2"
             " AND NOT EXISTS (SELECT 1 FROM partitions WHERE raft_group = ?1)");
         sql_bind_u64(&q, r->raft_group);
         sql_bind_u64(&q, r->replica_id);

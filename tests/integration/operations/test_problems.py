@@ -95,9 +95,12 @@ def test_validated_topic_is_a_problem_once_it_has_lost_its_subject(tmp_path):
 
 @pytest.mark.full
 def test_problems_are_counted_on_every_page_of_a_large_cluster(start_cluster):
-    cluster = start_cluster()
-    cluster["broker1"].pause()
-    cluster.run("topic", "create", "a", "b", "c", "--partitions", 3500, "--timeout", "1s")
+    cluster = start_cluster(settings=["controllers:broker.session.timeout.ms=30s"])
+    cluster.wait_settled()
+    cluster["broker1"].pause()  # so that it creates no replicas
+    for topic in ("a", "b"):
+        done = cluster.run("topic", "create", topic, "--partitions", 5250, "--timeout", "1s")
+        assert topic in [row["topic"] for row in cluster.ask("topic", "list")], done.stderr
     cluster["broker1"].kill()
     await_metric(cluster, "partition_unavailable", "critical", 10500)
     listed = [problem for problem in cluster.cluster_status()["problems"] if problem["code"] == "partition_unavailable"]

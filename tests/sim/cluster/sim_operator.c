@@ -147,7 +147,6 @@ static bool run_command(struct sim_operator *o, const json_t *remedy)
         return false; /* the next step does that */
     for (size_t i = 0; i < n; i++)
         argv[i] = strdup(json_string_value(json_array_get(arguments, i)));
-    o->lossy_remedies += flag_of(remedy, "is_lossy");
     int status = run_cli(o, argv, NULL);
     for (size_t i = 0; i < n; i++) free(argv[i]);
     return status == CLI_DONE;

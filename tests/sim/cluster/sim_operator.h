@@ -21,7 +21,6 @@ struct sim_operator {
     bool (*act)(void *arg, enum remedy_action action, int node);
     void *arg;
     /* Results. */
-    unsigned lossy_remedies;
     char problem[512]; /* the first one of the last status */
     char error[512];   /* of the last command that failed */
 };

@@ -12,6 +12,7 @@
 
 #include "common/base/assert.h"
 #include "tests/sim/cluster/flotilla_crew.h"
+#include "tests/sim/cluster/sim_operator.h"
 #include "tests/sim/cluster/two_clusters.h"
 #include "tests/sim/random/storm_promises.h"
 #include "tests/sim/random/storm_tails.h"
@@ -363,18 +364,46 @@ static bool metadata_is_even(void *arg)
     return flotilla_metadata_is_even(((struct storm *)arg)->f);
 }
 
-static void judge(struct storm *s)
+static void judge_logs(struct storm *s)
 {
     for (int32_t p = 0; p < STORM_PARTITIONS; p++) {
         struct kafka_writer *here[STORM_WRITERS];
         size_t n = writers_of(s, p, here);
         storm_judge_log(s, STORM_TOPIC, p, here, n, s->readers[p]);
     }
+}
+
+static void judge(struct storm *s)
+{
+    judge_logs(s);
     if (kafka_init_producer(s->k, ORDER_MS) < 0) storm_fail(s, "a new producer gets no id");
     for (int i = 0; i < PARTS; i++)
         if (part_of(s, i)->judge != NULL) parts[i]->judge(s);
     if (!flotilla_run_until(s->f, metadata_is_even, s, ORDER_MS))
         storm_fail(s, "the controllers' states differ"); /* I14, P18 */
+}
+
+/* Advice: remedies that lose nothing end whatever still endangers a quorum. Spare: a broker can then stop. */
+static void one_broker_is_spare(struct storm *s)
+{
+    struct sim_operator o = { .f = s->f, .admin = s->admin, .only_restores_redundancy = true };
+    if (!operator_resolves(&o, STORM_CALM_MS))
+        storm_fail(s, "Advice: a problem outlasts its remedies: %s; %s", o.problem, o.error);
+    if (flotilla_brokers(s->f) < 3) return;
+    int node = BROKER(1 + (int)storm_dice(s, (uint64_t)flotilla_brokers(s->f)));
+    flotilla_kill(s->f, node, SIM_KILL);
+    for (int i = 0; i < STORM_PARTITIONS; i++) {
+        kafka_writer_go_on(s->writers[i]);
+        if (!kafka_writer_run(s->writers[i], 1, ORDER_MS))
+            storm_fail(s, "Spare: no problem forbade a stop, and partition %d takes no writes", i);
+        kafka_writer_stop(s->writers[i]);
+    }
+    if (!flotilla_run_until(s->f, writers_are_idle, s, STORM_CALM_MS))
+        storm_fail(s, "a writer waits for ever");
+    judge_logs(s);
+    storm_starts_again(s, node, WARM_MS);
+    if (!operator_resolves(&o, STORM_CALM_MS))
+        storm_fail(s, "Advice: a problem outlasts a restart: %s; %s", o.problem, o.error);
 }
 
 /* ---- 5 nothing stays behind ---- */
@@ -416,6 +445,7 @@ void storm_run(const struct scenario *scenario)
     lines_run(&s);
     calm(&s);
     judge(&s);
+    one_broker_is_spare(&s);
     clear_away(&s);
     tally_tell(s.tally);
     sim_on_sent(s.sim, NULL, NULL);

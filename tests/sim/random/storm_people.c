@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "common/base/assert.h"
+#include "tests/sim/cluster/sim_operator.h"
 #include "tests/sim/random/storm_promises.h"
 
 enum { SIDES = 2, SIDE_PARTITIONS_MAX = 5, ORDER_MS = 3000, REPLICAS = 3, ANSWER_MS = 5000 };
@@ -315,12 +316,8 @@ static void replace_broker(struct storm *s)
 
 void storm_replace_faulty(struct storm *s)
 {
-    char topic[64];
-    struct admin_command_request q = sysadmin_request(ADMIN_COMMAND_KIND_PARTITION_REPLACE);
-    if (controllers_replace(s)) return;
-    if (!sysadmin_sees_faulty(s->admin, topic, &q.partition, &q.broker_id)) return;
-    q.topic = slice_of_text(topic);
-    command(s, &q);
+    struct sim_operator o = { .f = s->f, .admin = s->admin, .only_restores_redundancy = true };
+    if (!controllers_replace(s)) operator_step(&o);
 }
 
 static bool replace(struct storm *s, const int32_t *a)

@@ -8,6 +8,7 @@
 
 #include "broker/agent/caught_up.h"
 #include "common/config/staging_topic.h"
+#include "proto/gen/find_coordinator.h"
 #include "proto/gen/init_producer_id.h"
 #include "tests/sim/cluster/flotilla_crew.h"
 #include "tests/sim/cluster/restore_story.h"
@@ -526,17 +527,19 @@ STORY(messages_without_a_target_are_named_until_it_exists)
 
 static bool opens_transaction(const char *topic)
 {
-    enum { TRANSACTIONAL = 0x10 };
     const struct init_producer_id_request q = { .transactional_id = slice_of_text("orphan"),
                                                 .transaction_timeout_ms = 600000,
                                                 .producer_id = -1,
                                                 .producer_epoch = -1 };
     struct init_producer_id_response a;
-    (void)operator_runs(&op, "transaction describe orphan");
-    CALL(HERE, 1 + (int)draw(NODES), API_INIT_PRODUCER_ID, init_producer_id, 5, &q, &a);
+    const struct find_coordinator_request find = { .key = q.transactional_id, .key_type = 1 };
+    struct find_coordinator_response coordinator;
+    CALL(HERE, 1, API_FIND_COORDINATOR, find_coordinator, 3, &find, &coordinator);
+    if (coordinator.error_code != 0) return false;
+    CALL(HERE, coordinator.node_id, API_INIT_PRODUCER_ID, init_producer_id, 5, &q, &a);
     if (a.error_code != 0) return false;
     const struct record_batch_options options = { a.producer_id, a.producer_epoch,
-                                                  .attributes = TRANSACTIONAL };
+                                                  .attributes = BATCH_TRANSACTIONAL };
     struct buf *batch = staged_batch_new(&(struct staged_record){ .value = "v" }, 1, options);
     return blocking_produce_as(HERE->client, "orphan", topic, 0, batch, NULL) == 0;
 }
