@@ -201,7 +201,7 @@ static const struct problem_row rows[PROBLEM_CODES] = {
         .meaning = "The topic validates schemas, but its subject has no version, so it rejects "
                    "every record. A topic that has had neither records nor a schema is exempt.",
         .remedy = "Register the schema, or turn the validation off with `flotilla topic config`.",
-        .page = "operations/external-schema-registry.md",
+        .page = "operations/register-schemas.md",
     },
     [PROBLEM_TRANSACTION_OVERDUE] = {
         "transaction_overdue", PROBLEM_SEVERITY_CRITICAL, "partition",

@@ -1,30 +1,53 @@
 #include "controller/state/missing_subjects.h"
 
 #include "common/base/feature_level.h"
-#include "common/config/topic.h"
-#include "controller/state/sql.h"
+#include "controller/state/validated_topics.h"
 
-static bool prepend_all(struct store *s, struct arena *a, const char *setting, const char *suffix,
+static enum subject_strategy strategy_of(struct slice value)
+{
+    struct topic_config c = topic_config_default();
+    topic_config_apply(&c, slice_of_text(TOPIC_VALUE_STRATEGY), value);
+    return c.value_strategy;
+}
+
+static const char *subject_pattern(struct arena *a, enum subject_strategy strategy,
+                                   const char *topic, const char *suffix)
+{
+    if (strategy == SUBJECT_STRATEGY_RECORD_NAME) return "RECORD_NAME";
+    return arena_printf(a, "%s%s", topic,
+                        strategy == SUBJECT_STRATEGY_TOPIC_NAME ? suffix : "-RECORD_NAME");
+}
+
+/* `settings` matches the start of the settings' names, both Flotilla's and Confluent's. */
+static bool prepend_all(struct store *s, struct arena *a, const char *settings, const char *suffix,
                         struct missing_subject **list)
 {
     struct sql q = sql_begin(
-        s, "SELECT topic_id, (SELECT count(*) FROM partitions p WHERE p.topic_id = t.topic_id),"
-           " EXISTS (SELECT 1 FROM schema_versions WHERE subject = t.name || ?2), t.name"
+        s, "SELECT t.name, coalesce((SELECT value FROM topic_configs WHERE topic_id = t.topic_id"
+           " AND name GLOB ?1 || 'subject.name.strategy'), ''), topic_id,"
+           " (SELECT count(*) FROM partitions p WHERE p.topic_id = t.topic_id), max(c.name)"
            " FROM topic_configs c JOIN topics t USING (topic_id)"
-           " WHERE c.name = ?1 AND c.value = 'true' AND NOT EXISTS"
-           " (SELECT 1 FROM schema_versions WHERE subject = t.name || ?2 AND NOT is_deleted)");
-    sql_bind_text(&q, slice_of_text(setting));
-    sql_bind_text(&q, slice_of_text(suffix));
-    bool fits = true;
+           " WHERE c.value = 'true' AND c.name GLOB ?1 || 'schema.validation' GROUP BY topic_id");
+    sql_bind_text(&q, slice_of_text(settings));
+    bool fits = true, has_record_names = false;
     while (fits && sql_row(&q)) {
-        struct missing_subject m = { .setting = setting, .next = *list };
+        struct slice topic = sql_text(&q);
+        enum subject_strategy strategy = strategy_of(sql_text(&q));
+        bool is_shared = strategy == SUBJECT_STRATEGY_RECORD_NAME;
+        if ((is_shared && has_record_names) ||
+            !validated_topic_lacks_versions(s, strategy, topic, suffix, VERSIONS_LIVE)) {
+            has_record_names |= is_shared;
+            continue;
+        }
+        struct missing_subject m = { .topic = arena_text(a, topic), .next = *list };
         m.topic_id = sql_uuid(&q);
         m.partitions = (int32_t)sql_int(&q);
-        m.has_deleted_versions = sql_int(&q) != 0;
-        m.topic = arena_text(a, sql_text(&q));
-        m.subject = m.topic != NULL ? arena_printf(a, "%s%s", m.topic, suffix) : NULL;
+        m.setting = arena_text(a, sql_text(&q));
+        m.has_deleted_versions =
+            !validated_topic_lacks_versions(s, strategy, topic, suffix, VERSIONS_ALL);
+        m.subject = m.topic != NULL ? subject_pattern(a, strategy, m.topic, suffix) : NULL;
         *list = arena_alloc(a, sizeof m);
-        fits = m.subject != NULL && *list != NULL;
+        fits = m.subject != NULL && m.setting != NULL && *list != NULL;
         if (fits) **list = m;
     }
     sql_end(&q);
@@ -35,6 +58,5 @@ bool missing_subjects_find(struct store *s, struct arena *a, struct missing_subj
 {
     *out = NULL;
     if (store_feature_level(s) < FEATURE_LEVEL_4) return true;
-    return prepend_all(s, a, TOPIC_KEY_VALIDATION, "-key", out) &&
-           prepend_all(s, a, TOPIC_VALUE_VALIDATION, "-value", out);
+    return prepend_all(s, a, "*.key.", "-key", out) && prepend_all(s, a, "*.value.", "-value", out);
 }

@@ -2,7 +2,6 @@
 
 #include "common/base/array.h"
 #include "common/base/feature_level.h"
-#include "common/config/topic.h"
 #include "controller/state/schema_aliases.h"
 
 /* Each costs a search in up to 1 MiB. Further parts are assumed to occur. */
@@ -10,34 +9,41 @@ enum { NAME_PARTS_MAX = 32 };
 
 /* ---- the accepted schemas ---- */
 
-#define SELECT_SCHEMAS(subjects)                                                                                                                \
-    "SELECT count(*) OVER (), id, guid FROM schemas WHERE id IN (SELECT id FROM schema_versions WHERE NOT is_deleted AND subject IN (" subjects \
-    "))"
+enum question { LIST_LIVE_SCHEMAS, HAS_VERSION, QUESTIONS };
+
+#define STATEMENTS(subjects)                                                                       \
+    { "SELECT count(*) OVER (), id, guid FROM schemas WHERE id IN (SELECT id FROM"                 \
+      " schema_versions WHERE NOT is_deleted AND subject IN (" subjects "))",                      \
+      "SELECT 1 FROM (" subjects ") CROSS JOIN schema_versions USING (subject)"                    \
+      " WHERE is_deleted <= ?3 LIMIT 1" }
 
 /* ?1 || ?2 is the prefix. No text in UTF-8 has the byte 0xff. */
 #define HAS_RECORD_FORM                                                                            \
-    " subject > ?1 || ?2 AND subject < ?1 || ?2 || x'ff' AND subject NOT GLOB '*-key' AND subject NOT GLOB '*-value'"
+    " subject > ?1 || ?2 AND subject < ?1 || ?2 || x'ff'"                                          \
+    " AND subject NOT GLOB '*-key' AND subject NOT GLOB '*-value'"
 
-static const char of_subject[] = SELECT_SCHEMAS("?1 || ?2");
-static const char of_subject_or_alias[] = SELECT_SCHEMAS(
-    "coalesce((SELECT target FROM schema_aliases WHERE subject = ?1 || ?2), ?1 || ?2)");
-static const char of_records[] =
-    SELECT_SCHEMAS("SELECT subject FROM schema_subjects WHERE" HAS_RECORD_FORM
-                   " AND record_name_at <= length(?1 || ?2) UNION ALL"
-                   " SELECT target FROM schema_aliases WHERE" HAS_RECORD_FORM
-                   " AND instr(substr(subject, length(?1 || ?2) + 1), '-') = 0");
+static const char *const of_subject[QUESTIONS] = STATEMENTS("SELECT ?1 || ?2 AS subject");
+static const char *const of_subject_or_alias[QUESTIONS] =
+    STATEMENTS("SELECT coalesce((SELECT target FROM schema_aliases WHERE subject = ?1 || ?2),"
+               " ?1 || ?2) AS subject");
+static const char *const of_records[QUESTIONS] =
+    STATEMENTS("SELECT subject FROM schema_subjects WHERE" HAS_RECORD_FORM
+               " AND record_name_at <= length(?1 || ?2) UNION ALL"
+               " SELECT target FROM schema_aliases WHERE" HAS_RECORD_FORM
+               " AND instr(substr(subject, length(?1 || ?2) + 1), '-') = 0");
 
-static struct sql select_schemas(struct store *s, enum subject_strategy strategy,
-                                 struct slice topic, const char *suffix)
+static struct sql select_schemas(struct store *s, enum question question,
+                                 enum subject_strategy strategy, struct slice topic,
+                                 const char *suffix)
 {
-    const char *statement =
+    const char *const *statements =
         store_feature_level(s) < FEATURE_LEVEL_5 ? of_subject : of_subject_or_alias;
     if (strategy != SUBJECT_STRATEGY_TOPIC_NAME) {
-        statement = of_records;
+        statements = of_records;
         if (strategy == SUBJECT_STRATEGY_RECORD_NAME) topic.n = 0;
         suffix = topic.n > 0 ? "-" : "";
     }
-    struct sql q = sql_begin(s, statement);
+    struct sql q = sql_begin(s, statements[question]);
     sql_bind_text(&q, topic);
     sql_bind_text(&q, slice_of_text(suffix));
     return q;
@@ -69,6 +75,18 @@ static bool is_available(struct store *s, enum subject_strategy strategy)
            (strategy == SUBJECT_STRATEGY_TOPIC_NAME ? FEATURE_LEVEL_4 : FEATURE_LEVEL_5);
 }
 
+bool validated_topic_lacks_versions(struct store *s, enum subject_strategy strategy,
+                                    struct slice topic, const char *suffix,
+                                    enum version_filter filter)
+{
+    if (!is_available(s, strategy)) return false;
+    struct sql q = select_schemas(s, HAS_VERSION, strategy, topic, suffix);
+    sql_bind_int(&q, filter == VERSIONS_ALL);
+    bool exists = sql_row(&q);
+    sql_end(&q);
+    return !exists;
+}
+
 struct listing {
     struct store *s;
     struct arena *a;
@@ -89,7 +107,8 @@ static bool add_part(const struct listing *l, enum subject_strategy strategy, co
         if (l->image->record_name_schemas != NULL) return true;
         to = l->image->record_name_schemas = arena_alloc(l->a, sizeof *to);
     }
-    return read_schemas(select_schemas(l->s, strategy, l->topic, suffix), l->a, to);
+    return read_schemas(select_schemas(l->s, LIST_LIVE_SCHEMAS, strategy, l->topic, suffix), l->a,
+                        to);
 }
 
 enum status validated_topic_add_schemas(struct store *s, struct arena *a,

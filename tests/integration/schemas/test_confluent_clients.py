@@ -5,7 +5,7 @@ import json
 from urllib.parse import quote
 
 import pytest
-from cluster import TestCluster
+from cluster import TestCluster, eventually
 from servers.builtin_registry import record, reference, registry_of, with_registry
 
 
@@ -175,3 +175,14 @@ def test_the_dry_run_of_a_deletion_meets_the_same_obstacles(cluster, rest):
         dry = cluster.run("schema", "delete", *words, "--dry-run")
         assert dry.returncode == cluster.run("schema", "delete", *words).returncode, dry
     assert "would delete subject base" in dry.stdout
+
+
+def test_the_status_reports_a_topic_once_all_subjects_of_its_strategy_are_gone(cluster, rest):
+    settings = ("schema.validation=true", "subject.name.strategy=TopicRecordNameStrategy")
+    cluster.flotilla("topic", "create", "mixed", "--wait", *(f"--config=confluent.value.{s}" for s in settings))
+    for name in ("value", "Paid", "Sent"):
+        rest.register(f"mixed-{name}", record(name))
+    for name in ("value", "Paid", "Sent"):
+        assert "rejects every record" not in cluster.flotilla("cluster", "status")
+        rest.ok("DELETE", f"/subjects/mixed-{name}")
+    eventually("the topic is reported", lambda: "mixed-RECORD_NAME" in cluster.run("cluster", "status").stdout)
