@@ -224,16 +224,10 @@ static struct client_store store_of(const struct value *pem, const struct value 
 /* Each of these would otherwise log in with another identity or scope than the file's. */
 static bool check_token_login(const struct value *of, struct err *err)
 {
-    const char *jaas = of[JAAS].text;
     if (of[GRANT_TYPE].text != NULL && !is(&of[GRANT_TYPE], "client_credentials"))
         return refuse(err, of[GRANT_TYPE].key, CLIENT_TOKEN_OTHER_GRANT);
     if (of[OTHER_GRANT].text != NULL)
         return refuse(err, of[OTHER_GRANT].key, CLIENT_TOKEN_OTHER_GRANT);
-    /* All options are optional, so only the semicolon shows that no line was cut off. */
-    if (jaas != NULL && jaas[strlen(jaas) - 1] != ';')
-        return refuse(
-            err, of[JAAS].key,
-            "must end with a semicolon; to continue it on another line, make a backslash the line's last character");
     return true;
 }
 
@@ -263,8 +257,12 @@ static bool take_token_login(const struct value *of, struct client_properties *p
         !slice_to_text(slice_of_text(of[EXTENSIONS].text), t->extensions, sizeof t->extensions))
         return refuse(err, of[EXTENSIONS].key, "is longer than 1023 bytes");
     if (of[JAAS].text != NULL) {
-        const char *why =
-            jaas_entry_parse(of[JAAS].text, &(struct jaas_entry){ .options = &options });
+        struct jaas_entry entry = { .options = &options };
+        const char *why = jaas_entry_parse(of[JAAS].text, &entry);
+        /* All options are optional, so only the semicolon shows that no line was cut off. */
+        if (why == NULL && !entry.has_semicolon)
+            why =
+                "must end with a semicolon; to continue it on another line, make a backslash the line's last character";
         if (why == NULL) why = client_token_add_options(t, &options);
         if (why != NULL) return refuse(err, of[JAAS].key, why);
     } else if (!is_librdkafka_login(of)) {
@@ -296,7 +294,7 @@ static struct client_registry registry_of(const struct value *of)
 static bool take_stores(const struct values *v, struct client_properties *p, struct err *err)
 {
     const struct value *of = v->of, *keystore = &of[KEYSTORE_PATH];
-    /* PKCS#12 has one password for all, and a PEM keystore has only that of its key. */
+    /* A PEM keystore has only the password of its key. */
     const char *password = keystore->text != NULL && of[KEYSTORE_PASSWORD].text != NULL
                                ? of[KEYSTORE_PASSWORD].text
                                : of[KEY_PASSWORD].text;
@@ -306,7 +304,7 @@ static bool take_stores(const struct values *v, struct client_properties *p, str
     p->certificate = store_of(&of[CERTIFICATE_PEM],
                               keystore->text != NULL ? keystore : &of[CERTIFICATE_PATH], password);
     p->key = store_of(&of[KEY_PEM], keystore->text != NULL ? keystore : &of[KEY_PATH], password);
-    p->key.key_password = of[KEY_PASSWORD].text;
+    p->certificate.key_password = p->key.key_password = of[KEY_PASSWORD].text;
     p->skips_host_check =
         of[HOST_CHECK].key != NULL && (of[HOST_CHECK].text == NULL || is(&of[HOST_CHECK], "none"));
     if (p->certificate.setting != NULL && p->key.setting == NULL)

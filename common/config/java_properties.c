@@ -139,13 +139,47 @@ const char *java_properties_take_value(struct slice *text, enum java_properties_
 
 /* ---- JAAS ---- */
 
+/* Skips white space and comments. */
+static char *next_token(char *at)
+{
+    for (;;) {
+        at += strspn(at, white_space);
+        if (strncmp(at, "//", 2) == 0) {
+            at += strcspn(at, "\r\n");
+        } else if (strncmp(at, "/*", 2) == 0) {
+            char *end = strstr(at + 2, "*/");
+            at = end != NULL ? end + 2 : at + strlen(at);
+        } else {
+            return at;
+        }
+    }
+}
+
+/* A word may be quoted. */
 static struct slice take_word(char **at)
 {
-    *at += strspn(*at, white_space);
-    struct slice word = slice_of(*at, strcspn(*at, "=;\"' \t\f\r\n"));
-    *at += word.n;
-    *at += strspn(*at, white_space);
+    char *first = next_token(*at);
+    bool is_quoted = *first == '"' || *first == '\'';
+    struct slice word = slice_of(first + is_quoted, strcspn(first + is_quoted, "=;/\"' \t\f\r\n"));
+    char *end = first + is_quoted + word.n;
+    *at = next_token(end + (is_quoted && *end == *first));
     return word;
+}
+
+/* Takes the escape after a backslash as Java's StreamTokenizer does, and writes it as UTF-8. */
+static char *take_quoted_escape(char **from, char *to)
+{
+    static const char letters[] = "abv", meanings[] = "\a\b\v";
+    const char *letter = strchr(letters, **from);
+    unsigned code = 0;
+    if (**from < '0' || **from > '7') {
+        *to = unescaped(*(*from)++);
+        if (letter != NULL) *to = meanings[letter - letters];
+        return to + 1;
+    }
+    for (int digits = **from <= '3' ? 3 : 2; digits > 0 && **from >= '0' && **from <= '7'; digits--)
+        code = code * 8 + (unsigned)(*(*from)++ - '0');
+    return to + take_character(&(struct slice){ &(uint8_t){ (uint8_t)code }, 1 }, to);
 }
 
 static bool is_word(struct slice word, const char *wanted)
@@ -157,18 +191,17 @@ static bool is_word(struct slice word, const char *wanted)
  * Returns NULL if a quote is not closed. */
 static char *take_option_value(char **at)
 {
-    char *value = *at, *to = value, *from = value + 1;
-    from += strspn(from, white_space);
+    char *value = *at, *to = value, *from = next_token(value + 1);
     if (*from != '"' && *from != '\'') {
-        while (*from != '\0' && *from != ';' && !isspace((unsigned char)*from)) *to++ = *from++;
+        while (*from != '\0' && *from != ';' && !isspace((unsigned char)*from) &&
+               strncmp(from, "/*", 2) != 0)
+            *to++ = *from++;
     } else {
         char quote = *from++;
-        for (; *from != quote; from++) {
+        while (*from != quote) {
             if (*from == '\0') return NULL;
-            if (*from == '\\' && from[1] != '\0')
-                *to++ = unescaped(*++from);
-            else
-                *to++ = *from;
+            *to = *from++;
+            to = *to == '\\' && *from != '\0' ? take_quoted_escape(&from, to) : to + 1;
         }
         from++;
     }
@@ -200,8 +233,8 @@ const char *jaas_entry_parse(char *text, struct jaas_entry *out)
         if (is_word(option, "tokenauth"))
             out->uses_delegation_token = strcasecmp(value, "true") == 0;
     }
-    text += *text == ';';
-    if (text[strspn(text, white_space)] != '\0') return expected;
+    out->has_semicolon = *text == ';';
+    if (*next_token(text + out->has_semicolon) != '\0') return expected;
     return all == NULL && (out->user == NULL || out->password == NULL) ? expected : NULL;
 }
 

@@ -34,6 +34,7 @@ struct jaas_options {
 struct jaas_entry {
     struct jaas_options *options; /* input: if it is set, it is filled, and no login is required */
     const char *user, *password;  /* NULL if the entry has no such option */
+    bool has_semicolon;
     bool uses_delegation_token;
 };
 

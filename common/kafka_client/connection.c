@@ -194,6 +194,18 @@ static void note_versions(struct kafka_connection *k, const struct api_versions_
     }
 }
 
+static void reject_versions(struct kafka_connection *k)
+{
+    int offered = k->versions.of[api_find(API_METADATA) - api_table].max;
+    struct err why = { "it offers no Metadata request, so it is probably a controller's listener" };
+    if (offered >= 0)
+        err_set(
+            &why,
+            "it offers Metadata only up to version %d, like Azure Event Hubs or an old Kafka, but a mirror needs the requests of Kafka 2.4; copy from it with MirrorMaker 2",
+            offered);
+    reject(k, STATUS_UNSUPPORTED_VERSION, KAFKA_CLIENT_INCOMPATIBLE, why.text);
+}
+
 static void on_versions(struct call *call, enum status result, struct reader *body)
 {
     struct kafka_connection *k = CONTAINER_OF(call, struct kafka_connection, hello);
@@ -207,8 +219,7 @@ static void on_versions(struct call *call, enum status result, struct reader *bo
     if (!reader_ok(body) || response.error_code != KAFKA_NONE)
         link_reject(k->link, STATUS_MALFORMED);
     else if (metadata_version(k) < 0)
-        reject(k, STATUS_UNSUPPORTED_VERSION, KAFKA_CLIENT_INCOMPATIBLE,
-               "this is a controller's listener, or a broker that is older than Kafka 2.4");
+        reject_versions(k);
     else if (k->login != NULL)
         log_in(k);
     else

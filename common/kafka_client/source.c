@@ -77,12 +77,8 @@ size_t kafka_source_addresses(const struct kafka_source *source,
         while (to < list.n && !is_separator(list.at[to])) to++;
         struct slice text = slice_of(list.at + from, to - from);
         if (text.n == 0) continue;
-        if (n == KAFKA_SOURCE_ADDRESSES_MAX) {
-            err_set(err, "the source has more than %d addresses; a few of its brokers suffice",
-                    KAFKA_SOURCE_ADDRESSES_MAX);
-            return 0;
-        }
-        if (parse_address(text, &out[n++])) continue;
+        struct env_address surplus;
+        if (parse_address(text, n < KAFKA_SOURCE_ADDRESSES_MAX ? &out[n++] : &surplus)) continue;
         if (memchr(text.at, '@', text.n) != NULL)
             err_set(err, "the source's address must not contain a user or a password");
         else
@@ -128,8 +124,9 @@ static const char *login_problem(const struct kafka_source *s)
         return "a login at the source needs both a user and a password";
     if (!principal_name_is_valid(s->user))
         return "the source's user must have at most 255 bytes of UTF-8 without control characters";
-    if (s->password.n > SASL_PASSWORD_BYTES_MAX || memchr(s->password.at, 0, s->password.n) != NULL)
-        return "the source's password must have at most 1024 bytes, and no NUL byte";
+    if (s->password.n > SASL_CLIENT_PASSWORD_BYTES_MAX ||
+        memchr(s->password.at, 0, s->password.n) != NULL)
+        return "the source's password must have at most 16 KiB, and no NUL byte";
     if (method == AUTH_PLAIN && !s->uses_tls && !s->allows_cleartext_password)
         return "PLAIN without TLS would send the source's password in clear text; use TLS or "
                "SCRAM, or allow it explicitly";

@@ -8,7 +8,7 @@
 #include "common/net/secure.h"
 
 enum {
-    KAFKA_SOURCE_ADDRESSES_MAX = 32,
+    KAFKA_SOURCE_ADDRESSES_MAX = 32,       /* further ones are checked, but not used */
     KAFKA_SOURCE_CA_BYTES_MAX = 512 << 10, /* a bundle of all public CAs fits */
     KAFKA_SOURCE_PEM_BYTES_MAX = 32 << 10, /* of the certificate, and of the key */
 };

@@ -298,7 +298,7 @@ static void begin_exchange(struct login *l)
 static void send_password(struct login *l)
 {
     const struct credentials *c = l->credentials;
-    uint8_t token[PRINCIPAL_NAME_MAX + SASL_PASSWORD_BYTES_MAX + 2] = { 0 };
+    uint8_t token[PRINCIPAL_NAME_MAX + SASL_CLIENT_PASSWORD_BYTES_MAX + 2] = { 0 };
     size_t n = c->user.n + c->password.n + 2;
     ASSERT(n <= sizeof token);
     memcpy(token + 1, c->user.at, c->user.n);

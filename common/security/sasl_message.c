@@ -56,7 +56,7 @@ const char *sasl_base64(struct slice bytes, char *out)
  * and compared. */
 static size_t base64_decode(struct slice text, uint8_t *out, size_t room)
 {
-    char again[BASE64_SIZE(SCRAM_SALT_BYTES_MAX)];
+    char again[BASE64_SIZE(SCRAM_CLIENT_SALT_BYTES_MAX)];
     uint8_t bytes[sizeof again];
     if (text.n < 4 || text.n >= sizeof again) return 0;
     int decoded = EVP_DecodeBlock(bytes, text.at, (int)text.n);
@@ -167,11 +167,11 @@ const char *scram_client_first_parse(struct slice bytes, struct scram_client_fir
 static uint32_t parse_iterations(struct slice text)
 {
     uint32_t n = 0;
-    for (size_t i = 0; i < text.n && n <= SCRAM_ITERATIONS_MAX; i++) {
+    for (size_t i = 0; i < text.n && n <= SCRAM_CLIENT_ITERATIONS_MAX; i++) {
         if (text.at[i] < '0' || text.at[i] > '9') return 0;
         n = n * 10 + (uint32_t)(text.at[i] - '0');
     }
-    return n >= SCRAM_ITERATIONS_MIN && n <= SCRAM_ITERATIONS_MAX ? n : 0;
+    return n >= SCRAM_ITERATIONS_MIN && n <= SCRAM_CLIENT_ITERATIONS_MAX ? n : 0;
 }
 
 const char *scram_server_first_parse(struct slice bytes, struct scram_server_first *out)
@@ -184,7 +184,8 @@ const char *scram_server_first_parse(struct slice bytes, struct scram_server_fir
     out->salt_bytes = base64_decode(salt, out->salt, sizeof out->salt);
     out->iterations = parse_iterations(iterations);
     if (out->salt_bytes == 0) return "the server's salt is malformed";
-    return out->iterations > 0 ? NULL : "the server's iteration count is not within 4096 to 16384";
+    return out->iterations > 0 ? NULL
+                               : "the server's iteration count is not within 4096 to 1000000";
 }
 
 const char *scram_client_final_parse(struct slice bytes, struct scram_client_final *out)

@@ -12,6 +12,11 @@ enum {
     SASL_PASSWORD_BYTES_MAX = 1024,
     SCRAM_MESSAGE_BYTES_MAX = 2048,
     SCRAM_NONCE_BYTES_MAX = 256, /* of the client's part */
+    /* What our client accepts of other servers. Google's password is a whole key file, and Redpanda's
+     * salts have 130 bytes. The iterations take about a second. */
+    SASL_CLIENT_PASSWORD_BYTES_MAX = 16 << 10,
+    SCRAM_CLIENT_SALT_BYTES_MAX = SCRAM_MESSAGE_BYTES_MAX / 4 * 3,
+    SCRAM_CLIENT_ITERATIONS_MAX = 1000000,
 };
 
 #define BASE64_SIZE(bytes) (((bytes) + 2) / 3 * 4 + 1)
@@ -44,7 +49,7 @@ const char *scram_client_first_parse(struct slice bytes, struct scram_client_fir
 struct scram_server_first {
     struct slice nonce;
     size_t salt_bytes;
-    uint8_t salt[SCRAM_SALT_BYTES_MAX];
+    uint8_t salt[SCRAM_CLIENT_SALT_BYTES_MAX];
     uint32_t iterations;
 };
 

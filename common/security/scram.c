@@ -61,6 +61,14 @@ static void derive_stored_key(enum scram_mechanism mechanism, struct slice salte
     explicit_bzero(client_key, sizeof client_key);
 }
 
+void scram_credential_set_keys(struct scram_credential *out, enum scram_mechanism mechanism,
+                               struct slice salted_password)
+{
+    out->mechanism = mechanism;
+    derive_stored_key(mechanism, salted_password, out->stored_key);
+    scram_hmac(mechanism, salted_password, slice_of_text("Server Key"), out->server_key);
+}
+
 const char *scram_credential_init(struct scram_credential *out, enum scram_mechanism mechanism,
                                   struct slice salt, int32_t iterations,
                                   struct slice salted_password)
@@ -71,12 +79,10 @@ const char *scram_credential_init(struct scram_credential *out, enum scram_mecha
     if (salt.n == 0 || salt.n > SCRAM_SALT_BYTES_MAX) return "The salt must have 1 to 128 bytes.";
     if (salted_password.n != scram_key_bytes(mechanism))
         return "The salted password does not have the size of the mechanism's hash.";
-    out->mechanism = mechanism;
     out->iterations = (uint32_t)iterations;
     out->salt_bytes = salt.n;
     memcpy(out->salt, salt.at, salt.n);
-    derive_stored_key(mechanism, salted_password, out->stored_key);
-    scram_hmac(mechanism, salted_password, slice_of_text("Server Key"), out->server_key);
+    scram_credential_set_keys(out, mechanism, salted_password);
     return NULL;
 }
 

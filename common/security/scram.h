@@ -46,6 +46,9 @@ void scram_salt_password(enum scram_mechanism mechanism, struct slice password, 
 void scram_client_key(enum scram_mechanism mechanism, struct slice salted_password,
                       uint8_t out[SCRAM_KEY_BYTES_MAX]);
 
+/* Sets only the mechanism and the keys, which is all that a client needs. */
+void scram_credential_set_keys(struct scram_credential *out, enum scram_mechanism mechanism,
+                               struct slice salted_password);
 /* Derives the keys. Returns NULL, or a sentence that says which argument is unacceptable. */
 const char *scram_credential_init(struct scram_credential *out, enum scram_mechanism mechanism,
                                   struct slice salt, int32_t iterations,

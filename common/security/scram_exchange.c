@@ -138,9 +138,7 @@ static void derive_keys(struct scram_exchange *x, enum scram_mechanism mechanism
     struct slice salt = slice_of(first->salt, first->salt_bytes);
     struct slice salted = slice_of(bytes, scram_key_bytes(mechanism));
     scram_salt_password(mechanism, password, salt, first->iterations, bytes);
-    const char *why =
-        scram_credential_init(&x->credential, mechanism, salt, (int32_t)first->iterations, salted);
-    ASSERT(why == NULL); /* the parser enforces the same bounds */
+    scram_credential_set_keys(&x->credential, mechanism, salted);
     scram_client_key(mechanism, salted, client_key);
     explicit_bzero(bytes, sizeof bytes);
 }
@@ -174,6 +172,8 @@ const char *scram_client_prove(struct scram_exchange *x, enum scram_mechanism me
 const char *scram_client_verify(struct scram_exchange *x, struct slice server_final)
 {
     size_t n = strlen(x->verifier);
-    bool matches = server_final.n == n && secret_equal(server_final.at, x->verifier, n);
+    bool has_extensions = server_final.n > n && server_final.at[n] == ',';
+    bool matches =
+        (server_final.n == n || has_extensions) && secret_equal(server_final.at, x->verifier, n);
     return matches ? NULL : "the server did not prove that it knows this user's credential";
 }

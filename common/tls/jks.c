@@ -9,6 +9,7 @@
 #include <stdlib.h>
 
 #include "common/base/assert.h"
+#include "common/tls/md5_pbe.h"
 #include "common/tls/pem.h"
 #include "proto/wire.h"
 
@@ -160,9 +161,11 @@ static bool convert_key(const struct keystore *store, struct slice der, struct s
     const char *password = store->key_password != NULL ? store->key_password : store->password;
     X509_SIG *info = d2i_X509_SIG(NULL, &der.at, (long)der.n);
     struct slice bytes = info != NULL ? protected_bytes(info) : SLICE_NULL;
-    EVP_PKEY *key = bytes.n > 0 && password != NULL ? unprotect(bytes, password) : NULL;
+    EVP_PKEY *key = bytes.n > 0 && password != NULL ? unprotect(bytes, password)
+                                                    : md5_pbe_decrypt(info, password);
+    bool is_supported = bytes.n > 0 || md5_pbe_protects(info);
     X509_SIG_free(info);
-    if (bytes.n == 0)
+    if (!is_supported)
         return refuse_form(store, "protects its key in a way that is not supported", err);
     if (key == NULL) {
         err_set(err,

@@ -7,6 +7,7 @@
 
 #include "common/base/assert.h"
 #include "common/tls/jks.h"
+#include "common/tls/md5_pbe.h"
 #include "common/tls/pem.h"
 #include "common/tls/pem_text.h"
 #include "common/tls/pkcs12_rc2.h"
@@ -19,13 +20,53 @@ static bool refuse_password(const struct keystore *store, struct err *err)
     return false;
 }
 
+/* Returns the part with its keys decrypted, or NULL if the password opens none. */
+static PKCS7 *with_plain_keys(PKCS7 *part, const char *password)
+{
+    STACK_OF(PKCS12_SAFEBAG) *bags =
+        PKCS7_type_is_data(part) && part->d.data != NULL ? PKCS12_unpack_p7data(part) : NULL;
+    bool has_changed = false;
+    for (int i = 0; i < sk_PKCS12_SAFEBAG_num(bags); i++) {
+        PKCS12_SAFEBAG *bag = sk_PKCS12_SAFEBAG_value(bags, i);
+        if (PKCS12_SAFEBAG_get_nid(bag) != NID_pkcs8ShroudedKeyBag) continue;
+        PKCS8_PRIV_KEY_INFO *key = PKCS12_decrypt_skey(bag, password, -1);
+        if (key == NULL) continue;
+        ASSERT(sk_PKCS12_SAFEBAG_set(bags, i, PKCS12_SAFEBAG_create0_p8inf(key)) != NULL);
+        PKCS12_SAFEBAG_free(bag);
+        has_changed = true;
+    }
+    PKCS7 *plain = has_changed ? PKCS12_pack_p7data(bags) : NULL;
+    sk_PKCS12_SAFEBAG_pop_free(bags, PKCS12_SAFEBAG_free);
+    return plain;
+}
+
+/* In Java a key may have its own password, but PKCS12_parse takes only one. */
+static void unlock_keys(const struct keystore *store, PKCS12 *p12)
+{
+    if (PKCS12_verify_mac(p12, store->password, -1) != 1) return;
+    STACK_OF(PKCS7) *parts = PKCS12_unpack_authsafes(p12);
+    for (int i = 0; i < sk_PKCS7_num(parts); i++) {
+        PKCS7 *plain = with_plain_keys(sk_PKCS7_value(parts, i), store->key_password);
+        if (plain == NULL) continue;
+        PKCS7_free(sk_PKCS7_value(parts, i));
+        (void)sk_PKCS7_set(parts, i, plain);
+    }
+    if (parts != NULL && PKCS12_pack_authsafes(p12, parts) == 1)
+        (void)PKCS12_set_mac(p12, store->password, -1, NULL, 0, 1, NULL);
+    sk_PKCS7_pop_free(parts, PKCS7_free);
+}
+
 static bool convert_pkcs12(const struct keystore *store, PKCS12 *p12, enum keystore_part part,
                            struct small_file *out, struct err *err)
 {
     EVP_PKEY *key = NULL;
     X509 *leaf = NULL;
     STACK_OF(X509) *others = NULL;
+    /* Java does not require a MAC, and its own cacerts has none. */
+    if (PKCS12_mac_present(p12) == 0)
+        (void)PKCS12_set_mac(p12, store->password, -1, NULL, 0, 1, NULL);
     (void)pkcs12_remove_rc2(p12, store->password);
+    if (store->key_password != NULL) unlock_keys(store, p12);
     ERR_clear_error();
     if (PKCS12_parse(p12, store->password, &key, &leaf, &others) != 1) {
         if (ERR_GET_REASON(ERR_peek_last_error()) == PKCS12_R_MAC_VERIFY_FAILURE)
@@ -78,6 +119,10 @@ static bool decrypt_key(struct keystore store, const struct pem_block *block,
     ASSERT(bio != NULL);
     EVP_PKEY *key = der_bytes > 0 ? d2i_PKCS8PrivateKey_bio(bio, NULL, give_password, &store)
                                   : PEM_read_bio_PrivateKey(bio, NULL, give_password, &store);
+    X509_SIG *info = d2i_X509_SIG(NULL, &(const uint8_t *){ der }, (long)der_bytes);
+    if (key == NULL) key = md5_pbe_decrypt(info, store.password);
+    X509_SIG_free(info);
+    ERR_clear_error();
     BIO_free(bio);
     free(der);
     if (key == NULL) return refuse_password(&store, err);

@@ -10,7 +10,7 @@
 
 struct stored_credentials {
     struct credentials credentials;
-    char password[SASL_PASSWORD_BYTES_MAX];
+    char password[SASL_CLIENT_PASSWORD_BYTES_MAX];
 };
 
 /* NULL if it is not given or empty, so that --user '' overrides the variable. */
@@ -37,7 +37,7 @@ static bool read_password(struct cli *cli, const char *path, struct stored_crede
         out->credentials.password = slice_of(memcpy(out->password, file.text, n), n);
     else
         cli_fail(cli, CLI_USAGE, "--password-file: the first line of %s must have 1 to %d bytes",
-                 path, SASL_PASSWORD_BYTES_MAX);
+                 path, SASL_CLIENT_PASSWORD_BYTES_MAX);
     small_file_close(&file);
     return fits;
 }
@@ -57,11 +57,12 @@ static const char *check_options(const struct cli *cli, const char *user, const 
 static bool take_from_file(struct cli *cli, const struct client_properties *file)
 {
     struct slice user = slice_of_text(file->user), password = slice_of_text(file->password);
-    if (!principal_name_is_valid(user) || password.n == 0 || password.n > SASL_PASSWORD_BYTES_MAX) {
+    if (!principal_name_is_valid(user) || password.n == 0 ||
+        password.n > SASL_CLIENT_PASSWORD_BYTES_MAX) {
         cli_fail(cli, CLI_USAGE,
                  "--command-config: the user must be printable UTF-8 of 1 to %d bytes, and the "
                  "password must have 1 to %d bytes",
-                 PRINCIPAL_NAME_MAX, SASL_PASSWORD_BYTES_MAX);
+                 PRINCIPAL_NAME_MAX, SASL_CLIENT_PASSWORD_BYTES_MAX);
         return false;
     }
     struct stored_credentials *stored = arena_alloc(&cli->arena, sizeof *stored);

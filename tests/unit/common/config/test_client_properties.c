@@ -21,6 +21,8 @@ TEST(passwords_are_read_as_each_client_reads_them)
         { JAAS("username=\"ana\" password=\"a b;c=#d\";"), "a b;c=#d" },
         { JAAS("\\\n   username = 'ana' \\\n\tpassword='x\"y' ;  "), "x\"y" },
         { JAAS("username=ana password=bare;"), "bare" },
+        { JAAS("/* it's new; */ username=ana/**/password= /**/ 'a//b/*c'; // rotated"), "a//b/*c" },
+        { JAAS("// first\\n \"username\"=ana password='\\\\101\\\\374\\\\477\\\\v';"), "Aü'7\v" },
         { JAAS("username=\"ana\" password=\"a\\\\\"b\\\\\\\\c\";"), "a\"b\\c" },
         { JAAS("username=\"ana\" password=\"\\u00fc\\ud83d\\ude00\";"), "ü😀" },
         { JAAS("username=\"ana\" password=\"gr\xfcn\";"), "grün" },

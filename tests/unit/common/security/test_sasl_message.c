@@ -78,6 +78,20 @@ TEST(client_rejects_a_foreign_nonce_and_a_weak_or_huge_iteration_count)
     }
 }
 
+TEST(client_accepts_salts_iterations_and_extensions_that_our_server_never_sends)
+{
+    struct scram_exchange x;
+    char message[SCRAM_MESSAGE_BYTES_MAX];
+    scram_client_begin(&x, BYTES("user"), CLIENT_RANDOM);
+    snprintf(message, sizeof message, "r=%.*sx,s=%01600d,i=20000", (int)x.client_nonce.n,
+             (const char *)x.client_nonce.at, 0);
+    assert_null(scram_client_prove(&x, SCRAM_SHA_256, BYTES("pencil"), slice_of_text(message)));
+    snprintf(message, sizeof message, "%s,x=y", x.verifier);
+    assert_null(scram_client_verify(&x, slice_of_text(message)));
+    snprintf(message, sizeof message, "%sx", x.verifier);
+    assert_non_null(scram_client_verify(&x, slice_of_text(message)));
+}
+
 TEST(first_scram_message_is_parsed_strictly)
 {
     static const char *const bad[] = {
