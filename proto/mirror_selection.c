@@ -80,6 +80,33 @@ bool mirror_topic_is_internal(struct slice name, bool is_internal)
     return is_internal && !slice_equal_text(name, "_schemas");
 }
 
+/* `patterns` ends with NULL. */
+static bool is_unnamed_match(const char *const *patterns, const struct string_array *includes,
+                             struct slice name)
+{
+    while (*patterns != NULL && !mirror_pattern_matches(slice_of_text(*patterns), name)) patterns++;
+    for (uint32_t i = 0; *patterns != NULL && i < includes->n; i++)
+        if (stem_of(includes->at[i]).n > 0 && mirror_pattern_matches(includes->at[i], name))
+            return false;
+    return *patterns != NULL;
+}
+
+bool mirror_leaves_provider_topic(const struct mirror_selection *s, struct slice name)
+{
+    static const char *const patterns[] = { "__amazon_msk_canary*",
+                                            "_redpanda_e2e_probe",
+                                            "_confluent_balancer_*",
+                                            "__confluent.support.metrics",
+                                            "__strimzi_canary",
+                                            "__strimzi_store_topic",
+                                            "__strimzi-topic-operator-*",
+                                            "strimzi.cruisecontrol.*",
+                                            "__CruiseControlMetrics",
+                                            "__KafkaCruiseControl*",
+                                            NULL };
+    return is_unnamed_match(patterns, &s->topics, name);
+}
+
 static bool selects(const struct mirror_selection *s, const struct string_array *includes,
                     struct slice name)
 {
@@ -94,7 +121,11 @@ bool mirror_selects_topic(const struct mirror_selection *s, struct slice name)
 
 bool mirror_selects_group(const struct mirror_selection *s, struct slice group_id)
 {
-    return selects(s, &s->groups, group_id) && !mirror_patterns_match(&s->group_excludes, group_id);
+    static const char *const of_providers[] = { "amazon.msk.canary.group.*", "strimzi-canary-group",
+                                                "__strimzi-topic-operator-*", NULL };
+    return selects(s, &s->groups, group_id) &&
+           !is_unnamed_match(of_providers, &s->groups, group_id) &&
+           !mirror_patterns_match(&s->group_excludes, group_id);
 }
 
 static bool covers_prefix(const struct string_array *patterns, struct slice prefix)

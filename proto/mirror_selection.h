@@ -20,6 +20,9 @@ bool mirror_patterns_match(const struct string_array *patterns, struct slice nam
 
 /* Whether the source's brokers keep the topic for themselves. `is_internal` is from Metadata. */
 bool mirror_topic_is_internal(struct slice name, bool is_internal);
+/* Whether the topic belongs to the source's provider or operator, and the selection does not name it.
+ * Canaries and metrics are written for as long as the source runs, and mean nothing here. */
+bool mirror_leaves_provider_topic(const struct mirror_selection *s, struct slice name);
 /* Internal topics are skipped even if they are selected. */
 bool mirror_selects_topic(const struct mirror_selection *s, struct slice name);
 bool mirror_selects_group(const struct mirror_selection *s, struct slice group_id);

@@ -34,7 +34,7 @@ enum config_source {
     SOURCE_DEFAULT = 5,
     SOURCE_GROUP = 8
 };
-enum { ORIGINS_MAX = 4, COMPUTED_OPTIONS_MAX = 32, HIDDEN_ENTRIES_MAX = COPY_PATH_KINDS + 1 };
+enum { ORIGINS_MAX = 5, COMPUTED_OPTIONS_MAX = 32, HIDDEN_ENTRIES_MAX = COPY_PATH_KINDS + 1 };
 enum { HOUR_MS = 3600 * 1000 };
 
 struct origin {
@@ -141,6 +141,19 @@ static void show_owners(struct describe *d, const struct config_entry_text *entr
 
 /* ---- topics ---- */
 
+/* A default of the cluster that the topic was copied from shows only if this cluster's differs. */
+static void add_inherited(struct describe *d, const struct cluster_topic *t,
+                          const struct topic_option *o, struct shown *s)
+{
+    for (size_t i = 0; t != NULL && i < t->configs_n; i++) {
+        if (topic_option_of_inherited(slice_of_text(t->configs[i].name)) != o) continue;
+        struct topic_value local;
+        topic_config_text(cluster_topic_defaults(d->broker->cluster), o, &local);
+        if (strcmp(local.text, t->configs[i].value) != 0)
+            add_origin(s, o->broker_option, t->configs[i].value, SOURCE_CLUSTER);
+    }
+}
+
 /* From the topic (t may be NULL) down to Kafka's default. Stored values are reported as they were
  * set. The texts of the cluster image stay valid because the response is encoded in this call. */
 static void find_origins(struct describe *d, const struct cluster_topic *t,
@@ -151,6 +164,7 @@ static void find_origins(struct describe *d, const struct cluster_topic *t,
         add_origin(s, o->name, t->configs[i].value, SOURCE_TOPIC);
         break;
     }
+    add_inherited(d, t, o, s);
     const char *of_cluster = cluster_topic_default_text(d->broker->cluster, o);
     if (of_cluster != NULL) add_origin(s, o->broker_option, of_cluster, SOURCE_CLUSTER);
     struct topic_value of_file;

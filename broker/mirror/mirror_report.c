@@ -4,6 +4,8 @@
 #include <inttypes.h>
 
 #include "broker/mirror/mirror_impl.h"
+#include "common/config/mirror_settings.h"
+#include "common/config/staging_topic.h"
 
 /* A change of the source's leader takes a moment, and is not worth a report. */
 enum { UNREACHABLE_PATIENCE_MS = 2000 };
@@ -107,6 +109,13 @@ static void describe(const struct mirror_partition *mp, const struct stored_mirr
         out->lost_from_offset = (int64_t)mp->state.lost_from_offset;
         out->lost_to_offset = (int64_t)mp->state.lost_to_offset;
     }
+    const struct topic_config limits =
+        mirror_tolerated_retention(partition_spec(mp->partition)->config, facts->log_start_offset);
+    if (mirror_state_is_mirroring(&mp->state) &&
+        !is_staging_topic(partition_spec(mp->partition)->id.topic_id))
+        out->expiring_offsets =
+            (int64_t)partition_offsets_beyond_retention(mp->partition, &limits,
+                                                        env_wall_ms(mp->service->opts.env));
     if (has_ended(mp, goal))
         out->copied_offset = out->end_entry_offset = (int64_t)mp->state.end_offset;
 }

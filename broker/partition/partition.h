@@ -292,6 +292,9 @@ void partition_trim_start(struct partition *p, struct partition_trim *t);
 /* Retention by time and bytes: a leader proposes a new start if one is due; any replica drops what an
  * earlier one had to leave. */
 void partition_retain(struct partition *p, int64_t wall_ms);
+/* How many offsets these limits would delete, once the active segment has been rolled. */
+uint64_t partition_offsets_beyond_retention(const struct partition *p,
+                                            const struct topic_config *limits, int64_t wall_ms);
 /* The last file never goes and is never compacted: so one with records ends when it is old, or when all of
  * it is due. */
 void partition_roll_if_due(struct partition *p, int64_t wall_ms);

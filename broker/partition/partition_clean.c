@@ -116,6 +116,36 @@ static uint64_t staging_log_start(struct partition *p, uint64_t unneeded_offset)
     return uploaded_offset < start ? uploaded_offset : start;
 }
 
+/* The caller frees them. */
+static struct rlog_segment_facts *retained_segments(const struct partition *p,
+                                                    const struct rlog *log, size_t *n)
+{
+    struct rlog_segment_facts *segments = rlog_all_segments(log, n);
+    void *state;
+    const struct remote_log *remote = remote_log_of(p, &state);
+    /* The objects of a compacted topic are a backup, and are larger than its log. */
+    bool has_remote_records = partition_local_start_offset(p) > p->log_start_offset;
+    if (remote != NULL && (!p->spec.config.is_compacted || has_remote_records))
+        remote->add_objects(state, &segments, n);
+    return segments;
+}
+
+uint64_t partition_offsets_beyond_retention(const struct partition *p,
+                                            const struct topic_config *limits, int64_t wall_ms)
+{
+    const struct rlog *log = log_of(p);
+    if (log == NULL || (limits->retention_ms < 0 && limits->retention_bytes < 0)) return 0;
+    size_t n;
+    struct rlog_segment_facts *present = retained_segments(p, log, &n);
+    struct rlog_segment_facts *rolled = realloc(present, (n + 1) * sizeof *rolled);
+    ASSERT(rolled != NULL);
+    rolled[n] = (struct rlog_segment_facts){ .size_bytes = 0 };
+    uint64_t start =
+        retention_log_start(rolled, n + 1, limits, p->log_start_offset, UINT64_MAX, wall_ms);
+    free(rolled);
+    return start - p->log_start_offset;
+}
+
 /* Where the leader wants the log to start. */
 static uint64_t wanted_log_start(struct partition *p, const struct rlog *log, int64_t wall_ms)
 {
@@ -124,13 +154,7 @@ static uint64_t wanted_log_start(struct partition *p, const struct rlog *log, in
     if (extensions_replace_retention(p)) return staging_log_start(p, limit);
     if (!p->spec.config.is_deleted) return p->log_start_offset;
     size_t n;
-    struct rlog_segment_facts *segments = rlog_all_segments(log, &n);
-    void *state;
-    const struct remote_log *remote = remote_log_of(p, &state);
-    /* The objects of a compacted topic are a backup, and are larger than its log. */
-    bool has_remote_records = partition_local_start_offset(p) > p->log_start_offset;
-    if (remote != NULL && (!p->spec.config.is_compacted || has_remote_records))
-        remote->add_objects(state, &segments, &n);
+    struct rlog_segment_facts *segments = retained_segments(p, log, &n);
     uint64_t start =
         retention_log_start(segments, n, &p->spec.config, p->log_start_offset, limit, wall_ms);
     free(segments);

@@ -157,6 +157,7 @@ static bool is_still_to_come(const struct group_mirror *m, const struct source_o
     if (t != NULL) return o->partition >= 0 && t->mirror->phase < MIRROR_PHASE_ENDING;
     return o->has_topic && cluster_topic_by_name(mirror_opts(m)->cluster, o->topic) == NULL &&
            goal->phase < MIRROR_PHASE_ENDING && !mirror_topic_is_internal(o->topic, false) &&
+           !mirror_leaves_provider_topic(&goal->selection, o->topic) &&
            !mirror_patterns_match(&goal->deleted_topics, o->topic);
 }
 

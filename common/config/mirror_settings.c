@@ -7,6 +7,29 @@
 /* Before Kafka 3.6, this one setting limited timestamps in both directions. */
 #define TIMESTAMP_DIFFERENCE "message.timestamp.difference.max.ms"
 
+#define MIN_INSYNC "min.insync.replicas"
+
+enum {
+    ORIGIN_BROKER = 2,
+    ORIGIN_BUILT_IN = 5,
+    MINUTE_MS = 60000,
+    RETENTION_DELAY_MS = 10 * MINUTE_MS
+};
+
+struct source_setting source_setting_of(struct slice name, struct slice value, int8_t origin)
+{
+    return (struct source_setting){ name, value, .is_default = origin == ORIGIN_BUILT_IN,
+                                    .is_inherited =
+                                        origin >= ORIGIN_BROKER && origin <= ORIGIN_BUILT_IN };
+}
+
+void source_setting_add_synonym(struct source_setting *s, struct source_setting synonym)
+{
+    if (!synonym.is_inherited || !slice_is_null(s->default_value)) return;
+    s->default_name = synonym.name;
+    s->default_value = synonym.value;
+}
+
 struct planning {
     const struct source_setting *source;
     size_t n;
@@ -24,8 +47,7 @@ static bool has_prefix(const struct topic_option *option, const char *prefix)
 /* NULL if the setting is copied. */
 static const char *why_left_out(const struct topic_option *option)
 {
-    if (has_prefix(option, "min.insync.replicas"))
-        return "a majority of replicas always acknowledges a write";
+    if (has_prefix(option, MIN_INSYNC)) return "a majority of replicas always acknowledges a write";
     if (has_prefix(option, "remote.") || has_prefix(option, "local.retention."))
         return "tiering settings are not copied";
     if (strstr(option->name, ".throttled.replicas") != NULL) return "it names the source's brokers";
@@ -43,6 +65,7 @@ bool mirror_setting_is_copied(const struct topic_option *option)
 bool mirror_settings_decide(const struct mirror_settings *plan, const struct topic_option *option)
 {
     return mirror_setting_is_copied(option) ||
+           (plan->copies_min_insync && has_prefix(option, MIN_INSYNC)) ||
            (plan->copies_schemas && topic_option_is_validation(option));
 }
 
@@ -142,28 +165,76 @@ static bool needs_unknown_strategy(const struct planning *p, const struct topic_
     return s != NULL && topic_value_parse(strategy, s->value, &value, NULL) != STATUS_OK;
 }
 
+/* Kafka may give a period in minutes or hours. */
+static bool parse_hidden_default(const struct topic_option *option, const struct source_setting *s,
+                                 struct topic_value *out)
+{
+    char name[64] = "";
+    if (topic_value_parse(option, s->default_value, out, NULL) != STATUS_OK) return false;
+    slice_to_text(s->default_name, name, sizeof name);
+    int64_t minutes = strstr(name, ".hours") != NULL ? 60 : strstr(name, ".minutes") != NULL;
+    int64_t count = strtoll(out->text, NULL, 10);
+    if (minutes == 0 || count <= 0) return true;
+    if (count > INT32_MAX || option->type != TOPIC_OPTION_LONG) return false;
+    snprintf(out->text, sizeof out->text, "%" PRId64, count * minutes * MINUTE_MS);
+    return true;
+}
+
+static const char *keep(struct planning *p, const struct topic_value *value)
+{
+    const char *kept = arena_text(p->arena, slice_of_text(value->text));
+    p->is_full |= kept == NULL;
+    return kept;
+}
+
+/* NULL if this cluster's default will do. */
+static const char *inherit(struct planning *p, const struct topic_option *option,
+                           const struct topic_value *value)
+{
+    struct topic_value local;
+    topic_config_text(p->defaults, option, &local);
+    return strcmp(value->text, local.text) != 0 || is_always_copied(option) ? keep(p, value) : NULL;
+}
+
+/* A majority gives what a default of 1 or 2 asks for. Flotilla's built-in value is that majority, and
+ * would not fit a copy with fewer replicas. */
+static bool is_met_by_majority(const struct source_setting *s)
+{
+    return s->is_default || (s->is_inherited &&
+                             (slice_equal_text(s->value, "1") || slice_equal_text(s->value, "2")));
+}
+
 static void plan_option(struct planning *p, const struct topic_option *option)
 {
     const struct source_setting *s = find_by_any_name(p, option);
     if (s == NULL && has_prefix(option, "message.timestamp.") && option->type == TOPIC_OPTION_LONG)
         s = find(p, TIMESTAMP_DIFFERENCE);
     if (s == NULL) return;
+    if (has_prefix(option, MIN_INSYNC)) {
+        if (is_met_by_majority(s)) return;
+        p->out->copies_min_insync = true;
+    }
     if (!mirror_settings_decide(p->out, option)) {
         if (!s->is_default && !slice_equal_text(s->value, option->preset))
             skip(p, s, why_left_out(option));
         return;
     }
-    struct topic_value value, local;
+    struct topic_value value, hidden;
     if (!parse(p, option, s, &value)) return;
-    topic_config_text(p->defaults, option, &local);
-    if (strcmp(value.text, local.text) == 0 && !is_always_copied(option)) return;
+    struct mirror_setting copy = { option, .is_own = !s->is_inherited };
+    copy.value = copy.is_own ? keep(p, &value) : inherit(p, option, &value);
+    if (copy.value == NULL) return;
     if (needs_unknown_strategy(p, option)) {
         skip(p, s, "its subject name strategy is not supported, so the copy is not validated");
         return;
     }
-    const char *kept = arena_text(p->arena, slice_of_text(value.text));
-    p->is_full |= kept == NULL;
-    if (kept != NULL) p->out->copied[p->out->copied_n++] = (struct mirror_setting){ option, kept };
+    if (option->broker_option == NULL)
+        copy.is_own = true; /* there is no such default here */
+    else if (!copy.is_own)
+        copy.inherited = copy.value;
+    else if (parse_hidden_default(option, s, &hidden))
+        copy.inherited = inherit(p, option, &hidden);
+    p->out->copied[p->out->copied_n++] = copy;
 }
 
 bool mirror_settings_plan(const struct source_setting *source, size_t n,
@@ -183,4 +254,23 @@ bool mirror_settings_plan(const struct source_setting *source, size_t n,
             !slice_equal_text(source[i].name, TIMESTAMP_DIFFERENCE))
             skip(&p, &source[i], "Flotilla has no such setting");
     return !p.is_full;
+}
+
+static int64_t widened(int64_t limit, int64_t margin)
+{
+    return limit < 0 || limit > INT64_MAX - margin ? -1 : limit + margin;
+}
+
+/* A log that no longer starts at 0 is being trimmed by the source, in whole segments. */
+struct topic_config mirror_tolerated_retention(struct topic_config config,
+                                               uint64_t log_start_offset)
+{
+    if (!config.is_deleted) config.retention_ms = config.retention_bytes = -1;
+    if (log_start_offset > 0) {
+        config.retention_ms = widened(config.retention_ms, config.retention_ms / 4);
+        config.retention_bytes =
+            widened(config.retention_bytes, (config.retention_bytes / 4) + config.segment_bytes);
+    }
+    config.retention_ms = widened(config.retention_ms, RETENTION_DELAY_MS);
+    return config;
 }

@@ -321,6 +321,13 @@ const struct topic_option *topic_option_find(struct slice name)
     return NULL;
 }
 
+const struct topic_option *topic_option_of_inherited(struct slice row_name)
+{
+    size_t n = strlen(TOPIC_INHERITED_PREFIX);
+    if (row_name.n < n || memcmp(row_name.at, TOPIC_INHERITED_PREFIX, n) != 0) return NULL;
+    return topic_option_find(slice_of(row_name.at + n, row_name.n - n));
+}
+
 const struct topic_option *topic_option_of_broker(struct slice broker_option)
 {
     for (size_t i = 0; i < ROWS; i++) {
@@ -627,6 +634,7 @@ struct topic_config topic_config_default(void)
 void topic_config_apply(struct topic_config *c, struct slice name, struct slice value)
 {
     const struct topic_option *option = topic_option_find(name);
+    if (option == NULL) option = topic_option_of_inherited(name);
     if (option == NULL || !is_in_config(option) || slice_is_null(value)) return;
     const struct row *row = row_of(option);
     struct topic_value parsed;

@@ -101,6 +101,11 @@ const struct topic_option *topic_option(size_t i);
 /* NULL if there is no such setting. */
 const struct topic_option *topic_option_find(struct slice name);
 const struct topic_option *topic_option_of_broker(struct slice broker_option);
+/* A copied topic keeps the defaults of its source cluster in rows whose names have this prefix. They
+ * rank between its own settings and this cluster's defaults. The prefix sorts before every setting, so
+ * applying a topic's rows in order gives that ranking. Feature level 5. */
+#define TOPIC_INHERITED_PREFIX "_inherited."
+const struct topic_option *topic_option_of_inherited(struct slice row_name);
 /* Such a setting is reported only where it is set or requested by name, because tools that copy a
  * topic to Kafka send every reported setting. */
 bool topic_option_is_validation(const struct topic_option *option);

@@ -24,6 +24,7 @@ bool health_evaluate(struct cluster_status_response *s, enum health_page page, s
         health_of_listeners(&ps, s);
         health_of_topics(&ps, s);
         health_of_mirrors(&ps, s);
+        health_of_bucket(&ps, s);
     }
     health_of_partitions(&ps, s);
     for (uint32_t i = 0; i < s->problems.n; i++) ASSERT(s->problems.at[i].remedies.n > 0);

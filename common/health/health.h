@@ -24,6 +24,7 @@ void health_of_brokers(struct problems *ps, const struct cluster_status_response
 void health_of_listeners(struct problems *ps, const struct cluster_status_response *s);
 void health_of_topics(struct problems *ps, const struct cluster_status_response *s);
 void health_of_mirrors(struct problems *ps, const struct cluster_status_response *s);
+void health_of_bucket(struct problems *ps, const struct cluster_status_response *s);
 void health_of_partitions(struct problems *ps, const struct cluster_status_response *s);
 
 /* Whether clients are directed to this broker, and to this listener. */

@@ -250,6 +250,42 @@ static const struct problem_row rows[PROBLEM_CODES] = {
         .remedy = "Wait with `flotilla cluster status --wait --check`.",
         .page = "operations/restore-cluster.md",
     },
+    [PROBLEM_BUCKET_FAILING] = {
+        "bucket_failing", PROBLEM_SEVERITY_WARNING, "node",
+        .meaning = "A node's requests to the bucket fail.",
+        .remedy = "Run `flotilla remote check`, and repair the store or the credentials.",
+        .page = "operations/connect-bucket.md",
+    },
+    [PROBLEM_BUCKET_FENCED] = {
+        "bucket_fenced", PROBLEM_SEVERITY_WARNING, "node",
+        .meaning = "Another cluster owns the bucket's prefix, so nothing is uploaded.",
+        .remedy = "Stop this cluster if a restore has replaced it. Otherwise give it its own `remote.prefix`.",
+        .page = "operations/connect-bucket.md",
+    },
+    [PROBLEM_BUCKET_MISMATCH] = {
+        "bucket_mismatch", PROBLEM_SEVERITY_WARNING, "node",
+        .meaning = "A broker has another bucket than the controller leader, or none.",
+        .remedy = "Give all nodes the same `remote` options.",
+        .page = "operations/connect-bucket.md",
+    },
+    [PROBLEM_TIERING_FAILING] = {
+        "tiering_failing", PROBLEM_SEVERITY_WARNING, "partition",
+        .meaning = "A replica cannot upload, read or delete its objects, or a restore has left some out.",
+        .remedy = "Remove the cause in the message. `flotilla remote status` has the details.",
+        .page = "reference/buckets.md",
+    },
+    [PROBLEM_BACKUP_LATE] = {
+        "backup_late", PROBLEM_SEVERITY_WARNING, "cluster",
+        .meaning = "A restore would bring back older records, offsets or metadata than usual.",
+        .remedy = "Remove the cause in the message. `flotilla remote upload` then uploads at once.",
+        .page = "operations/restore-cluster.md",
+    },
+    [PROBLEM_BACKUP_UNUSABLE] = {
+        "backup_unusable", PROBLEM_SEVERITY_WARNING, "cluster",
+        .meaning = "A restore would fail or lose uploaded data: an object is missing, corrupt or archived, or the backup keys differ.",
+        .remedy = "Remove the cause in the message, and run `flotilla remote verify`.",
+        .page = "operations/restore-cluster.md",
+    },
 };
 /* clang-format on */
 

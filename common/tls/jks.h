@@ -1,4 +1,4 @@
-/* Reads Java's own keystore format, JKS, and the certificates of its variant JCEKS. The functions do no
+/* Reads Java's own keystore format, JKS, and its variant JCEKS. The functions do no
  * I/O, and treat the content as untrusted. */
 #ifndef FLOTILLA_TLS_JKS_H
 #define FLOTILLA_TLS_JKS_H

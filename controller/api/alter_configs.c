@@ -298,7 +298,7 @@ static void delete_others(const struct alteration *t, struct configured *to,
         struct slice name = slice_of_text(to->rows.at[i].name), plain_name;
         const struct topic_option *option = option_find(to, name);
         if (rate_setting_split(to->rows.at[i].name, &plain_name) != to->broker ||
-            is_named(t->asked, plain_name))
+            is_named(t->asked, plain_name) || topic_option_of_inherited(name) != NULL)
             continue;
         out->at[out->n++] = (struct config_entry){ .name = name, .value = SLICE_NULL };
         if (option != NULL) topic_settings_unset(&to->settings, scope_of(to), option);

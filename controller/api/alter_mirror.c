@@ -324,7 +324,8 @@ static void steer(struct alteration *take_x, enum command_mirror_step step)
 {
     struct alteration *x = take_x;
     struct metadata_command command = { .kind = METADATA_COMMAND_STEER_MIRROR,
-                                        .steer_mirror = { x->q->name, step, x->q->topics } };
+                                        .steer_mirror = { x->q->name, step,
+                                                          .topics = x->q->topics } };
     struct mirror_topic_rows topics;
     if (!load_topics(x, &topics)) return;
     bool is_promotion = step == COMMAND_MIRROR_STEP_HOLD || step == COMMAND_MIRROR_STEP_PROMOTE;
@@ -333,6 +334,13 @@ static void steer(struct alteration *take_x, enum command_mirror_step step)
         fail(x, STATUS_CONFLICT, "The whole mirror is paused. Resume it first.");
         return;
     }
+    struct err expiry;
+    if (is_promotion && !mirroring_check_expiry(x->call->controller->mirroring, x->q, &expiry)) {
+        finish(x, STATUS_CONFLICT, slice_of_text(expiry.text));
+        return;
+    }
+    command.steer_mirror.allows_expiry =
+        is_promotion && x->q->allows_expiry && store_feature_level(store_of(x)) >= FEATURE_LEVEL_5;
     for (size_t i = 0; i < topics.n; i++) {
         struct mirror_topic_row *t = &topics.at[i];
         if (!mirror_steer_topic(&t->stored, slice_of_text(t->name), &command.steer_mirror))

@@ -63,6 +63,10 @@ static void show(struct describe *x, struct describe_configs_result *r,
     if (x->q.include_synonyms &&
         describe_configs_synonym_array_init(&c->synonyms, x->call->arena, 1)) {
         c->synonyms.at[0].name = c->name;
+        for (size_t i = 0; source == SETTING_SOURCE_CLUSTER && i < settings->stored.n; i++) {
+            struct slice row = slice_of_text(settings->stored.at[i].name);
+            if (topic_option_of_inherited(row) == option) c->synonyms.at[0].name = row;
+        }
         c->synonyms.at[0].value = c->value;
         c->synonyms.at[0].source = c->source;
     }

@@ -1,5 +1,6 @@
 #include "controller/api/remote_agreement.h"
 
+#include "common/health/problem_table.h"
 #include "common/remote/backup_progress.h"
 #include "common/remote/bucket_probe.h"
 #include "controller/api/backup_monitor.h"
@@ -53,7 +54,8 @@ struct findings {
     bool is_full;
 };
 
-static void add(struct findings *f, const struct remote_problem *problem, struct slice detail)
+static void add(struct findings *f, enum problem_code code, const struct remote_problem *problem,
+                struct slice detail)
 {
     struct cluster_status_remote_finding *to = &f->out->at[f->out->n++];
     *to = (struct cluster_status_remote_finding){
@@ -62,6 +64,7 @@ static void add(struct findings *f, const struct remote_problem *problem, struct
         .topic = problem != NULL ? problem->topic : SLICE_NULL,
         .partition = problem != NULL ? problem->partition : -1,
         .detail = arena_slice(f->arena, detail),
+        .code = slice_of_text(problem_row(code)->code),
     };
     f->is_full |= slice_is_null(to->detail);
 }
@@ -70,29 +73,33 @@ static void add_health(struct findings *f, const struct remote_bucket_report *r)
 {
     if (r->health == REMOTE_HEALTH_REJECTED || r->health == REMOTE_HEALTH_FENCED ||
         (r->health == REMOTE_HEALTH_UNAVAILABLE && r->failing_ms >= UNAVAILABLE_SHOWN_AFTER_MS))
-        add(f, NULL, r->message);
+        add(f, r->health == REMOTE_HEALTH_FENCED ? PROBLEM_BUCKET_FENCED : PROBLEM_BUCKET_FAILING,
+            NULL, r->message);
 }
 
 static void add_broker(struct findings *f, const struct controller *c)
 {
     const struct broker_bucket *b = broker_buckets_find(&c->broker_buckets, f->node_id);
     struct err text;
-    if (!agrees(c, f->node_id, &text)) add(f, NULL, slice_of_text(text.text));
+    if (!agrees(c, f->node_id, &text))
+        add(f, PROBLEM_BUCKET_MISMATCH, NULL, slice_of_text(text.text));
     if (b == NULL) return;
     add_health(f, &b->report);
-    for (uint32_t i = 0; i < b->problems_n; i++) add(f, &b->problems[i], b->problems[i].detail);
+    for (uint32_t i = 0; i < b->problems_n; i++)
+        add(f, PROBLEM_TIERING_FAILING, &b->problems[i], b->problems[i].detail);
     if (b->problem_count <= b->problems_n) return;
     err_set(&text, "%u more of its replicas have errors", b->problem_count - b->problems_n);
-    add(f, NULL, slice_of_text(text.text));
+    add(f, PROBLEM_TIERING_FAILING, NULL, slice_of_text(text.text));
 }
 
 static void add_backups(struct findings *f, const struct backup_health *h)
 {
     struct err text;
-    for (uint32_t i = 0; i < h->faults.n; i++) add(f, NULL, h->faults.at[i]);
+    for (uint32_t i = 0; i < h->faults.n; i++)
+        add(f, PROBLEM_BACKUP_UNUSABLE, NULL, h->faults.at[i]);
     for (size_t i = 0; i < BACKUP_PARTS; i++)
         if (backup_part_is_late(backup_health_part(h, i), h->age_max_ms, &text))
-            add(f, NULL, slice_of_text(text.text));
+            add(f, PROBLEM_BACKUP_LATE, NULL, slice_of_text(text.text));
 }
 
 bool status_add_remote(struct controller *c, struct arena *a,
@@ -111,7 +118,7 @@ bool status_add_remote(struct controller *c, struct arena *a,
     if (f.out->at == NULL) return false;
     add_health(&f, &own);
     if (remote_purger_error(c->remote_purger)[0] != '\0')
-        add(&f, NULL, slice_of_text(remote_purger_error(c->remote_purger)));
+        add(&f, PROBLEM_BUCKET_FAILING, NULL, slice_of_text(remote_purger_error(c->remote_purger)));
     if (backups != NULL) add_backups(&f, backups);
     f.role = NODE_ROLE_BROKER;
     for (uint32_t i = 0; i < status->brokers.n; i++) {

@@ -41,6 +41,8 @@ struct admin_outcome topic_settings_load(struct topic_settings *s, struct admin_
         const struct config_row *row = &topic_rows->at[i];
         const struct topic_option *option = topic_option_find(slice_of_text(row->name));
         if (option != NULL) *slot_of(s, SETTING_SOURCE_TOPIC, option) = row->value;
+        option = topic_option_of_inherited(slice_of_text(row->name));
+        if (option != NULL) *slot_of(s, SETTING_SOURCE_CLUSTER, option) = row->value;
     }
     return admin_fine();
 }

@@ -20,7 +20,8 @@ enum setting_source {
 
 struct topic_settings {
     struct admin_call *call;
-    /* Both have one element per topic_option, which is NULL where nothing is set. */
+    /* Both have one element per topic_option, which is NULL where nothing is set. The
+     * defaults that a copied topic has inherited replace those of the cluster. */
     const char **topic, **cluster;
     bool is_stored;            /* the topic exists */
     struct config_rows stored; /* its settings before this request */

@@ -62,13 +62,19 @@ static bool is_never_tiered(const struct topic_settings *s, struct slice name)
     return internal_topic_named(name) != INTERNAL_TOPIC_NONE || sets_itself(s, STAGING_DELIVER_TO);
 }
 
-/* Replaces the topic's own settings. They point into `rows`. */
-static void use_topic_rows(struct topic_settings *s, const struct config_rows *rows)
+/* Replaces the topic's own settings. They point into `rows`. An inherited default counts as one, unless
+ * the change replaces it. */
+static void use_topic_rows(struct topic_settings *s, const struct config_rows *rows,
+                           const struct topic_settings *changed)
 {
     for (size_t i = 0; i < topic_options_count_with_staging(); i++) {
+        const char *before = s->cluster[i], *after = changed->cluster[i];
+        bool is_replaced = after != NULL && (before == NULL || strcmp(before, after) != 0);
         s->topic[i] = NULL;
         for (size_t j = 0; j < rows->n; j++)
-            if (strcmp(rows->at[j].name, topic_option(i)->name) == 0)
+            if (strcmp(rows->at[j].name, topic_option(i)->name) == 0 ||
+                (!is_replaced &&
+                 topic_option_of_inherited(slice_of_text(rows->at[j].name)) == topic_option(i)))
                 s->topic[i] = rows->at[j].value;
     }
 }
@@ -108,7 +114,7 @@ static struct admin_outcome check_inheritors(const struct topic_settings *change
             o = admin_out_of_memory();
             break;
         }
-        use_topic_rows(&stored, &rows);
+        use_topic_rows(&stored, &rows, changed);
         if (is_never_tiered(&stored, slice_of_text(t->name))) continue;
         o = check_inheritor(&stored, changed);
         if (o.code != 0)

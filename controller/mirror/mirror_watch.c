@@ -9,6 +9,7 @@
 #include "controller/mirror/source_probe.h"
 #include "controller/mirror/topic_plan.h"
 #include "controller/mirror/user_check.h"
+#include "controller/mirror/visibility_check.h"
 #include "proto/mirror_selection.h"
 
 /* ---- texts ---- */
@@ -137,6 +138,7 @@ bool mirror_watch_observe(const struct mirror_watch *w, const struct mirror_topi
         .is_missing = t->missing_rounds > 0,
         .is_recreated = t->is_recreated,
         .successor_id = t->successor_id,
+        .stores_consent = store_feature_level(mirror_watch_store(w)) >= FEATURE_LEVEL_5,
         .is_returned = t->is_returned,
         .is_excluded = !mirror_selects_topic(&w->row.stored.selection, name),
         .is_listed = w->reason == MIRROR_REASON_NONE && source != NULL && source->error_code == 0,
@@ -230,6 +232,7 @@ struct mirror_watch *mirror_watch_new(struct mirroring *m, const struct mirror_r
     w->schema_sync = schema_sync_new(w);
     w->source_ends = source_ends_new(w);
     w->user_check = user_check_new(w);
+    w->visibility_check = visibility_check_new(w);
     return w;
 }
 
@@ -247,6 +250,7 @@ void mirror_watch_free(struct mirror_watch *w)
     access_sync_free(w->access_sync);
     schema_sync_free(w->schema_sync);
     user_check_free(w->user_check);
+    visibility_check_free(w->visibility_check);
     source_ends_free(w->source_ends);
     struct watched_topic *t = w->watched;
     HASH_CLEAR(hh, w->watched);

@@ -100,6 +100,7 @@ struct mirror_watch {
     struct schema_sync *schema_sync;
     struct source_ends *source_ends;
     struct user_check *user_check;
+    struct visibility_check *visibility_check;
     struct command_op promotion_op;
     bool is_proposing_promotion;
 };

@@ -71,4 +71,8 @@ enum status mirroring_plan_repair(struct mirroring *m, const struct alter_mirror
                                   struct arena *a, struct metadata_command *command,
                                   struct string_array *names, struct err *err);
 
+/* False, with the topics in `err`, if by the latest reports this promotion needs allows_expiry. */
+bool mirroring_check_expiry(struct mirroring *m, const struct alter_mirror_request *q,
+                            struct err *err);
+
 #endif

@@ -72,6 +72,23 @@ static bool has_stood_still(const struct observed_topic *t, struct err *why)
     return false;
 }
 
+bool promotion_plan_needs_consent(const struct observed_topic *t)
+{
+    if (t->row->stored.allows_expiry || t->row->stored.is_source_deleted) return false;
+    for (int32_t i = 0; i < t->row->partitions; i++)
+        if (t->partitions[i].report != NULL && t->partitions[i].report->expiring_offsets > 0)
+            return true;
+    return false;
+}
+
+/* The request is refused if this is known by then, but the records may be copied later. */
+static bool awaits_consent(const struct observed_topic *t, struct err *why)
+{
+    if (!t->stores_consent || !promotion_plan_needs_consent(t)) return false;
+    err_set(why, "retention would delete records that the source still keeps");
+    return true;
+}
+
 bool promotion_plan_is_ready(const struct observed_topic *t, uint64_t confirmed_ms, uint64_t now_ms,
                              struct err *why)
 {
@@ -86,7 +103,7 @@ bool promotion_plan_is_ready(const struct observed_topic *t, uint64_t confirmed_
     if (!are_ends_known(t, confirmed_ms, now_ms, why)) return false;
     for (int32_t i = 0; i < t->row->partitions; i++)
         if (!is_copied(t, i, why)) return false;
-    return has_stood_still(t, why);
+    return !awaits_consent(t, why) && has_stood_still(t, why);
 }
 
 enum describe_mirrors_obstacle promotion_plan_obstacle(const struct observed_topic *t,
@@ -114,7 +131,8 @@ enum describe_mirrors_obstacle promotion_plan_obstacle(const struct observed_top
                 end->stable_offset);
         return DESCRIBE_MIRRORS_OBSTACLE_OPEN_TRANSACTION;
     }
-    return DESCRIBE_MIRRORS_OBSTACLE_NONE;
+    return awaits_consent(t, why) ? DESCRIBE_MIRRORS_OBSTACLE_RECORDS_WOULD_EXPIRE
+                                  : DESCRIBE_MIRRORS_OBSTACLE_NONE;
 }
 
 bool promotion_plan_has_ended(const struct observed_topic *t)

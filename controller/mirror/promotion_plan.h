@@ -34,4 +34,7 @@ enum status promotion_plan_repair(const struct observed_topic *t,
                                   const struct alter_mirror_request *q, struct arena *a,
                                   struct metadata_command_changed_topic *out, struct err *err);
 
+/* Whether a promotion would let retention delete records, and the operator has not accepted that. */
+bool promotion_plan_needs_consent(const struct observed_topic *t);
+
 #endif

@@ -2,6 +2,7 @@
 
 #include "controller/mirror/topic_plan.h"
 #include "controller/mirror/user_check.h"
+#include "controller/mirror/visibility_check.h"
 
 /* Accounts for a topic of the source that the mirror has no copy of. */
 static void list_other_topic(const struct mirror_watch *w, const struct kafka_topic *source,
@@ -87,7 +88,8 @@ static void list_group_settings(const struct mirror_watch *w, struct mirror_inve
 
 /* Each function accounts for one part of the source. */
 static void (*const listers[])(const struct mirror_watch *w, struct mirror_inventory *inv) = {
-    list_other_topics, list_acls, list_quotas, list_group_settings, user_check_list,
+    list_other_topics,   list_acls,       list_quotas,
+    list_group_settings, user_check_list, visibility_check_list,
 };
 
 static bool is_access_problem(const struct mirror_item *item)

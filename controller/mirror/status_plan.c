@@ -87,6 +87,7 @@ static void sum_partitions(const struct observed_topic *t, struct describe_mirro
         if (p->report == NULL) continue;
         out->has_open_transaction |= p->report->stable_still_ms >= LONG_TRANSACTION_MS;
         out->size_bytes += p->report->size_bytes;
+        out->expiring_offsets = add_saturating(out->expiring_offsets, p->report->expiring_offsets);
         out->lost_offsets = add_saturating(out->lost_offsets, p->report->lost_offsets);
     }
     if (!mirror_phase_is_copying(t->row->stored.phase) && !t->row->stored.is_failover)

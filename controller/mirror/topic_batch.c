@@ -17,8 +17,6 @@
 #include "proto/gen/api.h"
 #include "proto/kafka_error.h"
 
-enum { CONFIG_SOURCE_DEFAULT = 5 };
-
 struct topic_change {
     struct topic_batch *batch;
     struct slice name;
@@ -228,8 +226,11 @@ static enum status plan_settings(struct planning *p, struct watched_topic *t,
     ASSERT(source != NULL);
     for (uint32_t i = 0; i < r->configs.n; i++) {
         const struct describe_configs_config *c = &r->configs.at[i];
-        source[i] =
-            (struct source_setting){ c->name, c->value, c->source == CONFIG_SOURCE_DEFAULT };
+        source[i] = source_setting_of(c->name, c->value, c->source);
+        for (uint32_t j = 0; j < c->synonyms.n; j++) {
+            const struct describe_configs_synonym *y = &c->synonyms.at[j];
+            source_setting_add_synonym(&source[i], source_setting_of(y->name, y->value, y->source));
+        }
     }
     bool copies_schemas = p->batch->watch->row.stored.first_copied_id != 0;
     ASSERT(mirror_settings_plan(source, r->configs.n, &p->defaults, copies_schemas, a, &wanted));
@@ -239,7 +240,9 @@ static enum status plan_settings(struct planning *p, struct watched_topic *t,
     if (row != NULL)
         ASSERT(query_topic_configs(mirror_watch_store(p->batch->watch), a, row->topic_id,
                                    &stored) == STATUS_OK);
-    enum status status = topic_plan_settings(&wanted, &stored, &p->defaults, a, out, err);
+    enum status status =
+        topic_plan_settings(&wanted, &stored, &p->defaults,
+                            store_feature_level(mirror_watch_store(p->batch->watch)), a, out, err);
     const struct stored_mirror *m = &p->batch->watch->row.stored;
     if (status == STATUS_OK && row == NULL)
         topic_plan_inherit(&wanted, former_topics_recopied(m, slice_of_text(t->name)), out);
@@ -326,6 +329,7 @@ void topic_batch_start(struct topic_batch *b, struct mirror_watch *w, const char
     *b = (struct topic_batch){ .cb = b->cb, .watch = w };
     arena_init(&b->arena, SIZE_MAX); /* the size of a response bounds it */
     describe_configs_request_init(&b->request);
+    b->request.include_synonyms = true;
     ASSERT(describe_configs_resource_array_init(&b->request.resources, &b->arena, (uint32_t)n));
     for (size_t i = 0; i < n; i++) {
         b->request.resources.at[i].type = CONFIG_RESOURCE_TOPIC;

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "common/base/assert.h"
+#include "common/base/feature_level.h"
 #include "controller/state/former_topics.h"
 #include "proto/kafka_error.h"
 #include "proto/mirror_selection.h"
@@ -14,7 +15,9 @@ enum topic_interest topic_plan_interest(const struct stored_mirror *m,
     if (source->error_code == KAFKA_UNKNOWN_TOPIC_OR_PARTITION ||
         mirror_topic_is_internal(name, source->is_internal))
         return TOPIC_IS_IGNORED;
-    if (!mirror_selects_topic(&m->selection, name)) return TOPIC_IS_LEFT_OUT;
+    if (!mirror_selects_topic(&m->selection, name) ||
+        mirror_leaves_provider_topic(&m->selection, name))
+        return TOPIC_IS_LEFT_OUT;
     if (!mirror_patterns_match(&m->deleted_topics, name)) return TOPIC_IS_WANTED;
     struct uuid deleted_id = former_topics_deleted_id(m, name);
     if (uuid_is_zero(deleted_id) || uuid_is_zero(source->id)) return TOPIC_MAY_BE_LEFT_OUT;
@@ -49,39 +52,44 @@ enum source_presence topic_plan_presence(const struct mirror_topic_row *copy,
 
 /* ---- settings ---- */
 
-static const char *wanted_value(const struct mirror_settings *wanted,
-                                const struct topic_option *option)
+static struct mirror_setting wanted_of(const struct mirror_settings *wanted,
+                                       const struct topic_option *option)
 {
     for (size_t i = 0; i < wanted->copied_n; i++)
-        if (wanted->copied[i].option == option) return wanted->copied[i].value;
-    return NULL;
+        if (wanted->copied[i].option == option) return wanted->copied[i];
+    return (struct mirror_setting){ .option = option };
 }
 
-static const char *stored_value(const struct config_rows *stored, const struct topic_option *option)
+/* A NULL value removes the row. */
+static void plan_row(const struct config_rows *stored, const char *name, const char *value,
+                     struct config_entry_array *out)
 {
+    const char *before = NULL;
     for (size_t i = 0; i < stored->n; i++)
-        if (strcmp(stored->at[i].name, option->name) == 0) return stored->at[i].value;
-    return NULL;
+        if (strcmp(stored->at[i].name, name) == 0) before = stored->at[i].value;
+    if (before != value && (before == NULL || value == NULL || strcmp(before, value) != 0))
+        out->at[out->n++] = (struct config_entry){ slice_of_text(name), slice_of_text(value) };
 }
 
 enum status topic_plan_settings(const struct mirror_settings *wanted,
                                 const struct config_rows *stored,
-                                const struct topic_config *defaults, struct arena *a,
-                                struct config_entry_array *out, struct err *err)
+                                const struct topic_config *defaults, int32_t feature_level,
+                                struct arena *a, struct config_entry_array *out, struct err *err)
 {
     struct topic_config result = *defaults;
-    if (!config_entry_array_init(out, a, (uint32_t)topic_options_count())) return STATUS_NO_MEMORY;
+    if (!config_entry_array_init(out, a, 2 * (uint32_t)topic_options_count()))
+        return STATUS_NO_MEMORY;
     out->n = 0;
     for (size_t i = 0; i < topic_options_count(); i++) {
         const struct topic_option *option = topic_option(i);
         if (!mirror_settings_decide(wanted, option)) continue;
-        struct config_entry entry = { slice_of_text(option->name),
-                                      slice_of_text(wanted_value(wanted, option)) };
-        struct slice before = slice_of_text(stored_value(stored, option));
-        if (!slice_is_null(entry.value)) topic_config_apply(&result, entry.name, entry.value);
-        if (slice_is_null(before) != slice_is_null(entry.value) ||
-            !slice_equal(before, entry.value))
-            out->at[out->n++] = entry;
+        const struct mirror_setting s = wanted_of(wanted, option);
+        bool can_inherit = feature_level >= FEATURE_LEVEL_5;
+        const char *inherited_name = arena_printf(a, TOPIC_INHERITED_PREFIX "%s", option->name);
+        if (inherited_name == NULL) return STATUS_NO_MEMORY;
+        if (can_inherit) plan_row(stored, inherited_name, s.inherited, out);
+        plan_row(stored, option->name, s.is_own || !can_inherit ? s.value : NULL, out);
+        topic_config_apply(&result, slice_of_text(option->name), slice_of_text(s.value));
     }
     return topic_config_check(&result, err);
 }
@@ -95,7 +103,7 @@ void topic_plan_inherit(const struct mirror_settings *wanted,
         if (option == NULL || topic_option_is_staging(option) ||
             mirror_settings_decide(wanted, option))
             continue;
-        ASSERT(out->n < topic_options_count());
+        ASSERT(out->n < 2 * topic_options_count());
         out->at[out->n++] = (struct config_entry){ s->name, s->value };
     }
 }

@@ -49,5 +49,7 @@ bool mirror_steer_topic(struct stored_mirror_topic *t, struct slice name,
     t->is_failover = x->step == COMMAND_MIRROR_STEP_FAILOVER;
     if (x->step == COMMAND_MIRROR_STEP_PAUSE && !is_whole) t->is_paused = true;
     if (x->step == COMMAND_MIRROR_STEP_RESUME || t->is_failover) t->is_paused = false;
-    return t->phase != before.phase || t->is_paused != before.is_paused;
+    t->allows_expiry = (t->allows_expiry || x->allows_expiry) && t->phase != MIRROR_PHASE_MIRRORING;
+    return t->phase != before.phase || t->allows_expiry != before.allows_expiry ||
+           t->is_paused != before.is_paused;
 }

@@ -198,10 +198,11 @@ static void set_cluster_config(struct applying *a, const struct config_entry *c)
     struct sql q = is_reset
                        ? sql_begin(a->s, "DELETE FROM cluster_configs WHERE name = ?")
                        : sql_begin(a->s, "INSERT INTO cluster_configs (name, value) VALUES (?, ?)"
-                                         " ON CONFLICT DO UPDATE SET value = excluded.value");
+                                         " ON CONFLICT DO UPDATE SET value = excluded.value"
+                                         " WHERE value != excluded.value");
     sql_bind_text(&q, c->name);
     if (!is_reset) sql_bind_text(&q, c->value);
-    sql_run(&q);
+    if (sql_run(&q) > 0 && !is_reset) topics_follow_default(a, c->name);
 }
 
 void apply_set_cluster_configs(struct applying *a,

@@ -2,11 +2,14 @@
 #include "common/base/assert.h"
 #include "common/base/limits.h"
 #include "common/config/staging_topic.h"
+#include "common/config/topic.h"
 #include "controller/plan/placement.h"
 #include "controller/state/apply_mirrors.h"
 #include "controller/state/apply_operations.h"
 #include "controller/state/query.h"
+#include "controller/state/query_mirrors.h"
 #include "controller/state/remote_purges.h"
+#include "proto/mirror_selection.h"
 
 /* Deletions that readers can ask for; whoever is further behind reads everything. */
 enum { DELETED_TOPICS_KEPT = 1000 };
@@ -358,6 +361,27 @@ void apply_set_topic_configs(struct applying *a, const struct metadata_command_s
     if (!need_active_topic(a, x->topic_id)) return;
     for (uint32_t i = 0; i < x->configs.n; i++) set_topic_config(a, x->topic_id, &x->configs.at[i]);
     touch_topic(a, x->topic_id);
+}
+
+void topics_follow_default(struct applying *a, struct slice broker_option)
+{
+    const struct topic_option *option = topic_option_of_broker(broker_option);
+    struct topic_rows topics;
+    struct arena arena;
+    if (option == NULL) return;
+    arena_init(&arena, SIZE_MAX); /* in proportion to the number of topics */
+    const char *name = arena_printf(&arena, TOPIC_INHERITED_PREFIX "%s", option->name);
+    ASSERT(query_topics(a->s, &arena, &topics) == STATUS_OK);
+    for (size_t i = 0; i < topics.n; i++) {
+        struct stored_mirror_topic *copy;
+        ASSERT(query_mirror_topic(a->s, &arena, topics.at[i].topic_id, &copy) == STATUS_OK);
+        if (copy != NULL && mirror_phase_is_copying(copy->phase)) continue;
+        struct sql q = sql_begin(a->s, "DELETE FROM topic_configs WHERE topic_id = ? AND name = ?");
+        sql_bind_uuid(&q, topics.at[i].topic_id);
+        sql_bind_text(&q, slice_of_text(name));
+        if (sql_run(&q) > 0) touch_topic(a, topics.at[i].topic_id);
+    }
+    arena_close(&arena);
 }
 
 /* ---- delete ---- */

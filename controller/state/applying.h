@@ -85,6 +85,8 @@ void apply_delete_topic(struct applying *a, const struct metadata_command_delete
 void apply_finish_delete(struct applying *a, const struct metadata_command_finish_delete *x);
 void apply_create_partitions(struct applying *a,
                              const struct metadata_command_create_partitions *x);
+/* A new default of the cluster replaces the one that promoted topics have inherited. */
+void topics_follow_default(struct applying *a, struct slice broker_option);
 void apply_set_topic_configs(struct applying *a,
                              const struct metadata_command_set_topic_configs *x);
 void apply_set_cluster_configs(struct applying *a,

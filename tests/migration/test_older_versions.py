@@ -29,7 +29,8 @@ def test_records_settings_and_a_lagging_group_arrive(tmp_path, start_cluster, ki
             assert read(here, topic) == read(there, topic)
         assert len(read(here, "payments")) == writer.count()
         target.flotilla("mirror", "delete", "migration")
-    assert str(90 * 86_400_000) in target.flotilla("topic", "config", "orders")
+    retention = {"name": "retention.ms", "value": str(90 * 86_400_000), "source": "inherited"}
+    assert retention in target.ask("topic", "config", "orders")
     produce(here, "orders", [("new", "order")])
     after = Reader(here, "billing", ["orders"]).start()
     eventually("the group has read the rest", lambda: after.count() >= 601, TIMEOUT_S)

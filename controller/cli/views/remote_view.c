@@ -280,15 +280,3 @@ void remote_findings_put(const struct cluster_status_response *s, json_t *tree)
     put(tree, "bucket", optional_text(s->bucket));
     put(tree, "remote_findings", finding_rows(s));
 }
-
-void remote_findings_add(const struct cluster_status_response *s, struct config_text *text)
-{
-    static const struct column columns[] = { { "NODE", "node", COLUMN_TEXT },
-                                             { "TOPIC", "topic", COLUMN_TEXT },
-                                             { "PARTITION", "partition", COLUMN_NUMBER },
-                                             { "PROBLEM WITH THE BUCKET", "detail", COLUMN_PROSE },
-                                             { 0 } };
-    status_add_table(text, finding_rows(s), columns);
-    if (s->remote_findings.n > 0)
-        config_text_add(text, "\nFor the upload lag of each topic, run: flotilla remote status\n");
-}

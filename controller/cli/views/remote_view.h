@@ -25,6 +25,5 @@ void remote_view_add_status(struct config_text *text, const struct describe_remo
 
 /* Sets "bucket" and "remote_findings" in the tree of the cluster's status. */
 void remote_findings_put(const struct cluster_status_response *s, json_t *tree);
-void remote_findings_add(const struct cluster_status_response *s, struct config_text *text);
 
 #endif

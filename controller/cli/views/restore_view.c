@@ -222,10 +222,3 @@ char *restore_preview_text(const struct restore_cluster_preview *p)
                                "that would show whether it still runs. A script needs --yes.\n");
     return config_text_take(&text);
 }
-
-void restore_status_add(const struct cluster_status_response *s, struct config_text *text)
-{
-    if (s->backup_error.n > 0)
-        config_text_add(text, "\nThe metadata is not backed up to the bucket: %.*s\n",
-                        (int)s->backup_error.n, (const char *)s->backup_error.at);
-}

@@ -18,6 +18,4 @@ char *restore_history_text(const struct restore_cluster_response *r);
 /* Whether intact records lie behind a missing object, and would not return. */
 bool restore_stops_at_gap(const struct restore_cluster_topic *t);
 
-void restore_status_add(const struct cluster_status_response *s, struct config_text *text);
-
 #endif

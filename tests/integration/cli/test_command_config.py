@@ -28,6 +28,9 @@ def cluster(tmp_path_factory):
         openssl(c.stores, "pkcs12 -export -nokeys -in ca.pem -out trust.p12 -passout pass:trust")
         openssl(c.stores, "pkcs12 -export -legacy -in cert.pem -inkey key.pem -out old-key.p12 -passout pass:store")
         openssl(c.stores, "pkcs12 -export -legacy -nokeys -in ca.pem -out old-trust.p12 -passout pass:trust")
+        openssl(c.stores, "pkcs12 -export -nokeys -nomac -certpbe NONE -in ca.pem -out open.p12 -passout pass:")
+        openssl(c.stores, "pkcs8 -topk8 -v1 PBE-MD5-DES -provider legacy -provider default -in key.pem -out des.pem "
+                          "-passout pass:key")
         for name in ("hashed", "loose", "empty"):
             (c.stores / name).mkdir()
         shutil.copy(c.ca, c.stores / "loose/ca.crt")
@@ -75,8 +78,12 @@ def assert_is_ana(done, stderr=""):
     "ssl.keystore.location=old-key.p12\nssl.keystore.password=store",
     "security.protocol=ssl\nssl.ca.location=hashed\nssl.certificate.location=cert.pem\nssl.key.location=key.pem",
     "security.protocol=ssl\nssl.ca.location=loose/\nssl.certificate.location=cert.pem\nssl.key.location=key.pem",
+    "security.protocol=SSL\nssl.truststore.location=open.p12\nssl.truststore.password=changeit\n"
+    "ssl.keystore.location=key.p12\nssl.keystore.password=store\nssl.key.password=store",
+    "security.protocol=SSL\nssl.truststore.location=ca.pem\nssl.keystore.certificate.chain={cert}\n"
+    "ssl.keystore.key={des}\nssl.key.password=key",
 ], ids=["plain", "inline-ca", "kcat-scram", "pkcs12", "pem-keystore", "inline-key", "kcat-key", "old-pkcs12",
-        "hashed-directory", "directory"])
+        "hashed-directory", "directory", "pkcs12-without-mac", "des-key"])
 def test_each_form_of_the_file_logs_in(cluster, settings):
     assert_is_ana(flotilla(cluster, "topic", "list", "--json", "-F", write(cluster, settings)))
 
@@ -120,6 +127,32 @@ def test_a_separate_jaas_file_gives_the_login(cluster, tmp_path):
     path = write(cluster, "security.protocol=SASL_SSL\nsasl.mechanism=PLAIN\nssl.truststore.location=ca.pem")
     assert_is_ana(flotilla(cluster, "topic", "list", "--json", "-F", path,
                            KAFKA_OPTS=f"-Xmx1g -Djava.security.auth.login.config={jaas} -ea"))
+
+
+@pytest.mark.full
+@pytest.mark.parametrize("kind", ["JCEKS", "PKCS12"])
+def test_a_key_with_its_own_password_is_read_from_a_store_of_java(cluster, kind):
+    (cluster.stores / "Convert.java").write_text("""
+        import java.io.*;
+        import java.security.KeyStore;
+        class Convert {
+            public static void main(String[] kind) throws Exception {
+                char[] password = "store".toCharArray();
+                KeyStore from = KeyStore.getInstance(new File("key.p12"), password), to = KeyStore.getInstance(kind[0]);
+                to.load(null, null);
+                to.setKeyEntry("ana", from.getKey("1", password), "own".toCharArray(), from.getCertificateChain("1"));
+                to.store(new FileOutputStream(kind[0]), password);
+            }
+        }""")
+    subprocess.run(["java", "Convert.java", kind], cwd=cluster.stores, check=True)
+
+    def listing(store_password, key_password):
+        return flotilla(cluster, "topic", "list", "--json", "-F", write(
+            cluster, f"security.protocol=SSL\nssl.truststore.location=ca.pem\nssl.keystore.location={kind}\n"
+                     f"ssl.keystore.password={store_password}\nssl.key.password={key_password}"))
+
+    assert_is_ana(listing("store", "own"))
+    assert listing("wrong", "own").returncode == listing("store", "wrong").returncode == 2
 
 
 @pytest.mark.full

@@ -101,7 +101,7 @@ def test_a_copy_verifies_until_the_source_changes_in_any_way(source, target):
 
 
 def test_dry_run_lists_what_does_not_carry_over_and_changes_neither_cluster(source, target):
-    fill(source, "d-kept", 10, "--config", "min.insync.replicas=2")
+    fill(source, "d-kept", 10, "--config", "local.retention.ms=1000")
     fill(source, "d-both")
     fill(target, "d-both")
     source.flotilla("topic", "create", "d-later", "--deliver-to", "d-kept", "--wait")

@@ -23,6 +23,7 @@ class KafkaProxy(socketserver.ThreadingTCPServer):
         self.broker = broker
         self.bootstrap = f"{HOST}:{self.server_address[1]}"
         self.edits = {"Metadata": self._advertise, **edits}
+        self.answers: dict[str, Callable[[Message], Message]] = {}  # by API; these requests are not passed on
         self.requests: list[str] = []
         threading.Thread(target=self.serve_forever, args=(0.02,), daemon=True).start()
 
@@ -33,6 +34,15 @@ class KafkaProxy(socketserver.ThreadingTCPServer):
     def _advertise(self, _request: Message, response: Message) -> None:
         for broker in response["brokers"]:
             broker["port"] = self.server_address[1]
+
+    def answered(self, request: bytes) -> bytes | None:
+        key, version, correlation_id, client_id_bytes = struct.unpack_from(">hhih", request)
+        api = BY_KEY[key]
+        if api.name not in self.answers:
+            return None
+        tags = bytes(api.is_flexible(version))
+        fields = api.decode("request", version, request[10 + max(client_id_bytes, 0) + len(tags):])
+        return struct.pack(">i", correlation_id) + tags + api.encode("response", version, self.answers[api.name](fields))
 
     def edited(self, request: bytes, response: bytes) -> bytes:
         key, version, _, client_id_bytes = struct.unpack_from(">hhih", request)
@@ -55,6 +65,7 @@ class _Relay(socketserver.StreamRequestHandler):
         with contextlib.suppress(OSError, WireError), Connection(self.server.broker, 120) as broker:
             while size := self.rfile.read(4):
                 request = self.rfile.read(int.from_bytes(size, "big"))
-                broker.send(request)
-                response = self.server.edited(request, broker.receive())
+                if (response := self.server.answered(request)) is None:
+                    broker.send(request)
+                    response = self.server.edited(request, broker.receive())
                 self.wfile.write(struct.pack(">i", len(response)) + response)

@@ -185,7 +185,7 @@ static void serve_list(const struct sim_bucket *b, struct object_attempt *a)
     for (; i < n && a->objects_n < b->opts.page_size; i++)
         a->objects[a->objects_n++] =
             (struct bucket_object){ arena_text(&a->arena, slice_of_text(all[i].key)),
-                                    .size_bytes = all[i].body->size_bytes };
+                                    all[i].body->size_bytes, b->opts.lists_as_archived };
     a->has_more = i < n;
 }
 

@@ -37,7 +37,8 @@ struct sim_bucket_opts {
     uint32_t percent[SIM_BUCKET_FAULTS]; /* chance of each fault per request; at most 100 in all */
     uint64_t latency_ms_min, latency_ms_max;
     uint64_t stall_ms, late_ms_max;
-    size_t page_size; /* of listings */
+    size_t page_size;       /* of listings */
+    bool lists_as_archived; /* every object */
     /* Sees every request as it starts. A fault that it returns replaces the random one. */
     enum sim_bucket_fault (*on_request)(void *arg, const struct sim_bucket_request *request);
     /* Called after a PUT has taken effect, and before a DELETE of an existing object does. */

@@ -528,6 +528,37 @@ TEST(a_preview_reports_results_that_vanished_from_the_end_of_their_partition)
 
 /* ---- without an operator ---- */
 
+static bool has_problem(const char *code)
+{
+    struct cluster_status_response status;
+    flotilla_run(here.f, 500);
+    assert_true(sysadmin_status(here.admin, &arena, &status));
+    for (uint32_t i = 0; i < status.problems.n; i++)
+        if (code == NULL || slice_equal_text(status.problems.at[i].code, code)) return true;
+    return false;
+}
+
+TEST(faults_of_the_bucket_are_problems_for_as_long_as_they_last)
+{
+    begin_world(1, 1, "remote.upload_every=1s");
+    sim_bucket_options(world.bucket)->lists_as_archived = true;
+    AWAIT(has_problem("backup_unusable") && status_says("are archived"));
+    sim_bucket_options(world.bucket)->lists_as_archived = false;
+    AWAIT(!has_problem(NULL));
+
+    refused_keys = "/";
+    tiered_append(&world, (struct tiered_batch){ .partition = INPUT, .records = 1 });
+    AWAIT(has_problem("bucket_failing") && has_problem("tiering_failing") &&
+          has_problem("backup_late"));
+    refused_keys = NULL;
+    AWAIT(!has_problem(NULL));
+
+    sim_bucket_store(world.bucket, "owner/2",
+                     slice_of_text("AAAAAAAAAAAAAAAAAAAAAQ\nAAAAAAAAAAAAAAAAAAAAAQ\n"));
+    AWAIT(has_problem("bucket_fenced"));
+    end_world();
+}
+
 TEST(a_damaged_backup_is_named_in_the_status_and_replaced)
 {
     static const char *const keys[] = { BACKUP_METADATA_KEY, OFFSETS_KEY };

@@ -237,22 +237,26 @@ TEST(effective_settings_arrive_with_the_topic_and_follow_the_source)
                      0);
     start_mirror("", "");
     assert_true(flotilla_run_until(t.target.f, has_topic_t, NULL, PATIENCE_MS));
-    assert_string_equal(own_setting("retention.ms"), "7776000000");
-    assert_string_equal(own_setting("retention.bytes"), "-1");
+    assert_string_equal(own_setting(TOPIC_INHERITED_PREFIX "retention.ms"), "7776000000");
+    assert_string_equal(own_setting(TOPIC_INHERITED_PREFIX "retention.bytes"), "-1");
     assert_string_equal(own_setting("max.message.bytes"), "5000000");
-    assert_string_equal(own_setting("message.timestamp.type"), "LogAppendTime");
-    assert_string_equal(own_setting("delete.retention.ms"), "86400000");
-    assert_string_equal(own_setting("cleanup.policy"), "delete");
+    assert_string_equal(own_setting(TOPIC_INHERITED_PREFIX "message.timestamp.type"),
+                        "LogAppendTime");
+    assert_string_equal(own_setting(TOPIC_INHERITED_PREFIX "delete.retention.ms"), "86400000");
+    assert_string_equal(own_setting(TOPIC_INHERITED_PREFIX "cleanup.policy"), "delete");
     assert_string_equal(own_setting("compression.type"), "");
-    assert_string_equal(own_setting("min.insync.replicas"), "");
-    assert_true(has_text(&await_state("t", DESCRIBE_MIRRORS_STATE_MIRRORING)->skipped_settings,
-                         "min.insync.replicas=2: "));
+    assert_string_equal(own_setting("retention.ms"), "");
+    assert_string_equal(own_setting("min.insync.replicas"), "2");
+    set(TARGET, SYSADMIN_BROKER, "", "log.retention.ms", "60000000");
+    flotilla_run(t.target.f, 1000);
+    assert_int_equal(local_topic("t")->config.retention_ms, 7776000000);
 
+    set(SOURCE, SYSADMIN_TOPIC, "t", "min.insync.replicas", NULL);
     set(TARGET, SYSADMIN_TOPIC, "t", "min.insync.replicas", "1");
     set(SOURCE, SYSADMIN_TOPIC, "t", "retention.ms", "-1");
     set(SOURCE, SYSADMIN_BROKER, "", "log.message.timestamp.type", NULL);
     EVENTUALLY(strcmp(own_setting("retention.ms"), "-1") == 0);
-    EVENTUALLY(strcmp(own_setting("message.timestamp.type"), "") == 0);
+    EVENTUALLY(strcmp(own_setting(TOPIC_INHERITED_PREFIX "message.timestamp.type"), "") == 0);
     assert_string_equal(own_setting("min.insync.replicas"), "1");
 
     set(SOURCE, SYSADMIN_TOPIC, "t", "segment.ms", "3600000");
@@ -261,7 +265,48 @@ TEST(effective_settings_arrive_with_the_topic_and_follow_the_source)
     assert_string_equal(own_setting("segment.ms"), "3600000");
     set(SOURCE, SYSADMIN_TOPIC, "t", "retention.ms", "1000");
     flotilla_run(t.target.f, TWO_ROUNDS_MS);
-    assert_string_equal(own_setting("retention.ms"), "-1");
+    assert_int_equal(local_topic("t")->config.retention_ms, -1);
+
+    set(TARGET, SYSADMIN_BROKER, "", "log.retention.ms", "60000000"); /* unchanged */
+    set(TARGET, SYSADMIN_TOPIC, "t", "retention.ms", NULL);
+    EVENTUALLY(local_topic("t")->config.retention_ms == 7776000000);
+    set(TARGET, SYSADMIN_BROKER, "", "log.retention.ms", "70000000");
+    EVENTUALLY(local_topic("t")->config.retention_ms == 70000000);
+}
+
+static uint64_t local_start_offset(void)
+{
+    const struct describe_mirrors_topic *copy = mirror_admin_topic(TARGET, "t", &arena);
+    return (uint64_t)copy->partitions.at->report->log_start_offset;
+}
+
+TEST(promotion_that_would_expire_records_waits_for_consent_which_outlives_the_controller)
+{
+    mirror_story_begin(11,
+                       &(struct flotilla_opts){
+                           ONE_BROKER, .broker_sets = { "log.retention.check.interval.ms=1h" } },
+                       &(struct flotilla_opts){
+                           ONE_BROKER, .broker_sets = { "log.retention.check.interval.ms=1s" } });
+    fill(SOURCE, "t", 1);
+    flotilla_run(t.target.f, TWO_ROUNDS_MS); /* past the source's first retention check */
+    sim_wall_jump(flotilla_sim(t.target.f), INT64_C(8) * 24 * 3600 * 1000);
+    start_mirror("", "");
+    steer(ALTER_MIRROR_ACTION_PROMOTE, ""); /* before any record is here */
+    flotilla_run(t.target.f, TWO_ROUNDS_MS);
+    assert_int_equal(describe()->topics.at->obstacle,
+                     DESCRIBE_MIRRORS_OBSTACLE_RECORDS_WOULD_EXPIRE);
+    assert_int_equal(local_start_offset(), 0);
+
+    struct alter_mirror_request q = step_of(ALTER_MIRROR_ACTION_PROMOTE, "");
+    q.allows_expiry = true;
+    steer(ALTER_MIRROR_ACTION_CANCEL_PROMOTION, "");
+    mirror_admin_require(TARGET, &q);
+    steer(ALTER_MIRROR_ACTION_CANCEL_PROMOTION, "");
+    expect_refusal(step_of(ALTER_MIRROR_ACTION_HOLD, ""), STATUS_CONFLICT, "still keeps, in t.");
+    mirror_admin_require(TARGET, &q);
+    flotilla_kill(t.target.f, CONTROLLER(1), SIM_KILL);
+    flotilla_start(t.target.f, CONTROLLER(1));
+    await_state("t", DESCRIBE_MIRRORS_STATE_PROMOTED);
 }
 
 /* ---- refusals ---- */
@@ -384,6 +429,7 @@ TEST(every_change_is_refused_at_both_entrances_until_the_promotion)
 {
     mirror_story_begin(11, NULL, NULL);
     fill(SOURCE, "t", 1);
+    set(SOURCE, SYSADMIN_TOPIC, "t", "retention.ms", "-1");
     create(t.target.client, "plain", 1, 1);
     start_mirror("", "");
     await_end(TARGET, "t", 10);

@@ -9,8 +9,6 @@
 #include "controller/cli/views/operation_view.h"
 #include "controller/cli/views/outsider_view.h"
 #include "controller/cli/views/problem_view.h"
-#include "controller/cli/views/remote_view.h"
-#include "controller/cli/views/restore_view.h"
 #include "controller/cli/views/security_view.h"
 #include "controller/cli/views/status_view.h"
 
@@ -87,8 +85,6 @@ static char *status_words(struct cli *cli, const struct cluster_status_response 
                                                : STATUS_UNSETTLED_PARTITIONS),
                      status_partition_columns);
     leadership_view_add(s, &text);
-    restore_status_add(s, &text);
-    remote_findings_add(s, &text);
     problem_view_add(&s->problems, &text);
     config_text_add(&text, "\nThe cluster is %s.%s\n",
                     problems_worst(&s->problems) == NULL ? "healthy" : "not healthy",

@@ -31,6 +31,17 @@ static void warn_of_groups(struct cli *cli, const struct describe_mirrors_mirror
     }
 }
 
+static void warn_of_expiry(struct cli *cli, const struct describe_mirrors_mirror *m,
+                           struct arena *arena)
+{
+    for (uint32_t i = 0; i < m->topics.n; i++) {
+        const struct describe_mirrors_topic *t = &m->topics.at[i];
+        if (t->expiring_offsets > 0)
+            cli_warn(cli, "once topic %s is writable, retention deletes its oldest %lld offsets",
+                     cli_name(cli, arena_text(arena, t->name)), (long long)t->expiring_offsets);
+    }
+}
+
 void failover_warnings_print(struct cli *cli, const char *mirror)
 {
     struct describe_mirrors_mirror_array found;
@@ -40,6 +51,7 @@ void failover_warnings_print(struct cli *cli, const char *mirror)
     int result = mirrors_describe_quietly(cli, mirror, MIRROR_GROUPS, &arena, &found, &ignored);
     if (result == CLI_DONE && found.at->phase < MIRROR_PHASE_ENDING)
         warn_of_groups(cli, found.at, &arena);
+    if (result == CLI_DONE) warn_of_expiry(cli, found.at, &arena);
     arena_close(&arena);
 }
 

@@ -18,7 +18,6 @@ enum {
     PAUSE_MS = 200,
     PARTITIONS_PER_REQUEST = 5000,
     TOPICS_PER_REQUEST = 200,
-    CONFIG_SOURCE_DEFAULT = 5,
     TIMESTAMP_OF_END = -1,
     TIMESTAMP_OF_START = -2,
     TIMESTAMP_OF_NEWEST = -3,
@@ -55,7 +54,8 @@ bool inventory_is_copied(const struct mirror_selection *selection,
                          const struct metadata_topic_result *topic)
 {
     return mirror_selects_topic(selection, topic->name) &&
-           !mirror_topic_is_internal(topic->name, topic->is_internal);
+           !mirror_topic_is_internal(topic->name, topic->is_internal) &&
+           !mirror_leaves_provider_topic(selection, topic->name);
 }
 
 const struct metadata_response *inventory_topics_named(struct remote *r, const struct slice *names,
@@ -114,7 +114,7 @@ static void fill_list_offsets(const struct remote *r, int32_t leader, struct off
         *partitions++ = (struct list_offsets_partition){
             .index = item->partition,
             .current_leader_epoch = -1,
-            .timestamp = query.timestamp,
+            .timestamp = item->since_ms > 0 ? item->since_ms : query.timestamp,
         };
         topic->partitions.n++;
     }
@@ -212,6 +212,7 @@ bool inventory_log_dirs(struct remote *r,
     struct describe_log_dirs_request request = { .topics.is_null = true };
     struct arena arena;
     bool is_complete = true;
+    size_t listed = 0;
     arena_init(&arena, MIRROR_ARENA_BYTES);
     const struct broker_request *calls =
         remote_ask_each(r, API_DESCRIBE_LOG_DIRS, 4, &request, &arena);
@@ -220,12 +221,15 @@ bool inventory_log_dirs(struct remote *r,
         const struct describe_log_dirs_response *response = calls[b].response;
         if (response == NULL) *err = calls[b].err;
         is_complete &= response != NULL && response->results.n > 0;
-        for (uint32_t i = 0; response != NULL && i < response->results.n; i++)
-            for (uint32_t j = 0; j < response->results.at[i].topics.n; j++)
+        for (uint32_t i = 0; response != NULL && i < response->results.n; i++) {
+            is_complete &= response->results.at[i].error_code == 0;
+            for (uint32_t j = 0; j < response->results.at[i].topics.n; j++, listed++)
                 each(arg, &response->results.at[i].topics.at[j]);
+        }
     }
     arena_close(&arena);
-    return is_complete;
+    /* Redpanda denies the request by listing an empty directory. */
+    return is_complete && (listed > 0 || r->metadata.topics.n == 0);
 }
 
 struct sizes {
@@ -269,11 +273,9 @@ static void take_settings(const struct describe_configs_result *result, struct a
     for (item->n = 0; item->n < result->configs.n; item->n++) {
         const struct describe_configs_config *c = &result->configs.at[item->n];
         const struct topic_option *known = topic_option_find(c->name);
-        item->at[item->n] = (struct source_setting){
-            .name = known != NULL ? slice_of_text(known->name) : keep(a, c->name),
-            .value = keep(a, c->value),
-            .is_default = c->source == CONFIG_SOURCE_DEFAULT,
-        };
+        item->at[item->n] =
+            source_setting_of(known != NULL ? slice_of_text(known->name) : keep(a, c->name),
+                              keep(a, c->value), c->source);
     }
 }
 
@@ -421,6 +423,20 @@ bool inventory_acls(struct remote *r, struct arena *a, struct describe_acls_resp
     *out = *response;
     return out->error_code == KAFKA_SECURITY_DISABLED ||
            is_accepted(r, out->error_code, out->error_message, err);
+}
+
+/* Listing the ACLs needs the same permission. */
+bool inventory_may_describe_cluster(struct remote *r)
+{
+    int32_t operations = r->metadata.cluster_authorized_operations;
+    if (operations >= 0) return !remote_denies(operations, ACL_OP_DESCRIBE);
+    struct describe_acls_response acls;
+    struct arena arena;
+    struct err ignored;
+    arena_init(&arena, MIRROR_ARENA_BYTES);
+    bool is_allowed = inventory_acls(r, &arena, &acls, &ignored);
+    arena_close(&arena);
+    return is_allowed;
 }
 
 bool inventory_quotas(struct remote *r, struct arena *a,

@@ -26,6 +26,7 @@ const struct metadata_response *inventory_topics_named(struct remote *r, const s
 struct partition_offset {
     struct slice topic;
     int32_t partition;
+    int64_t since_ms; /* above 0: replaces the time of inventory_offsets_since */
     /* Results. */
     int64_t offset; /* -1 if no leader has given it */
     int16_t error_code;
@@ -92,6 +93,8 @@ const struct listed_group *inventory_group(const struct listed_groups *groups, s
 /* A cluster without an authorizer has no ACLs, and the error code SECURITY_DISABLED. */
 bool inventory_acls(struct remote *r, struct arena *a, struct describe_acls_response *out,
                     struct err *err);
+/* True only if the cluster has shown that the user has Describe on it, and so sees every group. */
+bool inventory_may_describe_cluster(struct remote *r);
 /* A cluster that is too old to list them: false, and `err` says so. */
 bool inventory_quotas(struct remote *r, struct arena *a,
                       struct describe_client_quotas_response *out, struct err *err);

@@ -24,7 +24,7 @@ static void add_candidate(struct search *s, struct slice name, enum evidence evi
 {
     if (topic_name_is_valid(name) && remote_topic(s->source, name) == NULL &&
         mirror_selects_topic(s->selection, name) && !mirror_topic_is_internal(name, false) &&
-        evidence_of(s, name) < evidence)
+        !mirror_leaves_provider_topic(s->selection, name) && evidence_of(s, name) < evidence)
         json_object_setn_new(s->candidates, (const char *)name.at, name.n, json_integer(evidence));
 }
 
@@ -103,7 +103,8 @@ static struct slice first_selected_topic(const struct mirror_selection *selectio
     const json_t *offset;
     json_object_foreach(offsets, key, offset)
     {
-        if (mirror_selects_topic(selection, group_offsets_topic(key)))
+        if (mirror_selects_topic(selection, group_offsets_topic(key)) &&
+            !mirror_leaves_provider_topic(selection, group_offsets_topic(key)))
             return group_offsets_topic(key);
     }
     return SLICE_NULL;

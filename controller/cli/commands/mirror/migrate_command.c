@@ -375,6 +375,8 @@ static int migrate(struct migration *m)
     if (m->stage >= STAGE_PROMOTING && !is_dry) {
         if (!slice_equal(m->resumed->bootstrap, m->source_settings->bootstrap))
             result = open_source(m);
+        if (result == CLI_DONE && m->stage == STAGE_PROMOTING && args_has(args, "allow-expiry"))
+            result = promote(m);
     } else {
         result = check(m);
         if (result != CLI_DONE || is_dry) return result;
@@ -437,6 +439,7 @@ static const struct option migrate_options[] = {
       .kind = OPTION_FLAG,
       .help =
           "go on although the checks find blockers, or a transaction stays open at the source" },
+    ALLOW_EXPIRY_OPTION,
     SOURCE_OPTIONS,
     SOURCE_REGISTRY_OPTIONS,
     MIRROR_COPY_OPTIONS,

@@ -108,6 +108,8 @@ struct alter_mirror_request mirror_request(const struct cli *cli, enum alter_mir
     q.action = action;
     q.name = slice_of_text(name);
     q.timeout_ms = (int32_t)cli->timeout_ms;
+    q.allows_expiry =
+        args_has_option(cli->args, "allow-expiry") && args_has(cli->args, "allow-expiry");
     return q;
 }
 

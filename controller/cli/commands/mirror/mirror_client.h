@@ -76,4 +76,10 @@ int mirror_replication_read(struct cli *cli, int16_t *factor);
 int mirror_creation_read(struct cli *cli, const char *name, const struct kafka_source *source,
                          struct alter_mirror_request *out);
 
+/* Of every command that promotes. mirror_request reads it. */
+#define ALLOW_EXPIRY_OPTION                                                                        \
+    { .name = "allow-expiry",                                                                      \
+      .kind = OPTION_FLAG,                                                                         \
+      .help = "promote although retention then deletes records that the source still keeps" }
+
 #endif

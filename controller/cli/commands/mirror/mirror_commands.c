@@ -390,6 +390,7 @@ static const struct option resume_options[] = {
 };
 
 static const struct option promote_options[] = {
+    ALLOW_EXPIRY_OPTION,
     { .name = "hold",
       .kind = OPTION_FLAG,
       .help =

@@ -83,6 +83,8 @@ const char *mirror_view_remedy(const struct describe_mirrors_topic *t)
     if (t->obstacle == DESCRIBE_MIRRORS_OBSTACLE_SOURCE_BUSY)
         return "stop its producer, or leave its further records behind with flotilla mirror "
                "failover MIRROR TOPIC, and then flotilla mirror update MIRROR --exclude-topic TOPIC";
+    if (t->obstacle == DESCRIBE_MIRRORS_OBSTACLE_RECORDS_WOULD_EXPIRE)
+        return "raise its retention at the source, or accept that with flotilla mirror promote MIRROR --allow-expiry";
     if (t->obstacle == DESCRIBE_MIRRORS_OBSTACLE_OPEN_TRANSACTION)
         return "let its producer end it, or abort it at the source with kafka-transactions.sh "
                "(find-hanging, abort)";
@@ -163,6 +165,7 @@ static json_t *topic_tree(const struct describe_mirrors_topic *t)
     set(row, "lag_offsets", show_id(t->lag_offsets));
     set(row, "lag_ms", show_id(t->lag_ms));
     set(row, "size_bytes", json_integer((json_int_t)t->size_bytes));
+    set(row, "expiring_offsets", json_integer(t->expiring_offsets));
     set(row, "lost_offsets", json_integer(t->lost_offsets));
     set(row, "uncopied_offsets", json_integer(t->uncopied_offsets));
     set(row, "skipped_settings", mirror_view_strings(&t->skipped_settings));
@@ -312,6 +315,10 @@ static json_t *remark_of(const json_t *row)
     if (number_of(row, "lost_offsets") > 0) {
         add_remark(&t, &separator, "the source deleted ");
         config_text_add(&t, "%lld offsets before they were copied", number_of(row, "lost_offsets"));
+    }
+    if (number_of(row, "expiring_offsets") > 0) {
+        add_remark(&t, &separator, "once it is promoted, retention deletes ");
+        config_text_add(&t, "%lld offsets", number_of(row, "expiring_offsets"));
     }
     if (number_of(row, "uncopied_offsets") > 0) {
         add_remark(&t, &separator, "source_written: ");

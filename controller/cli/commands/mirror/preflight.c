@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "common/base/assert.h"
+#include "common/base/feature_level.h"
 #include "common/config/staging_topic.h"
 #include "common/config/text.h"
 #include "controller/cli/commands/mirror/inventory_view.h"
@@ -26,7 +27,7 @@ bool preflight_is_resumed(const struct inspection *x, struct slice topic)
 static void check_topic(struct inspection *x, const struct metadata_topic_result *t)
 {
     const char *name = text_of(x, t->name);
-    if (!remote_may(t->topic_authorized_operations, ACL_OP_READ))
+    if (remote_denies(t->topic_authorized_operations, ACL_OP_READ))
         findings_add(x->findings, FINDING_BLOCKER, "permissions", name,
                      "the source's user needs Read on the topic");
     if (remote_topic(x->local, t->name) != NULL && !preflight_is_resumed(x, t->name))
@@ -69,6 +70,10 @@ static void check_topics(struct inspection *x)
         const struct metadata_topic_result *t = &topics->at[i];
         if (inventory_is_copied(x->creation->selection, t))
             check_topic(x, t);
+        else if (mirror_leaves_provider_topic(x->creation->selection, t->name))
+            findings_add(
+                x->findings, FINDING_NOTE, "topics", text_of(x, t->name),
+                "belongs to the source's provider, and stays behind unless --topic names it");
         else if (!mirror_topic_is_internal(t->name, t->is_internal))
             findings_add(x->findings, FINDING_NOTE, "topics", text_of(x, t->name),
                          "is not selected, and stays behind");
@@ -86,6 +91,10 @@ static void check_topics(struct inspection *x)
 static void check_settings(struct inspection *x)
 {
     struct topic_config defaults = topic_config_default();
+    if (x->status.feature_level > 0 && x->status.feature_level < FEATURE_LEVEL_5)
+        findings_add(
+            x->findings, FINDING_WARNING, "settings", NULL,
+            "until this cluster's upgrade is finalized, the source's defaults become each topic's own settings, which a tool that manages topics as code would remove; finalize it before the promotion");
     inventory_settings(x->source, x->topics, x->topics_n, &x->arena);
     for (const struct topic_settings *t = x->topics; t < x->topics + x->topics_n; t++) {
         struct mirror_settings plan;
@@ -110,6 +119,12 @@ static void check_replication(struct inspection *x)
         const struct metadata_topic_result *there = remote_topic(x->source, t->topic);
         uint32_t replicas =
             there != NULL && there->partitions.n > 0 ? there->partitions.at[0].replica_nodes.n : 0;
+        int64_t min_insync = inventory_config(t).min_insync_replicas;
+        if (x->out->replication > 2 && min_insync >= x->out->replication && min_insync < replicas)
+            findings_add(
+                x->findings, FINDING_WARNING, "settings", text_of(x, t->topic),
+                "if it keeps min.insync.replicas=%d, its %d replicas here tolerate no failure; see --replication",
+                (int)min_insync, x->out->replication);
         if (replicas > (uint32_t)x->out->replication && !preflight_is_resumed(x, t->topic))
             findings_add(x->findings, FINDING_WARNING, "topics", text_of(x, t->topic),
                          "%u replicas at the source, but %d here; see --replication", replicas,
@@ -186,6 +201,7 @@ void preflight_run(struct cli *cli, const struct preflight_opts *opts, struct pr
     preflight_check_target(&x);
     preflight_check_formats(&x);
     preflight_check_tombstones(&x);
+    preflight_check_expiry(&x);
     preflight_check_groups(&x);
     preflight_check_transactions(&x);
     if (opts->is_dry_run) source_activity_note(x.source, x.creation->selection, x.findings);

@@ -117,10 +117,10 @@ static void check_users(struct inspection *x)
 {
     struct err err;
     json_t *source = inventory_users(x->source, &err);
-    json_t *local = source != NULL ? inventory_users(x->local, &err) : NULL;
+    json_t *local = inventory_users(x->local, source != NULL ? &err : &(struct err){ "" });
     const char *user;
     const json_t *value;
-    if (local == NULL)
+    if (source == NULL || local == NULL)
         warn_unverifiable(x, "users", &err);
     else if (x->is_dry_run && !x->verify->skips[VERIFY_USERS])
         passwords_compare(x->source, source, local, FINDING_WARNING, x->findings);
@@ -136,9 +136,10 @@ static void check_users(struct inspection *x)
     {
         if (json_is_true(value) && json_object_get(source, user) == NULL &&
             json_object_get(local, user) == NULL)
-            findings_add(x->findings, FINDING_WARNING, "users", user,
-                         "named in ACLs, but not a SCRAM user; needs a password, certificate or "
-                         "token here, as Flotilla has no Kerberos");
+            findings_add(
+                x->findings, FINDING_WARNING, "users", user,
+                "named in ACLs, but not known as a SCRAM user; needs a password, certificate or "
+                "token here, as Flotilla has no Kerberos");
     }
     json_decref(source);
     json_decref(local);

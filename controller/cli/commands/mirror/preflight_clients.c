@@ -117,12 +117,16 @@ void preflight_check_groups(struct inspection *x)
 {
     struct listed_groups groups, local;
     struct err err;
-    if (!remote_may(x->source->metadata.cluster_authorized_operations, ACL_OP_DESCRIBE))
+    if (!inventory_may_describe_cluster(x->source))
         findings_add(x->findings, FINDING_WARNING, "permissions", NULL,
                      "the source's user lacks Describe on the cluster, so groups that it may not "
                      "describe are neither seen nor copied, and the promotion needs --skip groups");
-    if (!inventory_groups(x->source, &x->arena, &groups, &err) ||
-        !inventory_groups(x->local, &x->arena, &local, &err)) {
+    if (!inventory_groups(x->local, &x->arena, &local, &err)) {
+        findings_add(x->findings, FINDING_WARNING, "groups", NULL,
+                     "cannot check which exist here already: %s", err.text);
+        local.n = 0;
+    }
+    if (!inventory_groups(x->source, &x->arena, &groups, &err)) {
         findings_add(x->findings, FINDING_WARNING, "groups", NULL, "cannot list them: %s",
                      err.text);
         return;
@@ -147,14 +151,15 @@ void preflight_check_groups(struct inspection *x)
 
 /* ---- transactions ---- */
 
-/* A source before Kafka 3.0 cannot list them, and then nothing is said. */
 void preflight_check_transactions(struct inspection *x)
 {
     struct list_transactions_request request = { .duration_filter_ms = -1 };
     const struct broker_request *calls =
         remote_ask_each(x->source, API_LIST_TRANSACTIONS, 1, &request, &x->arena);
+    bool is_complete = true;
     for (uint32_t b = 0; b < x->source->metadata.brokers.n; b++) {
         const struct list_transactions_response *r = calls[b].response;
+        is_complete &= r != NULL && r->error_code == 0;
         for (uint32_t i = 0; r != NULL && i < r->transactions.n; i++)
             findings_add(
                 x->findings, FINDING_WARNING, "transactions",
@@ -162,6 +167,10 @@ void preflight_check_transactions(struct inspection *x)
                 "transactional ids start anew here; end their transactions at the source, "
                 "and restore Flink jobs from a savepoint with a new uid for each Kafka sink");
     }
+    if (!is_complete)
+        findings_add(
+            x->findings, FINDING_NOTE, "transactions", NULL,
+            "the source does not list its transactional ids, which needs Kafka 3.0; any that exist start anew here");
 }
 
 /* ---- broker settings ---- */
@@ -211,7 +220,7 @@ static const char *topic_default(struct inspection *x, const struct describe_con
     return NULL;
 }
 
-/* The copied topics bring their effective settings, but those that are created later do not. */
+/* The copied topics inherit the source's defaults, but those that are created later do not. */
 static void check_topic_defaults(struct inspection *x, const struct describe_configs_result *source,
                                  const struct describe_configs_result *local)
 {

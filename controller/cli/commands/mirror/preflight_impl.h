@@ -40,6 +40,7 @@ bool preflight_is_resumed(const struct inspection *x, struct slice topic);
 void preflight_check_disks(struct inspection *x);
 void preflight_check_formats(struct inspection *x);
 void preflight_check_tombstones(struct inspection *x); /* after the disks */
+void preflight_check_expiry(struct inspection *x);
 void preflight_check_target(struct inspection *x);
 void preflight_check_groups(struct inspection *x);
 void preflight_check_transactions(struct inspection *x);

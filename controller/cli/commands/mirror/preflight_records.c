@@ -3,6 +3,7 @@
 
 #include "controller/cli/commands/mirror/partition_fetch.h"
 #include "controller/cli/commands/mirror/preflight_impl.h"
+#include "proto/kafka_error.h"
 #include "proto/record_batch.h"
 
 enum {
@@ -31,7 +32,7 @@ static void add_fetches(struct sampling *s)
     for (struct topic_settings *t = x->topics; t < x->topics + x->topics_n; t++) {
         const struct metadata_topic_result *there = remote_topic(x->source, t->topic);
         int32_t wait_ms = inventory_is_tiered(t) ? FETCH_WAIT_REMOTE_MS : FETCH_WAIT_SHORT_MS;
-        if (there == NULL || !remote_may(there->topic_authorized_operations, ACL_OP_READ) ||
+        if (there == NULL || remote_denies(there->topic_authorized_operations, ACL_OP_READ) ||
             preflight_is_resumed(x, t->topic))
             continue;
         for (int32_t p = 0; (uint32_t)p < there->partitions.n; p++) {
@@ -46,7 +47,7 @@ static void add_fetches(struct sampling *s)
     inventory_offsets(x->source, OFFSET_STABLE, items.at, items.n);
     s->fetches.n = 0;
     for (size_t i = 0; i < items.n; i++)
-        if (s->fetches.at[i].offset != items.at[i].offset)
+        if (s->fetches.at[i].offset != items.at[i].offset || items.at[i].offset < 0)
             s->fetches.at[s->fetches.n++] = s->fetches.at[i];
     ARRAY_FREE(&items);
 }
@@ -77,6 +78,11 @@ static const char *fault_of(struct slice bytes)
 
 static void judge_sample(struct inspection *x, const struct partition_fetch *f)
 {
+    if (f->result != NULL && f->result->error_code == KAFKA_TOPIC_AUTHORIZATION_FAILED) {
+        findings_add(x->findings, FINDING_BLOCKER, "permissions", partition_name(x, f),
+                     "the source's user needs Read on the topic");
+        return;
+    }
     if (f->result == NULL || f->result->error_code != 0) {
         report_unread(x, f,
                       f->result == NULL ? f->failure
@@ -148,6 +154,11 @@ void preflight_check_tombstones(struct inspection *x)
                                                      : ASSUMED_BYTES_PER_SECOND;
     int64_t copy_seconds = x->out->bytes / rate + 1;
     char text[16];
+    for (size_t i = 0; i < x->topics_n && x->out->bytes < 0; i++)
+        if (inventory_config(&x->topics[i]).is_compacted)
+            findings_add(
+                x->findings, FINDING_NOTE, "records", text_of(x, x->topics[i].topic),
+                "the size of the copy is unknown; if it outlasts delete.retention.ms, the topic is blocked as tombstones_missed");
     if (copy_seconds <= TOMBSTONE_GRACE_MS / 1000) return;
     for (const struct topic_settings *t = x->topics; t < x->topics + x->topics_n; t++) {
         struct topic_config config = inventory_config(t);

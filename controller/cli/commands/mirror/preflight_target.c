@@ -46,9 +46,11 @@ static void check_creation(struct inspection *x, const struct slice *names, size
 /* Only a warning, because the ACLs that the mirror copies may grant it. */
 static void check_permissions(struct inspection *x, const struct slice *names, size_t n)
 {
-    struct err ignored;
-    const struct metadata_response *r =
-        inventory_topics_named(x->local, names, n, &x->arena, &ignored);
+    struct err err;
+    const struct metadata_response *r = inventory_topics_named(x->local, names, n, &x->arena, &err);
+    if (r == NULL)
+        findings_add(x->findings, FINDING_WARNING, "permissions", NULL,
+                     "cannot check those of your user here: %s", err.text);
     for (uint32_t i = 0; r != NULL && i < r->topics.n; i++)
         if (r->topics.at[i].error_code == KAFKA_TOPIC_AUTHORIZATION_FAILED)
             findings_add(

@@ -36,10 +36,11 @@ enum status remote_refresh(struct remote *r, struct err *err);
 const struct metadata_topic_result *remote_topic(const struct remote *r, struct slice name);
 int32_t remote_leader(const struct remote *r, struct slice topic, int32_t partition); /* or -1 */
 
-/* Whether the authorized operations of a Metadata response allow this one, or are unknown. */
-static inline bool remote_may(int32_t operations, enum acl_operation operation)
+/* Whether the authorized operations of a Metadata response rule this one out. False is no permission,
+ * because Redpanda does not report them. */
+static inline bool remote_denies(int32_t operations, enum acl_operation operation)
 {
-    return operations < 0 || (operations & 1 << operation) != 0;
+    return operations >= 0 && (operations & 1 << operation) == 0;
 }
 
 /* As brokers_start, with the command's timeout. */

@@ -324,6 +324,7 @@ const struct option return_command_options[] = {
       .value = "CLUSTER",
       .help =
           "the primary: a profile, or HOST:PORT,... of its controllers if it accepts the same credentials as the standby" },
+    ALLOW_EXPIRY_OPTION,
     { .name = "tails",
       .kind = OPTION_TEXT,
       .value = "DIR",

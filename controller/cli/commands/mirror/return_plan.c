@@ -159,7 +159,7 @@ static void plan_topic(struct planning *p, const struct metadata_topic_result *t
     const struct metadata_topic_result *ours = remote_topic(&p->primary, theirs->name);
     const struct describe_mirrors_topic *copy = topic_in(&r->forward, theirs->name);
     const struct describe_mirrors_mirror *copier = copier_of(p, theirs->name);
-    if (!remote_may(theirs->topic_authorized_operations, ACL_OP_READ))
+    if (remote_denies(theirs->topic_authorized_operations, ACL_OP_READ))
         findings_add(&r->plan, FINDING_BLOCKER, "permissions", name,
                      "the user of the --source options may not read it on the standby");
     else if (copier != NULL && !slice_equal_text(copier->name, r->reverse_name))

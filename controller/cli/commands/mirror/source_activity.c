@@ -50,7 +50,7 @@ static void drop_finished(struct partitions *p, struct remote *source)
     size_t kept = 0;
     inventory_offsets(source, OFFSET_STABLE, p->items.at, p->items.n);
     for (size_t i = 0; i < p->items.n; i++) {
-        if (p->items.at[i].offset >= p->end_offsets.at[i]) continue;
+        if (p->items.at[i].offset >= 0 && p->items.at[i].offset >= p->end_offsets.at[i]) continue;
         p->end_offsets.at[kept] = p->end_offsets.at[i];
         p->items.at[kept++] = p->items.at[i];
     }

@@ -349,8 +349,7 @@ void verify_groups(struct verification *v)
                          g->problem.text);
         json_decref(g->first);
     }
-    if (!remote_may(v->remotes[SIDE_SOURCE]->metadata.cluster_authorized_operations,
-                    ACL_OP_DESCRIBE))
+    if (!inventory_may_describe_cluster(v->remotes[SIDE_SOURCE]))
         findings_add(v->findings, FINDING_UNCHECKED, "groups", NULL,
                      "the source may hide some, since its user lacks Describe on the cluster "
                      "(--skip groups leaves them out)");

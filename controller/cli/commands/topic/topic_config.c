@@ -196,14 +196,21 @@ const char *topic_config_source_text(int8_t source)
     }
 }
 
+static bool is_inherited(const struct describe_configs_config *c)
+{
+    return c->synonyms.n > 0 && topic_option_of_inherited(c->synonyms.at[0].name) != NULL;
+}
+
 int topic_config_show(struct cli *cli, const struct describe_configs_result *r)
 {
     json_t *rows = json_array();
     for (uint32_t i = 0; i < r->configs.n; i++) {
         const struct describe_configs_config *c = &r->configs.at[i];
-        json_array_append_new(rows, json_pack("{s:o, s:o, s:s}", "name", show_text(c->name),
-                                              "value", show_text(c->value), "source",
-                                              topic_config_source_text(c->source)));
+        json_array_append_new(rows,
+                              json_pack("{s:o, s:o, s:s}", "name", show_text(c->name), "value",
+                                        show_text(c->value), "source",
+                                        is_inherited(c) ? "inherited"
+                                                        : topic_config_source_text(c->source)));
     }
     return cli_show(cli, rows, columns);
 }
@@ -217,6 +224,7 @@ static enum status ask_controllers(struct cli *cli, const char *topic,
     q.resources.at[0].type = topic != NULL ? CONFIG_RESOURCE_TOPIC : CONFIG_RESOURCE_BROKER;
     q.resources.at[0].name = slice_of_text(topic != NULL ? topic : "");
     q.resources.at[0].keys.is_null = true;
+    q.include_synonyms = true;
     return admin_describe_configs(cli_controllers(cli), &q, cli->timeout_ms, &cli->arena, r, err);
 }
 
@@ -230,7 +238,8 @@ int topic_config_own(struct cli *cli, const char *topic, struct describe_configs
     if (r.results.n != 1 || r.results.at[0].error_code != 0) return CLI_DONE;
     out->at = r.results.at[0].configs.at;
     for (uint32_t i = 0; i < r.results.at[0].configs.n; i++)
-        if (out->at[i].source == (topic != NULL ? SOURCE_TOPIC : SOURCE_CLUSTER))
+        if (out->at[i].source == (topic != NULL ? SOURCE_TOPIC : SOURCE_CLUSTER) ||
+            is_inherited(&out->at[i]))
             out->at[out->n++] = out->at[i];
     return CLI_DONE;
 }

@@ -26,8 +26,8 @@ int topic_config_run(struct cli *cli, const struct args *args);
 
 /* Applies --set and --unset to a topic, or with NULL to the cluster's defaults for all topics. */
 int topic_config_alter(struct cli *cli, const char *topic);
-/* The values that the topic, or with NULL the cluster, sets itself. Empty if the user may not see
- * them. Fails only if there is no response. */
+/* The values that the topic, or with NULL the cluster, sets itself or has inherited from a mirror's
+ * source. Empty if the user may not see them. Fails only if there is no response. */
 int topic_config_own(struct cli *cli, const char *topic, struct describe_configs_config_array *out);
 /* A broker's settings; none and an error code if the user may not read them. NULL after a warning. */
 const struct describe_configs_result *

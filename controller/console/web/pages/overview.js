@@ -4,7 +4,7 @@ import { bytes, number } from "../lib/format.js";
 import { problemNotices } from "../lib/problems.js";
 import { numberColumn, table, textColumn } from "../lib/table.js";
 import { clusterTraffic, pollTraffic, rateColumn, sum, trafficCharts } from "../lib/traffic.js";
-import { badge, card, figures, notice } from "../lib/widgets.js";
+import { badge, card, figures } from "../lib/widgets.js";
 
 const TOP_ROWS = 5;
 
@@ -71,11 +71,7 @@ function render(view) {
   view.poll(async (call) => {
     const status = await call("cluster");
     patch(health, [healthBadge(status)]);
-    const [bucket] = status.remote_findings;
-    patch(problem, [...problemNotices(status.problems),
-      bucket && notice(`Tiered storage has a problem on ${bucket.node}: ${bucket.detail}`, "warn")]);
-    view.say("backup", status.backup_error &&
-      `The metadata is not backed up to the bucket: ${status.backup_error}`, "warn");
+    patch(problem, problemNotices(status.problems));
     identity.textContent = `Cluster ${status.cluster_id}`;
     summary.update(statusFigures(status));
     unhealthyCard.hidden = unhealthy.update(status) === 0;

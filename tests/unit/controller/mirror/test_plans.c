@@ -1,6 +1,7 @@
 /* The pure decisions, for what a simulated Flotilla source never reports. */
 #include <string.h>
 
+#include "common/base/feature_level.h"
 #include "common/security/acl.h"
 #include "common/security/mirror_access.h"
 #include "controller/mirror/access_plan.h"
@@ -242,6 +243,62 @@ TEST(periods_that_redpanda_turns_off_with_minus_one_become_endless)
     assert_string_equal(plan.copied, "delete.retention.ms=9223372036854775807 retention.ms=-1 "
                                      "segment.ms=9223372036854775807 ");
     assert_int_equal(plan.skipped_n, 0);
+}
+
+enum { OWN = 1, STATIC = 4, BUILT_IN = 5 };
+
+static struct source_setting setting(const char *name, const char *value, int8_t origin)
+{
+    return source_setting_of(slice_of_text(name), slice_of_text(value), origin);
+}
+
+static const char *rows_for(struct source_setting source, int32_t feature_level)
+{
+    struct topic_config defaults = topic_config_default();
+    struct mirror_settings plan;
+    struct config_entry_array rows;
+    const char *text = "";
+    assert_true(mirror_settings_plan(&source, 1, &defaults, false, &arena, &plan));
+    assert_int_equal(topic_plan_settings(&plan, &(struct config_rows){ .n = 0 }, &defaults,
+                                         feature_level, &arena, &rows, NULL),
+                     STATUS_OK);
+    for (uint32_t i = 0; i < rows.n; i++)
+        text = arena_printf(&arena, "%s%s=%s ", text, arena_text(&arena, rows.at[i].name),
+                            arena_text(&arena, rows.at[i].value));
+    return text;
+}
+
+TEST(each_setting_keeps_its_origin)
+{
+    const int32_t level = FEATURE_LEVEL_5;
+    struct source_setting own = setting("retention.ms", "5", OWN);
+    source_setting_add_synonym(&own, own);
+    source_setting_add_synonym(&own, setting("log.retention.hours", "2", STATIC));
+    source_setting_add_synonym(&own, setting("log.retention.hours", "168", BUILT_IN));
+    assert_string_equal(rows_for(own, level), "_inherited.retention.ms=7200000 retention.ms=5 ");
+    assert_string_equal(rows_for(setting("retention.ms", "9", STATIC), FEATURE_LEVEL_4),
+                        "retention.ms=9 ");
+    assert_string_equal(rows_for(setting("compression.type", "producer", OWN), level),
+                        "compression.type=producer ");
+    assert_string_equal(rows_for(setting("min.insync.replicas", "3", STATIC), level),
+                        "_inherited.min.insync.replicas=3 ");
+    assert_string_equal(rows_for(setting("min.insync.replicas", "3", BUILT_IN), level), "");
+    for (size_t i = 0; i < topic_options_count(); i++)
+        assert_true(strcmp(TOPIC_INHERITED_PREFIX, topic_option(i)->name) < 0);
+}
+
+TEST(retention_is_tolerated_for_longer_once_the_source_trims_the_log)
+{
+    struct topic_config c = {
+        .is_deleted = true, .retention_ms = 4000, .retention_bytes = 400, .segment_bytes = 7
+    };
+    assert_int_equal(mirror_tolerated_retention(c, 0).retention_ms, 604000);
+    assert_int_equal(mirror_tolerated_retention(c, 1).retention_ms, 605000);
+    assert_int_equal(mirror_tolerated_retention(c, 1).retention_bytes, 507);
+    c.retention_ms = INT64_MAX;
+    assert_int_equal(mirror_tolerated_retention(c, 1).retention_ms, -1);
+    c.is_deleted = false;
+    assert_int_equal(mirror_tolerated_retention(c, 0).retention_bytes, -1);
 }
 
 /* ---- ACLs ---- */

@@ -1,0 +1,97 @@
+"""The options of docs/reference/sources.md, against mocks of the products that it describes."""
+
+import pytest
+from cluster import TestCluster, eventually
+from servers.hosted_sources import HostedSource, ScramLogin, denied, offering, plain_login
+from servers.mirrors import PATIENCE, SMALL, fill, records
+
+REDPANDA_VERSIONS = offering({"Metadata": 8, "Fetch": 11, "ListOffsets": 4, "OffsetFetch": 7, "FindCoordinator": 3,
+                              "ListGroups": 4, "DescribeLogDirs": 2, "DescribeUserScramCredentials": -1})
+CANARY, CANARY_GROUP = "__amazon_msk_canary", "amazon.msk.canary.group.broker-1"
+
+
+@pytest.fixture(scope="module")
+def source(tmp_path_factory):
+    with TestCluster(tmp_path_factory.mktemp("hosted") / "source", 1, 1, SMALL) as cluster:
+        for topic, group in (("orders", "billing"), (CANARY, CANARY_GROUP)):
+            fill(cluster, topic)
+            cluster.flotilla("group", "reset", group, topic, "--to", 4, "--yes")
+        cluster.flotilla("group", "reset", "billing", CANARY, "--to", 2, "--yes")
+        yield cluster
+
+
+@pytest.fixture
+def target(start_cluster):
+    return start_cluster(settings=SMALL)
+
+
+def login(tmp_path, mechanism, password):
+    (tmp_path / "password").touch(0o600)
+    (tmp_path / "password").write_text(password)
+    return ("--source-user", "mover", "--source-password-file", tmp_path / "password", "--source-mechanism", mechanism,
+            "--source-insecure-cleartext-password")
+
+
+def test_redpanda_is_copied_although_its_salts_are_long_and_its_permissions_unknown(source, target, tmp_path):
+    with HostedSource(source.bootstrap, ScramLogin("secret", 130), True, ApiVersions=REDPANDA_VERSIONS) as redpanda:
+        target.flotilla("migrate", redpanda.bootstrap, *login(tmp_path, "SCRAM-SHA-256", "secret"), "--skip", "users",
+                        "--no-promote", *PATIENCE)
+    assert records(target, "orders") == records(source, "orders")
+
+
+def test_a_permission_that_redpanda_does_not_report_passes_no_check(source, target):
+    def empty_directory(_request, response):
+        response["results"][0]["topics"] = []
+
+    with HostedSource(source.bootstrap, hides_operations=True, ApiVersions=REDPANDA_VERSIONS,
+                      DescribeAcls=denied("resources"), DescribeLogDirs=empty_directory) as redpanda:
+        done = target.run("migrate", redpanda.bootstrap, "--no-acls", "--skip", "users", "--no-promote", *PATIENCE)
+        assert done.returncode == 1
+        assert "unchecked (groups)" in done.stdout and "could stay behind unnoticed" in done.stdout
+        check = ("mirror", "status", "migration", "--check")
+        eventually("the check fails", lambda: "may hide some" in target.run(*check).stderr)
+        target.flotilla("mirror", "update", "migration", "--group", "billing")
+        eventually("the check passes", lambda: target.flotilla(*check), 120)
+
+
+def test_a_source_that_cannot_list_its_users_silences_no_other_check(source, target):
+    def one_acl(_request, response):
+        response.update(error_code=0, resources=[{"type": 2, "name": "orders", "pattern_type": 3, "acls": [
+            {"principal": "User:ann", "host": "*", "operation": 3, "permission": 3}]}])
+
+    with HostedSource(source.bootstrap, ApiVersions=REDPANDA_VERSIONS, DescribeAcls=one_acl) as old:
+        findings = target.ask("migrate", old.bootstrap, "--dry-run")["checks"]["findings"]
+    assert ("users", "ann") in {(row["area"], row["subject"]) for row in findings}
+
+
+@pytest.mark.full
+def test_confluent_cloud_is_migrated_without_sizes_quotas_and_users(source, target, tmp_path):
+    with HostedSource(source.bootstrap, plain_login("secret"), ApiVersions=offering({}),
+                      DescribeLogDirs=denied("results"), DescribeClientQuotas=denied("entries"),
+                      DescribeUserScramCredentials=denied("results")) as cloud:
+        result = target.ask("migrate", cloud.bootstrap, *login(tmp_path, "PLAIN", "secret"), "--no-acls", "--no-quotas",
+                            "--skip", "users", "--yes", *PATIENCE)
+    assert (result["checks"]["disks"], result["is_promoted"]) == ("unknown", True)
+
+
+def test_googles_key_file_serves_as_a_password(source, target, tmp_path):
+    key_file = "k" * 3200
+    with HostedSource(source.bootstrap, plain_login(key_file)) as google:
+        target.flotilla("migrate", google.bootstrap, *login(tmp_path, "PLAIN", key_file), "--no-quotas",
+                        "--skip", "users", "--no-promote", *PATIENCE)
+    assert records(target, "orders") == records(source, "orders")
+
+
+def test_the_canary_of_msk_stays_behind_unless_it_is_named(source, target):
+    target.flotilla("migrate", ",".join([source.bootstrap] * 40), "--no-promote", *PATIENCE)
+    assert [row["topic"] for row in target.ask("mirror", "status", "migration")["topics"]] == ["orders"]
+    assert CANARY_GROUP not in target.flotilla("group", "list")
+    eventually("the check passes", lambda: target.flotilla("mirror", "status", "migration", "--check"), 120)
+    named = target.ask("migrate", source.bootstrap, "--name", "other", "--topic", CANARY, "--dry-run")
+    assert named["checks"]["topics"] == 1
+
+
+def test_event_hubs_is_refused_for_its_request_versions(source, target):
+    with HostedSource(source.bootstrap, ApiVersions=offering({"Metadata": 5, "Fetch": 6})) as hubs:
+        error = target.run("migrate", hubs.bootstrap, "--dry-run").stderr
+    assert "Metadata only up to version 5" in error and "controller" not in error

@@ -1,0 +1,69 @@
+"""A migrated topic behaves as it did at the source, also for tools that manage topics as code."""
+
+import time
+
+import pytest
+from cluster import eventually
+from servers.hosted_sources import HostedSource
+from servers.mirrors import PATIENCE, SMALL, fill, records, topic_status
+from wire import Connection
+
+DAY_MS = 86_400_000
+TOPIC, OWN = 2, 1  # a resource type and a config source
+
+
+def settings_of(cluster, topic):
+    with Connection(cluster.bootstrap) as broker:
+        response = broker.ask("DescribeConfigs", 4, resources=[{"type": TOPIC, "name": topic, "keys": None}])
+    return {row["name"]: (row["value"], row["source"]) for row in response["results"][0]["configs"]}
+
+
+def own_settings(cluster, topic):
+    return {name: value for name, (value, source) in settings_of(cluster, topic).items() if source == OWN}
+
+
+def test_a_topic_keeps_its_definition_and_the_defaults_of_the_source(start_cluster):
+    source, target = start_cluster(settings=[*SMALL, "brokers:log.retention.ms=90d"]), start_cluster(settings=SMALL)
+    definition = {"compression.type": "producer", "min.insync.replicas": "2"}
+    fill(source, "ledger", 10, *(f"--config={name}={value}" for name, value in definition.items()))
+    target.flotilla("migrate", source.bootstrap, "--no-promote", *PATIENCE)
+    target.flotilla("mirror", "failover", "migration", "--yes")
+    assert own_settings(target, "ledger") == definition
+
+    with Connection(target.bootstrap) as broker:
+        broker.ask("AlterConfigs", 1, resources=[{"type": TOPIC, "name": "ledger", "configs": []}])
+    eventually("the definition is replaced", lambda: own_settings(target, "ledger") == {})
+    assert settings_of(target, "ledger")["retention.ms"][0] == str(90 * DAY_MS)
+    shown = {"name": "retention.ms", "value": str(90 * DAY_MS), "source": "inherited"}
+    assert shown in target.ask("topic", "config", "ledger")
+
+
+@pytest.fixture
+def keeping_source(start_cluster):
+    """It reports a retention of a week, and keeps a record that is a month old."""
+    def report_a_week(_request, response):
+        for row in (row for result in response["results"] for row in result["configs"]):
+            if row["name"] == "retention.ms":
+                row["value"] = str(7 * DAY_MS)
+
+    source = start_cluster(settings=[*SMALL, "brokers:log.retention.ms=-1"])
+    fill(source, "fresh")
+    source.flotilla("topic", "create", "backfill", "--wait")
+    source.flotilla("produce", "backfill", "--format", "%d %v", stdin=f"{int(time.time() * 1000) - 30 * DAY_MS} old\n")
+    with HostedSource(source.bootstrap, DescribeConfigs=report_a_week) as proxy:
+        yield proxy
+
+
+def test_records_that_only_the_source_would_keep_stop_every_promotion_without_consent(start_cluster, keeping_source):
+    target = start_cluster(settings=[*SMALL, "brokers:log.retention.check.interval.ms=1s"])
+    migrate = ("migrate", keeping_source.bootstrap, "--yes", *PATIENCE)
+    for words in ((*migrate, "--dry-run"), (*migrate, "--force"), ("mirror", "promote", "migration", "--hold")):
+        done = target.run(*words)
+        lines = [line for line in (done.stdout + done.stderr).splitlines() if "--allow-expiry" in line]
+        assert done.returncode == 1 and lines, done.stdout + done.stderr
+        assert all("backfill" in line and "fresh" not in line for line in lines)
+    status = topic_status(target, "migration", "backfill")
+    assert (status["state"], status["expiring_offsets"], len(records(target, "backfill"))) == ("mirroring", 1, 1)
+
+    target.flotilla("mirror", "promote", "migration", "--hold", "--allow-expiry")
+    assert "backfill is writable, retention deletes" in target.run("mirror", "failover", "migration", "--yes").stderr
