@@ -8,6 +8,8 @@
 #include "common/health/problems.h"
 #include "proto/gen/cluster_status.h"
 
+enum { HEALTH_EXPIRY_WARNING_DAYS = 30 };
+
 /* A response has one page of the partitions. All other problems belong to the first page. */
 enum health_page { HEALTH_FIRST_PAGE, HEALTH_LATER_PAGE };
 
@@ -22,6 +24,7 @@ void health_of_controllers(struct problems *ps, const struct cluster_status_resp
 void health_of_membership(struct problems *ps, const struct cluster_status_response *s);
 void health_of_brokers(struct problems *ps, const struct cluster_status_response *s);
 void health_of_listeners(struct problems *ps, const struct cluster_status_response *s);
+void health_of_certificates(struct problems *ps, const struct cluster_status_response *s);
 void health_of_topics(struct problems *ps, const struct cluster_status_response *s);
 void health_of_mirrors(struct problems *ps, const struct cluster_status_response *s);
 void health_of_bucket(struct problems *ps, const struct cluster_status_response *s);

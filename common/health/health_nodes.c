@@ -123,6 +123,8 @@ static void check_broker(struct problems *ps, const struct cluster_status_broker
     } else if (problems_add(ps, PROBLEM_BROKER_OFFLINE, id, "broker %s is not active", id)) {
         remedy_act(ps, REMEDY_START, REMEDY_BROKER(b->node_id),
                    "start broker %s, or repair the connection to it", id);
+        remedy_act(ps, REMEDY_REPAIR, REMEDY_BROKER(b->node_id),
+                   "if its disk is permanently lost, start it on a new, empty one");
     }
 }
 

@@ -92,7 +92,10 @@ static void add_damaged(struct examined *x, const struct cluster_status_replica 
                       "%s: the replica on broker %d is %.*s%s%.*s", name_of(x), r->broker_id,
                       SLICE_ARGS(r->state), r->problem.n > 0 ? ": " : "", SLICE_ARGS(r->problem)))
         return;
-    if (r->is_replaceable)
+    if (x->p->replicas.n == 1)
+        remedy_act(x->ps, REMEDY_REPAIR, REMEDY_BROKER(r->broker_id),
+                   "it is the only replica, so copy what is still readable to a new topic");
+    else if (r->is_replaceable)
         remedy_run(x->ps,
                    &(struct remedy_command){
                        "copy it again from the other replicas", "partition replace",

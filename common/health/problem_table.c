@@ -119,6 +119,26 @@ static const struct problem_row rows[PROBLEM_CODES] = {
         .remedy = "Run `flotilla cluster status --check --listener NAME` where its clients run.",
     },
 
+    /* Certificates */
+    [PROBLEM_CERTIFICATE_EXPIRED] = {
+        "certificate_expired", PROBLEM_SEVERITY_ERROR, "node",
+        .feature_level = FEATURE_LEVEL_5,
+        .meaning = "A certificate that the node presents or trusts has expired.",
+        .remedy = "Renew it.",
+        .page = "operations/rotate-certificates.md",
+    },
+    [PROBLEM_CERTIFICATE_EXPIRING] = {
+        "certificate_expiring", PROBLEM_SEVERITY_WARNING, "node",
+        .meaning = "Such a certificate expires within 30 days.",
+        .remedy = "Renew it.",
+        .page = "operations/rotate-certificates.md",
+    },
+    [PROBLEM_CERTIFICATE_UNUSABLE] = {
+        "certificate_unusable", PROBLEM_SEVERITY_WARNING, "node",
+        .meaning = "The node cannot load its new certificate files, and still uses the old ones.",
+        .remedy = "Correct the file that its log names, before it restarts.",
+    },
+
     /* Partitions and replicas */
     [PROBLEM_PARTITION_UNAVAILABLE] = {
         "partition_unavailable", PROBLEM_SEVERITY_CRITICAL, "partition",

@@ -26,7 +26,8 @@ groups:
           description: "`flotilla cluster status` prints the remedy. See docs/reference/problems.md."
       - alert: FlotillaWarning
         expr: >-
-          max by (job, code) (cluster_problems{job=~"flotilla.*", severity="warning"}) > 0
+          max by (job, code) (cluster_problems{job=~"flotilla.*", severity="warning",
+          code!~"certificate_expiring|certificate_unusable"}) > 0
         for: 1h
         labels: {severity: ticket}
         annotations:

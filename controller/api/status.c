@@ -478,6 +478,7 @@ static void begin_answer(struct status_answer *x)
     x->a.term = metadata_group_term(x->controller->metadata);
     x->a.leader_id = controller_leader(x->controller);
     x->a.feature_level = store_facts(store)->feature_level;
+    x->a.wall_ms = env_wall_ms(x->controller->env);
     x->a.applied_index = store_facts(store)->applied_index;
 }
 

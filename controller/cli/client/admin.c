@@ -200,9 +200,9 @@ enum status admin_cluster_status(struct controllers *s, const struct string_arra
         /* A page that leads back would never end. */
         r->next_partition = page.next_partition > q.first_partition ? page.next_partition : -1;
     }
+    if (status != STATUS_OK || r->error_code != 0 || topics != NULL || r->is_evaluated)
+        return status;
     /* A controller older than 0.5.0 sends only the facts. */
-    if (status == STATUS_OK && r->error_code == 0 && topics == NULL && !r->is_evaluated &&
-        !health_evaluate(r, HEALTH_FIRST_PAGE, a))
-        return STATUS_NO_MEMORY;
-    return status;
+    r->wall_ms = env_wall_ms(controllers_env(s));
+    return health_evaluate(r, HEALTH_FIRST_PAGE, a) ? STATUS_OK : STATUS_NO_MEMORY;
 }

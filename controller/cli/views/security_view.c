@@ -57,25 +57,7 @@ static bool expires_soon(int64_t expires_ms, int64_t now_ms)
     return expires_ms != 0 && expires_ms < now_ms + (int64_t)TLS_EXPIRY_WARNING_DAYS * DAY_MS;
 }
 
-static void add_warnings(const struct cluster_status_process_security *p, int64_t now_ms,
-                         struct config_text *out)
-{
-    char name[SECURE_PEER_TEXT_SIZE], when[PEM_TIME_SIZE];
-    int64_t expires_ms = p->certificate_expires_ms;
-    if (p->has_reload_failed)
-        config_text_add(
-            out, "warning: %s cannot load its certificate files and uses older ones; see its log\n",
-            node_name(p, name));
-    if (expires_soon(expires_ms, now_ms))
-        config_text_add(
-            out,
-            "warning: a certificate of %s %s at %s; its metric tls_certificate_expiry_seconds shows which one to renew\n",
-            node_name(p, name), expires_ms <= now_ms ? "expired" : "expires",
-            pem_time_text(expires_ms, when));
-}
-
-void security_view_add(const struct cluster_status_response *s, int64_t now_ms,
-                       struct config_text *out)
+void security_view_add(const struct cluster_status_response *s, struct config_text *out)
 {
     if (s->security.n == 0) return;
     json_t *rows = security_view_tree(s);
@@ -83,7 +65,6 @@ void security_view_add(const struct cluster_status_response *s, int64_t now_ms,
     config_text_add(out, "\n%s", table);
     free(table);
     json_decref(rows);
-    for (uint32_t i = 0; i < s->security.n; i++) add_warnings(&s->security.at[i], now_ms, out);
 }
 
 void security_view_add_own_expiry(const struct secure *own, int64_t now_ms, struct config_text *out)

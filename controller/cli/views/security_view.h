@@ -8,9 +8,7 @@
 
 /* One object for each process. Empty if the cluster uses neither TLS nor ACLs. */
 json_t *security_view_tree(const struct cluster_status_response *s);
-/* The table, followed by warnings about failed reloads and certificates that expire within 30 days. */
-void security_view_add(const struct cluster_status_response *s, int64_t now_ms,
-                       struct config_text *out);
+void security_view_add(const struct cluster_status_response *s, struct config_text *out);
 /* No node knows the administrator's own certificate. */
 struct secure;
 void security_view_add_own_expiry(const struct secure *own, int64_t now_ms,

@@ -215,7 +215,7 @@ def test_renewed_certificate_serves_new_connections_and_shows_its_expiry(cluster
         assert describe_topic(connection) == 0
     expiry = 'tls_certificate_expiry_seconds{certificate="node",listener=""}'
     eventually("the metric shows ten days", lambda: 9 * 86400 < metric(cluster, expiry) <= 10 * 86400, 60)
-    wait_for_status(cluster, "warning: a certificate of broker 1 expires at")
+    wait_for_status(cluster, "certificate_expiring: a certificate of broker 1 expires at")
 
 
 def test_failed_reload_keeps_the_old_certificate_and_says_why(cluster):
@@ -225,7 +225,7 @@ def test_failed_reload_keeps_the_old_certificate_and_says_why(cluster):
     with configured(cluster, "broker1", lines, f"the key in {key} does not belong to the certificate"):
         assert served_certificate(cluster) == old
         wait_for_metric(cluster, "tls_reload_failed", 1)
-        wait_for_status(cluster, "warning: broker 1 cannot load its certificate files")
+        wait_for_status(cluster, "certificate_unusable: broker 1 cannot load its certificate files")
     wait_for_metric(cluster, "tls_reload_failed", 0)
 
 

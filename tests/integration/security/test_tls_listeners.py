@@ -116,7 +116,7 @@ def test_expiry_of_an_intermediate_and_of_a_client_ca_is_reported(cluster):
     client_ca = Certificate("CN=Second CA", is_ca=True, days=5)
     with installed(cluster, cert=SERVER.pem + intermediate.pem, client_ca=CLIENT_CA.pem + client_ca.pem):
         eventually("the metrics show both", lambda: (days_left("listener"), days_left("client_ca")) == (2, 5), 60)
-        wait_for_status(cluster, "warning: a certificate of broker 1 expires at")
+        wait_for_status(cluster, "certificate_expiring: a certificate of broker 1 expires at")
 
 
 def test_status_warns_an_administrator_whose_own_certificate_expires(cluster):

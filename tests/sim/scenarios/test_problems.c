@@ -1,6 +1,6 @@
 /* Faults are injected, and an operator follows whatever the status advises. The invariants:
  *
- * Spare   If no problem forbids it, any one node can stop. Every partition with three replicas then
+ * Spare   If the cluster is healthy, any one node can stop. Every partition with three replicas then
  *         takes writes and keeps every acknowledged record.
  * Advice  A remedy that is not marked as lossy loses no acknowledged record, and the problem ends.
  * Quiet   Without faults, an everyday workload lists no lasting problem. */
@@ -14,6 +14,7 @@
 #include "tests/sim/cluster/restore_story.h"
 #include "tests/sim/cluster/schema_story.h"
 #include "tests/sim/cluster/sim_operator.h"
+#include "tests/sim/cluster/sim_secure.h"
 #include "tests/sim/cluster/staging_client.h"
 #include "tests/sim/cluster/txn_workload.h"
 
@@ -428,6 +429,41 @@ STORY(a_listener_that_only_some_brokers_have_is_named)
     for (int n = 1; n <= NODES; n++)
         sim_name_set(flotilla_sim(f), TEXT("outside%d", n), flotilla_process(f, BROKER(n)));
     repair_and_end();
+}
+
+static struct sim_secure tls[FLOTILLA_NODES + 1];
+
+static void install_tls(int node, struct env *env)
+{
+    struct process_id process = { node, PROCESS_CONTROLLER };
+    if (node >= BROKER(1)) process = (struct process_id){ node - BROKER(0), PROCESS_BROKER };
+    tls[node] = (struct sim_secure){ .secure.mode = SECURE_DIAL,
+                                     .certificate.identity = secure_peer_of_process(process) };
+    sim_secure_install(&tls[node], env);
+}
+
+static bool renew(void *arg, enum remedy_action action, int node)
+{
+    tls[node].secure.expires_ms = 0;
+    tls[node].secure.has_reload_failed = false;
+    return true;
+}
+
+STORY(a_certificate_fails_the_check_only_once_it_has_expired)
+{
+    begin_with(seed, (struct flotilla_opts){
+                         .controllers = NODES, .brokers = NODES, .before_open = install_tls });
+    int node = any_broker();
+    tls[node].secure.expires_ms = env_wall_ms(sim_process_env(flotilla_process(f, node))) + 60000;
+    tls[node].secure.has_reload_failed = true;
+    AWAIT(PROBLEM_CERTIFICATE_EXPIRING);
+    AWAIT(PROBLEM_CERTIFICATE_UNUSABLE);
+    assert_true(is_healthy());
+    AWAIT(PROBLEM_CERTIFICATE_EXPIRED);
+    assert_false(is_healthy());
+    op.act = renew;
+    follow_advice();
+    end_scene();
 }
 
 STORY(replicas_on_one_machine_are_spread)

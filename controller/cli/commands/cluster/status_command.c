@@ -62,7 +62,7 @@ static char *status_words(struct cli *cli, const struct cluster_status_response 
     status_add_table(&text, status_controller_rows(s), status_controller_columns);
     status_add_table(&text, status_broker_rows(s), status_broker_columns);
     outsider_view_add(s, &text);
-    security_view_add(s, env_wall_ms(cli->opts->env), &text);
+    security_view_add(s, &text);
     if (cli->tls != NULL)
         security_view_add_own_expiry(cli->opts->env->secure, env_wall_ms(cli->opts->env), &text);
     status_add_table(&text, operation_rows(s, OPERATIONS_RUNNING), operation_columns);

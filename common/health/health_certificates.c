@@ -1,0 +1,42 @@
+/* The problems of the nodes' certificates. */
+#include <time.h>
+
+#include "common/health/health.h"
+
+enum { DAY_MS = 86400000 };
+
+static void add_expiry(struct problems *ps, enum problem_code code, struct remedy_node node,
+                       int64_t expires_ms)
+{
+    char when[32] = "an unknown time";
+    time_t seconds = (time_t)(expires_ms / 1000);
+    struct tm utc;
+    if (gmtime_r(&seconds, &utc) != NULL) strftime(when, sizeof when, "%Y-%m-%dT%H:%M:%SZ", &utc);
+    if (problems_add(ps, code, problems_text(ps, "%s-%d", node.role, node.id),
+                     "a certificate of %s %d %s at %s", node.role, node.id,
+                     code == PROBLEM_CERTIFICATE_EXPIRED ? "expired" : "expires", when))
+        remedy_act(ps, REMEDY_REPAIR, node,
+                   "renew the one that its metric tls_certificate_expiry_seconds shows");
+}
+
+void health_of_certificates(struct problems *ps, const struct cluster_status_response *s)
+{
+    for (uint32_t i = 0; i < s->security.n; i++) {
+        const struct cluster_status_process_security *p = &s->security.at[i];
+        struct remedy_node node =
+            p->role == NODE_ROLE_BROKER ? REMEDY_BROKER(p->node_id) : REMEDY_CONTROLLER(p->node_id);
+        int64_t expires_ms = p->certificate_expires_ms;
+        if (p->has_reload_failed &&
+            problems_add(ps, PROBLEM_CERTIFICATE_UNUSABLE,
+                         problems_text(ps, "%s-%d", node.role, node.id),
+                         "%s %d cannot load its certificate files and uses older ones", node.role,
+                         node.id))
+            remedy_act(ps, REMEDY_REPAIR, node,
+                       "correct the file that its log names, before it restarts");
+        if (expires_ms == 0) continue;
+        if (expires_ms <= s->wall_ms)
+            add_expiry(ps, PROBLEM_CERTIFICATE_EXPIRED, node, expires_ms);
+        else if (expires_ms < s->wall_ms + (int64_t)HEALTH_EXPIRY_WARNING_DAYS * DAY_MS)
+            add_expiry(ps, PROBLEM_CERTIFICATE_EXPIRING, node, expires_ms);
+    }
+}
