@@ -133,6 +133,7 @@ static enum status begin(struct copier *c, const struct stored_mirror_topic *goa
     mirror_lag_init(&c->lag);
     mirror_lag_init(&c->age);
     c->hole_end_offset = 0;
+    c->has_checked_purge = false;
     c->source_start = (struct barrier){ 0 };
     c->log_start_offset = facts.log_start_offset;
     return copier_propose(c, (struct mirror_entry){ .kind = MIRROR_ENTRY_BEGIN,

@@ -80,10 +80,11 @@ struct copier {
     struct source_link *link;       /* NULL while it is stopped */
     struct source_session *session; /* while it is checking or fetching */
     struct uuid source_topic_id;
-    int32_t leader_epoch; /* of the source's leader that it is checked against */
-    bool needs_start;     /* the source has answered OFFSET_OUT_OF_RANGE */
-    bool is_asked;        /* the running check includes it */
-    int64_t jump_offset;  /* the source's log start, while that lies beyond the log end */
+    int32_t leader_epoch;   /* of the source's leader that it is checked against */
+    bool needs_start;       /* the source has answered OFFSET_OUT_OF_RANGE */
+    bool has_checked_purge; /* the source needs no record below the start of a continued log */
+    bool is_asked;          /* the running check includes it */
+    int64_t jump_offset;    /* the source's log start, while that lies beyond the log end */
     struct env_timer backoff_timer;
 
     /* Its place in the fetch session. */

@@ -4,11 +4,13 @@
  * the local log end, the source has truncated copied records. ListOffsets follows an
  * OFFSET_OUT_OF_RANGE, and tells whether the source's log starts above the local end or ends below it.
  * Both name the leader epoch that the Fetch will name, so a leader that changes in between rejects one
- * of them. ListOffsets also looks for a later record when the source's log seems to end with a hole. */
+ * of them. ListOffsets also looks for a later record when the source's log seems to end with a hole, and
+ * for records that a continued log has purged but the source still needs. */
 #include <inttypes.h>
 
 #include "broker/mirror/mirror_impl.h"
 #include "broker/partition/partition_import.h"
+#include "common/config/staging_topic.h"
 #include "proto/gen/api.h"
 #include "proto/gen/list_offsets.h"
 #include "proto/gen/offset_for_leader_epoch.h"
@@ -23,8 +25,19 @@ static int32_t last_epoch(const struct copier *c)
     return mirror_state_last_epoch(&c->state, partition_import_end(c->partition));
 }
 
+/* A reverse mirror continues a log that may have been purged further than the source's, whose groups
+ * would then skip those records. Size-based retention and staging topics trim each cluster on its own. */
+static bool is_purge_unchecked(const struct copier *c)
+{
+    const struct partition_spec *spec = partition_spec(c->partition);
+    return c->state.begin_offset > 0 && c->state.synced_ms == 0 && c->log_start_offset > 0 &&
+           !c->has_checked_purge && spec->config.retention_bytes < 0 &&
+           !is_staging_topic(spec->id.topic_id);
+}
+
 void source_check_add(struct source_session *s, struct copier *c)
 {
+    c->needs_start |= is_purge_unchecked(c);
     if (!c->needs_start && last_epoch(c) < 0) {
         source_fetch_add(s, c);
         return;
@@ -86,6 +99,24 @@ static int64_t time_after_copy_ms(const struct copier *c)
     return is_known ? last->max_timestamp_ms + 1 : 0;
 }
 
+static int64_t timestamp_to_ask(const struct copier *c)
+{
+    int64_t wall_ms = env_wall_ms(copier_env(c));
+    int64_t retention_ms = partition_spec(c->partition)->config.retention_ms;
+    if (is_purge_unchecked(c) && retention_ms >= 0 && retention_ms < wall_ms)
+        return wall_ms - retention_ms;
+    return c->is_checking_hole ? time_after_copy_ms(c) : EARLIEST_TIMESTAMP;
+}
+
+static void take_first_unexpired(struct copier *c, int64_t offset)
+{
+    c->has_checked_purge = offset < 0 || (uint64_t)offset >= c->log_start_offset;
+    if (c->has_checked_purge)
+        source_check_add(c->session, c);
+    else
+        copier_fail_diverged(c, offset);
+}
+
 static void take_later_record(struct copier *c, int64_t offset)
 {
     c->is_checking_hole = false;
@@ -99,7 +130,9 @@ static void take_log_start(struct copier *c, const struct list_offsets_partition
 {
     uint64_t log_end = partition_import_end(c->partition);
     c->needs_start = false;
-    if (c->is_checking_hole && result->error_code == KAFKA_NONE) {
+    if (is_purge_unchecked(c) && result->error_code == KAFKA_NONE) {
+        take_first_unexpired(c, result->offset);
+    } else if (c->is_checking_hole && result->error_code == KAFKA_NONE) {
         take_later_record(c, result->offset);
     } else if (result->error_code != KAFKA_NONE || result->offset < 0) {
         copier_fail_code(c, "ListOffsets", result->error_code);
@@ -213,8 +246,7 @@ static const void *start_request(struct copier *const *askers, uint32_t n, struc
         q->topics.at[q->topics.n - 1].partitions.n++;
         rows[i].index = spec->id.partition;
         rows[i].current_leader_epoch = askers[i]->leader_epoch;
-        rows[i].timestamp =
-            askers[i]->is_checking_hole ? time_after_copy_ms(askers[i]) : EARLIEST_TIMESTAMP;
+        rows[i].timestamp = timestamp_to_ask(askers[i]);
     }
     return q;
 }

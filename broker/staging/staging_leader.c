@@ -75,6 +75,8 @@ static bool refresh_config(struct staging_leader *l)
         l->config = staging_config_default();
         for (size_t i = 0; i < t->configs_n; i++)
             staging_config_apply(&l->config, t->configs[i].name, t->configs[i].value);
+        /* The partition is writable a moment before the metadata lets the forwarder use its target. */
+        l->config.is_paused |= t->mirror != NULL && t->mirror->phase != MIRROR_PHASE_ENDED;
     }
     return l->config.target[0] != '\0';
 }

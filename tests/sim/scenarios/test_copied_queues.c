@@ -218,6 +218,27 @@ TEST(older_source_is_reported_and_repeats_no_delivery_after_its_upgrade)
     expect_jobs_after(TARGET, 2000, "a half");
 }
 
+TEST(reverse_mirror_does_not_continue_a_log_that_was_purged_further)
+{
+    mirror_story_begin(1, NULL, NULL);
+    fill(SOURCE, "purged", 1);
+    fill(SOURCE, "expired", 1);
+    start_mirror("", "");
+    await_end(TARGET, "purged", 10);
+    await_end(TARGET, "expired", 10);
+    switch_to(TARGET, ALTER_MIRROR_ACTION_FAILOVER);
+    share_admin_configure_topic(SOURCE->client, "expired", SETTINGS("retention.ms", "1"));
+    share_admin_configure_topic(TARGET->client, "expired", SETTINGS("retention.ms", "1"));
+    assert_int_equal(blocking_delete_records(SOURCE->client, "purged", 0, 5), 0);
+    assert_int_equal(blocking_delete_records(SOURCE->client, "expired", 0, 5), 0);
+    assert_int_equal(produce_one(TARGET, "expired"), 0);
+    struct alter_mirror_request q = creation_from(TARGET);
+    q.is_reverse = true;
+    mirror_admin_require(SOURCE, &q);
+    await_blocked(SOURCE, "purged", MIRROR_REASON_DIVERGED, "from offset 0");
+    await_end(SOURCE, "expired", 11);
+}
+
 /* ---- the bucket ---- */
 
 static enum sim_bucket_fault fail_uploads_of(void *prefix, const struct sim_bucket_request *r)
