@@ -1,8 +1,10 @@
 #include "tests/sim/cluster/mirror_offsets.h"
 
+#include "proto/gen/delete_groups.h"
 #include "proto/gen/find_coordinator.h"
 #include "proto/gen/offset_commit.h"
 #include "proto/gen/offset_fetch.h"
+#include "proto/kafka_error.h"
 
 enum { RETRY_MS = 100, ROUNDS = 600, FIND_VERSION = 3, COMMIT_VERSION = 8, FETCH_VERSION = 7 };
 
@@ -49,6 +51,18 @@ static bool try_read(struct kafka *k, int broker, struct position *p, struct are
     return a.error_code == 0;
 }
 
+static bool try_delete(struct kafka *k, int broker, struct position *p, struct arena *arena)
+{
+    struct delete_groups_request q = { .groups_names = { .at = &p->group, .n = 1 } };
+    struct delete_groups_response a;
+    struct blocking_call call;
+    delete_groups_request_encode(blocking_call_begin(&call, k, broker, API_DELETE_GROUPS, 0), 0,
+                                 &q);
+    if (!blocking_call_run(&call, arena)) return false;
+    delete_groups_response_decode(&call.body, 0, arena, &a);
+    return a.results.at->error_code == 0 || a.results.at->error_code == KAFKA_GROUP_ID_NOT_FOUND;
+}
+
 static void create_offsets_topic(struct kafka *k, struct slice group, struct arena *arena)
 {
     struct blocking_call call;
@@ -89,4 +103,9 @@ int64_t mirror_offsets_read(struct served_cluster *c, const char *group, const c
     struct position p = { slice_of_text(group), slice_of_text(topic), partition, -1 };
     retry(c, &p, try_read);
     return p.offset;
+}
+
+void mirror_offsets_delete_group(struct served_cluster *c, const char *group)
+{
+    retry(c, &(struct position){ .group = slice_of_text(group) }, try_delete);
 }

@@ -11,5 +11,7 @@ void mirror_offsets_commit(struct served_cluster *c, const char *group, const ch
 /* -1 if there is none. It asks for all topics, so a mirror does not refresh the group. */
 int64_t mirror_offsets_read(struct served_cluster *c, const char *group, const char *topic,
                             int32_t partition);
+/* The group need not exist. */
+void mirror_offsets_delete_group(struct served_cluster *c, const char *group);
 
 #endif
