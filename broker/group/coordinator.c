@@ -92,6 +92,7 @@ static void desk_open(struct coordinator_topic *t, struct partition *p)
     struct desk *d = calloc(1, sizeof *d);
     ASSERT(d != NULL);
     d->coordinator = CONTAINER_OF(t, struct coordinator, topic);
+    d->opened_ms = (int64_t)env_now_ms(t->env);
     d->ledger = partition_content(p);
     coordinator_shard_add(t, &d->shard, p);
     TRACE_DEBUG(t->env->trace,

@@ -69,6 +69,7 @@ struct desk {
     struct coordinator_shard shard;
     struct coordinator *coordinator;
     const struct ledger *ledger; /* of the partition */
+    int64_t opened_ms;
     /* private */
     struct consumer_group *groups;    /* that live, by id (consumer_group.h) */
     struct share_group *share_groups; /* in memory, by id (share_group.h) */

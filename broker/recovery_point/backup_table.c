@@ -12,17 +12,16 @@ struct backed_up_group {
     UT_hash_handle hh;
 };
 
-static struct backed_up_group *group_of(struct backup_table *t,
-                                        const struct offsets_backup_group *x)
+static struct backed_up_group *group_of(struct backup_table *t, struct slice id, bool is_share)
 {
     struct backed_up_group *g;
-    HASH_FIND(hh, t->groups[x->is_share], x->group_id.at, x->group_id.n, g);
+    HASH_FIND(hh, t->groups[is_share], id.at, id.n, g);
     if (g != NULL) return g;
-    g = malloc(sizeof *g + x->group_id.n);
+    g = malloc(sizeof *g + id.n);
     ASSERT(g != NULL);
-    if (x->group_id.n > 0) memcpy(g + 1, x->group_id.at, x->group_id.n);
-    *g = (struct backed_up_group){ .id = slice_of(g + 1, x->group_id.n), .is_share = x->is_share };
-    HASH_ADD_KEYPTR(hh, t->groups[x->is_share], g->id.at, g->id.n, g);
+    if (id.n > 0) memcpy(g + 1, id.at, id.n);
+    *g = (struct backed_up_group){ .id = slice_of(g + 1, id.n), .is_share = is_share };
+    HASH_ADD_KEYPTR(hh, t->groups[is_share], g->id.at, g->id.n, g);
     return g;
 }
 
@@ -89,40 +88,27 @@ int64_t backup_table_load(struct backup_table *t, const struct buf *file, int64_
     t->captured_ms = is_older ? stored.as_of_ms - boot_wall_ms : assumed_ms;
     for (uint32_t i = 0; i < stored.groups.n; i++)
         for (uint32_t k = 0; k < stored.groups.at[i].offsets.n; k++)
-            load_offset(group_of(t, &stored.groups.at[i]), &stored.groups.at[i].offsets.at[k],
-                        t->captured_ms);
+            load_offset(group_of(t, stored.groups.at[i].group_id, stored.groups.at[i].is_share),
+                        &stored.groups.at[i].offsets.at[k], t->captured_ms);
     set_ends(t, stored.uploaded_ends);
     summarize(t);
     arena_close(&arena);
     return t->captured_ms;
 }
 
-static void observe_group(struct backup_table *t, const struct offsets_backup_group *x,
+void backup_table_observe(struct backup_table *t, struct backup_key key,
                           struct barrier_observation seen)
 {
     const struct barrier_observation start = { .offset = 0, .asked_ms = t->captured_ms };
-    struct backed_up_group *g = group_of(t, x);
-    for (const struct offsets_backup_offset *o = x->offsets.at; o < x->offsets.at + x->offsets.n;
-         o++) {
-        const struct offset_key key = { o->topic_id, o->partition };
-        bool is_unknown = x->is_share && o->offset == OFFSETS_BACKUP_UNKNOWN;
-        t->is_partial |= is_unknown;
-        seen.offset = o->offset < BARRIER_DELETED ? o->offset : BARRIER_DELETED - 1;
-        seen.metadata = o->metadata;
-        if (is_unknown ? held_offsets_find(g->offsets, key) == NULL : o->offset >= 0)
-            held_offsets_observe(&g->offsets, key, start, is_unknown ? start : seen);
-    }
+    struct backed_up_group *g = group_of(t, key.group_id, key.is_share);
+    if (seen.offset == BARRIER_DELETED) seen.offset--;
+    if (seen.offset >= 0 || held_offsets_find(g->offsets, key.partition) == NULL)
+        held_offsets_observe(&g->offsets, key.partition, start, seen.offset >= 0 ? seen : start);
 }
 
-void backup_table_observe(struct backup_table *t, const struct offsets_backup *latest,
-                          int64_t asked_ms, int64_t answered_ms)
+void backup_table_end_capture(struct backup_table *t, int64_t asked_ms, int64_t now_ms)
 {
-    const struct barrier_observation deletion = { BARRIER_DELETED, SLICE_NULL, asked_ms,
-                                                  answered_ms };
-    t->is_partial = false;
-    t->groups_n = latest->groups.n;
-    for (uint32_t i = 0; i < latest->groups.n; i++)
-        observe_group(t, &latest->groups.at[i], deletion);
+    const struct barrier_observation deletion = { BARRIER_DELETED, SLICE_NULL, asked_ms, now_ms };
     for (struct backed_up_group *g = NULL; !t->is_partial && (g = next_group(t, g)) != NULL;)
         for (struct held_offset *h = g->offsets; h != NULL; h = h->hh.next)
             if (h->barrier.latest.confirmed_ms < asked_ms) barrier_observe(&h->barrier, deletion);

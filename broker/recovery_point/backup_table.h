@@ -26,9 +26,16 @@ void backup_table_close(struct backup_table *t);
  * which is `assumed_ms` unless the file says so. `boot_wall_ms` is the wall time of monotonic 0. */
 int64_t backup_table_load(struct backup_table *t, const struct buf *file, int64_t assumed_ms,
                           int64_t boot_wall_ms);
-/* An offset that `latest` lacks has been deleted. */
-void backup_table_observe(struct backup_table *t, const struct offsets_backup *latest,
-                          int64_t asked_ms, int64_t answered_ms);
+struct backup_key {
+    struct slice group_id;
+    bool is_share;
+    struct offset_key partition;
+};
+/* A negative offset is unknown, and only makes sure that the group has one. */
+void backup_table_observe(struct backup_table *t, struct backup_key key,
+                          struct barrier_observation seen);
+/* Unless the capture is partial, an offset that was not observed since asked_ms has been deleted. */
+void backup_table_end_capture(struct backup_table *t, int64_t asked_ms, int64_t now_ms);
 /* Returns whether a safe offset has moved. With `ends`, a restore notices that a partition's newest
  * objects have vanished, which leaves no gap. */
 bool backup_table_open(struct backup_table *t, int64_t uploaded_until_ms,

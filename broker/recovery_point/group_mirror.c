@@ -95,7 +95,7 @@ const struct stored_mirror *group_mirror_goal(const struct group_mirror *m)
     return m->is_closed ? NULL : goal_of(mirror_opts(m)->cluster, m->since_version);
 }
 
-static struct group_mirror *mirror_of(const struct group_mirrors *all, uint64_t since_version)
+struct group_mirror *group_mirror_find(const struct group_mirrors *all, uint64_t since_version)
 {
     LIST_FOR_EACH(node, &all->open)
     {
@@ -115,6 +115,7 @@ static void mirror_open(struct group_mirrors *all, const struct stored_mirror *g
                                 .source_version = goal->source_version,
                                 .client = mirror_source_connect(opts->env, opts->account, goal),
                                 .references = 1,
+                                .copying_ms = env_now_ms(opts->env),
                                 .covered_ms = -1,
                                 .covered_start_ms = -1 };
     if (m->client == NULL)
@@ -143,8 +144,6 @@ void group_mirror_unref(struct group_mirror *m)
     struct group_mirrors *all = m->all;
     if (--m->references > 0) return;
     while (m->groups != NULL) mirrored_group_free(m, m->groups);
-    ARRAY_FREE(&m->round_desks);
-    ARRAY_FREE(&m->covered_desks);
     free(m);
     all->alive--;
     report_if_closed(all);
@@ -181,7 +180,8 @@ void group_mirrors_follow_metadata(struct group_mirrors *all)
             mirror_close(m);
     }
     for (uint32_t i = 0; i < goals->n; i++)
-        if (mirror_of(all, goals->at[i].since_version) == NULL) mirror_open(all, &goals->at[i]);
+        if (group_mirror_find(all, goals->at[i].since_version) == NULL)
+            mirror_open(all, &goals->at[i]);
 }
 
 /* ---- marks ---- */
@@ -462,100 +462,6 @@ enum kafka_error group_mirror_admit_commit(struct group_mirrors *all, struct des
     return admit(all, d, group_id, ENTRANCE_COMMIT);
 }
 
-static bool is_reachable(const struct group_mirror *m)
-{
-    return m->client != NULL && (kafka_client_state(m->client) == KAFKA_CLIENT_CONNECTED ||
-                                 kafka_client_state(m->client) == KAFKA_CLIENT_CONNECTING);
-}
-
-uint64_t group_mirror_refresh(struct group_mirrors *all, struct desk *d, struct slice group_id)
-{
-    uint64_t ticket = 0;
-    group_mirrors_follow_metadata(all);
-    LIST_FOR_EACH(node, &all->open)
-    {
-        struct group_mirror *m = LIST_ENTRY(node, struct group_mirror, node);
-        const struct stored_mirror *goal = group_mirror_goal(m);
-        if (goal->is_paused || !is_reachable(m) || !is_mirrored(d, goal, group_id)) continue;
-        if (goal->is_standby && goal->phase == MIRROR_PHASE_MIRRORING) continue;
-        struct mirrored_group *g = mirrored_group_get(m, group_id);
-        /* While the group runs only at the source, the caller is a monitor. */
-        if (g == NULL || (g->presence == SOURCE_ACTIVE && !group_has_local_members(d, group_id)))
-            continue;
-        if (ticket == 0) ticket = ++all->tickets;
-        if (g->wanted_ticket <= g->finished_ticket)
-            mirror_job_add(mirror_job_queue(m, JOB_REFRESH, NODE_UNKNOWN, g->is_share), g);
-        g->wanted_ticket = ticket;
-        mirror_jobs_run(m);
-    }
-    return ticket;
-}
-
-bool group_mirror_is_refreshed(const struct group_mirrors *all, struct slice group_id,
-                               uint64_t ticket)
-{
-    LIST_FOR_EACH(node, &all->open)
-    {
-        const struct mirrored_group *g =
-            mirrored_group_find(LIST_ENTRY(node, struct group_mirror, node), group_id);
-        if (g != NULL && g->finished_ticket < ticket && g->finished_ticket < g->wanted_ticket)
-            return false;
-    }
-    return true;
-}
-
-/* The source's latest offset, if it is known, still copied, and fetched after the ticket. */
-static const struct barrier_position *latest_of(const struct group_mirrors *all,
-                                                const struct offset_reading *r)
-{
-    const struct stored_mirror *goal = mirror_of_topic(all->coordinator->opts.cluster, r->topic);
-    const struct group_mirror *m = goal != NULL ? mirror_of(all, goal->since_version) : NULL;
-    const struct mirrored_group *g = m != NULL ? mirrored_group_find(m, r->group_id) : NULL;
-    const struct held_offset *h = g != NULL ? mirrored_offset(g, r->topic, r->partition) : NULL;
-    const struct desk *d = h != NULL ? group_mirror_copy_desk(m, g->id) : NULL;
-    if (d == NULL || g->is_share || g->ticket < r->ticket || standby_is_commit(goal, r->stored) ||
-        group_mirror_topic(m, slice_of_text(r->topic->name)) == NULL ||
-        group_mirror_partition_is_local(m, d, g->id, r->topic, r->partition))
-        return NULL;
-    return &h->barrier.latest;
-}
-
-/* A copy that equals the source's offset is returned as it is, even if it is out of range. */
-void group_mirror_prepare_read(const struct group_mirrors *all, const struct offset_reading *r,
-                               struct log_ranges *ranges)
-{
-    const struct barrier_position *latest = latest_of(all, r);
-    const struct ledger_offset *o = r->stored;
-    if (r->topic == NULL || (latest != NULL && o != NULL && latest->offset == o->offset)) return;
-    if ((latest != NULL && r->ticket != 0) || (o != NULL && (o->is_copy || o->is_provisional)))
-        log_ranges_ask(ranges, (struct offset_key){ r->topic->topic_id, r->partition });
-}
-
-struct ledger_offset group_mirror_read(const struct group_mirrors *all,
-                                       const struct offset_reading *r,
-                                       const struct log_ranges *ranges)
-{
-    const struct ledger_offset none = { .leader_epoch = -1,
-                                        .offset = -1,
-                                        .metadata = slice_of("", 0) };
-    const struct cluster *c = all->coordinator->opts.cluster;
-    struct ledger_offset o = r->stored != NULL ? standby_resolve(c, r->group_id, *r->stored) : none;
-    if (r->topic == NULL) return o;
-    struct log_range range =
-        log_ranges_get(ranges, (struct offset_key){ r->topic->topic_id, r->partition });
-    const struct barrier_position *latest = r->ticket != 0 ? latest_of(all, r) : NULL;
-    if (latest != NULL && latest->offset == BARRIER_DELETED) return none;
-    if (latest != NULL && range.end_offset >= 0) {
-        int64_t offset = latest->offset < range.end_offset ? latest->offset : range.end_offset;
-        o = none;
-        o.offset = group_mirror_limit(r->topic, r->partition, offset);
-        o.metadata = barrier_metadata(latest);
-    }
-    /* Below the log start, a consumer would reset its position, by default to the end. */
-    if (o.is_copy && o.offset < range.start_offset) o.offset = range.start_offset;
-    return o;
-}
-
 bool group_mirror_retains(const struct group_mirrors *all, const struct desk *d,
                           struct slice group_id)
 {
@@ -570,7 +476,7 @@ bool group_mirror_retains(const struct group_mirrors *all, const struct desk *d,
         /* The source may have lost the group together with its topics. */
         if (mark == MIRROR_MARK_COPYING && goal != NULL && goal->phase < MIRROR_PHASE_ENDING)
             return true;
-        const struct group_mirror *m = mirror_of(all, mirror);
+        const struct group_mirror *m = group_mirror_find(all, mirror);
         const struct mirrored_group *g = m != NULL ? mirrored_group_find(m, group_id) : NULL;
         if (g == NULL || g->absent_listings < ABSENT_LISTINGS) return true;
     }
@@ -586,7 +492,7 @@ static void open_barrier(struct group_mirror *m, int64_t copied_until_ms)
 void group_mirrors_note_copied(struct group_mirrors *all, const struct mirror_report_copied *copied)
 {
     group_mirrors_follow_metadata(all);
-    struct group_mirror *m = mirror_of(all, copied->mirror);
+    struct group_mirror *m = group_mirror_find(all, copied->mirror);
     if (m == NULL) return;
     m->has_barrier = true;
     open_barrier(m, copied->until_ms);
@@ -599,6 +505,7 @@ static void tick_mirror(struct group_mirror *m)
 {
     const struct stored_mirror *goal = group_mirror_goal(m);
     struct coordinator *c = m->all->coordinator;
+    if (goal->phase < MIRROR_PHASE_ENDING) m->copying_ms = env_now_ms(c->opts.env);
     forget_unused_groups(m);
     for (struct desk *d = NULL; (d = coordinator_next_desk(c, d)) != NULL;) tick_marks(m, d);
     /* A promotion has copied all records. */

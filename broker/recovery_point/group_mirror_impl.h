@@ -5,6 +5,7 @@
  *   group_mirror_job.c      the requests for some groups' members and offsets
  *   group_mirror_topics.c   which of the source's topics those offsets belong to
  *   group_mirror_store.c    clamping the safe offsets and writing them
+ *   group_mirror_read.c     what OffsetFetch returns
  *   group_mirror_standby.c  provisional commits
  *   group_mirror_watch.c    groups that go on at the source although they should not
  *   group_mirror_report.c   the reports for the controllers */
@@ -89,14 +90,13 @@ struct group_mirror {
     struct job_queue periodic, urgent;
     uint32_t references; /* jobs, the listing, the client, and being open */
     bool is_closed;
+    uint64_t copying_ms; /* when it was opened, or last seen before its switch */
 
     /* A round is a listing and the periodic jobs that it makes. */
     bool is_listing, is_in_round;
     uint64_t next_round_ms;
     struct err round_error, last_error; /* the first of this round, and of the last one */
-    ARRAY_OF(int32_t)
-    round_desks, covered_desks; /* led at the start of this and the last good round */
-    int64_t covered_ms;         /* -1: no round has succeeded */
+    int64_t covered_ms;                 /* -1: no round has succeeded */
     int64_t round_start_ms, covered_start_ms;
     bool has_barrier; /* the controllers have reported a time up to which all records are copied */
 };
@@ -170,6 +170,8 @@ static inline bool is_promoted_alone(const struct stored_mirror *goal,
 
 /* ---- group_mirror.c ---- */
 
+/* NULL unless it is open. */
+struct group_mirror *group_mirror_find(const struct group_mirrors *all, uint64_t since_version);
 void group_mirror_unref(struct group_mirror *m);
 /* The mirror in the metadata; NULL once it is closed or deleted. */
 const struct stored_mirror *group_mirror_goal(const struct group_mirror *m);

@@ -59,16 +59,11 @@ void mirror_round_end_if_done(struct group_mirror *m)
     if (has_failed) return;
     m->covered_ms = (int64_t)env_now_ms(mirror_opts(m)->env);
     m->covered_start_ms = m->round_start_ms;
-    m->covered_desks.n = 0;
-    for (size_t i = 0; i < m->round_desks.n; i++)
-        ARRAY_APPEND(&m->covered_desks, m->round_desks.at[i]);
 }
 
 bool mirror_round_has_covered(const struct group_mirror *m, const struct desk *d)
 {
-    for (size_t i = 0; i < m->covered_desks.n; i++)
-        if (m->covered_desks.at[i] == d->shard.number) return true;
-    return false;
+    return d->opened_ms < m->covered_start_ms;
 }
 
 /* A source that has lost its offsets responds as if the groups had been deleted. Operators rarely delete
@@ -224,9 +219,6 @@ void mirror_round_start(struct group_mirror *m)
     m->next_round_ms = env_now_ms(mirror_opts(m)->env) + ROUND_MS;
     m->round_start_ms = (int64_t)env_now_ms(mirror_opts(m)->env);
     m->round_error.text[0] = '\0';
-    m->round_desks.n = 0;
-    for (struct desk *d = NULL; (d = coordinator_next_desk(m->all->coordinator, d)) != NULL;)
-        ARRAY_APPEND(&m->round_desks, d->shard.number);
     l->mirror = m;
     list_groups_request_init(&l->request);
     l->refresh = (struct kafka_refresh){ .timeout_ms = SOURCE_CALL_MS, .cb = on_brokers };

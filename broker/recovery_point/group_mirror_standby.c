@@ -11,6 +11,8 @@
 #include "common/base/assert.h"
 #include "proto/mirror_selection.h"
 
+enum { MEMBERS_STAY_MS = 120000 }; /* after the switch; longer than a dead member's session */
+
 struct share_undo {
     struct group_mirror *mirror;
     struct mirrored_group *group;
@@ -207,6 +209,9 @@ void standby_tick(struct group_mirror *m, struct desk *d, struct mirrored_group 
     g->is_dirty |= stored == NULL || stored->offsets_n < HASH_COUNT(g->offsets);
     if (needs_undo(m, d, g->id))
         undo_drill(m, d, g);
+    else if (desk_mark(d, m->since_version, g->id) == MIRROR_MARK_PROVISIONAL &&
+             env_now_ms(mirror_opts(m)->env) - m->copying_ms > MEMBERS_STAY_MS)
+        group_mirror_write_mark(m, d, g->id, MIRROR_MARK_TAKEN_OVER);
     else if (stored != NULL && stored->pending == NULL &&
              (goal->phase >= MIRROR_PHASE_ENDING || has_moved(goal, g->id)))
         settle_commits(d, stored);

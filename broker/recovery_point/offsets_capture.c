@@ -6,24 +6,25 @@
 #include "broker/group/share_calls.h"
 #include "broker/group/share_group.h"
 #include "common/base/assert.h"
-#include "common/remote/offsets_backup_file.h"
 
 enum { CALL_TIMEOUT_MS = 5000 };
 
 struct start_lookup {
     struct leader_call call;
     struct offsets_capture *capture;
-    int64_t *out;
+    struct backup_key key;
     struct list node;
 };
 
 struct offsets_capture {
     const struct coordinator_opts *opts;
     struct arena arena;
-    struct offsets_backup result;
+    struct backup_table *table;
+    int64_t asked_ms;
+    bool is_partial;
     struct list lookups;
     struct env_deferred done;
-    void (*cb)(void *arg, const struct offsets_backup *result);
+    void (*cb)(void *arg);
     void *arg;
 };
 
@@ -39,13 +40,18 @@ void offsets_capture_cancel(struct offsets_capture *take_c)
 static void on_done(struct env_deferred *d)
 {
     struct offsets_capture *c = CONTAINER_OF(d, struct offsets_capture, done);
-    c->cb(c->arg, &c->result);
+    c->table->is_partial = c->is_partial;
+    backup_table_end_capture(c->table, c->asked_ms, (int64_t)env_now_ms(c->opts->env));
+    c->cb(c->arg);
     offsets_capture_cancel(c);
 }
 
-static void finish_if_done(struct offsets_capture *c)
+static void observe(struct offsets_capture *c, struct backup_key key, int64_t offset,
+                    struct slice metadata)
 {
-    if (list_is_empty(&c->lookups)) env_defer(c->opts->env, &c->done, on_done);
+    int64_t now_ms = (int64_t)env_now_ms(c->opts->env);
+    backup_table_observe(c->table, key,
+                         (struct barrier_observation){ offset, metadata, c->asked_ms, now_ms });
 }
 
 static void on_start_offset(struct leader_call *call, enum kafka_error error, struct slice body)
@@ -55,103 +61,87 @@ static void on_start_offset(struct leader_call *call, enum kafka_error error, st
     struct reader reader = reader_of(body);
     struct share_reply reply;
     if (error == KAFKA_NONE) share_reply_decode(&reader, 0, &c->arena, &reply);
-    if (error == KAFKA_NONE && reader_ok(&reader))
-        *l->out = reply.start_offset;
-    else if (error != KAFKA_UNKNOWN_TOPIC_ID)
-        *l->out = OFFSETS_BACKUP_UNKNOWN;
+    if (error == KAFKA_NONE && reader_ok(&reader)) {
+        if (reply.start_offset >= 0) observe(c, l->key, reply.start_offset, SLICE_NULL);
+    } else if (error != KAFKA_UNKNOWN_TOPIC_ID) {
+        c->is_partial = true;
+        observe(c, l->key, -1, SLICE_NULL);
+    }
     list_remove(&l->node);
-    finish_if_done(c);
+    if (list_is_empty(&c->lookups)) env_defer(c->opts->env, &c->done, on_done);
 }
 
-static void ask_start_offset(struct offsets_capture *c, struct slice group_id,
-                             struct offsets_backup_offset *offset)
+static void ask_start_offset(struct offsets_capture *c, struct backup_key key)
 {
     struct start_lookup *l = arena_alloc(&c->arena, sizeof *l);
     struct share_call call;
     share_call_init(&call);
     call.action = SHARE_ACTION_DESCRIBE;
-    call.group_id = group_id;
+    call.group_id = key.group_id;
     *l = (struct start_lookup){ .call = { .kind = LEADER_CALL_SHARE,
-                                          .topic_id = offset->topic_id,
-                                          .partition = offset->partition,
+                                          .topic_id = key.partition.topic_id,
+                                          .partition = key.partition.partition,
                                           .timeout_ms = CALL_TIMEOUT_MS,
                                           .cb = on_start_offset },
                                 .capture = c,
-                                .out = &offset->offset };
-    offset->offset = -1;
+                                .key = key };
     list_init(&l->node);
     list_push_back(&c->lookups, &l->node);
     leader_call_start(c->opts->channel, &l->call, share_calls_encode(&call));
 }
 
 /* A topic that is not tiered returns empty, so the group starts at 0 there. */
-static bool add_start_offsets(struct offsets_capture *c, struct desk *d,
-                              struct offsets_backup_group *out)
+static void add_start_offsets(struct offsets_capture *c, struct desk *d, struct slice id)
 {
     struct share_group *g = NULL;
-    uint32_t n = 0;
-    if (share_group_open(d, out->group_id, &g) != KAFKA_NONE) return false;
+    c->is_partial |= share_group_open(d, id, &g) != KAFKA_NONE;
+    if (g == NULL) return;
     const struct share_topics *topics = share_group_topics(g);
-    for (const struct share_topic *t = NULL; (t = share_topics_next(topics, t)) != NULL;)
-        n += t->slots_n;
-    out->offsets.at = arena_array(&c->arena, n, sizeof *out->offsets.at);
+    c->table->groups_n += share_topics_next(topics, NULL) != NULL;
     for (const struct share_topic *t = NULL; (t = share_topics_next(topics, t)) != NULL;) {
         const struct cluster_topic *known = cluster_topic_by_id(c->opts->cluster, t->topic_id);
         for (uint32_t i = 0; known != NULL && !t->is_deleting && i < t->slots_n; i++) {
-            struct offsets_backup_offset *offset = &out->offsets.at[out->offsets.n++];
-            *offset = (struct offsets_backup_offset){ .topic_id = t->topic_id,
-                                                      .partition = (int32_t)i,
-                                                      .metadata = slice_of_text("") };
-            if (known->config.is_tiered) ask_start_offset(c, out->group_id, offset);
+            const struct backup_key key = { id, .is_share = true, { t->topic_id, (int32_t)i } };
+            if (known->config.is_tiered)
+                ask_start_offset(c, key);
+            else
+                observe(c, key, 0, SLICE_NULL);
         }
     }
-    return true;
 }
 
-static void add_committed(struct offsets_capture *c, const struct ledger_group *g,
-                          struct offsets_backup_group *out)
+static void add_committed(struct offsets_capture *c, const struct ledger_group *g)
 {
-    out->offsets.at = arena_array(&c->arena, g->offsets_n, sizeof *out->offsets.at);
+    c->table->groups_n += g->offsets_n > 0;
     for (const struct ledger_topic *t = NULL; (t = ledger_next_topic(g, t)) != NULL;) {
         const struct cluster_topic *known = cluster_topic_by_name(c->opts->cluster, t->name);
         for (const struct ledger_offset *o = t->offsets; o < t->offsets + t->offsets_n; o++) {
-            bool is_named_only = uuid_is_zero(o->topic_id);
-            if (is_named_only && known == NULL) continue;
-            out->offsets.at[out->offsets.n++] = (struct offsets_backup_offset){
-                .topic_id = is_named_only ? known->topic_id : o->topic_id,
-                .partition = o->partition,
-                .offset = o->is_provisional && o->source_offset < o->offset ? o->source_offset
-                                                                            : o->offset,
-                .metadata =
-                    o->metadata.n > 0 ? arena_slice(&c->arena, o->metadata) : slice_of_text(""),
-            };
+            struct backup_key key = { g->id, .partition = { o->topic_id, o->partition } };
+            bool is_drill = o->is_provisional && o->source_offset < o->offset;
+            if (uuid_is_zero(o->topic_id) && known != NULL)
+                key.partition.topic_id = known->topic_id;
+            if (o->offset >= 0 && !uuid_is_zero(key.partition.topic_id))
+                observe(c, key, is_drill ? o->source_offset : o->offset, o->metadata);
         }
     }
 }
 
-struct offsets_capture *
-offsets_capture_start(struct desk *d, void (*cb)(void *arg, const struct offsets_backup *result),
-                      void *arg)
+struct offsets_capture *offsets_capture_start(struct desk *d, struct backup_table *table,
+                                              void (*cb)(void *arg), void *arg)
 {
     struct offsets_capture *c = malloc(sizeof *c);
     ASSERT(c != NULL);
-    *c = (struct offsets_capture){ .opts = &d->coordinator->opts, .cb = cb, .arg = arg };
+    *c = (struct offsets_capture){ &d->coordinator->opts, .table = table, .cb = cb, .arg = arg };
+    c->asked_ms = (int64_t)env_now_ms(c->opts->env);
     arena_init(&c->arena, SIZE_MAX); /* in proportion to one partition's content */
     list_init(&c->lookups);
-    struct offsets_backup_group_array *groups = &c->result.groups;
-    groups->at = arena_array(&c->arena, ledger_groups(d->ledger), sizeof *groups->at);
+    table->groups_n = 0;
     for (const struct ledger_group *g = NULL; (g = ledger_next_group(d->ledger, g)) != NULL;) {
-        struct offsets_backup_group *out = &groups->at[groups->n];
-        *out = (struct offsets_backup_group){ .group_id = arena_slice(&c->arena, g->id),
-                                              .is_share = share_group_has_id(d, g->id) };
-        if (!out->is_share) {
-            add_committed(c, g, out);
-        } else if (!add_start_offsets(c, d, out)) {
-            offsets_capture_cancel(c);
-            return NULL;
-        }
-        groups->n += out->offsets.n > 0;
+        if (share_group_has_id(d, g->id))
+            add_start_offsets(c, d, arena_slice(&c->arena, g->id));
+        else
+            add_committed(c, g);
     }
-    finish_if_done(c);
+    if (list_is_empty(&c->lookups)) env_defer(c->opts->env, &c->done, on_done);
     return c;
 }

@@ -106,7 +106,9 @@ static void on_object_changed(struct backup_object *o)
     b->wanted_ms = b->stored_ms =
         backup_table_load(&b->table, o->stored, b->since_ms, boot_wall_ms);
     b->has_changed = false;
-    if (b->capture == NULL) b->capture_ms = BARRIER_NEVER;
+    if (b->capture != NULL) offsets_capture_cancel(b->capture);
+    b->capture = NULL;
+    b->capture_ms = BARRIER_NEVER;
 }
 
 /* A coordinator without groups leaves an intact backup that it has found, so a new cluster cannot erase
@@ -121,7 +123,7 @@ static void update_object(struct shard_backup *b)
         (b->wanted_ms == BARRIER_NEVER && !(is_unreadable && b->has_had_groups)))
         return;
     int64_t age_ms = now_ms(u) - safe_ms, wall_ms = env_wall_ms(u->opts->env);
-    if (!has_level_4(u) || safe_ms == b->capture_ms ||
+    if (!has_level_4(u) || (!b->table.is_waiting && !b->table.is_partial) ||
         age_ms <= 2 * u->opts->remote->upload_every_ms + HELD_BACK_MS)
         b->table.as_of_wall_ms = 0;
     else if (b->table.as_of_wall_ms == 0 || safe_ms != b->wanted_ms)
@@ -180,13 +182,12 @@ static void start_barrier_if_needed(struct offsets_uploader *u)
 
 /* ---- step 1 ---- */
 
-static void on_captured(void *backup, const struct offsets_backup *latest)
+static void on_captured(void *backup)
 {
     struct shard_backup *b = backup;
     b->capture = NULL;
-    b->has_had_groups |= latest->groups.n > 0;
+    b->has_had_groups |= b->table.groups_n > 0;
     b->has_changed = true;
-    backup_table_observe(&b->table, latest, b->capture_ms, now_ms(b->uploader));
     if (!has_level_4(b->uploader))
         backup_table_open(&b->table, INT64_MAX, (struct uploaded_end_array){ .n = 0 });
     env_timer_stop(b->object.env, &b->uploader->wake);
@@ -211,7 +212,7 @@ static void capture_if_due(struct offsets_uploader *u, struct shard_backup *b, s
     if (b->capture != NULL) return;
     if (is_due || now_ms(u) - b->counted_ms >= FIRST_COMMITS_EVERY_MS)
         is_due |= count_offsets(b, d->ledger) && has_level_4(u);
-    if (is_due) b->capture = offsets_capture_start(d, on_captured, b);
+    if (is_due) b->capture = offsets_capture_start(d, &b->table, on_captured, b);
     if (b->capture != NULL) b->capture_ms = now_ms(u);
 }
 
@@ -351,7 +352,10 @@ void offsets_uploader_note_job(struct offsets_uploader *u, const struct backup_j
         u->jobs_ms[serial % BACKUP_JOBS_MAX] = now_ms(u);
         u->round_ms = now_ms(u) + 1;
     }
-    if (u->barrier != NULL) upload_barrier_hurry(u->barrier);
+    if (u->barrier != NULL)
+        upload_barrier_hurry(u->barrier);
+    else
+        u->barrier_ms = BARRIER_NEVER; /* log starts need not wait for the next round */
 }
 
 void offsets_uploader_report(struct offsets_uploader *u, const struct backup_job *job,

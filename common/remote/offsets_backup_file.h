@@ -11,7 +11,4 @@ struct buf *offsets_backup_file_encode(const struct offsets_backup *backup);
 /* False if the file is corrupt. `out` points into the file and the arena. */
 bool offsets_backup_file_decode(struct slice file, struct arena *arena, struct offsets_backup *out);
 
-/* Stands for a start offset that could not be read. It is never stored. */
-#define OFFSETS_BACKUP_UNKNOWN INT64_MAX
-
 #endif

@@ -45,6 +45,18 @@ def await_purges(cluster, records):
     eventually("the job purges its repartition topic", lambda: purged(cluster) >= target, TIMEOUT_S, pause=1)
 
 
+def await_first_stage(cluster):
+    """Afterwards, only the repartition topic can bring the backlog back."""
+    await_purges(cluster, 1)
+
+    def has_read_all():
+        return any((row["topic"], row["committed"]) == ("in", RECORDS)
+                   for row in cluster.ask("group", "describe", "job")["partitions"])
+
+    eventually("the group exists", lambda: cluster.run("group", "describe", "job").returncode == 0, TIMEOUT_S, pause=1)
+    eventually("the first stage has committed all input", has_read_all, TIMEOUT_S, pause=1)
+
+
 def results(cluster):
     return set(map(int, cluster.flotilla("consume", "out", "--isolation", "committed").split()))
 
@@ -62,7 +74,7 @@ def test_the_job_loses_nothing_across_a_failover(start_cluster, tmp_path):
     create_topics(source)
     standby.flotilla("mirror", "create", "east", source.bootstrap, "--standby", "--wait", *PATIENCE)
     with running_job(tmp_path / "before", source, 5):
-        await_purges(standby, 1)
+        await_first_stage(standby)
         standby.flotilla("mirror", "pause", "east", "out")
         await_purges(source, 2000)
         source["broker1"].kill()
@@ -77,7 +89,7 @@ def test_the_job_loses_nothing_across_a_restore(tmp_path):
             create_topics(lost, "--config", "remote.storage.enable=true")
             output = lost.topic("out")["topic_id"]
             with running_job(tmp_path / "before", lost, 5, {"topic.remote.storage.enable": "true"}):
-                await_purges(lost, 1)
+                await_first_stage(lost)
                 lost.flotilla("remote", "upload", *PATIENCE)
                 store.intercept = lambda _, key: error(503, "SlowDown") if key.startswith(output) else None
                 await_purges(lost, 2000)

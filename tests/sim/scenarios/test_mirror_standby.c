@@ -393,6 +393,7 @@ TEST(lag_monitor_does_not_move_an_offset_ahead_of_its_results)
     write_result_that_is_not_copied();
     commit(SOURCE, "t", 6);
     assert_int_equal(position(), 6);
+    flotilla_run(t.target.f, TWO_ROUNDS_MS);
     steer(ALTER_MIRROR_ACTION_FAILOVER, "");
     await_state("t", DESCRIBE_MIRRORS_STATE_PROMOTED);
     assert_int_equal(position(), 2);
@@ -608,6 +609,8 @@ TEST(group_that_is_deleted_after_a_drill_returns_without_the_source)
     EVENTUALLY(copied("t") == 2);
 }
 
+static int32_t share_epoch; /* of the last response */
+
 static int16_t share_heartbeat(int32_t epoch)
 {
     struct share_group_heartbeat_request q = { .group_id = slice_of_text("s"),
@@ -617,6 +620,7 @@ static int16_t share_heartbeat(int32_t epoch)
                                                .subscribed_topic_names = words_of("t") };
     struct share_group_heartbeat_response a;
     CALL(TARGET, 1, API_SHARE_GROUP_HEARTBEAT, share_group_heartbeat, 1, &q, &a);
+    share_epoch = a.member_epoch;
     return a.error_code;
 }
 
@@ -636,6 +640,23 @@ TEST(share_group_returns_to_the_source_offset_when_its_trial_members_are_gone)
     assert_int_equal(share_heartbeat(LEAVE), 0);
     EVENTUALLY(share_heartbeat(JOIN) == 0);
     assert_int_equal(copied_share_start(), 6);
+}
+
+TEST(share_group_that_keeps_running_after_the_switch_is_not_reset)
+{
+    become_standby();
+    move_share_group(SOURCE, 4);
+    EVENTUALLY(copied_share_start() == 4 && share_heartbeat(JOIN) == 0);
+    move_share_group(SOURCE, 2);
+    flotilla_run(t.target.f, THREE_ROUNDS_MS);
+    fail_over();
+    for (int i = 0; i < 10; i++) {
+        assert_int_equal(share_heartbeat(share_epoch), 0);
+        flotilla_run(t.target.f, THREE_ROUNDS_MS);
+    }
+    assert_int_equal(share_heartbeat(LEAVE), 0);
+    flotilla_run(t.target.f, THREE_ROUNDS_MS);
+    assert_int_equal(copied_share_start(), 4);
 }
 
 /* ---- the definition ---- */

@@ -9,10 +9,9 @@ static const char *risk_of(const struct mirror_group_report *g)
         return "was used here, but went on at the source (group_diverged)";
     bool is_uncopied =
         g->state == MIRROR_GROUP_STATE_TAKEN_OVER || g->state == MIRROR_GROUP_STATE_LOCAL;
+    if (g->has_other_offsets && g->has_local_members) return NULL; /* see warn_of_groups */
     if (is_uncopied && g->has_other_offsets)
         return "was used here, and its offsets differ from the source's";
-    if (g->has_other_offsets && g->has_local_members)
-        return "has members here, which keep their positions";
     if (is_uncopied && !g->has_local_members) return "was used here, and has not been copied since";
     if (g->state == MIRROR_GROUP_STATE_FAILED && g->offsets == 0) return "could not be copied";
     return NULL;
@@ -28,6 +27,11 @@ static void warn_of_groups(struct cli *cli, const struct describe_mirrors_mirror
                 cli,
                 "group %s %s, so its consumers may skip or repeat records; check it with `flotilla group describe`, and correct it with `flotilla group reset`",
                 cli_name(cli, arena_text(arena, m->groups.at[i].group_id)), risk);
+        else if (m->groups.at[i].has_other_offsets && m->groups.at[i].has_local_members)
+            cli_warn(
+                cli,
+                "group %s runs here and keeps its own offsets; if that is only a trial, it will skip what it has read",
+                cli_name(cli, arena_text(arena, m->groups.at[i].group_id)));
     }
 }
 

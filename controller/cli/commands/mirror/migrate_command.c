@@ -15,6 +15,7 @@
 #include <unistd.h>
 
 #include "common/base/assert.h"
+#include "controller/cli/commands/mirror/failover_warnings.h"
 #include "controller/cli/commands/mirror/interrupt_notice.h"
 #include "controller/cli/commands/mirror/mirror_client.h"
 #include "controller/cli/commands/mirror/mirror_view.h"
@@ -322,6 +323,7 @@ static int get_consent(struct migration *m)
 static int promote(struct migration *m)
 {
     enum stage before = m->stage;
+    failover_warnings_print(m->cli, m->name);
     enter(m, STAGE_PROMOTING);
     int result = alter(m, ALTER_MIRROR_ACTION_PROMOTE);
     if (result != CLI_DONE) enter(m, before);
