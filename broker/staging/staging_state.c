@@ -235,7 +235,10 @@ void staging_state_apply_import_end(struct staging_state *s, uint64_t end_offset
     struct staged_transaction *t, *next;
     HASH_ITER(hh, s->transactions, t, next)
     end_transaction(s, t, TXN_COMMIT, time_ms);
-    s->copying.unused_offset = end_offset + STAGING_LOST_OFFSETS_MAX;
+    /* The original may itself have skipped from this offset, so the distance varies with the time. */
+    uint64_t spread =
+        (uint64_t)time_ms * UINT64_C(0x9e3779b97f4a7c15) >> 34; /* a hash of 30 bits */
+    s->copying.unused_offset = end_offset + STAGING_LOST_OFFSETS_MAX + spread;
 }
 
 static bool apply_record(struct staging_state *s, const struct record_batch *b,

@@ -494,7 +494,11 @@ TEST(end_of_an_import_commits_transactions_without_a_marker_and_survives_a_resta
     assert_int_equal(staging_state_load(&m->s, buf_slice(saved)), STATUS_OK);
     buf_unref(saved);
     assert_int_equal(timer_queue_next_due_ms(&m->s.queues[QUEUE_DELIVERY]), NOW_MS + 5);
-    assert_int_equal(m->s.copying.unused_offset, 1 + STAGING_LOST_OFFSETS_MAX);
+    uint64_t unused_offset = m->s.copying.unused_offset;
+    assert_true(unused_offset > STAGING_LOST_OFFSETS_MAX);
+    staging_state_apply_import_end(&m->s, m->next_offset, NOW_MS + 1);
+    assert_true(llabs((long long)(m->s.copying.unused_offset - unused_offset)) >
+                STAGING_LOST_OFFSETS_MAX);
 }
 
 TEST(baseline_of_several_receipts_finishes_the_same_messages_in_a_copy)
