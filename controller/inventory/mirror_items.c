@@ -8,6 +8,8 @@
 
 #define ALL SLICE_NULL
 
+enum { BRIEF_OUTAGE_MS = 15000 };
+
 struct taking {
     struct mirror_inventory *inv;
     const struct describe_mirrors_mirror *m;
@@ -94,9 +96,14 @@ static void take_promoted_topic(const struct taking *x, const struct describe_mi
 static void take_failing_topic(const struct taking *x, const struct describe_mirrors_topic *t)
 {
     const enum mirror_item_kind kind = MIRROR_ITEM_KIND_TOPIC;
+    /* To a partition's leader, a deletion or an election at the source begins like an outage. */
+    bool is_brief = t->reason == MIRROR_REASON_SOURCE_UNREACHABLE && t->lag_ms >= 0 &&
+                    t->lag_ms < BRIEF_OUTAGE_MS;
     /* A source that cannot be read is one problem, and not one for each topic. */
-    if (x->m->reason != MIRROR_REASON_NONE && !mirror_reason_blocks(t->reason)) {
-        mirror_inventory_pending(x->inv, kind, t->name, "it waits for the source");
+    bool is_repeated = x->m->reason != MIRROR_REASON_NONE && !mirror_reason_blocks(t->reason);
+    if (is_brief || is_repeated) {
+        mirror_inventory_pending(x->inv, kind, t->name,
+                                 is_repeated ? "it waits for the source" : text_of(x, t->detail));
         return;
     }
     mirror_inventory_not_copied(x->inv, kind, t->name, mirror_reason_text(t->reason), "%s",

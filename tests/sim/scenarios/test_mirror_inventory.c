@@ -63,7 +63,7 @@ TEST(deleted_topic_is_never_a_finding_and_is_promoted_with_the_rest)
     mirror_two_topics(1);
     delete_t(SOURCE);
     for (uint64_t until_ms = now_ms() + TWO_ROUNDS_MS; now_ms() < until_ms;) {
-        assert_int_equal(findings().n, 0);
+        assert_string_equal(arena_text(&arena, findings()), "");
         flotilla_run(t.target.f, 200);
     }
     assert_true(has_states("t", "deleted "));
