@@ -94,8 +94,8 @@ def test_a_copy_verifies_until_the_source_changes_in_any_way(source, target):
     source.flotilla("produce", "v-txn", stdin="late\n")
     source.flotilla("topic", "trim", "v-trimmed", "--to", 28)
     assert findings(verify(target, "v"), "difference") == {
-        ("offsets", "v-txn/0"): "offsets 33 to 33 of the source are not copied yet",
-        ("offsets", "v-trimmed/0"): "starts at 28 at the source, but at 25 here"}
+        ("offsets", "v-txn/0"): "offsets 33 to 33 of the source are not copied yet"}
+    assert "28 at the source, but at 25 here" in findings(verify(target, "v"), "warning")["offsets", "v-trimmed/0"]
     source.flotilla("topic", "grow", "v-plain", 3, "--wait")
     assert findings(verify(target, "v"), "difference")["topics", "v-plain"] == "3 partitions at the source, but 2 here"
 
@@ -127,7 +127,7 @@ def test_dry_run_lists_what_does_not_carry_over_and_changes_neither_cluster(sour
         ("settings", "d-kept"), ("topics", "d-later"), ("users", "dora"), ("acls", "User:CN=app,O=shop"),
         ("transactions", "d-kept-writer"), ("groups", "d-wide"), ("groups", "d-tuned"), ("groups", "d-twice"),
         ("brokers", "group.max.size")}
-    assert checks["topics"] == 2
+    assert checks["topics"] == 3
     assert 0 < checks["bytes"] == checks["needed_bytes"] < checks["free_bytes"]
     assert "disks: large enough" in target.flotilla("migrate", source.bootstrap, "--topic", "d-kept", "--dry-run")
     assert state() == before

@@ -6,6 +6,7 @@ import re
 import pytest
 from cluster import eventually
 from servers.mirrors import PATIENCE, SMALL, GroupMember, fill, records, wait_copied
+from servers.secure_cluster import SecureCluster, SteadyProducer
 
 pytestmark = pytest.mark.full
 
@@ -107,3 +108,34 @@ def test_return_waits_for_consumers_and_resumes_from_each_stage(east, west, tmp_
         assert done.returncode == 0, done.stderr
     assert east.flotilla("consume", "orders", "--group", "billing") == "home again\n"
     wait_copied(east, west, "orders")
+
+
+def test_a_failed_switch_between_secure_clusters_leaves_no_promotion_and_no_pause(tmp_path, monkeypatch):
+    def login(cluster):
+        return ("--source-ca", cluster.ca, "--source-cert", cluster.admin / "cert.pem",
+                "--source-key", cluster.admin / "key.pem")
+
+    def is_paused(cluster):
+        return re.search(r"deliver.paused +true", cluster.flotilla("topic", "config", "later"))
+
+    monkeypatch.setenv("XDG_CONFIG_HOME", str(tmp_path))
+    with SecureCluster(tmp_path / "east", settings=SMALL) as east, \
+            SecureCluster(tmp_path / "west", settings=SMALL) as west:
+        east.flotilla("profile", "create", "home", "--controllers", east.controller_addresses)
+        fill(east, "orders")
+        east.flotilla("topic", "create", "later", "--deliver-to", "orders", "--wait")
+        west.flotilla("mirror", "create", "east", east.bootstrap, *login(east), "--standby", "--wait", *PATIENCE)
+        west.flotilla("mirror", "failover", "east")
+        east.flotilla("produce", "orders", stdin="left behind\n")
+        words = ("mirror", "return", "east", "--to", "home", *login(west), "--tails", tmp_path / "tails", "--yes")
+        with SteadyProducer("forgotten", "orders", west.rdkafka(**west.mtls(west.admin))) as producer:
+            producer.wait_until_flowing()
+            eventually("the promotion times out",
+                       lambda: "was cancelled" in west.run(*words, "--timeout", "25s").stderr, 200)
+        assert [row["state"] for row in east.ask("mirror", "list")] == ["mirroring"]
+        eventually("the standby delivers again", lambda: not is_paused(west))
+        west.flotilla(*words, *PATIENCE)
+        assert not is_paused(east) and not is_paused(west)
+        east.flotilla("produce", "later", "--delay", "1s", stdin="delivered at home\n")
+        eventually("it arrives on the standby", lambda: "at home" in west.flotilla("consume", "orders"), 120)
+        west.flotilla("mirror", "verify", "east", *login(east))

@@ -5,6 +5,7 @@
 #include "common/health/problems.h"
 #include "controller/inventory/mirror_inventory.h"
 #include "tests/sim/cluster/mirror_story.h"
+#include "tests/sim/cluster/sim_operator.h"
 
 TEST_FIXTURE(NULL, mirror_story_end)
 
@@ -115,12 +116,12 @@ TEST(topic_that_was_deleted_here_is_left_out_but_its_successor_is_copied)
 TEST(each_problem_of_a_mirror_is_listed_and_ends)
 {
     mirror_two_topics(5);
+    struct sim_operator op = { .f = t.target.f, .admin = t.target.admin, .may_lose_records = true };
     steer(ALTER_MIRROR_ACTION_PAUSE, "");
     assert_false(has_problem("mirror_behind"));
     flotilla_run(t.target.f, MIRROR_MAX_AGE_MS);
     EVENTUALLY(has_problem("mirror_behind"));
-    steer(ALTER_MIRROR_ACTION_RESUME, "");
-    EVENTUALLY(findings().n == 0);
+    assert_true(operator_resolves(&op, PATIENCE_MS));
 
     flotilla_stop(t.source.f, BROKER(1));
     EVENTUALLY(has_problem("mirror_source_unreadable"));
@@ -130,15 +131,36 @@ TEST(each_problem_of_a_mirror_is_listed_and_ends)
     delete_t(SOURCE);
     create_t_again();
     EVENTUALLY(has_problem("mirror_incomplete"));
-    delete_t(TARGET);
+    assert_true(operator_resolves(&op, PATIENCE_MS));
     await_end(TARGET, "t", 15);
 
     steer(ALTER_MIRROR_ACTION_FAILOVER, "t");
     await_state("t", DESCRIBE_MIRRORS_STATE_PROMOTED);
     assert_int_equal(produce_one(SOURCE, "t"), 0);
     EVENTUALLY(has_problem("mirror_source_used"));
-    reselect("", "t");
-    EVENTUALLY(findings().n == 0);
+    assert_true(operator_resolves(&op, PATIENCE_MS));
+}
+
+TEST(promotion_whose_wait_fails_does_not_happen_later)
+{
+    mirror_two_topics(7);
+    struct sim_operator op = { .f = t.target.f, .admin = t.target.admin };
+    assert_int_equal(operator_runs(&op, "mirror promote m --wait --timeout 3s"), 3);
+    flotilla_run(t.target.f, TWO_ROUNDS_MS);
+    assert_int_equal(describe()->phase, MIRROR_PHASE_MIRRORING);
+}
+
+TEST(topic_that_is_copied_again_keeps_its_local_settings)
+{
+    mirror_two_topics(8);
+    struct sim_operator op = { .f = t.target.f, .admin = t.target.admin };
+    assert_int_equal(operator_runs(&op, "topic config t --set local.retention.ms=5000"), 0);
+    delete_t(SOURCE);
+    create_t_again();
+    EVENTUALLY(has_states("t", "deleted not_copied "));
+    assert_int_equal(operator_runs(&op, "mirror resume m t --recopy"), 0);
+    await_end(TARGET, "t", 15);
+    assert_int_equal(local_topic("t")->config.local_retention_ms, 5000);
 }
 
 /* The test's own count of the source's records is the reference, and not the mirror's view. */

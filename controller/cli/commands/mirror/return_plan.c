@@ -109,17 +109,34 @@ int return_inspect_standby(struct mirror_return *r, struct cli *cli)
 
 /* ---- topics ---- */
 
-static void plan_tails(struct planning *p, const struct metadata_topic_result *t, const char *name)
+/* It may refresh the cluster's metadata. */
+static const struct partition_offset *offsets_of(struct planning *p, struct remote *cluster,
+                                                 enum offset_kind kind, const char *name,
+                                                 uint32_t n)
+{
+    struct partition_offset *offsets = arena_array(&p->r->arena, n, sizeof *offsets);
+    for (uint32_t i = 0; i < n; i++)
+        offsets[i] =
+            (struct partition_offset){ .topic = slice_of_text(name), .partition = (int32_t)i };
+    inventory_offsets(cluster, kind, offsets, n);
+    return offsets;
+}
+
+static bool starts_later_on_primary(struct planning *p, const char *name, uint32_t n)
+{
+    const struct partition_offset *ours = offsets_of(p, &p->primary, OFFSET_START, name, n);
+    const struct partition_offset *theirs = offsets_of(p, &p->standby, OFFSET_START, name, n);
+    for (uint32_t i = 0; i < n; i++)
+        if (ours[i].offset > theirs[i].offset) return true;
+    return false;
+}
+
+static void plan_tails(struct planning *p, const char *name, uint32_t n)
 {
     struct mirror_return *r = p->r;
-    struct partition_offset *ends = arena_array(&r->arena, t->partitions.n, sizeof *ends);
-    uint32_t n = t->partitions.n;
+    const struct partition_offset *ends = offsets_of(p, &p->primary, OFFSET_END, name, n);
     int64_t tail_offsets = 0;
     bool has_diverged = false;
-    for (uint32_t i = 0; i < n; i++)
-        ends[i] =
-            (struct partition_offset){ .topic = slice_of_text(name), .partition = (int32_t)i };
-    inventory_offsets(&p->primary, OFFSET_END, ends, n); /* may invalidate `t` */
     for (uint32_t i = 0; i < n; i++) {
         int64_t from = return_switch_offset(r, ends[i].topic, ends[i].partition);
         if (ends[i].offset < 0) {
@@ -137,6 +154,9 @@ static void plan_tails(struct planning *p, const struct metadata_topic_result *t
                      "diverged: the %" PRId64 " offsets that only the primary has are saved in %s. "
                      "The topic is then deleted there and copied again, with its local settings",
                      tail_offsets, r->tails_directory);
+    else if (starts_later_on_primary(p, name, n))
+        findings_add(&r->plan, FINDING_NOTE, "topics", name,
+                     "the standby has older records than the primary, so it may be copied again");
     else
         findings_add(&r->plan, FINDING_NOTE, "topics", name, "continued without a new copy");
 }
@@ -181,7 +201,7 @@ static void plan_topic(struct planning *p, const struct metadata_topic_result *t
             "the primary has more partitions. On the standby, run: flotilla topic grow %s %u", name,
             ours->partitions.n);
     else
-        plan_tails(p, ours, name);
+        plan_tails(p, name, ours->partitions.n);
 }
 
 static void plan_topics(struct planning *p)

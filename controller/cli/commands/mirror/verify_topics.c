@@ -48,9 +48,9 @@ static void check_mirror_topic(struct verification *v, const struct describe_mir
                      (long long)t->lost_offsets);
 }
 
-static bool is_setting(const struct mirror_item *item)
+static bool is_compared_setting(const struct verification *v, const struct mirror_item *item)
 {
-    return item->kind == MIRROR_ITEM_KIND_GROUP_SETTING ||
+    return (item->kind == MIRROR_ITEM_KIND_GROUP_SETTING && !v->opts.skips[VERIFY_GROUPS]) ||
            item->kind == MIRROR_ITEM_KIND_DEFAULT_SETTING;
 }
 
@@ -67,7 +67,7 @@ static void report_inventory(struct verification *v, enum verify_area area)
         } else if (area == VERIFY_TOPICS && mirror_item_needs_repair(item)) {
             findings_add(v->findings, FINDING_DIFFERENCE, "topics", NULL, "%s",
                          inventory_view_advice(&inv, item));
-        } else if (area == VERIFY_SETTINGS && is_setting(item) &&
+        } else if (area == VERIFY_SETTINGS && is_compared_setting(v, item) &&
                    mirror_item_fails_check(item, MIRROR_MAX_AGE_MS)) {
             findings_add(v->findings, FINDING_DIFFERENCE, "settings", NULL, "%s",
                          inventory_view_advice(&inv, item));
