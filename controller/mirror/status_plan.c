@@ -16,11 +16,18 @@ static int64_t source_end_of(const struct observed_topic *t, size_t partition)
     return partition < t->ends_n ? t->ends[partition].offset : -1;
 }
 
+/* The copy of such a topic has nothing to catch up with. */
+static bool is_deleted(const struct observed_topic *t)
+{
+    return t->row->stored.is_source_deleted && !t->is_recreated;
+}
+
 /* -1 if it is unknown. */
 static int64_t lag_of(const struct observed_topic *t, int32_t partition)
 {
     const struct mirror_partition_report *r = t->partitions[partition].report;
     if (!mirror_phase_is_copying(t->row->stored.phase) && !t->row->stored.is_failover) return 0;
+    if (is_deleted(t)) return 0;
     if (r == NULL || r->copied_offset < 0) return -1;
     int64_t end = r->source_end_offset;
     /* After a failover, only the controller leader still watches the source. */
@@ -43,6 +50,7 @@ void status_plan_partition(const struct observed_topic *t, int32_t partition,
     if (p->report == NULL) return;
     *report = *p->report;
     if (report->lag_ms >= 0) report->lag_ms += p->age_ms;
+    if (is_deleted(t)) report->lag_ms = 0;
     out->leader_broker_id = p->broker;
     out->report = report;
 }
@@ -92,6 +100,7 @@ static void sum_partitions(const struct observed_topic *t, struct describe_mirro
     }
     if (!mirror_phase_is_copying(t->row->stored.phase) && !t->row->stored.is_failover)
         out->lag_ms = 0;
+    if (is_deleted(t)) out->lag_ms = 0;
 }
 
 /* A reason that blocks wins over one that is retried. */

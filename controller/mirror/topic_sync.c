@@ -177,6 +177,9 @@ static void compare_copy(struct topic_sync *s, const struct mirror_topic_row *ro
     enum source_presence presence = topic_plan_presence(row, source);
     /* A source that copies the topic back may have deleted its own for that. */
     t->is_recreated = presence == SOURCE_LACKS_TOPIC && source->error_code == 0 && !t->is_returned;
+    /* A new topic may be listed with an error until it has leaders. */
+    t->is_recreated |=
+        row->stored.is_source_deleted && source != NULL && presence == SOURCE_IS_UNSURE;
     t->successor_id = t->is_recreated ? source->id : (struct uuid){ 0 };
     if (presence != SOURCE_LACKS_TOPIC) t->missing_rounds = 0;
     if (!mirror_phase_is_copying(row->stored.phase)) return;

@@ -44,7 +44,7 @@ def test_a_deleted_topic_with_its_acl_stops_no_check_and_no_promotion(source, st
     standby.flotilla("mirror", "verify", "east")
     assert re.search(r"scratch +deleted", standby.flotilla("mirror", "status", "east", "--check"))
     eventually("no metric of a mirror has the topic",
-               lambda: not [name for name in standby.metrics("broker1") if re.match("mirror_(lag|.*blocked).*scratch", name)])
+               lambda: not re.search("mirror_(lag|.*blocked).*scratch", "\n".join(standby.metrics("broker1"))))
     standby.flotilla("mirror", "promote", "east", "--wait", *PATIENCE)
     standby.flotilla("mirror", "verify", "east")
     assert len(records(standby, "scratch")) == 10

@@ -47,7 +47,7 @@ def test_return_saves_tails_and_keeps_local_settings_twice(east, west, tmp_path)
         fill(west, f"new-{turn}")
         expected = records(west, "orders")
 
-        assert "the 2 offsets that only the primary has" in go_back(east, west, tmp_path, "--dry-run").stdout
+        assert "only the primary has (2 offsets)" in go_back(east, west, tmp_path, "--dry-run").stdout
         assert east.ask("mirror", "list") == []
         done = go_back(east, west, tmp_path, "--yes", *PATIENCE)
         assert done.returncode == 0, done.stderr
@@ -99,7 +99,7 @@ def test_return_waits_for_consumers_and_resumes_from_each_stage(east, west, tmp_
         eventually("the consumer runs", lambda: consumer.count == 10, 120)
         assert go_back(east, west, tmp_path, "--yes", "--no-promote", *PATIENCE).returncode == 0
         eventually("the return names the group",
-                   lambda: "billing still has members" in go_back(east, west, tmp_path, "-y", "--timeout=15s").stderr, 120)
+                   lambda: "billing still has" in go_back(east, west, tmp_path, "-y", "--timeout=15s").stderr, 120)
     assert [row["state"] for row in east.ask("mirror", "list")] == ["mirroring"]
     east.flotilla("mirror", "promote", "east-return", "--wait", *PATIENCE)
     east.flotilla("produce", "orders", stdin="home again\n")

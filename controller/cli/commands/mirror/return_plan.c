@@ -46,7 +46,7 @@ static int open_cluster(struct cli *cli, const char *role, struct remote *out)
     char id[UUID_TEXT_SIZE];
     int result = cli_status(cli, NULL, &status);
     if (result == CLI_DONE) result = remote_open_local(out, cli);
-    if (result != CLI_DONE) return result;
+    if (result != CLI_DONE) return cli_fail(cli, (enum cli_exit)result, "cannot read %s", role);
     out->name = role;
     uuid_to_text(status.cluster_id, id);
     if (!slice_equal_text(out->metadata.cluster_id, id))
@@ -151,9 +151,9 @@ static void plan_tails(struct planning *p, const char *name, uint32_t n)
     r->expects_tails |= has_diverged;
     if (has_diverged)
         findings_add(&r->plan, FINDING_WARNING, "topics", name,
-                     "diverged: the %" PRId64 " offsets that only the primary has are saved in %s. "
+                     "diverged: what only the primary has (%" PRId64 " offset%s) is saved in %s. "
                      "The topic is then deleted there and copied again, with its local settings",
-                     tail_offsets, r->tails_directory);
+                     tail_offsets, tail_offsets == 1 ? "" : "s", r->tails_directory);
     else if (starts_later_on_primary(p, name, n))
         findings_add(&r->plan, FINDING_NOTE, "topics", name,
                      "the standby has older records than the primary, so it may be copied again");
