@@ -105,6 +105,18 @@ struct group_mirror *group_mirror_find(const struct group_mirrors *all, uint64_t
     return NULL;
 }
 
+static unsigned hash_selection(const struct mirror_selection *selection)
+{
+    struct writer w;
+    unsigned hash;
+    writer_init(&w, NULL);
+    mirror_selection_encode(&w, 0, selection);
+    struct buf *encoded = writer_finish_buf(&w);
+    HASH_VALUE(encoded->bytes, encoded->size_bytes, hash);
+    buf_unref(encoded);
+    return hash;
+}
+
 static void mirror_open(struct group_mirrors *all, const struct stored_mirror *goal)
 {
     const struct coordinator_opts *opts = &all->coordinator->opts;
@@ -114,6 +126,7 @@ static void mirror_open(struct group_mirrors *all, const struct stored_mirror *g
                                 .since_version = goal->since_version,
                                 .source_version = goal->source_version,
                                 .client = mirror_source_connect(opts->env, opts->account, goal),
+                                .selection_hash = hash_selection(&goal->selection),
                                 .references = 1,
                                 .copying_ms = env_now_ms(opts->env),
                                 .covered_ms = -1,
@@ -165,6 +178,24 @@ static void mirror_close(struct group_mirror *m)
         group_mirror_unref(m);
 }
 
+/* Earlier rounds say nothing of newly selected topics and groups, or of a topic that is copied again. */
+static void void_outdated_rounds(struct group_mirror *m, const struct stored_mirror *goal)
+{
+    unsigned hash = hash_selection(&goal->selection);
+    bool is_reselected = hash != m->selection_hash;
+    m->selection_hash = hash;
+    if (is_reselected) {
+        m->covered_start_ms = -1;
+        m->next_round_ms = 0;
+    }
+    for (struct mirrored_group *g = m->groups; g != NULL; g = g->hh.next) {
+        const struct held_offset *h = g->offsets;
+        while (h != NULL && cluster_topic_by_id(mirror_opts(m)->cluster, h->key.topic_id) != NULL)
+            h = h->hh.next;
+        if (is_reselected || h != NULL) g->observed_ms = g->current_ms = BARRIER_NEVER;
+    }
+}
+
 void group_mirrors_follow_metadata(struct group_mirrors *all)
 {
     const struct cluster *cluster = all->coordinator->opts.cluster;
@@ -178,6 +209,8 @@ void group_mirrors_follow_metadata(struct group_mirrors *all)
         if (goal == NULL || goal->source_version != m->source_version ||
             goal->are_secrets_withheld != (m->client == NULL))
             mirror_close(m);
+        else
+            void_outdated_rounds(m, goal);
     }
     for (uint32_t i = 0; i < goals->n; i++)
         if (group_mirror_find(all, goals->at[i].since_version) == NULL)

@@ -85,6 +85,7 @@ struct group_mirror {
     struct group_mirrors *all;
     struct list node;
     uint64_t since_version, source_version;
+    unsigned selection_hash;
     struct kafka_client *client; /* NULL if the secrets were withheld */
     struct mirrored_group *groups;
     struct job_queue periodic, urgent;

@@ -170,7 +170,8 @@ static void finish(struct group_store *s, struct desk *d)
     const struct stored_mirror *goal = group_mirror_goal(s->pass->mirror);
     char name[TRACE_ESCAPED_SIZE];
     g->store_error = KAFKA_NONE;
-    if (!g->usage.is_ahead && s->safe_ms > g->current_ms) g->current_ms = s->safe_ms;
+    if (!g->usage.is_ahead && s->safe_ms > g->current_ms && s->safe_ms <= g->observed_ms)
+        g->current_ms = s->safe_ms;
     if (s->pass->takeover == MIRROR_MARK_NONE) return;
     if (s->pass->takeover != MIRROR_MARK_LOCAL)
         TRACE_INFO(d->coordinator->opts.env->trace,
@@ -269,6 +270,8 @@ static void write_changes(struct group_store *s, struct desk *d)
     HASH_ITER(hh, g->offsets, h, next)
     {
         struct destination to = destination_of(s, d, h);
+        if (cluster_topic_by_id(d->coordinator->opts.cluster, h->key.topic_id) == NULL)
+            g->observed_ms = g->current_ms = BARRIER_NEVER; /* it may be copied again */
         if (to.topic == NULL || (h->barrier.safe.offset == BARRIER_DELETED && to.stored == NULL))
             held_offsets_remove(&g->offsets, h);
         else if (g->is_share)

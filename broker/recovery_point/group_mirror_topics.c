@@ -203,6 +203,16 @@ static void observe_offset(struct job_item *item, struct desk *d, const struct s
     }
 }
 
+/* Whether another topic has the name here. The operator may yet replace it with a copy. */
+static bool is_shadowed(const struct group_mirror *m, const struct source_offset *o)
+{
+    const struct cluster *c = mirror_opts(m)->cluster;
+    const struct cluster_topic *t = cluster_topic_by_name(c, o->topic);
+    if (t == NULL || t->is_internal || !o->has_topic || o->offset == BARRIER_DELETED) return false;
+    return mirror_of_topic(c, t) != group_mirror_goal(m) || t->mirror->is_source_deleted ||
+           !source_offset_is_of(o, t);
+}
+
 static void observe_group(struct job_item *item)
 {
     const struct mirror_job *j = item->job;
@@ -215,8 +225,12 @@ static void observe_group(struct job_item *item)
     g->is_share = j->is_share;
     g->ticket = j->ticket;
     g->is_dirty = true;
-    for (uint32_t i = 0; i < item->offsets_n; i++) observe_offset(item, d, &item->offsets[i]);
-    if (item->outcome == MIRROR_GROUP_STATE_COPYING) g->observed_ms = j->asked_ms;
+    bool is_complete = true;
+    for (uint32_t i = 0; i < item->offsets_n; i++) {
+        observe_offset(item, d, &item->offsets[i]);
+        is_complete &= !is_shadowed(j->mirror, &item->offsets[i]);
+    }
+    if (is_complete && item->outcome == MIRROR_GROUP_STATE_COPYING) g->observed_ms = j->asked_ms;
     /* Controllers of 0.3.0 do not say how far the records are copied. */
     if (!has_feature_level_4(j->mirror) && !j->mirror->has_barrier)
         held_offsets_open(g->offsets, INT64_MAX);

@@ -60,6 +60,10 @@ void source_usage_update(struct job_item *item)
         return;
     const struct ledger_group *stored = ledger_group(d->ledger, g->id);
     bool is_copied = group_mirror_copy_desk(j->mirror, g->id) != NULL;
+    /* The write may be a resumption, after which the comparison would be void. */
+    if (!is_copied && coordinator_writes_concern(&d->shard, g->id) &&
+        !group_has_local_members(d, g->id))
+        return;
     const struct source_usage last = last_usage(j->mirror, d, g->id);
     struct source_usage u = { .is_observed = true, .moved_wall_ms = last.moved_wall_ms };
     for (uint32_t i = 0; i < item->offsets_n; i++) {

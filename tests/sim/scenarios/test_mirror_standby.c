@@ -506,6 +506,44 @@ TEST(each_loss_is_reported_until_it_is_accepted_and_a_repartition_purge_is_none)
     }
 }
 
+/* Until the offset is here, the ages must not claim that a failover would bring it back. */
+static void expect_no_claim_before_the_offset(const char *topic, int64_t offset)
+{
+    for (int looks = 0; copied(topic) != offset; looks++) {
+        const struct describe_mirrors_mirror *m = describe();
+        bool is_claimed = local_topic(topic) != NULL && m->records_age_ms >= 0 &&
+                          m->offsets_age_ms >= 0 && m->offsets_age_ms < THREE_ROUNDS_MS;
+        assert_true(looks < 600 && (!is_claimed || copied(topic) == offset));
+        flotilla_run(t.target.f, 100);
+    }
+}
+
+TEST(age_of_offsets_covers_a_recreated_topic)
+{
+    struct alter_mirror_request recopy = step_of(ALTER_MIRROR_ACTION_RESUME, "u");
+    recopy.repair = ALTER_MIRROR_REPAIR_RECOPY;
+    assert_int_equal(kafka_delete_topic(t.source.client, "u", PATIENCE_MS, NULL), 0);
+    flotilla_run(t.target.f, THREE_ROUNDS_MS);
+    fill(SOURCE, "u", 1);
+    commit(SOURCE, "u", 7);
+    flotilla_run(t.target.f, THREE_ROUNDS_MS);
+    mirror_admin_require(TARGET, &recopy);
+    expect_no_claim_before_the_offset("u", 7);
+}
+
+TEST(age_of_offsets_covers_a_topic_whose_exclusion_is_lifted)
+{
+    struct alter_mirror_request q = mirror_admin_request(ALTER_MIRROR_ACTION_UPDATE);
+    q.selection = &(struct mirror_selection){ .topic_excludes = words_of("v") };
+    mirror_admin_require(TARGET, &q);
+    fill(SOURCE, "v", 1);
+    commit(SOURCE, "v", 7);
+    flotilla_run(t.target.f, THREE_ROUNDS_MS);
+    q.selection->topic_excludes.n = 0;
+    mirror_admin_require(TARGET, &q);
+    expect_no_claim_before_the_offset("v", 7);
+}
+
 /* ---- provisional commits ---- */
 
 static void become_standby(void)
