@@ -296,6 +296,7 @@ static enum status jump_to_source_start(struct copier *c)
     /* What the source had removed before the mirror began is not lost. */
     bool is_loss = c->state.synced_ms != 0 || c->state.begin_offset > 0;
     c->gap_ms = mirror_now_ms(c->service);
+    c->gap_end_offset = c->jump_offset;
     if (!is_loss) barrier_open(&c->source_start, INT64_MAX);
     /* Nor is anything that a staging topic has removed: those messages have finished. */
     if (is_staging_topic(partition_spec(c->partition)->id.topic_id)) is_loss = false;

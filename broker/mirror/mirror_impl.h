@@ -71,6 +71,7 @@ struct copier {
     uint64_t log_start_offset;   /* likewise */
     struct barrier source_start; /* the source's log start offset */
     int64_t gap_ms;              /* when the copy last skipped deleted records; -1: never */
+    int64_t gap_end_offset;
     int64_t leads_since_ms;
     struct list service_node, due_node;
     struct env_timer repeat_timer; /* after the log has refused an entry */

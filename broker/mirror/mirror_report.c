@@ -103,6 +103,7 @@ static void describe(const struct mirror_partition *mp, const struct stored_mirr
     if (lag->caught_up_ms >= 0) out->lag_ms = now_ms - lag->caught_up_ms;
     if (mp->copier->age.caught_up_ms >= 0) out->age_ms = now_ms - mp->copier->age.caught_up_ms;
     if (mp->copier->gap_ms >= 0) out->gap_age_ms = now_ms - mp->copier->gap_ms;
+    out->gap_end_offset = mp->copier->gap_end_offset;
     out->size_bytes = log.size_bytes;
     out->lost_offsets = (int64_t)mp->state.lost_offsets;
     if (mp->state.lost_offsets > 0) {

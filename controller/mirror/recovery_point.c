@@ -1,5 +1,6 @@
 #include "controller/mirror/recovery_point.h"
 
+#include "common/config/staging_topic.h"
 #include "controller/mirror/group_status.h"
 #include "controller/mirror/schema_sync.h"
 
@@ -40,7 +41,10 @@ static void add_partition(struct records_age *sum, const struct mirror_watch *w,
     int64_t age_ms = AGE_UNKNOWN;
     /* A broker of 0.3.0 reports only its lag. */
     if (r != NULL && r->lag_ms >= 0) age_ms = (r->age_ms >= 0 ? r->age_ms : r->lag_ms) + p->age_ms;
-    add_age(sum, row->name, age_ms);
+    /* Skipped records may have canceled messages, which stay pending until the log start passes them. */
+    bool lacks_commands =
+        r != NULL && is_staging_topic(row->topic_id) && r->log_start_offset < r->gap_end_offset;
+    add_age(sum, row->name, lacks_commands ? AGE_UNKNOWN : age_ms);
     int64_t idle_ms = age_if_idle(w, row, r);
     sum->awaited_ms = older_of(sum->awaited_ms, idle_ms >= 0 ? idle_ms : age_ms);
     if (r != NULL && r->gap_age_ms >= 0 && (sum->gap_ms == 0 || r->gap_age_ms < sum->gap_ms))

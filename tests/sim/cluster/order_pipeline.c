@@ -103,7 +103,9 @@ static void run_stage(struct order_pipeline *p, const struct stage *s, uint64_t 
 {
     int64_t offset = mirror_offsets_read(p->at, s->group, s->from, 0);
     struct consumed_log log = read_log(p->at, s->from);
-    TRACE_INFO(p->at->client->env->trace, "stage resumes group=%s offset=%" PRId64 " start=%" PRId64 " end=%" PRId64, s->group, offset, log.start_offset, log.position);
+    TRACE_INFO(p->at->client->env->trace,
+               "stage resumes group=%s offset=%" PRId64 " start=%" PRId64 " end=%" PRId64, s->group,
+               offset, log.start_offset, log.position);
     if (offset < log.start_offset || offset > log.position) offset = log.position;
     for (size_t i = 0; i < log.records.n && records_max > 0; i++) {
         if (log.records.at[i].offset < offset) continue;
@@ -122,7 +124,7 @@ void order_pipeline_step(struct order_pipeline *p)
     place_order(p);
     decide_one_in(p, 8);
     for (size_t i = 0; i < STAGES; i++)
-        if (dice(p, 3) == 0) run_stage(p, &stages[i], dice(p, 8));
+        if (dice(p, 3) == 0) run_stage(p, &stages[i], dice(p, stages[i].purges ? 4 : 6));
 }
 
 void order_pipeline_drill(struct order_pipeline *p, struct served_cluster *standby)

@@ -166,10 +166,16 @@ static void use_the_primary(void)
 
 static void fail_over(void)
 {
+    if (dice(3) > 0) { /* the parts of the copy are then from different moments */
+        follow_all_remedies();
+        work_for(EVENT_MS);
+        pause_a_topic();
+        work_for(EVENT_MS);
+    }
     flotilla_kill(PRIMARY->f, BROKER(1), SIM_POWER_LOSS);
     flotilla_kill(PRIMARY->f, CONTROLLER(1), SIM_POWER_LOSS);
     flotilla_run(STANDBY->f, dice(EVENT_MS));
-    if (dice(3) == 0) drill();
+    if (dice(2) == 0) drill();
     require("mirror failover m --yes --timeout 60s");
     order_pipeline_fail_over(pipeline, STANDBY);
     scratch_topics_forget(&scratch);

@@ -121,6 +121,31 @@ TEST(failover_delivers_a_message_whose_delivery_was_not_copied)
     expect_jobs_after(TARGET, 2000, "a");
 }
 
+TEST(status_claims_no_age_while_a_skipped_cancellation_has_no_effect)
+{
+    begin_queue();
+    start_mirror("", "");
+    const char *id = stage(SOURCE, "canceled", HEADER_DELAY_MS, "200000");
+    await_copy();
+    steer(ALTER_MIRROR_ACTION_PAUSE, "later");
+    flotilla_run(TARGET->f, 1000);
+    stage(SOURCE, NULL, HEADER_CANCEL, id);
+    assert_int_equal(blocking_delete_records(SOURCE->client, "later", 0, 2), 0);
+    flotilla_run(TARGET->f, 5000);
+    steer(ALTER_MIRROR_ACTION_PAUSE, "checks");
+    flotilla_run(TARGET->f, 1000);
+    assert_int_equal(produce_one(SOURCE, "checks"), 0);
+    steer(ALTER_MIRROR_ACTION_RESUME, "later");
+    await_copy();
+    flotilla_run(TARGET->f, 5000);
+    assert_int_equal(describe()->records_age_ms, -1);
+
+    steer(ALTER_MIRROR_ACTION_RESUME, "");
+    EVENTUALLY(describe()->records_age_ms >= 0);
+    switch_to(TARGET, ALTER_MIRROR_ACTION_FAILOVER);
+    expect_jobs_after(TARGET, 200000, "");
+}
+
 TEST(standby_delivers_nothing_even_to_a_writable_target)
 {
     begin_queue();
