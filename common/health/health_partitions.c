@@ -79,9 +79,13 @@ static void check_verdict(struct examined *x)
             remedy_wait(x->ps);
         return;
     }
+    /* The planner's sentence would repeat the remedies, without marking the lossy ones. */
+    if (p->last_resort != NULL) why = p->actual;
     enum problem_code code =
         p->leader_broker_id < 0 ? PROBLEM_PARTITION_UNAVAILABLE : PROBLEM_PARTITION_DEGRADED;
-    if (!problems_add(x->ps, code, name_of(x), "%s: %.*s", name_of(x), SLICE_ARGS(why))) return;
+    if (!problems_add(x->ps, code, name_of(x), "%s: %s%.*s", name_of(x),
+                      p->last_resort != NULL ? "no quorum, " : "", SLICE_ARGS(why)))
+        return;
     advise_return(x);
     advise_last_resort(x);
 }
