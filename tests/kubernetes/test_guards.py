@@ -153,7 +153,8 @@ def test_a_volume_is_replaced_although_its_node_is_gone(release):
     try:
         release.follow_manual("out-of-service", ("worker-2", node))
         release.follow_manual("pvc/data-flotilla-broker-2", ("flotilla-broker-2", name))
-        eventually("the broker is held", lambda: "held" in flotilla(release, "broker", "list"), PATIENCE_SECONDS, pause=3)
+        eventually("the broker is held", lambda: '"held"' in flotilla(release, "broker", "list", "--json"),
+                   PATIENCE_SECONDS, pause=3)
         flotilla(release, "broker", "replace", name[-1], "--wait")
         release.await_pods()
         assert release.pods()[name]["spec"]["nodeName"] != node
