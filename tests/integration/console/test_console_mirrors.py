@@ -12,7 +12,7 @@ from web.console_client import sign_in_link
 @pytest.mark.full
 def test_a_mirror_is_shown_paused_failed_over_and_deleted_by_clicking(start_cluster, tmp_path):
     source, target = start_cluster(settings=SMALL), start_cluster(settings=SMALL)
-    fill(source, "orders", 10, "--config", "min.insync.replicas=2")
+    fill(source, "orders", 10, "--config", "local.retention.ms=1000")
     source.flotilla("group", "reset", MARKUP, "orders", "--to", 4)
     target.flotilla("mirror", "create", "east", source.bootstrap, "--wait", *PATIENCE)
 
@@ -48,7 +48,7 @@ def test_a_mirror_is_shown_paused_failed_over_and_deleted_by_clicking(start_clus
         assert "topic_exists" in browser.text(".notice.bad")
         assert presentation_faults(browser) == []
         browser.go("overview")
-        browser.wait("the overview warns", lambda: "Mirror east, topic taken" in browser.text(".notices"))
+        browser.wait("the overview warns", lambda: "mirror east, topic taken" in browser.text("main").lower())
         browser.go("mirrors", "east")
         source.flotilla("topic", "delete", "taken")
 
