@@ -36,6 +36,7 @@
 #include "common/base/assert.h"
 #include "common/config/internal_topic.h"
 #include "common/net/allow.h"
+#include "common/node/directory_check.h"
 #include "common/node/node_security.h"
 #include "common/raft/health.h"
 #include "common/remote/bucket_node.h"
@@ -153,12 +154,25 @@ static void on_caller_gone(void *owner, struct caller *c)
     if (b->shares != NULL) share_sessions_disconnect(share_service_sessions(b->shares), c->serial);
 }
 
+static void on_admitted(void *owner)
+{
+    agent_join(((struct broker *)owner)->agent);
+}
+
+static void on_older(void *owner)
+{
+    client_greet(((struct broker *)owner)->client);
+}
+
 static const struct node_program node_program = {
     .rows = broker_api_table,
     .authorize = broker_authorize,
     .on_unsupported = on_unsupported,
     .check_address = broker_check_address,
     .may_greet = broker_check_hello,
+    .list_witnesses = broker_list_witnesses,
+    .on_admitted = on_admitted,
+    .on_older = on_older,
     .on_peer_up = on_peer_up,
     .on_caller_gone = on_caller_gone,
     .on_replicas_closed = on_replicas_closed,
@@ -500,6 +514,7 @@ enum status broker_open(struct env *env, const struct config_broker *config, str
     broker_metrics_open(b);
     update_bucket_role(b);
     agent_start(b->agent);
+    directory_check_start(b->node.check);
     return STATUS_OK;
 }
 
@@ -520,6 +535,7 @@ void broker_stop(struct broker *b, void (*on_stopped)(void *arg), void *arg)
 {
     b->on_stopped = on_stopped;
     b->on_stopped_arg = arg;
+    directory_check_stop(b->node.check);
     host_decline_leadership(b->node.host);
     compactor_stop(b->compactor);
     agent_close(b->agent, on_agent_closed, b);

@@ -12,6 +12,7 @@
 
 #include "common/base/assert.h"
 #include "common/net/allow.h"
+#include "common/node/directory_check.h"
 #include "common/node/node_security.h"
 #include "common/remote/bucket_node.h"
 #include "common/security/access.h"
@@ -78,7 +79,14 @@ static void on_peer_down(void *owner, struct process_id p, bool proven_dead)
 
 static void on_caller_gone(void *owner, struct caller *caller)
 {
+    struct controller *c = owner;
     watches_forget_caller(caller);
+    outdated_nodes_prune(&c->outdated, caller, env_now_ms(c->env));
+}
+
+static void on_admitted(void *owner)
+{
+    founder_begin(((struct controller *)owner)->founder);
 }
 
 static const struct node_program node_program = {
@@ -87,6 +95,9 @@ static const struct node_program node_program = {
     .on_unsupported = on_unsupported,
     .check_address = admission_check_address,
     .may_greet = admission_may_greet,
+    .list_witnesses = admission_list_witnesses,
+    .on_admitted = on_admitted,
+    .on_check = admission_on_check,
     .on_greeted = on_greeted,
     .on_peer_up = on_peer_up,
     .on_peer_down = on_peer_down,
@@ -474,7 +485,7 @@ enum status controller_open(struct env *env, const struct config_controller *con
     if (s != STATUS_OK) return s;
     TRACE_INFO(env->trace, "starting controller=%d start_counter=%llu", config->node_id,
                (unsigned long long)c->node.identity.boot);
-    founder_begin(c->founder);
+    directory_check_start(c->node.check);
     return STATUS_OK;
 }
 
@@ -487,6 +498,7 @@ void controller_reload(struct controller *c)
 bool controller_is_ready(const struct controller *c, char reason[256])
 {
     const char *problem = metadata_group_problem(c->metadata);
+    if (!directory_check_has_passed(c->node.check, reason)) return false;
     if (problem != NULL)
         snprintf(reason, 256, "this controller cannot serve metadata: %.200s", problem);
     else if (!founder_is_started(c->founder))
@@ -526,6 +538,7 @@ void controller_stop(struct controller *c, void (*on_stopped_cb)(void *arg), voi
     c->is_stopping = true;
     c->on_stopped = on_stopped_cb;
     c->on_stopped_arg = arg;
+    directory_check_stop(c->node.check);
     page_scrub_stop(c->page_scrub);
     registry_router_stop(c->registry_router);
     schema_registry_stop(c->registry);
@@ -590,6 +603,7 @@ void controller_free(struct controller *c)
     quorum_free(c->quorum);
     sessions_free(c->sessions);
     broker_rules_free(c->broker_rules);
+    outdated_nodes_close(&c->outdated);
     founder_free(c->founder);
     access_unref(c->access);
     metadata_group_free(c->metadata);

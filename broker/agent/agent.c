@@ -1,7 +1,7 @@
 /* Birth: what the disk knows, before anybody is asked
  * 1 image          the cluster as it was last known: brokers to link to, topics to serve
  * 2 fence          what was obeyed: stale commands and erased replicas are refused
- * 3 agent_start    folders are looked through, their replicas vote at once; registration runs beside
+ * 3 agent_join     folders are looked through, their replicas vote at once; registration runs beside
  * The end
  * 1 agent_close    the controllers hear that we leave; commands that run end, files are written
  * 2 on_closed      then the program moves leaderships away and closes the replicas */
@@ -13,6 +13,7 @@
 #include "broker/metadata/transfer_rate.h"
 #include "common/base/assert.h"
 #include "common/base/host_port.h"
+#include "common/node/directory_check.h"
 #include "common/raft/throttle.h"
 #include "common/security/access.h"
 
@@ -263,6 +264,11 @@ void agent_start(struct agent *a)
         TRACE_INFO(a->env->trace, "loaded cached metadata version=%llu",
                    (unsigned long long)cluster_version(a->opts.cluster));
     use_view(a);
+    cluster_set_freshness(a->opts.cluster, CLUSTER_BEHIND);
+}
+
+void agent_join(struct agent *a)
+{
     catalog_open_all(a->opts.catalog, on_folders_known, a);
     env_timer_start(a->env, &a->doubt, DOUBT_MS, on_doubt);
     session_start(a->session);
@@ -353,6 +359,7 @@ bool agent_is_ready(const struct agent *a, char reason[256])
 {
     const char *refusal = session_refusal(a->session);
     size_t loading = catalog_loading(a->opts.catalog);
+    if (!directory_check_has_passed(a->opts.node->check, reason)) return false;
     if (!catalog_is_open(a->opts.catalog))
         snprintf(reason, 256, "scanning the data directory");
     else if (cluster_version(a->opts.cluster) == 0)

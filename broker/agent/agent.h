@@ -41,6 +41,8 @@ struct agent_opts {
 
 enum status agent_new(const struct agent_opts *opts, struct agent **out, struct err *err);
 void agent_start(struct agent *a);
+/* Opens the replicas and registers. The data directory has passed its check. */
+void agent_join(struct agent *a);
 void agent_close(struct agent *a, void (*on_closed)(void *arg), void *arg);
 void agent_free(struct agent *a);
 

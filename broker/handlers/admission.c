@@ -5,6 +5,7 @@
 #include "broker/context/context.h"
 #include "common/base/assert.h"
 #include "common/net/allow.h"
+#include "common/node/directory_check.h"
 #include "common/node/node_checks.h"
 #include "common/rpc/hello_race.h"
 #include "common/security/access.h"
@@ -70,6 +71,27 @@ const char *broker_check_hello(void *owner, const struct greeting *theirs,
     if (theirs->process.role == PROCESS_CONTROLLER) return check_controller_hello(owner, theirs);
     if (theirs->process.role == PROCESS_BROKER) return check_broker_hello(owner, theirs);
     return "only controllers and brokers may send Hello";
+}
+
+static void add_witness(void *check, const struct cluster_broker *peer)
+{
+    const struct cluster_listener *control = cluster_listener(peer, "control");
+    if (control != NULL)
+        directory_check_add_witness(check, (struct process_id){ peer->node_id, PROCESS_BROKER },
+                                    control->host, control->port);
+}
+
+void broker_list_witnesses(void *owner)
+{
+    struct broker *b = owner;
+    const struct cluster_controller *members;
+    size_t n = cluster_controllers(b->cluster, &members);
+    directory_check_add_controllers(b->node.check, &b->config->controllers);
+    for (size_t i = 0; i < n; i++)
+        directory_check_add_witness(b->node.check,
+                                    (struct process_id){ members[i].node_id, PROCESS_CONTROLLER },
+                                    members[i].host, members[i].port);
+    cluster_each_broker(b->cluster, add_witness, b->node.check);
 }
 
 static bool is_node_address(void *owner, const struct env_ip *ip)
@@ -143,8 +165,18 @@ static bool lacks_metadata(const struct broker *b, const struct request *r)
            is_answered_from_metadata(r->row);
 }
 
+static bool is_outdated_for(const struct broker *b, const struct request *r)
+{
+    return b->node.identity.standing == STANDING_OUTDATED && r->listener == LISTENER_KAFKA &&
+           (is_answered_from_metadata(r->row) || r->row->api_class == API_METADATA_WRITE);
+}
+
 enum status broker_authorize(void *owner, const struct request *r, struct err *err)
 {
+    if (is_outdated_for(owner, r)) {
+        err_set(err, "the broker's data directory is an outdated copy");
+        return STATUS_NOT_READY;
+    }
     if (lacks_acls(owner, r)) {
         err_set(err, "the broker enforces ACLs and has no metadata yet");
         return STATUS_DENIED;

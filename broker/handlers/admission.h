@@ -25,5 +25,6 @@ const char *broker_check_hello(void *owner, const struct greeting *theirs,
                                const struct caller *caller);
 /* Returns the reason to reject a controller that has left the quorum, or NULL. */
 const char *broker_check_controller(void *owner, const struct greeting *controller);
+void broker_list_witnesses(void *owner);
 
 #endif

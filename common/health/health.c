@@ -18,6 +18,7 @@ bool health_evaluate(struct cluster_status_response *s, enum health_page page, s
     s->problems = (struct problem_array){ 0 };
     if (page == HEALTH_FIRST_PAGE) {
         health_of_restore(&ps, s);
+        health_of_outdated(&ps, s);
         health_of_controllers(&ps, s);
         health_of_membership(&ps, s);
         health_of_brokers(&ps, s);

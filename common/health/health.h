@@ -23,6 +23,7 @@ void health_add_unavailable(struct problems *ps, const char *why);
 void health_of_controllers(struct problems *ps, const struct cluster_status_response *s);
 void health_of_membership(struct problems *ps, const struct cluster_status_response *s);
 void health_of_brokers(struct problems *ps, const struct cluster_status_response *s);
+void health_of_outdated(struct problems *ps, const struct cluster_status_response *s);
 void health_of_listeners(struct problems *ps, const struct cluster_status_response *s);
 void health_of_certificates(struct problems *ps, const struct cluster_status_response *s);
 void health_of_topics(struct problems *ps, const struct cluster_status_response *s);
@@ -30,6 +31,8 @@ void health_of_mirrors(struct problems *ps, const struct cluster_status_response
 void health_of_bucket(struct problems *ps, const struct cluster_status_response *s);
 void health_of_partitions(struct problems *ps, const struct cluster_status_response *s);
 
+/* Such a node has that problem instead of being offline. */
+bool health_is_outdated(const struct cluster_status_response *s, enum node_role role, int32_t id);
 /* Whether clients are directed to this broker, and to this listener. */
 bool health_broker_serves(const struct cluster_status_broker *b);
 bool health_listener_is_for_clients(const struct listener_address *l);

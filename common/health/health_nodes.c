@@ -59,7 +59,9 @@ static void add_missing_controller(struct problems *ps, const char *member, uint
 
 void health_of_controllers(struct problems *ps, const struct cluster_status_response *s)
 {
-    for (uint32_t i = 0; i < s->controllers.n; i++) check_controller(ps, &s->controllers.at[i]);
+    for (uint32_t i = 0; i < s->controllers.n; i++)
+        if (!health_is_outdated(s, NODE_ROLE_CONTROLLER, s->controllers.at[i].node_id))
+            check_controller(ps, &s->controllers.at[i]);
 }
 
 void health_of_membership(struct problems *ps, const struct cluster_status_response *s)
@@ -150,7 +152,7 @@ void health_of_brokers(struct problems *ps, const struct cluster_status_response
     for (uint32_t i = 0; i < s->brokers.n; i++) {
         const struct cluster_status_broker *b = &s->brokers.at[i];
         may_have_active |= health_broker_serves(b) || slice_equal_text(b->state, "unknown");
-        check_broker(ps, b);
+        if (!health_is_outdated(s, NODE_ROLE_BROKER, b->node_id)) check_broker(ps, b);
     }
     for (uint32_t i = 0; i < s->rejected_brokers.n; i++)
         add_rejected_broker(ps, &s->rejected_brokers.at[i], s->cluster_id);

@@ -91,6 +91,30 @@ static const struct problem_row rows[PROBLEM_CODES] = {
         .remedy = "Stop that process, or correct its configuration.",
     },
 
+    /* Copies of data directories */
+    [PROBLEM_BROKER_OUTDATED] = {
+        "broker_outdated", PROBLEM_SEVERITY_ERROR, "broker",
+        .forbids_stop = true,
+        .meaning = "The broker's data directory is an outdated copy, such as a restored snapshot. "
+                   "The broker neither votes nor serves, and keeps its data.",
+        .remedy = "Run `flotilla broker replace`. If a partition needs the copy, run "
+                  "`flotilla broker accept`, which is lossy.",
+        .page = "operations/restore-snapshots.md",
+    },
+    [PROBLEM_CONTROLLER_OUTDATED] = {
+        "controller_outdated", PROBLEM_SEVERITY_ERROR, "controller",
+        .forbids_stop = true,
+        .meaning = "The controller's data directory is an outdated copy, so it does not vote.",
+        .remedy = "Run `flotilla controller replace`.",
+        .page = "operations/restore-snapshots.md",
+    },
+    [PROBLEM_NODE_CLONED] = {
+        "node_cloned", PROBLEM_SEVERITY_WARNING, "address",
+        .meaning = "A second process runs from a copy of a node's data directory, and is kept out.",
+        .remedy = "Stop that process.",
+        .page = "operations/restore-snapshots.md",
+    },
+
     /* Listeners */
     [PROBLEM_LISTENER_MISSING] = {
         "listener_missing", PROBLEM_SEVERITY_CRITICAL, "broker",

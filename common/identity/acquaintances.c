@@ -8,28 +8,28 @@
 
 /* Who lives says hello on a link that is silent for a second (mesh.c). */
 enum { SILENT_MS = 5000 };
-
-/* What was heard last of a folder. */
-struct folder_memory {
-    struct greeting greeting;
-    bool is_old_copy; /* what runs now, and was refused: greeting is of before */
-};
+/* How far the age that a peer has heard can be behind the real one. */
+enum { AGE_LAG_S = 7 };
+enum { TAKEN_MS = 3000 };
 
 struct acquaintance {
     struct key {
         int32_t role, node_id;
     } key;
-    struct folder_memory now;
-    struct folder_memory before; /* the folder that it had before this one; boot 0: none */
-    unsigned connections;        /* open, with this folder and boot */
+    struct greeting now;
+    struct greeting before; /* the folder that it had before this one; boot 0: none */
+    unsigned connections;   /* open, with this folder and boot */
     uint64_t heard_ms;
+    bool has_greeted; /* this process, as opposed to acquaintances_learn */
     UT_hash_handle hh;
 };
 
 struct acquaintances {
     struct env *env;
     struct acquaintance *by_process;
-    bool have_taken_us, have_fenced_us;
+    uint64_t taken_until_ms, fenced_until_ms;
+    void (*on_fenced)(void *arg);
+    void *on_fenced_arg;
 };
 
 struct acquaintances *acquaintances_new(struct env *env)
@@ -84,49 +84,45 @@ static bool is_alive(const struct acquaintances *a, const struct acquaintance *q
     return q->connections > 0 && env_now_ms(a->env) - q->heard_ms < SILENT_MS;
 }
 
-/* A copy counts its boots on from what it was: only its age tells. Once it was told so it remains what it is,
- * though it may grow older among those who never met the real one. */
-static bool is_old_copy(struct folder_memory *m, const struct greeting *g)
+static bool is_of(const struct greeting *known, const struct greeting *g)
 {
-    const struct greeting *known = &m->greeting;
-    bool is_twin = g->boot == known->boot && g->draw != known->draw;
-    uint64_t least_age = is_twin ? known->age_at_start : known->age;
-    if (g->boot < known->boot || (g->boot == known->boot && !is_twin)) return false;
-    if (g->age_at_start != 0 && g->age_at_start < least_age) m->is_old_copy = true;
-    return m->is_old_copy;
+    return known->boot != 0 && uuid_equal(known->folder_id, g->folder_id);
 }
 
-static bool is_of(const struct folder_memory *m, const struct greeting *g)
+bool greeting_is_outdated(const struct greeting *run, const struct greeting *seen)
 {
-    return uuid_equal(m->greeting.folder_id, g->folder_id);
+    if (!is_of(seen, run)) return false;
+    /* A virtual machine that was reverted with its memory. */
+    if (same_run(run, seen)) return run->age != 0 && run->age < seen->age;
+    /* A copy of a running node counts its starts on, and only its age reveals it. */
+    if (run->boot > seen->boot) return run->age_at_start != 0 && run->age_at_start < seen->age;
+    /* A clone has the higher start counter, but its original has run for longer. */
+    bool has_outrun = seen->age_at_start != 0 && run->age > seen->age + AGE_LAG_S;
+    return !has_outrun;
 }
 
-static enum status judge_start(struct folder_memory *m, const struct greeting *g, struct err *err)
+static enum status judge_start(const struct greeting *known, const struct greeting *g,
+                               struct err *err)
 {
-    const struct greeting *known = &m->greeting;
+    if (same_run(g, known) || !greeting_is_outdated(g, known)) return STATUS_OK;
     if (g->boot < known->boot) {
         err_set(
             err,
-            "%s %d rejected: its data directory is an outdated copy (start counter %llu, but %llu was already seen). If this repeats, restart it with an empty data directory; a single delayed handshake from before a restart is harmless",
+            "%s %d rejected: its data directory is an outdated copy (start counter %llu, but %llu was already seen). A single delayed handshake from before a restart is harmless",
             role_text(g), g->process.node_id, (unsigned long long)g->boot,
             (unsigned long long)known->boot);
         return STATUS_FENCED;
     }
-    if (is_old_copy(m, g)) {
-        err_set(
-            err,
-            "%s %d rejected: its data directory is an outdated copy. Restart it with an empty data directory",
-            role_text(g), g->process.node_id);
+    if (g->boot > known->boot || g->age_at_start < known->age_at_start) {
+        err_set(err, "%s %d rejected: its data directory is an outdated copy", role_text(g),
+                g->process.node_id);
         return STATUS_FENCED;
     }
-    if (g->boot == known->boot && g->draw != known->draw) {
-        err_set(
-            err,
-            "%s %d runs twice from copies of one data directory (start counter %llu). Stop the process that uses the copy",
-            role_text(g), g->process.node_id, (unsigned long long)g->boot);
-        return STATUS_CONFLICT;
-    }
-    return STATUS_OK;
+    err_set(
+        err,
+        "%s %d runs twice from copies of one data directory (start counter %llu). Stop the process that uses the copy",
+        role_text(g), g->process.node_id, (unsigned long long)g->boot);
+    return STATUS_CONFLICT;
 }
 
 static enum status judge_folder(const struct acquaintances *a, struct acquaintance *q,
@@ -140,14 +136,13 @@ static enum status judge_folder(const struct acquaintances *a, struct acquaintan
             role_text(g), g->process.node_id);
         return STATUS_CONFLICT;
     }
-    return q->before.greeting.boot != 0 && is_of(&q->before, g) ? judge_start(&q->before, g, err)
-                                                                : STATUS_OK;
+    return judge_start(&q->before, g, err);
 }
 
 static enum greeting_news news_of(const struct greeting *known, const struct greeting *g)
 {
     if (!uuid_equal(known->folder_id, g->folder_id)) return GREETING_OTHER_FOLDER;
-    return g->boot > known->boot ? GREETING_REBOOTED : GREETING_SAME;
+    return same_run(known, g) ? GREETING_SAME : GREETING_REBOOTED;
 }
 
 enum status acquaintances_judge(struct acquaintances *a, struct uuid own_cluster_id,
@@ -166,23 +161,22 @@ enum status acquaintances_judge(struct acquaintances *a, struct uuid own_cluster
     struct acquaintance *q = find(a, g->process);
     if (q == NULL) {
         q = add(a, g->process);
-        q->now.greeting = *g;
+        q->now = *g;
+        q->has_greeted = true;
         q->heard_ms = env_now_ms(a->env);
         return STATUS_OK;
     }
     enum status s = judge_folder(a, q, g, err);
     if (s != STATUS_OK) return s;
-    *news = news_of(&q->now.greeting, g);
-    uint64_t age =
-        *news == GREETING_SAME && q->now.greeting.age > g->age ? q->now.greeting.age : g->age;
+    *news = news_of(&q->now, g);
+    uint64_t age = *news == GREETING_SAME && q->now.age > g->age ? q->now.age : g->age;
     if (*news != GREETING_SAME)
         q->connections = 0; /* those of an earlier run are on their way out */
-    if (*news == GREETING_OTHER_FOLDER) {
-        q->before = q->now;
-        q->now.is_old_copy = false;
-    }
-    q->now.greeting = *g;
-    q->now.greeting.age = age; /* hellos on two connections may change places */
+    if (*news == GREETING_OTHER_FOLDER) q->before = q->now;
+    if (!q->has_greeted) *news = GREETING_FIRST;
+    q->has_greeted = true;
+    q->now = *g;
+    q->now.age = age; /* hellos on two connections may change places */
     q->heard_ms = env_now_ms(a->env);
     return STATUS_OK;
 }
@@ -196,34 +190,69 @@ void acquaintances_make_way(struct acquaintances *a, const struct greeting *g)
 void acquaintances_heard(struct acquaintances *a, const struct greeting *g)
 {
     struct acquaintance *q = find(a, g->process);
-    if (q != NULL && same_run(&q->now.greeting, g)) q->heard_ms = env_now_ms(a->env);
-    a->have_taken_us = true;
+    if (q != NULL && same_run(&q->now, g)) q->heard_ms = env_now_ms(a->env);
+    a->taken_until_ms = env_now_ms(a->env) + TAKEN_MS;
 }
 
 void acquaintances_fenced_us(struct acquaintances *a)
 {
-    a->have_fenced_us = true;
+    a->fenced_until_ms = env_now_ms(a->env) + TAKEN_MS;
+    if (a->on_fenced != NULL) a->on_fenced(a->on_fenced_arg);
+}
+
+void acquaintances_watch_fencing(struct acquaintances *a, void (*on_fenced)(void *arg), void *arg)
+{
+    a->on_fenced = on_fenced;
+    a->on_fenced_arg = arg;
 }
 
 bool acquaintances_have_taken_us(const struct acquaintances *a)
 {
-    return a->have_taken_us && !a->have_fenced_us;
+    uint64_t now_ms = env_now_ms(a->env);
+    return now_ms < a->taken_until_ms && now_ms >= a->fenced_until_ms;
 }
 
 void acquaintances_connected(struct acquaintances *a, const struct greeting *g)
 {
     struct acquaintance *q = find(a, g->process);
-    if (q != NULL && same_run(&q->now.greeting, g)) q->connections++;
+    if (q != NULL && same_run(&q->now, g)) q->connections++;
 }
 
 void acquaintances_disconnected(struct acquaintances *a, const struct greeting *g)
 {
     struct acquaintance *q = find(a, g->process);
-    if (q != NULL && same_run(&q->now.greeting, g) && q->connections > 0) q->connections--;
+    if (q != NULL && same_run(&q->now, g) && q->connections > 0) q->connections--;
 }
 
 const struct greeting *acquaintances_find(const struct acquaintances *a, struct process_id process)
 {
     const struct acquaintance *q = find(a, process);
-    return q == NULL ? NULL : &q->now.greeting;
+    return q == NULL || !q->has_greeted ? NULL : &q->now;
+}
+
+void acquaintances_learn(struct acquaintances *a, const struct greeting *run)
+{
+    struct acquaintance *q = find(a, run->process);
+    if (q == NULL) q = add(a, run->process);
+    if (q->has_greeted) return;
+    struct greeting *known = is_of(&q->before, run) ? &q->before : &q->now;
+    if (!is_of(known, run)) q->before = q->now;
+    if (!greeting_is_outdated(run, known)) *known = *run;
+}
+
+const struct greeting *acquaintances_latest_run(const struct acquaintances *a,
+                                                const struct greeting *g)
+{
+    const struct acquaintance *q = find(a, g->process);
+    if (q != NULL && is_of(&q->now, g)) return &q->now;
+    return q != NULL && is_of(&q->before, g) ? &q->before : NULL;
+}
+
+void acquaintances_each(const struct acquaintances *a,
+                        void (*each)(void *arg, const struct greeting *run), void *arg)
+{
+    for (const struct acquaintance *q = a->by_process; q != NULL; q = q->hh.next) {
+        if (q->before.boot != 0) each(arg, &q->before);
+        each(arg, &q->now);
+    }
 }

@@ -1,10 +1,10 @@
 /* acquaintances -- what this process heard other processes say of themselves in their hellos, and
- * which hello is refused because of it. In memory: controllers also remember brokers in their state.
+ * which hello is refused because of it. common/node/witness.h keeps it on disk.
  *
  *   foreign cluster          refused
  *   boot lower than known    refused: a folder that was rolled back, or a frame of the past
  *   same boot, other draw    refused: two processes run from copies of one folder; a younger one is an old copy
- *   higher boot, but younger refused, and all later boots of that folder: an old copy, too
+ *   higher boot, but younger refused: an old copy, too
  *   other folder             refused while the known one is alive; else it is news. The one before it stays
  *                            known, for a backup may be put back after an empty one was tried
  *   higher boot              news: the process known before is dead
@@ -36,6 +36,10 @@ struct greeting {
     struct security_status security;
 };
 
+/* Whether `seen`, a run of the same data directory, proves that `run` lacks something that the
+ * directory once held. False for another directory. */
+bool greeting_is_outdated(const struct greeting *run, const struct greeting *seen);
+
 enum greeting_news { GREETING_SAME, GREETING_FIRST, GREETING_REBOOTED, GREETING_OTHER_FOLDER };
 
 struct acquaintances;
@@ -54,12 +58,23 @@ void acquaintances_make_way(struct acquaintances *a, const struct greeting *g);
 void acquaintances_heard(struct acquaintances *a, const struct greeting *g);
 /* Somebody called our folder an old copy: who takes it all the same only knows no better. */
 void acquaintances_fenced_us(struct acquaintances *a);
-/* Since this process began somebody was heard, and nobody fenced us. */
+void acquaintances_watch_fencing(struct acquaintances *a, void (*on_fenced)(void *arg), void *arg);
+/* In the last few seconds a peer was heard, and none has fenced this process. */
 bool acquaintances_have_taken_us(const struct acquaintances *a);
 /* A connection with it begins or ends. Counted. */
 void acquaintances_connected(struct acquaintances *a, const struct greeting *g);
 void acquaintances_disconnected(struct acquaintances *a, const struct greeting *g);
 /* NULL: never heard of. Borrowed until the next judge. */
 const struct greeting *acquaintances_find(const struct acquaintances *a, struct process_id process);
+
+/* Takes a run from the disk or from another node, unless a later one is known. It counts as
+ * evidence, but acquaintances_find does not return it. */
+void acquaintances_learn(struct acquaintances *a, const struct greeting *run);
+/* The latest known run of g's data directory, or NULL. Borrowed as above. */
+const struct greeting *acquaintances_latest_run(const struct acquaintances *a,
+                                                const struct greeting *g);
+/* Visits the latest run of every known directory, in the order that acquaintances_learn needs. */
+void acquaintances_each(const struct acquaintances *a,
+                        void (*each)(void *arg, const struct greeting *run), void *arg);
 
 #endif

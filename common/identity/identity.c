@@ -231,6 +231,14 @@ static void note_entry(void *arg, const char *name, bool is_folder)
     if (unexpected[0] == '\0' && !is_harmless(name)) snprintf(unexpected, NAME_SIZE, "%s", name);
 }
 
+static void draw_folder_id(struct identity *id)
+{
+    uint8_t random[16];
+    env_random(id->env, random, sizeof random);
+    id->folder_id = uuid_from_random(random);
+    id->is_new = true;
+}
+
 static enum status identity_begin(struct identity *id, struct err *err)
 {
     char unexpected[NAME_SIZE] = "";
@@ -246,10 +254,7 @@ static enum status identity_begin(struct identity *id, struct err *err)
             id->folder, unexpected);
         return STATUS_CORRUPT;
     }
-    uint8_t random[16];
-    env_random(id->env, random, sizeof random);
-    id->folder_id = uuid_from_random(random);
-    id->is_new = true;
+    draw_folder_id(id);
     return s;
 }
 
@@ -342,4 +347,20 @@ enum status identity_set_cluster(struct identity *id, struct uuid cluster_id, st
     id->cluster_id = (struct uuid){ { 0 } }; /* who tries again must not find it done */
     explain_write_failure(id, s, err);
     return s;
+}
+
+enum status identity_advance(struct identity *id, uint64_t boot, struct err *err)
+{
+    id->boot = boot;
+    enum status s = identity_write(id);
+    if (s != STATUS_OK) explain_write_failure(id, s, err);
+    return s;
+}
+
+enum status identity_renew(struct identity *id, struct err *err)
+{
+    draw_folder_id(id);
+    id->cluster_id = (struct uuid){ { 0 } };
+    id->feature_level = FEATURE_LEVEL_OLDEST;
+    return identity_advance(id, 1, err);
 }

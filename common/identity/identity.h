@@ -18,7 +18,16 @@
 
 enum { IDENTITY_FOLDER_MAX = 180 }; /* bytes of a data folder's path */
 
+/* Whether a process takes part in the cluster. The values travel in Hello. */
+enum standing {
+    STANDING_MEMBER,
+    STANDING_STARTING,   /* it asks its peers whether its data directory is outdated */
+    STANDING_OUTDATED,   /* it neither votes nor serves */
+    STANDING_RECOVERING, /* --recover or --restore, which only reads the brokers' metadata */
+};
+
 struct identity {
+    enum standing standing;
     struct process_id process;
     struct uuid cluster_id; /* zero = none known yet */
     struct uuid folder_id;
@@ -52,5 +61,9 @@ enum status identity_set_cluster(struct identity *id, struct uuid cluster_id, st
  * format version of the identity file, so an older program refuses to open the data directory from
  * then on. Blocking; durable when it returns OK. */
 enum status identity_raise_feature_level(struct identity *id, int32_t level, struct err *err);
+/* Gives an emptied directory the identity of a new one. Blocking; durable when it returns OK. */
+enum status identity_renew(struct identity *id, struct err *err);
+/* Raises the start counter. Blocking; durable when it returns OK. */
+enum status identity_advance(struct identity *id, uint64_t boot, struct err *err);
 
 #endif

@@ -12,9 +12,12 @@
 #include <stdio.h>
 
 #include "common/base/assert.h"
+#include "common/node/directory_check.h"
 #include "common/node/node_checks.h"
 #include "common/node/node_copies.h"
 #include "common/node/node_metrics.h"
+#include "common/node/verdict.h"
+#include "common/node/witness.h"
 #include "common/remote/bucket_node.h"
 #include "common/storage/journal.h"
 #include "proto/gen/api.h"
@@ -58,7 +61,8 @@ static size_t peer_queued_bytes(void *owner, struct process_id to)
 
 static bool is_known(void *owner)
 {
-    return acquaintances_have_taken_us(((struct node *)owner)->known);
+    const struct node *n = owner;
+    return n->identity.standing == STANDING_MEMBER && acquaintances_have_taken_us(n->known);
 }
 
 static enum status authorize(void *owner, const struct request *r, struct err *err)
@@ -116,6 +120,7 @@ static enum status host_begin(struct node *n, const struct node_opts *o, struct 
     struct hard_state *hard_state = NULL;
     enum status s = hard_state_begin(n, o->data_folder, &hard_state, err);
     if (s != STATUS_OK) return s;
+    s = verdict_apply_accept(&n->identity, hard_state, err);
     struct host_options ho = {
         .env = n->env,
         .metrics = n->metrics,
@@ -137,7 +142,7 @@ static enum status host_begin(struct node *n, const struct node_opts *o, struct 
         .ask_cancel = node_ask_cancel,
         .owner = n,
     };
-    s = host_new(&ho, &n->host, err);
+    if (s == STATUS_OK) s = host_new(&ho, &n->host, err);
     if (s != STATUS_OK) hard_state_close(hard_state);
     return s;
 }
@@ -193,7 +198,8 @@ enum status node_open(struct node *n, const struct node_opts *opts, struct err *
         account_used, &n->account);
     n->known = acquaintances_new(n->env);
     warn_of_writeback(n, opts->data_folder);
-    s = host_begin(n, opts, err);
+    s = verdict_apply_replace(&n->identity, err);
+    if (s == STATUS_OK) s = host_begin(n, opts, err);
     if (s == STATUS_OK) s = journal_begin(n, opts, err);
     if (s != STATUS_OK) {
         node_free(n);
@@ -222,6 +228,8 @@ enum status node_open(struct node *n, const struct node_opts *opts, struct err *
                                                       .config = opts->remote,
                                                       .metrics = n->metrics,
                                                       .cluster_id = &n->identity.cluster_id });
+    n->witness = witness_new(n);
+    n->check = directory_check_new(n);
     node_metrics_open(n);
     node_checks_open(n);
     reserve_open(&n->reserve, n->env, n->identity.folder);
@@ -236,6 +244,8 @@ static void on_older(struct env_timer *t)
     n->identity.age = host_age(n->host);
     node_checks_refresh(n);
     mesh_greet(n->mesh);
+    if (n->program->on_older != NULL) n->program->on_older(n->owner);
+    witness_save(n->witness);
 }
 
 /* ---- peers ---- */
@@ -280,6 +290,11 @@ void node_handle_hello(struct request *take_r)
     struct node *n = node_of(take_r);
     struct greeting theirs;
     enum greeting_news news;
+    const struct hello_request *q = REQUEST_DECODED(take_r, hello);
+    if (q->is_check) {
+        witness_respond(n->witness, take_r);
+        return;
+    }
     if (!hello_answer(take_r, &n->identity, n->known, may_greet, n, &theirs, &news)) return;
     if (news == GREETING_REBOOTED || news == GREETING_OTHER_FOLDER) {
         service_cut_callers(n->service, &theirs);
@@ -338,10 +353,22 @@ static void on_mesh_closed(void *arg)
     service_close(n->service, on_service_closed, n);
 }
 
-static void on_bucket_closed(void *arg)
+static void on_witness_closed(void *arg)
 {
     struct node *n = arg;
     reserve_close(&n->reserve, n->on_closed, n->on_closed_arg);
+}
+
+static void on_check_closed(void *arg)
+{
+    struct node *n = arg;
+    witness_close(n->witness, on_witness_closed, n);
+}
+
+static void on_bucket_closed(void *arg)
+{
+    struct node *n = arg;
+    directory_check_close(n->check, on_check_closed, n);
 }
 
 static void on_service_closed(void *arg)
@@ -355,6 +382,8 @@ static void on_service_closed(void *arg)
 
 void node_free(struct node *n)
 {
+    directory_check_free(n->check);
+    witness_free(n->witness);
     bucket_free(n->bucket);
     service_free(n->service);
     mesh_free(n->mesh);

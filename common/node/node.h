@@ -20,7 +20,10 @@
 
 struct bucket;
 struct config_remote;
+struct directory_check;
+struct hello_testimony;
 struct node;
+struct witness;
 
 /* The program's part; `owner` is given back everywhere. */
 struct node_program {
@@ -41,6 +44,14 @@ struct node_program {
     void (*on_peer_up)(void *owner, struct process_id p);
     void (*on_peer_down)(void *owner, struct process_id p, bool proven_dead);
     void (*on_caller_gone)(void *owner, struct caller *c);
+    /* For directory_check_start. The first calls directory_check_add_witness for every known node,
+     * including this one. */
+    void (*list_witnesses)(void *owner);
+    void (*on_admitted)(void *owner);
+    /* A peer checks its data directory. The program may add to the testimony. May be NULL. */
+    void (*on_check)(void *owner, const struct request *hello, struct hello_testimony *out);
+    /* The age has grown, and peers outside the mesh should hear of it. May be NULL. */
+    void (*on_older)(void *owner);
     /* node_close: every replica is closed. The program answers what still waits. */
     void (*on_replicas_closed)(void *owner);
 };
@@ -76,7 +87,9 @@ struct node {
     struct service *service;
     struct bucket *bucket; /* of tiered storage; NULL if none is configured */
     struct diagnostics diagnostics;
+    struct directory_check *check;
     /* private */
+    struct witness *witness;
     const struct node_program *program;
     void *owner;
     uint64_t failed_checks[NODE_CHECKS]; /* of Hello requests */

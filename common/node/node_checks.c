@@ -46,6 +46,14 @@ const char *node_check_hello(struct node *n, const struct greeting *theirs,
     return why;
 }
 
+bool node_is_authentic(struct node *n, struct process_id process, const struct caller *caller)
+{
+    return (process.role == PROCESS_BROKER || process.role == PROCESS_CONTROLLER) &&
+           check_address(n, process, &caller->ip) == NULL &&
+           check_certificate(n, &caller->secure) == NULL &&
+           (!secure_peer_is_node(&caller->secure) || secure_peer_is(&caller->secure, process));
+}
+
 /* ---- changes of the settings ---- */
 
 static void close_if_address_is_forbidden(void *arg, struct connection *c)

@@ -32,4 +32,7 @@ void node_checks_refresh(struct node *n);
 /* For node_open: registers the metrics. */
 void node_checks_open(struct node *n);
 
+/* Whether the caller's address and certificate fit that process. Nothing is counted. */
+bool node_is_authentic(struct node *n, struct process_id process, const struct caller *caller);
+
 #endif

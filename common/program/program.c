@@ -1,6 +1,7 @@
 #include "common/program/program.h"
 
 #include <errno.h>
+#include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -158,6 +159,17 @@ static char *recent_log(void *arg)
     return env_uv_recent_log(((struct running *)arg)->uv);
 }
 
+/* The process id stays, so no service manager is needed. Every descriptor is closed on exec. */
+static void restart(void *arg)
+{
+    const struct reloader_opts *started = &((struct running *)arg)->command_line;
+    char path[PATH_MAX] = "";
+    /* The link's own name would become the name of the process. */
+    if (readlink("/proc/self/exe", path, sizeof path - 1) > 0)
+        execve(path, started->argv, started->environment);
+    execve("/proc/self/exe", started->argv, started->environment);
+}
+
 static int run(struct running *r, const struct config *config)
 {
     struct err err = { { 0 } };
@@ -179,7 +191,8 @@ static int run(struct running *r, const struct config *config)
                 : "");
         _exit(1); /* nothing was answered or promised yet */
     }
-    *r->program->diagnostics(r->self) = (struct diagnostics){ configuration_text, recent_log, r };
+    *r->program->diagnostics(r->self) =
+        (struct diagnostics){ configuration_text, recent_log, restart, r };
     env_timer_start(r->env, &r->memory_timer, MEMORY_LOOK_MS, on_memory_timer);
     r->notifier = notifier_new(&(struct notifier_opts){
         .env = r->env, .socket_name = getenv("NOTIFY_SOCKET"), .is_ready = is_ready, .owner = r });

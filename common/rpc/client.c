@@ -28,7 +28,8 @@ struct controller_link {
     struct link *beside;                /* without hellos, watched: see on_watch */
     struct call look;                   /* on it */
     struct login *login, *login_beside; /* NULL without credentials */
-    struct hello hello, ping;
+    struct hello hello, ping, age_update;
+    bool is_telling_age;
     struct env_timer watch;
     bool is_pinging;
     struct process_id process; /* node_id -1 until its hello said it */
@@ -198,7 +199,7 @@ static void on_greeted(struct hello *h, enum status result, const struct greetin
     }
     cl->is_refused = result == STATUS_DENIED;
     if (result != STATUS_OK) {
-        trace_refusal(cl, h->err.text);
+        if (result != STATUS_NOT_READY) trace_refusal(cl, h->err.text);
         link_reject(cl->link, result);
         return;
     }
@@ -221,6 +222,28 @@ static void on_down(void *owner, struct link *k, enum status why)
 {
     struct controller_link *cl = owner;
     env_timer_stop(cl->client->opts.env, &cl->watch);
+}
+
+static void on_age_told(struct hello *h, enum status result, const struct greeting *theirs,
+                        enum greeting_news news)
+{
+    CONTAINER_OF(h, struct controller_link, age_update)->is_telling_age = false;
+}
+
+/* Makes every controller a witness of this node's data directory, not only the leader. */
+static void tell_age(struct controller_link *cl)
+{
+    const struct client_opts *opts = &cl->client->opts;
+    if (cl->is_telling_age) return;
+    cl->is_telling_age = true;
+    cl->age_update = (struct hello){ .self = opts->self, .known = opts->known, .cb = on_age_told };
+    hello_ping(&cl->age_update, cl->link, PING_TIMEOUT_MS);
+}
+
+void client_greet(struct client *c)
+{
+    for (size_t i = 0; i < c->links_n && !c->is_closing; i++)
+        if (link_is_up(c->links[i].link)) tell_age(&c->links[i]);
 }
 
 /* Only while somebody waits for it. Who says no hello has its answers in order: so it asks beside them. */

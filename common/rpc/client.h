@@ -44,6 +44,8 @@ void client_learn(struct client *c, const struct env_address *members, size_t n)
 void client_close(struct client *c, void (*on_closed)(void *arg), void *arg);
 bool client_is_closing(const struct client *c); /* or closed */
 void client_free(struct client *c);
+/* Says Hello again to every connected controller. Only for a client with `self`. */
+void client_greet(struct client *c);
 
 /* One question. */
 struct ask {

@@ -77,13 +77,45 @@ struct greeting greeting_of(const struct greeting_facts *facts)
     };
 }
 
-static void encode(struct hello *h, struct link *k, struct writer *w)
+struct hello_run hello_run_of(const struct greeting *g)
+{
+    return (struct hello_run){
+        .node_id = g->process.node_id,
+        .is_controller = g->process.role == PROCESS_CONTROLLER,
+        .folder_id = g->folder_id,
+        .boot = g->boot,
+        .draw = g->draw,
+        .age = g->age,
+        .age_at_start = g->age_at_start,
+    };
+}
+
+struct greeting hello_greeting_of_run(const struct hello_run *run)
+{
+    return (struct greeting){
+        .process = { run->node_id, run->is_controller ? PROCESS_CONTROLLER : PROCESS_BROKER },
+        .folder_id = run->folder_id,
+        .boot = run->boot,
+        .draw = run->draw,
+        .age = run->age,
+        .age_at_start = run->age_at_start,
+    };
+}
+
+struct hello_request hello_request_of(const struct identity *self)
 {
     struct hello_request q;
     hello_request_init(&q);
-    q.me = hello_facts(h->self);
-    q.host = slice_of_text(h->self->host);
-    q.port = h->self->port;
+    q.me = hello_facts(self);
+    q.host = slice_of_text(self->host);
+    q.port = self->port;
+    q.standing = (uint8_t)self->standing;
+    return q;
+}
+
+static void encode(struct hello *h, struct link *k, struct writer *w)
+{
+    struct hello_request q = hello_request_of(h->self);
     h->err = (struct err){ { 0 } };
     h->link = k;
     call_begin(&h->call, k, API_HELLO, 0, w);
@@ -128,6 +160,14 @@ static enum status check_feature_level(const struct identity *self, const struct
     return STATUS_UNSUPPORTED_VERSION;
 }
 
+/* These rejections share their error codes with others. */
+static bool is_about_a_copy(const char *rejection)
+{
+    return strstr(rejection, "outdated copy") != NULL ||
+           strstr(rejection, "copies of one data directory") != NULL ||
+           strstr(rejection, "copy of its data directory") != NULL;
+}
+
 static enum status judge(struct hello *h, const struct hello_response *a, struct greeting *theirs,
                          enum greeting_news *news)
 {
@@ -135,7 +175,8 @@ static enum status judge(struct hello *h, const struct hello_response *a, struct
         char text[256];
         slice_to_text(a->error_message, text, sizeof text);
         err_set(&h->err, "%s", text);
-        if (a->error_code == status_code(STATUS_FENCED)) acquaintances_fenced_us(h->known);
+        if (a->error_code == status_code(STATUS_NOT_READY)) return STATUS_NOT_READY;
+        if (is_about_a_copy(text)) acquaintances_fenced_us(h->known);
         return STATUS_DENIED;
     }
     *theirs = greeting_of(&a->me);
@@ -186,7 +227,7 @@ static void answer(struct request *take_r, const struct identity *self, enum sta
     a.error_message = slice_of_text(text);
     /* With these facts, a rejected caller could pose as this process to its peers. */
     if (result == STATUS_OK) a.me = hello_facts(self);
-    request_count_error(take_r, error_code);
+    if (result != STATUS_NOT_READY) request_count_error(take_r, error_code);
     REQUEST_RESPOND(take_r, hello, &a);
 }
 
@@ -208,6 +249,36 @@ static void unauthorized(const struct caller *caller, const char *why, struct er
     err_set(err, "unauthorized inter-broker request from %.*s: %s", ip_n, caller->address, why);
 }
 
+/* Only members connect to each other. A recovery may read the metadata of any broker. */
+static bool may_connect(const struct identity *self, const struct hello_request *q, struct err *err)
+{
+    if (q->standing == STANDING_RECOVERING) return true;
+    if (q->standing == STANDING_MEMBER && self->standing == STANDING_MEMBER) return true;
+    err_set(err, "%s",
+            self->standing == STANDING_OUTDATED ? "its data directory is an outdated copy"
+            : q->standing == STANDING_OUTDATED  ? "the caller's data directory is an outdated copy"
+                                                : "a node is still checking its data directory");
+    return false;
+}
+
+static enum status judge_caller(const struct request *r, const struct identity *self,
+                                struct acquaintances *known, const struct greeting *theirs,
+                                enum greeting_news *news, struct err *err)
+{
+    const struct hello_request *q = REQUEST_DECODED(r, hello);
+    const struct greeting *seen = acquaintances_latest_run(known, theirs);
+    bool is_outdated = seen != NULL && greeting_is_outdated(theirs, seen);
+    *news = GREETING_SAME;
+    if (is_outdated && q->standing == STANDING_RECOVERING) return STATUS_OK;
+    /* A ping may be overtaken by a later one. A reverted machine needs a new connection. */
+    if (is_outdated && theirs->draw == seen->draw && theirs->boot == seen->boot &&
+        !r->caller->said_hello) {
+        err_set(err, HELLO_AGE_FELL);
+        return STATUS_FENCED;
+    }
+    return acquaintances_judge(known, self->cluster_id, theirs, news, err);
+}
+
 bool hello_answer(struct request *take_r, const struct identity *self, struct acquaintances *known,
                   const char *(*may)(void *arg, const struct greeting *theirs,
                                      const struct caller *caller),
@@ -224,12 +295,16 @@ bool hello_answer(struct request *take_r, const struct identity *self, struct ac
         request_hang_up(take_r, "Hello from a second process on the same connection");
         return false;
     }
+    if (!may_connect(self, q, &err)) {
+        answer(take_r, self, STATUS_NOT_READY, err.text);
+        return false;
+    }
     const char *refusal = may(arg, theirs, take_r->caller);
     if (refusal != NULL) unauthorized(take_r->caller, refusal, &err);
     enum status s =
         refusal != NULL ? STATUS_DENIED : versions_meet(q->me.version_min, q->me.version_max, &err);
     if (s == STATUS_OK) s = check_feature_level(self, theirs, &err);
-    if (s == STATUS_OK) s = acquaintances_judge(known, self->cluster_id, theirs, news, &err);
+    if (s == STATUS_OK) s = judge_caller(take_r, self, known, theirs, news, &err);
     if (s != STATUS_OK) {
         bool is_ours =
             !uuid_is_zero(theirs->cluster_id) &&

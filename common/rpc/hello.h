@@ -16,7 +16,8 @@ struct hello {
     const struct identity *self;
     struct acquaintances *known;
     /* Called once. OK: `theirs` was judged good, *news says what it brought. Else the link's status,
-     * UNSUPPORTED_VERSION, DENIED (the other side refused us), FENCED, CONFLICT: err has the text. */
+     * UNSUPPORTED_VERSION, DENIED (the other side refused us), FENCED, CONFLICT, NOT_READY (one
+     * side is not a member; see enum standing): err has the text. */
     void (*cb)(struct hello *h, enum status result, const struct greeting *theirs,
                enum greeting_news news);
     struct err err;
@@ -26,9 +27,14 @@ struct hello {
 };
 
 struct greeting_facts;
+struct hello_request;
+struct hello_run;
 /* What this process says of itself. */
 struct greeting_facts hello_facts(const struct identity *self);
 struct greeting greeting_of(const struct greeting_facts *facts);
+struct hello_request hello_request_of(const struct identity *self);
+struct hello_run hello_run_of(const struct greeting *g);
+struct greeting hello_greeting_of_run(const struct hello_run *run);
 
 /* From on_connected of a link (state HELLO). */
 void hello_start(struct hello *h, struct link *k);

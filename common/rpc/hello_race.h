@@ -7,13 +7,17 @@
 #include <string.h>
 
 #define HELLO_NOT_REGISTERED "the broker is not registered yet, or is awaiting replacement"
+/* A Hello can also be overtaken by a later one of the same process. */
+#define HELLO_AGE_FELL                                                                             \
+    "its age has fallen, so it was reverted to an outdated copy, or its handshake was delayed"
 
 /* The caller warns if it is still rejected after this time. */
 enum { HELLO_RACE_MS = 10000 };
 
 static inline bool hello_is_race(const char *rejection)
 {
-    return strstr(rejection, HELLO_NOT_REGISTERED) != NULL;
+    return strstr(rejection, HELLO_NOT_REGISTERED) != NULL ||
+           strstr(rejection, HELLO_AGE_FELL) != NULL;
 }
 
 #endif

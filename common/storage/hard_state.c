@@ -397,6 +397,15 @@ enum status hard_state_open(struct env *env, const char *path, bool may_create,
     return STATUS_OK;
 }
 
+static enum status rewrite(struct hard_state *hs, struct err *err)
+{
+    env_file_close(hs->file);
+    hs->file = NULL;
+    enum status s = write_anew(hs, err);
+    if (s != STATUS_OK) err_wrap(err, "%s", hs->path);
+    return s;
+}
+
 enum status hard_state_forget_ends(struct hard_state *hs, uint64_t id,
                                    struct hard_state_value value, struct err *err)
 {
@@ -405,11 +414,20 @@ enum status hard_state_forget_ends(struct hard_state *hs, uint64_t id,
     hs->slots[slot].value = value;
     for (size_t i = 0; i < hs->slots_n; i++)
         if (hs->slots[i].raft_group != 0) hs->slots[i].value.durable_end = HARD_STATE_END_UNKNOWN;
-    env_file_close(hs->file);
-    hs->file = NULL;
-    enum status s = write_anew(hs, err);
-    if (s != STATUS_OK) err_wrap(err, "%s", hs->path);
-    return s;
+    return rewrite(hs, err);
+}
+
+enum status hard_state_advance(struct hard_state *hs, uint64_t age, uint32_t terms, struct err *err)
+{
+    ASSERT(!hs->runs && list_is_empty(&hs->waiting));
+    *stored_age(hs) = age;
+    for (size_t i = 0; i < hs->slots_n && terms > 0; i++) {
+        struct hard_state_value *v = &hs->slots[i].value;
+        if (hs->slots[i].raft_group == 0 || v->term == 0 || v->term > INT32_MAX - terms) continue;
+        v->term += terms;
+        v->vote = 0;
+    }
+    return rewrite(hs, err);
 }
 
 void hard_state_end(struct hard_state *hs, void (*on_ended)(void *owner), void *owner)

@@ -74,6 +74,10 @@ void hard_state_forget(struct hard_state *hs, uint64_t raft_group, uint64_t repl
  * slot `id` of raft group 0 to `value`, in one atomic write. */
 enum status hard_state_forget_ends(struct hard_state *hs, uint64_t id,
                                    struct hard_state_value value, struct err *err);
+/* Blocking, before the first put. Sets the age, and moves every replica `terms` terms ahead, in one
+ * atomic write. */
+enum status hard_state_advance(struct hard_state *hs, uint64_t age, uint32_t terms,
+                               struct err *err);
 /* A write and a sync for nothing but their duration, unless some run already: the watchdog's pulse. */
 void hard_state_probe(struct hard_state *hs, bool ages);
 /* A number that the file holds durably. It grows with each pulse that `ages`, and in no other way: a file that says

@@ -107,6 +107,8 @@ static bool has_dry_run(enum admin_command_kind kind)
 {
     switch (kind) {
     case ADMIN_COMMAND_KIND_CONTROLLER_REMOVE:
+    case ADMIN_COMMAND_KIND_CONTROLLER_REPLACE:
+    case ADMIN_COMMAND_KIND_BROKER_ACCEPT:
     case ADMIN_COMMAND_KIND_BROKER_REPLACE:
     case ADMIN_COMMAND_KIND_BROKER_REMOVE:
     case ADMIN_COMMAND_KIND_PARTITION_REASSIGN:
@@ -142,7 +144,9 @@ void serve_admin_command(struct request *take_r)
     switch (c->q.kind) {
     case ADMIN_COMMAND_KIND_CONTROLLER_ADD: admin_controller_add(c); return;
     case ADMIN_COMMAND_KIND_CONTROLLER_REMOVE: admin_controller_remove(c); return;
-    case ADMIN_COMMAND_KIND_BROKER_REPLACE: admin_broker_replace(c); return;
+    case ADMIN_COMMAND_KIND_CONTROLLER_REPLACE: admin_controller_replace(c); return;
+    case ADMIN_COMMAND_KIND_BROKER_ACCEPT: admin_broker_accept(c); return;
+    case ADMIN_COMMAND_KIND_BROKER_REPLACE: admin_broker_replace_any(c); return;
     case ADMIN_COMMAND_KIND_BROKER_REMOVE: admin_broker_remove(c); return;
     case ADMIN_COMMAND_KIND_PARTITION_REASSIGN: admin_partition_reassign(c); return;
     case ADMIN_COMMAND_KIND_PARTITION_REPLACE: admin_partition_replace(c); return;

@@ -51,6 +51,12 @@ void admin_controller_remove(struct admin_command *take_c);
 void admin_broker_replace(struct admin_command *take_c);
 void admin_broker_remove(struct admin_command *take_c);
 
+/* admin_outdated.c */
+void admin_broker_accept(struct admin_command *take_c);
+/* For a broker with an outdated or a new data directory. */
+void admin_broker_replace_any(struct admin_command *take_c);
+void admin_controller_replace(struct admin_command *take_c);
+
 /* admin_operations.c */
 void admin_rebalance(struct admin_command *take_c);
 void admin_broker_decommission(struct admin_command *take_c);

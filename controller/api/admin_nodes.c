@@ -166,9 +166,12 @@ void admin_broker_replace(struct admin_command *take_c)
     m.replace_broker.node_id = c->q.broker_id;
     admin_command_propose(
         c, &m,
-        arena_printf(c->arena,
-                     "its lost replicas are being re-created under new ids and copied from the "
-                     "other brokers"));
+        arena_printf(
+            c->arena,
+            c->q.is_dry_run
+                ? "The replicas in its old data directory are given up."
+                : "its lost replicas are being re-created under new ids and copied from the "
+                  "other brokers"));
 }
 
 void admin_broker_remove(struct admin_command *take_c)

@@ -1,10 +1,12 @@
 #include "controller/api/admission.h"
 
 #include "common/net/allow.h"
+#include "common/node/directory_check.h"
 #include "common/node/node_checks.h"
 #include "common/security/access.h"
 #include "controller/api/authority.h"
 #include "controller/context/context.h"
+#include "proto/gen/hello.h"
 
 static struct authority_caller caller_of(struct controller *c, const struct caller *from)
 {
@@ -106,7 +108,7 @@ static const char *judge_broker(struct controller *c, const struct greeting *g)
     uint64_t draw = is_offered ? row.draw : row.folder_draw;
     if (is_same && g->boot < boot)
         why =
-            "its data directory is an outdated copy, because a later start was already registered. Restart it with an empty data directory";
+            "its data directory is an outdated copy, because a later start was already registered";
     else if (is_same && g->boot == boot && g->draw != draw)
         why = "another process runs from a copy of its data directory";
     else if (is_same && row.state == BROKER_REMOVED)
@@ -148,4 +150,70 @@ const char *admission_may_greet(void *owner, const struct greeting *theirs,
     if (why == NULL && theirs->process.role == PROCESS_BROKER)
         why = admit_broker(c, theirs, caller);
     return why;
+}
+
+/* ---- checks of data directories ---- */
+
+void admission_list_witnesses(void *owner)
+{
+    struct controller *c = owner;
+    struct controller_rows controllers = { 0 };
+    struct broker_rows brokers = { 0 };
+    struct arena arena;
+    arena_init(&arena, MIB(16));
+    (void)query_controllers(metadata_group_store(c->metadata), &arena, &controllers);
+    (void)query_brokers(metadata_group_store(c->metadata), &arena, &brokers);
+    directory_check_add_controllers(c->node.check, &c->config->controllers);
+    for (size_t i = 0; i < controllers.n; i++) {
+        const struct controller_row *row = &controllers.at[i];
+        directory_check_add_witness(c->node.check,
+                                    (struct process_id){ row->node_id, PROCESS_CONTROLLER },
+                                    row->host, row->port);
+    }
+    for (size_t i = 0; i < brokers.n; i++) {
+        const struct broker_row *row = &brokers.at[i];
+        for (size_t j = 0; j < row->listeners_n; j++)
+            if (strcmp(row->listeners[j].name, "control") == 0)
+                directory_check_add_witness(c->node.check,
+                                            (struct process_id){ row->node_id, PROCESS_BROKER },
+                                            row->listeners[j].host, row->listeners[j].port);
+    }
+    arena_close(&arena);
+}
+
+/* A registration is committed, so it is evidence on a controller that has never met that run. */
+static void show_registration(struct controller *c, const struct greeting *broker,
+                              struct hello_run *seen)
+{
+    struct arena arena;
+    struct broker_row row;
+    arena_init(&arena, MIB(1));
+    if (query_broker(metadata_group_store(c->metadata), &arena, broker->process.node_id, &row) ==
+        STATUS_OK) {
+        struct greeting registered = { .process = broker->process,
+                                       .folder_id = row.folder_id,
+                                       .boot = row.folder_boot,
+                                       .draw = row.folder_draw };
+        if (greeting_is_outdated(broker, &registered)) {
+            registered.age = seen->age;
+            *seen = hello_run_of(&registered);
+        }
+    }
+    arena_close(&arena);
+}
+
+void admission_on_check(void *owner, const struct request *hello, struct hello_testimony *out)
+{
+    struct controller *c = owner;
+    const struct hello_request *q = REQUEST_DECODED(hello, hello);
+    struct greeting theirs = greeting_of(&q->me);
+    if (theirs.process.role == PROCESS_BROKER) show_registration(c, &theirs, &out->seen);
+    if (q->standing != STANDING_OUTDATED) return;
+    if (theirs.process.role == PROCESS_BROKER) /* it is listed once, as outdated */
+        outsiders_note_broker(&c->outsiders, &theirs, hello->caller->address, NULL, 0);
+    struct outdated_node *node =
+        outdated_nodes_note(&c->outdated, &theirs, hello->caller, env_now_ms(c->env));
+    if (node == NULL) return;
+    node->port = q->port;
+    out->decision = (enum hello_decision)node->decision;
 }

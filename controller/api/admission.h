@@ -19,4 +19,8 @@ const char *admission_check_address(void *owner, struct process_id process,
 const char *admission_may_greet(void *owner, const struct greeting *theirs,
                                 const struct caller *caller);
 
+struct hello_testimony;
+void admission_list_witnesses(void *owner);
+void admission_on_check(void *owner, const struct request *hello, struct hello_testimony *out);
+
 #endif

@@ -1,5 +1,6 @@
 /* ControllerDiscover: who are the controllers, who leads, which cluster. Any controller answers, also
  * one without a cluster. Genesis is how that one comes to a cluster. */
+#include "common/node/directory_check.h"
 #include "controller/api/handlers.h"
 #include "controller/state/query.h"
 #include "proto/gen/controller_discover.h"
@@ -38,6 +39,12 @@ void serve_controller_discover(struct request *take_r)
 {
     struct controller *c = controller_of(take_r);
     struct controller_discover_response a;
+    char reason[256];
+    if (c->node.identity.standing == STANDING_OUTDATED &&
+        !directory_check_has_passed(c->node.check, reason)) {
+        refuse_controller_discover(take_r, STATUS_NOT_READY, reason);
+        return;
+    }
     controller_discover_response_init(&a);
     if (!founder_describe(c->founder, &take_r->arena, &a) || !add_members(c, &take_r->arena, &a)) {
         request_hang_up(take_r, "ControllerDiscover exceeds the memory limit of one request");

@@ -12,6 +12,7 @@
 #include "controller/api/security_report.h"
 #include "controller/api/status.h"
 #include "controller/api/status_operations.h"
+#include "controller/api/status_outdated.h"
 #include "controller/api/status_outsiders.h"
 #include "controller/api/status_subjects.h"
 #include "controller/api/upgrade.h"
@@ -77,6 +78,8 @@ static const char *absence_of(struct status_answer *x, struct process_id p)
     const struct mesh *mesh = x->controller->node.mesh;
     const char *refusal = mesh_refusal(mesh, p);
     const struct link *k = mesh_link(x->controller->node.mesh, p);
+    if (outdated_nodes_find(&x->controller->outdated, p, NULL) != NULL)
+        return "its data directory is an outdated copy";
     if (refusal != NULL) return arena_printf(x->arena, "%s", refusal);
     if (mesh_is_up(mesh, p))
         return "it runs with a different data directory than the one registered for "
@@ -429,6 +432,7 @@ static bool add_leader_facts(struct status_answer *x)
     struct controller *c = x->controller;
     if (!add_brokers(x) || !add_partitions(x) || !add_upgrade(x)) return false;
     if (!status_add_remote(c, x->arena, &x->a)) return false;
+    if (!status_add_outdated(c, x->arena, &x->a)) return false;
     if (!status_add_outsiders(c, x->arena, &x->a)) return false;
     if (x->q.first_partition == 0 &&
         !mirroring_findings(c->mirroring, x->arena, &x->a.mirror_findings))

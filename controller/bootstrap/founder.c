@@ -64,16 +64,25 @@ static void close_links(struct founder *f)
     }
 }
 
-static enum status run(struct founder *f, struct err *err)
+static enum status require_log(const struct founder *f, struct err *err)
 {
-    struct metadata_birth birth = birth_of(&f->state);
-    enum status s = metadata_group_start(f->opts.metadata, &birth, err);
+    char path[256];
+    snprintf(path, sizeof path, "%s/metadata", f->opts.node->identity.folder);
+    enum status s = env_path_exists(f->opts.env, path);
+    if (s != STATUS_OK) err_set(err, "%s: %s", path, status_text(s));
     if (s == STATUS_NOT_FOUND)
         err_set(err,
                 "%s: the metadata log of controller %d is missing, so it must not vote "
                 "under its old replica id. Restart it with an empty data directory, then "
                 "run `flotilla controller add`.",
                 f->opts.config->data, f->opts.config->node_id);
+    return s;
+}
+
+static enum status run(struct founder *f, struct err *err)
+{
+    struct metadata_birth birth = birth_of(&f->state);
+    enum status s = metadata_group_start(f->opts.metadata, &birth, err);
     if (s != STATUS_OK) return s;
     f->is_started = true;
     f->waits_for[0] = '\0';
@@ -101,12 +110,15 @@ enum status founder_new(const struct founder_opts *opts, struct founder **out, s
     struct err no_room;
     if (s == STATUS_OK && f->state.phase != FOUNDING_EMPTY) /* one twin may be damaged */
         (void)founding_file_write(opts->env, opts->config->data, &f->state, &no_room);
-    if (s == STATUS_OK && f->state.phase == FOUNDING_STARTED) s = run(f, err);
+    if (s == STATUS_OK && f->state.phase == FOUNDING_STARTED) s = require_log(f, err);
     return s;
 }
 
 void founder_begin(struct founder *f)
 {
+    struct err err;
+    if (f->state.phase == FOUNDING_STARTED && run(f, &err) != STATUS_OK)
+        env_fatal(f->opts.env, "cannot open the metadata log error=\"%s\"", err.text);
     if (f->is_started) return;
     for (size_t i = 0; i < f->peers_n; i++) founder_open_link(&f->peers[i]);
     founder_decide_soon(f);
@@ -341,7 +353,8 @@ static void on_decide(struct env_deferred *d)
     struct founder *f = CONTAINER_OF(d, struct founder, decide);
     struct founding_peer peers[LIMIT_CONTROLLERS];
     struct founding_decision decision;
-    if (f->is_started || f->is_closing) return;
+    if (f->is_started || f->is_closing || f->opts.node->identity.standing != STANDING_MEMBER)
+        return;
     struct founding_facts facts = facts_of(f, peers);
     founding_decide(&facts, &decision);
     switch (decision.step) {

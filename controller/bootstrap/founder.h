@@ -20,7 +20,7 @@ struct founder_opts {
     struct node *node;
     const struct config_controller *config;
     struct metadata_group *metadata;
-    /* The metadata group was started; from founder_new, too. */
+    /* The metadata group was started; from founder_begin, too. */
     void (*on_started)(void *owner);
     void *owner;
 };

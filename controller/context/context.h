@@ -9,6 +9,7 @@
 #include "common/node/node.h"
 #include "common/raft/catch_up.h"
 #include "controller/bootstrap/founder.h"
+#include "controller/context/outdated_nodes.h"
 #include "controller/context/outsiders.h"
 #include "controller/reconcile/quorum.h"
 #include "controller/reconcile/reconciler.h"
@@ -71,6 +72,7 @@ struct controller {
     /* A newcomer that `controller add` asks to be linked to before it is a member. */
     struct list candidates;
     struct outsiders outsiders;
+    struct outdated_nodes outdated;
     /* private */
     struct node_program program;
     struct env_deferred peers; /* whom to be linked to */

@@ -29,6 +29,7 @@
 #include "common/base/assert.h"
 #include "common/base/host_port.h"
 #include "common/node/node.h"
+#include "common/node/verdict.h"
 #include "common/raft/configuration.h"
 #include "controller/bootstrap/founding_file.h"
 #include "controller/context/context.h"
@@ -453,7 +454,7 @@ static void refuse(struct refounder *r, const struct refounding_decision *d)
             "controller %d it forms a majority, so the cluster needs no recovery. "
             "Nothing was changed.\n"
             "Start controller %d without --recover. If one of the two then reports "
-            "corrupt files, stop that one and recover from the other.\n",
+            "corrupt files or an outdated copy, stop that one and recover from the other.\n",
             other, at, node_id, node_id);
         break;
     }
@@ -517,7 +518,8 @@ static void on_answers(void *owner)
     struct refounding_facts facts = {
         .phase = r->state.phase,
         .has_metadata = has_metadata(r),
-        .is_damaged = r->log == NULL || r->has_bad_entry || tables_are_behind(r),
+        .is_damaged = r->log == NULL || r->has_bad_entry || tables_are_behind(r) ||
+                      r->node.identity.standing == STANDING_OUTDATED || r->opts.is_forced,
         .votes = r->votes,
         .peers = r->peers,
         .peers_n = r->peers_n,
@@ -783,13 +785,25 @@ static void say_done(struct refounder *r)
            "ID@HOST:PORT` for each.\n");
 }
 
+/* The recovered directory is the last copy, whatever the brokers have seen of it before. */
+static enum status accept_directory(struct refounder *r, struct err *err)
+{
+    struct directory_verdict v;
+    (void)verdict_read(&r->node.identity, &v);
+    v.decision = HELLO_DECISION_ACCEPT;
+    enum status s = verdict_write(&r->node.identity, &v);
+    if (s != STATUS_OK) err_set(err, "%s/verdict: %s", r->opts.config->data, status_text(s));
+    return s;
+}
+
 static void on_promised(struct hard_state_put *put)
 {
     struct refounder *r = CONTAINER_OF(put, struct refounder, promise);
     struct founding_state next = r->state;
     struct err err = { { 0 } };
     next.phase = FOUNDING_STARTED;
-    enum status s = founding_file_write(r->env, r->opts.config->data, &next, &err);
+    enum status s = accept_directory(r, &err);
+    if (s == STATUS_OK) s = founding_file_write(r->env, r->opts.config->data, &next, &err);
     if (s == STATUS_DISK_FULL)
         no_room(r);
     else if (s != STATUS_OK)

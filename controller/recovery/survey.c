@@ -167,6 +167,7 @@ struct survey *survey_start(const struct survey_opts *opts)
     struct survey *s = calloc(1, sizeof *s);
     ASSERT(s != NULL);
     s->opts = *opts;
+    opts->self->standing = STANDING_RECOVERING;
     s->result.newest = opts->backup;
     s->deadline_ms = env_now_ms(opts->env) + SURVEY_MS;
     arena_init(&s->arena, 0);

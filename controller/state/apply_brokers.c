@@ -95,8 +95,7 @@ static bool need_newest_start(struct applying *a, const struct metadata_command_
     if (x->boot < boot)
         reject(a, STATUS_FENCED, KAFKA_CLUSTER_AUTHORIZATION_FAILED,
                "Broker %d rejected: its data directory is an outdated copy (start counter "
-               "%llu, but %llu has already registered). Restart it with an empty data "
-               "directory.",
+               "%llu, but %llu has already registered).",
                (int)x->node_id, (unsigned long long)x->boot, (unsigned long long)boot);
     else if (x->boot == boot && x->draw != draw)
         reject(a, STATUS_CONFLICT, KAFKA_CLUSTER_AUTHORIZATION_FAILED,

@@ -269,6 +269,10 @@ static enum status find_cluster(struct controllers *s, struct client *c, uint64_
         if (is_founded) {
             learn_members(s, &d);
             client_use(s, &d);
+        } else if (status == STATUS_OK && status_of_code(d.error_code) == STATUS_NOT_READY) {
+            err_set(err, "%.*s", (int)d.error_message.n, (const char *)d.error_message.at);
+            loop_sleep(s->loop, FOUNDING_PAUSE_MS);
+            status = STATUS_TIMED_OUT;
         } else if (status == STATUS_OK && d.error_code != 0) {
             status = status_of_code(d.error_code);
             err_set(err, "a controller rejected the request: %.*s", (int)d.error_message.n,

@@ -6,6 +6,7 @@
 
 #include "broker/broker.h"
 #include "common/base/assert.h"
+#include "common/node/directory_check.h"
 #include "common/raft/replica_private.h"
 #include "controller/controller.h"
 #include "controller/mirror/mirroring.h"
@@ -19,7 +20,7 @@
 
 enum { CONFIG_TEXT = 2048 };
 /* More than FLOTILLA_NODES, which sizes the workloads and checkers of the randomized runs. */
-enum { NODES_MAX = BROKER(120) };
+enum { NODES_MAX = FLOTILLA_CLONE };
 
 struct node_of_flotilla;
 
@@ -36,7 +37,7 @@ struct incarnation {
 
 struct node_of_flotilla {
     struct flotilla *f;
-    int number; /* CONTROLLER(n) or BROKER(n) */
+    int number; /* CONTROLLER(n) or BROKER(n); of a clone, that of its original */
     char name[32];
     struct sim_disk *disk;
     struct sim_process *process;
@@ -166,6 +167,10 @@ static void on_death(void *arg, struct sim_process *p)
 {
     struct flotilla *f = arg;
     while (number_of_process(f, p) == 0 && f->next != arg) f = f->next;
+    if (sim_process_fatal(p) != NULL &&
+        strstr(sim_process_fatal(p), DIRECTORY_CHECK_RESTART) != NULL &&
+        flotilla_try_start(f, number_of_process(f, p)))
+        return;
     f->deaths++;
     if (f->opts.may_die) return;
     if (f->on_death != NULL && f->on_death(f->on_death_arg, number_of_process(f, p))) return;
@@ -185,7 +190,7 @@ static void node_init(struct flotilla *f, int node)
     ASSERT(length < (int)sizeof n->name);
     n->disk = sim_disk_new(f->sim, f->opts.disk);
     n->process = sim_process_new(f->sim, n->name, n->disk);
-    n->config = config_of(f, node, NULL);
+    if (node != FLOTILLA_CLONE) n->config = config_of(f, node, NULL);
 }
 
 static bool exists(const struct flotilla *f, int node)
@@ -195,7 +200,7 @@ static bool exists(const struct flotilla *f, int node)
 
 static void nodes_init(struct flotilla *f)
 {
-    ASSERT(BROKER(f->opts.brokers) <= NODES_MAX);
+    ASSERT(BROKER(f->opts.brokers) < FLOTILLA_CLONE);
     for (int i = 1; i <= f->opts.controllers; i++) node_init(f, CONTROLLER(i));
     for (int i = 1; i <= f->opts.brokers; i++) node_init(f, BROKER(i));
 }
@@ -515,6 +520,33 @@ void flotilla_wipe(struct flotilla *f, int node)
     sim_disk_remove(f->nodes[node].disk, "data");
 }
 
+void flotilla_restore_snapshot(struct flotilla *f, int node, const struct sim_disk *snapshot)
+{
+    flotilla_wipe(f, node);
+    sim_disk_copy(f->nodes[node].disk, "data", snapshot, "data");
+}
+
+void flotilla_clone(struct flotilla *f, int node, const struct sim_disk *snapshot)
+{
+    struct node_of_flotilla *clone = &f->nodes[FLOTILLA_CLONE];
+    if (!exists(f, FLOTILLA_CLONE)) node_init(f, FLOTILLA_CLONE);
+    config_free(clone->config);
+    char kafka[80], control[80];
+    snprintf(kafka, sizeof kafka, "listeners.kafka.advertised=%s:%d", clone->name, KAFKA_PORT);
+    snprintf(control, sizeof control, "listeners.control.advertised=%s:%d", clone->name,
+             BROKER_PORT);
+    clone->config =
+        config_of(f, node, is_controller(node) ? NULL : (const char *[]){ kafka, control, NULL });
+    clone->number = node;
+    flotilla_restore_snapshot(f, FLOTILLA_CLONE, snapshot);
+}
+
+bool flotilla_is_member(struct flotilla *f, int node)
+{
+    const struct node *n = flotilla_node(f, node);
+    return n != NULL && n->identity.standing == STANDING_MEMBER;
+}
+
 bool flotilla_is_alive(const struct flotilla *f, int node)
 {
     const struct node_of_flotilla *n = &f->nodes[node];
@@ -544,8 +576,8 @@ struct controller *flotilla_controller(struct flotilla *f, int n)
 const struct node *flotilla_node(struct flotilla *f, int node)
 {
     if (!exists(f, node) || !flotilla_is_alive(f, node)) return NULL;
-    return is_controller(node) ? &f->nodes[node].run->controller->node
-                               : &f->nodes[node].run->broker->node;
+    return is_controller(f->nodes[node].number) ? &f->nodes[node].run->controller->node
+                                                : &f->nodes[node].run->broker->node;
 }
 
 size_t flotilla_deaths(const struct flotilla *f)

@@ -14,6 +14,8 @@ enum { CONTROLLER_PORT = 9190, KAFKA_PORT = 9092, BROKER_PORT = 9093 };
 #define CONTROLLER(n) (n)
 #define BROKER(n) (FLOTILLA_CONTROLLERS + (n))
 enum { FLOTILLA_NODES = FLOTILLA_CONTROLLERS + FLOTILLA_BROKERS };
+/* A spare machine beyond all others; see flotilla_clone. */
+enum { FLOTILLA_CLONE = BROKER(121) };
 
 struct flotilla;
 struct broker;
@@ -75,6 +77,12 @@ bool flotilla_restore_from_brokers(struct flotilla *f, int node, int broker, cha
 void flotilla_reconfigure(struct flotilla *f, int node, const char *const *sets);
 /* Its disk is empty from now on. It is dead. */
 void flotilla_wipe(struct flotilla *f, int node);
+/* Replaces the data directory of a dead node by the one on `snapshot`. */
+void flotilla_restore_snapshot(struct flotilla *f, int node, const struct sim_disk *snapshot);
+/* FLOTILLA_CLONE, which is dead, becomes a copy of that node. A broker advertises its new address. */
+void flotilla_clone(struct flotilla *f, int node, const struct sim_disk *snapshot);
+/* It runs, and its data directory has passed the check. */
+bool flotilla_is_member(struct flotilla *f, int node);
 bool flotilla_is_alive(const struct flotilla *f, int node);
 struct sim_process *flotilla_process(struct flotilla *f, int node);
 struct sim_disk *flotilla_disk(struct flotilla *f, int node);

@@ -25,7 +25,7 @@ static const struct storm_part *const parts[] = {
     &starvation_part,     &weather_part, &people_part, &rot_part,    &strangers_part,
     &crew_part,           &keys_part,    &ends_part,   &ghost_part,  &echo_part,
     &commands_part,       &orphans_part, &liar_part,   &wanted_part, &votes_part,
-    &firewall_part,       &tails_part,
+    &firewall_part,       &tails_part,   &copies_part,
 #define X(name, tag, every) &name##_part,
     SCENARIO_WORKLOADS(X)
 #undef X
@@ -211,7 +211,7 @@ static void clients_begin(struct storm *s)
 
 static void begin(struct storm *s, const struct scenario *sc)
 {
-    struct option_texts texts;
+    static struct option_texts texts; /* a clone is configured with them later */
     struct flotilla_opts o = options_of(sc, &texts);
     struct sim_opts so = sim_opts_default();
     so.link_us.max = 1000 * (uint64_t)scenario_setting(sc, SETTING_link_ms);

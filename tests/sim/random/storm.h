@@ -21,6 +21,7 @@ struct weather;
 struct people;
 struct strangers;
 struct rot;
+struct copies;
 struct crew;
 struct keys;
 struct ends;
@@ -54,7 +55,7 @@ struct storm {
     struct people *people;
     struct strangers *strangers;
     struct rot *rot;
-    int revenant; /* runs with an old copy of its folder, of which nothing is asked; 0: nobody */
+    struct copies *copies;
     struct crew *crew; /* NULL: this night has no consumer group */
     struct keys *keys; /* NULL: nor a compacted topic */
     struct ends *ends;
@@ -87,8 +88,8 @@ struct storm_part {
     void (*end)(struct storm *s);
     void (*release)(struct storm *s); /* the cluster has been freed */
 };
-extern const struct storm_part weather_part, people_part, rot_part, strangers_part, crew_part,
-    keys_part, ends_part, ghost_part, echo_part, commands_part, orphans_part, liar_part,
+extern const struct storm_part weather_part, people_part, rot_part, copies_part, strangers_part,
+    crew_part, keys_part, ends_part, ghost_part, echo_part, commands_part, orphans_part, liar_part,
     wanted_part, votes_part, firewall_part, starvation_part;
 #define X(name, tag, every) extern const struct storm_part name##_part;
 SCENARIO_WORKLOADS(X)
@@ -125,6 +126,7 @@ bool storm_can_lose_one(struct storm *s);
 void storm_loses_one(struct storm *s, int node);
 /* The one whose disk rots, all night. */
 int storm_bad_broker(const struct storm *s);
+int storm_bad_controller(const struct storm *s);
 /* Whether rot may have taken a replica from another broker than n. */
 bool storm_may_have_lost_another(const struct storm *s, int n);
 /* Whether that log is not what was written any more. */

@@ -249,7 +249,7 @@ static void on_answer(struct storm *s, struct talk *t, int from, struct reader *
     {
         struct command *c = LIST_ENTRY(node, struct command, node);
         if (c->header.correlation_id != header.correlation_id) break;
-        if (is_obeyed[position++] && from != s->revenant) was_obeyed(s, from, c);
+        if (is_obeyed[position++]) was_obeyed(s, from, c);
         list_remove(&c->node);
         free(c);
     }
@@ -313,7 +313,7 @@ static void look(void *arg)
     int chief = flotilla_leader(s->f);
     if (chief != 0) note_foundings(s, flotilla_controller(s->f, chief));
     for (int i = 1; i <= flotilla_brokers(s->f); i++)
-        if (flotilla_broker(s->f, i) != NULL && BROKER(i) != s->revenant)
+        if (flotilla_is_member(s->f, BROKER(i)))
             no_erasure_is_forgotten(s, BROKER(i), flotilla_broker(s->f, i));
     sim_at(s->sim, LOOK_MS, look, s);
 }

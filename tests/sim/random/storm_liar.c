@@ -322,7 +322,7 @@ static void dial_peers(void *arg)
 static struct liar *liar_new(struct storm *s, int node, uint64_t for_ms)
 {
     const struct node *n = node == 0 ? NULL : flotilla_node(s->f, node);
-    if (n == NULL || node == s->revenant) return NULL;
+    if (n == NULL) return NULL;
     struct sim_process *beside = flotilla_process(s->f, node);
     struct liar *l = calloc(1, sizeof *l);
     ASSERT(l != NULL);
@@ -334,6 +334,7 @@ static struct liar *liar_new(struct storm *s, int node, uint64_t for_ms)
                             sim_process_new_beside(beside, "liar", sim_disk_new(s->sim, NULL)),
                         .identity = n->identity,
                         .next = s->liars };
+    l->identity.age = 0; /* it would fall behind that of the real process */
     s->liars = l;
     sim_process_call(l->process, dial_peers, l);
     sim_at(s->sim, ROUND_MS, on_round, l);

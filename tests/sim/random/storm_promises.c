@@ -494,7 +494,7 @@ static void see_process(struct promises *p, int node)
         node > FLOTILLA_CONTROLLERS ? flotilla_broker(p->s->f, node - FLOTILLA_CONTROLLERS) : NULL;
     const struct controller *c =
         node <= FLOTILLA_CONTROLLERS ? flotilla_controller(p->s->f, node) : NULL;
-    bool is_there = (b != NULL || c != NULL) && node != p->s->revenant;
+    bool is_there = b != NULL || c != NULL;
     uint64_t runs = is_there ? sim_process_runs(flotilla_process(p->s->f, node)) : 0;
     s->is_news = runs != s->runs;
     if (!s->is_news) return;
@@ -529,8 +529,7 @@ static void look_long(struct promises *p)
     for (int i = 1; i <= flotilla_brokers(f); i++) {
         const struct broker *b = flotilla_broker(f, i);
         if (b == NULL) continue;
-        if (BROKER(i) != p->s->revenant)
-            catalog_each(b->catalog, all_know_the_same_of_producers, p);
+        catalog_each(b->catalog, all_know_the_same_of_producers, p);
         no_earlier_boot_is_let_in(p, BROKER(i));
         memory_stays_within_its_bound(p, &b->node.account);
         memory_stays_within_its_bound(p, &b->peers_account);
@@ -575,7 +574,7 @@ static bool is_worth_a_look(struct promises *p, int writer, uint64_t value)
     return p->acked++ % ONE_IN == 0 || value < p->written_at_repeat[writer];
 }
 
-/* I5, P1. What was sent before a folder was lost may have been there. */
+/* I5, P1. What was sent before a folder was lost may have been there, which excuses that one disk. */
 static void what_is_acknowledged_is_on_two_disks(void *arg, const struct kafka_writer *w,
                                                  uint64_t value)
 {
@@ -583,13 +582,13 @@ static void what_is_acknowledged_is_on_two_disks(void *arg, const struct kafka_w
     char text[64];
     int disks = 0;
     int writer = writer_number(p->s, w);
-    if (writer < 0 || !is_worth_a_look(p, writer, value) || value < p->written_at_loss[writer])
-        return;
+    if (writer < 0 || !is_worth_a_look(p, writer, value)) return;
+    int needed = value < p->written_at_loss[writer] ? 1 : 2;
     snprintf(text, sizeof text, "%s/%" PRIu64, kafka_writer_name(w), value);
     for (int i = 1; i <= flotilla_brokers(p->s->f) && disks < 2; i++)
         disks += disks_have_value(p->s->f, BROKER(i), text);
     /* The response to a repeated batch may come after its record has left the disks. */
-    if (disks < 2 && !storm_bucket_has_value(p->s, text))
+    if (disks < needed && !storm_bucket_has_value(p->s, text))
         BROKEN(p, "an acknowledged record is on %d disks only: %s", disks, text);
 }
 

@@ -1,6 +1,6 @@
 /* One broker's disk does not keep what it was given: bits turn, blocks cannot be read or hold what was meant
- * for another place, the end of a file or a replica's folder is gone, votes are illegible, or somebody puts an old copy in its
- * place. It is the same broker all night, so two others have everything (P7), and it loses votes or ends
+ * for another place, the end of a file or a replica's folder is gone, or votes are illegible.
+ * It is the same broker all night, so two others have everything (P7), and it loses votes or ends
  * only when they do. What does not mend itself is replaced, by the controllers or by people.
  * Bits turn in one controller's log, too.
  *
@@ -27,15 +27,12 @@ int storm_bad_broker(const struct storm *s)
     return bad_broker(s);
 }
 
-static int bad_controller(const struct storm *s)
+int storm_bad_controller(const struct storm *s)
 {
     return CONTROLLER(1 + (int)(s->scenario->world % (uint64_t)flotilla_controllers(s->f)));
 }
 
 struct rot {
-    /* Of the bad broker's folder, and of a controller's; NULL: nobody made one. */
-    struct sim_disk *backups[2];
-    struct greeting backed_up[2];
     bool has_hit[2]; /* indexes, logs */
     struct rotten {
         int node;
@@ -151,7 +148,7 @@ static bool flip_at_controller(struct storm *s, const int32_t *a)
 {
     struct some_file file;
     uint64_t end;
-    int node = bad_controller(s);
+    int node = storm_bad_controller(s);
     if (flotilla_controllers(s->f) < 3 || !some_sealed_of(s, node, true, &file, &end) ||
         has_holes(s, node, &file))
         return false;
@@ -324,88 +321,10 @@ static bool lose_folder(struct storm *s, const int32_t *a)
     return while_away(s, folder_gone);
 }
 
-/* ---- an old copy ---- */
-
-static int node_with_backup(const struct storm *s, int which)
-{
-    return which == 0 ? bad_broker(s) : bad_controller(s);
-}
-
-static void back_up(struct storm *s, int which)
-{
-    struct rot *r = s->rot;
-    int node = node_with_backup(s, which);
-    const struct node *n = flotilla_node(s->f, node);
-    if (r->backups[which] != NULL || n == NULL) return;
-    r->backups[which] = sim_disk_new(s->sim, NULL);
-    sim_disk_copy(r->backups[which], "data", flotilla_disk(s->f, node), "data");
-    r->backed_up[which] = (struct greeting){ .process = n->identity.process,
-                                             .folder_id = n->identity.folder_id,
-                                             .boot = n->identity.boot,
-                                             .age = host_age(n->host) };
-}
-
-/* Every other process that votes with it, or decides about it, runs and has heard of later promises than the
- * copy knows: who has not could not tell it. */
-static bool all_would_know(struct storm *s, int which)
-{
-    const struct greeting *was = &s->rot->backed_up[which];
-    for (int i = 1; i <= (which == 0 ? FLOTILLA_NODES : FLOTILLA_CONTROLLERS); i++) {
-        if (i == node_with_backup(s, which) || flotilla_process(s->f, i) == NULL) continue;
-        const struct node *n = flotilla_node(s->f, i);
-        const struct greeting *g = n == NULL ? NULL : acquaintances_find(n->known, was->process);
-        if (g == NULL || !uuid_equal(g->folder_id, was->folder_id) ||
-            (g->boot <= was->boot + 1 && g->age <= was->age + 1))
-            return false;
-    }
-    return true;
-}
-
-static void nobody_takes_it_for_what_it_was(struct storm *s, int which)
-{
-    const struct node *revenant = flotilla_node(s->f, s->revenant);
-    for (int i = 1; revenant != NULL && i <= FLOTILLA_NODES; i++) {
-        const struct node *n = i == s->revenant ? NULL : flotilla_node(s->f, i);
-        const struct greeting *g =
-            n == NULL ? NULL : acquaintances_find(n->known, revenant->identity.process);
-        if (g != NULL && g->draw == revenant->identity.draw && (which == 0 || i < BROKER(1)))
-            storm_fail(s, "a process with an old copy of its folder is taken for what it was");
-    }
-}
-
-static bool can_be_lost(struct storm *s, int which)
-{
-    return which == 0 ? storm_can_lose_one(s) : storm_can_lose_controller(s);
-}
-
-/* P6: it is refused, and votes for nobody; people give it an empty folder then. */
-static bool old_copy(struct storm *s, const int32_t *a)
-{
-    int which = a[1], node = node_with_backup(s, which);
-    if (s->rot->backups[which] == NULL || !can_be_lost(s, which) || !all_would_know(s, which))
-        return false;
-    if (flotilla_is_alive(s->f, node)) flotilla_kill(s->f, node, SIM_POWER_LOSS);
-    if (which == 0) storm_loses_one(s, node);
-    flotilla_wipe(s->f, node);
-    sim_disk_copy(flotilla_disk(s->f, node), "data", s->rot->backups[which], "data");
-    s->revenant = node;
-    flotilla_try_start(s->f, node);
-    for (int32_t ms = 0; ms < a[0] && all_would_know(s, which); ms++) flotilla_run(s->f, 1);
-    if (all_would_know(s, which)) nobody_takes_it_for_what_it_was(s, which);
-    if (which == 0)
-        storm_wipes_broker(s, node - BROKER(0));
-    else
-        storm_wipes_controller(s, node);
-    s->revenant = 0;
-    return true;
-}
-
 static void begin(struct storm *s)
 {
     s->rot = calloc(1, sizeof *s->rot);
     ASSERT(s->rot != NULL);
-    for (const struct deed *d = s->scenario->deeds; d < s->scenario->deeds + s->scenario->n; d++)
-        if (d->verb->happens == old_copy) back_up(s, d->arguments[1]);
 }
 
 static void end(struct storm *s)
@@ -430,7 +349,6 @@ static const struct verb verbs[] = {
     { "lose-journal", 4, { { ARGUMENT_NONE, 0, 0 } }, lose_journal, true },
     { "lose-index", 2, { { ARGUMENT_NONE, 0, 0 } }, lose_index, true },
     { "lose-folder", 2, { { ARGUMENT_NONE, 0, 0 } }, lose_folder, true },
-    { "old-copy", 9, { { ARGUMENT_MS, 200, 2000 }, { ARGUMENT_NUMBER, 0, 1 } }, old_copy, true },
 };
 
 const struct storm_part rot_part = {

@@ -23,7 +23,6 @@ static void begin(struct storm *s)
 {
     uint64_t length_ms = (uint64_t)scenario_setting(s->scenario, SETTING_length_ms);
     s->shares = share_workload_new(s->f, length_ms);
-    share_workload_ignore_node(s->shares, &s->revenant);
     for (int i = 0; i < JUMPS && s->scenario->world % 2 == 0; i++)
         sim_at(s->sim, storm_dice(s, length_ms), jump_a_clock, s);
 }

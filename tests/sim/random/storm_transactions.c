@@ -10,7 +10,6 @@ enum { LOW_DISK_FREE_BYTES = 900 << 10 }; /* a little less than low_disk */
 static void begin(struct storm *s)
 {
     s->transactions = txn_workload_new(s->f, s->k, STORM_TOPIC);
-    txn_workload_ignore_node(s->transactions, &s->revenant);
 }
 
 static void calm(struct storm *s)

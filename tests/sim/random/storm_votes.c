@@ -90,7 +90,7 @@ static void hears(struct storm *s, const struct sim_sent *x)
     const uint8_t *at = x->bytes.at, *end = at + x->bytes.n;
     if (x->port != BROKER_PORT && x->port != CONTROLLER_PORT) return;
     int node = storm_node_of(s, x->from);
-    if (node == 0 || node == s->revenant) return;
+    if (node == 0) return;
     for (; (at = memmem(at, (size_t)(end - at), magic, sizeof magic)) != NULL; at++)
         hear_frame(s, node, slice_of(at, (size_t)(end - at)));
 }

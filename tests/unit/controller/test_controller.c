@@ -349,7 +349,7 @@ TEST(a_folder_that_was_a_member_is_not_added_again)
 }
 
 /* Copied after its first run and restored after a later one: what it promised since is forgotten. */
-static void restore_after(int runs, const char *said_by_others)
+static void restore_after(int runs)
 {
     struct council c;
     char why[256];
@@ -369,9 +369,7 @@ static void restore_after(int runs, const char *said_by_others)
     assert_true(seat_start(old));
     sim_run_for(c.sim, 10000);
     assert_false(seat_is_ready(old, why));
-    for (int i = 1; i <= 3; i++)
-        if (i != old->n)
-            assert_true(sim_process_trace_count(c.seats[i].process, said_by_others) > 0);
+    assert_non_null(strstr(why, "is an outdated copy"));
     seat_kill(old, SIM_KILL);
     seat_wipe(old);
     assert_true(seat_start(old));
@@ -385,8 +383,8 @@ static void restore_after(int runs, const char *said_by_others)
 
 TEST(an_old_copy_of_a_folder_does_not_vote)
 {
-    restore_after(2, "runs twice from copies of one data directory");
-    restore_after(3, "its data directory is an outdated copy");
+    restore_after(2);
+    restore_after(3);
 }
 
 TEST(nobody_can_be_added_who_does_not_answer)

@@ -31,8 +31,42 @@ static int run_order(struct cli *cli, const struct args *args, enum admin_comman
     return order_send(cli, &q, what, &a);
 }
 
+/* The controllers say first what the command would lose. */
+static int run_lossy_order(struct cli *cli, const struct args *args, enum admin_command_kind kind)
+{
+    struct operation_order order;
+    struct admin_command_response plan;
+    struct await a = AWAIT_ALL;
+    if (!order_parse_id(cli, "broker", args_positional(args, 0), &a.broker)) return CLI_USAGE;
+    order = operation_order(kind, arena_printf(&cli->arena, "broker %d", a.broker));
+    order.request.broker_id = a.broker;
+    order.request.is_forced = args_has(args, "force");
+    order.request.is_dry_run = true;
+    int result = operation_require_level(cli);
+    if (result == CLI_DONE) result = operation_ask(cli, &order, &plan);
+    if (result != CLI_DONE) return result;
+    const char *loss = arena_text(&cli->arena, plan.message);
+    if (args_is_dry_run(args))
+        return dry_run_done(cli,
+                            json_pack("{s:s, s:o}", "what", order.what, "message",
+                                      show_text(plan.message)),
+                            "%s %s. %s", args->command->name, order.what, loss);
+    if (!confirm(cli, "%s This cannot be undone. Continue with %s?", loss, order.what))
+        return CLI_FAILED;
+    order.request.is_dry_run = false;
+    return order_send(cli, &order.request, order.what,
+                      kind == ADMIN_COMMAND_KIND_BROKER_REPLACE ? &a : NULL);
+}
+
+static int run_accept(struct cli *cli, const struct args *args)
+{
+    return run_lossy_order(cli, args, ADMIN_COMMAND_KIND_BROKER_ACCEPT);
+}
+
 static int run_replace(struct cli *cli, const struct args *args)
 {
+    if (args_has(args, "force"))
+        return run_lossy_order(cli, args, ADMIN_COMMAND_KIND_BROKER_REPLACE);
     return run_order(cli, args, ADMIN_COMMAND_KIND_BROKER_REPLACE,
                      "The replicas in the broker's old data directory are given up.");
 }
@@ -110,7 +144,20 @@ static const struct option maintenance_options[] = {
     { 0 },
 };
 
+static const struct option accept_options[] = {
+    { .name = "force",
+      .kind = OPTION_FLAG,
+      .help =
+          "go on although other replicas are offline or behind. The records that only they have are lost, even if they return" },
+    DRY_RUN_OPTION,
+    CONFIRM_OPTION,
+    { 0 },
+};
+
 static const struct option replace_options[] = {
+    { .name = "force",
+      .kind = OPTION_FLAG,
+      .help = "erase an outdated copy although a partition may need it" },
     DRY_RUN_OPTION,
     CONFIRM_OPTION,
     AWAIT_OPTION("wait until all of the broker's replicas are rebuilt"),
@@ -191,11 +238,27 @@ const struct command broker_commands[] = {
           "its replicas at once, because the cause may be a disk that is not mounted. After this command,\n"
           "the replicas get new ids and copy all records from the other replicas. The controllers do the\n"
           "same after replace_after (10 minutes by default), provided that every partition has a healthy\n"
-          "majority without the broker.\n",
+          "majority without the broker.\n"
+          "\n"
+          "Also use it for a running broker whose data directory is an outdated copy. That broker first\n"
+          "erases its data and restarts itself. The command refuses if a partition may need that data.\n",
       .examples = "flotilla broker replace 3\n"
                   "flotilla broker replace 3 --wait --timeout 2h\n",
       .options = replace_options,
       .run = run_replace },
+    { .group = "broker",
+      .name = "accept",
+      .positionals = "BROKER",
+      .summary = "Accept a broker's outdated data as the last copy (may lose records)",
+      .help =
+          "Use this for a running broker that was restored from a snapshot, if partitions have no majority\n"
+          "without it. The command names those partitions. They continue from the longest log that is left,\n"
+          "and may reuse offsets. The broker's other replicas catch up with their leaders and lose nothing.\n"
+          "The broker restarts itself, and every other copy of its data directory is outdated from then on.\n",
+      .examples = "flotilla broker accept 3 --dry-run\n"
+                  "flotilla broker accept 3\n",
+      .options = accept_options,
+      .run = run_accept },
     { .group = "broker",
       .name = "remove",
       .positionals = "BROKER",

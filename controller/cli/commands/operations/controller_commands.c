@@ -6,6 +6,7 @@
 #include "common/health/health.h"
 #include "controller/cli/client/admin.h"
 #include "controller/cli/client/confirm.h"
+#include "controller/cli/client/operation.h"
 #include "controller/cli/client/order.h"
 #include "controller/cli/views/status_view.h"
 
@@ -265,6 +266,27 @@ static int run_remove(struct cli *cli, const struct args *args)
     return order_send(cli, &q, what, NULL);
 }
 
+static int run_replace(struct cli *cli, const struct args *args)
+{
+    struct await a = AWAIT_ALL;
+    if (!order_parse_id(cli, "controller", args_positional(args, 0), &a.controller))
+        return CLI_USAGE;
+    struct operation_order order =
+        operation_order(ADMIN_COMMAND_KIND_CONTROLLER_REPLACE,
+                        arena_printf(&cli->arena, "controller %d", a.controller));
+    order.request.node_id = a.controller;
+    if (args_is_dry_run(args)) return order_preview(cli, &order.request, "replace", order.what);
+    if (!confirm(cli, "Erase the outdated data of %s?", order.what)) return CLI_FAILED;
+    return order_send(cli, &order.request, order.what, &a);
+}
+
+static const struct option replace_options[] = {
+    DRY_RUN_OPTION,
+    CONFIRM_OPTION,
+    AWAIT_OPTION("wait until the controller is a voter again"),
+    { 0 },
+};
+
 static const struct option remove_options[] = { DRY_RUN_OPTION, CONFIRM_OPTION, { 0 } };
 
 static const struct option add_options[] = {
@@ -338,6 +360,17 @@ const struct command controller_commands[] = {
                   "flotilla controller add 2@10.0.0.2:9190 --replaces 2\n",
       .options = add_options,
       .run = run_add },
+    { .group = "controller",
+      .name = "replace",
+      .positionals = "ID",
+      .summary = "Rebuild a controller whose data directory is an outdated copy",
+      .help =
+          "The controller must be running. It erases its data, restarts itself, and copies the metadata\n"
+          "from the leader, so nothing is lost. If there is no leader and the copy is the last one, stop\n"
+          "the controller and run flotilla-controller --config FILE --recover instead.\n",
+      .examples = "flotilla controller replace 2 --wait\n",
+      .options = replace_options,
+      .run = run_replace },
     { .group = "controller",
       .name = "remove",
       .positionals = "ID",

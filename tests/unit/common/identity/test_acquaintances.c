@@ -58,7 +58,6 @@ TEST(a_lower_boot_is_an_old_copy_of_the_folder)
     judge(*state, hello(6, 60), &news, &err);
     assert_int_equal(judge(*state, hello(5, 50), &news, &err), STATUS_FENCED);
     assert_non_null(strstr(err.text, "outdated copy (start counter 5, but 6 was already seen)"));
-    assert_non_null(strstr(err.text, "If this repeats, restart it with an empty data directory"));
     assert_int_equal(acquaintances_find(*state, hello(0, 0).process)->boot, 6);
 }
 
@@ -99,15 +98,13 @@ TEST(an_old_copy_is_known_though_another_folder_came_between)
     assert_int_equal(judge(*state, between, &news, &err), STATUS_OK);
     assert_int_equal(judge(*state, hello(4, 40), &news, &err), STATUS_FENCED);
     assert_int_equal(judge(*state, copy, &news, &err), STATUS_FENCED);
-    copy.boot++; /* it stays one, however old it grows */
-    copy.age = copy.age_at_start = 2000;
+    copy.boot++;
     assert_int_equal(judge(*state, copy, &news, &err), STATUS_FENCED);
     assert_int_equal(judge(*state, first, &news, &err), STATUS_OK);
     assert_int_equal(news, GREETING_OTHER_FOLDER);
     assert_int_equal(judge(*state, between, &news, &err), STATUS_OK);
 }
 
-/* It counts to the same boot, and whoever starts it again and again makes it older than it was. */
 TEST(an_old_copy_of_the_last_boot_stays_one_however_often_it_starts)
 {
     enum greeting_news news;
@@ -120,9 +117,60 @@ TEST(an_old_copy_of_the_last_boot_stays_one_however_often_it_starts)
     for (int start = 1; start < 4; start++) {
         copy.boot++;
         copy.draw++;
-        copy.age = ++copy.age_at_start;
         assert_int_equal(judge(*state, copy, &news, &err), STATUS_FENCED);
     }
+}
+
+static struct greeting aged(uint64_t boot, uint64_t draw, uint64_t age_at_start, uint64_t age)
+{
+    struct greeting g = hello(boot, draw);
+    g.age_at_start = age_at_start;
+    g.age = age;
+    return g;
+}
+
+TEST(original_restarts_after_its_clone_was_rejected)
+{
+    enum greeting_news news;
+    struct err err;
+    judge(*state, aged(2, 20, 10, 500), &news, &err);
+    assert_int_equal(judge(*state, aged(3, 31, 100, 100), &news, &err), STATUS_FENCED);
+    assert_int_equal(judge(*state, aged(3, 30, 501, 501), &news, &err), STATUS_OK);
+}
+
+TEST(original_displaces_a_clone_that_was_heard_first)
+{
+    enum greeting_news news;
+    struct err err;
+    judge(*state, aged(3, 31, 100, 110), &news, &err);
+    assert_int_equal(judge(*state, aged(2, 20, 10, 500), &news, &err), STATUS_OK);
+    assert_int_equal(news, GREETING_REBOOTED);
+    assert_int_equal(judge(*state, aged(3, 31, 100, 111), &news, &err), STATUS_FENCED);
+}
+
+TEST(earlier_runs_and_unknown_ages_prove_nothing)
+{
+    struct greeting now = aged(3, 30, 100, 200), ageless = aged(4, 40, 0, 0);
+    struct greeting earlier = aged(3, 30, 100, 195), previous = aged(2, 20, 10, 100);
+    assert_false(greeting_is_outdated(&now, &now));
+    assert_false(greeting_is_outdated(&now, &earlier));
+    assert_false(greeting_is_outdated(&now, &previous));
+    assert_false(greeting_is_outdated(&ageless, &now));
+    assert_true(greeting_is_outdated(&earlier, &now));
+    assert_true(greeting_is_outdated(&previous, &now));
+}
+
+TEST(learned_run_is_evidence_but_no_greeting)
+{
+    enum greeting_news news;
+    struct err err;
+    struct greeting latest = aged(2, 20, 10, 500), earlier = aged(2, 20, 10, 50);
+    acquaintances_learn(*state, &latest);
+    acquaintances_learn(*state, &earlier);
+    assert_null(acquaintances_find(*state, latest.process));
+    assert_int_equal(judge(*state, aged(3, 31, 100, 100), &news, &err), STATUS_FENCED);
+    assert_int_equal(judge(*state, latest, &news, &err), STATUS_OK);
+    assert_int_equal(news, GREETING_FIRST);
 }
 
 TEST(a_connection_on_which_nobody_speaks_keeps_nobody_alive)

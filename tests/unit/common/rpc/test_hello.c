@@ -203,8 +203,8 @@ TEST(a_younger_folder_is_refused_and_does_not_grow_out_of_it)
     assert_int_equal(w->party[2]->greeted.age, 30);
     assert_int_equal(comes_again(w, 31, &err), STATUS_OK);
     assert_int_equal(comes_again(w, 30, &err), STATUS_DENIED);
-    assert_non_null(strstr(err.text, "outdated copy. Restart it with an empty data directory"));
-    assert_int_equal(comes_again(w, 100, &err), STATUS_DENIED);
+    assert_non_null(strstr(err.text, "outdated copy"));
+    assert_false(acquaintances_have_taken_us(w->party[1]->known)); /* so it does not age */
 }
 
 /* Two processes from copies of one folder, or a restored one that has caught up: same boot. */

@@ -1,0 +1,72 @@
+/* The problems of nodes whose data directory is an outdated copy. */
+#include "common/health/health.h"
+
+bool health_is_outdated(const struct cluster_status_response *s, enum node_role role, int32_t id)
+{
+    for (uint32_t i = 0; i < s->outdated_nodes.n; i++) {
+        const struct cluster_status_outdated_node *o = &s->outdated_nodes.at[i];
+        if (o->role == role && o->node_id == id && !o->is_clone) return true;
+    }
+    return false;
+}
+
+static void add_broker(struct problems *ps, const struct cluster_status_outdated_node *o,
+                       const char *id)
+{
+    if (!problems_add(ps, PROBLEM_BROKER_OUTDATED, id,
+                      "broker %s neither votes nor serves: its data directory is an outdated copy",
+                      id))
+        return;
+    if (o->undecided.n > 0) {
+        remedy_act(ps, REMEDY_START, REMEDY_BROKER(-1),
+                   "first start the other brokers of %s, and let them catch up",
+                   problems_copy(ps, o->undecided));
+        remedy_run(ps, &(struct remedy_command){
+                           "only if they are permanently lost, continue from this copy",
+                           "broker accept", .operands = { id }, .options = { "--force" },
+                           .is_lossy = true });
+    } else if (o->needed_by.n > 0) {
+        remedy_act(ps, REMEDY_REPAIR, REMEDY_BROKER(o->node_id),
+                   "if the current directory still exists, restart the broker with that one");
+        remedy_run(ps, &(struct remedy_command){
+                           problems_text(ps, "continue from this copy, which is needed for %s",
+                                         problems_copy(ps, o->needed_by)),
+                           "broker accept", .operands = { id }, .is_lossy = true });
+    } else {
+        remedy_run(ps, &(struct remedy_command){
+                           "erase it, and rebuild its replicas from the other brokers",
+                           "broker replace", .operands = { id } });
+    }
+}
+
+static void add_controller(struct problems *ps, const char *id)
+{
+    if (problems_add(ps, PROBLEM_CONTROLLER_OUTDATED, id,
+                     "controller %s does not vote: its data directory is an outdated copy", id))
+        remedy_run(ps, &(struct remedy_command){ "erase it, and copy the metadata from the leader",
+                                                 "controller replace", .operands = { id } });
+}
+
+static void add_clone(struct problems *ps, const struct cluster_status_outdated_node *o)
+{
+    const char *address = problems_copy(ps, o->address);
+    if (problems_add(
+            ps, PROBLEM_NODE_CLONED, address,
+            "a second %s %d runs at %s from an outdated copy of its data directory, and is kept out",
+            node_role_text(o->role), o->node_id, address))
+        remedy_act(ps, REMEDY_STOP, REMEDY_NO_NODE, "stop the process at %s", address);
+}
+
+void health_of_outdated(struct problems *ps, const struct cluster_status_response *s)
+{
+    for (uint32_t i = 0; i < s->outdated_nodes.n; i++) {
+        const struct cluster_status_outdated_node *o = &s->outdated_nodes.at[i];
+        const char *id = problems_text(ps, "%d", o->node_id);
+        if (o->is_clone)
+            add_clone(ps, o);
+        else if (o->role == NODE_ROLE_BROKER)
+            add_broker(ps, o, id);
+        else
+            add_controller(ps, id);
+    }
+}

@@ -1,0 +1,360 @@
+/* A round asks every known node for the latest run that it has seen of this data directory. This
+ * node compares each with its own present state, so a delayed message proves nothing.
+ *
+ * 1. A starting node runs one round before it opens a replica. It becomes a member when every
+ *    witness has responded or failed, after ROUND_MS at the latest (P10).
+ * 2. One proof makes a starting node outdated. It writes the verdict, and its replicas stay closed.
+ * 3. A member runs a round whenever a peer rejects it as a copy. It obeys a majority of the
+ *    witnesses, or one that accuses no other member. It writes the verdict and restarts.
+ * 4. An outdated node keeps asking the controllers, which list it as a problem for that long.
+ * 5. The leader's response brings the operator's decision. The node writes it and restarts.
+ *
+ * If the verdict cannot be written, the node stays out all the same, and tries again. */
+#include "common/node/directory_check.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "common/base/assert.h"
+#include "common/base/host_port.h"
+#include "common/node/verdict.h"
+#include "proto/gen/api.h"
+
+enum { ROUND_MS = 2000, PAUSE_MS = 500 };
+
+struct witness_link {
+    struct directory_check *check;
+    struct process_id process;
+    struct link *link;
+    struct call call;
+    bool is_asking;
+    struct witness_link *next;
+};
+
+struct directory_check {
+    struct node *node;
+    struct directory_verdict verdict;
+    bool is_verdict_durable;
+    struct witness_link *links;
+    size_t witnesses, awaited, accusers; /* of the round; this node is no witness */
+    size_t closing;
+    struct env_timer pause;
+    bool is_running;
+    struct env_deferred closed;
+    void (*on_closed)(void *arg);
+    void *on_closed_arg;
+};
+
+static void begin_round(struct directory_check *c);
+
+static enum standing standing_of(const struct directory_check *c)
+{
+    return c->node->identity.standing;
+}
+
+/* ---- links ---- */
+
+void directory_check_add_witness(struct directory_check *c, struct process_id process,
+                                 const char *host, uint16_t port)
+{
+    static const struct link_events no_events = { 0 };
+    const struct process_id *self = &c->node->identity.process;
+    bool is_self = process.role == self->role && process.node_id == self->node_id;
+    bool is_controller = process.role == PROCESS_CONTROLLER;
+    char name[LIMIT_ADDRESS];
+    host_port_text(host, port, name);
+    /* The original of a clone responds at this node's own registered address. */
+    if (is_self && standing_of(c) == STANDING_MEMBER) return;
+    if (!is_controller && standing_of(c) == STANDING_OUTDATED) return;
+    for (const struct witness_link *w = c->links; w != NULL; w = w->next)
+        if (strcmp(link_name(w->link), name) == 0) return;
+    struct link_opts opts = { .env = c->node->env,
+                              .name = name,
+                              .to.port = port,
+                              .events = &no_events,
+                              .mode = LINK_ON_DEMAND,
+                              .frames = LINK_ANSWERS,
+                              .peer = is_controller ? LINK_TO_CONTROLLER : LINK_TO_PROCESS,
+                              .process = process,
+                              .backoff_max_ms = PAUSE_MS,
+                              .silence_ms = ROUND_MS,
+                              .frame_bytes_max = MIB(1) };
+    snprintf(opts.to.host, sizeof opts.to.host, "%s", host);
+    struct witness_link *w = malloc(sizeof *w);
+    ASSERT(w != NULL);
+    *w = (struct witness_link){
+        .check = c, .process = process, .link = link_new(&opts), .next = c->links
+    };
+    c->links = w;
+    c->witnesses += !is_self;
+}
+
+void directory_check_add_controllers(struct directory_check *c,
+                                     const struct config_controllers *configured)
+{
+    for (size_t i = 0; i < configured->count; i++) {
+        const struct config_controller_address *x = &configured->item[i];
+        directory_check_add_witness(c, (struct process_id){ x->node_id, PROCESS_CONTROLLER },
+                                    x->address.host, x->address.port);
+    }
+}
+
+static void finish_closing(struct env_deferred *d)
+{
+    struct directory_check *c = CONTAINER_OF(d, struct directory_check, closed);
+    if (c->closing == 0) c->on_closed(c->on_closed_arg);
+}
+
+static void on_link_closed(void *arg)
+{
+    struct directory_check *c = ((struct witness_link *)arg)->check;
+    free(arg);
+    if (--c->closing == 0 && c->on_closed != NULL)
+        env_defer(c->node->env, &c->closed, finish_closing);
+}
+
+static void close_links(struct directory_check *c)
+{
+    for (struct witness_link *w = c->links; w != NULL; w = w->next) {
+        c->closing++;
+        w->is_asking = false;
+        link_close(w->link, on_link_closed, w);
+    }
+    c->links = NULL;
+    c->witnesses = c->awaited = 0;
+}
+
+/* ---- verdicts ---- */
+
+bool directory_check_has_passed(const struct directory_check *c, char reason[256])
+{
+    const struct process_id *self = &c->node->identity.process;
+    if (standing_of(c) == STANDING_MEMBER) return true;
+    if (standing_of(c) != STANDING_OUTDATED)
+        snprintf(reason, 256, "checking the data directory with the other nodes");
+    else if (self->role == PROCESS_BROKER)
+        snprintf(reason, 256,
+                 "the data directory of broker %d is an outdated copy. `flotilla cluster status` "
+                 "says whether to replace the broker, accept its data, or stop this process",
+                 self->node_id);
+    else
+        snprintf(
+            reason, 256,
+            "the data directory of controller %d is an outdated copy. If the other controllers "
+            "have a leader, follow `flotilla cluster status`. If this is the last copy, stop "
+            "it and run flotilla-controller --recover",
+            self->node_id);
+    return false;
+}
+
+static void log_outdated(const struct directory_check *c)
+{
+    char reason[256];
+    (void)directory_check_has_passed(c, reason);
+    TRACE_ERROR(c->node->env->trace,
+                "this node neither votes nor serves, and keeps its data reason=\"%s\"", reason);
+}
+
+static void store_verdict(struct directory_check *c)
+{
+    c->is_verdict_durable = verdict_write(&c->node->identity, &c->verdict) == STATUS_OK;
+}
+
+/* An orderly shutdown would go on voting and responding to clients for a while. */
+static _Noreturn void restart(const struct directory_check *c, const char *why)
+{
+    const struct diagnostics *program = &c->node->diagnostics;
+    TRACE_WARN(c->node->env->trace, "restarting reason=\"%s\"", why);
+    if (program->restart != NULL) program->restart(program->arg);
+    env_fatal(c->node->env, DIRECTORY_CHECK_RESTART " reason=\"%s\"", why);
+}
+
+static void convict(struct directory_check *c, const struct witness_link *by)
+{
+    struct identity *self = &c->node->identity;
+    TRACE_ERROR(c->node->env->trace,
+                "a peer has proved that the data directory is an outdated copy peer=%s "
+                "start_counter=%" PRIu64 " seen_start_counter=%" PRIu64 " age_s=%" PRIu64
+                " seen_age_s=%" PRIu64,
+                link_name(by->link), self->boot, c->verdict.boot, self->age, c->verdict.age);
+    store_verdict(c);
+    if (self->standing == STANDING_MEMBER) restart(c, "the data directory is an outdated copy");
+    self->standing = STANDING_OUTDATED;
+    log_outdated(c);
+    close_links(c);
+}
+
+static void obey(struct directory_check *c, enum hello_decision decision)
+{
+    struct directory_verdict decided = c->verdict;
+    decided.decision = decision;
+    enum status s = verdict_write(&c->node->identity, &decided);
+    if (s == STATUS_OK)
+        restart(c, decision == HELLO_DECISION_ACCEPT ? "the operator has accepted the data"
+                                                     : "the operator is replacing this node");
+    TRACE_ERROR(c->node->env->trace,
+                "cannot store the operator's decision directory=%s error=\"%s\"",
+                c->node->identity.folder, status_text(s));
+}
+
+static void learn_others(struct directory_check *c, const struct hello_run_array *runs)
+{
+    const struct process_id *self = &c->node->identity.process;
+    for (uint32_t i = 0; i < runs->n; i++) {
+        struct greeting run = hello_greeting_of_run(&runs->at[i]);
+        if (run.process.role != self->role || run.process.node_id != self->node_id)
+            acquaintances_learn(c->node->known, &run);
+    }
+}
+
+static void weigh(struct witness_link *w, const struct hello_testimony *t)
+{
+    struct directory_check *c = w->check;
+    struct greeting_facts facts = hello_facts(&c->node->identity);
+    struct greeting self = greeting_of(&facts), seen = hello_greeting_of_run(&t->seen);
+    bool is_proof = (t->is_original && standing_of(c) == STANDING_STARTING) ||
+                    greeting_is_outdated(&self, &seen);
+    c->accusers += is_proof;
+    if (seen.boot > c->verdict.boot) c->verdict.boot = seen.boot;
+    if (seen.age > c->verdict.age) c->verdict.age = seen.age;
+    switch (standing_of(c)) {
+    case STANDING_STARTING:
+        if (is_proof)
+            convict(c, w);
+        else
+            learn_others(c, &t->others);
+        return;
+    case STANDING_MEMBER:
+        if (is_proof && (t->is_sole_accused || c->accusers > c->witnesses / 2)) convict(c, w);
+        return;
+    case STANDING_OUTDATED:
+        ASSERT(w->process.role == PROCESS_CONTROLLER);
+        if (t->decision != HELLO_DECISION_NONE) obey(c, t->decision);
+        return;
+    case STANDING_RECOVERING: break;
+    }
+    UNREACHABLE();
+}
+
+/* ---- rounds ---- */
+
+static void redial(void *arg, struct process_id p, struct link *k)
+{
+    link_redial_now(k);
+}
+
+static void admit(struct directory_check *c)
+{
+    struct node *n = c->node;
+    ASSERT(!c->is_verdict_durable);
+    n->identity.standing = STANDING_MEMBER;
+    mesh_each(n->mesh, redial, NULL);
+    n->program->on_admitted(n->owner);
+}
+
+static void on_pause_over(struct env_timer *t)
+{
+    struct directory_check *c = CONTAINER_OF(t, struct directory_check, pause);
+    if (standing_of(c) != STANDING_OUTDATED) return;
+    if (!c->is_verdict_durable) store_verdict(c);
+    begin_round(c);
+}
+
+static void end_round(struct directory_check *c)
+{
+    env_timer_start(c->node->env, &c->pause, PAUSE_MS, on_pause_over);
+    if (standing_of(c) != STANDING_OUTDATED) close_links(c);
+    if (standing_of(c) == STANDING_STARTING) admit(c);
+}
+
+static void on_response(struct call *call, enum status result, struct reader *body)
+{
+    struct witness_link *w = CONTAINER_OF(call, struct witness_link, call);
+    struct directory_check *c = w->check;
+    if (!w->is_asking) return;
+    w->is_asking = false;
+    c->awaited--;
+    if (result == STATUS_OK) {
+        struct hello_response a;
+        struct arena arena;
+        arena_init(&arena, MIB(1));
+        hello_response_decode(body, 0, &arena, &a);
+        if (reader_done(body) == STATUS_OK && a.testimony != NULL) weigh(w, a.testimony);
+        arena_close(&arena);
+    }
+    if (c->awaited == 0) end_round(c);
+}
+
+static void begin_round(struct directory_check *c)
+{
+    struct node *n = c->node;
+    struct hello_request q = hello_request_of(&n->identity);
+    ASSERT(c->awaited == 0);
+    q.is_check = true;
+    c->accusers = 0;
+    if (c->links == NULL) n->program->list_witnesses(n->owner);
+    for (struct witness_link *w = c->links; w != NULL; w = w->next) {
+        struct writer out;
+        c->awaited++;
+        w->is_asking = true;
+        call_begin(&w->call, w->link, API_HELLO, 0, &out);
+        hello_request_encode(&out, 0, &q);
+        call_send(&w->call, &out, ROUND_MS, on_response);
+    }
+    if (c->awaited == 0) end_round(c);
+}
+
+static void on_rejected_as_copy(void *arg)
+{
+    struct directory_check *c = arg;
+    if (c->is_running && c->awaited == 0 && !env_timer_is_running(&c->pause)) begin_round(c);
+}
+
+/* ---- life ---- */
+
+struct directory_check *directory_check_new(struct node *n)
+{
+    struct directory_check *c = calloc(1, sizeof *c);
+    ASSERT(c != NULL);
+    c->node = n;
+    c->is_verdict_durable = verdict_read(&n->identity, &c->verdict);
+    if (c->is_verdict_durable) n->identity.standing = STANDING_OUTDATED;
+    acquaintances_watch_fencing(n->known, on_rejected_as_copy, c);
+    return c;
+}
+
+void directory_check_start(struct directory_check *c)
+{
+    struct identity *self = &c->node->identity;
+    c->is_running = true;
+    if (self->standing == STANDING_OUTDATED) {
+        log_outdated(c);
+    } else if (uuid_is_zero(self->cluster_id)) {
+        admit(c);
+        return;
+    } else {
+        self->standing = STANDING_STARTING;
+    }
+    begin_round(c);
+}
+
+void directory_check_stop(struct directory_check *c)
+{
+    c->is_running = false;
+    env_timer_stop(c->node->env, &c->pause);
+    close_links(c);
+}
+
+void directory_check_close(struct directory_check *c, void (*on_closed)(void *arg), void *arg)
+{
+    directory_check_stop(c);
+    c->on_closed = on_closed;
+    c->on_closed_arg = arg;
+    env_defer(c->node->env, &c->closed, finish_closing);
+}
+
+void directory_check_free(struct directory_check *c)
+{
+    free(c);
+}

@@ -1,0 +1,22 @@
+/* A node as a witness of its peers' data directories. It keeps the latest run that it has seen of
+ * each in the file `peers`, and shows those runs to a peer that checks its directory
+ * (directory_check.h).
+ *
+ * Owned by struct node and used only on the event loop. */
+#ifndef FLOTILLA_NODE_WITNESS_H
+#define FLOTILLA_NODE_WITNESS_H
+
+#include "common/node/node.h"
+
+/* Blocking: reads the file into n->known. */
+struct witness *witness_new(struct node *n);
+/* Writes the file in the background, if anything has changed. */
+void witness_save(struct witness *w);
+/* Saves for the last time. */
+void witness_close(struct witness *w, void (*on_closed)(void *arg), void *arg);
+void witness_free(struct witness *w);
+
+/* Responds to a Hello with is_check. */
+void witness_respond(struct witness *w, struct request *take_r);
+
+#endif

@@ -1,0 +1,78 @@
+#include "controller/api/status_outdated.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "proto/gen/cluster_status.h"
+
+/* Each of them costs a pass over all partitions. The others count as offline until their turn. */
+enum { LISTED_MAX = 32 };
+
+bool outdated_has_original(struct controller *c, struct process_id node)
+{
+    return mesh_is_up(c->node.mesh, node) ||
+           (node.role == PROCESS_CONTROLLER && node.node_id == c->config->node_id);
+}
+
+static bool is_outdated(void *arg, int32_t broker)
+{
+    struct controller *c = arg;
+    struct process_id node = { broker, PROCESS_BROKER };
+    return outdated_nodes_find(&c->outdated, node, NULL) != NULL && !outdated_has_original(c, node);
+}
+
+void outdated_dependents(struct controller *c, int32_t broker, struct dependents out[DEPENDENCES])
+{
+    enum { NUMBERS_BYTES = 40 };
+    struct seen seen;
+    struct dependence_query q = { reconciler_wanted(c->reconciler), &seen, broker, is_outdated, c };
+    uint32_t unnamed[DEPENDENCES] = { 0 };
+    sessions_seen(c->sessions, &seen);
+    memset(out, 0, DEPENDENCES * sizeof *out);
+    for (size_t i = 0; i < q.wanted->partitions_n; i++) {
+        const struct wanted_partition *p = &q.wanted->partitions[i];
+        enum dependence d = dependence_of(&q, p);
+        if (d == DEPENDENCE_NONE) continue;
+        size_t used = strlen(out[d].names), left = sizeof out[d].names - used;
+        out[d].n++;
+        if (strlen(p->topic) + NUMBERS_BYTES > left)
+            unnamed[d]++;
+        else
+            snprintf(out[d].names + used, left, "%s%s-%d", used > 0 ? ", " : "", p->topic,
+                     p->partition);
+    }
+    for (size_t d = 0; d < DEPENDENCES; d++) {
+        size_t used = strlen(out[d].names);
+        if (unnamed[d] > 0)
+            snprintf(out[d].names + used, sizeof out[d].names - used, " and %u more", unnamed[d]);
+    }
+}
+
+static bool describe(struct controller *c, struct arena *arena, const struct outdated_node *node,
+                     struct cluster_status_outdated_node *out)
+{
+    struct dependents all[DEPENDENCES] = { 0 };
+    const char *address = arena_printf(arena, "%s:%u", node->ip, node->port);
+    if (address == NULL) return false;
+    out->role = (enum node_role)node->process.role;
+    out->node_id = node->process.node_id;
+    out->address = slice_of_text(address);
+    out->is_clone = outdated_has_original(c, node->process) ||
+                    outdated_nodes_find(&c->outdated, node->process, NULL) != node;
+    if (out->is_clone || node->process.role != PROCESS_BROKER) return true;
+    outdated_dependents(c, out->node_id, all);
+    out->needed_by = arena_slice(arena, slice_of_text(all[DEPENDENCE_NEEDED].names));
+    out->undecided = arena_slice(arena, slice_of_text(all[DEPENDENCE_UNKNOWN].names));
+    return !slice_is_null(out->needed_by) && !slice_is_null(out->undecided);
+}
+
+bool status_add_outdated(struct controller *c, struct arena *arena,
+                         struct cluster_status_response *out)
+{
+    outdated_nodes_prune(&c->outdated, NULL, env_now_ms(c->env));
+    uint32_t n = c->outdated.n < LISTED_MAX ? (uint32_t)c->outdated.n : LISTED_MAX;
+    if (!cluster_status_outdated_node_array_init(&out->outdated_nodes, arena, n)) return false;
+    for (uint32_t i = 0; i < n; i++)
+        if (!describe(c, arena, &c->outdated.at[i], &out->outdated_nodes.at[i])) return false;
+    return true;
+}

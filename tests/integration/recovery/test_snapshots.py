@@ -1,0 +1,248 @@
+"""Nodes that are restored from volume snapshots or cloned; see docs/operations/restore-snapshots.md."""
+
+import shutil
+import subprocess
+
+import pytest
+import wire
+from cluster import eventually, free_ports
+
+
+def snapshot(node):
+    """Copies the data directory at one instant."""
+    node.pause()
+    shutil.copytree(node.data, node.folder / "snapshot")
+    node.resume()
+
+
+def restart(*nodes):
+    for node in nodes:
+        node.stop()
+        node.start()
+        node.wait_ready()
+
+
+def outdate(cluster, node):
+    """Takes a snapshot, and lets the peers see a later start. That is quicker than waiting for it to age."""
+    eventually("its metadata is on disk", lambda: node.role == "controller" or (node.data / "image").exists())
+    snapshot(node)
+    restart(node)
+    wait_healthy(cluster)
+
+
+def restore(node):
+    node.kill()
+    node.wipe()
+    shutil.copytree(node.folder / "snapshot", node.data)
+
+
+def wait_outdated(node):
+    eventually(f"{node.name} knows that it is outdated", lambda: "is an outdated copy" in (node.not_ready() or ""))
+
+
+def start_outdated(node):
+    node.start()
+    wait_outdated(node)
+
+
+def wait_healthy(cluster):
+    cluster.flotilla("cluster", "status", "--check", "--wait", "--timeout", "90s")
+
+
+def wait_advice(cluster, text):
+    eventually(f"the status says: {text}", lambda: text in cluster.run("cluster", "status").stdout)
+
+
+def create(cluster, topic, brokers):
+    cluster.flotilla("topic", "create", topic, "--place", brokers, "--wait")
+    write(cluster, topic, "old")
+
+
+def write(cluster, topic, value):
+    cluster.flotilla("produce", topic, stdin=value + "\n")
+
+
+def read(cluster, topic):
+    return cluster.flotilla("consume", topic).split()
+
+
+def run_seen_by(witness, node):
+    """The latest run of `node` in the file `peers` of `witness`."""
+    runs = wire.APIS["Hello"].decode("peers_file", 0, (witness.data / "peers").read_bytes()[16:])["runs"]
+    return [r for r in runs if (r["node_id"], r["is_controller"]) == (node.number, node.role == "controller")][-1]
+
+
+def test_restored_broker_forms_no_majority_with_a_lagging_one(start_cluster):
+    cluster = start_cluster(1, 3)
+    controller, (first, lagging, restored) = cluster["controller1"], cluster.brokers()
+    create(cluster, "orders", "1,2,3")
+    snapshot(restored)
+    lagging.stop()
+    restart(restored)
+    write(cluster, "orders", "new")
+    restore(restored)
+    (restored.data / "notes.txt").write_text("the operator's")
+    start_outdated(restored)
+
+    for node in (first, controller, restored):
+        node.kill()
+    lagging.start()
+    start_outdated(restored)
+    controller.start()
+    wait_advice(cluster, "first start the other brokers of orders-0")
+    assert cluster.run("cluster", "status", "--check").returncode == 1
+    for command in ("accept", "replace"):
+        assert "offline or behind" in cluster.run("broker", command, 3, "--timeout", "3s").stderr
+    assert cluster.topic("orders")["partitions"][0]["leader"] is None
+    assert len(cluster.replica_folders("broker3")) == 1
+
+    first.start()
+    wait_advice(cluster, "flotilla broker replace 3")
+    cluster.flotilla("broker", "replace", 3, "--wait")
+    wait_healthy(cluster)
+    assert read(cluster, "orders") == ["old", "new"]
+    assert (restored.data / "notes.txt").exists()
+
+
+def test_last_copy_serves_nothing_until_it_is_accepted(start_cluster):
+    cluster = start_cluster(1, 3)
+    broker = cluster["broker3"]
+    create(cluster, "single", "3")
+    create(cluster, "orders", "1,2,3")
+    outdate(cluster, broker)
+    write(cluster, "orders", "new")
+    for _ in range(2):  # An acceptance does not cover a second restore of the same snapshot.
+        write(cluster, "single", "lost")
+        restore(broker)
+        start_outdated(broker)
+        assert cluster.run("produce", "single", "--timeout", "1s", stdin="refused\n").returncode != 0
+        wait_advice(cluster, "which is needed for single-0")
+        assert "Its data is needed for single-0" in cluster.run("broker", "replace", 3).stderr
+        assert "reuse their offsets: single-0." in cluster.flotilla("broker", "accept", 3, "--dry-run")
+        assert "reuse their offsets: single-0." in cluster.flotilla("broker", "accept", 3)
+        wait_healthy(cluster)
+        assert (read(cluster, "single"), read(cluster, "orders")) == (["old"], ["old", "new"])
+    assert "not running with an outdated data directory" in cluster.run("broker", "accept", 3).stderr
+
+
+def test_clone_never_displaces_its_original(start_cluster):
+    cluster = start_cluster(1, 1)
+    original = cluster["broker1"]
+    create(cluster, "single", "1")
+    restart(original)  # Its own address is now certainly in the metadata on its disk.
+    snapshot(original)
+    write(cluster, "single", "new")
+    port = free_ports()
+    settings = [f"data={original.folder / 'snapshot'}", f"listeners.kafka.bind=127.0.0.1:{port}",
+                f"listeners.control.bind=127.0.0.1:{port + 1}", f"http=127.0.0.1:{port + 2}"]
+    with subprocess.Popen([*original.command(), *(word for s in settings for word in ("--set", s))],
+                          env=original.environment()) as clone:
+        try:
+            wait_advice(cluster, f"stop the process at 127.0.0.1:{port + 1}")
+            restart(cluster["controller1"], original)
+            wait_advice(cluster, f"stop the process at 127.0.0.1:{port + 1}")
+            assert "runs more than once" in cluster.run("broker", "accept", 1, "--timeout", "3s").stderr
+            assert read(cluster, "single") == ["old", "new"]
+        finally:
+            clone.kill()
+    eventually("no problem is left", lambda: cluster.cluster_status()["problems"] == [])
+
+
+def test_restored_controller_is_recognized_by_restarted_peers_and_replaced(start_cluster):
+    cluster = start_cluster(3, 1)
+    restored, *others = cluster.nodes.values()
+    outdate(cluster, restored)
+    create(cluster, "orders", "1")
+    restore(restored)
+    restart(*others)
+    start_outdated(restored)
+    wait_advice(cluster, "flotilla controller replace 1")
+    assert "outdated copy" in cluster.run("controller", "discover").stdout
+    cluster.flotilla("controller", "replace", 1, "--dry-run")
+    cluster.flotilla("controller", "replace", 1, "--wait")
+    wait_healthy(cluster)
+    cluster.flotilla("controller", "verify")
+
+
+def recover(controller, *options):
+    subprocess.run([*controller.command(), "--recover", *options], env=controller.environment(), check=True, timeout=90)
+    controller.start()
+    controller.wait_ready()
+
+
+def test_only_controller_is_accepted_by_a_recovery(start_cluster):
+    cluster = start_cluster(1, 1)
+    controller = cluster["controller1"]
+    outdate(cluster, controller)
+    create(cluster, "later", "1")
+    restore(controller)
+    start_outdated(controller)
+    assert "--recover" in cluster.run("cluster", "status", "--timeout", "2s").stderr
+    controller.stop()
+    recover(controller)
+    wait_healthy(cluster)
+    assert read(cluster, "later") == ["old"]
+
+
+def test_copy_that_started_unnoticed_leaves_when_a_witness_returns(start_cluster):
+    cluster = start_cluster(1, 1)
+    controller, broker = cluster.nodes.values()
+    outdate(cluster, broker)
+    controller.stop()
+    restore(broker)
+    broker.start()
+    broker.wait_ready()
+    controller.start()
+    wait_advice(cluster, "broker 1 neither votes nor serves")
+    wait_outdated(broker)
+
+
+@pytest.mark.full
+def test_broker_that_is_younger_than_its_own_run_was_leaves(start_cluster):
+    """A test cannot revert a process's memory, so it shows the controller the future of that run instead."""
+    cluster = start_cluster(1, 1)
+    controller, broker = cluster.nodes.values()
+    run = eventually("the controller has stored the run", lambda: run_seen_by(controller, broker))
+    del run["is_controller"]
+    broker.pause()
+    with wire.Connection(controller.address("control")) as connection:
+        me = {**run, "age": run["age"] + 600, "role": 2, "version_min": 1, "version_max": 1, "feature_level_max": 99}
+        assert connection.ask("Hello", 0, me=me)["error_code"] == 0
+    restart(controller)
+    broker.resume()
+    wait_advice(cluster, "broker 1 neither votes nor serves")
+
+
+@pytest.mark.parametrize("controllers", [1, pytest.param(3, marks=pytest.mark.full)])
+def test_all_nodes_return_from_snapshots_of_different_times(start_cluster, controllers):
+    cluster = start_cluster(controllers, 3)
+    first, *emptied = cluster.controllers()
+    create(cluster, "orders", "1,2,3")
+    outdate(cluster, first)
+    create(cluster, "later", "1,2,3")
+    for broker in cluster.brokers():
+        write(cluster, "orders", broker.name)
+        restart(broker)  # It stores what it has seen of the others.
+        wait_healthy(cluster)
+        outdate(cluster, broker)
+    write(cluster, "orders", "lost")
+
+    for node in cluster.nodes.values():
+        node.kill()
+        node.wipe()
+    for node in (first, *cluster.brokers()):
+        restore(node)
+    cluster["broker3"].start()
+    cluster["broker3"].wait_ready()
+    start_outdated(cluster["broker2"])
+    start_outdated(cluster["broker1"])
+    recover(first, *(["--force"] if controllers == 1 else []))
+    for node in emptied:
+        node.start()
+        cluster.flotilla("controller", "add", f"{node.number}@{node.address('control')}", "--wait")
+    for number in (2, 1):
+        cluster.flotilla("broker", "accept", number)
+    wait_healthy(cluster)
+    write(cluster, "later", "new")
+    assert read(cluster, "orders") == ["old", "broker1", "broker2", "broker3"]
+    assert read(cluster, "later") == ["old", "new"]

@@ -1,0 +1,316 @@
+/* Outdated copies of data directories (P6). Each seed draws:
+ *
+ * 1. a broker or a controller, of which a snapshot is taken;
+ * 2. the nodes that are down while the snapshot ages, and so lag and know nothing;
+ * 3. whether the snapshot replaces its node or runs as a clone;
+ * 4. kills, power losses, stops, starts and lost links of all nodes, and further restores.
+ *
+ * The only restriction is that of guarantees.md: one node that knows the later state responds when the
+ * copy first starts. At the end the operator follows the status, and no loss is excused. */
+#include "tests/lib/c/test.h"
+
+#include "common/node/node.h"
+#include "tests/sim/cluster/flotilla_story.h"
+#include "tests/sim/cluster/flotilla_sysadmin.h"
+
+enum { BROKERS = 3, AGING_MS = 13000, CHECK_MS = 2100, PATIENCE_MS = 60000 };
+static const struct sim_range leisurely = { 100, 500 };
+
+struct world {
+    struct flotilla *f;
+    struct sim *sim;
+    struct kafka *k;
+    struct sysadmin *admin;
+    struct kafka_writer *replicated;
+    struct kafka_writer *unreplicated; /* to a partition on the original alone; may be NULL */
+    struct sim_disk *snapshot;
+    int original, copy; /* the same node, unless the copy is FLOTILLA_CLONE */
+    int witness;
+};
+
+static struct world world_new(uint64_t seed, int controllers)
+{
+    struct world w = { .f = begin(seed, controllers, BROKERS) };
+    w.sim = flotilla_sim(w.f);
+    w.k = kafka_new(w.f, "client", (int[]){ 1, 2, 3, 0 });
+    w.admin = sysadmin_new(w.f, "operator");
+    create(w.k, "orders", 1, BROKERS);
+    w.replicated = kafka_writer_new(w.k, "w", "orders", 0, leisurely);
+    flotilla_run(w.f, 1000);
+    return w;
+}
+
+static void world_free(struct world *w)
+{
+    sysadmin_free(w->admin);
+    end(w->f, w->k);
+}
+
+static struct sim_disk *snapshot_of(struct world *w, int node)
+{
+    struct sim_disk *snapshot = sim_disk_new(w->sim, NULL);
+    sim_disk_copy(snapshot, "data", flotilla_disk(w->f, node), "data");
+    return snapshot;
+}
+
+static bool one_in(struct world *w, uint64_t n)
+{
+    return sim_random(w->sim, n) == 0;
+}
+
+static int some_peer(struct world *w)
+{
+    for (;;) {
+        int node = 1 + (int)sim_random(w->sim, FLOTILLA_NODES);
+        if (node != w->original && flotilla_process(w->f, node) != NULL) return node;
+    }
+}
+
+static void take_down(struct world *w, int node)
+{
+    if (!flotilla_is_alive(w->f, node)) return;
+    if (one_in(w, 3))
+        flotilla_stop(w->f, node);
+    else
+        flotilla_kill(w->f, node, one_in(w, 2) ? SIM_KILL : SIM_POWER_LOSS);
+}
+
+static void bring_up(struct world *w, int node)
+{
+    if (!flotilla_is_alive(w->f, node)) flotilla_start(w->f, node);
+}
+
+static void restart_role(struct world *w, int first, int n)
+{
+    for (int node = first; node < first + n; node++) {
+        take_down(w, node);
+        bring_up(w, node);
+        flotilla_run(w->f, 1000);
+    }
+}
+
+static void start_copy(struct world *w)
+{
+    take_down(w, w->copy);
+    sim_heal_all(w->sim);
+    if (one_in(w, 3)) take_down(w, w->witness);
+    bring_up(w, w->witness);
+    flotilla_run(w->f, 500);
+    flotilla_restore_snapshot(w->f, w->copy, w->snapshot);
+    flotilla_start(w->f, w->copy);
+    flotilla_run(w->f, CHECK_MS);
+}
+
+static void inject_fault(struct world *w)
+{
+    int node = one_in(w, 4) ? w->copy : some_peer(w), other = some_peer(w);
+    switch (sim_random(w->sim, 8)) {
+    case 0: restart_role(w, CONTROLLER(1), flotilla_controllers(w->f)); break;
+    case 1: restart_role(w, BROKER(1), BROKERS); break;
+    case 2: start_copy(w); break;
+    case 3:
+        if (node != other)
+            sim_cut(flotilla_process(w->f, node), flotilla_process(w->f, other), SIM_BOTH_WAYS);
+        break;
+    default: /* The nodes that were down return while two others are gone. */
+        flotilla_start_all(w->f);
+        bring_up(w, w->copy);
+        take_down(w, node);
+        take_down(w, other);
+    }
+    flotilla_run(w->f, sim_random(w->sim, 4000));
+}
+
+static bool is_listed(struct world *w, const char *code)
+{
+    struct arena arena;
+    struct cluster_status_response s;
+    bool is_found = false;
+    arena_init(&arena, MIB(4));
+    bool has_status = sysadmin_status(w->admin, &arena, &s);
+    for (uint32_t i = 0; has_status && i < s.problems.n; i++)
+        is_found |= slice_equal_text(s.problems.at[i].code, code);
+    arena_close(&arena);
+    return is_found;
+}
+
+static int command(struct world *w, enum admin_command_kind kind, int node)
+{
+    char text[512];
+    struct admin_command_request q = sysadmin_request(kind);
+    q.node_id = node;
+    q.broker_id = node - BROKER(0);
+    return sysadmin_command(w->admin, &q, PATIENCE_MS, text);
+}
+
+static void resolve(struct world *w)
+{
+    char text[2048];
+    if (w->copy == FLOTILLA_CLONE) {
+        WANT(w->f, is_listed(w, "node_cloned"));
+        take_down(w, w->copy);
+    } else if (w->copy >= BROKER(1)) {
+        WANT(w->f, is_listed(w, "broker_outdated"));
+        bool is_replaced = command(w, ADMIN_COMMAND_KIND_BROKER_REPLACE, w->copy) == 0;
+        WANT(w->f, is_replaced == (w->unreplicated == NULL));
+        WANT(w->f, is_replaced || command(w, ADMIN_COMMAND_KIND_BROKER_ACCEPT, w->copy) == 0);
+    } else if (flotilla_controllers(w->f) > 1) {
+        WANT(w->f, is_listed(w, "controller_outdated"));
+        WANT(w->f, command(w, ADMIN_COMMAND_KIND_CONTROLLER_REPLACE, w->copy) == 0);
+    } else {
+        WANT(w->f, a_node_says(w->f, "--recover"));
+        take_down(w, w->copy);
+        WANT(w->f, flotilla_recover(w->f, w->copy, text));
+        bring_up(w, w->copy);
+    }
+    flotilla_settle(w->f, PATIENCE_MS);
+    WANT(w->f, sysadmin_settle(w->admin, PATIENCE_MS));
+}
+
+static void draw_original(struct world *w)
+{
+    w->original = one_in(w, 3) ? CONTROLLER(1) : BROKER(1 + (int)sim_random(w->sim, BROKERS));
+    if (w->original >= BROKER(1) && one_in(w, 2)) {
+        create(w->k, "single", 1, 1);
+        w->original = BROKER(flotilla_partition_leader(w->f, "single", 0));
+        w->unreplicated = kafka_writer_new(w->k, "u", "single", 0, leisurely);
+        flotilla_run(w->f, 1000);
+    }
+    w->snapshot = snapshot_of(w, w->original);
+    w->copy = one_in(w, 3) ? FLOTILLA_CLONE : w->original;
+    if (w->copy == FLOTILLA_CLONE) flotilla_clone(w->f, w->original, w->snapshot);
+}
+
+static void age_snapshot(struct world *w)
+{
+    w->witness = some_peer(w);
+    for (int i = 0; i < 2; i++) {
+        int node = some_peer(w);
+        if (node != w->witness) take_down(w, node);
+    }
+    flotilla_run(w->f, AGING_MS);
+    if (one_in(w, 3)) restart_role(w, w->original, 1);
+    /* The producer would otherwise stop the run at a reused offset, before the checks say why. */
+    if (w->unreplicated != NULL && w->copy == w->original) kafka_writer_give_up(w->unreplicated);
+}
+
+static void copy_among_faults(void *arg, uint64_t seed)
+{
+    struct world w = world_new(seed, seed % 2 == 0 ? 3 : 1);
+    draw_original(&w);
+    age_snapshot(&w);
+    start_copy(&w);
+    bool is_last_copy = w.unreplicated != NULL && w.copy == w.original;
+    if (is_last_copy) w.unreplicated = kafka_writer_new(w.k, "late", "single", 0, leisurely);
+    for (uint64_t n = 2 + sim_random(w.sim, 5); n > 0; n--) inject_fault(&w);
+    sim_heal_all(w.sim);
+    flotilla_start_all(w.f);
+    bring_up(&w, w.copy);
+    flotilla_run(w.f, 10000);
+
+    if (is_last_copy && kafka_writer_acked(w.unreplicated) > 0)
+        fail_msg("an outdated copy has acknowledged a write");
+    if (w.copy == FLOTILLA_CLONE && !flotilla_node_is_ready(w.f, w.original))
+        fail_msg("a clone has displaced its original");
+    read_and_check(w.f, w.k, "orders", w.replicated, NULL);
+    kafka_writer_go_on(w.replicated);
+    resolve(&w);
+    WANT(w.f, w.unreplicated == NULL || kafka_writer_run(w.unreplicated, 3, PATIENCE_MS));
+    read_and_check(w.f, w.k, "orders", w.replicated, NULL);
+    if (w.unreplicated != NULL && !is_last_copy)
+        read_and_check(w.f, w.k, "single", w.unreplicated, NULL);
+    world_free(&w);
+}
+
+TEST(copy_stays_out_whichever_nodes_restart)
+{
+    sim_for_seeds(1, 16, copy_among_faults, NULL);
+}
+
+/* ---- scripted cases ---- */
+
+/* To its peers, a machine that was reverted with its memory has a lower age and no connections. */
+static void show_later_age(struct world *w, int node, int witness)
+{
+    const struct node *peer = flotilla_node(w->f, witness);
+    struct greeting later =
+        *acquaintances_find(peer->known, flotilla_node(w->f, node)->identity.process);
+    enum greeting_news news;
+    struct err err;
+    later.age += 600;
+    assert_int_equal(acquaintances_judge(peer->known, later.cluster_id, &later, &news, &err),
+                     STATUS_OK);
+    sim_reset_streams(flotilla_process(w->f, node), flotilla_process(w->f, witness));
+}
+
+static void revert_with_memory(void *arg, uint64_t seed)
+{
+    struct world w = world_new(seed, 3);
+    w.original = w.copy = seed % 2 == 0 ? BROKER(2) : CONTROLLER(2);
+    show_later_age(&w, w.copy, w.copy + 1);
+    flotilla_run(w.f, 10000);
+    resolve(&w);
+    read_and_check(w.f, w.k, "orders", w.replicated, NULL);
+    world_free(&w);
+}
+
+TEST(machine_that_was_reverted_with_its_memory_leaves)
+{
+    sim_for_seeds(1, 2, revert_with_memory, NULL);
+}
+
+TEST(one_machine_that_contradicts_all_others_stops_none)
+{
+    struct world w = world_new(1, 3);
+    const int others[] = { CONTROLLER(2), CONTROLLER(3), BROKER(2), BROKER(3) };
+    for (size_t i = 0; i < 4; i++) {
+        show_later_age(&w, others[i], CONTROLLER(1));
+        show_later_age(&w, others[i], BROKER(1));
+    }
+    flotilla_run(w.f, 30000);
+    for (size_t i = 0; i < 4; i++) WANT(w.f, flotilla_is_member(w.f, others[i]));
+    WANT(w.f, kafka_writer_run(w.replicated, 5, PATIENCE_MS));
+    read_and_check(w.f, w.k, "orders", w.replicated, NULL);
+    world_free(&w);
+}
+
+/* Broker 2 misses the writes of brokers 1 and 3. Those two are then down, and broker 3 is restored. */
+static struct world with_records_on_one_stopped_broker(void)
+{
+    struct world w = world_new(1, 1);
+    w.original = w.copy = BROKER(3);
+    w.snapshot = snapshot_of(&w, w.copy);
+    take_down(&w, BROKER(2));
+    flotilla_run(w.f, AGING_MS);
+    take_down(&w, BROKER(1));
+    take_down(&w, w.copy);
+    flotilla_restore_snapshot(w.f, w.copy, w.snapshot);
+    bring_up(&w, BROKER(2));
+    flotilla_run(w.f, CHECK_MS);
+    return w;
+}
+
+TEST(lagging_broker_learns_the_evidence_from_the_controllers)
+{
+    struct world w = with_records_on_one_stopped_broker();
+    take_down(&w, CONTROLLER(1));
+    bring_up(&w, w.copy);
+    flotilla_run(w.f, 2 * CHECK_MS);
+    WANT(w.f, !flotilla_is_member(w.f, w.copy));
+    flotilla_start_all(w.f);
+    read_and_check(w.f, w.k, "orders", w.replicated, NULL);
+    world_free(&w);
+}
+
+TEST(copy_is_not_accepted_while_a_better_replica_may_return)
+{
+    struct world w = with_records_on_one_stopped_broker();
+    bring_up(&w, w.copy);
+    flotilla_run(w.f, 10000);
+    WANT(w.f, command(&w, ADMIN_COMMAND_KIND_BROKER_ACCEPT, w.copy) > 0);
+    bring_up(&w, BROKER(1));
+    WANT(w.f, command(&w, ADMIN_COMMAND_KIND_BROKER_ACCEPT, w.copy) == 0);
+    take_down(&w, BROKER(1));
+    read_and_check(w.f, w.k, "orders", w.replicated, NULL);
+    world_free(&w);
+}
