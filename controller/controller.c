@@ -604,6 +604,7 @@ void controller_free(struct controller *c)
     sessions_free(c->sessions);
     broker_rules_free(c->broker_rules);
     outdated_nodes_close(&c->outdated);
+    outdated_nodes_close(&c->disputed);
     founder_free(c->founder);
     access_unref(c->access);
     metadata_group_free(c->metadata);

@@ -57,8 +57,30 @@ static void add_clone(struct problems *ps, const struct cluster_status_outdated_
         remedy_act(ps, REMEDY_STOP, REMEDY_NO_NODE, "stop the process at %s", address);
 }
 
+static void add_disputed(struct problems *ps, const struct cluster_status_disputed_node *d)
+{
+    struct remedy_node node = { node_role_text(d->role), d->node_id };
+    const char *name = problems_text(ps, "%s %d", node.role, node.id);
+    const char *witness = problems_copy(ps, d->witness);
+    if (!problems_add(
+            ps, PROBLEM_NODE_DISPUTED, name,
+            "%s keeps running, but the node at %s has seen a later state of its data directory",
+            name, witness))
+        return;
+    remedy_act(ps, REMEDY_RECONFIGURE, node,
+               "if %s was just restored from a snapshot, restart it, and then follow this status",
+               name);
+    remedy_act(ps, REMEDY_REPAIR, REMEDY_NO_NODE,
+               "to give up the later state, restart the node at %s with an empty data directory",
+               witness);
+}
+
 void health_of_outdated(struct problems *ps, const struct cluster_status_response *s)
 {
+    for (uint32_t i = 0; i < s->disputed_nodes.n; i++) {
+        const struct cluster_status_disputed_node *d = &s->disputed_nodes.at[i];
+        if (!health_is_outdated(s, d->role, d->node_id)) add_disputed(ps, d);
+    }
     for (uint32_t i = 0; i < s->outdated_nodes.n; i++) {
         const struct cluster_status_outdated_node *o = &s->outdated_nodes.at[i];
         const char *id = problems_text(ps, "%d", o->node_id);

@@ -114,6 +114,15 @@ static const struct problem_row rows[PROBLEM_CODES] = {
         .remedy = "Stop that process.",
         .page = "operations/restore-snapshots.md",
     },
+    [PROBLEM_NODE_DISPUTED] = {
+        "node_disputed", PROBLEM_SEVERITY_ERROR, "node",
+        .forbids_stop = true,
+        .meaning = "A peer has seen a later state of this node's data directory. The node keeps "
+                   "running, because that peer contradicts other nodes too.",
+        .remedy = "If the node was restored, restart it, and it becomes outdated. To give up the "
+                  "later state instead, empty the peer's data directory.",
+        .page = "operations/restore-snapshots.md",
+    },
 
     /* Listeners */
     [PROBLEM_LISTENER_MISSING] = {

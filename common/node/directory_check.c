@@ -6,6 +6,7 @@
  * 2. One proof makes a starting node outdated. It writes the verdict, and its replicas stay closed.
  * 3. A member runs a round whenever a peer rejects it as a copy. It obeys a majority of the
  *    witnesses, or one that accuses no other member. It writes the verdict and restarts.
+ *    Otherwise it keeps running, and names the accuser to the controllers.
  * 4. An outdated node keeps asking the controllers, which list it as a problem for that long.
  * 5. The leader's response brings the operator's decision. The node writes it and restarts.
  *
@@ -38,6 +39,7 @@ struct directory_check {
     bool is_verdict_durable;
     struct witness_link *links;
     size_t witnesses, awaited, accusers; /* of the round; this node is no witness */
+    char disputed_by[LIMIT_ADDRESS];     /* the latest accuser of a member */
     size_t closing;
     struct env_timer pause;
     bool is_running;
@@ -64,8 +66,6 @@ void directory_check_add_witness(struct directory_check *c, struct process_id pr
     bool is_controller = process.role == PROCESS_CONTROLLER;
     char name[LIMIT_ADDRESS];
     host_port_text(host, port, name);
-    /* The original of a clone responds at this node's own registered address. */
-    if (is_self && standing_of(c) == STANDING_MEMBER) return;
     if (!is_controller && standing_of(c) == STANDING_OUTDATED) return;
     for (const struct witness_link *w = c->links; w != NULL; w = w->next)
         if (strcmp(link_name(w->link), name) == 0) return;
@@ -227,6 +227,7 @@ static void weigh(struct witness_link *w, const struct hello_testimony *t)
         return;
     case STANDING_MEMBER:
         if (is_proof && (t->is_sole_accused || c->accusers > c->witnesses / 2)) convict(c, w);
+        if (is_proof) snprintf(c->disputed_by, sizeof c->disputed_by, "%s", link_name(w->link));
         return;
     case STANDING_OUTDATED:
         ASSERT(w->process.role == PROCESS_CONTROLLER);
@@ -292,6 +293,7 @@ static void begin_round(struct directory_check *c)
     struct hello_request q = hello_request_of(&n->identity);
     ASSERT(c->awaited == 0);
     q.is_check = true;
+    q.disputed_by = slice_of_text(c->accusers > 0 ? c->disputed_by : "");
     c->accusers = 0;
     if (c->links == NULL) n->program->list_witnesses(n->owner);
     for (struct witness_link *w = c->links; w != NULL; w = w->next) {

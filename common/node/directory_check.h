@@ -16,7 +16,8 @@ struct directory_check *directory_check_new(struct node *n);
 /* Calls the program's on_admitted once the node may open its replicas, which is never for an
  * outdated node. For a new directory, that call comes from inside this function. */
 void directory_check_start(struct directory_check *c);
-/* For the program's list_witnesses. A repeated address is ignored. */
+/* For the program's list_witnesses. A repeated address is ignored. This node's own registered address
+ * counts too, because the original of a clone responds there. */
 void directory_check_add_witness(struct directory_check *c, struct process_id process,
                                  const char *host, uint16_t port);
 void directory_check_add_controllers(struct directory_check *c,

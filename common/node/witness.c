@@ -205,7 +205,8 @@ void witness_respond(struct witness *w, struct request *take_r)
     /* A clone's address is rarely admitted here, and this tells it nothing that it could misuse. */
     testimony.is_original = !is_self && uuid_equal(theirs.folder_id, self->folder_id) &&
                             self->standing == STANDING_MEMBER;
-    if (!is_self && take_r->caller != NULL && uuid_equal(theirs.cluster_id, self->cluster_id) &&
+    if ((!is_self || q->standing == STANDING_MEMBER) && take_r->caller != NULL &&
+        uuid_equal(theirs.cluster_id, self->cluster_id) &&
         node_is_authentic(w->node, theirs.process, take_r->caller))
         testify(w, take_r, &theirs, &testimony);
     REQUEST_RESPOND(take_r, hello, &a);

@@ -202,12 +202,22 @@ static void show_registration(struct controller *c, const struct greeting *broke
     arena_close(&arena);
 }
 
+static void note_dispute(struct controller *c, const struct request *hello,
+                         const struct greeting *member)
+{
+    const struct hello_request *q = REQUEST_DECODED(hello, hello);
+    struct outdated_node *node =
+        outdated_nodes_note(&c->disputed, member, hello->caller, env_now_ms(c->env));
+    if (node != NULL) slice_to_text(q->disputed_by, node->disputed_by, sizeof node->disputed_by);
+}
+
 void admission_on_check(void *owner, const struct request *hello, struct hello_testimony *out)
 {
     struct controller *c = owner;
     const struct hello_request *q = REQUEST_DECODED(hello, hello);
     struct greeting theirs = greeting_of(&q->me);
     if (theirs.process.role == PROCESS_BROKER) show_registration(c, &theirs, &out->seen);
+    if (q->disputed_by.n > 0) note_dispute(c, hello, &theirs);
     if (q->standing != STANDING_OUTDATED) return;
     if (theirs.process.role == PROCESS_BROKER) /* it is listed once, as outdated */
         outsiders_note_broker(&c->outsiders, &theirs, hello->caller->address, NULL, 0);

@@ -66,6 +66,21 @@ static bool describe(struct controller *c, struct arena *arena, const struct out
     return !slice_is_null(out->needed_by) && !slice_is_null(out->undecided);
 }
 
+static bool add_disputed(struct controller *c, struct arena *arena,
+                         struct cluster_status_disputed_node_array *out)
+{
+    outdated_nodes_prune(&c->disputed, NULL, env_now_ms(c->env));
+    if (!cluster_status_disputed_node_array_init(out, arena, (uint32_t)c->disputed.n)) return false;
+    for (uint32_t i = 0; i < out->n; i++) {
+        const struct outdated_node *node = &c->disputed.at[i];
+        out->at[i].role = (enum node_role)node->process.role;
+        out->at[i].node_id = node->process.node_id;
+        out->at[i].witness = arena_slice(arena, slice_of_text(node->disputed_by));
+        if (slice_is_null(out->at[i].witness)) return false;
+    }
+    return true;
+}
+
 bool status_add_outdated(struct controller *c, struct arena *arena,
                          struct cluster_status_response *out)
 {
@@ -74,5 +89,5 @@ bool status_add_outdated(struct controller *c, struct arena *arena,
     if (!cluster_status_outdated_node_array_init(&out->outdated_nodes, arena, n)) return false;
     for (uint32_t i = 0; i < n; i++)
         if (!describe(c, arena, &c->outdated.at[i], &out->outdated_nodes.at[i])) return false;
-    return true;
+    return add_disputed(c, arena, &out->disputed_nodes);
 }

@@ -72,7 +72,7 @@ struct controller {
     /* A newcomer that `controller add` asks to be linked to before it is a member. */
     struct list candidates;
     struct outsiders outsiders;
-    struct outdated_nodes outdated;
+    struct outdated_nodes outdated, disputed;
     /* private */
     struct node_program program;
     struct env_deferred peers; /* whom to be linked to */

@@ -19,7 +19,8 @@ struct outdated_node {
     uint64_t draw;
     uint64_t connection; /* serial of the caller */
     char ip[48];
-    uint16_t port; /* of its control listener */
+    uint16_t port;                   /* of its control listener */
+    char disputed_by[LIMIT_ADDRESS]; /* only for a node that is still a member */
     uint64_t heard_ms;
     uint8_t decision; /* enum hello_decision, while the operator's command waits */
 };

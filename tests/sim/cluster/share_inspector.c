@@ -34,7 +34,6 @@ struct share_view share_view_of(struct share_queue *q, int broker)
     struct share_view view = { 0 };
     if (b == NULL) return view;
     note_clock(w, b->env);
-    if (w->ignored_node != NULL && *w->ignored_node == BROKER(broker)) return view;
     const struct partition *p = catalog_find(b->catalog, q->topic_id, 0, CATALOG_ANY_RAFT_GROUP);
     if (p == NULL || partition_replica(p) == NULL) return view;
     const struct share_partition *sp = partition_extension(p, EXTENSION_SHARE);

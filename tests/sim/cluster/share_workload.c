@@ -120,11 +120,6 @@ struct share_tally share_workload_tally(const struct share_workload *w)
     return w->tally;
 }
 
-void share_workload_ignore_node(struct share_workload *w, const int *node)
-{
-    w->ignored_node = node;
-}
-
 /* ---- judging ---- */
 
 static int64_t end_offset_of(const struct share_queue *q)

@@ -28,8 +28,6 @@ struct share_tally {
 struct share_workload *share_workload_new(struct flotilla *f, uint64_t length_ms);
 void share_workload_free(struct share_workload *w);
 struct share_tally share_workload_tally(const struct share_workload *w);
-/* The checkers skip the node that *node names at the time. */
-void share_workload_ignore_node(struct share_workload *w, const int *node);
 
 /* After the faults have ended: stops the producers, waits until every record is finished, and checks
  * what became of each. It needs no controller. The clients and checkers have stopped when it

@@ -74,7 +74,6 @@ struct share_workload {
     struct kafka_writer *writers[2];
     struct share_queue queues[SHARE_QUEUES];
     struct share_inspector *inspector;
-    const int *ignored_node;
     bool is_ending;     /* the workers have stopped misbehaving */
     bool clocks_differ; /* some wall clock has jumped */
     struct share_tally tally;

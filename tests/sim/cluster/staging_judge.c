@@ -33,8 +33,7 @@ static void visit_replicas(struct visit *v)
 {
     for (int n = 1; n <= flotilla_brokers(v->w->f); n++) {
         const struct broker *b = flotilla_broker(v->w->f, n);
-        if (b != NULL && (v->w->ignored_node == NULL || *v->w->ignored_node != BROKER(n)))
-            catalog_each(b->catalog, visit_partition, v);
+        if (b != NULL) catalog_each(b->catalog, visit_partition, v);
     }
 }
 

@@ -339,7 +339,7 @@ static void start_transactional_id(struct staging_producer *p, int32_t partition
     }
 }
 
-struct staging_workload *staging_workload_new(struct flotilla *f, const int *ignored_node)
+struct staging_workload *staging_workload_new(struct flotilla *f)
 {
     static const char *const keep_all[] = { "retention.bytes", "-1", NULL };
     static const char *const staging[] = {
@@ -362,7 +362,6 @@ struct staging_workload *staging_workload_new(struct flotilla *f, const int *ign
     for (int i = 0; i < flotilla_brokers(f); i++) known[i] = i + 1;
     w->f = f;
     w->k = kafka_new(f, "stager", known);
-    w->ignored_node = ignored_node;
     create(w->k, STAGING_TARGET_TOPIC, STAGING_PARTITIONS, keep_all);
     create(w->k, STAGING_CHECKS_TOPIC, 1, keep_all);
     create(w->k, STAGING_TOPIC, -1, staging);

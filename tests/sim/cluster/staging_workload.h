@@ -19,8 +19,8 @@ struct staging_tally {
     uint64_t runs_seen; /* how often the inspection met a replica with a run of timers */
 };
 
-/* Creates the topics, and begins. *ignored_node is a node whose state is not compared; it may be NULL. */
-struct staging_workload *staging_workload_new(struct flotilla *f, const int *ignored_node);
+/* Creates the topics, and begins. */
+struct staging_workload *staging_workload_new(struct flotilla *f);
 void staging_workload_free(struct staging_workload *w);
 /* Stages nothing more, and runs until every request has been answered. */
 void staging_workload_stop(struct staging_workload *w);

@@ -82,7 +82,6 @@ struct state_memo;
 struct staging_workload {
     struct flotilla *f;
     struct kafka *k;
-    const int *ignored_node;
     struct staging_producer producers[STAGING_PARTITIONS];
     bool is_stopped;
     struct env_timer clock_timer, inspection_timer;

@@ -45,7 +45,7 @@ struct tiered *tiered_new(const struct tiered_opts *opts)
     flotilla_settle(t->f, 20000);
     t->k = kafka_new(t->f, "client", brokers);
     t->admin = sysadmin_new(t->f, "operator");
-    t->inspector = tiering_inspector_new(t->k, t->bucket, NULL);
+    t->inspector = tiering_inspector_new(t->k, t->bucket);
     create_topic(t, opts);
     return t;
 }

@@ -22,7 +22,6 @@ enum memo_kind { MEMO_STATE, MEMO_APPLIED_INDEX };
 struct tiering_inspector {
     struct kafka *k;
     struct sim_bucket *bucket;
-    const int *ignored_node;
     bool allows_missing_objects;
     struct env_timer timer;
     struct memo *memos;
@@ -47,8 +46,7 @@ static void each_replica(struct tiering_inspector *in, void (*each)(void *in, st
 {
     for (int n = 1; n <= flotilla_brokers(in->k->f); n++) {
         const struct broker *b = flotilla_broker(in->k->f, n);
-        if (b != NULL && (in->ignored_node == NULL || *in->ignored_node != BROKER(n)))
-            catalog_each(b->catalog, each, in);
+        if (b != NULL) catalog_each(b->catalog, each, in);
     }
 }
 
@@ -214,12 +212,11 @@ size_t tiering_inspector_await_cleanup(struct tiering_inspector *in, uint64_t ma
 
 /* ---- lifetime ---- */
 
-struct tiering_inspector *tiering_inspector_new(struct kafka *k, struct sim_bucket *bucket,
-                                                const int *ignored_node)
+struct tiering_inspector *tiering_inspector_new(struct kafka *k, struct sim_bucket *bucket)
 {
     struct tiering_inspector *in = calloc(1, sizeof *in);
     ASSERT(in != NULL);
-    *in = (struct tiering_inspector){ .k = k, .bucket = bucket, .ignored_node = ignored_node };
+    *in = (struct tiering_inspector){ .k = k, .bucket = bucket };
     env_timer_start(k->env, &in->timer, LOOK_MS, on_look);
     return in;
 }

@@ -12,9 +12,8 @@
 
 struct tiering_inspector;
 
-/* Checks R1 and R3 every few milliseconds from now on. `ignored_node` may be NULL. */
-struct tiering_inspector *tiering_inspector_new(struct kafka *k, struct sim_bucket *bucket,
-                                                const int *ignored_node);
+/* Checks R1 and R3 every few milliseconds from now on. */
+struct tiering_inspector *tiering_inspector_new(struct kafka *k, struct sim_bucket *bucket);
 /* Call it before kafka_free. */
 void tiering_inspector_free(struct tiering_inspector *in);
 /* For tests that remove objects themselves. */

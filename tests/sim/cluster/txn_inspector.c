@@ -91,12 +91,10 @@ static void see_partition(void *arg, struct partition *p)
 
 static void see_all(struct txn_inspector *in)
 {
-    const int *ignored = in->w->ignored_node;
     in->seen_n = 0;
     for (in->broker = 1; in->broker <= flotilla_brokers(in->w->f); in->broker++) {
         const struct broker *b = flotilla_broker(in->w->f, in->broker);
-        if (b != NULL && (ignored == NULL || *ignored != BROKER(in->broker)))
-            catalog_each(b->catalog, see_partition, in);
+        if (b != NULL) catalog_each(b->catalog, see_partition, in);
     }
 }
 

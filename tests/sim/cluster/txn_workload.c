@@ -79,11 +79,6 @@ struct txn_tally txn_workload_tally(const struct txn_workload *w)
     return w->tally;
 }
 
-void txn_workload_ignore_node(struct txn_workload *w, const int *node)
-{
-    w->ignored_node = node;
-}
-
 /* ---- waiting ---- */
 
 struct wait {

@@ -28,8 +28,6 @@ struct txn_workload *txn_workload_new(struct flotilla *f, struct kafka *admin,
                                       const char *input_topic);
 void txn_workload_free(struct txn_workload *w);
 struct txn_tally txn_workload_tally(const struct txn_workload *w);
-/* The checkers skip the node that *node names at the time. */
-void txn_workload_ignore_node(struct txn_workload *w, const int *node);
 
 /* These run the world, and require that the faults have ended. */
 

@@ -58,7 +58,6 @@ struct txn_workload {
     struct flotilla *f;
     struct sim *sim;
     const char *input_topic;
-    const int *ignored_node;
     struct kafka *readers_client, *late_client;
     struct txn_history history;
     int64_t producer_ids[TXN_WORKERS]; /* -1: not known yet */

@@ -6,7 +6,7 @@
 
 static void begin(struct storm *s)
 {
-    s->staging = staging_workload_new(s->f, NULL);
+    s->staging = staging_workload_new(s->f);
 }
 
 /* Q10 holds without controllers, and without one link. */

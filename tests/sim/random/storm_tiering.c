@@ -111,7 +111,7 @@ static void begin(struct storm *s)
 {
     set_default(s, "log.local.retention.ms", s->scenario->world % 3 == 0 ? "2500" : "400");
     set_default(s, "log.remote.storage.enable", "true");
-    s->tiering->inspector = tiering_inspector_new(s->k, s->tiering->bucket, NULL);
+    s->tiering->inspector = tiering_inspector_new(s->k, s->tiering->bucket);
     s->tiering->restore = restore_checker_new(s, s->tiering->bucket);
     set_faults(s->tiering, SIM_BUCKET_NO_FAULT, 0);
 }

@@ -9,9 +9,11 @@
  * copy first starts. At the end the operator follows the status, and no loss is excused. */
 #include "tests/lib/c/test.h"
 
+#include "broker/broker.h"
 #include "common/node/node.h"
 #include "tests/sim/cluster/flotilla_story.h"
 #include "tests/sim/cluster/flotilla_sysadmin.h"
+#include "tests/sim/cluster/sim_operator.h"
 
 enum { BROKERS = 3, AGING_MS = 13000, CHECK_MS = 2100, PATIENCE_MS = 60000 };
 static const struct sim_range leisurely = { 100, 500 };
@@ -119,26 +121,20 @@ static void inject_fault(struct world *w)
         take_down(w, other);
     }
     flotilla_run(w->f, sim_random(w->sim, 4000));
+    const struct broker *clone = flotilla_broker(w->f, FLOTILLA_CLONE - BROKER(0));
+    if (clone != NULL && agent_is_registered(clone->agent))
+        fail_msg("a clone has displaced its original");
 }
 
-static bool is_listed(struct world *w, const char *code)
+static bool is_listed(struct world *w, enum problem_code code)
 {
-    struct arena arena;
-    struct cluster_status_response s;
-    bool is_found = false;
-    arena_init(&arena, MIB(4));
-    bool has_status = sysadmin_status(w->admin, &arena, &s);
-    for (uint32_t i = 0; has_status && i < s.problems.n; i++)
-        is_found |= slice_equal_text(s.problems.at[i].code, code);
-    arena_close(&arena);
-    return is_found;
+    return operator_sees(&(struct sim_operator){ .f = w->f, .admin = w->admin }, code);
 }
 
 static int command(struct world *w, enum admin_command_kind kind, int node)
 {
     char text[512];
     struct admin_command_request q = sysadmin_request(kind);
-    q.node_id = node;
     q.broker_id = node - BROKER(0);
     return sysadmin_command(w->admin, &q, PATIENCE_MS, text);
 }
@@ -147,24 +143,24 @@ static void resolve(struct world *w)
 {
     char text[2048];
     if (w->copy == FLOTILLA_CLONE) {
-        WANT(w->f, is_listed(w, "node_cloned"));
+        WANT(w->f, is_listed(w, PROBLEM_NODE_CLONED));
         take_down(w, w->copy);
     } else if (w->copy >= BROKER(1)) {
-        WANT(w->f, is_listed(w, "broker_outdated"));
-        bool is_replaced = command(w, ADMIN_COMMAND_KIND_BROKER_REPLACE, w->copy) == 0;
-        WANT(w->f, is_replaced == (w->unreplicated == NULL));
-        WANT(w->f, is_replaced || command(w, ADMIN_COMMAND_KIND_BROKER_ACCEPT, w->copy) == 0);
+        WANT(w->f, is_listed(w, PROBLEM_BROKER_OUTDATED));
+        WANT(w->f,
+             w->unreplicated == NULL || command(w, ADMIN_COMMAND_KIND_BROKER_REPLACE, w->copy) > 0);
     } else if (flotilla_controllers(w->f) > 1) {
-        WANT(w->f, is_listed(w, "controller_outdated"));
-        WANT(w->f, command(w, ADMIN_COMMAND_KIND_CONTROLLER_REPLACE, w->copy) == 0);
+        WANT(w->f, is_listed(w, PROBLEM_CONTROLLER_OUTDATED));
     } else {
         WANT(w->f, a_node_says(w->f, "--recover"));
         take_down(w, w->copy);
         WANT(w->f, flotilla_recover(w->f, w->copy, text));
         bring_up(w, w->copy);
     }
-    flotilla_settle(w->f, PATIENCE_MS);
-    WANT(w->f, sysadmin_settle(w->admin, PATIENCE_MS));
+    struct sim_operator o = { .f = w->f,
+                              .admin = w->admin,
+                              .may_lose_records = w->unreplicated != NULL };
+    WANT(w->f, operator_resolves(&o, 2 * PATIENCE_MS));
 }
 
 static void draw_original(struct world *w)
@@ -206,13 +202,16 @@ static void copy_among_faults(void *arg, uint64_t seed)
     sim_heal_all(w.sim);
     flotilla_start_all(w.f);
     bring_up(&w, w.copy);
+    kafka_writer_stop(w.replicated);
     flotilla_run(w.f, 10000);
 
     if (is_last_copy && kafka_writer_acked(w.unreplicated) > 0)
         fail_msg("an outdated copy has acknowledged a write");
-    if (w.copy == FLOTILLA_CLONE && !flotilla_node_is_ready(w.f, w.original))
-        fail_msg("a clone has displaced its original");
-    read_and_check(w.f, w.k, "orders", w.replicated, NULL);
+    WANT(w.f, w.copy != FLOTILLA_CLONE || flotilla_node_is_ready(w.f, w.original));
+    struct kafka_log *log = kafka_read(w.k, "orders", 0, PATIENCE_MS);
+    WANT(w.f, log != NULL);
+    kafka_check(log, &w.replicated, 1, NULL);
+    kafka_log_free(log);
     kafka_writer_go_on(w.replicated);
     resolve(&w);
     WANT(w.f, w.unreplicated == NULL || kafka_writer_run(w.unreplicated, 3, PATIENCE_MS));
@@ -269,6 +268,7 @@ TEST(one_machine_that_contradicts_all_others_stops_none)
     }
     flotilla_run(w.f, 30000);
     for (size_t i = 0; i < 4; i++) WANT(w.f, flotilla_is_member(w.f, others[i]));
+    WANT(w.f, is_listed(&w, PROBLEM_NODE_DISPUTED));
     WANT(w.f, kafka_writer_run(w.replicated, 5, PATIENCE_MS));
     read_and_check(w.f, w.k, "orders", w.replicated, NULL);
     world_free(&w);
@@ -313,4 +313,46 @@ TEST(copy_is_not_accepted_while_a_better_replica_may_return)
     take_down(&w, BROKER(1));
     read_and_check(w.f, w.k, "orders", w.replicated, NULL);
     world_free(&w);
+}
+
+/* The steps of docs/operations/restore-snapshots.md, with snapshots that are up to a minute apart. */
+static void restore_all(void *arg, uint64_t seed)
+{
+    struct world w = world_new(seed, 1);
+    struct sim_operator o = { .f = w.f, .admin = w.admin, .may_lose_records = true };
+    struct sim_disk *snapshots[FLOTILLA_NODES + 1] = { 0 };
+    int order[1 + BROKERS];
+    char text[2048];
+    int64_t in_all = kafka_writer_end(w.replicated);
+    flotilla_run(w.f, 500);
+    for (int i = 0; i <= BROKERS; i++) {
+        do order[i] = some_peer(&w);
+        while (snapshots[order[i]] != NULL);
+        snapshots[order[i]] = snapshot_of(&w, order[i]);
+        snprintf(text, sizeof text, "between%d", i);
+        if (one_in(&w, 2)) create(w.k, text, 1, BROKERS);
+        flotilla_run(w.f, sim_random(w.sim, 20000));
+    }
+    read_and_check(w.f, w.k, "orders", w.replicated, NULL);
+    kafka_free(w.k);
+    for (int i = 0; i <= BROKERS; i++) take_down(&w, order[i]);
+    for (int i = BROKERS; i >= 0; i--) {
+        flotilla_restore_snapshot(w.f, order[i], snapshots[order[i]]);
+        if (order[i] >= BROKER(1)) bring_up(&w, order[i]);
+        flotilla_run(w.f, 1000);
+    }
+    WANT(w.f, flotilla_force_recover(w.f, CONTROLLER(1), text));
+    bring_up(&w, CONTROLLER(1));
+    restart_role(&w, BROKER(1), BROKERS);
+    if (!operator_resolves(&o, 5 * PATIENCE_MS)) fail_msg("%s (%s)", o.problem, o.error);
+    w.k = kafka_new(w.f, "later", (int[]){ 1, 2, 3, 0 });
+    struct kafka_log *log = kafka_read(w.k, "orders", 0, PATIENCE_MS);
+    WANT(w.f, log != NULL && (int64_t)kafka_log_end(log) >= in_all);
+    kafka_log_free(log);
+    world_free(&w);
+}
+
+TEST(cluster_returns_from_snapshots_of_all_nodes)
+{
+    sim_for_seeds(1, 6, restore_all, NULL);
 }

@@ -57,7 +57,7 @@ static void failovers(void *arg, uint64_t seed)
                                                 "transaction.state.log.num.partitions=1" } });
     flotilla_start_all(f);
     flotilla_settle(f, SETTLE_MS);
-    struct staging_workload *w = staging_workload_new(f, NULL);
+    struct staging_workload *w = staging_workload_new(f);
     for (int round = 0; round < 4; round++) {
         run_until_next_delivery(f);
         int leader = flotilla_partition_leader(f, STAGING_TOPIC, 0);

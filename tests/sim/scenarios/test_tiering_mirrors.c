@@ -25,7 +25,7 @@ static void begin_with_bucket(struct served_cluster *tiered)
                          "remote.upload_every=1s", "remote.delete_after=2s" }
     };
     mirror_story_begin(1, tiered == SOURCE ? &opts : NULL, tiered == TARGET ? &opts : NULL);
-    inspector = tiering_inspector_new(tiered->client, bucket, NULL);
+    inspector = tiering_inspector_new(tiered->client, bucket);
 }
 
 static int tear_down(void **state)

@@ -502,7 +502,7 @@ TEST(objects_that_a_forced_recovery_leaves_stay_until_they_are_purged)
     for (int n = 1; n <= 3; n++)
         if (n != survivor) flotilla_kill(t->f, BROKER(n), SIM_KILL);
     tiering_inspector_free(t->inspector); /* the recovered log reuses indexes */
-    t->inspector = tiering_inspector_new(t->k, t->bucket, NULL);
+    t->inspector = tiering_inspector_new(t->k, t->bucket);
     flotilla_start(t->f, BROKER(survivor));
 
     char text[512];
