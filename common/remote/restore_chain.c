@@ -146,6 +146,7 @@ static void follow_generation(struct restore_chain *chain, const struct restore_
         if (next == UINT64_MAX) break;
         const struct remote_object hole = restore_hole(marker->generation, chain->end_offset, next);
         if (!may_skip(chain, listing, &hole, gaps)) break;
+        chain->has_new_hole |= !is_listed_hole(listing, &hole);
         take(chain, &hole, limit);
     }
     for (; i < n && objects[i].first_offset < limit; i++) {

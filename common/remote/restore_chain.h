@@ -54,6 +54,7 @@ struct restore_chain {
     /* Above end_offset if there is a gap: the offsets in between are missing, and the objects from
      * there to lost_end_offset cannot be used. Otherwise both are 0. */
     uint64_t missing_end_offset, lost_end_offset;
+    bool has_new_hole; /* that no earlier restore has accepted */
 };
 
 /* Both sort the listing. The second stops at the first gap that is not a listed hole. */

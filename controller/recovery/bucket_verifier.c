@@ -82,7 +82,7 @@ static void report_losses(struct bucket_verifier *v)
     for (size_t i = 0; i < s->topics_n; i++) {
         const struct restore_cluster_topic *t = &s->topics[i].summary;
         const char *name = s->topics[i].row.name;
-        if (t->gaps > 0)
+        if (s->topics[i].has_new_gap)
             add_problem(v, "%s-%d lacks the offsets %" PRIu64 " to %" PRIu64 "%s%s", name,
                         t->gap_partition, t->gap_first_offset, t->missing_end_offset - 1,
                         t->missing_end_offset < t->gap_end_offset

@@ -183,6 +183,7 @@ static void finish_partition(struct restore_source *s)
             t->summary.partitions = t->row.partitions = s->listed.partition + 1;
         struct restore_chain chain = restore_chain_bridge(&s->listing, s->opts.gaps);
         expected_ends_apply(&s->expected, s->listed, &chain);
+        t->has_new_gap |= chain.has_new_hole || chain.missing_end_offset != 0;
         add_chain(&t->summary, s->listed.partition, &chain);
         if (s->opts.on_chain != NULL) s->opts.on_chain(s->opts.arg, s->listed, &chain);
         for (uint32_t i = 0; i < s->partitions.n; i++)

@@ -22,6 +22,7 @@ struct source_topic {
     struct config_entry_array configs;
     int64_t retention_ms; /* negative if there is no limit */
     struct restore_cluster_topic summary;
+    bool has_new_gap; /* that no earlier restore has accepted */
 };
 
 enum source_state { SOURCE_READING, SOURCE_READY, SOURCE_FAILED };

@@ -83,12 +83,16 @@ def test_googles_key_file_serves_as_a_password(source, target, tmp_path):
 
 
 def test_the_canary_of_msk_stays_behind_unless_it_is_named(source, target):
-    target.flotilla("migrate", ",".join([source.bootstrap] * 40), "--no-promote", *PATIENCE)
+    target.flotilla("migrate", source.bootstrap, "--no-promote", *PATIENCE)
     assert [row["topic"] for row in target.ask("mirror", "status", "migration")["topics"]] == ["orders"]
     assert CANARY_GROUP not in target.flotilla("group", "list")
     eventually("the check passes", lambda: target.flotilla("mirror", "status", "migration", "--check"), 120)
     named = target.ask("migrate", source.bootstrap, "--name", "other", "--topic", CANARY, "--dry-run")
     assert named["checks"]["topics"] == 1
+
+
+def test_a_long_list_of_bootstrap_addresses_is_accepted(source, target):
+    assert target.ask("migrate", ",".join([source.bootstrap] * 40), "--dry-run")["checks"]["topics"] == 1
 
 
 def test_event_hubs_is_refused_for_its_request_versions(source, target):

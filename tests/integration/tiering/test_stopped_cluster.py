@@ -48,6 +48,17 @@ def test_each_corrupt_or_missing_object_fails_the_verification(
     assert (key if key == name else "orders-0 lacks the offsets") in run(stopped, tmp_path, 1, "--verify-bucket")
 
 
+def test_a_gap_that_a_restore_has_accepted_passes_both_verifications(stopped: BucketCluster, tmp_path: Path) -> None:
+    with FakeStore(tmp_path / "store") as store:
+        store.objects = {key: content for key, content in stopped.store.objects.items()
+                         if f"/{0:020}-" not in key and key != "owner/heartbeat"}
+        with BucketCluster(tmp_path / "new", store, 1, 1) as new:
+            assert new.run("cluster", "restore", "--yes").returncode == 6
+            new.flotilla("remote", "upload")
+            new.flotilla("remote", "verify")
+        assert "orders: 1 offsets" in run(new, tmp_path / "data", 0, "--verify-bucket")
+
+
 @pytest.mark.parametrize(("words", "status", "text"), [
     ("--backup -1h", 2, "needs --restore-from-bucket"),
     ("--recover --backup -1h", 2, "needs --restore-from-bucket"),
