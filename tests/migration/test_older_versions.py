@@ -15,7 +15,7 @@ def test_records_settings_and_a_lagging_group_arrive(tmp_path, start_cluster, ki
     with kind(tmp_path / "kafka", settings={"log.retention.hours": 2160}, profile=profile) as source:
         there, here = Login(source.bootstrap), Login(target.bootstrap)
         source.create_topic("orders", 2)
-        source.create_topic("payments")
+        source.create_topic("payments", configs={"retention.ms": -1})
         produce(there, "orders", [(str(n), f"order {n}") for n in range(1000)])
         source.trim("orders", 100)
         writer = TransactionalWriter(there, "payments", ((b"k", b"%d" % n) for n in range(10**9))).start()
@@ -31,6 +31,9 @@ def test_records_settings_and_a_lagging_group_arrive(tmp_path, start_cluster, ki
         target.flotilla("mirror", "delete", "migration")
     retention = {"name": "retention.ms", "value": str(90 * 86_400_000), "source": "inherited"}
     assert retention in target.ask("topic", "config", "orders")
+    assert {**retention, "value": "-1", "source": "topic"} in target.ask("topic", "config", "payments")
+    target.flotilla("topic", "config", "payments", "--unset", "retention.ms")
+    assert retention in target.ask("topic", "config", "payments")
     produce(here, "orders", [("new", "order")])
     after = Reader(here, "billing", ["orders"]).start()
     eventually("the group has read the rest", lambda: after.count() >= 601, TIMEOUT_S)

@@ -67,3 +67,11 @@ def test_records_that_only_the_source_would_keep_stop_every_promotion_without_co
 
     target.flotilla("mirror", "promote", "migration", "--hold", "--allow-expiry")
     assert "backfill is writable, retention deletes" in target.run("mirror", "failover", "migration", "--yes").stderr
+
+
+@pytest.mark.full
+def test_with_consent_the_migration_ends_and_only_the_named_records_expire(start_cluster, keeping_source):
+    target = start_cluster(settings=[*SMALL, "brokers:log.retention.check.interval.ms=1s"])
+    assert target.ask("migrate", keeping_source.bootstrap, "--yes", "--allow-expiry", *PATIENCE)["is_promoted"]
+    eventually("retention has run", lambda: records(target, "backfill") == [], 120)
+    assert len(records(target, "fresh")) == 10

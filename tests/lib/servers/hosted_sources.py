@@ -7,8 +7,9 @@ import os
 import threading
 from collections.abc import Callable, Mapping
 
-from servers.kafka_proxy import KafkaProxy, Message
 from wire import APIS
+
+from servers.kafka_proxy import KafkaProxy, Message
 
 UNKNOWN_OPERATIONS = -2 ** 31
 CLUSTER_AUTHORIZATION_FAILED, SASL_AUTHENTICATION_FAILED = 31, 58

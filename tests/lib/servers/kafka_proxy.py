@@ -42,7 +42,8 @@ class KafkaProxy(socketserver.ThreadingTCPServer):
             return None
         tags = bytes(api.is_flexible(version))
         fields = api.decode("request", version, request[10 + max(client_id_bytes, 0) + len(tags):])
-        return struct.pack(">i", correlation_id) + tags + api.encode("response", version, self.answers[api.name](fields))
+        body = api.encode("response", version, self.answers[api.name](fields))
+        return struct.pack(">i", correlation_id) + tags + body
 
     def edited(self, request: bytes, response: bytes) -> bytes:
         key, version, _, client_id_bytes = struct.unpack_from(">hhih", request)
