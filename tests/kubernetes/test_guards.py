@@ -31,7 +31,8 @@ def pair(release):
 
 
 def flotilla(release, *words, stdin=""):
-    return release.kubectl("exec", "-i", "deploy/flotilla-admin", "--", "flotilla", *words, "--timeout", "5m", stdin=stdin)
+    return release.kubectl("exec", "-i", "deploy/flotilla-admin", "--", "flotilla", *words, "--timeout", "5m",
+                           stdin=stdin)
 
 
 def members(release):
@@ -92,7 +93,8 @@ def sync_in_phases(release):
 
     objects = chart.parse(rendered(release)).values()
     run_hooks("pre-upgrade")
-    release.kubectl("apply", "-f", "-", stdin=yaml.safe_dump_all(each for each in objects if not annotation(each, "hook")))
+    release.kubectl("apply", "-f", "-",
+                    stdin=yaml.safe_dump_all(each for each in objects if not annotation(each, "hook")))
     release.await_pods()
     run_hooks("post-upgrade")
 
@@ -125,7 +127,8 @@ def test_kubectl_apply_cannot_skip_a_decommission_or_restart_beside_an_unready_p
         pair.values["broker"]["nodeSelector"] = {"flotilla-test": "nowhere"}
         pair.follow_manual("helm template")
         eventually("no broker is ready",
-                   lambda: not pair.items("statefulsets")["flotilla-broker"]["status"].get("readyReplicas"), 300, pause=2)
+                   lambda: not pair.items("statefulsets")["flotilla-broker"]["status"].get("readyReplicas"),
+                   300, pause=2)
         pair.values["broker"]["podAnnotations"] = {"round": "two"}
         assert "A pod is not ready" in refusal()
     finally:
@@ -135,7 +138,8 @@ def test_kubectl_apply_cannot_skip_a_decommission_or_restart_beside_an_unready_p
 
 def test_a_parent_chart_brings_the_certificates(release):
     directory = chart.write_parent(release.directory / "parent", "log")
-    secrets = release.run("flotilla", "cert", "init", "certs", "--kubernetes", "shop-log", "--namespace", release.namespace)
+    secrets = release.run("flotilla", "cert", "init", "certs", "--kubernetes", "shop-log",
+                          "--namespace", release.namespace)
     (directory / "templates/secrets.yaml").write_text(yaml.safe_dump_all(json.loads(secrets)["items"]))
     release.values["broker"]["replicas"] = 1
     release.run("helm", "install", "shop", "parent", "--values", "-", "--wait", f"--timeout={PATIENCE_SECONDS}s",
@@ -148,7 +152,8 @@ def test_a_volume_is_replaced_although_its_node_is_gone(release):
     release.values["broker"]["onePerNode"] = False
     release.upgrade("--wait")
     nodes = {name: pod["spec"]["nodeName"] for name, pod in release.items("pods").items()}
-    name, node = next(each for each in nodes.items() if "broker" in each[0] and list(nodes.values()).count(each[1]) == 1)
+    name, node = next(each for each in nodes.items()
+                      if "broker" in each[0] and list(nodes.values()).count(each[1]) == 1)
     release.run("sh", "-c", kill, "sh", node)
     try:
         release.follow_manual("out-of-service", ("worker-2", node))

@@ -52,10 +52,12 @@ def test_dry_run_shows_the_change_and_makes_none(cluster, line, shown):
 @pytest.mark.parametrize("line", [
     "topic delete missing", "group delete missing", "group delete-offsets billing refunds", "user delete bob",
     "acl delete bob --all", "quota delete --for-user bob", "controller remove 9", "broker replace 9", "broker remove 9",
-    "partition replace orders-0 9", "partition reassign orders-0 --brokers 1,2,9", "remote purge orders", "remote claim",
+    "partition replace orders-0 9", "partition reassign orders-0 --brokers 1,2,9", "remote purge orders",
+    "remote claim",
 ])
 def test_dry_run_fails_like_the_real_run(cluster, line):
-    assert cluster.run(*line.split(), "--dry-run").returncode == cluster.run(*line.split(), "--yes").returncode not in (0, 2, 3)
+    status = cluster.run(*line.split(), "--dry-run").returncode
+    assert status == cluster.run(*line.split(), "--yes").returncode not in (0, 2, 3)
 
 
 def test_dry_run_knows_that_a_group_has_members(cluster):

@@ -207,7 +207,8 @@ def test_no_alias_of_an_option_loses_silently():
     aliases = re.findall(r'\{ "(.*?)", "(.*?)"', source[:source.index("config_aliases_count")])
     assert aliases
     for alias, option in aliases:
-        assert re.search("set twice|cannot be set", template({"config": {option: 1}, "broker": {"config": {alias: 2}}}).stderr)
+        done = template({"config": {option: 1}, "broker": {"config": {alias: 2}}})
+        assert re.search("set twice|cannot be set", done.stderr)
 
 
 @pytest.mark.parametrize("values", [{"topics": [{"name": "a"}]}, {"hooks": {"timeout": "1h"}},
