@@ -28,6 +28,7 @@ struct world {
     struct sim_disk *snapshot;
     int original, copy; /* the same node, unless the copy is FLOTILLA_CLONE */
     int witness;
+    bool was_copy_admitted;
 };
 
 static struct world world_new(uint64_t seed, int controllers)
@@ -91,16 +92,37 @@ static void restart_role(struct world *w, int first, int n)
     }
 }
 
+static bool note_admission(void *arg)
+{
+    struct world *w = arg;
+    w->was_copy_admitted |= flotilla_is_member(w->f, w->copy);
+    return false;
+}
+
+/* The nodes that were down return while all that have run are gone. */
+static void swap_peers(struct world *w)
+{
+    bool was_down[FLOTILLA_NODES + 1] = { false };
+    for (int node = 1; node <= FLOTILLA_NODES; node++) {
+        if (node == w->copy || flotilla_process(w->f, node) == NULL) continue;
+        was_down[node] = !flotilla_is_alive(w->f, node);
+        take_down(w, node);
+    }
+    for (int node = 1; node <= FLOTILLA_NODES; node++)
+        if (was_down[node]) bring_up(w, node);
+}
+
 static void start_copy(struct world *w)
 {
     take_down(w, w->copy);
     sim_heal_all(w->sim);
-    if (one_in(w, 3)) take_down(w, w->witness);
+    if (one_in(w, 3))
+        for (int node = 1; node <= FLOTILLA_NODES; node++) take_down(w, node);
     bring_up(w, w->witness);
     flotilla_run(w->f, 500);
     flotilla_restore_snapshot(w->f, w->copy, w->snapshot);
     flotilla_start(w->f, w->copy);
-    flotilla_run(w->f, CHECK_MS);
+    sim_run_until(w->sim, note_admission, w, CHECK_MS);
 }
 
 static void inject_fault(struct world *w)
@@ -114,13 +136,15 @@ static void inject_fault(struct world *w)
         if (node != other)
             sim_cut(flotilla_process(w->f, node), flotilla_process(w->f, other), SIM_BOTH_WAYS);
         break;
-    default: /* The nodes that were down return while two others are gone. */
+    case 4:
+    case 5: swap_peers(w); break;
+    default:
         flotilla_start_all(w->f);
         bring_up(w, w->copy);
         take_down(w, node);
         take_down(w, other);
     }
-    flotilla_run(w->f, sim_random(w->sim, 4000));
+    sim_run_until(w->sim, note_admission, w, sim_random(w->sim, 5000));
     const struct broker *clone = flotilla_broker(w->f, FLOTILLA_CLONE - BROKER(0));
     if (clone != NULL && agent_is_registered(clone->agent))
         fail_msg("a clone has displaced its original");
@@ -205,13 +229,14 @@ static void copy_among_faults(void *arg, uint64_t seed)
     kafka_writer_stop(w.replicated);
     flotilla_run(w.f, 10000);
 
-    if (is_last_copy && kafka_writer_acked(w.unreplicated) > 0)
-        fail_msg("an outdated copy has acknowledged a write");
     WANT(w.f, w.copy != FLOTILLA_CLONE || flotilla_node_is_ready(w.f, w.original));
     struct kafka_log *log = kafka_read(w.k, "orders", 0, PATIENCE_MS);
     WANT(w.f, log != NULL);
     kafka_check(log, &w.replicated, 1, NULL);
     kafka_log_free(log);
+    if (is_last_copy && kafka_writer_acked(w.unreplicated) > 0)
+        fail_msg("an outdated copy has acknowledged a write");
+    if (w.was_copy_admitted) fail_msg("an outdated copy has taken part"); /* I19 */
     kafka_writer_go_on(w.replicated);
     resolve(&w);
     WANT(w.f, w.unreplicated == NULL || kafka_writer_run(w.unreplicated, 3, PATIENCE_MS));
