@@ -430,7 +430,7 @@ TEST(a_broker_without_a_readable_image_closes_connections_until_it_has_one)
     sim_disk_remove(flotilla_disk(s.f, BROKER(2)), "data/image");
     restart(&s, BROKER(2));
     restart(&s, BROKER(3));
-    flotilla_run(s.f, 1000);
+    flotilla_run(s.f, 3000); /* a starting broker waits two seconds for silent peers */
     for (int broker = 1; broker <= BROKERS; broker++) {
         assert_int_equal(flotilla_node_is_ready(s.f, BROKER(broker)), broker == 3);
         assert_int_equal(answers_metadata(&s, broker), broker == 3);
