@@ -101,6 +101,7 @@ struct mirror_watch {
     struct source_ends *source_ends;
     struct user_check *user_check;
     struct visibility_check *visibility_check;
+    char default_retention_ms[24]; /* of the source, as its topics inherit it; empty if none does */
     struct command_op promotion_op;
     bool is_proposing_promotion;
 };

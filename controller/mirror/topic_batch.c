@@ -214,6 +214,18 @@ static bool are_settings_given(struct watched_topic *t, const struct describe_co
     return false;
 }
 
+/* Kafka does not list log.retention.hours among the synonyms of retention.ms. The default behind a
+ * topic's own value therefore comes from the topics that have none. */
+static void note_default_retention(struct mirror_watch *w, const struct describe_configs_result *r)
+{
+    for (uint32_t i = 0; i < r->configs.n; i++) {
+        const struct describe_configs_config *c = &r->configs.at[i];
+        if (slice_equal_text(c->name, "retention.ms") && c->value.n > 0 &&
+            source_setting_of(c->name, c->value, c->source).is_inherited)
+            slice_to_text(c->value, w->default_retention_ms, sizeof w->default_retention_ms);
+    }
+}
+
 static enum status plan_settings(struct planning *p, struct watched_topic *t,
                                  const struct mirror_topic_row *row,
                                  const struct describe_configs_result *r,
@@ -231,6 +243,8 @@ static enum status plan_settings(struct planning *p, struct watched_topic *t,
             const struct describe_configs_synonym *y = &c->synonyms.at[j];
             source_setting_add_synonym(&source[i], source_setting_of(y->name, y->value, y->source));
         }
+        if (slice_equal_text(c->name, "retention.ms") && slice_is_null(source[i].default_value))
+            source[i].default_value = slice_of_text(p->batch->watch->default_retention_ms);
     }
     bool copies_schemas = p->batch->watch->row.stored.first_copied_id != 0;
     ASSERT(mirror_settings_plan(source, r->configs.n, &p->defaults, copies_schemas, a, &wanted));
@@ -297,6 +311,7 @@ static void plan(struct topic_batch *b, const struct describe_configs_response *
                           .placements = arena_array(&b->arena, n, sizeof *p.placements) };
     b->changes = arena_array(&b->arena, 2 * (size_t)n, sizeof *b->changes);
     ASSERT(p.placements != NULL && b->changes != NULL);
+    for (uint32_t i = 0; i < a->results.n; i++) note_default_retention(b->watch, &a->results.at[i]);
     for (uint32_t i = 0; i < n; i++) {
         struct slice name = b->request.resources.at[i].name;
         plan_topic(&p, name, result_of(a, name));
