@@ -323,6 +323,8 @@ def check_field(schema, struct, f):
         raise SchemaError(f"{where}: arrays of enums are not made")
     if f.tag is not None and f.versions.lo < schema.flexible.lo:
         raise SchemaError(f"{where}: tagged before the schema is flexible")
+    if f.tag is not None and any(other.tag == f.tag and other is not f for other in struct.fields):
+        raise SchemaError(f"{where}: another field has tag {f.tag}")
     if f.null and not f.is_array and (f.base in SCALARS or isinstance(f.type, Enum)):
         raise SchemaError(f"{where}: {f.base} cannot be null")
     if f.fixed and (f.base not in SCALARS or f.default is None):
