@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "common/base/assert.h"
+#include "common/config/staging_topic.h"
 #include "common/security/audit.h"
 #include "controller/mirror/schema_sync.h"
 #include "controller/mirror/source_probe.h"
@@ -140,6 +141,7 @@ bool mirror_watch_observe(const struct mirror_watch *w, const struct mirror_topi
         .successor_id = t->successor_id,
         .stores_consent = store_feature_level(mirror_watch_store(w)) >= FEATURE_LEVEL_5,
         .is_returned = t->is_returned,
+        .has_staging_topics = w->staging_topics > 0,
         .is_excluded = !mirror_selects_topic(&w->row.stored.selection, name),
         .is_listed = w->reason == MIRROR_REASON_NONE && source != NULL && source->error_code == 0,
     };
@@ -163,6 +165,7 @@ static void note_phase(struct mirror_watch *w, const struct mirror_topic_row *ro
     if (row->stored.is_failover && !t->is_failed_over) w->failover_ms = env_now_ms(w->env);
     t->is_failed_over = row->stored.is_failover;
     w->paused_topics += row->stored.is_paused;
+    w->staging_topics += is_staging_topic(row->topic_id);
     if (row->stored.phase == MIRROR_PHASE_MIRRORING || !uuid_equal(t->ends_of, row->topic_id))
         ARRAY_FREE(&t->ends);
     t->ends_of = row->topic_id;
@@ -189,7 +192,7 @@ bool mirror_watch_load(struct mirror_watch *w)
     w->row = row;
     ASSERT(query_mirror_topics(store, &w->rows_arena, name, &w->topics) == STATUS_OK);
     memset(w->topics_in, 0, sizeof w->topics_in);
-    w->paused_topics = 0;
+    w->paused_topics = w->staging_topics = 0;
     for (size_t i = 0; i < w->topics.n; i++) note_phase(w, &w->topics.at[i]);
     return true;
 }

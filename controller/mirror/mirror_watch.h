@@ -71,7 +71,7 @@ struct mirror_watch {
     struct mirror_row row;
     struct mirror_topic_rows topics;
     size_t topics_in[MIRROR_PHASE_ENDED + 1]; /* by phase */
-    size_t paused_topics;
+    size_t paused_topics, staging_topics;
 
     struct watched_topic *watched; /* by name */
     enum mirror_reason reason;     /* why the source cannot be read */

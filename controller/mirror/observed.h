@@ -36,6 +36,7 @@ struct observed_topic {
     bool stores_consent; /* the feature level has stored_mirror_topic.allows_expiry */
     bool is_returned;    /* it is promoted, and a mirror of the source has copied it back since */
     bool is_excluded;    /* it is promoted, and the operator has removed it from the selection */
+    bool has_staging_topics; /* its mirror has some, which may write to it */
 };
 
 static inline struct stored_mirror_partition directives_of(const struct mirror_topic_row *row,

@@ -117,8 +117,9 @@ enum describe_mirrors_obstacle promotion_plan_obstacle(const struct observed_top
             continue;
         err_set(why, "partition %zu of the source was written in the last %d s%s", i,
                 PROMOTION_STILL_MS / 1000,
-                is_staging_topic(t->row->topic_id)
-                    ? "; to stop its deliveries, set " STAGING_DELIVER_PAUSED "=true there"
+                t->has_staging_topics
+                    ? " (a staging topic writes too, until you set " STAGING_DELIVER_PAUSED
+                      "=true on it there)"
                     : "");
         return DESCRIBE_MIRRORS_OBSTACLE_SOURCE_BUSY;
     }

@@ -118,13 +118,13 @@ def test_a_producer_needs_no_allow_on_the_target_but_a_deny_holds(cluster):
     create(cluster, "ledger")
     cluster.flotilla("topic", "create", "b.outbox", "--deliver-to", "ledger", "--wait")
     b = Tenant(cluster, "b")
+    b.does("produce", "b.outbox", "--delay", "1h", stdin="later\n")
     b.does("produce", "b.outbox", stdin="allowed\n")
     await_values(cluster, "ledger", "allowed")
-    b.does("produce", "b.outbox", "--delay", "1h", stdin="later\n")
     b.add(Acl("Deny", "Write", "Topic", "ledger"))
     b.is_refused("produce", "b.outbox", stdin="refused\n")
-    assert "denies the Write permission" in b.is_refused("staged", "commit", "b.outbox", "0-1")
-    b.does("staged", "cancel", "b.outbox", "0-1")
+    assert "denies the Write permission" in b.is_refused("staged", "commit", "b.outbox", "0-0")
+    b.does("staged", "cancel", "b.outbox", "0-0")
     assert explain(cluster, "b", "write", "b.outbox")[0] is False
     assert path_of(cluster, "b.outbox")["refused_producers"] == ["User:b"]
 

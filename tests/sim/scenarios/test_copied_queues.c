@@ -109,6 +109,20 @@ TEST(planned_switch_and_return_deliver_each_message_once)
     expect_jobs_after(SOURCE, 200000, "a b c half d");
 }
 
+TEST(promotion_that_deliveries_hold_back_names_the_pause)
+{
+    begin_queue();
+    for (int i = 0; i < 30; i++)
+        stage(SOURCE, "a", HEADER_DELAY_MS, arena_printf(&arena, "%d", 3000 * i));
+    start_mirror("", "");
+    await_copy();
+    steer(ALTER_MIRROR_ACTION_PROMOTE, "");
+    EVENTUALLY(topic_says("jobs", STAGING_DELIVER_PAUSED));
+    pause_deliveries(SOURCE);
+    await_end(TARGET, "jobs", 20);
+    assert_int_equal(describe()->phase, MIRROR_PHASE_ENDED);
+}
+
 TEST(failover_delivers_a_message_whose_delivery_was_not_copied)
 {
     begin_queue();
