@@ -202,6 +202,12 @@ def test_a_second_release_does_not_get_the_first_ones_keys(other, tmp_path):
     assert cert("issue", tmp_path, *RELEASE) == first
 
 
+def test_a_release_does_not_get_the_ca_of_a_cluster_with_other_ids(tmp_path):
+    run("flotilla", "cert", "init", tmp_path, "--admin", "ann", "--controller", "10=a.example").check_returncode()
+    done = run("flotilla", "cert", "issue", tmp_path, *RELEASE)
+    assert done.returncode == 1 and "new directory" in done.stderr
+
+
 def test_no_alias_of_an_option_loses_silently():
     source = (ROOT / "common/config/kafka_names.c").read_text()
     aliases = re.findall(r'\{ "(.*?)", "(.*?)"', source[:source.index("config_aliases_count")])

@@ -68,13 +68,22 @@ static void compare_host(void *arg, const char *host)
     s->is_found |= strcmp(host, s->service) == 0 || strcmp(host, s->pod) == 0;
 }
 
+static void note_identity(void *arg, const char *name, bool is_folder)
+{
+    static const char *const prefixes[] = { "admin", "broker-", "controller-" };
+    bool *is_used = arg;
+    for (size_t i = 0; i < sizeof prefixes / sizeof *prefixes; i++)
+        *is_used |= strncmp(name, prefixes[i], strlen(prefixes[i])) == 0;
+}
+
 int cert_kubernetes_check_directory(struct cli *cli)
 {
     struct cert_directory d = { .env = cli->opts->env, .path = args_positional(cli->args, 0) };
     const char *release = args_text(cli->args, "kubernetes", ""),
                *namespace = args_text(cli->args, "namespace", "");
-    if (!cert_directory_has(&d, "admin") && !cert_directory_has(&d, "controller-1"))
-        return CLI_DONE;
+    bool is_used = false;
+    enum status listed = env_path_list(d.env, d.path, note_identity, &is_used);
+    if (listed == STATUS_NOT_FOUND || (listed == STATUS_OK && !is_used)) return CLI_DONE;
     struct host_search search = {
         .service = arena_printf(&cli->arena, "%s-controller-1.%s.svc", release, namespace),
         .pod = arena_printf(&cli->arena, "%s-controller-1.%s-controller.%s.svc", release, release,
