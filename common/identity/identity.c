@@ -277,7 +277,10 @@ enum status identity_check(struct env *env, const char *folder, struct process_i
     struct identity id = { .env = env, .process = process };
     if (!set_folder(&id, folder, err)) return STATUS_INVALID;
     enum status s = identity_read(&id, err);
-    return s == STATUS_CONFLICT || s == STATUS_UNSUPPORTED_VERSION ? s : STATUS_OK;
+    if (s == STATUS_NOT_FOUND) s = identity_begin(&id, err);
+    return s == STATUS_CONFLICT || s == STATUS_UNSUPPORTED_VERSION || s == STATUS_CORRUPT
+               ? s
+               : STATUS_OK;
 }
 
 enum status identity_open(struct env *env, const char *folder, struct process_id process,

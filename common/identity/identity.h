@@ -50,8 +50,9 @@ struct identity {
  * another node or role. CORRUPT, UNSUPPORTED_VERSION, IO: said which file. */
 enum status identity_open(struct env *env, const char *folder, struct process_id process,
                           struct identity *out, struct err *err);
-/* Fails if the path is too long, or if the directory is another node's or a later release's. It takes
- * no lock, so the node may be running. A directory that is missing or unreadable passes. */
+/* Fails if the path is too long, or if the directory is another node's or a later release's, or has
+ * files but no intact identity. It takes no lock, so the node may be running. A directory that is
+ * missing or unreadable passes. */
 enum status identity_check(struct env *env, const char *folder, struct process_id process,
                            struct err *err);
 void identity_close(struct identity *id);

@@ -1,6 +1,8 @@
 #include "common/program/check_files.h"
 
 #include <errno.h>
+#include <libgen.h>
+#include <limits.h>
 #include <netdb.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -53,30 +55,68 @@ static enum status check_data(struct env *env, const char *data, struct process_
                               struct err *err)
 {
     struct stat about;
-    if (stat(data, &about) == 0 ? S_ISDIR(about.st_mode) : errno != ENOTDIR)
+    if (stat(data, &about) == 0 ? S_ISDIR(about.st_mode)
+                                : errno == EACCES || (errno == ENOENT && lstat(data, &about) != 0))
         return identity_check(env, data, self, err);
     err_set(err, "data: %s is not a directory", data);
     return STATUS_INVALID;
 }
 
-/* A start creates the file, and the data directory with its parents, but no other directory.
- * The systemd units create their log directory. */
+/* Spells a path, which need not exist, from the root and with one slash after each component. */
+static void spell_in_full(const char *path, char out[PATH_MAX])
+{
+    char base[PATH_MAX] = "", joined[2 * PATH_MAX], *rest = joined;
+    if (path[0] != '/' && getcwd(base, sizeof base) == NULL) base[0] = '\0';
+    snprintf(joined, sizeof joined, "%s/%s", base, path);
+    size_t n = (size_t)snprintf(out, PATH_MAX, "/");
+    for (const char *name; n < PATH_MAX && (name = strsep(&rest, "/")) != NULL;)
+        if (name[0] != '\0' && strcmp(name, ".") != 0)
+            n += (size_t)snprintf(out + n, PATH_MAX - n, "%s/", name);
+}
+
+/* A start creates the data directory with its parents. The systemd units create their log directory. */
+static bool becomes_directory(const char *path, const char *data)
+{
+    char full[PATH_MAX], full_data[PATH_MAX];
+    spell_in_full(path, full);
+    spell_in_full(data, full_data);
+    return strncmp(full, full_data, strlen(full)) == 0 || strcmp(full, "/var/log/flotilla/") == 0;
+}
+
+static const char *parent_of(const char *path, char scratch[PATH_MAX])
+{
+    snprintf(scratch, PATH_MAX, "%s", path);
+    return dirname(scratch);
+}
+
+/* A start creates the file, but not its directory. */
 static enum status check_audit_file(const char *path, const char *data, struct err *err)
 {
     struct stat about;
-    const char *slash = strrchr(path, '/');
-    size_t n = slash != NULL ? (size_t)(slash - path) : 0;
+    char scratch[PATH_MAX];
     err_set(err, "audit_file: %s must be a regular file", path);
-    if (stat(path, &about) == 0) return S_ISREG(about.st_mode) ? STATUS_OK : STATUS_INVALID;
-    if (n == 0 || (strncmp(path, data, n) == 0 && (data[n] == '/' || data[n] == '\0')))
-        return STATUS_OK;
-    char *directory = strndup(path, n + 1);
-    ASSERT(directory != NULL);
-    bool is_missing = stat(directory, &about) != 0 && errno != EACCES &&
-                      strcmp(directory, "/var/log/flotilla/") != 0;
-    err_set(err, "audit_file: the directory %s was not found; create it", directory);
-    free(directory);
+    if (stat(path, &about) == 0)
+        return S_ISREG(about.st_mode) || strcmp(path, "/dev/null") == 0 ? STATUS_OK
+                                                                        : STATUS_INVALID;
+    if ((errno != ENOENT && errno != EACCES) || path[strlen(path) - 1] == '/' ||
+        becomes_directory(path, data))
+        return STATUS_INVALID;
+    const char *directory = parent_of(path, scratch);
+    err_set(err, "audit_file: the directory %s/ was not found; create it", directory);
+    bool is_missing =
+        stat(directory, &about) != 0 && errno != EACCES && !becomes_directory(directory, data);
     return is_missing ? STATUS_NOT_FOUND : STATUS_OK;
+}
+
+/* Only a warning, because the node may run as another user. */
+static void check_writable(enum config_program program, const char *path)
+{
+    char scratch[PATH_MAX];
+    if (path[0] == '\0' || access(path, W_OK) == 0) return;
+    if (errno == ENOENT && (access(parent_of(path, scratch), W_OK) == 0 || errno == ENOENT)) return;
+    if (errno == EACCES || errno == EROFS)
+        fprintf(stderr, "%s: warning: this user cannot write to %s\n", config_program_name(program),
+                path);
 }
 
 /* Only a warning, because a configuration may be checked on another machine. The port is not tried,
@@ -115,6 +155,8 @@ static enum status check_machine(struct env *env, enum config_program program,
         check_address(program, &c->schema_registry.listen);
         check_address(program, &c->http);
     }
+    check_writable(program, data);
+    check_writable(program, audit_file);
     enum status s = check_data(env, data, self, err);
     return s == STATUS_OK && audit_file[0] != '\0' ? check_audit_file(audit_file, data, err) : s;
 }

@@ -115,6 +115,7 @@ static bool has_dry_run(enum admin_command_kind kind)
     case ADMIN_COMMAND_KIND_PARTITION_REPLACE:
     case ADMIN_COMMAND_KIND_REBALANCE:
     case ADMIN_COMMAND_KIND_BROKER_DECOMMISSION:
+    case ADMIN_COMMAND_KIND_TOPIC_FREE_NAME:
     case ADMIN_COMMAND_KIND_TOPIC_DISCARD:
     case ADMIN_COMMAND_KIND_TOPIC_REPLICATION: return true;
     default: return false;

@@ -60,6 +60,15 @@ def test_dry_run_fails_like_the_real_run(cluster, line):
     assert status == cluster.run(*line.split(), "--yes").returncode not in (0, 2, 3)
 
 
+def test_dry_run_of_a_forced_deletion_finds_a_topic_whose_deletion_is_stuck(start_cluster):
+    single = start_cluster(brokers=1)
+    single.flotilla("topic", "create", "stuck", "--wait")
+    single["broker1"].stop(60)
+    single.flotilla("topic", "delete", "stuck", "--yes")
+    for option, status in (("--dry-run", 0), ("--yes", 0), ("--dry-run", 4)):
+        assert single.run("topic", "delete", "stuck", "--force", option).returncode == status
+
+
 def test_dry_run_knows_that_a_group_has_members(cluster):
     cluster.flotilla("group", "reset", "busy", "orders")
     consumer = Consumer({"bootstrap.servers": cluster.bootstrap, "group.id": "busy"})

@@ -214,6 +214,7 @@ static int free_name(struct cli *cli, const char *name, struct uuid topic_id, bo
     q.topic = slice_of_text(name);
     q.topic_id = topic_id;
     q.is_forced = true;
+    q.is_dry_run = args_is_dry_run(cli->args);
     q.timeout_ms = (int32_t)cli->timeout_ms;
     enum status s =
         admin_command(cli_controllers(cli), &q, cli_patience_ms(cli), &cli->arena, &r, &err);
@@ -286,8 +287,8 @@ static int delete_topic(struct cli *cli, const char *name)
                             : "the server's response does not match the request");
     int16_t code = r.topics.at[0].error_code;
     struct uuid topic_id = code == 0 ? r.topics.at[0].topic_id : (struct uuid){ { 0 } };
-    if (!is_dry_run && args_has(args, "force") &&
-        (code == 0 || code == KAFKA_UNKNOWN_TOPIC_OR_PARTITION)) {
+    if (args_has(args, "force") &&
+        ((code == 0 && !is_dry_run) || code == KAFKA_UNKNOWN_TOPIC_OR_PARTITION)) {
         bool was_taken = false;
         int failed = free_name(cli, name, topic_id, &was_taken);
         if (failed != CLI_DONE) return failed;

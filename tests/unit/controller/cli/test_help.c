@@ -184,3 +184,13 @@ TEST(the_overview_lists_the_variable_of_every_global_option)
     }
     free(help);
 }
+
+TEST(every_command_that_asks_for_confirmation_has_a_dry_run)
+{
+    const struct command *commands[128];
+    size_t n = all_commands(commands, 128);
+    for (size_t i = 0; i < n; i++)
+        if (option_find(commands[i], slice_of_text("yes")) != NULL &&
+            option_find(commands[i], slice_of_text("dry-run")) == NULL)
+            fail_msg("%s %s has no --dry-run", commands[i]->group, commands[i]->name);
+}
