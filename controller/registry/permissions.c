@@ -2,6 +2,7 @@
 
 #include <stdlib.h>
 
+#include "common/security/subject_topic.h"
 #include "controller/state/schema_aliases.h"
 
 static struct authorizer_action action_on(enum acl_operation operation, struct slice subject)
@@ -10,11 +11,9 @@ static struct authorizer_action action_on(enum acl_operation operation, struct s
         return (struct authorizer_action){ .operation = operation,
                                            .resource_type = ACL_RESOURCE_CLUSTER,
                                            .resource_name = slice_of_text(ACL_CLUSTER_NAME) };
-    const uint8_t *hyphen = memrchr(subject.at + 1, '-', subject.n - 1);
-    if (hyphen != NULL) subject.n = (size_t)(hyphen - subject.at);
     return (struct authorizer_action){ .operation = operation,
                                        .resource_type = ACL_RESOURCE_TOPIC,
-                                       .resource_name = subject };
+                                       .resource_name = subject_topic(subject) };
 }
 
 static enum authorizer_verdict verdict_on(const struct rest_call *c, enum acl_operation operation,

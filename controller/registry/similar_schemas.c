@@ -1,5 +1,6 @@
 #include "controller/registry/similar_schemas.h"
 
+#include <float.h>
 #include <stdlib.h>
 
 #include "controller/registry/registry_private.h"
@@ -36,10 +37,49 @@ static int32_t take_version(json_t *metadata, int32_t otherwise)
     return version != 0 ? version : otherwise;
 }
 
+static json_t *as_string(json_t *value)
+{
+    if (!json_is_number(value) && !json_is_boolean(value)) return json_incref(value);
+    char *text = json_dumps(value, JSON_ENCODE_ANY | JSON_REAL_PRECISION(DBL_DIG));
+    json_t *string = json_string(text);
+    free(text);
+    return string;
+}
+
+/* Turns an array of strings into the keys of an object. */
+static json_t *as_set(json_t *list)
+{
+    if (!json_is_array(list)) return json_incref(list);
+    json_t *set = json_object();
+    for (size_t i = 0; i < json_array_size(list); i++) {
+        if (json_object_set(set, json_string_value(json_array_get(list, i)), json_true()) == 0)
+            continue;
+        json_decref(set);
+        return json_incref(list);
+    }
+    return set;
+}
+
+static void convert_members(json_t *object, json_t *(*convert)(json_t *value))
+{
+    for (void *it = json_object_iter(object); it != NULL; it = json_object_iter_next(object, it))
+        json_object_iter_set_new(object, it, convert(json_object_iter_value(it)));
+}
+
+/* Confluent's registry stores properties as strings, and the lists as sets. */
+static json_t *loose_metadata(const struct stored_schema *schema)
+{
+    json_t *metadata = schema_metadata_json(schema);
+    convert_members(json_object_get(metadata, "properties"), as_string);
+    convert_members(json_object_get(metadata, "tags"), as_set);
+    convert_members(metadata, as_set);
+    return metadata;
+}
+
 static bool has_similar_metadata(const struct rest_call *c, const struct stored_schema *stored)
 {
     if (c->at.schema.metadata.n == 0) return true;
-    json_t *wanted = schema_metadata_json(&c->at.schema), *own = schema_metadata_json(stored);
+    json_t *wanted = loose_metadata(&c->at.schema), *own = loose_metadata(stored);
     int32_t version = take_version(own, c->at.version.version);
     bool is_similar = take_version(wanted, version) == version && json_equal(wanted, own);
     json_decref(wanted);

@@ -238,6 +238,24 @@ static bool is_registered(struct rest_call *c)
            (c->at.given_version <= 0 || c->at.given_version == c->at.version.version);
 }
 
+/* The descriptor in base64 that the request has in place of a .proto file, or the null slice. The
+ * response repeats it, because Python's client caches that for a deserializer that reads no text. */
+static struct slice submitted_descriptor(const struct rest_call *c)
+{
+    const char *text = json_string_value(json_object_get(c->body, "schema"));
+    bool is_descriptor = c->at.schema.type == SCHEMA_TYPE_PROTOBUF && strpbrk(text, ";{") == NULL;
+    return is_descriptor ? slice_of_text(text) : SLICE_NULL;
+}
+
+static void reply_as_registered(struct rest_call *c)
+{
+    struct slice descriptor = submitted_descriptor(c);
+    if (descriptor.n > 0 && schemas_get(c->store, &c->arena, c->at.version.id, &c->at.schema))
+        rest_reply(c, rest_version_json(&c->at.version, &c->at.schema, descriptor));
+    else
+        rest_reply_with_schema(c);
+}
+
 /* at.schema has its id. If that id is stored, applying checks that it means the same. */
 static void propose_version(struct rest_call *c, int64_t version, struct slice text)
 {
@@ -259,6 +277,7 @@ static void propose_version(struct rest_call *c, int64_t version, struct slice t
     c->at.audit_detail =
         arena_printf(&c->arena, "%s version=%d id=%d", c->at.audit_detail, v.version, v.id);
     if (rest_formatted_text(c).n > 0) text = rest_formatted_text(c);
+    if (submitted_descriptor(c).n > 0) text = submitted_descriptor(c);
     rest_propose(c,
                  (struct metadata_command_change_schemas){ .schemas = { .at = schema, .n = 1 },
                                                            .versions = { .at = &v, .n = 1 } },
@@ -324,7 +343,7 @@ static void add_version(struct rest_call *c)
 {
     if (!authorize_addition(c)) return;
     if (is_registered(c)) { /* by a request that had the lock before this one */
-        rest_reply_with_schema(c);
+        reply_as_registered(c);
         return;
     }
     bool is_import = c->at.schema.id != 0;
@@ -353,13 +372,13 @@ static void add_version(struct rest_call *c)
 /* A version that the client may not read gets the same denial as a new one. */
 static void reply_if_may_register(struct rest_call *c)
 {
-    if (authorize_addition(c)) rest_reply_with_schema(c);
+    if (authorize_addition(c)) reply_as_registered(c);
 }
 
 static void register_identified(struct rest_call *c)
 {
     if (is_registered(c)) {
-        rest_authorize_version(c, c->subject, c->at.version.version, rest_reply_with_schema);
+        rest_authorize_version(c, c->subject, c->at.version.version, reply_as_registered);
         rest_if_denied(c, reply_if_may_register);
     } else if (uuid_is_zero(c->at.schema.fingerprint)) { /* a known text, but for another version */
         rest_describe(c, on_described);

@@ -1,6 +1,7 @@
 #include "controller/schema_copy/copy_plan.h"
 
 #include "common/base/assert.h"
+#include "common/security/subject_topic.h"
 #include "controller/registry/schema_json.h"
 #include "controller/registry/similar_schemas.h"
 #include "controller/state/schema_aliases.h"
@@ -359,6 +360,21 @@ static void report_subject_limits(const struct copy_plan *p)
                         "the aliases exceed this registry's limit of %d", LIMIT_SCHEMA_ALIASES);
 }
 
+static bool has_topic_suffix(struct slice subject)
+{
+    size_t n = subject_topic(subject).n;
+    struct slice suffix = slice_of(subject.at + n, subject.n - n);
+    return slice_equal_text(suffix, "-key") || slice_equal_text(suffix, "-value");
+}
+
+/* Clients may read a referenced version through its referrer, so it needs no ACL. */
+static void report_record_subjects(const struct copy_plan *p)
+{
+    for (const struct listed_subject *s = p->source->subjects; s != NULL; s = s->hh.next)
+        if (s->versions != NULL && !s->is_referenced && !has_topic_suffix(s->row.subject))
+            copy_report_add_record_subject(p->report, s->row.subject);
+}
+
 void copy_plan_finish(const struct copy_plan *p)
 {
     const struct schemas_state state = schemas_state(p->store);
@@ -366,6 +382,7 @@ void copy_plan_finish(const struct copy_plan *p)
         const struct listed_version *v = p->source->order.at[i];
         if (!v->is_refused && v->schema->why_unparsed != NULL) report_unparsed(p, v);
     }
+    if (p->purpose == COPY_TO_COMPARE && !p->source->is_flotilla) report_record_subjects(p);
     report_subject_limits(p);
     bool had_schemas = p->purpose != COPY_TO_WATCH &&
                        schemas_next_id(p->store, (int32_t)(p->first_copied_id - 1)) != 0;

@@ -2,6 +2,7 @@
 
 #include <stdarg.h>
 #include <stdio.h>
+#include <stdlib.h>
 
 enum { SUBJECT_SHOWN_BYTES = 200 };
 
@@ -24,6 +25,14 @@ void copy_report_add(struct copy_report *r, enum schema_finding_kind kind, struc
     for (char *c = finding.detail.text; *c != '\0'; c++)
         if ((uint8_t)*c < ' ') *c = '?';
     ARRAY_APPEND(&r->findings, finding);
+}
+
+void copy_report_add_record_subject(struct copy_report *r, struct slice subject)
+{
+    if (r->record_subjects.n == COPY_RECORD_SUBJECTS_MAX) return;
+    char *name = strndup((const char *)subject.at, subject.n);
+    ASSERT(name != NULL);
+    ARRAY_APPEND(&r->record_subjects, slice_of_text(name));
 }
 
 const char *copy_report_first(const struct copy_report *r, enum schema_finding_kind kind)
@@ -54,11 +63,15 @@ struct schema_comparison *copy_report_describe(const struct copy_report *r, stru
                                        .subjects = r->subjects,
                                        .versions = r->versions,
                                        .findings = { .at = rows, .n = n } };
+    out->record_subjects =
+        (struct string_array){ .at = r->record_subjects.at, .n = (uint32_t)r->record_subjects.n };
     return out;
 }
 
 void copy_report_clear(struct copy_report *r)
 {
+    for (size_t i = 0; i < r->record_subjects.n; i++) free((void *)r->record_subjects.at[i].at);
+    ARRAY_FREE(&r->record_subjects);
     ARRAY_FREE(&r->findings);
     *r = (struct copy_report){ 0 };
 }

@@ -8,6 +8,7 @@
 
 /* Of each kind. Further findings are only counted. */
 enum { COPY_FINDINGS_MAX = 50 };
+enum { COPY_RECORD_SUBJECTS_MAX = 5000 };
 
 struct copy_finding {
     enum schema_finding_kind kind;
@@ -20,6 +21,9 @@ struct copy_report {
     int32_t subjects, versions;
     size_t counts[SCHEMA_FINDING_KIND_NOTE + 1];
     ARRAY_OF(struct copy_finding) findings;
+    /* Subjects of another product that may belong to no topic, so that a dry run can check their
+     * ACLs. The report owns the bytes. */
+    ARRAY_OF(struct slice) record_subjects;
 };
 
 /* `subject` is empty for the registry as a whole, and `version` is 0 for a whole subject. */
@@ -27,6 +31,7 @@ __attribute__((format(printf, 5, 6))) void copy_report_add(struct copy_report *r
                                                            enum schema_finding_kind kind,
                                                            struct slice subject, int32_t version,
                                                            const char *format, ...);
+void copy_report_add_record_subject(struct copy_report *r, struct slice subject);
 /* NULL if there is no finding of that kind. */
 const char *copy_report_first(const struct copy_report *r, enum schema_finding_kind kind);
 /* The result borrows from the report. NULL if the arena is full. */

@@ -135,6 +135,8 @@ static void visit(struct source_listing *l, struct listed_version *v, int depth)
     v->is_visited = true;
     for (uint32_t i = 0; v->schema != NULL && i < v->schema->row.references.n; i++) {
         const struct stored_reference *r = &v->schema->row.references.at[i];
+        struct listed_subject *target = source_listing_subject(l, r->subject);
+        if (target != NULL) target->is_referenced = true;
         visit(l, source_listing_version(l, r->subject, r->version), depth + 1);
     }
     ARRAY_APPEND(&l->order, v);

@@ -39,6 +39,7 @@ struct listed_subject {
     struct slice alias_target;       /* empty unless the subject is an alias */
     bool has_config, has_mode;       /* the source has said what they are, or that they are unset */
     bool has_alias_list;             /* it is in /schemas, whose rows name its aliases */
+    bool is_referenced;              /* by a schema of the source */
     bool has_findings;               /* so its settings are read every time */
     bool is_doubtful;                /* the two lists of /schemas contradict each other about it */
     bool is_incomplete;              /* the source has refused to show some of its versions */

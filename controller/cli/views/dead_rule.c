@@ -7,6 +7,7 @@
 #include "common/config/topic.h"
 #include "common/security/access_rows.h"
 #include "common/security/principal.h"
+#include "common/security/subject_topic.h"
 
 #define SHOWN(slice) (int)(slice).n, (const char *)(slice).at
 
@@ -106,6 +107,15 @@ static bool is_schema_path(struct slice name)
     return has(name, '/');
 }
 
+static bool names_schema_file(struct slice name)
+{
+    const uint8_t *dot = is_schema_path(name) ? memrchr(name.at, '.', name.n) : NULL;
+    if (dot == NULL) return false;
+    struct slice extension = slice_of(dot, name.n - (size_t)(dot - name.at));
+    return slice_equal_text(extension, ".proto") || slice_equal_text(extension, ".json") ||
+           slice_equal_text(extension, ".avsc");
+}
+
 static bool is_dead_name(const struct acl_binding *acl, const char *option, struct err *why)
 {
     struct slice name = acl->resource_name;
@@ -115,6 +125,12 @@ static bool is_dead_name(const struct acl_binding *acl, const char *option, stru
     if (has(name, '*')) return suggest_prefix(name, option, why);
     if (has(name, ',')) {
         err_set(why, "this is one name, not a list; repeat --%s for each", option);
+        return true;
+    }
+    struct slice topic = subject_topic(name);
+    if (acl->resource_type == ACL_RESOURCE_TOPIC && topic.n < name.n && names_schema_file(name)) {
+        err_set(why, "a subject has the ACLs of the part before its last hyphen; use --topic %.*s",
+                (int)topic.n, (const char *)topic.at);
         return true;
     }
     bool is_dots = slice_equal_text(name, ".") || slice_equal_text(name, "..");

@@ -1,5 +1,6 @@
 #include "controller/decode/helper/avro_resolved.h"
 
+#include <float.h>
 #include <math.h>
 #include <stdlib.h>
 #include <strings.h>
@@ -9,6 +10,7 @@
 struct scope {
     json_t *defined;    /* the set of full names that have been written */
     struct slice space; /* the namespace of the enclosing named type */
+    bool is_normalized;
 };
 
 static json_t *resolve(struct scope s, const struct avro_type *type);
@@ -57,6 +59,28 @@ static json_t *default_of(const struct avro_member *field)
     return json_incref((json_t *)field->default_value);
 }
 
+/* Java converts a string or a number by the field's type, and takes other defaults as they are. */
+static bool java_keeps_default(enum avro_kind kind, const json_t *value)
+{
+    if (json_is_string(value))
+        return kind == AVRO_STRING || kind == AVRO_ENUM || kind == AVRO_BYTES || kind == AVRO_FIXED;
+    if (json_is_integer(value) && (kind == AVRO_INT || kind == AVRO_LONG)) return true;
+    return !json_is_number(value);
+}
+
+static json_t *normalized_default_of(const struct avro_member *field)
+{
+    const struct avro_type *type = field->type;
+    if (type->kind == AVRO_UNION && type->members_n > 0) type = type->members[0].type;
+    if (type->kind != AVRO_FLOAT && type->kind != AVRO_DOUBLE)
+        return java_keeps_default(type->kind, field->default_value) ? default_of(field) : NULL;
+    json_t *value = default_of(field);
+    double number = json_number_value(value);
+    if (type->kind == AVRO_DOUBLE || !json_is_number(value) || fabs(number) > FLT_MAX) return value;
+    json_decref(value);
+    return json_real((float)number);
+}
+
 static const char *order_of(const struct avro_member *field)
 {
     const char *order = json_string_value(json_object_get(field->json, "order"));
@@ -71,7 +95,8 @@ static json_t *resolve_field(struct scope s, const struct avro_member *field)
                                             "doc",  "aliases", NULL };
     json_t *out =
         json_pack("{s:s, s:o, s:o*, s:s*}", "name", field->name, "type", resolve(s, field->type),
-                  "default", default_of(field), "order", order_of(field));
+                  "default", s.is_normalized ? normalized_default_of(field) : default_of(field),
+                  "order", order_of(field));
     put_doc(out, field->json);
     put_aliases(out, field->aliases, SLICE_NULL);
     put_custom_attributes(out, field->json, reserved);
@@ -99,7 +124,8 @@ static void put_definition(struct scope s, json_t *out, const struct avro_type *
     if (!slice_equal(space, s.space))
         json_object_set_new(out, "namespace", json_stringn(type->name, space.n));
     s.space = space;
-    put_doc(out, type->json);
+    if (!s.is_normalized || json_string_length(json_object_get(type->json, "doc")) > 0)
+        put_doc(out, type->json);
     if (type->kind == AVRO_RECORD)
         json_object_set_new(out, "fields", resolve_members(s, type));
     else if (type->kind == AVRO_ENUM)
@@ -130,10 +156,21 @@ static json_t *resolve(struct scope s, const struct avro_type *type)
     return json_string(avro_type_name(type));
 }
 
-json_t *avro_resolved(const struct avro_type *type)
+static json_t *resolve_root(struct scope s, const struct avro_type *type)
 {
-    struct scope s = { json_object(), slice_of_text("") };
+    s.defined = json_object();
+    s.space = slice_of_text("");
     json_t *out = resolve(s, type);
     json_decref(s.defined);
     return out;
+}
+
+json_t *avro_resolved(const struct avro_type *type)
+{
+    return resolve_root((struct scope){ .is_normalized = false }, type);
+}
+
+json_t *avro_resolved_normalized(const struct avro_type *type)
+{
+    return resolve_root((struct scope){ .is_normalized = true }, type);
 }

@@ -9,5 +9,8 @@
 
 /* Returns a new reference. */
 json_t *avro_resolved(const struct avro_type *type);
+/* The same without what Confluent's normalization loses: a type's empty doc, the excess digits of a
+ * float's default, and a default that does not fit the first branch of its field. */
+json_t *avro_resolved_normalized(const struct avro_type *type);
 
 #endif

@@ -28,6 +28,12 @@ enum form {
     FORMS_N
 };
 
+static void print_sorted(json_t *take_json, struct printer *out)
+{
+    if (take_json != NULL) schema_json_print(take_json, MEMBERS_SORTED, out);
+    json_decref(take_json);
+}
+
 static bool print_json_forms(struct slice text, const json_t *json,
                              enum member_order canonical_order, struct printer forms[FORMS_N],
                              struct err *err)
@@ -39,6 +45,7 @@ static bool print_json_forms(struct slice text, const json_t *json,
     } else { /* rounded numbers would give different schemas one id */
         print_raw(&forms[FORM_CANONICAL], printer_text(&forms[FORM_TEXT]));
         print_raw(&forms[FORM_NORMALIZED], printer_text(&forms[FORM_TEXT]));
+        print_sorted(schema_json_parse_unrounded(text), &forms[FORM_LOOSE_NORMALIZED]);
     }
     return true;
 }
@@ -52,8 +59,10 @@ static void print_resolved_forms(const struct schema_bundle *schema, const struc
     if (schema->references_n > 0)
         schema_json_print(json, MEMBERS_AS_WRITTEN, &forms[FORM_RESOLVED]);
     if (forms[FORM_RESOLVED].is_full) printer_reset(&forms[FORM_RESOLVED], SCHEMA_BYTES_MAX);
-    if (schema_json_is_exact(printer_text(&forms[FORM_TEXT])))
+    if (schema_json_is_exact(printer_text(&forms[FORM_TEXT]))) {
         schema_json_print(json, MEMBERS_SORTED, &forms[FORM_LOOSE]);
+        print_sorted(avro_resolved_normalized(root), &forms[FORM_LOOSE_NORMALIZED]);
+    }
     json_decref(json);
 }
 

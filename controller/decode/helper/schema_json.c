@@ -61,6 +61,30 @@ bool schema_json_is_exact(struct slice text)
     return is_exact;
 }
 
+json_t *schema_json_parse_unrounded(struct slice text)
+{
+    enum { SAFE_DIGITS = 18 };
+    struct printer out = { 0 };
+    bool is_in_string = false;
+    printer_reset(&out, SIZE_MAX);
+    for (size_t i = 0, n; i < text.n; i += n) {
+        bool is_integer = true;
+        for (n = 0;
+             !is_in_string && i + n < text.n && strchr("-0123456789.eE+", text.at[i + n]) != NULL;
+             n++)
+            is_integer &= strchr(".eE", text.at[i + n]) == NULL;
+        bool is_long = is_integer && n > SAFE_DIGITS;
+        if (n == 0) n = text.at[i] == '\\' ? 2 : 1;
+        is_in_string ^= text.at[i] == '"';
+        if (is_long) print_raw(&out, slice_of_text("\"\\u0000"));
+        print_raw(&out, slice_of(text.at + i, n));
+        if (is_long) print_char(&out, '"');
+    }
+    json_t *json = load(printer_text(&out), 0, NULL);
+    printer_close(&out);
+    return json;
+}
+
 static int compare_names(const void *a, const void *b)
 {
     return strcmp(*(const char *const *)a, *(const char *const *)b);

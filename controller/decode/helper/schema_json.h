@@ -16,6 +16,9 @@ json_t *schema_json_parse(struct slice text, struct err *err);
 struct printer schema_json_without_comments(struct slice text);
 /* Whether schema_json_parse keeps every integer of this valid document. */
 bool schema_json_is_exact(struct slice text);
+/* Parses a valid document only to compare it. Each long integer becomes a string that begins with a
+ * NUL, so that none is rounded. Returns a new reference, or NULL. */
+json_t *schema_json_parse_unrounded(struct slice text);
 /* Prints equal strings and numbers alike, however the document spelled them. Stored fingerprints
  * depend on this output. */
 void schema_json_print(const json_t *json, enum member_order order, struct printer *out);

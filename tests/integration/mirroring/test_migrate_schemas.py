@@ -122,3 +122,16 @@ def test_large_registry_is_copied_over_https_with_a_token(clusters: list[TestClu
                     "--wait", *PATIENCE)
     copied = registry_of(source).get("/schemas")
     assert len(copied) == len(rows) and copied == registry_of(target).get("/schemas")
+
+
+def test_dry_run_names_the_subjects_that_no_acl_covers(start_cluster, tmp_path: Path) -> None:
+    source = start_cluster(brokers=1)
+    source.flotilla("topic", "create", "orders", "--wait")
+    source.flotilla("acl", "add", "app", "--operation", "read", "--topic", "bank.", "--prefixed")
+    enforcing = [*SMALL, "authorization=enforce", "super_users=User:ANONYMOUS"]
+    with SchemaRegistry() as registry, TestCluster(tmp_path / "target", 1, 1, enforcing) as target:
+        for n, subject in enumerate(("shop.Sale", "prod-db.Row", "bank.Loan", "orders-shop.Order", "gone-value")):
+            registry.add(subject, record(f"R{n}"))
+        shown = target.flotilla("migrate", source.bootstrap, "--source-registry", registry.url, "--dry-run")
+    (line,) = (line for line in shown.splitlines() if "belongs to no topic" in line)
+    assert set(line.split(": ")[1].split(", ")) == {"shop.Sale", "prod-db.Row"}

@@ -32,6 +32,14 @@ def tagged(**properties):
     return {"schema": '"int"', "metadata": {"properties": properties}}
 
 
+def described(**metadata):
+    return {"schema": '"int"', "metadata": metadata}
+
+
+def json_schema(**keywords):
+    return {"schema": json.dumps(keywords), "schemaType": "JSON"}
+
+
 def descriptor_of(rest, schema_id):
     return rest.get(f"/schemas/ids/{schema_id}?format=serialized") | {"guid": None}
 
@@ -54,13 +62,28 @@ STORED_AND_SENT = {
     "owner": (tagged(owner="shop"), tagged()),
     "version added": (tagged(owner="shop", **NUMBERED), tagged(owner="shop")),
     "version sent": (tagged(), tagged(**NUMBERED)),
+    "typed properties": (tagged(major="2", rate="0.1", on="true"), tagged(major=2, rate=0.1, on=True)),
+    "tag order": (described(tags={"a": ["PII", "SECRET"]}), described(tags={"a": ["SECRET", "PII"]})),
+    "sensitive order": (described(sensitive=["a", "b"]), described(sensitive=["b", "a", "b"])),
     "byte order mark": ({"schema": "{}", "schemaType": "JSON"}, {"schema": "\ufeff{}", "schemaType": "JSON"}),
+}
+FIXED = {"type": "fixed", "name": "F", "size": 1}
+NORMALIZED_AND_SENT = {
+    "empty doc": (field(FIXED), field(FIXED | {"doc": ""})),
+    "long float": (field("float", default=3.1415927), field("float", default=3.14159265359)),
+    "second branch": (field(["null", "string"]), field(["null", "string"], default="")),
+    "unfit default": (field("long"), field("long", default="null")),
+    "uint64": (json_schema(maximum=2**64 - 1, title='"1'), json_schema(title='"1', maximum=2**64 - 1)),
 }
 REAL_CHANGES = {
     "doc": (field("int"), field("int", doc="text")),
     "default": (field("int", default=1), field("int", default=2)),
     "logical type": (field("int"), field({"type": "int", "logicalType": "date"})),
     "message order": (proto("message A {} message B {}"), proto("message B {} message A {}")),
+    "float default": (field("float", default=1.5), field("float", default=1.6)),
+    "new default": (field(["null", "string"]), field(["null", "string"], default=None)),
+    "large bound": (json_schema(maximum=2**64 - 2), json_schema(maximum=2**64 - 1)),
+    "other tag": (described(tags={"a": ["PII"]}), described(tags={"a": ["PII", "SECRET"]})),
     "other owner": (tagged(owner="shop"), tagged(owner="bank")),
     "other version": (tagged(**NUMBERED), tagged(**{"confluent:version": "2"})),
 }
@@ -73,9 +96,25 @@ def test_a_producer_finds_the_version_that_confluent_has_rewritten(rest, name):
     assert rest.ok("POST", f"/subjects/{quote(name)}", sent)["id"] == rest.register(name, **sent) == schema_id
 
 
+@pytest.mark.parametrize("name", NORMALIZED_AND_SENT)
+def test_only_a_normalizing_producer_finds_the_version_that_confluent_has_normalized(rest, name):
+    stored, sent = NORMALIZED_AND_SENT[name]
+    assert rest.register(name, **stored) == rest.ok("POST", f"/subjects/{quote(name)}?normalize=true", sent)["id"]
+    assert rest.error("POST", f"/subjects/{quote(name)}", sent) == 40403
+
+
+@pytest.mark.parametrize("normalize", [False, True])
 @pytest.mark.parametrize("name", REAL_CHANGES)
-def test_a_real_change_is_a_new_version(rest, name):
-    assert len({rest.register(name, **schema) for schema in REAL_CHANGES[name]}) == 2
+def test_a_real_change_is_a_new_version(rest, name, normalize):
+    subject = f"{name} {normalize}"
+    rest.ok("PUT", f"/config/{quote(subject)}", {"normalize": normalize, "compatibility": "NONE"})
+    assert len({rest.register(subject, **schema) for schema in REAL_CHANGES[name]}) == 2
+
+
+def test_the_registration_of_a_descriptor_responds_with_a_descriptor(rest):
+    sent = descriptor_of(rest, rest.register("cached", **proto("message Cached {}")))
+    for subject in ("cached", "not cached"):
+        assert rest.ok("POST", f"/subjects/{quote(subject)}/versions", sent)["schema"] == sent["schema"]
 
 
 def test_a_custom_option_counts_in_a_text_but_not_in_a_descriptor(rest):

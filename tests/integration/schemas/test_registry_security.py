@@ -137,9 +137,20 @@ def test_a_producer_finds_the_imports_of_its_schema_and_nothing_newer(cluster: T
     assert till.get(f"{path}/versions/latest")["version"] == 2
 
 
-def test_an_acl_can_name_any_existing_subject(user: User) -> None:
+def test_an_acl_can_name_any_existing_subject(cluster: TestCluster, user: User) -> None:
     user("client").register("Sample Order", '"int"')
     assert user("sampler", Read="Sample Order").get("/subjects") == ["Sample Order"]
+    assert [acl.get("problem") for acl in cluster.ask("acl", "list", "sampler")] == [None]
+
+
+@pytest.mark.parametrize(("subject", "wrong", "right"), [
+    ("Large Order", "Large Ord", "Large Order"), ("sales-Big Order", "sales-Big Order", "sales"),
+    ("lib/my-big-money.proto", "lib/my-big-money.proto", "lib/my-big"),
+])
+def test_an_acl_that_misses_its_subject_is_refused(cluster, user, subject, wrong, right) -> None:
+    user("client").register(subject, '"int"')
+    assert "would never match" in cluster.run("acl", "add", "typist", "--operation", "read", "--topic", wrong).stderr
+    assert subject in user("typist", Read=right).get("/subjects")
 
 
 def test_restricted_registration_leaves_new_versions_to_the_pipeline(cluster: TestCluster, user: User) -> None:

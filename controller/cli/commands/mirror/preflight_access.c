@@ -2,6 +2,7 @@
 #include "common/base/assert.h"
 #include "common/security/authorizer.h"
 #include "common/security/mirror_access.h"
+#include "common/security/subject_topic.h"
 #include "controller/cli/commands/mirror/extra_acls.h"
 #include "controller/cli/commands/mirror/passwords.h"
 #include "controller/cli/commands/mirror/preflight_impl.h"
@@ -78,6 +79,7 @@ static void check_acls(struct inspection *x)
     }
     bool fits = mirror_acls_plan(x->creation->selection, &response, &x->arena, &acls, &refusals);
     ASSERT(fits);
+    x->acls = acls;
     x->out->acls = acls.n;
     add_refusals(x, "acls", &refusals);
     check_principals(x, &acls);
@@ -164,4 +166,34 @@ void preflight_check_access(struct inspection *x)
     if (!x->creation->skips_acls) check_acls(x);
     if (!x->creation->skips_quotas) check_quotas(x);
     check_users(x);
+}
+
+/* A wildcard does not count, because it is usually an administrator's. */
+static bool has_copied_acl(const struct inspection *x, struct slice topic)
+{
+    for (uint32_t i = 0; i < x->acls.n; i++) {
+        const struct stored_acl *acl = &x->acls.at[i];
+        struct slice name = topic;
+        if (acl->pattern_type == ACL_PATTERN_PREFIXED && name.n > acl->resource_name.n)
+            name.n = acl->resource_name.n;
+        if (acl->resource_type == ACL_RESOURCE_TOPIC && acl->permission == ACL_PERMISSION_ALLOW &&
+            slice_equal(name, acl->resource_name))
+            return true;
+    }
+    return false;
+}
+
+void preflight_check_subject_access(struct inspection *x, const struct string_array *subjects)
+{
+    if (!is_enforcing(x)) return;
+    findings_add(
+        x->findings, FINDING_NOTE, "schemas", NULL,
+        "the topics' ACLs also apply to the registry here, so serializers must log in to it as their Kafka user");
+    for (uint32_t i = 0; i < subjects->n; i++) {
+        struct slice topic = subject_topic(subjects->at[i]);
+        if (remote_topic(x->source, topic) == NULL && !has_copied_acl(x, topic))
+            findings_add(
+                x->findings, FINDING_WARNING, "schemas", text_of(x, subjects->at[i]),
+                "the subject belongs to no topic, so its clients will be denied; at the source, allow them Read on a topic with the subject's name, up to its last hyphen");
+    }
 }

@@ -2,6 +2,7 @@
 #ifndef FLOTILLA_CLI_MIRROR_PREFLIGHT_IMPL_H
 #define FLOTILLA_CLI_MIRROR_PREFLIGHT_IMPL_H
 
+#include "common/security/mirror_access.h"
 #include "controller/cli/client/admin.h"
 #include "controller/cli/commands/mirror/inventory.h"
 #include "controller/cli/commands/mirror/preflight.h"
@@ -20,7 +21,8 @@ struct inspection {
     struct topic_settings *topics;         /* that are copied */
     size_t topics_n;
     int64_t largest_partition_bytes;
-    json_t *acl_users; /* the names in the copied ACLs' User: principals, as keys */
+    struct stored_acl_array acls; /* that are copied */
+    json_t *acl_users;            /* the names in the copied ACLs' User: principals, as keys */
 };
 
 static inline const char *text_of(struct inspection *x, struct slice text)
@@ -46,5 +48,7 @@ void preflight_check_groups(struct inspection *x);
 void preflight_check_transactions(struct inspection *x);
 void preflight_check_broker_settings(struct inspection *x);
 void preflight_check_access(struct inspection *x);
+/* Follows preflight_check_access. */
+void preflight_check_subject_access(struct inspection *x, const struct string_array *subjects);
 
 #endif

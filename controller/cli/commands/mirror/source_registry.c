@@ -142,6 +142,7 @@ void preflight_check_schemas(struct inspection *x)
         findings_add(x->findings, FINDING_BLOCKER, "schemas", NULL, "%s", err.text);
         return;
     }
+    preflight_check_subject_access(x, &c->record_subjects);
     x->out->schema_versions = c->versions;
     if (c->versions == 0)
         findings_add(x->findings, FINDING_BLOCKER, "schemas", NULL,

@@ -65,10 +65,11 @@ static const struct column acl_columns[] = {
     { 0 },
 };
 
-static json_t *acl_tree(const struct acl_binding *acl)
+static json_t *acl_tree(struct cli *cli, const struct acl_binding *acl)
 {
     struct err why;
-    json_t *problem = dead_rule_acl(acl, &why) ? show_text(slice_of_text(why.text)) : NULL;
+    json_t *problem =
+        acl_spelling_is_dead(cli, acl, &why) ? show_text(slice_of_text(why.text)) : NULL;
     return json_pack("{s:o, s:s, s:s, s:s, s:o, s:s, s:o, s:o*}", "principal",
                      show_text(acl->principal), "permission", acl_permission_name(acl->permission),
                      "operation", acl_operation_name(acl->operation), "resource_type",
@@ -127,7 +128,7 @@ static int run_add(struct cli *cli, const struct args *args)
     access_client_warn_if_stale(cli);
     acl_spelling_warn(cli, &acls);
     json_t *rows = json_array();
-    for (uint32_t i = 0; i < acls.n; i++) json_array_append_new(rows, acl_tree(&acls.at[i]));
+    for (uint32_t i = 0; i < acls.n; i++) json_array_append_new(rows, acl_tree(cli, &acls.at[i]));
     return cli_show(cli, rows, acl_columns);
 }
 
@@ -184,7 +185,7 @@ static int parse_delete_all(struct cli *cli, struct acl_list *out)
     return CLI_DONE;
 }
 
-static json_t *deleted_rows(const struct delete_acls_response *r)
+static json_t *deleted_rows(struct cli *cli, const struct delete_acls_response *r)
 {
     json_t *rows = json_array();
     for (uint32_t i = 0; i < r->results.n; i++)
@@ -199,7 +200,7 @@ static json_t *deleted_rows(const struct delete_acls_response *r)
                 .operation = (enum acl_operation)match->operation,
                 .permission = (enum acl_permission)match->permission,
             };
-            json_array_append_new(rows, acl_tree(&acl));
+            json_array_append_new(rows, acl_tree(cli, &acl));
         }
     return rows;
 }
@@ -233,7 +234,8 @@ static int preview_delete(struct cli *cli, const struct acl_list *filters)
     if (result != CLI_DONE) return result;
     json_t *rows = json_array();
     for (uint32_t i = 0; i < acls.n; i++)
-        if (matches_any(&acls.at[i], filters)) json_array_append_new(rows, acl_tree(&acls.at[i]));
+        if (matches_any(&acls.at[i], filters))
+            json_array_append_new(rows, acl_tree(cli, &acls.at[i]));
     if (json_array_size(rows) == 0 && !args_has(cli->args, "if-exists")) {
         json_decref(rows);
         return fail_without_match(cli);
@@ -274,7 +276,7 @@ static int run_delete(struct cli *cli, const struct args *args)
     if (result != CLI_DONE) return result;
     if (deleted == 0 && !args_has(args, "if-exists")) return fail_without_match(cli);
     access_client_warn_if_stale(cli);
-    return cli_show(cli, deleted_rows(&r), acl_columns);
+    return cli_show(cli, deleted_rows(cli, &r), acl_columns);
 }
 
 /* ---- list ---- */
@@ -306,14 +308,15 @@ static int run_list(struct cli *cli, const struct args *args)
             !slice_equal(acl->principal, client))
             continue;
         if (resources.n == 0 || applies_to_any(acl, &resources))
-            json_array_append_new(rows, acl_tree(acl));
+            json_array_append_new(rows, acl_tree(cli, acl));
     }
     return cli_show(cli, rows, acl_columns);
 }
 
 /* ---- explain ---- */
 
-static json_t *explain(const struct acl_set *set, const struct acl_binding *question)
+static json_t *explain(struct cli *cli, const struct acl_set *set,
+                       const struct acl_binding *question)
 {
     struct acl_query query = { .principal = question->principal,
                                .operation = question->operation,
@@ -337,7 +340,7 @@ static json_t *explain(const struct acl_set *set, const struct acl_binding *ques
                      acl_resource_type_name(query.resource_type), "resource_name",
                      show_text(query.resource_name), "is_allowed", decision.is_allowed, "reason",
                      show_text(slice_of_text(reason)), "rule",
-                     decision.rule != NULL ? acl_tree(decision.rule) : json_null());
+                     decision.rule != NULL ? acl_tree(cli, decision.rule) : json_null());
 }
 
 static int run_explain(struct cli *cli, const struct args *args)
@@ -365,7 +368,7 @@ static int run_explain(struct cli *cli, const struct args *args)
         return cli_fail(cli, CLI_FAILED, "the controller returned an invalid ACL: %s", err.text);
     json_t *rows = json_array();
     for (uint32_t i = 0; i < questions.n; i++)
-        json_array_append_new(rows, explain(set, &questions.at[i]));
+        json_array_append_new(rows, explain(cli, set, &questions.at[i]));
     result = acl_paths_explain(cli, set, &questions, rows, columns);
     acl_set_free(set);
     return result;

@@ -2,6 +2,7 @@
 
 #include <strings.h>
 
+#include "common/security/subject_topic.h"
 #include "controller/cli/client/admin.h"
 #include "controller/cli/client/builtin_registry.h"
 #include "controller/cli/views/dead_rule.h"
@@ -19,15 +20,29 @@ static bool names_subject(struct cli *cli, struct acl_binding acl)
     struct schema_registry_response r;
     struct err ignored;
     struct slice name = acl.resource_name;
+    bool is_prefix = acl.pattern_type == ACL_PATTERN_PREFIXED, is_found = false;
     acl.resource_name = slice_of_text(ACL_WILDCARD);
     acl.pattern_type = ACL_PATTERN_LITERAL;
     if (acl.resource_type != ACL_RESOURCE_TOPIC || dead_rule_acl(&acl, &ignored) ||
         cli_controllers(cli) == NULL)
         return false;
-    const char *target = arena_printf(&cli->arena, "/subjects?limit=1&subjectPrefix=%s",
-                                      builtin_registry_escape(cli, name));
-    return builtin_registry_ask(cli, "GET", target, NULL, &r, &ignored) == STATUS_OK &&
-           r.http_status == 200 && !slice_equal_text(r.body, "[]");
+    const char *target =
+        arena_printf(&cli->arena, "/subjects?subjectPrefix=%s", builtin_registry_escape(cli, name));
+    if (builtin_registry_ask(cli, "GET", target, NULL, &r, &ignored) != STATUS_OK) return false;
+    json_t *subjects = json_loadb((const char *)r.body.at, r.body.n, 0, NULL);
+    for (size_t i = 0; i < json_array_size(subjects) && !is_found; i++) {
+        struct slice topic =
+            subject_topic(slice_of_text(json_string_value(json_array_get(subjects, i))));
+        if (is_prefix && topic.n > name.n) topic.n = name.n;
+        is_found = slice_equal(topic, name);
+    }
+    json_decref(subjects);
+    return is_found;
+}
+
+bool acl_spelling_is_dead(struct cli *cli, const struct acl_binding *acl, struct err *why)
+{
+    return dead_rule_acl(acl, why) && !names_subject(cli, *acl);
 }
 
 int acl_spelling_check(struct cli *cli, const struct acl_list *acls)
@@ -35,7 +50,7 @@ int acl_spelling_check(struct cli *cli, const struct acl_list *acls)
     char rule[ACL_BINDING_TEXT_SIZE];
     struct err why;
     for (uint32_t i = 0; i < acls->n && !args_has(cli->args, "force"); i++) {
-        if (!dead_rule_acl(&acls->at[i], &why) || names_subject(cli, acls->at[i])) continue;
+        if (!acl_spelling_is_dead(cli, &acls->at[i], &why)) continue;
         acl_binding_text(&acls->at[i], rule);
         return cli_fail(cli, CLI_USAGE, "'%s' would never match: %s (--force adds it anyway)", rule,
                         why.text);

@@ -4,6 +4,8 @@
 
 #include "controller/cli/commands/security/acl_options.h"
 
+/* Whether the ACL can never match. If no topic can have its name, this asks the schema registry. */
+bool acl_spelling_is_dead(struct cli *cli, const struct acl_binding *acl, struct err *why);
 /* Refuses ACLs that can never match, unless --force is given. Returns an enum cli_exit. */
 int acl_spelling_check(struct cli *cli, const struct acl_list *acls);
 /* Warns of a name that differs only in case from an existing user or topic, and of a literal topic
