@@ -213,7 +213,8 @@ static void weigh(struct witness_link *w, const struct hello_testimony *t)
     struct directory_check *c = w->check;
     struct greeting_facts facts = hello_facts(&c->node->identity);
     struct greeting self = greeting_of(&facts), seen = hello_greeting_of_run(&t->seen);
-    bool is_proof = (t->is_original && standing_of(c) == STANDING_STARTING) ||
+    bool is_replaced = t->is_replaced && w->process.role == PROCESS_CONTROLLER;
+    bool is_proof = is_replaced || (t->is_original && standing_of(c) == STANDING_STARTING) ||
                     greeting_is_outdated(&self, &seen);
     c->accusers += is_proof;
     if (seen.boot > c->verdict.boot) c->verdict.boot = seen.boot;
@@ -226,7 +227,8 @@ static void weigh(struct witness_link *w, const struct hello_testimony *t)
             learn_others(c, &t->others);
         return;
     case STANDING_MEMBER:
-        if (is_proof && (t->is_sole_accused || c->accusers > c->witnesses / 2)) convict(c, w);
+        if (is_proof && (is_replaced || t->is_sole_accused || c->accusers > c->witnesses / 2))
+            convict(c, w);
         if (is_proof) snprintf(c->disputed_by, sizeof c->disputed_by, "%s", link_name(w->link));
         return;
     case STANDING_OUTDATED:

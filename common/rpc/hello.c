@@ -164,6 +164,7 @@ static enum status check_feature_level(const struct identity *self, const struct
 static bool is_about_a_copy(const char *rejection)
 {
     return strstr(rejection, "outdated copy") != NULL ||
+           strstr(rejection, "running with another data directory") != NULL ||
            strstr(rejection, "copies of one data directory") != NULL ||
            strstr(rejection, "copy of its data directory") != NULL;
 }

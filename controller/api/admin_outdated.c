@@ -144,8 +144,8 @@ static enum status check_broker(struct resolution *r, const struct outdated_node
         !uuid_equal(registration_of(c, r->node).folder_id, node->folder_id)) {
         err_set(
             why,
-            "Broker %d was replaced or removed after this copy was made, so the copy's replicas have been given up.",
-            id);
+            "Broker %d was replaced or removed after this copy was made, so the copy's replicas have been given up. Restart it with its current directory, or erase the copy with `flotilla broker replace %d --force`.",
+            id, id);
         return STATUS_CONFLICT;
     }
     if (r->command->q.is_forced) return STATUS_OK;

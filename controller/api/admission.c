@@ -181,9 +181,17 @@ void admission_list_witnesses(void *owner)
     arena_close(&arena);
 }
 
+/* Only the leader's table is current, and only a registration since the last recovery is certain. */
+static bool is_replaced(struct controller *c, const struct greeting *broker,
+                        const struct broker_row *row)
+{
+    return metadata_group_may_answer(c->metadata) && row->state == BROKER_ACTIVE &&
+           row->registered_ms != 0 && !uuid_equal(row->folder_id, broker->folder_id);
+}
+
 /* A registration is committed, so it is evidence on a controller that has never met that run. */
 static void show_registration(struct controller *c, const struct greeting *broker,
-                              struct hello_run *seen)
+                              struct hello_testimony *out)
 {
     struct arena arena;
     struct broker_row row;
@@ -194,9 +202,10 @@ static void show_registration(struct controller *c, const struct greeting *broke
                                        .folder_id = row.folder_id,
                                        .boot = row.folder_boot,
                                        .draw = row.folder_draw };
+        out->is_replaced = is_replaced(c, broker, &row);
         if (greeting_is_outdated(broker, &registered)) {
-            registered.age = seen->age;
-            *seen = hello_run_of(&registered);
+            registered.age = out->seen.age;
+            out->seen = hello_run_of(&registered);
         }
     }
     arena_close(&arena);
@@ -216,7 +225,7 @@ void admission_on_check(void *owner, const struct request *hello, struct hello_t
     struct controller *c = owner;
     const struct hello_request *q = REQUEST_DECODED(hello, hello);
     struct greeting theirs = greeting_of(&q->me);
-    if (theirs.process.role == PROCESS_BROKER) show_registration(c, &theirs, &out->seen);
+    if (theirs.process.role == PROCESS_BROKER) show_registration(c, &theirs, out);
     if (q->disputed_by.n > 0) note_dispute(c, hello, &theirs);
     if (q->standing != STANDING_OUTDATED) return;
     if (theirs.process.role == PROCESS_BROKER) /* it is listed once, as outdated */

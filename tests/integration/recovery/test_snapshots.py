@@ -5,7 +5,7 @@ import subprocess
 
 import pytest
 import wire
-from cluster import eventually, free_ports
+from cluster import build_bin, eventually, free_ports, local_cluster
 
 
 def snapshot(node):
@@ -162,6 +162,22 @@ def test_restored_controller_is_recognized_by_restarted_peers_and_replaced(start
     cluster.flotilla("controller", "replace", 1, "--wait")
     wait_healthy(cluster)
     cluster.flotilla("controller", "verify")
+
+
+def test_verdict_and_decision_travel_over_tls(tmp_path):
+    cluster = local_cluster.Cluster.make(tmp_path / "cluster", 1, 1, free_ports(), (), build_bin(), secure=True)
+    broker = cluster["broker1"]
+    try:
+        cluster.up()
+        snapshot(broker)
+        restart(broker, broker)
+        restore(broker)
+        start_outdated(broker)
+        subprocess.run([cluster.binary("flotilla"), "broker", "accept", "1", "--controllers", cluster.controller_addresses,
+                        "--certs", cluster.certs / "admin"], check=True, timeout=90)
+        broker.wait_ready()
+    finally:
+        cluster.down()
 
 
 def recover(controller, *options):

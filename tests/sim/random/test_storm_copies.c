@@ -381,3 +381,20 @@ TEST(cluster_returns_from_snapshots_of_all_nodes)
 {
     sim_for_seeds(1, 6, restore_all, NULL);
 }
+
+/* Its directory is not behind any run of its own, but its replicas have been given up. */
+TEST(machine_that_returns_after_its_replacement_stays_out)
+{
+    struct world w = world_new(1, 3);
+    flotilla_stop(w.f, BROKER(3));
+    flotilla_clone(w.f, BROKER(3), flotilla_disk(w.f, BROKER(3)));
+    flotilla_wipe(w.f, BROKER(3));
+    bring_up(&w, BROKER(3));
+    flotilla_run(w.f, CHECK_MS);
+    WANT(w.f, command(&w, ADMIN_COMMAND_KIND_BROKER_REPLACE, BROKER(3)) == 0);
+    bring_up(&w, FLOTILLA_CLONE);
+    flotilla_run(w.f, 2 * CHECK_MS);
+    WANT(w.f, !flotilla_is_member(w.f, FLOTILLA_CLONE) && is_listed(&w, PROBLEM_NODE_CLONED));
+    read_and_check(w.f, w.k, "orders", w.replicated, NULL);
+    world_free(&w);
+}
