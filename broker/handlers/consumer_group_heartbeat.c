@@ -80,7 +80,7 @@ static enum kafka_error check(struct beat *b, const char **text)
     if (located != KAFKA_NONE || b->q.member_epoch != 0 ||
         share_group_has_id(b->desk, b->q.group_id))
         return located;
-    return group_mirror_admit(broker_of(r)->group_mirrors, b->desk, b->q.group_id);
+    return group_mirror_admit(broker_of(r)->group_mirrors, b->desk, b->q.group_id, ENTRANCE_JOIN);
 }
 
 void handle_consumer_group_heartbeat(struct request *take_r)

@@ -60,7 +60,8 @@ void handle_join_group(struct request *take_r)
     if (error == KAFKA_NONE && share_group_has_id(j->desk, j->q.group_id))
         error = KAFKA_INCONSISTENT_GROUP_PROTOCOL;
     if (error == KAFKA_NONE)
-        error = group_mirror_admit(broker_of(take_r)->group_mirrors, j->desk, j->q.group_id);
+        error = group_mirror_admit(broker_of(take_r)->group_mirrors, j->desk, j->q.group_id,
+                                   ENTRANCE_JOIN);
     if (error != KAFKA_NONE) {
         refuse(j, error);
         return;

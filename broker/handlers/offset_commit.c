@@ -185,7 +185,7 @@ void offset_commit_run(struct commit *c)
     }
     error = check_member(c, desk);
     if (error == KAFKA_NONE && c->n > 0)
-        error = group_mirror_admit_commit(c->broker->group_mirrors, desk, c->q.group_id);
+        error = group_mirror_admit(c->broker->group_mirrors, desk, c->q.group_id, ENTRANCE_COMMIT);
     if (error != KAFKA_NONE) {
         refuse(c, error, true);
         return;

@@ -23,8 +23,9 @@ enum kafka_error share_requests_admit(const struct request *r, struct desk *d,
 {
     bool is_consumer_group =
         ledger_group(d->ledger, group_id) != NULL && !share_group_has_id(d, group_id);
-    return is_consumer_group ? KAFKA_GROUP_ID_NOT_FOUND
-                             : group_mirror_admit(broker_of(r)->group_mirrors, d, group_id);
+    return is_consumer_group
+               ? KAFKA_GROUP_ID_NOT_FOUND
+               : group_mirror_admit(broker_of(r)->group_mirrors, d, group_id, ENTRANCE_JOIN);
 }
 
 int16_t share_requests_code(enum kafka_error result)

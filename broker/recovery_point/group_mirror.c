@@ -14,8 +14,6 @@ enum {
     MARKS_ERASED_PER_TICK = 1000,
 };
 
-static void on_tick(struct env_timer *t);
-
 /* ---- groups ---- */
 
 struct mirrored_group *mirrored_group_find(const struct group_mirror *m, struct slice id)
@@ -72,9 +70,9 @@ static void forget_unused_groups(struct group_mirror *m)
     struct mirrored_group *g, *next;
     HASH_ITER(hh, m->groups, g, next)
     {
-        struct desk *d = NULL;
+        const struct desk *d = mirror_desk(m, g->id);
         if (g->jobs > 0 || g->is_storing || now_ms < g->client_waits_until_ms) continue;
-        if (coordinator_desk(m->all->coordinator, g->id, &d) != KAFKA_NONE ||
+        if (d == NULL ||
             (!is_listed(g) && desk_mark(d, m->since_version, g->id) == MIRROR_MARK_NONE))
             mirrored_group_free(m, g);
     }
@@ -97,12 +95,9 @@ const struct stored_mirror *group_mirror_goal(const struct group_mirror *m)
 
 struct group_mirror *group_mirror_find(const struct group_mirrors *all, uint64_t since_version)
 {
-    LIST_FOR_EACH(node, &all->open)
-    {
-        struct group_mirror *m = LIST_ENTRY(node, struct group_mirror, node);
-        if (m->since_version == since_version) return m;
-    }
-    return NULL;
+    struct group_mirror *m;
+    HASH_FIND(hh, all->open, &since_version, sizeof since_version, m);
+    return m;
 }
 
 static unsigned hash_selection(const struct mirror_selection *selection)
@@ -135,8 +130,7 @@ static void mirror_open(struct group_mirrors *all, const struct stored_mirror *g
         err_set(&m->last_error, "the broker has not received the source's credentials");
     list_init(&m->periodic.waiting);
     list_init(&m->urgent.waiting);
-    list_init(&m->node);
-    list_push_back(&all->open, &m->node);
+    HASH_ADD(hh, all->open, since_version, sizeof m->since_version, m);
     all->alive++;
 }
 
@@ -170,7 +164,7 @@ static void on_client_closed(void *arg)
 static void mirror_close(struct group_mirror *m)
 {
     m->is_closed = true;
-    list_remove(&m->node);
+    HASH_DEL(m->all->open, m);
     mirror_jobs_run(m);
     if (m->client != NULL)
         kafka_client_close(m->client, on_client_closed, m);
@@ -202,9 +196,9 @@ void group_mirrors_follow_metadata(struct group_mirrors *all)
     const struct stored_mirror_array *goals = cluster_mirrors(cluster);
     if (all->metadata_version == cluster_mirrors_version(cluster) || all->on_closed != NULL) return;
     all->metadata_version = cluster_mirrors_version(cluster);
-    LIST_FOR_EACH_SAFE(node, &all->open)
+    struct group_mirror *m, *next;
+    HASH_ITER(hh, all->open, m, next)
     {
-        struct group_mirror *m = LIST_ENTRY(node, struct group_mirror, node);
         const struct stored_mirror *goal = group_mirror_goal(m);
         if (goal == NULL || goal->source_version != m->source_version ||
             goal->are_secrets_withheld != (m->client == NULL))
@@ -405,18 +399,15 @@ static void tick_marks(struct group_mirror *m, struct desk *d)
 struct desk *group_mirror_copy_desk(const struct group_mirror *m, struct slice id)
 {
     const struct stored_mirror *goal = group_mirror_goal(m);
-    struct desk *d = NULL;
-    if (goal == NULL || coordinator_desk(m->all->coordinator, id, &d) != KAFKA_NONE) return NULL;
-    return is_mirrored(d, goal, id) && !is_resumed(d, goal, id) ? d : NULL;
+    struct desk *d = goal != NULL ? mirror_desk(m, id) : NULL;
+    return d != NULL && is_mirrored(d, goal, id) && !is_resumed(d, goal, id) ? d : NULL;
 }
 
 /* ---- requests ---- */
 
-enum entrance { ENTRANCE_JOIN, ENTRANCE_COMMIT };
-
 /* Only a client's request starts an attempt. Otherwise a client that gave up could end the copying
  * hours later, when the group is empty at the source for a moment. */
-static void request_takeover(struct group_mirror *m, struct slice id, enum entrance entrance)
+static void request_takeover(struct group_mirror *m, struct slice id, enum group_entrance entrance)
 {
     uint64_t now_ms = env_now_ms(mirror_opts(m)->env);
     struct mirrored_group *g = mirrored_group_get(m, id);
@@ -424,17 +415,17 @@ static void request_takeover(struct group_mirror *m, struct slice id, enum entra
     g->client_waits_until_ms = now_ms + CLIENT_WAITS_MS;
     if (now_ms < g->next_takeover_ms) return;
     g->next_takeover_ms = UINT64_MAX;
-    struct mirror_job *j = mirror_job_queue(m, JOB_TAKEOVER, NODE_UNKNOWN, g->is_share);
+    struct mirror_job *j = mirror_job_queue(m, JOB_TAKEOVER, g);
     /* Consumers that do not join a group move one by one, each with its own partitions. */
     bool is_whole = entrance == ENTRANCE_JOIN || !has_feature_level_4(m);
     j->takeover = is_whole ? MIRROR_MARK_TAKEN_OVER : MIRROR_MARK_BY_PARTITION;
-    mirror_job_add(j, g);
     mirror_jobs_run(m);
 }
 
 /* The mark precedes the client's records in the log, so even a later coordinator with older metadata
  * copies nothing over them. */
-static bool admits(struct group_mirror *m, struct desk *d, struct slice id, enum entrance entrance)
+static bool admits(struct group_mirror *m, struct desk *d, struct slice id,
+                   enum group_entrance entrance)
 {
     const struct stored_mirror *goal = group_mirror_goal(m);
     enum mirror_mark mark = desk_mark(d, m->since_version, id);
@@ -466,8 +457,8 @@ static bool is_copied_by_unknown_mirror(const struct desk *d, struct slice id)
     return false;
 }
 
-static enum kafka_error admit(struct group_mirrors *all, struct desk *d, struct slice group_id,
-                              enum entrance entrance)
+enum kafka_error group_mirror_admit(struct group_mirrors *all, struct desk *d,
+                                    struct slice group_id, enum group_entrance entrance)
 {
     bool is_admitted = !is_copied_by_unknown_mirror(d, group_id);
     group_mirrors_follow_metadata(all);
@@ -476,23 +467,9 @@ static enum kafka_error admit(struct group_mirrors *all, struct desk *d, struct 
         if (is_deleted(d->coordinator->opts.cluster, mirror) &&
             desk_mark(d, mirror, group_id) == MIRROR_MARK_COPYING)
             write_mark_value(d, mirror, group_id, NULL);
-    LIST_FOR_EACH(node, &all->open)
-    {
-        is_admitted &= admits(LIST_ENTRY(node, struct group_mirror, node), d, group_id, entrance);
-    }
+    for (struct group_mirror *m = all->open; m != NULL; m = m->hh.next)
+        is_admitted &= admits(m, d, group_id, entrance);
     return is_admitted ? KAFKA_NONE : KAFKA_COORDINATOR_LOAD_IN_PROGRESS;
-}
-
-enum kafka_error group_mirror_admit(struct group_mirrors *all, struct desk *d,
-                                    struct slice group_id)
-{
-    return admit(all, d, group_id, ENTRANCE_JOIN);
-}
-
-enum kafka_error group_mirror_admit_commit(struct group_mirrors *all, struct desk *d,
-                                           struct slice group_id)
-{
-    return admit(all, d, group_id, ENTRANCE_COMMIT);
 }
 
 bool group_mirror_retains(const struct group_mirrors *all, const struct desk *d,
@@ -549,7 +526,7 @@ static void tick_mirror(struct group_mirror *m)
     /* No client may have needed a coordinator so far. */
     if (coordinator_topic_metadata(&c->topic) == NULL && !goal->are_groups_released)
         auto_create_topic(c->opts.auto_create, slice_of_text(CONSUMER_OFFSETS_TOPIC), NULL);
-    if (!m->is_in_round && env_now_ms(c->opts.env) >= m->next_round_ms &&
+    if (m->round_tasks == 0 && env_now_ms(c->opts.env) >= m->next_round_ms &&
         coordinator_next_desk(c, NULL) != NULL)
         mirror_round_start(m);
 }
@@ -560,10 +537,7 @@ static void on_tick(struct env_timer *t)
     group_mirrors_follow_metadata(all);
     for (struct desk *d = NULL; (d = coordinator_next_desk(all->coordinator, d)) != NULL;)
         erase_marks_of_deleted_mirrors(d);
-    LIST_FOR_EACH(node, &all->open)
-    {
-        tick_mirror(LIST_ENTRY(node, struct group_mirror, node));
-    }
+    for (struct group_mirror *m = all->open; m != NULL; m = m->hh.next) tick_mirror(m);
     env_timer_start(all->coordinator->opts.env, &all->tick, TICK_MS, on_tick);
 }
 
@@ -573,16 +547,13 @@ struct group_mirrors *group_mirrors_new(struct coordinator *c)
     ASSERT(all != NULL);
     all->coordinator = c;
     all->metadata_version = UINT64_MAX;
-    list_init(&all->open);
     env_timer_start(c->opts.env, &all->tick, TICK_MS, on_tick);
     return all;
 }
 
 void group_mirrors_forget(struct group_mirrors *all, const struct desk *d)
 {
-    LIST_FOR_EACH(node, &all->open)
-    {
-        struct group_mirror *m = LIST_ENTRY(node, struct group_mirror, node);
+    for (struct group_mirror *m = all->open; m != NULL; m = m->hh.next) {
         const struct cluster_topic *t = coordinator_topic_metadata(&all->coordinator->topic);
         for (struct mirrored_group *g = m->groups; g != NULL; g = g->hh.next)
             if (t == NULL ||
@@ -594,8 +565,7 @@ void group_mirrors_forget(struct group_mirrors *all, const struct desk *d)
 void group_mirrors_close(struct group_mirrors *all, void (*on_closed)(void *arg), void *arg)
 {
     env_timer_stop(all->coordinator->opts.env, &all->tick);
-    while (!list_is_empty(&all->open))
-        mirror_close(LIST_ENTRY(all->open.next, struct group_mirror, node));
+    while (all->open != NULL) mirror_close(all->open);
     all->on_closed = on_closed;
     all->on_closed_arg = arg;
     report_if_closed(all);

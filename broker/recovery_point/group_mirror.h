@@ -22,13 +22,12 @@ void group_mirrors_forget(struct group_mirrors *all, const struct desk *d);
 
 /* ---- for requests ---- */
 
-/* Every join and share group reset calls this just before it changes the group. Until the group is taken
- * over from all mirrors, it starts an attempt to do so and returns COORDINATOR_LOAD_IN_PROGRESS. */
+/* Unless a member has joined, a commit takes over only the partitions that it names. */
+enum group_entrance { ENTRANCE_JOIN, ENTRANCE_COMMIT };
+/* Every join, commit and share group reset calls this just before it changes the group. Until the group is
+ * taken over from all mirrors, it starts an attempt to do so and returns COORDINATOR_LOAD_IN_PROGRESS. */
 enum kafka_error group_mirror_admit(struct group_mirrors *all, struct desk *d,
-                                    struct slice group_id);
-/* The same for a commit. Unless a member has joined, it takes over only the partitions that it names. */
-enum kafka_error group_mirror_admit_commit(struct group_mirrors *all, struct desk *d,
-                                           struct slice group_id);
+                                    struct slice group_id, enum group_entrance entrance);
 /* Makes an admitted commit provisional, if this cluster is a standby for it. */
 void group_mirror_stamp(const struct desk *d, const struct coordinator_key_offset_commit *key,
                         struct offset_commit_value *v);

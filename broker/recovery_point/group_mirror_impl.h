@@ -83,29 +83,29 @@ struct job_queue {
 /* One mirror at this broker. It is replaced when the mirror's source changes. */
 struct group_mirror {
     struct group_mirrors *all;
-    struct list node;
     uint64_t since_version, source_version;
     unsigned selection_hash;
     struct kafka_client *client; /* NULL if the secrets were withheld */
     struct mirrored_group *groups;
     struct job_queue periodic, urgent;
-    uint32_t references; /* jobs, the listing, the client, and being open */
+    uint32_t references; /* being open, and each store; the client closes after its calls */
     bool is_closed;
     uint64_t copying_ms; /* when it was opened, or last seen before its switch */
 
     /* A round is a listing and the periodic jobs that it makes. */
-    bool is_listing, is_in_round;
+    uint32_t round_tasks; /* those that have not ended; 0 between rounds */
     uint64_t next_round_ms;
     struct err round_error, last_error; /* the first of this round, and of the last one */
     int64_t covered_ms;                 /* -1: no round has succeeded */
     int64_t round_start_ms, covered_start_ms;
     bool has_barrier; /* the controllers have reported a time up to which all records are copied */
+    UT_hash_handle hh;
 };
 
 struct group_mirrors {
     struct coordinator *coordinator;
-    struct list open; /* struct group_mirror */
-    size_t alive;     /* also those that are closing */
+    struct group_mirror *open; /* by since_version */
+    size_t alive;              /* also those that are closing */
     uint64_t metadata_version;
     uint64_t tickets; /* orders the starts of jobs and the requests for a refresh */
     struct env_timer tick;
@@ -117,6 +117,18 @@ struct group_mirrors {
 static inline const struct coordinator_opts *mirror_opts(const struct group_mirror *m)
 {
     return &m->all->coordinator->opts;
+}
+
+static inline int64_t mirror_now_ms(const struct group_mirror *m)
+{
+    return (int64_t)env_now_ms(mirror_opts(m)->env);
+}
+
+/* NULL unless this broker coordinates the group. */
+static inline struct desk *mirror_desk(const struct group_mirror *m, struct slice id)
+{
+    struct desk *d = NULL;
+    return coordinator_desk(m->all->coordinator, id, &d) == KAFKA_NONE ? d : NULL;
 }
 
 static inline enum mirror_mark desk_mark(const struct desk *d, uint64_t mirror, struct slice id)
@@ -205,7 +217,7 @@ void group_mirror_write_mark(const struct group_mirror *m, struct desk *d, struc
 void mirror_round_start(struct group_mirror *m);
 /* Remembers the first failure of the round. */
 void mirror_round_fail(struct group_mirror *m, const char *why);
-void mirror_round_end_if_done(struct group_mirror *m);
+void mirror_round_end_task(struct group_mirror *m);
 /* Whether the last good round included this coordinator partition. */
 bool mirror_round_has_covered(const struct group_mirror *m, const struct desk *d);
 
@@ -227,8 +239,7 @@ struct job_item {
     struct mirror_job *job;
     struct mirrored_group *group;
     bool has_offsets; /* the source has responded without an error for the group */
-    struct source_offset *offsets;
-    uint32_t offsets_n;
+    ARRAY_OF(struct source_offset) offsets;
     /* Anything but `copying` prevents a takeover. */
     enum mirror_group_state outcome;
     const char *detail;
@@ -242,7 +253,6 @@ struct mirror_job {
     int32_t source_node; /* the coordinator; NODE_UNKNOWN: the only group's must be looked up */
     uint64_t ticket;
     int64_t asked_ms; /* for the offsets */
-    bool is_running;
     struct arena arena, response_arena;
     ARRAY_OF(struct job_item) items;
     struct kafka_call call;
@@ -256,13 +266,14 @@ struct error_name {
 };
 struct error_name source_error_name(int16_t error_code);
 
-struct mirror_job *mirror_job_queue(struct group_mirror *m, enum job_kind kind, int32_t source_node,
-                                    bool is_share);
+/* The caller may change the job until mirror_jobs_run. */
+struct mirror_job *mirror_job_queue(struct group_mirror *m, enum job_kind kind,
+                                    struct mirrored_group *first);
 void mirror_job_add(struct mirror_job *j, struct mirrored_group *g);
-/* Starts queued jobs, or drops them if the mirror is closed. */
+/* Starts queued jobs, or fails them if the mirror cannot call its source. */
 void mirror_jobs_run(struct group_mirror *m);
-void mirror_job_finish(struct mirror_job *j);
-void mirror_job_fail(struct mirror_job *j, const char *why);
+/* `failure` applies to all groups of the job, and may be NULL. */
+void mirror_job_finish(struct mirror_job *j, const char *failure);
 /* Sets the outcome, unless the item has already failed. */
 __attribute__((format(printf, 3, 4))) void
 job_item_hold(struct job_item *item, enum mirror_group_state outcome, const char *format, ...);
@@ -318,9 +329,8 @@ bool source_usage_is_unsaved(const struct group_mirror *m, const struct desk *d,
 
 /* Starts to store the safe offsets of all dirty groups. */
 void mirrored_groups_store(struct group_mirror *m);
-/* Starts to store the group's latest offsets, and then the mark. */
-void mirrored_group_take_over(struct group_mirror *m, struct mirrored_group *g,
-                              enum mirror_mark mark);
+/* If the job allows a takeover, starts to store the group's latest offsets, and then the mark. */
+void mirror_job_take_over(const struct mirror_job *j);
 /* Remembers the start offsets of a finished reset, and returns its first error. */
 enum kafka_error mirrored_group_note_reset(const struct group_mirror *m, struct mirrored_group *g,
                                            const struct share_offsets_change *c,

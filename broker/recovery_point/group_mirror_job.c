@@ -34,6 +34,7 @@ enum {
 };
 
 static void describe_next(struct mirror_job *j);
+static void job_end(struct mirror_job *j, const char *failure);
 
 struct error_name source_error_name(int16_t error_code)
 {
@@ -61,14 +62,6 @@ void job_item_hold(struct job_item *item, enum mirror_group_state outcome, const
     va_end(args);
     item->outcome = outcome;
     item->detail = arena_text(&item->job->arena, slice_of_text(text));
-}
-
-void mirror_job_fail(struct mirror_job *j, const char *why)
-{
-    for (size_t i = 0; i < j->items.n; i++)
-        job_item_hold(&j->items.at[i], MIRROR_GROUP_STATE_FAILED, "%s", why);
-    if (j->kind == JOB_PERIODIC) mirror_round_fail(j->mirror, why);
-    mirror_job_finish(j);
 }
 
 static void fail_item(struct job_item *item, const char *request, int16_t error_code)
@@ -104,7 +97,7 @@ static void take_offset(struct job_item *item, struct source_offset offset, int1
     char topic[LIMIT_TOPIC_NAME + 1];
     if (offset.offset == BARRIER_DELETED) offset.offset--;
     if (offset.metadata.n > METADATA_BYTES_MAX) offset.metadata.n = 0;
-    if (error_code == KAFKA_NONE && offset.offset >= 0) item->offsets[item->offsets_n++] = offset;
+    if (error_code == KAFKA_NONE && offset.offset >= 0) ARRAY_APPEND(&item->offsets, offset);
     if (error_code == KAFKA_NONE || error_code == KAFKA_UNKNOWN_TOPIC_OR_PARTITION) return;
     kafka_source_text(offset.topic, topic, sizeof topic);
     if (error_code == KAFKA_UNSTABLE_OFFSET_COMMIT)
@@ -117,25 +110,19 @@ static void take_offset(struct job_item *item, struct source_offset offset, int1
                       source_error_name(error_code).text);
 }
 
-/* Makes room for n offsets. False if the response has none for this group. */
-static bool begin_offsets(struct job_item *item, const char *request, int16_t error_code, size_t n)
+/* False if the response has no offsets for this group. */
+static bool begin_offsets(struct job_item *item, const char *request, int16_t error_code)
 {
     if (item == NULL || item->has_offsets) return false;
-    if (error_code != KAFKA_NONE && error_code != KAFKA_GROUP_ID_NOT_FOUND) {
-        fail_item(item, request, error_code);
-        return false;
-    }
-    item->has_offsets = true;
-    item->offsets = arena_array(&item->job->arena, n, sizeof *item->offsets);
+    item->has_offsets = error_code == KAFKA_NONE || error_code == KAFKA_GROUP_ID_NOT_FOUND;
+    if (!item->has_offsets) fail_item(item, request, error_code);
     return error_code == KAFKA_NONE;
 }
 
 static void take_committed(struct job_item *item, int16_t error_code,
                            const struct offset_fetch_topic_result_array *topics)
 {
-    size_t n = 0;
-    for (uint32_t i = 0; i < topics->n; i++) n += topics->at[i].partitions.n;
-    if (!begin_offsets(item, "OffsetFetch", error_code, n)) return;
+    if (!begin_offsets(item, "OffsetFetch", error_code)) return;
     for (uint32_t i = 0; i < topics->n; i++) {
         for (uint32_t k = 0; k < topics->at[i].partitions.n; k++) {
             const struct offset_fetch_partition_result *p = &topics->at[i].partitions.at[k];
@@ -152,9 +139,7 @@ static void take_committed(struct job_item *item, int16_t error_code,
 static void take_start_offsets(struct job_item *item,
                                const struct describe_share_group_offsets_group_result *g)
 {
-    size_t n = 0;
-    for (uint32_t i = 0; i < g->topics.n; i++) n += g->topics.at[i].partitions.n;
-    if (!begin_offsets(item, "DescribeShareGroupOffsets", g->error_code, n)) return;
+    if (!begin_offsets(item, "DescribeShareGroupOffsets", g->error_code)) return;
     for (uint32_t i = 0; i < g->topics.n; i++) {
         for (uint32_t k = 0; k < g->topics.at[i].partitions.n; k++) {
             const struct describe_share_group_offsets_partition_result *p =
@@ -187,16 +172,11 @@ static void take_response(struct mirror_job *j, const void *response)
 /* The other jobs for a broker that has failed would each wait for their own timeout. */
 static void fail_jobs_for_node(struct group_mirror *m, int32_t node, const char *why)
 {
-    struct list failed;
-    list_init(&failed);
     LIST_FOR_EACH_SAFE(it, &m->periodic.waiting)
     {
-        if (LIST_ENTRY(it, struct mirror_job, node)->source_node != node) continue;
-        list_remove(it);
-        list_push_back(&failed, it);
+        struct mirror_job *j = LIST_ENTRY(it, struct mirror_job, node);
+        if (j->source_node == node) job_end(j, why);
     }
-    for (struct list *it; (it = list_pop_front(&failed)) != NULL;)
-        mirror_job_fail(LIST_ENTRY(it, struct mirror_job, node), why);
 }
 
 static void on_offsets(struct kafka_call *call, enum status result, void *response)
@@ -206,7 +186,7 @@ static void on_offsets(struct kafka_call *call, enum status result, void *respon
         if (j->kind == JOB_PERIODIC && result != STATUS_TOO_BIG && result != STATUS_DENIED &&
             result != STATUS_UNSUPPORTED_VERSION)
             fail_jobs_for_node(j->mirror, j->source_node, call->err.text);
-        mirror_job_fail(j, call->err.text);
+        mirror_job_finish(j, call->err.text);
         return;
     }
     take_response(j, response);
@@ -253,7 +233,7 @@ static const void *build_share_offsets(struct kafka_call *call, int16_t version,
 static void fetch_offsets(struct mirror_job *j)
 {
     j->ticket = ++j->mirror->all->tickets;
-    j->asked_ms = (int64_t)env_now_ms(mirror_opts(j->mirror)->env);
+    j->asked_ms = mirror_now_ms(j->mirror);
     if (j->is_share)
         call_source(j, (struct kafka_call){ .api_key = API_DESCRIBE_SHARE_GROUP_OFFSETS,
                                             .build = build_share_offsets,
@@ -339,22 +319,22 @@ static void on_described(struct kafka_call *call, enum status result, void *resp
         return;
     }
     if (result != STATUS_OK) {
-        mirror_job_fail(j, call->err.text);
+        mirror_job_finish(j, call->err.text);
         return;
     }
     struct description d = description_of(call->api_key, response, item->group->id);
     if (!d.is_about_group) {
-        mirror_job_fail(j, "the source's response lacks the group");
+        mirror_job_finish(j, "the source's response lacks the group");
     } else if (is_of_another_type(&d)) {
         describe_next(j);
     } else if (d.error_code != KAFKA_NONE) {
         fail_item(item, describers[j->next_describer - 1].name, d.error_code);
-        mirror_job_finish(j);
+        mirror_job_finish(j, NULL);
     } else if (d.members > 0 || !slice_equal_text(d.state, "Empty")) {
         item->group->source_members = (int32_t)d.members;
         job_item_hold(item, MIRROR_GROUP_STATE_WAITING_FOR_MEMBERS,
                       "the group still has members at the source");
-        mirror_job_finish(j);
+        mirror_job_finish(j, NULL);
     } else {
         item->group->source_members = 0;
         item->group->presence = SOURCE_IDLE;
@@ -368,7 +348,7 @@ static void describe_next(struct mirror_job *j)
 {
     struct job_item *item = &j->items.at[0];
     if (j->mirror->is_closed) {
-        mirror_job_finish(j);
+        mirror_job_finish(j, NULL);
     } else if (j->next_describer < sizeof describers / sizeof *describers) {
         call_source(j, (struct kafka_call){ .api_key = describers[j->next_describer++].api_key,
                                             .build = build_describe,
@@ -377,7 +357,7 @@ static void describe_next(struct mirror_job *j)
                SOURCE_ACTIVE) { /* as a streams group, which only the listing shows */
         job_item_hold(item, MIRROR_GROUP_STATE_WAITING_FOR_MEMBERS,
                       "the source lists the group as active");
-        mirror_job_finish(j);
+        mirror_job_finish(j, NULL);
     } else {
         j->is_share = false;
         fetch_offsets(j);
@@ -391,19 +371,20 @@ static struct job_queue *queue_of(struct group_mirror *m, enum job_kind kind)
     return kind == JOB_PERIODIC ? &m->periodic : &m->urgent;
 }
 
-struct mirror_job *mirror_job_queue(struct group_mirror *m, enum job_kind kind, int32_t source_node,
-                                    bool is_share)
+struct mirror_job *mirror_job_queue(struct group_mirror *m, enum job_kind kind,
+                                    struct mirrored_group *first)
 {
     struct mirror_job *j = calloc(1, sizeof *j);
     ASSERT(j != NULL);
     *j = (struct mirror_job){
-        .mirror = m, .kind = kind, .source_node = source_node, .is_share = is_share
+        .mirror = m, .kind = kind, .source_node = NODE_UNKNOWN, .is_share = first->is_share
     };
     arena_init(&j->response_arena, RESPONSE_ARENA_BYTES);
     arena_init(&j->arena, SIZE_MAX); /* in proportion to the response */
     list_init(&j->node);
-    m->references++;
     list_push_back(&queue_of(m, kind)->waiting, &j->node);
+    m->round_tasks += kind == JOB_PERIODIC;
+    mirror_job_add(j, first);
     return j;
 }
 
@@ -440,72 +421,53 @@ static void publish_outcome(const struct mirror_job *j, const struct job_item *i
     mirrored_group_set_state(g, item->outcome, item->detail);
 }
 
-static void take_over_if_ready(const struct mirror_job *j)
-{
-    const struct job_item *item = &j->items.at[0];
-    const struct desk *d = group_mirror_copy_desk(j->mirror, item->group->id);
-    if (d == NULL || !item->has_offsets || item->outcome != MIRROR_GROUP_STATE_COPYING ||
-        item->group->ticket != j->ticket)
-        return;
-    enum mirror_mark mark = j->is_share ? MIRROR_MARK_TAKEN_OVER : j->takeover;
-    if (!j->is_found && item->offsets_n == 0 &&
-        desk_mark(d, j->mirror->since_version, item->group->id) == MIRROR_MARK_NONE)
-        mark = MIRROR_MARK_LOCAL;
-    mirrored_group_take_over(j->mirror, item->group, mark);
-}
-
-static void job_free(struct mirror_job *j)
+/* Ends a waiting or running job, and leaves it to the caller to start the next one. */
+static void job_end(struct mirror_job *j, const char *failure)
 {
     struct group_mirror *m = j->mirror;
-    for (size_t i = 0; i < j->items.n; i++) j->items.at[i].group->jobs--;
+    struct mirrored_group *first = j->items.at[0].group;
+    for (struct job_item *item = j->items.at; item < j->items.at + j->items.n; item++) {
+        if (failure != NULL) job_item_hold(item, MIRROR_GROUP_STATE_FAILED, "%s", failure);
+        publish_outcome(j, item);
+        if (j->kind == JOB_TAKEOVER) mirror_job_take_over(j);
+        item->group->jobs--;
+        ARRAY_FREE(&item->offsets);
+    }
+    if (j->kind == JOB_PERIODIC) {
+        if (failure != NULL) mirror_round_fail(m, failure);
+        mirror_round_end_task(m);
+    } else if (j->kind == JOB_REFRESH && !m->is_closed) {
+        first->finished_ticket = j->ticket;
+        if (first->wanted_ticket > j->ticket) mirror_job_queue(m, JOB_REFRESH, first);
+    }
+    list_remove(&j->node);
     ARRAY_FREE(&j->items);
     arena_close(&j->arena);
     arena_close(&j->response_arena);
     free(j);
-    group_mirror_unref(m);
 }
 
-/* Leaves it to the caller to start the next job. */
-static void job_end(struct mirror_job *j)
-{
-    struct mirrored_group *first = j->items.at[0].group;
-    for (size_t i = 0; i < j->items.n; i++) publish_outcome(j, &j->items.at[i]);
-    if (j->kind == JOB_TAKEOVER) take_over_if_ready(j);
-    if (j->kind == JOB_REFRESH) first->finished_ticket = j->ticket;
-    if (j->kind == JOB_REFRESH && first->wanted_ticket > j->ticket)
-        mirror_job_add(mirror_job_queue(j->mirror, JOB_REFRESH, NODE_UNKNOWN, first->is_share),
-                       first);
-    job_free(j);
-}
-
-void mirror_job_finish(struct mirror_job *j)
+void mirror_job_finish(struct mirror_job *j, const char *failure)
 {
     struct group_mirror *m = j->mirror;
-    m->references++;
-    if (j->is_running) queue_of(m, j->kind)->running--;
-    job_end(j);
+    queue_of(m, j->kind)->running--;
+    job_end(j, failure);
     mirror_jobs_run(m);
-    mirror_round_end_if_done(m);
-    group_mirror_unref(m);
 }
 
 static void run_queue(struct group_mirror *m, struct job_queue *q, uint32_t running_max)
 {
     while (!list_is_empty(&q->waiting) && (m->is_closed || q->running < running_max)) {
         struct mirror_job *j = LIST_ENTRY(list_pop_front(&q->waiting), struct mirror_job, node);
-        if (m->is_closed) {
-            job_free(j);
-        } else if (m->client == NULL) { /* only a takeover is queued without a client */
-            job_item_hold(&j->items.at[0], MIRROR_GROUP_STATE_FAILED, "%s", m->last_error.text);
-            job_end(j);
-        } else {
-            j->is_running = true;
-            q->running++;
-            if (j->kind == JOB_TAKEOVER)
-                describe_next(j);
-            else
-                fetch_offsets(j);
+        if (m->is_closed || m->client == NULL) { /* only a takeover is queued without a client */
+            job_end(j, m->last_error.text);
+            continue;
         }
+        q->running++;
+        if (j->kind == JOB_TAKEOVER)
+            describe_next(j);
+        else
+            fetch_offsets(j);
     }
 }
 

@@ -42,14 +42,11 @@ void mirror_round_fail(struct group_mirror *m, const char *why)
     if (m->round_error.text[0] == '\0') err_set(&m->round_error, "%s", why);
 }
 
-void mirror_round_end_if_done(struct group_mirror *m)
+void mirror_round_end_task(struct group_mirror *m)
 {
-    if (!m->is_in_round || m->is_listing || m->periodic.running > 0 ||
-        !list_is_empty(&m->periodic.waiting))
-        return;
+    if (--m->round_tasks > 0) return;
     const struct stored_mirror *goal = group_mirror_goal(m);
     bool has_failed = m->round_error.text[0] != '\0';
-    m->is_in_round = false;
     if (has_failed && goal != NULL && !goal->are_groups_released && m->last_error.text[0] == '\0')
         TRACE_WARN(mirror_opts(m)->env->trace,
                    "cannot copy all group offsets from the source mirror=%.*s error=\"%s\"",
@@ -57,7 +54,7 @@ void mirror_round_end_if_done(struct group_mirror *m)
     m->last_error = m->round_error;
     mirrored_groups_store(m);
     if (has_failed) return;
-    m->covered_ms = (int64_t)env_now_ms(mirror_opts(m)->env);
+    m->covered_ms = mirror_now_ms(m);
     m->covered_start_ms = m->round_start_ms;
 }
 
@@ -87,7 +84,7 @@ static void conclude(struct group_mirror *m)
         if (g->presence != SOURCE_VANISHED) g->presence = is_loss ? SOURCE_VANISHED : SOURCE_IDLE;
         if (g->absent_listings < ABSENT_LISTINGS) g->absent_listings++;
         if (group_mirror_has_copies(m, g->id))
-            mirror_job_add(mirror_job_queue(m, JOB_PERIODIC, NODE_UNKNOWN, false), g);
+            mirror_job_queue(m, JOB_PERIODIC, g)->is_share = false; /* the copies are commits */
         else if (env_now_ms(mirror_opts(m)->env) >= g->client_waits_until_ms)
             g->state = MIRROR_GROUP_STATE_COPYING; /* no later job would clear a failure */
     }
@@ -100,9 +97,7 @@ static void listing_end(struct listing *l)
     if (!l->has_failed && group_mirror_goal(m) != NULL) conclude(m);
     free(l->brokers);
     free(l);
-    m->is_listing = false;
-    mirror_round_end_if_done(m);
-    group_mirror_unref(m);
+    mirror_round_end_task(m);
 }
 
 static void listing_fail(struct listing *l, const char *why)
@@ -121,10 +116,8 @@ static struct mirrored_group *note_group(struct listing *l, const struct stored_
                                          const struct list_groups_group *row)
 {
     struct group_mirror *m = l->mirror;
-    struct desk *d = NULL;
-    if (coordinator_desk(m->all->coordinator, row->group_id, &d) != KAFKA_NONE ||
-        !mirror_selects_group(&goal->selection, row->group_id))
-        return NULL;
+    struct desk *d = mirror_desk(m, row->group_id);
+    if (d == NULL || !mirror_selects_group(&goal->selection, row->group_id)) return NULL;
     struct mirrored_group *g = mirrored_group_get(m, row->group_id);
     static_assert(MIRRORED_GROUPS_MAX == 100000, "the message names the limit");
     if (g == NULL) listing_fail(l, "a broker copies at most 100,000 groups: select fewer");
@@ -163,8 +156,10 @@ static void queue_jobs(struct listing *l, int32_t node, const struct list_groups
         if (g == NULL) continue;
         struct mirror_job **job = g->is_share ? &shares : &consumers;
         if (*job == NULL || !takes_batches || (*job)->items.n == GROUPS_PER_JOB)
-            *job = mirror_job_queue(m, JOB_PERIODIC, node, g->is_share);
-        mirror_job_add(*job, g);
+            *job = mirror_job_queue(m, JOB_PERIODIC, g);
+        else
+            mirror_job_add(*job, g);
+        (*job)->source_node = node;
     }
     mirror_jobs_run(m);
 }
@@ -213,11 +208,10 @@ static void on_brokers(struct kafka_refresh *refresh, enum status result)
 void mirror_round_start(struct group_mirror *m)
 {
     struct listing *l = calloc(1, sizeof *l);
-    ASSERT(l != NULL && !m->is_in_round);
-    m->is_in_round = m->is_listing = true;
-    m->references++;
+    ASSERT(l != NULL && m->round_tasks == 0);
+    m->round_tasks = 1;
     m->next_round_ms = env_now_ms(mirror_opts(m)->env) + ROUND_MS;
-    m->round_start_ms = (int64_t)env_now_ms(mirror_opts(m)->env);
+    m->round_start_ms = mirror_now_ms(m);
     m->round_error.text[0] = '\0';
     l->mirror = m;
     list_groups_request_init(&l->request);

@@ -12,9 +12,7 @@ uint64_t group_mirror_refresh(struct group_mirrors *all, struct desk *d, struct 
 {
     uint64_t ticket = 0;
     group_mirrors_follow_metadata(all);
-    LIST_FOR_EACH(node, &all->open)
-    {
-        struct group_mirror *m = LIST_ENTRY(node, struct group_mirror, node);
+    for (struct group_mirror *m = all->open; m != NULL; m = m->hh.next) {
         const struct stored_mirror *goal = group_mirror_goal(m);
         if (goal->is_paused || !is_reachable(m) || group_mirror_copy_desk(m, group_id) != d)
             continue;
@@ -24,8 +22,7 @@ uint64_t group_mirror_refresh(struct group_mirrors *all, struct desk *d, struct 
         if (g == NULL || (g->presence == SOURCE_ACTIVE && !group_has_local_members(d, group_id)))
             continue;
         if (ticket == 0) ticket = ++all->tickets;
-        if (g->wanted_ticket <= g->finished_ticket)
-            mirror_job_add(mirror_job_queue(m, JOB_REFRESH, NODE_UNKNOWN, g->is_share), g);
+        if (g->wanted_ticket <= g->finished_ticket) mirror_job_queue(m, JOB_REFRESH, g);
         g->wanted_ticket = ticket;
         mirror_jobs_run(m);
     }
@@ -35,10 +32,8 @@ uint64_t group_mirror_refresh(struct group_mirrors *all, struct desk *d, struct 
 bool group_mirror_is_refreshed(const struct group_mirrors *all, struct slice group_id,
                                uint64_t ticket)
 {
-    LIST_FOR_EACH(node, &all->open)
-    {
-        const struct mirrored_group *g =
-            mirrored_group_find(LIST_ENTRY(node, struct group_mirror, node), group_id);
+    for (const struct group_mirror *m = all->open; m != NULL; m = m->hh.next) {
+        const struct mirrored_group *g = mirrored_group_find(m, group_id);
         if (g != NULL && g->finished_ticket < ticket && g->finished_ticket < g->wanted_ticket)
             return false;
     }

@@ -45,18 +45,16 @@ static const char *find_difference(const struct group_mirror *m, const struct de
 static bool describe_state(const struct group_mirror *m, const struct desk *d,
                            const struct mirrored_group *g, struct mirror_group_report *out)
 {
-    enum mirror_mark mark = desk_mark(d, m->since_version, out->group_id);
-    const struct ledger_group *stored = ledger_group(d->ledger, out->group_id);
+    enum mirror_mark mark = desk_mark(d, m->since_version, g->id);
+    const struct ledger_group *stored = ledger_group(d->ledger, g->id);
     bool is_waited_for = env_now_ms(mirror_opts(m)->env) < g->client_waits_until_ms;
-    if (mark == MIRROR_MARK_LOCAL ||
-        group_mirror_finds_local(d, group_mirror_goal(m), out->group_id)) {
+    if (mark == MIRROR_MARK_LOCAL || group_mirror_finds_local(d, group_mirror_goal(m), g->id)) {
         out->state = MIRROR_GROUP_STATE_LOCAL;
         return is_listed(g); /* otherwise the source has no group of that name */
     }
     out->offsets = stored != NULL ? (int32_t)stored->offsets_n : 0;
     if (g->is_share) out->offsets = (int32_t)HASH_COUNT(g->offsets);
-    if (mark == MIRROR_MARK_TAKEN_OVER ||
-        group_mirror_is_released(group_mirror_goal(m), out->group_id)) {
+    if (mark == MIRROR_MARK_TAKEN_OVER || group_mirror_is_released(group_mirror_goal(m), g->id)) {
         out->state = MIRROR_GROUP_STATE_TAKEN_OVER;
         return mark != MIRROR_MARK_NONE;
     }
@@ -112,11 +110,9 @@ static bool list_groups(const struct group_mirror *m, struct arena *a,
     if (!mirror_group_report_array_init(out, a, most)) return false;
     out->n = 0;
     for (const struct mirrored_group *g = m->groups; g != NULL; g = g->hh.next) {
-        struct desk *d = NULL;
+        const struct desk *d = mirror_desk(m, g->id);
         struct mirror_group_report r;
-        if (coordinator_desk(m->all->coordinator, g->id, &d) != KAFKA_NONE ||
-            !describe(m, d, g, &r))
-            continue;
+        if (d == NULL || !describe(m, d, g, &r)) continue;
         bool is_problem =
             r.conflict != MIRROR_GROUP_CONFLICT_NONE || r.state == MIRROR_GROUP_STATE_FAILED;
         if (!row->has_only_problems || (is_problem && found[r.conflict]++ < PROBLEMS_OF_A_KIND_MAX))
@@ -130,10 +126,8 @@ static void measure_age(const struct group_mirror *m, struct mirror_report_coord
 {
     int64_t oldest_ms = m->covered_start_ms;
     for (const struct mirrored_group *g = m->groups; g != NULL; g = g->hh.next) {
-        struct desk *d = NULL;
-        if ((g->current_ms >= 0 && g->current_ms >= oldest_ms) ||
-            coordinator_desk(m->all->coordinator, g->id, &d) != KAFKA_NONE)
-            continue;
+        const struct desk *d = mirror_desk(m, g->id);
+        if (d == NULL || (g->current_ms >= 0 && g->current_ms >= oldest_ms)) continue;
         bool is_at_source =
             is_listed(g) && (g->absent_listings == 0 || g->state == MIRROR_GROUP_STATE_FAILED);
         bool is_copied = is_at_source && group_mirror_copy_desk(m, g->id) != NULL;
@@ -143,7 +137,7 @@ static void measure_age(const struct group_mirror *m, struct mirror_report_coord
                                 g->state != MIRROR_GROUP_STATE_FAILED &&
                                 g->store_error == KAFKA_NONE;
     }
-    if (oldest_ms >= 0) row->offsets_age_ms = (int64_t)env_now_ms(mirror_opts(m)->env) - oldest_ms;
+    if (oldest_ms >= 0) row->offsets_age_ms = mirror_now_ms(m) - oldest_ms;
 }
 
 static void summarize(const struct group_mirror *m, struct mirror_report_coordinator *row)
@@ -154,8 +148,7 @@ static void summarize(const struct group_mirror *m, struct mirror_report_coordin
     /* After a failover, the marks are all there is to know. */
     for (struct desk *d = NULL; (d = coordinator_next_desk(m->all->coordinator, d)) != NULL;)
         row->partitions += goal->are_groups_released || mirror_round_has_covered(m, d);
-    row->round_ms_ago =
-        m->covered_ms < 0 ? -1 : (int64_t)env_now_ms(mirror_opts(m)->env) - m->covered_ms;
+    row->round_ms_ago = m->covered_ms < 0 ? -1 : mirror_now_ms(m) - m->covered_ms;
     row->error = has_error ? slice_of_text(m->last_error.text) : SLICE_NULL;
     measure_age(m, row);
 }
@@ -168,9 +161,7 @@ bool group_mirrors_report(struct group_mirrors *all, const struct mirror_report_
                                               cluster_mirrors(all->coordinator->opts.cluster)->n))
         return false;
     out->n = 0;
-    LIST_FOR_EACH(node, &all->open)
-    {
-        const struct group_mirror *m = LIST_ENTRY(node, struct group_mirror, node);
+    for (const struct group_mirror *m = all->open; m != NULL; m = m->hh.next) {
         struct mirror_report_coordinator *row = &out->at[out->n++];
         summarize(m, row);
         row->has_only_problems = !q->wants_groups;

@@ -129,10 +129,9 @@ static void on_undone(struct share_wait *w, enum kafka_error result)
 {
     struct share_undo *u = CONTAINER_OF(w, struct share_undo, change.wait);
     struct mirrored_group *g = u->group;
-    struct desk *d = NULL;
+    struct desk *d = mirror_desk(u->mirror, g->id);
     g->store_error = mirrored_group_note_reset(u->mirror, g, &u->change, result);
-    if (g->store_error == KAFKA_NONE && group_mirror_goal(u->mirror) != NULL &&
-        coordinator_desk(u->mirror->all->coordinator, g->id, &d) == KAFKA_NONE)
+    if (g->store_error == KAFKA_NONE && group_mirror_goal(u->mirror) != NULL && d != NULL)
         group_mirror_write_mark(u->mirror, d, g->id, MIRROR_MARK_COPYING);
     g->is_storing = false;
     g->is_dirty = true;

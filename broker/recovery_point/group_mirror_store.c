@@ -334,11 +334,19 @@ void mirrored_groups_store(struct group_mirror *m)
     }
 }
 
-void mirrored_group_take_over(struct group_mirror *m, struct mirrored_group *g,
-                              enum mirror_mark mark)
+void mirror_job_take_over(const struct mirror_job *j)
 {
+    const struct job_item *item = &j->items.at[0];
+    struct group_mirror *m = j->mirror;
+    struct mirrored_group *g = item->group;
     const struct desk *d = group_mirror_copy_desk(m, g->id);
-    if (d == NULL || g->is_storing || group_mirror_goal(m)->is_standby) return;
+    if (d == NULL || !item->has_offsets || item->outcome != MIRROR_GROUP_STATE_COPYING ||
+        g->ticket != j->ticket || g->is_storing || group_mirror_goal(m)->is_standby)
+        return;
+    enum mirror_mark mark = j->is_share ? MIRROR_MARK_TAKEN_OVER : j->takeover;
+    if (!j->is_found && item->offsets.n == 0 &&
+        desk_mark(d, m->since_version, g->id) == MIRROR_MARK_NONE)
+        mark = MIRROR_MARK_LOCAL;
     struct store_pass *p = pass_new(m, mark);
     pass_add(p, d, g);
     if (p->ends.waiting == 0) on_ends(&p->ends);

@@ -10,7 +10,6 @@
 #include <stdlib.h>
 
 #include "broker/recovery_point/group_mirror_impl.h"
-#include "common/base/assert.h"
 #include "proto/gen/api.h"
 #include "proto/gen/metadata.h"
 #include "proto/mirror_selection.h"
@@ -75,28 +74,25 @@ static void select_offsets(struct job_item *item, const struct stored_mirror *go
 {
     struct mirror_job *j = item->job;
     bool is_complete = !j->is_share && item->outcome == MIRROR_GROUP_STATE_COPYING &&
-                       (item->group->presence != SOURCE_VANISHED || item->offsets_n > 0);
+                       (item->group->presence != SOURCE_VANISHED || item->offsets.n > 0);
     const struct ledger_group *g = is_complete ? copied_group(j->mirror, item->group->id) : NULL;
-    struct source_offset *all =
-        arena_array(&j->arena, (size_t)item->offsets_n + (g != NULL ? g->offsets_n : 0),
-                    sizeof *all);
-    uint32_t fetched_n = 0;
-    ASSERT(all != NULL);
-    for (uint32_t i = 0; i < item->offsets_n; i++)
-        if (mirror_selects_topic(&goal->selection, item->offsets[i].topic) ||
-            group_mirror_topic(j->mirror, item->offsets[i].topic) != NULL)
-            all[fetched_n++] = item->offsets[i];
-    qsort(all, fetched_n, sizeof *all, source_offsets_compare);
-    item->offsets = all;
-    item->offsets_n = fetched_n;
+    struct source_offset *fetched = item->offsets.at;
+    size_t fetched_n = 0;
+    for (size_t i = 0; i < item->offsets.n; i++)
+        if (mirror_selects_topic(&goal->selection, fetched[i].topic) ||
+            group_mirror_topic(j->mirror, fetched[i].topic) != NULL)
+            fetched[fetched_n++] = fetched[i];
+    if (fetched_n > 0) qsort(fetched, fetched_n, sizeof *fetched, source_offsets_compare);
+    item->offsets.n = fetched_n;
     for (const struct ledger_topic *t = NULL; g != NULL && (t = ledger_next_topic(g, t)) != NULL;) {
         if (!follows_deletions(j->mirror, t->name)) continue;
         struct source_offset o = { .topic = arena_slice(&j->arena, t->name),
                                    .offset = BARRIER_DELETED };
         for (uint32_t i = 0; i < t->offsets_n; i++) {
             o.partition = t->offsets[i].partition;
-            if (bsearch(&o, all, fetched_n, sizeof o, source_offsets_compare) == NULL)
-                all[item->offsets_n++] = o;
+            if (fetched_n == 0 ||
+                bsearch(&o, item->offsets.at, fetched_n, sizeof o, source_offsets_compare) == NULL)
+                ARRAY_APPEND(&item->offsets, o);
         }
     }
 }
@@ -118,12 +114,12 @@ static int compare_results(const void *left, const void *right)
 static struct metadata_topic_array topics_of(struct mirror_job *j)
 {
     size_t n = 0;
-    for (size_t i = 0; i < j->items.n; i++) n += j->items.at[i].offsets_n;
+    for (size_t i = 0; i < j->items.n; i++) n += j->items.at[i].offsets.n;
     struct metadata_topic_array topics = { .at = arena_array(&j->arena, n, sizeof *topics.at) };
     n = 0;
     for (size_t i = 0; i < j->items.n; i++)
-        for (uint32_t k = 0; k < j->items.at[i].offsets_n; k++)
-            topics.at[n++].name = j->items.at[i].offsets[k].topic;
+        for (uint32_t k = 0; k < j->items.at[i].offsets.n; k++)
+            topics.at[n++].name = j->items.at[i].offsets.at[k].topic;
     qsort(topics.at, n, sizeof *topics.at, compare_asked);
     for (size_t i = 0; i < n; i++)
         if (topics.n == 0 || compare_asked(&topics.at[topics.n - 1], &topics.at[i]) != 0)
@@ -136,8 +132,8 @@ static void take_ids(struct mirror_job *j, struct metadata_topic_result_array *t
     if (topics->n == 0) return;
     qsort(topics->at, topics->n, sizeof *topics->at, compare_results);
     for (size_t i = 0; i < j->items.n; i++) {
-        for (uint32_t k = 0; k < j->items.at[i].offsets_n; k++) {
-            struct source_offset *o = &j->items.at[i].offsets[k];
+        for (uint32_t k = 0; k < j->items.at[i].offsets.n; k++) {
+            struct source_offset *o = &j->items.at[i].offsets.at[k];
             const struct metadata_topic_result key = { .name = o->topic };
             const struct metadata_topic_result *t =
                 bsearch(&key, topics->at, topics->n, sizeof key, compare_results);
@@ -187,7 +183,7 @@ static void observe_offset(struct job_item *item, struct desk *d, const struct s
     if (exists && source_offset_is_of(o, t)) {
         if (group_mirror_partition_is_local(m, d, item->group->id, t, o->partition)) return;
         struct barrier_observation seen = { o->offset, o->metadata, item->job->asked_ms,
-                                            (int64_t)env_now_ms(mirror_opts(m)->env) };
+                                            mirror_now_ms(m) };
         /* Below feature level 4, readers would not get the log start for 0. */
         held_offsets_observe(&item->group->offsets,
                              (struct offset_key){ t->topic_id, o->partition },
@@ -221,14 +217,14 @@ static void observe_group(struct job_item *item)
     if (!item->has_offsets || j->ticket < g->ticket) return;
     source_usage_update(item);
     if (d == NULL) return;
-    if (g->is_share != j->is_share || item->offsets_n == 0) held_offsets_clear(&g->offsets);
+    if (g->is_share != j->is_share || item->offsets.n == 0) held_offsets_clear(&g->offsets);
     g->is_share = j->is_share;
     g->ticket = j->ticket;
     g->is_dirty = true;
     bool is_complete = true;
-    for (uint32_t i = 0; i < item->offsets_n; i++) {
-        observe_offset(item, d, &item->offsets[i]);
-        is_complete &= !is_shadowed(j->mirror, &item->offsets[i]);
+    for (uint32_t i = 0; i < item->offsets.n; i++) {
+        observe_offset(item, d, &item->offsets.at[i]);
+        is_complete &= !is_shadowed(j->mirror, &item->offsets.at[i]);
     }
     if (is_complete && item->outcome == MIRROR_GROUP_STATE_COPYING) g->observed_ms = j->asked_ms;
     /* Controllers of 0.3.0 do not say how far the records are copied. */
@@ -239,14 +235,14 @@ static void observe_group(struct job_item *item)
 static void observe_and_finish(struct mirror_job *j)
 {
     for (size_t i = 0; i < j->items.n; i++) observe_group(&j->items.at[i]);
-    mirror_job_finish(j);
+    mirror_job_finish(j, NULL);
 }
 
 static void on_metadata(struct kafka_call *call, enum status result, void *response)
 {
     struct mirror_job *j = CONTAINER_OF(call, struct mirror_job, call);
     if (result != STATUS_OK) {
-        mirror_job_fail(j, call->err.text);
+        mirror_job_finish(j, call->err.text);
         return;
     }
     take_ids(j, &((struct metadata_response *)response)->topics);
@@ -257,7 +253,7 @@ void mirror_job_identify_topics(struct mirror_job *j)
 {
     const struct stored_mirror *goal = group_mirror_goal(j->mirror);
     if (goal == NULL) {
-        mirror_job_finish(j);
+        mirror_job_finish(j, NULL);
         return;
     }
     for (size_t i = 0; i < j->items.n; i++) select_offsets(&j->items.at[i], goal);

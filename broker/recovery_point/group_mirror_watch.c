@@ -55,9 +55,8 @@ void source_usage_update(struct job_item *item)
     const struct mirror_job *j = item->job;
     const struct stored_mirror *goal = group_mirror_goal(j->mirror);
     struct mirrored_group *g = item->group;
-    struct desk *d = NULL;
-    if (goal == NULL || coordinator_desk(j->mirror->all->coordinator, g->id, &d) != KAFKA_NONE)
-        return;
+    const struct desk *d = mirror_desk(j->mirror, g->id);
+    if (goal == NULL || d == NULL) return;
     const struct ledger_group *stored = ledger_group(d->ledger, g->id);
     bool is_copied = group_mirror_copy_desk(j->mirror, g->id) != NULL;
     /* The write may be a resumption, after which the comparison would be void. */
@@ -66,8 +65,8 @@ void source_usage_update(struct job_item *item)
         return;
     const struct source_usage last = last_usage(j->mirror, d, g->id);
     struct source_usage u = { .is_observed = true, .moved_wall_ms = last.moved_wall_ms };
-    for (uint32_t i = 0; i < item->offsets_n; i++) {
-        const struct source_offset *o = &item->offsets[i];
+    for (uint32_t i = 0; i < item->offsets.n; i++) {
+        const struct source_offset *o = &item->offsets.at[i];
         const struct cluster_topic *t =
             cluster_topic_by_name(mirror_opts(j->mirror)->cluster, o->topic);
         if (t == NULL || t->mirror == NULL || !slice_equal(t->mirror->mirror, goal->name) ||

@@ -68,7 +68,6 @@ static void forget_backup(struct offsets_loader *l)
 {
     log_ranges_close(&l->ranges);
     arena_close(&l->arena);
-    arena_init(&l->arena, SIZE_MAX);
     buf_unref(l->file);
     l->file = NULL;
 }
@@ -86,7 +85,6 @@ void offsets_loader_free(struct offsets_loader *l)
 {
     if (l == NULL) return;
     forget_backup(l);
-    arena_close(&l->arena);
     free(l);
 }
 
