@@ -2,7 +2,7 @@
  *
  * 1. List the partition and choose the chain (restore_chain.h), which must reach the manifest's end.
  *    Partition 0 first looks for a deletion marker of the topic.
- * 2. For a job of the kind `read`, verify each object of that chain (object_verifier.h).
+ * 2. For a job of the kind `read`, verify each object of that chain (chain_verifier.h).
  *
  * Merges and retention delete objects meanwhile, so after a
  * finding it lists again and continues where it was, and only a finding that stays is a fault. A damaged
@@ -11,18 +11,16 @@
 #include <stdio.h>
 
 #include "broker/tiering/tiering_impl.h"
-#include "common/remote/object_verifier.h"
+#include "common/remote/chain_verifier.h"
 
 enum {
-    RUNNING_MAX = 4, /* requests of all partitions; the other reads are left to consumers */
+    RUNNING_MAX = 4, /* partitions, with one request each; the other reads are left to consumers */
     RANGE_BLOCKS = 4,
     ATTEMPTS = 3,
     PAUSE_MS = 300,
     RETRY_MS = 20000,
     ABANDONED_MS = 10000,
 };
-
-enum verifier_step { STEP_LIST, STEP_READ, STEP_DONE };
 
 struct verdict {
     uint64_t serial;
@@ -38,7 +36,7 @@ struct partition_verifier {
     struct verdict verdict; /* of the last run that has ended */
     /* The present run. */
     uint64_t serial, polled_ms;
-    enum verifier_step step;
+    bool has_turn;    /* from a listing to the end of its chain, so few chains are held at a time */
     struct list node; /* while it waits for its turn */
     struct env_timer timer;
     struct bucket_request request;
@@ -47,11 +45,11 @@ struct partition_verifier {
     uint64_t expected_end_offset, verified_offset, read_bytes;
     struct restore_listing listing;
     struct restore_chain chain;
-    size_t object;
-    struct object_verifier reader;
+    struct chain_verifier reader;
 };
 
 static void on_turn(struct env_deferred *d);
+static void list(struct partition_verifier *v);
 
 static uint64_t log_start_offset(const struct partition_verifier *v)
 {
@@ -67,41 +65,26 @@ static bool is_abandoned(const struct partition_verifier *v)
     return env_now_ms(tiered_env(v->tp)) - v->polled_ms >= ABANDONED_MS;
 }
 
-static const struct bucket_request *request_of(const struct partition_verifier *v)
-{
-    return v->step == STEP_READ ? &v->reader.request : &v->request;
-}
-
 static void await_turn(struct partition_verifier *v)
 {
     struct tiering_service *s = v->tp->service;
-    if (v->step == STEP_DONE || list_is_linked(&v->node) || env_timer_is_running(&v->timer) ||
-        bucket_request_is_running(request_of(v)))
-        return;
-    /* A partition that has begun goes first, so that few hold their listings at a time. */
-    if (v->step != STEP_LIST)
-        list_insert_between(&v->node, &s->verifiers_waiting, s->verifiers_waiting.next);
-    else
-        list_push_back(&s->verifiers_waiting, &v->node);
+    if (v->has_turn || list_is_linked(&v->node) || env_timer_is_running(&v->timer)) return;
+    list_push_back(&s->verifiers_waiting, &v->node);
     env_defer(s->opts.env, &s->verifier_turn, on_turn);
 }
 
-static void leave_turn(struct tiering_service *s)
+static void reset(struct partition_verifier *v)
 {
-    s->verifiers_running--;
-    env_defer(s->opts.env, &s->verifier_turn, on_turn);
-}
-
-static void reset(struct partition_verifier *v, enum verifier_step step)
-{
-    if (bucket_request_is_running(request_of(v))) leave_turn(v->tp->service);
+    struct tiering_service *s = v->tp->service;
+    if (v->has_turn) env_defer(s->opts.env, &s->verifier_turn, on_turn);
+    s->verifiers_running -= v->has_turn;
+    v->has_turn = false;
     bucket_cancel(&v->request);
     list_remove(&v->node);
     env_timer_stop(tiered_env(v->tp), &v->timer);
     restore_listing_close(&v->listing);
     restore_chain_close(&v->chain);
-    object_verifier_stop(&v->reader);
-    v->step = step;
+    chain_verifier_clear(&v->reader);
 }
 
 /* ---- findings ---- */
@@ -126,7 +109,7 @@ static void finish(struct partition_verifier *v, uint64_t end_offset, const char
                                    .hole_offsets = count_hole_offsets(&v->chain, end_offset),
                                    .fault = fault != NULL ? strdup(fault) : NULL };
     ASSERT((fault == NULL) == (v->verdict.fault == NULL));
-    reset(v, STEP_DONE);
+    reset(v);
 }
 
 static void on_paused(struct env_timer *t)
@@ -138,7 +121,7 @@ static void on_paused(struct env_timer *t)
 static bool look_again(struct partition_verifier *v)
 {
     if (++v->attempts == ATTEMPTS) return false;
-    reset(v, STEP_LIST);
+    reset(v);
     env_timer_start(tiered_env(v->tp), &v->timer, PAUSE_MS, on_paused);
     return true;
 }
@@ -155,44 +138,43 @@ static void found_damage(struct partition_verifier *v, struct damaged_object dam
 
 /* ---- step 2 ---- */
 
-static const struct remote_object *current_object(const struct partition_verifier *v)
+static bool is_unverified(struct chain_verifier *reader, const struct chained_object *o)
 {
-    return &v->chain.objects.at[v->object];
+    const struct partition_verifier *v = CONTAINER_OF(reader, struct partition_verifier, reader);
+    return o->object.end_offset > v->verified_offset;
 }
 
 static void next_object(struct partition_verifier *v)
 {
-    while (v->object < v->chain.objects.n && (restore_is_hole(current_object(v)) ||
-                                              current_object(v)->end_offset <= v->verified_offset))
-        v->object++;
-    v->step = STEP_READ;
-    if (!v->reads_objects || v->object == v->chain.objects.n) finish(v, v->chain.end_offset, NULL);
+    chain_verifier_run(&v->reader, 1);
+    if (v->reader.running == 0)
+        finish(v, v->chain.end_offset, NULL);
+    else if (is_abandoned(v))
+        reset(v);
 }
 
-static void on_read(struct object_verifier *reader, const struct bucket_result *result)
+static void on_read(struct chain_verifier *reader, const struct chain_read *r,
+                    const struct bucket_result *result)
 {
     struct partition_verifier *v = CONTAINER_OF(reader, struct partition_verifier, reader);
-    const struct remote_object *o = &reader->object;
-    leave_turn(v->tp->service);
+    const struct remote_object *o = &r->of.object;
     if (bucket_is_damage(result->outcome)) {
         found_damage(v,
-                     (struct damaged_object){ *o, .offset = reader->offset,
+                     (struct damaged_object){ *o, .offset = r->offset,
                                               .is_missing = result->outcome == BUCKET_NOT_FOUND });
     } else if (result->outcome != BUCKET_OK) {
-        const struct remote_key_text key = remote_object_key(reader->partition, o);
+        const struct remote_key_text key = remote_object_key(r->of.partition, o);
         struct err text;
         err_set(&text, "`flotilla remote verify` cannot read %s: %s", key.text, result->message);
         finish(v, o->first_offset, text.text);
         if (result->outcome == BUCKET_REJECTED) v->verdict.refused = *o;
     } else {
         damage_clear(v->tp, o->nonce);
-        v->verified_offset = o->end_offset;
+        v->verified_offset = r->of.next_offset;
         v->read_bytes += o->size_bytes;
         v->attempts = 0;
-        if (++v->object < v->chain.objects.n) v->verified_offset = current_object(v)->first_offset;
         next_object(v);
     }
-    await_turn(v);
 }
 
 /* ---- step 1 ---- */
@@ -247,7 +229,7 @@ static void compare_with_manifest(struct partition_verifier *v)
         found_gap(v);
     } else {
         restore_listing_close(&v->listing);
-        v->object = 0;
+        if (v->reads_objects) chain_verifier_add(&v->reader, tiered_id(v->tp), &v->chain);
         next_object(v);
     }
 }
@@ -258,7 +240,6 @@ static void on_listed(struct bucket_request *request, const struct bucket_result
     struct partition_verifier *v = CONTAINER_OF(request, struct partition_verifier, request);
     bool has_room = true;
     struct err text;
-    if (!result->has_more) leave_turn(v->tp->service);
     archived_note(v->tp, result);
     for (size_t i = 0; i < result->objects_n && has_room; i++)
         has_room = restore_listing_add(&v->listing, tiered_id(v->tp), &result->objects[i]);
@@ -272,11 +253,12 @@ static void on_listed(struct bucket_request *request, const struct bucket_result
             "a restore would take the topic for deleted, and purge it; remove %s from the bucket",
             result->objects->key);
         finish(v, 0, text.text);
-    } else if (!v->seeks_deletion_marker && !result->has_more) {
+    } else if (v->seeks_deletion_marker) {
+        v->seeks_deletion_marker = false;
+        list(v);
+    } else if (!result->has_more) {
         compare_with_manifest(v);
     }
-    v->seeks_deletion_marker = false;
-    await_turn(v);
 }
 
 static void list(struct partition_verifier *v)
@@ -288,7 +270,7 @@ static void list(struct partition_verifier *v)
     if (v->seeks_deletion_marker)
         snprintf(prefix.text, sizeof prefix.text, "%s/" REMOTE_DELETION_MARKER, id);
     v->expected_end_offset = known->objects.n > 0 ? known->end_offset : 0;
-    v->request.cb = on_listed;
+    v->request = (struct bucket_request){ .cb = on_listed, .retry_ms = RETRY_MS };
     bucket_list(v->tp->service->opts.bucket, &v->request,
                 &(struct bucket_list){ prefix.text, .wants_all_pages = true });
 }
@@ -299,15 +281,10 @@ static void on_turn(struct env_deferred *d)
     while (s->verifiers_running < RUNNING_MAX && !list_is_empty(&s->verifiers_waiting)) {
         struct partition_verifier *v =
             LIST_ENTRY(list_pop_front(&s->verifiers_waiting), struct partition_verifier, node);
-        if (is_abandoned(v)) {
-            reset(v, STEP_LIST);
-            continue;
-        }
+        if (is_abandoned(v)) continue;
         s->verifiers_running++;
-        if (v->step == STEP_LIST)
-            list(v);
-        else
-            object_verifier_start(&v->reader, tiered_id(v->tp), current_object(v));
+        v->has_turn = true;
+        list(v);
     }
 }
 
@@ -321,11 +298,10 @@ static struct partition_verifier *verifier_for(struct tiered_partition *tp,
     if (*slot != NULL) return *slot;
     struct partition_verifier *v = *slot = malloc(sizeof *v);
     ASSERT(v != NULL);
-    *v = (struct partition_verifier){
-        .tp = tp, .reads_objects = reads_objects, .step = STEP_DONE, .request.retry_ms = RETRY_MS
-    };
-    v->reader = (struct object_verifier){ tp->service->opts.bucket,
-                                          RANGE_BLOCKS * tp->service->block_bytes, .cb = on_read };
+    *v = (struct partition_verifier){ .tp = tp, .reads_objects = reads_objects };
+    v->reader =
+        (struct chain_verifier){ tp->service->opts.bucket, RANGE_BLOCKS * tp->service->block_bytes,
+                                 is_unverified, .on_object = on_read };
     list_init(&v->node);
     return v;
 }
@@ -333,8 +309,8 @@ static struct partition_verifier *verifier_for(struct tiered_partition *tp,
 /* A newer job waits for a run that is still wanted, or overlapping jobs would never end. */
 static void work_for(struct partition_verifier *v, uint64_t serial)
 {
-    if (serial > v->serial && (v->step == STEP_DONE || is_abandoned(v))) {
-        reset(v, STEP_LIST);
+    if (serial > v->serial && (v->verdict.serial == v->serial || is_abandoned(v))) {
+        reset(v);
         v->serial = serial;
         v->seeks_deletion_marker = tiered_id(v->tp).partition == 0;
         v->attempts = 0;
@@ -353,8 +329,9 @@ void partition_verifier_report(struct tiered_partition *tp, enum backup_job_kind
     p->pending = verdict->serial < serial;
     if (p->pending > 0) work_for(v, serial);
     p->read_bytes = v->read_bytes;
-    if (bucket_request_failure(request_of(v))[0] != '\0')
-        p->delay = slice_of_text(bucket_request_failure(request_of(v)));
+    const char *failure =
+        bucket_request_failure(v->reader.running > 0 ? &v->reader.reads[0].request : &v->request);
+    if (failure[0] != '\0') p->delay = slice_of_text(failure);
     if (p->pending > 0) return;
     uint64_t absent = log_start_offset(v) + verdict->hole_offsets;
     p->offsets = verdict->end_offset > absent ? verdict->end_offset - absent : 0;
@@ -375,7 +352,7 @@ const char *partition_verifier_refusal(const struct tiered_partition *tp)
 static void verifier_free(struct partition_verifier *v)
 {
     if (v == NULL) return;
-    reset(v, STEP_DONE);
+    reset(v);
     free(v->verdict.fault);
     free(v);
 }

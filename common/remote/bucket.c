@@ -146,7 +146,6 @@ static void release_result(struct object_attempt *a)
 {
     buf_unref(a->body);
     arena_close(&a->arena);
-    arena_init(&a->arena, LIST_ARENA_BYTES);
     a->body = NULL;
     a->objects = NULL;
     a->objects_n = 0;

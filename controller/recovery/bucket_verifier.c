@@ -1,5 +1,5 @@
 /* 1. Read the backups and the listing as the preview of a restore does, and check the older backups.
- * 2. Verify the objects of each partition's chain (object_verifier.h).
+ * 2. Verify the objects of each partition's chain (chain_verifier.h).
  * 3. Report, and close the bucket.
  *
  * Without a usable backup of the metadata, step 2 is left out. It also ends at PROBLEMS_MAX, so that an
@@ -14,7 +14,7 @@
 #include "common/config/text.h"
 #include "common/remote/backup_keys.h"
 #include "common/remote/bucket_node.h"
-#include "common/remote/object_verifier.h"
+#include "common/remote/chain_verifier.h"
 #include "controller/restore/history_check.h"
 #include "controller/restore/restore_source.h"
 
@@ -22,18 +22,7 @@ enum {
     POLL_MS = 50,
     PROGRESS_EVERY_MS = 10000,
     RANGE_BYTES = 8 << 20,
-    DOWNLOADS_MAX = 4,
     PROBLEMS_MAX = 100,
-};
-
-struct chained_object {
-    struct remote_partition partition;
-    struct remote_object object;
-};
-
-struct object_read {
-    struct bucket_verifier *verifier;
-    struct object_verifier reader;
 };
 
 struct bucket_verifier {
@@ -45,10 +34,9 @@ struct bucket_verifier {
     struct env_timer timer;
     struct restore_source *source;
     struct history_check history;
-    ARRAY_OF(struct chained_object) objects;
-    size_t next_object, intact_objects;
+    struct chain_verifier chains;
+    size_t intact_objects;
     uint64_t progress_ms;
-    struct object_read downloads[DOWNLOADS_MAX];
     struct config_text report;
     unsigned problems;
 };
@@ -120,7 +108,7 @@ static void report_content(struct bucket_verifier *v)
                     p->lacks_secrets ? " but without users" : "");
     for (size_t i = 0; i < v->source->topics_n; i++) report_topic(v, &v->source->topics[i]);
     config_text_add(&v->report, "Intact objects: %zu%s.\n", v->intact_objects,
-                    v->next_object < v->objects.n
+                    v->chains.next_object < v->chains.objects.n
                         ? "; the reading has stopped because of the many problems"
                         : "");
 }
@@ -156,7 +144,7 @@ static void finish(struct bucket_verifier *v)
     if (v->source->state == SOURCE_FAILED) {
         add_problem(v, "%s", v->source->detail.text);
     } else {
-        ASSERT(v->problems > 0 || v->next_object == v->objects.n);
+        ASSERT(v->problems > 0 || v->chains.next_object == v->chains.objects.n);
         report_losses(v);
         report_content(v);
     }
@@ -166,30 +154,26 @@ static void finish(struct bucket_verifier *v)
 
 /* ---- step 2 ---- */
 
-static void download_next(struct object_read *r)
+/* The listing can show that a topic is deleted after its chains were added. */
+static bool is_restored(struct chain_verifier *chains, const struct chained_object *o)
 {
-    struct bucket_verifier *v = r->verifier;
-    while (!bucket_request_is_running(&r->reader.request) && v->next_object < v->objects.n &&
-           v->problems < PROBLEMS_MAX) {
-        const struct chained_object *o = &v->objects.at[v->next_object++];
-        const struct source_topic *t = restore_source_topic(v->source, o->partition.topic_id);
-        if (t->summary.kind == RESTORE_CLUSTER_TOPIC_KIND_TIERED)
-            object_verifier_start(&r->reader, o->partition, &o->object);
-    }
+    const struct bucket_verifier *v = CONTAINER_OF(chains, struct bucket_verifier, chains);
+    const struct source_topic *t = restore_source_topic(v->source, o->partition.topic_id);
+    return t->summary.kind == RESTORE_CLUSTER_TOPIC_KIND_TIERED;
 }
 
-static void on_verified(struct object_verifier *reader, const struct bucket_result *result)
+static void on_verified(struct chain_verifier *chains, const struct chain_read *r,
+                        const struct bucket_result *result)
 {
-    struct object_read *r = CONTAINER_OF(reader, struct object_read, reader);
-    const struct remote_partition p = reader->partition;
-    const struct remote_key_text key = remote_object_key(p, &reader->object);
+    struct bucket_verifier *v = CONTAINER_OF(chains, struct bucket_verifier, chains);
+    const struct remote_partition p = r->of.partition;
+    const struct remote_key_text key = remote_object_key(p, &r->of.object);
     if (result->outcome == BUCKET_OK)
-        r->verifier->intact_objects++;
+        v->intact_objects++;
     else
-        add_problem(r->verifier, "%s-%d: %s: %s",
-                    restore_source_topic(r->verifier->source, p.topic_id)->row.name, p.partition,
-                    key.text, result->message);
-    download_next(r);
+        add_problem(v, "%s-%d: %s: %s", restore_source_topic(v->source, p.topic_id)->row.name,
+                    p.partition, key.text, result->message);
+    if (v->problems < PROBLEMS_MAX) chain_verifier_run(chains, CHAIN_READS_MAX);
 }
 
 static void on_timer(struct env_timer *t)
@@ -200,32 +184,21 @@ static void on_timer(struct env_timer *t)
         on_closed(v);
         return;
     }
-    bool is_busy = v->source->state == SOURCE_READING || v->history.is_running;
-    for (size_t i = 0; i < DOWNLOADS_MAX && v->source->state == SOURCE_READY; i++) {
-        download_next(&v->downloads[i]);
-        is_busy |= bucket_request_is_running(&v->downloads[i].reader.request);
-    }
+    if (v->source->state == SOURCE_READY && v->chains.next_object == 0)
+        chain_verifier_run(&v->chains, CHAIN_READS_MAX);
     if (env_now_ms(env) - v->progress_ms >= PROGRESS_EVERY_MS) {
         v->progress_ms = env_now_ms(env);
         TRACE_INFO(env->trace,
                    "verifying the bucket listed_objects=%zu intact_objects=%zu problems=%u",
-                   v->objects.n, v->intact_objects, v->problems);
+                   v->chains.objects.n, v->intact_objects, v->problems);
     }
-    if (is_busy)
+    if (v->source->state == SOURCE_READING || v->history.is_running || v->chains.running > 0)
         env_timer_start(env, t, POLL_MS, on_timer);
     else
         finish(v);
 }
 
 /* ---- step 1 ---- */
-
-static void on_chain(void *verifier, struct remote_partition p, const struct restore_chain *chain)
-{
-    struct bucket_verifier *v = verifier;
-    for (size_t i = 0; i < chain->objects.n; i++)
-        if (!restore_is_hole(&chain->objects.at[i]))
-            ARRAY_APPEND(&v->objects, (struct chained_object){ p, chain->objects.at[i] });
-}
 
 /* The backup is unpacked there. */
 static bool provide_directory(struct bucket_verifier *v)
@@ -256,10 +229,9 @@ static void open_bucket(struct bucket_verifier *v)
                                                           .backup_ms = v->opts.backup_ms,
                                                           .checks_offsets = true,
                                                           .scratch_name = "verified-backup.db",
-                                                          .on_chain = on_chain,
-                                                          .arg = v });
-    for (size_t i = 0; i < DOWNLOADS_MAX; i++)
-        v->downloads[i] = (struct object_read){ v, { v->bucket, RANGE_BYTES, .cb = on_verified } };
+                                                          .verifier = &v->chains });
+    v->chains =
+        (struct chain_verifier){ v->bucket, RANGE_BYTES, is_restored, .on_object = on_verified };
     history_check_start(&v->history, v->opts.env, v->bucket, remote->backup_key_file);
 }
 
@@ -285,6 +257,6 @@ void bucket_verifier_free(struct bucket_verifier *v)
     history_check_close(&v->history);
     if (v->bucket != NULL) bucket_free(v->bucket);
     metrics_free(v->metrics);
-    ARRAY_FREE(&v->objects);
+    chain_verifier_clear(&v->chains);
     free(v);
 }

@@ -185,7 +185,7 @@ static void finish_partition(struct restore_source *s)
         expected_ends_apply(&s->expected, s->listed, &chain);
         t->has_new_gap |= chain.has_new_hole || chain.missing_end_offset != 0;
         add_chain(&t->summary, s->listed.partition, &chain);
-        if (s->opts.on_chain != NULL) s->opts.on_chain(s->opts.arg, s->listed, &chain);
+        if (s->opts.verifier != NULL) chain_verifier_add(s->opts.verifier, s->listed, &chain);
         for (uint32_t i = 0; i < s->partitions.n; i++)
             if (s->partitions.at[i] == s->listed.partition)
                 s->preview.restored_end_offsets.at[i] = (int64_t)chain.end_offset;
@@ -232,7 +232,6 @@ static bool was_being_copied(const struct restore_source *s, struct uuid topic_i
     return false;
 }
 
-/* The marker is the topic's last key. Undoing a deletion is a reason to choose an older backup. */
 static bool has_tiered_target(const struct restore_source *s, const struct source_topic *staging)
 {
     struct slice target = config_entries_value(&staging->configs, STAGING_DELIVER_TO);
@@ -257,6 +256,7 @@ static void classify_staging_topics(struct restore_source *s)
     }
 }
 
+/* The marker is the topic's last key. Undoing a deletion is a reason to choose an older backup. */
 static void note_deletion(struct restore_source *s, struct uuid topic_id)
 {
     struct source_topic *t = restore_source_topic(s, topic_id);
@@ -454,9 +454,9 @@ static void note_offsets_backup(struct restore_source *s, const char *number)
 {
     char *end = NULL;
     long partition = strtol(number, &end, 10);
-    if (*end == '\0' && partition >= s->listed_offsets_backups &&
+    if (*end == '\0' && partition >= s->offsets_backups &&
         partition < LIMIT_PARTITIONS_PER_TOPIC - 1)
-        s->listed_offsets_backups = (int32_t)partition + 1;
+        s->offsets_backups = (int32_t)partition + 1;
 }
 
 /* The first group can be newer than the backup of the metadata. The listing shows only the least
@@ -471,7 +471,7 @@ static void assume_consumer_offsets(struct restore_source *s)
     *t = (struct source_topic){ .row = { .topic_id = id,
                                          .name = CONSUMER_OFFSETS_TOPIC,
                                          .replication_wish = REPLICATION_WISH,
-                                         .partitions = s->listed_offsets_backups,
+                                         .partitions = s->offsets_backups,
                                          .is_internal = true } };
     while (internal_topic_setting(INTERNAL_TOPIC_CONSUMER_OFFSETS, t->configs.n, &name, &value))
         t->configs.n++;
@@ -483,7 +483,7 @@ static void assume_consumer_offsets(struct restore_source *s)
     summarize(s, t);
     qsort(s->topics, s->topics_n, sizeof *s->topics, by_id);
     s->consumer_offsets = restore_source_topic(s, id);
-    s->offsets_backups = s->listed_offsets_backups + 1;
+    s->offsets_backups++;
 }
 
 static void begin_checking_offsets(struct restore_source *s)
@@ -502,7 +502,7 @@ static void on_offsets_listed(struct bucket_request *request, const struct bucke
         err_set(&s->detail, "the bucket cannot be listed: %s", result->message);
         s->state = SOURCE_FAILED;
     } else if (!result->has_more) {
-        if (s->listed_offsets_backups > 0) assume_consumer_offsets(s);
+        if (s->offsets_backups > 0) assume_consumer_offsets(s);
         begin_checking_offsets(s);
     }
 }

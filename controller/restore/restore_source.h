@@ -7,7 +7,7 @@
 
 #include "common/config/config.h"
 #include "common/remote/bucket.h"
-#include "common/remote/restore_chain.h"
+#include "common/remote/chain_verifier.h"
 #include "common/security/access.h"
 #include "controller/restore/expected_ends.h"
 #include "controller/restore/history_listing.h"
@@ -38,8 +38,7 @@ struct restore_source_opts {
     bool checks_offsets; /* download the backups of the offsets, to find those that are lost */
     const char *scratch_name; /* of a temporary database in the data directory; NULL: the default */
     /* May be NULL. Gets each partition's chain, also if its topic then turns out to be deleted. */
-    void (*on_chain)(void *arg, struct remote_partition p, const struct restore_chain *chain);
-    void *arg;
+    struct chain_verifier *verifier;
 };
 
 struct restore_source {
@@ -65,7 +64,7 @@ struct restore_source {
     int64_t chosen_backup_ms; /* 0: the newest */
     /* private */
     int32_t feature_level; /* of the backup */
-    int32_t offsets_partition, listed_offsets_backups;
+    int32_t offsets_partition;
     struct topic_restore_plan_array topic_restores; /* of the backup */
     char prefix[UUID_TEXT_SIZE + 1];
     struct int32_array partitions; /* of the one topic; empty: all */
