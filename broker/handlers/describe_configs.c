@@ -14,6 +14,7 @@
 #include "broker/handlers/catch_up.h"
 #include "broker/handlers/handlers.h"
 #include "broker/handlers/target.h"
+#include "broker/handlers/topic_view.h"
 #include "broker/metadata/transfer_rate.h"
 #include "common/base/feature_level.h"
 #include "common/config/kafka_names.h"
@@ -201,6 +202,27 @@ static struct topic_traits traits_of(const struct cluster_topic *t)
     return traits;
 }
 
+static bool has_lost_its_spare(struct describe *d, const struct cluster_topic *t, int32_t voters)
+{
+    struct partition_view v;
+    for (size_t i = 0; i < t->partitions_n; i++)
+        if (!partition_view_at(d->broker, t, i, &d->request->arena, &v) ||
+            (v.isr.n < v.replicas.n && (int32_t)v.isr.n <= (voters / 2) + 1))
+            return true;
+    return false;
+}
+
+/* Terraform needs a topic's own value as it was set. But a min.insync.replicas below the majority
+ * would tell other tools that the last necessary replica may stop, so it then reads as the majority. */
+static void raise_own_min_isr(struct describe *d, const struct cluster_topic *t, int32_t voters,
+                              struct origin *own)
+{
+    int32_t majority = (voters / 2) + 1;
+    if (own->value != NULL && strtoll(own->value, NULL, 10) < majority &&
+        has_lost_its_spare(d, t, voters))
+        own->value = arena_printf(&d->request->arena, "%d", majority);
+}
+
 static void describe_topic(struct describe *d)
 {
     const struct cluster_topic *t = cluster_topic_by_name(d->broker->cluster, d->resource->name);
@@ -217,6 +239,8 @@ static void describe_topic(struct describe *d)
         struct shown shown = { .name = o->name, .help = o->help, .type = o->type };
         find_origins(d, t, o, &shown);
         put_effective_first(d, o, traits, &shown);
+        if (strcmp(o->name, "min.insync.replicas") == 0)
+            raise_own_min_isr(d, t, traits.voters, &shown.origins[0]);
         bool is_wanted = shown.origins[0].source == SOURCE_TOPIC || d->resource->keys.n > 0;
         if (is_wanted || !topic_option_is_validation(o)) show(d, &shown);
     }

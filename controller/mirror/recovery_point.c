@@ -56,7 +56,7 @@ struct records_age recovery_point_of_records(const struct mirror_watch *w)
     struct records_age sum = { 0 };
     ARRAY_OF(struct reported_partition) partitions = { 0 };
     /* The source may have created a topic since the last listing. */
-    sum.all_ms = sum.awaited_ms = mirror_watch_age_ms(w, w->topics_listed_ms);
+    int64_t listed_ms = sum.awaited_ms = mirror_watch_age_ms(w, w->topics_listed_ms);
     for (size_t i = 0; i < w->topics.n; i++) {
         const struct mirror_topic_row *row = &w->topics.at[i];
         if (!follows_source(row)) continue;
@@ -66,6 +66,7 @@ struct records_age recovery_point_of_records(const struct mirror_watch *w)
             add_partition(&sum, w, row, &partitions.at[p]);
     }
     ARRAY_FREE(&partitions);
+    sum.all_ms = older_of(sum.all_ms, listed_ms);
     /* Only their later results can stand in for records that were purged before they were copied. */
     if (sum.gap_ms != 0 && sum.awaited_ms >= sum.gap_ms) sum.awaited_ms = AGE_UNKNOWN;
     for (const struct watched_topic *t = w->watched; t != NULL; t = t->hh.next) {

@@ -49,7 +49,16 @@ def test_min_insync_replicas_is_the_majority_by_default(cluster, broker, replica
 @pytest.mark.parametrize("own", ["1", "3", "7"])
 def test_a_topics_own_value_reads_as_it_was_set(broker, own):
     assert create(broker, f"own-{own}", 3, own)[MIN_ISR] == (own, OF_TOPIC)
-    assert described(broker, TOPIC, f"own-{own}")[MIN_ISR] == (own, OF_TOPIC)
+    eventually("it is in sync", lambda: described(broker, TOPIC, f"own-{own}")[MIN_ISR] == (own, OF_TOPIC))
+
+
+def test_an_own_value_below_the_majority_does_not_hide_the_loss_of_the_spare_replica(start_cluster):
+    cluster = start_cluster(brokers=3)
+    with Connection(cluster["broker1"].address("kafka")) as broker:
+        create(broker, "lenient", 3, "1")
+        eventually("it is in sync", lambda: described(broker, TOPIC, "lenient")[MIN_ISR] == ("1", OF_TOPIC))
+        cluster["broker3"].stop(60)
+        eventually("the majority shows", lambda: described(broker, TOPIC, "lenient")[MIN_ISR] == ("2", OF_TOPIC))
 
 
 def test_a_cluster_default_is_capped_at_the_replicas_of_each_topic(cluster, broker):

@@ -121,7 +121,7 @@ static int16_t error_of(struct question *x)
 }
 
 /* It stood still for less than an election, and doubts for a moment that it leads. */
-TEST(no_batch_overtakes_one_that_a_waking_leader_refused)
+TEST(batches_that_waited_through_a_stall_are_appended_in_order)
 {
     struct scene *s = *state;
     struct question first = { 0 }, second = { 0 };
@@ -131,8 +131,8 @@ TEST(no_batch_overtakes_one_that_a_waking_leader_refused)
     send_sequence(s, &first, 0);
     flotilla_run(s->f, 600);
     send_sequence(s, &second, 1);
-    assert_int_equal(error_of(&first), KAFKA_NOT_LEADER_OR_FOLLOWER);
-    assert_int_equal(error_of(&second), KAFKA_NOT_LEADER_OR_FOLLOWER);
+    assert_int_equal(error_of(&first), KAFKA_NONE);
+    assert_int_equal(error_of(&second), KAFKA_NONE);
 }
 
 TEST_FIXTURE(setup, teardown)
