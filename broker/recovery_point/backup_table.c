@@ -84,6 +84,7 @@ int64_t backup_table_load(struct backup_table *t, const struct buf *file, int64_
     ASSERT(is_valid);
     backup_table_close(t);
     t->as_of_wall_ms = stored.as_of_ms;
+    t->forgotten_wall_ms = stored.forgotten_ms;
     bool is_older = stored.as_of_ms > 0 && stored.as_of_ms < boot_wall_ms + assumed_ms;
     t->captured_ms = is_older ? stored.as_of_ms - boot_wall_ms : assumed_ms;
     for (uint32_t i = 0; i < stored.groups.n; i++)
@@ -153,9 +154,8 @@ static int64_t date_deletions(struct backup_table *t, int64_t wall_ms, size_t de
     return expired_ms;
 }
 
-static struct offsets_backup_group encode_group(const struct backup_table *t,
-                                                struct backed_up_group *g, int64_t expired_ms,
-                                                struct arena *a)
+static struct offsets_backup_group encode_group(struct backup_table *t, struct backed_up_group *g,
+                                                int64_t expired_ms, struct arena *a)
 {
     struct offsets_backup_group out = { .group_id = g->id, .is_share = g->is_share };
     struct held_offset *h, *next;
@@ -164,6 +164,8 @@ static struct offsets_backup_group encode_group(const struct backup_table *t,
     {
         const struct barrier *b = &h->barrier;
         if (h->deleted_wall_ms != 0 && h->deleted_wall_ms <= expired_ms) {
+            if (h->deleted_wall_ms > t->forgotten_wall_ms)
+                t->forgotten_wall_ms = h->deleted_wall_ms;
             held_offsets_remove(&g->offsets, h);
             continue;
         }
@@ -195,6 +197,7 @@ struct buf *backup_table_encode(struct backup_table *t, int64_t wall_ms, size_t 
         out.groups.n += g->offsets != NULL;
         if (g->offsets == NULL) remove_group(t, g);
     }
+    if (deleted_max > 0) out.forgotten_ms = t->forgotten_wall_ms;
     if (out.groups.n > 0)
         out.uploaded_ends =
             (struct uploaded_end_array){ .at = t->ends.at, .n = (uint32_t)t->ends.n };

@@ -19,6 +19,7 @@ struct backup_table {
     /* private */
     struct backed_up_group *groups[2]; /* by is_share */
     ARRAY_OF(struct uploaded_end) ends;
+    int64_t forgotten_wall_ms; /* of the newest deletion that was dropped */
 };
 
 void backup_table_close(struct backup_table *t);

@@ -87,6 +87,7 @@ static bool read_offsets(struct bucket_request *request, struct buf *file)
     arena_init(&arena, SIZE_MAX);
     bool is_valid = offsets_backup_file_decode(buf_slice(file), &arena, &backup);
     if (is_valid) expected_ends_add(&s->expected, backup.uploaded_ends);
+    if (is_valid && backup.forgotten_ms > s->forgotten_ms) s->forgotten_ms = backup.forgotten_ms;
     arena_close(&arena);
     return is_valid;
 }
@@ -256,6 +257,13 @@ static void classify_staging_topics(struct restore_source *s)
     }
 }
 
+/* Whether offsets that were deleted after the chosen backup may have left the bucket. */
+static bool may_lack_deleted_offsets(const struct restore_source *s)
+{
+    return s->chosen_backup_ms != 0 && s->consumer_offsets != NULL &&
+           (s->feature_level < FEATURE_LEVEL_5 || s->forgotten_ms >= s->chosen_backup_ms);
+}
+
 /* The marker is the topic's last key. Undoing a deletion is a reason to choose an older backup. */
 static void note_deletion(struct restore_source *s, struct uuid topic_id)
 {
@@ -264,6 +272,7 @@ static void note_deletion(struct restore_source *s, struct uuid topic_id)
     if (was_being_copied(s, topic_id) ||
         (t != NULL && (s->chosen_backup_ms != 0 || s->prefix[0] != '\0'))) {
         ARRAY_APPEND(&s->revived_topics, topic_id);
+        if (t != NULL) t->summary.may_lack_offsets = may_lack_deleted_offsets(s);
         return;
     }
     if (t != NULL)

@@ -65,6 +65,7 @@ struct restore_source {
     /* private */
     int32_t feature_level; /* of the backup */
     int32_t offsets_partition;
+    int64_t forgotten_ms; /* offsets that were deleted up to then may be absent */
     struct topic_restore_plan_array topic_restores; /* of the backup */
     char prefix[UUID_TEXT_SIZE + 1];
     struct int32_array partitions; /* of the one topic; empty: all */

@@ -35,16 +35,21 @@ static json_t *loss_of(const struct restore_cluster_topic *t)
     if (t->gaps == 0 && t->offsets == 0) return json_string("all records: none is in the bucket");
     if (t->gaps == 0 && t->archived_objects > 0)
         return json_string("the records in archived objects, until those are copied back");
+    const char *offsets =
+        t->may_lack_offsets
+            ? ", and any offsets that were deleted with it; set those before its consumers start"
+            : "";
     char expired[96] = "";
     if (t->expired_offsets > 0)
         snprintf(expired, sizeof expired,
                  ", and the oldest %" PRIu64 " offsets, whose retention time has passed",
                  t->expired_offsets);
-    if (t->gaps == 0) return json_sprintf("newer records, which were not uploaded%s", expired);
+    if (t->gaps == 0)
+        return json_sprintf("newer records, which were not uploaded%s%s", expired, offsets);
     return json_sprintf("offsets %" PRIu64 " to %" PRIu64 " of partition %d, because an object is "
-                        "missing (%d partition%s a gap)%s",
+                        "missing (%d partition%s a gap)%s%s",
                         t->gap_first_offset, t->gap_end_offset - 1, t->gap_partition, t->gaps,
-                        t->gaps == 1 ? " has" : "s have", expired);
+                        t->gaps == 1 ? " has" : "s have", expired, offsets);
 }
 
 static json_t *topic_rows(const struct restore_cluster_preview *p)
@@ -55,15 +60,15 @@ static json_t *topic_rows(const struct restore_cluster_preview *p)
         char size[16];
         json_array_append_new(
             rows,
-            json_pack("{s:o, s:s, s:i, s:I, s:I, s:I, s:s, s:o, s:i, s:o, s:o, s:b, s:I}", "topic",
-                      show_text(t->name), "kind", restore_cluster_topic_kind_text(t->kind),
+            json_pack("{s:o, s:s, s:i, s:I, s:I, s:I, s:s, s:o, s:i, s:o, s:o, s:b, s:I, s:b}",
+                      "topic", show_text(t->name), "kind", restore_cluster_topic_kind_text(t->kind),
                       "partitions", t->partitions, "offsets", (json_int_t)t->offsets,
                       "expired_offsets", (json_int_t)t->expired_offsets, "size_bytes",
                       (json_int_t)t->size_bytes, "size", show_bytes(t->size_bytes, size),
                       "newest_record", show_time(t->newest_ms), "partitions_with_gaps", t->gaps,
                       "loses", loss_of(t), "topic_id", show_uuid(t->topic_id), "leaves_objects",
                       t->has_unused_objects || t->is_unfinished_copy, "archived_objects",
-                      (json_int_t)t->archived_objects));
+                      (json_int_t)t->archived_objects, "may_lack_offsets", t->may_lack_offsets));
     }
     return rows;
 }

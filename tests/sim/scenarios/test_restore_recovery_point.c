@@ -1,5 +1,6 @@
 /* A job reads "job-repartition", writes to "out", commits and purges. Whatever the bucket has received of
  * that, a restore brings back each input or its result. */
+#include "broker/recovery_point/backup_table.h"
 #include "proto/gen/delete_groups.h"
 #include "tests/lib/c/test.h"
 #include "tests/sim/cluster/mirror_offsets.h"
@@ -116,4 +117,30 @@ TEST(older_metadata_brings_back_a_deleted_group_and_the_offsets_of_a_deleted_top
     assert_int_equal(kafka_delete_topic(HERE->client, INPUT, PATIENCE_MS, NULL), 0);
     assert_int_equal(lose_and_restore(before_ms), 10);
     assert_int_equal(mirror_offsets_read(HERE, "job", "out", 0), 5);
+}
+
+static bool is_loss_of_offsets_reported_after(int days)
+{
+    int64_t before_ms = wall_ms();
+    delete_job();
+    assert_int_equal(kafka_delete_topic(HERE->client, INPUT, PATIENCE_MS, NULL), 0);
+    flotilla_run(HERE->f, 2 * UPLOAD_MS);
+    sim_process_wall_jump(flotilla_process(HERE->f, BROKER(1)), days * INT64_C(86400000));
+    mirror_offsets_commit(HERE, "job", "out", 0, 5);
+    flotilla_run(HERE->f, 2 * UPLOAD_MS);
+    lose_all_disks();
+    struct restore_cluster_response a = restore_admin_send(
+        HERE, REQUEST(.action = RESTORE_CLUSTER_ACTION_PREVIEW, .backup_ms = before_ms), &arena);
+    assert_false(a.preview->topics.at[1].may_lack_offsets);
+    return a.preview->topics.at[0].may_lack_offsets;
+}
+
+TEST(revived_topic_whose_offsets_were_kept_reports_no_loss)
+{
+    assert_false(is_loss_of_offsets_reported_after(1));
+}
+
+TEST(revived_topic_whose_offsets_have_left_the_bucket_reports_the_loss)
+{
+    assert_true(is_loss_of_offsets_reported_after(DELETED_OFFSETS_DAYS + 1));
 }

@@ -112,10 +112,11 @@ static int begin(struct restore_client *c)
     return failed == CLI_DONE ? restore_client_check_obstacle(c) : failed;
 }
 
-static bool has_gaps(const json_t *preview_row)
+static bool is_incomplete(const json_t *preview_row)
 {
     return json_integer_value(json_object_get(preview_row, "partitions_with_gaps")) > 0 ||
-           json_integer_value(json_object_get(preview_row, "archived_objects")) > 0;
+           json_integer_value(json_object_get(preview_row, "archived_objects")) > 0 ||
+           json_is_true(json_object_get(preview_row, "may_lack_offsets"));
 }
 
 static bool leaves_objects(const json_t *preview_row)
@@ -150,7 +151,7 @@ static json_t *problems_of(const json_t *preview, const struct describe_remote_r
         json_object_set_new(problems, json_string_value(name), show_text(t->total.error));
         json_decref(name);
     }
-    add_previewed_losses(problems, preview, has_gaps);
+    add_previewed_losses(problems, preview, is_incomplete);
     return problems;
 }
 
@@ -160,7 +161,7 @@ static bool has_lost_records(const json_t *preview, const struct describe_remote
     for (uint32_t i = 0; i < remote->topics.n; i++)
         if (remote->topics.at[i].total.lost_offsets > 0) return true;
     for (size_t i = 0; i < json_array_size(rows); i++)
-        if (has_gaps(json_array_get(rows, i)) || leaves_objects(json_array_get(rows, i)))
+        if (is_incomplete(json_array_get(rows, i)) || leaves_objects(json_array_get(rows, i)))
             return true;
     return false;
 }
