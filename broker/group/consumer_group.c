@@ -460,6 +460,49 @@ void consumer_group_leave(struct desk *d, struct slice group_id, struct classic_
     settle(cg);
 }
 
+/* A LeaveGroup that no client waits for. */
+struct eviction {
+    struct classic_leave leave;
+    struct leave_group_member_array members;
+    struct arena arena;
+};
+
+static void on_evicted(struct classic_wait *w)
+{
+    struct eviction *e = CONTAINER_OF(w, struct eviction, leave.wait);
+    arena_close(&e->arena);
+    free(e);
+}
+
+void consumer_group_evict(struct desk *d, struct slice group_id, const char *reason)
+{
+    const struct consumer_group *cg = find(d, group_id);
+    const struct classic_member *classic = NULL;
+    const struct modern_member *modern = NULL;
+    uint32_t n = cg != NULL ? consumer_group_members(cg) : 0;
+    if (n == 0) return;
+    struct eviction *e = malloc(sizeof *e);
+    ASSERT(e != NULL);
+    *e = (struct eviction){ .leave = { .wait.answer = on_evicted, .members = &e->members } };
+    arena_init(&e->arena, SIZE_MAX); /* in proportion to the members */
+    ASSERT(leave_group_member_array_init(&e->members, &e->arena, n));
+    ASSERT(leave_group_member_result_array_init(&e->leave.results, &e->arena, n));
+    for (uint32_t i = 0; i < n; i++) {
+        struct slice id;
+        if (cg->modern != NULL) {
+            modern = modern_group_next_member(cg->modern, modern);
+            id = modern->id;
+        } else {
+            classic = classic_group_next_member(cg->classic, classic);
+            id = classic->is.id;
+        }
+        e->members.at[i] = (struct leave_group_member){ .member_id = arena_slice(&e->arena, id),
+                                                        .group_instance_id = SLICE_NULL,
+                                                        .reason = slice_of_text(reason) };
+    }
+    consumer_group_leave(d, group_id, &e->leave);
+}
+
 enum kafka_error consumer_group_heartbeat(struct desk *d, const struct heartbeat_request *q)
 {
     struct consumer_group *cg = find(d, q->group_id);

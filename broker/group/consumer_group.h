@@ -37,6 +37,8 @@ enum kafka_error consumer_group_commit(struct desk *d, struct slice group_id,
 /* The group is about to lose its last offset. If nothing else is stored of it, this stores it as
  * Empty, so that it can be described and deleted until it expires, as in Kafka. */
 void consumer_group_keep_empty(struct desk *d, struct slice group_id);
+/* Removes all members, which must then join again and fetch their offsets. `reason` is logged. */
+void consumer_group_evict(struct desk *d, struct slice group_id, const char *reason);
 /* The asker has gone: no answer. */
 void consumer_group_forget(struct desk *d, struct slice group_id, struct classic_wait *w);
 

@@ -49,6 +49,8 @@ struct share_heartbeat {
 
 /* The errors also include UNKNOWN_MEMBER_ID, FENCED_MEMBER_EPOCH and GROUP_MAX_SIZE_REACHED. */
 enum kafka_error share_group_heartbeat(struct desk *d, struct share_heartbeat *h);
+/* Removes all members, unless the group is being loaded again. */
+void share_group_evict(struct desk *d, struct slice group_id);
 
 /* ---- administration; a group with members gives NON_EMPTY_GROUP ---- */
 

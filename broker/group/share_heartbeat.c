@@ -61,6 +61,15 @@ void share_group_expire(struct share_group *g)
         remove_member(g, m, MODERN_MEMBER_SILENT);
 }
 
+void share_group_evict(struct desk *d, struct slice group_id)
+{
+    struct share_group *g = NULL;
+    if (share_group_size(d, group_id) == 0 || share_group_open(d, group_id, &g) != KAFKA_NONE)
+        return;
+    while (g->members.n > 0)
+        remove_member(g, share_members_next(&g->members, NULL), MODERN_MEMBER_LEFT);
+}
+
 /* ---- the response ---- */
 
 static bool are_targets_outdated(const struct share_group *g)

@@ -10,6 +10,7 @@
 #include "broker/handlers/group_view.h"
 #include "broker/handlers/handlers.h"
 #include "broker/handlers/share_requests.h"
+#include "broker/recovery_point/group_mirror.h"
 
 struct delete_groups;
 
@@ -48,6 +49,8 @@ static enum kafka_error group_start(struct deletion *x)
         return KAFKA_GROUP_AUTHORIZATION_FAILED;
     enum kafka_error error =
         coordinator_desk(broker_of(r)->coordinator, x->result->group_id, &desk);
+    if (error == KAFKA_NONE)
+        error = group_mirror_admit_deletion(broker_of(r)->group_mirrors, desk, x->result->group_id);
     if (error != KAFKA_NONE) return error;
     if (share_group_has_id(desk, x->result->group_id)) {
         x->share.cb = on_share_deleted;

@@ -2,6 +2,7 @@
 #include "proto/gen/delete_share_group_offsets.h"
 #include "broker/handlers/handlers.h"
 #include "broker/handlers/share_requests.h"
+#include "broker/recovery_point/group_mirror.h"
 
 struct deletion {
     struct request *request;
@@ -72,6 +73,8 @@ void handle_delete_share_group_offsets(struct request *take_r)
     }
     enum kafka_error error = x->q.group_id.n > 0 ? share_requests_desk(take_r, x->q.group_id, &desk)
                                                  : KAFKA_INVALID_GROUP_ID;
+    if (error == KAFKA_NONE)
+        error = group_mirror_admit_deletion(broker_of(take_r)->group_mirrors, desk, x->q.group_id);
     if (error == KAFKA_NONE) error = share_group_delete_offsets(desk, &x->change);
     if (error != KAFKA_NONE) on_done(&x->change.wait, error);
 }

@@ -11,6 +11,7 @@
 #include "broker/handlers/group_view.h"
 #include "broker/handlers/handlers.h"
 #include "broker/handlers/target.h"
+#include "broker/recovery_point/group_mirror.h"
 
 struct offset_delete {
     struct request *request;
@@ -121,6 +122,8 @@ void handle_offset_delete(struct request *take_r)
     }
     enum kafka_error error = coordinator_desk(d->broker->coordinator, d->q.group_id, &desk);
     if (d->q.group_id.n == 0) error = KAFKA_INVALID_GROUP_ID;
+    if (error == KAFKA_NONE)
+        error = group_mirror_admit_deletion(d->broker->group_mirrors, desk, d->q.group_id);
     if (error == KAFKA_NONE) error = look(d, desk);
     if (error != KAFKA_NONE) {
         answer(d, error);

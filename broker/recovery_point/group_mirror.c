@@ -123,7 +123,6 @@ static void mirror_open(struct group_mirrors *all, const struct stored_mirror *g
                                 .client = mirror_source_connect(opts->env, opts->account, goal),
                                 .selection_hash = hash_selection(&goal->selection),
                                 .references = 1,
-                                .copying_ms = env_now_ms(opts->env),
                                 .covered_ms = -1,
                                 .covered_start_ms = -1 };
     if (m->client == NULL)
@@ -200,6 +199,7 @@ void group_mirrors_follow_metadata(struct group_mirrors *all)
     HASH_ITER(hh, all->open, m, next)
     {
         const struct stored_mirror *goal = group_mirror_goal(m);
+        if (goal == NULL) standby_end_drills(m);
         if (goal == NULL || goal->source_version != m->source_version ||
             goal->are_secrets_withheld != (m->client == NULL))
             mirror_close(m);
@@ -461,7 +461,10 @@ enum kafka_error group_mirror_admit(struct group_mirrors *all, struct desk *d,
                                     struct slice group_id, enum group_entrance entrance)
 {
     bool is_admitted = !is_copied_by_unknown_mirror(d, group_id);
+    bool had_members = group_has_local_members(d, group_id);
     group_mirrors_follow_metadata(all);
+    is_admitted &=
+        had_members == group_has_local_members(d, group_id); /* the client may be evicted */
     for (uint64_t mirror = 0;
          (mirror = mirror_marks_next_mirror(ledger_marks(d->ledger), mirror)) != 0;)
         if (is_deleted(d->coordinator->opts.cluster, mirror) &&
@@ -515,7 +518,6 @@ static void tick_mirror(struct group_mirror *m)
 {
     const struct stored_mirror *goal = group_mirror_goal(m);
     struct coordinator *c = m->all->coordinator;
-    if (goal->phase < MIRROR_PHASE_ENDING) m->copying_ms = env_now_ms(c->opts.env);
     forget_unused_groups(m);
     for (struct desk *d = NULL; (d = coordinator_next_desk(c, d)) != NULL;) tick_marks(m, d);
     /* A promotion has copied all records. */

@@ -28,6 +28,9 @@ enum group_entrance { ENTRANCE_JOIN, ENTRANCE_COMMIT };
  * taken over from all mirrors, it starts an attempt to do so and returns COORDINATOR_LOAD_IN_PROGRESS. */
 enum kafka_error group_mirror_admit(struct group_mirrors *all, struct desk *d,
                                     struct slice group_id, enum group_entrance entrance);
+/* POLICY_VIOLATION while a standby needs the group's offsets for a switch. */
+enum kafka_error group_mirror_admit_deletion(struct group_mirrors *all, const struct desk *d,
+                                             struct slice group_id);
 /* Makes an admitted commit provisional, if this cluster is a standby for it. */
 void group_mirror_stamp(const struct desk *d, const struct coordinator_key_offset_commit *key,
                         struct offset_commit_value *v);

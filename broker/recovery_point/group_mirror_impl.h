@@ -90,7 +90,6 @@ struct group_mirror {
     struct job_queue periodic, urgent;
     uint32_t references; /* being open, and each store; the client closes after its calls */
     bool is_closed;
-    uint64_t copying_ms; /* when it was opened, or last seen before its switch */
 
     /* A round is a listing and the periodic jobs that it makes. */
     uint32_t round_tasks; /* those that have not ended; 0 between rounds */
@@ -304,7 +303,9 @@ struct ledger_offset standby_resolve(const struct cluster *c, struct slice id,
 /* Whether the start offsets must stay in memory. Marks a group whose members came before its copy. */
 bool standby_is_drilling_share_group(struct group_mirror *m, struct desk *d,
                                      const struct mirrored_group *g);
-/* Whether a share group is being reset, or is about to be. */
+/* For a deleted mirror, whose marks are about to be erased. */
+void standby_end_drills(struct group_mirror *m);
+/* Whether the members of a drill have yet to be evicted, or a share group to be reset. */
 bool standby_delays_clients(const struct group_mirror *m, const struct desk *d, struct slice id);
 void standby_admit(struct group_mirror *m, struct desk *d, struct slice id);
 /* For a marked group without writes in flight. */

@@ -4,14 +4,15 @@
  * switch on, readers get the lower of the two, until a client commits again.
  *
  * The state of a share group is in its partitions and has no room for a second offset. Such a group has
- * the mark `provisional` while it is used, and is reset to the safe offsets when its members are gone. */
+ * the mark `provisional` while it is used, and is reset to the safe offsets when its members are gone.
+ *
+ * Members hold positions too, so the switch evicts them. */
 #include <stdlib.h>
 
+#include "broker/group/consumer_group.h"
 #include "broker/recovery_point/group_mirror_impl.h"
 #include "common/base/assert.h"
 #include "proto/mirror_selection.h"
-
-enum { MEMBERS_STAY_MS = 120000 }; /* after the switch; longer than a dead member's session */
 
 struct share_undo {
     struct group_mirror *mirror;
@@ -140,7 +141,8 @@ static void on_undone(struct share_wait *w, enum kafka_error result)
     free(u);
 }
 
-/* A partition without a known safe offset starts over. A topic that was promoted alone is left out. */
+/* A partition without a known safe offset starts over. A topic that was promoted alone is left out.
+ * Once the mirror is deleted, only the safe offsets show which partitions it has copied. */
 static void plan_undo(struct share_undo *u, const struct share_topics *topics)
 {
     const struct cluster *c = mirror_opts(u->mirror)->cluster;
@@ -151,14 +153,17 @@ static void plan_undo(struct share_undo *u, const struct share_topics *topics)
     u->change.items = arena_array(&u->arena, n, sizeof *u->change.items);
     for (const struct share_topic *x = NULL; (x = share_topics_next(topics, x)) != NULL;) {
         const struct cluster_topic *t = cluster_topic_by_id(c, x->topic_id);
-        if (mirror_of_topic(c, t) != goal || is_promoted_alone(goal, t)) continue;
+        if (t == NULL || mirror_of_topic(c, t) != goal ||
+            (goal != NULL && is_promoted_alone(goal, t)))
+            continue;
         struct slice name = arena_slice(&u->arena, slice_of_text(t->name));
         for (int32_t p = 0; p < (int32_t)x->slots_n; p++) {
             const struct held_offset *h = mirrored_offset(u->group, t, p);
             int64_t offset = h != NULL && h->barrier.safe.offset > 0 ? h->barrier.safe.offset : 0;
+            if (goal == NULL && h == NULL) continue;
+            if (goal != NULL) offset = group_mirror_limit(t, p, offset);
             u->change.items[u->change.n++] =
-                (struct share_offsets_item){ name, p, group_mirror_limit(t, p, offset),
-                                             KAFKA_NONE };
+                (struct share_offsets_item){ name, p, offset, KAFKA_NONE };
         }
     }
 }
@@ -181,10 +186,58 @@ static void undo_drill(struct group_mirror *m, struct desk *d, struct mirrored_g
 
 /* ---- both ---- */
 
+static bool has_standby_mark(const struct group_mirror *m, const struct desk *d, struct slice id)
+{
+    enum mirror_mark mark = desk_mark(d, m->since_version, id);
+    return mark == MIRROR_MARK_COPYING || mark == MIRROR_MARK_PROVISIONAL;
+}
+
+/* The first client that is admitted after the switch changes the mark. */
+static bool has_members_from_drill(const struct group_mirror *m, const struct desk *d,
+                                   struct slice id)
+{
+    const struct stored_mirror *goal = group_mirror_goal(m);
+    if (goal->phase < MIRROR_PHASE_ENDING) return false;
+    return has_standby_mark(m, d, id) && group_has_local_members(d, id) && !has_moved(goal, id) &&
+           mirror_selects_group(&goal->selection, id);
+}
+
+static void evict_members(struct desk *d, struct slice id)
+{
+    consumer_group_evict(d, id, "the standby has become writable");
+    share_group_evict(d, id);
+}
+
+void standby_end_drills(struct group_mirror *m)
+{
+    for (struct mirrored_group *g = m->groups; g != NULL; g = g->hh.next) {
+        struct desk *d = mirror_desk(m, g->id);
+        if (d == NULL || !has_standby_mark(m, d, g->id)) continue;
+        evict_members(d, g->id);
+        if (desk_mark(d, m->since_version, g->id) == MIRROR_MARK_PROVISIONAL && !g->is_storing)
+            undo_drill(m, d, g);
+    }
+}
+
+enum kafka_error group_mirror_admit_deletion(struct group_mirrors *all, const struct desk *d,
+                                             struct slice group_id)
+{
+    group_mirrors_follow_metadata(all);
+    for (const struct group_mirror *m = all->open; m != NULL; m = m->hh.next) {
+        const struct stored_mirror *goal = group_mirror_goal(m);
+        const struct mirrored_group *g = mirrored_group_find(m, group_id);
+        if (goal->is_standby && goal->phase < MIRROR_PHASE_ENDING &&
+            has_standby_mark(m, d, group_id) && !group_mirror_is_released(goal, group_id) &&
+            (g == NULL || g->absent_listings == 0))
+            return KAFKA_POLICY_VIOLATION;
+    }
+    return KAFKA_NONE;
+}
+
 bool standby_delays_clients(const struct group_mirror *m, const struct desk *d, struct slice id)
 {
     const struct mirrored_group *g = mirrored_group_find(m, id);
-    return needs_undo(m, d, id) ||
+    return has_members_from_drill(m, d, id) || needs_undo(m, d, id) ||
            (g != NULL && g->is_storing && (g->is_share || share_group_has_id(d, id)));
 }
 
@@ -204,12 +257,11 @@ void standby_tick(struct group_mirror *m, struct desk *d, struct mirrored_group 
     const struct stored_mirror *goal = group_mirror_goal(m);
     const struct ledger_group *stored = ledger_group(d->ledger, g->id);
     if (g->is_storing) return;
-    /* A client may have deleted offsets, and the source may not be there to bring them back. */
-    g->is_dirty |= stored == NULL || stored->offsets_n < HASH_COUNT(g->offsets);
+    if (has_members_from_drill(m, d, g->id)) evict_members(d, g->id);
     if (needs_undo(m, d, g->id))
         undo_drill(m, d, g);
     else if (desk_mark(d, m->since_version, g->id) == MIRROR_MARK_PROVISIONAL &&
-             env_now_ms(mirror_opts(m)->env) - m->copying_ms > MEMBERS_STAY_MS)
+             has_moved(goal, g->id))
         group_mirror_write_mark(m, d, g->id, MIRROR_MARK_TAKEN_OVER);
     else if (stored != NULL && stored->pending == NULL &&
              (goal->phase >= MIRROR_PHASE_ENDING || has_moved(goal, g->id)))

@@ -263,6 +263,8 @@ static void write_changes(struct group_store *s, struct desk *d)
     enum mirror_mark mark = desk_mark(d, s->pass->mirror->since_version, g->id);
     struct offset_batch batch = { .n = 0 };
     struct held_offset *h, *next;
+    /* On the way back, an idle group has the right offsets already. */
+    bool needs_mark = mark == MIRROR_MARK_NONE && g->offsets != NULL;
     if (mark == MIRROR_MARK_NONE) mark = MIRROR_MARK_COPYING;
     ASSERT(mark == MIRROR_MARK_COPYING || mark == MIRROR_MARK_BY_PARTITION);
     s->share.items = arena_array(&s->pass->arena, HASH_COUNT(g->offsets), sizeof *s->share.items);
@@ -280,7 +282,7 @@ static void write_changes(struct group_store *s, struct desk *d)
             plan_offset(s, d, to, h, &batch);
         if (batch.n == OFFSET_BATCH_MAX) write_marked(s, d, mark, &batch);
     }
-    if (batch.n > 0 || s->share.n > 0) write_marked(s, d, mark, &batch);
+    if (batch.n > 0 || s->share.n > 0 || needs_mark) write_marked(s, d, mark, &batch);
     s->next_step = s->share.n > 0 ? reset_share_group : finish;
 }
 

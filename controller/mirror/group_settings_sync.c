@@ -100,6 +100,7 @@ static void plan_group(struct group_settings_sync *s, struct slice id,
     struct group_settings_view view = { .mirror = w->name,
                                         .since_version = w->row.stored.since_version,
                                         .is_reverse = w->row.stored.is_reverse,
+                                        .is_standby = w->row.stored.is_standby,
                                         .source = *source };
     ASSERT(group_configs_of(mirror_watch_store(w), &s->arena, id, &view.stored) == STATUS_OK);
     struct slice copier = queue_plan_group_mirror(&view.stored);

@@ -174,7 +174,7 @@ struct group_settings_plan queue_plan_group(const struct group_settings_view *v,
     bool is_copy = slice_equal_text(queue_plan_group_mirror(&v->stored), v->mirror);
     bool may_replace =
         is_copy ? !slice_equal(stored_mark, mark) : v->stored.n == 0 || v->is_reverse;
-    plan.keeps_local = plan.changes.n > 0 && !may_replace;
+    plan.keeps_local = plan.changes.n > 0 && !may_replace && !v->is_standby;
     if (plan.keeps_local)
         plan.changes.n = 0;
     else

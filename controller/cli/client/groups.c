@@ -57,6 +57,10 @@ static int ask_coordinator(struct cli *cli, struct brokers *b, enum key_type typ
         int16_t code = ask_once(cli, b, type, q, response, &node_id, &err);
         if (coordinator != NULL) *coordinator = node_id;
         if (code == 0) return CLI_DONE;
+        if (code == KAFKA_POLICY_VIOLATION && type == KEY_GROUP)
+            err_set(
+                &err,
+                "this standby needs its offsets, and a switch undoes any trial. To delete them anyway, first run flotilla mirror update --exclude-group (POLICY_VIOLATION)");
         if (!failure_is_passing(code) || loop_now_ms(&cli->loop) > until_ms)
             return cli_fail(cli, failure_of_kafka(code).exit, "%s %s: %s",
                             type == KEY_GROUP ? "consumer group" : "transactional id", q->group,

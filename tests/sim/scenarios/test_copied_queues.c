@@ -367,6 +367,20 @@ TEST(group_settings_follow_the_source_and_return_with_a_reverse_mirror)
     EVENTUALLY(has_setting(SOURCE, "workers", LIMIT, "4"));
 }
 
+TEST(standby_replaces_group_settings_that_were_changed_in_a_drill)
+{
+    begin_queue();
+    set_limit(SOURCE, "workers", "5");
+    set_limit(TARGET, "workers", "9");
+    struct alter_mirror_request q = creation_from(SOURCE);
+    q.is_standby = true;
+    mirror_admin_require(TARGET, &q);
+    EVENTUALLY(has_setting(TARGET, "workers", LIMIT, "5"));
+    set_limit(TARGET, "workers", "2");
+    flotilla_run(TARGET->f, TWO_ROUNDS_MS);
+    assert_true(has_setting(TARGET, "workers", LIMIT, "5"));
+}
+
 TEST(deleted_group_setting_goes_unless_the_source_has_lost_its_topics)
 {
     struct incremental_alter_configs_config deletion = { slice_of_text(LIMIT), .operation = 1 };

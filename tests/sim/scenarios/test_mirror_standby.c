@@ -2,9 +2,11 @@
 #include "proto/gen/alter_share_group_offsets.h"
 #include "proto/gen/consumer_group_heartbeat.h"
 #include "proto/gen/delete_groups.h"
+#include "proto/gen/delete_share_group_offsets.h"
 #include "proto/gen/describe_share_group_offsets.h"
 #include "proto/gen/find_coordinator.h"
 #include "proto/gen/init_producer_id.h"
+#include "proto/gen/offset_commit.h"
 #include "proto/gen/offset_delete.h"
 #include "proto/gen/offset_fetch.h"
 #include "proto/gen/share_group_heartbeat.h"
@@ -37,6 +39,8 @@ static void commit(struct served_cluster *c, const char *topic, int64_t offset)
     mirror_offsets_commit(c, "g", topic, 0, offset);
 }
 
+static int32_t consumer_epoch; /* of the last response */
+
 static int16_t heartbeat(struct served_cluster *c, int32_t epoch)
 {
     struct consumer_group_heartbeat_request q;
@@ -48,6 +52,7 @@ static int16_t heartbeat(struct served_cluster *c, int32_t epoch)
     q.subscribed_topic_names = words_of("t");
     q.topic_partitions.is_null = false;
     CALL(c, 1, API_CONSUMER_GROUP_HEARTBEAT, consumer_group_heartbeat, 1, &q, &a);
+    consumer_epoch = a.member_epoch;
     return a.error_code;
 }
 
@@ -637,14 +642,90 @@ TEST(drill_before_the_standby_or_the_group_existed_is_undone_but_a_local_group_s
     assert_int_equal(mirror_offsets_read(TARGET, "late", "u", 0), 0);
 }
 
-TEST(group_that_is_deleted_after_a_drill_returns_without_the_source)
+static int16_t delete_copied_group(const char *id)
 {
-    struct delete_groups_request q = { .groups_names = words_of("g") };
+    struct delete_groups_request q = { .groups_names = words_of(id) };
     struct delete_groups_response a;
-    drill();
-    flotilla_kill(t.source.f, BROKER(1), SIM_POWER_LOSS);
     CALL(TARGET, 1, API_DELETE_GROUPS, delete_groups, 2, &q, &a);
-    EVENTUALLY(copied("t") == 2);
+    return a.results.at->error_code;
+}
+
+TEST(standby_refuses_to_delete_the_offsets_that_a_switch_needs)
+{
+    struct offset_delete_request q = { .group_id = slice_of_text("g") };
+    struct offset_delete_response a;
+    struct delete_share_group_offsets_request share_q = { .group_id = slice_of_text("s") };
+    struct delete_share_group_offsets_response share_a;
+    drill();
+    move_share_group(SOURCE, 4);
+    mirror_offsets_commit(TARGET, "ours", "t", 0, 8);
+    EVENTUALLY(copied_share_start() == 4);
+    flotilla_kill(t.source.f, BROKER(1), SIM_POWER_LOSS);
+    restart_standby();
+    assert_int_equal(delete_copied_group("g"), KAFKA_POLICY_VIOLATION);
+    assert_int_equal(delete_copied_group("s"), KAFKA_POLICY_VIOLATION);
+    CALL(TARGET, 1, API_OFFSET_DELETE, offset_delete, 0, &q, &a);
+    assert_int_equal(a.error_code, KAFKA_POLICY_VIOLATION);
+    CALL(TARGET, 1, API_DELETE_SHARE_GROUP_OFFSETS, delete_share_group_offsets, 0, &share_q,
+         &share_a);
+    assert_int_equal(share_a.error_code, KAFKA_POLICY_VIOLATION);
+    assert_int_equal(delete_copied_group("ours"), 0);
+    fail_over();
+    assert_int_equal(position(), 2);
+    assert_int_equal(delete_copied_group("g"), 0);
+}
+
+static int16_t commit_as_member(int64_t offset)
+{
+    struct offset_commit_partition p = { .committed_offset = offset };
+    struct offset_commit_topic topic = { .name = slice_of_text("t"),
+                                         .partitions = { .at = &p, .n = 1 } };
+    struct offset_commit_request q;
+    struct offset_commit_response a;
+    offset_commit_request_init(&q);
+    q.group_id = q.member_id = slice_of_text("g");
+    q.generation_id_or_member_epoch = consumer_epoch;
+    q.topics = (struct offset_commit_topic_array){ .at = &topic, .n = 1 };
+    CALL(TARGET, 1, API_OFFSET_COMMIT, offset_commit, 9, &q, &a);
+    return a.topics.at->partitions.at->error_code;
+}
+
+static void expect_trial_member_fenced_by(void (*switch_over)(void))
+{
+    become_standby();
+    assert_int_equal(heartbeat(TARGET, JOIN), 0);
+    switch_over();
+    assert_int_not_equal(commit_as_member(9), 0);
+    EVENTUALLY(commit_as_member(9) == KAFKA_UNKNOWN_MEMBER_ID);
+    assert_int_equal(position(), 2);
+    EVENTUALLY(heartbeat(TARGET, JOIN) == 0);
+    flotilla_run(t.target.f, THREE_ROUNDS_MS);
+    assert_int_equal(commit_as_member(5), 0);
+    assert_int_equal(position(), 5);
+}
+
+TEST(trial_member_cannot_commit_after_a_failover)
+{
+    expect_trial_member_fenced_by(fail_over);
+}
+
+TEST(trial_member_cannot_commit_after_a_promotion)
+{
+    expect_trial_member_fenced_by(promote);
+}
+
+TEST(trial_member_cannot_commit_after_the_deletion_of_the_mirror)
+{
+    expect_trial_member_fenced_by(delete_mirror_and_keep_topics);
+}
+
+TEST(member_of_a_promoted_group_stays_across_the_switch)
+{
+    become_standby();
+    assert_int_equal(heartbeat(TARGET, JOIN), 0);
+    act_on_groups(ALTER_MIRROR_ACTION_TAKE_OVER_GROUPS, "g");
+    fail_over();
+    assert_int_equal(commit_as_member(9), 0);
 }
 
 static int32_t share_epoch; /* of the last response */
@@ -674,27 +755,34 @@ TEST(share_group_returns_to_the_source_offset_when_its_trial_members_are_gone)
     flotilla_run(t.target.f, THREE_ROUNDS_MS);
     assert_int_equal(findings().n, 0);
     assert_int_equal(copied_share_start(), 4);
-    fail_over();
     assert_int_equal(share_heartbeat(LEAVE), 0);
+    fail_over();
     EVENTUALLY(share_heartbeat(JOIN) == 0);
     assert_int_equal(copied_share_start(), 6);
 }
 
-TEST(share_group_that_keeps_running_after_the_switch_is_not_reset)
+static void expect_share_drill_undone_by(void (*switch_over)(void))
 {
     become_standby();
     move_share_group(SOURCE, 4);
     EVENTUALLY(copied_share_start() == 4 && share_heartbeat(JOIN) == 0);
     move_share_group(SOURCE, 2);
     flotilla_run(t.target.f, THREE_ROUNDS_MS);
-    fail_over();
-    for (int i = 0; i < 10; i++) {
-        assert_int_equal(share_heartbeat(share_epoch), 0);
-        flotilla_run(t.target.f, THREE_ROUNDS_MS);
-    }
-    assert_int_equal(share_heartbeat(LEAVE), 0);
+    switch_over();
+    EVENTUALLY(share_heartbeat(JOIN) == 0);
+    EVENTUALLY(copied_share_start() == 2);
     flotilla_run(t.target.f, THREE_ROUNDS_MS);
-    assert_int_equal(copied_share_start(), 4);
+    assert_int_equal(share_heartbeat(share_epoch), 0);
+}
+
+TEST(failover_resets_a_share_group_whose_trial_member_has_not_left)
+{
+    expect_share_drill_undone_by(fail_over);
+}
+
+TEST(deleting_the_mirror_resets_a_share_group_whose_trial_member_has_not_left)
+{
+    expect_share_drill_undone_by(delete_mirror_and_keep_topics);
 }
 
 /* ---- the definition ---- */

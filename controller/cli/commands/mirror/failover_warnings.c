@@ -30,7 +30,7 @@ static void warn_of_groups(struct cli *cli, const struct describe_mirrors_mirror
         else if (m->groups.at[i].has_other_offsets && m->groups.at[i].has_local_members)
             cli_warn(
                 cli,
-                "group %s runs here and keeps its own offsets; if that is only a trial, it will skip what it has read",
+                "group %s runs here; if that is only a trial, stop it first, or the group may skip what the trial reads",
                 cli_name(cli, arena_text(arena, m->groups.at[i].group_id)));
     }
 }
