@@ -5,9 +5,15 @@
 #include "common/security/acl.h"
 #include "common/security/mirror_access.h"
 
+static const struct stored_acl *find_acl(const struct stored_acl_array *rows,
+                                         const struct stored_acl *row)
+{
+    return rows->n > 0 ? bsearch(row, rows->at, rows->n, sizeof *row, stored_acl_compare) : NULL;
+}
+
 bool access_plan_has_acl(const struct stored_acl_array *rows, const struct stored_acl *row)
 {
-    return rows->n > 0 && bsearch(row, rows->at, rows->n, sizeof *row, stored_acl_compare) != NULL;
+    return find_acl(rows, row) != NULL;
 }
 
 static bool has_room(uint32_t deletions, uint32_t creations)
@@ -106,8 +112,9 @@ static void plan_acl_pass(const struct acl_planning *p, enum acl_permission crea
     for (uint32_t i = 0; i < p->source->n && has_room(deletions->n, creations->n); i++) {
         struct stored_acl row = p->source->at[i];
         row.mirror = p->mirror->name;
-        if (row.permission == (int8_t)created && !access_plan_has_acl(p->local, &row))
-            creations->at[creations->n++] = row;
+        const struct stored_acl *before = find_acl(p->local, &row);
+        bool is_new = before == NULL || (before->mirror.n == 0 && mirror_adopts_rules(p->mirror));
+        if (row.permission == (int8_t)created && is_new) creations->at[creations->n++] = row;
     }
     for (uint32_t i = 0; i < p->local->n && has_room(deletions->n, creations->n); i++) {
         struct stored_acl row = p->local->at[i];
@@ -143,7 +150,7 @@ static const struct stored_quota *find_quota(const struct stored_quota_array *ro
     return rows->n > 0 ? bsearch(row, rows->at, rows->n, sizeof *row, stored_quota_compare) : NULL;
 }
 
-bool access_plan_quotas(struct slice mirror, const struct stored_quota_array *source,
+bool access_plan_quotas(const struct stored_mirror *mirror, const struct stored_quota_array *source,
                         const struct stored_quota_array *local, struct arena *a,
                         struct metadata_command_alter_quotas *out, size_t *overridden)
 {
@@ -153,14 +160,16 @@ bool access_plan_quotas(struct slice mirror, const struct stored_quota_array *so
     out->deletions.n = out->upsertions.n = 0;
     *overridden = 0;
     for (uint32_t i = 0; i < local->n && has_room(out->deletions.n, 0); i++)
-        if (slice_equal(local->at[i].mirror, mirror) && find_quota(source, &local->at[i]) == NULL)
+        if (slice_equal(local->at[i].mirror, mirror->name) &&
+            find_quota(source, &local->at[i]) == NULL)
             out->deletions.at[out->deletions.n++] = local->at[i];
     for (uint32_t i = 0; i < source->n; i++) {
         struct stored_quota row = source->at[i];
         const struct stored_quota *before = find_quota(local, &row);
-        if (before != NULL && before->value == row.value) continue;
-        row.mirror = mirror;
-        if (before != NULL && !slice_equal(before->mirror, mirror))
+        bool is_new = before == NULL || (before->mirror.n == 0 && mirror_adopts_rules(mirror));
+        if (!is_new && before->value == row.value) continue;
+        row.mirror = mirror->name;
+        if (!is_new && !slice_equal(before->mirror, mirror->name))
             ++*overridden;
         else if (has_room(out->deletions.n, out->upsertions.n))
             out->upsertions.at[out->upsertions.n++] = row;

@@ -21,7 +21,7 @@ bool access_plan_acls(const struct stored_mirror *mirror, const struct mirror_to
                       struct arena *a, struct metadata_command_alter_acls *out);
 
 /* *overridden counts the source's quotas for which a local one with another value applies. */
-bool access_plan_quotas(struct slice mirror, const struct stored_quota_array *source,
+bool access_plan_quotas(const struct stored_mirror *mirror, const struct stored_quota_array *source,
                         const struct stored_quota_array *local, struct arena *a,
                         struct metadata_command_alter_quotas *out, size_t *overridden);
 

@@ -263,8 +263,8 @@ static bool plan_quotas(struct access_sync *s, const struct describe_client_quot
     size_t overridden;
     s->command.kind = METADATA_COMMAND_ALTER_QUOTAS;
     if (!mirror_quotas_plan(a, &s->arena, &rows, &refusals) ||
-        !access_plan_quotas(slice_of_text(s->watch->name), &rows, &local_tables(s)->quotas,
-                            &s->arena, x, &overridden)) {
+        !access_plan_quotas(&s->watch->row.stored, &rows, &local_tables(s)->quotas, &s->arena, x,
+                            &overridden)) {
         text_list_add(&s->notes, "quotas are not copied: the source has too many");
         s->watch->are_quotas_outdated = true;
         return false;

@@ -120,7 +120,8 @@ void apply_alter_credentials(struct applying *a, const struct metadata_command_a
 
 /* ---- rows that a mirror has copied ---- */
 
-/* A mirror changes only rows that carry its name. A row that an operator writes loses the name. */
+/* A mirror changes only rows that carry its name, or that it adopts.
+ * A row that an operator writes loses the name. */
 static bool has_marks(const struct applying *a)
 {
     return a->s->facts.feature_level >= FEATURE_LEVEL_3;
@@ -166,15 +167,17 @@ static int delete_acl(struct applying *a, const struct stored_acl *row)
 static int put_acl(struct applying *a, const struct stored_acl *row)
 {
     if (row->mirror.n > 0 && !mirrors_exists(a, row->mirror)) return 0;
+    bool adopts = mirrors_adopts_rules(a, row->mirror);
     struct sql q =
         has_marks(a)
             ? sql_begin(a->s, "INSERT INTO acls VALUES (?, ?, ?, ?, ?, ?, ?, ?8, ?9)"
-                              " ON CONFLICT DO UPDATE SET changed_by = ?8, mirror = ''"
-                              " WHERE ?9 = '' AND mirror != ''")
+                              " ON CONFLICT DO UPDATE SET changed_by = ?8, mirror = ?9"
+                              " WHERE iif(?9 = '', mirror != '', ?10 AND mirror = '')")
             : sql_begin(a->s, "INSERT OR IGNORE INTO acls VALUES (?, ?, ?, ?, ?, ?, ?, ?)");
     access_bind_acl(&q, row);
     sql_bind_text(&q, a->principal);
     if (has_marks(a)) sql_bind_text(&q, row->mirror);
+    if (has_marks(a)) sql_bind_int(&q, adopts);
     return sql_run(&q);
 }
 
@@ -224,16 +227,18 @@ static int delete_quota(struct applying *a, const struct stored_quota *row)
 static int put_quota(struct applying *a, const struct stored_quota *row)
 {
     if (row->mirror.n > 0 && !mirrors_exists(a, row->mirror)) return 0;
+    bool adopts = mirrors_adopts_rules(a, row->mirror);
     struct sql q =
         has_marks(a)
             ? sql_begin(a->s, "INSERT INTO quotas VALUES (?, ?, ?, ?, ?, ?, ?, ?8, ?9, ?10)"
                               " ON CONFLICT DO UPDATE SET value = ?8, changed_by = ?9, mirror = ?10"
-                              " WHERE ?10 = '' OR ?10 = mirror")
+                              " WHERE ?10 = '' OR ?10 = mirror OR ?11 AND mirror = ''")
             : sql_begin(a->s, "REPLACE INTO quotas VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?)");
     access_bind_quota(&q, row);
     sql_bind_real(&q, row->value);
     sql_bind_text(&q, a->principal);
     if (has_marks(a)) sql_bind_text(&q, row->mirror);
+    if (has_marks(a)) sql_bind_int(&q, adopts);
     return sql_run(&q);
 }
 

@@ -617,6 +617,16 @@ bool mirrors_exists(struct applying *a, struct slice name)
     return query_mirror_version(a->s, name) != 0;
 }
 
+bool mirrors_adopts_rules(struct applying *a, struct slice name)
+{
+    struct editing e;
+    editing_init(&e, a);
+    bool adopts = name.n > 0 && query_mirror(a->s, &e.arena, name, &e.row) == STATUS_OK &&
+                  mirror_adopts_rules(&e.row.stored);
+    arena_close(&e.arena);
+    return adopts;
+}
+
 bool mirrors_is_copying(struct applying *a, struct slice name)
 {
     struct editing e;

@@ -21,6 +21,7 @@ void mirrors_forget_topic(struct applying *a, struct uuid topic_id);
 
 /* For the commands about ACLs and quotas. */
 bool mirrors_exists(struct applying *a, struct slice name);
+bool mirrors_adopts_rules(struct applying *a, struct slice name);
 bool mirrors_is_copying(struct applying *a, struct slice name);
 
 /* In access_apply.c. Deletes the rules of an abandoned copy, because nothing would revoke them when

@@ -62,4 +62,11 @@ enum status query_mirror_origin(struct store *s, struct arena *a, struct uuid to
 /* Whether the copy may be deleted without a promotion, because the source has deleted its topic. */
 bool mirror_topic_is_orphan(struct store *s, const struct stored_mirror_topic *t);
 
+/* On the way back, a standby's own ACLs and quotas are from when it was in use. It marks those that the
+ * source has too, and then follows their changes. */
+static inline bool mirror_adopts_rules(const struct stored_mirror *m)
+{
+    return m->is_standby && m->is_reverse;
+}
+
 #endif

@@ -139,3 +139,41 @@ def test_a_failed_switch_between_secure_clusters_leaves_no_promotion_and_no_paus
         east.flotilla("produce", "later", "--delay", "1s", stdin="delivered at home\n")
         eventually("it arrives on the standby", lambda: "at home" in west.flotilla("consume", "orders"), 120)
         west.flotilla("mirror", "verify", "east", *login(east))
+
+
+def test_return_names_the_groups_and_users_that_only_one_cluster_has(east, west, tmp_path):
+    def findings(*options):
+        rows = json.loads(go_back(east, west, tmp_path, "--dry-run", *options).stdout)["findings"]
+        return {(row["kind"], row["subject"]) for row in rows if row["area"] in ("groups", "users")}
+
+    fill(east, "orders")
+    fill(east, "idle")
+    east.flotilla("group", "reset", "copied", "orders", "--to", 2)
+    fail_over(east, west)
+    east.flotilla("produce", "orders", stdin="left behind\n")
+    east.flotilla("group", "reset", "late", "orders", "--to", 2)
+    east.flotilla("group", "reset", "unharmed", "idle", "--to", 2)
+    east.flotilla("user", "create", "revoked", stdin="a long password\n")
+    west.flotilla("user", "create", "new", stdin="a long password\n")
+    assert findings() == {("blocker", "late"), ("blocker", "revoked"), ("warning", "new")}
+    assert {kind for kind, _ in findings("--force")} == {"warning"}
+    west.flotilla("group", "reset", "late", "orders", "--to", "beginning")
+    east.flotilla("user", "delete", "revoked")
+    assert findings() == {("warning", "new")}
+
+
+def test_after_a_return_the_standby_follows_its_own_rules_and_idle_groups(east, west, tmp_path):
+    acl = ("ann", "--operation", "read", "--topic", "orders")
+    fill(east, "orders")
+    east.flotilla("group", "reset", "idle", "orders", "--to", 2)
+    east.flotilla("quota", "set", "--for-user", "ann", "producer_byte_rate=1MiB")
+    fail_over(east, west)
+    west.flotilla("acl", "add", *acl)
+    west.flotilla("quota", "set", "--for-user", "ann", "producer_byte_rate=2MiB")
+    quotas = west.ask("quota", "list")
+    done = go_back(east, west, tmp_path, "--yes", *PATIENCE)
+    assert done.returncode == 0, done.stderr
+    assert east.ask("quota", "list") == quotas
+    assert "standby" in west.run("group", "delete", "idle").stderr
+    east.flotilla("acl", "delete", *acl)
+    eventually("the revocation arrives", lambda: west.ask("acl", "list") == [], 120)

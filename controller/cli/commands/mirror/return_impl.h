@@ -8,6 +8,7 @@
 
 #include "controller/cli/commands/mirror/findings.h"
 #include "controller/cli/commands/mirror/mirror_client.h"
+#include "controller/cli/commands/mirror/remote.h"
 
 /* How far earlier runs have come. */
 enum return_stage {
@@ -51,6 +52,12 @@ int return_inspect_standby(struct mirror_return *r, struct cli *cli);
 int return_inspect_primary(struct mirror_return *r, struct cli *cli);
 /* The first offset of the primary's partition that the standby had not copied at the switch. */
 int64_t return_switch_offset(const struct mirror_return *r, struct slice topic, int32_t partition);
+
+/* ---- return_clients.c; both add to the plan ---- */
+
+void return_plan_groups(struct mirror_return *r, struct remote *primary, struct remote *standby,
+                        const struct string_array *recopied_topics);
+void return_plan_access(struct mirror_return *r, struct remote *primary, struct remote *standby);
 
 /* ---- return_standby.c ---- */
 

@@ -3,8 +3,6 @@
 #include <inttypes.h>
 
 #include "common/base/feature_level.h"
-#include "common/security/access_rows.h"
-#include "common/security/mirror_access.h"
 #include "controller/cli/commands/mirror/inventory.h"
 #include "controller/cli/commands/mirror/left_behind.h"
 #include "controller/cli/commands/mirror/return_impl.h"
@@ -17,6 +15,7 @@ struct planning {
     struct mirror_return *r;
     struct remote primary, standby;
     struct describe_mirrors_mirror_array mirrors; /* of the primary */
+    ARRAY_OF(struct slice) recopied; /* the topics that the primary may delete and copy again */
 };
 
 static int compare_name(const void *name, const void *topic)
@@ -148,13 +147,15 @@ static void plan_tails(struct planning *p, const char *name, uint32_t n)
         has_diverged |= ends[i].offset != from;
         if (ends[i].offset > from) tail_offsets += ends[i].offset - from;
     }
+    bool is_recopied = has_diverged || starts_later_on_primary(p, name, n);
+    if (is_recopied) ARRAY_APPEND(&p->recopied, slice_of_text(name));
     r->expects_tails |= has_diverged;
     if (has_diverged)
         findings_add(&r->plan, FINDING_WARNING, "topics", name,
                      "diverged: what only the primary has (%" PRId64 " offset%s) is saved in %s. "
                      "The topic is then deleted there and copied again, with its local settings",
                      tail_offsets, tail_offsets == 1 ? "" : "s", r->tails_directory);
-    else if (starts_later_on_primary(p, name, n))
+    else if (is_recopied)
         findings_add(&r->plan, FINDING_NOTE, "topics", name,
                      "the standby has older records than the primary, so it may be copied again");
     else
@@ -219,39 +220,6 @@ static void plan_topics(struct planning *p)
                          "only on the primary, and kept");
     }
     left_behind_hidden_topics(&p->standby, &r->forward.selection, FINDING_BLOCKER, &r->plan);
-}
-
-/* ---- ACLs ---- */
-
-static bool read_acls(struct mirror_return *r, struct remote *cluster, struct stored_acl_array *out)
-{
-    struct describe_acls_response response;
-    struct mirror_refusals refusals;
-    struct err err;
-    if (inventory_acls(cluster, &r->arena, &response, &err))
-        return mirror_acls_plan(&r->forward.selection, &response, &r->arena, out, &refusals);
-    findings_add(&r->plan, FINDING_BLOCKER, "acls", NULL, "%s", err.text);
-    return false;
-}
-
-/* A permission that was revoked on the standby would otherwise come back, on both clusters. */
-static void plan_acls(struct mirror_return *r, struct remote *primary, struct remote *standby)
-{
-    struct stored_acl_array ours, theirs;
-    if (r->forward.skips_acls || !read_acls(r, primary, &ours) || !read_acls(r, standby, &theirs))
-        return;
-    for (uint32_t i = 0; i < ours.n; i++) {
-        if (theirs.n > 0 && bsearch(&ours.at[i], theirs.at, theirs.n, sizeof *theirs.at,
-                                    stored_acl_compare) != NULL)
-            continue;
-        char text[ACL_BINDING_TEXT_SIZE];
-        struct acl_binding acl = access_acl_from_row(&ours.at[i]);
-        acl_binding_text(&acl, text);
-        bool blocks = acl.permission == ACL_PERMISSION_ALLOW && !args_has(r->cli->args, "force");
-        findings_add(
-            &r->plan, blocks ? FINDING_BLOCKER : FINDING_WARNING, "acls", text,
-            "only the primary has it. If it was revoked, delete it there with flotilla acl delete; otherwise add it on the standby, or use --force");
-    }
 }
 
 /* ---- the primary ---- */
@@ -320,7 +288,11 @@ static int plan_copy(struct planning *p, struct cli *cli)
                         "the --source options must say how the primary reaches the standby");
     p->standby.name = "the standby";
     plan_topics(p);
-    plan_acls(p->r, &p->primary, &p->standby);
+    return_plan_groups(p->r, &p->primary, &p->standby,
+                       &(struct string_array){ .at = p->recopied.at,
+                                               .n = (uint32_t)p->recopied.n });
+    ARRAY_FREE(&p->recopied);
+    return_plan_access(p->r, &p->primary, &p->standby);
     if (p->r->expects_tails && args_has(cli->args, "dry-run"))
         result = return_try_directory(p->r, cli);
     return result == CLI_DONE ? plan_creation(p->r, cli) : result;

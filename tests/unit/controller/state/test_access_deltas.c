@@ -232,8 +232,8 @@ static void copy_from_source(struct fixture *f, struct stored_acl_array acls,
     assert_true(access_plan_acls(&(struct stored_mirror){ .name = mirror },
                                  &(struct mirror_topic_rows){ .n = 0 }, &acls, &local->acls,
                                  &f->arena, &a.alter_acls));
-    assert_true(access_plan_quotas(mirror, &quotas, &local->quotas, &f->arena, &q.alter_quotas,
-                                   &overridden));
+    assert_true(access_plan_quotas(&(struct stored_mirror){ .name = mirror }, &quotas,
+                                   &local->quotas, &f->arena, &q.alter_quotas, &overridden));
     if (a.alter_acls.deletions.n > 0)
         assert_ptr_not_equal(a.alter_acls.deletions.at->principal.at, local->acls.at->principal.at);
     if (q.alter_quotas.deletions.n > 0)

@@ -1,0 +1,144 @@
+/* Finds what a return would change for clients: offsets that would vanish, and access that would
+ * vanish or come back. */
+#include "common/security/access_rows.h"
+#include "common/security/mirror_access.h"
+#include "controller/cli/commands/mirror/group_offsets.h"
+#include "controller/cli/commands/mirror/return_impl.h"
+#include "proto/mirror_selection.h"
+
+static enum finding_kind blocker_unless_forced(const struct mirror_return *r)
+{
+    return args_has(r->cli->args, "force") ? FINDING_WARNING : FINDING_BLOCKER;
+}
+
+/* ---- groups ---- */
+
+/* Deleting a topic deletes its offsets, and only those of the standby come back. */
+static void plan_group(struct mirror_return *r, struct slice id, json_t *ours, const json_t *theirs,
+                       const struct string_array *recopied_topics)
+{
+    const char *group = arena_text(&r->arena, id);
+    const char *failure = json_string_value(json_is_string(ours) ? ours : theirs);
+    const char *remedy =
+        mirror_selects_group(&r->forward.selection, id)
+            ? "Give it offsets on the standby with flotilla group reset, or delete it on the primary"
+            : "The mirror leaves it out, so use --force, and set its offsets afterwards with flotilla group reset";
+    struct slice reported = SLICE_NULL;
+    if (failure != NULL) {
+        findings_add(&r->plan, blocker_unless_forced(r), "groups", group,
+                     "its offsets cannot be read: %s", failure);
+        return;
+    }
+    for (void *i = json_object_iter(ours); i != NULL; i = json_object_iter_next(ours, i)) {
+        const char *key = json_object_iter_key(i);
+        struct slice topic = group_offsets_topic(key);
+        if (json_object_get(theirs, key) != NULL || slice_equal(topic, reported) ||
+            !mirror_patterns_match(recopied_topics, topic))
+            continue;
+        reported = topic;
+        findings_add(
+            &r->plan, blocker_unless_forced(r), "groups", group,
+            "it would lose its offsets when topic %s is copied again, and may then skip records. %s",
+            arena_text(&r->arena, topic), remedy);
+    }
+}
+
+void return_plan_groups(struct mirror_return *r, struct remote *primary, struct remote *standby,
+                        const struct string_array *recopied_topics)
+{
+    struct listed_groups ours, theirs;
+    struct err err;
+    if (recopied_topics->n == 0) return;
+    if (!inventory_groups(primary, &r->arena, &ours, &err) ||
+        !inventory_groups(standby, &r->arena, &theirs, &err)) {
+        findings_add(&r->plan, blocker_unless_forced(r), "groups", NULL, "%s", err.text);
+        return;
+    }
+    struct listed_group *copied = arena_array(&r->arena, ours.n, sizeof *copied);
+    for (size_t i = 0; i < ours.n; i++) {
+        const struct listed_group *g = inventory_group(&theirs, ours.at[i].id);
+        bool is_copied = g != NULL && mirror_selects_group(&r->forward.selection, g->id);
+        copied[i] =
+            is_copied ? *g : (struct listed_group){ .id = ours.at[i].id, .coordinator = -1 };
+    }
+    json_t *our_offsets = group_offsets_read(primary, ours.at, ours.n);
+    json_t *their_offsets = group_offsets_read(standby, copied, ours.n);
+    for (size_t i = 0; i < ours.n; i++)
+        plan_group(r, ours.at[i].id, json_array_get(our_offsets, i),
+                   json_array_get(their_offsets, i), recopied_topics);
+    json_decref(our_offsets);
+    json_decref(their_offsets);
+}
+
+/* ---- ACLs ---- */
+
+static bool read_acls(struct mirror_return *r, struct remote *cluster, struct stored_acl_array *out)
+{
+    struct describe_acls_response response;
+    struct mirror_refusals refusals;
+    struct err err;
+    if (inventory_acls(cluster, &r->arena, &response, &err))
+        return mirror_acls_plan(&r->forward.selection, &response, &r->arena, out, &refusals);
+    findings_add(&r->plan, FINDING_BLOCKER, "acls", NULL, "%s", err.text);
+    return false;
+}
+
+/* A permission that was revoked on the standby would otherwise come back, on both clusters. */
+static void plan_acls(struct mirror_return *r, struct remote *primary, struct remote *standby)
+{
+    struct stored_acl_array ours, theirs;
+    if (!read_acls(r, primary, &ours) || !read_acls(r, standby, &theirs)) return;
+    for (uint32_t i = 0; i < ours.n; i++) {
+        if (theirs.n > 0 && bsearch(&ours.at[i], theirs.at, theirs.n, sizeof *theirs.at,
+                                    stored_acl_compare) != NULL)
+            continue;
+        char text[ACL_BINDING_TEXT_SIZE];
+        struct acl_binding acl = access_acl_from_row(&ours.at[i]);
+        acl_binding_text(&acl, text);
+        bool allows = acl.permission == ACL_PERMISSION_ALLOW;
+        findings_add(
+            &r->plan, allows ? blocker_unless_forced(r) : FINDING_WARNING, "acls", text,
+            "only the primary has it. If it was revoked, delete it there with flotilla acl delete; otherwise add it on the standby, or use --force");
+    }
+}
+
+/* ---- users ---- */
+
+/* Each mirror's own user is needed only at its source. */
+static void report_missing_users(struct mirror_return *r, json_t *users, const json_t *others,
+                                 enum finding_kind kind, const char *advice)
+{
+    for (void *i = json_object_iter(users); i != NULL; i = json_object_iter_next(users, i)) {
+        const char *user = json_object_iter_key(i);
+        if (json_object_get(others, user) == NULL && !slice_equal_text(r->forward.user, user) &&
+            !slice_equal_text(r->source->user, user) &&
+            !mirror_patterns_match(&r->forward.selection.user_excludes, slice_of_text(user)))
+            findings_add(&r->plan, kind, "users", user, "%s", advice);
+    }
+}
+
+static void plan_users(struct mirror_return *r, struct remote *primary, struct remote *standby)
+{
+    struct err err;
+    json_t *ours = inventory_users(primary, &err);
+    json_t *theirs = ours != NULL ? inventory_users(standby, &err) : NULL;
+    if (theirs == NULL) {
+        findings_add(&r->plan, blocker_unless_forced(r), "users", NULL, "%s", err.text);
+    } else {
+        report_missing_users(
+            r, ours, theirs, blocker_unless_forced(r),
+            "only the primary has it. If it was revoked, delete it there with flotilla user delete; otherwise create it on the standby, or use --force");
+        report_missing_users(
+            r, theirs, ours, FINDING_WARNING,
+            "it cannot log in to the primary; create it there with flotilla user create");
+    }
+    json_decref(ours);
+    json_decref(theirs);
+}
+
+void return_plan_access(struct mirror_return *r, struct remote *primary, struct remote *standby)
+{
+    if (r->forward.skips_acls) return;
+    plan_acls(r, primary, standby);
+    plan_users(r, primary, standby);
+}
