@@ -11,6 +11,7 @@
 #include <stdlib.h>
 
 #include "broker/agent/stall_hold.h"
+#include "broker/agent/superseded.h"
 #include "broker/agent/topic_schemas.h"
 #include "broker/broker_metrics.h"
 #include "broker/group/coordinator.h"
@@ -40,6 +41,7 @@
 #include "common/node/node_security.h"
 #include "common/raft/health.h"
 #include "common/remote/bucket_node.h"
+#include "proto/gen/hello.h"
 
 enum { TRANSFER_MS = 3000, TICK_MS = 100 };
 
@@ -159,6 +161,12 @@ static void on_admitted(void *owner)
     agent_join(((struct broker *)owner)->agent);
 }
 
+static enum status prepare_accept(void *owner, const struct hello_testimony *decision)
+{
+    struct broker *b = owner;
+    return superseded_set_aside(b->catalog, b->cluster, &decision->assigned);
+}
+
 static void on_older(void *owner)
 {
     client_greet(((struct broker *)owner)->client);
@@ -172,6 +180,7 @@ static const struct node_program node_program = {
     .may_greet = broker_check_hello,
     .list_witnesses = broker_list_witnesses,
     .on_admitted = on_admitted,
+    .prepare_accept = prepare_accept,
     .on_older = on_older,
     .on_peer_up = on_peer_up,
     .on_caller_gone = on_caller_gone,

@@ -37,6 +37,10 @@ struct catalog_opts {
 struct catalog *catalog_new(const struct catalog_opts *opts);
 /* Folders of other clusters are strangers. Until it is called every folder is taken for ours. */
 void catalog_set_cluster(struct catalog *c, struct uuid cluster_id);
+/* Blocking, before catalog_open_all. Durably renames the directories of the selected replicas, so that
+ * they are kept as orphans and never run. */
+enum status catalog_set_aside(struct catalog *c, bool (*selects)(void *arg, uint64_t replica_id),
+                              void *arg);
 /* Starts every replica whose folder is there; `done` once all folders were looked at (not opened).
  * Once. */
 void catalog_open_all(struct catalog *c, void (*done)(void *arg), void *arg);

@@ -125,6 +125,32 @@ void opening_free(struct opening *o)
     free(o);
 }
 
+static enum status set_aside(struct catalog *c, const char *name)
+{
+    char from[STORAGE_PATH_SIZE], to[STORAGE_PATH_SIZE];
+    path_join(from, c->partitions_folder, name);
+    path_append(to, from, ".old");
+    TRACE_WARN(c->env->trace, "setting a superseded replica aside path=%s", to);
+    return env_path_rename(c->env, from, to);
+}
+
+enum status catalog_set_aside(struct catalog *c, bool (*selects)(void *arg, uint64_t replica_id),
+                              void *arg)
+{
+    struct names folders = { 0 };
+    ASSERT(!c->was_asked_to_open);
+    enum status s = env_path_list(c->env, c->partitions_folder, names_add, &folders);
+    if (s == STATUS_NOT_FOUND) return STATUS_OK;
+    for (size_t i = 0; i < folders.n && s == STATUS_OK; i++) {
+        struct rlog_id id;
+        if (folder_name_parse(folders.at[i], &id) && selects(arg, id.replica_id))
+            s = set_aside(c, folders.at[i]);
+    }
+    names_close(&folders);
+    if (s == STATUS_OK) durable_sync_folder(c->env, c->partitions_folder);
+    return s;
+}
+
 void catalog_open_all(struct catalog *c, void (*done)(void *arg), void *arg)
 {
     ASSERT(!c->was_asked_to_open);

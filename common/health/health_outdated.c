@@ -39,10 +39,24 @@ static void add_broker(struct problems *ps, const struct cluster_status_outdated
     }
 }
 
-static void add_controller(struct problems *ps, const char *id)
+static bool is_in_quorum(const struct cluster_status_response *s, int32_t node_id)
 {
-    if (problems_add(ps, PROBLEM_CONTROLLER_OUTDATED, id,
-                     "controller %s does not vote: its data directory is an outdated copy", id))
+    for (uint32_t i = 0; i < s->controllers.n; i++)
+        if (s->controllers.at[i].node_id == node_id) return true;
+    return false;
+}
+
+static void add_controller(struct problems *ps, const struct cluster_status_response *s,
+                           int32_t node_id, const char *id)
+{
+    if (!problems_add(ps, PROBLEM_CONTROLLER_OUTDATED, id,
+                      "controller %s does not vote: its data directory is an outdated copy", id))
+        return;
+    if (!is_in_quorum(s, node_id))
+        remedy_act(
+            ps, REMEDY_REPAIR, REMEDY_CONTROLLER(node_id),
+            "it is no longer a member, so stop it, or restart it with an empty data directory");
+    else
         remedy_run(ps, &(struct remedy_command){ "erase it, and copy the metadata from the leader",
                                                  "controller replace", .operands = { id } });
 }
@@ -89,6 +103,6 @@ void health_of_outdated(struct problems *ps, const struct cluster_status_respons
         else if (o->role == NODE_ROLE_BROKER)
             add_broker(ps, o, id);
         else
-            add_controller(ps, id);
+            add_controller(ps, s, o->node_id, id);
     }
 }

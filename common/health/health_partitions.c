@@ -9,6 +9,7 @@
 
 struct examined {
     struct problems *ps;
+    const struct cluster_status_response *status;
     const struct cluster_status_partition *p;
     const char *name; /* NULL until a problem needs it */
 };
@@ -31,7 +32,11 @@ replica_in_state(const struct cluster_status_partition *p, const char *state)
 static void advise_return(struct examined *x)
 {
     const struct cluster_status_replica *away = replica_in_state(x->p, "away");
-    if (away != NULL)
+    if (away != NULL && health_is_outdated(x->status, NODE_ROLE_BROKER, away->broker_id))
+        remedy_act(x->ps, REMEDY_REPAIR, REMEDY_BROKER(away->broker_id),
+                   "follow the remedy for the outdated data directory of broker %d",
+                   away->broker_id);
+    else if (away != NULL)
         remedy_act(x->ps, REMEDY_START, REMEDY_BROKER(away->broker_id),
                    "start broker %d, or repair the connection to it", away->broker_id);
     else
@@ -191,7 +196,7 @@ static void check_deletion(struct examined *x)
 void health_of_partitions(struct problems *ps, const struct cluster_status_response *s)
 {
     for (uint32_t i = 0; i < s->partitions.n; i++) {
-        struct examined x = { .ps = ps, .p = &s->partitions.at[i] };
+        struct examined x = { .ps = ps, .status = s, .p = &s->partitions.at[i] };
         if (x.p->is_deleting) {
             check_deletion(&x);
             continue;

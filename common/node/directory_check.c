@@ -2,7 +2,8 @@
  * node compares each with its own present state, so a delayed message proves nothing.
  *
  * 1. A starting node runs one round before it opens a replica. It becomes a member when every
- *    witness has responded or failed, after ROUND_MS at the latest (P10).
+ *    witness has responded or failed, after ROUND_MS at the latest (P10). It repeats a round in
+ *    which it has stalled itself, because the witnesses had no time to respond.
  * 2. One proof makes a starting node outdated. It writes the verdict, and its replicas stay closed.
  * 3. A member runs a round whenever a peer rejects it as a copy. It obeys a majority of the
  *    witnesses, or one that accuses no other member. It writes the verdict and restarts.
@@ -23,6 +24,12 @@
 #include "proto/gen/api.h"
 
 enum { ROUND_MS = 2000, PAUSE_MS = 500 };
+enum {
+    PULSE_MS = 100,
+    STALL_MS = 500,
+    /* An overloaded node must still start beside a dead one. */
+    STALLED_ROUNDS_MAX = 5,
+};
 
 struct witness_link {
     struct directory_check *check;
@@ -38,8 +45,12 @@ struct directory_check {
     struct directory_verdict verdict;
     bool is_verdict_durable;
     struct witness_link *links;
-    size_t witnesses, awaited, accusers; /* of the round; this node is no witness */
-    char disputed_by[LIMIT_ADDRESS];     /* the latest accuser of a member */
+    size_t witnesses, awaited, accusers;  /* of the round; this node is no witness */
+    char disputed_by[LIMIT_ADDRESS];      /* the latest accuser of a member */
+    bool has_silent_witness, has_stalled; /* in the round */
+    unsigned stalled_rounds;
+    struct env_timer pulse; /* finds the stalls of a starting node */
+    uint64_t pulse_ms;
     size_t closing;
     struct env_timer pause;
     bool is_running;
@@ -79,7 +90,7 @@ void directory_check_add_witness(struct directory_check *c, struct process_id pr
                               .process = process,
                               .backoff_max_ms = PAUSE_MS,
                               .silence_ms = ROUND_MS,
-                              .frame_bytes_max = MIB(1) };
+                              .frame_bytes_max = is_controller ? LIMIT_FRAME_BYTES : MIB(1) };
     snprintf(opts.to.host, sizeof opts.to.host, "%s", host);
     struct witness_link *w = malloc(sizeof *w);
     ASSERT(w != NULL);
@@ -185,11 +196,16 @@ static void convict(struct directory_check *c, const struct witness_link *by)
     close_links(c);
 }
 
-static void obey(struct directory_check *c, enum hello_decision decision)
+static void obey(struct directory_check *c, const struct hello_testimony *t)
 {
+    const struct node *n = c->node;
+    enum hello_decision decision = t->decision;
     struct directory_verdict decided = c->verdict;
     decided.decision = decision;
-    enum status s = verdict_write(&c->node->identity, &decided);
+    enum status s = STATUS_OK;
+    if (decision == HELLO_DECISION_ACCEPT && n->program->prepare_accept != NULL)
+        s = n->program->prepare_accept(n->owner, t);
+    if (s == STATUS_OK) s = verdict_write(&n->identity, &decided);
     if (s == STATUS_OK)
         restart(c, decision == HELLO_DECISION_ACCEPT ? "the operator has accepted the data"
                                                      : "the operator is replacing this node");
@@ -233,7 +249,7 @@ static void weigh(struct witness_link *w, const struct hello_testimony *t)
         return;
     case STANDING_OUTDATED:
         ASSERT(w->process.role == PROCESS_CONTROLLER);
-        if (t->decision != HELLO_DECISION_NONE) obey(c, t->decision);
+        if (t->decision != HELLO_DECISION_NONE) obey(c, t);
         return;
     case STANDING_RECOVERING: break;
     }
@@ -259,16 +275,39 @@ static void admit(struct directory_check *c)
 static void on_pause_over(struct env_timer *t)
 {
     struct directory_check *c = CONTAINER_OF(t, struct directory_check, pause);
-    if (standing_of(c) != STANDING_OUTDATED) return;
-    if (!c->is_verdict_durable) store_verdict(c);
+    if (standing_of(c) == STANDING_MEMBER) return;
+    if (standing_of(c) == STANDING_OUTDATED && !c->is_verdict_durable) store_verdict(c);
     begin_round(c);
+}
+
+static void note_stall(struct directory_check *c)
+{
+    uint64_t now_ms = env_now_ms(c->node->env);
+    c->has_stalled |= now_ms - c->pulse_ms > STALL_MS;
+    c->pulse_ms = now_ms;
+}
+
+static void on_pulse(struct env_timer *t)
+{
+    struct directory_check *c = CONTAINER_OF(t, struct directory_check, pulse);
+    if (standing_of(c) != STANDING_STARTING) return;
+    note_stall(c);
+    env_timer_start(c->node->env, t, PULSE_MS, on_pulse);
+}
+
+/* The event loop's clock also stands while the data directory is opened, which is slow on a volume
+ * that has just been restored. The first round can therefore time out before it has sent anything. */
+static bool must_repeat(struct directory_check *c)
+{
+    note_stall(c);
+    return c->has_stalled && c->has_silent_witness && ++c->stalled_rounds < STALLED_ROUNDS_MAX;
 }
 
 static void end_round(struct directory_check *c)
 {
     env_timer_start(c->node->env, &c->pause, PAUSE_MS, on_pause_over);
     if (standing_of(c) != STANDING_OUTDATED) close_links(c);
-    if (standing_of(c) == STANDING_STARTING) admit(c);
+    if (standing_of(c) == STANDING_STARTING && !must_repeat(c)) admit(c);
 }
 
 static void on_response(struct call *call, enum status result, struct reader *body)
@@ -278,10 +317,11 @@ static void on_response(struct call *call, enum status result, struct reader *bo
     if (!w->is_asking) return;
     w->is_asking = false;
     c->awaited--;
+    c->has_silent_witness |= result != STATUS_OK && result != STATUS_REFUSED;
     if (result == STATUS_OK) {
         struct hello_response a;
         struct arena arena;
-        arena_init(&arena, MIB(1));
+        arena_init(&arena, LIMIT_REQUEST_ARENA_BYTES);
         hello_response_decode(body, 0, &arena, &a);
         if (reader_done(body) == STATUS_OK && a.testimony != NULL) weigh(w, a.testimony);
         arena_close(&arena);
@@ -297,6 +337,7 @@ static void begin_round(struct directory_check *c)
     q.is_check = true;
     q.disputed_by = slice_of_text(c->accusers > 0 ? c->disputed_by : "");
     c->accusers = 0;
+    c->has_silent_witness = c->has_stalled = false;
     if (c->links == NULL) n->program->list_witnesses(n->owner);
     for (struct witness_link *w = c->links; w != NULL; w = w->next) {
         struct writer out;
@@ -339,6 +380,8 @@ void directory_check_start(struct directory_check *c)
         return;
     } else {
         self->standing = STANDING_STARTING;
+        c->pulse_ms = env_now_ms(c->node->env);
+        env_timer_start(c->node->env, &c->pulse, PULSE_MS, on_pulse);
     }
     begin_round(c);
 }
@@ -347,6 +390,7 @@ void directory_check_stop(struct directory_check *c)
 {
     c->is_running = false;
     env_timer_stop(c->node->env, &c->pause);
+    env_timer_stop(c->node->env, &c->pulse);
     close_links(c);
 }
 

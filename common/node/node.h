@@ -49,7 +49,10 @@ struct node_program {
     void (*list_witnesses)(void *owner);
     void (*on_admitted)(void *owner);
     /* A peer checks its data directory. The program may add to the testimony. May be NULL. */
-    void (*on_check)(void *owner, const struct request *hello, struct hello_testimony *out);
+    void (*on_check)(void *owner, struct request *hello, struct hello_testimony *out);
+    /* The operator has accepted this outdated directory. Blocking, and before the decision is stored,
+     * so it may be repeated. May be NULL. */
+    enum status (*prepare_accept)(void *owner, const struct hello_testimony *decision);
     /* The age has grown, and peers outside the mesh should hear of it. May be NULL. */
     void (*on_older)(void *owner);
     /* node_close: every replica is closed. The program answers what still waits. */

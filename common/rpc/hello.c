@@ -270,7 +270,8 @@ static enum status judge_caller(const struct request *r, const struct identity *
     const struct greeting *seen = acquaintances_latest_run(known, theirs);
     bool is_outdated = seen != NULL && greeting_is_outdated(theirs, seen);
     *news = GREETING_SAME;
-    if (is_outdated && q->standing == STANDING_RECOVERING) return STATUS_OK;
+    /* A recovery may run on a copy and then be refused, so it must not become evidence. */
+    if (seen != NULL && q->standing == STANDING_RECOVERING) return STATUS_OK;
     /* A ping may be overtaken by a later one. A reverted machine needs a new connection. */
     if (is_outdated && theirs->draw == seen->draw && theirs->boot == seen->boot &&
         !r->caller->said_hello) {

@@ -5,6 +5,7 @@
 #include "common/node/node_checks.h"
 #include "common/security/access.h"
 #include "controller/api/authority.h"
+#include "controller/api/status_outdated.h"
 #include "controller/context/context.h"
 #include "proto/gen/hello.h"
 
@@ -220,7 +221,7 @@ static void note_dispute(struct controller *c, const struct request *hello,
     if (node != NULL) slice_to_text(q->disputed_by, node->disputed_by, sizeof node->disputed_by);
 }
 
-void admission_on_check(void *owner, const struct request *hello, struct hello_testimony *out)
+void admission_on_check(void *owner, struct request *hello, struct hello_testimony *out)
 {
     struct controller *c = owner;
     const struct hello_request *q = REQUEST_DECODED(hello, hello);
@@ -234,5 +235,8 @@ void admission_on_check(void *owner, const struct request *hello, struct hello_t
         outdated_nodes_note(&c->outdated, &theirs, hello->caller, env_now_ms(c->env));
     if (node == NULL) return;
     node->port = q->port;
+    if (node->decision == HELLO_DECISION_ACCEPT &&
+        !outdated_list_assigned(c, theirs.process.node_id, &hello->arena, &out->assigned))
+        return;
     out->decision = (enum hello_decision)node->decision;
 }

@@ -21,6 +21,6 @@ const char *admission_may_greet(void *owner, const struct greeting *theirs,
 
 struct hello_testimony;
 void admission_list_witnesses(void *owner);
-void admission_on_check(void *owner, const struct request *hello, struct hello_testimony *out);
+void admission_on_check(void *owner, struct request *hello, struct hello_testimony *out);
 
 #endif

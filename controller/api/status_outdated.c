@@ -3,7 +3,9 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "controller/plan/seen.h"
 #include "proto/gen/cluster_status.h"
+#include "proto/gen/hello.h"
 
 /* Each of them costs a pass over all partitions. The others count as offline until their turn. */
 enum { LISTED_MAX = 32 };
@@ -46,6 +48,54 @@ void outdated_dependents(struct controller *c, int32_t broker, struct dependents
         if (unnamed[d] > 0)
             snprintf(out[d].names + used, sizeof out[d].names - used, " and %u more", unnamed[d]);
     }
+}
+
+static bool list_running_voters(struct controller *c, const struct wanted_partition *p,
+                                struct arena *arena, struct hello_assigned_replica *out)
+{
+    struct seen seen;
+    sessions_seen(c->sessions, &seen);
+    out->running_voters.at = arena_array(arena, p->n, sizeof *out->running_voters.at);
+    if (out->running_voters.at == NULL) return false;
+    for (const struct wanted_replica *r = p->replicas; r < p->replicas + p->n; r++) {
+        const struct seen_broker *b = seen_broker_find(&seen, r->broker);
+        const struct seen_replica *x = seen_replica_find(b, p->raft_group, r->replica_id);
+        /* The last report counts, so that a broker that has just stopped is not outvoted. */
+        if (r->voter && r->fate != FATE_LOST && !is_outdated(c, r->broker) && x != NULL &&
+            x->state != SEEN_FAULTY)
+            out->running_voters.at[out->running_voters.n++] = r->replica_id;
+    }
+    return true;
+}
+
+static bool is_assigned(const struct wanted_replica *r, int32_t broker)
+{
+    return r->broker == broker && r->fate != FATE_LOST;
+}
+
+bool outdated_list_assigned(struct controller *c, int32_t broker, struct arena *arena,
+                            struct hello_assigned_replica_array *out)
+{
+    const struct wanted *w = reconciler_wanted(c->reconciler);
+    uint32_t n = 0;
+    if (wanted_broker_find(w, broker) == NULL) return false;
+    for (size_t i = 0; i < w->partitions_n; i++)
+        for (size_t j = 0; j < w->partitions[i].n; j++)
+            n += is_assigned(&w->partitions[i].replicas[j], broker);
+    if (!hello_assigned_replica_array_init(out, arena, n)) return false;
+    out->n = 0;
+    for (size_t i = 0; i < w->partitions_n; i++) {
+        const struct wanted_partition *p = &w->partitions[i];
+        for (const struct wanted_replica *r = p->replicas; r < p->replicas + p->n; r++) {
+            if (!is_assigned(r, broker)) continue;
+            struct hello_assigned_replica *x = &out->at[out->n++];
+            /* A forced recovery that has not run yet needs the log that it starts from. */
+            x->replica_id = r->refound_from != 0 && !r->created ? r->refound_from : r->replica_id;
+            x->raft_group = p->raft_group;
+            if (!list_running_voters(c, p, arena, x)) return false;
+        }
+    }
+    return true;
 }
 
 static bool describe(struct controller *c, struct arena *arena, const struct outdated_node *node,

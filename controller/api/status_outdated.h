@@ -21,4 +21,10 @@ void outdated_dependents(struct controller *c, int32_t broker, struct dependents
 bool status_add_outdated(struct controller *c, struct arena *arena,
                          struct cluster_status_response *out);
 
+struct hello_assigned_replica_array;
+/* What an accepted broker needs to find its superseded replicas. False if the metadata cannot be
+ * read or the arena is full. */
+bool outdated_list_assigned(struct controller *c, int32_t broker, struct arena *arena,
+                            struct hello_assigned_replica_array *out);
+
 #endif

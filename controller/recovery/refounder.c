@@ -209,14 +209,15 @@ static void add_address(struct refounder *r, int32_t node_id, const char *host, 
         if (r->asked[i].node_id == node_id && r->asked[i].at.port == port &&
             strcmp(r->asked[i].at.host, host) == 0)
             return;
-    if (node_id == r->opts.config->node_id || r->asked_n == PEERS_MAX) return;
+    if (r->asked_n == PEERS_MAX) return;
     struct inquiry_peer *x = &r->asked[r->asked_n++];
     x->node_id = node_id;
     x->at.port = port;
     snprintf(x->at.host, sizeof x->at.host, "%s", host);
 }
 
-/* Where the tables say, where the others were when it was founded, and where the file says. */
+/* Where the tables say, where the others were when it was founded, and where the file says. This
+ * controller's own addresses count too, because the original of a clone responds there. */
 static void add_addresses(struct refounder *r)
 {
     const struct config_controllers *list = &r->opts.config->controllers;
@@ -420,6 +421,7 @@ static void refuse(struct refounder *r, const struct refounding_decision *d)
     char at[LIMIT_ADDRESS] = "";
     int32_t node_id = r->opts.config->node_id;
     int32_t other = r->peers_n > 0 ? r->peers[d->peer].node_id : -1;
+    if (d->verdict == REFOUNDING_CLONED) other = node_id;
     for (size_t i = 0; i < r->asked_n; i++)
         if (r->asked[i].has_answered && r->asked[i].node_id == other)
             host_port_text(r->asked[i].at.host, r->asked[i].at.port, at);
@@ -433,6 +435,12 @@ static void refuse(struct refounder *r, const struct refounding_decision *d)
             "has lost its database and its log is incomplete. Nothing was changed. "
             "Recover from another controller.\n",
             node_id);
+        break;
+    case REFOUNDING_CLONED:
+        say(r,
+            "Controller %d is already running at %s, and a recovery from this copy would "
+            "displace it. Nothing was changed.\n",
+            node_id, at);
         break;
     case REFOUNDING_ALONE:
         say(r,
@@ -510,7 +518,12 @@ static void on_answers(void *owner)
 {
     struct refounder *r = owner;
     struct refounding_decision decision;
+    bool has_original = false;
     for (size_t i = 0; i < r->asked_n; i++) {
+        if (r->asked[i].node_id == r->opts.config->node_id) {
+            has_original |= r->asked[i].has_answered;
+            continue;
+        }
         struct refounding_peer *p = peer_of(r, r->asked[i].node_id);
         p->has_answered |= r->asked[i].has_answered;
         if (r->asked[i].leader_id >= 0) p->leader_id = r->asked[i].leader_id;
@@ -521,6 +534,7 @@ static void on_answers(void *owner)
         .is_damaged = r->log == NULL || r->has_bad_entry || tables_are_behind(r) ||
                       r->node.identity.standing == STANDING_OUTDATED || r->opts.is_forced,
         .votes = r->votes,
+        .has_original = has_original,
         .peers = r->peers,
         .peers_n = r->peers_n,
     };

@@ -40,6 +40,7 @@ static enum refounding_verdict judge(const struct refounding_facts *f,
     if (f->phase == FOUNDING_REFOUNDING) return REFOUNDING_GOES_ON;
     if (f->phase != FOUNDING_STARTED) return REFOUNDING_NOT_FOUNDED;
     if (!f->has_metadata) return REFOUNDING_NO_METADATA;
+    if (f->has_original) return REFOUNDING_CLONED;
     if (is_led(f, out)) return REFOUNDING_LED;
     if (is_alone(f)) return f->is_damaged ? REFOUNDING_GOES : REFOUNDING_ALONE;
     return is_majority_here(f, out) ? REFOUNDING_HAS_MAJORITY : REFOUNDING_GOES;

@@ -20,6 +20,7 @@ struct refounding_facts {
     bool has_metadata; /* of a founded cluster */
     bool is_damaged;   /* a start would not get through its log, or lacks its tables */
     bool votes;        /* this one, as its folder knows */
+    bool has_original; /* another process responds as this controller */
     const struct refounding_peer *peers;
     size_t peers_n;
 };
@@ -29,6 +30,7 @@ enum refounding_verdict {
     REFOUNDING_GOES_ON,      /* it was begun, and there is no way back */
     REFOUNDING_NOT_FOUNDED,  /* refused, as all that follow: no folder of a founded cluster */
     REFOUNDING_NO_METADATA,  /* it was to be a member, and never got any; or has lost it */
+    REFOUNDING_CLONED,       /* its original is running */
     REFOUNDING_ALONE,        /* it is the only voter, and nothing is missing */
     REFOUNDING_LED,          /* `peer` hears a leader */
     REFOUNDING_HAS_MAJORITY, /* with those that answered, `peer` among them */

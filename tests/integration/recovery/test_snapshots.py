@@ -125,6 +125,26 @@ def test_last_copy_serves_nothing_until_it_is_accepted(start_cluster):
     assert "not running with an outdated data directory" in cluster.run("broker", "accept", 3).stderr
 
 
+def test_accepted_copy_sets_aside_the_replicas_that_were_reassigned_since(start_cluster):
+    cluster = start_cluster(1, 3)
+    broker = cluster["broker3"]
+    for topic in ("single", "grown", "moved", "deleted"):
+        create(cluster, topic, "3")
+    outdate(cluster, broker)
+    for topic, brokers in (("grown", "3,1,2"), ("moved", "1")):
+        cluster.flotilla("partition", "reassign", f"{topic}-0", "--brokers", brokers, "--wait")
+        write(cluster, topic, "new")
+    cluster.flotilla("topic", "delete", "deleted", "--wait")
+    restore(broker)
+    start_outdated(broker)
+    assert "reuse their offsets: single-0." in cluster.flotilla("broker", "accept", 3)
+    assert len(list(broker.data.glob("partitions/*.old"))) == 3
+    wait_advice(cluster, "flotilla partition replace grown-0 3")
+    cluster.flotilla("partition", "replace", "grown-0", 3, "--wait")
+    wait_healthy(cluster)
+    assert [read(cluster, topic) for topic in ("single", "grown", "moved")] == [["old"], ["old", "new"], ["old", "new"]]
+
+
 def test_clone_never_displaces_its_original(start_cluster):
     cluster = start_cluster(1, 1)
     original = cluster["broker1"]
@@ -198,6 +218,34 @@ def test_only_controller_is_accepted_by_a_recovery(start_cluster):
     recover(controller)
     wait_healthy(cluster)
     assert read(cluster, "later") == ["old"]
+
+
+def refused_recovery_of_snapshot(controller, *options):
+    command = [*controller.command(), "--set", f"data={controller.folder / 'snapshot'}", "--recover", *options]
+    result = subprocess.run(command, env=controller.environment(), capture_output=True, text=True, timeout=90)
+    assert result.returncode == 1
+    return result.stderr
+
+
+def test_clone_of_a_running_controller_is_not_recovered(start_cluster):
+    controller = start_cluster(1, 1)["controller1"]
+    snapshot(controller)
+    assert f"already running at {controller.address('control')}" in refused_recovery_of_snapshot(controller, "--force")
+
+
+@pytest.mark.full
+def test_refused_recovery_of_a_copy_does_not_outdate_the_original(start_cluster):
+    cluster = start_cluster(3, 3)
+    controller = cluster["controller1"]
+    create(cluster, "orders", "1,2,3")
+    stopped = [*reversed(cluster.controllers()), *cluster.brokers()[1:]]
+    for node in stopped:
+        node.stop()
+    shutil.copytree(controller.data, controller.folder / "snapshot")
+    assert "only 1 of 3 brokers responded" in refused_recovery_of_snapshot(controller)
+    for node in stopped:
+        node.start()
+    wait_healthy(cluster)
 
 
 def test_copy_that_started_unnoticed_leaves_when_a_witness_returns(start_cluster):

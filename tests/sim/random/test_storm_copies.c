@@ -122,6 +122,10 @@ static void start_copy(struct world *w)
     flotilla_run(w->f, 500);
     flotilla_restore_snapshot(w->f, w->copy, w->snapshot);
     flotilla_start(w->f, w->copy);
+    if (one_in(w, 3)) { /* a restored volume is slow at first */
+        sim_process_stall(flotilla_process(w->f, w->copy), CHECK_MS);
+        sim_run_until(w->sim, note_admission, w, 2 * CHECK_MS);
+    }
     sim_run_until(w->sim, note_admission, w, CHECK_MS);
 }
 
@@ -338,6 +342,39 @@ TEST(copy_is_not_accepted_while_a_better_replica_may_return)
     take_down(&w, BROKER(1));
     read_and_check(w.f, w.k, "orders", w.replicated, NULL);
     world_free(&w);
+}
+
+static void reassign(struct sim_operator *o, const char *brokers)
+{
+    WANT(o->f, operator_runs(o, "partition reassign orders-0 --brokers %s --wait", brokers) == 0);
+}
+
+/* Brokers 1 or 2 have every record, so not even a remedy that is marked as lossy may lose one. */
+static void accept_after_reassignment(void *arg, uint64_t seed)
+{
+    static const char *const before[] = { "3", "3,1", "3,1,2" };
+    static const char *const after[] = { "3,1,2", "1", "3,2", "1,2" };
+    struct world w = world_new(seed, 1);
+    struct sim_operator o = { .f = w.f, .admin = w.admin, .may_lose_records = true };
+    reassign(&o, before[seed % 3]);
+    flotilla_run(w.f, sim_random(w.sim, 1000));
+    w.snapshot = snapshot_of(&w, BROKER(3));
+    reassign(&o, after[seed % 4]);
+    flotilla_run(w.f, AGING_MS);
+    take_down(&w, BROKER(3));
+    flotilla_restore_snapshot(w.f, BROKER(3), w.snapshot);
+    bring_up(&w, BROKER(3));
+    WANT(w.f, operator_awaits(&o, PROBLEM_BROKER_OUTDATED));
+    WANT(w.f, operator_runs(&o, "broker accept 3") == 0);
+    flotilla_run(w.f, 5000);
+    if (!operator_resolves(&o, 5 * PATIENCE_MS)) fail_msg("%s (%s)", o.problem, o.error);
+    read_and_check(w.f, w.k, "orders", w.replicated, NULL);
+    world_free(&w);
+}
+
+TEST(accepted_copy_does_not_revive_an_old_configuration)
+{
+    sim_for_seeds(1, 12, accept_after_reassignment, NULL);
 }
 
 /* The steps of docs/operations/restore-snapshots.md, with snapshots that are up to a minute apart. */

@@ -129,3 +129,14 @@ TEST(a_missed_topic_gets_another_name_only_if_a_working_topic_has_taken_its_own)
     assert_true(advises(other, -1, "adopt orders --id "));
     assert_true(advises(same, 1, "adopt orders --id "));
 }
+
+TEST(an_outdated_controller_is_replaced_only_while_it_is_a_member)
+{
+    struct cluster_status_outdated_node copy = { .role = NODE_ROLE_CONTROLLER, .node_id = 2 };
+    struct cluster_status_controller member = { .node_id = 2 };
+    const struct cluster_status_response s = { .outdated_nodes = { .at = &copy, .n = 1 },
+                                               .controllers = { .at = &member, .n = 1 } };
+    assert_non_null(strstr(evaluate(s, PROBLEM_CONTROLLER_OUTDATED).command, "replace 2"));
+    member.node_id = 3;
+    assert_string_equal(evaluate(s, PROBLEM_CONTROLLER_OUTDATED).command, "");
+}
