@@ -11,14 +11,15 @@ enum { SILENT_MS = 5000 };
 /* How far the age that a peer has heard can be behind the real one. */
 enum { AGE_LAG_S = 7 };
 enum { TAKEN_MS = 3000 };
+enum { EARLIER_MAX = 8 };
 
 struct acquaintance {
     struct key {
         int32_t role, node_id;
     } key;
     struct greeting now;
-    struct greeting before; /* the folder that it had before this one; boot 0: none */
-    unsigned connections;   /* open, with this folder and boot */
+    struct greeting earlier[EARLIER_MAX]; /* its other directories; boot 0: none */
+    unsigned connections;                 /* open, with this folder and boot */
     uint64_t heard_ms;
     bool has_greeted; /* this process, as opposed to acquaintances_learn */
     UT_hash_handle hh;
@@ -89,6 +90,34 @@ static bool is_of(const struct greeting *known, const struct greeting *g)
     return known->boot != 0 && uuid_equal(known->folder_id, g->folder_id);
 }
 
+static struct greeting *run_of(struct acquaintance *q, const struct greeting *g)
+{
+    if (is_of(&q->now, g)) return &q->now;
+    for (size_t i = 0; i < EARLIER_MAX; i++)
+        if (is_of(&q->earlier[i], g)) return &q->earlier[i];
+    return NULL;
+}
+
+/* The directory that has run least is forgotten first, so that repeated starts without the volume
+ * do not erase the evidence about it. */
+static struct greeting *spare_slot(struct acquaintance *q)
+{
+    struct greeting *youngest = q->earlier;
+    for (struct greeting *e = q->earlier; e < q->earlier + EARLIER_MAX; e++) {
+        if (e->boot == 0) return e;
+        if (e->age < youngest->age) youngest = e;
+    }
+    return youngest;
+}
+
+static void change_directory(struct acquaintance *q, const struct greeting *next)
+{
+    struct greeting *slot = run_of(q, next);
+    if (slot == NULL) slot = spare_slot(q);
+    *slot = q->now;
+    q->now = *next;
+}
+
 bool greeting_is_outdated(const struct greeting *run, const struct greeting *seen)
 {
     if (!is_of(seen, run)) return false;
@@ -136,7 +165,8 @@ static enum status judge_folder(const struct acquaintances *a, struct acquaintan
             role_text(g), g->process.node_id);
         return STATUS_CONFLICT;
     }
-    return judge_start(&q->before, g, err);
+    const struct greeting *earlier = run_of(q, g);
+    return earlier != NULL ? judge_start(earlier, g, err) : STATUS_OK;
 }
 
 static enum greeting_news news_of(const struct greeting *known, const struct greeting *g)
@@ -172,7 +202,7 @@ enum status acquaintances_judge(struct acquaintances *a, struct uuid own_cluster
     uint64_t age = *news == GREETING_SAME && q->now.age > g->age ? q->now.age : g->age;
     if (*news != GREETING_SAME)
         q->connections = 0; /* those of an earlier run are on their way out */
-    if (*news == GREETING_OTHER_FOLDER) q->before = q->now;
+    if (*news == GREETING_OTHER_FOLDER) change_directory(q, g);
     if (!q->has_greeted) *news = GREETING_FIRST;
     q->has_greeted = true;
     q->now = *g;
@@ -235,24 +265,26 @@ void acquaintances_learn(struct acquaintances *a, const struct greeting *run)
     struct acquaintance *q = find(a, run->process);
     if (q == NULL) q = add(a, run->process);
     if (q->has_greeted) return;
-    struct greeting *known = is_of(&q->before, run) ? &q->before : &q->now;
-    if (!is_of(known, run)) q->before = q->now;
-    if (!greeting_is_outdated(run, known)) *known = *run;
+    struct greeting *known = run_of(q, run);
+    if (known == NULL)
+        change_directory(q, run);
+    else if (!greeting_is_outdated(run, known))
+        *known = *run;
 }
 
 const struct greeting *acquaintances_latest_run(const struct acquaintances *a,
                                                 const struct greeting *g)
 {
-    const struct acquaintance *q = find(a, g->process);
-    if (q != NULL && is_of(&q->now, g)) return &q->now;
-    return q != NULL && is_of(&q->before, g) ? &q->before : NULL;
+    struct acquaintance *q = find(a, g->process);
+    return q != NULL ? run_of(q, g) : NULL;
 }
 
 void acquaintances_each(const struct acquaintances *a,
                         void (*each)(void *arg, const struct greeting *run), void *arg)
 {
     for (const struct acquaintance *q = a->by_process; q != NULL; q = q->hh.next) {
-        if (q->before.boot != 0) each(arg, &q->before);
+        for (size_t i = 0; i < EARLIER_MAX; i++)
+            if (q->earlier[i].boot != 0) each(arg, &q->earlier[i]);
         each(arg, &q->now);
     }
 }

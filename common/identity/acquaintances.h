@@ -5,7 +5,7 @@
  *   boot lower than known    refused: a folder that was rolled back, or a frame of the past
  *   same boot, other draw    refused: two processes run from copies of one folder; a younger one is an old copy
  *   higher boot, but younger refused: an old copy, too
- *   other folder             refused while the known one is alive; else it is news. The one before it stays
+ *   other folder             refused while the known one is alive; else it is news. Earlier ones stay
  *                            known, for a backup may be put back after an empty one was tried
  *   higher boot              news: the process known before is dead
  *

@@ -8,7 +8,7 @@
 #include "proto/gen/hello.h"
 
 enum { MAGIC = 0x464c5052 /* "FLPR" */, FORMAT = 1, FILE_BYTES_MAX = 1 << 20 };
-/* Two directories for each node, and as many again for removed nodes. */
+/* Most nodes have had one directory. The rest is for replaced disks and removed nodes. */
 enum { RUNS_MAX = 4 * (LIMIT_BROKERS + LIMIT_CONTROLLERS) };
 enum {
     SOLE_AFTER_MS = 2000, /* every running peer has connected again by then */

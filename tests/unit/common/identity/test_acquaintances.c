@@ -129,6 +129,20 @@ static struct greeting aged(uint64_t boot, uint64_t draw, uint64_t age_at_start,
     return g;
 }
 
+TEST(copy_is_recognized_after_many_starts_with_empty_directories)
+{
+    enum greeting_news news;
+    struct err err;
+    judge(*state, aged(2, 20, 10, 500), &news, &err);
+    for (uint8_t i = 0; i < 20; i++) {
+        struct greeting empty = aged(1, i, 1, 30);
+        empty.folder_id = (struct uuid){ { 9, i } };
+        assert_int_equal(judge(*state, empty, &news, &err), STATUS_OK);
+    }
+    assert_int_equal(judge(*state, aged(3, 31, 100, 100), &news, &err), STATUS_FENCED);
+    assert_int_equal(judge(*state, aged(3, 30, 500, 500), &news, &err), STATUS_OK);
+}
+
 TEST(original_restarts_after_its_clone_was_rejected)
 {
     enum greeting_news news;
