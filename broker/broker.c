@@ -15,6 +15,7 @@
 #include "broker/agent/topic_schemas.h"
 #include "broker/broker_metrics.h"
 #include "broker/group/coordinator.h"
+#include "broker/group/failing_groups.h"
 #include "broker/group/lag.h"
 #include "broker/handlers/admission.h"
 #include "broker/handlers/api_table.h"
@@ -113,6 +114,7 @@ static void add_to_heartbeat(void *owner, struct arena *a, struct broker_heartbe
     const struct broker *b = owner;
     tiering_heartbeat_fill(b->tiering_heartbeat, a, q);
     if (q->bucket != NULL) q->default_retention_ms = b->topic_defaults.retention_ms;
+    failing_groups_report(b->coordinator, a, &q->failing_groups);
 }
 
 static void add_bytes_out(void *sum, struct listener *l)

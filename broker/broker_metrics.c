@@ -133,15 +133,18 @@ static void rebalances(void *arg, struct metrics_reading *into)
         metrics_emit(into,
                      (const char *[]){ "classic", classic_reason_word((enum classic_reason)i) },
                      (double)coordinator_classic_groups(c)->rebalances[i]);
-    for (int i = 0; i < MODERN_REASONS; i++)
+    for (int i = 0; i < MODERN_COMMON_REASONS; i++)
         metrics_emit(into,
                      (const char *[]){ "consumer", modern_reason_word((enum modern_reason)i) },
                      (double)coordinator_modern_groups(c)->rebalances[i]);
-    for (int i = 0; i < MODERN_REASONS; i++)
+    for (int i = 0; i < MODERN_COMMON_REASONS; i++)
         if (i != MODERN_PARTITIONS_NOT_REVOKED)
             metrics_emit(into,
                          (const char *[]){ "share", modern_reason_word((enum modern_reason)i) },
                          (double)coordinator_share_rebalances(c)[i]);
+    for (int i = 0; i < MODERN_REASONS; i++)
+        metrics_emit(into, (const char *[]){ "streams", modern_reason_word((enum modern_reason)i) },
+                     (double)coordinator_streams_groups(c)->rebalances[i]);
 }
 
 static struct coordinator_facts coordinated(void *arg)

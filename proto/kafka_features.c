@@ -9,7 +9,8 @@ static const struct fixed_feature {
 } fixed_features[] = {
     /* Kafka 4.4's level. Tools derive the broker's version from it; it describes no format here. */
     { "metadata.version", 33, FEATURE_LEVEL_1 },
-    { "share.version", 2, FEATURE_LEVEL_2 },       /* share groups with dead letters (KIP-1191) */
+    { "share.version", 2, FEATURE_LEVEL_2 }, /* share groups with dead letters (KIP-1191) */
+    { "streams.version", 1, FEATURE_LEVEL_5 },
     { "transaction.version", 2, FEATURE_LEVEL_2 }, /* clients that know KIP-890 use its protocol */
 };
 enum { FIXED_FEATURES = sizeof fixed_features / sizeof *fixed_features };

@@ -10,7 +10,7 @@ struct consumer_group {
     struct desk *desk;
     /* One of the two: whichever protocol its members speak. */
     struct classic_group *classic;
-    struct modern_group *modern;
+    struct modern_group *modern; /* of the consumer or the streams protocol */
     struct env_timer timer;
     uint64_t timer_ms;            /* when it comes; UINT64_MAX: it does not run */
     struct env_deferred turn_end; /* it may rest */
@@ -71,6 +71,11 @@ static bool stored_value(const struct desk *d, struct slice group_id, struct are
         stored_value_decode(COORDINATOR_KEY_GROUP_METADATA, stored_bytes(d, group_id), a, &v);
     if (s == STATUS_OK) *out = v.classic;
     return s == STATUS_OK;
+}
+
+static bool has_member_epochs(const struct ledger_group *g)
+{
+    return modern_group_is_stored(g) || streams_group_is_stored(g);
 }
 
 /* Its own bytes, and its name's: clients may ask for very many, of long names. */
@@ -188,7 +193,8 @@ static bool is_leftover(const struct consumer_group *cg, const struct ledger_rec
 {
     struct reader rd = reader_of(r->key);
     coordinator_key_decode(&rd, 0, NULL, key);
-    return (key->kind == COORDINATOR_KEY_GROUP_METADATA) == (cg->modern != NULL);
+    return cg->modern != NULL ? !modern_group_stores(cg->modern, key->kind)
+                              : key->kind != COORDINATOR_KEY_GROUP_METADATA;
 }
 
 /* They go in the same batch: there is never both. */
@@ -268,6 +274,10 @@ static void load(struct consumer_group *cg)
     const struct ledger_group *g = ledger_group(cg->desk->ledger, id);
     struct group_metadata_value stored;
     struct arena a;
+    if (streams_group_is_stored(g)) {
+        cg->modern = streams_group_load(&c->streams, g, now_ms(cg));
+        return;
+    }
     if (modern_group_is_stored(g)) {
         cg->modern = modern_group_load(&c->modern, g, now_ms(cg));
         return;
@@ -318,6 +328,19 @@ static bool turn_modern(struct consumer_group *cg)
     cg->modern = g;
     cg->has_leftovers = true;
     return true;
+}
+
+/* An empty classic group becomes a streams group. The ledger still has the earlier streams group if
+ * the classic one has stored nothing yet. Its epoch then continues. */
+static void turn_streams(struct consumer_group *cg)
+{
+    struct modern_groups *all = &cg->desk->coordinator->streams;
+    const struct ledger_group *stored = ledger_group(cg->desk->ledger, consumer_group_id(cg));
+    put_down(cg, KAFKA_COORDINATOR_NOT_AVAILABLE);
+    cg->modern = streams_group_is_stored(stored) ? streams_group_load(all, stored, now_ms(cg))
+                                                 : streams_group_new(all, consumer_group_id(cg));
+    modern_group_remove_all(cg->modern);
+    cg->has_leftovers = true;
 }
 
 /* The last one that spoke the new protocol has gone: back to the old one, with the same generation. They
@@ -416,6 +439,8 @@ void consumer_group_join(struct desk *d, struct classic_join *j)
     env_random(env_of(cg), random, sizeof random);
     j->random = uuid_from_random(random);
     if (cg->modern != NULL && modern_group_next_member(cg->modern, NULL) == NULL) turn_classic(cg);
+    ASSERT(consumer_group_streams(cg) ==
+           NULL); /* the handler rejects a join while it has members */
     if (cg->modern != NULL)
         modern_group_join(cg->modern, j, now_ms(cg));
     else
@@ -431,11 +456,26 @@ enum kafka_error consumer_group_beat(struct desk *d, struct modern_heartbeat *h)
     if (!joins && find(d, id) == NULL && ledger_group(d->ledger, id) == NULL)
         return KAFKA_GROUP_ID_NOT_FOUND;
     struct consumer_group *cg = wake(d, id);
-    if (cg->modern == NULL && (!joins || !turn_modern(cg))) {
+    if (consumer_group_streams(cg) != NULL ||
+        (cg->modern == NULL && (!joins || !turn_modern(cg)))) {
         settle(cg);
         return KAFKA_GROUP_ID_NOT_FOUND;
     }
     modern_group_heartbeat(cg->modern, h, now_ms(cg));
+    settle(cg);
+    return KAFKA_NONE;
+}
+
+enum kafka_error consumer_group_streams_beat(struct desk *d, struct streams_heartbeat *h)
+{
+    if (share_group_has_id(d, h->q->group_id)) return KAFKA_GROUP_ID_NOT_FOUND;
+    struct consumer_group *cg = wake(d, h->q->group_id);
+    if (cg->classic != NULL && consumer_group_members(cg) == 0) {
+        if (h->q->member_epoch != 0) return KAFKA_UNKNOWN_MEMBER_ID;
+        turn_streams(cg);
+    }
+    if (consumer_group_streams(cg) == NULL) return KAFKA_GROUP_ID_NOT_FOUND;
+    streams_group_heartbeat(consumer_group_streams(cg), h, now_ms(cg));
     settle(cg);
     return KAFKA_NONE;
 }
@@ -580,7 +620,30 @@ const struct classic_group *consumer_group_classic(const struct consumer_group *
 
 const struct modern_group *consumer_group_modern(const struct consumer_group *cg)
 {
-    return cg->modern;
+    return consumer_group_streams(cg) == NULL ? cg->modern : NULL;
+}
+
+struct streams_group *consumer_group_streams(const struct consumer_group *cg)
+{
+    return cg != NULL ? streams_group_of(cg->modern) : NULL;
+}
+
+struct streams_group *consumer_group_find_streams(struct coordinator *c, struct slice group_id)
+{
+    struct desk *d;
+    return coordinator_desk(c, group_id, &d) == KAFKA_NONE
+               ? consumer_group_streams(find(d, group_id))
+               : NULL;
+}
+
+enum kafka_error consumer_group_check_fetch(const struct desk *d, struct slice group_id,
+                                            struct slice member_id, int32_t epoch)
+{
+    const struct consumer_group *cg = find(d, group_id);
+    if (cg == NULL && has_member_epochs(ledger_group(d->ledger, group_id)))
+        return KAFKA_UNKNOWN_MEMBER_ID; /* it has no members */
+    if (cg == NULL || cg->modern == NULL) return KAFKA_NONE;
+    return modern_group_check(cg->modern, member_id, epoch < 0 ? 0 : epoch);
 }
 
 uint32_t consumer_group_members(const struct consumer_group *cg)
@@ -603,7 +666,7 @@ const struct consumer_group *consumer_group_look(const struct desk *d, struct sl
 const struct consumer_group *consumer_group_wake(struct desk *d, struct slice group_id)
 {
     bool is_stored = !slice_is_null(stored_bytes(d, group_id)) ||
-                     modern_group_is_stored(ledger_group(d->ledger, group_id));
+                     has_member_epochs(ledger_group(d->ledger, group_id));
     return find(d, group_id) != NULL || is_stored ? wake(d, group_id) : NULL;
 }
 
@@ -623,7 +686,7 @@ static bool has_members(const struct desk *d, const struct ledger_group *g)
     struct slice bytes = ledger_value(g, &key);
     union stored_value v;
     struct arena a;
-    if (modern_group_is_stored(g)) return true; /* it finds out */
+    if (has_member_epochs(g)) return true; /* it finds out */
     if (slice_is_null(bytes)) return false;
     arena_init(&a, LIMIT_REQUEST_ARENA_BYTES);
     enum status s = stored_value_decode(key.kind, bytes, &a, &v);

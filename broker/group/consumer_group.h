@@ -1,5 +1,5 @@
 /* consumer_group -- a consumer group that lives at a desk: the decisions of its protocol
- * (classic_group, modern_group), and what they need of the world: time, chance, the ledger. It changes from
+ * (classic, consumer or streams), and what they need of the world: time, chance, the ledger. It changes from
  * one to the other with its members.
  *
  * life    born when somebody asks for it; with its desk, if it has members: their sessions run
@@ -13,6 +13,7 @@
 #include "broker/group/classic/classic_group.h"
 #include "broker/group/consumer/modern_group.h"
 #include "broker/group/coordinator.h"
+#include "broker/group/streams/streams_group.h"
 
 struct consumer_group;
 
@@ -27,6 +28,9 @@ void consumer_group_sync(struct desk *d, struct classic_sync *s);
 /* GROUP_ID_NOT_FOUND: nobody is asked, there will be no answer; a member of a consumer group that is not
  * known, or is of other clients than consumers. */
 enum kafka_error consumer_group_beat(struct desk *d, struct modern_heartbeat *h);
+/* Unless it returns NONE, there will be no answer. GROUP_ID_NOT_FOUND: the id belongs to a group of
+ * another protocol. UNKNOWN_MEMBER_ID: there is no streams group yet, so the member must join. */
+enum kafka_error consumer_group_streams_beat(struct desk *d, struct streams_heartbeat *h);
 void consumer_group_leave(struct desk *d, struct slice group_id, struct classic_leave *l);
 enum kafka_error consumer_group_heartbeat(struct desk *d, const struct heartbeat_request *q);
 /* May whoever says this commit offsets? GROUP_ID_NOT_FOUND: a member of a consumer group that is not
@@ -52,9 +56,15 @@ const struct consumer_group *consumer_group_wake(struct desk *d, struct slice gr
 const struct consumer_group *consumer_group_next(const struct desk *d,
                                                  const struct consumer_group *after);
 struct slice consumer_group_id(const struct consumer_group *cg);
-/* One of the two, NULL the other. */
+/* Exactly one of these three is not NULL. The last accepts a NULL `cg`. */
 const struct classic_group *consumer_group_classic(const struct consumer_group *cg);
 const struct modern_group *consumer_group_modern(const struct consumer_group *cg);
+struct streams_group *consumer_group_streams(const struct consumer_group *cg);
+/* NULL unless this broker has a streams group of that id in memory. */
+struct streams_group *consumer_group_find_streams(struct coordinator *c, struct slice group_id);
+/* Whether a member of a consumer protocol or streams group may fetch offsets in that epoch. */
+enum kafka_error consumer_group_check_fetch(const struct desk *d, struct slice group_id,
+                                            struct slice member_id, int32_t epoch);
 uint32_t consumer_group_members(const struct consumer_group *cg);
 
 #endif

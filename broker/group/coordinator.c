@@ -52,6 +52,9 @@ struct coordinator *coordinator_new(const struct coordinator_opts *opts)
                                         .classic = &c->classic,
                                         .account = &c->members,
                                         .trace = opts->env->trace };
+    c->streams = c->modern;
+    c->streams.session_timeout_ms = STREAMS_SESSION_TIMEOUT_MS;
+    c->streams.heartbeat_interval_ms = STREAMS_HEARTBEAT_INTERVAL_MS;
     list_init(&c->waits);
     sweep_begin(c);
     return c;
@@ -62,6 +65,7 @@ void coordinator_free(struct coordinator *c)
     if (c == NULL) return;
     ASSERT(coordinator_next_desk(c, NULL) == NULL);
     ASSERT(c->topic.batches == 0);
+    failing_groups_close(&c->failing);
     free(c);
 }
 
@@ -73,6 +77,11 @@ const struct classic_groups *coordinator_classic_groups(const struct coordinator
 const struct modern_groups *coordinator_modern_groups(const struct coordinator *c)
 {
     return &c->modern;
+}
+
+const struct modern_groups *coordinator_streams_groups(const struct coordinator *c)
+{
+    return &c->streams;
 }
 
 const uint64_t *coordinator_share_rebalances(const struct coordinator *c)

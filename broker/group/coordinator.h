@@ -60,6 +60,7 @@ void coordinator_free(struct coordinator *c);
 /* How often its consumer groups rebalanced, and why. */
 const struct classic_groups *coordinator_classic_groups(const struct coordinator *c);
 const struct modern_groups *coordinator_modern_groups(const struct coordinator *c);
+const struct modern_groups *coordinator_streams_groups(const struct coordinator *c);
 /* The same for its share groups, by enum modern_reason. */
 const uint64_t *coordinator_share_rebalances(const struct coordinator *c);
 

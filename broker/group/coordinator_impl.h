@@ -6,12 +6,14 @@
 #include "broker/group/classic/classic_group.h"
 #include "broker/group/consumer/modern_group.h"
 #include "broker/group/coordinator.h"
+#include "broker/group/failing_groups.h"
 
 struct coordinator {
     struct coordinator_opts opts;
     struct coordinator_topic topic;
     struct classic_groups classic; /* what they have in common */
-    struct modern_groups modern;
+    struct modern_groups modern, streams;
+    struct failing_groups failing;
     uint64_t share_rebalances[MODERN_REASONS];
     struct account members; /* bytes that members of consumer groups have said and hold */
     struct list waits;      /* struct coordinator_wait */

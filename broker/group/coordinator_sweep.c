@@ -61,7 +61,8 @@ static bool may_read(struct swept *s, struct slice topic)
     const struct consumer_group *live = s->live;
     struct classic_facts facts;
     if (live == NULL) return true;
-    if (consumer_group_modern(live) != NULL) return group_topics_may_include(&s->subscribed, topic);
+    if (consumer_group_classic(live) == NULL)
+        return group_topics_may_include(&s->subscribed, topic);
     classic_group_facts(consumer_group_classic(live), &facts);
     return facts.state != CLASSIC_STABLE ||
            !slice_equal_text(facts.protocol_type, SUBSCRIPTION_PROTOCOL_TYPE) ||
@@ -78,13 +79,15 @@ static bool is_read(void *arg, struct slice topic)
     return s->is_topic_read;
 }
 
-/* Since when it has no members, as it was stored in either protocol; -1: nobody ever joined. */
+/* Since when it has no members, as it was stored in any protocol; -1: nobody ever joined. */
 static int64_t empty_since_ms(const struct ledger_group *g)
 {
     struct coordinator_key classic = { .kind = COORDINATOR_KEY_GROUP_METADATA,
                                        .group_metadata = { g->id } };
     struct coordinator_key modern = { .kind = COORDINATOR_KEY_CONSUMER_GROUP,
                                       .consumer_group = { g->id } };
+    struct coordinator_key streams = { .kind = COORDINATOR_KEY_STREAMS_GROUP,
+                                       .streams_group = { g->id } };
     union stored_value v;
     struct arena a;
     int64_t since_ms = -1;
@@ -95,6 +98,9 @@ static int64_t empty_since_ms(const struct ledger_group *g)
     if (stored_value_decode(modern.kind, ledger_value(g, &modern), &a, &v) == STATUS_OK &&
         v.modern.empty_since_ms > since_ms)
         since_ms = v.modern.empty_since_ms;
+    if (stored_value_decode(streams.kind, ledger_value(g, &streams), &a, &v) == STATUS_OK &&
+        v.streams_group.empty_since_ms > since_ms)
+        since_ms = v.streams_group.empty_since_ms;
     arena_close(&a);
     return since_ms;
 }

@@ -55,6 +55,7 @@ static bool is_larger(const struct ledger *l, const struct stored *s)
     /* These grow by a few bytes when the last member leaves, or when state is deleted. */
     if (s->key.kind == COORDINATOR_KEY_CONSUMER_GROUP ||
         s->key.kind == COORDINATOR_KEY_SHARE_GROUP ||
+        s->key.kind == COORDINATOR_KEY_STREAMS_GROUP ||
         (s->key.kind == COORDINATOR_KEY_SHARE_TOPICS &&
          ((const struct share_topics_value *)s->value)->initializing.n == 0))
         return slice_is_null(ledger_value(g, &s->key));

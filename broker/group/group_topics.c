@@ -14,6 +14,8 @@ static void collect(struct group_topics *topics)
 bool group_topics_may_include(struct group_topics *topics, struct slice topic)
 {
     const struct modern_group *modern = consumer_group_modern(topics->group);
+    const struct streams_group *streams = consumer_group_streams(topics->group);
+    if (streams != NULL) return streams_group_reads(streams, topic);
     if (!topics->is_collected) collect(topics);
     return !topics->is_complete || name_counts_get(&topics->names, topic) > 0 ||
            (modern != NULL && modern_group_patterns_may_match(modern, topic));

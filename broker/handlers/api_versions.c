@@ -34,6 +34,9 @@ static const int16_t apis_of_level_2[] = {
 static bool is_advertised(const struct api *api, int32_t level)
 {
     if (api->key >= API_CONTROLLER_DISCOVER) return false; /* not part of the Kafka protocol */
+    if (api->key == API_STREAMS_GROUP_HEARTBEAT || api->key == API_STREAMS_GROUP_DESCRIBE ||
+        api->key == API_STREAMS_GROUP_TOPOLOGY_DESCRIPTION_UPDATE)
+        return level == FEATURE_LEVEL_UNKNOWN || level >= FEATURE_LEVEL_5;
     for (size_t i = 0; i < sizeof apis_of_level_2 / sizeof *apis_of_level_2; i++)
         if (apis_of_level_2[i] == api->key) return level != FEATURE_LEVEL_1;
     return true;

@@ -134,7 +134,11 @@ static void describe(struct describe *d, uint32_t i)
     const struct modern_group *g = cg != NULL ? consumer_group_modern(cg) : NULL;
     out->group_id = id;
     out->state = out->assignor = slice_of("", 0);
-    if (error == KAFKA_NONE && g == NULL) {
+    if (consumer_group_streams(cg) != NULL) {
+        error = KAFKA_GROUP_ID_NOT_FOUND;
+        out->error_message =
+            slice_of_text("The group is a streams group. Describe it with StreamsGroupDescribe.");
+    } else if (error == KAFKA_NONE && g == NULL) {
         error = KAFKA_GROUP_ID_NOT_FOUND;
         out->error_message = slice_of_text(
             cg == NULL ? "There is no such consumer group."

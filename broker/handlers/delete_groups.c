@@ -7,6 +7,7 @@
 #include "proto/gen/delete_groups.h"
 #include "broker/context/context.h"
 #include "broker/group/erasure.h"
+#include "broker/group/failing_groups.h"
 #include "broker/handlers/group_view.h"
 #include "broker/handlers/handlers.h"
 #include "broker/handlers/share_requests.h"
@@ -59,6 +60,7 @@ static enum kafka_error group_start(struct deletion *x)
         return error;
     }
     struct group_view view;
+    failing_groups_forget(desk->coordinator, x->result->group_id);
     if (!group_view(desk, x->result->group_id, &view)) return KAFKA_GROUP_ID_NOT_FOUND;
     if (view.members > 0) return KAFKA_NON_EMPTY_GROUP;
     const struct ledger_group *g = ledger_group(desk->ledger, x->result->group_id);

@@ -14,23 +14,28 @@ static struct slice stored_protocol_type(const struct ledger_group *g)
     return read_string(&r, WIRE_CLASSIC);
 }
 
-static void look_at_modern(const struct modern_group *live, struct group_view *out)
+static void look_at_modern(const struct consumer_group *cg, struct group_view *out)
 {
+    const struct streams_group *streams = consumer_group_streams(cg);
     struct modern_facts facts;
-    modern_group_facts(live, &facts);
+    if (streams != NULL)
+        streams_group_facts(streams, &facts);
+    else
+        modern_group_facts(consumer_group_modern(cg), &facts);
     out->state = facts.state;
-    out->type = GROUP_TYPE_CONSUMER;
+    out->type = streams != NULL ? GROUP_TYPE_STREAMS : GROUP_TYPE_CONSUMER;
     out->members = facts.members;
     out->last_rebalance = facts.why;
-    out->protocol_type = slice_of_text(SUBSCRIPTION_PROTOCOL_TYPE);
+    out->protocol_type =
+        slice_of_text(streams != NULL ? STREAMS_PROTOCOL_TYPE : SUBSCRIPTION_PROTOCOL_TYPE);
 }
 
 static void look(const struct consumer_group *cg, struct group_view *out)
 {
     struct classic_facts facts;
     out->live = cg;
-    if (consumer_group_modern(cg) != NULL) {
-        look_at_modern(consumer_group_modern(cg), out);
+    if (consumer_group_classic(cg) == NULL) {
+        look_at_modern(cg, out);
         return;
     }
     classic_group_facts(consumer_group_classic(cg), &facts);
@@ -61,6 +66,10 @@ bool group_view(const struct desk *d, struct slice id, struct group_view *out)
     if (modern_group_is_stored(stored)) {
         out->type = GROUP_TYPE_CONSUMER;
         out->protocol_type = slice_of_text(SUBSCRIPTION_PROTOCOL_TYPE);
+    }
+    if (cg == NULL && streams_group_is_stored(stored)) {
+        out->type = GROUP_TYPE_STREAMS;
+        out->protocol_type = slice_of_text(STREAMS_PROTOCOL_TYPE);
     }
     if (cg != NULL) look(cg, out);
     return stored != NULL || out->members > 0;

@@ -8,6 +8,7 @@
 #define GROUP_TYPE_CLASSIC "classic"
 #define GROUP_TYPE_CONSUMER "consumer" /* KIP-848 */
 #define GROUP_TYPE_SHARE "share"       /* KIP-932 */
+#define GROUP_TYPE_STREAMS "streams"   /* KIP-1071 */
 
 struct group_view {
     const char *state, *type;             /* "Empty", one of GROUP_TYPE */

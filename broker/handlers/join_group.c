@@ -41,6 +41,13 @@ static void refuse(struct join *j, enum kafka_error why)
     answer(j->request, &a);
 }
 
+static bool has_other_protocol(const struct desk *desk, struct slice group_id)
+{
+    const struct consumer_group *cg = consumer_group_look(desk, group_id);
+    return share_group_has_id(desk, group_id) ||
+           (consumer_group_streams(cg) != NULL && consumer_group_members(cg) > 0);
+}
+
 void handle_join_group(struct request *take_r)
 {
     struct join *j = arena_alloc(&take_r->arena, sizeof *j);
@@ -57,7 +64,7 @@ void handle_join_group(struct request *take_r)
     enum kafka_error error =
         coordinator_desk(broker_of(take_r)->coordinator, j->q.group_id, &j->desk);
     if (j->q.group_id.n == 0) error = KAFKA_INVALID_GROUP_ID;
-    if (error == KAFKA_NONE && share_group_has_id(j->desk, j->q.group_id))
+    if (error == KAFKA_NONE && has_other_protocol(j->desk, j->q.group_id))
         error = KAFKA_INCONSISTENT_GROUP_PROTOCOL;
     if (error == KAFKA_NONE)
         error = group_mirror_admit(broker_of(take_r)->group_mirrors, j->desk, j->q.group_id,

@@ -133,9 +133,21 @@ static void keep_newer_topics(struct commit *c, const struct desk *desk)
     }
 }
 
+static bool had_all_tasks(const struct commit *c, const struct streams_group *g)
+{
+    for (uint32_t i = 0; i < c->n; i++) {
+        const struct coordinator_key_offset_commit *key = &c->records[i].key.offset_commit;
+        if (!streams_group_had(g, c->q.member_id, c->q.generation_id_or_member_epoch, key->topic,
+                               key->partition))
+            return false;
+    }
+    return true;
+}
+
 static bool had_all(const struct commit *c, const struct desk *desk)
 {
     const struct consumer_group *cg = consumer_group_look(desk, c->q.group_id);
+    if (consumer_group_streams(cg) != NULL) return had_all_tasks(c, consumer_group_streams(cg));
     const struct modern_group *g = cg == NULL ? NULL : consumer_group_modern(cg);
     for (uint32_t i = 0; g != NULL && i < c->n; i++)
         if (!modern_group_had(g, c->q.member_id, c->q.generation_id_or_member_epoch,

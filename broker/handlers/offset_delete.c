@@ -104,6 +104,7 @@ static enum kafka_error look(struct offset_delete *d, const struct desk *desk)
     if (d->group == NULL) return KAFKA_GROUP_ID_NOT_FOUND; /* its first generation is on its way */
     if (view.members == 0) return KAFKA_NONE;
     d->live = view.live;
+    if (consumer_group_streams(view.live) != NULL) return KAFKA_NONE;
     return slice_equal_text(view.protocol_type, SUBSCRIPTION_PROTOCOL_TYPE) ? KAFKA_NONE
                                                                             : KAFKA_NON_EMPTY_GROUP;
 }

@@ -185,13 +185,8 @@ static bool fill(struct offset_fetch *f, const struct offset_fetch_group *q,
  * Tools say nothing. */
 static enum kafka_error check_member(const struct offset_fetch_group *q, const struct desk *desk)
 {
-    const struct consumer_group *cg = consumer_group_look(desk, q->group_id);
     if (slice_is_null(q->member_id) && q->member_epoch < 0) return KAFKA_NONE;
-    if (cg == NULL && modern_group_is_stored(ledger_group(desk->ledger, q->group_id)))
-        return KAFKA_UNKNOWN_MEMBER_ID; /* it has no members */
-    if (cg == NULL || consumer_group_modern(cg) == NULL) return KAFKA_NONE;
-    return modern_group_check(consumer_group_modern(cg), q->member_id,
-                              q->member_epoch < 0 ? 0 : q->member_epoch);
+    return consumer_group_check_fetch(desk, q->group_id, q->member_id, q->member_epoch);
 }
 
 static void on_assent(struct assent *a)

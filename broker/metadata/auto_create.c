@@ -21,6 +21,9 @@ struct creation {
     struct authorizer_origin origin;
     struct uuid request_id;
     bool is_for_dead_letters;
+    struct buf *body;                         /* the CreateTopics request */
+    void (*cb)(void *arg, const char *error); /* may be NULL */
+    void *arg;
     struct ask ask;
     struct list node;
 };
@@ -33,6 +36,7 @@ struct auto_create {
     size_t n;
 };
 
+static struct buf *encode_create(const struct creation *c);
 static void encode(struct ask *a, struct writer *w);
 static bool is_not_leading(struct ask *a, struct reader body, int32_t *leader_id);
 static void on_answer(struct ask *a, enum status result, struct reader *body);
@@ -66,9 +70,9 @@ static bool is_running(const struct auto_create *a, struct slice name)
 }
 
 /* A dead-letter topic has no `asked_by`, and an internal topic need not have one. */
-static void create(struct auto_create *a, struct slice name, const struct request *asked_by)
+static struct creation *creation_new(struct auto_create *a, struct slice name,
+                                     const struct request *asked_by)
 {
-    if (is_running(a, name) || a->n >= AUTO_CREATE_MAX) return;
     struct creation *c = calloc(1, sizeof *c);
     ASSERT(c != NULL);
     c->all = a;
@@ -97,6 +101,49 @@ static void create(struct auto_create *a, struct slice name, const struct reques
         .is_not_leading = is_not_leading,
         .cb = on_answer,
     };
+    return c;
+}
+
+bool auto_create_is_busy(const struct auto_create *a)
+{
+    return a->n >= AUTO_CREATE_MAX;
+}
+
+static void create(struct auto_create *a, struct slice name, const struct request *asked_by)
+{
+    if (is_running(a, name) || auto_create_is_busy(a)) return;
+    struct creation *c = creation_new(a, name, asked_by);
+    c->body = encode_create(c);
+    ask_start(a->client, &c->ask);
+}
+
+static struct buf *encode_topics(struct create_topics_topic_array topics)
+{
+    struct create_topics_request q;
+    struct writer w;
+    create_topics_request_init(&q);
+    q.topics = topics;
+    q.timeout_ms = TIMEOUT_MS;
+    writer_init(&w, NULL);
+    create_topics_request_encode(&w, VERSION, &q);
+    return writer_finish_buf(&w);
+}
+
+void auto_create_topics(struct auto_create *a, struct create_topics_topic_array *topics,
+                        const struct request *asked_by, void (*cb)(void *arg, const char *error),
+                        void *arg)
+{
+    ASSERT(!auto_create_is_busy(a) && topics->n > 0);
+    for (uint32_t i = 0; i < topics->n; i++) {
+        struct create_topics_topic *topic = &topics->at[i];
+        ASSERT(internal_topic_named(topic->name) == INTERNAL_TOPIC_NONE);
+        if (topic->replication_factor == -1)
+            topic->replication_factor = (int16_t)a->config->default_replication;
+    }
+    struct creation *c = creation_new(a, topics->at[0].name, asked_by);
+    c->body = encode_topics(*topics);
+    c->cb = cb;
+    c->arg = arg;
     ask_start(a->client, &c->ask);
 }
 
@@ -136,8 +183,6 @@ static struct buf *encode_create(const struct creation *c)
 {
     struct create_topics_config configs[2];
     struct create_topics_topic topic;
-    struct create_topics_request q;
-    struct writer w;
     const struct config_broker *config = c->all->config;
     create_topics_topic_init(&topic);
     topic.name = slice_of_text(c->name);
@@ -153,21 +198,14 @@ static struct buf *encode_create(const struct creation *c)
     }
     if (internal != INTERNAL_TOPIC_NONE) configure_internal(&topic, configs);
     if (c->is_for_dead_letters) configure_dead_letters(&topic, configs);
-    create_topics_request_init(&q);
-    q.topics.at = &topic;
-    q.topics.n = 1;
-    q.timeout_ms = TIMEOUT_MS;
-    writer_init(&w, NULL);
-    create_topics_request_encode(&w, VERSION, &q);
-    return writer_finish_buf(&w);
+    return encode_topics((struct create_topics_topic_array){ .at = &topic, .n = 1 });
 }
 
 static void encode(struct ask *a, struct writer *w)
 {
     struct creation *c = CONTAINER_OF(a, struct creation, ask);
     struct forward_request q;
-    struct buf *body = encode_create(c);
-    struct piece piece = { .buf = body, .slice = buf_slice(body) };
+    struct piece piece = { .buf = c->body, .slice = buf_slice(c->body) };
     forward_request_init(&q);
     q.principal = slice_of_text(principal_text(&c->principal));
     q.authorization_mode = (int8_t)c->origin.mode;
@@ -180,7 +218,6 @@ static void encode(struct ask *a, struct writer *w)
     q.request_id = c->request_id;
     q.body = records_of(&piece);
     forward_request_encode(w, 0, &q);
-    buf_unref(body);
 }
 
 static bool is_not_leading(struct ask *a, struct reader body, int32_t *leader_id)
@@ -197,45 +234,52 @@ static bool is_not_leading(struct ask *a, struct reader body, int32_t *leader_id
 }
 
 /* Another broker may have been asked, too; or one of that name is still being deleted. */
-static void trace_refusal(const struct creation *c, int16_t code, const char *text)
+static void note_refusal(const struct creation *c, const struct create_topics_topic_result *result,
+                         struct err *err)
 {
     struct trace *t = c->all->env->trace;
-    if (code == KAFKA_TOPIC_ALREADY_EXISTS)
-        TRACE_INFO(t, "automatic topic creation skipped topic=%s reason=\"%s\"", c->name, text);
-    else
-        TRACE_WARN(t, "automatic topic creation failed topic=%s error_code=%d error=\"%s\"",
-                   c->name, code, text);
+    char name[LIMIT_TOPIC_NAME + 1], text[256];
+    slice_to_text(result->name, name, sizeof name);
+    slice_to_text(result->error_message, text, sizeof text);
+    if (result->error_code == KAFKA_TOPIC_ALREADY_EXISTS) {
+        TRACE_INFO(t, "automatic topic creation skipped topic=%s reason=\"%s\"", name, text);
+        return;
+    }
+    TRACE_WARN(t, "automatic topic creation failed topic=%s error_code=%d error=\"%s\"", name,
+               result->error_code, text);
+    err_set(err, "Creating %s failed: %s", name, text);
 }
 
-/* The outcome reaches clients through the metadata; here it is only traced. */
-static void trace_outcome(struct creation *c, struct reader *body)
+/* Sets `err` to the first failure. The topics themselves reach clients through the metadata. */
+static void read_outcome(struct creation *c, struct reader *body, struct err *err)
 {
     struct arena arena;
     struct forward_response outer;
     struct create_topics_response inner;
-    arena_init(&arena, KIB(64));
+    arena_init(&arena, LIMIT_REQUEST_ARENA_BYTES);
     forward_response_decode(body, 0, &arena, &outer);
     struct reader rd = reader_of(records_piece(&outer.body).slice);
-    if (reader_done(body) == STATUS_OK && outer.error_code == 0) {
-        create_topics_response_decode(&rd, VERSION, &arena, &inner);
-        if (reader_done(&rd) == STATUS_OK && inner.topics.n == 1 &&
-            inner.topics.at[0].error_code != 0) {
-            char text[256];
-            slice_to_text(inner.topics.at[0].error_message, text, sizeof text);
-            trace_refusal(c, inner.topics.at[0].error_code, text);
-        }
-    }
+    create_topics_response_decode(&rd, VERSION, &arena, &inner);
+    if (reader_done(body) != STATUS_OK || outer.error_code != 0 || reader_done(&rd) != STATUS_OK)
+        err_set(err, "Creating %s failed: the controllers did not accept the request.", c->name);
+    for (uint32_t i = 0; err->text[0] == '\0' && i < inner.topics.n; i++)
+        if (inner.topics.at[i].error_code != KAFKA_NONE) note_refusal(c, &inner.topics.at[i], err);
     arena_close(&arena);
 }
 
 static void on_answer(struct ask *a, enum status result, struct reader *body)
 {
     struct creation *c = CONTAINER_OF(a, struct creation, ask);
-    if (result == STATUS_OK)
-        trace_outcome(c, body);
-    else
+    struct err err = { "" };
+    if (result == STATUS_OK) {
+        read_outcome(c, body, &err);
+    } else {
         TRACE_WARN(c->all->env->trace, "automatic topic creation failed topic=%s error=\"%s\"",
                    c->name, a->err.text);
+        err_set(&err, "Creating %s failed: %s", c->name, a->err.text);
+    }
+    if (c->cb != NULL) c->cb(c->arg, err.text[0] != '\0' ? err.text : NULL);
+    buf_unref(c->body);
     list_remove(&c->node);
     c->all->n--;
     free(c);

@@ -11,6 +11,7 @@
 enum { AUTO_CREATE_MAX = 64 }; /* at once; beyond it a name is left for the client's next try */
 
 struct auto_create;
+struct create_topics_topic_array;
 
 struct auto_create *auto_create_new(struct env *env, const struct config_broker *config,
                                     struct client *client);
@@ -22,5 +23,13 @@ void auto_create_free(struct auto_create *a);
 void auto_create_topic(struct auto_create *a, struct slice name, const struct request *asked_by);
 /* The broker creates it as itself, with errors.deadletterqueue.group.enable. */
 void auto_create_dead_letter_topic(struct auto_create *a, struct slice name);
+
+bool auto_create_is_busy(const struct auto_create *a);
+/* Creates the topics with their own counts and settings, as the client of `asked_by`. A replication
+ * factor of -1 becomes this broker's default. The callback runs once, and gets the first error, or
+ * NULL if all topics exist. Must not be called while auto_create_is_busy. */
+void auto_create_topics(struct auto_create *a, struct create_topics_topic_array *topics,
+                        const struct request *asked_by, void (*cb)(void *arg, const char *error),
+                        void *arg);
 
 #endif

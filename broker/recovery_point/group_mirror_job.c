@@ -18,6 +18,7 @@
 #include "proto/gen/describe_share_group_offsets.h"
 #include "proto/gen/offset_fetch.h"
 #include "proto/gen/share_group_describe.h"
+#include "proto/gen/streams_group_describe.h"
 
 enum {
     PERIODIC_JOBS_RUNNING = 4,
@@ -262,6 +263,7 @@ static const struct {
     { API_DESCRIBE_GROUPS, "DescribeGroups" },
     { API_CONSUMER_GROUP_DESCRIBE, "ConsumerGroupDescribe" },
     { API_SHARE_GROUP_DESCRIBE, "ShareGroupDescribe" },
+    { API_STREAMS_GROUP_DESCRIBE, "StreamsGroupDescribe" },
 };
 
 static const void *build_describe(struct kafka_call *call, int16_t version, struct arena *a)
@@ -272,10 +274,12 @@ static const void *build_describe(struct kafka_call *call, int16_t version, stru
         struct describe_groups_request classic;
         struct consumer_group_describe_request consumer;
         struct share_group_describe_request share;
+        struct streams_group_describe_request streams;
     } *q = arena_alloc(a, sizeof *q);
     switch (call->api_key) {
     case API_DESCRIBE_GROUPS: q->classic.groups = ids; break;
     case API_CONSUMER_GROUP_DESCRIBE: q->consumer.group_ids = ids; break;
+    case API_STREAMS_GROUP_DESCRIBE: q->streams.group_ids = ids; break;
     default: q->share.group_ids = ids;
     }
     return q;
@@ -291,6 +295,11 @@ static struct description description_of(int16_t api_key, const void *response, 
     } else if (api_key == API_CONSUMER_GROUP_DESCRIBE) {
         const struct consumer_group_describe_response *a = response;
         const struct consumer_group_describe_group *g = a->groups.at;
+        if (a->groups.n == 1 && slice_equal(g->group_id, id))
+            return (struct description){ true, g->error_code, g->state, g->members.n };
+    } else if (api_key == API_STREAMS_GROUP_DESCRIBE) {
+        const struct streams_group_describe_response *a = response;
+        const struct streams_group_describe_group *g = a->groups.at;
         if (a->groups.n == 1 && slice_equal(g->group_id, id))
             return (struct description){ true, g->error_code, g->state, g->members.n };
     } else {
@@ -353,8 +362,7 @@ static void describe_next(struct mirror_job *j)
         call_source(j, (struct kafka_call){ .api_key = describers[j->next_describer++].api_key,
                                             .build = build_describe,
                                             .cb = on_described });
-    } else if (item->group->presence ==
-               SOURCE_ACTIVE) { /* as a streams group, which only the listing shows */
+    } else if (item->group->presence == SOURCE_ACTIVE) { /* as a group of an unknown type */
         job_item_hold(item, MIRROR_GROUP_STATE_WAITING_FOR_MEMBERS,
                       "the source lists the group as active");
         mirror_job_finish(j, NULL);

@@ -99,6 +99,17 @@
 #define LIMIT_OPERATIONS_ENDED 32
 /* Replicas that operations are creating on one broker at a time. Further moves wait their turn. */
 #define LIMIT_MOVES_PER_BROKER 32
+/* The encoded topology of a streams group, and its tasks. The coordinator checks and assigns them on
+ * the event loop. More: STREAMS_INVALID_TOPOLOGY. */
+#define LIMIT_STREAMS_TOPOLOGY_BYTES MIB(1)
+#define LIMIT_STREAMS_TASKS 100000
+/* The ids, endpoint and tags of one member of a streams group. More: INVALID_REQUEST. */
+#define LIMIT_STREAMS_MEMBER_BYTES KIB(16)
+/* Standbys of one task, and the tags that separate them. More: INVALID_CONFIG. */
+#define LIMIT_STREAMS_STANDBYS 2
+#define LIMIT_STREAMS_TAGS 8
+/* Streams groups that one broker reports as unable to start. Further ones wait for a free place. */
+#define LIMIT_FAILING_GROUPS 32
 /* Protocols that one member of a consumer group offers to assign partitions by. More: INVALID_REQUEST. */
 #define LIMIT_GROUP_PROTOCOLS 32
 /* New members of one consumer group that got an id and have not come with it yet; the next is turned

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "common/base/assert.h"
+#include "common/base/feature_level.h"
 
 enum { SECOND_MS = 1000, MINUTE_MS = 60 * SECOND_MS, HOUR_MS = 60 * MINUTE_MS };
 enum { DAY_MS = 24 * HOUR_MS };
@@ -98,6 +99,44 @@ static bool set_dead_letter_topic(struct group_config *c, const char *value)
     return true;
 }
 
+static bool check_assignor(struct group_config *c, const char *value)
+{
+    return strcmp(value, STREAMS_ASSIGNOR) == 0;
+}
+
+/* Returns false for an empty name, or for too many names. */
+static bool split_tags(const char *text, struct slice out[LIMIT_STREAMS_TAGS], size_t *n)
+{
+    *n = 0;
+    for (bool has_more = *text != '\0'; has_more;) {
+        text += strspn(text, " ");
+        struct slice name = slice_of(text, strcspn(text, ","));
+        has_more = text[name.n] == ',';
+        text += name.n + has_more;
+        while (name.n > 0 && name.at[name.n - 1] == ' ') name.n--;
+        if (name.n == 0 || *n == LIMIT_STREAMS_TAGS) return false;
+        out[(*n)++] = name;
+    }
+    return true;
+}
+
+static bool set_tags(struct group_config *c, const char *value)
+{
+    struct slice names[LIMIT_STREAMS_TAGS];
+    size_t n;
+    if (!split_tags(value, names, &n)) return false;
+    snprintf(c->streams.tags, sizeof c->streams.tags, "%s", value);
+    return true;
+}
+
+size_t streams_config_tags(const struct streams_config *c, struct slice out[LIMIT_STREAMS_TAGS])
+{
+    size_t n;
+    bool is_valid = split_tags(c->tags, out, &n);
+    ASSERT(is_valid);
+    return n;
+}
+
 /* ---- the table ---- */
 
 struct row {
@@ -171,6 +210,40 @@ static const struct row rows[] = {
     { { "share.session.timeout.ms", TOPIC_OPTION_INT, "45000", "group.share.session.timeout.ms",
         "How long a member stays in the group without a heartbeat.", SECOND_MS, HOUR_MS },
       FIELD(session_timeout_ms) },
+    { { "streams.acceptable.recovery.lag", TOPIC_OPTION_LONG, "10000", "group.streams.acceptable.recovery.lag",
+        "Changelog records that a warm-up task may still lack when the active task moves to it.", 0, INT64_MAX },
+      FIELD(streams.acceptable_lag) },
+    { { "streams.assignment.interval.ms", TOPIC_OPTION_INT, "1000", "group.streams.assignment.interval.ms",
+        "Shortest time between two assignments of a streams group.", 0, MINUTE_MS },
+      FIELD(streams.assignment_interval_ms) },
+    { { "streams.assignor.name", TOPIC_OPTION_STRING, STREAMS_ASSIGNOR, NULL,
+        .help = "The task assignor. Only sticky exists." },
+      .set = check_assignor, .expected = STREAMS_ASSIGNOR },
+    { { "streams.heartbeat.interval.ms", TOPIC_OPTION_INT, "5000", "group.streams.heartbeat.interval.ms",
+        "How often members of a streams group send heartbeats while no task moves. If it is not set, they "
+        "send at least three in each session timeout.", 100, MINUTE_MS },
+      FIELD(streams.heartbeat_interval_ms) },
+    { { "streams.initial.rebalance.delay.ms", TOPIC_OPTION_INT, "3000", "group.streams.initial.rebalance.delay.ms",
+        "How long an empty streams group waits for further members, so that tasks return to their local "
+        "state. A group without an existing changelog does not wait.", 0, HOUR_MS },
+      FIELD(streams.initial_delay_ms) },
+    { { "streams.num.standby.replicas", TOPIC_OPTION_INT, "0", "group.streams.num.standby.replicas",
+        "Standby copies of each stateful task. The application's own num.standby.replicas is ignored.", 0, LIMIT_STREAMS_STANDBYS },
+      FIELD(streams.standbys) },
+    { { "streams.num.warmup.replicas", TOPIC_OPTION_INT, "2", "group.streams.num.warmup.replicas",
+        "Tasks of the group that warm up at a time. With 0, a task moves at once and pauses until its "
+        "state is restored.", 0, 1000 },
+      FIELD(streams.warmups) },
+    { { "streams.rack.aware.assignment.tags", TOPIC_OPTION_STRING, "", "group.streams.rack.aware.assignment.tags",
+        .help = "Client tags in which the copies of a task should differ. If it is empty, they differ in "
+                "the rack id." },
+      .set = set_tags, .expected = "at most 8 names, separated by commas" },
+    { { "streams.session.timeout.ms", TOPIC_OPTION_INT, "45000", "group.streams.session.timeout.ms",
+        "How long a member of a streams group keeps its tasks without a heartbeat.", SECOND_MS, HOUR_MS },
+      FIELD(streams.session_timeout_ms) },
+    { { "streams.task.offset.interval.ms", TOPIC_OPTION_INT, "60000", "group.streams.task.offset.interval.ms",
+        "How often members report the changelog offsets of their tasks while no task warms up.", 100, HOUR_MS },
+      FIELD(streams.task_offset_interval_ms) },
 };
 /* clang-format on */
 
@@ -197,6 +270,12 @@ const struct group_option *group_option_find(struct slice name)
     for (size_t i = 0; i < ROWS; i++)
         if (slice_equal_text(name, rows[i].option.name)) return &rows[i].option;
     return NULL;
+}
+
+int32_t group_option_feature_level(const struct group_option *option)
+{
+    static const char prefix[] = "streams.";
+    return strncmp(option->name, prefix, strlen(prefix)) == 0 ? FEATURE_LEVEL_5 : FEATURE_LEVEL_2;
 }
 
 /* Integers and booleans are spelled as in topic settings. */
@@ -232,6 +311,7 @@ struct group_config group_config_default(void)
         group_config_apply(&c, slice_of_text(rows[i].option.name),
                            slice_of_text(rows[i].option.preset));
     c.consumer_session_timeout_ms = c.consumer_heartbeat_interval_ms = 0;
+    c.streams.session_timeout_ms = c.streams.heartbeat_interval_ms = 0;
     return c;
 }
 
@@ -273,6 +353,9 @@ enum status group_config_check(const struct group_config *c, struct err *err)
         return STATUS_INVALID;
     }
     enum status s = check_heartbeat("share", c->heartbeat_interval_ms, c->session_timeout_ms, err);
+    if (s != STATUS_OK) return s;
+    s = check_heartbeat("streams", c->streams.heartbeat_interval_ms, c->streams.session_timeout_ms,
+                        err);
     if (s != STATUS_OK) return s;
     return check_heartbeat("consumer", c->consumer_heartbeat_interval_ms,
                            c->consumer_session_timeout_ms, err);

@@ -16,7 +16,21 @@ enum share_offset_reset {
     SHARE_RESET_BY_DURATION, /* at the first record that is at most offset_reset_duration_ms old */
 };
 
+/* The settings of a streams group (KIP-1071). */
+struct streams_config {
+    int64_t session_timeout_ms, heartbeat_interval_ms; /* 0: not set */
+    int64_t initial_delay_ms, assignment_interval_ms, task_offset_interval_ms;
+    int64_t standbys, warmups, acceptable_lag;
+    char tags[LIMIT_TOPIC_NAME + 1]; /* see streams_config_tags */
+};
+enum { STREAMS_SESSION_TIMEOUT_MS = 45000, STREAMS_HEARTBEAT_INTERVAL_MS = 5000 };
+#define STREAMS_ASSIGNOR "sticky"
+
+/* Splits streams.rack.aware.assignment.tags into its names, and returns their number. */
+size_t streams_config_tags(const struct streams_config *c, struct slice out[LIMIT_STREAMS_TAGS]);
+
 struct group_config {
+    struct streams_config streams;
     /* Of a consumer protocol group (KIP-848). 0: the broker's own setting applies. */
     int64_t consumer_session_timeout_ms, consumer_heartbeat_interval_ms;
     /* The rest is of a share group. */
@@ -51,6 +65,8 @@ size_t group_options_count(void);
 const struct group_option *group_option(size_t i);
 /* NULL if there is no such setting. */
 const struct group_option *group_option_find(struct slice name);
+/* The lowest feature level at which the setting can be stored. */
+int32_t group_option_feature_level(const struct group_option *option);
 
 /* Gives the value as it is stored and reported. Returns INVALID with the reason in `err`. */
 enum status group_value_parse(const struct group_option *option, struct slice input,

@@ -27,6 +27,7 @@ void health_of_outdated(struct problems *ps, const struct cluster_status_respons
 void health_of_listeners(struct problems *ps, const struct cluster_status_response *s);
 void health_of_certificates(struct problems *ps, const struct cluster_status_response *s);
 void health_of_topics(struct problems *ps, const struct cluster_status_response *s);
+void health_of_groups(struct problems *ps, const struct cluster_status_response *s);
 void health_of_mirrors(struct problems *ps, const struct cluster_status_response *s);
 void health_of_bucket(struct problems *ps, const struct cluster_status_response *s);
 void health_of_partitions(struct problems *ps, const struct cluster_status_response *s);

@@ -270,6 +270,16 @@ static const struct problem_row rows[PROBLEM_CODES] = {
         .page = "reference/queues.md",
     },
 
+    /* Groups. A fault of one application must not stop a rolling restart. */
+    [PROBLEM_STREAMS_GROUP_NOT_READY] = {
+        "streams_group_not_ready", PROBLEM_SEVERITY_WARNING, "group",
+        .meaning = "A Kafka Streams application cannot start: a topic is missing or has the wrong "
+                   "partition count, or the topology is invalid. It stays listed for five minutes "
+                   "after its last attempt.",
+        .remedy = "Correct what the message names, and start the application again.",
+        .page = "reference/streams-groups.md",
+    },
+
     /* Mirrors. They are warnings, so that a lost source does not stop a rolling restart. */
     [PROBLEM_MIRROR_SOURCE_UNREADABLE] = {
         "mirror_source_unreadable", PROBLEM_SEVERITY_WARNING, "mirror",

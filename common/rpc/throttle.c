@@ -141,8 +141,9 @@ static void charge_if_limited(struct throttle *t, struct request *r, enum quota_
 static bool is_exempt_from_time(int16_t api_key)
 {
     return api_key == API_HEARTBEAT || api_key == API_CONSUMER_GROUP_HEARTBEAT ||
-           api_key == SHARE_GROUP_HEARTBEAT || api_key == API_API_VERSIONS ||
-           api_key == API_SASL_HANDSHAKE || api_key == API_SASL_AUTHENTICATE;
+           api_key == SHARE_GROUP_HEARTBEAT || api_key == API_STREAMS_GROUP_HEARTBEAT ||
+           api_key == API_API_VERSIONS || api_key == API_SASL_HANDSHAKE ||
+           api_key == API_SASL_AUTHENTICATE;
 }
 
 static void stop_timing(struct throttle *t)

@@ -189,6 +189,22 @@ static bool add_strangers(struct status_answer *x, const struct session_facts *f
     return true;
 }
 
+static bool add_failing_groups(struct status_answer *x, const struct session_facts *f)
+{
+    struct failing_group_array *all = &x->a.failing_groups;
+    if (!f->is_alive || f->failing_groups.n == 0) return true;
+    if (all->n == 0)
+        all->at =
+            arena_array(x->arena, (size_t)x->a.brokers.n * LIMIT_FAILING_GROUPS, sizeof *all->at);
+    for (uint32_t i = 0; all->at != NULL && i < f->failing_groups.n; i++) {
+        struct failing_group *g = &all->at[all->n++];
+        g->group_id = arena_slice(x->arena, f->failing_groups.at[i].group_id);
+        g->reason = arena_slice(x->arena, f->failing_groups.at[i].reason);
+        if (slice_is_null(g->group_id) || slice_is_null(g->reason)) return false;
+    }
+    return all->at != NULL;
+}
+
 static bool add_session(struct status_answer *x, const struct strangers *running,
                         struct cluster_status_broker *to)
 {
@@ -208,7 +224,7 @@ static bool add_session(struct status_answer *x, const struct strangers *running
     to->size_bytes = f.size_bytes;
     to->is_shutting_down = f.is_shutting_down;
     to->is_access_stale = f.access_version != latest_access;
-    return add_strangers(x, &f, running, to);
+    return add_strangers(x, &f, running, to) && add_failing_groups(x, &f);
 }
 
 static const char *state_of(const struct broker_row *row, const struct cluster_status_broker *b)

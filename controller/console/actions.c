@@ -35,7 +35,7 @@ static const struct console_action actions[] = {
       .options = "partitions replication config", .is_change = true },
     { "topic/configure", .group = "topic", .command = "config", .options = "set unset",
       .is_change = true },
-    { "topic/grow", .group = "topic", .command = "grow", .is_change = true },
+    { "topic/grow", .group = "topic", .command = "grow", .options = "dry-run", .is_change = true },
     { "topic/trim", .group = "topic", .command = "trim", .options = "to partition dry-run",
       .is_change = true },
     { "topic/delete", .group = "topic", .command = "delete", .is_change = true },

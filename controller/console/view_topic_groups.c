@@ -5,7 +5,7 @@
 #include "common/config/internal_topic.h"
 #include "controller/cli/client/brokers.h"
 #include "controller/cli/client/scratch.h"
-#include "controller/cli/views/group_view.h"
+#include "controller/cli/views/streams_view.h"
 #include "controller/console/views.h"
 #include "proto/gen/api.h"
 #include "proto/gen/list_groups.h"
@@ -17,6 +17,7 @@ static const struct exchange list_groups = EXCHANGE(API_LIST_GROUPS, 5);
 static const struct exchange offset_fetch = EXCHANGE(API_OFFSET_FETCH, 8);
 static const struct exchange describe_classic = EXCHANGE(API_DESCRIBE_GROUPS, 5);
 static const struct exchange describe_consumer = EXCHANGE(API_CONSUMER_GROUP_DESCRIBE, 0);
+static const struct exchange describe_streams = EXCHANGE(API_STREAMS_GROUP_DESCRIBE, 1);
 static const struct exchange describe_share_offsets = EXCHANGE(API_DESCRIBE_SHARE_GROUP_OFFSETS, 0);
 
 struct search {
@@ -102,6 +103,19 @@ static void search_consumer_groups(struct search *s, struct string_array ids)
             note_assignments(s, r.groups.at[i].group_id, &facts);
 }
 
+static void search_streams_groups(struct search *s, struct string_array ids)
+{
+    struct streams_group_describe_request q = { .group_ids = ids };
+    struct streams_group_describe_response r;
+    struct group_facts facts;
+    search_committed_offsets(s, ids);
+    if (!ask(s, &describe_streams, &q, &r)) return;
+    for (uint32_t i = 0; i < r.groups.n; i++)
+        if (is_described(s, r.groups.at[i].error_code) &&
+            group_facts_of_streams(&r.groups.at[i], &s->cli->arena, &facts))
+            note_assignments(s, r.groups.at[i].group_id, &facts);
+}
+
 static void search_share_groups(struct search *s, struct string_array ids)
 {
     struct describe_share_group_offsets_group groups[BATCH_GROUPS];
@@ -125,6 +139,7 @@ static const struct group_type {
     { "classic", search_classic_groups },
     { "consumer", search_consumer_groups },
     { "share", search_share_groups },
+    { "streams", search_streams_groups },
 };
 
 static void search_type(struct search *s, const struct list_groups_group_array *groups,

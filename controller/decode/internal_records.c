@@ -9,6 +9,7 @@
 #include "proto/gen/coordinator_value.h"
 #include "proto/gen/mirror_mark.h"
 #include "proto/gen/share_group_value.h"
+#include "proto/gen/streams_value.h"
 #include "proto/gen/transaction_key.h"
 #include "proto/gen/transaction_value.h"
 
@@ -37,6 +38,11 @@ DEFINE_DUMP(share_group_value)
 DEFINE_DUMP(share_assignment_value)
 DEFINE_DUMP(share_topics_value)
 DEFINE_DUMP(regular_expression_value)
+DEFINE_DUMP(streams_group_value)
+DEFINE_DUMP(streams_member_value)
+DEFINE_DUMP(streams_tasks)
+DEFINE_DUMP(streams_assignment_value)
+DEFINE_DUMP(streams_topology)
 DEFINE_DUMP(mirror_mark_value)
 DEFINE_DUMP(transaction_key)
 DEFINE_DUMP(transaction_value)
@@ -57,6 +63,7 @@ static struct layout value_layout_of(struct slice key)
     case COORDINATOR_KEY_CONSUMER_GROUP: return (struct layout){ dump_consumer_group_value, 0, 0 };
     case COORDINATOR_KEY_CONSUMER_MEMBER:
         return (struct layout){ dump_consumer_member_value, 0, 0 };
+    case COORDINATOR_KEY_STREAMS_TARGET_EPOCH:
     case COORDINATOR_KEY_TARGET_ASSIGNMENT:
         return (struct layout){ dump_target_assignment_value, 0, 0 };
     case COORDINATOR_KEY_TARGET_MEMBER: return (struct layout){ dump_target_member_value, 0, 0 };
@@ -69,6 +76,12 @@ static struct layout value_layout_of(struct slice key)
     case COORDINATOR_KEY_SHARE_TOPICS: return (struct layout){ dump_share_topics_value, 0, 0 };
     case COORDINATOR_KEY_REGULAR_EXPRESSION:
         return (struct layout){ dump_regular_expression_value, 0, 0 };
+    case COORDINATOR_KEY_STREAMS_GROUP: return (struct layout){ dump_streams_group_value, 0, 0 };
+    case COORDINATOR_KEY_STREAMS_MEMBER: return (struct layout){ dump_streams_member_value, 0, 0 };
+    case COORDINATOR_KEY_STREAMS_TARGET: return (struct layout){ dump_streams_tasks, 0, 0 };
+    case COORDINATOR_KEY_STREAMS_ASSIGNMENT:
+        return (struct layout){ dump_streams_assignment_value, 0, 0 };
+    case COORDINATOR_KEY_STREAMS_TOPOLOGY: return (struct layout){ dump_streams_topology, 0, 0 };
     case COORDINATOR_KEY_MIRROR_MARK: return (struct layout){ dump_mirror_mark_value, 0, 0 };
     }
     return (struct layout){ 0 };

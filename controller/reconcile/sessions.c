@@ -33,6 +33,7 @@ struct report {
 };
 
 struct session {
+    struct arena failing_groups; /* holds facts.failing_groups */
     int32_t node_id;
     struct greeting greeting;
     bool is_registered, has_reported, is_alive;
@@ -114,10 +115,27 @@ static void forget_strangers(struct session *x)
     x->facts.strangers_n = 0;
 }
 
+static void keep_failing_groups(struct session *x, const struct failing_group_array *reported)
+{
+    struct failing_group_array *kept = &x->facts.failing_groups;
+    uint32_t n = reported->n < LIMIT_FAILING_GROUPS ? reported->n : LIMIT_FAILING_GROUPS;
+    arena_close(&x->failing_groups);
+    arena_init(&x->failing_groups, LIMIT_FAILING_GROUPS * KIB(2));
+    kept->n = 0;
+    if (n == 0 || !failing_group_array_init(kept, &x->failing_groups, n)) return;
+    for (kept->n = 0; kept->n < n; kept->n++) {
+        struct failing_group *g = &kept->at[kept->n];
+        g->group_id = arena_slice(&x->failing_groups, reported->at[kept->n].group_id);
+        g->reason = arena_slice(&x->failing_groups, reported->at[kept->n].reason);
+        if (slice_is_null(g->group_id) || slice_is_null(g->reason)) return;
+    }
+}
+
 static void session_free(struct sessions *s, struct session *x)
 {
     forget_reports(s, x);
     forget_strangers(x);
+    arena_close(&x->failing_groups);
     free(x->seen);
     free(x->led);
     HASH_DEL(s->by_node, x);
@@ -495,6 +513,7 @@ static void take_facts(struct session *x, const struct broker_heartbeat_request 
     f->access_version = q->access_version;
     f->disk_total_bytes = q->disk_total_bytes;
     f->is_shutting_down = q->is_shutting_down;
+    keep_failing_groups(x, &q->failing_groups);
     if (!q->is_full && q->strangers.n == 0) return;
     forget_strangers(x);
     size_t n = q->strangers.n < STRANGERS_MAX ? q->strangers.n : STRANGERS_MAX;

@@ -58,6 +58,7 @@ struct session_facts {
     uint64_t access_version; /* of the access tables that it enforces and has on disk */
     bool is_shutting_down;
     int32_t feature_level_max;
+    struct failing_group_array failing_groups;
     char **strangers;
     size_t strangers_n;
 };

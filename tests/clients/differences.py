@@ -25,6 +25,8 @@ LEFT_OUT = {
                      "DescribeTransactions", "ListTransactions"), "needs a live producer, so the scripted transactions compare it"),
     **dict.fromkeys(("ShareGroupHeartbeat", "ShareGroupDescribe", "ShareFetch", "ShareAcknowledge", "DescribeShareGroupOffsets",
                      "AlterShareGroupOffsets", "DeleteShareGroupOffsets"), "needs a live member, so the scripted share groups compare it"),
+    **dict.fromkeys(("StreamsGroupHeartbeat", "StreamsGroupDescribe", "StreamsGroupTopologyDescriptionUpdate"),
+                    "needs a live member, so streams_answers.py compares it"),
     **dict.fromkeys(("SaslHandshake", "SaslAuthenticate", "DescribeAcls", "CreateAcls", "DeleteAcls", "DescribeClientQuotas", "AlterClientQuotas",
                      "DescribeUserScramCredentials", "AlterUserScramCredentials"), "the compared clusters have no users or ACLs"),
 }

@@ -20,13 +20,14 @@ def test_settings_follow_the_source_and_an_unknown_one_is_named(tmp_path, start_
 
     target = start_cluster()
     settings = {"share.auto.offset.reset": "earliest", "errors.deadletterqueue.topic.name": "dlq.jobs",
-                "streams.num.standby.replicas": "1"}
+                "streams.num.standby.replicas": "1", "consumer.assignment.interval.ms": "500"}
     with Source(tmp_path / "kafka") as source:
         source.create_topic("jobs")
         alter(source, SET, settings)
         target.flotilla("mirror", "create", "old", source.bootstrap, "--wait", *PATIENCE)
         eventually("the settings arrive", lambda: has(r"reset +earliest") and has(r"name +dlq\.jobs"), TIMEOUT_S)
+        assert has(r"standby.replicas +1")
         eventually("the status names what is left out",
-                   lambda: "streams.num.standby.replicas" in str(target.ask("mirror", "status", "old")), TIMEOUT_S)
+                   lambda: "consumer.assignment.interval.ms" in str(target.ask("mirror", "status", "old")), TIMEOUT_S)
         alter(source, DELETE, settings)
         eventually("the settings go", lambda: has(r"reset +latest") and not has(r"dlq\.jobs"), TIMEOUT_S, pause=1)

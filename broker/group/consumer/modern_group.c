@@ -65,7 +65,7 @@ static void count_protocols(struct modern_group *g, const struct modern_member *
 }
 
 /* The group keeps counts of its members' metadata, so that no request has to visit all members. */
-static void index_metadata(struct modern_group *g, struct modern_member *m)
+void modern_index(struct modern_group *g, struct modern_member *m)
 {
     if (m->instance_id.n > 0)
         HASH_ADD_KEYPTR(hh_instance, g->by_instance, m->instance_id.at, m->instance_id.n, m);
@@ -78,7 +78,7 @@ static void index_metadata(struct modern_group *g, struct modern_member *m)
     modern_pattern_unref(g, before);
 }
 
-static void unindex_metadata(struct modern_group *g, struct modern_member *m)
+void modern_unindex(struct modern_group *g, struct modern_member *m)
 {
     if (m->instance_id.n > 0) HASH_DELETE(hh_instance, g->by_instance, m);
     if (m->assignor.n > 0) name_counts_remove(&g->assignor_votes, m->assignor);
@@ -89,16 +89,16 @@ static void unindex_metadata(struct modern_group *g, struct modern_member *m)
 bool modern_update(struct modern_group *g, struct modern_member *m,
                    const struct consumer_member_value *said)
 {
-    unindex_metadata(g, m);
+    modern_unindex(g, m);
     bool is_changed = modern_member_say(m, said);
-    index_metadata(g, m);
+    modern_index(g, m);
     return is_changed;
 }
 
 void modern_insert(struct modern_group *g, struct modern_member *m)
 {
     HASH_ADD_KEYPTR(hh, g->by_id, m->id.at, m->id.n, m);
-    index_metadata(g, m);
+    modern_index(g, m);
     list_push_back(&g->members, &m->node);
 }
 
@@ -129,8 +129,8 @@ static void take_out(struct modern_group *g, struct modern_member *m)
     modern_release(g, m);
     deadlines_disarm(&g->alarms, &m->silence.deadline);
     deadlines_disarm(&g->alarms, &m->revocation.deadline);
-    unindex_metadata(g, m);
-    modern_pattern_unref(g, m->pattern);
+    modern_unindex(g, m);
+    g->protocol->close_member(g, m);
     list_remove(&m->changed_node);
     list_remove(&m->sent_node);
     HASH_DELETE(hh, g->by_id, m);
@@ -142,6 +142,13 @@ void modern_remove(struct modern_group *g, struct modern_member *m)
 {
     bury(g, m->id);
     take_out(g, m);
+}
+
+void modern_group_remove_all(struct modern_group *g)
+{
+    if (g->by_id == NULL) return;
+    LIST_FOR_EACH_SAFE(node, &g->members) modern_remove(g, member_at(node));
+    modern_raise(g, MODERN_MEMBER_LEFT, SLICE_NULL);
 }
 
 void modern_raise(struct modern_group *g, enum modern_reason reason, struct slice who)
@@ -234,21 +241,24 @@ void modern_arm(struct modern_group *g, struct modern_alarm *a, uint64_t at_ms,
     deadlines_arm(&g->alarms, &a->deadline, at_ms);
 }
 
+static struct modern_timing own_timing(const struct modern_group *g)
+{
+    return g->protocol->timing(cluster_group_config(g->all->cluster, buf_slice(g->name)));
+}
+
 static int32_t session_timeout_ms(const struct modern_group *g)
 {
-    int64_t own_ms =
-        cluster_group_config(g->all->cluster, buf_slice(g->name))->consumer_session_timeout_ms;
+    int64_t own_ms = own_timing(g).session_timeout_ms;
     return own_ms > 0 ? (int32_t)own_ms : g->all->session_timeout_ms;
 }
 
 int32_t modern_heartbeat_interval_ms(const struct modern_group *g)
 {
-    const struct group_config *own = cluster_group_config(g->all->cluster, buf_slice(g->name));
+    struct modern_timing own = own_timing(g);
     int32_t session_ms = session_timeout_ms(g), third_ms = session_ms / 3;
-    if (own->consumer_heartbeat_interval_ms > 0 && own->consumer_heartbeat_interval_ms < session_ms)
-        return (int32_t)own->consumer_heartbeat_interval_ms;
-    if (own->consumer_session_timeout_ms > 0 && third_ms < g->all->heartbeat_interval_ms)
-        return third_ms;
+    if (own.heartbeat_interval_ms > 0 && own.heartbeat_interval_ms < session_ms)
+        return (int32_t)own.heartbeat_interval_ms;
+    if (own.session_timeout_ms > 0 && third_ms < g->all->heartbeat_interval_ms) return third_ms;
     return g->all->heartbeat_interval_ms;
 }
 
@@ -299,11 +309,18 @@ void modern_group_tick(struct modern_group *g, uint64_t now_ms)
 
 struct modern_group *modern_group_new(struct modern_groups *all, struct slice name)
 {
-    struct modern_group *g = calloc(1, sizeof *g);
+    return modern_create(all, &modern_consumer_protocol, name);
+}
+
+struct modern_group *modern_create(struct modern_groups *all,
+                                   const struct modern_protocol *protocol, struct slice name)
+{
+    struct modern_group *g = calloc(1, protocol->group_bytes);
     ASSERT(g != NULL);
     ASSERT(all->session_timeout_ms > 0);
     g->all = all;
-    if (all->account != NULL) account_add(all->account, sizeof *g);
+    g->protocol = protocol;
+    if (all->account != NULL) account_add(all->account, g->protocol->group_bytes);
     g->name = buf_copy(all->account, name);
     g->epoch = 1;
     g->is_epoch_changed = true; /* there is no record of it */
@@ -327,9 +344,9 @@ void modern_group_free(struct modern_group *g)
     for (uint32_t i = 0; i < g->gone_n; i++) buf_unref(g->gone[i]);
     free(g->gone);
     deadlines_close(&g->alarms);
-    modern_scan_free(g);
+    g->protocol->close_group(g);
     buf_unref(g->name);
-    if (g->all->account != NULL) account_subtract(g->all->account, sizeof *g);
+    if (g->all->account != NULL) account_subtract(g->all->account, g->protocol->group_bytes);
     free(g);
 }
 

@@ -33,8 +33,10 @@
     X(MEMBER_SILENT, "member_silent")   /* no heartbeat in its session */                          \
     X(MEMBER_CHANGED, "member_changed") /* it reads something else */                              \
     X(PARTITIONS_NOT_REVOKED,                                                                      \
-      "partitions_not_revoked")         /* in its rebalance timeout: the member is out */          \
-    X(TOPICS_CHANGED, "topics_changed") /* they have other partitions, or came, or went */
+      "partitions_not_revoked")             /* in its rebalance timeout: the member is out */      \
+    X(TOPICS_CHANGED, "topics_changed")     /* they have other partitions, or came, or went */     \
+    X(SETTINGS_CHANGED, "settings_changed") /* only in streams groups, like the next */            \
+    X(TASK_WARMED_UP, "task_warmed_up")
 
 enum modern_reason {
 #define X(name, word) MODERN_##name,
@@ -42,6 +44,9 @@ enum modern_reason {
 #undef X
         MODERN_REASONS
 };
+enum {
+    MODERN_COMMON_REASONS = MODERN_SETTINGS_CHANGED
+}; /* those before it occur in every protocol */
 const char *modern_reason_word(enum modern_reason reason);
 
 /* What the consumer groups of one coordinator have in common. */
@@ -64,6 +69,10 @@ struct modern_group *modern_group_load(struct modern_groups *all, const struct l
 void modern_group_store_all(struct modern_group *g);
 /* Whether the ledger has one of this protocol. */
 bool modern_group_is_stored(const struct ledger_group *g);
+/* Whether the group's protocol stores records of this kind. A streams group extends this struct. */
+bool modern_group_stores(const struct modern_group *g, enum coordinator_key_kind kind);
+/* Removes every member, and raises the epoch if there was one. (*) */
+void modern_group_remove_all(struct modern_group *g);
 /* It is led elsewhere now, or gone: whoever waits is told so. (*) */
 void modern_group_end(struct modern_group *g, enum kafka_error why);
 /* Nobody waits any more. */

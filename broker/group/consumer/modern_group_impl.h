@@ -1,10 +1,10 @@
 /* modern_group_impl -- the inside of struct modern_group, for the files of this noun alone:
  * modern_group.c (members and their time), modern_heartbeat.c (what a member asks), modern_target.c (who
- * shall have what), modern_pattern.c, modern_store.c. */
+ * shall have what), modern_pattern.c, modern_store.c; and for the protocols in modern_protocol.h. */
 #ifndef FLOTILLA_BROKER_GROUP_CONSUMER_MODERN_GROUP_IMPL_H
 #define FLOTILLA_BROKER_GROUP_CONSUMER_MODERN_GROUP_IMPL_H
 
-#include "broker/group/consumer/modern_group.h"
+#include "broker/group/consumer/modern_protocol.h"
 #include "common/base/assert.h"
 #include "common/base/limits.h"
 
@@ -17,6 +17,7 @@ struct modern_holding {
 
 struct modern_group {
     struct modern_groups *all;
+    const struct modern_protocol *protocol;
     struct buf *name;
     int32_t epoch, target_epoch;
     uint64_t topics_hash;    /* of what is read: other partitions, another epoch */
@@ -45,7 +46,7 @@ struct modern_group {
     bool is_epoch_changed, is_target_changed;
     bool is_epoch_sent, is_target_sent; /* with the last store */
     struct list changed, sent;          /* members that go into the next store; were in the last */
-    uint64_t store_next;
+    uint64_t store_next, store_committed;
     struct buf **gone; /* ids of members that are no more, since the last store that went well */
     uint32_t gone_n, gone_capacity;
     uint32_t gone_stored; /* of them in the store that runs */
@@ -53,6 +54,11 @@ struct modern_group {
 };
 
 /* modern_group.c */
+struct modern_group *modern_create(struct modern_groups *all,
+                                   const struct modern_protocol *protocol, struct slice name);
+/* Call these around a change of the metadata of a member that is in the group. */
+void modern_unindex(struct modern_group *g, struct modern_member *m);
+void modern_index(struct modern_group *g, struct modern_member *m);
 struct modern_member *modern_find(const struct modern_group *g, struct slice id);
 struct modern_member *modern_find_instance(const struct modern_group *g, struct slice instance);
 void modern_insert(struct modern_group *g, struct modern_member *m);
@@ -76,10 +82,35 @@ const struct modern_member *modern_holder(const struct modern_group *g, struct t
 void modern_hold(struct modern_group *g, const struct modern_member *m);
 void modern_release(struct modern_group *g, const struct modern_member *m);
 
-/* modern_heartbeat.c: what all members' requests have in common, whichever protocol they speak.
- *
- * Told when all that it tells is committed. */
+/* modern_membership.c */
+enum { MODERN_JOINS = 0 }; /* the member epoch of a join */
+
+/* The sender of a heartbeat, and why it is rejected. */
+struct modern_sender {
+    struct slice member_id, instance_id;
+    int32_t epoch;
+    struct arena *arena; /* for the message */
+    enum kafka_error error;
+    const char *message;
+};
+/* Returns NULL, or the message for INVALID_REQUEST. */
+const char *modern_check_ids(const struct modern_sender *s, struct slice group_id,
+                             struct slice rack_id);
+/* Returns NULL if the sender is rejected. A new member is not in the group until modern_insert. */
+struct modern_member *modern_admit(struct modern_group *g, struct modern_sender *s, bool *is_new);
+/* The previous epoch passes if `may_retry`: the member uses only what is still its own. */
+bool modern_check_epoch(struct modern_sender *s, const struct modern_member *m, bool may_retry);
+void modern_reject_for_memory(struct modern_sender *s);
+/* For a negative epoch. It frees the member, unless that leaves temporarily. */
+void modern_depart(struct modern_group *g, const struct modern_sender *s, struct modern_member *m);
+void modern_enter(struct modern_group *g, struct modern_member *m, enum modern_member_state state,
+                  int32_t epoch);
+/* Responds once everything in the response is committed. */
 void modern_answer(struct modern_group *g, struct classic_wait *w);
+/* For a rejection, which reveals no state. */
+void modern_answer_now(struct modern_group *g, struct classic_wait *w);
+
+/* modern_heartbeat.c: what the requests of consumer and classic members have in common. */
 /* `now` is what it says of itself, `before` what it said. True: it wants partitions of other topics. */
 bool modern_listen(struct modern_group *g, struct modern_member *m, bool is_new,
                    const struct consumer_member_value *before,
@@ -119,6 +150,12 @@ void modern_arm(struct modern_group *g, struct modern_alarm *a, uint64_t at_ms,
                 void (*ring)(struct modern_group *g, struct modern_alarm *a, uint64_t now_ms));
 
 /* modern_store.c */
+/* Fills a new group from its records. Members whose records are incomplete are removed. */
+void modern_load(struct modern_group *g, const struct ledger_group *stored, uint64_t now_ms);
+/* For load_value. It adds the member if this is its first record. */
+struct modern_member *modern_load_member(struct modern_group *g, struct slice id);
+/* For load_value: modern_hold, unless the stored assignment conflicts with another. */
+void modern_load_holdings(struct modern_group *g, struct modern_member *m);
 void modern_want_store(struct modern_group *g);
 /* Queues the member for the next store. Call it whenever one of its is_*_changed flags is set. */
 void modern_changed(struct modern_group *g, struct modern_member *m);

@@ -16,14 +16,13 @@
 #include "broker/group/core/subscription.h"
 #include "broker/group/core/topic_pattern.h"
 
-enum { JOINS = 0, LEAVES = -1 };
+static struct modern_sender sender_of(const struct consumer_group_heartbeat_request *q,
+                                      struct arena *a)
+{
+    return (struct modern_sender){ q->member_id, q->instance_id, q->member_epoch, .arena = a };
+}
 
 /* ---- what makes sense at all ------------------------------------------------------------------- */
-
-static bool is_empty(struct slice s)
-{
-    return !slice_is_null(s) && s.n == 0;
-}
 
 static const char *check_join(const struct consumer_group_heartbeat_request *q)
 {
@@ -39,15 +38,11 @@ static const char *check_join(const struct consumer_group_heartbeat_request *q)
 
 static const char *check_sense(const struct consumer_group_heartbeat_request *q, int16_t version)
 {
-    bool makes_id = version == 0 && q->member_epoch == JOINS; /* we do, for it */
-    if (q->group_id.n == 0) return "GroupId can't be empty.";
-    if (is_empty(q->instance_id)) return "InstanceId can't be empty.";
-    if (is_empty(q->rack_id)) return "RackId can't be empty.";
-    if (q->member_id.n == 0 && !makes_id) return "MemberId can't be empty.";
-    if (q->member_epoch < MODERN_LEFT_FOR_A_WHILE) return "MemberEpoch is invalid.";
-    if (q->member_epoch == MODERN_LEFT_FOR_A_WHILE && slice_is_null(q->instance_id))
-        return "InstanceId can't be null.";
-    return q->member_epoch == JOINS ? check_join(q) : NULL;
+    struct modern_sender s = sender_of(q, NULL);
+    if (version == 0 && q->member_epoch == MODERN_JOINS) s.member_id = slice_of_text("generated");
+    const char *text = modern_check_ids(&s, q->group_id, q->rack_id);
+    if (text != NULL) return text;
+    return q->member_epoch == MODERN_JOINS ? check_join(q) : NULL;
 }
 
 size_t modern_names_bytes(const struct string_array *names)
@@ -98,24 +93,13 @@ enum kafka_error modern_heartbeat_check(const struct consumer_group_heartbeat_re
 
 /* ---- answers ----------------------------------------------------------------------------------- */
 
-/* Now, if all that it tells is committed; else with the store that is next, or the last one under way. */
-void modern_answer(struct modern_group *g, struct classic_wait *w)
-{
-    bool is_stored = !g->wants_store && !g->is_storing;
-    w->store = g->wants_store ? g->store_next : g->store_next - 1;
-    w->member = NULL;
-    list_init(&w->node);
-    list_push_back(is_stored ? &g->answered : &g->waiting, &w->node);
-}
-
 static void refuse(struct modern_group *g, struct modern_heartbeat *h, enum kafka_error why,
                    const char *text)
 {
     consumer_group_heartbeat_response_init(&h->a);
     h->a.error_code = (int16_t)why;
     h->a.error_message = slice_of_text(text);
-    list_init(&h->wait.node);
-    list_push_back(&g->answered, &h->wait.node);
+    modern_answer_now(g, &h->wait);
 }
 
 /* What it can use now, in the request's memory. False: over its budget. */
@@ -161,107 +145,6 @@ static bool uses_only(const modern_owned *owned, const struct partition_set *set
                                                            owned->at[i].partitions.at[j])))
                 return false;
     return !owned->is_null;
-}
-
-/* One that says its epoch of before may have missed the answer that told it the new one: no harm, if it
- * uses only what is its own. */
-static bool is_epoch_right(struct modern_group *g, struct modern_heartbeat *h,
-                           const struct modern_member *m)
-{
-    int32_t said = h->q->member_epoch;
-    if (said == JOINS || said == m->epoch) return true;
-    if (said == m->previous_epoch && said < m->epoch &&
-        uses_only(&h->q->topic_partitions, &m->assigned))
-        return true;
-    refuse(
-        g, h, KAFKA_FENCED_MEMBER_EPOCH,
-        arena_printf(h->arena,
-                     "The consumer group member has a %s member epoch (%d) than the one known by "
-                     "the group coordinator (%d). The member must abandon all its partitions and "
-                     "rejoin.",
-                     said > m->epoch ? "greater" : "smaller", said, m->epoch));
-    return false;
-}
-
-static void refuse_stranger(struct modern_group *g, struct modern_heartbeat *h)
-{
-    char id[TRACE_ESCAPED_SIZE], name[TRACE_ESCAPED_SIZE];
-    refuse(g, h, KAFKA_UNKNOWN_MEMBER_ID,
-           arena_printf(h->arena, "Member %s is not a member of group %s.",
-                        trace_escape(h->q->member_id, id), trace_escape(buf_slice(g->name), name)));
-}
-
-static void refuse_for_memory(struct modern_group *g, struct modern_heartbeat *h)
-{
-    refuse(g, h, KAFKA_GROUP_MAX_SIZE_REACHED,
-           "The coordinator has reached its memory limit for group members. Remove unused "
-           "consumers, or subscribe to fewer topics.");
-}
-
-static struct modern_member *make(struct modern_group *g, struct modern_heartbeat *h)
-{
-    if (HASH_COUNT(g->by_id) >= g->all->members_max) {
-        refuse(g, h, KAFKA_GROUP_MAX_SIZE_REACHED,
-               arena_printf(h->arena,
-                            "The group has reached its limit of %u members. Remove members, or "
-                            "raise the brokers' group.max.size.",
-                            g->all->members_max));
-        return NULL;
-    }
-    if (g->all->account != NULL && account_is_full(g->all->account)) {
-        refuse_for_memory(g, h);
-        return NULL;
-    }
-    return modern_member_new(g->all->account, h->q->member_id);
-}
-
-/* The member that holds this instance id, or NULL, answered: somebody else has it, or nobody. */
-static struct modern_member *find_static(struct modern_group *g, struct modern_heartbeat *h)
-{
-    char id[TRACE_ESCAPED_SIZE], instance[TRACE_ESCAPED_SIZE], other[TRACE_ESCAPED_SIZE];
-    struct modern_member *m = modern_find_instance(g, h->q->instance_id);
-    bool joins = h->q->member_epoch == JOINS;
-    if (m == NULL) {
-        refuse_stranger(g, h);
-        return NULL;
-    }
-    if (slice_equal(m->id, h->q->member_id)) return m;
-    /* A classic one does not say that it leaves: it is back with the new protocol. */
-    bool has_left = m->epoch == MODERN_LEFT_FOR_A_WHILE || m->is_classic;
-    if (joins && has_left && modern_find(g, h->q->member_id) == NULL) {
-        modern_rename(g, m, h->q->member_id);
-        return m;
-    }
-    trace_escape(h->q->member_id, id);
-    trace_escape(h->q->instance_id, instance);
-    trace_escape(m->id, other);
-    if (joins)
-        refuse(
-            g, h, KAFKA_UNRELEASED_INSTANCE_ID,
-            arena_printf(h->arena,
-                         "Static member %s with instance id %s cannot join the group because the "
-                         "instance id is owned by %s member.",
-                         id, instance, other));
-    else
-        refuse(g, h, KAFKA_FENCED_INSTANCE_ID,
-               arena_printf(h->arena,
-                            "Static member %s with instance id %s was fenced by member %s.", id,
-                            instance, other));
-    return NULL;
-}
-
-/* *is_new: it is not in the group yet. NULL: answered. */
-static struct modern_member *find(struct modern_group *g, struct modern_heartbeat *h, bool *is_new)
-{
-    bool joins = h->q->member_epoch == JOINS, is_static = !slice_is_null(h->q->instance_id);
-    bool is_known = is_static && (!joins || modern_find_instance(g, h->q->instance_id) != NULL);
-    struct modern_member *m = is_known ? find_static(g, h) : modern_find(g, h->q->member_id);
-    *is_new = m == NULL;
-    if (m != NULL) return m;
-    if (is_known) return NULL;
-    if (joins) return make(g, h);
-    refuse_stranger(g, h);
-    return NULL;
 }
 
 /* ---- 2 what does it say ------------------------------------------------------------------------ */
@@ -348,17 +231,6 @@ static struct step next_step(const struct modern_group *g, const struct modern_m
     return s;
 }
 
-static void enter(struct modern_group *g, struct modern_member *m, enum modern_member_state state,
-                  int32_t epoch)
-{
-    m->previous_epoch = m->epoch; /* also if that stays: it has said it, so it had been told */
-    m->epoch = epoch;
-    m->state = state;
-    m->is_assigned_changed = true;
-    modern_changed(g, m);
-    modern_want_store(g);
-}
-
 /* It still uses what it is to let go of, and does not read all of the rest any more. */
 static bool revoke_unread(struct modern_group *g, struct modern_member *m, uint64_t now_ms)
 {
@@ -374,7 +246,7 @@ static bool revoke_unread(struct modern_group *g, struct modern_member *m, uint6
     partition_set_move(&m->assigned, &keeps);
     modern_forget_revocation(g, m);
     modern_expect_revocation(g, m, now_ms);
-    enter(g, m, MODERN_UNREVOKED, m->epoch);
+    modern_enter(g, m, MODERN_UNREVOKED, m->epoch);
     return true;
 }
 
@@ -390,7 +262,7 @@ static bool reconcile(struct modern_group *g, struct modern_member *m, bool want
     if (m->state == MODERN_UNRELEASED && is_current && s.gets.n == 0 && s.waits) {
         partition_set_clear(&s.keeps); /* nothing is new, but that it knows its epoch */
         partition_set_clear(&s.revokes);
-        if (m->previous_epoch != m->epoch) enter(g, m, m->state, m->epoch);
+        if (m->previous_epoch != m->epoch) modern_enter(g, m, m->state, m->epoch);
         return false;
     }
     bool lets_go = uses_any(owned, &s.revokes);
@@ -403,7 +275,7 @@ static bool reconcile(struct modern_group *g, struct modern_member *m, bool want
         partition_set_move(&m->revoking, &s.revokes);
         partition_set_clear(&s.gets);
         modern_expect_revocation(g, m, now_ms);
-        enter(g, m, MODERN_UNREVOKED, m->epoch);
+        modern_enter(g, m, MODERN_UNREVOKED, m->epoch);
     } else {
         for (uint32_t i = 0; i < s.gets.n; i++) {
             s.gets.at[i].since = g->target_epoch;
@@ -412,7 +284,7 @@ static bool reconcile(struct modern_group *g, struct modern_member *m, bool want
         partition_set_sort(&m->assigned);
         partition_set_clear(&s.gets);
         partition_set_clear(&s.revokes);
-        enter(g, m, s.waits ? MODERN_UNRELEASED : MODERN_STABLE, g->target_epoch);
+        modern_enter(g, m, s.waits ? MODERN_UNRELEASED : MODERN_STABLE, g->target_epoch);
     }
     modern_hold(g, m);
     return is_other;
@@ -449,30 +321,6 @@ bool modern_advance(struct modern_group *g, struct modern_member *m, bool is_new
     return reconcile(g, m, wants_other, owned, now_ms);
 }
 
-/* ---- leaving ----------------------------------------------------------------------------------- */
-
-/* Its partitions stay its own for the rest of its session. */
-static void leave_for_a_while(struct modern_group *g, struct modern_member *m)
-{
-    modern_release(g, m);
-    partition_set_clear(&m->revoking);
-    modern_hold(g, m);
-    modern_forget_revocation(g, m);
-    enter(g, m, MODERN_STABLE, MODERN_LEFT_FOR_A_WHILE);
-}
-
-static void leave(struct modern_group *g, struct modern_heartbeat *h, struct modern_member *m)
-{
-    if (h->q->member_epoch == MODERN_LEFT_FOR_A_WHILE) {
-        leave_for_a_while(g, m);
-    } else {
-        modern_remove(g, m);
-        modern_raise(g, MODERN_MEMBER_LEFT, h->q->member_id);
-    }
-    h->a.member_epoch = h->q->member_epoch;
-    modern_answer(g, &h->wait);
-}
-
 /* With far too little memory nobody says more than before. */
 static bool says_more(const struct modern_group *g,
                       const struct consumer_group_heartbeat_request *q,
@@ -483,12 +331,20 @@ static bool says_more(const struct modern_group *g,
                m->said->size_bytes;
 }
 
+static bool may_continue(const struct modern_group *g, const struct modern_heartbeat *h,
+                         struct modern_sender *s, const struct modern_member *m)
+{
+    bool may_retry = s->epoch != m->epoch && uses_only(&h->q->topic_partitions, &m->assigned);
+    if (modern_check_epoch(s, m, may_retry) && says_more(g, h->q, m)) modern_reject_for_memory(s);
+    return s->error == KAFKA_NONE;
+}
+
 /* ---- all of it --------------------------------------------------------------------------------- */
 
 /* Everything that a request can say: its client has forgotten what it had heard. */
 static bool is_whole(const struct consumer_group_heartbeat_request *q)
 {
-    return q->member_epoch == JOINS ||
+    return q->member_epoch == MODERN_JOINS ||
            (q->rebalance_timeout_ms != -1 && !q->topic_partitions.is_null &&
             (!q->subscribed_topic_names.is_null || !slice_is_null(q->subscribed_topic_regex)));
 }
@@ -498,16 +354,17 @@ void modern_group_heartbeat(struct modern_group *g, struct modern_heartbeat *h, 
     bool is_new = false;
     h->wait.kind = MODERN_WAIT_HEARTBEAT;
     consumer_group_heartbeat_response_init(&h->a);
-    struct modern_member *m = find(g, h, &is_new);
-    if (m == NULL) return;
+    struct modern_sender s = sender_of(h->q, h->arena);
+    struct modern_member *m = modern_admit(g, &s, &is_new);
     h->a.member_id = h->q->member_id;
-    if (h->q->member_epoch < 0) {
-        leave(g, h, m);
+    if (m != NULL && s.epoch < 0) {
+        modern_depart(g, &s, m);
+        h->a.member_epoch = s.epoch;
+        modern_answer(g, &h->wait);
         return;
     }
-    if (!is_new && !is_epoch_right(g, h, m)) return;
-    if (!is_new && says_more(g, h->q, m)) {
-        refuse_for_memory(g, h);
+    if (m == NULL || (!is_new && !may_continue(g, h, &s, m))) {
+        refuse(g, h, s.error, s.message);
         return;
     }
     if (g->is_behind) modern_want_store(g); /* nothing is told that may not be stored */

@@ -9,10 +9,17 @@ enum { VERSION = 0 };
 
 struct modern_member *modern_member_new(struct account *account, struct slice id)
 {
-    struct modern_member *m = calloc(1, sizeof *m);
+    return modern_member_new_extended(account, id, sizeof(struct modern_member));
+}
+
+struct modern_member *modern_member_new_extended(struct account *account, struct slice id,
+                                                 size_t size_bytes)
+{
+    struct modern_member *m = calloc(1, size_bytes);
     ASSERT(m != NULL);
+    m->size_bytes = size_bytes;
     m->account = account;
-    if (account != NULL) account_add(account, sizeof *m);
+    if (account != NULL) account_add(account, m->size_bytes);
     m->instance_id = m->assignor = m->regex = SLICE_NULL;
     m->assignable_topics = -1;
     list_init(&m->node);
@@ -24,7 +31,7 @@ struct modern_member *modern_member_new(struct account *account, struct slice id
 
 void modern_member_free(struct modern_member *m)
 {
-    if (m->account != NULL) account_subtract(m->account, sizeof *m);
+    if (m->account != NULL) account_subtract(m->account, m->size_bytes);
     if (m->account != NULL && m->identity != NULL)
         account_subtract(m->account, sizeof *m->identity);
     free(m->identity);

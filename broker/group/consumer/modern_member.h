@@ -73,11 +73,15 @@ struct modern_member {
     UT_hash_handle hh, hh_instance;
     /* private */
     struct account *account;
+    size_t size_bytes;
     struct buf *id_bytes, *said;
     struct buf *shown; /* a classic one: its assignment, as it was told last */
 };
 
 struct modern_member *modern_member_new(struct account *account, struct slice id);
+/* The same at the start of a zeroed struct of that size. */
+struct modern_member *modern_member_new_extended(struct account *account, struct slice id,
+                                                 size_t size_bytes);
 void modern_member_free(struct modern_member *m);
 /* True: it says something that it had not said before. */
 bool modern_member_say(struct modern_member *m, const struct consumer_member_value *said);

@@ -7,7 +7,6 @@
 #include <stdlib.h>
 
 #include "broker/group/consumer/modern_group_impl.h"
-#include "proto/gen/consumer_value.h"
 
 enum { AGAIN_MS = 1000 };
 
@@ -29,149 +28,39 @@ bool modern_group_wants_store(const struct modern_group *g)
 
 /* ---- the records ------------------------------------------------------------------------------- */
 
-struct packing {
-    struct modern_group *g;
-    struct arena *a;
-    struct stored *records;
-    uint32_t n;
-    int64_t wall_ms;
-};
-
-static void *room(struct arena *a, size_t n, size_t size)
+void *modern_array(struct arena *a, size_t n, size_t size)
 {
     void *at = arena_array(a, n, size);
     ASSERT(at != NULL); /* bounded by the members that there may be */
     return at;
 }
 
-static void put(struct packing *p, struct coordinator_key key, const void *value)
+void modern_put(struct modern_packing *p, struct coordinator_key key, const void *value)
 {
     p->records[p->n++] = (struct stored){ key, value };
-}
-
-static struct coordinator_key key_of(struct packing *p, enum coordinator_key_kind kind,
-                                     struct slice member)
-{
-    struct coordinator_key key = { .kind = kind };
-    struct slice group = buf_slice(p->g->name);
-    if (kind == COORDINATOR_KEY_CONSUMER_MEMBER)
-        key.consumer_member = (struct coordinator_key_consumer_member){ group, member };
-    else if (kind == COORDINATOR_KEY_TARGET_MEMBER)
-        key.target_member = (struct coordinator_key_target_member){ group, member };
-    else
-        key.current_assignment = (struct coordinator_key_current_assignment){ group, member };
-    return key;
-}
-
-static void put_said(struct packing *p, const struct modern_member *m)
-{
-    struct consumer_member_value *v = room(p->a, 1, sizeof *v);
-    modern_member_said(m, p->a, v);
-    put(p, key_of(p, COORDINATOR_KEY_CONSUMER_MEMBER, m->id), v);
-}
-
-static void put_target(struct packing *p, const struct modern_member *m)
-{
-    struct target_member_value *v = room(p->a, 1, sizeof *v);
-    const struct partition_set *set = &m->target;
-    target_member_value_init(v);
-    v->topic_partitions.at = room(p->a, partition_set_topics(set), sizeof *v->topic_partitions.at);
-    for (uint32_t i = 0, n; i < set->n; i += n) {
-        struct target_member_value_topic *t = &v->topic_partitions.at[v->topic_partitions.n++];
-        n = partition_set_same_topic(set, i);
-        t->topic_id = set->at[i].topic_id;
-        t->partitions = (struct int32_array){ .at = room(p->a, n, sizeof(int32_t)), .n = n };
-        for (uint32_t j = 0; j < n; j++) t->partitions.at[j] = set->at[i + j].partition;
-    }
-    put(p, key_of(p, COORDINATOR_KEY_TARGET_MEMBER, m->id), v);
-}
-
-static struct current_assignment_value_partitions_array pack(struct packing *p,
-                                                             const struct partition_set *set)
-{
-    struct current_assignment_value_partitions_array out = {
-        .at = room(p->a, partition_set_topics(set), sizeof *out.at)
-    };
-    for (uint32_t i = 0, n; i < set->n; i += n) {
-        struct current_assignment_value_partitions *t = &out.at[out.n++];
-        n = partition_set_same_topic(set, i);
-        current_assignment_value_partitions_init(t);
-        t->topic_id = set->at[i].topic_id;
-        t->partitions = (struct int32_array){ .at = room(p->a, n, sizeof(int32_t)), .n = n };
-        t->assignment_epochs = (struct int32_array){ .at = room(p->a, n, sizeof(int32_t)), .n = n };
-        for (uint32_t j = 0; j < n; j++) {
-            t->partitions.at[j] = set->at[i + j].partition;
-            t->assignment_epochs.at[j] = set->at[i + j].since;
-        }
-    }
-    return out;
-}
-
-static void put_assigned(struct packing *p, const struct modern_member *m)
-{
-    struct current_assignment_value *v = room(p->a, 1, sizeof *v);
-    current_assignment_value_init(v);
-    v->member_epoch = m->epoch;
-    v->previous_member_epoch = m->previous_epoch;
-    v->state = (int8_t)m->state;
-    v->assigned_partitions = pack(p, &m->assigned);
-    v->partitions_pending_revocation = pack(p, &m->revoking);
-    put(p, key_of(p, COORDINATOR_KEY_CURRENT_ASSIGNMENT, m->id), v);
-}
-
-static void put_epochs(struct packing *p)
-{
-    struct slice name = buf_slice(p->g->name);
-    p->g->is_epoch_sent = p->g->is_epoch_changed;
-    p->g->is_target_sent = p->g->is_target_changed;
-    if (p->g->is_epoch_changed) {
-        struct consumer_group_value *v = room(p->a, 1, sizeof *v);
-        consumer_group_value_init(v);
-        v->epoch = p->g->epoch;
-        v->metadata_hash = (int64_t)p->g->topics_hash;
-        if (p->g->by_id == NULL) v->empty_since_ms = p->wall_ms;
-        put(p,
-            (struct coordinator_key){ .kind = COORDINATOR_KEY_CONSUMER_GROUP,
-                                      .consumer_group = { name } },
-            v);
-    }
-    if (p->g->is_target_changed) {
-        struct target_assignment_value *v = room(p->a, 1, sizeof *v);
-        target_assignment_value_init(v);
-        v->assignment_epoch = p->g->target_epoch;
-        put(p,
-            (struct coordinator_key){ .kind = COORDINATOR_KEY_TARGET_ASSIGNMENT,
-                                      .target_assignment = { name } },
-            v);
-    }
-    p->g->is_epoch_changed = p->g->is_target_changed = false;
 }
 
 /* An id may come again: so those who went are first. */
 uint64_t modern_group_store(struct modern_group *g, int64_t wall_ms, struct arena *a,
                             struct stored **records, uint32_t *n)
 {
-    struct packing p = { .g = g, .a = a, .wall_ms = wall_ms };
+    struct modern_packing p = { .g = g, .a = a, .wall_ms = wall_ms };
     size_t members = g->gone_n;
     ASSERT(modern_group_wants_store(g));
     g->wants_store = false;
     g->is_storing = true;
     LIST_FOR_EACH(node, &g->changed) members++;
-    p.records = room(a, 2 + 3 * members, sizeof *p.records);
-    for (uint32_t i = 0; i < g->gone_n; i++) {
-        struct slice id = buf_slice(g->gone[i]);
-        put(&p, key_of(&p, COORDINATOR_KEY_CURRENT_ASSIGNMENT, id), NULL);
-        put(&p, key_of(&p, COORDINATOR_KEY_TARGET_MEMBER, id), NULL);
-        put(&p, key_of(&p, COORDINATOR_KEY_CONSUMER_MEMBER, id), NULL);
-    }
+    p.records = modern_array(a, MODERN_RECORDS_EACH * (1 + members), sizeof *p.records);
+    for (uint32_t i = 0; i < g->gone_n; i++) g->protocol->put_tombstones(&p, buf_slice(g->gone[i]));
     g->gone_stored = g->gone_n;
-    put_epochs(&p);
+    g->protocol->put_group(&p);
+    g->is_epoch_sent = g->is_epoch_changed;
+    g->is_target_sent = g->is_target_changed;
+    g->is_epoch_changed = g->is_target_changed = false;
     for (struct list *node; (node = list_pop_front(&g->changed)) != NULL;) {
         struct modern_member *m = LIST_ENTRY(node, struct modern_member, changed_node);
         list_push_back(&g->sent, &m->sent_node);
-        if (m->is_said_changed) put_said(&p, m);
-        if (m->is_target_changed) put_target(&p, m);
-        if (m->is_assigned_changed) put_assigned(&p, m);
+        g->protocol->put_member(&p, m);
         m->is_said_sent = m->is_said_changed;
         m->is_target_sent = m->is_target_changed;
         m->is_assigned_sent = m->is_assigned_changed;
@@ -219,15 +108,10 @@ static void change_again(struct modern_group *g)
     }
 }
 
-static void fail(struct classic_wait *w, enum kafka_error error)
+static void fail(const struct modern_group *g, struct classic_wait *w, enum kafka_error error)
 {
     switch (w->kind) {
-    case MODERN_WAIT_HEARTBEAT: {
-        struct modern_heartbeat *h = CONTAINER_OF(w, struct modern_heartbeat, wait);
-        consumer_group_heartbeat_response_init(&h->a);
-        h->a.error_code = (int16_t)error;
-        return;
-    }
+    case MODERN_WAIT_HEARTBEAT: g->protocol->fail_heartbeat(w, error); return;
     case CLASSIC_WAIT_JOIN: {
         struct classic_join *j = CONTAINER_OF(w, struct classic_join, wait);
         join_group_response_init(&j->a);
@@ -262,6 +146,7 @@ void modern_group_stored(struct modern_group *g, uint64_t number, enum kafka_err
     ASSERT(g->is_storing && number + 1 == g->store_next);
     g->is_storing = false;
     if (error == KAFKA_NONE) {
+        g->store_committed = number;
         forget_gone(g);
     } else {
         change_again(g);
@@ -271,7 +156,7 @@ void modern_group_stored(struct modern_group *g, uint64_t number, enum kafka_err
     while (!list_is_empty(&g->sent)) list_pop_front(&g->sent);
     while (!list_is_empty(&g->waiting) && wait_at(g->waiting.next)->store <= number) {
         struct classic_wait *w = wait_at(list_pop_front(&g->waiting));
-        if (error != KAFKA_NONE) fail(w, error);
+        if (error != KAFKA_NONE) fail(g, w, error);
         list_push_back(&g->answered, &w->node);
     }
 }
@@ -291,62 +176,25 @@ void modern_group_end(struct modern_group *g, enum kafka_error why)
 {
     while (!list_is_empty(&g->waiting)) {
         struct classic_wait *w = wait_at(list_pop_front(&g->waiting));
-        fail(w, why);
+        fail(g, w, why);
         list_push_back(&g->answered, &w->node);
     }
 }
 
 /* ---- a new coordinator goes on ----------------------------------------------------------------- */
 
-bool modern_group_is_stored(const struct ledger_group *g)
+bool modern_group_stores(const struct modern_group *g, enum coordinator_key_kind kind)
 {
-    if (g == NULL) return false;
-    struct coordinator_key key = { .kind = COORDINATOR_KEY_CONSUMER_GROUP,
-                                   .consumer_group = { g->id } };
-    return !slice_is_null(ledger_value(g, &key));
+    return g->protocol->stores(kind);
 }
 
-static struct modern_member *member_of(struct modern_group *g, struct slice id)
+struct modern_member *modern_load_member(struct modern_group *g, struct slice id)
 {
     struct modern_member *m = modern_find(g, id);
     if (m != NULL) return m;
-    m = modern_member_new(g->all->account, id);
+    m = modern_member_new_extended(g->all->account, id, g->protocol->member_bytes);
     modern_insert(g, m);
     return m;
-}
-
-static void load_said(struct modern_group *g, struct slice id,
-                      const struct consumer_member_value *v)
-{
-    modern_update(g, member_of(g, id), v);
-}
-
-static void load_target(struct modern_group *g, struct slice id,
-                        const struct target_member_value *v)
-{
-    struct modern_member *m = member_of(g, id);
-    for (uint32_t i = 0; i < v->topic_partitions.n; i++)
-        for (uint32_t j = 0; j < v->topic_partitions.at[i].partitions.n; j++)
-            partition_set_add(&m->target,
-                              topic_partition_of(v->topic_partitions.at[i].topic_id,
-                                                 v->topic_partitions.at[i].partitions.at[j]));
-    partition_set_sort(&m->target);
-}
-
-/* Who wrote no epochs meant that of the member: nothing older is taken. */
-static void unpack(const struct current_assignment_value_partitions_array *from,
-                   int32_t member_epoch, struct partition_set *to)
-{
-    for (uint32_t i = 0; i < from->n; i++) {
-        const struct current_assignment_value_partitions *t = &from->at[i];
-        bool has_epochs = t->assignment_epochs.n == t->partitions.n;
-        for (uint32_t j = 0; j < t->partitions.n; j++) {
-            struct topic_partition p = topic_partition_of(t->topic_id, t->partitions.at[j]);
-            p.since = has_epochs ? t->assignment_epochs.at[j] : member_epoch;
-            partition_set_add(to, p);
-        }
-    }
-    partition_set_sort(to);
 }
 
 static bool is_held(const struct modern_group *g, const struct partition_set *set)
@@ -364,53 +212,14 @@ static bool keeps_what_it_revokes(const struct modern_member *m)
 }
 
 /* Without an epoch it is as one that was erased: two of whom only one may have a partition are too many. */
-static void load_assigned(struct modern_group *g, struct slice id,
-                          const struct current_assignment_value *v)
+void modern_load_holdings(struct modern_group *g, struct modern_member *m)
 {
-    struct modern_member *m = member_of(g, id);
-    m->epoch = v->member_epoch;
-    m->previous_epoch = v->previous_member_epoch;
-    m->state = (enum modern_member_state)v->state;
-    unpack(&v->assigned_partitions, m->epoch, &m->assigned);
-    unpack(&v->partitions_pending_revocation, m->epoch, &m->revoking);
     if (is_held(g, &m->assigned) || is_held(g, &m->revoking) || keeps_what_it_revokes(m)) {
         partition_set_clear(&m->assigned);
         partition_set_clear(&m->revoking);
         m->epoch = 0;
     }
     modern_hold(g, m);
-}
-
-static void load_value(struct modern_group *g, const struct coordinator_key *key,
-                       const union stored_value *v)
-{
-    switch (key->kind) {
-    case COORDINATOR_KEY_CONSUMER_GROUP:
-        g->epoch = v->modern.epoch;
-        g->topics_hash = (uint64_t)v->modern.metadata_hash;
-        return;
-    case COORDINATOR_KEY_TARGET_ASSIGNMENT:
-        g->target_epoch = v->target_epoch.assignment_epoch;
-        return;
-    case COORDINATOR_KEY_CONSUMER_MEMBER:
-        load_said(g, key->consumer_member.member_id, &v->said);
-        return;
-    case COORDINATOR_KEY_TARGET_MEMBER:
-        load_target(g, key->target_member.member_id, &v->target);
-        return;
-    case COORDINATOR_KEY_CURRENT_ASSIGNMENT:
-        load_assigned(g, key->current_assignment.member_id, &v->assigned);
-        return;
-    case COORDINATOR_KEY_OFFSET_COMMIT:
-    case COORDINATOR_KEY_GROUP_METADATA:
-    case COORDINATOR_KEY_SHARE_MEMBER:
-    case COORDINATOR_KEY_SHARE_GROUP:
-    case COORDINATOR_KEY_SHARE_ASSIGNMENT:
-    case COORDINATOR_KEY_SHARE_TOPICS:
-    case COORDINATOR_KEY_MIRROR_MARK:
-    case COORDINATOR_KEY_REGULAR_EXPRESSION: return; /* not ours, or looked at anew */
-    }
-    UNREACHABLE();
 }
 
 /* False: it cannot be read, and is as one that was erased. */
@@ -424,26 +233,18 @@ static bool load_record(struct modern_group *g, const struct ledger_record *r)
     ASSERT(reader_done(&rd) == STATUS_OK); /* the ledger has looked */
     arena_init(&a, LIMIT_REQUEST_ARENA_BYTES);
     enum status s = stored_value_decode(key.kind, r->value, &a, &v);
-    if (s == STATUS_OK && key.kind == COORDINATOR_KEY_CURRENT_ASSIGNMENT &&
-        (v.assigned.state < MODERN_STABLE || v.assigned.state > MODERN_UNRELEASED))
-        s = STATUS_MALFORMED;
-    if (s == STATUS_OK)
-        load_value(g, &key, &v);
-    else
-        stored_say_unread(g->all->trace, &key, s);
+    if (s == STATUS_OK && !g->protocol->load_value(g, &key, &v)) s = STATUS_MALFORMED;
+    if (s != STATUS_OK) stored_say_unread(g->all->trace, &key, s);
     arena_close(&a);
     return s == STATUS_OK;
 }
 
-struct modern_group *modern_group_load(struct modern_groups *all, const struct ledger_group *stored,
-                                       uint64_t now_ms)
+void modern_load(struct modern_group *g, const struct ledger_group *stored, uint64_t now_ms)
 {
-    struct modern_group *g = modern_group_new(all, stored->id);
     bool is_whole = true;
     g->is_epoch_changed = false;
     for (const struct ledger_record *r = NULL; (r = ledger_next_record(stored, r)) != NULL;)
         is_whole &= load_record(g, r);
-    modern_patterns_load(g);
     /* An epoch that cannot be read was no less than those that can. */
     if (!is_whole && g->epoch < g->target_epoch) g->epoch = g->target_epoch;
     LIST_FOR_EACH_SAFE(node, &g->members)
@@ -460,5 +261,4 @@ struct modern_group *modern_group_load(struct modern_groups *all, const struct l
     }
     if (!is_whole)
         modern_raise(g, MODERN_MEMBER_LEFT, SLICE_NULL); /* what it had is for the others */
-    return g;
 }

@@ -17,6 +17,12 @@ struct slice stored_group_id(const struct coordinator_key *key)
     case COORDINATOR_KEY_SHARE_ASSIGNMENT: return key->share_assignment.group_id;
     case COORDINATOR_KEY_SHARE_TOPICS: return key->share_topics.group_id;
     case COORDINATOR_KEY_REGULAR_EXPRESSION: return key->regular_expression.group_id;
+    case COORDINATOR_KEY_STREAMS_GROUP: return key->streams_group.group_id;
+    case COORDINATOR_KEY_STREAMS_MEMBER: return key->streams_member.group_id;
+    case COORDINATOR_KEY_STREAMS_TARGET: return key->streams_target.group_id;
+    case COORDINATOR_KEY_STREAMS_ASSIGNMENT: return key->streams_assignment.group_id;
+    case COORDINATOR_KEY_STREAMS_TOPOLOGY: return key->streams_topology.group_id;
+    case COORDINATOR_KEY_STREAMS_TARGET_EPOCH: return key->streams_target_epoch.group_id;
     case COORDINATOR_KEY_MIRROR_MARK: return key->mirror_mark.group_id;
     }
     UNREACHABLE();
@@ -44,6 +50,7 @@ void stored_value_encode(struct writer *w, const struct stored *s)
     case COORDINATOR_KEY_CONSUMER_MEMBER:
         consumer_member_value_encode(w, version, s->value);
         return;
+    case COORDINATOR_KEY_STREAMS_TARGET_EPOCH:
     case COORDINATOR_KEY_TARGET_ASSIGNMENT:
         target_assignment_value_encode(w, version, s->value);
         return;
@@ -60,6 +67,13 @@ void stored_value_encode(struct writer *w, const struct stored *s)
     case COORDINATOR_KEY_REGULAR_EXPRESSION:
         regular_expression_value_encode(w, version, s->value);
         return;
+    case COORDINATOR_KEY_STREAMS_GROUP: streams_group_value_encode(w, version, s->value); return;
+    case COORDINATOR_KEY_STREAMS_MEMBER: streams_member_value_encode(w, version, s->value); return;
+    case COORDINATOR_KEY_STREAMS_TARGET: streams_tasks_encode(w, version, s->value); return;
+    case COORDINATOR_KEY_STREAMS_ASSIGNMENT:
+        streams_assignment_value_encode(w, version, s->value);
+        return;
+    case COORDINATOR_KEY_STREAMS_TOPOLOGY: streams_topology_encode(w, version, s->value); return;
     case COORDINATOR_KEY_MIRROR_MARK: mirror_mark_value_encode(w, version, s->value); return;
     }
     UNREACHABLE();
@@ -86,6 +100,7 @@ enum status stored_value_decode(enum coordinator_key_kind kind, struct slice byt
     case COORDINATOR_KEY_CONSUMER_MEMBER:
         consumer_member_value_decode(&r, version, a, &out->said);
         break;
+    case COORDINATOR_KEY_STREAMS_TARGET_EPOCH:
     case COORDINATOR_KEY_TARGET_ASSIGNMENT:
         target_assignment_value_decode(&r, version, a, &out->target_epoch);
         break;
@@ -109,6 +124,21 @@ enum status stored_value_decode(enum coordinator_key_kind kind, struct slice byt
         break;
     case COORDINATOR_KEY_REGULAR_EXPRESSION:
         regular_expression_value_decode(&r, version, a, &out->pattern);
+        break;
+    case COORDINATOR_KEY_STREAMS_GROUP:
+        streams_group_value_decode(&r, version, a, &out->streams_group);
+        break;
+    case COORDINATOR_KEY_STREAMS_MEMBER:
+        streams_member_value_decode(&r, version, a, &out->streams_member);
+        break;
+    case COORDINATOR_KEY_STREAMS_TARGET:
+        streams_tasks_decode(&r, version, a, &out->streams_target);
+        break;
+    case COORDINATOR_KEY_STREAMS_ASSIGNMENT:
+        streams_assignment_value_decode(&r, version, a, &out->streams_assignment);
+        break;
+    case COORDINATOR_KEY_STREAMS_TOPOLOGY:
+        streams_topology_decode(&r, version, a, &out->streams_topology);
         break;
     case COORDINATOR_KEY_MIRROR_MARK: mirror_mark_value_decode(&r, version, a, &out->mark); break;
     }

@@ -9,6 +9,7 @@
 #include "proto/gen/coordinator_value.h"
 #include "proto/gen/mirror_mark.h"
 #include "proto/gen/share_group_value.h"
+#include "proto/gen/streams_value.h"
 
 struct stored {
     struct coordinator_key key;
@@ -35,6 +36,11 @@ union stored_value {
     struct share_group_value share_group;
     struct share_assignment_value share_assignment;
     struct share_topics_value share_topics;
+    struct streams_group_value streams_group;
+    struct streams_member_value streams_member;
+    struct streams_tasks streams_target;
+    struct streams_assignment_value streams_assignment;
+    struct streams_topology streams_topology;
     struct mirror_mark_value mark;
 };
 /* Back, as the kind of its key says; arrays lie in the arena. UNSUPPORTED_VERSION: of a newer Flotilla.

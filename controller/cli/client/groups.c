@@ -1,7 +1,9 @@
 #include "controller/cli/client/groups.h"
 
+#include "controller/cli/client/scratch.h"
 #include "proto/gen/api.h"
 #include "proto/gen/find_coordinator.h"
+#include "proto/gen/list_groups.h"
 #include "proto/kafka_error.h"
 
 /* REQUEST_MS is above the time for which the coordinator of a share group waits for partitions. */
@@ -79,4 +81,27 @@ int transactional_id_ask(struct cli *cli, struct brokers *b, const struct group_
                          void *response, int32_t *coordinator)
 {
     return ask_coordinator(cli, b, KEY_TRANSACTIONAL_ID, q, response, coordinator);
+}
+
+static int16_t listed_code(const void *response)
+{
+    return ((const struct list_groups_response *)response)->error_code;
+}
+
+int groups_has_type(struct cli *cli, struct brokers *b, const char *group, const char *type_name,
+                    bool *out)
+{
+    static const struct exchange list_groups = EXCHANGE(API_LIST_GROUPS, 5);
+    struct slice type = slice_of_text(type_name);
+    struct list_groups_request q = { .types_filter = { .at = &type, .n = 1 } };
+    struct list_groups_response r;
+    struct group_question ask = { group, &list_groups, &q, listed_code };
+    struct arena outer = scratch_begin(cli);
+    int failed = groups_ask(cli, b, &ask, &r, NULL);
+    *out = false;
+    for (uint32_t i = 0; failed == CLI_DONE && i < r.groups.n; i++)
+        *out |= slice_equal_text(r.groups.at[i].group_id, group) &&
+                slice_equal(r.groups.at[i].group_type, type);
+    scratch_end(cli, outer);
+    return failed;
 }

@@ -20,5 +20,8 @@ int groups_ask(struct cli *cli, struct brokers *b, const struct group_question *
 /* The same for the coordinator of the transactional id that q->group names. */
 int transactional_id_ask(struct cli *cli, struct brokers *b, const struct group_question *q,
                          void *response, int32_t *coordinator);
+/* Whether the coordinator lists the group with that type. */
+int groups_has_type(struct cli *cli, struct brokers *b, const char *group, const char *type_name,
+                    bool *out);
 
 #endif

@@ -2,16 +2,13 @@
 
 #include "common/base/assert.h"
 #include "controller/cli/client/groups.h"
-#include "controller/cli/client/scratch.h"
 #include "proto/gen/alter_share_group_offsets.h"
 #include "proto/gen/api.h"
-#include "proto/gen/list_groups.h"
 #include "proto/kafka_error.h"
 
 /* REQUEST_MS is above the time for which a broker waits for a partition's leader. */
 enum { REQUEST_MS = 15000, PAUSE_MS = 100 };
 
-static const struct exchange list_groups = EXCHANGE(API_LIST_GROUPS, 5);
 static const struct exchange describe_group = EXCHANGE(API_SHARE_GROUP_DESCRIBE, 1);
 static const struct exchange describe_offsets = EXCHANGE(API_DESCRIBE_SHARE_GROUP_OFFSETS, 1);
 static const struct exchange alter_offsets = EXCHANGE(API_ALTER_SHARE_GROUP_OFFSETS, 0);
@@ -19,25 +16,9 @@ static const struct exchange share_records = EXCHANGE(API_SHARE_RECORDS, 0);
 
 /* ---- the group ---- */
 
-static int16_t listed_code(const void *response)
-{
-    return ((const struct list_groups_response *)response)->error_code;
-}
-
 int share_groups_has(struct cli *cli, struct brokers *b, const char *group, bool *out)
 {
-    struct slice type = slice_of_text("share");
-    struct list_groups_request q = { .types_filter = { .at = &type, .n = 1 } };
-    struct list_groups_response r;
-    struct group_question ask = { group, &list_groups, &q, listed_code };
-    struct arena outer = scratch_begin(cli);
-    int failed = groups_ask(cli, b, &ask, &r, NULL);
-    *out = false;
-    for (uint32_t i = 0; failed == CLI_DONE && i < r.groups.n; i++)
-        *out |= slice_equal_text(r.groups.at[i].group_id, group) &&
-                slice_equal(r.groups.at[i].group_type, type);
-    scratch_end(cli, outer);
-    return failed;
+    return groups_has_type(cli, b, group, "share", out);
 }
 
 int share_groups_require(struct cli *cli, struct brokers *b, const char *group)

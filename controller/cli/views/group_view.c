@@ -228,6 +228,13 @@ bool group_lines_of_share(const struct group_facts *g,
     return true;
 }
 
+const struct group_line *group_lines_find(const struct group_lines *lines, struct slice topic,
+                                          int32_t partition)
+{
+    const struct group_line key = { .topic = topic, .partition = partition };
+    return lines->n > 0 ? bsearch(&key, lines->at, lines->n, sizeof key, compare) : NULL;
+}
+
 bool group_knows_lag(const struct group_line *l)
 {
     return l->is_shared ? l->lag >= 0 : l->end >= 0;

@@ -18,7 +18,7 @@ struct group_member {
 };
 
 struct group_facts {
-    const char *type; /* "classic", "consumer", "share" */
+    const char *type; /* "classic", "consumer", "share", "streams" */
     struct slice state, protocol_type;
     struct slice protocol;       /* how partitions are assigned */
     struct slice last_rebalance; /* why; empty: not told */
@@ -60,6 +60,9 @@ bool group_lines_collect(const struct group_facts *g,
 bool group_lines_of_share(const struct group_facts *g,
                           const struct describe_share_group_offsets_topic_result_array *offsets,
                           struct arena *a, struct group_lines *out);
+/* NULL if there is no such line. */
+const struct group_line *group_lines_find(const struct group_lines *lines, struct slice topic,
+                                          int32_t partition);
 bool group_knows_lag(const struct group_line *l);
 /* Records still to be read; what nobody has begun counts whole, what is not known not at all. */
 int64_t group_lag(const struct group_line *l);

@@ -22,6 +22,7 @@ from suite import (
     security,
     simulated,
     sizing,
+    streams,
     tiering,
     traffic,
     transactions,
@@ -40,7 +41,7 @@ COMPARED: tuple[type[Workload], ...] = (
     mirroring.Copy, mirroring.Lag, mirroring.Standby, groups.FirstRecord,
     transactions.Transactions, transactions.TransactionRates, queues.Share, queues.ShareRates,
     queues.ShareFailover, queues.Lateness, queues.Deliveries, queues.Pending,
-    transactions.TransactionFailover, outages.Gap,
+    transactions.TransactionFailover, outages.Gap, streams.Streams,
     security.TlsWrite, security.TlsRead, security.TlsLatency, security.TlsThreads, security.Logins,
 )
 OTHERS: tuple[type[Workload], ...] = (

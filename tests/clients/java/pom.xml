@@ -56,6 +56,12 @@
       </dependencies>
     </profile>
     <profile>
+      <id>streams-4.4</id> <!-- applications with group.protocol=streams -->
+      <dependencies>
+        <dependency><groupId>org.apache.kafka</groupId><artifactId>kafka-streams</artifactId><version>4.4.0</version></dependency>
+      </dependencies>
+    </profile>
+    <profile>
       <id>flink</id> <!-- a local Flink cluster and its Kafka sink -->
       <dependencies>
         <dependency><groupId>org.apache.flink</groupId><artifactId>flink-streaming-java</artifactId><version>2.2.1</version></dependency>

@@ -5,8 +5,10 @@ import json
 import pytest
 from cluster import TestCluster
 from confluent_kafka import Consumer
+from streams_wire import Member, create_topic, settle, subtopology
 from web.browser import Browser
 from web.console_client import sign_in_link
+from wire import Connection
 
 MARKUP = '<img src=x onerror="document.title=1"><b class=injected>'
 
@@ -255,3 +257,20 @@ def test_operation_is_shown_with_the_state_that_the_cli_gives(cluster, browser):
     browser.wait("the operation's row", rows_agree)
     browser.go("brokers")
     wait_row(browser, State="Maintenance")
+
+
+def test_a_streams_group_shows_its_status_and_then_its_tasks(cluster, browser):
+    with Connection(cluster.bootstrap) as c:
+        member = Member(c, "job", "a", [subtopology("0", "job-in", logs=["job-log"])], process_id=MARKUP)
+        member.beat()
+        browser.go("groups", "job")
+        browser.wait("the status", lambda: member.beat() and "job-in are missing" in browser.text("main"))
+        create_topic(c, "job-in", 1)
+        settle(member)
+    wait_row(browser, Process=MARKUP, Task="0_0", Role="active", Lag="0")
+    browser.go("topics", "job-in", "groups")
+    wait_row(browser, Group="job")
+    browser.click("More actions")
+    browser.click("Add partitions")
+    browser.wait("the warning", lambda: "Streams group job may stop" in browser.text("dialog"))
+    browser.click("Cancel", "//dialog")

@@ -13,6 +13,7 @@ from access import acl_matrix
 from access.acl_cases import CASES, codes, succeed
 from access.acl_client import OPERATIONS, Acl, create_acls, create_users, delete_acl, log_in
 from cluster import HOST, ClusterError, TestCluster, eventually, free_ports
+from streams_wire import Member, partition_count, settle, subtopology
 from wire import APIS, Closed, Connection, recent_batch, request_header
 
 SASL_APIS = {"SaslHandshake", "SaslAuthenticate"}  # every login of the matrix sends them without a permission
@@ -319,3 +320,15 @@ def test_audit_mode_allows_and_reports_until_a_reload_enforces(tmp_path):
             )
             reload_with("enforce")
             assert codes(client.ask("Metadata", 1, topics=[{"name": "t"}])) == {29}
+
+
+def test_internal_topics_of_a_streams_group_are_created_as_its_member_and_all_or_none(secured):
+    acls = [Acl("Allow", "Read", "Group", "job"), Acl("Allow", "Describe", "Topic", "*"), Acl("Allow", "Create", "Topic", "job-1")]
+    with secured.user("streamer", *acls) as client:
+        member = Member(client, "job", "a", [subtopology("0", cases.THE_TOPIC, logs=["job-1", "job-2"])])
+        member.await_status(3, "User:streamer lacks the permission Create on topic job-2")
+        assert partition_count(client, "job-1") == 0
+        create_acls(secured.admin, [("streamer", Acl("Allow", "Create", "Topic", "job-2"))])
+        settle(member)
+        member.beat(member_epoch=-1)
+    eventually("it is audited", lambda: secured.cluster.audit("controller1", principal="User:streamer", resource="job-2"))

@@ -9,6 +9,7 @@ from dataclasses import dataclass, replace
 from typing import Any
 
 from cluster import eventually
+from streams_wire import joining, subtopology
 from wire import APIS, Connection, recent_batch
 
 TOPIC, GROUP, CLUSTER, TRANSACTIONAL_ID = "Topic", "Group", "Cluster", "TransactionalId"
@@ -204,6 +205,16 @@ def join_share_group(admin: Connection, s: Scene) -> None:
         ]
 
     eventually("the share consumer gets its partition", assigned, seconds=120)
+
+
+def streams_join(s: Scene) -> Fields:
+    return {"group_id": s.new, "member_id": "A" * 22, **joining([subtopology("0", s.topic)])}
+
+
+def join_streams_group(admin: Connection, s: Scene) -> None:
+    """The member leaves again, so that the group's state does not change later."""
+    succeed(admin, "StreamsGroupHeartbeat", 1, **streams_join(s))
+    succeed(admin, "StreamsGroupHeartbeat", 1, group_id=s.new, member_id="A" * 22, member_epoch=-1)
 
 
 def share_reset(s: Scene) -> Fields:
@@ -439,6 +450,14 @@ CASES = [
         lambda s: {"group_ids": [s.new], "include_authorized_operations": True},
         prepare=join_share_group,
     ),
+    Case("StreamsGroupHeartbeat", on(GROUP, "Read") + on(TOPIC, "Describe"), streams_join, changes=True),
+    Case(
+        "StreamsGroupDescribe",
+        on(GROUP, "Describe") + on(TOPIC, "Describe"),
+        lambda s: {"group_ids": [s.new], "include_authorized_operations": True},
+        prepare=join_streams_group,
+    ),
+    Case("StreamsGroupTopologyDescriptionUpdate", on(GROUP, "Read"), lambda s: {"group_id": s.new, "member_id": "A"}),
     Case(
         "DescribeShareGroupOffsets",
         on(GROUP, "Describe") + on(TOPIC, "Describe"),

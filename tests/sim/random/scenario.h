@@ -88,7 +88,8 @@ struct verb {
     X(operations, operations, 19)                                                                  \
     X(mirroring, mirroring_run, 29)                                                                \
     X(tiering, tiering_workload, 31)                                                               \
-    X(schemas, registry_workload, 37)
+    X(schemas, registry_workload, 37)                                                              \
+    X(streams, streams_workload, 41)
 
 enum { SCENARIO_COMBINED_EVERY = 17 };
 

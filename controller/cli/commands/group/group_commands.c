@@ -165,8 +165,10 @@ static json_t *lag_for_list(struct cli *cli, struct brokers *b, struct slice gro
 }
 
 /* Lines of one topic stand together. What nobody leads now, or was deleted, hides nothing of the others. */
-static void find_ends(struct cli *cli, struct brokers *b, struct group_lines *lines)
+static void find_ends(struct cli *cli, struct brokers *b, struct group_description *d)
 {
+    struct group_lines *lines = &d->lines;
+    uint32_t kept = 0;
     uint64_t patience_ms = cli->timeout_ms < ENDS_MS ? cli->timeout_ms : ENDS_MS;
     uint64_t until_ms = loop_now_ms(&cli->loop) + patience_ms;
     for (uint32_t i = 0; i < lines->n;) {
@@ -174,12 +176,17 @@ static void find_ends(struct cli *cli, struct brokers *b, struct group_lines *li
         struct offsets o;
         offsets_see(&o, cli, b, arena_text(&cli->arena, topic), until_ms);
         for (; i < lines->n && slice_equal(lines->at[i].topic, topic); i++) {
-            struct group_line *l = &lines->at[i];
+            if (d->streams != NULL && o.place.partitions_n > 0 &&
+                (uint32_t)lines->at[i].partition >= o.place.partitions_n)
+                continue; /* this input is narrower than its subtopology */
+            struct group_line *l = &lines->at[kept++];
+            *l = lines->at[i];
             if (l->committed < 0) offsets_ask(&o, l->partition, TIMESTAMP_EARLIEST, &l->first);
             offsets_ask(&o, l->partition, TIMESTAMP_LATEST, &l->end);
         }
         offsets_close(&o);
     }
+    lines->n = kept;
 }
 
 static bool knows_all(const struct group_lines *lines)
@@ -206,21 +213,29 @@ static void add_table(struct config_text *text, json_t *take_rows, const struct 
     json_decref(take_rows);
 }
 
+static void add_remark(struct config_text *text, const char *label, struct slice remark)
+{
+    if (remark.n == 0) return;
+    char *escaped = escape_line(remark);
+    config_text_add(text, "%s: %s\n", label, escaped);
+    free(escaped);
+}
+
 static char *described_words(struct cli *cli, const char *name, const struct group_description *d)
 {
     const struct group_facts *g = &d->group;
     struct config_text text = { 0 };
     config_text_add(&text,
                     "%s %s: %.*s, %u member%s, lag %" PRId64 "%s, coordinated by broker %d\n",
-                    group_kind(d->is_share), cli_name(cli, name), (int)g->state.n,
-                    (const char *)g->state.at, g->members_n, g->members_n == 1 ? "" : "s",
-                    lag_of(&d->lines), knows_all(&d->lines) ? "" : " or more", d->coordinator);
-    if (g->last_rebalance.n > 0) {
-        char *reason = escape_line(g->last_rebalance);
-        config_text_add(&text, "last rebalance: %s\n", reason);
-        free(reason);
-    }
+                    d->streams != NULL ? "streams group" : group_kind(d->is_share),
+                    cli_name(cli, name), (int)g->state.n, (const char *)g->state.at, g->members_n,
+                    g->members_n == 1 ? "" : "s", lag_of(&d->lines),
+                    knows_all(&d->lines) ? "" : " or more", d->coordinator);
+    if (d->streams != NULL) add_remark(&text, "status", d->streams->status);
+    add_remark(&text, "last rebalance", g->last_rebalance);
     add_table(&text, group_member_rows(g), group_member_columns);
+    if (d->streams != NULL)
+        add_table(&text, streams_task_rows(d->streams, &d->lines), streams_task_columns);
     add_table(&text, group_line_rows(&d->lines),
               d->is_share ? group_share_line_columns : group_line_columns);
     return config_text_take(&text);
@@ -229,12 +244,18 @@ static char *described_words(struct cli *cli, const char *name, const struct gro
 static json_t *described_tree(const char *name, const struct group_description *d)
 {
     const struct group_facts *g = &d->group;
-    return json_pack("{s:o, s:s, s:o, s:o, s:o, s:o, s:i, s:I, s:o, s:o}", "group",
-                     show_text(slice_of_text(name)), "type", g->type, "state", show_text(g->state),
-                     "protocol_type", show_text(g->protocol_type), "protocol",
-                     show_text(g->protocol), "last_rebalance", show_text(g->last_rebalance),
-                     "coordinator", d->coordinator, "lag", (json_int_t)lag_of(&d->lines), "members",
-                     group_member_rows(g), "partitions", group_line_rows(&d->lines));
+    json_t *tree =
+        json_pack("{s:o, s:s, s:o, s:o, s:o, s:o, s:i, s:I, s:o, s:o}", "group",
+                  show_text(slice_of_text(name)), "type", g->type, "state", show_text(g->state),
+                  "protocol_type", show_text(g->protocol_type), "protocol", show_text(g->protocol),
+                  "last_rebalance", show_text(g->last_rebalance), "coordinator", d->coordinator,
+                  "lag", (json_int_t)lag_of(&d->lines), "members", group_member_rows(g),
+                  "partitions", group_line_rows(&d->lines));
+    if (d->streams != NULL) {
+        json_object_set_new(tree, "status", show_text(d->streams->status));
+        json_object_set_new(tree, "tasks", streams_task_rows(d->streams, &d->lines));
+    }
+    return tree;
 }
 
 static int run_describe(struct cli *cli, const struct args *args)
@@ -246,7 +267,7 @@ static int run_describe(struct cli *cli, const struct args *args)
     if (b == NULL) return exit;
     int failed = group_description_get(cli, b, name, &d);
     if (failed != CLI_DONE) return failed;
-    find_ends(cli, b, &d.lines);
+    find_ends(cli, b, &d);
     return cli->is_json ? cli_show(cli, described_tree(name, &d), NULL)
                         : cli_print(cli, described_words(cli, name, &d));
 }

@@ -9,6 +9,7 @@
 
 static const struct exchange describe_groups = EXCHANGE(API_DESCRIBE_GROUPS, 5);
 static const struct exchange consumer_group_describe = EXCHANGE(API_CONSUMER_GROUP_DESCRIBE, 0);
+static const struct exchange streams_group_describe = EXCHANGE(API_STREAMS_GROUP_DESCRIBE, 1);
 
 static int16_t described_code(const void *response)
 {
@@ -32,15 +33,39 @@ static int too_large(struct cli *cli, const char *name)
                     name);
 }
 
+static int16_t streams_code(const void *response)
+{
+    const struct streams_group_describe_response *r = response;
+    return r->groups.n == 1 ? r->groups.at[0].error_code : KAFKA_INVALID_REQUEST;
+}
+
+/* The listing comes first, because an older broker would close the connection on the description. */
+static int describe_streams(struct cli *cli, struct brokers *b, const char *name,
+                            struct group_description *out)
+{
+    struct slice id = slice_of_text(name);
+    struct streams_group_describe_request q = { .group_ids = { .at = &id, .n = 1 } };
+    struct streams_group_describe_response r;
+    struct group_question ask = { name, &streams_group_describe, &q, streams_code };
+    bool exists;
+    int failed = groups_has_type(cli, b, name, "streams", &exists);
+    if (failed == CLI_DONE && !exists)
+        return cli_fail(cli, CLI_NOT_FOUND, "consumer group %s: %s", name,
+                        failure_of_kafka(KAFKA_GROUP_ID_NOT_FOUND).text);
+    if (failed == CLI_DONE) failed = groups_ask(cli, b, &ask, &r, &out->coordinator);
+    if (failed != CLI_DONE) return failed;
+    out->streams = &r.groups.at[0];
+    return group_facts_of_streams(out->streams, &cli->arena, &out->group) ? CLI_DONE
+                                                                          : too_large(cli, name);
+}
+
 static int describe_share(struct cli *cli, struct brokers *b, const char *name,
                           struct group_description *out)
 {
     struct share_group_describe_group group;
     struct describe_share_group_offsets_topic_result_array offsets;
     int failed = share_groups_has(cli, b, name, &out->is_share);
-    if (failed == CLI_DONE && !out->is_share)
-        return cli_fail(cli, CLI_NOT_FOUND, "consumer group %s: %s", name,
-                        failure_of_kafka(KAFKA_GROUP_ID_NOT_FOUND).text);
+    if (failed == CLI_DONE && !out->is_share) return describe_streams(cli, b, name, out);
     if (failed == CLI_DONE) failed = share_groups_describe(cli, b, name, &group);
     if (failed == CLI_DONE) failed = share_groups_offsets(cli, b, name, &offsets);
     if (failed != CLI_DONE) return failed;

@@ -4,13 +4,14 @@
 #define FLOTILLA_CLI_GROUP_DESCRIPTION_H
 
 #include "controller/cli/client/brokers.h"
-#include "controller/cli/views/group_view.h"
+#include "controller/cli/views/streams_view.h"
 
 struct group_description {
     struct group_facts group;
     struct group_lines lines;
     int32_t coordinator;
     bool is_share;
+    struct streams_group_describe_group *streams; /* NULL for another type */
 };
 
 int group_description_get(struct cli *cli, struct brokers *b, const char *name,

@@ -89,10 +89,6 @@ static void check_group(struct inspection *x, const struct listed_group *g, json
         findings_add(x->findings, FINDING_WARNING, "groups", id,
                      "exists here already, so its offsets are not copied; delete it here, or leave "
                      "it out with --exclude-group");
-    if (slice_equal_text(g->type, "streams"))
-        findings_add(x->findings, FINDING_WARNING, "groups", id,
-                     "Flotilla has no streams groups; restart the application with "
-                     "group.protocol=classic");
     if (slice_equal_text(g->type, "share"))
         findings_add(x->findings, FINDING_WARNING, "groups", id,
                      "a share group gets only its start offsets, so records that it has finished "

@@ -13,6 +13,7 @@
 #include "controller/cli/client/topic_status.h"
 #include "controller/cli/client/undo.h"
 #include "controller/cli/commands/operations/operation_commands.h"
+#include "controller/cli/commands/topic/streams_readers.h"
 #include "controller/cli/commands/topic/topic_adopt.h"
 #include "controller/cli/commands/topic/topic_config.h"
 #include "controller/cli/commands/topic/topic_dependents.h"
@@ -406,18 +407,33 @@ static int run_delete(struct cli *cli, const struct args *args)
 
 static const struct option grow_options[] = {
     AWAIT_OPTION("wait until every replica of the new partitions is running"),
+    DRY_RUN_OPTION,
+    CONFIRM_OPTION,
     { 0 },
 };
+
+static int create_partitions(struct cli *cli, const char *name,
+                             const struct create_partitions_request *q)
+{
+    struct create_partitions_response r;
+    struct err err;
+    enum status s = admin_create_partitions(cli_controllers(cli), q, cli_patience_ms(cli),
+                                            &cli->arena, &r, &err);
+    if (s != STATUS_OK) return cli_fail_unanswered(cli, s, &err);
+    if (r.results.n != 1)
+        return cli_fail(cli, CLI_FAILED, "the server's response does not match the request");
+    if (r.results.at[0].error_code != 0)
+        return cli_fail_with(cli, failure_of_kafka(r.results.at[0].error_code), name,
+                             r.results.at[0].error_message);
+    return CLI_DONE;
+}
 
 static int run_grow(struct cli *cli, const struct args *args)
 {
     const char *name = args_positional(args, 0), *count = args_positional(args, 1);
     struct create_partitions_request q;
-    struct create_partitions_response r;
-    struct err err;
     char *end;
-    struct controllers *controllers = cli_controllers(cli);
-    if (controllers == NULL) return CLI_USAGE;
+    if (cli_controllers(cli) == NULL) return CLI_USAGE;
     create_partitions_request_init(&q);
     create_partitions_topic_array_init(&q.topics, &cli->arena, 1);
     struct create_partitions_topic *t = &q.topics.at[0];
@@ -429,18 +445,25 @@ static int run_grow(struct cli *cli, const struct args *args)
                         count, LIMIT_PARTITIONS_PER_TOPIC);
     t->count = (int32_t)n;
     q.timeout_ms = (int32_t)cli->timeout_ms;
-    enum status s =
-        admin_create_partitions(controllers, &q, cli_patience_ms(cli), &cli->arena, &r, &err);
-    if (s != STATUS_OK) return cli_fail_unanswered(cli, s, &err);
-    if (r.results.n != 1)
-        return cli_fail(cli, CLI_FAILED, "the server's response does not match the request");
-    if (r.results.at[0].error_code != 0)
-        return cli_fail_with(cli, failure_of_kafka(r.results.at[0].error_code), name,
-                             r.results.at[0].error_message);
+    q.validate_only = true;
+    int failed = create_partitions(cli, name, &q);
+    if (failed != CLI_DONE) return failed;
+    json_t *groups = streams_readers_warn(cli, name, t->count);
+    if (args_is_dry_run(args))
+        return dry_run_done(cli,
+                            json_pack("{s:s, s:i, s:o}", "topic", name, "partitions", t->count,
+                                      "streams_groups", groups),
+                            "grow topic %s to %d partitions", name, t->count);
+    bool is_harmless = json_array_size(groups) == 0;
+    json_decref(groups);
+    if (!is_harmless && !confirm(cli, "Grow topic %s anyway?", name)) return CLI_FAILED;
+    q.validate_only = false;
+    failed = create_partitions(cli, name, &q);
+    if (failed != CLI_DONE) return failed;
     struct await a = AWAIT_ALL;
     a.topic = name;
     a.partitions_min = (uint32_t)t->count;
-    int failed = args_has(args, "wait") ? await_cluster(cli, &a) : CLI_DONE;
+    failed = args_has(args, "wait") ? await_cluster(cli, &a) : CLI_DONE;
     if (failed != CLI_DONE) return failed;
     return cli_done(cli, json_pack("{s:s, s:i}", "topic", name, "partitions", t->count),
                     "topic %s now has %d partitions\n", name, t->count);
@@ -552,7 +575,8 @@ const struct command topic_commands[] = {
       .help =
           "PARTITIONS is the new total. Existing records do not move, so new records with the same key "
           "may\n"
-          "go to a different partition. The number of partitions cannot be reduced again.\n",
+          "go to a different partition. The number of partitions cannot be reduced again.\n"
+          "The command asks for confirmation if the change may stop a streams group.\n",
       .examples = "flotilla topic grow orders 24\n"
                   "flotilla topic grow orders 24 --wait\n",
       .options = grow_options,

@@ -82,6 +82,20 @@ function offsetsTable(isShareGroup) {
   });
 }
 
+function tasksTable() {
+  return table({
+    empty: "No task is assigned.",
+    columns: [
+      textColumn("Process", "process_id"),
+      textColumn("Endpoint", "endpoint"),
+      textColumn("Task", "task"),
+      textColumn("Role", "role"),
+      numberColumn("Lag", "lag"),
+      numberColumn("Restore lag", "restore_lag"),
+    ],
+  });
+}
+
 function render(view, { group: name }) {
   let group = null;
   const points = [];
@@ -101,6 +115,8 @@ function render(view, { group: name }) {
     ],
   });
   let offsets = null;
+  let tasks = null;
+  const status = h("div");
   view.heading(name, {
     parent: ["Consumer groups", "groups"],
     beside: state,
@@ -119,6 +135,14 @@ function render(view, { group: name }) {
       view.append(card("Offsets", offsets.node));
       if (group.type === "share") lag.node.after(...shareCards(view, name));
     }
+    if (group.tasks && !tasks) {
+      tasks = tasksTable();
+      summary.node.before(status);
+      lag.node.after(card("Tasks", tasks.node));
+    }
+    tasks?.update(group.tasks ?? []);
+    status.hidden = !group.status;
+    patch(status, group.status ? [notice(group.status, "warn")] : []);
     patch(state, [groupBadge(group)]);
     summary.update({
       Lag: [number(group.lag), group.partitions.some((p) => p.lag === null) ? "or more" : "records"],

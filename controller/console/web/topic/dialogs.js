@@ -5,7 +5,7 @@ import { number } from "../lib/format.js";
 import {
   confirmDeletion, field, nonEmptyLines, openDialog, optionalNumber, select,
 } from "../lib/forms.js";
-import { toast } from "../lib/widgets.js";
+import { notice, toast } from "../lib/widgets.js";
 
 const PARTITIONS_MAX = 10000;
 
@@ -61,6 +61,11 @@ export function growTopic(topic, partitions) {
         min: partitions + 1, max: PARTITIONS_MAX, value: partitions + 1,
       })),
     ],
+    async preview({ total }) {
+      const plan = await call("topic/grow", { args: [topic, total], options: { "dry-run": true } });
+      return plan.streams_groups.map((group) => notice(
+        `Streams group ${group} may stop, because its internal or joined topics must match these partitions.`, "warn"));
+    },
     async submit({ total }) {
       await call("topic/grow", { args: [topic, total] });
       toast(`Topic ${topic} now has ${number(Number(total))} partitions.`);

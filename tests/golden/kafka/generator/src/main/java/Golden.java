@@ -46,7 +46,7 @@ public final class Golden {
     private static final int[] KEYS = {
         0, 1, 2, 3, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22, 23, 24, 25, 26, 27, 28,
         29, 30, 31, 32, 33, 34, 35, 36, 37, 38, 39, 40, 41, 42, 43, 44, 45, 46, 47, 48, 49, 50, 51,
-        55, 57, 60, 61, 64, 65, 66, 68, 69, 74, 75, 76, 77, 78, 79, 90, 91, 92
+        55, 57, 60, 61, 64, 65, 66, 68, 69, 74, 75, 76, 77, 78, 79, 88, 89, 90, 91, 92, 93
     };
     /* Records of __consumer_offsets: a key's type, its class, and the class and our name of the value. */
     private static final String[][] RECORDS = {
@@ -69,6 +69,14 @@ public final class Golden {
             "share_topics_value"},
         {"16", "ConsumerGroupRegularExpressionKey", "ConsumerGroupRegularExpressionValue",
             "regular_expression_value"},
+        {"19", "StreamsGroupMemberMetadataKey",
+            "StreamsGroupMemberMetadataValue", "streams_member_value"},
+        {"21", "StreamsGroupTargetAssignmentMemberKey",
+            "StreamsGroupTargetAssignmentMemberValue", "streams_tasks"},
+        {"22", "StreamsGroupCurrentMemberAssignmentKey",
+            "StreamsGroupCurrentMemberAssignmentValue", "streams_assignment_value"},
+        {"23", "StreamsGroupTopologyKey",
+            "StreamsGroupTopologyValue", "streams_topology"},
     };
     private static long counter;
 

@@ -1,0 +1,30 @@
+/* The streams groups of this broker whose applications cannot start, for the table of problems.
+ *
+ * Such an application usually exits within seconds, and one with an invalid topology never has a
+ * group. An entry therefore outlives the members. It ends when the group runs, is deleted or moves
+ * to another coordinator, or five minutes after the last attempt. Owned by struct coordinator. */
+#ifndef FLOTILLA_BROKER_GROUP_FAILING_GROUPS_H
+#define FLOTILLA_BROKER_GROUP_FAILING_GROUPS_H
+
+#include "common/base/err.h"
+#include "common/base/limits.h"
+#include "proto/gen/control_common.h"
+
+struct coordinator;
+
+struct failing_groups {
+    struct failing_groups_entry {
+        struct buf *group_id;
+        struct err reason;
+        uint64_t noted_ms;
+    } at[LIMIT_FAILING_GROUPS];
+    uint32_t n;
+};
+
+void failing_groups_note(struct coordinator *c, struct slice group_id, const char *reason);
+void failing_groups_forget(struct coordinator *c, struct slice group_id);
+/* Lists as many as fit into the arena. */
+void failing_groups_report(struct coordinator *c, struct arena *a, struct failing_group_array *out);
+void failing_groups_close(struct failing_groups *f);
+
+#endif

@@ -1,0 +1,348 @@
+#include "broker/group/streams/task_assignor.h"
+
+#include <stdlib.h>
+
+#include "common/base/arena.h"
+#include "common/base/assert.h"
+
+/* Comparing every process for every standby could take seconds. A large group shares this many
+ * comparisons among its tasks. */
+enum { STANDBY_COMPARISONS = 500000, STANDBY_CANDIDATES_MIN = 8 };
+
+#define COMPARE(a, b) (((a) > (b)) - ((a) < (b)))
+
+struct process {
+    uint32_t first_member, members_n;
+    uint32_t full_members; /* its first so many have reached their quota */
+    uint32_t actives, standbys;
+};
+
+struct plan {
+    struct task_assignment *a;
+    struct arena arena;
+    struct process *processes;
+    uint32_t processes_n, next_process;
+    uint32_t *actives; /* of each member */
+    uint32_t stateful_n;
+    /* The tasks that are being placed. Each member gets `quota`, and `extras` more get one more. */
+    struct task_placement **batch;
+    uint32_t batch_n, quota, extras;
+};
+
+static struct process *process_of(const struct plan *p, int32_t member)
+{
+    return &p->processes[p->a->members[member].process];
+}
+
+/* ---- active tasks ---- */
+
+static bool try_activate(struct plan *p, struct task_placement *t, int32_t member)
+{
+    if (t->active != TASK_NO_MEMBER || member == TASK_NO_MEMBER) return false;
+    if (p->actives[member] >= p->quota + (p->extras > 0)) return false;
+    if (p->actives[member]++ == p->quota) p->extras--;
+    process_of(p, member)->actives++;
+    t->active = member;
+    return true;
+}
+
+/* The members of a process share its state directory. */
+static void try_process(struct plan *p, struct task_placement *t, struct process *process)
+{
+    while (t->active == TASK_NO_MEMBER && process->full_members < process->members_n)
+        if (!try_activate(p, t, (int32_t)(process->first_member + process->full_members)))
+            process->full_members++;
+}
+
+struct ranked {
+    double rank;
+    uint32_t index;
+};
+
+static int by_rank(const void *x, const void *y)
+{
+    const struct ranked *a = x, *b = y;
+    int order = COMPARE(a->rank, b->rank);
+    return order != 0 ? order : COMPARE(a->index, b->index);
+}
+
+/* 0, or more the better the state that a process with room for the task has. */
+static uint32_t ease_of_moving(const struct plan *p, const struct task_placement *t,
+                               const uint32_t *previous_n)
+{
+    for (uint32_t i = 0; i < t->states_n; i++) {
+        const struct task_state *s = &t->states[i];
+        if (process_of(p, s->member) != process_of(p, t->previous) &&
+            (s->kind == TASK_STATE_WARMUP || previous_n[s->member] < p->quota))
+            return 1 + s->kind;
+    }
+    return 0;
+}
+
+/* A member above its quota gives up the tasks that are easiest to move. Among equal ones it gives up
+ * the highest partitions, so that it keeps a part of every subtopology. */
+static void keep_previous(struct plan *p)
+{
+    struct ranked *order = arena_array(&p->arena, p->batch_n, sizeof *order);
+    uint32_t *previous_n = arena_array(&p->arena, p->a->members_n, sizeof *previous_n), n = 0;
+    for (uint32_t i = 0; i < p->batch_n; i++)
+        if (p->batch[i]->previous != TASK_NO_MEMBER) previous_n[p->batch[i]->previous]++;
+    for (uint32_t i = 0; i < p->batch_n; i++) {
+        const struct task_placement *t = p->batch[i];
+        if (t->previous != TASK_NO_MEMBER)
+            order[n++] = (struct ranked){
+                (double)ease_of_moving(p, t, previous_n) * INT32_MAX + t->partition, i
+            };
+    }
+    qsort(order, n, sizeof *order, by_rank);
+    for (uint32_t i = 0; i < n; i++)
+        try_activate(p, p->batch[order[i].index], p->batch[order[i].index]->previous);
+}
+
+static void follow_state(struct plan *p, enum task_state_kind kind)
+{
+    for (uint32_t i = 0; i < p->batch_n; i++) {
+        struct task_placement *t = p->batch[i];
+        for (uint32_t k = 0; k < t->states_n && t->active == TASK_NO_MEMBER; k++)
+            if (t->states[k].kind == kind && !try_activate(p, t, t->states[k].member))
+                try_process(p, t, process_of(p, t->states[k].member));
+    }
+}
+
+/* Deals the remaining tasks in turn to the members below `level`, the least loaded process first. */
+static void deal(struct plan *p, uint32_t level)
+{
+    struct ranked *open = arena_array(&p->arena, p->a->members_n, sizeof *open);
+    uint32_t n = 0, next = 0;
+    for (uint32_t i = 0; i < p->processes_n; i++) {
+        const struct process *process = &p->processes[i];
+        double load = process->actives;
+        for (uint32_t m = process->first_member; m < process->first_member + process->members_n;
+             m++)
+            if (p->actives[m] < level)
+                open[n++] = (struct ranked){ load++ / process->members_n, m };
+    }
+    qsort(open, n, sizeof *open, by_rank);
+    while (n > 0) {
+        uint32_t still_open = 0;
+        for (uint32_t i = 0; i < n; i++) {
+            while (next < p->batch_n && p->batch[next]->active != TASK_NO_MEMBER) next++;
+            if (next == p->batch_n) return;
+            bool has_room = try_activate(p, p->batch[next], (int32_t)open[i].index);
+            ASSERT(has_room); /* the quotas add up to the number of tasks */
+            if (p->actives[open[i].index] < level) open[still_open++] = open[i];
+        }
+        n = still_open;
+    }
+}
+
+enum batch { STATEFUL, STATELESS };
+
+static void place_actives(struct plan *p, enum batch batch)
+{
+    uint32_t total = batch == STATEFUL ? p->stateful_n : p->a->tasks_n;
+    p->batch_n = 0;
+    for (uint32_t i = 0; i < p->a->tasks_n; i++)
+        if (p->a->tasks[i].is_stateful == (batch == STATEFUL))
+            p->batch[p->batch_n++] = &p->a->tasks[i];
+    p->quota = total / p->a->members_n;
+    p->extras = total % p->a->members_n;
+    for (uint32_t m = 0; m < p->a->members_n; m++) p->extras -= p->actives[m] > p->quota;
+    for (uint32_t i = 0; i < p->processes_n; i++) p->processes[i].full_members = 0;
+    keep_previous(p);
+    follow_state(p, TASK_STATE_WARMUP);
+    follow_state(p, TASK_STATE_ACTIVE);
+    follow_state(p, TASK_STATE_STANDBY);
+    follow_state(p, TASK_STATE_ON_DISK);
+    deal(p, p->quota);
+    deal(p, p->quota + 1);
+}
+
+/* ---- warm-up tasks ---- */
+
+/* The task has lost its owner. Any standby is better than a destination without state. */
+static int32_t lagging_standby(const struct plan *p, const struct task_placement *t)
+{
+    int32_t standby = TASK_NO_MEMBER;
+    for (uint32_t i = t->states_n; i-- > 0;) {
+        if (process_of(p, t->states[i].member) == process_of(p, t->active)) return TASK_NO_MEMBER;
+        if (t->states[i].kind == TASK_STATE_STANDBY) standby = t->states[i].member;
+    }
+    return standby;
+}
+
+/* The member that should run the task until its destination has caught up, if one is needed. */
+static int32_t interim_owner(const struct plan *p, const struct task_placement *t)
+{
+    int32_t owner = TASK_NO_MEMBER;
+    if (!t->is_stateful || t->active == t->previous || !p->a->members[t->active].can_warm_up)
+        return TASK_NO_MEMBER;
+    for (uint32_t i = 0; i < t->states_n; i++) {
+        const struct task_state *s = &t->states[i];
+        if (!s->is_caught_up) continue;
+        if (process_of(p, s->member) == process_of(p, t->active)) return TASK_NO_MEMBER;
+        if (owner == TASK_NO_MEMBER) owner = s->member;
+    }
+    return owner == TASK_NO_MEMBER && t->previous == TASK_NO_MEMBER ? lagging_standby(p, t) : owner;
+}
+
+static bool is_warming_up(const struct plan *p, const struct task_placement *t)
+{
+    for (uint32_t i = 0; i < t->states_n; i++)
+        if (t->states[i].kind == TASK_STATE_WARMUP &&
+            process_of(p, t->states[i].member) == process_of(p, t->active))
+            return true;
+    return false;
+}
+
+/* Running warm-up tasks continue before others begin. */
+static void place_warmups(struct plan *p)
+{
+    uint32_t left = p->a->warmups_max;
+    if (left == 0) return;
+    for (int pass = 0; pass < 2; pass++)
+        for (uint32_t i = 0; i < p->a->tasks_n; i++) {
+            struct task_placement *t = &p->a->tasks[i];
+            int32_t owner = interim_owner(p, t);
+            if (owner == TASK_NO_MEMBER || (pass == 0 && !is_warming_up(p, t))) continue;
+            if (left > 0) {
+                t->warmup = t->active;
+                left--;
+            }
+            t->active = owner;
+        }
+}
+
+/* ---- standby tasks ---- */
+
+enum { SAME_PROCESS = 1000 }; /* more than any number of shared tags */
+
+static uint32_t overlap_with(const struct plan *p, const struct process *process, int32_t member)
+{
+    if (member == TASK_NO_MEMBER) return 0;
+    if (process_of(p, member) == process) return SAME_PROCESS;
+    const uint64_t *own = p->a->members[process->first_member].tags,
+                   *other = p->a->members[member].tags;
+    uint32_t shared = 0;
+    for (size_t i = 0; i < LIMIT_STREAMS_TAGS; i++) shared += own[i] != 0 && own[i] == other[i];
+    return shared;
+}
+
+/* How much the process has in common with the task's other copies. */
+static uint32_t overlap(const struct plan *p, const struct task_placement *t,
+                        const struct process *process)
+{
+    if (t->warmup != TASK_NO_MEMBER && process_of(p, t->warmup) == process) return SAME_PROCESS;
+    uint32_t sum = overlap_with(p, process, t->active);
+    for (size_t i = 0; i < LIMIT_STREAMS_STANDBYS; i++)
+        sum += overlap_with(p, process, t->standbys[i]);
+    return sum;
+}
+
+static bool has_fewer_standbys(const struct process *a, const struct process *b)
+{
+    return (uint64_t)a->standbys * b->members_n < (uint64_t)b->standbys * a->members_n;
+}
+
+/* The least loaded of the processes that overlap least. NULL if all have a copy. */
+static struct process *best_process(struct plan *p, const struct task_placement *t)
+{
+    uint32_t candidates = STANDBY_CANDIDATES_MIN + STANDBY_COMPARISONS / p->stateful_n;
+    uint32_t least = SAME_PROCESS;
+    struct process *best = NULL;
+    for (uint32_t i = 0; i < candidates && i < p->processes_n; i++) {
+        struct process *process = &p->processes[p->next_process++ % p->processes_n];
+        uint32_t shared = overlap(p, t, process);
+        if (shared < least ||
+            (best != NULL && shared == least && has_fewer_standbys(process, best))) {
+            best = process;
+            least = shared;
+        }
+    }
+    return best;
+}
+
+static void add_standby(struct plan *p, struct task_placement *t, uint32_t slot,
+                        struct process *process)
+{
+    t->standbys[slot] = (int32_t)(process->first_member + process->standbys++ % process->members_n);
+    for (uint32_t i = t->states_n; i-- > 0;)
+        if (t->states[i].kind != TASK_STATE_ON_DISK &&
+            process_of(p, t->states[i].member) == process)
+            t->standbys[slot] = t->states[i].member;
+}
+
+/* A process with the state keeps it, unless it has its share of standbys or another overlaps less. */
+static void keep_standbys(struct plan *p, struct task_placement *t)
+{
+    uint64_t total = (uint64_t)p->stateful_n * p->a->standbys;
+    for (uint32_t i = 0, slot = 0; i < t->states_n && slot < p->a->standbys; i++) {
+        struct process *process = process_of(p, t->states[i].member);
+        uint32_t shared = overlap(p, t, process);
+        if (shared >= SAME_PROCESS ||
+            (uint64_t)process->standbys * p->a->members_n >= total * process->members_n)
+            continue;
+        if (shared == 0 || shared <= overlap(p, t, best_process(p, t)))
+            add_standby(p, t, slot++, process);
+    }
+}
+
+/* A warm-up task counts as a standby, because the task's present owner will become one. */
+static void complete_standbys(struct plan *p, struct task_placement *t)
+{
+    for (uint32_t slot = 0; slot + (t->warmup != TASK_NO_MEMBER) < p->a->standbys; slot++) {
+        struct process *process = t->standbys[slot] == TASK_NO_MEMBER ? best_process(p, t) : NULL;
+        if (process != NULL) add_standby(p, t, slot, process);
+    }
+}
+
+/* ---- all steps ---- */
+
+static int by_task_then_value(const void *x, const void *y)
+{
+    const struct task_state *a = x, *b = y;
+    if (a->task != b->task) return COMPARE(a->task, b->task);
+    if (a->kind != b->kind) return COMPARE(b->kind, a->kind);
+    if (a->offset != b->offset) return COMPARE(b->offset, a->offset);
+    return COMPARE(a->member, b->member);
+}
+
+static void plan_init(struct plan *p, struct task_assignment *a)
+{
+    *p = (struct plan){ .a = a, .processes_n = a->members[a->members_n - 1].process + 1 };
+    arena_init(&p->arena, SIZE_MAX); /* in proportion to the input */
+    p->processes = arena_array(&p->arena, p->processes_n, sizeof *p->processes);
+    p->actives = arena_array(&p->arena, a->members_n, sizeof *p->actives);
+    p->batch = arena_array(&p->arena, a->tasks_n, sizeof *p->batch);
+    for (uint32_t m = 0; m < a->members_n; m++) {
+        struct process *process = process_of(p, (int32_t)m);
+        if (process->members_n++ == 0) process->first_member = m;
+    }
+    for (uint32_t i = 0; i < a->tasks_n; i++) {
+        struct task_placement *t = &a->tasks[i];
+        t->active = t->warmup = TASK_NO_MEMBER;
+        for (size_t k = 0; k < LIMIT_STREAMS_STANDBYS; k++) t->standbys[k] = TASK_NO_MEMBER;
+        t->states_n = 0;
+        p->stateful_n += t->is_stateful;
+    }
+    if (a->states_n > 0) qsort(a->states, a->states_n, sizeof *a->states, by_task_then_value);
+    for (uint32_t i = 0; i < a->states_n; i++) {
+        struct task_placement *t = &a->tasks[a->states[i].task];
+        if (t->states_n++ == 0) t->states = &a->states[i];
+    }
+}
+
+void task_assignor_run(struct task_assignment *a)
+{
+    struct plan p;
+    ASSERT(a->members_n > 0 && a->standbys <= LIMIT_STREAMS_STANDBYS);
+    plan_init(&p, a);
+    place_actives(&p, STATEFUL);
+    place_actives(&p, STATELESS);
+    place_warmups(&p);
+    for (uint32_t i = 0; i < a->tasks_n; i++)
+        if (a->tasks[i].is_stateful) keep_standbys(&p, &a->tasks[i]);
+    for (uint32_t i = 0; i < a->tasks_n; i++)
+        if (a->tasks[i].is_stateful) complete_standbys(&p, &a->tasks[i]);
+    arena_close(&p.arena);
+}

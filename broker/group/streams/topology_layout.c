@@ -1,0 +1,151 @@
+/* Derives the partition counts of a topology:
+ *
+ * 1. Every source must exist.
+ * 2. A repartition topic has its declared count, or that of the widest input of its writers.
+ * 3. The topics of a copartition group get equal counts.
+ * 4. A subtopology has as many tasks, and its changelogs as many partitions, as its widest input.
+ * 5. Existing internal topics must have exactly these counts.
+ *
+ * The first fault decides the status. The later steps still run, so every count is defined. */
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "broker/group/streams/topology.h"
+
+#define NAME(topic) (int)(topic)->name.n, (const char *)(topic)->name.at
+
+/* Returns where to put the detail, or NULL if an earlier fault has decided. */
+static struct err *fail(struct topology_layout *out, enum streams_status_code status)
+{
+    if (out->status != STREAMS_READY) return NULL;
+    out->status = status;
+    return &out->detail;
+}
+
+static void report_missing(const struct topology *t, enum streams_status_code status,
+                           struct topology_layout *out)
+{
+    bool wants_sources = status == STREAMS_MISSING_SOURCE_TOPICS;
+    char names[LIMIT_TOPIC_NAME + 3] = "", more[32] = "";
+    size_t used = 0, omitted = 0;
+    for (const struct topology_topic *topic = t->topics; topic != NULL; topic = topic->hh.next) {
+        if (topic->existing_partitions > 0 || (topic->kind == TOPOLOGY_SOURCE) != wants_sources)
+            continue;
+        if (used + 2 + topic->name.n < sizeof names)
+            used += (size_t)snprintf(names + used, sizeof names - used, "%s%.*s",
+                                     used > 0 ? ", " : "", NAME(topic));
+        else
+            omitted++;
+    }
+    if (omitted > 0) snprintf(more, sizeof more, " and %zu more", omitted);
+    if (used > 0)
+        err_set(fail(out, status), "%s topics %s%s are missing.",
+                wants_sources ? "Source" : "Internal", names, more);
+}
+
+static int32_t widest_input(const struct subtopology *s)
+{
+    int32_t widest = 0;
+    for (uint32_t i = 0; i < s->inputs.n; i++)
+        if (s->inputs.at[i].topic->partitions > widest) widest = s->inputs.at[i].topic->partitions;
+    return widest;
+}
+
+static void widen(const struct topology_edges *edges, enum topology_topic_kind kind,
+                  int32_t partitions)
+{
+    for (uint32_t i = 0; i < edges->n; i++) {
+        struct topology_topic *topic = edges->at[i].topic;
+        if (topic->kind == kind && topic->partitions < partitions) topic->partitions = partitions;
+    }
+}
+
+static struct topology_topic *copartitioned(const struct subtopology *s,
+                                            const struct streams_copartition_group *group,
+                                            uint32_t i)
+{
+    if (i < group->source_topics.n) return s->inputs.at[group->source_topics.at[i]].topic;
+    uint32_t index = (uint32_t)group->repartition_source_topics.at[i - group->source_topics.n];
+    return s->inputs.at[s->declared->source_topics.n + index].topic;
+}
+
+static bool has_fixed_count(const struct topology_topic *topic)
+{
+    return topic->kind == TOPOLOGY_SOURCE || topic->info->partitions > 0;
+}
+
+static void copartition(const struct subtopology *s, const struct streams_copartition_group *group,
+                        struct topology_layout *out)
+{
+    uint32_t n = group->source_topics.n + group->repartition_source_topics.n;
+    if (n == 0) return;
+    const struct topology_topic *model = copartitioned(s, group, 0);
+    for (uint32_t i = 1; i < n && !has_fixed_count(model); i++) {
+        const struct topology_topic *topic = copartitioned(s, group, i);
+        if (has_fixed_count(topic) || topic->partitions > model->partitions) model = topic;
+    }
+    for (uint32_t i = 0; i < n; i++) {
+        struct topology_topic *topic = copartitioned(s, group, i);
+        if (!has_fixed_count(topic)) topic->partitions = model->partitions;
+        if (topic->partitions != model->partitions)
+            err_set(
+                fail(out, STREAMS_INCORRECTLY_PARTITIONED_TOPICS),
+                "Following topics do not have the same number of partitions: [{%.*s=%d, %.*s=%d}]",
+                NAME(model), model->partitions, NAME(topic), topic->partitions);
+    }
+}
+
+static void count_tasks(struct topology *t, struct topology_layout *out)
+{
+    for (uint32_t i = 0; i < t->subtopologies_n; i++) {
+        struct subtopology *s = &t->subtopologies[i];
+        s->tasks = (uint32_t)widest_input(s);
+        s->first_task = (uint32_t)out->tasks;
+        out->tasks += s->tasks;
+        widen(&s->changelogs, TOPOLOGY_CHANGELOG, (int32_t)s->tasks);
+    }
+    if (out->tasks <= LIMIT_STREAMS_TASKS) return;
+    out->status = STREAMS_INCORRECTLY_PARTITIONED_TOPICS;
+    err_set(&out->detail,
+            "The topology has %" PRIu64
+            " tasks, and the limit is %d. Use fewer partitions, or split the application.",
+            out->tasks, LIMIT_STREAMS_TASKS);
+}
+
+static void compare_with_existing(const struct topology *t, struct topology_layout *out)
+{
+    uint64_t hash = 0;
+    for (const struct topology_topic *topic = t->topics; topic != NULL; topic = topic->hh.next) {
+        if (topic->existing_partitions == 0) continue;
+        hash += streams_hash((uint64_t)topic->partitions, topic->name);
+        out->has_changelog |= topic->kind == TOPOLOGY_CHANGELOG;
+        if (topic->existing_partitions != topic->partitions)
+            err_set(
+                fail(out, STREAMS_INCORRECTLY_PARTITIONED_TOPICS),
+                "Internal topic %.*s has %d partitions, but the topology needs %d. Reset the application, or give it a new application.id.",
+                NAME(topic), topic->existing_partitions, topic->partitions);
+    }
+    report_missing(t, STREAMS_MISSING_INTERNAL_TOPICS, out);
+    if (out->status == STREAMS_READY) out->hash = hash | 1;
+}
+
+void topology_derive(struct topology *t, const struct cluster *cluster, struct topology_layout *out)
+{
+    *out = (struct topology_layout){ .status = STREAMS_READY };
+    for (struct topology_topic *topic = t->topics; topic != NULL; topic = topic->hh.next) {
+        const struct cluster_topic *existing = cluster_topic_by_name(cluster, topic->name);
+        topic->existing_partitions = existing != NULL ? (int32_t)existing->partitions_n : 0;
+        topic->partitions =
+            topic->info != NULL ? topic->info->partitions : topic->existing_partitions;
+    }
+    report_missing(t, STREAMS_MISSING_SOURCE_TOPICS, out);
+    for (uint32_t i = 0; i < t->subtopologies_n; i++)
+        widen(&t->writers_first[i]->sinks, TOPOLOGY_REPARTITION, widest_input(t->writers_first[i]));
+    for (uint32_t i = 0; i < t->subtopologies_n; i++) {
+        const struct subtopology *s = &t->subtopologies[i];
+        for (uint32_t k = 0; k < s->declared->copartition_groups.n; k++)
+            copartition(s, &s->declared->copartition_groups.at[k], out);
+    }
+    count_tasks(t, out);
+    compare_with_existing(t, out);
+}

@@ -1,0 +1,113 @@
+#include "tests/lib/c/test.h"
+
+#include "broker/group/streams/task_assignor.h"
+#include "common/base/rng.h"
+
+enum { MEMBERS = 12, TASKS = 60, COPIES = 2 + LIMIT_STREAMS_STANDBYS };
+
+static struct task_member members[MEMBERS];
+static struct task_placement tasks[TASKS];
+static struct task_state states[TASKS * COPIES];
+static struct task_assignment a;
+
+static void remember(uint32_t task, int32_t member, enum task_state_kind kind)
+{
+    if (member != TASK_NO_MEMBER && (uint32_t)member < a.members_n && tasks[task].is_stateful)
+        states[a.states_n++] = (struct task_state){ task, member, kind, 0, true };
+}
+
+static void check_copies(const struct task_placement *t)
+{
+    const int32_t copies[COPIES] = { t->active, t->warmup, t->standbys[0], t->standbys[1] };
+    unsigned processes = 0, zones = 0, others = members[a.members_n - 1].process;
+    assert_in_range(t->active, 0, a.members_n - 1);
+    for (int i = 0; i < COPIES; i++) {
+        if (copies[i] == TASK_NO_MEMBER) continue;
+        assert_false(processes >> members[copies[i]].process & 1);
+        processes |= 1U << members[copies[i]].process;
+        zones |= 1U << members[copies[i]].tags[0];
+    }
+    if (t->warmup != TASK_NO_MEMBER) return;
+    unsigned standbys = a.standbys < others ? a.standbys : others;
+    assert_int_equal(__builtin_popcount(zones), t->is_stateful ? 1 + standbys : 1);
+}
+
+/* Every copy of the last run has caught up. Returns the number of warm-up tasks. */
+static uint32_t run_again(void)
+{
+    uint32_t warmups = 0;
+    a.states_n = 0;
+    for (uint32_t i = 0; i < a.tasks_n; i++) {
+        struct task_placement *t = &tasks[i];
+        t->previous = (uint32_t)t->active < a.members_n ? t->active : TASK_NO_MEMBER;
+        remember(i, t->active, TASK_STATE_ACTIVE);
+        remember(i, t->warmup, TASK_STATE_WARMUP);
+        for (int k = 0; k < LIMIT_STREAMS_STANDBYS; k++)
+            remember(i, t->standbys[k], TASK_STATE_STANDBY);
+    }
+    task_assignor_run(&a);
+    for (uint32_t i = 0; i < a.tasks_n; i++) {
+        bool has_state = tasks[i].states_n == 0;
+        for (uint32_t k = 0; k < tasks[i].states_n; k++)
+            has_state |=
+                members[tasks[i].states[k].member].process == members[tasks[i].active].process;
+        assert_true(has_state);
+        check_copies(&tasks[i]);
+        warmups += tasks[i].warmup != TASK_NO_MEMBER;
+    }
+    assert_true(warmups <= a.warmups_max);
+    return warmups;
+}
+
+static void check_balance(void)
+{
+    int all[MEMBERS] = { 0 }, stateful[MEMBERS] = { 0 };
+    for (uint32_t i = 0; i < a.tasks_n; i++) {
+        all[tasks[i].active]++;
+        stateful[tasks[i].active] += tasks[i].is_stateful;
+    }
+    for (uint32_t m = 0; m < a.members_n; m++)
+        for (uint32_t k = 0; k < a.members_n; k++)
+            assert_true(all[m] - all[k] <= 1 && stateful[m] - stateful[k] <= 1);
+}
+
+static void draw_group(struct rng *rng)
+{
+    a = (struct task_assignment){ members, tasks, states, .members_n = 1, .warmups_max = 2 };
+    a.tasks_n = (uint32_t)rng_below(rng, TASKS);
+    a.standbys = (uint32_t)rng_below(rng, 3);
+    for (uint32_t m = 0, process = 0; m < MEMBERS; m++, process += (uint32_t)rng_below(rng, 2))
+        members[m] = (struct task_member){ process, true, { 1 + process % 3 } };
+    for (int32_t i = 0; i < TASKS; i++)
+        tasks[i] =
+            (struct task_placement){ i % 7, rng_below(rng, 3) > 0, .previous = TASK_NO_MEMBER };
+    task_assignor_run(&a);
+}
+
+TEST(random_groups_reach_every_goal_without_a_cold_start_and_then_stay)
+{
+    struct rng rng = { 1 };
+    for (int group = 0; group < 1000; group++) {
+        draw_group(&rng);
+        for (int change = 0; change < 4; change++) {
+            a.members_n = 1 + (uint32_t)rng_below(&rng, MEMBERS);
+            for (int runs = 0; run_again() > 0; runs++) assert_true(runs < TASKS);
+            check_balance();
+            assert_int_equal(run_again(), 0);
+            for (uint32_t i = 0; i < a.tasks_n; i++)
+                assert_int_equal(tasks[i].active, tasks[i].previous);
+        }
+    }
+}
+
+TEST(fewer_tasks_than_members_spread_over_the_processes)
+{
+    int counts[3] = { 0 };
+    a = (struct task_assignment){ members, tasks, states, .members_n = MEMBERS, .tasks_n = 6 };
+    for (uint32_t m = 0; m < MEMBERS; m++) members[m] = (struct task_member){ .process = m / 4 };
+    for (int32_t i = 0; i < 6; i++)
+        tasks[i] = (struct task_placement){ i, true, .previous = TASK_NO_MEMBER };
+    task_assignor_run(&a);
+    for (int i = 0; i < 6; i++) counts[members[tasks[i].active].process]++;
+    assert_true(counts[0] == 2 && counts[1] == 2 && counts[2] == 2);
+}
