@@ -479,7 +479,8 @@ TEST(settings_that_cannot_work_are_refused)
     create(t->k, "plain", 1, 3);
     flotilla_run(t->f, 500);
     const struct cluster *cluster = flotilla_broker(t->f, 1)->cluster;
-    assert_false(cluster_topic_by_name(cluster, slice_of_text("later"))->config.is_tiered);
+    /* A staging topic follows its target. */
+    assert_true(cluster_topic_by_name(cluster, slice_of_text("later"))->config.is_tiered);
     assert_true(cluster_topic_by_name(cluster, slice_of_text("plain"))->config.is_tiered);
     tiered_free(t);
 }
