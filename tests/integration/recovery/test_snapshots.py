@@ -6,6 +6,9 @@ import subprocess
 import pytest
 import wire
 from cluster import build_bin, eventually, free_ports, local_cluster
+from manual.doc_pages import code_blocks
+
+RECOVER, ACCEPT = code_blocks("docs/operations/restore-snapshots.md", "sh")
 
 
 def snapshot(node):
@@ -201,7 +204,8 @@ def test_verdict_and_decision_travel_over_tls(tmp_path):
 
 
 def recover(controller, *options):
-    subprocess.run([*controller.command(), "--recover", *options], env=controller.environment(), check=True, timeout=90)
+    words = RECOVER.partition("controller.yaml")[2].split()
+    subprocess.run([*controller.command(), *words, *options], env=controller.environment(), check=True, timeout=90)
     controller.start()
     controller.wait_ready()
 
@@ -305,7 +309,7 @@ def test_all_nodes_return_from_snapshots_of_different_times(start_cluster, contr
         node.start()
         cluster.flotilla("controller", "add", f"{node.number}@{node.address('control')}", "--wait")
     for number in (2, 1):
-        cluster.flotilla("broker", "accept", number)
+        cluster.flotilla(*ACCEPT.replace("3", str(number)).split()[1:])
     wait_healthy(cluster)
     write(cluster, "later", "new")
     assert read(cluster, "orders") == ["old", "broker1", "broker2", "broker3"]

@@ -101,7 +101,7 @@ class Scene:
         with Connection(self.cluster[name].address("control")) as c:
             answer = c.ask("Hello", 0, me=self.leader if name.startswith("broker") else newcomer)
         assert answer["error_code"] == 0, f"{name} refuses the hello: {answer['error_message']}"
-        return answer["me"]
+        return answer["me"] | {"age": 0}  # A replayed age would soon look like that of a reverted machine.
 
     def place(self):
         """Where the metadata group stands now, as the leader stamps it on its commands."""
