@@ -393,6 +393,13 @@ uint64_t forwarder_first_open_offset(const struct partition *p)
     return x != NULL ? first_needed_offset(x) : UINT64_MAX;
 }
 
+const struct open_intent *forwarder_next_open(const struct partition *p,
+                                              const struct open_intent *after)
+{
+    const struct forwarding *x = partition_extension(p, EXTENSION_FORWARD);
+    return x != NULL ? forward_state_next(&x->state, after) : NULL;
+}
+
 static const struct extension_type extension = {
     .entry_type = ENTRY_FORWARD,
     .section = SECTION_FORWARD,

@@ -109,5 +109,9 @@ void forwarder_report_wait(struct partition *p, struct slice target, enum forwar
 bool forwarder_submit(struct partition *p, const struct forward_intent *intent);
 /* The lowest offset in the open intents that pin the log; UINT64_MAX if there is none. */
 uint64_t forwarder_first_open_offset(const struct partition *p);
+/* Iterates over the open intents (forward_state.h). NULL begins and ends. */
+struct open_intent;
+const struct open_intent *forwarder_next_open(const struct partition *p,
+                                              const struct open_intent *after);
 
 #endif

@@ -72,19 +72,31 @@ static bool names_deleting_topic(const struct share_group *g, const struct share
     return false;
 }
 
-static enum kafka_error reset_item(struct share_group *g, const struct share_offsets_item *item)
+static void rewind_topic(struct share_group *g, const struct cluster_topic *t)
+{
+    for (int32_t p = 0; p < (int32_t)t->partitions_n; p++)
+        share_topics_reset(&g->topics, cluster_of(g), t, p, 0);
+}
+
+enum reset_origin { RESET_BY_CLIENT, RESET_BY_COPY };
+
+static enum kafka_error reset_item(struct share_group *g, const struct share_offsets_item *item,
+                                   enum reset_origin origin)
 {
     const struct cluster_topic *t = cluster_topic_by_name(cluster_of(g), item->topic);
     bool is_known = t != NULL && cluster_partition(t, item->partition) != NULL;
     if (!is_known && cluster_is_incomplete(cluster_of(g)))
         return KAFKA_COORDINATOR_LOAD_IN_PROGRESS;
     if (!is_known || t->is_internal) return KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
+    if (origin == RESET_BY_COPY && share_topics_find(&g->topics, item->topic) == NULL)
+        rewind_topic(g, t);
     share_topics_reset(&g->topics, cluster_of(g), t, item->partition,
                        item->start_offset >= 0 ? item->start_offset : SHARE_START_DEFAULT);
     return KAFKA_NONE;
 }
 
-enum kafka_error share_group_reset_offsets(struct desk *d, struct share_offsets_change *c)
+static enum kafka_error reset_offsets(struct desk *d, struct share_offsets_change *c,
+                                      enum reset_origin origin)
 {
     struct share_group *g = NULL;
     enum kafka_error error = share_group_open_or_make(d, c->group_id, &g);
@@ -94,9 +106,34 @@ enum kafka_error share_group_reset_offsets(struct desk *d, struct share_offsets_
         account_is_flooded(&d->coordinator->members))
         return KAFKA_COORDINATOR_LOAD_IN_PROGRESS;
     for (uint32_t i = 0; i < c->n; i++)
-        if (c->items[i].error == KAFKA_NONE) c->items[i].error = reset_item(g, &c->items[i]);
+        if (c->items[i].error == KAFKA_NONE)
+            c->items[i].error = reset_item(g, &c->items[i], origin);
     store_and_await(g, c);
     return KAFKA_NONE;
+}
+
+enum kafka_error share_group_reset_offsets(struct desk *d, struct share_offsets_change *c)
+{
+    return reset_offsets(d, c, RESET_BY_CLIENT);
+}
+
+enum kafka_error share_group_copy_offsets(struct desk *d, struct share_offsets_change *c)
+{
+    return reset_offsets(d, c, RESET_BY_COPY);
+}
+
+bool share_group_rewind(struct desk *d, struct slice group_id)
+{
+    struct share_group *g = NULL;
+    enum kafka_error error = share_group_open(d, group_id, &g);
+    if (error != KAFKA_NONE) return error == KAFKA_GROUP_ID_NOT_FOUND;
+    if (check_empty(g) != KAFKA_NONE || !list_is_empty(&g->awaiting_topics) ||
+        !share_topics_check(&g->topics, cluster_of(g)))
+        return false;
+    for (const struct share_topic *t = NULL; (t = share_topics_next(&g->topics, t)) != NULL;)
+        if (!t->is_deleting) rewind_topic(g, cluster_topic_by_id(cluster_of(g), t->topic_id));
+    share_group_write(g, SHARE_WRITE_GROUP, NULL);
+    return true;
 }
 
 enum kafka_error share_group_delete_offsets(struct desk *d, struct share_offsets_change *c)

@@ -74,6 +74,11 @@ struct share_offsets_change {
 
 /* Creates the group if it does not exist. */
 enum kafka_error share_group_reset_offsets(struct desk *d, struct share_offsets_change *c);
+/* A reset for mirrors and restores. The other partitions of a topic that is new to the group start at
+ * their beginning, because they may have been added since the original group last ran. */
+enum kafka_error share_group_copy_offsets(struct desk *d, struct share_offsets_change *c);
+/* Starts a write that resets all partitions to their beginning. False: try again later. */
+bool share_group_rewind(struct desk *d, struct slice group_id);
 enum kafka_error share_group_delete_offsets(struct desk *d, struct share_offsets_change *c);
 /* Deletes the state in all partitions, and then the group. The result is COORDINATOR_NOT_AVAILABLE
  * if a partition does not confirm in time; the group then stays. */

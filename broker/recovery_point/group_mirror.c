@@ -242,7 +242,7 @@ struct mirror_mark_value group_mirror_mark_value(const struct group_mirror *m, c
     const struct marked_group *before =
         mirror_marks_find(ledger_marks(d->ledger), m->since_version, id);
     struct mirror_mark_value value = { .mark = mark };
-    if (goal->resumed_groups.n > 0)
+    if (goal != NULL && goal->resumed_groups.n > 0)
         value.resume_version = goal->resumed_groups.at[goal->resumed_groups.n - 1].version;
     /* An earlier coordinator may have had newer metadata. */
     if (before != NULL && before->value.resume_version > value.resume_version)
@@ -263,6 +263,19 @@ static bool is_deleted(const struct cluster *c, uint64_t mirror)
     return mirror <= cluster_version(c) && goal_of(c, mirror) == NULL;
 }
 
+/* Undoes any drill, and erases a deleted mirror's mark. Returns whether a client may go on. */
+static bool retire_mark(struct desk *d, uint64_t mirror, struct slice id)
+{
+    enum mirror_mark mark = desk_mark(d, mirror, id);
+    bool is_drill = mark == MIRROR_MARK_PROVISIONAL ||
+                    (mark == MIRROR_MARK_COPYING && group_has_local_members(d, id));
+    if (is_drill && coordinator_writes_concern(&d->shard, id)) return false;
+    if (is_drill) standby_evict(d, id);
+    if (mark == MIRROR_MARK_PROVISIONAL && !share_group_rewind(d, id)) return false;
+    write_mark_value(d, mirror, id, NULL);
+    return !is_drill;
+}
+
 static void erase_marks_of_deleted_mirrors(struct desk *d)
 {
     size_t erased = 0;
@@ -274,7 +287,7 @@ static void erase_marks_of_deleted_mirrors(struct desk *d)
              erased < MARKS_ERASED_PER_TICK &&
              (x = mirror_marks_next(ledger_marks(d->ledger), mirror, x)) != NULL;
              erased++)
-            write_mark_value(d, mirror, x->id, NULL);
+            retire_mark(d, mirror, x->id);
     }
 }
 
@@ -448,28 +461,20 @@ static bool admits(struct group_mirror *m, struct desk *d, struct slice id,
     return true;
 }
 
-/* An earlier coordinator has copied the group for a mirror that this broker has not heard of yet. */
-static bool is_copied_by_unknown_mirror(const struct desk *d, struct slice id)
-{
-    uint64_t mirror = cluster_version(d->coordinator->opts.cluster);
-    while ((mirror = mirror_marks_next_mirror(ledger_marks(d->ledger), mirror)) != 0)
-        if (desk_mark(d, mirror, id) == MIRROR_MARK_COPYING) return true;
-    return false;
-}
-
 enum kafka_error group_mirror_admit(struct group_mirrors *all, struct desk *d,
                                     struct slice group_id, enum group_entrance entrance)
 {
-    bool is_admitted = !is_copied_by_unknown_mirror(d, group_id);
-    bool had_members = group_has_local_members(d, group_id);
+    bool is_admitted = true;
     group_mirrors_follow_metadata(all);
-    is_admitted &=
-        had_members == group_has_local_members(d, group_id); /* the client may be evicted */
     for (uint64_t mirror = 0;
-         (mirror = mirror_marks_next_mirror(ledger_marks(d->ledger), mirror)) != 0;)
-        if (is_deleted(d->coordinator->opts.cluster, mirror) &&
-            desk_mark(d, mirror, group_id) == MIRROR_MARK_COPYING)
-            write_mark_value(d, mirror, group_id, NULL);
+         (mirror = mirror_marks_next_mirror(ledger_marks(d->ledger), mirror)) != 0;) {
+        enum mirror_mark mark = desk_mark(d, mirror, group_id);
+        if (mark != MIRROR_MARK_COPYING && mark != MIRROR_MARK_PROVISIONAL) continue;
+        /* An earlier coordinator may have known a mirror that this broker has not heard of yet. */
+        is_admitted &= mirror <= cluster_version(d->coordinator->opts.cluster);
+        if (is_deleted(d->coordinator->opts.cluster, mirror))
+            is_admitted &= retire_mark(d, mirror, group_id);
+    }
     for (struct group_mirror *m = all->open; m != NULL; m = m->hh.next)
         is_admitted &= admits(m, d, group_id, entrance);
     return is_admitted ? KAFKA_NONE : KAFKA_COORDINATOR_LOAD_IN_PROGRESS;

@@ -303,7 +303,8 @@ struct ledger_offset standby_resolve(const struct cluster *c, struct slice id,
 /* Whether the start offsets must stay in memory. Marks a group whose members came before its copy. */
 bool standby_is_drilling_share_group(struct group_mirror *m, struct desk *d,
                                      const struct mirrored_group *g);
-/* For a deleted mirror, whose marks are about to be erased. */
+void standby_evict(struct desk *d, struct slice id);
+/* For a deleted mirror, whose safe offsets are about to be forgotten. */
 void standby_end_drills(struct group_mirror *m);
 /* Whether the members of a drill have yet to be evicted, or a share group to be reset. */
 bool standby_delays_clients(const struct group_mirror *m, const struct desk *d, struct slice id);

@@ -50,18 +50,14 @@ bool standby_is_commit(const struct stored_mirror *goal, const struct ledger_off
            (o->is_provisional || !goal->is_reverse || o->commit_ms >= goal->created_ms);
 }
 
-/* Otherwise a drill of long ago would make the group repeat everything since. */
-static bool is_overtaken(const struct ledger_offset *o, int64_t source_offset)
-{
-    return source_offset > o->source_offset && source_offset >= o->offset;
-}
-
 void standby_keep_commit(const struct stored_mirror *goal, const struct desk *d, struct slice id,
                          const struct ledger_offset *stored, struct offset_commit_value *v)
 {
     if (!standby_is_commit(goal, stored)) return;
-    int64_t source_offset = v->offset != BARRIER_DELETED ? v->offset : stored->source_offset;
-    if (is_overtaken(stored, source_offset) && !group_has_local_members(d, id)) return;
+    int64_t source_offset = v->offset != BARRIER_DELETED ? v->offset : 0;
+    /* A drill of long ago must not make the group repeat everything since. */
+    bool is_overtaken = source_offset > stored->source_offset && source_offset >= stored->offset;
+    if (is_overtaken && !group_has_local_members(d, id)) return;
     v->offset = stored->offset;
     v->leader_epoch = stored->leader_epoch;
     v->metadata = stored->metadata;
@@ -132,7 +128,7 @@ static void on_undone(struct share_wait *w, enum kafka_error result)
     struct mirrored_group *g = u->group;
     struct desk *d = mirror_desk(u->mirror, g->id);
     g->store_error = mirrored_group_note_reset(u->mirror, g, &u->change, result);
-    if (g->store_error == KAFKA_NONE && group_mirror_goal(u->mirror) != NULL && d != NULL)
+    if (g->store_error == KAFKA_NONE && d != NULL)
         group_mirror_write_mark(u->mirror, d, g->id, MIRROR_MARK_COPYING);
     g->is_storing = false;
     g->is_dirty = true;
@@ -141,8 +137,7 @@ static void on_undone(struct share_wait *w, enum kafka_error result)
     free(u);
 }
 
-/* A partition without a known safe offset starts over. A topic that was promoted alone is left out.
- * Once the mirror is deleted, only the safe offsets show which partitions it has copied. */
+/* A partition without a known safe offset starts over. A topic that was promoted alone is left out. */
 static void plan_undo(struct share_undo *u, const struct share_topics *topics)
 {
     const struct cluster *c = mirror_opts(u->mirror)->cluster;
@@ -160,7 +155,6 @@ static void plan_undo(struct share_undo *u, const struct share_topics *topics)
         for (int32_t p = 0; p < (int32_t)x->slots_n; p++) {
             const struct held_offset *h = mirrored_offset(u->group, t, p);
             int64_t offset = h != NULL && h->barrier.safe.offset > 0 ? h->barrier.safe.offset : 0;
-            if (goal == NULL && h == NULL) continue;
             if (goal != NULL) offset = group_mirror_limit(t, p, offset);
             u->change.items[u->change.n++] =
                 (struct share_offsets_item){ name, p, offset, KAFKA_NONE };
@@ -202,7 +196,7 @@ static bool has_members_from_drill(const struct group_mirror *m, const struct de
            mirror_selects_group(&goal->selection, id);
 }
 
-static void evict_members(struct desk *d, struct slice id)
+void standby_evict(struct desk *d, struct slice id)
 {
     consumer_group_evict(d, id, "the standby has become writable");
     share_group_evict(d, id);
@@ -212,10 +206,9 @@ void standby_end_drills(struct group_mirror *m)
 {
     for (struct mirrored_group *g = m->groups; g != NULL; g = g->hh.next) {
         struct desk *d = mirror_desk(m, g->id);
-        if (d == NULL || !has_standby_mark(m, d, g->id)) continue;
-        evict_members(d, g->id);
-        if (desk_mark(d, m->since_version, g->id) == MIRROR_MARK_PROVISIONAL && !g->is_storing)
-            undo_drill(m, d, g);
+        if (d == NULL || desk_mark(d, m->since_version, g->id) != MIRROR_MARK_PROVISIONAL) continue;
+        standby_evict(d, g->id);
+        if (!g->is_storing) undo_drill(m, d, g);
     }
 }
 
@@ -257,7 +250,7 @@ void standby_tick(struct group_mirror *m, struct desk *d, struct mirrored_group 
     const struct stored_mirror *goal = group_mirror_goal(m);
     const struct ledger_group *stored = ledger_group(d->ledger, g->id);
     if (g->is_storing) return;
-    if (has_members_from_drill(m, d, g->id)) evict_members(d, g->id);
+    if (has_members_from_drill(m, d, g->id)) standby_evict(d, g->id);
     if (needs_undo(m, d, g->id))
         undo_drill(m, d, g);
     else if (desk_mark(d, m->since_version, g->id) == MIRROR_MARK_PROVISIONAL &&

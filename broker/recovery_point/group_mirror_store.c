@@ -195,7 +195,7 @@ static void reset_share_group(struct group_store *s, struct desk *d)
     s->share.wait.cb = on_share_reset;
     s->share.group_id = s->group->id;
     s->next_step = finish;
-    enum kafka_error error = share_group_reset_offsets(d, &s->share);
+    enum kafka_error error = share_group_copy_offsets(d, &s->share);
     s->writes += error == KAFKA_NONE;
     if (error != KAFKA_NONE) fail(s, error);
 }
@@ -263,8 +263,9 @@ static void write_changes(struct group_store *s, struct desk *d)
     enum mirror_mark mark = desk_mark(d, s->pass->mirror->since_version, g->id);
     struct offset_batch batch = { .n = 0 };
     struct held_offset *h, *next;
-    /* On the way back, an idle group has the right offsets already. */
-    bool needs_mark = mark == MIRROR_MARK_NONE && g->offsets != NULL;
+    /* Only the mark makes a drill provisional, so a group gets it even with no offset to write. */
+    bool is_live = group_mirror_goal(s->pass->mirror)->is_standby && g->presence == SOURCE_ACTIVE;
+    bool needs_mark = mark == MIRROR_MARK_NONE && (g->offsets != NULL || is_live);
     if (mark == MIRROR_MARK_NONE) mark = MIRROR_MARK_COPYING;
     ASSERT(mark == MIRROR_MARK_COPYING || mark == MIRROR_MARK_BY_PARTITION);
     s->share.items = arena_array(&s->pass->arena, HASH_COUNT(g->offsets), sizeof *s->share.items);

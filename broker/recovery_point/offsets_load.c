@@ -191,7 +191,7 @@ static void reset_share_group(struct offsets_loader *l, struct desk *d,
                                          .partition = o->partition,
                                          .start_offset = clamped(l, o) };
     }
-    enum kafka_error error = change->n > 0 ? share_group_reset_offsets(d, change) : KAFKA_NONE;
+    enum kafka_error error = change->n > 0 ? share_group_copy_offsets(d, change) : KAFKA_NONE;
     if (change->n == 0 || error != KAFKA_NONE) write_done(l, error);
 }
 

@@ -53,6 +53,10 @@ static void describe(struct served_call *c, const struct share_delivery *d)
     const struct share_record *first = share_window_from(&d->window, 0);
     c->reply.state_epoch = d->state->state_epoch;
     c->reply.start_offset = first != NULL ? first->offset : d->window.end_offset;
+    /* Mirrors and backups copy the start offset, but not the forwarder's intents. */
+    uint64_t unwritten = share_first_unwritten_dead_letter(d);
+    if (unwritten < facts.log_start_offset) unwritten = facts.log_start_offset;
+    if (unwritten < (uint64_t)c->reply.start_offset) c->reply.start_offset = (int64_t)unwritten;
     c->reply.leader_epoch = (int32_t)facts.term;
     c->reply.lag = share_delivery_lag(d);
     c->reply.unfinished = (int32_t)share_window_unfinished(&d->window);

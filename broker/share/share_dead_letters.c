@@ -10,6 +10,7 @@
 #include <stdlib.h>
 
 #include "broker/forwarding/forward_access.h"
+#include "broker/forwarding/forward_state.h"
 #include "broker/share/dead_letter.h"
 #include "broker/share/share_impl.h"
 
@@ -183,6 +184,22 @@ static enum status take(void *state, struct forward_intent *intent, int64_t time
     struct share_delivery *d = share_partition_delivery(sp, context.group_id);
     if (d != NULL) count_dead_letters(d, intent);
     return s;
+}
+
+uint64_t share_first_unwritten_dead_letter(const struct share_delivery *d)
+{
+    const struct partition *p = d->owner->partition;
+    uint64_t first = UINT64_MAX;
+    for (const struct open_intent *o = NULL; (o = forwarder_next_open(p, o)) != NULL;) {
+        struct share_dead_letters context;
+        if (o->intent.source != EXTENSION_SHARE ||
+            decode_context(o->intent.context, &context) != STATUS_OK)
+            continue;
+        if (slice_equal(context.group_id, d->state->group_id) &&
+            context.generation == d->state->generation && o->offset_min < first)
+            first = o->offset_min;
+    }
+    return first;
 }
 
 static bool compose(struct forward_copy *copy)

@@ -119,6 +119,8 @@ extern const struct forward_source share_dead_letter_source;
 /* False also if that topic is the partition's own, which holds the records already. */
 bool share_has_dead_letter_topic(const struct share_delivery *d);
 void share_dead_letters_submit(struct share_partition *sp);
+/* The lowest offset whose dead letter the forwarder has yet to write; UINT64_MAX if there is none. */
+uint64_t share_first_unwritten_dead_letter(const struct share_delivery *d);
 
 /* share_calls.c: the handler of LEADER_CALL_SHARE */
 void share_serve_call(void *service, struct partition *p, struct slice body,

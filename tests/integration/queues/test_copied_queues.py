@@ -61,6 +61,18 @@ def test_a_queue_goes_on_after_a_failover(start_cluster):
     assert_queue_goes_on(standby)
 
 
+def test_idle_workers_get_the_jobs_of_an_added_partition_after_a_failover(start_cluster):
+    source, standby = start_cluster(settings=SMALL), start_cluster(settings=SMALL)
+    source.flotilla("topic", "create", "jobs", "--partitions", 1, "--wait")
+    source.flotilla("group", "reset", "workers", "jobs", "--share", "--to", "beginning", "--yes")
+    source.flotilla("topic", "grow", "jobs", 2, "--wait")
+    source.flotilla("produce", "jobs", "--partition", 1, stdin="job\n")
+    standby.flotilla("mirror", "create", "east", source.bootstrap, "--standby", "--wait", *PATIENCE)
+    standby.flotilla("mirror", "verify", "east")
+    standby.flotilla("mirror", "failover", "east")
+    assert standby.flotilla("consume", "jobs", "--share", "workers").split() == ["job"]
+
+
 def test_a_queue_with_a_tiered_target_goes_on_after_a_restore(tmp_path):
     with FakeStore(tmp_path / "store") as store:
         with BucketCluster(tmp_path / "lost", store, settings=SMALL) as lost:

@@ -2,7 +2,9 @@
 #include "common/base/feature_level.h"
 #include "common/security/acl.h"
 #include "proto/config_resource.h"
+#include "proto/gen/alter_share_group_offsets.h"
 #include "proto/gen/create_acls.h"
+#include "proto/gen/find_coordinator.h"
 #include "proto/gen/incremental_alter_configs.h"
 #include "tests/lib/c/test.h"
 #include "tests/sim/cluster/restore_story.h"
@@ -320,6 +322,62 @@ static void restore_with_a_stuck_target(void *arg, uint64_t seed)
 TEST(restore_returns_pending_messages_and_those_whose_delivery_is_lost)
 {
     sim_for_seeds(1, 2, restore_with_a_stuck_target, NULL);
+}
+
+/* ---- share groups ---- */
+
+static bool resets_workers(struct served_cluster *c)
+{
+    struct find_coordinator_request finding = { .key = slice_of_text("workers") };
+    struct find_coordinator_response found; /* creates __consumer_offsets */
+    struct alter_share_group_offsets_partition p = { .start_offset = 0 };
+    struct alter_share_group_offsets_topic topic = { .name = slice_of_text("jobs"),
+                                                     .partitions = { .at = &p, .n = 1 } };
+    struct alter_share_group_offsets_request q = { .group_id = finding.key,
+                                                   .topics = { .at = &topic, .n = 1 } };
+    struct alter_share_group_offsets_response a;
+    CALL(c, 1, API_FIND_COORDINATOR, find_coordinator, 3, &finding, &found);
+    CALL(c, 1, API_ALTER_SHARE_GROUP_OFFSETS, alter_share_group_offsets, 0, &q, &a);
+    return a.error_code == 0;
+}
+
+static void grow_queue_of_idle_workers(struct served_cluster *c)
+{
+    EVENTUALLY(resets_workers(c));
+    assert_int_equal(kafka_grow_topic(c->client, "jobs", 2, PATIENCE_MS, NULL), 0);
+    EVENTUALLY(blocking_produce_values(c->client, "jobs", 1, 0, 10) == 0);
+}
+
+static void expect_added_partition_unread(void)
+{
+    struct share_call call;
+    struct share_reply reply;
+    share_call_init(&call);
+    call.action = SHARE_ACTION_DESCRIBE;
+    call.group_id = slice_of_text("workers");
+    flotilla_run(TARGET->f, TWO_ROUNDS_MS);
+    assert_int_equal(share_admin_call(TARGET->client, "jobs", 1, &call, &reply), 0);
+    assert_int_equal(reply.lag, 10);
+}
+
+TEST(mirrored_share_group_reads_a_partition_that_was_added_while_it_was_idle)
+{
+    begin_queue();
+    grow_queue_of_idle_workers(SOURCE);
+    start_mirror("", "");
+    expect_added_partition_unread();
+}
+
+TEST(restored_share_group_reads_a_partition_that_was_added_while_it_was_idle)
+{
+    OTHER->f = NULL; /* an earlier test has freed it */
+    restore_story_begin(1, 1, 1);
+    create_tiered("jobs", "delete");
+    grow_queue_of_idle_workers(HERE);
+    flotilla_run(HERE->f, TWO_ROUNDS_MS);
+    lose_all_disks();
+    restore(HERE, REQUEST(START));
+    expect_added_partition_unread();
 }
 
 /* ---- group settings ---- */

@@ -642,6 +642,26 @@ TEST(drill_before_the_standby_or_the_group_existed_is_undone_but_a_local_group_s
     assert_int_equal(mirror_offsets_read(TARGET, "late", "u", 0), 0);
 }
 
+TEST(drill_does_not_keep_an_offset_that_the_source_has_deleted)
+{
+    drill();
+    delete_source_group();
+    EVENTUALLY(copied("u") == -1);
+    fail_over();
+    assert_int_equal(position(), 0);
+}
+
+TEST(drill_of_a_group_that_has_not_committed_at_the_source_is_undone)
+{
+    delete_source_group();
+    flotilla_run(t.target.f, 2 * TWO_ROUNDS_MS); /* until its mark is erased */
+    assert_int_equal(heartbeat(SOURCE, JOIN), 0);
+    drill();
+    flotilla_run(t.target.f, THREE_ROUNDS_MS);
+    fail_over();
+    assert_int_equal(position(), 0);
+}
+
 static int16_t delete_copied_group(const char *id)
 {
     struct delete_groups_request q = { .groups_names = words_of(id) };
@@ -719,6 +739,23 @@ TEST(trial_member_cannot_commit_after_the_deletion_of_the_mirror)
     expect_trial_member_fenced_by(delete_mirror_and_keep_topics);
 }
 
+static void delete_mirror_while_the_coordinator_is_down(void)
+{
+    struct alter_mirror_request q = mirror_admin_request(ALTER_MIRROR_ACTION_DELETE);
+    q.unpromoted_topics = ALTER_MIRROR_UNPROMOTED_TOPICS_KEEP;
+    flotilla_kill(t.target.f, BROKER(1), SIM_POWER_LOSS);
+    mirror_admin_require(TARGET, &q);
+    flotilla_start(t.target.f, BROKER(1));
+    flotilla_run(t.target.f, THREE_ROUNDS_MS);
+    assert_null(local_topic("t")->mirror);
+    assert_int_equal(copied("u"), 2); /* this also reconnects the client */
+}
+
+TEST(trial_member_cannot_commit_after_a_deletion_that_its_coordinator_missed)
+{
+    expect_trial_member_fenced_by(delete_mirror_while_the_coordinator_is_down);
+}
+
 TEST(member_of_a_promoted_group_stays_across_the_switch)
 {
     become_standby();
@@ -761,7 +798,7 @@ TEST(share_group_returns_to_the_source_offset_when_its_trial_members_are_gone)
     assert_int_equal(copied_share_start(), 6);
 }
 
-static void expect_share_drill_undone_by(void (*switch_over)(void))
+static void expect_share_drill_undone_by(void (*switch_over)(void), int64_t start_offset)
 {
     become_standby();
     move_share_group(SOURCE, 4);
@@ -770,19 +807,24 @@ static void expect_share_drill_undone_by(void (*switch_over)(void))
     flotilla_run(t.target.f, THREE_ROUNDS_MS);
     switch_over();
     EVENTUALLY(share_heartbeat(JOIN) == 0);
-    EVENTUALLY(copied_share_start() == 2);
+    EVENTUALLY(copied_share_start() == start_offset);
     flotilla_run(t.target.f, THREE_ROUNDS_MS);
     assert_int_equal(share_heartbeat(share_epoch), 0);
 }
 
 TEST(failover_resets_a_share_group_whose_trial_member_has_not_left)
 {
-    expect_share_drill_undone_by(fail_over);
+    expect_share_drill_undone_by(fail_over, 2);
 }
 
 TEST(deleting_the_mirror_resets_a_share_group_whose_trial_member_has_not_left)
 {
-    expect_share_drill_undone_by(delete_mirror_and_keep_topics);
+    expect_share_drill_undone_by(delete_mirror_and_keep_topics, 2);
+}
+
+TEST(share_drill_is_undone_after_a_deletion_that_its_coordinator_missed)
+{
+    expect_share_drill_undone_by(delete_mirror_while_the_coordinator_is_down, 0);
 }
 
 /* ---- the definition ---- */

@@ -5,6 +5,8 @@
  * a group is checked again, so a copy that trails by a few seconds passes.
  *
  * An offset that only this cluster has differs too, unless the group has started here. */
+#include <stdlib.h>
+
 #include "controller/cli/commands/mirror/group_offsets.h"
 #include "controller/cli/commands/mirror/inventory.h"
 #include "controller/cli/commands/mirror/left_behind.h"
@@ -158,6 +160,16 @@ static bool has_source_offsets(struct groups_check *c, struct group_check *g, co
     return true;
 }
 
+/* A copied share group starts there in a partition that it has not used at the source. */
+static bool is_log_start(const struct verification *v, const char *key, json_int_t offset)
+{
+    struct partition_offset start = { .topic = group_offsets_topic(key) };
+    if (offset == 0) return true;
+    start.partition = (int32_t)strtol(key + start.topic.n + 1, NULL, 10);
+    inventory_offsets(v->remotes[SIDE_LOCAL], OFFSET_START, &start, 1);
+    return offset <= start.offset;
+}
+
 /* Of a group that the mirror does not copy, such an offset may be the group's own. */
 static bool lacks_other_offsets(const struct verification *v, struct group_check *g, json_t *local,
                                 const json_t *source)
@@ -171,6 +183,8 @@ static bool lacks_other_offsets(const struct verification *v, struct group_check
     json_object_foreach(local, key, offset)
     {
         if (json_object_get(source, key) != NULL || !is_on_mirror_topic(v, key)) continue;
+        if (is_copy && report->is_share && is_log_start(v, key, json_integer_value(offset)))
+            continue;
         g->kind = is_copy ? FINDING_DIFFERENCE : FINDING_WARNING;
         err_set(&g->problem, "%s is at offset %lld here, but has no offset at the source", key,
                 json_integer_value(offset));

@@ -96,6 +96,26 @@ static enum forward_wait reported_wait(struct scene *s)
     return partition_forward_wait(catalog_find(b->catalog, s->topic_id, 0, CATALOG_ANY_RAFT_GROUP));
 }
 
+TEST(start_offset_waits_for_a_dead_letter_unless_the_group_is_reset)
+{
+    struct scene *s = *state;
+    struct share_member a = member_of(s, "a");
+    create_topic(s, "dlq.t");
+    share_admin_configure_topic(s->k, "dlq.t",
+                                SETTINGS(ENABLED, "true", "min.insync.replicas", "3"));
+    configure(s, SETTINGS(TOPIC_NAME, "dlq.t"));
+    append(s, "abc");
+    flotilla_kill(s->f, BROKER(leader_of(s, "t", 0) % BROKERS + 1), SIM_KILL);
+    flotilla_run(s->f, 40000);
+    take(&a);
+    ack(&a, 0, "ARA");
+    flotilla_run(s->f, 3000);
+    assert_int_equal(reported_wait(s), FORWARD_WAIT_TARGET_UNDER_REPLICATED);
+    assert_int_equal(describe_state(s).start_offset, 1);
+    assert_int_equal(set_state(s, SHARE_ACTION_RESET, 100, 3), 0);
+    assert_int_equal(describe_state(s).start_offset, 3);
+}
+
 TEST(topic_without_the_prefix_gets_nothing_and_the_leader_says_why)
 {
     struct scene *s = *state;
