@@ -160,6 +160,8 @@ def test_return_names_the_groups_and_users_that_only_one_cluster_has(east, west,
     west.flotilla("group", "reset", "late", "orders", "--to", "beginning")
     east.flotilla("user", "delete", "revoked")
     assert findings() == {("warning", "new")}
+    east.flotilla("group", "reset", "copied", "idle", "--to", 2)
+    assert findings() == {("blocker", "copied"), ("warning", "new")}
 
 
 def test_after_a_return_the_standby_follows_its_own_rules_and_idle_groups(east, west, tmp_path):

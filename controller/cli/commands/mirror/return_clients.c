@@ -13,9 +13,9 @@ static enum finding_kind blocker_unless_forced(const struct mirror_return *r)
 
 /* ---- groups ---- */
 
-/* Deleting a topic deletes its offsets, and only those of the standby come back. */
+/* In `replaced_topics`, the group keeps only the offsets that the standby has. */
 static void plan_group(struct mirror_return *r, struct slice id, json_t *ours, const json_t *theirs,
-                       const struct string_array *recopied_topics)
+                       const struct string_array *replaced_topics)
 {
     const char *group = arena_text(&r->arena, id);
     const char *failure = json_string_value(json_is_string(ours) ? ours : theirs);
@@ -33,22 +33,33 @@ static void plan_group(struct mirror_return *r, struct slice id, json_t *ours, c
         const char *key = json_object_iter_key(i);
         struct slice topic = group_offsets_topic(key);
         if (json_object_get(theirs, key) != NULL || slice_equal(topic, reported) ||
-            !mirror_patterns_match(recopied_topics, topic))
+            !mirror_patterns_match(replaced_topics, topic))
             continue;
         reported = topic;
-        findings_add(
-            &r->plan, blocker_unless_forced(r), "groups", group,
-            "it would lose its offsets when topic %s is copied again, and may then skip records. %s",
-            arena_text(&r->arena, topic), remedy);
+        findings_add(&r->plan, blocker_unless_forced(r), "groups", group,
+                     "it would lose its offsets in topic %s, and may then skip records. %s",
+                     arena_text(&r->arena, topic), remedy);
     }
 }
 
+static struct string_array copied_topics(struct mirror_return *r, const struct remote *standby)
+{
+    const struct metadata_topic_result_array *all = &standby->metadata.topics;
+    struct string_array names = { .at = arena_array(&r->arena, all->n, sizeof *names.at) };
+    for (uint32_t i = 0; i < all->n; i++)
+        if (inventory_is_copied(&r->forward.selection, &all->at[i]))
+            names.at[names.n++] = arena_slice(&r->arena, all->at[i].name);
+    return names;
+}
+
+/* A new copy of a topic deletes every group's offsets in it. In the other topics, the reverse mirror
+ * deletes those that a group of the standby lacks. */
 void return_plan_groups(struct mirror_return *r, struct remote *primary, struct remote *standby,
                         const struct string_array *recopied_topics)
 {
     struct listed_groups ours, theirs;
     struct err err;
-    if (recopied_topics->n == 0) return;
+    struct string_array all_topics = copied_topics(r, standby);
     if (!inventory_groups(primary, &r->arena, &ours, &err) ||
         !inventory_groups(standby, &r->arena, &theirs, &err)) {
         findings_add(&r->plan, blocker_unless_forced(r), "groups", NULL, "%s", err.text);
@@ -63,9 +74,13 @@ void return_plan_groups(struct mirror_return *r, struct remote *primary, struct 
     }
     json_t *our_offsets = group_offsets_read(primary, ours.at, ours.n);
     json_t *their_offsets = group_offsets_read(standby, copied, ours.n);
-    for (size_t i = 0; i < ours.n; i++)
+    for (size_t i = 0; i < ours.n; i++) {
+        bool follows_deletions =
+            copied[i].coordinator >= 0 && !slice_equal_text(copied[i].type, "share");
         plan_group(r, ours.at[i].id, json_array_get(our_offsets, i),
-                   json_array_get(their_offsets, i), recopied_topics);
+                   json_array_get(their_offsets, i),
+                   follows_deletions ? &all_topics : recopied_topics);
+    }
     json_decref(our_offsets);
     json_decref(their_offsets);
 }
