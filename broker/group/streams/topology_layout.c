@@ -74,6 +74,22 @@ static bool has_fixed_count(const struct topology_topic *topic)
     return topic->kind == TOPOLOGY_SOURCE || topic->info->partitions > 0;
 }
 
+/* Applications get these texts in an exception, and some match Kafka's wording. */
+static void report_mismatch(const struct topology_topic *model, const struct topology_topic *topic,
+                            struct topology_layout *out)
+{
+    struct err *detail = fail(out, STREAMS_INCORRECTLY_PARTITIONED_TOPICS);
+    if (model->kind == topic->kind)
+        err_set(detail,
+                "Following topics do not have the same number of partitions: [{%.*s=%d, %.*s=%d}]",
+                NAME(model), model->partitions, NAME(topic), topic->partitions);
+    else
+        err_set(detail,
+                "Number of partitions [%d] of repartition topic [%.*s] doesn't match number of "
+                "partitions [%d] of the source topic.",
+                topic->partitions, NAME(topic), model->partitions);
+}
+
 static void copartition(const struct subtopology *s, const struct streams_copartition_group *group,
                         struct topology_layout *out)
 {
@@ -87,11 +103,7 @@ static void copartition(const struct subtopology *s, const struct streams_copart
     for (uint32_t i = 0; i < n; i++) {
         struct topology_topic *topic = copartitioned(s, group, i);
         if (!has_fixed_count(topic)) topic->partitions = model->partitions;
-        if (topic->partitions != model->partitions)
-            err_set(
-                fail(out, STREAMS_INCORRECTLY_PARTITIONED_TOPICS),
-                "Following topics do not have the same number of partitions: [{%.*s=%d, %.*s=%d}]",
-                NAME(model), model->partitions, NAME(topic), topic->partitions);
+        if (topic->partitions != model->partitions) report_mismatch(model, topic, out);
     }
 }
 

@@ -8,7 +8,7 @@ from streams_wire import TIMEOUT_S, Member, configure, create_topic, offsets, pa
 from wire import Connection
 
 UNKNOWN_MEMBER_ID, INVALID_TOPOLOGY = 25, 130
-MISSING_SOURCE, MISSING_INTERNAL = 1, 3
+MISSING_SOURCE, WRONG_PARTITIONS, MISSING_INTERNAL = 1, 2, 3
 
 
 @pytest.fixture
@@ -80,6 +80,12 @@ def test_a_group_that_gave_up_is_a_problem_until_it_is_deleted(shared_cluster, c
     assert "status: Source topics stuck-in are missing" in shared_cluster.flotilla("group", "describe", "stuck")
     shared_cluster.flotilla("group", "delete", "stuck")
     eventually("it is gone", lambda: not problem(shared_cluster, "stuck"), TIMEOUT_S)
+
+
+def test_a_declared_count_that_conflicts_with_a_joined_source_has_kafkas_text(c):
+    joined = subtopology("0", create_topic(c, "left", 1), repartition_source_topics=[{"name": "right", "partitions": 2}],
+                         copartition_groups=[{"source_topics": [0], "repartition_source_topics": [0]}])
+    Member(c, "joined", "a", [joined]).await_status(WRONG_PARTITIONS, "[2] of repartition topic [right] doesn't match")
 
 
 def test_a_rejected_topic_setting_is_named(shared_cluster, c):
