@@ -1,6 +1,7 @@
 #include "broker/group/failing_groups.h"
 
 #include "broker/group/coordinator_impl.h"
+#include "common/base/feature_level.h"
 
 enum { LISTED_MS = 5 * 60 * 1000 };
 
@@ -18,12 +19,16 @@ static void remove_at(struct failing_groups *f, uint32_t i)
     f->at[i] = f->at[--f->n];
 }
 
-void failing_groups_note(struct coordinator *c, struct slice group_id, const char *reason)
+void failing_groups_note(struct coordinator *c, struct slice group_id, enum group_failure failure,
+                         const char *reason)
 {
     struct failing_groups *f = &c->failing;
     char name[TRACE_ESCAPED_SIZE];
     uint32_t i = find(f, group_id);
-    if (i == LIMIT_FAILING_GROUPS) return;
+    if (i == LIMIT_FAILING_GROUPS || group_id.n == 0 ||
+        cluster_feature_level(c->opts.cluster) < FEATURE_LEVEL_5)
+        return;
+    f->at[i].failure = failure;
     f->at[i].noted_ms = env_now_ms(c->opts.env);
     err_set(&f->at[i].reason, "%s", reason);
     /* The controllers' errors can quote a setting from the topology. */
@@ -33,6 +38,13 @@ void failing_groups_note(struct coordinator *c, struct slice group_id, const cha
     f->at[f->n++].group_id = buf_copy(NULL, group_id);
     TRACE_WARN(c->opts.env->trace, "streams group cannot start consumer_group=%s reason=\"%s\"",
                trace_escape(group_id, name), f->at[i].reason.text);
+}
+
+void failing_groups_note_ready(struct coordinator *c, struct slice group_id)
+{
+    uint32_t i = find(&c->failing, group_id);
+    if (i < c->failing.n && c->failing.at[i].failure == FAILURE_NOT_READY)
+        remove_at(&c->failing, i);
 }
 
 void failing_groups_forget(struct coordinator *c, struct slice group_id)

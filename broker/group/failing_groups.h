@@ -12,16 +12,23 @@
 
 struct coordinator;
 
+/* A rejected join says nothing about the running members, so only an accepted join ends it. */
+enum group_failure { FAILURE_NOT_READY, FAILURE_REJECTED_JOIN };
+
 struct failing_groups {
     struct failing_groups_entry {
         struct buf *group_id;
         struct err reason;
         uint64_t noted_ms;
+        enum group_failure failure;
     } at[LIMIT_FAILING_GROUPS];
     uint32_t n;
 };
 
-void failing_groups_note(struct coordinator *c, struct slice group_id, const char *reason);
+void failing_groups_note(struct coordinator *c, struct slice group_id, enum group_failure failure,
+                         const char *reason);
+/* Ends a FAILURE_NOT_READY. */
+void failing_groups_note_ready(struct coordinator *c, struct slice group_id);
 void failing_groups_forget(struct coordinator *c, struct slice group_id);
 /* Lists as many as fit into the arena. */
 void failing_groups_report(struct coordinator *c, struct arena *a, struct failing_group_array *out);

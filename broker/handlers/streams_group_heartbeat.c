@@ -36,13 +36,21 @@ static void drop_topology(struct beat *b)
     b->h.topology = NULL;
 }
 
+static bool stops_application(int16_t error)
+{
+    return error == KAFKA_STREAMS_INVALID_TOPOLOGY ||
+           error == KAFKA_STREAMS_INVALID_TOPOLOGY_EPOCH || error == KAFKA_INVALID_REQUEST ||
+           error == KAFKA_TOPIC_AUTHORIZATION_FAILED || error == KAFKA_GROUP_ID_NOT_FOUND;
+}
+
 static void respond(struct beat *b)
 {
     int16_t error = b->h.a.error_code;
     struct err reason;
-    if (error == KAFKA_STREAMS_INVALID_TOPOLOGY || error == KAFKA_STREAMS_INVALID_TOPOLOGY_EPOCH) {
+    if (b->h.q->member_epoch == 0 && stops_application(error)) {
         slice_to_text(b->h.a.error_message, reason.text, sizeof reason.text);
-        failing_groups_note(b->broker->coordinator, b->h.q->group_id, reason.text);
+        failing_groups_note(b->broker->coordinator, b->h.q->group_id, FAILURE_REJECTED_JOIN,
+                            reason.text);
     }
     drop_topology(b);
     b->request->on_gone = NULL;
@@ -90,7 +98,9 @@ static void on_answered(struct classic_wait *w)
     streams_topics_create(b->request, g, b->h.q->group_id);
     changelog_ends_measure(c, g, b->h.q->group_id, b->h.q->member_id);
     if (streams_group_is_blocked(g, &reason))
-        failing_groups_note(c, b->h.q->group_id, reason.text);
+        failing_groups_note(c, b->h.q->group_id, FAILURE_NOT_READY, reason.text);
+    else if (b->h.q->member_epoch > 0)
+        failing_groups_note_ready(c, b->h.q->group_id);
     else
         failing_groups_forget(c, b->h.q->group_id);
     drop_topology(b);
@@ -117,7 +127,6 @@ static enum kafka_error check(struct beat *b, struct err *err)
         return KAFKA_STREAMS_INVALID_TOPOLOGY;
     if (q->topology != NULL && !streams_topics_may_describe(b->request, q->topology)) {
         err_set(err, "The topology has a topic that the principal may not describe.");
-        failing_groups_note(c, q->group_id, err->text);
         return KAFKA_TOPIC_AUTHORIZATION_FAILED;
     }
     enum kafka_error error = streams_heartbeat_check(&b->h, coordinator_streams_groups(c), err);

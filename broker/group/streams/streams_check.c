@@ -63,7 +63,7 @@ enum kafka_error streams_heartbeat_check(struct streams_heartbeat *h,
     h->topology = topology_new(h->q->topology, all->account, err);
     if (h->topology == NULL) return KAFKA_STREAMS_INVALID_TOPOLOGY;
     topology_derive(h->topology, all->cluster, &layout);
-    if (layout.tasks <= LIMIT_STREAMS_TASKS) return KAFKA_NONE;
+    if (!layout.is_too_large) return KAFKA_NONE;
     err_set(err, "%s", layout.detail.text);
     return KAFKA_STREAMS_INVALID_TOPOLOGY;
 }

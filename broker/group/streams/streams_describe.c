@@ -1,6 +1,9 @@
 /* What a streams group tells tools and the offset APIs about itself. */
 #include "broker/group/streams/streams_group_impl.h"
 
+/* In Kafka Streams a topic has one reader. With very many, a commit needs the current epoch. */
+enum { READERS_CHECKED_MAX = 8 };
+
 static const struct topology_edge *readers_of(const struct streams_group *g, struct slice name)
 {
     const struct topology_topic *topic =
@@ -11,7 +14,8 @@ static const struct topology_edge *readers_of(const struct streams_group *g, str
 bool streams_group_had(const struct streams_group *g, struct slice member_id, int32_t epoch,
                        struct slice topic, int32_t partition)
 {
-    for (const struct topology_edge *e = readers_of(g, topic); e != NULL; e = e->next_reader) {
+    const struct topology_edge *e = readers_of(g, topic);
+    for (int i = 0; e != NULL && i < READERS_CHECKED_MAX; i++, e = e->next_reader) {
         uint32_t subtopology = (uint32_t)(e->subtopology - g->topology->subtopologies);
         if (modern_group_had(&g->base, member_id, epoch, task_of(subtopology, partition)))
             return true;

@@ -97,9 +97,9 @@ void streams_member_untrack(struct streams_group *g, struct streams_member *m)
 void streams_member_charge(struct streams_member *m)
 {
     if (m->base.account == NULL) return;
-    size_t bytes =
-        (m->offsets.n + m->end_offsets.n + m->measured_ends.n) * sizeof(struct task_offset) +
-        m->metadata.client_tags.n * sizeof(struct streams_key_value);
+    size_t bytes = (m->offsets.capacity + m->end_offsets.capacity + m->measured_ends.capacity) *
+                       sizeof(struct task_offset) +
+                   m->metadata.client_tags.n * sizeof(struct streams_key_value);
     for (enum task_stage stage = 0; stage < STAGES; stage++)
         for (enum task_role role = 0; role < ROLES; role++)
             bytes +=
@@ -134,6 +134,14 @@ static void decode_metadata(struct streams_member *m)
     m->process = streams_hash(0, m->metadata.process_id);
 }
 
+static bool has_same_place(const struct streams_member *m, const struct streams_member_value *next)
+{
+    const struct streams_endpoint *a = m->metadata.user_endpoint, *b = next->user_endpoint;
+    if (m->base.said == NULL || !slice_equal(m->metadata.process_id, next->process_id))
+        return false;
+    return a == NULL || b == NULL ? a == b : a->port == b->port && slice_equal(a->host, b->host);
+}
+
 bool streams_member_update(struct streams_group *g, struct streams_member *m,
                            const struct streams_member_value *metadata)
 {
@@ -146,12 +154,14 @@ bool streams_member_update(struct streams_group *g, struct streams_member *m,
         buf_unref(bytes);
         return false;
     }
-    streams_member_untrack(g, m);
+    bool stays = has_same_place(m, metadata);
+    if (!stays) streams_member_untrack(g, m);
     modern_unindex(&g->base, &m->base);
     buf_unref(m->base.said);
     m->base.said = bytes;
     decode_metadata(m);
     modern_index(&g->base, &m->base);
+    if (stays) return true;
     streams_member_track(g, m);
     g->releases++;
     return true;

@@ -6,8 +6,10 @@
 #include "broker/group/streams/task_assignor.h"
 #include "common/base/array.h"
 
-/* A large group pauses for a millisecond per so many tasks and members, whatever its settings. */
+/* A large group pauses for a millisecond per so many tasks, states and members, whatever its settings. */
 enum { ASSIGNED_PER_MS_OF_PAUSE = 50 };
+/* Reports of state on disk are only hints. One run considers so many, in equal parts per member. */
+enum { DISK_STATES_MAX = 2 * LIMIT_STREAMS_TASKS };
 
 struct round {
     struct streams_group *g;
@@ -42,6 +44,7 @@ static void put_members(struct round *r)
         const struct streams_member *m = r->members[i];
         if (i > 0) all[i].process = all[i - 1].process + (m->process != r->members[i - 1]->process);
         all[i].can_warm_up = m->metadata.reports_offsets;
+        all[i].is_absent = m->base.epoch == MODERN_LEFT_FOR_A_WHILE;
         if (tags_n == 0) all[i].tags[0] = hash_tag(m->metadata.rack_id);
         for (size_t k = 0; k < tags_n; k++)
             all[i].tags[k] = hash_tag(streams_member_tag(m, tags[k]));
@@ -107,7 +110,7 @@ static void put_states(struct round *r, int32_t member)
     };
     for (enum task_state_kind kind = TASK_STATE_STANDBY; kind <= TASK_STATE_ACTIVE; kind++)
         for (uint32_t i = 0; i < sets[kind]->n; i++) put_state(r, member, sets[kind]->at[i], kind);
-    for (uint32_t i = 0; i < m->offsets.n; i++)
+    for (uint32_t i = 0; i < m->offsets.n && i < DISK_STATES_MAX / r->a.members_n; i++)
         put_state(r, member, task_of(m->offsets.at[i].subtopology, m->offsets.at[i].partition),
                   TASK_STATE_ON_DISK);
     for (uint32_t i = 0; i < m->base.target.n; i++) {
@@ -181,7 +184,7 @@ static void assign(struct streams_group *g, uint64_t now_ms)
     g->base.is_target_changed = true;
     modern_want_store(&g->base);
 
-    int64_t pause_ms = (r.a.tasks_n + r.a.members_n) / ASSIGNED_PER_MS_OF_PAUSE;
+    int64_t pause_ms = (r.a.tasks_n + r.a.states_n + r.a.members_n) / ASSIGNED_PER_MS_OF_PAUSE;
     if (g->layout.status == STREAMS_READY && pause_ms < r.settings->assignment_interval_ms)
         pause_ms = r.settings->assignment_interval_ms;
     g->base.rests_until_ms = now_ms + (uint64_t)pause_ms;

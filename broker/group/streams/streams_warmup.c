@@ -3,12 +3,17 @@
 
 enum { MEASUREMENT_INTERVAL_MS = 900, CHANGELOGS_PER_MEASUREMENT = 200 };
 
+static int64_t reported_end(const struct streams_member *m, struct topic_partition task)
+{
+    int64_t end = task_offsets_get(&m->end_offsets, task);
+    return end < 0 ? TASK_OFFSET_UNKNOWN : end;
+}
+
 /* A task that has restored nothing reports no offset, or a negative one. */
 bool streams_member_is_caught_up(const struct streams_member *m, struct topic_partition task,
                                  int64_t acceptable_lag)
 {
-    int64_t offset = task_offsets_get(&m->offsets, task),
-            end = task_offsets_get(&m->end_offsets, task);
+    int64_t offset = task_offsets_get(&m->offsets, task), end = reported_end(m, task);
     if (end == TASK_OFFSET_UNKNOWN) end = task_offsets_get(&m->measured_ends, task);
     if (offset == TASK_OFFSET_UNKNOWN || offset < 0) offset = 0;
     return end != TASK_OFFSET_UNKNOWN && (end <= offset || end - offset <= acceptable_lag);
@@ -40,7 +45,7 @@ void streams_group_each_unmeasured(struct streams_group *g, struct slice member_
         const struct subtopology *s = &g->topology->subtopologies[task_subtopology(task)];
         bool has_begun =
             task_offsets_has(&m->offsets, task) || task_offsets_has(&m->end_offsets, task);
-        if (!has_begun || task_offsets_get(&m->end_offsets, task) != TASK_OFFSET_UNKNOWN) continue;
+        if (!has_begun || reported_end(m, task) != TASK_OFFSET_UNKNOWN) continue;
         measure(arg, task, &s->changelogs);
         n += s->changelogs.n;
         m->measurement_due_ms = now_ms + MEASUREMENT_INTERVAL_MS;

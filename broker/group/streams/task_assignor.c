@@ -24,6 +24,7 @@ struct plan {
     uint32_t processes_n, next_process;
     uint32_t *actives; /* of each member */
     uint32_t stateful_n;
+    uint32_t warmups_left;
     /* The tasks that are being placed. Each member gets `quota`, and `extras` more get one more. */
     struct task_placement **batch;
     uint32_t batch_n, quota, extras;
@@ -166,7 +167,9 @@ static int32_t lagging_standby(const struct plan *p, const struct task_placement
     int32_t standby = TASK_NO_MEMBER;
     for (uint32_t i = t->states_n; i-- > 0;) {
         if (process_of(p, t->states[i].member) == process_of(p, t->active)) return TASK_NO_MEMBER;
-        if (t->states[i].kind == TASK_STATE_STANDBY) standby = t->states[i].member;
+        if (t->states[i].kind == TASK_STATE_STANDBY &&
+            !p->a->members[t->states[i].member].is_absent)
+            standby = t->states[i].member;
     }
     return standby;
 }
@@ -198,16 +201,16 @@ static bool is_warming_up(const struct plan *p, const struct task_placement *t)
 /* Running warm-up tasks continue before others begin. */
 static void place_warmups(struct plan *p)
 {
-    uint32_t left = p->a->warmups_max;
-    if (left == 0) return;
+    p->warmups_left = p->a->warmups_max;
+    if (p->warmups_left == 0) return;
     for (int pass = 0; pass < 2; pass++)
         for (uint32_t i = 0; i < p->a->tasks_n; i++) {
             struct task_placement *t = &p->a->tasks[i];
             int32_t owner = interim_owner(p, t);
             if (owner == TASK_NO_MEMBER || (pass == 0 && !is_warming_up(p, t))) continue;
-            if (left > 0) {
+            if (p->warmups_left > 0) {
                 t->warmup = t->active;
-                left--;
+                p->warmups_left--;
             }
             t->active = owner;
         }
@@ -272,19 +275,21 @@ static void add_standby(struct plan *p, struct task_placement *t, uint32_t slot,
             t->standbys[slot] = t->states[i].member;
 }
 
-/* A process with the state keeps it, unless it has its share of standbys or another overlaps less. */
+static bool is_established(const struct task_state *s)
+{
+    return s->kind == TASK_STATE_ACTIVE || s->kind == TASK_STATE_STANDBY;
+}
+
+/* The processes with the best state become the standbys, whatever their load. */
 static void keep_standbys(struct plan *p, struct task_placement *t)
 {
-    uint64_t total = (uint64_t)p->stateful_n * p->a->standbys;
-    for (uint32_t i = 0, slot = 0; i < t->states_n && slot < p->a->standbys; i++) {
-        struct process *process = process_of(p, t->states[i].member);
-        uint32_t shared = overlap(p, t, process);
-        if (shared >= SAME_PROCESS ||
-            (uint64_t)process->standbys * p->a->members_n >= total * process->members_n)
-            continue;
-        if (shared == 0 || shared <= overlap(p, t, best_process(p, t)))
-            add_standby(p, t, slot++, process);
-    }
+    for (uint32_t pass = 0, slot = 0; pass < 2; pass++)
+        for (uint32_t i = 0; i < t->states_n && slot < p->a->standbys; i++) {
+            struct process *process = process_of(p, t->states[i].member);
+            if ((pass == 1 || is_established(&t->states[i])) &&
+                overlap(p, t, process) < SAME_PROCESS)
+                add_standby(p, t, slot++, process);
+        }
 }
 
 /* A warm-up task counts as a standby, because the task's present owner will become one. */
@@ -294,6 +299,65 @@ static void complete_standbys(struct plan *p, struct task_placement *t)
         struct process *process = t->standbys[slot] == TASK_NO_MEMBER ? best_process(p, t) : NULL;
         if (process != NULL) add_standby(p, t, slot, process);
     }
+}
+
+/* The process's most valuable state of the task, or NULL. */
+static const struct task_state *state_in(const struct plan *p, const struct task_placement *t,
+                                         const struct process *process)
+{
+    for (uint32_t i = 0; i < t->states_n; i++)
+        if (process_of(p, t->states[i].member) == process) return &t->states[i];
+    return NULL;
+}
+
+/* Only a strict gain counts, so the moves come to an end. */
+static bool is_gain(const struct plan *p, const struct task_placement *t,
+                    const struct process *from, const struct process *to)
+{
+    uint32_t before = overlap(p, t, from), after = overlap(p, t, to);
+    if (before != after) return after < before;
+    return (uint64_t)(to->standbys + 1) * from->members_n <=
+           (uint64_t)(from->standbys - 1) * to->members_n;
+}
+
+/* Moves a standby to `to`, or if that is NULL to the best process. One that has the state stays until
+ * a warm-up task there has caught up. The loads already count it at its destination. */
+static void move_standby(struct plan *p, struct task_placement *t, uint32_t slot,
+                         struct process *to)
+{
+    int32_t member = t->standbys[slot];
+    if (member == TASK_NO_MEMBER || t->warmup != TASK_NO_MEMBER) return;
+    struct process *from = process_of(p, member);
+    t->standbys[slot] = TASK_NO_MEMBER;
+    if (to == NULL) to = best_process(p, t);
+    bool moves = to != NULL && is_gain(p, t, from, to);
+    t->standbys[slot] = member;
+    if (!moves) return;
+
+    const struct task_state *old = state_in(p, t, from), *next = state_in(p, t, to);
+    bool waits = old != NULL && old->kind != TASK_STATE_ON_DISK &&
+                 (next == NULL || !next->is_caught_up) && p->a->warmups_max > 0 &&
+                 p->a->members[to->first_member].can_warm_up;
+    if (waits && p->warmups_left == 0) return;
+    from->standbys--;
+    add_standby(p, t, slot, to);
+    if (!waits) return;
+    p->warmups_left--;
+    t->warmup = t->standbys[slot];
+    t->standbys[slot] = member;
+}
+
+/* Running warm-up tasks continue before others begin. */
+static void spread_standbys(struct plan *p)
+{
+    for (uint32_t i = 0; i < p->a->states_n; i++) {
+        const struct task_state *s = &p->a->states[i];
+        for (uint32_t slot = 0; s->kind == TASK_STATE_WARMUP && slot < p->a->standbys; slot++)
+            move_standby(p, &p->a->tasks[s->task], slot, process_of(p, s->member));
+    }
+    for (uint32_t i = 0; i < p->a->tasks_n; i++)
+        for (uint32_t slot = 0; slot < p->a->standbys; slot++)
+            move_standby(p, &p->a->tasks[i], slot, NULL);
 }
 
 /* ---- all steps ---- */
@@ -344,5 +408,6 @@ void task_assignor_run(struct task_assignment *a)
         if (a->tasks[i].is_stateful) keep_standbys(&p, &a->tasks[i]);
     for (uint32_t i = 0; i < a->tasks_n; i++)
         if (a->tasks[i].is_stateful) complete_standbys(&p, &a->tasks[i]);
+    spread_standbys(&p);
     arena_close(&p.arena);
 }

@@ -3,10 +3,11 @@
  * 1. No process has two copies of a task.
  * 2. The members' numbers of active tasks differ by at most one, and so do those of stateful ones.
  * 3. Active tasks stay where their state is.
- * 4. The copies of a task differ in their tags.
+ * 4. The copies of a task differ in their tags, and the processes share the standbys evenly.
  *
  * A stateful task that would have to restore its state stays where it can run, and its destination
- * gets a warm-up task. Goal 2 is then reached by later runs, once the warm-up tasks have caught up. */
+ * gets a warm-up task. Goal 2 is then reached by later runs, once the warm-up tasks have caught up.
+ * Standbys move in the same way. */
 #ifndef FLOTILLA_BROKER_GROUP_STREAMS_TASK_ASSIGNOR_H
 #define FLOTILLA_BROKER_GROUP_STREAMS_TASK_ASSIGNOR_H
 
@@ -37,6 +38,7 @@ struct task_member {
     uint32_t process;
     bool can_warm_up;
     uint64_t tags[LIMIT_STREAMS_TAGS]; /* hashes of the values; 0: not set */
+    bool is_absent;                    /* a static member that has left temporarily */
 };
 
 struct task_placement {

@@ -71,7 +71,12 @@ void task_offsets_read(struct task_offsets *list, const struct topology *t,
             ARRAY_APPEND(list,
                          (struct task_offset){ (uint32_t)subtopology, o->partition, o->offset });
     }
-    if (list->n > 0) qsort(list->at, list->n, sizeof *list->at, by_task);
+    if (list->n == 0) return;
+    qsort(list->at, list->n, sizeof *list->at, by_task);
+    size_t last = 0;
+    for (size_t i = 1; i < list->n; i++)
+        if (by_task(&list->at[last], &list->at[i]) != 0) list->at[++last] = list->at[i];
+    list->n = last + 1;
 }
 
 bool task_offsets_write(const struct task_offsets *list, const struct topology *t, struct arena *a,

@@ -94,6 +94,8 @@ static bool add_input(struct topology *t, struct subtopology *s, struct slice na
     if (info != NULL && (info->partitions < 0 || info->partitions != topic->info->partitions))
         return reject(err, "Repartition topic", name,
                       "has a negative partition count, or two different ones");
+    if (topic->readers != NULL && topic->readers->subtopology == s)
+        return reject(err, "Topic", name, "is read twice by one subtopology");
     struct topology_edge *edge = &s->inputs.at[s->inputs.n++];
     *edge = (struct topology_edge){ s, topic, topic->readers };
     topic->readers = edge;

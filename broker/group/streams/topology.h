@@ -87,6 +87,7 @@ struct topology_layout {
     struct err detail;
     uint64_t tasks;     /* at most LIMIT_STREAMS_TASKS if the status is READY */
     uint64_t hash;      /* of the partition counts; 0 unless the status is READY */
+    bool is_too_large;  /* the detail names the limit */
     bool has_changelog; /* one exists already, so members may have local state */
 };
 /* Derives the counts of all topics and tasks from the cluster's topics. */

@@ -90,8 +90,11 @@ static void report_mismatch(const struct topology_topic *model, const struct top
                 topic->partitions, NAME(topic), model->partitions);
 }
 
-static void copartition(const struct subtopology *s, const struct streams_copartition_group *group,
-                        struct topology_layout *out)
+/* A later group can change the count of a shared topic, so the checks follow all adoptions. */
+enum copartition_step { ADOPT, CHECK };
+
+static void copartition(enum copartition_step step, const struct subtopology *s,
+                        const struct streams_copartition_group *group, struct topology_layout *out)
 {
     uint32_t n = group->source_topics.n + group->repartition_source_topics.n;
     if (n == 0) return;
@@ -102,26 +105,33 @@ static void copartition(const struct subtopology *s, const struct streams_copart
     }
     for (uint32_t i = 0; i < n; i++) {
         struct topology_topic *topic = copartitioned(s, group, i);
-        if (!has_fixed_count(topic)) topic->partitions = model->partitions;
-        if (topic->partitions != model->partitions) report_mismatch(model, topic, out);
+        if (step == ADOPT && !has_fixed_count(topic)) topic->partitions = model->partitions;
+        if (step == CHECK && topic->partitions != model->partitions)
+            report_mismatch(model, topic, out);
     }
 }
 
 static void count_tasks(struct topology *t, struct topology_layout *out)
 {
+    uint64_t id_bytes = 0; /* the stored assignments may repeat an id for each of its tasks */
     for (uint32_t i = 0; i < t->subtopologies_n; i++) {
         struct subtopology *s = &t->subtopologies[i];
         s->tasks = (uint32_t)widest_input(s);
         s->first_task = (uint32_t)out->tasks;
         out->tasks += s->tasks;
+        id_bytes += (uint64_t)s->tasks * s->declared->subtopology_id.n;
         widen(&s->changelogs, TOPOLOGY_CHANGELOG, (int32_t)s->tasks);
     }
-    if (out->tasks <= LIMIT_STREAMS_TASKS) return;
+    out->is_too_large = out->tasks > LIMIT_STREAMS_TASKS || id_bytes > LIMIT_STREAMS_TOPOLOGY_BYTES;
+    if (!out->is_too_large) return;
     out->status = STREAMS_INCORRECTLY_PARTITIONED_TOPICS;
-    err_set(&out->detail,
-            "The topology has %" PRIu64
-            " tasks, and the limit is %d. Use fewer partitions, or split the application.",
-            out->tasks, LIMIT_STREAMS_TASKS);
+    if (out->tasks <= LIMIT_STREAMS_TASKS)
+        err_set(&out->detail, "The subtopology ids of all tasks exceed 1 MiB. Use shorter ids.");
+    else
+        err_set(&out->detail,
+                "The topology has %" PRIu64
+                " tasks, and the limit is %d. Use fewer partitions, or split the application.",
+                out->tasks, LIMIT_STREAMS_TASKS);
 }
 
 static void compare_with_existing(const struct topology *t, struct topology_layout *out)
@@ -153,11 +163,12 @@ void topology_derive(struct topology *t, const struct cluster *cluster, struct t
     report_missing(t, STREAMS_MISSING_SOURCE_TOPICS, out);
     for (uint32_t i = 0; i < t->subtopologies_n; i++)
         widen(&t->writers_first[i]->sinks, TOPOLOGY_REPARTITION, widest_input(t->writers_first[i]));
-    for (uint32_t i = 0; i < t->subtopologies_n; i++) {
-        const struct subtopology *s = &t->subtopologies[i];
-        for (uint32_t k = 0; k < s->declared->copartition_groups.n; k++)
-            copartition(s, &s->declared->copartition_groups.at[k], out);
-    }
+    for (enum copartition_step step = ADOPT; step <= CHECK; step++)
+        for (uint32_t i = 0; i < t->subtopologies_n; i++) {
+            const struct subtopology *s = &t->subtopologies[i];
+            for (uint32_t k = 0; k < s->declared->copartition_groups.n; k++)
+                copartition(step, s, &s->declared->copartition_groups.at[k], out);
+        }
     count_tasks(t, out);
     compare_with_existing(t, out);
 }

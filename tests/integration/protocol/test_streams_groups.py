@@ -88,6 +88,38 @@ def test_a_declared_count_that_conflicts_with_a_joined_source_has_kafkas_text(c)
     Member(c, "joined", "a", [joined]).await_status(WRONG_PARTITIONS, "[2] of repartition topic [right] doesn't match")
 
 
+def test_a_repartition_topic_cannot_match_two_different_sources(c):
+    both = {"reads": ["torn"], "copartition_groups": [{"source_topics": [0], "repartition_source_topics": [0]}]}
+    topology = [subtopology("0", create_topic(c, "one", 1), writes=["torn"]), subtopology("1", "one", **both),
+                subtopology("2", create_topic(c, "two", 2), **both)]
+    assert [row["status_code"] for row in Member(c, "torn", "a", topology).send()["status"]] == [WRONG_PARTITIONS]
+
+
+def test_a_rejected_join_stays_a_problem_while_the_old_members_run(shared_cluster, c):
+    a = start(c, "changed")
+    Member(c, "changed", "b", [subtopology("0", "changed-in")]).send()
+    a.beat()
+    Member(c, "pattern", "a", [subtopology("0", source_topic_regex=[".*"])]).send()
+    eventually("the later one is listed", lambda: "source patterns" in problem(shared_cluster, "pattern"))
+    assert "topology differs" in problem(shared_cluster, "changed")
+
+
+def test_repeated_offsets_are_kept_once(c):
+    a = start(c, "repeated")
+    a.beat(task_offsets=offsets(["0_0"] * 100, 1))
+    assert len(a.describe()["members"][0]["task_offsets"]) == 1
+
+
+def test_an_absent_standby_does_not_take_over_in_place_of_a_running_member(c):
+    a = start(c, "absent", num_standby_replicas=1)
+    b, late = Member(c, "absent", "b", stateful("absent"), 0, instance_id="b"), Member(c, "absent", "c", stateful("absent"))
+    settle(a, b)
+    b.beat(member_epoch=-2)
+    a.beat(member_epoch=-1)
+    late.beat()
+    assert len(late.tasks["active"]) == 1
+
+
 def test_a_rejected_topic_setting_is_named(shared_cluster, c):
     changelog = {"name": "odd-log", "topic_configs": [{"key": "cleanup.policy", "value": "never"}]}
     a = Member(c, "odd", "a", [subtopology("0", create_topic(c, "odd-in", 1), state_changelog_topics=[changelog])])
@@ -97,6 +129,8 @@ def test_a_rejected_topic_setting_is_named(shared_cluster, c):
 
 @pytest.mark.parametrize(("topology", "text"), [
     ([subtopology("0", *(f"{n:0240}" for n in range(5000)))], "bytes"),
+    ([subtopology("0", "twice", "twice")], "twice"),
+    ([subtopology("x" * 250, repartition_source_topics=[{"name": "huge", "partitions": 5000}])], "shorter ids"),
     ([subtopology("0", repartition_source_topics=[{"name": "huge", "partitions": 100_001}])], "100001 tasks")])
 def test_an_oversized_topology_creates_no_group(c, topology, text):
     a = Member(c, "huge", "a", topology)

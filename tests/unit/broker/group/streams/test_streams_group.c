@@ -46,6 +46,8 @@ TEST(a_task_moves_only_after_its_warmup_has_caught_up_also_across_a_failover)
     b.task_offsets = (struct streams_task_offset_array){ .at = &at, .n = 1 };
     b.task_end_offsets = (struct streams_task_offset_array){ .at = &end, .n = 1 };
     settle(&a, &b);
+    end.offset = -1;
+    settle(&a, &b);
     end.offset = 10001;
     fixture_fail_over(&f);
     settle(&a, &b);
