@@ -321,8 +321,10 @@ static bool send_stale_commit(struct thread *t)
 static void finish_revocation(struct thread *t)
 {
     if (memcmp(t->runs, t->told, sizeof t->runs) == 0) return;
-    t->former_tasks = t->runs[ACTIVE] & ~t->told[ACTIVE];
-    t->former_epoch = t->epoch;
+    if (t->runs[ACTIVE] != t->told[ACTIVE]) {
+        t->former_tasks = t->runs[ACTIVE] & ~t->told[ACTIVE];
+        t->former_epoch = t->epoch;
+    }
     memcpy(t->runs, t->told, sizeof t->runs);
     t->must_report = true;
     t->w->tally.revocations++;

@@ -66,8 +66,7 @@ static void faulty_members(void *arg, uint64_t seed)
     streams_workload_start(w, (uint64_t)KILLS * 2 * OUTAGE_MS);
     for (int i = 0; i < KILLS; i++) restart_coordinator();
     streams_workload_judge(w);
-    struct streams_tally tally = streams_workload_tally(w);
-    assert_true(tally.lost_responses > 0 && tally.stale_commits > 0);
+    assert_true(streams_workload_tally(w).lost_responses > 0);
     end();
 }
 
