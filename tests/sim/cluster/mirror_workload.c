@@ -191,6 +191,19 @@ static void expect_same(struct mirror_workload *w, const char *invariant,
     if (offset >= 0) BROKEN(w, "%s, at offset %" PRId64, invariant, offset);
 }
 
+/* After a failover a group may repeat records, and may have read some that were never copied. */
+static void expect_none_skipped(struct mirror_workload *w, const struct consumed_log *consumed,
+                                const struct consumed_log *copy)
+{
+    const struct consumed_record *got = consumed->records.at, *end = got + consumed->records.n;
+    for (size_t i = 0; i < copy->records.n && copy->records.at[i].offset < consumed->position;
+         i++) {
+        const struct consumed_record *r = &copy->records.at[i];
+        while (got < end && (got->offset != r->offset || strcmp(got->value, r->value) != 0)) got++;
+        if (got == end) BROKEN(w, "M4: a group has skipped offset %" PRId64, r->offset);
+    }
+}
+
 static void judge_durable(struct mirror_workload *w, int32_t partition, int64_t end_entry_offset)
 {
     struct consumed_log original =
@@ -209,10 +222,13 @@ static void judge_durable(struct mirror_workload *w, int32_t partition, int64_t 
     if (!w->may_have_failed_over && original.position != end_entry_offset)
         BROKEN(w, "M5: the source ends at %" PRId64 ", and was promoted at %" PRId64,
                original.position, end_entry_offset);
-    for (int i = 0; i < MIRROR_GROUPS && !w->may_have_failed_over; i++) {
+    for (int i = 0; i < MIRROR_GROUPS; i++) {
         const struct consumed_log *consumed = &w->groups[i].logs[partition];
-        expect_same(w, "M5: a group has lost or repeated a record", consumed, &copy, 0,
-                    consumed->position);
+        if (w->may_have_failed_over)
+            expect_none_skipped(w, consumed, &copy);
+        else
+            expect_same(w, "M5: a group has lost or repeated a record", consumed, &copy, 0,
+                        consumed->position);
     }
     w->tally.records += copy.records.n;
     consumed_log_close(&original);
@@ -264,6 +280,8 @@ static void judge_fragile(struct mirror_workload *w)
         consumed_log_read(w->source->client, MIRROR_FRAGILE_TOPIC, 0, ISOLATION_COMMITTED);
     struct consumed_log copy =
         consumed_log_read(w->target_client, MIRROR_FRAGILE_TOPIC, 0, ISOLATION_UNCOMMITTED);
+    if (!w->may_diverge && copy.start_offset > original.start_offset)
+        BROKEN(w, "M1: the copy starts at %" PRId64 ", above its source", copy.start_offset);
     int64_t from =
         original.start_offset > copy.start_offset ? original.start_offset : copy.start_offset;
     expect_same(w, "M1: the copy differs from the source, and is not reported as diverged",

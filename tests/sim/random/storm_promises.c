@@ -242,6 +242,10 @@ static void retention_takes_only_what_is_due(struct promises *p, const struct se
         BROKEN(p, "a log start moves, and nothing was committed: %s", x->folder);
     if (is_staging_topic(x->facts.id.topic_id)) return; /* it keeps only what is pending: see Q7 */
     if (p->s->mirroring != NULL && may_follow_a_source(p, x)) return;
+    const struct partition *partition = x->replica->spec.machine_arg;
+    /* The checkers of transactions, queues and tiering excuse whatever lies below the log start. */
+    if (x->facts.id.raft_group != METADATA_RAFT_GROUP && storm_keeps_all(p->s))
+        BROKEN(p, "retention takes too much: %s has no limit", x->folder);
     size_t n;
     uint64_t left_bytes = 0;
     struct rlog_segment_facts *all = rlog_all_segments(x->log, &n);
@@ -249,7 +253,6 @@ static void retention_takes_only_what_is_due(struct promises *p, const struct se
         if (all[i].offset_end > x->log_start_offset || all[i].offset_base == x->log_start_offset)
             left_bytes += all[i].size_bytes;
     free(all);
-    const struct partition *partition = x->replica->spec.machine_arg;
     if (x->facts.id.raft_group != METADATA_RAFT_GROUP)
         left_bytes += tiering_status(partition).remote_bytes;
     if (left_bytes + SLACK_BYTES < KIB(scenario_setting(p->s->scenario, SETTING_keep_kib)))

@@ -23,6 +23,7 @@ struct acked_value {
 struct expected_log {
     ARRAY_OF(struct acked_value) values; /* by offset */
     uint64_t uploaded_end_offset;        /* when the copy was taken; 0 if it is not known */
+    bool is_complete;                    /* retention has removed nothing */
 };
 
 struct restore_checker {
@@ -109,6 +110,7 @@ void restore_checker_note_writers(struct restore_checker *c)
     struct storm *s = c->storm;
     sim_bucket_options(c->bucket)->on_write = NULL;
     c->brokers = flotilla_brokers(s->f);
+    for (int i = 0; i < LOGS; i++) c->logs[i].is_complete = storm_keeps_all(s);
     for (int i = 0; i < STORM_WRITERS; i++)
         note_writer(&c->logs[i % STORM_PARTITIONS], s->writers[i]);
     if (s->bookkeeper != NULL) {
@@ -135,6 +137,9 @@ static int64_t check_log(struct kafka *k, const char *topic, int32_t partition,
 {
     struct consumed_log log = consumed_log_read(k, topic, partition, ISOLATION_COMMITTED);
     int64_t end = blocking_log_end(k, topic, partition), start = log.start_offset;
+    if (expected->is_complete && start > 0)
+        kafka_fail(k, "R4: a restore lacks an uploaded record: %s-%d starts at %" PRId64, topic,
+                   partition, start);
     int64_t next = keys > 0 && end - keys > start ? end - keys : start;
     for (size_t i = 0; i < log.records.n; i++) {
         const struct consumed_record *r = &log.records.at[i];
