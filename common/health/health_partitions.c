@@ -4,6 +4,7 @@
 
 #include "common/health/health.h"
 #include "proto/forward_wait.h"
+#include "proto/replica_problem.h"
 
 #define SLICE_ARGS(s) (int)(s).n, (s).n > 0 ? (const char *)(s).at : ""
 
@@ -101,14 +102,28 @@ static void add_damaged(struct examined *x, const struct cluster_status_replica 
                       "%s: the replica on broker %d is %.*s%s%.*s", name_of(x), r->broker_id,
                       SLICE_ARGS(r->state), r->problem.n > 0 ? ": " : "", SLICE_ARGS(r->problem)))
         return;
-    if (x->p->replicas.n == 1)
+    const char *problem = problems_copy(x->ps, r->problem);
+    bool has_diverged = replica_problem_is(problem, REPLICA_PROBLEM_DIVERGED);
+    if (has_diverged)
+        remedy_act(
+            x->ps, REMEDY_REPAIR, REMEDY_BROKER(r->broker_id),
+            "it may have acknowledged records that the leader lacks, so save its directory before broker %d restarts",
+            r->broker_id);
+    if (x->p->replicas.n == 1 && replica_problem_is(problem, REPLICA_PROBLEM_SHORT_LOG))
+        remedy_run(x->ps,
+                   &(struct remedy_command){
+                       "continue from what is left", "partition recover",
+                       .operands = { name_of(x) },
+                       .options = { "--from", problems_text(x->ps, "%d", r->broker_id), "--force" },
+                       .is_lossy = true });
+    else if (x->p->replicas.n == 1)
         remedy_act(x->ps, REMEDY_REPAIR, REMEDY_BROKER(r->broker_id),
                    "it is the only replica, so copy what is still readable to a new topic");
     else if (r->is_replaceable)
-        remedy_run(x->ps,
-                   &(struct remedy_command){
-                       "copy it again from the other replicas", "partition replace",
-                       .operands = { name_of(x), problems_text(x->ps, "%d", r->broker_id) } });
+        remedy_run(x->ps, &(struct remedy_command){
+                              "copy it again from the other replicas", "partition replace",
+                              .operands = { name_of(x), problems_text(x->ps, "%d", r->broker_id) },
+                              .is_lossy = has_diverged });
     else
         remedy_act(
             x->ps, REMEDY_REPAIR, REMEDY_BROKER(-1),

@@ -2,8 +2,8 @@
  * node compares each with its own present state, so a delayed message proves nothing.
  *
  * 1. A starting node runs one round before it opens a replica. It becomes a member when every
- *    witness has responded or failed, after ROUND_MS at the latest (P10). It repeats a round in
- *    which it has stalled itself, because the witnesses had no time to respond.
+ *    witness has responded or refused the connection, or after ROUND_MS (P10). Until then it
+ *    repeats a round that failed early. If it has stalled itself, that time begins again.
  * 2. One proof makes a starting node outdated. It writes the verdict, and its replicas stay closed.
  * 3. A member runs a round whenever a peer rejects it as a copy. It obeys a majority of the
  *    witnesses, or one that accuses no other member. It writes the verdict and restarts.
@@ -49,6 +49,7 @@ struct directory_check {
     char disputed_by[LIMIT_ADDRESS];      /* the latest accuser of a member */
     bool has_silent_witness, has_stalled; /* in the round */
     unsigned stalled_rounds;
+    uint64_t deadline_ms;   /* a starting node awaits silent witnesses until then */
     struct env_timer pulse; /* finds the stalls of a starting node */
     uint64_t pulse_ms;
     size_t closing;
@@ -296,11 +297,24 @@ static void on_pulse(struct env_timer *t)
 }
 
 /* The event loop's clock also stands while the data directory is opened, which is slow on a volume
- * that has just been restored. The first round can therefore time out before it has sent anything. */
+ * that has just been restored. The first round can therefore time out before it has sent anything.
+ * A machine that has no route or name service yet fails its calls at once, which proves as little. */
 static bool must_repeat(struct directory_check *c)
 {
     note_stall(c);
-    return c->has_stalled && c->has_silent_witness && ++c->stalled_rounds < STALLED_ROUNDS_MAX;
+    if (!c->has_silent_witness) return false;
+    uint64_t now_ms = env_now_ms(c->node->env);
+    if (c->has_stalled && ++c->stalled_rounds < STALLED_ROUNDS_MAX)
+        c->deadline_ms = now_ms + PAUSE_MS + ROUND_MS;
+    c->has_stalled = false;
+    return now_ms + PULSE_MS < c->deadline_ms;
+}
+
+static uint64_t round_timeout_ms(const struct directory_check *c)
+{
+    uint64_t now_ms = env_now_ms(c->node->env);
+    if (standing_of(c) != STANDING_STARTING) return ROUND_MS;
+    return c->deadline_ms > now_ms + PAUSE_MS ? c->deadline_ms - now_ms : PAUSE_MS;
 }
 
 static void end_round(struct directory_check *c)
@@ -337,7 +351,7 @@ static void begin_round(struct directory_check *c)
     q.is_check = true;
     q.disputed_by = slice_of_text(c->accusers > 0 ? c->disputed_by : "");
     c->accusers = 0;
-    c->has_silent_witness = c->has_stalled = false;
+    c->has_silent_witness = false;
     if (c->links == NULL) n->program->list_witnesses(n->owner);
     for (struct witness_link *w = c->links; w != NULL; w = w->next) {
         struct writer out;
@@ -345,7 +359,7 @@ static void begin_round(struct directory_check *c)
         w->is_asking = true;
         call_begin(&w->call, w->link, API_HELLO, 0, &out);
         hello_request_encode(&out, 0, &q);
-        call_send(&w->call, &out, ROUND_MS, on_response);
+        call_send(&w->call, &out, round_timeout_ms(c), on_response);
     }
     if (c->awaited == 0) end_round(c);
 }
@@ -381,6 +395,7 @@ void directory_check_start(struct directory_check *c)
     } else {
         self->standing = STANDING_STARTING;
         c->pulse_ms = env_now_ms(c->node->env);
+        c->deadline_ms = c->pulse_ms + ROUND_MS;
         env_timer_start(c->node->env, &c->pulse, PULSE_MS, on_pulse);
     }
     begin_round(c);

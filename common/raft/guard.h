@@ -18,6 +18,7 @@
 
 #include "common/base/trace.h"
 #include "common/raft/configuration.h"
+#include "proto/replica_problem.h"
 
 /* name, number, what the row does */
 #define GUARD_RULES(X)                                                                             \
@@ -45,7 +46,7 @@
     X(CONFIGURATION_BYTES, "L10", "drop: malformed configuration")                                 \
     X(CHANGE_NOT_FIRST, "L3", "drop: a membership change is not first in its append")              \
     X(CHANGE_UNCONFIRMED, "L3", "confirm the previous membership change before the next")          \
-    X(COMMITTED_CONFLICT, "L11", "stop: the leader contradicts a committed entry")                 \
+    X(COMMITTED_CONFLICT, "L11", "stop: " REPLICA_PROBLEM_DIVERGED)                                \
     X(PREV_COMMITTED, "L8", "correct: skip committed entries below the log start")                 \
     X(COMMIT_BEYOND, "L11", "correct: limit the commit index to this append's entries")            \
     X(SNAPSHOT_FIELDS, "L22", "drop: invalid snapshot index, term or configuration index")         \

@@ -51,8 +51,9 @@ struct host {
     struct stall last_stall; /* also one that interrupted those turns */
 
     struct env_timer watch_timer;
-    bool is_disk_hung; /* its hard states' sync is late, */
-    bool is_sync_late; /* or that of records: it was said */
+    uint64_t log_ends_ms; /* when record_log_ends last ran */
+    bool is_disk_hung;    /* its hard states' sync is late, */
+    bool is_sync_late;    /* or that of records: it was said */
 
     struct rng rng;
     bool is_disk_low; /* as the owner says */

@@ -13,6 +13,7 @@
 
 #include "common/raft/host_private.h"
 #include "common/raft/replica_private.h"
+#include "common/storage/hard_state_ends.h"
 
 enum { WATCH_MS = 1000, MOVE_AWAY_MS = 5000, END_MS = 30000, TRANSFER_MS = 3000 };
 enum { READ_MS = 10000 }; /* well within the 30 s after which clients give a Fetch up */
@@ -82,11 +83,33 @@ static void look_at_leaders(struct host *h)
     }
 }
 
+/* A log that is restored without the rest of the data directory ends below its durable end, and
+ * does not vote again (P6). Each pass records the ends that the previous one found, so that the most
+ * recent writes can still be truncated as torn. */
+static void record_log_ends(struct host *h)
+{
+    enum { EVERY_MS = 10000 };
+    if (env_now_ms(h->env) - h->log_ends_ms < EVERY_MS) return;
+    h->log_ends_ms = env_now_ms(h->env);
+    for (struct replica *r = h->replicas; r != NULL; r = r->hh.next) {
+        if (r->state != REPLICA_RUNNING || r->reopen != REOPEN_NOT) continue;
+        struct rlog_facts log;
+        rlog_facts(r->log, &log);
+        uint64_t index = raft_commit_index(&r->raft);
+        if (index > log.durable_index) index = log.durable_index;
+        if (r->settled_index <= index)
+            hard_state_raise_end(h->shard.hard_state, r->key.raft_group, r->key.replica_id,
+                                 r->settled_index);
+        r->settled_index = index;
+    }
+}
+
 static void on_watch(struct env_timer *t)
 {
     struct host *h = CONTAINER_OF(t, struct host, watch_timer);
     uint64_t age_ms = disk_age_ms(h, hard_state_sync_age_us(h->shard.hard_state));
     env_timer_start_coarse(h->env, t, WATCH_MS, on_watch);
+    record_log_ends(h);
     /* P6: an old copy that ran where nobody heard it must not overtake what is remembered of the real one. */
     hard_state_probe(h->shard.hard_state,
                      h->options.is_known != NULL && h->options.is_known(h->options.owner));

@@ -225,6 +225,7 @@ struct replica {
     bool serving;
     struct leadership *leadership; /* NULL unless it leads */
     bool sync_is_untold;
+    uint64_t settled_index; /* committed and durable at the host's log_ends_ms */
     struct sleep sleep;
     struct replica_tally tally;
     struct campaign campaign;

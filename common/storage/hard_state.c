@@ -21,6 +21,7 @@
 #include "common/base/assert.h"
 #include "common/base/crc32c.h"
 #include "common/storage/durable.h"
+#include "common/storage/hard_state_ends.h"
 #include "proto/gen/disk.h"
 
 enum {
@@ -504,6 +505,16 @@ void hard_state_put(struct hard_state *hs, uint64_t raft_group, uint64_t replica
     list_init(&put->node);
     list_push_back(&hs->waiting, &put->node);
     wake(hs);
+}
+
+void hard_state_raise_end(struct hard_state *hs, uint64_t raft_group, uint64_t replica_id,
+                          uint64_t durable_end)
+{
+    const struct hard_key *k = key_find(hs, raft_group, replica_id);
+    if (k == NULL || (hs->runs && hs->grows) || hs->slots[k->slot].value.durable_end >= durable_end)
+        return;
+    hs->slots[k->slot].value.durable_end = durable_end;
+    slot_touch(hs, k->slot);
 }
 
 void hard_state_forget(struct hard_state *hs, uint64_t raft_group, uint64_t replica_id)

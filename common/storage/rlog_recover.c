@@ -20,6 +20,7 @@
 #include "common/storage/rlog_inside.h"
 #include "common/storage/segment_recover.h"
 #include "proto/internal_batch.h"
+#include "proto/replica_problem.h"
 
 struct found_segment {
     uint64_t first_index;
@@ -405,8 +406,10 @@ static enum status judge(struct look *k)
         return STATUS_FAULTY;
     }
     if (r->hard_state_status == STATUS_OK && last_index < r->hard_state.durable_end) {
+        if (r->accepts_lost_journal) return STATUS_OK; /* a forced recovery gives the rest up */
         k->recovery->found[LOG_FOUND_LOST_END] = true;
-        err_set(r->err, "%s: the log ends at index %" PRIu64 ", but %" PRIu64 " was durable",
+        err_set(r->err,
+                "%s: the log ends at index %" PRIu64 ", but %" PRIu64 REPLICA_PROBLEM_SHORT_LOG,
                 l->folder, last_index, r->hard_state.durable_end);
         return STATUS_FAULTY;
     }

@@ -10,6 +10,7 @@
 #include "controller/plan/seen.h"
 #include "controller/reconcile/missed_changes.h"
 #include "controller/state/query_wanted.h"
+#include "proto/replica_problem.h"
 
 enum { ELECT_MS = 60000 };
 
@@ -171,9 +172,13 @@ static const char *risk_of(struct admin_command *c, const struct wanted_partitio
 {
     size_t voters = voters_of(p);
     const struct wanted_replica *r = wanted_replica_find(p, survivor);
+    struct replica_report report;
+    bool has_lost_entries = sessions_report(c->controller->sessions, c->q.broker_id, p->raft_group,
+                                            survivor, &report) &&
+                            report.state == SEEN_FAULTY;
     /* from another log than at first: how many voted then is not known here; who never voted may have
      * copied half of it */
-    if (!p->founded || r == NULL || !r->voter)
+    if (!p->founded || r == NULL || !r->voter || has_lost_entries)
         return arena_printf(c->arena,
                             "Records that broker %d does not have are lost, even if they were "
                             "acknowledged",
@@ -260,9 +265,10 @@ static bool is_ripe(struct admin_command *c, const struct target *t)
     return false;
 }
 
-static bool has_only_lost_its_journal(const struct replica_report *report)
+static bool has_only_lost_its_end(const struct replica_report *report)
 {
-    return strncmp(report->problem, JOURNAL_LOST_PROBLEM, strlen(JOURNAL_LOST_PROBLEM)) == 0;
+    return strncmp(report->problem, JOURNAL_LOST_PROBLEM, strlen(JOURNAL_LOST_PROBLEM)) == 0 ||
+           replica_problem_is(report->problem, REPLICA_PROBLEM_SHORT_LOG);
 }
 
 static bool is_survivor(struct admin_command *c, const struct target *t, uint64_t replica_id)
@@ -277,7 +283,7 @@ static bool is_survivor(struct admin_command *c, const struct target *t, uint64_
              !sessions_report(sessions, broker, t->partition->raft_group, replica_id, &report))
         admin_command_refuse(c, STATUS_UNREACHABLE,
                              "Broker %d is not connected, or does not have the replica.", broker);
-    else if (report.state == SEEN_FAULTY && !has_only_lost_its_journal(&report))
+    else if (report.state == SEEN_FAULTY && !has_only_lost_its_end(&report))
         admin_command_refuse(
             c, STATUS_FAULTY,
             "Cannot recover from the replica on broker %d because it is corrupt: %s", broker,

@@ -16,18 +16,35 @@ bool outdated_has_original(struct controller *c, struct process_id node)
            (node.role == PROCESS_CONTROLLER && node.node_id == c->config->node_id);
 }
 
-static bool is_outdated(void *arg, int32_t broker)
+static bool is_outdated(struct controller *c, int32_t broker)
 {
-    struct controller *c = arg;
     struct process_id node = { broker, PROCESS_BROKER };
     return outdated_nodes_find(&c->outdated, node, NULL) != NULL && !outdated_has_original(c, node);
+}
+
+struct subject {
+    struct controller *controller;
+    int32_t broker;
+};
+
+/* Another copy that is being accepted is about to vote, so it is awaited like an offline voter.
+ * Otherwise two copies could return together, and outvote the replica that has the records. */
+static bool stays_out(void *arg, int32_t broker)
+{
+    const struct subject *s = arg;
+    if (!is_outdated(s->controller, broker)) return false;
+    const struct outdated_node *node =
+        outdated_nodes_find(&s->controller->outdated, (struct process_id){ broker, PROCESS_BROKER },
+                            NULL);
+    return broker == s->broker || node->decision != HELLO_DECISION_ACCEPT;
 }
 
 void outdated_dependents(struct controller *c, int32_t broker, struct dependents out[DEPENDENCES])
 {
     enum { NUMBERS_BYTES = 40 };
     struct seen seen;
-    struct dependence_query q = { reconciler_wanted(c->reconciler), &seen, broker, is_outdated, c };
+    struct dependence_query q = { reconciler_wanted(c->reconciler), &seen, broker, stays_out,
+                                  &(struct subject){ c, broker } };
     uint32_t unnamed[DEPENDENCES] = { 0 };
     sessions_seen(c->sessions, &seen);
     memset(out, 0, DEPENDENCES * sizeof *out);

@@ -9,6 +9,7 @@
 #include <stdio.h>
 
 #include "controller/plan/seen.h"
+#include "proto/replica_problem.h"
 
 enum { WHEN_SIZE = 160 };
 
@@ -46,6 +47,9 @@ void plan_replace_replica(struct planning *g, const struct wanted_partition *p,
         ailments_due_ms(g->s->ailments, (struct ailment_key){ p->raft_group, r->replica_id });
     bool is_spare = plan_can_spare(g, p, r->replica_id);
     if (g->verdict != NULL) g->verdict->is_replaceable[r - p->replicas] = is_spare;
+    const struct seen_replica *seen =
+        seen_replica_find(seen_broker_find(g->s, r->broker), p->raft_group, r->replica_id);
+    if (seen != NULL && replica_problem_is(seen->problem, REPLICA_PROBLEM_DIVERGED)) due_ms = 0;
     struct action x = planning_action(p, ACTION_REPLACE_REPLICA);
     x.replica_id = r->replica_id;
     x.broker = r->broker;

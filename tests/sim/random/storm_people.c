@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "common/base/assert.h"
+#include "proto/replica_problem.h"
 #include "tests/sim/cluster/sim_operator.h"
 #include "tests/sim/random/storm_promises.h"
 
@@ -314,9 +315,31 @@ static void replace_broker(struct storm *s)
     command(s, &q);
 }
 
+/* The status marks this remedy as lossy, because it cannot know that the liar has forged the
+ * contradiction. The checks of the logs excuse no loss for it. */
+static void replace_diverged(struct sim_operator *o)
+{
+    struct cluster_status_response status;
+    struct arena arena;
+    arena_init(&arena, SIZE_MAX);
+    bool has_status = sysadmin_status(o->admin, &arena, &status);
+    for (uint32_t i = 0; has_status && i < status.partitions.n; i++) {
+        const struct cluster_status_partition *p = &status.partitions.at[i];
+        for (uint32_t k = 0; k < p->replicas.n; k++) {
+            const struct cluster_status_replica *r = &p->replicas.at[k];
+            if (r->is_replaceable &&
+                replica_problem_is(arena_text(&arena, r->problem), REPLICA_PROBLEM_DIVERGED))
+                operator_runs(o, "partition replace %s-%d %d", arena_text(&arena, p->topic),
+                              p->partition, r->broker_id);
+        }
+    }
+    arena_close(&arena);
+}
+
 void storm_replace_faulty(struct storm *s)
 {
     struct sim_operator o = { .f = s->f, .admin = s->admin, .only_restores_redundancy = true };
+    replace_diverged(&o);
     if (!controllers_replace(s)) operator_step(&o);
 }
 

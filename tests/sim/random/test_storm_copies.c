@@ -11,11 +11,14 @@
 
 #include "broker/broker.h"
 #include "common/node/node.h"
+#include "common/rpc/client.h"
+#include "proto/gen/api.h"
 #include "tests/sim/cluster/flotilla_story.h"
 #include "tests/sim/cluster/flotilla_sysadmin.h"
 #include "tests/sim/cluster/sim_operator.h"
 
 enum { BROKERS = 3, AGING_MS = 13000, CHECK_MS = 2100, PATIENCE_MS = 60000 };
+enum { LOG_AGING_MS = 25000, NO_NAMES_MS = 1200 };
 static const struct sim_range leisurely = { 100, 500 };
 
 struct world {
@@ -112,6 +115,15 @@ static void swap_peers(struct world *w)
         if (was_down[node]) bring_up(w, node);
 }
 
+static void publish_names(struct world *w, bool do_resolve)
+{
+    for (int node = 1; node <= FLOTILLA_NODES; node++) {
+        struct sim_process *p = flotilla_process(w->f, node);
+        if (p != NULL && node != w->copy)
+            sim_name_set(w->sim, sim_process_name(p), do_resolve ? p : NULL);
+    }
+}
+
 static void start_copy(struct world *w)
 {
     take_down(w, w->copy);
@@ -125,6 +137,10 @@ static void start_copy(struct world *w)
     if (one_in(w, 3)) { /* a restored volume is slow at first */
         sim_process_stall(flotilla_process(w->f, w->copy), CHECK_MS);
         sim_run_until(w->sim, note_admission, w, 2 * CHECK_MS);
+    } else if (w->copy == w->original && one_in(w, 2)) { /* a new machine has no DNS at first */
+        publish_names(w, false);
+        sim_run_until(w->sim, note_admission, w, NO_NAMES_MS);
+        publish_names(w, true);
     }
     sim_run_until(w->sim, note_admission, w, CHECK_MS);
 }
@@ -344,9 +360,136 @@ TEST(copy_is_not_accepted_while_a_better_replica_may_return)
     world_free(&w);
 }
 
+static void encode_accept_of_broker_2(struct ask *a, struct writer *out)
+{
+    struct admin_command_request q = sysadmin_request(ADMIN_COMMAND_KIND_BROKER_ACCEPT);
+    q.broker_id = 2;
+    q.timeout_ms = PATIENCE_MS;
+    admin_command_request_encode(out, 0, &q);
+}
+
+static void expect_response(struct ask *a, enum status result, struct reader *body)
+{
+    assert_int_equal(result, STATUS_OK);
+}
+
+/* Only broker 1 has every record. */
+static struct world with_two_restored_brokers(uint64_t seed)
+{
+    struct world w = world_new(seed, 1);
+    struct sim_disk *snapshots[] = { snapshot_of(&w, BROKER(2)), snapshot_of(&w, BROKER(3)) };
+    flotilla_run(w.f, AGING_MS);
+    read_and_check(w.f, w.k, "orders", w.replicated, NULL);
+    flotilla_run(w.f, 1000);
+    for (int i = 0; i < 2; i++) {
+        take_down(&w, BROKER(2 + i));
+        flotilla_restore_snapshot(w.f, BROKER(2 + i), snapshots[i]);
+        bring_up(&w, BROKER(2 + i));
+    }
+    flotilla_run(w.f, 10000);
+    return w;
+}
+
+static void accept_two_at_once(void *arg, uint64_t seed)
+{
+    struct world w = with_two_restored_brokers(seed);
+    struct sysadmin *colleague = sysadmin_new(w.f, "colleague");
+    struct ask first = { .api_key = API_ADMIN_COMMAND,
+                         .is_for_any = true,
+                         .timeout_ms = PATIENCE_MS,
+                         .encode = encode_accept_of_broker_2,
+                         .cb = expect_response };
+    ask_start(sysadmin_client(colleague), &first);
+    WANT(w.f, command(&w, ADMIN_COMMAND_KIND_BROKER_ACCEPT, BROKER(3)) == 0);
+    WANT(w.f, sysadmin_settle(w.admin, PATIENCE_MS));
+    read_and_check(w.f, w.k, "orders", w.replicated, NULL);
+    sysadmin_free(colleague);
+    world_free(&w);
+}
+
+TEST(copies_that_are_accepted_at_once_do_not_outvote_the_intact_replica)
+{
+    sim_for_seeds(1, 6, accept_two_at_once, NULL);
+}
+
+TEST(replica_that_copies_have_outvoted_is_erased_only_by_a_lossy_remedy)
+{
+    enum { BEYOND_REPLACE_AFTER_MS = 11 * 60000 };
+    struct world w = with_two_restored_brokers(1);
+    struct sim_operator o = { .f = w.f, .admin = w.admin };
+    for (int n = 2; n <= BROKERS; n++) {
+        sim_cut(flotilla_process(w.f, BROKER(1)), flotilla_process(w.f, BROKER(n)), SIM_BOTH_WAYS);
+        WANT(w.f, operator_runs(&o, "broker accept %d --force", n) == 0);
+    }
+    flotilla_run(w.f, 10000);
+    sim_heal_all(w.sim);
+    WANT(w.f, operator_awaits(&o, PROBLEM_REPLICA_DAMAGED));
+    flotilla_run(w.f, BEYOND_REPLACE_AFTER_MS);
+    WANT(w.f, !operator_resolves(&o, 10000));
+    o.may_lose_records = true;
+    WANT(w.f, operator_resolves(&o, PATIENCE_MS));
+    world_free(&w);
+}
+
+static void restore_logs(struct world *w, int node)
+{
+    struct sim_disk *disk = flotilla_disk(w->f, node);
+    sim_disk_remove(disk, "data/partitions");
+    sim_disk_copy(disk, "data/partitions", w->snapshot, "data/partitions");
+}
+
+/* The directory's age stays current, so no witness can object. Broker 2 misses the writes. */
+static void restore_only_the_logs(void *arg, uint64_t seed)
+{
+    struct world w = world_new(seed, 1);
+    take_down(&w, BROKER(2));
+    flotilla_run(w.f, LOG_AGING_MS);
+    w.snapshot = snapshot_of(&w, BROKER(3));
+    flotilla_run(w.f, LOG_AGING_MS);
+    flotilla_kill(w.f, BROKER(1), SIM_KILL);
+    take_down(&w, BROKER(3));
+    restore_logs(&w, BROKER(3));
+    bring_up(&w, BROKER(2));
+    bring_up(&w, BROKER(3));
+    flotilla_run(w.f, 10000);
+    bring_up(&w, BROKER(1));
+    WANT(w.f, operator_resolves(&(struct sim_operator){ .f = w.f, .admin = w.admin }, PATIENCE_MS));
+    read_and_check(w.f, w.k, "orders", w.replicated, NULL);
+    world_free(&w);
+}
+
+TEST(log_that_was_restored_without_its_directory_does_not_vote)
+{
+    sim_for_seeds(1, 6, restore_only_the_logs, NULL);
+}
+
 static void reassign(struct sim_operator *o, const char *brokers)
 {
     WANT(o->f, operator_runs(o, "partition reassign orders-0 --brokers %s --wait", brokers) == 0);
+}
+
+TEST(only_replica_is_recovered_from_a_log_that_was_restored_without_its_directory)
+{
+    struct world w = world_new(1, 1);
+    struct sim_operator o = { .f = w.f, .admin = w.admin };
+    reassign(&o, "3");
+    int64_t kept = kafka_writer_end(w.replicated);
+    flotilla_stop(w.f, BROKER(3));
+    w.snapshot = snapshot_of(&w, BROKER(3));
+    bring_up(&w, BROKER(3));
+    flotilla_run(w.f, LOG_AGING_MS);
+    kafka_writer_give_up(w.replicated);
+    flotilla_stop(w.f, BROKER(3));
+    restore_logs(&w, BROKER(3));
+    bring_up(&w, BROKER(3));
+    WANT(w.f, operator_awaits(&o, PROBLEM_REPLICA_DAMAGED));
+    WANT(w.f, operator_runs(&o, "partition recover orders-0 --from 3") != 0);
+    assert_non_null(strstr(o.error, "even if they were acknowledged"));
+    WANT(w.f, operator_runs(&o, "partition recover orders-0 --from 3 --force") == 0);
+    struct kafka_log *log = kafka_read(w.k, "orders", 0, PATIENCE_MS);
+    WANT(w.f, log != NULL && (int64_t)kafka_log_end(log) >= kept);
+    kafka_log_free(log);
+    world_free(&w);
 }
 
 /* Brokers 1 or 2 have every record, so not even a remedy that is marked as lossy may lose one. */
