@@ -133,7 +133,8 @@ def source(schemas):
         table = "\n".join(["(const struct field[]){", *rows, "}"]) if rows else "NULL"
         yield f"static void init_{t.cname}(void *x) {{ {t.cname}_init(x); }}"
         yield f'static const struct shape shape_{t.cname} = {{ "{t.cname}", sizeof(struct {t.cname}), init_{t.cname}, {table}, {len(rows)} }};'
-    yield f"const struct shape *const shapes[] = {{ {', '.join(f'&shape_{t.cname}' for t in structs if t.is_message)}, NULL }};"
+    roots = [t for t in structs if t.is_message or t.cname.endswith("_file")]  # an API's schema may define a file
+    yield f"const struct shape *const shapes[] = {{ {', '.join(f'&shape_{t.cname}' for t in roots)}, NULL }};"
 
 
 def main(out, *paths):
