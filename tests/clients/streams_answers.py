@@ -51,10 +51,18 @@ def running(c: Connection, group: str, topology: list[Fields] = PLAIN, **metadat
 
 def requests(c: Connection, group: str) -> Answers:
     joins: dict[str, Fields] = {
-        "no topology": {"topology": None}, "no rebalance timeout": {"rebalance_timeout_ms": -1},
-        "no group id": {"group_id": ""}, "no member id": {"member_id": ""}, "empty instance id": {"instance_id": ""},
-        "empty rack": {"rack_id": ""}, "join with tasks": task_lists({"active": ["0_0"]}), "one null list": {"warmup_tasks": None},
-        "epoch -3": {"member_epoch": -3}, "epoch -2 without instance": {"member_epoch": -2}, "unknown group": {"member_epoch": 5}}
+        "no topology": {"topology": None},
+        "no rebalance timeout": {"rebalance_timeout_ms": -1},
+        "no group id": {"group_id": ""},
+        "no member id": {"member_id": ""},
+        "empty instance id": {"instance_id": ""},
+        "empty rack": {"rack_id": ""},
+        "join with tasks": task_lists({"active": ["0_0"]}),
+        "one null list": {"warmup_tasks": None},
+        "epoch -3": {"member_epoch": -3},
+        "epoch -2 without instance": {"member_epoch": -2},
+        "unknown group": {"member_epoch": 5},
+    }
     for name, fields in joins.items():
         yield name, error(Member(c, group, "a", PLAIN), **fields)
     a = running(c, group)
@@ -68,7 +76,10 @@ def requests(c: Connection, group: str) -> Answers:
     a.beat()
     for a.version in (0, 1):
         yield f"idle v{a.version}", {key: value for key, value in a.beat().items() if not key.endswith("epoch")}
-    yield "description update", c.ask("StreamsGroupTopologyDescriptionUpdate", 0, group_id=group, member_id="a")["error_code"]
+    yield (
+        "description update",
+        c.ask("StreamsGroupTopologyDescriptionUpdate", 0, group_id=group, member_id="a")["error_code"],
+    )
     yield "leave", a.beat(member_epoch=-1)
 
 
@@ -95,16 +106,25 @@ def partitions(c: Connection, group: str) -> Answers:
     joined = [{"source_topics": [0], "repartition_source_topics": [0]}]
     for name, topology in {
         "widest": [subtopology("0", "two", "four", writes=["w"]), subtopology("1", reads=["w"], logs=["w-log"])],
-        "declared": [subtopology("0", "four", writes=["d"]),
-                     subtopology("1", logs=["d-log"], repartition_source_topics=[{"name": "d", "partitions": 3}])],
-        "joined": [subtopology("0", "four", writes=["j1"]),
-                   subtopology("1", "two", reads=["j1"], writes=["j2"], logs=["j-log"], copartition_groups=joined),
-                   subtopology("2", reads=["j2"])],
-        "only repartitions": [subtopology("0", "two", writes=["r1"]), subtopology("1", "four", writes=["r2"]),
-                              subtopology("2", reads=["r1", "r2"], copartition_groups=[{"repartition_source_topics": [0, 1]}])],
-        "foreign key": [subtopology("0", "two", reads=["f1"], writes=["f2", "f3"], copartition_groups=joined),
-                        subtopology("1", "four", reads=["f2"], writes=["f1"], copartition_groups=joined),
-                        subtopology("2", reads=["f3"])],
+        "declared": [
+            subtopology("0", "four", writes=["d"]),
+            subtopology("1", logs=["d-log"], repartition_source_topics=[{"name": "d", "partitions": 3}]),
+        ],
+        "joined": [
+            subtopology("0", "four", writes=["j1"]),
+            subtopology("1", "two", reads=["j1"], writes=["j2"], logs=["j-log"], copartition_groups=joined),
+            subtopology("2", reads=["j2"]),
+        ],
+        "only repartitions": [
+            subtopology("0", "two", writes=["r1"]),
+            subtopology("1", "four", writes=["r2"]),
+            subtopology("2", reads=["r1", "r2"], copartition_groups=[{"repartition_source_topics": [0, 1]}]),
+        ],
+        "foreign key": [
+            subtopology("0", "two", reads=["f1"], writes=["f2", "f3"], copartition_groups=joined),
+            subtopology("1", "four", reads=["f2"], writes=["f1"], copartition_groups=joined),
+            subtopology("2", reads=["f3"]),
+        ],
     }.items():
         a = running(c, f"{group} {name}", topology)
         internal = [t["name"] for s in topology for t in s["repartition_source_topics"] + s["state_changelog_topics"]]
@@ -215,8 +235,13 @@ def administration(c: Connection, group: str) -> Answers:
     topology = [subtopology("0", "two", writes=["admin"]), subtopology("1", reads=["admin"], logs=["admin-log"])]
     a = running(c, group, topology)
     a.commit("two", 0, 7)
-    described = c.ask("StreamsGroupDescribe", 1, group_ids=[group, "absent", ""], include_topology_description=True)["groups"]
-    yield "describe errors", sorted([row["group_id"], row["error_code"], row["topology_description_status"]] for row in described)
+    described = c.ask("StreamsGroupDescribe", 1, group_ids=[group, "absent", ""], include_topology_description=True)[
+        "groups"
+    ]
+    yield (
+        "describe errors",
+        sorted([row["group_id"], row["error_code"], row["topology_description_status"]] for row in described),
+    )
     yield "topology", a.describe()["topology"]
     yield "member", {key: value for key, value in a.describe()["members"][0].items() if key != "member_epoch"}
     yield "listed", listed()
@@ -238,7 +263,17 @@ def administration(c: Connection, group: str) -> Answers:
     yield "deleted", [delete(), listed()]
 
 
-SCRIPTS = (requests, topologies, partitions, statuses, reconciliation, standbys, static_members, shutdown, administration)
+SCRIPTS = (
+    requests,
+    topologies,
+    partitions,
+    statuses,
+    reconciliation,
+    standbys,
+    static_members,
+    shutdown,
+    administration,
+)
 
 
 def answers_of(address: str, script: Callable[[Connection, str], Answers]) -> dict[str, Any]:
@@ -249,8 +284,15 @@ def answers_of(address: str, script: Callable[[Connection, str], Answers]) -> di
 
 
 def main() -> None:
-    with tempfile.TemporaryDirectory() as directory, ApacheKafka(directory, settings={"offsets.topic.num.partitions": 1}) as kafka:
-        lines = [f"{name}\t{json.dumps(answer)}\n" for s in SCRIPTS for name, answer in answers_of(kafka.bootstrap, s).items()]
+    with (
+        tempfile.TemporaryDirectory() as directory,
+        ApacheKafka(directory, settings={"offsets.topic.num.partitions": 1}) as kafka,
+    ):
+        lines = [
+            f"{name}\t{json.dumps(answer)}\n"
+            for s in SCRIPTS
+            for name, answer in answers_of(kafka.bootstrap, s).items()
+        ]
     RECORDED.write_text("# Apache Kafka 4.4.0. Written by tests/clients/streams_answers.py.\n" + "".join(lines))
 
 

@@ -118,7 +118,9 @@ def test_a_stopped_job_changes_its_protocol_and_kafkas_tool_manages_it(new_job):
     job = new_job()
     traffic = job.traffic()
     for protocol in ("classic", "streams", "classic"):
-        process = job.start("a", {"group.protocol": "classic", "session.timeout.ms": 10_000} if protocol == "classic" else {})
+        process = job.start(
+            "a", {"group.protocol": "classic", "session.timeout.ms": 10_000} if protocol == "classic" else {}
+        )
         traffic.await_output()
         assert job.describe()["type"] == protocol
         process.stop()

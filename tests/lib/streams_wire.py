@@ -1,4 +1,6 @@
-"""Members of a streams group on a raw connection. Tasks are written as in Kafka Streams: "1_3" is partition 3 of subtopology 1."""
+"""Members of a streams group on a raw connection.
+
+Tasks are written as in Kafka Streams: "1_3" is partition 3 of subtopology 1."""
 
 from collections.abc import Iterable
 from typing import Any
@@ -13,8 +15,14 @@ GROUP_CONFIG = 32
 TIMEOUT_S = 120
 
 
-def subtopology(name: str, *sources: str, logs: Iterable[str] = (), reads: Iterable[str] = (), writes: Iterable[str] = (),
-                **more: Any) -> Fields:
+def subtopology(
+    name: str,
+    *sources: str,
+    logs: Iterable[str] = (),
+    reads: Iterable[str] = (),
+    writes: Iterable[str] = (),
+    **more: Any,
+) -> Fields:
     return {"subtopology_id": name, "source_topics": list(sources), "repartition_sink_topics": list(writes),
             "state_changelog_topics": [{"name": topic} for topic in logs],
             "repartition_source_topics": [{"name": topic} for topic in reads], **more}
@@ -26,7 +34,9 @@ def task_lists(tasks: dict[str, list[str]]) -> Fields:
         partitions: dict[str, list[int]] = {}
         for name, partition in (task.split("_") for task in tasks.get(role, ())):
             partitions.setdefault(name, []).append(int(partition))
-        lists[f"{role}_tasks"] = [{"subtopology_id": name, "partitions": numbers} for name, numbers in partitions.items()]
+        lists[f"{role}_tasks"] = [
+            {"subtopology_id": name, "partitions": numbers} for name, numbers in partitions.items()
+        ]
     return lists
 
 
@@ -36,7 +46,9 @@ def tasks_of(lists: Fields) -> dict[str, list[str]]:
 
 
 def offsets(tasks: Iterable[str], offset: int) -> list[Fields]:
-    return [{"subtopology_id": name, "partition": int(p), "offset": offset} for name, p in (t.split("_") for t in tasks)]
+    return [
+        {"subtopology_id": name, "partition": int(p), "offset": offset} for name, p in (t.split("_") for t in tasks)
+    ]
 
 
 def joining(subtopologies: list[Fields], process: str = "process") -> Fields:
@@ -45,11 +57,18 @@ def joining(subtopologies: list[Fields], process: str = "process") -> Fields:
 
 
 def partition_count(c: Connection, topic: str) -> int:
-    return len(c.ask("Metadata", 9, topics=[{"name": topic}], allow_auto_topic_creation=False)["topics"][0]["partitions"])
+    return len(
+        c.ask("Metadata", 9, topics=[{"name": topic}], allow_auto_topic_creation=False)["topics"][0]["partitions"]
+    )
 
 
 def create_topic(c: Connection, topic: str, partitions: int) -> str:
-    c.ask("CreateTopics", 5, topics=[{"name": topic, "num_partitions": partitions, "replication_factor": -1}], timeout_ms=60_000)
+    c.ask(
+        "CreateTopics",
+        5,
+        topics=[{"name": topic, "num_partitions": partitions, "replication_factor": -1}],
+        timeout_ms=60_000,
+    )
     eventually(f"{topic} exists", lambda: partition_count(c, topic) == partitions, TIMEOUT_S, 0.01)
     return topic
 
@@ -59,7 +78,11 @@ def configure(c: Connection, group: str, **settings: object) -> None:
     settings = {"initial_rebalance_delay_ms": 0, "assignment_interval_ms": 0, **settings}
     wanted = {f"streams.{name.replace('_', '.')}": str(value) for name, value in settings.items()}
     resource = {"type": GROUP_CONFIG, "name": group}
-    c.ask("IncrementalAlterConfigs", 1, resources=[{**resource, "configs": [{"name": n, "value": v} for n, v in wanted.items()]}])
+    c.ask(
+        "IncrementalAlterConfigs",
+        1,
+        resources=[{**resource, "configs": [{"name": n, "value": v} for n, v in wanted.items()]}],
+    )
 
     def has_arrived() -> bool:
         configs = c.ask("DescribeConfigs", 4, resources=[{**resource, "keys": None}])["results"][0]["configs"]
@@ -71,7 +94,9 @@ def configure(c: Connection, group: str, **settings: object) -> None:
 class Member:
     """It takes each assignment at once, and reports its tasks in every heartbeat."""
 
-    def __init__(self, c: Connection, group: str, name: str, topology: list[Fields], version: int = 1, **metadata: Any) -> None:
+    def __init__(
+        self, c: Connection, group: str, name: str, topology: list[Fields], version: int = 1, **metadata: Any
+    ) -> None:
         self.c, self.group, self.name, self.version = c, group, name, version
         self.join = joining(topology, f"process-{name}") | metadata
         self.epoch = self.endpoints_epoch = 0
@@ -112,7 +137,12 @@ class Member:
         return self.c.ask("StreamsGroupDescribe", 1, group_ids=[self.group])["groups"][0]
 
     def commit(self, topic: str, partition: int, offset: int = 1, **fields: Any) -> int:
-        request = {"group_id": self.group, "member_id": self.name, "generation_id_or_member_epoch": self.epoch, **fields}
+        request = {
+            "group_id": self.group,
+            "member_id": self.name,
+            "generation_id_or_member_epoch": self.epoch,
+            **fields,
+        }
         topics = [{"name": topic, "partitions": [{"partition_index": partition, "committed_offset": offset}]}]
         return self.c.ask("OffsetCommit", 9, **request, topics=topics)["topics"][0]["partitions"][0]["error_code"]
 

@@ -66,7 +66,9 @@ class Streams(Workload):
         return [len(tasks_of(member["assignment"])["active"]) for member in self.members()] == [PARTITIONS] * 2
 
     def epochs(self) -> set[tuple[str, int]]:
-        return {(member["member_id"], member["member_epoch"]) for member in eventually("the group is known", self.members)}
+        return {
+            (member["member_id"], member["member_epoch"]) for member in eventually("the group is known", self.members)
+        }
 
     def sample(self) -> Figures:
         self.job = f"bench-streams-{secrets.token_hex(4)}"
@@ -75,7 +77,9 @@ class Streams(Workload):
             traffic = stack.enter_context(contextlib.closing(Traffic(self.system.bootstrap, self.job)))
 
             def start(name: str) -> None:
-                stack.callback(Process(Path(directory, name), self.system.bootstrap, self.job, {"replication.factor": 3}).kill)
+                stack.callback(
+                    Process(Path(directory, name), self.system.bootstrap, self.job, {"replication.factor": 3}).kill
+                )
 
             def come_to_rest() -> float:
                 traffic.await_output()

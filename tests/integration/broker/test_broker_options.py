@@ -56,7 +56,9 @@ def test_api_versions_reports_the_features(cluster, node, listener):
         answer = c.ask("ApiVersions", 4, client_software_name="test", client_software_version="1")
     supported = {f["name"]: f["version_max"] for f in answer["supported_features"]}
     assert {f["name"]: f["version_max_level"] for f in answer["finalized_features"]} == supported
-    assert supported.keys() == {f"{name}.version" for name in ("flotilla", "metadata", "share", "streams", "transaction")}
+    assert supported.keys() == {
+        f"{name}.version" for name in ("flotilla", "metadata", "share", "streams", "transaction")
+    }
 
 
 def test_tools_find_a_recent_kafka(cluster):

@@ -5,7 +5,9 @@ import json
 import pytest
 from streams_answers import RECORDED, SCRIPTS, answers_of
 
-KAFKA = {name: json.loads(answer) for name, answer in (line.split("\t") for line in RECORDED.read_text().splitlines()[1:])}
+KAFKA = {
+    name: json.loads(answer) for name, answer in (line.split("\t") for line in RECORDED.read_text().splitlines()[1:])
+}
 # docs/reference/kafka-compatibility.md gives the reasons.
 INTENDED = {
     "requests/unknown group": 25,

@@ -83,8 +83,12 @@ def test_a_group_that_gave_up_is_a_problem_until_it_is_deleted(shared_cluster, c
 
 
 def test_a_declared_count_that_conflicts_with_a_joined_source_has_kafkas_text(c):
-    joined = subtopology("0", create_topic(c, "left", 1), repartition_source_topics=[{"name": "right", "partitions": 2}],
-                         copartition_groups=[{"source_topics": [0], "repartition_source_topics": [0]}])
+    joined = subtopology(
+        "0",
+        create_topic(c, "left", 1),
+        repartition_source_topics=[{"name": "right", "partitions": 2}],
+        copartition_groups=[{"source_topics": [0], "repartition_source_topics": [0]}],
+    )
     Member(c, "joined", "a", [joined]).await_status(WRONG_PARTITIONS, "[2] of repartition topic [right] doesn't match")
 
 
@@ -112,7 +116,10 @@ def test_repeated_offsets_are_kept_once(c):
 
 def test_an_absent_standby_does_not_take_over_in_place_of_a_running_member(c):
     a = start(c, "absent", num_standby_replicas=1)
-    b, late = Member(c, "absent", "b", stateful("absent"), 0, instance_id="b"), Member(c, "absent", "c", stateful("absent"))
+    b, late = (
+        Member(c, "absent", "b", stateful("absent"), 0, instance_id="b"),
+        Member(c, "absent", "c", stateful("absent")),
+    )
     settle(a, b)
     b.beat(member_epoch=-2)
     a.beat(member_epoch=-1)
@@ -204,14 +211,19 @@ def test_a_mirror_hands_over_a_group_once_its_members_have_left(start_cluster):
         eventually("the join waits", waits_for_members, TIMEOUT_S)
         a.send(member_epoch=-1)
         expect_arrival(target, a)
-        Member(new, "other", "a", [subtopology("0", "app-in", logs=["other-log"])]).await_status(MISSING_INTERNAL, "mirror old")
+        Member(new, "other", "a", [subtopology("0", "app-in", logs=["other-log"])]).await_status(
+            MISSING_INTERNAL, "mirror old"
+        )
         assert partition_count(new, "other-log") == 0
 
 
 @pytest.mark.full
 def test_a_restore_brings_back_the_offsets_and_settings(tmp_path):
     with FakeStore(tmp_path / "store") as store:
-        with BucketCluster(tmp_path / "lost", store, settings=SMALL) as lost, Connection(lost.bootstrap, TIMEOUT_S) as c:
+        with (
+            BucketCluster(tmp_path / "lost", store, settings=SMALL) as lost,
+            Connection(lost.bootstrap, TIMEOUT_S) as c,
+        ):
             lost.flotilla("topic", "create", "app-in", "--partitions", 2, "--config", "remote.storage.enable=true")
             a = start_and_commit(lost, c)
             lost.flotilla("remote", "upload", *PATIENCE)

@@ -196,8 +196,20 @@ def test_verdict_and_decision_travel_over_tls(tmp_path):
         restart(broker, broker)
         restore(broker)
         start_outdated(broker)
-        subprocess.run([cluster.binary("flotilla"), "broker", "accept", "1", "--controllers", cluster.controller_addresses,
-                        "--certs", cluster.certs / "admin"], check=True, timeout=90)
+        subprocess.run(
+            [
+                cluster.binary("flotilla"),
+                "broker",
+                "accept",
+                "1",
+                "--controllers",
+                cluster.controller_addresses,
+                "--certs",
+                cluster.certs / "admin",
+            ],
+            check=True,
+            timeout=90,
+        )
         broker.wait_ready()
     finally:
         cluster.down()

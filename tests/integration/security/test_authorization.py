@@ -323,7 +323,11 @@ def test_audit_mode_allows_and_reports_until_a_reload_enforces(tmp_path):
 
 
 def test_internal_topics_of_a_streams_group_are_created_as_its_member_and_all_or_none(secured):
-    acls = [Acl("Allow", "Read", "Group", "job"), Acl("Allow", "Describe", "Topic", "*"), Acl("Allow", "Create", "Topic", "job-1")]
+    acls = [
+        Acl("Allow", "Read", "Group", "job"),
+        Acl("Allow", "Describe", "Topic", "*"),
+        Acl("Allow", "Create", "Topic", "job-1"),
+    ]
     with secured.user("streamer", *acls) as client:
         member = Member(client, "job", "a", [subtopology("0", cases.THE_TOPIC, logs=["job-1", "job-2"])])
         member.await_status(3, "User:streamer lacks the permission Create on topic job-2")
@@ -331,4 +335,6 @@ def test_internal_topics_of_a_streams_group_are_created_as_its_member_and_all_or
         create_acls(secured.admin, [("streamer", Acl("Allow", "Create", "Topic", "job-2"))])
         settle(member)
         member.beat(member_epoch=-1)
-    eventually("it is audited", lambda: secured.cluster.audit("controller1", principal="User:streamer", resource="job-2"))
+    eventually(
+        "it is audited", lambda: secured.cluster.audit("controller1", principal="User:streamer", resource="job-2")
+    )

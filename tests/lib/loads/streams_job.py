@@ -22,17 +22,28 @@ def class_path() -> str:
     libraries = jars("streams-4.4")
     classes = Path(libraries).parents[1] / "classes-streams"
     source = ROOT / "tests/clients/java/StreamsJob.java"
-    subprocess.run(["javac", *(f"-J{flag}" for flag in JVM), "-proc:none", "-d", classes, "-cp", libraries, source], check=True)
+    subprocess.run(
+        ["javac", *(f"-J{flag}" for flag in JVM), "-proc:none", "-d", classes, "-cp", libraries, source], check=True
+    )
     return f"{classes}:{libraries}"
 
 
 class Process:
-    """A later process with the same directory finds the local state. Its name is the host of its endpoint, where nothing listens."""
+    """A later process with the same directory finds the local state.
+
+    Its name is the host of its endpoint, where nothing listens."""
 
     def __init__(self, directory: Path, bootstrap: str, job: str, settings: dict[str, object]) -> None:
         directory.mkdir(exist_ok=True)
-        settings = {"application.id": job, "bootstrap.servers": bootstrap, "group.protocol": "streams", "state.dir": directory,
-                    "application.server": f"{directory.name}:1", "statestore.cache.max.bytes": 0, **settings}
+        settings = {
+            "application.id": job,
+            "bootstrap.servers": bootstrap,
+            "group.protocol": "streams",
+            "state.dir": directory,
+            "application.server": f"{directory.name}:1",
+            "statestore.cache.max.bytes": 0,
+            **settings,
+        }
         (directory / "properties").write_text("".join(f"{name}={value}\n" for name, value in settings.items()))
         self.log = directory / "log"
         flags = [*JVM, f"-Djava.io.tmpdir={directory}", "-Dorg.slf4j.simpleLogger.showDateTime=true"]
@@ -92,7 +103,9 @@ class Traffic:
         eventually("the job catches up", lambda: all(len(self.results[word]) >= wanted for word in WORDS), TIMEOUT_S)
 
     def longest_gap_s(self, since: float) -> float:
-        return max(b - a for times in self.arrivals for a, b in itertools.pairwise([*times, time.monotonic()]) if b > since)
+        return max(
+            b - a for times in self.arrivals for a, b in itertools.pairwise([*times, time.monotonic()]) if b > since
+        )
 
     def close(self) -> None:
         self._is_closed = True
