@@ -93,12 +93,31 @@ static void inspect_group(struct mirror_workload *w, const struct broker *b, str
     }
 }
 
+static void raise_to_fragile_end(void *highest, struct partition *p)
+{
+    int64_t *end = highest;
+    if (strcmp(partition_spec(p)->topic, MIRROR_FRAGILE_TOPIC) == 0 &&
+        (int64_t)partition_high_watermark(p) > *end)
+        *end = (int64_t)partition_high_watermark(p);
+}
+
+/* The highest high watermark of the running brokers, and at least `end`. */
+static int64_t fragile_end(struct flotilla *f, int64_t end)
+{
+    for (int n = 1; n <= flotilla_brokers(f); n++) {
+        const struct broker *b = flotilla_broker(f, n);
+        if (b != NULL && b->catalog != NULL) catalog_each(b->catalog, raise_to_fragile_end, &end);
+    }
+    return end;
+}
+
 static void on_inspection(struct env_timer *t)
 {
     struct mirror_workload *w = CONTAINER_OF(t, struct mirror_workload, inspection);
     for (int n = 1; n <= flotilla_brokers(w->target->f); n++)
         for (int i = 0; i < MIRROR_GROUPS; i++)
             inspect_group(w, flotilla_broker(w->target->f, n), slice_of_text(w->groups[i].id));
+    w->fragile_copied_end = fragile_end(w->target->f, w->fragile_copied_end);
     env_timer_start(w->target_client->env, t, INSPECTION_MS, on_inspection);
 }
 
@@ -111,6 +130,9 @@ void mirror_workload_move_group(struct mirror_workload *w, int group)
 
 void mirror_workload_allow_divergence(struct mirror_workload *w)
 {
+    int64_t survivor_end = fragile_end(w->source->f, 0);
+    if (!w->may_diverge || survivor_end < w->fragile_intact_end)
+        w->fragile_intact_end = survivor_end;
     w->may_diverge = true;
 }
 
@@ -259,6 +281,14 @@ static bool is_fragile_copied(struct mirror_workload *w)
     return local_start == start || (w->may_diverge && local_start > start);
 }
 
+static void expect_copy_kept(struct mirror_workload *w)
+{
+    int64_t end = blocking_log_end(w->target_client, MIRROR_FRAGILE_TOPIC, 0);
+    if (!w->may_have_recopied && end >= 0 && end < w->fragile_copied_end)
+        BROKEN(w, "M1: the copy has shrunk from %" PRId64 " to %" PRId64, w->fragile_copied_end,
+               end);
+}
+
 /* Copies a diverged topic again. */
 static bool repair_fragile(void *workload)
 {
@@ -266,6 +296,8 @@ static bool repair_fragile(void *workload)
     char text[512];
     if (!is_fragile_diverged(w)) return is_fragile_copied(w);
     if (!w->may_diverge) BROKEN(w, "M1: a topic is reported as diverged, but has lost nothing");
+    expect_copy_kept(w);
+    w->may_have_recopied = true;
     struct alter_mirror_request q = mirror_admin_request(ALTER_MIRROR_ACTION_RESUME);
     q.repair = ALTER_MIRROR_REPAIR_RECOPY;
     if (mirror_admin_alter(w->target, &q, text) == 0) w->tally.divergences++;
@@ -274,7 +306,6 @@ static bool repair_fragile(void *workload)
 
 static void judge_fragile(struct mirror_workload *w)
 {
-    if (w->may_have_failed_over && w->may_diverge) return; /* nothing watches the source any more */
     if (!w->may_have_failed_over) await(w, repair_fragile, "the fragile topic is not copied");
     struct consumed_log original =
         consumed_log_read(w->source->client, MIRROR_FRAGILE_TOPIC, 0, ISOLATION_COMMITTED);
@@ -284,8 +315,13 @@ static void judge_fragile(struct mirror_workload *w)
         BROKEN(w, "M1: the copy starts at %" PRId64 ", above its source", copy.start_offset);
     int64_t from =
         original.start_offset > copy.start_offset ? original.start_offset : copy.start_offset;
+    int64_t to = copy.position;
+    /* After a failover nothing watches the source, so the copy keeps what the source has lost. */
+    if (w->may_have_failed_over && w->may_diverge && w->fragile_intact_end < to)
+        to = w->fragile_intact_end;
+    expect_copy_kept(w);
     expect_same(w, "M1: the copy differs from the source, and is not reported as diverged",
-                &original, &copy, from, copy.position);
+                &original, &copy, from, to);
     consumed_log_close(&original);
     consumed_log_close(&copy);
 }

@@ -47,6 +47,9 @@ struct mirror_workload {
     bool are_writers_stopping, may_have_failed_over, may_diverge;
     struct env_timer inspection;
     int64_t highest_ends[DURABLE_PARTITIONS]; /* of any replica at the target */
+    int64_t fragile_copied_end;               /* the highest high watermark at the target */
+    int64_t fragile_intact_end; /* with may_diverge: no recovery has lost a record below it */
+    bool may_have_recopied;
     struct mirror_tally tally;
 };
 

@@ -155,7 +155,9 @@ static void take_dead_letter(void *arg, const struct record *r)
     int64_t count = strtoll(share_admin_header(r, "__dlq.errors.delivery.count", text), NULL, 10);
     bool is_rejected =
         strstr(share_admin_header(r, "__dlq.errors.message", text), "rejected") != NULL;
-    bool may_be_gone = offset < q->log_start_offset || q->is_compacted;
+    /* Keys are written in turn, and compaction keeps the latest record of each. */
+    bool is_superseded = q->is_compacted && offset + SHARE_KEYS < end_offset_of(q);
+    bool may_be_gone = offset < q->log_start_offset || is_superseded;
     slice_to_text(r->value, text, sizeof text);
     bool has_value = share_number_of_value(text) == offset || (may_be_gone && r->value.n == 0);
     if (!has_value || count > SHARE_DELIVERY_LIMIT ||

@@ -58,6 +58,18 @@ static uint32_t add_section(uint32_t hash, const struct partition *p, enum exten
     return hash;
 }
 
+/* For Q8: a message that is pending after its decision did not expire before it. */
+static void note_pending(struct staging_producer *producer, const struct partition *p)
+{
+    uint64_t applied_end = partition_high_watermark(p);
+    for (uint32_t i = 0; i < producer->messages_n; i++) {
+        struct staged_message *m = &producer->messages[i];
+        if (m->decided_below != 0 && m->decided_below <= applied_end &&
+            message_states_get(&state_of(p)->messages, (uint64_t)m->offset) != MESSAGE_FINISHED)
+            m->has_outlived_decision = true;
+    }
+}
+
 static void inspect(struct visit *v, struct partition *p)
 {
     struct staging_workload *w = v->w;
@@ -79,6 +91,7 @@ static void inspect(struct visit *v, struct partition *p)
         kafka_fail(w->k, "Q9: the replicas of partition %d differ at index %" PRIu64,
                    p->spec.id.partition, facts.applied_index);
     if (first != NULL) return;
+    note_pending(&w->producers[p->spec.id.partition], p);
     first = malloc(sizeof *first);
     ASSERT(first != NULL);
     *first = seen;
@@ -202,6 +215,7 @@ static bool is_right(const struct staged_message *m, const struct evidence *e)
                                        : e->deliveries == (m->fate != FATE_CANCELED);
     }
     /* An expiry in the log before the producer's decision is the first decision. */
+    if (e->expiries > 0 && m->has_outlived_decision) return false;
     if (m->fate == FATE_UNDECIDED || e->expiries > 0) return e->expiries == 1 && e->deliveries == 0;
     return e->deliveries == (m->fate == FATE_COMMITTED);
 }

@@ -135,6 +135,14 @@ static void draw_early_decisions(struct staging_producer *p)
     }
 }
 
+/* Every decision that the producer knows of precedes the end of the batch at base_offset. */
+static void locate_decisions(struct staging_producer *p)
+{
+    for (struct staged_message *m = p->messages; m < p->messages + p->messages_n; m++)
+        if (m->is_half && m->fate != FATE_UNDECIDED && m->decided_below == 0)
+            m->decided_below = (uint64_t)p->base_offset + 1;
+}
+
 static void acknowledge(struct staging_producer *p, const struct produce_partition_result *result)
 {
     if (p->early_steps_n > 0) {
@@ -152,6 +160,7 @@ static void acknowledge(struct staging_producer *p, const struct produce_partiti
     }
     p->sequence += (int32_t)p->steps_n;
     finish_batch(p, false);
+    locate_decisions(p);
 }
 
 static void on_produced(struct kafka_request *r, enum status result, struct reader *body)

@@ -30,6 +30,8 @@ struct staged_message {
     int64_t offset;
     int64_t due_ms; /* 0 if the producer was not told the append time */
     enum staged_fate fate;
+    uint64_t decided_below; /* a half message's decision is in effect at this offset; 0: unknown */
+    bool has_outlived_decision; /* a replica beyond that offset still had it pending */
 };
 
 /* One record of the batch in flight. */

@@ -96,10 +96,10 @@ void txn_history_delivered(struct txn_workload *w, struct txn_record_id id, int 
                  id.serial, offset, output);
 }
 
-static bool may_be_replaced(const struct txn_history *h, int64_t offset)
+static bool may_be_replaced(const struct txn_history *h, int64_t offset, int64_t end)
 {
     const struct txn_record_id *ids = h->acknowledged[TXN_OUTPUT_COMPACTED];
-    for (int64_t later = offset + 1; later < h->acknowledged_end[TXN_OUTPUT_COMPACTED]; later++) {
+    for (int64_t later = offset + 1; later < end; later++) {
         const struct txn_attempt *a = &h->attempts[ids[later].serial];
         if (a->is_commit_sent && a->fate != FATE_ABORTED &&
             txn_history_key(ids[later]) == txn_history_key(ids[offset]))
@@ -110,14 +110,29 @@ static bool may_be_replaced(const struct txn_history *h, int64_t offset)
 
 void txn_history_skipped(struct txn_workload *w, int output, int64_t from, int64_t end)
 {
-    const struct txn_history *h = &w->history;
+    struct txn_history *h = &w->history;
     for (int64_t offset = from; offset < end && offset < h->acknowledged_end[output]; offset++) {
         uint32_t serial = h->acknowledged[output][offset].serial;
         if (serial == TXN_NONE || h->attempts[serial].fate == FATE_ABORTED) continue;
-        if (output == TXN_OUTPUT_COMPACTED && may_be_replaced(h, offset))
+        if (output == TXN_OUTPUT_COMPACTED &&
+            may_be_replaced(h, offset, h->acknowledged_end[output])) {
             w->tally.compacted_records++;
-        else
+            if (h->replaced_below[offset] == 0)
+                h->replaced_below[offset] = h->acknowledged_end[output];
+        } else {
             txn_history_decide(w, serial, FATE_ABORTED, "a reader did not get its record (T2)");
+        }
+    }
+}
+
+void txn_history_check_compaction(struct txn_workload *w)
+{
+    const struct txn_history *h = &w->history;
+    for (int64_t offset = 0; offset < h->acknowledged_end[TXN_OUTPUT_COMPACTED]; offset++) {
+        if (h->replaced_below[offset] > 0 && !may_be_replaced(h, offset, h->replaced_below[offset]))
+            txn_history_decide(w, h->acknowledged[TXN_OUTPUT_COMPACTED][offset].serial,
+                               FATE_ABORTED,
+                               "its record is gone, and no committed one replaced it (T2)");
     }
 }
 

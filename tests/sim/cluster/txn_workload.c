@@ -177,6 +177,7 @@ void txn_workload_judge(struct txn_workload *w)
     for (int i = 0; i < TXN_OUTPUTS; i++) txn_reader_finish(w->readers[i]);
     if (!flotilla_run_until(w->f, readers_are_finished, w, PATIENCE_MS))
         TXN_FAIL(w, "T9: a read_committed reader does not reach the end");
+    txn_history_check_compaction(w);
     txn_inspector_free(w->inspector);
     w->inspector = NULL;
 }

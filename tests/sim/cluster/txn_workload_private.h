@@ -46,6 +46,8 @@ struct txn_history {
     uint32_t first[TXN_WORKERS]; /* the committed attempt that started at input 0 */
     struct txn_record_id acknowledged[TXN_OUTPUTS][TXN_OFFSETS_MAX];
     int64_t acknowledged_end[TXN_OUTPUTS];
+    /* Of the compacted output: its acknowledged end when a reader first missed the offset, or 0. */
+    int64_t replaced_below[TXN_OFFSETS_MAX];
     uint32_t marker_ends[TXN_OUTPUTS][TXN_WORKERS]
                         [TXNS_MAX]; /* offset + 1, by transaction number */
 };
@@ -97,6 +99,8 @@ void txn_history_marker(struct txn_workload *w, int output, const struct txn_mar
                         int64_t offset);
 /* The worker's last committed attempt decides all of its others. */
 void txn_history_close(struct txn_workload *w, int worker, uint32_t last);
+/* Once every outcome is known: only a committed record may have replaced a committed one. */
+void txn_history_check_compaction(struct txn_workload *w);
 
 /* txn_worker.c */
 struct txn_worker *txn_worker_new(struct txn_workload *w, int number);

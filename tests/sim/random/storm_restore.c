@@ -8,6 +8,7 @@
 #include "broker/tiering/tiering_service.h"
 #include "common/base/rng.h"
 #include "common/remote/backup_keys.h"
+#include "controller/controller.h"
 #include "tests/sim/cluster/consumed_log.h"
 #include "tests/sim/cluster/flotilla_kafka_private.h"
 #include "tests/sim/cluster/restore_admin.h"
@@ -31,6 +32,7 @@ struct restore_checker {
     struct sim_bucket *bucket, *copy;
     struct rng rng;
     uint64_t backups, writes;
+    int64_t tiered_ms; /* a later backup has the topics as tiered ones */
     int brokers;
     int64_t keys; /* of the compacted topic; 0 if there is none */
     struct expected_log logs[LOGS];
@@ -58,6 +60,10 @@ static void note_uploaded_end(void *arg, struct partition *p)
     struct restore_checker *c = arg;
     const struct manifest *m = tiering_manifest(p);
     const struct partition_spec *spec = partition_spec(p);
+    /* A compacted partition may return to an earlier moment, but not to its empty beginning. */
+    if (m != NULL && strcmp(spec->topic, STORM_KEYS_TOPIC) == 0 && m->chain.objects.n > 0 &&
+        has_marker(c, p))
+        c->logs[KEYS_LOG].uploaded_end_offset = 1;
     if (m == NULL || strcmp(spec->topic, STORM_TOPIC) != 0 ||
         spec->id.partition >= STORM_PARTITIONS || !has_marker(c, p))
         return;
@@ -86,6 +92,11 @@ struct restore_checker *restore_checker_new(struct storm *s, struct sim_bucket *
     struct restore_checker *c = calloc(1, sizeof *c);
     ASSERT(c != NULL);
     *c = (struct restore_checker){ .storm = s, .bucket = bucket, .rng = { s->scenario->world } };
+    for (int n = 1; n <= flotilla_controllers(s->f); n++) {
+        const struct controller *controller = flotilla_controller(s->f, n);
+        if (controller != NULL && env_wall_ms(controller->env) > c->tiered_ms)
+            c->tiered_ms = env_wall_ms(controller->env);
+    }
     sim_bucket_options(bucket)->on_write = on_write;
     sim_bucket_options(bucket)->arg = c;
     return c;
@@ -191,6 +202,10 @@ static void check_restore(struct restore_checker *c, struct served_cluster *clus
                                           .is_confirmed = true });
     restore_admin_await(cluster);
     const struct restore_cluster_topic *topic = previewed(a.preview, STORM_TOPIC);
+    if (a.preview->backup_ms > c->tiered_ms &&
+        (topic == NULL || (c->keys > 0 && previewed(a.preview, STORM_KEYS_TOPIC) == NULL)))
+        kafka_fail(cluster->client,
+                   "R4: a topic that was tiered before the backup is not restored");
     int64_t offsets = 0;
     for (int32_t p = 0; topic != NULL && p < STORM_PARTITIONS; p++)
         offsets += check_log(cluster->client, STORM_TOPIC, p, &c->logs[p], 0);
