@@ -45,11 +45,28 @@ static void advise_return(struct examined *x)
                    "fix the problems of its brokers and replicas, or the network between them");
 }
 
+static bool is_only_log_short(struct examined *x)
+{
+    return x->p->replicas.n == 1 &&
+           replica_problem_is(problems_copy(x->ps, x->p->replicas.at[0].problem),
+                              REPLICA_PROBLEM_SHORT_LOG);
+}
+
+static void advise_short_log(struct examined *x)
+{
+    const char *broker = problems_text(x->ps, "%d", x->p->replicas.at[0].broker_id);
+    remedy_run(x->ps, &(struct remedy_command){ "continue from what is left", "partition recover",
+                                                .operands = { name_of(x) },
+                                                .options = { "--from", broker, "--force" },
+                                                .is_lossy = true });
+}
+
 static void advise_last_resort(struct examined *x)
 {
     struct problems *ps = x->ps;
     const struct cluster_status_last_resort *r = x->p->last_resort;
     if (r == NULL) return;
+    if (r->recover_from < 0 && !x->p->is_deleting && is_only_log_short(x)) advise_short_log(x);
     const char *topic = problems_copy(ps, x->p->topic);
     if (r->recover_from >= 0)
         remedy_run(
@@ -107,15 +124,10 @@ static void add_damaged(struct examined *x, const struct cluster_status_replica 
     if (has_diverged)
         remedy_act(
             x->ps, REMEDY_REPAIR, REMEDY_BROKER(r->broker_id),
-            "it may have acknowledged records that the leader lacks, so save its directory before broker %d restarts",
+            "it may have acknowledged records that the leader lacks, so first save its directory on broker %d",
             r->broker_id);
-    if (x->p->replicas.n == 1 && replica_problem_is(problem, REPLICA_PROBLEM_SHORT_LOG))
-        remedy_run(x->ps,
-                   &(struct remedy_command){
-                       "continue from what is left", "partition recover",
-                       .operands = { name_of(x) },
-                       .options = { "--from", problems_text(x->ps, "%d", r->broker_id), "--force" },
-                       .is_lossy = true });
+    if (is_only_log_short(x))
+        advise_short_log(x);
     else if (x->p->replicas.n == 1)
         remedy_act(x->ps, REMEDY_REPAIR, REMEDY_BROKER(r->broker_id),
                    "it is the only replica, so copy what is still readable to a new topic");

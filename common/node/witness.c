@@ -191,6 +191,14 @@ static void testify(struct witness *w, struct request *r, const struct greeting 
         out->is_sole_accused = accuse_member(w, theirs->process);
 }
 
+/* A copy from before a broker's first registration has no cluster id, but its directory is known. */
+static bool is_of_this_cluster(const struct node *n, const struct greeting *theirs)
+{
+    return uuid_equal(theirs->cluster_id, n->identity.cluster_id) ||
+           (uuid_is_zero(theirs->cluster_id) && theirs->process.role == PROCESS_BROKER &&
+            acquaintances_latest_run(n->known, theirs) != NULL);
+}
+
 void witness_respond(struct witness *w, struct request *take_r)
 {
     const struct identity *self = &w->node->identity;
@@ -206,7 +214,7 @@ void witness_respond(struct witness *w, struct request *take_r)
     testimony.is_original = !is_self && uuid_equal(theirs.folder_id, self->folder_id) &&
                             self->standing == STANDING_MEMBER;
     if ((!is_self || q->standing == STANDING_MEMBER) && take_r->caller != NULL &&
-        uuid_equal(theirs.cluster_id, self->cluster_id) &&
+        is_of_this_cluster(w->node, &theirs) &&
         node_is_authentic(w->node, theirs.process, take_r->caller))
         testify(w, take_r, &theirs, &testimony);
     REQUEST_RESPOND(take_r, hello, &a);

@@ -20,6 +20,7 @@
 
 #include "common/base/assert.h"
 #include "common/raft/replica_private.h"
+#include "common/storage/hard_state_ends.h"
 #include "proto/internal_batch.h"
 
 /* Two syncs of the slowest disk that keeps its roles (host_watch.c): one may have begun before the vote came. */
@@ -396,6 +397,28 @@ static bool confirm_former(struct replica *r, const struct raft_message *part)
     return true;
 }
 
+static void on_divergence_recorded(struct hard_state_put *put)
+{
+    replica_child_end(CONTAINER_OF(put, struct replica, promise));
+}
+
+/* A restart forgets the commit index, and the leader could then truncate the last copy of
+ * acknowledged records. The metadata log has no topic, and no records. */
+static void record_divergence(struct replica *r)
+{
+    struct hard_state *hs = r->host->shard.hard_state;
+    struct hard_state_value value;
+    struct replica_facts facts;
+    replica_facts(r, &facts);
+    if (uuid_is_zero(facts.id.topic_id) ||
+        hard_state_get(hs, r->key.raft_group, r->key.replica_id, &value) != STATUS_OK)
+        return;
+    value.durable_end = HARD_STATE_END_DIVERGED;
+    replica_child_begin(r);
+    hard_state_put(hs, r->key.raft_group, r->key.replica_id, value, &r->promise,
+                   on_divergence_recorded);
+}
+
 static void received(struct replica *r, enum guard_verdict v, const struct raft_message *part)
 {
     switch (v) {
@@ -403,6 +426,7 @@ static void received(struct replica *r, enum guard_verdict v, const struct raft_
     case GUARD_HELD: install_hold(r, part); break;
     case GUARD_DROPPED: break;
     case GUARD_STOP:
+        if (r->guard.last == GUARD_COMMITTED_CONFLICT) record_divergence(r);
         replica_fail(r, STATUS_CONFLICT,
                      "Raft safety check failed (%s) on a message from replica %llu in term "
                      "%" PRIu64,

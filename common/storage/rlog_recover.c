@@ -17,6 +17,7 @@
 #include <stdlib.h>
 
 #include "common/storage/compacted.h"
+#include "common/storage/hard_state_ends.h"
 #include "common/storage/rlog_inside.h"
 #include "common/storage/segment_recover.h"
 #include "proto/internal_batch.h"
@@ -407,6 +408,10 @@ static enum status judge(struct look *k)
     }
     if (r->hard_state_status == STATUS_OK && last_index < r->hard_state.durable_end) {
         if (r->accepts_lost_journal) return STATUS_OK; /* a forced recovery gives the rest up */
+        if (r->hard_state.durable_end == HARD_STATE_END_DIVERGED) {
+            err_set(r->err, REPLICA_PROBLEM_DIVERGED " of %s", l->folder);
+            return STATUS_FAULTY;
+        }
         k->recovery->found[LOG_FOUND_LOST_END] = true;
         err_set(r->err,
                 "%s: the log ends at index %" PRIu64 ", but %" PRIu64 REPLICA_PROBLEM_SHORT_LOG,

@@ -76,7 +76,7 @@ static void report(struct resolution *r)
     const struct dependents *needed = &r->dependents[DEPENDENCE_NEEDED];
     const struct dependents *unknown = &r->dependents[DEPENDENCE_UNKNOWN];
     bool accepts = r->decision == HELLO_DECISION_ACCEPT;
-    const char *text = "No acknowledged record is lost: the other nodes have them all.";
+    const char *text = "The other nodes have every record that the current leaders have committed.";
     if (needed->n + unknown->n > 0)
         text = arena_printf(
             c->arena, "%s: %s%s%s.",

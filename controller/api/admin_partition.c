@@ -144,6 +144,10 @@ void admin_partition_replace(struct admin_command *take_c)
             t.topic.name, c->q.partition, c->q.broker_id);
         return;
     }
+    struct replica_report report;
+    bool has_diverged = sessions_report(c->controller->sessions, c->q.broker_id,
+                                        t.partition->raft_group, r->replica_id, &report) &&
+                        replica_problem_is(report.problem, REPLICA_PROBLEM_DIVERGED);
     metadata_command_replace_replica_init(&m.replace_replica);
     m.replace_replica.raft_group = t.partition->raft_group;
     m.replace_replica.replica_id = r->replica_id;
@@ -152,8 +156,9 @@ void admin_partition_replace(struct admin_command *take_c)
         c, &m,
         arena_printf(c->arena,
                      "replica %llu on broker %d is being replaced. A replica with a new id "
-                     "copies the log from the leader",
-                     (unsigned long long)r->replica_id, c->q.broker_id));
+                     "copies the log from the leader%s",
+                     (unsigned long long)r->replica_id, c->q.broker_id,
+                     has_diverged ? ". Acknowledged records that the leader lacks are lost" : ""));
 }
 
 /* ---- recover ---- */
@@ -283,7 +288,8 @@ static bool is_survivor(struct admin_command *c, const struct target *t, uint64_
              !sessions_report(sessions, broker, t->partition->raft_group, replica_id, &report))
         admin_command_refuse(c, STATUS_UNREACHABLE,
                              "Broker %d is not connected, or does not have the replica.", broker);
-    else if (report.state == SEEN_FAULTY && !has_only_lost_its_end(&report))
+    else if (report.state == SEEN_FAULTY && !has_only_lost_its_end(&report) &&
+             !replica_problem_is(report.problem, REPLICA_PROBLEM_DIVERGED))
         admin_command_refuse(
             c, STATUS_FAULTY,
             "Cannot recover from the replica on broker %d because it is corrupt: %s", broker,

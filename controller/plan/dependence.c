@@ -32,6 +32,19 @@ static bool has_majority_elsewhere(const struct dependence_query *q,
     return complete > voters / 2;
 }
 
+/* A leader that does not count this broker's voter may run on a copy from before its promotion.
+ * That leader's majority then proves nothing about the records on this broker. */
+static bool is_forgotten_voter(const struct dependence_query *q, const struct wanted_partition *p)
+{
+    const struct seen_leader *leader = serving_leader(q, p);
+    for (const struct wanted_replica *r = p->replicas; r < p->replicas + p->n; r++) {
+        if (r->broker != q->broker || !r->voter || r->fate != FATE_STAYS) continue;
+        const struct seen_member *m = seen_member_find(leader, r->replica_id);
+        if (m == NULL || !m->voter) return true;
+    }
+    return false;
+}
+
 enum dependence dependence_of(const struct dependence_query *q, const struct wanted_partition *p)
 {
     size_t voters = 0, running = 0, awaited = 0;
@@ -50,6 +63,8 @@ enum dependence dependence_of(const struct dependence_query *q, const struct wan
         else if (b == NULL || !b->connected || (x != NULL && x->state != SEEN_FAULTY))
             awaited++;
     }
-    if (!is_hosted || p->deleting || has_majority_elsewhere(q, p)) return DEPENDENCE_NONE;
+    if (!is_hosted || p->deleting) return DEPENDENCE_NONE;
+    if (has_majority_elsewhere(q, p))
+        return is_forgotten_voter(q, p) ? DEPENDENCE_NEEDED : DEPENDENCE_NONE;
     return awaited > 0 || running > voters / 2 ? DEPENDENCE_UNKNOWN : DEPENDENCE_NEEDED;
 }

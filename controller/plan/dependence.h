@@ -9,7 +9,8 @@ enum dependence {
     DEPENDENCE_NONE,
     /* Another voter is offline or behind. If the copy voted now, it could outvote a longer log. */
     DEPENDENCE_UNKNOWN,
-    /* The other usable voters all run, and are too few for a majority. */
+    /* The other usable voters all run, and are too few for a majority, or their leader has
+     * forgotten this voter. */
     DEPENDENCE_NEEDED,
     DEPENDENCES
 };

@@ -424,6 +424,7 @@ TEST(replica_that_copies_have_outvoted_is_erased_only_by_a_lossy_remedy)
     flotilla_run(w.f, 10000);
     sim_heal_all(w.sim);
     WANT(w.f, operator_awaits(&o, PROBLEM_REPLICA_DAMAGED));
+    restart_role(&w, BROKER(1), 1);
     flotilla_run(w.f, BEYOND_REPLACE_AFTER_MS);
     WANT(w.f, !operator_resolves(&o, 10000));
     o.may_lose_records = true;
@@ -485,10 +486,66 @@ TEST(only_replica_is_recovered_from_a_log_that_was_restored_without_its_director
     WANT(w.f, operator_awaits(&o, PROBLEM_REPLICA_DAMAGED));
     WANT(w.f, operator_runs(&o, "partition recover orders-0 --from 3") != 0);
     assert_non_null(strstr(o.error, "even if they were acknowledged"));
-    WANT(w.f, operator_runs(&o, "partition recover orders-0 --from 3 --force") == 0);
+    flotilla_run(w.f, PATIENCE_MS); /* until the status also offers to delete the topic */
+    o.may_lose_records = true;
+    WANT(w.f, operator_resolves(&o, PATIENCE_MS));
     struct kafka_log *log = kafka_read(w.k, "orders", 0, PATIENCE_MS);
     WANT(w.f, log != NULL && (int64_t)kafka_log_end(log) >= kept);
     kafka_log_free(log);
+    world_free(&w);
+}
+
+TEST(newer_copies_stay_recoverable_after_a_former_sole_voter_is_accepted)
+{
+    struct world w = world_new(1, 1);
+    struct sim_operator o = { .f = w.f, .admin = w.admin };
+    struct sim_disk *snapshots[BROKERS];
+    reassign(&o, "3");
+    snapshots[2] = snapshot_of(&w, BROKER(3));
+    reassign(&o, "3,1,2");
+    flotilla_run(w.f, AGING_MS);
+    read_and_check(w.f, w.k, "orders", w.replicated, NULL);
+    flotilla_run(w.f, AGING_MS);
+    for (int i = 0; i < 2; i++) snapshots[i] = snapshot_of(&w, BROKER(1 + i));
+    flotilla_run(w.f, AGING_MS);
+    for (int i = 0; i < BROKERS; i++) take_down(&w, BROKER(1 + i));
+    for (int i = 0; i < BROKERS; i++) flotilla_restore_snapshot(w.f, BROKER(1 + i), snapshots[i]);
+    flotilla_start_all(w.f);
+    flotilla_run(w.f, 10000);
+    WANT(w.f, operator_runs(&o, "broker accept 3") == 0);
+    flotilla_run(w.f, 10000);
+    WANT(w.f, operator_runs(&o, "broker replace 1") != 0);
+    for (int n = 1; n <= 2; n++) WANT(w.f, operator_runs(&o, "broker accept %d", n) == 0);
+    WANT(w.f, operator_awaits(&o, PROBLEM_REPLICA_DAMAGED));
+    restart_role(&w, BROKER(1), 2);
+    WANT(w.f, !operator_resolves(&o, 10000));
+    take_down(&w, BROKER(3));
+    flotilla_run(w.f, PATIENCE_MS);
+    WANT(w.f, operator_runs(&o, "partition recover orders-0 --from 1 --force") == 0);
+    read_and_check(w.f, w.k, "orders", w.replicated, NULL);
+    world_free(&w);
+}
+
+TEST(image_from_before_the_first_registration_is_reported_as_outdated)
+{
+    struct world w = { .f = flotilla_new(1, &(struct flotilla_opts){ .controllers = 1,
+                                                                     .brokers = BROKERS }) };
+    w.sim = flotilla_sim(w.f);
+    bring_up(&w, BROKER(3));
+    flotilla_run(w.f, CHECK_MS);
+    w.snapshot = snapshot_of(&w, BROKER(3));
+    flotilla_start_all(w.f);
+    flotilla_settle(w.f, PATIENCE_MS);
+    w.k = kafka_new(w.f, "client", (int[]){ 1, 2, 3, 0 });
+    w.admin = sysadmin_new(w.f, "operator");
+    create(w.k, "orders", 1, BROKERS);
+    flotilla_run(w.f, AGING_MS);
+    take_down(&w, BROKER(3));
+    flotilla_restore_snapshot(w.f, BROKER(3), w.snapshot);
+    bring_up(&w, BROKER(3));
+    struct sim_operator o = { .f = w.f, .admin = w.admin };
+    WANT(w.f, operator_awaits(&o, PROBLEM_BROKER_OUTDATED));
+    WANT(w.f, operator_resolves(&o, PATIENCE_MS));
     world_free(&w);
 }
 
