@@ -57,3 +57,10 @@ TEST(failover_separates_the_records_of_both_clusters)
     char lines[] = "1000 mirror-failover\n";
     sim_for_seeds(1, 1, run_script, lines);
 }
+
+TEST(failover_keeps_a_copy_that_has_diverged)
+{
+    char lines[] = "100 source-recover 2000 15000\n"
+                   "1000 mirror-failover\n";
+    sim_for_seeds(1, 1, run_script, lines);
+}
