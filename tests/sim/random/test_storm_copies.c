@@ -403,6 +403,7 @@ static void accept_two_at_once(void *arg, uint64_t seed)
     WANT(w.f, command(&w, ADMIN_COMMAND_KIND_BROKER_ACCEPT, BROKER(3)) == 0);
     WANT(w.f, sysadmin_settle(w.admin, PATIENCE_MS));
     read_and_check(w.f, w.k, "orders", w.replicated, NULL);
+    flotilla_run(w.f, CHECK_MS); /* its response can follow the return of its broker */
     sysadmin_free(colleague);
     world_free(&w);
 }
