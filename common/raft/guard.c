@@ -47,7 +47,7 @@ const char *guard_rule_number(enum guard_rule rule)
 const char *guard_rule_text(enum guard_rule rule)
 {
     static const char *const texts[] = {
-#define GUARD_TEXT(name, number, text) text,
+#define GUARD_TEXT(name, number, text) (text),
         GUARD_RULES(GUARD_TEXT)
 #undef GUARD_TEXT
     };
