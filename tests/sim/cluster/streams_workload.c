@@ -35,7 +35,7 @@ struct thread {
     struct streams_workload *w;
     struct kafka_request request;
     int process;
-    char id[16], instance_id[16], process_id[16];
+    char id[16], instance_id[24], process_id[24];
     size_t broker;
     int32_t epoch, endpoints_epoch;
     unsigned told[ROLES], runs[ROLES], restored;
