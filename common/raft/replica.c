@@ -450,13 +450,17 @@ static bool is_response_to_this_leader(const struct replica *r, const struct raf
            m->append_entries_result.term == raft_current_term(&r->raft);
 }
 
-static void note_leader_commit(struct replica *r, const struct raft_append_entries *append)
+/* After note_leader_commit, and only for an append that the guard has accepted. */
+static void note_read_floor(struct replica *r, uint64_t term)
 {
-    uint64_t index = append->leader_commit;
-    if (append->term != r->read_floor.term || index < r->read_floor.index) {
-        r->read_floor.term = append->term;
-        r->read_floor.index = index;
-    }
+    if (term < raft_current_term(&r->raft)) return;
+    if (term == r->read_floor.term && r->leader_commit >= r->read_floor.index) return;
+    r->read_floor.term = term;
+    r->read_floor.index = r->leader_commit;
+}
+
+static void note_leader_commit(struct replica *r, uint64_t index)
+{
     r->leader_commit = index;
     if (r->applied_index < r->goal_index) return;
     r->goal_index = index;
@@ -484,10 +488,13 @@ static bool step_message(struct replica *r)
     if (part.type == RAFT_APPEND_ENTRIES) {
         m->done += part.append_entries.n_entries;
         if (part.append_entries.term >= raft_current_term(&r->raft))
-            note_leader_commit(r, &part.append_entries); /* before it is clamped */
+            note_leader_commit(r, part.append_entries.leader_commit); /* before it is clamped */
     }
     r->receiving = m;
-    received(r, guard_receive(&r->guard, now_ms(r), &part, &r->update), &part);
+    enum guard_verdict v = guard_receive(&r->guard, now_ms(r), &part, &r->update);
+    if (v == GUARD_STEPPED && part.type == RAFT_APPEND_ENTRIES)
+        note_read_floor(r, part.append_entries.term);
+    received(r, v, &part);
     if (is_response_to_this_leader(r, &part)) sync_on_response(r, &part);
     return true;
 }
@@ -586,7 +593,8 @@ void replica_commit_whole_log(struct replica *r)
                             .leader_commit = last },
     };
     campaign_on_message(r, &heartbeat);
-    note_leader_commit(r, &heartbeat.append_entries);
+    note_leader_commit(r, last);
+    note_read_floor(r, heartbeat.append_entries.term);
     enum guard_verdict v = guard_receive(&r->guard, now_ms(r), &heartbeat, &r->update);
     r->update.flags &= ~(unsigned)UPDATE_MESSAGES;
     received(r, v, &heartbeat);
