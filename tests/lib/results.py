@@ -6,7 +6,7 @@
     results.py --release  also fails if proto/ or broker/handlers has changed since all clients were tested,
                           or if the summary is not from one run beside a steady Kafka
 
-A script saves its figures, with the commit, the date and the machine, by calling
+A script saves its figures, with the digest of the sources, the commit, the date and the machine, by calling
 
     results.save("compose", "tests/compose", begun, table=[["", "Flotilla"], ["memory", "8 MiB"]], figures={...})
 
@@ -29,7 +29,7 @@ from collections.abc import Iterator
 from pathlib import Path
 
 sys.dont_write_bytecode = True
-from publishing import charts, result_summary, result_views  # noqa: E402
+from publishing import charts, provenance, result_summary, result_views  # noqa: E402
 
 ROOT = Path(__file__).resolve().parents[2]
 FOLDER = ROOT / "tests/results"
@@ -39,17 +39,19 @@ BENCHMARK_REFERENCE = "docs/reference/benchmark-results.md"
 BENCHMARK_OUTPUT = "tests/bench/results.md"  # the only page with targets and the comparison with a release
 CLIENTS = "docs/reference/clients.md"
 README = "README.md"
+TEST_RESULTS = "docs/development/test-results.md"
 SIZING = "docs/operations/sizing.md"
 BENCHMARK_SECTIONS = ROOT / "tests/bench/sections.md"
 SHOWN = {  # {page: [(text that precedes the tables, names of the results)]}
-    "docs/development/test-results.md": [
-        ("", ("faults", "pipeline", "queue-faults", "churn", "soak", "sim", "mutations", "crashes", "fuzz")),
+    TEST_RESULTS: [
+        ("", ("release", "faults", "pipeline", "queue-faults", "churn", "soak", "sim", "mutations", "crashes", "fuzz")),
         ("## Clients and tools", ("clients", "client-security", "kafka-tools", "apps", "compaction", "differ")),
     ],
 }
 SERVES = ("proto", "broker/handlers")  # what clients talk to
 BEGIN = "<!-- figures: made by tests/lib/results.py from tests/results -->"
 END = "<!-- end of figures -->"
+DIGEST = provenance.digest(ROOT)  # taken at the start of a run, because the sources may be edited while it runs
 
 
 def git(*words):
@@ -86,13 +88,18 @@ def machine():
 
 def save(name, command, begun, table, **more):
     """`begun` is time.monotonic() of the run's start; the table's first row is its head."""
-    content = {"command": command, "commit": commit(),
+    content = {"command": command, "commit": commit(), "digest": DIGEST,
                "date": datetime.datetime.now(datetime.UTC).strftime("%Y-%m-%d"),
                "minutes": round((time.monotonic() - begun) / 60, 1), "machine": machine(), "table": table, **more}
     FOLDER.mkdir(exist_ok=True)
     with locked():
         (FOLDER / f"{name}.json").write_text(json.dumps(content, indent=1, ensure_ascii=False) + "\n", encoding="utf-8")
         write()
+
+
+def digest_with_rows_of(name: str) -> str:
+    """The digest of a result that keeps some of the rows that were saved before."""
+    return DIGEST if provenance.digest_of(load(name)) == DIGEST else provenance.MIXED
 
 
 @contextlib.contextmanager
@@ -129,17 +136,19 @@ def table_text(table: result_views.Table) -> str:
 def with_row_origins(saved: result_views.Result) -> result_views.Table:
     """For a result whose rows come from different runs."""
     head, *rows = saved["table"]
-    return [[*head, "commit", "machine"],
-            *([*row, kind["commit"], machine_text(kind) if "machine" in kind else "not recorded"]
+    return [[*head, "commit", "sources", "machine"],
+            *([*row, kind["commit"], provenance.digest_of(kind),
+               machine_text(kind) if "machine" in kind else provenance.UNKNOWN]
               for row, kind in zip(rows, saved["kinds"].values(), strict=True))]
 
 
 def markdown(saved: result_views.Result) -> str:
     """One result file: its origin, its table and its notes."""
-    origin = f"`{saved['command']}`, {saved['date']}, commit {saved['commit']}, {machine_text(saved)}:"
-    table = saved["table"]
-    if "kinds" in saved:
-        origin, table = f"`{saved['command']}`, last run on {saved['date']}:", with_row_origins(saved)
+    sources = f", sources {saved['digest']}" if "digest" in saved else ""
+    origin = f"`{saved['command']}`, {saved['date']}, commit {saved['commit']}{sources}, {machine_text(saved)}:"
+    table = with_row_origins(saved) if "kinds" in saved else saved["table"]
+    if "kinds" in saved or "parts" in saved:
+        origin = f"`{saved['command']}`, last run on {saved['date']}:"
     return "\n\n".join(filter(None, [origin, table_text(table), "\n".join(saved.get("notes") or [])]))
 
 
@@ -181,7 +190,7 @@ def generated_files():
     files |= {CHARTS / f"{name}.svg": charts.svg(panels) for name, panels in result_summary.charts(found).items()}
     files[ROOT / BENCHMARKS] = filled(ROOT / BENCHMARKS, summary(found, pages[BENCHMARK_REFERENCE]))
     for page, its_sections in pages.items():
-        blocks = []
+        blocks = [provenance.report(found, DIGEST)] if page == TEST_RESULTS else []
         for text, names in its_sections:
             if tables := [markdown(shown_on(page, name, found[name])) for name in names if name in found]:
                 blocks += [text, *tables] if text else tables

@@ -35,12 +35,20 @@ class Part:
     commands: Sequence[Sequence[str]]
     adds_to: Sequence[str] = ()  # results that its commands would add to; they are removed first
     sharing: Sharing = Sharing.ALONE
+    needs_final_sources: bool = False  # It must run again after any change of the product.
+
+
+@dataclasses.dataclass(frozen=True)
+class Sources:
+    version: str  # of the release
+    digest: str
 
 
 @dataclasses.dataclass(frozen=True)
 class Outcome:
     has_passed: bool
     version: str  # of the release
+    digest: str
     commit: str
     minutes: float
     results: list[str]  # the names of the result files that the part wrote
@@ -49,24 +57,30 @@ class Outcome:
 class Run:
     """The parts run in `root`, log to `logs`, and write their figures to `results`.
 
-    Each outcome is a file in `results`/release. It is committed with the figures, so a run can go on in another
-    checkout, and several processes can run different parts at once. Outcomes of another `version` do not count."""
+    Each outcome is a file beside its log, so several processes can run different parts at once. Outcomes of another
+    version do not count."""
 
-    def __init__(self, parts: Sequence[Part], root: Path, logs: Path, results: Path, version: str) -> None:
-        self.parts, self.root, self.logs, self.results, self.version = parts, root, logs, results, version
+    def __init__(self, parts: Sequence[Part], root: Path, logs: Path, results: Path, sources: Sources) -> None:
+        self.parts, self.root, self.logs, self.results, self.sources = parts, root, logs, results, sources
 
     @property
     def outcomes(self) -> dict[str, Outcome]:
         files = {part.name: self._outcome_file(part.name) for part in self.parts}
         saved = {name: Outcome(**json.loads(file.read_bytes())) for name, file in files.items() if file.exists()}
-        return {name: outcome for name, outcome in saved.items() if outcome.version == self.version}
+        return {name: outcome for name, outcome in saved.items() if outcome.version == self.sources.version}
 
     def log_of(self, part: Part) -> Path:
         return self.logs / f"{part.name}.log"
 
     def remaining(self) -> list[Part]:
         passed = {name for name, outcome in self.outcomes.items() if outcome.has_passed}
+        passed -= {part.name for part in self.stale() if part.needs_final_sources}
         return [part for part in self.parts if part.name not in passed]
+
+    def stale(self) -> list[Part]:
+        """The parts that last ran on other sources."""
+        names = {name for name, outcome in self.outcomes.items() if outcome.digest != self.sources.digest}
+        return [part for part in self.parts if part.name in names]
 
     def forget(self, names: Sequence[str]) -> None:
         for name in names:
@@ -83,14 +97,16 @@ class Run:
             has_passed = all(self._execute(command, log, deadline) for command in part.commands)
             written = sorted(name for name, _ in self._result_times().items() - before.items())
             minutes = round((time.monotonic() - begun) / 60, 1)
-            self._save(part.name, Outcome(has_passed, self.version, commit, minutes, written))
+            outcome = Outcome(has_passed, self.sources.version, self.sources.digest, commit, minutes, written)
+            self._save(part.name, outcome)
         return has_passed
 
-    def stale_results(self) -> list[Path]:
-        """The result files that no part wrote. That is known only when every part has passed."""
+    def orphaned_results(self) -> list[Path]:
+        """The results of other sources that no part wrote. That is known only when every part has passed."""
         assert not self.remaining()
         written = {name for outcome in self.outcomes.values() for name in outcome.results}
-        return sorted(path for path in self.results.glob("*.json") if path.stem not in written)
+        others = sorted(path for path in self.results.glob("*.json") if path.stem not in written)
+        return [path for path in others if json.loads(path.read_bytes()).get("digest") != self.sources.digest]
 
     def _result_times(self) -> dict[str, int]:
         return {path.stem: path.stat().st_mtime_ns for path in self.results.glob("*.json")}
@@ -133,11 +149,10 @@ class Run:
             _stop(process)
 
     def _outcome_file(self, name: str) -> Path:
-        return self.results / "release" / f"{name}.json"
+        return self.logs / f"{name}.outcome"
 
     def _save(self, name: str, outcome: Outcome) -> None:
         new = self._outcome_file(name).with_suffix(".new")
-        new.parent.mkdir(exist_ok=True)
         new.write_text(json.dumps(dataclasses.asdict(outcome)) + "\n", encoding="utf-8")
         new.rename(self._outcome_file(name))
 

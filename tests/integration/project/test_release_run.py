@@ -11,8 +11,8 @@ import sys
 import pytest
 import results
 from cluster import ROOT, eventually
-from publishing import result_summary
-from resumable import Part, Run
+from publishing import provenance, result_summary
+from resumable import Part, Run, Sources
 
 
 def shell(name, script, minutes=1, **more):
@@ -21,7 +21,8 @@ def shell(name, script, minutes=1, **more):
 
 def opened(parts, directory, version="1.0.0"):
     (directory / "results").mkdir(exist_ok=True)
-    return Run(parts, directory, directory / "logs", directory / "results", version)
+    sources = Sources(version, provenance.digest(directory))
+    return Run(parts, directory, directory / "logs", directory / "results", sources)
 
 
 def test_a_later_call_runs_only_the_parts_that_have_not_passed(tmp_path):
@@ -42,12 +43,43 @@ def test_a_later_call_runs_only_the_parts_that_have_not_passed(tmp_path):
     assert opened(parts, tmp_path).remaining() == parts[:1]
 
 
-def test_two_runs_at_once_keep_each_others_outcomes_and_need_only_the_results_directory(tmp_path):
+def test_two_runs_at_once_keep_each_others_outcomes_outside_the_results(tmp_path):
     parts = [shell("one", "true"), shell("other", "true")]
     first, second = opened(parts, tmp_path), opened(parts, tmp_path)
     assert first.run(parts[0], "commit") and second.run(parts[1], "commit")
-    shutil.copytree(tmp_path / "results", tmp_path / "clone/results")
-    assert opened(parts, tmp_path / "clone").remaining() == []
+    assert opened(parts, tmp_path).remaining() == []
+    assert not any((tmp_path / "results").iterdir())
+
+
+def test_after_a_fix_every_older_part_is_listed_and_the_full_tier_runs_again(tmp_path, monkeypatch, capsys):
+    monkeypatch.setattr(sys, "path", sys.path.copy())
+    release = runpy.run_path(str(ROOT / "tests/release"))
+    assert {"full", "seeds-10000"} <= {part.name for part in release["PARTS"] if part.needs_final_sources}
+    parts = [shell("full", "true", needs_final_sources=True), shell("soak", "true"), shell("untouched", "true")]
+    assert all(opened(parts, tmp_path).run(part, "one") for part in parts[:2])
+
+    (tmp_path / "CMakeLists.txt").write_text("a fix")
+    run = opened(parts, tmp_path)
+    assert run.remaining() == [parts[0], parts[2]]
+    release["show"](run)
+    assert f"other sources than the present {run.sources.digest}: full, soak." in capsys.readouterr().out
+
+    assert run.run(parts[0], "two")
+    monkeypatch.setattr(results, "FOLDER", tmp_path / "results")
+    monkeypatch.setattr(results, "write", lambda: None)
+    release["publish"](run)
+    page = provenance.report({"release": results.load("release")}, run.sources.digest)
+    assert page.endswith("have not run on the present sources: `soak`, `untouched`.")
+
+
+def test_a_call_stops_when_the_sources_change(tmp_path, monkeypatch):
+    monkeypatch.setattr(results, "commit", lambda: "one")
+    monkeypatch.setattr(sys, "path", sys.path.copy())
+    parts = [shell("edits", "touch Dockerfile"), shell("later", "true")]
+    run = opened(parts, tmp_path)
+    with pytest.raises(SystemExit, match="have changed"):
+        runpy.run_path(str(ROOT / "tests/release"))["run_parts"](run, parts, minutes=10)
+    assert "later" not in run.outcomes
 
 
 def test_a_part_stops_at_its_first_failing_command(tmp_path):
@@ -67,11 +99,11 @@ def test_results_of_earlier_runs_are_neither_added_to_nor_kept(tmp_path):
     part = shell("seeds", "echo new >> results/sums.json", adds_to=["sums"])
     run = opened([part], tmp_path)
     for name in ("sums", "old"):
-        (tmp_path / f"results/{name}.json").write_text("old\n")
+        (tmp_path / f"results/{name}.json").write_text("{}")
         os.utime(tmp_path / f"results/{name}.json", (0, 0))
     assert run.run(part, "one")
     assert (tmp_path / "results/sums.json").read_text() == "new\n"
-    assert run.stale_results() == [tmp_path / "results/old.json"]
+    assert run.orphaned_results() == [tmp_path / "results/old.json"]
 
 
 def test_a_part_that_does_not_pass_leaves_the_published_results(tmp_path):
@@ -134,7 +166,7 @@ def test_a_hangup_or_a_kill_lets_the_running_part_clean_up(tmp_path, number):
         release.send_signal(number)
         assert release.wait(120) == 128 + number
     assert (tmp_path / "cleaned").exists()
-    assert not (tmp_path / "release/slow.json").exists()
+    assert not (tmp_path / "slow.outcome").exists()
 
 
 def test_a_release_refuses_a_filter_of_tests(tmp_path):
@@ -144,12 +176,11 @@ def test_a_release_refuses_a_filter_of_tests(tmp_path):
 
 
 def test_the_list_forgets_no_outcome(tmp_path):
-    (tmp_path / "release").mkdir()
-    (tmp_path / "release/slow.json").touch()
+    (tmp_path / "slow.outcome").touch()
     command = [sys.executable, "-B", "-c", ONE_SLOW_PART, ROOT / "tests/release", "--list", "--redo", "slow"]
     done = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True, check=False)
     assert done.returncode == 2 and "cannot be combined" in done.stderr
-    assert (tmp_path / "release/slow.json").exists()
+    assert (tmp_path / "slow.outcome").exists()
 
 
 def test_the_list_has_the_faults_and_the_benchmarks():
