@@ -97,9 +97,9 @@ def save(name, command, begun, table, **more):
         write()
 
 
-def digest_with_rows_of(name: str) -> str:
-    """The digest of a result that keeps some of the rows that were saved before."""
-    return DIGEST if provenance.digest_of(load(name)) == DIGEST else provenance.MIXED
+def digest_with_rows_of(*names: str) -> str:
+    """The digest of a result that includes rows of these saved results."""
+    return DIGEST if all(provenance.digest_of(load(name)) == DIGEST for name in names) else provenance.MIXED
 
 
 @contextlib.contextmanager
