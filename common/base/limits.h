@@ -76,6 +76,8 @@
 /* Every broker receives all of these whenever one changes, and indexes them on its event loop. A
  * quota is one key of one entity. More: POLICY_VIOLATION. */
 #define LIMIT_USERS 10000
+#define LIMIT_ACCESS_KEYS 10000
+#define LIMIT_ACCESS_KEYS_PER_USER 10
 #define LIMIT_ACLS 50000
 #define LIMIT_ACL_NAMES_BYTES MIB(16)
 #define LIMIT_QUOTAS 10000

@@ -10,7 +10,12 @@ enum { HASH_BYTES = 32, DATE_LENGTH = 8 };
 
 void sigv4_hex(const uint8_t hash[32], char out[SIGV4_HASH_TEXT_SIZE])
 {
-    for (size_t i = 0; i < HASH_BYTES; i++) snprintf(out + 2 * i, 3, "%02x", hash[i]);
+    static const char digits[] = "0123456789abcdef";
+    for (size_t i = 0; i < HASH_BYTES; i++) {
+        *out++ = digits[hash[i] >> 4];
+        *out++ = digits[hash[i] & 15];
+    }
+    *out = '\0';
 }
 
 const char *sigv4_encode(struct arena *arena, const char *text, enum sigv4_part part)
@@ -37,20 +42,6 @@ static void hmac(struct slice key, struct slice message, uint8_t out[HASH_BYTES]
     explicit_bzero(result, sizeof result);
 }
 
-static void sign(const struct sigv4_request *r, const char *service, const char *secret,
-                 const char *text, char out[SIGV4_HASH_TEXT_SIZE])
-{
-    const char *const steps[] = { r->region, service, "aws4_request", text };
-    char first_key[4 + AWS_KEY_SIZE];
-    uint8_t key[HASH_BYTES];
-    snprintf(first_key, sizeof first_key, "AWS4%s", secret);
-    hmac(slice_of_text(first_key), slice_of(r->time, DATE_LENGTH), key);
-    explicit_bzero(first_key, sizeof first_key);
-    for (size_t i = 0; i < sizeof steps / sizeof *steps; i++)
-        hmac(slice_of(key, sizeof key), slice_of_text(steps[i]), key);
-    sigv4_hex(key, out);
-}
-
 const char *sigv4_time(struct arena *arena, int64_t wall_ms)
 {
     time_t seconds = (time_t)(wall_ms / 1000);
@@ -60,62 +51,84 @@ const char *sigv4_time(struct arena *arena, int64_t wall_ms)
                         t.tm_mday, t.tm_hour, t.tm_min, t.tm_sec);
 }
 
-static void hash_text(const char *text, char out[SIGV4_HASH_TEXT_SIZE])
+void sigv4_hash(struct slice bytes, char out[SIGV4_HASH_TEXT_SIZE])
 {
     uint8_t hash[HASH_BYTES];
-    int is_hashed = EVP_Digest(text, strlen(text), hash, NULL, EVP_sha256(), NULL);
+    int is_hashed = EVP_Digest(bytes.at, bytes.n, hash, NULL, EVP_sha256(), NULL);
     ASSERT(is_hashed);
     sigv4_hex(hash, out);
 }
 
-static const char *scope_of(struct arena *arena, const struct sigv4_request *r, const char *service)
+static const char *scope_text(struct arena *arena, const struct sigv4_scope *s)
 {
-    return arena_printf(arena, "%.*s/%s/%s/aws4_request", DATE_LENGTH, r->time, r->region, service);
+    return arena_printf(arena, "%.*s/%s/%s/aws4_request", DATE_LENGTH, s->time, s->region,
+                        s->service);
 }
 
-struct signature {
-    const char *header_names;
-    char hex[SIGV4_HASH_TEXT_SIZE];
-};
-
-static struct signature signature_of(struct arena *arena, const struct sigv4_request *r,
-                                     const char *service, const char *secret)
+static const char *header_names(struct arena *arena, const struct sigv4_request *r)
 {
-    const char *lines = "", *names = "";
+    const char *names = "";
+    for (size_t i = 0; i < r->headers_n; i++)
+        names = arena_printf(arena, "%s%s%s", names, i > 0 ? ";" : "", r->headers[i].name);
+    return names;
+}
+
+void sigv4_request_hash(struct arena *arena, const struct sigv4_request *r,
+                        char out[SIGV4_HASH_TEXT_SIZE])
+{
+    const char *lines = "";
     for (size_t i = 0; i < r->headers_n; i++) {
         const struct sigv4_header *h = &r->headers[i];
         ASSERT(i == 0 || strcmp(h[-1].name, h->name) < 0);
         lines = arena_printf(arena, "%s%s:%s\n", lines, h->name, h->value);
-        names = arena_printf(arena, "%s%s%s", names, i > 0 ? ";" : "", h->name);
     }
-    struct signature signature = { .header_names = names };
-    char hash[SIGV4_HASH_TEXT_SIZE];
-    hash_text(arena_printf(arena, "%s\n%s\n%s\n%s\n%s\n%s", r->method, r->path, r->query, lines,
-                           names, r->payload_hash),
-              hash);
-    const char *text = arena_printf(arena, "AWS4-HMAC-SHA256\n%s\n%s\n%s", r->time,
-                                    scope_of(arena, r, service), hash);
-    sign(r, service, secret, text, signature.hex);
+    const char *text = arena_printf(arena, "%s\n%s\n%s\n%s\n%s\n%s", r->method, r->path, r->query,
+                                    lines, header_names(arena, r), r->payload_hash);
+    sigv4_hash(slice_of_text(text), out);
+}
+
+void sigv4_sign(struct arena *arena, const struct sigv4_scope *scope, struct slice secret,
+                const char *request_hash, char out[SIGV4_HASH_TEXT_SIZE])
+{
+    const char *text = arena_printf(arena, "AWS4-HMAC-SHA256\n%s\n%s\n%s", scope->time,
+                                    scope_text(arena, scope), request_hash);
+    const char *const steps[] = { scope->region, scope->service, "aws4_request", text };
+    char first_key[4 + AWS_KEY_SIZE];
+    uint8_t key[HASH_BYTES];
+    snprintf(first_key, sizeof first_key, "AWS4%.*s", (int)secret.n, secret.at);
+    hmac(slice_of_text(first_key), slice_of(scope->time, DATE_LENGTH), key);
+    explicit_bzero(first_key, sizeof first_key);
+    for (size_t i = 0; i < sizeof steps / sizeof *steps; i++)
+        hmac(slice_of(key, sizeof key), slice_of_text(steps[i]), key);
+    sigv4_hex(key, out);
+}
+
+static const char *signature_of(struct arena *arena, const struct sigv4_request *r,
+                                const struct sigv4_scope *scope, const char *secret)
+{
+    char hash[SIGV4_HASH_TEXT_SIZE], *signature = arena_alloc(arena, SIGV4_HASH_TEXT_SIZE);
+    sigv4_request_hash(arena, r, hash);
+    sigv4_sign(arena, scope, slice_of_text(secret), hash, signature);
     return signature;
 }
 
 const char *sigv4_authorization(struct arena *arena, const struct sigv4_request *r,
                                 const struct aws_credentials *credentials)
 {
-    struct signature signature = signature_of(arena, r, "s3", credentials->secret_access_key);
+    const struct sigv4_scope scope = { r->time, r->region, r->service != NULL ? r->service : "s3" };
     return arena_printf(arena, "AWS4-HMAC-SHA256 Credential=%s/%s,SignedHeaders=%s,Signature=%s",
-                        credentials->access_key_id, scope_of(arena, r, "s3"),
-                        signature.header_names, signature.hex);
+                        credentials->access_key_id, scope_text(arena, &scope),
+                        header_names(arena, r),
+                        signature_of(arena, r, &scope, credentials->secret_access_key));
 }
 
 const char *sigv4_presign_msk(struct arena *arena, const struct aws_credentials *credentials,
                               const char *region, int64_t wall_ms)
 {
-    static const char service[] = "kafka-cluster";
     const struct sigv4_header host = { "host",
                                        arena_printf(arena, "kafka.%s.amazonaws.com", region) };
     char empty_hash[SIGV4_HASH_TEXT_SIZE];
-    hash_text("", empty_hash);
+    sigv4_hash(slice_of_text(""), empty_hash);
     struct sigv4_request r = { .method = "GET",
                                .path = "/",
                                .headers = &host,
@@ -123,8 +136,9 @@ const char *sigv4_presign_msk(struct arena *arena, const struct aws_credentials 
                                .payload_hash = empty_hash,
                                .time = sigv4_time(arena, wall_ms),
                                .region = region };
+    const struct sigv4_scope scope = { r.time, region, "kafka-cluster" };
     const char *signer =
-        arena_printf(arena, "%s/%s", credentials->access_key_id, scope_of(arena, &r, service));
+        arena_printf(arena, "%s/%s", credentials->access_key_id, scope_text(arena, &scope));
     const char *token = sigv4_encode(arena, credentials->session_token, SIGV4_QUERY_VALUE);
     r.query = arena_printf(
         arena,
@@ -132,7 +146,7 @@ const char *sigv4_presign_msk(struct arena *arena, const struct aws_credentials 
         "&X-Amz-Date=%s&X-Amz-Expires=900%s%s&X-Amz-SignedHeaders=host",
         sigv4_encode(arena, signer, SIGV4_QUERY_VALUE), r.time,
         token[0] != '\0' ? "&X-Amz-Security-Token=" : "", token);
-    struct signature signature = signature_of(arena, &r, service, credentials->secret_access_key);
+    const char *signature = signature_of(arena, &r, &scope, credentials->secret_access_key);
     return arena_printf(arena, "https://%s/?%s&X-Amz-Signature=%s&User-Agent=flotilla", host.value,
-                        r.query, signature.hex);
+                        r.query, signature);
 }

@@ -1,4 +1,4 @@
-/* AWS Signature Version 4 for S3 and MSK. The functions are pure.
+/* AWS Signature Version 4 for S3, MSK and SQS. The functions are pure.
  *
  * libcurl can sign too, but the versions in Debian get the payload hash or the query wrong. */
 #ifndef FLOTILLA_CLOUD_SIGV4_H
@@ -23,11 +23,16 @@ struct sigv4_request {
     const char *payload_hash; /* SHA-256 in hex */
     const char *time;         /* as in x-amz-date: "20130524T000000Z" */
     const char *region;
+    const char *service; /* NULL means "s3" */
+};
+
+struct sigv4_scope {
+    const char *time, *region, *service;
 };
 
 /* The results are allocated from the arena, which must have no limit. */
 
-/* The value of the Authorization header for S3. */
+/* The value of the Authorization header. */
 const char *sigv4_authorization(struct arena *arena, const struct sigv4_request *request,
                                 const struct aws_credentials *credentials);
 
@@ -35,11 +40,18 @@ const char *sigv4_authorization(struct arena *arena, const struct sigv4_request 
 const char *sigv4_presign_msk(struct arena *arena, const struct aws_credentials *credentials,
                               const char *region, int64_t wall_ms);
 
+/* The two steps of signing. The first ignores the request's time, region and service. */
+void sigv4_request_hash(struct arena *arena, const struct sigv4_request *request,
+                        char out[SIGV4_HASH_TEXT_SIZE]);
+void sigv4_sign(struct arena *arena, const struct sigv4_scope *scope, struct slice secret,
+                const char *request_hash, char out[SIGV4_HASH_TEXT_SIZE]);
+
 const char *sigv4_time(struct arena *arena, int64_t wall_ms);
 
 enum sigv4_part { SIGV4_PATH, SIGV4_QUERY_VALUE };
 const char *sigv4_encode(struct arena *arena, const char *text, enum sigv4_part part);
 
+void sigv4_hash(struct slice bytes, char out[SIGV4_HASH_TEXT_SIZE]);
 void sigv4_hex(const uint8_t hash[32], char out[SIGV4_HASH_TEXT_SIZE]);
 
 #endif

@@ -5,6 +5,7 @@
 #include "common/base/array.h"
 #include "common/base/assert.h"
 #include "common/base/limits.h"
+#include "common/security/access_key.h"
 #include "common/security/access_rows.h"
 #include "common/security/row_set.h"
 #include "proto/gen/access_delta.h"
@@ -21,7 +22,7 @@ struct access {
     uint64_t version;
     bool are_credentials_withheld, has_secret;
     uint8_t secret[ACCESS_SECRET_BYTES];
-    struct row_set credential_rows, acl_rows, quota_rows, revocation_rows;
+    struct row_set credential_rows, key_rows, acl_rows, quota_rows, revocation_rows;
     struct access_totals totals;
     struct acl_set *acls;
     struct quota_table *quotas;
@@ -40,6 +41,19 @@ static int compare_credentials(const void *left, const void *right)
     const struct stored_credential *a = left, *b = right;
     int order = slice_compare(a->user, b->user);
     return order != 0 ? order : a->mechanism - b->mechanism;
+}
+
+static int compare_keys(const void *left, const void *right)
+{
+    const struct stored_access_key *a = left, *b = right;
+    return slice_compare(a->key_id, b->key_id);
+}
+
+static int compare_keys_by_user(const void *left, const void *right)
+{
+    const struct stored_access_key *a = left, *b = right;
+    int order = slice_compare(a->user, b->user);
+    return order != 0 ? order : compare_keys(a, b);
 }
 
 static int compare_acls(const void *left, const void *right)
@@ -75,6 +89,12 @@ static const struct row_type credential_type = {
     4,
     { AT(credential, user), AT(credential, salt), AT(credential, stored_key),
       AT(credential, server_key) },
+};
+static const struct row_type key_type = {
+    sizeof(struct stored_access_key),
+    compare_keys,
+    3,
+    { AT(access_key, key_id), AT(access_key, user), AT(access_key, secret) },
 };
 static const struct row_type acl_type = {
     sizeof(struct stored_acl),
@@ -113,6 +133,10 @@ static enum status check_rows(const struct access_tables *t, struct err *err)
         OPENSSL_cleanse(&parsed, sizeof parsed);
         if (!is_valid) return invalid(err, "SCRAM credential");
     }
+    for (uint32_t i = 0; i < t->keys.n; i++)
+        if (!access_key_id_is_valid(t->keys.at[i].key_id) ||
+            t->keys.at[i].secret.n != ACCESS_KEY_SECRET_LENGTH)
+            return invalid(err, "access key");
     for (uint32_t i = 0; i < t->acls.n; i++) {
         struct acl_binding binding = access_acl_from_row(&t->acls.at[i]);
         if (acl_binding_check(&binding, err) == STATUS_OK) continue;
@@ -145,7 +169,7 @@ static const struct credential *find_credential(const struct access *a, struct s
                                                  .user = user, .mechanism = (int8_t)mechanism });
 }
 
-static bool has_user(const struct access *a, struct slice user)
+bool access_has_user(const struct access *a, struct slice user)
 {
     return find_credential(a, user, SCRAM_SHA_256) != NULL ||
            find_credential(a, user, SCRAM_SHA_512) != NULL;
@@ -155,7 +179,8 @@ static void delete_rows(struct access *a, const struct access_tables *t)
 {
     for (uint32_t i = 0; i < t->credentials.n; i++)
         if (row_set_remove(&a->credential_rows, &t->credentials.at[i]))
-            a->totals.users -= !has_user(a, t->credentials.at[i].user);
+            a->totals.users -= !access_has_user(a, t->credentials.at[i].user);
+    for (uint32_t i = 0; i < t->keys.n; i++) row_set_remove(&a->key_rows, &t->keys.at[i]);
     for (uint32_t i = 0; i < t->acls.n; i++) {
         if (!row_set_remove(&a->acl_rows, &t->acls.at[i])) continue;
         struct acl_binding binding = access_acl_from_row(&t->acls.at[i]);
@@ -167,11 +192,19 @@ static void delete_rows(struct access *a, const struct access_tables *t)
         row_set_remove(&a->revocation_rows, &t->revocations.at[i]);
 }
 
+static void delete_keys_without_user(struct access *a)
+{
+    struct stored_access_key *rows = row_set_list(&a->key_rows, sizeof *rows);
+    for (uint32_t i = 0, n = a->key_rows.n; i < n; i++)
+        if (!access_has_user(a, rows[i].user)) row_set_remove(&a->key_rows, &rows[i]);
+    free(rows);
+}
+
 static void put_credential(struct access *a, const struct stored_credential *row)
 {
     struct credential credential = { .row = *row };
     ASSERT(access_credential_from_row(row, &credential.parsed));
-    a->totals.users += !has_user(a, row->user);
+    a->totals.users += !access_has_user(a, row->user);
     row_set_put(&a->credential_rows, &credential);
     OPENSSL_cleanse(&credential, sizeof credential);
 }
@@ -207,6 +240,7 @@ static void put_rows(struct access *a, const struct access_tables *t)
     a->has_secret |= t->secret.n > 0;
     if (t->secret.n > 0) memcpy(a->secret, t->secret.at, sizeof a->secret);
     for (uint32_t i = 0; i < t->credentials.n; i++) put_credential(a, &t->credentials.at[i]);
+    for (uint32_t i = 0; i < t->keys.n; i++) row_set_put(&a->key_rows, &t->keys.at[i]);
     put_acls(a, &t->acls);
     for (uint32_t i = 0; i < t->quotas.n; i++) row_set_put(&a->quota_rows, &t->quotas.at[i]);
     for (uint32_t i = 0; i < t->revocations.n; i++)
@@ -219,6 +253,7 @@ static void drop_listing(struct listing *l)
     if (l->encoded != NULL) OPENSSL_cleanse(l->encoded->bytes, l->encoded->size_bytes);
     buf_unref(l->encoded);
     free(l->rows.credentials.at);
+    free(l->rows.keys.at);
     free(l->rows.acls.at);
     free(l->rows.quotas.at);
     free(l->rows.revocations.at);
@@ -254,8 +289,11 @@ enum status access_apply_deltas(struct access *a, struct slice encoded, struct e
     bool has_quotas = false;
     for (size_t i = 0; i < deltas.n && status == STATUS_OK; i++) {
         drop_listing(a->listing);
+        uint64_t users = a->totals.users;
         delete_rows(a, &deltas.at[i].deletions);
+        bool has_lost_user = a->totals.users < users;
         put_rows(a, &deltas.at[i].upsertions);
+        if (has_lost_user) delete_keys_without_user(a);
         has_quotas |= deltas.at[i].deletions.quotas.n + deltas.at[i].upsertions.quotas.n > 0;
     }
     if (has_quotas) index_quotas(a);
@@ -272,6 +310,7 @@ struct access *access_new_empty(void)
     ASSERT(a != NULL);
     *a = (struct access){ .refs = 1,
                           .credential_rows.type = &credential_type,
+                          .key_rows.type = &key_type,
                           .acl_rows.type = &acl_type,
                           .quota_rows.type = &quota_type,
                           .revocation_rows.type = &revocation_type,
@@ -320,6 +359,7 @@ void access_unref(struct access *a)
     drop_listing(a->listing);
     free(a->listing);
     row_set_close(&a->credential_rows);
+    row_set_close(&a->key_rows);
     row_set_close(&a->acl_rows);
     row_set_close(&a->quota_rows);
     row_set_close(&a->revocation_rows);
@@ -362,6 +402,11 @@ const struct scram_credential *access_latest_credential(const struct access *a, 
     return c == NULL || c->row.is_superseded ? NULL : &c->parsed;
 }
 
+const struct stored_access_key *access_find_key(const struct access *a, struct slice key_id)
+{
+    return row_set_find(&a->key_rows, &(struct stored_access_key){ .key_id = key_id });
+}
+
 struct slice access_secret(const struct access *a)
 {
     return a->has_secret ? slice_of(a->secret, sizeof a->secret) : SLICE_NULL;
@@ -397,10 +442,28 @@ const struct access_tables *access_rows(const struct access *a)
     t->are_credentials_withheld = a->are_credentials_withheld;
     t->secret = slice_of(a->secret, a->has_secret ? sizeof a->secret : 0);
     LIST_ROWS(t->credentials, &a->credential_rows);
+    LIST_ROWS(t->keys, &a->key_rows);
+    if (t->keys.n > 0) qsort(t->keys.at, t->keys.n, sizeof *t->keys.at, compare_keys_by_user);
     LIST_ROWS(t->acls, &a->acl_rows);
     LIST_ROWS(t->quotas, &a->quota_rows);
     LIST_ROWS(t->revocations, &a->revocation_rows);
     return t;
+}
+
+struct stored_access_key_array access_keys_of(const struct access *a, struct slice user)
+{
+    const struct stored_access_key_array *all = &access_rows(a)->keys;
+    uint32_t first = 0, end = all->n;
+    while (first < end) {
+        uint32_t middle = first + (end - first) / 2;
+        if (slice_compare(all->at[middle].user, user) < 0)
+            first = middle + 1;
+        else
+            end = middle;
+    }
+    while (end < all->n && slice_equal(all->at[end].user, user)) end++;
+    return (struct stored_access_key_array){ .at = end > first ? &all->at[first] : NULL,
+                                             .n = end - first };
 }
 
 static struct buf *encode(const struct access_tables *tables)
@@ -425,5 +488,6 @@ struct buf *access_encode_without_credentials(const struct access *a)
     tables.are_credentials_withheld = tables.credentials.n > 0;
     tables.secret.n = 0;
     tables.credentials.n = 0;
+    tables.keys.n = 0;
     return encode(&tables);
 }

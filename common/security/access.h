@@ -19,7 +19,10 @@ enum {
 };
 
 struct access;
-struct access_tables; /* proto/gen/access_tables.h */
+/* proto/gen/access_tables.h */
+struct access_tables;
+struct stored_access_key;
+struct stored_access_key_array;
 
 struct access *access_new_empty(void);
 /* Copies and indexes the tables. Returns INVALID with the cause if a row is invalid or out of order. */
@@ -44,6 +47,9 @@ struct access_totals {
 };
 struct access_totals access_totals(const struct access *a);
 
+bool access_has_user(const struct access *a, struct slice user);
+/* NULL if no access key has this id. */
+const struct stored_access_key *access_find_key(const struct access *a, struct slice key_id);
 /* NULL if the user has no credential for the mechanism. */
 const struct scram_credential *access_credential(const struct access *a, struct slice user,
                                                  enum scram_mechanism mechanism);
@@ -58,11 +64,12 @@ const struct acl_set *access_acls(const struct access *a);
 const struct quota_table *access_quotas(const struct access *a);
 bool access_is_revoked(const struct access *a, const uint8_t fingerprint[ACCESS_FINGERPRINT_BYTES]);
 
-/* All rows in order, for listing. After a change, the first call of these three visits every row. */
+/* All rows in order, for listing. After a change, the first call of these four visits every row. */
 const struct access_tables *access_rows(const struct access *a);
-/* The tables as the metadata image carries them. They include the SCRAM keys. */
+struct stored_access_key_array access_keys_of(const struct access *a, struct slice user);
+/* The tables as the metadata image carries them. They include the SCRAM keys and access keys. */
 struct slice access_encoded(const struct access *a);
-/* The same without the credentials and the secret. The caller releases the buffer. */
+/* The same without those and the secret. The caller releases the buffer. */
 struct buf *access_encode_without_credentials(const struct access *a);
 
 #endif

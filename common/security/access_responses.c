@@ -135,6 +135,15 @@ static bool describe_user(const struct access *access, struct arena *arena,
     return true;
 }
 
+static bool list_key_ids(const struct access *access, struct arena *arena,
+                         struct describe_user_scram_credentials_result *result)
+{
+    struct stored_access_key_array keys = access_keys_of(access, result->user);
+    if (!string_array_init(&result->access_key_ids, arena, keys.n)) return false;
+    for (uint32_t i = 0; i < keys.n; i++) result->access_key_ids.at[i] = keys.at[i].key_id;
+    return true;
+}
+
 bool access_describe_users(const struct access *access,
                            const struct describe_user_scram_credentials_request *request,
                            struct access_error refusal, struct arena *arena,
@@ -148,6 +157,7 @@ bool access_describe_users(const struct access *access,
     describe_user_scram_credentials_response_init(out);
     out->error_code = refusal.code;
     out->error_message = refusal.message;
+    out->lists_access_keys = request->wants_access_keys && refusal.code == 0;
     bool wants_all = request->users.n == 0 && refusal.code == 0;
     if (wants_all ? !name_all_users(access, arena, &out->results)
                   : !name_requested_users(request, arena, &out->results))
@@ -156,6 +166,7 @@ bool access_describe_users(const struct access *access,
         struct describe_user_scram_credentials_result *result = &out->results.at[i];
         if (refusal.code != 0) fail_user(result, refusal);
         if (result->error_code == 0 && !describe_user(access, arena, result)) return false;
+        if (out->lists_access_keys && !list_key_ids(access, arena, result)) return false;
     }
     return true;
 }

@@ -126,6 +126,12 @@ const struct scram_credential *authenticator_credential(const struct authenticat
                                 : access_credential(a->access, user, mechanism);
 }
 
+const struct stored_access_key *authenticator_access_key(const struct authenticator *a,
+                                                         struct slice key_id)
+{
+    return a->access != NULL ? access_find_key(a->access, key_id) : NULL;
+}
+
 /* The cluster has no secret until it has a user, and until then there is nothing to hide. */
 static struct slice secret_of(struct authenticator *a)
 {
@@ -183,7 +189,7 @@ void authenticator_count(struct authenticator *a, enum auth_method method, const
 {
     ASSERT(method != AUTH_NONE);
     ++*(is_success ? a->successes_total : a->failures_total)[method];
-    if (!is_success) note_failure(a, ip);
+    if (!is_success && method != AUTH_ACCESS_KEY) note_failure(a, ip);
 }
 
 uint64_t authenticator_penalty_ms(struct authenticator *a, const struct env_ip *ip)

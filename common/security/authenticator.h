@@ -12,6 +12,7 @@
 struct access;
 struct authenticator;
 struct password_checker;
+struct stored_access_key;
 
 struct authenticator_settings {
     /* Whether `deny_principals` lists the principal now. May be NULL. */
@@ -36,9 +37,14 @@ bool authenticator_denies(const struct authenticator *a, const struct principal 
  * if it used a password, its user still exists. */
 bool authenticator_admits(const struct authenticator *a, const struct principal *principal,
                           enum auth_method method);
-/* Counts the result of a login. A failure also counts against the address. */
+/* Counts the result of a login. A failure also counts against the address, except with an access
+ * key: that cannot be guessed, and its clients often share the address of a load balancer. */
 void authenticator_count(struct authenticator *a, enum auth_method method, const struct env_ip *ip,
                          bool is_success);
+
+/* NULL if there is none. Valid until the users change. */
+const struct stored_access_key *authenticator_access_key(const struct authenticator *a,
+                                                         struct slice key_id);
 
 /* ---- for sasl_server.c ---- */
 

@@ -23,6 +23,7 @@ static const char *const METHOD_NAMES[AUTH_METHODS] = {
     [AUTH_SCRAM_SHA_256] = "SCRAM-SHA-256",
     [AUTH_SCRAM_SHA_512] = "SCRAM-SHA-512",
     [AUTH_OAUTHBEARER] = "OAUTHBEARER",
+    [AUTH_ACCESS_KEY] = "access_key",
 };
 
 static const uint8_t IPV4_PREFIX[12] = { [10] = 0xff, 0xff };

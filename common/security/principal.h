@@ -51,6 +51,7 @@ enum auth_method {
     AUTH_SCRAM_SHA_256,
     AUTH_SCRAM_SHA_512,
     AUTH_OAUTHBEARER,
+    AUTH_ACCESS_KEY, /* a signed HTTP request */
     AUTH_METHODS
 };
 
@@ -60,7 +61,7 @@ enum auth_method {
     (AUTH_BIT(AUTH_PLAIN) | AUTH_BIT(AUTH_SCRAM_SHA_256) | AUTH_BIT(AUTH_SCRAM_SHA_512) |          \
      AUTH_BIT(AUTH_OAUTHBEARER))
 
-/* "none", "mtls", or the name of the SASL mechanism. */
+/* "none", "mtls", "access_key", or the name of the SASL mechanism. */
 const char *auth_method_name(enum auth_method method);
 /* AUTH_NONE if there is no method of that name. */
 enum auth_method auth_method_of(struct slice name);

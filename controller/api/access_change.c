@@ -10,6 +10,8 @@
  * ClusterStatus names the brokers that are behind. */
 #include "controller/api/access_change.h"
 
+#include <stdio.h>
+
 enum { PROPAGATION_MS = 2000 };
 
 const struct access *access_of_call(const struct admin_call *c)
@@ -41,6 +43,23 @@ struct admin_outcome access_check_count(struct admin_call *c, struct admin_outco
     return admin_fail(c, KAFKA_INVALID_REQUEST,
                       "One request may make at most %d changes. Split it into smaller requests.",
                       LIMIT_ACCESS_CHANGES);
+}
+
+bool access_replicates_in_plaintext(const struct admin_call *call)
+{
+    const struct controller *c = call->controller;
+    struct controller_rows rows;
+    if (secure_mode_of(c->env) >= SECURE_DIAL) return false;
+    if (query_controllers(metadata_group_store(c->metadata), call->arena, &rows) != STATUS_OK)
+        return true;
+    for (size_t i = 0; i < rows.n; i++) {
+        const struct controller_row *row = &rows.at[i];
+        struct config_address address = { .port = 0 };
+        snprintf(address.host, sizeof address.host, "%s", row->host);
+        if (row->node_id != c->config->node_id && !config_address_is_loopback(&address))
+            return true;
+    }
+    return false;
 }
 
 static bool is_awaited(const struct access_change *change, const struct broker_row *broker)

@@ -24,6 +24,9 @@ struct admin_outcome access_check_change(struct admin_call *c, enum acl_operatio
 struct admin_outcome access_check_count(struct admin_call *c, struct admin_outcome refusal,
                                         uint64_t changes);
 
+/* Whether Raft would carry a secret in a command to another machine without TLS. */
+bool access_replicates_in_plaintext(const struct admin_call *call);
+
 struct access_change {
     struct admin_call *call;
     /* Runs exactly once, never from inside access_change_start. */

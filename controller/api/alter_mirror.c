@@ -231,23 +231,6 @@ static void on_probe_wait(struct wait *w, enum status result)
         source_probe_cancel(&x->probe);
 }
 
-/* Raft carries the command to the other controllers as it is. */
-static bool replicates_in_plaintext(const struct alteration *x)
-{
-    const struct controller *c = x->call->controller;
-    struct controller_rows rows;
-    if (secure_mode_of(c->env) >= SECURE_DIAL) return false;
-    if (query_controllers(store_of(x), x->call->arena, &rows) != STATUS_OK) return true;
-    for (size_t i = 0; i < rows.n; i++) {
-        const struct controller_row *row = &rows.at[i];
-        struct config_address address = { .port = 0 };
-        snprintf(address.host, sizeof address.host, "%s", row->host);
-        if (row->node_id != c->config->node_id && !config_address_is_loopback(&address))
-            return true;
-    }
-    return false;
-}
-
 static void probe_source(struct alteration *take_x)
 {
     struct controller *c = take_x->call->controller;
@@ -257,7 +240,8 @@ static void probe_source(struct alteration *take_x)
         fail(take_x, STATUS_INVALID, "The source's settings are invalid: %s", err.text);
         return;
     }
-    if (mirror_source_has_secrets(take_x->q->source) && replicates_in_plaintext(take_x)) {
+    if (mirror_source_has_secrets(take_x->q->source) &&
+        access_replicates_in_plaintext(take_x->call)) {
         fail(take_x, STATUS_INVALID,
              "The source's password or key would travel between the controllers unencrypted. "
              "Enable TLS between this cluster's nodes first.");
@@ -428,7 +412,7 @@ static bool check_registry(const struct alteration *x, struct err *err)
     if (x->call->controller->config->schema_registry.url[0] != '\0')
         problem =
             "this cluster uses an outside registry; replace the controllers' schema_registry.url with schema_registry.listen";
-    if (mirror_registry_has_secrets(r) && replicates_in_plaintext(x))
+    if (mirror_registry_has_secrets(r) && access_replicates_in_plaintext(x->call))
         problem =
             "its credentials would travel between the controllers unencrypted; enable TLS between this cluster's nodes first";
     if (problem != NULL) err_set(err, "The source's registry cannot be copied: %s.", problem);

@@ -124,6 +124,8 @@ const struct api_row controller_api_table[] = {
     ADMIN(
         API_SCHEMA_REGISTRY, API_METADATA_WRITE, schema_registry_admin_api,
         "Read, Write, Delete or AlterConfigs on the subject's Topic; AlterConfigs on Cluster for global settings and imports"),
+    ROW(API_ACCESS_KEYS, API_METADATA_WRITE, "access_keys", access_keys,
+        "Alter on Cluster; Describe on Cluster to list"),
 };
 
 const size_t controller_api_table_n = sizeof controller_api_table / sizeof *controller_api_table;

@@ -87,11 +87,11 @@ void serve_backup(struct request *take_r)
     } else if (backup_size_bytes(store) > BACKUP_INLINE_BYTES_MAX) {
         take_r->on_gone = on_gone;
         request_let_pass(take_r);
-        backup_task_make(store, BACKUP_FOR_CLIENT, directory, SNAPSHOT_WITH_SECRETS, on_made,
+        backup_task_make(store, BACKUP_FOR_CLIENT, directory, SNAPSHOT_WITHOUT_ACCESS_KEYS, on_made,
                          take_r);
     } else {
         struct buf *file = NULL;
-        s = backup_make(store, directory, SNAPSHOT_WITH_SECRETS, &file);
+        s = backup_make(store, directory, SNAPSHOT_WITHOUT_ACCESS_KEYS, &file);
         on_made(take_r, s, file);
         buf_unref(file);
     }

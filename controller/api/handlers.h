@@ -23,6 +23,7 @@ void serve_admin_command(struct request *take_r);         /* 1015 */
 void serve_forward(struct request *take_r);               /* 1016 */
 void serve_revoke_certificate(struct request *take_r);    /* 1019 */
 void serve_import_users(struct request *take_r);          /* 1020 */
+void serve_access_keys(struct request *take_r);           /* 1070 */
 void serve_relay(struct request *take_r);                 /* 1024 */
 
 /* ---- Kafka's, direct ---- */
@@ -42,6 +43,7 @@ void refuse_genesis(struct request *take_r, enum status why, const char *text);
 void refuse_cluster_status(struct request *take_r, enum status why, const char *text);
 void refuse_admin_command(struct request *take_r, enum status why, const char *text);
 void refuse_forward(struct request *take_r, enum status why, const char *text);
+void refuse_access_keys(struct request *take_r, enum status why, const char *text);
 void refuse_import_users(struct request *take_r, enum status why, const char *text);
 void refuse_revoke_certificate(struct request *take_r, enum status why, const char *text);
 

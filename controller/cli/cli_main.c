@@ -15,6 +15,7 @@ extern const struct command migrate_commands[];
 extern const struct command remote_commands[];
 extern const struct command schema_commands[];
 extern const struct command user_commands[];
+extern const struct command user_key_commands[];
 extern const struct command acl_commands[];
 extern const struct command quota_commands[];
 extern const struct command record_commands[];
@@ -42,6 +43,7 @@ const struct command_group command_groups[] = {
       mirror_commands, NULL },
     { "remote", "Test and inspect the bucket of tiered storage", remote_commands, NULL },
     { "user", "Manage the users that log in with a password", user_commands, NULL },
+    { "user key", "Manage the access keys of SQS clients", user_key_commands, NULL },
     { "acl", "Allow and deny operations, and explain decisions", acl_commands, NULL },
     { "quota", "Limit the throughput and connections of clients", quota_commands, NULL },
     { "profile", "Save the addresses and credentials of clusters under a name", profile_commands,

@@ -21,6 +21,7 @@
 #include "common/base/assert.h"
 #include "common/base/host_port.h"
 #include "common/config/text.h"
+#include "common/security/access.h"
 #include "common/security/backup_cipher.h"
 #include "common/storage/durable.h"
 #include "controller/bootstrap/founding_file.h"
@@ -49,7 +50,9 @@ struct restorer {
     /* Only the cluster's id, the version and the nodes. Without a backup, only the first broker. */
     struct cluster_image backup;
     bool has_opened_backup;
-    bool lacks_secrets; /* the backup was made for a bucket, without a key */
+    bool lacks_secrets;      /* the backup was made for a bucket, without a key */
+    bool lacks_access_keys;  /* it is not encrypted, and the cluster had some */
+    uint64_t access_version; /* of the backup */
     struct inquiry_peer peers[PEERS_MAX];
     size_t peers_n;
     struct backup_download *download;
@@ -250,6 +253,20 @@ static enum status recover_secrets(struct restorer *r, const struct survey_resul
     return s;
 }
 
+static enum status recover_access_keys(struct restorer *r, const struct survey_result *found)
+{
+    bool are_merged = false;
+    if (!r->lacks_access_keys) return STATUS_OK;
+    enum status s =
+        merge_access_keys(r->staging, found->newest, r->access_version, &are_merged, &r->err);
+    config_text_add(
+        &r->report, "%s\n",
+        are_merged
+            ? "The access keys are those of the brokers."
+            : "Warning: the backup has no access keys, and no broker sent current ones. Add them again with flotilla user key create --id.");
+    return s;
+}
+
 static bool inquire(struct restorer *r, const struct cluster_image *image);
 
 static void use_survey(struct restorer *r)
@@ -266,7 +283,7 @@ static void use_survey(struct restorer *r)
                 found->responded, found->brokers, found->silent.text);
         fail(r);
     } else if (merge(r, found) != STATUS_OK || recover_secrets(r, found) != STATUS_OK ||
-               mark_directory(r) != STATUS_OK) {
+               recover_access_keys(r, found) != STATUS_OK || mark_directory(r) != STATUS_OK) {
         fail(r);
     } else {
         refound(r);
@@ -415,7 +432,9 @@ static enum status load(struct restorer *r, const struct backup_body *body)
     config_text_add(&r->report, "Restored cluster %s from metadata version %" PRIu64 ".\n", cluster,
                     r->backup.version);
     r->lacks_secrets = body->lacks_secrets;
-    if (r->lacks_secrets)
+    r->lacks_access_keys = body->lacks_access_keys;
+    r->access_version = access_version(store_access(r->staging));
+    if (r->lacks_secrets || r->lacks_access_keys)
         r->backup.version = 0; /* so that the survey returns a broker's metadata */
     return s;
 }

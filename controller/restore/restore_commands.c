@@ -38,27 +38,37 @@ static enum restore_next next_group_configs(const struct making *m)
     return RESTORE_COMMAND;
 }
 
-static bool exists_here(const struct making *m, struct slice user)
+static void add_keys_of(const struct making *m, struct slice user,
+                        struct stored_access_key_array *out)
 {
-    const struct access *here = store_access(m->target->store);
-    return access_credential(here, user, SCRAM_SHA_256) != NULL ||
-           access_credential(here, user, SCRAM_SHA_512) != NULL;
+    struct stored_access_key_array keys = access_keys_of(m->source->access, user);
+    for (uint32_t i = 0; i < keys.n && i < LIMIT_ACCESS_KEYS_PER_USER; i++)
+        if (access_find_key(store_access(m->target->store), keys.at[i].key_id) == NULL)
+            out->at[out->n++] = keys.at[i];
 }
 
-/* A user that exists here keeps its password. A user's credentials share a command. */
+/* A user that exists here keeps its password and access keys. Those of one user share a command. */
 static enum restore_next next_users(const struct making *m)
 {
     const struct stored_credential_array *all = &m->access->credentials;
     struct stored_credential_array rows = { .at = arena_array(m->arena, ROWS_PER_COMMAND + 1,
                                                               sizeof *rows.at) };
+    struct stored_access_key_array keys = {
+        .at = arena_array(m->arena, (size_t)ROWS_PER_COMMAND * LIMIT_ACCESS_KEYS_PER_USER,
+                          sizeof *keys.at)
+    };
     for (; *m->row < all->n; ++*m->row) {
         const struct stored_credential *row = &all->at[*m->row];
-        if (rows.n >= ROWS_PER_COMMAND && !slice_equal(row->user, row[-1].user)) break;
-        if (!exists_here(m, row->user)) rows.at[rows.n++] = *row;
+        bool is_next_user = *m->row == 0 || !slice_equal(row->user, row[-1].user);
+        if (rows.n >= ROWS_PER_COMMAND && is_next_user) break;
+        if (access_has_user(store_access(m->target->store), row->user)) continue;
+        rows.at[rows.n++] = *row;
+        if (is_next_user) add_keys_of(m, row->user, &keys);
     }
     *m->out = (struct metadata_command){ .kind = METADATA_COMMAND_ALTER_CREDENTIALS };
     m->out->alter_credentials.secret = m->access->secret;
     m->out->alter_credentials.upsertions = rows;
+    m->out->alter_credentials.key_creations = keys;
     return rows.n > 0 ? RESTORE_COMMAND : RESTORE_COMPLETE;
 }
 

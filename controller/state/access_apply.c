@@ -6,6 +6,7 @@
 #include "common/base/limits.h"
 #include "common/security/acl.h"
 #include "controller/state/access_deltas.h"
+#include "controller/state/apply_access_keys.h"
 #include "controller/state/apply_mirrors.h"
 
 static bool need_level_2(struct applying *a)
@@ -109,6 +110,7 @@ void apply_alter_credentials(struct applying *a, const struct metadata_command_a
         changed += delete_credential(a, &x->deletions.at[i]);
     for (uint32_t i = 0; i < x->upsertions.n; i++)
         changed += put_credential(a, &x->upsertions.at[i]);
+    changed += apply_access_keys(a, x);
     if (changed == 0) return;
     struct sql q = sql_begin(a->s, "UPDATE access_state SET secret = ? WHERE length(secret) = 0");
     sql_bind_blob(&q, x->secret);

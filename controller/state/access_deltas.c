@@ -86,11 +86,32 @@ static void read_user(struct draft *d, struct slice user)
     }
 }
 
+static void read_key(struct draft *d, struct slice key_id)
+{
+    struct stored_access_key row;
+    stored_access_key_init(&row);
+    row.key_id = key_id;
+    struct sql q =
+        sql_begin(d->store, "SELECT user, secret, created_ms FROM access_keys WHERE key_id = ?");
+    sql_bind_text(&q, key_id);
+    bool exists = sql_row(&q);
+    if (exists) {
+        row.user = next_slice(d, &q);
+        row.secret = next_slice(d, &q);
+        row.created_ms = sql_int(&q);
+    }
+    sql_end(&q);
+    ADD_ROW(d, exists, keys, row);
+}
+
 static void read_credentials(struct draft *d, const struct metadata_command_alter_credentials *x)
 {
     MAKE_ROOM(d, credentials, 2 * ((size_t)x->deletions.n + x->upsertions.n));
     for (uint32_t i = 0; i < x->deletions.n; i++) read_user(d, x->deletions.at[i].user);
     for (uint32_t i = 0; i < x->upsertions.n; i++) read_user(d, x->upsertions.at[i].user);
+    MAKE_ROOM(d, keys, (size_t)x->key_deletions.n + x->key_creations.n);
+    for (uint32_t i = 0; i < x->key_deletions.n; i++) read_key(d, x->key_deletions.at[i]);
+    for (uint32_t i = 0; i < x->key_creations.n; i++) read_key(d, x->key_creations.at[i].key_id);
     struct sql q = sql_begin(d->store, "SELECT secret FROM access_state");
     ASSERT(sql_row(&q));
     d->delta.upsertions.secret = next_slice(d, &q);

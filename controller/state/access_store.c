@@ -41,6 +41,22 @@ static void read_credentials(struct store *s, struct arena *a, struct stored_cre
     sql_end(&q);
 }
 
+static void read_keys(struct store *s, struct arena *a, struct stored_access_key_array *out)
+{
+    ASSERT(stored_access_key_array_init(out, a, count(s, "SELECT count(*) FROM access_keys")));
+    struct sql q =
+        sql_begin(s,
+                  "SELECT key_id, user, secret, created_ms FROM access_keys ORDER BY user, key_id");
+    for (uint32_t i = 0; i < out->n && sql_row(&q); i++) {
+        struct stored_access_key *row = &out->at[i];
+        row->key_id = next_slice(&q, a);
+        row->user = next_slice(&q, a);
+        row->secret = next_slice(&q, a);
+        row->created_ms = sql_int(&q);
+    }
+    sql_end(&q);
+}
+
 static void read_acls(struct store *s, struct arena *a, struct stored_acl_array *out)
 {
     ASSERT(stored_acl_array_init(out, a, count(s, "SELECT count(*) FROM acls")));
@@ -116,6 +132,7 @@ static struct access *read_access(struct store *s)
     tables.secret = next_slice(&q, &arena);
     sql_end(&q);
     read_credentials(s, &arena, &tables.credentials);
+    if (s->facts.feature_level >= FEATURE_LEVEL_5) read_keys(s, &arena, &tables.keys);
     read_acls(s, &arena, &tables.acls);
     read_quotas(s, &arena, &tables.quotas);
     read_revocations(s, &arena, &tables.revocations);

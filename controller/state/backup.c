@@ -12,6 +12,15 @@ enum status backup_make(struct store *s, const char *directory, enum snapshot_se
     return backup_make_at(s, path, secrets, out);
 }
 
+static bool has_access_keys(struct store *s)
+{
+    if (s->facts.feature_level < FEATURE_LEVEL_5) return false;
+    struct sql q = sql_begin(s, "SELECT 1 FROM access_keys LIMIT 1");
+    bool has_row = sql_row(&q);
+    sql_end(&q);
+    return has_row;
+}
+
 enum status backup_make_at(struct store *s, const char *path, enum snapshot_secrets secrets,
                            struct buf **out)
 {
@@ -20,13 +29,14 @@ enum status backup_make_at(struct store *s, const char *path, enum snapshot_secr
     if (status == STATUS_OK) status = durable_read(s->env, path, LIMIT_BACKUP_BYTES, &database);
     durable_unlink(s->env, path);
     if (status != STATUS_OK) return status;
-    *out = backup_file_encode(
-        &(struct backup_body){ .cluster_id = s->facts.cluster_id,
-                               .created_ms = env_wall_ms(s->env),
-                               .applied_index = s->facts.applied_index,
-                               .version = s->facts.version,
-                               .database = buf_slice(database),
-                               .lacks_secrets = secrets == SNAPSHOT_WITHOUT_SECRETS });
+    *out = backup_file_encode(&(struct backup_body){
+        .cluster_id = s->facts.cluster_id,
+        .created_ms = env_wall_ms(s->env),
+        .applied_index = s->facts.applied_index,
+        .version = s->facts.version,
+        .database = buf_slice(database),
+        .lacks_secrets = secrets == SNAPSHOT_WITHOUT_SECRETS,
+        .lacks_access_keys = secrets != SNAPSHOT_WITH_SECRETS && has_access_keys(s) });
     buf_unref(database);
     return STATUS_OK;
 }

@@ -51,6 +51,8 @@ const struct merged_table merged_tables[] = {
     { "schema_versions", TABLE_FROM_BACKUP },
     { "schema_subjects", TABLE_FROM_BACKUP },
     { "schema_aliases", TABLE_FROM_BACKUP },
+    /* feature level 5 */
+    { "access_keys", TABLE_FROM_IMAGE },
 };
 const size_t merged_tables_n = sizeof merged_tables / sizeof *merged_tables;
 
@@ -322,8 +324,11 @@ static void merge_access(struct applying *a, const struct access_tables *t)
     if (t->version <= access_version(store_access(a->s))) return;
     if (!t->are_credentials_withheld) {
         run(a, "DELETE FROM scram_credentials");
+        if (a->s->facts.feature_level >= FEATURE_LEVEL_5) run(a, "DELETE FROM access_keys");
         apply_alter_credentials(a, &(struct metadata_command_alter_credentials){
-                                       .secret = t->secret, .upsertions = t->credentials });
+                                       .secret = t->secret,
+                                       .upsertions = t->credentials,
+                                       .key_creations = t->keys });
     }
     run(a, "DELETE FROM acls");
     apply_alter_acls(a, &(struct metadata_command_alter_acls){ .creations = t->acls });
@@ -415,6 +420,21 @@ enum status merge_image(struct store *s, const struct cluster_image *image,
     return status;
 }
 
+static enum status commit_credentials(struct store *s,
+                                      const struct metadata_command_alter_credentials *command,
+                                      struct err *err)
+{
+    struct apply_result result = { .status = STATUS_OK };
+    struct applying a = {
+        .s = s, .index = s->facts.applied_index + 1, .out = &result, .principal = slice_of_text("")
+    };
+    store_begin(s);
+    apply_alter_credentials(&a, command);
+    enum status status = store_commit(s, a.index, s->facts.applied_term);
+    if (status != STATUS_OK) err_set(err, "%s: %s", store_path(s), status_text(status));
+    return status;
+}
+
 enum status merge_credentials(struct store *s, const struct cluster_image *image, bool *are_merged,
                               struct err *err)
 {
@@ -423,16 +443,26 @@ enum status merge_credentials(struct store *s, const struct cluster_image *image
     if (slice_is_null(image->access)) return STATUS_OK;
     if (access_decode(image->access, &access, err) != STATUS_OK) return STATUS_CORRUPT;
     const struct access_tables *t = access_rows(access);
-    struct apply_result result = { .status = STATUS_OK };
-    struct applying a = {
-        .s = s, .index = s->facts.applied_index + 1, .out = &result, .principal = slice_of_text("")
-    };
-    store_begin(s);
-    apply_alter_credentials(&a, &(struct metadata_command_alter_credentials){
-                                    .secret = t->secret, .upsertions = t->credentials });
+    const struct metadata_command_alter_credentials command = { .secret = t->secret,
+                                                                .upsertions = t->credentials };
     *are_merged = !t->are_credentials_withheld;
+    enum status status = commit_credentials(s, &command, err);
     access_unref(access);
-    enum status status = store_commit(s, a.index, s->facts.applied_term);
-    if (status != STATUS_OK) err_set(err, "%s: %s", store_path(s), status_text(status));
+    return status;
+}
+
+enum status merge_access_keys(struct store *s, const struct cluster_image *image,
+                              uint64_t backup_version, bool *are_merged, struct err *err)
+{
+    struct access *access = NULL;
+    *are_merged = false;
+    if (slice_is_null(image->access)) return STATUS_OK;
+    if (access_decode(image->access, &access, err) != STATUS_OK) return STATUS_CORRUPT;
+    const struct access_tables *t = access_rows(access);
+    const struct metadata_command_alter_credentials command = { .secret = t->secret,
+                                                                .key_creations = t->keys };
+    *are_merged = !t->are_credentials_withheld && t->version >= backup_version;
+    enum status status = *are_merged ? commit_credentials(s, &command, err) : STATUS_OK;
+    access_unref(access);
     return status;
 }

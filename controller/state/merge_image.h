@@ -38,5 +38,10 @@ enum status merge_image(struct store *s, const struct cluster_image *image,
 /* For a backup without credentials: adds those of the image, whatever its version. */
 enum status merge_credentials(struct store *s, const struct cluster_image *image, bool *are_merged,
                               struct err *err);
+/* For a backup without access keys, once it has its users: adds the keys of the image. It adds none if
+ * the image's tables are older than the backup's, which have `backup_version`,
+ * because they may have deleted keys. */
+enum status merge_access_keys(struct store *s, const struct cluster_image *image,
+                              uint64_t backup_version, bool *are_merged, struct err *err);
 
 #endif

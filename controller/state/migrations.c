@@ -251,6 +251,15 @@ static const struct schema_table level_4_tables[] = {
 };
 
 static const char level_5_sql[] =
+    /* See stored_access_key in access_tables.schema. */
+    "CREATE TABLE access_keys ("
+    " key_id TEXT PRIMARY KEY,"
+    " user TEXT NOT NULL,"
+    " secret BLOB NOT NULL,"
+    " created_ms INTEGER NOT NULL,"
+    " changed_by TEXT NOT NULL"
+    ") STRICT, WITHOUT ROWID;"
+    "CREATE INDEX access_keys_by_user ON access_keys (user, key_id);"
     /* The schema registry: see schema_aliases.h, and validated_topics.h for record_name_at. */
     "ALTER TABLE schema_state ADD COLUMN is_restricted INTEGER NOT NULL DEFAULT 0;"
     "ALTER TABLE schema_subjects ADD COLUMN record_name_at INTEGER NOT NULL DEFAULT -1;"
@@ -264,6 +273,7 @@ static const char level_5_sql[] =
 
 static const struct schema_table level_5_tables[] = {
     { "schema_aliases", "SELECT * FROM schema_aliases ORDER BY subject" },
+    { "access_keys", "SELECT * FROM access_keys ORDER BY key_id" },
 };
 
 const struct migration migrations[] = {

@@ -111,8 +111,7 @@ static enum status replace_mirror_source(struct store *s, sqlite3 *to,
     return store_result(s, to, rc);
 }
 
-/* VACUUM also drops the free pages, which may hold earlier credentials. */
-static enum status remove_secrets(struct store *s, sqlite3 *to)
+static enum status remove_passwords(struct store *s, sqlite3 *to)
 {
     struct arena arena;
     struct stored_mirror_array mirrors;
@@ -122,12 +121,23 @@ static enum status remove_secrets(struct store *s, sqlite3 *to)
                    mirrors_withhold_secrets(&mirrors, &arena);
     ASSERT(is_read);
     enum status status = store_exec(s, to,
-                                    "PRAGMA journal_mode = DELETE; PRAGMA secure_delete = ON;"
                                     "DELETE FROM scram_credentials;"
                                     "UPDATE access_state SET secret = x''");
     for (uint32_t i = 0; status == STATUS_OK && i < mirrors.n; i++)
         status = replace_mirror_source(s, to, &mirrors.at[i]);
     arena_close(&arena);
+    return status;
+}
+
+/* VACUUM also drops the free pages, which may hold earlier credentials. */
+static enum status remove_secrets(struct store *s, sqlite3 *to, enum snapshot_secrets secrets)
+{
+    enum status status =
+        store_exec(s, to, "PRAGMA journal_mode = DELETE; PRAGMA secure_delete = ON");
+    if (status == STATUS_OK && s->facts.feature_level >= FEATURE_LEVEL_5)
+        status = store_exec(s, to, "DELETE FROM access_keys");
+    if (status == STATUS_OK && secrets == SNAPSHOT_WITHOUT_SECRETS)
+        status = remove_passwords(s, to);
     return status == STATUS_OK ? store_exec(s, to, "VACUUM") : status;
 }
 
@@ -159,7 +169,7 @@ static enum status copy_and_seal(struct store *s, struct run *run)
     enum status status = finish_copy(s, run, sqlite3_backup_step(run->backup, -1));
     if (status != STATUS_OK) return status;
     if (run->secrets == SNAPSHOT_WITH_SECRETS) return seal(s, run->to, store_hash(s));
-    status = remove_secrets(s, run->to);
+    status = remove_secrets(s, run->to, run->secrets);
     return status == STATUS_OK ? seal(s, run->to, store_hash_of(run->to)) : status;
 }
 

@@ -24,8 +24,12 @@ struct snapshot_export {
     void *run;
 };
 void snapshot_export_start(struct snapshot_export *x);
-/* The same in one blocking call, at the applied index. OK, DISK_FULL. */
-enum snapshot_secrets { SNAPSHOT_WITH_SECRETS, SNAPSHOT_WITHOUT_SECRETS };
+enum snapshot_secrets {
+    SNAPSHOT_WITH_SECRETS,
+    SNAPSHOT_WITHOUT_ACCESS_KEYS,
+    SNAPSHOT_WITHOUT_SECRETS
+};
+/* As snapshot_export_start, in one blocking call, at the applied index. OK, DISK_FULL. */
 enum status snapshot_export_now(struct store *s, const char *path, enum snapshot_secrets secrets);
 /* The callback does not come any more; what was written is removed. */
 void snapshot_export_cancel(struct snapshot_export *x);

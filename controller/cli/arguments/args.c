@@ -170,6 +170,11 @@ static bool take_word(struct parsing *p, const char *word)
         return true;
     }
     if (a->group == NULL && (a->group = command_group_find(a->groups, word)) != NULL) return true;
+    const struct command_group *subgroup = command_subgroup_find(a->groups, a->group, word);
+    if (subgroup != NULL) {
+        a->group = subgroup;
+        return true;
+    }
     const struct command_group *g = a->group != NULL ? a->group : command_group_of(a->groups, word);
     a->command = g != NULL ? command_find(g, word) : NULL;
     return a->command != NULL || unknown_word(p, word);

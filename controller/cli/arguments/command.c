@@ -129,6 +129,24 @@ const struct command_group *command_group_of(const struct command_group *groups,
     return NULL;
 }
 
+const char *command_subgroup_word(const struct command_group *parent, const struct command_group *g)
+{
+    if (parent == NULL || parent->name == NULL || g->name == NULL) return NULL;
+    size_t n = strlen(parent->name);
+    return strncmp(g->name, parent->name, n) == 0 && g->name[n] == ' ' ? g->name + n + 1 : NULL;
+}
+
+const struct command_group *command_subgroup_find(const struct command_group *groups,
+                                                  const struct command_group *parent,
+                                                  const char *word)
+{
+    for (const struct command_group *g = groups; g->commands != NULL; g++) {
+        const char *last = command_subgroup_word(parent, g);
+        if (last != NULL && strcmp(last, word) == 0) return g;
+    }
+    return NULL;
+}
+
 const struct command *command_find(const struct command_group *g, const char *name)
 {
     for (const struct command *c = g->commands; c->name != NULL; c++)

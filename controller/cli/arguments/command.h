@@ -50,7 +50,7 @@ struct command {
 };
 
 struct command_group {
-    const char *name; /* NULL: commands without a group */
+    const char *name; /* NULL: commands without a group. "user key" is a subgroup of "user". */
     const char *summary;
     const struct command *commands; /* ends with one without a name */
     const char *heading;            /* in --help, if there is no name */
@@ -66,6 +66,12 @@ const struct option *option_find_letter(const struct command *c, char letter);
 /* `groups` ends with a group without commands. These return NULL if nothing matches. */
 const struct command_group *command_group_find(const struct command_group *groups,
                                                const char *name);
+/* The word that leads from `parent`, which may be NULL, to its subgroup `g`. */
+const char *command_subgroup_word(const struct command_group *parent,
+                                  const struct command_group *g);
+const struct command_group *command_subgroup_find(const struct command_group *groups,
+                                                  const struct command_group *parent,
+                                                  const char *word);
 /* The group without a name that has this command, or NULL. */
 const struct command_group *command_group_of(const struct command_group *groups,
                                              const char *command_name);

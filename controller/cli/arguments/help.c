@@ -126,10 +126,15 @@ static void help_of_command(struct config_text *t, const struct command *c)
         "\nRun flotilla --help for the global options: addresses, logins, --json and --timeout.\n");
 }
 
-static void help_of_group(struct config_text *t, const struct command_group *g)
+static void help_of_group(struct config_text *t, const struct command_group *groups,
+                          const struct command_group *g)
 {
     config_text_add(t, "%s.\n\ncommands:\n", g->summary);
     for (const struct command *c = g->commands; c->name != NULL; c++) add_command_row(t, c);
+    for (const struct command_group *sub = groups; sub->commands != NULL; sub++) {
+        const char *word = command_subgroup_word(g, sub);
+        if (word != NULL) add_row(t, word, sub->summary);
+    }
     config_text_add(t,
                     "\n"
                     "Run flotilla %s SUBCOMMAND --help for details.\n",
@@ -166,7 +171,7 @@ char *help_text(const struct command_group *groups, const struct command_group *
     if (c != NULL)
         help_of_command(&t, c);
     else if (g != NULL && g->name != NULL)
-        help_of_group(&t, g);
+        help_of_group(&t, groups, g);
     else
         help_of_all(&t, groups);
     return config_text_take(&t);

@@ -31,8 +31,18 @@ static void offer_commands(const struct completion *c, const struct command *com
 static void offer_first_words(const struct completion *c, const struct command_group *groups)
 {
     for (const struct command_group *g = groups; g->commands != NULL; g++) {
-        if (g->name != NULL) offer(c, "", slice_of_text(g->name), g->summary);
+        if (g->name != NULL && strchr(g->name, ' ') == NULL)
+            offer(c, "", slice_of_text(g->name), g->summary);
         if (g->name == NULL) offer_commands(c, g->commands);
+    }
+}
+
+static void offer_subgroups(const struct completion *c, const struct command_group *groups,
+                            const struct command_group *parent)
+{
+    for (const struct command_group *g = groups; g->commands != NULL; g++) {
+        const char *word = command_subgroup_word(parent, g);
+        if (word != NULL) offer(c, "", slice_of_text(word), g->summary);
     }
 }
 
@@ -81,6 +91,8 @@ int complete_command_run(struct cli *cli, const struct args *args)
             if (pending == NULL) pending = option_with_value(common_options, word);
         } else if (group == NULL && command_group_find(args->groups, word) != NULL) {
             group = command_group_find(args->groups, word);
+        } else if (command == NULL && command_subgroup_find(args->groups, group, word) != NULL) {
+            group = command_subgroup_find(args->groups, group, word);
         } else if (command == NULL) {
             if (group == NULL) group = command_group_of(args->groups, word);
             command = group != NULL ? command_find(group, word) : NULL;
@@ -99,6 +111,7 @@ int complete_command_run(struct cli *cli, const struct args *args)
         offer_first_words(&c, args->groups);
     } else if (command == NULL) {
         offer_commands(&c, group->commands);
+        offer_subgroups(&c, args->groups, group);
     }
     return cli_flush(cli);
 }

@@ -305,7 +305,8 @@ const struct command user_commands[] = {
       .summary = "Delete a user",
       .help =
           "The user's ACLs and quotas remain, and apply to any later user, certificate or token of that\n"
-          "name. Remove them with flotilla acl delete NAME --all and flotilla quota delete.\n",
+          "name. Remove them with flotilla acl delete NAME --all and flotilla quota delete. Its access\n"
+          "keys are deleted with it.\n",
       .examples = "flotilla user delete alice\n",
       .options = delete_options,
       .run = run_delete },

@@ -68,13 +68,8 @@ static const char *prompt(struct cli *cli, const char *text, struct user_passwor
     return read_line(cli->opts->in, out);
 }
 
-static const char *prompt_twice(struct cli *cli, const struct termios *saved,
-                                struct user_password *out)
+static const char *prompt_twice(struct cli *cli, struct user_password *out)
 {
-    struct termios silent = *saved;
-    silent.c_lflag = (silent.c_lflag & ~(tcflag_t)ECHO) | ECHONL;
-    if (tcsetattr(cli->opts->in, TCSAFLUSH, &silent) != 0)
-        return "cannot turn off the terminal's echo";
     struct user_password again;
     const char *why = prompt(cli, "New password: ", out);
     if (why == NULL) why = prompt(cli, "Repeat the password: ", &again);
@@ -82,14 +77,38 @@ static const char *prompt_twice(struct cli *cli, const struct termios *saved,
         !slice_equal(slice_of(out->text, out->size_bytes), slice_of(again.text, again.size_bytes)))
         why = "the two passwords differ";
     explicit_bzero(&again, sizeof again);
-    (void)tcsetattr(cli->opts->in, TCSAFLUSH, saved);
+    return why;
+}
+
+static const char *prompt_for_secret(struct cli *cli, struct user_password *out)
+{
+    return prompt(cli, "Secret access key: ", out);
+}
+
+typedef const char *dialog_fn(struct cli *cli, struct user_password *out);
+
+static const char *read_without_echo(struct cli *cli, dialog_fn *dialog, struct user_password *out)
+{
+    struct termios saved;
+    if (tcgetattr(cli->opts->in, &saved) != 0) return read_line(cli->opts->in, out);
+    struct termios silent = saved;
+    silent.c_lflag = (silent.c_lflag & ~(tcflag_t)ECHO) | ECHONL;
+    if (tcsetattr(cli->opts->in, TCSAFLUSH, &silent) != 0)
+        return "cannot turn off the terminal's echo";
+    const char *why = dialog(cli, out);
+    (void)tcsetattr(cli->opts->in, TCSAFLUSH, &saved);
     return why;
 }
 
 int user_password_read(struct cli *cli, struct user_password *out)
 {
-    struct termios saved;
-    bool is_terminal = tcgetattr(cli->opts->in, &saved) == 0;
-    const char *why = is_terminal ? prompt_twice(cli, &saved, out) : read_line(cli->opts->in, out);
+    const char *why = read_without_echo(cli, prompt_twice, out);
     return why == NULL ? CLI_DONE : cli_fail(cli, CLI_USAGE, "%s", why);
+}
+
+int user_password_read_secret(struct cli *cli, struct user_password *out)
+{
+    if (read_without_echo(cli, prompt_for_secret, out) == NULL) return CLI_DONE;
+    return cli_fail(cli, CLI_USAGE,
+                    "cannot read the key's secret; type it, or pipe it to standard input");
 }

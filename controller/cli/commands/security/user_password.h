@@ -14,5 +14,7 @@ struct user_password {
 /* Prompts twice on a terminal; otherwise takes the first line of standard input. Returns an enum
  * cli_exit, and has printed the reason unless that is CLI_DONE. The caller wipes *out. */
 int user_password_read(struct cli *cli, struct user_password *out);
+/* The same for the secret of an access key, with one prompt. */
+int user_password_read_secret(struct cli *cli, struct user_password *out);
 
 #endif
