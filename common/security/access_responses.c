@@ -139,8 +139,11 @@ static bool list_key_ids(const struct access *access, struct arena *arena,
                          struct describe_user_scram_credentials_result *result)
 {
     struct stored_access_key_array keys = access_keys_of(access, result->user);
-    if (!string_array_init(&result->access_key_ids, arena, keys.n)) return false;
-    for (uint32_t i = 0; i < keys.n; i++) result->access_key_ids.at[i] = keys.at[i].key_id;
+    if (keys.n == 0) return true;
+    struct slice *ids = arena_array(arena, keys.n, sizeof *ids);
+    if (ids == NULL) return false;
+    for (uint32_t i = 0; i < keys.n; i++) ids[i] = keys.at[i].key_id;
+    result->access_key_ids = (struct string_array){ .at = ids, .n = keys.n };
     return true;
 }
 

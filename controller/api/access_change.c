@@ -10,7 +10,7 @@
  * ClusterStatus names the brokers that are behind. */
 #include "controller/api/access_change.h"
 
-#include <stdio.h>
+#include "controller/state/plaintext_peers.h"
 
 enum { PROPAGATION_MS = 2000 };
 
@@ -48,18 +48,8 @@ struct admin_outcome access_check_count(struct admin_call *c, struct admin_outco
 bool access_replicates_in_plaintext(const struct admin_call *call)
 {
     const struct controller *c = call->controller;
-    struct controller_rows rows;
-    if (secure_mode_of(c->env) >= SECURE_DIAL) return false;
-    if (query_controllers(metadata_group_store(c->metadata), call->arena, &rows) != STATUS_OK)
-        return true;
-    for (size_t i = 0; i < rows.n; i++) {
-        const struct controller_row *row = &rows.at[i];
-        struct config_address address = { .port = 0 };
-        snprintf(address.host, sizeof address.host, "%s", row->host);
-        if (row->node_id != c->config->node_id && !config_address_is_loopback(&address))
-            return true;
-    }
-    return false;
+    return plaintext_peers_exist(c->env, metadata_group_store(c->metadata), c->config->node_id,
+                                 call->arena);
 }
 
 static bool is_awaited(const struct access_change *change, const struct broker_row *broker)

@@ -11,6 +11,8 @@
 
 #include "common/base/assert.h"
 #include "common/base/host_port.h"
+#include "common/security/access.h"
+#include "controller/state/plaintext_peers.h"
 
 static void on_greeted(struct candidate *x, const struct greeting *theirs);
 static void on_end(struct candidate *x);
@@ -119,6 +121,13 @@ static bool is_met(struct admin_command *c)
     return true;
 }
 
+static bool would_expose_access_keys(struct controller *c, const char *host)
+{
+    struct store *store = metadata_group_store(c->metadata);
+    return plaintext_peers_would_include(c->env, host) &&
+           access_rows(store_access(store))->keys.n > 0;
+}
+
 void admin_controller_add(struct admin_command *take_c)
 {
     struct admin_command *c = take_c;
@@ -133,6 +142,12 @@ void admin_controller_add(struct admin_command *take_c)
     c->candidate.at.port = c->q.port;
     if (!slice_to_text(c->q.host, c->candidate.at.host, sizeof c->candidate.at.host)) {
         admin_command_refuse(c, STATUS_INVALID, "The host name is too long.");
+        return;
+    }
+    if (would_expose_access_keys(c->controller, c->candidate.at.host)) {
+        admin_command_refuse(
+            c, STATUS_INVALID,
+            "Access keys would travel to the new controller unencrypted. Enable TLS between this cluster's nodes first.");
         return;
     }
     if (is_met(c)) return;

@@ -18,6 +18,7 @@ struct user_check {
     uint64_t listed_ms;
     struct arena arena;
     struct describe_user_scram_credentials_result_array users;
+    bool lists_access_keys;
     const char *refusal; /* NULL if the source has listed its users */
 };
 
@@ -27,6 +28,7 @@ struct user_check *user_check_new(struct mirror_watch *w)
     ASSERT(c != NULL);
     c->watch = w;
     c->request.users.is_null = true;
+    c->request.wants_access_keys = true;
     return c;
 }
 
@@ -69,6 +71,7 @@ static void on_listed(struct kafka_call *call, enum status result, void *respons
     c->refusal = refusal_of(result, a);
     c->users.n = 0;
     if (c->refusal == NULL) c->users = a->results;
+    c->lists_access_keys = c->refusal == NULL && a->lists_access_keys;
 }
 
 void user_check_step(struct user_check *c)
@@ -103,6 +106,54 @@ static bool can_log_in_here(const struct mirror_watch *w,
     return true;
 }
 
+/* The first id in `ids` that the user lacks here, or a null slice. */
+static struct slice missing_key(const struct access *access, struct slice user,
+                                const struct string_array *ids)
+{
+    for (uint32_t i = 0; i < ids->n; i++) {
+        const struct stored_access_key *key = access_find_key(access, ids->at[i]);
+        if (key == NULL || !slice_equal(key->user, user)) return ids->at[i];
+    }
+    return SLICE_NULL;
+}
+
+/* The first id that the user has here and not in `ids`, or a null slice. */
+static struct slice extra_key(const struct access *access, struct slice user,
+                              const struct string_array *ids)
+{
+    struct stored_access_key_array keys = access_keys_of(access, user);
+    for (uint32_t k = 0; k < keys.n; k++) {
+        uint32_t i = 0;
+        while (i < ids->n && !slice_equal(ids->at[i], keys.at[k].key_id)) i++;
+        if (i == ids->n) return keys.at[k].key_id;
+    }
+    return SLICE_NULL;
+}
+
+/* Returns false, and adds no item, if the user has the same access keys on both sides. */
+static bool list_differing_key(const struct mirror_watch *w,
+                               const struct describe_user_scram_credentials_result *u,
+                               struct mirror_inventory *inv)
+{
+    const struct access *access = store_access(mirror_watch_store(w));
+    const char *missing =
+        mirror_inventory_text(inv, missing_key(access, u->user, &u->access_key_ids));
+    const char *extra = mirror_inventory_text(inv, extra_key(access, u->user, &u->access_key_ids));
+    if (extra[0] != '\0') {
+        mirror_inventory_not_copied(
+            inv, MIRROR_ITEM_KIND_USER, u->user, "users_not_copied",
+            "its access key %s works only here, so the source may have revoked it", extra);
+        mirror_inventory_advise(inv, REMEDY_GIVES_UP_DATA, "user", "key", "delete", extra, NULL);
+    } else if (missing[0] != '\0') {
+        mirror_inventory_not_copied(
+            inv, MIRROR_ITEM_KIND_USER, u->user, "users_not_copied",
+            "its access key %s does not work here, because secrets are not copied", missing);
+        mirror_inventory_advise(inv, REMEDY_KEEPS_DATA, "user", "key", "create",
+                                mirror_inventory_text(inv, u->user), "--id", missing, NULL);
+    }
+    return extra[0] != '\0' || missing[0] != '\0';
+}
+
 static void list_each(const struct mirror_watch *w, int64_t age_ms, struct mirror_inventory *inv)
 {
     const enum mirror_item_kind kind = MIRROR_ITEM_KIND_USER;
@@ -111,10 +162,13 @@ static void list_each(const struct mirror_watch *w, int64_t age_ms, struct mirro
     ASSERT(query_mirror_source(mirror_watch_store(w), &inv->arena, m->name, &source) == STATUS_OK);
     for (uint32_t i = 0; i < w->user_check->users.n; i++) {
         const struct describe_user_scram_credentials_result *u = &w->user_check->users.at[i];
+        bool is_excluded = mirror_patterns_match(&m->selection.user_excludes, u->user);
+        bool compares_keys =
+            w->user_check->lists_access_keys && !is_excluded && mirror_phase_is_copying(m->phase);
         if (can_log_in_here(w, u)) {
-            mirror_inventory_copied(inv, kind, u->user, age_ms);
-        } else if (slice_equal(u->user, source.user) ||
-                   mirror_patterns_match(&m->selection.user_excludes, u->user)) {
+            if (!compares_keys || !list_differing_key(w, u, inv))
+                mirror_inventory_copied(inv, kind, u->user, age_ms);
+        } else if (slice_equal(u->user, source.user) || is_excluded) {
             mirror_inventory_add(inv, kind, u->user, MIRROR_ITEM_STATE_LEFT_OUT);
         } else {
             mirror_inventory_not_copied(inv, kind, u->user, "users_not_copied",

@@ -2,7 +2,9 @@
 
 #include <stdlib.h>
 
+#include "common/config/config.h"
 #include "common/remote/bucket_node.h"
+#include "controller/state/plaintext_peers.h"
 #include "controller/state/remote_purges.h"
 
 enum {
@@ -77,6 +79,12 @@ static const char *obstacle_in_cluster(const struct cluster_preview *p, struct r
     if (p->source->schemas != NULL &&
         store_feature_level(target.store) < store_feature_level(p->source->schemas))
         return "the backup's schemas need a higher feature level; see `flotilla cluster upgrade`";
+    bool has_keys = access_rows(p->source->access)->keys.n > 0;
+    if (has_keys && store_feature_level(target.store) < FEATURE_LEVEL_5)
+        return "the backup has access keys, which need feature level 5; see `flotilla cluster upgrade`";
+    if (has_keys &&
+        plaintext_peers_exist(p->opts->env, target.store, p->opts->config->node_id, &call->arena))
+        return "the backup has access keys, which need TLS between the controllers";
     if (topics > 0 && !call->request->deletes_topics)
         return arena_printf(
             &call->arena,

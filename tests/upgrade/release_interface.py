@@ -392,7 +392,7 @@ HELP_OPTION = re.compile(r"^  (?:(-\w), |    )(--[a-z-]+)(?: ([A-Z=]+)\b)?", re.
 
 def _commands(binaries: Path) -> Iterator[str]:
     overview = run_program(binaries, "flotilla", "--help").stdout
-    for group, lines in re.findall(r"^(\w+) -- .*\n((?:  .*\n)+)", overview, re.M):
+    for group, lines in re.findall(r"^(\w+(?: \w+)?) -- .*\n((?:  .*\n)+)", overview, re.M):
         for name in re.findall(r"^  ([\w-]+)", lines, re.M):
             yield name if group in ("records", "migration", "local") else f"{group} {name}"
 

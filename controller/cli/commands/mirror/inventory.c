@@ -450,6 +450,34 @@ bool inventory_quotas(struct remote *r, struct arena *a,
     return is_accepted(r, out->error_code, out->error_message, err);
 }
 
+static json_t *users_by_key(const struct describe_user_scram_credentials_result_array *users)
+{
+    json_t *keys = json_object();
+    for (uint32_t i = 0; i < users->n; i++) {
+        const struct string_array *ids = &users->at[i].access_key_ids;
+        struct slice user = users->at[i].user;
+        for (uint32_t j = 0; j < ids->n; j++)
+            json_object_setn_new_nocheck(keys, (const char *)ids->at[j].at, ids->at[j].n,
+                                         json_stringn_nocheck((const char *)user.at, user.n));
+    }
+    return keys;
+}
+
+json_t *inventory_access_keys(struct remote *r, struct err *err)
+{
+    struct describe_user_scram_credentials_request request = { .users.is_null = true,
+                                                               .wants_access_keys = true };
+    struct arena arena;
+    json_t *keys = NULL;
+    arena_init(&arena, MIRROR_ARENA_BYTES);
+    const struct describe_user_scram_credentials_response *response =
+        ask_any(r, API_DESCRIBE_USER_SCRAM_CREDENTIALS, 0, &request, &arena, err);
+    if (response != NULL && is_accepted(r, response->error_code, response->error_message, err))
+        keys = response->lists_access_keys ? users_by_key(&response->results) : json_null();
+    arena_close(&arena);
+    return keys;
+}
+
 json_t *inventory_users(struct remote *r, struct err *err)
 {
     struct describe_user_scram_credentials_request request = { .users.is_null = true };

@@ -100,5 +100,8 @@ bool inventory_quotas(struct remote *r, struct arena *a,
                       struct describe_client_quotas_response *out, struct err *err);
 /* An object that maps each user to a bit set of its SCRAM mechanisms, or NULL after a failure. */
 json_t *inventory_users(struct remote *r, struct err *err);
+/* An object that maps the id of each access key to its user, JSON's null if the cluster does not have
+ * that feature, or NULL after a failure. */
+json_t *inventory_access_keys(struct remote *r, struct err *err);
 
 #endif

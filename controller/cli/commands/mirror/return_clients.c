@@ -2,6 +2,7 @@
  * vanish or come back. */
 #include "common/security/access_rows.h"
 #include "common/security/mirror_access.h"
+#include "controller/cli/commands/mirror/access_keys.h"
 #include "controller/cli/commands/mirror/group_offsets.h"
 #include "controller/cli/commands/mirror/return_impl.h"
 #include "proto/mirror_selection.h"
@@ -137,7 +138,13 @@ static void plan_users(struct mirror_return *r, struct remote *primary, struct r
     struct err err;
     json_t *ours = inventory_users(primary, &err);
     json_t *theirs = ours != NULL ? inventory_users(standby, &err) : NULL;
-    if (theirs == NULL) {
+    const struct access_keys_comparison keys = { .from = standby,
+                                                 .to = primary,
+                                                 .user_excludes =
+                                                     &r->forward.selection.user_excludes,
+                                                 .missing_kind = FINDING_WARNING,
+                                                 .extra_kind = blocker_unless_forced(r) };
+    if (theirs == NULL || !access_keys_compare(&keys, &r->plan, &err)) {
         findings_add(&r->plan, blocker_unless_forced(r), "users", NULL, "%s", err.text);
     } else {
         report_missing_users(

@@ -4,6 +4,7 @@
 #include "common/base/assert.h"
 #include "common/security/access_rows.h"
 #include "common/security/mirror_access.h"
+#include "controller/cli/commands/mirror/access_keys.h"
 #include "controller/cli/commands/mirror/extra_acls.h"
 #include "controller/cli/commands/mirror/inventory.h"
 #include "controller/cli/commands/mirror/passwords.h"
@@ -166,6 +167,20 @@ void verify_quotas(struct verification *v)
     check_copied_count(v, "quotas", v->mirror.quotas, source->n);
 }
 
+static void verify_access_keys(struct verification *v)
+{
+    struct err err;
+    enum finding_kind kind =
+        v->mirror.phase == MIRROR_PHASE_ENDED ? FINDING_WARNING : FINDING_DIFFERENCE;
+    const struct access_keys_comparison keys = { .from = v->remotes[SIDE_SOURCE],
+                                                 .to = v->remotes[SIDE_LOCAL],
+                                                 .user_excludes =
+                                                     &v->mirror.selection.user_excludes,
+                                                 .missing_kind = kind,
+                                                 .extra_kind = kind };
+    if (!access_keys_compare(&keys, v->findings, &err)) report_unchecked(v, "users", &err);
+}
+
 void verify_users(struct verification *v)
 {
     struct err err;
@@ -187,8 +202,10 @@ void verify_users(struct verification *v)
                          "%s; run flotilla user import, or flotilla user create",
                          here == 0 ? "missing here" : "lacks a SCRAM mechanism here");
     }
-    if (local != NULL)
+    if (local != NULL) {
         passwords_compare(v->remotes[SIDE_SOURCE], source, local, FINDING_DIFFERENCE, v->findings);
+        verify_access_keys(v);
+    }
     json_decref(source);
     json_decref(local);
 }

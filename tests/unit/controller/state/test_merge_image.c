@@ -3,6 +3,7 @@
 #include "tests/unit/controller/state/fixture.h"
 
 #include "common/security/access.h"
+#include "common/security/access_key.h"
 #include "common/security/access_rows.h"
 #include "controller/state/image.h"
 #include "controller/state/merge_image.h"
@@ -44,6 +45,13 @@ static void fill_access(struct fixture *f)
     struct metadata_command c = command_of(METADATA_COMMAND_ALTER_CREDENTIALS);
     c.alter_credentials.secret = slice_of(key, ACCESS_SECRET_BYTES);
     c.alter_credentials.upsertions = (struct stored_credential_array){ .at = &user, .n = 1 };
+    struct access_key access_key;
+    access_key_generate((const uint8_t[ACCESS_KEY_SECRET_LENGTH]){ 0 }, &access_key);
+    struct stored_access_key row = { .key_id = slice_of_text(access_key.id),
+                                     .user = user.user,
+                                     .secret = slice_of_text(access_key.secret) };
+    if (store_feature_level(f->store) >= FEATURE_LEVEL_5)
+        c.alter_credentials.key_creations = (struct stored_access_key_array){ .at = &row, .n = 1 };
     apply_ok(f, &c);
 
     struct stored_acl acl = { .resource_type = ACL_RESOURCE_TOPIC,
