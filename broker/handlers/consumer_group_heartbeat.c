@@ -7,6 +7,7 @@
 #include "broker/group/share_group.h"
 #include "broker/handlers/client_host.h"
 #include "broker/handlers/handlers.h"
+#include "broker/handlers/heartbeat_backoff.h"
 #include "broker/recovery_point/group_mirror.h"
 
 struct beat {
@@ -21,6 +22,7 @@ static void on_gone(struct request *r);
 
 static void answer(struct request *take_r, const struct consumer_group_heartbeat_response *a)
 {
+    heartbeat_back_off(take_r, a->error_code);
     request_count_error(take_r, a->error_code);
     REQUEST_RESPOND(take_r, consumer_group_heartbeat, a);
 }

@@ -1,6 +1,7 @@
 /* ShareGroupHeartbeat (KIP-932): checks the request and passes it to the group's coordinator. */
 #include "broker/handlers/client_host.h"
 #include "broker/handlers/handlers.h"
+#include "broker/handlers/heartbeat_backoff.h"
 #include "broker/handlers/share_requests.h"
 
 enum { MEMBER_ID_BYTES_MAX = 255 };
@@ -13,6 +14,7 @@ struct heartbeat {
 
 static void answer(struct request *take_r, const struct share_group_heartbeat_response *a)
 {
+    heartbeat_back_off(take_r, a->error_code);
     request_count_error(take_r, a->error_code);
     REQUEST_RESPOND(take_r, share_group_heartbeat, a);
 }

@@ -13,6 +13,7 @@
 #include "broker/group/share_group.h"
 #include "broker/handlers/client_host.h"
 #include "broker/handlers/handlers.h"
+#include "broker/handlers/heartbeat_backoff.h"
 #include "broker/handlers/streams_topics.h"
 #include "broker/recovery_point/group_mirror.h"
 #include "common/base/feature_level.h"
@@ -54,6 +55,7 @@ static void respond(struct beat *b)
     }
     drop_topology(b);
     b->request->on_gone = NULL;
+    heartbeat_back_off(b->request, error);
     request_count_error(b->request, error);
     REQUEST_RESPOND(b->request, streams_group_heartbeat, &b->h.a);
 }

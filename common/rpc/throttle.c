@@ -181,6 +181,11 @@ void throttle_complete(struct throttle *t, struct request *r, struct writer *res
 
 /* ---- for handlers ---- */
 
+void request_throttle(struct request *r, uint64_t delay_ms)
+{
+    delay(service_throttle(r->service), r, delay_ms * 1000);
+}
+
 void request_fill_throttle_time(const struct request *r, struct writer *w)
 {
     if (r->throttled_until_us == 0) return;

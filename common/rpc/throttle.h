@@ -17,6 +17,8 @@
 /* How many bytes of records a Fetch may return, apart from a first batch that is larger. 0 means
  * that the client is over its quota, and gets an immediate response without any records. */
 int32_t request_fetch_bytes_max(struct request *r);
+/* Delays the client's next request as an exceeded quota would. */
+void request_throttle(struct request *r, uint64_t delay_ms);
 /* Charges the creation or deletion of partitions (KIP-599). Returns false, and charges nothing, if
  * the client is over its quota and must get THROTTLING_QUOTA_EXCEEDED. Versions of an API that
  * predate that error are always admitted, and their connection is muted instead. */

@@ -1,5 +1,7 @@
 """Streams groups together with topics, the CLI, restarts, mirrors and restores."""
 
+import functools
+
 import pytest
 from cluster import eventually
 from servers.buckets import BucketCluster, FakeStore
@@ -209,6 +211,10 @@ def test_a_mirror_hands_over_a_group_once_its_members_have_left(start_cluster):
             return "still has members at the source" in str(target.ask("mirror", "status", "old"))
 
         eventually("the join waits", waits_for_members, TIMEOUT_S)
+        subscription = {"rebalance_timeout_ms": 1000, "subscribed_topic_names": ["app-in"], "topic_partitions": []}
+        for api, join in (("StreamsGroupHeartbeat", a.join), ("ConsumerGroupHeartbeat", subscription)):
+            ask = functools.partial(new.ask, api, 1, group_id="app", member_id="early", **join)
+            eventually("a waiting member is paced", lambda ask=ask: ask()["throttle_time_ms"] > 0)
         a.send(member_epoch=-1)
         expect_arrival(target, a)
         Member(new, "other", "a", [subtopology("0", "app-in", logs=["other-log"])]).await_status(
