@@ -54,14 +54,6 @@ def new_job(start_cluster, tmp_path):
         yield lambda brokers=1: Job(start_cluster(brokers=brokers, settings=SMALL), tmp_path, stack)
 
 
-def expect_exact(traffic):
-    traffic.is_writing = False
-    traffic.await_output()
-    for word in WORDS:
-        assert [int(result.split()[0]) for result in traffic.results[word]] == list(range(1, traffic.rounds + 1))
-        assert traffic.results[word][-1].endswith(word.upper())
-
-
 def test_a_job_scales_out_serves_queries_and_shuts_down(new_job):
     job = new_job()
     job.configure(f"session.timeout.ms={1000 * TIMEOUT_S}")
@@ -76,7 +68,7 @@ def test_a_job_scales_out_serves_queries_and_shuts_down(new_job):
     reason = job.describe()["last_rebalance"]
     b.stop()
     b = job.start("b", {"group.instance.id": "b"})
-    expect_exact(traffic)
+    traffic.expect_exact()
     assert job.describe()["last_rebalance"] == reason
 
     right = [(f"a 1 {traffic.rounds}", "a 1 null"), ("b 1 null", f"b 1 {traffic.rounds}")]
@@ -111,7 +103,7 @@ def test_counts_are_exact_through_kills_of_brokers_and_processes(new_job):
         processes[name] = job.start(name)
         job.cluster.wait_settled(TIMEOUT_S)
     job.await_tasks(a_active=4, b_active=4, a_standby=2, b_standby=2)
-    expect_exact(traffic)
+    traffic.expect_exact()
 
 
 def test_a_stopped_job_changes_its_protocol_and_kafkas_tool_manages_it(new_job):
@@ -126,7 +118,7 @@ def test_a_stopped_job_changes_its_protocol_and_kafkas_tool_manages_it(new_job):
         process.stop()
         eventually("the group is empty", lambda: job.describe()["state"] == "Empty", TIMEOUT_S, 0.5)
     process = job.start("a")
-    expect_exact(traffic)
+    traffic.expect_exact()
 
     assert job.tool("--list").split() == ["job"]
     assert "Stable" in job.tool("--describe", "--group", "job", "--state")

@@ -68,8 +68,8 @@ class Process:
 class Traffic:
     """Writes every word up to ten times a second, and reads the committed output."""
 
-    def __init__(self, bootstrap: str, job: str) -> None:
-        self.job, self.rounds, self.is_writing = job, 0, True
+    def __init__(self, bootstrap: str, job: str, earlier_rounds: int = 0) -> None:
+        self.job, self.rounds, self.is_writing = job, earlier_rounds, True
         self.results: dict[str, list[str]] = collections.defaultdict(list)
         self.arrivals: list[list[float]] = [[] for _ in range(PARTITIONS)]
         self._is_closed = False
@@ -101,6 +101,14 @@ class Traffic:
         """Waits for the results of everything that has been written, and of one more round if the writing goes on."""
         wanted = self.rounds + self.is_writing
         eventually("the job catches up", lambda: all(len(self.results[word]) >= wanted for word in WORDS), TIMEOUT_S)
+
+    def expect_exact(self) -> None:
+        """Ends the writing, and checks that every word was counted once."""
+        self.is_writing = False
+        self.await_output()
+        for word in WORDS:
+            assert [int(result.split()[0]) for result in self.results[word]] == list(range(1, self.rounds + 1))
+            assert self.results[word][-1].endswith(word.upper())
 
     def longest_gap_s(self, since: float) -> float:
         return max(
