@@ -52,6 +52,16 @@ def written_bytes(pids: Iterable[int]) -> int:
     return sum(_field(f"/proc/{pid}/io", "write_bytes") for pid in pids)
 
 
+def disk_read_bytes(pids: Iterable[int]) -> int:
+    """Bytes that were read from storage for the processes, including the kernel's read-ahead."""
+    return sum(_field(f"/proc/{pid}/io", "read_bytes") for pid in pids)
+
+
+def read_call_bytes(pids: Iterable[int]) -> int:
+    """Bytes that the processes got from calls such as read and sendfile, also out of the page cache."""
+    return sum(_field(f"/proc/{pid}/io", "rchar") for pid in pids)
+
+
 def listeners_of(bootstrap: str) -> list[int]:
     """The processes of this machine that listen at these addresses."""
     wanted = set()

@@ -180,6 +180,16 @@ def summary(found: dict[str, result_views.Result], reference: list[tuple[str, li
             *(f"![The table's {name} figures](charts/{name}.svg)" for name in result_summary.charts(found))]
 
 
+def sizing(found: dict[str, result_views.Result]) -> list[str]:
+    """The generated blocks of docs/operations/sizing.md."""
+    plaintext, tls = found["bench-sizing"], found["bench-tls-sizing"]
+    blocks = [markdown(result_views.sizing(plaintext, tls)), table_text(result_views.sizing_curve(plaintext, tls))]
+    threaded = ("bench-event-loop", "bench-tls-event-loop")
+    if all(name in found for name in threaded):
+        blocks.append(markdown(result_views.sizing_with_threads(*(found[name] for name in threaded))))
+    return blocks
+
+
 def generated_files():
     """{file: its text as it should be}. The text is None for a chart that no result has any more."""
     found, pages = {path.stem: load(path.stem) for path in FOLDER.glob("*.json")}, sections()
@@ -197,9 +207,7 @@ def generated_files():
         files[ROOT / page] = filled(ROOT / page, blocks)
     clients = result_views.client_table(*(found[name]["table"] for name in ("clients", "client-security", "apps")))
     files[ROOT / CLIENTS] = filled(ROOT / CLIENTS, [clients])
-    sizing = result_views.sizing(found["bench-sizing"], found["bench-tls-sizing"])
-    curve = result_views.sizing_curve(found["bench-sizing"], found["bench-tls-sizing"])
-    files[ROOT / SIZING] = filled(ROOT / SIZING, [markdown(sizing), table_text(curve)])
+    files[ROOT / SIZING] = filled(ROOT / SIZING, sizing(found))
     files[ROOT / README] = filled(ROOT / README, [table_text(result_summary.readme_table(found))])
     return files
 

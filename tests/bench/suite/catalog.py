@@ -1,9 +1,11 @@
 """All workloads, in the order in which they run."""
 
 from suite import (
+    cold_reads,
     console,
     dimensions,
     disks,
+    event_loop,
     groups,
     growth,
     idle_fetches,
@@ -37,12 +39,14 @@ COMPARED: tuple[type[Workload], ...] = (
     traffic.Small, traffic.Keyed, traffic.Latency, traffic.Write, traffic.Backlog, traffic.Retention,
     java_defaults.Java, java_defaults.JavaKeyed, disks.Bulk, disks.BulkDelayed, java_defaults.JavaWide,
     java_defaults.JavaThrottled, idle_fetches.IdleFetch, idle_fetches.MirroredWrite, reads.ReadCost,
-    partitions.Wide, partitions.Rest, partitions.Large, reads.Fanout, reads.Read,
+    java_defaults.JavaCost, java_defaults.JavaKeyedThrottled, event_loop.EventLoop,
+    partitions.Wide, partitions.Rest, partitions.Large, reads.Fanout, reads.Read, cold_reads.ColdRead,
     mirroring.Copy, mirroring.Lag, mirroring.Standby, groups.FirstRecord,
     transactions.Transactions, transactions.TransactionRates, queues.Share, queues.ShareRates,
     queues.ShareFailover, queues.Lateness, queues.Deliveries, queues.Pending,
     transactions.TransactionFailover, outages.Gap, streams.Streams,
     security.TlsWrite, security.TlsRead, security.TlsLatency, security.TlsThreads, security.Logins,
+    event_loop.TlsEventLoop,
 )
 OTHERS: tuple[type[Workload], ...] = (
     traffic.Tiny, outages.Start, internals.Sync, internals.Calls, sizing.Sizing, sizing.TlsSizing, *growth.ALL,

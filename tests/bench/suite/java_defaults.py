@@ -10,7 +10,7 @@ from typing import ClassVar
 
 from suite import disks, generators, machine, systems, traffic
 from suite.generators import Figures
-from suite.workload import CPU, RATE, Metric, Workload
+from suite.workload import CPU, RATE, Metric, Workload, prefixed
 
 RAFT_MESSAGES = "raft_messages_sent_total"
 
@@ -21,7 +21,7 @@ class Client:
     def __init__(self) -> None:
         self.process = subprocess.Popen(generators.java_command("DefaultLoad"), stdin=subprocess.PIPE,
                                         stdout=subprocess.PIPE, text=True)
-        self.warm_modes: set[str] = set()
+        self.warm_modes: set[tuple[str, bool]] = set()  # the mode, and whether it used TLS
         atexit.register(self.process.kill)
 
     def start(self, *words: object) -> None:
@@ -49,9 +49,17 @@ class JavaLoad(Workload):
 
     def prepare(self) -> None:
         self.topic = self.system.create_topic(self.name, self.sized(self.partitions, smoke=traffic.PARTITIONS))
-        if self.mode not in shared_client().warm_modes:
-            shared_client().warm_modes.add(self.mode)
+        if (self.mode, self.uses_tls) not in shared_client().warm_modes:
+            shared_client().warm_modes.add((self.mode, self.uses_tls))
             self.load(self.sized(self.CLIENT_WARM_UP_S))
+
+    def connection_settings(self) -> list[str]:
+        if not (certs := self.system.client_options().get("certs")):
+            return []
+        keystore = certs / "keystore.pem"
+        keystore.write_text((certs / "key.pem").read_text() + (certs / "cert.pem").read_text())
+        return ["security.protocol=SSL", "ssl.keystore.type=PEM", f"ssl.keystore.location={keystore}",
+                "ssl.truststore.type=PEM", f"ssl.truststore.location={certs / 'ca.pem'}"]
 
     def counters(self) -> Figures:
         """A sample has the growth of each, per record."""
@@ -61,7 +69,7 @@ class JavaLoad(Workload):
         client = shared_client()
         try:
             client.start(self.system.bootstrap, self.topic, self.mode, self.record_bytes, self.rate, warm_up_s,
-                         self.options.seconds)
+                         self.options.seconds, *self.connection_settings())
             before, began = self.counters(), time.monotonic()
             figures = json.loads(client.read_line())
             after, records = self.counters(), figures["records_per_s"] * (time.monotonic() - began)
@@ -117,6 +125,36 @@ class JavaThrottled(Java, disks.OnSlowDisk):
     runs_on = systems.FLOTILLAS
     disk = {"SLOWDISK_MB_PER_S": "30"}
     warm_up_s = 4  # until the journal has tried both paths
+
+
+class JavaKeyedThrottled(JavaThrottled):
+    """The workload java-throttled with keys, over 100 partitions."""
+
+    name = "java-keyed-throttled"
+    mode, partitions = JavaKeyed.mode, JavaKeyed.partitions
+
+
+class JavaCost(JavaLoad):
+    """The workloads java-keyed and java, beside the releases alone."""
+
+    name = "java-cost"
+    runs_on = systems.FLOTILLAS
+    mode, partitions = JavaKeyed.mode, JavaKeyed.partitions
+    metrics = (Metric("mb_per_s", "Java with keys: MB/s", higher_is_better=True),
+               Metric("cpu_s_per_million", "Java with keys: CPU µs per record"),
+               Metric("plain_mb_per_s", "Java without keys: MB/s", higher_is_better=True),
+               Metric("plain_cpu_s_per_million", "Java without keys: CPU µs per record"))
+
+    def prepare(self) -> None:
+        super().prepare()
+        self.plain = Java(self.system, self.options)
+        self.plain.CLIENT_WARM_UP_S = 5  # The records with keys have compiled nearly all of its code.
+        self.plain.prepare()
+
+    def sample(self) -> Figures:
+        keyed = super().sample()
+        self.system.wait_until_quiet()
+        return keyed | prefixed("plain", self.plain.sample())
 
 
 class JavaWide(JavaLoad):

@@ -1,15 +1,13 @@
 """What requests and bytes cost the event loops, for docs/operations/sizing.md."""
 
 from cluster import ClusterError
-from publishing.result_views import REQUEST_RATES
+from publishing.result_views import RECORDS_PER_MIB, REQUEST_RATES
 from wire import Connection
 
 from suite import generators, security, systems
 from suite.generators import Figures
 from suite.traffic import PARTITIONS
 from suite.workload import Metric, Workload, prefixed
-
-RECORDS_PER_MIB = 1024
 
 
 class Sizing(Workload):

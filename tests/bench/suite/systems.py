@@ -19,11 +19,12 @@ from servers.apache_kafka import ApacheKafka
 
 from suite import topics
 
-FLOTILLA, RELEASE, KAFKA, KAFKA_SYNC = ALL = ("flotilla", "release", "kafka", "kafka-sync")
-FLOTILLAS = (FLOTILLA, RELEASE)
+FLOTILLA, RELEASE, EARLIER, KAFKA, KAFKA_SYNC = ALL = ("flotilla", "release", "earlier", "kafka", "kafka-sync")
+VERSIONS = {RELEASE: "0.4.0", EARLIER: "0.3.0"}
+FLOTILLAS = (FLOTILLA, *VERSIONS)
 UNSYNCED_KAFKA = (*FLOTILLAS, KAFKA)  # all but the Kafka that syncs
-RELEASE_VERSION = "0.3.0"
-TITLES = {FLOTILLA: "Flotilla", RELEASE: f"Version {RELEASE_VERSION}", KAFKA: "Kafka", KAFKA_SYNC: "Kafka, syncing"}
+TITLES = {FLOTILLA: "Flotilla", KAFKA: "Kafka", KAFKA_SYNC: "Kafka, syncing",
+          **{name: f"Version {version}" for name, version in VERSIONS.items()}}
 
 # The flags of "Java Version" in Kafka's operations guide, with the heap of kafka-server-start.sh, because three
 # brokers share the machine. The last two keep page faults out of the measurements, and the JIT's threads alive.
@@ -131,7 +132,7 @@ class System(ABC):
                 os.posix_fadvise(file.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
 
     def fill_page_cache(self) -> None:
-        """A consumer does not do that on Flotilla, which reads a cold backlog directly."""
+        """A consumer does not do that on version 0.4.0, which reads a cold backlog directly."""
         for path in self.directory.rglob("*.log") if self.directory else ():
             with contextlib.suppress(FileNotFoundError), path.open("rb") as file:
                 while file.read(1 << 20):

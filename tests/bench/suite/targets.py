@@ -7,8 +7,11 @@ from typing import Any
 from publishing.charts import number
 
 from suite import catalog, overload, report
+from suite.cold_reads import ColdRead
+from suite.java_defaults import JavaCost
+from suite.reads import ReadCost
 from suite.regression import Regression
-from suite.systems import ALL, FLOTILLA, KAFKA, RELEASE, TITLES
+from suite.systems import EARLIER, FLOTILLA, KAFKA, RELEASE, TITLES, VERSIONS
 
 Results = dict[str, report.Samples]  # by workload
 
@@ -29,7 +32,8 @@ def _relative(title: str, workload: str, key: str, factor: float, system: str) -
 
 
 CPU_US = "cpu_s_per_million"
-RELEASE_TITLE = TITLES[RELEASE].lower()
+RELEASE_TITLE, EARLIER_TITLE = TITLES[RELEASE].lower(), TITLES[EARLIER].lower()
+READ_ONCE = 1.1  # leaves room for batch headers, indexes and requests
 
 TARGETS = (
     *(Target(f"Schema validation of {size:,} B records: 1.1 times the CPU without it, µs", "validation",
@@ -38,34 +42,43 @@ TARGETS = (
     Target("A schema by its id, among 100,000 versions, ms", "schema-registry", "many_lookup_ms", 1),
     Target("Registering among 100,000 versions: within 10 % of that among 1,000, ms", "schema-registry",
            "many_register_ms", 1.1, ("schema-registry", FLOTILLA, "few_register_ms")),
-    *(_relative(f"Java's defaults, {keys}: {title}", workload, key, factor, RELEASE)
+    *(_relative(f"Java's defaults, {keys}: {title}", workload, key, factor, EARLIER)
       for workload, keys in (("java", "no keys"), ("java-keyed", "keys"))
-      for title, key, factor in ((f"1.3 times the rate of {RELEASE_TITLE}, MB/s", "mb_per_s", 1.3),
-                                 (f"0.7 times the CPU of {RELEASE_TITLE}, µs", CPU_US, 0.7),
-                                 (f"half the disk requests of {RELEASE_TITLE}", "disk_requests", 0.5))),
+      for title, key, factor in ((f"1.3 times the rate of {EARLIER_TITLE}, MB/s", "mb_per_s", 1.3),
+                                 (f"0.7 times the CPU of {EARLIER_TITLE}, µs", CPU_US, 0.7),
+                                 (f"half the disk requests of {EARLIER_TITLE}", "disk_requests", 0.5))),
     _relative("Java's defaults: 1.5 times Kafka's rate, MB/s", "java", "mb_per_s", 1.5, KAFKA),
     _relative("Java's defaults: a third of Kafka's CPU, µs", "java", CPU_US, 1 / 3, KAFKA),
-    _relative(f"Java's defaults on a disk of 30 MB/s: within 5 % of {RELEASE_TITLE}, MB/s", "java-throttled",
-              "mb_per_s", 0.95, RELEASE),
+    _relative(f"Java's defaults on a disk of 30 MB/s: within 5 % of {EARLIER_TITLE}, MB/s", "java-throttled",
+              "mb_per_s", 0.95, EARLIER),
     Target("A Fetch of 333 idle partitions: 1.5 times one of four, µs", "idle-fetch", "many_us", 1.5,
            ("idle-fetch", FLOTILLA, "few_us")),
-    _relative(f"The same without a session: 0.7 times {RELEASE_TITLE}, µs", "idle-fetch", "sessionless_us", 0.7,
-              RELEASE),
-    _relative(f"1,000 partitions with a Java consumer: 0.6 times the CPU of {RELEASE_TITLE}, %", "java-wide",
-              "cpu_percent", 0.6, RELEASE),
+    _relative(f"The same without a session: 0.7 times {EARLIER_TITLE}, µs", "idle-fetch", "sessionless_us", 0.7,
+              EARLIER),
+    _relative(f"1,000 partitions with a Java consumer: 0.6 times the CPU of {EARLIER_TITLE}, %", "java-wide",
+              "cpu_percent", 0.6, EARLIER),
     Target("1,000 slowly written partitions: Raft messages per record", "java-wide", "raft_messages", 10),
     Target("A write while 3,000 partitions are mirrored: 1.5 times that with 30, µs", "mirrored-write", "us_3000", 1.5,
            ("mirrored-write", FLOTILLA, "us_30")),
     *(Target(f"{title}: 85 % of eight synced writers over three replicas, MB/s", workload, "mb_per_s", 0.85,
              (workload, FLOTILLA, "disk_mb_per_s"))
       for workload, title in (("bulk", "Bulk writes"), ("bulk-delayed", "Bulk writes with 4 ms per write"))),
-    *(_relative(f"A backlog {title}: {factor} times {RELEASE_TITLE}, {unit}", "read-cost", key, factor, RELEASE)
-      for title, key, factor, unit in (("from disk", f"cold_{CPU_US}", 0.75, "CPU µs"),
-                                       ("from disk", "cold_mb_per_s", 0.95, "MB/s"),
-                                       ("of one-record batches", f"single_{CPU_US}", 0.9, "CPU µs"),
-                                       ("from the page cache", CPU_US, 1.05, "CPU µs"))),
-    *(_relative(f"{metric.title}, within 5 % of {RELEASE_TITLE}", Regression.name, metric.key,
-                0.95 if metric.higher_is_better else 1.05, RELEASE) for metric in Regression.metrics),
+    _relative(f"A cold backlog: the rate of {EARLIER_TITLE}, MB/s", "cold-read", "mb_per_s", 1, EARLIER),
+    _relative("A cold backlog: Kafka's rate, MB/s", "cold-read", "mb_per_s", 1, KAFKA),
+    _relative(f"A cold backlog: the CPU of {EARLIER_TITLE}, µs", "cold-read", CPU_US, 1, EARLIER),
+    *(Target(metric.title, ColdRead.name, metric.key, READ_ONCE) for metric in ColdRead.COUNTS),
+    *(_relative(f"Java with keys{where}: the {what} of {EARLIER_TITLE}, {unit}", workload, key, 1, EARLIER)
+      for workload, where in (("java-cost", ""), ("java-keyed-throttled", " on a disk of 30 MB/s"))
+      for what, key, unit in (("rate", "mb_per_s", "MB/s"), ("CPU", CPU_US, "µs"))),
+    *(_relative(f"{title}, {what} of {RELEASE_TITLE}, µs", workload, key, factor, RELEASE)
+      for workload, title in (("event-loop", "I/O threads"), ("tls-event-loop", "I/O threads and TLS"))
+      for what, key, factor in (("Java with keys: 0.7 times the event loops' time", f"java_loop_{CPU_US}", 0.7),
+                                ("Java with keys: the total CPU", f"java_{CPU_US}", 1),
+                                ("librdkafka: 1.05 times the event loops' time", f"write_loop_{CPU_US}", 1.05),
+                                ("librdkafka: 1.05 times the total CPU", f"write_{CPU_US}", 1.05))),
+    *(_relative(f"{metric.title}, within 5 % of {RELEASE_TITLE}", kind.name, metric.key,
+                0.95 if metric.higher_is_better else 1.05, RELEASE)
+      for kind in (Regression, JavaCost, ReadCost) for metric in kind.metrics),
     Target("1,100 idle partitions: CPU, %", "rest", "cpu_percent", 2),
     Target("A broker with 10,000 replicas stops, s", "large", "stop_s", 5),
     *(Target(f"Leader killed, {size:,} replicas and {share} of a core: surviving leaders that were replaced",
@@ -76,15 +89,17 @@ TARGETS = (
 
 
 def systems_for(workload: str, wanted: Collection[str]) -> list[str]:
-    """A comparison of all systems runs the earlier release only where a target refers to it."""
-    is_needed = any(target.base and target.base[:2] == (workload, RELEASE) for target in TARGETS)
-    return [name for name in wanted if name != RELEASE or is_needed or set(wanted) != set(ALL)]
+    """If both releases are wanted, each runs only where a target refers to it."""
+    needed = {target.base[1] for target in TARGETS if target.base and target.base[0] == workload}
+    left_out = VERSIONS.keys() - needed if VERSIONS.keys() <= set(wanted) else set()
+    return [name for name in wanted if name not in left_out]
 
 
 def comparable_samples(saved: dict[str, Any]) -> report.Samples:
-    """The samples of a saved result, without those of a release other than the one that the targets name."""
-    return {system: samples for system, samples in saved.get("samples", {}).items()
-            if system != RELEASE or TITLES[RELEASE] in saved["table"][0]}
+    """The samples of a saved result, under the names that its systems have now. Older releases are left out."""
+    names = {title: name for name, title in TITLES.items()}
+    columns = zip(saved["table"][0][1:], saved.get("samples", {}).values(), strict=False)
+    return {names[title]: samples for title, samples in columns if title in names}
 
 
 def _metric(workload: str, key: str) -> report.Metric:

@@ -3,6 +3,7 @@ import java.io.InputStreamReader;
 import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.Arrays;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
@@ -19,7 +20,8 @@ import org.apache.kafka.common.serialization.ByteArraySerializer;
  * The load of Kafka's Java clients with their default settings, for tests/bench.
  *
  * <p>One JVM takes all samples, so that its code stays compiled. Each line of its input is one sample:
- * BOOTSTRAP TOPIC MODE VALUE_BYTES RATE WARM_UP_S SECONDS. The modes "plain" and "keyed" write at full speed. The mode
+ * BOOTSTRAP TOPIC MODE VALUE_BYTES RATE WARM_UP_S SECONDS [KEY=VALUE...], where the last words say how to connect.
+ * The modes "plain" and "keyed" write at full speed. The mode
  * "followed" writes RATE records a second to the partitions in turn, and one consumer reads them. The program prints
  * "counting", then the figures as JSON, and then "closed".
  */
@@ -41,7 +43,7 @@ public final class DefaultLoad {
         }
     }
 
-    private final Map<String, Object> config;
+    private final Map<String, Object> config = new HashMap<>();
     private final String topic;
     private final String mode;
     private final byte[] value;
@@ -54,7 +56,11 @@ public final class DefaultLoad {
     private long sent;
 
     private DefaultLoad(String[] words) {
-        config = Map.of("bootstrap.servers", words[0]);
+        config.put("bootstrap.servers", words[0]);
+        for (String setting : Arrays.copyOfRange(words, 7, words.length)) {
+            String[] pair = setting.split("=", 2);
+            config.put(pair[0], pair[1]);
+        }
         topic = words[1];
         mode = words[2];
         value = new byte[Integer.parseInt(words[3])];

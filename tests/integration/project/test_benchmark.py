@@ -9,7 +9,7 @@ from xml.etree import ElementTree
 import pytest
 import results
 from cluster import ROOT, ClusterError, build_bin, eventually, let_http_cache_expire
-from publishing import charts
+from publishing import charts, result_views
 
 sys.path += [str(ROOT / "tests/bench"), str(ROOT / "tests/faults")]
 from suite import catalog, generators, machine, report, runner, systems, targets, traffic  # noqa: E402
@@ -95,9 +95,9 @@ def test_targets_are_met_or_missed_by_their_limit_or_their_ratio():
 
 
 def test_a_comparison_of_all_systems_runs_the_release_only_for_its_targets() -> None:
-    assert targets.systems_for("java", systems.ALL) == list(systems.ALL)
+    assert targets.systems_for("java", systems.ALL) == [name for name in systems.ALL if name != systems.RELEASE]
     assert targets.systems_for("write", systems.ALL) == [systems.FLOTILLA, systems.KAFKA, systems.KAFKA_SYNC]
-    assert targets.systems_for("write", systems.FLOTILLAS) == list(systems.FLOTILLAS)
+    assert targets.systems_for("write", [systems.FLOTILLA, systems.RELEASE]) == [systems.FLOTILLA, systems.RELEASE]
 
 
 def test_targets_ignore_the_saved_samples_of_an_older_release() -> None:
@@ -105,6 +105,16 @@ def test_targets_ignore_the_saved_samples_of_an_older_release() -> None:
     assert targets.comparable_samples({"samples": samples, "table": report.table([CPU], samples)}) == samples
     older = {"samples": samples, "table": [["", "Flotilla", "Version 0.1.0"]]}
     assert list(targets.comparable_samples(older)) == [systems.FLOTILLA]
+    renamed = {"samples": samples, "table": [["", "Flotilla", systems.TITLES[systems.EARLIER]]]}
+    assert list(targets.comparable_samples(renamed)) == [systems.FLOTILLA, systems.EARLIER]
+
+
+def test_sizing_derives_the_rate_at_which_an_event_loop_is_half_busy() -> None:
+    def saved(microseconds: float) -> result_views.Result:
+        sample = {metric.key: microseconds for metric in catalog.WORKLOADS["event-loop"].metrics}
+        return {"command": "--only event-loop", "samples": {systems.FLOTILLA: [sample]}}
+
+    assert result_views.sizing_with_threads(saved(1), saved(2))["table"][1][1:] == ["1.02", "2.05", "490", "240"]
 
 
 def test_bars_are_proportional_to_their_values():

@@ -16,6 +16,10 @@ CODECS = "none, gzip, snappy, lz4, zstd"
 ADMIN_CALLS = {"create": "creating topics", "delete": "deleting records"}
 SIZING_ROWS = {"produce_ms": "A Produce request, on three replicas", "written_ms": "A MiB written, on three replicas",
                "fetch_ms": "A Fetch request", "read_ms": "A MiB read"}
+THREADED_SIZING_ROWS = {"write": SIZING_ROWS["written_ms"], "java": "The same from Java's default producer, with keys",
+                        "read": SIZING_ROWS["read_ms"]}
+SIZING_COLUMNS = ("Event loops, ms", "With TLS", "Per broker and second", "With TLS")
+RECORDS_PER_MIB = 1024
 REQUEST_RATES = (500, 2000, 5000, 10_000, 20_000)  # of the sizing curve, per second over three brokers
 SIZING_BROKERS = 3
 HALF_A_LOOP_MS = 500  # per second
@@ -93,12 +97,21 @@ def sizing_curve(plaintext: Result, tls: Result) -> Table:
             *([f"{rate:,}", *cells(plaintext, rate), *cells(tls, rate)] for rate in REQUEST_RATES)]
 
 
+def _sizing_row(title: str, times_ms: list[float]) -> list[str]:
+    """The event loops' time for a kind of work, and the rate per broker at which that work takes half a loop."""
+    rates = [float(f"{HALF_A_LOOP_MS / ms:.2g}") for ms in times_ms]
+    return [title, *map(number, [*times_ms, *rates])]
+
+
 def sizing(plaintext: Result, tls: Result) -> Result:
-    """The event loops' time for each kind of work, and the rate per broker at which that work takes half a loop."""
-    table = [["", "Event loops, ms", "With TLS", "Per broker and second", "With TLS"]]
-    for key, title in SIZING_ROWS.items():
-        times_ms = [_busy_request_ms(saved) if key == "produce_ms" else _median(saved, key)
-                    for saved in (plaintext, tls)]
-        rates = [float(f"{HALF_A_LOOP_MS / ms:.2g}") for ms in times_ms]
-        table.append([title, *map(number, [*times_ms, *rates])])
-    return plaintext | {"command": plaintext["command"].replace("sizing", "sizing,tls-sizing"), "table": table}
+    rows = (_sizing_row(title, [_busy_request_ms(saved) if key == "produce_ms" else _median(saved, key)
+                                for saved in (plaintext, tls)]) for key, title in SIZING_ROWS.items())
+    return plaintext | {"command": plaintext["command"].replace("sizing", "sizing,tls-sizing"),
+                        "table": [["Without I/O threads", *SIZING_COLUMNS], *rows]}
+
+
+def sizing_with_threads(plaintext: Result, tls: Result) -> Result:
+    rows = (_sizing_row(title, [_median(saved, f"{load}_loop_cpu_s_per_million") * RECORDS_PER_MIB / 1000
+                                for saved in (plaintext, tls)]) for load, title in THREADED_SIZING_ROWS.items())
+    return plaintext | {"command": plaintext["command"].replace("event-loop", "event-loop,tls-event-loop"),
+                        "table": [["With I/O threads", *SIZING_COLUMNS], *rows]}
