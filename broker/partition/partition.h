@@ -246,6 +246,7 @@ struct partition_read {
     uint64_t offset;
     size_t bytes_max; /* at least one batch comes, however big */
     bool memory_only; /* as in struct rlog_read */
+    bool sizes_only;  /* likewise; no aborted transactions are listed */
     /* Stop at the last stable offset, and list the aborted transactions among the entries. */
     bool is_read_committed;
     /* Do not wait for a download from the bucket. The read then has no entries, and the partition's
@@ -266,6 +267,8 @@ struct partition_read {
 /* True: complete at return, no callback. */
 bool partition_read_start(struct partition *p, struct partition_read *rd, enum status *result);
 void partition_read_close(struct partition_read *rd);
+/* Whether one read of the local log can return all of [offset, end_offset), given enough room. */
+bool partition_read_reaches(const struct partition *p, uint64_t offset, uint64_t end_offset);
 
 /* ---- waiting until it serves ---- */
 

@@ -1,8 +1,8 @@
 /* Reads a partition's committed batches for a consumer.
  *
  * 1. Read batches from the offset on, from memory or from disk.
- * 2. For read_committed, leave out those at or above the last stable offset.
- * 3. If a transactional batch remains, look up the aborted transactions among them.
+ * 2. For read_committed, stop at the last stable offset.
+ * 3. If a batch is transactional, look up the aborted transactions among them.
  *
  * Compaction and retention remove aborted batches together with their index rows. If either moved
  * while step 1 or 3 waited for the disk, batches and rows may disagree, so the read starts again.
@@ -34,11 +34,9 @@ static uint64_t offset_at_base(const struct rlog *log)
     return facts.offset_at_base;
 }
 
-static void drop_unstable(struct partition_read *rd)
+static bool is_isolated(const struct partition_read *rd)
 {
-    struct rlog_read *read = &rd->entries;
-    while (read->n > 0 && read->entries[read->n - 1].offset >= rd->last_stable_offset)
-        buf_unref(read->entries[--read->n].piece.buf);
+    return rd->is_read_committed && rd->partition->level >= FEATURE_LEVEL_2;
 }
 
 static bool has_transactional_batch(const struct rlog_read *read)
@@ -52,13 +50,11 @@ static bool has_transactional_batch(const struct rlog_read *read)
     return false;
 }
 
-/* Steps 2 and 3. Returns false if the lookup is running. */
+/* Step 3. Returns false if the lookup is running. */
 static bool isolate(struct partition_read *rd, enum status *result)
 {
     const struct rlog_read *read = &rd->entries;
-    if (!rd->is_read_committed || rd->partition->level < FEATURE_LEVEL_2) return true;
-    drop_unstable(rd);
-    if (!has_transactional_batch(read)) return true;
+    if (!is_isolated(rd) || rd->sizes_only || !has_transactional_batch(read)) return true;
     rd->aborted = (struct aborted_lookup){
         .from_offset = rd->offset,
         .end_offset = entry_offset_end(&read->entries[read->n - 1]),
@@ -158,6 +154,8 @@ bool partition_read_start(struct partition *p, struct partition_read *rd, enum s
     rd->entries.from_offset = rd->offset;
     /* P2: nothing above the high watermark */
     rd->entries.to_index = rf.applied_index;
+    if (rd->is_read_committed) rd->entries.end_offset = end_offset;
+    rd->entries.sizes_only = rd->sizes_only;
     rd->entries.bytes_max = rd->bytes_max;
     rd->entries.skip_internal = true;
     rd->entries.memory_only = rd->memory_only;
@@ -170,4 +168,11 @@ void partition_read_close(struct partition_read *rd)
     free(rd->aborted.rows);
     rd->aborted.rows = NULL;
     rd->aborted.n = 0;
+}
+
+bool partition_read_reaches(const struct partition *p, uint64_t offset, uint64_t end_offset)
+{
+    const struct rlog *log = log_of(p);
+    return log != NULL && offset >= partition_local_start_offset(p) &&
+           rlog_read_end_offset(log, offset) >= end_offset;
 }

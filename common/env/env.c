@@ -178,19 +178,6 @@ enum status env_file_write_direct(struct env_file *file, const void *at, size_t 
     return file->ops->write_direct(file, at, n, position);
 }
 
-enum status env_file_read_direct(struct env_file *file, void *at, size_t n, uint64_t position,
-                                 size_t *got)
-{
-    ASSERT(((uintptr_t)at | n | position) % ENV_DIRECT_ALIGNMENT == 0);
-    if (file->ops->read_direct == NULL) return env_file_read(file, at, n, position, got);
-    return file->ops->read_direct(file, at, n, position, got);
-}
-
-bool env_file_is_cached(struct env_file *file, uint64_t position)
-{
-    return file->ops->is_cached == NULL || file->ops->is_cached(file, position);
-}
-
 enum status env_file_size(struct env_file *file, uint64_t *out)
 {
     return file->ops->size(file, out);

@@ -198,11 +198,6 @@ enum status env_file_writev(struct env_file *file, const struct slice *pieces, s
 enum { ENV_DIRECT_ALIGNMENT = 4096 };
 enum status env_file_write_direct(struct env_file *file, const void *at, size_t n,
                                   uint64_t position);
-/* Like env_file_read, but bypasses the page cache, under the rules of env_file_write_direct. */
-enum status env_file_read_direct(struct env_file *file, void *at, size_t n, uint64_t position,
-                                 size_t *got);
-/* Whether the page cache holds the byte at `position`. True if the system does not tell. */
-bool env_file_is_cached(struct env_file *file, uint64_t position);
 enum status env_file_size(struct env_file *file, uint64_t *out);
 enum status env_file_truncate(struct env_file *file, uint64_t size_bytes);
 enum status env_file_datasync(struct env_file *file);
@@ -383,10 +378,6 @@ struct env_file_ops {
                           uint64_t position);
     /* may be NULL */
     enum status (*write_direct)(struct env_file *file, const void *at, size_t n, uint64_t position);
-    /* may be NULL */
-    enum status (*read_direct)(struct env_file *file, void *at, size_t n, uint64_t position,
-                               size_t *got);
-    bool (*is_cached)(struct env_file *file, uint64_t position); /* may be NULL */
     enum status (*size)(struct env_file *file, uint64_t *out);
     enum status (*truncate)(struct env_file *file, uint64_t size_bytes);
     enum status (*datasync)(struct env_file *file);

@@ -5,7 +5,6 @@
 #include <linux/magic.h>
 #include <stdlib.h>
 #include <sys/ioctl.h>
-#include <sys/mman.h>
 #include <sys/stat.h>
 #include <sys/uio.h>
 #include <sys/vfs.h>
@@ -118,37 +117,6 @@ static enum status file_write_direct(struct env_file *file, const void *at, size
     return rest.n == 0 ? STATUS_OK : file_writev(file, &rest, 1, position + written);
 }
 
-/* What a direct read refuses or leaves over goes through the page cache. */
-static enum status file_read_direct(struct env_file *file, void *at, size_t n, uint64_t position,
-                                    size_t *got)
-{
-    struct uv_file *f = (struct uv_file *)file;
-    *got = 0;
-    if (!f->refuses_direct) f->refuses_direct = !set_direct(file, true);
-    ssize_t result = f->refuses_direct ? 0 : pread(f->fd, at, n, (off_t)position);
-    if (result < 0 && errno != EINVAL && errno != EINTR) return fail(file, "read");
-    if (result < 0 && errno == EINVAL) f->refuses_direct = true;
-    size_t direct = result > 0 ? (size_t)result : 0;
-    bool is_at_end = direct % ENV_DIRECT_ALIGNMENT != 0;
-    enum status s = STATUS_OK;
-    if (direct < n && !is_at_end)
-        s = file_read(file, (uint8_t *)at + direct, n - direct, position + direct, got);
-    *got += direct;
-    return s;
-}
-
-/* A read with RWF_NOWAIT would start to fill the cache, and cachestat needs Linux 6.5. */
-static bool file_is_cached(struct env_file *file, uint64_t position)
-{
-    uint64_t page_position = position - position % (uint64_t)sysconf(_SC_PAGESIZE);
-    void *page = mmap(NULL, 1, PROT_READ, MAP_SHARED, fd_of(file), (off_t)page_position);
-    if (page == MAP_FAILED) return true;
-    unsigned char state = 0;
-    bool is_cached = mincore(page, 1, &state) != 0 || (state & 1) != 0;
-    munmap(page, 1);
-    return is_cached;
-}
-
 static enum status file_size(struct env_file *file, uint64_t *out)
 {
     struct stat st;
@@ -199,8 +167,6 @@ static const struct env_file_ops file_ops = {
     .read = file_read,
     .writev = file_writev,
     .write_direct = file_write_direct,
-    .read_direct = file_read_direct,
-    .is_cached = file_is_cached,
     .size = file_size,
     .truncate = file_truncate,
     .datasync = file_datasync,

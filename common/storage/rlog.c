@@ -59,7 +59,6 @@ void rlog_free(struct rlog *l)
     rlog_compact_close(l);
     rlog_checkpoint_close(l);
     rlog_reads_close(l);
-    rlog_read_ahead_close(l);
     if (l->tail_member.drop != NULL) tail_member_close(&l->tail_member);
     tail_close(&l->tail);
     if (l->shard->tail != NULL) l->shard->tail->used_bytes -= l->tail_counted;

@@ -124,7 +124,6 @@ struct rlog_shard { /* what the logs of one loop share */
     uint64_t finds[LOG_FINDS_N]; /* how many starts found it */
     uint64_t durable_entries, durable_bytes; /* counted once, however often they were written */
     size_t reads_n;                          /* read jobs of all logs that have not ended */
-    size_t read_ahead_bytes;                 /* held by all logs for their next reads */
     struct file_slots file_slots;
 };
 
@@ -260,11 +259,13 @@ struct rlog_read {
      * entry_offset_end > offset) */
     uint64_t from_index;
     uint64_t from_offset;
-    uint64_t to_index;  /* not beyond: commit index, or last */
+    uint64_t to_index;   /* not beyond: commit index, or last */
+    uint64_t end_offset; /* entries from this offset on are not read; 0: no limit */
     size_t bytes_max;   /* at least one entry comes, however big; skip_internal: one with records */
     bool skip_internal; /* Kafka readers: internal batches are left out */
     bool memory_only;   /* what is not there is not read: is_on_disk, and no entries */
     bool is_on_disk;
+    bool sizes_only; /* only the index is read, so entries may lack their pieces */
     /* What is there, by from_index, whatever memory has, and behind other readers: to check it. Here
      * entries below base_index have numbers, too: as in their files, and only until the next
      * compaction. Where there is none, both indexes move up to the next one. */
@@ -286,6 +287,9 @@ struct rlog_read {
  * callback comes. */
 bool rlog_read_start(struct rlog *l, struct rlog_read *op);
 void rlog_read_close(struct rlog_read *op);
+/* The offset at which a read from `offset` ends if no limit stops it. A read from disk ends with its
+ * segment, or where the entries in memory begin. */
+uint64_t rlog_read_end_offset(const struct rlog *l, uint64_t offset);
 /* How long the oldest read has been waiting for the disk; 0: none is. Those from_disk have time. */
 uint64_t rlog_read_age_ms(const struct rlog *l);
 

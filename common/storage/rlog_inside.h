@@ -8,7 +8,6 @@
  *   rlog_compact    segments written anew; they take their place by a checkpoint
  *   rlog_files      the files of the active segment, opened on demand
  *   rlog_read, rlog_find
- *   rlog_read_ahead the next range of a reader that bypasses the page cache
  *   rlog_mend       damage in sealed bytes, undone in place with what another replica has
  *   rlog_mark       damage that stays, remembered for the next start
  *   rlog_recover    from a folder to a struct rlog; rlog_adopt, rlog_create, rlog_close, rlog_remove
@@ -159,8 +158,7 @@ struct rlog {
     char stale_state[64]; /* a state file that no meta names any more; "" = none */
     struct trim_run *trim;
 
-    struct list reads;             /* struct read_job: running on other threads */
-    struct read_ahead *read_ahead; /* NULL unless a backlog was read directly of late */
+    struct list reads; /* struct read_job: running on other threads */
     struct compaction_run *compaction;
 };
 
@@ -309,27 +307,6 @@ struct segment *rlog_segment_of_offset(const struct rlog *l, uint64_t offset);
 struct segment *rlog_segment_from(const struct rlog *l, uint64_t index);
 void rlog_read_note_cut(struct rlog *l, uint64_t index);
 bool rlog_reads_older_than_cut(const struct rlog *l);
-
-/* ---- rlog_read_ahead.c ---- */
-/* The part of a large read that lets it bypass the page cache. Zeroed at first. */
-struct direct_read {
-    bool is_allowed;
-    size_t bytes_max;
-    struct segment_window window; /* owned by the read */
-    /* The window is too large for a response to keep, so the read copies its batches out of it. */
-    bool is_borrowed;
-    /* Set by a job that has used `window` and left entries behind: the next read's range. */
-    uint64_t next_position;
-    size_t next_bytes;
-    void (*start)(struct direct_read *read); /* spawns the job */
-};
-/* Fills `read` and calls its `start`: at once, or when the running read-ahead has ended. */
-void rlog_read_ahead_claim(struct rlog *l, const struct rlog_read *op, struct direct_read *read);
-/* After a job that has read `n` entries, while it still pins its segment. It may take a borrowed
- * window back. */
-void rlog_read_ahead_next(struct rlog *l, const struct read_job *job, struct direct_read *read,
-                          const struct entry *entries, size_t n);
-void rlog_read_ahead_close(struct rlog *l);
 
 /* ---- rlog_close.c ---- */
 void rlog_close_next(struct rlog *l);

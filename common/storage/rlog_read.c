@@ -8,7 +8,6 @@
  *                     each checked
  * 4 read_done         what a cut took away      nothing that this reader can use so far: 2 again,
  *                     meanwhile is left out     with the next segment or with memory
- * A large read of uncached batches bypasses the page cache; rlog_read_ahead.c says when.
  * A short answer is fine: the reader asks again from where it ended. */
 #include <stdlib.h>
 
@@ -29,10 +28,9 @@ struct read_run {
     uint64_t from_offset;
     uint64_t to_index; /* of this segment */
     size_t bytes_max;
-    bool skip_internal, uncaches;
-    uint64_t segment_bytes;
-    struct direct_read direct;
-    bool is_cached; /* the job has found that the page cache has its range */
+    uint64_t end_offset;
+    bool skip_internal, uncaches, sizes_only;
+    bool is_at_end_offset;
     struct entry *entries;
     size_t n, capacity;
     size_t bytes;
@@ -180,7 +178,6 @@ static void read_run_free(struct read_job *job)
     struct read_run *run = CONTAINER_OF(job, struct read_run, base);
     expect_bytes(run, 0);
     run_entries_close(run);
-    segment_window_close(&run->direct.window);
     free(run);
 }
 
@@ -227,7 +224,7 @@ static void read_memory(struct read_run *run, uint64_t from)
     for (uint64_t index = from; index <= end; index++) {
         struct entry e = tail_at(t, index)->entry;
         if (run->skip_internal && e.type != ENTRY_BATCH) continue;
-        if (!fits(run, e.length_bytes)) return;
+        if (e.offset >= run->end_offset || !fits(run, e.length_bytes)) return;
         buf_ref(e.piece.buf);
         add_entry(run, &e);
     }
@@ -254,6 +251,15 @@ static uint64_t locate(const struct rlog *l, uint64_t from_index, uint64_t from_
     return tail_find_offset(&l->tail, from_offset)->entry.index;
 }
 
+uint64_t rlog_read_end_offset(const struct rlog *l, uint64_t offset)
+{
+    const struct tail_slot *first = tail_at(&l->tail, l->tail.piece_first);
+    uint64_t memory_offset = first != NULL ? first->entry.offset : l->offset_end;
+    if (offset >= memory_offset) return l->offset_end;
+    const struct segment *s = rlog_segment_of_offset(l, offset);
+    return s != NULL && s->offset_end < memory_offset ? s->offset_end : memory_offset;
+}
+
 static bool in_memory(const struct read_run *run, uint64_t index)
 {
     bool has_piece = index >= run->log->tail.piece_first && !run->op->from_disk;
@@ -266,7 +272,7 @@ static void count_bytes(struct read_run *run)
     struct account *account = run->log->shard->account;
     for (size_t i = 0; i < run->n && account != NULL; i++) {
         struct buf *b = run->entries[i].piece.buf;
-        if (b->account != NULL) continue;
+        if (b == NULL || b->account != NULL) continue;
         b->account = account;
         account_add(account, b->size_bytes);
     }
@@ -306,6 +312,8 @@ bool rlog_read_start(struct rlog *l, struct rlog_read *op)
     run->bytes_max = op->bytes_max;
     run->skip_internal = op->skip_internal;
     run->uncaches = op->uncaches;
+    run->sizes_only = op->sizes_only;
+    run->end_offset = op->end_offset != 0 ? op->end_offset : UINT64_MAX;
     op->log = l;
     op->entries = NULL;
     op->n = 0;
@@ -346,14 +354,6 @@ static void answer_later(struct read_run *run, enum status result)
     env_defer(run->log->env, &run->base.later, on_later);
 }
 
-static void read_spawn(struct direct_read *direct)
-{
-    struct read_run *run = CONTAINER_OF(direct, struct read_run, direct);
-    if (direct->is_borrowed) expect_bytes(run, run->expected_bytes + direct->window.piece.slice.n);
-    env_spawn(run->log->env, &run->base.job, run->op->from_disk ? ENV_JOB_IDLE : ENV_JOB_READ,
-              read_work, read_done);
-}
-
 static void read_next(struct read_run *run)
 {
     struct rlog *l = run->log;
@@ -382,12 +382,8 @@ static void read_next(struct read_run *run)
     expect_bytes(run, run->bytes_max < s->size_bytes ? run->bytes_max : (size_t)s->size_bytes);
     rlog_read_job_pin(l, &run->base, s);
     if (!run->op->from_disk) run->base.awaited_ms = env_now_ms(l->env);
-    run->segment_bytes = s->size_bytes;
-    run->direct = (struct direct_read){ .start = read_spawn };
-    if (run->op->from_disk || run->bytes_max < PREFETCH_BYTES_MIN)
-        read_spawn(&run->direct);
-    else
-        rlog_read_ahead_claim(l, run->op, &run->direct);
+    env_spawn(l->env, &run->base.job, run->op->from_disk ? ENV_JOB_IDLE : ENV_JOB_READ, read_work,
+              read_done);
 }
 
 /* ---- 3 records, then batches ---- */
@@ -438,17 +434,17 @@ static size_t choose(const struct read_run *run, const struct index_record *reco
 }
 
 static void add_batches(struct read_run *run, uint64_t from, const struct index_record *records,
-                        size_t n, struct piece take_bytes)
+                        size_t n, struct buf *take_bytes)
 {
     for (size_t i = 0; i < n; i++) {
         if (!is_wanted(run, &records[i])) continue;
         struct entry e = index_record_entry(&records[i], from + i);
-        e.piece.buf = buf_ref(take_bytes.buf);
-        e.piece.slice = slice_of(take_bytes.slice.at + (records[i].position - records[0].position),
+        e.piece.buf = buf_ref(take_bytes);
+        e.piece.slice = slice_of(take_bytes->bytes + (records[i].position - records[0].position),
                                  records[i].length_bytes);
         add_entry(run, &e);
     }
-    buf_unref(take_bytes.buf);
+    buf_unref(take_bytes);
 }
 
 /* Some of them are damaged: what stands before those is sound. */
@@ -461,120 +457,59 @@ static enum status read_one_by_one(struct read_run *run, struct segment_files *f
         run->looked_at = (struct rlog_range){ from + i, from + n };
         s = segment_read_batches(&run->view, files->log, from + i, &records[i], 1, &bytes,
                                  &run->err);
-        if (s == STATUS_OK)
-            add_batches(run, from + i, &records[i], 1, (struct piece){ bytes, buf_slice(bytes) });
+        if (s == STATUS_OK) add_batches(run, from + i, &records[i], 1, bytes);
     }
     return s;
 }
 
-static enum status read_cached(struct read_run *run, struct segment_files *files, uint64_t from,
-                               const struct index_record *records, size_t n)
+static enum status read_batches(struct read_run *run, struct segment_files *files, uint64_t from,
+                                const struct index_record *records, size_t n)
 {
     struct buf *bytes;
+    run->looked_at = (struct rlog_range){ from, from + n };
     enum status s =
         segment_read_batches(&run->view, files->log, from, records, n, &bytes, &run->err);
-    if (s == STATUS_OK)
-        add_batches(run, from, records, n, (struct piece){ bytes, buf_slice(bytes) });
+    if (s == STATUS_OK) add_batches(run, from, records, n, bytes);
     return s == STATUS_FAULTY ? read_one_by_one(run, files, from, records, n) : s;
 }
 
-/* How much of the file a read of up to `room` bytes covers if it begins with these records. It is an
- * estimate if the read goes beyond them. */
-static size_t span_bytes(const struct read_run *run, uint64_t from,
-                         const struct index_record *records, size_t n, size_t room)
+static void add_sizes(struct read_run *run, uint64_t from, const struct index_record *records,
+                      size_t n)
 {
-    uint64_t span = 0, passed = 0, wanted = 0;
-    size_t i = 0;
-    if (room > CHUNK_BYTES) room = CHUNK_BYTES;
-    for (; i < n; i++) {
-        passed += records[i].length_bytes;
-        if (!is_wanted(run, &records[i])) continue;
-        if (wanted > 0 && wanted + records[i].length_bytes > room) break;
-        wanted += records[i].length_bytes;
-        span = passed;
+    for (size_t i = 0; i < n; i++) {
+        struct entry e = index_record_entry(&records[i], from + i);
+        if (is_wanted(run, &records[i])) add_entry(run, &e);
     }
-    if (i == n && from + n <= run->to_index && wanted < room) span += room - wanted;
-    uint64_t position = records[0].position;
-    uint64_t left = position < run->segment_bytes ? run->segment_bytes - position : 0;
-    return span < left ? span : left;
-}
-
-/* Adds the first of these records as far as the window has them, and returns their number. */
-static size_t add_from_window(struct read_run *run, uint64_t from,
-                              const struct index_record *records, size_t n)
-{
-    struct piece bytes;
-    n = segment_window_count(&run->direct.window, records, n);
-    if (n == 0 || !segment_window_batches(&run->direct.window, from, records, n, &bytes)) return 0;
-    if (run->direct.is_borrowed) {
-        struct buf *copy = buf_copy(NULL, bytes.slice);
-        buf_unref(bytes.buf);
-        bytes = (struct piece){ copy, buf_slice(copy) };
-    }
-    add_batches(run, from, records, n, bytes);
-    return n;
-}
-
-/* Reads up to `n` of `known_n` records past the page cache, and returns their number. If that is 0,
- * read_cached takes over, and reports whatever is wrong with them. */
-static size_t read_direct(struct read_run *run, struct env_file *log, uint64_t from,
-                          const struct index_record *records, size_t n, size_t known_n)
-{
-    if (!run->direct.is_allowed || run->is_cached) return 0;
-    size_t added = add_from_window(run, from, records, n);
-    if (added > 0) return added;
-    size_t room = run->bytes < run->bytes_max ? run->bytes_max - run->bytes : 0;
-    size_t span = span_bytes(run, from, records, known_n, room);
-    if (span < PREFETCH_BYTES_MIN) return 0;
-    /* The ends of a range say little, because direct_append caches the ends of each write. */
-    run->is_cached = env_file_is_cached(log, records[0].position + span / 2);
-    if (run->is_cached) return 0;
-    segment_window_read(&run->direct.window, log, records[0].position, span);
-    run->direct.is_borrowed = false;
-    return add_from_window(run, from, records, n);
-}
-
-/* Reads the first `n` of `known_n` records. */
-static enum status read_batches(struct read_run *run, struct segment_files *files, uint64_t from,
-                                const struct index_record *records, size_t n, size_t known_n)
-{
-    for (size_t i = 0; i < n;) {
-        run->looked_at = (struct rlog_range){ from + i, from + n };
-        size_t added = read_direct(run, files->log, from + i, records + i, n - i, known_n - i);
-        if (added == 0) return read_cached(run, files, from + i, records + i, n - i);
-        i += added;
-    }
-    return STATUS_OK;
 }
 
 /* Each job opens the file again, so the kernel cannot tell that the reads are sequential. The disk
- * would otherwise be idle while the response is sent. `records` follow those that were read. */
-static void prefetch(struct read_run *run, struct env_file *log, uint64_t from,
-                     const struct index_record *records, size_t n)
+ * would otherwise be idle while the response is sent. */
+static void prefetch(const struct read_run *run, struct env_file *log, uint64_t position)
 {
     if (run->bytes < PREFETCH_BYTES_MIN || run->base.job.job_class == ENV_JOB_IDLE) return;
-    if (run->direct.window.piece.buf == NULL || run->is_cached) {
-        env_file_prefetch(log, records[0].position, run->bytes);
-        return;
-    }
-    run->direct.next_position = records[0].position;
-    run->direct.next_bytes = span_bytes(run, from, records, n, run->bytes_max);
+    env_file_prefetch(log, position, run->bytes);
 }
 
 static enum status read_entries(struct read_run *run, struct segment_files *files, uint64_t from)
 {
     struct index_record records[RECORDS_AT_ONCE];
-    for (bool full = false; from <= run->to_index && !full;) {
+    for (bool full = false; from <= run->to_index && !full && !run->is_at_end_offset;) {
         uint64_t left = run->to_index + 1 - from;
         size_t n = left < RECORDS_AT_ONCE ? left : RECORDS_AT_ONCE, begin, end;
         run->looked_at = (struct rlog_range){ from, from + n };
         enum status s = segment_read_records(&run->view, files->index, from, n, records, &run->err);
         if (s != STATUS_OK) return s;
-        size_t looked_at = choose(run, records, n, &begin, &end, &full);
-        s = read_batches(run, files, from + begin, records + begin, end - begin, n - begin);
+        size_t below_n = n;
+        while (below_n > 0 && records[below_n - 1].offset >= run->end_offset) below_n--;
+        size_t looked_at = choose(run, records, below_n, &begin, &end, &full);
+        run->is_at_end_offset = below_n < n && looked_at == below_n;
+        if (run->sizes_only)
+            add_sizes(run, from + begin, records + begin, end - begin);
+        else if (end > begin)
+            s = read_batches(run, files, from + begin, records + begin, end - begin);
         if (s != STATUS_OK) return s;
+        if (full && !run->sizes_only) prefetch(run, files->log, records[looked_at].position);
         from += looked_at;
-        if (full) prefetch(run, files->log, from, records + looked_at, n - looked_at);
     }
     return STATUS_OK;
 }
@@ -614,13 +549,11 @@ static void read_done(struct env_job *job)
 {
     struct read_run *run = CONTAINER_OF(job, struct read_run, base.job);
     struct rlog *l = run->log;
-    if (run->direct.is_allowed && run->n > 0)
-        rlog_read_ahead_next(l, &run->base, &run->direct, run->entries, run->n);
-    segment_window_close(&run->direct.window);
     rlog_read_job_unpin(l, &run->base);
     leave_out_cut(run);
-    bool more = run->result == STATUS_OK && !run->has_use && run->to_index < run->op->to_index &&
-                run->to_index < l->last_index && run->base.cut_low > run->to_index;
+    bool more = run->result == STATUS_OK && !run->has_use && !run->is_at_end_offset &&
+                run->to_index < run->op->to_index && run->to_index < l->last_index &&
+                run->base.cut_low > run->to_index;
     if (!more) {
         read_answer(run);
         return;

@@ -306,61 +306,6 @@ enum status segment_read_batches(const struct segment_view *v, struct env_file *
     return STATUS_OK;
 }
 
-/* ---- windows ---- */
-
-void segment_window_close(struct segment_window *w)
-{
-    buf_unref(w->piece.buf);
-    *w = (struct segment_window){ .position = 0 };
-}
-
-void segment_window_read(struct segment_window *w, struct env_file *log, uint64_t position,
-                         size_t size_bytes)
-{
-    enum { BLOCK = ENV_DIRECT_ALIGNMENT };
-    size_t n = (position % BLOCK + size_bytes + BLOCK - 1) / BLOCK * BLOCK, got;
-    segment_window_close(w);
-    w->position = position - position % BLOCK;
-    w->piece.buf = buf_new(NULL, n + BLOCK);
-    uint8_t *at = w->piece.buf->bytes + BLOCK - (uintptr_t)w->piece.buf->bytes % BLOCK;
-    if (env_file_read_direct(log, at, n, w->position, &got) == STATUS_OK)
-        w->piece.slice = slice_of(at, got);
-    else
-        segment_window_close(w);
-}
-
-size_t segment_window_bytes_from(const struct segment_window *w, uint64_t position)
-{
-    uint64_t end = w->position + w->piece.slice.n;
-    return position >= w->position && position < end ? end - position : 0;
-}
-
-size_t segment_window_count(const struct segment_window *w, const struct index_record *records,
-                            size_t n)
-{
-    size_t left = segment_window_bytes_from(w, records[0].position), i = 0;
-    for (; i < n && records[i].length_bytes <= left; i++) left -= records[i].length_bytes;
-    return i;
-}
-
-bool segment_window_batches(const struct segment_window *w, uint64_t from,
-                            const struct index_record *records, size_t n, struct piece *out)
-{
-    struct slice bytes = w->piece.slice;
-    uint64_t last_end = (uint64_t)records[n - 1].position + records[n - 1].length_bytes;
-    if (records[0].position < w->position || last_end > w->position + bytes.n) return false;
-    uint64_t begin = records[0].position - w->position, at = begin;
-    for (size_t i = 0; i < n; i++) {
-        struct record_batch b;
-        if (records[i].position != w->position + at || at >= bytes.n) return false;
-        if (record_batch_view(slice_of(bytes.at + at, bytes.n - at), &b) != STATUS_OK) return false;
-        if (!segment_batch_is(&b, from + i, &records[i])) return false;
-        at += records[i].length_bytes;
-    }
-    *out = (struct piece){ buf_ref(w->piece.buf), slice_of(bytes.at + begin, at - begin) };
-    return true;
-}
-
 /* ---- batches as entries ---- */
 
 static_assert((int)ENTRY_CONFIGURATION == (int)INTERNAL_CONFIGURATION, "one numbering on disk");

@@ -117,26 +117,6 @@ enum status segment_read_batches(const struct segment_view *v, struct env_file *
                                  const struct index_record *records, size_t n, struct buf **out,
                                  struct err *err);
 
-/* Unchecked bytes of a log file, which were read past the page cache. Zeroed: there are none. */
-struct segment_window {
-    struct piece piece; /* its buf has no account */
-    uint64_t position;
-};
-
-/* Replaces the window's bytes. It is shorter at the end of the file, and empty after an error. */
-void segment_window_read(struct segment_window *w, struct env_file *log, uint64_t position,
-                         size_t size_bytes);
-void segment_window_close(struct segment_window *w);
-/* How many bytes the window has from this position of the file on. */
-size_t segment_window_bytes_from(const struct segment_window *w, uint64_t position);
-/* How many of `n` neighbouring records, counted from the first, lie inside the window. */
-size_t segment_window_count(const struct segment_window *w, const struct index_record *records,
-                            size_t n);
-/* Finds the batches of `n` neighbouring records, with the checks of segment_read_batches. Returns
- * false if the window lacks one of them, or if one differs. *out has a reference of its own. */
-bool segment_window_batches(const struct segment_window *w, uint64_t from,
-                            const struct index_record *records, size_t n, struct piece *out);
-
 /* ---- batches as entries ------------------------------------------------------------------------ */
 
 struct record_batch;

@@ -1,4 +1,4 @@
-"""Parallel appends, medium journal entries and direct reads on real threads. ThreadSanitizer runs this too."""
+"""Parallel appends, medium journal entries and cold reads on real threads. ThreadSanitizer runs this too."""
 
 import itertools
 import os
@@ -27,7 +27,6 @@ def produce(address: str, log: list[bytes]) -> None:
 
 
 def expect_log(address: str, partition: int, log: list[bytes]) -> None:
-    """The changing limits make reads take, outgrow and borrow the ranges that were read ahead."""
     offset, limits = 0, itertools.cycle([400_000, 400_000, 800_000, 250_000])
     with Connection(address, TIMEOUT_S) as connection:
         while offset < len(log):
@@ -63,3 +62,29 @@ def test_an_uncached_backlog_is_read_intact_while_its_segments_grow(start_cluste
         for client in clients:
             client.result()
     assert broker.state() == "running"
+
+
+def test_readers_in_turn_and_at_once_read_the_disk_once(start_cluster: Callable[..., TestCluster]) -> None:
+    cluster = start_cluster(settings=["election_timeout=10s"])
+    broker = cluster["broker1"]
+    address = broker.address("kafka")
+    cluster.flotilla("topic", "create", "bulk", "--partitions", PARTITIONS, "--wait", "--timeout", "100s")
+    log = [recent_batch([os.urandom(100_000)])] * BATCHES
+    produce(address, log)
+    broker.stop()
+    broker.start()
+    broker.wait_ready(TIMEOUT_S)
+    cluster.wait_settled(TIMEOUT_S)
+
+    def disk_read_bytes() -> int:
+        return int(Path(f"/proc/{broker.pid()}/io").read_text().split("read_bytes:")[1].split()[0])
+
+    for readers, at_once in ((4, 1), (100, 100)):
+        evict(broker.data)
+        before = disk_read_bytes()
+        with ThreadPoolExecutor(at_once) as pool:
+            for reader in [pool.submit(expect_log, address, 0, log) for _ in range(readers)]:
+                reader.result()
+        if not (read_bytes := disk_read_bytes() - before):
+            pytest.skip("the data directory is not on a disk")
+        assert read_bytes < 1.5 * sum(map(len, log))

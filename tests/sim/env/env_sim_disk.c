@@ -475,7 +475,6 @@ static void entries_as_durable(void *arg, struct sim_inode *i)
 
 void sim_disk_power_loss(struct sim_disk *d)
 {
-    d->is_evicted = true;
     struct loss l = { mood_of(d, &d->sim->dice_disk), &d->sim->dice_disk };
     sim_disk_each_inode(d, lose_each, &l);
     sim_journal_lose(d, l.mood, l.dice);

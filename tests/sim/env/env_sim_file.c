@@ -248,6 +248,7 @@ static enum status file_read(struct env_file *file, void *at, size_t n, uint64_t
     if (sim_broken_read(f->inode, position, n) != STATUS_OK) return STATUS_IO;
     *got = n < m->n - position ? n : m->n - position;
     memcpy(at, m->at + position, *got);
+    f->env->process->disk->read_bytes += *got;
     if (v.faulty && v.fault == SIM_FAULT_FLIP) {
         uint64_t bit = rng_below(&f->env->sim->dice_disk, *got * 8);
         ((uint8_t *)at)[bit / 8] ^= (uint8_t)(1u << bit % 8);
@@ -493,32 +494,12 @@ uint64_t sim_disk_prefetched_bytes(const struct sim_disk *d)
     return d->prefetched_bytes;
 }
 
-static enum status file_read_direct(struct env_file *file, void *at, size_t n, uint64_t position,
-                                    size_t *got)
+uint64_t sim_disk_read_bytes(const struct sim_disk *d)
 {
-    enum status s = file_read(file, at, n, position, got);
-    if (s == STATUS_OK) file_of(file)->inode->disk->direct_read_bytes += *got;
-    return s;
-}
-
-uint64_t sim_disk_direct_read_bytes(const struct sim_disk *d)
-{
-    return d->direct_read_bytes;
-}
-
-static bool file_is_cached(struct env_file *file, uint64_t position)
-{
-    return !file_of(file)->env->process->disk->is_evicted;
-}
-
-void sim_disk_evict(struct sim_disk *d)
-{
-    d->is_evicted = true;
+    return d->read_bytes;
 }
 
 static const struct env_file_ops file_ops = {
-    .read_direct = file_read_direct,
-    .is_cached = file_is_cached,
     .prefetch = file_prefetch,
     .close = file_close,
     .read = file_read,

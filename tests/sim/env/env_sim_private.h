@@ -344,8 +344,7 @@ struct sim_disk {
     void (*on_change)(void *arg);
     void *on_change_arg;
     uint64_t used_bytes, others_bytes;
-    uint64_t prefetched_bytes, direct_read_bytes;
-    bool is_evicted;
+    uint64_t prefetched_bytes, read_bytes;
     uint64_t mb_per_s, busy_until_us;
     uint64_t errors, errors_told; /* of writebacks anywhere on it, for syncfs */
     uint64_t visit;

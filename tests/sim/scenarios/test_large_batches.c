@@ -1,5 +1,5 @@
 /* Batches of up to 200 KiB under power losses. Some are journaled and some are appended in parallel,
- * and a replica that catches up is served by direct reads. The storms write only small batches. */
+ * and a replica that catches up is served from the disk. The storms write only small batches. */
 #include "tests/lib/c/test.h"
 #include "tests/sim/cluster/flotilla_kafka_private.h"
 #include "tests/sim/cluster/flotilla_story.h"

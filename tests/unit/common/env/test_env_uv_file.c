@@ -81,38 +81,6 @@ TEST(direct_writes_mix_with_cached_writes_and_reads)
     env_file_close(file);
 }
 
-TEST(direct_read_sees_unsynced_writes_and_ends_with_the_file)
-{
-    enum { BLOCK = ENV_DIRECT_ALIGNMENT, SIZE = 3 * BLOCK + 10 };
-    static uint8_t bytes[SIZE];
-    static _Alignas(BLOCK) uint8_t got[4 * BLOCK];
-    struct env_file *file = create(*state, "a");
-    size_t n;
-    for (size_t i = 0; i < SIZE; i++) bytes[i] = (uint8_t)(i * 7 + i / 256);
-    assert_int_equal(env_file_write(file, bytes, SIZE, 0), STATUS_OK);
-    assert_int_equal(env_file_read_direct(file, got, sizeof got, BLOCK, &n), STATUS_OK);
-    assert_int_equal(n, SIZE - BLOCK);
-    assert_memory_equal(got, bytes + BLOCK, n);
-    assert_int_equal(env_file_read_direct(file, got, BLOCK, sizeof got, &n), STATUS_OK);
-    assert_int_equal(n, 0);
-    env_file_close(file);
-}
-
-/* procfs refuses O_DIRECT and mmap, as some FUSE file systems do. */
-TEST(direct_read_works_on_a_file_system_without_direct_io)
-{
-    static _Alignas(ENV_DIRECT_ALIGNMENT) uint8_t got[ENV_DIRECT_ALIGNMENT];
-    struct fixture *f = *state;
-    struct env_file *file;
-    size_t n;
-    assert_int_equal(env_file_open(f->env, "/proc/version", ENV_OPEN_READ, &file), STATUS_OK);
-    assert_true(env_file_is_cached(file, 0));
-    assert_int_equal(env_file_read_direct(file, got, sizeof got, 0, &n), STATUS_OK);
-    assert_in_range(n, 5, sizeof got - 1);
-    assert_memory_equal(got, "Linux", 5);
-    env_file_close(file);
-}
-
 TEST(open_tells_what_is_there_from_what_is_not)
 {
     struct fixture *f = *state;

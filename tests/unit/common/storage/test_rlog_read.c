@@ -1,4 +1,4 @@
-/* Reading a backlog that is not in the page cache. */
+/* Reading a backlog from its segments. */
 #include "tests/lib/c/test.h"
 #include "tests/sim/env/env_sim_device.h"
 #include "tests/unit/common/storage/damage.h"
@@ -29,7 +29,6 @@ static void make_cold(struct world *w)
 {
     assert_true(world_close(w));
     assert_int_equal(world_reopen(w), STATUS_OK);
-    sim_disk_evict(w->s.disk);
 }
 
 static struct world *cold_world(int entries, size_t value_bytes)
@@ -78,22 +77,6 @@ static uint64_t read_at(struct world *w, uint64_t offset)
     return read_up_to(w, offset, READ_BYTES);
 }
 
-TEST(lone_reader_gets_each_byte_from_one_direct_read)
-{
-    static const size_t sizes[] = { ENTRY_BYTES, KIB(200), KIB(400), 150 };
-    for (size_t i = 0; i < sizeof sizes / sizeof *sizes; i++) {
-        struct world *w = cold_world(sizes[i] < KIB(1) ? 4000 : 12, sizes[i]);
-        struct rlog_facts facts;
-        rlog_facts(w->log, &facts);
-        for (uint64_t offset = 0; offset < facts.offset_end;) offset = read_at(w, offset);
-        assert_in_range(sim_disk_direct_read_bytes(w->s.disk), facts.size_bytes,
-                        facts.size_bytes * 103 / 100);
-        assert_int_equal(sim_disk_prefetched_bytes(w->s.disk), 0);
-        assert_int_equal(w->shard.read_ahead_bytes, 0);
-        world_free(w);
-    }
-}
-
 /* A Fetch's limit for a partition depends on the other partitions and on the free memory. */
 TEST(reader_with_changing_limits_reads_the_disk_once)
 {
@@ -102,14 +85,15 @@ TEST(reader_with_changing_limits_reads_the_disk_once)
     struct world *w = empty_world(MIB(16));
     append_backlog(w, BATCHES, KIB(16));
     make_cold(w);
+    uint64_t before = sim_disk_read_bytes(w->s.disk);
     for (uint64_t offset = 0, i = 0; offset < BATCHES; i++)
         offset = read_up_to(w, offset, KIB(limits_kib[i % LIMITS]));
-    assert_in_range(sim_disk_direct_read_bytes(w->s.disk), BATCHES * KIB(15), BATCHES * KIB(17));
-    assert_int_equal(w->shard.read_ahead_bytes, 0);
+    assert_in_range(sim_disk_read_bytes(w->s.disk) - before, BATCHES * KIB(16), BATCHES * KIB(17));
+    assert_in_range(sim_disk_prefetched_bytes(w->s.disk), BATCHES * KIB(14), BATCHES * KIB(17));
     world_free(w);
 }
 
-TEST(read_that_spans_several_windows_stays_within_its_limit)
+TEST(read_that_spans_several_buffers_stays_within_its_limit)
 {
     struct world *w = empty_world(MIB(16));
     append_backlog(w, 2400, 4200);
@@ -129,49 +113,48 @@ TEST(consumer_neither_reads_nor_keeps_the_internal_entries_behind_its_records)
     make_cold(w);
     struct read_call call = call_at(w, 0);
     call.op.skip_internal = true;
+    uint64_t before = sim_disk_read_bytes(w->s.disk);
     assert_int_equal(read_log(w, &call), STATUS_OK);
     assert_in_range(pinned_bytes(&call.op), KIB(200), READ_BYTES);
-    settle(w);
-    assert_in_range(sim_disk_direct_read_bytes(w->s.disk), KIB(400), KIB(420));
+    assert_in_range(sim_disk_read_bytes(w->s.disk) - before, KIB(200), KIB(210));
     rlog_read_close(&call.op);
     world_free(w);
 }
 
-TEST(next_range_is_read_ahead_and_expires)
+TEST(read_with_an_end_offset_leaves_later_batches_on_the_disk)
 {
     struct world *w = cold_world(ENTRIES, ENTRY_BYTES);
-    uint64_t offset = read_at(w, 0);
-    settle(w);
+    uint64_t before = sim_disk_read_bytes(w->s.disk);
+    struct read_call call = call_at(w, 1);
+    call.op.end_offset = 2;
+    assert_int_equal(read_log(w, &call), STATUS_OK);
+    assert_int_equal(call.op.n, 1);
+    assert_in_range(sim_disk_read_bytes(w->s.disk) - before, ENTRY_BYTES, ENTRY_BYTES + KIB(4));
+    rlog_read_close(&call.op);
+    world_free(w);
+}
+
+TEST(read_of_sizes_needs_only_the_index)
+{
+    struct world *w = cold_world(ENTRIES, ENTRY_BYTES);
     sim_disk_fail_always(w->s.disk, SIM_OP_READ, "*.log", SIM_FAULT_IO, 0);
-    assert_int_equal(read_at(w, offset), 6);
-    assert_true(w->shard.read_ahead_bytes > 0);
-    run_ms(w, 11000);
-    assert_int_equal(w->shard.read_ahead_bytes, 0);
+    struct read_call call = call_at(w, 0);
+    call.op.sizes_only = true;
+    assert_int_equal(read_log(w, &call), STATUS_OK);
+    assert_int_equal(call.op.n, 3);
+    assert_int_equal(call.op.entries[2].length_bytes, model(w)->at[2]->length_bytes);
+    assert_int_equal(sim_disk_prefetched_bytes(w->s.disk), 0);
+    rlog_read_close(&call.op);
     world_free(w);
 }
 
-TEST(reader_that_waits_for_a_hung_read_ahead_is_noticed_and_then_served)
+TEST(end_offset_of_an_unlimited_read_is_known_in_advance)
 {
     struct world *w = cold_world(ENTRIES, ENTRY_BYTES);
-    sim_disk_fail_next(w->s.disk, SIM_OP_READ, "*.log", 2, SIM_FAULT_HANG, 30000);
-    struct read_call call = call_at(w, read_at(w, 0));
-    sim_process_call(w->s.process, read_call, &call);
-    run_ms(w, 25000);
-    assert_true(rlog_read_age_ms(w->log) >= 10000);
-    assert_true(sim_run_until(w->s.sim, is_true, &call.is_done, 60000));
-    assert_int_equal(call.op.n, 3);
-    rlog_read_close(&call.op);
-    world_free(w); /* The close waits for the next read-ahead. */
-}
-
-TEST(hung_read_ahead_does_not_hold_up_a_reader_of_other_records)
-{
-    struct world *w = cold_world(ENTRIES, ENTRY_BYTES);
-    sim_disk_fail_next(w->s.disk, SIM_OP_READ, "*.log", 2, SIM_FAULT_HANG, 30000);
-    read_at(w, 0);
-    run_ms(w, 100);
-    read_at(w, ENTRIES - 1);
-    assert_int_equal(w->shard.reads_n, 1); /* The read-ahead still hangs. */
+    new_term(w);
+    append_backlog(w, 2, 100);
+    for (uint64_t offset = 0; offset < ENTRIES + 2; offset++)
+        assert_int_equal(rlog_read_end_offset(w->log, offset), read_up_to(w, offset, MIB(9)));
     world_free(w);
 }
 
@@ -190,56 +173,6 @@ TEST(corrupt_or_unreadable_batch_is_never_served)
         assert_int_equal(w->damage.from, BASE + 1 + bad / 2);
         world_free(w);
     }
-}
-
-TEST(window_from_before_a_truncation_is_neither_served_nor_taken_for_corruption)
-{
-    struct world *w = cold_world(ENTRIES, ENTRY_BYTES);
-    new_term(w);
-    uint64_t offset = read_at(w, 0);
-    cut(w, BASE + 5);
-    append_backlog(w, 6, ENTRY_BYTES);
-    release_to(w, model_last(w));
-    assert_int_equal(read_at(w, offset), 6);
-    assert_int_equal(w->damage.end, 0);
-    world_free(w);
-}
-
-TEST(read_of_a_segment_that_is_truncated_away_starts_no_read_ahead)
-{
-    struct world *w = cold_world(24, ENTRY_BYTES);
-    new_term(w);
-    struct read_call call = call_at(w, 14);
-    sim_process_call(w->s.process, read_call, &call);
-    cut(w, BASE + 5);
-    assert_true(sim_run_until(w->s.sim, is_true, &call.is_done, 60000));
-    assert_int_equal(w->shard.read_ahead_bytes, 0);
-    rlog_read_close(&call.op);
-    world_free(w);
-}
-
-TEST(two_readers_of_one_backlog_share_the_page_cache)
-{
-    struct world *w = cold_world(ENTRIES, ENTRY_BYTES);
-    for (uint64_t offset = 0; offset < ENTRIES; offset = read_at(w, offset)) read_at(w, offset);
-    assert_true(sim_disk_direct_read_bytes(w->s.disk) <= 2 * (uint64_t)READ_BYTES);
-    assert_true(sim_disk_prefetched_bytes(w->s.disk) > 0);
-    world_free(w);
-}
-
-TEST(reader_uses_the_page_cache_if_the_budget_has_no_room_for_a_window)
-{
-    struct world *w = cold_world(ENTRIES, ENTRY_BYTES);
-    struct account account;
-    account_init(&account, MIB(2));
-    w->shard.account = &account;
-    read_at(w, 0);
-    assert_int_equal(sim_disk_direct_read_bytes(w->s.disk), 0);
-    account.limit_bytes = MIB(3);
-    read_at(w, read_at(w, 3));
-    assert_true(sim_disk_direct_read_bytes(w->s.disk) > 0);
-    assert_int_equal(account.used_bytes, 0);
-    world_free(w);
 }
 
 /* ---- concurrent readers ---- */
@@ -287,13 +220,11 @@ static void read_randomly(void *arg, uint64_t seed)
         if (rng_below(&dice, 4) == 0)
             sim_disk_fail_next(w->s.disk, SIM_OP_READ, "*.log", 2, SIM_FAULT_HANG, 5);
         run_ms(w, rng_below(&dice, 8) == 0 ? 11000 : rng_below(&dice, 4));
-        assert_true(w->shard.read_ahead_bytes <= account.limit_bytes / 8);
     }
     assert_true(world_close(w));
     for (size_t i = 0; i < 2; i++)
         if (readers[i].version != NULL) finish_read(&readers[i]);
-    assert_true(sim_disk_direct_read_bytes(w->s.disk) > 0);
-    assert_int_equal(w->shard.read_ahead_bytes + account.used_bytes, 0);
+    assert_int_equal(account.used_bytes, 0);
     world_free(w);
 }
 
