@@ -242,7 +242,7 @@ static void describe_topic(struct describe *d)
         if (strcmp(o->name, "min.insync.replicas") == 0)
             raise_own_min_isr(d, t, traits.voters, &shown.origins[0]);
         bool is_wanted = shown.origins[0].source == SOURCE_TOPIC || d->resource->keys.n > 0;
-        if (is_wanted || !topic_option_is_validation(o)) show(d, &shown);
+        if (is_wanted || !topic_option_is_unlisted(o)) show(d, &shown);
     }
     show_owners(d, t->configs, t->configs_n);
     if (is_staging_topic(t->topic_id) &&

@@ -73,6 +73,7 @@ static bool set_flag(bool *flag, const char *value, const char *off, const char 
 
 static bool set_isolation(struct group_config *c, const char *value)
 {
+    c->is_isolation_set = true;
     return set_flag(&c->is_read_committed, value, "read_uncommitted", "read_committed");
 }
 
@@ -148,6 +149,8 @@ struct row {
     const char *expected;
 };
 
+#define DELIVERY_LIMIT "share.delivery.count.limit"
+#define DURABLE_LOCKS "share.record.lock.durable"
 #define FIELD(name) .position = offsetof(struct group_config, name)
 
 /* clang-format off */
@@ -170,8 +173,8 @@ static const struct row rows[] = {
         .help = "Where the group starts in a partition that it has not read before: latest, earliest, or "
                 "by_duration:PnDTnHnMn.nS for the records of that last period." },
       .set = set_offset_reset, .expected = "latest, earliest or by_duration:PnDTnHnMn.nS" },
-    { { "share.delivery.count.limit", TOPIC_OPTION_INT, "5", "group.share.delivery.count.limit",
-        "How often a record is delivered before it becomes a dead letter.", 1, 1000 },
+    { { DELIVERY_LIMIT, TOPIC_OPTION_INT, "5", "group.share.delivery.count.limit",
+        "How often a record is delivered before it becomes a dead letter. -1 means no limit.", -1, 1000 },
       FIELD(delivery_count_limit) },
     { { "share.delivery.count.on.close", TOPIC_OPTION_BOOLEAN, "true", NULL,
         .help = "Whether a delivery counts as failed if the member closes its consumer without acknowledging "
@@ -191,6 +194,10 @@ static const struct row rows[] = {
     { { "share.partition.max.record.locks", TOPIC_OPTION_INT, "2000", "group.share.partition.max.record.locks",
         "Records of one partition that members can hold at a time.", 1, 65536 },
       FIELD(max_record_locks) },
+    { { DURABLE_LOCKS, TOPIC_OPTION_BOOLEAN, "false", NULL,
+        .help = "Whether locks are replicated, so that they survive a change of leader and a lost connection. "
+                "The records of a member that crashes then wait until their locks expire." },
+      FIELD(has_durable_locks) },
     { { "share.record.lock.duration.ms", TOPIC_OPTION_INT, "30000", "group.share.record.lock.duration.ms",
         "How long a member holds a record before it is delivered again, unless the member renews the lock.",
         SECOND_MS, INT64_C(12) * HOUR_MS },
@@ -272,10 +279,13 @@ const struct group_option *group_option_find(struct slice name)
     return NULL;
 }
 
-int32_t group_option_feature_level(const struct group_option *option)
+int32_t group_value_feature_level(const struct group_option *option, const char *value)
 {
     static const char prefix[] = "streams.";
-    return strncmp(option->name, prefix, strlen(prefix)) == 0 ? FEATURE_LEVEL_5 : FEATURE_LEVEL_2;
+    bool is_new = strncmp(option->name, prefix, strlen(prefix)) == 0 ||
+                  strcmp(option->name, DURABLE_LOCKS) == 0 ||
+                  (strcmp(option->name, DELIVERY_LIMIT) == 0 && strcmp(value, "-1") == 0);
+    return is_new ? FEATURE_LEVEL_5 : FEATURE_LEVEL_2;
 }
 
 /* Integers and booleans are spelled as in topic settings. */
@@ -283,7 +293,11 @@ static enum status parse_plain(const struct group_option *o, struct slice input,
                                struct topic_value *out, struct err *err)
 {
     struct topic_option plain = { .name = o->name, .type = o->type, .min = o->min, .max = o->max };
-    return topic_value_parse(&plain, input, out, err);
+    enum status s = topic_value_parse(&plain, input, out, err);
+    if (s != STATUS_OK || strcmp(o->name, DELIVERY_LIMIT) != 0 || strcmp(out->text, "0") != 0)
+        return s;
+    err_set(err, "Invalid value '0' for %s: expected at least 1, or -1 for no limit.", o->name);
+    return STATUS_INVALID;
 }
 
 enum status group_value_parse(const struct group_option *option, struct slice input,
@@ -312,6 +326,7 @@ struct group_config group_config_default(void)
                            slice_of_text(rows[i].option.preset));
     c.consumer_session_timeout_ms = c.consumer_heartbeat_interval_ms = 0;
     c.streams.session_timeout_ms = c.streams.heartbeat_interval_ms = 0;
+    c.is_delivery_limit_set = c.is_isolation_set = false;
     return c;
 }
 
@@ -321,6 +336,7 @@ void group_config_apply(struct group_config *c, struct slice name, struct slice 
     struct topic_value parsed;
     if (option == NULL || group_value_parse(option, value, &parsed, NULL) != STATUS_OK) return;
     const struct row *row = row_of(option);
+    c->is_delivery_limit_set |= slice_equal_text(name, DELIVERY_LIMIT);
     if (row->set != NULL) {
         row->set(c, parsed.text);
     } else if (option->type == TOPIC_OPTION_BOOLEAN) {
@@ -365,7 +381,11 @@ int64_t group_config_backoff_ms(const struct group_config *c, int32_t attempt)
 {
     double backoff_ms = (double)c->retry_backoff_ms, max_ms = (double)c->retry_backoff_max_ms;
     if (c->retry_backoff_ms == 0) return 0;
-    for (int32_t i = 1; i < attempt && backoff_ms < max_ms; i++)
-        backoff_ms *= c->retry_backoff_multiplier;
+    /* By squaring, because without a delivery limit `attempt` reaches 32,767. */
+    double factor = c->retry_backoff_multiplier;
+    for (int32_t exponent = attempt - 1; exponent > 0 && backoff_ms < max_ms; exponent /= 2) {
+        if (exponent % 2 == 1) backoff_ms *= factor;
+        if (factor < max_ms) factor *= factor;
+    }
     return backoff_ms < max_ms ? (int64_t)backoff_ms : c->retry_backoff_max_ms;
 }

@@ -37,14 +37,16 @@ struct group_config {
     int64_t session_timeout_ms;
     int64_t heartbeat_interval_ms;
     int64_t record_lock_duration_ms;
-    int64_t delivery_count_limit;
-    int64_t max_record_locks; /* acquired records of the group in one partition */
+    int64_t delivery_count_limit; /* -1: none */
+    int64_t max_record_locks;     /* acquired records of the group in one partition */
     int64_t retry_backoff_ms, retry_backoff_max_ms;
     double retry_backoff_multiplier;
     enum share_offset_reset offset_reset;
     int64_t offset_reset_duration_ms;
     bool is_read_committed;
     bool is_renew_enabled;
+    bool has_durable_locks;
+    bool is_delivery_limit_set, is_isolation_set; /* a queue has other defaults for these */
     bool counts_delivery_on_close;
     bool is_ordered_by_key;
     bool copies_dead_letters; /* with the key, value and headers of the original */
@@ -65,8 +67,8 @@ size_t group_options_count(void);
 const struct group_option *group_option(size_t i);
 /* NULL if there is no such setting. */
 const struct group_option *group_option_find(struct slice name);
-/* The lowest feature level at which the setting can be stored. */
-int32_t group_option_feature_level(const struct group_option *option);
+/* The lowest feature level at which the setting can be stored with this parsed value. */
+int32_t group_value_feature_level(const struct group_option *option, const char *value);
 
 /* Gives the value as it is stored and reported. Returns INVALID with the reason in `err`. */
 enum status group_value_parse(const struct group_option *option, struct slice input,

@@ -95,6 +95,17 @@ static void get_ratio(const struct topic_config *c, struct topic_value *out)
     snprintf(out->text, sizeof out->text, "%g", c->min_cleanable_dirty_ratio);
 }
 
+static void set_queue_group(struct topic_config *c, const char *value)
+{
+    memset(c->queue_group, 0, sizeof c->queue_group); /* configs are compared with memcmp */
+    slice_to_text(slice_of_text(value), c->queue_group, sizeof c->queue_group);
+}
+
+static void get_queue_group(const struct topic_config *c, struct topic_value *out)
+{
+    snprintf(out->text, sizeof out->text, "%s", c->queue_group);
+}
+
 #define FIELD(name) .position = offsetof(struct topic_config, name)
 #define FOREVER "9223372036854775807"
 #define UPLOAD_TIMES                                                                               \
@@ -152,6 +163,9 @@ static const struct row rows[] = {
         .help = "Which subjects a validated key may use instead of TOPIC-key: "
                 "TopicRecordNameStrategy or RecordNameStrategy. The Java package is optional." },
       .choices = strategies, FIELD(key_strategy) },
+    { { TOPIC_QUEUE_GROUP, TOPIC_OPTION_STRING, "", NULL, TOPIC_OPTION_HONOURED,
+        .help = "Makes the topic a queue for SQS clients, which work it as this share group." },
+      .set = set_queue_group, .get = get_queue_group },
     { { TOPIC_VALUE_VALIDATION, TOPIC_OPTION_BOOLEAN, "false", NULL, TOPIC_OPTION_HONOURED,
         .help = "Whether each non-null value must name a schema of the subject TOPIC-value in "
                 "the built-in registry. Produce rejects any other with INVALID_RECORD." },
@@ -343,6 +357,16 @@ bool topic_option_is_validation(const struct topic_option *option)
            strstr(option->name, ".subject.name.strategy") != NULL;
 }
 
+bool topic_option_is_queue(const struct topic_option *option)
+{
+    return strncmp(option->name, "flotilla.queue.", strlen("flotilla.queue.")) == 0;
+}
+
+bool topic_option_is_unlisted(const struct topic_option *option)
+{
+    return topic_option_is_validation(option) || topic_option_is_queue(option);
+}
+
 bool topic_option_has_confluent_name(const struct topic_option *option)
 {
     return strncmp(option->name, "confluent.", strlen("confluent.")) == 0;
@@ -433,6 +457,13 @@ static bool parse_topic_name(const struct topic_value *v, struct err *expected)
     return false;
 }
 
+static bool parse_queue_group(const struct topic_value *v, struct err *expected)
+{
+    if (strlen(v->text) <= TOPIC_QUEUE_GROUP_BYTES_MAX) return true;
+    err_set(expected, "a group id of at most %d bytes", TOPIC_QUEUE_GROUP_BYTES_MAX);
+    return false;
+}
+
 /* Takes the next item, which may be empty, off a comma-separated list. */
 static bool list_next(struct slice *list, struct slice *item)
 {
@@ -511,6 +542,7 @@ static bool parse_text(const struct topic_option *o, struct topic_value *v, stru
     switch (o->type) {
     case TOPIC_OPTION_BOOLEAN: return parse_boolean(v, expected);
     case TOPIC_OPTION_STRING:
+        if (is_named(o, TOPIC_QUEUE_GROUP)) return parse_queue_group(v, expected);
         if (topic_option_is_staging(o)) return parse_topic_name(v, expected);
         if (row_of(o)->choices == strategies && strategy_index(v->text) >= 0) return true;
         return parse_choice(row_of(o)->choices, v, expected);
@@ -589,6 +621,7 @@ int32_t topic_value_feature_level(const struct topic_option *option, const char 
      * value has no effect. */
     struct topic_config c = topic_config_default();
     topic_config_apply(&c, slice_of_text(option->name), slice_of_text(value));
+    if (topic_option_is_queue(option)) return FEATURE_LEVEL_5;
     if (is_named(option, STAGING_DELIVER_PAUSED)) return FEATURE_LEVEL_5;
     if (c.key_strategy != SUBJECT_STRATEGY_TOPIC_NAME ||
         c.value_strategy != SUBJECT_STRATEGY_TOPIC_NAME)

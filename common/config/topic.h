@@ -20,6 +20,10 @@
 #define TOPIC_KEY_STRATEGY "flotilla.key.subject.name.strategy"
 #define TOPIC_VALUE_STRATEGY "flotilla.value.subject.name.strategy"
 
+#define TOPIC_QUEUE_GROUP "flotilla.queue.group"
+/* Every replica holds a copy of the id. */
+enum { TOPIC_QUEUE_GROUP_BYTES_MAX = 127 };
+
 /* How serializers name the subject of a key or a value. */
 enum subject_strategy {
     SUBJECT_STRATEGY_TOPIC_NAME,        /* TOPIC-key or TOPIC-value */
@@ -62,6 +66,7 @@ struct topic_config {
     bool deletes_on_disable;       /* remote.log.delete.on.disable */
     bool validates_keys, validates_values;
     enum subject_strategy key_strategy, value_strategy;
+    char queue_group[TOPIC_QUEUE_GROUP_BYTES_MAX + 1]; /* "": the topic is no queue */
 };
 
 /* The numbers are those of DescribeConfigs. */
@@ -108,8 +113,11 @@ const struct topic_option *topic_option_of_broker(struct slice broker_option);
 const struct topic_option *topic_option_of_inherited(struct slice row_name);
 /* Such a setting is reported only where it is set or requested by name, because tools that copy a
  * topic to Kafka send every reported setting. */
+bool topic_option_is_unlisted(const struct topic_option *option);
+/* The two kinds of unlisted settings. Those of queues need feature level 5. */
+bool topic_option_is_queue(const struct topic_option *option);
 bool topic_option_is_validation(const struct topic_option *option);
-/* Each of those settings also exists under Confluent's name. It is stored and reported under the name
+/* Each validation setting also exists under Confluent's name. It is stored and reported under the name
  * that was used, because tools such as Terraform read back what they have set. */
 bool topic_option_has_confluent_name(const struct topic_option *option);
 /* The same setting under its other name, or NULL. */

@@ -174,7 +174,7 @@ void throttle_complete(struct throttle *t, struct request *r, struct writer *res
 {
     if (t->timed == r) stop_timing(t);
     if (response == NULL || r->row == NULL) return;
-    if (r->row->key == API_FETCH || r->row->key == SHARE_FETCH)
+    if (r->row->key == API_FETCH || r->row->key == SHARE_FETCH || r->row->key == API_QUEUE)
         charge_if_limited(t, r, QUOTA_CONSUMER_BYTE_RATE, (double)response->size_bytes);
     request_fill_throttle_time(r, response);
 }

@@ -35,11 +35,11 @@ static struct admin_outcome add_change(struct admin_call *c,
     if (slice_is_null(s->value))
         return admin_fail(c, KAFKA_INVALID_REQUEST,
                           "A config value is null. Use DELETE to restore the default.");
-    int32_t level = store_facts(metadata_group_store(c->controller->metadata))->feature_level;
-    if (feature_level_require(level, group_option_feature_level(option), option->name, &err) !=
-        STATUS_OK)
-        return admin_fail(c, KAFKA_INVALID_CONFIG, "%s", err.text);
     if (group_value_parse(option, s->value, &value, &err) != STATUS_OK)
+        return admin_fail(c, KAFKA_INVALID_CONFIG, "%s", err.text);
+    int32_t level = store_facts(metadata_group_store(c->controller->metadata))->feature_level;
+    if (feature_level_require(level, group_value_feature_level(option, value.text), option->name,
+                              &err) != STATUS_OK)
         return admin_fail(c, KAFKA_INVALID_CONFIG, "%s", err.text);
     const char *stored = arena_text(c->arena, slice_of_text(value.text));
     if (stored == NULL) return admin_out_of_memory();

@@ -73,7 +73,7 @@ const char *topic_settings_effective(const struct topic_settings *s,
 
 bool topic_settings_is_listed(const struct topic_settings *s, const struct topic_option *option)
 {
-    return !topic_option_is_validation(option) || s->topic[index_of(option)] != NULL;
+    return !topic_option_is_unlisted(option) || s->topic[index_of(option)] != NULL;
 }
 
 struct topic_config topic_settings_config(const struct topic_settings *s)

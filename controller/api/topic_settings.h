@@ -36,7 +36,7 @@ const char *topic_settings_value(const struct topic_settings *s, const struct to
 const char *topic_settings_effective(const struct topic_settings *s,
                                      const struct topic_option *option, struct topic_traits topic,
                                      enum setting_source *source);
-/* Whether a description of all settings has this one. See topic_option_is_validation. */
+/* Whether a description of all settings has this one. See topic_option_is_unlisted. */
 bool topic_settings_is_listed(const struct topic_settings *s, const struct topic_option *option);
 struct topic_config topic_settings_config(const struct topic_settings *s);
 
