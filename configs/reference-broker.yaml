@@ -225,6 +225,23 @@ http_token_file: ""
 # Allowed: true or false.
 http_insecure: false
 
+# Address on which the broker serves the REST routes and Amazon SQS's protocol, usually port
+# 8082. It uses HTTPS if http_tls is set, and requires a login if any listener has
+# authentication. Empty turns the server off.
+# Allowed: HOST:PORT, as in 10.0.0.1:9092 or "[::1]:9092".
+http_api.listen: ""
+
+# Comma-separated domain names under which clients may read from an HTTP API that has no
+# authentication. IP addresses, names without a dot and advertised hosts are always accepted.
+# Other names are rejected, to keep web pages out.
+# Allowed: text of 0 to 511 bytes.
+http_api.hosts: ""
+
+# Connections that the HTTP API accepts. Each has a thread. Three quarters of them may wait in
+# long polls.
+# Allowed: 4 to 20000.
+http_api.max_connections: 2000
+
 # Lowest severity of the log lines that are written to standard error. SIGHUP and flotilla
 # cluster log-level change it at run time.
 # Allowed: debug, info, warn or error.

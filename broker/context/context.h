@@ -55,6 +55,8 @@ struct broker {
     struct offsets_loader *offsets_loader;
     struct tiering_service *tiering;
     struct tiering_heartbeat *tiering_heartbeat; /* NULL without a bucket */
+    struct gateway *gateway;                     /* of the HTTP API */
+    struct http_api_server *http_api_server;     /* main.c's; NULL without http_api.listen */
     struct topic_traffic *traffic;
     struct topic_schemas *topic_schemas;
     struct txn_verifier *txn_verifier; /* reaches the transaction coordinators, for Produce */

@@ -22,6 +22,9 @@ enum {
      * and many calls to an unavailable partition cost little. */
     CHECK_MIN_MS = 5,
     CHECK_MAX_MS = 250,
+    OLD_LEADER_GRACE_MS = 3000,
+    LONG_POLL_CHECK_MS = 1000,
+    LONG_POLL_RESEND_MS = 5000,
     MESSAGE_ROWS_MAX = 1024,
     MESSAGE_BYTES_ENOUGH = 1 << 20,
 };
@@ -217,6 +220,26 @@ static struct leader_route find_route(const struct leader_call *call)
     return route;
 }
 
+/* A leader that hands over cleanly still replies, but its successor's announcement can come first. */
+static bool awaits_old_leader(const struct leader_call *call, uint64_t now_ms)
+{
+    const struct leader_channel *ch = call->channel;
+    if (call->pace != LEADER_CALL_CAUTIOUS || call->route.broker < 0) return false;
+    return now_ms - call->sent_ms < OLD_LEADER_GRACE_MS &&
+           (call->route.broker == ch->opts.self || link_to(ch, call->route.broker) != NULL);
+}
+
+static void schedule_check(struct leader_call *call)
+{
+    struct env *env = call->channel->opts.env;
+    uint64_t pause_ms = (env_now_ms(env) - call->started_ms) / 4;
+    if (pause_ms < CHECK_MIN_MS) pause_ms = CHECK_MIN_MS;
+    if (pause_ms > CHECK_MAX_MS) pause_ms = CHECK_MAX_MS;
+    if (call->pace == LEADER_CALL_LONG_POLL && call->route.broker >= 0)
+        pause_ms = LONG_POLL_CHECK_MS;
+    env_timer_start(env, &call->timer, call->channel->is_ended ? 0 : pause_ms, on_check);
+}
+
 static void send_if_due(struct leader_call *call)
 {
     struct leader_channel *ch = call->channel;
@@ -224,7 +247,9 @@ static void send_if_due(struct leader_call *call)
     uint64_t now_ms = env_now_ms(ch->opts.env);
     bool is_same = route.broker == call->route.broker && route.term == call->route.term &&
                    route.link_generation == call->route.link_generation;
-    if (route.broker < 0 || (is_same && now_ms - call->sent_ms < RESEND_MS)) return;
+    uint64_t resend_ms = call->pace == LEADER_CALL_LONG_POLL ? LONG_POLL_RESEND_MS : RESEND_MS;
+    if (route.broker < 0 || (is_same && now_ms - call->sent_ms < resend_ms)) return;
+    if (route.broker != call->route.broker && awaits_old_leader(call, now_ms)) return;
     call->route = route;
     call->sent_ms = now_ms;
     row_queue(ch, route.broker, buf_ref(call->body))->call = (struct leader_calls_call){
@@ -246,7 +271,7 @@ void leader_call_start(struct leader_channel *ch, struct leader_call *call, stru
     call->timer = (struct env_timer){ 0 };
     HASH_ADD(hh, ch->calls, id, sizeof call->id, call);
     if (!ch->is_ended) send_if_due(call);
-    env_timer_start(ch->opts.env, &call->timer, ch->is_ended ? 0 : CHECK_MIN_MS, on_check);
+    schedule_check(call);
 }
 
 void leader_call_cancel(struct leader_call *call)
@@ -287,10 +312,7 @@ static void on_check(struct env_timer *t)
         return;
     }
     send_if_due(call);
-    uint64_t pause_ms = age_ms / 4;
-    if (pause_ms < CHECK_MIN_MS) pause_ms = CHECK_MIN_MS;
-    if (pause_ms > CHECK_MAX_MS) pause_ms = CHECK_MAX_MS;
-    env_timer_start(ch->opts.env, &call->timer, pause_ms, on_check);
+    schedule_check(call);
 }
 
 /* ---- receiving ---- */
@@ -338,7 +360,7 @@ static void deliver_call(struct leader_channel *ch, int32_t from,
     bool is_served =
         call->kind >= 0 && call->kind < LEADER_CALL_KINDS && ch->served[call->kind].handler != NULL;
     struct partition *p = led_here(ch, known_partition(ch, call->topic_id, call->partition));
-    if (p == NULL || !is_served) {
+    if ((p == NULL && call->kind != LEADER_CALL_GATEWAY) || !is_served) {
         queue_reply(caller, LEADER_REPLY_RETRY, NULL);
         return;
     }
@@ -354,10 +376,12 @@ static void deliver_reply(struct leader_channel *ch, const struct leader_calls_r
     struct leader_call *call;
     HASH_FIND(hh, ch->calls, &reply->id, sizeof reply->id, call);
     if (call == NULL) return;
-    if (reply->error_code == LEADER_REPLY_RETRY)
+    if (reply->error_code == LEADER_REPLY_RETRY) {
         call->route = no_route;
-    else
+        if (call->pace == LEADER_CALL_LONG_POLL) schedule_check(call);
+    } else {
         call_finish(call, (enum kafka_error)reply->error_code, reply->body);
+    }
 }
 
 static void send_on(struct link *link, const struct leader_calls_request *q)

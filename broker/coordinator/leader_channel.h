@@ -26,7 +26,9 @@ enum leader_call_kind {
     LEADER_CALL_SHARE = 3,              /* struct share_call */
     LEADER_CALL_HIGH_WATERMARK = 4,     /* empty; the reply is an int64. Feature level 3. */
     LEADER_CALL_UPLOAD_PROGRESS = 5,    /* struct upload_progress_call. Feature level 4. */
-    LEADER_CALL_COPY_END = 6, /* empty; the reply is a staging_copy_end. Feature level 5. */
+    LEADER_CALL_COPY_END = 6,       /* empty; the reply is a staging_copy_end. Feature level 5. */
+    LEADER_CALL_GATEWAY = 7,        /* struct relay_request. Feature level 5. */
+    LEADER_CALL_GATEWAY_CANCEL = 8, /* the uint64 id of such a call. Feature level 5. */
     LEADER_CALL_KINDS
 };
 
@@ -48,8 +50,16 @@ void leader_channel_receive(struct leader_channel *ch, struct request *take_r);
 
 /* ---- calling ---- */
 
+enum leader_call_pace {
+    LEADER_CALL_EAGER, /* goes to a new leader at once */
+    /* A second execution would be visible, so the old leader first gets some time to reply. */
+    LEADER_CALL_CAUTIOUS,
+    LEADER_CALL_LONG_POLL, /* a late reply is normal, so it is checked and sent again rarely */
+};
+
 struct leader_call {
     enum leader_call_kind kind;
+    enum leader_call_pace pace;
     struct uuid topic_id;
     int32_t partition;
     uint64_t timeout_ms; /* 0: none */
@@ -60,9 +70,9 @@ struct leader_call {
      * gets the handler's reply, which is valid during the callback, or else REQUEST_TIMED_OUT, or
      * UNKNOWN_TOPIC_ID if the topic was deleted. */
     void (*cb)(struct leader_call *call, enum kafka_error error, struct slice reply);
+    uint64_t id; /* set by leader_call_start; the handler sees it in struct leader_caller */
     /* private */
     struct leader_channel *channel;
-    uint64_t id;
     struct buf *body;
     uint64_t started_ms, sent_ms;
     struct leader_route {
@@ -88,7 +98,8 @@ struct leader_caller {
 };
 
 /* Gets a call to a partition that this broker leads, and calls leader_reply exactly once, at once
- * or later. The body is valid only until it returns. */
+ * or later. The body is valid only until it returns. LEADER_CALL_GATEWAY also arrives after
+ * the leadership has gone, with `p` NULL, because its handler may know the call's outcome. */
 typedef void leader_handler(void *owner, struct partition *p, struct slice body,
                             struct leader_caller caller);
 

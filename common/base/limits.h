@@ -128,6 +128,18 @@
 /* Calls from other brokers to the partition leaders of this one that have no reply yet. More are
  * dropped, and their senders retry. */
 #define LIMIT_LEADER_CALLS 65536
+/* The body of a request to the HTTP API, which leaves room for 1 MiB of escaped text. More: 413. */
+#define LIMIT_HTTP_API_BODY_BYTES MIB(4)
+/* Records in one request or response of the REST routes. More: 422, or a shorter response. */
+#define LIMIT_HTTP_API_RECORDS 10000
+/* A batch that the HTTP API reads, before and after decompression. More: 422. */
+#define LIMIT_HTTP_API_BATCH_BYTES MIB(16)
+/* What the HTTP API's requests on one broker take while they are served. More: 503. */
+#define LIMIT_HTTP_API_MEMORY_BYTES MIB(256)
+/* Replies that a leader keeps for repeated calls of the HTTP API. More: the oldest are dropped. */
+#define LIMIT_HTTP_API_REPLIES_BYTES MIB(32)
+/* Calls of the HTTP API that one broker serves as a leader. Waits may take half. More: 503. */
+#define LIMIT_HTTP_API_CALLS 32768
 /* host:port text */
 #define LIMIT_ADDRESS 272
 

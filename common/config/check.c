@@ -53,6 +53,12 @@ static size_t collect_bound(struct config *c, struct bound out[BOUND_MAX])
                                        listener_remedy(s, &all->item[i]) };
         out[n++] =
             (struct bound){ config_slot_named(c, "http"), &c->values.broker.http, http_remedy(s) };
+        const struct config_http_api *api = &c->values.broker.http_api;
+        bool is_secure = s->http_tls.enabled && api->authentication != 0;
+        if (config_address_is_set(&api->listen))
+            out[n++] =
+                (struct bound){ config_slot_named(c, "http_api.listen"), &api->listen,
+                                is_secure ? NULL : "set http_tls and a listener's authentication" };
     } else {
         out[n++] = (struct bound){ config_slot_named(c, "listen"), &c->values.controller.listen,
                                    cluster_remedy(s) };

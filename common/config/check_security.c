@@ -165,6 +165,19 @@ static bool complete_listener(struct config *c, int i, struct err *err)
            refuse(c, authentication, "mtls needs the listener's tls.client_ca, or tls.ca", err);
 }
 
+/* The HTTP API has no setting of its own for this, so it cannot be a way around a login. */
+static bool complete_http_api(struct config *c, struct err *err)
+{
+    struct config_broker *b = &c->values.broker;
+    for (size_t i = 0; i < b->listeners.count; i++)
+        b->http_api.authentication |= b->listeners.item[i].authentication;
+    if (!config_address_is_set(&b->http_api.listen) || b->http_api.authentication == 0 ||
+        b->security.http_tls.enabled || config_address_is_loopback(&b->http_api.listen))
+        return true;
+    return refuse(c, config_slot_named(c, "http_api.listen"),
+                  "its clients send credentials, so it needs http_tls or a loopback address", err);
+}
+
 static bool complete_listeners(struct config *c, bool *authenticates, struct err *err)
 {
     const struct config_listeners *all = &c->values.broker.listeners;
@@ -172,7 +185,7 @@ static bool complete_listeners(struct config *c, bool *authenticates, struct err
         if (!complete_listener(c, (int)i, err)) return false;
         *authenticates |= all->item[i].authentication != 0;
     }
-    return true;
+    return complete_http_api(c, err);
 }
 
 static bool complete_controller_port(struct config *c, bool *authenticates, struct err *err)

@@ -75,6 +75,13 @@ enum config_sync { CONFIG_SYNC_AUTO, CONFIG_SYNC_FILE, CONFIG_SYNC_FILESYSTEM };
 /* A limit that is none: log.retention.ms, log.retention.bytes. */
 #define CONFIG_UNLIMITED (-1)
 
+struct config_http_api {
+    struct config_address listen;
+    char hosts[CONFIG_TEXT_SIZE];
+    int32_t max_connections;
+    unsigned authentication; /* derived: the methods of all Kafka listeners; 0 = anonymous */
+};
+
 struct config_broker {
     int32_t node_id;
     char data[CONFIG_TEXT_SIZE];
@@ -85,6 +92,7 @@ struct config_broker {
     struct config_networks allow;
     bool insecure;
     struct config_address http;
+    struct config_http_api http_api;
     enum trace_level log_level;
     enum trace_format log_format;
     enum config_sync sync;

@@ -223,6 +223,18 @@ const struct config_option config_options[] = {
       .help =
           "Allow the HTTP server to bind to an address other than loopback without http_tls and "
           "http_token_file. Anyone who can reach it can then read the metrics." },
+    { "http_api.listen", CONFIG_ADDRESS, .preset = "", OF_BROKER(http_api.listen),
+      .help = "Address on which the broker serves the REST routes and Amazon SQS's protocol, "
+              "usually port 8082. It uses HTTPS if http_tls is set, and requires a login if any "
+              "listener has authentication. Empty turns the server off." },
+    { "http_api.hosts", OPTIONAL_TEXT, OF_BROKER(http_api.hosts),
+      .help = "Comma-separated domain names under which clients may read from an HTTP API that "
+              "has no authentication. IP addresses, names without a dot and advertised hosts are "
+              "always accepted. Other names are rejected, to keep web pages out." },
+    { "http_api.max_connections", CONFIG_INT, 4, 20000, .preset = "2000",
+      OF_BROKER(http_api.max_connections),
+      .help = "Connections that the HTTP API accepts. Each has a thread. Three quarters of them "
+              "may wait in long polls." },
     { "console", CONFIG_BOOL, .preset = "true", OF_CONTROLLER(console),
       .help = "Serve the web console at /console/ on the http address." },
     { "console_hosts", OPTIONAL_TEXT, OF_CONTROLLER(console_hosts),

@@ -147,6 +147,7 @@ static enum status check_machine(struct env *env, enum config_program program,
         for (size_t i = 0; i < b->listeners.count; i++)
             check_address(program, &b->listeners.item[i].bind);
         check_address(program, &b->http);
+        check_address(program, &b->http_api.listen);
     } else {
         const struct config_controller *c = config_controller(config);
         data = c->data;
@@ -171,9 +172,10 @@ bool check_files(enum config_program program, const struct config *config)
     struct err err;
     enum status s = check_tls(env, program, config, &err);
     if (s == STATUS_OK) s = check_machine(env, program, config, &err);
-    bool has_registry = program == CONFIG_CONTROLLER &&
-                        config_address_is_set(&config_controller(config)->schema_registry.listen);
-    if (s == STATUS_OK && (config_address_is_set(http) || has_registry))
+    const struct config_address *api = program == CONFIG_BROKER
+                                           ? &config_broker(config)->http_api.listen
+                                           : &config_controller(config)->schema_registry.listen;
+    if (s == STATUS_OK && (config_address_is_set(http) || config_address_is_set(api)))
         s = check_http(env, security, &err);
     if (s == STATUS_OK && security->oauth.jwks[0] != '\0')
         s = oauth_check(env, security->oauth.jwks, security->oauth.jwks_ca, &err);

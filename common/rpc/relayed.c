@@ -1,5 +1,6 @@
 #include "common/rpc/relayed.h"
 
+#include "common/rpc/throttle.h"
 #include "common/security/audit.h"
 #include "proto/gen/api.h"
 #include "proto/status_code.h"
@@ -108,10 +109,16 @@ void relayed_start(struct relayed *r, const struct relay_request *q)
     }
     struct request_header header = { .api_key = q->api_key,
                                      .api_version = q->api_version,
-                                     .client_id = slice_of_text(CLIENT_ID) };
+                                     .client_id = slice_of_text(r->client_id != NULL ? r->client_id
+                                                                                     : CLIENT_ID) };
     const struct api_row *row = service_client_row(r->service, &header);
     if (row == NULL || needs_connection(q->api_key)) {
         finish(r, STATUS_UNSUPPORTED_VERSION, "this API or version cannot be relayed to this node");
+        return;
+    }
+    if (r->rejects_debtors && throttle_debt_us(service_throttle(r->service), &r->caller.principal,
+                                               &header) > THROTTLE_US_MAX) {
+        finish(r, STATUS_BUSY, "the user is over a quota");
         return;
     }
     r->client = (struct forwarded_client){

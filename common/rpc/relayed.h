@@ -1,4 +1,5 @@
-/* Serves a request that a controller makes for a user of the web console (control API Relay).
+/* Serves a request that a controller makes for a user of the web console (control API Relay), or
+ * that a broker makes for a client of the HTTP API.
  *
  * The request goes to its ordinary handler, with the user's principal and address, so the same ACL
  * checks and quotas apply as on a connection of that user. The response comes back to a callback.
@@ -17,7 +18,10 @@ struct relayed {
     struct env *env;
     struct service *service;
     enum listener_kind kind;
-    const char *listener; /* whose addresses a response names; outlives the request */
+    const char *listener;  /* whose addresses a response names; outlives the request */
+    const char *client_id; /* static; NULL means the console's */
+    /* Fails with STATUS_BUSY while the user owes a quota more time than a response is held back. */
+    bool rejects_debtors;
     /* Runs exactly once, never from inside relayed_start. With STATUS_OK, `body` is the response
      * without its header, and is borrowed. Otherwise `text` says what failed. */
     void (*cb)(struct relayed *r, enum status result, struct piece body, const char *text);

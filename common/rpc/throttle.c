@@ -138,6 +138,22 @@ static void charge_if_limited(struct throttle *t, struct request *r, enum quota_
     if (find_usage(t, r, kind, &usage)) charge(t, r, &usage, amount);
 }
 
+static uint64_t debt_us(struct throttle *t, const struct request *r, enum quota_kind kind)
+{
+    struct quota_usage usage;
+    return find_usage(t, r, kind, &usage) ? quota_meter_charge_us(t->meter, &usage, 0) : 0;
+}
+
+uint64_t throttle_debt_us(struct throttle *t, const struct principal *principal,
+                          const struct request_header *header)
+{
+    struct request r = { .principal = *principal, .header = *header };
+    uint64_t time_us = debt_us(t, &r, QUOTA_REQUEST_PERCENTAGE), bytes_us = 0;
+    if (header->api_key == API_PRODUCE) bytes_us = debt_us(t, &r, QUOTA_PRODUCER_BYTE_RATE);
+    if (header->api_key == API_FETCH) bytes_us = debt_us(t, &r, QUOTA_CONSUMER_BYTE_RATE);
+    return time_us > bytes_us ? time_us : bytes_us;
+}
+
 static bool is_exempt_from_time(int16_t api_key)
 {
     return api_key == API_HEARTBEAT || api_key == API_CONSUMER_GROUP_HEARTBEAT ||

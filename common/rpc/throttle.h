@@ -40,6 +40,9 @@ void throttle_free(struct throttle *t);
 void throttle_set_quotas(struct throttle *t, const struct quota_table *quotas);
 /* Whether connection_creation_rate allows a new connection from this address. */
 bool throttle_accepts(struct throttle *t, const struct env_ip *ip);
+/* How long a connection of this client would stay muted before a request of that API. */
+uint64_t throttle_debt_us(struct throttle *t, const struct principal *principal,
+                          const struct request_header *header);
 /* Calls the request's handler, and charges its bytes and time. */
 void throttle_run(struct throttle *t, struct request *take_r);
 /* Call it when a request is completed; `response` is NULL if it has none. */

@@ -3,9 +3,9 @@
 #ifndef FLOTILLA_CONTROLLER_CONSOLE_RUNNER_H
 #define FLOTILLA_CONTROLLER_CONSOLE_RUNNER_H
 
+#include "common/bridge/bridge.h"
 #include "common/net/http_site.h"
 #include "common/security/authorizer.h"
-#include "controller/bridge/bridge.h"
 #include "controller/console/actions.h"
 #include "controller/context/context.h"
 

@@ -7,8 +7,8 @@
 
 #include <jansson.h>
 
+#include "common/bridge/bridge.h"
 #include "common/net/http_site.h"
-#include "controller/bridge/bridge.h"
 #include "controller/context/context.h"
 
 struct sign_in;

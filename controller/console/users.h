@@ -3,8 +3,8 @@
 #ifndef FLOTILLA_CONTROLLER_CONSOLE_USERS_H
 #define FLOTILLA_CONTROLLER_CONSOLE_USERS_H
 
+#include "common/bridge/bridge.h"
 #include "common/security/authorizer.h"
-#include "controller/bridge/bridge.h"
 #include "controller/context/context.h"
 
 struct users {

@@ -6,11 +6,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "common/base/slice.h"
+#include "proto/key_partition.h"
 
-uint32_t murmur2(struct slice bytes);
-/* partitions > 0 */
-int32_t partition_of_key(struct slice key, uint32_t partitions);
 /* Splits at the first separator; without one in the line, or with an empty separator, the key
  * is null. */
 void line_split(struct slice line, struct slice separator, struct slice *key, struct slice *value);

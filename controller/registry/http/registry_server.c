@@ -5,12 +5,12 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "common/bridge/bridge.h"
 #include "common/net/http.h"
+#include "common/rpc/http_login.h"
 #include "common/security/access.h"
 #include "controller/api/registry_route.h"
-#include "controller/bridge/bridge.h"
 #include "controller/console/origin.h"
-#include "controller/registry/http/http_login.h"
 
 enum { IDLE_TIMEOUT_S = 60, BUFFER_BYTES_MAX = 128 << 20 };
 
@@ -128,7 +128,11 @@ static void start(struct bridge_call *call)
     struct exchange *x = CONTAINER_OF(call, struct exchange, call);
     struct controller *c = x->server->controller;
     x->login = (struct http_login){
-        .env = c->env, .service = c->node.service, .ip = &x->request->ip, .cb = on_login
+        .env = c->env,
+        .service = c->node.service,
+        .ip = &x->request->ip,
+        .listener = "schema_registry",
+        .cb = on_login,
     };
     if (checks_credentials(x))
         http_login_start(&x->login, x->authorization);

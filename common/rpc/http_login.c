@@ -1,4 +1,4 @@
-#include "controller/registry/http/http_login.h"
+#include "common/rpc/http_login.h"
 
 #include <openssl/evp.h>
 #include <stdio.h>
@@ -36,16 +36,17 @@ static void on_step(void *arg, const struct sasl_step *step)
 {
     struct http_login *login = arg;
     login->principal = step->principal;
-    audit_record(service_audit(login->service),
-                 &(struct audit_event){
-                     .kind = AUDIT_AUTHENTICATION,
-                     .outcome = step->result == SASL_SUCCESS ? AUDIT_SUCCESS : AUDIT_FAILURE,
-                     .principal = &login->principal,
-                     .ip = login->ip,
-                     .listener = "schema_registry",
-                     .mechanism = auth_method_name(login->method),
-                     .detail = step->reason,
-                 });
+    if (step->result != SASL_SUCCESS || !login->is_success_quiet)
+        audit_record(service_audit(login->service),
+                     &(struct audit_event){
+                         .kind = AUDIT_AUTHENTICATION,
+                         .outcome = step->result == SASL_SUCCESS ? AUDIT_SUCCESS : AUDIT_FAILURE,
+                         .principal = &login->principal,
+                         .ip = login->ip,
+                         .listener = login->listener,
+                         .mechanism = auth_method_name(login->method),
+                         .detail = step->reason,
+                     });
     finish(login, step->result);
 }
 

@@ -1,4 +1,4 @@
-#include "controller/bridge/bridge.h"
+#include "common/bridge/bridge.h"
 
 #include <pthread.h>
 #include <stdlib.h>

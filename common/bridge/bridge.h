@@ -1,8 +1,8 @@
-/* Lets an HTTP thread run an asynchronous operation on the controller's event loop and wait for it.
+/* Lets an HTTP thread run an asynchronous operation on the event loop and wait for it.
  *
  * Each HTTP site owns one. bridge_run is for the HTTP threads; everything else runs on the loop. */
-#ifndef FLOTILLA_CONTROLLER_BRIDGE_BRIDGE_H
-#define FLOTILLA_CONTROLLER_BRIDGE_BRIDGE_H
+#ifndef FLOTILLA_BRIDGE_BRIDGE_H
+#define FLOTILLA_BRIDGE_BRIDGE_H
 
 #include <pthread.h>
 

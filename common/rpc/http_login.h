@@ -3,8 +3,8 @@
  * cache of checked passwords, their delays after failures and `deny_principals`.
  *
  * Used only on the event loop. The struct stays in place until the callback. */
-#ifndef FLOTILLA_CONTROLLER_REGISTRY_HTTP_HTTP_LOGIN_H
-#define FLOTILLA_CONTROLLER_REGISTRY_HTTP_HTTP_LOGIN_H
+#ifndef FLOTILLA_RPC_HTTP_LOGIN_H
+#define FLOTILLA_RPC_HTTP_LOGIN_H
 
 #include "common/rpc/service.h"
 #include "common/security/sasl_server.h"
@@ -13,11 +13,13 @@ struct http_login {
     struct env *env;
     struct service *service;
     const struct env_ip *ip;
+    const char *listener;  /* for the audit log */
+    bool is_success_quiet; /* the caller audits successful logins itself */
     /* Runs exactly once, never from inside a function of this file, and never with SASL_CONTINUE. */
     void (*cb)(struct http_login *login, enum sasl_result result);
     struct principal principal; /* with SASL_SUCCESS */
-    /* private */
     enum auth_method method;
+    /* private */
     struct sasl_server *server;
     char *token_message;
     struct env_timer deadline;
