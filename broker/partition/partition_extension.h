@@ -83,7 +83,8 @@ struct extension_type {
      * purge rewrites a segment, so internal entries stay readable while their segment exists. */
     bool replaces_retention;
 
-    const struct remote_log *remote_log; /* only for EXTENSION_TIERING */
+    const struct remote_log *remote_log;       /* only for EXTENSION_TIERING */
+    const struct queue_readers *queue_readers; /* only for EXTENSION_SHARE; see partition_queue.h */
 };
 
 /* Call it before the shard's first partition is created. `owner` is passed to `create`. */

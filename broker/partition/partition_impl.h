@@ -61,7 +61,8 @@ struct partition {
     struct partition_trim retention; /* its own */
     bool is_retaining;
     struct cleaning_state cleaning;
-    size_t holds; /* operations that will still look at it; freed with the last */
+    struct backlog_meter *backlog; /* NULL unless the topic is a queue with a size limit */
+    size_t holds;                  /* operations that will still look at it; freed with the last */
     bool is_freed;
     char *stopped_why; /* NULL while it runs */
 };
@@ -140,6 +141,16 @@ void insync_fail_all(struct partition *p, enum status why);
 void producers_enforce_budget(struct partition_shard *shard);
 /* partition_clean.c: any replica has applied a new log start offset */
 void partition_after_trim(struct partition *p);
+/* The segments, after the objects that retention counts. The caller frees them. */
+struct rlog_segment_facts *partition_retained_segments(const struct partition *p, size_t *n);
+/* partition_queue.c */
+/* Call it before the high watermark passes the batch. */
+void queue_count_batch(struct partition *p, const struct entry *e);
+/* DISK_FULL, with a reason, if the backlog has no room for the batch. */
+enum status queue_admit(struct partition *p, struct partition_append *a);
+/* These two call the functions of struct queue_readers. */
+uint64_t queue_first_unfinished_offset(struct partition *p);
+void queue_on_retention_check(struct partition *p, uint64_t deletable_offset);
 /* partition_state.c: the machine's functions about state files */
 void partition_checkpoint(void *machine, struct state_checkpoint *op);
 void partition_export_state(void *machine, struct state_export *op);

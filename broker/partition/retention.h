@@ -5,6 +5,9 @@
 #include "common/config/topic.h"
 #include "common/storage/rlog.h"
 
+/* What a segment counts towards retention.bytes. */
+uint64_t retention_segment_bytes(const struct rlog_segment_facts *s);
+
 /* Whole segments go, oldest first, never the last one and nothing at or above the last stable offset: by
  * time, when a segment's newest record is older than retention_ms; by size, while what is left is
  * still above retention_bytes. Returns the offset at which the log should start: log_start_offset if

@@ -166,6 +166,11 @@ static const struct row rows[] = {
     { { TOPIC_QUEUE_GROUP, TOPIC_OPTION_STRING, "", NULL, TOPIC_OPTION_HONOURED,
         .help = "Makes the topic a queue for SQS clients, which work it as this share group." },
       .set = set_queue_group, .get = get_queue_group },
+    { { TOPIC_QUEUE_RETENTION, TOPIC_OPTION_BOOLEAN, "false", NULL, TOPIC_OPTION_HONOURED,
+        .help = "Keeps each record until every share group has finished it, and deletes it soon after. "
+                "retention.ms then deletes nothing, and retention.bytes rejects new records. Consumer "
+                "groups hold no record back." },
+      FIELD(has_queue_retention) },
     { { TOPIC_VALUE_VALIDATION, TOPIC_OPTION_BOOLEAN, "false", NULL, TOPIC_OPTION_HONOURED,
         .help = "Whether each non-null value must name a schema of the subject TOPIC-value in "
                 "the built-in registry. Produce rejects any other with INVALID_RECORD." },
@@ -697,6 +702,12 @@ void topic_config_apply(struct topic_config *c, struct slice name, struct slice 
 
 enum status topic_config_check(const struct topic_config *c, struct err *err)
 {
+    if (c->has_queue_retention && c->is_compacted) {
+        err_set(
+            err, TOPIC_QUEUE_RETENTION
+            "=true needs cleanup.policy=delete, because compaction would remove unfinished records.");
+        return STATUS_INVALID;
+    }
     if (c->min_compaction_lag_ms <= c->max_compaction_lag_ms) return STATUS_OK;
     err_set(err,
             "min.compaction.lag.ms (%" PRId64 ") must not exceed max.compaction.lag.ms (%" PRId64

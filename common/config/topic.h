@@ -15,6 +15,7 @@
 #include "common/base/slice.h"
 #include "common/base/status.h"
 
+#define TOPIC_QUEUE_RETENTION "flotilla.queue.retention"
 #define TOPIC_KEY_VALIDATION "flotilla.key.schema.validation"
 #define TOPIC_VALUE_VALIDATION "flotilla.value.schema.validation"
 #define TOPIC_KEY_STRATEGY "flotilla.key.subject.name.strategy"
@@ -61,6 +62,7 @@ struct topic_config {
     bool is_log_append_time;       /* message.timestamp.type */
     bool is_deleted, is_compacted; /* cleanup.policy */
     bool is_dead_letter_topic;     /* errors.deadletterqueue.group.enable */
+    bool has_queue_retention;      /* flotilla.queue.retention */
     bool is_tiered;                /* remote.storage.enable */
     bool is_upload_disabled;       /* remote.log.copy.disable */
     bool deletes_on_disable;       /* remote.log.delete.on.disable */

@@ -10,8 +10,9 @@
 #include "common/config/topic.h"
 
 struct topic_traits {
-    struct uuid topic_id; /* zero for any ordinary topic */
-    int32_t voters;       /* of its partition with the most; 0 if unknown */
+    struct uuid topic_id;         /* zero for any ordinary topic */
+    int32_t voters;               /* of its partition with the most; 0 if unknown */
+    bool is_uploaded_with_target; /* a staging topic whose target is tiered */
 };
 
 /* Returns false if `inherited` is in force as it is. */

@@ -26,6 +26,7 @@ bool health_evaluate(struct cluster_status_response *s, enum health_page page, s
         health_of_certificates(&ps, s);
         health_of_topics(&ps, s);
         health_of_groups(&ps, s);
+        health_of_queues(&ps, s);
         health_of_mirrors(&ps, s);
         health_of_bucket(&ps, s);
     }

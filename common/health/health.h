@@ -28,6 +28,7 @@ void health_of_listeners(struct problems *ps, const struct cluster_status_respon
 void health_of_certificates(struct problems *ps, const struct cluster_status_response *s);
 void health_of_topics(struct problems *ps, const struct cluster_status_response *s);
 void health_of_groups(struct problems *ps, const struct cluster_status_response *s);
+void health_of_queues(struct problems *ps, const struct cluster_status_response *s);
 void health_of_mirrors(struct problems *ps, const struct cluster_status_response *s);
 void health_of_bucket(struct problems *ps, const struct cluster_status_response *s);
 void health_of_partitions(struct problems *ps, const struct cluster_status_response *s);

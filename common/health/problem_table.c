@@ -279,6 +279,35 @@ static const struct problem_row rows[PROBLEM_CODES] = {
         .remedy = "Correct what the message names, and start the application again.",
         .page = "reference/streams-groups.md",
     },
+    [PROBLEM_QUEUE_FULL] = {
+        "queue_full", PROBLEM_SEVERITY_WARNING, "topic",
+        .meaning = "A topic with queue retention rejects new records, because the backlog of a "
+                   "partition has reached `retention.bytes`.",
+        .remedy = "Add workers, raise the limit, or remove a share group that is no longer used.",
+        .page = "reference/queue-retention.md",
+    },
+    [PROBLEM_QUEUE_ABANDONED] = {
+        "queue_abandoned", PROBLEM_SEVERITY_WARNING, "topic",
+        .meaning = "A topic with queue retention keeps records beyond `retention.ms` or on a low "
+                   "disk, because a share group makes no progress or none exists.",
+        .remedy = "Start the group's workers, or remove the group from the topic.",
+        .page = "reference/queue-retention.md",
+    },
+    [PROBLEM_QUEUE_RECORDS_EXPIRED] = {
+        "queue_records_expired", PROBLEM_SEVERITY_WARNING, "topic",
+        .meaning = "Retention has deleted records that a share group had not finished. It stays "
+                   "listed for a day after the last loss.",
+        .remedy = "Raise the retention, or set `flotilla.queue.retention=true`.",
+        .page = "reference/queue-retention.md",
+    },
+    [PROBLEM_DEAD_LETTERS_UNTIERED] = {
+        "dead_letters_untiered", PROBLEM_SEVERITY_WARNING, "topic",
+        .meaning = "A tiered topic's dead letters go to a topic that is not tiered, so a restore "
+                   "would lose them.",
+        .remedy = "Set `remote.storage.enable` on the dead-letter topic: `true`, or `false` to "
+                  "accept the loss.",
+        .page = "reference/queues.md",
+    },
 
     /* Mirrors. They are warnings, so that a lost source does not stop a rolling restart. */
     [PROBLEM_MIRROR_SOURCE_UNREADABLE] = {

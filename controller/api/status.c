@@ -23,6 +23,7 @@
 #include "controller/state/query.h"
 #include "controller/state/schemas.h"
 #include "proto/gen/cluster_status.h"
+#include "proto/queue_finding.h"
 #include "proto/status_code.h"
 
 enum { HASHED_PARTITIONS_MAX = 60000 };
@@ -224,6 +225,8 @@ static bool add_session(struct status_answer *x, const struct strangers *running
     to->size_bytes = f.size_bytes;
     to->is_shutting_down = f.is_shutting_down;
     to->is_access_stale = f.access_version != latest_access;
+    if (f.is_alive && !queue_findings_add_all(&x->a.queue_findings, x->arena, &f.queue_findings))
+        return false;
     return add_strangers(x, &f, running, to) && add_failing_groups(x, &f);
 }
 

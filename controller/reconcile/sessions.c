@@ -13,6 +13,7 @@
 #include "common/base/limits.h"
 #include "common/config/topic.h"
 #include "controller/plan/orphans.h"
+#include "proto/queue_finding.h"
 
 struct report_key {
     uint64_t raft_group, replica_id;
@@ -34,6 +35,7 @@ struct report {
 
 struct session {
     struct arena failing_groups; /* holds facts.failing_groups */
+    struct arena queue_findings; /* holds facts.queue_findings */
     int32_t node_id;
     struct greeting greeting;
     bool is_registered, has_reported, is_alive;
@@ -131,11 +133,20 @@ static void keep_failing_groups(struct session *x, const struct failing_group_ar
     }
 }
 
+static void keep_queue_findings(struct session *x, const struct queue_finding_array *reported)
+{
+    arena_close(&x->queue_findings);
+    arena_init(&x->queue_findings, QUEUE_FINDINGS_MAX * KIB(2));
+    x->facts.queue_findings = (struct queue_finding_array){ 0 };
+    (void)queue_findings_add_all(&x->facts.queue_findings, &x->queue_findings, reported);
+}
+
 static void session_free(struct sessions *s, struct session *x)
 {
     forget_reports(s, x);
     forget_strangers(x);
     arena_close(&x->failing_groups);
+    arena_close(&x->queue_findings);
     free(x->seen);
     free(x->led);
     HASH_DEL(s->by_node, x);
@@ -514,6 +525,7 @@ static void take_facts(struct session *x, const struct broker_heartbeat_request 
     f->disk_total_bytes = q->disk_total_bytes;
     f->is_shutting_down = q->is_shutting_down;
     keep_failing_groups(x, &q->failing_groups);
+    keep_queue_findings(x, &q->queue_findings);
     if (!q->is_full && q->strangers.n == 0) return;
     forget_strangers(x);
     size_t n = q->strangers.n < STRANGERS_MAX ? q->strangers.n : STRANGERS_MAX;

@@ -59,6 +59,7 @@ struct session_facts {
     bool is_shutting_down;
     int32_t feature_level_max;
     struct failing_group_array failing_groups;
+    struct queue_finding_array queue_findings;
     char **strangers;
     size_t strangers_n;
 };

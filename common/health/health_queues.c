@@ -1,0 +1,110 @@
+/* The problems of topics that share groups read. */
+#include <inttypes.h>
+
+#include "common/base/feature_level.h"
+#include "common/health/health.h"
+#include "proto/queue_finding.h"
+
+/* A finding with its names as text. */
+struct queue {
+    const struct queue_finding *finding;
+    const char *topic, *group;
+};
+
+static const char *backlog_text(struct problems *ps, const struct queue *q)
+{
+    if (q->group[0] == '\0')
+        return problems_text(ps, "no share group reads its %" PRId64 " record%s",
+                             q->finding->records, q->finding->records == 1 ? "" : "s");
+    return problems_text(ps, "share group %s holds back %" PRId64 " record%s", q->group,
+                         q->finding->records, q->finding->records == 1 ? "" : "s");
+}
+
+static void remedy_workers(struct problems *ps, const struct queue *q)
+{
+    remedy_act(ps, REMEDY_REPAIR, REMEDY_NO_NODE, "start workers%s",
+               q->group[0] == '\0' ? ""
+                                   : ", or look for a stuck record with flotilla group pending");
+}
+
+static void remedy_give_up(struct problems *ps, const struct queue *q)
+{
+    if (q->finding->is_group_removable)
+        remedy_run(ps, &(struct remedy_command){
+                           "if the group is no longer used, remove it from the topic",
+                           "group delete-offsets", .operands = { q->group, q->topic },
+                           .is_lossy = true });
+    else
+        remedy_run(ps, &(struct remedy_command){
+                           "if the records are not needed, let retention delete them",
+                           "topic config", .operands = { q->topic },
+                           .options = { "--set", "flotilla.queue.retention=false" },
+                           .is_lossy = true });
+}
+
+static void add_full(struct problems *ps, const struct queue *q)
+{
+    int64_t limit_bytes = q->finding->limit_bytes;
+    if (!problems_add(ps, PROBLEM_QUEUE_FULL, q->topic,
+                      "queue %s has reached retention.bytes=%" PRId64
+                      " and rejects new records: %s",
+                      q->topic, limit_bytes, backlog_text(ps, q)))
+        return;
+    int64_t raised = limit_bytes > 0 && limit_bytes < INT64_MAX / 2 ? 2 * limit_bytes : -1;
+    remedy_workers(ps, q);
+    remedy_run(ps,
+               &(struct remedy_command){
+                   "raise the limit", "topic config", .operands = { q->topic },
+                   .options = { "--set", problems_text(ps, "retention.bytes=%" PRId64, raised) } });
+    remedy_give_up(ps, q);
+}
+
+static void add_abandoned(struct problems *ps, const struct queue *q)
+{
+    if (!problems_add(ps, PROBLEM_QUEUE_ABANDONED, q->topic, "queue %s makes no progress: %s",
+                      q->topic, backlog_text(ps, q)))
+        return;
+    remedy_workers(ps, q);
+    remedy_give_up(ps, q);
+}
+
+/* Queue retention counts as lossy, because it deletes finished records that consumer groups may need. */
+static void add_expired(struct problems *ps, const struct queue *q)
+{
+    if (!problems_add(ps, PROBLEM_QUEUE_RECORDS_EXPIRED, q->topic,
+                      "retention deleted %" PRId64
+                      " record%s of topic %s that share group %s had not finished",
+                      q->finding->records, q->finding->records == 1 ? "" : "s", q->topic, q->group))
+        return;
+    remedy_act(ps, REMEDY_REPAIR, REMEDY_NO_NODE, "add workers, or raise the topic's retention");
+    if (ps->feature_level >= FEATURE_LEVEL_5 && !q->finding->is_compacted)
+        remedy_run(
+            ps,
+            &(struct remedy_command){
+                "if only share groups read the topic, keep each record just until they have finished it",
+                "topic config", .operands = { q->topic },
+                .options = { "--set", "flotilla.queue.retention=true" }, .is_lossy = true });
+}
+
+static void add_untiered(struct problems *ps, const struct queue *q)
+{
+    if (problems_add(
+            ps, PROBLEM_DEAD_LETTERS_UNTIERED, q->topic,
+            "share group %s reads a tiered topic, but a restore would lose its dead letters in %s",
+            q->group, q->topic))
+        remedy_run(ps, &(struct remedy_command){
+                           "copy them to the bucket", "topic config", .operands = { q->topic },
+                           .options = { "--set", "remote.storage.enable=true" } });
+}
+
+void health_of_queues(struct problems *ps, const struct cluster_status_response *s)
+{
+    for (uint32_t i = 0; i < s->queue_findings.n; i++) {
+        const struct queue_finding *f = &s->queue_findings.at[i];
+        struct queue q = { f, problems_copy(ps, f->topic), problems_copy(ps, f->group_id) };
+        if (f->kind == QUEUE_FINDING_FULL) add_full(ps, &q);
+        if (f->kind == QUEUE_FINDING_ABANDONED) add_abandoned(ps, &q);
+        if (f->kind == QUEUE_FINDING_EXPIRED) add_expired(ps, &q);
+        if (f->kind == QUEUE_FINDING_UNTIERED) add_untiered(ps, &q);
+    }
+}
