@@ -29,6 +29,7 @@
 #include "broker/partition/compactor.h"
 #include "broker/recovery_point/group_mirror.h"
 #include "broker/recovery_point/offsets_bucket.h"
+#include "broker/share/share_findings.h"
 #include "broker/share/share_service.h"
 #include "broker/share/share_session.h"
 #include "broker/staging/staging.h"
@@ -115,6 +116,7 @@ static void add_to_heartbeat(void *owner, struct arena *a, struct broker_heartbe
     tiering_heartbeat_fill(b->tiering_heartbeat, a, q);
     if (q->bucket != NULL) q->default_retention_ms = b->topic_defaults.retention_ms;
     failing_groups_report(b->coordinator, a, &q->failing_groups);
+    share_findings_report(b->shares, a, &q->queue_findings);
 }
 
 static void add_bytes_out(void *sum, struct listener *l)

@@ -193,6 +193,7 @@ static void put_effective_first(struct describe *d, const struct topic_option *o
 static struct topic_traits traits_of(const struct cluster_topic *t)
 {
     struct topic_traits traits = { .topic_id = t->topic_id };
+    traits.is_uploaded_with_target = is_staging_topic(t->topic_id) && t->config.is_tiered;
     for (size_t i = 0; i < t->partitions_n; i++) {
         const struct cluster_partition *p = &t->partitions[i];
         int32_t voters = 0;

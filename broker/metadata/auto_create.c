@@ -20,7 +20,7 @@ struct creation {
     struct principal principal;
     struct authorizer_origin origin;
     struct uuid request_id;
-    bool is_for_dead_letters;
+    bool is_for_dead_letters, is_tiered;
     struct buf *body;                         /* the CreateTopics request */
     void (*cb)(void *arg, const char *error); /* may be NULL */
     void *arg;
@@ -109,10 +109,13 @@ bool auto_create_is_busy(const struct auto_create *a)
     return a->n >= AUTO_CREATE_MAX;
 }
 
-static void create(struct auto_create *a, struct slice name, const struct request *asked_by)
+/* `source` has the settings of the topic whose dead letters it takes, or is NULL. */
+static void create(struct auto_create *a, struct slice name, const struct request *asked_by,
+                   const struct topic_config *source)
 {
     if (is_running(a, name) || auto_create_is_busy(a)) return;
     struct creation *c = creation_new(a, name, asked_by);
+    c->is_tiered = source != NULL && source->is_tiered;
     c->body = encode_create(c);
     ask_start(a->client, &c->ask);
 }
@@ -149,21 +152,26 @@ void auto_create_topics(struct auto_create *a, struct create_topics_topic_array 
 
 void auto_create_topic(struct auto_create *a, struct slice name, const struct request *asked_by)
 {
-    create(a, name, asked_by);
+    create(a, name, asked_by, NULL);
 }
 
-void auto_create_dead_letter_topic(struct auto_create *a, struct slice name)
+void auto_create_dead_letter_topic(struct auto_create *a, struct slice name,
+                                   const struct topic_config *source)
 {
-    if (internal_topic_named(name) == INTERNAL_TOPIC_NONE) create(a, name, NULL);
+    if (internal_topic_named(name) == INTERNAL_TOPIC_NONE) create(a, name, NULL, source);
 }
 
-static void configure_dead_letters(struct create_topics_topic *topic,
-                                   struct create_topics_config *config)
+static void configure_dead_letters(const struct creation *c, struct create_topics_topic *topic,
+                                   struct create_topics_config configs[2])
 {
-    create_topics_config_init(config);
-    config->name = slice_of_text("errors.deadletterqueue.group.enable");
-    config->value = slice_of_text("true");
-    topic->configs = (struct create_topics_config_array){ .at = config, .n = 1 };
+    struct slice on = slice_of_text("true");
+    configs[0] =
+        (struct create_topics_config){ .name = slice_of_text("errors.deadletterqueue.group.enable"),
+                                       .value = on };
+    configs[1] = (struct create_topics_config){ .name = slice_of_text("remote.storage.enable"),
+                                                .value = on };
+    topic->configs =
+        (struct create_topics_config_array){ .at = configs, .n = c->is_tiered ? 2 : 1 };
 }
 
 /* As Kafka has __consumer_offsets: small files, so that what was replaced goes soon. */
@@ -197,7 +205,7 @@ static struct buf *encode_create(const struct creation *c)
         topic.replication_factor = (int16_t)config->transaction_replication;
     }
     if (internal != INTERNAL_TOPIC_NONE) configure_internal(&topic, configs);
-    if (c->is_for_dead_letters) configure_dead_letters(&topic, configs);
+    if (c->is_for_dead_letters) configure_dead_letters(c, &topic, configs);
     return encode_topics((struct create_topics_topic_array){ .at = &topic, .n = 1 });
 }
 

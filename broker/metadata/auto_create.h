@@ -5,6 +5,7 @@
 #define FLOTILLA_BROKER_METADATA_AUTO_CREATE_H
 
 #include "common/config/config.h"
+#include "common/config/topic.h"
 #include "common/rpc/client.h"
 #include "common/rpc/request.h"
 
@@ -21,8 +22,10 @@ void auto_create_free(struct auto_create *a);
  * its own two. The controller authorizes the client of `asked_by`, except for an internal topic,
  * which the broker creates as itself. */
 void auto_create_topic(struct auto_create *a, struct slice name, const struct request *asked_by);
-/* The broker creates it as itself, with errors.deadletterqueue.group.enable. */
-void auto_create_dead_letter_topic(struct auto_create *a, struct slice name);
+/* The broker creates it as itself, with errors.deadletterqueue.group.enable. It is tiered if the
+ * source topic is. */
+void auto_create_dead_letter_topic(struct auto_create *a, struct slice name,
+                                   const struct topic_config *source);
 
 bool auto_create_is_busy(const struct auto_create *a);
 /* Creates the topics with their own counts and settings, as the client of `asked_by`. A replication

@@ -67,6 +67,12 @@ static void topic_configure(const struct cluster *c, struct cluster_topic *t)
     for (size_t i = 0; i < t->configs_n; i++)
         set_if_known(&t->config, t->configs[i].name, t->configs[i].value);
     if (t->is_internal || is_staging_topic(t->topic_id)) t->config.is_tiered = false;
+    if (t->is_internal || is_staging_topic(t->topic_id)) t->config.has_queue_retention = false;
+    /* The controllers reject this combination, but a later default can still ask for compaction. */
+    if (t->config.has_queue_retention && t->config.is_compacted) {
+        t->config.is_compacted = false;
+        t->config.is_deleted = true;
+    }
 }
 
 /* A staging topic is backed up whenever its target is tiered. */

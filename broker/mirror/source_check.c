@@ -26,13 +26,14 @@ static int32_t last_epoch(const struct copier *c)
 }
 
 /* A reverse mirror continues a log that may have been purged further than the source's, whose groups
- * would then skip those records. Size-based retention and staging topics trim each cluster on its own. */
+ * would then skip those records. Size-based retention, queue retention and staging topics trim each
+ * cluster on its own. */
 static bool is_purge_unchecked(const struct copier *c)
 {
     const struct partition_spec *spec = partition_spec(c->partition);
     return c->state.begin_offset > 0 && c->state.synced_ms == 0 && c->log_start_offset > 0 &&
            !c->has_checked_purge && spec->config.retention_bytes < 0 &&
-           !is_staging_topic(spec->id.topic_id);
+           !spec->config.has_queue_retention && !is_staging_topic(spec->id.topic_id);
 }
 
 void source_check_add(struct source_session *s, struct copier *c)

@@ -32,6 +32,7 @@ static void partition_end_of_life(struct partition *p)
     env_timer_stop(p->shard->env, &p->insync_timer);
     extensions_free(p);
     aborted_index_free(p->aborted);
+    free(p->backlog);
     free(p->stopped_why);
     free(p);
 }
@@ -248,6 +249,7 @@ static void apply_batch(struct partition *p, const struct entry *e)
     }
     apply_records(p, e, &b);
     ASSERT(entry_offset_end(e) > p->high_watermark); /* P2 */
+    queue_count_batch(p, e);
     p->high_watermark = entry_offset_end(e);
 }
 

@@ -279,6 +279,8 @@ static enum status append_one(struct partition *p, struct partition_append *a)
     s = partition_check_writable(p);
     if (s == STATUS_UNREACHABLE) a->reason = "The topic is a mirror that is being promoted.";
     if (s != STATUS_OK) return s;
+    s = queue_admit(p, a);
+    if (s != STATUS_OK) return s;
     if (producer_id_is_forwarder(a->view.producer_id)) return append_forwarded(p, a);
     if (a->view.bytes.n > (uint64_t)p->spec.config.max_message_bytes) return STATUS_TOO_BIG;
     if (a->is_acks_all && insync_is_too_small(p)) return STATUS_UNREACHABLE;

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "broker/partition/partition_impl.h"
+#include "broker/partition/partition_queue.h"
 
 static struct rlog *log_of(const struct partition *p)
 {
@@ -99,10 +100,9 @@ static void on_retained(struct partition_trim *t, enum status result)
     t->partition->is_retaining = false;
 }
 
-/* A staging partition needs no record below `unneeded_offset`, but its copies do: those records say
- * which messages were delivered or canceled. They stay until the next check, so that mirrors can
- * fetch them, and until they are uploaded. */
-static uint64_t staging_log_start(struct partition *p, uint64_t unneeded_offset)
+/* A staging partition or a queue needs no record below `unneeded_offset`, but its copies do. Those
+ * records stay until the next check, so that mirrors can fetch them, and until they are uploaded. */
+static uint64_t early_log_start(struct partition *p, uint64_t unneeded_offset)
 {
     uint64_t start = p->cleaning.unneeded_offset;
     p->cleaning.unneeded_offset = unneeded_offset;
@@ -116,11 +116,9 @@ static uint64_t staging_log_start(struct partition *p, uint64_t unneeded_offset)
     return uploaded_offset < start ? uploaded_offset : start;
 }
 
-/* The caller frees them. */
-static struct rlog_segment_facts *retained_segments(const struct partition *p,
-                                                    const struct rlog *log, size_t *n)
+struct rlog_segment_facts *partition_retained_segments(const struct partition *p, size_t *n)
 {
-    struct rlog_segment_facts *segments = rlog_all_segments(log, n);
+    struct rlog_segment_facts *segments = rlog_all_segments(log_of(p), n);
     void *state;
     const struct remote_log *remote = remote_log_of(p, &state);
     /* The objects of a compacted topic are a backup, and are larger than its log. */
@@ -136,7 +134,7 @@ uint64_t partition_offsets_beyond_retention(const struct partition *p,
     const struct rlog *log = log_of(p);
     if (log == NULL || (limits->retention_ms < 0 && limits->retention_bytes < 0)) return 0;
     size_t n;
-    struct rlog_segment_facts *present = retained_segments(p, log, &n);
+    struct rlog_segment_facts *present = partition_retained_segments(p, &n);
     struct rlog_segment_facts *rolled = realloc(present, (n + 1) * sizeof *rolled);
     ASSERT(rolled != NULL);
     rolled[n] = (struct rlog_segment_facts){ .size_bytes = 0 };
@@ -147,14 +145,18 @@ uint64_t partition_offsets_beyond_retention(const struct partition *p,
 }
 
 /* Where the leader wants the log to start. */
-static uint64_t wanted_log_start(struct partition *p, const struct rlog *log, int64_t wall_ms)
+static uint64_t wanted_log_start(struct partition *p, int64_t wall_ms)
 {
     uint64_t limit = partition_last_stable_offset(p), needed = extensions_first_needed_offset(p);
     if (needed < limit) limit = needed;
-    if (extensions_replace_retention(p)) return staging_log_start(p, limit);
+    if (extensions_replace_retention(p)) return early_log_start(p, limit);
+    if (p->spec.config.has_queue_retention) {
+        uint64_t unfinished = queue_first_unfinished_offset(p);
+        return early_log_start(p, unfinished < limit ? unfinished : limit);
+    }
     if (!p->spec.config.is_deleted) return p->log_start_offset;
     size_t n;
-    struct rlog_segment_facts *segments = retained_segments(p, log, &n);
+    struct rlog_segment_facts *segments = partition_retained_segments(p, &n);
     uint64_t start =
         retention_log_start(segments, n, &p->spec.config, p->log_start_offset, limit, wall_ms);
     free(segments);
@@ -172,8 +174,16 @@ void partition_retain(struct partition *p, int64_t wall_ms)
     const struct remote_log *remote = remote_log_of(p, &state);
     if (remote != NULL) remote->on_retention_check(state);
     if (!p->is_serving || p->is_retaining || partition_is_restoring(p)) return;
-    uint64_t start = wanted_log_start(p, log, wall_ms);
-    if (start <= p->log_start_offset) return;
+    uint64_t start = wanted_log_start(p, wall_ms);
+    if (p->spec.config.has_queue_retention)
+        queue_on_retention_check(p, start);
+    else
+        partition_retain_from(p, start);
+}
+
+void partition_retain_from(struct partition *p, uint64_t start)
+{
+    if (p->is_retaining || start <= p->log_start_offset) return;
     TRACE_INFO(p->shard->env->trace,
                "retention advanced the log start offset partition=%s-%d offset=%llu previous=%llu",
                p->spec.topic, p->spec.id.partition, (unsigned long long)start,
@@ -181,6 +191,18 @@ void partition_retain(struct partition *p, int64_t wall_ms)
     p->is_retaining = true;
     p->retention = (struct partition_trim){ .offset = start, .cb = on_retained };
     partition_trim_start(p, &p->retention);
+}
+
+uint64_t partition_next_log_start(const struct partition *p)
+{
+    bool is_moving =
+        p->is_retaining && p->retention.is_proposed && p->retention.offset > p->log_start_offset;
+    return is_moving ? p->retention.offset : p->log_start_offset;
+}
+
+bool partition_starts_by_retention(const struct partition *p)
+{
+    return p->retention.is_proposed && p->retention.offset == p->log_start_offset;
 }
 
 /* ---- the active segment ---- */

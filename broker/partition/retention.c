@@ -11,7 +11,7 @@ static bool is_too_old(const struct rlog_segment_facts *s, const struct topic_co
 }
 
 /* Padding does not count, or dropping one segment would push the next one over retention.bytes. */
-static uint64_t retained_bytes(const struct rlog_segment_facts *s)
+uint64_t retention_segment_bytes(const struct rlog_segment_facts *s)
 {
     return s->size_bytes > s->barrier_bytes ? s->size_bytes - s->barrier_bytes : 0;
 }
@@ -21,10 +21,10 @@ uint64_t retention_log_start(const struct rlog_segment_facts *segments, size_t n
                              uint64_t last_stable_offset, int64_t now_ms)
 {
     uint64_t size_bytes = 0, start = log_start_offset;
-    for (size_t i = 0; i < n; i++) size_bytes += retained_bytes(&segments[i]);
+    for (size_t i = 0; i < n; i++) size_bytes += retention_segment_bytes(&segments[i]);
     for (size_t i = 0; i + 1 < n; i++) {
         const struct rlog_segment_facts *s = &segments[i];
-        size_bytes -= retained_bytes(s); /* without it */
+        size_bytes -= retention_segment_bytes(s); /* without it */
         bool has_limit = config->retention_bytes >= 0;
         bool too_big = has_limit && (int64_t)size_bytes >= config->retention_bytes;
         bool gone_already = s->offset_end <= log_start_offset;
@@ -59,7 +59,7 @@ bool retention_exceeds_local(const struct rlog_segment_facts *active,
 {
     struct topic_config local = local_limits(config);
     return (local.retention_bytes >= 0 &&
-            (int64_t)retained_bytes(active) > local.retention_bytes) ||
+            (int64_t)retention_segment_bytes(active) > local.retention_bytes) ||
            (active->timestamp_max_ms >= 0 && is_too_old(active, &local, now_ms));
 }
 

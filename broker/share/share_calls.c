@@ -141,10 +141,15 @@ static void replace_state(struct served_call *c, int64_t offset)
         call_end(c, LEADER_REPLY_RETRY);
         return;
     }
+    struct share_partition *sp = partition_extension_attach(c->partition, EXTENSION_SHARE);
+    /* With queue retention, the jobs that a first group skipped would be deleted undone. */
+    if (offset == START_LATEST && c->request.action == SHARE_ACTION_INITIALIZE &&
+        partition_spec(c->partition)->config.has_queue_retention)
+        offset = (int64_t)share_retention_holder(sp).offset;
     if (offset == START_LATEST || offset > (int64_t)facts.high_watermark)
         offset = (int64_t)facts.high_watermark;
-    if (offset < (int64_t)facts.log_start_offset) offset = (int64_t)facts.log_start_offset;
-    struct share_partition *sp = partition_extension_attach(c->partition, EXTENSION_SHARE);
+    int64_t start_offset = (int64_t)partition_next_log_start(c->partition);
+    if (offset < start_offset) offset = start_offset;
     share_writer_replace(&sp->writer, &(struct share_change){
                                           .kind = change_kind_of(c->request.action),
                                           .group_id = c->request.group_id,
@@ -251,7 +256,7 @@ static void serve_replay(struct served_call *c, struct share_delivery *d, int64_
 
 /* ---- dispatch ---- */
 
-static void serve(struct served_call *c, const struct partition_facts *facts)
+static void serve(struct served_call *c)
 {
     struct share_delivery *d = share_delivery_find(c->partition, c->request.group_id);
     switch (c->request.action) {
@@ -260,7 +265,7 @@ static void serve(struct served_call *c, const struct partition_facts *facts)
     case SHARE_ACTION_DELETE: serve_replacement(c); return;
     case SHARE_ACTION_REPLAY:
         if (d == NULL) break;
-        serve_replay(c, d, (int64_t)facts->log_start_offset);
+        serve_replay(c, d, (int64_t)partition_next_log_start(c->partition));
         return;
     case SHARE_ACTION_DESCRIBE:
         if (d == NULL) break;
@@ -293,5 +298,5 @@ void share_serve_call(void *service, struct partition *p, struct slice body,
              cluster_feature_level(c->service->opts.cluster) < FEATURE_LEVEL_2)
         call_end(c, LEADER_REPLY_RETRY);
     else
-        serve(c, &facts);
+        serve(c);
 }

@@ -45,7 +45,8 @@ static bool is_target_ready(struct share_delivery *d, const char *topic)
         !env_timer_is_running(&d->owner->dead_letter_timer) &&
         cluster_topic_by_name(opts->cluster, name) == NULL &&
         forward_access_may_create(opts->forwarder, d->state->group_id, name))
-        auto_create_dead_letter_topic(opts->auto_create, name);
+        auto_create_dead_letter_topic(opts->auto_create, name,
+                                      &partition_spec(d->owner->partition)->config);
     return forwarder_is_ready(d->owner->partition, EXTENSION_SHARE, name);
 }
 
@@ -56,6 +57,8 @@ static struct buf *encode_context(const struct share_delivery *d, const struct g
     context.group_id = d->state->group_id;
     context.generation = d->state->generation;
     context.is_copied = config->copies_dead_letters;
+    /* Queue retention deletes the original soon after. */
+    context.is_copied |= partition_spec(d->owner->partition)->config.has_queue_retention;
     struct writer w;
     writer_init(&w, NULL);
     share_dead_letters_encode(&w, 0, &context);

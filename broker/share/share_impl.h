@@ -4,7 +4,9 @@
 
 #include "broker/group/core/group_id.h"
 #include "broker/share/share_delivery.h"
+#include "broker/share/share_findings.h"
 #include "broker/share/share_reader.h"
+#include "broker/share/share_retention.h"
 #include "broker/share/share_service.h"
 #include "broker/share/share_session.h"
 #include "broker/share/share_state.h"
@@ -26,6 +28,7 @@ struct share_service {
     struct share_sessions *sessions;
     struct list led; /* struct share_partition */
     struct share_jobs jobs;
+    struct share_losses losses;
     struct metric_family *counter_families[SHARE_COUNTERS];
     void (*on_closed)(void *arg);
     void *on_closed_arg;
@@ -40,6 +43,7 @@ struct share_partition {
     struct list led_node;
     struct share_delivery *deliveries; /* a hash table by group id, with every group of `state` */
     size_t unfinished;                 /* records of all deliveries */
+    struct share_retention retention;
     struct share_writer writer;
     struct env_timer dead_letter_timer;
 };

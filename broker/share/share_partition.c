@@ -64,6 +64,7 @@ static void on_resign(void *state)
     env_timer_stop(sp->service->opts.env, &sp->dead_letter_timer);
     while (sp->deliveries != NULL) delivery_remove(sp, sp->deliveries);
     share_writer_abandon(&sp->writer);
+    share_retention_resign(sp);
 }
 
 /* ---- every replica ---- */
@@ -160,4 +161,5 @@ const struct extension_type share_extension = {
     .lead = on_lead,
     .resign = on_resign,
     .applied = on_applied,
+    .queue_readers = &share_queue_readers,
 };

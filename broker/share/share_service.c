@@ -26,6 +26,7 @@ struct share_service *share_service_new(const struct share_service_opts *opts)
     partition_shard_extend(catalog_shard(opts->catalog), EXTENSION_SHARE, &share_extension, s);
     forwarder_add_source(opts->forwarder, EXTENSION_SHARE, &share_dead_letter_source);
     leader_channel_serve(opts->channel, LEADER_CALL_SHARE, share_serve_call, s);
+    leader_channel_serve(opts->channel, LEADER_CALL_SHARE_GROUPS, share_retention_serve_groups, s);
     share_metrics_open(s);
     return s;
 }

@@ -144,6 +144,26 @@ void share_writer_wait(struct share_writer *w, struct share_commit *c)
     list_push_back(&LIST_ENTRY(w->queued.prev, struct share_write, node)->commits, &c->node);
 }
 
+static uint64_t lowest_offset_in(const struct list *writes, uint64_t lowest)
+{
+    LIST_FOR_EACH(node, writes)
+    {
+        const struct share_write *write = LIST_ENTRY(node, struct share_write, node);
+        for (size_t i = 0; i < write->changes_n; i++) {
+            const struct queued_change *c = &write->changes[i];
+            int64_t offset =
+                c->ranges.n > 0 ? c->ranges.at[0].first_offset : c->change.start_offset;
+            if ((uint64_t)offset < lowest) lowest = (uint64_t)offset;
+        }
+    }
+    return lowest;
+}
+
+uint64_t share_writer_lowest_offset(const struct share_writer *w)
+{
+    return lowest_offset_in(&w->proposed, lowest_offset_in(&w->queued, UINT64_MAX));
+}
+
 /* ---- proposing ---- */
 
 static struct buf *encode(const struct share_write *write, uint64_t metadata_version)

@@ -33,6 +33,9 @@ void share_writer_init(struct share_writer *w, struct env *env, const struct clu
 /* Leadership has ended: drops every change, and fails every commit with NOT_LEADER. */
 void share_writer_abandon(struct share_writer *w);
 
+/* The lowest offset that a change which is not applied yet can make unfinished, or UINT64_MAX. */
+uint64_t share_writer_lowest_offset(const struct share_writer *w);
+
 /* The updates that follow, up to one per unfinished record of one group, get the same entry. */
 void share_writer_begin_atomic(struct share_writer *w);
 void share_writer_update(struct share_writer *w, struct slice group_id, int64_t generation,

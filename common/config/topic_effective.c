@@ -14,7 +14,7 @@ static long long min_insync_replicas(long long wanted, int32_t voters)
     return wanted < voters ? wanted : voters;
 }
 
-static bool is_never_tiered(struct uuid topic_id)
+static bool ignores_tiering_default(struct uuid topic_id)
 {
     return internal_topic_of(topic_id) != INTERNAL_TOPIC_NONE || is_staging_topic(topic_id);
 }
@@ -26,8 +26,10 @@ bool topic_effective_value(const struct topic_option *option, const char *inheri
     if (strcmp(option->name, "min.insync.replicas") == 0 && topic.voters > 0)
         snprintf(out->text, sizeof out->text, "%lld",
                  min_insync_replicas(strtoll(inherited, NULL, 10), topic.voters));
-    else if (strcmp(option->name, "remote.storage.enable") == 0 && is_never_tiered(topic.topic_id))
-        snprintf(out->text, sizeof out->text, "false");
+    else if (strcmp(option->name, "remote.storage.enable") == 0 &&
+             ignores_tiering_default(topic.topic_id))
+        snprintf(out->text, sizeof out->text, "%s",
+                 topic.is_uploaded_with_target ? "true" : "false");
     else
         return false;
     return strcmp(out->text, inherited) != 0;

@@ -138,6 +138,7 @@ static void describe(struct creation *x)
     if (!create_topics_config_result_array_init(&r->configs, c->arena, (uint32_t)n)) return;
     r->configs.n = 0;
     struct topic_traits traits = { .topic_id = x->topic_id, .voters = r->replication_factor };
+    traits.is_uploaded_with_target = topic_staging_is_uploaded(&x->settings);
     for (size_t i = 0; i < n; i++) {
         const struct topic_option *option = topic_option(i);
         if (!topic_settings_is_listed(&x->settings, option)) continue;

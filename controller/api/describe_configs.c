@@ -6,6 +6,7 @@
 #include "controller/api/handlers.h"
 #include "controller/api/topic_checks.h"
 #include "controller/api/topic_settings.h"
+#include "controller/api/topic_staging.h"
 #include "controller/reconcile/reconciler.h"
 #include "proto/config_resource.h"
 
@@ -106,6 +107,7 @@ static void describe_topic(struct describe *x, const struct describe_configs_res
     }
     r->configs.n = 0;
     struct topic_traits traits = traits_of(c->controller, &topic);
+    traits.is_uploaded_with_target = topic_staging_is_uploaded(&settings);
     for (size_t i = 0; i < topic_options_count_of(topic.topic_id); i++)
         if (is_asked(asked, topic_option(i)->name) &&
             (asked->keys.n > 0 || topic_settings_is_listed(&settings, topic_option(i))))

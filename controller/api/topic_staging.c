@@ -105,12 +105,34 @@ struct admin_outcome topic_staging_check_settings(const struct topic_settings *s
             s->call, KAFKA_INVALID_CONFIG,
             "A staging topic validates schemas as its target does. Turn that on for '%s' instead.",
             target);
+    if (config.has_queue_retention)
+        return admin_fail(
+            s->call, KAFKA_INVALID_CONFIG,
+            "A staging topic always keeps its pending messages. Set " TOPIC_QUEUE_RETENTION
+            " for '%s' instead.",
+            target);
     const char *name, *fixed;
     for (size_t i = 0; staging_topic_fixed_setting(i, &name, &fixed); i++)
         if (own_value(s, name) != NULL && !is_same(own_value(s, name), fixed))
             return admin_fail(s->call, KAFKA_INVALID_CONFIG, "A staging topic must have %s=%s.",
                               name, fixed);
     return admin_fine();
+}
+
+bool topic_staging_is_uploaded(const struct topic_settings *s)
+{
+    struct admin_call *c = s->call;
+    struct store *store = metadata_group_store(c->controller->metadata);
+    const char *name = own_value(s, STAGING_DELIVER_TO);
+    struct topic_row target;
+    struct config_rows rows;
+    struct topic_settings settings;
+    if (name == NULL || store_feature_level(store) < FEATURE_LEVEL_5) return false;
+    return topic_find(c, slice_of_text(name), (struct uuid){ { 0 } }, &target).code == 0 &&
+           !is_staging_topic(target.topic_id) &&
+           query_topic_configs(store, c->arena, target.topic_id, &rows) == STATUS_OK &&
+           topic_settings_load(&settings, c, &rows).code == 0 &&
+           topic_settings_config(&settings).is_tiered;
 }
 
 struct admin_outcome topic_staging_check_growth(struct admin_call *c, const struct topic_row *topic,

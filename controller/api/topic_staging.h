@@ -16,4 +16,7 @@ struct admin_outcome topic_staging_check_settings(const struct topic_settings *s
 struct admin_outcome topic_staging_check_growth(struct admin_call *c, const struct topic_row *topic,
                                                 int32_t count);
 
+/* Whether these are the settings of a staging topic that is uploaded because its target is tiered. */
+bool topic_staging_is_uploaded(const struct topic_settings *s);
+
 #endif

@@ -374,6 +374,7 @@ static void summarize(struct restore_source *s, struct source_topic *t)
     config.retention_ms = INT64_MIN; /* the default is in the brokers' configuration files */
     apply_configs(&config, &s->cluster_configs);
     apply_configs(&config, &t->configs);
+    if (config.has_queue_retention) config.retention_ms = -1;
     bool has_default_retention = config.is_deleted && config.retention_ms == INT64_MIN;
     if (has_default_retention) config.retention_ms = s->opts.default_retention_ms;
     t->retention_ms = config.is_deleted ? config.retention_ms : -1;

@@ -1,5 +1,5 @@
 /* Looks into every broker every few milliseconds, and checks the invariants of the replicated share
- * state: Q4 for committed delivery counts, and Q9. */
+ * state: Q4 for committed delivery counts, Q9 and Q11. */
 #include <inttypes.h>
 #include <stdlib.h>
 
@@ -100,6 +100,21 @@ static void check_ranges(struct share_queue *q, const struct share_group_state *
     }
 }
 
+/* Q11. The leader finishes an expired record within one commit, so its counter is checked too. */
+static void check_jobs_are_kept(const struct share_queue *q, const struct share_view *view)
+{
+    const struct share_group_state *g = view->state;
+    const struct share_delivery *d = share_delivery_find(view->partition, g->group_id);
+    const uint64_t *expired = d != NULL ? d->counters[SHARE_COUNT_EXPIRED] : NULL;
+    int64_t unfinished = g->ranges.n > 0 ? g->ranges.at[0].first_offset : g->frontier;
+    struct partition_facts facts;
+    partition_facts(view->partition, &facts);
+    if (unfinished < (int64_t)facts.log_start_offset || (expired != NULL && *expired > 0))
+        SHARE_FAIL(q->workload,
+                   "Q11: %s lost a record below offset %" PRIu64 " that %s had not finished",
+                   q->topic, facts.log_start_offset, q->group);
+}
+
 /* For Q3 */
 static void note_finished(struct share_queue *q, const struct share_group_state *g)
 {
@@ -121,6 +136,7 @@ static void look_at(struct share_inspector *in, struct share_queue *q, int broke
     check_equal_state(in, q, view.partition, &facts);
     if (view.state == NULL) return;
     check_ranges(q, view.state, facts.applied_index);
+    if (q->keeps_jobs) check_jobs_are_kept(q, &view);
     note_finished(q, view.state);
 }
 

@@ -40,6 +40,17 @@ static void create_topics(struct share_workload *w)
                                                        "true", "retention.bytes", "-1", NULL });
 }
 
+/* Odd seeds give the jobs queue retention, with limits that they exceed whenever the workers stall. */
+static void keep_jobs_in_some_runs(struct share_workload *w)
+{
+    if (flotilla_seed(w->f) % 2 == 0) return;
+    share_admin_configure_topic(w->client, SHARE_JOBS_TOPIC,
+                                (const char *const[]){ TOPIC_QUEUE_RETENTION, "true",
+                                                       "retention.bytes", "4096",
+                                                       "local.retention.bytes", "1024", NULL });
+    for (int i = 0; i < SHARE_QUEUES; i++) w->queues[i].keeps_jobs = !w->queues[i].is_compacted;
+}
+
 static void configure_group(struct share_workload *w, const struct share_queue *q)
 {
     char limit[16], backoff[16], lock[16];
@@ -91,6 +102,7 @@ struct share_workload *share_workload_new(struct flotilla *f, uint64_t length_ms
         w->queues[i].topic_id = share_admin_topic_id(w->client, queue_table[i].topic);
         if (!queue_table[i].is_compacted) configure_group(w, &queue_table[i]);
     }
+    keep_jobs_in_some_runs(w);
     for (int i = 0; i < SHARE_QUEUES; i++) start_queue(w, i);
     w->writers[0] =
         kafka_writer_new(w->client, "job", SHARE_JOBS_TOPIC, 0, (struct sim_range){ 20, 300 });
@@ -158,6 +170,7 @@ static void take_dead_letter(void *arg, const struct record *r)
     /* Keys are written in turn, and compaction keeps the latest record of each. */
     bool is_superseded = q->is_compacted && offset + SHARE_KEYS < end_offset_of(q);
     bool may_be_gone = offset < q->log_start_offset || is_superseded;
+    may_be_gone &= !q->keeps_jobs;
     slice_to_text(r->value, text, sizeof text);
     bool has_value = share_number_of_value(text) == offset || (may_be_gone && r->value.n == 0);
     if (!has_value || count > SHARE_DELIVERY_LIMIT ||
@@ -178,6 +191,12 @@ static void drain(struct share_workload *w)
     } while (!all_are_drained(w));
 }
 
+static bool finished_jobs_are_gone(void *arg)
+{
+    const struct share_queue *q = arg;
+    return !q->keeps_jobs || q->log_start_offset == end_offset_of(q);
+}
+
 void share_workload_judge(struct share_workload *w)
 {
     w->is_ending = true;
@@ -185,6 +204,8 @@ void share_workload_judge(struct share_workload *w)
     kafka_writer_stop(w->writers[1]);
     for (int i = 0; i < SHARE_QUEUES; i++) share_reset_stop(&w->queues[i]);
     drain(w);
+    if (!flotilla_run_until(w->f, finished_jobs_are_gone, &w->queues[0], PATIENCE_MS))
+        SHARE_FAIL(w, "Q11: finished records stay in a topic with queue retention");
     for (int i = 0; i < SHARE_QUEUES; i++) {
         for (int j = 0; j < SHARE_WORKERS_PER_QUEUE; j++)
             share_worker_free(w->queues[i].workers[j]);

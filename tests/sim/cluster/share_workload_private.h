@@ -57,6 +57,7 @@ struct share_queue {
     struct share_workload *workload;
     const char *group, *topic;
     bool is_ordered, is_compacted;
+    bool keeps_jobs;      /* flotilla.queue.retention */
     bool exempts_closing; /* share.delivery.count.on.close is false */
     struct uuid topic_id;
     struct share_fate *fates; /* by offset */

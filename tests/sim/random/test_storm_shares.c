@@ -56,5 +56,5 @@ static void crash_without_controllers(void *arg, uint64_t seed)
 
 TEST(share_groups_survive_crashes_without_controllers)
 {
-    sim_for_seeds(1, 1, crash_without_controllers, NULL);
+    sim_for_seeds(1, 2, crash_without_controllers, NULL);
 }

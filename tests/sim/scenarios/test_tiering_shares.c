@@ -4,6 +4,7 @@
 #include "broker/tiering/tiering_status.h"
 #include "tests/lib/c/test.h"
 #include "tests/sim/cluster/sim_bucket.h"
+#include "tests/sim/cluster/sim_operator.h"
 #include "tests/unit/broker/handlers/share_fixture.h"
 
 enum { MANY = 8, WAIT_MS = 60000 };
@@ -184,6 +185,56 @@ TEST(a_hanging_bucket_holds_up_no_partition_that_is_on_the_disk)
     flotilla_start(s->f, BROKER(1));
     flotilla_run(s->f, 3000);
     assert_int_equal(take_from_all(s), 1u << (MANY - 1));
+}
+
+TEST(queue_retention_keeps_unfinished_objects_and_uploads_before_it_deletes)
+{
+    struct scene *s = *state;
+    struct share_member a = patient_member(s);
+    share_admin_configure_topic(s->k, "t",
+                                SETTINGS(TOPIC_QUEUE_RETENTION, "true", "retention.ms", "1"));
+    append(s, "abc");
+    await_remote(s, 0);
+    flotilla_run(s->f, 5000);
+    assert_string_equal(take(&a), "0-2x1");
+    sim_bucket_options(bucket)->percent[SIM_BUCKET_FAIL] = 100;
+    append(s, "de");
+    assert_string_equal(take(&a), "3-4x1");
+    ack(&a, 0, "AAAAA");
+    flotilla_run(s->f, 5000);
+    assert_int_equal(partition_next_log_start(replica_of(s, 0)), 3);
+    sim_bucket_options(bucket)->percent[SIM_BUCKET_FAIL] = 0;
+    flotilla_run(s->f, WAIT_MS);
+    assert_int_equal(partition_next_log_start(replica_of(s, 0)), 5);
+}
+
+static bool is_tiered(struct scene *s, const char *topic)
+{
+    struct uuid id = share_admin_topic_id(s->k, topic);
+    return cluster_topic_by_id(flotilla_broker(s->f, 1)->cluster, id)->config.is_tiered;
+}
+
+TEST(an_automatic_dead_letter_topic_is_tiered_like_its_source)
+{
+    struct scene *s = *state;
+    struct share_member a = patient_member(s);
+    configure(s, SETTINGS("errors.deadletterqueue.topic.name", "dlq.t"));
+    append(s, "a");
+    take(&a);
+    ack(&a, 0, "R");
+    assert_true(is_tiered(s, "dlq.t"));
+}
+
+TEST(an_untiered_dead_letter_topic_is_a_problem_with_a_remedy)
+{
+    struct scene *s = *state;
+    struct sim_operator op = { .f = s->f, .admin = sysadmin_new(s->f, "operator") };
+    assert_int_equal(operator_runs(&op, "topic create dlq.t --wait"), 0);
+    assert_int_equal(operator_runs(&op, "group config g --dead-letters dlq.t"), 0);
+    assert_true(operator_awaits(&op, PROBLEM_DEAD_LETTERS_UNTIERED));
+    assert_true(operator_resolves(&op, WAIT_MS));
+    assert_true(is_tiered(s, "dlq.t"));
+    sysadmin_free(op.admin);
 }
 
 TEST_FIXTURE(set_up, tear_down)

@@ -27,10 +27,10 @@ const struct option group_config_options[] = {
       .is_change = 1,
       .kind = OPTION_TEXT,
       .value = "TOPIC",
-      .help =
-          "copy the records that a share group rejects or gives up on to this topic, which is "
-          "created if it does not exist. Its name must begin with the brokers' " DEAD_LETTER_PREFIX
-          ", which is dlq. unless set" },
+      .help = "copy the records that a share group rejects or gives up on to this topic, which is "
+              "created if it does not exist, and is then tiered if the cluster has a bucket. "
+              "Its name must begin with the brokers' " DEAD_LETTER_PREFIX
+              ", which is dlq. unless set" },
     BROKERS_OPTIONS,
     { 0 },
 };
@@ -187,14 +187,14 @@ static int check_prefix(struct cli *cli, struct brokers *b, int32_t node_id, con
         (int)prefix->value.n, (const char *)prefix->value.at);
 }
 
-static int prepare_dead_letter_topic(struct cli *cli, struct brokers *b, const char *name)
+static int create_topic(struct cli *cli, const char *name,
+                        struct create_topics_config_array configs,
+                        struct create_topics_topic_result *out)
 {
-    struct slice setting = slice_of_text(DEAD_LETTER_TOPIC_ENABLE), on = slice_of_text("true");
-    struct create_topics_config config = { .name = setting, .value = on };
     struct create_topics_topic topic = { .name = slice_of_text(name),
                                          .num_partitions = -1,
                                          .replication_factor = -1,
-                                         .configs = { .at = &config, .n = 1 } };
+                                         .configs = configs };
     struct create_topics_request q = { .topics = { .at = &topic, .n = 1 },
                                        .timeout_ms = (int32_t)cli->timeout_ms };
     struct create_topics_response r;
@@ -205,7 +205,29 @@ static int prepare_dead_letter_topic(struct cli *cli, struct brokers *b, const c
     if (s != STATUS_OK) return cli_fail_unanswered(cli, s, &err);
     if (r.topics.n != 1)
         return cli_fail(cli, CLI_FAILED, "the controller's response does not match the request");
-    int16_t code = r.topics.at[0].error_code;
+    *out = r.topics.at[0];
+    return CLI_DONE;
+}
+
+/* The topics that the group will read are not known yet, and any of them may be tiered. The new topic
+ * is therefore tiered, unless the cluster rejects that because it has no bucket. */
+static int prepare_dead_letter_topic(struct cli *cli, struct brokers *b, const char *name)
+{
+    struct slice setting = slice_of_text(DEAD_LETTER_TOPIC_ENABLE), on = slice_of_text("true");
+    struct create_topics_config configs[] = { { .name = setting, .value = on },
+                                              { .name = slice_of_text("remote.storage.enable"),
+                                                .value = on } };
+    struct create_topics_topic_result result = { 0 };
+    struct err err;
+    int failed =
+        create_topic(cli, name, (struct create_topics_config_array){ .at = configs, .n = 2 },
+                     &result);
+    if (failed == CLI_DONE && result.error_code == KAFKA_INVALID_CONFIG)
+        failed =
+            create_topic(cli, name, (struct create_topics_config_array){ .at = configs, .n = 1 },
+                         &result);
+    if (failed != CLI_DONE) return failed;
+    int16_t code = result.error_code;
     if (code == 0) return CLI_DONE;
     struct topic_place place; /* a user may be allowed to change the topic, but not to create it */
     if (code == KAFKA_TOPIC_AUTHORIZATION_FAILED &&
@@ -213,10 +235,10 @@ static int prepare_dead_letter_topic(struct cli *cli, struct brokers *b, const c
         (place.partitions_n > 0 || place.is_hidden))
         code = KAFKA_TOPIC_ALREADY_EXISTS;
     if (code != KAFKA_TOPIC_ALREADY_EXISTS)
-        return cli_fail_with(cli, failure_of_kafka(code), name, r.topics.at[0].error_message);
+        return cli_fail_with(cli, failure_of_kafka(code), name, result.error_message);
     struct incremental_alter_configs_config change = { .name = setting, .value = on };
     return alter(cli, &(struct incremental_alter_configs_resource){
-                          CONFIG_RESOURCE_TOPIC, topic.name, { .at = &change, .n = 1 } });
+                          CONFIG_RESOURCE_TOPIC, slice_of_text(name), { .at = &change, .n = 1 } });
 }
 
 /* What the command line says about the same setting comes first. */

@@ -1,0 +1,147 @@
+#include "broker/partition/partition_queue.h"
+
+#include <stdlib.h>
+
+#include "broker/partition/backlog_meter.h"
+#include "broker/partition/partition_impl.h"
+
+/* Forwarded records and open transactions may fill this multiple of the limit. Otherwise producers
+ * could starve the former, and read_committed workers would wait for a transaction that waits for them. */
+enum { BEGUN_WORK_LIMITS = 2 };
+
+static bool has_log(const struct partition *p)
+{
+    return p->replica != NULL && !p->is_ended && replica_log(p->replica) != NULL;
+}
+
+/* ---- the share groups ---- */
+
+static const struct queue_readers *readers_of(struct partition *p, void **state)
+{
+    *state = partition_extension_attach(p, EXTENSION_SHARE);
+    return extension_type_of(p, EXTENSION_SHARE)->queue_readers;
+}
+
+uint64_t queue_first_unfinished_offset(struct partition *p)
+{
+    void *state;
+    const struct queue_readers *readers = readers_of(p, &state);
+    uint64_t offset = readers->first_unfinished_offset(state);
+    ASSERT(offset >= p->log_start_offset);
+    return offset;
+}
+
+void queue_on_retention_check(struct partition *p, uint64_t deletable_offset)
+{
+    void *state;
+    const struct queue_readers *readers = readers_of(p, &state);
+    readers->on_retention_check(state, deletable_offset);
+}
+
+bool partition_queue_is_overdue(const struct partition *p, uint64_t offset)
+{
+    if (offset >= p->high_watermark) return false;
+    if (append_check_place(p) == STATUS_DISK_FULL) return true;
+    struct topic_config limits = topic_config_default();
+    if (p->spec.config.retention_ms >= 0) limits.retention_ms = p->spec.config.retention_ms;
+    return offset < p->log_start_offset +
+                        partition_offsets_beyond_retention(p, &limits, env_wall_ms(p->shard->env));
+}
+
+/* ---- the size limit ---- */
+
+static bool is_limited(const struct partition *p)
+{
+    return p->spec.config.has_queue_retention && p->spec.config.retention_bytes >= 0;
+}
+
+/* Records that this process has not measured get an equal share of their segment or object. */
+static void measure_segments(const struct partition *p, struct backlog_meter *m)
+{
+    size_t n;
+    struct rlog_segment_facts *segments = partition_retained_segments(p, &n);
+    backlog_meter_init(m, (uint64_t)p->spec.config.retention_bytes, p->log_start_offset);
+    for (size_t i = 0; i < n; i++) {
+        const struct rlog_segment_facts *s = &segments[i];
+        uint64_t base = i > 0 ? segments[i - 1].offset_end : s->offset_base;
+        uint64_t from = backlog_meter_end_offset(m);
+        uint64_t end = s->offset_end < p->high_watermark ? s->offset_end : p->high_watermark;
+        if (end <= from) continue;
+        if (base > from) base = from;
+        double share = (double)(end - from) / (double)(s->offset_end - base);
+        backlog_meter_add(m, end, (uint64_t)(share * (double)retention_segment_bytes(s)));
+    }
+    free(segments);
+    if (backlog_meter_end_offset(m) < p->high_watermark) backlog_meter_add(m, p->high_watermark, 0);
+}
+
+/* The meter ends at the high watermark. A snapshot or a new limit makes it start again. */
+static struct backlog_meter *meter_of(struct partition *p)
+{
+    if (p->backlog == NULL) {
+        p->backlog = malloc(sizeof *p->backlog);
+        ASSERT(p->backlog != NULL);
+    } else if (backlog_meter_end_offset(p->backlog) == p->high_watermark &&
+               p->backlog->limit_bytes == (uint64_t)p->spec.config.retention_bytes) {
+        return p->backlog;
+    }
+    measure_segments(p, p->backlog);
+    return p->backlog;
+}
+
+void queue_count_batch(struct partition *p, const struct entry *e)
+{
+    if (is_limited(p) && has_log(p))
+        backlog_meter_add(meter_of(p), entry_offset_end(e), e->piece.slice.n);
+}
+
+static uint64_t backlog_bytes(struct partition *p)
+{
+    uint64_t offset = queue_first_unfinished_offset(p), needed = extensions_first_needed_offset(p);
+    if (needed < offset) offset = needed > p->log_start_offset ? needed : p->log_start_offset;
+    uint64_t bytes = backlog_meter_bytes_from(meter_of(p), offset);
+    LIST_FOR_EACH(node, &p->inflight)
+    {
+        bytes += LIST_ENTRY(node, struct inflight, node)->proposal.piece.slice.n;
+    }
+    return bytes;
+}
+
+/* An empty queue takes one batch of any size. */
+static bool has_reached(struct partition *p, uint64_t limits)
+{
+    if (!is_limited(p) || !has_log(p)) return false;
+    uint64_t bytes = backlog_bytes(p);
+    return bytes > 0 && bytes / limits >= (uint64_t)p->spec.config.retention_bytes;
+}
+
+bool partition_queue_is_full(struct partition *p)
+{
+    return has_reached(p, 1);
+}
+
+static bool is_repeat(const struct partition *p, const struct record_batch *b)
+{
+    if (b->producer_id < 0) return false;
+    uint64_t offset, index;
+    struct producer_batch pb = producer_batch_of(b);
+    enum producers_verdict verdict = producers_check(p->producers, &pb, &offset, &index);
+    return verdict == PRODUCERS_REPEAT || verdict == PRODUCERS_IN_FLIGHT;
+}
+
+static bool is_begun_work(const struct partition *p, const struct record_batch *b)
+{
+    struct producer_state state;
+    return producer_id_is_forwarder(b->producer_id) ||
+           (record_batch_is_transactional(b) &&
+            producers_state(p->producers, b->producer_id, &state) && state.txn_first_offset >= 0);
+}
+
+enum status queue_admit(struct partition *p, struct partition_append *a)
+{
+    if (!partition_queue_is_full(p) || is_repeat(p, &a->view)) return STATUS_OK;
+    if (is_begun_work(p, &a->view) && !has_reached(p, BEGUN_WORK_LIMITS)) return STATUS_OK;
+    a->reason =
+        "The queue is full: its backlog has reached retention.bytes. Wait for the workers, or raise that limit.";
+    return STATUS_DISK_FULL;
+}

@@ -1,0 +1,119 @@
+#include "broker/share/share_findings.h"
+
+#include <inttypes.h>
+
+#include "broker/share/share_impl.h"
+
+enum { LOSS_LISTED_MS = 24 * 3600 * 1000 };
+
+/* ---- records that expired ---- */
+
+/* A new entry replaces the oldest one. */
+static struct share_loss *loss_of(struct share_losses *all, const struct share_loss *key,
+                                  uint64_t now_ms)
+{
+    struct share_loss *oldest = all->at;
+    for (struct share_loss *l = all->at; l < all->at + QUEUE_FINDINGS_PER_KIND; l++) {
+        if (l->listed_until_ms > now_ms && uuid_equal(l->topic_id, key->topic_id) &&
+            strcmp(l->group, key->group) == 0)
+            return l;
+        if (l->listed_until_ms < oldest->listed_until_ms) oldest = l;
+    }
+    *oldest = *key;
+    return oldest;
+}
+
+void share_findings_note_expired(const struct share_delivery *d, uint64_t records)
+{
+    const struct partition_spec *spec = partition_spec(d->owner->partition);
+    if (records == 0 || !partition_starts_by_retention(d->owner->partition)) return;
+    struct share_loss key = { .topic_id = spec->id.topic_id };
+    share_group_text(d, key.group);
+    TRACE_WARN(
+        share_env(d)->trace,
+        "retention deleted records that a share group had not finished group=\"%s\" topic=%s partition=%d records=%" PRIu64,
+        key.group, spec->topic, spec->id.partition, records);
+    uint64_t now_ms = env_now_ms(share_env(d));
+    struct share_loss *loss = loss_of(&d->owner->service->losses, &key, now_ms);
+    loss->records += records;
+    loss->listed_until_ms = now_ms + LOSS_LISTED_MS;
+}
+
+static void report_loss(const struct share_service *s, const struct share_loss *loss,
+                        struct arena *a, struct queue_finding_array *out)
+{
+    if (loss->listed_until_ms <= env_now_ms(s->opts.env)) return;
+    const struct cluster_topic *t = cluster_topic_by_id(s->opts.cluster, loss->topic_id);
+    if (t == NULL || t->config.has_queue_retention) return;
+    (void)queue_findings_add(out, a,
+                             &(struct queue_finding){ .kind = QUEUE_FINDING_EXPIRED,
+                                                      .topic = slice_of_text(t->name),
+                                                      .group_id = slice_of_text(loss->group),
+                                                      .records = (int64_t)loss->records,
+                                                      .is_compacted = t->config.is_compacted });
+}
+
+/* ---- records that are held back ---- */
+
+static void report_backlog(const struct share_partition *sp, struct arena *a,
+                           struct queue_finding_array *out)
+{
+    const struct partition_spec *spec = partition_spec(sp->partition);
+    if (!spec->config.has_queue_retention || partition_check_writable(sp->partition) != STATUS_OK)
+        return;
+    struct share_holder holder = share_retention_holder(sp);
+    bool is_full = partition_queue_is_full(sp->partition);
+    if (!is_full && !(sp->retention.is_stalled && holder.offset == sp->retention.checked_offset))
+        return;
+    char group[GROUP_ID_LABEL_SIZE];
+    group_id_label(holder.group_id, group);
+    struct queue_finding finding = {
+        .kind = is_full ? QUEUE_FINDING_FULL : QUEUE_FINDING_ABANDONED,
+        .topic = slice_of_text(spec->topic),
+        .group_id = slice_of_text(group),
+        .is_group_removable = holder.group_id.n > 0 && slice_equal_text(holder.group_id, group) &&
+                              strcmp(group, spec->config.queue_group) != 0,
+        .records = (int64_t)(partition_high_watermark(sp->partition) - holder.offset),
+        .limit_bytes = spec->config.retention_bytes,
+    };
+    (void)queue_findings_add(out, a, &finding);
+}
+
+/* ---- dead letters that a restore would lose ---- */
+
+static bool sets_tiering_itself(const struct cluster_topic *t)
+{
+    for (size_t i = 0; i < t->configs_n; i++)
+        if (strcmp(t->configs[i].name, "remote.storage.enable") == 0) return true;
+    return false;
+}
+
+static void report_untiered(const struct share_partition *sp, struct arena *a,
+                            struct queue_finding_array *out)
+{
+    const struct partition_spec *spec = partition_spec(sp->partition);
+    if (!spec->config.is_tiered || spec->id.partition != 0) return;
+    for (const struct share_delivery *d = sp->deliveries; d != NULL; d = d->hh.next) {
+        struct slice name = slice_of_text(share_config(d)->dead_letter_topic);
+        const struct cluster_topic *t = cluster_topic_by_name(sp->service->opts.cluster, name);
+        if (t == NULL || t->config.is_tiered || sets_tiering_itself(t)) continue;
+        char group[GROUP_ID_LABEL_SIZE];
+        (void)queue_findings_add(out, a,
+                                 &(struct queue_finding){
+                                     .kind = QUEUE_FINDING_UNTIERED,
+                                     .topic = name,
+                                     .group_id = slice_of_text(share_group_text(d, group)) });
+    }
+}
+
+void share_findings_report(const struct share_service *s, struct arena *a,
+                           struct queue_finding_array *out)
+{
+    LIST_FOR_EACH(node, &s->led)
+    {
+        const struct share_partition *sp = LIST_ENTRY(node, struct share_partition, led_node);
+        report_backlog(sp, a, out);
+        report_untiered(sp, a, out);
+    }
+    for (size_t i = 0; i < QUEUE_FINDINGS_PER_KIND; i++) report_loss(s, &s->losses.at[i], a, out);
+}

@@ -1,0 +1,196 @@
+/* Deletes the finished records of a topic with queue retention:
+ *
+ * 1. A retention check names the offset below which the partition needs no record.
+ * 2. The leader asks partition 0 for its groups. A group without members has no state in a
+ *    partition that was added later, but will start at its beginning.
+ * 3. The leader proposes the log start offset, no higher than what all groups have finished by now.
+ *
+ * If the call fails or leadership ends, nothing is deleted, and a later check starts again. */
+#include "broker/share/share_retention.h"
+
+#include <stdlib.h>
+
+#include "broker/share/share_impl.h"
+#include "proto/gen/share_calls.h"
+
+enum { CALL_TIMEOUT_MS = 10000, ABSENT_GROUP_POLL_MS = 5000 };
+
+static uint64_t lower(uint64_t a, uint64_t b)
+{
+    return a < b ? a : b;
+}
+
+static bool is_absent(const struct share_partition *sp, struct slice group_id)
+{
+    return group_id.n > 0 && share_state_find(&sp->state, group_id) == NULL;
+}
+
+struct share_holder share_retention_holder(const struct share_partition *sp)
+{
+    uint64_t start = partition_next_log_start(sp->partition);
+    struct slice queue_group = slice_of_text(partition_spec(sp->partition)->config.queue_group);
+    struct buf *absent = sp->retention.absent_group;
+    if (is_absent(sp, queue_group)) return (struct share_holder){ queue_group, start };
+    if (absent != NULL && is_absent(sp, buf_slice(absent)))
+        return (struct share_holder){ buf_slice(absent), start };
+    struct share_holder holder = { slice_of_text(""), start };
+    for (const struct share_group_state *g = NULL; (g = share_state_next(&sp->state, g)) != NULL;) {
+        uint64_t offset = (uint64_t)(g->ranges.n > 0 ? g->ranges.at[0].first_offset : g->frontier);
+        if (holder.group_id.n == 0 || offset < holder.offset)
+            holder = (struct share_holder){ g->group_id, offset };
+    }
+    if (holder.offset < start) holder.offset = start;
+    return holder;
+}
+
+static uint64_t first_unfinished_offset(const void *state)
+{
+    return share_retention_holder(state).offset;
+}
+
+/* ---- step 3 ---- */
+
+/* A reset or a replay that has not committed yet precedes the new start in the log. */
+static void delete_below(struct share_partition *sp, uint64_t offset)
+{
+    const struct topic_config *config = &partition_spec(sp->partition)->config;
+    offset = lower(offset, first_unfinished_offset(sp));
+    offset = lower(offset, share_writer_lowest_offset(&sp->writer));
+    offset = lower(offset, forwarder_first_open_offset(sp->partition));
+    if (config->has_queue_retention && config->is_deleted)
+        partition_retain_from(sp->partition, offset);
+}
+
+/* ---- step 2 ---- */
+
+struct groups_call {
+    struct partition *partition;
+    struct leader_caller caller;
+    struct partition_confirm confirm;
+};
+
+static struct buf *encode_groups(const struct share_partition *sp)
+{
+    struct slice ids[SHARE_GROUPS_MAX];
+    struct share_group_list list = { .group_ids.at = ids };
+    for (const struct share_group_state *g = NULL;
+         sp != NULL && (g = share_state_next(&sp->state, g)) != NULL;)
+        ids[list.group_ids.n++] = g->group_id;
+    struct writer w;
+    writer_init(&w, NULL);
+    share_group_list_encode(&w, 0, &list);
+    return writer_finish_buf(&w);
+}
+
+static void on_confirmed(struct partition_confirm *confirm, enum status result)
+{
+    struct groups_call *c = CONTAINER_OF(confirm, struct groups_call, confirm);
+    if (result == STATUS_OK && partition_replica(c->partition) != NULL)
+        leader_reply(c->caller, KAFKA_NONE,
+                     encode_groups(partition_extension(c->partition, EXTENSION_SHARE)));
+    else
+        leader_reply(c->caller, LEADER_REPLY_RETRY, NULL);
+    partition_release(c->partition);
+    free(c);
+}
+
+void share_retention_serve_groups(void *service, struct partition *p, struct slice body,
+                                  struct leader_caller caller)
+{
+    struct groups_call *c = malloc(sizeof *c);
+    ASSERT(c != NULL);
+    *c = (struct groups_call){ .partition = p, .caller = caller, .confirm.cb = on_confirmed };
+    partition_hold(p);
+    partition_confirm_start(p, &c->confirm);
+}
+
+/* Returns false for a malformed reply. */
+static bool find_absent_group(struct share_partition *sp, struct slice reply)
+{
+    struct share_retention *r = &sp->retention;
+    struct arena arena;
+    arena_init(&arena, LIMIT_COMMAND_BYTES);
+    struct reader bytes = reader_of(reply);
+    struct share_group_list list;
+    share_group_list_decode(&bytes, 0, &arena, &list);
+    if (reader_ok(&bytes)) {
+        buf_unref(r->absent_group);
+        r->absent_group = NULL;
+        for (uint32_t i = 0; i < list.group_ids.n && r->absent_group == NULL; i++)
+            if (is_absent(sp, list.group_ids.at[i]))
+                r->absent_group = buf_copy(NULL, list.group_ids.at[i]);
+    }
+    arena_close(&arena);
+    return reader_ok(&bytes);
+}
+
+static void ask_for_groups(struct share_partition *sp, uint64_t deletable_offset);
+
+static void on_poll(struct env_timer *t)
+{
+    ask_for_groups(CONTAINER_OF(t, struct share_partition, retention.timer), 0);
+}
+
+static void on_groups(struct leader_call *call, enum kafka_error error, struct slice reply)
+{
+    struct share_partition *sp = CONTAINER_OF(call, struct share_partition, retention.call);
+    struct share_retention *r = &sp->retention;
+    r->is_calling = false;
+    if (error != KAFKA_NONE || !find_absent_group(sp, reply)) return;
+    if (r->absent_group == NULL)
+        delete_below(sp, r->deletable_offset);
+    else if (partition_spec(sp->partition)->config.has_queue_retention)
+        env_timer_start(sp->service->opts.env, &r->timer, ABSENT_GROUP_POLL_MS, on_poll);
+}
+
+static void ask_for_groups(struct share_partition *sp, uint64_t deletable_offset)
+{
+    struct share_retention *r = &sp->retention;
+    if (r->is_calling) return;
+    r->is_calling = true;
+    r->deletable_offset = deletable_offset;
+    r->call = (struct leader_call){ .kind = LEADER_CALL_SHARE_GROUPS,
+                                    .topic_id = partition_spec(sp->partition)->id.topic_id,
+                                    .partition = 0,
+                                    .timeout_ms = CALL_TIMEOUT_MS,
+                                    .cb = on_groups };
+    leader_call_start(sp->service->opts.channel, &r->call, buf_copy(NULL, slice_of_text("")));
+}
+
+/* ---- step 1 ---- */
+
+static void watch_progress(struct share_partition *sp)
+{
+    struct share_retention *r = &sp->retention;
+    uint64_t offset = first_unfinished_offset(sp);
+    bool is_overdue = partition_queue_is_overdue(sp->partition, offset);
+    r->is_stalled = is_overdue && r->was_overdue && offset == r->checked_offset;
+    r->was_overdue = is_overdue;
+    r->checked_offset = offset;
+}
+
+static void on_retention_check(void *state, uint64_t deletable_offset)
+{
+    struct share_partition *sp = state;
+    struct partition *p = sp->partition;
+    if (!share_partition_leads(sp)) return;
+    watch_progress(sp);
+    if (partition_spec(p)->id.partition == 0)
+        delete_below(sp, deletable_offset);
+    else if (partition_next_log_start(p) < partition_high_watermark(p))
+        ask_for_groups(sp, deletable_offset);
+}
+
+void share_retention_resign(struct share_partition *sp)
+{
+    struct share_retention *r = &sp->retention;
+    if (r->is_calling) leader_call_cancel(&r->call);
+    env_timer_stop(sp->service->opts.env, &r->timer);
+    buf_unref(r->absent_group);
+    *r = (struct share_retention){ 0 };
+}
+
+const struct queue_readers share_queue_readers = {
+    .first_unfinished_offset = first_unfinished_offset,
+    .on_retention_check = on_retention_check,
+};

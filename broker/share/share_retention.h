@@ -1,0 +1,39 @@
+/* The share groups' part of retention: which records a queue must keep.
+ * docs/internals/queue-retention.md has the design.
+ *
+ * Used only on the event loop, at a partition's leader. */
+#ifndef FLOTILLA_BROKER_SHARE_SHARE_RETENTION_H
+#define FLOTILLA_BROKER_SHARE_SHARE_RETENTION_H
+
+#include "broker/coordinator/leader_channel.h"
+#include "broker/partition/partition_queue.h"
+
+struct share_partition;
+
+/* Part of struct share_partition. It is all zeros while the replica does not lead. */
+struct share_retention {
+    struct leader_call call; /* for the groups of partition 0 */
+    bool is_calling;
+    uint64_t deletable_offset; /* when that call began */
+    struct buf *absent_group;  /* the id of one that had no state here; may be NULL */
+    struct env_timer timer;    /* repeats the call while there is one */
+    /* The first unfinished offset at the last retention check. */
+    uint64_t checked_offset;
+    bool was_overdue;
+    bool is_stalled; /* the same offset was overdue at the check before, too */
+};
+
+/* The group that holds back the most records. */
+struct share_holder {
+    struct slice group_id; /* empty if the partition has no group */
+    uint64_t offset;       /* the first that it has not finished; at least the log start offset */
+};
+struct share_holder share_retention_holder(const struct share_partition *sp);
+
+extern const struct queue_readers share_queue_readers;
+void share_retention_resign(struct share_partition *sp);
+/* The handler of LEADER_CALL_SHARE_GROUPS. */
+void share_retention_serve_groups(void *service, struct partition *p, struct slice body,
+                                  struct leader_caller caller);
+
+#endif

@@ -1,0 +1,124 @@
+"""Queue retention with real producers, and across a failover and a restore."""
+
+import json
+
+import pytest
+from cluster import eventually
+from confluent_kafka import Producer
+from confluent_kafka.admin import AdminClient, ConfigResource
+from servers.buckets import BucketCluster, FakeStore
+from servers.mirrors import PATIENCE, SMALL
+
+SETTINGS = [*SMALL, "broker:log.retention.check.interval.ms=200"]
+TIERED = "remote.storage.enable"
+
+
+def create_queue(cluster, *settings):
+    settings = ("flotilla.queue.retention=true", "retention.ms=1", *settings)
+    cluster.flotilla("topic", "create", "jobs", "--partitions", 1, "--wait", *(f"--config={each}" for each in settings))
+
+
+def work(cluster, count):
+    return cluster.flotilla("consume", "jobs", "--share", "workers", "--follow", "--count", count).split()
+
+
+def await_problem(cluster, code):
+    def is_listed():
+        return code in {each["code"] for each in json.loads(cluster.flotilla("cluster", "status", "-ojson"))["problems"]}
+
+    eventually(code, is_listed, 120, 0.2)
+
+
+def await_log(cluster, *values):
+    eventually(f"the log has {values}", lambda: cluster.flotilla("consume", "jobs").split() == list(values), 120, 0.2)
+
+
+@pytest.mark.parametrize("is_idempotent", [True, False])
+def test_a_producer_waits_at_a_full_queue_and_each_job_arrives_once(start_cluster, is_idempotent):
+    cluster = start_cluster(settings=SETTINGS)
+    create_queue(cluster, "retention.bytes=4000")
+    producer = Producer({"bootstrap.servers": cluster.bootstrap, "enable.idempotence": is_idempotent,
+                         "batch.num.messages": 5})
+    jobs, errors = [f"{n:0100}" for n in range(100)], []
+    for job in jobs:
+        producer.produce("jobs", job, on_delivery=lambda error, _: errors.append(error))
+    await_problem(cluster, "queue_full")
+    assert producer.flush(0) >= 60
+    assert "The queue is full" in cluster.run("produce", "jobs", "--timeout", "2s", stdin="refused\n").stderr
+    done = work(cluster, len(jobs))
+    assert (done if is_idempotent else sorted(done)) == jobs
+    assert (producer.flush(120), errors) == (0, [None] * len(jobs))
+    await_log(cluster)
+
+
+def test_an_idempotent_producer_goes_on_after_its_records_have_timed_out(start_cluster):
+    cluster = start_cluster(settings=SETTINGS)
+    create_queue(cluster, "retention.bytes=1")
+    producer = Producer({"bootstrap.servers": cluster.bootstrap, "enable.idempotence": True,
+                         "message.timeout.ms": 2000})
+
+    def is_stored(job):
+        errors = []
+        producer.produce("jobs", job, on_delivery=lambda error, _: errors.append(error))
+        assert producer.flush(120) == 0
+        return errors == [None]
+
+    for job in ("first", "second"):
+        eventually(job, lambda job=job: is_stored(job) or cluster.flotilla("consume", "jobs").split() == [job], 120)
+        assert not is_stored("refused")
+        assert work(cluster, 1) == [job]
+
+
+def leave_two_old_jobs(cluster, *settings):
+    create_queue(cluster, *settings)
+    cluster.flotilla("produce", "jobs", stdin="done\n")
+    assert work(cluster, 1) == ["done"]
+    cluster.flotilla("produce", "jobs", stdin="a\nb\n")
+
+
+def assert_old_jobs_are_kept_until_done(cluster):
+    await_problem(cluster, "queue_abandoned")
+    assert work(cluster, 2) == ["a", "b"]
+
+
+def test_old_jobs_survive_a_failover(start_cluster):
+    source, standby = start_cluster(settings=SETTINGS), start_cluster(settings=SETTINGS)
+    leave_two_old_jobs(source)
+    await_log(source, "a", "b")
+    standby.flotilla("mirror", "create", "east", source.bootstrap, "--standby", "--wait", *PATIENCE)
+    standby.flotilla("mirror", "verify", "east")
+    source["broker1"].kill()
+    standby.flotilla("mirror", "failover", "east")
+    assert_old_jobs_are_kept_until_done(standby)
+    await_log(standby)
+
+
+def test_old_jobs_and_dead_letters_survive_a_restore(tmp_path):
+    with FakeStore(tmp_path / "store") as store:
+        with BucketCluster(tmp_path / "lost", store, settings=SETTINGS) as lost:
+            lost.flotilla("group", "config", "workers", "--dead-letters", "dlq.jobs")
+            lost.flotilla("produce", "dlq.jobs", stdin="failed\n")
+            leave_two_old_jobs(lost, f"{TIERED}=true")
+            lost.flotilla("remote", "upload", *PATIENCE)
+        with BucketCluster(tmp_path / "new", store, settings=SETTINGS) as new:
+            assert "retention time has passed" not in new.flotilla("cluster", "restore", "--force", "--yes", *PATIENCE)
+            assert new.flotilla("consume", "dlq.jobs").split() == ["failed"]
+            assert_old_jobs_are_kept_until_done(new)
+
+
+def test_a_staging_topic_reports_the_tiering_of_its_target(tmp_path):
+    with FakeStore(tmp_path / "store") as store, BucketCluster(tmp_path / "cluster", store, settings=SMALL) as cluster:
+        cluster.flotilla("topic", "create", "jobs")
+        cluster.flotilla("topic", "create", "later", "--deliver-to", "jobs", "--wait")
+        admin = AdminClient({"bootstrap.servers": cluster.bootstrap})
+
+        def reported():
+            (future,) = admin.describe_configs([ConfigResource("topic", "later")]).values()
+            rows = [line.split() for line in cluster.flotilla("topic", "config", "later").splitlines()]
+            return [future.result(120)[TIERED].value, *(row[1] for row in rows if TIERED in row)]
+
+        assert reported() == ["false", "false"]
+        cluster.flotilla("topic", "config", "jobs", "--set", f"{TIERED}=true")
+        eventually("the broker and the controller report it", lambda: reported() == ["true", "true"], 60)
+        done = cluster.run("topic", "config", "later", "--set", "flotilla.queue.retention=true")
+        assert "for 'jobs' instead" in done.stderr

@@ -1,0 +1,274 @@
+/* Queue retention as clients and an operator see it. Retention is checked every 500 ms. */
+#include <stdio.h>
+
+#include "tests/lib/c/test.h"
+#include "tests/sim/cluster/sim_operator.h"
+#include "tests/unit/broker/handlers/share_fixture.h"
+
+enum { SEVERAL_CHECKS_MS = 4000, EARLIEST = -2, LATEST = -1 };
+
+static struct sim_operator op;
+
+#define RUN(...)                                                                                   \
+    do {                                                                                           \
+        if (operator_runs(&op, __VA_ARGS__) != 0) fail_msg("%s", op.error);                        \
+    } while (0)
+
+static void set(struct scene *s, const char *name, const char *value)
+{
+    share_admin_configure_topic(s->k, "t", SETTINGS(name, value));
+}
+
+/* The group "g" has state only in partition 0, and no coordinator. */
+static int set_up(void **state)
+{
+    share_setup(state);
+    struct scene *s = *state;
+    op = (struct sim_operator){ .f = s->f, .admin = sysadmin_new(s->f, "operator") };
+    set(s, TOPIC_QUEUE_RETENTION, "true");
+    return 0;
+}
+
+static int tear_down(void **state)
+{
+    sysadmin_free(op.admin);
+    return scene_teardown(state);
+}
+
+static struct partition *leading(struct scene *s, int32_t partition)
+{
+    return catalog_find(flotilla_broker(s->f, leader_of(s, "t", partition))->catalog, s->topic_id,
+                        partition, CATALOG_ANY_RAFT_GROUP);
+}
+
+static uint64_t settled_start(struct scene *s, int32_t partition)
+{
+    struct partition_facts facts;
+    flotilla_run(s->f, SEVERAL_CHECKS_MS);
+    partition_facts(leading(s, partition), &facts);
+    return facts.log_start_offset;
+}
+
+/* Returns the group's start offset. */
+static int64_t change(struct scene *s, enum share_action action, const char *group,
+                      int32_t partition, int64_t offset)
+{
+    struct share_call call = { .action = action,
+                               .group_id = slice_of_text(group),
+                               .state_epoch = (int64_t)sim_now_ms(flotilla_sim(s->f)),
+                               .start_offset = offset,
+                               .start_timestamp_ms = -1 };
+    struct share_reply reply;
+    flotilla_run(s->f, 1);
+    assert_int_equal(share_admin_call(s->k, "t", partition, &call, &reply), KAFKA_NONE);
+    return reply.start_offset;
+}
+
+/* ---- what stays ---- */
+
+TEST(a_record_stays_beyond_retention_ms_until_it_is_finished)
+{
+    struct scene *s = *state;
+    struct share_member a = member_of(s, "a");
+    set(s, "retention.ms", "1");
+    append(s, "abcd");
+    assert_int_equal(settled_start(s, 0), 0);
+    take(&a);
+    ack(&a, 0, "ALAA");
+    flotilla_kill(s->f, BROKER(leader_of(s, "t", 0)), SIM_KILL);
+    assert_string_equal(take(&a), "1x2");
+    assert_int_equal(settled_start(s, 0), 1);
+    ack(&a, 1, "A");
+    assert_int_equal(settled_start(s, 0), 4);
+}
+
+TEST(the_slowest_group_decides_until_it_is_deleted_and_no_group_keeps_everything)
+{
+    struct scene *s = *state;
+    append(s, "abcdef");
+    change(s, SHARE_ACTION_RESET, "slow", 0, 1);
+    change(s, SHARE_ACTION_RESET, "g", 0, 4);
+    assert_int_equal(settled_start(s, 0), 1);
+    change(s, SHARE_ACTION_DELETE, "slow", 0, 0);
+    assert_int_equal(settled_start(s, 0), 4);
+    change(s, SHARE_ACTION_DELETE, "g", 0, 0);
+    assert_int_equal(settled_start(s, 0), 4);
+    assert_int_equal(change(s, SHARE_ACTION_INITIALIZE, "new", 0, LATEST), 4);
+}
+
+TEST(the_queue_group_holds_records_before_its_first_receive)
+{
+    struct scene *s = *state;
+    set(s, TOPIC_QUEUE_GROUP, "sqs");
+    append(s, "abc");
+    change(s, SHARE_ACTION_RESET, "g", 0, LATEST);
+    assert_int_equal(settled_start(s, 0), 0);
+}
+
+TEST(an_added_partition_keeps_its_records_for_a_group_without_members)
+{
+    struct scene *s = *state;
+    RUN("topic grow t %d --wait", PARTITIONS + 1);
+    append_batch(s, PARTITIONS, batch_of(s, "abc", CODEC_NONE));
+    change(s, SHARE_ACTION_RESET, "busy", PARTITIONS, LATEST);
+    assert_int_equal(settled_start(s, PARTITIONS), 0);
+    change(s, SHARE_ACTION_RESET, "g", PARTITIONS, 2);
+    assert_int_equal(settled_start(s, PARTITIONS), 2);
+}
+
+/* Slow commits let the reset arrive before, during and after the deletion. */
+TEST(a_reset_that_races_with_the_deletion_keeps_the_records_that_it_reports)
+{
+    struct scene *s = *state;
+    for (uint64_t wait_ms = 0; wait_ms <= 1200; wait_ms += 70) {
+        append(s, "ab");
+        change(s, SHARE_ACTION_RESET, "g", 0, LATEST);
+        share_admin_delay_commits(s->k, 300);
+        flotilla_run(s->f, wait_ms);
+        int64_t start = change(s, SHARE_ACTION_RESET, "g", 0, EARLIEST);
+        share_admin_delay_commits(s->k, 0);
+        assert_int_equal(settled_start(s, 0), start);
+    }
+}
+
+TEST(compaction_is_rejected_and_a_compacting_default_is_ignored)
+{
+    struct scene *s = *state;
+    struct share_member a = member_of(s, "a");
+    assert_int_not_equal(operator_runs(&op, "topic config t --set cleanup.policy=compact"), 0);
+    assert_non_null(strstr(op.error, "compaction would remove unfinished records"));
+    set(s, "segment.ms", "100");
+    RUN("cluster config --set log.cleanup.policy=compact");
+    append(s, "aaa");
+    assert_int_equal(settled_start(s, 0), 0);
+    assert_string_equal(take(&a), "0-2x1");
+}
+
+/* ---- the size limit ---- */
+
+TEST(a_full_queue_stalls_its_producer_until_records_are_acknowledged)
+{
+    struct scene *s = *state;
+    struct share_member a = member_of(s, "a");
+    set(s, "retention.bytes", "2000");
+    struct kafka_writer *w = kafka_writer_new(s->k, "w", "t", 0, (struct sim_range){ 1, 2 });
+    assert_true(operator_awaits(&op, PROBLEM_QUEUE_FULL));
+    int64_t end = kafka_writer_end(w);
+    flotilla_stop(s->f, BROKER(leader_of(s, "t", 0)));
+    assert_int_equal(settled_start(s, 0), 0);
+    assert_int_equal(kafka_writer_end(w), end);
+    take(&a);
+    assert_int_equal(ack_range(&a, 0, end / 2, "A"), KAFKA_NONE);
+    assert_int_equal(settled_start(s, 0), (end / 2) + 1);
+    assert_in_range(kafka_writer_end(w), end + 1, 2 * end);
+}
+
+TEST(a_full_queue_stays_full_after_every_broker_has_restarted)
+{
+    struct scene *s = *state;
+    set(s, "retention.bytes", "2000");
+    append_many(s, 'a', 200);
+    for (int n = 1; n <= BROKERS; n++) {
+        flotilla_stop(s->f, BROKER(n));
+        flotilla_start(s->f, BROKER(n));
+        flotilla_settle(s->f, SETTLE_MS);
+    }
+    assert_true(partition_queue_is_full(leading(s, 0)));
+    change(s, SHARE_ACTION_RESET, "g", 0, 190);
+    assert_false(partition_queue_is_full(leading(s, 0)));
+}
+
+TEST(a_full_queue_lets_an_open_transaction_continue_repeat_and_end)
+{
+    struct scene *s = *state;
+    set(s, "retention.bytes", "130"); /* each batch has 69 bytes */
+    find_coordinator(s, 1, "open");
+    struct producer open = producer_new(s, "open", KIP890), late = producer_new(s, "late", KIP890);
+    send_record(&open, 0, "a");
+    send_record(&open, 0, "b");
+    assert_int_equal(produce(&late, 0, "x"), KAFKA_STORAGE_ERROR);
+    send_record(&open, 0, "c");
+    send_record(&open, 0, "d");
+    assert_int_equal(produce(&open, 0, "e"), KAFKA_STORAGE_ERROR);
+    open.sequences[0]--;
+    send_record(&open, 0, "d");
+    change(s, SHARE_ACTION_RESET, "g", 0, 1);
+    assert_int_equal(settled_start(s, 0), 0);
+    assert_int_equal(end(&open, COMMIT), KAFKA_NONE);
+    assert_int_equal(settled_start(s, 0), 1);
+}
+
+static void add_value(void *text, const struct record *r)
+{
+    if (r->value.n > 0) strncat(text, (const char *)r->value.at, r->value.n);
+}
+
+TEST(a_dead_letter_for_a_full_queue_waits_with_its_original_and_has_its_value)
+{
+    struct scene *s = *state;
+    struct share_member a = member_of(s, "a");
+    char values[16] = "";
+    RUN("topic create dlq.t --partitions 1 --wait --config " TOPIC_QUEUE_RETENTION "=true "
+        "--config retention.bytes=1 --config errors.deadletterqueue.group.enable=true");
+    configure(s, SETTINGS("errors.deadletterqueue.topic.name", "dlq.t"));
+    append(s, "abc");
+    take(&a);
+    ack(&a, 0, "R");
+    assert_int_equal(settled_start(s, 0), 1);
+    ack(&a, 1, "RA");
+    assert_true(operator_awaits(&op, PROBLEM_FORWARDING_STALLED));
+    assert_int_equal(settled_start(s, 0), 1);
+    assert_true(operator_resolves(&op, 300000));
+    assert_int_equal(settled_start(s, 0), 3);
+    share_admin_read(s->k, "dlq.t", 0, add_value, values);
+    assert_string_equal(values, "ab");
+}
+
+/* ---- problems ---- */
+
+TEST(an_abandoned_group_is_a_problem_whose_lossy_remedy_frees_the_records)
+{
+    struct scene *s = *state;
+    RUN("group reset old t --share --to beginning --yes");
+    append(s, "abc");
+    change(s, SHARE_ACTION_RESET, "g", 0, 3);
+    assert_int_equal(settled_start(s, 0), 0);
+    assert_true(operator_step(&op));
+    set(s, "retention.ms", "1000");
+    assert_true(operator_awaits(&op, PROBLEM_QUEUE_ABANDONED));
+    assert_false(operator_resolves(&op, SEVERAL_CHECKS_MS));
+    assert_non_null(strstr(op.problem, "share group old holds back 3 records"));
+    op.may_lose_records = true;
+    assert_true(operator_resolves(&op, SETTLE_MS));
+    assert_int_equal(settled_start(s, 0), 3);
+}
+
+TEST(a_group_that_works_through_old_records_is_not_abandoned)
+{
+    struct scene *s = *state;
+    append_many(s, 'a', 40);
+    set(s, "retention.ms", "1");
+    for (int64_t offset = 1; offset <= 40; offset++) {
+        change(s, SHARE_ACTION_RESET, "g", 0, offset);
+        flotilla_run(s->f, 200);
+        assert_false(operator_sees(&op, PROBLEM_QUEUE_ABANDONED));
+    }
+}
+
+TEST(expired_jobs_are_a_problem_but_trimmed_ones_are_not)
+{
+    struct scene *s = *state;
+    set(s, TOPIC_QUEUE_RETENTION, "false");
+    append(s, "abcde");
+    delete_below(s, 2);
+    assert_int_equal(settled_start(s, 0), 2);
+    assert_true(operator_step(&op));
+    set(s, "retention.ms", "1000");
+    assert_true(operator_awaits(&op, PROBLEM_QUEUE_RECORDS_EXPIRED));
+    assert_false(operator_step(&op));
+    assert_non_null(strstr(op.problem, "deleted 3 records of topic t that share group g"));
+    op.may_lose_records = true;
+    assert_true(operator_resolves(&op, SETTLE_MS));
+}
+
+TEST_FIXTURE(set_up, tear_down)
