@@ -10,6 +10,7 @@
 #include "common/base/assert.h"
 #include "common/base/feature_level.h"
 #include "common/base/limits.h"
+#include "common/config/sqs_queue.h"
 #include "common/config/staging_topic.h"
 
 /* ---- the table ---- */
@@ -171,6 +172,20 @@ static const struct row rows[] = {
                 "retention.ms then deletes nothing, and retention.bytes rejects new records. Consumer "
                 "groups hold no record back." },
       FIELD(has_queue_retention) },
+    { .option = { SQS_SETTING_CREATED, TOPIC_OPTION_LONG, "0", NULL, TOPIC_OPTION_HONOURED,
+        "When CreateQueue created the topic, as Unix time.", 0, INT64_MAX } },
+    { .option = { SQS_SETTING_CREATING, TOPIC_OPTION_LONG, "0", NULL, TOPIC_OPTION_HONOURED,
+        "Marks a queue that CreateQueue has not finished, and identifies its redrive policy.", 0, INT64_MAX } },
+    { .option = { SQS_SETTING_DELAY, TOPIC_OPTION_INT, "0", NULL, TOPIC_OPTION_HONOURED,
+        "The queue's DelaySeconds. It does not delay the records of Kafka producers.", 0, 900000 } },
+    { .option = { SQS_SETTING_MESSAGE_BYTES, TOPIC_OPTION_INT, "1048576", NULL, TOPIC_OPTION_HONOURED,
+        "The queue's MaximumMessageSize.", 1024, 1048576 } },
+    { .option = { SQS_SETTING_MODIFIED, TOPIC_OPTION_LONG, "0", NULL, TOPIC_OPTION_HONOURED,
+        "When an SQS client last set the queue's attributes, as Unix time.", 0, INT64_MAX } },
+    { .option = { SQS_SETTING_VISIBILITY, TOPIC_OPTION_INT, "30000", NULL, TOPIC_OPTION_HONOURED,
+        "The queue's VisibilityTimeout.", 0, 43200000 } },
+    { .option = { SQS_SETTING_WAIT, TOPIC_OPTION_INT, "0", NULL, TOPIC_OPTION_HONOURED,
+        "The queue's ReceiveMessageWaitTimeSeconds.", 0, 20000 } },
     { { TOPIC_VALUE_VALIDATION, TOPIC_OPTION_BOOLEAN, "false", NULL, TOPIC_OPTION_HONOURED,
         .help = "Whether each non-null value must name a schema of the subject TOPIC-value in "
                 "the built-in registry. Produce rejects any other with INVALID_RECORD." },
@@ -309,7 +324,7 @@ bool topic_option_is_staging(const struct topic_option *option)
 static bool is_in_config(const struct topic_option *option)
 {
     return option->support == TOPIC_OPTION_HONOURED && !is_replica_list(option) &&
-           !topic_option_is_staging(option);
+           !topic_option_is_staging(option) && strstr(option->name, SQS_SETTING_PREFIX) == NULL;
 }
 
 static bool is_named(const struct topic_option *option, const char *name)

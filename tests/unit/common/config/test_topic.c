@@ -32,16 +32,20 @@ static struct topic_config config_with(const char *name, const char *value)
 TEST(every_default_is_valid_and_equals_the_default_config)
 {
     struct topic_config c = topic_config_default();
-    assert_int_equal(topic_options_count(), 37 + 8); /* Kafka's, and schema validation */
+    size_t of_queues = 0;
     for (size_t i = 0; i < topic_options_count(); i++) {
         const struct topic_option *o = topic_option(i);
         struct topic_value text;
         topic_config_text(&c, o, &text);
         assert_string_equal(text.text, o->preset);
         assert_string_equal(parse(o->name, o->preset), o->preset);
-        assert_int_equal(topic_value_feature_level(o, o->preset, 1), FEATURE_LEVEL_1);
+        assert_int_equal(topic_value_feature_level(o, o->preset, 1),
+                         topic_option_is_queue(o) ? FEATURE_LEVEL_5 : FEATURE_LEVEL_1);
+        of_queues += topic_option_is_queue(o);
         assert_true(i == 0 || strcmp(topic_option(i - 1)->name, o->name) < 0);
     }
+    /* Kafka's, and those of schema validation. */
+    assert_int_equal(topic_options_count() - of_queues, 37 + 8);
 }
 
 TEST(values_are_stored_in_their_order_and_spelling)

@@ -1,0 +1,19 @@
+/* The topic settings that hold the attributes of an SQS queue, and the names of its parts. Only
+ * broker/sqs acts on these settings, so they are not part of struct topic_config. */
+#ifndef FLOTILLA_CONFIG_SQS_QUEUE_H
+#define FLOTILLA_CONFIG_SQS_QUEUE_H
+
+#define SQS_SETTING_PREFIX "flotilla.queue.sqs."
+#define SQS_SETTING_CREATED SQS_SETTING_PREFIX "created.ms"
+#define SQS_SETTING_CREATING SQS_SETTING_PREFIX "creating"
+#define SQS_SETTING_DELAY SQS_SETTING_PREFIX "delay.ms"
+#define SQS_SETTING_MESSAGE_BYTES SQS_SETTING_PREFIX "max.message.bytes"
+#define SQS_SETTING_MODIFIED SQS_SETTING_PREFIX "modified.ms"
+#define SQS_SETTING_VISIBILITY SQS_SETTING_PREFIX "visibility.ms"
+#define SQS_SETTING_WAIT SQS_SETTING_PREFIX "wait.ms"
+
+/* These follow the queue's name. CreateQueue accepts no period in a name. */
+#define SQS_GROUP_SUFFIX ".sqs"
+#define SQS_STAGING_SUFFIX ".sqs-delayed"
+
+#endif
