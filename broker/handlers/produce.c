@@ -10,6 +10,7 @@
 #include "broker/context/context.h"
 #include "broker/forwarding/forward_access.h"
 #include "broker/handlers/handlers.h"
+#include "broker/handlers/queue_staging.h"
 #include "broker/handlers/target.h"
 #include "broker/metadata/cluster_restore.h"
 #include "broker/metadata/topic_traffic.h"
@@ -353,7 +354,7 @@ static void start_all(struct produce *p)
     for (uint32_t i = 0; i < p->q.topics.n; i++) {
         const struct produce_topic *topic = &p->q.topics.at[i];
         enum kafka_error denial =
-            error == KAFKA_NONE
+            error == KAFKA_NONE && !queue_staging_may_produce(p->request, topic)
                 ? target_authorize(p->request, ACL_OP_WRITE, topic->name, topic->topic_id)
                 : KAFKA_NONE;
         const char *why = NULL;

@@ -2,6 +2,7 @@
  * list needs Read, and a command needs Write, like the record that it stands for. */
 #include "broker/forwarding/forward_access.h"
 #include "broker/handlers/handlers.h"
+#include "broker/handlers/queue_staging.h"
 #include "broker/handlers/target.h"
 #include "broker/mirror/mirror_service.h"
 #include "broker/staging/staging_query.h"
@@ -62,8 +63,9 @@ void handle_staged_messages(struct request *take_r)
     x->q = *REQUEST_DECODED(take_r, staged_messages);
     bool is_list = x->q.action == STAGED_MESSAGES_STAGED_ACTION_LIST;
     struct uuid no_id = { { 0 } };
-    struct target t = { .error = target_authorize(take_r, is_list ? ACL_OP_READ : ACL_OP_WRITE,
-                                                  x->q.topic, no_id) };
+    struct target t = { .error = KAFKA_NONE };
+    if (!queue_staging_may_count(take_r, &x->q))
+        t.error = target_authorize(take_r, is_list ? ACL_OP_READ : ACL_OP_WRITE, x->q.topic, no_id);
     const char *why = NULL;
     if (t.error == KAFKA_NONE && x->q.action == STAGED_MESSAGES_STAGED_ACTION_COMMIT)
         why =

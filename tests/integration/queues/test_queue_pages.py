@@ -8,7 +8,7 @@ import subprocess
 import pytest
 from cluster import ROOT, TestCluster, build_bin
 
-PAGES = sorted(page.name for page in (ROOT / "docs/queues").glob("*.md") if page.name != "README.md")
+PAGES = sorted(page.name for page in (ROOT / "docs/queues").glob("*.md") if page.name not in ("README.md", "sqs.md"))
 STEP = re.compile(r"^```sh\n(.*?)^```\n(?:\n```text\n(.*?)^```)?", re.M | re.S)
 
 

@@ -97,3 +97,17 @@ def counts(sqs: Any, url: str) -> tuple[int, ...]:
     names = [f"ApproximateNumberOfMessages{kind}" for kind in ("", "NotVisible", "Delayed")]
     attributes = sqs.get_queue_attributes(QueueUrl=url, AttributeNames=names)["Attributes"]
     return tuple(int(attributes[name]) for name in names)
+
+
+def attributes(sqs: Any, url: str) -> dict[str, str]:
+    return dict(sqs.get_queue_attributes(QueueUrl=url, AttributeNames=["All"])["Attributes"])
+
+
+def bodies(messages: list[dict[str, Any]]) -> list[str]:
+    return sorted(message["Body"] for message in messages)
+
+
+def redrive_policy(target: str, receives: int) -> dict[str, str]:
+    """The attribute, spelled as GetQueueAttributes returns it."""
+    arn = f"arn:aws:sqs:{REGION}:000000000000:{target}"
+    return {"RedrivePolicy": f'{{"deadLetterTargetArn":"{arn}","maxReceiveCount":{receives}}}'}

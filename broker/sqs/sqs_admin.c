@@ -1,0 +1,200 @@
+/* SetQueueAttributes, PurgeQueue and DeleteQueue. Each takes several calls. It checks the permissions
+ * for all of them first, so that a denied request changes nothing, and it can be repeated after any
+ * other failure. */
+#include "broker/sqs/sqs_admin.h"
+
+#include "broker/sqs/sqs_text.h"
+#include "common/config/sqs_queue.h"
+
+enum { METADATA_POLL_MS = 10, METADATA_POLLS_MAX = 200 };
+
+bool sqs_admin_check_redrive(struct sqs_request *r, const struct sqs_redrive *redrive)
+{
+    const struct cluster_topic *target = NULL;
+    struct slice name = slice_of_text(redrive->target);
+    if (redrive->max_receives == 0) return true;
+    if (slice_equal_text(name, r->name))
+        return sqs_fail_value(&r->error, "RedrivePolicy", name,
+                              "A queue cannot be its own dead-letter queue");
+    if (!sqs_request_authorize(r, ACL_OP_WRITE, ACL_RESOURCE_TOPIC, redrive->target) ||
+        !sqs_request_authorize(r, ACL_OP_READ, ACL_RESOURCE_TOPIC, r->name))
+        return false;
+    enum kafka_error error = exchange_find_topic(r->exchange, name, &target);
+    if (error != KAFKA_NONE && error != KAFKA_UNKNOWN_TOPIC_OR_PARTITION)
+        return sqs_fail_kafka(&r->error, error, "look up the dead-letter queue", SLICE_NULL);
+    return (error == KAFKA_NONE && sqs_topic_is_queue(target)) ||
+           sqs_fail_value(&r->error, "RedrivePolicy", name, "Dead letter target does not exist");
+}
+
+struct sqs_settings sqs_admin_reset_group(struct sqs_request *r, const struct sqs_redrive *redrive)
+{
+    const struct cluster_group *g =
+        cluster_group(exchange_cluster(r->exchange), slice_of_text(r->queue.group));
+    struct sqs_settings changes = { .n = 0 };
+    for (size_t i = 0; g != NULL && i < g->configs_n; i++) {
+        const struct group_option *option = group_option_find(slice_of_text(g->configs[i].name));
+        if (option != NULL && !(redrive->max_receives > 0 && sqs_redrive_has_setting(option->name)))
+            sqs_settings_add(&changes, option->name, NULL);
+    }
+    if (!sqs_redrive_equal(redrive, &r->queue.attributes.redrive))
+        sqs_redrive_store(redrive, &r->arena, &changes);
+    return changes;
+}
+
+bool sqs_admin_authorize(struct sqs_request *r, enum acl_operation operation, const char *topic)
+{
+    return exchange_may_quietly(r->exchange, operation, ACL_RESOURCE_CLUSTER,
+                                slice_of_text(ACL_CLUSTER_NAME)) ||
+           sqs_request_authorize(r, operation, ACL_RESOURCE_TOPIC, topic);
+}
+
+static bool plan_observe(struct sqs_request *r, void *arg)
+{
+    return sqs_request_observe(r);
+}
+
+/* Lets the client read its own change from this broker. The change is committed, and a concurrent one
+ * may have replaced it, so the request succeeds in any case. */
+static void await_metadata(struct sqs_request *r,
+                           bool (*shows)(const struct sqs_queue *q, const void *arg),
+                           const void *arg)
+{
+    for (int i = 0; i < METADATA_POLLS_MAX; i++)
+        if (!sqs_call_run_unchecked(r, plan_observe, NULL) || shows(&r->queue, arg) ||
+            !sqs_request_sleep(r, METADATA_POLL_MS))
+            break;
+    r->error.code = SQS_OK;
+}
+
+/* ---- SetQueueAttributes ---- */
+
+static bool plan_topic_settings(struct sqs_request *r, void *arg)
+{
+    const struct sqs_attributes *wanted = arg;
+    struct sqs_settings settings = { .n = 0 };
+    if (wanted->has_redrive &&
+        (!sqs_request_authorize(r, ACL_OP_ALTER_CONFIGS, ACL_RESOURCE_GROUP, r->queue.group) ||
+         !sqs_admin_check_redrive(r, &wanted->redrive)))
+        return false;
+    sqs_attributes_store(wanted, &r->queue.attributes, &r->arena, &settings);
+    sqs_settings_add_number(&settings, SQS_SETTING_MODIFIED, exchange_wall_ms(r->exchange),
+                            &r->arena);
+    sqs_call_alter_topic(r, &settings);
+    return true;
+}
+
+static bool plan_redrive(struct sqs_request *r, void *arg)
+{
+    struct sqs_settings settings = { .n = 0 };
+    sqs_redrive_store(arg, &r->arena, &settings);
+    sqs_call_alter_group(r, &settings);
+    return true;
+}
+
+static bool shows_attributes(const struct sqs_queue *q, const void *wanted)
+{
+    return sqs_attributes_difference(wanted, &q->attributes) == NULL;
+}
+
+bool sqs_set_queue_attributes(struct sqs_request *r)
+{
+    struct sqs_attributes wanted;
+    if (json_object_get(r->in, "Attributes") == NULL)
+        return sqs_json_fail_missing(&r->error, "Attributes");
+    if (!sqs_attributes_parse(r->in, &wanted, &r->error) ||
+        !sqs_call_run(r, plan_topic_settings, &wanted) || !sqs_call_check_all(r))
+        return false;
+    if (wanted.has_redrive &&
+        (!sqs_call_run(r, plan_redrive, &wanted.redrive) || !sqs_call_check_all(r)))
+        return false;
+    await_metadata(r, shows_attributes, &wanted);
+    return true;
+}
+
+/* ---- PurgeQueue: delayed messages go first, or one could move to the queue between the steps ---- */
+
+static bool plan_purge_delayed(struct sqs_request *r, void *arg)
+{
+    if (!sqs_request_authorize(r, ACL_OP_READ, ACL_RESOURCE_TOPIC, r->name) ||
+        !sqs_request_authorize(r, ACL_OP_READ, ACL_RESOURCE_GROUP, r->queue.group))
+        return false;
+    for (int32_t i = 0; i < r->queue.staging_partitions; i++) sqs_call_purge_delayed(r, i);
+    return r->calls == NULL ||
+           sqs_request_authorize(r, ACL_OP_DELETE, ACL_RESOURCE_TOPIC, r->staging_name);
+}
+
+static bool plan_purge(struct sqs_request *r, void *arg)
+{
+    for (int32_t i = 0; i < r->queue.partitions; i++)
+        sqs_call_queue(r, (struct queue_request){ .action = QUEUE_ACTION_PURGE, .partition = i });
+    return true;
+}
+
+bool sqs_purge_queue(struct sqs_request *r)
+{
+    return sqs_call_run(r, plan_purge_delayed, NULL) && sqs_call_check_all(r) &&
+           sqs_call_run(r, plan_purge, NULL) && sqs_call_check_all(r);
+}
+
+/* ---- DeleteQueue ---- */
+
+/* An operator may have named a group that also reads other topics. */
+static bool has_own_group(const struct sqs_request *r)
+{
+    struct slice group = slice_of_text(r->queue.group);
+    return sqs_text_strip_suffix(&group, SQS_GROUP_SUFFIX) && slice_equal_text(group, r->name);
+}
+
+/* The group's settings go while the name is still taken, because afterwards they could be those of a
+ * new queue. What an interrupted creation or deletion has left can be deleted too. */
+static bool plan_group_settings_removal(struct sqs_request *r, void *arg)
+{
+    const struct sqs_queue *q = &r->queue;
+    if (!sqs_request_observe(r)) return false;
+    bool has_topic = !uuid_is_zero(q->topic_id), has_staging = !uuid_is_zero(q->staging_id);
+    if (has_topic ? !q->is_queue && q->creating == 0 : !has_staging)
+        return sqs_fail_no_queue(&r->error);
+    if (!sqs_admin_authorize(r, ACL_OP_DELETE, r->name) ||
+        (has_staging && !sqs_admin_authorize(r, ACL_OP_DELETE, r->staging_name)))
+        return false;
+    if (q->is_mirrored)
+        return sqs_fail(&r->error, SQS_UNSUPPORTED,
+                        "The queue is a mirror's copy. Delete it at the source.");
+    if (!has_topic || !has_own_group(r)) return true;
+    struct sqs_settings changes =
+        sqs_admin_reset_group(r, &(struct sqs_redrive){ .max_receives = 0 });
+    if (changes.n > 0) sqs_call_alter_group(r, &changes);
+    return true;
+}
+
+static bool plan_topics_removal(struct sqs_request *r, void *arg)
+{
+    sqs_call_delete_topics(r);
+    return true;
+}
+
+static bool shows_deletion(const struct sqs_queue *q, const void *deleted_id)
+{
+    return uuid_is_zero(q->topic_id) || !uuid_equal(q->topic_id, *(const struct uuid *)deleted_id);
+}
+
+/* This only tidies up: an empty group expires by itself, and its state went with the topic. */
+static bool plan_group_removal(struct sqs_request *r, void *arg)
+{
+    if (uuid_is_zero(r->queue.topic_id) &&
+        exchange_may_quietly(r->exchange, ACL_OP_DELETE, ACL_RESOURCE_GROUP,
+                             slice_of_text(r->queue.group)))
+        sqs_call_delete_group(r);
+    return true;
+}
+
+bool sqs_delete_queue(struct sqs_request *r)
+{
+    if (!sqs_call_run_unchecked(r, plan_group_settings_removal, NULL) || !sqs_call_check_all(r) ||
+        !sqs_call_run_unchecked(r, plan_topics_removal, NULL) || !sqs_call_check_all(r))
+        return false;
+    struct uuid deleted_id = r->queue.topic_id;
+    bool deletes_group = has_own_group(r);
+    await_metadata(r, shows_deletion, &deleted_id);
+    return !deletes_group || sqs_call_run_unchecked(r, plan_group_removal, NULL);
+}

@@ -1,0 +1,279 @@
+#include "broker/sqs/sqs_attributes.h"
+
+#include <inttypes.h>
+#include <stdlib.h>
+
+#include "broker/sqs/sqs_json.h"
+#include "broker/sqs/sqs_limits.h"
+#include "broker/sqs/sqs_text.h"
+#include "common/base/assert.h"
+#include "common/base/crc32c.h"
+#include "common/config/sqs_queue.h"
+#include "common/config/staging_topic.h"
+
+#define REDRIVE_POLICY "RedrivePolicy"
+#define DEAD_LETTER_TOPIC "errors.deadletterqueue.topic.name"
+#define DELIVERY_LIMIT "share.delivery.count.limit"
+
+enum { SECOND_MS = 1000, RETENTION_MAX_MS = SQS_RETENTION_MAX_S * SECOND_MS };
+enum { REDRIVE_BYTES_MAX = 4096 };
+
+/* clang-format off */
+static const struct number {
+    const char *name, *setting;
+    int64_t unit;             /* of the attribute, in units of the setting */
+    int64_t preset, min, max; /* of the attribute; it is read-only if max is 0 */
+} numbers[SQS_NUMBERS] = {
+    [SQS_DELAY_MS]      = { "DelaySeconds", SQS_SETTING_DELAY, SECOND_MS, 0, 0, SQS_DELAY_MAX_S },
+    [SQS_MESSAGE_BYTES] = { "MaximumMessageSize", SQS_SETTING_MESSAGE_BYTES, 1, SQS_MESSAGE_BYTES_MAX, 1024, SQS_MESSAGE_BYTES_MAX },
+    [SQS_RETENTION_MS]  = { "MessageRetentionPeriod", "retention.ms", SECOND_MS, SQS_RETENTION_MAX_S, 60, SQS_RETENTION_MAX_S },
+    [SQS_WAIT_MS]       = { "ReceiveMessageWaitTimeSeconds", SQS_SETTING_WAIT, SECOND_MS, 0, 0, SQS_WAIT_MAX_S },
+    [SQS_VISIBILITY_MS] = { "VisibilityTimeout", SQS_SETTING_VISIBILITY, SECOND_MS, 30, 0, SQS_VISIBILITY_MAX_S },
+    [SQS_CREATED_MS]    = { "CreatedTimestamp", SQS_SETTING_CREATED, SECOND_MS, 0, 0, 0 },
+    [SQS_MODIFIED_MS]   = { "LastModifiedTimestamp", SQS_SETTING_MODIFIED, SECOND_MS, 0, 0, 0 },
+};
+
+#define NO_FIFO "FIFO queues"
+#define NO_POLICIES "access policies; use ACLs"
+#define NO_ENCRYPTION "server-side encryption; encrypt the brokers' disks"
+
+/* Tools send the values that turn a feature off, so those are accepted, like an empty one. */
+static const struct unsupported {
+    const char *name, *off, *feature;
+} unsupported[] = {
+    { "ContentBasedDeduplication", "false", NO_FIFO },
+    { "DeduplicationScope", "", NO_FIFO },
+    { "FifoQueue", "false", NO_FIFO },
+    { "FifoThroughputLimit", "", NO_FIFO },
+    { "KmsDataKeyReusePeriodSeconds", "300", NO_ENCRYPTION },
+    { "KmsMasterKeyId", "", NO_ENCRYPTION },
+    { "Policy", "", NO_POLICIES },
+    { "RedriveAllowPolicy", "", NO_POLICIES },
+    { "SqsManagedSseEnabled", "false", NO_ENCRYPTION },
+};
+/* clang-format on */
+
+static const struct number *find_number(struct slice name)
+{
+    for (size_t i = 0; i < SQS_NUMBERS; i++)
+        if (slice_equal_text(name, numbers[i].name)) return &numbers[i];
+    return NULL;
+}
+
+static const struct unsupported *find_unsupported(struct slice name)
+{
+    for (size_t i = 0; i < sizeof unsupported / sizeof *unsupported; i++)
+        if (slice_equal_text(name, unsupported[i].name)) return &unsupported[i];
+    return NULL;
+}
+
+bool sqs_attributes_is_topic_setting(struct slice name)
+{
+    return find_number(name) != NULL;
+}
+
+bool sqs_attributes_is_known(struct slice name)
+{
+    return find_number(name) != NULL || find_unsupported(name) != NULL ||
+           slice_equal_text(name, REDRIVE_POLICY);
+}
+
+/* ---- settings ---- */
+
+void sqs_settings_add(struct sqs_settings *s, const char *name, const char *value)
+{
+    uint32_t i = 0;
+    while (i < s->n && !slice_equal_text(s->at[i].name, name)) i++;
+    ASSERT(i < SQS_SETTINGS_MAX);
+    s->at[i] = (struct config_entry){ slice_of_text(name), slice_of_text(value) };
+    if (i == s->n) s->n++;
+}
+
+void sqs_settings_add_number(struct sqs_settings *s, const char *name, int64_t value,
+                             struct arena *a)
+{
+    sqs_settings_add(s, name, arena_printf(a, "%" PRId64, value));
+}
+
+const char *sqs_topic_setting(const struct cluster_topic *topic, const char *name)
+{
+    for (size_t i = 0; i < topic->configs_n; i++)
+        if (strcmp(topic->configs[i].name, name) == 0) return topic->configs[i].value;
+    return NULL;
+}
+
+/* ---- retention: the longest period stands for no expiry ---- */
+
+static int64_t load_retention_ms(const struct topic_config *c)
+{
+    bool expires = c->is_deleted && !c->has_queue_retention && c->retention_ms >= 0;
+    return expires && c->retention_ms < RETENTION_MAX_MS ? c->retention_ms : RETENTION_MAX_MS;
+}
+
+static void store_retention(int64_t period_ms, const struct sqs_attributes *current,
+                            struct arena *a, struct sqs_settings *out)
+{
+    /* Consumer groups may read a topic that was made a queue later. It must neither begin to drop
+     * finished records, nor lose a longer retention when a tool writes back what it has read. */
+    bool is_adopted = current != NULL && current->numbers[SQS_CREATED_MS] == 0;
+    if (is_adopted && period_ms == current->numbers[SQS_RETENTION_MS]) return;
+    bool expires = is_adopted || period_ms < RETENTION_MAX_MS;
+    sqs_settings_add(out, TOPIC_QUEUE_RETENTION, expires ? "false" : "true");
+    if (expires) {
+        sqs_settings_add_number(out, "retention.ms", period_ms, a);
+        sqs_settings_add_number(out, "segment.ms", period_ms / 4, a); /* only whole ones expire */
+    } else if (current != NULL) {
+        sqs_settings_add(out, "retention.ms", NULL);
+        sqs_settings_add(out, "segment.ms", NULL);
+    }
+}
+
+/* ---- the redrive policy ---- */
+
+/* Returns NULL, or why the policy is invalid. Any partition, region and account name this cluster. */
+static const char *read_redrive(const json_t *policy, struct sqs_redrive *out)
+{
+    const char *arn = json_string_value(json_object_get(policy, "deadLetterTargetArn"));
+    const json_t *count = json_object_get(policy, "maxReceiveCount");
+    if (arn == NULL || count == NULL || json_object_size(policy) != 2)
+        return "Redrive policy must be a JSON map of deadLetterTargetArn and maxReceiveCount";
+    struct slice target = sqs_text_last_part(slice_of_text(arn), ':');
+    if (strstr(arn, "arn:") != arn || strstr(arn, ":sqs:") == NULL || !topic_name_is_valid(target))
+        return "Invalid value for deadLetterTargetArn";
+    slice_to_text(target, out->target, sizeof out->target);
+    if (!staging_number_parse(sqs_json_slice(count), &out->max_receives))
+        out->max_receives = json_integer_value(count);
+    if (out->max_receives < 1 || out->max_receives > SQS_RECEIVE_COUNT_MAX)
+        return "Invalid value for maxReceiveCount, valid values are from 1 to 1000";
+    return NULL;
+}
+
+static bool parse_redrive(struct slice text, struct sqs_redrive *out, struct sqs_error *e)
+{
+    if (text.n == 0) return true;
+    json_t *policy =
+        text.n > REDRIVE_BYTES_MAX ? NULL : json_loadb((const char *)text.at, text.n, 0, NULL);
+    const char *fault = read_redrive(policy, out);
+    json_decref(policy);
+    return fault == NULL || sqs_fail_value(e, REDRIVE_POLICY, text, fault);
+}
+
+bool sqs_redrive_equal(const struct sqs_redrive *a, const struct sqs_redrive *b)
+{
+    return strcmp(a->target, b->target) == 0 && a->max_receives == b->max_receives;
+}
+
+int64_t sqs_redrive_fingerprint(const struct sqs_redrive *r)
+{
+    return 1 + (r->max_receives << 32 | crc32c(0, r->target, strlen(r->target)));
+}
+
+void sqs_redrive_store(const struct sqs_redrive *r, struct arena *a, struct sqs_settings *out)
+{
+    bool is_set = r->max_receives > 0;
+    sqs_settings_add(out, DEAD_LETTER_TOPIC, is_set ? r->target : NULL);
+    sqs_settings_add(out, DELIVERY_LIMIT,
+                     is_set ? arena_printf(a, "%" PRId64, r->max_receives) : NULL);
+}
+
+bool sqs_redrive_has_setting(const char *name)
+{
+    return strcmp(name, DEAD_LETTER_TOPIC) == 0 || strcmp(name, DELIVERY_LIMIT) == 0;
+}
+
+/* ---- all attributes ---- */
+
+struct sqs_attributes sqs_attributes_load(const struct cluster_topic *topic,
+                                          const struct group_config *group)
+{
+    struct sqs_attributes x = { 0 };
+    for (size_t i = 0; i < SQS_NUMBERS; i++) {
+        const char *value = sqs_topic_setting(topic, numbers[i].setting);
+        x.numbers[i] =
+            value != NULL ? strtoll(value, NULL, 10) : numbers[i].preset * numbers[i].unit;
+    }
+    x.numbers[SQS_RETENTION_MS] = load_retention_ms(&topic->config);
+    if (group->dead_letter_topic[0] != '\0' && group->delivery_count_limit > 0) {
+        memcpy(x.redrive.target, group->dead_letter_topic, sizeof x.redrive.target);
+        x.redrive.max_receives = group->delivery_count_limit;
+    }
+    return x;
+}
+
+static bool parse_attribute(struct slice name, struct slice text, struct sqs_attributes *out,
+                            struct sqs_error *e)
+{
+    if (slice_equal_text(name, REDRIVE_POLICY)) {
+        out->has_redrive = true;
+        return parse_redrive(text, &out->redrive, e);
+    }
+    const struct unsupported *u = find_unsupported(name);
+    if (u != NULL)
+        return text.n == 0 || slice_equal_text(text, u->off) ||
+               sqs_fail(e, SQS_UNSUPPORTED, "%s cannot be set. Flotilla does not support %s.",
+                        u->name, u->feature);
+    const struct number *row = find_number(name);
+    int64_t value;
+    if (row == NULL || row->max == 0)
+        return sqs_fail(e, SQS_INVALID_ATTRIBUTE_NAME, "Unknown Attribute %.*s.", SQS_QUOTE(name));
+    if (!staging_number_parse(text, &value) || value < row->min || value > row->max)
+        return sqs_fail(e, SQS_INVALID_ATTRIBUTE_VALUE,
+                        "Invalid value for the parameter %s. It must be from %" PRId64
+                        " to %" PRId64 ".",
+                        row->name, row->min, row->max);
+    out->numbers[row - numbers] = value * row->unit;
+    out->has_number[row - numbers] = true;
+    return true;
+}
+
+bool sqs_attributes_parse(const json_t *in, struct sqs_attributes *out, struct sqs_error *e)
+{
+    json_t *all, *value;
+    const char *name;
+    *out = (struct sqs_attributes){ 0 };
+    if (!sqs_json_get(in, "Attributes", JSON_OBJECT, &all, e)) return false;
+    json_object_foreach(all, name, value)
+    {
+        if (!json_is_string(value))
+            return sqs_fail(e, SQS_MALFORMED, "The value of the attribute %.80s must be a string.",
+                            name);
+        if (!parse_attribute(slice_of_text(name), sqs_json_slice(value), out, e)) return false;
+    }
+    return true;
+}
+
+const char *sqs_attributes_difference(const struct sqs_attributes *wanted,
+                                      const struct sqs_attributes *current)
+{
+    for (size_t i = 0; i < SQS_NUMBERS; i++)
+        if (wanted->has_number[i] &&
+            wanted->numbers[i] / numbers[i].unit != current->numbers[i] / numbers[i].unit)
+            return numbers[i].name;
+    if (wanted->has_redrive && !sqs_redrive_equal(&wanted->redrive, &current->redrive))
+        return REDRIVE_POLICY;
+    return NULL;
+}
+
+void sqs_attributes_store(const struct sqs_attributes *wanted, const struct sqs_attributes *current,
+                          struct arena *a, struct sqs_settings *out)
+{
+    for (size_t i = 0; i < SQS_NUMBERS; i++)
+        if (wanted->has_number[i] && i != SQS_RETENTION_MS)
+            sqs_settings_add_number(out, numbers[i].setting, wanted->numbers[i], a);
+    if (wanted->has_number[SQS_RETENTION_MS])
+        store_retention(wanted->numbers[SQS_RETENTION_MS], current, a, out);
+    else if (current == NULL)
+        store_retention(RETENTION_MAX_MS, current, a, out);
+}
+
+void sqs_attributes_print(const struct sqs_attributes *x, const char *arn_prefix, json_t *out)
+{
+    for (size_t i = 0; i < SQS_NUMBERS; i++)
+        sqs_json_set_number(out, numbers[i].name, x->numbers[i] / numbers[i].unit);
+    sqs_json_set_text(out, "SqsManagedSseEnabled", slice_of_text("false"));
+    if (x->redrive.max_receives == 0) return;
+    json_object_set_new(
+        out, REDRIVE_POLICY,
+        json_sprintf("{\"deadLetterTargetArn\":\"%s%s\",\"maxReceiveCount\":%" PRId64 "}",
+                     arn_prefix, x->redrive.target, x->redrive.max_receives));
+}

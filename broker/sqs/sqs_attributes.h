@@ -1,0 +1,71 @@
+/* The attributes of a queue: their validation, their JSON, and the settings of the topic and the share
+ * group that store them. Nothing here has effects, and any thread may call it. */
+#ifndef FLOTILLA_BROKER_SQS_SQS_ATTRIBUTES_H
+#define FLOTILLA_BROKER_SQS_SQS_ATTRIBUTES_H
+
+#include "broker/metadata/cluster.h"
+#include "broker/sqs/sqs_error.h"
+
+enum sqs_number {
+    SQS_DELAY_MS,
+    SQS_MESSAGE_BYTES,
+    SQS_RETENTION_MS,
+    SQS_WAIT_MS,
+    SQS_VISIBILITY_MS,
+    SQS_CREATED_MS, /* 0 if an operator made an existing topic a queue */
+    SQS_MODIFIED_MS,
+    SQS_NUMBERS,
+};
+
+/* Zeroed, it is no policy. */
+struct sqs_redrive {
+    char target[LIMIT_TOPIC_NAME + 1];
+    int64_t max_receives;
+};
+
+struct sqs_attributes {
+    int64_t numbers[SQS_NUMBERS];
+    struct sqs_redrive redrive;
+    /* Those that a request names. */
+    bool has_number[SQS_NUMBERS], has_redrive;
+};
+
+/* Changes to the settings of one topic or group. A null value deletes the setting. */
+enum { SQS_SETTINGS_MAX = 64 };
+struct sqs_settings {
+    struct config_entry at[SQS_SETTINGS_MAX];
+    uint32_t n;
+};
+
+/* Replaces an earlier change of the same setting. */
+void sqs_settings_add(struct sqs_settings *s, const char *name, const char *value);
+void sqs_settings_add_number(struct sqs_settings *s, const char *name, int64_t value,
+                             struct arena *a);
+/* The topic's own value, or NULL. */
+const char *sqs_topic_setting(const struct cluster_topic *topic, const char *name);
+
+struct sqs_attributes sqs_attributes_load(const struct cluster_topic *topic,
+                                          const struct group_config *group);
+/* Reads the parameter Attributes of CreateQueue or SetQueueAttributes. */
+bool sqs_attributes_parse(const json_t *in, struct sqs_attributes *out, struct sqs_error *e);
+/* The name of an attribute that `wanted` names with another value, or NULL. */
+const char *sqs_attributes_difference(const struct sqs_attributes *wanted,
+                                      const struct sqs_attributes *current);
+/* Adds the topic's settings. `current` is NULL for a new queue. */
+void sqs_attributes_store(const struct sqs_attributes *wanted, const struct sqs_attributes *current,
+                          struct arena *a, struct sqs_settings *out);
+
+/* Whether it is one of the numbers. */
+bool sqs_attributes_is_topic_setting(struct slice name);
+/* Also true for attributes of unsupported features, which are never set. */
+bool sqs_attributes_is_known(struct slice name);
+void sqs_attributes_print(const struct sqs_attributes *x, const char *arn_prefix, json_t *out);
+
+bool sqs_redrive_equal(const struct sqs_redrive *a, const struct sqs_redrive *b);
+/* A positive number that tells policies apart. */
+int64_t sqs_redrive_fingerprint(const struct sqs_redrive *r);
+/* Adds the group's settings. */
+void sqs_redrive_store(const struct sqs_redrive *r, struct arena *a, struct sqs_settings *out);
+bool sqs_redrive_has_setting(const char *name);
+
+#endif

@@ -1,0 +1,352 @@
+/* A run has these steps:
+ *
+ * 1. Look up the queue. If it is missing, look once more after a pause, because another broker may
+ *    just have created it.
+ * 2. Run the plan, and start its calls.
+ * 3. Start those calls again that a leader has rejected because it was not ready.
+ *
+ * A call whose outcome is unknown is never repeated here. The client gets 503 and decides. */
+#include "broker/sqs/sqs_call.h"
+
+#include "common/base/assert.h"
+#include "proto/config_resource.h"
+#include "proto/gen/api.h"
+#include "proto/gen/create_topics.h"
+#include "proto/gen/delete_groups.h"
+#include "proto/gen/delete_records.h"
+#include "proto/gen/delete_topics.h"
+#include "proto/gen/incremental_alter_configs.h"
+#include "proto/gen/produce.h"
+#include "proto/gen/staged_messages.h"
+
+enum { TIMEOUT_MS = 10000, RETRY_PAUSE_MS = 50, METADATA_LAG_MS = 250 };
+
+/* ---- requests ---- */
+
+static void *keep(struct sqs_request *r, const void *value, size_t size_bytes)
+{
+    return memcpy(arena_alloc(&r->arena, size_bytes), value, size_bytes);
+}
+
+/* A copy of a local variable that lasts as long as the request. */
+#define KEEP(r, variable) keep(r, &(variable), sizeof(variable))
+
+static struct sqs_call *add(struct sqs_request *r, const char *action, int16_t api_key,
+                            int16_t api_version, const void *request)
+{
+    struct sqs_call *call = arena_alloc(&r->arena, sizeof *call);
+    *call = (struct sqs_call){
+        .sent = { .target = EXCHANGE_THIS_BROKER,
+                  .api_key = api_key,
+                  .api_version = api_version,
+                  .request = request },
+        .action = action,
+        .is_due = true,
+    };
+    *(r->calls == NULL ? &r->calls : &r->last_call->next) = call;
+    r->last_call = call;
+    return call;
+}
+
+static struct sqs_call *to_leader(struct sqs_call *call, struct uuid topic_id, int32_t partition)
+{
+    call->sent.target = EXCHANGE_LEADER;
+    call->sent.topic_id = topic_id;
+    call->sent.partition = partition;
+    return call;
+}
+
+struct sqs_call *sqs_call_queue(struct sqs_request *r, struct queue_request request)
+{
+    request.topic_id = r->queue.topic_id;
+    const char *action =
+        arena_printf(&r->arena, "work on the queue as share group '%s'", r->queue.group);
+    struct sqs_call *call = add(r, action, API_QUEUE, 0, KEEP(r, request));
+    call->sent.wait_ms = (uint32_t)request.max_wait_ms;
+    return to_leader(call, request.topic_id, request.partition);
+}
+
+struct sqs_call *sqs_call_produce(struct sqs_request *r, struct uuid topic_id, struct slice batch)
+{
+    struct piece piece = { .slice = batch };
+    struct produce_partition partition = { .index = sqs_request_pick_partition(r, topic_id),
+                                           .records = records_of(KEEP(r, piece)) };
+    struct produce_topic topic = { .topic_id = topic_id,
+                                   .partitions = { KEEP(r, partition), .n = 1 } };
+    struct produce_request request = { .acks = -1,
+                                       .timeout_ms = TIMEOUT_MS,
+                                       .topics = { KEEP(r, topic), .n = 1 } };
+    return to_leader(add(r, "write the message", API_PRODUCE, 13, KEEP(r, request)), topic_id,
+                     partition.index);
+}
+
+void sqs_call_count_delayed(struct sqs_request *r, int32_t partition)
+{
+    struct staged_messages_request request;
+    staged_messages_request_init(&request);
+    request.topic = slice_of_text(r->staging_name);
+    request.partition = partition;
+    request.action = STAGED_MESSAGES_STAGED_ACTION_LIST;
+    to_leader(add(r, "count the delayed messages", API_STAGED_MESSAGES, 0, KEEP(r, request)),
+              r->queue.staging_id, partition);
+}
+
+void sqs_call_purge_delayed(struct sqs_request *r, int32_t partition)
+{
+    enum { HIGH_WATERMARK = -1 };
+    struct delete_records_partition all = { .index = partition, .offset = HIGH_WATERMARK };
+    struct delete_records_topic topic = { .name = slice_of_text(r->staging_name),
+                                          .partitions = { KEEP(r, all), .n = 1 } };
+    struct delete_records_request request = { .topics = { KEEP(r, topic), .n = 1 },
+                                              .timeout_ms = TIMEOUT_MS };
+    to_leader(add(r, "purge the delayed messages", API_DELETE_RECORDS, 2, KEEP(r, request)),
+              r->queue.staging_id, partition);
+}
+
+void sqs_call_create_topic(struct sqs_request *r, const char *name, int32_t partitions,
+                           const struct sqs_settings *settings)
+{
+    struct create_topics_config *configs = arena_array(&r->arena, settings->n, sizeof *configs);
+    for (uint32_t i = 0; i < settings->n; i++)
+        configs[i] = (struct create_topics_config){ settings->at[i].name, settings->at[i].value };
+    struct create_topics_topic topic = { .name = slice_of_text(name),
+                                         .num_partitions = partitions,
+                                         .replication_factor = -1,
+                                         .configs = { configs, .n = settings->n } };
+    struct create_topics_request request = { .topics = { KEEP(r, topic), .n = 1 },
+                                             .timeout_ms = TIMEOUT_MS };
+    add(r, arena_printf(&r->arena, "create topic '%s'", name), API_CREATE_TOPICS, 7,
+        KEEP(r, request));
+}
+
+void sqs_call_delete_topics(struct sqs_request *r)
+{
+    struct delete_topics_topic *topics = arena_array(&r->arena, 2, sizeof *topics);
+    uint32_t n = 0;
+    if (!uuid_is_zero(r->queue.staging_id)) topics[n++].topic_id = r->queue.staging_id;
+    if (!uuid_is_zero(r->queue.topic_id)) topics[n++].topic_id = r->queue.topic_id;
+    struct delete_topics_request request = { .topics = { topics, .n = n },
+                                             .timeout_ms = TIMEOUT_MS };
+    add(r, "delete the queue's topics", API_DELETE_TOPICS, 6, KEEP(r, request));
+}
+
+static void alter(struct sqs_request *r, enum config_resource_type type, const char *name,
+                  const struct sqs_settings *settings)
+{
+    enum { OPERATION_SET, OPERATION_DELETE };
+    struct incremental_alter_configs_config *configs =
+        arena_array(&r->arena, settings->n, sizeof *configs);
+    for (uint32_t i = 0; i < settings->n; i++) {
+        configs[i].name = settings->at[i].name;
+        configs[i].value = settings->at[i].value;
+        configs[i].operation = slice_is_null(configs[i].value) ? OPERATION_DELETE : OPERATION_SET;
+    }
+    struct incremental_alter_configs_resource resource = {
+        .type = (int8_t)type, .name = slice_of_text(name), .configs = { configs, .n = settings->n }
+    };
+    struct incremental_alter_configs_request request = { .resources = { KEEP(r, resource),
+                                                                        .n = 1 } };
+    add(r, arena_printf(&r->arena, "change the settings of '%s'", name),
+        API_INCREMENTAL_ALTER_CONFIGS, 1, KEEP(r, request));
+}
+
+void sqs_call_alter_topic(struct sqs_request *r, const struct sqs_settings *settings)
+{
+    alter(r, CONFIG_RESOURCE_TOPIC, r->name, settings);
+}
+
+void sqs_call_alter_group(struct sqs_request *r, const struct sqs_settings *settings)
+{
+    alter(r, CONFIG_RESOURCE_GROUP, r->queue.group, settings);
+}
+
+void sqs_call_delete_group(struct sqs_request *r)
+{
+    struct slice id = slice_of_text(r->queue.group);
+    struct delete_groups_request request = { .groups_names = { KEEP(r, id), .n = 1 } };
+    struct sqs_call *call =
+        add(r, "delete the queue's group", API_DELETE_GROUPS, 2, KEEP(r, request));
+    call->sent.target = EXCHANGE_COORDINATOR;
+    call->sent.group_id = id;
+}
+
+/* ---- responses ---- */
+
+static void set_error(struct sqs_call *call, int16_t error_code, struct slice detail)
+{
+    call->error = (enum kafka_error)error_code;
+    call->detail = detail;
+}
+
+static void read_queue(struct sqs_call *call, const struct queue_response *a)
+{
+    const struct queue_request *request = call->sent.request;
+    if (a->error_code != KAFKA_NONE || a->results.n == request->items.n)
+        set_error(call, a->error_code, a->error_message);
+}
+
+static void read_produce(struct sqs_call *call, const struct produce_response *a)
+{
+    if (a->topics.n != 1 || a->topics.at->partitions.n != 1) return;
+    const struct produce_partition_result *p = a->topics.at->partitions.at;
+    set_error(call, p->error_code,
+              p->record_errors.n > 0 ? p->record_errors.at->message : p->error_message);
+}
+
+static void read_staged(struct sqs_call *call, const struct staged_messages_response *a)
+{
+    set_error(call, a->error_code, a->error_message);
+}
+
+static void read_delete_records(struct sqs_call *call, const struct delete_records_response *a)
+{
+    if (a->topics.n == 1 && a->topics.at->partitions.n == 1)
+        set_error(call, a->topics.at->partitions.at->error_code, SLICE_NULL);
+}
+
+static void read_create_topics(struct sqs_call *call, const struct create_topics_response *a)
+{
+    if (a->topics.n == 1) set_error(call, a->topics.at->error_code, a->topics.at->error_message);
+}
+
+/* A topic that a concurrent request has deleted is no failure. */
+static void read_delete_topics(struct sqs_call *call, const struct delete_topics_response *a)
+{
+    if (a->topics.n > 0) call->error = KAFKA_NONE;
+    for (uint32_t i = 0; i < a->topics.n && call->error == KAFKA_NONE; i++) {
+        int16_t code = a->topics.at[i].error_code;
+        if (code != KAFKA_UNKNOWN_TOPIC_ID && code != KAFKA_UNKNOWN_TOPIC_OR_PARTITION)
+            set_error(call, code, a->topics.at[i].error_message);
+    }
+}
+
+static void read_alter(struct sqs_call *call, const struct incremental_alter_configs_response *a)
+{
+    if (a->responses.n == 1)
+        set_error(call, a->responses.at->error_code, a->responses.at->error_message);
+}
+
+static void read_delete_groups(struct sqs_call *call, const struct delete_groups_response *a)
+{
+    if (a->results.n == 1) set_error(call, a->results.at->error_code, SLICE_NULL);
+}
+
+static void read_result(struct sqs_call *call)
+{
+    const void *response = call->sent.response;
+    set_error(call, (int16_t)call->sent.error, SLICE_NULL);
+    if (call->error != KAFKA_NONE) return;
+    call->error = KAFKA_UNKNOWN_SERVER_ERROR; /* if the response does not match the request */
+    switch (call->sent.api_key) {
+    case API_QUEUE: read_queue(call, response); break;
+    case API_PRODUCE: read_produce(call, response); break;
+    case API_STAGED_MESSAGES: read_staged(call, response); break;
+    case API_DELETE_RECORDS: read_delete_records(call, response); break;
+    case API_CREATE_TOPICS: read_create_topics(call, response); break;
+    case API_DELETE_TOPICS: read_delete_topics(call, response); break;
+    case API_INCREMENTAL_ALTER_CONFIGS: read_alter(call, response); break;
+    case API_DELETE_GROUPS: read_delete_groups(call, response); break;
+    default: ASSERT(false);
+    }
+}
+
+bool sqs_call_check(const struct sqs_call *call, struct sqs_error *e)
+{
+    return call->error == KAFKA_NONE || sqs_fail_kafka(e, call->error, call->action, call->detail);
+}
+
+bool sqs_call_check_all(struct sqs_request *r)
+{
+    for (const struct sqs_call *call = r->calls; call != NULL; call = call->next)
+        if (!sqs_call_check(call, &r->error)) return false;
+    return true;
+}
+
+/* ---- runs ---- */
+
+struct run {
+    struct sqs_request *request;
+    sqs_plan *plan; /* NULL once it has run */
+    void *arg;
+    bool needs_queue;
+};
+
+static bool find_queue(struct sqs_request *r)
+{
+    bool was_found = r->queue.is_queue;
+    struct uuid earlier_id = r->queue.topic_id;
+    if (!sqs_request_observe(r)) return false;
+    if (!r->queue.is_queue || (was_found && !uuid_equal(earlier_id, r->queue.topic_id)))
+        return sqs_fail_no_queue(&r->error);
+    return true;
+}
+
+static void step(struct exchange *x, void *arg)
+{
+    struct run *run = arg;
+    struct sqs_request *r = run->request;
+    if (run->needs_queue && !find_queue(r)) return;
+    if (run->plan != NULL && !run->plan(r, run->arg)) return;
+    run->plan = NULL;
+    for (struct sqs_call *call = r->calls; call != NULL; call = call->next)
+        if (call->is_due) exchange_start(x, &call->sent);
+}
+
+static bool run_step(struct run *run)
+{
+    struct sqs_request *r = run->request;
+    return exchange_run(r->exchange, step, run) ? r->error.code == SQS_OK : sqs_request_abandon(r);
+}
+
+/* A failed wait has canceled the others of its run, so the long poll must start them all again. */
+static bool should_repeat(const struct sqs_call *call)
+{
+    if (call->sent.target != EXCHANGE_LEADER || call->sent.wait_ms > 0) return false;
+    switch (call->error) {
+    case KAFKA_NOT_LEADER_OR_FOLLOWER:
+    case KAFKA_LEADER_NOT_AVAILABLE:
+    case KAFKA_COORDINATOR_NOT_AVAILABLE:
+    case KAFKA_UNKNOWN_TOPIC_ID:
+    case KAFKA_UNKNOWN_TOPIC_OR_PARTITION: return true;
+    case KAFKA_INVALID_TOPIC: return call->sent.api_key == API_QUEUE;
+    default: return false;
+    }
+}
+
+/* Returns whether any call is due again. */
+static bool read_results(struct sqs_request *r)
+{
+    bool is_any_due = false;
+    for (struct sqs_call *call = r->calls; call != NULL; call = call->next) {
+        read_result(call);
+        call->is_due = should_repeat(call);
+        is_any_due |= call->is_due;
+    }
+    return is_any_due;
+}
+
+static bool complete(struct run run)
+{
+    struct sqs_request *r = run.request;
+    r->calls = NULL;
+    if (!run_step(&run)) return false;
+    uint64_t deadline_ms = exchange_now_ms(r->exchange) + TIMEOUT_MS;
+    while (read_results(r) && exchange_now_ms(r->exchange) < deadline_ms)
+        if (!sqs_request_sleep(r, RETRY_PAUSE_MS) || !run_step(&run)) return false;
+    return true;
+}
+
+bool sqs_call_run(struct sqs_request *r, sqs_plan *plan, void *arg)
+{
+    struct run run = { r, plan, arg, .needs_queue = true };
+    bool was_found = r->queue.is_queue;
+    if (complete(run)) return true;
+    if (r->error.code != SQS_NO_QUEUE || was_found || r->calls != NULL) return false;
+    r->error.code = SQS_OK;
+    return sqs_request_sleep(r, METADATA_LAG_MS) && complete(run);
+}
+
+bool sqs_call_run_unchecked(struct sqs_request *r, sqs_plan *plan, void *arg)
+{
+    return complete((struct run){ r, plan, arg, .needs_queue = false });
+}

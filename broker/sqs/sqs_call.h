@@ -1,0 +1,52 @@
+/* The Kafka requests that carry out an SQS request. Private to broker/sqs.
+ *
+ * An operation passes a plan to sqs_call_run. The plan runs on the event loop, where it reads the
+ * metadata and adds calls. They proceed in parallel, and are valid until the request ends. */
+#ifndef FLOTILLA_BROKER_SQS_SQS_CALL_H
+#define FLOTILLA_BROKER_SQS_SQS_CALL_H
+
+#include "broker/sqs/sqs_request.h"
+#include "proto/gen/queue.h"
+
+struct sqs_call {
+    struct exchange_call sent;
+    const char *action; /* completes "Could not " */
+    /* Of the delivery, or else the first in the response. */
+    enum kafka_error error;
+    struct slice detail;
+    struct sqs_call *next; /* of the same run, from r->calls */
+    bool is_due;           /* private: the next step starts it */
+};
+
+/* It returns false with the request's error, and then no call starts. */
+typedef bool sqs_plan(struct sqs_request *r, void *arg);
+
+/* ---- off the event loop. A run succeeds even if calls have failed. ---- */
+
+/* Needs the queue to exist, and to be the same as in earlier runs. `plan` may be NULL. */
+bool sqs_call_run(struct sqs_request *r, sqs_plan *plan, void *arg);
+/* The same without a look at the queue. */
+bool sqs_call_run_unchecked(struct sqs_request *r, sqs_plan *plan, void *arg);
+
+/* Whether the call has succeeded. Otherwise it sets the error. */
+bool sqs_call_check(const struct sqs_call *call, struct sqs_error *e);
+/* The same for all calls of the latest run. */
+bool sqs_call_check_all(struct sqs_request *r);
+
+/* ---- in a plan ---- */
+
+/* Fills in the queue's topic id. */
+struct sqs_call *sqs_call_queue(struct sqs_request *r, struct queue_request request);
+/* To any partition. The batch must outlive the run. */
+struct sqs_call *sqs_call_produce(struct sqs_request *r, struct uuid topic_id, struct slice batch);
+void sqs_call_count_delayed(struct sqs_request *r, int32_t partition);
+void sqs_call_purge_delayed(struct sqs_request *r, int32_t partition);
+void sqs_call_create_topic(struct sqs_request *r, const char *name, int32_t partitions,
+                           const struct sqs_settings *settings);
+/* Deletes those of the queue's two topics that exist, by their ids. */
+void sqs_call_delete_topics(struct sqs_request *r);
+void sqs_call_alter_topic(struct sqs_request *r, const struct sqs_settings *settings);
+void sqs_call_alter_group(struct sqs_request *r, const struct sqs_settings *settings);
+void sqs_call_delete_group(struct sqs_request *r);
+
+#endif

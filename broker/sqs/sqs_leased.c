@@ -1,0 +1,104 @@
+#include "broker/sqs/sqs_leased.h"
+
+#include "broker/sqs/sqs_record.h"
+#include "common/compress/decompress.h"
+#include "proto/queue_receipt.h"
+
+/* A message is held in base64, as a JSON value, and as escaped text. */
+enum { COPIES_OF_MESSAGE = 4 };
+
+struct printing {
+    struct sqs_request *request;
+    const struct sqs_selection *wanted;
+    const char *arn_prefix;
+    int32_t partition;
+    const struct queue_message *next, *end; /* the leases that are left */
+    size_t decompression_bytes;             /* reserved; only one batch is open at a time */
+    json_t *messages;
+};
+
+static bool reserve(struct printing *p, size_t size_bytes)
+{
+    return exchange_reserve(p->request->exchange, size_bytes) || sqs_request_abandon(p->request);
+}
+
+static bool has_lease_below(const struct printing *p, int64_t offset)
+{
+    return p->request->error.code == SQS_OK && p->next < p->end && p->next->lease.offset < offset;
+}
+
+/* `record` is NULL if it cannot be decoded. */
+static void print_next(struct printing *p, const struct record *record)
+{
+    struct sqs_request *r = p->request;
+    const struct queue_message *leased = p->next++;
+    char handle[QUEUE_RECEIPT_TEXT_SIZE];
+    queue_receipt_format(&(struct queue_receipt){ r->queue.topic_id, p->partition, leased->lease },
+                         handle);
+    struct sqs_delivery delivery = { .receipt_handle = slice_of_text(handle),
+                                     .receives = leased->lease.delivery_count,
+                                     .first_received_ms = leased->first_received_ms,
+                                     .arn_prefix = p->arn_prefix };
+    struct sqs_record_place place = { r->name, p->partition, leased->lease.offset };
+    struct sqs_message m = sqs_record_to_message(record, place, &r->arena);
+    if (reserve(p, COPIES_OF_MESSAGE * sqs_message_bytes(&m)))
+        json_array_append_new(p->messages,
+                              sqs_message_print_received(&m, &delivery, p->wanted, &r->arena));
+}
+
+/* A batch does not state its decompressed size, so the reservation grows until it fits. */
+static enum status open_batch(struct printing *p, const struct record_batch *batch,
+                              struct decompressed *out)
+{
+    unsigned codec = record_batch_codec(batch);
+    if (codec == CODEC_NONE) return decompress(codec, batch->records, SIZE_MAX, out);
+    enum status status = STATUS_TOO_BIG;
+    for (size_t limit = MIB(1); status == STATUS_TOO_BIG && limit <= DECOMPRESS_BYTES_MAX;
+         limit *= 8) {
+        if (limit < p->decompression_bytes) continue;
+        if (!reserve(p, limit - p->decompression_bytes)) return STATUS_NO_MEMORY;
+        p->decompression_bytes = limit;
+        status = decompress(codec, batch->records, limit, out);
+    }
+    return status;
+}
+
+static void print_batch(struct printing *p, const struct record_batch *batch)
+{
+    struct decompressed plain;
+    struct record_iterator records;
+    struct record record;
+    enum status status = open_batch(p, batch, &plain);
+    if (status == STATUS_NO_MEMORY) sqs_request_abandon(p->request);
+    if (status != STATUS_OK) return;
+    int64_t end = record_batch_offset_end(batch);
+    record_iterator_init(&records, batch, plain.bytes);
+    while (has_lease_below(p, end) && record_next(&records, &record) && record.offset < end) {
+        while (has_lease_below(p, record.offset)) print_next(p, NULL);
+        if (has_lease_below(p, record.offset + 1)) print_next(p, &record);
+    }
+    decompressed_close(&plain);
+}
+
+bool sqs_leased_print(struct sqs_request *r, const struct sqs_call *call,
+                      const struct sqs_selection *wanted)
+{
+    const struct queue_response *response = call->sent.response;
+    struct printing p = { .request = r,
+                          .wanted = wanted,
+                          .arn_prefix = sqs_request_arn_prefix(r),
+                          .partition = call->sent.partition,
+                          .next = response->messages.at,
+                          .end = response->messages.at + response->messages.n,
+                          .messages = json_array() };
+    struct slice rest = records_piece(&response->batches).slice;
+    for (struct record_batch batch; record_batch_view(rest, &batch) == STATUS_OK;) {
+        rest = slice_of(rest.at + batch.bytes.n, rest.n - batch.bytes.n);
+        int64_t end = record_batch_offset_end(&batch);
+        if (has_lease_below(&p, end)) print_batch(&p, &batch);
+        while (has_lease_below(&p, end)) print_next(&p, NULL);
+    }
+    while (has_lease_below(&p, INT64_MAX)) print_next(&p, NULL);
+    json_object_set_new(r->out, "Messages", p.messages);
+    return r->error.code == SQS_OK;
+}

@@ -1,0 +1,26 @@
+/* Converts between messages and Kafka records. The body is the value, and each attribute is a header
+ * of the same name. Everything else is in headers that begin with "sqs:", which no attribute's name
+ * can, so it survives staging, dead-lettering and mirroring. These headers are a stored format.
+ *
+ * Nothing here has effects, and any thread may call it. */
+#ifndef FLOTILLA_BROKER_SQS_SQS_RECORD_H
+#define FLOTILLA_BROKER_SQS_SQS_RECORD_H
+
+#include "broker/sqs/sqs_message.h"
+#include "proto/record.h"
+
+/* With a delay, it is a record for a staging topic. */
+struct record sqs_record_of_message(const struct sqs_message *m, struct arena *a);
+
+struct sqs_record_place {
+    const char *topic;
+    int32_t partition;
+    int64_t offset;
+};
+
+/* Every record becomes a message, so that none can block a queue. `r` is NULL if its batch cannot be
+ * decoded. */
+struct sqs_message sqs_record_to_message(const struct record *r, struct sqs_record_place place,
+                                         struct arena *a);
+
+#endif

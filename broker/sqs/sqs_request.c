@@ -1,0 +1,122 @@
+#include "broker/sqs/sqs_request.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "broker/metadata/cluster_mirrors.h"
+#include "broker/sqs/sqs_text.h"
+#include "common/base/assert.h"
+#include "common/config/sqs_queue.h"
+#include "common/config/staging_topic.h"
+
+/* Flotilla has no accounts, but clients expect one in URLs and ARNs. */
+#define ACCOUNT "000000000000"
+
+void sqs_request_set_name(struct sqs_request *r, struct slice name)
+{
+    ASSERT(topic_name_is_valid(name));
+    r->name = arena_text(&r->arena, name);
+    r->staging_name = arena_printf(&r->arena, "%s" SQS_STAGING_SUFFIX, r->name);
+}
+
+const char *sqs_request_url_prefix(struct sqs_request *r)
+{
+    struct slice host = slice_of_text(exchange_header(r->exchange, "Host"));
+    struct slice forwarded = slice_of_text(exchange_header(r->exchange, "X-Forwarded-Proto"));
+    bool is_tls = r->exchange->request.is_tls || slice_equal_text(forwarded, "https");
+    if (host.n == 0 || host.n > LIMIT_ADDRESS || !sqs_text_is_valid(host)) return "/" ACCOUNT "/";
+    return arena_printf(&r->arena, "%s://%s/" ACCOUNT "/", is_tls ? "https" : "http",
+                        (const char *)host.at);
+}
+
+const char *sqs_request_arn_prefix(struct sqs_request *r)
+{
+    const char *signature = exchange_header(r->exchange, "Authorization");
+    const char *service = signature != NULL ? strstr(signature, "/sqs/aws4_request") : NULL;
+    struct slice region = SLICE_NULL;
+    if (service != NULL)
+        region = sqs_text_last_part(slice_of(signature, (size_t)(service - signature)), '/');
+    if (!sqs_text_is_name(region)) region = slice_of_text("us-east-1");
+    return arena_printf(&r->arena, "arn:aws:sqs:%.*s:" ACCOUNT ":", SQS_QUOTE(region));
+}
+
+void sqs_request_print_url(struct sqs_request *r)
+{
+    json_object_set_new(r->out, "QueueUrl",
+                        json_sprintf("%s%s", sqs_request_url_prefix(r), r->name));
+}
+
+bool sqs_request_abandon(struct sqs_request *r)
+{
+    return sqs_fail(&r->error, SQS_UNAVAILABLE, "The request was interrupted. Send it again.");
+}
+
+bool sqs_request_sleep(struct sqs_request *r, uint32_t duration_ms)
+{
+    return (!exchange_is_draining(r->exchange) && exchange_sleep(r->exchange, duration_ms)) ||
+           sqs_request_abandon(r);
+}
+
+/* A topic that only has the name of the staging topic is not part of the queue. */
+static void observe_staging_topic(struct sqs_request *r)
+{
+    const struct cluster_topic *t =
+        cluster_topic_by_name(exchange_cluster(r->exchange), slice_of_text(r->staging_name));
+    const char *target = t != NULL ? sqs_topic_setting(t, STAGING_DELIVER_TO) : NULL;
+    if (target == NULL || strcmp(target, r->name) != 0) return;
+    r->queue.staging_id = t->topic_id;
+    r->queue.staging_partitions = (int32_t)t->partitions_n;
+}
+
+bool sqs_request_observe(struct sqs_request *r)
+{
+    const struct cluster_topic *t = NULL;
+    enum kafka_error error = exchange_find_topic(r->exchange, slice_of_text(r->name), &t);
+    if (error != KAFKA_NONE && error != KAFKA_UNKNOWN_TOPIC_OR_PARTITION)
+        return sqs_fail_kafka(&r->error, error, "look up the queue", SLICE_NULL);
+    struct sqs_queue *q = &r->queue;
+    *q = (struct sqs_queue){ .is_queue = error == KAFKA_NONE && sqs_topic_is_queue(t) };
+    q->group = q->is_queue ? arena_text(&r->arena, slice_of_text(t->config.queue_group))
+                           : arena_printf(&r->arena, "%s" SQS_GROUP_SUFFIX, r->name);
+    observe_staging_topic(r);
+    if (error != KAFKA_NONE) return true;
+
+    const struct cluster *cluster = exchange_cluster(r->exchange);
+    if (!q->is_queue && cluster_is_incomplete(cluster))
+        return sqs_fail_kafka(&r->error, KAFKA_LEADER_NOT_AVAILABLE, "look up the queue",
+                              SLICE_NULL);
+    const char *creating = q->is_queue ? NULL : sqs_topic_setting(t, SQS_SETTING_CREATING);
+    q->topic_id = t->topic_id;
+    q->is_mirrored = t->mirror != NULL && t->mirror->phase != MIRROR_PHASE_ENDED;
+    q->partitions = (int32_t)t->partitions_n;
+    q->creating = creating != NULL ? strtoll(creating, NULL, 10) : 0;
+    q->attributes = sqs_attributes_load(t, cluster_group_config(cluster, slice_of_text(q->group)));
+    return true;
+}
+
+bool sqs_request_authorize(struct sqs_request *r, enum acl_operation operation,
+                           enum acl_resource_type type, const char *name)
+{
+    return exchange_may(r->exchange, operation, type, slice_of_text(name)) ||
+           sqs_fail(&r->error, SQS_ACCESS_DENIED, "%s needs the %s permission on %s '%s'.",
+                    r->exchange->operation, acl_operation_name(operation),
+                    type == ACL_RESOURCE_GROUP ? "group" : "topic", name);
+}
+
+uint64_t sqs_request_random(struct sqs_request *r)
+{
+    uint64_t number;
+    env_random(exchange_env(r->exchange), &number, sizeof number);
+    return number;
+}
+
+int32_t sqs_request_pick_partition(struct sqs_request *r, struct uuid topic_id)
+{
+    const struct cluster_topic *t = cluster_topic_by_id(exchange_cluster(r->exchange), topic_id);
+    ASSERT(t != NULL);
+    if (t->partitions_n <= 1) return 0;
+    size_t index = sqs_request_random(r) % t->partitions_n;
+    for (size_t i = 0; i < t->partitions_n && t->partitions[index].leader_broker < 0; i++)
+        index = (index + 1) % t->partitions_n;
+    return (int32_t)index;
+}

@@ -1,0 +1,78 @@
+/* One SQS request, and what its operations share. Private to broker/sqs.
+ *
+ * It lives on the stack of the request's thread. A function that returns false has set `error`, and
+ * the operation then ends. */
+#ifndef FLOTILLA_BROKER_SQS_SQS_REQUEST_H
+#define FLOTILLA_BROKER_SQS_SQS_REQUEST_H
+
+#include "broker/gateway/exchange.h"
+#include "broker/sqs/sqs_attributes.h"
+#include "broker/sqs/sqs_json.h"
+#include "broker/sqs/sqs_limits.h"
+
+/* A copy of what the metadata had under the queue's names in the latest step. */
+struct sqs_queue {
+    struct uuid
+        topic_id; /* zero: no such topic, so only the staging topic and the group are valid */
+    int32_t partitions;
+    bool is_queue, is_mirrored;
+    int64_t creating; /* SQS_SETTING_CREATING of an unfinished queue; otherwise 0 */
+    struct uuid staging_id;
+    int32_t staging_partitions; /* 0: it has no staging topic */
+    const char *group;
+    struct sqs_attributes attributes;
+};
+
+struct sqs_request {
+    struct exchange *exchange;
+    struct arena arena; /* without a limit: it holds little more than the body, which is charged */
+    json_t *in, *out;
+    struct sqs_error error;
+    bool is_batch;
+    const char *name, *staging_name; /* of the queue */
+    struct sqs_queue queue;
+    struct sqs_call *calls, *last_call; /* see sqs_call.h */
+};
+
+/* The operations. They read `in` and add to `out`. */
+bool sqs_change_visibility(struct sqs_request *r);
+bool sqs_create_queue(struct sqs_request *r);
+bool sqs_delete_message(struct sqs_request *r);
+bool sqs_delete_queue(struct sqs_request *r);
+bool sqs_get_queue_attributes(struct sqs_request *r);
+bool sqs_get_queue_url(struct sqs_request *r);
+bool sqs_list_dead_letter_sources(struct sqs_request *r);
+bool sqs_list_queue_tags(struct sqs_request *r);
+bool sqs_list_queues(struct sqs_request *r);
+bool sqs_purge_queue(struct sqs_request *r);
+bool sqs_receive_message(struct sqs_request *r);
+bool sqs_send_message(struct sqs_request *r);
+bool sqs_set_queue_attributes(struct sqs_request *r);
+
+/* ---- off the event loop ---- */
+
+void sqs_request_set_name(struct sqs_request *r, struct slice name);
+/* A queue's URL and ARN without its name. They repeat the client's own address and region. */
+const char *sqs_request_url_prefix(struct sqs_request *r);
+const char *sqs_request_arn_prefix(struct sqs_request *r);
+void sqs_request_print_url(struct sqs_request *r);
+/* For a failure of the exchange, which replaces the response. */
+bool sqs_request_abandon(struct sqs_request *r);
+bool sqs_request_sleep(struct sqs_request *r, uint32_t duration_ms);
+
+/* ---- in a step ---- */
+
+/* Sets r->queue, also if there is no such queue. */
+bool sqs_request_observe(struct sqs_request *r);
+bool sqs_request_authorize(struct sqs_request *r, enum acl_operation operation,
+                           enum acl_resource_type type, const char *name);
+uint64_t sqs_request_random(struct sqs_request *r);
+/* A random partition, which has a leader if any has. */
+int32_t sqs_request_pick_partition(struct sqs_request *r, struct uuid topic_id);
+
+static inline bool sqs_topic_is_queue(const struct cluster_topic *topic)
+{
+    return topic != NULL && topic->config.queue_group[0] != '\0';
+}
+
+#endif

@@ -1,0 +1,108 @@
+#include <stdlib.h>
+
+#include "broker/sqs/sqs_attributes.h"
+#include "common/config/sqs_queue.h"
+#include "tests/lib/c/test.h"
+
+static struct arena arena = { .limit_bytes = SIZE_MAX };
+static struct sqs_attributes wanted;
+
+static enum sqs_code parse(const char *name, const char *value)
+{
+    struct sqs_error e = { SQS_OK };
+    json_t *in = json_pack("{s:{s:s}}", "Attributes", name, value);
+    sqs_attributes_parse(in, &wanted, &e);
+    json_decref(in);
+    return e.code;
+}
+
+/* The changes as text, once the table of topic settings has accepted each. */
+static const char *store(const char *name, const char *value, const struct sqs_attributes *current)
+{
+    struct sqs_settings s = { .n = 0 };
+    struct topic_value parsed;
+    const char *text = "";
+    assert_int_equal(parse(name, value), SQS_OK);
+    sqs_attributes_store(&wanted, current, &arena, &s);
+    for (const struct config_entry *x = s.at; x < s.at + s.n; x++) {
+        if (!slice_is_null(x->value))
+            assert_int_equal(topic_value_parse(topic_option_find(x->name), x->value, &parsed, NULL),
+                             STATUS_OK);
+        text = arena_printf(&arena, "%s%.*s=%.*s ", text, SQS_QUOTE(x->name), SQS_QUOTE(x->value));
+    }
+    return text;
+}
+
+static struct sqs_attributes of_plain_topic(int64_t retention_ms)
+{
+    struct cluster_topic topic = { .config = topic_config_default() };
+    struct group_config group = group_config_default();
+    topic.config.retention_ms = retention_ms;
+    return sqs_attributes_load(&topic, &group);
+}
+
+TEST(defaults_and_ranges_equal_those_of_the_topic_settings)
+{
+    static const struct {
+        enum sqs_number number;
+        const char *name, *setting;
+        long long unit;
+    } rows[] = {
+        { SQS_DELAY_MS, "DelaySeconds", SQS_SETTING_DELAY, 1000 },
+        { SQS_MESSAGE_BYTES, "MaximumMessageSize", SQS_SETTING_MESSAGE_BYTES, 1 },
+        { SQS_WAIT_MS, "ReceiveMessageWaitTimeSeconds", SQS_SETTING_WAIT, 1000 },
+        { SQS_VISIBILITY_MS, "VisibilityTimeout", SQS_SETTING_VISIBILITY, 1000 },
+    };
+    for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
+        const struct topic_option *o = topic_option_find(slice_of_text(rows[i].setting));
+        long long min = o->min / rows[i].unit, max = o->max / rows[i].unit;
+        assert_int_equal(of_plain_topic(-1).numbers[rows[i].number], strtoll(o->preset, NULL, 10));
+        for (int beyond = 0; beyond <= 1; beyond++) {
+            enum sqs_code code = beyond ? SQS_INVALID_ATTRIBUTE_VALUE : SQS_OK;
+            assert_int_equal(parse(rows[i].name, arena_printf(&arena, "%lld", min - beyond)), code);
+            assert_int_equal(parse(rows[i].name, arena_printf(&arena, "%lld", max + beyond)), code);
+        }
+    }
+}
+
+TEST(messages_expire_only_if_a_shorter_period_is_asked_for)
+{
+    struct sqs_attributes created = { .numbers[SQS_CREATED_MS] = 1 };
+    assert_string_equal(store("Policy", "", NULL), "flotilla.queue.retention=true ");
+    assert_string_equal(store("MessageRetentionPeriod", "60", &created),
+                        "flotilla.queue.retention=false retention.ms=60000 segment.ms=15000 ");
+    assert_string_equal(store("MessageRetentionPeriod", "1209600", &created),
+                        "flotilla.queue.retention=true retention.ms= segment.ms= ");
+}
+
+TEST(the_longest_period_never_costs_an_adopted_topic_its_history)
+{
+    struct sqs_attributes endless = of_plain_topic(-1), hourly = of_plain_topic(3600000);
+    assert_string_equal(store("MessageRetentionPeriod", "1209600", &endless), "");
+    assert_non_null(strstr(store("MessageRetentionPeriod", "1209600", &hourly),
+                           "retention=false retention.ms=1209600000 "));
+}
+
+TEST(an_unsupported_feature_can_only_be_turned_off)
+{
+    assert_int_equal(parse("FifoQueue", "false"), SQS_OK);
+    assert_int_equal(parse("FifoQueue", "true"), SQS_UNSUPPORTED);
+    assert_int_equal(parse("KmsMasterKeyId", "alias/key"), SQS_UNSUPPORTED);
+    assert_int_equal(parse("CreatedTimestamp", "0"), SQS_INVALID_ATTRIBUTE_NAME);
+}
+
+#define POLICY(arn, count) "{\"deadLetterTargetArn\":\"" arn "\",\"maxReceiveCount\":" count "}"
+
+TEST(redrive_policies_are_compared_by_content)
+{
+    assert_int_equal(parse("RedrivePolicy", POLICY("arn:aws:sqs:a:1:dead", "3")), SQS_OK);
+    struct sqs_attributes first = wanted;
+    assert_int_equal(parse("RedrivePolicy", POLICY("arn:aws-cn:sqs:b:2:dead", " \"3\"")), SQS_OK);
+    assert_null(sqs_attributes_difference(&wanted, &first));
+    assert_int_equal(parse("RedrivePolicy", ""), SQS_OK);
+    assert_string_equal(sqs_attributes_difference(&wanted, &first), "RedrivePolicy");
+    assert_int_equal(parse("RedrivePolicy", POLICY("arn:aws:sqs:a:1:dead", "0")),
+                     SQS_INVALID_PARAMETER);
+    assert_int_equal(parse("RedrivePolicy", POLICY("arn:aws:sns:a:1:dead", "3")),
+                     SQS_INVALID_PARAMETER);
+}
