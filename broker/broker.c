@@ -14,6 +14,7 @@
 #include "broker/agent/superseded.h"
 #include "broker/agent/topic_schemas.h"
 #include "broker/broker_metrics.h"
+#include "broker/gateway/gateway.h"
 #include "broker/group/coordinator.h"
 #include "broker/group/failing_groups.h"
 #include "broker/group/lag.h"
@@ -465,6 +466,18 @@ static void open_tiering(struct broker *b)
     b->offsets_loader = offsets_loader_new(b->coordinator);
 }
 
+static void open_gateway(struct broker *b)
+{
+    b->gateway = gateway_new(&(struct gateway_opts){
+        .env = b->env,
+        .config = b->config,
+        .node = &b->node,
+        .agent = b->agent,
+        .cluster = b->cluster,
+        .channel = b->leader_channel,
+    });
+}
+
 static enum status open_listeners(struct broker *b, struct err *err)
 {
     enum status s = STATUS_OK;
@@ -523,6 +536,7 @@ enum status broker_open(struct env *env, const struct config_broker *config, str
     open_shares(b);
     open_mirrors(b);
     open_tiering(b);
+    open_gateway(b);
     broker_admission_configure(b);
     broker_metrics_open(b);
     update_bucket_role(b);
@@ -584,6 +598,8 @@ static void on_replicas_closed(void *owner)
     b->closing++;
     group_mirrors_close(b->group_mirrors, on_part_closed, b);
     transaction_coordinator_end(b->transactions);
+    b->closing++;
+    gateway_close(b->gateway, on_part_closed, b);
     leader_channel_end(b->leader_channel);
     catalog_end(b->catalog);
     b->closing++;
@@ -618,6 +634,7 @@ static void on_controllers_closed(void *arg)
 
 void broker_free(struct broker *b)
 {
+    gateway_free(b->gateway);
     fetch_sessions_free(b->fetch_sessions);
     topic_traffic_free(b->traffic);
     topic_schemas_free(b->topic_schemas);

@@ -2,6 +2,7 @@
 
 #include "broker/agent/caught_up.h"
 #include "broker/broker.h"
+#include "broker/http/http_api_server.h"
 #include "common/program/program.h"
 
 static enum status open_broker(struct env *env, const struct config *config, void **out,
@@ -10,21 +11,36 @@ static enum status open_broker(struct env *env, const struct config *config, voi
     struct broker *b = NULL;
     enum status s = broker_open(env, config_broker(config), &b, err);
     *out = b;
-    return s;
+    if (s != STATUS_OK) return s;
+    struct http_api_server_opts opts = {
+        .env = env, .config = b->config, .metrics = b->node.metrics, .gateway = b->gateway
+    };
+    return http_api_server_open(&opts, &b->http_api_server, err);
+}
+
+static void on_drained(void *self)
+{
+    struct broker *b = self;
+    broker_stop(b, b->on_stopped, b->on_stopped_arg);
 }
 
 static void stop_broker(void *self, void (*on_stopped)(void *arg), void *arg)
 {
-    broker_stop(self, on_stopped, arg);
+    struct broker *b = self;
+    b->on_stopped = on_stopped;
+    b->on_stopped_arg = arg;
+    http_api_server_drain(b->http_api_server, on_drained, b);
 }
 
 static void free_broker(void *self)
 {
+    http_api_server_free(((struct broker *)self)->http_api_server);
     broker_free(self);
 }
 
 static void reload(void *self)
 {
+    http_api_server_reload(((struct broker *)self)->http_api_server);
     broker_reload(self);
 }
 

@@ -32,7 +32,7 @@ endfunction()
 flotilla_library(testlib DIR tests/lib/c NOT "^test\\.c" LIBS env proto)
 flotilla_library(sim DIR tests/sim/env NOT ^test_ LIBS testlib)
 flotilla_library(raft_harness DIR tests/sim/raft NOT ^test_ LIBS sim raft)
-flotilla_library(cluster_harness DIR tests/sim/cluster NOT ^test_ LIBS sim broker controller cli s3)
+flotilla_library(cluster_harness DIR tests/sim/cluster NOT ^test_ LIBS sim broker broker_rest broker_sqs controller cli s3)
 flotilla_library(random_harness DIR tests/sim/random NOT ^test_ LIBS cluster_harness cli)
 
 # The product and the harnesses, for all test programs. An edit links this library again, but none of

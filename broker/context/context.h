@@ -56,7 +56,7 @@ struct broker {
     struct tiering_service *tiering;
     struct tiering_heartbeat *tiering_heartbeat; /* NULL without a bucket */
     struct gateway *gateway;                     /* of the HTTP API */
-    struct http_api_server *http_api_server;     /* main.c's; NULL without http_api.listen */
+    struct http_api_server *http_api_server;     /* main.c's; NULL in the simulator */
     struct topic_traffic *traffic;
     struct topic_schemas *topic_schemas;
     struct txn_verifier *txn_verifier; /* reaches the transaction coordinators, for Produce */

@@ -163,10 +163,15 @@ static void queue_reply(struct leader_caller to, enum kafka_error error, struct 
     };
 }
 
-void leader_reply(struct leader_caller caller, enum kafka_error error, struct buf *take_body)
+void leader_skip_reply(struct leader_caller caller)
 {
     ASSERT(caller.channel->unanswered > 0);
     caller.channel->unanswered--;
+}
+
+void leader_reply(struct leader_caller caller, enum kafka_error error, struct buf *take_body)
+{
+    leader_skip_reply(caller);
     queue_reply(caller, error, take_body);
 }
 
@@ -280,6 +285,23 @@ void leader_call_cancel(struct leader_call *call)
     HASH_DEL(call->channel->calls, call);
     buf_unref(call->body);
     call->body = NULL;
+}
+
+void leader_call_follow_up(const struct leader_call *call, enum leader_call_kind kind,
+                           struct buf *take_body)
+{
+    struct leader_channel *ch = call->channel;
+    if (ch->is_ended || call->route.broker < 0) {
+        buf_unref(take_body);
+        return;
+    }
+    row_queue(ch, call->route.broker, take_body)->call = (struct leader_calls_call){
+        .id = ch->next_id++,
+        .kind = (int16_t)kind,
+        .topic_id = call->topic_id,
+        .partition = call->partition,
+        .body = buf_slice(take_body),
+    };
 }
 
 static void call_finish(struct leader_call *call, enum kafka_error error, struct slice reply)

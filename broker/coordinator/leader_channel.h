@@ -88,6 +88,10 @@ struct leader_call {
 void leader_call_start(struct leader_channel *ch, struct leader_call *call, struct buf *take_body);
 /* The callback will not run, but the leader may still execute the call. */
 void leader_call_cancel(struct leader_call *call);
+/* Sends a one-way call to the broker that `call` last went to, if any. It may be lost. `call` is in
+ * flight, or its callback is running. */
+void leader_call_follow_up(const struct leader_call *call, enum leader_call_kind kind,
+                           struct buf *take_body);
 
 /* ---- serving ---- */
 
@@ -112,5 +116,7 @@ void leader_channel_serve(struct leader_channel *ch, enum leader_call_kind kind,
 
 /* take_body may be NULL. */
 void leader_reply(struct leader_caller caller, enum kafka_error error, struct buf *take_body);
+/* Takes the place of leader_reply for a call that needs no reply. */
+void leader_skip_reply(struct leader_caller caller);
 
 #endif

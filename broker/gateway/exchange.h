@@ -82,6 +82,10 @@ void exchange_add_header(struct exchange *x, const char *name, const char *value
 /* Charges memory, such as that for decompression, to the budget of all requests until this one ends.
  * The parsed body and the responses to calls are charged already. False: the request is rejected. */
 bool exchange_reserve(struct exchange *x, size_t size_bytes);
+/* Returns reserved memory early. */
+void exchange_release(struct exchange *x, size_t size_bytes);
+/* An estimate of the memory that it takes to parse and handle this JSON. */
+size_t exchange_json_bytes(struct slice text);
 
 /* Returns false if the request is rejected or its client has gone. */
 bool exchange_run(struct exchange *x, void (*step)(struct exchange *x, void *arg), void *arg);

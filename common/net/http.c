@@ -7,8 +7,9 @@
  *
  * A reloader thread watches the certificate, key and token files. libmicrohttpd cannot change the
  * certificate of a running daemon, so the reloader starts a second daemon on the same socket. The
- * first one stops accepting, and serves its connections until the next check. If the new daemon
- * does not start, nothing changes. */
+ * first one stops accepting, and closes each connection after its next response. It is stopped when
+ * its idle connections have timed out, or at the next change. If the new daemon does not start,
+ * nothing changes. */
 #include "common/net/http.h"
 
 #include <errno.h>
@@ -43,9 +44,12 @@ struct http {
     struct http_probes *probes;
     struct sockaddr_storage address;
     uint16_t port;
-    /* Only the reloader uses these while it runs. */
+    /* These are the reloader's while it runs. It changes `daemon` under the mutex, for http_drain. */
     struct MHD_Daemon *daemon, *retired;
     int retired_socket; /* must stay open until its daemon has stopped */
+    unsigned retired_checks_left;
+    _Atomic(struct MHD_Daemon *) accepting; /* NULL after http_drain */
+    atomic_uint connections_n, requests_n;
     bool has_reloader;
     pthread_t reloader;
     atomic_bool has_reload_failed;
@@ -53,6 +57,7 @@ struct http {
     pthread_cond_t news;
     struct http_paths paths;
     struct http_credentials credentials;
+    int drained_socket; /* -1 until http_drain */
     bool is_reload_wanted, is_closing;
 };
 
@@ -99,7 +104,7 @@ static bool accept_head(const struct http_request *request, struct http_site *si
                         struct http_response *rejection)
 {
     bool is_for_site = site != NULL;
-    if (is_for_site && site->reject != NULL) return true;
+    if (is_for_site && (site->reject != NULL || site->serves_rejections)) return true;
     const char *length = http_request_header(request, MHD_HTTP_HEADER_CONTENT_LENGTH);
     unsigned long long size_bytes = length != NULL ? strtoull(length, NULL, 10) : 0;
     bool is_chunked = http_request_header(request, MHD_HTTP_HEADER_TRANSFER_ENCODING) != NULL;
@@ -117,25 +122,44 @@ static bool accept_head(const struct http_request *request, struct http_site *si
     return rejection->code == 0;
 }
 
+static void serve_rejected(struct http_site *site, struct http_request *request, enum http_code why,
+                           struct http_response *response)
+{
+    request->rejection = why;
+    request->body = slice_of("", 0);
+    if (site->serves_rejections)
+        site->serve(site, request, response);
+    else
+        reject_body(site, why, response);
+}
+
 static void serve_site(struct http_site *site, struct http_request *request,
                        struct http_upload *upload, struct http_response *response)
 {
+    request->target = upload->target;
     if (upload->rejection != 0) {
-        reject_body(site, upload->rejection, response);
+        serve_rejected(site, request, upload->rejection, response);
         return;
     }
-    request->target = upload->target;
     request->body = http_upload_body(upload);
     site->serve(site, request, response);
     if (response->owned_body == NULL || http_upload_reserve(upload, response->body.n)) return;
     free(response->owned_body);
     *response = (struct http_response){ 0 };
-    reject_body(site, HTTP_UNAVAILABLE, response);
+    serve_rejected(site, request, HTTP_UNAVAILABLE, response);
 }
 
 static void *on_request_line(void *arg, const char *target, struct MHD_Connection *connection)
 {
-    return http_upload_new(target, &((struct http *)arg)->budget);
+    struct http *h = arg;
+    atomic_fetch_add(&h->requests_n, 1);
+    return http_upload_new(target, &h->budget);
+}
+
+static bool is_retiring(struct http *h, struct MHD_Connection *connection)
+{
+    return MHD_get_connection_info(connection, MHD_CONNECTION_INFO_DAEMON)->daemon !=
+           atomic_load(&h->accepting);
 }
 
 static bool is_trusted(struct http *h, const struct http_request *request)
@@ -177,6 +201,8 @@ static enum MHD_Result on_request(void *arg, struct MHD_Connection *connection, 
     } else {
         http_probes_serve(h->probes, path, is_trusted(h, &request), &response);
     }
+    if (is_retiring(h, connection) && response.headers_n < HTTP_RESPONSE_HEADERS_MAX)
+        http_response_add_header(&response, MHD_HTTP_HEADER_CONNECTION, "close");
     return http_response_send(&response, site != NULL ? site->headers : NULL, connection) ? MHD_YES
                                                                                           : MHD_NO;
 }
@@ -184,8 +210,19 @@ static enum MHD_Result on_request(void *arg, struct MHD_Connection *connection, 
 static void on_request_end(void *arg, struct MHD_Connection *connection, void **state,
                            enum MHD_RequestTerminationCode why)
 {
+    if (*state != NULL) atomic_fetch_sub(&((struct http *)arg)->requests_n, 1);
     http_upload_free(*state);
     *state = NULL;
+}
+
+static void on_connection(void *arg, struct MHD_Connection *connection, void **state,
+                          enum MHD_ConnectionNotificationCode event)
+{
+    struct http *h = arg;
+    if (event == MHD_CONNECTION_NOTIFY_STARTED)
+        atomic_fetch_add(&h->connections_n, 1);
+    else
+        atomic_fetch_sub(&h->connections_n, 1);
 }
 
 /* ---- the daemon ---- */
@@ -225,8 +262,9 @@ static struct MHD_Daemon *start_daemon(struct http *h, const struct http_credent
     return MHD_start_daemon(flags, 0, NULL, NULL, on_request, h,
                             /* first, so that failures during the start are logged */
                             MHD_OPTION_EXTERNAL_LOGGER, on_mhd_log, h, MHD_OPTION_NOTIFY_COMPLETED,
-                            on_request_end, NULL, MHD_OPTION_URI_LOG_CALLBACK, on_request_line, h,
-                            MHD_OPTION_ARRAY, options, MHD_OPTION_END);
+                            on_request_end, h, MHD_OPTION_NOTIFY_CONNECTION, on_connection, h,
+                            MHD_OPTION_URI_LOG_CALLBACK, on_request_line, h, MHD_OPTION_ARRAY,
+                            options, MHD_OPTION_END);
 }
 
 static void explain_bad_certificate(const struct http_paths *paths, struct err *err)
@@ -251,9 +289,11 @@ static bool replace_daemon(struct http *h, const struct http_credentials *creden
     int copy = fcntl(listening, F_DUPFD_CLOEXEC, 0);
     struct MHD_Daemon *next = copy >= 0 ? start_daemon(h, credentials, copy) : NULL;
     if (next == NULL) return false;
-    stop_retired(h);
     h->retired = h->daemon;
     h->daemon = next;
+    atomic_store(&h->accepting, next);
+    /* A request that arrives just before the idle timeout gets half as long again. */
+    h->retired_checks_left = h->opts.limits.idle_timeout_s * 1500 / RELOAD_EVERY_MS;
     h->retired_socket = MHD_quiesce_daemon(h->retired);
     TRACE_INFO(h->opts.env->trace, "HTTP certificate reloaded");
     return true;
@@ -265,7 +305,10 @@ static void reload(struct http *h, const struct http_paths *paths)
     struct err err;
     bool is_usable = http_credentials_read(h->opts.env, paths, &fresh, &err) == STATUS_OK;
     if (is_usable && !http_credentials_same_certificate(&fresh, &h->credentials)) {
-        is_usable = replace_daemon(h, &fresh);
+        stop_retired(h); /* outside the mutex, because it waits for requests */
+        pthread_mutex_lock(&h->mutex);
+        is_usable = h->drained_socket >= 0 || replace_daemon(h, &fresh);
+        pthread_mutex_unlock(&h->mutex);
         if (!is_usable) explain_bad_certificate(paths, &err);
     }
     if (is_usable) {
@@ -297,7 +340,8 @@ static void *run_reloader(void *arg)
         h->is_reload_wanted = false;
         pthread_mutex_unlock(&h->mutex);
         if (is_closing) return NULL;
-        if (is_due) stop_retired(h);
+        if (is_due && h->retired_checks_left > 0) h->retired_checks_left--;
+        if (is_due && h->retired_checks_left == 0) stop_retired(h);
         reload(h, &paths);
     }
 }
@@ -367,6 +411,7 @@ static enum status start(struct http *h, struct err *err)
     }
     h->daemon = start_daemon(h, &h->credentials, -1);
     if (h->daemon == NULL) return explain_start_failure(h, err);
+    atomic_store(&h->accepting, h->daemon);
     h->port = MHD_get_daemon_info(h->daemon, MHD_DAEMON_INFO_BIND_PORT)->port;
     h->has_reloader = h->credentials.cert.text != NULL || h->credentials.token.text != NULL;
     if (h->has_reloader) {
@@ -381,6 +426,7 @@ enum status http_open(const struct http_opts *opts, struct http **out, struct er
     struct http *h = calloc(1, sizeof *h);
     ASSERT(h != NULL);
     h->opts = *opts;
+    h->drained_socket = -1;
     if (opts->option == NULL) h->opts.option = "http";
     if (opts->limits.connections == 0) h->opts.limits = default_limits;
     h->budget.bytes_max = h->opts.limits.buffer_bytes;
@@ -406,6 +452,26 @@ uint16_t http_port(const struct http *h)
     return h->port;
 }
 
+unsigned http_connections(const struct http *h)
+{
+    return atomic_load(&h->connections_n);
+}
+
+unsigned http_requests(const struct http *h)
+{
+    return atomic_load(&h->requests_n);
+}
+
+/* The socket must stay open until its daemon has stopped, but after shutdown it listens no more. */
+void http_drain(struct http *h)
+{
+    pthread_mutex_lock(&h->mutex);
+    atomic_store(&h->accepting, NULL);
+    h->drained_socket = MHD_quiesce_daemon(h->daemon);
+    shutdown(h->drained_socket, SHUT_RDWR);
+    pthread_mutex_unlock(&h->mutex);
+}
+
 void http_close(struct http *h)
 {
     if (h == NULL) return;
@@ -418,6 +484,7 @@ void http_close(struct http *h)
     if (h->has_reloader) pthread_join(h->reloader, NULL);
     stop_retired(h);
     if (h->daemon != NULL) MHD_stop_daemon(h->daemon);
+    if (h->drained_socket >= 0) close(h->drained_socket);
     http_probes_free(h->probes);
     http_credentials_close(&h->credentials);
     pthread_cond_destroy(&h->news);

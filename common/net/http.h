@@ -46,6 +46,11 @@ uint16_t http_port(const struct http *h);
 /* Reads the files again in the background, which also happens every 10 s. If they are unusable, the
  * old contents stay in use. The paths may differ from before, but the same ones must be set. */
 void http_reload(struct http *h, struct http_files files);
+unsigned http_connections(const struct http *h);
+/* Requests that have begun to arrive, and whose responses have not been sent completely. */
+unsigned http_requests(const struct http *h);
+/* Refuses new connections, and closes each open one after its next response. */
+void http_drain(struct http *h);
 /* Returns when all of its threads have ended. */
 void http_close(struct http *h);
 

@@ -44,6 +44,12 @@ const char *http_request_cookie(const struct http_request *request, const char *
     return MHD_lookup_connection_value(request->connection, MHD_COOKIE_KIND, name);
 }
 
+int http_request_socket(const struct http_request *request)
+{
+    return MHD_get_connection_info(request->connection, MHD_CONNECTION_INFO_CONNECTION_FD)
+        ->connect_fd;
+}
+
 bool http_secret_matches(const char *secret, const char *given)
 {
     size_t n = strlen(secret);

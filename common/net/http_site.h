@@ -33,6 +33,7 @@ struct http_request {
     const char *path;   /* behind the site's prefix */
     const char *target; /* the whole path and the query, still percent-encoded */
     struct slice body;
+    enum http_code rejection; /* see serves_rejections; otherwise 0 */
     struct env_ip ip;
     char address[ENV_PEER_TEXT_SIZE]; /* numeric, with port */
     /* private */
@@ -42,6 +43,8 @@ struct http_request {
 /* Both return NULL if the request has none of that name. */
 const char *http_request_header(const struct http_request *request, const char *name);
 const char *http_request_cookie(const struct http_request *request, const char *name);
+/* Only for polling whether the client has gone. */
+int http_request_socket(const struct http_request *request);
 
 /* Compares in a time that depends only on the lengths. `given` may be NULL, and never matches an
  * empty secret. */
@@ -83,6 +86,8 @@ struct http_site {
     /* May be NULL. A site that has it also accepts chunked bodies, and words the response to a body
      * that is HTTP_CONTENT_TOO_LARGE, or for which memory is HTTP_UNAVAILABLE. */
     void (*reject)(struct http_site *site, enum http_code why, struct http_response *response);
+    /* Like having `reject`, but `serve` gets those requests, with `rejection` set and no body. */
+    bool serves_rejections;
     /* Runs on the loop's thread when the server closes. From then on, no call of `serve` may wait
      * for the loop. */
     void (*stop)(struct http_site *site);

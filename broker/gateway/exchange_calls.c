@@ -1,0 +1,246 @@
+/* The calls of a run:
+ *
+ * 1. exchange_start encodes the request, and wraps it in a Relay request that names the user.
+ * 2. A handler of this broker serves it, or the leader channel takes it to gateway_leader.c.
+ * 3. The response is copied into the exchange's arena.
+ * 4. After the run, the request's thread decodes it.
+ *
+ * A wait that ends without a reply is also canceled at its leader. If that message is lost, the wait
+ * ends there when its time is up. */
+#include "broker/gateway/gateway_impl.h"
+
+#include <stdlib.h>
+
+#include "broker/coordinator/coordinator_shard.h"
+#include "broker/gateway/gateway_apis.h"
+#include "common/base/assert.h"
+#include "common/config/internal_topic.h"
+#include "proto/gen/api.h"
+#include "proto/message_type.h"
+
+enum {
+    CALL_TIMEOUT_MS = 15000, /* enough for a few elections, and below the timeouts of proxies */
+    WAIT_SLACK_MS = 2000,    /* for the way there and back, and a quota's delay */
+    RESPONSE_COPIES = 3,     /* the reply, and the JSON that is made from it */
+};
+
+struct started_call {
+    struct list node;
+    struct exchange_state *exchange;
+    struct exchange_call *call;
+    enum { CALL_ENDED, CALL_LOCAL, CALL_REMOTE } state;
+    union {
+        struct relayed local;
+        struct leader_call remote;
+    };
+    struct slice reply;
+};
+
+static void end_call(struct started_call *c, enum kafka_error error)
+{
+    ASSERT(c->state != CALL_ENDED && c->exchange->pending_n > 0);
+    c->state = CALL_ENDED;
+    c->call->error = error;
+    c->exchange->pending_n--;
+}
+
+static void cancel_at_leader(const struct started_call *c)
+{
+    struct writer w;
+    writer_init(&w, NULL);
+    write_uint64(&w, c->remote.id);
+    leader_call_follow_up(&c->remote, LEADER_CALL_GATEWAY_CANCEL, writer_finish_buf(&w));
+}
+
+void exchange_calls_cancel(struct exchange_state *s, enum exchange_cancel which)
+{
+    LIST_FOR_EACH(it, &s->calls)
+    {
+        struct started_call *c = LIST_ENTRY(it, struct started_call, node);
+        bool is_wait = c->call->wait_ms > 0;
+        if (c->state == CALL_ENDED || (which == CANCEL_WAITS && !is_wait)) continue;
+        c->call->is_canceled = is_wait;
+        if (c->state == CALL_LOCAL) {
+            relayed_abandon(&c->local);
+            continue;
+        }
+        if (is_wait) cancel_at_leader(c);
+        leader_call_cancel(&c->remote);
+        end_call(c, KAFKA_REQUEST_TIMED_OUT);
+    }
+}
+
+/* Only a Fetch can be dropped without harm. Other replies report a change that has been made. */
+static enum kafka_error keep_reply(struct started_call *c, struct slice reply)
+{
+    struct exchange_state *s = c->exchange;
+    if (c->call->api_key != API_FETCH)
+        exchange_charge(s, RESPONSE_COPIES * reply.n);
+    else if (!exchange_reserve(&s->x, reply.n))
+        return KAFKA_THROTTLING_QUOTA_EXCEEDED;
+    c->reply = arena_slice(&s->x.arena, reply);
+    return slice_is_null(c->reply) ? KAFKA_MESSAGE_TOO_LARGE : KAFKA_NONE;
+}
+
+static void on_reply(struct started_call *c, enum kafka_error error, struct slice reply)
+{
+    end_call(c, error == KAFKA_NONE ? keep_reply(c, reply) : error);
+    if (c->call->wait_ms > 0) exchange_calls_cancel(c->exchange, CANCEL_WAITS);
+    exchange_settle(c->exchange);
+}
+
+static void on_remote_reply(struct leader_call *remote, enum kafka_error error, struct slice reply)
+{
+    struct started_call *c = CONTAINER_OF(remote, struct started_call, remote);
+    if (error == KAFKA_REQUEST_TIMED_OUT && c->call->wait_ms > 0) cancel_at_leader(c);
+    on_reply(c, error, reply);
+}
+
+static void on_local_reply(struct relayed *local, enum status result, struct piece body,
+                           const char *text)
+{
+    on_reply(CONTAINER_OF(local, struct started_call, local), gateway_delivery_error(result),
+             body.slice);
+}
+
+/* ---- starting ---- */
+
+/* A quarter of the connections stays free for the requests that would end the waits. */
+static bool admit_wait(struct exchange_state *s)
+{
+    struct gateway *g = s->gateway;
+    if (g->state != GATEWAY_OPEN) return false;
+    if (s->is_waiting) return true;
+    if (g->waiting_n >= g->connections_max * 3 / 4 || !s->transport->on_wait(s->transport))
+        return exchange_reject(s, EXCHANGE_BUSY,
+                               "Too many long polls wait on this broker. Try again, or raise the "
+                               "broker's http_api.max_connections.");
+    s->is_waiting = true;
+    g->waiting_n++;
+    return true;
+}
+
+static bool find_coordinator(const struct cluster *cluster, struct exchange_call *call)
+{
+    const struct cluster_topic *t =
+        cluster_topic_by_name(cluster, slice_of_text(CONSUMER_OFFSETS_TOPIC));
+    if (t == NULL) return false;
+    call->topic_id = t->topic_id;
+    call->partition = coordinator_partition(call->group_id, (int32_t)t->partitions_n);
+    return true;
+}
+
+static struct relay_request envelope_of(const struct exchange_state *s,
+                                        const struct exchange_call *call, struct piece *body)
+{
+    const struct authorizer *authorizer = service_authorizer(s->gateway->opts.node->service);
+    return (struct relay_request){
+        .principal = slice_of_text(principal_text(&s->principal)),
+        .client_address = slice_of_text(s->x.request.address),
+        .client_ip = slice_of(s->x.request.ip.bytes, sizeof s->x.request.ip.bytes),
+        .authorization_mode = (uint8_t)authorizer_mode(authorizer),
+        .is_super_user = authorizer_is_super_user(authorizer, &s->principal),
+        .target = RELAY_TARGET_ANY_BROKER,
+        .timeout_ms = (int32_t)call->wait_ms,
+        .api_key = call->api_key,
+        .api_version = call->api_version,
+        .body = records_of(body),
+    };
+}
+
+static void start_local(struct started_call *c, const struct relay_request *envelope)
+{
+    c->state = CALL_LOCAL;
+    c->local = gateway_relayed(c->exchange->gateway);
+    c->local.cb = on_local_reply;
+    relayed_start(&c->local, envelope);
+}
+
+static void start_remote(struct started_call *c, const struct relay_request *envelope)
+{
+    const struct exchange_call *call = c->call;
+    struct writer w;
+    writer_init(&w, NULL);
+    relay_request_encode(&w, 0, envelope);
+    c->state = CALL_REMOTE;
+    c->remote = (struct leader_call){
+        .kind = LEADER_CALL_GATEWAY,
+        .pace = call->wait_ms > 0 ? LEADER_CALL_LONG_POLL : LEADER_CALL_CAUTIOUS,
+        .topic_id = call->topic_id,
+        .partition = call->partition,
+        .timeout_ms = call->wait_ms > 0 ? call->wait_ms + WAIT_SLACK_MS : CALL_TIMEOUT_MS,
+        .cb = on_remote_reply,
+    };
+    leader_call_start(c->exchange->gateway->opts.channel, &c->remote, writer_finish_buf(&w));
+}
+
+static enum kafka_error admit_call(struct exchange_state *s, struct exchange_call *call)
+{
+    if (call->target == EXCHANGE_COORDINATOR && !find_coordinator(s->gateway->opts.cluster, call))
+        return KAFKA_COORDINATOR_NOT_AVAILABLE;
+    /* The reply to a receive is kept whatever its size, so none starts while memory is overdrawn. */
+    if (gateway_call_returns_records(call->api_key, call->request) &&
+        atomic_load(&s->gateway->memory_bytes) > LIMIT_HTTP_API_MEMORY_BYTES)
+        return KAFKA_THROTTLING_QUOTA_EXCEEDED;
+    call->is_canceled = call->wait_ms > 0 && !admit_wait(s);
+    return call->is_canceled ? KAFKA_REQUEST_TIMED_OUT : KAFKA_NONE;
+}
+
+void exchange_start(struct exchange *x, struct exchange_call *call)
+{
+    struct exchange_state *s = exchange_state_of(x);
+    ASSERT(s->is_in_step);
+    call->response = NULL;
+    call->is_canceled = false;
+    call->error = admit_call(s, call);
+    if (call->error != KAFKA_NONE) return;
+    struct writer w;
+    writer_init(&w, NULL);
+    api_messages_of(call->api_key).request->encode(&w, call->api_version, call->request);
+    struct buf *body = writer_finish_buf(&w);
+    if (body == NULL) { /* a text of the client is too long for its field */
+        call->error = KAFKA_MESSAGE_TOO_LARGE;
+        return;
+    }
+    struct started_call *c = calloc(1, sizeof *c);
+    ASSERT(c != NULL);
+    c->exchange = s;
+    c->call = call;
+    list_init(&c->node);
+    list_push_back(&s->calls, &c->node);
+    s->pending_n++;
+    struct piece piece = { body, buf_slice(body) };
+    struct relay_request envelope = envelope_of(s, call, &piece);
+    if (call->target == EXCHANGE_THIS_BROKER)
+        start_local(c, &envelope);
+    else
+        start_remote(c, &envelope);
+    buf_unref(body);
+}
+
+/* ---- on the request's thread ---- */
+
+void exchange_calls_collect(struct exchange_state *s)
+{
+    for (struct list *node; (node = list_pop_front(&s->calls)) != NULL;) {
+        struct started_call *c = LIST_ENTRY(node, struct started_call, node);
+        struct exchange_call *call = c->call;
+        ASSERT(c->state == CALL_ENDED);
+        if (call->error == KAFKA_NONE) {
+            call->response =
+                gateway_decode_response(call->api_key, call->api_version, c->reply, &s->x.arena);
+            if (call->response == NULL) call->error = KAFKA_MESSAGE_TOO_LARGE;
+        }
+        free(c);
+    }
+}
+
+static void start_one(struct exchange *x, void *call)
+{
+    exchange_start(x, call);
+}
+
+bool exchange_call(struct exchange *x, struct exchange_call *call)
+{
+    return exchange_run(x, start_one, call);
+}

@@ -1,0 +1,86 @@
+/* Finds the user of a request. A broker whose Kafka listeners authenticate no client ignores all
+ * credentials. Any other accepts a password or a token only if one of those listeners does. */
+#include "broker/gateway/gateway_impl.h"
+
+#include <strings.h>
+
+#include "common/base/java_hash.h"
+
+enum {
+    PASSWORD_METHODS = CONFIG_AUTH_PLAIN | CONFIG_AUTH_SCRAM_SHA_256 | CONFIG_AUTH_SCRAM_SHA_512,
+    AUDIT_EVERY_MS = 60000,
+};
+
+static bool has_scheme(const char *authorization, const char *scheme)
+{
+    return strncasecmp(authorization, scheme, strlen(scheme)) == 0;
+}
+
+static bool is_offered(const char *authorization, unsigned methods)
+{
+    if (has_scheme(authorization, "Bearer ")) return (methods & CONFIG_AUTH_OAUTHBEARER) != 0;
+    return has_scheme(authorization, "Basic ") && (methods & PASSWORD_METHODS) != 0;
+}
+
+void exchange_login_prepare(struct exchange_state *s)
+{
+    unsigned methods = s->gateway->opts.config->http_api.authentication;
+    s->authorization = exchange_header(&s->x, "Authorization");
+    if (methods == 0)
+        s->login_state = LOGIN_DONE;
+    else if (s->authorization == NULL)
+        exchange_reject(s, EXCHANGE_NO_CREDENTIALS,
+                        "The request needs the credentials of a user of this cluster.");
+    else if (!is_offered(s->authorization, methods))
+        exchange_reject(s, EXCHANGE_BAD_CREDENTIALS,
+                        "No listener of this broker accepts this kind of credentials.");
+}
+
+/* Every request is a login, so a line for each would crowd everything else out of the audit log. */
+static void audit_success(struct exchange_state *s, const char *mechanism)
+{
+    struct gateway *g = s->gateway;
+    const struct env_ip *ip = &s->x.request.ip;
+    uint32_t hash = java_hash(principal_name(&s->principal));
+    for (size_t i = 0; i < sizeof ip->bytes; i++) hash = 31 * hash + ip->bytes[i];
+    struct audited_login *last = &g->audited[hash % GATEWAY_AUDITED_LOGINS];
+    uint64_t now_ms = env_now_ms(g->opts.env);
+    if (now_ms < last->until_ms && principal_equal(&last->principal, &s->principal) &&
+        memcmp(&last->ip, ip, sizeof *ip) == 0)
+        return;
+    *last = (struct audited_login){ s->principal, *ip, now_ms + AUDIT_EVERY_MS };
+    audit_record(service_audit(g->opts.node->service),
+                 &(struct audit_event){ .kind = AUDIT_AUTHENTICATION,
+                                        .outcome = AUDIT_SUCCESS,
+                                        .principal = &s->principal,
+                                        .ip = ip,
+                                        .listener = GATEWAY_LISTENER,
+                                        .mechanism = mechanism });
+}
+
+static void on_login(struct http_login *login, enum sasl_result result)
+{
+    struct exchange_state *s = CONTAINER_OF(login, struct exchange_state, login);
+    if (result == SASL_SUCCESS) {
+        s->principal = login->principal;
+        audit_success(s, auth_method_name(login->method));
+    } else if (result == SASL_FAILURE) {
+        exchange_reject(s, EXCHANGE_BAD_CREDENTIALS, "The user name, password or token is wrong.");
+    } else {
+        exchange_reject(s, EXCHANGE_UNAVAILABLE,
+                        "The credentials cannot be checked now. Try again.");
+    }
+    exchange_on_login(s);
+}
+
+void exchange_login_start(struct exchange_state *s)
+{
+    s->login_state = LOGIN_RUNNING;
+    s->login = (struct http_login){ .env = s->gateway->opts.env,
+                                    .service = s->gateway->opts.node->service,
+                                    .ip = &s->x.request.ip,
+                                    .listener = GATEWAY_LISTENER,
+                                    .is_success_quiet = true,
+                                    .cb = on_login };
+    http_login_start(&s->login, s->authorization);
+}

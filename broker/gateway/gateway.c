@@ -1,0 +1,87 @@
+#include "broker/gateway/gateway_impl.h"
+
+#include <stdlib.h>
+
+#include "common/base/assert.h"
+
+/* A waiting connection takes two descriptors, and three quarters stay with logs and Kafka's clients. */
+enum { DESCRIPTORS_PER_CONNECTION = 8 };
+
+struct gateway *gateway_new(const struct gateway_opts *opts)
+{
+    struct gateway *g = calloc(1, sizeof *g);
+    ASSERT(g != NULL);
+    g->opts = *opts;
+    list_init(&g->running);
+    uint64_t affordable = env_descriptor_limit(opts->env) / DESCRIPTORS_PER_CONNECTION;
+    g->connections_max = (unsigned)opts->config->http_api.max_connections;
+    if (g->connections_max > affordable) g->connections_max = (unsigned)affordable;
+    g->leader = gateway_leader_new(g);
+    g->metrics = gateway_metrics_new(g);
+    return g;
+}
+
+unsigned gateway_connections_max(const struct gateway *g)
+{
+    return g->connections_max;
+}
+
+struct relayed gateway_relayed(const struct gateway *g)
+{
+    const struct config_listener *listener = g->opts.config->listeners.item;
+    while (listener->kind != CONFIG_LISTENER_KAFKA) listener++;
+    return (struct relayed){ .env = g->opts.env,
+                             .service = g->opts.node->service,
+                             .kind = LISTENER_KAFKA,
+                             .listener = listener->name,
+                             .client_id = GATEWAY_CLIENT_ID,
+                             .rejects_debtors = true };
+}
+
+static void interrupt_all(struct gateway *g)
+{
+    LIST_FOR_EACH_SAFE(it, &g->running)
+    {
+        exchange_interrupt(LIST_ENTRY(it, struct exchange_state, node));
+    }
+}
+
+void gateway_drain(struct gateway *g)
+{
+    if (g->state != GATEWAY_OPEN) return;
+    g->state = GATEWAY_DRAINING;
+    interrupt_all(g);
+}
+
+static void report_closed(struct env_deferred *d)
+{
+    struct gateway *g = CONTAINER_OF(d, struct gateway, closed);
+    void (*on_closed)(void *arg) = g->on_closed;
+    g->on_closed = NULL;
+    on_closed(g->on_closed_arg);
+}
+
+void gateway_check_closed(struct gateway *g)
+{
+    if (g->on_closed != NULL && list_is_empty(&g->running) && g->served_n == 0)
+        env_defer(g->opts.env, &g->closed, report_closed);
+}
+
+void gateway_close(struct gateway *g, void (*on_closed)(void *arg), void *arg)
+{
+    g->state = GATEWAY_CLOSED;
+    g->on_closed = on_closed;
+    g->on_closed_arg = arg;
+    interrupt_all(g);
+    gateway_leader_abandon_all(g->leader);
+    gateway_check_closed(g);
+}
+
+void gateway_free(struct gateway *g)
+{
+    if (g == NULL) return;
+    ASSERT(list_is_empty(&g->running) && g->waiting_n == 0 && g->served_n == 0);
+    gateway_leader_free(g->leader);
+    gateway_metrics_free(g->metrics);
+    free(g);
+}

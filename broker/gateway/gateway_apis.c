@@ -1,0 +1,54 @@
+#include "broker/gateway/gateway_apis.h"
+
+#include "common/base/limits.h"
+#include "proto/gen/api.h"
+#include "proto/gen/fetch.h"
+#include "proto/gen/produce.h"
+#include "proto/gen/queue.h"
+#include "proto/message_type.h"
+
+enum kafka_error gateway_delivery_error(enum status result)
+{
+    if (result == STATUS_OK) return KAFKA_NONE;
+    return result == STATUS_BUSY ? KAFKA_THROTTLING_QUOTA_EXCEEDED : KAFKA_REQUEST_TIMED_OUT;
+}
+
+bool gateway_call_returns_records(int16_t api_key, const void *request)
+{
+    if (api_key != API_QUEUE) return api_key == API_FETCH;
+    return ((const struct queue_request *)request)->action == QUEUE_ACTION_RECEIVE;
+}
+
+void *gateway_decode_response(int16_t api_key, int16_t version, struct slice body, struct arena *a)
+{
+    const struct message_type *type = api_messages_of(api_key).response;
+    struct reader reader = reader_of(body);
+    void *response = arena_alloc(a, type->size_bytes);
+    if (response != NULL) type->decode(&reader, version, a, response);
+    return reader_ok(&reader) ? response : NULL;
+}
+
+static int partition_error(int16_t api_key, const void *response)
+{
+    if (api_key == API_QUEUE) return ((const struct queue_response *)response)->error_code;
+    if (api_key == API_PRODUCE) {
+        const struct produce_response *a = response;
+        if (a->topics.n == 1 && a->topics.at->partitions.n == 1)
+            return a->topics.at->partitions.at->error_code;
+    } else if (api_key == API_FETCH) {
+        const struct fetch_response *a = response;
+        if (a->topics.n == 1 && a->topics.at->partitions.n == 1)
+            return a->topics.at->partitions.at->error_code;
+    }
+    return KAFKA_NONE;
+}
+
+bool gateway_response_redirects(int16_t api_key, int16_t version, struct slice body)
+{
+    struct arena arena;
+    arena_init(&arena, KIB(16)); /* a redirection is small */
+    const void *response = gateway_decode_response(api_key, version, body, &arena);
+    int error = response != NULL ? partition_error(api_key, response) : KAFKA_NONE;
+    arena_close(&arena);
+    return error == KAFKA_NOT_LEADER_OR_FOLLOWER;
+}

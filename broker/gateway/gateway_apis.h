@@ -1,0 +1,17 @@
+/* What the gateway must know about the APIs that it carries. Pure. */
+#ifndef FLOTILLA_BROKER_GATEWAY_GATEWAY_APIS_H
+#define FLOTILLA_BROKER_GATEWAY_GATEWAY_APIS_H
+
+#include "common/base/arena.h"
+#include "common/base/status.h"
+#include "proto/kafka_error.h"
+
+/* The `error` of a struct exchange_call for the result of a struct relayed. */
+enum kafka_error gateway_delivery_error(enum status result);
+bool gateway_call_returns_records(int16_t api_key, const void *request);
+/* NULL if the body is malformed or the arena is full. The result borrows the body. */
+void *gateway_decode_response(int16_t api_key, int16_t version, struct slice body, struct arena *a);
+/* Whether the response says that the call belongs to another leader. */
+bool gateway_response_redirects(int16_t api_key, int16_t version, struct slice body);
+
+#endif

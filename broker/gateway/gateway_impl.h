@@ -1,0 +1,125 @@
+/* The state that the files of this library share. */
+#ifndef FLOTILLA_BROKER_GATEWAY_GATEWAY_IMPL_H
+#define FLOTILLA_BROKER_GATEWAY_GATEWAY_IMPL_H
+
+#include <stdatomic.h>
+
+#include "broker/coordinator/leader_channel.h"
+#include "broker/gateway/gateway.h"
+#include "common/config/config.h"
+#include "common/node/node.h"
+#include "common/rpc/http_login.h"
+#include "common/rpc/relayed.h"
+
+/* What quotas and the audit log see. */
+#define GATEWAY_CLIENT_ID "flotilla-http"
+#define GATEWAY_LISTENER "http_api"
+
+enum { GATEWAY_AUDITED_LOGINS = 256 };
+
+struct gateway {
+    struct gateway_opts opts;
+    struct gateway_leader *leader;
+    struct gateway_metrics *metrics;
+    unsigned connections_max;
+    atomic_size_t memory_bytes; /* that exchanges have reserved */
+    struct list running;        /* of struct exchange_state */
+    size_t waiting_n;           /* of those */
+    size_t served_n;            /* calls that this broker's handlers hold as a leader */
+    enum { GATEWAY_OPEN, GATEWAY_DRAINING, GATEWAY_CLOSED } state;
+    struct audited_login {
+        struct principal principal;
+        struct env_ip ip;
+        uint64_t until_ms;
+    } audited[GATEWAY_AUDITED_LOGINS];
+    struct env_deferred closed;
+    void (*on_closed)(void *arg);
+    void *on_closed_arg;
+};
+
+/* Lives on the stack of gateway_serve. It belongs to the event loop during a run, and to the
+ * request's thread otherwise. */
+struct exchange_state {
+    struct exchange x;
+    struct gateway *gateway;
+    struct exchange_transport *transport;
+    size_t used_bytes, reserved_bytes;
+    bool is_rejected, is_abandoned;
+    enum exchange_rejection rejection;
+    char rejection_text[512];
+    /* The login. */
+    enum { LOGIN_NEEDED, LOGIN_RUNNING, LOGIN_DONE } login_state;
+    const char *authorization;
+    struct http_login login;
+    struct principal principal;
+    /* The current run. */
+    void (*step)(struct exchange *x, void *arg);
+    void *step_arg;
+    struct list node;
+    struct list calls; /* see exchange_calls.c */
+    size_t pending_n;  /* calls that have not ended */
+    struct env_timer pause;
+    bool is_in_step, is_waiting;
+    /* Copied on the loop, for the thread. */
+    uint64_t now_ms;
+    int64_t wall_ms;
+    bool is_draining;
+};
+
+static inline struct exchange_state *exchange_state_of(const struct exchange *x)
+{
+    return CONTAINER_OF((struct exchange *)x, struct exchange_state, x);
+}
+
+/* ---- gateway.c ---- */
+
+/* A struct relayed for a request of the HTTP API, without its callback. */
+struct relayed gateway_relayed(const struct gateway *g);
+/* Completes gateway_close once nothing runs. */
+void gateway_check_closed(struct gateway *g);
+
+/* ---- exchange.c ---- */
+
+/* The first rejection counts. Returns false. */
+bool exchange_reject(struct exchange_state *s, enum exchange_rejection why, const char *text);
+/* exchange_reserve for memory that is taken whether or not it fits. */
+void exchange_charge(struct exchange_state *s, size_t size_bytes);
+
+/* ---- exchange_run.c ---- */
+
+/* Continues a run after its login, whether that succeeded or rejected the request. */
+void exchange_on_login(struct exchange_state *s);
+/* Ends the run if nothing is pending. The exchange may be gone afterwards. */
+void exchange_settle(struct exchange_state *s);
+/* Ends what the gateway's state no longer allows, and settles. */
+void exchange_interrupt(struct exchange_state *s);
+
+/* ---- exchange_login.c ---- */
+
+/* Off the loop, before the first run. May reject the request. */
+void exchange_login_prepare(struct exchange_state *s);
+/* Leads to exchange_on_login, possibly from inside. */
+void exchange_login_start(struct exchange_state *s);
+
+/* ---- exchange_calls.c ---- */
+
+enum exchange_cancel { CANCEL_WAITS, CANCEL_ALL };
+/* Does not settle the run. */
+void exchange_calls_cancel(struct exchange_state *s, enum exchange_cancel which);
+/* Off the loop, after a run: decodes the responses and forgets the calls. */
+void exchange_calls_collect(struct exchange_state *s);
+
+/* ---- gateway_leader.c ---- */
+
+struct gateway_leader *gateway_leader_new(struct gateway *g);
+void gateway_leader_abandon_all(struct gateway_leader *l);
+void gateway_leader_free(struct gateway_leader *l);
+
+/* ---- gateway_metrics.c ---- */
+
+struct gateway_metrics *gateway_metrics_new(struct gateway *g);
+/* From any thread, once the exchange has its response. */
+void gateway_metrics_count(struct gateway_metrics *m, const struct exchange_state *s);
+void gateway_metrics_free(struct gateway_metrics *m);
+
+#endif

@@ -1,0 +1,140 @@
+/* Writes the response of a read. A field that does not fit the usual encoding gets a later one, which
+ * the response names, so that one odd record cannot stop a reader. */
+#include "broker/rest/record_json.h"
+
+#include <openssl/evp.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "broker/rest/routes.h"
+#include "common/base/assert.h"
+
+enum {
+    CHECK_BYTES_MAX = MIB(96), /* of memory to find out whether one field is JSON */
+    TEXT_BYTES_MAX = MIB(4),   /* escapes can make a text six times as long */
+};
+
+/* Returns room for n more bytes and a NUL, or NULL. */
+static char *extend(struct record_printer *p, size_t n)
+{
+    if (!p->has_failed && p->size_bytes + n >= p->capacity) {
+        size_t capacity = p->size_bytes + n + p->capacity / 2 + KIB(1);
+        p->has_failed = !exchange_reserve(p->exchange, capacity - p->capacity);
+        if (p->has_failed) return NULL;
+        char *larger = realloc(p->text, capacity);
+        ASSERT(larger != NULL);
+        p->text = larger;
+        p->capacity = capacity;
+    }
+    if (p->has_failed) return NULL;
+    p->size_bytes += n;
+    return p->text + p->size_bytes - n;
+}
+
+static int append(const char *bytes, size_t n, void *printer)
+{
+    char *room = extend(printer, n);
+    if (room != NULL) memcpy(room, bytes, n);
+    return room != NULL ? 0 : -1;
+}
+
+static void print(struct record_printer *p, const char *text)
+{
+    append(text, strlen(text), p);
+}
+
+/* The JSON value null is not printed as such, because it would look like a tombstone. */
+static bool print_json(struct record_printer *p, struct slice bytes)
+{
+    size_t needed_bytes = exchange_json_bytes(bytes);
+    /* jansson overlooks a NUL after a number. */
+    if (needed_bytes > CHECK_BYTES_MAX || memchr(bytes.at, '\0', bytes.n) != NULL) return false;
+    if (!exchange_reserve(p->exchange, needed_bytes)) {
+        p->has_failed = true;
+        return false;
+    }
+    json_t *value = json_loadb((const char *)bytes.at, bytes.n,
+                               JSON_DECODE_ANY | JSON_DECODE_INT_AS_REAL | JSON_ALLOW_NUL, NULL);
+    bool is_json = value != NULL && !json_is_null(value);
+    json_decref(value);
+    exchange_release(p->exchange, needed_bytes);
+    if (is_json) append((const char *)bytes.at, bytes.n, p);
+    return is_json;
+}
+
+static bool print_text(struct record_printer *p, struct slice bytes)
+{
+    json_t *text = bytes.n <= TEXT_BYTES_MAX ? json_stringn((const char *)bytes.at, bytes.n) : NULL;
+    if (text == NULL) return false;
+    json_dump_callback(text, append, p, JSON_ENCODE_ANY);
+    json_decref(text);
+    return true;
+}
+
+static void print_base64(struct record_printer *p, struct slice bytes)
+{
+    print(p, "\"");
+    char *room = extend(p, (bytes.n + 2) / 3 * 4);
+    if (room != NULL) EVP_EncodeBlock((uint8_t *)room, bytes.at, (int)bytes.n);
+    print(p, "\"");
+}
+
+static void print_field(struct record_printer *p, const char *name, struct slice bytes,
+                        enum field_encoding usual)
+{
+    char text[64];
+    snprintf(text, sizeof text, "\"%s\":%s", name, slice_is_null(bytes) ? "null" : "");
+    print(p, text);
+    if (slice_is_null(bytes)) return;
+    enum field_encoding used = usual;
+    if (used == FIELD_JSON && !print_json(p, bytes)) used = FIELD_TEXT;
+    if (used == FIELD_TEXT && !print_text(p, bytes)) used = FIELD_BASE64;
+    if (used == FIELD_BASE64) print_base64(p, bytes);
+    if (used == usual) return;
+    snprintf(text, sizeof text, ",\"%s_encoding\":\"%s\"", name, field_encoding_name(used));
+    print(p, text);
+}
+
+static void print_headers(struct record_printer *p, const struct record *record)
+{
+    struct reader headers = reader_of(record->headers);
+    struct record_header header;
+    for (uint32_t i = 0; !p->has_failed && record_header_next(&headers, &header); i++) {
+        print(p, i == 0 ? ",\"headers\":[{" : ",{");
+        print_field(p, "key", header.key, FIELD_TEXT);
+        print(p, ",");
+        print_field(p, "value", header.value, field_encoding_of_headers(p->usual));
+        print(p, i + 1 == record->headers_n ? "}]" : "}");
+    }
+}
+
+bool record_printer_add(struct record_printer *p, const struct record *record)
+{
+    char position[128];
+    snprintf(position, sizeof position, ",\"partition\":%d,\"offset\":%lld,\"timestamp\":%lld,",
+             p->partition, (long long)record->offset, (long long)record->timestamp_ms);
+    print(p, p->records_n++ == 0 ? "[{" : ",\n{");
+    print_field(p, "topic", p->topic, FIELD_TEXT);
+    print(p, position);
+    print_field(p, "key", record->key, p->usual);
+    print(p, ",");
+    print_field(p, "value", record->value, p->usual);
+    print_headers(p, record);
+    print(p, "}");
+    return !p->has_failed;
+}
+
+bool record_printer_respond(struct record_printer *p)
+{
+    print(p, p->records_n == 0 ? "[]\n" : "]\n");
+    if (p->has_failed) return false;
+    exchange_respond(p->exchange, 200, p->usual == FIELD_JSON ? ROUTE_TYPE_JSON : ROUTE_TYPE_BINARY,
+                     p->text, p->size_bytes);
+    p->text = NULL;
+    return true;
+}
+
+void record_printer_close(struct record_printer *p)
+{
+    free(p->text);
+}

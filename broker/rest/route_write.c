@@ -1,0 +1,210 @@
+/* POST /topics/T:
+ *
+ * 1. Parse the records.
+ * 2. Look up the topic.
+ * 3. Choose the partitions, and build one batch for each.
+ * 4. Produce the batches in parallel, and respond with the offset or the error of each record.
+ *
+ * A small request does steps 2 to 4 in one run. A large one builds its batches off the loop. */
+#include "broker/rest/routes.h"
+
+#include <stdlib.h>
+#include <strings.h>
+
+#include "broker/rest/record_json.h"
+#include "common/base/assert.h"
+#include "proto/gen/api.h"
+#include "proto/gen/produce.h"
+#include "proto/key_partition.h"
+
+enum {
+    PRODUCE_VERSION = 13,
+    PRODUCE_TIMEOUT_MS = 10000,
+    SMALL_BODY_BYTES = KIB(16),
+    RESULT_BYTES = 512, /* of memory for the result of one record */
+};
+
+struct partition_write {
+    const struct posted_record *records;
+    uint32_t records_n;
+    struct buf *batch;
+    struct exchange_call call;
+};
+
+struct topic_write {
+    struct slice name;
+    struct posted_record *records; /* from step 3 on, by partition */
+    uint32_t records_n;
+    enum kafka_error error;
+    struct uuid topic_id;
+    uint32_t partitions_n, random;
+    int32_t highest_partition; /* that a record names */
+    struct partition_write *parts;
+    uint32_t parts_n;
+};
+
+static bool is_type(const char *header, const char *type)
+{
+    return strcspn(header, "; ") == strlen(type) && strncasecmp(header, type, strlen(type)) == 0;
+}
+
+/* curl -d and fetch() label a body as a form and as plain text unless they are told otherwise. */
+static bool find_encoding(struct exchange *x, enum field_encoding *out)
+{
+    const char *type = exchange_header(x, "Content-Type");
+    *out = type != NULL && is_type(type, ROUTE_TYPE_BINARY) ? FIELD_BASE64 : FIELD_JSON;
+    if (type == NULL || *out == FIELD_BASE64 || is_type(type, ROUTE_TYPE_JSON) ||
+        is_type(type, "application/json") || is_type(type, "text/plain") ||
+        is_type(type, "application/x-www-form-urlencoded"))
+        return true;
+    return route_fail(x, ROUTE_WRONG_TYPE, "The Content-Type must be %s or %s.", ROUTE_TYPE_JSON,
+                      ROUTE_TYPE_BINARY);
+}
+
+static int compare_records(const void *left, const void *right)
+{
+    const struct posted_record *a = left, *b = right;
+    if (a->partition != b->partition) return a->partition < b->partition ? -1 : 1;
+    return (a->index > b->index) - (a->index < b->index);
+}
+
+static struct buf *batch_of(const struct partition_write *part, int64_t now_ms)
+{
+    struct writer w;
+    writer_init(&w, NULL);
+    for (uint32_t i = 0; i < part->records_n; i++)
+        record_encode(&w, &part->records[i].record, now_ms, i);
+    struct buf *encoded = writer_finish_buf(&w);
+    struct buf *batch = record_batch_around(NULL, buf_slice(encoded), part->records_n, now_ms,
+                                            now_ms, RECORD_BATCH_PLAIN);
+    buf_unref(encoded);
+    return batch;
+}
+
+/* Records without a key share a partition, so they keep their order and are written together. */
+static void build_batches(struct topic_write *w, int64_t now_ms)
+{
+    for (struct posted_record *r = w->records; r < w->records + w->records_n; r++) {
+        r->record.timestamp_ms = now_ms;
+        if (r->partition >= 0) continue;
+        r->partition = slice_is_null(r->record.key)
+                           ? (int32_t)(w->random % w->partitions_n)
+                           : partition_of_key(r->record.key, w->partitions_n);
+    }
+    qsort(w->records, w->records_n, sizeof *w->records, compare_records);
+    for (uint32_t i = 0; i < w->records_n; i++) {
+        if (i == 0 || w->records[i].partition != w->records[i - 1].partition)
+            w->parts[w->parts_n++].records = &w->records[i];
+        w->parts[w->parts_n - 1].records_n++;
+    }
+    for (uint32_t i = 0; i < w->parts_n; i++) w->parts[i].batch = batch_of(&w->parts[i], now_ms);
+}
+
+static void produce(struct exchange *x, void *arg)
+{
+    struct topic_write *w = arg;
+    for (struct partition_write *part = w->parts; part < w->parts + w->parts_n; part++) {
+        struct piece batch = { part->batch, buf_slice(part->batch) };
+        struct produce_partition partition = { part->records->partition, records_of(&batch) };
+        struct produce_topic topic = { .topic_id = w->topic_id,
+                                       .partitions = { .at = &partition, .n = 1 } };
+        struct produce_request request = { .acks = -1,
+                                           .timeout_ms = PRODUCE_TIMEOUT_MS,
+                                           .topics = { .at = &topic, .n = 1 } };
+        part->call = (struct exchange_call){ .target = EXCHANGE_LEADER,
+                                             .topic_id = w->topic_id,
+                                             .partition = partition.index,
+                                             .api_key = API_PRODUCE,
+                                             .api_version = PRODUCE_VERSION,
+                                             .request = &request };
+        exchange_start(x, &part->call);
+    }
+}
+
+static bool has_all_partitions(const struct topic_write *w)
+{
+    return w->highest_partition < (int32_t)w->partitions_n;
+}
+
+static void look_up(struct exchange *x, void *arg)
+{
+    struct topic_write *w = arg;
+    const struct cluster_topic *topic;
+    w->error = exchange_find_topic(x, w->name, &topic);
+    if (w->error != KAFKA_NONE) return;
+    w->topic_id = topic->topic_id;
+    w->partitions_n = (uint32_t)topic->partitions_n;
+    if (w->partitions_n > 1) env_random(exchange_env(x), &w->random, sizeof w->random);
+    if (!has_all_partitions(w) && cluster_is_incomplete(exchange_cluster(x)))
+        w->error = KAFKA_LEADER_NOT_AVAILABLE;
+    if (!has_all_partitions(w) || x->request.body.n > SMALL_BODY_BYTES) return;
+    build_batches(w, exchange_wall_ms(x));
+    produce(x, w);
+}
+
+/* Returns NULL and sets the offset if the batch was written. */
+static json_t *error_of(const struct partition_write *part, int64_t *base_offset)
+{
+    const struct produce_response *response = part->call.response;
+    if (response == NULL) return route_kafka_error(part->call.error, SLICE_NULL);
+    if (response->topics.n != 1 || response->topics.at->partitions.n != 1)
+        return route_kafka_error(KAFKA_REQUEST_TIMED_OUT, SLICE_NULL);
+    const struct produce_partition_result *result = response->topics.at->partitions.at;
+    *base_offset = result->base_offset;
+    if (result->error_code == KAFKA_NONE) return NULL;
+    return route_kafka_error((enum kafka_error)result->error_code, result->error_message);
+}
+
+/* The status is an error if any record failed, so that a client that checks only it loses nothing. */
+static void respond(struct exchange *x, const struct topic_write *w)
+{
+    json_t *offsets = json_array(), *first_error = NULL;
+    for (uint32_t i = 0; i < w->records_n; i++) json_array_append_new(offsets, json_null());
+    for (const struct partition_write *part = w->parts; part < w->parts + w->parts_n; part++) {
+        int64_t base_offset = -1;
+        json_t *error = error_of(part, &base_offset);
+        for (uint32_t i = 0; i < part->records_n; i++)
+            json_array_set_new(offsets, part->records[i].index,
+                               json_pack("{s:i,s:o,s:O*,s:O*}", "partition", part->call.partition,
+                                         "offset",
+                                         error == NULL ? json_integer(base_offset + i)
+                                                       : json_null(),
+                                         "error_code", json_object_get(error, "error_code"),
+                                         "error", json_object_get(error, "message")));
+        if (first_error == NULL) first_error = json_incref(error);
+        json_decref(error);
+    }
+    if (first_error == NULL) {
+        route_respond(x, json_pack("{s:o}", "offsets", offsets));
+    } else {
+        json_object_set_new(first_error, "offsets", offsets);
+        route_fail_with(x, first_error);
+    }
+}
+
+static bool write_all(struct exchange *x, struct topic_write *w)
+{
+    if (!exchange_run(x, look_up, w)) return false;
+    if (w->error != KAFKA_NONE) return route_fail_kafka(x, w->error);
+    if (!has_all_partitions(w))
+        return route_fail_partition(x, w->highest_partition, w->partitions_n);
+    if (w->parts_n > 0) return true;
+    build_batches(w, exchange_wall_ms(x));
+    return exchange_run(x, produce, w);
+}
+
+void route_write_records(struct exchange *x, struct slice topic)
+{
+    struct topic_write w = { .name = topic };
+    enum field_encoding encoding;
+    if (!find_encoding(x, &encoding)) return;
+    w.records_n = record_json_parse(x, encoding, &w.records);
+    if (w.records_n == 0 || !exchange_reserve(x, (size_t)w.records_n * RESULT_BYTES)) return;
+    w.parts = arena_array(&x->arena, w.records_n, sizeof *w.parts);
+    ASSERT(w.parts != NULL);
+    for (uint32_t i = 0; i < w.records_n; i++)
+        if (w.records[i].partition > w.highest_partition)
+            w.highest_partition = w.records[i].partition;
+    if (write_all(x, &w)) respond(x, &w);
+    for (uint32_t i = 0; i < w.parts_n; i++) buf_unref(w.parts[i].batch);
+}
