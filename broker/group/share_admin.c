@@ -136,6 +136,29 @@ bool share_group_rewind(struct desk *d, struct slice group_id)
     return true;
 }
 
+enum kafka_error share_group_open_queue(struct desk *d, struct share_offsets_change *c)
+{
+    struct share_group *g = NULL;
+    enum kafka_error error = share_group_open_or_make(d, c->group_id, &g);
+    if (error != KAFKA_NONE) return error;
+    const struct cluster_topic *t = cluster_topic_by_name(cluster_of(g), c->items->topic);
+    if (t == NULL || cluster_partition(t, c->items->partition) == NULL || g->deletions > 0 ||
+        !share_topics_check(&g->topics, cluster_of(g)) || names_deleting_topic(g, c))
+        return KAFKA_COORDINATOR_LOAD_IN_PROGRESS;
+    share_topics_open_queue(&g->topics, cluster_of(g), t, c->items->partition);
+    store_and_await(g, c);
+    return KAFKA_NONE;
+}
+
+/* A queue's group looks unused, but without its state every deleted message would return. */
+static bool is_own_queue(const struct share_group *g, const struct share_topic *t)
+{
+    const struct cluster_topic *topic =
+        t != NULL ? cluster_topic_by_id(cluster_of(g), t->topic_id) : NULL;
+    return topic != NULL && !topic->is_deleting &&
+           slice_equal_text(g->id, topic->config.queue_group);
+}
+
 enum kafka_error share_group_delete_offsets(struct desk *d, struct share_offsets_change *c)
 {
     struct share_group *g = NULL;
@@ -148,6 +171,7 @@ enum kafka_error share_group_delete_offsets(struct desk *d, struct share_offsets
         const struct share_topic *t = share_topics_find(&g->topics, item->topic);
         item->partition = -1;
         if (item->error == KAFKA_NONE && t == NULL) item->error = KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
+        if (item->error == KAFKA_NONE && is_own_queue(g, t)) item->error = KAFKA_NON_EMPTY_GROUP;
         if (item->error == KAFKA_NONE) share_topics_delete(&g->topics, t);
     }
     store_and_await(g, c);
@@ -186,6 +210,8 @@ enum kafka_error share_group_delete(struct desk *d, struct slice group_id, struc
     enum kafka_error error = share_group_open(d, group_id, &g);
     if (error != KAFKA_NONE) return error;
     if (g->members.n > 0) return KAFKA_NON_EMPTY_GROUP;
+    for (const struct share_topic *t = NULL; (t = share_topics_next(&g->topics, t)) != NULL;)
+        if (is_own_queue(g, t)) return KAFKA_NON_EMPTY_GROUP;
     for (const struct share_topic *t = NULL; (t = share_topics_next(&g->topics, t)) != NULL;)
         share_topics_delete(&g->topics, t);
     if (g->topics.needs_epoch) share_group_write(g, SHARE_WRITE_GROUP, NULL);

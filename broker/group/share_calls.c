@@ -49,6 +49,11 @@ static struct share_call call_of(const struct share_calls_opts *opts, const stru
         call.action = SHARE_ACTION_DELETE;
         return call;
     }
+    if (slot->start_offset == SHARE_START_QUEUE) {
+        call.action = SHARE_ACTION_INITIALIZE;
+        call.start_offset = START_EARLIEST;
+        return call;
+    }
     call.action = slot->start_offset == SHARE_START_UNLESS_KNOWN ? SHARE_ACTION_INITIALIZE
                                                                  : SHARE_ACTION_RESET;
     call.start_offset = slot->start_offset;

@@ -79,6 +79,9 @@ enum kafka_error share_group_reset_offsets(struct desk *d, struct share_offsets_
 enum kafka_error share_group_copy_offsets(struct desk *d, struct share_offsets_change *c);
 /* Starts a write that resets all partitions to their beginning. False: try again later. */
 bool share_group_rewind(struct desk *d, struct slice group_id);
+/* Creates the state of a queue, also while the group has members, and waits for the one item's
+ * partition. Existing state stays, and cannot be deleted while the topic is the group's queue. */
+enum kafka_error share_group_open_queue(struct desk *d, struct share_offsets_change *c);
 enum kafka_error share_group_delete_offsets(struct desk *d, struct share_offsets_change *c);
 /* Deletes the state in all partitions, and then the group. The result is COORDINATOR_NOT_AVAILABLE
  * if a partition does not confirm in time; the group then stays. */

@@ -85,7 +85,7 @@ void handle_alter_share_group_offsets(struct request *take_r)
     }
     enum kafka_error error = x->q.group_id.n > 0 ? share_requests_desk(take_r, x->q.group_id, &desk)
                                                  : KAFKA_INVALID_GROUP_ID;
-    if (error == KAFKA_NONE) error = share_requests_admit(take_r, desk, x->q.group_id);
+    if (error == KAFKA_NONE) error = share_requests_admit(broker_of(take_r), desk, x->q.group_id);
     if (error == KAFKA_NONE) error = share_group_reset_offsets(desk, &x->change);
     if (error != KAFKA_NONE) on_done(&x->change.wait, error);
 }

@@ -187,6 +187,8 @@ const struct api_row broker_api_table[] = {
       handle_start_raft_groups, refuse_starts, .rule = "A controller" },
     { API_STOP_PARTITION_RAFT_GROUPS, API_CONTROLLER, LISTENER_CONTROL, "stop_raft_group",
       handle_stop_raft_groups, refuse_stops, .rule = "A controller" },
+    KAFKA(API_QUEUE, API_DATA, handle_queue,
+          "Read on Topic; Read on its Group; Describe on both to count"),
     KAFKA(API_DESCRIBE_MIRRORS, API_METADATA_READ, handle_cluster_status, "Describe on Cluster"),
     { API_MIRROR_REPORT, API_CONTROLLER, LISTENER_CONTROL, "mirror_report", handle_mirror_report,
       NULL, .rule = "A controller" },

@@ -74,6 +74,7 @@ void handle_staged_messages(struct request *take_r);
 /* The partition side of share groups. */
 void handle_share_fetch(struct request *take_r);
 void handle_share_acknowledge(struct request *take_r);
+void handle_queue(struct request *take_r);
 void handle_share_records(struct request *take_r);
 
 /* For the web console. */

@@ -119,6 +119,7 @@ void handle_share_acknowledge(struct request *take_r)
         .member_id = q->member_id,
         .epoch = q->session_epoch,
         .may_renew = q->is_renew_ack,
+        .has_acks = true,
         .on_committed = on_committed,
     };
     struct share_session *session = NULL;

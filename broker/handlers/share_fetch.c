@@ -7,7 +7,7 @@
  *    those have their result.
  * 4. Trim the batches of which little was acquired, and confirm the leadership of their partitions
  *    with a quorum (ReadIndex). Acquiring writes nothing, so a deposed leader would otherwise deliver
- *    records that a member has accepted at its successor.
+ *    records that a member has accepted at its successor. Durable locks wait for their commit instead.
  * 5. Respond when steps 2 and 4 are complete.
  *
  * MinBytes is ignored, because waiting for more would use up the locks of what is already acquired.
@@ -36,10 +36,9 @@ enum {
 struct share_fetch {
     struct share_request common;
     struct share_fetch_request q;
-    uint64_t session_id, session_requests;
+    uint64_t session_id, session_requests, holder_id;
     uint64_t deadline_ms, retry_ms;
     struct env_timer timer;
-    bool has_acks;
     bool is_acquiring; /* step 3 goes on */
     size_t trims_running, confirms_running;
 };
@@ -184,6 +183,14 @@ static void on_trimmed(struct share_trim *t)
     if (--f->trims_running == 0) resume_soon(f);
 }
 
+static void end_confirmation(struct share_part *part, enum status result)
+{
+    struct share_fetch *f = fetch_of(part);
+    if (result != STATUS_OK)
+        part->fetch_error = (struct share_error){ KAFKA_NOT_LEADER_OR_FOLLOWER, NULL };
+    if (--f->confirms_running == 0) resume_soon(f);
+}
+
 /* A leader that gets no quorum steps down soon, which ends its locks. Giving up before that could
  * leave records locked that the member has never seen. */
 static void on_confirmed(struct partition_confirm *c, enum status result)
@@ -194,9 +201,19 @@ static void on_confirmed(struct partition_confirm *c, enum status result)
         partition_confirm_start(c->partition, c);
         return;
     }
-    if (result != STATUS_OK)
-        part->fetch_error = (struct share_error){ KAFKA_NOT_LEADER_OR_FOLLOWER, NULL };
-    if (--f->confirms_running == 0) resume_soon(f);
+    end_confirmation(part, result);
+}
+
+static void on_locks_committed(struct share_commit *c, enum status result)
+{
+    end_confirmation(CONTAINER_OF(c, struct share_part, lock_commit), result);
+}
+
+static void await_locks(struct share_fetch *f, struct share_part *part, struct share_delivery *d)
+{
+    f->confirms_running++;
+    part->lock_commit.cb = on_locks_committed;
+    share_delivery_await(d, &part->lock_commit);
 }
 
 static void confirm_leadership(struct share_fetch *f, struct share_part *part, struct partition *p)
@@ -270,9 +287,12 @@ static void visit(struct share_fetch *f, struct share_part *part, struct pass *p
     bool has_room = fetch_budget_admits(&memory, MIB(1));
     pass->budget.may_read_disk = pass->loads < LOADS_MAX && has_room;
     pass->budget.may_download = pass->downloads < LOADS_MAX && has_room;
-    enum status s = share_acquire(d, f->session_id, &pass->budget, &part->acquired);
+    enum status s = share_acquire(d, f->holder_id, &pass->budget, &part->acquired);
     share_delivery_watch(d, &part->watch);
-    if (part->acquired.ranges_n > 0) confirm_leadership(f, part, t.hosted);
+    if (part->acquired.is_written)
+        await_locks(f, part, d);
+    else if (part->acquired.ranges_n > 0)
+        confirm_leadership(f, part, t.hosted);
     if (s == STATUS_NOT_READY && share_delivery_is_downloading(d))
         pass->downloads++;
     else
@@ -327,7 +347,7 @@ static bool acquire_or_wait(struct share_fetch *f)
     if (session == NULL) return false;
     stop_waiting(f);
     struct pass pass = run_pass(f, session);
-    bool has_ack_results = f->has_acks && f->common.commits_running == 0;
+    bool has_ack_results = f->common.has_acks && f->common.commits_running == 0;
     uint64_t now_ms = env_now_ms(env_of(f));
     uint64_t deadline_ms = f->deadline_ms + (pass.loads > 0 ? LOAD_GRACE_MS : 0);
     if (pass.budget.has_records || pass.has_news || now_ms >= deadline_ms ||
@@ -368,7 +388,7 @@ static bool has_acknowledgements(const struct share_fetch_request *q)
 static const char *fault_of(const struct share_fetch *f)
 {
     const struct share_fetch_request *q = &f->q;
-    if (q->session_epoch == SHARE_EPOCH_OPEN && f->has_acks)
+    if (q->session_epoch == SHARE_EPOCH_OPEN && f->common.has_acks)
         return "A request that opens a share session cannot have acknowledgements.";
     if (q->acquire_mode < 0 || q->acquire_mode > ACQUIRE_MODE_RECORD_LIMIT)
         return "ShareAcquireMode must be 0 or 1.";
@@ -441,9 +461,11 @@ static void start(struct share_fetch *f, struct share_session *session)
 {
     struct request *r = f->common.request;
     struct share_fetch_request *q = &f->q;
+    f->holder_id = session->holder_id;
     f->session_id = session->id;
     f->session_requests = session->requests;
-    f->is_acquiring = q->session_epoch != SHARE_EPOCH_CLOSE && q->max_records > 0;
+    f->is_acquiring =
+        q->session_epoch != SHARE_EPOCH_CLOSE && q->max_records > 0 && !session->is_resumed;
     int32_t quota_bytes = request_fetch_bytes_max(r);
     if (quota_bytes == 0) f->is_acquiring = false;
     if (q->max_bytes > quota_bytes) q->max_bytes = quota_bytes;
@@ -454,7 +476,7 @@ static void start(struct share_fetch *f, struct share_session *session)
     r->on_gone = on_gone;
     share_request_acknowledge(&f->common, session);
     /* Members that already wait get the locks that these acknowledgements have freed. */
-    if (f->has_acks)
+    if (f->common.has_acks)
         resume_soon(f);
     else
         on_resume(&f->common.resume);
@@ -474,7 +496,7 @@ void handle_share_fetch(struct request *take_r)
         .may_renew = f->q.is_renew_ack,
         .on_committed = on_resume,
     };
-    f->has_acks = has_acknowledgements(&f->q);
+    f->common.has_acks = has_acknowledgements(&f->q);
     struct share_session *session = NULL;
     struct share_error error = share_request_check(sr);
     if (error.code == KAFKA_NONE && fault_of(f) != NULL)

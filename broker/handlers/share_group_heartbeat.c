@@ -89,7 +89,7 @@ void handle_share_group_heartbeat(struct request *take_r)
         error = KAFKA_COORDINATOR_NOT_AVAILABLE; /* the arena is full */
     if (error == KAFKA_NONE) error = share_requests_desk(take_r, b->q.group_id, &desk);
     if (error == KAFKA_NONE && b->q.member_epoch == 0)
-        error = share_requests_admit(take_r, desk, b->q.group_id);
+        error = share_requests_admit(broker_of(take_r), desk, b->q.group_id);
     if (error == KAFKA_NONE) error = share_group_heartbeat(desk, &b->h);
     if (error != KAFKA_NONE) on_done(&b->h.wait, error);
 }

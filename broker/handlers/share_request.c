@@ -39,14 +39,16 @@ struct share_error share_request_enter(struct share_request *sr, struct share_se
     /* Nothing would ever end a session whose connection is already gone. */
     const struct caller *caller = sr->request->caller;
     enum kafka_error error = KAFKA_SHARE_SESSION_NOT_FOUND;
-    if (caller != NULL)
-        error =
-            share_sessions_enter(share_service_sessions(sr->broker->shares),
-                                 &(struct share_session_request){ .group_id = sr->group_id,
-                                                                  .member_id = sr->member_id,
-                                                                  .epoch = sr->epoch,
-                                                                  .connection = caller->serial },
-                                 session);
+    if (caller != NULL) {
+        const struct group_config *config = cluster_group_config(sr->broker->cluster, sr->group_id);
+        struct share_session_request request = { .group_id = sr->group_id,
+                                                 .member_id = sr->member_id,
+                                                 .epoch = sr->epoch,
+                                                 .connection = caller->serial,
+                                                 .has_durable_locks = config->has_durable_locks,
+                                                 .is_acknowledging = sr->has_acks };
+        error = share_sessions_enter(share_service_sessions(sr->broker->shares), &request, session);
+    }
     return (struct share_error){ error, session_error_text(error) };
 }
 
@@ -158,7 +160,7 @@ static void on_commit_ended(struct share_commit *commit, enum status result)
     if (--sr->commits_running == 0) env_defer(sr->broker->env, &sr->resume, sr->on_committed);
 }
 
-static void acknowledge(struct share_part *part, uint64_t session_id)
+static void acknowledge(struct share_part *part, uint64_t holder_id)
 {
     struct target t;
     struct share_delivery *d = share_part_find(part, &t, &part->ack_error);
@@ -167,7 +169,7 @@ static void acknowledge(struct share_part *part, uint64_t session_id)
         part->ack_error = (struct share_error){ KAFKA_INVALID_REQUEST, fault };
     if (part->ack_error.code != KAFKA_NONE) return;
     part->commit.cb = on_commit_ended;
-    struct share_ack_result result = share_acknowledge(d, session_id, part->acks, &part->commit);
+    struct share_ack_result result = share_acknowledge(d, holder_id, part->acks, &part->commit);
     part->ack_error = (struct share_error){ result.error, result.message };
     part->owner->commits_running += result.is_committing;
 }
@@ -176,7 +178,8 @@ void share_request_acknowledge(struct share_request *sr, struct share_session *s
 {
     for (size_t i = 0; i < sr->parts_n; i++) {
         struct share_part *part = &sr->parts[i];
-        if (part->acks.n > 0 && part->ack_error.code == KAFKA_NONE) acknowledge(part, session->id);
+        if (part->acks.n > 0 && part->ack_error.code == KAFKA_NONE)
+            acknowledge(part, session->holder_id);
     }
     if (sr->epoch == SHARE_EPOCH_CLOSE)
         share_sessions_end(share_service_sessions(sr->broker->shares), session,

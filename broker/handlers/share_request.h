@@ -26,6 +26,7 @@ struct share_part {
     struct share_acquired acquired;
     struct share_trim trim;
     struct partition_confirm confirm;
+    struct share_commit lock_commit; /* instead of `confirm`, for durable locks */
     struct partition_watch watch;
 };
 
@@ -34,7 +35,7 @@ struct share_request {
     struct broker *broker;
     struct slice group_id, member_id;
     int32_t epoch;
-    bool may_renew;
+    bool may_renew, has_acks;
     struct share_part *parts; /* sorted and distinct after share_request_sort_parts */
     size_t parts_n;
     size_t commits_running;

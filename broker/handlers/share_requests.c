@@ -18,14 +18,12 @@ enum kafka_error share_requests_desk(const struct request *r, struct slice group
     return error != KAFKA_NONE ? error : coordinator_desk(broker_of(r)->coordinator, group_id, out);
 }
 
-enum kafka_error share_requests_admit(const struct request *r, struct desk *d,
-                                      struct slice group_id)
+enum kafka_error share_requests_admit(const struct broker *b, struct desk *d, struct slice group_id)
 {
     bool is_consumer_group =
         ledger_group(d->ledger, group_id) != NULL && !share_group_has_id(d, group_id);
-    return is_consumer_group
-               ? KAFKA_GROUP_ID_NOT_FOUND
-               : group_mirror_admit(broker_of(r)->group_mirrors, d, group_id, ENTRANCE_JOIN);
+    return is_consumer_group ? KAFKA_GROUP_ID_NOT_FOUND
+                             : group_mirror_admit(b->group_mirrors, d, group_id, ENTRANCE_JOIN);
 }
 
 int16_t share_requests_code(enum kafka_error result)
@@ -39,7 +37,9 @@ static const struct {
 } messages[] = {
     { KAFKA_GROUP_ID_NOT_FOUND, "The group does not exist, or is not a share group." },
     { KAFKA_INVALID_GROUP_ID, "The group id is empty." },
-    { KAFKA_NON_EMPTY_GROUP, "The share group has members. Stop its consumers first." },
+    { KAFKA_NON_EMPTY_GROUP,
+      "The share group has members. Stop its consumers first. To delete the state of a queue, remove " TOPIC_QUEUE_GROUP
+      " from its topic too." },
     { KAFKA_UNKNOWN_MEMBER_ID, "The share group has no such member. Join it with epoch 0." },
     { KAFKA_FENCED_MEMBER_EPOCH, "The member epoch is not the current one. Join with epoch 0." },
     { KAFKA_GROUP_MAX_SIZE_REACHED,

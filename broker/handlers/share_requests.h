@@ -13,7 +13,7 @@ enum kafka_error share_requests_check_level(const struct request *r);
 enum kafka_error share_requests_desk(const struct request *r, struct slice group_id,
                                      struct desk **out);
 /* group_mirror_admit, except that a request with a consumer group's id must not take that over. */
-enum kafka_error share_requests_admit(const struct request *r, struct desk *d,
+enum kafka_error share_requests_admit(const struct broker *b, struct desk *d,
                                       struct slice group_id);
 /* The error code for a result of share_group.h. */
 int16_t share_requests_code(enum kafka_error result);

@@ -16,7 +16,7 @@ struct acquisition {
     struct share_delivery *delivery;
     struct share_window *window;
     const struct group_config *config;
-    uint64_t holder_id, lock_due_ms;
+    const struct share_hold *hold;
     struct share_budget *budget;
     struct share_acquired *out;
     int64_t log_start_offset, readable_end_offset;
@@ -34,10 +34,19 @@ void share_acquired_close(struct share_acquired *a)
     *a = (struct share_acquired){ 0 };
 }
 
-static int64_t readable_end_offset(const struct partition_facts *facts,
+/* An HTTP client cannot tell an aborted record from others. */
+static bool is_read_committed(const struct share_delivery *d, const struct group_config *config)
+{
+    return config->is_isolation_set ? config->is_read_committed
+                                    : share_is_queue_group(d->owner->partition, d->state->group_id);
+}
+
+static int64_t readable_end_offset(const struct share_delivery *d,
+                                   const struct partition_facts *facts,
                                    const struct group_config *config)
 {
-    return (int64_t)(config->is_read_committed ? facts->last_stable_offset : facts->high_watermark);
+    return (int64_t)(is_read_committed(d, config) ? facts->last_stable_offset
+                                                  : facts->high_watermark);
 }
 
 static bool has_free_lock(const struct share_window *w, const struct group_config *config)
@@ -45,15 +54,24 @@ static bool has_free_lock(const struct share_window *w, const struct group_confi
     return (int64_t)w->counts[SHARE_ACQUIRED] < config->max_record_locks;
 }
 
-bool share_delivery_has_work(const struct share_delivery *d)
+static bool is_lease(const struct acquisition *a)
 {
-    const struct group_config *config = share_config(d);
+    return a->hold->kind == SHARE_HOLD_LEASE;
+}
+
+int64_t share_delivery_work(const struct share_delivery *d)
+{
     struct partition_facts facts;
     partition_facts(d->owner->partition, &facts);
-    return has_free_lock(&d->window, config) &&
-           (share_window_has_ready(&d->window) ||
-            (d->window.end_offset < readable_end_offset(&facts, config) &&
-             share_delivery_room(d) > 0));
+    int64_t unreached = readable_end_offset(d, &facts, share_config(d)) - d->window.end_offset;
+    int64_t room = (int64_t)share_delivery_room(d);
+    if (unreached < 0) unreached = 0;
+    return (int64_t)share_window_ready(&d->window) + (unreached < room ? unreached : room);
+}
+
+bool share_delivery_has_work(const struct share_delivery *d)
+{
+    return has_free_lock(&d->window, share_config(d)) && share_delivery_work(d) > 0;
 }
 
 /* ---- reading ---- */
@@ -66,7 +84,7 @@ static bool read_at(struct acquisition *a, int64_t offset, bool wants_keys)
         (c->has_keys || !wants_keys))
         return true;
     struct share_read read = { .offset = offset,
-                               .is_read_committed = a->config->is_read_committed,
+                               .is_read_committed = is_read_committed(a->delivery, a->config),
                                .wants_keys = wants_keys,
                                .may_read_disk = a->budget->may_read_disk,
                                .may_download = a->budget->may_download };
@@ -143,18 +161,22 @@ static void add_offset(struct share_acquired *out, int64_t offset, int16_t deliv
 static void deliver(struct acquisition *a, struct share_record *r, struct piece batch)
 {
     if (!is_last_batch(a->out, batch)) add_batch(a, batch);
-    add_offset(a->out, r->offset, (int16_t)(r->failed_deliveries + 1));
+    /* A lease is counted at once, so that it can expire without a write. */
+    int16_t count = share_record_next_count(r);
+    if (r->phase == SHARE_LEASED) count = r->failed_deliveries;
+    if (is_lease(a)) r->failed_deliveries = count;
+    add_offset(a->out, r->offset, count);
     a->budget->records--;
     a->budget->has_records = true;
-    share_delivery_lock(a->delivery, r, a->holder_id, a->lock_due_ms);
+    a->out->is_written |= share_hold_grant(a->delivery, r, a->hold);
 }
 
 /* ---- steps: each returns whether another may follow ---- */
 
 static bool step_retry(struct acquisition *a, struct share_record *r)
 {
-    int64_t limit = a->config->delivery_count_limit;
-    if (r->failed_deliveries >= limit) { /* the limit was lowered */
+    int64_t limit = share_delivery_limit(a->delivery, a->config);
+    if (r->failed_deliveries >= limit) { /* its last lease has expired, or the limit was lowered */
         share_delivery_archive(a->delivery, r, SHARE_OUTCOME_EXHAUSTED, r->failed_deliveries);
         return true;
     }
@@ -165,7 +187,7 @@ static bool step_retry(struct acquisition *a, struct share_record *r)
         return true;
     }
     /* If it crashes its consumer once more, no other record loses an attempt. */
-    bool goes_alone = r->failed_deliveries > 0 && r->failed_deliveries + 1 == limit;
+    bool goes_alone = !is_lease(a) && r->failed_deliveries > 0 && r->failed_deliveries + 1 == limit;
     struct piece batch = a->chunk->batches[span->batch];
     if (!budget_admits(a, batch) || (goes_alone && a->budget->has_records)) return false;
     deliver(a, r, batch);
@@ -195,8 +217,50 @@ static bool step_new(struct acquisition *a)
     return true;
 }
 
-enum status share_acquire(struct share_delivery *d, uint64_t holder_id, struct share_budget *budget,
-                          struct share_acquired *out)
+/* Returns whether the holder has detached records. The response then has no others. */
+static bool deliver_detached(struct acquisition *a)
+{
+    int64_t offset = a->log_start_offset;
+    for (struct share_record *r;
+         (r = share_hold_next_detached(a->delivery, a->hold, offset)) != NULL &&
+         r->offset < a->readable_end_offset;) {
+        if (!read_at(a, r->offset, false)) return true;
+        offset = r->offset + 1;
+        const struct share_span *span = span_at(a, r->offset);
+        if (span == NULL) continue;
+        if (!budget_admits(a, a->chunk->batches[span->batch])) return true;
+        deliver(a, r, a->chunk->batches[span->batch]);
+    }
+    return a->out->ranges_n > 0;
+}
+
+/* Leaves out the retries below the offset. */
+static void deliver_from(struct acquisition *a, int64_t offset)
+{
+    bool continues = true;
+    while (continues && (is_lease(a) || has_free_lock(a->window, a->config))) {
+        struct share_record *r = share_window_ready_from(a->window, offset);
+        offset = r != NULL ? r->offset : a->window->end_offset;
+        continues = r != NULL ? step_retry(a, r) : step_new(a);
+    }
+}
+
+/* A receive that retries have filled makes the next one continue behind them. Otherwise a few
+ * records that fail without end would keep all others waiting. */
+static void lease_in_turn(struct acquisition *a)
+{
+    int64_t *next_offset = &a->delivery->next_lease_offset;
+    const struct share_acquired *out = a->out;
+    deliver_from(a, *next_offset);
+    if (out->ranges_n == 0 && a->status == STATUS_OK && *next_offset > 0) deliver_from(a, 0);
+    if (out->ranges_n == 0) return;
+    const struct share_fetch_acquired *last = &out->ranges[out->ranges_n - 1];
+    bool has_left_work = share_delivery_work(a->delivery) > 0;
+    *next_offset = last->delivery_count > 1 && has_left_work ? last->last_offset + 1 : 0;
+}
+
+enum status share_acquire_with(struct share_delivery *d, const struct share_hold *hold,
+                               struct share_budget *budget, struct share_acquired *out)
 {
     share_delivery_expire(d);
     struct partition_facts facts;
@@ -206,19 +270,26 @@ enum status share_acquire(struct share_delivery *d, uint64_t holder_id, struct s
         .delivery = d,
         .window = &d->window,
         .config = config,
-        .holder_id = holder_id,
-        .lock_due_ms = env_now_ms(share_env(d)) + (uint64_t)config->record_lock_duration_ms,
+        .hold = hold,
         .budget = budget,
         .out = out,
         .log_start_offset = (int64_t)facts.log_start_offset,
-        .readable_end_offset = readable_end_offset(&facts, config),
+        .readable_end_offset = readable_end_offset(d, &facts, config),
         .room = share_delivery_room(d),
     };
+    if (deliver_detached(&a)) return a.status;
     if (!config->is_ordered_by_key) share_window_forget_keys(a.window);
-    bool continues = !config->is_ordered_by_key || link_keys(&a);
-    while (continues && has_free_lock(a.window, config)) {
-        struct share_record *r = share_window_first_ready(a.window);
-        continues = r != NULL ? step_retry(&a, r) : step_new(&a);
-    }
+    if (config->is_ordered_by_key && !link_keys(&a)) return a.status;
+    if (is_lease(&a))
+        lease_in_turn(&a);
+    else
+        deliver_from(&a, 0);
     return a.status;
+}
+
+enum status share_acquire(struct share_delivery *d, uint64_t holder_id, struct share_budget *budget,
+                          struct share_acquired *out)
+{
+    struct share_hold lock = share_lock_now(d, holder_id);
+    return share_acquire_with(d, &lock, budget, out);
 }

@@ -16,11 +16,17 @@ void *share_array_fit(void *at, size_t *capacity, size_t n, size_t element_bytes
     return moved;
 }
 
+static bool have_one_state(const struct share_range *a, const struct share_range *b)
+{
+    return a->outcome == b->outcome && a->delivery_count == b->delivery_count &&
+           a->retry_at_ms == b->retry_at_ms && a->duration_ms == b->duration_ms &&
+           a->holder_id == b->holder_id && a->first_leased_ms == b->first_leased_ms;
+}
+
 void share_ranges_append(struct share_ranges *ranges, struct share_range range)
 {
     struct share_range *last = ranges->n > 0 ? &ranges->at[ranges->n - 1] : NULL;
-    if (last != NULL && last->end_offset == range.first_offset && last->outcome == range.outcome &&
-        last->delivery_count == range.delivery_count && last->retry_at_ms == range.retry_at_ms) {
+    if (last != NULL && last->end_offset == range.first_offset && have_one_state(last, &range)) {
         last->end_offset = range.end_offset;
         return;
     }

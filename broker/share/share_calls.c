@@ -60,12 +60,13 @@ static void describe(struct served_call *c, const struct share_delivery *d)
     c->reply.leader_epoch = (int32_t)facts.term;
     c->reply.lag = share_delivery_lag(d);
     c->reply.unfinished = (int32_t)share_window_unfinished(&d->window);
+    c->reply.leased = (int32_t)d->window.counts[SHARE_LEASED];
     c->reply.has_work = share_delivery_has_work(d);
 }
 
 static enum share_record_status status_of(const struct share_record *r)
 {
-    if (r->phase == SHARE_ACQUIRED) return SHARE_RECORD_STATUS_ACQUIRED;
+    if (share_record_is_held(r)) return SHARE_RECORD_STATUS_ACQUIRED;
     if (r->phase == SHARE_BACKING_OFF) return SHARE_RECORD_STATUS_BACKING_OFF;
     if (r->phase == SHARE_ARCHIVING) return SHARE_RECORD_STATUS_ARCHIVING;
     return share_record_is_blocked(r) ? SHARE_RECORD_STATUS_BLOCKED : SHARE_RECORD_STATUS_AVAILABLE;
@@ -78,10 +79,13 @@ static void describe_record(const struct share_delivery *d, const struct share_r
     share_pending_record_init(out);
     out->offset = r->offset;
     out->status = status_of(r);
-    out->delivery_count = (int16_t)(r->failed_deliveries + (r->phase == SHARE_ACQUIRED));
-    if (r->phase == SHARE_ACQUIRED)
+    out->delivery_count = r->failed_deliveries;
+    out->is_leased = r->phase == SHARE_LEASED;
+    if (r->phase == SHARE_ACQUIRED) {
+        out->delivery_count = share_record_next_count(r);
         out->member_id = share_sessions_member_id(d->owner->service->sessions, r->holder_id);
-    if (r->phase == SHARE_ACQUIRED || r->phase == SHARE_BACKING_OFF)
+    }
+    if (share_record_is_held(r) || r->phase == SHARE_BACKING_OFF)
         out->due_in_ms = r->due_ms > now_ms ? (int64_t)(r->due_ms - now_ms) : 0;
 }
 
@@ -176,6 +180,10 @@ static void serve_replacement(struct served_call *c)
     int64_t timestamp_ms = c->request.start_timestamp_ms;
     if (c->request.state_epoch < 0) {
         call_end(c, KAFKA_INVALID_REQUEST);
+    } else if (c->request.action == SHARE_ACTION_INITIALIZE &&
+               share_is_queue_group(c->partition, c->request.group_id)) {
+        replace_state(c,
+                      0); /* a share consumer that comes first must not skip the queue's messages */
     } else if (timestamp_ms < 0 || c->request.action == SHARE_ACTION_DELETE) {
         replace_state(c, c->request.start_offset);
     } else {

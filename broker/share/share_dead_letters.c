@@ -32,18 +32,32 @@ bool share_has_dead_letter_topic(const struct share_delivery *d)
     return topic[0] != '\0' && strcmp(topic, partition_spec(d->owner->partition)->topic) != 0;
 }
 
+static bool is_queue(const struct cluster_topic *t)
+{
+    return t != NULL && t->config.queue_group[0] != '\0';
+}
+
+static const struct cluster_topic *topic_named(const struct share_delivery *d, const char *name)
+{
+    return cluster_topic_by_name(d->owner->service->opts.cluster, slice_of_text(name));
+}
+
 static bool is_target_ready(struct share_delivery *d, const char *topic)
 {
     const struct share_service_opts *opts = &d->owner->service->opts;
     const char *prefix = opts->config->dead_letter_prefix;
     struct slice name = slice_of_text(topic);
-    if (strncmp(topic, prefix, strlen(prefix)) != 0) {
-        forwarder_report_wait(d->owner->partition, name, FORWARD_WAIT_TARGET_MISNAMED);
+    const struct cluster_topic *target = topic_named(d, topic);
+    if (strncmp(topic, prefix, strlen(prefix)) != 0 && !is_queue(target)) {
+        bool lacks_queue =
+            target == NULL && share_is_queue_group(d->owner->partition, d->state->group_id);
+        forwarder_report_wait(d->owner->partition, name,
+                              lacks_queue ? FORWARD_WAIT_TARGET_MISSING
+                                          : FORWARD_WAIT_TARGET_MISNAMED);
         return false;
     }
     if (opts->config->auto_create_dead_letter_topics &&
-        !env_timer_is_running(&d->owner->dead_letter_timer) &&
-        cluster_topic_by_name(opts->cluster, name) == NULL &&
+        !env_timer_is_running(&d->owner->dead_letter_timer) && target == NULL &&
         forward_access_may_create(opts->forwarder, d->state->group_id, name))
         auto_create_dead_letter_topic(opts->auto_create, name,
                                       &partition_spec(d->owner->partition)->config);
@@ -56,7 +70,8 @@ static struct buf *encode_context(const struct share_delivery *d, const struct g
     share_dead_letters_init(&context);
     context.group_id = d->state->group_id;
     context.generation = d->state->generation;
-    context.is_copied = config->copies_dead_letters;
+    context.is_copied =
+        config->copies_dead_letters || is_queue(topic_named(d, config->dead_letter_topic));
     /* Queue retention deletes the original soon after. */
     context.is_copied |= partition_spec(d->owner->partition)->config.has_queue_retention;
     struct writer w;
@@ -142,7 +157,7 @@ static void on_ready(void *state)
 
 static bool accepts_target(const struct cluster_topic *target)
 {
-    return target->config.is_dead_letter_topic;
+    return target->config.is_dead_letter_topic || is_queue(target);
 }
 
 static struct slice group_of(struct slice encoded)

@@ -1,5 +1,6 @@
 /* A record's transitions at the leader. Acquiring, renewing and a release that does not count
- * change only the window. Every other transition takes three steps:
+ * change only the window, unless the lock is durable (share_holds.c). Every other transition takes
+ * three steps:
  *
  * 1. The record enters the phase WRITING, in which nothing else can happen to it.
  * 2. Its new state is written to the log.
@@ -66,7 +67,7 @@ static void on_loaded(struct share_reader *r)
 }
 
 /* The timer visits every record, so a large window rounds its deadlines up by a few milliseconds. */
-static void schedule(struct share_delivery *d, uint64_t due_ms)
+void share_delivery_schedule(struct share_delivery *d, uint64_t due_ms)
 {
     enum { RECORDS_PER_MS = 4096 };
     if (env_timer_is_running(&d->timer) && d->timer_due_ms <= due_ms) return;
@@ -89,6 +90,11 @@ static void write_record(struct share_delivery *d, struct share_record *r, struc
     state.first_offset = r->offset;
     state.end_offset = r->offset + 1;
     write_range(d, state);
+}
+
+void share_delivery_await(struct share_delivery *d, struct share_commit *commit)
+{
+    share_writer_wait(&d->owner->writer, commit);
 }
 
 void share_delivery_finish(struct share_delivery *d, struct share_record *r)
@@ -121,6 +127,14 @@ void share_delivery_archive(struct share_delivery *d, struct share_record *r,
     share_count(d, SHARE_COUNT_DISCARDED, 1);
 }
 
+/* As in SQS, a queue discards no record unless the operator has asked for that. */
+int64_t share_delivery_limit(const struct share_delivery *d, const struct group_config *config)
+{
+    bool keeps_all = !config->is_delivery_limit_set && config->dead_letter_topic[0] == '\0' &&
+                     share_is_queue_group(d->owner->partition, d->state->group_id);
+    return keeps_all || config->delivery_count_limit < 0 ? INT64_MAX : config->delivery_count_limit;
+}
+
 /* The clocks are read once for all records that fail together, so that they form one range. */
 struct failure_time {
     const struct group_config *config;
@@ -139,8 +153,8 @@ static struct failure_time failure_time_now(const struct share_delivery *d)
 static void fail_delivery(struct share_delivery *d, struct share_record *r,
                           const struct failure_time *at)
 {
-    int16_t count = (int16_t)(r->failed_deliveries + 1);
-    if (count >= at->config->delivery_count_limit) {
+    int16_t count = share_record_next_count(r);
+    if (count >= share_delivery_limit(d, at->config)) {
         share_delivery_archive(d, r, SHARE_OUTCOME_EXHAUSTED, count);
         return;
     }
@@ -160,7 +174,7 @@ static void become_available(struct share_delivery *d, struct share_record *r, u
 {
     bool backs_off = r->due_ms > now_ms;
     share_window_move(&d->window, r, backs_off ? SHARE_BACKING_OFF : SHARE_AVAILABLE);
-    if (backs_off) schedule(d, r->due_ms);
+    if (backs_off) share_delivery_schedule(d, r->due_ms);
     if (r->offset < d->expired_offset) d->expired_offset = r->offset;
 }
 
@@ -183,6 +197,7 @@ void share_delivery_apply(struct share_delivery *d, const struct share_range_arr
     uint64_t now_ms = env_now_ms(share_env(d));
     for (uint32_t i = 0; i < ranges->n; i++) {
         const struct share_range *range = &ranges->at[i];
+        if (share_outcome_is_hold(range->outcome)) continue;
         size_t at = share_window_search(w, range->first_offset);
         for (; at < w->n && w->records[at].offset < range->end_offset; at++)
             take_state(d, &w->records[at], range, now_ms);
@@ -204,6 +219,10 @@ static uint64_t backoff_left_ms(const struct share_range *range, const struct fa
 static void restore_range(struct share_delivery *d, const struct share_range *range,
                           const struct failure_time *at)
 {
+    if (share_outcome_is_hold(range->outcome)) {
+        share_hold_restore(d, range);
+        return;
+    }
     uint64_t due_ms = at->now_ms + backoff_left_ms(range, at);
     for (int64_t offset = range->first_offset; offset < range->end_offset; offset++) {
         struct share_record *r = share_window_append(&d->window, offset);
@@ -227,6 +246,7 @@ struct share_delivery *share_delivery_new(struct share_partition *sp,
     list_init(&d->watches);
     list_init(&d->offered_watches);
     list_init(&d->load_watches);
+    list_init(&d->polls.waiting);
     struct failure_time now = failure_time_now(d);
     for (size_t i = 0; i < state->ranges.n; i++) restore_range(d, &state->ranges.at[i], &now);
     d->window.end_offset = state->frontier;
@@ -238,6 +258,8 @@ void share_delivery_free(struct share_delivery *d)
     wake_all(&d->load_watches);
     wake_all(&d->offered_watches);
     wake_all(&d->watches);
+    share_polls_close(d);
+    free(d->detached.rows);
     env_defer_cancel(&d->next_offer);
     env_timer_stop(share_env(d), &d->timer);
     share_reader_close(&d->reader);
@@ -280,6 +302,7 @@ void share_delivery_settle(struct share_delivery *d)
 {
     share_delivery_expire(d);
     offer_records(d);
+    share_polls_offer(d);
 }
 
 int64_t share_delivery_lag(const struct share_delivery *d)
@@ -290,13 +313,9 @@ int64_t share_delivery_lag(const struct share_delivery *d)
 
 /* ---- locks and back-offs ---- */
 
-void share_delivery_lock(struct share_delivery *d, struct share_record *r, uint64_t holder_id,
-                         uint64_t due_ms)
+void share_delivery_make_available(struct share_delivery *d, struct share_record *r)
 {
-    share_window_move(&d->window, r, SHARE_ACQUIRED);
-    r->holder_id = holder_id;
-    r->due_ms = due_ms;
-    schedule(d, due_ms);
+    become_available(d, r, r->due_ms);
 }
 
 static void on_timer(struct env_timer *t)
@@ -306,17 +325,18 @@ static void on_timer(struct env_timer *t)
     uint64_t next_ms = UINT64_MAX, timeouts = 0;
     for (size_t i = 0; i < d->window.n; i++) {
         struct share_record *r = &d->window.records[i];
-        if (r->phase != SHARE_ACQUIRED && r->phase != SHARE_BACKING_OFF) continue;
+        if (!share_record_is_held(r) && r->phase != SHARE_BACKING_OFF) continue;
         if (r->due_ms > now.now_ms) {
             if (r->due_ms < next_ms) next_ms = r->due_ms;
         } else if (r->phase == SHARE_ACQUIRED) {
             fail_delivery(d, r, &now);
             timeouts++;
         } else {
+            timeouts += r->phase == SHARE_LEASED;
             become_available(d, r, now.now_ms);
         }
     }
-    if (next_ms != UINT64_MAX) schedule(d, next_ms);
+    if (next_ms != UINT64_MAX) share_delivery_schedule(d, next_ms);
     share_count(d, SHARE_COUNT_LOCK_TIMEOUTS, timeouts);
     share_delivery_settle(d);
 }
@@ -334,9 +354,18 @@ void share_delivery_release(struct share_delivery *d, uint64_t holder_id,
     for (size_t i = 0; i < d->window.n; i++) {
         struct share_record *r = &d->window.records[i];
         if (!is_held_by(r, holder_id)) continue;
+        if (r->is_durable && how != SHARE_SESSION_CLOSED) {
+            share_hold_detach(d, r);
+            continue;
+        }
+        if (how == SHARE_SESSION_REOPENED) continue;
         r->due_ms = now.now_ms;
         if (how == SHARE_SESSION_LOST || now.config->counts_delivery_on_close)
             fail_delivery(d, r, &now);
+        else if (r->is_durable)
+            write_record(d, r,
+                         (struct share_range){ .outcome = SHARE_OUTCOME_AVAILABLE,
+                                               .delivery_count = r->failed_deliveries });
         else
             become_available(d, r, now.now_ms);
     }
@@ -404,19 +433,16 @@ static const char *refusal_of(const struct share_window *w, uint64_t holder_id,
 
 /* Returns whether a transition was written. */
 static bool take_ack(struct share_delivery *d, struct share_record *r, enum share_ack_type type,
-                     const struct failure_time *now)
+                     const struct failure_time *now, const struct share_hold *renewal)
 {
     switch (type) {
     case SHARE_ACK_GAP:
     case SHARE_ACK_ACCEPT: share_delivery_finish(d, r); return true;
     case SHARE_ACK_RELEASE: fail_delivery(d, r, now); return true;
     case SHARE_ACK_REJECT:
-        share_delivery_archive(d, r, SHARE_OUTCOME_REJECTED, (int16_t)(r->failed_deliveries + 1));
+        share_delivery_archive(d, r, SHARE_OUTCOME_REJECTED, share_record_next_count(r));
         return true;
-    case SHARE_ACK_RENEW:
-        r->due_ms = now->now_ms + (uint64_t)now->config->record_lock_duration_ms;
-        schedule(d, r->due_ms);
-        return false;
+    case SHARE_ACK_RENEW: return share_hold_grant(d, r, renewal);
     case SHARE_ACK_TYPES: break;
     }
     UNREACHABLE();
@@ -434,13 +460,14 @@ struct share_ack_result share_acknowledge(struct share_delivery *d, uint64_t hol
                                               .message = refusal };
     }
     share_writer_begin_atomic(&d->owner->writer);
+    struct share_hold renewal = share_lock_now(d, holder_id);
     bool has_written = false;
     for (size_t i = 0; i < acks.n; i++) {
         size_t at = share_window_search(w, acks.at[i].first_offset);
         for (; at < w->n && w->records[at].offset <= acks.at[i].last_offset; at++) {
             if (!is_held_by(&w->records[at], holder_id)) continue;
             enum share_ack_type type = type_at(&acks.at[i], w->records[at].offset);
-            has_written |= take_ack(d, &w->records[at], type, &now);
+            has_written |= take_ack(d, &w->records[at], type, &now, &renewal);
             share_count(d, (enum share_counter)type, 1);
         }
     }

@@ -37,6 +37,7 @@ struct share_acquired {
     size_t batches_n;
     struct share_fetch_acquired *ranges; /* ascending */
     size_t ranges_n;
+    bool is_written; /* the response must wait with share_delivery_await */
     /* private */
     size_t batches_capacity, ranges_capacity;
 };
@@ -48,6 +49,9 @@ void share_acquired_close(struct share_acquired *a);
  * the same, and the log is being read. BUSY: try again soon. Otherwise the log cannot be read. */
 enum status share_acquire(struct share_delivery *d, uint64_t holder_id, struct share_budget *budget,
                           struct share_acquired *out);
+
+/* Waits for what was just written. The commit also confirms the leadership. */
+void share_delivery_await(struct share_delivery *d, struct share_commit *commit);
 
 /* Runs once when records may be available that earlier watches have not taken, or when the delivery
  * ends. The callback must only defer its work with env_defer. Remove it with partition_unwatch. */

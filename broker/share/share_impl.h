@@ -48,6 +48,23 @@ struct share_partition {
     struct env_timer dead_letter_timer;
 };
 
+/* Finds a holder's detached records. A row may outlast its hold. */
+struct share_detached {
+    struct share_detached_row {
+        uint64_t holder_id;
+        int64_t offset;
+    } *rows; /* sorted */
+    size_t n;
+    bool is_outdated; /* rows are missing */
+};
+
+struct share_polls {
+    struct list waiting; /* struct share_poll, oldest first */
+    int64_t promised; /* records for which polls were woken; the timer runs while there are any */
+    unsigned lapses;
+    struct env_timer timer;
+};
+
 /* What the leader knows of one group in one partition. It is rebuilt from the replicated state when
  * leadership begins and when the group is reset. */
 struct share_delivery {
@@ -64,6 +81,10 @@ struct share_delivery {
     uint64_t timer_due_ms;
     /* No record below this offset is available or backing off, and end_offset is not below it. */
     int64_t expired_offset;
+    struct share_detached detached;
+    struct share_polls polls;
+    int64_t next_lease_offset; /* where the next receive looks for retries */
+    bool is_queue_open;
     uint64_t *counters[SHARE_COUNTERS]; /* NULL until first used */
     UT_hash_handle hh;
 };
@@ -77,6 +98,12 @@ static inline struct env *share_env(const struct share_delivery *d)
 static inline const struct group_config *share_config(const struct share_delivery *d)
 {
     return cluster_group_config(d->owner->service->opts.cluster, d->state->group_id);
+}
+
+static inline bool share_is_queue_group(const struct partition *p, struct slice group_id)
+{
+    const char *queue_group = partition_spec(p)->config.queue_group;
+    return queue_group[0] != '\0' && slice_equal_text(group_id, queue_group);
 }
 
 /* share_partition.c */
@@ -103,8 +130,12 @@ void share_delivery_apply(struct share_delivery *d, const struct share_range_arr
 void share_delivery_expire(struct share_delivery *d);
 /* The same, and wakes as many watches as can acquire a record. */
 void share_delivery_settle(struct share_delivery *d);
-void share_delivery_lock(struct share_delivery *d, struct share_record *r, uint64_t holder_id,
-                         uint64_t due_ms);
+/* Makes the timer visit the records by this time. */
+void share_delivery_schedule(struct share_delivery *d, uint64_t due_ms);
+/* Ends a lock or a lease without a write. */
+void share_delivery_make_available(struct share_delivery *d, struct share_record *r);
+/* The number of deliveries after which a record is archived; INT64_MAX if there is no limit. */
+int64_t share_delivery_limit(const struct share_delivery *d, const struct group_config *config);
 /* These write a transition, which takes effect when it is applied. */
 void share_delivery_finish(struct share_delivery *d, struct share_record *r);
 void share_delivery_archive(struct share_delivery *d, struct share_record *r,
@@ -115,7 +146,44 @@ void share_delivery_release(struct share_delivery *d, uint64_t holder_id,
                             enum share_session_end how);
 int64_t share_delivery_lag(const struct share_delivery *d);
 
-/* share_acquire.c: false if share_acquire would certainly find nothing */
+/* share_holds.c */
+enum share_hold_kind { SHARE_HOLD_LOCK, SHARE_HOLD_DURABLE_LOCK, SHARE_HOLD_LEASE };
+enum { SHARE_NO_HOLDER = 0 };
+/* The terms on which a client gets records. The clocks are read once, so that those form one range. */
+struct share_hold {
+    enum share_hold_kind kind;
+    int32_t duration_ms;
+    uint64_t holder_id;
+    uint64_t due_ms; /* monotonic */
+    int64_t wall_ms; /* when it begins */
+};
+struct share_hold share_hold_now(const struct share_delivery *d, enum share_hold_kind kind,
+                                 uint64_t holder_id, int64_t duration_ms);
+/* A lock with the group's settings. */
+struct share_hold share_lock_now(const struct share_delivery *d, uint64_t holder_id);
+/* Begins or renews a hold, and returns whether it was written. */
+bool share_hold_grant(struct share_delivery *d, struct share_record *r,
+                      const struct share_hold *hold);
+/* Appends the records that an earlier leader has handed out to the window. */
+void share_hold_restore(struct share_delivery *d, const struct share_range *range);
+void share_hold_detach(struct share_delivery *d, struct share_record *r);
+/* The holder's first detached record at or after the offset, or NULL. */
+struct share_record *share_hold_next_detached(struct share_delivery *d,
+                                              const struct share_hold *hold, int64_t from_offset);
+/* When the record was first leased; wall_ms if no lease has committed. */
+int64_t share_first_leased_ms(const struct share_delivery *d, int64_t offset, int64_t wall_ms);
+
+/* share_polls.c */
+void share_polls_offer(struct share_delivery *d);
+void share_polls_note_receive(struct share_delivery *d, int64_t records);
+void share_polls_close(struct share_delivery *d);
+
+/* share_acquire.c */
+enum status share_acquire_with(struct share_delivery *d, const struct share_hold *hold,
+                               struct share_budget *budget, struct share_acquired *out);
+/* An upper bound of the records that can be leased now. */
+int64_t share_delivery_work(const struct share_delivery *d);
+/* False if share_acquire would certainly find nothing */
 bool share_delivery_has_work(const struct share_delivery *d);
 
 /* share_dead_letters.c */

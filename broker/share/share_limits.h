@@ -4,8 +4,8 @@
 
 enum {
     /* Unfinished records of one group in a partition, and of all its groups together. At either
-     * limit no new record is delivered until older ones finish. A record takes at most 32 bytes of
-     * replicated state, so the second limit stands for 12 MiB. */
+     * limit no new record is delivered until older ones finish. A record takes at most 48 bytes of
+     * replicated state, so the second limit stands for 18 MiB. */
     SHARE_UNFINISHED_MAX = 65536,
     SHARE_PARTITION_UNFINISHED_MAX = 6 * SHARE_UNFINISHED_MAX,
     /* Groups in a partition, and the bytes of their ids. More: GROUP_MAX_SIZE_REACHED. */
@@ -22,6 +22,11 @@ enum {
     SHARE_DEAD_LETTER_PATH_MAX = 32,
     /* Records that one request lists or replays. */
     SHARE_CALL_RECORDS_MAX = 10000,
+    /* Records that one Queue request leases or names, the longest lease, and the longest wait for
+     * work. More: INVALID_REQUEST. */
+    SHARE_QUEUE_RECORDS_MAX = 1000,
+    SHARE_LEASE_MS_MAX = 12 * 3600 * 1000,
+    SHARE_POLL_MS_MAX = 60 * 1000,
 };
 
 #endif

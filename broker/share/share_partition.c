@@ -54,6 +54,11 @@ static void on_lead(void *state)
     list_push_back(&sp->service->led, &sp->led_node);
     for (const struct share_group_state *g = NULL; (g = share_state_next(&sp->state, g)) != NULL;)
         delivery_add(sp, g);
+    /* A change of leader must not make a queue wait for its coordinator, unless a mirror may still
+     * be copying the group. */
+    bool was_mirrored = partition_extension(sp->partition, EXTENSION_MIRROR) != NULL;
+    for (struct share_delivery *d = sp->deliveries; d != NULL; d = d->hh.next)
+        d->is_queue_open = !was_mirrored;
     on_applied(sp);
 }
 
@@ -104,10 +109,8 @@ static enum status apply_entry(void *state, const struct internal_batch *b, uint
     struct share_partition *sp = state;
     struct arena arena;
     arena_init(&arena, LIMIT_REQUEST_ARENA_BYTES);
-    struct reader r = reader_of(b->payload);
     struct share_entry entry;
-    share_entry_decode(&r, 0, &arena, &entry);
-    enum status s = reader_done(&r);
+    enum status s = share_entry_read(b->payload, &arena, &entry);
     if (s == STATUS_OK && entry.metadata_version > sp->state.metadata_version)
         sp->state.metadata_version = entry.metadata_version;
     for (uint32_t i = 0; s == STATUS_OK && i < entry.changes.n; i++) {

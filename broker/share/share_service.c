@@ -11,7 +11,7 @@ static void on_session_ended(void *owner, const struct share_session *session,
     {
         struct share_partition *sp = LIST_ENTRY(node, struct share_partition, led_node);
         struct share_delivery *d = share_partition_delivery(sp, session->group_id);
-        if (d != NULL) share_delivery_release(d, session->id, how);
+        if (d != NULL) share_delivery_release(d, session->holder_id, how);
     }
 }
 

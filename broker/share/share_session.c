@@ -3,9 +3,10 @@
 #include <stdlib.h>
 
 #include "broker/share/share_limits.h"
+#include "common/base/siphash.h"
 
 struct share_sessions {
-    struct share_session *by_member, *by_id;
+    struct share_session *by_member, *by_id, *by_holder;
     uint64_t last_id;
     size_t partitions_n; /* of all sessions */
     share_session_ended *on_ended;
@@ -32,6 +33,7 @@ static void session_remove(struct share_sessions *t, struct share_session *take_
 {
     HASH_DELETE(by_member, t->by_member, take_session);
     HASH_DELETE(by_id, t->by_id, take_session);
+    HASH_DELETE(by_holder, t->by_holder, take_session);
     t->partitions_n -= take_session->partitions_n;
     free(take_session->partitions);
     free(take_session);
@@ -55,9 +57,10 @@ struct share_session *share_sessions_find(const struct share_sessions *t, uint64
     return session;
 }
 
-struct slice share_sessions_member_id(const struct share_sessions *t, uint64_t id)
+struct slice share_sessions_member_id(const struct share_sessions *t, uint64_t holder_id)
 {
-    const struct share_session *session = share_sessions_find(t, id);
+    const struct share_session *session;
+    HASH_FIND(by_holder, t->by_holder, &holder_id, sizeof holder_id, session);
     return session != NULL ? session->member_id : SLICE_NULL;
 }
 
@@ -78,6 +81,18 @@ static struct share_session *session_new(const struct share_session_request *req
     return session;
 }
 
+static bool may_resume(const struct share_session_request *request)
+{
+    return request->has_durable_locks && (request->epoch == SHARE_EPOCH_CLOSE ||
+                                          (request->is_acknowledging && request->epoch > 0));
+}
+
+/* It is stored with durable locks, so the function and its key must never change. */
+static uint64_t holder_id_of(struct slice member_id)
+{
+    return siphash13(&(struct siphash_secret){ 0 }, member_id) | 1;
+}
+
 /* Returns NULL if the member has no session and does not get one. */
 static struct share_session *find_or_open(struct share_sessions *t,
                                           const struct share_session_request *request)
@@ -85,12 +100,16 @@ static struct share_session *find_or_open(struct share_sessions *t,
     struct slice key;
     struct share_session *found, *session = session_new(request, &key);
     HASH_FIND(by_member, t->by_member, key.at, key.n, found);
-    if (found != NULL || request->epoch != SHARE_EPOCH_OPEN ||
+    if (found != NULL || (request->epoch != SHARE_EPOCH_OPEN && !may_resume(request)) ||
         share_sessions_count(t) >= SHARE_SESSIONS_MAX) {
         free(session);
         return found;
     }
     session->id = ++t->last_id;
+    session->holder_id = holder_id_of(request->member_id);
+    session->is_resumed = request->epoch != SHARE_EPOCH_OPEN;
+    session->next_epoch = request->epoch;
+    HASH_ADD(by_holder, t->by_holder, holder_id, sizeof session->holder_id, session);
     HASH_ADD_KEYPTR(by_member, t->by_member, key.at, key.n, session);
     HASH_ADD(by_id, t->by_id, id, sizeof session->id, session);
     return session;
@@ -104,9 +123,15 @@ enum kafka_error share_sessions_enter(struct share_sessions *t,
     bool is_opening = request->epoch == SHARE_EPOCH_OPEN;
     if (session == NULL)
         return is_opening ? KAFKA_SHARE_SESSION_LIMIT_REACHED : KAFKA_SHARE_SESSION_NOT_FOUND;
+    if (!is_opening && session->is_resumed && !may_resume(request))
+        return KAFKA_SHARE_SESSION_NOT_FOUND;
     if (!is_opening && request->epoch != SHARE_EPOCH_CLOSE && request->epoch != session->next_epoch)
         return KAFKA_INVALID_SHARE_SESSION_EPOCH;
-    if (is_opening) (void)share_sessions_set_partitions(t, session, NULL, 0);
+    if (is_opening) {
+        (void)share_sessions_set_partitions(t, session, NULL, 0);
+        session->is_resumed = false;
+        if (request->has_durable_locks) t->on_ended(t->owner, session, SHARE_SESSION_REOPENED);
+    }
     session->next_epoch = request->epoch == INT32_MAX ? 1 : request->epoch + 1;
     session->connection = request->connection;
     session->requests++;

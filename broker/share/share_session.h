@@ -24,7 +24,9 @@ struct share_topic_partition {
 int share_topic_partition_compare(const void *left, const void *right);
 
 struct share_session {
-    uint64_t id; /* from 1, and never used again by this process */
+    uint64_t id;        /* from 1, and never used again by this process */
+    uint64_t holder_id; /* a hash of the member id, which is the same on all brokers */
+    bool is_resumed;    /* it was never opened here, so its partitions are unknown */
     struct slice group_id, member_id;
     struct share_topic_partition *partitions; /* sorted */
     size_t partitions_n;
@@ -33,10 +35,14 @@ struct share_session {
     /* private */
     int32_t next_epoch;
     uint64_t connection; /* the serial number of the one that sent the last request */
-    UT_hash_handle by_member, by_id;
+    UT_hash_handle by_member, by_id, by_holder;
 };
 
-enum share_session_end { SHARE_SESSION_CLOSED, SHARE_SESSION_LOST };
+enum share_session_end {
+    SHARE_SESSION_CLOSED,
+    SHARE_SESSION_LOST,
+    SHARE_SESSION_REOPENED, /* the member keeps its records, but may have missed a response */
+};
 /* Releases the records that the session holds. */
 typedef void share_session_ended(void *owner, const struct share_session *session,
                                  enum share_session_end how);
@@ -50,6 +56,8 @@ struct share_session_request {
     struct slice group_id, member_id;
     int32_t epoch;
     uint64_t connection;
+    /* Durable locks outlast sessions, so their acknowledgements need none. */
+    bool has_durable_locks, is_acknowledging;
 };
 
 /* Opens or continues the member's session. A member that opens its session again keeps its records.
@@ -69,6 +77,6 @@ void share_sessions_disconnect(struct share_sessions *t, uint64_t connection);
 /* NULL if it has ended. */
 struct share_session *share_sessions_find(const struct share_sessions *t, uint64_t id);
 /* A null slice if the session has ended. */
-struct slice share_sessions_member_id(const struct share_sessions *t, uint64_t id);
+struct slice share_sessions_member_id(const struct share_sessions *t, uint64_t holder_id);
 
 #endif

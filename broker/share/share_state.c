@@ -165,13 +165,24 @@ static void update(struct share_group_state *g, const struct share_range_array *
 
 /* ---- changes ---- */
 
+enum status share_entry_read(struct slice payload, struct arena *arena, struct share_entry *out)
+{
+    if (payload.n == 0 || payload.at[0] > SHARE_FORMAT_HOLDS) return STATUS_MALFORMED;
+    struct reader r = reader_of(payload);
+    share_entry_decode(&r, payload.at[0], arena, out);
+    return reader_done(&r);
+}
+
 static bool ranges_are_valid(const struct share_range_array *ranges)
 {
     int64_t end_offset = 0;
     for (uint32_t i = 0; i < ranges->n; i++) {
         const struct share_range *r = &ranges->at[i];
         if (r->first_offset < end_offset || r->end_offset <= r->first_offset ||
-            r->delivery_count < 0 || r->retry_at_ms < 0)
+            r->delivery_count < 0 || r->retry_at_ms < 0 || r->duration_ms < 0)
+            return false;
+        if (!share_outcome_is_hold(r->outcome) &&
+            (r->duration_ms != 0 || r->holder_id != 0 || r->first_leased_ms != 0))
             return false;
         end_offset = r->end_offset;
     }
@@ -218,10 +229,20 @@ enum share_effect share_state_apply(struct share_state *s, const struct share_ch
 
 /* ---- the state file ---- */
 
+static uint8_t format_of(const struct share_state *s)
+{
+    for (const struct share_group_state *g = s->groups; g != NULL; g = g->hh.next) {
+        for (size_t i = 0; i < g->ranges.n; i++)
+            if (share_outcome_is_hold(g->ranges.at[i].outcome)) return SHARE_FORMAT_HOLDS;
+    }
+    return 0;
+}
+
 struct buf *share_state_save(const struct share_state *s)
 {
     struct share_snapshot snapshot;
     share_snapshot_init(&snapshot);
+    snapshot.version = format_of(s);
     snapshot.metadata_version = s->metadata_version;
     snapshot.groups.at = calloc(HASH_COUNT(s->groups) + 1, sizeof *snapshot.groups.at);
     ASSERT(snapshot.groups.at != NULL);
@@ -236,7 +257,7 @@ struct buf *share_state_save(const struct share_state *s)
         };
     struct writer w;
     writer_init(&w, NULL);
-    share_snapshot_encode(&w, 0, &snapshot);
+    share_snapshot_encode(&w, snapshot.version, &snapshot);
     free(snapshot.groups.at);
     struct buf *bytes = writer_finish_buf(&w);
     ASSERT(bytes != NULL);
@@ -276,15 +297,17 @@ enum status share_state_load(struct share_state *s, struct slice bytes)
 {
     share_state_close(s);
     if (bytes.n == 0) return STATUS_OK;
+    if (bytes.at[0] > SHARE_FORMAT_HOLDS) return STATUS_MALFORMED;
     struct arena arena;
     arena_init(&arena, LIMIT_REQUEST_ARENA_BYTES);
     struct reader r = reader_of(bytes);
     struct share_snapshot snapshot;
-    share_snapshot_decode(&r, 0, &arena, &snapshot);
+    share_snapshot_decode(&r, bytes.at[0], &arena, &snapshot);
     bool is_valid = reader_done(&r) == STATUS_OK;
     s->metadata_version = snapshot.metadata_version;
     for (uint32_t i = 0; is_valid && i < snapshot.groups.n; i++)
         is_valid = load_group(s, &snapshot.groups.at[i]);
+    is_valid = is_valid && snapshot.version == format_of(s);
     arena_close(&arena);
     if (!is_valid) share_state_close(s);
     return is_valid ? STATUS_OK : STATUS_MALFORMED;

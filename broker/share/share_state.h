@@ -2,7 +2,7 @@
  *
  * A group's state is a frontier offset and the ranges of unfinished records below it. Every other
  * offset below the frontier is finished, and every offset from the frontier on is available and
- * has no failed delivery. Acquisitions are not part of this state.
+ * has no failed delivery. Of the acquisitions, it has only leases and durable locks.
  *
  * Owned by struct share_partition and used only on the event loop. It changes only while committed
  * entries are applied, so it is equal on all replicas at one index. Nothing here has effects. */
@@ -54,6 +54,17 @@ static inline bool share_outcome_is_archiving(enum share_outcome outcome)
 {
     return outcome == SHARE_OUTCOME_REJECTED || outcome == SHARE_OUTCOME_EXHAUSTED;
 }
+
+static inline bool share_outcome_is_hold(enum share_outcome outcome)
+{
+    return outcome == SHARE_OUTCOME_LEASED || outcome == SHARE_OUTCOME_LOCKED;
+}
+
+/* Entries and snapshots without holds keep version 0, which is smaller and older brokers can read. */
+enum { SHARE_FORMAT_HOLDS = 1 };
+
+/* Decodes the payload of an ENTRY_SHARE. */
+enum status share_entry_read(struct slice payload, struct arena *arena, struct share_entry *out);
 
 /* Whether a change that was decoded from untrusted bytes may be applied. */
 bool share_change_is_valid(const struct share_change *change);

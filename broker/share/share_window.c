@@ -14,8 +14,9 @@ struct share_key {
 
 #define PHASE(name) (1U << SHARE_##name)
 static const unsigned next_phases[SHARE_PHASES] = {
-    [SHARE_AVAILABLE] = PHASE(ACQUIRED) | PHASE(WRITING),
+    [SHARE_AVAILABLE] = PHASE(ACQUIRED) | PHASE(LEASED) | PHASE(WRITING),
     [SHARE_ACQUIRED] = PHASE(AVAILABLE) | PHASE(WRITING),
+    [SHARE_LEASED] = PHASE(AVAILABLE) | PHASE(WRITING),
     [SHARE_BACKING_OFF] = PHASE(AVAILABLE) | PHASE(WRITING),
     [SHARE_WRITING] = PHASE(AVAILABLE) | PHASE(BACKING_OFF) | PHASE(ARCHIVING) | PHASE(FINISHED),
     [SHARE_ARCHIVING] = PHASE(WRITING) | PHASE(FINISHED),
@@ -81,6 +82,23 @@ struct share_record *share_window_first_ready(struct share_window *w)
     ASSERT(i < w->n);
     w->ready_offset = w->records[i].offset;
     return &w->records[i];
+}
+
+struct share_record *share_window_ready_from(struct share_window *w, int64_t offset)
+{
+    struct share_record *first = share_window_first_ready(w);
+    if (first == NULL || first->offset >= offset) return first;
+    size_t i = share_window_search(w, offset);
+    while (i < w->n && !is_ready(&w->records[i])) i++;
+    return i < w->n ? &w->records[i] : NULL;
+}
+
+struct share_record *share_window_find(const struct share_window *w, int64_t offset)
+{
+    size_t i = share_window_search(w, offset);
+    bool is_found =
+        i < w->n && w->records[i].offset == offset && w->records[i].phase != SHARE_FINISHED;
+    return is_found ? &w->records[i] : NULL;
 }
 
 /* ---- counting ---- */

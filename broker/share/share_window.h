@@ -15,6 +15,7 @@
 enum share_phase {
     SHARE_AVAILABLE,
     SHARE_ACQUIRED,
+    SHARE_LEASED,
     SHARE_BACKING_OFF,
     SHARE_WRITING, /* its next state is in an entry that has not been applied yet */
     SHARE_ARCHIVING,
@@ -27,14 +28,15 @@ enum { SHARE_NO_KEY = 0 };
 
 struct share_record {
     int64_t offset;
-    uint64_t due_ms;    /* monotonic: when its lock or its back-off ends */
-    uint64_t holder_id; /* of the share session, while it is acquired */
+    uint64_t due_ms;    /* monotonic: when its lock, lease or back-off ends */
+    uint64_t holder_id; /* while it is acquired or leased */
     /* The unfinished records with one key form a list, linked by offset. -1 ends it. */
     uint64_t key_hash;
     int64_t previous_offset, next_offset;
-    int16_t failed_deliveries; /* as committed */
-    bool is_rejected;          /* why it is archiving; otherwise its deliveries are used up */
-    enum share_phase phase;    /* changed only by share_window_move */
+    int16_t failed_deliveries;    /* a lease counts from its start */
+    bool is_rejected;             /* why it is archiving; otherwise its deliveries are used up */
+    bool is_durable, is_detached; /* while it is acquired or leased: see share_holds.c */
+    enum share_phase phase;       /* changed only by share_window_move */
 };
 
 struct share_key;
@@ -62,10 +64,21 @@ static inline size_t share_window_unfinished(const struct share_window *w)
     return w->n - w->counts[SHARE_FINISHED];
 }
 
-/* Some record is available and not blocked. */
-static inline bool share_window_has_ready(const struct share_window *w)
+/* The records that are available and not blocked. */
+static inline size_t share_window_ready(const struct share_window *w)
 {
-    return w->ready_n > 0;
+    return w->ready_n;
+}
+
+static inline bool share_record_is_held(const struct share_record *r)
+{
+    return r->phase == SHARE_ACQUIRED || r->phase == SHARE_LEASED;
+}
+
+/* The number of the delivery after the failed ones. It saturates. */
+static inline int16_t share_record_next_count(const struct share_record *r)
+{
+    return (int16_t)(r->failed_deliveries + (r->failed_deliveries < INT16_MAX));
 }
 
 /* An earlier record with its key is unfinished. */
@@ -80,6 +93,10 @@ size_t share_window_search(const struct share_window *w, int64_t offset);
 struct share_record *share_window_from(const struct share_window *w, int64_t offset);
 /* The first record that is available and not blocked, or NULL. */
 struct share_record *share_window_first_ready(struct share_window *w);
+/* The same among the records at or after the offset. */
+struct share_record *share_window_ready_from(struct share_window *w, int64_t offset);
+/* The unfinished record with this offset, or NULL. */
+struct share_record *share_window_find(const struct share_window *w, int64_t offset);
 
 /* Adds an available record at or after end_offset, which moves behind it. */
 struct share_record *share_window_append(struct share_window *w, int64_t offset);

@@ -3,16 +3,15 @@
 #include <stdlib.h>
 
 #include "broker/partition/partition_extension.h"
-#include "broker/share/share_array.h"
-#include "broker/share/share_limits.h"
+#include "broker/share/share_state.h"
 
 enum {
     /* Upper bounds of the encoded sizes. */
     CHANGE_BYTES = 32,
-    RANGE_BYTES = 27,
+    RANGE_BYTES = 47,
     /* An entry ends at the first size if it can, and at the second one in any case. */
-    ENTRY_BYTES_ENOUGH = 1 << 20,
-    ENTRY_BYTES_MAX = 3 << 20,
+    ENTRY_BYTES_ENOUGH = 512 << 10,
+    ENTRY_BYTES_MAX = 3584 << 10,
     RETRY_MS = 5,
 };
 _Static_assert(ENTRY_BYTES_ENOUGH + CHANGE_BYTES + INT16_MAX + RANGE_BYTES * SHARE_UNFINISHED_MAX <
@@ -31,6 +30,7 @@ struct share_write {
     struct queued_change *changes;
     size_t changes_n, changes_capacity;
     size_t size_bytes;
+    uint8_t format;
     struct proposal proposal;
     struct list commits;
 };
@@ -132,6 +132,7 @@ void share_writer_update(struct share_writer *w, struct slice group_id, int64_t 
         last = add_change(write, &(struct share_change){ .kind = SHARE_CHANGE_KIND_UPDATE,
                                                          .group_id = group_id,
                                                          .epoch = generation });
+    if (share_outcome_is_hold(range.outcome)) write->format = SHARE_FORMAT_HOLDS;
     size_t ranges_n = last->ranges.n;
     share_ranges_append(&last->ranges, range);
     write->size_bytes += (last->ranges.n - ranges_n) * RANGE_BYTES;
@@ -170,6 +171,7 @@ static struct buf *encode(const struct share_write *write, uint64_t metadata_ver
 {
     struct share_entry entry;
     share_entry_init(&entry);
+    entry.version = write->format;
     entry.metadata_version = metadata_version;
     entry.changes.at = calloc(write->changes_n + 1, sizeof *entry.changes.at);
     ASSERT(entry.changes.at != NULL);
@@ -182,7 +184,7 @@ static struct buf *encode(const struct share_write *write, uint64_t metadata_ver
     }
     struct writer w;
     writer_init(&w, NULL);
-    share_entry_encode(&w, 0, &entry);
+    share_entry_encode(&w, entry.version, &entry);
     free(entry.changes.at);
     struct buf *payload = writer_finish_buf(&w);
     ASSERT(payload != NULL);

@@ -35,14 +35,14 @@ static void apply_entry(struct slice bytes)
     struct share_state s = { 0 };
     struct share_entry entry;
     struct arena arena;
-    struct reader r = reader_of(bytes);
     arena_init(&arena, MIB(1));
-    share_entry_decode(&r, 0, &arena, &entry);
-    for (uint32_t i = 0; reader_ok(&r) && i < entry.changes.n; i++) {
+    bool is_read = share_entry_read(bytes, &arena, &entry) == STATUS_OK;
+    for (uint32_t i = 0; is_read && i < entry.changes.n; i++) {
         const struct share_change *change = &entry.changes.at[i];
         if (share_change_is_valid(change)) (void)share_state_apply(&s, change, change->epoch);
         check_state(&s);
     }
+    buf_unref(share_state_save(&s));
     arena_close(&arena);
     share_state_close(&s);
 }

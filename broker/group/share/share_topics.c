@@ -138,6 +138,19 @@ void share_topics_reset(struct share_topics *all, const struct cluster *c,
              (struct share_slot){ .state = SHARE_SLOT_PENDING, .start_offset = start_offset });
 }
 
+void share_topics_open_queue(struct share_topics *all, const struct cluster *c,
+                             const struct cluster_topic *topic, int32_t partition)
+{
+    const struct share_topic *known = find_id(all, topic->topic_id);
+    uint32_t known_n = known != NULL ? known->slots_n : 0;
+    struct share_topic *t = topic_of(all, c, topic);
+    ASSERT(!t->is_deleting && partition >= 0 && (uint32_t)partition < t->slots_n);
+    struct share_slot opening = { .state = SHARE_SLOT_PENDING, .start_offset = SHARE_START_QUEUE };
+    for (uint32_t i = known_n; i < t->slots_n; i++) slot_set(all, t, i, opening);
+    if (t->slots[partition].state != SHARE_SLOT_PENDING)
+        slot_set(all, t, (uint32_t)partition, opening);
+}
+
 static void topic_delete(struct share_topics *all, struct share_topic *t)
 {
     t->is_deleting = true;

@@ -13,6 +13,7 @@
 enum {
     SHARE_START_UNLESS_KNOWN = -1, /* by share.auto.offset.reset, unless the partition has state */
     SHARE_START_DEFAULT = -2,      /* by share.auto.offset.reset, replacing any state */
+    SHARE_START_QUEUE = -3, /* at the beginning, unless the partition has state. Feature level 5. */
 };
 
 enum share_slot_state {
@@ -71,6 +72,10 @@ void share_topics_initialize(struct share_topics *all, const struct cluster *c,
 /* Also initializes the topic's other partitions. Its state must not be being deleted. */
 void share_topics_reset(struct share_topics *all, const struct cluster *c,
                         const struct cluster_topic *topic, int32_t partition, int64_t start_offset);
+/* Initializes a queue's partitions. The named one is asked even if it is READY, because a forced
+ * recovery may have lost its state. The topic's state must not be being deleted. */
+void share_topics_open_queue(struct share_topics *all, const struct cluster *c,
+                             const struct cluster_topic *topic, int32_t partition);
 void share_topics_delete(struct share_topics *all, const struct share_topic *topic);
 /* The leader has carried out what is pending for the partition. */
 void share_topics_confirm(struct share_topics *all, struct uuid topic_id, int32_t partition);

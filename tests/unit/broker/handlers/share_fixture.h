@@ -74,6 +74,7 @@ static inline int share_setup(void **state)
                          .brokers = BROKERS,
                          .controller_sets = { "auto.leader.rebalance.enable=false" },
                          .broker_sets = { "transaction.state.log.num.partitions=1",
+                                          "offsets.topic.num.partitions=1",
                                           "errors.deadletterqueue.auto.create.topics.enable=true",
                                           "log.retention.check.interval.ms=500ms",
                                           "log.cleaner.backoff.ms=300ms" } });
