@@ -165,3 +165,16 @@ int share_groups_records(struct cli *cli, struct brokers *b, const struct share_
         return CLI_DONE;
     }
 }
+
+int32_t share_groups_leased(struct cli *cli, struct brokers *b, const char *group,
+                            struct slice topic, int32_t partition)
+{
+    struct share_records_request q = { .group_id = slice_of_text(group),
+                                       .topic = topic,
+                                       .partition = partition };
+    struct share_records_response r;
+    struct err err;
+    enum status s =
+        brokers_ask(b, BROKERS_ANY, &share_records, &q, REQUEST_MS, &cli->arena, &r, &err);
+    return s == STATUS_OK && r.error_code == KAFKA_NONE ? r.result.leased : -1;
+}

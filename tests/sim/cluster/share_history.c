@@ -1,4 +1,4 @@
-/* Checks what the workers of the share workload are told against the invariants Q1 to Q6. */
+/* Checks what the workers of the share workload are told against the invariants Q1 to Q6 and Q12. */
 #include <inttypes.h>
 #include <stdlib.h>
 
@@ -63,6 +63,18 @@ static void check_key_order(struct share_queue *q, const struct share_exchange *
     }
 }
 
+/* Q12. Responses can overtake each other, so the two locks must overlap in either order. */
+static void check_durable_lock(struct share_queue *q, const struct share_exchange *x,
+                               int64_t offset)
+{
+    struct share_fate *fate = share_fate_of(q, offset);
+    uint64_t now_ms = sim_now_ms(q->workload->sim), until_ms = x->sent_ms + SHARE_LOCK_MS;
+    if (now_ms < fate->locked_until_ms && fate->locked_ms < until_ms && !q->workload->clocks_differ)
+        BROKEN(q, offset, "Q12: a record is delivered during its durable lock");
+    fate->locked_ms = now_ms;
+    fate->locked_until_ms = until_ms;
+}
+
 void share_history_delivered(struct share_queue *q, const struct share_exchange *x,
                              const struct share_held *record)
 {
@@ -72,6 +84,7 @@ void share_history_delivered(struct share_queue *q, const struct share_exchange 
     q->workload->tally.retried += record->count > 1;
     share_fate_of(q, offset)->awaits_redelivery = false;
     if (share_fate_of(q, offset)->may_be_replayed) return;
+    if (q->has_durable_locks) check_durable_lock(q, x, offset);
     if (q->is_ordered) check_key_order(q, x, offset);
     struct share_fate *fate = share_fate_of(q, offset);
     if (fate->finished_term != 0 && x->sent_ms > fate->finished_ms)
@@ -93,6 +106,7 @@ void share_history_delivered(struct share_queue *q, const struct share_exchange 
 
 void share_history_closing(struct share_queue *q, const struct share_held *record)
 {
+    share_fate_of(q, record->offset)->locked_until_ms = 0;
     if (!q->exempts_closing) return; /* Q1 then demands a higher count of the next delivery */
     share_fate_of(q, record->offset)->deliveries[record->count].was_returned = true;
 }
@@ -101,6 +115,7 @@ void share_history_sending(struct share_queue *q, const struct share_view *view,
                            struct share_held *record)
 {
     struct share_fate *fate = share_fate_of(q, record->offset);
+    fate->locked_until_ms = 0;
     fate->may_be_accepted |= record->decision == SHARE_ACK_ACCEPT;
     for (int count = record->count + 1; count <= SHARE_DELIVERY_LIMIT; count++)
         record->was_superseded |= view->term != 0 && fate->deliveries[count].term == view->term;

@@ -74,7 +74,7 @@ static void check_count(struct share_queue *q, int64_t offset, const struct shar
                         uint64_t index)
 {
     struct share_fate *fate = share_fate_of(q, offset);
-    int limit = SHARE_DELIVERY_LIMIT - (range->outcome == SHARE_OUTCOME_AVAILABLE);
+    int limit = SHARE_DELIVERY_LIMIT - !share_outcome_is_archiving(range->outcome);
     bool has_fallen = index >= fate->committed_index && !fate->may_be_replayed &&
                       range->delivery_count < fate->committed_count;
     if (range->delivery_count > limit || has_fallen)

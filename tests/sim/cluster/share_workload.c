@@ -62,6 +62,7 @@ static void configure_group(struct share_workload *w, const struct share_queue *
         { "share.delivery.count.on.close", q->exempts_closing ? "false" : "true" },
         { "share.retry.backoff.ms", backoff },
         { "share.record.lock.duration.ms", lock },
+        { "share.record.lock.durable", q->has_durable_locks ? "true" : "false" },
         { "share.ordering", q->is_ordered ? "key" : "none" },
         { "errors.deadletterqueue.topic.name", SHARE_DEAD_TOPIC },
         { "errors.deadletterqueue.copy.record.enable", "true" },
@@ -100,7 +101,10 @@ struct share_workload *share_workload_new(struct flotilla *f, uint64_t length_ms
         w->queues[i].workload = w;
         w->queues[i].reset.offset = -1;
         w->queues[i].topic_id = share_admin_topic_id(w->client, queue_table[i].topic);
-        if (!queue_table[i].is_compacted) configure_group(w, &queue_table[i]);
+        /* Each of the two groups has them in a third of the runs. */
+        w->queues[i].has_durable_locks =
+            flotilla_seed(f) % 3 == (queue_table[i].is_ordered ? 1 : 2);
+        if (!queue_table[i].is_compacted) configure_group(w, &w->queues[i]);
     }
     keep_jobs_in_some_runs(w);
     for (int i = 0; i < SHARE_QUEUES; i++) start_queue(w, i);

@@ -28,6 +28,8 @@ struct share_fate {
     uint32_t delivered_term;                /* some delivery was made in this term or a later one */
     uint32_t finished_term; /* an accept or a reject succeeded in this term or an earlier one */
     uint64_t finished_ms;
+    /* When the last durable lock was received, and its earliest end. 0 once its holder decides. */
+    uint64_t locked_ms, locked_until_ms;
     bool may_be_accepted, is_accepted, is_rejected;
     bool may_be_replayed;     /* or be affected by a reset; only Q3 applies to it then */
     bool may_be_reset;        /* which drops a dead letter that has no intent yet */
@@ -56,7 +58,7 @@ struct share_reset {
 struct share_queue {
     struct share_workload *workload;
     const char *group, *topic;
-    bool is_ordered, is_compacted;
+    bool is_ordered, is_compacted, has_durable_locks;
     bool keeps_jobs;      /* flotilla.queue.retention */
     bool exempts_closing; /* share.delivery.count.on.close is false */
     struct uuid topic_id;

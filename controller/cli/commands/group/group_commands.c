@@ -221,7 +221,8 @@ static void add_remark(struct config_text *text, const char *label, struct slice
     free(escaped);
 }
 
-static char *described_words(struct cli *cli, const char *name, const struct group_description *d)
+static char *described_words(struct cli *cli, const char *name, const struct group_description *d,
+                             int64_t leased)
 {
     const struct group_facts *g = &d->group;
     struct config_text text = { 0 };
@@ -232,6 +233,7 @@ static char *described_words(struct cli *cli, const char *name, const struct gro
                     g->members_n == 1 ? "" : "s", lag_of(&d->lines),
                     knows_all(&d->lines) ? "" : " or more", d->coordinator);
     if (d->streams != NULL) add_remark(&text, "status", d->streams->status);
+    if (leased > 0) config_text_add(&text, "records leased to SQS clients: %" PRId64 "\n", leased);
     add_remark(&text, "last rebalance", g->last_rebalance);
     add_table(&text, group_member_rows(g), group_member_columns);
     if (d->streams != NULL)
@@ -241,7 +243,7 @@ static char *described_words(struct cli *cli, const char *name, const struct gro
     return config_text_take(&text);
 }
 
-static json_t *described_tree(const char *name, const struct group_description *d)
+static json_t *described_tree(const char *name, const struct group_description *d, int64_t leased)
 {
     const struct group_facts *g = &d->group;
     json_t *tree =
@@ -251,11 +253,28 @@ static json_t *described_tree(const char *name, const struct group_description *
                   "last_rebalance", show_text(g->last_rebalance), "coordinator", d->coordinator,
                   "lag", (json_int_t)lag_of(&d->lines), "members", group_member_rows(g),
                   "partitions", group_line_rows(&d->lines));
+    if (d->is_share) json_object_set_new(tree, "leased", show_id(leased));
     if (d->streams != NULL) {
         json_object_set_new(tree, "status", show_text(d->streams->status));
         json_object_set_new(tree, "tasks", streams_task_rows(d->streams, &d->lines));
     }
     return tree;
+}
+
+/* -1 if a partition does not respond. */
+static int64_t count_leased(struct cli *cli, struct brokers *b, const char *name,
+                            const struct group_lines *lines)
+{
+    int64_t sum = 0;
+    for (uint32_t i = 0; i < lines->n; i++) {
+        const struct group_line *l = &lines->at[i];
+        if (l->lag == 0) continue;
+        int32_t leased =
+            l->lag > 0 ? share_groups_leased(cli, b, name, l->topic, l->partition) : -1;
+        if (leased < 0) return -1;
+        sum += leased;
+    }
+    return sum;
 }
 
 static int run_describe(struct cli *cli, const struct args *args)
@@ -268,8 +287,9 @@ static int run_describe(struct cli *cli, const struct args *args)
     int failed = group_description_get(cli, b, name, &d);
     if (failed != CLI_DONE) return failed;
     find_ends(cli, b, &d);
-    return cli->is_json ? cli_show(cli, described_tree(name, &d), NULL)
-                        : cli_print(cli, described_words(cli, name, &d));
+    int64_t leased = d.is_share ? count_leased(cli, b, name, &d.lines) : 0;
+    return cli->is_json ? cli_show(cli, described_tree(name, &d, leased), NULL)
+                        : cli_print(cli, described_words(cli, name, &d, leased));
 }
 
 /* ---- the table ---- */
@@ -380,6 +400,7 @@ const struct command group_commands[] = {
           "STATUS is acquired (MEMBER holds the record, and its lock expires in DUE-MS), backing_off (it is\n"
           "retried in DUE-MS), available, blocked (behind an unfinished record with the same key) or\n"
           "archiving (on its way to the dead-letter topic). ATTEMPTS includes a delivery in progress.\n"
+          "A leased record is hidden for DUE-MS, because an SQS client has received it.\n"
           "Records that the group has not reached yet are not listed; flotilla group describe counts them.\n",
       .examples = "flotilla group pending workers\n"
                   "flotilla group pending workers orders --partition 0 -o json\n",

@@ -1,13 +1,16 @@
 #include "controller/cli/commands/group/group_delete.h"
 
 #include "common/base/assert.h"
+#include "common/config/topic.h"
 #include "controller/cli/client/confirm.h"
 #include "controller/cli/client/groups.h"
 #include "controller/cli/commands/group/group_description.h"
 #include "controller/cli/commands/group/group_positions.h"
+#include "proto/config_resource.h"
 #include "proto/gen/api.h"
 #include "proto/gen/delete_groups.h"
 #include "proto/gen/delete_share_group_offsets.h"
+#include "proto/gen/describe_configs.h"
 #include "proto/gen/offset_delete.h"
 #include "proto/kafka_error.h"
 
@@ -33,6 +36,40 @@ static bool has_reader(const struct group_facts *g, const char *topic)
         for (uint32_t j = 0; j < g->members[i].reads.n; j++)
             if (slice_equal_text(g->members[i].reads.at[j].name, topic)) return true;
     return false;
+}
+
+/* False also if the setting cannot be read. The coordinator decides in any case. */
+static bool is_queue_of(struct cli *cli, struct brokers *b, struct slice topic, const char *group)
+{
+    static const struct exchange describe = EXCHANGE(API_DESCRIBE_CONFIGS, 4);
+    struct describe_configs_resource resource;
+    describe_configs_resource_init(&resource);
+    struct slice key = slice_of_text(TOPIC_QUEUE_GROUP);
+    resource.type = CONFIG_RESOURCE_TOPIC;
+    resource.name = topic;
+    resource.keys = (struct string_array){ .at = &key, .n = 1 };
+    struct describe_configs_request q = { .resources = { .at = &resource, .n = 1 } };
+    struct describe_configs_response r;
+    struct err err;
+    enum status s =
+        brokers_ask(b, BROKERS_ANY, &describe, &q, cli->timeout_ms, &cli->arena, &r, &err);
+    return s == STATUS_OK && r.results.n == 1 && r.results.at->configs.n == 1 &&
+           slice_equal_text(r.results.at->configs.at->value, group);
+}
+
+/* The coordinator would respond with NON_EMPTY_GROUP, which does not explain it. */
+static int refuse_queues(struct cli *cli, struct brokers *b, const char *group,
+                         const struct offset_fetch_topic_result *topics, uint32_t n)
+{
+    for (uint32_t i = 0; i < n; i++) {
+        if (!is_queue_of(cli, b, topics[i].name, group)) continue;
+        return cli_fail(
+            cli, CLI_FAILED,
+            "group %s records which messages of the queue %.*s are deleted. Delete that topic, or its setting " TOPIC_QUEUE_GROUP
+            ", first",
+            cli_name(cli, group), (int)topics[i].name.n, (const char *)topics[i].name.at);
+    }
+    return CLI_DONE;
 }
 
 /* Fails as the coordinator would. `topic` is NULL if the whole group is to be deleted. */
@@ -64,6 +101,7 @@ int group_delete_run(struct cli *cli, const struct args *args)
     if (b == NULL) return exit;
     bool is_share;
     int failed = group_positions(cli, b, name, &offsets, &is_share);
+    if (failed == CLI_DONE && is_share) failed = refuse_queues(cli, b, name, offsets.at, offsets.n);
     if (failed != CLI_DONE) return failed;
     if (args_is_dry_run(cli->args))
         return preview(cli, b, name, NULL,

@@ -53,11 +53,13 @@ static void add_rows(struct listing *l, const struct share_records_request *q,
         const struct share_pending_record *r = &records->at[i];
         l->has_more = json_array_size(l->rows) == l->count_max;
         if (l->has_more) return;
-        json_array_append_new(
-            l->rows, json_pack("{s:o, s:i, s:I, s:s, s:i, s:o, s:o}", "topic", show_text(q->topic),
-                               "partition", q->partition, "offset", (json_int_t)r->offset, "status",
-                               status_names[r->status], "attempts", r->delivery_count, "due_in_ms",
-                               show_id(r->due_in_ms), "member_id", show_text(r->member_id)));
+        json_array_append_new(l->rows, json_pack("{s:o, s:i, s:I, s:s, s:i, s:o, s:o}", "topic",
+                                                 show_text(q->topic), "partition", q->partition,
+                                                 "offset", (json_int_t)r->offset, "status",
+                                                 r->is_leased ? "leased" : status_names[r->status],
+                                                 "attempts", r->delivery_count, "due_in_ms",
+                                                 show_id(r->due_in_ms), "member_id",
+                                                 show_text(r->member_id)));
     }
 }
 

@@ -12,7 +12,7 @@ import { replayMany } from "./replay.js";
 const PENDING_MAX = 500;
 const DEAD_LETTERS_MAX = 100;
 const DEAD_LETTERS_EVERY_MS = 10000; // a listing reads the whole dead-letter topic
-const TONES = { acquired: "info", backing_off: "warn", archiving: "bad" };
+const TONES = { acquired: "info", leased: "info", backing_off: "warn", archiving: "bad" };
 
 const words = (name) => sentence(name.replaceAll("_", " "));
 

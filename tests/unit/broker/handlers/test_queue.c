@@ -174,6 +174,7 @@ TEST(only_unfinished_records_fill_the_window)
 TEST(aborted_and_open_transactions_are_not_leased)
 {
     struct scene *s = *state;
+    find_coordinator(s, 1, "p");
     struct producer p = producer_new(s, "p", KIP890);
     send_record(&p, 0, "a");
     expect_receive(s, 10, 0, "");

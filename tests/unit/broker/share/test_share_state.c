@@ -134,3 +134,24 @@ TEST(truncated_section_is_malformed_and_leaves_the_state_empty)
     }
     buf_unref(saved);
 }
+
+TEST(snapshot_has_the_new_format_only_while_it_has_holds_and_keeps_their_holders_apart)
+{
+    struct share_state s = { 0 };
+    struct share_range holds[] = {
+        { .first_offset = 0, .end_offset = 1, .outcome = SHARE_OUTCOME_LOCKED, .holder_id = 7 },
+        { .first_offset = 1, .end_offset = 2, .outcome = SHARE_OUTCOME_LOCKED, .holder_id = 9 },
+    };
+    replace(&s, SHARE_CHANGE_KIND_INITIALIZE, "g", 3, 0);
+    update(&s, 3, holds, 2);
+    struct buf *with = share_state_save(&s);
+    assert_int_equal(with->bytes[0], SHARE_FORMAT_HOLDS);
+    assert_int_equal(share_state_load(&s, buf_slice(with)), STATUS_OK);
+    assert_int_equal(share_group_range_at(share_state_next(&s, NULL), 1)->holder_id, 9);
+    update(&s, 3, &(struct share_range){ .end_offset = 2, .outcome = SHARE_OUTCOME_AVAILABLE }, 1);
+    struct buf *without = share_state_save(&s);
+    assert_int_equal(without->bytes[0], 0);
+    buf_unref(with);
+    buf_unref(without);
+    share_state_close(&s);
+}
