@@ -4,10 +4,14 @@
  *    partitions that the session has not parked (fetch_session.h).
  * 2. Make a pass over the parts in order. A read from disk suspends the pass. A part that has
  *    reached the high watermark becomes idle, and later passes skip it until its partition moves.
- * 3. Respond if there are enough bytes, if the client has to act, or if max_wait_ms has passed. The
+ * 3. Respond if there are any records, if the client has to act, or if max_wait_ms has passed. The
  *    session then parks the idle parts.
  * 4. Otherwise watch the partitions, and repeat from step 2 when one moves, at most once per
  *    event-loop iteration. Repeat from step 1 if it was a parked one.
+ *
+ * With a min_bytes above 1, the first passes only count bytes, from the logs' indexes (fetch_tally.h).
+ * When the wait is over, a last pass reads. A waiting Fetch thus holds no records, and never reads
+ * any that it would have to read again.
  *
  * A partition that moves during a suspended pass causes another pass. If the memory budget refuses
  * a read from disk, a timer repeats the pass. If the client leaves, nothing is kept. */
@@ -17,6 +21,7 @@
 #include "broker/handlers/fetch_budget.h"
 #include "broker/handlers/fetch_records.h"
 #include "broker/handlers/fetch_session.h"
+#include "broker/handlers/fetch_tally.h"
 #include "broker/handlers/handlers.h"
 #include "broker/handlers/nearest.h"
 #include "broker/handlers/target.h"
@@ -46,6 +51,7 @@ struct fetch_part {
     enum kafka_error denial;     /* of its topic, by target_authorize */
     struct partition *partition; /* valid in this turn, and as long as it is read or watched */
     struct partition_read read;
+    struct fetch_tally *tally; /* that `read` continues, in a counting pass */
     struct partition_watch watch;
     bool has_read;
     bool is_idle; /* it is at the high watermark, and has been watched since `result` was filled */
@@ -76,13 +82,14 @@ struct fetch {
     uint32_t watched;     /* the first so many are, or have moved */
     bool has_moved;       /* something of this pass, since it was looked at */
     size_t bytes;         /* found in this pass */
-    size_t ready;         /* of min_bytes: what is found, or could have been with smaller batches */
+    struct fetch_tallies tallies;
+    size_t missing_bytes; /* of min_bytes, in a counting pass; 0 ends the counting */
+    bool is_counting;     /* passes read no records yet */
     bool is_passing;      /* pass_end will come */
     bool is_reading;      /* a callback of at's read is due */
     bool is_gone, is_over, is_waiting_for_leader, is_waiting_for_room;
-    bool is_share_used; /* the memory budget, not the client's limits, left records out */
-    bool is_throttled;  /* the client is over its quota, and gets not even a first batch */
-    bool has_news;      /* something that the client has to act upon: it must not wait */
+    bool is_throttled; /* the client is over its quota, and gets not even a first batch */
+    bool has_news;     /* something that the client has to act upon: it must not wait */
     uint64_t started_us;
     uint64_t acl_generation;          /* of the authorizer when this pass began */
     struct partition_confirm confirm; /* instead of at's read */
@@ -132,6 +139,7 @@ static void fetch_close(struct fetch *f)
     env_defer_cancel(&f->again);
     env_timer_stop(env, &f->retry);
     fetch_session_unlink(&f->session);
+    fetch_tallies_close(&f->tallies);
     close_parts(f);
 }
 
@@ -412,7 +420,6 @@ static void part_take(struct fetch_part *part, enum status result)
         return;
     }
     const struct rlog_read *e = &part->read.entries;
-    size_t room = part->read.bytes_max;
     make_room(part, e->n);
     struct taken taken = take_batches(part);
     if (taken.pieces_n > 0)
@@ -420,12 +427,7 @@ static void part_take(struct fetch_part *part, enum status result)
     else if (e->n > 0 && !taken.is_cut_short)
         taken = take_gap(part);
     part->result->records = (struct records){ .at = part->pieces, .n = (uint32_t)taken.pieces_n };
-    uint64_t end_offset =
-        part->read.is_read_committed ? part->read.last_stable_offset : part->read.high_watermark;
-    bool is_more = taken.pieces_n > 0 && taken.end_offset < end_offset;
-    f->is_share_used |= (is_more || taken.is_cut_short) && room < requested_room(f, part);
     f->bytes += taken.bytes;
-    f->ready += is_more && taken.bytes < room ? room : taken.bytes;
     if (taken.pieces_n > 0 || e->n == 0) return;
     f->misfits += f->bytes > 0;
     part_let_go(part);
@@ -484,6 +486,66 @@ static bool is_in_range(const struct fetch_part *part, const struct target *t)
     return offset >= t->facts.log_start_offset && offset <= t->facts.offset_end;
 }
 
+/* A full partition counts as its limit, which smaller batches would have reached. */
+static void part_credit(struct fetch_part *part)
+{
+    struct fetch *f = part->fetch;
+    size_t bytes = part->tally->bytes, room = requested_room(f, part);
+    if (part->tally->is_full && bytes < room) bytes = room;
+    f->missing_bytes -= bytes < f->missing_bytes ? bytes : f->missing_bytes;
+}
+
+/* After a failure or without memory, the reading pass decides what the client gets. */
+static void part_take_sizes(struct fetch_part *part, enum status result)
+{
+    const struct partition_read *read = &part->read;
+    if (result == STATUS_OK && !read->entries.is_on_disk) {
+        fetch_tally_add(part->tally, read->entries.entries, read->entries.n,
+                        read->is_read_committed ? read->last_stable_offset : read->high_watermark);
+        part_credit(part);
+    } else {
+        part->fetch->missing_bytes = 0;
+    }
+    part_let_go(part);
+}
+
+/* Returns false if the index is being read. A consumer that one read cannot bring to the end of
+ * the partition is behind, and does not wait for more. */
+static bool part_count(struct fetch_part *part, const struct target *t)
+{
+    struct fetch *f = part->fetch;
+    bool is_read_committed = f->q.isolation_level != 0;
+    uint64_t end_offset = is_read_committed ? t->facts.last_stable_offset : t->facts.high_watermark;
+    struct fetch_position from = { t->topic->topic_id, part->q->index,
+                                   (uint64_t)part->q->fetch_offset };
+    bool may_wait =
+        is_in_range(part, t) && partition_read_reaches(part->partition, from.offset, end_offset);
+    part->tally = may_wait ? fetch_tallies_get(&f->tallies, from, &f->request->arena) : NULL;
+    if (part->tally == NULL) {
+        f->missing_bytes = 0;
+        return true;
+    }
+    size_t counted = part->tally->bytes, room = requested_room(f, part);
+    if (room > f->missing_bytes) room = f->missing_bytes;
+    if (part->tally->is_full || part->tally->end_offset >= end_offset || counted > room) {
+        part_credit(part);
+        return true;
+    }
+    struct fetch_budget budget = budget_of(f, 0);
+    part->read = (struct partition_read){ .offset = part->tally->end_offset,
+                                          .bytes_max = room - counted,
+                                          .memory_only = !fetch_budget_admits(&budget, 0),
+                                          .sizes_only = true,
+                                          .is_read_committed = is_read_committed,
+                                          .skips_download = true,
+                                          .cb = on_read };
+    part->has_read = true;
+    enum status result;
+    if (!partition_read_start(part->partition, &part->read, &result)) return false;
+    part_take_sizes(part, result);
+    return true;
+}
+
 /* True: done in this turn. */
 static bool part_read(struct fetch_part *part)
 {
@@ -529,6 +591,10 @@ static bool part_read(struct fetch_part *part)
      * deposed without knowing it. The consumer may then have read that far from its successor. */
     if (t.facts.is_serving && part->q->fetch_offset > (int64_t)t.facts.offset_end &&
         !part->is_confirmed) {
+        if (f->is_counting) { /* The reading pass confirms. */
+            f->missing_bytes = 0;
+            return true;
+        }
         f->confirm.cb = on_confirmed;
         partition_confirm_start(part->partition, &f->confirm);
         return false;
@@ -548,12 +614,10 @@ static bool part_read(struct fetch_part *part)
         partition_watch(part->partition, &part->watch);
         return true;
     }
+    if (f->is_counting) return part_count(part, &t);
     size_t room = room_for(f, part);
     bool has_room = room > 0 || (f->bytes == 0 && !f->is_throttled);
-    if (!has_room && is_in_range(part, &t)) {
-        f->is_share_used |= requested_room(f, part) > 0;
-        return true;
-    }
+    if (!has_room && is_in_range(part, &t)) return true;
     struct fetch_budget budget = budget_of(f, 0);
     bool memory_only =
         f->misfits >= MISFITS_MAX || !fetch_budget_admits(&budget, f->bytes + part->refused_bytes);
@@ -609,6 +673,14 @@ static bool choose_parts(struct fetch *f)
     return true;
 }
 
+/* The response cannot exceed its share of the memory, so it does not wait for more. */
+static size_t awaited_bytes(const struct fetch *f)
+{
+    struct fetch_budget budget = budget_of(f, 0);
+    size_t share = fetch_budget_share(&budget);
+    return (size_t)f->q.min_bytes < share ? (size_t)f->q.min_bytes : share;
+}
+
 static void pass_start(struct fetch *f)
 {
     if (!choose_parts(f)) {
@@ -617,9 +689,11 @@ static void pass_start(struct fetch *f)
     }
     f->is_passing = true;
     f->at = 0;
-    f->bytes = f->ready = 0;
+    ASSERT(f->bytes == 0); /* a pass that has found records is the last */
+    if (f->is_over) f->is_counting = false;
+    if (f->is_counting) f->missing_bytes = awaited_bytes(f);
     f->served = f->misfits = 0;
-    f->has_news = f->is_waiting_for_leader = f->is_waiting_for_room = f->is_share_used = false;
+    f->has_news = f->is_waiting_for_leader = f->is_waiting_for_room = false;
     f->has_moved = false;
     env_timer_stop(f->broker->env, &f->retry);
     f->watched = 0;
@@ -662,8 +736,6 @@ static void fetch_wait(struct fetch *f)
         return;
     }
     watch_seen(f, f->parts_n);
-    /* The next pass finds it again. Who waits may do so for minutes, for as much as there is memory. */
-    for (uint32_t i = 0; i < f->parts_n; i++) part_let_go(&f->parts[i]);
     if (!f->is_waiting_for_room) return;
     env_timer_start(f->broker->env, &f->retry, f->retry_ms, on_retry);
     if (f->retry_ms < RETRY_MAX_MS) f->retry_ms *= 2;
@@ -673,20 +745,23 @@ static void pass_end(struct fetch *f)
 {
     f->is_passing = false;
     withhold_revoked_parts(f);
-    /* Without memory for more it gets what there is: it would be read, and let go of, again and again. */
-    bool is_limited = f->is_waiting_for_room || f->is_share_used;
-    bool enough = f->bytes > 0 && (f->ready >= (size_t)f->q.min_bytes || is_limited);
+    bool enough = f->is_counting ? f->missing_bytes == 0 : f->bytes > 0;
     bool may_get_more = f->served > 0 || fetch_session_has_parked(&f->session);
     bool in_vain = (f->q.min_bytes <= 0 || !may_get_more) && !f->is_waiting_for_leader;
-    if (enough || in_vain || f->has_news || f->is_over || f->q.max_wait_ms == 0)
-        fetch_answer(f);
-    else
+    bool is_due = enough || in_vain || f->has_news || f->is_over || f->q.max_wait_ms == 0;
+    if (!is_due) {
         fetch_wait(f);
+    } else if (f->is_counting) {
+        f->is_counting = false;
+        look_again(f);
+    } else {
+        fetch_answer(f);
+    }
 }
 
 static void pass_next(struct fetch *f)
 {
-    for (; f->at < f->parts_n; f->at++) {
+    for (; f->at < f->parts_n && (!f->is_counting || f->missing_bytes > 0); f->at++) {
         if (!part_read(&f->parts[f->at])) {
             f->is_reading = true;
             watch_seen(f, f->at + 1);
@@ -744,7 +819,10 @@ static void on_read(struct partition_read *read, enum status result)
     struct fetch_part *part = CONTAINER_OF(read, struct fetch_part, read);
     struct fetch *f = part->fetch;
     if (!pass_resume(f)) return;
-    if (result != STATUS_OK || !part_refuse_oversized(part)) part_take(part, result);
+    if (f->is_counting)
+        part_take_sizes(part, result);
+    else if (result != STATUS_OK || !part_refuse_oversized(part))
+        part_take(part, result);
     f->at++;
     pass_next(f);
 }
@@ -782,7 +860,7 @@ static void on_deadline(struct env_timer *t)
 {
     struct fetch *f = CONTAINER_OF(t, struct fetch, deadline);
     f->is_over = true;
-    if (f->is_reading) return; /* its pass is the last */
+    if (f->is_reading) return; /* pass_end ends the wait */
     env_defer_cancel(&f->again);
     pass_start(f);
 }
@@ -873,6 +951,7 @@ void handle_fetch(struct request *take_r)
         refuse(f, error);
         return;
     }
+    f->is_counting = f->q.min_bytes > 1 && f->q.max_wait_ms > 0;
     f->session.cb = on_session_change;
     fetch_session_link(f->broker->fetch_sessions, &take_r->principal, &f->q, &f->session);
     take_r->user = f;

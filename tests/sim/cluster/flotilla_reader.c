@@ -192,7 +192,7 @@ static void fetch(struct kafka_reader *r)
     t.topic_id = r->at.place.topic_id;
     t.partitions = (struct fetch_partition_array){ .at = &p, .n = 1 };
     q.max_wait_ms = FETCH_WAIT_MS;
-    q.min_bytes = 1;
+    q.min_bytes = 1 + (int32_t)(r->log->n % 2); /* above 1, the broker counts before it reads */
     q.max_bytes = FETCH_BYTES;
     size_t broker = r->avoids_followers ? kafka_at(r->kafka, r->at.place.leader) : next_to_ask(r);
     r->asks_leader = broker == kafka_at(r->kafka, r->at.place.leader);

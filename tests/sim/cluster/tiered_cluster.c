@@ -270,7 +270,7 @@ struct fetch_partition_result *tiered_fetch(struct tiered *t, struct tiered_fetc
     }
     request.isolation_level = (int8_t)fetch.isolation;
     request.max_wait_ms = FETCH_WAIT_MS;
-    request.min_bytes = 1;
+    request.min_bytes = fetch.offsets[0] % 2 == 0 ? 1 : 2; /* with 2, the broker counts first */
     request.max_bytes = MIB(1);
     request.topics = (struct fetch_topic_array){ .at = &topic, .n = 1 };
     if (broker != leader) request.rack_id = slice_of_text("elsewhere");

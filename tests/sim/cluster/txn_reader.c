@@ -133,7 +133,7 @@ static void on_fetch(struct env_timer *t)
     fetch_request_init(&q);
     q.replica_id = ANY_REPLICA;
     q.max_wait_ms = WAIT_MS;
-    q.min_bytes = 1;
+    q.min_bytes = r->offset % 2 == 0 ? 1 : 300;
     q.isolation_level = 1;
     q.topics = (struct fetch_topic_array){ .at = &topic, .n = 1 };
     struct writer out;

@@ -1,6 +1,7 @@
 /* When a Fetch is answered, and with how much: a broker with its controller on virtual time. */
 #include "broker/broker.h"
 #include "tests/lib/c/test.h"
+#include "tests/sim/env/env_sim_device.h"
 #include "tests/unit/broker/handlers/fetch_fixture.h"
 
 static int setup(void **state)
@@ -285,6 +286,91 @@ TEST(fetch_that_waits_for_more_records_holds_none)
     assert_false(x.is_done);
     assert_true(a->used_bytes < before_bytes + 100000);
     assert_int_equal(fetch_see(s, &x).batches, 103);
+}
+
+/* ---- what a wait for min_bytes reads ---- */
+
+enum { COLD_BATCHES = 20, COLD_BYTES = 10000 * COLD_BATCHES, WAKES = 20 };
+
+static void want_cold_and_idle(struct scene *s)
+{
+    write_batches(s, s->full, COLD_BATCHES, COLD_BYTES / COLD_BATCHES);
+    put_on_disk(s);
+    sim_options(s->k->sim)->job_us[ENV_JOB_READ] = (struct sim_range){ 100, 100 };
+    want(s, s->full, 3);
+    want(s, s->empty, 1);
+}
+
+/* The last of the writes to "empty" completes min_bytes. */
+static void assert_wakes_read_nothing(struct scene *s)
+{
+    struct scene producer = { .k = kafka_new(s->f, "producer", (int[]){ 1, 0 }) };
+    const struct sim_disk *disk = flotilla_disk(s->f, BROKER(1));
+    uint64_t before = sim_disk_read_bytes(disk);
+    struct question x;
+    s->q.min_bytes = COLD_BYTES + 10000;
+    fetch_send(s, &x);
+    flotilla_run(s->f, 50);
+    uint64_t counted = sim_disk_read_bytes(disk);
+    for (int i = 0; i < WAKES; i++) write_batches(&producer, s->empty, 1, 1);
+    assert_false(x.is_done);
+    assert_int_equal(sim_disk_read_bytes(disk), counted);
+    write_batches(&producer, s->empty, 1, 10000);
+    struct seen seen = fetch_see(s, &x);
+    assert_false(seen.has_waited);
+    assert_int_equal(seen.batches, COLD_BATCHES + WAKES + 1);
+    assert_in_range(sim_disk_read_bytes(disk) - before, COLD_BYTES, COLD_BYTES * 21 / 20);
+    kafka_free(producer.k);
+}
+
+TEST(waiting_fetch_reads_each_record_once)
+{
+    want_cold_and_idle(*state);
+    assert_wakes_read_nothing(*state);
+}
+
+TEST(waiting_read_committed_fetch_reads_each_record_once)
+{
+    struct scene *s = *state;
+    want_cold_and_idle(s);
+    s->q.isolation_level = 1;
+    assert_wakes_read_nothing(s);
+}
+
+TEST(waiting_session_keeps_its_counts_when_a_parked_partition_wakes)
+{
+    struct scene *s = *state;
+    want_cold_and_idle(s);
+    s->q.session_epoch = 0;
+    s->q.session_id = fetch(s).session;
+    s->q.topics.n = 0;
+    s->q.session_epoch++;
+    assert_int_equal(fetch(s).batches, COLD_BATCHES);
+    s->q.session_epoch++;
+    assert_wakes_read_nothing(s);
+}
+
+TEST(consumer_that_is_behind_does_not_wait_for_min_bytes)
+{
+    struct scene *s = *state;
+    want_cold_and_idle(s);
+    write_one(s, s->full);
+    s->q.min_bytes = 2 * COLD_BYTES;
+    struct seen seen = fetch(s);
+    assert_false(seen.has_waited);
+    assert_int_equal(seen.batches, COLD_BATCHES);
+}
+
+TEST(offset_out_of_range_ends_the_wait_for_min_bytes)
+{
+    struct scene *s = *state;
+    want(s, s->full, 0);
+    want(s, s->empty, 5);
+    s->q.min_bytes = 100000;
+    struct seen seen = fetch(s);
+    assert_false(seen.has_waited);
+    assert_int_equal(seen.batches, 3);
+    assert_int_equal(seen.errors[1], KAFKA_OFFSET_OUT_OF_RANGE);
 }
 
 /* Some room is always left, and a read brings one batch at least. */
