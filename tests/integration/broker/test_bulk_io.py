@@ -7,7 +7,7 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import pytest
-from cluster import TestCluster
+from cluster import TestCluster, eventually
 from wire import Connection, recent_batch
 
 pytestmark = pytest.mark.full
@@ -65,7 +65,7 @@ def test_an_uncached_backlog_is_read_intact_while_its_segments_grow(start_cluste
 
 
 def test_readers_in_turn_and_at_once_read_the_disk_once(start_cluster: Callable[..., TestCluster]) -> None:
-    cluster = start_cluster(settings=["election_timeout=10s"])
+    cluster = start_cluster(settings=["election_timeout=10s", "scrub_every=0"])
     broker = cluster["broker1"]
     address = broker.address("kafka")
     cluster.flotilla("topic", "create", "bulk", "--partitions", PARTITIONS, "--wait", "--timeout", "100s")
@@ -74,7 +74,11 @@ def test_readers_in_turn_and_at_once_read_the_disk_once(start_cluster: Callable[
     broker.stop()
     broker.start()
     broker.wait_ready(TIMEOUT_S)
-    cluster.wait_settled(TIMEOUT_S)
+    with Connection(address, TIMEOUT_S) as connection:
+        wanted = [{"name": "bulk", "partitions": [{"index": index, "timestamp": -1} for index in range(PARTITIONS)]}]
+        eventually("all partitions serve", lambda: not any(
+            row["error_code"] for row in connection.ask("ListOffsets", 2, topics=wanted)["topics"][0]["partitions"]),
+            TIMEOUT_S)
 
     def disk_read_bytes() -> int:
         return int(Path(f"/proc/{broker.pid()}/io").read_text().split("read_bytes:")[1].split()[0])
