@@ -30,7 +30,7 @@ struct posted_record {
 uint32_t record_json_parse(struct exchange *x, enum field_encoding usual,
                            struct posted_record **out);
 
-struct record_printer {
+struct rest_printer {
     struct exchange *exchange;
     enum field_encoding usual;
     struct slice topic;
@@ -43,9 +43,9 @@ struct record_printer {
 };
 
 /* Returns false if the request is rejected for lack of memory. */
-bool record_printer_add(struct record_printer *p, const struct record *record);
-/* Responds with the array of the records. Returns false like record_printer_add. */
-bool record_printer_respond(struct record_printer *p);
-void record_printer_close(struct record_printer *p);
+bool rest_printer_add(struct rest_printer *p, const struct record *record);
+/* Responds with the array of the records. Returns false like rest_printer_add. */
+bool rest_printer_respond(struct rest_printer *p);
+void rest_printer_close(struct rest_printer *p);
 
 #endif

@@ -41,7 +41,7 @@ struct reading {
     bool is_complete; /* the response takes no more records */
     uint32_t wait_ms;
     struct exchange_call call;
-    struct record_printer printer;
+    struct rest_printer printer;
 };
 
 static struct exchange_call call_of(const struct reading *r, int16_t api_key, int16_t version,
@@ -118,7 +118,7 @@ static bool print_records(struct reading *r, const struct record_batch *batch, s
             r->printer.records_n == LIMIT_HTTP_API_RECORDS ||
             (r->printer.records_n > 0 && r->printed_bytes > (size_t)r->query->max_bytes);
         if (r->is_complete) return true;
-        if (!record_printer_add(&r->printer, &record)) return false;
+        if (!rest_printer_add(&r->printer, &record)) return false;
         r->next_offset = record.offset + 1;
     }
     return it.status == STATUS_OK || fail_batch(r, batch);
@@ -272,9 +272,9 @@ void route_read_records(struct exchange *x, const struct route_read *query)
                          .next_offset = query->offset >= 0 ? query->offset : 0,
                          .end_offset = -1,
                          .printer = { .exchange = x, .topic = query->topic } };
-    if (find_encoding(x, &r.printer.usual) && read_all(&r) && record_printer_respond(&r.printer)) {
+    if (find_encoding(x, &r.printer.usual) && read_all(&r) && rest_printer_respond(&r.printer)) {
         add_offset_header(x, "Flotilla-Next-Offset", r.next_offset);
         add_offset_header(x, "Flotilla-End-Offset", r.end_offset);
     }
-    record_printer_close(&r.printer);
+    rest_printer_close(&r.printer);
 }

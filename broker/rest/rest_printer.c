@@ -15,7 +15,7 @@ enum {
 };
 
 /* Returns room for n more bytes and a NUL, or NULL. */
-static char *extend(struct record_printer *p, size_t n)
+static char *extend(struct rest_printer *p, size_t n)
 {
     if (!p->has_failed && p->size_bytes + n >= p->capacity) {
         size_t capacity = p->size_bytes + n + p->capacity / 2 + KIB(1);
@@ -38,13 +38,13 @@ static int append(const char *bytes, size_t n, void *printer)
     return room != NULL ? 0 : -1;
 }
 
-static void print(struct record_printer *p, const char *text)
+static void print(struct rest_printer *p, const char *text)
 {
     append(text, strlen(text), p);
 }
 
 /* The JSON value null is not printed as such, because it would look like a tombstone. */
-static bool print_json(struct record_printer *p, struct slice bytes)
+static bool print_json(struct rest_printer *p, struct slice bytes)
 {
     size_t needed_bytes = exchange_json_bytes(bytes);
     /* jansson overlooks a NUL after a number. */
@@ -62,7 +62,7 @@ static bool print_json(struct record_printer *p, struct slice bytes)
     return is_json;
 }
 
-static bool print_text(struct record_printer *p, struct slice bytes)
+static bool print_text(struct rest_printer *p, struct slice bytes)
 {
     json_t *text = bytes.n <= TEXT_BYTES_MAX ? json_stringn((const char *)bytes.at, bytes.n) : NULL;
     if (text == NULL) return false;
@@ -71,7 +71,7 @@ static bool print_text(struct record_printer *p, struct slice bytes)
     return true;
 }
 
-static void print_base64(struct record_printer *p, struct slice bytes)
+static void print_base64(struct rest_printer *p, struct slice bytes)
 {
     print(p, "\"");
     char *room = extend(p, (bytes.n + 2) / 3 * 4);
@@ -79,7 +79,7 @@ static void print_base64(struct record_printer *p, struct slice bytes)
     print(p, "\"");
 }
 
-static void print_field(struct record_printer *p, const char *name, struct slice bytes,
+static void print_field(struct rest_printer *p, const char *name, struct slice bytes,
                         enum field_encoding usual)
 {
     char text[64];
@@ -95,7 +95,7 @@ static void print_field(struct record_printer *p, const char *name, struct slice
     print(p, text);
 }
 
-static void print_headers(struct record_printer *p, const struct record *record)
+static void print_headers(struct rest_printer *p, const struct record *record)
 {
     struct reader headers = reader_of(record->headers);
     struct record_header header;
@@ -108,7 +108,7 @@ static void print_headers(struct record_printer *p, const struct record *record)
     }
 }
 
-bool record_printer_add(struct record_printer *p, const struct record *record)
+bool rest_printer_add(struct rest_printer *p, const struct record *record)
 {
     char position[128];
     snprintf(position, sizeof position, ",\"partition\":%d,\"offset\":%lld,\"timestamp\":%lld,",
@@ -124,7 +124,7 @@ bool record_printer_add(struct record_printer *p, const struct record *record)
     return !p->has_failed;
 }
 
-bool record_printer_respond(struct record_printer *p)
+bool rest_printer_respond(struct rest_printer *p)
 {
     print(p, p->records_n == 0 ? "[]\n" : "]\n");
     if (p->has_failed) return false;
@@ -134,7 +134,7 @@ bool record_printer_respond(struct record_printer *p)
     return true;
 }
 
-void record_printer_close(struct record_printer *p)
+void rest_printer_close(struct rest_printer *p)
 {
     free(p->text);
 }
