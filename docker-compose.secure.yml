@@ -4,6 +4,7 @@
 #   docker compose up -d --wait
 #   docker compose cp admin:/var/lib/flotilla/client/. .     client.properties and ca.pem
 #   kcat -F client.properties -L                             as the super user "client"
+#   curl --cacert ca.pem -u client https://localhost:18082/topics    with the password in client.properties
 #   docker compose exec admin flotilla cluster status        as Admin:admin
 #   docker compose down                                      with -v, the data and the CA go too
 #
@@ -32,6 +33,9 @@ x-broker: &broker
     <<: *tls
     FLOTILLA_LISTENERS__INTERNAL__AUTHENTICATION: mtls, SCRAM-SHA-256, SCRAM-SHA-512, PLAIN
     FLOTILLA_LISTENERS__EXTERNAL__AUTHENTICATION: mtls, SCRAM-SHA-256, SCRAM-SHA-512, PLAIN
+    FLOTILLA_HTTP_TLS: "true"
+  healthcheck:
+    test: [CMD, bash, -c, "printf 'GET /readyz HTTP/1.0\\r\\n\\r\\n' | openssl s_client -quiet -connect 127.0.0.1:$$0 | head -n 1 | grep -q ' 200 '", "9644"]
   depends_on: *after-certs
 
 services:

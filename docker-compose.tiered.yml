@@ -4,6 +4,7 @@
 #   docker compose up -d --wait
 #   docker compose exec admin flotilla remote status demo    records below LOCAL START are only in the bucket
 #   docker compose exec admin flotilla consume demo --count 3
+#   curl 'localhost:18082/topics/demo/partitions/0/records?offset=0&max_bytes=1000'
 #   docker compose down                                      with -v, the data and the bucket go too
 #
 # The bucket's key is public, and its port is not published.

@@ -3,6 +3,7 @@
 #   docker compose up -d --wait      builds the image, returns when every node is ready
 #   kcat -b localhost:19092 -L       from this machine; in the compose network: broker1:9092
 #   curl localhost:18081/subjects    the schema registry; in the compose network: controller1:8081
+#   curl localhost:18082/topics      REST and SQS clients; in the compose network: broker1:8082
 #   docker compose exec controller1 flotilla cluster status      or produce, consume, ...
 #   docker compose exec controller1 cat console-url              a link that signs in to the web console once
 #   docker compose down              stops it and keeps the data; with -v the data goes, too
@@ -78,7 +79,8 @@ services:
       FLOTILLA_LISTENERS__CONTROL__ADVERTISED: broker1:9093
       FLOTILLA_LISTENERS__INTERNAL__ADVERTISED: broker1:9092
       FLOTILLA_LISTENERS__EXTERNAL__ADVERTISED: localhost:19092
-    ports: ["127.0.0.1:19092:19092"]
+      FLOTILLA_HTTP_API__LISTEN: 0.0.0.0:8082
+    ports: ["127.0.0.1:19092:19092", "127.0.0.1:18082:8082"]
     volumes: [broker1:/var/lib/flotilla]
   broker2:
     <<: *broker
@@ -88,6 +90,7 @@ services:
       FLOTILLA_LISTENERS__CONTROL__ADVERTISED: broker2:9093
       FLOTILLA_LISTENERS__INTERNAL__ADVERTISED: broker2:9092
       FLOTILLA_LISTENERS__EXTERNAL__ADVERTISED: localhost:19093
+      FLOTILLA_HTTP_API__LISTEN: 0.0.0.0:8082
     ports: ["127.0.0.1:19093:19092"]
     volumes: [broker2:/var/lib/flotilla]
   broker3:
@@ -98,6 +101,7 @@ services:
       FLOTILLA_LISTENERS__CONTROL__ADVERTISED: broker3:9093
       FLOTILLA_LISTENERS__INTERNAL__ADVERTISED: broker3:9092
       FLOTILLA_LISTENERS__EXTERNAL__ADVERTISED: localhost:19094
+      FLOTILLA_HTTP_API__LISTEN: 0.0.0.0:8082
     ports: ["127.0.0.1:19094:19092"]
     volumes: [broker3:/var/lib/flotilla]
 

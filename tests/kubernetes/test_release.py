@@ -31,6 +31,7 @@ def release(tmp_path_factory):
         release.values |= {
             "broker": {"onePerNode": False, "resources": {"requests": {"cpu": "500m", "memory": "128Mi"}}},
             "external": {"type": "NodePort", "host": "{nodeIP}"},
+            "httpApi": {"enabled": True},
             "schemaRegistry": {"enabled": True},
             "podSecurityContext": {"runAsUser": 1000660000, "runAsGroup": 0, "fsGroup": 1000660000},
             "topics": [{"name": TOPIC, "partitions": PARTITIONS}, {"name": "backlog"}, {"name": "outside"}],
@@ -88,6 +89,14 @@ def test_the_schema_registry_serves_a_user(release):
     schema = {"schemaType": "PROTOBUF", "schema": 'syntax = "proto3"; message Order { int64 id = 1; }'}
     fetch(release, "registry", 8081, "/subjects/outside-value/versions", headers, json.dumps(schema).encode())
     assert "outside-value" in release.flotilla("schema", "list")
+
+
+def test_the_http_api_lists_only_the_topics_of_its_user(release):
+    login = base64.b64encode(f"shop:{PASSWORD}".encode()).decode()
+    topics = json.loads(fetch(release, "http", 8082, "/topics", {"Authorization": f"Basic {login}"}))
+    assert set(topics) == {TOPIC, "outside"}
+    with pytest.raises(OSError, match="401"):
+        fetch(release, "http", 8082, "/topics", {})
 
 
 def test_a_broker_has_its_zone_as_rack_and_its_node_as_machine(release):

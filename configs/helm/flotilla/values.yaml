@@ -72,6 +72,10 @@ console:
 schemaRegistry:
   enabled: false
 
+# REST and SQS clients.
+httpApi:
+  enabled: false
+
 # A hook creates those that are missing. It changes and deletes nothing.
 topics: [] # {name: orders, partitions: 6, config: {retention.ms: 604800000}}
 users: [] # {name: shop, passwordSecret: {name: shop, key: password}}

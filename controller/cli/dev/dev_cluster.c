@@ -14,6 +14,7 @@
 #include <poll.h>
 #include <signal.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/signalfd.h>
 #include <sys/socket.h>
@@ -31,6 +32,7 @@ enum port_use {
     PORT_KAFKA,
     PORT_CONSOLE,
     PORT_REGISTRY,
+    PORT_HTTP_API,
     PORT_CONTROL,
     PORT_BROKER_HTTP,
     PORT_CONTROLLER,
@@ -76,9 +78,29 @@ static int reserve_port(const char *ip, uint16_t *port)
     return fd;
 }
 
-/* The servers' ports for each other stay on loopback. */
+/* The value of the last broker setting whose key ends in this text, which includes the "=". */
+static const char *broker_setting(const struct dev_cluster *d, const char *key_end)
+{
+    for (size_t i = d->opts->broker_settings_n; i > 0; i--) {
+        const char *at = strstr(d->opts->broker_settings[i - 1], key_end);
+        if (at != NULL) return at + strlen(key_end);
+    }
+    return NULL;
+}
+
+static bool broker_has_https(const struct dev_cluster *d)
+{
+    const char *value = broker_setting(d, "http_tls=");
+    return value != NULL && strcmp(value, "true") == 0;
+}
+
+/* The servers' ports for each other stay on loopback. So does an HTTP API that would take passwords
+ * without TLS, because the broker would refuse to start. */
 static const char *host_of(const struct dev_cluster *d, enum port_use use)
 {
+    if (use == PORT_HTTP_API && broker_setting(d, ".authentication=") != NULL &&
+        !broker_has_https(d))
+        return LOOPBACK;
     return use == PORT_CONTROL || use == PORT_CONTROLLER ? LOOPBACK : d->bind.host;
 }
 
@@ -91,22 +113,36 @@ static const char *bound_address(const struct dev_cluster *d, enum port_use use,
 static const char *option_of(enum port_use use)
 {
     if (use == PORT_REGISTRY) return "--registry-port";
+    if (use == PORT_HTTP_API) return "--http-port";
     return use == PORT_CONSOLE ? "--console-port" : "--port";
+}
+
+static bool is_in_broker_settings(const struct dev_cluster_opts *o, uint16_t port)
+{
+    for (size_t i = 0; i < o->broker_settings_n; i++) {
+        const char *colon = strrchr(o->broker_settings[i], ':');
+        if (colon != NULL && strtol(colon + 1, NULL, 10) == port) return true;
+    }
+    return false;
 }
 
 /* Only the cluster on Kafka's default port takes the other default ports, so several can run at once. */
 static bool choose_ports(struct dev_cluster *d, struct err *err)
 {
-    static const uint16_t defaults[PORTS] = { DEV_KAFKA_PORT, 9645, 8081,
-                                              9093,           9644, DEV_CONTROLLER_PORT };
+    static const uint16_t defaults[PORTS] = { DEV_KAFKA_PORT,     9645, 8081, 8082, 9093, 9644,
+                                              DEV_CONTROLLER_PORT };
     const uint16_t given[PORTS] = { [PORT_KAFKA] = d->opts->port,
                                     [PORT_CONSOLE] = d->opts->console_port,
-                                    [PORT_REGISTRY] = d->opts->registry_port };
+                                    [PORT_REGISTRY] = d->opts->registry_port,
+                                    [PORT_HTTP_API] = d->opts->http_port };
     for (enum port_use i = 0; i < PORTS; i++) {
         if (i == PORT_REGISTRY && d->opts->has_outside_registry) continue;
         bool takes_default = given[i] == 0 && d->opts->port == DEV_KAFKA_PORT &&
                              defaults[i] != given[PORT_CONSOLE] &&
-                             defaults[i] != given[PORT_REGISTRY];
+                             defaults[i] != given[PORT_REGISTRY] &&
+                             defaults[i] != given[PORT_HTTP_API];
+        if (i == PORT_HTTP_API && is_in_broker_settings(d->opts, defaults[i]))
+            takes_default = false;
         d->ports[i] = takes_default ? defaults[i] : given[i];
         int fd = reserve_port(host_of(d, i), &d->ports[i]);
         if (fd < 0 && takes_default) {
@@ -188,6 +224,18 @@ static void choose_web_host(struct dev_cluster *d)
         d->web = d->bind;
 }
 
+static void find_http_api(struct dev_cluster *d)
+{
+    char text[LIMIT_ADDRESS];
+    const char *listen = broker_setting(d, "http_api.listen="), *why;
+    struct config_address address;
+    if (listen == NULL) listen = bound_address(d, PORT_HTTP_API, text);
+    if (!config_address_parse(slice_of_text(listen), &address, &why)) return;
+    const char *host = config_address_is_wildcard(&address) ? d->web.host : address.host;
+    snprintf(d->addresses.http_api, DEV_ADDRESS_SIZE, "%s://%s",
+             broker_has_https(d) ? "https" : "http", host_port_text(host, address.port, text));
+}
+
 static void find_links(struct dev_cluster *d)
 {
     char path[PATH_MAX];
@@ -231,6 +279,7 @@ static void configure(struct dev_cluster *d)
     server_set(b, "listeners.kafka.advertised=%s", d->advertised);
     server_set(b, "listeners.control.bind=%s", bound_address(d, PORT_CONTROL, address));
     server_set(b, "http=%s", bound_address(d, PORT_BROKER_HTTP, address));
+    server_set(b, "http_api.listen=%s", bound_address(d, PORT_HTTP_API, address));
     server_set(b, "log_level=%s", log_level);
     if (strcmp(d->bind.host, LOOPBACK) != 0) server_set(b, "insecure=true");
     /* One broker has nothing to spread the coordinators over. */
@@ -264,6 +313,7 @@ static void serve(struct dev_cluster *d, struct err *err)
         return;
     d->addresses.controller_port = d->ports[PORT_CONTROLLER];
     find_links(d);
+    find_http_api(d);
     d->opts->on_ready(d->opts->arg, &d->addresses);
     while (d->stop_signals == 0 && d->controller.pid != 0 && d->broker.pid != 0)
         wait_for_event(d, -1);

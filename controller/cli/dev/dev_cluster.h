@@ -17,6 +17,7 @@ struct dev_addresses {
     char console[DEV_ADDRESS_SIZE]; /* a link that signs in once */
     char metrics[DEV_ADDRESS_SIZE];
     char schema_registry[DEV_ADDRESS_SIZE]; /* empty if an outside one is configured */
+    char http_api[DEV_ADDRESS_SIZE];        /* empty if a broker setting turns it off */
     uint16_t controller_port;
 };
 
@@ -26,6 +27,7 @@ struct dev_cluster_opts {
     uint16_t port;          /* 0 = any free port */
     uint16_t console_port;  /* 0 = the default one, or any free port */
     uint16_t registry_port; /* likewise */
+    uint16_t http_port;     /* likewise */
     bool has_outside_registry;
     /* HOST:PORT for clients, or a file that will contain it. Both NULL: the bound address. */
     const char *advertised, *advertised_file;

@@ -206,3 +206,15 @@ def test_the_address_of_the_console_is_printed_unless_it_is_turned_off(root):
     (root / "common.yaml").write_text("console: false\n")
     output = init(root, "fd00::1", "--update").stdout
     assert ("flotilla user create" in output, "/console/" in output) == (True, False)
+
+
+def test_the_http_api_is_offered_and_each_broker_of_a_machine_gets_its_own_port(root):
+    words = (*THREE, "--brokers-per-machine", "2")
+    assert "`http_api.listen: 0.0.0.0:8082`" in init(root, *words).stdout
+    assert "http_api" not in (root / THREE[0] / "broker.yaml").read_text()
+    (root / "common.yaml").write_text("http_api.listen: 0.0.0.0:8082\n")
+    assert init(root, *words, "--update").returncode == 0
+    for name, port in (("broker", 8082), ("broker-102", 8182)):
+        assert f"0.0.0.0:{port}" in (root / THREE[1] / f"{name}.yaml").read_text()
+    (root / "common.yaml").write_text("http_api.listen: 0.0.0.0:65500\n")
+    assert "a broker would reject it" in init(root, *words, "--update").stderr

@@ -65,6 +65,8 @@ def test_the_manifests_are_generated_from_the_chart(tmp_path):
 @pytest.mark.parametrize(("values", "expected"), [
     ({}, ["my-log-broker-2.shop.svc:9092", "zone-b", "worker-7"]),
     ({"dev": True}, ["insecure: true"]),
+    ({"httpApi": {"enabled": True}}, ["0.0.0.0:8082"]),
+    ({"httpApi": {"enabled": True}, "dev": True, "ipv6": True}, ["[::]:8082", "my-log-http.shop.svc"]),
     ({"ipv6": True, "controller": {"replicas": 5}}, ["[::]:9092"]),
     ({"external": {"type": "NodePort", "host": "{nodeIP}"}}, ["192.0.2.7:31092"]),
     ({"external": BALANCERS}, ["kafka-2.example.com:9094"]),
@@ -94,6 +96,17 @@ def test_only_a_change_of_its_configuration_restarts_a_pod():
     assert pod_templates(render(external=BALANCERS, broker={"replicas": 7}, topics=[{"name": "a"}])) == before
     after = pod_templates(render(external=BALANCERS, broker={"config": {"memory": "1GiB"}}))
     assert [name for name in before if before[name] != after[name]] == ["StatefulSet/my-log-broker"]
+
+
+def test_the_http_api_is_off_by_default_and_its_service_is_in_the_certificates(secrets):
+    for off in (render(), render(httpApi=None)):  # helm upgrade --reuse-values leaves new values out
+        assert "Service/my-log-http" not in off
+        assert "http_api" not in str(off)
+    objects = render(httpApi={"enabled": True})
+    service, pod = objects["Service/my-log-http"]["spec"], pod_templates(objects)["StatefulSet/my-log-broker"]
+    assert service["selector"].items() <= pod["metadata"]["labels"].items()
+    assert {"name": service["ports"][0]["targetPort"], "containerPort": 8082} in pod["spec"]["containers"][-1]["ports"]
+    assert "my-log-http.shop.svc" in names_in(secrets["my-log-broker-2"])
 
 
 def test_another_cloud_role_restarts_the_pods():
@@ -146,6 +159,7 @@ def test_monitoring_and_an_assigned_user_id_are_rendered():
     ({"controller": {"replicas": 2}}, "controller.replicas"),
     ({"broker": {"storage": {"size": "10GB"}}}, "broker.storage.size"),
     ({"broker": {"config": {"tls": {"cert": "x"}}}}, "broker.config.tls.cert"),
+    ({"config": {"http_api.listen": "0.0.0.0:1"}}, "config.http_api.listen"),
     ({"image": {"repository": "flotilla:1"}}, "image.repository"),
     ({"image": {"tag": "@sha256:" + "0" * 64}}, "image.tag"),
     ({"broker": {"resources": {"limits": {"memory": "4GiB"}}}}, "broker.resources.limits.memory"),

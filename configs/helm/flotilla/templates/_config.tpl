@@ -35,6 +35,12 @@ schema_registry.listen: "{{ $any }}:8081"
 {{- if not (or $.Values.dev (regexMatch "^([0-9]{1,4}M|1?[0-9](\\.[0-9]+)?G)" $.Values.broker.storage.size)) }}
 low_disk: 2GiB # on volumes of 20 GB and more
 {{- end }}
+{{- if ($.Values.httpApi).enabled }}
+http_api.listen: "{{ $any }}:8082"
+{{- if not $f.secure }}
+http_api.hosts: {{ include "flotilla.serviceNames" (list $ "http") }}
+{{- end }}
+{{- end }}
 listeners.control.kind: control
 listeners.control.bind: "{{ $any }}:9093"
 {{- /* "outside" sorts after "kafka", and the flotilla command uses the first listener. */}}

@@ -51,6 +51,7 @@ spec:
 {{- $services = concat $services (list "console" "registry") }}
 {{- $hosts = concat $hosts $.Values.console.hosts }}
 {{- else }}
+{{- $services = append $services "http" }}
 {{- $hosts = concat $hosts $manager.brokerHosts }}
 {{- if and $f.external (not (contains "{node" $.Values.external.host)) }}
 {{- $hosts = concat $hosts (list $.Values.external.host (replace "{id}" "bootstrap" $.Values.external.host)) }}

@@ -97,6 +97,9 @@ spec:
             {{- range $name, $port := (get $f $role).ports }}
             - {name: {{ $name }}, containerPort: {{ $port }}}
             {{- end }}
+            {{- if and (eq $role "broker") ($.Values.httpApi).enabled }}
+            - {name: http-api, containerPort: 8082}
+            {{- end }}
           startupProbe:
             httpGet: {path: /healthz, port: http, scheme: {{ $scheme }}}
             periodSeconds: 2

@@ -46,3 +46,15 @@ spec:
   ports:
     - {name: {{ ternary "https" "http" $f.secure }}, port: 8081}
 {{- end }}
+{{- if (.Values.httpApi).enabled }}
+---
+apiVersion: v1
+kind: Service
+metadata:
+  {{- include "flotilla.metadata" (list $ "http") | nindent 2 }}
+spec:
+  selector: {app.kubernetes.io/name: {{ $f.name }}-broker}
+  ports:
+    # The name leaves out the pods that have not been restarted with the listener yet.
+    - {name: {{ ternary "https" "http" $f.secure }}, port: 8082, targetPort: http-api}
+{{- end }}

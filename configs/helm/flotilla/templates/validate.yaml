@@ -11,7 +11,7 @@
 {{- fail "image.repository contains a tag; put it into image.tag" }}
 {{- end }}
 
-{{- $reserved := "^(node[._]id|broker\\.id|data|machine|controllers|controller\\.quorum\\.voters|listen|advertised|insecure|http|http_tls|http_token_file|console_hosts|schema_registry\\.listen|tls\\.(ca|cert|key)|listeners|listeners\\.(kafka|control|outside)\\.(kind|bind|advertised))$" }}
+{{- $reserved := "^(node[._]id|broker\\.id|data|machine|controllers|controller\\.quorum\\.voters|listen|advertised|insecure|http|http_api\\.listen|http_tls|http_token_file|console_hosts|schema_registry\\.listen|tls\\.(ca|cert|key)|listeners|listeners\\.(kafka|control|outside)\\.(kind|bind|advertised))$" }}
 {{- range $value, $config := dict "config" $v.config "broker.config" $v.broker.config "controller.config" $v.controller.config }}
 {{- $options := dict }}
 {{- include "flotilla.flatten" (list $options "" $config) }}

@@ -117,6 +117,36 @@ static struct option_file own_options(const struct deployment *d,
     return own;
 }
 
+/* The node's own check reports a value that is no address, or a port that has become too high. */
+static struct option_file_value *with_port_of_slot(const struct option_file_value *value,
+                                                   size_t slot, struct arena *arena)
+{
+    struct option_file_value *copy = arena_alloc(arena, sizeof *copy);
+    struct config_address address;
+    const char *why;
+    ASSERT(copy != NULL);
+    *copy = *value;
+    if (config_address_parse(slice_of_text(value->text), &address, &why))
+        copy->text = arena_printf(arena, "%.*s:%zu", (int)(strrchr(value->text, ':') - value->text),
+                                  value->text, address.port + (slot * DEPLOYMENT_SLOT_STEP));
+    return copy;
+}
+
+/* The brokers of one machine cannot share the port of the HTTP API. */
+static struct option_file options_of_slot(struct option_file options, size_t slot,
+                                          struct arena *arena)
+{
+    for (struct option_file_entry **at = &options.entries; *at != NULL; at = &(*at)->next) {
+        struct option_file_entry *copy = arena_alloc(arena, sizeof *copy);
+        ASSERT(copy != NULL);
+        *copy = **at;
+        if (strcmp(copy->key, "http_api.listen") == 0 && copy->values != NULL)
+            copy->values = with_port_of_slot(copy->values, slot, arena);
+        *at = copy;
+    }
+    return options;
+}
+
 char *deployment_file_text(const struct deployment *d, const struct deployment_node *node,
                            const struct deployment_common *common, struct arena *arena)
 {
@@ -125,7 +155,8 @@ char *deployment_file_text(const struct deployment *d, const struct deployment_n
     struct config_text text = { 0 };
     struct option_file own = own_options(d, node, arena);
     config_text_add(&text, "%s" COMMON_HEADING, own_text);
-    option_file_append(&common->options, program_of(node), &own, &text);
+    struct option_file options = options_of_slot(common->options, node->slot, arena);
+    option_file_append(&options, program_of(node), &own, &text);
     free(own_text);
     return config_text_take(&text);
 }

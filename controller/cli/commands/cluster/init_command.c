@@ -34,7 +34,8 @@ const char cluster_init_help[] =
     "DIR/certs has the CA and the administrator's certificate, and belongs on none of the machines.\n"
     "If you create DIR/common.yaml, each of its options is added to the nodes that have it. Put the\n"
     "`remote` section of a bucket there, so that --update keeps it. The line\n"
-    "`schema_registry.listen: 0.0.0.0:8081` there makes the controllers serve the schema registry.\n";
+    "`schema_registry.listen: 0.0.0.0:8081` there makes the controllers serve the schema registry,\n"
+    "and `http_api.listen: 0.0.0.0:8082` makes the brokers serve REST and SQS clients.\n";
 
 const char cluster_init_examples[] =
     "flotilla cluster init cluster node1 node2 node3 --allow 10.0.0.0/24\n"
@@ -393,6 +394,10 @@ static int print_next_steps(struct init *x)
         config_text_add(
             &text,
             "For a schema registry, add `schema_registry.listen: 0.0.0.0:8081` to common.yaml, and use --update.\n");
+    if (option_file_find(&x->common.options, "http_api.listen") == NULL)
+        config_text_add(
+            &text,
+            "For REST and SQS clients, add `http_api.listen: 0.0.0.0:8082` to common.yaml, and use --update.\n");
     config_text_add(&text,
                     "Keep %s off the machines: its " CERT_CA_KEY_FILE " can issue any identity.\n",
                     x->certs.path);

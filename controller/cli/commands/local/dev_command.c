@@ -42,13 +42,15 @@ static void on_ready(void *arg, const struct dev_addresses *a)
     char controllers[32];
     snprintf(controllers, sizeof controllers, "127.0.0.1:%u", a->controller_port);
     const char *registry = a->schema_registry[0] != '\0' ? a->schema_registry : NULL;
+    const char *http_api = a->http_api[0] != '\0' ? a->http_api : NULL;
     cli_progress(cli, NULL);
     cli_done(cli,
-             json_pack("{s:s, s:s, s:s, s:s, s:s?}", "bootstrap", a->bootstrap, "console",
+             json_pack("{s:s, s:s, s:s, s:s, s:s?, s:s?}", "bootstrap", a->bootstrap, "console",
                        a->console, "controllers", controllers, "metrics", a->metrics,
-                       "schema_registry", registry),
+                       "schema_registry", registry, "http_api", http_api),
              "Flotilla is ready. Press Ctrl-C to stop it.\n\n"
              "  Kafka clients  %s\n"
+             "  HTTP and SQS   %s\n"
              "  Web console    %s\n"
              "  Schemas        %s\n"
              "  Metrics        %s\n"
@@ -59,8 +61,9 @@ static void on_ready(void *arg, const struct dev_addresses *a)
              "  flotilla topic create greetings\n"
              "  echo hello | flotilla produce greetings\n"
              "  flotilla consume greetings --from beginning\n",
-             a->bootstrap, a->console, registry != NULL ? registry : "see --controller-config",
-             a->metrics, directory_of(cli), unset_command(cli), controllers);
+             a->bootstrap, http_api != NULL ? http_api : "off", a->console,
+             registry != NULL ? registry : "see --controller-config", a->metrics, directory_of(cli),
+             unset_command(cli), controllers);
 }
 
 static int check(struct cli *cli, const struct dev_cluster_opts *o)
@@ -80,6 +83,9 @@ static int check(struct cli *cli, const struct dev_cluster_opts *o)
     if (o->registry_port != 0 &&
         (o->registry_port == o->port || o->registry_port == o->console_port))
         return cli_fail(cli, CLI_USAGE, "--registry-port must differ from the other ports");
+    if (o->http_port != 0 && (o->http_port == o->port || o->http_port == o->console_port ||
+                              o->http_port == o->registry_port))
+        return cli_fail(cli, CLI_USAGE, "--http-port must differ from the other ports");
     if (o->advertised != NULL && o->advertised_file != NULL)
         return cli_fail(cli, CLI_USAGE, "give either --advertise or --advertise-file, not both");
     if (o->advertised != NULL &&
@@ -128,6 +134,7 @@ int dev_command_run(struct cli *cli, const struct args *args)
         .port = (uint16_t)args_number(args, "port", DEV_KAFKA_PORT),
         .console_port = (uint16_t)args_number(args, "console-port", 0),
         .registry_port = (uint16_t)args_number(args, "registry-port", 0),
+        .http_port = (uint16_t)args_number(args, "http-port", 0),
         .advertised = args_text(args, "advertise", NULL),
         .advertised_file = args_text(args, "advertise-file", NULL),
         .broker_settings = settings,

@@ -20,6 +20,12 @@ static const struct option dev_options[] = {
       .max = UINT16_MAX,
       .help =
           "port of the schema registry. Default: 8081, or a free one if that is taken or --port is not 9092" },
+    { .name = "http-port",
+      .kind = OPTION_NUMBER,
+      .value = "PORT",
+      .max = UINT16_MAX,
+      .help = "port for REST and SQS clients. Default: 8082, or a free one if that is taken or "
+              "--port is not 9092" },
     { .name = "dir",
       .letter = 'd',
       .kind = OPTION_TEXT,
@@ -29,7 +35,7 @@ static const struct option dev_options[] = {
       .kind = OPTION_TEXT,
       .value = "IP",
       .help =
-          "address for Kafka clients, schemas, the console and the metrics. Nothing is encrypted, and "
+          "address for Kafka and HTTP clients, schemas, the console and the metrics. Nothing is encrypted, and "
           "only the console requires a sign-in. "
           "Use 0.0.0.0 in a container. Default: 127.0.0.1" },
     { .name = "advertise",

@@ -59,7 +59,7 @@ static const char *add_host(struct cli *cli, struct slice item, struct cert_entr
     snprintf(text, sizeof text, "%s%s", is_wildcard ? "*." : "", host);
     for (size_t i = 0; i < entry->hosts_n; i++)
         if (strcasecmp(entry->hosts[i], text) == 0) return NULL;
-    if (entry->hosts_n == CERT_HOSTS_MAX) return "a certificate can have at most 32 hosts";
+    if (entry->hosts_n == CERT_HOSTS_MAX) return "a certificate can have at most 36 hosts";
     entry->hosts[entry->hosts_n++] = arena_text(&cli->arena, slice_of_text(text));
     return NULL;
 }

@@ -142,6 +142,8 @@ const char *cert_kubernetes_node(struct cli *cli, const char *role, int id)
     if (strcmp(role, "controller") == 0) {
         add_service(&hosts, cli, "console");
         add_service(&hosts, cli, "registry");
+    } else {
+        add_service(&hosts, cli, "http");
     }
     config_text_add(&hosts, "localhost"); /* for kubectl port-forward */
     const char *option = arena_printf(&cli->arena, "%s-host", role), *text;
