@@ -380,9 +380,11 @@ static void resign(void *state)
 static uint64_t first_needed_offset(const void *state)
 {
     const struct forwarding *x = state;
+    bool pins_all = partition_spec(x->partition)->config.has_queue_retention;
     uint64_t first = UINT64_MAX;
     for (const struct open_intent *o = NULL; (o = forward_state_next(&x->state, o)) != NULL;)
-        if (x->forwarder->sources[o->intent.source]->pins_log && o->offset_min < first)
+        if ((pins_all || x->forwarder->sources[o->intent.source]->pins_log) &&
+            o->offset_min < first)
             first = o->offset_min;
     return first;
 }

@@ -74,7 +74,7 @@ struct forward_source {
     bool (*accepts_target)(const struct cluster_topic *target);
     /* Only for dead letters: the group whose setting names the target. It points into `context`. */
     struct slice (*group_of)(struct slice context);
-    /* Retention keeps the originals until their intent is closed. */
+    /* Retention keeps the originals until their intent is closed. Queue retention always does. */
     bool pins_log;
 };
 

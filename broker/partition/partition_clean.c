@@ -112,7 +112,7 @@ static uint64_t early_log_start(struct partition *p, uint64_t unneeded_offset)
     const struct remote_log *remote = remote_log_of(p, &state);
     if (remote == NULL || !p->spec.config.is_tiered || p->spec.config.is_upload_disabled)
         return start;
-    uint64_t uploaded_offset = remote->compaction_end_offset(state);
+    uint64_t uploaded_offset = remote->uploaded_end_offset(state);
     return uploaded_offset < start ? uploaded_offset : start;
 }
 

@@ -26,6 +26,8 @@ struct remote_log {
     /* What retention sees: the objects, followed by what is left of the n segments. It replaces the
      * array, which is from malloc. */
     void (*add_objects)(const void *state, struct rlog_segment_facts **segments, size_t *n);
+    /* The bucket has the records below this offset. UINT64_MAX if it is to get no more. */
+    uint64_t (*uploaded_end_offset)(const void *state);
     /* Compaction may rewrite the segments that end at or below this offset. 0 pauses it. */
     uint64_t (*compaction_end_offset)(const void *state);
     void (*on_retention_check)(void *state);

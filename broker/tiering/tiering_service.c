@@ -191,6 +191,12 @@ static uint64_t local_start_offset(const void *state)
     return ((const struct tiered_partition *)state)->manifest.local_start_offset;
 }
 
+static uint64_t uploaded_end_offset(const void *state)
+{
+    const struct manifest *m = &((const struct tiered_partition *)state)->manifest;
+    return m->chain.generation == 0 || m->is_closed ? UINT64_MAX : m->chain.end_offset;
+}
+
 static uint64_t compaction_end_offset(const void *state)
 {
     const struct tiered_partition *tp = state;
@@ -199,7 +205,7 @@ static uint64_t compaction_end_offset(const void *state)
     partition_facts(tp->partition, &facts);
     /* Compaction would remove tombstones whose values stay readable in the bucket. */
     if (m->rebuild.generation != 0 || m->local_start_offset > facts.log_start_offset) return 0;
-    return m->chain.generation == 0 || m->is_closed ? UINT64_MAX : m->chain.end_offset;
+    return uploaded_end_offset(state);
 }
 
 /* The part of a segment from the offset on, with its size in proportion. */
@@ -293,6 +299,7 @@ static const struct remote_log remote_log = {
     .read = remote_read,
     .find = remote_find,
     .add_objects = add_objects,
+    .uploaded_end_offset = uploaded_end_offset,
     .compaction_end_offset = compaction_end_offset,
     .on_retention_check = on_retention_check,
     .restored_end_offset = restored_end_offset,

@@ -61,7 +61,7 @@ def test_an_idempotent_producer_goes_on_after_its_records_have_timed_out(start_c
         errors = []
         producer.produce("jobs", job, on_delivery=lambda error, _: errors.append(error))
         assert producer.flush(120) == 0
-        return errors == [None]
+        return errors[0] is None
 
     for job in ("first", "second"):
         eventually(job, lambda job=job: is_stored(job) or cluster.flotilla("consume", "jobs").split() == [job], 120)

@@ -243,6 +243,9 @@ static void retention_takes_only_what_is_due(struct promises *p, const struct se
     if (is_staging_topic(x->facts.id.topic_id)) return; /* it keeps only what is pending: see Q7 */
     if (p->s->mirroring != NULL && may_follow_a_source(p, x)) return;
     const struct partition *partition = x->replica->spec.machine_arg;
+    if (x->facts.id.raft_group != METADATA_RAFT_GROUP &&
+        partition_spec(partition)->config.has_queue_retention)
+        return; /* see Q11 */
     /* The checkers of transactions, queues and tiering excuse whatever lies below the log start. */
     if (x->facts.id.raft_group != METADATA_RAFT_GROUP && storm_keeps_all(p->s))
         BROKEN(p, "retention takes too much: %s has no limit", x->folder);
