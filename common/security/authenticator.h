@@ -46,7 +46,7 @@ void authenticator_count(struct authenticator *a, enum auth_method method, const
 const struct stored_access_key *authenticator_access_key(const struct authenticator *a,
                                                          struct slice key_id);
 
-/* ---- for sasl_server.c ---- */
+/* ---- for the logins ---- */
 
 struct env *authenticator_env(const struct authenticator *a);
 struct password_checker *authenticator_password_checker(const struct authenticator *a);

@@ -8,6 +8,7 @@
 
 #include "broker/broker.h"
 #include "common/rpc/gate.h"
+#include "common/security/access_key.h"
 #include "common/security/access_responses.h"
 #include "common/security/authenticator.h"
 #include "common/security/authorizer.h"
@@ -27,12 +28,15 @@ enum grant_kind {
     GRANT_PASSWORD,         /* revoked by deleting the credential */
     GRANT_ACL,              /* Read on a topic, revoked by deleting the ACL */
     GRANT_ACL_UNTIL_DENIED, /* the same, revoked by adding a Deny */
+    GRANT_KEY,              /* an access key, revoked by deleting it */
+    GRANT_KEY_OF_USER,      /* the same, revoked by deleting its user */
     GRANT_KINDS
 };
 
 struct grant {
     enum grant_kind kind;
     char principal[16];
+    struct access_key key;
     /* Versions of the tables that include the acknowledged change; 0 without an acknowledgement. */
     uint64_t granted, revoked;
     bool is_revoking; /* a revocation was sent, whatever became of it */
@@ -93,6 +97,9 @@ static bool allows(const struct broker *b, const struct grant *g)
     if (g->kind == GRANT_PASSWORD)
         return authenticator_credential(gate_authenticator(service_gate(b->node.service)),
                                         user_of(g), AUTH_SCRAM_SHA_256) != NULL;
+    if (g->kind >= GRANT_KEY)
+        return authenticator_access_key(gate_authenticator(service_gate(b->node.service)),
+                                        slice_of_text(g->key.id)) != NULL;
     struct principal principal;
     assert_true(principal_init(&principal, PRINCIPAL_USER, user_of(g)));
     struct authorizer_client client = { .principal = &principal, .ip = &(struct env_ip){ { 0 } } };
@@ -252,6 +259,60 @@ static bool alter_user(struct story *s, int via, const struct grant *g)
     return is_acknowledged(s, &w, user_of(g));
 }
 
+struct key_change {
+    struct command_op op;
+    struct metadata_group *group;
+    struct metadata_command command;
+    bool is_done, is_applied;
+};
+
+static void on_key_changed(struct command_op *op, enum status result)
+{
+    struct key_change *x = CONTAINER_OF(op, struct key_change, op);
+    x->is_done = true;
+    x->is_applied = result == STATUS_OK && op->applied.status == STATUS_OK;
+}
+
+static void start_key_change(void *arg)
+{
+    struct key_change *x = arg;
+    command_start(x->group, &x->op, &x->command);
+}
+
+/* Like alter_user. Brokers do not forward AccessKeys, so the leader proposes the command itself. */
+static bool alter_key(struct story *s, const struct grant *g)
+{
+    int leader = flotilla_leader(s->f);
+    if (leader == 0) return false;
+    struct stored_access_key row = { .key_id = slice_of_text(g->key.id),
+                                     .user = user_of(g),
+                                     .secret = slice_of_text(g->key.secret) };
+    struct key_change x = { .op.cb = on_key_changed,
+                            .group = flotilla_controller(s->f, leader)->metadata,
+                            .command.kind = METADATA_COMMAND_ALTER_CREDENTIALS };
+    struct metadata_command_alter_credentials *body = &x.command.alter_credentials;
+    metadata_command_alter_credentials_init(body);
+    body->key_deletions = (struct string_array){ .at = &row.key_id, .n = g->is_revoking };
+    body->key_creations = (struct stored_access_key_array){ .at = &row, .n = !g->is_revoking };
+    assert_true(sim_process_call(flotilla_process(s->f, CONTROLLER(leader)), start_key_change, &x));
+    while (!x.is_done) run_checked(s, 10);
+    return x.is_applied;
+}
+
+static bool apply_grant(struct story *s, int via, const struct grant *g)
+{
+    switch (g->kind) {
+    case GRANT_PASSWORD: return alter_user(s, via, g);
+    case GRANT_KEY: return (g->is_revoking || alter_user(s, via, g)) && alter_key(s, g);
+    case GRANT_KEY_OF_USER: return alter_user(s, via, g) && (g->is_revoking || alter_key(s, g));
+    case GRANT_ACL:
+        return g->is_revoking ? delete_acls(s, via, g)
+                              : create_acl(s, via, g, ACL_PERMISSION_ALLOW);
+    default:
+        return create_acl(s, via, g, g->is_revoking ? ACL_PERMISSION_DENY : ACL_PERMISSION_ALLOW);
+    }
+}
+
 /* No process ends during a request, so the controller that acknowledged it still has the change. */
 static struct grant *grant(struct story *s, int via, enum grant_kind kind)
 {
@@ -259,19 +320,17 @@ static struct grant *grant(struct story *s, int via, enum grant_kind kind)
     struct grant *g = &s->grants[s->grants_n];
     g->kind = kind;
     (void)snprintf(g->principal, sizeof g->principal, "User:u%u", (unsigned)s->grants_n++);
-    if (kind == GRANT_PASSWORD ? alter_user(s, via, g)
-                               : create_acl(s, via, g, ACL_PERMISSION_ALLOW))
-        g->granted = latest_version(s);
+    access_key_generate((const uint8_t[ACCESS_KEY_SECRET_LENGTH]){ s->grants_n % 32,
+                                                                   s->grants_n / 32 },
+                        &g->key);
+    if (apply_grant(s, via, g)) g->granted = latest_version(s);
     return g;
 }
 
 static void revoke_grant(struct story *s, int via, struct grant *g)
 {
     g->is_revoking = true;
-    bool is_done = g->kind == GRANT_PASSWORD ? alter_user(s, via, g)
-                   : g->kind == GRANT_ACL    ? delete_acls(s, via, g)
-                                             : create_acl(s, via, g, ACL_PERMISSION_DENY);
-    if (is_done) g->revoked = latest_version(s);
+    if (apply_grant(s, via, g)) g->revoked = latest_version(s);
 }
 
 /* ---- faults ---- */
@@ -465,6 +524,23 @@ TEST(credentials_cross_a_network_only_with_tls)
     tls[BROKER(1)].secure.mode = SECURE_DIAL;
     WANT(s.f, flotilla_run_until(s.f, knows_users, b, 60000));
     assert_true(allows(b, &user));
+    end(s.f, s.k);
+}
+
+TEST(a_broker_without_tls_receives_no_access_key)
+{
+    struct story s;
+    story_begin(&s, 1, SECURE_ACCEPT, "super_users=User:ANONYMOUS");
+    struct grant key = { .kind = GRANT_KEY, .principal = "User:alice" };
+    access_key_generate((const uint8_t[ACCESS_KEY_SECRET_LENGTH]){ 0 }, &key.key);
+    assert_true(apply_grant(&s, 1, &key));
+    WANT(s.f, flotilla_run_until(s.f, all_have_reported, &s, 20000));
+    struct broker *b = flotilla_broker(s.f, 1);
+    assert_false(allows(b, &key));
+
+    tls[BROKER(1)].secure.mode = SECURE_DIAL;
+    WANT(s.f, flotilla_run_until(s.f, knows_users, b, 60000));
+    assert_true(allows(b, &key));
     end(s.f, s.k);
 }
 
