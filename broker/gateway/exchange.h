@@ -54,6 +54,8 @@ struct exchange {
 enum exchange_rejection {
     EXCHANGE_NO_CREDENTIALS,
     EXCHANGE_BAD_CREDENTIALS,
+    EXCHANGE_MALFORMED_SIGNATURE,
+    EXCHANGE_WRONG_SIGNATURE,
     EXCHANGE_FORBIDDEN,   /* it comes from a web page */
     EXCHANGE_TOO_LARGE,   /* its body, or the memory that it needs */
     EXCHANGE_BUSY,        /* a limit is reached; the client should retry */

@@ -1,5 +1,6 @@
 /* Finds the user of a request. A broker whose Kafka listeners authenticate no client ignores all
- * credentials. Any other accepts a password or a token only if one of those listeners does. */
+ * credentials. Any other accepts access keys, and a password or a token only if one of those
+ * listeners does. */
 #include "broker/gateway/gateway_impl.h"
 
 #include <strings.h>
@@ -22,6 +23,22 @@ static bool is_offered(const char *authorization, unsigned methods)
     return has_scheme(authorization, "Basic ") && (methods & PASSWORD_METHODS) != 0;
 }
 
+static const char *find_header(const void *x, const char *name)
+{
+    return exchange_header(x, name);
+}
+
+static void parse_signature(struct exchange_state *s)
+{
+    const struct exchange_request *r = &s->x.request;
+    const struct sigv4_received received = { .method = r->method,
+                                             .target = r->target,
+                                             .body = r->body,
+                                             .header = find_header,
+                                             .owner = &s->x };
+    sigv4_claim_parse(&received, &s->claim);
+}
+
 void exchange_login_prepare(struct exchange_state *s)
 {
     unsigned methods = s->gateway->opts.config->http_api.authentication;
@@ -31,6 +48,8 @@ void exchange_login_prepare(struct exchange_state *s)
     else if (s->authorization == NULL)
         exchange_reject(s, EXCHANGE_NO_CREDENTIALS,
                         "The request needs the credentials of a user of this cluster.");
+    else if (sigv4_is_scheme_of(s->authorization))
+        parse_signature(s);
     else if (!is_offered(s->authorization, methods))
         exchange_reject(s, EXCHANGE_BAD_CREDENTIALS,
                         "No listener of this broker accepts this kind of credentials.");
@@ -73,9 +92,30 @@ static void on_login(struct http_login *login, enum sasl_result result)
     exchange_on_login(s);
 }
 
+static void check_signature(struct exchange_state *s)
+{
+    static const enum exchange_rejection rejections[] = {
+        [KEY_LOGIN_MALFORMED] = EXCHANGE_MALFORMED_SIGNATURE,
+        [KEY_LOGIN_UNKNOWN_KEY] = EXCHANGE_BAD_CREDENTIALS,
+        [KEY_LOGIN_WRONG_SIGNATURE] = EXCHANGE_WRONG_SIGNATURE,
+        [KEY_LOGIN_UNAVAILABLE] = EXCHANGE_UNAVAILABLE,
+    };
+    struct key_login login =
+        key_login_check(s->gateway->opts.node->service, &s->claim, &s->x.request.ip);
+    if (login.result == KEY_LOGIN_SUCCESS)
+        s->principal = login.principal;
+    else
+        exchange_reject(s, rejections[login.result], login.message);
+    exchange_on_login(s);
+}
+
 void exchange_login_start(struct exchange_state *s)
 {
     s->login_state = LOGIN_RUNNING;
+    if (sigv4_is_scheme_of(s->authorization)) {
+        check_signature(s);
+        return;
+    }
     s->login = (struct http_login){ .env = s->gateway->opts.env,
                                     .service = s->gateway->opts.node->service,
                                     .ip = &s->x.request.ip,

@@ -9,6 +9,7 @@
 #include "common/config/config.h"
 #include "common/node/node.h"
 #include "common/rpc/http_login.h"
+#include "common/rpc/key_login.h"
 #include "common/rpc/relayed.h"
 
 /* What quotas and the audit log see. */
@@ -50,6 +51,7 @@ struct exchange_state {
     /* The login. */
     enum { LOGIN_NEEDED, LOGIN_RUNNING, LOGIN_DONE } login_state;
     const char *authorization;
+    struct sigv4_claim claim; /* if it has a signature */
     struct http_login login;
     struct principal principal;
     /* The current run. */

@@ -88,6 +88,8 @@ static enum sqs_code code_of_rejection(enum exchange_rejection why)
     switch (why) {
     case EXCHANGE_NO_CREDENTIALS: return SQS_NO_CREDENTIALS;
     case EXCHANGE_BAD_CREDENTIALS: return SQS_BAD_CREDENTIALS;
+    case EXCHANGE_MALFORMED_SIGNATURE: return SQS_MALFORMED_SIGNATURE;
+    case EXCHANGE_WRONG_SIGNATURE: return SQS_WRONG_SIGNATURE;
     case EXCHANGE_FORBIDDEN: return SQS_ACCESS_DENIED;
     case EXCHANGE_TOO_LARGE: return SQS_TOO_LARGE;
     case EXCHANGE_UNSUPPORTED: return SQS_UNSUPPORTED;

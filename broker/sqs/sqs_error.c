@@ -23,6 +23,7 @@ static const struct sqs_error_type types[SQS_CODES] = {
     [SQS_INVALID_PARAMETER]       = { 400, "InvalidParameterValueException", "InvalidParameterValue" },
     [SQS_INVALID_RECEIPT]         = { 404, "ReceiptHandleIsInvalid", "ReceiptHandleIsInvalid" },
     [SQS_MALFORMED]               = { 400, "SerializationException", "MalformedInput" },
+    [SQS_MALFORMED_SIGNATURE]     = { 400, "IncompleteSignatureException", "IncompleteSignature" },
     [SQS_MISSING_PARAMETER]       = { 400, "MissingRequiredParameterException", "MissingParameter" },
     [SQS_NO_CREDENTIALS]          = { 403, "MissingAuthenticationTokenException", "MissingAuthenticationToken" },
     [SQS_NO_QUEUE]                = { 400, "QueueDoesNotExist", LEGACY "NonExistentQueue" },
@@ -33,6 +34,7 @@ static const struct sqs_error_type types[SQS_CODES] = {
     [SQS_TOO_MANY_ENTRIES]        = { 400, "TooManyEntriesInBatchRequest", LEGACY "TooManyEntriesInBatchRequest" },
     [SQS_UNAVAILABLE]             = { 503, "ServiceUnavailable", "ServiceUnavailable" },
     [SQS_UNSUPPORTED]             = { 400, "UnsupportedOperation", LEGACY "UnsupportedOperation" },
+    [SQS_WRONG_SIGNATURE]         = { 403, "InvalidSignatureException", "SignatureDoesNotMatch" },
 };
 /* clang-format on */
 

@@ -9,7 +9,7 @@ from cluster import build_bin, eventually
 from servers.buckets import FakeStore
 from servers.mirrors import PATIENCE, SMALL, fill
 from test_backup import run_controller
-from test_cluster_restore import await_backup, key_file, start
+from test_cluster_restore import TIERED, await_backup, key_file, start
 from test_manual import lose_disks
 
 
@@ -100,6 +100,7 @@ def test_only_an_encrypted_backup_in_the_bucket_has_the_keys(tmp_path, is_encryp
         with start(tmp_path / "lost", store, **remote) as lost:
             key_id, secret = create_key(lost, "ann")
             create_key(lost, "bob")
+            lost.flotilla("topic", "create", "jobs", *TIERED, "--wait")
             await_backup(lost, store)
         assert not [name for name, content in store.objects.items() if secret.encode() in content]
         with start(tmp_path / "new", store, **remote) as new:

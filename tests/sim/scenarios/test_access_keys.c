@@ -1,5 +1,6 @@
 /* The controller does not rely on its clients to keep the secret of an access key off the network. */
 #include "proto/gen/access_keys.h"
+#include "tests/lib/c/test.h"
 #include "tests/sim/cluster/mirror_story.h"
 
 TEST(a_secret_that_arrives_in_plaintext_is_rejected)
