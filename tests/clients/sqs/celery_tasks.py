@@ -1,0 +1,35 @@
+"""A Celery application that records every run of a task. As a program, it submits tasks: FIRST COUNT SECONDS."""
+
+import os
+import sys
+import time
+from pathlib import Path
+
+from celery import Celery
+
+HELD = 2  # The first tasks run until the file "release" exists.
+
+app = Celery("celery_tasks", broker=os.environ["BROKER_URL"])
+app.conf.task_acks_late = True
+app.conf.broker_transport_options = {"region": "us-east-1", "visibility_timeout": int(os.environ["VISIBILITY_S"])}
+
+
+def record(name: str, number: int) -> None:
+    with Path(name).open("a", encoding="ascii") as file:
+        file.write(f"{number}\n")
+
+
+@app.task(name="work")
+def work(number: int) -> None:
+    record("started", number)
+    time.sleep(0.05)
+    while number < HELD and not Path("release").exists():
+        time.sleep(0.2)
+    record("finished", number)
+
+
+if __name__ == "__main__":
+    first, count, seconds = map(int, sys.argv[1:])
+    for task in range(first, first + count):
+        work.delay(task)
+        time.sleep(seconds / count)

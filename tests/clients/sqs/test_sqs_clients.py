@@ -1,0 +1,157 @@
+"""Celery, sqs-consumer and Amazon's CLI, with an access key, behind HAProxy in front of three brokers."""
+
+import contextlib
+import json
+import os
+import signal
+import subprocess
+from pathlib import Path
+from types import SimpleNamespace
+
+import pinned
+import pytest
+from cluster import HOST, eventually, free_ports
+from programs import built
+from servers.http_api import http_api_of, with_http_api
+from servers.secure_cluster import SecureCluster
+from servers.sqs_clients import counts, sdk_environment, sqs_client
+
+pytestmark = [pytest.mark.full, pytest.mark.timeout(1200)]
+
+HERE = Path(__file__).resolve().parent
+HAPROXY = Path(os.environ.get("XDG_CACHE_HOME", Path.home() / ".cache")) / "flotilla-haproxy/usr/sbin/haproxy"
+BALANCER = """
+defaults
+    mode http
+    option redispatch 1
+    timeout connect 5s
+    timeout client 60s
+    timeout server 60s
+listen queues
+    bind {address}
+    balance roundrobin
+    option httpchk GET /readyz
+"""
+TASKS, PATIENCE_S = 1000, 400
+
+
+def kill(process):
+    with contextlib.suppress(ProcessLookupError):
+        os.killpg(process.pid, signal.SIGKILL)
+    process.wait()
+
+
+@pytest.fixture
+def spawn(tmp_path):
+    with contextlib.ExitStack() as stack:
+
+        def start(name, *command, **options):
+            with (tmp_path / f"{name}.log").open("a") as log:
+                process = subprocess.Popen(list(map(str, command)), cwd=tmp_path, stdout=log, stderr=log,
+                                           start_new_session=True, **options)
+            stack.callback(kill, process)
+            return process
+
+        yield start
+
+
+@pytest.fixture
+def service(tmp_path, spawn):
+    with with_http_api(SecureCluster(tmp_path / "cluster", 1, 3)) as cluster:
+        address = f"{HOST}:{free_ports(1)}"
+        cluster.flotilla("user", "create", "app", stdin="a long password\n")
+        cluster.flotilla("acl", "add", "app", "--operation", "all", "--topic", "*", "--group", "*")
+        key = cluster.ask("user", "key", "create", "app")
+        key_id, secret = key["access_key_id"], key["secret_access_key"]
+        (tmp_path / "haproxy.cfg").write_text(BALANCER.format(address=address) + "".join(
+            f"    server broker{number} {HOST}:{http_api_of(cluster, number).port} check\n" for number in (1, 2, 3)))
+        spawn("haproxy", HAPROXY, "-db", "-n", 200, "-f", "haproxy.cfg")
+        sqs = sqs_client(f"http://{address}", key_id, secret, attempts=10)
+        sqs.list_queues()
+        environment = sdk_environment() | {"PYTHONPATH": str(HERE), "PYTHONPYCACHEPREFIX": str(built("sqs/cache")),
+                                           "AWS_ACCESS_KEY_ID": key_id, "AWS_SECRET_ACCESS_KEY": secret,
+                                           "BROKER_URL": f"sqs://{key_id}:{secret}@{address}"}
+        yield SimpleNamespace(cluster=cluster, sqs=sqs, endpoint=f"http://{address}", environment=environment)
+
+
+class Celery:
+    def __init__(self, service, spawn, folder, visibility_s):
+        self.service, self.spawn, self.folder = service, spawn, folder
+        self.python = pinned.python(HERE)
+        self.environment = service.environment | {"VISIBILITY_S": str(visibility_s), "C_FORCE_ROOT": "1"}
+        self.workers = [self.start_worker() for _ in range(2)]
+
+    def start_worker(self):
+        return self.spawn("worker", self.python, "-m", "celery", "-A", "celery_tasks", "worker", "--concurrency", 4,
+                          env=self.environment)
+
+    def runs(self, name):
+        (self.folder / name).touch()
+        return sorted(map(int, (self.folder / name).read_text().split()))
+
+    def work_through(self, disturb):
+        """Disturbs each broker while a third of the tasks is submitted, and waits until the queue is empty."""
+        for number, broker in enumerate(self.service.cluster.brokers()):
+            first, end = number * TASKS // 3, (number + 1) * TASKS // 3
+            submitter = self.spawn("submitter", self.python, HERE / "celery_tasks.py", first, end - first, 8,
+                                   env=self.environment)
+            eventually("new tasks run", lambda first=first: max([0, *self.runs("finished")]) > first + 20, PATIENCE_S)
+            disturb(broker)
+            broker.start()
+            broker.wait_ready()
+            self.service.cluster.wait_settled(PATIENCE_S)
+            assert submitter.wait(PATIENCE_S) == 0
+        (self.folder / "release").touch()
+        url = self.service.sqs.get_queue_url(QueueName="celery")["QueueUrl"]
+        eventually("the queue is empty", lambda: counts(self.service.sqs, url) == (0, 0, 0), PATIENCE_S, 1)
+
+
+def test_celery_runs_no_task_twice_through_a_rolling_restart(service, spawn, tmp_path):
+    """Two tasks run throughout, so their leases have to outlast every change of the leader."""
+    celery = Celery(service, spawn, tmp_path, visibility_s=1800)
+    celery.work_through(lambda broker: broker.stop())
+    assert celery.runs("started") == celery.runs("finished") == list(range(TASKS))
+
+
+def test_celery_loses_no_task_through_kills_of_brokers_and_workers(service, spawn, tmp_path):
+    def kill_broker_and_worker(broker):
+        broker.kill()
+        kill(celery.workers.pop(0))
+        (tmp_path / "release").touch()
+        celery.workers.append(celery.start_worker())
+
+    celery = Celery(service, spawn, tmp_path, visibility_s=15)
+    celery.work_through(kill_broker_and_worker)
+    assert set(celery.runs("finished")) == set(range(TASKS))
+    print(f"repeated runs: {len(celery.runs('started')) - TASKS}")
+
+
+def output_of(service, *command):
+    return subprocess.run(list(map(str, command)), env=service.environment, stdout=subprocess.PIPE, text=True,
+                          check=True, timeout=PATIENCE_S).stdout
+
+
+def test_sqs_consumer_extends_releases_and_deletes_messages(service):
+    url = service.sqs.create_queue(QueueName="jobs")["QueueUrl"]
+    expected = {"slow": "1", "failing": "2", **{f"jöb-{number}": "1" for number in range(50)}}
+    for body in expected:
+        service.sqs.send_message(QueueUrl=url, MessageBody=body)
+    output = output_of(service, *pinned.node(HERE, "consumer.js"), service.endpoint, url, len(expected))
+    assert dict(map(str.split, output.splitlines())) == expected
+    assert counts(service.sqs, url) == (0, 0, 0)
+
+
+def test_amazons_cli_works_a_queue(service):
+    def aws(*words):
+        command = (pinned.python(HERE), "-m", "awscli", "--endpoint-url", service.endpoint, "sqs", *words)
+        return json.loads(output_of(service, *command) or "{}")
+
+    url = aws("create-queue", "--queue-name", "jobs")["QueueUrl"]
+    assert aws("list-queues")["QueueUrls"] == [url]
+    sent = aws("send-message", "--queue-url", url, "--message-body", "hello", "--delay-seconds", 1)
+    (message,) = aws("receive-message", "--queue-url", url, "--wait-time-seconds", 20)["Messages"]
+    assert (message["MessageId"], message["Body"]) == (sent["MessageId"], "hello")
+    aws("delete-message", "--queue-url", url, "--receipt-handle", message["ReceiptHandle"])
+    assert counts(service.sqs, url) == (0, 0, 0)
+    aws("delete-queue", "--queue-url", url)
+    eventually("the queue is gone", lambda: not aws("list-queues").get("QueueUrls"), PATIENCE_S)
