@@ -11,6 +11,7 @@ from suite import (
     idle_fetches,
     internals,
     java_defaults,
+    jobs,
     mirroring,
     outages,
     overload,
@@ -54,5 +55,6 @@ OTHERS: tuple[type[Workload], ...] = (
     outages.Startup, partitions.Lifecycle, quotas.Quotas, console.Console, *dimensions.ALL,
     groups.FirstGroup, groups.GroupFailover, groups.Heartbeats, groups.Commits, groups.Offsets,
     simulated.LargeCluster, simulated.StandIns, schema_registry.SchemaRegistry, validation.Validation,
+    jobs.Jobs, jobs.Polls,
 )
 WORKLOADS = {kind.name: kind for kind in (*OTHERS, *COMPARED)}

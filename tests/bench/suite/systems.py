@@ -1,4 +1,4 @@
-"""The systems that get the load: builds of Flotilla, and Apache Kafka.
+"""The systems that get the load: builds of Flotilla, Apache Kafka, and RabbitMQ.
 
 Flotilla starts in a second, so each workload gets a new cluster. Kafka runs for the whole benchmark, because
 its JVMs would have to warm up again, and deletes its topics instead."""
@@ -14,16 +14,19 @@ from pathlib import Path
 from typing import Any
 
 import processes
-from cluster import ClusterError, TestCluster, eventually, release_ports
+from cluster import HOST, ClusterError, TestCluster, eventually, release_ports
 from servers.apache_kafka import ApacheKafka
+from servers.http_api import with_http_api
+from servers.rabbitmq import RabbitCluster
 
 from suite import topics
 
 FLOTILLA, RELEASE, EARLIER, KAFKA, KAFKA_SYNC = ALL = ("flotilla", "release", "earlier", "kafka", "kafka-sync")
+RABBITMQ = "rabbitmq"  # not in ALL, because it does not speak Kafka's protocol
 VERSIONS = {RELEASE: "0.4.0", EARLIER: "0.3.0"}
 FLOTILLAS = (FLOTILLA, *VERSIONS)
 UNSYNCED_KAFKA = (*FLOTILLAS, KAFKA)  # all but the Kafka that syncs
-TITLES = {FLOTILLA: "Flotilla", KAFKA: "Kafka", KAFKA_SYNC: "Kafka, syncing",
+TITLES = {FLOTILLA: "Flotilla", KAFKA: "Kafka", KAFKA_SYNC: "Kafka, syncing", RABBITMQ: "RabbitMQ",
           **{name: f"Version {version}" for name, version in VERSIONS.items()}}
 
 # The flags of "Java Version" in Kafka's operations guide, with the heap of kafka-server-start.sh, because three
@@ -51,6 +54,7 @@ KAFKA_SETTINGS = {
     "share.coordinator.state.topic.num.partitions": GROUP_PARTITIONS,
     "transaction.state.log.num.partitions": TRANSACTION_PARTITIONS,
 }
+HTTP_API = "brokers:http_api.listen="  # A workload with this setting gets a port on each broker.
 QUIET_STEP_S = 0.1
 QUIET_CORES = 0.3
 QUIET_WAIT_S = 1.5
@@ -159,6 +163,8 @@ class Flotilla(System):
         """Starts the processes of a new cluster, and does not wait for them."""
         self.cluster = TestCluster(self.directory, self.controllers, self.brokers, [*self.settings, *settings],
                                    binaries=self.binaries)
+        if HTTP_API in settings:
+            with_http_api(self.cluster)
         self.cluster.environment.update(self.environment)
         self.cluster.up(wait=False)
 
@@ -260,3 +266,33 @@ class Kafka(System):
         self.start()
         for topic in self.topics:
             topics.wait_until_in_sync(self.bootstrap, topic)
+
+
+class RabbitMQ(System):
+    def __init__(self, directory: Path) -> None:
+        super().__init__(RABBITMQ)
+        self.directory = self.folder = directory
+        self.cluster: Any = None
+
+    @property
+    def bootstrap(self) -> str:
+        return ",".join(f"{HOST}:{port}" for port in self.cluster.ports)
+
+    def pids(self) -> list[int]:
+        return [process.pid for process in self.cluster.processes] if self.cluster else []
+
+    def start(self, settings: Sequence[str] = ()) -> None:
+        self.cluster = RabbitCluster(self.folder)
+        self.cluster.start()
+
+    def clear(self) -> None:
+        if self.cluster:
+            self.cluster.kill()
+            shutil.rmtree(self.folder)
+            self.cluster = None
+
+    def broker(self, node_id: int) -> Any:
+        return self.cluster.processes[node_id]
+
+    def restart(self, node_id: int) -> None:
+        raise ClusterError("a node of RabbitMQ cannot be restarted")

@@ -6,12 +6,12 @@ from typing import Any
 
 from publishing.charts import number
 
-from suite import catalog, overload, report
+from suite import catalog, jobs, overload, report
 from suite.cold_reads import ColdRead
 from suite.java_defaults import JavaCost
 from suite.reads import ReadCost
 from suite.regression import Regression
-from suite.systems import EARLIER, FLOTILLA, KAFKA, RELEASE, TITLES, VERSIONS
+from suite.systems import EARLIER, FLOTILLA, KAFKA, RABBITMQ, RELEASE, TITLES, VERSIONS
 
 Results = dict[str, report.Samples]  # by workload
 
@@ -36,6 +36,13 @@ RELEASE_TITLE, EARLIER_TITLE = TITLES[RELEASE].lower(), TITLES[EARLIER].lower()
 READ_ONCE = 1.1  # leaves room for batch headers, indexes and requests
 
 TARGETS = (
+    *(_relative(f"Send, receive and delete {title}, {goal}, messages/s", "jobs", f"{way}_{batch}_records_per_s", factor,
+                RABBITMQ)
+      for way, goal, factor in (("http", "over HTTP: RabbitMQ's rate", 1),
+                                ("share", "with a share consumer: five times RabbitMQ's rate", 5))
+      for batch, title in jobs.BATCHES.items()),
+    Target("A waiting poll gets a new message: median, ms", "jobs", "wake_p50_ms", 10),
+    Target("1,000 waiting polls: CPU, %", "polls", "waiting_cpu_percent", 2),
     *(Target(f"Schema validation of {size:,} B records: 1.1 times the CPU without it, µs", "validation",
              f"validated_{size}_{CPU_US}", 1.1, ("validation", FLOTILLA, f"plain_{size}_{CPU_US}"))
       for size in (1024, 100)),
