@@ -23,6 +23,8 @@ struct uv_file {
 };
 
 enum { PIECES_AT_ONCE = 128, FOR_FOLDERS = 16 };
+/* A read of this size is part of a scan. Saying so doubles the kernel's readahead window. */
+enum { SEQUENTIAL_READ_BYTES = 128 << 10 };
 
 static int fd_of(struct env_file *file)
 {
@@ -56,6 +58,7 @@ static enum status file_read(struct env_file *file, void *at, size_t n, uint64_t
 {
     *got = 0;
     if (!set_direct(file, false)) return fail(file, "read");
+    if (n >= SEQUENTIAL_READ_BYTES) (void)posix_fadvise(fd_of(file), 0, 0, POSIX_FADV_SEQUENTIAL);
     while (*got < n) {
         ssize_t result =
             pread(fd_of(file), (uint8_t *)at + *got, n - *got, (off_t)(position + *got));

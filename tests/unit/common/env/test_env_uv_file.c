@@ -81,6 +81,27 @@ TEST(direct_writes_mix_with_cached_writes_and_reads)
     env_file_close(file);
 }
 
+static unsigned sequential_hints;
+
+int posix_fadvise(int fd, off_t offset, off_t len, int advise)
+{
+    sequential_hints += advise == POSIX_FADV_SEQUENTIAL;
+    return syscall(SYS_fadvise64, fd, offset, len, advise) == 0 ? 0 : errno;
+}
+
+TEST(only_a_large_read_asks_for_sequential_readahead)
+{
+    static uint8_t bytes[128 << 10];
+    struct env_file *file = create(*state, "a");
+    size_t n;
+    sequential_hints = 0;
+    assert_int_equal(env_file_read(file, bytes, sizeof bytes - 1, 0, &n), STATUS_OK);
+    assert_int_equal(sequential_hints, 0);
+    assert_int_equal(env_file_read(file, bytes, sizeof bytes, 0, &n), STATUS_OK);
+    assert_int_equal(sequential_hints, 1);
+    env_file_close(file);
+}
+
 TEST(open_tells_what_is_there_from_what_is_not)
 {
     struct fixture *f = *state;
