@@ -138,7 +138,8 @@ static void respond(struct queue_call *take_c)
 {
     struct queue_response *a = &take_c->response;
     struct request *r = take_c->request;
-    if (a->error_code == KAFKA_NONE && a->messages.n > 0 && r->caller == NULL)
+    if (a->error_code == KAFKA_NONE && a->messages.n > 0 && r->caller == NULL &&
+        !take_c->leased.is_repeated)
         take_back_leases(take_c);
     if (a->error_code != KAFKA_NONE) a->messages.n = a->results.n = 0;
     if (a->messages.n > 0) {

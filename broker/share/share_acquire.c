@@ -230,6 +230,7 @@ static bool deliver_detached(struct acquisition *a)
         if (span == NULL) continue;
         if (!budget_admits(a, a->chunk->batches[span->batch])) return true;
         deliver(a, r, a->chunk->batches[span->batch]);
+        a->out->is_repeated = true;
     }
     return a->out->ranges_n > 0;
 }

@@ -6,7 +6,8 @@
  *    on the forwarder owns them, and writes each exactly once.
  *
  * A leader that takes over before step 3 repeats step 2. While the topic is missing or does not take
- * dead letters, the records stay archiving. If the group no longer names a topic, they finish. */
+ * dead letters, the records stay archiving. If the group no longer names a topic, they finish,
+ * or are retried if it has no delivery limit either. */
 #include <stdlib.h>
 
 #include "broker/forwarding/forward_access.h"
@@ -113,10 +114,17 @@ static bool submit(struct share_delivery *d, const struct group_config *config)
 static void finish_without_dead_letters(struct share_delivery *d)
 {
     if (cluster_version(d->owner->service->opts.cluster) < d->owner->state.metadata_version) return;
-    share_count(d, SHARE_COUNT_DISCARDED, d->window.counts[SHARE_ARCHIVING]);
-    for (size_t i = 0; i < d->window.n; i++)
-        if (d->window.records[i].phase == SHARE_ARCHIVING)
-            share_delivery_finish(d, &d->window.records[i]);
+    bool has_limit = share_delivery_limit(d, share_config(d)) != INT64_MAX;
+    for (size_t i = 0; i < d->window.n; i++) {
+        struct share_record *r = &d->window.records[i];
+        if (r->phase != SHARE_ARCHIVING) continue;
+        if (has_limit || r->is_rejected) {
+            share_delivery_finish(d, r);
+            share_count(d, SHARE_COUNT_DISCARDED, 1);
+        } else {
+            share_delivery_requeue(d, r);
+        }
+    }
 }
 
 static void on_recheck(struct env_timer *t)

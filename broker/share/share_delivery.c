@@ -102,6 +102,14 @@ void share_delivery_finish(struct share_delivery *d, struct share_record *r)
     write_record(d, r, (struct share_range){ .outcome = SHARE_OUTCOME_FINISHED });
 }
 
+void share_delivery_requeue(struct share_delivery *d, struct share_record *r)
+{
+    r->due_ms = 0;
+    write_record(d, r,
+                 (struct share_range){ .outcome = SHARE_OUTCOME_AVAILABLE,
+                                       .delivery_count = r->failed_deliveries });
+}
+
 void share_delivery_skip_to(struct share_delivery *d, int64_t end_offset)
 {
     ASSERT(end_offset > d->window.end_offset);
@@ -363,9 +371,7 @@ void share_delivery_release(struct share_delivery *d, uint64_t holder_id,
         if (how == SHARE_SESSION_LOST || now.config->counts_delivery_on_close)
             fail_delivery(d, r, &now);
         else if (r->is_durable)
-            write_record(d, r,
-                         (struct share_range){ .outcome = SHARE_OUTCOME_AVAILABLE,
-                                               .delivery_count = r->failed_deliveries });
+            share_delivery_requeue(d, r);
         else
             become_available(d, r, now.now_ms);
     }

@@ -37,7 +37,8 @@ struct share_acquired {
     size_t batches_n;
     struct share_fetch_acquired *ranges; /* ascending */
     size_t ranges_n;
-    bool is_written; /* the response must wait with share_delivery_await */
+    bool is_repeated; /* an earlier response with these records may have reached their holder */
+    bool is_written;  /* the response must wait with share_delivery_await */
     /* private */
     size_t batches_capacity, ranges_capacity;
 };

@@ -138,6 +138,8 @@ void share_delivery_make_available(struct share_delivery *d, struct share_record
 int64_t share_delivery_limit(const struct share_delivery *d, const struct group_config *config);
 /* These write a transition, which takes effect when it is applied. */
 void share_delivery_finish(struct share_delivery *d, struct share_record *r);
+/* Makes the record available with its present delivery count. */
+void share_delivery_requeue(struct share_delivery *d, struct share_record *r);
 void share_delivery_archive(struct share_delivery *d, struct share_record *r,
                             enum share_outcome why, int16_t delivery_count);
 /* Archives the offsets from the window's end up to end_offset. */

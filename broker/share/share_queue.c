@@ -136,7 +136,9 @@ void share_queue_take_back(struct share_delivery *d, const struct queue_message_
     for (uint32_t i = 0; i < messages->n; i++) {
         struct share_record *r;
         (void)resolve(d, QUEUE_ACTION_CHANGE_VISIBILITY, &messages->at[i].lease, &r);
-        if (r != NULL) change_visibility(d, r, 0);
+        if (r == NULL) continue;
+        if (r->failed_deliveries < INT16_MAX) r->failed_deliveries--;
+        change_visibility(d, r, 0);
     }
 }
 

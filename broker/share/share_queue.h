@@ -21,7 +21,7 @@ enum status share_queue_receive(struct share_delivery *d, const struct queue_req
 /* Describes the records that were just leased. `out` has room for them. */
 void share_queue_list(const struct share_delivery *d, const struct share_acquired *leased,
                       struct queue_message_array *out);
-/* Ends leases that their client will never learn of. */
+/* Ends leases that their client will never learn of. They do not count as deliveries. */
 void share_queue_take_back(struct share_delivery *d, const struct queue_message_array *messages);
 
 enum share_queue_progress {

@@ -39,7 +39,7 @@ def test_a_lease_survives_a_kill_and_shows_in_the_group_commands(start_cluster):
     assert list(receive(cluster)) == [2]
     assert cluster.ask("group", "describe", "workers", *PATIENCE)["leased"] == 2
     assert cluster.flotilla("group", "pending", "workers").count("leased") == 2
-    assert "flotilla.queue.group" in cluster.run("group", "delete", "workers", "--yes").stderr
+    assert "flotilla.queue.group" in cluster.run("group", "delete", "workers", "--dry-run").stderr
 
 
 @pytest.mark.full

@@ -209,6 +209,8 @@ int group_delete_offsets_run(struct cli *cli, const struct args *args)
         return cli_fail(cli, CLI_NOT_FOUND, "%s %s has no offset in %stopic %s",
                         group_kind(is_share), cli_name(cli, group),
                         has_partition ? "this partition of " : "", topic);
+    if (is_share) failed = refuse_queues(cli, b, group, &t, 1);
+    if (failed != CLI_DONE) return failed;
     const char *what =
         arena_printf(&cli->arena, "%u offset%s of %s %s in topic %s", n, n == 1 ? "" : "s",
                      group_kind(is_share), cli_name(cli, group), topic);

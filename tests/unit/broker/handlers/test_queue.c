@@ -77,19 +77,30 @@ TEST(receive_and_repeated_deletes_are_answered_only_after_their_commit)
     kafka_free(other);
 }
 
-TEST(lease_of_a_caller_that_has_gone_ends_at_once)
+static void leave_during_commit(struct scene *s, struct queue_request q)
 {
-    struct scene *s = *state;
     struct question x;
     int leader = leader_of(s, "t", 0);
-    append(s, "a");
     share_admin_delay_commits(s->k, 200);
-    queue_send(&x, s, s->k, leader, receive_of(1, HALF_HOUR_MS));
+    queue_send(&x, s, s->k, leader, q);
     flotilla_run(s->f, 50);
     link_cut(s->k->brokers[leader - 1].link);
     flotilla_run(s->f, 1000);
     question_end(&x);
-    expect_counts(s, 1, 0);
+    share_admin_delay_commits(s->k, 0);
+}
+
+TEST(lease_of_a_caller_that_has_gone_ends_uncounted_unless_the_receive_is_a_repetition)
+{
+    struct scene *s = *state;
+    struct queue_request q = { .max_records = 1, .visibility_ms = HALF_HOUR_MS, .attempt_id = 7 };
+    append(s, "a");
+    leave_during_commit(s, q);
+    struct queue_answer a = queue_ask(s, q);
+    assert_string_equal(a.summary, "0x1");
+    fail_over(s);
+    leave_during_commit(s, q);
+    expect_counts(s, 0, 1);
 }
 
 TEST(handle_of_another_generation_epoch_or_count_changes_nothing)
@@ -209,6 +220,19 @@ TEST(record_moves_whole_to_another_queue_after_its_last_lease)
     flotilla_run(s->f, 3000);
     share_admin_read(s->k, "failed", 0, count_copy, &copies);
     assert_int_equal(copies, 1);
+}
+
+TEST(record_that_waits_for_a_missing_dead_letter_queue_returns_when_none_is_named)
+{
+    struct scene *s = *state;
+    configure(s, SETTINGS("errors.deadletterqueue.topic.name", "missing"));
+    append(s, "a");
+    for (int i = 0; i < 6; i++) queue_ask(s, receive_of(1, 0));
+    flotilla_run(s->f, 100);
+    assert_pending(s, "0:archiving:5");
+    configure(s, SETTINGS("errors.deadletterqueue.topic.name", ""));
+    flotilla_run(s->f, 1000);
+    expect_receive(s, 1, 0, "0x6");
 }
 
 TEST(purge_finishes_leased_acquired_and_unread_records_and_keeps_handles_valid)
