@@ -7,7 +7,6 @@ from servers.buckets import BucketCluster, FakeStore
 from servers.mirrors import PATIENCE, SMALL
 from wire import Connection
 
-RECEIVE, DELETE = 0, 1
 POLICY_VIOLATION = 44
 
 
@@ -18,7 +17,7 @@ def call(cluster, ask=succeed, **fields):
 
 
 def receive(cluster, count=10):
-    messages = call(cluster, action=RECEIVE, max_records=count, visibility_ms=1_800_000)["messages"]
+    messages = call(cluster, action="receive", max_records=count, visibility_ms=1_800_000)["messages"]
     return {message["lease"]["offset"]: message["lease"] for message in messages}
 
 
@@ -27,7 +26,7 @@ def fill_queue(cluster, *options):
     cluster.flotilla("topic", "create", "jobs", "--partitions", 1, "--config", "flotilla.queue.group=workers", *options,
                      "--wait", *PATIENCE)
     cluster.flotilla("produce", "jobs", stdin="a\nb\nc\n")
-    assert call(cluster, action=DELETE, items=[{"lease": receive(cluster, 2)[0]}])["results"] == [{"outcome": 0}]
+    assert call(cluster, action="delete", items=[{"lease": receive(cluster, 2)[0]}])["results"] == [{"outcome": "done"}]
 
 
 def test_a_lease_survives_a_kill_and_shows_in_the_group_commands(start_cluster):
@@ -49,7 +48,7 @@ def test_a_mirrored_queue_resumes_at_its_first_unfinished_record_after_the_switc
     fill_queue(source)
     copy.flotilla("mirror", "create", "east", source.bootstrap, *options, "--wait", *PATIENCE)
     eventually("the group is copied", lambda: copy.ask("group", "describe", "workers")["lag"] == 2, 120)
-    assert call(copy, Connection.ask, action=RECEIVE, max_records=1)["error_code"] == POLICY_VIOLATION
+    assert call(copy, Connection.ask, action="receive", max_records=1)["error_code"] == POLICY_VIOLATION
     copy.flotilla("mirror", switch, "east", *PATIENCE)
     assert list(receive(copy)) == [1, 2]
 

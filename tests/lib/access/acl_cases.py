@@ -186,16 +186,16 @@ def create_queue(admin: Connection, s: Scene) -> uuid.UUID:
     request = creation(s.new)
     request["topics"][0]["configs"] = [{"name": "flotilla.queue.group", "value": s.new}]
     topic_id = succeed(admin, "CreateTopics", 7, **request)["topics"][0]["topic_id"]
-    succeed(admin, "Queue", 0, topic_id=topic_id, max_records=1)
+    succeed(admin, "Queue", 0, action="receive", topic_id=topic_id, max_records=1)
     return topic_id
 
 
-def queue_case(name: str, action: int, operation: str) -> Case:
+def queue_case(action: str, operation: str) -> Case:
     return Case(
         "Queue",
         on(TOPIC, operation) + on(GROUP, operation),
         lambda s: {"topic_id": s.prepared or s.topic_id, "action": action, "max_records": 1},
-        name,
+        action,
         prepare=create_queue,
     )
 
@@ -359,9 +359,9 @@ CASES = [
         lambda s: share_records(s, replay_offsets=[0]),
         "replay",
     ),
-    queue_case("receive", 0, "Read"),
-    queue_case("count", 4, "Describe"),
-    queue_case("purge", 5, "Read"),
+    queue_case("receive", "Read"),
+    queue_case("count", "Describe"),
+    queue_case("purge", "Read"),
     # Topics
     Case(
         "Metadata",
