@@ -36,7 +36,7 @@ class ColdRead(reads.Read):
                Metric("later_mb_per_s", "Later readers: MB/s", higher_is_better=True),
                Metric("later_cpu_s_per_million", "Later readers: CPU µs per record"), *COUNTS)
     IN_TURN, AT_ONCE, WAKES = 4, 100, 50
-    SMALL_BATCHES = 64  # of one record each
+    SMALL_BATCHES = 16  # of one record each; few, because the logs take turns to drop one batch from memory
     WAKE_INTERVAL_S, WAIT_MS = 0.005, 500
 
     def prepare(self) -> None:
@@ -46,7 +46,7 @@ class ColdRead(reads.Read):
         leaders = topics.leaders(self.system.bootstrap, self.small)
         self.neighbor = max(index for index, leader in leaders.items() if leader == leaders[0])
         self.address = topics.leader_address(self.system.bootstrap, self.small)
-        self.batch = recent_batch([bytes(64_000)])
+        self.batch = recent_batch([bytes(256_000)])
         with self.connect() as producer:
             for _ in range(self.SMALL_BATCHES):
                 self.produce(producer, 0, self.batch)
@@ -97,7 +97,8 @@ class ColdRead(reads.Read):
             for _ in range(self.WAKES):
                 time.sleep(self.WAKE_INTERVAL_S)
                 self.produce(producer, self.neighbor, recent_batch())
-            response_bytes = fetched.result()
+            if (response_bytes := fetched.result()) < self.SMALL_BATCHES * len(self.batch):
+                raise ClusterError("the Fetch did not wait, probably because a part of its backlog was still in memory")
             return (processes.read_call_bytes(self.system.pids()) - before) / response_bytes
 
     def sample(self) -> Figures:
