@@ -28,6 +28,7 @@ class ColdRead(reads.Read):
     name = "cold-read"
     scales = ""
     needs_own_cluster = True
+    settings = ("scrub_every=0",)  # One step of the scrub reads a quarter as much as the small backlog has.
     COUNTS = (Metric("in_turn_reads", "Four readers in turn: bytes from the disk per byte of the backlog"),
               Metric("at_once_reads", "100 readers at once: bytes from the disk per byte of the backlog"),
               Metric("waiting_reads", "A Fetch that wakes 50 times: bytes read per byte of its response"))
