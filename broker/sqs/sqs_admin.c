@@ -48,6 +48,13 @@ bool sqs_admin_authorize(struct sqs_request *r, enum acl_operation operation, co
            sqs_request_authorize(r, operation, ACL_RESOURCE_TOPIC, topic);
 }
 
+static bool check_not_mirrored(struct sqs_request *r)
+{
+    return !r->queue.is_mirrored ||
+           sqs_fail(&r->error, SQS_UNSUPPORTED,
+                    "The queue is a mirror's copy. Change it at the source, or promote it first.");
+}
+
 static bool plan_observe(struct sqs_request *r, void *arg)
 {
     return sqs_request_observe(r);
@@ -72,6 +79,7 @@ static bool plan_topic_settings(struct sqs_request *r, void *arg)
 {
     const struct sqs_attributes *wanted = arg;
     struct sqs_settings settings = { .n = 0 };
+    if (!check_not_mirrored(r)) return false;
     if (wanted->has_redrive &&
         (!sqs_request_authorize(r, ACL_OP_ALTER_CONFIGS, ACL_RESOURCE_GROUP, r->queue.group) ||
          !sqs_admin_check_redrive(r, &wanted->redrive)))
@@ -116,7 +124,8 @@ bool sqs_set_queue_attributes(struct sqs_request *r)
 static bool plan_purge_delayed(struct sqs_request *r, void *arg)
 {
     if (!sqs_request_authorize(r, ACL_OP_READ, ACL_RESOURCE_TOPIC, r->name) ||
-        !sqs_request_authorize(r, ACL_OP_READ, ACL_RESOURCE_GROUP, r->queue.group))
+        !sqs_request_authorize(r, ACL_OP_READ, ACL_RESOURCE_GROUP, r->queue.group) ||
+        !check_not_mirrored(r))
         return false;
     for (int32_t i = 0; i < r->queue.staging_partitions; i++) sqs_call_purge_delayed(r, i);
     return r->calls == NULL ||
@@ -157,9 +166,7 @@ static bool plan_group_settings_removal(struct sqs_request *r, void *arg)
     if (!sqs_admin_authorize(r, ACL_OP_DELETE, r->name) ||
         (has_staging && !sqs_admin_authorize(r, ACL_OP_DELETE, r->staging_name)))
         return false;
-    if (q->is_mirrored)
-        return sqs_fail(&r->error, SQS_UNSUPPORTED,
-                        "The queue is a mirror's copy. Delete it at the source.");
+    if (!check_not_mirrored(r)) return false;
     if (!has_topic || !has_own_group(r)) return true;
     struct sqs_settings changes =
         sqs_admin_reset_group(r, &(struct sqs_redrive){ .max_receives = 0 });

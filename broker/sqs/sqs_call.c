@@ -331,7 +331,7 @@ static bool complete(struct run run)
     r->calls = NULL;
     if (!run_step(&run)) return false;
     uint64_t deadline_ms = exchange_now_ms(r->exchange) + TIMEOUT_MS;
-    while (read_results(r) && exchange_now_ms(r->exchange) < deadline_ms)
+    while (read_results(r) && run.needs_queue && exchange_now_ms(r->exchange) < deadline_ms)
         if (!sqs_request_sleep(r, RETRY_PAUSE_MS) || !run_step(&run)) return false;
     return true;
 }

@@ -25,7 +25,7 @@ typedef bool sqs_plan(struct sqs_request *r, void *arg);
 
 /* Needs the queue to exist, and to be the same as in earlier runs. `plan` may be NULL. */
 bool sqs_call_run(struct sqs_request *r, sqs_plan *plan, void *arg);
-/* The same without a look at the queue. */
+/* The same without a look at the queue. It repeats no call. */
 bool sqs_call_run_unchecked(struct sqs_request *r, sqs_plan *plan, void *arg);
 
 /* Whether the call has succeeded. Otherwise it sets the error. */

@@ -36,7 +36,7 @@ struct creation {
     struct sqs_attributes wanted;
     enum step step; /* the latest */
     uint64_t step_ms, deadline_ms;
-    bool has_changed; /* this request has taken a step */
+    bool is_creator; /* this request has created the topic */
 };
 
 static const struct sqs_redrive no_redrive;
@@ -159,9 +159,10 @@ static void publish(struct sqs_request *r)
     sqs_call_alter_topic(r, &s);
 }
 
-static bool finish(struct sqs_request *r, const struct creation *x)
+static bool compare_attributes(struct sqs_request *r, const struct creation *x)
 {
-    if (json_object_size(json_object_get(r->in, "Attributes")) > 0 &&
+    /* The result reveals settings, unless they are this request's own. */
+    if (!x->is_creator && json_object_size(json_object_get(r->in, "Attributes")) > 0 &&
         !sqs_request_authorize(r, ACL_OP_DESCRIBE_CONFIGS, ACL_RESOURCE_TOPIC, r->name))
         return false;
     const char *difference = sqs_attributes_difference(&x->wanted, &r->queue.attributes);
@@ -170,8 +171,6 @@ static bool finish(struct sqs_request *r, const struct creation *x)
             &r->error, SQS_QUEUE_EXISTS,
             "A queue already exists with the same name and a different value for attribute %s",
             difference);
-    /* The first call creates the group, which can need the controllers. */
-    if (x->has_changed) sqs_call_queue(r, (struct queue_request){ .action = QUEUE_ACTION_COUNT });
     return true;
 }
 
@@ -196,7 +195,7 @@ static bool plan_step(struct sqs_request *r, void *arg)
     case STEP_CREATE_STAGING: return create_staging(r);
     case STEP_RESET_GROUP: reset_group(r, x); break;
     case STEP_PUBLISH: publish(r); break;
-    case STEP_DONE: return finish(r, x);
+    case STEP_DONE: return compare_attributes(r, x);
     case STEP_NONE:
     case STEP_AWAIT_OTHER_POLICY: break;
     }
@@ -224,6 +223,21 @@ static bool fail_timeout(struct sqs_request *r, enum step step, const struct sqs
                     "The queue is not complete yet. Repeat the request to resume.");
 }
 
+static bool plan_count(struct sqs_request *r, void *arg)
+{
+    sqs_call_queue(r, (struct queue_request){ .action = QUEUE_ACTION_COUNT });
+    return true;
+}
+
+/* The first call creates the group, which can need the controllers. If another client has already
+ * deleted the queue, its creation has succeeded all the same. */
+static bool open_group(struct sqs_request *r)
+{
+    if (sqs_call_run(r, plan_count, NULL)) return sqs_call_check_all(r);
+    if (r->error.code == SQS_NO_QUEUE) r->error.code = SQS_OK;
+    return r->error.code == SQS_OK;
+}
+
 bool sqs_create_queue(struct sqs_request *r)
 {
     struct creation x = { .step = STEP_NONE };
@@ -241,7 +255,7 @@ bool sqs_create_queue(struct sqs_request *r)
         if (x.step == STEP_DONE) break;
         if (r->calls != NULL) {
             latest = r->calls;
-            x.has_changed = true;
+            if (x.step == STEP_CREATE_TOPIC) x.is_creator = latest->error == KAFKA_NONE;
             if (!is_overtaken(latest, x.step) && !sqs_call_check_all(r)) return false;
         } else if (!sqs_request_sleep(r, POLL_MS)) {
             return false;
@@ -249,5 +263,5 @@ bool sqs_create_queue(struct sqs_request *r)
         if (exchange_now_ms(r->exchange) >= x.deadline_ms) return fail_timeout(r, x.step, latest);
     }
     sqs_request_print_url(r);
-    return sqs_call_check_all(r);
+    return latest == NULL || open_group(r);
 }

@@ -1,0 +1,103 @@
+"""The permissions in docs/reference/sqs.md: together they suffice, and each is needed."""
+
+import itertools
+
+import pytest
+from cluster import eventually
+from confluent_kafka import KafkaError, Producer
+from servers.secure_cluster import SecureCluster
+from servers.sqs_clients import attributes, counts, error_of, receive, redrive_policy, sqs_client
+from servers.sqs_cluster import SqsCluster
+
+PASSWORD = "a long password"
+NUMBERS = itertools.count()
+COUNTS = ["ApproximateNumberOfMessages", "ApproximateNumberOfMessagesDelayed"]
+CASES = {
+    "send": ("send_message", {"MessageBody": "job", "DelaySeconds": 900}, "write:{}"),
+    "receive": ("receive_message", {}, "read:{} read:{}.sqs"),
+    "count": ("get_queue_attributes", {"AttributeNames": COUNTS}, "describe:{} describe:{}.sqs"),
+    "describe": ("get_queue_attributes", {"AttributeNames": ["DelaySeconds", "RedrivePolicy"]},
+                 "describe:{} describe-configs:{} describe-configs:{}.sqs"),
+    "redrive": ("set_queue_attributes", {"Attributes": {"DelaySeconds": "1", **redrive_policy("dead", 9)}},
+                "read:{} alter-configs:{} alter-configs:{}.sqs write:dead"),
+    "purge": ("purge_queue", {}, "read:{} read:{}.sqs delete:{}.sqs-delayed"),
+    "delete": ("delete_queue", {}, "delete:{} delete:{}.sqs-delayed alter-configs:{}.sqs"),
+}
+
+
+class SecureSqsCluster(SqsCluster, SecureCluster):
+    def user(self, *grants, name=None):
+        """A client of a new user with these OPERATION:RESOURCE pairs. Once its key works, so do its ACLs."""
+        name = name or f"user{next(NUMBERS)}"
+        self.flotilla("user", "create", name, stdin=f"{PASSWORD}\n")
+        for operation, resource, *options in (grant.split(":") for grant in grants):
+            kind = "--group" if resource.endswith(".sqs") else "--topic"
+            self.flotilla("acl", "add", name, "--operation", operation, kind, resource, *options)
+        key = self.ask("user", "key", "create", name)
+        sqs = sqs_client(self.endpoint(), key["access_key_id"], key["secret_access_key"])
+        eventually("the key works", lambda: not error_of(sqs.list_queues))
+        return sqs
+
+
+@pytest.fixture(scope="module")
+def cluster(tmp_path_factory):
+    with SecureSqsCluster(tmp_path_factory.mktemp("sqs") / "cluster") as started:
+        yield started
+
+
+@pytest.fixture(scope="module")
+def owner(cluster):
+    sqs = cluster.user("all:*:--group:*")
+    sqs.create_queue(QueueName="dead")
+    return sqs
+
+
+def assert_each_is_needed(cluster, grants, method, **parameters):
+    for fewer in itertools.combinations(grants, len(grants) - 1):
+        assert error_of(getattr(cluster.user(*fewer), method), **parameters).startswith("AccessDenied"), fewer
+
+
+@pytest.mark.parametrize("name", CASES)
+def test_a_denied_operation_changes_nothing(cluster, owner, name):
+    method, parameters, pattern = CASES[name]
+    grants = pattern.replace("{}", name).split()
+    owner.create_queue(QueueName=name, Attributes=redrive_policy("dead", 3))
+    for delay in (0, 900):
+        owner.send_message(QueueUrl=name, MessageBody="job", DelaySeconds=delay)
+    before = attributes(owner, name)
+    assert_each_is_needed(cluster, grants, method, QueueUrl=name, **parameters)
+    assert attributes(owner, name) == before
+    getattr(cluster.user(*grants), method)(QueueUrl=name, **parameters)
+
+
+def test_a_denied_creation_leaves_no_topic(cluster):
+    grants = ["create:fresh", "read:fresh", "write:fresh", "alter-configs:fresh", "create:fresh.sqs-delayed",
+              "read:fresh.sqs-delayed", "read:fresh.sqs"]
+    assert_each_is_needed(cluster, grants, "create_queue", QueueName="fresh")
+    assert "fresh" not in cluster.flotilla("topic", "list")
+    sqs = cluster.user(*grants, name="creator")
+    url = sqs.create_queue(QueueName="fresh", Attributes={"DelaySeconds": "1"})["QueueUrl"]
+    sqs.send_message(QueueUrl=url, MessageBody="job")
+    assert receive(sqs, url)[0]["Attributes"]["SenderId"] == "creator"
+
+
+def test_a_user_learns_nothing_of_other_queues(cluster, owner):
+    url = owner.create_queue(QueueName="mine")["QueueUrl"]
+    sqs = cluster.user("write:mine")
+    assert sqs.list_queues()["QueueUrls"] == [url]
+    assert sqs.create_queue(QueueName="mine")["QueueUrl"] == url
+    assert error_of(sqs.get_queue_url, QueueName="dead") == error_of(sqs.get_queue_url, QueueName="absent") != ""
+
+
+def test_write_on_a_queue_permits_delays_but_no_cancellation(cluster, owner):
+    owner.create_queue(QueueName="timers")
+    cluster.user("write:timers", "describe:timers.sqs-delayed", name="sender")
+    producer, errors = Producer(cluster.rdkafka(**cluster.sasl("sender", PASSWORD))), []
+    for headers in ({"flotilla-delay-ms": "900000"}, {"flotilla-cancel": "0-0"}):
+        producer.produce("timers.sqs-delayed", "job", headers=headers,
+                         on_delivery=lambda error, _: errors.append(error and error.code()))
+        assert producer.flush(120) == 0
+    assert errors == [None, KafkaError.TOPIC_AUTHORIZATION_FAILED]
+    denied = cluster.user("write:timers", "write:timers.sqs-delayed:--deny")
+    assert "AccessDenied" in error_of(denied.send_message, QueueUrl="timers", MessageBody="job", DelaySeconds=900)
+    assert counts(owner, "timers") == (0, 0, 1)

@@ -1,0 +1,177 @@
+/* CreateQueue and DeleteQueue while their brokers crash and other requests overtake them. */
+#include "tests/lib/c/test.h"
+#include "tests/sim/cluster/sim_http.h"
+#include "tests/sim/cluster/two_clusters.h"
+
+enum { BROKERS = 3, ROUNDS = 8, PATIENCE_MS = 60000, SETTLE_MS = 3000 };
+
+/* Single quotes stand for double ones. */
+#define JOBS "'QueueUrl':'jobs'"
+#define PLAIN "{'QueueName':'jobs'}"
+#define WITH_POLICY                                                                                \
+    "{'QueueName':'jobs','Attributes':{'VisibilityTimeout':'7','RedrivePolicy':"                   \
+    "'{\\'deadLetterTargetArn\\':\\'arn:aws:sqs:r:0:dead\\',\\'maxReceiveCount\\':3}'}}"
+
+static struct served_cluster cluster;
+static char response[4096];
+
+static void replace_all(char *text, char from, char to)
+{
+    while ((text = strchr(text, from)) != NULL) *text = to;
+}
+
+static uint64_t draw(uint64_t below)
+{
+    return sim_random(flotilla_sim(cluster.f), below);
+}
+
+static struct sim_http *start(int broker, const char *operation, const char *parameters)
+{
+    char body[512];
+    slice_to_text(slice_of_text(parameters), body, sizeof body);
+    replace_all(body, '\'', '"');
+    return sim_http_start(cluster.f, &(struct sim_http_request){ .broker = broker,
+                                                                 .sqs_operation = operation,
+                                                                 .body = slice_of_text(body) });
+}
+
+static int finish(struct sim_http *take_request)
+{
+    int status = sim_http_wait(take_request);
+    const struct exchange_response *r = sim_http_response(take_request);
+    slice_to_text(slice_of(r->body, r->body_bytes), response, sizeof response);
+    replace_all(response, '"', '\'');
+    sim_http_free(take_request);
+    return status;
+}
+
+/* Retries as an SDK does. */
+static int call(const char *operation, const char *parameters)
+{
+    int status = 503;
+    for (int attempt = 0; attempt < 5 && status == 503; attempt++) {
+        flotilla_run(cluster.f, 1000 * (uint64_t)attempt);
+        status = finish(start(1 + (int)draw(BROKERS), operation, parameters));
+    }
+    return status;
+}
+
+static void succeed(const char *operation, const char *parameters)
+{
+    if (call(operation, parameters) != 200) fail_msg("%s: %s", operation, response);
+}
+
+static bool says(const char *words)
+{
+    return strstr(response, words) != NULL;
+}
+
+static void begin(uint64_t seed)
+{
+    cluster = served_cluster_start(flotilla_new(
+        seed, &(struct flotilla_opts){ .controllers = 1,
+                                       .brokers = BROKERS,
+                                       .broker_sets = { "offsets.topic.num.partitions=1" } }));
+    succeed("CreateQueue", "{'QueueName':'dead'}");
+    flotilla_run(cluster.f, SETTLE_MS);
+}
+
+static void run_until_step(struct sim_http *request, uint64_t step)
+{
+    while (sim_http_poll(request) == 0 && sim_http_runs(request) < step) flotilla_run(cluster.f, 1);
+    flotilla_run(cluster.f, draw(10));
+}
+
+static void crash_during(const char *operation, const char *parameters, uint64_t step)
+{
+    int broker = 1 + (int)draw(BROKERS), victim = draw(3) == 0 ? CONTROLLER(1) : BROKER(broker);
+    struct sim_http *request = start(broker, operation, parameters);
+    run_until_step(request, step);
+    flotilla_kill(cluster.f, victim, SIM_POWER_LOSS);
+    flotilla_start(cluster.f, victim);
+    finish(request);
+    flotilla_settle(cluster.f, PATIENCE_MS);
+    flotilla_run(cluster.f, SETTLE_MS);
+}
+
+/* Invariant: a visible queue has all its parts, the attributes of one request, and no older message.
+ * Returns whether that request was WITH_POLICY, and leaves two messages behind. */
+static bool check_new_queue(void)
+{
+    succeed("GetQueueAttributes", "{" JOBS ",'AttributeNames':['All']}");
+    bool has_policy = says("RedrivePolicy");
+    if (has_policy != says("'VisibilityTimeout':'7'") || !says("OfMessages':'0'") ||
+        !says("Delayed':'0'"))
+        fail_msg("the new queue has %s", response);
+    succeed("SendMessage", "{" JOBS ",'MessageBody':'old'}");
+    succeed("SendMessage", "{" JOBS ",'MessageBody':'old','DelaySeconds':900}");
+    return has_policy;
+}
+
+static void crash_at_each_step(void *arg, uint64_t seed)
+{
+    begin(seed);
+    for (uint64_t round = 1; round <= ROUNDS; round++) {
+        bool has_policy = draw(2) == 0;
+        crash_during("CreateQueue", has_policy ? WITH_POLICY : PLAIN, round);
+        if (call("GetQueueUrl", PLAIN) != 200)
+            succeed("CreateQueue", has_policy ? WITH_POLICY : PLAIN);
+        assert_int_equal(check_new_queue(), has_policy);
+        crash_during("DeleteQueue", "{" JOBS "}", 1 + draw(3));
+        if (call("GetQueueUrl", PLAIN) == 200) succeed("DeleteQueue", "{" JOBS "}");
+    }
+    served_cluster_free(&cluster);
+}
+
+TEST(a_creation_or_deletion_that_a_crash_interrupts_is_resumed)
+{
+    sim_for_seeds(1, 3, crash_at_each_step, NULL);
+}
+
+static void overtake_at_each_step(void *arg, uint64_t seed)
+{
+    begin(seed);
+    for (uint64_t round = 0; round < ROUNDS; round++) {
+        struct sim_http *deployment = start(1, "CreateQueue", WITH_POLICY);
+        if (round > 0) run_until_step(deployment, round);
+        struct sim_http *workers[] = { start(2, "CreateQueue", PLAIN),
+                                       start(3, "CreateQueue", PLAIN) };
+        for (size_t i = 0; i < 2; i++)
+            if (finish(workers[i]) != 200) fail_msg("%s", response);
+        bool has_won = finish(deployment) == 200;
+        assert_true(has_won || says("QueueNameExists"));
+        assert_int_equal(check_new_queue(), has_won);
+        succeed("DeleteQueue", "{" JOBS "}");
+    }
+    served_cluster_free(&cluster);
+}
+
+TEST(workers_that_join_a_creation_do_not_remove_its_redrive_policy)
+{
+    sim_for_seeds(1, 3, overtake_at_each_step, NULL);
+}
+
+TEST(a_queue_whose_topic_was_deleted_alone_leaves_nothing_to_its_successor)
+{
+    begin(1);
+    succeed("CreateQueue", WITH_POLICY);
+    assert_true(check_new_queue());
+    assert_int_equal(kafka_delete_topic(cluster.client, "jobs", PATIENCE_MS, response), 0);
+    succeed("CreateQueue", PLAIN);
+    assert_false(check_new_queue());
+    served_cluster_free(&cluster);
+}
+
+TEST(a_long_poll_of_a_deleted_queue_gets_no_message_of_its_successor)
+{
+    begin(1);
+    succeed("CreateQueue", PLAIN);
+    struct sim_http *poll = start(2, "ReceiveMessage", "{" JOBS ",'WaitTimeSeconds':20}");
+    flotilla_run(cluster.f, 1000);
+    succeed("DeleteQueue", "{" JOBS "}");
+    succeed("CreateQueue", PLAIN);
+    check_new_queue();
+    assert_int_equal(finish(poll), 400);
+    assert_true(says("QueueDoesNotExist"));
+    served_cluster_free(&cluster);
+}
