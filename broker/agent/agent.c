@@ -13,6 +13,7 @@
 #include "broker/metadata/transfer_rate.h"
 #include "common/base/assert.h"
 #include "common/base/host_port.h"
+#include "common/config/staging_topic.h"
 #include "common/node/directory_check.h"
 #include "common/raft/throttle.h"
 #include "common/security/access.h"
@@ -232,7 +233,14 @@ static void use_view(struct agent *a)
     link_to_brokers(a);
 }
 
-/* The same for an image that changed some topics and nothing else. */
+/* A staging topic inherits its target's tiering, so it can change without being in the image. */
+static void refresh_staging_topic(void *catalog, const struct cluster_topic *t)
+{
+    if (is_staging_topic(t->topic_id) && !t->is_deleting)
+        catalog_name_topic(catalog, t->topic_id, t->name, &t->config);
+}
+
+/* Like use_view, for an image that changed some topics and nothing else. */
 static void use_changed_topics(struct agent *a, const struct cluster_image *applied)
 {
     struct catalog *catalog = a->opts.catalog;
@@ -247,6 +255,7 @@ static void use_changed_topics(struct agent *a, const struct cluster_image *appl
         name_topic(catalog, cluster_topic_by_id(a->opts.cluster, topic_id));
         catalog_each_of_topic(catalog, topic_id, name_members, a);
     }
+    cluster_each_known_topic(a->opts.cluster, refresh_staging_topic, catalog);
 }
 
 static uint64_t transfer_rate(void *arg, uint64_t raft_group, enum throttle_side side)
