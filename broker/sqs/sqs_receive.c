@@ -146,7 +146,7 @@ static bool read_lease(struct receive *x, const struct sqs_call *call)
     return response->messages.n > 0;
 }
 
-bool sqs_receive_message(struct sqs_request *r)
+static bool poll_queue(struct sqs_request *r)
 {
     struct receive x;
     if (!parse(r, &x) || !sqs_call_run(r, plan_first_lease, &x)) return false;
@@ -159,4 +159,12 @@ bool sqs_receive_message(struct sqs_request *r)
         if (!sqs_call_run(r, plan_lease, &x)) return false;
     }
     return sqs_leased_print(r, r->calls, &x.wanted);
+}
+
+bool sqs_receive_message(struct sqs_request *r)
+{
+    /* A planned restart is no failure, and some workers stop polling after one error. */
+    if (!poll_queue(r) && r->error.code == SQS_UNAVAILABLE && exchange_is_draining(r->exchange))
+        r->error.code = SQS_OK;
+    return r->error.code == SQS_OK;
 }
