@@ -5,8 +5,8 @@
  *    goes away hides no message.
  * 3. Lease in a partition that reports work. If another client was faster, go back to step 2.
  *
- * A partition that fails is left out for the rest of the request. The request fails only if it finds
- * no message elsewhere, because an empty response would claim that the queue is empty. */
+ * A partition that fails is left out for the rest of the request. The request then fails only if it
+ * finds no message elsewhere. */
 #include "broker/sqs/sqs_leased.h"
 
 enum {

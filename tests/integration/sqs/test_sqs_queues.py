@@ -5,6 +5,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 from cluster import eventually
+from servers.http_api import create_topic
 from servers.sqs_clients import attributes, bodies, counts, error_of, receive, redrive_policy
 from servers.sqs_cluster import SqsCluster
 
@@ -63,16 +64,15 @@ def test_queues_are_listed_by_prefix_in_pages(sqs):
 
 def test_ordinary_topics_are_neither_taken_nor_deleted(cluster, sqs):
     for name in ("plain", "taken.sqs-delayed"):
-        cluster.flotilla("topic", "create", name, "--wait")
+        create_topic(cluster, name)
     assert "is not a queue" in error_of(sqs.create_queue, QueueName="plain")
     assert "another topic has it" in error_of(sqs.create_queue, QueueName="taken")
     assert "does not exist" in error_of(sqs.create_queue, QueueName="other", Attributes=redrive_policy("plain", 1))
-    for name in ("plain", "dead.sqs-delayed", "__consumer_offsets"):
+    for name in ("plain", "taken", "dead.sqs-delayed", "__consumer_offsets"):
         for operation in (sqs.delete_queue, sqs.purge_queue, sqs.receive_message):
             assert NO_QUEUE in error_of(operation, QueueUrl=name)
-    error_of(sqs.delete_queue, QueueUrl="taken")
     assert "QueueUrls" not in sqs.list_queues(QueueNamePrefix="plain")
-    assert topics(cluster, ("plain", "taken.", "other")) == ["plain", "taken.sqs-delayed"]
+    assert topics(cluster, ("plain", "taken", "other")) == ["plain", "taken.sqs-delayed"]
 
 
 @pytest.mark.parametrize("way", ["sqs", "cli"])
@@ -98,8 +98,8 @@ def test_a_recreated_queue_has_nothing_of_the_old_one(cluster, sqs, way):
 
 def test_an_interrupted_creation_is_invisible_and_can_be_resumed_or_deleted(cluster, sqs):
     for name in ("half-1", "half-2"):
-        cluster.flotilla("topic", "create", name, "--wait", "--config", "flotilla.queue.sqs.creating=1",
-                         "--config", "flotilla.queue.sqs.visibility.ms=9000")
+        create_topic(cluster, name, "--config", "flotilla.queue.sqs.creating=1",
+                     "--config", "flotilla.queue.sqs.visibility.ms=9000")
         assert NO_QUEUE in error_of(sqs.send_message, QueueUrl=name, MessageBody="job")
     sqs.create_queue(QueueName="half-1")
     assert attributes(sqs, "half-1")["VisibilityTimeout"] == "9"

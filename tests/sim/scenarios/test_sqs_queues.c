@@ -1,4 +1,4 @@
-/* CreateQueue and DeleteQueue while their brokers crash and other requests overtake them. */
+/* The life of SQS queues: creation and deletion under crashes and races, expiry, and outages. */
 #include "tests/lib/c/test.h"
 #include "tests/sim/cluster/sim_http.h"
 #include "tests/sim/cluster/two_clusters.h"
@@ -173,5 +173,53 @@ TEST(a_long_poll_of_a_deleted_queue_gets_no_message_of_its_successor)
     check_new_queue();
     assert_int_equal(finish(poll), 400);
     assert_true(says("QueueDoesNotExist"));
+    served_cluster_free(&cluster);
+}
+
+TEST(messages_expire_only_with_a_retention_period_whatever_the_clusters_default)
+{
+    begin(1);
+    assert_int_equal(sysadmin_set(cluster.admin, SYSADMIN_BROKER, "", "log.retention.ms", "1000"),
+                     0);
+    succeed("CreateQueue", "{'QueueName':'jobs','Attributes':{'MessageRetentionPeriod':'400'}}");
+    succeed("SendMessage", "{" JOBS ",'MessageBody':'job'}");
+    succeed("SendMessage", "{'QueueUrl':'dead','MessageBody':'kept'}");
+    flotilla_run(cluster.f, 390000);
+    succeed("ReceiveMessage", "{" JOBS "}");
+    assert_true(says("'Body':'job'"));
+    flotilla_run(cluster.f, 600000);
+    succeed("ReceiveMessage", "{" JOBS "}");
+    assert_string_equal(response, "{}");
+    succeed("ReceiveMessage", "{'QueueUrl':'dead'}");
+    assert_true(says("'Body':'kept'"));
+    served_cluster_free(&cluster);
+}
+
+TEST(changes_to_queues_get_a_retriable_error_without_controllers)
+{
+    begin(1);
+    flotilla_kill(cluster.f, CONTROLLER(1), SIM_POWER_LOSS);
+    assert_int_equal(finish(start(1, "CreateQueue", PLAIN)), 503);
+    assert_int_equal(finish(start(1, "DeleteQueue", "{'QueueUrl':'dead'}")), 503);
+    succeed("SendMessage", "{'QueueUrl':'dead','MessageBody':'job'}");
+    served_cluster_free(&cluster);
+}
+
+TEST(a_partition_without_a_leader_does_not_stop_the_others)
+{
+    begin(1);
+    assert_int_equal(kafka_create_topic(cluster.client, "jobs", BROKERS, 1, PATIENCE_MS, response),
+                     0);
+    assert_int_equal(sysadmin_set(cluster.admin, SYSADMIN_TOPIC, "jobs", TOPIC_QUEUE_GROUP, "g"),
+                     0);
+    succeed("ReceiveMessage", "{" JOBS ",'WaitTimeSeconds':3}");
+    flotilla_kill(cluster.f, BROKER(3), SIM_POWER_LOSS);
+    flotilla_run(cluster.f, PATIENCE_MS);
+    for (int i = 0; i < 20; i++) {
+        assert_int_equal(finish(start(1, "SendMessage", "{" JOBS ",'MessageBody':'job'}")), 200);
+        assert_int_equal(finish(start(2, "ReceiveMessage", "{" JOBS ",'VisibilityTimeout':9999}")),
+                         200);
+        assert_true(says("'Body':'job'"));
+    }
     served_cluster_free(&cluster);
 }
