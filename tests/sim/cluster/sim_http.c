@@ -1,5 +1,6 @@
 #include "tests/sim/cluster/sim_http.h"
 
+#include <openssl/evp.h>
 #include <stdlib.h>
 #include <strings.h>
 #include <ucontext.h>
@@ -36,7 +37,7 @@ struct sim_http {
     const char *headers;
     enum { HTTP_UNSENT, HTTP_IN_FLIGHT, HTTP_ENDED } state;
     struct exchange *in_run; /* NULL between runs */
-    bool is_advancing, is_waiting, is_disconnected;
+    bool has_user, is_advancing, is_waiting, is_disconnected;
     unsigned runs;
     struct env_deferred resume;
     struct fiber own, loop;
@@ -140,6 +141,14 @@ static void begin(void *arg)
     getcontext(&h->own.context);
     h->own.context.uc_stack = (stack_t){ .ss_sp = (void *)h->own.stack, .ss_size = STACK_BYTES };
     makecontext(&h->own.context, (void (*)(void))serve, 1, h);
+    struct config_broker *config = (struct config_broker *)flotilla_broker(h->f, h->broker)->config;
+    unsigned methods = config->http_api.authentication;
+    if (h->has_user) config->http_api.authentication |= CONFIG_AUTH_PLAIN;
+    switch_fiber(&h->loop, &h->own);
+    config->http_api.authentication = methods;
+    if (h->in_run == NULL) return;
+    h->is_advancing = true;
+    exchange_begin_run(h->in_run);
     advance(h);
 }
 
@@ -148,6 +157,15 @@ static void begin(void *arg)
 static const char *text_or(struct sim_http *h, const char *text, const char *otherwise)
 {
     return text != NULL ? arena_text(&h->arena, slice_of_text(text)) : otherwise;
+}
+
+static void add_login(struct sim_http *h, const char *user, const char *password)
+{
+    struct slice plain = slice_of_text(arena_printf(&h->arena, "%s:%s", user, password));
+    char *encoded = arena_alloc(&h->arena, 2 * plain.n + 4);
+    EVP_EncodeBlock((uint8_t *)encoded, plain.at, (int)plain.n);
+    h->headers = arena_printf(&h->arena, "%sAuthorization: Basic %s\n", h->headers, encoded);
+    h->has_user = true;
 }
 
 struct sim_http *sim_http_start(struct flotilla *f, const struct sim_http_request *q)
@@ -167,6 +185,7 @@ struct sim_http *sim_http_start(struct flotilla *f, const struct sim_http_reques
             arena_printf(&h->arena,
                          "%sX-Amz-Target: AmazonSQS.%s\nContent-Type: application/x-amz-json-1.0\n",
                          h->headers, q->sqs_operation);
+    if (q->user != NULL) add_login(h, q->user, q->password);
     const char *ip = text_or(h, q->ip, "10.1.0.1");
     h->request = (struct exchange_request){
         .method = text_or(h, q->method, slice_is_null(q->body) ? "GET" : "POST"),

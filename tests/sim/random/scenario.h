@@ -89,7 +89,8 @@ struct verb {
     X(mirroring, mirroring_run, 29)                                                                \
     X(tiering, tiering_workload, 31)                                                               \
     X(schemas, registry_workload, 37)                                                              \
-    X(streams, streams_workload, 41)
+    X(streams, streams_workload, 41)                                                               \
+    X(http, http_workload, 43)
 
 enum { SCENARIO_COMBINED_EVERY = 17 };
 

@@ -1,0 +1,188 @@
+"""The REST routes, beside Kafka's clients."""
+
+import base64
+import json
+import subprocess
+from contextlib import closing
+
+import pytest
+from cluster import TestCluster, eventually
+from confluent_kafka import Consumer, Producer, TopicPartition
+from servers.http_api import BINARY, Response, create_topic, http_api_of, records_path, with_http_api
+
+
+@pytest.fixture(scope="module")
+def cluster(tmp_path_factory):
+    settings = ["brokers:http_api.hosts=api.example.test", "brokers:transaction.state.log.num.partitions=1"]
+    with with_http_api(TestCluster(tmp_path_factory.mktemp("rest") / "cluster", 1, 3, settings)) as running:
+        create_topic(running, "empty")
+        yield running
+
+
+@pytest.fixture
+def api(cluster):
+    return http_api_of(cluster)
+
+
+def produce(cluster, topic, records, **settings):
+    producer = Producer({"bootstrap.servers": cluster.bootstrap, "linger.ms": 100, **settings})
+    for record in records:
+        producer.produce(topic, **record)
+    assert producer.flush(60) == 0
+
+
+def test_every_broker_writes_and_reads_and_a_kafka_consumer_sees_the_same_bytes(cluster):
+    create_topic(cluster, "orders")
+    body = b'{"records": [{"key": "k", "value": {"n": [0.1, 123456789012345678901], "t": "a, \\"}"},'\
+           b' "headers": {"h": "v"}}]}'
+    value = '{"n":[0.1,123456789012345678901],"t":"a, \\"}"}'
+    for n in range(3):
+        api = http_api_of(cluster, n + 1)
+        assert api.request("POST", "/topics/orders", body).ok() == {"offsets": [{"partition": 0, "offset": n}]}
+        assert api.read("orders").text.count(value) == n + 1
+    with closing(Consumer({"bootstrap.servers": cluster.bootstrap, "group.id": "g",
+                           "enable.auto.commit": False})) as consumer:
+        consumer.assign([TopicPartition("orders", 0, 0)])
+        message = consumer.poll(60)
+    assert (message.key(), message.value(), message.headers()) == (b'"k"', value.encode(), [("h", b"v")])
+    assert api.read("orders").ok()[0] == {
+        "topic": "orders", "partition": 0, "offset": 0, "timestamp": message.timestamp()[1], "key": "k",
+        "value": json.loads(value), "headers": [{"key": "h", "value": "v"}]}
+
+
+def test_curl_needs_no_options(cluster, api):
+    create_topic(cluster, "plain")
+    curl = ["curl", "-fsS", "--noproxy", "*"]
+    subprocess.run([*curl, f"{api.url}/topics/plain", "-d", '{"records":[{"value":1}]}'], check=True)
+    assert json.loads(subprocess.check_output([*curl, api.url + records_path("plain")]))[0]["value"] == 1
+
+
+@pytest.mark.parametrize("count", [20, 2000])
+def test_a_key_goes_where_javas_partitioner_sends_it(cluster, api, count):
+    topic, keys = f"keyed-{count}", [f"key-{n}" for n in range(count)]
+    create_topic(cluster, topic, partitions=3)
+    offsets = api.write(topic, *({"key": key, "key_encoding": "text", "value": 1} for key in keys)).ok()["offsets"]
+    produce(cluster, topic, [{"key": key, "value": "2"} for key in keys], partitioner="murmur2")
+    logs = [[record["key"] for record in api.read(topic, partition).ok()] for partition in range(3)]
+    assert [logs[at["partition"]][at["offset"]] for at in offsets] == keys
+    assert all(log and log[:len(log) // 2] == log[len(log) // 2:] for log in logs)
+
+
+def test_any_bytes_can_be_read_in_both_formats_and_written_back(cluster, api):
+    create_topic(cluster, "odd")
+    values = [b"\xff\x00", b"plain", b"", b"null", b"1\x00", None, b"[1]"]
+    produce(cluster, "odd", [{"value": value, "key": value, "headers": [("h", value)] * 2} for value in values])
+    read = api.read("odd").ok()
+    assert [record.get("value_encoding") for record in read] == ["base64", *["text"] * 4, None, None]
+    binary = api.with_header("Accept", BINARY).with_header("Content-Type", BINARY)
+    for writer, records in ((api, read), (binary, binary.read("odd").ok())):
+        writer.write("odd", *({name: record[name] for name in record.keys() - {"topic", "offset", "timestamp"}}
+                              for record in records)).ok()
+    encoded = [None if value is None else base64.b64encode(value).decode() for value in values]
+    assert [(r["key"], r["value"], r["headers"]) for r in binary.read("odd").ok()] == [
+        (value, value, [{"key": "h", "value": value}] * 2) for value in encoded * 3]
+
+
+def test_compressed_batches_are_read_from_any_offset_within_max_bytes(cluster, api):
+    create_topic(cluster, "packed")
+    values = [f"{n} {'x' * 1000}" for n in range(40)]
+    for n, codec in enumerate(("gzip", "snappy", "lz4", "zstd")):
+        produce(cluster, "packed", [{"value": v} for v in values[10 * n:10 * n + 10]], **{"compression.type": codec})
+    assert api.values("packed", offset=3) == values[3:]
+    short = api.read("packed", offset=3, max_bytes=1)
+    assert (len(short.ok()), short.headers["Flotilla-Next-Offset"], short.headers["Flotilla-End-Offset"]) == (
+        1, "4", "40")
+
+
+def test_a_batch_that_decompresses_beyond_the_limit_can_be_skipped(cluster, api):
+    create_topic(cluster, "huge")
+    for size in (2 << 20, 17 << 20, 1):
+        produce(cluster, "huge", [{"value": "x" * size}], **{"compression.type": "zstd", "message.max.bytes": 20 << 20})
+    assert [len(value) for value in api.values("huge", max_bytes=4 << 20)] == [2 << 20]
+    refused = api.read("huge", offset=1)
+    assert refused.code == 42202 and "offset=2" in refused.text
+    assert api.values("huge", offset=2) == ["x"]
+
+
+def test_aborted_and_open_transactions_are_not_read(cluster, api):
+    create_topic(cluster, "txn")
+    producer = Producer({"bootstrap.servers": cluster.bootstrap, "transactional.id": "t"})
+    producer.init_transactions(60)
+    for value, end in (("aborted", producer.abort_transaction), ("committed", producer.commit_transaction),
+                       ("open", producer.flush)):
+        producer.begin_transaction()
+        producer.produce("txn", value)
+        producer.flush(60)
+        end(60)
+    assert api.values("txn") == api.values("txn", max_bytes=1) == ["committed"]
+    rest = api.read("txn", offset=3)
+    assert (rest.ok(), rest.headers["Flotilla-Next-Offset"]) == ([], "4")
+
+
+def test_a_read_without_an_offset_begins_at_the_log_start(cluster, api):
+    create_topic(cluster, "trimmed")
+    api.write("trimmed", *({"value": n} for n in range(4))).ok()
+    cluster.flotilla("topic", "trim", "trimmed", "--to", 2)
+    assert api.values("trimmed") == [2, 3]
+    assert "starts at 2" in api.read("trimmed", offset=1).text
+    assert api.read("trimmed", offset=5).code == 40002
+
+
+def test_a_long_poll_gets_a_delayed_message_through_another_broker(cluster, api):
+    create_topic(cluster, "due")
+    create_topic(cluster, "later", "--config", "flotilla.deliver.to=due")
+    assert api.values("due", timeout=50) == []
+    assert api.write("later", {"value": 1, "headers": {"flotilla-delay-ms": "soon"}}).code == 42201
+    with closing(api.send("GET", records_path("due", timeout=30000))) as poll:
+        eventually("the poll waits", lambda: cluster.metrics("broker1")["http_api_waiting_polls"] == 1)
+        http_api_of(cluster, 2).write("later", {"value": 2, "headers": {"flotilla-delay-ms": "50"}}).ok()
+        assert [record["value"] for record in Response.of(poll).ok()] == [2]
+
+
+def test_a_write_that_fails_in_one_partition_is_an_error_that_names_what_was_written(cluster, api):
+    create_topic(cluster, "small", "--config", "max.message.bytes=2000", partitions=2)
+    response = api.write("small", {"partition": 1, "value": "x" * 3000}, {"partition": 0, "value": 1})
+    assert response.code == 41301
+    assert [(at["offset"], at.get("error_code")) for at in response.body["offsets"]] == [(None, 41301), (0, None)]
+
+
+@pytest.mark.parametrize(("record", "code"), [
+    ({"vaule": 1}, 42201), ({"key": 1}, 42201), (1, 42201), ({"value": 1, "partition": 1}, 40402),
+    ({"value": 1, "partition": -1}, 42201), ({"value": 1, "partition": 0.5}, 42201),
+    ({"value": "a=bc", "value_encoding": "base64"}, 42201), ({"value": "a", "value_encoding": "hex"}, 42201),
+    ({"value": 1, "headers": [{"value": "v"}]}, 42201), ({"value": 1, "headers": {"h": 1}}, 42201),
+    ({"value": 1, "headers": "h"}, 42201),
+])
+def test_one_bad_record_fails_the_request_before_anything_is_written(api, record, code):
+    assert api.write("empty", {"value": "good"}, record).code == code
+    assert api.values("empty") == []
+
+
+@pytest.mark.parametrize(("method", "target", "body", "code"), [
+    ("POST", "/topics/empty", b'{"records":[\xff', 40001), ("POST", "/topics/empty", b"", 40001),
+    ("POST", "/topics/empty", {"records": []}, 42201),
+    ("POST", "/topics/empty", {"records": [{"value": 1}] * 10001}, 42201),
+    ("POST", "/topics/missing", {"records": [{"value": 1}]}, 40401),
+    ("POST", "/topics/empty%00", {"records": [{"value": 1}]}, 40401),
+    ("GET", records_path("empty", 1 << 32), None, 40402), ("GET", records_path("empty", offset=-1), None, 40001),
+    ("GET", records_path("empty", ofset=1), None, 40001), ("DELETE", "/topics/empty", None, 40501),
+    ("POST", "/consumers/g", {}, 50101), ("GET", "/metrics", None, 40400),
+])
+def test_a_bad_request_gets_its_error_code(api, method, target, body, code):
+    assert api.request(method, target, body).code == code
+
+
+def test_other_record_formats_are_refused(api):
+    avro = "application/vnd.kafka.avro.v2+json"
+    assert api.with_header("Content-Type", avro).write("empty", {"value": 1}).code == 41501
+    assert api.with_header("Accept", avro).read("empty").code == 40601
+
+
+def test_web_pages_can_neither_write_nor_read(api):
+    assert api.with_header("Origin", "null").write("empty", {"value": 1}).code == 40301
+    assert api.with_header("Sec-Fetch-Site", "cross-site").read("empty").code == 40301
+    for host in ("page.example.test", "127.0.0.1.example.test:80"):
+        assert api.with_header("Host", host).read("empty").code == 40301
+    for host in ("localhost:1", "[::1]:1", "10.0.0.1", "broker1", "API.example.test:80"):
+        assert api.with_header("Host", host).values("empty") == []
+    assert api.with_header("Host", "balancer.example.test").request("GET", "/readyz").status == 200
