@@ -61,8 +61,19 @@ static bool check_broker(struct exchange_state *s)
     return true;
 }
 
+/* Clients do not retry a denial, and incomplete metadata may lack a new user, key or ACL. */
+static void doubt_denial(struct exchange_state *s)
+{
+    if (!cluster_is_incomplete(s->gateway->opts.cluster)) return;
+    s->is_rejected = false;
+    exchange_reject(
+        s, EXCHANGE_UNAVAILABLE,
+        "The broker does not accept the user, but its metadata is incomplete. Try again.");
+}
+
 void exchange_on_login(struct exchange_state *s)
 {
+    if (s->is_rejected && s->rejection != EXCHANGE_UNAVAILABLE) doubt_denial(s);
     s->login_state = LOGIN_DONE;
     copy_status(s);
     s->is_in_step = true;
@@ -178,7 +189,10 @@ bool exchange_may(struct exchange *x, enum acl_operation operation, enum acl_res
 {
     struct authorizer_client client = client_of(x);
     struct authorizer_action action = { operation, type, name, .is_any_resource = false };
-    return authorizer_check(service_authorizer(opts_in_step(x)->node->service), &client, &action);
+    if (authorizer_check(service_authorizer(opts_in_step(x)->node->service), &client, &action))
+        return true;
+    doubt_denial(exchange_state_of(x));
+    return false;
 }
 
 bool exchange_may_quietly(struct exchange *x, enum acl_operation operation,

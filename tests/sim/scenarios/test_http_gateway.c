@@ -179,6 +179,28 @@ TEST(a_poll_of_a_deleted_topic_gets_nothing_of_its_successor)
     end(s.f, s.k);
 }
 
+TEST(a_broker_with_incomplete_metadata_gives_no_final_denial)
+{
+    struct flotilla *f =
+        flotilla_new(1, &(struct flotilla_opts){ .controllers = 1,
+                                                 .brokers = 1,
+                                                 .broker_sets = { "authorization=enforce" } });
+    struct sim_http_request login = {
+        .broker = 1, .target = "/topics", .user = "new", .password = "secret"
+    };
+    flotilla_start_all(f);
+    flotilla_settle(f, 20000);
+    flotilla_run(f, 1000);
+    expect(start_write(f, 1), 403, "40301");
+    expect(sim_http_start(f, &login), 401, "40101");
+    sim_process_pause(flotilla_process(f, CONTROLLER(1)));
+    flotilla_kill(f, BROKER(1), SIM_KILL);
+    flotilla_start(f, BROKER(1));
+    expect(start_write(f, 1), 503, "incomplete");
+    expect(sim_http_start(f, &login), 503, "incomplete");
+    flotilla_free(f);
+}
+
 TEST(a_broker_without_metadata_or_below_feature_level_5_says_so)
 {
     struct flotilla *f = flotilla_new(1, &(struct flotilla_opts){ .controllers = 3, .brokers = 1 });
