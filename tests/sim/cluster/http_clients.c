@@ -27,7 +27,6 @@ static void start(struct http_client *c, struct sim_http_request q, json_t *take
     char *text = take_body != NULL ? json_dumps(take_body, JSON_COMPACT) : NULL;
     q.broker = 1 + dice(c, flotilla_brokers(c->workload->f));
     q.body = slice_of_text(text);
-    q.password = HTTP_PASSWORD;
     c->on_response = on_response;
     c->requested_ms = http_now_ms(c->workload);
     c->disconnect_ms = misbehaves(c, 10) ? c->requested_ms + dice(c, 300) : INT64_MAX;

@@ -1,9 +1,7 @@
-#include <openssl/evp.h>
 #include <stdio.h>
 #include <stdlib.h>
 
 #include "common/config/sqs_queue.h"
-#include "proto/gen/alter_user_scram_credentials.h"
 #include "proto/gen/create_acls.h"
 #include "tests/sim/cluster/blocking_client.h"
 #include "tests/sim/cluster/http_workload_private.h"
@@ -11,7 +9,7 @@
 
 #define JOBS_GROUP "http-jobs" SQS_GROUP_SUFFIX
 
-enum { STEP_MS = 5, FINISH_MS = 120000, STORE_METADATA_MS = 2000, SCRAM_ITERATIONS = 4096 };
+enum { STEP_MS = 5, FINISH_MS = 120000, STORE_METADATA_MS = 2000 };
 
 static struct kafka *client_on(struct flotilla *f, const char *host)
 {
@@ -34,17 +32,11 @@ static void create_queue(struct http_workload *w, enum http_queue queue, const c
     sim_http_free(h);
 }
 
-/* If either request fails, the user's first valid request fails the run. */
-static void create_user(struct http_workload *w, const char *name, enum acl_operation allowed)
+/* If this fails, the user's first valid request fails the run. */
+static void allow_on_jobs(struct http_workload *w, const char *name, enum acl_operation allowed)
 {
-    struct slice salt = slice_of_text("sixteen salt bytes");
-    uint8_t salted[32];
-    PKCS5_PBKDF2_HMAC(HTTP_PASSWORD, -1, salt.at, (int)salt.n, SCRAM_ITERATIONS, EVP_sha256(),
-                      sizeof salted, salted);
     struct arena arena;
     arena_init(&arena, MIB(1));
-    struct alter_user_scram_credentials_upsertion user = { slice_of_text(name), 1, SCRAM_ITERATIONS,
-                                                           salt, slice_of(salted, sizeof salted) };
     struct create_acls_creation acl = { .resource_type = ACL_RESOURCE_TOPIC,
                                         .resource_name = slice_of_text(http_queue_name(HTTP_JOBS)),
                                         .pattern_type = ACL_PATTERN_LITERAL,
@@ -54,10 +46,6 @@ static void create_user(struct http_workload *w, const char *name, enum acl_oper
                                         .operation = (int8_t)allowed,
                                         .permission = ACL_PERMISSION_ALLOW };
     struct blocking_call call;
-    alter_user_scram_credentials_request_encode(
-        blocking_call_begin(&call, w->admin, 1, API_ALTER_USER_SCRAM_CREDENTIALS, 0), 0,
-        &(struct alter_user_scram_credentials_request){ .upsertions = { .at = &user, .n = 1 } });
-    blocking_call_run(&call, &arena);
     create_acls_request_encode(blocking_call_begin(&call, w->admin, 1, API_CREATE_ACLS, 2), 2,
                                &(struct create_acls_request){ { .at = &acl, .n = 1 } });
     blocking_call_run(&call, &arena);
@@ -83,8 +71,8 @@ struct http_workload *http_workload_new(struct flotilla *f)
     w->f = f;
     w->sim = flotilla_sim(f);
     w->admin = client_on(f, "http-admin");
-    create_user(w, HTTP_WRITER, ACL_OP_WRITE);
-    create_user(w, HTTP_READER, ACL_OP_READ);
+    allow_on_jobs(w, HTTP_WRITER, ACL_OP_WRITE);
+    allow_on_jobs(w, HTTP_READER, ACL_OP_READ);
     create_queue(w, HTTP_DEAD, "");
     create_queue(w, HTTP_MAILS, "");
     create_queue(w, HTTP_JOBS,
@@ -100,6 +88,13 @@ struct http_workload *http_workload_new(struct flotilla *f)
     http_clients_init(w);
     step(w);
     return w;
+}
+
+/* Otherwise the checkers could pass without having seen anything. */
+static bool has_every_role_succeeded(void *arg)
+{
+    const struct http_tally *t = &((const struct http_workload *)arg)->tally;
+    return t->sent > 0 && t->deleted > 0 && t->shared > 0 && t->read > 0 && t->denied > 0;
 }
 
 /* A send that is still in flight may yet be acknowledged. */
@@ -118,6 +113,8 @@ static bool has_stopped(void *arg)
 
 struct http_tally http_workload_judge(struct http_workload *w)
 {
+    if (!flotilla_run_until(w->f, has_every_role_succeeded, w, FINISH_MS))
+        HTTP_FAIL(w, "some clients of the HTTP workload are never served");
     w->phase = HTTP_FINISHING;
     w->finishing_since_ms = http_now_ms(w);
     /* A delay ends late by as much as a clock has been set back. */

@@ -28,7 +28,7 @@ struct http_tally {
     uint64_t duplicated; /* sends that two leaders executed */
 };
 
-/* Creates the queues and users, and starts the clients. */
+/* Creates the queues and ACLs, and starts the clients. */
 struct http_workload *http_workload_new(struct flotilla *f);
 /* After the faults have ended: stops the senders, and waits until every acknowledged message is
  * finished. It needs no controller. The clients have stopped when it returns. */

@@ -15,7 +15,6 @@
 /* On the topic of HTTP_JOBS, one has only Write and the other only Read. Neither may use its group. */
 #define HTTP_WRITER "writer"
 #define HTTP_READER "reader"
-#define HTTP_PASSWORD "password"
 
 enum { HTTP_BATCH_MAX = 4, HTTP_CLIENTS = 10 };
 

@@ -1,12 +1,11 @@
 #include "tests/sim/cluster/sim_http.h"
 
-#include <openssl/evp.h>
 #include <stdlib.h>
 #include <strings.h>
 #include <ucontext.h>
 
 #include "broker/context/context.h"
-#include "broker/gateway/gateway.h"
+#include "broker/gateway/gateway_impl.h"
 #include "broker/rest/rest.h"
 #include "broker/sqs/sqs.h"
 #include "tests/sim/env/env_sim_private.h"
@@ -34,10 +33,10 @@ struct sim_http {
     struct arena arena;
     const struct exchange_protocol *protocol;
     struct exchange_request request;
-    const char *headers;
+    const char *headers, *user;
     enum { HTTP_UNSENT, HTTP_IN_FLIGHT, HTTP_ENDED } state;
     struct exchange *in_run; /* NULL between runs */
-    bool has_user, is_advancing, is_waiting, is_disconnected;
+    bool is_advancing, is_waiting, is_disconnected;
     unsigned runs;
     struct env_deferred resume;
     struct fiber own, loop;
@@ -79,6 +78,8 @@ static bool run(struct exchange_transport *t, struct exchange *x)
     struct sim_http *h = CONTAINER_OF(t, struct sim_http, transport);
     h->in_run = x;
     h->runs++;
+    if (h->user != NULL)
+        principal_init(&exchange_state_of(x)->principal, PRINCIPAL_USER, slice_of_text(h->user));
     switch_fiber(&h->own, &h->loop);
     return true;
 }
@@ -141,14 +142,6 @@ static void begin(void *arg)
     getcontext(&h->own.context);
     h->own.context.uc_stack = (stack_t){ .ss_sp = (void *)h->own.stack, .ss_size = STACK_BYTES };
     makecontext(&h->own.context, (void (*)(void))serve, 1, h);
-    struct config_broker *config = (struct config_broker *)flotilla_broker(h->f, h->broker)->config;
-    unsigned methods = config->http_api.authentication;
-    if (h->has_user) config->http_api.authentication |= CONFIG_AUTH_PLAIN;
-    switch_fiber(&h->loop, &h->own);
-    config->http_api.authentication = methods;
-    if (h->in_run == NULL) return;
-    h->is_advancing = true;
-    exchange_begin_run(h->in_run);
     advance(h);
 }
 
@@ -157,15 +150,6 @@ static void begin(void *arg)
 static const char *text_or(struct sim_http *h, const char *text, const char *otherwise)
 {
     return text != NULL ? arena_text(&h->arena, slice_of_text(text)) : otherwise;
-}
-
-static void add_login(struct sim_http *h, const char *user, const char *password)
-{
-    struct slice plain = slice_of_text(arena_printf(&h->arena, "%s:%s", user, password));
-    char *encoded = arena_alloc(&h->arena, 2 * plain.n + 4);
-    EVP_EncodeBlock((uint8_t *)encoded, plain.at, (int)plain.n);
-    h->headers = arena_printf(&h->arena, "%sAuthorization: Basic %s\n", h->headers, encoded);
-    h->has_user = true;
 }
 
 struct sim_http *sim_http_start(struct flotilla *f, const struct sim_http_request *q)
@@ -185,7 +169,7 @@ struct sim_http *sim_http_start(struct flotilla *f, const struct sim_http_reques
             arena_printf(&h->arena,
                          "%sX-Amz-Target: AmazonSQS.%s\nContent-Type: application/x-amz-json-1.0\n",
                          h->headers, q->sqs_operation);
-    if (q->user != NULL) add_login(h, q->user, q->password);
+    h->user = text_or(h, q->user, NULL);
     const char *ip = text_or(h, q->ip, "10.1.0.1");
     h->request = (struct exchange_request){
         .method = text_or(h, q->method, slice_is_null(q->body) ? "GET" : "POST"),

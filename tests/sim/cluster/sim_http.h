@@ -23,9 +23,9 @@ struct sim_http_request {
     const char *target;        /* NULL: "/" */
     const char *headers;       /* lines of "Name: value"; may be NULL */
     const char *ip;            /* of the client; NULL: 10.1.0.1 */
-    /* With a user, the broker treats this request as if it had a listener with PLAIN. The other
-     * simulated clients cannot log in, and so stay anonymous. */
-    const char *user, *password;
+    /* Counts as logged in at a broker without authentication; may be NULL. A real login would need
+     * TLS between the nodes. */
+    const char *user;
     struct slice body;
 };
 

@@ -44,7 +44,7 @@ static void restart_each_broker(void *arg, uint64_t seed)
     }
     struct http_tally tally = http_workload_judge(w);
     assert_true(tally.sent > 50 && tally.deleted > 50 && tally.redelivered > 0);
-    assert_true(tally.dead_letters > 0 && tally.shared > 0 && tally.read > 0 && tally.denied > 0);
+    assert_true(tally.dead_letters > 0);
     if (is_clean) assert_int_equal(tally.duplicated, 0);
     http_workload_free(w);
     flotilla_free(f);

@@ -179,26 +179,29 @@ TEST(a_poll_of_a_deleted_topic_gets_nothing_of_its_successor)
     end(s.f, s.k);
 }
 
-TEST(a_broker_with_incomplete_metadata_gives_no_final_denial)
+static void deny_before_and_after_a_restart(const char *setting, int status)
 {
     struct flotilla *f =
-        flotilla_new(1, &(struct flotilla_opts){ .controllers = 1,
-                                                 .brokers = 1,
-                                                 .broker_sets = { "authorization=enforce" } });
-    struct sim_http_request login = {
-        .broker = 1, .target = "/topics", .user = "new", .password = "secret"
-    };
+        flotilla_new(1, &(struct flotilla_opts){
+                            .controllers = 1, .brokers = 1, .broker_sets = { setting } });
+    struct sim_http_request request = { .broker = 1,
+                                        .target = "/topics/t/partitions/0/records",
+                                        .headers = "Authorization: Basic YTpi" };
     flotilla_start_all(f);
     flotilla_settle(f, 20000);
     flotilla_run(f, 1000);
-    expect(start_write(f, 1), 403, "40301");
-    expect(sim_http_start(f, &login), 401, "40101");
+    expect(sim_http_start(f, &request), status, "user");
     sim_process_pause(flotilla_process(f, CONTROLLER(1)));
     flotilla_kill(f, BROKER(1), SIM_KILL);
     flotilla_start(f, BROKER(1));
-    expect(start_write(f, 1), 503, "incomplete");
-    expect(sim_http_start(f, &login), 503, "incomplete");
+    expect(sim_http_start(f, &request), 503, "does not accept the user");
     flotilla_free(f);
+}
+
+TEST(a_broker_with_incomplete_metadata_gives_no_final_denial)
+{
+    deny_before_and_after_a_restart("authorization=enforce", 403);
+    deny_before_and_after_a_restart("listeners.kafka.authentication=SCRAM-SHA-256", 401);
 }
 
 TEST(a_broker_without_metadata_or_below_feature_level_5_says_so)
