@@ -49,12 +49,12 @@ static struct http_record *record_of(struct http_workload *w, const struct http_
 void http_history_delivered(struct http_workload *w, const struct http_delivery *d)
 {
     const struct http_record *r = record_of(w, d);
+    if (r->deleted_ms != 0 && d->requested_ms > r->deleted_ms)
+        HTTP_FAIL(w, "H3: offset %" PRId64 " of %s is delivered after its deletion", d->offset,
+                  http_queue_name(d->queue));
     bool follows_lease = d->count > r->lease_count || d->requested_ms > r->leased_ms;
     if (follows_lease && is_before(w, r->hidden_until_ms))
         HTTP_FAIL(w, "H2: offset %" PRId64 " of %s is delivered during its lease", d->offset,
-                  http_queue_name(d->queue));
-    if (r->deleted_ms != 0 && d->requested_ms > r->deleted_ms)
-        HTTP_FAIL(w, "H3: offset %" PRId64 " of %s is delivered after its deletion", d->offset,
                   http_queue_name(d->queue));
     w->tally.redelivered += d->count > 1;
     w->tally.dead_letters += d->queue == HTTP_DEAD && d->count == 1;
