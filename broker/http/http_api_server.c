@@ -2,7 +2,8 @@
  *
  * 1. Refuse new connections, so that load balancers take them elsewhere.
  * 2. End the long polls. From now on, each response closes its connection.
- * 3. Wait until no request is in flight, then reject all that still come on idle connections.
+ * 3. Give idle connections a moment for one more request, because some clients do not recover from
+ *    a 503. Wait until no request is in flight, then close the remaining connections.
  * 4. Let the broker stop.
  *
  * Step 3 has a deadline, after which the closing gateway fails the remaining requests. */
@@ -23,18 +24,19 @@ enum {
     BUFFER_BYTES_MAX = MIB(128),
     DESCRIPTORS_PER_CONNECTION = 2, /* its socket, and an eventfd while it waits */
     DRAIN_MS_MAX = 5000,
+    IDLE_GRACE_MS = 1000,
     DRAIN_CHECK_MS = 10,
 };
 
 struct http_api_server {
     struct http_api_server_opts opts;
     struct http_site site;
-    struct http *http; /* NULL without an address */
+    struct http *http; /* NULL without an address, and once it is drained */
     struct bridge *bridge;
     bool is_tls;
     unsigned descriptors_n;
     struct env_timer drain_check;
-    uint64_t drain_deadline_ms;
+    uint64_t drain_began_ms;
     void (*on_drained)(void *arg);
     void *on_drained_arg;
 };
@@ -152,7 +154,8 @@ static void check_drained(struct env_timer *t)
 {
     struct http_api_server *s = CONTAINER_OF(t, struct http_api_server, drain_check);
     unsigned in_flight = s->http != NULL ? http_requests(s->http) : 0;
-    if (in_flight > 0 && env_now_ms(s->opts.env) < s->drain_deadline_ms) {
+    uint64_t elapsed_ms = env_now_ms(s->opts.env) - s->drain_began_ms;
+    if (connections(s) > 0 && elapsed_ms < (in_flight > 0 ? DRAIN_MS_MAX : IDLE_GRACE_MS)) {
         env_timer_start(s->opts.env, t, DRAIN_CHECK_MS, check_drained);
         return;
     }
@@ -160,6 +163,10 @@ static void check_drained(struct env_timer *t)
         TRACE_WARN(s->opts.env->trace, "stopping with HTTP requests in flight requests=%u",
                    in_flight);
     bridge_stop(s->bridge);
+    if (in_flight == 0) { /* so no thread waits for this loop */
+        http_close(s->http);
+        s->http = NULL;
+    }
     s->on_drained(s->on_drained_arg);
 }
 
@@ -167,7 +174,7 @@ void http_api_server_drain(struct http_api_server *s, void (*on_drained)(void *a
 {
     s->on_drained = on_drained;
     s->on_drained_arg = arg;
-    s->drain_deadline_ms = env_now_ms(s->opts.env) + DRAIN_MS_MAX;
+    s->drain_began_ms = env_now_ms(s->opts.env);
     if (s->http != NULL) http_drain(s->http);
     gateway_drain(s->opts.gateway);
     check_drained(&s->drain_check);

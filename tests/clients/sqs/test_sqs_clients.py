@@ -24,6 +24,8 @@ BALANCER = """
 defaults
     mode http
     option redispatch 1
+    option http-buffer-request
+    retry-on conn-failure empty-response
     timeout connect 5s
     timeout client 60s
     timeout server 60s
@@ -111,6 +113,7 @@ def test_celery_runs_no_task_twice_through_a_rolling_restart(service, spawn, tmp
     celery = Celery(service, spawn, tmp_path, visibility_s=1800)
     celery.work_through(lambda broker: broker.stop())
     assert celery.runs("started") == celery.runs("finished") == list(range(TASKS))
+    assert "ERROR" not in (tmp_path / "worker.log").read_text()
 
 
 def test_celery_loses_no_task_through_kills_of_brokers_and_workers(service, spawn, tmp_path):
