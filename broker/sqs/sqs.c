@@ -3,6 +3,7 @@
 
 #include <stdio.h>
 
+#include "broker/sqs/sqs_printer.h"
 #include "broker/sqs/sqs_request.h"
 #include "broker/sqs/sqs_text.h"
 #include "common/base/assert.h"
@@ -47,9 +48,9 @@ static const struct operation {
 
 static void respond(struct exchange *x, int status, const json_t *body)
 {
-    char *text = json_dumps(body, JSON_COMPACT);
-    ASSERT(text != NULL);
-    exchange_respond(x, status, "application/x-amz-json-1.0", text, strlen(text));
+    size_t size_bytes;
+    char *text = sqs_print(body, &size_bytes);
+    exchange_respond(x, status, "application/x-amz-json-1.0", text, size_bytes);
 }
 
 static void respond_error(struct exchange *x, const struct sqs_error *e)

@@ -22,8 +22,10 @@ static size_t character_bytes(struct slice text)
 size_t sqs_text_valid_bytes(struct slice text)
 {
     size_t valid = 0;
-    for (size_t n = 1; n > 0 && valid < text.n; valid += n)
+    for (size_t n = 1; n > 0 && valid < text.n; valid += n) {
+        while (valid + 1 < text.n && text.at[valid] >= ' ' && text.at[valid] < 0x80) valid++;
         n = character_bytes(slice_of(text.at + valid, text.n - valid));
+    }
     return valid;
 }
 

@@ -1,5 +1,6 @@
 #include "common/bridge/bridge.h"
 
+#include <errno.h>
 #include <pthread.h>
 #include <stdlib.h>
 
@@ -9,7 +10,7 @@
 struct bridge {
     struct env_uv_wakeup *wakeup;
     struct list started;   /* used only on the loop */
-    pthread_mutex_t mutex; /* guards what follows, and the state of every call */
+    pthread_mutex_t mutex; /* guards what follows */
     struct list queued;
     bool is_stopped;
 };
@@ -41,31 +42,29 @@ struct bridge *bridge_new(struct env *env)
     return b;
 }
 
+/* Neither side wakes the other while it holds the mutex. The woken thread often preempts the waker,
+ * and would then have to wait for it. */
 bool bridge_run(struct bridge *b, struct bridge_call *call)
 {
-    call->bridge = b;
-    pthread_cond_init(&call->finished, NULL);
+    call->is_rejected = false;
+    sem_init(&call->finished, 0, 0);
     list_init(&call->node);
     pthread_mutex_lock(&b->mutex);
-    call->state = b->is_stopped ? BRIDGE_CALL_REJECTED : BRIDGE_CALL_WAITING;
-    if (!b->is_stopped) {
-        list_push_back(&b->queued, &call->node);
-        env_uv_wakeup_send(b->wakeup);
-    }
-    while (call->state == BRIDGE_CALL_WAITING) pthread_cond_wait(&call->finished, &b->mutex);
+    bool is_queued = !b->is_stopped;
+    if (is_queued) list_push_back(&b->queued, &call->node);
     pthread_mutex_unlock(&b->mutex);
-    pthread_cond_destroy(&call->finished);
-    return call->state == BRIDGE_CALL_FINISHED;
+    if (is_queued) {
+        env_uv_wakeup_send(b->wakeup);
+        while (sem_wait(&call->finished) != 0) ASSERT(errno == EINTR);
+    }
+    sem_destroy(&call->finished);
+    return is_queued && !call->is_rejected;
 }
 
 void bridge_finish(struct bridge_call *call)
 {
-    struct bridge *b = call->bridge;
     list_remove(&call->node);
-    pthread_mutex_lock(&b->mutex);
-    call->state = BRIDGE_CALL_FINISHED;
-    pthread_cond_signal(&call->finished);
-    pthread_mutex_unlock(&b->mutex);
+    sem_post(&call->finished);
 }
 
 void bridge_stop(struct bridge *b)
@@ -74,8 +73,8 @@ void bridge_stop(struct bridge *b)
     b->is_stopped = true;
     for (struct list *node; (node = list_pop_front(&b->queued)) != NULL;) {
         struct bridge_call *call = LIST_ENTRY(node, struct bridge_call, node);
-        call->state = BRIDGE_CALL_REJECTED;
-        pthread_cond_signal(&call->finished);
+        call->is_rejected = true;
+        sem_post(&call->finished);
     }
     pthread_mutex_unlock(&b->mutex);
     LIST_FOR_EACH_SAFE(it, &b->started)

@@ -5,6 +5,7 @@
 #define FLOTILLA_BRIDGE_BRIDGE_H
 
 #include <pthread.h>
+#include <semaphore.h>
 
 #include "common/env/env.h"
 
@@ -17,10 +18,9 @@ struct bridge_call {
     /* Asks a started call to finish soon, but not from inside. May be NULL. */
     void (*abandon)(struct bridge_call *call);
     /* private */
-    struct bridge *bridge;
     struct list node;
-    pthread_cond_t finished;
-    enum { BRIDGE_CALL_WAITING, BRIDGE_CALL_FINISHED, BRIDGE_CALL_REJECTED } state;
+    sem_t finished;
+    bool is_rejected;
 };
 
 struct bridge *bridge_new(struct env *env);

@@ -16,6 +16,7 @@
 #include <fcntl.h>
 #include <microhttpd.h>
 #include <netdb.h>
+#include <sched.h>
 #include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -181,10 +182,11 @@ static enum MHD_Result on_request(void *arg, struct MHD_Connection *connection, 
 {
     struct http *h = arg;
     struct http_upload *upload = *state;
-    struct http_request request = { .method = method, .path = site_path(h, path) };
+    struct http_request request = { .method = method,
+                                    .path = site_path(h, path),
+                                    .connection = connection };
     struct http_response response = { 0 };
     struct http_site *site = request.path != NULL ? h->opts.site : NULL;
-    http_request_init(&request, connection);
     if (!upload->has_head) {
         upload->has_head = true;
         if (accept_head(&request, site, &response)) return MHD_YES;
@@ -194,6 +196,7 @@ static enum MHD_Result on_request(void *arg, struct MHD_Connection *connection, 
         *size_bytes = 0;
         return goes_on ? MHD_YES : MHD_NO;
     } else if (site != NULL) {
+        http_request_init(&request, connection);
         serve_site(site, &request, upload, &response);
     } else if (leads_to_site(h, path)) {
         http_respond_text(&response, HTTP_FOUND, "redirecting\n");
@@ -215,14 +218,24 @@ static void on_request_end(void *arg, struct MHD_Connection *connection, void **
     *state = NULL;
 }
 
+/* A connection's thread inherits this policy. It keeps its share of the CPU, but does not preempt the
+ * event loop that wakes it, so the loop completes its batch of work first. A failure costs only speed. */
+static void stop_preempting(void)
+{
+    if (sched_getscheduler(0) == SCHED_OTHER)
+        (void)sched_setscheduler(0, SCHED_BATCH, &(struct sched_param){ 0 });
+}
+
 static void on_connection(void *arg, struct MHD_Connection *connection, void **state,
                           enum MHD_ConnectionNotificationCode event)
 {
     struct http *h = arg;
-    if (event == MHD_CONNECTION_NOTIFY_STARTED)
+    if (event == MHD_CONNECTION_NOTIFY_STARTED) {
         atomic_fetch_add(&h->connections_n, 1);
-    else
+        stop_preempting();
+    } else {
         atomic_fetch_sub(&h->connections_n, 1);
+    }
 }
 
 /* ---- the daemon ---- */
