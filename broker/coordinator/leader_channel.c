@@ -240,8 +240,9 @@ static void schedule_check(struct leader_call *call)
     uint64_t pause_ms = (env_now_ms(env) - call->started_ms) / 4;
     if (pause_ms < CHECK_MIN_MS) pause_ms = CHECK_MIN_MS;
     if (pause_ms > CHECK_MAX_MS) pause_ms = CHECK_MAX_MS;
+    /* All long polls are checked at the same time, so that they wake an idle loop only once. */
     if (call->pace == LEADER_CALL_LONG_POLL && call->route.broker >= 0)
-        pause_ms = LONG_POLL_CHECK_MS;
+        pause_ms = LONG_POLL_CHECK_MS - env_now_ms(env) % LONG_POLL_CHECK_MS;
     env_timer_start(env, &call->timer, call->channel->is_ended ? 0 : pause_ms, on_check);
 }
 

@@ -425,6 +425,7 @@ static void start_clients(struct load *load, const char *ports)
         next = *end == ',' ? end + 1 : ports;
         load->protocol->open(c);
         if (pthread_create(&thread, NULL, client_run, c) != 0) die("cannot start a thread");
+        sleep_ms(2); /* Polls that began together would share the wake-ups of their timers. */
     }
     pthread_sigmask(SIG_SETMASK, &before, NULL);
 }

@@ -90,7 +90,8 @@ class Polls(QueueLoad):
 
     name = "polls"
     metrics = (
-        Metric("waiting_cpu_percent", "1,000 waiting polls: the cluster's CPU, % of a core"),
+        Metric("idle_cpu_percent", "Without polls: the cluster's CPU, % of a core"),
+        Metric("waiting_cpu_percent", "1,000 waiting polls: more CPU, % of a core"),
         Metric("waiting_mib", "1,000 waiting polls: more memory, MiB"),
         Metric("wake_p50_ms", "From sending until one of 1,000 polls has the message p50, ms"),
         *(Metric(f"{key}_{rank}_ms", f"Produce latency {rank} {title}, ms")
@@ -99,6 +100,7 @@ class Polls(QueueLoad):
           for rank in ("p50", "p99")),
     )
     POLLS = 1000
+    SETTLE_S = 8  # until the new partitions are idle
 
     def rounds(self) -> int:
         return 1
@@ -119,11 +121,14 @@ class Polls(QueueLoad):
         figures, before_mib = self.produce(topic, "alone"), self.system.memory_mib()
 
         def while_waiting() -> None:
-            figures["waiting_cpu_percent"] = self.cpu_percent_of_one_wait()
+            figures["waiting_cpu_percent"] = self.cpu_percent_of_one_wait() - figures["idle_cpu_percent"]
             figures["waiting_mib"] = self.system.memory_mib() - before_mib
             figures.update(self.produce(topic, "waiting"))
 
-        self.load(self.sqs_queue(), while_waiting, senders=0, workers=polls)
+        queue = self.sqs_queue()
+        time.sleep(self.sized(self.SETTLE_S))
+        figures["idle_cpu_percent"] = self.cpu_percent_of_one_wait()
+        self.load(queue, while_waiting, senders=0, workers=polls)
         figures["wake_p50_ms"] = self.load(self.sqs_queue(), senders=1, pause_ms=20, workers=polls)["p50_ms"]
         self.load(self.sqs_queue(), lambda: figures.update(self.produce(topic, "busy")))
         return figures

@@ -42,7 +42,7 @@ TARGETS = (
                                 ("share", "with a share consumer: five times RabbitMQ's rate", 5))
       for batch, title in jobs.BATCHES.items()),
     Target("A waiting poll gets a new message: median, ms", "jobs", "wake_p50_ms", 10),
-    Target("1,000 waiting polls: CPU, %", "polls", "waiting_cpu_percent", 2),
+    Target("1,000 waiting polls: more CPU than an idle cluster, %", "polls", "waiting_cpu_percent", 2),
     *(Target(f"Schema validation of {size:,} B records: 1.1 times the CPU without it, µs", "validation",
              f"validated_{size}_{CPU_US}", 1.1, ("validation", FLOTILLA, f"plain_{size}_{CPU_US}"))
       for size in (1024, 100)),
