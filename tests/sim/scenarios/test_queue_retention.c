@@ -128,6 +128,8 @@ TEST(a_reset_that_races_with_the_deletion_keeps_the_records_that_it_reports)
         int64_t start = change(s, SHARE_ACTION_RESET, "g", 0, EARLIEST);
         share_admin_delay_commits(s->k, 0);
         assert_int_equal(settled_start(s, 0), start);
+        assert_null(
+            share_delivery_find(leading(s, 0), slice_of_text("g"))->counters[SHARE_COUNT_EXPIRED]);
     }
 }
 
