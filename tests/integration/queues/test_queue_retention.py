@@ -1,7 +1,5 @@
 """Queue retention with real producers, and across a failover and a restore."""
 
-import json
-
 import pytest
 from cluster import eventually
 from confluent_kafka import Producer
@@ -24,7 +22,7 @@ def work(cluster, count):
 
 def await_problem(cluster, code):
     def is_listed():
-        return code in {each["code"] for each in json.loads(cluster.flotilla("cluster", "status", "-ojson"))["problems"]}
+        return code in {each["code"] for each in cluster.ask("cluster", "status")["problems"]}
 
     eventually(code, is_listed, 120, 0.2)
 
