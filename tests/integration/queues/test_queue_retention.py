@@ -91,6 +91,21 @@ def test_old_jobs_survive_a_failover(start_cluster):
     await_log(standby)
 
 
+@pytest.mark.full
+def test_a_queue_returns_to_a_cluster_that_has_finished_more_jobs(start_cluster):
+    east, west = start_cluster(settings=SETTINGS), start_cluster(settings=SETTINGS)
+    leave_two_old_jobs(east)
+    east.flotilla("topic", "config", "jobs", "--set", "retention.ms=1d")
+    west.flotilla("mirror", "create", "east", east.bootstrap, "--wait", *PATIENCE)
+    west.flotilla("mirror", "promote", "east", "--yes", "--wait", *PATIENCE)
+    assert work(east, 2) == ["a", "b"]
+    await_log(east)
+    west.flotilla("produce", "jobs", stdin="c\n")
+    east.flotilla("mirror", "create", "west", west.bootstrap, "--reverse", "--wait", *PATIENCE)
+    east.flotilla("mirror", "promote", "west", "--yes", "--wait", *PATIENCE)
+    assert work(east, 1) == ["c"]
+
+
 def test_old_jobs_and_dead_letters_survive_a_restore(tmp_path):
     with FakeStore(tmp_path / "store") as store:
         with BucketCluster(tmp_path / "lost", store, settings=SETTINGS) as lost:
