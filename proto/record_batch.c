@@ -2,6 +2,7 @@
 
 #include "common/base/assert.h"
 #include "common/base/crc32c.h"
+#include "common/base/crc_prefixes.h"
 #include "common/base/limits.h"
 #include "proto/bytes.h"
 
@@ -70,6 +71,13 @@ bool record_batch_crc_holds(const struct record_batch *b)
     return crc_of(b->bytes, b->magic) == b->crc;
 }
 
+bool record_batch_received_crc_holds(const struct record_batch *b, const struct buf *buf)
+{
+    if (buf == NULL || b->magic != BATCH_MAGIC_KAFKA) return record_batch_crc_holds(b);
+    struct slice covered = slice_of(b->bytes.at + ATTRIBUTES_AT, b->bytes.n - ATTRIBUTES_AT);
+    return crc_prefixes_sum(buf->received_crcs, 0, covered) == b->crc;
+}
+
 /* So that a hundred bytes cannot claim two thousand million offsets. */
 static bool count_is_possible(const struct record_batch *b)
 {
@@ -87,13 +95,19 @@ static bool producer_is_possible(const struct record_batch *b)
 
 enum batch_fault record_batch_check(struct slice bytes, struct record_batch *out)
 {
+    return record_batch_check_received((struct piece){ .slice = bytes }, out);
+}
+
+enum batch_fault record_batch_check_received(struct piece batch, struct record_batch *out)
+{
+    struct slice bytes = batch.slice;
     if (bytes.n == 0) return BATCH_NOT_ONE;
     if (bytes.n > LIMIT_BATCH_BYTES) return BATCH_TOO_BIG;
     /* Formats 0 and 1 have their magic at the same position and shorter headers. */
     if (bytes.n > MAGIC_AT && bytes.at[MAGIC_AT] != BATCH_MAGIC_KAFKA) return BATCH_OLD_MAGIC;
     if (record_batch_view(bytes, out) != STATUS_OK) return BATCH_SHORT;
     if (out->bytes.n != bytes.n) return BATCH_NOT_ONE;
-    if (!record_batch_crc_holds(out)) return BATCH_BAD_CRC;
+    if (!record_batch_received_crc_holds(out, batch.buf)) return BATCH_BAD_CRC;
     if (record_batch_codec(out) >= CODEC_COUNT) return BATCH_BAD_CODEC;
     if (!count_is_possible(out)) return BATCH_BAD_COUNT;
     if ((out->attributes & (BATCH_CONTROL | BATCH_DELETE_HORIZON)) != 0) return BATCH_IS_CONTROL;

@@ -76,6 +76,9 @@ static inline unsigned record_batch_codec(const struct record_batch *b)
 
 /* For both kinds, by magic; false for an unknown magic. Reads every byte. */
 bool record_batch_crc_holds(const struct record_batch *b);
+/* The same for a batch that has just arrived in `buf`, whose received_crcs save most of the reading.
+ * `buf` may be NULL. */
+bool record_batch_received_crc_holds(const struct record_batch *b, const struct buf *buf);
 
 /* Why a batch from a client is not taken. */
 enum batch_fault {
@@ -93,6 +96,8 @@ enum batch_fault {
 
 /* Everything that can be said without opening the records. *out is a view if BATCH_FINE. */
 enum batch_fault record_batch_check(struct slice bytes, struct record_batch *out);
+/* The same with record_batch_received_crc_holds. */
+enum batch_fault record_batch_check_received(struct piece batch, struct record_batch *out);
 const char *batch_fault_text(enum batch_fault fault);
 
 /* Sets offset and term in place; an internal batch gets its CRC anew. The bytes lie in buf, and

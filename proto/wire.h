@@ -189,7 +189,8 @@ struct writer {
     struct message message; /* closed chunks */
     uint32_t capacity;
     struct buf *block; /* being filled, one reference; NULL before the first byte */
-    size_t chunk_begin, used;
+    uint8_t *bytes;    /* those of `block`, or the memory of writer_over */
+    size_t chunk_begin, used, block_bytes;
     bool is_counting;
     uint8_t scratch[16];
     uint8_t *throttle_time; /* where write_throttle_time put its value; NULL = nowhere */
@@ -199,6 +200,8 @@ struct writer {
 void writer_init(struct writer *w, struct account *account);
 /* Measures only: keeps no bytes and takes no references. Needs no close. */
 struct writer writer_counting(void);
+/* Writes into the caller's memory, and allocates nothing. Needs no finish and no close. */
+struct writer writer_over(uint8_t *out, size_t size_bytes);
 /* Gives up what was written. Fine after writer_finish. */
 void writer_close(struct writer *w);
 /* Moves everything written to *out and leaves the writer empty; on an error *out is empty too. */

@@ -37,14 +37,24 @@ struct writer writer_counting(void)
     return (struct writer){ .is_counting = true, .bytes_max = SIZE_MAX };
 }
 
+struct writer writer_over(uint8_t *out, size_t size_bytes)
+{
+    return (struct writer){ .bytes = out, .block_bytes = size_bytes, .bytes_max = size_bytes };
+}
+
+static bool builds_message(const struct writer *w)
+{
+    return !w->is_counting && (w->bytes == NULL || w->block != NULL);
+}
+
 void writer_close(struct writer *w)
 {
     message_close(&w->message);
     buf_unref(w->block);
     w->block = NULL;
-    w->throttle_time = NULL;
+    w->bytes = w->throttle_time = NULL;
     w->capacity = 0;
-    w->size_bytes = w->used = w->chunk_begin = 0;
+    w->size_bytes = w->used = w->chunk_begin = w->block_bytes = 0;
 }
 
 void writer_fail(struct writer *w, enum status status)
@@ -83,12 +93,14 @@ static void block_start(struct writer *w, size_t size_bytes_min)
     if (size_bytes < size_bytes_min) size_bytes = size_bytes_min;
     buf_unref(w->block);
     w->block = buf_new(w->account, size_bytes);
+    w->bytes = w->block->bytes;
+    w->block_bytes = size_bytes;
     w->used = w->chunk_begin = 0;
 }
 
 static size_t block_left(const struct writer *w)
 {
-    return w->block == NULL ? 0 : w->block->size_bytes - w->used;
+    return w->block_bytes - w->used;
 }
 
 /* n more bytes. False: they are counted only, as after an error nobody will read any. */
@@ -100,15 +112,15 @@ static bool keeps(struct writer *w, size_t n)
 }
 
 /* The address of the next n bytes, in one run. */
-static uint8_t *place(struct writer *w, size_t n)
+static inline uint8_t *place(struct writer *w, size_t n)
 {
     if (block_left(w) < n) block_start(w, n);
-    uint8_t *at = w->block->bytes + w->used;
+    uint8_t *at = w->bytes + w->used;
     w->used += n;
     return at;
 }
 
-static uint8_t *reserve(struct writer *w, size_t n)
+static inline uint8_t *reserve(struct writer *w, size_t n)
 {
     ASSERT(n <= sizeof w->scratch);
     return keeps(w, n) ? place(w, n) : w->scratch;
@@ -116,7 +128,7 @@ static uint8_t *reserve(struct writer *w, size_t n)
 
 enum status writer_finish(struct writer *w, struct message *out)
 {
-    ASSERT(!w->is_counting);
+    ASSERT(builds_message(w));
     *out = (struct message){ 0 };
     if (w->status == STATUS_OK) {
         chunk_end(w);
@@ -261,7 +273,7 @@ void write_raw(struct writer *w, struct slice bytes)
 
 void writer_splice(struct writer *w, struct piece bytes)
 {
-    if (w->is_counting || bytes.buf == NULL || bytes.slice.n < SPLICE_BYTES_MIN) {
+    if (!builds_message(w) || bytes.buf == NULL || bytes.slice.n < SPLICE_BYTES_MIN) {
         write_raw(w, bytes.slice);
         return;
     }

@@ -45,6 +45,7 @@ struct produce {
     struct produce_response a;
     struct produce_part *parts;
     uint32_t parts_n, waiting;
+    size_t records_bytes; /* of all parts */
     uint32_t record_errors_n;
     bool is_starting;
 };
@@ -120,15 +121,15 @@ static void produce_answer(struct produce *p)
 
 /* ---- one partition ---- */
 
-static enum kafka_error check_batch(const struct produce *p, struct slice bytes,
+static enum kafka_error check_batch(const struct produce *p, struct piece records,
                                     struct record_batch *batch, const char **why)
 {
-    enum batch_fault fault = record_batch_check(bytes, batch);
+    enum batch_fault fault = record_batch_check_received(records, batch);
     *why = fault != BATCH_FINE ? batch_fault_text(fault) : NULL;
     if (fault != BATCH_FINE) return kafka_error_of_fault(fault);
     if (record_batch_codec(batch) == CODEC_ZSTD && request_version(p->request) < 7)
         return KAFKA_UNSUPPORTED_COMPRESSION;
-    if (bytes.n > LIMIT_BATCH_BYTES_LEVEL_1 &&
+    if (records.slice.n > LIMIT_BATCH_BYTES_LEVEL_1 &&
         cluster_feature_level(p->broker->cluster) < FEATURE_LEVEL_2) {
         *why = "A batch larger than 16 MiB needs feature level 2. Upgrade every controller and "
                "broker, then run `flotilla cluster upgrade --finalize`.";
@@ -174,13 +175,13 @@ static void part_start(struct produce_part *part, struct piece records)
         why = "The cluster is being restored from its bucket.";
         partition_found(t.hosted);
     }
-    if (error == KAFKA_NONE) error = check_batch(p, records.slice, &batch, &why);
+    if (error == KAFKA_NONE) error = check_batch(p, records, &batch, &why);
     if (error != KAFKA_NONE) {
         part_fail(part, error, why);
         return;
     }
     part->append = (struct partition_append){
-        .batch = piece_keep(&p->broker->node.account, records),
+        .batch = piece_keep_among(&p->broker->node.account, records, p->records_bytes),
         .timeout_ms = patience_ms(p),
         .needs_validation = true,
         .schemas = topic_schemas_for_append(p->broker->topic_schemas, t.topic),
@@ -333,6 +334,7 @@ static bool lay_out(struct produce *p)
             part->result->index = topic->partitions.at[j].index;
             part->topic_name = topic->name;
             part->topic_id = topic->topic_id;
+            p->records_bytes += records_size_bytes(&topic->partitions.at[j].records);
         }
     }
     return true;

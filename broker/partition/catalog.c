@@ -476,6 +476,8 @@ void catalog_free(struct catalog *c)
         list_init(&h->starts);
         hosting_free(h);
     }
+    free_list_close(&c->shard.spare_inflight);
+    producer_pool_close(&c->shard.producers);
     topics_free(c);
     trash_free_all(c);
     refounds_free(c);

@@ -64,6 +64,7 @@ struct partition_shard {
     /* private to partition_find: how many run, and who waits for them; zero = nobody yet */
     uint32_t finds_running;
     struct list finds_waiting;
+    struct free_list spare_inflight; /* of partition_append.c */
     /* private to partition_validate.c */
     uint32_t validations_running;
     struct list validations_waiting;

@@ -223,10 +223,8 @@ static bool joined_known(struct partition *p, struct partition_append *a, enum s
 
 enum status append_propose(struct partition *p, struct partition_append *a)
 {
-    struct inflight *f = calloc(1, sizeof *f);
-    ASSERT(f != NULL);
-    f->partition = p;
-    f->log_append_time_ms = -1;
+    struct inflight *f = free_list_take(&p->shard->spare_inflight, sizeof *f);
+    *f = (struct inflight){ .partition = p, .log_append_time_ms = -1 };
     list_init(&f->appends);
     list_init(&f->node);
     if (p->spec.config.is_log_append_time) {
@@ -241,7 +239,7 @@ enum status append_propose(struct partition *p, struct partition_append *a)
     };
     enum status s = replica_propose(p->replica, &f->proposal);
     if (s != STATUS_OK) {
-        free(f);
+        free_list_give(&p->shard->spare_inflight, f);
         return s;
     }
     f->producer = producer_batch_of(&a->view);
@@ -338,6 +336,7 @@ void partition_append_start(struct partition *p, struct partition_append *a)
 static void on_committed(struct proposal *proposal, enum status result)
 {
     struct inflight *f = CONTAINER_OF(proposal, struct inflight, proposal);
+    struct partition_shard *shard = f->partition->shard;
     list_remove(&f->node);
     while (!list_is_empty(&f->appends)) {
         struct partition_append *a = LIST_ENTRY(f->appends.next, struct partition_append, node);
@@ -346,7 +345,7 @@ static void on_committed(struct proposal *proposal, enum status result)
         if (result == STATUS_OK && insync_hold(a)) continue;
         answer_now(a, result); /* P1 */
     }
-    free(f);
+    free_list_give(&shard->spare_inflight, f);
 }
 
 static void on_deadline(struct env_timer *t)

@@ -49,9 +49,10 @@ static_assert(sizeof(struct producer) + 32 <= PRODUCER_BYTES, "the budget counts
 
 struct producers {
     struct producer *by_id;
-    struct list by_use; /* committed ones, longest unused first */
-    size_t committed_n; /* in by_use */
-    struct list open;   /* those with an open transaction, by its first offset */
+    struct producer *latest; /* of the latest batch, or NULL; saves three cache misses in by_id */
+    struct list by_use;      /* committed ones, longest unused first */
+    size_t committed_n;      /* in by_use */
+    struct list open;        /* those with an open transaction, by its first offset */
     size_t open_n;
     struct list forwarders; /* longest unused first */
     size_t forwarders_n;
@@ -134,16 +135,27 @@ static void link_used(struct producers *p, struct producer *r)
     p->pool->count++;
 }
 
+void producer_pool_close(struct producer_pool *pool)
+{
+    free_list_close(&pool->spare_pending);
+}
+
+static struct free_list *spare_pending(const struct producers *p)
+{
+    return p->pool != NULL ? &p->pool->spare_pending : NULL;
+}
+
 static void pending_free_all(struct producer *r)
 {
     for (struct list *node; (node = list_pop_front(&r->pending)) != NULL;)
-        free(LIST_ENTRY(node, struct pending, node));
+        free_list_give(spare_pending(r->table), LIST_ENTRY(node, struct pending, node));
 }
 
 static void producer_free(struct producers *p, struct producer *r)
 {
     pending_free_all(r);
     unlink_used(p, r);
+    if (p->latest == r) p->latest = NULL;
     HASH_DEL(p->by_id, r);
     free(r);
 }
@@ -171,7 +183,8 @@ size_t producers_count(const struct producers *p)
 
 static struct producer *producer_find(const struct producers *p, int64_t id)
 {
-    struct producer *r;
+    struct producer *r = p->latest;
+    if (r != NULL && r->id == id) return r;
     HASH_FIND(hh, p->by_id, &id, sizeof id, r);
     return r;
 }
@@ -179,6 +192,7 @@ static struct producer *producer_find(const struct producers *p, int64_t id)
 static struct producer *producer_get(struct producers *p, int64_t id, int16_t epoch)
 {
     struct producer *r = producer_find(p, id);
+    p->latest = r;
     if (r != NULL) return r;
     r = calloc(1, sizeof *r);
     ASSERT(r != NULL);
@@ -324,8 +338,7 @@ int64_t producers_repeat_timestamp_ms(struct producers *p, const struct producer
 void producers_pend(struct producers *p, const struct producer_batch *b)
 {
     struct producer *r = producer_get(p, b->producer_id, b->epoch);
-    struct pending *q = calloc(1, sizeof *q);
-    ASSERT(q != NULL);
+    struct pending *q = free_list_take(spare_pending(p), sizeof *q);
     q->range = range_of(b);
     q->epoch = b->epoch;
     q->kind = b->kind;
@@ -343,7 +356,7 @@ static void pending_settle(struct producer *r, const struct producer_batch *b)
     ASSERT(q->range.index >= b->index); /* commits come in index order */
     if (q->range.index > b->index) return;
     list_remove(&q->node);
-    free(q);
+    free_list_give(spare_pending(r->table), q);
 }
 
 static void kept_add(struct producer *r, const struct producer_batch *b)

@@ -28,6 +28,7 @@
 #include <stdint.h>
 
 #include "common/base/buf.h"
+#include "common/base/free_list.h"
 #include "common/base/list.h"
 #include "common/base/status.h"
 
@@ -60,7 +61,11 @@ struct producer_pool {
     uint64_t added; /* how many were ever added */
     /* private */
     struct list by_use;
+    struct free_list spare_pending;
 };
+
+/* Its tables must be freed first. */
+void producer_pool_close(struct producer_pool *pool);
 
 enum producer_batch_kind { PRODUCER_PLAIN, PRODUCER_TRANSACTIONAL, PRODUCER_MARKER };
 

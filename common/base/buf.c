@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "common/base/assert.h"
+#include "common/base/crc_prefixes.h"
 
 void account_init(struct account *a, size_t limit_bytes)
 {
@@ -50,6 +51,7 @@ struct buf *buf_new(struct account *account, size_t size_bytes)
     ASSERT(b != NULL);
     b->refs = 1;
     b->account = account;
+    b->received_crcs = NULL;
     b->size_bytes = size_bytes;
     if (account != NULL) account_add(account, size_bytes);
     return b;
@@ -76,6 +78,7 @@ void buf_unref(struct buf *b)
     if (--b->refs > 0) return;
     struct account *a = b->account;
     size_t size_bytes = b->size_bytes;
+    if (b->received_crcs != NULL) crc_prefixes_free(b->received_crcs);
     free(b);
     if (a != NULL) account_subtract(a, size_bytes);
 }
@@ -86,4 +89,23 @@ struct piece piece_keep(struct account *account, struct piece p)
         return (struct piece){ buf_ref(p.buf), p.slice };
     struct buf *copy = buf_copy(account, p.slice);
     return (struct piece){ copy, buf_slice(copy) };
+}
+
+/* A full tail takes a quarter of the budget, and has bufs of both accounts. */
+static bool memory_is_plentiful(const struct account *own, const struct account *of_buf)
+{
+    if (own == NULL || of_buf == NULL) return false;
+    size_t used_bytes = own->used_bytes + (of_buf != own ? of_buf->used_bytes : 0);
+    return used_bytes <= own->limit_bytes / 8 * 3 &&
+           of_buf->used_bytes <= of_buf->limit_bytes / 8 * 3;
+}
+
+struct piece piece_keep_among(struct account *account, struct piece p, size_t all_bytes)
+{
+    enum { SHARED_BYTES_MIN = 2048 }; /* A smaller piece is cheap to copy, and would pin much. */
+    ASSERT(p.slice.n <= all_bytes);
+    if (p.buf != NULL && p.slice.n >= SHARED_BYTES_MIN && all_bytes >= p.buf->size_bytes / 8 * 7 &&
+        memory_is_plentiful(account, p.buf->account))
+        return (struct piece){ buf_ref(p.buf), p.slice };
+    return piece_keep(account, p);
 }

@@ -56,6 +56,7 @@ void account_subtract(struct account *a, size_t bytes);
 struct buf {
     uint32_t refs;
     struct account *account;
+    struct crc_prefixes *received_crcs; /* owned; NULL unless an I/O thread has filled the buf */
     size_t size_bytes;
     uint8_t bytes[];
 };
@@ -82,5 +83,9 @@ struct piece {
  * of its buf. So what is kept takes twice its own bytes at most, and who has a budget for those holds no
  * memory that everybody waits for. */
 struct piece piece_keep(struct account *account, struct piece p);
+/* Like piece_keep, for one of several pieces of a buf that are all kept, and have `all_bytes`
+ * together. While memory is plentiful they share a buf that they nearly fill. One of them may outlive
+ * the others and pin that buf, but such bufs never take more than three eighths of an account. */
+struct piece piece_keep_among(struct account *account, struct piece p, size_t all_bytes);
 
 #endif

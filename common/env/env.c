@@ -287,9 +287,11 @@ void env_stream_own(struct env_stream *s, const struct env_stream_events *events
     s->ops->own(s, events, owner);
 }
 
-void env_stream_allow_lending(struct env_stream *s, struct env_room (*on_lend_room)(void *owner))
+void env_stream_allow_lending(struct env_stream *s, struct env_room (*on_lend_room)(void *owner),
+                              void (*on_lent_read)(void *owner, size_t n))
 {
     s->on_lend_room = on_lend_room;
+    s->on_lent_read = on_lent_read;
 }
 
 void env_stream_read_start(struct env_stream *s)

@@ -312,8 +312,10 @@ void env_dial_cancel(struct env *env, struct env_dial *d);
 void env_stream_own(struct env_stream *s, const struct env_stream_events *events, void *owner);
 /* Lets the backend read on an I/O thread. It may then call `on_lend_room` in place of on_room. The
  * owner must not move or free that room before the next on_read, or before it has closed the stream.
- * That on_read comes even after env_stream_read_stop, and its `n` may be 0. */
-void env_stream_allow_lending(struct env_stream *s, struct env_room (*on_lend_room)(void *owner));
+ * That on_read comes even after env_stream_read_stop, and its `n` may be 0. Before it,
+ * `on_lent_read` gets the same `n` on the I/O thread, for work on each byte. */
+void env_stream_allow_lending(struct env_stream *s, struct env_room (*on_lend_room)(void *owner),
+                              void (*on_lent_read)(void *owner, size_t n));
 void env_stream_read_start(struct env_stream *s);
 void env_stream_read_stop(struct env_stream *s);
 /* Writes all pieces in order, after those of earlier writes. The pieces' bytes stay valid until the
@@ -410,6 +412,7 @@ struct env_stream {
     const struct secure_peer *secure_peer; /* NULL on a plaintext stream */
     struct env_codec *codec;               /* NULL if the bytes travel unchanged */
     struct env_room (*on_lend_room)(void *owner);
+    void (*on_lent_read)(void *owner, size_t n);
 };
 struct env_listener_ops {
     uint16_t (*port)(const struct env_listener *l);

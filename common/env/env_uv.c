@@ -155,10 +155,12 @@ static void on_prepare(uv_prepare_t *prepare)
 {
     struct env_uv *u = prepare->data;
     u->turns++;
+    io_threads_wake(u->io_threads); /* The next reads run beside the rest of this turn. */
     if (deadlines_first(&u->env.timers) != NULL) env_run_timers(&u->env);
     env_run_deferred(&u->env);
     env_uv_call_writes_done(u); /* once: a fast reader must not keep us from the others */
     env_run_deferred(&u->env);
+    io_threads_wake(u->io_threads);
     if (list_is_empty(&u->writes_done))
         uv_idle_stop(&u->busy);
     else

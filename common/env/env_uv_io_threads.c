@@ -25,6 +25,7 @@ struct io_threads {
     struct env_uv_wakeup *wakeup;
     /* Used only by the event loop. */
     size_t in_flight;
+    bool is_wake_due;
     uint64_t transfers;
     unsigned count;
     struct io_thread threads[];
@@ -32,7 +33,8 @@ struct io_threads {
 
 /* ---- on an I/O thread ---- */
 
-/* Returns NULL when the thread must exit. */
+/* Returns NULL when the thread must exit. The event loop wakes only one thread, so each wakes
+ * the next while transfers are left. */
 static struct io_transfer *take_next(struct io_threads *all)
 {
     pthread_mutex_lock(&all->mutex);
@@ -41,7 +43,9 @@ static struct io_transfer *take_next(struct io_threads *all)
     struct list *node = list_pop_front(&all->queued);
     struct io_transfer *t = node != NULL ? LIST_ENTRY(node, struct io_transfer, node) : NULL;
     if (t != NULL) t->state = IO_TRANSFER_RUNNING;
+    bool has_more = !list_is_empty(&all->queued);
     pthread_mutex_unlock(&all->mutex);
+    if (has_more) pthread_cond_signal(&all->has_work);
     return t;
 }
 
@@ -99,6 +103,18 @@ void io_threads_start(struct io_threads *all, struct io_transfer *t)
     t->state = IO_TRANSFER_QUEUED;
     list_push_back(&all->queued, &t->node);
     pthread_mutex_unlock(&all->mutex);
+    all->is_wake_due = true;
+}
+
+bool io_threads_are_busy(const struct io_threads *all)
+{
+    return all != NULL && all->in_flight > 0;
+}
+
+void io_threads_wake(struct io_threads *all)
+{
+    if (all == NULL || !all->is_wake_due) return;
+    all->is_wake_due = false;
     pthread_cond_signal(&all->has_work);
 }
 

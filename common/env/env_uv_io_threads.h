@@ -26,7 +26,11 @@ struct io_threads *io_threads_new(struct env *env, unsigned count);
 void io_threads_close(struct io_threads *all);
 /* False if `all` is NULL, or so many transfers are in flight that the caller should do the work. */
 bool io_threads_have_room(const struct io_threads *all);
+bool io_threads_are_busy(const struct io_threads *all);
+/* Queues a transfer. A sleeping thread finds it only after io_threads_wake. */
 void io_threads_start(struct io_threads *all, struct io_transfer *t);
+/* One wake-up for all transfers that were queued since the last call. `all` may be NULL. */
+void io_threads_wake(struct io_threads *all);
 /* Takes a transfer back, and waits for it if it is running. `done` is not called. */
 void io_threads_recall(struct io_threads *all, struct io_transfer *t);
 struct env_uv_io_stats io_threads_stats(const struct io_threads *all);

@@ -230,6 +230,7 @@ static void read_work(struct io_transfer *t, struct env_uv_scratch *scratch)
 {
     struct env_uv_stream *s = CONTAINER_OF(t, struct env_uv_stream, transfer);
     s->read_bytes = env_uv_socket_read(&s->socket, s->lent_room, scratch);
+    s->stream.on_lent_read(s->owner, s->read_bytes);
 }
 
 /* The size of the next read is not known, so that of the last one decides. If that was small, the

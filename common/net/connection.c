@@ -705,6 +705,7 @@ struct connection *connection_open(const struct connection_opts *opts,
     c->active_us = now_us(c);
     env_stream_peer(take_stream, c->peer, &c->ip);
     inbox_init(&in, opts->account, FRAME_BYTES_MIN, c->opts.limits.frame_bytes_max);
+    in.sums_large_frames = true; /* Nearly all of them are Produce requests or Raft appends. */
     c->framed = framed_new(opts->env, take_stream, &in, &events, c);
     opts->stats->opened++;
     mark_dirty(c); /* starts reading */

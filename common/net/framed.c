@@ -39,6 +39,12 @@ static struct env_room on_lend_room(void *owner)
     return inbox_lend_room(&f->in);
 }
 
+static void on_lent_read(void *owner, size_t n)
+{
+    const struct framed *f = owner;
+    inbox_sum_lent(&f->in, n);
+}
+
 static void on_read(void *owner, size_t n)
 {
     struct framed *f = owner;
@@ -178,7 +184,7 @@ struct framed *framed_new(struct env *env, struct env_stream *take_stream, const
     f->in = *in;
     outbox_init(&f->out);
     env_stream_own(f->stream, &stream_events, f);
-    env_stream_allow_lending(f->stream, on_lend_room);
+    env_stream_allow_lending(f->stream, on_lend_room, on_lent_read);
     return f;
 }
 

@@ -1,6 +1,7 @@
 #include "common/net/inbox.h"
 
 #include "common/base/assert.h"
+#include "common/base/crc_prefixes.h"
 #include "proto/header.h"
 
 enum {
@@ -111,11 +112,34 @@ static bool is_streaming(const struct inbox *in)
            (in->account == NULL || !account_is_short(in->account));
 }
 
+/* Only then may another thread read the whole buf: a frame that was handed over can be modified. */
+static bool holds_only_part_of_large_frame(const struct inbox *in)
+{
+    int32_t announced = inbox_announced(in);
+    return in->begin == 0 && announced > READ_BYTES &&
+           in->end < (size_t)announced + FRAME_LENGTH_BYTES;
+}
+
+static struct crc_prefixes *crcs_to_lend(struct inbox *in)
+{
+    struct buf *b = in->buf;
+    if (!in->sums_large_frames || !holds_only_part_of_large_frame(in)) return NULL;
+    ASSERT(b->refs == 1);
+    if (b->received_crcs == NULL) b->received_crcs = crc_prefixes_new(buf_slice(b));
+    return b->received_crcs;
+}
+
+void inbox_sum_lent(const struct inbox *in, size_t n)
+{
+    if (in->lent_crcs != NULL) crc_prefixes_extend(in->lent_crcs, in->end + n);
+}
+
 struct env_room inbox_lend_room(struct inbox *in)
 {
     if (is_streaming(in)) move_to_new_buf(in, STREAMING_BYTES);
     struct env_room room = inbox_room(in);
     in->is_lent = true;
+    in->lent_crcs = crcs_to_lend(in);
     return room;
 }
 
@@ -124,6 +148,7 @@ void inbox_filled(struct inbox *in, size_t n)
     ASSERT(n <= in->buf->size_bytes - in->end);
     in->end += n;
     in->is_lent = false;
+    in->lent_crcs = NULL;
     if (inbox_bytes(in) == 0) inbox_close(in);
 }
 

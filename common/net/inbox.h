@@ -16,11 +16,13 @@ struct inbox {
     size_t frame_bytes_min, frame_bytes_max;
     size_t read_bytes;        /* the smallest buffer that a read gets */
     bool wipes_copied_frames; /* so that a secret exists only in the frame that is handed over */
+    bool sums_large_frames;   /* their bufs get received_crcs from lent reads */
     /* private */
     struct buf *buf;   /* NULL = no bytes */
     size_t begin, end; /* bytes in it that are in no frame yet */
     size_t proven_bytes;
-    bool is_lent; /* another thread writes behind `end`, so `buf` must stay */
+    bool is_lent;                   /* another thread writes behind `end`, so `buf` must stay */
+    struct crc_prefixes *lent_crcs; /* which that thread extends, or NULL */
 };
 
 enum inbox_found {
@@ -37,6 +39,8 @@ struct env_room inbox_room(struct inbox *in);
 /* Like inbox_room, but the room stays in place until inbox_filled, which may report 0 bytes. Frames
  * can be taken meanwhile. */
 struct env_room inbox_lend_room(struct inbox *in);
+/* On the thread that has read `n` bytes into the lent room, before inbox_filled. */
+void inbox_sum_lent(const struct inbox *in, size_t n);
 void inbox_filled(struct inbox *in, size_t n);
 /* The next whole frame, without its length; the reference is the caller's. */
 enum inbox_found inbox_take(struct inbox *in, struct piece *take_out);

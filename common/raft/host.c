@@ -110,6 +110,8 @@ void host_free(struct host *h)
     scrub_free(h->scrub);
     peers_free(h);
     frame_close(&h->frame);
+    mailbox_spares_close(&h->spare_messages);
+    free_list_close(&h->spare_outgoing);
     deadlines_close(&h->deadlines);
     if (h->shard.group_commit != NULL) group_commit_free(h->shard.group_commit);
     tail_budget_free(h->shard.tail);
@@ -503,14 +505,14 @@ static bool has_room_for(const struct replica *r, const struct peer_rpc_append_e
 }
 
 /* Without room an append is taken without its entries: who leads, and what is committed, is still heard. */
-static enum status take_message(struct host *h, const struct replica *r, int32_t node_id,
-                                const struct peer_message *pm, struct reader *payload,
+static enum status take_message(struct host *h, const struct replica *r,
+                                const struct peer_message *pm, struct frame_input *in,
                                 struct mailbox_message **out)
 {
     struct peer_message bare;
     if (r != NULL && pm->rpc.kind == PEER_RPC_APPEND_ENTRIES &&
         !has_room_for(r, &pm->rpc.append_entries)) {
-        enum status s = peer_message_take(pm, payload, false, node_id, NULL, out);
+        enum status s = peer_message_take(pm, in, false, out);
         /* what follows entries that were left out would be rejected, and all be sent again at once */
         if (s != STATUS_OK || pm->rpc.append_entries.prev_log_index > rlog_last_index(r->log))
             return s;
@@ -518,8 +520,7 @@ static enum status take_message(struct host *h, const struct replica *r, int32_t
         bare.rpc.append_entries.entries.n = 0;
         pm = &bare;
     }
-    return peer_message_take(pm, payload, r != NULL && is_welcome(h, r, pm), node_id,
-                             h->options.account, out);
+    return peer_message_take(pm, in, r != NULL && is_welcome(h, r, pm), out);
 }
 
 /* A heartbeat of the replica's leader, or a response to a leader that has nothing to commit. */
@@ -532,9 +533,14 @@ static bool is_routine(const struct replica *r, const struct peer_message *m)
 }
 
 static enum status receive_messages(struct host *h, struct process_id from,
-                                    const struct peer_frame *frame, struct reader *payload)
+                                    const struct peer_frame *frame, const struct reader *payload)
 {
     uint64_t said_ms = host_said_ms(h);
+    struct frame_input in = { .payload = *payload,
+                              .payload_bytes = reader_left(payload),
+                              .from_node = from.node_id,
+                              .account = h->options.account,
+                              .spares = &h->spare_messages };
     for (uint32_t i = 0; i < frame->messages.n; i++) {
         const struct peer_message *pm = &frame->messages.at[i];
         if (pulse_owns(pm) || pm->rpc.kind == PEER_RPC_PROBE) continue;
@@ -542,7 +548,7 @@ static enum status receive_messages(struct host *h, struct process_id from,
         struct mailbox_message *m;
         if (is_about_confirming(r, from, pm)) continue;
         if (r != NULL) lanes_heard(r, from.node_id, pm);
-        enum status s = take_message(h, r, from.node_id, pm, payload, &m);
+        enum status s = take_message(h, r, pm, &in, &m);
         if (s == STATUS_CORRUPT && r != NULL)
             drop_damaged(h, r, pm);
         else if (s != STATUS_OK)

@@ -23,6 +23,8 @@ struct host {
     size_t replicas_n;
     struct peer *peers; /* hash by node id */
     struct frame frame; /* its arrays are kept from turn to turn */
+    struct mailbox_spares spare_messages;
+    struct free_list spare_outgoing;
 
     struct list dirty;          /* replicas with events to step */
     struct list routine;        /* those that have only a heartbeat to send or to process */

@@ -29,7 +29,7 @@ static void queue_remove(struct lane *l, struct outgoing *o)
 {
     list_remove(&o->node);
     l->n--;
-    free(o);
+    free_list_give(&l->replica->host->spare_outgoing, o);
 }
 
 static void queue_pop(struct lane *l)
@@ -40,8 +40,7 @@ static void queue_pop(struct lane *l)
 static void queue_push(struct lane *l, const struct raft_message *m)
 {
     if (l->n == LANE_MESSAGES) queue_pop(l);
-    struct outgoing *o = calloc(1, sizeof *o);
-    ASSERT(o != NULL);
+    struct outgoing *o = free_list_take(&l->replica->host->spare_outgoing, sizeof *o);
     list_init(&o->node);
     o->rpc = *m;
     o->rpc.server_address = NULL; /* libraft's memory; lanes route by id */
@@ -415,11 +414,11 @@ static enum status gather(struct lane *l, const struct raft_append_entries *a, s
 {
     size_t bytes = 0;
     enum status s = STATUS_OK;
-    for (*n = 0; *n < a->n_entries && bytes < FRAME_FULL_BYTES; (*n)++) {
+    for (*n = 0; *n < a->n_entries && bytes < FRAME_APPEND_BYTES; (*n)++) {
         struct entry e;
         uint64_t index = a->prev_log_index + 1 + *n;
         s = read_entry(l, index, &e) ? STATUS_OK : rlog_entry(l->replica->log, index, &e);
-        if (s != STATUS_OK || (*n > 0 && bytes + e.length_bytes > FRAME_FULL_BYTES)) break;
+        if (s != STATUS_OK || (*n > 0 && bytes + e.length_bytes > FRAME_APPEND_BYTES)) break;
         frame_gather(f, &e);
         bytes += e.length_bytes;
     }

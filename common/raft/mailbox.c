@@ -4,6 +4,14 @@
 
 #include "common/base/assert.h"
 
+enum { FEW_ENTRIES = 3 };
+
+void mailbox_spares_close(struct mailbox_spares *spares)
+{
+    free_list_close(&spares->without_entries);
+    free_list_close(&spares->with_few_entries);
+}
+
 void mailbox_init(struct mailbox *in)
 {
     list_init(&in->messages);
@@ -15,11 +23,22 @@ void mailbox_clear(struct mailbox *in)
     while (in->n > 0) mailbox_pop(in);
 }
 
-struct mailbox_message *mailbox_message_new(uint32_t n)
+static size_t message_bytes(uint32_t n)
 {
-    struct mailbox_message *m =
-        calloc(1, sizeof *m + n * (sizeof *m->entries + sizeof *m->raft_entries));
-    ASSERT(m != NULL);
+    return sizeof(struct mailbox_message) + n * (sizeof(struct entry) + sizeof(struct raft_entry));
+}
+
+struct mailbox_message *mailbox_message_new(struct mailbox_spares *spares, uint32_t n)
+{
+    struct free_list *home = n == 0 ? &spares->without_entries : NULL;
+    uint32_t capacity = n;
+    if (n > 0 && n <= FEW_ENTRIES) {
+        home = &spares->with_few_entries;
+        capacity = FEW_ENTRIES;
+    }
+    struct mailbox_message *m = free_list_take(home, message_bytes(capacity));
+    memset(m, 0, message_bytes(n));
+    m->home = home;
     list_init(&m->node);
     m->n = n;
     if (n > 0) {
@@ -32,7 +51,7 @@ struct mailbox_message *mailbox_message_new(uint32_t n)
 void mailbox_message_free(struct mailbox_message *m)
 {
     for (uint32_t i = 0; i < m->n; i++) buf_unref(m->entries[i].piece.buf);
-    free(m);
+    free_list_give(m->home, m);
 }
 
 bool mailbox_push(struct mailbox *in, struct mailbox_message *take_m)

@@ -6,6 +6,7 @@
 
 #include <raft.h>
 
+#include "common/base/free_list.h"
 #include "common/raft/configuration.h"
 #include "common/storage/entry.h"
 
@@ -13,8 +14,14 @@
  * while a promise takes seconds. */
 enum { MAILBOX_MESSAGES = 1024 };
 
+/* Freed messages of all replicas of a host. */
+struct mailbox_spares {
+    struct free_list without_entries, with_few_entries;
+};
+
 struct mailbox_message {
     struct list node;
+    struct free_list *home;  /* NULL if it has too many entries for one */
     struct raft_message rpc; /* append: entries and n_entries are set for each part */
     uint64_t said_ms;        /* see host_said_ms */
     char address[MEMBER_ADDRESS_SIZE];
@@ -30,10 +37,11 @@ struct mailbox {
     size_t n;
 };
 
+void mailbox_spares_close(struct mailbox_spares *spares);
 void mailbox_init(struct mailbox *in);
 void mailbox_clear(struct mailbox *in);
 /* Room for n entries, zeroed. */
-struct mailbox_message *mailbox_message_new(uint32_t n);
+struct mailbox_message *mailbox_message_new(struct mailbox_spares *spares, uint32_t n);
 void mailbox_message_free(struct mailbox_message *m);
 /* False: full, and the message is gone. */
 bool mailbox_push(struct mailbox *in, struct mailbox_message *take_m);

@@ -24,6 +24,7 @@ static void frame_clear(struct frame *f)
     for (size_t i = 0; i < f->entries_n; i++) buf_unref(f->entries[i].piece.buf);
     f->entries_n = f->gathered_from = f->bytes = 0;
     f->n = 0;
+    f->has_large_batch = false;
     arena_close(&f->arena);
     arena_init(&f->arena, LIMIT_REQUEST_ARENA_BYTES);
 }
@@ -51,6 +52,7 @@ void frame_gather(struct frame *f, const struct entry *e)
     f->entries[f->entries_n++] = *e;
     buf_ref(e->piece.buf);
     f->bytes += e->length_bytes;
+    f->has_large_batch |= e->length_bytes >= FRAME_APPEND_BYTES;
 }
 
 static struct peer_rpc_entry_array gathered(struct frame *f, size_t n)
@@ -218,7 +220,7 @@ enum status entry_from_batch(struct piece bytes, uint64_t index, uint32_t term, 
     if (out->length_bytes != bytes.slice.n || out->term != term || (uint8_t)out->type != type)
         return STATUS_CORRUPT;
     if (internal_type_is_known(type)) return internal_check(bytes.slice, type, payload);
-    return record_batch_crc_holds(&b) ? STATUS_OK : STATUS_CORRUPT;
+    return record_batch_received_crc_holds(&b, bytes.buf) ? STATUS_OK : STATUS_CORRUPT;
 }
 
 static enum raft_entry_type raft_type(uint8_t type)
@@ -228,10 +230,11 @@ static enum raft_entry_type raft_type(uint8_t type)
 }
 
 static enum status take_entry(const struct peer_rpc_entry *d, struct piece bytes, uint64_t index,
-                              struct account *account, struct entry *out, struct raft_entry *re)
+                              const struct frame_input *in, struct entry *out,
+                              struct raft_entry *re)
 {
     struct slice payload;
-    struct piece kept = piece_keep(account, bytes);
+    struct piece kept = piece_keep_among(in->account, bytes, in->payload_bytes);
     enum status s = entry_from_batch(kept, index, d->term, d->type, out, &payload);
     out->piece = kept; /* the message's to free, also when it is bad */
     *re = (struct raft_entry){ .term = d->term, .type = raft_type(d->type) };
@@ -240,14 +243,15 @@ static enum status take_entry(const struct peer_rpc_entry *d, struct piece bytes
     return s;
 }
 
-static enum status take_append(const struct peer_rpc_append_entries *a, struct reader *payload,
-                               struct account *account, struct mailbox_message *m)
+static enum status take_append(const struct peer_rpc_append_entries *a, struct frame_input *in,
+                               struct mailbox_message *m)
 {
+    struct reader *payload = &in->payload;
     enum status s = STATUS_OK;
     for (uint32_t i = 0; s == STATUS_OK && i < a->entries.n; i++) {
         struct piece bytes = read_piece(payload, a->entries.at[i].length_bytes);
         if (!reader_ok(payload)) return payload->status;
-        s = take_entry(&a->entries.at[i], bytes, a->prev_log_index + 1 + i, account, &m->entries[i],
+        s = take_entry(&a->entries.at[i], bytes, a->prev_log_index + 1 + i, in, &m->entries[i],
                        &m->raft_entries[i]);
     }
     m->rpc.type = RAFT_APPEND_ENTRIES;
@@ -318,11 +322,11 @@ static void take_timeout_now(const struct peer_rpc_timeout_now *t, struct raft_m
     m->timeout_now.last_log_term = t->last_log_term;
 }
 
-static enum status take_rpc(const struct peer_message *m, struct reader *payload,
-                            struct account *account, struct mailbox_message *out)
+static enum status take_rpc(const struct peer_message *m, struct frame_input *in,
+                            struct mailbox_message *out)
 {
     switch (m->rpc.kind) {
-    case PEER_RPC_APPEND_ENTRIES: return take_append(&m->rpc.append_entries, payload, account, out);
+    case PEER_RPC_APPEND_ENTRIES: return take_append(&m->rpc.append_entries, in, out);
     case PEER_RPC_APPEND_ENTRIES_RESULT:
         take_append_result(&m->rpc.append_entries_result, &out->rpc);
         return STATUS_OK;
@@ -347,22 +351,22 @@ static enum status take_rpc(const struct peer_message *m, struct reader *payload
     return STATUS_UNSUPPORTED_VERSION;
 }
 
-enum status peer_message_take(const struct peer_message *m, struct reader *payload, bool wanted,
-                              int32_t from_node, struct account *account,
+enum status peer_message_take(const struct peer_message *m, struct frame_input *in, bool wanted,
                               struct mailbox_message **out)
 {
+    struct reader *payload = &in->payload;
     *out = NULL;
     if (!wanted) return skip_payload(m, payload);
     uint32_t n = m->rpc.kind == PEER_RPC_APPEND_ENTRIES ? m->rpc.append_entries.entries.n : 0;
-    struct mailbox_message *taken = mailbox_message_new(n);
+    struct mailbox_message *taken = mailbox_message_new(in->spares, n);
     struct reader whole = *payload;
-    enum status s = take_rpc(m, payload, account, taken);
+    enum status s = take_rpc(m, in, taken);
     if (s != STATUS_OK) {
         mailbox_message_free(taken);
         *payload = whole;
         return skip_payload(m, payload) == STATUS_OK && n > 0 ? STATUS_CORRUPT : s;
     }
-    struct member from = { .node_id = from_node, .replica_id = m->from_replica_id };
+    struct member from = { .node_id = in->from_node, .replica_id = m->from_replica_id };
     member_address(&from, taken->address);
     taken->rpc.server_id = m->from_replica_id;
     taken->rpc.server_address = taken->address;

@@ -7,20 +7,11 @@
 
 enum { FORMAT = 1, CRC_BYTES = 4, TYPE_SHIFT = 28 };
 
-/* Copies what the writer holds and its CRC to out, which has exactly that room. */
-static void seal(struct writer *w, uint32_t seed, uint8_t *out, size_t size_bytes)
+/* Fills the rest of `out`, over which `w` writes, with the CRC of what is there. */
+static void seal(struct writer *w, uint32_t seed, const uint8_t *out, size_t size_bytes)
 {
-    struct buf *body = writer_finish_buf(w);
-    ASSERT(body != NULL);
-    ASSERT(body->size_bytes == size_bytes - CRC_BYTES);
-    memcpy(out, body->bytes, body->size_bytes);
-    buf_unref(body);
-
-    writer_init(w, NULL);
-    write_uint32(w, crc32c(seed, out, size_bytes - CRC_BYTES));
-    struct buf *crc = writer_finish_buf(w);
-    memcpy(out + size_bytes - CRC_BYTES, crc->bytes, CRC_BYTES);
-    buf_unref(crc);
+    ASSERT(w->status == STATUS_OK && w->size_bytes == size_bytes - CRC_BYTES);
+    write_uint32(w, crc32c(seed, out, w->size_bytes));
 }
 
 static bool seal_holds(uint32_t seed, const uint8_t *at, size_t size_bytes)
@@ -50,8 +41,7 @@ void index_head_encode(const struct index_head *head, uint8_t out[INDEX_HEAD_BYT
         .timestamp_max_before = head->timestamp_max_before,
         .term_before = head->term_before,
     };
-    struct writer w;
-    writer_init(&w, NULL);
+    struct writer w = writer_over(out, INDEX_HEAD_BYTES);
     disk_index_head_encode(&w, FORMAT, &disk);
     seal(&w, 0, out, INDEX_HEAD_BYTES);
 }
@@ -89,8 +79,7 @@ void index_record_encode(uint64_t raft_group, uint64_t index, const struct index
         .timestamp_max = record->timestamp_max_ms,
         .batch_crc = record->batch_crc,
     };
-    struct writer w;
-    writer_init(&w, NULL);
+    struct writer w = writer_over(out, INDEX_RECORD_BYTES);
     disk_index_record_encode(&w, FORMAT, &disk);
     seal(&w, record_seed(raft_group, index), out, INDEX_RECORD_BYTES);
 }

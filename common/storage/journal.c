@@ -43,6 +43,7 @@ void journal_free(struct journal *j)
     env_file_close(j->current.file);
     free(j->write.members);
     free(j->write.bytes);
+    message_close(&j->write.body);
     free(j);
 }
 

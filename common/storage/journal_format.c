@@ -15,20 +15,17 @@ void journal_path(char out[STORAGE_PATH_SIZE], const char *folder, int file)
     ASSERT(n > 0 && n < STORAGE_PATH_SIZE);
 }
 
-static void copy_message(const struct message *m, uint8_t *out)
+/* Returns the CRC. Each piece is summed while its copy is still in the CPU's cache. */
+static uint32_t copy_body(const struct message *body, uint8_t *out)
 {
-    for (uint32_t i = 0; i < m->n; i++) {
-        memcpy(out, m->at[i].slice.at, m->at[i].slice.n);
-        out += m->at[i].slice.n;
+    uint32_t crc = 0;
+    for (uint32_t i = 0; i < body->n; i++) {
+        struct slice piece = body->at[i].slice;
+        memcpy(out, piece.at, piece.n);
+        crc = crc32c(crc, out, piece.n);
+        out += piece.n;
     }
-}
-
-static void copy_written(struct writer *w, uint8_t *out)
-{
-    struct message m;
-    ASSERT(writer_finish(w, &m) == STATUS_OK);
-    copy_message(&m, out);
-    message_close(&m);
+    return crc;
 }
 
 void journal_frame_encode(uint32_t salt, uint64_t sequence, const struct message *body,
@@ -36,7 +33,7 @@ void journal_frame_encode(uint32_t salt, uint64_t sequence, const struct message
 {
     size_t end = JOURNAL_HEAD_BYTES + body->size_bytes;
     ASSERT(body->size_bytes <= UINT32_MAX);
-    copy_message(body, out + JOURNAL_HEAD_BYTES);
+    uint32_t body_crc = copy_body(body, out + JOURNAL_HEAD_BYTES);
     memset(out + end, 0, journal_frame_bytes(body->size_bytes) - end);
 
     struct disk_journal_frame head = {
@@ -44,16 +41,12 @@ void journal_frame_encode(uint32_t salt, uint64_t sequence, const struct message
         .salt = salt,
         .sequence = sequence,
         .body_bytes = (uint32_t)body->size_bytes,
-        .body_crc = crc32c(0, out + JOURNAL_HEAD_BYTES, body->size_bytes),
+        .body_crc = body_crc,
     };
-    struct writer w;
-    writer_init(&w, NULL);
+    struct writer w = writer_over(out, JOURNAL_HEAD_BYTES);
     disk_journal_frame_encode(&w, FORMAT, &head);
     ASSERT(w.size_bytes == FIELDS_BYTES);
-    copy_written(&w, out);
-    writer_init(&w, NULL);
     write_uint32(&w, crc32c(0, out, FIELDS_BYTES));
-    copy_written(&w, out + FIELDS_BYTES);
 }
 
 enum status journal_frame_decode(const uint8_t at[JOURNAL_HEAD_BYTES], uint32_t salt,

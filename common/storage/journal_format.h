@@ -29,7 +29,7 @@ static inline uint64_t journal_frame_bytes(uint64_t body_bytes)
     return blocks * JOURNAL_BLOCK_BYTES;
 }
 
-/* Fills journal_frame_bytes(body->size_bytes) bytes at `out`. */
+/* Fills journal_frame_bytes(body->size_bytes) bytes at `out`. Any thread. */
 void journal_frame_encode(uint32_t salt, uint64_t sequence, const struct message *body,
                           uint8_t *out);
 /* CORRUPT: these bytes are not the head of a frame with this salt. UNSUPPORTED_VERSION. */

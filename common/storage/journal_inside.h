@@ -72,6 +72,9 @@ struct journal_write {
     struct env_job job;
     struct journal_member **members; /* none: the frame carries the backlogs */
     size_t members_n, members_capacity;
+    struct message body; /* refers to the batches, so a truncation cannot free them */
+    uint32_t salt;
+    uint64_t sequence;
     uint8_t *bytes; /* aligned for direct I/O */
     size_t size_bytes, capacity_bytes;
     uint64_t began_us;

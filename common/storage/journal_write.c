@@ -3,7 +3,7 @@
  * 1. Each queued member adds its records, and holds the journal from then on.
  * 2. A job opens the file if necessary, and fills it with zeros ahead of the frame. Frames then
  *    overwrite allocated blocks, so their syncs need no commit of the file system's metadata.
- * 3. The job writes the frame and syncs it.
+ * 3. The job copies the records into the frame, computes its checksums, writes it and syncs it.
  * 4. Each member hears the result.
  *
  * Only one frame is in flight, so a power loss can tear only the last one. Frames share no block.
@@ -92,6 +92,7 @@ static void write_work(struct env_job *job)
     if (w->result != STATUS_OK) return;
     uint64_t end = c->position + w->size_bytes;
     if (end > c->allocated_bytes) w->result = grow_file(j, end);
+    journal_frame_encode(w->salt, w->sequence, &w->body, w->bytes);
     if (w->result == STATUS_OK)
         w->result = env_file_write_direct(c->file, w->bytes, w->size_bytes, c->position);
     if (w->result == STATUS_DISK_FULL) return;
@@ -106,7 +107,9 @@ static void write_done(struct env_job *job)
 {
     struct journal *j = CONTAINER_OF(job, struct journal, write.job);
     struct journal_write *w = &j->write;
+    ASSERT(w->salt == j->salt && w->sequence == j->sequence + 1);
     w->runs = false;
+    message_close(&w->body);
     if (w->result == STATUS_OK) {
         j->sequence++;
         j->current.position += w->size_bytes;
@@ -137,17 +140,16 @@ static void write_done(struct env_job *job)
 static void write_start(struct journal *j, struct writer *records)
 {
     struct journal_write *w = &j->write;
-    struct message body;
     ASSERT(!w->runs && j->current.number != JOURNAL_NO_FILE);
-    ASSERT(writer_finish(records, &body) == STATUS_OK);
-    w->size_bytes = journal_frame_bytes(body.size_bytes);
+    ASSERT(writer_finish(records, &w->body) == STATUS_OK);
+    w->size_bytes = journal_frame_bytes(w->body.size_bytes);
     if (w->size_bytes > w->capacity_bytes) {
         free(w->bytes);
         w->bytes = aligned_bytes(w->size_bytes);
         w->capacity_bytes = w->size_bytes;
     }
-    journal_frame_encode(j->salt, j->sequence + 1, &body, w->bytes);
-    message_close(&body);
+    w->salt = j->salt;
+    w->sequence = j->sequence + 1;
     w->runs = true;
     w->began_us = env_clock_us(j->env);
     env_spawn(j->env, &w->job, ENV_JOB_SYNC, write_work, write_done);

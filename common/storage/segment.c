@@ -183,8 +183,9 @@ void record_run_add(struct record_run *run, uint64_t raft_group, uint64_t index,
 {
     if (run->n == 0) run->from = index;
     ASSERT(index == run->from + run->n);
-    if ((run->n & (run->n - 1)) == 0) { /* room doubles at each power of two */
-        run->bytes = realloc(run->bytes, (run->n == 0 ? 1 : 2 * run->n) * INDEX_RECORD_BYTES);
+    enum { FIRST_N = 16 }; /* From there on, the room doubles at each power of two. */
+    if (run->n % FIRST_N == 0 && (run->n & (run->n - 1)) == 0) {
+        run->bytes = realloc(run->bytes, (run->n == 0 ? FIRST_N : 2 * run->n) * INDEX_RECORD_BYTES);
         ASSERT(run->bytes != NULL);
     }
     index_record_encode(raft_group, index, record, run->bytes + run->n++ * INDEX_RECORD_BYTES);
