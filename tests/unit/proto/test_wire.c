@@ -422,3 +422,19 @@ TEST(a_counting_writer_measures_and_keeps_nothing)
     assert_int_equal(source->refs, 1);
     buf_unref(source);
 }
+
+TEST(writer_over_memory_copies_pieces_and_stops_at_the_end)
+{
+    uint8_t out[2005] = { 0 };
+    struct buf *source = buf_new(NULL, 2000);
+    memset(source->bytes, 7, source->size_bytes);
+    struct writer w = writer_over(out, sizeof out - 1);
+    writer_splice(&w, (struct piece){ source, buf_slice(source) });
+    write_uint32(&w, 0x01020304);
+    assert_int_equal(w.status, STATUS_OK);
+    write_uint8(&w, 9);
+    assert_int_equal(w.status, STATUS_TOO_BIG);
+    assert_memory_equal(out + 1999, "\7\1\2\3\4\0", 6);
+    assert_int_equal(source->refs, 1);
+    buf_unref(source);
+}

@@ -42,6 +42,46 @@ TEST(what_is_kept_takes_at_most_twice_its_bytes)
     }
 }
 
+static bool is_shared(struct account *a, size_t piece_bytes, size_t all_bytes)
+{
+    struct buf *b = buf_new(a, 64000);
+    struct piece kept =
+        piece_keep_among(a, (struct piece){ b, slice_of(b->bytes, piece_bytes) }, all_bytes);
+    bool is_same = kept.buf == b;
+    buf_unref(kept.buf);
+    buf_unref(b);
+    return is_same;
+}
+
+TEST(pieces_share_a_buf_only_if_they_nearly_fill_it_and_are_not_tiny)
+{
+    struct account a;
+    account_init(&a, 1000000);
+    assert_true(is_shared(&a, 16000, 60000));
+    assert_false(is_shared(&a, 16000, 32000));
+    assert_false(is_shared(&a, 100, 60000));
+}
+
+TEST(pieces_that_outlive_their_neighbours_pin_at_most_three_eighths_of_the_budget)
+{
+    enum { PIECES = 100, PIECE_BYTES = 4000, BUF_BYTES = 100000 };
+    for (int of_buf = 0; of_buf < 2; of_buf++) {
+        struct account accounts[2];
+        struct piece kept[PIECES];
+        for (int i = 0; i < 2; i++) account_init(&accounts[i], 8000000);
+        for (int i = 0; i < PIECES; i++) {
+            struct buf *b = buf_new(&accounts[of_buf], BUF_BYTES);
+            kept[i] =
+                piece_keep_among(accounts, (struct piece){ b, slice_of(b->bytes, PIECE_BYTES) },
+                                 BUF_BYTES);
+            buf_unref(b);
+        }
+        assert_in_range(accounts[0].used_bytes + accounts[1].used_bytes, 3000000,
+                        3000000 + PIECES * PIECE_BYTES);
+        for (int i = 0; i < PIECES; i++) buf_unref(kept[i].buf);
+    }
+}
+
 TEST(who_waits_for_room_is_called_once_below_three_quarters)
 {
     struct account a;

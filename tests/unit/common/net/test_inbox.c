@@ -1,5 +1,6 @@
 #include "common/base/rng.h"
 #include "common/net/inbox.h"
+#include "proto/record.h"
 #include "tests/lib/c/test.h"
 #include "tests/unit/common/net/net_fixture.h"
 
@@ -45,6 +46,48 @@ TEST(a_frame_that_comes_byte_by_byte_is_whole_with_its_last_one)
     expect_frame(&in, "hello", 5);
     assert_int_equal(inbox_take(&in, &frame), INBOX_MORE);
     inbox_close(&in);
+}
+
+/* As an I/O thread receives it, in reads of up to 50,000 bytes. */
+static struct piece receive_lent(struct inbox *in, struct slice bytes)
+{
+    struct piece frame;
+    feed_length(in, (int32_t)bytes.n);
+    for (size_t at = 0; inbox_take(in, &frame) == INBOX_MORE;) {
+        struct env_room room = inbox_lend_room(in);
+        size_t n = bytes.n - at < 50000 ? bytes.n - at : 50000;
+        if (n > room.n) n = room.n;
+        memcpy(room.at, bytes.at + at, n);
+        inbox_sum_lent(in, n);
+        inbox_filled(in, n);
+        at += n;
+    }
+    return frame;
+}
+
+TEST(batch_from_lent_reads_is_checked_in_every_block_without_reading_it_again)
+{
+    static const uint8_t value[150000];
+    struct record record = { .value = slice_of(value, sizeof value) };
+    struct buf *sent = record_batch_new(NULL, &record, 1, RECORD_BATCH_PLAIN);
+    struct record_batch view;
+    struct inbox in;
+    inbox_init(&in, NULL, 1, 1000000);
+    in.sums_large_frames = true;
+    struct piece frame = receive_lent(&in, buf_slice(sent));
+    memset(frame.buf->bytes + 2000, 1, sizeof value - 4000);
+    assert_int_equal(record_batch_check_received(frame, &view), BATCH_FINE);
+    assert_int_equal(record_batch_check(frame.slice, &view), BATCH_BAD_CRC);
+    buf_unref(frame.buf);
+    for (size_t at = BATCH_HEADER_BYTES; at < sent->size_bytes; at += 333) {
+        sent->bytes[at] ^= 1;
+        frame = receive_lent(&in, buf_slice(sent));
+        assert_int_equal(record_batch_check_received(frame, &view), BATCH_BAD_CRC);
+        buf_unref(frame.buf);
+        sent->bytes[at] ^= 1;
+    }
+    inbox_close(&in);
+    buf_unref(sent);
 }
 
 TEST(lengths_outside_the_bounds_are_refused)

@@ -75,3 +75,16 @@ TEST(large_batches_of_one_turn_get_a_frame_each)
     assert_in_range(t.largest_frame_bytes, BATCH_BYTES, 2 * BATCH_BYTES - 1);
     raft_cluster_free(c);
 }
+
+TEST(medium_batches_of_one_turn_share_a_frame)
+{
+    enum { MEDIUM_BYTES = 16 << 10, MEDIUM_BATCHES = 30 };
+    uint64_t leader;
+    struct traffic t = { 0 };
+    struct cluster *c = given_a_late_follower(&leader, &t);
+    for (int i = 0; i < MEDIUM_BATCHES; i++)
+        assert_int_equal(cluster_propose(c, leader, MEDIUM_BYTES), STATUS_OK);
+    then_all_is_even(c);
+    assert_true(t.largest_frame_bytes > t.bytes / 10 * 9);
+    raft_cluster_free(c);
+}

@@ -1,0 +1,93 @@
+/* The allocations and copies that a batch costs three brokers, when each request has one for many
+ * partitions. The counts include the simulator's own. */
+#include "tests/lib/c/test.h"
+#include "tests/unit/broker/handlers/fetch_fixture.h"
+
+enum { VALUE_BYTES = 10000, PARTITIONS = 90, REQUESTS = 10 };
+
+struct cost {
+    size_t allocations, copies, batches;
+};
+
+static struct cost cost;
+static size_t copy_bytes; /* what buf_copy allocates for a batch */
+
+/* The sanitizers have their own allocator. */
+#if !defined(__SANITIZE_ADDRESS__) && !defined(__SANITIZE_THREAD__) && !defined(__clang__)
+void *__libc_malloc(size_t size);
+void *__libc_calloc(size_t count, size_t size);
+
+void *malloc(size_t size)
+{
+    cost.allocations++;
+    cost.copies += size == copy_bytes;
+    return __libc_malloc(size);
+}
+
+void *calloc(size_t count, size_t size)
+{
+    cost.allocations++;
+    return __libc_calloc(count, size);
+}
+#endif
+
+static void produce(struct scene *s, struct produce_topic *topic)
+{
+    struct produce_request q;
+    struct produce_response a;
+    struct question x = { 0 };
+    struct arena arena;
+    struct writer w;
+    produce_request_init(&q);
+    q.acks = -1;
+    q.topics = (struct produce_topic_array){ .at = topic, .n = 1 };
+    kafka_begin(s->k, &x.request, kafka_at(s->k, 1), API_PRODUCE, &w);
+    produce_request_encode(&w, x.request.version, &q);
+    struct reader body = wait_for(s, &x, &w);
+    arena_init(&arena, MIB(1));
+    produce_response_decode(&body, x.request.version, &arena, &a);
+    for (uint32_t i = 0; i < topic->partitions.n; i++)
+        assert_int_equal(a.topics.at[0].partitions.at[i].error_code, 0);
+    cost.batches += topic->partitions.n;
+    arena_close(&arena);
+    buf_unref(x.body);
+}
+
+static struct cost cost_of_wide_requests(struct scene *s)
+{
+    static const uint8_t value[VALUE_BYTES];
+    struct record record = { .timestamp_ms = 5, .value = slice_of(value, sizeof value) };
+    struct buf *batch = record_batch_new(NULL, &record, 1, RECORD_BATCH_PLAIN);
+    struct piece piece = { batch, buf_slice(batch) };
+    struct produce_partition parts[PARTITIONS];
+    struct produce_topic topic = { .topic_id = create_wide(s, "wide", PARTITIONS),
+                                   .partitions.at = parts };
+    flotilla_run(s->f, 2000);
+    for (int i = 0; i < PARTITIONS; i++)
+        if (flotilla_partition_leader(s->f, "wide", i) == 1)
+            parts[topic.partitions.n++] =
+                (struct produce_partition){ .index = i, .records = records_of(&piece) };
+    copy_bytes = sizeof *batch + batch->size_bytes;
+    produce(s, &topic);
+    cost = (struct cost){ 0 };
+    for (int i = 0; i < REQUESTS; i++) produce(s, &topic);
+    buf_unref(batch);
+    return cost;
+}
+
+TEST(batches_of_a_wide_request_cost_no_copy_and_few_allocations)
+{
+    struct cost spent = cost_of_wide_requests(*state);
+    if (spent.allocations == 0) skip();
+    printf("%zu %zu %zu\n", spent.allocations, spent.copies, spent.batches);
+    assert_int_equal(spent.copies, 0);
+    assert_in_range(spent.allocations / spent.batches, 0, 99);
+}
+
+static int setup(void **state)
+{
+    *state = scene_new(3);
+    return 0;
+}
+
+TEST_FIXTURE(setup, teardown)
