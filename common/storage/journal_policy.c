@@ -5,7 +5,8 @@
  * 3. Settling: medium appends go to their segments, and take the journaled entries along.
  * 4. Trying: it measures the wait on that path.
  * 5. Keeping or bypassing: the faster path is used for at least 30 times as long as the trial took.
- *    Step 1 follows.
+ *    Step 1 follows. That step halves the rate of a disk that is short of bandwidth, so bypassing
+ *    lasts up to ten times as long while the wait stays about the same.
  *
  * If the load ends during steps 2 to 4, the policy returns to step 1. */
 #include "common/storage/journal_policy.h"
@@ -18,6 +19,8 @@ enum {
     LONG_WAIT_US = 2000,
     HOLD_FACTOR = 30,
     HOLD_MIN_US = 30 * 1000 * 1000,
+    STEADY_HOLD_FACTOR = 10,
+    WIDE_APPENDS_PER_SYNC = 16,
 };
 
 static uint64_t mean_wait_us(const struct journal_period *period)
@@ -31,19 +34,41 @@ static bool is_under_pressure(const struct journal_period *period)
     return period->medium_bytes >= period->bytes / 8 && mean_wait_us(period) >= LONG_WAIT_US;
 }
 
-/* The journal wins a close result, because it needs less CPU time. */
+bool journal_policy_found_segments_faster(const struct journal_policy *p)
+{
+    return p->segment_wait_us * 10 < p->journal_wait_us * 9;
+}
+
+/* A close result goes to the path that needs less CPU time. That is the journal, unless so many logs
+ * share each sync anyway that the second write costs more than it saves. */
+static bool segments_win(const struct journal_policy *p)
+{
+    bool is_wide = p->period.appends >= WIDE_APPENDS_PER_SYNC * p->period.syncs;
+    return is_wide ? p->segment_wait_us * 2 < p->journal_wait_us * 3
+                   : journal_policy_found_segments_faster(p);
+}
+
+static bool result_holds(const struct journal_policy *p, uint64_t now_us)
+{
+    uint64_t age_us = now_us - p->trial_ended_us, wait_us = mean_wait_us(&p->period);
+    if (age_us < p->hold_us) return true;
+    return p->state == JOURNAL_POLICY_BYPASSING && age_us < STEADY_HOLD_FACTOR * p->hold_us &&
+           p->period.bytes >= PERIOD_BYTES && wait_us * 2 < p->segment_wait_us * 3 &&
+           p->segment_wait_us * 2 < wait_us * 3;
+}
+
 static enum journal_policy_state end_trial(struct journal_policy *p, uint64_t now_us)
 {
     uint64_t hold_us = HOLD_FACTOR * (now_us - p->trial_began_us);
-    p->holds_until_us = now_us + (hold_us > HOLD_MIN_US ? hold_us : HOLD_MIN_US);
+    p->trial_ended_us = now_us;
+    p->hold_us = hold_us > HOLD_MIN_US ? hold_us : HOLD_MIN_US;
     p->segment_wait_us = mean_wait_us(&p->period);
-    return p->segment_wait_us * 10 < p->journal_wait_us * 9 ? JOURNAL_POLICY_BYPASSING
-                                                            : JOURNAL_POLICY_KEEPING;
+    return segments_win(p) ? JOURNAL_POLICY_BYPASSING : JOURNAL_POLICY_KEEPING;
 }
 
 static enum journal_policy_state end_period(struct journal_policy *p, uint64_t now_us)
 {
-    if (now_us < p->holds_until_us) return p->state;
+    if (result_holds(p, now_us)) return p->state;
     if (p->period.bytes < PERIOD_BYTES) return JOURNAL_POLICY_WATCHING;
     switch (p->state) {
     case JOURNAL_POLICY_WATCHING:
@@ -65,6 +90,9 @@ void journal_policy_count(struct journal_policy *p, uint64_t now_us, uint64_t by
 {
     struct journal_period *period = &p->period;
     period->bytes += bytes;
+    period->appends++;
+    period->syncs += now_us != period->last_us;
+    period->last_us = now_us;
     if (bytes > JOURNAL_SMALL_BYTES && bytes <= JOURNAL_MEDIUM_BYTES) period->medium_bytes += bytes;
     if (wait_us > 0) period->timed_bytes += bytes;
     period->waited_byte_us += (double)bytes * (double)wait_us;

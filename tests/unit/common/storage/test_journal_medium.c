@@ -139,21 +139,48 @@ struct disk_model {
     uint64_t append_bytes, journal_wait_us, segment_wait_us;
 };
 
-/* Ten minutes of eight writers. Returns the percentage of the time in which the journal is used. */
-static uint64_t journaled_percent(struct journal_policy *p, uint64_t *now_us,
-                                  struct disk_model disk)
+/* Ten minutes of load. Returns the thousandths of the time in which the journal is used. */
+static uint64_t journaled_permille(struct journal_policy *p, uint64_t *now_us,
+                                   struct disk_model disk, int writers)
 {
-    enum { LENGTH_US = 600 * 1000 * 1000, WRITERS = 8 };
+    enum { LENGTH_US = 600 * 1000 * 1000 };
     uint64_t journaled_us = 0;
     for (uint64_t end_us = *now_us + LENGTH_US; *now_us < end_us;) {
         bool takes = journal_policy_takes_medium(p);
         uint64_t wait_us = takes ? disk.journal_wait_us : disk.segment_wait_us;
         *now_us += wait_us;
         if (takes) journaled_us += wait_us;
-        for (int i = 0; i < WRITERS; i++)
+        for (int i = 0; i < writers; i++)
             journal_policy_count(p, *now_us, disk.append_bytes, wait_us);
     }
-    return 100 * journaled_us / LENGTH_US;
+    return 1000 * journaled_us / LENGTH_US;
+}
+
+static uint64_t journaled_percent(struct journal_policy *p, uint64_t *now_us,
+                                  struct disk_model disk)
+{
+    return journaled_permille(p, now_us, disk, 8) / 10;
+}
+
+static uint64_t permille_from_start(struct disk_model disk, int writers)
+{
+    struct journal_policy p = { .state = JOURNAL_POLICY_WATCHING };
+    uint64_t now_us = 0;
+    return journaled_permille(&p, &now_us, disk, writers);
+}
+
+TEST(policy_gives_a_close_result_to_the_segments_if_many_logs_share_a_sync)
+{
+    struct disk_model close = { KIB(16), 5000, 5500 }, few_requests = { KIB(16), 5000, 10000 };
+    assert_in_range(permille_from_start(close, 8), 950, 1000);
+    assert_in_range(permille_from_start(close, 33), 0, 50);
+    assert_in_range(permille_from_start(few_requests, 33), 950, 1000);
+}
+
+TEST(policy_rarely_repeats_the_trial_on_a_disk_that_stays_short_of_bandwidth)
+{
+    struct disk_model disk_of_30_mb_per_s = { KIB(16), 36000, 18000 };
+    assert_in_range(permille_from_start(disk_of_30_mb_per_s, 33), 1, 10);
 }
 
 TEST(policy_follows_the_faster_path_when_the_disk_changes)
