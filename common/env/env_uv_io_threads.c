@@ -106,11 +106,6 @@ void io_threads_start(struct io_threads *all, struct io_transfer *t)
     all->is_wake_due = true;
 }
 
-bool io_threads_are_busy(const struct io_threads *all)
-{
-    return all != NULL && all->in_flight > 0;
-}
-
 void io_threads_wake(struct io_threads *all)
 {
     if (all == NULL || !all->is_wake_due) return;

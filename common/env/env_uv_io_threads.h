@@ -26,7 +26,6 @@ struct io_threads *io_threads_new(struct env *env, unsigned count);
 void io_threads_close(struct io_threads *all);
 /* False if `all` is NULL, or so many transfers are in flight that the caller should do the work. */
 bool io_threads_have_room(const struct io_threads *all);
-bool io_threads_are_busy(const struct io_threads *all);
 /* Queues a transfer. A sleeping thread finds it only after io_threads_wake. */
 void io_threads_start(struct io_threads *all, struct io_transfer *t);
 /* One wake-up for all transfers that were queued since the last call. `all` may be NULL. */

@@ -12,8 +12,10 @@ struct cost {
 static struct cost cost;
 static size_t copy_bytes; /* what buf_copy allocates for a batch */
 
-/* The sanitizers have their own allocator. */
+/* The sanitizers have their own allocator. Under them, the test checks the use of shared buffers. */
 #if !defined(__SANITIZE_ADDRESS__) && !defined(__SANITIZE_THREAD__) && !defined(__clang__)
+enum { COUNTS_ALLOCATIONS = 1 };
+
 void *__libc_malloc(size_t size);
 void *__libc_calloc(size_t count, size_t size);
 
@@ -29,6 +31,8 @@ void *calloc(size_t count, size_t size)
     cost.allocations++;
     return __libc_calloc(count, size);
 }
+#else
+enum { COUNTS_ALLOCATIONS = 0 };
 #endif
 
 static void produce(struct scene *s, struct produce_topic *topic)
@@ -78,10 +82,8 @@ static struct cost cost_of_wide_requests(struct scene *s)
 TEST(batches_of_a_wide_request_cost_no_copy_and_few_allocations)
 {
     struct cost spent = cost_of_wide_requests(*state);
-    if (spent.allocations == 0) skip();
-    printf("%zu %zu %zu\n", spent.allocations, spent.copies, spent.batches);
     assert_int_equal(spent.copies, 0);
-    assert_in_range(spent.allocations / spent.batches, 0, 99);
+    assert_in_range(spent.allocations, COUNTS_ALLOCATIONS, 18 * spent.batches);
 }
 
 static int setup(void **state)

@@ -76,15 +76,19 @@ TEST(large_batches_of_one_turn_get_a_frame_each)
     raft_cluster_free(c);
 }
 
-TEST(medium_batches_of_one_turn_share_a_frame)
+TEST(medium_batches_that_wait_together_share_a_frame)
 {
     enum { MEDIUM_BYTES = 16 << 10, MEDIUM_BATCHES = 30 };
-    uint64_t leader;
-    struct traffic t = { 0 };
-    struct cluster *c = given_a_late_follower(&leader, &t);
+    struct cluster *c = given_three(1);
+    uint64_t leader = then_somebody_leads(c);
+    struct traffic t = { .to = cluster_node_of(c, other_than(leader, 0)) };
+    then_all_is_even(c);
+    cluster_on_frame(c, count_frame, &t);
+    cluster_block(c, cluster_node_of(c, leader), t.to, true);
     for (int i = 0; i < MEDIUM_BATCHES; i++)
         assert_int_equal(cluster_propose(c, leader, MEDIUM_BYTES), STATUS_OK);
+    cluster_block(c, cluster_node_of(c, leader), t.to, false);
     then_all_is_even(c);
-    assert_true(t.largest_frame_bytes > t.bytes / 10 * 9);
+    assert_in_range(t.largest_frame_bytes, MEDIUM_BATCHES / 3 * 2 * MEDIUM_BYTES, t.bytes);
     raft_cluster_free(c);
 }
