@@ -160,6 +160,8 @@ static void on_caller_gone(void *owner, struct caller *c)
 {
     const struct broker *b = owner;
     if (b->shares != NULL) share_sessions_disconnect(share_service_sessions(b->shares), c->serial);
+    free(c->user); /* see group_mirror_note_fetch */
+    c->user = NULL;
 }
 
 static void on_admitted(void *owner)

@@ -1,6 +1,9 @@
 /* Resets and deletes the delivery state of share groups, and deletes and expires the groups. */
 #include "broker/group/share_group_impl.h"
 
+#include "broker/metadata/cluster_mirrors.h"
+#include "common/base/barrier.h"
+
 /* How long a request waits for the partitions. It is below the request timeout of Kafka's clients. */
 enum { CONFIRMATION_WAIT_MS = 10000 };
 
@@ -72,10 +75,32 @@ static bool names_deleting_topic(const struct share_group *g, const struct share
     return false;
 }
 
-static void rewind_topic(struct share_group *g, const struct cluster_topic *t)
+static enum kafka_error finish_copy(struct share_group *g, struct share_wait *w)
 {
-    for (int32_t p = 0; p < (int32_t)t->partitions_n; p++)
-        share_topics_reset(&g->topics, cluster_of(g), t, p, 0);
+    finish_items(g, w);
+    if (g->exists && g->members.n == 0 && share_topics_next(&g->topics, NULL) == NULL)
+        share_group_erase(g);
+    return KAFKA_NONE;
+}
+
+static enum kafka_error copy_item(struct share_group *g, const struct cluster_topic *t,
+                                  const struct share_offsets_item *item)
+{
+    bool is_deletion = item->start_offset == BARRIER_DELETED;
+    if (share_topics_find(&g->topics, item->topic) == NULL)
+        for (int32_t p = 0; p < (int32_t)t->partitions_n; p++)
+            share_topics_reset(&g->topics, cluster_of(g), t, p, 0);
+    const struct share_topic *used = share_group_use_topic(g, t);
+    if (used->is_deleting) return is_deletion ? KAFKA_NONE : KAFKA_COORDINATOR_LOAD_IN_PROGRESS;
+    if (used->is_provisional)
+        share_topics_set_source(&g->topics, used, item->partition,
+                                is_deletion ? 0 : item->start_offset);
+    if (g->members.n > 0) return used->is_provisional ? KAFKA_NONE : KAFKA_NON_EMPTY_GROUP;
+    if (is_deletion)
+        share_topics_delete(&g->topics, used);
+    else
+        share_topics_reset(&g->topics, cluster_of(g), t, item->partition, item->start_offset);
+    return KAFKA_NONE;
 }
 
 enum reset_origin { RESET_BY_CLIENT, RESET_BY_COPY };
@@ -88,8 +113,8 @@ static enum kafka_error reset_item(struct share_group *g, const struct share_off
     if (!is_known && cluster_is_incomplete(cluster_of(g)))
         return KAFKA_COORDINATOR_LOAD_IN_PROGRESS;
     if (!is_known || t->is_internal) return KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
-    if (origin == RESET_BY_COPY && share_topics_find(&g->topics, item->topic) == NULL)
-        rewind_topic(g, t);
+    if (origin == RESET_BY_COPY) return copy_item(g, t, item);
+    share_group_use_topic(g, t);
     share_topics_reset(&g->topics, cluster_of(g), t, item->partition,
                        item->start_offset >= 0 ? item->start_offset : SHARE_START_DEFAULT);
     return KAFKA_NONE;
@@ -100,7 +125,8 @@ static enum kafka_error reset_offsets(struct desk *d, struct share_offsets_chang
 {
     struct share_group *g = NULL;
     enum kafka_error error = share_group_open_or_make(d, c->group_id, &g);
-    if (error == KAFKA_NONE) error = check_empty(g);
+    if (error == KAFKA_NONE && (origin == RESET_BY_CLIENT || g->members.n == 0))
+        error = check_empty(g);
     if (error != KAFKA_NONE) return error;
     if (!share_topics_check(&g->topics, cluster_of(g)) || names_deleting_topic(g, c) ||
         account_is_flooded(&d->coordinator->members))
@@ -109,6 +135,7 @@ static enum kafka_error reset_offsets(struct desk *d, struct share_offsets_chang
         if (c->items[i].error == KAFKA_NONE)
             c->items[i].error = reset_item(g, &c->items[i], origin);
     store_and_await(g, c);
+    if (origin == RESET_BY_COPY) c->wait.proceed = finish_copy;
     return KAFKA_NONE;
 }
 
@@ -122,17 +149,23 @@ enum kafka_error share_group_copy_offsets(struct desk *d, struct share_offsets_c
     return reset_offsets(d, c, RESET_BY_COPY);
 }
 
-bool share_group_rewind(struct desk *d, struct slice group_id)
+bool share_group_end_drill(struct desk *d, struct slice group_id, enum drill_outcome outcome)
 {
     struct share_group *g = NULL;
     enum kafka_error error = share_group_open(d, group_id, &g);
     if (error != KAFKA_NONE) return error == KAFKA_GROUP_ID_NOT_FOUND;
-    if (check_empty(g) != KAFKA_NONE || !list_is_empty(&g->awaiting_topics) ||
-        !share_topics_check(&g->topics, cluster_of(g)))
-        return false;
-    for (const struct share_topic *t = NULL; (t = share_topics_next(&g->topics, t)) != NULL;)
-        if (!t->is_deleting) rewind_topic(g, cluster_topic_by_id(cluster_of(g), t->topic_id));
-    share_group_write(g, SHARE_WRITE_GROUP, NULL);
+    if (!share_topics_check(&g->topics, cluster_of(g))) return false;
+    if (outcome == DRILL_UNDONE) {
+        share_group_evict(d, group_id);
+        share_topics_undo_drill(&g->topics); /* a reset or an acknowledgement needs no member */
+    }
+    for (const struct share_topic *t = NULL; (t = share_topics_next(&g->topics, t)) != NULL;) {
+        const struct stored_mirror *standby =
+            cluster_standby_of(cluster_of(g), cluster_topic_by_id(cluster_of(g), t->topic_id));
+        if (standby == NULL || !cluster_mirror_follows_group(standby, group_id))
+            share_topics_set_provisional(&g->topics, t, false);
+    }
+    if (g->topics.is_dirty) share_group_write(g, SHARE_WRITE_GROUP, NULL);
     return true;
 }
 
@@ -146,6 +179,7 @@ enum kafka_error share_group_open_queue(struct desk *d, struct share_offsets_cha
         !share_topics_check(&g->topics, cluster_of(g)) || names_deleting_topic(g, c))
         return KAFKA_COORDINATOR_LOAD_IN_PROGRESS;
     share_topics_open_queue(&g->topics, cluster_of(g), t, c->items->partition);
+    share_group_use_topic(g, t);
     store_and_await(g, c);
     return KAFKA_NONE;
 }
@@ -178,15 +212,20 @@ enum kafka_error share_group_delete_offsets(struct desk *d, struct share_offsets
     return KAFKA_NONE;
 }
 
-bool share_group_has_state(struct desk *d, struct slice group_id, const struct cluster_topic *t,
-                           int32_t partition)
+struct share_presence share_group_presence(struct desk *d, struct slice group_id,
+                                           const struct cluster_topic *t, int32_t partition)
 {
     struct share_group *g = NULL;
     enum kafka_error error = share_group_open(d, group_id, &g);
-    if (error != KAFKA_NONE) return error != KAFKA_GROUP_ID_NOT_FOUND;
+    if (error != KAFKA_NONE)
+        return (struct share_presence){ error != KAFKA_GROUP_ID_NOT_FOUND, -1 };
     const struct share_topic *known = share_topics_find(&g->topics, slice_of_text(t->name));
-    return known != NULL && uuid_equal(known->topic_id, t->topic_id) &&
-           (uint32_t)partition < known->slots_n;
+    if (known == NULL || known->is_deleting || !uuid_equal(known->topic_id, t->topic_id) ||
+        (uint32_t)partition >= known->slots_n)
+        return (struct share_presence){ false, -1 };
+    return (struct share_presence){ true, known->is_provisional
+                                              ? known->slots[partition].source_offset
+                                              : -1 };
 }
 
 /* ---- the group ---- */

@@ -14,6 +14,7 @@
 #include "broker/group/consumer_group.h"
 #include "broker/group/erasure.h"
 #include "broker/group/share_group_impl.h"
+#include "broker/metadata/cluster_mirrors.h"
 #include "common/base/assert.h"
 
 enum {
@@ -228,6 +229,22 @@ enum kafka_error share_group_open_or_make(struct desk *d, struct slice group_id,
     return KAFKA_NONE;
 }
 
+const struct share_topic *share_group_use_topic(struct share_group *g,
+                                                const struct cluster_topic *t)
+{
+    const struct cluster *cluster = share_coordinator(g)->opts.cluster;
+    const struct stored_mirror *standby = cluster_standby_of(cluster, t);
+    share_topics_initialize(&g->topics, cluster, t);
+    const struct share_topic *used = share_topics_find(&g->topics, slice_of_text(t->name));
+    if (standby == NULL) return used;
+    enum mirror_mark mark =
+        mirror_marks_get(ledger_marks(g->desk->ledger), standby->since_version, g->id);
+    share_topics_set_provisional(&g->topics, used,
+                                 cluster_mirror_follows_group(standby, g->id) &&
+                                     mark != MIRROR_MARK_TAKEN_OVER && mark != MIRROR_MARK_LOCAL);
+    return used;
+}
+
 void share_group_refresh(struct share_group *g)
 {
     const struct cluster *cluster = share_coordinator(g)->opts.cluster;
@@ -239,7 +256,7 @@ void share_group_refresh(struct share_group *g)
     for (const struct share_subscribed *s = NULL;
          (s = share_members_next_topic(&g->members, s)) != NULL;) {
         const struct cluster_topic *t = cluster_topic_by_name(cluster, s->name);
-        if (t != NULL && !t->is_internal) share_topics_initialize(&g->topics, cluster, t);
+        if (t != NULL && !t->is_internal) share_group_use_topic(g, t);
     }
     g->refreshed_metadata = cluster_version(cluster);
     g->refreshed_topics = g->topics.ready_version;

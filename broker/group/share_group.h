@@ -75,13 +75,17 @@ struct share_offsets_change {
 /* Creates the group if it does not exist. */
 enum kafka_error share_group_reset_offsets(struct desk *d, struct share_offsets_change *c);
 /* A reset for mirrors and restores. The other partitions of a topic that is new to the group start at
- * their beginning, because they may have been added since the original group last ran. */
+ * their beginning, because they may have been added since the original group last ran.
+ * BARRIER_DELETED deletes a topic's state, and a group that is left without any. While the group has
+ * members, only the source offsets of its provisional topics change. */
 enum kafka_error share_group_copy_offsets(struct desk *d, struct share_offsets_change *c);
-/* Starts a write that resets all partitions to their beginning. False: try again later. */
-bool share_group_rewind(struct desk *d, struct slice group_id);
 /* Creates the state of a queue, also while the group has members, and waits for the one item's
  * partition. Existing state stays, and cannot be deleted while the topic is the group's queue. */
 enum kafka_error share_group_open_queue(struct desk *d, struct share_offsets_change *c);
+enum drill_outcome { DRILL_UNDONE, DRILL_KEPT };
+/* Starts a write after which only the topics that a standby still copies for the group are provisional.
+ * To undo the drill, it also evicts the members. False: try again later. */
+bool share_group_end_drill(struct desk *d, struct slice group_id, enum drill_outcome outcome);
 enum kafka_error share_group_delete_offsets(struct desk *d, struct share_offsets_change *c);
 /* Deletes the state in all partitions, and then the group. The result is COORDINATOR_NOT_AVAILABLE
  * if a partition does not confirm in time; the group then stays. */
@@ -97,9 +101,13 @@ bool share_group_has_id(const struct desk *d, struct slice group_id);
 uint32_t share_group_size(const struct desk *d, struct slice group_id);
 /* Finds an existing group, and loads it if necessary. */
 enum kafka_error share_group_open(struct desk *d, struct slice group_id, struct share_group **out);
-/* Whether the group has delivery state in the partition. True also if that cannot be told now. */
-bool share_group_has_state(struct desk *d, struct slice group_id, const struct cluster_topic *t,
-                           int32_t partition);
+/* The group's delivery state in one partition. */
+struct share_presence {
+    bool exists;           /* true also if that cannot be told now */
+    int64_t source_offset; /* -1 unless it is provisional */
+};
+struct share_presence share_group_presence(struct desk *d, struct slice group_id,
+                                           const struct cluster_topic *t, int32_t partition);
 const struct share_members *share_group_members(const struct share_group *g);
 const struct share_topics *share_group_topics(const struct share_group *g);
 

@@ -54,6 +54,9 @@ static inline uint64_t share_now_ms(const struct share_group *g)
 /* As share_group_open, but makes an empty group if the id is free. It exists from its first write. */
 enum kafka_error share_group_open_or_make(struct desk *d, struct slice group_id,
                                           struct share_group **out);
+/* As share_topics_initialize. On a standby, the state becomes provisional. */
+const struct share_topic *share_group_use_topic(struct share_group *g,
+                                                const struct cluster_topic *t);
 /* Forgets deleted topics, and makes the new partitions of subscribed topics pending. The caller must
  * write the group if topics.needs_epoch is then set. */
 void share_group_refresh(struct share_group *g);

@@ -48,7 +48,11 @@ void share_group_renew_sessions(struct share_group *g)
 static void remove_member(struct share_group *g, struct share_member *m, enum modern_reason reason)
 {
     raise_epoch(g, reason, m->id);
-    if (g->members.n == 1) g->empty_since_ms = env_wall_ms(share_coordinator(g)->opts.env);
+    if (g->members.n == 1) {
+        g->empty_since_ms = env_wall_ms(share_coordinator(g)->opts.env);
+        share_group_refresh(g); /* the operator may just have moved the group to this standby */
+        share_topics_undo_drill(&g->topics);
+    }
     share_group_write(g, SHARE_WRITE_REMOVAL, m);
     share_members_remove(&g->members, m);
 }

@@ -180,6 +180,16 @@ static enum kafka_error check_member(const struct commit *c, struct desk *desk)
                : error;
 }
 
+static enum kafka_error stamp(struct commit *c, const struct desk *desk)
+{
+    struct caller *outsider = c->q.generation_id_or_member_epoch < 0 ? c->request->caller : NULL;
+    keep_newer_topics(c, desk);
+    for (uint32_t i = 0; i < c->n; i++)
+        if (!group_mirror_stamp(desk, outsider, &c->records[i].key.offset_commit, &c->values[i]))
+            return KAFKA_UNKNOWN_MEMBER_ID;
+    return KAFKA_NONE;
+}
+
 void offset_commit_run(struct commit *c)
 {
     struct desk *desk = NULL;
@@ -198,6 +208,7 @@ void offset_commit_run(struct commit *c)
     error = check_member(c, desk);
     if (error == KAFKA_NONE && c->n > 0)
         error = group_mirror_admit(c->broker->group_mirrors, desk, c->q.group_id, ENTRANCE_COMMIT);
+    if (error == KAFKA_NONE) error = stamp(c, desk);
     if (error != KAFKA_NONE) {
         refuse(c, error, true);
         return;
@@ -206,9 +217,6 @@ void offset_commit_run(struct commit *c)
         c->answer(c);
         return;
     }
-    keep_newer_topics(c, desk);
-    for (uint32_t i = 0; i < c->n; i++)
-        group_mirror_stamp(desk, &c->records[i].key.offset_commit, &c->values[i]);
     c->write.cb = on_written;
     coordinator_write_pending(desk, &c->write, c->txn, c->records, c->n);
 }

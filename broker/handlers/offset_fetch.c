@@ -104,6 +104,8 @@ static bool fill_asked(struct offset_fetch *f, const struct offset_fetch_group *
     struct slice name = !by_id ? q->name : t != NULL ? slice_of_text(t->name) : SLICE_NULL;
     if (error == KAFKA_NONE)
         error = target_authorize(f->request, ACL_OP_DESCRIBE, name, q->topic_id);
+    if (error == KAFKA_NONE)
+        group_mirror_note_fetch(f->broker->cluster, f->request->caller, group->group_id, t);
     out->name = q->name;
     out->topic_id = q->topic_id;
     if (!offset_fetch_partition_result_array_init(&out->partitions, &f->request->arena,
@@ -170,6 +172,7 @@ static bool fill(struct offset_fetch *f, const struct offset_fetch_group *q,
                  const struct ledger_group *known, enum kafka_error error,
                  struct offset_fetch_group_result *out)
 {
+    if (error == KAFKA_NONE) group_mirror_forget_fetches(f->request->caller, q->group_id);
     out->error_code = (int16_t)error;
     if (q->topics.is_null) return error != KAFKA_NONE || fill_all_known(f, q, known, &out->topics);
     /* With an error of the whole, versions from 2 on name no topics; 1 has no other place for it. */

@@ -4,6 +4,7 @@
 
 #include "broker/metadata/cluster_impl.h"
 #include "common/base/assert.h"
+#include "proto/mirror_selection.h"
 
 const struct stored_mirror_array *cluster_mirrors(const struct cluster *c)
 {
@@ -27,6 +28,20 @@ bool cluster_lacks_mirror_secrets(const struct cluster *c)
     for (uint32_t i = 0; i < c->mirrors.n; i++)
         if (c->mirrors.at[i].are_secrets_withheld) return true;
     return false;
+}
+
+const struct stored_mirror *cluster_standby_of(const struct cluster *c,
+                                               const struct cluster_topic *t)
+{
+    if (t == NULL || t->mirror == NULL || t->mirror->phase >= MIRROR_PHASE_ENDING) return NULL;
+    const struct stored_mirror *m = cluster_mirror(c, t->mirror->mirror);
+    return m != NULL && m->is_standby ? m : NULL;
+}
+
+bool cluster_mirror_follows_group(const struct stored_mirror *m, struct slice group_id)
+{
+    return mirror_selects_group(&m->selection, group_id) &&
+           !mirror_patterns_match(&m->forced_groups, group_id);
 }
 
 struct stored_mirror_partition cluster_mirror_partition(const struct cluster_topic *t,

@@ -16,6 +16,12 @@ const struct stored_mirror *cluster_mirror(const struct cluster *c, struct slice
 uint64_t cluster_mirrors_version(const struct cluster *c);
 bool cluster_lacks_mirror_secrets(const struct cluster *c);
 
+/* The standby that still copies the topic, or NULL. `t` may be NULL. */
+const struct stored_mirror *cluster_standby_of(const struct cluster *c,
+                                               const struct cluster_topic *t);
+/* False if the operator has left the group out, or has moved it to this cluster. */
+bool cluster_mirror_follows_group(const struct stored_mirror *m, struct slice group_id);
+
 /* The directives for a partition of a topic whose `mirror` is not NULL. */
 struct stored_mirror_partition cluster_mirror_partition(const struct cluster_topic *t,
                                                         int32_t partition);

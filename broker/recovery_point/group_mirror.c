@@ -80,7 +80,7 @@ static void forget_unused_groups(struct group_mirror *m)
 
 /* ---- mirrors ---- */
 
-static const struct stored_mirror *goal_of(const struct cluster *c, uint64_t since_version)
+const struct stored_mirror *mirror_of_version(const struct cluster *c, uint64_t since_version)
 {
     const struct stored_mirror_array *mirrors = cluster_mirrors(c);
     for (uint32_t i = 0; i < mirrors->n; i++)
@@ -90,7 +90,7 @@ static const struct stored_mirror *goal_of(const struct cluster *c, uint64_t sin
 
 const struct stored_mirror *group_mirror_goal(const struct group_mirror *m)
 {
-    return m->is_closed ? NULL : goal_of(mirror_opts(m)->cluster, m->since_version);
+    return m->is_closed ? NULL : mirror_of_version(mirror_opts(m)->cluster, m->since_version);
 }
 
 struct group_mirror *group_mirror_find(const struct group_mirrors *all, uint64_t since_version)
@@ -171,21 +171,14 @@ static void mirror_close(struct group_mirror *m)
         group_mirror_unref(m);
 }
 
-/* Earlier rounds say nothing of newly selected topics and groups, or of a topic that is copied again. */
-static void void_outdated_rounds(struct group_mirror *m, const struct stored_mirror *goal)
+/* Earlier rounds say nothing of a topic that is copied again. */
+static void void_outdated_rounds(struct group_mirror *m)
 {
-    unsigned hash = hash_selection(&goal->selection);
-    bool is_reselected = hash != m->selection_hash;
-    m->selection_hash = hash;
-    if (is_reselected) {
-        m->covered_start_ms = -1;
-        m->next_round_ms = 0;
-    }
     for (struct mirrored_group *g = m->groups; g != NULL; g = g->hh.next) {
         const struct held_offset *h = g->offsets;
         while (h != NULL && cluster_topic_by_id(mirror_opts(m)->cluster, h->key.topic_id) != NULL)
             h = h->hh.next;
-        if (is_reselected || h != NULL) g->observed_ms = g->current_ms = BARRIER_NEVER;
+        if (h != NULL) g->observed_ms = g->current_ms = BARRIER_NEVER;
     }
 }
 
@@ -199,12 +192,12 @@ void group_mirrors_follow_metadata(struct group_mirrors *all)
     HASH_ITER(hh, all->open, m, next)
     {
         const struct stored_mirror *goal = group_mirror_goal(m);
-        if (goal == NULL) standby_end_drills(m);
         if (goal == NULL || goal->source_version != m->source_version ||
+            hash_selection(&goal->selection) != m->selection_hash ||
             goal->are_secrets_withheld != (m->client == NULL))
             mirror_close(m);
         else
-            void_outdated_rounds(m, goal);
+            void_outdated_rounds(m);
     }
     for (uint32_t i = 0; i < goals->n; i++)
         if (group_mirror_find(all, goals->at[i].since_version) == NULL)
@@ -226,9 +219,8 @@ void desk_write_unawaited(struct desk *d, const struct stored *records, uint32_t
     coordinator_write_start(d, w, records, n);
 }
 
-/* NULL erases the mark. */
-static void write_mark_value(struct desk *d, uint64_t mirror, struct slice id,
-                             const struct mirror_mark_value *value)
+void desk_write_mark(struct desk *d, uint64_t mirror, struct slice id,
+                     const struct mirror_mark_value *value)
 {
     struct stored record = { { COORDINATOR_KEY_MIRROR_MARK, .mirror_mark = { id, mirror } },
                              value };
@@ -239,14 +231,14 @@ struct mirror_mark_value group_mirror_mark_value(const struct group_mirror *m, c
                                                  struct slice id, enum mirror_mark mark)
 {
     const struct stored_mirror *goal = group_mirror_goal(m);
-    const struct marked_group *before =
-        mirror_marks_find(ledger_marks(d->ledger), m->since_version, id);
-    struct mirror_mark_value value = { .mark = mark };
+    const struct mirror_mark_value before = desk_mark_value(d, m->since_version, id);
+    struct mirror_mark_value value = { .mark = mark, .switch_version = before.switch_version };
+    if (goal != NULL && before.mark == MIRROR_MARK_NONE)
+        value.switch_version = goal->switch_version;
     if (goal != NULL && goal->resumed_groups.n > 0)
         value.resume_version = goal->resumed_groups.at[goal->resumed_groups.n - 1].version;
     /* An earlier coordinator may have had newer metadata. */
-    if (before != NULL && before->value.resume_version > value.resume_version)
-        value.resume_version = before->value.resume_version;
+    if (before.resume_version > value.resume_version) value.resume_version = before.resume_version;
     if (mark > MIRROR_MARK_COPYING) source_usage_save(m, d, id, &value);
     return value;
 }
@@ -255,28 +247,15 @@ void group_mirror_write_mark(const struct group_mirror *m, struct desk *d, struc
                              enum mirror_mark mark)
 {
     struct mirror_mark_value value = group_mirror_mark_value(m, d, id, mark);
-    write_mark_value(d, m->since_version, id, mark != MIRROR_MARK_NONE ? &value : NULL);
+    desk_write_mark(d, m->since_version, id, &value);
 }
 
 static bool is_deleted(const struct cluster *c, uint64_t mirror)
 {
-    return mirror <= cluster_version(c) && goal_of(c, mirror) == NULL;
+    return mirror <= cluster_version(c) && mirror_of_version(c, mirror) == NULL;
 }
 
-/* Undoes any drill, and erases a deleted mirror's mark. Returns whether a client may go on. */
-static bool retire_mark(struct desk *d, uint64_t mirror, struct slice id)
-{
-    enum mirror_mark mark = desk_mark(d, mirror, id);
-    bool is_drill = mark == MIRROR_MARK_PROVISIONAL ||
-                    (mark == MIRROR_MARK_COPYING && group_has_local_members(d, id));
-    if (is_drill && coordinator_writes_concern(&d->shard, id)) return false;
-    if (is_drill) standby_evict(d, id);
-    if (mark == MIRROR_MARK_PROVISIONAL && !share_group_rewind(d, id)) return false;
-    write_mark_value(d, mirror, id, NULL);
-    return !is_drill;
-}
-
-static void erase_marks_of_deleted_mirrors(struct desk *d)
+static void erase_marks_of_deleted_mirrors(const struct group_mirrors *all, struct desk *d)
 {
     size_t erased = 0;
     if (coordinator_writes_in_doubt(&d->shard)) return;
@@ -287,7 +266,10 @@ static void erase_marks_of_deleted_mirrors(struct desk *d)
              erased < MARKS_ERASED_PER_TICK &&
              (x = mirror_marks_next(ledger_marks(d->ledger), mirror, x)) != NULL;
              erased++)
-            retire_mark(d, mirror, x->id);
+            if (x->value.mark == MIRROR_MARK_COPYING || x->value.mark == MIRROR_MARK_PROVISIONAL)
+                standby_apply_switch(all, d, mirror, x->id);
+            else
+                desk_write_mark(d, mirror, x->id, NULL);
     }
 }
 
@@ -295,13 +277,7 @@ static void erase_marks_of_deleted_mirrors(struct desk *d)
 
 bool group_mirror_is_released(const struct stored_mirror *goal, struct slice id)
 {
-    return goal->are_groups_released || !mirror_selects_group(&goal->selection, id) ||
-           mirror_patterns_match(&goal->forced_groups, id);
-}
-
-static bool is_settled(enum mirror_mark mark)
-{
-    return mark == MIRROR_MARK_TAKEN_OVER || mark == MIRROR_MARK_LOCAL;
+    return goal->are_groups_released || !cluster_mirror_follows_group(goal, id);
 }
 
 /* Offsets in the topics of another mirror are that mirror's copies, or have its mark. */
@@ -359,12 +335,9 @@ static bool is_mirrored(const struct desk *d, const struct stored_mirror *goal, 
 static bool is_resumed(const struct desk *d, const struct stored_mirror *goal, struct slice id)
 {
     const struct mirror_group_resumption_array *all = &goal->resumed_groups;
-    const struct marked_group *x =
-        mirror_marks_find(ledger_marks(d->ledger), goal->since_version, id);
-    if (x == NULL || x->value.mark == MIRROR_MARK_COPYING ||
-        x->value.mark == MIRROR_MARK_PROVISIONAL)
-        return false;
-    for (uint32_t i = all->n; i > 0 && all->at[i - 1].version > x->value.resume_version; i--)
+    const struct mirror_mark_value value = desk_mark_value(d, goal->since_version, id);
+    if (!is_settled(value.mark) && value.mark != MIRROR_MARK_BY_PARTITION) return false;
+    for (uint32_t i = all->n; i > 0 && all->at[i - 1].version > value.resume_version; i--)
         if (mirror_pattern_matches(all->at[i - 1].pattern, id)) return true;
     return false;
 }
@@ -400,11 +373,13 @@ static void tick_marks(struct group_mirror *m, struct desk *d)
         } else if (g->absent_listings == ABSENT_LISTINGS && g->jobs == 0 && !g->is_storing &&
                    ledger_group(d->ledger, g->id) == NULL && !share_group_has_id(d, g->id)) {
             held_offsets_clear(&g->offsets);
-            group_mirror_write_mark(m, d, g->id, MIRROR_MARK_NONE); /* neither cluster has it */
+            desk_write_mark(d, m->since_version, g->id, NULL); /* neither cluster has it */
         } else if (source_usage_is_unsaved(m, d, x)) {
             group_mirror_write_mark(m, d, x->id, x->value.mark);
-        } else if (goal->is_standby) {
-            standby_tick(m, d, g);
+        } else if (goal->is_standby && !g->is_storing &&
+                   (goal->switch_version != 0 || goal->forced_groups.n > 0)) {
+            if (standby_apply_switch(m->all, d, m->since_version, g->id))
+                standby_settle_commits(d, g->id);
         }
     }
 }
@@ -444,7 +419,6 @@ static bool admits(struct group_mirror *m, struct desk *d, struct slice id,
     enum mirror_mark mark = desk_mark(d, m->since_version, id);
     if (is_resumed(d, goal, id) && resume_group(m, d, id)) return false;
     if (is_settled(mark)) return true;
-    if (goal->is_standby && standby_delays_clients(m, d, id)) return false;
     if (goal->is_standby && is_mirrored(d, goal, id)) {
         standby_admit(m, d, id);
         return true;
@@ -467,14 +441,9 @@ enum kafka_error group_mirror_admit(struct group_mirrors *all, struct desk *d,
     bool is_admitted = true;
     group_mirrors_follow_metadata(all);
     for (uint64_t mirror = 0;
-         (mirror = mirror_marks_next_mirror(ledger_marks(d->ledger), mirror)) != 0;) {
-        enum mirror_mark mark = desk_mark(d, mirror, group_id);
-        if (mark != MIRROR_MARK_COPYING && mark != MIRROR_MARK_PROVISIONAL) continue;
-        /* An earlier coordinator may have known a mirror that this broker has not heard of yet. */
-        is_admitted &= mirror <= cluster_version(d->coordinator->opts.cluster);
-        if (is_deleted(d->coordinator->opts.cluster, mirror))
-            is_admitted &= retire_mark(d, mirror, group_id);
-    }
+         (mirror = mirror_marks_next_mirror(ledger_marks(d->ledger), mirror)) != 0;)
+        if (!standby_apply_switch(all, d, mirror, group_id))
+            return KAFKA_COORDINATOR_LOAD_IN_PROGRESS;
     for (struct group_mirror *m = all->open; m != NULL; m = m->hh.next)
         is_admitted &= admits(m, d, group_id, entrance);
     return is_admitted ? KAFKA_NONE : KAFKA_COORDINATOR_LOAD_IN_PROGRESS;
@@ -486,9 +455,9 @@ bool group_mirror_retains(const struct group_mirrors *all, const struct desk *d,
     const struct cluster *cluster = d->coordinator->opts.cluster;
     for (uint64_t mirror = 0;
          (mirror = mirror_marks_next_mirror(ledger_marks(d->ledger), mirror)) != 0;) {
-        const struct stored_mirror *goal = goal_of(cluster, mirror);
+        const struct stored_mirror *goal = mirror_of_version(cluster, mirror);
         enum mirror_mark mark = desk_mark(d, mirror, group_id);
-        if (mark == MIRROR_MARK_NONE || is_settled(mark) || is_deleted(cluster, mirror) ||
+        if (!is_being_copied(mark) || is_deleted(cluster, mirror) ||
             (goal != NULL && group_mirror_is_released(goal, group_id)))
             continue;
         /* The source may have lost the group together with its topics. */
@@ -543,7 +512,7 @@ static void on_tick(struct env_timer *t)
     struct group_mirrors *all = CONTAINER_OF(t, struct group_mirrors, tick);
     group_mirrors_follow_metadata(all);
     for (struct desk *d = NULL; (d = coordinator_next_desk(all->coordinator, d)) != NULL;)
-        erase_marks_of_deleted_mirrors(d);
+        erase_marks_of_deleted_mirrors(all, d);
     for (struct group_mirror *m = all->open; m != NULL; m = m->hh.next) tick_mirror(m);
     env_timer_start(all->coordinator->opts.env, &all->tick, TICK_MS, on_tick);
 }

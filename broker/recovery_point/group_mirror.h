@@ -9,6 +9,7 @@
 #include "broker/recovery_point/log_ranges.h"
 #include "proto/gen/mirror_report.h"
 
+struct caller;
 struct group_mirrors;
 
 /* ---- for the broker ---- */
@@ -31,9 +32,16 @@ enum kafka_error group_mirror_admit(struct group_mirrors *all, struct desk *d,
 /* POLICY_VIOLATION while a standby needs the group's offsets for a switch. */
 enum kafka_error group_mirror_admit_deletion(struct group_mirrors *all, const struct desk *d,
                                              struct slice group_id);
-/* Makes an admitted commit provisional, if this cluster is a standby for it. */
-void group_mirror_stamp(const struct desk *d, const struct coordinator_key_offset_commit *key,
+/* Makes an admitted commit provisional, if this cluster is a standby for it. Returns false if it would
+ * make the position of a drill final. `outsider` is the client, or NULL if that is a member. */
+bool group_mirror_stamp(const struct desk *d, struct caller *outsider,
+                        const struct coordinator_key_offset_commit *key,
                         struct offset_commit_value *v);
+/* An OffsetFetch calls the first for each group, and then the second for each named topic. That may
+ * allocate client->user. `client` and `t` may be NULL. */
+void group_mirror_forget_fetches(struct caller *client, struct slice group_id);
+void group_mirror_note_fetch(const struct cluster *c, struct caller *client, struct slice group_id,
+                             const struct cluster_topic *t);
 
 /* Starts to fetch the group's current offsets, if it is mirrored. Returns a ticket, or 0 if there is
  * nothing to wait for. */

@@ -80,7 +80,7 @@ struct job_queue {
     uint32_t running;
 };
 
-/* One mirror at this broker. It is replaced when the mirror's source changes. */
+/* One mirror at this broker. It is replaced when the mirror's source or selection changes. */
 struct group_mirror {
     struct group_mirrors *all;
     uint64_t since_version, source_version;
@@ -135,6 +135,24 @@ static inline enum mirror_mark desk_mark(const struct desk *d, uint64_t mirror, 
     return mirror_marks_get(ledger_marks(d->ledger), mirror, id);
 }
 
+static inline struct mirror_mark_value desk_mark_value(const struct desk *d, uint64_t mirror,
+                                                       struct slice id)
+{
+    const struct marked_group *x = mirror_marks_find(ledger_marks(d->ledger), mirror, id);
+    return x != NULL ? x->value : (struct mirror_mark_value){ .mark = MIRROR_MARK_NONE };
+}
+
+static inline bool is_settled(enum mirror_mark mark)
+{
+    return mark == MIRROR_MARK_TAKEN_OVER || mark == MIRROR_MARK_LOCAL;
+}
+
+/* Whether the mirror has stored offsets of the group, and may store more. */
+static inline bool is_being_copied(enum mirror_mark mark)
+{
+    return mark == MIRROR_MARK_COPYING || mark == MIRROR_MARK_BY_PARTITION;
+}
+
 static inline bool has_feature_level_4(const struct group_mirror *m)
 {
     return cluster_feature_level(mirror_opts(m)->cluster) >= FEATURE_LEVEL_4;
@@ -174,14 +192,10 @@ static inline const struct stored_mirror *mirror_of_topic(const struct cluster *
     return t != NULL && t->mirror != NULL ? cluster_mirror(c, t->mirror->mirror) : NULL;
 }
 
-static inline bool is_promoted_alone(const struct stored_mirror *goal,
-                                     const struct cluster_topic *t)
-{
-    return t->mirror->phase >= MIRROR_PHASE_ENDING && goal->phase < MIRROR_PHASE_PROMOTING;
-}
-
 /* ---- group_mirror.c ---- */
 
+/* NULL unless it is in the metadata. */
+const struct stored_mirror *mirror_of_version(const struct cluster *c, uint64_t since_version);
 /* NULL unless it is open. */
 struct group_mirror *group_mirror_find(const struct group_mirrors *all, uint64_t since_version);
 void group_mirror_unref(struct group_mirror *m);
@@ -207,7 +221,9 @@ bool group_has_local_members(const struct desk *d, struct slice id);
 struct mirror_mark_value group_mirror_mark_value(const struct group_mirror *m, const struct desk *d,
                                                  struct slice id, enum mirror_mark mark);
 void desk_write_unawaited(struct desk *d, const struct stored *records, uint32_t n);
-/* Writes or, with MIRROR_MARK_NONE, erases a mark without waiting for the result. */
+/* These two do not wait for the result. NULL erases the mark. */
+void desk_write_mark(struct desk *d, uint64_t mirror, struct slice id,
+                     const struct mirror_mark_value *value);
 void group_mirror_write_mark(const struct group_mirror *m, struct desk *d, struct slice id,
                              enum mirror_mark mark);
 
@@ -232,13 +248,14 @@ struct source_offset {
     bool has_topic;       /* the source had a topic of that name after it had returned the offset */
     struct uuid topic_id; /* of that topic */
 };
+typedef ARRAY_OF(struct source_offset) source_offsets;
 
 /* One group of a job. */
 struct job_item {
     struct mirror_job *job;
     struct mirrored_group *group;
     bool has_offsets; /* the source has responded without an error for the group */
-    ARRAY_OF(struct source_offset) offsets;
+    source_offsets offsets;
     /* Anything but `copying` prevents a takeover. */
     enum mirror_group_state outcome;
     const char *detail;
@@ -300,24 +317,19 @@ void standby_keep_commit(const struct stored_mirror *goal, const struct desk *d,
 /* What a stored offset means now. */
 struct ledger_offset standby_resolve(const struct cluster *c, struct slice id,
                                      struct ledger_offset o);
-/* Whether the start offsets must stay in memory. Marks a group whose members came before its copy. */
-bool standby_is_drilling_share_group(struct group_mirror *m, struct desk *d,
-                                     const struct mirrored_group *g);
-void standby_evict(struct desk *d, struct slice id);
-/* For a deleted mirror, whose safe offsets are about to be forgotten. */
-void standby_end_drills(struct group_mirror *m);
-/* Whether the members of a drill have yet to be evicted, or a share group to be reset. */
-bool standby_delays_clients(const struct group_mirror *m, const struct desk *d, struct slice id);
+/* For a group without writes in flight. */
+void standby_settle_commits(struct desk *d, struct slice id);
+/* Ends the group's drill if it has moved here, a topic was switched, or the mirror is deleted. Returns
+ * whether a client may go on. */
+bool standby_apply_switch(const struct group_mirrors *all, struct desk *d, uint64_t mirror,
+                          struct slice id);
 void standby_admit(struct group_mirror *m, struct desk *d, struct slice id);
-/* For a marked group without writes in flight. */
-void standby_tick(struct group_mirror *m, struct desk *d, struct mirrored_group *g);
 
 /* ---- group_mirror_watch.c ---- */
 
 /* Whether a commit has taken this partition over, in a group whose other ones are copied. */
-bool group_mirror_partition_is_local(const struct group_mirror *m, const struct desk *d,
-                                     struct slice id, const struct cluster_topic *t,
-                                     int32_t partition);
+bool group_mirror_partition_is_local(const struct group_mirror *m, struct desk *d, struct slice id,
+                                     const struct cluster_topic *t, int32_t partition);
 void source_usage_update(struct job_item *item);
 enum mirror_group_conflict source_usage_conflict(const struct group_mirror *m, const struct desk *d,
                                                  const struct mirrored_group *g);
@@ -333,9 +345,5 @@ bool source_usage_is_unsaved(const struct group_mirror *m, const struct desk *d,
 void mirrored_groups_store(struct group_mirror *m);
 /* If the job allows a takeover, starts to store the group's latest offsets, and then the mark. */
 void mirror_job_take_over(const struct mirror_job *j);
-/* Remembers the start offsets of a finished reset, and returns its first error. */
-enum kafka_error mirrored_group_note_reset(const struct group_mirror *m, struct mirrored_group *g,
-                                           const struct share_offsets_change *c,
-                                           enum kafka_error result);
 
 #endif

@@ -84,7 +84,8 @@ static void conclude(struct group_mirror *m)
         if (g->presence != SOURCE_VANISHED) g->presence = is_loss ? SOURCE_VANISHED : SOURCE_IDLE;
         if (g->absent_listings < ABSENT_LISTINGS) g->absent_listings++;
         if (group_mirror_has_copies(m, g->id))
-            mirror_job_queue(m, JOB_PERIODIC, g)->is_share = false; /* the copies are commits */
+            mirror_job_queue(m, JOB_PERIODIC, g)->is_share =
+                share_group_has_id(mirror_desk(m, g->id), g->id);
         else if (env_now_ms(mirror_opts(m)->env) >= g->client_waits_until_ms)
             g->state = MIRROR_GROUP_STATE_COPYING; /* no later job would clear a failure */
     }

@@ -49,7 +49,7 @@ static const struct barrier_position *latest_of(const struct group_mirrors *all,
         goal != NULL ? group_mirror_find(all, goal->since_version) : NULL;
     const struct mirrored_group *g = m != NULL ? mirrored_group_find(m, r->group_id) : NULL;
     const struct held_offset *h = g != NULL ? mirrored_offset(g, r->topic, r->partition) : NULL;
-    const struct desk *d = h != NULL ? group_mirror_copy_desk(m, g->id) : NULL;
+    struct desk *d = h != NULL ? group_mirror_copy_desk(m, g->id) : NULL;
     if (d == NULL || g->is_share || g->ticket < r->ticket || standby_is_commit(goal, r->stored) ||
         group_mirror_topic(m, slice_of_text(r->topic->name)) == NULL ||
         group_mirror_partition_is_local(m, d, g->id, r->topic, r->partition))

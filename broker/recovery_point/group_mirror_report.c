@@ -28,17 +28,21 @@ static const char *find_difference(const struct group_mirror *m, const struct de
                                    const struct mirrored_group *g, enum mirror_group_state state)
 {
     const struct ledger_group *stored = ledger_group(d->ledger, g->id);
-    bool is_provisional = desk_mark(d, m->since_version, g->id) == MIRROR_MARK_PROVISIONAL;
+    bool is_provisional = false;
     if (state == MIRROR_GROUP_STATE_TAKEN_OVER || state == MIRROR_GROUP_STATE_LOCAL)
         return g->usage.differs ? "it was used here, and its offsets differ from the source's"
                                 : NULL;
     if (state != MIRROR_GROUP_STATE_COPYING || stored == NULL) return NULL;
     for (const struct ledger_topic *t = NULL; (t = ledger_next_topic(stored, t)) != NULL;)
         for (uint32_t i = 0; i < t->offsets_n; i++) is_provisional |= t->offsets[i].is_provisional;
-    if (is_provisional) return "its progress here is provisional, and a switch undoes it";
-    bool is_kept =
-        g->presence == SOURCE_VANISHED || (g->absent_listings > 0 && share_group_has_id(d, g->id));
-    return is_kept ? "it was deleted at the source; its copy stays until it is deleted here" : NULL;
+    bool is_uncopied = desk_mark(d, m->since_version, g->id) == MIRROR_MARK_PROVISIONAL;
+    if (is_uncopied && (is_provisional || share_group_has_id(d, g->id)))
+        return "the source has no offsets for it, so it starts over at a switch; `flotilla mirror promote --group` keeps its progress";
+    if (is_provisional || share_group_size(d, g->id) > 0)
+        return "its progress here is provisional, and a switch undoes it";
+    return g->presence == SOURCE_VANISHED
+               ? "it was deleted at the source; its copy stays until it is deleted here"
+               : NULL;
 }
 
 /* Returns whether the group is worth a row. */
@@ -52,7 +56,8 @@ static bool describe_state(const struct group_mirror *m, const struct desk *d,
         out->state = MIRROR_GROUP_STATE_LOCAL;
         return is_listed(g); /* otherwise the source has no group of that name */
     }
-    out->offsets = stored != NULL ? (int32_t)stored->offsets_n : 0;
+    out->offsets =
+        stored != NULL && mark != MIRROR_MARK_PROVISIONAL ? (int32_t)stored->offsets_n : 0;
     if (g->is_share) out->offsets = (int32_t)HASH_COUNT(g->offsets);
     if (mark == MIRROR_MARK_TAKEN_OVER || group_mirror_is_released(group_mirror_goal(m), g->id)) {
         out->state = MIRROR_GROUP_STATE_TAKEN_OVER;
@@ -72,7 +77,7 @@ static bool describe_state(const struct group_mirror *m, const struct desk *d,
     }
     out->clamped_offsets = g->clamped_offsets;
     bool is_deleted = stored == NULL && g->absent_listings > 0;
-    return (mark != MIRROR_MARK_NONE && !is_deleted) || out->state != MIRROR_GROUP_STATE_COPYING ||
+    return (is_being_copied(mark) && !is_deleted) || out->state != MIRROR_GROUP_STATE_COPYING ||
            g->clamped_offsets > 0;
 }
 
@@ -91,7 +96,7 @@ static bool describe(const struct group_mirror *m, const struct desk *d,
     if (difference != NULL && out->detail.n == 0) out->detail = slice_of_text(difference);
     out->source_members = g->source_members;
     out->conflict = source_usage_conflict(m, d, g);
-    if (out->conflict == MIRROR_GROUP_CONFLICT_NONE) return is_shown;
+    if (out->conflict == MIRROR_GROUP_CONFLICT_NONE) return is_shown || difference != NULL;
     out->detail = slice_of_text(conflict_details[out->conflict]);
     if (out->conflict == MIRROR_GROUP_CONFLICT_GROUP_DIVERGED && group_mirror_goal(m)->is_reverse &&
         group_mirror_finds_local(d, group_mirror_goal(m), id))

@@ -3,22 +3,23 @@
  * A commit is stored together with the source's safe offset, which the mirror keeps current. From the
  * switch on, readers get the lower of the two, until a client commits again.
  *
- * The state of a share group is in its partitions and has no room for a second offset. Such a group has
- * the mark `provisional` while it is used, and is reset to the safe offsets when its members are gone.
+ * A share group stores the source's offsets too, and is reset to them (share_topics.h).
  *
- * Members hold positions too, so the switch evicts them. */
+ * Clients hold positions in memory. Each switch therefore evicts the members, and rejects the commits
+ * of other consumers until they have fetched their offsets again. */
 #include <stdlib.h>
 
 #include "broker/group/consumer_group.h"
 #include "broker/recovery_point/group_mirror_impl.h"
 #include "common/base/assert.h"
+#include "common/base/crc32c.h"
+#include "common/rpc/request.h"
 #include "proto/mirror_selection.h"
 
-struct share_undo {
-    struct group_mirror *mirror;
-    struct mirrored_group *group;
-    struct arena arena;
-    struct share_offsets_change change;
+/* caller->user: the client's position in this group is from a drill. */
+struct client_drill {
+    uint32_t group_crc;
+    uint64_t mirror, switch_version; /* at that time */
 };
 
 static bool has_moved(const struct stored_mirror *goal, struct slice id)
@@ -26,21 +27,69 @@ static bool has_moved(const struct stored_mirror *goal, struct slice id)
     return mirror_patterns_match(&goal->forced_groups, id);
 }
 
-/* ---- consumer groups ---- */
+/* ---- consumers that are not members ---- */
 
-void group_mirror_stamp(const struct desk *d, const struct coordinator_key_offset_commit *key,
+static struct client_drill *drill_of(const struct caller *client, struct slice id)
+{
+    struct client_drill *drill = client != NULL ? client->user : NULL;
+    return drill != NULL && drill->group_crc == crc32c(0, id.at, id.n) ? drill : NULL;
+}
+
+void group_mirror_forget_fetches(struct caller *client, struct slice group_id)
+{
+    if (drill_of(client, group_id) == NULL) return;
+    free(client->user);
+    client->user = NULL;
+}
+
+void group_mirror_note_fetch(const struct cluster *c, struct caller *client, struct slice group_id,
+                             const struct cluster_topic *t)
+{
+    const struct stored_mirror *goal = cluster_standby_of(c, t);
+    if (goal == NULL || t->mirror->phase != MIRROR_PHASE_MIRRORING ||
+        group_mirror_is_released(goal, group_id) || client == NULL ||
+        drill_of(client, group_id) != NULL)
+        return;
+    if (client->user == NULL) client->user = malloc(sizeof(struct client_drill));
+    struct client_drill *drill = client->user;
+    ASSERT(drill != NULL);
+    *drill = (struct client_drill){ crc32c(0, group_id.at, group_id.n), goal->since_version,
+                                    goal->switch_version };
+}
+
+static bool admits_final_commit(const struct cluster *c, struct caller *client, struct slice id,
+                                const struct cluster_topic *t)
+{
+    const struct client_drill *drill = drill_of(client, id);
+    if (drill == NULL) return true;
+    const struct stored_mirror *goal = mirror_of_version(c, drill->mirror);
+    if (goal == NULL) return false;
+    if (cluster_mirror_follows_group(goal, id))
+        return mirror_of_topic(c, t) != goal || goal->switch_version == drill->switch_version;
+    group_mirror_forget_fetches(client, id);
+    return true;
+}
+
+/* ---- commits ---- */
+
+bool group_mirror_stamp(const struct desk *d, struct caller *outsider,
+                        const struct coordinator_key_offset_commit *key,
                         struct offset_commit_value *v)
 {
     const struct cluster *c = d->coordinator->opts.cluster;
     const struct cluster_topic *t = cluster_topic_by_id(c, v->topic_id);
-    const struct stored_mirror *goal = mirror_of_topic(c, t);
-    if (goal == NULL || !goal->is_standby || t->mirror->phase >= MIRROR_PHASE_ENDING ||
-        group_mirror_is_released(goal, key->group_id) ||
-        desk_mark(d, goal->since_version, key->group_id) != MIRROR_MARK_COPYING)
-        return;
+    const struct stored_mirror *goal = cluster_standby_of(c, t);
+    if (goal == NULL) return admits_final_commit(c, outsider, key->group_id, t);
+    if (group_mirror_is_released(goal, key->group_id) ||
+        is_settled(desk_mark(d, goal->since_version, key->group_id))) {
+        group_mirror_forget_fetches(outsider, key->group_id);
+        return true;
+    }
+    group_mirror_note_fetch(c, outsider, key->group_id, t); /* it may have reconnected */
     v->is_provisional = true;
     v->source_offset = copied_offset(desk_offset(d, key->group_id, t, key->partition));
     v->expire_timestamp_ms = -1; /* the record version with an expiry has no tagged fields */
+    return true;
 }
 
 /* On the way back, the groups still have the offsets at which they left. */
@@ -87,10 +136,12 @@ struct ledger_offset standby_resolve(const struct cluster *c, struct slice id,
 }
 
 /* Stores what readers already get, so that it outlasts the mirror and shows in the lag metrics. */
-static void settle_commits(struct desk *d, const struct ledger_group *g)
+void standby_settle_commits(struct desk *d, struct slice id)
 {
     const struct coordinator_opts *opts = &d->coordinator->opts;
     struct offset_batch batch;
+    const struct ledger_group *g = ledger_group(d->ledger, id);
+    if (g == NULL || g->pending != NULL) return;
     batch.n = 0;
     for (const struct ledger_topic *t = NULL; (t = ledger_next_topic(g, t)) != NULL;) {
         for (uint32_t i = 0; i < t->offsets_n && batch.n < OFFSET_BATCH_MAX; i++) {
@@ -104,112 +155,39 @@ static void settle_commits(struct desk *d, const struct ledger_group *g)
     if (batch.n > 0) desk_write_unawaited(d, batch.records, batch.n);
 }
 
-/* ---- share groups ---- */
+/* ---- switches ---- */
 
-bool standby_is_drilling_share_group(struct group_mirror *m, struct desk *d,
-                                     const struct mirrored_group *g)
+/* A share group's copying ends with its drill, so the last offsets of a promotion come first. */
+static bool awaits_last_start_offsets(const struct group_mirror *m, struct slice id)
 {
-    if (desk_mark(d, m->since_version, g->id) == MIRROR_MARK_PROVISIONAL) return true;
-    if (!group_mirror_goal(m)->is_standby || g->offsets == NULL || share_group_size(d, g->id) == 0)
+    struct mirrored_group *g = m != NULL ? mirrored_group_find(m, id) : NULL;
+    if (g == NULL || !g->is_share || group_mirror_copy_desk(m, id) == NULL) return false;
+    if (group_mirror_goal(m)->phase >= MIRROR_PHASE_ENDING)
+        g->is_dirty |= held_offsets_open(g->offsets, INT64_MAX);
+    return g->is_storing || (g->is_dirty && g->store_error == KAFKA_NONE);
+}
+
+bool standby_apply_switch(const struct group_mirrors *all, struct desk *d, uint64_t mirror,
+                          struct slice id)
+{
+    const struct cluster *c = d->coordinator->opts.cluster;
+    const struct stored_mirror *goal = mirror_of_version(c, mirror);
+    struct mirror_mark_value value = desk_mark_value(d, mirror, id);
+    if (value.mark != MIRROR_MARK_COPYING && value.mark != MIRROR_MARK_PROVISIONAL) return true;
+    /* An earlier coordinator may have had newer metadata. */
+    if (mirror > cluster_version(c) || value.switch_version > cluster_version(c)) return false;
+    bool is_kept = goal != NULL && goal->is_standby && has_moved(goal, id);
+    if (goal != NULL && !is_kept && value.switch_version >= goal->switch_version) return true;
+    bool evicts = !is_kept && group_has_local_members(d, id);
+    if (coordinator_writes_concern(&d->shard, id) ||
+        awaits_last_start_offsets(group_mirror_find(all, mirror), id) ||
+        !share_group_end_drill(d, id, is_kept ? DRILL_KEPT : DRILL_UNDONE))
         return false;
-    group_mirror_write_mark(m, d, g->id, MIRROR_MARK_PROVISIONAL);
-    return true;
-}
-
-static bool needs_undo(const struct group_mirror *m, const struct desk *d, struct slice id)
-{
-    return desk_mark(d, m->since_version, id) == MIRROR_MARK_PROVISIONAL &&
-           share_group_size(d, id) == 0 && !has_moved(group_mirror_goal(m), id);
-}
-
-static void on_undone(struct share_wait *w, enum kafka_error result)
-{
-    struct share_undo *u = CONTAINER_OF(w, struct share_undo, change.wait);
-    struct mirrored_group *g = u->group;
-    struct desk *d = mirror_desk(u->mirror, g->id);
-    g->store_error = mirrored_group_note_reset(u->mirror, g, &u->change, result);
-    if (g->store_error == KAFKA_NONE && d != NULL)
-        group_mirror_write_mark(u->mirror, d, g->id, MIRROR_MARK_COPYING);
-    g->is_storing = false;
-    g->is_dirty = true;
-    group_mirror_unref(u->mirror);
-    arena_close(&u->arena);
-    free(u);
-}
-
-/* A partition without a known safe offset starts over. A topic that was promoted alone is left out. */
-static void plan_undo(struct share_undo *u, const struct share_topics *topics)
-{
-    const struct cluster *c = mirror_opts(u->mirror)->cluster;
-    const struct stored_mirror *goal = group_mirror_goal(u->mirror);
-    uint32_t n = 0;
-    for (const struct share_topic *x = NULL; (x = share_topics_next(topics, x)) != NULL;)
-        n += x->slots_n;
-    u->change.items = arena_array(&u->arena, n, sizeof *u->change.items);
-    for (const struct share_topic *x = NULL; (x = share_topics_next(topics, x)) != NULL;) {
-        const struct cluster_topic *t = cluster_topic_by_id(c, x->topic_id);
-        if (t == NULL || mirror_of_topic(c, t) != goal ||
-            (goal != NULL && is_promoted_alone(goal, t)))
-            continue;
-        struct slice name = arena_slice(&u->arena, slice_of_text(t->name));
-        for (int32_t p = 0; p < (int32_t)x->slots_n; p++) {
-            const struct held_offset *h = mirrored_offset(u->group, t, p);
-            int64_t offset = h != NULL && h->barrier.safe.offset > 0 ? h->barrier.safe.offset : 0;
-            if (goal != NULL) offset = group_mirror_limit(t, p, offset);
-            u->change.items[u->change.n++] =
-                (struct share_offsets_item){ name, p, offset, KAFKA_NONE };
-        }
-    }
-}
-
-static void undo_drill(struct group_mirror *m, struct desk *d, struct mirrored_group *g)
-{
-    struct share_group *group = NULL;
-    struct share_undo *u = malloc(sizeof *u);
-    ASSERT(u != NULL);
-    *u = (struct share_undo){ m, g, .change = { .wait.cb = on_undone, .group_id = g->id } };
-    arena_init(&u->arena, SIZE_MAX); /* in proportion to the group's partitions */
-    m->references++;
-    g->is_storing = true;
-    enum kafka_error error = share_group_open(d, g->id, &group);
-    if (error == KAFKA_NONE) plan_undo(u, share_group_topics(group));
-    if (error == KAFKA_NONE) error = share_group_reset_offsets(d, &u->change);
-    if (error != KAFKA_NONE)
-        on_undone(&u->change.wait, error != KAFKA_GROUP_ID_NOT_FOUND ? error : KAFKA_NONE);
-}
-
-/* ---- both ---- */
-
-static bool has_standby_mark(const struct group_mirror *m, const struct desk *d, struct slice id)
-{
-    enum mirror_mark mark = desk_mark(d, m->since_version, id);
-    return mark == MIRROR_MARK_COPYING || mark == MIRROR_MARK_PROVISIONAL;
-}
-
-/* The first client that is admitted after the switch changes the mark. */
-static bool has_members_from_drill(const struct group_mirror *m, const struct desk *d,
-                                   struct slice id)
-{
-    const struct stored_mirror *goal = group_mirror_goal(m);
-    if (goal->phase < MIRROR_PHASE_ENDING) return false;
-    return has_standby_mark(m, d, id) && group_has_local_members(d, id) && !has_moved(goal, id) &&
-           mirror_selects_group(&goal->selection, id);
-}
-
-void standby_evict(struct desk *d, struct slice id)
-{
-    consumer_group_evict(d, id, "the standby has become writable");
-    share_group_evict(d, id);
-}
-
-void standby_end_drills(struct group_mirror *m)
-{
-    for (struct mirrored_group *g = m->groups; g != NULL; g = g->hh.next) {
-        struct desk *d = mirror_desk(m, g->id);
-        if (d == NULL || desk_mark(d, m->since_version, g->id) != MIRROR_MARK_PROVISIONAL) continue;
-        standby_evict(d, g->id);
-        if (!g->is_storing) undo_drill(m, d, g);
-    }
+    if (evicts) consumer_group_evict(d, id, "the standby has become writable");
+    if (is_kept) value.mark = MIRROR_MARK_TAKEN_OVER;
+    if (goal != NULL) value.switch_version = goal->switch_version;
+    desk_write_mark(d, mirror, id, goal != NULL ? &value : NULL);
+    return !evicts;
 }
 
 enum kafka_error group_mirror_admit_deletion(struct group_mirrors *all, const struct desk *d,
@@ -220,43 +198,21 @@ enum kafka_error group_mirror_admit_deletion(struct group_mirrors *all, const st
         const struct stored_mirror *goal = group_mirror_goal(m);
         const struct mirrored_group *g = mirrored_group_find(m, group_id);
         if (goal->is_standby && goal->phase < MIRROR_PHASE_ENDING &&
-            has_standby_mark(m, d, group_id) && !group_mirror_is_released(goal, group_id) &&
-            (g == NULL || g->absent_listings == 0))
+            desk_mark(d, m->since_version, group_id) == MIRROR_MARK_COPYING &&
+            !group_mirror_is_released(goal, group_id) && (g == NULL || g->absent_listings == 0))
             return KAFKA_POLICY_VIOLATION;
     }
     return KAFKA_NONE;
 }
 
-bool standby_delays_clients(const struct group_mirror *m, const struct desk *d, struct slice id)
-{
-    const struct mirrored_group *g = mirrored_group_find(m, id);
-    return has_members_from_drill(m, d, id) || needs_undo(m, d, id) ||
-           (g != NULL && g->is_storing && (g->is_share || share_group_has_id(d, id)));
-}
-
 void standby_admit(struct group_mirror *m, struct desk *d, struct slice id)
 {
-    bool is_promoted = group_mirror_goal(m)->phase >= MIRROR_PHASE_ENDING;
     enum mirror_mark mark = desk_mark(d, m->since_version, id);
-    if (mark != MIRROR_MARK_NONE && share_group_has_id(d, id))
+    if (group_mirror_goal(m)->phase < MIRROR_PHASE_ENDING) {
+        if (mark == MIRROR_MARK_NONE) group_mirror_write_mark(m, d, id, MIRROR_MARK_PROVISIONAL);
+    } else if (mark == MIRROR_MARK_COPYING || mark == MIRROR_MARK_PROVISIONAL) {
         group_mirror_write_mark(m, d, id,
-                                is_promoted ? MIRROR_MARK_TAKEN_OVER : MIRROR_MARK_PROVISIONAL);
-    else if (mark == MIRROR_MARK_COPYING && is_promoted)
-        group_mirror_write_mark(m, d, id, MIRROR_MARK_BY_PARTITION);
-}
-
-void standby_tick(struct group_mirror *m, struct desk *d, struct mirrored_group *g)
-{
-    const struct stored_mirror *goal = group_mirror_goal(m);
-    const struct ledger_group *stored = ledger_group(d->ledger, g->id);
-    if (g->is_storing) return;
-    if (has_members_from_drill(m, d, g->id)) standby_evict(d, g->id);
-    if (needs_undo(m, d, g->id))
-        undo_drill(m, d, g);
-    else if (desk_mark(d, m->since_version, g->id) == MIRROR_MARK_PROVISIONAL &&
-             has_moved(goal, g->id))
-        group_mirror_write_mark(m, d, g->id, MIRROR_MARK_TAKEN_OVER);
-    else if (stored != NULL && stored->pending == NULL &&
-             (goal->phase >= MIRROR_PHASE_ENDING || has_moved(goal, g->id)))
-        settle_commits(d, stored);
+                                share_group_has_id(d, id) ? MIRROR_MARK_TAKEN_OVER
+                                                          : MIRROR_MARK_BY_PARTITION);
+    }
 }

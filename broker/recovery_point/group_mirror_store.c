@@ -45,13 +45,14 @@ struct store_pass {
 struct destination {
     const struct cluster_topic *topic; /* NULL if the offset is no longer copied */
     const struct ledger_offset *stored;
+    struct share_presence share;
     int64_t end_offset; /* the partition is known to have reached it */
 };
 
 /* ---- steps 1 and 2 ---- */
 
 /* An earlier copy was clamped too, so it counts as an end. */
-static struct destination destination_of(const struct group_store *s, const struct desk *d,
+static struct destination destination_of(const struct group_store *s, struct desk *d,
                                          const struct held_offset *h)
 {
     const struct group_mirror *m = s->pass->mirror;
@@ -60,6 +61,7 @@ static struct destination destination_of(const struct group_store *s, const stru
         group_mirror_partition_is_local(m, d, s->group->id, t, h->key.partition))
         return (struct destination){ .topic = NULL };
     struct destination to = { t, desk_offset(d, s->group->id, t, h->key.partition),
+                              share_group_presence(d, s->group->id, t, h->key.partition),
                               log_ranges_get(&s->pass->ends, h->key).end_offset };
     if (to.end_offset < h->stored_offset) to.end_offset = h->stored_offset;
     if (to.end_offset < copied_offset(to.stored)) to.end_offset = copied_offset(to.stored);
@@ -72,7 +74,7 @@ static bool is_beyond_end(struct destination to, const struct held_offset *h, in
            group_mirror_limit(to.topic, h->key.partition, offset) > to.end_offset;
 }
 
-static void pass_add(struct store_pass *p, const struct desk *d, struct mirrored_group *g)
+static void pass_add(struct store_pass *p, struct desk *d, struct mirrored_group *g)
 {
     struct group_store *s = &p->groups[p->groups_n++];
     *s = (struct group_store){ .pass = p, .group = g };
@@ -84,7 +86,7 @@ static void pass_add(struct store_pass *p, const struct desk *d, struct mirrored
     }
 }
 
-static bool prepare_takeover(struct group_store *s, const struct desk *d)
+static bool prepare_takeover(struct group_store *s, struct desk *d)
 {
     for (const struct held_offset *h = s->group->offsets; h != NULL; h = h->hh.next) {
         struct destination to = destination_of(s, d, h);
@@ -181,10 +183,19 @@ static void finish(struct group_store *s, struct desk *d)
     write_marked(s, d, s->pass->takeover, &(struct offset_batch){ .n = 0 });
 }
 
+/* A reset that a partition has not confirmed is stored, and no member reads it before then. */
 static void on_share_reset(struct share_wait *w, enum kafka_error result)
 {
     struct group_store *s = CONTAINER_OF(w, struct group_store, share.wait);
-    result = mirrored_group_note_reset(s->pass->mirror, s->group, &s->share, result);
+    for (const struct share_offsets_item *x = s->share.items; x < s->share.items + s->share.n;
+         x++) {
+        const struct cluster_topic *t =
+            cluster_topic_by_name(mirror_opts(s->pass->mirror)->cluster, x->topic);
+        struct held_offset *h = t != NULL ? mirrored_offset(s->group, t, x->partition) : NULL;
+        if (result == KAFKA_NONE && x->error != KAFKA_REQUEST_TIMED_OUT) result = x->error;
+        bool is_stored = result == KAFKA_NONE && x->start_offset != BARRIER_DELETED;
+        if (h != NULL) h->stored_offset = is_stored ? x->start_offset : -1;
+    }
     if (result != KAFKA_NONE) fail(s, result);
     s->writes--;
     run_steps(s);
@@ -203,8 +214,7 @@ static void reset_share_group(struct group_store *s, struct desk *d)
 /* ---- step 3 ---- */
 
 /* Returns -1 if the stored offset must stay. */
-static int64_t clamp(struct group_store *s, struct destination to, const struct held_offset *h,
-                     bool has_offset)
+static int64_t clamp(struct group_store *s, struct destination to, const struct held_offset *h)
 {
     int64_t offset = h->barrier.safe.offset;
     if (!is_beyond_end(to, h, offset))
@@ -213,15 +223,16 @@ static int64_t clamp(struct group_store *s, struct destination to, const struct 
     if (log_ranges_get(&s->pass->ends, h->key).end_offset >= 0) return to.end_offset;
     s->safe_ms = BARRIER_NEVER;
     s->group->is_dirty = true;
-    return has_offset ? -1 : 0;
+    return to.stored != NULL || to.share.exists ? -1 : 0;
 }
 
 static void plan_start_offset(struct group_store *s, struct desk *d, struct destination to,
                               const struct held_offset *h)
 {
-    bool has_state = share_group_has_state(d, s->group->id, to.topic, h->key.partition);
-    int64_t offset = clamp(s, to, h, has_state);
-    if (offset < 0 || (has_state && offset == h->stored_offset)) return;
+    int64_t offset = clamp(s, to, h);
+    bool is_standby = cluster_standby_of(d->coordinator->opts.cluster, to.topic) != NULL;
+    int64_t stored_offset = is_standby ? to.share.source_offset : h->stored_offset;
+    if (offset < 0 || (to.share.exists && offset == stored_offset)) return;
     s->share.items[s->share.n++] =
         (struct share_offsets_item){ arena_slice(&s->pass->arena, slice_of_text(to.topic->name)),
                                      h->key.partition, offset, KAFKA_NONE };
@@ -239,14 +250,13 @@ static bool is_current(const struct coordinator_opts *opts, const struct ledger_
            v->commit_timestamp_ms - stored->commit_ms < opts->offsets_retention_ms / 2;
 }
 
-static void plan_offset(struct group_store *s, const struct desk *d, struct destination to,
+static void plan_offset(struct group_store *s, struct desk *d, struct destination to,
                         const struct held_offset *h, struct offset_batch *batch)
 {
     const struct coordinator_opts *opts = &d->coordinator->opts;
     struct slice id = s->group->id, topic = slice_of_text(to.topic->name);
     struct offset_commit_value v =
-        offset_copy(opts, h->key.topic_id, clamp(s, to, h, to.stored != NULL),
-                    barrier_metadata(&h->barrier.safe));
+        offset_copy(opts, h->key.topic_id, clamp(s, to, h), barrier_metadata(&h->barrier.safe));
     /* A write would discard the offset of a local transaction. */
     if (v.offset < 0 || ledger_is_pending(ledger_group(d->ledger, id), topic, h->key.partition)) {
         s->safe_ms = BARRIER_NEVER;
@@ -263,11 +273,9 @@ static void write_changes(struct group_store *s, struct desk *d)
     enum mirror_mark mark = desk_mark(d, s->pass->mirror->since_version, g->id);
     struct offset_batch batch = { .n = 0 };
     struct held_offset *h, *next;
-    /* Only the mark makes a drill provisional, so a group gets it even with no offset to write. */
-    bool is_live = group_mirror_goal(s->pass->mirror)->is_standby && g->presence == SOURCE_ACTIVE;
-    bool needs_mark = mark == MIRROR_MARK_NONE && (g->offsets != NULL || is_live);
-    if (mark == MIRROR_MARK_NONE) mark = MIRROR_MARK_COPYING;
-    ASSERT(mark == MIRROR_MARK_COPYING || mark == MIRROR_MARK_BY_PARTITION);
+    ASSERT(!is_settled(mark));
+    bool needs_mark = !is_being_copied(mark) && g->offsets != NULL;
+    if (needs_mark) mark = MIRROR_MARK_COPYING;
     s->share.items = arena_array(&s->pass->arena, HASH_COUNT(g->offsets), sizeof *s->share.items);
     g->clamped_offsets = 0;
     HASH_ITER(hh, g->offsets, h, next)
@@ -275,7 +283,8 @@ static void write_changes(struct group_store *s, struct desk *d)
         struct destination to = destination_of(s, d, h);
         if (cluster_topic_by_id(d->coordinator->opts.cluster, h->key.topic_id) == NULL)
             g->observed_ms = g->current_ms = BARRIER_NEVER; /* it may be copied again */
-        if (to.topic == NULL || (h->barrier.safe.offset == BARRIER_DELETED && to.stored == NULL))
+        if (to.topic == NULL ||
+            (h->barrier.safe.offset == BARRIER_DELETED && to.stored == NULL && !to.share.exists))
             held_offsets_remove(&g->offsets, h);
         else if (g->is_share)
             plan_start_offset(s, d, to, h);
@@ -294,7 +303,7 @@ static void begin(struct group_store *s, struct desk *d)
     if (s->pass->takeover != MIRROR_MARK_NONE && !prepare_takeover(s, d)) return;
     g->is_dirty = false;
     s->safe_ms = held_offsets_safe_ms(g->offsets, g->observed_ms);
-    s->next_step = standby_is_drilling_share_group(s->pass->mirror, d, g) ? finish : write_changes;
+    s->next_step = write_changes;
     if (!g->is_share && g->offsets != NULL && share_group_has_id(d, g->id))
         fail(s, KAFKA_GROUP_ID_NOT_FOUND);
 }
@@ -342,7 +351,7 @@ void mirror_job_take_over(const struct mirror_job *j)
     const struct job_item *item = &j->items.at[0];
     struct group_mirror *m = j->mirror;
     struct mirrored_group *g = item->group;
-    const struct desk *d = group_mirror_copy_desk(m, g->id);
+    struct desk *d = group_mirror_copy_desk(m, g->id);
     if (d == NULL || !item->has_offsets || item->outcome != MIRROR_GROUP_STATE_COPYING ||
         g->ticket != j->ticket || g->is_storing || group_mirror_goal(m)->is_standby)
         return;
@@ -353,18 +362,4 @@ void mirror_job_take_over(const struct mirror_job *j)
     struct store_pass *p = pass_new(m, mark);
     pass_add(p, d, g);
     if (p->ends.waiting == 0) on_ends(&p->ends);
-}
-
-/* A reset that a partition has not confirmed is stored, and no member reads it before then. */
-enum kafka_error mirrored_group_note_reset(const struct group_mirror *m, struct mirrored_group *g,
-                                           const struct share_offsets_change *c,
-                                           enum kafka_error result)
-{
-    for (const struct share_offsets_item *x = c->items; x < c->items + c->n; x++) {
-        const struct cluster_topic *t = cluster_topic_by_name(mirror_opts(m)->cluster, x->topic);
-        struct held_offset *h = t != NULL ? mirrored_offset(g, t, x->partition) : NULL;
-        if (result == KAFKA_NONE && x->error != KAFKA_REQUEST_TIMED_OUT) result = x->error;
-        if (h != NULL) h->stored_offset = result == KAFKA_NONE ? x->start_offset : -1;
-    }
-    return result;
 }

@@ -40,14 +40,6 @@ int64_t group_mirror_limit(const struct cluster_topic *t, int32_t partition, int
 
 /* ---- step 1 ---- */
 
-/* NULL unless the mirror has copied the group, and still does. */
-static const struct ledger_group *copied_group(const struct group_mirror *m, struct slice id)
-{
-    const struct desk *d = group_mirror_copy_desk(m, id);
-    if (d == NULL || desk_mark(d, m->since_version, id) == MIRROR_MARK_NONE) return NULL;
-    return ledger_group(d->ledger, id);
-}
-
 /* After a promotion, the operator may clear the source out. */
 static bool follows_deletions(const struct group_mirror *m, struct slice topic)
 {
@@ -55,12 +47,41 @@ static bool follows_deletions(const struct group_mirror *m, struct slice topic)
     return t != NULL && t->mirror->phase < MIRROR_PHASE_ENDING;
 }
 
+/* Appends a deletion for each copied offset that the source could delete. The names are borrowed. */
+static void list_copies(const struct group_mirror *m, struct slice id, source_offsets *out)
+{
+    struct desk *d = group_mirror_copy_desk(m, id);
+    const struct ledger_group *g = d != NULL ? ledger_group(d->ledger, id) : NULL;
+    struct share_group *share = NULL;
+    if (g == NULL || !is_being_copied(desk_mark(d, m->since_version, id))) return;
+    for (const struct ledger_topic *t = NULL; (t = ledger_next_topic(g, t)) != NULL;) {
+        if (!follows_deletions(m, t->name)) continue;
+        for (uint32_t i = 0; i < t->offsets_n; i++)
+            ARRAY_APPEND(out, (struct source_offset){ t->name, t->offsets[i].partition,
+                                                      .offset = BARRIER_DELETED });
+    }
+    if (share_group_open(d, id, &share) != KAFKA_NONE) return;
+    const struct share_topics *topics = share_group_topics(share);
+    for (const struct share_topic *t = NULL; (t = share_topics_next(topics, t)) != NULL;) {
+        if (!follows_deletions(m, t->name)) continue;
+        for (int32_t p = 0; p < (int32_t)t->slots_n; p++)
+            ARRAY_APPEND(out, (struct source_offset){ t->name, p, .offset = BARRIER_DELETED });
+    }
+}
+
 bool group_mirror_has_copies(const struct group_mirror *m, struct slice id)
 {
-    const struct ledger_group *g = copied_group(m, id);
-    for (const struct ledger_topic *t = NULL; g != NULL && (t = ledger_next_topic(g, t)) != NULL;)
-        if (follows_deletions(m, t->name)) return true;
-    return false;
+    source_offsets copies = { 0 };
+    list_copies(m, id, &copies);
+    bool has_copies = copies.n > 0;
+    ARRAY_FREE(&copies);
+    return has_copies;
+}
+
+static int source_topics_compare(const void *left, const void *right)
+{
+    const struct source_offset *a = left, *b = right;
+    return slice_compare(a->topic, b->topic);
 }
 
 static int source_offsets_compare(const void *left, const void *right)
@@ -73,9 +94,9 @@ static int source_offsets_compare(const void *left, const void *right)
 static void select_offsets(struct job_item *item, const struct stored_mirror *goal)
 {
     struct mirror_job *j = item->job;
-    bool is_complete = !j->is_share && item->outcome == MIRROR_GROUP_STATE_COPYING &&
+    bool is_complete = item->outcome == MIRROR_GROUP_STATE_COPYING &&
                        (item->group->presence != SOURCE_VANISHED || item->offsets.n > 0);
-    const struct ledger_group *g = is_complete ? copied_group(j->mirror, item->group->id) : NULL;
+    source_offsets copies = { 0 };
     struct source_offset *fetched = item->offsets.at;
     size_t fetched_n = 0;
     for (size_t i = 0; i < item->offsets.n; i++)
@@ -84,17 +105,20 @@ static void select_offsets(struct job_item *item, const struct stored_mirror *go
             fetched[fetched_n++] = fetched[i];
     if (fetched_n > 0) qsort(fetched, fetched_n, sizeof *fetched, source_offsets_compare);
     item->offsets.n = fetched_n;
-    for (const struct ledger_topic *t = NULL; g != NULL && (t = ledger_next_topic(g, t)) != NULL;) {
-        if (!follows_deletions(j->mirror, t->name)) continue;
-        struct source_offset o = { .topic = arena_slice(&j->arena, t->name),
-                                   .offset = BARRIER_DELETED };
-        for (uint32_t i = 0; i < t->offsets_n; i++) {
-            o.partition = t->offsets[i].partition;
-            if (fetched_n == 0 ||
-                bsearch(&o, item->offsets.at, fetched_n, sizeof o, source_offsets_compare) == NULL)
-                ARRAY_APPEND(&item->offsets, o);
-        }
+    if (is_complete) list_copies(j->mirror, item->group->id, &copies);
+    for (size_t i = 0; i < copies.n; i++) {
+        struct source_offset o = copies.at[i];
+        if (fetched_n > 0 &&
+            bsearch(&o, item->offsets.at, fetched_n, sizeof o, source_offsets_compare) != NULL)
+            continue;
+        /* A share group's offsets are deleted by topic. A partition that it has not begun starts at 0. */
+        if (fetched_n > 0 && j->is_share &&
+            bsearch(&o, item->offsets.at, fetched_n, sizeof o, source_topics_compare) != NULL)
+            o.offset = 0;
+        o.topic = arena_slice(&j->arena, o.topic);
+        ARRAY_APPEND(&item->offsets, o);
     }
+    ARRAY_FREE(&copies);
 }
 
 /* ---- step 2 ---- */
@@ -158,7 +182,7 @@ static bool is_still_to_come(const struct group_mirror *m, const struct source_o
 }
 
 /* What is safe until the barrier opens: the stored offset, or else 0, which readers get as the log
- * start. Only its partition knows the start offset of a share group, and -1 leaves that alone. */
+ * start. Except on a standby, only its partition knows a share group's offset, and -1 keeps that. */
 static struct barrier_observation start_of(const struct job_item *item, struct desk *d,
                                            const struct cluster_topic *t, int32_t partition)
 {
@@ -168,9 +192,10 @@ static struct barrier_observation start_of(const struct job_item *item, struct d
     struct barrier_observation start = { .offset = copied_offset(o), .asked_ms = g->observed_ms };
     if (o != NULL && o->offset >= 0 && !o->is_provisional && !standby_is_commit(goal, o))
         start = (struct barrier_observation){ o->offset, o->metadata, .asked_ms = g->observed_ms };
-    if (g->is_share && share_group_has_state(d, g->id, t, partition) &&
+    struct share_presence share = share_group_presence(d, g->id, t, partition);
+    if (share.exists &&
         (goal->is_reverse || desk_mark(d, goal->since_version, g->id) != MIRROR_MARK_NONE))
-        start.offset = -1;
+        start.offset = share.source_offset;
     return start;
 }
 

@@ -9,15 +9,17 @@ enum {
     MOVE_COUNTS_MS = 60000,    /* or until the next local commit, if that is later */
 };
 
-bool group_mirror_partition_is_local(const struct group_mirror *m, const struct desk *d,
-                                     struct slice id, const struct cluster_topic *t,
-                                     int32_t partition)
+bool group_mirror_partition_is_local(const struct group_mirror *m, struct desk *d, struct slice id,
+                                     const struct cluster_topic *t, int32_t partition)
 {
     const struct stored_mirror *goal = group_mirror_goal(m);
     if (desk_mark(d, m->since_version, id) != MIRROR_MARK_BY_PARTITION &&
         (!goal->is_standby || t->mirror->phase < MIRROR_PHASE_ENDING))
         return false;
-    if (share_group_has_id(d, id)) return is_promoted_alone(goal, t);
+    if (share_group_has_id(d, id)) {
+        struct share_presence state = share_group_presence(d, id, t, partition);
+        return state.exists && state.source_offset < 0;
+    }
     const struct ledger_offset *stored = desk_offset(d, id, t, partition);
     return (stored != NULL && !stored->is_copy && !stored->is_provisional) ||
            ledger_is_pending(ledger_group(d->ledger, id), slice_of_text(t->name), partition);
@@ -32,19 +34,12 @@ static void compare(struct source_usage *u, const struct source_offset *o,
         u->local_commit_wall_ms = local->commit_ms;
 }
 
-static struct mirror_mark_value saved_mark(const struct group_mirror *m, const struct desk *d,
-                                           struct slice id)
-{
-    const struct marked_group *x = mirror_marks_find(ledger_marks(d->ledger), m->since_version, id);
-    return x != NULL ? x->value : (struct mirror_mark_value){ .mark = MIRROR_MARK_NONE };
-}
-
 static struct source_usage last_usage(const struct group_mirror *m, const struct desk *d,
                                       struct slice id)
 {
     const struct mirrored_group *g = mirrored_group_find(m, id);
     if (g != NULL && g->usage.is_observed) return g->usage;
-    const struct mirror_mark_value saved = saved_mark(m, d, id);
+    const struct mirror_mark_value saved = desk_mark_value(d, m->since_version, id);
     return (struct source_usage){ .uncopied_n = saved.source_offsets,
                                   .digest = saved.source_digest,
                                   .moved_wall_ms = saved.source_moved_ms };
@@ -55,7 +50,7 @@ void source_usage_update(struct job_item *item)
     const struct mirror_job *j = item->job;
     const struct stored_mirror *goal = group_mirror_goal(j->mirror);
     struct mirrored_group *g = item->group;
-    const struct desk *d = mirror_desk(j->mirror, g->id);
+    struct desk *d = mirror_desk(j->mirror, g->id);
     if (goal == NULL || d == NULL) return;
     const struct ledger_group *stored = ledger_group(d->ledger, g->id);
     bool is_copied = group_mirror_copy_desk(j->mirror, g->id) != NULL;
@@ -114,7 +109,7 @@ enum mirror_group_conflict source_usage_conflict(const struct group_mirror *m, c
         return MIRROR_GROUP_CONFLICT_CONSUMER_LEFT_BEHIND;
     if (goal->phase >= MIRROR_PHASE_ENDING) return MIRROR_GROUP_CONFLICT_NONE;
     /* The finding matters most when the source is lost. */
-    if ((!u->is_observed || !is_recent) && saved_mark(m, d, g->id).has_diverged)
+    if ((!u->is_observed || !is_recent) && desk_mark_value(d, m->since_version, g->id).has_diverged)
         return MIRROR_GROUP_CONFLICT_GROUP_DIVERGED;
     if (!u->differs) return MIRROR_GROUP_CONFLICT_NONE;
     /* These members may be left over from before a crash, so they do not show that the group runs here. */
@@ -140,7 +135,7 @@ void source_usage_save(const struct group_mirror *m, const struct desk *d, struc
     value->source_moved_ms = u.moved_wall_ms;
     value->has_diverged =
         g != NULL ? source_usage_conflict(m, d, g) == MIRROR_GROUP_CONFLICT_GROUP_DIVERGED
-                  : saved_mark(m, d, id).has_diverged;
+                  : desk_mark_value(d, m->since_version, id).has_diverged;
 }
 
 /* The further moves of a diverged group are not written. The next coordinator sees them as one. */

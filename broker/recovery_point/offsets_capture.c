@@ -102,10 +102,12 @@ static void add_start_offsets(struct offsets_capture *c, struct desk *d, struct 
         const struct cluster_topic *known = cluster_topic_by_id(c->opts->cluster, t->topic_id);
         for (uint32_t i = 0; known != NULL && !t->is_deleting && i < t->slots_n; i++) {
             const struct backup_key key = { id, .is_share = true, { t->topic_id, (int32_t)i } };
-            if (known->config.is_tiered)
-                ask_start_offset(c, key);
-            else
+            if (!known->config.is_tiered)
                 observe(c, key, 0, SLICE_NULL);
+            else if (t->is_provisional)
+                observe(c, key, t->slots[i].source_offset, SLICE_NULL);
+            else
+                ask_start_offset(c, key);
         }
     }
 }

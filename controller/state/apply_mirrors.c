@@ -134,6 +134,19 @@ static struct stored_mirror_topic *topic_of(struct editing *e, struct uuid topic
     return t;
 }
 
+/* For a topic whose phase may have changed. Coordinators end a standby's drills at each switch. */
+static void put_steered_topic(struct editing *e, struct uuid topic_id,
+                              const struct stored_mirror_topic *t)
+{
+    struct stored_mirror *m = &e->row.stored;
+    if (m->is_standby && m->switch_version != e->a->index && !mirror_phase_is_copying(t->phase) &&
+        mirror_phase_is_copying(topic_of(e, topic_id)->phase)) {
+        m->switch_version = e->a->index;
+        put_mirror(e->a, m);
+    }
+    put_topic(e->a, topic_id, t);
+}
+
 /* A mirror has ended when it is ending and all its topics have ended. */
 static void finish_ending(struct editing *e)
 {
@@ -204,7 +217,7 @@ static void leave_out(struct editing *e, struct mirror_topic_row *t)
                "or fail it over first.",
                t->name);
     else if (mirror_steer_topic(&t->stored, name, &failover))
-        put_topic(e->a, t->topic_id, &t->stored);
+        put_steered_topic(e, t->topic_id, &t->stored);
 }
 
 static void change_selection(struct editing *e, const struct mirror_selection *selection)
@@ -326,7 +339,7 @@ static void steer(struct editing *e, const struct metadata_command_steer_mirror 
     if (is_rejected(e->a)) return;
     for (size_t i = 0; i < topics.n; i++)
         if (mirror_steer_topic(&topics.at[i].stored, slice_of_text(topics.at[i].name), x))
-            put_topic(e->a, topics.at[i].topic_id, &topics.at[i].stored);
+            put_steered_topic(e, topics.at[i].topic_id, &topics.at[i].stored);
     if (x->step == COMMAND_MIRROR_STEP_FAILOVER && x->topics.n == 0)
         mirrored_registry_end(e->a, &e->row.stored, COPY_END_ABRUPT);
     if (mirror_steer(&e->row.stored, x)) put_mirror(e->a, &e->row.stored);
@@ -396,6 +409,7 @@ static void restart_mirror(struct editing *e, int64_t restarted_ms)
     m.forced_groups.n = m.resumed_groups.n = 0;
     m.deleted_topics.n = m.deleted_ids.n = m.recopied_topics.n = 0;
     m.first_copied_id = 0;
+    m.switch_version = 0;
     apply_create_mirror(e->a, &(struct metadata_command_create_mirror){ .mirror = m });
 }
 
@@ -505,7 +519,7 @@ static void change_topic(struct editing *e, const struct metadata_command_change
     if (x->change == COMMAND_MIRROR_CHANGE_ENDING) t->phase = MIRROR_PHASE_ENDING;
     if (x->change == COMMAND_MIRROR_CHANGE_ENDED) t->phase = MIRROR_PHASE_ENDED;
     set_offsets(e, t, x);
-    put_topic(e->a, x->topic_id, t);
+    put_steered_topic(e, x->topic_id, t);
 }
 
 static void change_topics(struct editing *e, const struct metadata_command_change_mirror_topics *x)

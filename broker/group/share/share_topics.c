@@ -77,6 +77,7 @@ static void slot_set(struct share_topics *all, struct share_topic *t, uint32_t p
     t->refused_n -= slot->is_refused;
     if ((slot->state == SHARE_SLOT_READY) != (to.state == SHARE_SLOT_READY)) all->ready_version++;
     all->is_dirty = true;
+    to.source_offset = slot->source_offset;
     *slot = to;
 }
 
@@ -163,6 +164,35 @@ void share_topics_delete(struct share_topics *all, const struct share_topic *top
     if (!topic->is_deleting) topic_delete(all, find_id(all, topic->topic_id));
 }
 
+void share_topics_set_provisional(struct share_topics *all, const struct share_topic *topic,
+                                  bool is_provisional)
+{
+    struct share_topic *t = find_id(all, topic->topic_id);
+    if (t->is_provisional == is_provisional) return;
+    t->is_provisional = is_provisional;
+    for (uint32_t i = 0; i < t->slots_n; i++) t->slots[i].source_offset = 0;
+    all->is_dirty = true;
+}
+
+void share_topics_set_source(struct share_topics *all, const struct share_topic *topic,
+                             int32_t partition, int64_t source_offset)
+{
+    ASSERT(topic->is_provisional && (uint32_t)partition < topic->slots_n);
+    topic->slots[partition].source_offset = source_offset;
+    all->is_dirty = true;
+}
+
+void share_topics_undo_drill(struct share_topics *all)
+{
+    for (struct share_topic *t = all->by_id; t != NULL; t = t->by_id.next) {
+        if (!t->is_provisional || t->is_deleting) continue;
+        for (uint32_t i = 0; i < t->slots_n; i++)
+            slot_set(all, t, i,
+                     (struct share_slot){ .state = SHARE_SLOT_PENDING,
+                                          .start_offset = t->slots[i].source_offset });
+    }
+}
+
 void share_topics_confirm(struct share_topics *all, struct uuid topic_id, int32_t partition)
 {
     struct share_topic *t = find_id(all, topic_id);
@@ -204,11 +234,14 @@ static void load_slots(struct share_topics *all, const struct share_stored_topic
     struct share_topic *t = slots_n > 0 ? load_topic(all, from->topic_id, from->name) : NULL;
     if (t == NULL) return;
     topic_grow(all, t, slots_n);
+    t->is_provisional = from->source_offsets.n > 0;
     for (uint32_t i = 0; i < from->partitions.n; i++) {
         int64_t start =
             i < from->start_offsets.n ? from->start_offsets.at[i] : SHARE_START_UNLESS_KNOWN;
         slot_set(all, t, (uint32_t)from->partitions.at[i],
                  (struct share_slot){ .state = state, .start_offset = start });
+        if (i < from->source_offsets.n)
+            t->slots[from->partitions.at[i]].source_offset = from->source_offsets.at[i];
     }
 }
 
@@ -239,9 +272,12 @@ static void store_slots(const struct share_topic *t, enum share_slot_state state
     struct share_stored_topic to = { .topic_id = t->topic_id, .name = t->name };
     to.partitions.at = arena_array(a, t->slots_n, sizeof *to.partitions.at);
     to.start_offsets.at = arena_array(a, t->pending_n, sizeof *to.start_offsets.at);
+    to.source_offsets.at = arena_array(a, t->slots_n, sizeof *to.source_offsets.at);
     for (uint32_t i = 0; i < t->slots_n; i++) {
         if (t->slots[i].state != state) continue;
         to.partitions.at[to.partitions.n++] = (int32_t)i;
+        if (t->is_provisional)
+            to.source_offsets.at[to.source_offsets.n++] = t->slots[i].source_offset;
         if (state == SHARE_SLOT_PENDING)
             to.start_offsets.at[to.start_offsets.n++] = t->slots[i].start_offset;
     }

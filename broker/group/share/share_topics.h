@@ -25,14 +25,16 @@ enum share_slot_state {
 /* One partition. */
 struct share_slot {
     enum share_slot_state state;
-    bool is_refused;      /* it is PENDING, and its leader had no room for the group; not stored */
-    int64_t start_offset; /* while it is PENDING, unless the topic's state is being deleted */
+    bool is_refused;       /* it is PENDING, and its leader had no room for the group; not stored */
+    int64_t start_offset;  /* while it is PENDING, unless the topic's state is being deleted */
+    int64_t source_offset; /* of a provisional topic: the source's safe start offset, or 0 */
 };
 
 struct share_topic {
     struct uuid topic_id;
     struct slice name;
-    bool is_deleting;         /* the group's state, not the topic; no slot is READY */
+    bool is_deleting;    /* the group's state, not the topic; no slot is READY */
+    bool is_provisional; /* this cluster is a standby, and a switch returns to the source offsets */
     struct share_slot *slots; /* by partition number */
     uint32_t slots_n, pending_n, refused_n;
     /* private */
@@ -77,6 +79,13 @@ void share_topics_reset(struct share_topics *all, const struct cluster *c,
 void share_topics_open_queue(struct share_topics *all, const struct cluster *c,
                              const struct cluster_topic *topic, int32_t partition);
 void share_topics_delete(struct share_topics *all, const struct share_topic *topic);
+/* A change sets the topic's source offsets to 0. */
+void share_topics_set_provisional(struct share_topics *all, const struct share_topic *topic,
+                                  bool is_provisional);
+void share_topics_set_source(struct share_topics *all, const struct share_topic *topic,
+                             int32_t partition, int64_t source_offset);
+/* Resets the provisional topics to their source offsets. */
+void share_topics_undo_drill(struct share_topics *all);
 /* The leader has carried out what is pending for the partition. */
 void share_topics_confirm(struct share_topics *all, struct uuid topic_id, int32_t partition);
 /* The leader has no room for another group. The partition stays pending. */

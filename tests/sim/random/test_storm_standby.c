@@ -1,5 +1,5 @@
-/* Randomized runs of a standby's whole life. An order pipeline and short-lived topics keep the primary
- * busy. The operator uses the real CLI: it makes drills, follows every remedy of `cluster status`, and
+/* Randomized runs of a standby's whole life. An order pipeline, a queue and short-lived topics keep the
+ * primary busy. The operator uses the real CLI: it makes drills, follows every remedy of `cluster status`, and
  * switches and returns at random moments. For more seeds:
  *
  *     SIM_SEEDS=500 build/release/tests/sim_storm_standby */
@@ -8,6 +8,7 @@
 #include "tests/sim/cluster/order_pipeline.h"
 #include "tests/sim/cluster/scratch_topics.h"
 #include "tests/sim/cluster/sim_operator.h"
+#include "tests/sim/cluster/work_queue.h"
 
 enum { STEP_MS = 1500, EVENT_MS = 14000, EVENTS_MAX = 8, CYCLES = 2, ATTEMPTS = 6 };
 /* A check allows settings to be older than its limit by the time between two comparisons. */
@@ -20,6 +21,7 @@ enum { MAX_AGE_MS = 15000, METADATA_AGE_MS = MAX_AGE_MS + 30000, RECOVERY_MS = 1
 #define BROKEN(...) kafka_fail(STANDBY->client, __VA_ARGS__)
 
 static struct order_pipeline *pipeline;
+static struct work_queue *queue;
 static struct scratch_topics scratch;
 static struct sim_operator at_standby, at_primary;
 
@@ -39,6 +41,18 @@ static void require(const char *command)
     if (operator_runs(&at_standby, "%s", command) != 0) BROKEN("%s: %s", command, at_standby.error);
 }
 
+static void step_applications(void)
+{
+    order_pipeline_step(pipeline);
+    work_queue_step(queue);
+}
+
+static void judge_applications(void)
+{
+    order_pipeline_judge(pipeline);
+    work_queue_judge(queue);
+}
+
 /* ---- watching the standby ---- */
 
 /* The status only says how much the applications may expect. Their own reads then decide. */
@@ -50,6 +64,7 @@ static bool check_standby(void)
     if (operator_runs(&at_standby, "mirror status m --check --max-age %dms", MAX_AGE_MS) != 0)
         return false;
     order_pipeline_promise(pipeline, asked_ms - MAX_AGE_MS);
+    work_queue_promise(queue, asked_ms - MAX_AGE_MS);
     scratch_topics_compare(&scratch, PRIMARY, STANDBY, asked_ms - METADATA_AGE_MS);
     return true;
 }
@@ -79,7 +94,7 @@ static bool follow_a_remedy(void)
 static void work_for(uint64_t ms)
 {
     for (uint64_t until_ms = now_ms() + ms; now_ms() < until_ms;) {
-        order_pipeline_step(pipeline);
+        step_applications();
         flotilla_run(STANDBY->f, dice(STEP_MS));
         order_pipeline_observe(pipeline, STANDBY);
         if (dice(3) == 0) check_standby();
@@ -95,7 +110,7 @@ static void follow_all_remedies(void)
         if (now_ms() > deadline_ms)
             BROKEN("S5: the remedies do not end the problem %s\n%s", at_standby.problem,
                    at_standby.error);
-        order_pipeline_step(pipeline);
+        step_applications();
         flotilla_run(STANDBY->f, STEP_MS);
     }
 }
@@ -109,22 +124,29 @@ static void change_a_scratch_topic(void)
 static void drill(void)
 {
     announce(__func__);
-    order_pipeline_drill(pipeline, STANDBY);
+    if (dice(3) > 0) order_pipeline_drill(pipeline, STANDBY);
+    if (dice(3) > 0) work_queue_drill(queue, STANDBY);
+}
+
+static void replay_jobs(void)
+{
+    announce(__func__);
+    work_queue_replay(queue);
 }
 
 static void pause_a_topic(void)
 {
-    static const char *const topics[] = { PIPELINE_STAGING, PIPELINE_INPUT, PIPELINE_SHUFFLE,
-                                          PIPELINE_OUTPUT };
+    static const char *const topics[] = { PIPELINE_STAGING, PIPELINE_INPUT,  PIPELINE_SHUFFLE,
+                                          PIPELINE_OUTPUT,  WORK_QUEUE_JOBS, WORK_QUEUE_DONE };
     require(arena_printf(&arena, "mirror pause m %s", PICK(topics)));
 }
 
-/* The source cannot stand still for long enough within this time. */
+/* The source cannot be idle for long enough within this time. */
 static void fail_to_promote(void)
 {
     announce(__func__);
     scratch_topics_change(&scratch, PRIMARY);
-    order_pipeline_step(pipeline);
+    step_applications();
     assert_int_not_equal(operator_runs(&at_standby, "mirror promote m --wait --yes --timeout 3s"),
                          0);
     assert_int_equal(describe()->phase, MIRROR_PHASE_MIRRORING);
@@ -151,10 +173,16 @@ static void restart_a_node(void)
 
 static void use_the_primary(void)
 {
-    static void (*const events[])(
-        void) = { change_a_scratch_topic, change_a_scratch_topic, drill,
-                  pause_a_topic,          pause_a_topic,          fail_to_promote,
-                  cut_the_link,           restart_a_node,         follow_all_remedies };
+    static void (*const events[])(void) = { change_a_scratch_topic,
+                                            change_a_scratch_topic,
+                                            drill,
+                                            pause_a_topic,
+                                            pause_a_topic,
+                                            fail_to_promote,
+                                            cut_the_link,
+                                            restart_a_node,
+                                            follow_all_remedies,
+                                            replay_jobs };
     follow_all_remedies();
     for (uint64_t left = 1 + dice(EVENTS_MAX); left > 0; left--) {
         PICK(events)();
@@ -176,7 +204,9 @@ static void fail_over(void)
     flotilla_kill(PRIMARY->f, CONTROLLER(1), SIM_POWER_LOSS);
     flotilla_run(STANDBY->f, dice(EVENT_MS));
     if (dice(2) == 0) drill();
+    if (dice(4) == 0) require("mirror failover m " WORK_QUEUE_JOBS " --yes --timeout 60s");
     require("mirror failover m --yes --timeout 60s");
+    work_queue_fail_over(queue, STANDBY);
     order_pipeline_fail_over(pipeline, STANDBY);
     scratch_topics_forget(&scratch);
     flotilla_run(STANDBY->f, dice(EVENT_MS));
@@ -187,12 +217,15 @@ static void fail_over(void)
 static void switch_over(void)
 {
     announce(__func__);
+    if (dice(3) == 0) replay_jobs();
+    if (dice(3) == 0) drill();
     order_pipeline_stop(pipeline);
     for (int left = ATTEMPTS;
          operator_runs(&at_standby, "mirror promote m --wait --yes --timeout 60s") != 0; left--) {
         if (left == 0) BROKEN("S5: the promotion keeps failing: %s", at_standby.error);
         follow_all_remedies();
     }
+    work_queue_move(queue, STANDBY);
     scratch_topics_compare(&scratch, PRIMARY, STANDBY, INT64_MAX);
     order_pipeline_move(pipeline, STANDBY);
 }
@@ -201,7 +234,7 @@ static void use_the_standby(void)
 {
     announce(__func__);
     for (uint64_t left = dice(12); left > 0; left--) {
-        order_pipeline_step(pipeline);
+        step_applications();
         if (dice(8) == 0) scratch_topics_change(&scratch, STANDBY);
         flotilla_run(STANDBY->f, dice(STEP_MS));
     }
@@ -236,6 +269,7 @@ static void return_to_the_primary(void)
     run_the_return("");
     scratch_topics_compare(&scratch, STANDBY, PRIMARY, INT64_MAX);
     order_pipeline_move(pipeline, PRIMARY);
+    work_queue_move(queue, PRIMARY);
 }
 
 /* ---- the run ---- */
@@ -252,6 +286,7 @@ static void start_standby(uint64_t seed)
     at_standby = (struct sim_operator){ STANDBY->f, STANDBY->admin, .may_lose_records = true };
     scratch = (struct scratch_topics){ .changes = 0 };
     pipeline = order_pipeline_new(PRIMARY);
+    queue = work_queue_new(PRIMARY);
     change_a_scratch_topic();
     require("mirror create m " SOURCE_PREFIX "broker1:9092 --standby");
 }
@@ -264,12 +299,13 @@ static void one_storm(void *arg, uint64_t seed)
         use_the_primary();
         PICK(switches)();
         use_the_standby();
-        if (dice(3) == 0) order_pipeline_judge(pipeline);
+        if (dice(3) == 0) judge_applications();
         return_to_the_primary();
     }
-    order_pipeline_judge(pipeline);
+    judge_applications();
     follow_all_remedies();
     order_pipeline_free(pipeline);
+    work_queue_free(queue);
     mirror_story_end(NULL);
 }
 

@@ -17,6 +17,12 @@ static const char *risk_of(const struct mirror_group_report *g)
     return NULL;
 }
 
+/* A standby's clients have used the group, and the mirror has copied no offset of it. */
+static bool starts_over(const struct mirror_group_report *g)
+{
+    return g->state == MIRROR_GROUP_STATE_COPYING && g->has_other_offsets && g->offsets == 0;
+}
+
 static void warn_of_groups(struct cli *cli, const struct describe_mirrors_mirror *m,
                            struct arena *arena)
 {
@@ -27,6 +33,11 @@ static void warn_of_groups(struct cli *cli, const struct describe_mirrors_mirror
                 cli,
                 "group %s %s, so its consumers may skip or repeat records; check it with `flotilla group describe`, and correct it with `flotilla group reset`",
                 cli_name(cli, arena_text(arena, m->groups.at[i].group_id)), risk);
+        else if (m->is_standby && starts_over(&m->groups.at[i]))
+            cli_warn(
+                cli,
+                "group %s has no offsets at the source, and starts over in the mirrored topics; to keep its progress, first run `flotilla mirror promote --group`",
+                cli_name(cli, arena_text(arena, m->groups.at[i].group_id)));
         else if (m->groups.at[i].has_other_offsets && m->groups.at[i].has_local_members)
             cli_warn(
                 cli,

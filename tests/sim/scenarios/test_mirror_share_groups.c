@@ -1,0 +1,147 @@
+/* The start offsets of share groups in a mirror, and trial workers on a standby. */
+#include "tests/lib/c/test.h"
+#include "tests/sim/cluster/mirrored_group_story.h"
+#include "tests/sim/cluster/share_consumer.h"
+
+TEST_FIXTURE(set_up, mirror_story_end)
+
+static const struct share_consumer original = { SOURCE, "s", "t", .member = "m" };
+static const struct share_consumer copy = { TARGET, "s", "t", .member = "m" };
+
+static int64_t start_offset(void)
+{
+    return share_consumer_start_offset(&copy);
+}
+
+static void copy_start_offset(int64_t offset)
+{
+    share_consumer_reset(&original, offset);
+    EVENTUALLY(start_offset() == offset);
+}
+
+TEST(new_share_group_waits_at_the_log_start)
+{
+    write_result_that_is_not_copied();
+    flotilla_run(t.target.f, THREE_ROUNDS_MS);
+    share_consumer_reset(&original, 4);
+    EVENTUALLY(start_offset() == 0);
+    steer(ALTER_MIRROR_ACTION_RESUME, "");
+    EVENTUALLY(start_offset() == 4);
+}
+
+TEST(share_group_keeps_waiting_after_a_restart)
+{
+    share_consumer_reset(&original, 4);
+    EVENTUALLY(start_offset() == 4);
+    write_result_that_is_not_copied();
+    share_consumer_reset(&original, 8);
+    restart_standby();
+    assert_int_equal(start_offset(), 4);
+}
+
+TEST(deletion_of_share_offsets_is_copied_after_the_records)
+{
+    copy_start_offset(4);
+    write_result_that_is_not_copied();
+    share_consumer_delete_offsets(&original);
+    flotilla_run(t.target.f, THREE_ROUNDS_MS);
+    assert_int_equal(start_offset(), 4);
+    assert_true(describe()->offsets_age_ms >= THREE_ROUNDS_MS);
+    steer(ALTER_MIRROR_ACTION_RESUME, "");
+    EVENTUALLY(start_offset() == -1);
+    copy_start_offset(4);
+}
+
+TEST(deleted_share_group_is_deleted_here_and_frees_its_id)
+{
+    copy_start_offset(4);
+    mirror_offsets_delete_group(SOURCE, "s");
+    restart_standby();
+    assert_int_equal(start_offset(), -1);
+    mirror_offsets_commit(SOURCE, "s", "t", 0, 3);
+    EVENTUALLY(mirror_offsets_read(TARGET, "s", "t", 0) == 3);
+}
+
+/* ---- drills ---- */
+
+/* The trial worker stays a member. It has accepted everything, while the source has moved to 6. */
+static void drill(void)
+{
+    copy_start_offset(4);
+    become_standby();
+    share_consumer_join(&copy);
+    assert_int_equal(share_consumer_accept(&copy, 10), 6);
+    share_consumer_reset(&original, 6);
+    flotilla_run(t.target.f, THREE_ROUNDS_MS);
+    assert_int_equal(start_offset(), 10);
+    assert_int_equal(findings().n, 0);
+}
+
+TEST(share_group_returns_to_the_source_offset_when_its_trial_members_are_gone)
+{
+    drill();
+    share_consumer_leave(&copy);
+    EVENTUALLY(start_offset() == 6);
+}
+
+static void expect_drill_undone_by(void (*switch_over)(void))
+{
+    drill();
+    switch_over();
+    share_consumer_join(&copy);
+    assert_int_equal(share_consumer_accept(&copy, 10), 4);
+    share_consumer_leave(&copy);
+    restart_standby();
+    assert_int_equal(start_offset(), 10);
+}
+
+TEST(failover_undoes_a_running_drill)
+{
+    expect_drill_undone_by(fail_over);
+}
+
+TEST(promotion_undoes_a_running_drill)
+{
+    expect_drill_undone_by(promote);
+}
+
+TEST(deletion_of_the_mirror_undoes_a_running_drill)
+{
+    expect_drill_undone_by(delete_mirror_and_keep_topics);
+}
+
+TEST(deletion_that_the_coordinator_missed_undoes_a_running_drill)
+{
+    expect_drill_undone_by(delete_mirror_while_the_coordinator_is_down);
+}
+
+TEST(switch_of_one_topic_undoes_its_drill_and_a_later_switch_keeps_its_progress)
+{
+    expect_drill_undone_by(promote_one_topic);
+    share_consumer_join(&copy);
+    fail_over();
+    flotilla_run(t.target.f, THREE_ROUNDS_MS);
+    assert_int_equal(start_offset(), 10);
+}
+
+TEST(drill_of_a_share_group_that_the_source_lacks_is_undone)
+{
+    become_standby();
+    share_consumer_reset(&copy, 8);
+    share_consumer_join(&copy);
+    assert_int_equal(share_consumer_accept(&copy, 10), 2);
+    fail_over();
+    share_consumer_join(&copy);
+    assert_int_equal(start_offset(), 0);
+}
+
+TEST(promoted_share_group_keeps_its_progress)
+{
+    drill();
+    act_on_groups(ALTER_MIRROR_ACTION_TAKE_OVER_GROUPS, "s");
+    flotilla_run(t.target.f, 2000);
+    share_consumer_leave(&copy);
+    delete_mirror_and_keep_topics();
+    flotilla_run(t.target.f, THREE_ROUNDS_MS);
+    assert_int_equal(start_offset(), 10);
+}
