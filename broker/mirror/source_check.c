@@ -26,14 +26,12 @@ static int32_t last_epoch(const struct copier *c)
 }
 
 /* A reverse mirror continues a log that may have been purged further than the source's, whose groups
- * would then skip those records. Size-based retention, queue retention and staging topics trim each
- * cluster on its own. */
+ * would then skip those records. A staging topic keeps what it needs on each cluster. */
 static bool is_purge_unchecked(const struct copier *c)
 {
     const struct partition_spec *spec = partition_spec(c->partition);
     return c->state.begin_offset > 0 && c->state.synced_ms == 0 && c->log_start_offset > 0 &&
-           !c->has_checked_purge && spec->config.retention_bytes < 0 &&
-           !spec->config.has_queue_retention && !is_staging_topic(spec->id.topic_id);
+           !c->has_checked_purge && !is_staging_topic(spec->id.topic_id);
 }
 
 void source_check_add(struct source_session *s, struct copier *c)
@@ -103,7 +101,8 @@ static int64_t time_after_copy_ms(const struct copier *c)
 static int64_t timestamp_to_ask(const struct copier *c)
 {
     int64_t wall_ms = env_wall_ms(copier_env(c));
-    int64_t retention_ms = partition_spec(c->partition)->config.retention_ms;
+    const struct topic_config *config = &partition_spec(c->partition)->config;
+    int64_t retention_ms = config->has_queue_retention ? -1 : config->retention_ms;
     if (is_purge_unchecked(c) && retention_ms >= 0 && retention_ms < wall_ms)
         return wall_ms - retention_ms;
     return c->is_checking_hole ? time_after_copy_ms(c) : EARLIEST_TIMESTAMP;

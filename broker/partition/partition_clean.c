@@ -144,6 +144,18 @@ uint64_t partition_offsets_beyond_retention(const struct partition *p,
     return start - p->log_start_offset;
 }
 
+/* A gap in the bucket makes the records before it unrestorable, although their results may not be
+ * uploaded yet. Retention therefore gives an upload until the next check. */
+static uint64_t start_after_upload(struct partition *p, uint64_t start)
+{
+    uint64_t previous = p->cleaning.unneeded_offset;
+    p->cleaning.unneeded_offset = start;
+    void *state;
+    const struct remote_log *remote = remote_log_of(p, &state);
+    return remote != NULL && previous < start && remote->hurry_before_trim(p, start) ? previous
+                                                                                     : start;
+}
+
 /* Where the leader wants the log to start. */
 static uint64_t wanted_log_start(struct partition *p, int64_t wall_ms)
 {
@@ -160,7 +172,7 @@ static uint64_t wanted_log_start(struct partition *p, int64_t wall_ms)
     uint64_t start =
         retention_log_start(segments, n, &p->spec.config, p->log_start_offset, limit, wall_ms);
     free(segments);
-    return start;
+    return start_after_upload(p, start);
 }
 
 void partition_retain(struct partition *p, int64_t wall_ms)

@@ -31,6 +31,8 @@ struct remote_log {
     /* Compaction may rewrite the segments that end at or below this offset. 0 pauses it. */
     uint64_t (*compaction_end_offset)(const void *state);
     void (*on_retention_check)(void *state);
+    /* Starts to upload the records below the offset. False if a trim need not wait for that. */
+    bool (*hurry_before_trim)(struct partition *p, uint64_t offset);
     /* Where the records from a restore end if the epoch is older than that restore; otherwise 0. */
     uint64_t (*restored_end_offset)(const void *state, uint32_t epoch);
     /* It is also called for partitions without a state. */

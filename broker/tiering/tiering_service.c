@@ -2,6 +2,7 @@
  * The leader also runs a struct tiering_leader and a struct janitor. */
 #include <string.h>
 
+#include "broker/tiering/tiering_backup.h"
 #include "broker/tiering/tiering_impl.h"
 #include "common/base/feature_level.h"
 #include "common/config/internal_topic.h"
@@ -301,6 +302,7 @@ static const struct remote_log remote_log = {
     .add_objects = add_objects,
     .uploaded_end_offset = uploaded_end_offset,
     .compaction_end_offset = compaction_end_offset,
+    .hurry_before_trim = tiering_hurry_before_trim,
     .on_retention_check = on_retention_check,
     .restored_end_offset = restored_end_offset,
     .is_restoring = tiering_is_restoring,

@@ -1,4 +1,5 @@
 /* 1. List the source's groups that have settings, and add those whose settings the mirror has copied.
+ *    A source that cannot list them, such as Kafka 4.0, is asked for all its groups instead.
  * 2. Describe them in batches, and plan each group (queue_plan.h).
  * 3. Commit the changes, one group at a time.
  *
@@ -10,6 +11,7 @@
 #include "controller/state/group_configs.h"
 #include "proto/config_resource.h"
 #include "proto/gen/api.h"
+#include "proto/gen/list_groups.h"
 #include "proto/kafka_error.h"
 #include "proto/mirror_selection.h"
 
@@ -17,6 +19,7 @@ enum { GROUPS_PER_REQUEST = 100, NOTES_MAX = 32 };
 
 static void describe_next(struct group_settings_sync *s);
 static void commit_next(struct group_settings_sync *s);
+static void list_next_broker(struct group_settings_sync *s);
 
 void group_settings_close(struct group_settings_sync *s)
 {
@@ -184,19 +187,13 @@ static int compare_ids(const void *a, const void *b)
     return slice_compare(*(const struct slice *)a, *(const struct slice *)b);
 }
 
-static void add_listed_groups(struct group_settings_sync *s,
-                              const struct list_config_resources_resource_array *listed)
+static void add_group(struct group_settings_sync *s, struct slice id)
 {
-    for (uint32_t i = 0; i < listed->n; i++) {
-        struct slice id = listed->at[i].name;
-        if (listed->at[i].type != CONFIG_RESOURCE_GROUP ||
-            !mirror_selects_group(&s->watch->row.stored.selection, id))
-            continue;
-        if (s->groups.n == LIMIT_CONFIGURED_GROUPS)
-            fail_group(s, id, "too many groups have settings");
-        else
-            ARRAY_APPEND(&s->groups, arena_slice(&s->arena, id));
-    }
+    if (!mirror_selects_group(&s->watch->row.stored.selection, id)) return;
+    if (s->groups.n == LIMIT_CONFIGURED_GROUPS)
+        fail_group(s, id, "too many groups may have settings");
+    else
+        ARRAY_APPEND(&s->groups, arena_slice(&s->arena, id));
 }
 
 static void add_copied_groups(struct group_settings_sync *s)
@@ -215,6 +212,38 @@ static void add_copied_groups(struct group_settings_sync *s)
     }
 }
 
+static void on_broker_listed(struct kafka_call *call, enum status result, void *response)
+{
+    struct group_settings_sync *s = CONTAINER_OF(call, struct group_settings_sync, call);
+    const struct list_groups_response *a = response;
+    if (!should_go_on(s, result)) return;
+    if (a->error_code != 0)
+        err_set(&s->failure,
+                "the settings of groups are not copied: ListGroups failed with error %d",
+                a->error_code);
+    for (uint32_t i = 0; i < a->groups.n; i++) add_group(s, a->groups.at[i].group_id);
+    list_next_broker(s);
+}
+
+static void list_next_broker(struct group_settings_sync *s)
+{
+    static const struct list_groups_request all_groups;
+    const struct kafka_metadata *source = kafka_client_metadata(s->watch->client);
+    if (source->brokers.n == 0) {
+        should_go_on(s, STATUS_NOT_READY);
+    } else if (s->listed_brokers >= source->brokers.n) {
+        add_copied_groups(s);
+        describe_next(s);
+    } else {
+        s->call = (struct kafka_call){ .api_key = API_LIST_GROUPS,
+                                       .to = kafka_broker(
+                                           source->brokers.at[s->listed_brokers++].node_id),
+                                       .request = &all_groups,
+                                       .cb = on_broker_listed };
+        kafka_call_start(s->watch->client, &s->call);
+    }
+}
+
 static void on_listed(struct kafka_call *call, enum status result, void *response)
 {
     struct group_settings_sync *s = CONTAINER_OF(call, struct group_settings_sync, call);
@@ -222,8 +251,10 @@ static void on_listed(struct kafka_call *call, enum status result, void *respons
     if (!should_go_on(s, result == STATUS_UNSUPPORTED_VERSION ? STATUS_OK : result)) return;
     if (a == NULL || a->error_code == KAFKA_UNSUPPORTED_VERSION) {
         /* Kafka 4.0 has this version and two settings of groups. Older sources have no such settings. */
-        if (kafka_client_version(s->watch->client, API_CONSUMER_GROUP_DESCRIBE) >= 1)
-            text_list_add(s->notes, "left out the settings of groups: the source cannot list them");
+        if (kafka_client_version(s->watch->client, API_CONSUMER_GROUP_DESCRIBE) >= 1) {
+            list_next_broker(s);
+            return;
+        }
     } else if (a->error_code == KAFKA_CLUSTER_AUTHORIZATION_FAILED) {
         err_set(
             &s->failure,
@@ -233,7 +264,9 @@ static void on_listed(struct kafka_call *call, enum status result, void *respons
                 "the settings of groups are not copied: listing them failed with error %d",
                 a->error_code);
     } else {
-        add_listed_groups(s, &a->resources);
+        for (uint32_t i = 0; i < a->resources.n; i++)
+            if (a->resources.at[i].type == CONFIG_RESOURCE_GROUP)
+                add_group(s, a->resources.at[i].name);
         add_copied_groups(s);
     }
     describe_next(s);

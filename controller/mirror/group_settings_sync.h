@@ -22,6 +22,7 @@ struct group_settings_sync {
     struct arena arena;
     ARRAY_OF(struct slice) groups;
     size_t next;
+    size_t listed_brokers; /* of a source that cannot list the groups that have settings */
     bool asks_by_name;
     struct list_config_resources_request listing;
     struct describe_configs_request description;

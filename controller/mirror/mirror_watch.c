@@ -162,8 +162,9 @@ static void note_phase(struct mirror_watch *w, const struct mirror_topic_row *ro
     w->topics_in[row->stored.phase]++;
     if (is_confirmed && !t->is_confirmed) w->confirmed_ms = env_now_ms(w->env);
     t->is_confirmed = is_confirmed;
-    if (row->stored.is_failover && !t->is_failed_over) w->failover_ms = env_now_ms(w->env);
-    t->is_failed_over = row->stored.is_failover;
+    bool is_cut_short = row->stored.is_failover || row->stored.is_source_deleted;
+    if (is_cut_short && !t->is_cut_short) w->cut_short_ms = env_now_ms(w->env);
+    t->is_cut_short = is_cut_short;
     w->paused_topics += row->stored.is_paused;
     w->staging_topics += is_staging_topic(row->topic_id);
     if (row->stored.phase == MIRROR_PHASE_MIRRORING || !uuid_equal(t->ends_of, row->topic_id))

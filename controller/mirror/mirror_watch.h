@@ -48,7 +48,7 @@ struct watched_topic {
     uint64_t round;          /* the last comparison that had it */
     uint32_t missing_rounds; /* consecutive comparisons in which the source lacked it */
     bool is_confirmed;       /* its promotion is known to be confirmed */
-    bool is_failed_over;     /* its failover has been noticed */
+    bool is_cut_short;       /* its failover, or its deletion at the source, has been noticed */
     bool is_returned;        /* as in struct observed_topic */
     bool is_recreated; /* the source has another topic of this name than the one that was copied */
     struct uuid successor_id;
@@ -86,7 +86,7 @@ struct mirror_watch {
 
     /* All are times of env_now_ms, or 0. */
     uint64_t confirmed_ms; /* when the latest confirmation of a promotion was noticed */
-    uint64_t failover_ms;  /* when the latest failover of a topic was noticed */
+    uint64_t cut_short_ms; /* when is_cut_short was last set for a topic */
     uint64_t topics_compared_ms, access_compared_ms;
     uint64_t topics_listed_ms; /* when the last listing began whose topics are all watched */
     /* When the last comparison began that covered everything and found nothing to change. */

@@ -67,7 +67,7 @@ static bool has_stood_still(const struct observed_topic *t, struct err *why)
         latest = i;
     }
     if (still_ms >= PROMOTION_STILL_MS) return true;
-    err_set(why, "partition %d of the source has stood still for %" PRId64 " of %d s", latest,
+    err_set(why, "partition %d of the source has been idle for %" PRId64 " of %d s", latest,
             still_ms > 0 ? still_ms / 1000 : 0, PROMOTION_STILL_MS / 1000);
     return false;
 }

@@ -74,8 +74,8 @@ struct records_age recovery_point_of_records(const struct mirror_watch *w)
         add_age(&sum, t->name, AGE_UNKNOWN);
         sum.awaited_ms = AGE_UNKNOWN;
     }
-    /* A lost source may be failed over topic by topic. The first must not release the others' offsets. */
-    if (w->failover_ms != 0 && sum.awaited_ms >= mirror_watch_age_ms(w, w->failover_ms))
+    /* The same holds for the last records of a topic that was deleted, or failed over alone. */
+    if (w->cut_short_ms != 0 && sum.awaited_ms >= mirror_watch_age_ms(w, w->cut_short_ms))
         sum.awaited_ms = AGE_UNKNOWN;
     return sum;
 }

@@ -99,3 +99,22 @@ def test_event_hubs_is_refused_for_its_request_versions(source, target):
     with HostedSource(source.bootstrap, ApiVersions=offering({"Metadata": 5, "Fetch": 6})) as hubs:
         error = target.run("migrate", hubs.bootstrap, "--dry-run").stderr
     assert "Metadata only up to version 5" in error and "controller" not in error
+
+
+def test_group_settings_that_the_source_cannot_list_are_copied_or_fail_the_check(start_cluster, target):
+    def refuse_groups(_request, response):
+        for result in response["results"]:
+            if result["name"] == "hidden":
+                result.update(error_code=42, configs=[])
+
+    source = start_cluster(settings=SMALL)
+    fill(source, "orders")
+    for group in ("billing", "hidden"):
+        source.flotilla("group", "reset", group, "orders", "--to", 4, "--yes")
+    source.flotilla("group", "config", "billing", "--set", "share.record.lock.duration.ms=23456")
+    with HostedSource(source.bootstrap, ApiVersions=offering({"ListConfigResources": 0}),
+                      DescribeConfigs=refuse_groups) as kafka:
+        target.flotilla("mirror", "create", "m", kafka.bootstrap)
+        eventually("the setting is copied", lambda: "23456" in target.flotilla("group", "config", "billing"), 120)
+        eventually("the check fails",
+                   lambda: "group hidden" in target.run("mirror", "status", "m", "--check").stderr, 120)

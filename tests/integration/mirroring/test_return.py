@@ -179,3 +179,38 @@ def test_after_a_return_the_standby_follows_its_own_rules_and_idle_groups(east, 
     assert "standby" in west.run("group", "delete", "idle").stderr
     east.flotilla("acl", "delete", *acl)
     eventually("the revocation arrives", lambda: west.ask("acl", "list") == [], 120)
+
+
+def test_replayed_tail_keeps_partitions_due_times_and_decisions(east, west, tmp_path):
+    def stage(value, *options):
+        done = east.flotilla("produce", "later", "--partition", 1, "--fixed-key", "a", *options, stdin=value + "\n")
+        return re.search(r"id (\d+-\d+)", done)[1]
+
+    def pending():
+        return [(row["id"].split("-")[0], row["due_ms"]) for row in east.ask("staged", "list", "later")["messages"]]
+
+    for topic in ("orders", "checks"):
+        fill(east, topic)
+    east.flotilla("topic", "create", "later", "--partitions", 2, "--config", "flotilla.deliver.to=orders",
+                  "--config", "flotilla.check.topic=checks")
+    fail_over(east, west)
+    stage("delayed", "--delay", "1h")
+    east.flotilla("staged", "cancel", "later", stage("canceled", "--delay", "1h"))
+    east.flotilla("staged", "commit", "later", stage("committed", "--half", "shop"), "--delay", "2h")
+    before = pending()
+    done = go_back(east, west, tmp_path, "--yes", *PATIENCE)
+    assert (done.returncode, len(before), pending()) == (0, 2, []), done.stderr
+    (tail,) = tmp_path.glob("later.*.jsonl")
+    east.flotilla("produce", "later", "--input", "json", "--keep-partitions", stdin=tail.read_text())
+    assert pending() == before
+
+
+def test_quota_that_was_deleted_on_the_standby_blocks_the_return(east, west, tmp_path):
+    fill(east, "orders")
+    east.flotilla("quota", "set", "--for-user", "ann", "producer_byte_rate=1MiB")
+    fail_over(east, west)
+    west.flotilla("quota", "delete", "--for-user", "ann")
+    done = go_back(east, west, tmp_path, "--dry-run")
+    assert done.returncode == 1 and "user=ann" in done.stdout
+    east.flotilla("quota", "delete", "--for-user", "ann")
+    assert go_back(east, west, tmp_path, "--dry-run").returncode == 0

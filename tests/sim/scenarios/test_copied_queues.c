@@ -263,6 +263,7 @@ TEST(reverse_mirror_does_not_continue_a_log_that_was_purged_further)
 {
     mirror_story_begin(1, NULL, NULL);
     fill(SOURCE, "purged", 1);
+    share_admin_configure_topic(SOURCE->client, "purged", SETTINGS("retention.bytes", "1000000"));
     fill(SOURCE, "expired", 1);
     start_mirror("", "");
     await_end(TARGET, "purged", 10);

@@ -44,7 +44,7 @@ TEST(purge_waits_for_the_results_of_its_records)
 }
 
 /* The job's first stage writes to "middle", and its second to "u". */
-TEST(offset_waits_for_the_results_of_records_that_were_purged_before_their_copy)
+static void pass_an_uncopied_record_through_two_stages(void)
 {
     fill(SOURCE, "middle", 1);
     await_end(TARGET, "middle", 10);
@@ -54,12 +54,29 @@ TEST(offset_waits_for_the_results_of_records_that_were_purged_before_their_copy)
     commit(SOURCE, "t", 6);
     flotilla_run(t.target.f, THREE_ROUNDS_MS);
     write_result_that_is_not_copied();
-    assert_int_equal(blocking_delete_records(t.source.client, "middle", 0, 11), 0);
+}
+
+static void expect_offset_to_wait_for_the_second_stage(void)
+{
     steer(ALTER_MIRROR_ACTION_RESUME, "middle");
     flotilla_run(t.target.f, THREE_ROUNDS_MS);
     assert_int_equal(copied("t"), 2);
     steer(ALTER_MIRROR_ACTION_RESUME, "u");
     EVENTUALLY(copied("t") == 6);
+}
+
+TEST(offset_waits_for_the_results_of_records_that_were_purged_before_their_copy)
+{
+    pass_an_uncopied_record_through_two_stages();
+    assert_int_equal(blocking_delete_records(t.source.client, "middle", 0, 11), 0);
+    expect_offset_to_wait_for_the_second_stage();
+}
+
+TEST(offset_waits_for_the_results_of_a_topic_that_was_deleted_before_its_copy)
+{
+    pass_an_uncopied_record_through_two_stages();
+    assert_int_equal(kafka_delete_topic(t.source.client, "middle", PATIENCE_MS, NULL), 0);
+    expect_offset_to_wait_for_the_second_stage();
 }
 
 TEST(consumer_resumes_at_a_trim_that_has_passed_its_copied_offset)

@@ -5,6 +5,7 @@
 #include "tests/lib/c/test.h"
 #include "tests/sim/cluster/mirrored_group_story.h"
 #include "tests/sim/cluster/share_consumer.h"
+#include "tests/sim/cluster/sim_operator.h"
 
 TEST_FIXTURE(set_up, mirror_story_end)
 
@@ -135,6 +136,29 @@ TEST(standby_refuses_to_delete_the_offsets_that_a_switch_needs)
     fail_over();
     assert_int_equal(position(), 2);
     assert_int_equal(delete_copied_group("g"), 0);
+}
+
+TEST(dry_run_of_a_deletion_knows_the_refusal_of_a_standby)
+{
+    struct sim_operator op = { TARGET->f, .admin = TARGET->admin };
+    assert_int_equal(operator_runs(&op, "group delete g --dry-run"), 0);
+    become_standby();
+    assert_int_equal(operator_runs(&op, "group delete g --dry-run"), 1);
+    assert_int_equal(operator_runs(&op, "group delete-offsets g t --dry-run"), 1);
+    expect_words(slice_of_text(op.error), "this standby needs its offsets");
+    assert_int_equal(copied("t"), 2);
+}
+
+TEST(failover_names_a_group_that_starts_over)
+{
+    struct sim_operator op = { TARGET->f, .admin = TARGET->admin };
+    drill();
+    mirror_offsets_commit(TARGET, "ours", "t", 0, 8);
+    flotilla_run(t.target.f, THREE_ROUNDS_MS);
+    assert_int_equal(operator_runs(&op, "mirror status m --check"), 0);
+    assert_int_equal(operator_runs(&op, "mirror failover m --dry-run"), 0);
+    expect_words(slice_of_text(op.error), "group ours has no offsets at the source");
+    assert_null(strstr(op.error, "group g "));
 }
 
 static int16_t commit_as(const char *member, int32_t epoch, int64_t offset)

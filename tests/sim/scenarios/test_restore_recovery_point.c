@@ -5,6 +5,7 @@
 #include "tests/lib/c/test.h"
 #include "tests/sim/cluster/mirror_offsets.h"
 #include "tests/sim/cluster/restore_story.h"
+#include "tests/sim/cluster/share_consumer.h"
 
 #define INPUT "job-repartition"
 
@@ -84,6 +85,19 @@ TEST(purged_records_are_uploaded_first)
     assert_int_equal(blocking_log_end(HERE->client, INPUT, 0), 31);
 }
 
+TEST(records_that_retention_removes_are_uploaded_first)
+{
+    write_results_that_are_not_uploaded();
+    assert_int_equal(sysadmin_set(HERE->admin, SYSADMIN_TOPIC, INPUT, "retention.ms", "1"), 0);
+    for (int64_t end = 31; end <= 33; end++) {
+        assert_int_equal(produce_one(HERE, INPUT), 0);
+        EVENTUALLY(blocking_log_start(HERE->client, INPUT, 0) == end);
+    }
+    assert_int_equal(sysadmin_set(HERE->admin, SYSADMIN_TOPIC, INPUT, "retention.ms", "-1"), 0);
+    assert_int_equal(lose_and_restore(0), 10);
+    assert_int_equal(blocking_log_end(HERE->client, INPUT, 0), 33);
+}
+
 TEST(outage_of_the_bucket_fails_a_streams_purge_but_no_other_trim)
 {
     intercept(fail_writes_of, "");
@@ -143,4 +157,26 @@ TEST(revived_topic_whose_offsets_were_kept_reports_no_loss)
 TEST(revived_topic_whose_offsets_have_left_the_bucket_reports_the_loss)
 {
     assert_true(is_loss_of_offsets_reported_after(DELETED_OFFSETS_DAYS + 1));
+}
+
+TEST(backup_of_a_standby_has_the_source_offset_of_a_share_group_in_a_drill)
+{
+    const struct share_consumer trial = { HERE, "s", "jobs", .member = "m" };
+    *OTHER = served_cluster_start(
+        flotilla_new_beside(HERE->f, "other-", &(struct flotilla_opts){ ONE_BROKER }));
+    fill(OTHER, "jobs", 1);
+    mirror_offsets_commit(OTHER, "g", "jobs", 0, 0); /* creates __consumer_offsets */
+    share_consumer_reset(&(struct share_consumer){ OTHER, "s", .topic = "jobs" }, 4);
+    struct alter_mirror_request q = creation_from(OTHER);
+    q.is_standby = true;
+    mirror_admin_require(HERE, &q);
+    EVENTUALLY(share_consumer_start_offset(&trial) == 4);
+    assert_int_equal(sysadmin_set(HERE->admin, SYSADMIN_TOPIC, "jobs", "remote.storage.enable",
+                                  "true"),
+                     0);
+    share_consumer_join(&trial);
+    assert_int_equal(share_consumer_accept(&trial, 10), 6);
+    kill_all(OTHER);
+    lose_and_restore(0);
+    assert_int_equal(share_consumer_start_offset(&trial), 4);
 }

@@ -72,12 +72,30 @@ static int refuse_queues(struct cli *cli, struct brokers *b, const char *group,
     return CLI_DONE;
 }
 
+static int16_t policy_code(const void *response)
+{
+    const struct offset_delete_response *r = response;
+    return r->error_code == KAFKA_POLICY_VIOLATION || failure_is_passing(r->error_code)
+               ? r->error_code
+               : KAFKA_NONE;
+}
+
+/* A request without topics deletes nothing, but a standby refuses it like any other deletion. */
+static int check_policy(struct cli *cli, struct brokers *b, const char *group)
+{
+    struct offset_delete_request q = { .group_id = slice_of_text(group) };
+    struct offset_delete_response r;
+    struct group_question ask = { group, &offset_delete, &q, policy_code };
+    return groups_ask(cli, b, &ask, &r, NULL);
+}
+
 /* Fails as the coordinator would. `topic` is NULL if the whole group is to be deleted. */
 static int preview(struct cli *cli, struct brokers *b, const char *group, const char *topic,
                    const char *what)
 {
     struct group_description d = { 0 };
     int failed = group_description_get(cli, b, group, &d);
+    if (failed == CLI_DONE) failed = check_policy(cli, b, group);
     if (failed != CLI_DONE) return failed;
     if (d.group.members_n > 0 && (topic == NULL || d.is_share))
         return cli_fail_with(cli, failure_of_kafka(KAFKA_NON_EMPTY_GROUP), group, SLICE_NULL);

@@ -78,7 +78,7 @@ static const char *ways_on(struct migration *m)
     case STAGE_PROMOTING:
         return arena_printf(&m->arena,
                             "The topics stay in the state promoting, and become writable once the "
-                            "source has stood still.\n%s mirror promote %s --cancel",
+                            "source receives no more records.\n%s mirror promote %s --cancel",
                             resume, m->name);
     case STAGE_PROMOTED: return "The topics are promoted.";
     }
@@ -333,11 +333,10 @@ static int promote(struct migration *m)
 static int await_promotion(struct migration *m)
 {
     if (m->stage != STAGE_PROMOTED)
-        announce(m,
-                 arena_printf(&m->arena,
-                              "Promoting once the source has stood still for 10 s. Only flotilla "
-                              "mirror promote %s --cancel stops that.",
-                              m->name));
+        announce(m, arena_printf(&m->arena,
+                                 "Promoting once the source has been idle for 10 s. Only flotilla "
+                                 "mirror promote %s --cancel stops that.",
+                                 m->name));
     return mirror_wait(m->cli, m->name, MIRROR_PROMOTED, &(struct progress){ 0 });
 }
 
@@ -431,7 +430,7 @@ static const struct option migrate_options[] = {
     { .name = "yes",
       .letter = 'y',
       .kind = OPTION_FLAG,
-      .help = "promote without asking, as soon as the source has stood still for 10 s" },
+      .help = "promote without asking, as soon as the source has been idle for 10 s" },
     { .name = "no-promote", .kind = OPTION_FLAG, .help = "stop when the copy is verified" },
     { .name = "name",
       .kind = OPTION_TEXT,

@@ -121,7 +121,7 @@ static bool confirm_exclusions(struct cli *cli, const struct describe_mirrors_mi
         ends_copies = true;
         cli_warn(
             cli,
-            "excluding topic %s ends its copying for good, and makes it writable here. Group offsets no longer wait for it",
+            "excluding topic %s ends its copying permanently, and makes it writable here. Group offsets no longer wait for it",
             arena_text(&cli->arena, t->name));
     }
     return !ends_copies || args_has(cli->args, "dry-run") || confirm(cli, "Exclude these topics?");
@@ -302,12 +302,12 @@ static int run_delete(struct cli *cli, const struct args *args)
 
 #define WAIT_OPTION(what) { .name = "wait", .letter = 'w', .kind = OPTION_FLAG, .help = what }
 #define WAIT_FOR_COPY WAIT_OPTION("wait until the copy has caught up; only --timeout limits that")
-#define STANDBY_OPTION                                                                                                                                                         \
-    {                                                                                                                                                                          \
-        .name = "standby",                                                                                                                                                     \
-        .kind = OPTION_FLAG,                                                                                                                                                   \
-        .help =                                                                                                                                                                \
-            "treat commits in this cluster as provisional, so that a trial consumer cannot make its group skip records after a switch. promote --group moves a group for good" \
+#define STANDBY_OPTION                                                                                                                                                            \
+    {                                                                                                                                                                             \
+        .name = "standby",                                                                                                                                                        \
+        .kind = OPTION_FLAG,                                                                                                                                                      \
+        .help =                                                                                                                                                                   \
+            "treat commits in this cluster as provisional, so that a trial consumer cannot make its group skip records after a switch. promote --group moves a group permanently" \
     }
 
 static const struct option create_options[] = {
@@ -400,7 +400,7 @@ static const struct option promote_options[] = {
       .kind = OPTION_TEXT,
       .value = "PATTERN,...",
       .is_repeatable = true,
-      .help = "instead of promoting topics, move these groups here for good, without asking the "
+      .help = "instead of promoting topics, move these groups here permanently, without asking the "
               "source. Their consumers may repeat records" },
     { .name = "force",
       .kind = OPTION_FLAG,
@@ -512,7 +512,7 @@ const struct command mirror_commands[] = {
       .positionals = "MIRROR [TOPIC...]",
       .summary = "Make the topics writable once everything is copied",
       .help =
-          "For a planned move. The promotion waits until the source's ends have stood still for\n"
+          "For a planned move. The promotion waits until the source has received no records for\n"
           "ten seconds, no transaction is open there, and every partition is copied. Until then,\n"
           "producers here retry, and --cancel returns to mirroring.\n",
       .examples = "flotilla mirror promote east --wait\n"

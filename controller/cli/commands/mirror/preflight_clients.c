@@ -160,13 +160,13 @@ void preflight_check_transactions(struct inspection *x)
             findings_add(
                 x->findings, FINDING_WARNING, "transactions",
                 text_of(x, r->transactions.at[i].transactional_id),
-                "transactional ids start anew here; end their transactions at the source, "
+                "transactional ids are not copied; end their transactions at the source, "
                 "and restore Flink jobs from a savepoint with a new uid for each Kafka sink");
     }
     if (!is_complete)
         findings_add(
             x->findings, FINDING_NOTE, "transactions", NULL,
-            "the source does not list its transactional ids, which needs Kafka 3.0; any that exist start anew here");
+            "the source does not list its transactional ids, which needs Kafka 3.0; any that exist are not copied");
 }
 
 /* ---- broker settings ---- */

@@ -5,6 +5,7 @@
 #include "controller/cli/commands/mirror/access_keys.h"
 #include "controller/cli/commands/mirror/group_offsets.h"
 #include "controller/cli/commands/mirror/return_impl.h"
+#include "controller/cli/commands/mirror/verify.h"
 #include "proto/mirror_selection.h"
 
 static enum finding_kind blocker_unless_forced(const struct mirror_return *r)
@@ -76,11 +77,9 @@ void return_plan_groups(struct mirror_return *r, struct remote *primary, struct 
     json_t *our_offsets = group_offsets_read(primary, ours.at, ours.n);
     json_t *their_offsets = group_offsets_read(standby, copied, ours.n);
     for (size_t i = 0; i < ours.n; i++) {
-        bool follows_deletions =
-            copied[i].coordinator >= 0 && !slice_equal_text(copied[i].type, "share");
         plan_group(r, ours.at[i].id, json_array_get(our_offsets, i),
                    json_array_get(their_offsets, i),
-                   follows_deletions ? &all_topics : recopied_topics);
+                   copied[i].coordinator >= 0 ? &all_topics : recopied_topics);
     }
     json_decref(our_offsets);
     json_decref(their_offsets);
@@ -116,6 +115,34 @@ static void plan_acls(struct mirror_return *r, struct remote *primary, struct re
             &r->plan, allows ? blocker_unless_forced(r) : FINDING_WARNING, "acls", text,
             "only the primary has it. If it was revoked, delete it there with flotilla acl delete; otherwise add it on the standby, or use --force");
     }
+}
+
+/* ---- quotas ---- */
+
+static bool read_quotas(struct mirror_return *r, struct remote *cluster,
+                        struct stored_quota_array *out)
+{
+    struct describe_client_quotas_response response;
+    struct mirror_refusals refusals;
+    struct err err;
+    if (inventory_quotas(cluster, &r->arena, &response, &err))
+        return mirror_quotas_plan(&response, &r->arena, out, &refusals);
+    findings_add(&r->plan, blocker_unless_forced(r), "quotas", NULL, "%s", err.text);
+    return false;
+}
+
+/* Only the operator knows whether a quota was deleted on the standby, or had not reached it. */
+static void plan_quotas(struct mirror_return *r, struct remote *primary, struct remote *standby)
+{
+    struct stored_quota_array ours, theirs;
+    if (!read_quotas(r, primary, &ours) || !read_quotas(r, standby, &theirs)) return;
+    for (uint32_t i = 0; i < ours.n; i++)
+        if (theirs.n == 0 || bsearch(&ours.at[i], theirs.at, theirs.n, sizeof *theirs.at,
+                                     stored_quota_compare) == NULL)
+            findings_add(
+                &r->plan, blocker_unless_forced(r), "quotas",
+                verify_quota_name(&r->arena, &ours.at[i]),
+                "only the primary has it. If it was lifted, delete it there with flotilla quota delete; otherwise set it on the standby, or use --force");
 }
 
 /* ---- users ---- */
@@ -160,6 +187,7 @@ static void plan_users(struct mirror_return *r, struct remote *primary, struct r
 
 void return_plan_access(struct mirror_return *r, struct remote *primary, struct remote *standby)
 {
+    if (!r->forward.skips_quotas) plan_quotas(r, primary, standby);
     if (r->forward.skips_acls) return;
     plan_acls(r, primary, standby);
     plan_users(r, primary, standby);

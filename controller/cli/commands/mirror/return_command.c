@@ -333,7 +333,7 @@ const struct option return_command_options[] = {
     { .name = "force",
       .kind = OPTION_FLAG,
       .help =
-          "go on although only the primary has some ACLs, users or offsets, and switch without waiting for the groups, which may repeat records" },
+          "go on although only the primary has some ACLs, quotas, users or offsets, and switch without waiting for the groups, which may repeat records" },
     { .name = "rate",
       .kind = OPTION_TEXT,
       .value = "BYTES",

@@ -1,8 +1,10 @@
 /* Saves what only the primary has of a diverged topic, as `flotilla consume -o json` prints it. The
  * file's name has the topic's id, which a new copy changes, so no later return overwrites it. */
 #include "common/base/assert.h"
+#include "common/config/staging_topic.h"
 #include "common/storage/durable.h"
 #include "controller/cli/commands/mirror/return_impl.h"
+#include "controller/cli/commands/mirror/staged_tail.h"
 #include "controller/cli/commands/records/record_commands.h"
 #include "controller/cli/records/record_view.h"
 
@@ -11,6 +13,7 @@ struct tail_file {
     struct env_file *file;
     uint64_t size_bytes;
     int64_t records;
+    json_t *outcomes;   /* of a staging topic's messages; otherwise NULL */
     enum status status; /* of the first operation that failed */
 };
 
@@ -35,10 +38,23 @@ int return_try_directory(struct mirror_return *r, struct cli *cli)
     return result;
 }
 
+static bool note_outcome(void *arg, struct consume_range *range, const struct record *record)
+{
+    struct tail_file *f = arg;
+    json_t *tree = record_tree(f->topic, range->partition, record);
+    staged_tail_note(f->outcomes, tree);
+    json_decref(tree);
+    return true;
+}
+
 static bool write_record(void *arg, struct consume_range *range, const struct record *record)
 {
     struct tail_file *f = arg;
     json_t *tree = record_tree(f->topic, range->partition, record);
+    if (f->outcomes != NULL && !staged_tail_rewrite(f->outcomes, tree)) {
+        json_decref(tree);
+        return true;
+    }
     char *line = json_dumps(tree, JSON_COMPACT);
     ASSERT(line != NULL);
     const struct slice pieces[] = { slice_of_text(line), slice_of_text("\n") };
@@ -67,8 +83,12 @@ static int write_tails(const struct mirror_return *r, struct cli *cli,
             .position = from > p->log_start_offset ? from : p->log_start_offset,
             .end = p->log_end_offset,
         };
-        if (p->reason == MIRROR_REASON_DIVERGED && range.position < range.end)
-            result = consume_ranges(&at, &range, 1, write_record, f);
+        if (p->reason != MIRROR_REASON_DIVERGED || range.position >= range.end) continue;
+        struct consume_range first_pass = range;
+        f->outcomes = is_staging_topic(t->topic_id) ? json_object() : NULL;
+        if (f->outcomes != NULL) result = consume_ranges(&at, &first_pass, 1, note_outcome, f);
+        if (result == CLI_DONE) result = consume_ranges(&at, &range, 1, write_record, f);
+        json_decref(f->outcomes);
     }
     offsets_close(&at);
     return result;

@@ -52,13 +52,14 @@ int promote_command_run(struct cli *cli, const struct args *args)
     int result = promotion_check(cli, &q, &before);
     if (result != CLI_DONE) return result;
     if (q.validate_only)
-        return mirror_change_preview(cli, &q, "wait for the source to stand still, and promote",
-                                     NULL);
-    if (!confirm(cli, "End the copying for good, as soon as the source's producers have stopped?"))
+        return mirror_change_preview(cli, &q,
+                                     "wait for the source's producers to stop, and promote", NULL);
+    if (!confirm(cli,
+                 "End the copying permanently, as soon as the source's producers have stopped?"))
         return CLI_FAILED;
     if (!args_has(args, "wait"))
         return mirror_change_run(cli, &q,
-                                 "will be promoted once the source has stood still for 10 s");
+                                 "will be promoted once the source has been idle for 10 s");
     interrupt_notice_set(cli, promotion_notice(cli, mirror_name_given(cli)));
     result = promotion_complete(cli, &q, before, &changed);
     interrupt_notice_clear();

@@ -81,6 +81,10 @@ bool verification_is_copying(const struct describe_mirrors_topic *t);
 /* Reads the settings of the comparable topics on both sides, and returns their number. */
 size_t verification_settings(struct verification *v, struct topic_settings *out[SIDES]);
 
+struct stored_quota;
+/* As in "producer_byte_rate of user=ann". */
+const char *verify_quota_name(struct arena *a, const struct stored_quota *q);
+
 void verify_topics(struct verification *v);
 void verify_settings(struct verification *v);
 void verify_acls(struct verification *v);

@@ -124,7 +124,7 @@ static const char *entity_part(struct arena *a, const char *type, enum stored_ma
                         match == STORED_MATCH_DEFAULT ? "<default>" : arena_text(a, name));
 }
 
-static const char *quota_name(struct arena *a, const struct stored_quota *q)
+const char *verify_quota_name(struct arena *a, const struct stored_quota *q)
 {
     return arena_printf(a, "%s of%s%s%s", arena_text(a, q->key),
                         entity_part(a, "user", q->user_match, q->user),
@@ -154,7 +154,7 @@ void verify_quotas(struct verification *v)
         const struct stored_quota *here =
             local->n > 0 ? bsearch(q, local->at, local->n, sizeof *q, stored_quota_compare) : NULL;
         if (here != NULL && here->value == q->value) continue;
-        findings_add(v->findings, FINDING_DIFFERENCE, "quotas", quota_name(&v->arena, q),
+        findings_add(v->findings, FINDING_DIFFERENCE, "quotas", verify_quota_name(&v->arena, q),
                      "%.15g at the source, but %s here", q->value,
                      here != NULL ? arena_printf(&v->arena, "%.15g", here->value) : "not set");
         v->may_yet_agree = true;
@@ -163,7 +163,7 @@ void verify_quotas(struct verification *v)
         if (source->n == 0 || bsearch(&local->at[i], source->at, source->n, sizeof *source->at,
                                       stored_quota_compare) == NULL)
             findings_add(v->findings, FINDING_WARNING, "quotas",
-                         quota_name(&v->arena, &local->at[i]), "only this cluster has it");
+                         verify_quota_name(&v->arena, &local->at[i]), "only this cluster has it");
     check_copied_count(v, "quotas", v->mirror.quotas, source->n);
 }
 

@@ -57,7 +57,7 @@ struct producing {
     struct arena step_arena; /* what the records of one step need besides their lines */
     struct slice fixed_key;  /* null without --fixed-key */
     enum decompress_codec codec;
-    bool is_raw, needs_staging_topic;
+    bool is_raw, keeps_partitions, needs_staging_topic;
     uint64_t lines_count, keyless_count; /* read so far; those that lack the separator */
     uint64_t in_seconds_count;           /* lines whose timestamp looks like seconds */
     uint64_t moved_count; /* JSON lines that came from another partition of this topic */
@@ -333,7 +333,7 @@ static bool sort_line(struct producing *p, struct slice line, int64_t now_ms, st
                  "milliseconds; retention may delete so old a record at once",
                  p->lines_count);
     int32_t original = p->input.is_json && p->partition < 0 ? partition : -1;
-    if (p->partition >= 0 || p->input.is_json) partition = p->partition;
+    if (p->partition >= 0 || (p->input.is_json && !p->keeps_partitions)) partition = p->partition;
     if (partition < 0)
         partition = !slice_is_null(record.key) ? partition_of_key(record.key, p->lanes_n)
                                                : (int32_t)(p->turn % p->lanes_n);
@@ -342,10 +342,11 @@ static bool sort_line(struct producing *p, struct slice line, int64_t now_ms, st
         return false;
     }
     if (original >= 0 && original != partition && p->moved_count++ == 0)
-        cli_warn(p->cli,
-                 "line %" PRIu64 " came from partition %d, but is written to partition %d; to keep "
-                 "records in their partition, consume and produce with --partition %d",
-                 p->lines_count, original, partition, original);
+        cli_warn(
+            p->cli,
+            "line %" PRIu64 " came from partition %d, but is written to partition %d; to keep "
+            "records in their partition, use --keep-partitions, or consume and produce with --partition %d",
+            p->lines_count, original, partition, original);
     lane_add(&p->lanes[partition], &record);
     return true;
 }
@@ -521,12 +522,16 @@ int produce_command_run(struct cli *cli, const struct args *args)
                            .fixed_key = slice_of_text(args_text(args, "fixed-key", NULL)),
                            .codec = codec_option(args),
                            .is_raw = args_has(args, "raw"),
+                           .keeps_partitions = args_has(args, "keep-partitions"),
                            .needs_staging_topic = staged_options_are_given(args),
                            .partition = (int32_t)args_number(args, "partition", -1),
                            .batch_bytes = BATCH_BYTES };
     arena_init(&p.arena, LIMIT_REQUEST_ARENA_BYTES);
     arena_init(&p.step_arena, STEP_ARENA_LIMIT);
     int result = record_input_init(&p.input, cli);
+    if (result == CLI_DONE && p.keeps_partitions && (!p.input.is_json || p.partition >= 0))
+        result = cli_fail(cli, CLI_USAGE,
+                          "--keep-partitions needs --input json, and excludes --partition");
     if (result == CLI_DONE) result = credentials_leave_input(cli);
     if (result == CLI_DONE) result = record_encoding_open(&p.encoding, cli, &p.input);
     p.input.skips_blank_lines = record_encoding_needs_json(&p.encoding);

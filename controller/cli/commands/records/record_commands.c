@@ -68,6 +68,10 @@ static const struct option produce_options[] = {
       .choices = "lines|json",
       .help = "with json, each line is an object as consume -o json prints it, with or without "
               "--decode. Its key, value, headers and timestamp are used. Default: lines" },
+    { .name = "keep-partitions",
+      .kind = OPTION_FLAG,
+      .help =
+          "with --input json, write each line that came from this topic to its original partition" },
     { .name = "encode",
       .kind = OPTION_FLAG,
       .help =

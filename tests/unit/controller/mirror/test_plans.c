@@ -67,7 +67,7 @@ TEST(each_doubt_holds_a_promotion_back_and_is_named)
     EXPECT_WAIT(ends[0].stable_offset = 90, "open transaction at the source, from offset 90");
     EXPECT_WAIT(ends[0].stable_offset = -1, "has not reported the end");
     EXPECT_WAIT(ends[0].confirmed_ms = CONFIRMED_MS - 1, "has not reported the end");
-    EXPECT_WAIT(ends[0].since_ms = NOW_MS - 9999, "stood still for 9 of 10 s");
+    EXPECT_WAIT(ends[0].since_ms = NOW_MS - 9999, "been idle for 9 of 10 s");
     EXPECT_WAIT(topic.ends_n = 0, "has not reported the end");
     EXPECT_WAIT(topic.ends_n = 2, "the source has 2 partitions");
     EXPECT_WAIT(reported.report = NULL, "has not reported");
