@@ -190,7 +190,7 @@ def test_replayed_tail_keeps_partitions_due_times_and_decisions(east, west, tmp_
         return [(row["id"].split("-")[0], row["due_ms"]) for row in east.ask("staged", "list", "later")["messages"]]
 
     for topic in ("orders", "checks"):
-        fill(east, topic)
+        fill(east, topic, 10, "--partitions", 2)
     east.flotilla("topic", "create", "later", "--partitions", 2, "--config", "flotilla.deliver.to=orders",
                   "--config", "flotilla.check.topic=checks")
     fail_over(east, west)

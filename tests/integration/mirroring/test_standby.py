@@ -2,9 +2,11 @@
 
 import re
 from collections.abc import Callable
+from contextlib import closing
 
 import pytest
 from cluster import TestCluster, eventually
+from confluent_kafka import Consumer, KafkaException, TopicPartition
 from servers.mirrors import PATIENCE, SMALL, GroupMember, fill
 
 
@@ -70,3 +72,24 @@ def test_a_promotion_undoes_or_names_a_drill(start_cluster: Callable[..., TestCl
     done = copy.run("mirror", "promote", "east", "--wait", *PATIENCE)
     assert (done.returncode, "group nightly" in done.stderr) == (0, not is_standby), done.stderr
     assert len(copy.flotilla("consume", "orders", "--group", "nightly").splitlines()) == (90 if is_standby else 0)
+
+
+@pytest.mark.full
+def test_a_failover_ends_assigned_and_unknown_drills(start_cluster: Callable[..., TestCluster]) -> None:
+    source, standby = start_cluster(settings=SMALL), start_cluster(settings=SMALL)
+    fill(source, "orders", 100)
+    source.flotilla("group", "reset", "billing", "orders", "--to", 10)
+    standby.flotilla("mirror", "create", "east", source.bootstrap, "--standby", "--wait", *PATIENCE)
+    standby.flotilla("consume", "orders", "--group", "unknown")
+    eventually("the failover names the group",
+               lambda: "group unknown has no offsets" in standby.run("mirror", "failover", "east", "-n").stderr, 120)
+    standby.flotilla("mirror", "verify", "east", *PATIENCE)
+    standby.flotilla("mirror", "status", "east", "--check")
+    with closing(Consumer({"bootstrap.servers": standby.bootstrap, "group.id": "billing"})) as trial:
+        trial.assign([TopicPartition("orders", 0)])
+        assert len(trial.consume(90, 120)) == 90
+        standby.flotilla("mirror", "failover", "east")
+        with pytest.raises(KafkaException, match="UNKNOWN_MEMBER_ID"):
+            trial.commit(offsets=[TopicPartition("orders", 0, 100)], asynchronous=False)
+    for group, unread in (("billing", 90), ("unknown", 100)):
+        assert len(standby.flotilla("consume", "orders", "--group", group).splitlines()) == unread

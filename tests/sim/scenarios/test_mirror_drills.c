@@ -149,18 +149,6 @@ TEST(dry_run_of_a_deletion_knows_the_refusal_of_a_standby)
     assert_int_equal(copied("t"), 2);
 }
 
-TEST(failover_names_a_group_that_starts_over)
-{
-    struct sim_operator op = { TARGET->f, .admin = TARGET->admin };
-    drill();
-    mirror_offsets_commit(TARGET, "ours", "t", 0, 8);
-    flotilla_run(t.target.f, THREE_ROUNDS_MS);
-    assert_int_equal(operator_runs(&op, "mirror status m --check"), 0);
-    assert_int_equal(operator_runs(&op, "mirror failover m --dry-run"), 0);
-    expect_words(slice_of_text(op.error), "group ours has no offsets at the source");
-    assert_null(strstr(op.error, "group g "));
-}
-
 static int16_t commit_as(const char *member, int32_t epoch, int64_t offset)
 {
     struct offset_commit_partition p = { .committed_offset = offset };
