@@ -199,6 +199,11 @@ static void fail_over(void)
         work_for(EVENT_MS);
         pause_a_topic();
         work_for(EVENT_MS);
+    } else { /* the workers are still stopped when the primary is lost */
+        follow_all_remedies();
+        replay_jobs();
+        flotilla_run(STANDBY->f, 2 * MAX_AGE_MS);
+        check_standby();
     }
     flotilla_kill(PRIMARY->f, BROKER(1), SIM_POWER_LOSS);
     flotilla_kill(PRIMARY->f, CONTROLLER(1), SIM_POWER_LOSS);
@@ -217,7 +222,7 @@ static void fail_over(void)
 static void switch_over(void)
 {
     announce(__func__);
-    if (dice(3) == 0) replay_jobs();
+    if (dice(2) == 0) replay_jobs();
     if (dice(3) == 0) drill();
     order_pipeline_stop(pipeline);
     for (int left = ATTEMPTS;
@@ -299,7 +304,7 @@ static void one_storm(void *arg, uint64_t seed)
         use_the_primary();
         PICK(switches)();
         use_the_standby();
-        if (dice(3) == 0) judge_applications();
+        if (dice(2) == 0) judge_applications();
         return_to_the_primary();
     }
     judge_applications();
