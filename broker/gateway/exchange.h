@@ -114,6 +114,8 @@ bool exchange_may_quietly(struct exchange *x, enum acl_operation operation,
  * UNKNOWN_TOPIC_OR_PARTITION, or LEADER_NOT_AVAILABLE while the metadata is incomplete. */
 enum kafka_error exchange_find_topic(struct exchange *x, struct slice name,
                                      const struct cluster_topic **out);
+/* A random partition, if possible one that has a leader. */
+int32_t exchange_pick_partition(const struct exchange *x, const struct cluster_topic *t);
 
 enum exchange_target {
     EXCHANGE_THIS_BROKER, /* which forwards admin requests to the controllers */

@@ -215,3 +215,22 @@ enum kafka_error exchange_find_topic(struct exchange *x, struct slice name,
     return cluster_is_incomplete(exchange_cluster(x)) ? KAFKA_LEADER_NOT_AVAILABLE
                                                       : KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
 }
+
+/* The metadata keeps naming a dead leader until the partition has elected another. */
+static bool has_live_leader(const struct cluster *cluster, const struct cluster_partition *p)
+{
+    const struct cluster_broker *leader = cluster_broker(cluster, p->leader_broker);
+    return leader != NULL && !leader->is_silent;
+}
+
+int32_t exchange_pick_partition(const struct exchange *x, const struct cluster_topic *t)
+{
+    if (t->partitions_n <= 1) return 0;
+    const struct cluster *cluster = exchange_cluster(x);
+    uint32_t random;
+    env_random(exchange_env(x), &random, sizeof random);
+    size_t index = random % t->partitions_n;
+    for (size_t i = 0; i < t->partitions_n && !has_live_leader(cluster, &t->partitions[index]); i++)
+        index = (index + 1) % t->partitions_n;
+    return (int32_t)index;
+}

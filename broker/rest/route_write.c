@@ -37,7 +37,8 @@ struct topic_write {
     uint32_t records_n;
     enum kafka_error error;
     struct uuid topic_id;
-    uint32_t partitions_n, random;
+    uint32_t partitions_n;
+    int32_t keyless_partition;
     int32_t highest_partition; /* that a record names */
     struct partition_write *parts;
     uint32_t parts_n;
@@ -88,7 +89,7 @@ static void build_batches(struct topic_write *w, int64_t now_ms)
         r->record.timestamp_ms = now_ms;
         if (r->partition >= 0) continue;
         r->partition = slice_is_null(r->record.key)
-                           ? (int32_t)(w->random % w->partitions_n)
+                           ? w->keyless_partition
                            : partition_of_key(r->record.key, w->partitions_n);
     }
     qsort(w->records, w->records_n, sizeof *w->records, compare_records);
@@ -134,7 +135,7 @@ static void look_up(struct exchange *x, void *arg)
     if (w->error != KAFKA_NONE) return;
     w->topic_id = topic->topic_id;
     w->partitions_n = (uint32_t)topic->partitions_n;
-    if (w->partitions_n > 1) env_random(exchange_env(x), &w->random, sizeof w->random);
+    w->keyless_partition = exchange_pick_partition(x, topic);
     if (!has_all_partitions(w) && cluster_is_incomplete(exchange_cluster(x)))
         w->error = KAFKA_LEADER_NOT_AVAILABLE;
     if (!has_all_partitions(w) || x->request.body.n > SMALL_BODY_BYTES) return;

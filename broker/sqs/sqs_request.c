@@ -110,21 +110,10 @@ uint64_t sqs_request_random(struct sqs_request *r)
     return number;
 }
 
-/* The metadata keeps naming a dead leader until the partition has elected another. */
-static bool has_live_leader(const struct cluster *cluster, const struct cluster_partition *p)
-{
-    const struct cluster_broker *leader = cluster_broker(cluster, p->leader_broker);
-    return leader != NULL && !leader->is_silent;
-}
-
 int32_t sqs_request_pick_partition(struct sqs_request *r, struct uuid topic_id)
 {
     const struct cluster *cluster = exchange_cluster(r->exchange);
     const struct cluster_topic *t = cluster_topic_by_id(cluster, topic_id);
     ASSERT(t != NULL);
-    if (t->partitions_n <= 1) return 0;
-    size_t index = sqs_request_random(r) % t->partitions_n;
-    for (size_t i = 0; i < t->partitions_n && !has_live_leader(cluster, &t->partitions[index]); i++)
-        index = (index + 1) % t->partitions_n;
-    return (int32_t)index;
+    return exchange_pick_partition(r->exchange, t);
 }

@@ -143,6 +143,17 @@ TEST(a_write_without_a_quorum_reports_an_unknown_outcome)
     end(s.f, s.k);
 }
 
+TEST(records_without_a_key_avoid_a_partition_whose_broker_is_dead)
+{
+    struct flotilla *f = begin(1, 1, 3);
+    struct kafka *k = kafka_new(f, "client", (const int[]){ 1, 0 });
+    create(k, "t", 3, 1);
+    flotilla_kill(f, BROKER(3), SIM_KILL);
+    flotilla_run(f, 20000);
+    for (int i = 0; i < 20; i++) expect(start_write(f, 1), 200, "offset");
+    end(f, k);
+}
+
 TEST(a_poll_whose_client_leaves_is_canceled_at_the_leader)
 {
     struct story s = story_new(1);
