@@ -231,7 +231,8 @@ static void restore_range(struct share_delivery *d, const struct share_range *ra
         share_hold_restore(d, range);
         return;
     }
-    uint64_t due_ms = at->now_ms + backoff_left_ms(range, at);
+    uint64_t left_ms = backoff_left_ms(range, at); /* by the live clock: see share_hold_now */
+    uint64_t due_ms = left_ms > 0 ? env_clock_us(share_env(d)) / 1000 + left_ms : at->now_ms;
     for (int64_t offset = range->first_offset; offset < range->end_offset; offset++) {
         struct share_record *r = share_window_append(&d->window, offset);
         r->due_ms = due_ms;

@@ -15,12 +15,15 @@ struct share_hold share_hold_now(const struct share_delivery *d, enum share_hold
                                  uint64_t holder_id, int64_t duration_ms)
 {
     int64_t wall_ms = env_wall_ms(share_env(d));
+    /* The loop's own time lags behind the wall clock in a long iteration, which would end a restored
+     * hold early by that much. */
+    uint64_t now_ms = env_clock_us(share_env(d)) / 1000;
     /* The clocks are rounded down. */
     if (kind != SHARE_HOLD_LOCK && duration_ms > 0) duration_ms++;
     return (struct share_hold){ .kind = kind,
                                 .holder_id = holder_id,
                                 .duration_ms = (int32_t)duration_ms,
-                                .due_ms = env_now_ms(share_env(d)) + (uint64_t)duration_ms,
+                                .due_ms = now_ms + (uint64_t)duration_ms,
                                 .wall_ms = wall_ms > 0 ? wall_ms : 0 };
 }
 

@@ -17,7 +17,7 @@ static void one_storm(void *arg, uint64_t seed)
 
 TEST(queues_keep_their_guarantees_over_http_under_all_faults)
 {
-    sim_for_seeds(1, 1, one_storm, NULL);
+    sim_for_seeds(20, 1, one_storm, NULL); /* a new leader restores leases late in a long turn */
 }
 
 enum restart { CLEAN, CRASH_WITHOUT_CONTROLLERS };
