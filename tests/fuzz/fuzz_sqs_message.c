@@ -24,7 +24,7 @@ static json_t *print(const struct sqs_message *m, struct arena *a)
 
 static void check_round_trip(struct slice body, struct arena *a)
 {
-    struct sqs_error e = { SQS_OK };
+    struct sqs_error e = { .code = SQS_OK };
     struct sqs_message sent = { .id = slice_of_text("id") };
     json_t *in = sqs_json_parse(body, &e);
     if (in != NULL && sqs_message_parse(in, a, &sent, &e)) {

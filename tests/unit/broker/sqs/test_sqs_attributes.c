@@ -9,7 +9,7 @@ static struct sqs_attributes wanted;
 
 static enum sqs_code parse(const char *name, const char *value)
 {
-    struct sqs_error e = { SQS_OK };
+    struct sqs_error e = { .code = SQS_OK };
     json_t *in = json_pack("{s:{s:s}}", "Attributes", name, value);
     sqs_attributes_parse(in, &wanted, &e);
     json_decref(in);
