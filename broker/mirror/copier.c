@@ -132,7 +132,7 @@ static enum status begin(struct copier *c, const struct stored_mirror_topic *goa
     copier_clear_failures(c);
     mirror_lag_init(&c->lag);
     mirror_lag_init(&c->age);
-    c->hole_end_offset = 0;
+    c->hole_end_offset = c->gap_end_offset = 0;
     c->has_checked_purge = false;
     c->source_start = (struct barrier){ 0 };
     c->log_start_offset = facts.log_start_offset;

@@ -9,6 +9,7 @@
 #include "tests/lib/c/test.h"
 #include "tests/sim/cluster/restore_story.h"
 #include "tests/sim/cluster/share_admin.h"
+#include "tests/sim/cluster/sim_operator.h"
 #include "tests/sim/cluster/staging_client.h"
 
 #define SETTINGS(...) ((const char *const[]){ __VA_ARGS__, NULL })
@@ -137,7 +138,7 @@ TEST(failover_delivers_a_message_whose_delivery_was_not_copied)
     expect_jobs_after(TARGET, 2000, "a");
 }
 
-TEST(status_claims_no_age_while_a_skipped_cancellation_has_no_effect)
+static void skip_a_cancellation(void)
 {
     begin_queue();
     start_mirror("", "");
@@ -154,12 +155,28 @@ TEST(status_claims_no_age_while_a_skipped_cancellation_has_no_effect)
     steer(ALTER_MIRROR_ACTION_RESUME, "later");
     await_copy();
     flotilla_run(TARGET->f, 5000);
-    assert_int_equal(describe()->records_age_ms, -1);
+}
 
+TEST(status_claims_no_age_while_a_skipped_cancellation_has_no_effect)
+{
+    skip_a_cancellation();
+    assert_int_equal(describe()->records_age_ms, -1);
     steer(ALTER_MIRROR_ACTION_RESUME, "");
     EVENTUALLY(describe()->records_age_ms >= 0);
     switch_to(TARGET, ALTER_MIRROR_ACTION_FAILOVER);
     expect_jobs_after(TARGET, 200000, "");
+}
+
+TEST(records_that_were_skipped_before_a_failover_do_not_stall_the_return)
+{
+    skip_a_cancellation();
+    switch_to(TARGET, ALTER_MIRROR_ACTION_FAILOVER);
+    stage(SOURCE, "diverges", HEADER_DELAY_MS, "200000");
+    struct sim_operator op = { TARGET->f, .admin = TARGET->admin };
+    if (operator_runs(&op,
+                      "mirror return m --to " SOURCE_PREFIX
+                      "controller1:9190 --tails /tails --yes --allow-expiry --timeout 60s") != 0)
+        fail_msg("%s", op.error);
 }
 
 TEST(standby_delivers_nothing_even_to_a_writable_target)
