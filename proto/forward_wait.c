@@ -10,8 +10,7 @@ static const struct {
     [FORWARD_WAIT_TARGET_REFUSES] = { "target_refuses",
                                       "the target is a staging or internal topic, or is not "
                                       "enabled for dead letters" },
-    [FORWARD_WAIT_TARGET_FULL] = { "target_full",
-                                   "the target partition is out of disk space, or is a full queue" },
+    [FORWARD_WAIT_TARGET_FULL] = { "target_full", "the target partition is out of disk space" },
     [FORWARD_WAIT_TARGET_UNDER_REPLICATED] = { "target_under_replicated",
                                                "the target partition has fewer in-sync replicas "
                                                "than min.insync.replicas" },

@@ -11,6 +11,7 @@ enum queue_finding_kind {
     QUEUE_FINDING_ABANDONED = 1,
     QUEUE_FINDING_EXPIRED = 2,
     QUEUE_FINDING_UNTIERED = 3, /* the topic is the group's dead-letter topic */
+    QUEUE_FINDING_EXHAUSTED = 4,
     QUEUE_FINDING_KINDS
 };
 

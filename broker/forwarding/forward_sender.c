@@ -268,9 +268,19 @@ void forward_sender_cancel(struct forward_sender *take_s)
     sender_free(take_s);
 }
 
+/* That is back-pressure and no fault of the cluster. The target reports queue_full or its low disk. */
+static bool waits_for_full_queue(const struct forward_sender *s)
+{
+    if (s->failure != FORWARD_WAIT_TARGET_FULL) return false;
+    const struct cluster_topic *t =
+        cluster_topic_by_name(s->forwarder->opts.cluster, s->open->intent.target);
+    return t != NULL && t->config.has_queue_retention && t->config.retention_bytes >= 0;
+}
+
 enum forward_wait forward_sender_wait(const struct forward_sender *s)
 {
     if (env_now_ms(env_of(s)) - s->progress_ms < STALLED_MS) return FORWARD_WAIT_NONE;
+    if (waits_for_full_queue(s)) return FORWARD_WAIT_NONE;
     if (s->failure != FORWARD_WAIT_NONE) return s->failure;
     return s->state == SENDER_CALLING ? FORWARD_WAIT_TARGET_UNAVAILABLE
                                       : FORWARD_WAIT_SOURCE_UNREADABLE;

@@ -1,6 +1,7 @@
 /* Encodes the group coordinator's records for coordinator_write.h, and keeps the ledger within its
  * size limit. */
-#include "broker/group/coordinator.h"
+#include "broker/group/coordinator_impl.h"
+#include "broker/partition/catalog.h"
 #include "common/base/assert.h"
 
 enum {
@@ -77,6 +78,14 @@ static bool has_room(struct desk *d, const struct coordinator_write_opts *opts,
     return true;
 }
 
+/* A queue that has filled the disk shrinks only if workers can join, or their group can be removed. */
+static bool may_free_disk(const struct stored *records, uint32_t n)
+{
+    for (uint32_t i = 0; i < n; i++)
+        if (records[i].key.kind == COORDINATOR_KEY_SHARE_GROUP) return true;
+    return false;
+}
+
 void coordinator_write_pending(struct desk *d, struct coordinator_write *w,
                                const struct coordinator_write_txn *txn,
                                const struct stored *records, uint32_t n)
@@ -87,6 +96,10 @@ void coordinator_write_pending(struct desk *d, struct coordinator_write *w,
                                            .txn = txn };
     if (!has_room(d, &opts, records, n)) {
         coordinator_write_reject(&d->shard, w, KAFKA_MESSAGE_TOO_LARGE);
+        return;
+    }
+    if (catalog_disk_is_low(d->coordinator->opts.catalog) && !may_free_disk(records, n)) {
+        coordinator_write_reject(&d->shard, w, KAFKA_COORDINATOR_NOT_AVAILABLE);
         return;
     }
     if (!coordinator_write_begin(&d->shard, w, &opts)) return;

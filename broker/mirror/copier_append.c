@@ -298,8 +298,9 @@ static enum status jump_to_source_start(struct copier *c)
     c->gap_ms = mirror_now_ms(c->service);
     c->gap_end_offset = c->jump_offset;
     if (!is_loss) barrier_open(&c->source_start, INT64_MAX);
-    /* Nor is anything that a staging topic has removed: those messages have finished. */
-    if (is_staging_topic(partition_spec(c->partition)->id.topic_id)) is_loss = false;
+    /* Nor is anything that a staging topic or a queue has removed: those messages have finished. */
+    const struct partition_spec *spec = partition_spec(c->partition);
+    if (is_staging_topic(spec->id.topic_id) || spec->config.has_queue_retention) is_loss = false;
     enum status s = is_loss ? copier_record_loss(c, to) : STATUS_OK;
     return s != STATUS_OK ? s : copier_skip_to(c, to);
 }

@@ -115,9 +115,9 @@ static enum status check_place(const struct partition *p)
     if (p->is_closing_committed) return STATUS_DELETED;
     if (p->role != REPLICA_LEADER || p->replica == NULL) return STATUS_NOT_LEADER;
     if (!p->is_serving) return STATUS_NOT_READY;
-    /* An open transaction holds back retention, so it must be able to end on a low disk. */
-    if (internal_topic_of(p->spec.id.topic_id) == INTERNAL_TOPIC_TRANSACTION_STATE)
-        return STATUS_OK;
+    /* Open transactions and share groups hold back retention, so their coordinators must be able to
+     * write on a low disk. The group coordinator rejects its other writes itself. */
+    if (internal_topic_of(p->spec.id.topic_id) != INTERNAL_TOPIC_NONE) return STATUS_OK;
     if (p->shard->is_disk_low) return STATUS_DISK_FULL;
     return replica_needs_low_disks(p->replica) ? STATUS_DISK_FULL : STATUS_OK; /* P9 */
 }

@@ -36,6 +36,16 @@ static void roll_if_emptied(const struct partition *p, struct rlog *log)
         rlog_roll(log);
 }
 
+/* A busy queue or staging partition never runs empty, so its finished records would stay on the disk
+ * until the segment reaches segment.bytes. */
+static void roll_if_draining(const struct partition *p, struct rlog *log)
+{
+    if (!p->spec.config.has_queue_retention && !extensions_replace_retention(p)) return;
+    struct rlog_segment_facts active = rlog_active_segment(log);
+    if (active.offset_base < p->log_start_offset && active.size_bytes > ERASE_AT_ONCE_BYTES)
+        rlog_roll(log);
+}
+
 /* Asks Raft to drop the finished segments that hold only deleted or remote records. */
 static void drop_deleted_segments(struct partition *p, const struct rlog *log)
 {
@@ -57,6 +67,7 @@ void partition_after_trim(struct partition *p)
     if (log == NULL) return;
     rlog_facts(log, &facts);
     if (facts.size_bytes > ERASE_AT_ONCE_BYTES) roll_if_emptied(p, log);
+    roll_if_draining(p, log);
     drop_deleted_segments(p, log);
 }
 

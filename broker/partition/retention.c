@@ -84,7 +84,7 @@ bool retention_purge_is_due(const struct rlog_segment_facts *segment,
                             const struct topic_config *config, uint64_t waited_ms, int64_t now_ms)
 {
     if (segment->size_bytes <= PURGE_SMALL_BYTES) return true;
-    if (config->is_deleted && config->retention_ms >= 0 &&
+    if (config->is_deleted && !config->has_queue_retention && config->retention_ms >= 0 &&
         segment->timestamp_max_ms < now_ms - (config->retention_ms - config->retention_ms / 10))
         return false;
     return waited_ms >= (segment->size_bytes - PURGE_SMALL_BYTES) / PURGE_BYTES_PER_MS;

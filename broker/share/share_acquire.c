@@ -246,11 +246,11 @@ static void deliver_from(struct acquisition *a, int64_t offset)
     }
 }
 
-/* A receive that retries have filled makes the next one continue behind them. Otherwise a few
+/* A request that retries have filled makes the next one continue behind them. Otherwise a few
  * records that fail without end would keep all others waiting. */
-static void lease_in_turn(struct acquisition *a)
+static void deliver_in_turn(struct acquisition *a)
 {
-    int64_t *next_offset = &a->delivery->next_lease_offset;
+    int64_t *next_offset = &a->delivery->next_retry_offset;
     const struct share_acquired *out = a->out;
     deliver_from(a, *next_offset);
     if (out->ranges_n == 0 && a->status == STATUS_OK && *next_offset > 0) deliver_from(a, 0);
@@ -281,8 +281,8 @@ enum status share_acquire_with(struct share_delivery *d, const struct share_hold
     if (deliver_detached(&a)) return a.status;
     if (!config->is_ordered_by_key) share_window_forget_keys(a.window);
     if (config->is_ordered_by_key && !link_keys(&a)) return a.status;
-    if (is_lease(&a))
-        lease_in_turn(&a);
+    if (is_lease(&a) || share_delivery_limit(d, config) == INT64_MAX)
+        deliver_in_turn(&a);
     else
         deliver_from(&a, 0);
     return a.status;

@@ -147,9 +147,11 @@ static void replace_state(struct served_call *c, int64_t offset)
     }
     struct share_partition *sp = partition_extension_attach(c->partition, EXTENSION_SHARE);
     /* With queue retention, the jobs that a first group skipped would be deleted undone. */
-    if (offset == START_LATEST && c->request.action == SHARE_ACTION_INITIALIZE &&
-        partition_spec(c->partition)->config.has_queue_retention)
-        offset = (int64_t)share_retention_holder(sp).offset;
+    if (c->request.action == SHARE_ACTION_INITIALIZE &&
+        partition_spec(c->partition)->config.has_queue_retention) {
+        int64_t needed = (int64_t)share_retention_holder(sp).offset;
+        if (offset == START_LATEST || offset > needed) offset = needed;
+    }
     if (offset == START_LATEST || offset > (int64_t)facts.high_watermark)
         offset = (int64_t)facts.high_watermark;
     int64_t start_offset = (int64_t)partition_next_log_start(c->partition);

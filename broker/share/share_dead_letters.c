@@ -7,7 +7,7 @@
  *
  * A leader that takes over before step 3 repeats step 2. While the topic is missing or does not take
  * dead letters, the records stay archiving. If the group no longer names a topic, they finish,
- * or are retried if it has no delivery limit either. */
+ * or are retried if its delivery limit now allows that, or stay (share_delivery_keeps_exhausted). */
 #include <stdlib.h>
 
 #include "broker/forwarding/forward_access.h"
@@ -114,11 +114,14 @@ static bool submit(struct share_delivery *d, const struct group_config *config)
 static void finish_without_dead_letters(struct share_delivery *d)
 {
     if (cluster_version(d->owner->service->opts.cluster) < d->owner->state.metadata_version) return;
-    bool has_limit = share_delivery_limit(d, share_config(d)) != INT64_MAX;
+    bool keeps_exhausted = share_delivery_keeps_exhausted(d);
+    /* Kept records can wait for days, so the window is not searched after every entry. */
+    if (keeps_exhausted && env_timer_is_running(&d->owner->dead_letter_timer)) return;
+    int64_t limit = share_delivery_limit(d, share_config(d));
     for (size_t i = 0; i < d->window.n; i++) {
         struct share_record *r = &d->window.records[i];
-        if (r->phase != SHARE_ARCHIVING) continue;
-        if (has_limit || r->is_rejected) {
+        if (r->phase != SHARE_ARCHIVING || (keeps_exhausted && !r->is_rejected)) continue;
+        if (r->failed_deliveries >= limit || r->is_rejected) {
             share_delivery_finish(d, r);
             share_count(d, SHARE_COUNT_DISCARDED, 1);
         } else {

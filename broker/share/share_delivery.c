@@ -119,6 +119,19 @@ void share_delivery_skip_to(struct share_delivery *d, int64_t end_offset)
     d->window.end_offset = end_offset;
 }
 
+static bool has_failure_policy(const struct group_config *config)
+{
+    return config->is_delivery_limit_set || config->dead_letter_topic[0] != '\0';
+}
+
+/* Queue retention would delete a discarded record within minutes, so no default may discard one. */
+bool share_delivery_keeps_exhausted(const struct share_delivery *d)
+{
+    const struct partition *p = d->owner->partition;
+    return partition_spec(p)->config.has_queue_retention && !has_failure_policy(share_config(d)) &&
+           !share_is_queue_group(p, d->state->group_id);
+}
+
 void share_delivery_archive(struct share_delivery *d, struct share_record *r,
                             enum share_outcome why, int16_t delivery_count)
 {
@@ -126,7 +139,8 @@ void share_delivery_archive(struct share_delivery *d, struct share_record *r,
     /* A leader with outdated metadata may not know yet that the group has a dead-letter topic. */
     bool is_outdated =
         cluster_version(d->owner->service->opts.cluster) < d->owner->state.metadata_version;
-    if (is_outdated || share_has_dead_letter_topic(d)) {
+    bool is_kept = why == SHARE_OUTCOME_EXHAUSTED && share_delivery_keeps_exhausted(d);
+    if (is_outdated || is_kept || share_has_dead_letter_topic(d)) {
         write_record(d, r,
                      (struct share_range){ .outcome = why, .delivery_count = delivery_count });
         return;
@@ -138,7 +152,7 @@ void share_delivery_archive(struct share_delivery *d, struct share_record *r,
 /* As in SQS, a queue discards no record unless the operator has asked for that. */
 int64_t share_delivery_limit(const struct share_delivery *d, const struct group_config *config)
 {
-    bool keeps_all = !config->is_delivery_limit_set && config->dead_letter_topic[0] == '\0' &&
+    bool keeps_all = !has_failure_policy(config) &&
                      share_is_queue_group(d->owner->partition, d->state->group_id);
     return keeps_all || config->delivery_count_limit < 0 ? INT64_MAX : config->delivery_count_limit;
 }

@@ -79,6 +79,24 @@ static void report_backlog(const struct share_partition *sp, struct arena *a,
     (void)queue_findings_add(out, a, &finding);
 }
 
+static void report_exhausted(const struct share_partition *sp, struct arena *a,
+                             struct queue_finding_array *out)
+{
+    for (const struct share_delivery *d = sp->deliveries; d != NULL; d = d->hh.next) {
+        if (d->window.counts[SHARE_ARCHIVING] == 0 || !share_delivery_keeps_exhausted(d)) continue;
+        char group[GROUP_ID_LABEL_SIZE];
+        share_group_text(d, group);
+        struct queue_finding finding = {
+            .kind = QUEUE_FINDING_EXHAUSTED,
+            .topic = slice_of_text(partition_spec(sp->partition)->topic),
+            .group_id = slice_of_text(group),
+            .is_group_removable = slice_equal_text(d->state->group_id, group),
+            .records = (int64_t)d->window.counts[SHARE_ARCHIVING],
+        };
+        (void)queue_findings_add(out, a, &finding);
+    }
+}
+
 /* ---- dead letters that a restore would lose ---- */
 
 static bool sets_tiering_itself(const struct cluster_topic *t)
@@ -113,6 +131,7 @@ void share_findings_report(const struct share_service *s, struct arena *a,
     {
         const struct share_partition *sp = LIST_ENTRY(node, struct share_partition, led_node);
         report_backlog(sp, a, out);
+        report_exhausted(sp, a, out);
         report_untiered(sp, a, out);
     }
     for (size_t i = 0; i < QUEUE_FINDINGS_PER_KIND; i++) report_loss(s, &s->losses.at[i], a, out);

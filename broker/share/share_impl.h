@@ -83,7 +83,7 @@ struct share_delivery {
     int64_t expired_offset;
     struct share_detached detached;
     struct share_polls polls;
-    int64_t next_lease_offset; /* where the next receive looks for retries */
+    int64_t next_retry_offset; /* where the next request looks for retries, if they take turns */
     bool is_queue_open;
     uint64_t *counters[SHARE_COUNTERS]; /* NULL until first used */
     UT_hash_handle hh;
@@ -136,6 +136,8 @@ void share_delivery_schedule(struct share_delivery *d, uint64_t due_ms);
 void share_delivery_make_available(struct share_delivery *d, struct share_record *r);
 /* The number of deliveries after which a record is archived; INT64_MAX if there is no limit. */
 int64_t share_delivery_limit(const struct share_delivery *d, const struct group_config *config);
+/* Whether records at the delivery limit stay archiving until the operator chooses what becomes of them. */
+bool share_delivery_keeps_exhausted(const struct share_delivery *d);
 /* These write a transition, which takes effect when it is applied. */
 void share_delivery_finish(struct share_delivery *d, struct share_record *r);
 /* Makes the record available with its present delivery count. */

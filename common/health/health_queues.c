@@ -86,6 +86,21 @@ static void add_expired(struct problems *ps, const struct queue *q)
                 .options = { "--set", "flotilla.queue.retention=true" }, .is_lossy = true });
 }
 
+static void add_exhausted(struct problems *ps, const struct queue *q)
+{
+    if (!problems_add(ps, PROBLEM_QUEUE_RECORDS_EXHAUSTED, q->topic,
+                      "queue %s keeps %" PRId64
+                      " record%s that failed every attempt in share group %s",
+                      q->topic, q->finding->records, q->finding->records == 1 ? "" : "s", q->group))
+        return;
+    remedy_act(ps, REMEDY_REPAIR, REMEDY_NO_NODE,
+               "give the group a dead-letter topic with flotilla group config --dead-letters");
+    if (q->finding->is_group_removable)
+        remedy_run(ps, &(struct remedy_command){
+                           "retry without a limit", "group config", .operands = { q->group },
+                           .options = { "--set", "share.delivery.count.limit=-1" } });
+}
+
 static void add_untiered(struct problems *ps, const struct queue *q)
 {
     if (problems_add(
@@ -105,6 +120,7 @@ void health_of_queues(struct problems *ps, const struct cluster_status_response 
         if (f->kind == QUEUE_FINDING_FULL) add_full(ps, &q);
         if (f->kind == QUEUE_FINDING_ABANDONED) add_abandoned(ps, &q);
         if (f->kind == QUEUE_FINDING_EXPIRED) add_expired(ps, &q);
+        if (f->kind == QUEUE_FINDING_EXHAUSTED) add_exhausted(ps, &q);
         if (f->kind == QUEUE_FINDING_UNTIERED) add_untiered(ps, &q);
     }
 }

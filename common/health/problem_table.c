@@ -300,6 +300,13 @@ static const struct problem_row rows[PROBLEM_CODES] = {
         .remedy = "Raise the retention, or set `flotilla.queue.retention=true`.",
         .page = "reference/queue-retention.md",
     },
+    [PROBLEM_QUEUE_RECORDS_EXHAUSTED] = {
+        "queue_records_exhausted", PROBLEM_SEVERITY_WARNING, "topic",
+        .meaning = "A topic with queue retention keeps records that have reached the default "
+                   "delivery limit of a share group without a dead-letter topic.",
+        .remedy = "Give the group a dead-letter topic, or set `share.delivery.count.limit`.",
+        .page = "reference/queue-retention.md",
+    },
     [PROBLEM_DEAD_LETTERS_UNTIERED] = {
         "dead_letters_untiered", PROBLEM_SEVERITY_WARNING, "topic",
         .meaning = "A tiered topic's dead letters go to a topic that is not tiered, so a restore "

@@ -1,5 +1,7 @@
 """Queue retention with real producers, and across a failover and a restore."""
 
+import itertools
+
 import pytest
 from cluster import eventually
 from confluent_kafka import Producer
@@ -11,8 +13,8 @@ SETTINGS = [*SMALL, "broker:log.retention.check.interval.ms=200"]
 TIERED = "remote.storage.enable"
 
 
-def create_queue(cluster, *settings):
-    settings = ("flotilla.queue.retention=true", "retention.ms=1", *settings)
+def create_queue(cluster, *settings, retention="1"):
+    settings = ("flotilla.queue.retention=true", f"retention.ms={retention}", *settings)
     cluster.flotilla("topic", "create", "jobs", "--partitions", 1, "--wait", *(f"--config={each}" for each in settings))
 
 
@@ -77,6 +79,74 @@ def leave_two_old_jobs(cluster, *settings):
 def assert_old_jobs_are_kept_until_done(cluster):
     await_problem(cluster, "queue_abandoned")
     assert work(cluster, 2) == ["a", "b"]
+
+
+def test_on_a_low_disk_workers_can_join_and_an_abandoned_group_can_be_removed(start_cluster):
+    cluster = start_cluster(settings=SETTINGS)
+    leave_two_old_jobs(cluster)
+    cluster.flotilla("topic", "config", "jobs", "--set", "retention.ms=1d")
+    cluster.flotilla("group", "reset", "old", "jobs", "--share", "--to", "beginning")
+    cluster["broker1"].stop()
+    cluster.change(settings=[*SETTINGS, "broker:low_disk=1000TiB"])
+    cluster["broker1"].start()
+    await_problem(cluster, "broker_disk_full")
+    assert_old_jobs_are_kept_until_done(cluster)
+    cluster.flotilla("group", "delete-offsets", "old", "jobs")
+    await_log(cluster)
+
+
+def test_finished_jobs_leave_the_disk_although_the_queue_never_runs_empty(start_cluster):
+    cluster = start_cluster(settings=SETTINGS)
+    create_queue(cluster, retention="1d")
+    cluster.flotilla("produce", "jobs", stdin=("x" * 500_000 + "\n") * 120)
+
+    def has_shrunk():
+        cluster.flotilla("produce", "jobs", stdin="next\n")
+        cluster.flotilla("group", "reset", "workers", "jobs", "--share", "--offsets", f"0={next(last_offsets)}")
+        return sum(file.stat().st_size for file in (cluster["broker1"].data / "partitions").rglob("*")) < 30e6
+
+    last_offsets = itertools.count(120)
+    eventually("the large jobs have left the disk", has_shrunk, 60, 0.3)
+
+
+def test_delayed_messages_wait_for_a_full_queue_and_the_check_passes(start_cluster):
+    cluster = start_cluster(settings=SETTINGS)
+    create_queue(cluster, "retention.bytes=1")
+    cluster.flotilla("topic", "create", "later", "--deliver-to", "jobs", "--wait")
+    cluster.flotilla("produce", "jobs", stdin="first\n")
+    cluster.flotilla("produce", "later", "--delay", "1ms", stdin="delayed\n")
+    assert "The queue is full" in cluster.run("produce", "jobs", "--timeout", "6s", stdin="refused\n").stderr
+    cluster.flotilla("cluster", "status", "--check")
+    assert work(cluster, 2) == ["first", "delayed"]
+
+
+def test_a_replay_of_deleted_originals_fails_and_so_does_its_dry_run(start_cluster):
+    cluster = start_cluster(settings=SETTINGS)
+    create_queue(cluster)
+    cluster.flotilla("group", "config", "workers", "--dead-letters", "dlq.jobs")
+    cluster.flotilla("produce", "jobs", stdin="failed\n")
+    cluster.flotilla("consume", "jobs", "--share", "workers", "--follow", "--count", 1, "--ack", "reject")
+    await_log(cluster)
+    for option in ("--dry-run", "--yes"):
+        done = cluster.run("dlq", "replay", "workers", option)
+        assert (done.returncode, "--to can republish" in done.stderr) == (1, True)
+    cluster.flotilla("dlq", "replay", "workers", "--to", "jobs", "--yes")
+    assert work(cluster, 1) == ["failed"]
+
+
+def test_a_mirror_that_missed_only_finished_jobs_reports_no_loss(start_cluster):
+    source, standby = start_cluster(settings=SETTINGS), start_cluster(settings=SETTINGS)
+    leave_two_old_jobs(source)
+    standby.flotilla("mirror", "create", "east", source.bootstrap, "--standby", "--wait", *PATIENCE)
+    standby["broker1"].stop()
+    source.flotilla("produce", "jobs", stdin="missed\n")
+    assert work(source, 3) == ["a", "b", "missed"]
+    source.flotilla("produce", "jobs", stdin="waiting\n")
+    await_log(source, "waiting")
+    standby["broker1"].start()
+    await_log(standby, "waiting")
+    assert "records were not mirrored" not in standby["broker1"].log.read_text()
+    eventually("the check passes", lambda: standby.flotilla("mirror", "status", "east", "--check"), 120, 0.3)
 
 
 def test_old_jobs_survive_a_failover(start_cluster):

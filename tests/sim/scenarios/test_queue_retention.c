@@ -64,6 +64,11 @@ static int64_t change(struct scene *s, enum share_action action, const char *gro
     return reply.start_offset;
 }
 
+static void add_value(void *text, const struct record *r)
+{
+    if (r->value.n > 0) strncat(text, (const char *)r->value.at, r->value.n);
+}
+
 /* ---- what stays ---- */
 
 TEST(a_record_stays_beyond_retention_ms_until_it_is_finished)
@@ -146,6 +151,83 @@ TEST(compaction_is_rejected_and_a_compacting_default_is_ignored)
     assert_string_equal(take(&a), "0-2x1");
 }
 
+TEST(a_first_group_that_starts_at_a_time_gets_the_older_jobs)
+{
+    struct scene *s = *state;
+    append_batch(s, 1, batch_of(s, "abc", CODEC_NONE));
+    flotilla_run(s->f, 5000);
+    struct share_call call = { .action = SHARE_ACTION_INITIALIZE,
+                               .group_id = slice_of_text("g"),
+                               .state_epoch = 1,
+                               .start_timestamp_ms = env_wall_ms(s->k->env) };
+    struct share_reply reply;
+    assert_int_equal(share_admin_call(s->k, "t", 1, &call, &reply), KAFKA_NONE);
+    assert_int_equal(reply.start_offset, 0);
+}
+
+/* ---- the delivery limit ---- */
+
+static void exhaust_one_record(struct scene *s, struct share_member *m)
+{
+    append(s, "a");
+    while (take(m)[0] != '\0') ack(m, 0, "L");
+    assert_int_equal(settled_start(s, 0), 0);
+}
+
+TEST(exhausted_records_are_a_problem_whose_remedy_delivers_them_again)
+{
+    struct scene *s = *state;
+    struct share_member a = member_of(s, "a");
+    exhaust_one_record(s, &a);
+    assert_true(operator_awaits(&op, PROBLEM_QUEUE_RECORDS_EXHAUSTED));
+    assert_true(operator_resolves(&op, 300000));
+    a.epoch = 0;
+    assert_string_equal(take(&a), "0x6");
+}
+
+TEST(an_exhausted_record_survives_a_failover_and_only_a_chosen_limit_discards_it)
+{
+    struct scene *s = *state;
+    struct share_member a = member_of(s, "a");
+    exhaust_one_record(s, &a);
+    fail_over(s);
+    assert_int_equal(settled_start(s, 0), 0);
+    configure(s, SETTINGS("share.delivery.count.limit", "6"));
+    assert_int_equal(settled_start(s, 0), 0);
+    assert_string_equal(take(&a), "0x6");
+    ack(&a, 0, "L");
+    assert_int_equal(settled_start(s, 0), 1);
+}
+
+TEST(an_exhausted_record_goes_to_a_dead_letter_topic_that_is_set_later)
+{
+    struct scene *s = *state;
+    struct share_member a = member_of(s, "a");
+    char values[16] = "";
+    exhaust_one_record(s, &a);
+    RUN("topic create dlq.t --partitions 1 --wait --config errors.deadletterqueue.group.enable=true");
+    RUN("group config g --dead-letters dlq.t");
+    assert_int_equal(settled_start(s, 0), 1);
+    share_admin_read(s->k, "dlq.t", 0, add_value, values);
+    assert_string_equal(values, "a");
+}
+
+TEST(a_record_that_fails_without_a_limit_takes_turns_with_new_ones)
+{
+    struct scene *s = *state;
+    struct share_member a = member_of(s, "a");
+    a.max_records = 1;
+    configure(s, SETTINGS("share.delivery.count.limit", "-1"));
+    append(s, "a");
+    append(s, "b");
+    for (int attempt = 1; attempt <= 2; attempt++) {
+        take(&a);
+        ack(&a, 0, "L");
+    }
+    assert_string_equal(take(&a), "1x1");
+    assert_string_equal(take(&a), "0x3");
+}
+
 /* ---- the size limit ---- */
 
 TEST(a_full_queue_stalls_its_producer_until_records_are_acknowledged)
@@ -200,11 +282,6 @@ TEST(a_full_queue_lets_an_open_transaction_continue_repeat_and_end)
     assert_int_equal(settled_start(s, 0), 1);
 }
 
-static void add_value(void *text, const struct record *r)
-{
-    if (r->value.n > 0) strncat(text, (const char *)r->value.at, r->value.n);
-}
-
 TEST(a_dead_letter_for_a_full_queue_waits_with_its_original_and_has_its_value)
 {
     struct scene *s = *state;
@@ -218,8 +295,9 @@ TEST(a_dead_letter_for_a_full_queue_waits_with_its_original_and_has_its_value)
     ack(&a, 0, "R");
     assert_int_equal(settled_start(s, 0), 1);
     ack(&a, 1, "RA");
-    assert_true(operator_awaits(&op, PROBLEM_FORWARDING_STALLED));
+    assert_true(operator_awaits(&op, PROBLEM_QUEUE_FULL));
     assert_int_equal(settled_start(s, 0), 1);
+    assert_false(operator_sees(&op, PROBLEM_FORWARDING_STALLED));
     assert_true(operator_resolves(&op, 300000));
     assert_int_equal(settled_start(s, 0), 3);
     share_admin_read(s->k, "dlq.t", 0, add_value, values);

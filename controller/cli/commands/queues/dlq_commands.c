@@ -5,6 +5,7 @@
 #include "common/base/assert.h"
 #include "common/config/text.h"
 #include "controller/cli/client/confirm.h"
+#include "controller/cli/client/offsets.h"
 #include "controller/cli/client/scratch.h"
 #include "controller/cli/client/share_groups.h"
 #include "controller/cli/commands/queues/dead_letters.h"
@@ -236,21 +237,64 @@ static int replay_some(struct replay *r, size_t *next)
     return failed;
 }
 
+/* After a success, a script may delete the dead letters, which are now the only copies. */
+static int report_expired(const struct replay *r)
+{
+    if (r->n > 0 && r->expired == r->n)
+        return cli_fail(r->cli, CLI_FAILED,
+                        "nothing can be replayed, because retention has removed the originals; "
+                        "flotilla dlq replay --to can republish the copies");
+    if (r->expired > 0)
+        cli_warn(r->cli, "%" PRIu64 " record%s no longer in the log; --to can republish the copies",
+                 r->expired, r->expired == 1 ? " is" : "s are");
+    return CLI_DONE;
+}
+
+/* Counts those originals from *next on that are of one topic and have left its log. */
+static int count_expired(struct replay *r, size_t *next)
+{
+    const char *topic = r->originals[*next].topic;
+    struct offsets offsets;
+    int32_t partition = -1;
+    int64_t start = 0;
+    int failed = offsets_open(&offsets, r->cli, r->brokers, topic, -1);
+    for (; failed == CLI_DONE && *next < r->n && r->originals[*next].topic == topic; ++*next) {
+        const struct original *o = &r->originals[*next];
+        if ((uint32_t)o->partition >= offsets.place.partitions_n)
+            failed = cli_fail(r->cli, CLI_NOT_FOUND, "topic %s has no partition %d", topic,
+                              o->partition);
+        else if (o->partition != partition)
+            failed = offsets_find(&offsets, o->partition, TIMESTAMP_EARLIEST, &start);
+        partition = o->partition;
+        r->expired += o->offset < start;
+    }
+    offsets_close(&offsets);
+    return failed;
+}
+
+static int preview_replay(struct replay *r)
+{
+    int failed = CLI_DONE;
+    for (size_t next = 0; failed == CLI_DONE && next < r->n;) failed = count_expired(r, &next);
+    if (failed == CLI_DONE) failed = report_expired(r);
+    if (failed != CLI_DONE) return failed;
+    uint64_t present = r->n - r->expired;
+    return cli_done(r->cli,
+                    json_pack("{s:o, s:I, s:I}", "group", show_text(slice_of_text(r->group)),
+                              "matched", (json_int_t)r->n, "expired", (json_int_t)r->expired),
+                    "%" PRIu64 " record%s would be replayed\n", present, plural(present));
+}
+
 static int replay_all(struct replay *r)
 {
     struct cli *cli = r->cli;
     json_t *group = show_text(slice_of_text(r->group));
-    if (args_has(cli->args, "dry-run"))
-        return cli_done(cli, json_pack("{s:o, s:I}", "group", group, "matched", (json_int_t)r->n),
-                        "%zu record%s would be replayed\n", r->n, plural(r->n));
     int failed = CLI_DONE;
     if (r->n > 0 && !confirm(cli, "Deliver %zu record%s to share group %s again?", r->n,
                              plural(r->n), r->group))
         failed = CLI_FAILED;
     for (size_t next = 0; failed == CLI_DONE && next < r->n;) failed = replay_some(r, &next);
-    if (r->expired > 0)
-        cli_warn(cli, "%" PRIu64 " record%s no longer in the log; --to can republish the copies",
-                 r->expired, r->expired == 1 ? " is" : "s are");
+    if (failed == CLI_DONE) failed = report_expired(r);
     if (failed != CLI_DONE) {
         if (r->replayed > 0) cli_warn(cli, "%" PRIu64 " were replayed before that", r->replayed);
         json_decref(group);
@@ -270,7 +314,8 @@ static int replay_to_group(struct cli *cli, struct brokers *b, const char *group
     const char *topic;
     int result = dead_letters_read(cli, b, group, note_original, &r, &topic);
     sort_originals(&r);
-    if (result == CLI_DONE) result = replay_all(&r);
+    if (result == CLI_DONE)
+        result = args_has(cli->args, "dry-run") ? preview_replay(&r) : replay_all(&r);
     free(r.originals);
     json_decref(r.topic_names);
     return result;

@@ -46,8 +46,10 @@ export function replayMany(group) {
           [["", "Any"], ["rejected", "Rejected"], ["delivery_limit", "Delivery limit"]]))),
       h("div.fields", field("Failed since (local)", time("from")), field("Failed before (local)", time("until"))),
     ],
-    preview: async (/** @type {Filter} */ filter) =>
-      h("p", h("strong", plural((await replay(filter, true)).matched, "record")), " would be replayed."),
+    preview: async (/** @type {Filter} */ filter) => {
+      const { matched, expired } = await replay(filter, true);
+      return h("p", h("strong", plural(matched - expired, "record")), " would be replayed.");
+    },
     submit: async (/** @type {Filter} */ filter) => showResult(await replay(filter, false)),
   });
 }

@@ -57,9 +57,6 @@ function replay(group, letter) {
     ],
     async submit() {
       const result = await call("dlq/replay", { args: [group], options: { topic, partition, offset } });
-      if (result.expired > 0) {
-        throw new Error("Retention has removed the original record. flotilla dlq replay --to can submit its copy.");
-      }
       toast(result.replayed > 0 ? "Replayed the record." : "The record is already pending.");
     },
   });

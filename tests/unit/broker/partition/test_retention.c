@@ -78,6 +78,8 @@ TEST(a_large_segment_is_purged_later_and_not_just_before_it_expires)
     assert_false(retention_purge_is_due(&s, &c, 4095, 1000));
     assert_true(retention_purge_is_due(&s, &c, 4096, 1900));
     assert_false(retention_purge_is_due(&s, &c, 4096, 1901));
+    c.has_queue_retention = true; /* its segments never expire */
+    assert_true(retention_purge_is_due(&s, &c, 4096, 1901));
 }
 
 TEST(padding_does_not_count_towards_retention_bytes)
