@@ -13,6 +13,7 @@ import struct
 from pathlib import Path
 
 import pytest
+import wire
 from cluster import eventually
 from confluent_kafka import Consumer, Producer, TopicPartition
 from servers.secure_cluster import SecureCluster
@@ -117,6 +118,25 @@ def test_plaintext_records_pass_through_the_threads(start_cluster):
     writer.finish()
     assert_topic_holds(settings, "t", 60)
     wait_for_transfers(plain)
+
+
+def test_flipped_bit_in_a_request_of_many_batches_rejects_only_its_batch(cluster):
+    corrupt_message, batch_count, request_count = 2, 30, 6
+    create(cluster, "many")
+    writer = Writer(as_admin(cluster), "many")
+    writer.send(1)
+    writer.finish()
+    intact = wire.recent_batch([NOISE[:16_000]])
+    with cluster.wire(leader_of(cluster, "many").name, certs=cluster.admin) as connection:
+        for number in range(request_count):
+            batches = [bytearray(intact) for _ in range(batch_count)]
+            batches[5 * number][70 + 3190 * number] ^= 1
+            topic = {"name": "many", "partitions": [{"index": 0, "records": bytes(batch)} for batch in batches]}
+            response = connection.ask("Produce", 7, acks=-1, timeout_ms=PATIENCE_S * 1000, topics=[topic])
+            errors = [row["error_code"] for row in response["topics"][0]["partitions"]]
+            assert errors == [0 if batch == intact else corrupt_message for batch in batches]
+    for node in cluster.brokers():
+        assert "corrupt entries" not in node.log.read_text(errors="replace")
 
 
 def test_records_survive_a_certificate_reload_a_kill_and_a_shutdown_under_load(cluster):
