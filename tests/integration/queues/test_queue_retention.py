@@ -171,9 +171,11 @@ def test_a_queue_returns_to_a_cluster_that_has_finished_more_jobs(start_cluster)
     assert work(east, 2) == ["a", "b"]
     await_log(east)
     west.flotilla("produce", "jobs", stdin="c\n")
-    east.flotilla("mirror", "create", "west", west.bootstrap, "--reverse", "--wait", *PATIENCE)
+    assert "diverged" in east.run("mirror", "create", "west", west.bootstrap, "--reverse", "--wait", *PATIENCE).stderr
+    east.flotilla("mirror", "resume", "west", "jobs", "--recopy", "--yes", *PATIENCE)
+    await_log(east, "a", "b", "c")
     east.flotilla("mirror", "promote", "west", "--yes", "--wait", *PATIENCE)
-    assert work(east, 1) == ["c"]
+    assert work(east, 3) == ["a", "b", "c"]
 
 
 def test_old_jobs_and_dead_letters_survive_a_restore(tmp_path):
