@@ -49,6 +49,7 @@ static bool add_item(struct builder *b, uint32_t i, const struct record *origina
     struct forward_part *part = b->part;
     struct forward_copy copy = { .topic = part->topic,
                                  .partition = part->partition,
+                                 .queue_group = slice_of_text(part->queue_group),
                                  .target = part->open->intent.target,
                                  .context = part->open->intent.context,
                                  .item = part->open->intent.items[i],

@@ -10,6 +10,7 @@ struct forward_part {
     bool (*compose)(struct forward_copy *copy);
     char topic[LIMIT_TOPIC_NAME + 1]; /* of the originals */
     int32_t partition;
+    char queue_group[TOPIC_QUEUE_GROUP_BYTES_MAX + 1]; /* of that topic */
     struct topic_config target_config;
     int64_t time_ms;
     uint32_t from; /* the first item to consider */

@@ -221,6 +221,7 @@ static void build(struct forward_sender *s)
         .find_original = find_original,
     };
     snprintf(s->part.topic, sizeof s->part.topic, "%s", spec->topic);
+    memcpy(s->part.queue_group, spec->config.queue_group, sizeof s->part.queue_group);
     s->state = SENDER_BUILDING;
     s->originals.scatter = (struct rlog_scatter){ .work = build_work, .cb = on_built };
     s->originals.downloaded = &s->download;

@@ -43,7 +43,8 @@ struct forward_intent {
 struct forward_copy {
     const char *topic; /* of the original */
     int32_t partition;
-    struct slice target; /* the name of the copy's topic */
+    struct slice queue_group; /* of that topic; empty if it is no queue */
+    struct slice target;      /* the name of the copy's topic */
     struct slice context;
     struct forward_item item;
     const struct record *original; /* NULL if it is no longer in the log, or is too large */

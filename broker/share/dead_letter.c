@@ -56,6 +56,16 @@ static bool path_may_continue_to(struct slice path, struct slice target)
     return topics < SHARE_DEAD_LETTER_PATH_MAX;
 }
 
+/* Drops the oldest topics, so that one more fits. The path is then full, which stops other groups. */
+static struct slice path_with_room(struct slice path)
+{
+    size_t topics = 0;
+    for (size_t start = path.n; start > 0; start--)
+        if (path.at[start - 1] == ',' && ++topics == SHARE_DEAD_LETTER_PATH_MAX - 1)
+            return slice_of(path.at + start, path.n - start);
+    return path;
+}
+
 /* ---- headers ---- */
 
 static void add_text(struct forward_copy *copy, const char *key, const char *text)
@@ -92,7 +102,9 @@ static void copy_original(struct forward_copy *copy)
 bool dead_letter_compose(struct forward_copy *copy, const struct share_dead_letters *context)
 {
     struct slice path = path_of_original(copy);
-    if (!slice_is_null(path) && !path_may_continue_to(path, copy->target)) return false;
+    bool is_moved = slice_equal(context->group_id, copy->queue_group);
+    if (!is_moved && !slice_is_null(path) && !path_may_continue_to(path, copy->target))
+        return false;
     if (context->is_copied && copy->original != NULL) copy_original(copy);
     add_text(copy, ERROR_HEADER_PREFIX "topic", copy->topic);
     add_number(copy, ERROR_HEADER_PREFIX "partition", (uint64_t)copy->partition);
@@ -103,6 +115,6 @@ bool dead_letter_compose(struct forward_copy *copy, const struct share_dead_lett
              copy->item.kind == SHARE_OUTCOME_REJECTED
                  ? "Offset rejected by client."
                  : "Offset delivery count exceeded the threshold.");
-    if (!slice_is_null(path)) add_path(copy, path);
+    if (!slice_is_null(path)) add_path(copy, path_with_room(path));
     return true;
 }

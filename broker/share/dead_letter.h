@@ -2,7 +2,10 @@
  *
  * Share groups may read dead-letter topics and have dead letters of their own, so their settings can
  * form a cycle. The dead letter of a dead letter therefore lists the topics that the record has passed
- * through, and is never written to one of them again. */
+ * through, and is never written to one of them again.
+ *
+ * The group of a queue is exempt, because a message that it finishes exists nowhere else. A topic has
+ * only one such group, so a cycle of queues moves a message without multiplying it. */
 #ifndef FLOTILLA_BROKER_SHARE_DEAD_LETTER_H
 #define FLOTILLA_BROKER_SHARE_DEAD_LETTER_H
 

@@ -119,17 +119,19 @@ void share_delivery_skip_to(struct share_delivery *d, int64_t end_offset)
     d->window.end_offset = end_offset;
 }
 
-static bool has_failure_policy(const struct group_config *config)
+/* A group that reads its own dead-letter topic has asked to keep failed records there. */
+static bool has_failure_policy(const struct share_delivery *d, const struct group_config *config)
 {
-    return config->is_delivery_limit_set || config->dead_letter_topic[0] != '\0';
+    return config->dead_letter_topic[0] != '\0' ? share_has_dead_letter_topic(d)
+                                                : config->is_delivery_limit_set;
 }
 
 /* Queue retention would delete a discarded record within minutes, so no default may discard one. */
 bool share_delivery_keeps_exhausted(const struct share_delivery *d)
 {
     const struct partition *p = d->owner->partition;
-    return partition_spec(p)->config.has_queue_retention && !has_failure_policy(share_config(d)) &&
-           !share_is_queue_group(p, d->state->group_id);
+    return partition_spec(p)->config.has_queue_retention &&
+           !has_failure_policy(d, share_config(d)) && !share_is_queue_group(p, d->state->group_id);
 }
 
 void share_delivery_archive(struct share_delivery *d, struct share_record *r,
@@ -152,7 +154,7 @@ void share_delivery_archive(struct share_delivery *d, struct share_record *r,
 /* As in SQS, a queue discards no record unless the operator has asked for that. */
 int64_t share_delivery_limit(const struct share_delivery *d, const struct group_config *config)
 {
-    bool keeps_all = !has_failure_policy(config) &&
+    bool keeps_all = !has_failure_policy(d, config) &&
                      share_is_queue_group(d->owner->partition, d->state->group_id);
     return keeps_all || config->delivery_count_limit < 0 ? INT64_MAX : config->delivery_count_limit;
 }

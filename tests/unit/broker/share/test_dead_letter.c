@@ -7,7 +7,8 @@
 #define PATH "__dlq.errors.path"
 
 /* The path of the dead letter that a record with this path gets; NULL if it gets none. */
-static const char *next_path(const char *topic, const char *path, const char *target)
+static const char *path_in_queue(const char *queue_group, const char *topic, const char *path,
+                                 const char *target)
 {
     static char text[1024];
     struct writer w;
@@ -16,6 +17,7 @@ static const char *next_path(const char *topic, const char *path, const char *ta
     struct buf *headers = writer_finish_buf(&w);
     struct record original = { .headers_n = 1, .headers = buf_slice(headers) };
     struct forward_copy copy = { .topic = topic,
+                                 .queue_group = slice_of_text(queue_group),
                                  .target = slice_of_text(target),
                                  .original = &original };
     writer_init(&copy.headers, NULL);
@@ -30,6 +32,11 @@ static const char *next_path(const char *topic, const char *path, const char *ta
     buf_unref(composed);
     buf_unref(headers);
     return has_copy ? text : NULL;
+}
+
+static const char *next_path(const char *topic, const char *path, const char *target)
+{
+    return path_in_queue("", topic, path, target);
 }
 
 TEST(path_ends_before_a_topic_that_it_contains)
@@ -59,4 +66,18 @@ TEST(path_has_a_limited_length)
         memcpy(topic, target, sizeof topic);
     }
     assert_null(next_path(topic, path, "another"));
+}
+
+TEST(only_the_group_of_a_queue_follows_a_cycle_and_its_path_stays_bounded)
+{
+    const char *queues[] = { "a", "b" };
+    char path[1024] = "b,a";
+    for (int i = 0; i < 3 * SHARE_DEAD_LETTER_PATH_MAX; i++) {
+        const char *topic = queues[i % 2], *target = queues[1 - i % 2];
+        assert_null(path_in_queue("another", topic, path, target));
+        const char *next = path_in_queue("g", topic, path, target);
+        assert_non_null(next);
+        memcpy(path, next, sizeof path);
+    }
+    assert_int_equal(strlen(path), 2 * SHARE_DEAD_LETTER_PATH_MAX - 1);
 }
