@@ -1,5 +1,7 @@
 #include "proto/mirror_selection.h"
 
+#include "proto/queue_names.h"
+
 static bool starts_with(struct slice text, struct slice prefix)
 {
     return text.n >= prefix.n && slice_equal(slice_of(text.at, prefix.n), prefix);
@@ -114,16 +116,33 @@ static bool selects(const struct mirror_selection *s, const struct string_array 
            !mirror_patterns_match(&s->excludes, name);
 }
 
-bool mirror_selects_topic(const struct mirror_selection *s, struct slice name)
+static bool names_topic(const struct mirror_selection *s, struct slice name)
 {
     return selects(s, &s->topics, name) && !mirror_patterns_match(&s->topic_excludes, name);
+}
+
+/* Without its parts, a queue would lose its delayed messages and repeat its finished jobs. */
+static bool is_part_of_selected_queue(const struct mirror_selection *s, struct slice name,
+                                      const char *suffix)
+{
+    size_t n = strlen(suffix);
+    return name.n > n && slice_equal_text(slice_of(name.at + name.n - n, n), suffix) &&
+           names_topic(s, slice_of(name.at, name.n - n)) &&
+           !mirror_patterns_match(&s->excludes, name);
+}
+
+bool mirror_selects_topic(const struct mirror_selection *s, struct slice name)
+{
+    return names_topic(s, name) || (is_part_of_selected_queue(s, name, SQS_STAGING_SUFFIX) &&
+                                    !mirror_patterns_match(&s->topic_excludes, name));
 }
 
 bool mirror_selects_group(const struct mirror_selection *s, struct slice group_id)
 {
     static const char *const of_providers[] = { "amazon.msk.canary.group.*", "strimzi-canary-group",
                                                 "__strimzi-topic-operator-*", NULL };
-    return selects(s, &s->groups, group_id) &&
+    return (selects(s, &s->groups, group_id) ||
+            is_part_of_selected_queue(s, group_id, SQS_GROUP_SUFFIX)) &&
            !is_unnamed_match(of_providers, &s->groups, group_id) &&
            !mirror_patterns_match(&s->group_excludes, group_id);
 }

@@ -3,6 +3,8 @@
 #ifndef FLOTILLA_CONFIG_SQS_QUEUE_H
 #define FLOTILLA_CONFIG_SQS_QUEUE_H
 
+#include "proto/queue_names.h"
+
 #define SQS_SETTING_PREFIX "flotilla.queue.sqs."
 #define SQS_SETTING_CREATED SQS_SETTING_PREFIX "created.ms"
 #define SQS_SETTING_CREATING SQS_SETTING_PREFIX "creating"
@@ -11,9 +13,5 @@
 #define SQS_SETTING_MODIFIED SQS_SETTING_PREFIX "modified.ms"
 #define SQS_SETTING_VISIBILITY SQS_SETTING_PREFIX "visibility.ms"
 #define SQS_SETTING_WAIT SQS_SETTING_PREFIX "wait.ms"
-
-/* These follow the queue's name. CreateQueue accepts no period in a name. */
-#define SQS_GROUP_SUFFIX ".sqs"
-#define SQS_STAGING_SUFFIX ".sqs-delayed"
 
 #endif

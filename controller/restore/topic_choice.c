@@ -1,6 +1,7 @@
 #include "controller/restore/topic_choice.h"
 
 #include "common/config/internal_topic.h"
+#include "common/config/sqs_queue.h"
 #include "common/config/topic.h"
 #include "controller/reconcile/missed_changes.h"
 #include "controller/remote/purger.h"
@@ -73,6 +74,17 @@ static struct topic_definition guess_definition(const struct choosing *c)
     return d;
 }
 
+/* A queue's group holds its redrive policy, so a copy under another name needs its own. */
+static void rename_queue_group(struct arena *arena, struct config_entry_array *configs,
+                               struct slice name)
+{
+    const char *group = arena_printf(arena, "%s" SQS_GROUP_SUFFIX, arena_text(arena, name));
+    if (strlen(group) > TOPIC_QUEUE_GROUP_BYTES_MAX) group = "";
+    for (uint32_t i = 0; i < configs->n; i++)
+        if (slice_equal_text(configs->at[i].name, TOPIC_QUEUE_GROUP) && configs->at[i].value.n > 0)
+            configs->at[i].value = slice_of_text(group);
+}
+
 static enum status choose_copy(const struct choosing *c, struct slice target)
 {
     struct uuid source_id = c->asked->topic_id;
@@ -95,6 +107,7 @@ static enum status choose_copy(const struct choosing *c, struct slice target)
     else if (c->asked->partition >= d.partitions)
         return refuse(c, STATUS_NOT_FOUND, "the topic has no such partition");
     set_config(c->arena, &d.configs, TIERED_SETTING, "true");
+    if (!slice_equal(target, c->asked->name)) rename_queue_group(c->arena, &d.configs, target);
     c->out->kind = TOPIC_CHOICE_COPY;
     c->out->topic = (struct source_topic){ .row = { .topic_id = source_id,
                                                     .name = arena_text(c->arena, target),
