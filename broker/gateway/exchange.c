@@ -27,6 +27,12 @@ const char *exchange_header(const struct exchange *x, const char *name)
     return transport->header(transport, name);
 }
 
+bool exchange_has_client(const struct exchange *x)
+{
+    struct exchange_transport *transport = exchange_state_of(x)->transport;
+    return transport->has_client(transport);
+}
+
 void exchange_respond(struct exchange *x, int status, const char *content_type, char *take_body,
                       size_t size_bytes)
 {
@@ -82,7 +88,7 @@ void exchange_release(struct exchange *x, size_t size_bytes)
     set_used(s, s->used_bytes - size_bytes);
 }
 
-bool exchange_reserve(struct exchange *x, size_t size_bytes)
+bool exchange_try_reserve(struct exchange *x, size_t size_bytes)
 {
     struct exchange_state *s = exchange_state_of(x);
     if (s->used_bytes + size_bytes > REQUEST_BYTES_MAX)
@@ -93,7 +99,19 @@ bool exchange_reserve(struct exchange *x, size_t size_bytes)
         atomic_load(&s->gateway->memory_bytes) <= LIMIT_HTTP_API_MEMORY_BYTES)
         return true;
     exchange_release(x, size_bytes);
-    return exchange_reject(s, EXCHANGE_BUSY, MEMORY_IS_SHORT);
+    return false;
+}
+
+bool exchange_reserve(struct exchange *x, size_t size_bytes)
+{
+    return exchange_try_reserve(x, size_bytes) ||
+           exchange_reject(exchange_state_of(x), EXCHANGE_BUSY, MEMORY_IS_SHORT);
+}
+
+bool exchange_reserve_response(struct exchange *x, size_t size_bytes)
+{
+    struct exchange_transport *t = exchange_state_of(x)->transport;
+    return t->reserve_response == NULL || t->reserve_response(t, size_bytes);
 }
 
 size_t exchange_json_bytes(struct slice text)
@@ -157,6 +175,7 @@ static void state_init(struct exchange_state *s, struct gateway *g,
                        const struct exchange_request *request, struct exchange_transport *transport)
 {
     *s = (struct exchange_state){ .x.request = *request, .gateway = g, .transport = transport };
+    s->x.number = atomic_fetch_add(&g->requests_n, 1);
     arena_init(&s->x.arena, LIMIT_HTTP_API_MEMORY_BYTES);
     list_init(&s->node);
     list_init(&s->calls);

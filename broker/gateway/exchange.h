@@ -47,6 +47,7 @@ struct exchange {
     struct exchange_request request;
     struct exchange_response response;
     struct arena arena;    /* freed after the response; an allocation can fail */
+    uint64_t number;       /* counts the requests since this broker started */
     const char *operation; /* a static label for the metrics, which the protocol sets */
 };
 
@@ -75,6 +76,8 @@ struct exchange_protocol {
 
 /* Ignores the case of `name`. Returns NULL if the request has no such header. */
 const char *exchange_header(const struct exchange *x, const char *name);
+/* False if the client has closed its side of the connection. */
+bool exchange_has_client(const struct exchange *x);
 /* Replaces any earlier response, with its headers. `content_type` is static. */
 void exchange_respond(struct exchange *x, int status, const char *content_type, char *take_body,
                       size_t size_bytes);
@@ -84,6 +87,11 @@ void exchange_add_header(struct exchange *x, const char *name, const char *value
 /* Charges memory, such as that for decompression, to the budget of all requests until this one ends.
  * The parsed body and the responses to calls are charged already. False: the request is rejected. */
 bool exchange_reserve(struct exchange *x, size_t size_bytes);
+/* The same, but if only the budget is short, the request is not rejected and may make further runs. */
+bool exchange_try_reserve(struct exchange *x, size_t size_bytes);
+/* The transport replaces a response that it has no room for with a rejection. A request with effects
+ * therefore reserves that room while it can still avoid or undo them. False rejects nothing. */
+bool exchange_reserve_response(struct exchange *x, size_t size_bytes);
 /* Returns reserved memory early. */
 void exchange_release(struct exchange *x, size_t size_bytes);
 /* An estimate of the memory that it takes to parse and handle this JSON. */

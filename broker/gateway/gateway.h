@@ -44,6 +44,10 @@ struct exchange_transport {
     bool (*on_wait)(struct exchange_transport *t);
     /* On the loop, possibly from inside exchange_begin_run. */
     void (*on_run_end)(struct exchange_transport *t);
+    /* Off the loop; see exchange_has_client. */
+    bool (*has_client)(struct exchange_transport *t);
+    /* Off the loop; see exchange_reserve_response. NULL if responses have no budget. */
+    bool (*reserve_response)(struct exchange_transport *t, size_t size_bytes);
 };
 
 /* Serves a request off the loop. The caller frees the response's body. */

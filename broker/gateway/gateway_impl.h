@@ -24,9 +24,10 @@ struct gateway {
     struct gateway_metrics *metrics;
     unsigned connections_max;
     atomic_size_t memory_bytes; /* that exchanges have reserved */
-    struct list running;        /* of struct exchange_state */
-    size_t waiting_n;           /* of those */
-    size_t served_n;            /* calls that this broker's handlers hold as a leader */
+    atomic_uint_fast64_t requests_n;
+    struct list running; /* of struct exchange_state */
+    size_t waiting_n;    /* of those */
+    size_t served_n;     /* calls that this broker's handlers hold as a leader */
     enum { GATEWAY_OPEN, GATEWAY_DRAINING, GATEWAY_CLOSED } state;
     struct audited_login {
         struct principal principal;

@@ -290,6 +290,7 @@ static void act(struct queue_call *c, const struct target *t, struct share_deliv
     case QUEUE_ACTION_RECEIVE: receive(c, t, d); break;
     case QUEUE_ACTION_DELETE:
     case QUEUE_ACTION_CHANGE_VISIBILITY:
+    case QUEUE_ACTION_TAKE_BACK:
         proceed(c, t, d, share_queue_change(d, &c->q, c->response.results.at));
         break;
     case QUEUE_ACTION_WAIT: wait_for_work(c, d); break;

@@ -85,11 +85,28 @@ static const char *header(struct exchange_transport *transport, const char *name
     return http_request_header(owner_of(transport)->request, name);
 }
 
+static bool has_client(struct exchange_transport *transport)
+{
+    struct pollfd fd = { .fd = http_request_socket(owner_of(transport)->request),
+                         .events = POLLRDHUP };
+    return poll(&fd, 1, 0) <= 0;
+}
+
+static bool reserve_response(struct exchange_transport *transport, size_t size_bytes)
+{
+    return http_request_reserve(owner_of(transport)->request, size_bytes);
+}
+
 struct thread_transport thread_transport_of(struct bridge *bridge,
                                             const struct http_request *request)
 {
     return (struct thread_transport){
-        .transport = { .header = header, .run = run, .on_wait = on_wait, .on_run_end = on_run_end },
+        .transport = { .header = header,
+                       .run = run,
+                       .on_wait = on_wait,
+                       .on_run_end = on_run_end,
+                       .has_client = has_client,
+                       .reserve_response = reserve_response },
         .bridge = bridge,
         .request = request,
     };

@@ -252,7 +252,7 @@ static bool find_encoding(struct exchange *x, enum field_encoding *out)
     *out =
         accept != NULL && strcasestr(accept, ROUTE_TYPE_BINARY) != NULL ? FIELD_BASE64 : FIELD_JSON;
     if (accept == NULL || *out == FIELD_BASE64 || strcasestr(accept, ROUTE_TYPE_JSON) != NULL ||
-        strcasestr(accept, "vnd.kafka.") == NULL)
+        strcasestr(accept, "application/json") != NULL || strcasestr(accept, "vnd.kafka.") == NULL)
         return true;
     return route_fail(x, ROUTE_NOT_ACCEPTABLE, "Accept must be %s or %s.", ROUTE_TYPE_JSON,
                       ROUTE_TYPE_BINARY);

@@ -21,7 +21,8 @@ enum {
     PRODUCE_VERSION = 13,
     PRODUCE_TIMEOUT_MS = 10000,
     SMALL_BODY_BYTES = KIB(16),
-    RESULT_BYTES = 512, /* of memory for the result of one record */
+    RESULT_BYTES = 512,     /* of memory for the result of one record */
+    OFFSET_TEXT_BYTES = 64, /* at most, in the response for one written record */
 };
 
 struct partition_write {
@@ -185,6 +186,9 @@ static void respond(struct exchange *x, const struct topic_write *w)
 
 static bool write_all(struct exchange *x, struct topic_write *w)
 {
+    if (!exchange_reserve_response(x, (size_t)w->records_n * OFFSET_TEXT_BYTES))
+        return route_fail(x, ROUTE_UNAVAILABLE,
+                          "Too many large responses are in transit on this broker. Try again.");
     if (!exchange_run(x, look_up, w)) return false;
     if (w->error != KAFKA_NONE) return route_fail_kafka(x, w->error);
     if (!has_all_partitions(w))

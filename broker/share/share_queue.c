@@ -18,8 +18,8 @@ struct share_queue_counts share_queue_count(const struct share_delivery *d)
     int64_t unreached = share_delivery_lag(d) - (int64_t)share_window_unfinished(&d->window);
     return (struct share_queue_counts){
         .available = (int64_t)counts[SHARE_AVAILABLE] + unreached,
-        .in_flight =
-            (int64_t)(counts[SHARE_LEASED] + counts[SHARE_ACQUIRED] + counts[SHARE_BACKING_OFF]),
+        .in_flight = (int64_t)(counts[SHARE_LEASED] + counts[SHARE_ACQUIRED] +
+                               counts[SHARE_BACKING_OFF] + counts[SHARE_ARCHIVING]),
         .is_full = share_delivery_room(d) == 0,
     };
 }
@@ -102,6 +102,18 @@ static void change_visibility(struct share_delivery *d, struct share_record *r,
                 1);
 }
 
+static void take_back(struct share_delivery *d, struct share_record *r)
+{
+    if (r->failed_deliveries < INT16_MAX) r->failed_deliveries--;
+    change_visibility(d, r, 0);
+}
+
+/* After a lease is taken back, the next has the same count. Only its holder tells the two apart. */
+static bool is_of_attempt(const struct share_record *r, uint64_t attempt_id)
+{
+    return attempt_id != SHARE_NO_HOLDER && r->holder_id == attempt_id;
+}
+
 /* Whether the window is ahead of the replicated state in a way that decides the outcome. */
 static bool is_in_doubt(const struct share_delivery *d, int64_t offset)
 {
@@ -120,10 +132,13 @@ enum share_queue_progress share_queue_change(struct share_delivery *d,
         struct share_record *r;
         results[i].outcome = resolve(d, q->action, &q->items.at[i].lease, &r);
         if (r == NULL) continue;
+        if (q->action == QUEUE_ACTION_TAKE_BACK && !is_of_attempt(r, q->attempt_id)) continue;
         progress = SHARE_QUEUE_WRITTEN;
         if (q->action == QUEUE_ACTION_DELETE) {
             share_delivery_finish(d, r);
             share_count(d, (enum share_counter)SHARE_ACK_ACCEPT, 1);
+        } else if (q->action == QUEUE_ACTION_TAKE_BACK) {
+            take_back(d, r);
         } else {
             change_visibility(d, r, q->items.at[i].visibility_ms);
         }
@@ -136,9 +151,7 @@ void share_queue_take_back(struct share_delivery *d, const struct queue_message_
     for (uint32_t i = 0; i < messages->n; i++) {
         struct share_record *r;
         (void)resolve(d, QUEUE_ACTION_CHANGE_VISIBILITY, &messages->at[i].lease, &r);
-        if (r == NULL) continue;
-        if (r->failed_deliveries < INT16_MAX) r->failed_deliveries--;
-        change_visibility(d, r, 0);
+        if (r != NULL) take_back(d, r);
     }
 }
 

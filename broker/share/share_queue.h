@@ -30,7 +30,7 @@ enum share_queue_progress {
     SHARE_QUEUE_BUSY, /* a transition has yet to commit, so call again soon */
 };
 
-/* Deletes the request's items or changes their visibility, and fills one result for each. */
+/* Deletes, hides or takes back the request's items, and fills one result for each. */
 enum share_queue_progress share_queue_change(struct share_delivery *d,
                                              const struct queue_request *q,
                                              struct queue_result *results);

@@ -1,6 +1,7 @@
 /* The table of operations, and the envelope of requests and responses. */
 #include "broker/sqs/sqs.h"
 
+#include <inttypes.h>
 #include <stdio.h>
 
 #include "broker/sqs/sqs_printer.h"
@@ -46,11 +47,20 @@ static const struct operation {
 
 /* ---- responses ---- */
 
+/* Applications index the SDK's RequestId without a check. */
+static void add_request_id(struct exchange *x)
+{
+    char id[EXCHANGE_HEADER_VALUE_SIZE];
+    snprintf(id, sizeof id, "%012" PRIx64 "-%012" PRIx64, (uint64_t)exchange_wall_ms(x), x->number);
+    exchange_add_header(x, "x-amzn-RequestId", id);
+}
+
 static void respond(struct exchange *x, int status, const json_t *body)
 {
     size_t size_bytes;
     char *text = sqs_print(body, &size_bytes);
     exchange_respond(x, status, "application/x-amz-json-1.0", text, size_bytes);
+    add_request_id(x);
 }
 
 static void respond_error(struct exchange *x, const struct sqs_error *e)
@@ -164,10 +174,9 @@ static void serve(struct exchange *x)
     arena_init(&r.arena, SIZE_MAX);
     bool has_succeeded = dispatch(&r);
     ASSERT(has_succeeded == (r.error.code == SQS_OK));
-    if (has_succeeded)
-        respond(x, 200, r.out);
-    else
-        respond_error(x, &r.error);
+    if (has_succeeded) respond(x, 200, r.out);
+    if (r.lease != NULL) sqs_receive_settle(&r);
+    if (r.error.code != SQS_OK) respond_error(x, &r.error);
     json_decref(r.in);
     json_decref(r.out);
     arena_close(&r.arena);

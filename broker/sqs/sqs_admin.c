@@ -5,6 +5,7 @@
 
 #include "broker/sqs/sqs_text.h"
 #include "common/config/sqs_queue.h"
+#include "proto/gen/describe_share_group_offsets.h"
 
 enum { METADATA_POLL_MS = 10, METADATA_POLLS_MAX = 200 };
 
@@ -48,11 +49,43 @@ bool sqs_admin_authorize(struct sqs_request *r, enum acl_operation operation, co
            sqs_request_authorize(r, operation, ACL_RESOURCE_TOPIC, topic);
 }
 
+struct group_search {
+    const struct sqs_request *request;
+    bool is_shared;
+};
+
+static void compare_group(void *arg, const struct cluster_topic *t)
+{
+    struct group_search *s = arg;
+    s->is_shared |= !t->is_deleting &&
+                    strcmp(t->config.queue_group, s->request->queue.group) == 0 &&
+                    strcmp(t->name, s->request->name) != 0;
+}
+
+static bool is_group_shared(const struct sqs_request *r)
+{
+    struct group_search search = { .request = r };
+    cluster_each_topic(exchange_cluster(r->exchange), compare_group, &search);
+    return search.is_shared;
+}
+
+bool sqs_admin_check_group_unshared(struct sqs_request *r)
+{
+    return !is_group_shared(r) ||
+           sqs_fail(
+               &r->error, SQS_UNSUPPORTED,
+               "The share group '%s' holds the RedrivePolicy of another queue too. Give each queue its own " TOPIC_QUEUE_GROUP
+               ", or use `flotilla group config`.",
+               r->queue.group);
+}
+
 static bool check_not_mirrored(struct sqs_request *r)
 {
     return !r->queue.is_mirrored ||
-           sqs_fail(&r->error, SQS_UNSUPPORTED,
-                    "The queue is a mirror's copy. Change it at the source, or promote it first.");
+           sqs_fail(
+               &r->error, SQS_UNSUPPORTED,
+               "The queue is a mirror's copy. Change it at the source, or first promote the topics '%s' and '%s'.",
+               r->name, r->staging_name);
 }
 
 static bool plan_observe(struct sqs_request *r, void *arg)
@@ -75,14 +108,28 @@ static void await_metadata(struct sqs_request *r,
 
 /* ---- SetQueueAttributes ---- */
 
+/* Without queue retention, retention.bytes deletes the oldest messages instead of rejecting new ones. */
+static bool check_backlog_limit(struct sqs_request *r, const struct sqs_attributes *wanted)
+{
+    const struct topic_config *c =
+        &cluster_topic_by_id(exchange_cluster(r->exchange), r->queue.topic_id)->config;
+    bool ends_queue_retention =
+        c->has_queue_retention && wanted->has_number[SQS_RETENTION_MS] &&
+        wanted->numbers[SQS_RETENTION_MS] != r->queue.attributes.numbers[SQS_RETENTION_MS];
+    return !ends_queue_retention || c->retention_bytes < 0 ||
+           sqs_fail(
+               &r->error, SQS_INVALID_ATTRIBUTE_VALUE,
+               "With this MessageRetentionPeriod, the topic's retention.bytes would delete messages instead of limiting the backlog. Set it to -1 first.");
+}
+
 static bool plan_topic_settings(struct sqs_request *r, void *arg)
 {
     const struct sqs_attributes *wanted = arg;
     struct sqs_settings settings = { .n = 0 };
-    if (!check_not_mirrored(r)) return false;
+    if (!check_not_mirrored(r) || !check_backlog_limit(r, wanted)) return false;
     if (wanted->has_redrive &&
         (!sqs_request_authorize(r, ACL_OP_ALTER_CONFIGS, ACL_RESOURCE_GROUP, r->queue.group) ||
-         !sqs_admin_check_redrive(r, &wanted->redrive)))
+         !sqs_admin_check_redrive(r, &wanted->redrive) || !sqs_admin_check_group_unshared(r)))
         return false;
     sqs_attributes_store(wanted, &r->queue.attributes, &r->arena, &settings);
     sqs_settings_add_number(&settings, SQS_SETTING_MODIFIED, exchange_wall_ms(r->exchange),
@@ -167,11 +214,27 @@ static bool plan_group_settings_removal(struct sqs_request *r, void *arg)
         (has_staging && !sqs_admin_authorize(r, ACL_OP_DELETE, r->staging_name)))
         return false;
     if (!check_not_mirrored(r)) return false;
-    if (!has_topic || !has_own_group(r)) return true;
+    if (!has_topic || !has_own_group(r) || is_group_shared(r)) return true;
     struct sqs_settings changes =
         sqs_admin_reset_group(r, &(struct sqs_redrive){ .max_receives = 0 });
     if (changes.n > 0) sqs_call_alter_group(r, &changes);
     return true;
+}
+
+static bool plan_group_description(struct sqs_request *r, void *arg)
+{
+    if (has_own_group(r) && exchange_may_quietly(r->exchange, ACL_OP_DELETE, ACL_RESOURCE_GROUP,
+                                                 slice_of_text(r->queue.group)))
+        sqs_call_describe_group(r);
+    return true;
+}
+
+/* The id alone proves nothing: it may be that of a consumer group, or of one that reads other topics. */
+static bool has_state_only_in(const struct sqs_call *description, struct uuid topic_id)
+{
+    if (description == NULL || description->error != KAFKA_NONE) return false;
+    const struct describe_share_group_offsets_response *a = description->sent.response;
+    return a->groups.at->topics.n == 1 && uuid_equal(a->groups.at->topics.at->topic_id, topic_id);
 }
 
 static bool plan_topics_removal(struct sqs_request *r, void *arg)
@@ -188,20 +251,19 @@ static bool shows_deletion(const struct sqs_queue *q, const void *deleted_id)
 /* This only tidies up: an empty group expires by itself, and its state went with the topic. */
 static bool plan_group_removal(struct sqs_request *r, void *arg)
 {
-    if (uuid_is_zero(r->queue.topic_id) &&
-        exchange_may_quietly(r->exchange, ACL_OP_DELETE, ACL_RESOURCE_GROUP,
-                             slice_of_text(r->queue.group)))
-        sqs_call_delete_group(r);
+    if (uuid_is_zero(r->queue.topic_id)) sqs_call_delete_group(r);
     return true;
 }
 
 bool sqs_delete_queue(struct sqs_request *r)
 {
     if (!sqs_call_run_unchecked(r, plan_group_settings_removal, NULL) || !sqs_call_check_all(r) ||
-        !sqs_call_run_unchecked(r, plan_topics_removal, NULL) || !sqs_call_check_all(r))
+        !sqs_call_run_unchecked(r, plan_group_description, NULL))
         return false;
     struct uuid deleted_id = r->queue.topic_id;
-    bool deletes_group = has_own_group(r);
+    bool deletes_group = has_state_only_in(r->calls, deleted_id);
+    if (!sqs_call_run_unchecked(r, plan_topics_removal, NULL) || !sqs_call_check_all(r))
+        return false;
     await_metadata(r, shows_deletion, &deleted_id);
     return !deletes_group || sqs_call_run_unchecked(r, plan_group_removal, NULL);
 }

@@ -10,5 +10,7 @@ bool sqs_admin_check_redrive(struct sqs_request *r, const struct sqs_redrive *re
 struct sqs_settings sqs_admin_reset_group(struct sqs_request *r, const struct sqs_redrive *redrive);
 /* The permission that the controllers require for Create or Delete. */
 bool sqs_admin_authorize(struct sqs_request *r, enum acl_operation operation, const char *topic);
+/* Fails if another queue has the same group, whose settings a request must then leave alone. */
+bool sqs_admin_check_group_unshared(struct sqs_request *r);
 
 #endif

@@ -193,7 +193,8 @@ struct sqs_attributes sqs_attributes_load(const struct cluster_topic *topic,
             value != NULL ? strtoll(value, NULL, 10) : numbers[i].preset * numbers[i].unit;
     }
     x.numbers[SQS_RETENTION_MS] = load_retention_ms(&topic->config);
-    if (group->dead_letter_topic[0] != '\0' && group->delivery_count_limit > 0) {
+    if (group->dead_letter_topic[0] != '\0' && group->delivery_count_limit > 0 &&
+        strcmp(group->dead_letter_topic, topic->name) != 0) {
         memcpy(x.redrive.target, group->dead_letter_topic, sizeof x.redrive.target);
         x.redrive.max_receives = group->delivery_count_limit;
     }

@@ -15,6 +15,7 @@
 #include "proto/gen/delete_groups.h"
 #include "proto/gen/delete_records.h"
 #include "proto/gen/delete_topics.h"
+#include "proto/gen/describe_share_group_offsets.h"
 #include "proto/gen/incremental_alter_configs.h"
 #include "proto/gen/produce.h"
 #include "proto/gen/staged_messages.h"
@@ -160,14 +161,27 @@ void sqs_call_alter_group(struct sqs_request *r, const struct sqs_settings *sett
     alter(r, CONFIG_RESOURCE_GROUP, r->queue.group, settings);
 }
 
+static void to_coordinator(struct sqs_call *call, struct slice group_id)
+{
+    call->sent.target = EXCHANGE_COORDINATOR;
+    call->sent.group_id = group_id;
+}
+
+void sqs_call_describe_group(struct sqs_request *r)
+{
+    struct describe_share_group_offsets_group group = { .group_id = slice_of_text(r->queue.group),
+                                                        .topics.is_null = true };
+    struct describe_share_group_offsets_request request = { .groups = { KEEP(r, group), .n = 1 } };
+    to_coordinator(add(r, "describe the queue's group", API_DESCRIBE_SHARE_GROUP_OFFSETS, 0,
+                       KEEP(r, request)),
+                   group.group_id);
+}
+
 void sqs_call_delete_group(struct sqs_request *r)
 {
     struct slice id = slice_of_text(r->queue.group);
     struct delete_groups_request request = { .groups_names = { KEEP(r, id), .n = 1 } };
-    struct sqs_call *call =
-        add(r, "delete the queue's group", API_DELETE_GROUPS, 2, KEEP(r, request));
-    call->sent.target = EXCHANGE_COORDINATOR;
-    call->sent.group_id = id;
+    to_coordinator(add(r, "delete the queue's group", API_DELETE_GROUPS, 2, KEEP(r, request)), id);
 }
 
 /* ---- responses ---- */
@@ -231,6 +245,11 @@ static void read_delete_groups(struct sqs_call *call, const struct delete_groups
     if (a->results.n == 1) set_error(call, a->results.at->error_code, SLICE_NULL);
 }
 
+static void read_group(struct sqs_call *call, const struct describe_share_group_offsets_response *a)
+{
+    if (a->groups.n == 1) set_error(call, a->groups.at->error_code, a->groups.at->error_message);
+}
+
 static void read_result(struct sqs_call *call)
 {
     const void *response = call->sent.response;
@@ -246,6 +265,7 @@ static void read_result(struct sqs_call *call)
     case API_DELETE_TOPICS: read_delete_topics(call, response); break;
     case API_INCREMENTAL_ALTER_CONFIGS: read_alter(call, response); break;
     case API_DELETE_GROUPS: read_delete_groups(call, response); break;
+    case API_DESCRIBE_SHARE_GROUP_OFFSETS: read_group(call, response); break;
     default: ASSERT(false);
     }
 }

@@ -112,7 +112,8 @@ static bool check_creation(struct sqs_request *r, const struct creation *x)
            sqs_request_authorize(r, ACL_OP_ALTER_CONFIGS, ACL_RESOURCE_TOPIC, r->name) &&
            sqs_request_authorize(r, ACL_OP_READ, ACL_RESOURCE_TOPIC, r->name) &&
            sqs_request_authorize(r, ACL_OP_READ, ACL_RESOURCE_GROUP, r->queue.group) &&
-           check_staging(r) && sqs_admin_check_redrive(r, &x->wanted.redrive) &&
+           check_staging(r) && sqs_admin_check_group_unshared(r) &&
+           sqs_admin_check_redrive(r, &x->wanted.redrive) &&
            (sqs_admin_reset_group(r, &x->wanted.redrive).n == 0 ||
             sqs_request_authorize(r, ACL_OP_ALTER_CONFIGS, ACL_RESOURCE_GROUP, r->queue.group));
 }

@@ -81,6 +81,12 @@ bool sqs_fail_no_queue(struct sqs_error *e)
     return sqs_fail(e, SQS_NO_QUEUE, "The specified queue does not exist.");
 }
 
+bool sqs_fail_memory(struct sqs_error *e)
+{
+    return sqs_fail(e, SQS_UNAVAILABLE,
+                    "Too many large messages are in transit on this broker. Try again.");
+}
+
 /* An unknown topic is not SQS_NO_QUEUE: the leader's metadata may only be behind this broker's. */
 /* clang-format off */
 static const struct cause {
@@ -101,6 +107,7 @@ static const struct cause {
     { KAFKA_MESSAGE_TOO_LARGE,            SQS_INVALID_PARAMETER, "the record batch is too large" },
     { KAFKA_NOT_CONTROLLER,               SQS_UNAVAILABLE,       "the controllers are not available" },
     { KAFKA_NOT_ENOUGH_REPLICAS,          SQS_UNAVAILABLE,       "too few replicas are in sync" },
+    { KAFKA_NOT_ENOUGH_REPLICAS_AFTER_APPEND, SQS_UNAVAILABLE,   "it is not confirmed, and may still take effect" },
     { KAFKA_NOT_LEADER_OR_FOLLOWER,       SQS_UNAVAILABLE,       "the partition has no leader" },
     { KAFKA_POLICY_VIOLATION,             SQS_UNSUPPORTED,       "the cluster does not allow it" },
     { KAFKA_REQUEST_TIMED_OUT,            SQS_UNAVAILABLE,       "it timed out, and may still take effect" },

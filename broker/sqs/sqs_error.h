@@ -62,6 +62,7 @@ __attribute__((format(printf, 3, 4))) bool sqs_fail(struct sqs_error *e, enum sq
 bool sqs_fail_value(struct sqs_error *e, const char *parameter, struct slice value,
                     const char *reason);
 bool sqs_fail_no_queue(struct sqs_error *e);
+bool sqs_fail_memory(struct sqs_error *e);
 /* `action` completes "Could not ", and `detail` may be null. */
 bool sqs_fail_kafka(struct sqs_error *e, enum kafka_error error, const char *action,
                     struct slice detail);

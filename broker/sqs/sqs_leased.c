@@ -19,7 +19,8 @@ struct printing {
 
 static bool reserve(struct printing *p, size_t size_bytes)
 {
-    return exchange_reserve(p->request->exchange, size_bytes) || sqs_request_abandon(p->request);
+    return exchange_try_reserve(p->request->exchange, size_bytes) ||
+           sqs_fail_memory(&p->request->error);
 }
 
 static bool has_lease_below(const struct printing *p, int64_t offset)
@@ -69,7 +70,7 @@ static void print_batch(struct printing *p, const struct record_batch *batch)
     struct record_iterator records;
     struct record record;
     enum status status = open_batch(p, batch, &plain);
-    if (status == STATUS_NO_MEMORY) sqs_request_abandon(p->request);
+    if (status == STATUS_NO_MEMORY) sqs_fail_memory(&p->request->error);
     if (status != STATUS_OK) return;
     int64_t end = record_batch_offset_end(batch);
     record_iterator_init(&records, batch, plain.bytes);
@@ -99,6 +100,7 @@ bool sqs_leased_print(struct sqs_request *r, const struct sqs_call *call,
         while (has_lease_below(&p, end)) print_next(&p, NULL);
     }
     while (has_lease_below(&p, INT64_MAX)) print_next(&p, NULL);
+    exchange_release(r->exchange, p.decompression_bytes);
     json_object_set_new(r->out, "Messages", p.messages);
     return r->error.code == SQS_OK;
 }

@@ -4,6 +4,7 @@
  * 2. If it has none, wait at the leaders of all partitions. A wait leases nothing, so a client that
  *    goes away hides no message.
  * 3. Lease in a partition that reports work. If another client was faster, go back to step 2.
+ * 4. Respond. If the client has gone or memory is short, have the leader take the leases back.
  *
  * A partition that fails is left out for the rest of the request. The request then fails only if it
  * finds no message elsewhere. */
@@ -146,6 +147,36 @@ static bool read_lease(struct receive *x, const struct sqs_call *call)
     return response->messages.n > 0;
 }
 
+static bool plan_take_back(struct sqs_request *r, void *arg)
+{
+    const struct sqs_call *lease = arg;
+    const struct queue_request *request = lease->sent.request;
+    const struct queue_response *response = lease->sent.response;
+    uint32_t n = response->messages.n;
+    struct queue_item *items = arena_array(&r->arena, n, sizeof *items);
+    for (uint32_t i = 0; i < n; i++) items[i].lease = response->messages.at[i].lease;
+    sqs_call_queue(r, (struct queue_request){ .action = QUEUE_ACTION_TAKE_BACK,
+                                              .partition = request->partition,
+                                              .attempt_id = request->attempt_id,
+                                              .items = { items, .n = n } });
+    return true;
+}
+
+void sqs_receive_settle(struct sqs_request *r)
+{
+    struct exchange *x = r->exchange;
+    if (!exchange_has_client(x))
+        sqs_fail(&r->error, SQS_UNAVAILABLE,
+                 "The client closed its connection before the response.");
+    else if (!exchange_reserve_response(x, x->response.body_bytes))
+        sqs_fail_memory(&r->error);
+    struct sqs_error cause = r->error;
+    if (cause.code == SQS_OK) return;
+    r->error.code = SQS_OK;
+    (void)sqs_call_run(r, plan_take_back, r->lease); /* if it fails, the leases expire */
+    r->error = cause;
+}
+
 static bool poll_queue(struct sqs_request *r)
 {
     struct receive x;
@@ -158,13 +189,15 @@ static bool poll_queue(struct sqs_request *r)
         }
         if (!sqs_call_run(r, plan_lease, &x)) return false;
     }
+    r->lease = r->calls;
     return sqs_leased_print(r, r->calls, &x.wanted);
 }
 
 bool sqs_receive_message(struct sqs_request *r)
 {
     /* A planned restart is no failure, and some workers stop polling after one error. */
-    if (!poll_queue(r) && r->error.code == SQS_UNAVAILABLE && exchange_is_draining(r->exchange))
+    if (!poll_queue(r) && r->lease == NULL && r->error.code == SQS_UNAVAILABLE &&
+        exchange_is_draining(r->exchange))
         r->error.code = SQS_OK;
     return r->error.code == SQS_OK;
 }

@@ -57,6 +57,11 @@ bool sqs_request_sleep(struct sqs_request *r, uint32_t duration_ms)
            sqs_request_abandon(r);
 }
 
+static bool is_mirrored(const struct cluster_topic *t)
+{
+    return t->mirror != NULL && t->mirror->phase != MIRROR_PHASE_ENDED;
+}
+
 /* A topic that only has the name of the staging topic is not part of the queue. */
 static void observe_staging_topic(struct sqs_request *r)
 {
@@ -64,6 +69,7 @@ static void observe_staging_topic(struct sqs_request *r)
         cluster_topic_by_name(exchange_cluster(r->exchange), slice_of_text(r->staging_name));
     const char *target = t != NULL ? sqs_topic_setting(t, STAGING_DELIVER_TO) : NULL;
     if (target == NULL || strcmp(target, r->name) != 0) return;
+    r->queue.is_mirrored = is_mirrored(t);
     r->queue.staging_id = t->topic_id;
     r->queue.staging_partitions = (int32_t)t->partitions_n;
 }
@@ -87,7 +93,7 @@ bool sqs_request_observe(struct sqs_request *r)
                               SLICE_NULL);
     const char *creating = q->is_queue ? NULL : sqs_topic_setting(t, SQS_SETTING_CREATING);
     q->topic_id = t->topic_id;
-    q->is_mirrored = t->mirror != NULL && t->mirror->phase != MIRROR_PHASE_ENDED;
+    q->is_mirrored |= is_mirrored(t);
     q->partitions = (int32_t)t->partitions_n;
     q->creating = creating != NULL ? strtoll(creating, NULL, 10) : 0;
     q->attributes = sqs_attributes_load(t, cluster_group_config(cluster, slice_of_text(q->group)));

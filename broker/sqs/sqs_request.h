@@ -9,13 +9,15 @@
 #include "broker/sqs/sqs_attributes.h"
 #include "broker/sqs/sqs_json.h"
 #include "broker/sqs/sqs_limits.h"
+#include "common/config/staging_topic.h"
 
 /* A copy of what the metadata had under the queue's names in the latest step. */
 struct sqs_queue {
     struct uuid
         topic_id; /* zero: no such topic, so only the staging topic and the group are valid */
     int32_t partitions;
-    bool is_queue, is_mirrored;
+    bool is_queue;
+    bool is_mirrored; /* the topic or its staging topic */
     int64_t creating; /* SQS_SETTING_CREATING of an unfinished queue; otherwise 0 */
     struct uuid staging_id;
     int32_t staging_partitions; /* 0: it has no staging topic */
@@ -32,6 +34,7 @@ struct sqs_request {
     const char *name, *staging_name; /* of the queue */
     struct sqs_queue queue;
     struct sqs_call *calls, *last_call; /* see sqs_call.h */
+    struct sqs_call *lease;             /* the call that has leased messages, or NULL */
 };
 
 /* The operations. They read `in` and add to `out`. */
@@ -48,6 +51,9 @@ bool sqs_purge_queue(struct sqs_request *r);
 bool sqs_receive_message(struct sqs_request *r);
 bool sqs_send_message(struct sqs_request *r);
 bool sqs_set_queue_attributes(struct sqs_request *r);
+/* Ends a request with a `lease`, once its response is built. If the messages cannot reach the client,
+ * it sets the error and makes them available again. */
+void sqs_receive_settle(struct sqs_request *r);
 
 /* ---- off the event loop ---- */
 
@@ -72,7 +78,8 @@ int32_t sqs_request_pick_partition(struct sqs_request *r, struct uuid topic_id);
 
 static inline bool sqs_topic_is_queue(const struct cluster_topic *topic)
 {
-    return topic != NULL && topic->config.queue_group[0] != '\0';
+    return topic != NULL && topic->config.queue_group[0] != '\0' && !topic->is_internal &&
+           !is_staging_topic(topic->topic_id);
 }
 
 #endif

@@ -134,10 +134,16 @@ static void serve_rejected(struct http_site *site, struct http_request *request,
         reject_body(site, why, response);
 }
 
+bool http_request_reserve(const struct http_request *request, size_t size_bytes)
+{
+    return http_upload_reserve(request->upload, size_bytes);
+}
+
 static void serve_site(struct http_site *site, struct http_request *request,
                        struct http_upload *upload, struct http_response *response)
 {
     request->target = upload->target;
+    request->upload = upload;
     if (upload->rejection != 0) {
         serve_rejected(site, request, upload->rejection, response);
         return;

@@ -38,7 +38,11 @@ struct http_request {
     char address[ENV_PEER_TEXT_SIZE]; /* numeric, with port */
     /* private */
     struct MHD_Connection *connection;
+    struct http_upload *upload;
 };
+
+/* Reserves room for a response of this size, which the server will then not reject for memory. */
+bool http_request_reserve(const struct http_request *request, size_t size_bytes);
 
 /* Both return NULL if the request has none of that name. */
 const char *http_request_header(const struct http_request *request, const char *name);

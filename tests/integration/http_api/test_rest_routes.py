@@ -176,6 +176,7 @@ def test_other_record_formats_are_refused(api):
     avro = "application/vnd.kafka.avro.v2+json"
     assert api.with_header("Content-Type", avro).write("empty", {"value": 1}).code == 41501
     assert api.with_header("Accept", avro).read("empty").code == 40601
+    assert api.with_header("Accept", "application/vnd.kafka.v2+json, application/json").read("empty").code == 200
 
 
 def test_web_pages_can_neither_write_nor_read(api):

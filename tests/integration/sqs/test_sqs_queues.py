@@ -54,6 +54,7 @@ def test_attributes_read_back_and_a_queue_shows_in_the_cli(cluster, sqs):
     sqs.delete_queue(QueueUrl=url)
     assert NO_QUEUE in error_of(sqs.send_message, QueueUrl=url, MessageBody="job")
     eventually("its topics are gone", lambda: not topics(cluster, "shown"))
+    assert "shown.sqs" not in cluster.flotilla("group", "list")
 
 
 def test_queues_are_listed_by_prefix_in_pages(sqs):
@@ -145,3 +146,42 @@ def test_unsupported_features_say_so_and_create_nothing(cluster, sqs):
     assert f"<Code>{UNSUPPORTED}</Code>" in connection.getresponse().read().decode()
     connection.close()
     assert not topics(cluster, "never")
+
+
+def test_a_retention_period_does_not_make_a_backlog_limit_delete_messages(cluster, sqs):
+    create_topic(cluster, "bounded", "--config", "flotilla.queue.group=bounded.sqs",
+                 "--config", "flotilla.queue.retention=true", "--config", "retention.bytes=1000000")
+    sqs.set_queue_attributes(QueueUrl="bounded", Attributes={"MessageRetentionPeriod": "1209600"})
+    assert "retention.bytes" in error_of(sqs.set_queue_attributes, QueueUrl="bounded",
+                                         Attributes={"MessageRetentionPeriod": "345600"})
+
+
+def test_no_request_changes_the_redrive_policy_of_another_queue(cluster, sqs):
+    policy = redrive_policy("dead", 3)
+    sqs.create_queue(QueueName="host", Attributes=policy)
+    create_topic(cluster, "guest", "--config", "flotilla.queue.group=host.sqs")
+    assert "another queue" in error_of(sqs.set_queue_attributes, QueueUrl="host", Attributes={"RedrivePolicy": ""})
+    sqs.delete_queue(QueueUrl="host")
+    eventually("the name is refused", lambda: "another queue" in error_of(sqs.create_queue, QueueName="host"))
+    assert policy.items() <= attributes(sqs, "guest").items()
+
+
+@pytest.mark.parametrize(("name", "options"), [("consumed", []), ("shared", ["--share"])])
+def test_a_deletion_keeps_a_group_that_reads_another_topic(cluster, sqs, name, options):
+    create_topic(cluster, f"{name}-log")
+    cluster.flotilla("group", "reset", f"{name}.sqs", f"{name}-log", "--yes", *options)
+    error_of(sqs.create_queue, QueueName=name)
+    sqs.delete_queue(QueueUrl=name)
+    assert f"{name}-log" in cluster.flotilla("group", "describe", f"{name}.sqs")
+
+
+def test_internal_and_staging_topics_are_no_queues(cluster, sqs):
+    sqs.create_queue(QueueName="inner")
+    names = ("inner.sqs-delayed", "__consumer_offsets")
+    cluster.flotilla("topic", "config", *names, "--set", "flotilla.queue.group=inner")
+    create_topic(cluster, "later")  # The brokers then know the settings too.
+    assert all(error_of(sqs.get_queue_url, QueueName=name).startswith(NO_QUEUE) for name in names)
+
+
+def test_each_response_has_its_own_request_id(sqs):
+    assert len({sqs.list_queues()["ResponseMetadata"]["RequestId"] for _ in range(5)}) == 5

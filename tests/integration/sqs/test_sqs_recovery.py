@@ -51,10 +51,13 @@ def test_queues_work_without_controllers_through_the_loss_of_their_leader(tmp_pa
 def test_a_queue_continues_on_a_promoted_mirror(tmp_path):
     with SqsCluster(tmp_path / "east", 1, 1) as east, SqsCluster(tmp_path / "west", 1, 1) as west:
         message_id, sqs = fill(east.sqs()), west.sqs()
-        west.flotilla("mirror", "create", "east", east.bootstrap, "--wait", *PATIENCE)
+        west.flotilla("mirror", "create", "east", east.bootstrap, "--topic", "jobs,dead", "--group", "others",
+                      "--wait", *PATIENCE)
         assert "mirror" in error_of(sqs.send_message, QueueUrl="jobs", MessageBody="early")
         for operation in (sqs.receive_message, sqs.purge_queue, sqs.delete_queue):
             assert "mirror" in error_of(operation, QueueUrl="jobs")
+        west.flotilla("mirror", "promote", "east", "jobs", "--wait", *PATIENCE)
+        assert "jobs.sqs-delayed" in error_of(sqs.delete_queue, QueueUrl="jobs")
         west.flotilla("mirror", "promote", "east", "--wait", *PATIENCE)
         assert_continues(sqs, message_id)
 
@@ -75,3 +78,5 @@ def test_a_queue_continues_after_a_restore_from_the_bucket(tmp_path):
         with SqsBucketCluster(tmp_path / "new", store, remote=remote) as new:
             new.flotilla("cluster", "restore", "--yes", *PATIENCE)
             assert_continues(new.sqs(), message_id)
+            new.flotilla("topic", "restore", "jobs", "--as", "copy", "--yes", *PATIENCE)
+            assert "copy.sqs" in new.flotilla("topic", "config", "copy")

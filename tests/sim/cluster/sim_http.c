@@ -94,6 +94,11 @@ static const char *header(struct exchange_transport *t, const char *name)
     return NULL;
 }
 
+static bool has_client(struct exchange_transport *t)
+{
+    return !CONTAINER_OF(t, struct sim_http, transport)->is_disconnected;
+}
+
 /* ---- on the broker's loop ---- */
 
 static void advance(void *arg)
@@ -156,7 +161,8 @@ struct sim_http *sim_http_start(struct flotilla *f, const struct sim_http_reques
 {
     struct sim_http *h = calloc(1, sizeof *h);
     ASSERT(h != NULL);
-    h->transport = (struct exchange_transport){ header, run, on_wait, on_run_end };
+    h->transport =
+        (struct exchange_transport){ header, run, on_wait, on_run_end, has_client, NULL };
     h->f = f;
     h->broker = q->broker;
     h->process = flotilla_process(f, BROKER(q->broker));

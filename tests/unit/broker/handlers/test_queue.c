@@ -103,6 +103,22 @@ TEST(lease_of_a_caller_that_has_gone_ends_uncounted_unless_the_receive_is_a_repe
     expect_counts(s, 0, 1);
 }
 
+TEST(take_back_that_is_repeated_at_a_new_leader_leaves_the_next_lease_alone)
+{
+    struct scene *s = *state;
+    struct queue_request q = { .max_records = 1, .visibility_ms = HALF_HOUR_MS, .attempt_id = 7 };
+    append(s, "a");
+    struct queue_item item = { .lease = queue_ask(s, q).leases[0] };
+    struct queue_request take_back = { .action = QUEUE_ACTION_TAKE_BACK,
+                                       .attempt_id = q.attempt_id,
+                                       .items = { .at = &item, .n = 1 } };
+    queue_ask(s, take_back);
+    expect_receive(s, 1, HALF_HOUR_MS, "0x1");
+    fail_over(s);
+    queue_ask(s, take_back);
+    expect_counts(s, 0, 1);
+}
+
 TEST(handle_of_another_generation_epoch_or_count_changes_nothing)
 {
     struct scene *s = *state;
