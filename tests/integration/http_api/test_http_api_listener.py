@@ -89,6 +89,18 @@ def test_stalled_large_uploads_keep_out_only_large_requests(cluster):
     eventually("the memory is free", lambda: api.request("POST", "/topics/busy", large).code == 40001)
 
 
+def test_a_broker_is_not_ready_while_no_other_node_responds(cluster):
+    api = http_api_of(cluster)
+    with ExitStack() as stack:
+        for name in ("controller1", "broker2", "broker3"):
+            cluster[name].pause()
+            stack.callback(cluster[name].resume)
+        eventually("it is not ready", lambda: api.request("GET", "/readyz").status == 503, 60)
+        cluster["broker2"].resume()
+        api.wait_ready()
+    cluster.wait_settled()
+
+
 def test_a_clean_stop_ends_polls_refuses_connections_and_finishes_an_upload(cluster):
     api, node = http_api_of(cluster), cluster["broker1"]
     body = json.dumps({"records": [{"value": "last"}]}).encode()

@@ -8,6 +8,7 @@ import pytest
 from cluster import build_bin, eventually
 from servers.http_api import Response, http_api_of, records_path, with_http_api
 from servers.identity_provider import IdentityProvider, OAuthCluster
+from servers.sqs_clients import bodies, error_of, receive, sqs_client
 
 PASSWORD = "pass:word-of-the-test"
 
@@ -59,6 +60,17 @@ def test_every_route_needs_valid_credentials(cluster, anonymous, provider):
     cluster.flotilla("user", "delete", "ann")
     eventually("ann is locked out", lambda: ann.request("GET", "/topics").code == 40101)
     assert PASSWORD not in cluster["broker1"].log.read_text()
+
+
+def test_a_signed_request_works_over_tls(cluster, anonymous):
+    cluster.flotilla("user", "create", "signer", stdin=PASSWORD)
+    cluster.flotilla("acl", "add", "signer", "--operation", "all", "--topic", "*", "--group", "*")
+    key = cluster.ask("user", "key", "create", "signer")
+    sqs = sqs_client(anonymous.url, key["access_key_id"], key["secret_access_key"], cluster.ca)
+    eventually("the key works", lambda: not error_of(sqs.list_queues))
+    url = sqs.create_queue(QueueName="jobs")["QueueUrl"]
+    sqs.send_message(QueueUrl=url, MessageBody="job")
+    assert url.startswith("https://") and bodies(receive(sqs, url)) == ["job"]
 
 
 def test_acls_decide_and_denials_are_audited(cluster, user):
