@@ -1,6 +1,6 @@
 #include "proto/mirror_selection.h"
 
-#include "proto/queue_names.h"
+#include "common/base/queue_names.h"
 
 static bool starts_with(struct slice text, struct slice prefix)
 {

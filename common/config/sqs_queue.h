@@ -3,7 +3,7 @@
 #ifndef FLOTILLA_CONFIG_SQS_QUEUE_H
 #define FLOTILLA_CONFIG_SQS_QUEUE_H
 
-#include "proto/queue_names.h"
+#include "common/base/queue_names.h"
 
 #define SQS_SETTING_PREFIX "flotilla.queue.sqs."
 #define SQS_SETTING_CREATED SQS_SETTING_PREFIX "created.ms"
