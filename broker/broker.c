@@ -24,6 +24,7 @@
 #include "broker/handlers/fetch_session.h"
 #include "broker/handlers/handlers.h"
 #include "broker/handlers/queue_open.h"
+#include "broker/handlers/share_final.h"
 #include "broker/metadata/auto_create.h"
 #include "broker/metadata/cluster_restore.h"
 #include "broker/metadata/topic_traffic.h"
@@ -430,6 +431,7 @@ static void open_staging(struct broker *b)
 static void open_shares(struct broker *b)
 {
     leader_channel_serve(b->leader_channel, LEADER_CALL_QUEUE_OPEN, queue_open_serve, b);
+    leader_channel_serve(b->leader_channel, LEADER_CALL_SHARE_FINAL, share_final_serve, b);
     b->shares = share_service_new(&(struct share_service_opts){
         .env = b->env,
         .config = b->config,

@@ -31,6 +31,7 @@ enum leader_call_kind {
     LEADER_CALL_GATEWAY_CANCEL = 8, /* the uint64 id of such a call. Feature level 5. */
     LEADER_CALL_QUEUE_OPEN = 9,     /* struct queue_open_call. Feature level 5. */
     LEADER_CALL_SHARE_GROUPS = 10,  /* empty; the reply is a share_group_list. Feature level 5. */
+    LEADER_CALL_SHARE_FINAL = 11,   /* struct queue_open_call. Feature level 5. */
     LEADER_CALL_KINDS
 };
 

@@ -3,14 +3,19 @@
  * 1. A retention check names the offset below which the partition needs no record.
  * 2. The leader asks partition 0 for its groups. A group without members has no state in a
  *    partition that was added later, but will start at its beginning.
- * 3. The leader proposes the log start offset, no higher than what all groups have finished by now.
+ * 3. If the partition was a mirror's copy, the leader asks each group's coordinator whether the
+ *    group's progress is final. A switch does not wait for the coordinators to undo the drills.
+ * 4. The leader proposes the log start offset, no higher than what all groups have finished by now.
  *
- * If the call fails or leadership ends, nothing is deleted, and a later check starts again. */
+ * If a call fails or leadership ends, nothing is deleted, and a later check starts again. */
 #include "broker/share/share_retention.h"
 
 #include <stdlib.h>
 
+#include "broker/coordinator/coordinator_shard.h"
+#include "broker/metadata/cluster_restore.h"
 #include "broker/share/share_impl.h"
+#include "common/config/internal_topic.h"
 #include "proto/gen/share_calls.h"
 
 enum { CALL_TIMEOUT_MS = 10000, ABSENT_GROUP_POLL_MS = 5000 };
@@ -48,7 +53,7 @@ static uint64_t first_unfinished_offset(const void *state)
     return share_retention_holder(state).offset;
 }
 
-/* ---- step 3 ---- */
+/* ---- step 4 ---- */
 
 /* A reset or a replay that has not committed yet precedes the new start in the log. */
 static void delete_below(struct share_partition *sp, uint64_t offset)
@@ -59,6 +64,73 @@ static void delete_below(struct share_partition *sp, uint64_t offset)
     offset = lower(offset, forwarder_first_open_offset(sp->partition));
     if (config->has_queue_retention && config->is_deleted)
         partition_retain_from(sp->partition, offset);
+}
+
+/* ---- step 3 ---- */
+
+/* The order is that of the ids, because groups can be deleted between two calls. */
+static const struct share_group_state *group_after(const struct share_partition *sp,
+                                                   struct slice id)
+{
+    const struct share_group_state *next = NULL;
+    for (const struct share_group_state *g = NULL; (g = share_state_next(&sp->state, g)) != NULL;)
+        if (slice_compare(g->group_id, id) > 0 &&
+            (next == NULL || slice_compare(g->group_id, next->group_id) < 0))
+            next = g;
+    return next;
+}
+
+static void ask_coordinator(struct share_partition *sp, const struct share_group_state *g);
+
+static void on_final(struct leader_call *call, enum kafka_error error, struct slice reply)
+{
+    struct share_partition *sp = CONTAINER_OF(call, struct share_partition, retention.call);
+    struct share_retention *r = &sp->retention;
+    r->is_calling = false;
+    if (error != KAFKA_NONE) return;
+    const struct share_group_state *next = group_after(sp, buf_slice(r->asked_group));
+    if (next != NULL)
+        ask_coordinator(sp, next);
+    else
+        delete_below(sp, r->deletable_offset);
+}
+
+static void ask_coordinator(struct share_partition *sp, const struct share_group_state *g)
+{
+    struct share_retention *r = &sp->retention;
+    const struct rlog_id *id = &partition_spec(sp->partition)->id;
+    const struct cluster_topic *offsets =
+        cluster_topic_by_name(sp->service->opts.cluster, slice_of_text(CONSUMER_OFFSETS_TOPIC));
+    if (g == NULL || offsets == NULL || offsets->partitions_n == 0) return;
+    struct queue_open_call body = { g->group_id, id->topic_id, id->partition };
+    struct writer w;
+    writer_init(&w, NULL);
+    queue_open_call_encode(&w, 0, &body);
+    buf_unref(r->asked_group);
+    r->asked_group = buf_copy(NULL, g->group_id);
+    r->is_calling = true;
+    r->call = (struct leader_call){
+        .kind = LEADER_CALL_SHARE_FINAL,
+        .topic_id = offsets->topic_id,
+        .partition = coordinator_partition(g->group_id, (int32_t)offsets->partitions_n),
+        .timeout_ms = CALL_TIMEOUT_MS,
+        .cb = on_final,
+    };
+    leader_call_start(sp->service->opts.channel, &r->call, writer_finish_buf(&w));
+}
+
+static void delete_if_final(struct share_partition *sp, uint64_t offset)
+{
+    struct partition *p = sp->partition;
+    /* A restore brings the groups back one by one, so the slowest may still be missing. */
+    if (cluster_restore_id(sp->service->opts.cluster) != 0) return;
+    if (partition_extension(p, EXTENSION_MIRROR) == NULL) {
+        delete_below(sp, offset);
+    } else if (!sp->retention.is_calling && offset > partition_next_log_start(p) &&
+               partition_check_writable(p) == STATUS_OK) {
+        sp->retention.deletable_offset = offset;
+        ask_coordinator(sp, group_after(sp, slice_of_text("")));
+    }
 }
 
 /* ---- step 2 ---- */
@@ -138,7 +210,7 @@ static void on_groups(struct leader_call *call, enum kafka_error error, struct s
     r->is_calling = false;
     if (error != KAFKA_NONE || !find_absent_group(sp, reply)) return;
     if (r->absent_group == NULL)
-        delete_below(sp, r->deletable_offset);
+        delete_if_final(sp, r->deletable_offset);
     else if (partition_spec(sp->partition)->config.has_queue_retention)
         env_timer_start(sp->service->opts.env, &r->timer, ABSENT_GROUP_POLL_MS, on_poll);
 }
@@ -176,7 +248,7 @@ static void on_retention_check(void *state, uint64_t deletable_offset)
     if (!share_partition_leads(sp)) return;
     watch_progress(sp);
     if (partition_spec(p)->id.partition == 0)
-        delete_below(sp, deletable_offset);
+        delete_if_final(sp, deletable_offset);
     else if (partition_next_log_start(p) < partition_high_watermark(p))
         ask_for_groups(sp, deletable_offset);
 }
@@ -187,6 +259,7 @@ void share_retention_resign(struct share_partition *sp)
     if (r->is_calling) leader_call_cancel(&r->call);
     env_timer_stop(sp->service->opts.env, &r->timer);
     buf_unref(r->absent_group);
+    buf_unref(r->asked_group);
     *r = (struct share_retention){ 0 };
 }
 

@@ -12,9 +12,10 @@ struct share_partition;
 
 /* Part of struct share_partition. It is all zeros while the replica does not lead. */
 struct share_retention {
-    struct leader_call call; /* for the groups of partition 0 */
+    struct leader_call call; /* to partition 0, and then to the coordinators */
     bool is_calling;
-    uint64_t deletable_offset; /* when that call began */
+    uint64_t deletable_offset; /* when the first call began */
+    struct buf *asked_group;   /* the id in the last call to a coordinator; may be NULL */
     struct buf *absent_group;  /* the id of one that had no state here; may be NULL */
     struct env_timer timer;    /* repeats the call while there is one */
     /* The first unfinished offset at the last retention check. */

@@ -1,6 +1,7 @@
 /* The start offsets of share groups in a mirror, and trial workers on a standby. */
 #include "tests/lib/c/test.h"
 #include "tests/sim/cluster/mirrored_group_story.h"
+#include "tests/sim/cluster/share_admin.h"
 #include "tests/sim/cluster/share_consumer.h"
 
 TEST_FIXTURE(set_up, mirror_story_end)
@@ -144,4 +145,53 @@ TEST(promoted_share_group_keeps_its_progress)
     delete_mirror_and_keep_topics();
     flotilla_run(t.target.f, THREE_ROUNDS_MS);
     assert_int_equal(start_offset(), 10);
+}
+
+/* ---- queue retention ---- */
+
+static int32_t only_broker_of(const char *topic)
+{
+    return cluster_partition(local_topic(topic), 0)->replicas[0].broker;
+}
+
+static uint64_t settled_log_start(int32_t broker, struct uuid topic_id)
+{
+    struct partition_facts facts;
+    flotilla_run(t.target.f, THREE_ROUNDS_MS);
+    partition_facts(catalog_find(flotilla_broker(t.target.f, broker)->catalog, topic_id, 0,
+                                 CATALOG_ANY_RAFT_GROUP),
+                    &facts);
+    return facts.log_start_offset;
+}
+
+TEST_WITH(queue_keeps_the_jobs_of_a_drill_while_the_coordinator_is_down, NULL, mirror_story_end)
+{
+    struct flotilla_opts source = { ONE_BROKER,
+                                    .broker_sets = { "offsets.topic.num.partitions=1" } };
+    struct flotilla_opts target = { .controllers = 1,
+                                    .brokers = 2,
+                                    .broker_sets = { "offsets.topic.num.partitions=1",
+                                                     "offsets.topic.replication.factor=1",
+                                                     "log.retention.check.interval.ms=500" } };
+    mirror_story_begin(1, &source, &target);
+    fill(SOURCE, "t", 1);
+    share_admin_configure_topic(t.source.client, "t",
+                                (const char *const[]){ TOPIC_QUEUE_RETENTION, "true", NULL });
+    commit(SOURCE, "t", 2);
+    struct alter_mirror_request q = creation_from(SOURCE);
+    q.replication_factor = 1;
+    mirror_admin_require(TARGET, &q);
+    EVENTUALLY(copied("t") == 2);
+    drill();
+    struct uuid topic_id = local_topic("t")->topic_id;
+    int32_t leader = only_broker_of("t"), coordinator = only_broker_of("__consumer_offsets");
+    assert_int_not_equal(leader, coordinator);
+
+    flotilla_kill(t.target.f, BROKER(coordinator), SIM_POWER_LOSS);
+    fail_over();
+    assert_in_range(settled_log_start(leader, topic_id), 0, 6);
+    flotilla_start(t.target.f, BROKER(coordinator));
+    share_consumer_join(&copy);
+    assert_int_equal(share_consumer_accept(&copy, 10), 4);
+    assert_int_equal(settled_log_start(leader, topic_id), 10);
 }

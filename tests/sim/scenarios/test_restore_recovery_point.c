@@ -1,6 +1,9 @@
 /* A job reads "job-repartition", writes to "out", commits and purges. Whatever the bucket has received of
  * that, a restore brings back each input or its result. */
+#include "broker/coordinator/coordinator_shard.h"
 #include "broker/recovery_point/backup_table.h"
+#include "broker/share/share_impl.h"
+#include "common/remote/backup_keys.h"
 #include "proto/gen/delete_groups.h"
 #include "tests/lib/c/test.h"
 #include "tests/sim/cluster/mirror_offsets.h"
@@ -179,4 +182,30 @@ TEST(backup_of_a_standby_has_the_source_offset_of_a_share_group_in_a_drill)
     kill_all(OTHER);
     lose_and_restore(0);
     assert_int_equal(share_consumer_start_offset(&trial), 4);
+}
+
+TEST(queue_keeps_the_jobs_of_a_group_whose_offsets_are_restored_last)
+{
+    const struct share_consumer fast = { HERE, "b", .topic = "out" };
+    const struct share_consumer slow = { HERE, "a", .topic = "out" };
+    char key[BUCKET_KEY_SIZE];
+    int32_t partitions = (int32_t)local_topic("__consumer_offsets")->partitions_n;
+    backup_offsets_key(coordinator_partition(slice_of_text(slow.group), partitions), key);
+    share_consumer_reset(&slow, 2);
+    share_consumer_reset(&fast, 10);
+    assert_int_equal(sysadmin_set(HERE->admin, SYSADMIN_TOPIC, "out", TOPIC_QUEUE_RETENTION,
+                                  "true"),
+                     0);
+    flotilla_run(HERE->f, GRACE_MS);
+    lose_all_disks();
+    restore_admin_start(HERE);
+    intercept(reject_reads_of, key);
+    EVENTUALLY(local_topic("out") != NULL && flotilla_partition_leader(HERE->f, "out", 0) > 0);
+    EVENTUALLY(share_delivery_find(leader_of("out"), slice_of_text(fast.group)) != NULL);
+    flotilla_run(HERE->f, GRACE_MS);
+    assert_null(share_delivery_find(leader_of("out"), slice_of_text(slow.group)));
+    intercept(NULL, NULL);
+    restore_admin_await(HERE);
+    assert_int_equal(share_consumer_start_offset(&slow), 2);
+    assert_string_equal(readable(HERE, "out"), "[2,10)");
 }
