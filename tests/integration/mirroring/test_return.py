@@ -214,3 +214,19 @@ def test_quota_that_was_deleted_on_the_standby_blocks_the_return(east, west, tmp
     assert done.returncode == 1 and "user=ann" in done.stdout
     east.flotilla("quota", "delete", "--for-user", "ann")
     assert go_back(east, west, tmp_path, "--dry-run").returncode == 0
+
+
+@pytest.mark.parametrize("has_tail", [False, True])
+def test_standby_that_trims_after_the_promotion_is_copied_again_unless_it_has_a_tail(east, west, tmp_path, has_tail):
+    fill(east, "jobs", 10, "--partitions", 1, "--config", "flotilla.queue.retention=true")
+    fail_over(east, west)
+    assert go_back(east, west, tmp_path, "--yes", "--no-promote", *PATIENCE).returncode == 0
+    east.flotilla("mirror", "promote", "east-return", "--wait", *PATIENCE)
+    west.flotilla("topic", "trim", "jobs", "--to", 4)
+    if has_tail:
+        west.flotilla("produce", "jobs", stdin="left behind\n")
+    expected = records(west if has_tail else east, "jobs")
+    done = go_back(east, west, tmp_path, "--yes", *PATIENCE)
+    assert done.returncode == int(has_tail), done.stderr
+    assert records(west, "jobs") == expected
+    assert east.ask("mirror", "list") == []

@@ -93,3 +93,14 @@ def test_a_failover_ends_assigned_and_unknown_drills(start_cluster: Callable[...
             trial.commit(offsets=[TopicPartition("orders", 0, 100)], asynchronous=False)
     for group, unread in (("billing", 90), ("unknown", 100)):
         assert len(standby.flotilla("consume", "orders", "--group", group).splitlines()) == unread
+
+
+@pytest.mark.full
+def test_a_standby_explains_a_refused_trim_and_a_trial_share_group(start_cluster: Callable[..., TestCluster]) -> None:
+    source, standby = start_cluster(settings=SMALL), start_cluster(settings=SMALL)
+    fill(source, "jobs", 10, "--config", "flotilla.queue.retention=true")
+    standby.flotilla("mirror", "create", "east", source.bootstrap, "--standby", "--wait", *PATIENCE)
+    assert "a mirror's copy" in standby.run("topic", "trim", "jobs", "--to", 4).stderr
+    standby.flotilla("consume", "jobs", "--share", "trial")
+    eventually("the failover advises its deletion",
+               lambda: "queue retention keeps" in standby.run("mirror", "failover", "east", "-n").stderr, 120)

@@ -36,8 +36,11 @@ static void warn_of_groups(struct cli *cli, const struct describe_mirrors_mirror
         else if (m->is_standby && starts_over(&m->groups.at[i]))
             cli_warn(
                 cli,
-                "group %s has no offsets at the source, and starts over in the mirrored topics; to keep its progress, first run `flotilla mirror promote --group`",
-                cli_name(cli, arena_text(arena, m->groups.at[i].group_id)));
+                "group %s has no offsets at the source, and starts over in the mirrored topics; to keep its progress, first run `flotilla mirror promote --group`%s",
+                cli_name(cli, arena_text(arena, m->groups.at[i].group_id)),
+                m->groups.at[i].is_share
+                    ? ". If it was only a trial, delete it, or queue retention keeps every record for it"
+                    : "");
         else if (m->groups.at[i].has_other_offsets && m->groups.at[i].has_local_members)
             cli_warn(
                 cli,

@@ -5,7 +5,8 @@
  * 3. Save the tail of each diverged topic (return_tails.c), and only then have the topic copied again.
  * 4. Wait until the copy has caught up. --no-promote ends here.
  * 5. Wait until the consumers have left the standby and their last offsets are copied, and promote.
- * 6. Restart the standby's mirror, and delete the reverse mirror.
+ * 6. Restart the standby's mirror, have it copy again what the standby has trimmed further since the
+ *    promotion, and delete the reverse mirror.
  *
  * The two mirrors are the only state, so the command may be killed at any point and run again. A
  * promotion that fails is cancelled. */
@@ -50,28 +51,30 @@ static void announce(struct cli *cli, const char *line)
     fflush(cli->opts->err);
 }
 
-/* ---- waiting for the reverse mirror ---- */
+/* ---- waiting for a mirror ---- */
 
 struct waiting {
     struct mirror_return *r;
     struct cli *cli;
+    const char *mirror;
     struct progress progress;
     uint64_t begun_ms;
     bool is_over;
     struct err line;
 };
 
-static int wait_for(struct mirror_return *r, struct cli *cli,
+static int wait_for(struct mirror_return *r, struct cli *cli, const char *mirror,
                     int (*look)(struct waiting *w, const struct describe_mirrors_mirror *m))
 {
-    struct waiting w = { .r = r, .cli = cli, .begun_ms = loop_now_ms(&cli->loop) };
+    struct waiting w = {
+        .r = r, .cli = cli, .mirror = mirror, .begun_ms = loop_now_ms(&cli->loop)
+    };
     struct ticker ticker = { 0 };
     for (;;) {
         struct describe_mirrors_mirror m;
         struct arena arena;
         arena_init(&arena, MIRROR_ARENA_BYTES);
-        int result =
-            mirror_describe(cli, r->reverse_name, MIRROR_PARTITIONS | MIRROR_GROUPS, &arena, &m);
+        int result = mirror_describe(cli, mirror, MIRROR_PARTITIONS | MIRROR_GROUPS, &arena, &m);
         if (result == CLI_DONE) w.is_over = m.phase >= MIRROR_PHASE_ENDING;
         if (result == CLI_DONE && !w.is_over) result = look(&w, &m);
         arena_close(&arena);
@@ -100,19 +103,15 @@ static bool are_tails_known(const struct describe_mirrors_topic *t)
     return true;
 }
 
-static int replace_topic(struct waiting *w, const struct describe_mirrors_topic *t)
+static void copy_again(struct waiting *w, const struct describe_mirrors_topic *t)
 {
-    struct alter_mirror_request q =
-        mirror_request(w->cli, ALTER_MIRROR_ACTION_RESUME, w->r->reverse_name);
+    struct alter_mirror_request q = mirror_request(w->cli, ALTER_MIRROR_ACTION_RESUME, w->mirror);
     struct slice name = t->name;
     q.repair = ALTER_MIRROR_REPAIR_RECOPY;
     q.topics = (struct string_array){ .at = &name, .n = 1 };
-    int result = return_save_tails(w->r, w->cli, t);
-    if (result != CLI_DONE) return result;
     /* The request can collide with the creation of another topic. The next look repeats it. */
     mirror_alter_quietly(w->cli, &q, NULL, &w->line);
     err_wrap(&w->line, "copying topic %.*s again", (int)name.n, (const char *)name.at);
-    return CLI_DONE;
 }
 
 static int look_at_copy(struct waiting *w, const struct describe_mirrors_mirror *m)
@@ -125,7 +124,9 @@ static int look_at_copy(struct waiting *w, const struct describe_mirrors_mirror 
         has_diverged = true;
         err_set(&w->line, "topic %.*s waits for its leaders, or for an open transaction",
                 (int)t->name.n, (const char *)t->name.at);
-        if (are_tails_known(t)) result = replace_topic(w, t);
+        if (!are_tails_known(t)) continue;
+        result = return_save_tails(w->r, w->cli, t);
+        if (result == CLI_DONE) copy_again(w, t);
     }
     if (has_diverged) return result;
     enum progress_verdict verdict =
@@ -156,7 +157,7 @@ static int copy_back(struct mirror_return *r, struct cli *cli)
     if (result != CLI_DONE) return result;
     r->has_reverse_mirror = true;
     announce(cli, "The primary is copying the standby. The applications can go on meanwhile.");
-    return wait_for(r, cli, look_at_copy);
+    return wait_for(r, cli, r->reverse_name, look_at_copy);
 }
 
 /* ---- 5 ---- */
@@ -172,7 +173,7 @@ static int look_at_offsets(struct waiting *w, const struct describe_mirrors_mirr
 
 static int await_offsets(struct mirror_return *r, struct cli *cli)
 {
-    return wait_for(r, cli, look_at_offsets);
+    return wait_for(r, cli, r->reverse_name, look_at_offsets);
 }
 
 static bool is_still_mirroring(struct mirror_return *r, struct cli *cli)
@@ -231,6 +232,50 @@ static int restart_mirror(struct mirror_return *r, struct cli *cli)
     return result;
 }
 
+static int read_reverse_mirror(struct mirror_return *r, struct cli *cli)
+{
+    return mirror_describe(cli, r->reverse_name, MIRROR_PARTITIONS, &r->arena, &r->reverse);
+}
+
+/* Whether a blocked partition of the standby has records that the primary did not copy. */
+static bool has_tail(const struct mirror_return *r, const struct describe_mirrors_topic *t)
+{
+    for (uint32_t i = 0; i < t->partitions.n; i++) {
+        const struct mirror_partition_report *p = t->partitions.at[i].report;
+        if (p != NULL && p->reason == MIRROR_REASON_DIVERGED &&
+            p->log_end_offset > return_switch_offset(&r->reverse, t->name, p->partition))
+            return true;
+    }
+    return false;
+}
+
+/* A tail shows a producer that was left behind. await_standby reports that, like any other obstacle. */
+static int look_at_standby(struct waiting *w, const struct describe_mirrors_mirror *m)
+{
+    enum progress_verdict verdict =
+        progress_of_copy(&w->progress, m, loop_now_ms(&w->cli->loop), &w->line);
+    w->is_over = verdict == PROGRESS_DONE || verdict == PROGRESS_STUCK;
+    for (uint32_t i = 0; i < m->topics.n; i++) {
+        const struct describe_mirrors_topic *t = &m->topics.at[i];
+        if (t->reason != MIRROR_REASON_DIVERGED || has_tail(w->r, t)) continue;
+        w->is_over = false;
+        if (are_tails_known(t)) copy_again(w, t);
+    }
+    return CLI_DONE;
+}
+
+static int replace_trimmed_topics(struct mirror_return *r, struct cli *cli)
+{
+    return wait_for(r, cli, r->name, look_at_standby);
+}
+
+static int retire_reverse_mirror(struct mirror_return *r)
+{
+    int result = return_session(r, ON_PRIMARY, read_reverse_mirror);
+    if (result == CLI_DONE) result = return_session(r, ON_STANDBY, replace_trimmed_topics);
+    return result == CLI_DONE ? return_session(r, ON_PRIMARY, delete_reverse_mirror) : result;
+}
+
 static int await_standby(struct mirror_return *r, struct cli *cli)
 {
     return mirror_wait(cli, r->name, MIRROR_COMPLETE, &(struct progress){ 0 });
@@ -267,7 +312,7 @@ static int carry_out(struct mirror_return *r)
     if (result == CLI_DONE && r->stage < RETURN_SWITCHED) result = switch_back(r);
     if (result == CLI_DONE && r->stage == RETURN_SWITCHED)
         result = return_session(r, ON_STANDBY, restart_mirror);
-    if (result == CLI_DONE) result = return_session(r, ON_PRIMARY, delete_reverse_mirror);
+    if (result == CLI_DONE && r->has_reverse_mirror) result = retire_reverse_mirror(r);
     return result == CLI_DONE ? return_session(r, ON_STANDBY, await_standby) : result;
 }
 

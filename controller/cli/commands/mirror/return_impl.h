@@ -26,6 +26,7 @@ struct mirror_return {
     const char *reverse_name; /* of the primary's temporary mirror */
     const char *tails_directory;
     struct describe_mirrors_mirror forward; /* the standby's mirror, with its partitions */
+    struct describe_mirrors_mirror reverse; /* likewise, once the primary is writable */
     struct slice standby_id;
     struct string_array paused_topics; /* staging topics of the standby that this run has paused */
     struct kafka_source *source;       /* how the primary reaches the standby */
@@ -50,8 +51,9 @@ int return_session(struct mirror_return *r, enum return_side side, return_step s
 /* These two change nothing. Together they fill in `r`. */
 int return_inspect_standby(struct mirror_return *r, struct cli *cli);
 int return_inspect_primary(struct mirror_return *r, struct cli *cli);
-/* The first offset of the primary's partition that the standby had not copied at the switch. */
-int64_t return_switch_offset(const struct mirror_return *r, struct slice topic, int32_t partition);
+/* The first offset of the source's partition that the mirror had not copied at its switch. */
+int64_t return_switch_offset(const struct describe_mirrors_mirror *m, struct slice topic,
+                             int32_t partition);
 
 /* ---- return_clients.c; both add to the plan ---- */
 

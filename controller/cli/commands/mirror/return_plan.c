@@ -31,9 +31,10 @@ static const struct describe_mirrors_topic *topic_in(const struct describe_mirro
     return bsearch(&name, m->topics.at, m->topics.n, sizeof *m->topics.at, compare_name);
 }
 
-int64_t return_switch_offset(const struct mirror_return *r, struct slice topic, int32_t partition)
+int64_t return_switch_offset(const struct describe_mirrors_mirror *m, struct slice topic,
+                             int32_t partition)
 {
-    const struct describe_mirrors_topic *t = topic_in(&r->forward, topic);
+    const struct describe_mirrors_topic *t = topic_in(m, topic);
     if (t == NULL || (uint32_t)partition >= t->partitions.n) return 0;
     return t->partitions.at[partition].end_offset > 0 ? t->partitions.at[partition].end_offset : 0;
 }
@@ -137,7 +138,7 @@ static void plan_tails(struct planning *p, const char *name, uint32_t n)
     int64_t tail_offsets = 0;
     bool has_diverged = false;
     for (uint32_t i = 0; i < n; i++) {
-        int64_t from = return_switch_offset(r, ends[i].topic, ends[i].partition);
+        int64_t from = return_switch_offset(&r->forward, ends[i].topic, ends[i].partition);
         if (ends[i].offset < 0) {
             findings_add(
                 &r->plan, FINDING_BLOCKER, "topics", name,

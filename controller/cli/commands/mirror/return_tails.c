@@ -77,7 +77,7 @@ static int write_tails(const struct mirror_return *r, struct cli *cli,
     at.is_read_committed = true;
     for (uint32_t i = 0; result == CLI_DONE && i < t->partitions.n; i++) {
         const struct mirror_partition_report *p = t->partitions.at[i].report;
-        int64_t from = return_switch_offset(r, t->name, p->partition);
+        int64_t from = return_switch_offset(&r->forward, t->name, p->partition);
         struct consume_range range = {
             .partition = p->partition,
             .position = from > p->log_start_offset ? from : p->log_start_offset,

@@ -73,7 +73,9 @@ static int16_t try_delete(struct offsets *o, const struct trim *t, struct err *e
         return KAFKA_REQUEST_TIMED_OUT;
     int16_t code = r.topics.at[0].partitions.at[0].error_code;
     if (code == KAFKA_POLICY_VIOLATION)
-        err_set(err, "the topic is internal, or its cleanup.policy does not include delete");
+        err_set(
+            err,
+            "the topic is internal or a mirror's copy, or its cleanup.policy does not include delete");
     else if (code != 0)
         err_set(err, "%s", failure_of_kafka(code).text);
     return code;
