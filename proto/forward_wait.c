@@ -17,7 +17,8 @@ static const struct {
     [FORWARD_WAIT_TARGET_UNAVAILABLE] = { "target_unavailable",
                                           "the target partition has no reachable leader" },
     [FORWARD_WAIT_SOURCE_UNREADABLE] = { "source_unreadable",
-                                         "the leader cannot read them from its log" },
+                                         "the leader cannot read them from its log, or a job "
+                                         "of a queue can have no dead letter" },
     [FORWARD_WAIT_TARGET_MISNAMED] = { "target_misnamed",
                                        "the name of the dead-letter topic does not begin with "
                                        "errors.deadletterqueue.topic.name.prefix" },

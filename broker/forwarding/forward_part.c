@@ -56,7 +56,9 @@ static bool add_item(struct builder *b, uint32_t i, const struct record *origina
                                  .original = original };
     writer_init(&copy.headers, NULL);
     if (part->n == 0) part->first = i;
-    bool is_added = part->compose(&copy) ? append_copy(b, &copy) : part->n == 0;
+    bool needs_copy = part->is_move && copy.item.offset >= part->kept_offset;
+    bool has_copy = (original != NULL || !needs_copy) && part->compose(&copy);
+    bool is_added = has_copy ? append_copy(b, &copy) : part->n == 0 && !needs_copy;
     writer_close(&copy.headers);
     return is_added;
 }
@@ -70,7 +72,7 @@ static enum status add_items(struct builder *b)
         if (s != STATUS_OK && s != STATUS_NOT_FOUND) return part->end > part->from ? STATUS_OK : s;
         if (!add_item(b, part->end, s == STATUS_OK ? &original : NULL)) break;
     }
-    return STATUS_OK;
+    return part->end > part->from ? STATUS_OK : STATUS_DENIED;
 }
 
 /* The batch stays uncompressed if that fails. */

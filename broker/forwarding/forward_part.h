@@ -11,6 +11,9 @@ struct forward_part {
     char topic[LIMIT_TOPIC_NAME + 1]; /* of the originals */
     int32_t partition;
     char queue_group[TOPIC_QUEUE_GROUP_BYTES_MAX + 1]; /* of that topic */
+    /* The source deletes each original after its item, so those from kept_offset on need a copy. */
+    bool is_move;
+    uint64_t kept_offset;
     struct topic_config target_config;
     int64_t time_ms;
     uint32_t from; /* the first item to consider */
@@ -23,7 +26,8 @@ struct forward_part {
     struct buf *batch; /* NULL if n is 0; it has no account, and the caller owns it */
 };
 
-/* Fails, without a result, if the original of the first item cannot be read. */
+/* Fails, without a result, if the original of the first item cannot be read, or with DENIED if that
+ * item needs a copy and can have none. */
 enum status forward_part_build(struct forward_part *part);
 
 #endif

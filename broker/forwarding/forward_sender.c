@@ -7,6 +7,7 @@
  * If the next original is only in the bucket, it is downloaded, and step 1 is repeated.
  *
  * After any failure it pauses and starts again at step 1. The target discards what it already has. */
+#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -14,11 +15,13 @@
 #include "broker/forwarding/forward_originals.h"
 #include "broker/forwarding/forward_part.h"
 #include "broker/forwarding/forwarder_impl.h"
+#include "broker/partition/partition_queue.h"
 #include "common/base/assert.h"
 
 enum {
-    CALL_TIMEOUT_MS = 10000, /* the name may belong to another topic by then */
-    STALLED_MS = 2000,       /* a failover is shorter, and is not reported */
+    CALL_TIMEOUT_MS = 10000,  /* the name may belong to another topic by then */
+    UNCOPIED_RETRY_MS = 5000, /* each attempt may decompress a large batch */
+    STALLED_MS = 2000,        /* a failover is shorter, and is not reported */
 };
 
 enum sender_state { SENDER_PAUSED, SENDER_BUILDING, SENDER_CALLING };
@@ -69,7 +72,9 @@ static void pause_after(struct forward_sender *s, enum forward_wait failure)
 {
     s->failure = failure;
     s->state = SENDER_PAUSED;
-    env_timer_start(env_of(s), &s->timer, FORWARD_RETRY_MS, on_pause_over);
+    env_timer_start(env_of(s), &s->timer,
+                    s->build_result == STATUS_DENIED ? UNCOPIED_RETRY_MS : FORWARD_RETRY_MS,
+                    on_pause_over);
 }
 
 static void advance(struct forward_sender *s, uint32_t next)
@@ -186,6 +191,16 @@ static void download(struct forward_sender *s)
         on_downloaded(&s->download, result);
 }
 
+static void keep_original(struct forward_sender *s)
+{
+    if (s->failure != FORWARD_WAIT_SOURCE_UNREADABLE)
+        TRACE_WARN(env_of(s)->trace,
+                   "queue keeps a record that can have no dead letter; save it, then trim past it "
+                   "topic=%s partition=%d offset=%" PRIu64,
+                   s->part.topic, s->part.partition, s->open->intent.items[s->next].offset);
+    pause_after(s, FORWARD_WAIT_SOURCE_UNREADABLE);
+}
+
 static void on_built(struct rlog_scatter *op)
 {
     struct forward_sender *s = CONTAINER_OF(op, struct forward_sender, originals.scatter);
@@ -195,6 +210,8 @@ static void on_built(struct rlog_scatter *op)
         sender_free(s);
     } else if (s->build_result == STATUS_NOT_READY) {
         download(s);
+    } else if (s->build_result == STATUS_DENIED) {
+        keep_original(s);
     } else if (s->build_result != STATUS_OK) {
         pause_after(s, FORWARD_WAIT_SOURCE_UNREADABLE);
     } else if (s->part.batch == NULL) {
@@ -214,6 +231,8 @@ static void build(struct forward_sender *s)
         .open = s->open,
         .compose = s->forwarder->sources[s->open->intent.source]->compose,
         .partition = spec->id.partition,
+        .is_move = spec->config.has_queue_retention,
+        .kept_offset = partition_next_log_start(s->partition),
         .target_config = t->config,
         /* The clock of an earlier leader may have found the records due. */
         .time_ms = now_ms > s->open->opened_ms ? now_ms : s->open->opened_ms,

@@ -20,7 +20,7 @@ struct creation {
     struct principal principal;
     struct authorizer_origin origin;
     struct uuid request_id;
-    bool is_for_dead_letters, is_tiered;
+    bool is_for_dead_letters, is_tiered, has_queue_retention;
     struct buf *body;                         /* the CreateTopics request */
     void (*cb)(void *arg, const char *error); /* may be NULL */
     void *arg;
@@ -116,6 +116,7 @@ static void create(struct auto_create *a, struct slice name, const struct reques
     if (is_running(a, name) || auto_create_is_busy(a)) return;
     struct creation *c = creation_new(a, name, asked_by);
     c->is_tiered = source != NULL && source->is_tiered;
+    c->has_queue_retention = source != NULL && source->has_queue_retention;
     c->body = encode_create(c);
     ask_start(a->client, &c->ask);
 }
@@ -162,16 +163,21 @@ void auto_create_dead_letter_topic(struct auto_create *a, struct slice name,
 }
 
 static void configure_dead_letters(const struct creation *c, struct create_topics_topic *topic,
-                                   struct create_topics_config configs[2])
+                                   struct create_topics_config configs[3])
 {
     struct slice on = slice_of_text("true");
     configs[0] =
         (struct create_topics_config){ .name = slice_of_text("errors.deadletterqueue.group.enable"),
                                        .value = on };
-    configs[1] = (struct create_topics_config){ .name = slice_of_text("remote.storage.enable"),
-                                                .value = on };
-    topic->configs =
-        (struct create_topics_config_array){ .at = configs, .n = c->is_tiered ? 2 : 1 };
+    uint32_t n = 1;
+    if (c->is_tiered)
+        configs[n++] =
+            (struct create_topics_config){ .name = slice_of_text("remote.storage.enable"),
+                                           .value = on };
+    if (c->has_queue_retention)
+        configs[n++] = (struct create_topics_config){ .name = slice_of_text(TOPIC_QUEUE_RETENTION),
+                                                      .value = on };
+    topic->configs = (struct create_topics_config_array){ .at = configs, .n = n };
 }
 
 /* As Kafka has __consumer_offsets: small files, so that what was replaced goes soon. */
@@ -189,7 +195,7 @@ static void configure_internal(struct create_topics_topic *topic,
 
 static struct buf *encode_create(const struct creation *c)
 {
-    struct create_topics_config configs[2];
+    struct create_topics_config configs[3];
     struct create_topics_topic topic;
     const struct config_broker *config = c->all->config;
     create_topics_topic_init(&topic);

@@ -198,10 +198,9 @@ void partition_retain(struct partition *p, int64_t wall_ms)
     if (remote != NULL) remote->on_retention_check(state);
     if (!p->is_serving || p->is_retaining || partition_is_restoring(p)) return;
     uint64_t start = wanted_log_start(p, wall_ms);
-    if (p->spec.config.has_queue_retention)
+    if (p->spec.config.has_queue_retention || partition_extension(p, EXTENSION_SHARE) != NULL)
         queue_on_retention_check(p, start);
-    else
-        partition_retain_from(p, start);
+    if (!p->spec.config.has_queue_retention) partition_retain_from(p, start);
 }
 
 void partition_retain_from(struct partition *p, uint64_t start)

@@ -294,3 +294,26 @@ enum status share_acquire(struct share_delivery *d, uint64_t holder_id, struct s
     struct share_hold lock = share_lock_now(d, holder_id);
     return share_acquire_with(d, &lock, budget, out);
 }
+
+void share_delivery_skip_markers(struct share_delivery *d)
+{
+    struct partition_facts facts;
+    partition_facts(d->owner->partition, &facts);
+    struct acquisition a = { .delivery = d,
+                             .config = share_config(d),
+                             .budget = &(struct share_budget){ .may_read_disk = true } };
+    int64_t offset = d->window.end_offset, end_offset = readable_end_offset(d, &facts, a.config);
+    while (offset < end_offset && offset >= d->seen_record_end && read_at(&a, offset, false)) {
+        const struct share_span *span = share_chunk_span_from(a.chunk, offset);
+        if (span == NULL)
+            offset = a.chunk->end_offset;
+        else if (span->first_offset > offset)
+            offset = span->first_offset;
+        else
+            d->seen_record_end = offset + 1;
+    }
+    if (offset > d->window.end_offset) share_delivery_skip_to(d, offset);
+    d->is_seeking_record = a.status == STATUS_NOT_READY;
+    /* One retention check can reach thousands of idle groups. */
+    if (a.chunk != NULL && list_is_empty(&d->load_watches)) share_reader_drop_chunks(&d->reader);
+}

@@ -120,13 +120,11 @@ static void finish_without_dead_letters(struct share_delivery *d)
     int64_t limit = share_delivery_limit(d, share_config(d));
     for (size_t i = 0; i < d->window.n; i++) {
         struct share_record *r = &d->window.records[i];
-        if (r->phase != SHARE_ARCHIVING || (keeps_exhausted && !r->is_rejected)) continue;
-        if (r->failed_deliveries >= limit || r->is_rejected) {
-            share_delivery_finish(d, r);
-            share_count(d, SHARE_COUNT_DISCARDED, 1);
-        } else {
-            share_delivery_requeue(d, r);
-        }
+        if (r->phase != SHARE_ARCHIVING) continue;
+        enum share_outcome why = r->is_rejected ? SHARE_OUTCOME_REJECTED : SHARE_OUTCOME_EXHAUSTED;
+        bool has_failed = r->failed_deliveries >= limit || r->is_rejected;
+        if (has_failed && share_delivery_try_discard(d, r, why)) continue;
+        if (!has_failed || share_config(d)->delivery_count_limit < 0) share_delivery_requeue(d, r);
     }
 }
 

@@ -62,6 +62,7 @@ static void offer_records(struct share_delivery *d)
 static void on_loaded(struct share_reader *r)
 {
     struct share_delivery *d = CONTAINER_OF(r, struct share_delivery, reader);
+    if (d->is_seeking_record) share_delivery_skip_markers(d);
     wake_all(&d->load_watches);
     offer_records(d);
 }
@@ -126,32 +127,48 @@ static bool has_failure_policy(const struct share_delivery *d, const struct grou
                                                 : config->is_delivery_limit_set;
 }
 
-/* Queue retention would delete a discarded record within minutes, so no default may discard one. */
-bool share_delivery_keeps_exhausted(const struct share_delivery *d)
+static bool is_queue(const struct share_delivery *d)
 {
     const struct partition *p = d->owner->partition;
-    return partition_spec(p)->config.has_queue_retention &&
-           !has_failure_policy(d, share_config(d)) && !share_is_queue_group(p, d->state->group_id);
+    return partition_spec(p)->config.has_queue_retention ||
+           share_is_queue_group(p, d->state->group_id);
+}
+
+bool share_delivery_keeps_exhausted(const struct share_delivery *d)
+{
+    return is_queue(d) && !share_has_dead_letter_topic(d);
+}
+
+/* A queue has the only copy of its job. A worker can give that up, but no setting can. */
+static bool may_discard(const struct share_delivery *d, int64_t offset, enum share_outcome why)
+{
+    /* A leader with outdated metadata may not know yet that the group has a dead-letter topic. */
+    if (cluster_version(d->owner->service->opts.cluster) < d->owner->state.metadata_version ||
+        share_has_dead_letter_topic(d))
+        return false;
+    if (!is_queue(d) || offset < (int64_t)partition_next_log_start(d->owner->partition))
+        return true;
+    return why == SHARE_OUTCOME_REJECTED && share_config(d)->dead_letter_topic[0] == '\0';
+}
+
+bool share_delivery_try_discard(struct share_delivery *d, struct share_record *r,
+                                enum share_outcome why)
+{
+    ASSERT(share_outcome_is_archiving(why));
+    if (!may_discard(d, r->offset, why)) return false;
+    share_delivery_finish(d, r);
+    share_count(d, SHARE_COUNT_DISCARDED, 1);
+    return true;
 }
 
 void share_delivery_archive(struct share_delivery *d, struct share_record *r,
                             enum share_outcome why, int16_t delivery_count)
 {
-    ASSERT(share_outcome_is_archiving(why));
-    /* A leader with outdated metadata may not know yet that the group has a dead-letter topic. */
-    bool is_outdated =
-        cluster_version(d->owner->service->opts.cluster) < d->owner->state.metadata_version;
-    bool is_kept = why == SHARE_OUTCOME_EXHAUSTED && share_delivery_keeps_exhausted(d);
-    if (is_outdated || is_kept || share_has_dead_letter_topic(d)) {
-        write_record(d, r,
-                     (struct share_range){ .outcome = why, .delivery_count = delivery_count });
-        return;
-    }
-    share_delivery_finish(d, r);
-    share_count(d, SHARE_COUNT_DISCARDED, 1);
+    if (share_delivery_try_discard(d, r, why)) return;
+    write_record(d, r, (struct share_range){ .outcome = why, .delivery_count = delivery_count });
 }
 
-/* As in SQS, a queue discards no record unless the operator has asked for that. */
+/* As in SQS, a queue retries without end unless the operator has asked for a limit. */
 int64_t share_delivery_limit(const struct share_delivery *d, const struct group_config *config)
 {
     bool keeps_all = !has_failure_policy(d, config) &&

@@ -85,6 +85,9 @@ struct share_delivery {
     struct share_polls polls;
     int64_t next_retry_offset; /* where the next request looks for retries, if they take turns */
     bool is_queue_open;
+    int64_t checked_end_offset; /* of the window, at the last retention check */
+    int64_t seen_record_end;    /* share_delivery_skip_markers has found a record just below it */
+    bool is_seeking_record;     /* that function waits for the reader */
     uint64_t *counters[SHARE_COUNTERS]; /* NULL until first used */
     UT_hash_handle hh;
 };
@@ -138,6 +141,9 @@ void share_delivery_make_available(struct share_delivery *d, struct share_record
 int64_t share_delivery_limit(const struct share_delivery *d, const struct group_config *config);
 /* Whether records at the delivery limit stay archiving until the operator chooses what becomes of them. */
 bool share_delivery_keeps_exhausted(const struct share_delivery *d);
+/* The only way to finish a failed record without a dead letter. False: the record must stay. */
+bool share_delivery_try_discard(struct share_delivery *d, struct share_record *r,
+                                enum share_outcome why);
 /* These write a transition, which takes effect when it is applied. */
 void share_delivery_finish(struct share_delivery *d, struct share_record *r);
 /* Makes the record available with its present delivery count. */
@@ -185,6 +191,8 @@ void share_polls_close(struct share_delivery *d);
 /* share_acquire.c */
 enum status share_acquire_with(struct share_delivery *d, const struct share_hold *hold,
                                struct share_budget *budget, struct share_acquired *out);
+/* Passes the transaction markers and aborted records at the window's end, as a fetch would. */
+void share_delivery_skip_markers(struct share_delivery *d);
 /* An upper bound of the records that can be leased now. */
 int64_t share_delivery_work(const struct share_delivery *d);
 /* False if share_acquire would certainly find nothing */

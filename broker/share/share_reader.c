@@ -24,7 +24,7 @@ struct share_load {
 
 /* ---- the cache ---- */
 
-static void drop_chunks(struct share_reader *r)
+void share_reader_drop_chunks(struct share_reader *r)
 {
     for (size_t i = 0; i < SHARE_READER_CHUNKS; i++) {
         share_chunk_free(r->chunks[i]);
@@ -35,7 +35,7 @@ static void drop_chunks(struct share_reader *r)
 void share_reader_close(struct share_reader *r)
 {
     env_timer_stop(r->jobs->env, &r->idle_timer);
-    drop_chunks(r);
+    share_reader_drop_chunks(r);
     if (r->load != NULL) r->load->reader = NULL;
 }
 
@@ -45,7 +45,7 @@ static void on_idle_timer(struct env_timer *t)
     if (r->was_used)
         env_timer_start(r->jobs->env, t, IDLE_MS, on_idle_timer);
     else
-        drop_chunks(r);
+        share_reader_drop_chunks(r);
     r->was_used = false;
 }
 

@@ -29,6 +29,7 @@ struct share_reader {
 
 /* A load that is running ends by itself, without on_loaded. */
 void share_reader_close(struct share_reader *r);
+void share_reader_drop_chunks(struct share_reader *r);
 
 struct share_read {
     int64_t offset;

@@ -241,11 +241,23 @@ static void watch_progress(struct share_partition *sp)
     r->checked_offset = offset;
 }
 
+/* A marker behind the last job would otherwise count as an unfinished record until a worker fetches. */
+static void advance_idle_groups(struct share_partition *sp)
+{
+    if (partition_check_writable(sp->partition) != STATUS_OK) return;
+    for (struct share_delivery *d = sp->deliveries; d != NULL; d = d->hh.next) {
+        if (d->window.end_offset == d->checked_end_offset) share_delivery_skip_markers(d);
+        d->checked_end_offset = d->window.end_offset;
+    }
+}
+
 static void on_retention_check(void *state, uint64_t deletable_offset)
 {
     struct share_partition *sp = state;
     struct partition *p = sp->partition;
     if (!share_partition_leads(sp)) return;
+    advance_idle_groups(sp);
+    if (!partition_spec(p)->config.has_queue_retention) return;
     watch_progress(sp);
     if (partition_spec(p)->id.partition == 0)
         delete_if_final(sp, deletable_offset);

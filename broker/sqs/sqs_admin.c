@@ -109,13 +109,15 @@ static void await_metadata(struct sqs_request *r,
 /* ---- SetQueueAttributes ---- */
 
 /* Without queue retention, retention.bytes deletes the oldest messages instead of rejecting new ones. */
-static bool check_backlog_limit(struct sqs_request *r, const struct sqs_attributes *wanted)
+static bool plan_backlog_limit(struct sqs_request *r, const struct sqs_attributes *wanted,
+                               struct sqs_settings *out)
 {
     const struct topic_config *c =
         &cluster_topic_by_id(exchange_cluster(r->exchange), r->queue.topic_id)->config;
     bool ends_queue_retention =
         c->has_queue_retention && wanted->has_number[SQS_RETENTION_MS] &&
         wanted->numbers[SQS_RETENTION_MS] != r->queue.attributes.numbers[SQS_RETENTION_MS];
+    if (ends_queue_retention) sqs_settings_add(out, "retention.bytes", "-1");
     return !ends_queue_retention || c->retention_bytes < 0 ||
            sqs_fail(
                &r->error, SQS_INVALID_ATTRIBUTE_VALUE,
@@ -126,7 +128,7 @@ static bool plan_topic_settings(struct sqs_request *r, void *arg)
 {
     const struct sqs_attributes *wanted = arg;
     struct sqs_settings settings = { .n = 0 };
-    if (!check_not_mirrored(r) || !check_backlog_limit(r, wanted)) return false;
+    if (!check_not_mirrored(r) || !plan_backlog_limit(r, wanted, &settings)) return false;
     if (wanted->has_redrive &&
         (!sqs_request_authorize(r, ACL_OP_ALTER_CONFIGS, ACL_RESOURCE_GROUP, r->queue.group) ||
          !sqs_admin_check_redrive(r, &wanted->redrive) || !sqs_admin_check_group_unshared(r)))

@@ -183,8 +183,11 @@ static void check_forwarding(struct examined *x)
         problems_add(x->ps, PROBLEM_FORWARDING_STALLED, name_of(x),
                      "%s: records wait to be forwarded, because %s", name_of(x),
                      forward_wait_text(p->forward_wait)))
-        remedy_act(x->ps, REMEDY_REPAIR, REMEDY_NO_NODE,
-                   "repair the target, which the log of broker %d names", p->leader_broker_id);
+        remedy_act(x->ps, REMEDY_REPAIR, REMEDY_NO_NODE, "%s, which the log of broker %d names",
+                   p->forward_wait == FORWARD_WAIT_SOURCE_UNREADABLE
+                       ? "examine the record or the disk"
+                       : "repair the target",
+                   p->leader_broker_id);
 }
 
 static void check_transactions(struct examined *x)

@@ -36,9 +36,10 @@ static void remedy_give_up(struct problems *ps, const struct queue *q)
                            .is_lossy = true });
     else
         remedy_run(ps, &(struct remedy_command){
-                           "if the records are not needed, let retention delete them",
+                           "if the records are not needed, let them expire after a week",
                            "topic config", .operands = { q->topic },
-                           .options = { "--set", "flotilla.queue.retention=false" },
+                           .options = { "--set", "flotilla.queue.retention=false", "--set",
+                                        "retention.ms=7d", "--set", "retention.bytes=-1" },
                            .is_lossy = true });
 }
 
@@ -94,7 +95,8 @@ static void add_exhausted(struct problems *ps, const struct queue *q)
                       q->topic, q->finding->records, q->finding->records == 1 ? "" : "s", q->group))
         return;
     remedy_act(ps, REMEDY_REPAIR, REMEDY_NO_NODE,
-               "give the group a dead-letter topic with flotilla group config --dead-letters");
+               "give the group a dead-letter topic with flotilla group config --dead-letters, "
+               "and set flotilla.queue.retention=true on that topic");
     if (q->finding->is_group_removable)
         remedy_run(ps, &(struct remedy_command){
                            "retry without a limit", "group config", .operands = { q->group },

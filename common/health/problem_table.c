@@ -302,9 +302,9 @@ static const struct problem_row rows[PROBLEM_CODES] = {
     },
     [PROBLEM_QUEUE_RECORDS_EXHAUSTED] = {
         "queue_records_exhausted", PROBLEM_SEVERITY_WARNING, "topic",
-        .meaning = "A topic with queue retention keeps records that have reached the default "
+        .meaning = "A queue keeps records that have reached the "
                    "delivery limit of a share group without a dead-letter topic.",
-        .remedy = "Give the group a dead-letter topic, or set `share.delivery.count.limit`.",
+        .remedy = "Give the group a dead-letter topic, or raise `share.delivery.count.limit`.",
         .page = "reference/queue-retention.md",
     },
     [PROBLEM_DEAD_LETTERS_UNTIERED] = {

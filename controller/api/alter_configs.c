@@ -305,6 +305,19 @@ static void delete_others(const struct alteration *t, struct configured *to,
     }
 }
 
+/* Both limits change their meaning, and the defaults in the brokers' files are not known here. */
+static struct admin_outcome check_end_of_queue_retention(const struct alteration *t)
+{
+    if (is_named(t->asked, slice_of_text(TOPIC_QUEUE_RETENTION)) &&
+        is_named(t->asked, slice_of_text("retention.ms")) &&
+        is_named(t->asked, slice_of_text("retention.bytes")))
+        return admin_fine();
+    return admin_fail(t->all->call, KAFKA_INVALID_CONFIG,
+                      "Without " TOPIC_QUEUE_RETENTION ", retention.ms and retention.bytes delete "
+                      "unfinished records. To turn it off, name all three settings in one change; "
+                      "-1 is no limit.");
+}
+
 static struct admin_outcome check(struct alteration *t, struct configured *to,
                                   struct config_entry_array *out)
 {
@@ -331,6 +344,9 @@ static struct admin_outcome check(struct alteration *t, struct configured *to,
         if (!slice_is_null(out->at[out->n].name)) out->n++;
     }
     delete_others(t, to, out);
+    if (before.has_queue_retention && !topic_settings_config(&to->settings).has_queue_retention)
+        o = check_end_of_queue_retention(t);
+    if (o.code != 0) return o;
     o = topic_tiering_check(&to->settings, &before, to->is_topic ? t->asked->name : SLICE_NULL);
     return o.code == 0 && was_consistent ? topic_settings_check(&to->settings) : o;
 }

@@ -82,7 +82,8 @@ struct http_workload *http_workload_new(struct flotilla *f)
                                 (const char *[]){ "share.record.lock.duration.ms", "2000", NULL });
     /* The reader of this log expects every offset. The other queues delete what is finished. */
     share_admin_configure_topic(w->admin, http_queue_name(HTTP_JOBS),
-                                (const char *[]){ TOPIC_QUEUE_RETENTION, "false", NULL });
+                                (const char *[]){ TOPIC_QUEUE_RETENTION, "false", "retention.ms",
+                                                  "-1", "retention.bytes", "-1", NULL });
     flotilla_run(f, STORE_METADATA_MS);
     w->consumer = http_share_consumer_new(w, client_on(f, "http-consumer"), JOBS_GROUP);
     http_clients_init(w);

@@ -168,6 +168,8 @@ void share_history_judge(struct share_queue *q, int64_t end_offset)
         if (!fate->may_be_accepted && fate->dead_letters == 0 && !is_skipped) {
             if (fate->is_rejected && !fate->may_be_reset)
                 BROKEN(q, offset, "Q6: a rejected record has no dead letter");
+            if (q->keeps_jobs)
+                BROKEN(q, offset, "Q11: a job is gone without an acceptance or a dead letter");
             if (!is_expired && !is_replaced)
                 BROKEN(q, offset, "Q3: a record is finished without a reason");
             q->workload->tally.expired += is_expired;

@@ -123,6 +123,16 @@ struct share_workload *share_workload_new(struct flotilla *f, uint64_t length_ms
     return w;
 }
 
+void share_workload_withhold_dead_letters(struct share_workload *w)
+{
+    struct share_queue *q = &w->queues[1]; /* its group reads no other topic */
+    ASSERT(q->keeps_jobs);
+    q->gets_dead_letters_late = true;
+    share_admin_configure_group(w->client, q->group,
+                                (const char *const[]){ "errors.deadletterqueue.topic.name", "",
+                                                       NULL });
+}
+
 void share_workload_free(struct share_workload *w)
 {
     ASSERT(w->inspector == NULL);
@@ -207,6 +217,8 @@ void share_workload_judge(struct share_workload *w)
     kafka_writer_stop(w->writers[0]);
     kafka_writer_stop(w->writers[1]);
     for (int i = 0; i < SHARE_QUEUES; i++) share_reset_stop(&w->queues[i]);
+    for (int i = 0; i < SHARE_QUEUES; i++)
+        if (w->queues[i].gets_dead_letters_late) configure_group(w, &w->queues[i]);
     drain(w);
     if (!flotilla_run_until(w->f, finished_jobs_are_gone, &w->queues[0], PATIENCE_MS))
         SHARE_FAIL(w, "Q11: finished records stay in a topic with queue retention");

@@ -33,5 +33,7 @@ struct share_tally share_workload_tally(const struct share_workload *w);
  * what became of each. It needs no controller. The clients and checkers have stopped when it
  * returns. */
 void share_workload_judge(struct share_workload *w);
+/* For a new workload with an odd seed. One group has no dead-letter topic until it is judged. */
+void share_workload_withhold_dead_letters(struct share_workload *w);
 
 #endif

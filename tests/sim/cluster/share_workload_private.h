@@ -59,8 +59,9 @@ struct share_queue {
     struct share_workload *workload;
     const char *group, *topic;
     bool is_ordered, is_compacted, has_durable_locks;
-    bool keeps_jobs;      /* flotilla.queue.retention */
-    bool exempts_closing; /* share.delivery.count.on.close is false */
+    bool keeps_jobs;             /* flotilla.queue.retention */
+    bool gets_dead_letters_late; /* its failed jobs must wait until the run ends */
+    bool exempts_closing;        /* share.delivery.count.on.close is false */
     struct uuid topic_id;
     struct share_fate *fates; /* by offset */
     size_t fates_n;

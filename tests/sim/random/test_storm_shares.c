@@ -58,3 +58,31 @@ TEST(share_groups_survive_crashes_without_controllers)
 {
     sim_for_seeds(1, 2, crash_without_controllers, NULL);
 }
+
+static void crash_without_dead_letters(void *arg, uint64_t seed)
+{
+    struct flotilla_opts opts = { .controllers = 1,
+                                  .brokers = 3,
+                                  .broker_sets = { "offsets.topic.num.partitions=1",
+                                                   "log.retention.check.interval.ms=500ms" } };
+    struct flotilla *f = flotilla_new((2 * seed) + 1, &opts);
+    flotilla_start_all(f);
+    flotilla_settle(f, SETTLE_MS);
+    struct share_workload *w = share_workload_new(f, 3000);
+    share_workload_withhold_dead_letters(w);
+    for (int n = 1; n <= 3; n++) {
+        flotilla_run(f, 5000);
+        flotilla_kill(f, BROKER(n), SIM_KILL);
+        flotilla_run(f, 1000);
+        flotilla_start(f, BROKER(n));
+    }
+    flotilla_settle(f, SETTLE_MS);
+    share_workload_judge(w);
+    share_workload_free(w);
+    flotilla_free(f);
+}
+
+TEST(failed_jobs_wait_through_crashes_while_their_group_has_no_dead_letter_topic)
+{
+    sim_for_seeds(1, 2, crash_without_dead_letters, NULL);
+}

@@ -185,7 +185,7 @@ TEST(exhausted_records_are_a_problem_whose_remedy_delivers_them_again)
     assert_string_equal(take(&a), "0x6");
 }
 
-TEST(an_exhausted_record_survives_a_failover_and_only_a_chosen_limit_discards_it)
+TEST(an_exhausted_record_survives_a_failover_and_a_higher_limit)
 {
     struct scene *s = *state;
     struct share_member a = member_of(s, "a");
@@ -196,7 +196,36 @@ TEST(an_exhausted_record_survives_a_failover_and_only_a_chosen_limit_discards_it
     assert_int_equal(settled_start(s, 0), 0);
     assert_string_equal(take(&a), "0x6");
     ack(&a, 0, "L");
-    assert_int_equal(settled_start(s, 0), 1);
+    assert_int_equal(settled_start(s, 0), 0);
+}
+
+TEST(an_exhausted_record_that_is_trimmed_holds_no_later_record_back)
+{
+    struct scene *s = *state;
+    struct share_member a = member_of(s, "a");
+    exhaust_one_record(s, &a);
+    delete_below(s, 1);
+    append(s, "b");
+    take(&a);
+    ack(&a, 1, "A");
+    assert_int_equal(settled_start(s, 0), 2);
+}
+
+TEST(a_record_of_a_malformed_batch_stays_because_its_dead_letter_would_be_empty)
+{
+    struct scene *s = *state;
+    struct share_member a = member_of(s, "a");
+    struct record_batch_options options = RECORD_BATCH_PLAIN;
+    options.attributes = CODEC_GZIP;
+    int64_t now_ms = env_wall_ms(s->k->env);
+    RUN("group config g --dead-letters dlq.t");
+    append_batch(s, 0,
+                 record_batch_around(NULL, slice_of_text("this is not gzip"), 1, now_ms, now_ms,
+                                     options));
+    take(&a);
+    ack(&a, 0, "R");
+    assert_int_equal(settled_start(s, 0), 0);
+    assert_true(operator_awaits(&op, PROBLEM_FORWARDING_STALLED));
 }
 
 TEST(an_exhausted_record_goes_to_a_dead_letter_topic_that_is_set_later)
@@ -338,7 +367,9 @@ TEST(a_group_that_works_through_old_records_is_not_abandoned)
 TEST(expired_jobs_are_a_problem_but_trimmed_ones_are_not)
 {
     struct scene *s = *state;
-    set(s, TOPIC_QUEUE_RETENTION, "false");
+    share_admin_configure_topic(s->k, "t",
+                                SETTINGS(TOPIC_QUEUE_RETENTION, "false", "retention.ms", "-1",
+                                         "retention.bytes", "-1"));
     append(s, "abcde");
     delete_below(s, 2);
     assert_int_equal(settled_start(s, 0), 2);

@@ -39,12 +39,13 @@ static bool has_reader(const struct group_facts *g, const char *topic)
 }
 
 /* False also if the setting cannot be read. The coordinator decides in any case. */
-static bool is_queue_of(struct cli *cli, struct brokers *b, struct slice topic, const char *group)
+static bool has_setting(struct cli *cli, struct brokers *b, struct slice topic, const char *name,
+                        const char *value)
 {
     static const struct exchange describe = EXCHANGE(API_DESCRIBE_CONFIGS, 4);
     struct describe_configs_resource resource;
     describe_configs_resource_init(&resource);
-    struct slice key = slice_of_text(TOPIC_QUEUE_GROUP);
+    struct slice key = slice_of_text(name);
     resource.type = CONFIG_RESOURCE_TOPIC;
     resource.name = topic;
     resource.keys = (struct string_array){ .at = &key, .n = 1 };
@@ -54,7 +55,7 @@ static bool is_queue_of(struct cli *cli, struct brokers *b, struct slice topic, 
     enum status s =
         brokers_ask(b, BROKERS_ANY, &describe, &q, cli->timeout_ms, &cli->arena, &r, &err);
     return s == STATUS_OK && r.results.n == 1 && r.results.at->configs.n == 1 &&
-           slice_equal_text(r.results.at->configs.at->value, group);
+           slice_equal_text(r.results.at->configs.at->value, value);
 }
 
 /* The coordinator would respond with NON_EMPTY_GROUP, which does not explain it. */
@@ -62,7 +63,7 @@ static int refuse_queues(struct cli *cli, struct brokers *b, const char *group,
                          const struct offset_fetch_topic_result *topics, uint32_t n)
 {
     for (uint32_t i = 0; i < n; i++) {
-        if (!is_queue_of(cli, b, topics[i].name, group)) continue;
+        if (!has_setting(cli, b, topics[i].name, TOPIC_QUEUE_GROUP, group)) continue;
         return cli_fail(
             cli, CLI_FAILED,
             "group %s records which messages of the queue %.*s are deleted. Delete that topic, or its setting " TOPIC_QUEUE_GROUP
@@ -70,6 +71,19 @@ static int refuse_queues(struct cli *cli, struct brokers *b, const char *group,
             cli_name(cli, group), (int)topics[i].name.n, (const char *)topics[i].name.at);
     }
     return CLI_DONE;
+}
+
+static void warn_of_queue_retention(struct cli *cli, struct brokers *b,
+                                    const struct offset_fetch_topic_result *topics, uint32_t n)
+{
+    for (uint32_t i = 0; i < n; i++)
+        if (has_setting(cli, b, topics[i].name, TOPIC_QUEUE_RETENTION, "true"))
+            cli_warn(
+                cli,
+                "topic %.*s has queue retention. If it has other share groups, the records that "
+                "only this group still needs are deleted within minutes, and restoring the "
+                "offsets does not bring them back",
+                (int)topics[i].name.n, (const char *)topics[i].name.at);
 }
 
 static int16_t policy_code(const void *response)
@@ -121,6 +135,7 @@ int group_delete_run(struct cli *cli, const struct args *args)
     int failed = group_positions(cli, b, name, &offsets, &is_share);
     if (failed == CLI_DONE && is_share) failed = refuse_queues(cli, b, name, offsets.at, offsets.n);
     if (failed != CLI_DONE) return failed;
+    if (is_share) warn_of_queue_retention(cli, b, offsets.at, offsets.n);
     if (args_is_dry_run(cli->args))
         return preview(cli, b, name, NULL,
                        arena_printf(&cli->arena, "%s %s and its offsets", group_kind(is_share),
@@ -229,6 +244,7 @@ int group_delete_offsets_run(struct cli *cli, const struct args *args)
                         has_partition ? "this partition of " : "", topic);
     if (is_share) failed = refuse_queues(cli, b, group, &t, 1);
     if (failed != CLI_DONE) return failed;
+    if (is_share) warn_of_queue_retention(cli, b, &t, 1);
     const char *what =
         arena_printf(&cli->arena, "%u offset%s of %s %s in topic %s", n, n == 1 ? "" : "s",
                      group_kind(is_share), cli_name(cli, group), topic);
