@@ -29,8 +29,8 @@ const struct config_alias *config_alias_find(enum config_program program, const 
 
 bool config_is_kafka_name(const char *option_key)
 {
-    static const char *const own_sections[] = { "listeners.", "tls.", "oauth.", "remote.identity.",
-                                                "mirror." };
+    static const char *const own_sections[] = { "listeners.",       "tls.",    "oauth.",
+                                                "remote.identity.", "mirror.", "http_api." };
     for (size_t i = 0; i < sizeof own_sections / sizeof *own_sections; i++)
         if (strncmp(option_key, own_sections[i], strlen(own_sections[i])) == 0) return false;
     return strchr(option_key, '.') != NULL;

@@ -9,7 +9,7 @@ from txn_wire import RawProducer, find_coordinator
 from wire import ROOT, Connection
 
 INITIAL_DELAY_MS = 1000
-OWN_SECTIONS = ("listeners.", "tls.", "oauth.", "mirror.", "remote.identity.")
+OWN_SECTIONS = ("listeners.", "tls.", "oauth.", "mirror.", "remote.identity.", "http_api.")
 
 
 @pytest.fixture(scope="module")
