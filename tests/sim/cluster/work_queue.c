@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "common/base/assert.h"
+#include "common/config/topic.h"
 #include "tests/sim/cluster/consumed_log.h"
 #include "tests/sim/cluster/share_admin.h"
 #include "tests/sim/cluster/share_consumer.h"
@@ -16,7 +17,9 @@ enum { PATIENCE_MS = 60000, FETCH_MAX = 100 };
 /* Its number is the value of its records. */
 struct job {
     uint32_t results, results_due;
-    bool may_repeat;
+    int64_t sent_ms;
+    bool is_copied; /* a client has seen it on the standby, or a check has covered it */
+    bool may_repeat, may_be_lost;
 };
 
 struct work_queue {
@@ -75,7 +78,8 @@ void work_queue_step(struct work_queue *q)
     if (dice(q, 2) == 0) {
         snprintf(value, sizeof value, "%zu", q->jobs.n);
         staged_send(q->at->client, WORK_QUEUE_JOBS, (struct staged_record){ .value = value });
-        ARRAY_APPEND(&q->jobs, (struct job){ .results_due = 1 });
+        int64_t sent_ms = (int64_t)sim_now_ms(q->at->client->sim);
+        ARRAY_APPEND(&q->jobs, (struct job){ .results_due = 1, .sent_ms = sent_ms });
     }
     if (q->replayed_ms == 0 && dice(q, 5) == 0) run_worker(q, 1 + (int32_t)dice(q, 4));
 }
@@ -113,6 +117,16 @@ void work_queue_replay(struct work_queue *q)
 void work_queue_promise(struct work_queue *q, int64_t until_ms)
 {
     if (until_ms > q->replayed_ms) q->replayed_ms = 0;
+    for (size_t i = 0; i < q->jobs.n; i++)
+        if (q->jobs.at[i].sent_ms < until_ms) q->jobs.at[i].is_copied = true;
+}
+
+void work_queue_observe(struct work_queue *q, struct served_cluster *standby)
+{
+    struct consumed_log jobs =
+        consumed_log_read(standby->client, WORK_QUEUE_JOBS, 0, ISOLATION_COMMITTED);
+    for (size_t i = 0; i < jobs.records.n; i++) job_of(q, &jobs.records.at[i])->is_copied = true;
+    consumed_log_close(&jobs);
 }
 
 void work_queue_move(struct work_queue *q, struct served_cluster *to)
@@ -126,6 +140,7 @@ void work_queue_fail_over(struct work_queue *q, struct served_cluster *to)
 {
     for (size_t i = 0; i < q->jobs.n; i++) {
         q->jobs.at[i].may_repeat = true;
+        if (!q->jobs.at[i].is_copied) q->jobs.at[i].may_be_lost = true;
         if (q->replayed_ms != 0) q->jobs.at[i].results_due = 1;
     }
     work_queue_move(q, to);
@@ -135,15 +150,13 @@ void work_queue_judge(struct work_queue *q)
 {
     while (run_worker(q, FETCH_MAX) > 0) continue;
     count_results(q);
-    struct consumed_log jobs = read_log(q, WORK_QUEUE_JOBS);
-    for (size_t i = 0; i < jobs.records.n; i++) {
-        const struct job *job = job_of(q, &jobs.records.at[i]);
-        if (job->results < job->results_due ||
+    for (size_t i = 0; i < q->jobs.n; i++) {
+        const struct job *job = &q->jobs.at[i];
+        if ((job->results < job->results_due && !job->may_be_lost) ||
             (job->results > job->results_due && !job->may_repeat))
-            kafka_fail(q->at->client, "S6: job %s has %u results instead of %u",
-                       jobs.records.at[i].value, job->results, job->results_due);
+            kafka_fail(q->at->client, "S6: job %zu has %u results instead of %u", i, job->results,
+                       job->results_due);
     }
-    consumed_log_close(&jobs);
 }
 
 /* ---- lifetime ---- */
@@ -162,6 +175,12 @@ struct work_queue *work_queue_new(struct served_cluster *at)
                                 (const char *[]){ "share.auto.offset.reset", "earliest", NULL });
     work_queue_move(q, at);
     return q;
+}
+
+void work_queue_enable_queue_retention(struct work_queue *q)
+{
+    share_admin_configure_topic(q->at->client, WORK_QUEUE_JOBS,
+                                (const char *[]){ TOPIC_QUEUE_RETENTION, "true", NULL });
 }
 
 void work_queue_free(struct work_queue *q)

@@ -208,9 +208,11 @@ static void fail_over(void)
     flotilla_kill(PRIMARY->f, BROKER(1), SIM_POWER_LOSS);
     flotilla_kill(PRIMARY->f, CONTROLLER(1), SIM_POWER_LOSS);
     flotilla_run(STANDBY->f, dice(EVENT_MS));
+    work_queue_observe(queue, STANDBY);
     if (dice(2) == 0) drill();
     if (dice(4) == 0) require("mirror failover m " WORK_QUEUE_JOBS " --yes --timeout 60s");
     require("mirror failover m --yes --timeout 60s");
+    flotilla_run(STANDBY->f, dice(STEP_MS)); /* the first worker would end a drill at once */
     work_queue_fail_over(queue, STANDBY);
     order_pipeline_fail_over(pipeline, STANDBY);
     scratch_topics_forget(&scratch);
@@ -286,12 +288,16 @@ static void start_standby(uint64_t seed)
                                                       "log.retention.check.interval.ms=3s" } };
     struct flotilla_opts standby = primary;
     standby.brokers = seed % 3 == 0 ? 3 : 1;
+    bool has_queue_retention = seed % 2 == 1;
+    /* Retention then runs between the steps of a switch. */
+    if (has_queue_retention) standby.broker_sets[1] = "log.retention.check.interval.ms=100";
     mirror_story_begin(seed, &primary, &standby);
     at_primary = (struct sim_operator){ PRIMARY->f, PRIMARY->admin, .may_lose_records = true };
     at_standby = (struct sim_operator){ STANDBY->f, STANDBY->admin, .may_lose_records = true };
     scratch = (struct scratch_topics){ .changes = 0 };
     pipeline = order_pipeline_new(PRIMARY);
     queue = work_queue_new(PRIMARY);
+    if (has_queue_retention) work_queue_enable_queue_retention(queue);
     change_a_scratch_topic();
     require("mirror create m " SOURCE_PREFIX "broker1:9092 --standby");
 }
