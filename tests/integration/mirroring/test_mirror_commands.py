@@ -207,7 +207,10 @@ def test_failover_of_a_paused_mirror_prints_what_stayed_behind(source, target):
     fill(source, "p")
     create(source, target, "p")
     assert target.run("mirror", "status", "p", "--check").returncode == 0
-    target.flotilla("mirror", "pause", "p")
+    assert target.flotilla("mirror", "pause", "p", "p") == "mirror p: 1 topic paused\n"
+    assert target.flotilla("mirror", "resume", "p") == "mirror p: resumed\n"
+    assert target.flotilla("mirror", "pause", "p") == "mirror p: paused\n"
+    assert "would resume mirror p" in target.flotilla("mirror", "resume", "p", "--dry-run")
     wait_topic(target, "p", "p", state="paused", lag_offsets=None)
     source.flotilla("produce", "p", stdin="a\nb\nc\n")
     assert re.search(r"\np +0 +10 +3 +\d+ s\n", target.flotilla("mirror", "failover", "p"))

@@ -19,20 +19,32 @@ struct alter_mirror_request mirror_request_given(struct cli *cli, enum alter_mir
     return q;
 }
 
+static json_t *tree_of(const struct cli *cli, const struct string_array *changed)
+{
+    return json_pack("{s:o, s:o}", "mirror", show_text(slice_of_text(mirror_name_given(cli))),
+                     "topics", mirror_view_strings(changed));
+}
+
+/* The pause of a whole mirror is a state of the mirror, and changes none of its topics. */
+static bool is_whole_pause_or_resume(const struct alter_mirror_request *q)
+{
+    return q->topics.n == 0 && q->repair == ALTER_MIRROR_REPAIR_NONE &&
+           (q->action == ALTER_MIRROR_ACTION_PAUSE || q->action == ALTER_MIRROR_ACTION_RESUME);
+}
+
 int mirror_change_show(struct cli *cli, const struct string_array *changed, const char *effect)
 {
-    json_t *tree =
-        json_pack("{s:o, s:o}", "mirror", show_text(slice_of_text(mirror_name_given(cli))),
-                  "topics", mirror_view_strings(changed));
-    return cli_done(cli, tree, "mirror %s: %u topic%s %s\n", mirror_name_given(cli), changed->n,
-                    changed->n == 1 ? "" : "s", effect);
+    return cli_done(cli, tree_of(cli, changed), "mirror %s: %u topic%s %s\n",
+                    mirror_name_given(cli), changed->n, changed->n == 1 ? "" : "s", effect);
 }
 
 int mirror_change_run(struct cli *cli, const struct alter_mirror_request *q, const char *effect)
 {
     struct string_array changed;
     int result = mirror_alter(cli, q, &changed);
-    return result != CLI_DONE ? result : mirror_change_show(cli, &changed, effect);
+    if (result != CLI_DONE) return result;
+    if (!is_whole_pause_or_resume(q)) return mirror_change_show(cli, &changed, effect);
+    return cli_done(cli, tree_of(cli, &changed), "mirror %s: %s\n", mirror_name_given(cli), effect);
 }
 
 int mirror_change_preview(struct cli *cli, const struct alter_mirror_request *q, const char *verb,
@@ -48,6 +60,8 @@ int mirror_change_preview(struct cli *cli, const struct alter_mirror_request *q,
     json_t *tree = take_tree != NULL ? take_tree : json_object();
     json_object_set_new(tree, "mirror", show_text(q->name));
     json_object_set_new(tree, "topics", mirror_view_strings(&changed));
+    if (changed.n == 0 && is_whole_pause_or_resume(q))
+        return dry_run_done(cli, tree, "%s mirror %s", verb, mirror_name_given(cli));
     for (uint32_t i = 0; i < changed.n; i++)
         config_text_add(&names, "%s %.*s", i == 0 ? ":" : ",", (int)changed.at[i].n,
                         (const char *)changed.at[i].at);
