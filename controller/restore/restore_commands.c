@@ -2,6 +2,7 @@
 
 #include "common/base/assert.h"
 #include "controller/state/remote_purges.h"
+#include "controller/state/restore_plan.h"
 #include "proto/gen/access_tables.h"
 
 enum { ROWS_PER_COMMAND = 256 };
@@ -168,6 +169,24 @@ static bool is_still_to_create(const struct making *m, const struct source_topic
             here.state != TOPIC_ACTIVE);
 }
 
+/* A group whose offsets are lost holds no record, so a queue would delete its jobs as soon as the other
+ * groups have finished them. An empty cleanup policy keeps them until the operator has reset it. */
+static struct config_entry_array configs_of(const struct making *m, const struct source_topic *t)
+{
+    if (!t->follows_share_groups ||
+        restore_plan_of(m->target->store, m->arena).cluster.lost_offsets_backups.n == 0)
+        return t->configs;
+    const struct config_entry policy = { .name = slice_of_text("cleanup.policy"),
+                                         .value = slice_of_text("") };
+    struct config_entry_array configs = { 0 };
+    configs.at = arena_array(m->arena, t->configs.n + 1, sizeof *configs.at);
+    configs.at[configs.n++] = policy;
+    for (uint32_t i = 0; i < t->configs.n; i++)
+        if (!slice_equal(t->configs.at[i].name, policy.name))
+            configs.at[configs.n++] = t->configs.at[i];
+    return configs;
+}
+
 static enum restore_next next_topic(const struct making *m)
 {
     const struct restore_source *s = m->source;
@@ -185,7 +204,7 @@ static enum restore_next next_topic(const struct making *m)
     x->created_ms = t->row.created_ms;
     x->is_internal = t->row.is_internal;
     x->replication_wish = t->row.replication_wish;
-    x->configs = t->configs;
+    x->configs = configs_of(m, t);
     x->partitions = restore_place(m->target, m->arena, &t->row);
     x->is_restored = true;
     return RESTORE_COMMAND;

@@ -375,6 +375,8 @@ static void summarize(struct restore_source *s, struct source_topic *t)
     apply_configs(&config, &s->cluster_configs);
     apply_configs(&config, &t->configs);
     if (config.has_queue_retention) config.retention_ms = -1;
+    t->follows_share_groups =
+        config.has_queue_retention && config.is_tiered && config.queue_group[0] == '\0';
     bool has_default_retention = config.is_deleted && config.retention_ms == INT64_MIN;
     if (has_default_retention) config.retention_ms = s->opts.default_retention_ms;
     t->retention_ms = config.is_deleted ? config.retention_ms : -1;

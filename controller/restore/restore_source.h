@@ -22,6 +22,8 @@ struct source_topic {
     struct config_entry_array configs;
     int64_t retention_ms; /* negative if there is no limit */
     struct restore_cluster_topic summary;
+    /* Its retention follows share groups that only the backups of offsets name. */
+    bool follows_share_groups;
     bool has_new_gap; /* that no earlier restore has accepted */
 };
 

@@ -184,20 +184,27 @@ TEST(backup_of_a_standby_has_the_source_offset_of_a_share_group_in_a_drill)
     assert_int_equal(share_consumer_start_offset(&trial), 4);
 }
 
-TEST(queue_keeps_the_jobs_of_a_group_whose_offsets_are_restored_last)
+/* Sets `key` to the backup that has the offsets of the slow group. */
+static void lose_a_queue(const struct share_consumer *fast, const struct share_consumer *slow,
+                         char key[BUCKET_KEY_SIZE])
 {
-    const struct share_consumer fast = { HERE, "b", .topic = "out" };
-    const struct share_consumer slow = { HERE, "a", .topic = "out" };
-    char key[BUCKET_KEY_SIZE];
     int32_t partitions = (int32_t)local_topic("__consumer_offsets")->partitions_n;
-    backup_offsets_key(coordinator_partition(slice_of_text(slow.group), partitions), key);
-    share_consumer_reset(&slow, 2);
-    share_consumer_reset(&fast, 10);
+    backup_offsets_key(coordinator_partition(slice_of_text(slow->group), partitions), key);
+    share_consumer_reset(slow, 2);
+    share_consumer_reset(fast, 10);
     assert_int_equal(sysadmin_set(HERE->admin, SYSADMIN_TOPIC, "out", TOPIC_QUEUE_RETENTION,
                                   "true"),
                      0);
     flotilla_run(HERE->f, GRACE_MS);
     lose_all_disks();
+}
+
+TEST(queue_keeps_the_jobs_of_a_group_whose_offsets_are_restored_last)
+{
+    const struct share_consumer fast = { HERE, "b", .topic = "out" };
+    const struct share_consumer slow = { HERE, "a", .topic = "out" };
+    char key[BUCKET_KEY_SIZE];
+    lose_a_queue(&fast, &slow, key);
     restore_admin_start(HERE);
     intercept(reject_reads_of, key);
     EVENTUALLY(local_topic("out") != NULL && flotilla_partition_leader(HERE->f, "out", 0) > 0);
@@ -208,4 +215,24 @@ TEST(queue_keeps_the_jobs_of_a_group_whose_offsets_are_restored_last)
     restore_admin_await(HERE);
     assert_int_equal(share_consumer_start_offset(&slow), 2);
     assert_string_equal(readable(HERE, "out"), "[2,10)");
+    assert_true(local_topic("out")->config.is_deleted);
+}
+
+TEST(queue_keeps_the_jobs_of_a_group_whose_offsets_are_lost)
+{
+    const struct share_consumer fast = { HERE, "b", .topic = "out" };
+    const struct share_consumer slow = { HERE, "a", .topic = "out" };
+    char key[BUCKET_KEY_SIZE];
+    lose_a_queue(&fast, &slow, key);
+    intercept(reject_reads_of, key);
+    restore(HERE, REQUEST(START, .backup_ms = 0));
+    intercept(NULL, NULL);
+    flotilla_run(HERE->f, GRACE_MS);
+    assert_string_equal(readable(HERE, "out"), "[2,10)");
+    assert_true(local_topic(INPUT)->config.is_deleted);
+
+    share_consumer_reset(&slow, 5);
+    assert_int_equal(sysadmin_set(HERE->admin, SYSADMIN_TOPIC, "out", "cleanup.policy", "delete"),
+                     0);
+    EVENTUALLY(partition_next_log_start(leader_of("out")) == 5);
 }

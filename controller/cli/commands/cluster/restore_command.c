@@ -179,7 +179,8 @@ static char *result_text(const struct restore_cluster_response *r, const char *h
     if (r->lost_offsets_backups > 0)
         config_text_add(
             &text,
-            "Warning: backups of offsets are missing or corrupt (%d); set their groups' offsets before the consumers start\n",
+            "Warning: backups of offsets are missing or corrupt (%d); set their groups' offsets before the consumers start\n"
+            "Any tiered topic with queue retention, except an SQS queue, keeps all its records for those groups. Afterwards, run for each: flotilla topic config TOPIC --set cleanup.policy=delete\n",
             r->lost_offsets_backups);
     for (void *i = json_object_iter(problems); i != NULL; i = json_object_iter_next(problems, i))
         config_text_add(&text, "Warning: topic %s: %s\n", json_object_iter_key(i),
