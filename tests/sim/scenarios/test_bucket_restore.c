@@ -540,6 +540,8 @@ TEST(every_topic_setting_is_restored)
         const struct topic_option *o = topic_option(i);
         /* set_validation could not contradict it. */
         if (topic_option_has_confluent_name(o) && o->type == TOPIC_OPTION_BOOLEAN) continue;
+        /* A compacted topic cannot be a queue. test_restore_recovery_point.c restores one. */
+        if (strcmp(o->name, TOPIC_QUEUE_RETENTION) == 0) continue;
         if (sysadmin_set(here.admin, SYSADMIN_TOPIC, "all", o->name, unusual_value(o)) != 0)
             fail_msg("%s cannot be set to %s", o->name, unusual_value(o));
     }

@@ -184,46 +184,72 @@ TEST(backup_of_a_standby_has_the_source_offset_of_a_share_group_in_a_drill)
     assert_int_equal(share_consumer_start_offset(&trial), 4);
 }
 
-/* Sets `key` to the backup that has the offsets of the slow group. */
-static void lose_a_queue(const struct share_consumer *fast, const struct share_consumer *slow,
-                         char key[BUCKET_KEY_SIZE])
+static void make_queue(const char *topic, const char *slow_group, int64_t slow_offset,
+                       const char *fast_group, int64_t fast_offset)
 {
-    int32_t partitions = (int32_t)local_topic("__consumer_offsets")->partitions_n;
-    backup_offsets_key(coordinator_partition(slice_of_text(slow->group), partitions), key);
-    share_consumer_reset(slow, 2);
-    share_consumer_reset(fast, 10);
-    assert_int_equal(sysadmin_set(HERE->admin, SYSADMIN_TOPIC, "out", TOPIC_QUEUE_RETENTION,
+    share_consumer_reset(&(struct share_consumer){ HERE, slow_group, .topic = topic }, slow_offset);
+    share_consumer_reset(&(struct share_consumer){ HERE, fast_group, .topic = topic }, fast_offset);
+    assert_int_equal(sysadmin_set(HERE->admin, SYSADMIN_TOPIC, topic, TOPIC_QUEUE_RETENTION,
                                   "true"),
                      0);
     flotilla_run(HERE->f, GRACE_MS);
-    lose_all_disks();
 }
 
+static void offsets_key_of(const char *group, char key[BUCKET_KEY_SIZE])
+{
+    int32_t partitions = (int32_t)local_topic("__consumer_offsets")->partitions_n;
+    backup_offsets_key(coordinator_partition(slice_of_text(group), partitions), key);
+}
+
+struct backup_pair {
+    char keys[2][BUCKET_KEY_SIZE];
+    char *later_key; /* NULL until one of them is read */
+};
+
+static enum sim_bucket_fault reject_the_later_backup(void *arg, const struct sim_bucket_request *r)
+{
+    struct backup_pair *pair = arg;
+    for (int i = 0; i < 2 && pair->later_key == NULL; i++)
+        if (strstr(r->key, pair->keys[i]) != NULL) pair->later_key = pair->keys[1 - i];
+    return pair->later_key != NULL ? reject_reads_of(pair->later_key, r) : SIM_BUCKET_NO_FAULT;
+}
+
+static bool has_returned(const char *group)
+{
+    return share_delivery_find(leader_of("out"), slice_of_text(group)) != NULL;
+}
+
+/* The backups load in any order, so each group is the slow one of a queue. */
 TEST(queue_keeps_the_jobs_of_a_group_whose_offsets_are_restored_last)
 {
-    const struct share_consumer fast = { HERE, "b", .topic = "out" };
-    const struct share_consumer slow = { HERE, "a", .topic = "out" };
-    char key[BUCKET_KEY_SIZE];
-    lose_a_queue(&fast, &slow, key);
+    struct backup_pair pair = { .later_key = NULL };
+    make_queue("out", "a", 2, "b", 10);
+    make_queue(INPUT, "b", 12, "a", 30);
+    offsets_key_of("a", pair.keys[0]);
+    offsets_key_of("b", pair.keys[1]);
+    lose_all_disks();
     restore_admin_start(HERE);
-    intercept(reject_reads_of, key);
-    EVENTUALLY(local_topic("out") != NULL && flotilla_partition_leader(HERE->f, "out", 0) > 0);
-    EVENTUALLY(share_delivery_find(leader_of("out"), slice_of_text(fast.group)) != NULL);
+    intercept(reject_the_later_backup, &pair);
+    EVENTUALLY(pair.later_key != NULL);
     flotilla_run(HERE->f, GRACE_MS);
-    assert_null(share_delivery_find(leader_of("out"), slice_of_text(slow.group)));
+    assert_true(has_returned("a") != has_returned("b"));
     intercept(NULL, NULL);
     restore_admin_await(HERE);
-    assert_int_equal(share_consumer_start_offset(&slow), 2);
+    assert_int_equal(share_consumer_start_offset(
+                         &(struct share_consumer){ HERE, "a", .topic = "out" }),
+                     2);
     assert_string_equal(readable(HERE, "out"), "[2,10)");
+    assert_string_equal(readable(HERE, INPUT), "[12,30)");
     assert_true(local_topic("out")->config.is_deleted);
 }
 
 TEST(queue_keeps_the_jobs_of_a_group_whose_offsets_are_lost)
 {
-    const struct share_consumer fast = { HERE, "b", .topic = "out" };
     const struct share_consumer slow = { HERE, "a", .topic = "out" };
     char key[BUCKET_KEY_SIZE];
-    lose_a_queue(&fast, &slow, key);
+    make_queue("out", slow.group, 2, "b", 10);
+    offsets_key_of(slow.group, key);
+    lose_all_disks();
     intercept(reject_reads_of, key);
     restore(HERE, REQUEST(START, .backup_ms = 0));
     intercept(NULL, NULL);
