@@ -20,7 +20,6 @@ enum {
     HOLD_FACTOR = 30,
     HOLD_MIN_US = 30 * 1000 * 1000,
     STEADY_HOLD_FACTOR = 10,
-    WIDE_APPENDS_PER_SYNC = 16,
 };
 
 static uint64_t mean_wait_us(const struct journal_period *period)
@@ -34,20 +33,6 @@ static bool is_under_pressure(const struct journal_period *period)
     return period->medium_bytes >= period->bytes / 8 && mean_wait_us(period) >= LONG_WAIT_US;
 }
 
-bool journal_policy_found_segments_faster(const struct journal_policy *p)
-{
-    return p->segment_wait_us * 10 < p->journal_wait_us * 9;
-}
-
-/* A close result goes to the path that needs less CPU time. That is the journal, unless so many logs
- * share each sync anyway that the second write costs more than it saves. */
-static bool segments_win(const struct journal_policy *p)
-{
-    bool is_wide = p->period.appends >= WIDE_APPENDS_PER_SYNC * p->period.syncs;
-    return is_wide ? p->segment_wait_us * 2 < p->journal_wait_us * 3
-                   : journal_policy_found_segments_faster(p);
-}
-
 static bool result_holds(const struct journal_policy *p, uint64_t now_us)
 {
     uint64_t age_us = now_us - p->trial_ended_us, wait_us = mean_wait_us(&p->period);
@@ -57,13 +42,15 @@ static bool result_holds(const struct journal_policy *p, uint64_t now_us)
            p->segment_wait_us * 2 < wait_us * 3;
 }
 
+/* The journal wins a close result, because it needs less CPU time. */
 static enum journal_policy_state end_trial(struct journal_policy *p, uint64_t now_us)
 {
     uint64_t hold_us = HOLD_FACTOR * (now_us - p->trial_began_us);
     p->trial_ended_us = now_us;
     p->hold_us = hold_us > HOLD_MIN_US ? hold_us : HOLD_MIN_US;
     p->segment_wait_us = mean_wait_us(&p->period);
-    return segments_win(p) ? JOURNAL_POLICY_BYPASSING : JOURNAL_POLICY_KEEPING;
+    return p->segment_wait_us * 10 < p->journal_wait_us * 9 ? JOURNAL_POLICY_BYPASSING
+                                                            : JOURNAL_POLICY_KEEPING;
 }
 
 static enum journal_policy_state end_period(struct journal_policy *p, uint64_t now_us)
@@ -90,9 +77,6 @@ void journal_policy_count(struct journal_policy *p, uint64_t now_us, uint64_t by
 {
     struct journal_period *period = &p->period;
     period->bytes += bytes;
-    period->appends++;
-    period->syncs += now_us != period->last_us;
-    period->last_us = now_us;
     if (bytes > JOURNAL_SMALL_BYTES && bytes <= JOURNAL_MEDIUM_BYTES) period->medium_bytes += bytes;
     if (wait_us > 0) period->timed_bytes += bytes;
     period->waited_byte_us += (double)bytes * (double)wait_us;

@@ -24,8 +24,7 @@ enum journal_policy_state {
 };
 
 struct journal_period {
-    uint64_t began_us, last_us;
-    uint64_t appends, syncs; /* Appends that become durable in one turn count as one sync. */
+    uint64_t began_us;
     uint64_t bytes, medium_bytes;
     uint64_t timed_bytes;
     double waited_byte_us; /* the sum of each timed append's size times its wait */
@@ -42,7 +41,5 @@ struct journal_policy {
 void journal_policy_count(struct journal_policy *p, uint64_t now_us, uint64_t bytes,
                           uint64_t wait_us);
 bool journal_policy_takes_medium(const struct journal_policy *p);
-/* Whether appends waited clearly less without the journal in the latest trial. */
-bool journal_policy_found_segments_faster(const struct journal_policy *p);
 
 #endif
