@@ -89,7 +89,8 @@ void journal_count_append(struct journal *j, uint64_t bytes, uint64_t wait_us)
     if (!journal_is_enabled(j)) return;
     bool was_trying = p->state == JOURNAL_POLICY_TRYING;
     journal_policy_count(p, env_now_us(j->env), bytes, wait_us);
-    if (was_trying && p->state == JOURNAL_POLICY_BYPASSING)
+    if (was_trying && p->state == JOURNAL_POLICY_BYPASSING &&
+        journal_policy_found_segments_faster(p))
         TRACE_INFO(j->env->trace,
                    "disk is short of bandwidth, journaling only small appends for a while "
                    "directory=%s journal_wait_us=%" PRIu64 " segment_wait_us=%" PRIu64,

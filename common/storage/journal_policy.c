@@ -20,6 +20,9 @@ enum {
     HOLD_FACTOR = 30,
     HOLD_MIN_US = 30 * 1000 * 1000,
     STEADY_HOLD_FACTOR = 10,
+    WIDE_APPENDS_PER_SYNC = 16,
+    SLOW_DISK_BYTES_PER_US = 32,
+    SLOW_DISK_WAIT_US = 20 * 1000,
 };
 
 static uint64_t mean_wait_us(const struct journal_period *period)
@@ -33,6 +36,22 @@ static bool is_under_pressure(const struct journal_period *period)
     return period->medium_bytes >= period->bytes / 8 && mean_wait_us(period) >= LONG_WAIT_US;
 }
 
+bool journal_policy_found_segments_faster(const struct journal_policy *p)
+{
+    return p->segment_wait_us * 10 < p->journal_wait_us * 9;
+}
+
+/* The journal wins a close result, because it needs less CPU time. But where many logs share each sync
+ * anyway, it saves little, and choosing it wrongly would halve the rate of a slow disk. */
+static bool segments_win(const struct journal_policy *p)
+{
+    bool is_wide = p->period.appends >= WIDE_APPENDS_PER_SYNC * p->period.syncs;
+    bool is_slow =
+        p->journal_bytes_per_us < SLOW_DISK_BYTES_PER_US && p->journal_wait_us >= SLOW_DISK_WAIT_US;
+    return is_wide && is_slow ? p->segment_wait_us * 2 < p->journal_wait_us * 3
+                              : journal_policy_found_segments_faster(p);
+}
+
 static bool result_holds(const struct journal_policy *p, uint64_t now_us)
 {
     uint64_t age_us = now_us - p->trial_ended_us, wait_us = mean_wait_us(&p->period);
@@ -42,15 +61,13 @@ static bool result_holds(const struct journal_policy *p, uint64_t now_us)
            p->segment_wait_us * 2 < wait_us * 3;
 }
 
-/* The journal wins a close result, because it needs less CPU time. */
 static enum journal_policy_state end_trial(struct journal_policy *p, uint64_t now_us)
 {
     uint64_t hold_us = HOLD_FACTOR * (now_us - p->trial_began_us);
     p->trial_ended_us = now_us;
     p->hold_us = hold_us > HOLD_MIN_US ? hold_us : HOLD_MIN_US;
     p->segment_wait_us = mean_wait_us(&p->period);
-    return p->segment_wait_us * 10 < p->journal_wait_us * 9 ? JOURNAL_POLICY_BYPASSING
-                                                            : JOURNAL_POLICY_KEEPING;
+    return segments_win(p) ? JOURNAL_POLICY_BYPASSING : JOURNAL_POLICY_KEEPING;
 }
 
 static enum journal_policy_state end_period(struct journal_policy *p, uint64_t now_us)
@@ -62,6 +79,7 @@ static enum journal_policy_state end_period(struct journal_policy *p, uint64_t n
         return is_under_pressure(&p->period) ? JOURNAL_POLICY_MEASURING : JOURNAL_POLICY_WATCHING;
     case JOURNAL_POLICY_MEASURING:
         p->journal_wait_us = mean_wait_us(&p->period);
+        p->journal_bytes_per_us = p->period.bytes / (now_us - p->period.began_us);
         p->trial_began_us = now_us;
         return is_under_pressure(&p->period) ? JOURNAL_POLICY_SETTLING : JOURNAL_POLICY_WATCHING;
     case JOURNAL_POLICY_SETTLING: return JOURNAL_POLICY_TRYING;
@@ -77,6 +95,9 @@ void journal_policy_count(struct journal_policy *p, uint64_t now_us, uint64_t by
 {
     struct journal_period *period = &p->period;
     period->bytes += bytes;
+    period->appends++;
+    period->syncs += now_us != period->last_us;
+    period->last_us = now_us;
     if (bytes > JOURNAL_SMALL_BYTES && bytes <= JOURNAL_MEDIUM_BYTES) period->medium_bytes += bytes;
     if (wait_us > 0) period->timed_bytes += bytes;
     period->waited_byte_us += (double)bytes * (double)wait_us;

@@ -169,11 +169,13 @@ static uint64_t permille_from_start(struct disk_model disk, int writers)
     return journaled_permille(&p, &now_us, disk, writers);
 }
 
-TEST(policy_gives_a_close_result_to_the_journal_however_many_logs_share_a_sync)
+TEST(policy_gives_a_close_result_to_the_segments_only_for_a_wide_load_on_a_slow_disk)
 {
-    struct disk_model close = { KIB(16), 5000, 5500 };
+    struct disk_model close = { KIB(16), 5000, 5500 }, slow = { KIB(16), 30000, 33000 };
     assert_in_range(permille_from_start(close, 8), 950, 1000);
     assert_in_range(permille_from_start(close, 33), 950, 1000);
+    assert_in_range(permille_from_start(slow, 8), 900, 1000);
+    assert_in_range(permille_from_start(slow, 33), 0, 50);
 }
 
 TEST(policy_rarely_repeats_the_trial_on_a_disk_that_stays_short_of_bandwidth)
