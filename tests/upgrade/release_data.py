@@ -19,10 +19,12 @@ from typing import Any
 import level_2_data
 import level_3_data
 import level_4_data
+import level_5_data
 import workload
 from cluster import TestCluster, build_bin
 from release import V0_1, Release, binaries
 from servers.builtin_registry import with_registry
+from servers.http_api import with_http_api
 
 CONTROLLERS, BROKERS = 1, 3
 PAYMENTS = 5  # batches of the idempotent producer, one record each
@@ -96,6 +98,7 @@ def observe(cluster: TestCluster, release: Release) -> dict[str, Any]:
         **(level_2_data.observe(cluster) if release.feature_level >= 2 else {}),
         **(level_3_data.observe(cluster) if release.feature_level >= 3 else {}),
         **(level_4_data.observe(cluster) if release.feature_level >= 4 else {}),
+        **(level_5_data.observe(cluster) if release.feature_level >= 5 else {}),
     }
 
 
@@ -107,6 +110,8 @@ def cluster_for(release: Release, directory: Path, **options: Any) -> TestCluste
     """A cluster with the bucket and the listeners that the release's data needs. It is not started yet."""
     kind = level_3_data.ClusterWithStore if release.feature_level >= 3 else TestCluster
     cluster = kind(directory, CONTROLLERS, BROKERS, **options)
+    if release.feature_level >= 5:
+        with_http_api(cluster)
     return with_registry(cluster) if release.feature_level >= 4 else cluster
 
 
@@ -206,6 +211,7 @@ def record(directory: Path, release: Release) -> None:
             with level_3_data.new_source(directory / "source", binaries(release), MIRROR_SOURCE_PORT) as source:
                 level_3_data.write(cluster, source)
                 manifest |= level_4_data.write(cluster, source) if release.feature_level >= 4 else {}
+                manifest |= level_5_data.write(cluster, source) if release.feature_level >= 5 else {}
             level_3_data.move_archive_off_the_disk(cluster)
         manifest["observed"] = observe(cluster, release)
         if has_level_2:

@@ -9,6 +9,7 @@ fixtures/VERSION/interface.json has two parts, which record.py takes from the re
 A later build must accept the former and show at least the latter. Only recording reads help texts.
 """
 
+import functools
 import json
 import os
 import re
@@ -23,12 +24,14 @@ from typing import Any
 import level_2_data
 import level_3_data
 import level_4_data
+import level_5_data
 import workload
 from cluster import HOST, TestCluster, eventually
 from release import Release
 from release import binaries as binaries_of
 from release_data import cluster_for
 from servers.builtin_registry import registry_of
+from servers.http_api import http_api_of
 from wire import Connection
 
 SERVERS = ("flotilla-broker", "flotilla-controller")
@@ -103,6 +106,18 @@ def registry_facts(cluster: TestCluster, route: str) -> Facts:
     schema_id = registry.get("/subjects/money/versions/1")["id"]
     status, response = registry.request("GET", route.replace("$ID", str(schema_id)))
     return {f"status {status}", *json_facts(response)}
+
+
+def rest_facts(cluster: TestCluster, method: str, route: str) -> Facts:
+    body = {"records": [{"key": "k", "value": "v", "headers": {"h": "1"}}]} if method == "POST" else None
+    response = http_api_of(cluster).request(method, route, body)
+    return {f"status {response.status}", *json_facts(response.body)}
+
+
+def sqs_facts(cluster: TestCluster, action: str, request: dict[str, Any]) -> Facts:
+    response = level_5_data.sqs_response(cluster, action, **request)
+    error = response.headers["x-amzn-query-error"]
+    return {f"status {response.status}", f"error {error}", *json_facts(response.body)}
 
 
 def metric_facts(cluster: TestCluster, role: str) -> Facts:
@@ -298,6 +313,42 @@ LEVEL_4_FINAL_COMMANDS = (
     "schema delete spare-value --yes",
     "topic restore regretted --yes",
 )
+# Those of feature level 5 run on the data of level_5_data.py.
+LEVEL_5_READING_COMMANDS = (
+    "cluster problem-codes",
+    "cluster status --no-probe",
+    "group describe counter",
+    "group describe renderers",
+    "group describe tasks.sqs",
+    "group pending tasks.sqs",
+    "group delete archivists --dry-run",
+    "mirror status east",
+    "mirror failover east --dry-run",
+    "schema config bills-value",
+    "topic delete words --dry-run",
+    "topic grow words 3 --dry-run",
+    "user key list",
+    # Failures, for their exit codes.
+    "mirror status east --check --max-age 1ms",
+    "user key create missing",
+)
+LEVEL_5_FINAL_COMMANDS = ("user key create alice", "mirror failover east --yes", "mirror delete east --yes")
+REST_ROUTES = (
+    ("GET", "/topics"),
+    ("POST", "/topics/renders"),
+    ("GET", "/topics/renders/partitions/0/records"),
+    ("GET", "/topics/missing/partitions/0/records"),
+)
+SQS_REQUESTS: tuple[tuple[str, dict[str, Any]], ...] = (
+    ("ListQueues", {}),
+    ("GetQueueUrl", {"QueueName": "tasks"}),
+    ("GetQueueUrl", {"QueueName": "missing"}),
+    ("GetQueueAttributes", {"QueueUrl": "tasks", "AttributeNames": ["All"]}),
+    ("ListDeadLetterSourceQueues", {"QueueUrl": "tasks-failed"}),
+    ("SendMessageBatch", {"QueueUrl": "tasks", "Entries": [{"Id": "a", "MessageBody": "batched"}]}),
+    ("ReceiveMessage", {"QueueUrl": "tasks", "VisibilityTimeout": 0, "AttributeNames": ["All"]}),
+    ("CreateQueue", {"QueueName": "ordered.fifo"}),
+)
 REGISTRY_ROUTES = (
     "/subjects",
     "/subjects/invoices-value/versions",
@@ -353,6 +404,15 @@ def probes(cluster: TestCluster, release: Release) -> Iterator[tuple[str, Callab
         for route in REGISTRY_ROUTES:
             yield f"registry {route}", lambda route=route: registry_facts(cluster, route)
         yield "readiness for Kubernetes", lambda: route_facts(cluster, "broker1", ["/readyz/caught-up"])
+    if release.feature_level >= 5:
+        with level_3_data.new_source(cluster.folder / "third-source", cluster.binaries) as source:
+            level_5_data.write(cluster, source)
+        yield from map(repeatable, LEVEL_5_READING_COMMANDS)
+        yield from map(once, LEVEL_5_FINAL_COMMANDS)
+        for method, route in REST_ROUTES:
+            yield f"REST {method} {route}", functools.partial(rest_facts, cluster, method, route)
+        for action, request in SQS_REQUESTS:
+            yield f"SQS {action} {json.dumps(request)}", functools.partial(sqs_facts, cluster, action, request)
     yield "environment of flotilla", lambda: environment_facts(cluster)
     yield "topic settings", lambda: topic_config_facts(cluster)
     yield "APIs of a broker", lambda: api_facts(cluster, "broker1", "kafka")
@@ -383,6 +443,7 @@ SAMPLES_BY_OPTION = {
     "--on-missing": "skip",
     "--only": "leaderless",
     "--reason": "rejected",
+    "--restrict-registration": "true",
     "--sasl-mechanism": "SCRAM-SHA-256",
     "--source-mechanism": "PLAIN",
     "--type": "avro",
@@ -401,11 +462,20 @@ def _sample(option: str, placeholder: str) -> str:
     return SAMPLES_BY_OPTION.get(option) or SAMPLE_VALUES.get(placeholder, "1")
 
 
+def _options(binaries: Path, *command: str) -> list[tuple[str, str, str]]:
+    """The short name, long name and placeholder of each option in a help text."""
+    text = run_program(binaries, "flotilla", *command, "--help").stdout
+    return HELP_OPTION.findall(text.partition("\nexamples:")[0])
+
+
 def _command_lines(binaries: Path) -> Iterator[str]:
     """Each command with all of its long options, and with all short ones. The help option makes it only parse them."""
+    global_options = _options(binaries)
     for command in _commands(binaries):
-        text = run_program(binaries, "flotilla", *command.split(), "--help").stdout
-        options = HELP_OPTION.findall(text.partition("\nexamples:")[0])
+        options = _options(binaries, *command.split())
+        shorts, longs = {option[0] for option in options}, {option[1] for option in options}
+        options += [("" if o[0] in shorts else o[0], o[1], o[2]) for o in global_options if o[1] not in longs]
+        assert options[-1][:2] == ("-h", "--help"), f"a test would run flotilla {command}"
         for spelling in (1, 0):
             words = [f"{o[spelling]} {_sample(o[1], o[2]) if o[2] else ''}" for o in options if o[spelling]]
             yield " ".join(f"flotilla {command} {' '.join(words)}".split())

@@ -5,6 +5,7 @@ import subprocess
 import level_2_data
 import level_3_data
 import level_4_data
+import level_5_data
 import pytest
 import release_data
 import workload
@@ -60,6 +61,8 @@ def test_data_of_the_release_is_read_back_before_and_after_finalizing(tmp_path, 
             level_3_data.resume(cluster)
         if level >= 4:
             level_4_data.resume(cluster, manifest)
+        if level >= 5:
+            level_5_data.resume(cluster, manifest)
 
 
 @pytest.mark.parametrize("release", [release for release in RECORDED if release.feature_level >= 3], ids=str)
@@ -74,3 +77,5 @@ def test_a_new_cluster_is_restored_from_the_bucket_of_the_release(tmp_path, rele
         assert [row["user"] for row in cluster.ask("user", "list")] == [row[0] for row in observed["users"]]
         if release.feature_level >= 4:
             assert level_4_data.observe_bucket(cluster).items() <= observed.items()
+        if release.feature_level >= 5:
+            assert level_5_data.observe_bucket(cluster).items() <= observed.items()
