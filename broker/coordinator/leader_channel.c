@@ -258,6 +258,7 @@ static void send_if_due(struct leader_call *call)
     if (route.broker != call->route.broker && awaits_old_leader(call, now_ms)) return;
     call->route = route;
     call->sent_ms = now_ms;
+    call->sent_n++;
     row_queue(ch, route.broker, buf_ref(call->body))->call = (struct leader_calls_call){
         .id = call->id,
         .kind = (int16_t)call->kind,
@@ -272,6 +273,7 @@ void leader_call_start(struct leader_channel *ch, struct leader_call *call, stru
     call->channel = ch;
     call->id = ch->next_id++;
     call->body = take_body;
+    call->sent_n = 0;
     call->started_ms = call->sent_ms = env_now_ms(ch->opts.env);
     call->route = no_route;
     call->timer = (struct env_timer){ 0 };

@@ -27,7 +27,7 @@ enum leader_call_kind {
     LEADER_CALL_HIGH_WATERMARK = 4,     /* empty; the reply is an int64. Feature level 3. */
     LEADER_CALL_UPLOAD_PROGRESS = 5,    /* struct upload_progress_call. Feature level 4. */
     LEADER_CALL_COPY_END = 6,       /* empty; the reply is a staging_copy_end. Feature level 5. */
-    LEADER_CALL_GATEWAY = 7,        /* struct relay_request. Feature level 5. */
+    LEADER_CALL_GATEWAY = 7,        /* see gateway_leader.c. Feature level 5. */
     LEADER_CALL_GATEWAY_CANCEL = 8, /* the uint64 id of such a call. Feature level 5. */
     LEADER_CALL_QUEUE_OPEN = 9,     /* struct queue_open_call. Feature level 5. */
     LEADER_CALL_SHARE_GROUPS = 10,  /* empty; the reply is a share_group_list. Feature level 5. */
@@ -73,7 +73,8 @@ struct leader_call {
      * gets the handler's reply, which is valid during the callback, or else REQUEST_TIMED_OUT, or
      * UNKNOWN_TOPIC_ID if the topic was deleted. */
     void (*cb)(struct leader_call *call, enum kafka_error error, struct slice reply);
-    uint64_t id; /* set by leader_call_start; the handler sees it in struct leader_caller */
+    uint64_t id;     /* set by leader_call_start; the handler sees it in struct leader_caller */
+    unsigned sent_n; /* how often it has been sent, and so may have been executed */
     /* private */
     struct leader_channel *channel;
     struct buf *body;
