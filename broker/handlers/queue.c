@@ -125,7 +125,7 @@ static void take_back_leases(struct queue_call *c)
     target_find(c->broker, SLICE_NULL, c->q.topic_id, c->q.partition, -1, &t);
     struct share_delivery *d =
         t.error == KAFKA_NONE ? share_delivery_find(t.hosted, group_of(&t)) : NULL;
-    if (d != NULL) share_queue_take_back(d, &c->response.messages);
+    if (d != NULL) share_queue_take_back(d, c->q.attempt_id, &c->response.messages);
     decide(c, KAFKA_NOT_LEADER_OR_FOLLOWER);
 }
 
@@ -290,9 +290,9 @@ static void act(struct queue_call *c, const struct target *t, struct share_deliv
     case QUEUE_ACTION_RECEIVE: receive(c, t, d); break;
     case QUEUE_ACTION_DELETE:
     case QUEUE_ACTION_CHANGE_VISIBILITY:
-    case QUEUE_ACTION_TAKE_BACK:
         proceed(c, t, d, share_queue_change(d, &c->q, c->response.results.at));
         break;
+    case QUEUE_ACTION_TAKE_BACK: proceed(c, t, d, share_queue_take_back_attempt(d, &c->q)); break;
     case QUEUE_ACTION_WAIT: wait_for_work(c, d); break;
     case QUEUE_ACTION_COUNT: count(c, t, d); break;
     case QUEUE_ACTION_PURGE: purge(c, t, d); break;

@@ -132,13 +132,10 @@ enum share_queue_progress share_queue_change(struct share_delivery *d,
         struct share_record *r;
         results[i].outcome = resolve(d, q->action, &q->items.at[i].lease, &r);
         if (r == NULL) continue;
-        if (q->action == QUEUE_ACTION_TAKE_BACK && !is_of_attempt(r, q->attempt_id)) continue;
         progress = SHARE_QUEUE_WRITTEN;
         if (q->action == QUEUE_ACTION_DELETE) {
             share_delivery_finish(d, r);
             share_count(d, (enum share_counter)SHARE_ACK_ACCEPT, 1);
-        } else if (q->action == QUEUE_ACTION_TAKE_BACK) {
-            take_back(d, r);
         } else {
             change_visibility(d, r, q->items.at[i].visibility_ms);
         }
@@ -146,12 +143,37 @@ enum share_queue_progress share_queue_change(struct share_delivery *d,
     return progress;
 }
 
-void share_queue_take_back(struct share_delivery *d, const struct queue_message_array *messages)
+static bool is_listed(const struct queue_item_array *items, const struct share_record *r)
+{
+    for (uint32_t i = 0; i < items->n; i++)
+        if (items->at[i].lease.offset == r->offset &&
+            items->at[i].lease.delivery_count == r->failed_deliveries)
+            return true;
+    return false;
+}
+
+enum share_queue_progress share_queue_take_back_attempt(struct share_delivery *d,
+                                                        const struct queue_request *q)
+{
+    enum share_queue_progress progress = SHARE_QUEUE_UNCHANGED;
+    for (size_t i = 0; i < d->window.n; i++) {
+        struct share_record *r = &d->window.records[i];
+        bool is_leased_or_expired = r->phase == SHARE_LEASED || r->phase == SHARE_AVAILABLE;
+        if (!is_leased_or_expired || !is_of_attempt(r, q->attempt_id) || is_listed(&q->items, r))
+            continue;
+        take_back(d, r);
+        progress = SHARE_QUEUE_WRITTEN;
+    }
+    return progress;
+}
+
+void share_queue_take_back(struct share_delivery *d, uint64_t attempt_id,
+                           const struct queue_message_array *messages)
 {
     for (uint32_t i = 0; i < messages->n; i++) {
         struct share_record *r;
         (void)resolve(d, QUEUE_ACTION_CHANGE_VISIBILITY, &messages->at[i].lease, &r);
-        if (r != NULL) take_back(d, r);
+        if (r != NULL && is_of_attempt(r, attempt_id)) take_back(d, r);
     }
 }
 

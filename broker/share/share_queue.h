@@ -22,7 +22,8 @@ enum status share_queue_receive(struct share_delivery *d, const struct queue_req
 void share_queue_list(const struct share_delivery *d, const struct share_acquired *leased,
                       struct queue_message_array *out);
 /* Ends leases that their client will never learn of. They do not count as deliveries. */
-void share_queue_take_back(struct share_delivery *d, const struct queue_message_array *messages);
+void share_queue_take_back(struct share_delivery *d, uint64_t attempt_id,
+                           const struct queue_message_array *messages);
 
 enum share_queue_progress {
     SHARE_QUEUE_UNCHANGED, /* the result holds once the leadership is confirmed */
@@ -30,7 +31,10 @@ enum share_queue_progress {
     SHARE_QUEUE_BUSY, /* a transition has yet to commit, so call again soon */
 };
 
-/* Deletes, hides or takes back the request's items, and fills one result for each. */
+/* Takes back all leases of the request's attempt, except its items. */
+enum share_queue_progress share_queue_take_back_attempt(struct share_delivery *d,
+                                                        const struct queue_request *q);
+/* Deletes or hides the request's items, and fills one result for each. */
 enum share_queue_progress share_queue_change(struct share_delivery *d,
                                              const struct queue_request *q,
                                              struct queue_result *results);

@@ -108,15 +108,55 @@ TEST(take_back_that_is_repeated_at_a_new_leader_leaves_the_next_lease_alone)
     struct scene *s = *state;
     struct queue_request q = { .max_records = 1, .visibility_ms = HALF_HOUR_MS, .attempt_id = 7 };
     append(s, "a");
-    struct queue_item item = { .lease = queue_ask(s, q).leases[0] };
+    queue_ask(s, q);
     struct queue_request take_back = { .action = QUEUE_ACTION_TAKE_BACK,
-                                       .attempt_id = q.attempt_id,
-                                       .items = { .at = &item, .n = 1 } };
+                                       .attempt_id = q.attempt_id };
     queue_ask(s, take_back);
     expect_receive(s, 1, HALF_HOUR_MS, "0x1");
     fail_over(s);
     queue_ask(s, take_back);
     expect_counts(s, 0, 1);
+}
+
+TEST(take_back_ends_every_lease_of_its_attempt_that_it_does_not_list)
+{
+    struct scene *s = *state;
+    struct queue_request q = { .max_records = 3, .visibility_ms = HALF_HOUR_MS, .attempt_id = 7 };
+    append(s, "abc");
+    struct queue_item kept = { .lease = queue_ask(s, q).leases[1] };
+    fail_over(s);
+    queue_ask(s, (struct queue_request){ .action = QUEUE_ACTION_TAKE_BACK,
+                                         .attempt_id = q.attempt_id,
+                                         .items = { .at = &kept, .n = 1 } });
+    expect_receive(s, 10, HALF_HOUR_MS, "0x1 2x1");
+}
+
+TEST(receive_that_was_taken_back_before_its_commit_leaves_the_next_lease_alone)
+{
+    struct scene *s = *state;
+    struct kafka *gone = kafka_new(s->f, "gone", (int[]){ 1, 2, 3, 0 });
+    struct kafka *next = kafka_new(s->f, "next", (int[]){ 1, 2, 3, 0 });
+    struct queue_request q = { .max_records = 1, .visibility_ms = HALF_HOUR_MS, .attempt_id = 7 };
+    struct question first, take_back, second;
+    int leader = leader_of(s, "t", 0);
+    append(s, "a");
+    share_admin_delay_commits(s->k, 400);
+    queue_send(&first, s, gone, leader, q);
+    flotilla_run(s->f, 50);
+    link_cut(gone->brokers[leader - 1].link);
+    queue_send(&take_back, s, s->k, leader,
+               (struct queue_request){ .action = QUEUE_ACTION_TAKE_BACK, .attempt_id = 7 });
+    flotilla_run(s->f, 50);
+    q.attempt_id++;
+    queue_send(&second, s, next, leader, q);
+    struct queue_answer a = queue_wait(&second);
+    assert_string_equal(a.summary, "0x1");
+    queue_wait(&take_back);
+    question_end(&first);
+    share_admin_delay_commits(s->k, 0);
+    expect_counts(s, 0, 1);
+    kafka_free(gone);
+    kafka_free(next);
 }
 
 TEST(handle_of_another_generation_epoch_or_count_changes_nothing)
