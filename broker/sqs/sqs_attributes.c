@@ -16,7 +16,7 @@
 #define DELIVERY_LIMIT "share.delivery.count.limit"
 
 enum { SECOND_MS = 1000, RETENTION_MAX_MS = SQS_RETENTION_MAX_S * SECOND_MS };
-enum { REDRIVE_BYTES_MAX = 4096 };
+enum { REDRIVE_BYTES_MAX = 4096, SEGMENTS_PER_PERIOD = 4 /* only whole ones expire */ };
 
 /* clang-format off */
 static const struct number {
@@ -110,18 +110,25 @@ static int64_t load_retention_ms(const struct topic_config *c)
     return expires && c->retention_ms < RETENTION_MAX_MS ? c->retention_ms : RETENTION_MAX_MS;
 }
 
+static bool is_retention_foreign(const struct topic_config *c)
+{
+    return !c->has_queue_retention && (load_retention_ms(c) == RETENTION_MAX_MS ||
+                                       c->segment_ms != c->retention_ms / SEGMENTS_PER_PERIOD);
+}
+
 static void store_retention(int64_t period_ms, const struct sqs_attributes *current,
                             struct arena *a, struct sqs_settings *out)
 {
-    /* Consumer groups may read a topic that was made a queue later. It must neither begin to drop
-     * finished records, nor lose a longer retention when a tool writes back what it has read. */
-    bool is_adopted = current != NULL && current->numbers[SQS_CREATED_MS] == 0;
-    if (is_adopted && period_ms == current->numbers[SQS_RETENTION_MS]) return;
-    bool expires = is_adopted || period_ms < RETENTION_MAX_MS;
+    /* Consumer groups may read a topic whose retention an operator has chosen. It must neither begin to
+     * drop finished records, nor lose a longer retention when a tool writes back what it has read. */
+    bool is_operators =
+        current != NULL && (current->numbers[SQS_CREATED_MS] == 0 || current->is_retention_foreign);
+    if (is_operators && period_ms == current->numbers[SQS_RETENTION_MS]) return;
+    bool expires = is_operators || period_ms < RETENTION_MAX_MS;
     sqs_settings_add(out, TOPIC_QUEUE_RETENTION, expires ? "false" : "true");
     if (expires) {
         sqs_settings_add_number(out, "retention.ms", period_ms, a);
-        sqs_settings_add_number(out, "segment.ms", period_ms / 4, a); /* only whole ones expire */
+        sqs_settings_add_number(out, "segment.ms", period_ms / SEGMENTS_PER_PERIOD, a);
     } else if (current != NULL) {
         sqs_settings_add(out, "retention.ms", NULL);
         sqs_settings_add(out, "segment.ms", NULL);
@@ -193,6 +200,7 @@ struct sqs_attributes sqs_attributes_load(const struct cluster_topic *topic,
             value != NULL ? strtoll(value, NULL, 10) : numbers[i].preset * numbers[i].unit;
     }
     x.numbers[SQS_RETENTION_MS] = load_retention_ms(&topic->config);
+    x.is_retention_foreign = is_retention_foreign(&topic->config);
     if (group->dead_letter_topic[0] != '\0' && group->delivery_count_limit > 0 &&
         strcmp(group->dead_letter_topic, topic->name) != 0) {
         memcpy(x.redrive.target, group->dead_letter_topic, sizeof x.redrive.target);

@@ -26,6 +26,7 @@ struct sqs_redrive {
 struct sqs_attributes {
     int64_t numbers[SQS_NUMBERS];
     struct sqs_redrive redrive;
+    bool is_retention_foreign; /* the topic's retention settings are not those that SQS writes */
     /* Those that a request names. */
     bool has_number[SQS_NUMBERS], has_redrive;
 };

@@ -83,6 +83,14 @@ TEST(the_longest_period_never_costs_an_adopted_topic_its_history)
                            "retention=false retention.ms=1209600000 "));
 }
 
+TEST(the_longest_period_keeps_the_history_that_an_operator_has_given_a_queue)
+{
+    struct sqs_attributes endless = of_plain_topic(-1), hourly = of_plain_topic(3600000);
+    endless.numbers[SQS_CREATED_MS] = hourly.numbers[SQS_CREATED_MS] = 1;
+    assert_string_equal(store("MessageRetentionPeriod", "1209600", &endless), "");
+    assert_non_null(strstr(store("MessageRetentionPeriod", "1209600", &hourly), "retention=false"));
+}
+
 TEST(an_unsupported_feature_can_only_be_turned_off)
 {
     assert_int_equal(parse("FifoQueue", "false"), SQS_OK);
