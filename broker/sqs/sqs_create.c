@@ -166,6 +166,9 @@ static bool compare_attributes(struct sqs_request *r, const struct creation *x)
     if (!x->is_creator && json_object_size(json_object_get(r->in, "Attributes")) > 0 &&
         !sqs_request_authorize(r, ACL_OP_DESCRIBE_CONFIGS, ACL_RESOURCE_TOPIC, r->name))
         return false;
+    if (!x->is_creator && x->wanted.has_redrive &&
+        !sqs_request_authorize(r, ACL_OP_DESCRIBE_CONFIGS, ACL_RESOURCE_GROUP, r->queue.group))
+        return false;
     const char *difference = sqs_attributes_difference(&x->wanted, &r->queue.attributes);
     if (difference != NULL)
         return sqs_fail(

@@ -89,6 +89,27 @@ def test_a_user_learns_nothing_of_other_queues(cluster, owner):
     assert error_of(sqs.get_queue_url, QueueName="dead") == error_of(sqs.get_queue_url, QueueName="absent") != ""
 
 
+def test_a_creation_reveals_no_redrive_policy_that_the_user_may_not_read(cluster, owner):
+    parameters = {"QueueName": "private", "Attributes": redrive_policy("dead", 3)}
+    owner.create_queue(**parameters)
+    grants = ["describe:private", "describe-configs:private", "describe-configs:private.sqs"]
+    assert_each_is_needed(cluster, grants, "create_queue", **parameters)
+    cluster.user(*grants).create_queue(**parameters)
+
+
+def test_byte_rates_limit_a_users_sends_and_receives_but_no_deletion(cluster, owner):
+    owner.create_queue(QueueName="metered")
+    cluster.flotilla("quota", "set", "--for-user", "greedy", "producer_byte_rate=100", "consumer_byte_rate=100")
+    sqs = cluster.user("all:metered", "read:metered.sqs", name="greedy")
+    sqs.send_message(QueueUrl="metered", MessageBody="x" * 500_000)
+    assert error_of(sqs.send_message, QueueUrl="metered", MessageBody="job").startswith("RequestThrottled")
+    (large,) = receive(sqs, "metered")
+    owner.send_message(QueueUrl="metered", MessageBody="job")
+    assert "Messages" not in sqs.receive_message(QueueUrl="metered")
+    sqs.delete_message(QueueUrl="metered", ReceiptHandle=large["ReceiptHandle"])
+    assert counts(owner, "metered") == (1, 0, 0)
+
+
 def test_write_on_a_queue_permits_delays_but_no_cancellation(cluster, owner):
     owner.create_queue(QueueName="timers")
     cluster.user("write:timers", "describe:timers.sqs-delayed", name="sender")

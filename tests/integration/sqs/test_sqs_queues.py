@@ -5,7 +5,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 from cluster import eventually
-from servers.http_api import create_topic
+from servers.http_api import create_topic, http_api_of
 from servers.sqs_clients import attributes, bodies, counts, error_of, receive, redrive_policy
 from servers.sqs_cluster import SqsCluster
 
@@ -173,6 +173,15 @@ def test_a_deletion_keeps_a_group_that_reads_another_topic(cluster, sqs, name, o
     error_of(sqs.create_queue, QueueName=name)
     sqs.delete_queue(QueueUrl=name)
     assert f"{name}-log" in cluster.flotilla("group", "describe", f"{name}.sqs")
+
+
+def test_a_queue_that_validates_schemas_rejects_plain_text_at_every_entrance(cluster, sqs):
+    create_topic(cluster, "typed", "--config", "flotilla.queue.group=typed.sqs",
+                 "--config", "flotilla.value.schema.validation=true")
+    sqs.create_queue(QueueName="typed")
+    for delay in (0, 900):
+        assert "schema id" in error_of(sqs.send_message, QueueUrl="typed", MessageBody="job", DelaySeconds=delay)
+    assert http_api_of(cluster).write("typed", {"value": "job"}).code == 42201
 
 
 def test_internal_and_staging_topics_are_no_queues(cluster, sqs):
