@@ -6,6 +6,7 @@
 #include <strings.h>
 
 #include "common/rpc/gate.h"
+#include "common/security/access_key.h"
 #include "common/security/sasl_message.h"
 
 enum { TIMEOUT_MS = 10000, BASIC_BYTES_MAX = PRINCIPAL_NAME_MAX + 1 + SASL_PASSWORD_BYTES_MAX };
@@ -66,8 +67,11 @@ static void check_password(struct sasl_server *server, const char *base64)
         EVP_DecodeBlock((uint8_t *)text, (const uint8_t *)base64, (int)strlen(base64)) < 0)
         text[0] = '\0';
     const char *colon = strchr(text, ':');
-    sasl_server_check_password(server, slice_of(text, colon != NULL ? (size_t)(colon - text) : 0),
-                               slice_of_text(colon != NULL ? colon + 1 : ""));
+    struct slice user = slice_of(text, colon != NULL ? (size_t)(colon - text) : 0);
+    struct slice password = slice_of_text(colon != NULL ? colon + 1 : "");
+    /* The audit log names the user, which a swapped access key has made its secret. */
+    if (access_key_is_valid(password, user)) user.n = 0;
+    sasl_server_check_password(server, user, password);
     explicit_bzero(text, sizeof text);
 }
 

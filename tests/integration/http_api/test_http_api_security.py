@@ -73,6 +73,16 @@ def test_a_signed_request_works_over_tls(cluster, anonymous):
     assert url.startswith("https://") and bodies(receive(sqs, url)) == ["job"]
 
 
+def test_the_secret_of_a_swapped_access_key_is_not_audited(cluster, anonymous):
+    cluster.flotilla("user", "create", "swapper", stdin=PASSWORD)
+    key = cluster.ask("user", "key", "create", "swapper")
+    for name, password in ((key["secret_access_key"], key["access_key_id"]), ("the-next-login", "wrong")):
+        assert anonymous.as_user(name, password).request("GET", "/topics").code == 40101
+    audit = cluster["broker1"].folder / "audit.log"
+    eventually("both logins are audited", lambda: "the-next-login" in audit.read_text())
+    assert key["secret_access_key"] not in audit.read_text()
+
+
 def test_acls_decide_and_denials_are_audited(cluster, user):
     writer, reader = user("writer", "write"), user("reader", "read")
     assert (writer.write("orders", {"value": 1}).code, writer.read("orders").code) == (200, 40301)
