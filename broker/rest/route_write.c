@@ -63,6 +63,13 @@ static bool find_encoding(struct exchange *x, enum field_encoding *out)
                       ROUTE_TYPE_BINARY);
 }
 
+static bool check_uncompressed(struct exchange *x)
+{
+    const char *coding = exchange_header(x, "Content-Encoding");
+    return coding == NULL || strcasestr(coding, "gzip") == NULL ||
+           route_fail(x, ROUTE_WRONG_TYPE, "Compressed bodies are not supported. Send plain JSON.");
+}
+
 static int compare_records(const void *left, const void *right)
 {
     const struct posted_record *a = left, *b = right;
@@ -202,7 +209,7 @@ void route_write_records(struct exchange *x, struct slice topic)
 {
     struct topic_write w = { .name = topic };
     enum field_encoding encoding;
-    if (!find_encoding(x, &encoding)) return;
+    if (!check_uncompressed(x) || !find_encoding(x, &encoding)) return;
     w.records_n = record_json_parse(x, encoding, &w.records);
     if (w.records_n == 0 || !exchange_reserve(x, (size_t)w.records_n * RESULT_BYTES)) return;
     w.parts = arena_array(&x->arena, w.records_n, sizeof *w.parts);

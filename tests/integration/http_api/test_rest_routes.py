@@ -175,6 +175,7 @@ def test_a_bad_request_gets_its_error_code(api, method, target, body, code):
 def test_other_record_formats_are_refused(api):
     avro = "application/vnd.kafka.avro.v2+json"
     assert api.with_header("Content-Type", avro).write("empty", {"value": 1}).code == 41501
+    assert api.with_header("Content-Encoding", "gzip").request("POST", "/topics/empty", b"\x1f\x8b").code == 41501
     assert api.with_header("Accept", avro).read("empty").code == 40601
     assert api.with_header("Accept", "application/vnd.kafka.v2+json, application/json").read("empty").code == 200
 
