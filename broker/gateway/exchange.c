@@ -27,12 +27,6 @@ const char *exchange_header(const struct exchange *x, const char *name)
     return transport->header(transport, name);
 }
 
-bool exchange_has_client(const struct exchange *x)
-{
-    struct exchange_transport *transport = exchange_state_of(x)->transport;
-    return transport->has_client(transport);
-}
-
 void exchange_respond(struct exchange *x, int status, const char *content_type, char *take_body,
                       size_t size_bytes)
 {
@@ -88,7 +82,7 @@ void exchange_release(struct exchange *x, size_t size_bytes)
     set_used(s, s->used_bytes - size_bytes);
 }
 
-bool exchange_try_reserve(struct exchange *x, size_t size_bytes)
+bool exchange_reserve(struct exchange *x, size_t size_bytes)
 {
     struct exchange_state *s = exchange_state_of(x);
     if (s->used_bytes + size_bytes > REQUEST_BYTES_MAX)
@@ -99,13 +93,7 @@ bool exchange_try_reserve(struct exchange *x, size_t size_bytes)
         atomic_load(&s->gateway->memory_bytes) <= LIMIT_HTTP_API_MEMORY_BYTES)
         return true;
     exchange_release(x, size_bytes);
-    return false;
-}
-
-bool exchange_reserve(struct exchange *x, size_t size_bytes)
-{
-    return exchange_try_reserve(x, size_bytes) ||
-           exchange_reject(exchange_state_of(x), EXCHANGE_BUSY, MEMORY_IS_SHORT);
+    return exchange_reject(s, EXCHANGE_BUSY, MEMORY_IS_SHORT);
 }
 
 bool exchange_reserve_response(struct exchange *x, size_t size_bytes)
@@ -205,9 +193,21 @@ static void state_init(struct exchange_state *s, struct gateway *g,
     list_init(&s->calls);
 }
 
+static bool can_deliver(struct exchange_state *s)
+{
+    if (s->is_rejected || s->x.response.status != 200) return false;
+    if (!s->transport->has_client(s->transport))
+        return exchange_reject(s, EXCHANGE_UNAVAILABLE,
+                               "The client closed its connection before the response.");
+    return exchange_reserve_response(&s->x, s->x.response.body_bytes) ||
+           exchange_reject(s, EXCHANGE_BUSY, MEMORY_IS_SHORT);
+}
+
 static struct exchange_response finish(struct exchange_state *s,
                                        const struct exchange_protocol *protocol)
 {
+    if (s->has_leases && !can_deliver(s))
+        exchange_take_back_except(&s->x, (struct queue_message_array){ .n = 0 });
     if (s->is_rejected) protocol->reject(&s->x, s->rejection, s->rejection_text);
     ASSERT(s->x.response.body != NULL);
     gateway_metrics_count(s->gateway->metrics, s);

@@ -18,6 +18,7 @@
 #include "common/base/arena.h"
 #include "common/security/acl.h"
 #include "common/security/principal.h"
+#include "proto/gen/queue.h"
 #include "proto/kafka_error.h"
 
 enum { EXCHANGE_RESPONSE_HEADERS_MAX = 2, EXCHANGE_HEADER_VALUE_SIZE = 128 };
@@ -76,8 +77,6 @@ struct exchange_protocol {
 
 /* Ignores the case of `name`. Returns NULL if the request has no such header. */
 const char *exchange_header(const struct exchange *x, const char *name);
-/* False if the client has closed its side of the connection. */
-bool exchange_has_client(const struct exchange *x);
 /* Replaces any earlier response, with its headers. `content_type` is static. */
 void exchange_respond(struct exchange *x, int status, const char *content_type, char *take_body,
                       size_t size_bytes);
@@ -87,8 +86,6 @@ void exchange_add_header(struct exchange *x, const char *name, const char *value
 /* Charges memory, such as that for decompression, to the budget of all requests until this one ends.
  * The parsed body and the responses to calls are charged already. False: the request is rejected. */
 bool exchange_reserve(struct exchange *x, size_t size_bytes);
-/* The same, but if only the budget is short, the request is not rejected and may make further runs. */
-bool exchange_try_reserve(struct exchange *x, size_t size_bytes);
 /* The transport replaces a response that it has no room for with a rejection. A request with effects
  * therefore reserves that room while it can still avoid or undo them. False rejects nothing. */
 bool exchange_reserve_response(struct exchange *x, size_t size_bytes);
@@ -99,6 +96,8 @@ size_t exchange_json_bytes(struct slice text);
 
 /* Returns false if the request is rejected or its client has gone. */
 bool exchange_run(struct exchange *x, void (*step)(struct exchange *x, void *arg), void *arg);
+/* The response will have only these of the messages that the request has leased. */
+void exchange_take_back_except(struct exchange *x, struct queue_message_array kept);
 
 /* The monotonic and the wall clock, as of the current step or the end of the latest run. */
 uint64_t exchange_now_ms(const struct exchange *x);
@@ -132,7 +131,10 @@ enum exchange_target {
 };
 
 /* A leader executes a call once, however often it travels. Produce, Fetch and Queue are repeated at
- * the next leader after NOT_LEADER_OR_FOLLOWER. Other APIs return such errors in their response. */
+ * the next leader after NOT_LEADER_OR_FOLLOWER. Other APIs return such errors in their response.
+ *
+ * The gateway gives each receive of the Queue API its attempt id, and takes its leases back unless
+ * they reach the client in a response with status 200. A request may lease messages only once. */
 struct exchange_call {
     enum exchange_target target;
     struct uuid topic_id;

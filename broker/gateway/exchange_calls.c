@@ -6,7 +6,10 @@
  * 4. After the run, the request's thread decodes it.
  *
  * A wait that ends without a reply is also canceled at its leader. If that message is lost, the wait
- * ends there when its time is up. */
+ * ends there when its time is up.
+ *
+ * A receive's reply lists all its leases only if the call was sent once. After a timeout or a
+ * repetition, the leases that no reply has listed are taken back. */
 #include "broker/gateway/gateway_impl.h"
 
 #include <stdlib.h>
@@ -34,7 +37,22 @@ struct started_call {
         struct leader_call remote;
     };
     struct slice reply;
+    bool is_receive;
+    struct receive_attempt attempt; /* of a receive */
 };
+
+static struct relay_request envelope_of(const struct exchange_state *s)
+{
+    const struct authorizer *authorizer = service_authorizer(s->gateway->opts.node->service);
+    return (struct relay_request){
+        .principal = slice_of_text(principal_text(&s->principal)),
+        .client_address = slice_of_text(s->x.request.address),
+        .client_ip = slice_of(s->x.request.ip.bytes, sizeof s->x.request.ip.bytes),
+        .authorization_mode = (uint8_t)authorizer_mode(authorizer),
+        .is_super_user = authorizer_is_super_user(authorizer, &s->principal),
+        .target = RELAY_TARGET_ANY_BROKER,
+    };
+}
 
 static void end_call(struct started_call *c, enum kafka_error error)
 {
@@ -74,7 +92,9 @@ void exchange_calls_cancel(struct exchange_state *s, enum exchange_cancel which)
 static enum kafka_error keep_reply(struct started_call *c, struct slice reply)
 {
     struct exchange_state *s = c->exchange;
-    if (c->call->api_key != API_FETCH)
+    if (c->is_receive) /* the protocol reserves what it makes of the records */
+        exchange_charge(s, reply.n);
+    else if (c->call->api_key != API_FETCH)
         exchange_charge(s, RESPONSE_COPIES * reply.n);
     else if (!exchange_reserve(&s->x, reply.n))
         return KAFKA_THROTTLING_QUOTA_EXCEEDED;
@@ -89,10 +109,27 @@ static void on_reply(struct started_call *c, enum kafka_error error, struct slic
     exchange_settle(c->exchange);
 }
 
+static void take_back_unlisted(const struct started_call *c, enum kafka_error error,
+                               struct slice reply)
+{
+    struct exchange_state *s = c->exchange;
+    bool is_outcome_known = error == KAFKA_NONE || error == KAFKA_THROTTLING_QUOTA_EXCEEDED;
+    if (c->remote.sent_n == 0 || (c->remote.sent_n == 1 && is_outcome_known)) return;
+    struct queue_message_array listed = { .n = 0 };
+    struct arena arena;
+    arena_init(&arena, SIZE_MAX); /* the records are not copied */
+    const struct queue_response *a =
+        error == KAFKA_NONE ? gateway_decode_response(API_QUEUE, 0, reply, &arena) : NULL;
+    if (a != NULL) listed = a->messages;
+    take_back_start(s->gateway, envelope_of(s), &c->attempt, listed);
+    arena_close(&arena);
+}
+
 static void on_remote_reply(struct leader_call *remote, enum kafka_error error, struct slice reply)
 {
     struct started_call *c = CONTAINER_OF(remote, struct started_call, remote);
     if (error == KAFKA_REQUEST_TIMED_OUT && c->call->wait_ms > 0) cancel_at_leader(c);
+    if (c->is_receive) take_back_unlisted(c, error, reply);
     on_reply(c, error, reply);
 }
 
@@ -130,24 +167,6 @@ static bool find_coordinator(const struct cluster *cluster, struct exchange_call
     return true;
 }
 
-static struct relay_request envelope_of(const struct exchange_state *s,
-                                        const struct exchange_call *call, struct piece *body)
-{
-    const struct authorizer *authorizer = service_authorizer(s->gateway->opts.node->service);
-    return (struct relay_request){
-        .principal = slice_of_text(principal_text(&s->principal)),
-        .client_address = slice_of_text(s->x.request.address),
-        .client_ip = slice_of(s->x.request.ip.bytes, sizeof s->x.request.ip.bytes),
-        .authorization_mode = (uint8_t)authorizer_mode(authorizer),
-        .is_super_user = authorizer_is_super_user(authorizer, &s->principal),
-        .target = RELAY_TARGET_ANY_BROKER,
-        .timeout_ms = (int32_t)call->wait_ms,
-        .api_key = call->api_key,
-        .api_version = call->api_version,
-        .body = records_of(body),
-    };
-}
-
 static void start_local(struct started_call *c, const struct relay_request *envelope)
 {
     c->state = CALL_LOCAL;
@@ -172,6 +191,33 @@ static void start_remote(struct started_call *c, const struct relay_request *env
         .cb = on_remote_reply,
     };
     leader_call_start(c->exchange->gateway->opts.channel, &c->remote, writer_finish_buf(&w));
+    c->attempt.call_id = c->remote.id;
+}
+
+/* A take-back may still be on its way when a protocol repeats a receive, so no id is used twice. */
+static struct queue_request new_attempt(struct started_call *c)
+{
+    struct queue_request q = *(const struct queue_request *)c->call->request;
+    ASSERT(c->call->target == EXCHANGE_LEADER && !c->exchange->has_leases);
+    env_random(c->exchange->gateway->opts.env, &q.attempt_id, sizeof q.attempt_id);
+    c->is_receive = true;
+    c->attempt = (struct receive_attempt){ .topic_id = q.topic_id,
+                                           .partition = q.partition,
+                                           .visibility_ms = q.visibility_ms,
+                                           .attempt_id = q.attempt_id };
+    return q;
+}
+
+static struct buf *encode_request(struct started_call *c)
+{
+    const struct exchange_call *call = c->call;
+    struct queue_request receive;
+    if (gateway_call_is_receive(call->api_key, call->request)) receive = new_attempt(c);
+    struct writer w;
+    writer_init(&w, NULL);
+    api_messages_of(call->api_key)
+        .request->encode(&w, call->api_version, c->is_receive ? &receive : call->request);
+    return writer_finish_buf(&w);
 }
 
 static enum kafka_error admit_call(struct exchange_state *s, struct exchange_call *call)
@@ -179,7 +225,7 @@ static enum kafka_error admit_call(struct exchange_state *s, struct exchange_cal
     if (call->target == EXCHANGE_COORDINATOR && !find_coordinator(s->gateway->opts.cluster, call))
         return KAFKA_COORDINATOR_NOT_AVAILABLE;
     /* The reply to a receive is kept whatever its size, so none starts while memory is overdrawn. */
-    if (gateway_call_returns_records(call->api_key, call->request) &&
+    if ((call->api_key == API_FETCH || gateway_call_is_receive(call->api_key, call->request)) &&
         atomic_load(&s->gateway->memory_bytes) > LIMIT_HTTP_API_MEMORY_BYTES)
         return KAFKA_THROTTLING_QUOTA_EXCEEDED;
     call->is_canceled = call->wait_ms > 0 && !admit_wait(s);
@@ -194,23 +240,25 @@ void exchange_start(struct exchange *x, struct exchange_call *call)
     call->is_canceled = false;
     call->error = admit_call(s, call);
     if (call->error != KAFKA_NONE) return;
-    struct writer w;
-    writer_init(&w, NULL);
-    api_messages_of(call->api_key).request->encode(&w, call->api_version, call->request);
-    struct buf *body = writer_finish_buf(&w);
-    if (body == NULL) { /* a text of the client is too long for its field */
-        call->error = KAFKA_MESSAGE_TOO_LARGE;
-        return;
-    }
     struct started_call *c = calloc(1, sizeof *c);
     ASSERT(c != NULL);
     c->exchange = s;
     c->call = call;
+    struct buf *body = encode_request(c);
+    if (body == NULL) { /* a text of the client is too long for its field */
+        call->error = KAFKA_MESSAGE_TOO_LARGE;
+        free(c);
+        return;
+    }
     list_init(&c->node);
     list_push_back(&s->calls, &c->node);
     s->pending_n++;
     struct piece piece = { body, buf_slice(body) };
-    struct relay_request envelope = envelope_of(s, call, &piece);
+    struct relay_request envelope = envelope_of(s);
+    envelope.timeout_ms = (int32_t)call->wait_ms;
+    envelope.api_key = call->api_key;
+    envelope.api_version = call->api_version;
+    envelope.body = records_of(&piece);
     if (call->target == EXCHANGE_THIS_BROKER)
         start_local(c, &envelope);
     else
@@ -219,6 +267,17 @@ void exchange_start(struct exchange *x, struct exchange_call *call)
 }
 
 /* ---- on the request's thread ---- */
+
+static void note_leases(const struct started_call *c)
+{
+    struct exchange_state *s = c->exchange;
+    const struct queue_response *a = c->call->response;
+    bool is_reply_dropped = c->call->error == KAFKA_MESSAGE_TOO_LARGE;
+    if (!is_reply_dropped && (a == NULL || a->messages.n == 0)) return;
+    if (is_reply_dropped) exchange_reject(s, EXCHANGE_BUSY, "The messages do not fit in memory.");
+    s->has_leases = true;
+    s->leases = c->attempt;
+}
 
 void exchange_calls_collect(struct exchange_state *s)
 {
@@ -231,8 +290,25 @@ void exchange_calls_collect(struct exchange_state *s)
                 gateway_decode_response(call->api_key, call->api_version, c->reply, &s->x.arena);
             if (call->response == NULL) call->error = KAFKA_MESSAGE_TOO_LARGE;
         }
+        if (c->is_receive) note_leases(c);
         free(c);
     }
+}
+
+static void start_take_back(struct exchange *x, void *kept)
+{
+    struct exchange_state *s = exchange_state_of(x);
+    take_back_start(s->gateway, envelope_of(s), &s->leases, *(struct queue_message_array *)kept);
+}
+
+void exchange_take_back_except(struct exchange *x, struct queue_message_array kept)
+{
+    struct exchange_state *s = exchange_state_of(x);
+    ASSERT(s->has_leases);
+    bool was_rejected = s->is_rejected; /* which would skip the run */
+    s->is_rejected = false;
+    (void)exchange_run(x, start_take_back, &kept);
+    s->is_rejected |= was_rejected;
 }
 
 static void start_one(struct exchange *x, void *call)

@@ -13,6 +13,7 @@ struct gateway *gateway_new(const struct gateway_opts *opts)
     ASSERT(g != NULL);
     g->opts = *opts;
     list_init(&g->running);
+    list_init(&g->take_backs);
     uint64_t affordable = env_descriptor_limit(opts->env) / DESCRIPTORS_PER_CONNECTION;
     g->connections_max = (unsigned)opts->config->http_api.max_connections;
     if (g->connections_max > affordable) g->connections_max = (unsigned)affordable;
@@ -24,6 +25,11 @@ struct gateway *gateway_new(const struct gateway_opts *opts)
 unsigned gateway_connections_max(const struct gateway *g)
 {
     return g->connections_max;
+}
+
+bool gateway_is_taking_back(const struct gateway *g)
+{
+    return g->take_backs_n > 0;
 }
 
 struct relayed gateway_relayed(const struct gateway *g)
@@ -73,6 +79,7 @@ void gateway_close(struct gateway *g, void (*on_closed)(void *arg), void *arg)
     g->on_closed = on_closed;
     g->on_closed_arg = arg;
     interrupt_all(g);
+    take_back_cancel_all(g);
     gateway_leader_abandon_all(g->leader);
     gateway_check_closed(g);
 }

@@ -27,6 +27,9 @@ void gateway_close(struct gateway *g, void (*on_closed)(void *arg), void *arg);
 /* No call of gateway_serve may be in progress. */
 void gateway_free(struct gateway *g);
 
+/* Whether a leader has yet to confirm the end of leases that reached no client. */
+bool gateway_is_taking_back(const struct gateway *g);
+
 /* http_api.max_connections, or fewer if the process has few file descriptors. */
 unsigned gateway_connections_max(const struct gateway *g);
 
@@ -44,7 +47,7 @@ struct exchange_transport {
     bool (*on_wait)(struct exchange_transport *t);
     /* On the loop, possibly from inside exchange_begin_run. */
     void (*on_run_end)(struct exchange_transport *t);
-    /* Off the loop; see exchange_has_client. */
+    /* Off the loop. False if the client has closed its side of the connection. */
     bool (*has_client)(struct exchange_transport *t);
     /* Off the loop; see exchange_reserve_response. NULL if responses have no budget. */
     bool (*reserve_response)(struct exchange_transport *t, size_t size_bytes);

@@ -13,10 +13,10 @@ enum kafka_error gateway_delivery_error(enum status result)
     return result == STATUS_BUSY ? KAFKA_THROTTLING_QUOTA_EXCEEDED : KAFKA_REQUEST_TIMED_OUT;
 }
 
-bool gateway_call_returns_records(int16_t api_key, const void *request)
+bool gateway_call_is_receive(int16_t api_key, const void *request)
 {
-    if (api_key != API_QUEUE) return api_key == API_FETCH;
-    return ((const struct queue_request *)request)->action == QUEUE_ACTION_RECEIVE;
+    return api_key == API_QUEUE &&
+           ((const struct queue_request *)request)->action == QUEUE_ACTION_RECEIVE;
 }
 
 void *gateway_decode_response(int16_t api_key, int16_t version, struct slice body, struct arena *a)

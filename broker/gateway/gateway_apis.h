@@ -8,7 +8,7 @@
 
 /* The `error` of a struct exchange_call for the result of a struct relayed. */
 enum kafka_error gateway_delivery_error(enum status result);
-bool gateway_call_returns_records(int16_t api_key, const void *request);
+bool gateway_call_is_receive(int16_t api_key, const void *request);
 /* NULL if the body is malformed or the arena is full. The result borrows the body. */
 void *gateway_decode_response(int16_t api_key, int16_t version, struct slice body, struct arena *a);
 /* Whether the response says that the call belongs to another leader. */

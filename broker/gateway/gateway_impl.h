@@ -6,6 +6,7 @@
 
 #include "broker/coordinator/leader_channel.h"
 #include "broker/gateway/gateway.h"
+#include "broker/gateway/take_back.h"
 #include "common/config/config.h"
 #include "common/node/node.h"
 #include "common/rpc/http_login.h"
@@ -25,9 +26,11 @@ struct gateway {
     unsigned connections_max;
     atomic_size_t memory_bytes; /* that exchanges have reserved */
     atomic_uint_fast64_t requests_n;
-    struct list running; /* of struct exchange_state */
-    size_t waiting_n;    /* of those */
-    size_t served_n;     /* calls that this broker's handlers hold as a leader */
+    struct list running;    /* of struct exchange_state */
+    size_t waiting_n;       /* of those */
+    size_t served_n;        /* calls that this broker's handlers hold as a leader */
+    struct list take_backs; /* see take_back.c */
+    size_t take_backs_n;
     enum { GATEWAY_OPEN, GATEWAY_DRAINING, GATEWAY_CLOSED } state;
     struct audited_login {
         struct principal principal;
@@ -55,6 +58,9 @@ struct exchange_state {
     struct sigv4_claim claim; /* if it has a signature */
     struct http_login login;
     struct principal principal;
+    /* The receive that has leased messages for the response. */
+    bool has_leases;
+    struct receive_attempt leases;
     /* The current run. */
     void (*step)(struct exchange *x, void *arg);
     void *step_arg;

@@ -4,6 +4,9 @@
  * 2. Any other goes to its ordinary handler, as the user that it names (common/rpc/relayed.h).
  * 3. The response is the reply, and is remembered if the call may have changed something.
  *
+ * A call's body is a struct relay_request. That of a take-back is followed by the uint64 id of the
+ * receive's call, which must lease nothing from then on.
+ *
  * After NOT_LEADER_OR_FOLLOWER, the call is forgotten and the channel sends it again. The replies are
  * not replicated, so a call whose leader dies may be executed again by the next one. */
 #include "broker/gateway/gateway_impl.h"
@@ -128,7 +131,7 @@ static void on_served(struct relayed *relayed, enum status result, struct piece 
 }
 
 static void execute(struct gateway_leader *l, const struct relay_request *q,
-                    struct leader_caller caller)
+                    struct leader_caller caller, bool is_take_back)
 {
     bool is_wait = q->timeout_ms > 0;
     if (l->gateway->served_n >= (is_wait ? LIMIT_HTTP_API_CALLS / 2 : LIMIT_HTTP_API_CALLS)) {
@@ -145,6 +148,7 @@ static void execute(struct gateway_leader *l, const struct relay_request *q,
                                .is_read_only = is_wait || q->api_key == API_FETCH,
                                .relayed = gateway_relayed(l->gateway) };
     c->relayed.cb = on_served;
+    c->relayed.rejects_debtors = !is_take_back;
     HASH_ADD(hh, l->served, key, sizeof c->key, c);
     l->gateway->served_n++;
     relayed_start(&c->relayed, q);
@@ -157,13 +161,36 @@ static struct served_call *find_served(const struct gateway_leader *l, struct ca
     return c;
 }
 
+static struct remembered_reply *find_reply(const struct gateway_leader *l, struct call_key key)
+{
+    struct remembered_reply *r;
+    HASH_FIND(hh, l->replies, &key, sizeof key, r);
+    return r;
+}
+
+static void cancel(struct served_call *c)
+{
+    c->is_canceled = true;
+    relayed_abandon(&c->relayed);
+}
+
+/* Its caller has stopped waiting, so an empty reply does for a copy that is still on its way. */
+static void stop_call(struct gateway_leader *l, struct call_key key)
+{
+    struct served_call *served = find_served(l, key);
+    if (served != NULL) cancel(served);
+    if (find_reply(l, key) != NULL) return;
+    struct buf *empty = buf_copy(NULL, slice_of_text(""));
+    remember(l, key, empty);
+    buf_unref(empty);
+}
+
 /* Returns false if the call is new. */
 static bool serve_repeat(struct gateway_leader *l, struct leader_caller caller)
 {
     struct call_key key = { caller.id, caller.broker };
     const struct served_call *served = find_served(l, key);
-    struct remembered_reply *known;
-    HASH_FIND(hh, l->replies, &key, sizeof key, known);
+    const struct remembered_reply *known = find_reply(l, key);
     if (served == NULL && known == NULL) return false;
     if (served == NULL || !served->is_read_only) ++*l->repeats;
     if (known != NULL)
@@ -187,17 +214,13 @@ static void serve_call(void *owner, struct partition *p, struct slice body,
     struct reader reader = reader_of(body);
     arena_init(&arena, KIB(16));
     relay_request_decode(&reader, 0, &arena, &q);
+    bool is_take_back = reader_left(&reader) == sizeof(uint64_t);
+    if (is_take_back) stop_call(l, (struct call_key){ read_uint64(&reader), caller.broker });
     if (reader_done(&reader) == STATUS_OK)
-        execute(l, &q, caller);
+        execute(l, &q, caller, is_take_back);
     else
         leader_reply(caller, KAFKA_INVALID_REQUEST, NULL);
     arena_close(&arena);
-}
-
-static void cancel(struct served_call *c)
-{
-    c->is_canceled = true;
-    relayed_abandon(&c->relayed);
 }
 
 static void serve_cancel(void *owner, struct partition *p, struct slice body,

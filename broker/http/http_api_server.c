@@ -3,7 +3,8 @@
  * 1. Refuse new connections, so that load balancers take them elsewhere.
  * 2. End the long polls. From now on, each response closes its connection.
  * 3. Give idle connections a moment for one more request, because some clients do not recover from
- *    a 503. Wait until no request is in flight, then close the remaining connections.
+ *    a 503. Wait until no request is in flight and undelivered messages are available again, then
+ *    close the remaining connections.
  * 4. Let the broker stop.
  *
  * Step 3 has a deadline, after which the closing gateway fails the remaining requests. */
@@ -155,7 +156,8 @@ static void check_drained(struct env_timer *t)
     struct http_api_server *s = CONTAINER_OF(t, struct http_api_server, drain_check);
     unsigned in_flight = s->http != NULL ? http_requests(s->http) : 0;
     uint64_t elapsed_ms = env_now_ms(s->opts.env) - s->drain_began_ms;
-    if (connections(s) > 0 && elapsed_ms < (in_flight > 0 ? DRAIN_MS_MAX : IDLE_GRACE_MS)) {
+    bool is_busy = in_flight > 0 || gateway_is_taking_back(s->opts.gateway);
+    if (is_busy ? elapsed_ms < DRAIN_MS_MAX : connections(s) > 0 && elapsed_ms < IDLE_GRACE_MS) {
         env_timer_start(s->opts.env, t, DRAIN_CHECK_MS, check_drained);
         return;
     }

@@ -174,9 +174,10 @@ static void serve(struct exchange *x)
     arena_init(&r.arena, SIZE_MAX);
     bool has_succeeded = dispatch(&r);
     ASSERT(has_succeeded == (r.error.code == SQS_OK));
-    if (has_succeeded) respond(x, 200, r.out);
-    if (r.lease != NULL) sqs_receive_settle(&r);
-    if (r.error.code != SQS_OK) respond_error(x, &r.error);
+    if (has_succeeded)
+        respond(x, 200, r.out);
+    else
+        respond_error(x, &r.error);
     json_decref(r.in);
     json_decref(r.out);
     arena_close(&r.arena);

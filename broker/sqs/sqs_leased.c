@@ -6,6 +6,8 @@
 
 /* A message is held in base64, as a JSON value, and as escaped text. */
 enum { COPIES_OF_MESSAGE = 4 };
+/* With this limit, a request has the memory for the largest batch and its response. */
+enum { RESPONSE_BYTES_ENOUGH = 8 * SQS_MESSAGE_BYTES_MAX };
 
 struct printing {
     struct sqs_request *request;
@@ -15,12 +17,15 @@ struct printing {
     const struct queue_message *next, *end; /* the leases that are left */
     size_t decompression_bytes;             /* reserved; only one batch is open at a time */
     json_t *messages;
+    struct queue_message printed[SQS_BATCH_MAX];
+    struct slice printed_ids[SQS_BATCH_MAX];
+    uint32_t printed_n;
+    size_t printed_bytes;
 };
 
 static bool reserve(struct printing *p, size_t size_bytes)
 {
-    return exchange_try_reserve(p->request->exchange, size_bytes) ||
-           sqs_fail_memory(&p->request->error);
+    return exchange_reserve(p->request->exchange, size_bytes) || sqs_request_abandon(p->request);
 }
 
 static bool has_lease_below(const struct printing *p, int64_t offset)
@@ -28,11 +33,21 @@ static bool has_lease_below(const struct printing *p, int64_t offset)
     return p->request->error.code == SQS_OK && p->next < p->end && p->next->lease.offset < offset;
 }
 
+/* A send that was executed twice leaves two records with one id. Workers name the entries of a batch
+ * by these ids, so their deletion would fail each time that they got both. */
+static bool has_printed(const struct printing *p, struct slice id)
+{
+    for (uint32_t i = 0; i < p->printed_n; i++)
+        if (slice_equal(p->printed_ids[i], id)) return true;
+    return false;
+}
+
 /* `record` is NULL if it cannot be decoded. */
 static void print_next(struct printing *p, const struct record *record)
 {
     struct sqs_request *r = p->request;
     const struct queue_message *leased = p->next++;
+    if (p->printed_n == SQS_BATCH_MAX || p->printed_bytes >= RESPONSE_BYTES_ENOUGH) return;
     char handle[QUEUE_RECEIPT_TEXT_SIZE];
     queue_receipt_format(&(struct queue_receipt){ r->queue.topic_id, p->partition, leased->lease },
                          handle);
@@ -42,9 +57,12 @@ static void print_next(struct printing *p, const struct record *record)
                                      .arn_prefix = p->arn_prefix };
     struct sqs_record_place place = { r->name, p->partition, leased->lease.offset };
     struct sqs_message m = sqs_record_to_message(record, place, &r->arena);
-    if (reserve(p, COPIES_OF_MESSAGE * sqs_message_bytes(&m)))
-        json_array_append_new(p->messages,
-                              sqs_message_print_received(&m, &delivery, p->wanted, &r->arena));
+    if (has_printed(p, m.id) || !reserve(p, COPIES_OF_MESSAGE * sqs_message_bytes(&m))) return;
+    json_array_append_new(p->messages,
+                          sqs_message_print_received(&m, &delivery, p->wanted, &r->arena));
+    p->printed_ids[p->printed_n] = arena_slice(&r->arena, m.id);
+    p->printed[p->printed_n++] = *leased;
+    p->printed_bytes += sqs_message_bytes(&m);
 }
 
 /* A batch does not state its decompressed size, so the reservation grows until it fits. */
@@ -102,5 +120,8 @@ bool sqs_leased_print(struct sqs_request *r, const struct sqs_call *call,
     while (has_lease_below(&p, INT64_MAX)) print_next(&p, NULL);
     exchange_release(r->exchange, p.decompression_bytes);
     json_object_set_new(r->out, "Messages", p.messages);
+    if (r->error.code == SQS_OK && p.printed_n < response->messages.n)
+        exchange_take_back_except(r->exchange,
+                                  (struct queue_message_array){ p.printed, .n = p.printed_n });
     return r->error.code == SQS_OK;
 }

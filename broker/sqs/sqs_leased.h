@@ -6,7 +6,7 @@
 #include "broker/sqs/sqs_call.h"
 #include "broker/sqs/sqs_message.h"
 
-/* `call` is a successful receive. */
+/* `call` is a successful receive. Messages that are left out become available again. */
 bool sqs_leased_print(struct sqs_request *r, const struct sqs_call *call,
                       const struct sqs_selection *wanted);
 

@@ -4,7 +4,7 @@
  * 2. If it has none, wait at the leaders of all partitions. A wait leases nothing, so a client that
  *    goes away hides no message.
  * 3. Lease in a partition that reports work. If another client was faster, go back to step 2.
- * 4. Respond. If the client has gone or memory is short, have the leader take the leases back.
+ * 4. Respond. The gateway takes back any lease that does not reach the client.
  *
  * A partition that fails is left out for the rest of the request. The request then fails only if it
  * finds no message elsewhere. */
@@ -57,7 +57,6 @@ static bool plan_lease(struct sqs_request *r, void *arg)
     struct receive *x = arg;
     sqs_call_queue(r, (struct queue_request){ .action = QUEUE_ACTION_RECEIVE,
                                               .partition = x->chosen,
-                                              .attempt_id = sqs_request_random(r),
                                               .max_records = (int32_t)x->max_messages,
                                               .visibility_ms = (int32_t)x->visibility_ms });
     x->chosen = NO_PARTITION;
@@ -147,57 +146,30 @@ static bool read_lease(struct receive *x, const struct sqs_call *call)
     return response->messages.n > 0;
 }
 
-static bool plan_take_back(struct sqs_request *r, void *arg)
+/* Sets *lease to the call that has leased messages, if any has. */
+static bool poll_queue(struct sqs_request *r, struct receive *x, const struct sqs_call **lease)
 {
-    const struct sqs_call *lease = arg;
-    const struct queue_request *request = lease->sent.request;
-    const struct queue_response *response = lease->sent.response;
-    uint32_t n = response->messages.n;
-    struct queue_item *items = arena_array(&r->arena, n, sizeof *items);
-    for (uint32_t i = 0; i < n; i++) items[i].lease = response->messages.at[i].lease;
-    sqs_call_queue(r, (struct queue_request){ .action = QUEUE_ACTION_TAKE_BACK,
-                                              .partition = request->partition,
-                                              .attempt_id = request->attempt_id,
-                                              .items = { items, .n = n } });
-    return true;
-}
-
-void sqs_receive_settle(struct sqs_request *r)
-{
-    struct exchange *x = r->exchange;
-    if (!exchange_has_client(x))
-        sqs_fail(&r->error, SQS_UNAVAILABLE,
-                 "The client closed its connection before the response.");
-    else if (!exchange_reserve_response(x, x->response.body_bytes))
-        sqs_fail_memory(&r->error);
-    struct sqs_error cause = r->error;
-    if (cause.code == SQS_OK) return;
-    r->error.code = SQS_OK;
-    (void)sqs_call_run(r, plan_take_back, r->lease); /* if it fails, the leases expire */
-    r->error = cause;
-}
-
-static bool poll_queue(struct sqs_request *r)
-{
-    struct receive x;
-    if (!parse(r, &x) || !sqs_call_run(r, plan_first_lease, &x)) return false;
-    while (!read_lease(&x, r->calls)) {
-        if (x.failure.code != SQS_ACCESS_DENIED && !await_work(r, &x)) return false;
-        if (x.chosen == NO_PARTITION) {
-            r->error = x.failure;
+    if (!sqs_call_run(r, plan_first_lease, x)) return false;
+    while (!read_lease(x, r->calls)) {
+        if (x->failure.code != SQS_ACCESS_DENIED && !await_work(r, x)) return false;
+        if (x->chosen == NO_PARTITION) {
+            r->error = x->failure;
             return r->error.code == SQS_OK;
         }
-        if (!sqs_call_run(r, plan_lease, &x)) return false;
+        if (!sqs_call_run(r, plan_lease, x)) return false;
     }
-    r->lease = r->calls;
-    return sqs_leased_print(r, r->calls, &x.wanted);
+    *lease = r->calls;
+    return true;
 }
 
 bool sqs_receive_message(struct sqs_request *r)
 {
+    struct receive x;
+    const struct sqs_call *lease = NULL;
+    if (!parse(r, &x)) return false;
+    if (poll_queue(r, &x, &lease)) return lease == NULL || sqs_leased_print(r, lease, &x.wanted);
     /* A planned restart is no failure, and some workers stop polling after one error. */
-    if (!poll_queue(r) && r->lease == NULL && r->error.code == SQS_UNAVAILABLE &&
-        exchange_is_draining(r->exchange))
+    if (r->error.code == SQS_UNAVAILABLE && exchange_is_draining(r->exchange))
         r->error.code = SQS_OK;
     return r->error.code == SQS_OK;
 }

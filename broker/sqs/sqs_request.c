@@ -109,13 +109,6 @@ bool sqs_request_authorize(struct sqs_request *r, enum acl_operation operation,
                     type == ACL_RESOURCE_GROUP ? "group" : "topic", name);
 }
 
-uint64_t sqs_request_random(struct sqs_request *r)
-{
-    uint64_t number;
-    env_random(exchange_env(r->exchange), &number, sizeof number);
-    return number;
-}
-
 int32_t sqs_request_pick_partition(struct sqs_request *r, struct uuid topic_id)
 {
     const struct cluster *cluster = exchange_cluster(r->exchange);

@@ -34,7 +34,6 @@ struct sqs_request {
     const char *name, *staging_name; /* of the queue */
     struct sqs_queue queue;
     struct sqs_call *calls, *last_call; /* see sqs_call.h */
-    struct sqs_call *lease;             /* the call that has leased messages, or NULL */
 };
 
 /* The operations. They read `in` and add to `out`. */
@@ -51,9 +50,6 @@ bool sqs_purge_queue(struct sqs_request *r);
 bool sqs_receive_message(struct sqs_request *r);
 bool sqs_send_message(struct sqs_request *r);
 bool sqs_set_queue_attributes(struct sqs_request *r);
-/* Ends a request with a `lease`, once its response is built. If the messages cannot reach the client,
- * it sets the error and makes them available again. */
-void sqs_receive_settle(struct sqs_request *r);
 
 /* ---- off the event loop ---- */
 
@@ -72,7 +68,6 @@ bool sqs_request_sleep(struct sqs_request *r, uint32_t duration_ms);
 bool sqs_request_observe(struct sqs_request *r);
 bool sqs_request_authorize(struct sqs_request *r, enum acl_operation operation,
                            enum acl_resource_type type, const char *name);
-uint64_t sqs_request_random(struct sqs_request *r);
 /* A random partition, which has a leader if any has. */
 int32_t sqs_request_pick_partition(struct sqs_request *r, struct uuid topic_id);
 

@@ -83,6 +83,30 @@ def test_a_request_without_room_for_its_response_has_no_effect(cluster, sqs):
     assert counts(sqs, "large") == (1 + written - delivered, delivered, 0)
 
 
+def test_two_copies_of_a_message_come_in_separate_responses_and_can_be_deleted_by_id(cluster, sqs):
+    sqs.create_queue(QueueName="twins")
+    http_api_of(cluster).write("twins", *({"value": 1, "headers": {"sqs:id": name}} for name in "aba")).ok()
+    for names in ("ab", "a"):
+        messages = sqs.receive_message(QueueUrl="twins", MaxNumberOfMessages=10, WaitTimeSeconds=20,
+                                       VisibilityTimeout=3600)["Messages"]
+        entries = [{"Id": message["MessageId"], "ReceiptHandle": message["ReceiptHandle"]} for message in messages]
+        deleted = sqs.delete_message_batch(QueueUrl="twins", Entries=entries)["Successful"]
+        assert [entry["Id"] for entry in deleted] == list(names)
+    assert counts(sqs, "twins") == (0, 0, 0)
+
+
+def test_messages_that_do_not_fit_in_a_response_stay_available(cluster, sqs):
+    sqs.create_queue(QueueName="inflated")
+    producer = Producer({"bootstrap.servers": cluster.bootstrap, "compression.type": "zstd", "linger.ms": 60000,
+                         "batch.size": 32 << 20, "message.max.bytes": 32 << 20, "enable.idempotence": True})
+    producer.list_topics("inflated", 120)
+    for _ in range(6):
+        producer.produce("inflated", "x" * 2_000_000)
+    assert producer.flush(120) == 0
+    messages = receive(sqs, "inflated", 6)
+    assert {message["Attributes"]["ApproximateReceiveCount"] for message in messages} == {"1"}
+
+
 def test_a_message_survives_a_cycle_of_redrive_policies(sqs):
     sqs.create_queue(QueueName="retry")
     sqs.create_queue(QueueName="work", Attributes=redrive_policy("retry", 1))
