@@ -294,10 +294,11 @@ static enum status jump_to_source_start(struct copier *c)
     uint64_t to = (uint64_t)c->jump_offset;
     if (to <= partition_import_end(c->partition)) return STATUS_OK;
     /* What the source had removed before the mirror began is not lost. */
-    bool is_loss = c->state.synced_ms != 0 || c->state.begin_offset > 0;
+    bool is_loss = c->state.synced_ms != 0;
     c->gap_ms = mirror_now_ms(c->service);
     c->gap_end_offset = c->jump_offset;
-    if (!is_loss) barrier_open(&c->source_start, INT64_MAX);
+    /* A continued log keeps its own records until the other partitions have caught up. */
+    if (!is_loss && c->state.begin_offset == 0) barrier_open(&c->source_start, INT64_MAX);
     /* Nor is anything that a staging topic or a queue has removed: those messages have finished. */
     const struct partition_spec *spec = partition_spec(c->partition);
     if (is_staging_topic(spec->id.topic_id) || spec->config.has_queue_retention) is_loss = false;
