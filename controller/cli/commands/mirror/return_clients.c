@@ -15,14 +15,23 @@ static enum finding_kind blocker_unless_forced(const struct mirror_return *r)
 
 /* ---- groups ---- */
 
-/* In `replaced_topics`, the group keeps only the offsets that the standby has. */
-static void plan_group(struct mirror_return *r, struct slice id, json_t *ours, const json_t *theirs,
-                       const struct string_array *replaced_topics)
+static bool has_offset_in(json_t *offsets, struct slice topic)
 {
-    const char *group = arena_text(&r->arena, id);
+    for (void *i = json_object_iter(offsets); i != NULL; i = json_object_iter_next(offsets, i))
+        if (slice_equal(group_offsets_topic(json_object_iter_key(i)), topic)) return true;
+    return false;
+}
+
+/* In `replaced_topics`, the group keeps only the offsets that the standby has. A copied share group
+ * starts at 0 in the other partitions of its topics, and skips nothing there. */
+static void plan_group(struct mirror_return *r, const struct listed_group *g, json_t *ours,
+                       json_t *theirs, const struct string_array *replaced_topics)
+{
+    bool is_share = slice_equal_text(g->type, "share");
+    const char *group = arena_text(&r->arena, g->id);
     const char *failure = json_string_value(json_is_string(ours) ? ours : theirs);
     const char *remedy =
-        mirror_selects_group(&r->forward.selection, id)
+        mirror_selects_group(&r->forward.selection, g->id)
             ? "Give it offsets on the standby with flotilla group reset, or delete it on the primary"
             : "The mirror leaves it out, so use --force, and set its offsets afterwards with flotilla group reset";
     struct slice reported = SLICE_NULL;
@@ -35,7 +44,8 @@ static void plan_group(struct mirror_return *r, struct slice id, json_t *ours, c
         const char *key = json_object_iter_key(i);
         struct slice topic = group_offsets_topic(key);
         if (json_object_get(theirs, key) != NULL || slice_equal(topic, reported) ||
-            !mirror_patterns_match(replaced_topics, topic))
+            !mirror_patterns_match(replaced_topics, topic) ||
+            (is_share && has_offset_in(theirs, topic)))
             continue;
         reported = topic;
         findings_add(&r->plan, blocker_unless_forced(r), "groups", group,
@@ -77,8 +87,7 @@ void return_plan_groups(struct mirror_return *r, struct remote *primary, struct 
     json_t *our_offsets = group_offsets_read(primary, ours.at, ours.n);
     json_t *their_offsets = group_offsets_read(standby, copied, ours.n);
     for (size_t i = 0; i < ours.n; i++) {
-        plan_group(r, ours.at[i].id, json_array_get(our_offsets, i),
-                   json_array_get(their_offsets, i),
+        plan_group(r, &ours.at[i], json_array_get(our_offsets, i), json_array_get(their_offsets, i),
                    copied[i].coordinator >= 0 ? &all_topics : recopied_topics);
     }
     json_decref(our_offsets);
