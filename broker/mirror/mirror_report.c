@@ -4,6 +4,7 @@
 #include <inttypes.h>
 
 #include "broker/mirror/mirror_impl.h"
+#include "broker/mirror/mirror_state.h"
 #include "common/config/mirror_settings.h"
 #include "common/config/staging_topic.h"
 
@@ -22,9 +23,15 @@ static struct mirror_partition *find_led(const struct mirror_service *m,
     return facts->is_serving ? mp : NULL;
 }
 
+/* Until then, the state and the copier describe an earlier mirror of the same log. */
+static bool has_begun(const struct mirror_partition *mp, const struct stored_mirror_topic *goal)
+{
+    return mp->state.since_version >= goal->since_version;
+}
+
 static bool has_ended(const struct mirror_partition *mp, const struct stored_mirror_topic *goal)
 {
-    return mp->state.has_ended && mp->state.since_version >= goal->since_version;
+    return mp->state.has_ended && has_begun(mp, goal);
 }
 
 static bool is_failing(const struct copier *c)
@@ -91,10 +98,16 @@ static void describe(const struct mirror_partition *mp, const struct stored_mirr
     mirror_partition_report_init(out);
     out->partition = partition_spec(mp->partition)->id.partition;
     out->term = facts->term;
-    out->reason = reason_of(mp, goal);
-    out->detail = slice_of_text(detail_of(mp, out->reason, facts->high_watermark, a));
     out->log_start_offset = (int64_t)facts->log_start_offset;
     out->log_end_offset = (int64_t)facts->high_watermark;
+    out->size_bytes = log.size_bytes;
+    if (!has_begun(mp, goal)) {
+        out->copied_offset = -1;
+        return;
+    }
+    out->begin_offset = (int64_t)mp->state.begin_offset;
+    out->reason = reason_of(mp, goal);
+    out->detail = slice_of_text(detail_of(mp, out->reason, facts->high_watermark, a));
     out->copied_offset = copier_copied_offset(mp->copier);
     out->source_start_offset = lag->source.start_offset;
     out->source_stable_offset = lag->source.stable_offset;
@@ -104,7 +117,6 @@ static void describe(const struct mirror_partition *mp, const struct stored_mirr
     if (mp->copier->age.caught_up_ms >= 0) out->age_ms = now_ms - mp->copier->age.caught_up_ms;
     if (mp->copier->gap_ms >= 0) out->gap_age_ms = now_ms - mp->copier->gap_ms;
     out->gap_end_offset = mp->copier->gap_end_offset;
-    out->size_bytes = log.size_bytes;
     out->lost_offsets = (int64_t)mp->state.lost_offsets;
     if (mp->state.lost_offsets > 0) {
         out->lost_from_offset = (int64_t)mp->state.lost_from_offset;
@@ -117,8 +129,9 @@ static void describe(const struct mirror_partition *mp, const struct stored_mirr
         out->expiring_offsets =
             (int64_t)partition_offsets_beyond_retention(mp->partition, &limits,
                                                         env_wall_ms(mp->service->opts.env));
-    if (has_ended(mp, goal))
-        out->copied_offset = out->end_entry_offset = (int64_t)mp->state.end_offset;
+    if (!has_ended(mp, goal)) return;
+    out->copied_offset = out->end_entry_offset = (int64_t)mp->state.end_offset;
+    out->source_epoch = mirror_state_last_epoch(&mp->state, mp->state.end_offset);
 }
 
 struct reporting {

@@ -24,6 +24,8 @@ static bool is_copied(const struct observed_topic *t, int32_t partition, struct 
     bool may_be_ahead = directives.keep_at_offset >= 0 || directives.skip_to_offset > end->offset;
     if (r == NULL)
         err_set(why, "the leader of partition %d has not reported", partition);
+    else if (r->copied_offset < 0)
+        err_set(why, "the copy of partition %d has not begun", partition);
     else if (mirror_reason_blocks(r->reason))
         err_set(why, "partition %d is blocked: %s", partition, mirror_reason_text(r->reason));
     else if (end->stable_offset != end->offset)

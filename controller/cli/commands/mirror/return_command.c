@@ -91,14 +91,12 @@ static bool needs_new_copy(const struct describe_mirrors_topic *t)
     return t->reason == MIRROR_REASON_DIVERGED || t->reason == MIRROR_REASON_TOMBSTONES_MISSED;
 }
 
-/* A partition that neither copies nor is blocked may still turn out to have a tail. */
+/* A tail ends at the begin entry, which follows the partition's last local write. */
 static bool are_tails_known(const struct describe_mirrors_topic *t)
 {
     for (uint32_t i = 0; i < t->partitions.n; i++) {
         const struct mirror_partition_report *p = t->partitions.at[i].report;
-        if (p == NULL || (p->reason != MIRROR_REASON_DIVERGED &&
-                          p->reason != MIRROR_REASON_TOMBSTONES_MISSED && p->source_end_offset < 0))
-            return false;
+        if (p == NULL || p->begin_offset < 0) return false;
     }
     return true;
 }
@@ -124,9 +122,9 @@ static int look_at_copy(struct waiting *w, const struct describe_mirrors_mirror 
         has_diverged = true;
         err_set(&w->line, "topic %.*s waits for its leaders, or for an open transaction",
                 (int)t->name.n, (const char *)t->name.at);
-        if (!are_tails_known(t)) continue;
-        result = return_save_tails(w->r, w->cli, t);
-        if (result == CLI_DONE) copy_again(w, t);
+        bool is_saved = false;
+        if (are_tails_known(t)) result = return_save_tails(w->r, w->cli, t, &is_saved, &w->line);
+        if (is_saved) copy_again(w, t);
     }
     if (has_diverged) return result;
     enum progress_verdict verdict =
@@ -237,13 +235,12 @@ static int read_reverse_mirror(struct mirror_return *r, struct cli *cli)
     return mirror_describe(cli, r->reverse_name, MIRROR_PARTITIONS, &r->arena, &r->reverse);
 }
 
-/* Whether a blocked partition of the standby has records that the primary did not copy. */
+/* Whether a partition of the standby has records that the primary did not copy. */
 static bool has_tail(const struct mirror_return *r, const struct describe_mirrors_topic *t)
 {
     for (uint32_t i = 0; i < t->partitions.n; i++) {
         const struct mirror_partition_report *p = t->partitions.at[i].report;
-        if (p != NULL && p->reason == MIRROR_REASON_DIVERGED &&
-            p->log_end_offset > return_switch_offset(&r->reverse, t->name, p->partition))
+        if (p != NULL && p->begin_offset > return_switch_offset(&r->reverse, t->name, p->partition))
             return true;
     }
     return false;

@@ -6,6 +6,7 @@
 #ifndef FLOTILLA_CLI_MIRROR_RETURN_IMPL_H
 #define FLOTILLA_CLI_MIRROR_RETURN_IMPL_H
 
+#include "controller/cli/client/offsets.h"
 #include "controller/cli/commands/mirror/findings.h"
 #include "controller/cli/commands/mirror/mirror_client.h"
 #include "controller/cli/commands/mirror/remote.h"
@@ -54,6 +55,11 @@ int return_inspect_primary(struct mirror_return *r, struct cli *cli);
 /* The first offset of the source's partition that the mirror had not copied at its switch. */
 int64_t return_switch_offset(const struct describe_mirrors_mirror *m, struct slice topic,
                              int32_t partition);
+/* For each partition of a topic that is open on the primary, the offset below which the standby has
+ * copied that log. It is lower than the switch offset if the primary has lost records that were copied.
+ * The array is in r->arena. NULL: a partition is unavailable, and `err` names it. */
+const int64_t *return_find_tail_starts(struct mirror_return *r, struct offsets *primary,
+                                       struct err *err);
 
 /* ---- return_clients.c; both add to the plan ---- */
 
@@ -74,8 +80,9 @@ int return_resume_deliveries(struct mirror_return *r, struct cli *cli);
 int return_prepare_directory(struct mirror_return *r, struct cli *cli);
 /* The same checks, but it leaves no new directory behind. */
 int return_try_directory(struct mirror_return *r, struct cli *cli);
-/* Durably saves the records of the topic's diverged partitions that only the primary has. */
+/* Durably saves the records of the topic that only the primary has. Every partition must have reported
+ * its begin offset. If a partition is unavailable, *is_saved is false, and `why` names it. */
 int return_save_tails(struct mirror_return *r, struct cli *cli,
-                      const struct describe_mirrors_topic *t);
+                      const struct describe_mirrors_topic *t, bool *is_saved, struct err *why);
 
 #endif

@@ -8,7 +8,9 @@
 #include "controller/cli/commands/mirror/return_impl.h"
 #include "controller/cli/commands/mirror/source_options.h"
 #include "controller/cli/commands/mirror/source_registry.h"
+#include "proto/gen/api.h"
 #include "proto/gen/cluster_status.h"
+#include "proto/gen/offset_for_leader_epoch.h"
 #include "proto/mirror_selection.h"
 
 struct planning {
@@ -38,6 +40,72 @@ int64_t return_switch_offset(const struct describe_mirrors_mirror *m, struct sli
     if (t == NULL || (uint32_t)partition >= t->partitions.n) return 0;
     return t->partitions.at[partition].end_offset > 0 ? t->partitions.at[partition].end_offset : 0;
 }
+
+/* ---- where the logs part ---- */
+
+/* Asks one leader of the primary where the last copied epochs end, and sets `starts` for its partitions. */
+static void ask_for_epoch_ends(struct offsets *primary, int32_t leader,
+                               const struct describe_mirrors_topic *copy, int64_t *starts)
+{
+    static const struct exchange exchange = EXCHANGE(API_OFFSET_FOR_LEADER_EPOCH, 4);
+    struct offset_for_leader_epoch_topic topic = { .name = copy->name };
+    struct offset_for_leader_epoch_request q = { .replica_id = -1,
+                                                 .topics = { .at = &topic, .n = 1 } };
+    struct offset_for_leader_epoch_response a;
+    struct err ignored; /* the partitions stay unknown */
+    uint32_t n = primary->place.partitions_n;
+    topic.partitions.at = arena_array(&primary->arena, n, sizeof *topic.partitions.at);
+    for (uint32_t i = 0; i < n; i++)
+        if (starts[i] < 0 && primary->place.partitions[i].leader == leader)
+            topic.partitions.at[topic.partitions.n++] = (struct offset_for_leader_epoch_partition){
+                .index = (int32_t)i,
+                .current_leader_epoch = -1,
+                .leader_epoch = copy->partitions.at[i].report->source_epoch
+            };
+    if (brokers_ask(primary->brokers, leader, &exchange, &q, primary->cli->timeout_ms,
+                    &primary->arena, &a, &ignored) != STATUS_OK ||
+        a.topics.n != 1)
+        return;
+    for (uint32_t i = 0; i < a.topics.at->partitions.n; i++) {
+        const struct offset_for_leader_epoch_partition_result *p = &a.topics.at->partitions.at[i];
+        if (p->error_code != 0 || (uint32_t)p->index >= n || starts[p->index] >= 0) continue;
+        int64_t switch_offset = copy->partitions.at[p->index].end_offset;
+        int64_t epoch_end = p->end_offset > 0 ? p->end_offset : 0;
+        starts[p->index] = epoch_end < switch_offset ? epoch_end : switch_offset;
+    }
+}
+
+const int64_t *return_find_tail_starts(struct mirror_return *r, struct offsets *primary,
+                                       struct err *err)
+{
+    const struct describe_mirrors_topic *copy =
+        topic_in(&r->forward, slice_of_text(primary->topic));
+    uint32_t n = primary->place.partitions_n;
+    int64_t *starts = arena_array(&r->arena, n, sizeof *starts);
+    for (uint32_t i = 0; i < n; i++) {
+        starts[i] = return_switch_offset(&r->forward, slice_of_text(primary->topic), (int32_t)i);
+        if (starts[i] == 0) continue;
+        const struct mirror_partition_report *report = copy->partitions.at[i].report;
+        if (report == NULL) {
+            err_set(err,
+                    "the standby does not serve partition %u; see flotilla cluster status there",
+                    i);
+            return NULL;
+        }
+        if (report->source_epoch >= 0) starts[i] = -1;
+    }
+    for (uint32_t i = 0; i < n; i++) {
+        int32_t leader = primary->place.partitions[i].leader;
+        if (starts[i] < 0 && leader >= 0) ask_for_epoch_ends(primary, leader, copy, starts);
+        if (starts[i] >= 0) continue;
+        err_set(err, "the primary does not serve partition %u; see flotilla cluster status there",
+                i);
+        return NULL;
+    }
+    return starts;
+}
+
+/* ---- both clusters ---- */
 
 /* The brokers and the controllers can be named separately, so both must prove their cluster. */
 static int open_cluster(struct cli *cli, const char *role, struct remote *out)
@@ -131,22 +199,49 @@ static bool starts_later_on_primary(struct planning *p, const char *name, uint32
     return false;
 }
 
+/* NULL after a blocker. */
+static const int64_t *plan_tail_starts(struct planning *p, const char *name, uint32_t n)
+{
+    struct cli *cli = p->primary.cli;
+    struct offsets at;
+    struct err why;
+    const int64_t *starts = NULL;
+    offsets_see(&at, cli, p->primary.brokers, name, loop_now_ms(&cli->loop) + cli->timeout_ms);
+    if (at.place.partitions_n == n)
+        starts = return_find_tail_starts(p->r, &at, &why);
+    else
+        err_set(&why, "the primary does not serve it; see flotilla cluster status there");
+    offsets_close(&at);
+    if (starts == NULL) findings_add(&p->r->plan, FINDING_BLOCKER, "topics", name, "%s", why.text);
+    return starts;
+}
+
 static void plan_tails(struct planning *p, const char *name, uint32_t n)
 {
     struct mirror_return *r = p->r;
     const struct partition_offset *ends = offsets_of(p, &p->primary, OFFSET_END, name, n);
+    const int64_t *starts = plan_tail_starts(p, name, n);
+    if (starts == NULL) return;
     int64_t tail_offsets = 0;
     bool has_diverged = false;
     for (uint32_t i = 0; i < n; i++) {
-        int64_t from = return_switch_offset(&r->forward, ends[i].topic, ends[i].partition);
         if (ends[i].offset < 0) {
             findings_add(
                 &r->plan, FINDING_BLOCKER, "topics", name,
                 "the primary does not serve partition %u; see flotilla cluster status there", i);
             return;
         }
-        has_diverged |= ends[i].offset != from;
-        if (ends[i].offset > from) tail_offsets += ends[i].offset - from;
+        has_diverged |=
+            ends[i].offset != return_switch_offset(&r->forward, ends[i].topic, ends[i].partition);
+        if (ends[i].offset > starts[i]) tail_offsets += ends[i].offset - starts[i];
+    }
+    /* The reverse mirror compares only the ends, and would continue these logs. */
+    if (!has_diverged && tail_offsets > 0) {
+        findings_add(
+            &r->plan, FINDING_BLOCKER, "topics", name,
+            "the primary has replaced records that the standby had copied. On the primary, save the topic with flotilla consume %s -o json, and delete it with flotilla topic delete %s",
+            name, name);
+        return;
     }
     bool is_recopied = has_diverged || starts_later_on_primary(p, name, n);
     if (is_recopied) ARRAY_APPEND(&p->recopied, slice_of_text(name));

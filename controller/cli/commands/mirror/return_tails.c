@@ -13,6 +13,7 @@ struct tail_file {
     struct env_file *file;
     uint64_t size_bytes;
     int64_t records;
+    bool is_complete;
     json_t *outcomes;   /* of a staging topic's messages; otherwise NULL */
     enum status status; /* of the first operation that failed */
 };
@@ -66,8 +67,8 @@ static bool write_record(void *arg, struct consume_range *range, const struct re
     return f->status == STATUS_OK;
 }
 
-static int write_tails(const struct mirror_return *r, struct cli *cli,
-                       const struct describe_mirrors_topic *t, struct tail_file *f)
+static int write_tails(struct mirror_return *r, struct cli *cli,
+                       const struct describe_mirrors_topic *t, struct tail_file *f, struct err *why)
 {
     enum cli_exit exit = CLI_DONE;
     struct offsets at;
@@ -75,27 +76,41 @@ static int write_tails(const struct mirror_return *r, struct cli *cli,
     if (brokers == NULL) return (int)exit;
     int result = offsets_open(&at, cli, brokers, f->topic, -1);
     at.is_read_committed = true;
-    for (uint32_t i = 0; result == CLI_DONE && i < t->partitions.n; i++) {
+    const int64_t *starts = result == CLI_DONE && at.place.partitions_n == t->partitions.n
+                                ? return_find_tail_starts(r, &at, why)
+                                : NULL;
+    for (uint32_t i = 0; starts != NULL && result == CLI_DONE && i < t->partitions.n; i++) {
         const struct mirror_partition_report *p = t->partitions.at[i].report;
-        int64_t from = return_switch_offset(&r->forward, t->name, p->partition);
         struct consume_range range = {
             .partition = p->partition,
-            .position = from > p->log_start_offset ? from : p->log_start_offset,
-            .end = p->log_end_offset,
+            .position = starts[i] > p->log_start_offset ? starts[i] : p->log_start_offset,
+            .end = p->begin_offset,
         };
-        if (p->reason != MIRROR_REASON_DIVERGED || range.position >= range.end) continue;
+        if (range.position >= range.end) continue;
         struct consume_range first_pass = range;
         f->outcomes = is_staging_topic(t->topic_id) ? json_object() : NULL;
         if (f->outcomes != NULL) result = consume_ranges(&at, &first_pass, 1, note_outcome, f);
         if (result == CLI_DONE) result = consume_ranges(&at, &range, 1, write_record, f);
         json_decref(f->outcomes);
     }
+    f->is_complete = starts != NULL && result == CLI_DONE;
     offsets_close(&at);
     return result;
 }
 
+/* The request to copy the topic again can fail, and its file is then written once more. */
+static bool is_listed(const struct mirror_return *r, const char *path)
+{
+    json_t *file = show_text(slice_of_text(path));
+    bool is_found = false;
+    for (size_t i = 0; i < json_array_size(r->saved_tails); i++)
+        is_found |= json_equal(json_object_get(json_array_get(r->saved_tails, i), "file"), file);
+    json_decref(file);
+    return is_found;
+}
+
 int return_save_tails(struct mirror_return *r, struct cli *cli,
-                      const struct describe_mirrors_topic *t)
+                      const struct describe_mirrors_topic *t, bool *is_saved, struct err *why)
 {
     struct env *env = cli->opts->env;
     struct tail_file f = { .topic = arena_text(&r->arena, t->name) };
@@ -110,18 +125,19 @@ int return_save_tails(struct mirror_return *r, struct cli *cli,
     f.status =
         env_file_open(env, temporary, ENV_OPEN_WRITE | ENV_OPEN_CREATE | ENV_OPEN_PRIVATE, &f.file);
     if (f.status == STATUS_OK) {
-        result = write_tails(r, cli, t, &f);
+        result = write_tails(r, cli, t, &f, why);
         if (f.status == STATUS_OK) f.status = env_file_datasync(f.file);
         env_file_close(f.file);
     }
-    bool has_tail = result == CLI_DONE && f.records > 0;
+    bool has_tail = f.is_complete && f.records > 0;
     if (has_tail && f.status == STATUS_OK) f.status = env_path_rename(env, temporary, path);
     if (has_tail && f.status == STATUS_OK) f.status = env_path_sync_folder(env, r->tails_directory);
     env_path_unlink(env, temporary);
     if (f.status != STATUS_OK)
         return cli_fail(cli, CLI_FAILED, "cannot write %s: %s; topic %s keeps its records", path,
                         status_text(f.status), f.topic);
-    if (!has_tail) return result;
+    *is_saved = f.is_complete;
+    if (!has_tail || is_listed(r, path)) return result;
     json_array_append_new(r->saved_tails,
                           json_pack("{s:s, s:I, s:o}", "topic", f.topic, "records",
                                     (json_int_t)f.records, "file", show_text(slice_of_text(path))));

@@ -1,0 +1,170 @@
+/* Randomized switches and returns of a topic with several partitions. Producers stay behind on the
+ * primary, some of them in open transactions, and the standby trims while it is in use. The checker of
+ * invariant S7 (docs/development/simulation.md) reads only the primary's log and the saved files.
+ *
+ *     SIM_SEEDS=200 build/release/tests/sim_storm_returns */
+#include "common/storage/durable.h"
+#include "proto/gen/find_coordinator.h"
+#include "proto/gen/init_producer_id.h"
+#include "proto/record.h"
+#include "tests/lib/c/test.h"
+#include "tests/sim/cluster/consumed_log.h"
+#include "tests/sim/cluster/mirror_story.h"
+#include "tests/sim/cluster/sim_operator.h"
+
+enum { PARTITIONS = 3, CYCLES = 3, RECORDS_MAX = 256, TRANSACTION_MS = 20000 };
+
+#define PRIMARY SOURCE
+#define STANDBY TARGET
+#define TAILS "/tails"
+#define RETURN                                                                                     \
+    "mirror return m --to " SOURCE_PREFIX "controller1:9190 --tails " TAILS " --timeout 90s"
+
+/* The value of record i is "v/i". */
+static struct acknowledged {
+    uint32_t copies;
+    bool is_trimmed;
+} records[RECORDS_MAX];
+static uint32_t records_n;
+static struct sim_operator at_standby;
+
+static uint64_t dice(uint64_t sides)
+{
+    return sim_random(flotilla_sim(STANDBY->f), sides);
+}
+
+static void require(const char *command)
+{
+    TRACE_INFO(STANDBY->client->env->trace, "event: %s", command);
+    if (operator_runs(&at_standby, "%s", command) != 0)
+        kafka_fail(STANDBY->client, "S7: %s: %s", command, at_standby.error);
+}
+
+static struct acknowledged *record_of(const char *value)
+{
+    return &records[strtoul(value + strlen("v/"), NULL, 10)];
+}
+
+/* ---- producers and operators ---- */
+
+static void write_some(struct served_cluster *c)
+{
+    for (int32_t p = 0; p < PARTITIONS; p++) {
+        uint32_t n = (uint32_t)dice(3);
+        if (n > 0) EVENTUALLY(blocking_produce_values(c->client, "t", p, records_n, n) == 0);
+        records_n += n;
+    }
+}
+
+static bool has_producer_id(struct init_producer_id_response *a)
+{
+    struct find_coordinator_request finding = { .key = slice_of_text("x"), .key_type = 1 };
+    struct find_coordinator_response found; /* creates __transaction_state */
+    struct init_producer_id_request q = { finding.key, .transaction_timeout_ms = TRANSACTION_MS,
+                                          .producer_id = -1, .producer_epoch = -1 };
+    CALL(PRIMARY, 1, API_FIND_COORDINATOR, find_coordinator, 3, &finding, &found);
+    CALL(PRIMARY, 1, API_INIT_PRODUCER_ID, init_producer_id, 5, &q, a);
+    return a->error_code == 0;
+}
+
+static void abandon_a_transaction(void)
+{
+    struct init_producer_id_response id;
+    struct record record = { .timestamp_ms = env_wall_ms(PRIMARY->client->env),
+                             .value = slice_of_text("undecided") };
+    int32_t partition = (int32_t)dice(PARTITIONS);
+    EVENTUALLY(blocking_log_end(PRIMARY->client, "t", partition) >=
+               0); /* it may have to reconnect */
+    EVENTUALLY(has_producer_id(&id));
+    struct record_batch_options options = { id.producer_id, id.producer_epoch, 0,
+                                            BATCH_TRANSACTIONAL };
+    EVENTUALLY(blocking_produce_as(PRIMARY->client, "x", "t", partition,
+                                   record_batch_new(NULL, &record, 1, options), NULL) == 0);
+}
+
+static void trim_the_standby(void)
+{
+    int32_t partition = (int32_t)dice(PARTITIONS);
+    struct consumed_log log =
+        consumed_log_read(STANDBY->client, "t", partition, ISOLATION_COMMITTED);
+    for (size_t i = 0; i < log.records.n; i++)
+        record_of(log.records.at[i].value)->is_trimmed = true;
+    assert_int_equal(blocking_delete_records(STANDBY->client, "t", partition, log.position), 0);
+    consumed_log_close(&log);
+}
+
+/* ---- the checker ---- */
+
+static void count_saved(void *env, const char *name, bool is_folder)
+{
+    struct buf *file;
+    assert_int_equal(durable_read(env, arena_printf(&arena, TAILS "/%s", name), MIB(1), &file),
+                     STATUS_OK);
+    for (const char *at = arena_text(&arena, buf_slice(file)); (at = strstr(at, "\"v/")) != NULL;)
+        record_of(++at)->copies++;
+    buf_unref(file);
+}
+
+static void judge(void)
+{
+    struct env *env = sim_process_env(sysadmin_process(STANDBY->admin));
+    for (uint32_t i = 0; i < records_n; i++) records[i].copies = 0;
+    env_path_list(env, TAILS, count_saved, env);
+    for (int32_t p = 0; p < PARTITIONS; p++) {
+        struct consumed_log log = consumed_log_read(PRIMARY->client, "t", p, ISOLATION_COMMITTED);
+        for (size_t i = 0; i < log.records.n; i++) record_of(log.records.at[i].value)->copies++;
+        consumed_log_close(&log);
+    }
+    for (uint32_t i = 0; i < records_n; i++)
+        if (records[i].copies != !records[i].is_trimmed)
+            kafka_fail(PRIMARY->client, "S7: the primary and the files have record %u %u times", i,
+                       records[i].copies);
+}
+
+/* ---- the run ---- */
+
+static void switch_and_return(void)
+{
+    write_some(PRIMARY);
+    flotilla_run(STANDBY->f, dice(2) * 2000);
+    require(dice(4) == 0 ? "mirror promote m --wait --yes --timeout 60s"
+                         : "mirror failover m --yes --timeout 60s");
+    if (dice(4) == 0) {
+        flotilla_kill(PRIMARY->f, BROKER(1), SIM_POWER_LOSS);
+        flotilla_start_all(PRIMARY->f);
+        flotilla_settle(PRIMARY->f, PATIENCE_MS);
+    }
+    write_some(STANDBY);
+    if (dice(2) == 0) trim_the_standby();
+    if (dice(3) > 0) {
+        write_some(PRIMARY);
+        if (dice(3) > 0) abandon_a_transaction();
+    }
+    require(RETURN " --dry-run");
+    if (dice(3) == 0) {
+        require(RETURN " --yes --no-promote");
+        write_some(STANDBY);
+    }
+    require(RETURN " --yes");
+    judge();
+}
+
+static void one_storm(void *arg, uint64_t seed)
+{
+    const struct flotilla_opts opts = {
+        .controllers = 1, .brokers = 1, .broker_sets = { "transaction.state.log.num.partitions=1" }
+    };
+    mirror_story_begin(seed, &opts, NULL);
+    at_standby = (struct sim_operator){ STANDBY->f, .admin = STANDBY->admin };
+    records_n = 0;
+    memset(records, 0, sizeof records);
+    create(PRIMARY->client, "t", PARTITIONS, -1);
+    require("mirror create m " SOURCE_PREFIX "broker1:9092 --standby --wait --timeout 60s");
+    for (int cycle = 0; cycle < CYCLES; cycle++) switch_and_return();
+    mirror_story_end(NULL);
+}
+
+TEST(return_keeps_or_saves_every_record_once)
+{
+    sim_for_seeds(1, 4, one_storm, NULL);
+}
