@@ -327,8 +327,8 @@ static void steer(struct alteration *take_x, enum command_mirror_step step)
         is_promotion && x->q->allows_expiry && store_feature_level(store_of(x)) >= FEATURE_LEVEL_5;
     for (size_t i = 0; i < topics.n; i++) {
         struct mirror_topic_row *t = &topics.at[i];
-        if (!mirror_steer_topic(&t->stored, slice_of_text(t->name), &command.steer_mirror))
-            continue;
+        struct slice name = query_mirror_steered_name(store_of(x), t, &command.steer_mirror);
+        if (!mirror_steer_topic(&t->stored, name, &command.steer_mirror)) continue;
         if (is_promotion && t->stored.is_paused) {
             fail(x, STATUS_CONFLICT, "Topic '%s' is paused. Resume it first.", t->name);
             return;

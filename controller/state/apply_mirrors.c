@@ -206,18 +206,30 @@ void apply_create_mirror(struct applying *a, const struct metadata_command_creat
     put_source(a, m.name, &m.source);
 }
 
-/* The end of a copy cannot be undone, so a prefix or an omission does not suffice. */
-static void leave_out(struct editing *e, struct mirror_topic_row *t)
+static void steer_topics(struct editing *e, struct mirror_topic_rows *topics,
+                         const struct metadata_command_steer_mirror *x)
 {
-    const struct metadata_command_steer_mirror failover = { .step = COMMAND_MIRROR_STEP_FAILOVER };
+    for (size_t i = 0; i < topics->n; i++) {
+        struct mirror_topic_row *t = &topics->at[i];
+        if (mirror_steer_topic(&t->stored, query_mirror_steered_name(e->a->s, t, x), x))
+            put_steered_topic(e, t->topic_id, &t->stored);
+    }
+}
+
+/* The end of a copy cannot be undone, so a prefix or an omission does not suffice. */
+static void leave_out(struct editing *e, struct mirror_topic_rows *topics,
+                      const struct mirror_topic_row *t)
+{
     struct slice name = slice_of_text(t->name);
+    const struct metadata_command_steer_mirror failover = { .step = COMMAND_MIRROR_STEP_FAILOVER,
+                                                            .topics = { .at = &name, .n = 1 } };
     if (!has_level_5(e->a) || !has_text(&e->row.stored.selection.topic_excludes, name))
         reject(e->a, STATUS_INVALID, KAFKA_INVALID_REQUEST,
                "The selection leaves out topic '%.100s', which is being mirrored. Promote it "
                "or fail it over first.",
                t->name);
-    else if (mirror_steer_topic(&t->stored, name, &failover))
-        put_steered_topic(e, t->topic_id, &t->stored);
+    else
+        steer_topics(e, topics, &failover);
 }
 
 static void change_selection(struct editing *e, const struct mirror_selection *selection)
@@ -227,7 +239,7 @@ static void change_selection(struct editing *e, const struct mirror_selection *s
     for (size_t i = 0; i < topics.n; i++)
         if (mirror_phase_is_copying(topics.at[i].stored.phase) &&
             !mirror_selects_topic(selection, slice_of_text(topics.at[i].name)))
-            leave_out(e, &topics.at[i]);
+            leave_out(e, &topics, &topics.at[i]);
     former_topics_forget(&e->row.stored, SLICE_NULL);
 }
 
@@ -337,9 +349,7 @@ static void steer(struct editing *e, const struct metadata_command_steer_mirror 
     if (x->step == COMMAND_MIRROR_STEP_CANCEL || x->step == COMMAND_MIRROR_STEP_WITHDRAW)
         need_cancellable(e, &topics, x);
     if (is_rejected(e->a)) return;
-    for (size_t i = 0; i < topics.n; i++)
-        if (mirror_steer_topic(&topics.at[i].stored, slice_of_text(topics.at[i].name), x))
-            put_steered_topic(e, topics.at[i].topic_id, &topics.at[i].stored);
+    steer_topics(e, &topics, x);
     if (x->step == COMMAND_MIRROR_STEP_FAILOVER && x->topics.n == 0)
         mirrored_registry_end(e->a, &e->row.stored, COPY_END_ABRUPT);
     if (mirror_steer(&e->row.stored, x)) put_mirror(e->a, &e->row.stored);

@@ -1,8 +1,10 @@
 #include "controller/state/query_mirrors.h"
 
+#include "common/config/staging_topic.h"
 #include "controller/state/rows.h"
 #include "controller/state/store_private.h"
 #include "proto/mirror_secrets.h"
+#include "proto/mirror_selection.h"
 
 static bool has_tables(const struct store *s)
 {
@@ -179,4 +181,22 @@ bool mirror_topic_is_orphan(struct store *s, const struct stored_mirror_topic *t
 {
     return t->is_source_deleted && t->phase != MIRROR_PHASE_ENDING &&
            store_feature_level(s) >= FEATURE_LEVEL_5;
+}
+
+struct slice query_mirror_steered_name(struct store *s, const struct mirror_topic_row *t,
+                                       const struct metadata_command_steer_mirror *x)
+{
+    struct slice name = slice_of_text(t->name);
+    if (!is_staging_topic(t->topic_id) || x->topics.n == 0 ||
+        x->step == COMMAND_MIRROR_STEP_PAUSE || x->step == COMMAND_MIRROR_STEP_RESUME)
+        return name;
+    struct sql q = sql_begin(
+        s,
+        "SELECT value FROM topic_configs WHERE topic_id = ? AND name = '" STAGING_DELIVER_TO "'");
+    sql_bind_uuid(&q, t->topic_id);
+    struct slice target = sql_row(&q) ? sql_text(&q) : SLICE_NULL;
+    for (uint32_t i = 0; target.n > 0 && i < x->topics.n; i++)
+        if (mirror_pattern_matches(x->topics.at[i], target)) name = x->topics.at[i];
+    sql_end(&q);
+    return name;
 }

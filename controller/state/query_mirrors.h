@@ -59,6 +59,11 @@ enum status query_mirror_topic(struct store *s, struct arena *a, struct uuid top
 enum status query_mirror_origin(struct store *s, struct arena *a, struct uuid topic_id,
                                 struct stored_mirror_topic **out);
 
+/* The topic's name, or the pattern of the step that matches its target. A staging topic switches with its
+ * target, because a copy would follow the source's deliveries, which no longer reach the target here. */
+struct slice query_mirror_steered_name(struct store *s, const struct mirror_topic_row *t,
+                                       const struct metadata_command_steer_mirror *x);
+
 /* Whether the copy may be deleted without a promotion, because the source has deleted its topic. */
 bool mirror_topic_is_orphan(struct store *s, const struct stored_mirror_topic *t);
 

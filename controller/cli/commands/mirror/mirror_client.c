@@ -8,6 +8,7 @@
 #include "controller/cli/commands/mirror/source_registry.h"
 #include "proto/gen/api.h"
 #include "proto/mirror_secrets.h"
+#include "proto/mirror_selection.h"
 #include "proto/status_code.h"
 
 static bool is_elsewhere(int16_t code)
@@ -310,4 +311,16 @@ int mirror_creation_read(struct cli *cli, const char *name, const struct kafka_s
     if (result == CLI_DONE) result = mirror_replication_read(cli, &out->replication_factor);
     if (result == CLI_DONE) result = source_registry_read(cli, &out->registry);
     return result == CLI_DONE ? mirror_rate_read(cli, &out->bytes_per_second) : result;
+}
+
+struct string_array mirror_switched_topics(struct cli *cli, const struct alter_mirror_request *q,
+                                           const struct string_array *changed)
+{
+    if (q->topics.n == 0) return q->topics;
+    struct string_array all = { .at = arena_array(&cli->arena, q->topics.n + changed->n,
+                                                  sizeof *all.at) };
+    for (uint32_t i = 0; i < q->topics.n; i++) all.at[all.n++] = q->topics.at[i];
+    for (uint32_t i = 0; i < changed->n; i++)
+        if (!mirror_patterns_match(&q->topics, changed->at[i])) all.at[all.n++] = changed->at[i];
+    return all;
 }

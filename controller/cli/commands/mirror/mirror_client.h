@@ -82,4 +82,9 @@ int mirror_creation_read(struct cli *cli, const char *name, const struct kafka_s
       .kind = OPTION_FLAG,                                                                         \
       .help = "promote although retention then deletes records that the source still keeps" }
 
+/* The topics that a switch waits for: those of the request, and the staging topics that the controller
+ * has changed with them. Empty for a whole mirror. */
+struct string_array mirror_switched_topics(struct cli *cli, const struct alter_mirror_request *q,
+                                           const struct string_array *changed);
+
 #endif

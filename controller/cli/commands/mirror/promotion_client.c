@@ -128,11 +128,15 @@ int promotion_complete(struct cli *cli, const struct alter_mirror_request *q,
                        enum mirror_phase before, struct string_array *changed)
 {
     const char *name = arena_text(&cli->arena, q->name);
-    int result = mirror_alter(cli, q, changed);
+    struct string_array steered = { 0 };
+    int result = mirror_alter(cli, q, &steered);
+    if (changed != NULL) *changed = steered;
     /* A request whose response was lost may have taken effect. */
     bool may_be_armed = result == CLI_DONE || result == CLI_TIMED_OUT;
     if (result == CLI_DONE)
-        result = mirror_wait(cli, name, MIRROR_PROMOTED, &(struct progress){ .topics = q->topics });
+        result =
+            mirror_wait(cli, name, MIRROR_PROMOTED,
+                        &(struct progress){ .topics = mirror_switched_topics(cli, q, &steered) });
     if (result != CLI_DONE && may_be_armed) {
         if (take_back(cli, q, before))
             cli_fail(cli, CLI_FAILED, "the promotion was cancelled, and the topics are %s again",

@@ -200,11 +200,12 @@ int failover_command_run(struct cli *cli, const struct args *args)
     if (q.validate_only) return mirror_change_preview(cli, &q, "fail over", ages);
     if (!confirm(cli, "End the copying now? Records that are not here yet will not be copied."))
         return CLI_FAILED;
-    result = mirror_alter(cli, &q, NULL);
-    if (result == CLI_DONE)
-        result = mirror_wait(cli, mirror_name_given(cli), MIRROR_PROMOTED,
-                             &(struct progress){ .topics = q.topics });
-    if (result == CLI_DONE) result = read_failover_rows(cli, &q.topics, &rows);
+    struct string_array changed;
+    result = mirror_alter(cli, &q, &changed);
+    if (result != CLI_DONE) return result;
+    struct progress progress = { .topics = mirror_switched_topics(cli, &q, &changed) };
+    result = mirror_wait(cli, mirror_name_given(cli), MIRROR_PROMOTED, &progress);
+    if (result == CLI_DONE) result = read_failover_rows(cli, &progress.topics, &rows);
     if (result != CLI_DONE) return result;
     if (!cli->is_json) add_behind_column(rows);
     return cli_show(cli, rows, columns);
