@@ -96,6 +96,18 @@ def test_a_failover_ends_assigned_and_unknown_drills(start_cluster: Callable[...
 
 
 @pytest.mark.full
+def test_a_switch_names_a_staging_topic_that_the_source_has_deleted(start_cluster: Callable[..., TestCluster]) -> None:
+    source, standby = start_cluster(settings=SMALL), start_cluster(settings=SMALL)
+    fill(source, "jobs")
+    source.flotilla("topic", "create", "later", "--deliver-to", "jobs", "--wait")
+    standby.flotilla("mirror", "create", "east", source.bootstrap, "--standby", "--wait", *PATIENCE)
+    source.flotilla("topic", "delete", "later", "--wait")
+    for command in ("failover", "promote"):
+        eventually(f"{command} warns",
+                   lambda c=command: "topic delete later" in standby.run("mirror", c, "east", "-n").stderr, 120)
+
+
+@pytest.mark.full
 def test_a_standby_explains_a_refused_trim_and_a_trial_share_group(start_cluster: Callable[..., TestCluster]) -> None:
     source, standby = start_cluster(settings=SMALL), start_cluster(settings=SMALL)
     fill(source, "jobs", 10, "--config", "flotilla.queue.retention=true")

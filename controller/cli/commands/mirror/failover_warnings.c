@@ -1,6 +1,8 @@
 #include "controller/cli/commands/mirror/failover_warnings.h"
 
+#include "common/config/staging_topic.h"
 #include "controller/cli/commands/mirror/mirror_client.h"
+#include "controller/inventory/mirror_inventory.h"
 
 /* NULL if there is nothing to say. A failed group keeps its last copy, and only repeats records. */
 static const char *risk_of(const struct mirror_group_report *g)
@@ -60,6 +62,23 @@ static void warn_of_expiry(struct cli *cli, const struct describe_mirrors_mirror
     }
 }
 
+/* The deletion may have been a mistake, so the copy keeps the messages like any other records. */
+static void warn_of_deleted_staging_topics(struct cli *cli, const struct describe_mirrors_mirror *m,
+                                           struct arena *arena)
+{
+    for (uint32_t i = 0; i < m->topics.n; i++) {
+        const struct describe_mirrors_topic *t = &m->topics.at[i];
+        if (!is_staging_topic(t->topic_id) || !mirror_topic_is_deleted(t) ||
+            t->phase >= MIRROR_PHASE_ENDING)
+            continue;
+        const char *name = cli_name(cli, arena_text(arena, t->name));
+        cli_warn(
+            cli,
+            "the source has deleted staging topic %s, but its copy delivers the pending messages after the switch; to drop them, first run `flotilla topic delete %s`",
+            name, name);
+    }
+}
+
 void failover_warnings_print(struct cli *cli, const char *mirror)
 {
     struct describe_mirrors_mirror_array found;
@@ -69,6 +88,7 @@ void failover_warnings_print(struct cli *cli, const char *mirror)
     int result = mirrors_describe_quietly(cli, mirror, MIRROR_GROUPS, &arena, &found, &ignored);
     if (result == CLI_DONE && found.at->phase < MIRROR_PHASE_ENDING)
         warn_of_groups(cli, found.at, &arena);
+    if (result == CLI_DONE) warn_of_deleted_staging_topics(cli, found.at, &arena);
     if (result == CLI_DONE) warn_of_expiry(cli, found.at, &arena);
     arena_close(&arena);
 }
@@ -83,6 +103,7 @@ int failover_warnings_check_promotion(struct cli *cli, const struct describe_mir
 {
     if (m->group_problem.n > 0) cli_warn(cli, "%s", arena_text(&cli->arena, m->group_problem));
     if (m->phase < MIRROR_PHASE_ENDING) warn_of_groups(cli, m, &cli->arena);
+    warn_of_deleted_staging_topics(cli, m, &cli->arena);
     if (m->phase >= MIRROR_PHASE_PROMOTING || args_has(cli->args, "force")) return CLI_DONE;
     if (failover_warnings_lack_groups(cli, m))
         return cli_fail(
