@@ -3,6 +3,9 @@
 
 #include "broker/tiering/tiering_backup.h"
 #include "tests/sim/cluster/restore_story.h"
+#include "tests/sim/cluster/share_admin.h"
+#include "tests/sim/cluster/share_consumer.h"
+#include "tests/sim/cluster/sim_operator.h"
 
 TEST_FIXTURE(NULL, restore_story_end)
 
@@ -226,4 +229,33 @@ static void lose_replica_and_restore(void *arg, uint64_t seed)
 TEST(a_partition_without_replicas_returns_under_a_running_producer)
 {
     sim_for_seeds(1, 2, lose_replica_and_restore, NULL);
+}
+
+static void require(const char *command)
+{
+    struct sim_operator op = { HERE->f, .admin = HERE->admin };
+    if (operator_runs(&op, "%s", command) != 0) fail_msg("%s: %s", command, op.error);
+}
+
+TEST(restored_partition_of_a_queue_keeps_the_jobs_of_an_idle_group)
+{
+    const struct share_consumer worker = { HERE, "busy", "jobs", .member = "worker" };
+    restore_story_begin(1, 1, 3);
+    require("topic create jobs --replication 1 --wait --config remote.storage.enable=true "
+            "--config flotilla.queue.retention=true");
+    require("group reset busy jobs --share --to beginning --yes");
+    require("group reset idle jobs --share --to beginning --yes");
+    upload_objects("jobs", 1);
+    flotilla_kill(HERE->f, BROKER(flotilla_partition_leader(HERE->f, "jobs", 0)), SIM_POWER_LOSS);
+    flotilla_run(HERE->f, PATIENCE_MS);
+    require("topic restore jobs --partition 0 --force --yes");
+    require("group reset busy jobs --share --to beginning --yes");
+    share_consumer_join(&worker);
+    assert_int_equal(share_consumer_accept(&worker, 10), 10);
+    flotilla_run(HERE->f, 3 * UPLOAD_MS);
+    assert_int_equal(blocking_log_start(HERE->client, "jobs", 0), 0);
+
+    require("group reset idle jobs --share --to 4 --yes");
+    require("topic config jobs --set cleanup.policy=delete");
+    EVENTUALLY(blocking_log_start(HERE->client, "jobs", 0) == 4);
 }

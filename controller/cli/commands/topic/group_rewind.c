@@ -8,6 +8,7 @@
 #include "controller/cli/client/groups.h"
 #include "controller/cli/client/membership.h"
 #include "controller/cli/client/scratch.h"
+#include "controller/cli/commands/topic/queue_hold.h"
 #include "proto/gen/api.h"
 #include "proto/gen/list_groups.h"
 #include "proto/gen/offset_commit.h"
@@ -30,6 +31,7 @@ struct group_rewind {
     struct brokers *brokers;
     const struct restore_cluster_preview *preview;
     ARRAY_OF(struct group_move) moves;
+    ARRAY_OF(struct slice) share_groups;
     bool is_incomplete; /* a group may stay beyond the restored end */
 };
 
@@ -112,7 +114,10 @@ static void plan_groups_of(struct group_rewind *r, int32_t broker)
     }
     for (uint32_t i = 0; i < response.groups.n; i++) {
         const struct list_groups_group *g = &response.groups.at[i];
-        if (slice_equal_text(g->group_type, "share")) continue;
+        if (slice_equal_text(g->group_type, "share")) {
+            ARRAY_APPEND(&r->share_groups, g->group_id);
+            continue;
+        }
         const char *group = arena_text(&r->cli->arena, g->group_id);
         struct arena outer = scratch_begin(r->cli);
         plan_group(r, group, !slice_equal_text(g->group_state, "Empty"));
@@ -188,9 +193,15 @@ int group_rewind_all(struct cli *cli, const struct restore_cluster_preview *prev
     bool goes_on = args_has(cli->args, "ignore-groups");
     if (preview->lost_partitions.n == 0) return CLI_DONE;
     plan(&r);
+    const struct string_array share_groups = { .at = r.share_groups.at,
+                                               .n = (uint32_t)r.share_groups.n };
+    if (goes_on || !r.is_incomplete)
+        r.is_incomplete |= queue_hold_if_shared(cli, r.brokers, preview->topics.at->name,
+                                                r.is_incomplete ? NULL : &share_groups) != CLI_DONE;
     for (size_t i = 0; i < r.moves.n && (goes_on || !r.is_incomplete); i++)
         move_back(&r, &r.moves.at[i]);
     ARRAY_FREE(&r.moves);
+    ARRAY_FREE(&r.share_groups);
     if (!r.is_incomplete) return CLI_DONE;
     if (!goes_on)
         return cli_fail(cli, CLI_FAILED,

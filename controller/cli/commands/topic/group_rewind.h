@@ -1,5 +1,6 @@
 /* Moves consumer groups back to the ends that a restore will give to lost partitions. It runs before
- * that restore, while no producer can use the later offsets again. */
+ * that restore, while no producer can use the later offsets again. Share groups cannot be moved, so a
+ * queue keeps its records for them (queue_hold.h). */
 #ifndef FLOTILLA_CLI_GROUP_REWIND_H
 #define FLOTILLA_CLI_GROUP_REWIND_H
 

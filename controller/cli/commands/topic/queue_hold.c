@@ -1,0 +1,103 @@
+#include "controller/cli/commands/topic/queue_hold.h"
+
+#include "common/config/topic.h"
+#include "controller/cli/client/admin.h"
+#include "controller/cli/client/scratch.h"
+#include "controller/cli/client/share_groups.h"
+#include "proto/config_resource.h"
+
+#define CLEANUP_POLICY "cleanup.policy"
+
+enum { OPERATION_SET = 0 };
+
+static struct slice setting(const struct describe_configs_result *r, const char *name)
+{
+    for (uint32_t i = 0; i < r->configs.n; i++)
+        if (slice_equal_text(r->configs.at[i].name, name)) return r->configs.at[i].value;
+    return SLICE_NULL;
+}
+
+static int read_settings(struct cli *cli, struct slice topic, struct describe_configs_result *out)
+{
+    struct describe_configs_resource resource = { .type = CONFIG_RESOURCE_TOPIC,
+                                                  .name = topic,
+                                                  .keys.is_null = true };
+    struct describe_configs_request q = { .resources = { .at = &resource, .n = 1 } };
+    struct describe_configs_response r;
+    struct err err;
+    enum status s =
+        admin_describe_configs(cli_controllers(cli), &q, cli->timeout_ms, &cli->arena, &r, &err);
+    if (s != STATUS_OK) return cli_fail_unanswered(cli, s, &err);
+    if (r.results.n != 1)
+        return cli_fail(cli, CLI_FAILED, "the controller's response does not match the request");
+    *out = r.results.at[0];
+    if (out->error_code == 0) return CLI_DONE;
+    return cli_fail_with(cli, failure_of_kafka(out->error_code), "reading the topic's settings",
+                         out->error_message);
+}
+
+static bool may_use(struct cli *cli, struct brokers *brokers, struct slice group,
+                    struct slice topic)
+{
+    struct describe_share_group_offsets_topic_result_array used;
+    struct arena outer = scratch_begin(cli);
+    bool result =
+        share_groups_offsets(cli, brokers, arena_text(&cli->arena, group), &used) != CLI_DONE;
+    for (uint32_t i = 0; i < used.n; i++) result |= slice_equal(used.at[i].name, topic);
+    scratch_end(cli, outer);
+    return result;
+}
+
+static bool is_shared(struct cli *cli, struct brokers *brokers, struct slice topic,
+                      struct slice own_group, const struct string_array *share_groups)
+{
+    if (share_groups == NULL) return true;
+    uint32_t users = own_group.n > 0;
+    for (uint32_t i = 0; i < share_groups->n && users < 2; i++)
+        users += !slice_equal(share_groups->at[i], own_group) &&
+                 may_use(cli, brokers, share_groups->at[i], topic);
+    return users > 1;
+}
+
+static int empty_policy(struct cli *cli, struct slice topic)
+{
+    struct incremental_alter_configs_config config = { slice_of_text(CLEANUP_POLICY), OPERATION_SET,
+                                                       slice_of_text("") };
+    struct incremental_alter_configs_resource resource = { CONFIG_RESOURCE_TOPIC,
+                                                           topic,
+                                                           { .at = &config, .n = 1 } };
+    struct incremental_alter_configs_request q = { .resources = { .at = &resource, .n = 1 } };
+    struct incremental_alter_configs_response r;
+    struct err err;
+    enum status s =
+        admin_alter_configs(cli_controllers(cli), &q, cli->timeout_ms, &cli->arena, &r, &err);
+    if (s != STATUS_OK) return cli_fail_unanswered(cli, s, &err);
+    if (r.responses.n != 1)
+        return cli_fail(cli, CLI_FAILED, "the controller's response does not match the request");
+    if (r.responses.at->error_code == 0) return CLI_DONE;
+    return cli_fail_with(cli, failure_of_kafka(r.responses.at->error_code),
+                         "suspending the queue's retention", r.responses.at->error_message);
+}
+
+int queue_hold_if_shared(struct cli *cli, struct brokers *brokers, struct slice topic,
+                         const struct string_array *share_groups)
+{
+    struct describe_configs_result settings = { 0 };
+    bool is_dry_run = args_has(cli->args, "dry-run");
+    if (share_groups != NULL && share_groups->n == 0) return CLI_DONE;
+    int result = read_settings(cli, topic, &settings);
+    if (result != CLI_DONE ||
+        !slice_equal_text(setting(&settings, TOPIC_QUEUE_RETENTION), "true") ||
+        setting(&settings, CLEANUP_POLICY).n == 0 ||
+        !is_shared(cli, brokers, topic, setting(&settings, TOPIC_QUEUE_GROUP), share_groups))
+        return result;
+    if (!is_dry_run) result = empty_policy(cli, topic);
+    const char *name = cli_name(cli, arena_text(&cli->arena, topic));
+    if (result == CLI_DONE)
+        cli_warn(
+            cli,
+            "queue %s %s every record, because its share groups lose their positions. After the restore, give each group one with `flotilla group reset`, and then run `flotilla topic config %s --set " CLEANUP_POLICY
+            "=delete`",
+            name, is_dry_run ? "would keep" : "now keeps", name);
+    return result;
+}
