@@ -178,6 +178,10 @@ static enum forward_wait lane_report(struct lane *lane)
 {
     enum forward_wait wait =
         lane->sender != NULL ? forward_sender_wait(lane->sender) : lane->refusal;
+    /* The dead letters of a drill wait for a topic that is a copy too. The switch ends that wait. */
+    if (wait == FORWARD_WAIT_TARGET_REFUSES &&
+        partition_check_writable(lane->forwarding->partition) != STATUS_OK)
+        wait = FORWARD_WAIT_NONE;
     const struct partition_spec *spec = partition_spec(lane->forwarding->partition);
     if (wait != lane->reported && wait != FORWARD_WAIT_NONE)
         TRACE_WARN(env_of(lane->forwarding)->trace,
