@@ -11,7 +11,7 @@
 #include "tests/sim/cluster/share_admin.h"
 
 enum { RETRY_MS = 100, ROUNDS = 600, FETCH_WAIT_MS = 200 };
-enum { EPOCH_OPEN = 0, EPOCH_CLOSE = -1, ACCEPT = 1, RECORD_LIMIT = 1 };
+enum { EPOCH_OPEN = 0, EPOCH_CLOSE = -1, ACCEPT = 1, REJECT = 3, RECORD_LIMIT = 1 };
 
 struct attempt {
     const struct share_consumer *consumer;
@@ -96,7 +96,7 @@ static void process(struct attempt *x, const struct share_fetch_partition_result
 static bool try_acknowledge(struct attempt *x, struct uuid topic_id,
                             const struct share_fetch_acquired_array *ranges)
 {
-    int8_t type = ACCEPT;
+    int8_t type = x->consumer->rejects ? REJECT : ACCEPT;
     struct share_acknowledge_partition p = { 0 };
     share_acknowledge_acknowledgement_array_init(&p.acknowledgements, &x->arena, ranges->n);
     for (uint32_t i = 0; i < ranges->n; i++)

@@ -11,6 +11,7 @@ struct share_consumer {
     const char *group, *topic, *member;
     void (*process)(void *arg, const char *value); /* may be NULL */
     void *arg;
+    bool rejects; /* the records, where it would accept them */
 };
 
 /* Returns when the partition is assigned. The member sends no further heartbeats. */

@@ -65,7 +65,7 @@ static void do_job(void *arg, const char *value)
 
 static uint32_t run_worker(struct work_queue *q, int32_t jobs_max)
 {
-    struct share_consumer worker = { q->at, GROUP, WORK_QUEUE_JOBS, "worker", do_job, q };
+    struct share_consumer worker = { q->at, GROUP, WORK_QUEUE_JOBS, "worker", do_job, .arg = q };
     share_consumer_join(&worker);
     uint32_t jobs = share_consumer_accept(&worker, jobs_max);
     share_consumer_leave(&worker);

@@ -9,6 +9,7 @@
 #include "tests/lib/c/test.h"
 #include "tests/sim/cluster/restore_story.h"
 #include "tests/sim/cluster/share_admin.h"
+#include "tests/sim/cluster/share_consumer.h"
 #include "tests/sim/cluster/sim_operator.h"
 #include "tests/sim/cluster/staging_client.h"
 
@@ -136,6 +137,55 @@ TEST(failover_delivers_a_message_whose_delivery_was_not_copied)
     expect_jobs_after(SOURCE, 40000, "a");
     switch_to(TARGET, ALTER_MIRROR_ACTION_FAILOVER);
     expect_jobs_after(TARGET, 2000, "a");
+}
+
+/* A staging topic that stayed a copy would count the source's delivery as its own. */
+static void expect_message_to_follow_its_target(const char *command)
+{
+    begin_queue();
+    struct sim_operator op = { TARGET->f, .admin = TARGET->admin };
+    start_mirror("", "");
+    stage(SOURCE, "a", HEADER_DELAY_MS, "60000");
+    await_copy();
+    if (operator_runs(&op, "%s", command) != 0) fail_msg("%s", op.error);
+    expect_jobs_after(TARGET, 70000, "a");
+    assert_int_equal(mirror_admin_topic(TARGET, "checks", &arena)->phase, MIRROR_PHASE_MIRRORING);
+}
+
+TEST(staging_topic_is_promoted_with_its_target)
+{
+    expect_message_to_follow_its_target("mirror promote m jobs --wait --yes --timeout 40s");
+}
+
+TEST(staging_topic_fails_over_with_its_target)
+{
+    expect_message_to_follow_its_target("mirror failover m jobs --yes --timeout 40s");
+}
+
+TEST(staging_topic_fails_over_when_its_target_is_excluded)
+{
+    expect_message_to_follow_its_target("mirror update m --exclude-topic jobs --yes");
+}
+
+TEST(drill_that_rejects_jobs_raises_no_alarm_and_leaves_no_dead_letter)
+{
+    const struct share_consumer trial = { TARGET, "workers", "jobs", "trial", .rejects = true };
+    mirror_story_begin(1, NULL, NULL);
+    struct sim_operator source = { SOURCE->f, .admin = SOURCE->admin };
+    struct sim_operator standby = { TARGET->f, .admin = TARGET->admin };
+    fill(SOURCE, "jobs", 1);
+    assert_int_equal(operator_runs(&source, "group reset workers jobs --share --to 0 --yes"), 0);
+    assert_int_equal(operator_runs(&source, "group config workers --dead-letters dlq.jobs"), 0);
+    assert_int_equal(operator_runs(&standby, "mirror create m " SOURCE_PREFIX
+                                             "broker1:9092 --standby --wait --timeout 60s"),
+                     0);
+    share_consumer_join(&trial);
+    assert_int_equal(share_consumer_accept(&trial, 10), 10);
+    flotilla_run(TARGET->f, 20000);
+    assert_false(operator_sees(&standby, PROBLEM_FORWARDING_STALLED));
+    switch_to(TARGET, ALTER_MIRROR_ACTION_FAILOVER);
+    share_consumer_join(&trial);
+    assert_string_equal(values(TARGET, "dlq.jobs"), "");
 }
 
 static void skip_a_cancellation(void)
