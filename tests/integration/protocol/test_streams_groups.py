@@ -224,6 +224,20 @@ def test_a_mirror_hands_over_a_group_once_its_members_have_left(start_cluster):
 
 
 @pytest.mark.full
+def test_a_failover_evicts_a_trial_member_and_undoes_its_commit(start_cluster):
+    source, standby = start_cluster(settings=SMALL), start_cluster(settings=SMALL)
+    with Connection(source.bootstrap, TIMEOUT_S) as old, Connection(standby.bootstrap, TIMEOUT_S) as new:
+        a = start_and_commit(source, old)
+        standby.flotilla("mirror", "create", "east", source.bootstrap, "--standby", "--wait", *PATIENCE)
+        trial = Member(new, "app", "trial", stateful("app"))
+        settle(trial)
+        assert trial.commit("app-in", 0, 1000) == 0
+        standby.flotilla("mirror", "failover", "east")
+        eventually("the member is evicted", lambda: trial.commit("app-in", 0, 1000) == UNKNOWN_MEMBER_ID, TIMEOUT_S)
+        expect_arrival(standby, a)
+
+
+@pytest.mark.full
 def test_a_restore_brings_back_the_offsets_and_settings(tmp_path):
     with FakeStore(tmp_path / "store") as store:
         with (
