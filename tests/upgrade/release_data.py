@@ -198,7 +198,8 @@ def _set_clock_ahead(cluster: TestCluster) -> None:
 
 
 def record(directory: Path, release: Release) -> None:
-    settings = (*workload.GROUP_SETTINGS, "brokers:log.cleaner.backoff.ms=100", "brokers:erase_grace=0ms")
+    settings = (*workload.GROUP_SETTINGS, "brokers:log.cleaner.backoff.ms=100", "brokers:erase_grace=0ms",
+                "brokers:log.retention.check.interval.ms=500")
     cluster = cluster_for(release, directory / "cluster", settings=settings, binaries=binaries(release),
                           port=RECORDING_PORT)
     has_level_2 = release.feature_level >= 2
