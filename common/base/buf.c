@@ -50,6 +50,7 @@ struct buf *buf_new(struct account *account, size_t size_bytes)
     struct buf *b = malloc(sizeof *b + size_bytes);
     ASSERT(b != NULL);
     b->refs = 1;
+    b->tail_refs = 0;
     b->account = account;
     b->received_crcs = NULL;
     b->size_bytes = size_bytes;

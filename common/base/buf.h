@@ -55,6 +55,7 @@ void account_subtract(struct account *a, size_t bytes);
 
 struct buf {
     uint32_t refs;
+    uint32_t tail_refs; /* those of `refs` that logs' tails hold (common/storage/tail.h) */
     struct account *account;
     struct crc_prefixes *received_crcs; /* owned; NULL unless an I/O thread has filled the buf */
     size_t size_bytes;

@@ -61,7 +61,6 @@ void rlog_free(struct rlog *l)
     rlog_reads_close(l);
     if (l->tail_member.drop != NULL) tail_member_close(&l->tail_member);
     tail_close(&l->tail);
-    if (l->shard->tail != NULL) l->shard->tail->used_bytes -= l->tail_counted;
     segments_free(l->compacted, l->compacted_n);
     segments_free(l->segments, l->segments_n);
     segments_free(l->doomed, l->doomed_n);
@@ -352,19 +351,11 @@ static bool can_drop(const struct rlog *l)
            (index <= l->released_index || crowds_out_peers(l));
 }
 
-static void count_tail(struct rlog *l)
-{
-    l->shard->tail->used_bytes += l->tail.piece_bytes;
-    l->shard->tail->used_bytes -= l->tail_counted;
-    l->tail_counted = l->tail.piece_bytes;
-}
-
 static bool drop_one(struct tail_member *m)
 {
     struct rlog *l = CONTAINER_OF(m, struct rlog, tail_member);
     if (!can_drop(l)) return false;
     tail_drop_first(&l->tail);
-    count_tail(l);
     return true;
 }
 
@@ -375,10 +366,9 @@ void rlog_tail_changed(struct rlog *l)
     while (can_drop(l) && (budget == NULL || l->tail.piece_first > l->tail.first_index))
         tail_drop_first(&l->tail);
     if (budget == NULL) return;
-    count_tail(l);
     if (can_drop(l)) tail_budget_offer(budget, &l->tail_member);
     tail_budget_enforce(budget);
-    if (budget->used_bytes <= budget->limit_bytes || l->indexed_index >= l->durable_index) return;
+    if (!tail_budget_is_exceeded(budget) || l->indexed_index >= l->durable_index) return;
     l->index_pressed = true;
     rlog_dirty(l);
 }

@@ -193,7 +193,7 @@ void rlog_init_created(struct rlog *l, const struct rlog_birth *birth)
 {
     struct index_head head = first_head(birth);
     replica_meta_born(&l->meta, birth);
-    tail_init(&l->tail, head.first_index);
+    tail_init(&l->tail, head.first_index, l->shard->tail);
     l->writing = segment_new(&head);
     l->writing->is_made = true;
     rlog_segment_push(l, l->writing);

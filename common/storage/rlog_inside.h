@@ -97,7 +97,6 @@ struct rlog {
     uint64_t clean_offset;
     struct tail tail;
     struct tail_member tail_member;
-    size_t tail_counted; /* of tail.piece_bytes in the budget */
     const struct account
         *peers_account; /* what entries count against that are not the shard's; or NULL */
     uint64_t released_index;

@@ -45,7 +45,7 @@ static void encode_entries(const struct rlog *l, uint64_t first, uint64_t last, 
 static bool is_short_of_memory(const struct rlog *l)
 {
     const struct tail_budget *budget = l->shard->tail;
-    return budget != NULL && budget->used_bytes > budget->limit_bytes;
+    return budget != NULL && tail_budget_is_exceeded(budget);
 }
 
 /* Recovery removes an empty last segment, so the first entry of a segment is never journaled. Replay

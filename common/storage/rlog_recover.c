@@ -336,7 +336,7 @@ static enum status look_at_all(struct look *k)
     ASSERT(k->segments_n > 0);
     k->segments = calloc(k->segments_n, sizeof *k->segments);
     ASSERT(k->segments != NULL);
-    tail_init(&l->tail, l->meta.checkpoint.index + 1);
+    tail_init(&l->tail, l->meta.checkpoint.index + 1, l->shard->tail);
     for (size_t i = 0; i < k->segments_n; i++) {
         struct segment_recovery *sr = &k->segments[i];
         look_init(k, i);

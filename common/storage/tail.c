@@ -6,9 +6,9 @@
 
 enum { CAPACITY_FIRST = 4 };
 
-void tail_init(struct tail *t, uint64_t next_index)
+void tail_init(struct tail *t, uint64_t next_index, struct tail_budget *budget)
 {
-    *t = (struct tail){ .first_index = next_index, .piece_first = next_index };
+    *t = (struct tail){ .first_index = next_index, .piece_first = next_index, .budget = budget };
 }
 
 void tail_close(struct tail *t)
@@ -35,6 +35,19 @@ static void resize(struct tail *t, size_t capacity)
     t->head = 0;
 }
 
+static void charge(struct tail_budget *b, struct piece piece)
+{
+    b->used_bytes += piece.slice.n;
+    if (piece.buf->tail_refs++ == 0) b->pinned_bytes += piece.buf->size_bytes;
+}
+
+static void refund(struct tail_budget *b, struct piece piece)
+{
+    ASSERT(b->used_bytes >= piece.slice.n && b->pinned_bytes >= piece.buf->size_bytes);
+    b->used_bytes -= piece.slice.n;
+    if (--piece.buf->tail_refs == 0) b->pinned_bytes -= piece.buf->size_bytes;
+}
+
 void tail_push(struct tail *t, const struct entry *e, uint32_t position)
 {
     ASSERT(e->index == tail_end(t));
@@ -45,7 +58,7 @@ void tail_push(struct tail *t, const struct entry *e, uint32_t position)
         return;
     }
     buf_ref(e->piece.buf);
-    t->piece_bytes += e->piece.slice.n;
+    if (t->budget != NULL) charge(t->budget, e->piece);
 }
 
 struct tail_slot *tail_at(const struct tail *t, uint64_t index)
@@ -57,8 +70,7 @@ struct tail_slot *tail_at(const struct tail *t, uint64_t index)
 static void slot_release(struct tail *t, struct tail_slot *slot)
 {
     if (slot->entry.piece.buf == NULL) return;
-    ASSERT(t->piece_bytes >= slot->entry.piece.slice.n);
-    t->piece_bytes -= slot->entry.piece.slice.n;
+    if (t->budget != NULL) refund(t->budget, slot->entry.piece);
     buf_unref(slot->entry.piece.buf);
 }
 
@@ -111,6 +123,11 @@ void tail_budget_free(struct tail_budget *b)
     free(b);
 }
 
+bool tail_budget_is_exceeded(const struct tail_budget *b)
+{
+    return b->used_bytes > b->limit_bytes || b->pinned_bytes / 2 > b->limit_bytes;
+}
+
 void tail_member_init(struct tail_member *m, bool (*drop)(struct tail_member *m))
 {
     m->drop = drop;
@@ -129,7 +146,7 @@ void tail_budget_offer(struct tail_budget *b, struct tail_member *m)
 
 void tail_budget_enforce(struct tail_budget *b)
 {
-    while (b->used_bytes > b->limit_bytes) {
+    while (tail_budget_is_exceeded(b)) {
         struct list *node = list_pop_front(&b->members);
         if (node == NULL) return; /* what is left waits for its sync or for its owner */
         struct tail_member *m = LIST_ENTRY(node, struct tail_member, node);

@@ -20,15 +20,15 @@ struct tail_slot {
 struct tail {
     uint64_t first_index; /* of the oldest slot; first_index + n == the log's last + 1 */
     size_t n;
-    size_t piece_bytes;
     uint64_t piece_first; /* from here on every slot has its piece; first_index + n if none has */
     /* private */
+    struct tail_budget *budget;
     struct tail_slot *slots;
     size_t capacity, head;
 };
 
-/* Empty: the next entry is `next_index`. */
-void tail_init(struct tail *t, uint64_t next_index);
+/* Empty: the next entry is `next_index`. Its pieces count against `budget`, which may be NULL. */
+void tail_init(struct tail *t, uint64_t next_index, struct tail_budget *budget);
 void tail_close(struct tail *t);
 static inline uint64_t tail_end(const struct tail *t)
 {
@@ -56,10 +56,13 @@ struct tail_member {
 };
 
 struct tail_budget {
-    size_t limit_bytes, used_bytes;
-    struct list members; /* those with something to drop */
+    size_t limit_bytes, used_bytes; /* of pieces */
+    size_t pinned_bytes;            /* of the bufs that they lie in, each counted once */
+    struct list members;            /* those with something to drop */
 };
 
+/* Also true if the pieces pin more than twice the limit, as small ones in shared bufs can. */
+bool tail_budget_is_exceeded(const struct tail_budget *b);
 void tail_member_init(struct tail_member *m, bool (*drop)(struct tail_member *m));
 void tail_member_close(struct tail_member *m);
 /* "I have something to drop." Idempotent. */

@@ -1,5 +1,6 @@
 /* The allocations and copies that a batch costs three brokers, when each request has one for many
  * partitions. The counts include the simulator's own. */
+#include "broker/context/context.h"
 #include "tests/lib/c/test.h"
 #include "tests/unit/broker/handlers/fetch_fixture.h"
 
@@ -84,6 +85,41 @@ TEST(batches_of_a_wide_request_cost_no_copy_and_few_allocations)
     struct cost spent = cost_of_wide_requests(*state);
     assert_int_equal(spent.copies, 0);
     assert_in_range(spent.allocations, COUNTS_ALLOCATIONS, 18 * spent.batches);
+}
+
+/* Appends a batch to partition 0. The other bytes fill the request, and go to no partition. */
+static void produce_beside(struct scene *s, size_t value_bytes, size_t rejected_bytes)
+{
+    static const uint8_t zeros[MIB(1)];
+    struct record record = { .timestamp_ms = 5, .value = slice_of(zeros, value_bytes) };
+    struct buf *batch = record_batch_new(NULL, &record, 1, RECORD_BATCH_PLAIN);
+    struct piece kept = { batch, buf_slice(batch) },
+                 rejected = { .slice = slice_of(zeros, rejected_bytes) };
+    struct produce_partition parts[] = { { .index = 0, .records = records_of(&kept) },
+                                         { .index = 1, .records = records_of(&rejected) } };
+    struct produce_topic topic = { .topic_id = s->full, .partitions = { .at = parts, .n = 2 } };
+    struct produce_request q;
+    struct question x = { 0 };
+    struct writer w;
+    produce_request_init(&q);
+    q.acks = -1;
+    q.topics = (struct produce_topic_array){ .at = &topic, .n = 1 };
+    kafka_begin(s->k, &x.request, s->at, API_PRODUCE, &w);
+    produce_request_encode(&w, x.request.version, &q);
+    wait_for(s, &x, &w);
+    buf_unref(x.body);
+    buf_unref(batch);
+}
+
+TEST(cached_batches_pin_at_most_half_of_the_memory_of_an_idle_broker)
+{
+    struct scene *s = *state;
+    const struct account *memory =
+        &flotilla_broker(s->f, flotilla_partition_leader(s->f, "full", 0))->node.account;
+    for (int i = 0; i < 20; i++) produce_beside(s, 2100, 900000);
+    for (int i = 0; i < 220; i++) produce_beside(s, 33000, 0); /* each fills half of its buffer */
+    flotilla_run(s->f, 3000);
+    assert_in_range(memory->used_bytes, memory->limit_bytes / 8, memory->limit_bytes / 2 + KIB(64));
 }
 
 static int setup(void **state)

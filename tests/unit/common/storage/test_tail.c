@@ -21,7 +21,8 @@ static void push(struct tail *t, uint64_t index, size_t bytes)
 TEST(what_is_pushed_is_found_by_index_and_by_offset)
 {
     struct tail t;
-    tail_init(&t, 5);
+    struct tail_budget budget = { 0 };
+    tail_init(&t, 5, &budget);
     assert_null(tail_at(&t, 5));
     assert_null(tail_find_offset(&t, 0));
     for (uint64_t i = 5; i < 100; i++) push(&t, i, 3);
@@ -33,35 +34,36 @@ TEST(what_is_pushed_is_found_by_index_and_by_offset)
     assert_int_equal(tail_find_offset(&t, 771)->entry.index, 77);
     assert_int_equal(tail_find_offset(&t, 772)->entry.index, 78); /* a gap belongs to the next */
     assert_null(tail_find_offset(&t, 992));
-    assert_int_equal(t.piece_bytes, 95 * 3);
+    assert_int_equal(budget.used_bytes, 95 * 3);
     tail_close(&t);
 }
 
 TEST(a_cut_and_a_drop_shorten_it_at_its_ends)
 {
     struct tail t;
-    tail_init(&t, 1);
+    struct tail_budget budget = { 0 };
+    tail_init(&t, 1, &budget);
     for (uint64_t i = 1; i <= 10; i++) push(&t, i, 3);
     tail_drop_first(&t);
     tail_drop_first(&t);
     tail_cut(&t, 8);
     assert_int_equal(t.first_index, 3);
     assert_int_equal(tail_end(&t), 8);
-    assert_int_equal(t.piece_bytes, 5 * 3);
+    assert_int_equal(budget.used_bytes, 5 * 3);
     push(&t, 8, 9);
     assert_int_equal(tail_at(&t, 8)->entry.piece.slice.n, 9);
     tail_cut(&t, 2); /* below what is held */
     assert_int_equal(t.n, 0);
     assert_int_equal(tail_end(&t), 2);
     assert_int_equal(t.piece_first, 2);
-    assert_int_equal(t.piece_bytes, 0);
+    assert_int_equal(budget.used_bytes, 0);
     tail_close(&t);
 }
 
 TEST(a_log_that_was_busy_once_keeps_no_large_ring)
 {
     struct tail t;
-    tail_init(&t, 1);
+    tail_init(&t, 1, NULL);
     for (uint64_t i = 1; i <= 10000; i++) push(&t, i, 0);
     while (t.n > 3) tail_drop_first(&t);
     assert_in_range(t.capacity, 3, 64);
@@ -72,7 +74,7 @@ TEST(a_log_that_was_busy_once_keeps_no_large_ring)
 TEST(pieces_are_known_from_some_index_on)
 {
     struct tail t;
-    tail_init(&t, 1);
+    tail_init(&t, 1, NULL);
     assert_int_equal(t.piece_first, 1);
     push(&t, 1, 0);
     push(&t, 2, 0);
@@ -90,7 +92,7 @@ TEST(it_behaves_like_an_array)
     struct rng dice = { 1 };
     struct tail t;
     uint64_t first = 1, end = 1;
-    tail_init(&t, 1);
+    tail_init(&t, 1, NULL);
     for (int step = 0; step < 20000; step++) {
         uint64_t throw = rng_below(&dice, 100);
         if (throw < 60) {
@@ -153,4 +155,23 @@ TEST(over_its_budget_the_logs_drop_in_turn)
     assert_int_equal(b->used_bytes, 500);
     for (size_t i = 0; i < 3; i++) tail_member_close(&members[i].m);
     tail_budget_free(b);
+}
+
+TEST(a_shared_buf_counts_once_and_until_its_last_piece_is_dropped)
+{
+    struct tail_budget budget = { .limit_bytes = 499 };
+    struct buf *shared = buf_new(NULL, 1000);
+    struct tail tails[2];
+    for (size_t i = 0; i < 2; i++) {
+        struct entry e = { .index = 1, .piece = { shared, slice_of(shared->bytes + i, 1) } };
+        tail_init(&tails[i], 1, &budget);
+        tail_push(&tails[i], &e, 0);
+    }
+    buf_unref(shared);
+    for (size_t i = 0; i < 2; i++) {
+        assert_int_equal(budget.pinned_bytes, 1000);
+        assert_true(tail_budget_is_exceeded(&budget));
+        tail_close(&tails[i]);
+    }
+    assert_int_equal(budget.pinned_bytes, 0);
 }
