@@ -287,8 +287,8 @@ struct rlog_read {
  * callback comes. */
 bool rlog_read_start(struct rlog *l, struct rlog_read *op);
 void rlog_read_close(struct rlog_read *op);
-/* The offset at which a read from `offset` ends if no limit stops it. A read from disk ends with its
- * segment, or where the entries in memory begin. */
+/* The offset at which a read from `offset` with skip_internal ends if no limit stops it. A read from
+ * disk ends with its segment, unless it reaches the entries in memory. */
 uint64_t rlog_read_end_offset(const struct rlog *l, uint64_t offset);
 /* How long the oldest read has been waiting for the disk; 0: none is. Those from_disk have time. */
 uint64_t rlog_read_age_ms(const struct rlog *l);

@@ -257,7 +257,7 @@ uint64_t rlog_read_end_offset(const struct rlog *l, uint64_t offset)
     uint64_t memory_offset = first != NULL ? first->entry.offset : l->offset_end;
     if (offset >= memory_offset) return l->offset_end;
     const struct segment *s = rlog_segment_of_offset(l, offset);
-    return s != NULL && s->offset_end < memory_offset ? s->offset_end : memory_offset;
+    return s != NULL && s->offset_end < memory_offset ? s->offset_end : l->offset_end;
 }
 
 static bool in_memory(const struct read_run *run, uint64_t index)
@@ -545,6 +545,17 @@ static void leave_out_cut(struct read_run *run)
     }
 }
 
+/* Busy logs evict the entries of a quiet one at once, so even a consumer that is up to date finds
+ * only its newest batches in memory. */
+static void continue_in_memory(struct read_run *run)
+{
+    const struct tail *t = &run->log->tail;
+    const struct tail_slot *first = tail_at(t, t->piece_first);
+    if (run->skip_internal && run->result == STATUS_OK && run->n > 0 && first != NULL &&
+        first->entry.offset == entry_offset_end(&run->entries[run->n - 1]))
+        read_memory(run, t->piece_first);
+}
+
 static void read_done(struct env_job *job)
 {
     struct read_run *run = CONTAINER_OF(job, struct read_run, base.job);
@@ -555,6 +566,7 @@ static void read_done(struct env_job *job)
                 run->to_index < run->op->to_index && run->to_index < l->last_index &&
                 run->base.cut_low > run->to_index;
     if (!more) {
+        continue_in_memory(run);
         read_answer(run);
         return;
     }

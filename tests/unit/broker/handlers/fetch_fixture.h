@@ -71,12 +71,12 @@ static inline struct reader wait_for(struct scene *s, struct question *x, struct
     return wait_on(x);
 }
 
-static inline struct uuid create_wide(struct scene *s, const char *topic, int32_t partitions)
+/* The next requests go to the leader of its first partition. */
+static inline struct uuid find_topic(struct scene *s, const char *topic)
 {
     struct question x = { 0 };
     struct writer w;
     struct kafka_place place;
-    assert_int_equal(kafka_create_topic(s->k, topic, partitions, s->replication, 20000, NULL), 0);
     kafka_begin(s->k, &x.request, 0, API_METADATA, &w);
     kafka_metadata_encode(&w, x.request.version, topic);
     struct reader body = wait_for(s, &x, &w);
@@ -84,6 +84,12 @@ static inline struct uuid create_wide(struct scene *s, const char *topic, int32_
     s->at = kafka_at(s->k, place.leader);
     buf_unref(x.body);
     return place.topic_id;
+}
+
+static inline struct uuid create_wide(struct scene *s, const char *topic, int32_t partitions)
+{
+    assert_int_equal(kafka_create_topic(s->k, topic, partitions, s->replication, 20000, NULL), 0);
+    return find_topic(s, topic);
 }
 
 static inline struct uuid create(struct scene *s, const char *topic)

@@ -350,15 +350,29 @@ TEST(waiting_session_keeps_its_counts_when_a_parked_partition_wakes)
     assert_wakes_read_nothing(s);
 }
 
-TEST(consumer_that_is_behind_does_not_wait_for_min_bytes)
+TEST(records_that_are_partly_on_disk_wait_for_min_bytes_and_come_together)
 {
     struct scene *s = *state;
     want_cold_and_idle(s);
     write_one(s, s->full);
     s->q.min_bytes = 2 * COLD_BYTES;
     struct seen seen = fetch(s);
+    assert_true(seen.has_waited);
+    assert_int_equal(seen.batches, COLD_BATCHES + 1);
+}
+
+TEST(consumer_in_an_older_segment_does_not_wait_for_min_bytes)
+{
+    struct scene *s = *state;
+    static const char *const settings[] = { "segment.bytes", "1048576", NULL };
+    assert_int_equal(kafka_create_configured(s->k, "rolled", 1, settings, 20000, NULL), 0);
+    struct uuid rolled = find_topic(s, "rolled");
+    for (int i = 0; i < 3; i++) write_batches(s, rolled, 50, 10000);
+    put_on_disk(s);
+    want(s, rolled, 0)->max_bytes = s->q.max_bytes = s->q.min_bytes = 2 << 20;
+    struct seen seen = fetch(s);
     assert_false(seen.has_waited);
-    assert_int_equal(seen.batches, COLD_BATCHES);
+    assert_in_range(seen.batches, 1, 149);
 }
 
 TEST(offset_out_of_range_ends_the_wait_for_min_bytes)

@@ -148,13 +148,40 @@ TEST(read_of_sizes_needs_only_the_index)
     world_free(w);
 }
 
+/* Reads as a consumer, and returns the offset behind what is served. */
+static uint64_t consume(struct world *w, uint64_t offset, size_t bytes_max, uint64_t end_offset)
+{
+    struct read_call call = call_at(w, offset);
+    call.op.skip_internal = true;
+    call.op.bytes_max = bytes_max;
+    call.op.end_offset = end_offset;
+    assert_int_equal(read_log(w, &call), STATUS_OK);
+    for (size_t i = 0; i < call.op.n; i++)
+        assert_true(same_entry(&call.op.entries[i], model(w)->at[offset++]));
+    rlog_read_close(&call.op);
+    return offset;
+}
+
 TEST(end_offset_of_an_unlimited_read_is_known_in_advance)
 {
     struct world *w = cold_world(ENTRIES, ENTRY_BYTES);
     new_term(w);
     append_backlog(w, 2, 100);
     for (uint64_t offset = 0; offset < ENTRIES + 2; offset++)
-        assert_int_equal(rlog_read_end_offset(w->log, offset), read_up_to(w, offset, MIB(9)));
+        assert_int_equal(rlog_read_end_offset(w->log, offset), consume(w, offset, MIB(9), 0));
+    assert_int_equal(rlog_read_end_offset(w->log, ENTRIES - 1), ENTRIES + 2);
+    world_free(w);
+}
+
+TEST(read_that_continues_in_memory_keeps_its_limits_and_skips_no_batch)
+{
+    struct world *w = cold_world(2, ENTRY_BYTES);
+    new_term(w);
+    append_backlog(w, 3, 1000);
+    assert_int_equal(consume(w, 0, ENTRY_BYTES + 5000, 0), 1);
+    assert_int_equal(consume(w, 1, ENTRY_BYTES + 1500, 0), 3);
+    assert_int_equal(consume(w, 0, MIB(1), 2), 2);
+    assert_int_equal(consume(w, 0, MIB(1), 4), 4);
     world_free(w);
 }
 
