@@ -292,7 +292,7 @@ void modern_group_sync(struct modern_group *g, struct classic_sync *s, uint64_t 
 }
 
 /* Something that it waited for is free now. */
-static bool has_more(const struct modern_group *g, const struct modern_member *m)
+static bool has_more(struct modern_group *g, const struct modern_member *m)
 {
     for (uint32_t i = 0; i < m->target.n; i++)
         if (!partition_set_has(&m->assigned, m->target.at[i]) &&
@@ -301,7 +301,7 @@ static bool has_more(const struct modern_group *g, const struct modern_member *m
     return false;
 }
 
-static bool is_to_come(const struct modern_group *g, const struct modern_member *m)
+static bool is_to_come(struct modern_group *g, const struct modern_member *m)
 {
     return m->epoch != g->target_epoch || m->state == MODERN_UNREVOKED ||
            (m->state == MODERN_UNRELEASED && has_more(g, m));
@@ -353,7 +353,7 @@ void modern_group_leave(struct modern_group *g, struct classic_leave *l)
 
 /* ---- from one protocol to the other ------------------------------------------------------------ */
 
-static void assigned_to(const struct modern_group *g, struct slice assignment, struct arena *a,
+static void assigned_to(struct modern_group *g, struct slice assignment, struct arena *a,
                         struct partition_set *out)
 {
     struct consumer_assignment x;

@@ -166,43 +166,33 @@ void modern_raise(struct modern_group *g, enum modern_reason reason, struct slic
 
 /* ---- what they have ---------------------------------------------------------------------------- */
 
-const struct modern_member *modern_holder(const struct modern_group *g, struct topic_partition p)
+const struct modern_member *modern_holder(struct modern_group *g, struct topic_partition p)
 {
-    struct modern_holding *h;
-    HASH_FIND(hh, g->holdings, &p, TOPIC_PARTITION_KEY_BYTES, h);
-    return h != NULL ? h->by : NULL;
+    return partition_map_get(&g->holders, p);
 }
 
-/* The holding, and its place in the sets of its member: a pattern of one character may match all there is. */
-enum { HOLDING_BYTES = sizeof(struct modern_holding) + 2 * sizeof(struct topic_partition) };
+/* A partition's place in the sets of its member: a pattern of one character may match all there is. */
+enum { HOLDING_BYTES = 2 * sizeof(struct topic_partition) };
 
-static void hold(struct modern_group *g, const struct modern_member *m,
-                 const struct partition_set *set)
+static void hold(struct modern_group *g, struct modern_member *m, const struct partition_set *set)
 {
     if (g->all->account != NULL) account_add(g->all->account, set->n * HOLDING_BYTES);
     for (uint32_t i = 0; i < set->n; i++) {
-        struct modern_holding *h = calloc(1, sizeof *h);
-        ASSERT(h != NULL);
-        ASSERT(modern_holder(g, set->at[i]) == NULL); /* nobody else has it */
-        h->partition = set->at[i];
-        h->by = m;
-        HASH_ADD(hh, g->holdings, partition, TOPIC_PARTITION_KEY_BYTES, h);
+        const struct modern_member *before = partition_map_put(&g->holders, set->at[i], m);
+        ASSERT(before == NULL); /* nobody else has it */
     }
 }
 
 static void release(struct modern_group *g, const struct partition_set *set)
 {
     for (uint32_t i = 0; i < set->n; i++) {
-        struct modern_holding *h;
-        HASH_FIND(hh, g->holdings, &set->at[i], TOPIC_PARTITION_KEY_BYTES, h);
-        ASSERT(h != NULL);
-        HASH_DEL(g->holdings, h);
-        free(h);
+        const struct modern_member *before = partition_map_put(&g->holders, set->at[i], NULL);
+        ASSERT(before != NULL);
     }
     if (g->all->account != NULL) account_subtract(g->all->account, set->n * HOLDING_BYTES);
 }
 
-void modern_hold(struct modern_group *g, const struct modern_member *m)
+void modern_hold(struct modern_group *g, struct modern_member *m)
 {
     hold(g, m, &m->assigned);
     hold(g, m, &m->revoking);
@@ -319,6 +309,7 @@ struct modern_group *modern_create(struct modern_groups *all,
     ASSERT(g != NULL);
     ASSERT(all->session_timeout_ms > 0);
     g->all = all;
+    g->holders.account = all->account;
     g->protocol = protocol;
     if (all->account != NULL) account_add(all->account, g->protocol->group_bytes);
     g->name = buf_copy(all->account, name);

@@ -5,15 +5,9 @@
 #define FLOTILLA_BROKER_GROUP_CONSUMER_MODERN_GROUP_IMPL_H
 
 #include "broker/group/consumer/modern_protocol.h"
+#include "broker/group/core/partition_map.h"
 #include "common/base/assert.h"
 #include "common/base/limits.h"
-
-/* Who has a partition, or is still to let go of it. */
-struct modern_holding {
-    struct topic_partition partition;
-    const struct modern_member *by;
-    UT_hash_handle hh;
-};
 
 struct modern_group {
     struct modern_groups *all;
@@ -36,7 +30,7 @@ struct modern_group {
     struct name_counts protocols; /* offered by the classic members */
     uint32_t classic_n;           /* members that use the classic protocol */
     struct list members;          /* in the order in which they came */
-    struct modern_holding *holdings;
+    struct partition_map holders; /* the member that has a partition, or must still revoke it */
     struct deadlines alarms;
     struct list waiting, answered; /* struct classic_wait: for a store; ready */
     /* stores */
@@ -78,8 +72,8 @@ void modern_expect_revocation(struct modern_group *g, struct modern_member *m, u
 void modern_forget_revocation(struct modern_group *g, struct modern_member *m);
 
 /* What it has is what the others cannot have. */
-const struct modern_member *modern_holder(const struct modern_group *g, struct topic_partition p);
-void modern_hold(struct modern_group *g, const struct modern_member *m);
+const struct modern_member *modern_holder(struct modern_group *g, struct topic_partition p);
+void modern_hold(struct modern_group *g, struct modern_member *m);
 void modern_release(struct modern_group *g, const struct modern_member *m);
 
 /* modern_membership.c */

@@ -214,7 +214,7 @@ struct step {
     bool waits; /* others still have some of it */
 };
 
-static struct step next_step(const struct modern_group *g, const struct modern_member *m)
+static struct step next_step(struct modern_group *g, const struct modern_member *m)
 {
     struct step s = { .waits = false };
     for (uint32_t i = 0; i < m->assigned.n; i++)

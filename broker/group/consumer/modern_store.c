@@ -197,7 +197,7 @@ struct modern_member *modern_load_member(struct modern_group *g, struct slice id
     return m;
 }
 
-static bool is_held(const struct modern_group *g, const struct partition_set *set)
+static bool is_held(struct modern_group *g, const struct partition_set *set)
 {
     for (uint32_t i = 0; i < set->n; i++)
         if (modern_holder(g, set->at[i]) != NULL) return true;

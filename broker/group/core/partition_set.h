@@ -35,6 +35,10 @@ void partition_set_sort(struct partition_set *s);
 /* As it stands there, or NULL. */
 const struct topic_partition *partition_set_find(const struct partition_set *s,
                                                  struct topic_partition p);
+/* The same for a series of ascending partitions, each in constant time if they are about as dense as
+ * the set. `position` carries the progress from call to call, and may have any value. */
+const struct topic_partition *partition_set_find_next(const struct partition_set *s,
+                                                      struct topic_partition p, uint32_t *position);
 bool partition_set_has(const struct partition_set *s, struct topic_partition p);
 /* The position of the topic's first partition, or of where it would be. */
 uint32_t partition_set_seek(const struct partition_set *s, struct uuid topic_id);
