@@ -3,6 +3,23 @@
 
 #include "broker/group/streams/streams_group_impl.h"
 
+/* During a rebalance every member needs a new table with all tasks, in each of its heartbeats. Each task in
+ * a table costs the group a microsecond, and the group may run up this much debt. */
+enum { DEBT_MAX_MS = 1000 };
+
+bool streams_endpoints_are_due(const struct streams_group *g, uint64_t now_ms)
+{
+    return g->endpoints_paid_us / 1000 <= now_ms + DEBT_MAX_MS;
+}
+
+static void charge(struct streams_group *g, struct streams_member *m, uint64_t now_ms)
+{
+    if (g->endpoints_paid_us < now_ms * 1000) g->endpoints_paid_us = now_ms * 1000;
+    g->endpoints_paid_us++;
+    for (enum task_role role = 0; role < ROLES; role++)
+        g->endpoints_paid_us += streams_tasks(m, STAGE_ASSIGNED, role)->n;
+}
+
 /* Members only echo this number. Unlike a counter, a hash means the same to the next coordinator. */
 int32_t streams_endpoints_epoch(const struct streams_group *g)
 {
@@ -11,41 +28,41 @@ int32_t streams_endpoints_epoch(const struct streams_group *g)
 }
 
 /* An input can have fewer partitions than its subtopology has tasks. */
-static bool add_topic(const struct topology_topic *topic, struct int32_array tasks, struct arena *a,
+static bool add_topic(const struct topology_topic *topic, const struct topic_partition *tasks,
+                      uint32_t tasks_n, struct arena *a,
                       struct streams_group_heartbeat_topic_partitions_array *out)
 {
     uint32_t n = 0;
-    while (n < tasks.n && tasks.at[n] < topic->partitions) n++;
+    while (n < tasks_n && tasks[n].partition < topic->partitions) n++;
     if (n == 0) return true;
     struct streams_group_heartbeat_topic_partitions *row = &out->at[out->n++];
-    row->topic = arena_slice(a, topic->name);
     /* The copy makes the request's memory limit bound the size of the response. */
+    row->topic = arena_slice(a, topic->name);
     row->partitions = (struct int32_array){ .at = arena_array(a, n, sizeof(int32_t)), .n = n };
     if (row->partitions.at == NULL || slice_is_null(row->topic)) return false;
-    memcpy(row->partitions.at, tasks.at, n * sizeof(int32_t));
+    for (uint32_t i = 0; i < n; i++) row->partitions.at[i] = tasks[i].partition;
     return true;
 }
 
-static const struct topology_edges *inputs_of(const struct topology *t,
-                                              const struct streams_task_ids *ids)
+static const struct topology_edges *inputs_of(const struct topology *t, struct topic_partition task)
 {
-    return &t->subtopologies[topology_find_subtopology(t, ids->subtopology_id)].inputs;
+    return &t->subtopologies[task_subtopology(task)].inputs;
 }
 
 static bool write_partitions(const struct topology *t, struct partition_set *tasks, struct arena *a,
                              struct streams_group_heartbeat_topic_partitions_array *out)
 {
-    struct streams_task_ids_array ids;
     uint32_t topics = 0;
     partition_set_sort(tasks);
-    if (!task_set_write(tasks, t, a, &ids)) return false;
-    for (uint32_t i = 0; i < ids.n; i++) topics += inputs_of(t, &ids.at[i])->n;
+    for (uint32_t i = 0; i < tasks->n; i += partition_set_same_topic(tasks, i))
+        topics += inputs_of(t, tasks->at[i])->n;
     if (!streams_group_heartbeat_topic_partitions_array_init(out, a, topics)) return false;
     out->n = 0;
-    for (uint32_t i = 0; i < ids.n; i++) {
-        const struct topology_edges *inputs = inputs_of(t, &ids.at[i]);
+    for (uint32_t i = 0, n; i < tasks->n; i += n) {
+        const struct topology_edges *inputs = inputs_of(t, tasks->at[i]);
+        n = partition_set_same_topic(tasks, i);
         for (uint32_t k = 0; k < inputs->n; k++)
-            if (!add_topic(inputs->at[k].topic, ids.at[i].partitions, a, out)) return false;
+            if (!add_topic(inputs->at[k].topic, &tasks->at[i], n, a, out)) return false;
     }
     return true;
 }
@@ -79,7 +96,7 @@ static int by_endpoint(const void *x, const void *y)
 }
 
 /* The threads of a process share an endpoint, and so one row. */
-bool streams_endpoints_write(struct streams_group *g, struct arena *a,
+bool streams_endpoints_write(struct streams_group *g, uint64_t now_ms, struct arena *a,
                              struct streams_group_heartbeat_endpoint_array *out)
 {
     *out = (struct streams_group_heartbeat_endpoint_array){ .is_null = false };
@@ -92,6 +109,7 @@ bool streams_endpoints_write(struct streams_group *g, struct arena *a,
         if (streams_member_at(node)->metadata.user_endpoint != NULL)
             members[n++] = streams_member_at(node);
     }
+    for (uint32_t i = 0; i < n; i++) charge(g, members[i], now_ms);
     qsort((void *)members, n, sizeof *members, by_endpoint);
     if (!streams_group_heartbeat_endpoint_array_init(out, a, n)) return false;
     out->n = 0;

@@ -24,6 +24,7 @@ struct streams_member {
     struct streams_endpoint endpoint;
     uint64_t process;                         /* the hash of its process id */
     struct partition_set sets[STAGES][ROLES]; /* use streams_tasks */
+    uint32_t positions[STAGES][ROLES];        /* of the last search in each set */
     struct task_offsets offsets, end_offsets;
     struct task_offsets measured_ends; /* see streams_group_each_unmeasured */
     uint64_t measurement_due_ms;
@@ -31,8 +32,9 @@ struct streams_member {
     bool is_in_sync;     /* the reported tasks are the assigned ones */
     bool must_stop;      /* it was a member when a shutdown was requested, and still is */
     bool is_tracked;     /* see streams_member_track */
-    uint64_t releases_seen; /* by its last reconciliation */
-    uint64_t endpoint_hash; /* its share of the group's */
+    struct task_copy *copies; /* its entries in the group's lists, while it is tracked */
+    uint64_t releases_seen;   /* by its last reconciliation */
+    uint64_t endpoint_hash;   /* its share of the group's */
     size_t charged_bytes;
 };
 
@@ -45,11 +47,12 @@ struct streams_group {
     uint64_t settings_hash;
     bool was_ready; /* all topics of this topology have existed */
 
-    struct name_counts copies; /* assigned or revoking, by process and task */
-    uint64_t releases;         /* rises whenever a member may have released a task */
-    uint64_t endpoints_hash;   /* 0: no member has an endpoint */
-    bool has_warmups;          /* in the target */
-    uint64_t delayed_until_ms; /* the initial rebalance delay */
+    struct partition_map copies; /* of each task: a list of the assigned or revoking ones */
+    uint64_t releases;           /* rises whenever a member may have released a task */
+    uint64_t endpoints_hash;     /* 0: no member has an endpoint */
+    uint64_t endpoints_paid_us;  /* see streams_endpoints_are_due */
+    bool has_warmups;            /* in the target */
+    uint64_t delayed_until_ms;   /* the initial rebalance delay */
 
     uint32_t shutdowns, members_to_stop;
     char shutdown_member[TRACE_ESCAPED_SIZE];
@@ -76,6 +79,9 @@ static inline const struct streams_config *streams_settings(const struct streams
 /* streams_member.c */
 struct partition_set *streams_tasks(struct streams_member *m, enum task_stage stage,
                                     enum task_role role);
+/* The task as it stands in that set, or NULL. */
+const struct topic_partition *streams_find_task(struct streams_member *m, enum task_stage stage,
+                                                enum task_role role, struct topic_partition task);
 /* The role in which the member has the task at that stage, or ROLES. */
 enum task_role streams_role(struct streams_member *m, enum task_stage stage,
                             struct topic_partition task);
@@ -87,7 +93,7 @@ bool streams_member_write(const struct streams_group *g, struct streams_member *
 void streams_member_track(struct streams_group *g, struct streams_member *m);
 void streams_member_untrack(struct streams_group *g, struct streams_member *m);
 /* For an untracked member: whether another member of its process has a copy. */
-bool streams_sibling_has(const struct streams_group *g, const struct streams_member *m,
+bool streams_sibling_has(struct streams_group *g, const struct streams_member *m,
                          struct topic_partition task);
 /* Returns whether the metadata has changed. */
 bool streams_member_update(struct streams_group *g, struct streams_member *m,
@@ -131,7 +137,9 @@ bool streams_respond(struct streams_group *g, struct streams_member *m, struct s
 
 /* streams_endpoints.c */
 int32_t streams_endpoints_epoch(const struct streams_group *g);
-bool streams_endpoints_write(struct streams_group *g, struct arena *a,
+/* Whether the group may write its table now. A large group spreads that work over time. */
+bool streams_endpoints_are_due(const struct streams_group *g, uint64_t now_ms);
+bool streams_endpoints_write(struct streams_group *g, uint64_t now_ms, struct arena *a,
                              struct streams_group_heartbeat_endpoint_array *out);
 
 #endif

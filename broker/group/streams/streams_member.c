@@ -3,7 +3,10 @@
 
 #include "broker/group/streams/streams_group_impl.h"
 
-enum { COPY_BYTES = 128 }; /* about one entry of `copies` */
+struct task_copy {
+    uint64_t process;
+    struct task_copy *next; /* of the same task */
+};
 
 /* The active tasks are those of the base, which ensures that each has one owner. */
 struct partition_set *streams_tasks(struct streams_member *m, enum task_stage stage,
@@ -14,11 +17,17 @@ struct partition_set *streams_tasks(struct streams_member *m, enum task_stage st
     return stage == STAGE_ASSIGNED ? &m->base.assigned : &m->base.revoking;
 }
 
+const struct topic_partition *streams_find_task(struct streams_member *m, enum task_stage stage,
+                                                enum task_role role, struct topic_partition task)
+{
+    return partition_set_find_next(streams_tasks(m, stage, role), task, &m->positions[stage][role]);
+}
+
 enum task_role streams_role(struct streams_member *m, enum task_stage stage,
                             struct topic_partition task)
 {
     enum task_role role = ROLE_ACTIVE;
-    while (role < ROLES && !partition_set_has(streams_tasks(m, stage, role), task)) role++;
+    while (role < ROLES && streams_find_task(m, stage, role, task) == NULL) role++;
     return role;
 }
 
@@ -32,35 +41,46 @@ bool streams_member_write(const struct streams_group *g, struct streams_member *
            task_set_write(streams_tasks(m, stage, ROLE_WARMUP), g->topology, a, &out->warmup_tasks);
 }
 
-struct copy_key {
-    uint64_t process;
-    uint32_t subtopology;
-    int32_t partition;
-};
-
-static struct copy_key key_of(const struct streams_member *m, struct topic_partition task)
-{
-    return (struct copy_key){ m->process, task_subtopology(task), task.partition };
-}
-
-bool streams_sibling_has(const struct streams_group *g, const struct streams_member *m,
+bool streams_sibling_has(struct streams_group *g, const struct streams_member *m,
                          struct topic_partition task)
 {
-    struct copy_key key = key_of(m, task);
     ASSERT(!m->is_tracked);
-    return name_counts_get(&g->copies, slice_of(&key, sizeof key)) > 0;
+    const struct task_copy *copy = partition_map_get(&g->copies, task);
+    while (copy != NULL && copy->process != m->process) copy = copy->next;
+    return copy != NULL;
 }
 
-static void count_copies(struct streams_group *g, struct streams_member *m,
-                         void (*count)(struct name_counts *counts, struct slice name))
+static void link_copy(struct streams_group *g, struct topic_partition task, struct task_copy *copy)
 {
+    copy->next = partition_map_put(&g->copies, task, copy);
+}
+
+static void unlink_copy(struct streams_group *g, struct topic_partition task,
+                        struct task_copy *copy)
+{
+    struct task_copy *first = partition_map_get(&g->copies, task), **link = &first;
+    for (; *link != copy; link = &(*link)->next) ASSERT(*link != NULL);
+    *link = copy->next;
+    partition_map_put(&g->copies, task, first);
+}
+
+static size_t count_copies(struct streams_member *m)
+{
+    size_t n = 0;
+    for (enum task_stage stage = STAGE_ASSIGNED; stage <= STAGE_REVOKING; stage++)
+        for (enum task_role role = 0; role < ROLES; role++) n += streams_tasks(m, stage, role)->n;
+    return n;
+}
+
+static void each_copy(struct streams_group *g, struct streams_member *m,
+                      void (*visit)(struct streams_group *g, struct topic_partition task,
+                                    struct task_copy *copy))
+{
+    struct task_copy *copy = m->copies;
     for (enum task_stage stage = STAGE_ASSIGNED; stage <= STAGE_REVOKING; stage++)
         for (enum task_role role = 0; role < ROLES; role++) {
             const struct partition_set *set = streams_tasks(m, stage, role);
-            for (uint32_t i = 0; i < set->n; i++) {
-                struct copy_key key = key_of(m, set->at[i]);
-                count(&g->copies, slice_of(&key, sizeof key));
-            }
+            for (uint32_t i = 0; i < set->n; i++) visit(g, set->at[i], copy++);
         }
 }
 
@@ -80,7 +100,11 @@ void streams_member_track(struct streams_group *g, struct streams_member *m)
 {
     ASSERT(!m->is_tracked);
     m->is_tracked = true;
-    count_copies(g, m, name_counts_add);
+    size_t n = count_copies(m);
+    m->copies = calloc(n + 1, sizeof *m->copies);
+    ASSERT(m->copies != NULL);
+    for (size_t i = 0; i < n; i++) m->copies[i].process = m->process;
+    each_copy(g, m, link_copy);
     m->endpoint_hash = hash_endpoint(m);
     g->endpoints_hash += m->endpoint_hash;
     streams_member_charge(m);
@@ -90,7 +114,9 @@ void streams_member_untrack(struct streams_group *g, struct streams_member *m)
 {
     if (!m->is_tracked) return;
     m->is_tracked = false;
-    count_copies(g, m, name_counts_remove);
+    each_copy(g, m, unlink_copy);
+    free(m->copies);
+    m->copies = NULL;
     g->endpoints_hash -= m->endpoint_hash;
 }
 
@@ -99,13 +125,11 @@ void streams_member_charge(struct streams_member *m)
     if (m->base.account == NULL) return;
     size_t bytes = (m->offsets.capacity + m->end_offsets.capacity + m->measured_ends.capacity) *
                        sizeof(struct task_offset) +
-                   m->metadata.client_tags.n * sizeof(struct streams_key_value);
+                   m->metadata.client_tags.n * sizeof(struct streams_key_value) +
+                   count_copies(m) * sizeof(struct task_copy);
     for (enum task_stage stage = 0; stage < STAGES; stage++)
         for (enum task_role role = 0; role < ROLES; role++)
-            bytes +=
-                streams_tasks(m, stage, role)->capacity * sizeof(struct topic_partition) +
-                (stage <= STAGE_REVOKING ? (size_t)streams_tasks(m, stage, role)->n * COPY_BYTES
-                                         : 0);
+            bytes += streams_tasks(m, stage, role)->capacity * sizeof(struct topic_partition);
     account_add(m->base.account, bytes);
     account_subtract(m->base.account, m->charged_bytes);
     m->charged_bytes = bytes;

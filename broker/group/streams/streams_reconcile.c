@@ -65,7 +65,8 @@ static void grant(struct step *s, enum task_role wanted)
     const struct partition_set *set = streams_tasks(s->m, STAGE_TARGET, wanted);
     for (uint32_t i = 0; i < set->n; i++) {
         struct topic_partition task = set->at[i];
-        const struct topic_partition *held = partition_set_find(&s->m->base.assigned, task);
+        const struct topic_partition *held =
+            streams_find_task(s->m, STAGE_ASSIGNED, ROLE_ACTIVE, task);
         enum task_role role = attainable_role(s, task, wanted);
         task.since = held != NULL ? held->since : s->g->base.target_epoch;
         if (role != ROLES) partition_set_add(&s->assigned[role], task);

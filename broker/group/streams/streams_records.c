@@ -261,7 +261,6 @@ static void close_group(struct modern_group *group)
 {
     struct streams_group *g = streams_group_of(group);
     ASSERT(g->endpoints_hash == 0 && g->members_to_stop == 0);
-    name_counts_close(&g->copies);
     topology_free(g->topology);
 }
 
@@ -281,7 +280,9 @@ static const struct modern_protocol protocol = {
 
 struct modern_group *streams_group_new(struct modern_groups *all, struct slice name)
 {
-    return modern_create(all, &protocol, name);
+    struct modern_group *g = modern_create(all, &protocol, name);
+    streams_group_of(g)->copies.account = all->account;
+    return g;
 }
 
 struct streams_group *streams_group_of(struct modern_group *g)

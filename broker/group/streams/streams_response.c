@@ -96,10 +96,11 @@ bool streams_respond(struct streams_group *g, struct streams_member *m, struct s
                             lists[role]))
             return false;
     /* Old metadata would give an incomplete table, so the member keeps the one that it has. */
+    bool keeps_table = streams_awaits_metadata(g) || !streams_endpoints_are_due(g, now_ms);
     a->endpoint_information_epoch =
-        streams_awaits_metadata(g) ? h->q->endpoint_information_epoch : streams_endpoints_epoch(g);
+        keeps_table ? h->q->endpoint_information_epoch : streams_endpoints_epoch(g);
     if (a->endpoint_information_epoch != h->q->endpoint_information_epoch &&
-        !streams_endpoints_write(g, h->arena, &a->partitions_by_user_endpoint))
+        !streams_endpoints_write(g, now_ms, h->arena, &a->partitions_by_user_endpoint))
         return false;
     return put_statuses(g, m, h, now_ms);
 }

@@ -22,9 +22,12 @@ struct plan {
     struct arena arena;
     struct process *processes;
     uint32_t processes_n, next_process;
-    uint32_t *actives; /* of each member */
+    uint32_t *actives;               /* of each member */
+    const struct task_state *states; /* by task, and then the most valuable first */
     uint32_t stateful_n;
+    uint32_t tags_n; /* no member has a later one */
     uint32_t warmups_left;
+    double lightest; /* no process would have fewer standbys per member if it got one more */
     /* The tasks that are being placed. Each member gets `quota`, and `extras` more get one more. */
     struct task_placement **batch;
     uint32_t batch_n, quota, extras;
@@ -33,6 +36,20 @@ struct plan {
 static struct process *process_of(const struct plan *p, int32_t member)
 {
     return &p->processes[p->a->members[member].process];
+}
+
+/* Returns the indexes of small keys in a stable order. A counting sort, because it takes linear time. */
+static const uint32_t *order_by_key(struct plan *p, const uint32_t *keys, uint32_t n)
+{
+    uint32_t key_max = 0;
+    for (uint32_t i = 0; i < n; i++)
+        if (keys[i] > key_max) key_max = keys[i];
+    uint32_t *next = arena_array(&p->arena, (size_t)key_max + 2, sizeof *next);
+    uint32_t *order = arena_array(&p->arena, n, sizeof *order);
+    for (uint32_t i = 0; i < n; i++) next[keys[i] + 1]++;
+    for (uint32_t key = 1; key <= key_max; key++) next[key] += next[key - 1];
+    for (uint32_t i = 0; i < n; i++) order[next[keys[i]]++] = i;
+    return order;
 }
 
 /* ---- active tasks ---- */
@@ -84,20 +101,19 @@ static uint32_t ease_of_moving(const struct plan *p, const struct task_placement
  * the highest partitions, so that it keeps a part of every subtopology. */
 static void keep_previous(struct plan *p)
 {
-    struct ranked *order = arena_array(&p->arena, p->batch_n, sizeof *order);
-    uint32_t *previous_n = arena_array(&p->arena, p->a->members_n, sizeof *previous_n), n = 0;
+    uint32_t *ranks = arena_array(&p->arena, p->batch_n, sizeof *ranks);
+    uint32_t *previous_n = arena_array(&p->arena, p->a->members_n, sizeof *previous_n);
     for (uint32_t i = 0; i < p->batch_n; i++)
         if (p->batch[i]->previous != TASK_NO_MEMBER) previous_n[p->batch[i]->previous]++;
     for (uint32_t i = 0; i < p->batch_n; i++) {
         const struct task_placement *t = p->batch[i];
+        ASSERT((uint32_t)t->partition < p->a->tasks_n);
         if (t->previous != TASK_NO_MEMBER)
-            order[n++] = (struct ranked){
-                (double)ease_of_moving(p, t, previous_n) * INT32_MAX + t->partition, i
-            };
+            ranks[i] = ease_of_moving(p, t, previous_n) * p->a->tasks_n + (uint32_t)t->partition;
     }
-    qsort(order, n, sizeof *order, by_rank);
-    for (uint32_t i = 0; i < n; i++)
-        try_activate(p, p->batch[order[i].index], p->batch[order[i].index]->previous);
+    const uint32_t *order = order_by_key(p, ranks, p->batch_n);
+    for (uint32_t i = 0; i < p->batch_n; i++)
+        try_activate(p, p->batch[order[i]], p->batch[order[i]]->previous);
 }
 
 static void follow_state(struct plan *p, enum task_state_kind kind)
@@ -227,7 +243,7 @@ static uint32_t overlap_with(const struct plan *p, const struct process *process
     const uint64_t *own = p->a->members[process->first_member].tags,
                    *other = p->a->members[member].tags;
     uint32_t shared = 0;
-    for (size_t i = 0; i < LIMIT_STREAMS_TAGS; i++) shared += own[i] != 0 && own[i] == other[i];
+    for (uint32_t i = 0; i < p->tags_n; i++) shared += own[i] != 0 && own[i] == other[i];
     return shared;
 }
 
@@ -255,9 +271,10 @@ static struct process *best_process(struct plan *p, const struct task_placement 
     struct process *best = NULL;
     for (uint32_t i = 0; i < candidates && i < p->processes_n; i++) {
         struct process *process = &p->processes[p->next_process++ % p->processes_n];
+        bool wins_tie = best != NULL && has_fewer_standbys(process, best);
+        if (least == 0 && !wins_tie) continue;
         uint32_t shared = overlap(p, t, process);
-        if (shared < least ||
-            (best != NULL && shared == least && has_fewer_standbys(process, best))) {
+        if (shared < least || (shared == least && wins_tie)) {
             best = process;
             least = shared;
         }
@@ -320,6 +337,19 @@ static bool is_gain(const struct plan *p, const struct task_placement *t,
            (uint64_t)(from->standbys - 1) * to->members_n;
 }
 
+static void note_load(struct plan *p, const struct process *process)
+{
+    double load = (process->standbys + 1.0) / process->members_n;
+    if (load < p->lightest) p->lightest = load;
+}
+
+/* Most standbys are well placed, and need no comparison with other processes. */
+static bool may_gain(const struct plan *p, const struct task_placement *t,
+                     const struct process *from)
+{
+    return (from->standbys - 1.0) / from->members_n >= p->lightest || overlap(p, t, from) > 0;
+}
+
 /* Moves a standby to `to`, or if that is NULL to the best process. One that has the state stays until
  * a warm-up task there has caught up. The loads already count it at its destination. */
 static void move_standby(struct plan *p, struct task_placement *t, uint32_t slot,
@@ -329,7 +359,7 @@ static void move_standby(struct plan *p, struct task_placement *t, uint32_t slot
     if (member == TASK_NO_MEMBER || t->warmup != TASK_NO_MEMBER) return;
     struct process *from = process_of(p, member);
     t->standbys[slot] = TASK_NO_MEMBER;
-    if (to == NULL) to = best_process(p, t);
+    if (to == NULL && may_gain(p, t, from)) to = best_process(p, t);
     bool moves = to != NULL && is_gain(p, t, from, to);
     t->standbys[slot] = member;
     if (!moves) return;
@@ -340,6 +370,7 @@ static void move_standby(struct plan *p, struct task_placement *t, uint32_t slot
                  p->a->members[to->first_member].can_warm_up;
     if (waits && p->warmups_left == 0) return;
     from->standbys--;
+    note_load(p, from);
     add_standby(p, t, slot, to);
     if (!waits) return;
     p->warmups_left--;
@@ -350,8 +381,10 @@ static void move_standby(struct plan *p, struct task_placement *t, uint32_t slot
 /* Running warm-up tasks continue before others begin. */
 static void spread_standbys(struct plan *p)
 {
+    p->lightest = UINT32_MAX;
+    for (uint32_t i = 0; i < p->processes_n; i++) note_load(p, &p->processes[i]);
     for (uint32_t i = 0; i < p->a->states_n; i++) {
-        const struct task_state *s = &p->a->states[i];
+        const struct task_state *s = &p->states[i];
         for (uint32_t slot = 0; s->kind == TASK_STATE_WARMUP && slot < p->a->standbys; slot++)
             move_standby(p, &p->a->tasks[s->task], slot, process_of(p, s->member));
     }
@@ -362,13 +395,30 @@ static void spread_standbys(struct plan *p)
 
 /* ---- all steps ---- */
 
-static int by_task_then_value(const void *x, const void *y)
+static int by_value(const void *x, const void *y)
 {
     const struct task_state *a = x, *b = y;
-    if (a->task != b->task) return COMPARE(a->task, b->task);
     if (a->kind != b->kind) return COMPARE(b->kind, a->kind);
     if (a->offset != b->offset) return COMPARE(b->offset, a->offset);
     return COMPARE(a->member, b->member);
+}
+
+/* Only the few states of one task need to be compared. */
+static void sort_states(struct plan *p)
+{
+    struct task_assignment *a = p->a;
+    uint32_t *tasks = arena_array(&p->arena, a->states_n, sizeof *tasks);
+    struct task_state *sorted = arena_array(&p->arena, a->states_n, sizeof *sorted);
+    for (uint32_t i = 0; i < a->states_n; i++) tasks[i] = a->states[i].task;
+    const uint32_t *order = order_by_key(p, tasks, a->states_n);
+    for (uint32_t i = 0; i < a->states_n; i++) sorted[i] = a->states[order[i]];
+    for (uint32_t i = 0, end = 0; i < a->states_n; i = end) {
+        while (end < a->states_n && sorted[end].task == sorted[i].task) end++;
+        qsort(&sorted[i], end - i, sizeof *sorted, by_value);
+        a->tasks[sorted[i].task].states = &sorted[i];
+        a->tasks[sorted[i].task].states_n = end - i;
+    }
+    p->states = sorted;
 }
 
 static void plan_init(struct plan *p, struct task_assignment *a)
@@ -381,6 +431,8 @@ static void plan_init(struct plan *p, struct task_assignment *a)
     for (uint32_t m = 0; m < a->members_n; m++) {
         struct process *process = process_of(p, (int32_t)m);
         if (process->members_n++ == 0) process->first_member = m;
+        for (uint32_t i = p->tags_n; i < LIMIT_STREAMS_TAGS; i++)
+            if (a->members[m].tags[i] != 0) p->tags_n = i + 1;
     }
     for (uint32_t i = 0; i < a->tasks_n; i++) {
         struct task_placement *t = &a->tasks[i];
@@ -389,11 +441,7 @@ static void plan_init(struct plan *p, struct task_assignment *a)
         t->states_n = 0;
         p->stateful_n += t->is_stateful;
     }
-    if (a->states_n > 0) qsort(a->states, a->states_n, sizeof *a->states, by_task_then_value);
-    for (uint32_t i = 0; i < a->states_n; i++) {
-        struct task_placement *t = &a->tasks[a->states[i].task];
-        if (t->states_n++ == 0) t->states = &a->states[i];
-    }
+    sort_states(p);
 }
 
 void task_assignor_run(struct task_assignment *a)

@@ -55,7 +55,7 @@ struct task_placement {
 struct task_assignment {
     const struct task_member *members; /* ordered by process, and those are numbered from 0 */
     struct task_placement *tasks;
-    struct task_state *states; /* in any order; the assignor sorts them */
+    const struct task_state *states; /* in any order */
     uint32_t members_n, tasks_n, states_n;
     uint32_t standbys, warmups_max;
 };

@@ -3,19 +3,6 @@
 #include <stdlib.h>
 
 #include "common/base/array.h"
-#include "proto/bytes.h"
-
-struct topic_partition task_of(uint32_t subtopology, int32_t partition)
-{
-    struct topic_partition task = { .partition = partition };
-    bytes_put_u32(task.topic_id.bytes, subtopology);
-    return task;
-}
-
-uint32_t task_subtopology(struct topic_partition task)
-{
-    return bytes_get_u32(task.topic_id.bytes);
-}
 
 bool task_set_read(struct partition_set *set, const struct topology *t,
                    const struct streams_task_ids_array *ids)

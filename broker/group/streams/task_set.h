@@ -5,9 +5,19 @@
 
 #include "broker/group/core/partition_set.h"
 #include "broker/group/streams/topology.h"
+#include "proto/bytes.h"
 
-struct topic_partition task_of(uint32_t subtopology, int32_t partition);
-uint32_t task_subtopology(struct topic_partition task);
+static inline struct topic_partition task_of(uint32_t subtopology, int32_t partition)
+{
+    struct topic_partition task = { .partition = partition };
+    bytes_put_u32(task.topic_id.bytes, subtopology);
+    return task;
+}
+
+static inline uint32_t task_subtopology(struct topic_partition task)
+{
+    return bytes_get_u32(task.topic_id.bytes);
+}
 
 /* Replaces the set. Returns false if it left out an unknown subtopology or an impossible partition. */
 bool task_set_read(struct partition_set *set, const struct topology *t,

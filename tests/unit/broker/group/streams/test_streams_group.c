@@ -158,3 +158,56 @@ TEST(an_idle_heartbeat_stores_nothing_and_its_response_does_not_grow_with_the_ta
     assert_int_equal(response_bytes_of_idle_heartbeat(100),
                      response_bytes_of_idle_heartbeat(10000));
 }
+
+/* An entry of a hash table for each task would exceed this, and take most of a heartbeat's time. */
+TEST(a_running_task_takes_less_than_200_bytes)
+{
+    enum { TASKS = 8192 };
+    begin(TASKS);
+    settle(&a, NULL);
+    assert_int_equal(count(a.active_tasks), TASKS);
+    assert_in_range(f.account.used_bytes, TASKS, 200 * TASKS);
+    fixture_close(&f);
+}
+
+static bool gets_new_endpoint_table(struct streams_group_heartbeat_request *q)
+{
+    q->endpoint_information_epoch = 0;
+    bool has_table = !fixture_beat(&f, q).partitions_by_user_endpoint.is_null;
+    assert_int_equal(q->endpoint_information_epoch != 0, has_table);
+    return has_table;
+}
+
+TEST(a_large_group_spreads_its_endpoint_tables_over_time)
+{
+    struct streams_endpoint endpoint = { slice_of_text("host"), 1 };
+    int tables = 0;
+    begin(10000);
+    a.user_endpoint = &endpoint;
+    settle(&a, NULL);
+    for (int i = 0; i < 200; i++) tables += gets_new_endpoint_table(&a);
+    assert_in_range(tables, 90, 110);
+    fixture_wait(&f, 20);
+    assert_true(gets_new_endpoint_table(&a));
+    fixture_close(&f);
+}
+
+TEST(members_hurry_while_they_wait_for_tasks_but_not_while_a_source_is_missing)
+{
+    begin(2);
+    assert_in_range(fixture_beat(&f, &a).heartbeat_interval_ms, 1, 1000);
+    a.member_epoch = -1;
+    fixture_beat(&f, &a);
+    b.topology->subtopologies.at[0].source_topics.at[0] = slice_of_text("absent");
+    assert_true(gets_status(&b, STREAMS_MISSING_SOURCE_TOPICS));
+    assert_int_equal(fixture_beat(&f, &b).heartbeat_interval_ms, STREAMS_HEARTBEAT_INTERVAL_MS);
+    fixture_close(&f);
+}
+
+TEST(an_application_without_a_changelog_skips_the_initial_delay)
+{
+    begin(2);
+    a.topology->subtopologies.at[0].state_changelog_topics.n = 0;
+    assert_int_equal(count(fixture_beat(&f, &a).active_tasks), 2);
+    fixture_close(&f);
+}
