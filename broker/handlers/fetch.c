@@ -819,10 +819,13 @@ static void on_read(struct partition_read *read, enum status result)
     struct fetch_part *part = CONTAINER_OF(read, struct fetch_part, read);
     struct fetch *f = part->fetch;
     if (!pass_resume(f)) return;
-    if (f->is_counting)
+    if (f->is_counting) {
         part_take_sizes(part, result);
-    else if (result != STATUS_OK || !part_refuse_oversized(part))
+        /* The disk has more than the partition's limit. Waiting would only add to that backlog. */
+        if (part->tally->is_full) f->missing_bytes = 0;
+    } else if (result != STATUS_OK || !part_refuse_oversized(part)) {
         part_take(part, result);
+    }
     f->at++;
     pass_next(f);
 }

@@ -361,6 +361,17 @@ TEST(records_that_are_partly_on_disk_wait_for_min_bytes_and_come_together)
     assert_int_equal(seen.batches, COLD_BATCHES + 1);
 }
 
+TEST(backlog_on_disk_above_the_partitions_limit_does_not_wait_for_min_bytes)
+{
+    struct scene *s = *state;
+    want_cold_and_idle(s);
+    s->parts[0].max_bytes = COLD_BYTES / 2;
+    s->q.min_bytes = 2 * COLD_BYTES;
+    struct seen seen = fetch(s);
+    assert_false(seen.has_waited);
+    assert_int_equal(seen.batches, COLD_BATCHES / 2 - 1);
+}
+
 TEST(consumer_in_an_older_segment_does_not_wait_for_min_bytes)
 {
     struct scene *s = *state;
