@@ -12,6 +12,8 @@ enum queue_finding_kind {
     QUEUE_FINDING_EXPIRED = 2,
     QUEUE_FINDING_UNTIERED = 3, /* the topic is the group's dead-letter topic */
     QUEUE_FINDING_EXHAUSTED = 4,
+    /* The topic is the group's dead-letter topic, and lacks the queue retention of its source. */
+    QUEUE_FINDING_UNPROTECTED = 5,
     QUEUE_FINDING_KINDS
 };
 

@@ -69,7 +69,7 @@ static void add_abandoned(struct problems *ps, const struct queue *q)
     remedy_give_up(ps, q);
 }
 
-/* Queue retention counts as lossy, because it deletes finished records that consumer groups may need. */
+/* Queue retention counts as lossy, because it deletes finished records that other readers may need. */
 static void add_expired(struct problems *ps, const struct queue *q)
 {
     if (!problems_add(ps, PROBLEM_QUEUE_RECORDS_EXPIRED, q->topic,
@@ -95,12 +95,29 @@ static void add_exhausted(struct problems *ps, const struct queue *q)
                       q->topic, q->finding->records, q->finding->records == 1 ? "" : "s", q->group))
         return;
     remedy_act(ps, REMEDY_REPAIR, REMEDY_NO_NODE,
-               "give the group a dead-letter topic with flotilla group config --dead-letters, "
-               "and set flotilla.queue.retention=true on that topic");
+               "give the group a dead-letter topic with flotilla group config --dead-letters");
     if (q->finding->is_group_removable)
         remedy_run(ps, &(struct remedy_command){
                            "retry without a limit", "group config", .operands = { q->group },
                            .options = { "--set", "share.delivery.count.limit=-1" } });
+}
+
+static void add_unprotected(struct problems *ps, const struct queue *q)
+{
+    if (!problems_add(ps, PROBLEM_DEAD_LETTERS_UNPROTECTED, q->topic,
+                      "share group %s writes no failed job of a queue to %s, whose retention would "
+                      "delete its only copy",
+                      q->group, q->topic))
+        return;
+    remedy_run(ps, &(struct remedy_command){
+                       "keep the dead letters", "topic config", .operands = { q->topic },
+                       .options = { "--set", "flotilla.queue.retention=true",
+                                    q->finding->is_compacted ? "--set" : NULL,
+                                    q->finding->is_compacted ? "cleanup.policy=delete" : NULL } });
+    remedy_run(ps,
+               &(struct remedy_command){
+                   "let them expire", "topic config", .operands = { q->topic },
+                   .options = { "--set", "flotilla.queue.retention=false" }, .is_lossy = true });
 }
 
 static void add_untiered(struct problems *ps, const struct queue *q)
@@ -123,6 +140,7 @@ void health_of_queues(struct problems *ps, const struct cluster_status_response 
         if (f->kind == QUEUE_FINDING_ABANDONED) add_abandoned(ps, &q);
         if (f->kind == QUEUE_FINDING_EXPIRED) add_expired(ps, &q);
         if (f->kind == QUEUE_FINDING_EXHAUSTED) add_exhausted(ps, &q);
+        if (f->kind == QUEUE_FINDING_UNPROTECTED) add_unprotected(ps, &q);
         if (f->kind == QUEUE_FINDING_UNTIERED) add_untiered(ps, &q);
     }
 }

@@ -307,6 +307,14 @@ static const struct problem_row rows[PROBLEM_CODES] = {
         .remedy = "Give the group a dead-letter topic, or raise `share.delivery.count.limit`.",
         .page = "reference/queue-retention.md",
     },
+    [PROBLEM_DEAD_LETTERS_UNPROTECTED] = {
+        "dead_letters_unprotected", PROBLEM_SEVERITY_WARNING, "topic",
+        .meaning = "The failed jobs of a topic with queue retention stay in that topic, because "
+                   "their dead-letter topic has ordinary retention, which would delete them.",
+        .remedy = "Set `flotilla.queue.retention` on the dead-letter topic: `true`, or `false` to "
+                  "let them expire.",
+        .page = "reference/queue-retention.md",
+    },
     [PROBLEM_DEAD_LETTERS_UNTIERED] = {
         "dead_letters_untiered", PROBLEM_SEVERITY_WARNING, "topic",
         .meaning = "A tiered topic's dead letters go to a topic that is not tiered, so a restore "
