@@ -18,6 +18,7 @@
 #include "broker/group/coordinator.h"
 #include "broker/group/failing_groups.h"
 #include "broker/group/lag.h"
+#include "broker/group/lowest_commit.h"
 #include "broker/handlers/admission.h"
 #include "broker/handlers/api_table.h"
 #include "broker/handlers/backup_report.h"
@@ -432,6 +433,8 @@ static void open_shares(struct broker *b)
 {
     leader_channel_serve(b->leader_channel, LEADER_CALL_QUEUE_OPEN, queue_open_serve, b);
     leader_channel_serve(b->leader_channel, LEADER_CALL_SHARE_FINAL, share_final_serve, b);
+    leader_channel_serve(b->leader_channel, LEADER_CALL_LOWEST_COMMIT, lowest_commit_serve,
+                         b->coordinator);
     b->shares = share_service_new(&(struct share_service_opts){
         .env = b->env,
         .config = b->config,

@@ -38,6 +38,16 @@ void queue_on_retention_check(struct partition *p, uint64_t deletable_offset)
     readers->on_retention_check(state, deletable_offset);
 }
 
+uint64_t partition_queue_expired_offset(const struct partition *p)
+{
+    if (append_check_place(p) == STATUS_DISK_FULL) return p->high_watermark;
+    struct topic_config limits = topic_config_default();
+    limits.retention_ms = p->spec.config.retention_ms;
+    limits.retention_bytes = p->spec.config.retention_bytes;
+    return p->log_start_offset +
+           partition_offsets_beyond_retention(p, &limits, env_wall_ms(p->shard->env));
+}
+
 bool partition_queue_is_overdue(const struct partition *p, uint64_t offset)
 {
     if (offset >= p->high_watermark) return false;

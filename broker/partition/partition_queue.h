@@ -24,6 +24,8 @@ bool partition_starts_by_retention(const struct partition *p);
 
 /* Whether the backlog has reached retention.bytes. */
 bool partition_queue_is_full(struct partition *p);
+/* The offset below which ordinary retention would delete the records, or a low disk needs their room. */
+uint64_t partition_queue_expired_offset(const struct partition *p);
 /* Whether keeping the record is a burden: it is older than retention.ms, or a disk is low. */
 bool partition_queue_is_overdue(const struct partition *p, uint64_t offset);
 

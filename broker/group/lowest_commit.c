@@ -1,0 +1,40 @@
+#include "broker/group/lowest_commit.h"
+
+#include "broker/group/coordinator_impl.h"
+#include "proto/gen/share_calls.h"
+
+/* -1 if the group has committed nothing in that partition. */
+static int64_t offset_of(const struct ledger_group *g, const struct lowest_commit_call *q)
+{
+    const struct ledger_offset *o = ledger_offset(g, q->topic, q->partition);
+    if (o == NULL || (!uuid_is_zero(o->topic_id) && !uuid_equal(o->topic_id, q->topic_id)))
+        return -1;
+    /* The end of a drill returns the group to the source's offset. */
+    return o->is_provisional && o->source_offset >= 0 && o->source_offset < o->offset
+               ? o->source_offset
+               : o->offset;
+}
+
+/* Leadership is not confirmed, because that would wake every sleeping coordinator partition. A
+ * deposed coordinator has older offsets, and lacks only the commits of the last moments. */
+void lowest_commit_serve(void *coordinator, struct partition *p, struct slice body,
+                         struct leader_caller caller)
+{
+    struct lowest_commit_call q;
+    struct reader r = reader_of(body);
+    lowest_commit_call_decode(&r, 0, NULL, &q);
+    const struct desk *d = coordinator_desk_numbered(coordinator, partition_spec(p)->id.partition);
+    if (!reader_ok(&r) || d == NULL) {
+        leader_reply(caller, reader_ok(&r) ? LEADER_REPLY_RETRY : KAFKA_INVALID_REQUEST, NULL);
+        return;
+    }
+    struct lowest_commit_reply reply = { .offset = -1 };
+    for (const struct ledger_group *g = NULL; (g = ledger_next_group(d->ledger, g)) != NULL;) {
+        int64_t offset = offset_of(g, &q);
+        if (offset >= 0 && (reply.offset < 0 || offset < reply.offset)) reply.offset = offset;
+    }
+    struct writer w;
+    writer_init(&w, NULL);
+    lowest_commit_reply_encode(&w, 0, &reply);
+    leader_reply(caller, KAFKA_NONE, writer_finish_buf(&w));
+}
