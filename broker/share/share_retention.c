@@ -5,9 +5,12 @@
  *    partition that was added later, but will start at its beginning.
  * 3. If the partition was a mirror's copy, the leader asks each group's coordinator whether the
  *    group's progress is final. A switch does not wait for the coordinators to undo the drills.
- * 4. The leader proposes the log start offset, no higher than what all groups have finished by now.
+ * 4. The leader asks each partition of __consumer_offsets for the lowest committed offset. Consumer
+ *    groups keep their unread records for as long as ordinary retention would.
+ * 5. The leader proposes the log start offset, no higher than what all groups have finished by now.
  *
- * If a call fails or leadership ends, nothing is deleted, and a later check starts again. */
+ * If a call fails or leadership ends, nothing is deleted, and a later check starts again. A failure
+ * in step 4 still deletes the finished records that ordinary retention would delete. */
 #include "broker/share/share_retention.h"
 
 #include <stdlib.h>
@@ -53,7 +56,7 @@ static uint64_t first_unfinished_offset(const void *state)
     return share_retention_holder(state).offset;
 }
 
-/* ---- step 4 ---- */
+/* ---- step 5 ---- */
 
 /* A reset or a replay that has not committed yet precedes the new start in the log. */
 static void delete_below(struct share_partition *sp, uint64_t offset)
@@ -64,6 +67,63 @@ static void delete_below(struct share_partition *sp, uint64_t offset)
     offset = lower(offset, forwarder_first_open_offset(sp->partition));
     if (config->has_queue_retention && config->is_deleted)
         partition_retain_from(sp->partition, offset);
+}
+
+/* ---- step 4 ---- */
+
+static const struct cluster_topic *offsets_topic(const struct share_partition *sp)
+{
+    return cluster_topic_by_name(sp->service->opts.cluster, slice_of_text(CONSUMER_OFFSETS_TOPIC));
+}
+
+static void ask_for_commits(struct share_partition *sp, int32_t offsets_partition);
+
+static void on_lowest_commit(struct leader_call *call, enum kafka_error error, struct slice body)
+{
+    struct share_partition *sp = CONTAINER_OF(call, struct share_partition, retention.call);
+    struct share_retention *r = &sp->retention;
+    struct lowest_commit_reply reply = { .offset = 0 };
+    struct reader bytes = reader_of(body);
+    r->is_calling = false;
+    if (error == KAFKA_NONE) lowest_commit_reply_decode(&bytes, 0, NULL, &reply);
+    if (!reader_ok(&bytes)) reply.offset = 0;
+    if (reply.offset >= 0) r->deletable_offset = lower(r->deletable_offset, (uint64_t)reply.offset);
+    ask_for_commits(sp, call->partition + 1);
+}
+
+static void ask_for_commits(struct share_partition *sp, int32_t offsets_partition)
+{
+    struct share_retention *r = &sp->retention;
+    const struct cluster_topic *offsets = offsets_topic(sp);
+    bool may_miss_groups = offsets == NULL && cluster_is_incomplete(sp->service->opts.cluster);
+    if (r->deletable_offset <= r->expired_offset || may_miss_groups) {
+        delete_below(sp, r->expired_offset);
+        return;
+    }
+    if (offsets == NULL || (size_t)offsets_partition >= offsets->partitions_n) {
+        delete_below(sp, r->deletable_offset);
+        return;
+    }
+    const struct partition_spec *spec = partition_spec(sp->partition);
+    struct lowest_commit_call body = { slice_of_text(spec->topic), spec->id.topic_id,
+                                       spec->id.partition };
+    struct writer w;
+    writer_init(&w, NULL);
+    lowest_commit_call_encode(&w, 0, &body);
+    r->is_calling = true;
+    r->call = (struct leader_call){ .kind = LEADER_CALL_LOWEST_COMMIT,
+                                    .topic_id = offsets->topic_id,
+                                    .partition = offsets_partition,
+                                    .timeout_ms = CALL_TIMEOUT_MS,
+                                    .cb = on_lowest_commit };
+    leader_call_start(sp->service->opts.channel, &r->call, writer_finish_buf(&w));
+}
+
+static void delete_if_read(struct share_partition *sp)
+{
+    struct share_retention *r = &sp->retention;
+    r->expired_offset = lower(r->deletable_offset, partition_queue_expired_offset(sp->partition));
+    ask_for_commits(sp, 0);
 }
 
 /* ---- step 3 ---- */
@@ -92,15 +152,14 @@ static void on_final(struct leader_call *call, enum kafka_error error, struct sl
     if (next != NULL)
         ask_coordinator(sp, next);
     else
-        delete_below(sp, r->deletable_offset);
+        delete_if_read(sp);
 }
 
 static void ask_coordinator(struct share_partition *sp, const struct share_group_state *g)
 {
     struct share_retention *r = &sp->retention;
     const struct rlog_id *id = &partition_spec(sp->partition)->id;
-    const struct cluster_topic *offsets =
-        cluster_topic_by_name(sp->service->opts.cluster, slice_of_text(CONSUMER_OFFSETS_TOPIC));
+    const struct cluster_topic *offsets = offsets_topic(sp);
     if (g == NULL || offsets == NULL || offsets->partitions_n == 0) return;
     struct queue_open_call body = { g->group_id, id->topic_id, id->partition };
     struct writer w;
@@ -124,11 +183,11 @@ static void delete_if_final(struct share_partition *sp, uint64_t offset)
     struct partition *p = sp->partition;
     /* A restore brings the groups back one by one, so the slowest may still be missing. */
     if (cluster_restore_id(sp->service->opts.cluster) != 0) return;
+    if (sp->retention.is_calling || offset <= partition_next_log_start(p)) return;
+    sp->retention.deletable_offset = offset;
     if (partition_extension(p, EXTENSION_MIRROR) == NULL) {
-        delete_below(sp, offset);
-    } else if (!sp->retention.is_calling && offset > partition_next_log_start(p) &&
-               partition_check_writable(p) == STATUS_OK) {
-        sp->retention.deletable_offset = offset;
+        delete_if_read(sp);
+    } else if (partition_check_writable(p) == STATUS_OK) {
         ask_coordinator(sp, group_after(sp, slice_of_text("")));
     }
 }

@@ -169,8 +169,8 @@ static const struct row rows[] = {
       .set = set_queue_group, .get = get_queue_group },
     { { TOPIC_QUEUE_RETENTION, TOPIC_OPTION_BOOLEAN, "false", NULL, TOPIC_OPTION_HONOURED,
         .help = "Keeps each record until every share group has finished it, and deletes it soon after. "
-                "retention.ms then deletes nothing, and retention.bytes rejects new records. Consumer "
-                "groups hold no record back." },
+                "retention.ms then deletes no unfinished record, and retention.bytes rejects new records. "
+                "Consumer groups keep their unread records for as long as they would without it." },
       FIELD(has_queue_retention) },
     { .option = { SQS_SETTING_CREATED, TOPIC_OPTION_LONG, "0", NULL, TOPIC_OPTION_HONOURED,
         "When CreateQueue created the topic, as Unix time.", 0, INT64_MAX } },
