@@ -2,7 +2,9 @@
 #include "broker/group/share_group_impl.h"
 
 #include "broker/metadata/cluster_mirrors.h"
+#include "broker/metadata/cluster_restore.h"
 #include "common/base/barrier.h"
+#include "proto/gen/mirror_tables.h"
 
 /* How long a request waits for the partitions. It is below the request timeout of Kafka's clients. */
 enum { CONFIRMATION_WAIT_MS = 10000 };
@@ -261,13 +263,26 @@ enum kafka_error share_group_delete(struct desk *d, struct slice group_id, struc
     return KAFKA_NONE;
 }
 
+/* Without state in an added partition, an idle group would have no lag there, and the jobs that expire
+ * there would not be counted. A mirror gives its copies their state itself. */
+static void initialize_added_partitions(struct share_group *g)
+{
+    for (const struct share_topic *t = NULL; (t = share_topics_next(&g->topics, t)) != NULL;) {
+        const struct cluster_topic *topic = cluster_topic_by_id(cluster_of(g), t->topic_id);
+        if (!t->is_provisional &&
+            (topic->mirror == NULL || topic->mirror->phase == MIRROR_PHASE_ENDED))
+            share_topics_initialize(&g->topics, cluster_of(g), topic);
+    }
+}
+
 void share_group_sweep(struct desk *d, struct slice group_id)
 {
     const struct coordinator_opts *opts = &d->coordinator->opts;
     struct share_group *g = NULL;
     char name[TRACE_ESCAPED_SIZE];
     if (share_group_open(d, group_id, &g) != KAFKA_NONE || g->members.n > 0) return;
-    share_topics_check(&g->topics, opts->cluster);
+    if (share_topics_check(&g->topics, opts->cluster) && cluster_restore_id(opts->cluster) == 0)
+        initialize_added_partitions(g);
     if (has_no_state(g, NULL) && list_is_empty(&g->awaiting_topics) &&
         g->empty_since_ms <= env_wall_ms(opts->env) - opts->offsets_retention_ms) {
         TRACE_INFO(opts->env->trace, "unused share group expired share_group=%s",

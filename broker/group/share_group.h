@@ -90,7 +90,8 @@ enum kafka_error share_group_delete_offsets(struct desk *d, struct share_offsets
 /* Deletes the state in all partitions, and then the group. The result is COORDINATOR_NOT_AVAILABLE
  * if a partition does not confirm in time; the group then stays. */
 enum kafka_error share_group_delete(struct desk *d, struct slice group_id, struct share_wait *w);
-/* Forgets deleted topics, and deletes a group that has long had neither members nor state. */
+/* For a group without members: forgets deleted topics, initializes added partitions, and deletes the
+ * group if it has long had no state. */
 void share_group_sweep(struct desk *d, struct slice group_id);
 
 /* ---- looking; results are valid in this loop iteration ---- */
