@@ -100,6 +100,37 @@ def test_a_dead_letter_topic_that_the_broker_creates_keeps_its_jobs(cluster):
     assert setting(cluster, "dlq.auto", KEEPS) == "true"
 
 
+def test_a_dead_letter_topic_that_the_command_creates_keeps_its_jobs(cluster):
+    create(cluster, "named")
+    cluster.flotilla("group", "config", "named", "--dead-letters", "dlq.named")
+    assert setting(cluster, "dlq.named", KEEPS) == "true"
+
+
+def test_a_replay_that_lacks_some_originals_fails_and_replays_none(cluster):
+    create(cluster, "partial", jobs="gone\nleft\n")
+    cluster.flotilla("group", "reset", "partial", "partial", "--share", "--to", "beginning")
+    cluster.flotilla("group", "reset", "slow", "partial", "--share", "--offsets", "0=1")
+    cluster.flotilla("group", "config", "partial", "--dead-letters", "dlq.partial")
+    cluster.flotilla("consume", "partial", "--share", "partial", "--follow", "--count", 2, "--ack", "reject")
+    eventually("one original is left", lambda: cluster.flotilla("consume", "partial").split() == ["left"], 60)
+    eventually("both dead letters", lambda: cluster.ask("dlq", "list", "partial")["total"] == 2, 60)
+    for option in ("--dry-run", "--yes"):
+        done = cluster.run("dlq", "replay", "partial", option)
+        assert (done.returncode, "1 of 2 records" in done.stderr) == (1, True)
+    assert cluster.ask("group", "describe", "partial")["lag"] == 0
+
+
+def test_a_reset_warns_of_skipped_jobs_and_cannot_be_undone_once_they_are_deleted(cluster):
+    create(cluster, "skipped")
+    reset = ("group", "reset", "skipped", "skipped", "--share")
+    assert "queue retention" not in cluster.run(*reset, "--to", "beginning", "--dry-run").stderr
+    for options in (["--dry-run"], []):
+        assert "skips up to 1 unfinished record" in cluster.run(*reset, "--to", "end", *options).stderr
+    eventually("the job is deleted", lambda: not cluster.flotilla("consume", "skipped"), 60)
+    done = cluster.run(*reset, "--offsets", "0=0")
+    assert (done.returncode, "now starts at offset 1" in done.stderr) == (1, True)
+
+
 @pytest.mark.parametrize(("topic", "change"), [("off", f"--set={KEEPS}=false"), ("default", f"--unset={KEEPS}")])
 def test_turning_the_setting_off_needs_both_limits(cluster, topic, change):
     create(cluster, topic, "retention.ms=1")

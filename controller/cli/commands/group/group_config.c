@@ -6,6 +6,7 @@
 #include "common/config/group.h"
 #include "controller/cli/client/admin.h"
 #include "controller/cli/client/scratch.h"
+#include "controller/cli/commands/group/group_queues.h"
 #include "controller/cli/commands/topic/topic_config.h"
 #include "proto/config_resource.h"
 #include "proto/gen/api.h"
@@ -27,10 +28,12 @@ const struct option group_config_options[] = {
       .is_change = 1,
       .kind = OPTION_TEXT,
       .value = "TOPIC",
-      .help = "copy the records that a share group rejects or gives up on to this topic, which is "
-              "created if it does not exist, and is then tiered if the cluster has a bucket. "
-              "Its name must begin with the brokers' " DEAD_LETTER_PREFIX
-              ", which is dlq. unless set" },
+      .help =
+          "copy the records that a share group rejects or gives up on to this topic, which is "
+          "created if it does not exist. It is then tiered if the cluster has a bucket, and has "
+          "queue retention if another topic has it. "
+          "Its name must begin with the brokers' " DEAD_LETTER_PREFIX
+          ", which is dlq. unless set" },
     BROKERS_OPTIONS,
     { 0 },
 };
@@ -210,24 +213,35 @@ static int create_topic(struct cli *cli, const char *name,
 }
 
 /* The topics that the group will read are not known yet, and any of them may be tiered. The new topic
- * is therefore tiered, unless the cluster rejects that because it has no bucket. */
+ * is therefore tiered, unless the cluster rejects that because it has no bucket. For the same reason
+ * it has queue retention if any topic has. */
 static int prepare_dead_letter_topic(struct cli *cli, struct brokers *b, const char *name)
 {
     struct slice setting = slice_of_text(DEAD_LETTER_TOPIC_ENABLE), on = slice_of_text("true");
-    struct create_topics_config configs[] = { { .name = setting, .value = on },
-                                              { .name = slice_of_text("remote.storage.enable"),
-                                                .value = on } };
+    struct create_topics_config configs[3] = { { .name = setting, .value = on } };
+    uint32_t n = 1;
+    bool keeps_jobs = group_queues_any_keeps_jobs(cli, b);
+    if (keeps_jobs)
+        configs[n++] = (struct create_topics_config){ .name = slice_of_text(TOPIC_QUEUE_RETENTION),
+                                                      .value = on };
+    configs[n++] = (struct create_topics_config){ .name = slice_of_text("remote.storage.enable"),
+                                                  .value = on };
     struct create_topics_topic_result result = { 0 };
     struct err err;
     int failed =
-        create_topic(cli, name, (struct create_topics_config_array){ .at = configs, .n = 2 },
+        create_topic(cli, name, (struct create_topics_config_array){ .at = configs, .n = n },
                      &result);
     if (failed == CLI_DONE && result.error_code == KAFKA_INVALID_CONFIG)
         failed =
-            create_topic(cli, name, (struct create_topics_config_array){ .at = configs, .n = 1 },
-                         &result);
+            create_topic(cli, name,
+                         (struct create_topics_config_array){ .at = configs, .n = n - 1 }, &result);
     if (failed != CLI_DONE) return failed;
     int16_t code = result.error_code;
+    if (code == 0 && keeps_jobs)
+        cli_fail(
+            cli, CLI_DONE,
+            "note: topic %s has queue retention, so its dead letters stay until a share group finishes them or you trim them",
+            name);
     if (code == 0) return CLI_DONE;
     struct topic_place place; /* a user may be allowed to change the topic, but not to create it */
     if (code == KAFKA_TOPIC_AUTHORIZATION_FAILED &&

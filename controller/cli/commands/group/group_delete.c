@@ -6,11 +6,10 @@
 #include "controller/cli/client/groups.h"
 #include "controller/cli/commands/group/group_description.h"
 #include "controller/cli/commands/group/group_positions.h"
-#include "proto/config_resource.h"
+#include "controller/cli/commands/group/group_queues.h"
 #include "proto/gen/api.h"
 #include "proto/gen/delete_groups.h"
 #include "proto/gen/delete_share_group_offsets.h"
-#include "proto/gen/describe_configs.h"
 #include "proto/gen/offset_delete.h"
 #include "proto/kafka_error.h"
 
@@ -38,32 +37,12 @@ static bool has_reader(const struct group_facts *g, const char *topic)
     return false;
 }
 
-/* False also if the setting cannot be read. The coordinator decides in any case. */
-static bool has_setting(struct cli *cli, struct brokers *b, struct slice topic, const char *name,
-                        const char *value)
-{
-    static const struct exchange describe = EXCHANGE(API_DESCRIBE_CONFIGS, 4);
-    struct describe_configs_resource resource;
-    describe_configs_resource_init(&resource);
-    struct slice key = slice_of_text(name);
-    resource.type = CONFIG_RESOURCE_TOPIC;
-    resource.name = topic;
-    resource.keys = (struct string_array){ .at = &key, .n = 1 };
-    struct describe_configs_request q = { .resources = { .at = &resource, .n = 1 } };
-    struct describe_configs_response r;
-    struct err err;
-    enum status s =
-        brokers_ask(b, BROKERS_ANY, &describe, &q, cli->timeout_ms, &cli->arena, &r, &err);
-    return s == STATUS_OK && r.results.n == 1 && r.results.at->configs.n == 1 &&
-           slice_equal_text(r.results.at->configs.at->value, value);
-}
-
 /* The coordinator would respond with NON_EMPTY_GROUP, which does not explain it. */
 static int refuse_queues(struct cli *cli, struct brokers *b, const char *group,
                          const struct offset_fetch_topic_result *topics, uint32_t n)
 {
     for (uint32_t i = 0; i < n; i++) {
-        if (!has_setting(cli, b, topics[i].name, TOPIC_QUEUE_GROUP, group)) continue;
+        if (!group_queues_has_setting(cli, b, topics[i].name, TOPIC_QUEUE_GROUP, group)) continue;
         return cli_fail(
             cli, CLI_FAILED,
             "group %s records which messages of the queue %.*s are deleted. Delete that topic, or its setting " TOPIC_QUEUE_GROUP
@@ -77,7 +56,7 @@ static void warn_of_queue_retention(struct cli *cli, struct brokers *b,
                                     const struct offset_fetch_topic_result *topics, uint32_t n)
 {
     for (uint32_t i = 0; i < n; i++)
-        if (has_setting(cli, b, topics[i].name, TOPIC_QUEUE_RETENTION, "true"))
+        if (group_queues_keeps_jobs(cli, b, topics[i].name))
             cli_warn(
                 cli,
                 "topic %.*s has queue retention. If it has other share groups, the records that "

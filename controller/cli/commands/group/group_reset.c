@@ -2,6 +2,7 @@
  * commits them topic by topic, and prints the commands that restore those it has changed. */
 #include "controller/cli/commands/group/group_reset.h"
 
+#include <inttypes.h>
 #include <stdlib.h>
 
 #include "common/base/assert.h"
@@ -12,6 +13,7 @@
 #include "controller/cli/client/share_groups.h"
 #include "controller/cli/client/topic_set.h"
 #include "controller/cli/commands/group/group_positions.h"
+#include "controller/cli/commands/group/group_queues.h"
 #include "controller/cli/commands/records/topic_position.h"
 #include "proto/gen/api.h"
 
@@ -205,6 +207,43 @@ static struct offset_fetch_topic_result add_previous(struct offset_fetch_topic_r
     return t;
 }
 
+static int64_t offset_in(const json_t *row, const char *key)
+{
+    const json_t *value = json_object_get(row, key);
+    return json_is_integer(value) ? json_integer_value(value) : -1;
+}
+
+/* A queue deletes what a reset skips, so the command that undoes a reset soon stops working. */
+static int check_queue(struct offsets *o, const json_t *rows)
+{
+    int64_t skipped = 0;
+    for (size_t i = 0; i < json_array_size(rows); i++) {
+        const json_t *row = json_array_get(rows, i);
+        int32_t partition = (int32_t)offset_in(row, "partition");
+        int64_t offset = offset_in(row, "offset"), from = offset_in(row, "previous_offset");
+        int64_t start = 0, end = offset_in(row, "end");
+        int failed = offsets_find(o, partition, TIMESTAMP_EARLIEST, &start);
+        if (failed != CLI_DONE) return failed;
+        if (offset < start && args_has(o->cli->args, "offsets"))
+            return cli_fail(o->cli, CLI_FAILED,
+                            "partition %d of topic %s now starts at offset %" PRId64
+                            ", so a reset to %" PRId64 " cannot bring the earlier jobs back; use "
+                            "--to beginning for those that are left",
+                            partition, o->topic, start, offset);
+        if (from < start) from = start;
+        if (offset > end) offset = end;
+        if (offset > from) skipped += offset - from;
+    }
+    if (skipped > 0)
+        cli_warn(
+            o->cli,
+            "topic %s has queue retention. This reset skips up to %" PRId64
+            " unfinished record%s. Those that no other group needs are deleted within minutes, "
+            "and restoring the offsets does not bring them back",
+            o->topic, skipped, skipped == 1 ? "" : "s");
+    return CLI_DONE;
+}
+
 static int plan_topic(struct reset *r, const char *name, struct topic_reset *plan)
 {
     const struct args *args = r->cli->args;
@@ -224,8 +263,11 @@ static int plan_topic(struct reset *r, const char *name, struct topic_reset *pla
                  : args_has(args, "shift-by")
                      ? find_shifted_offsets(&o, positions, &plan->next, rows)
                      : find_offsets(&o, &r->to, &plan->next, rows);
-    offsets_close(&o);
     plan->previous = add_previous(positions, rows);
+    if (failed == CLI_DONE && r->is_share &&
+        group_queues_keeps_jobs(r->cli, r->brokers, plan->next.name))
+        failed = check_queue(&o, rows);
+    offsets_close(&o);
     json_array_extend(r->rows, rows);
     json_decref(rows);
     return failed;

@@ -8,6 +8,7 @@
 #include "controller/cli/client/offsets.h"
 #include "controller/cli/client/scratch.h"
 #include "controller/cli/client/share_groups.h"
+#include "controller/cli/commands/group/group_queues.h"
 #include "controller/cli/commands/queues/dead_letters.h"
 #include "controller/cli/commands/records/record_commands.h"
 #include "controller/cli/commands/records/record_printer.h"
@@ -165,6 +166,7 @@ struct replay {
     struct original *originals;
     size_t n, capacity;
     uint64_t replayed, expired;
+    bool has_queue; /* a topic with queue retention is among the originals' */
 };
 
 static const char *intern(struct replay *r, struct slice topic)
@@ -244,6 +246,12 @@ static int report_expired(const struct replay *r)
         return cli_fail(r->cli, CLI_FAILED,
                         "nothing can be replayed, because retention has removed the originals; "
                         "flotilla dlq replay --to can republish the copies");
+    if (r->expired > 0 && r->has_queue)
+        return cli_fail(r->cli, CLI_FAILED,
+                        "%" PRIu64
+                        " of %zu records cannot be replayed, because retention has removed "
+                        "the originals; flotilla dlq replay --to can republish the copies",
+                        r->expired, r->n);
     if (r->expired > 0)
         cli_warn(r->cli, "%" PRIu64 " record%s no longer in the log; --to can republish the copies",
                  r->expired, r->expired == 1 ? " is" : "s are");
@@ -272,11 +280,16 @@ static int count_expired(struct replay *r, size_t *next)
     return failed;
 }
 
-static int preview_replay(struct replay *r)
+static int check_originals(struct replay *r)
 {
     int failed = CLI_DONE;
     for (size_t next = 0; failed == CLI_DONE && next < r->n;) failed = count_expired(r, &next);
-    if (failed == CLI_DONE) failed = report_expired(r);
+    return failed == CLI_DONE ? report_expired(r) : failed;
+}
+
+static int preview_replay(struct replay *r)
+{
+    int failed = check_originals(r);
     if (failed != CLI_DONE) return failed;
     uint64_t present = r->n - r->expired;
     return cli_done(r->cli,
@@ -289,9 +302,11 @@ static int replay_all(struct replay *r)
 {
     struct cli *cli = r->cli;
     json_t *group = show_text(slice_of_text(r->group));
-    int failed = CLI_DONE;
-    if (r->n > 0 && !confirm(cli, "Deliver %zu record%s to share group %s again?", r->n,
-                             plural(r->n), r->group))
+    /* A queue's replay is whole or none, because --to would repeat the jobs of a partial one. */
+    int failed = r->has_queue ? check_originals(r) : CLI_DONE;
+    if (failed == CLI_DONE && r->n > 0 &&
+        !confirm(cli, "Deliver %zu record%s to share group %s again?", r->n, plural(r->n),
+                 r->group))
         failed = CLI_FAILED;
     for (size_t next = 0; failed == CLI_DONE && next < r->n;) failed = replay_some(r, &next);
     if (failed == CLI_DONE) failed = report_expired(r);
@@ -314,6 +329,9 @@ static int replay_to_group(struct cli *cli, struct brokers *b, const char *group
     const char *topic;
     int result = dead_letters_read(cli, b, group, note_original, &r, &topic);
     sort_originals(&r);
+    for (size_t i = 0; result == CLI_DONE && i < r.n && !r.has_queue; i++)
+        if (i == 0 || r.originals[i].topic != r.originals[i - 1].topic)
+            r.has_queue = group_queues_keeps_jobs(cli, b, slice_of_text(r.originals[i].topic));
     if (result == CLI_DONE)
         result = args_has(cli->args, "dry-run") ? preview_replay(&r) : replay_all(&r);
     free(r.originals);
@@ -456,7 +474,9 @@ const struct command dlq_commands[] = {
           "The original records become available again to this group only, with a new count of attempts.\n"
           "Its consumers can keep running. The dead letters stay in their topic, so a second replay\n"
           "delivers them a second time. Select them with --from, or delete them afterwards with\n"
-          "flotilla topic trim.\n",
+          "flotilla topic trim.\n"
+          "\n"
+          "Queue retention deletes an original within minutes. If one is gone, nothing is replayed; use --to.\n",
       .examples = "flotilla dlq replay workers --from -1h --dry-run\n"
                   "flotilla dlq replay workers --topic orders --partition 0 --offset 42\n"
                   "flotilla dlq replay workers --to orders.retry\n",

@@ -1,0 +1,15 @@
+/* Finds out which topics are queues, for commands whose effect on a queue differs. The functions
+ * report nothing. A setting that cannot be read counts as not set, and the brokers decide in any case. */
+#ifndef FLOTILLA_CLI_GROUP_QUEUES_H
+#define FLOTILLA_CLI_GROUP_QUEUES_H
+
+#include "controller/cli/client/brokers.h"
+
+bool group_queues_has_setting(struct cli *cli, struct brokers *b, struct slice topic,
+                              const char *name, const char *value);
+/* Whether the topic has flotilla.queue.retention. */
+bool group_queues_keeps_jobs(struct cli *cli, struct brokers *b, struct slice topic);
+/* Whether any topic of the cluster has it. */
+bool group_queues_any_keeps_jobs(struct cli *cli, struct brokers *b);
+
+#endif
