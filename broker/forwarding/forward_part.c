@@ -51,6 +51,7 @@ static bool add_item(struct builder *b, uint32_t i, const struct record *origina
                                  .partition = part->partition,
                                  .queue_group = slice_of_text(part->queue_group),
                                  .target = part->open->intent.target,
+                                 .is_move = part->is_move,
                                  .context = part->open->intent.context,
                                  .item = part->open->intent.items[i],
                                  .original = original };

@@ -102,6 +102,8 @@ static const struct cluster_topic *find_target(struct forward_sender *s)
         pause_after(s, wait);
     else if (cluster_partition(t, s->open->partition) == NULL)
         pause_after(s, FORWARD_WAIT_PARTITION_MISSING);
+    else if (forward_target_endangers_jobs(s->partition, t))
+        pause_after(s, FORWARD_WAIT_TARGET_REFUSES);
     else if (!forward_access_allows(s->forwarder, s->partition, intent))
         pause_after(s, FORWARD_WAIT_OWNER_DENIED);
     else
@@ -142,6 +144,11 @@ static void call_target(struct forward_sender *s, struct buf *take_batch)
     const struct cluster_topic *t = find_target(s);
     if (t == NULL) {
         buf_unref(take_batch);
+        return;
+    }
+    if (!s->part.is_move && partition_spec(s->partition)->config.has_queue_retention) {
+        buf_unref(take_batch); /* the setting arrived during step 1 */
+        build(s);
         return;
     }
     take_batch->account = s->forwarder->opts.account; /* a job must not touch an account */

@@ -32,6 +32,14 @@ const struct cluster_topic *forward_target_find(const struct forwarder *f,
     return *wait == FORWARD_WAIT_NONE ? t : NULL;
 }
 
+bool forward_target_endangers_jobs(const struct partition *p, const struct cluster_topic *target)
+{
+    if (!partition_spec(p)->config.has_queue_retention) return false;
+    for (size_t i = 0; i < target->configs_n; i++)
+        if (strcmp(target->configs[i].name, TOPIC_QUEUE_RETENTION) == 0) return false;
+    return true;
+}
+
 struct forwarded_append {
     struct partition_append append;
     struct partition *partition;

@@ -45,6 +45,7 @@ struct forward_copy {
     int32_t partition;
     struct slice queue_group; /* of that topic; empty if it is no queue */
     struct slice target;      /* the name of the copy's topic */
+    bool is_move;             /* the original is deleted soon after, so the copy must be complete */
     struct slice context;
     struct forward_item item;
     const struct record *original; /* NULL if it is no longer in the log, or is too large */
@@ -98,6 +99,9 @@ void forwarder_free(struct forwarder *f);
 void forwarder_add_source(struct forwarder *f, enum extension_kind kind,
                           const struct forward_source *source);
 
+/* Whether `p` has queue retention and the target could lose what it takes over: it has no queue
+ * retention, and has not turned that off itself. Nothing is sent to such a target. */
+bool forward_target_endangers_jobs(const struct partition *p, const struct cluster_topic *target);
 /* Whether the leader `p` can submit to this topic now. Ask only when records are waiting: if the
  * topic is missing, that is reported as the reason why they wait. After false, `on_ready` follows. */
 bool forwarder_is_ready(struct partition *p, enum extension_kind source, struct slice target);

@@ -105,7 +105,7 @@ bool dead_letter_compose(struct forward_copy *copy, const struct share_dead_lett
     bool is_moved = slice_equal(context->group_id, copy->queue_group);
     if (!is_moved && !slice_is_null(path) && !path_may_continue_to(path, copy->target))
         return false;
-    if (context->is_copied && copy->original != NULL) copy_original(copy);
+    if ((context->is_copied || copy->is_move) && copy->original != NULL) copy_original(copy);
     add_text(copy, ERROR_HEADER_PREFIX "topic", copy->topic);
     add_number(copy, ERROR_HEADER_PREFIX "partition", (uint64_t)copy->partition);
     add_number(copy, ERROR_HEADER_PREFIX "offset", copy->item.offset);

@@ -6,8 +6,9 @@
  *    on the forwarder owns them, and writes each exactly once.
  *
  * A leader that takes over before step 3 repeats step 2. While the topic is missing or does not take
- * dead letters, the records stay archiving. If the group no longer names a topic, they finish,
- * or are retried if its delivery limit now allows that, or stay (share_delivery_keeps_exhausted). */
+ * dead letters, or could lose a queue's jobs, the records stay archiving. If the group no longer
+ * names a topic, they finish, or are retried if its delivery limit now allows that, or stay
+ * (share_delivery_keeps_exhausted). */
 #include <stdlib.h>
 
 #include "broker/forwarding/forward_access.h"
@@ -62,6 +63,8 @@ static bool is_target_ready(struct share_delivery *d, const char *topic)
         forward_access_may_create(opts->forwarder, d->state->group_id, name))
         auto_create_dead_letter_topic(opts->auto_create, name,
                                       &partition_spec(d->owner->partition)->config);
+    /* An intent would wait just the same, but could no longer follow a change of the group's topic. */
+    if (target != NULL && forward_target_endangers_jobs(d->owner->partition, target)) return false;
     return forwarder_is_ready(d->owner->partition, EXTENSION_SHARE, name);
 }
 
@@ -73,7 +76,7 @@ static struct buf *encode_context(const struct share_delivery *d, const struct g
     context.generation = d->state->generation;
     context.is_copied =
         config->copies_dead_letters || is_queue(topic_named(d, config->dead_letter_topic));
-    /* Queue retention deletes the original soon after. */
+    /* The intent must stay a full copy if queue retention is turned off before it is sent. */
     context.is_copied |= partition_spec(d->owner->partition)->config.has_queue_retention;
     struct writer w;
     writer_init(&w, NULL);
@@ -121,9 +124,8 @@ static void finish_without_dead_letters(struct share_delivery *d)
     for (size_t i = 0; i < d->window.n; i++) {
         struct share_record *r = &d->window.records[i];
         if (r->phase != SHARE_ARCHIVING) continue;
-        enum share_outcome why = r->is_rejected ? SHARE_OUTCOME_REJECTED : SHARE_OUTCOME_EXHAUSTED;
         bool has_failed = r->failed_deliveries >= limit || r->is_rejected;
-        if (has_failed && share_delivery_try_discard(d, r, why)) continue;
+        if (has_failed && share_delivery_try_discard(d, r)) continue;
         if (!has_failed || share_config(d)->delivery_count_limit < 0) share_delivery_requeue(d, r);
     }
 }

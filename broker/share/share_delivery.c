@@ -140,22 +140,20 @@ bool share_delivery_keeps_exhausted(const struct share_delivery *d)
 }
 
 /* A queue has the only copy of its job. A worker can give that up, but no setting can. */
-static bool may_discard(const struct share_delivery *d, int64_t offset, enum share_outcome why)
+static bool may_discard(const struct share_delivery *d, const struct share_record *r)
 {
     /* A leader with outdated metadata may not know yet that the group has a dead-letter topic. */
     if (cluster_version(d->owner->service->opts.cluster) < d->owner->state.metadata_version ||
         share_has_dead_letter_topic(d))
         return false;
-    if (!is_queue(d) || offset < (int64_t)partition_next_log_start(d->owner->partition))
+    if (!is_queue(d) || r->offset < (int64_t)partition_next_log_start(d->owner->partition))
         return true;
-    return why == SHARE_OUTCOME_REJECTED && share_config(d)->dead_letter_topic[0] == '\0';
+    return r->is_given_up;
 }
 
-bool share_delivery_try_discard(struct share_delivery *d, struct share_record *r,
-                                enum share_outcome why)
+bool share_delivery_try_discard(struct share_delivery *d, struct share_record *r)
 {
-    ASSERT(share_outcome_is_archiving(why));
-    if (!may_discard(d, r->offset, why)) return false;
+    if (!may_discard(d, r)) return false;
     share_delivery_finish(d, r);
     share_count(d, SHARE_COUNT_DISCARDED, 1);
     return true;
@@ -164,7 +162,9 @@ bool share_delivery_try_discard(struct share_delivery *d, struct share_record *r
 void share_delivery_archive(struct share_delivery *d, struct share_record *r,
                             enum share_outcome why, int16_t delivery_count)
 {
-    if (share_delivery_try_discard(d, r, why)) return;
+    ASSERT(share_outcome_is_archiving(why));
+    r->is_given_up = why == SHARE_OUTCOME_REJECTED && share_config(d)->dead_letter_topic[0] == '\0';
+    if (share_delivery_try_discard(d, r)) return;
     write_record(d, r, (struct share_range){ .outcome = why, .delivery_count = delivery_count });
 }
 

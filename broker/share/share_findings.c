@@ -97,7 +97,29 @@ static void report_exhausted(const struct share_partition *sp, struct arena *a,
     }
 }
 
-/* ---- dead letters that a restore would lose ---- */
+/* ---- dead letters that retention or a restore would lose ---- */
+
+/* It is reported before a job has failed, so that none has to wait. */
+static void report_unprotected(const struct share_partition *sp, struct arena *a,
+                               struct queue_finding_array *out)
+{
+    const struct partition_spec *spec = partition_spec(sp->partition);
+    if (!spec->config.has_queue_retention || spec->id.partition != 0 ||
+        partition_check_writable(sp->partition) != STATUS_OK)
+        return;
+    for (const struct share_delivery *d = sp->deliveries; d != NULL; d = d->hh.next) {
+        struct slice name = slice_of_text(share_config(d)->dead_letter_topic);
+        const struct cluster_topic *t = cluster_topic_by_name(sp->service->opts.cluster, name);
+        if (t == NULL || !forward_target_endangers_jobs(sp->partition, t)) continue;
+        char group[GROUP_ID_LABEL_SIZE];
+        (void)queue_findings_add(out, a,
+                                 &(struct queue_finding){
+                                     .kind = QUEUE_FINDING_UNPROTECTED,
+                                     .topic = name,
+                                     .group_id = slice_of_text(share_group_text(d, group)),
+                                     .is_compacted = t->config.is_compacted });
+    }
+}
 
 static bool sets_tiering_itself(const struct cluster_topic *t)
 {
@@ -132,6 +154,7 @@ void share_findings_report(const struct share_service *s, struct arena *a,
         const struct share_partition *sp = LIST_ENTRY(node, struct share_partition, led_node);
         report_backlog(sp, a, out);
         report_exhausted(sp, a, out);
+        report_unprotected(sp, a, out);
         report_untiered(sp, a, out);
     }
     for (size_t i = 0; i < QUEUE_FINDINGS_PER_KIND; i++) report_loss(s, &s->losses.at[i], a, out);

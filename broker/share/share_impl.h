@@ -142,8 +142,7 @@ int64_t share_delivery_limit(const struct share_delivery *d, const struct group_
 /* Whether records at the delivery limit stay archiving until the operator chooses what becomes of them. */
 bool share_delivery_keeps_exhausted(const struct share_delivery *d);
 /* The only way to finish a failed record without a dead letter. False: the record must stay. */
-bool share_delivery_try_discard(struct share_delivery *d, struct share_record *r,
-                                enum share_outcome why);
+bool share_delivery_try_discard(struct share_delivery *d, struct share_record *r);
 /* These write a transition, which takes effect when it is applied. */
 void share_delivery_finish(struct share_delivery *d, struct share_record *r);
 /* Makes the record available with its present delivery count. */

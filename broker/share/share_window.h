@@ -33,8 +33,9 @@ struct share_record {
     /* The unfinished records with one key form a list, linked by offset. -1 ends it. */
     uint64_t key_hash;
     int64_t previous_offset, next_offset;
-    int16_t failed_deliveries;    /* a lease counts from its start */
-    bool is_rejected;             /* why it is archiving; otherwise its deliveries are used up */
+    int16_t failed_deliveries; /* a lease counts from its start */
+    bool is_rejected;          /* why it is archiving; otherwise its deliveries are used up */
+    bool is_given_up; /* this leader saw it rejected while the group named no dead-letter topic */
     bool is_durable, is_detached; /* while it is acquired or leased: see share_holds.c */
     enum share_phase phase;       /* changed only by share_window_move */
 };

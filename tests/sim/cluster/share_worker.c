@@ -70,8 +70,7 @@ static void start_over(struct share_worker *m, int32_t leader_id)
 static enum share_ack_type decide(const struct share_worker *m, int64_t offset)
 {
     if (offset % POISON_EVERY == POISON_EVERY - 1 || misbehaves(m, 15)) return SHARE_ACK_RELEASE;
-    if (m->queue->gets_dead_letters_late)
-        return SHARE_ACK_ACCEPT; /* a rejection would discard it */
+    if (m->queue->avoids_rejections) return SHARE_ACK_ACCEPT; /* a rejection would discard it */
     return misbehaves(m, 6) ? SHARE_ACK_REJECT : SHARE_ACK_ACCEPT;
 }
 

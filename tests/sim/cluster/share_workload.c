@@ -48,6 +48,8 @@ static void keep_jobs_in_some_runs(struct share_workload *w)
                                 (const char *const[]){ TOPIC_QUEUE_RETENTION, "true",
                                                        "retention.bytes", "4096",
                                                        "local.retention.bytes", "1024", NULL });
+    share_admin_configure_topic(w->client, SHARE_DEAD_TOPIC,
+                                (const char *const[]){ TOPIC_QUEUE_RETENTION, "true", NULL });
     for (int i = 0; i < SHARE_QUEUES; i++) w->queues[i].keeps_jobs = !w->queues[i].is_compacted;
 }
 
@@ -123,14 +125,32 @@ struct share_workload *share_workload_new(struct flotilla *f, uint64_t length_ms
     return w;
 }
 
-void share_workload_withhold_dead_letters(struct share_workload *w)
+static void divert_dead_letters(struct share_workload *w, const char *topic)
 {
     struct share_queue *q = &w->queues[1]; /* its group reads no other topic */
     ASSERT(q->keeps_jobs);
     q->gets_dead_letters_late = true;
+    q->avoids_rejections = topic[0] == '\0';
     share_admin_configure_group(w->client, q->group,
-                                (const char *const[]){ "errors.deadletterqueue.topic.name", "",
+                                (const char *const[]){ "errors.deadletterqueue.topic.name", topic,
                                                        NULL });
+}
+
+void share_workload_withhold_dead_letters(struct share_workload *w)
+{
+    divert_dead_letters(w, "");
+}
+
+void share_workload_expire_dead_letters(struct share_workload *w)
+{
+    static const char topic[] = "dlq.expiring";
+    char why[256] = "";
+    if (kafka_create_topic(w->client, topic, 1, -1, CREATE_MS, why) != 0)
+        SHARE_FAIL(w, "%s is not created: %s", topic, why);
+    share_admin_configure_topic(w->client, topic,
+                                (const char *const[]){ "errors.deadletterqueue.group.enable",
+                                                       "true", "retention.ms", "1", NULL });
+    divert_dead_letters(w, topic);
 }
 
 void share_workload_free(struct share_workload *w)

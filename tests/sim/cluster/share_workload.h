@@ -35,5 +35,7 @@ struct share_tally share_workload_tally(const struct share_workload *w);
 void share_workload_judge(struct share_workload *w);
 /* For a new workload with an odd seed. One group has no dead-letter topic until it is judged. */
 void share_workload_withhold_dead_letters(struct share_workload *w);
+/* The same, but meanwhile the group names a topic whose retention deletes every record at once. */
+void share_workload_expire_dead_letters(struct share_workload *w);
 
 #endif

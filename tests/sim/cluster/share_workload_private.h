@@ -61,6 +61,7 @@ struct share_queue {
     bool is_ordered, is_compacted, has_durable_locks;
     bool keeps_jobs;             /* flotilla.queue.retention */
     bool gets_dead_letters_late; /* its failed jobs must wait until the run ends */
+    bool avoids_rejections;      /* its group names no dead-letter topic */
     bool exempts_closing;        /* share.delivery.count.on.close is false */
     struct uuid topic_id;
     struct share_fate *fates; /* by offset */

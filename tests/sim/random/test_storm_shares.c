@@ -61,6 +61,7 @@ TEST(share_groups_survive_crashes_without_controllers)
 
 static void crash_without_dead_letters(void *arg, uint64_t seed)
 {
+    const bool *has_expiring_topic = arg;
     struct flotilla_opts opts = { .controllers = 1,
                                   .brokers = 3,
                                   .broker_sets = { "offsets.topic.num.partitions=1",
@@ -69,7 +70,10 @@ static void crash_without_dead_letters(void *arg, uint64_t seed)
     flotilla_start_all(f);
     flotilla_settle(f, SETTLE_MS);
     struct share_workload *w = share_workload_new(f, 3000);
-    share_workload_withhold_dead_letters(w);
+    if (*has_expiring_topic)
+        share_workload_expire_dead_letters(w);
+    else
+        share_workload_withhold_dead_letters(w);
     for (int n = 1; n <= 3; n++) {
         flotilla_run(f, 5000);
         flotilla_kill(f, BROKER(n), SIM_KILL);
@@ -84,5 +88,10 @@ static void crash_without_dead_letters(void *arg, uint64_t seed)
 
 TEST(failed_jobs_wait_through_crashes_while_their_group_has_no_dead_letter_topic)
 {
-    sim_for_seeds(1, 2, crash_without_dead_letters, NULL);
+    sim_for_seeds(1, 2, crash_without_dead_letters, &(bool){ false });
+}
+
+TEST(failed_jobs_wait_through_crashes_while_their_dead_letter_topic_would_delete_them)
+{
+    sim_for_seeds(1, 1, crash_without_dead_letters, &(bool){ true });
 }

@@ -234,7 +234,6 @@ TEST(an_exhausted_record_goes_to_a_dead_letter_topic_that_is_set_later)
     struct share_member a = member_of(s, "a");
     char values[16] = "";
     exhaust_one_record(s, &a);
-    RUN("topic create dlq.t --partitions 1 --wait --config errors.deadletterqueue.group.enable=true");
     RUN("group config g --dead-letters dlq.t");
     assert_int_equal(settled_start(s, 0), 1);
     share_admin_read(s->k, "dlq.t", 0, add_value, values);
@@ -255,6 +254,120 @@ TEST(a_record_that_fails_without_a_limit_takes_turns_with_new_ones)
     }
     assert_string_equal(take(&a), "1x1");
     assert_string_equal(take(&a), "0x3");
+}
+
+/* ---- dead letters ---- */
+
+static void reject_one_record(struct scene *s)
+{
+    struct share_member a = member_of(s, "a");
+    append(s, "a");
+    take(&a);
+    ack(&a, 0, "R");
+}
+
+static void assert_dead_letters(struct scene *s, const char *expected)
+{
+    char values[16] = "";
+    share_admin_read(s->k, "dlq.t", 0, add_value, values);
+    assert_string_equal(values, expected);
+}
+
+TEST(unprotected_dead_letters_are_a_problem_and_their_jobs_wait_for_its_remedy)
+{
+    struct scene *s = *state;
+    RUN("topic create dlq.t --partitions 1 --wait --config cleanup.policy=compact");
+    RUN("group config g --dead-letters dlq.t");
+    assert_true(operator_awaits(&op, PROBLEM_DEAD_LETTERS_UNPROTECTED));
+    reject_one_record(s);
+    assert_int_equal(settled_start(s, 0), 0);
+    assert_false(operator_sees(&op, PROBLEM_FORWARDING_STALLED));
+    assert_true(operator_resolves(&op, 300000));
+    assert_int_equal(settled_start(s, 0), 1);
+    assert_dead_letters(s, "a");
+}
+
+TEST(a_dead_letter_topic_that_turns_queue_retention_off_itself_takes_jobs)
+{
+    struct scene *s = *state;
+    RUN("topic create dlq.t --partitions 1 --wait --config " TOPIC_QUEUE_RETENTION "=false");
+    RUN("group config g --dead-letters dlq.t");
+    reject_one_record(s);
+    assert_int_equal(settled_start(s, 0), 1);
+    assert_dead_letters(s, "a");
+}
+
+TEST(a_rejected_job_that_waits_for_its_dead_letter_topic_stays_when_that_is_unset)
+{
+    struct scene *s = *state;
+    configure(s, SETTINGS("errors.deadletterqueue.topic.name", "dlq.mistyped"));
+    reject_one_record(s);
+    configure(s, SETTINGS("errors.deadletterqueue.topic.name", ""));
+    assert_int_equal(settled_start(s, 0), 0);
+    assert_true(operator_awaits(&op, PROBLEM_QUEUE_RECORDS_EXHAUSTED));
+}
+
+/* The full target keeps the intent of the second record open. */
+static void open_an_intent(struct scene *s)
+{
+    struct share_member a = member_of(s, "a");
+    RUN("topic create dlq.t --partitions 1 --wait --config " TOPIC_QUEUE_RETENTION "=true "
+        "--config retention.bytes=1 --config errors.deadletterqueue.group.enable=true");
+    configure(s, SETTINGS("errors.deadletterqueue.topic.name", "dlq.t"));
+    append(s, "ab");
+    take(&a);
+    ack(&a, 0, "R");
+    flotilla_run(s->f, SEVERAL_CHECKS_MS);
+    ack(&a, 1, "R");
+    flotilla_run(s->f, SEVERAL_CHECKS_MS);
+}
+
+TEST(a_dead_letter_that_is_under_way_when_the_setting_is_turned_on_has_its_value)
+{
+    struct scene *s = *state;
+    share_admin_configure_topic(s->k, "t",
+                                SETTINGS(TOPIC_QUEUE_RETENTION, "false", "retention.ms", "-1",
+                                         "retention.bytes", "-1"));
+    open_an_intent(s);
+    set(s, TOPIC_QUEUE_RETENTION, "true");
+    RUN("topic config dlq.t --set retention.bytes=-1");
+    assert_int_equal(settled_start(s, 0), 2);
+    assert_dead_letters(s, "b");
+}
+
+TEST(a_dead_letter_that_is_under_way_waits_if_its_topic_returns_with_ordinary_retention)
+{
+    struct scene *s = *state;
+    open_an_intent(s);
+    RUN("topic delete dlq.t --yes --wait");
+    RUN("topic create dlq.t --wait --config errors.deadletterqueue.group.enable=true");
+    assert_int_equal(settled_start(s, 0), 1);
+}
+
+/* ---- consumer groups ---- */
+
+TEST(a_consumer_group_keeps_its_unread_records_as_long_as_ordinary_retention_would)
+{
+    struct scene *s = *state;
+    append(s, "abcd");
+    RUN("group reset audit t --partition 0 --to 1 --yes");
+    change(s, SHARE_ACTION_RESET, "g", 0, 3);
+    assert_int_equal(settled_start(s, 0), 1);
+    fail_over(s);
+    RUN("group reset audit t --partition 0 --to 2 --yes");
+    assert_int_equal(settled_start(s, 0), 2);
+    set(s, "retention.ms", "1");
+    assert_int_equal(settled_start(s, 0), 3);
+}
+
+TEST(a_consumer_group_does_not_fill_a_queue)
+{
+    struct scene *s = *state;
+    set(s, "retention.bytes", "2000");
+    RUN("group reset audit t --to beginning --yes");
+    append_many(s, 'a', 200);
+    change(s, SHARE_ACTION_RESET, "g", 0, LATEST);
+    assert_false(partition_queue_is_full(leading(s, 0)));
 }
 
 /* ---- the size limit ---- */
@@ -380,6 +493,19 @@ TEST(expired_jobs_are_a_problem_but_trimmed_ones_are_not)
     assert_non_null(strstr(op.problem, "deleted 3 records of topic t that share group g"));
     op.may_lose_records = true;
     assert_true(operator_resolves(&op, SETTLE_MS));
+}
+
+TEST(expired_jobs_are_reported_in_a_partition_that_was_added_while_their_group_was_idle)
+{
+    struct scene *s = *state;
+    RUN("group reset idle t --share --to beginning --yes");
+    RUN("topic grow t %d --wait", PARTITIONS + 1);
+    flotilla_run(s->f, 60000);
+    append_batch(s, PARTITIONS, batch_of(s, "abc", CODEC_NONE));
+    share_admin_configure_topic(s->k, "t",
+                                SETTINGS(TOPIC_QUEUE_RETENTION, "false", "retention.ms", "1",
+                                         "retention.bytes", "-1"));
+    assert_true(operator_awaits(&op, PROBLEM_QUEUE_RECORDS_EXPIRED));
 }
 
 TEST_FIXTURE(set_up, tear_down)
