@@ -175,8 +175,10 @@ TEST_WITH(queue_keeps_the_jobs_of_a_drill_while_the_coordinator_is_down, NULL, m
                                                      "log.retention.check.interval.ms=500" } };
     mirror_story_begin(1, &source, &target);
     fill(SOURCE, "t", 1);
+    /* The records are too old to be kept for consumer groups. */
     share_admin_configure_topic(t.source.client, "t",
-                                (const char *const[]){ TOPIC_QUEUE_RETENTION, "true", NULL });
+                                (const char *const[]){ TOPIC_QUEUE_RETENTION, "true",
+                                                       "retention.ms", "1", NULL });
     commit(SOURCE, "t", 2);
     struct alter_mirror_request q = creation_from(SOURCE);
     q.replication_factor = 1;

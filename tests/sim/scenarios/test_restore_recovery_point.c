@@ -224,6 +224,7 @@ TEST(queue_keeps_the_jobs_of_a_group_whose_offsets_are_restored_last)
 {
     struct backup_pair pair = { .later_key = NULL };
     make_queue("out", "a", 2, "b", 10);
+    mirror_offsets_commit(HERE, "job", INPUT, 0, 30);
     make_queue(INPUT, "b", 12, "a", 30);
     offsets_key_of("a", pair.keys[0]);
     offsets_key_of("b", pair.keys[1]);
