@@ -286,7 +286,7 @@ def test_disaster_recovery_page_switches_over_and_returns(start_cluster, tmp_pat
     with Page("disaster-recovery", west) as page:
         for name, cluster in (("east.properties", east), ("west.properties", west)):
             page.replacements[name] = write_properties(tmp_path / name, bootstrap_servers=cluster.bootstrap)
-        page.replacements["east1:9093"] = f"{east.controller_addresses} --yes --tails {tmp_path}"
+        page.replacements["east1:9190"] = f"{east.controller_addresses} --yes --tails {tmp_path}"
         page.blocks = page.blocks[-2:] + page.blocks[:-2]  # The page puts the emergency before the setup.
         page.run("mirror create east")
         assert "no differences" in page.run("mirror verify")
