@@ -1,15 +1,17 @@
 """Streams groups together with topics, the CLI, restarts, mirrors and restores."""
 
 import functools
+import itertools
 
 import pytest
 from cluster import eventually
 from servers.buckets import BucketCluster, FakeStore
 from servers.mirrors import PATIENCE, SMALL
 from streams_wire import TIMEOUT_S, Member, configure, create_topic, offsets, partition_count, settle, subtopology
+from txn_wire import RawProducer, find_coordinator, first_error
 from wire import Connection
 
-UNKNOWN_MEMBER_ID, INVALID_TOPOLOGY = 25, 130
+ILLEGAL_GENERATION, UNKNOWN_MEMBER_ID, INVALID_TOPOLOGY = 22, 25, 130
 MISSING_SOURCE, WRONG_PARTITIONS, MISSING_INTERNAL = 1, 2, 3
 
 
@@ -33,6 +35,41 @@ def start(c, group, **settings):
 
 def problem(cluster, group):
     return "".join(p["message"] for p in cluster.cluster_status()["problems"] if p["object"] == group)
+
+
+def test_a_join_is_held_while_its_changelog_is_created_and_then_gets_its_tasks(c):
+    numbers = itertools.count()
+
+    def first_response_has_tasks():
+        """On a busy machine, the hold can end before the topic exists."""
+        group = f"held{next(numbers)}"
+        create_topic(c, f"{group}-in", 2)
+        configure(c, group)
+        member = Member(c, group, "a", stateful(group))
+        member.beat()
+        return member.tasks["active"] == ["0_0", "0_1"]
+
+    eventually("a join gets its tasks at once", first_response_has_tasks, TIMEOUT_S)
+
+
+def test_a_transaction_with_an_old_epoch_commits_only_the_tasks_that_the_member_has_kept(shared_cluster, c):
+    topology = [subtopology("0", create_topic(c, "fenced-in", 2))]
+    configure(c, "fenced")
+    a = Member(c, "fenced", "a", topology)
+    settle(a)
+    old_epoch, b = a.epoch, Member(c, "fenced", "b", topology)
+    settle(a, b)
+    producer = RawProducer(find_coordinator(shared_cluster.bootstrap, "fenced"), "fenced")
+    assert producer.init() == 0
+
+    def commit(owner):
+        (task,) = owner.tasks["active"]
+        topics = [{"name": "fenced-in", "partitions": [{"partition_index": int(task[-1]), "committed_offset": 1}]}]
+        return first_error(producer.ask("TxnOffsetCommit", 5, group_id="fenced", topics=topics, member_id="a",
+                                        generation_id=old_epoch, **producer.identity()))
+
+    assert a.epoch > old_epoch
+    assert (commit(b), commit(a)) == (ILLEGAL_GENERATION, 0)
 
 
 def test_describe_shows_each_task_with_its_lag(shared_cluster, c):
