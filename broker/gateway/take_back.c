@@ -3,7 +3,10 @@
  * 3. It ends the leases of the attempt, and responds when that has committed.
  *
  * The channel repeats the call at each new leader, and a passing error starts it again. It is given up
- * when the leases must have expired. */
+ * when the leases must have expired.
+ *
+ * Those of an unavailable partition pile up. At the limit, the partition that has the most loses its
+ * newest, because in an outage the oldest receives have leases and the later ones reach no leader. */
 #include "broker/gateway/take_back.h"
 
 #include <stdlib.h>
@@ -14,7 +17,6 @@
 #include "proto/gen/api.h"
 
 enum {
-    TAKE_BACKS_MAX = 4096,
     RETRY_MS = 500,
     LATE_START_MS = 5 * 60 * 1000, /* a stalled leader can begin a lease long after the receive */
 };
@@ -24,6 +26,7 @@ struct take_back {
     struct gateway *gateway;
     struct buf *body;
     uint64_t deadline_ms;
+    size_t rank;             /* how many its partition had when it started */
     struct leader_call call; /* in flight unless `retry` is running */
     struct env_timer retry;
 };
@@ -34,6 +37,15 @@ static void take_back_free(struct take_back *t)
     list_remove(&t->node);
     buf_unref(t->body);
     free(t);
+}
+
+static void cancel(struct take_back *take_t)
+{
+    if (env_timer_is_running(&take_t->retry))
+        env_timer_stop(take_t->gateway->opts.env, &take_t->retry);
+    else
+        leader_call_cancel(&take_t->call);
+    take_back_free(take_t);
 }
 
 static void send_call(struct take_back *t)
@@ -101,15 +113,42 @@ static struct buf *encode_call(struct relay_request envelope, const struct recei
     return call;
 }
 
+static size_t rank_of(const struct gateway *g, const struct receive_attempt *attempt)
+{
+    size_t rank = 0;
+    LIST_FOR_EACH(it, &g->take_backs)
+    {
+        const struct leader_call *call = &LIST_ENTRY(it, struct take_back, node)->call;
+        rank +=
+            call->partition == attempt->partition && uuid_equal(call->topic_id, attempt->topic_id);
+    }
+    return rank;
+}
+
+static bool make_room(struct gateway *g, size_t rank)
+{
+    struct take_back *highest = NULL;
+    if (g->take_backs_n < TAKE_BACKS_MAX) return true;
+    LIST_FOR_EACH(it, &g->take_backs)
+    {
+        struct take_back *t = LIST_ENTRY(it, struct take_back, node);
+        if (t->rank > (highest != NULL ? highest->rank : rank)) highest = t;
+    }
+    if (highest == NULL) return false;
+    cancel(highest);
+    return true;
+}
+
 void take_back_start(struct gateway *g, struct relay_request user,
                      const struct receive_attempt *attempt, struct queue_message_array kept)
 {
-    /* In an outage the oldest receives have leases. The later ones have reached no leader. */
-    if (g->state == GATEWAY_CLOSED || g->take_backs_n == TAKE_BACKS_MAX) return;
+    size_t rank = rank_of(g, attempt);
+    if (g->state == GATEWAY_CLOSED || !make_room(g, rank)) return;
     struct take_back *t = malloc(sizeof *t);
     ASSERT(t != NULL);
     *t = (struct take_back){
         .gateway = g,
+        .rank = rank,
         .body = encode_call(user, attempt, kept),
         .deadline_ms = env_now_ms(g->opts.env) + (uint64_t)attempt->visibility_ms + LATE_START_MS,
         .call = { .kind = LEADER_CALL_GATEWAY,
@@ -128,11 +167,6 @@ void take_back_cancel_all(struct gateway *g)
 {
     LIST_FOR_EACH_SAFE(it, &g->take_backs)
     {
-        struct take_back *t = LIST_ENTRY(it, struct take_back, node);
-        if (env_timer_is_running(&t->retry))
-            env_timer_stop(g->opts.env, &t->retry);
-        else
-            leader_call_cancel(&t->call);
-        take_back_free(t);
+        cancel(LIST_ENTRY(it, struct take_back, node));
     }
 }

@@ -9,6 +9,8 @@
 #include "proto/gen/queue.h"
 #include "proto/gen/relay.h"
 
+enum { TAKE_BACKS_MAX = 4096 };
+
 struct gateway;
 
 /* One call of the Queue API's action `receive`. No other call has its attempt id. */

@@ -3,6 +3,8 @@
  * anything, and no lease expires. Each record must therefore arrive once, as its first delivery. */
 #include <stdio.h>
 
+#include "broker/context/context.h"
+#include "broker/gateway/gateway_impl.h"
 #include "proto/queue_receipt.h"
 #include "tests/lib/c/test.h"
 #include "tests/sim/cluster/share_admin.h"
@@ -159,4 +161,50 @@ static void receive_under_faults(void *arg, uint64_t seed)
 TEST(faults_between_the_brokers_hide_no_record_and_use_up_no_delivery)
 {
     sim_for_seeds(1, 3, receive_under_faults, NULL);
+}
+
+/* Each receive times out, and leaves a take-back that no leader confirms. */
+static void exhaust_take_backs(const struct run *r, const char *body)
+{
+    enum { AT_ONCE = TAKE_BACKS_MAX / 4 + 1 };
+    struct sim_http *receives[AT_ONCE];
+    for (int round = 0; round < 4; round++) {
+        for (size_t i = 0; i < AT_ONCE; i++) receives[i] = start(r, "ReceiveMessage", body);
+        for (size_t i = 0; i < AT_ONCE; i++) {
+            assert_int_equal(sim_http_wait(receives[i]), 503);
+            sim_http_free(receives[i]);
+        }
+    }
+    assert_int_equal(flotilla_broker(r->cluster.f, r->gateway)->gateway->take_backs_n,
+                     TAKE_BACKS_MAX);
+}
+
+TEST(the_outage_of_one_queue_hides_no_record_of_another)
+{
+    struct run r = {
+        .cluster = served_cluster_start(flotilla_new(
+            1, &(struct flotilla_opts){ .controllers = 1,
+                                        .brokers = BROKERS,
+                                        .broker_sets = { "offsets.topic.num.partitions=1" } }))
+    };
+    struct flotilla *f = r.cluster.f;
+    char why[256];
+    assert_int_equal(kafka_create_topic(r.cluster.client, "down", 1, 1, PATIENCE_MS, why), 0);
+    assert_int_equal(sysadmin_set(r.cluster.admin, SYSADMIN_TOPIC, "down", TOPIC_QUEUE_GROUP, "g"),
+                     0);
+    flotilla_settle(f, PATIENCE_MS);
+    int victim = flotilla_partition_leader(f, "down", 0);
+    r.gateway = victim % BROKERS + 1;
+    succeed(&r, "CreateQueue", "{\"QueueName\":\"jobs\"}");
+    succeed(&r, "SendMessage", "{\"QueueUrl\":\"jobs\",\"MessageBody\":\"job\"}");
+    flotilla_kill(f, BROKER(victim), SIM_POWER_LOSS);
+    exhaust_take_backs(&r, "{\"QueueUrl\":\"down\"}");
+
+    struct sim_http *lost =
+        start(&r, "ReceiveMessage", "{\"QueueUrl\":\"jobs\",\"VisibilityTimeout\":43200}");
+    sim_http_disconnect(lost);
+    assert_int_equal(sim_http_wait(lost), 503);
+    sim_http_free(lost);
+    await_delivery(&r, 1);
+    served_cluster_free(&r.cluster);
 }
