@@ -84,17 +84,38 @@ static enum step next_step(struct sqs_request *r, const struct creation *x)
 
 /* ---- the steps ---- */
 
+struct name_search {
+    const char *name;
+    bool is_taken;
+};
+
+static int metric_char(char c)
+{
+    return c == '.' ? '_' : c;
+}
+
+/* The controllers reject a name that differs from another only in '.' and '_'. */
+static void compare_name(void *arg, const struct cluster_topic *t)
+{
+    struct name_search *s = arg;
+    size_t i = 0;
+    while (s->name[i] != '\0' && metric_char(s->name[i]) == metric_char(t->name[i])) i++;
+    s->is_taken |= s->name[i] == '\0' && t->name[i] == '\0';
+}
+
 static bool check_staging(struct sqs_request *r)
 {
     if (!sqs_admin_authorize(r, ACL_OP_CREATE, r->staging_name) ||
         !sqs_request_authorize(r, ACL_OP_READ, ACL_RESOURCE_TOPIC, r->staging_name) ||
         !sqs_request_authorize(r, ACL_OP_WRITE, ACL_RESOURCE_TOPIC, r->name))
         return false;
-    return cluster_topic_by_name(exchange_cluster(r->exchange), slice_of_text(r->staging_name)) ==
-               NULL ||
+    struct name_search search = { .name = r->staging_name };
+    cluster_each_topic(exchange_cluster(r->exchange), compare_name, &search);
+    bool is_leftover = !uuid_is_zero(r->queue.staging_id);
+    return !search.is_taken || is_leftover ||
            sqs_fail(
                &r->error, SQS_QUEUE_EXISTS,
-               "The queue needs the name '%s' for its delayed messages, but another topic has it.",
+               "The queue needs the name '%s' for its delayed messages, but another topic has it, or one that differs only in '.' and '_'.",
                r->staging_name);
 }
 
@@ -116,6 +137,13 @@ static bool check_creation(struct sqs_request *r, const struct creation *x)
            sqs_admin_check_redrive(r, &x->wanted.redrive) &&
            (sqs_admin_reset_group(r, &x->wanted.redrive).n == 0 ||
             sqs_request_authorize(r, ACL_OP_ALTER_CONFIGS, ACL_RESOURCE_GROUP, r->queue.group));
+}
+
+static bool delete_leftover(struct sqs_request *r, const struct creation *x)
+{
+    if (!check_creation(r, x)) return false;
+    sqs_call_delete_topics(r);
+    return true;
 }
 
 static bool create_topic(struct sqs_request *r, const struct creation *x)
@@ -194,7 +222,7 @@ static bool plan_step(struct sqs_request *r, void *arg)
     x->step = step;
     x->step_ms = now_ms;
     switch (step) {
-    case STEP_DELETE_LEFTOVER: sqs_call_delete_topics(r); break;
+    case STEP_DELETE_LEFTOVER: return delete_leftover(r, x);
     case STEP_CREATE_TOPIC: return create_topic(r, x);
     case STEP_CREATE_STAGING: return create_staging(r);
     case STEP_RESET_GROUP: reset_group(r, x); break;

@@ -1,4 +1,5 @@
 /* The life of SQS queues: creation and deletion under crashes and races, expiry, and outages. */
+#include "broker/context/context.h"
 #include "tests/lib/c/test.h"
 #include "tests/sim/cluster/sim_http.h"
 #include "tests/sim/cluster/two_clusters.h"
@@ -221,5 +222,34 @@ TEST(a_partition_without_a_leader_does_not_stop_the_others)
                          200);
         assert_true(says("'Body':'job'"));
     }
+    served_cluster_free(&cluster);
+}
+
+static bool has_topic(const char *name)
+{
+    flotilla_run(cluster.f, SETTLE_MS);
+    return cluster_topic_by_name(flotilla_broker(cluster.f, 1)->cluster, slice_of_text(name)) !=
+           NULL;
+}
+
+TEST(a_creation_whose_staging_topic_would_collide_leaves_no_topic)
+{
+    begin(1);
+    succeed("CreateQueue", "{'QueueName':'jobs_sqs-delayed'}");
+    assert_true(has_topic("jobs_sqs-delayed"));
+    assert_int_equal(call("CreateQueue", PLAIN), 400);
+    assert_false(has_topic("jobs"));
+    served_cluster_free(&cluster);
+}
+
+TEST(a_rejected_creation_keeps_the_delayed_messages_of_an_earlier_queue)
+{
+    begin(1);
+    succeed("CreateQueue", PLAIN);
+    succeed("DeleteQueue", "{'QueueUrl':'dead'}");
+    assert_int_equal(kafka_delete_topic(cluster.client, "jobs", PATIENCE_MS, response), 0);
+    assert_false(has_topic("jobs"));
+    assert_int_equal(call("CreateQueue", WITH_POLICY), 400);
+    assert_true(has_topic("jobs.sqs-delayed"));
     served_cluster_free(&cluster);
 }
