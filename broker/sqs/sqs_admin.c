@@ -23,7 +23,10 @@ bool sqs_admin_check_redrive(struct sqs_request *r, const struct sqs_redrive *re
     enum kafka_error error = exchange_find_topic(r->exchange, name, &target);
     if (error != KAFKA_NONE && error != KAFKA_UNKNOWN_TOPIC_OR_PARTITION)
         return sqs_fail_kafka(&r->error, error, "look up the dead-letter queue", SLICE_NULL);
-    return (error == KAFKA_NONE && sqs_topic_is_queue(target)) ||
+    /* An operator can have named a topic that is no queue. */
+    bool is_unchanged =
+        r->queue.is_queue && strcmp(redrive->target, r->queue.attributes.redrive.target) == 0;
+    return (error == KAFKA_NONE && (is_unchanged || sqs_topic_is_queue(target))) ||
            sqs_fail_value(&r->error, "RedrivePolicy", name, "Dead letter target does not exist");
 }
 
@@ -109,11 +112,9 @@ static void await_metadata(struct sqs_request *r,
 /* ---- SetQueueAttributes ---- */
 
 /* Without queue retention, retention.bytes deletes the oldest messages instead of rejecting new ones. */
-static bool plan_backlog_limit(struct sqs_request *r, const struct sqs_attributes *wanted,
-                               struct sqs_settings *out)
+static bool plan_backlog_limit(struct sqs_request *r, const struct topic_config *c,
+                               const struct sqs_attributes *wanted, struct sqs_settings *out)
 {
-    const struct topic_config *c =
-        &cluster_topic_by_id(exchange_cluster(r->exchange), r->queue.topic_id)->config;
     bool ends_queue_retention =
         c->has_queue_retention && wanted->has_number[SQS_RETENTION_MS] &&
         wanted->numbers[SQS_RETENTION_MS] != r->queue.attributes.numbers[SQS_RETENTION_MS];
@@ -128,12 +129,15 @@ static bool plan_topic_settings(struct sqs_request *r, void *arg)
 {
     const struct sqs_attributes *wanted = arg;
     struct sqs_settings settings = { .n = 0 };
-    if (!check_not_mirrored(r) || !plan_backlog_limit(r, wanted, &settings)) return false;
+    const struct cluster_topic *topic =
+        cluster_topic_by_id(exchange_cluster(r->exchange), r->queue.topic_id);
+    if (!check_not_mirrored(r) || !plan_backlog_limit(r, &topic->config, wanted, &settings))
+        return false;
     if (wanted->has_redrive &&
         (!sqs_request_authorize(r, ACL_OP_ALTER_CONFIGS, ACL_RESOURCE_GROUP, r->queue.group) ||
          !sqs_admin_check_redrive(r, &wanted->redrive) || !sqs_admin_check_group_unshared(r)))
         return false;
-    sqs_attributes_store(wanted, &r->queue.attributes, &r->arena, &settings);
+    sqs_attributes_store(wanted, topic, &r->arena, &settings);
     sqs_settings_add_number(&settings, SQS_SETTING_MODIFIED, exchange_wall_ms(r->exchange),
                             &r->arena);
     sqs_call_alter_topic(r, &settings);

@@ -102,6 +102,12 @@ const char *sqs_topic_setting(const struct cluster_topic *topic, const char *nam
     return NULL;
 }
 
+static int64_t load_setting(const struct cluster_topic *topic, enum sqs_number i)
+{
+    const char *value = sqs_topic_setting(topic, numbers[i].setting);
+    return value != NULL ? strtoll(value, NULL, 10) : numbers[i].preset * numbers[i].unit;
+}
+
 /* ---- retention: the longest period stands for no expiry ---- */
 
 static int64_t load_retention_ms(const struct topic_config *c)
@@ -110,26 +116,26 @@ static int64_t load_retention_ms(const struct topic_config *c)
     return expires && c->retention_ms < RETENTION_MAX_MS ? c->retention_ms : RETENTION_MAX_MS;
 }
 
-static bool is_retention_foreign(const struct topic_config *c)
+/* Whether an operator has made the topic a queue, or has replaced the settings that SQS writes. */
+static bool is_retention_foreign(const struct cluster_topic *topic)
 {
+    const struct topic_config *c = &topic->config;
+    if (load_setting(topic, SQS_CREATED_MS) == 0) return true;
     return !c->has_queue_retention && (load_retention_ms(c) == RETENTION_MAX_MS ||
                                        c->segment_ms != c->retention_ms / SEGMENTS_PER_PERIOD);
 }
 
-static void store_retention(int64_t period_ms, const struct sqs_attributes *current,
-                            struct arena *a, struct sqs_settings *out)
+static void store_retention(int64_t period_ms, const struct cluster_topic *topic, struct arena *a,
+                            struct sqs_settings *out)
 {
-    /* Consumer groups may read a topic whose retention an operator has chosen. It must neither begin to
-     * drop finished records, nor lose a longer retention when a tool writes back what it has read. */
-    bool is_operators =
-        current != NULL && (current->numbers[SQS_CREATED_MS] == 0 || current->is_retention_foreign);
-    if (is_operators && period_ms == current->numbers[SQS_RETENTION_MS]) return;
-    bool expires = is_operators || period_ms < RETENTION_MAX_MS;
+    /* Consumer groups may read a topic whose retention an operator has chosen, so it must not begin to
+     * drop finished records. */
+    bool expires = (topic != NULL && is_retention_foreign(topic)) || period_ms < RETENTION_MAX_MS;
     sqs_settings_add(out, TOPIC_QUEUE_RETENTION, expires ? "false" : "true");
     if (expires) {
         sqs_settings_add_number(out, "retention.ms", period_ms, a);
         sqs_settings_add_number(out, "segment.ms", period_ms / SEGMENTS_PER_PERIOD, a);
-    } else if (current != NULL) {
+    } else if (topic != NULL) {
         sqs_settings_add(out, "retention.ms", NULL);
         sqs_settings_add(out, "segment.ms", NULL);
     }
@@ -190,17 +196,21 @@ bool sqs_redrive_has_setting(const char *name)
 
 /* ---- all attributes ---- */
 
+static int64_t load_number(const struct cluster_topic *topic, enum sqs_number i)
+{
+    return i == SQS_RETENTION_MS ? load_retention_ms(&topic->config) : load_setting(topic, i);
+}
+
+static bool reads_same(enum sqs_number i, int64_t a, int64_t b)
+{
+    return a / numbers[i].unit == b / numbers[i].unit;
+}
+
 struct sqs_attributes sqs_attributes_load(const struct cluster_topic *topic,
                                           const struct group_config *group)
 {
     struct sqs_attributes x = { 0 };
-    for (size_t i = 0; i < SQS_NUMBERS; i++) {
-        const char *value = sqs_topic_setting(topic, numbers[i].setting);
-        x.numbers[i] =
-            value != NULL ? strtoll(value, NULL, 10) : numbers[i].preset * numbers[i].unit;
-    }
-    x.numbers[SQS_RETENTION_MS] = load_retention_ms(&topic->config);
-    x.is_retention_foreign = is_retention_foreign(&topic->config);
+    for (enum sqs_number i = 0; i < SQS_NUMBERS; i++) x.numbers[i] = load_number(topic, i);
     if (group->dead_letter_topic[0] != '\0' && group->delivery_count_limit > 0 &&
         strcmp(group->dead_letter_topic, topic->name) != 0) {
         memcpy(x.redrive.target, group->dead_letter_topic, sizeof x.redrive.target);
@@ -254,25 +264,39 @@ bool sqs_attributes_parse(const json_t *in, struct sqs_attributes *out, struct s
 const char *sqs_attributes_difference(const struct sqs_attributes *wanted,
                                       const struct sqs_attributes *current)
 {
-    for (size_t i = 0; i < SQS_NUMBERS; i++)
-        if (wanted->has_number[i] &&
-            wanted->numbers[i] / numbers[i].unit != current->numbers[i] / numbers[i].unit)
+    for (enum sqs_number i = 0; i < SQS_NUMBERS; i++)
+        if (wanted->has_number[i] && !reads_same(i, wanted->numbers[i], current->numbers[i]))
             return numbers[i].name;
     if (wanted->has_redrive && !sqs_redrive_equal(&wanted->redrive, &current->redrive))
         return REDRIVE_POLICY;
     return NULL;
 }
 
-void sqs_attributes_store(const struct sqs_attributes *wanted, const struct sqs_attributes *current,
+/* Leaving the settings out would lose a change back to a value that outdated metadata still shows. */
+static void restore_settings(const struct cluster_topic *topic, uint32_t first, struct arena *a,
+                             struct sqs_settings *changes)
+{
+    for (struct config_entry *x = &changes->at[first]; x < &changes->at[changes->n]; x++) {
+        const char *own = sqs_topic_setting(topic, arena_text(a, x->name));
+        x->value = own != NULL ? arena_slice(a, slice_of_text(own)) : SLICE_NULL;
+    }
+}
+
+void sqs_attributes_store(const struct sqs_attributes *wanted, const struct cluster_topic *topic,
                           struct arena *a, struct sqs_settings *out)
 {
-    for (size_t i = 0; i < SQS_NUMBERS; i++)
-        if (wanted->has_number[i] && i != SQS_RETENTION_MS)
+    for (enum sqs_number i = 0; i < SQS_NUMBERS; i++) {
+        if (!wanted->has_number[i]) continue;
+        uint32_t first = out->n;
+        if (i == SQS_RETENTION_MS)
+            store_retention(wanted->numbers[i], topic, a, out);
+        else
             sqs_settings_add_number(out, numbers[i].setting, wanted->numbers[i], a);
-    if (wanted->has_number[SQS_RETENTION_MS])
-        store_retention(wanted->numbers[SQS_RETENTION_MS], current, a, out);
-    else if (current == NULL)
-        store_retention(RETENTION_MAX_MS, current, a, out);
+        if (topic != NULL && reads_same(i, wanted->numbers[i], load_number(topic, i)))
+            restore_settings(topic, first, a, out);
+    }
+    if (topic == NULL && !wanted->has_number[SQS_RETENTION_MS])
+        store_retention(RETENTION_MAX_MS, NULL, a, out);
 }
 
 void sqs_attributes_print(const struct sqs_attributes *x, const char *arn_prefix, json_t *out)

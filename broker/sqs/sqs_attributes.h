@@ -26,7 +26,6 @@ struct sqs_redrive {
 struct sqs_attributes {
     int64_t numbers[SQS_NUMBERS];
     struct sqs_redrive redrive;
-    bool is_retention_foreign; /* the topic's retention settings are not those that SQS writes */
     /* Those that a request names. */
     bool has_number[SQS_NUMBERS], has_redrive;
 };
@@ -52,8 +51,9 @@ bool sqs_attributes_parse(const json_t *in, struct sqs_attributes *out, struct s
 /* The name of an attribute that `wanted` names with another value, or NULL. */
 const char *sqs_attributes_difference(const struct sqs_attributes *wanted,
                                       const struct sqs_attributes *current);
-/* Adds the topic's settings. `current` is NULL for a new queue. */
-void sqs_attributes_store(const struct sqs_attributes *wanted, const struct sqs_attributes *current,
+/* Adds the topic's settings. `topic` is NULL for a new queue. An attribute that already reads as wanted
+ * keeps the settings that it has. */
+void sqs_attributes_store(const struct sqs_attributes *wanted, const struct cluster_topic *topic,
                           struct arena *a, struct sqs_settings *out);
 
 /* Whether it is one of the numbers. */

@@ -17,13 +17,13 @@ static enum sqs_code parse(const char *name, const char *value)
 }
 
 /* The changes as text, once the table of topic settings has accepted each. */
-static const char *store(const char *name, const char *value, const struct sqs_attributes *current)
+static const char *store(const char *name, const char *value, const struct cluster_topic *topic)
 {
     struct sqs_settings s = { .n = 0 };
     struct topic_value parsed;
     const char *text = "";
     assert_int_equal(parse(name, value), SQS_OK);
-    sqs_attributes_store(&wanted, current, &arena, &s);
+    sqs_attributes_store(&wanted, topic, &arena, &s);
     for (const struct config_entry *x = s.at; x < s.at + s.n; x++) {
         if (!slice_is_null(x->value))
             assert_int_equal(topic_value_parse(topic_option_find(x->name), x->value, &parsed, NULL),
@@ -33,11 +33,27 @@ static const char *store(const char *name, const char *value, const struct sqs_a
     return text;
 }
 
-static struct sqs_attributes of_plain_topic(int64_t retention_ms)
+static struct cluster_topic plain_topic(int64_t retention_ms)
 {
     struct cluster_topic topic = { .config = topic_config_default() };
-    struct group_config group = group_config_default();
     topic.config.retention_ms = retention_ms;
+    return topic;
+}
+
+static struct cluster_topic created_queue(int64_t retention_ms)
+{
+    static char name[] = SQS_SETTING_CREATED, value[] = "1";
+    static struct config_entry_text created = { name, value };
+    struct cluster_topic topic = plain_topic(retention_ms);
+    topic.configs = &created;
+    topic.configs_n = 1;
+    return topic;
+}
+
+static struct sqs_attributes of_plain_topic(int64_t retention_ms)
+{
+    struct cluster_topic topic = plain_topic(retention_ms);
+    struct group_config group = group_config_default();
     return sqs_attributes_load(&topic, &group);
 }
 
@@ -67,7 +83,8 @@ TEST(defaults_and_ranges_equal_those_of_the_topic_settings)
 
 TEST(messages_expire_only_if_a_shorter_period_is_asked_for)
 {
-    struct sqs_attributes created = { .numbers[SQS_CREATED_MS] = 1 };
+    struct cluster_topic created = created_queue(400000);
+    created.config.segment_ms = 100000;
     assert_string_equal(store("Policy", "", NULL), "flotilla.queue.retention=true ");
     assert_string_equal(store("MessageRetentionPeriod", "60", &created),
                         "flotilla.queue.retention=false retention.ms=60000 segment.ms=15000 ");
@@ -77,18 +94,23 @@ TEST(messages_expire_only_if_a_shorter_period_is_asked_for)
 
 TEST(the_longest_period_never_costs_an_adopted_topic_its_history)
 {
-    struct sqs_attributes endless = of_plain_topic(-1), hourly = of_plain_topic(3600000);
-    assert_string_equal(store("MessageRetentionPeriod", "1209600", &endless), "");
+    struct cluster_topic hourly = plain_topic(3600000);
     assert_non_null(strstr(store("MessageRetentionPeriod", "1209600", &hourly),
                            "retention=false retention.ms=1209600000 "));
 }
 
 TEST(the_longest_period_keeps_the_history_that_an_operator_has_given_a_queue)
 {
-    struct sqs_attributes endless = of_plain_topic(-1), hourly = of_plain_topic(3600000);
-    endless.numbers[SQS_CREATED_MS] = hourly.numbers[SQS_CREATED_MS] = 1;
-    assert_string_equal(store("MessageRetentionPeriod", "1209600", &endless), "");
+    struct cluster_topic hourly = created_queue(3600000);
     assert_non_null(strstr(store("MessageRetentionPeriod", "1209600", &hourly), "retention=false"));
+}
+
+TEST(an_unchanged_attribute_repeats_its_settings_in_case_the_metadata_is_outdated)
+{
+    struct cluster_topic endless = plain_topic(-1);
+    assert_string_equal(store("VisibilityTimeout", "30", &endless), SQS_SETTING_VISIBILITY "= ");
+    assert_string_equal(store("MessageRetentionPeriod", "1209600", &endless),
+                        "flotilla.queue.retention= retention.ms= segment.ms= ");
 }
 
 TEST(an_unsupported_feature_can_only_be_turned_off)
