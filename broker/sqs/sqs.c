@@ -16,29 +16,30 @@
 static const struct operation {
     const char *name;
     bool (*serve)(struct sqs_request *r);
+    enum acl_operation permission; /* see struct sqs_request */
     bool has_url, is_batch;
     const char *unsupported; /* instead of `serve`; completes "Flotilla does not support " */
 } operations[] = {
     { "AddPermission",                .unsupported = NO_POLICIES },
     { "CancelMessageMoveTask",        .unsupported = NO_MOVE_TASKS },
-    { "ChangeMessageVisibility",      sqs_change_visibility,        .has_url = true },
-    { "ChangeMessageVisibilityBatch", sqs_change_visibility,        .has_url = true, .is_batch = true },
-    { "CreateQueue",                  sqs_create_queue,             .has_url = false },
-    { "DeleteMessage",                sqs_delete_message,           .has_url = true },
-    { "DeleteMessageBatch",           sqs_delete_message,           .has_url = true, .is_batch = true },
-    { "DeleteQueue",                  sqs_delete_queue,             .has_url = true },
-    { "GetQueueAttributes",           sqs_get_queue_attributes,     .has_url = true },
-    { "GetQueueUrl",                  sqs_get_queue_url,            .has_url = false },
-    { "ListDeadLetterSourceQueues",   sqs_list_dead_letter_sources, .has_url = true },
+    { "ChangeMessageVisibility",      sqs_change_visibility,        ACL_OP_READ,          .has_url = true },
+    { "ChangeMessageVisibilityBatch", sqs_change_visibility,        ACL_OP_READ,          .has_url = true, .is_batch = true },
+    { "CreateQueue",                  sqs_create_queue,             ACL_OP_DESCRIBE,      .has_url = false },
+    { "DeleteMessage",                sqs_delete_message,           ACL_OP_READ,          .has_url = true },
+    { "DeleteMessageBatch",           sqs_delete_message,           ACL_OP_READ,          .has_url = true, .is_batch = true },
+    { "DeleteQueue",                  sqs_delete_queue,             ACL_OP_DESCRIBE,      .has_url = true },
+    { "GetQueueAttributes",           sqs_get_queue_attributes,     ACL_OP_DESCRIBE,      .has_url = true },
+    { "GetQueueUrl",                  sqs_get_queue_url,            ACL_OP_DESCRIBE,      .has_url = false },
+    { "ListDeadLetterSourceQueues",   sqs_list_dead_letter_sources, ACL_OP_DESCRIBE,      .has_url = true },
     { "ListMessageMoveTasks",         .unsupported = NO_MOVE_TASKS },
-    { "ListQueueTags",                sqs_list_queue_tags,          .has_url = true },
-    { "ListQueues",                   sqs_list_queues,              .has_url = false },
-    { "PurgeQueue",                   sqs_purge_queue,              .has_url = true },
-    { "ReceiveMessage",               sqs_receive_message,          .has_url = true },
+    { "ListQueueTags",                sqs_list_queue_tags,          ACL_OP_DESCRIBE,      .has_url = true },
+    { "ListQueues",                   sqs_list_queues,              ACL_OP_DESCRIBE,      .has_url = false },
+    { "PurgeQueue",                   sqs_purge_queue,              ACL_OP_READ,          .has_url = true },
+    { "ReceiveMessage",               sqs_receive_message,          ACL_OP_READ,          .has_url = true },
     { "RemovePermission",             .unsupported = NO_POLICIES },
-    { "SendMessage",                  sqs_send_message,             .has_url = true },
-    { "SendMessageBatch",             sqs_send_message,             .has_url = true, .is_batch = true },
-    { "SetQueueAttributes",           sqs_set_queue_attributes,     .has_url = true },
+    { "SendMessage",                  sqs_send_message,             ACL_OP_WRITE,         .has_url = true },
+    { "SendMessageBatch",             sqs_send_message,             ACL_OP_WRITE,         .has_url = true, .is_batch = true },
+    { "SetQueueAttributes",           sqs_set_queue_attributes,     ACL_OP_ALTER_CONFIGS, .has_url = true },
     { "StartMessageMoveTask",         .unsupported = NO_MOVE_TASKS },
     { "TagQueue",                     .unsupported = "tags" },
     { "UntagQueue",                   .unsupported = "tags" },
@@ -159,6 +160,7 @@ static bool dispatch(struct sqs_request *r)
     if (operation->unsupported != NULL)
         return sqs_fail(&r->error, SQS_UNSUPPORTED, "Flotilla does not support %s.",
                         operation->unsupported);
+    r->permission = operation->permission;
     r->is_batch = operation->is_batch;
     r->in = sqs_json_parse(x->request.body, &r->error);
     return r->in != NULL && (!operation->has_url || parse_url(r)) && operation->serve(r);

@@ -60,8 +60,7 @@ static struct sqs_call *to_leader(struct sqs_call *call, struct uuid topic_id, i
 struct sqs_call *sqs_call_queue(struct sqs_request *r, struct queue_request request)
 {
     request.topic_id = r->queue.topic_id;
-    const char *action =
-        arena_printf(&r->arena, "work on the queue as share group '%s'", r->queue.group);
+    const char *action = arena_printf(&r->arena, "work as %s", sqs_request_group_text(r));
     struct sqs_call *call = add(r, action, API_QUEUE, 0, KEEP(r, request));
     call->sent.wait_ms = (uint32_t)request.max_wait_ms;
     return to_leader(call, request.topic_id, request.partition);
@@ -298,7 +297,11 @@ static bool find_queue(struct sqs_request *r)
     if (!sqs_request_observe(r)) return false;
     if (!r->queue.is_queue || (was_found && !uuid_equal(earlier_id, r->queue.topic_id)))
         return sqs_fail_no_queue(&r->error);
-    return true;
+    /* A grant is audited where the request is carried out. */
+    return r->permission == ACL_OP_DESCRIBE ||
+           exchange_may_quietly(r->exchange, r->permission, ACL_RESOURCE_TOPIC,
+                                slice_of_text(r->name)) ||
+           sqs_request_authorize(r, r->permission, ACL_RESOURCE_TOPIC, r->name);
 }
 
 static void step(struct exchange *x, void *arg)

@@ -40,6 +40,12 @@ const char *sqs_request_arn_prefix(struct sqs_request *r)
     return arena_printf(&r->arena, "arn:aws:sqs:%.*s:" ACCOUNT ":", SQS_QUOTE(region));
 }
 
+const char *sqs_request_group_text(struct sqs_request *r)
+{
+    return arena_printf(&r->arena, "the queue's share group (by default '%s" SQS_GROUP_SUFFIX "')",
+                        r->name);
+}
+
 void sqs_request_print_url(struct sqs_request *r)
 {
     json_object_set_new(r->out, "QueueUrl",
@@ -104,9 +110,10 @@ bool sqs_request_authorize(struct sqs_request *r, enum acl_operation operation,
                            enum acl_resource_type type, const char *name)
 {
     return exchange_may(r->exchange, operation, type, slice_of_text(name)) ||
-           sqs_fail(&r->error, SQS_ACCESS_DENIED, "%s needs the %s permission on %s '%s'.",
+           sqs_fail(&r->error, SQS_ACCESS_DENIED, "%s needs the %s permission on %s.",
                     r->exchange->operation, acl_operation_name(operation),
-                    type == ACL_RESOURCE_GROUP ? "group" : "topic", name);
+                    type == ACL_RESOURCE_GROUP ? sqs_request_group_text(r)
+                                               : arena_printf(&r->arena, "topic '%s'", name));
 }
 
 int32_t sqs_request_pick_partition(struct sqs_request *r, struct uuid topic_id)

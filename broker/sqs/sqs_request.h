@@ -21,7 +21,7 @@ struct sqs_queue {
     int64_t creating; /* SQS_SETTING_CREATING of an unfinished queue; otherwise 0 */
     struct uuid staging_id;
     int32_t staging_partitions; /* 0: it has no staging topic */
-    const char *group;
+    const char *group;          /* a setting, so errors use sqs_request_group_text */
     struct sqs_attributes attributes;
 };
 
@@ -30,6 +30,9 @@ struct sqs_request {
     struct arena arena; /* without a limit: it holds little more than the body, which is charged */
     json_t *in, *out;
     struct sqs_error error;
+    /* On the queue's topic. sqs_call_run checks it before a plan sees the queue, because the errors of a
+     * plan reveal settings. The leader or the controller then checks it again. */
+    enum acl_operation permission;
     bool is_batch;
     const char *name, *staging_name; /* of the queue */
     struct sqs_queue queue;
@@ -57,6 +60,8 @@ void sqs_request_set_name(struct sqs_request *r, struct slice name);
 /* A queue's URL and ARN without its name. They repeat the client's own address and region. */
 const char *sqs_request_url_prefix(struct sqs_request *r);
 const char *sqs_request_arn_prefix(struct sqs_request *r);
+/* How errors refer to the queue's group. */
+const char *sqs_request_group_text(struct sqs_request *r);
 void sqs_request_print_url(struct sqs_request *r);
 /* For a failure of the exchange, which replaces the response. */
 bool sqs_request_abandon(struct sqs_request *r);
