@@ -337,6 +337,16 @@ static bool needs_opening(const struct queue_call *c, const struct target *t,
 
 /* ---- step 1 ---- */
 
+/* Frameworks count before they send. Such a user gets only what ListOffsets shows, as if the group had
+ * no state. Any other user is denied, because an autoscaler would act on that figure. */
+static bool counts_as_sender(const struct queue_call *c, const struct target *t)
+{
+    return c->q.action == QUEUE_ACTION_COUNT &&
+           !request_may_quietly(c->request, ACL_OP_DESCRIBE, ACL_RESOURCE_GROUP, group_of(t)) &&
+           request_may_quietly(c->request, ACL_OP_WRITE, ACL_RESOURCE_TOPIC,
+                               slice_of_text(t->topic->name));
+}
+
 static enum kafka_error check(const struct queue_call *c, struct target *t)
 {
     enum acl_operation operation =
@@ -349,7 +359,7 @@ static enum kafka_error check(const struct queue_call *c, struct target *t)
     if (cluster_feature_level(c->broker->cluster) < FEATURE_LEVEL_5)
         return KAFKA_UNSUPPORTED_VERSION;
     if (group_of(t).n == 0 || t->topic->is_internal) return KAFKA_INVALID_TOPIC;
-    if (!request_may_group(c->request, operation, group_of(t)))
+    if (!counts_as_sender(c, t) && !request_may_group(c->request, operation, group_of(t)))
         return KAFKA_GROUP_AUTHORIZATION_FAILED;
     /* A mirror keeps resetting the group to the source's offsets. */
     enum status writable = partition_check_writable(t->hosted);
@@ -363,6 +373,10 @@ static void attempt(struct queue_call *c)
     enum kafka_error error = check(c, &t);
     if (error != KAFKA_NONE) {
         decide(c, error);
+        return;
+    }
+    if (counts_as_sender(c, &t)) {
+        count(c, &t, NULL);
         return;
     }
     struct share_delivery *d = share_delivery_find(t.hosted, group_of(&t));

@@ -27,10 +27,22 @@ bool sqs_list_queue_tags(struct sqs_request *r)
 
 /* ---- GetQueueAttributes ---- */
 
+/* The attributes that need the same permission. */
+enum part { PART_PUBLIC, PART_TOPIC_SETTINGS, PART_REDRIVE, PART_COUNTS, PART_DELAYED, PARTS };
+
+/* `All` leaves out the parts that the user may not read, but a part that is named must be permitted. */
 struct description {
     json_t *names;
-    bool wants_topic_settings;
+    bool is_named[PARTS], is_shown[PARTS];
 };
+
+static enum part part_of(struct slice name)
+{
+    if (sqs_attributes_is_topic_setting(name)) return PART_TOPIC_SETTINGS;
+    if (slice_equal_text(name, "RedrivePolicy")) return PART_REDRIVE;
+    if (slice_equal_text(name, AVAILABLE) || slice_equal_text(name, IN_FLIGHT)) return PART_COUNTS;
+    return slice_equal_text(name, DELAYED) ? PART_DELAYED : PART_PUBLIC;
+}
 
 static bool wants(const struct description *d, const char *name)
 {
@@ -47,33 +59,63 @@ static bool is_known(struct slice name)
 
 static bool parse_description(struct sqs_request *r, struct description *d)
 {
+    *d = (struct description){ .is_shown[PART_PUBLIC] = true };
     if (!sqs_json_names(r->in, "AttributeNames", &d->names, &r->error)) return false;
-    d->wants_topic_settings = wants(d, "All");
     for (size_t i = 0; i < json_array_size(d->names); i++) {
         struct slice name = sqs_json_slice(json_array_get(d->names, i));
         if (!is_known(name))
             return sqs_fail(&r->error, SQS_INVALID_ATTRIBUTE_NAME, "Unknown Attribute %.*s.",
                             SQS_QUOTE(name));
-        d->wants_topic_settings |= sqs_attributes_is_topic_setting(name);
+        d->is_named[part_of(name)] = true;
     }
     return true;
 }
 
+static void choose_parts(struct sqs_request *r, struct description *d)
+{
+    struct exchange *x = r->exchange;
+    struct slice topic = slice_of_text(r->name), group = slice_of_text(r->queue.group);
+    bool *is_shown = d->is_shown;
+    if (wants(d, "All")) {
+        is_shown[PART_TOPIC_SETTINGS] =
+            exchange_may_quietly(x, ACL_OP_DESCRIBE_CONFIGS, ACL_RESOURCE_TOPIC, topic);
+        is_shown[PART_REDRIVE] =
+            exchange_may_quietly(x, ACL_OP_DESCRIBE_CONFIGS, ACL_RESOURCE_GROUP, group);
+        is_shown[PART_COUNTS] = exchange_may_quietly(x, ACL_OP_DESCRIBE, ACL_RESOURCE_GROUP, group);
+        is_shown[PART_DELAYED] = true;
+    }
+    for (size_t i = 0; i < PARTS; i++) is_shown[i] |= d->is_named[i];
+}
+
 static bool plan_counts(struct sqs_request *r, void *arg)
 {
-    const struct description *d = arg;
-    if (d->wants_topic_settings &&
+    struct description *d = arg;
+    choose_parts(r, d);
+    if (d->is_named[PART_TOPIC_SETTINGS] &&
         !sqs_request_authorize(r, ACL_OP_DESCRIBE_CONFIGS, ACL_RESOURCE_TOPIC, r->name))
         return false;
-    if (wants(d, "RedrivePolicy") &&
+    if (d->is_named[PART_REDRIVE] &&
         !sqs_request_authorize(r, ACL_OP_DESCRIBE_CONFIGS, ACL_RESOURCE_GROUP, r->queue.group))
         return false;
-    if (wants(d, AVAILABLE) || wants(d, IN_FLIGHT))
+    if (d->is_shown[PART_COUNTS])
         for (int32_t i = 0; i < r->queue.partitions; i++)
             sqs_call_queue(r,
                            (struct queue_request){ .action = QUEUE_ACTION_COUNT, .partition = i });
-    if (wants(d, DELAYED))
+    if (d->is_shown[PART_DELAYED])
         for (int32_t i = 0; i < r->queue.staging_partitions; i++) sqs_call_count_delayed(r, i);
+    return true;
+}
+
+/* An ACL of the staging topic can deny the count of delayed messages. */
+static bool check_counts(struct sqs_request *r, struct description *d)
+{
+    for (const struct sqs_call *call = r->calls; call != NULL; call = call->next) {
+        if (call->sent.api_key == API_STAGED_MESSAGES && !d->is_named[PART_DELAYED] &&
+            call->error == KAFKA_TOPIC_AUTHORIZATION_FAILED)
+            d->is_shown[PART_DELAYED] = false;
+        else if (!sqs_call_check(call, &r->error))
+            return false;
+    }
     return true;
 }
 
@@ -81,6 +123,7 @@ static void print_counts(const struct sqs_call *calls, json_t *out)
 {
     int64_t available = 0, in_flight = 0, delayed = 0;
     for (const struct sqs_call *call = calls; call != NULL; call = call->next) {
+        if (call->error != KAFKA_NONE) continue;
         if (call->sent.api_key == API_QUEUE) {
             const struct queue_response *counts = call->sent.response;
             available += counts->available;
@@ -98,7 +141,7 @@ static void print_counts(const struct sqs_call *calls, json_t *out)
 bool sqs_get_queue_attributes(struct sqs_request *r)
 {
     struct description d;
-    if (!parse_description(r, &d) || !sqs_call_run(r, plan_counts, &d) || !sqs_call_check_all(r))
+    if (!parse_description(r, &d) || !sqs_call_run(r, plan_counts, &d) || !check_counts(r, &d))
         return false;
     json_t *all = json_object(), *selected = json_object(), *value;
     const char *arn_prefix = sqs_request_arn_prefix(r), *name;
@@ -107,7 +150,8 @@ bool sqs_get_queue_attributes(struct sqs_request *r)
     sqs_attributes_print(&r->queue.attributes, arn_prefix, all);
     json_object_foreach(all, name, value)
     {
-        if (wants(&d, name)) json_object_set(selected, name, value);
+        if (wants(&d, name) && d.is_shown[part_of(slice_of_text(name))])
+            json_object_set(selected, name, value);
     }
     json_decref(all);
     sqs_json_set_unless_empty(r->out, "Attributes", selected);

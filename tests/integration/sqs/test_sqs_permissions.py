@@ -89,6 +89,27 @@ def test_a_user_learns_nothing_of_other_queues(cluster, owner):
     assert error_of(sqs.get_queue_url, QueueName="dead") == error_of(sqs.get_queue_url, QueueName="absent") != ""
 
 
+def test_the_roles_producer_and_consumer_get_the_attributes_that_they_may_know(cluster, owner):
+    owner.create_queue(QueueName="roles", Attributes=redrive_policy("dead", 3))
+    cluster.flotilla("acl", "add", "producer", "--producer", "--topic", "roles")
+    cluster.flotilla("acl", "add", "consumer", "--consumer", "--topic", "roles", "--group", "roles.sqs")
+    producer, consumer = (cluster.user(name=name) for name in ("producer", "consumer"))
+    for _ in range(3):
+        producer.send_message(QueueUrl="roles", MessageBody="job")
+    assert len(consumer.receive_message(QueueUrl="roles", VisibilityTimeout=900, WaitTimeSeconds=20)["Messages"]) == 1
+
+    public = {"QueueArn", "SqsManagedSseEnabled"}
+    of_group = ["ApproximateNumberOfMessages", "ApproximateNumberOfMessagesNotVisible"]
+    assert set(attributes(producer, "roles")) == {*public, "ApproximateNumberOfMessagesDelayed"}
+    assert set(attributes(consumer, "roles")) == {*public, "ApproximateNumberOfMessagesDelayed", *of_group}
+    assert set(attributes(cluster.user("write:roles", "all:roles.sqs-delayed:--deny"), "roles")) == public
+    for user, expected in ((producer, ["3", "0"]), (consumer, ["2", "1"])):
+        shown = user.get_queue_attributes(QueueUrl="roles", AttributeNames=of_group)["Attributes"]
+        assert [shown[name] for name in of_group] == expected
+        for name in ("DelaySeconds", "RedrivePolicy"):
+            assert "AccessDenied" in error_of(user.get_queue_attributes, QueueUrl="roles", AttributeNames=["All", name])
+
+
 def test_a_creation_reveals_no_redrive_policy_that_the_user_may_not_read(cluster, owner):
     parameters = {"QueueName": "private", "Attributes": redrive_policy("dead", 3)}
     owner.create_queue(**parameters)
