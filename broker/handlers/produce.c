@@ -15,7 +15,9 @@
 #include "broker/metadata/cluster_restore.h"
 #include "broker/metadata/topic_traffic.h"
 #include "broker/mirror/mirror_service.h"
+#include "broker/partition/partition_queue.h"
 #include "common/base/feature_level.h"
+#include "common/config/staging_topic.h"
 #include "common/raft/lag.h"
 #include "proto/txn_marker.h"
 
@@ -194,6 +196,8 @@ static void part_start(struct produce_part *part, struct piece records)
             .transactional_id = p->q.transactional_id,
             .may_enrol = request_version(p->request) >= VERSION_IMPLICIT_ENROLMENT,
         };
+    if (t.topic != NULL && is_staging_topic(t.topic->topic_id))
+        partition_limit_staged(t.hosted, queue_staging_limit_bytes(p->broker->cluster, t.topic));
     part->result->log_start_offset = (int64_t)t.facts.log_start_offset;
     part->is_waiting = true;
     p->waiting++;

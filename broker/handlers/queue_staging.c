@@ -81,3 +81,10 @@ bool queue_staging_may_count(const struct request *r, const struct staged_messag
            q->offsets.n == 0 &&
            is_covered(r, cluster_topic_by_name(broker_of(r)->cluster, q->topic), ACL_OP_DESCRIBE);
 }
+
+int64_t queue_staging_limit_bytes(const struct cluster *cluster,
+                                  const struct cluster_topic *staging)
+{
+    const struct cluster_topic *queue = queue_of(cluster, staging);
+    return queue != NULL && queue->config.has_queue_retention ? queue->config.retention_bytes : -1;
+}

@@ -61,6 +61,7 @@ struct partition {
     struct partition_trim retention; /* its own */
     bool is_retaining;
     struct cleaning_state cleaning;
+    uint64_t staged_limit_bytes;   /* see partition_limit_staged; 0: none */
     struct backlog_meter *backlog; /* NULL unless the topic is a queue with a size limit */
     size_t holds;                  /* operations that will still look at it; freed with the last */
     bool is_freed;

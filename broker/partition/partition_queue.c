@@ -60,9 +60,21 @@ bool partition_queue_is_overdue(const struct partition *p, uint64_t offset)
 
 /* ---- the size limit ---- */
 
+void partition_limit_staged(struct partition *p, int64_t limit_bytes)
+{
+    p->staged_limit_bytes = limit_bytes < 0 ? 0 : (uint64_t)(limit_bytes > 0 ? limit_bytes : 1);
+}
+
 static bool is_limited(const struct partition *p)
 {
-    return p->spec.config.has_queue_retention && p->spec.config.retention_bytes >= 0;
+    return p->staged_limit_bytes > 0 ||
+           (p->spec.config.has_queue_retention && p->spec.config.retention_bytes >= 0);
+}
+
+static uint64_t limit_bytes_of(const struct partition *p)
+{
+    return p->staged_limit_bytes > 0 ? p->staged_limit_bytes
+                                     : (uint64_t)p->spec.config.retention_bytes;
 }
 
 /* Records that this process has not measured get an equal share of their segment or object. */
@@ -70,7 +82,7 @@ static void measure_segments(const struct partition *p, struct backlog_meter *m)
 {
     size_t n;
     struct rlog_segment_facts *segments = partition_retained_segments(p, &n);
-    backlog_meter_init(m, (uint64_t)p->spec.config.retention_bytes, p->log_start_offset);
+    backlog_meter_init(m, limit_bytes_of(p), p->log_start_offset);
     for (size_t i = 0; i < n; i++) {
         const struct rlog_segment_facts *s = &segments[i];
         uint64_t base = i > 0 ? segments[i - 1].offset_end : s->offset_base;
@@ -92,7 +104,7 @@ static struct backlog_meter *meter_of(struct partition *p)
         p->backlog = malloc(sizeof *p->backlog);
         ASSERT(p->backlog != NULL);
     } else if (backlog_meter_end_offset(p->backlog) == p->high_watermark &&
-               p->backlog->limit_bytes == (uint64_t)p->spec.config.retention_bytes) {
+               p->backlog->limit_bytes == limit_bytes_of(p)) {
         return p->backlog;
     }
     measure_segments(p, p->backlog);
@@ -107,7 +119,9 @@ void queue_count_batch(struct partition *p, const struct entry *e)
 
 static uint64_t backlog_bytes(struct partition *p)
 {
-    uint64_t offset = queue_first_unfinished_offset(p), needed = extensions_first_needed_offset(p);
+    uint64_t offset =
+        p->staged_limit_bytes > 0 ? p->high_watermark : queue_first_unfinished_offset(p);
+    uint64_t needed = extensions_first_needed_offset(p);
     if (needed < offset) offset = needed > p->log_start_offset ? needed : p->log_start_offset;
     uint64_t bytes = backlog_meter_bytes_from(meter_of(p), offset);
     LIST_FOR_EACH(node, &p->inflight)
@@ -122,7 +136,7 @@ static bool has_reached(struct partition *p, uint64_t limits)
 {
     if (!is_limited(p) || !has_log(p)) return false;
     uint64_t bytes = backlog_bytes(p);
-    return bytes > 0 && bytes / limits >= (uint64_t)p->spec.config.retention_bytes;
+    return bytes > 0 && bytes / limits >= limit_bytes_of(p);
 }
 
 bool partition_queue_is_full(struct partition *p)
@@ -152,6 +166,8 @@ enum status queue_admit(struct partition *p, struct partition_append *a)
     if (!partition_queue_is_full(p) || is_repeat(p, &a->view)) return STATUS_OK;
     if (is_begun_work(p, &a->view) && !has_reached(p, BEGUN_WORK_LIMITS)) return STATUS_OK;
     a->reason =
-        "The queue is full: its backlog has reached retention.bytes. Wait for the workers, or raise that limit.";
+        p->staged_limit_bytes > 0
+            ? "The queue is full: its delayed messages have reached its retention.bytes. Wait for their delivery, or raise that limit."
+            : "The queue is full: its backlog has reached retention.bytes. Wait for the workers, or raise that limit.";
     return STATUS_DISK_FULL;
 }

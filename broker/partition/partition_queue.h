@@ -22,6 +22,9 @@ uint64_t partition_next_log_start(const struct partition *p);
 /* Whether this replica's retention, and not DeleteRecords, chose the current log start offset. */
 bool partition_starts_by_retention(const struct partition *p);
 
+/* Limits the backlog of a staging topic, which begins at its oldest pending message. -1: no limit. It is
+ * not replicated, so it is set before each append. */
+void partition_limit_staged(struct partition *p, int64_t limit_bytes);
 /* Whether the backlog has reached retention.bytes. */
 bool partition_queue_is_full(struct partition *p);
 /* The offset below which ordinary retention would delete the records, or a low disk needs their room. */

@@ -1,4 +1,6 @@
 /* The life of SQS queues: creation and deletion under crashes and races, expiry, and outages. */
+#include <stdio.h>
+
 #include "broker/context/context.h"
 #include "tests/lib/c/test.h"
 #include "tests/sim/cluster/sim_http.h"
@@ -251,5 +253,41 @@ TEST(a_rejected_creation_keeps_the_delayed_messages_of_an_earlier_queue)
     assert_false(has_topic("jobs"));
     assert_int_equal(call("CreateQueue", WITH_POLICY), 400);
     assert_true(has_topic("jobs.sqs-delayed"));
+    served_cluster_free(&cluster);
+}
+
+/* Returns how many sends succeed before the queue is full. */
+static int send_until_full(const char *parameters)
+{
+    enum { SENDS_MAX = 200 };
+    int n = 0;
+    for (; finish(start(1, "SendMessage", parameters)) == 200; n++) {
+        assert_true(n < SENDS_MAX);
+        flotilla_run(cluster.f, 400);
+    }
+    assert_true(says("The queue is full"));
+    return n;
+}
+
+TEST(a_backlog_limit_also_limits_the_delayed_messages_until_they_are_delivered)
+{
+    static const char delayed[] = "{" JOBS ",'MessageBody':'job','DelaySeconds':1}";
+    begin(1);
+    succeed("CreateQueue", PLAIN);
+    assert_int_equal(sysadmin_set(cluster.admin, SYSADMIN_TOPIC, "jobs", "retention.bytes", "2000"),
+                     0);
+    flotilla_run(cluster.f, SETTLE_MS);
+    int sent_n = send_until_full(delayed), received_n = 0;
+    for (; received_n < sent_n; received_n++) {
+        succeed("ReceiveMessage", "{" JOBS ",'WaitTimeSeconds':20}");
+        const char *handle = strstr(response, "'ReceiptHandle':'");
+        assert_non_null(handle);
+        char deletion[256];
+        int handle_bytes = (int)(strchr(handle + strlen("'ReceiptHandle':'"), '\'') + 1 - handle);
+        snprintf(deletion, sizeof deletion, "{" JOBS ",%.*s}", handle_bytes, handle);
+        succeed("DeleteMessage", deletion);
+    }
+    assert_in_range(send_until_full("{" JOBS ",'MessageBody':'job','DelaySeconds':900}"), 5, 20);
+    succeed("SendMessage", "{" JOBS ",'MessageBody':'job'}");
     served_cluster_free(&cluster);
 }
