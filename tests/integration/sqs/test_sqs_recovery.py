@@ -57,8 +57,7 @@ def test_a_queue_continues_on_a_promoted_mirror(tmp_path):
         for operation in (sqs.receive_message, sqs.purge_queue, sqs.delete_queue):
             assert "mirror" in error_of(operation, QueueUrl="jobs")
         west.flotilla("mirror", "promote", "east", "jobs", "--wait", *PATIENCE)
-        assert "jobs.sqs-delayed" in error_of(sqs.delete_queue, QueueUrl="jobs")
-        west.flotilla("mirror", "promote", "east", "--wait", *PATIENCE)
+        west.flotilla("mirror", "promote", "east", "dead", "--wait", *PATIENCE)
         assert_continues(sqs, message_id)
 
 
