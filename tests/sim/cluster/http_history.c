@@ -8,7 +8,8 @@ enum { ROUNDING_MS = 5 };
 void http_history_note_clocks(struct http_workload *w)
 {
     for (int n = 1; n <= flotilla_brokers(w->f); n++) {
-        int64_t offset_ms = flotilla_process(w->f, BROKER(n))->wall_offset_ms;
+        int64_t offset_ms =
+            flotilla_sim(w->f)->wall_offset_ms + flotilla_process(w->f, BROKER(n))->wall_offset_ms;
         if (offset_ms < w->clock_min_ms) w->clock_min_ms = offset_ms;
         if (offset_ms > w->clock_max_ms) w->clock_max_ms = offset_ms;
     }
