@@ -40,6 +40,13 @@ bool group_mirror_is_refreshed(const struct group_mirrors *all, struct slice gro
     return true;
 }
 
+/* After a promotion the copy has all records, so the source's offset counts even before it is stored. */
+static bool is_promoted(const struct group_mirrors *all, const struct offset_reading *r)
+{
+    const struct stored_mirror *goal = mirror_of_topic(all->coordinator->opts.cluster, r->topic);
+    return goal != NULL && goal->phase >= MIRROR_PHASE_ENDING;
+}
+
 /* The source's latest offset, if it is known, still copied, and fetched after the ticket. */
 static const struct barrier_position *latest_of(const struct group_mirrors *all,
                                                 const struct offset_reading *r)
@@ -50,7 +57,8 @@ static const struct barrier_position *latest_of(const struct group_mirrors *all,
     const struct mirrored_group *g = m != NULL ? mirrored_group_find(m, r->group_id) : NULL;
     const struct held_offset *h = g != NULL ? mirrored_offset(g, r->topic, r->partition) : NULL;
     struct desk *d = h != NULL ? group_mirror_copy_desk(m, g->id) : NULL;
-    if (d == NULL || g->is_share || g->ticket < r->ticket || standby_is_commit(goal, r->stored) ||
+    if (d == NULL || g->is_share || (g->ticket < r->ticket && !is_promoted(all, r)) ||
+        standby_is_commit(goal, r->stored) ||
         group_mirror_topic(m, slice_of_text(r->topic->name)) == NULL ||
         group_mirror_partition_is_local(m, d, g->id, r->topic, r->partition))
         return NULL;
@@ -64,7 +72,8 @@ void group_mirror_prepare_read(const struct group_mirrors *all, const struct off
     const struct barrier_position *latest = latest_of(all, r);
     const struct ledger_offset *o = r->stored;
     if (r->topic == NULL || (latest != NULL && o != NULL && latest->offset == o->offset)) return;
-    if ((latest != NULL && r->ticket != 0) || (o != NULL && (o->is_copy || o->is_provisional)))
+    bool reads_latest = latest != NULL && (r->ticket != 0 || is_promoted(all, r));
+    if (reads_latest || (o != NULL && (o->is_copy || o->is_provisional)))
         log_ranges_ask(ranges, (struct offset_key){ r->topic->topic_id, r->partition });
 }
 
@@ -80,7 +89,8 @@ struct ledger_offset group_mirror_read(const struct group_mirrors *all,
     if (r->topic == NULL) return o;
     struct log_range range =
         log_ranges_get(ranges, (struct offset_key){ r->topic->topic_id, r->partition });
-    const struct barrier_position *latest = r->ticket != 0 ? latest_of(all, r) : NULL;
+    const struct barrier_position *latest =
+        r->ticket != 0 || is_promoted(all, r) ? latest_of(all, r) : NULL;
     if (latest != NULL && latest->offset == BARRIER_DELETED) return none;
     if (latest != NULL && range.end_offset >= 0) {
         int64_t offset = latest->offset < range.end_offset ? latest->offset : range.end_offset;

@@ -20,6 +20,23 @@ TEST(offsets_wait_for_the_records_of_other_topics_and_the_ages_say_so)
     EVENTUALLY(copied("t") == 6 && describe()->offsets_age_ms < THREE_ROUNDS_MS);
 }
 
+TEST(consumer_gets_the_last_known_offset_as_soon_as_a_promotion_has_ended)
+{
+    enum { RECORDS = 300, STEP_MS = 100 };
+    int64_t offset = 2;
+    for (int i = 0; i < RECORDS; i++) assert_int_equal(produce_one(SOURCE, "t"), 0);
+    steer(ALTER_MIRROR_ACTION_PROMOTE, "");
+    while (local_topic("t")->mirror->phase < MIRROR_PHASE_ENDING) {
+        assert_true(offset < RECORDS);
+        commit(SOURCE, "t", ++offset);
+        position(); /* the coordinator fetches the offset, which then waits for the barrier */
+        flotilla_run(t.target.f, STEP_MS);
+    }
+    flotilla_kill(t.source.f, BROKER(1), SIM_POWER_LOSS);
+    assert_int_equal(copied("t"), offset);
+    assert_int_equal(position(), offset);
+}
+
 TEST(new_group_waits_at_the_log_start)
 {
     assert_int_equal(blocking_delete_records(t.source.client, "t", 0, 1), 0);
