@@ -66,7 +66,7 @@ def test_a_transaction_with_an_old_epoch_commits_only_the_tasks_that_the_member_
         (task,) = owner.tasks["active"]
         topics = [{"name": "fenced-in", "partitions": [{"partition_index": int(task[-1]), "committed_offset": 1}]}]
         return first_error(producer.ask("TxnOffsetCommit", 5, group_id="fenced", topics=topics, member_id="a",
-                                        generation_id=old_epoch, **producer.identity()))
+                                        generation_id_or_member_epoch=old_epoch, **producer.identity()))
 
     assert a.epoch > old_epoch
     assert (commit(b), commit(a)) == (ILLEGAL_GENERATION, 0)
