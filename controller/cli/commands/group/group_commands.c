@@ -307,7 +307,7 @@ const struct command group_commands[] = {
     { .group = "group",
       .name = "list",
       .is_read_only = true,
-      .summary = "List consumer groups and share groups",
+      .summary = "List consumer groups, share groups and streams groups",
       .help =
           "STATE is Stable (every member has its assignment), PreparingRebalance, CompletingRebalance or\n"
           "Reconciling (partitions are being assigned), or Empty (committed offsets but no members).\n"

@@ -542,7 +542,7 @@ const struct command mirror_commands[] = {
           "how the primary logs in to the standby. Both clusters must be Flotilla. The command may be\n"
           "interrupted, and resumes when it is run again. Only --timeout limits its waits.\n",
       .examples =
-          "flotilla mirror return east --to east1:9093 --dry-run\n"
+          "flotilla mirror return east --to east1:9190 --dry-run\n"
           "flotilla mirror return east --profile west --to east --source-config west.properties\n",
       .options = return_command_options,
       .run = return_command_run },

@@ -114,6 +114,14 @@ static void use_file(struct describe_configs_result *topic,
     }
 }
 
+static struct slice file_value_or_preset(const struct describe_configs_result *broker,
+                                         const struct topic_option *option)
+{
+    struct slice value = value_in_file(broker, slice_of_text(option->name));
+    return slice_is_null(value) ? slice_of_text(option->preset) : value;
+}
+
+/* The topic's own row is no measure, because it has the value in force, such as the majority. */
 static void warn_of_differences(struct cli *cli, const struct describe_configs_result *topic,
                                 const struct describe_configs_result *shown,
                                 const struct describe_configs_result *other)
@@ -122,14 +130,14 @@ static void warn_of_differences(struct cli *cli, const struct describe_configs_r
         const struct describe_configs_config *c = &topic->configs.at[i];
         const struct topic_option *option = topic_option_find(c->name);
         if (option == NULL || (c->source != SOURCE_DEFAULT && c->source != SOURCE_BROKER)) continue;
-        struct slice value = value_in_file(other, c->name);
-        if (slice_is_null(value)) value = slice_of_text(option->preset);
-        if (slice_equal(value, c->value)) continue;
+        struct slice first = file_value_or_preset(shown, option);
+        struct slice value = file_value_or_preset(other, option);
+        if (slice_equal(value, first)) continue;
         cli_fail(
             cli, CLI_DONE,
             "warning: the brokers' files differ: %s is %.*s on broker %.*s, but %.*s on broker "
             "%.*s. Set it for the topic to get one value.",
-            option->name, (int)c->value.n, (const char *)c->value.at, (int)shown->name.n,
+            option->name, (int)first.n, (const char *)first.at, (int)shown->name.n,
             (const char *)shown->name.at, (int)value.n, (const char *)value.at, (int)other->name.n,
             (const char *)other->name.at);
     }
