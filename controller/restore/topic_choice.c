@@ -7,6 +7,7 @@
 #include "controller/remote/purger.h"
 #include "controller/state/query_mirrors.h"
 #include "controller/state/remote_purges.h"
+#include "proto/config_entries.h"
 
 #define TIERED_SETTING "remote.storage.enable"
 
@@ -85,6 +86,15 @@ static void rename_queue_group(struct arena *arena, struct config_entry_array *c
             configs->at[i].value = slice_of_text(group);
 }
 
+/* No group has offsets in a new topic, so a queue would follow the first group that returns, and delete
+ * the jobs of the others. As in a cluster's restore, a queue with a group of its own keeps its policy. */
+static void hold_queue(struct arena *arena, struct config_entry_array *configs)
+{
+    if (slice_equal_text(config_entries_value(configs, TOPIC_QUEUE_RETENTION), "true") &&
+        config_entries_value(configs, TOPIC_QUEUE_GROUP).n == 0)
+        set_config(arena, configs, "cleanup.policy", "");
+}
+
 static enum status choose_copy(const struct choosing *c, struct slice target)
 {
     struct uuid source_id = c->asked->topic_id;
@@ -108,6 +118,7 @@ static enum status choose_copy(const struct choosing *c, struct slice target)
         return refuse(c, STATUS_NOT_FOUND, "the topic has no such partition");
     set_config(c->arena, &d.configs, TIERED_SETTING, "true");
     if (!slice_equal(target, c->asked->name)) rename_queue_group(c->arena, &d.configs, target);
+    hold_queue(c->arena, &d.configs);
     c->out->kind = TOPIC_CHOICE_COPY;
     c->out->topic = (struct source_topic){ .row = { .topic_id = source_id,
                                                     .name = arena_text(c->arena, target),

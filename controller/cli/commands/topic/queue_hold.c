@@ -79,6 +79,25 @@ static int empty_policy(struct cli *cli, struct slice topic)
                          "suspending the queue's retention", r.responses.at->error_message);
 }
 
+static void warn_of_hold(struct cli *cli, const char *topic, const char *verb)
+{
+    const char *name = cli_name(cli, topic);
+    cli_warn(
+        cli,
+        "queue %s %s every record, because its share groups lose their positions. After the restore, give each group one with `flotilla group reset`, and then run `flotilla topic config %s --set " CLEANUP_POLICY
+        "=delete`",
+        name, verb, name);
+}
+
+void queue_hold_explain(struct cli *cli, const char *topic)
+{
+    struct describe_configs_result settings = { 0 };
+    if (read_settings(cli, slice_of_text(topic), &settings) == CLI_DONE &&
+        slice_equal_text(setting(&settings, TOPIC_QUEUE_RETENTION), "true") &&
+        setting(&settings, CLEANUP_POLICY).n == 0)
+        warn_of_hold(cli, topic, "now keeps");
+}
+
 int queue_hold_if_shared(struct cli *cli, struct brokers *brokers, struct slice topic,
                          const struct string_array *share_groups)
 {
@@ -92,12 +111,7 @@ int queue_hold_if_shared(struct cli *cli, struct brokers *brokers, struct slice 
         !is_shared(cli, brokers, topic, setting(&settings, TOPIC_QUEUE_GROUP), share_groups))
         return result;
     if (!is_dry_run) result = empty_policy(cli, topic);
-    const char *name = cli_name(cli, arena_text(&cli->arena, topic));
     if (result == CLI_DONE)
-        cli_warn(
-            cli,
-            "queue %s %s every record, because its share groups lose their positions. After the restore, give each group one with `flotilla group reset`, and then run `flotilla topic config %s --set " CLEANUP_POLICY
-            "=delete`",
-            name, is_dry_run ? "would keep" : "now keeps", name);
+        warn_of_hold(cli, arena_text(&cli->arena, topic), is_dry_run ? "would keep" : "now keeps");
     return result;
 }

@@ -12,5 +12,7 @@
  * prints. Returns an enum cli_exit. */
 int queue_hold_if_shared(struct cli *cli, struct brokers *brokers, struct slice topic,
                          const struct string_array *share_groups);
+/* Says how to end the hold, if the controllers have restored a new topic with one. */
+void queue_hold_explain(struct cli *cli, const char *topic);
 
 #endif

@@ -5,6 +5,7 @@
 #include "controller/cli/client/remote_client.h"
 #include "controller/cli/client/restore_client.h"
 #include "controller/cli/commands/topic/group_rewind.h"
+#include "controller/cli/commands/topic/queue_hold.h"
 #include "controller/cli/views/restore_view.h"
 
 const char topic_restore_help[] =
@@ -145,6 +146,7 @@ static int restore(struct restore_client *c, const char *target)
         cli_warn(
             c->cli,
             "no group has offsets in the new topic, so consumers that reset to `latest` skip its records; set their offsets with `flotilla group reset`");
+    if (failed == CLI_DONE && is_new_copy) queue_hold_explain(c->cli, target);
     if (failed == CLI_DONE) failed = show_result(c->cli, target, tree);
     if (is_new_copy && ((failed == CLI_DONE_WITH_LOSS && !c->request.skips_gaps) ||
                         (failed == CLI_DONE && c->request.topic->partition >= 0)))
