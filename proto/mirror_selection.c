@@ -116,6 +116,12 @@ static bool selects(const struct mirror_selection *s, const struct string_array 
            !mirror_patterns_match(&s->excludes, name);
 }
 
+bool mirror_excludes_topic(const struct mirror_selection *s, struct slice name)
+{
+    return mirror_patterns_match(&s->excludes, name) ||
+           mirror_patterns_match(&s->topic_excludes, name);
+}
+
 static bool names_topic(const struct mirror_selection *s, struct slice name)
 {
     return selects(s, &s->topics, name) && !mirror_patterns_match(&s->topic_excludes, name);

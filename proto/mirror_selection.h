@@ -25,6 +25,8 @@ bool mirror_topic_is_internal(struct slice name, bool is_internal);
 bool mirror_leaves_provider_topic(const struct mirror_selection *s, struct slice name);
 /* Internal topics are skipped even if they are selected. */
 bool mirror_selects_topic(const struct mirror_selection *s, struct slice name);
+/* Whether the operator has left the topic out on purpose, and not only by omission. */
+bool mirror_excludes_topic(const struct mirror_selection *s, struct slice name);
 bool mirror_selects_group(const struct mirror_selection *s, struct slice group_id);
 /* Whether some name that begins with `prefix` could be selected. `includes` is `&s->topics` or
  * `&s->groups`. */
