@@ -1,6 +1,7 @@
 /* A leader copies one partition in these steps:
  *
- * 1. Append the begin entry, unless the log has it.
+ * 1. Append the begin entry, unless the log has it. If the log had records before, find the last one
+ *    (continued_log.c).
  * 2. Find the source's leader, and check the topic id (source_link.c).
  * 3. Ask that leader whether its log still contains the copy (source_check.c), and compare the last
  *    copied batch with it.
@@ -47,6 +48,7 @@ struct copier *copier_new(struct mirror_partition *mp)
 void copier_free(struct copier *c)
 {
     copier_stop(c);
+    continued_log_forget(c);
     copier_release_below(c, UINT64_MAX);
     copier_clear_failures(c);
     env_timer_stop(copier_env(c), &c->repeat_timer);
@@ -134,6 +136,7 @@ static enum status begin(struct copier *c, const struct stored_mirror_topic *goa
     mirror_lag_init(&c->age);
     c->hole_end_offset = c->gap_end_offset = 0;
     c->has_checked_purge = false;
+    continued_log_forget(c);
     c->source_start = (struct barrier){ 0 };
     c->log_start_offset = facts.log_start_offset;
     return copier_propose(c, (struct mirror_entry){ .kind = MIRROR_ENTRY_BEGIN,
@@ -195,6 +198,8 @@ static enum status copy(struct copier *c, const struct stored_mirror *mirror,
         return STATUS_OK;
     }
     if (c->step != COPIER_STOPPED) return copier_append(c);
+    enum status s = continued_log_search(c);
+    if (s != STATUS_OK) return s;
     struct source_link *link = source_link_get(c->service, mirror);
     c->source_topic_id = goal->source_topic_id;
     if (link != NULL)

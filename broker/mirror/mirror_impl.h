@@ -22,7 +22,8 @@ struct mirror_service {
     struct env_deferred work;
     size_t held_bytes; /* fetched and not yet committed, or reserved for a running Fetch */
     size_t sessions_n;
-    size_t operations_n; /* links and jobs that a close must wait for */
+    size_t searches_reading_n; /* see continued_log.c */
+    size_t operations_n;       /* links and jobs that a close must wait for */
     struct metric_family *copied_bytes;
     struct trace_ration failures_ration;
     void (*on_closed)(void *arg);
@@ -87,6 +88,7 @@ struct copier {
     bool is_asked;          /* the running check includes it */
     int64_t jump_offset;    /* the source's log start, while that lies beyond the log end */
     struct env_timer backoff_timer;
+    struct batch_search *search; /* for the last batch of a continued log; may be NULL */
 
     /* Its place in the fetch session. */
     struct list changed_node;
@@ -235,6 +237,11 @@ void copier_release_below(struct copier *c, uint64_t committed_offset);
 bool copier_can_fetch(const struct copier *c);
 /* Records how current the copy is, if the last such entry is older than interval_min_ms. */
 enum status copier_record_sync(struct copier *c, int64_t interval_min_ms);
+
+/* continued_log.c */
+/* OK: state.last_batch is ready for the first comparison. NOT_READY, BUSY: call again. */
+enum status continued_log_search(struct copier *c);
+void continued_log_forget(struct copier *c);
 
 /* source_link.c */
 /* NULL if the mirror's secrets were withheld. */

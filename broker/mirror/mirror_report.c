@@ -7,6 +7,7 @@
 #include "broker/mirror/mirror_state.h"
 #include "common/config/mirror_settings.h"
 #include "common/config/staging_topic.h"
+#include "proto/mirror_selection.h"
 
 /* A change of the source's leader takes a moment, and is not worth a report. */
 enum { UNREACHABLE_PATIENCE_MS = 2000 };
@@ -64,6 +65,12 @@ static const char *detail_of(const struct mirror_partition *mp, enum mirror_reas
                             "The copy ends at offset %" PRIu64
                             ", but differs from the source's log from offset %" PRId64 " on. %s",
                             log_end, source_offset, options);
+    if (reason == MIRROR_REASON_DIVERGED && mirror_state_is_unproven(&mp->state))
+        return arena_printf(a,
+                            "This cluster's log ends at offset %" PRIu64
+                            ", but the source does not have its last records. Save the partition "
+                            "with `flotilla consume -o json` first. %s",
+                            log_end, options);
     if (reason == MIRROR_REASON_DIVERGED)
         return arena_printf(a,
                             "The copy ends at offset %" PRIu64
@@ -108,7 +115,9 @@ static void describe(const struct mirror_partition *mp, const struct stored_mirr
     out->begin_offset = (int64_t)mp->state.begin_offset;
     out->reason = reason_of(mp, goal);
     out->detail = slice_of_text(detail_of(mp, out->reason, facts->high_watermark, a));
-    out->copied_offset = copier_copied_offset(mp->copier);
+    /* Equal ends must not let a promotion pass before the logs have been compared. */
+    bool is_unproven = mirror_state_is_unproven(&mp->state) && !mirror_reason_blocks(out->reason);
+    out->copied_offset = is_unproven ? -1 : copier_copied_offset(mp->copier);
     out->source_start_offset = lag->source.start_offset;
     out->source_stable_offset = lag->source.stable_offset;
     out->source_end_offset = lag->source.end_offset;

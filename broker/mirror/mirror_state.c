@@ -65,15 +65,19 @@ void mirror_state_apply(struct mirror_state *s, const struct mirror_entry *e, ui
     }
 }
 
+struct mirror_fingerprint mirror_fingerprint_of(const struct record_batch *b)
+{
+    return (struct mirror_fingerprint){ .base_offset = b->base_offset,
+                                        .end_offset = record_batch_offset_end(b),
+                                        .count = b->count,
+                                        .attributes = b->attributes,
+                                        .crc = b->crc,
+                                        .max_timestamp_ms = b->max_timestamp_ms,
+                                        .producer_id = b->producer_id,
+                                        .base_sequence = b->base_sequence };
+}
+
 void mirror_state_apply_batch(struct mirror_state *s, const struct record_batch *b)
 {
-    if (!mirror_state_is_mirroring(s) || b->count == 0) return;
-    s->last_batch = (struct mirror_fingerprint){ .base_offset = b->base_offset,
-                                                 .end_offset = record_batch_offset_end(b),
-                                                 .count = b->count,
-                                                 .attributes = b->attributes,
-                                                 .crc = b->crc,
-                                                 .max_timestamp_ms = b->max_timestamp_ms,
-                                                 .producer_id = b->producer_id,
-                                                 .base_sequence = b->base_sequence };
+    if (mirror_state_is_mirroring(s) && b->count > 0) s->last_batch = mirror_fingerprint_of(b);
 }

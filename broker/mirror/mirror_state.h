@@ -18,5 +18,12 @@ static inline bool mirror_state_is_mirroring(const struct mirror_state *s)
 
 /* The source's leader epoch of the last offset of a log that ends at `end_offset`; -1 if unknown. */
 int32_t mirror_state_last_epoch(const struct mirror_state *s, uint64_t end_offset);
+struct mirror_fingerprint mirror_fingerprint_of(const struct record_batch *b);
+
+/* Whether a reverse mirror continues this log, and has yet to find that the source has its records. */
+static inline bool mirror_state_is_unproven(const struct mirror_state *s)
+{
+    return s->begin_offset > 0 && s->synced_ms == 0;
+}
 
 #endif

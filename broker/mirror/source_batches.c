@@ -118,19 +118,48 @@ static bool contradicts(const struct record_batch *b, const struct mirror_finger
            (!has_base_time || b->base_timestamp_ms > copy->max_timestamp_ms);
 }
 
-enum source_match source_batches_match(struct slice records, const struct mirror_fingerprint *copy)
+static struct source_batch first_reaching(struct slice records, int64_t offset)
 {
     struct source_batches s = { .rest = records };
     struct source_batch b = parse(&s);
-    while (b.action == SOURCE_BATCH_COPY && b.end_offset <= copy->base_offset) {
+    while (b.action == SOURCE_BATCH_COPY && b.end_offset <= offset) {
         s.rest = slice_of(s.rest.at + b.view.bytes.n, s.rest.n - b.view.bytes.n);
         b = parse(&s);
     }
+    return b;
+}
+
+static bool is_comparable(const struct source_batch *b, const struct mirror_fingerprint *copy)
+{
+    return b->action == SOURCE_BATCH_COPY && !is_empty(&b->view) &&
+           b->view.base_offset < copy->end_offset;
+}
+
+enum source_match source_batches_match(struct slice records, const struct mirror_fingerprint *copy)
+{
+    struct source_batch b = first_reaching(records, copy->base_offset);
     if (b.action == SOURCE_BATCH_NONE) return SOURCE_MATCH_PENDING;
-    bool is_comparable = b.action == SOURCE_BATCH_COPY && !is_empty(&b.view) &&
-                         b.view.base_offset < copy->end_offset;
-    return is_comparable && contradicts(&b.view, copy) ? SOURCE_MATCH_DIFFERS
-                                                       : SOURCE_MATCH_PLAUSIBLE;
+    return is_comparable(&b, copy) && contradicts(&b.view, copy) ? SOURCE_MATCH_DIFFERS
+                                                                 : SOURCE_MATCH_PLAUSIBLE;
+}
+
+enum source_match source_batches_match_original(struct slice records,
+                                                const struct mirror_fingerprint *original,
+                                                int64_t start_offset, bool may_compact)
+{
+    enum source_match match = source_batches_match(records, original);
+    struct source_batch b = first_reaching(records, original->base_offset);
+    if (match != SOURCE_MATCH_PLAUSIBLE || b.action != SOURCE_BATCH_COPY) return match;
+    if (!is_comparable(&b, original))
+        return may_compact ? SOURCE_MATCH_PLAUSIBLE : SOURCE_MATCH_DIFFERS;
+    if (b.view.count != b.end_offset - b.view.base_offset ||
+        original->count != original->end_offset - original->base_offset)
+        return SOURCE_MATCH_PLAUSIBLE;
+    /* A copy that began inside a batch has only its rest. */
+    bool is_trimmed = b.view.base_offset <= start_offset && original->base_offset <= start_offset;
+    bool has_same_offsets = b.end_offset == original->end_offset &&
+                            (b.view.base_offset == original->base_offset || is_trimmed);
+    return has_same_offsets ? SOURCE_MATCH_PLAUSIBLE : SOURCE_MATCH_DIFFERS;
 }
 
 /* ---- trimming ---- */

@@ -48,6 +48,13 @@ enum source_match {
 /* Compares a copied batch with what the source now returns from that batch's base offset. */
 enum source_match source_batches_match(struct slice records, const struct mirror_fingerprint *copy);
 
+/* The same for the last batch of a log that the source is said to have copied. The source then has not
+ * cut the records into other batches, and lacks them only if it `may_compact`. Both logs have the
+ * offsets from `start_offset` on. */
+enum source_match source_batches_match_original(struct slice records,
+                                                const struct mirror_fingerprint *original,
+                                                int64_t start_offset, bool may_compact);
+
 /* A batch with the records from `from_offset` on, which lies inside the given one. It has no account,
  * and is NULL if no record is left. Returns OK, CORRUPT, TOO_BIG or NO_MEMORY. It may take long. */
 enum status source_batch_trim(const struct record_batch *batch, int64_t from_offset,

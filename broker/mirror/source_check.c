@@ -30,7 +30,7 @@ static int32_t last_epoch(const struct copier *c)
 static bool is_purge_unchecked(const struct copier *c)
 {
     const struct partition_spec *spec = partition_spec(c->partition);
-    return c->state.begin_offset > 0 && c->state.synced_ms == 0 && c->log_start_offset > 0 &&
+    return mirror_state_is_unproven(&c->state) && c->log_start_offset > 0 &&
            !c->has_checked_purge && !is_staging_topic(spec->id.topic_id);
 }
 

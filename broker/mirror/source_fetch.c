@@ -15,6 +15,7 @@
 
 #include "broker/mirror/mirror_impl.h"
 #include "broker/partition/partition_import.h"
+#include "common/config/staging_topic.h"
 #include "proto/gen/api.h"
 #include "proto/kafka_error.h"
 
@@ -151,12 +152,25 @@ static bool continues_earlier_epoch(const struct copier *c, struct slice records
                mirror_state_last_epoch(&c->state, partition_import_end(c->partition));
 }
 
+static enum source_match match_last_batch(const struct copier *c,
+                                          const struct fetch_partition_result *result)
+{
+    const struct partition_spec *spec = partition_spec(c->partition);
+    const struct mirror_fingerprint *last = &c->state.last_batch;
+    struct slice records = records_piece(&result->records).slice;
+    int64_t start = (int64_t)c->log_start_offset;
+    if (!mirror_state_is_unproven(&c->state)) return source_batches_match(records, last);
+    if (result->last_stable_offset < last->end_offset) return SOURCE_MATCH_DIFFERS;
+    return source_batches_match_original(
+        records, last, result->log_start_offset > start ? result->log_start_offset : start,
+        spec->config.is_compacted || is_staging_topic(spec->id.topic_id));
+}
+
 static bool take_comparison(struct source_session *s, struct copier *c,
                             const struct fetch_partition_result *result)
 {
     enum source_match match = SOURCE_MATCH_PLAUSIBLE; /* if the source cannot read it any more */
-    if (result->error_code == KAFKA_NONE)
-        match = source_batches_match(records_piece(&result->records).slice, &c->state.last_batch);
+    if (result->error_code == KAFKA_NONE) match = match_last_batch(c, result);
     if (c->has_forgotten_epoch && continues_earlier_epoch(c, records_piece(&result->records).slice))
         match = SOURCE_MATCH_DIFFERS;
     if (match == SOURCE_MATCH_DIFFERS) {

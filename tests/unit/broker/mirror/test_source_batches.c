@@ -299,6 +299,30 @@ TEST(other_records_at_a_copied_offset_differ)
     assert_int_equal(match_of(idempotent(1, 4, 3), 10, idempotent(1, 0, 2)), SOURCE_MATCH_DIFFERS);
 }
 
+/* The continued log ends with three records at offset 10. */
+static enum source_match original_match_of(int64_t offset, struct buf *take_found, int64_t start,
+                                           bool may_compact)
+{
+    struct response own = { .n = 0 }, found = { .n = 0 };
+    struct record_batch b;
+    add(&own, 10, plain(3));
+    add(&found, offset, take_found);
+    assert_int_equal(record_batch_view(slice_of(own.bytes, own.n), &b), STATUS_OK);
+    struct mirror_fingerprint original = mirror_fingerprint_of(&b);
+    return source_batches_match_original(slice_of(found.bytes, found.n), &original, start,
+                                         may_compact);
+}
+
+TEST(copy_of_a_continued_log_must_have_its_last_batch_unless_it_is_trimmed_or_compacted)
+{
+    assert_int_equal(original_match_of(10, plain(3), 0, false), SOURCE_MATCH_PLAUSIBLE);
+    assert_int_equal(original_match_of(10, plain(5), 0, false), SOURCE_MATCH_DIFFERS);
+    assert_int_equal(original_match_of(8, plain(5), 0, false), SOURCE_MATCH_DIFFERS);
+    assert_int_equal(original_match_of(8, plain(5), 10, false), SOURCE_MATCH_PLAUSIBLE);
+    assert_int_equal(original_match_of(13, plain(1), 0, false), SOURCE_MATCH_DIFFERS);
+    assert_int_equal(original_match_of(13, plain(1), 0, true), SOURCE_MATCH_PLAUSIBLE);
+}
+
 TEST(compacted_or_recut_batches_do_not_differ)
 {
     struct buf *const found[] = {
