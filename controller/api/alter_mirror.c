@@ -318,9 +318,11 @@ static void steer(struct alteration *take_x, enum command_mirror_step step)
         fail(x, STATUS_CONFLICT, "The whole mirror is paused. Resume it first.");
         return;
     }
-    struct err expiry;
-    if (is_promotion && !mirroring_check_expiry(x->call->controller->mirroring, x->q, &expiry)) {
-        finish(x, STATUS_CONFLICT, slice_of_text(expiry.text));
+    struct mirroring *mirroring = x->call->controller->mirroring;
+    struct err obstacle;
+    if (is_promotion && (!mirroring_check_expiry(mirroring, x->q, &obstacle) ||
+                         !mirroring_check_staging(mirroring, x->q, &obstacle))) {
+        finish(x, STATUS_CONFLICT, slice_of_text(obstacle.text));
         return;
     }
     command.steer_mirror.allows_expiry =

@@ -8,6 +8,7 @@
 #include "common/security/audit.h"
 #include "controller/mirror/schema_sync.h"
 #include "controller/mirror/source_probe.h"
+#include "controller/mirror/staging_check.h"
 #include "controller/mirror/topic_plan.h"
 #include "controller/mirror/user_check.h"
 #include "controller/mirror/visibility_check.h"
@@ -235,6 +236,7 @@ struct mirror_watch *mirror_watch_new(struct mirroring *m, const struct mirror_r
     w->access_sync = access_sync_new(w);
     w->schema_sync = schema_sync_new(w);
     w->source_ends = source_ends_new(w);
+    w->staging_check = staging_check_new(w);
     w->user_check = user_check_new(w);
     w->visibility_check = visibility_check_new(w);
     return w;
@@ -253,6 +255,7 @@ void mirror_watch_free(struct mirror_watch *w)
     topic_sync_free(w->topic_sync);
     access_sync_free(w->access_sync);
     schema_sync_free(w->schema_sync);
+    staging_check_free(w->staging_check);
     user_check_free(w->user_check);
     visibility_check_free(w->visibility_check);
     source_ends_free(w->source_ends);

@@ -99,6 +99,7 @@ struct mirror_watch {
     struct access_sync *access_sync;
     struct schema_sync *schema_sync;
     struct source_ends *source_ends;
+    struct staging_check *staging_check;
     struct user_check *user_check;
     struct visibility_check *visibility_check;
     char default_retention_ms[24]; /* of the source, as its topics inherit it; empty if none does */

@@ -7,6 +7,7 @@
 #include "controller/mirror/recovery_point.h"
 #include "controller/mirror/schema_checks.h"
 #include "controller/mirror/schema_sync.h"
+#include "controller/mirror/staging_check.h"
 #include "controller/mirror/user_check.h"
 #include "controller/mirror/visibility_check.h"
 #include "controller/schema_copy/copy_round.h"
@@ -152,6 +153,7 @@ static void on_timer(struct env_timer *t)
         struct mirror_watch *w = m->watches.at[i];
         topic_sync_step(w->topic_sync);
         access_sync_step(w->access_sync);
+        staging_check_step(w->staging_check);
         user_check_step(w->user_check);
         visibility_check_step(w->visibility_check);
         source_ends_step(w->source_ends);

@@ -74,5 +74,8 @@ enum status mirroring_plan_repair(struct mirroring *m, const struct alter_mirror
 /* False, with the topics in `err`, if by the latest reports this promotion needs allows_expiry. */
 bool mirroring_check_expiry(struct mirroring *m, const struct alter_mirror_request *q,
                             struct err *err);
+/* False, with the reason in `err`, if the promotion names a topic whose staging topic is not copied. */
+bool mirroring_check_staging(struct mirroring *m, const struct alter_mirror_request *q,
+                             struct err *err);
 
 #endif

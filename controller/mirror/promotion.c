@@ -13,6 +13,7 @@
 #include "common/base/assert.h"
 #include "controller/mirror/promotion_plan.h"
 #include "controller/mirror/schema_sync.h"
+#include "controller/mirror/staging_check.h"
 
 static const struct watched_topic *find_uncreated(const struct mirror_watch *w)
 {
@@ -42,7 +43,7 @@ bool promotion_is_held_back(const struct mirror_watch *w, struct err *why)
     else if (is_whole && w->access_settled_ms < w->confirmed_ms)
         err_set(why, "ACLs and quotas are being compared once more");
     else
-        return schema_sync_holds_back(w->schema_sync, why);
+        return staging_check_holds_back(w, why) || schema_sync_holds_back(w->schema_sync, why);
     return true;
 }
 

@@ -4,6 +4,7 @@
 
 #include "common/base/assert.h"
 #include "common/base/limits.h"
+#include "common/config/staging_topic.h"
 #include "controller/state/former_topics.h"
 #include "controller/state/mirrored_registry.h"
 #include "proto/mirror_selection.h"
@@ -132,6 +133,20 @@ static struct stored_mirror_topic *topic_of(struct editing *e, struct uuid topic
     struct stored_mirror_topic *t;
     ASSERT(query_mirror_topic(e->a->s, &e->arena, topic_id, &t) == STATUS_OK);
     return t;
+}
+
+/* The phase of a staging topic's target, if this mirror still copies that. No staging topic may be in an
+ * earlier phase, or its target would become writable without the pending messages. */
+static enum mirror_phase phase_of_target(struct editing *e, struct uuid topic_id, const char **name)
+{
+    struct topic_row target;
+    if (!query_staging_target(e->a->s, &e->arena, topic_id, &target)) return MIRROR_PHASE_MIRRORING;
+    const struct stored_mirror_topic *t = topic_of(e, target.topic_id);
+    if (name != NULL) *name = target.name;
+    return t != NULL && slice_equal(t->mirror, e->row.stored.name) &&
+                   mirror_phase_is_copying(t->phase)
+               ? t->phase
+               : MIRROR_PHASE_MIRRORING;
 }
 
 /* For a topic whose phase may have changed. Coordinators end a standby's drills at each switch. */
@@ -343,6 +358,18 @@ static void need_cancellable(struct editing *e, const struct mirror_topic_rows *
                "the topics.");
 }
 
+static void need_staging_topics_in_step(struct editing *e, const struct mirror_topic_rows *topics)
+{
+    for (size_t i = 0; i < topics->n && !is_rejected(e->a); i++) {
+        const struct mirror_topic_row *t = &topics->at[i];
+        const char *target = "";
+        if (t->stored.phase < phase_of_target(e, t->topic_id, &target))
+            reject(e->a, STATUS_CONFLICT, KAFKA_INVALID_REQUEST,
+                   "Topic '%.60s' is promoted together with its target. Name '%.60s' instead.",
+                   t->name, target);
+    }
+}
+
 static void steer(struct editing *e, const struct metadata_command_steer_mirror *x)
 {
     struct mirror_topic_rows topics = topics_of(e);
@@ -350,6 +377,7 @@ static void steer(struct editing *e, const struct metadata_command_steer_mirror 
         need_cancellable(e, &topics, x);
     if (is_rejected(e->a)) return;
     steer_topics(e, &topics, x);
+    need_staging_topics_in_step(e, &topics);
     if (x->step == COMMAND_MIRROR_STEP_FAILOVER && x->topics.n == 0)
         mirrored_registry_end(e->a, &e->row.stored, COPY_END_ABRUPT);
     if (mirror_steer(&e->row.stored, x)) put_mirror(e->a, &e->row.stored);
@@ -438,14 +466,16 @@ void apply_delete_mirror(struct applying *a, const struct metadata_command_delet
 
 /* ---- changes of single topics ---- */
 
-static struct stored_mirror_topic new_topic(const struct editing *e, struct uuid source_topic_id)
+static struct stored_mirror_topic new_topic(struct editing *e, struct uuid topic_id,
+                                            struct uuid source_topic_id)
 {
     struct stored_mirror_topic t;
     stored_mirror_topic_init(&t);
     t.mirror = e->row.stored.name;
     t.since_version = e->a->index;
     t.source_topic_id = source_topic_id;
-    t.phase = e->row.stored.phase;
+    t.phase = phase_of_target(e, topic_id, NULL);
+    if (t.phase < e->row.stored.phase) t.phase = e->row.stored.phase;
     return t;
 }
 
@@ -497,7 +527,7 @@ static void attach(struct editing *e, const struct metadata_command_changed_topi
         reject(e->a, STATUS_CONFLICT, KAFKA_INVALID_REQUEST, "The topic belongs to a mirror.");
     if (!need_copying_mirror(e) || !need_active_topic(e->a, x->topic_id)) return;
     if (before != NULL) touch_mirror(e->a, before->mirror);
-    struct stored_mirror_topic t = new_topic(e, x->source_topic_id);
+    struct stored_mirror_topic t = new_topic(e, x->topic_id, x->source_topic_id);
     set_offsets(e, &t, x);
     put_topic(e->a, x->topic_id, &t);
 }
@@ -507,6 +537,18 @@ static bool is_allowed_in(enum command_mirror_change change, enum mirror_phase p
     if (change == COMMAND_MIRROR_CHANGE_ENDING) return phase == MIRROR_PHASE_PROMOTING;
     if (change == COMMAND_MIRROR_CHANGE_ENDED) return phase == MIRROR_PHASE_ENDING;
     return mirror_phase_is_copying(phase);
+}
+
+/* Deleting a staging topic withdraws its messages. The copy keeps them, but stays paused. */
+static void set_source_deleted(struct editing *e, struct uuid topic_id,
+                               struct stored_mirror_topic *t, bool is_deleted)
+{
+    struct config_entry pause = { slice_of_text(STAGING_DELIVER_PAUSED),
+                                  is_deleted ? slice_of_text("true") : SLICE_NULL };
+    t->is_source_deleted = is_deleted;
+    if (is_staging_topic(topic_id) && has_level_5(e->a))
+        apply_set_topic_configs(e->a, &(struct metadata_command_set_topic_configs){
+                                          topic_id, { .at = &pause, .n = 1 } });
 }
 
 static void change_topic(struct editing *e, const struct metadata_command_changed_topic *x)
@@ -524,8 +566,10 @@ static void change_topic(struct editing *e, const struct metadata_command_change
         delete_copy(e->a, x->topic_id, t->mirror);
         return;
     }
-    if (x->change == COMMAND_MIRROR_CHANGE_SOURCE_DELETED) t->is_source_deleted = true;
-    if (x->change == COMMAND_MIRROR_CHANGE_SOURCE_RETURNED) t->is_source_deleted = false;
+    if (x->change == COMMAND_MIRROR_CHANGE_SOURCE_DELETED)
+        set_source_deleted(e, x->topic_id, t, true);
+    if (x->change == COMMAND_MIRROR_CHANGE_SOURCE_RETURNED)
+        set_source_deleted(e, x->topic_id, t, false);
     if (x->change == COMMAND_MIRROR_CHANGE_ENDING) t->phase = MIRROR_PHASE_ENDING;
     if (x->change == COMMAND_MIRROR_CHANGE_ENDED) t->phase = MIRROR_PHASE_ENDED;
     set_offsets(e, t, x);
@@ -579,7 +623,7 @@ void mirrors_add_topic(struct applying *a, const struct metadata_command_create_
     editing_init(&e, a);
     if (need_mirror(&e, x->mirror, x->mirror_since_version) && need_copying_mirror(&e) &&
         need_selected(&e, x->name)) {
-        struct stored_mirror_topic t = new_topic(&e, x->source_topic_id);
+        struct stored_mirror_topic t = new_topic(&e, x->topic_id, x->source_topic_id);
         put_topic(a, x->topic_id, &t);
         if (has_level_5(a) && former_topics_forget(&e.row.stored, x->name))
             put_mirror(a, &e.row.stored);

@@ -183,6 +183,25 @@ bool mirror_topic_is_orphan(struct store *s, const struct stored_mirror_topic *t
            store_feature_level(s) >= FEATURE_LEVEL_5;
 }
 
+static struct sql begin_target_query(struct store *s, struct uuid topic_id)
+{
+    struct sql q = sql_begin(
+        s,
+        "SELECT value FROM topic_configs WHERE topic_id = ? AND name = '" STAGING_DELIVER_TO "'");
+    sql_bind_uuid(&q, topic_id);
+    return q;
+}
+
+bool query_staging_target(struct store *s, struct arena *a, struct uuid topic_id,
+                          struct topic_row *out)
+{
+    if (!is_staging_topic(topic_id)) return false;
+    struct sql q = begin_target_query(s, topic_id);
+    struct slice name = sql_row(&q) ? arena_slice(a, sql_text(&q)) : SLICE_NULL;
+    sql_end(&q);
+    return name.n > 0 && query_topic_by_name(s, a, name, out) == STATUS_OK;
+}
+
 struct slice query_mirror_steered_name(struct store *s, const struct mirror_topic_row *t,
                                        const struct metadata_command_steer_mirror *x)
 {
@@ -190,10 +209,7 @@ struct slice query_mirror_steered_name(struct store *s, const struct mirror_topi
     if (!is_staging_topic(t->topic_id) || x->topics.n == 0 ||
         x->step == COMMAND_MIRROR_STEP_PAUSE || x->step == COMMAND_MIRROR_STEP_RESUME)
         return name;
-    struct sql q = sql_begin(
-        s,
-        "SELECT value FROM topic_configs WHERE topic_id = ? AND name = '" STAGING_DELIVER_TO "'");
-    sql_bind_uuid(&q, t->topic_id);
+    struct sql q = begin_target_query(s, t->topic_id);
     struct slice target = sql_row(&q) ? sql_text(&q) : SLICE_NULL;
     for (uint32_t i = 0; target.n > 0 && i < x->topics.n; i++)
         if (mirror_pattern_matches(x->topics.at[i], target)) name = x->topics.at[i];

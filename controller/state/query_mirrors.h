@@ -5,6 +5,7 @@
 #define FLOTILLA_CONTROLLER_STATE_QUERY_MIRRORS_H
 
 #include "controller/plan/mirror_steps.h"
+#include "controller/state/query.h"
 #include "controller/state/store.h"
 
 struct mirror_row {
@@ -73,5 +74,8 @@ static inline bool mirror_adopts_rules(const struct stored_mirror *m)
 {
     return m->is_standby && m->is_reverse;
 }
+/* False unless it is a staging topic whose target exists. */
+bool query_staging_target(struct store *s, struct arena *a, struct uuid topic_id,
+                          struct topic_row *out);
 
 #endif

@@ -96,6 +96,18 @@ def test_a_failover_ends_assigned_and_unknown_drills(start_cluster: Callable[...
 
 
 @pytest.mark.full
+def test_a_standby_says_that_the_switch_ends_a_running_drill(start_cluster: Callable[..., TestCluster]) -> None:
+    source, standby = start_cluster(settings=SMALL), start_cluster(settings=SMALL)
+    fill(source, "orders", 100)
+    source.flotilla("group", "reset", "billing", "orders", "--to", 10)
+    standby.flotilla("mirror", "create", "east", source.bootstrap, "--standby", "--wait", *PATIENCE)
+    with GroupMember(standby.bootstrap, "billing", "orders", []):
+        eventually("the failover names the group",
+                   lambda: "group billing runs here" in standby.run("mirror", "failover", "east", "-n").stderr, 120)
+        assert "skip" not in standby.run("mirror", "failover", "east", "-n").stderr
+
+
+@pytest.mark.full
 def test_a_switch_names_a_staging_topic_that_the_source_has_deleted(start_cluster: Callable[..., TestCluster]) -> None:
     source, standby = start_cluster(settings=SMALL), start_cluster(settings=SMALL)
     fill(source, "jobs")

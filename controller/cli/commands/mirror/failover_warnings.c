@@ -43,6 +43,12 @@ static void warn_of_groups(struct cli *cli, const struct describe_mirrors_mirror
                 m->groups.at[i].is_share
                     ? ". If it was only a trial, delete it, or queue retention keeps every record for it"
                     : "");
+        else if (m->is_standby && m->groups.at[i].state == MIRROR_GROUP_STATE_COPYING &&
+                 m->groups.at[i].has_other_offsets && m->groups.at[i].has_local_members)
+            cli_warn(
+                cli,
+                "group %s runs here; the switch removes its members, and they repeat what the source's group had not finished",
+                cli_name(cli, arena_text(arena, m->groups.at[i].group_id)));
         else if (m->groups.at[i].has_other_offsets && m->groups.at[i].has_local_members)
             cli_warn(
                 cli,
@@ -74,8 +80,9 @@ static void warn_of_deleted_staging_topics(struct cli *cli, const struct describ
         const char *name = cli_name(cli, arena_text(arena, t->name));
         cli_warn(
             cli,
-            "the source has deleted staging topic %s, but its copy delivers the pending messages after the switch; to drop them, first run `flotilla topic delete %s`",
-            name, name);
+            "the source has deleted staging topic %s, so its copy stays paused; drop its pending messages with `flotilla topic delete %s`, or deliver them after the switch with `flotilla topic config %s --unset " STAGING_DELIVER_PAUSED
+            "`",
+            name, name, name);
     }
 }
 

@@ -1,5 +1,6 @@
 #include "controller/cli/commands/mirror/left_behind.h"
 
+#include "common/config/staging_topic.h"
 #include "controller/cli/commands/mirror/group_offsets.h"
 #include "proto/kafka_error.h"
 #include "proto/mirror_selection.h"
@@ -70,6 +71,32 @@ static void report_denied(struct search *s, const struct slice *names, size_t n,
                 ? "is on the source's disks, but stays behind"
                 : "is named in the source's ACLs, and stays behind if it exists");
     }
+}
+
+void left_behind_staging_topics(struct remote *source, const struct mirror_selection *selection,
+                                enum finding_kind kind, struct findings *out)
+{
+    const struct metadata_topic_result_array *topics = &source->metadata.topics;
+    struct arena arena;
+    arena_init(&arena, SIZE_MAX);
+    struct topic_settings *omitted = arena_array(&arena, topics->n, sizeof *omitted);
+    size_t n = 0;
+    for (uint32_t i = 0; i < topics->n; i++) {
+        const struct metadata_topic_result *t = &topics->at[i];
+        if (is_staging_topic(t->topic_id) && !mirror_selects_topic(selection, t->name) &&
+            !mirror_excludes_topic(selection, t->name))
+            omitted[n++].topic = arena_slice(&arena, t->name);
+    }
+    if (n > 0) inventory_settings(source, omitted, n, &arena);
+    for (size_t i = 0; i < n; i++) {
+        struct slice target = inventory_setting(&omitted[i], STAGING_DELIVER_TO);
+        if (target.n > 0 && !mirror_selects_topic(selection, target)) continue;
+        findings_add(
+            out, kind, "topics", arena_text(&arena, omitted[i].topic),
+            "holds the pending messages of %s, but is not selected; add it to the mirror with --topic, or leave it out with --exclude-topic",
+            target.n > 0 ? arena_text(&arena, target) : "a topic that the source does not name");
+    }
+    arena_close(&arena);
 }
 
 void left_behind_hidden_topics(struct remote *source, const struct mirror_selection *selection,

@@ -11,6 +11,10 @@
 void left_behind_hidden_topics(struct remote *source, const struct mirror_selection *selection,
                                enum finding_kind kind, struct findings *out);
 
+/* Staging topics that may deliver to a selected topic, and are neither selected nor excluded. */
+void left_behind_staging_topics(struct remote *source, const struct mirror_selection *selection,
+                                enum finding_kind kind, struct findings *out);
+
 /* Groups that are not selected, although they have offsets on selected topics. They get a warning, or
  * `namesake_kind` if they are left out only by an --exclude that may be meant for a topic. */
 void left_behind_groups(struct remote *source, const struct mirror_selection *selection,

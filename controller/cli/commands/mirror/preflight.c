@@ -85,6 +85,7 @@ static void check_topics(struct inspection *x)
     }
     x->out->topics = (int64_t)x->topics_n;
     left_behind_hidden_topics(x->source, x->creation->selection, FINDING_BLOCKER, x->findings);
+    left_behind_staging_topics(x->source, x->creation->selection, FINDING_BLOCKER, x->findings);
     check_patterns(x);
 }
 

@@ -106,6 +106,7 @@ void verify_topics(struct verification *v)
         findings_add(v->findings, FINDING_UNCHECKED, "topics", NULL,
                      "the mirror has no topics, so there is nothing to compare");
     left_behind_hidden_topics(source, selection, FINDING_UNCHECKED, v->findings);
+    left_behind_staging_topics(source, selection, FINDING_DIFFERENCE, v->findings);
 }
 
 static void compare_settings(struct verification *v, const struct topic_settings *source,
