@@ -1,6 +1,7 @@
 /* Randomized switches and returns of a topic with several partitions. Producers stay behind on the
- * primary, some of them in open transactions, and the standby trims while it is in use. The checker of
- * invariant S7 (docs/development/simulation.md) reads only the primary's log and the saved files.
+ * primary, some of them in open transactions, and the standby trims while it is in use. Either cluster
+ * may lose records that the other has, and use their offsets again. The checker of invariant S7
+ * (docs/development/simulation.md) reads only the primary's log and the saved files.
  *
  *     SIM_SEEDS=200 build/release/tests/sim_storm_returns */
 #include "common/storage/durable.h"
@@ -56,14 +57,24 @@ static void write_some(struct served_cluster *c)
     }
 }
 
+/* A restart has closed the client's connection, which only a request notices. */
+static bool is_connected(int broker)
+{
+    struct blocking_call call;
+    blocking_call_begin(&call, PRIMARY->client, broker, API_API_VERSIONS, 0);
+    return blocking_call_run(&call, &arena);
+}
+
 static bool has_producer_id(struct init_producer_id_response *a)
 {
     struct find_coordinator_request finding = { .key = slice_of_text("x"), .key_type = 1 };
     struct find_coordinator_response found; /* creates __transaction_state */
     struct init_producer_id_request q = { finding.key, .transaction_timeout_ms = TRANSACTION_MS,
                                           .producer_id = -1, .producer_epoch = -1 };
+    if (!is_connected(1)) return false;
     CALL(PRIMARY, 1, API_FIND_COORDINATOR, find_coordinator, 3, &finding, &found);
-    CALL(PRIMARY, 1, API_INIT_PRODUCER_ID, init_producer_id, 5, &q, a);
+    if (found.error_code != 0 || !is_connected(found.node_id)) return false;
+    CALL(PRIMARY, found.node_id, API_INIT_PRODUCER_ID, init_producer_id, 5, &q, a);
     return a->error_code == 0;
 }
 
@@ -73,8 +84,6 @@ static void abandon_a_transaction(void)
     struct record record = { .timestamp_ms = env_wall_ms(PRIMARY->client->env),
                              .value = slice_of_text("undecided") };
     int32_t partition = (int32_t)dice(PARTITIONS);
-    EVENTUALLY(blocking_log_end(PRIMARY->client, "t", partition) >=
-               0); /* it may have to reconnect */
     EVENTUALLY(has_producer_id(&id));
     struct record_batch_options options = { id.producer_id, id.producer_epoch, 0,
                                             BATCH_TRANSACTIONAL };
@@ -91,6 +100,36 @@ static void trim_the_standby(void)
         record_of(log.records.at[i].value)->is_trimmed = true;
     assert_int_equal(blocking_delete_records(STANDBY->client, "t", partition, log.position), 0);
     consumed_log_close(&log);
+}
+
+/* ---- forced recoveries ---- */
+
+/* Writes at one cluster until the other has the records, while the last broker of `loser` is down. */
+static void write_past_a_replica(struct served_cluster *writer, struct served_cluster *loser)
+{
+    struct served_cluster *copy = writer == PRIMARY ? STANDBY : PRIMARY;
+    flotilla_run(loser->f, 2000);
+    flotilla_kill(loser->f, BROKER(3), SIM_POWER_LOSS);
+    flotilla_run(loser->f, 10000);
+    write_some(writer);
+    for (int32_t p = 0; p < PARTITIONS; p++) {
+        int64_t end;
+        EVENTUALLY((end = blocking_log_end(writer->client, "t", p)) >= 0);
+        EVENTUALLY(blocking_log_end(copy->client, "t", p) >= end);
+    }
+}
+
+static void recover_from_the_outdated_replica(struct served_cluster *c)
+{
+    struct sim_operator op = { c->f, .admin = c->admin };
+    for (int n = 1; n <= 2; n++) flotilla_kill(c->f, BROKER(n), SIM_POWER_LOSS);
+    flotilla_start(c->f, BROKER(3));
+    flotilla_run(c->f, PATIENCE_MS);
+    if (operator_runs(&op, "partition recover t-%d --from 3 --force", (int)dice(PARTITIONS)) != 0)
+        kafka_fail(c->client, "partition recover: %s", op.error);
+    flotilla_start_all(c->f);
+    flotilla_settle(c->f, PATIENCE_MS);
+    flotilla_run(c->f, PATIENCE_MS); /* a return needs a report from every leader */
 }
 
 /* ---- the checker ---- */
@@ -123,19 +162,25 @@ static void judge(void)
 
 /* ---- the run ---- */
 
-static void switch_and_return(void)
+/* `loser` may be NULL. */
+static void switch_and_return(struct served_cluster *loser)
 {
-    write_some(PRIMARY);
+    if (loser != NULL)
+        write_past_a_replica(PRIMARY, loser);
+    else
+        write_some(PRIMARY);
     flotilla_run(STANDBY->f, dice(2) * 2000);
     require(dice(4) == 0 ? "mirror promote m --wait --yes --timeout 60s"
                          : "mirror failover m --yes --timeout 60s");
+    if (loser != NULL) recover_from_the_outdated_replica(loser);
     if (dice(4) == 0) {
         flotilla_kill(PRIMARY->f, BROKER(1), SIM_POWER_LOSS);
         flotilla_start_all(PRIMARY->f);
         flotilla_settle(PRIMARY->f, PATIENCE_MS);
     }
     write_some(STANDBY);
-    if (dice(2) == 0) trim_the_standby();
+    /* Only the records show what the standby has lost. */
+    if (loser == NULL && dice(2) == 0) trim_the_standby();
     if (dice(3) > 0) {
         write_some(PRIMARY);
         if (dice(3) > 0) abandon_a_transaction();
@@ -143,6 +188,10 @@ static void switch_and_return(void)
     require(RETURN " --dry-run");
     if (dice(3) == 0) {
         require(RETURN " --yes --no-promote");
+        if (loser == STANDBY) {
+            write_past_a_replica(STANDBY, STANDBY);
+            recover_from_the_outdated_replica(STANDBY);
+        }
         write_some(STANDBY);
     }
     require(RETURN " --yes");
@@ -154,13 +203,16 @@ static void one_storm(void *arg, uint64_t seed)
     const struct flotilla_opts opts = {
         .controllers = 1, .brokers = 1, .broker_sets = { "transaction.state.log.num.partitions=1" }
     };
-    mirror_story_begin(seed, &opts, NULL);
+    struct flotilla_opts primary = opts, standby = opts;
+    struct served_cluster *loser = seed % 3 == 0 ? PRIMARY : seed % 3 == 1 ? STANDBY : NULL;
+    if (loser != NULL) (loser == PRIMARY ? &primary : &standby)->brokers = 3;
+    mirror_story_begin(seed, &primary, &standby);
     at_standby = (struct sim_operator){ STANDBY->f, .admin = STANDBY->admin };
     records_n = 0;
     memset(records, 0, sizeof records);
     create(PRIMARY->client, "t", PARTITIONS, -1);
     require("mirror create m " SOURCE_PREFIX "broker1:9092 --standby --wait --timeout 60s");
-    for (int cycle = 0; cycle < CYCLES; cycle++) switch_and_return();
+    for (int cycle = 0; cycle < CYCLES; cycle++) switch_and_return(dice(3) > 0 ? loser : NULL);
     mirror_story_end(NULL);
 }
 

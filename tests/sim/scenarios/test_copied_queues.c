@@ -42,6 +42,18 @@ static void begin_queue(void)
     create_staging(SOURCE);
 }
 
+static void begin_at_level_4(struct served_cluster *c)
+{
+    const struct flotilla_opts opts = { .controllers = 3, .brokers = 1 };
+    mirror_story_begin(1, c == SOURCE ? &opts : NULL, c == TARGET ? &opts : NULL);
+    kill_all(c);
+    for (int n = 1; n <= 3; n++) flotilla_wipe(c->f, CONTROLLER(n));
+    flotilla_wipe(c->f, BROKER(1));
+    flotilla_start_all(c->f);
+    flotilla_controller(c->f, 1)->node.identity.feature_level_max = FEATURE_LEVEL_4;
+    flotilla_settle(c->f, PATIENCE_MS);
+}
+
 /* Returns the record's id. */
 static const char *stage(struct served_cluster *c, const char *value, const char *header,
                          const char *argument)
@@ -165,6 +177,104 @@ TEST(staging_topic_fails_over_with_its_target)
 TEST(staging_topic_fails_over_when_its_target_is_excluded)
 {
     expect_message_to_follow_its_target("mirror update m --exclude-topic jobs --yes");
+}
+
+static void require(const char *command)
+{
+    struct sim_operator op = { TARGET->f, .admin = TARGET->admin };
+    if (operator_runs(&op, "%s", command) != 0) fail_msg("%s: %s", command, op.error);
+}
+
+static void expect_failure(const char *command, const char *words)
+{
+    struct sim_operator op = { TARGET->f, .admin = TARGET->admin };
+    assert_int_equal(operator_runs(&op, "%s", command), 1);
+    expect_words(slice_of_text(op.error), words);
+}
+
+TEST(promotion_of_a_staging_topic_is_not_cancelled_without_its_target)
+{
+    begin_queue();
+    start_mirror("", "");
+    await_copy();
+    steer(ALTER_MIRROR_ACTION_HOLD, "jobs");
+    expect_refusal(step_of(ALTER_MIRROR_ACTION_CANCEL_PROMOTION, "later"), STATUS_CONFLICT, "jobs");
+    steer(ALTER_MIRROR_ACTION_CANCEL_PROMOTION, "jobs");
+    await_state("later", DESCRIBE_MIRRORS_STATE_MIRRORING);
+}
+
+TEST(staging_topic_that_appears_during_a_promotion_is_promoted_with_its_target)
+{
+    mirror_story_begin(1, NULL, NULL);
+    create(SOURCE->client, "jobs", 1, 1);
+    start_mirror("", "");
+    await_state("jobs", DESCRIBE_MIRRORS_STATE_MIRRORING);
+    steer(ALTER_MIRROR_ACTION_PROMOTE, "jobs");
+    create_staging(SOURCE);
+    stage(SOURCE, "a", HEADER_DELAY_MS, "60000");
+    expect_jobs_after(TARGET, 70000, "a");
+}
+
+TEST(staging_topic_that_is_not_selected_counts_against_its_target)
+{
+    begin_queue();
+    start_mirror("jobs", "");
+    flotilla_run(TARGET->f, 20000);
+    expect_failure("mirror status m --check", "later");
+    expect_failure("mirror promote m jobs --yes", "later");
+    expect_failure("migrate " SOURCE_PREFIX "broker1:9092 --name m --topic jobs --dry-run",
+                   "blocker");
+    require("mirror update m --exclude-topic later --yes");
+    flotilla_run(TARGET->f, 20000);
+    require("mirror status m --check");
+    require("mirror promote m jobs --wait --yes --timeout 40s");
+}
+
+TEST(staging_topic_of_an_unselected_target_passes_the_check)
+{
+    begin_queue();
+    start_mirror("checks", "");
+    flotilla_run(TARGET->f, 20000);
+    require("mirror status m --check");
+}
+
+TEST(target_is_not_promoted_at_level_4_while_its_staging_topic_is_refused)
+{
+    begin_at_level_4(TARGET);
+    create(SOURCE->client, "jobs", 1, 1);
+    create_staging(SOURCE);
+    start_mirror("", "");
+    await_blocked(TARGET, "later", MIRROR_REASON_TOPIC_REFUSED, "level 5");
+    flotilla_run(TARGET->f, 5000);
+    expect_failure("mirror promote m jobs --yes", "later");
+    require("mirror promote m checks --wait --yes --timeout 40s");
+}
+
+static void switch_after_a_deletion(const char *command)
+{
+    begin_queue();
+    start_mirror("", "");
+    stage(SOURCE, "a", HEADER_DELAY_MS, "40000");
+    await_copy();
+    struct sim_operator source = { SOURCE->f, .admin = SOURCE->admin };
+    assert_int_equal(operator_runs(&source, "topic delete later --yes --wait"), 0);
+    flotilla_run(TARGET->f, 20000);
+    require(command);
+    expect_jobs_after(TARGET, 40000, "");
+}
+
+TEST(deleted_staging_topic_delivers_only_when_the_operator_asks)
+{
+    switch_after_a_deletion("mirror failover m --yes --timeout 40s");
+    expect_failure("mirror return m --to " SOURCE_PREFIX "controller1:9190 --dry-run", "1 blocker");
+    require("topic config later --unset " STAGING_DELIVER_PAUSED);
+    expect_jobs_after(TARGET, 2000, "a");
+    require("mirror return m --to " SOURCE_PREFIX "controller1:9190 --dry-run");
+}
+
+TEST(deleted_staging_topic_delivers_nothing_after_its_mirror_is_deleted)
+{
+    switch_after_a_deletion("mirror delete m --keep-topics --yes");
 }
 
 TEST(drill_that_rejects_jobs_raises_no_alarm_and_leaves_no_dead_letter)
@@ -298,13 +408,7 @@ TEST(copy_of_many_timers_spills_and_grows_with_its_target)
 
 TEST(older_source_is_reported_and_repeats_no_delivery_after_its_upgrade)
 {
-    mirror_story_begin(1, &(struct flotilla_opts){ .controllers = 3, .brokers = 1 }, NULL);
-    kill_all(SOURCE);
-    for (int n = 1; n <= 3; n++) flotilla_wipe(SOURCE->f, CONTROLLER(n));
-    flotilla_wipe(SOURCE->f, BROKER(1));
-    flotilla_start_all(SOURCE->f);
-    flotilla_controller(SOURCE->f, 1)->node.identity.feature_level_max = FEATURE_LEVEL_4;
-    flotilla_settle(SOURCE->f, PATIENCE_MS);
+    begin_at_level_4(SOURCE);
     create(SOURCE->client, "jobs", 1, 1);
     create_staging(SOURCE);
     const char *half = stage(SOURCE, "half", HEADER_HALF, "shop");

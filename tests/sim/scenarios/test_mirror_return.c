@@ -76,32 +76,60 @@ TEST(resumed_return_accepts_a_share_group_whose_topic_has_grown)
     require(STANDBY, RETURN);
 }
 
-/* The standby has the offsets 0 to 19. The primary loses 10 to 19, and writes other records there. */
-static void lose_and_rewrite_ten_offsets(uint32_t rewritten)
+static const struct flotilla_opts three_brokers = { .controllers = 1, .brokers = 3 };
+
+/* Broker 1 has been down since offset 10. The cluster loses the later offsets, and uses them again. */
+static void recover_from_broker_1(struct served_cluster *c, uint32_t rewritten)
 {
-    mirror_story_begin(1, &(struct flotilla_opts){ .controllers = 1, .brokers = 3 }, NULL);
+    for (int n = 2; n <= 3; n++) flotilla_kill(c->f, BROKER(n), SIM_POWER_LOSS);
+    flotilla_start(c->f, BROKER(1));
+    flotilla_run(c->f, PATIENCE_MS);
+    require(c, "partition recover t-0 --from 1 --force");
+    await_end(c, "t", 10);
+    flotilla_start_all(c->f);
+    flotilla_settle(c->f, PATIENCE_MS);
+    if (rewritten > 0) EVENTUALLY(blocking_produce_values(c->client, "t", 0, 100, rewritten) == 0);
+}
+
+/* Both clusters get the offsets 0 to 19, but broker 1 of the given one only the first ten. */
+static void copy_twenty_offsets(struct served_cluster *c)
+{
+    mirror_story_begin(1, c == PRIMARY ? &three_brokers : NULL,
+                       c == STANDBY ? &three_brokers : NULL);
     fill(PRIMARY, "t", 1);
     create_standby();
-    flotilla_kill(PRIMARY->f, BROKER(1), SIM_POWER_LOSS);
+    flotilla_run(c->f, 2000);
+    flotilla_kill(c->f, BROKER(1), SIM_POWER_LOSS);
     EVENTUALLY(blocking_produce_values(PRIMARY->client, "t", 0, 10, 10) == 0);
     await_end(STANDBY, "t", 20);
+}
+
+static void rewrite_on_the_primary(uint32_t rewritten)
+{
+    copy_twenty_offsets(PRIMARY);
     require(STANDBY, "mirror pause m");
-    for (int n = 2; n <= 3; n++) flotilla_kill(PRIMARY->f, BROKER(n), SIM_POWER_LOSS);
-    flotilla_start(PRIMARY->f, BROKER(1));
-    flotilla_run(PRIMARY->f, PATIENCE_MS);
-    require(PRIMARY, "partition recover t-0 --from 1 --force");
-    await_end(PRIMARY, "t", 10);
-    flotilla_start_all(PRIMARY->f);
-    flotilla_settle(PRIMARY->f, PATIENCE_MS);
-    EVENTUALLY(blocking_produce_values(PRIMARY->client, "t", 0, 100, rewritten) == 0);
+    recover_from_broker_1(PRIMARY, rewritten);
+}
+
+static void rewrite_on_the_standby(uint32_t rewritten)
+{
+    copy_twenty_offsets(STANDBY);
+    fail_over();
+    recover_from_broker_1(STANDBY, rewritten);
+}
+
+static void expect_return_to_save(int records)
+{
+    require(STANDBY, RETURN);
+    assert_int_equal(saved_records(), records);
+    require(STANDBY, "mirror verify m");
 }
 
 static void expect_saved(uint32_t rewritten)
 {
-    lose_and_rewrite_ten_offsets(rewritten);
+    rewrite_on_the_primary(rewritten);
     fail_over();
-    require(STANDBY, RETURN);
-    assert_int_equal(saved_records(), rewritten);
+    expect_return_to_save((int)rewritten);
 }
 
 TEST(tail_begins_where_a_longer_log_of_the_primary_differs)
@@ -116,11 +144,78 @@ TEST(tail_begins_where_a_shorter_log_of_the_primary_differs)
 
 TEST(log_that_differs_but_has_the_same_end_is_not_continued)
 {
-    lose_and_rewrite_ten_offsets(10);
+    expect_saved(10);
+}
+
+TEST(log_whose_difference_only_the_epochs_show_stops_the_return)
+{
+    rewrite_on_the_primary(10);
     fail_over();
+    assert_int_equal(blocking_delete_records(STANDBY->client, "t", 0, 20), 0);
     struct sim_operator op = { STANDBY->f, .admin = STANDBY->admin };
     assert_int_equal(operator_runs(&op, RETURN), 1);
     expect_words(slice_of_text(op.error), "1 blocker");
     require(PRIMARY, "topic delete t --yes --wait");
     require(STANDBY, RETURN);
+}
+
+TEST(records_below_the_end_of_a_kept_copy_are_saved)
+{
+    rewrite_on_the_primary(5);
+    require(STANDBY, "mirror resume m");
+    await_blocked(STANDBY, "t", MIRROR_REASON_DIVERGED, "");
+    require(STANDBY, "mirror resume m --keep --yes");
+    flotilla_run(STANDBY->f, 5000);
+    fail_over();
+    expect_return_to_save(5);
+}
+
+TEST(records_that_the_standby_has_lost_are_saved)
+{
+    rewrite_on_the_standby(0);
+    expect_return_to_save(10);
+}
+
+TEST(records_that_the_standby_has_replaced_are_saved)
+{
+    rewrite_on_the_standby(15);
+    expect_return_to_save(10);
+}
+
+TEST(records_that_the_standby_loses_during_the_return_are_saved)
+{
+    mirror_story_begin(1, NULL, &three_brokers);
+    fill(PRIMARY, "t", 1);
+    create_standby();
+    fail_over();
+    require(STANDBY, RETURN " --no-promote");
+    flotilla_kill(STANDBY->f, BROKER(1), SIM_POWER_LOSS);
+    EVENTUALLY(blocking_produce_values(STANDBY->client, "t", 0, 10, 10) == 0);
+    await_end(PRIMARY, "t", 20);
+    recover_from_broker_1(STANDBY, 3);
+    expect_return_to_save(10);
+}
+
+/* ---- a reverse mirror that the operator creates ---- */
+
+static void expect_reverse_mirror_to_diverge(void)
+{
+    require(STANDBY, "mirror delete m --yes");
+    struct alter_mirror_request q = creation_from(STANDBY);
+    q.is_reverse = true;
+    mirror_admin_require(PRIMARY, &q);
+    await_blocked(PRIMARY, "t", MIRROR_REASON_DIVERGED, "last records");
+}
+
+TEST(reverse_mirror_does_not_continue_a_log_that_was_rewritten_here)
+{
+    rewrite_on_the_primary(10);
+    fail_over();
+    expect_reverse_mirror_to_diverge();
+}
+
+TEST(reverse_mirror_does_not_continue_a_log_that_was_rewritten_at_its_source)
+{
+    rewrite_on_the_standby(15);
+    expect_reverse_mirror_to_diverge();
 }

@@ -91,7 +91,7 @@ static bool needs_new_copy(const struct describe_mirrors_topic *t)
     return t->reason == MIRROR_REASON_DIVERGED || t->reason == MIRROR_REASON_TOMBSTONES_MISSED;
 }
 
-/* A tail ends at the begin entry, which follows the partition's last local write. */
+/* The begin entry follows the partition's last local write. */
 static bool are_tails_known(const struct describe_mirrors_topic *t)
 {
     for (uint32_t i = 0; i < t->partitions.n; i++) {
@@ -155,7 +155,14 @@ static int copy_back(struct mirror_return *r, struct cli *cli)
     if (result != CLI_DONE) return result;
     r->has_reverse_mirror = true;
     announce(cli, "The primary is copying the standby. The applications can go on meanwhile.");
-    return wait_for(r, cli, r->reverse_name, look_at_copy);
+    struct remote standby = { 0 };
+    result = remote_open_source(&standby, cli, r->source, r->standby_id);
+    standby.name = "the standby";
+    r->standby = &standby;
+    if (result == CLI_DONE) result = wait_for(r, cli, r->reverse_name, look_at_copy);
+    r->standby = NULL;
+    remote_close(&standby);
+    return result;
 }
 
 /* ---- 5 ---- */
@@ -235,15 +242,24 @@ static int read_reverse_mirror(struct mirror_return *r, struct cli *cli)
     return mirror_describe(cli, r->reverse_name, MIRROR_PARTITIONS, &r->arena, &r->reverse);
 }
 
-/* Whether a partition of the standby has records that the primary did not copy. */
-static bool has_tail(const struct mirror_return *r, const struct describe_mirrors_topic *t)
+/* Whether trimming explains why the standby's topic has diverged, and the primary's logs still have
+ * all that the standby's had. Such a topic is deleted without being saved. */
+static bool is_only_trimmed(const struct mirror_return *r, const struct describe_mirrors_topic *t)
 {
+    const struct describe_mirrors_topic *original = return_topic_in(&r->reverse, t->name);
+    if (original == NULL || !are_tails_known(t)) return false;
     for (uint32_t i = 0; i < t->partitions.n; i++) {
         const struct mirror_partition_report *p = t->partitions.at[i].report;
-        if (p != NULL && p->begin_offset > return_switch_offset(&r->reverse, t->name, p->partition))
-            return true;
+        const struct mirror_partition_report *theirs =
+            i < original->partitions.n ? original->partitions.at[i].report : NULL;
+        if (p->begin_offset > 0 && (theirs == NULL || p->begin_offset > theirs->end_entry_offset))
+            return false;
+        if (p->reason == MIRROR_REASON_DIVERGED &&
+            (theirs == NULL || p->log_end_offset > p->begin_offset ||
+             p->log_start_offset <= theirs->log_start_offset))
+            return false;
     }
-    return false;
+    return true;
 }
 
 /* A tail shows a producer that was left behind. await_standby reports that, like any other obstacle. */
@@ -254,9 +270,10 @@ static int look_at_standby(struct waiting *w, const struct describe_mirrors_mirr
     w->is_over = verdict == PROGRESS_DONE || verdict == PROGRESS_STUCK;
     for (uint32_t i = 0; i < m->topics.n; i++) {
         const struct describe_mirrors_topic *t = &m->topics.at[i];
-        if (t->reason != MIRROR_REASON_DIVERGED || has_tail(w->r, t)) continue;
-        w->is_over = false;
-        if (are_tails_known(t)) copy_again(w, t);
+        if (t->reason != MIRROR_REASON_DIVERGED) continue;
+        bool may_be_replaced = is_only_trimmed(w->r, t);
+        if (may_be_replaced || !are_tails_known(t)) w->is_over = false;
+        if (may_be_replaced) copy_again(w, t);
     }
     return CLI_DONE;
 }

@@ -31,6 +31,7 @@ struct mirror_return {
     struct slice standby_id;
     struct string_array paused_topics; /* staging topics of the standby that this run has paused */
     struct kafka_source *source;       /* how the primary reaches the standby */
+    struct remote *standby;            /* reached that way, while the primary copies it */
     struct alter_mirror_request creation;
     enum return_stage stage;
     bool has_reverse_mirror, expects_tails;
@@ -52,14 +53,17 @@ int return_session(struct mirror_return *r, enum return_side side, return_step s
 /* These two change nothing. Together they fill in `r`. */
 int return_inspect_standby(struct mirror_return *r, struct cli *cli);
 int return_inspect_primary(struct mirror_return *r, struct cli *cli);
-/* The first offset of the source's partition that the mirror had not copied at its switch. */
-int64_t return_switch_offset(const struct describe_mirrors_mirror *m, struct slice topic,
-                             int32_t partition);
+/* NULL if the mirror has no topic of that name. */
+const struct describe_mirrors_topic *return_topic_in(const struct describe_mirrors_mirror *m,
+                                                     struct slice name);
 /* For each partition of a topic that is open on the primary, the offset below which the standby has
  * copied that log. It is lower than the switch offset if the primary has lost records that were copied.
  * The array is in r->arena. NULL: a partition is unavailable, and `err` names it. */
-const int64_t *return_find_tail_starts(struct mirror_return *r, struct offsets *primary,
-                                       struct err *err);
+int64_t *return_find_tail_starts(struct mirror_return *r, struct offsets *primary, struct err *err);
+/* Lowers those offsets to where the records of both clusters really part. *is_certain says whether a
+ * reverse mirror is sure to notice that too, which it is not in a compacted topic. */
+int return_compare_logs(struct remote *standby, struct offsets *primary, int64_t *starts,
+                        bool *is_certain);
 
 /* ---- return_clients.c; both add to the plan ---- */
 
@@ -81,7 +85,8 @@ int return_prepare_directory(struct mirror_return *r, struct cli *cli);
 /* The same checks, but it leaves no new directory behind. */
 int return_try_directory(struct mirror_return *r, struct cli *cli);
 /* Durably saves the records of the topic that only the primary has. Every partition must have reported
- * its begin offset. If a partition is unavailable, *is_saved is false, and `why` names it. */
+ * its begin offset. If a partition is unavailable, *is_saved is false, and `why` names it. It needs
+ * r->standby. */
 int return_save_tails(struct mirror_return *r, struct cli *cli,
                       const struct describe_mirrors_topic *t, bool *is_saved, struct err *why);
 

@@ -3,11 +3,15 @@
 #include <inttypes.h>
 
 #include "common/base/feature_level.h"
+#include "common/config/staging_topic.h"
+#include "controller/cli/client/scratch.h"
 #include "controller/cli/commands/mirror/inventory.h"
 #include "controller/cli/commands/mirror/left_behind.h"
+#include "controller/cli/commands/mirror/log_fork.h"
 #include "controller/cli/commands/mirror/return_impl.h"
 #include "controller/cli/commands/mirror/source_options.h"
 #include "controller/cli/commands/mirror/source_registry.h"
+#include "controller/inventory/mirror_inventory.h"
 #include "proto/gen/api.h"
 #include "proto/gen/cluster_status.h"
 #include "proto/gen/offset_for_leader_epoch.h"
@@ -26,17 +30,18 @@ static int compare_name(const void *name, const void *topic)
                          ((const struct describe_mirrors_topic *)topic)->name);
 }
 
-static const struct describe_mirrors_topic *topic_in(const struct describe_mirrors_mirror *m,
+const struct describe_mirrors_topic *return_topic_in(const struct describe_mirrors_mirror *m,
                                                      struct slice name)
 {
     if (m->topics.n == 0) return NULL;
     return bsearch(&name, m->topics.at, m->topics.n, sizeof *m->topics.at, compare_name);
 }
 
-int64_t return_switch_offset(const struct describe_mirrors_mirror *m, struct slice topic,
-                             int32_t partition)
+/* The first offset of the source's partition that the mirror had not copied at its switch. */
+static int64_t switch_offset_of(const struct describe_mirrors_mirror *m, struct slice topic,
+                                int32_t partition)
 {
-    const struct describe_mirrors_topic *t = topic_in(m, topic);
+    const struct describe_mirrors_topic *t = return_topic_in(m, topic);
     if (t == NULL || (uint32_t)partition >= t->partitions.n) return 0;
     return t->partitions.at[partition].end_offset > 0 ? t->partitions.at[partition].end_offset : 0;
 }
@@ -75,15 +80,14 @@ static void ask_for_epoch_ends(struct offsets *primary, int32_t leader,
     }
 }
 
-const int64_t *return_find_tail_starts(struct mirror_return *r, struct offsets *primary,
-                                       struct err *err)
+int64_t *return_find_tail_starts(struct mirror_return *r, struct offsets *primary, struct err *err)
 {
     const struct describe_mirrors_topic *copy =
-        topic_in(&r->forward, slice_of_text(primary->topic));
+        return_topic_in(&r->forward, slice_of_text(primary->topic));
     uint32_t n = primary->place.partitions_n;
     int64_t *starts = arena_array(&r->arena, n, sizeof *starts);
     for (uint32_t i = 0; i < n; i++) {
-        starts[i] = return_switch_offset(&r->forward, slice_of_text(primary->topic), (int32_t)i);
+        starts[i] = switch_offset_of(&r->forward, slice_of_text(primary->topic), (int32_t)i);
         if (starts[i] == 0) continue;
         const struct mirror_partition_report *report = copy->partitions.at[i].report;
         if (report == NULL) {
@@ -103,6 +107,45 @@ const int64_t *return_find_tail_starts(struct mirror_return *r, struct offsets *
         return NULL;
     }
     return starts;
+}
+
+static int read_settings(struct remote *cluster, const char *topic, struct topic_settings *out)
+{
+    struct cli *cli = cluster->cli;
+    *out = (struct topic_settings){ .topic = slice_of_text(topic) };
+    inventory_settings(cluster, out, 1, &cli->arena);
+    if (out->failure == NULL) return CLI_DONE;
+    return cli_fail(cli, CLI_FAILED, "cannot read the settings of topic %s on %s: %s", topic,
+                    cluster->name, out->failure);
+}
+
+int return_compare_logs(struct remote *standby, struct offsets *primary, int64_t *starts,
+                        bool *is_certain)
+{
+    struct topic_settings settings;
+    struct offsets other;
+    struct arena outer = scratch_begin(standby->cli);
+    int result = read_settings(standby, primary->topic, &settings);
+    bool is_sparse = is_staging_topic(primary->place.id) ||
+                     (result == CLI_DONE && inventory_config(&settings).is_compacted);
+    scratch_end(standby->cli, outer);
+    *is_certain = false;
+    if (result != CLI_DONE) return result;
+    result = offsets_open(&other, primary->cli, standby->brokers, primary->topic, -1);
+    primary->is_read_committed = other.is_read_committed = true;
+    const struct log_pair logs = { primary, &other, is_sparse };
+    uint32_t n = primary->place.partitions_n;
+    if (result == CLI_DONE && other.place.partitions_n < n)
+        result = cli_fail(primary->cli, CLI_FAILED,
+                          "topic %s has fewer partitions on the standby; run this again",
+                          primary->topic);
+    for (uint32_t i = 0; result == CLI_DONE && i < n; i++) {
+        int64_t assumed = starts[i];
+        result = log_fork_find(&logs, (int32_t)i, &starts[i]);
+        *is_certain |= starts[i] < assumed && !is_sparse;
+    }
+    offsets_close(&other);
+    return result;
 }
 
 /* ---- both clusters ---- */
@@ -200,17 +243,26 @@ static bool starts_later_on_primary(struct planning *p, const char *name, uint32
 }
 
 /* NULL after a blocker. */
-static const int64_t *plan_tail_starts(struct planning *p, const char *name, uint32_t n)
+static const int64_t *plan_tail_starts(struct planning *p, const char *name, uint32_t n,
+                                       bool *has_diverged)
 {
     struct cli *cli = p->primary.cli;
     struct offsets at;
     struct err why;
-    const int64_t *starts = NULL;
+    int64_t *starts = NULL, *forks = arena_array(&p->r->arena, n, sizeof *forks);
     offsets_see(&at, cli, p->primary.brokers, name, loop_now_ms(&cli->loop) + cli->timeout_ms);
     if (at.place.partitions_n == n)
         starts = return_find_tail_starts(p->r, &at, &why);
     else
         err_set(&why, "the primary does not serve it; see flotilla cluster status there");
+    for (uint32_t i = 0; i < n; i++)
+        forks[i] = switch_offset_of(&p->r->forward, slice_of_text(name), (int32_t)i);
+    if (starts != NULL && return_compare_logs(&p->standby, &at, forks, has_diverged) != CLI_DONE) {
+        err_set(&why, "its records cannot be compared with the standby's");
+        starts = NULL;
+    }
+    for (uint32_t i = 0; starts != NULL && i < n; i++)
+        if (forks[i] < starts[i]) starts[i] = forks[i];
     offsets_close(&at);
     if (starts == NULL) findings_add(&p->r->plan, FINDING_BLOCKER, "topics", name, "%s", why.text);
     return starts;
@@ -220,10 +272,10 @@ static void plan_tails(struct planning *p, const char *name, uint32_t n)
 {
     struct mirror_return *r = p->r;
     const struct partition_offset *ends = offsets_of(p, &p->primary, OFFSET_END, name, n);
-    const int64_t *starts = plan_tail_starts(p, name, n);
+    bool has_diverged = false;
+    const int64_t *starts = plan_tail_starts(p, name, n, &has_diverged);
     if (starts == NULL) return;
     int64_t tail_offsets = 0;
-    bool has_diverged = false;
     for (uint32_t i = 0; i < n; i++) {
         if (ends[i].offset < 0) {
             findings_add(
@@ -232,14 +284,14 @@ static void plan_tails(struct planning *p, const char *name, uint32_t n)
             return;
         }
         has_diverged |=
-            ends[i].offset != return_switch_offset(&r->forward, ends[i].topic, ends[i].partition);
+            ends[i].offset != switch_offset_of(&r->forward, ends[i].topic, ends[i].partition);
         if (ends[i].offset > starts[i]) tail_offsets += ends[i].offset - starts[i];
     }
-    /* The reverse mirror compares only the ends, and would continue these logs. */
+    /* The standby may have no record left by which the reverse mirror could tell these logs apart. */
     if (!has_diverged && tail_offsets > 0) {
         findings_add(
             &r->plan, FINDING_BLOCKER, "topics", name,
-            "the primary has replaced records that the standby had copied. On the primary, save the topic with flotilla consume %s -o json, and delete it with flotilla topic delete %s",
+            "the clusters have different records at the same offsets. On the primary, save the topic with flotilla consume %s -o json, and delete it with flotilla topic delete %s",
             name, name);
         return;
     }
@@ -262,11 +314,22 @@ static void plan_tails(struct planning *p, const char *name, uint32_t n)
 static const struct describe_mirrors_mirror *copier_of(const struct planning *p, struct slice name)
 {
     for (uint32_t i = 0; i < p->mirrors.n; i++) {
-        const struct describe_mirrors_topic *t = topic_in(&p->mirrors.at[i], name);
+        const struct describe_mirrors_topic *t = return_topic_in(&p->mirrors.at[i], name);
         if (t != NULL && !uuid_is_zero(t->topic_id) && t->phase != MIRROR_PHASE_ENDED)
             return &p->mirrors.at[i];
     }
     return NULL;
+}
+
+/* A mirror copies no pause, so the primary would deliver what was withdrawn there. */
+static bool has_withdrawn_messages(struct planning *p, const struct describe_mirrors_topic *copy,
+                                   const char *name)
+{
+    struct topic_settings settings;
+    if (copy == NULL || !is_staging_topic(copy->topic_id) || !mirror_topic_is_deleted(copy))
+        return false;
+    return read_settings(&p->standby, name, &settings) != CLI_DONE ||
+           slice_equal_text(inventory_setting(&settings, STAGING_DELIVER_PAUSED), "true");
 }
 
 static void plan_topic(struct planning *p, const struct metadata_topic_result *theirs)
@@ -274,20 +337,33 @@ static void plan_topic(struct planning *p, const struct metadata_topic_result *t
     struct mirror_return *r = p->r;
     const char *name = arena_text(&r->arena, theirs->name);
     const struct metadata_topic_result *ours = remote_topic(&p->primary, theirs->name);
-    const struct describe_mirrors_topic *copy = topic_in(&r->forward, theirs->name);
+    const struct describe_mirrors_topic *copy = return_topic_in(&r->forward, theirs->name);
     const struct describe_mirrors_mirror *copier = copier_of(p, theirs->name);
+    bool is_original =
+        copy != NULL && ours != NULL && uuid_equal(copy->source_topic_id, ours->topic_id);
     if (remote_denies(theirs->topic_authorized_operations, ACL_OP_READ))
         findings_add(&r->plan, FINDING_BLOCKER, "permissions", name,
                      "the user of the --source options may not read it on the standby");
     else if (copier != NULL && !slice_equal_text(copier->name, r->reverse_name))
         findings_add(&r->plan, FINDING_BLOCKER, "topics", name, "the primary's mirror %s copies it",
                      arena_text(&r->arena, copier->name));
-    else if (copier != NULL && topic_in(copier, theirs->name)->reason != MIRROR_REASON_DIVERGED)
+    else if (copier != NULL &&
+             return_topic_in(copier, theirs->name)->reason != MIRROR_REASON_DIVERGED)
         findings_add(&r->plan, FINDING_NOTE, "topics", name, "being copied since an earlier run");
+    else if (ours == NULL && has_withdrawn_messages(p, copy, name))
+        findings_add(
+            &r->plan, FINDING_BLOCKER, "topics", name,
+            "the primary had deleted this staging topic, and would deliver its messages. On the standby, drop them with flotilla topic delete %s, or deliver them with flotilla topic config %s --unset " STAGING_DELIVER_PAUSED,
+            name, name);
     else if (ours == NULL)
         findings_add(&r->plan, FINDING_NOTE, "topics", name,
                      "only on the standby, and copied in full");
-    else if (copy == NULL || !uuid_equal(copy->source_topic_id, ours->topic_id))
+    else if (!is_original && copier != NULL)
+        findings_add(
+            &r->plan, FINDING_WARNING, "topics", name,
+            "the standby has lost records that an earlier run had copied. They are saved in %s, and the topic is copied again",
+            r->tails_directory);
+    else if (!is_original)
         findings_add(
             &r->plan, FINDING_BLOCKER, "topics", name,
             "each cluster has a different topic of this name. Save one with flotilla consume %s -o json, and delete it with flotilla topic delete %s",
@@ -316,6 +392,7 @@ static void plan_topics(struct planning *p)
                          "only on the primary, and kept");
     }
     left_behind_hidden_topics(&p->standby, &r->forward.selection, FINDING_BLOCKER, &r->plan);
+    left_behind_staging_topics(&p->standby, &r->forward.selection, FINDING_BLOCKER, &r->plan);
 }
 
 /* ---- the primary ---- */

@@ -67,6 +67,18 @@ static bool write_record(void *arg, struct consume_range *range, const struct re
     return f->status == STATUS_OK;
 }
 
+/* What the reverse mirror has copied is a tail only if the standby has lost it since. */
+static int check_tail_starts(struct mirror_return *r, const struct describe_mirrors_topic *t,
+                             struct offsets *at, int64_t *starts)
+{
+    bool ignored;
+    for (uint32_t i = 0; i < t->partitions.n; i++) {
+        const struct mirror_partition_report *p = t->partitions.at[i].report;
+        if (starts[i] >= p->begin_offset) starts[i] = p->log_end_offset;
+    }
+    return return_compare_logs(r->standby, at, starts, &ignored);
+}
+
 static int write_tails(struct mirror_return *r, struct cli *cli,
                        const struct describe_mirrors_topic *t, struct tail_file *f, struct err *why)
 {
@@ -76,15 +88,16 @@ static int write_tails(struct mirror_return *r, struct cli *cli,
     if (brokers == NULL) return (int)exit;
     int result = offsets_open(&at, cli, brokers, f->topic, -1);
     at.is_read_committed = true;
-    const int64_t *starts = result == CLI_DONE && at.place.partitions_n == t->partitions.n
-                                ? return_find_tail_starts(r, &at, why)
-                                : NULL;
+    int64_t *starts = result == CLI_DONE && at.place.partitions_n == t->partitions.n
+                          ? return_find_tail_starts(r, &at, why)
+                          : NULL;
+    if (starts != NULL) result = check_tail_starts(r, t, &at, starts);
     for (uint32_t i = 0; starts != NULL && result == CLI_DONE && i < t->partitions.n; i++) {
         const struct mirror_partition_report *p = t->partitions.at[i].report;
         struct consume_range range = {
             .partition = p->partition,
             .position = starts[i] > p->log_start_offset ? starts[i] : p->log_start_offset,
-            .end = p->begin_offset,
+            .end = p->log_end_offset,
         };
         if (range.position >= range.end) continue;
         struct consume_range first_pass = range;

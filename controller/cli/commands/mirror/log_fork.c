@@ -1,0 +1,97 @@
+#include "controller/cli/commands/mirror/log_fork.h"
+
+#include "common/base/array.h"
+#include "common/base/crc32c.h"
+#include "controller/cli/commands/records/record_commands.h"
+
+enum { WINDOW_OFFSETS_MIN = 16, WINDOW_OFFSETS_MAX = 1 << 20 };
+
+struct digest {
+    int64_t offset, timestamp_ms;
+    uint32_t crc;
+};
+
+struct window {
+    ARRAY_OF(struct digest) records;
+};
+
+struct search {
+    const struct log_pair *logs;
+    int32_t partition;
+    int64_t other_end;
+    int64_t common_offset; /* of the last record that both logs have; -1: none is found yet */
+    bool has_difference;
+};
+
+static uint32_t add_to_crc(uint32_t crc, struct slice s)
+{
+    int64_t size = slice_is_null(s) ? -1 : (int64_t)s.n;
+    crc = crc32c(crc, &size, sizeof size);
+    return size > 0 ? crc32c(crc, s.at, s.n) : crc;
+}
+
+static bool add_digest(void *window, struct consume_range *range, const struct record *r)
+{
+    uint32_t crc = add_to_crc(add_to_crc(add_to_crc(0, r->key), r->value), r->headers);
+    ARRAY_APPEND(&((struct window *)window)->records,
+                 (struct digest){ r->offset, r->timestamp_ms, crc });
+    return true;
+}
+
+static void compare_backwards(struct search *s, const struct window *own,
+                              const struct window *other)
+{
+    size_t k = other->records.n;
+    for (size_t i = own->records.n; i > 0 && s->common_offset < 0; i--) {
+        const struct digest *a = &own->records.at[i - 1];
+        while (k > 0 && other->records.at[k - 1].offset > a->offset) k--;
+        const struct digest *b = k > 0 ? &other->records.at[k - 1] : NULL;
+        if (b == NULL || b->offset != a->offset)
+            s->has_difference |= !s->logs->is_sparse || a->offset >= s->other_end;
+        else if (b->timestamp_ms != a->timestamp_ms || b->crc != a->crc)
+            s->has_difference = true;
+        else
+            s->common_offset = a->offset;
+    }
+}
+
+static int compare_window(struct search *s, int64_t from, int64_t end)
+{
+    struct window own = { 0 }, other = { 0 };
+    struct consume_range range = { .partition = s->partition, .position = from, .end = end };
+    int result = consume_ranges(s->logs->own, &range, 1, add_digest, &own);
+    range = (struct consume_range){ .partition = s->partition,
+                                    .position = from,
+                                    .end = end < s->other_end ? end : s->other_end };
+    if (result == CLI_DONE && own.records.n > 0)
+        result = consume_ranges(s->logs->other, &range, 1, add_digest, &other);
+    if (result == CLI_DONE) compare_backwards(s, &own, &other);
+    ARRAY_FREE(&own.records);
+    ARRAY_FREE(&other.records);
+    return result;
+}
+
+static int find_bounds(struct offsets *log, int32_t partition, int64_t *start, int64_t *end)
+{
+    int result = offsets_find(log, partition, TIMESTAMP_EARLIEST, start);
+    return result == CLI_DONE ? offsets_find(log, partition, TIMESTAMP_LATEST, end) : result;
+}
+
+int log_fork_find(const struct log_pair *logs, int32_t partition, int64_t *offset)
+{
+    struct search s = { .logs = logs, .partition = partition, .common_offset = -1 };
+    int64_t own_start = 0, other_start = 0, end = 0;
+    int result = find_bounds(logs->own, partition, &own_start, &end);
+    if (result == CLI_DONE)
+        result = find_bounds(logs->other, partition, &other_start, &s.other_end);
+    int64_t start = own_start > other_start ? own_start : other_start, size = WINDOW_OFFSETS_MIN;
+    if (*offset < end) end = *offset;
+    while (result == CLI_DONE && s.common_offset < 0 && end > start) {
+        int64_t from = end - start > size ? end - size : start;
+        result = compare_window(&s, from, end);
+        end = from;
+        if (size < WINDOW_OFFSETS_MAX) size *= 2;
+    }
+    if (s.has_difference) *offset = s.common_offset >= 0 ? s.common_offset + 1 : own_start;
+    return result;
+}

@@ -1,0 +1,20 @@
+/* Finds where two clusters' logs of one partition part, by reading their records. Stored offsets and
+ * epochs cannot show that, because either log may have been truncated and written again since. */
+#ifndef FLOTILLA_CLI_MIRROR_LOG_FORK_H
+#define FLOTILLA_CLI_MIRROR_LOG_FORK_H
+
+#include "controller/cli/client/offsets.h"
+
+struct log_pair {
+    struct offsets *own, *other; /* both open, and read_committed */
+    bool is_sparse;              /* the other log may have cleaned away a record that it had */
+};
+
+/* `*offset` is where the own log is thought to leave the other. This compares the committed records
+ * below it, backwards, until both logs have the same one. If the other log lacks or has replaced any on
+ * the way, *offset is lowered to behind that common record, or to the own log's start.
+ *
+ * Returns an enum cli_exit, and has printed the reason unless that is CLI_DONE. */
+int log_fork_find(const struct log_pair *logs, int32_t partition, int64_t *offset);
+
+#endif
