@@ -31,6 +31,7 @@ struct copier *copier_new(struct mirror_partition *mp)
     c->partition = mp->partition;
     c->state = mp->state;
     c->log_start_offset = facts.log_start_offset;
+    c->checked_retention_ms = -1;
     c->leads_since_ms = mirror_now_ms(c->service);
     c->gap_ms = c->state.lost_to_offset > facts.log_start_offset ? c->leads_since_ms : -1;
     mirror_lag_init(&c->lag);
@@ -135,7 +136,7 @@ static enum status begin(struct copier *c, const struct stored_mirror_topic *goa
     mirror_lag_init(&c->lag);
     mirror_lag_init(&c->age);
     c->hole_end_offset = c->gap_end_offset = 0;
-    c->has_checked_purge = false;
+    c->checked_retention_ms = -1;
     continued_log_forget(c);
     c->source_start = (struct barrier){ 0 };
     c->log_start_offset = facts.log_start_offset;
@@ -197,6 +198,7 @@ static enum status copy(struct copier *c, const struct stored_mirror *mirror,
         mirror_lag_forget_source(&c->age);
         return STATUS_OK;
     }
+    if (c->step == COPIER_FETCHING && source_check_awaits_purge(c)) copier_stop(c);
     if (c->step != COPIER_STOPPED) return copier_append(c);
     enum status s = continued_log_search(c);
     if (s != STATUS_OK) return s;

@@ -82,11 +82,13 @@ struct copier {
     struct source_link *link;       /* NULL while it is stopped */
     struct source_session *session; /* while it is checking or fetching */
     struct uuid source_topic_id;
-    int32_t leader_epoch;   /* of the source's leader that it is checked against */
-    bool needs_start;       /* the source has answered OFFSET_OUT_OF_RANGE */
-    bool has_checked_purge; /* the source needs no record below the start of a continued log */
-    bool is_asked;          /* the running check includes it */
-    int64_t jump_offset;    /* the source's log start, while that lies beyond the log end */
+    int32_t leader_epoch; /* of the source's leader that it is checked against */
+    bool needs_start;     /* the source has answered OFFSET_OUT_OF_RANGE */
+    bool is_asked;        /* the running check includes it */
+    int64_t jump_offset;  /* the source's log start, while that lies beyond the log end */
+    /* With this retention, the source needs no record below the start of a continued log; -1: unknown. */
+    int64_t checked_retention_ms;
+    int64_t asked_retention_ms; /* of the running ListOffsets; -1 if that has another purpose */
     struct env_timer backoff_timer;
     struct batch_search *search; /* for the last batch of a continued log; may be NULL */
 
@@ -260,6 +262,8 @@ struct copier *source_session_find(const struct source_session *s,
 
 /* source_check.c */
 void source_check_add(struct source_session *s, struct copier *c);
+/* Whether the start of a continued log has to be compared with what the source keeps. */
+bool source_check_awaits_purge(const struct copier *c);
 void source_check_advance(struct source_session *s);
 
 /* source_fetch.c */

@@ -116,7 +116,9 @@ static void describe(const struct mirror_partition *mp, const struct stored_mirr
     out->reason = reason_of(mp, goal);
     out->detail = slice_of_text(detail_of(mp, out->reason, facts->high_watermark, a));
     /* Equal ends must not let a promotion pass before the logs have been compared. */
-    bool is_unproven = mirror_state_is_unproven(&mp->state) && !mirror_reason_blocks(out->reason);
+    bool is_unproven =
+        (mirror_state_is_unproven(&mp->state) || source_check_awaits_purge(mp->copier)) &&
+        !mirror_reason_blocks(out->reason);
     out->copied_offset = is_unproven ? -1 : copier_copied_offset(mp->copier);
     out->source_start_offset = lag->source.start_offset;
     out->source_stable_offset = lag->source.stable_offset;

@@ -25,18 +25,30 @@ static int32_t last_epoch(const struct copier *c)
     return mirror_state_last_epoch(&c->state, partition_import_end(c->partition));
 }
 
-/* A reverse mirror continues a log that may have been purged further than the source's, whose groups
- * would then skip those records. A staging topic keeps what it needs on each cluster. */
-static bool is_purge_unchecked(const struct copier *c)
+static int64_t retention_ms_of(const struct copier *c)
 {
-    const struct partition_spec *spec = partition_spec(c->partition);
-    return mirror_state_is_unproven(&c->state) && c->log_start_offset > 0 &&
-           !c->has_checked_purge && !is_staging_topic(spec->id.topic_id);
+    const struct topic_config *config = &partition_spec(c->partition)->config;
+    return config->has_queue_retention || config->retention_ms < 0 ? INT64_MAX
+                                                                   : config->retention_ms;
+}
+
+/* A reverse mirror continues a log that may have been purged further than the source's, whose groups
+ * would then skip those records. A staging topic keeps what it needs on each cluster. The first check
+ * may precede the copy of the source's settings, so a promotion repeats it for a longer retention. */
+bool source_check_awaits_purge(const struct copier *c)
+{
+    const struct uuid topic_id = partition_spec(c->partition)->id.topic_id;
+    if (c->state.begin_offset == 0 || c->state.resume_version != 0 || c->log_start_offset == 0 ||
+        is_staging_topic(topic_id) || c->checked_retention_ms >= retention_ms_of(c))
+        return false;
+    const struct cluster_topic *t = cluster_topic_by_id(c->service->opts.cluster, topic_id);
+    return mirror_state_is_unproven(&c->state) ||
+           (t != NULL && t->mirror != NULL && t->mirror->phase == MIRROR_PHASE_PROMOTING);
 }
 
 void source_check_add(struct source_session *s, struct copier *c)
 {
-    c->needs_start |= is_purge_unchecked(c);
+    c->needs_start |= source_check_awaits_purge(c);
     if (!c->needs_start && last_epoch(c) < 0) {
         source_fetch_add(s, c);
         return;
@@ -98,23 +110,25 @@ static int64_t time_after_copy_ms(const struct copier *c)
     return is_known ? last->max_timestamp_ms + 1 : 0;
 }
 
-static int64_t timestamp_to_ask(const struct copier *c)
+/* Notes the retention, because the settings can change before the response. */
+static int64_t timestamp_to_ask(struct copier *c)
 {
     int64_t wall_ms = env_wall_ms(copier_env(c));
-    const struct topic_config *config = &partition_spec(c->partition)->config;
-    int64_t retention_ms = config->has_queue_retention ? -1 : config->retention_ms;
-    if (is_purge_unchecked(c) && retention_ms >= 0 && retention_ms < wall_ms)
-        return wall_ms - retention_ms;
+    c->asked_retention_ms = source_check_awaits_purge(c) ? retention_ms_of(c) : -1;
+    if (c->asked_retention_ms >= 0)
+        return c->asked_retention_ms < wall_ms ? wall_ms - c->asked_retention_ms
+                                               : EARLIEST_TIMESTAMP;
     return c->is_checking_hole ? time_after_copy_ms(c) : EARLIEST_TIMESTAMP;
 }
 
 static void take_first_unexpired(struct copier *c, int64_t offset)
 {
-    c->has_checked_purge = offset < 0 || (uint64_t)offset >= c->log_start_offset;
-    if (c->has_checked_purge)
-        source_check_add(c->session, c);
-    else
+    if (offset >= 0 && (uint64_t)offset < c->log_start_offset) {
         copier_fail_diverged(c, offset);
+        return;
+    }
+    c->checked_retention_ms = c->asked_retention_ms;
+    source_check_add(c->session, c);
 }
 
 static void take_later_record(struct copier *c, int64_t offset)
@@ -130,7 +144,7 @@ static void take_log_start(struct copier *c, const struct list_offsets_partition
 {
     uint64_t log_end = partition_import_end(c->partition);
     c->needs_start = false;
-    if (is_purge_unchecked(c) && result->error_code == KAFKA_NONE) {
+    if (c->asked_retention_ms >= 0 && result->error_code == KAFKA_NONE) {
         take_first_unexpired(c, result->offset);
     } else if (c->is_checking_hole && result->error_code == KAFKA_NONE) {
         take_later_record(c, result->offset);

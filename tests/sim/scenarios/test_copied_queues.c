@@ -452,6 +452,28 @@ TEST(reverse_mirror_does_not_continue_a_log_that_was_purged_further)
     await_end(SOURCE, "expired", 11);
 }
 
+/* The first check can also precede the copy of the source's settings. */
+TEST(promotion_of_a_continued_log_judges_its_purge_by_the_retention_of_the_source)
+{
+    mirror_story_begin(1, NULL, NULL);
+    fill(SOURCE, "kept", 1);
+    start_mirror("", "");
+    await_end(TARGET, "kept", 10);
+    switch_to(TARGET, ALTER_MIRROR_ACTION_FAILOVER);
+    share_admin_configure_topic(SOURCE->client, "kept", SETTINGS("retention.ms", "1"));
+    share_admin_configure_topic(TARGET->client, "kept", SETTINGS("retention.ms", "1"));
+    assert_int_equal(blocking_delete_records(SOURCE->client, "kept", 0, 5), 0);
+    struct alter_mirror_request q = creation_from(TARGET);
+    q.is_reverse = true;
+    mirror_admin_require(SOURCE, &q);
+    assert_int_equal(produce_one(TARGET, "kept"), 0);
+    await_end(SOURCE, "kept", 11);
+    share_admin_configure_topic(TARGET->client, "kept", SETTINGS("retention.ms", "-1"));
+    q = mirror_admin_request(ALTER_MIRROR_ACTION_PROMOTE);
+    mirror_admin_require(SOURCE, &q);
+    await_blocked(SOURCE, "kept", MIRROR_REASON_DIVERGED, "from offset 0");
+}
+
 /* ---- the bucket ---- */
 
 static enum sim_bucket_fault fail_uploads_of(void *prefix, const struct sim_bucket_request *r)
