@@ -3,12 +3,25 @@
 #include "broker/group/coordinator_impl.h"
 #include "proto/gen/share_calls.h"
 
-/* -1 if the group has committed nothing in that partition. */
+static bool is_of_topic(const struct ledger_offset *o, struct uuid topic_id)
+{
+    return uuid_is_zero(o->topic_id) || uuid_equal(o->topic_id, topic_id);
+}
+
+static bool reads_topic(const struct ledger_group *g, const struct lowest_commit_call *q)
+{
+    const struct ledger_topic *t = ledger_topic(g, q->topic);
+    for (uint32_t i = 0; t != NULL && i < t->offsets_n; i++)
+        if (is_of_topic(&t->offsets[i], q->topic_id)) return true;
+    return false;
+}
+
+/* -1 if the group has committed nothing in the topic. One commit stands for all partitions, because
+ * librdkafka commits nothing in a partition that was empty, and partitions can be added. */
 static int64_t offset_of(const struct ledger_group *g, const struct lowest_commit_call *q)
 {
     const struct ledger_offset *o = ledger_offset(g, q->topic, q->partition);
-    if (o == NULL || (!uuid_is_zero(o->topic_id) && !uuid_equal(o->topic_id, q->topic_id)))
-        return -1;
+    if (o == NULL || !is_of_topic(o, q->topic_id)) return reads_topic(g, q) ? 0 : -1;
     /* The end of a drill returns the group to the source's offset. */
     return o->is_provisional && o->source_offset >= 0 && o->source_offset < o->offset
                ? o->source_offset
