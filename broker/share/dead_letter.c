@@ -115,6 +115,8 @@ bool dead_letter_compose(struct forward_copy *copy, const struct share_dead_lett
              copy->item.kind == SHARE_OUTCOME_REJECTED
                  ? "Offset rejected by client."
                  : "Offset delivery count exceeded the threshold.");
+    if (copy->is_move && copy->original != NULL)
+        add_text(copy, ERROR_HEADER_PREFIX "moved", "true");
     if (!slice_is_null(path)) add_path(copy, path_with_room(path));
     return true;
 }

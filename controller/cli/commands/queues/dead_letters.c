@@ -51,6 +51,8 @@ static bool take_header(const struct record_header *h, struct dead_letter *out, 
         out->reason = slice_equal_text(h->value, "Offset rejected by client.")
                           ? DEAD_LETTER_REJECTED
                           : DEAD_LETTER_DELIVERY_LIMIT;
+    else if (slice_equal_text(h->key, HEADER_PREFIX "moved"))
+        out->is_moved = true;
     else
         return false;
     return true;

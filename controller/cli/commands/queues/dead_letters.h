@@ -51,6 +51,8 @@ struct dead_letter {
     int64_t offset;
     int64_t attempts; /* -1 if the header is missing */
     enum dead_letter_reason reason;
+    bool
+        is_moved; /* it is a full copy from a topic with queue retention, so it may be the only one */
     /* The record in the dead-letter topic, without the headers that are parsed above. */
     struct record copy;
 };

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "common/base/assert.h"
+#include "common/base/crc32c.h"
 #include "common/config/text.h"
 #include "controller/cli/client/confirm.h"
 #include "controller/cli/client/offsets.h"
@@ -21,6 +22,7 @@ enum {
     LISTED_BYTES_MAX = 256 << 20,
     REPLAY_OFFSETS_MAX = 1000000, /* of one command */
     REQUEST_OFFSETS_MAX = 10000,
+    READ_GAP_MAX = 1000, /* more records between two originals are skipped with another Fetch */
     REPUBLISH_STEP_BYTES = 8 << 20,
 };
 
@@ -156,7 +158,15 @@ struct original {
     const char *topic; /* equal names are the same pointer */
     int32_t partition;
     int64_t offset;
+    uint64_t digest; /* of a job that has moved to its dead letter; otherwise 0 */
 };
+
+/* Never 0. */
+static uint64_t digest_of(const struct record *r)
+{
+    uint64_t key = crc32c(0, r->key.at, r->key.n) | 1;
+    return key << 32 | crc32c((uint32_t)r->value.n, r->value.at, r->value.n);
+}
 
 struct replay {
     struct cli *cli;
@@ -166,7 +176,7 @@ struct replay {
     struct original *originals;
     size_t n, capacity;
     uint64_t replayed, expired;
-    bool has_queue; /* a topic with queue retention is among the originals' */
+    bool has_queue; /* one of the originals' topics has or had queue retention */
 };
 
 static const char *intern(struct replay *r, struct slice topic)
@@ -191,7 +201,9 @@ static int note_original(void *arg, const struct dead_letter *d)
         r->originals = realloc(r->originals, r->capacity * sizeof *r->originals);
         ASSERT(r->originals != NULL);
     }
-    r->originals[r->n++] = (struct original){ intern(r, d->topic), d->partition, d->offset };
+    r->originals[r->n++] = (struct original){ intern(r, d->topic), d->partition, d->offset,
+                                              d->is_moved ? digest_of(&d->copy) : 0 };
+    r->has_queue |= d->is_moved;
     return CLI_DONE;
 }
 
@@ -200,7 +212,15 @@ static int compare_originals(const void *left, const void *right)
     const struct original *a = left, *b = right;
     if (a->topic != b->topic) return strcmp(a->topic, b->topic);
     if (a->partition != b->partition) return a->partition < b->partition ? -1 : 1;
-    return (a->offset > b->offset) - (a->offset < b->offset);
+    if (a->offset != b->offset) return a->offset < b->offset ? -1 : 1;
+    return (a->digest < b->digest) - (a->digest > b->digest);
+}
+
+/* `later` follows `o` in that order. */
+static bool is_same_job(const struct original *o, const struct original *later)
+{
+    return o->topic == later->topic && o->partition == later->partition &&
+           o->offset == later->offset && (later->digest == o->digest || later->digest == 0);
 }
 
 /* A record that failed again after an earlier replay has several dead letters. */
@@ -210,7 +230,7 @@ static void sort_originals(struct replay *r)
     if (r->n == 0) return;
     qsort(r->originals, r->n, sizeof *r->originals, compare_originals);
     for (size_t i = 1; i < r->n; i++)
-        if (compare_originals(&r->originals[kept], &r->originals[i]) != 0)
+        if (!is_same_job(&r->originals[kept], &r->originals[i]))
             r->originals[++kept] = r->originals[i];
     r->n = kept + 1;
 }
@@ -244,18 +264,51 @@ static int report_expired(const struct replay *r)
 {
     if (r->n > 0 && r->expired == r->n)
         return cli_fail(r->cli, CLI_FAILED,
-                        "nothing can be replayed, because retention has removed the originals; "
+                        "nothing can be replayed, because the originals are no longer in the log; "
                         "flotilla dlq replay --to can republish the copies");
     if (r->expired > 0 && r->has_queue)
         return cli_fail(r->cli, CLI_FAILED,
                         "%" PRIu64
-                        " of %zu records cannot be replayed, because retention has removed "
-                        "the originals; flotilla dlq replay --to can republish the copies",
+                        " of %zu records cannot be replayed, because their originals are no "
+                        "longer in the log; flotilla dlq replay --to can republish the copies",
                         r->expired, r->n);
     if (r->expired > 0)
         cli_warn(r->cli, "%" PRIu64 " record%s no longer in the log; --to can republish the copies",
                  r->expired, r->expired == 1 ? " is" : "s are");
     return CLI_DONE;
+}
+
+/* Originals of one partition that are read together. */
+struct comparison {
+    const struct original *next, *end;
+    uint64_t found;
+};
+
+static bool compare_record(void *arg, struct consume_range *range, const struct record *record)
+{
+    struct comparison *c = arg;
+    for (; c->next < c->end && c->next->offset <= record->offset; c->next++)
+        c->found += c->next->offset == record->offset &&
+                    (c->next->digest == 0 || c->next->digest == digest_of(record));
+    return true;
+}
+
+/* An offset does not identify a job: the topic may have been created again, or restored to an earlier
+ * end. The original of a moved job therefore counts only if it has been read and equals the copy. */
+static int count_replaced(struct replay *r, struct offsets *at, size_t *next)
+{
+    const struct original *first = &r->originals[*next], *last = first;
+    while (++*next < r->n && last[1].topic == first->topic &&
+           last[1].partition == first->partition && last[1].offset - last->offset <= READ_GAP_MAX)
+        last++;
+    struct comparison c = { .next = first, .end = last + 1 };
+    struct consume_range range = { .partition = first->partition, .position = first->offset };
+    int failed = offsets_find(at, first->partition, TIMESTAMP_LATEST, &range.end);
+    if (range.end > last->offset) range.end = last->offset + 1;
+    if (failed == CLI_DONE && range.position < range.end)
+        failed = consume_ranges(at, &range, 1, compare_record, &c);
+    r->expired += (uint64_t)(c.end - first) - c.found;
+    return failed;
 }
 
 /* Counts those originals from *next on that are of one topic and have left its log. */
@@ -266,7 +319,7 @@ static int count_expired(struct replay *r, size_t *next)
     int32_t partition = -1;
     int64_t start = 0;
     int failed = offsets_open(&offsets, r->cli, r->brokers, topic, -1);
-    for (; failed == CLI_DONE && *next < r->n && r->originals[*next].topic == topic; ++*next) {
+    while (failed == CLI_DONE && *next < r->n && r->originals[*next].topic == topic) {
         const struct original *o = &r->originals[*next];
         if ((uint32_t)o->partition >= offsets.place.partitions_n)
             failed = cli_fail(r->cli, CLI_NOT_FOUND, "topic %s has no partition %d", topic,
@@ -274,7 +327,12 @@ static int count_expired(struct replay *r, size_t *next)
         else if (o->partition != partition)
             failed = offsets_find(&offsets, o->partition, TIMESTAMP_EARLIEST, &start);
         partition = o->partition;
-        r->expired += o->offset < start;
+        if (failed == CLI_DONE && o->digest != 0 && o->offset >= start) {
+            failed = count_replaced(r, &offsets, next);
+        } else {
+            r->expired += o->offset < start;
+            ++*next;
+        }
     }
     offsets_close(&offsets);
     return failed;
@@ -366,7 +424,8 @@ static int write_copies(struct republishing *r)
 static int note_copy(void *arg, const struct dead_letter *d)
 {
     struct republishing *r = arg;
-    if (slice_is_null(d->copy.key) && slice_is_null(d->copy.value) && d->copy.headers_n == 0) {
+    if (!d->is_moved && slice_is_null(d->copy.key) && slice_is_null(d->copy.value) &&
+        d->copy.headers_n == 0) {
         r->without_copy++;
         return CLI_DONE;
     }
@@ -391,11 +450,18 @@ static int republish(struct cli *cli, struct brokers *b, const char *group)
                               .target = args_text(cli->args, "to", NULL),
                               .is_dry_run = args_has(cli->args, "dry-run") };
     const char *topic;
+    struct offsets target;
+    int failed = CLI_DONE;
+    if (r.is_dry_run) {
+        failed = offsets_open(&target, cli, b, r.target, -1);
+        offsets_close(&target);
+    }
+    if (failed != CLI_DONE) return failed;
     if (!r.is_dry_run &&
         !confirm(cli, "Write the dead letters of share group %s to topic %s?", group, r.target))
         return CLI_FAILED;
     arena_init(&r.arena, SIZE_MAX);
-    int failed = dead_letters_read(cli, b, group, note_copy, &r, &topic);
+    failed = dead_letters_read(cli, b, group, note_copy, &r, &topic);
     if (failed == CLI_DONE) failed = write_copies(&r);
     arena_close(&r.arena);
     free(r.records);
