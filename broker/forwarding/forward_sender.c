@@ -146,7 +146,7 @@ static void call_target(struct forward_sender *s, struct buf *take_batch)
         buf_unref(take_batch);
         return;
     }
-    if (!s->part.is_move && partition_spec(s->partition)->config.has_queue_retention) {
+    if (!s->part.is_move && partition_may_be_queue(s->partition)) {
         buf_unref(take_batch); /* the setting arrived during step 1 */
         build(s);
         return;
@@ -238,7 +238,7 @@ static void build(struct forward_sender *s)
         .open = s->open,
         .compose = s->forwarder->sources[s->open->intent.source]->compose,
         .partition = spec->id.partition,
-        .is_move = spec->config.has_queue_retention,
+        .is_move = partition_may_be_queue(s->partition),
         .kept_offset = partition_next_log_start(s->partition),
         .target_config = t->config,
         /* The clock of an earlier leader may have found the records due. */

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "broker/forwarding/forwarder_impl.h"
+#include "broker/partition/partition_queue.h"
 #include "common/base/assert.h"
 #include "common/config/internal_topic.h"
 #include "common/config/staging_topic.h"
@@ -34,7 +35,7 @@ const struct cluster_topic *forward_target_find(const struct forwarder *f,
 
 bool forward_target_endangers_jobs(const struct partition *p, const struct cluster_topic *target)
 {
-    if (!partition_spec(p)->config.has_queue_retention) return false;
+    if (!partition_may_be_queue(p)) return false;
     for (size_t i = 0; i < target->configs_n; i++)
         if (strcmp(target->configs[i].name, TOPIC_QUEUE_RETENTION) == 0) return false;
     return true;

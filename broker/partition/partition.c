@@ -82,9 +82,11 @@ void partition_end(struct partition *p)
 
 void partition_configure(struct partition *p, const struct topic_config *config)
 {
+    bool was_queue = p->spec.config.has_queue_retention;
     p->spec.config = *config;
     if (is_staging_topic(p->spec.id.topic_id)) staging_topic_force_config(&p->spec.config);
     if (p->replica != NULL) replica_set_options(p->replica, partition_log_options(config));
+    if (p->spec.config.has_queue_retention && !was_queue) queue_on_enabled(p);
 }
 
 void partition_found(struct partition *p)

@@ -200,7 +200,7 @@ void partition_retain(struct partition *p, int64_t wall_ms)
     uint64_t start = wanted_log_start(p, wall_ms);
     if (p->spec.config.has_queue_retention || partition_extension(p, EXTENSION_SHARE) != NULL)
         queue_on_retention_check(p, start);
-    if (!p->spec.config.has_queue_retention) partition_retain_from(p, start);
+    if (!partition_may_be_queue(p)) partition_retain_from(p, start);
 }
 
 void partition_retain_from(struct partition *p, uint64_t start)

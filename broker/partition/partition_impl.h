@@ -149,9 +149,10 @@ struct rlog_segment_facts *partition_retained_segments(const struct partition *p
 void queue_count_batch(struct partition *p, const struct entry *e);
 /* DISK_FULL, with a reason, if the backlog has no room for the batch. */
 enum status queue_admit(struct partition *p, struct partition_append *a);
-/* These two call the functions of struct queue_readers. */
+/* These three call the functions of struct queue_readers. */
 uint64_t queue_first_unfinished_offset(struct partition *p);
 void queue_on_retention_check(struct partition *p, uint64_t deletable_offset);
+void queue_on_enabled(struct partition *p);
 /* partition_state.c: the machine's functions about state files */
 void partition_checkpoint(void *machine, struct state_checkpoint *op);
 void partition_export_state(void *machine, struct state_export *op);

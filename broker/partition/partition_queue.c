@@ -38,6 +38,22 @@ void queue_on_retention_check(struct partition *p, uint64_t deletable_offset)
     readers->on_retention_check(state, deletable_offset);
 }
 
+void queue_on_enabled(struct partition *p)
+{
+    if (!p->is_serving || !has_log(p) || partition_is_restoring(p)) return;
+    void *state;
+    const struct queue_readers *readers = readers_of(p, &state);
+    readers->on_enabled(state);
+}
+
+bool partition_may_be_queue(const struct partition *p)
+{
+    const void *state = partition_extension(p, EXTENSION_SHARE);
+    return p->spec.config.has_queue_retention ||
+           (state != NULL &&
+            extension_type_of(p, EXTENSION_SHARE)->queue_readers->has_missed_setting(state));
+}
+
 uint64_t partition_queue_expired_offset(const struct partition *p)
 {
     if (append_check_place(p) == STATUS_DISK_FULL) return p->high_watermark;

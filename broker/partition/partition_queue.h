@@ -13,6 +13,10 @@ struct queue_readers {
     /* Nothing else needs the records below the offset. The extension may pass it, or a lower one,
      * to partition_retain_from, now or later. */
     void (*on_retention_check)(void *state, uint64_t deletable_offset);
+    /* Queue retention has been turned on while this replica leads. */
+    void (*on_enabled)(void *state);
+    /* An earlier leader has seen queue retention in newer metadata than this broker has. */
+    bool (*has_missed_setting)(const void *state);
 };
 
 /* Proposes this log start offset if it is higher, unless retention is already proposing one. */
@@ -25,6 +29,8 @@ bool partition_starts_by_retention(const struct partition *p);
 /* Limits the backlog of a staging topic, which begins at its oldest pending message. -1: no limit. It is
  * not replicated, so it is set before each append. */
 void partition_limit_staged(struct partition *p, int64_t limit_bytes);
+/* Whether the topic has queue retention, or had it in newer metadata than this broker has. */
+bool partition_may_be_queue(const struct partition *p);
 /* Whether the backlog has reached retention.bytes. */
 bool partition_queue_is_full(struct partition *p);
 /* The offset below which ordinary retention would delete the records, or a low disk needs their room. */

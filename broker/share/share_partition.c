@@ -113,6 +113,8 @@ static enum status apply_entry(void *state, const struct internal_batch *b, uint
     enum status s = share_entry_read(b->payload, &arena, &entry);
     if (s == STATUS_OK && entry.metadata_version > sp->state.metadata_version)
         sp->state.metadata_version = entry.metadata_version;
+    if (s == STATUS_OK && entry.changes.n == 0 && entry.metadata_version > sp->state.queue_version)
+        sp->state.queue_version = entry.metadata_version;
     for (uint32_t i = 0; s == STATUS_OK && i < entry.changes.n; i++) {
         if (share_change_is_valid(&entry.changes.at[i]))
             share_partition_apply(sp, &entry.changes.at[i], b->timestamp_ms);
@@ -145,7 +147,8 @@ static void destroy(void *state)
 static struct buf *save(const void *state)
 {
     const struct share_partition *sp = state;
-    return sp->state.groups != NULL ? share_state_save(&sp->state) : NULL;
+    bool is_empty = sp->state.groups == NULL && sp->state.queue_version == 0;
+    return is_empty ? NULL : share_state_save(&sp->state);
 }
 
 static enum status load(void *state, struct slice bytes)

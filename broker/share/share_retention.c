@@ -288,6 +288,25 @@ static void ask_for_groups(struct share_partition *sp, uint64_t deletable_offset
     leader_call_start(sp->service->opts.channel, &r->call, buf_copy(NULL, slice_of_text("")));
 }
 
+/* ---- leaders that have missed the setting ---- */
+
+/* A broker that was down when the setting was turned on can lead without reaching a controller. It
+ * has applied the log by then, so the log tells it. */
+static void mark_queue(void *state)
+{
+    struct share_partition *sp = state;
+    sp->retention.has_marked_queue = share_partition_leads(sp) &&
+                                     partition_check_writable(sp->partition) == STATUS_OK &&
+                                     cluster_restore_id(sp->service->opts.cluster) == 0;
+    if (sp->retention.has_marked_queue) share_writer_mark_queue(&sp->writer);
+}
+
+static bool has_missed_setting(const void *state)
+{
+    const struct share_partition *sp = state;
+    return cluster_version(sp->service->opts.cluster) < sp->state.queue_version;
+}
+
 /* ---- step 1 ---- */
 
 static void watch_progress(struct share_partition *sp)
@@ -317,6 +336,7 @@ static void on_retention_check(void *state, uint64_t deletable_offset)
     if (!share_partition_leads(sp)) return;
     advance_idle_groups(sp);
     if (!partition_spec(p)->config.has_queue_retention) return;
+    if (!sp->retention.has_marked_queue) mark_queue(sp);
     watch_progress(sp);
     if (partition_spec(p)->id.partition == 0)
         delete_if_final(sp, deletable_offset);
@@ -337,4 +357,6 @@ void share_retention_resign(struct share_partition *sp)
 const struct queue_readers share_queue_readers = {
     .first_unfinished_offset = first_unfinished_offset,
     .on_retention_check = on_retention_check,
+    .on_enabled = mark_queue,
+    .has_missed_setting = has_missed_setting,
 };

@@ -14,6 +14,7 @@ struct share_partition;
 struct share_retention {
     struct leader_call call; /* to partition 0, and then to the coordinators */
     bool is_calling;
+    bool has_marked_queue;     /* in this term */
     uint64_t deletable_offset; /* when the first call began; consumer groups lower it */
     uint64_t expired_offset;   /* consumer groups hold back no record below it */
     struct buf *asked_group;   /* the id in the last call to a coordinator; may be NULL */

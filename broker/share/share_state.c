@@ -68,7 +68,7 @@ static void group_remove(struct share_state *s, struct share_group_state *g)
 void share_state_close(struct share_state *s)
 {
     while (s->groups != NULL) group_remove(s, s->groups);
-    s->metadata_version = 0;
+    s->metadata_version = s->queue_version = 0;
 }
 
 /* Forgets the deleted groups that are old, and younger ones if `newcomer` needs their room. */
@@ -231,6 +231,7 @@ enum share_effect share_state_apply(struct share_state *s, const struct share_ch
 
 static uint8_t format_of(const struct share_state *s)
 {
+    if (s->queue_version != 0) return SHARE_FORMAT_HOLDS;
     for (const struct share_group_state *g = s->groups; g != NULL; g = g->hh.next) {
         for (size_t i = 0; i < g->ranges.n; i++)
             if (share_outcome_is_hold(g->ranges.at[i].outcome)) return SHARE_FORMAT_HOLDS;
@@ -244,6 +245,7 @@ struct buf *share_state_save(const struct share_state *s)
     share_snapshot_init(&snapshot);
     snapshot.version = format_of(s);
     snapshot.metadata_version = s->metadata_version;
+    snapshot.queue_version = s->queue_version;
     snapshot.groups.at = calloc(HASH_COUNT(s->groups) + 1, sizeof *snapshot.groups.at);
     ASSERT(snapshot.groups.at != NULL);
     for (const struct share_group_state *g = s->groups; g != NULL; g = g->hh.next)
@@ -305,6 +307,7 @@ enum status share_state_load(struct share_state *s, struct slice bytes)
     share_snapshot_decode(&r, bytes.at[0], &arena, &snapshot);
     bool is_valid = reader_done(&r) == STATUS_OK;
     s->metadata_version = snapshot.metadata_version;
+    s->queue_version = snapshot.queue_version;
     for (uint32_t i = 0; is_valid && i < snapshot.groups.n; i++)
         is_valid = load_group(s, &snapshot.groups.at[i]);
     is_valid = is_valid && snapshot.version == format_of(s);

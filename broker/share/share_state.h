@@ -35,6 +35,8 @@ struct share_state {
     /* The newest metadata that a leader has acted on. A leader with older metadata may have outdated
      * group settings. */
     uint64_t metadata_version;
+    /* Metadata in which a leader has seen that the topic has queue retention; 0 if none has. */
+    uint64_t queue_version;
 };
 
 void share_state_close(struct share_state *s);
@@ -60,7 +62,8 @@ static inline bool share_outcome_is_hold(enum share_outcome outcome)
     return outcome == SHARE_OUTCOME_LEASED || outcome == SHARE_OUTCOME_LOCKED;
 }
 
-/* Entries and snapshots without holds keep version 0, which is smaller and older brokers can read. */
+/* Entries and snapshots without holds or a queue_version keep version 0, which is smaller and older
+ * brokers can read. */
 enum { SHARE_FORMAT_HOLDS = 1 };
 
 /* Decodes the payload of an ENTRY_SHARE. */

@@ -31,6 +31,7 @@ struct share_write {
     size_t changes_n, changes_capacity;
     size_t size_bytes;
     uint8_t format;
+    bool is_queue_mark; /* it takes no changes */
     struct proposal proposal;
     struct list commits;
 };
@@ -80,7 +81,7 @@ static struct share_write *write_below(struct share_writer *w, size_t bytes_max)
     env_defer(w->env, &w->flush, on_flush);
     if (!list_is_empty(&w->queued)) {
         struct share_write *last = LIST_ENTRY(w->queued.prev, struct share_write, node);
-        if (last->size_bytes < bytes_max) return last;
+        if (last->size_bytes < bytes_max && !last->is_queue_mark) return last;
     }
     struct share_write *write = calloc(1, sizeof *write);
     ASSERT(write != NULL);
@@ -112,6 +113,11 @@ void share_writer_replace(struct share_writer *w, const struct share_change *cha
 {
     ASSERT(change->kind != SHARE_CHANGE_KIND_UPDATE && change->ranges.n == 0);
     (void)add_change(write_below(w, ENTRY_BYTES_ENOUGH), change);
+}
+
+void share_writer_mark_queue(struct share_writer *w)
+{
+    write_below(w, 0)->is_queue_mark = true;
 }
 
 static bool is_continued_by(const struct queued_change *queued, struct slice group_id,
@@ -208,8 +214,8 @@ static void on_flush(struct env_deferred *d)
     struct share_writer *w = CONTAINER_OF(d, struct share_writer, flush);
     while (!list_is_empty(&w->queued) && !env_timer_is_running(&w->retry_timer)) {
         struct share_write *write = LIST_ENTRY(w->queued.next, struct share_write, node);
-        if (write->changes_n == 0) { /* the acknowledgements only renewed locks */
-            write_end(write, STATUS_OK);
+        if (write->changes_n == 0 && !write->is_queue_mark) {
+            write_end(write, STATUS_OK); /* the acknowledgements only renewed locks */
             continue;
         }
         struct buf *payload = encode(write, cluster_version(w->cluster));

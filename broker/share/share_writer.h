@@ -42,6 +42,8 @@ void share_writer_update(struct share_writer *w, struct slice group_id, int64_t 
                          struct share_range range);
 /* A change without ranges: initialize, reset or delete. */
 void share_writer_replace(struct share_writer *w, const struct share_change *change);
+/* An entry without changes, which sets the state's queue_version. */
+void share_writer_mark_queue(struct share_writer *w);
 /* Call it in the same loop iteration as a change. */
 void share_writer_wait(struct share_writer *w, struct share_commit *c);
 

@@ -135,6 +135,15 @@ TEST(truncated_section_is_malformed_and_leaves_the_state_empty)
     buf_unref(saved);
 }
 
+TEST(snapshot_without_groups_keeps_the_queue_version)
+{
+    struct share_state s = { .queue_version = 7 };
+    struct buf *saved = share_state_save(&s);
+    assert_int_equal(share_state_load(&s, buf_slice(saved)), STATUS_OK);
+    assert_int_equal(s.queue_version, 7);
+    buf_unref(saved);
+}
+
 TEST(snapshot_has_the_new_format_only_while_it_has_holds_and_keeps_their_holders_apart)
 {
     struct share_state s = { 0 };
