@@ -166,15 +166,23 @@ int share_groups_records(struct cli *cli, struct brokers *b, const struct share_
     }
 }
 
-int32_t share_groups_leased(struct cli *cli, struct brokers *b, const char *group,
-                            struct slice topic, int32_t partition)
+int16_t share_groups_peek(struct cli *cli, struct brokers *b, struct slice group,
+                          struct slice topic, int32_t partition, struct share_reply *out)
 {
-    struct share_records_request q = { .group_id = slice_of_text(group),
-                                       .topic = topic,
-                                       .partition = partition };
+    struct share_records_request q = { .group_id = group, .topic = topic, .partition = partition };
     struct share_records_response r;
     struct err err;
     enum status s =
         brokers_ask(b, BROKERS_ANY, &share_records, &q, REQUEST_MS, &cli->arena, &r, &err);
-    return s == STATUS_OK && r.error_code == KAFKA_NONE ? r.result.leased : -1;
+    if (s != STATUS_OK) return KAFKA_REQUEST_TIMED_OUT;
+    *out = r.result;
+    return r.error_code;
+}
+
+int32_t share_groups_leased(struct cli *cli, struct brokers *b, const char *group,
+                            struct slice topic, int32_t partition)
+{
+    struct share_reply state;
+    int16_t code = share_groups_peek(cli, b, slice_of_text(group), topic, partition, &state);
+    return code == KAFKA_NONE ? state.leased : -1;
 }

@@ -27,6 +27,9 @@ int share_groups_reset(struct cli *cli, struct brokers *b, const char *group,
 /* Lists or replays records of one partition. */
 int share_groups_records(struct cli *cli, struct brokers *b, const struct share_records_request *q,
                          struct share_reply *out);
+/* The group's state in one partition. It asks once, reports nothing, and returns the error code. */
+int16_t share_groups_peek(struct cli *cli, struct brokers *b, struct slice group,
+                          struct slice topic, int32_t partition, struct share_reply *out);
 /* The number of leased records. It asks once, and returns -1 without a message if that fails. */
 int32_t share_groups_leased(struct cli *cli, struct brokers *b, const char *group,
                             struct slice topic, int32_t partition);

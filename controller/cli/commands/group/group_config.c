@@ -31,7 +31,7 @@ const struct option group_config_options[] = {
       .help =
           "copy the records that a share group rejects or gives up on to this topic, which is "
           "created if it does not exist. It is then tiered if the cluster has a bucket, and has "
-          "queue retention if another topic has it. "
+          "queue retention if the group reads a topic that has it, or if it is named dlq.NAME for such a topic NAME. "
           "Its name must begin with the brokers' " DEAD_LETTER_PREFIX
           ", which is dlq. unless set" },
     BROKERS_OPTIONS,
@@ -213,14 +213,13 @@ static int create_topic(struct cli *cli, const char *name,
 }
 
 /* The topics that the group will read are not known yet, and any of them may be tiered. The new topic
- * is therefore tiered, unless the cluster rejects that because it has no bucket. For the same reason
- * it has queue retention if any topic has. */
-static int prepare_dead_letter_topic(struct cli *cli, struct brokers *b, const char *name)
+ * is therefore tiered, unless the cluster rejects that because it has no bucket. */
+static int prepare_dead_letter_topic(struct cli *cli, struct brokers *b, const char *name,
+                                     bool keeps_jobs)
 {
     struct slice setting = slice_of_text(DEAD_LETTER_TOPIC_ENABLE), on = slice_of_text("true");
     struct create_topics_config configs[3] = { { .name = setting, .value = on } };
     uint32_t n = 1;
-    bool keeps_jobs = group_queues_any_keeps_jobs(cli, b);
     if (keeps_jobs)
         configs[n++] = (struct create_topics_config){ .name = slice_of_text(TOPIC_QUEUE_RETENTION),
                                                       .value = on };
@@ -255,6 +254,26 @@ static int prepare_dead_letter_topic(struct cli *cli, struct brokers *b, const c
                           CONFIG_RESOURCE_TOPIC, slice_of_text(name), { .at = &change, .n = 1 } });
 }
 
+/* A group is often configured before its first worker joins. Only the name dlq.NAME then tells. */
+static enum queue_use queue_use_of(struct cli *cli, struct brokers *b, const char *group,
+                                   const char *dead_letters)
+{
+    const char *dot = strchr(dead_letters, '.');
+    if (dot != NULL && group_queues_keeps_jobs(cli, b, slice_of_text(dot + 1))) return QUEUES_USED;
+    return group_queues_use(cli, b, group);
+}
+
+static void warn_if_unprotected(struct cli *cli, struct brokers *b, enum queue_use use,
+                                const char *topic)
+{
+    if (use == QUEUES_NONE || !group_queues_is_unprotected(cli, b, slice_of_text(topic))) return;
+    cli_fail(
+        cli, CLI_DONE,
+        "%s: topic %s has ordinary retention. Failed jobs of a topic with queue retention wait "
+        "until you run `flotilla topic config %s --set " TOPIC_QUEUE_RETENTION "=true`",
+        use == QUEUES_USED ? "warning" : "note", topic, topic);
+}
+
 /* What the command line says about the same setting comes first. */
 static void add_change(struct cli *cli, struct incremental_alter_configs_config_array *changes,
                        const char *name, const char *value)
@@ -277,6 +296,7 @@ static int change(struct cli *cli, struct brokers *b, const char *group)
     struct incremental_alter_configs_resource resource = { .type = CONFIG_RESOURCE_GROUP,
                                                            .name = slice_of_text(group) };
     struct int32_array ids;
+    enum queue_use use = QUEUES_NONE;
     if (cli_controllers(cli) == NULL || !topic_config_parse_changes(cli, &resource))
         return CLI_USAGE;
     int failed = brokers_all(b, loop_now_ms(&cli->loop) + cli->timeout_ms, &cli->arena, &ids);
@@ -284,11 +304,14 @@ static int change(struct cli *cli, struct brokers *b, const char *group)
         add_change(cli, &resource.configs, DEAD_LETTER_TOPIC, dead_letters);
         add_change(cli, &resource.configs, DEAD_LETTER_COPY, "true");
         if (ids.n > 0) failed = check_prefix(cli, b, ids.at[0], dead_letters);
-        if (failed == CLI_DONE) failed = prepare_dead_letter_topic(cli, b, dead_letters);
+        if (failed == CLI_DONE) use = queue_use_of(cli, b, group, dead_letters);
+        if (failed == CLI_DONE)
+            failed = prepare_dead_letter_topic(cli, b, dead_letters, use == QUEUES_USED);
     }
     if (failed == CLI_DONE) failed = alter(cli, &resource);
     if (failed != CLI_DONE) return failed;
     await_brokers(cli, b, ids, group, &resource.configs);
+    warn_if_unprotected(cli, b, use, dead_letters);
     uint32_t n = resource.configs.n;
     return cli_done(cli,
                     json_pack("{s:o, s:i}", "group", show_text(resource.name), "changed", (int)n),

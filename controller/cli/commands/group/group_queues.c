@@ -3,12 +3,14 @@
 #include "common/base/assert.h"
 #include "common/config/topic.h"
 #include "controller/cli/client/scratch.h"
+#include "controller/cli/client/share_groups.h"
 #include "proto/config_resource.h"
 #include "proto/gen/api.h"
 #include "proto/gen/describe_configs.h"
 #include "proto/gen/metadata.h"
+#include "proto/kafka_error.h"
 
-enum { TOPICS_PER_REQUEST = 1000 };
+enum { TOPICS_PER_REQUEST = 1000, SOURCE_TOPIC = 1 };
 
 static const struct exchange describe_configs = EXCHANGE(API_DESCRIBE_CONFIGS, 4);
 static const struct exchange metadata = EXCHANGE(API_METADATA, 12);
@@ -25,11 +27,11 @@ static bool ask_any(struct cli *cli, struct brokers *b, const struct exchange *x
     return false;
 }
 
-static bool any_has_setting(struct cli *cli, struct brokers *b,
-                            const struct metadata_topic_result *topics, uint32_t n,
-                            const char *name, const char *value)
+/* The results are empty if no broker responds. */
+static struct describe_configs_result_array describe(struct cli *cli, struct brokers *b,
+                                                     const struct metadata_topic_result *topics,
+                                                     uint32_t n, const char *name)
 {
-    struct arena outer = scratch_begin(cli);
     struct slice key = slice_of_text(name);
     struct describe_configs_request q = { 0 };
     struct describe_configs_response r;
@@ -39,19 +41,27 @@ static bool any_has_setting(struct cli *cli, struct brokers *b,
         q.resources.at[i] = (struct describe_configs_resource){ .type = CONFIG_RESOURCE_TOPIC,
                                                                 .name = topics[i].name,
                                                                 .keys = { .at = &key, .n = 1 } };
-    bool has_responded = ask_any(cli, b, &describe_configs, &q, &r), is_found = false;
-    for (uint32_t i = 0; has_responded && i < r.results.n; i++)
-        is_found |= r.results.at[i].configs.n == 1 &&
-                    slice_equal_text(r.results.at[i].configs.at->value, value);
-    scratch_end(cli, outer);
-    return is_found;
+    return ask_any(cli, b, &describe_configs, &q, &r) ? r.results
+                                                      : (struct describe_configs_result_array){ 0 };
+}
+
+/* NULL if it cannot be read. */
+static const struct describe_configs_config *setting_of(struct cli *cli, struct brokers *b,
+                                                        struct slice topic, const char *name)
+{
+    struct describe_configs_result_array results =
+        describe(cli, b, &(struct metadata_topic_result){ .name = topic }, 1, name);
+    return results.n == 1 && results.at->configs.n == 1 ? results.at->configs.at : NULL;
 }
 
 bool group_queues_has_setting(struct cli *cli, struct brokers *b, struct slice topic,
                               const char *name, const char *value)
 {
-    return any_has_setting(cli, b, &(struct metadata_topic_result){ .name = topic }, 1, name,
-                           value);
+    struct arena outer = scratch_begin(cli);
+    const struct describe_configs_config *setting = setting_of(cli, b, topic, name);
+    bool is_found = setting != NULL && slice_equal_text(setting->value, value);
+    scratch_end(cli, outer);
+    return is_found;
 }
 
 bool group_queues_keeps_jobs(struct cli *cli, struct brokers *b, struct slice topic)
@@ -59,20 +69,49 @@ bool group_queues_keeps_jobs(struct cli *cli, struct brokers *b, struct slice to
     return group_queues_has_setting(cli, b, topic, TOPIC_QUEUE_RETENTION, "true");
 }
 
-bool group_queues_any_keeps_jobs(struct cli *cli, struct brokers *b)
+bool group_queues_is_unprotected(struct cli *cli, struct brokers *b, struct slice topic)
+{
+    const struct describe_configs_config *setting =
+        setting_of(cli, b, topic, TOPIC_QUEUE_RETENTION);
+    return setting != NULL && setting->source != SOURCE_TOPIC;
+}
+
+/* Partition 0 knows a topic's groups, so no coordinator is needed. */
+static enum queue_use use_among(struct cli *cli, struct brokers *b, const char *group,
+                                struct describe_configs_result_array topics, uint64_t until_ms,
+                                enum queue_use use)
+{
+    for (uint32_t i = 0; i < topics.n && use != QUEUES_USED; i++) {
+        const struct describe_configs_result *t = &topics.at[i];
+        struct share_reply state;
+        if (t->configs.n != 1 || !slice_equal_text(t->configs.at->value, "true")) continue;
+        bool has_state =
+            loop_now_ms(&cli->loop) < until_ms &&
+            share_groups_peek(cli, b, slice_of_text(group), t->name, 0, &state) == KAFKA_NONE;
+        use = has_state ? QUEUES_USED : QUEUES_UNUSED;
+    }
+    return use;
+}
+
+enum queue_use group_queues_use(struct cli *cli, struct brokers *b, const char *group)
 {
     struct metadata_request q;
     struct metadata_response r;
     metadata_request_init(&q);
     q.topics.is_null = true;
     q.allow_auto_topic_creation = false;
-    if (!ask_any(cli, b, &metadata, &q, &r)) return false;
-    for (uint32_t first = 0; first < r.topics.n; first += TOPICS_PER_REQUEST) {
+    if (!ask_any(cli, b, &metadata, &q, &r)) return QUEUES_NONE;
+    uint64_t until_ms = loop_now_ms(&cli->loop) + cli->timeout_ms;
+    enum queue_use use = QUEUES_NONE;
+    for (uint32_t first = 0; first < r.topics.n && use != QUEUES_USED;
+         first += TOPICS_PER_REQUEST) {
         uint32_t left = r.topics.n - first;
-        if (any_has_setting(cli, b, &r.topics.at[first],
-                            left < TOPICS_PER_REQUEST ? left : TOPICS_PER_REQUEST,
-                            TOPIC_QUEUE_RETENTION, "true"))
-            return true;
+        struct arena outer = scratch_begin(cli);
+        struct describe_configs_result_array topics =
+            describe(cli, b, &r.topics.at[first],
+                     left < TOPICS_PER_REQUEST ? left : TOPICS_PER_REQUEST, TOPIC_QUEUE_RETENTION);
+        use = use_among(cli, b, group, topics, until_ms, use);
+        scratch_end(cli, outer);
     }
-    return false;
+    return use;
 }

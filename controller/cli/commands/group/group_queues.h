@@ -9,7 +9,14 @@ bool group_queues_has_setting(struct cli *cli, struct brokers *b, struct slice t
                               const char *name, const char *value);
 /* Whether the topic has flotilla.queue.retention. */
 bool group_queues_keeps_jobs(struct cli *cli, struct brokers *b, struct slice topic);
-/* Whether any topic of the cluster has it. */
-bool group_queues_any_keeps_jobs(struct cli *cli, struct brokers *b);
+/* Whether the topic is known to set neither value of it, so that no queue moves a job there. */
+bool group_queues_is_unprotected(struct cli *cli, struct brokers *b, struct slice topic);
+
+enum queue_use {
+    QUEUES_NONE,   /* no topic has queue retention */
+    QUEUES_UNUSED, /* the share group has no state in those that have it */
+    QUEUES_USED,
+};
+enum queue_use group_queues_use(struct cli *cli, struct brokers *b, const char *group);
 
 #endif
