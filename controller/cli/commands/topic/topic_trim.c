@@ -6,6 +6,7 @@
 #include "controller/cli/client/confirm.h"
 #include "controller/cli/client/offsets.h"
 #include "controller/cli/commands/records/topic_position.h"
+#include "controller/cli/commands/topic/trim_jobs.h"
 #include "proto/gen/api.h"
 #include "proto/gen/delete_records.h"
 #include "proto/kafka_error.h"
@@ -39,11 +40,6 @@ static const struct column columns[] = {
     { "START", "start", COLUMN_NUMBER },
     { "END", "end", COLUMN_NUMBER },
     { 0 },
-};
-
-struct trim {
-    int32_t partition;
-    int64_t previous_start, start, end;
 };
 
 /* An offset before the start has been trimmed already, so the command can be repeated. */
@@ -154,6 +150,7 @@ static int trim_topic(struct offsets *o, const struct start_at *to)
     }
     topic_position_close(&position);
     if (failed != CLI_DONE) return failed;
+    trim_jobs_warn(o, trims, n);
     if (!args_has(cli->args, "dry-run")) return trim_all(o, trims, n);
     cli_warn(cli, "dry run: no records were deleted");
     return show_trims(o, trims, n);
