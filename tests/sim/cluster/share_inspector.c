@@ -1,13 +1,15 @@
 /* Looks into every broker every few milliseconds, and checks the invariants of the replicated share
- * state: Q4 for committed delivery counts, Q9 and Q11. */
+ * state: Q4 for committed delivery counts, Q9, Q11 and Q13. */
 #include <inttypes.h>
 #include <stdlib.h>
 
 #include "broker/broker.h"
+#include "broker/partition/partition_queue.h"
 #include "common/base/crc32c.h"
 #include "tests/sim/cluster/share_workload_private.h"
 
-enum { LOOK_MS = 20 };
+/* A job and its share of a batch header have at least 20 bytes. The rest is room for the last batch. */
+enum { LOOK_MS = 20, BACKLOG_JOBS_MAX = SHARE_BACKLOG_BYTES / 16 };
 
 /* The checksum of the state that a partition had at a Raft index. */
 struct seen_state {
@@ -125,6 +127,30 @@ static void note_finished(struct share_queue *q, const struct share_group_state 
     }
 }
 
+/* Q13. A reset or a replay can enlarge the backlog, so it counts from the furthest that the groups
+ * have ever been. Q11 checks that a full queue drops nothing. */
+static void check_size_limit(struct share_workload *w, int broker)
+{
+    const struct broker *b = flotilla_broker(w->f, broker);
+    if (b == NULL) return;
+    struct partition *p = catalog_find(b->catalog, w->queues->topic_id, 0, CATALOG_ANY_RAFT_GROUP);
+    const struct share_partition *sp = p != NULL ? partition_extension(p, EXTENSION_SHARE) : NULL;
+    if (sp == NULL || !share_partition_leads(sp)) return;
+    int64_t end = (int64_t)partition_high_watermark(p);
+    bool is_drained = forwarder_first_open_offset(p) == UINT64_MAX;
+    for (const struct share_queue *q = w->queues; q < w->queues + SHARE_QUEUES; q++) {
+        const struct share_group_state *g = share_state_find(&sp->state, slice_of_text(q->group));
+        if (!q->keeps_jobs) continue;
+        if (end - q->finished_offset > BACKLOG_JOBS_MAX)
+            SHARE_FAIL(w, "Q13: %s has taken %" PRId64 " jobs beyond those that %s has finished",
+                       q->topic, end - q->finished_offset, q->group);
+        is_drained &= g != NULL && g->ranges.n == 0 && g->frontier == end;
+    }
+    if (!partition_queue_is_full(p)) return;
+    if (is_drained) SHARE_FAIL(w, "Q13: a queue without unfinished jobs is full");
+    w->tally.seen_full++;
+}
+
 static void look_at(struct share_inspector *in, struct share_queue *q, int broker)
 {
     struct share_view view = share_view_of(q, broker);
@@ -155,6 +181,8 @@ static void on_look(struct env_timer *t)
         for (int broker = 1; broker <= flotilla_brokers(in->w->f); broker++)
             look_at(in, &in->w->queues[i], broker);
     }
+    for (int n = 1; in->w->queues->keeps_jobs && n <= flotilla_brokers(in->w->f); n++)
+        check_size_limit(in->w, n);
     env_timer_start(in->w->client->env, t, LOOK_MS, on_look);
 }
 

@@ -44,9 +44,11 @@ static void create_topics(struct share_workload *w)
 static void keep_jobs_in_some_runs(struct share_workload *w)
 {
     if (flotilla_seed(w->f) % 2 == 0) return;
+    char limit[16];
+    snprintf(limit, sizeof limit, "%d", SHARE_BACKLOG_BYTES);
     share_admin_configure_topic(w->client, SHARE_JOBS_TOPIC,
                                 (const char *const[]){ TOPIC_QUEUE_RETENTION, "true",
-                                                       "retention.bytes", "4096",
+                                                       "retention.bytes", limit,
                                                        "local.retention.bytes", "1024", NULL });
     share_admin_configure_topic(w->client, SHARE_DEAD_TOPIC,
                                 (const char *const[]){ TOPIC_QUEUE_RETENTION, "true", NULL });
@@ -210,6 +212,8 @@ static void take_dead_letter(void *arg, const struct record *r)
     if (!has_value || count > SHARE_DELIVERY_LIMIT ||
         count < (is_rejected ? 1 : SHARE_DELIVERY_LIMIT))
         SHARE_FAIL(w, "Q6: the dead letter of %s at offset %" PRId64 " is wrong", topic, offset);
+    if (q->keeps_jobs && strcmp(share_admin_header(r, "__dlq.errors.moved", text), "true") != 0)
+        SHARE_FAIL(w, "Q6: the only copy of the job at offset %" PRId64 " is not marked", offset);
     share_fate_of(q, offset)->dead_letters++;
     w->tally.dead_letters++;
 }
@@ -223,6 +227,15 @@ static void drain(struct share_workload *w)
             SHARE_FAIL(w, "Q3: records stay unfinished after the faults have ended");
         flotilla_run(w->f, QUIET_MS);
     } while (!all_are_drained(w));
+}
+
+static void expect_room_for_jobs(struct share_workload *w)
+{
+    kafka_writer_go_on(w->writers[0]);
+    if (!kafka_writer_run(w->writers[0], 1, PATIENCE_MS))
+        SHARE_FAIL(w, "Q13: a queue that has drained takes no job");
+    kafka_writer_stop(w->writers[0]);
+    drain(w);
 }
 
 static bool finished_jobs_are_gone(void *arg)
@@ -240,6 +253,7 @@ void share_workload_judge(struct share_workload *w)
     for (int i = 0; i < SHARE_QUEUES; i++)
         if (w->queues[i].gets_dead_letters_late) configure_group(w, &w->queues[i]);
     drain(w);
+    if (w->queues[0].keeps_jobs) expect_room_for_jobs(w);
     if (!flotilla_run_until(w->f, finished_jobs_are_gone, &w->queues[0], PATIENCE_MS))
         SHARE_FAIL(w, "Q11: finished records stay in a topic with queue retention");
     for (int i = 0; i < SHARE_QUEUES; i++) {

@@ -13,6 +13,7 @@ enum {
     SHARE_DELIVERY_LIMIT = 4,
     SHARE_BACKOFF_MS = 80, /* it doubles */
     SHARE_LOCK_MS = 1000,
+    SHARE_BACKLOG_BYTES = 4096, /* with queue retention */
 };
 
 #define SHARE_FAIL(w, ...) kafka_fail((w)->client, __VA_ARGS__)

@@ -82,6 +82,7 @@ static void crash_without_dead_letters(void *arg, uint64_t seed)
     }
     flotilla_settle(f, SETTLE_MS);
     share_workload_judge(w);
+    assert_true(share_workload_tally(w).seen_full > 0);
     share_workload_free(w);
     flotilla_free(f);
 }
