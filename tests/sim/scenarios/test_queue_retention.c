@@ -165,6 +165,43 @@ TEST(a_first_group_that_starts_at_a_time_gets_the_older_jobs)
     assert_int_equal(reply.start_offset, 0);
 }
 
+static bool has_job_after_leading(struct scene *s, int broker, struct uuid topic_id)
+{
+    for (int round = 0; flotilla_partition_leader(s->f, "u", 0) != broker; round++) {
+        int leader = flotilla_partition_leader(s->f, "u", 0);
+        assert_in_range(round, 0, 20);
+        if (leader != 0) flotilla_kill(s->f, BROKER(leader), SIM_KILL);
+        flotilla_run(s->f, 5000);
+        if (leader != 0) flotilla_start(s->f, BROKER(leader));
+        flotilla_run(s->f, 5000);
+    }
+    flotilla_run(s->f, 120000);
+    struct partition_facts facts;
+    const struct partition *p =
+        catalog_find(flotilla_broker(s->f, broker)->catalog, topic_id, 0, CATALOG_ANY_RAFT_GROUP);
+    partition_facts(p, &facts);
+    assert_true(facts.is_serving && !partition_spec(p)->config.has_queue_retention);
+    return facts.log_start_offset == 0;
+}
+
+/* The topic has no group and gets no further record, so only the setting itself can tell the broker. */
+TEST(a_broker_that_has_missed_the_setting_deletes_nothing_while_it_leads_without_controllers)
+{
+    struct scene *s = *state;
+    RUN("topic create u --partitions 1 --wait --config retention.ms=60000");
+    struct kafka_writer *w = kafka_writer_new(s->k, "w", "u", 0, (struct sim_range){ 1, 2 });
+    assert_true(kafka_writer_run(w, 1, SETTLE_MS));
+    kafka_writer_stop(w);
+    flotilla_run(s->f, SEVERAL_CHECKS_MS);
+    struct uuid topic_id = share_admin_topic_id(s->k, "u");
+    int outdated = (leader_of(s, "u", 0) % BROKERS) + 1;
+    flotilla_stop(s->f, BROKER(outdated));
+    share_admin_configure_topic(s->k, "u", SETTINGS(TOPIC_QUEUE_RETENTION, "true"));
+    flotilla_kill(s->f, CONTROLLER(1), SIM_KILL);
+    flotilla_start(s->f, BROKER(outdated));
+    assert_true(has_job_after_leading(s, outdated, topic_id));
+}
+
 /* ---- the delivery limit ---- */
 
 static void exhaust_one_record(struct scene *s, struct share_member *m)
@@ -344,7 +381,62 @@ TEST(a_dead_letter_that_is_under_way_waits_if_its_topic_returns_with_ordinary_re
     assert_int_equal(settled_start(s, 0), 1);
 }
 
+/* "slow" keeps the originals. */
+TEST(a_replay_succeeds_only_if_the_records_at_its_offsets_are_its_jobs)
+{
+    struct scene *s = *state;
+    struct share_member a = member_of(s, "a"), b = member_of(s, "b");
+    RUN("group config g --dead-letters dlq.t");
+    change(s, SHARE_ACTION_RESET, "slow", 0, 0);
+    append(s, "abc");
+    take(&a);
+    ack(&a, 0, "RAR");
+    assert_int_equal(settled_start(s, 0), 0);
+    RUN("dlq replay g --yes");
+    assert_string_equal(take(&a), "0x1 2x1");
+
+    RUN("topic delete t --yes --wait");
+    RUN("topic create t --partitions 1 --wait");
+    s->topic_id = share_admin_topic_id(s->k, "t");
+    change(s, SHARE_ACTION_RESET, "g", 0, 0);
+    assert_int_equal(operator_runs(&op, "dlq replay g --yes"), 1);
+    append(s, "abx");
+    take(&b);
+    ack(&b, 0, "AAA");
+    assert_int_equal(operator_runs(&op, "dlq replay g --yes"), 1);
+    assert_non_null(strstr(op.error, "1 of 2 records cannot be replayed"));
+    assert_string_equal(take(&b), "");
+}
+
+TEST(a_replay_of_a_deleted_job_fails_after_the_setting_is_turned_off)
+{
+    struct scene *s = *state;
+    struct share_member a = member_of(s, "a");
+    RUN("group config g --dead-letters dlq.t");
+    append(s, "ab");
+    take(&a);
+    ack(&a, 0, "R");
+    assert_int_equal(settled_start(s, 0), 1);
+    share_admin_configure_topic(s->k, "t",
+                                SETTINGS(TOPIC_QUEUE_RETENTION, "false", "retention.ms", "-1",
+                                         "retention.bytes", "-1"));
+    ack(&a, 1, "R");
+    assert_int_equal(settled_start(s, 0), 1);
+    assert_int_equal(operator_runs(&op, "dlq replay g --yes"), 1);
+}
+
 /* ---- consumer groups ---- */
+
+TEST(a_consumer_group_also_keeps_the_records_of_a_partition_without_its_commit)
+{
+    struct scene *s = *state;
+    RUN("group reset audit t --partition 1 --to end --yes");
+    append(s, "ab");
+    change(s, SHARE_ACTION_RESET, "g", 0, LATEST);
+    assert_int_equal(settled_start(s, 0), 0);
+    RUN("group reset audit t --partition 0 --to end --yes");
+    assert_int_equal(settled_start(s, 0), 2);
+}
 
 TEST(a_consumer_group_keeps_its_unread_records_as_long_as_ordinary_retention_would)
 {
