@@ -133,6 +133,8 @@ static void divert_dead_letters(struct share_workload *w, const char *topic)
     ASSERT(q->keeps_jobs);
     q->gets_dead_letters_late = true;
     q->avoids_rejections = topic[0] == '\0';
+    /* A worker may have decided on a rejection already. It must arrive while the group has its topic. */
+    if (q->avoids_rejections) flotilla_run(w->f, 2 * (uint64_t)SHARE_LOCK_MS);
     share_admin_configure_group(w->client, q->group,
                                 (const char *const[]){ "errors.deadletterqueue.topic.name", topic,
                                                        NULL });
