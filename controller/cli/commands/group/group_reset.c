@@ -7,13 +7,13 @@
 
 #include "common/base/assert.h"
 #include "controller/cli/client/confirm.h"
+#include "controller/cli/client/group_queues.h"
 #include "controller/cli/client/groups.h"
 #include "controller/cli/client/membership.h"
 #include "controller/cli/client/offsets.h"
 #include "controller/cli/client/share_groups.h"
 #include "controller/cli/client/topic_set.h"
 #include "controller/cli/commands/group/group_positions.h"
-#include "controller/cli/commands/group/group_queues.h"
 #include "controller/cli/commands/records/topic_position.h"
 #include "proto/gen/api.h"
 

@@ -2,9 +2,9 @@
 
 #include <inttypes.h>
 
+#include "controller/cli/client/group_queues.h"
 #include "controller/cli/client/scratch.h"
 #include "controller/cli/client/share_groups.h"
-#include "controller/cli/commands/group/group_queues.h"
 #include "proto/gen/api.h"
 #include "proto/gen/list_groups.h"
 #include "proto/kafka_error.h"

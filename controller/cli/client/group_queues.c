@@ -1,4 +1,4 @@
-#include "controller/cli/commands/group/group_queues.h"
+#include "controller/cli/client/group_queues.h"
 
 #include "common/base/assert.h"
 #include "common/config/topic.h"
