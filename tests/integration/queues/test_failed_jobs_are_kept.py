@@ -109,9 +109,9 @@ def test_a_dead_letter_topic_that_the_command_creates_keeps_its_jobs(cluster):
 def test_only_a_group_that_reads_a_queue_gets_a_dead_letter_topic_with_queue_retention(cluster):
     create(cluster, "read")
     cluster.flotilla("group", "reset", "reader", "read", "--share", "--to", "beginning")
-    for group, expected in (("reader", "true"), ("unrelated", "false")):
+    for group, is_kept in (("reader", True), ("unrelated", False)):
         cluster.flotilla("group", "config", group, "--dead-letters", f"dlq.{group}")
-        assert setting(cluster, f"dlq.{group}", KEEPS) == expected
+        assert (KEEPS in cluster.flotilla("topic", "config", f"dlq.{group}")) == is_kept
     done = cluster.run("group", "config", "reader", "--dead-letters", "dlq.unrelated")
     assert "warning: topic dlq.unrelated has ordinary retention" in done.stderr
     assert not cluster.run("group", "config", "reader", "--dead-letters", "dlq.reader").stderr
@@ -119,12 +119,12 @@ def test_only_a_group_that_reads_a_queue_gets_a_dead_letter_topic_with_queue_ret
 
 
 def test_a_trim_warns_of_the_unfinished_jobs_that_it_deletes(cluster):
-    create(cluster, "trimmed", jobs="a\nb\nc\n")
-    trim = ("topic", "trim", "trimmed", "--to")
+    create(cluster, "purged", jobs="a\nb\nc\n")
+    trim = ("topic", "trim", "purged", "--to")
     assert "only copies of up to 3 unfinished jobs" in cluster.run(*trim, "end", "--dry-run").stderr
-    cluster.flotilla("topic", "config", "trimmed", f"--set={KEEPS}=false", "--set=retention.ms=-1",
+    cluster.flotilla("topic", "config", "purged", f"--set={KEEPS}=false", "--set=retention.ms=-1",
                      "--set=retention.bytes=-1")
-    cluster.flotilla("group", "reset", "trimmer", "trimmed", "--share", "--offsets", "0=1")
+    cluster.flotilla("group", "reset", "trimmer", "purged", "--share", "--offsets", "0=1")
     assert "job" not in cluster.run(*trim, 1, "--dry-run").stderr
     for option in ("--dry-run", "--yes"):
         assert "up to 2 jobs that share group trimmer has not finished" in cluster.run(*trim, "end", option).stderr
