@@ -21,7 +21,7 @@ static void one_storm(void *arg, uint64_t seed)
 
 TEST(the_invariants_hold_under_all_faults)
 {
-    sim_for_seeds(1, 1, one_storm, NULL);
+    sim_for_seeds(1, 4, one_storm, NULL);
 }
 
 static struct flotilla *f;

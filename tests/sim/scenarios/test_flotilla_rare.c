@@ -85,7 +85,6 @@ static void rotten_beside_one_who_lags(void *arg, uint64_t seed)
     end(f, k);
 }
 
-/* sees SEAL_IS_A_PREFIX */
 TEST(who_has_rotted_makes_no_majority_with_one_who_lags)
 {
     sim_for_seeds(1, 3, rotten_beside_one_who_lags, NULL);
