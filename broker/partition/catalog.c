@@ -242,9 +242,11 @@ static void topic_each(struct topic_ref *t, void (*each)(void *arg, struct parti
     }
 }
 
-static void tell_config(void *config, struct partition *p)
+static void tell_topic(void *topic, struct partition *p)
 {
-    partition_configure(p, config);
+    const struct topic_ref *t = topic;
+    partition_set_topic_name(p, t->name);
+    partition_configure(p, &t->config);
 }
 
 static void tell_found(void *arg, struct partition *p)
@@ -261,7 +263,7 @@ void catalog_name_topic(struct catalog *c, struct uuid topic_id, const char *nam
     snprintf(t->name, sizeof t->name, "%s", name);
     t->config = *config;
     t->is_named = true;
-    if (!is_same) topic_each(t, tell_config, &t->config);
+    if (!is_same) topic_each(t, tell_topic, t);
 }
 
 void catalog_list_topic(struct catalog *c, struct uuid topic_id)

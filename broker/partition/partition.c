@@ -80,6 +80,11 @@ void partition_end(struct partition *p)
     partition_wake(p);
 }
 
+void partition_set_topic_name(struct partition *p, const char *name)
+{
+    slice_to_text(slice_of_text(name), p->spec.topic, sizeof p->spec.topic);
+}
+
 void partition_configure(struct partition *p, const struct topic_config *config)
 {
     bool was_queue = p->spec.config.has_queue_retention;

@@ -96,6 +96,8 @@ extern const struct state_machine partition_machine; /* machine_arg = the partit
 void partition_set_replica(struct partition *p, struct replica *r);
 /* Waiters are answered, nothing new is taken; the replica may be closed then. */
 void partition_end(struct partition *p);
+/* A replica that starts before the metadata has its topic is named by the topic's id until then. */
+void partition_set_topic_name(struct partition *p, const char *name);
 void partition_configure(struct partition *p, const struct topic_config *config);
 /* What of it a replica's log needs. */
 struct rlog_options partition_log_options(const struct topic_config *config);

@@ -496,6 +496,19 @@ TEST(a_configuration_reaches_the_partitions_of_its_topic)
     assert_int_equal(partition_spec(found(x))->config.retention_ms, 5);
 }
 
+/* As when a broker restarts before its cached metadata has the topic. */
+TEST(a_partition_that_starts_before_its_topic_is_known_gets_the_name_later)
+{
+    struct fixture *x = *state;
+    open_all(x);
+    name(x);
+    start_founder(x, 7);
+    reboot(x, SIM_KILL);
+    open_all(x);
+    name(x);
+    assert_string_equal(partition_spec(found(x))->topic, "t");
+}
+
 /* As when a topic is altered right after it was created. */
 TEST(a_configuration_that_changes_while_its_partition_is_made_counts)
 {
