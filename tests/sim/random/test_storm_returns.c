@@ -220,3 +220,9 @@ TEST(return_keeps_or_saves_every_record_once)
 {
     sim_for_seeds(1, 4, one_storm, NULL);
 }
+
+/* In this run, a rewritten partition is continued before another one makes the topic diverge. */
+TEST(records_that_the_return_has_copied_are_not_saved_as_a_tail)
+{
+    one_storm(NULL, UINT64_C(351013185387));
+}

@@ -14,6 +14,8 @@ struct tail_file {
     uint64_t size_bytes;
     int64_t records;
     bool is_complete;
+    int64_t copied_from,
+        copied_end;     /* the partition's offsets that came from the standby, which has them */
     json_t *outcomes;   /* of a staging topic's messages; otherwise NULL */
     enum status status; /* of the first operation that failed */
 };
@@ -51,6 +53,7 @@ static bool note_outcome(void *arg, struct consume_range *range, const struct re
 static bool write_record(void *arg, struct consume_range *range, const struct record *record)
 {
     struct tail_file *f = arg;
+    if (record->offset >= f->copied_from && record->offset < f->copied_end) return true;
     json_t *tree = record_tree(f->topic, range->partition, record);
     if (f->outcomes != NULL && !staged_tail_rewrite(f->outcomes, tree)) {
         json_decref(tree);
@@ -68,15 +71,17 @@ static bool write_record(void *arg, struct consume_range *range, const struct re
 }
 
 /* What the reverse mirror has copied is a tail only if the standby has lost it since. */
-static int check_tail_starts(struct mirror_return *r, const struct describe_mirrors_topic *t,
-                             struct offsets *at, int64_t *starts)
+static int compare_logs(struct mirror_return *r, const struct describe_mirrors_topic *t,
+                        struct offsets *at, int64_t *starts, int64_t *copied_ends)
 {
     bool ignored;
     for (uint32_t i = 0; i < t->partitions.n; i++) {
         const struct mirror_partition_report *p = t->partitions.at[i].report;
-        if (starts[i] >= p->begin_offset) starts[i] = p->log_end_offset;
+        if (starts[i] > p->begin_offset) starts[i] = p->begin_offset;
+        copied_ends[i] = p->log_end_offset;
     }
-    return return_compare_logs(r->standby, at, starts, &ignored);
+    int result = return_compare_logs(r->standby, at, starts, &ignored);
+    return result == CLI_DONE ? return_compare_logs(r->standby, at, copied_ends, &ignored) : result;
 }
 
 static int write_tails(struct mirror_return *r, struct cli *cli,
@@ -91,7 +96,8 @@ static int write_tails(struct mirror_return *r, struct cli *cli,
     int64_t *starts = result == CLI_DONE && at.place.partitions_n == t->partitions.n
                           ? return_find_tail_starts(r, &at, why)
                           : NULL;
-    if (starts != NULL) result = check_tail_starts(r, t, &at, starts);
+    int64_t *copied_ends = arena_array(&r->arena, t->partitions.n, sizeof *copied_ends);
+    if (starts != NULL) result = compare_logs(r, t, &at, starts, copied_ends);
     for (uint32_t i = 0; starts != NULL && result == CLI_DONE && i < t->partitions.n; i++) {
         const struct mirror_partition_report *p = t->partitions.at[i].report;
         struct consume_range range = {
@@ -99,6 +105,10 @@ static int write_tails(struct mirror_return *r, struct cli *cli,
             .position = starts[i] > p->log_start_offset ? starts[i] : p->log_start_offset,
             .end = p->log_end_offset,
         };
+        f->copied_from = p->begin_offset;
+        f->copied_end = copied_ends[i];
+        if (range.position >= f->copied_from && range.position < f->copied_end)
+            range.position = f->copied_end;
         if (range.position >= range.end) continue;
         struct consume_range first_pass = range;
         f->outcomes = is_staging_topic(t->topic_id) ? json_object() : NULL;
