@@ -45,7 +45,7 @@ struct world {
     struct inventor *v;
     struct wire wires[1 + BROKERS_MAX][LINKS]; /* the controller's first */
     int brokers;
-    bool lies, may_lose;
+    bool lies, may_lose, may_be_outdated;
     uint64_t high_watermarks[GROUPS_MAX]; /* the highest that was seen, by raft group */
     size_t closing;
 };
@@ -90,7 +90,7 @@ static void on_answer(struct call *c, enum status result, struct reader *body)
     struct question *q = CONTAINER_OF(c, struct question, call);
     if (result == STATUS_OK)
         hear(q, body);
-    else if (result != STATUS_CANCELED && q->generation > q->wire->doomed)
+    else if (result != STATUS_CANCELED && q->generation > q->wire->doomed && !q->w->may_be_outdated)
         fail(q, "is hung up on", result);
     free(q);
 }
@@ -180,6 +180,14 @@ static bool is_ready_to_lose(const struct admin_command_request *q)
     return q->is_forced && q->kind == ADMIN_COMMAND_KIND_PARTITION_RECOVER;
 }
 
+/* A handshake that names a node's data directory can prove that node outdated, and the node then
+ * restarts and stops serving. Only a liar may name one. */
+static void prepare_handshake(struct world *w, struct hello_request *q)
+{
+    w->may_be_outdated |= w->lies;
+    if (!w->lies) memset(&q->me.folder_id, 0x5a, sizeof q->me.folder_id);
+}
+
 static void ask_anything(struct world *w, const struct api *api)
 {
     const struct message_type *type = codec_of_api(api->key, false);
@@ -189,6 +197,7 @@ static void ask_anything(struct world *w, const struct api *api)
     if (!flotilla_is_alive(w->f, nth_node(n))) return;
     struct wire *wire = w->lies && !is_for_clients(api) ? wire_of_liar(w, api->key) : wire_to(w, n);
     void *x = inventor_make(w->v, type, version, 0);
+    if (api->key == API_HELLO) prepare_handshake(w, x);
     struct buf *body = codec_encode(type, version, x);
     bool is_cut_short = inventor_dice(w->v, 40) == 0;
     size_t bytes = is_cut_short ? inventor_dice(w->v, body->size_bytes + 1) : body->size_bytes;
