@@ -64,11 +64,24 @@ static void *allocate_or_exit(size_t size_bytes)
 
 #ifdef __SANITIZE_ADDRESS__
 #include <sanitizer/asan_interface.h>
+#include <sys/mman.h>
 
 /* ASan ignores the new-handler, and deadlocks when its report of the failure needs memory too. */
 void __asan_on_error(void)
 {
     if (strcmp(__asan_get_report_description(), "out-of-memory") == 0) _exit(HELPER_EXIT_NO_MEMORY);
+}
+
+/* With even less memory left, ASan dies before it can begin that report. */
+static void exit_if_exhausted(void)
+{
+    if (mmap(NULL, 1 << 20, PROT_NONE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0) == MAP_FAILED)
+        _exit(HELPER_EXIT_NO_MEMORY);
+}
+
+__attribute__((constructor)) static void watch_sanitizer(void)
+{
+    __sanitizer_set_death_callback(exit_if_exhausted);
 }
 #endif
 
