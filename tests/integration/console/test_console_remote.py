@@ -8,6 +8,8 @@ from web.accessibility import presentation_faults
 from web.browser import Browser
 from web.console_client import sign_in_link
 
+STATUS = ("cluster", "status")
+
 
 @pytest.mark.full
 def test_sizes_and_the_stores_message_are_shown_as_text(tmp_path):
@@ -32,5 +34,6 @@ def test_sizes_and_the_stores_message_are_shown_as_text(tmp_path):
         browser.click("Overview", within="//nav")
         browser.wait("the overview has a notice", lambda: "<b>No</b>" in browser.text("main"))
         cluster.flotilla("topic", "create", "later", "--wait")
-        browser.wait("the overview reports the backup", lambda: "metadata is not backed up" in browser.text("main"))
+        browser.wait("the status reports the backup", lambda: "metadata is not backed up" in cluster.run(*STATUS).stdout)
+        browser.wait("the overview counts it", lambda: "(backup_late, and " in browser.text("main"))
         assert browser.script_errors() == []

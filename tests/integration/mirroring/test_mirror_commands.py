@@ -129,7 +129,9 @@ def test_dry_run_lists_what_does_not_carry_over_and_changes_neither_cluster(sour
         ("brokers", "group.max.size")}
     assert checks["topics"] == 3
     assert 0 < checks["bytes"] == checks["needed_bytes"] < checks["free_bytes"]
-    assert "disks: large enough" in target.flotilla("migrate", source.bootstrap, "--topic", "d-kept", "--dry-run")
+    one_topic = ("migrate", source.bootstrap, "--topic", "d-kept", "--dry-run")
+    assert "d-later: holds the pending messages of d-kept" in target.run(*one_topic).stdout
+    assert "disks: large enough" in target.flotilla(*one_topic, "--exclude-topic", "d-later")
     assert state() == before
     source.flotilla("user", "delete", "dora")
 

@@ -55,6 +55,7 @@ def test_the_page_sets_up_a_secure_cluster_of_three_machines(network):
     admin.run(SET_UP)
     admin.run(CHECK)
 
+    eventually("every broker has registered", lambda: len(ask(network, "broker list")) == 3, PATIENCE_S)
     security = ask(network, "cluster status")["security"]
     assert [(process["tls_cluster"], process["authorization"]) for process in security] == [("require", "enforce")] * 6
     assert node.run("ps -o user= -C flotilla-broker,flotilla-controller").split() == ["flotilla"] * 2

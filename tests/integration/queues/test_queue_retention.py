@@ -168,6 +168,7 @@ def test_a_queue_returns_to_a_cluster_that_has_finished_more_jobs(start_cluster)
     east.flotilla("topic", "config", "jobs", "--set", "retention.ms=1d")
     west.flotilla("mirror", "create", "east", east.bootstrap, "--wait", *PATIENCE)
     west.flotilla("mirror", "promote", "east", "--yes", "--wait", *PATIENCE)
+    west.flotilla("mirror", "promote", "east", "--group", "workers", "--yes", *PATIENCE)  # or its progress would follow
     assert work(east, 2) == ["a", "b"]
     await_log(east)
     west.flotilla("produce", "jobs", stdin="c\n")
