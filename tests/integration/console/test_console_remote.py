@@ -34,6 +34,6 @@ def test_sizes_and_the_stores_message_are_shown_as_text(tmp_path):
         browser.click("Overview", within="//nav")
         browser.wait("the overview has a notice", lambda: "<b>No</b>" in browser.text("main"))
         cluster.flotilla("topic", "create", "later", "--wait")
-        browser.wait("the status reports the backup", lambda: "metadata is not backed up" in cluster.run(*STATUS).stdout)
+        browser.wait("the status has it", lambda: "metadata is not backed up" in cluster.run(*STATUS).stdout)
         browser.wait("the overview counts it", lambda: "(backup_late, and " in browser.text("main"))
         assert browser.script_errors() == []
