@@ -38,5 +38,6 @@ bool health_is_outdated(const struct cluster_status_response *s, enum node_role 
 /* Whether clients are directed to this broker, and to this listener. */
 bool health_broker_serves(const struct cluster_status_broker *b);
 bool health_listener_is_for_clients(const struct listener_address *l);
+bool health_broker_has_listener(const struct cluster_status_broker *b, struct slice name);
 
 #endif

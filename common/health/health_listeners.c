@@ -11,7 +11,7 @@ bool health_listener_is_for_clients(const struct listener_address *l)
     return !slice_equal_text(l->name, "control");
 }
 
-static bool has_listener(const struct cluster_status_broker *b, struct slice name)
+bool health_broker_has_listener(const struct cluster_status_broker *b, struct slice name)
 {
     for (uint32_t i = 0; i < b->listeners.n; i++)
         if (slice_equal(b->listeners.at[i].name, name)) return true;
@@ -64,7 +64,7 @@ static void compare_with_others(struct problems *ps, const struct cluster_status
         for (uint32_t j = 0; j < other->listeners.n; j++) {
             const struct listener_address *l = &other->listeners.at[j];
             if (!health_listener_is_for_clients(l)) continue;
-            if (!is_missing && !has_listener(b, l->name)) {
+            if (!is_missing && !health_broker_has_listener(b, l->name)) {
                 is_missing = true;
                 add_missing(ps, b->node_id, other->node_id, l);
             }

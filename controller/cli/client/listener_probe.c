@@ -195,6 +195,21 @@ static void report(struct problems *ps, const struct probed_listener *l, bool mu
                            "cluster status", .options = { "--check", "--listener", name } });
 }
 
+/* While a rolling restart adds or removes a listener, the brokers differ in that one alone. */
+static void ignore_other_listeners(struct cluster_status_response *s, const char *only)
+{
+    const char *missing = problem_row(PROBLEM_LISTENER_MISSING)->code;
+    uint32_t kept = 0;
+    for (uint32_t i = 0; i < s->brokers.n; i++)
+        if (health_broker_serves(&s->brokers.at[i]) &&
+            !health_broker_has_listener(&s->brokers.at[i], slice_of_text(only)))
+            return;
+    for (uint32_t i = 0; i < s->problems.n; i++)
+        if (!slice_equal_text(s->problems.at[i].code, missing))
+            s->problems.at[kept++] = s->problems.at[i];
+    s->problems.n = kept;
+}
+
 void listener_probe(struct cli *cli, const char *only, struct cluster_status_response *s,
                     struct arena *arena)
 {
@@ -204,8 +219,10 @@ void listener_probe(struct cli *cli, const char *only, struct cluster_status_res
     struct probed_listener *all = collect(s, only, arena);
     char cluster_id[UUID_TEXT_SIZE];
     size_t accepted_n = 0;
-    if (only != NULL)
+    if (only != NULL) {
         ps.feature_level = FEATURE_LEVEL_NEWEST; /* no older script names a listener */
+        ignore_other_listeners(s, only);
+    }
     uuid_to_text(s->cluster_id, cluster_id);
     for (struct probed_listener *l = all; l != NULL; l = l->next) {
         probe_listener(cli, l, cluster_id);

@@ -8,7 +8,8 @@
 #include "controller/cli/client/cli.h"
 #include "proto/gen/cluster_status.h"
 
-/* Adds to s->problems, in `arena`. With `only`, that listener alone is probed, and must work. */
+/* Adds to s->problems, in `arena`. With `only`, that listener alone is probed and must work, and a
+ * broker may lack the others. */
 void listener_probe(struct cli *cli, const char *only, struct cluster_status_response *s,
                     struct arena *arena);
 

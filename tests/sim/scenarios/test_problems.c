@@ -423,6 +423,7 @@ STORY(a_listener_that_only_some_brokers_have_is_named)
                                     "listeners.outside.bind=0.0.0.0:9094",
                                     TEXT("listeners.outside.advertised=outside%d:9094", n), NULL });
         AWAIT(n < NODES ? PROBLEM_LISTENER_MISSING : PROBLEM_LISTENER_UNCHECKED);
+        RUN("cluster status --wait --check --timeout 2m --listener kafka");
     }
     RUN("cluster status --wait --check --timeout 2m");
     assert_int_equal(operator_runs(&op, "cluster status --check --listener outside"), 1);

@@ -40,7 +40,7 @@ const struct option status_command_options[] = {
     { .name = "listener",
       .kind = OPTION_TEXT,
       .value = "NAME",
-      .help = "connect only to this listener, on which every broker must then respond" },
+      .help = "check only this listener, on which every broker must then respond" },
     { .name = "no-probe",
       .kind = OPTION_FLAG,
       .help = "do not connect to the advertised addresses, for a machine that cannot reach them" },
@@ -131,12 +131,14 @@ static int examine_after_waiting(struct cli *cli, struct cluster_status_response
     uint64_t until_ms = loop_now_ms(&cli->loop) + cli->timeout_ms;
     struct await a = AWAIT_ALL;
     a.needs_broker = a.awaits_leader_returns = true;
-    a.prefers_health = args_has(cli->args, "check");
+    bool checks = args_has(cli->args, "check");
+    /* Only the probe knows which of the listeners' problems count with --listener. */
+    a.prefers_health = checks && !args_has(cli->args, "listener");
     /* Each round keeps a status in the arena, so the pauses grow. */
     for (uint64_t pause_ms = PAUSE_MS;; pause_ms += pause_ms / 2) {
         int failed = await_cluster_until(cli, &a, until_ms);
         if (failed == CLI_DONE) failed = examine(cli, s);
-        if (failed != CLI_DONE || !a.prefers_health) return failed;
+        if (failed != CLI_DONE || !checks) return failed;
         const struct problem *worst = problems_worst(&s->problems);
         if (worst == NULL || loop_now_ms(&cli->loop) + pause_ms + PAUSE_MS >= until_ms)
             return CLI_DONE;
