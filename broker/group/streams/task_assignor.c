@@ -457,5 +457,9 @@ void task_assignor_run(struct task_assignment *a)
     for (uint32_t i = 0; i < a->tasks_n; i++)
         if (a->tasks[i].is_stateful) complete_standbys(&p, &a->tasks[i]);
     spread_standbys(&p);
+    for (uint32_t i = 0; i < a->tasks_n; i++) {
+        a->tasks[i].states = NULL; /* they were in the arena */
+        a->tasks[i].states_n = 0;
+    }
     arena_close(&p.arena);
 }

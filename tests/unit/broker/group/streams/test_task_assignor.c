@@ -37,11 +37,13 @@ static unsigned process_bit(int32_t member)
 }
 
 /* No copy that has the state is replaced by one that lacks it. */
-static void check_state_is_kept(const struct task_placement *t)
+static void check_state_is_kept(uint32_t task)
 {
+    const struct task_placement *t = &tasks[task];
     unsigned had = 0, has = process_bit(t->active) | process_bit(t->standbys[0]) |
                             process_bit(t->standbys[1]);
-    for (uint32_t k = 0; k < t->states_n; k++) had |= process_bit(t->states[k].member);
+    for (uint32_t k = 0; k < a.states_n; k++)
+        if (states[k].task == task) had |= process_bit(states[k].member);
     assert_true(had == 0 || (had & process_bit(t->active)));
     assert_true((had & ~has) == 0 || (has & ~had) == 0);
 }
@@ -61,7 +63,7 @@ static uint32_t run_again(void)
     }
     task_assignor_run(&a);
     for (uint32_t i = 0; i < a.tasks_n; i++) {
-        check_state_is_kept(&tasks[i]);
+        check_state_is_kept(i);
         check_copies(&tasks[i]);
         warmups += tasks[i].warmup != TASK_NO_MEMBER;
     }
