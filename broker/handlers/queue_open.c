@@ -24,6 +24,13 @@ bool queue_open_start(const struct request *r, struct leader_call *call,
     return true;
 }
 
+bool queue_open_decode(struct slice body, struct queue_open_call *out)
+{
+    struct reader r = reader_of(body);
+    queue_open_call_decode(&r, 0, NULL, out);
+    return reader_ok(&r) && out->group_id.n > 0;
+}
+
 struct opening {
     struct leader_caller caller;
     struct share_offsets_change change;
@@ -64,9 +71,7 @@ void queue_open_serve(void *broker, struct partition *p, struct slice body,
                       struct leader_caller caller)
 {
     struct queue_open_call q;
-    struct reader r = reader_of(body);
-    queue_open_call_decode(&r, 0, NULL, &q);
-    if (!reader_ok(&r) || q.group_id.n == 0) {
+    if (!queue_open_decode(body, &q)) {
         leader_reply(caller, KAFKA_INVALID_REQUEST, NULL);
         return;
     }

@@ -13,6 +13,8 @@
  * __consumer_offsets is being created. */
 bool queue_open_start(const struct request *r, struct leader_call *call,
                       const struct queue_open_call *body);
+/* LEADER_CALL_SHARE_FINAL has the same body. */
+bool queue_open_decode(struct slice body, struct queue_open_call *out);
 void queue_open_serve(void *broker, struct partition *p, struct slice body,
                       struct leader_caller caller);
 

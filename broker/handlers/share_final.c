@@ -2,8 +2,8 @@
 
 #include <stdlib.h>
 
+#include "broker/handlers/queue_open.h"
 #include "broker/handlers/share_requests.h"
-#include "proto/gen/share_calls.h"
 
 struct final_call {
     struct partition *partition; /* of __consumer_offsets */
@@ -37,9 +37,7 @@ void share_final_serve(void *broker, struct partition *p, struct slice body,
                        struct leader_caller caller)
 {
     struct queue_open_call q;
-    struct reader r = reader_of(body);
-    queue_open_call_decode(&r, 0, NULL, &q);
-    if (!reader_ok(&r) || q.group_id.n == 0) {
+    if (!queue_open_decode(body, &q)) {
         leader_reply(caller, KAFKA_INVALID_REQUEST, NULL);
         return;
     }
