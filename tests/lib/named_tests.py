@@ -19,7 +19,8 @@ ROOT = Path(__file__).resolve().parents[2]
 PARTS = {"unit/**/test_*.c": "unit", "sim/*/test_*.c": "sim", "fuzz/fuzz_*.c": "unit",
          "integration/**/test_*.py": "pytest", "integration/console/test_*.py": "console",
          "upgrade/test_*.py": "pytest", "migration/test_*.py": "migration"}
-DEFINITION = re.compile(r"^(?:TEST(?:_WITH)?\(\s*|def (?=test_)|static void (?=\w+\(void \*\*state\)))(\w+)", re.M)
+DEFINITION = re.compile(r"^(?:(?:TEST|TEST_WITH|STORY)\(\s*|def (?=test_)|static void (?=\w+\(void \*\*state\)))(\w+)",
+                        re.M)
 
 
 class UnknownName(Exception):

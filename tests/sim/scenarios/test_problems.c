@@ -424,6 +424,8 @@ STORY(a_listener_that_only_some_brokers_have_is_named)
                                     TEXT("listeners.outside.advertised=outside%d:9094", n), NULL });
         AWAIT(n < NODES ? PROBLEM_LISTENER_MISSING : PROBLEM_LISTENER_UNCHECKED);
         RUN("cluster status --wait --check --timeout 2m --listener kafka");
+        assert_int_equal(operator_runs(&op, "cluster status --check --listener outside"), 1);
+        assert_int_equal(strstr(op.error, "lacks the listener outside") != NULL, n < NODES);
     }
     RUN("cluster status --wait --check --timeout 2m");
     assert_int_equal(operator_runs(&op, "cluster status --check --listener outside"), 1);

@@ -114,7 +114,8 @@ static const char *stored_settings(const char *group_id)
     add_settings(all, topic->configs, topic->configs_n);
     add_settings(all, group->configs, group->configs_n);
     json_object_del(all, SQS_SETTING_MODIFIED);
-    json_object_del(all, "errors.deadletterqueue.topic.name.owner"); /* whoever set it last */
+    /* The owner is the user who last changed the setting. */
+    json_object_del(all, "errors.deadletterqueue.topic.name.owner");
     char *text = json_dumps(all, JSON_SORT_KEYS);
     const char *copy = arena_text(&arena, slice_of_text(text));
     json_decref(all);
