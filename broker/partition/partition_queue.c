@@ -177,7 +177,7 @@ static bool is_begun_work(const struct partition *p, const struct record_batch *
             producers_state(p->producers, b->producer_id, &state) && state.txn_first_offset >= 0);
 }
 
-enum status queue_admit(struct partition *p, struct partition_append *a)
+static enum status admit(struct partition *p, struct partition_append *a)
 {
     if (!partition_queue_is_full(p) || is_repeat(p, &a->view)) return STATUS_OK;
     if (is_begun_work(p, &a->view) && !has_reached(p, BEGUN_WORK_LIMITS)) return STATUS_OK;
@@ -186,4 +186,14 @@ enum status queue_admit(struct partition *p, struct partition_append *a)
             ? "The queue is full: its delayed messages have reached its retention.bytes. Wait for their delivery, or raise that limit."
             : "The queue is full: its backlog has reached retention.bytes. Wait for the workers, or raise that limit.";
     return STATUS_DISK_FULL;
+}
+
+enum status queue_admit(struct partition *p, struct partition_append *a)
+{
+    return p->staged_limit_bytes > 0 ? STATUS_OK : admit(p, a);
+}
+
+enum status partition_admit_staged(struct partition *p, struct partition_append *a)
+{
+    return p->staged_limit_bytes > 0 ? admit(p, a) : STATUS_OK;
 }

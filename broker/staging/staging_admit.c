@@ -89,8 +89,9 @@ struct admission_verdict staging_admit(const struct admission *a, const struct r
     if (b->count > STAGING_BATCH_RECORDS_MAX)
         reject(&v, STATUS_INVALID, "A batch for a staging topic has at most 65,536 records.");
     if (v.result != STATUS_OK) return v;
+    v.has_message = check_records(a, b, &v);
     /* The commands of a transaction are kept in memory until it ends. */
-    bool needs_memory = check_records(a, b, &v) || record_batch_is_transactional(b);
+    bool needs_memory = v.has_message || record_batch_is_transactional(b);
     uint64_t more_bytes = (a->uncommitted_records + (uint64_t)b->count) * STAGING_RECORD_BYTES;
     if (needs_memory && staging_state_bytes(a->state) + more_bytes > STAGING_STATE_BYTES_MAX)
         reject(

@@ -29,7 +29,8 @@ struct admission_verdict {
     const char *reason;          /* static */
     struct record_fault *faults; /* the caller frees them */
     uint32_t faults_n;
-    bool has_half; /* a half message */
+    bool has_message; /* a record that is no command */
+    bool has_half;    /* a half message */
 };
 
 /* The batch has passed batch_validate, so it is uncompressed. */

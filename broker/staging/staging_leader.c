@@ -12,6 +12,7 @@
 #include <stdlib.h>
 
 #include "broker/metadata/cluster_restore.h"
+#include "broker/partition/partition_queue.h"
 #include "broker/staging/receipt_gate.h"
 #include "broker/staging/receipts.h"
 #include "broker/staging/staging_impl.h"
@@ -435,6 +436,7 @@ enum status staging_leader_admit(struct staging_partition *x, struct partition_a
     a->reason = v.reason;
     a->faults = v.faults;
     a->faults_n = v.faults_n;
+    if (v.result == STATUS_OK && v.has_message) v.result = partition_admit_staged(x->partition, a);
     if (v.result != STATUS_OK) return v.result;
     staged_query_note_offset(x, a, facts.offset_end);
     s = replicate_rules(l);

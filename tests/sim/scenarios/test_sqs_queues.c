@@ -4,12 +4,14 @@
 #include "broker/context/context.h"
 #include "tests/lib/c/test.h"
 #include "tests/sim/cluster/sim_http.h"
+#include "tests/sim/cluster/staging_client.h"
 #include "tests/sim/cluster/two_clusters.h"
 
 enum { BROKERS = 3, ROUNDS = 8, PATIENCE_MS = 60000, SETTLE_MS = 3000 };
 
 /* Single quotes stand for double ones. */
 #define JOBS "'QueueUrl':'jobs'"
+#define STAGING "jobs.sqs-delayed"
 #define PLAIN "{'QueueName':'jobs'}"
 #define WITH_POLICY                                                                                \
     "{'QueueName':'jobs','Attributes':{'VisibilityTimeout':'7','RedrivePolicy':"                   \
@@ -289,5 +291,32 @@ TEST(a_backlog_limit_also_limits_the_delayed_messages_until_they_are_delivered)
     }
     assert_in_range(send_until_full("{" JOBS ",'MessageBody':'job','DelaySeconds':900}"), 5, 20);
     succeed("SendMessage", "{" JOBS ",'MessageBody':'job'}");
+    served_cluster_free(&cluster);
+}
+
+static void send_command(const char *header, int64_t offset)
+{
+    char id[STAGED_ID_SIZE];
+    staged_id_text(0, (uint64_t)offset, id);
+    staged_send(cluster.client, STAGING, (struct staged_record){ .headers = { { header, id } } });
+}
+
+TEST(a_full_staging_topic_accepts_commits_and_cancellations)
+{
+    const struct staged_record half = { .value = "half", .headers = { { HEADER_HALF, "shop" } } };
+    begin(1);
+    succeed("CreateQueue", PLAIN);
+    assert_int_equal(sysadmin_set(cluster.admin, SYSADMIN_TOPIC, "jobs", "retention.bytes", "2000"),
+                     0);
+    assert_int_equal(sysadmin_set(cluster.admin, SYSADMIN_TOPIC, STAGING, STAGING_CHECK_TOPIC,
+                                  "dead"),
+                     0);
+    flotilla_run(cluster.f, SETTLE_MS);
+    int64_t offset = staged_send(cluster.client, STAGING, half);
+    send_until_full("{" JOBS ",'MessageBody':'job','DelaySeconds':900}");
+    send_command(HEADER_CANCEL, offset + 1);
+    send_command(HEADER_COMMIT, offset);
+    succeed("ReceiveMessage", "{" JOBS ",'WaitTimeSeconds':20}");
+    assert_true(says("'Body':'half'"));
     served_cluster_free(&cluster);
 }
