@@ -182,12 +182,14 @@ void admission_list_witnesses(void *owner)
     arena_close(&arena);
 }
 
-/* Only the leader's table is current, and only a registration since the last recovery is certain. */
+/* Only the leader's table is current, and only a registration since the last recovery is certain.
+ * A directory without a cluster id has never been the broker's, and may be registering right now. */
 static bool is_replaced(struct controller *c, const struct greeting *broker,
                         const struct broker_row *row)
 {
     return metadata_group_may_answer(c->metadata) && row->state == BROKER_ACTIVE &&
-           row->registered_ms != 0 && !uuid_equal(row->folder_id, broker->folder_id);
+           row->registered_ms != 0 && !uuid_is_zero(broker->cluster_id) &&
+           !uuid_equal(row->folder_id, broker->folder_id);
 }
 
 /* A registration is committed, so it is evidence on a controller that has never met that run. */

@@ -636,3 +636,28 @@ TEST(machine_that_returns_after_its_replacement_stays_out)
     read_and_check(w.f, w.k, "orders", w.replicated, NULL);
     world_free(&w);
 }
+
+static void note_rejection(void *known)
+{
+    acquaintances_fenced_us(known);
+}
+
+/* A peer rejects the new directory until the old one has been silent for long enough. Each rejection
+ * starts a check, and one of those reaches the leader while it commits the registration. */
+TEST(empty_directory_that_starts_right_after_a_power_loss_is_not_outdated)
+{
+    struct world w = world_new(1, 1);
+    flotilla_kill(w.f, BROKER(3), SIM_POWER_LOSS);
+    flotilla_wipe(w.f, BROKER(3));
+    sim_disk_options(flotilla_disk(w.f, CONTROLLER(1)))->sync_us =
+        (struct sim_range){ 1000000, 1000000 };
+    bring_up(&w, BROKER(3));
+    for (int ms = 0; ms < AGING_MS; ms += 100) {
+        flotilla_run(w.f, 100);
+        WANT(w.f, flotilla_is_member(w.f, BROKER(3)));
+        sim_process_call(flotilla_process(w.f, BROKER(3)), note_rejection,
+                         flotilla_node(w.f, BROKER(3))->known);
+    }
+    WANT(w.f, is_listed(&w, PROBLEM_BROKER_DATA_LOST));
+    world_free(&w);
+}
