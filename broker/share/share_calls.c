@@ -9,6 +9,7 @@
 #include <stdlib.h>
 
 #include "broker/partition/partition_find.h"
+#include "broker/partition/partition_queue.h"
 #include "broker/share/share_impl.h"
 #include "common/base/feature_level.h"
 #include "proto/gen/share_calls.h"
@@ -147,8 +148,7 @@ static void replace_state(struct served_call *c, int64_t offset)
     }
     struct share_partition *sp = partition_extension_attach(c->partition, EXTENSION_SHARE);
     /* With queue retention, the jobs that a first group skipped would be deleted undone. */
-    if (c->request.action == SHARE_ACTION_INITIALIZE &&
-        partition_spec(c->partition)->config.has_queue_retention) {
+    if (c->request.action == SHARE_ACTION_INITIALIZE && partition_may_be_queue(c->partition)) {
         int64_t needed = (int64_t)share_retention_holder(sp).offset;
         if (offset == START_LATEST || offset > needed) offset = needed;
     }

@@ -200,6 +200,15 @@ TEST(a_broker_that_has_missed_the_setting_deletes_nothing_while_it_leads_without
     flotilla_kill(s->f, CONTROLLER(1), SIM_KILL);
     flotilla_start(s->f, BROKER(outdated));
     assert_true(has_job_after_leading(s, outdated, topic_id));
+
+    struct share_call first_group = { .action = SHARE_ACTION_INITIALIZE,
+                                      .group_id = slice_of_text("g"),
+                                      .state_epoch = 1,
+                                      .start_offset = LATEST,
+                                      .start_timestamp_ms = -1 };
+    struct share_reply reply;
+    assert_int_equal(share_admin_call(s->k, "u", 0, &first_group, &reply), KAFKA_NONE);
+    assert_int_equal(reply.start_offset, 0);
 }
 
 /* ---- the delivery limit ---- */
