@@ -145,15 +145,24 @@ static void fail_unreadable(struct copier *c, struct source_batch b)
 
 /* ---- tombstones ---- */
 
+/* A continued log left its source's at a switch, and the source may have removed tombstones since. The
+ * time of the switch is not stored, so that of the last batch before it stands in. */
+static int64_t first_synced_ms(const struct copier *c, int64_t wall_ms)
+{
+    const struct mirror_fingerprint *last = &c->state.last_batch;
+    if (last->base_offset < 0 || last->max_timestamp_ms > wall_ms) return wall_ms;
+    return last->max_timestamp_ms > 0 ? last->max_timestamp_ms : 1; /* 0 would mean "never" */
+}
+
 /* The latest wall time at which the copy had every record of the source, or no record at all. */
 static int64_t synced_ms(const struct copier *c)
 {
     int64_t wall_ms = env_wall_ms(copier_env(c));
-    if (c->state.synced_ms == 0 || partition_import_end(c->partition) == c->log_start_offset)
-        return wall_ms;
-    if (c->lag.caught_up_ms < 0) return c->state.synced_ms;
+    if (partition_import_end(c->partition) == c->log_start_offset) return wall_ms;
+    int64_t known_ms = c->state.synced_ms != 0 ? c->state.synced_ms : first_synced_ms(c, wall_ms);
+    if (c->lag.caught_up_ms < 0) return known_ms;
     int64_t observed_ms = wall_ms - (mirror_now_ms(c->service) - c->lag.caught_up_ms);
-    return observed_ms > c->state.synced_ms ? observed_ms : c->state.synced_ms;
+    return observed_ms > known_ms ? observed_ms : known_ms;
 }
 
 enum status copier_record_sync(struct copier *c, int64_t interval_min_ms)

@@ -1,6 +1,7 @@
 /* flotilla mirror return after the clusters have changed while they were apart. */
 #include "common/storage/durable.h"
 #include "tests/lib/c/test.h"
+#include "tests/sim/cluster/consumed_log.h"
 #include "tests/sim/cluster/mirror_story.h"
 #include "tests/sim/cluster/sim_operator.h"
 
@@ -194,6 +195,80 @@ TEST(records_that_the_standby_loses_during_the_return_are_saved)
     await_end(PRIMARY, "t", 20);
     recover_from_broker_1(STANDBY, 3);
     expect_return_to_save(10);
+}
+
+/* ---- compacted topics ---- */
+
+static void put(struct served_cluster *c, const char *key, const char *value)
+{
+    struct record r = { .timestamp_ms = env_wall_ms(operator_env()),
+                        .key = slice_of_text(key),
+                        .value = slice_of_text(value) };
+    EVENTUALLY(blocking_produce(c->client, "t", 0,
+                                record_batch_new(NULL, &r, 1, RECORD_BATCH_PLAIN), NULL) == 0);
+}
+
+/* A tombstone has the empty value. */
+static bool has_value(struct served_cluster *c, const char *value)
+{
+    struct consumed_log log = consumed_log_read(c->client, "t", 0, ISOLATION_COMMITTED);
+    bool is_found = false;
+    for (size_t i = 0; i < log.records.n; i++)
+        is_found |= strcmp(log.records.at[i].value, value) == 0;
+    consumed_log_close(&log);
+    return is_found;
+}
+
+static void delete_a_key_on_the_standby(const char *delete_retention_ms)
+{
+    const char *const settings[] = { "cleanup.policy",
+                                     "compact",
+                                     "segment.ms",
+                                     "500",
+                                     "min.cleanable.dirty.ratio",
+                                     "0",
+                                     "delete.retention.ms",
+                                     delete_retention_ms,
+                                     NULL };
+    mirror_story_begin(1, NULL, NULL);
+    assert_int_equal(kafka_create_configured(PRIMARY->client, "t", 1, settings, PATIENCE_MS, NULL),
+                     0);
+    put(PRIMARY, "a", "deleted");
+    put(PRIMARY, "b", "kept");
+    create_standby();
+    fail_over();
+    put(STANDBY, "a", NULL);
+    for (int i = 0; i < 10; i++) {
+        flotilla_run(STANDBY->f, 5000);
+        put(STANDBY, "c", "later");
+    }
+    assert_false(has_value(STANDBY, "deleted"));
+}
+
+TEST(key_whose_tombstone_the_standby_has_removed_does_not_return)
+{
+    delete_a_key_on_the_standby("10000");
+    assert_false(has_value(STANDBY, ""));
+    require(STANDBY, RETURN);
+    assert_false(has_value(PRIMARY, "deleted"));
+    assert_true(has_value(PRIMARY, "kept"));
+}
+
+TEST(compacted_log_is_continued_while_the_standby_has_its_tombstones)
+{
+    delete_a_key_on_the_standby("600000");
+    struct uuid id = mirror_admin_topic(STANDBY, "t", &arena)->source_topic_id;
+    require(STANDBY, RETURN);
+    assert_true(uuid_equal(id, mirror_admin_topic(STANDBY, "t", &arena)->source_topic_id));
+}
+
+TEST(offsets_that_only_the_primary_has_in_a_compacted_topic_stop_the_return)
+{
+    delete_a_key_on_the_standby("10000");
+    require(PRIMARY, "group reset readers t --to beginning --yes");
+    struct sim_operator op = { STANDBY->f, .admin = STANDBY->admin };
+    assert_int_equal(operator_runs(&op, RETURN " --dry-run"), 1);
+    expect_words(slice_of_text(op.error), "1 blocker");
 }
 
 /* ---- a reverse mirror that the operator creates ---- */

@@ -242,6 +242,17 @@ static bool starts_later_on_primary(struct planning *p, const char *name, uint32
     return false;
 }
 
+/* The reverse mirror may find that the standby has removed tombstones of such a topic. */
+static bool may_be_compacted(struct planning *p, const char *name)
+{
+    struct topic_settings settings;
+    struct arena outer = scratch_begin(p->standby.cli);
+    bool may_be = read_settings(&p->standby, name, &settings) != CLI_DONE ||
+                  inventory_config(&settings).is_compacted;
+    scratch_end(p->standby.cli, outer);
+    return may_be;
+}
+
 /* NULL after a blocker. */
 static const int64_t *plan_tail_starts(struct planning *p, const char *name, uint32_t n,
                                        bool *has_diverged)
@@ -296,7 +307,8 @@ static void plan_tails(struct planning *p, const char *name, uint32_t n)
         return;
     }
     bool is_recopied = has_diverged || starts_later_on_primary(p, name, n);
-    if (is_recopied) ARRAY_APPEND(&p->recopied, slice_of_text(name));
+    bool is_compacted = !is_recopied && may_be_compacted(p, name);
+    if (is_recopied || is_compacted) ARRAY_APPEND(&p->recopied, slice_of_text(name));
     r->expects_tails |= has_diverged;
     if (has_diverged)
         findings_add(&r->plan, FINDING_WARNING, "topics", name,
@@ -306,6 +318,9 @@ static void plan_tails(struct planning *p, const char *name, uint32_t n)
     else if (is_recopied)
         findings_add(&r->plan, FINDING_NOTE, "topics", name,
                      "the standby has older records than the primary, so it may be copied again");
+    else if (is_compacted)
+        findings_add(&r->plan, FINDING_NOTE, "topics", name,
+                     "compacted, so it is copied again if the standby may have removed tombstones");
     else
         findings_add(&r->plan, FINDING_NOTE, "topics", name, "continued without a new copy");
 }
