@@ -9,6 +9,7 @@
 #include <stdlib.h>
 
 #include "broker/mirror/mirror_impl.h"
+#include "broker/partition/partition_import.h"
 
 enum { READ_BYTES = 1 << 20, READS_MAX = 8 };
 
@@ -78,10 +79,18 @@ static void start_read(struct batch_search *s)
     if (partition_read_start(s->copier->partition, &s->read, &result)) on_read(&s->read, result);
 }
 
+/* The batch that was found is not replicated, so each leader needs it until one has been copied. */
+static bool needs_search(const struct copier *c)
+{
+    uint64_t begin = c->state.begin_offset;
+    bool is_unchanged = begin > 0 && partition_import_end(c->partition) == begin;
+    return mirror_state_is_unproven(&c->state) || (is_unchanged && c->state.resume_version == 0);
+}
+
 enum status continued_log_search(struct copier *c)
 {
     uint64_t begin = c->state.begin_offset, start = c->log_start_offset;
-    if (!mirror_state_is_unproven(&c->state)) return STATUS_OK;
+    if (!needs_search(c)) return STATUS_OK;
     if (c->search == NULL) {
         c->search = malloc(sizeof *c->search);
         ASSERT(c->search != NULL);

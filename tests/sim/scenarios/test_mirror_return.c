@@ -197,6 +197,19 @@ TEST(records_that_the_standby_loses_during_the_return_are_saved)
     expect_return_to_save(10);
 }
 
+TEST(idle_continued_log_is_compared_again_after_a_restart)
+{
+    copy_twenty_offsets(STANDBY);
+    fail_over();
+    require(STANDBY, RETURN " --no-promote");
+    flotilla_kill(PRIMARY->f, BROKER(1), SIM_POWER_LOSS);
+    recover_from_broker_1(STANDBY, 10);
+    assert_int_equal(produce_one(STANDBY, "t"), 0);
+    flotilla_start(PRIMARY->f, BROKER(1));
+    flotilla_settle(PRIMARY->f, PATIENCE_MS);
+    expect_return_to_save(10);
+}
+
 /* ---- compacted topics ---- */
 
 static void put(struct served_cluster *c, const char *key, const char *value)
