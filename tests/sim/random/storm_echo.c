@@ -10,6 +10,7 @@
 #include "tests/sim/random/storm.h"
 
 enum { TAPES_MAX = 128, TAPE_BYTES = 64 << 10, DIAL_MS = 1000, LINGER_MS = 200 };
+enum { ELECTION_TIMEOUT_MAX_MS = 2000 };
 
 /* One connection, as far as it fits: it may end in the middle of a frame. */
 struct tape {
@@ -28,7 +29,8 @@ struct tape {
 };
 
 struct echo {
-    bool is_wanted; /* by a line of this night */
+    bool is_wanted;          /* by a line of this night */
+    uint64_t heard_until_ms; /* a follower may take the latest replay for its leader until then */
     struct tape tapes[TAPES_MAX];
     size_t n;
 };
@@ -106,7 +108,14 @@ static bool replay(struct storm *s, const int32_t *a)
         t->proxy = proxy;
         sim_process_call(proxy, play, t);
     }
-    return proxy != NULL;
+    if (proxy == NULL) return false;
+    s->echo->heard_until_ms = sim_now_ms(s->sim) + DIAL_MS + LINGER_MS + ELECTION_TIMEOUT_MAX_MS;
+    return true;
+}
+
+bool storm_has_replayed_lately(const struct storm *s)
+{
+    return s->echo != NULL && sim_now_ms(s->sim) < s->echo->heard_until_ms;
 }
 
 /* ---- the part ---- */
@@ -127,6 +136,7 @@ static void end(struct storm *s)
         buf_unref(t->said);
     }
     free(s->echo);
+    s->echo = NULL;
 }
 
 static const struct verb verbs[] = { { "replay", 6, { { ARGUMENT_NODE, 0, 0 } }, replay, false } };
