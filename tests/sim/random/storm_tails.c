@@ -32,6 +32,7 @@ struct log_ends {
     int node;
     uint32_t incarnation;
     uint64_t fence_index;
+    uint64_t stored_age, announced_age; /* of the data directory */
     struct log_end at[SEEN_MAX];
     size_t n;
 };
@@ -59,7 +60,9 @@ static bool find_ends(struct storm *s, int node, struct log_ends *out)
     *out = (struct log_ends){ .s = s,
                               .node = node,
                               .incarnation = sim_process_incarnation(flotilla_process(s->f, node)),
-                              .fence_index = disks_fence(s->f, node, 0, 0).applied_index };
+                              .fence_index = disks_fence(s->f, node, 0, 0).applied_index,
+                              .stored_age = host_age(flotilla_node(s->f, node)->host),
+                              .announced_age = flotilla_node(s->f, node)->identity.age };
     for (struct replica *r = flotilla_node(s->f, node)->host->replicas; r != NULL; r = r->hh.next) {
         if (r->state != REPLICA_RUNNING || out->n == SEEN_MAX) return false;
         uint64_t last = rlog_last_index(r->log);
@@ -79,6 +82,8 @@ static bool has_only_appended(const struct log_ends *before, const struct log_en
     if (before->incarnation != after->incarnation || before->n != after->n ||
         before->fence_index != after->fence_index)
         return false;
+    /* The peers would prove the directory outdated, which storm_copies.c covers. */
+    if (after->announced_age > before->stored_age) return false;
     for (size_t i = 0; i < after->n; i++) {
         const struct log_end *a = &before->at[i], *b = &after->at[i];
         if (memcmp(&a->key, &b->key, sizeof a->key) != 0 || a->term != b->term ||
