@@ -24,7 +24,8 @@ struct consume_range {
     int32_t partition;
     int64_t position; /* offset of the next record */
     int64_t end;
-    uint64_t turn; /* of fetch_plan.h; 0 at first */
+    uint64_t turn;        /* of fetch_plan.h; 0 at first */
+    int64_t batch_offset; /* the base offset of the batch whose record the callback has */
     /* Only consume_step sets these. */
     enum consume_outcome outcome; /* of the record that the callback has */
     bool is_unstable;             /* the position has reached the last stable offset */
