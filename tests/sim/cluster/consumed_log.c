@@ -20,6 +20,8 @@ static void take_records(struct consumed_log *log, struct kafka *k, const struct
                                             .batch_count = b->count };
         size_t n = r.value.n < sizeof consumed.value ? r.value.n : sizeof consumed.value - 1;
         if (n > 0) memcpy(consumed.value, r.value.at, n);
+        n = r.key.n < sizeof consumed.key ? r.key.n : sizeof consumed.key - 1;
+        if (n > 0) memcpy(consumed.key, r.key.at, n);
         if (r.offset >= log->position) ARRAY_APPEND(&log->records, consumed);
     }
     if (it.status != STATUS_OK || !record_batch_crc_holds(b))

@@ -10,6 +10,7 @@ struct consumed_record {
     int64_t offset, batch_offset;
     uint32_t batch_crc;
     int32_t batch_count;
+    char key[8];    /* its beginning */
     char value[20]; /* its beginning; empty for a tombstone */
 };
 

@@ -1,7 +1,8 @@
 /* Randomized switches and returns of a topic with several partitions. Producers stay behind on the
  * primary, some of them in open transactions, and the standby trims while it is in use. Either cluster
  * may lose records that the other has, and use their offsets again. The checker of invariant S7
- * (docs/development/simulation.md) reads only the primary's log and the saved files.
+ * (docs/development/simulation.md) reads only the primary's log and the saved files. An application also
+ * keeps a table in a compacted topic, and must find it unchanged on both clusters after each return.
  *
  *     SIM_SEEDS=200 build/release/tests/sim_storm_returns */
 #include "common/storage/durable.h"
@@ -13,7 +14,7 @@
 #include "tests/sim/cluster/mirror_story.h"
 #include "tests/sim/cluster/sim_operator.h"
 
-enum { PARTITIONS = 3, CYCLES = 3, RECORDS_MAX = 256, TRANSACTION_MS = 20000 };
+enum { PARTITIONS = 3, CYCLES = 3, RECORDS_MAX = 256, TRANSACTION_MS = 20000, KEYS = 6 };
 
 #define PRIMARY SOURCE
 #define STANDBY TARGET
@@ -102,6 +103,81 @@ static void trim_the_standby(void)
     consumed_log_close(&log);
 }
 
+/* ---- the compacted topic ---- */
+
+/* A record's value is its key's version. Version 0 means that the key is deleted. */
+struct table {
+    uint32_t versions[KEYS];
+};
+static struct table written;
+static uint32_t last_version;
+static bool has_table;
+
+static void create_table(void)
+{
+    const char *const settings[] = { "cleanup.policy",
+                                     "compact",
+                                     "segment.ms",
+                                     "500",
+                                     "min.cleanable.dirty.ratio",
+                                     "0",
+                                     "delete.retention.ms",
+                                     dice(4) == 0 ? "86400000" : "15000",
+                                     NULL };
+    assert_int_equal(kafka_create_configured(PRIMARY->client, "table", 1, settings, PATIENCE_MS,
+                                             NULL),
+                     0);
+    written = (struct table){ 0 };
+    last_version = 0;
+}
+
+static void change_table(struct served_cluster *c, uint32_t keys)
+{
+    for (uint64_t n = 1 + dice(keys); n > 0; n--) {
+        uint32_t key = (uint32_t)dice(keys), version = dice(3) == 0 ? 0 : ++last_version;
+        struct record r = { .timestamp_ms = env_wall_ms(c->client->env),
+                            .key = slice_of_text(arena_printf(&arena, "%u", key)),
+                            .value = version == 0
+                                         ? SLICE_NULL
+                                         : slice_of_text(arena_printf(&arena, "%u", version)) };
+        EVENTUALLY(blocking_produce(c->client, "table", 0,
+                                    record_batch_new(NULL, &r, 1, RECORD_BATCH_PLAIN), NULL) == 0);
+        written.versions[key] = version;
+    }
+}
+
+/* At times, one key then stays busy until compaction has removed the tombstones of the others. */
+static void use_table(struct served_cluster *c)
+{
+    if (!has_table || dice(5) == 0) return;
+    change_table(c, KEYS);
+    for (uint64_t n = dice(3) * 6; n > 0; n--) {
+        flotilla_run(c->f, 8000);
+        change_table(c, 1);
+    }
+}
+
+static struct table read_table(struct served_cluster *c)
+{
+    struct table table = { 0 };
+    struct consumed_log log = consumed_log_read(c->client, "table", 0, ISOLATION_COMMITTED);
+    for (size_t i = 0; i < log.records.n; i++)
+        table.versions[strtoul(log.records.at[i].key, NULL, 10)] =
+            (uint32_t)strtoul(log.records.at[i].value, NULL, 10);
+    consumed_log_close(&log);
+    return table;
+}
+
+static void judge_table(struct served_cluster *c)
+{
+    struct table found = read_table(c);
+    for (int key = 0; key < KEYS; key++)
+        if (found.versions[key] != written.versions[key])
+            kafka_fail(c->client, "S7: key %d has version %u on the %s, and not %u", key,
+                       found.versions[key], c == PRIMARY ? "primary" : "standby",
+                       written.versions[key]);
+}
+
 /* ---- forced recoveries ---- */
 
 /* Writes at one cluster until the other has the records, while the last broker of `loser` is down. */
@@ -165,6 +241,7 @@ static void judge(void)
 /* `loser` may be NULL. */
 static void switch_and_return(struct served_cluster *loser)
 {
+    use_table(PRIMARY);
     if (loser != NULL)
         write_past_a_replica(PRIMARY, loser);
     else
@@ -178,6 +255,8 @@ static void switch_and_return(struct served_cluster *loser)
         flotilla_start_all(PRIMARY->f);
         flotilla_settle(PRIMARY->f, PATIENCE_MS);
     }
+    if (has_table) written = read_table(STANDBY); /* a failover may lose the last changes */
+    use_table(STANDBY);
     write_some(STANDBY);
     /* Only the records show what the standby has lost. */
     if (loser == NULL && dice(2) == 0) trim_the_standby();
@@ -193,9 +272,13 @@ static void switch_and_return(struct served_cluster *loser)
             recover_from_the_outdated_replica(STANDBY);
         }
         write_some(STANDBY);
+        use_table(STANDBY);
     }
     require(RETURN " --yes");
     judge();
+    if (!has_table) return;
+    judge_table(PRIMARY);
+    judge_table(STANDBY);
 }
 
 static void one_storm(void *arg, uint64_t seed)
@@ -211,6 +294,7 @@ static void one_storm(void *arg, uint64_t seed)
     records_n = 0;
     memset(records, 0, sizeof records);
     create(PRIMARY->client, "t", PARTITIONS, -1);
+    if (has_table) create_table();
     require("mirror create m " SOURCE_PREFIX "broker1:9092 --standby --wait --timeout 60s");
     for (int cycle = 0; cycle < CYCLES; cycle++) switch_and_return(dice(3) > 0 ? loser : NULL);
     mirror_story_end(NULL);
@@ -218,11 +302,13 @@ static void one_storm(void *arg, uint64_t seed)
 
 TEST(return_keeps_or_saves_every_record_once)
 {
+    has_table = true;
     sim_for_seeds(1, 4, one_storm, NULL);
 }
 
 /* In this run, a rewritten partition is continued before another one makes the topic diverge. */
 TEST(records_that_the_return_has_copied_are_not_saved_as_a_tail)
 {
+    has_table = false; /* it would change the course of the run */
     one_storm(NULL, UINT64_C(351013185387));
 }
