@@ -1,5 +1,7 @@
 /* flotilla mirror return after the clusters have changed while they were apart. */
 #include "common/storage/durable.h"
+#include "proto/gen/find_coordinator.h"
+#include "proto/gen/init_producer_id.h"
 #include "tests/lib/c/test.h"
 #include "tests/sim/cluster/consumed_log.h"
 #include "tests/sim/cluster/mirror_story.h"
@@ -126,6 +128,13 @@ static void expect_return_to_save(int records)
     require(STANDBY, "mirror verify m");
 }
 
+static void expect_return_to_continue(void)
+{
+    struct uuid id = mirror_admin_topic(STANDBY, "t", &arena)->source_topic_id;
+    require(STANDBY, RETURN);
+    assert_true(uuid_equal(id, mirror_admin_topic(STANDBY, "t", &arena)->source_topic_id));
+}
+
 static void expect_saved(uint32_t rewritten)
 {
     rewrite_on_the_primary(rewritten);
@@ -210,6 +219,123 @@ TEST(idle_continued_log_is_compared_again_after_a_restart)
     expect_return_to_save(10);
 }
 
+static void expect_blocker(void)
+{
+    struct sim_operator op = { STANDBY->f, .admin = STANDBY->admin };
+    assert_int_equal(operator_runs(&op, RETURN), 1);
+    expect_words(slice_of_text(op.error), "1 blocker");
+}
+
+TEST(replaced_batch_inside_which_both_logs_start_stops_the_return)
+{
+    rewrite_on_the_standby(15);
+    assert_int_equal(blocking_delete_records(PRIMARY->client, "t", 0, 15), 0);
+    assert_int_equal(blocking_delete_records(STANDBY->client, "t", 0, 15), 0);
+    expect_blocker();
+    require(PRIMARY, "topic delete t --yes --wait");
+    expect_return_to_save(0);
+}
+
+TEST(replaced_batch_inside_which_the_standby_starts_stops_the_return)
+{
+    rewrite_on_the_standby(15);
+    assert_int_equal(blocking_delete_records(STANDBY->client, "t", 0, 15), 0);
+    expect_blocker();
+}
+
+TEST(replaced_batch_at_which_both_logs_start_is_saved)
+{
+    rewrite_on_the_standby(15);
+    assert_int_equal(blocking_delete_records(PRIMARY->client, "t", 0, 10), 0);
+    assert_int_equal(blocking_delete_records(STANDBY->client, "t", 0, 10), 0);
+    expect_return_to_save(10);
+}
+
+TEST(log_is_continued_if_the_standby_starts_inside_its_last_batch)
+{
+    mirror_story_begin(1, NULL, NULL);
+    fill(PRIMARY, "t", 1);
+    assert_int_equal(blocking_delete_records(PRIMARY->client, "t", 0, 5), 0);
+    create_standby();
+    fail_over();
+    assert_int_equal(blocking_delete_records(STANDBY->client, "t", 0, 7), 0);
+    expect_return_to_continue();
+}
+
+/* ---- logs that end with an aborted transaction ---- */
+
+static bool has_producer_id(struct init_producer_id_response *a)
+{
+    struct find_coordinator_request finding = { .key = slice_of_text("x"), .key_type = 1 };
+    struct find_coordinator_response found; /* creates __transaction_state */
+    struct init_producer_id_request q = { finding.key, .transaction_timeout_ms = PATIENCE_MS,
+                                          .producer_id = -1, .producer_epoch = -1 };
+    CALL(PRIMARY, 1, API_FIND_COORDINATOR, find_coordinator, 3, &finding, &found);
+    CALL(PRIMARY, 1, API_INIT_PRODUCER_ID, init_producer_id, 5, &q, a);
+    return a->error_code == 0;
+}
+
+/* It takes two offsets on the primary. */
+static void abort_a_transaction(void)
+{
+    struct init_producer_id_response id;
+    struct record record = { .timestamp_ms = env_wall_ms(operator_env()),
+                             .value = slice_of_text("aborted") };
+    EVENTUALLY(has_producer_id(&id));
+    struct record_batch_options options = { id.producer_id, id.producer_epoch, 0,
+                                            BATCH_TRANSACTIONAL };
+    EVENTUALLY(blocking_produce_as(PRIMARY->client, "x", "t", 0,
+                                   record_batch_new(NULL, &record, 1, options), NULL) == 0);
+    EVENTUALLY(has_producer_id(&id));
+}
+
+static void replace_an_aborted_transaction_on_the_standby(const char *policy)
+{
+    mirror_story_begin(1, NULL, &three_brokers);
+    fill(PRIMARY, "t", 1);
+    create_standby();
+    flotilla_run(STANDBY->f, 2000);
+    flotilla_kill(STANDBY->f, BROKER(1), SIM_POWER_LOSS);
+    abort_a_transaction();
+    await_end(STANDBY, "t", 12);
+    fail_over();
+    recover_from_broker_1(STANDBY, 5);
+    require(STANDBY, arena_printf(&arena, "topic config t --set cleanup.policy=%s", policy));
+}
+
+TEST(records_that_replace_an_aborted_transaction_on_the_standby_reach_the_primary)
+{
+    replace_an_aborted_transaction_on_the_standby("delete");
+    expect_blocker();
+    require(PRIMARY, "topic delete t --yes --wait");
+    require(STANDBY, RETURN);
+    struct consumed_log log = consumed_log_read(PRIMARY->client, "t", 0, ISOLATION_COMMITTED);
+    size_t records = log.records.n;
+    consumed_log_close(&log);
+    assert_int_equal(records, 15);
+    assert_int_equal(saved_records(), 0);
+}
+
+TEST(records_that_replace_an_aborted_transaction_in_a_compacted_topic_stop_the_return)
+{
+    replace_an_aborted_transaction_on_the_standby("compact");
+    expect_blocker();
+}
+
+TEST(log_that_ends_with_a_marker_is_continued_after_a_purge)
+{
+    mirror_story_begin(1, NULL, NULL);
+    fill(PRIMARY, "t", 1);
+    create_standby();
+    abort_a_transaction();
+    await_end(STANDBY, "t", 12);
+    fail_over();
+    assert_int_equal(produce_one(STANDBY, "t"), 0);
+    assert_int_equal(blocking_delete_records(STANDBY->client, "t", 0, 11), 0);
+    flotilla_run(STANDBY->f, PATIENCE_MS);
+    expect_return_to_continue();
+}
+
 /* ---- compacted topics ---- */
 
 static void put(struct served_cluster *c, const char *key, const char *value)
@@ -232,7 +358,7 @@ static bool has_value(struct served_cluster *c, const char *value)
     return is_found;
 }
 
-static void delete_a_key_on_the_standby(const char *delete_retention_ms)
+static void switch_with_two_keys(const char *delete_retention_ms)
 {
     const char *const settings[] = { "cleanup.policy",
                                      "compact",
@@ -250,12 +376,22 @@ static void delete_a_key_on_the_standby(const char *delete_retention_ms)
     put(PRIMARY, "b", "kept");
     create_standby();
     fail_over();
-    put(STANDBY, "a", NULL);
+}
+
+static void delete_a_key(struct served_cluster *c)
+{
+    put(c, "a", NULL);
     for (int i = 0; i < 10; i++) {
-        flotilla_run(STANDBY->f, 5000);
-        put(STANDBY, "c", "later");
+        flotilla_run(c->f, 5000);
+        put(c, "c", "later");
     }
-    assert_false(has_value(STANDBY, "deleted"));
+    assert_false(has_value(c, "deleted"));
+}
+
+static void delete_a_key_on_the_standby(const char *delete_retention_ms)
+{
+    switch_with_two_keys(delete_retention_ms);
+    delete_a_key(STANDBY);
 }
 
 TEST(key_whose_tombstone_the_standby_has_removed_does_not_return)
@@ -270,9 +406,7 @@ TEST(key_whose_tombstone_the_standby_has_removed_does_not_return)
 TEST(compacted_log_is_continued_while_the_standby_has_its_tombstones)
 {
     delete_a_key_on_the_standby("600000");
-    struct uuid id = mirror_admin_topic(STANDBY, "t", &arena)->source_topic_id;
-    require(STANDBY, RETURN);
-    assert_true(uuid_equal(id, mirror_admin_topic(STANDBY, "t", &arena)->source_topic_id));
+    expect_return_to_continue();
 }
 
 TEST(offsets_that_only_the_primary_has_in_a_compacted_topic_stop_the_return)
@@ -282,6 +416,25 @@ TEST(offsets_that_only_the_primary_has_in_a_compacted_topic_stop_the_return)
     struct sim_operator op = { STANDBY->f, .admin = STANDBY->admin };
     assert_int_equal(operator_runs(&op, RETURN " --dry-run"), 1);
     expect_words(slice_of_text(op.error), "1 blocker");
+}
+
+TEST(idle_compacted_log_is_continued_with_the_offsets_that_only_the_primary_has)
+{
+    switch_with_two_keys("10000");
+    require(PRIMARY, "group reset readers t --to beginning --yes");
+    flotilla_run(STANDBY->f, PATIENCE_MS);
+    expect_return_to_continue();
+}
+
+TEST(standby_follows_a_primary_that_has_removed_tombstones_since_its_promotion)
+{
+    switch_with_two_keys("10000");
+    require(STANDBY, RETURN " --no-promote");
+    require(PRIMARY, "mirror promote m-return --wait --yes --timeout 60s");
+    delete_a_key(PRIMARY);
+    require(STANDBY, RETURN);
+    assert_false(has_value(STANDBY, "deleted"));
+    assert_true(has_value(STANDBY, "kept"));
 }
 
 /* ---- a reverse mirror that the operator creates ---- */
@@ -306,4 +459,19 @@ TEST(reverse_mirror_does_not_continue_a_log_that_was_rewritten_at_its_source)
 {
     rewrite_on_the_standby(15);
     expect_reverse_mirror_to_diverge();
+}
+
+TEST(reverse_mirror_continues_an_old_compacted_log_also_after_a_restart)
+{
+    switch_with_two_keys("10000");
+    flotilla_run(STANDBY->f, PATIENCE_MS);
+    struct alter_mirror_request q = creation_from(STANDBY);
+    q.is_reverse = true;
+    mirror_admin_require(PRIMARY, &q);
+    flotilla_run(PRIMARY->f, 10000);
+    flotilla_kill(PRIMARY->f, BROKER(1), SIM_POWER_LOSS);
+    flotilla_start_all(PRIMARY->f);
+    flotilla_settle(PRIMARY->f, PATIENCE_MS);
+    put(STANDBY, "c", "later");
+    await_end(PRIMARY, "t", 3);
 }

@@ -7,8 +7,9 @@
 enum { WINDOW_OFFSETS_MIN = 16, WINDOW_OFFSETS_MAX = 1 << 20 };
 
 struct digest {
-    int64_t offset, timestamp_ms;
+    int64_t offset, batch_offset, timestamp_ms;
     uint32_t crc;
+    bool is_tombstone;
 };
 
 struct window {
@@ -18,9 +19,11 @@ struct window {
 struct search {
     const struct log_pair *logs;
     int32_t partition;
+    int64_t start; /* the later of the two */
     int64_t other_end;
     int64_t common_offset; /* of the last record that both logs have; -1: none is found yet */
-    bool has_difference;
+    int64_t extra_offset;  /* of a last record that only the other log has; -1: none */
+    bool has_records, has_difference, has_cut_batch;
 };
 
 static uint32_t add_to_crc(uint32_t crc, struct slice s)
@@ -34,7 +37,8 @@ static bool add_digest(void *window, struct consume_range *range, const struct r
 {
     uint32_t crc = add_to_crc(add_to_crc(add_to_crc(0, r->key), r->value), r->headers);
     ARRAY_APPEND(&((struct window *)window)->records,
-                 (struct digest){ r->offset, r->timestamp_ms, crc });
+                 (struct digest){ r->offset, range->batch_offset, r->timestamp_ms, crc,
+                                  slice_is_null(r->value) });
     return true;
 }
 
@@ -55,6 +59,24 @@ static void compare_backwards(struct search *s, const struct window *own,
     }
 }
 
+/* The other log may have reused the offsets of a marker or an aborted record. Compaction cannot explain
+ * a record behind the own log's last one, unless that is a tombstone. */
+static void compare_last(struct search *s, const struct window *own, const struct window *other)
+{
+    if (!s->has_records && other->records.n > 0) {
+        const struct digest *b = &other->records.at[other->records.n - 1];
+        bool is_later =
+            own->records.n == 0 || b->offset > own->records.at[own->records.n - 1].offset;
+        if (is_later && !(s->logs->is_sparse && b->is_tombstone)) s->extra_offset = b->offset;
+    }
+    s->has_records |= own->records.n > 0 || other->records.n > 0;
+}
+
+static bool has_cut_batch(const struct search *s, const struct window *w)
+{
+    return w->records.n > 0 && w->records.at[0].batch_offset < s->start;
+}
+
 static int compare_window(struct search *s, int64_t from, int64_t end)
 {
     struct window own = { 0 }, other = { 0 };
@@ -63,9 +85,11 @@ static int compare_window(struct search *s, int64_t from, int64_t end)
     range = (struct consume_range){ .partition = s->partition,
                                     .position = from,
                                     .end = end < s->other_end ? end : s->other_end };
-    if (result == CLI_DONE && own.records.n > 0)
+    if (result == CLI_DONE && (own.records.n > 0 || !s->has_records))
         result = consume_ranges(s->logs->other, &range, 1, add_digest, &other);
     if (result == CLI_DONE) compare_backwards(s, &own, &other);
+    compare_last(s, &own, &other);
+    s->has_cut_batch |= has_cut_batch(s, &own) || has_cut_batch(s, &other);
     ARRAY_FREE(&own.records);
     ARRAY_FREE(&other.records);
     return result;
@@ -77,14 +101,17 @@ static int find_bounds(struct offsets *log, int32_t partition, int64_t *start, i
     return result == CLI_DONE ? offsets_find(log, partition, TIMESTAMP_LATEST, end) : result;
 }
 
-int log_fork_find(const struct log_pair *logs, int32_t partition, int64_t *offset)
+int log_fork_find(const struct log_pair *logs, int32_t partition, int64_t *offset, bool *is_hidden)
 {
-    struct search s = { .logs = logs, .partition = partition, .common_offset = -1 };
+    struct search s = {
+        .logs = logs, .partition = partition, .common_offset = -1, .extra_offset = -1
+    };
     int64_t own_start = 0, other_start = 0, end = 0;
     int result = find_bounds(logs->own, partition, &own_start, &end);
     if (result == CLI_DONE)
         result = find_bounds(logs->other, partition, &other_start, &s.other_end);
     int64_t start = own_start > other_start ? own_start : other_start, size = WINDOW_OFFSETS_MIN;
+    s.start = start;
     if (*offset < end) end = *offset;
     while (result == CLI_DONE && s.common_offset < 0 && end > start) {
         int64_t from = end - start > size ? end - size : start;
@@ -93,5 +120,7 @@ int log_fork_find(const struct log_pair *logs, int32_t partition, int64_t *offse
         if (size < WINDOW_OFFSETS_MAX) size *= 2;
     }
     if (s.has_difference) *offset = s.common_offset >= 0 ? s.common_offset + 1 : own_start;
+    if (!s.has_difference && s.extra_offset >= 0) *offset = s.extra_offset;
+    *is_hidden = !s.has_difference || (s.has_cut_batch && s.common_offset < 0);
     return result;
 }

@@ -13,8 +13,12 @@ struct log_pair {
 /* `*offset` is where the own log is thought to leave the other. This compares the committed records
  * below it, backwards, until both logs have the same one. If the other log lacks or has replaced any on
  * the way, *offset is lowered to behind that common record, or to the own log's start.
+ * Otherwise it is lowered to the other log's last record there, if the own log has none that late.
+ *
+ * *is_hidden says that a comparison of the own log's last batch may show no difference, because that
+ * batch is the same in both logs, or a log start has cut it.
  *
  * Returns an enum cli_exit, and has printed the reason unless that is CLI_DONE. */
-int log_fork_find(const struct log_pair *logs, int32_t partition, int64_t *offset);
+int log_fork_find(const struct log_pair *logs, int32_t partition, int64_t *offset, bool *is_hidden);
 
 #endif

@@ -6,7 +6,7 @@
  * 4. Wait until the copy has caught up. --no-promote ends here.
  * 5. Wait until the consumers have left the standby and their last offsets are copied, and promote.
  * 6. Restart the standby's mirror, have it copy again what the standby has trimmed further since the
- *    promotion, and delete the reverse mirror.
+ *    promotion or may have missed tombstones of, and delete the reverse mirror.
  *
  * The two mirrors are the only state, so the command may be killed at any point and run again. A
  * promotion that fails is cancelled. */
@@ -242,8 +242,8 @@ static int read_reverse_mirror(struct mirror_return *r, struct cli *cli)
     return mirror_describe(cli, r->reverse_name, MIRROR_PARTITIONS, &r->arena, &r->reverse);
 }
 
-/* Whether trimming explains why the standby's topic has diverged, and the primary's logs still have
- * all that the standby's had. Such a topic is deleted without being saved. */
+/* Whether trimming or compaction explains why the standby's topic is blocked, and the primary's logs
+ * still have all that the standby's had. Such a topic is deleted without being saved. */
 static bool is_only_trimmed(const struct mirror_return *r, const struct describe_mirrors_topic *t)
 {
     const struct describe_mirrors_topic *original = return_topic_in(&r->reverse, t->name);
@@ -270,7 +270,7 @@ static int look_at_standby(struct waiting *w, const struct describe_mirrors_mirr
     w->is_over = verdict == PROGRESS_DONE || verdict == PROGRESS_STUCK;
     for (uint32_t i = 0; i < m->topics.n; i++) {
         const struct describe_mirrors_topic *t = &m->topics.at[i];
-        if (t->reason != MIRROR_REASON_DIVERGED) continue;
+        if (!needs_new_copy(t)) continue;
         bool may_be_replaced = is_only_trimmed(w->r, t);
         if (may_be_replaced || !are_tails_known(t)) w->is_over = false;
         if (may_be_replaced) copy_again(w, t);

@@ -61,7 +61,8 @@ const struct describe_mirrors_topic *return_topic_in(const struct describe_mirro
  * The array is in r->arena. NULL: a partition is unavailable, and `err` names it. */
 int64_t *return_find_tail_starts(struct mirror_return *r, struct offsets *primary, struct err *err);
 /* Lowers those offsets to where the records of both clusters really part. *is_certain says whether a
- * reverse mirror is sure to notice that too, which it is not in a compacted topic. */
+ * reverse mirror is sure to notice that too, which it is not in a compacted topic, or if the difference
+ * is hidden (log_fork.h). */
 int return_compare_logs(struct remote *standby, struct offsets *primary, int64_t *starts,
                         bool *is_certain);
 

@@ -141,8 +141,9 @@ int return_compare_logs(struct remote *standby, struct offsets *primary, int64_t
                           primary->topic);
     for (uint32_t i = 0; result == CLI_DONE && i < n; i++) {
         int64_t assumed = starts[i];
-        result = log_fork_find(&logs, (int32_t)i, &starts[i]);
-        *is_certain |= starts[i] < assumed && !is_sparse;
+        bool is_hidden = false;
+        result = log_fork_find(&logs, (int32_t)i, &starts[i], &is_hidden);
+        *is_certain |= starts[i] < assumed && !is_sparse && !is_hidden;
     }
     offsets_close(&other);
     return result;
@@ -242,6 +243,15 @@ static bool starts_later_on_primary(struct planning *p, const char *name, uint32
     return false;
 }
 
+static bool has_grown_on_standby(struct planning *p, const char *name,
+                                 const struct partition_offset *our_ends, uint32_t n)
+{
+    const struct partition_offset *theirs = offsets_of(p, &p->standby, OFFSET_END, name, n);
+    for (uint32_t i = 0; i < n; i++)
+        if (theirs[i].offset != our_ends[i].offset) return true;
+    return false;
+}
+
 /* The reverse mirror may find that the standby has removed tombstones of such a topic. */
 static bool may_be_compacted(struct planning *p, const char *name)
 {
@@ -307,7 +317,8 @@ static void plan_tails(struct planning *p, const char *name, uint32_t n)
         return;
     }
     bool is_recopied = has_diverged || starts_later_on_primary(p, name, n);
-    bool is_compacted = !is_recopied && may_be_compacted(p, name);
+    bool is_compacted =
+        !is_recopied && may_be_compacted(p, name) && has_grown_on_standby(p, name, ends, n);
     if (is_recopied || is_compacted) ARRAY_APPEND(&p->recopied, slice_of_text(name));
     r->expects_tails |= has_diverged;
     if (has_diverged)
