@@ -174,6 +174,12 @@ static void await(struct mirror_workload *w, bool (*holds)(void *workload), cons
     }
 }
 
+void mirror_workload_stop_producers(struct mirror_workload *w)
+{
+    w->are_writers_stopping = true;
+    await(w, have_writers_stopped, "the source's producers do not finish");
+}
+
 /* A request whose response was lost may have been carried out, so that its repetition is refused. */
 static bool request_end(void *workload)
 {

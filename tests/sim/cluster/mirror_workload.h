@@ -29,6 +29,9 @@ void mirror_workload_move_group(struct mirror_workload *w, int group);
 /* From now on the fragile topic may be reported as diverged. */
 void mirror_workload_allow_divergence(struct mirror_workload *w);
 
+/* Runs the world until the source's producers have stopped, with no transaction open. */
+void mirror_workload_stop_producers(struct mirror_workload *w);
+
 /* The following run the world. These two return whether the controllers have accepted the request. */
 
 /* Stops the source's producers, and promotes the durable topic. */

@@ -189,6 +189,14 @@ static void begin(struct storm *s)
     start_faults(s);
 }
 
+/* The checks of delayed messages move the wall clock, which would abort an open transaction. */
+static void calm(struct storm *s)
+{
+    stop_faults(s);
+    if (scenario_setting(s->scenario, SETTING_staging) != 0)
+        mirror_workload_stop_producers(s->mirroring->workload);
+}
+
 static void judge(struct storm *s)
 {
     struct mirror_tally tally = mirror_workload_judge(s->mirroring->workload);
@@ -232,7 +240,7 @@ const struct storm_part mirroring_part = {
     .broker_sets = { "offsets.topic.num.partitions=2", "group.min.session.timeout.ms=1s",
                      "group.consumer.session.timeout.ms=4s" },
     .begin = begin,
-    .calm = stop_faults,
+    .calm = calm,
     .judge = judge,
     .clear_away = clear_away,
     .end = end,
