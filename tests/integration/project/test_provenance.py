@@ -36,17 +36,31 @@ def test_one_older_or_unnamed_row_makes_a_result_stale():
     assert "All saved results" in provenance.report({"soak": new}, "new")
 
 
-def test_seeds_count_only_on_the_same_sources_and_after_the_last_failure(tmp_path, monkeypatch):
+def test_seeds_count_only_on_the_same_sources_and_if_they_passed(tmp_path, monkeypatch):
     monkeypatch.setattr(sys, "path", [str(ROOT / "tests/sim"), *sys.path])
     monkeypatch.setattr(results, "FOLDER", tmp_path)
     monkeypatch.setattr(results, "write", lambda: None)
     sim = runpy.run_path(str(ROOT / "tests/sim/run"))
     runs = [{"seeds": 100, "failed": {}}, {"seeds": 20, "failed": {"7": "lost"}}, {"seeds": 3, "failed": {}}]
     results.save("sim", "run", 0, [], runs=runs, next_seed=124)
-    assert sim["seeds_since_failure"](sim["earlier_runs"]()["runs"]) == 3
+    assert sim["seeds_passed"](sim["earlier_runs"]()["runs"]) == 122
     assert results.digest_with_rows_of("sim") == provenance.digest(ROOT)
 
     monkeypatch.setattr(results, "DIGEST", "after a fix")
     earlier = sim["earlier_runs"]()
     assert (earlier["runs"], earlier["next_seed"]) == ([], 124)
     assert results.digest_with_rows_of("sim") == provenance.MIXED
+
+
+@pytest.mark.parametrize(("check", "failing"), [
+    ("true", []),
+    ('[ "$SIM_SEED" != 7 ]', ["7"]),
+    ('! grep -qs lose-broker "$SIM_SCENARIO"', ["7"]),
+])
+def test_a_failed_seed_must_pass_as_a_seed_and_as_its_saved_scenario(tmp_path, monkeypatch, check, failing):
+    monkeypatch.setattr(sys, "path", [str(ROOT / "tests/sim"), *sys.path])
+    program = tmp_path / "simulator"
+    program.write_text(f"#!/bin/sh\n{check}\n")
+    program.chmod(0o755)
+    runs = [{"seeds": 5, "failed": {}}, {"seeds": 5, "failed": {"7": "lost"}, "scenarios": {"7": ["9 lose-broker 3"]}}]
+    assert runpy.run_path(str(ROOT / "tests/sim/run"))["still_failing"](program, runs) == failing
