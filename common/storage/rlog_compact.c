@@ -333,7 +333,7 @@ static void on_worked(struct env_job *job)
     if (run->result != STATUS_OK)
         finish(run, run->result);
     else
-        env_timer_start_us(run->log->env, &run->next, run->worked_us, on_next);
+        env_timer_start_us(run->log->env, &run->next, must_end(run) ? 0 : run->worked_us, on_next);
 }
 
 /* ---- 2, 3 the jobs: an input's batches, some at a time ---- */
