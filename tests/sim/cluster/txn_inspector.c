@@ -181,7 +181,9 @@ static void check_equal_state(struct txn_inspector *in, const struct seen_replic
         hash = add_to_hash(hash, aborted_index_encode_part(p->aborted, recent_n));
     if (partition_content(p) != NULL)
         hash = add_to_hash(hash, extension_save(p, (enum extension_kind)extension_of_trailer(p)));
-    uint64_t *first = memo_at(in, MEMO_STATE, x->facts.id.raft_group, x->facts.applied_index, 0);
+    /* A replica that starts before its broker knows the topic has the default settings. */
+    uint64_t *first = memo_at(in, MEMO_STATE, x->facts.id.raft_group, x->facts.applied_index,
+                              p->spec.config.is_compacted);
     if (*first != 0 && *first != (uint64_t)hash + 1)
         TXN_FAIL(in->w, "T7: the replicas of %s-%d differ at index %" PRIu64 " (broker %d)",
                  p->spec.topic, p->spec.id.partition, x->facts.applied_index, x->broker);

@@ -580,6 +580,21 @@ static bool is_worth_a_look(struct promises *p, int writer, uint64_t value)
     return p->acked++ % ONE_IN == 0 || value < p->written_at_repeat[writer];
 }
 
+static bool is_trimmed(struct storm *s, int32_t partition, int64_t offset)
+{
+    for (int i = 1; i <= flotilla_brokers(s->f); i++) {
+        if (!flotilla_node_is_ready(s->f, BROKER(i))) continue;
+        const struct broker *b = flotilla_broker(s->f, i);
+        const struct cluster_topic *t =
+            cluster_topic_by_name(b->cluster, slice_of_text(STORM_TOPIC));
+        if (t == NULL) continue;
+        const struct partition *p =
+            catalog_find(b->catalog, t->topic_id, partition, CATALOG_ANY_RAFT_GROUP);
+        if (p != NULL && offset < (int64_t)p->log_start_offset) return true;
+    }
+    return false;
+}
+
 /* I5, P1. What was sent before a folder was lost may have been there, which excuses that one disk. */
 static void what_is_acknowledged_is_on_two_disks(void *arg, const struct kafka_writer *w,
                                                  uint64_t value)
@@ -594,7 +609,8 @@ static void what_is_acknowledged_is_on_two_disks(void *arg, const struct kafka_w
     for (int i = 1; i <= flotilla_brokers(p->s->f) && disks < 2; i++)
         disks += disks_have_value(p->s->f, BROKER(i), text);
     /* The response to a repeated batch may come after its record has left the disks. */
-    if (disks < needed && !storm_bucket_has_value(p->s, text))
+    if (disks < needed && !storm_bucket_has_value(p->s, text) &&
+        !is_trimmed(p->s, writer % STORM_PARTITIONS, kafka_writer_offset(w, value)))
         BROKEN(p, "an acknowledged record is on %d disks only: %s", disks, text);
 }
 
