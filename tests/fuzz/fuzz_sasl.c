@@ -34,7 +34,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         ASSERT(plain.user.n + plain.password.n + 2 <= size);
     if (oauthbearer_message_parse(all, &bearer) == NULL) ASSERT(bearer.token.n > 0);
     if (scram_server_first_parse(all, &challenge) == NULL)
-        ASSERT(challenge.iterations <= SCRAM_ITERATIONS_MAX);
+        ASSERT(challenge.iterations <= SCRAM_CLIENT_ITERATIONS_MAX);
     if (scram_client_final_parse(all, &final) == NULL)
         ASSERT(final.proof_bytes <= SCRAM_KEY_BYTES_MAX);
     const uint8_t *newline = memchr(all.at, '\n', all.n);

@@ -432,9 +432,22 @@ static void compact_and_drop(struct run *run)
     step(run, checkpoint_call);
 }
 
+/* An empty log of another replica opens too, but a replica stores its term before it appends. */
+static void put_term_call(void *arg)
+{
+    struct run *run = arg;
+    static struct hard_state_put put;
+    struct rlog_facts facts;
+    rlog_facts(run->log, &facts);
+    if (facts.id.raft_group == GROUP && facts.id.replica_id == REPLICA) return;
+    hard_state_put(run->shard.hard_state, facts.id.raft_group, facts.id.replica_id,
+                   (struct hard_state_value){ TERM_MAX, 0, 0 }, &put, on_put);
+}
+
 /* A log that opened lives on, and opens again. */
 static void live(struct run *run, unsigned flags)
 {
+    step(run, put_term_call);
     read_all(run);
     if (flags & CUTS) step(run, cut_call);
     step(run, append_call);
