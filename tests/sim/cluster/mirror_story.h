@@ -280,4 +280,20 @@ static inline struct slice findings(void)
     return slice_of_text(text);
 }
 
+/* Creates a topic of one partition that is compacted within seconds. */
+static inline void create_compacted_table(struct served_cluster *c, const char *topic,
+                                          const char *delete_retention_ms)
+{
+    const char *const settings[] = { "cleanup.policy",
+                                     "compact",
+                                     "segment.ms",
+                                     "500",
+                                     "min.cleanable.dirty.ratio",
+                                     "0",
+                                     "delete.retention.ms",
+                                     delete_retention_ms,
+                                     NULL };
+    assert_int_equal(kafka_create_configured(c->client, topic, 1, settings, PATIENCE_MS, NULL), 0);
+}
+
 #endif

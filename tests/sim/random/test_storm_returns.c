@@ -115,18 +115,7 @@ static bool has_table;
 
 static void create_table(void)
 {
-    const char *const settings[] = { "cleanup.policy",
-                                     "compact",
-                                     "segment.ms",
-                                     "500",
-                                     "min.cleanable.dirty.ratio",
-                                     "0",
-                                     "delete.retention.ms",
-                                     dice(4) == 0 ? "86400000" : "15000",
-                                     NULL };
-    assert_int_equal(kafka_create_configured(PRIMARY->client, "table", 1, settings, PATIENCE_MS,
-                                             NULL),
-                     0);
+    create_compacted_table(PRIMARY, "table", dice(4) == 0 ? "86400000" : "15000");
     written = (struct table){ 0 };
     last_version = 0;
 }

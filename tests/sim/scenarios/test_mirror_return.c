@@ -360,18 +360,8 @@ static bool has_value(struct served_cluster *c, const char *value)
 
 static void switch_with_two_keys(const char *delete_retention_ms)
 {
-    const char *const settings[] = { "cleanup.policy",
-                                     "compact",
-                                     "segment.ms",
-                                     "500",
-                                     "min.cleanable.dirty.ratio",
-                                     "0",
-                                     "delete.retention.ms",
-                                     delete_retention_ms,
-                                     NULL };
     mirror_story_begin(1, NULL, NULL);
-    assert_int_equal(kafka_create_configured(PRIMARY->client, "t", 1, settings, PATIENCE_MS, NULL),
-                     0);
+    create_compacted_table(PRIMARY, "t", delete_retention_ms);
     put(PRIMARY, "a", "deleted");
     put(PRIMARY, "b", "kept");
     create_standby();

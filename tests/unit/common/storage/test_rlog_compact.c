@@ -233,36 +233,33 @@ static void stop_call(void *arg)
     rlog_compact_stop(arg);
 }
 
-TEST(compaction_that_is_stopped_during_a_slow_job_does_not_pause_after_it)
+enum { OUTAGE_MS = 20000 };
+
+/* The compaction's first read hangs for OUTAGE_MS. */
+static void assert_stop_ends_compaction(uint64_t stop_after_ms, uint64_t end_within_ms)
 {
-    enum { OUTAGE_MS = 20000 };
     struct world *w = world_with_keys();
     struct compact_call call = compact_call_of(w, BASE + 26, 1000);
     sim_disk_fail_next(w->s.disk, SIM_OP_READ, "*.log", 1, SIM_FAULT_HANG, OUTAGE_MS);
     sim_process_call(w->s.process, compact_call, &call);
-    sim_run_for(w->s.sim, 1000);
+    sim_run_for(w->s.sim, stop_after_ms);
+    assert_false(call.is_done);
     sim_process_call(w->s.process, stop_call, &call.op);
-    sim_run_for(w->s.sim, OUTAGE_MS);
+    sim_run_for(w->s.sim, end_within_ms);
     assert_true(call.is_done);
     assert_int_equal(call.result, STATUS_CANCELED);
     world_free(w);
 }
 
+TEST(compaction_that_is_stopped_during_a_slow_job_does_not_pause_after_it)
+{
+    assert_stop_ends_compaction(1000, OUTAGE_MS);
+}
+
 /* A snapshot cannot be installed until the compaction has ended. */
 TEST(stopped_compaction_does_not_finish_its_pause_after_a_slow_job)
 {
-    enum { OUTAGE_MS = 20000 };
-    struct world *w = world_with_keys();
-    struct compact_call call = compact_call_of(w, BASE + 26, 1000);
-    sim_disk_fail_next(w->s.disk, SIM_OP_READ, "*.log", 1, SIM_FAULT_HANG, OUTAGE_MS);
-    sim_process_call(w->s.process, compact_call, &call);
-    sim_run_for(w->s.sim, OUTAGE_MS + 1000);
-    assert_false(call.is_done);
-    sim_process_call(w->s.process, stop_call, &call.op);
-    sim_run_for(w->s.sim, 100);
-    assert_true(call.is_done);
-    assert_int_equal(call.result, STATUS_CANCELED);
-    world_free(w);
+    assert_stop_ends_compaction(OUTAGE_MS + 1000, 100);
 }
 
 /* Retention may take what is being written anew. */
