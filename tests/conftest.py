@@ -4,18 +4,34 @@ import contextlib
 import gc
 import itertools
 import os
+import shutil
 from pathlib import Path
 
 import pytest
 from cluster import TestCluster
 
+HAS_FAILED = pytest.StashKey[bool]()
+
+
+def remove_directories_of(item):
+    """Where a file system discards blocks at each unlink, removing the files of all tests at the end takes minutes.
+
+    tmp_path itself stays, so that no later test gets the same path."""
+    if "tmp_path" in item.funcargs:
+        for directory in item.funcargs["tmp_path"].glob("*/"):
+            shutil.rmtree(directory, ignore_errors=True)
+
 
 @pytest.hookimpl(hookwrapper=True)
-def pytest_runtest_makereport():
-    """A release must not count a test that could not run as passed; see tests/run --help."""
+def pytest_runtest_makereport(item):
     report = (yield).get_result()
+    # A release must not count a test that could not run as passed; see tests/run --help.
     if report.skipped and "TESTS_MAY_SKIP" in os.environ and not hasattr(report, "wasxfail"):
         report.outcome, report.longrepr = "failed", f"TESTS_MAY_SKIP is set. {report.longrepr[2]}"
+    if report.failed:
+        item.stash[HAS_FAILED] = True
+    elif report.when == "teardown" and HAS_FAILED not in item.stash:
+        remove_directories_of(item)
 
 
 def librdkafka_clients():

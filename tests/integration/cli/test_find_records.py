@@ -263,6 +263,7 @@ def cpu_ticks(stat):
     return sum(map(int, Path(stat).read_text().rpartition(")")[2].split()[11:13]))
 
 
+@pytest.mark.ci
 def test_searches_run_beside_the_event_loop_and_leave_room_for_other_work(cluster, console):
     dice = random.Random(2)
     fill_topic(cluster, "noise", [{"value": "".join(dice.choices("ab", k=1000))} for _ in range(500)])

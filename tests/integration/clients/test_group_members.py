@@ -128,6 +128,7 @@ def members():
         print("--- the end of a member's output\n" + "".join(member.said[-12:]))
 
 
+@pytest.mark.ci
 def test_each_record_is_read_once_while_members_and_the_coordinator_change(start_cluster, members):
     cluster = start_cluster(3, 3)
     cluster.flotilla("topic", "create", TOPIC, "--partitions", PARTITIONS, "--replication", 3, "--wait")

@@ -66,6 +66,7 @@ def test_migration_brings_the_schemas_that_decode_its_records(
     assert registry_of(target).register("own", '"double"') > len(registry.schemas) + 10_000
 
 
+@pytest.mark.ci
 def test_migration_keeps_an_alias_and_translates_the_validation(clusters: list[TestCluster]) -> None:
     source, target = clusters
     settings = ("value.schema.validation=true", "value.subject.name.strategy=RecordNameStrategy")

@@ -54,6 +54,7 @@ def test_missing_reference_does_not_bind_to_an_older_local_schema(target, source
     assert "version 1 of subject salaries, which cannot be copied" in dry_run(target, source, registry, 1)
 
 
+@pytest.mark.ci
 def test_missing_reference_does_not_bind_to_a_later_local_schema(target, source, registry):
     registry.add("orders-value", record("Order", d="D"), references=[reference("D", "detail")])
     create_mirror(target, source, registry)
@@ -62,6 +63,7 @@ def test_missing_reference_does_not_bind_to_a_later_local_schema(target, source,
     assert registry_of(target).get("/subjects/detail/versions") == [2]
 
 
+@pytest.mark.ci
 def test_verify_finds_a_subject_that_the_source_created_again_after_the_promotion(target, source, registry):
     registry.add("orders-value", '"int"')
     registry.schemas[0]["version"] = 3
@@ -98,6 +100,7 @@ def test_dry_run_names_a_local_subject_whose_compatibility_level_would_change(ta
     assert "global compatibility level" not in dry_run(target, source, registry, 0)
 
 
+@pytest.mark.ci
 def test_displaced_schema_stays_with_the_topic_of_its_subject(target, source, registry):
     old_id = registry.add("com.example.Order", '"int"')
     create_mirror(target, source, registry)

@@ -306,6 +306,7 @@ def test_hidden_topics_and_changed_passwords_are_found(start_cluster, tmp_path):
                    lambda: set(findings(verify(target, "m", *login), "difference")) == {("users", "ann")}, 60)
 
 
+@pytest.mark.ci
 def test_promotion_is_refused_while_a_group_coordinator_is_down(source, tmp_path):
     fill(source, "unseen")
     source.flotilla("group", "reset", "unseen-readers", "unseen", "--to", 2)

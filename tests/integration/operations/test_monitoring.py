@@ -92,6 +92,7 @@ def mirror_one_topic_and_fail_on_another(cluster, source):
     eventually("the finding", lambda: failed in exposition(cluster["controller1"]), 120)
 
 
+@pytest.mark.ci
 def test_rules_and_dashboard_use_only_metrics_and_labels_that_exist(start_cluster, tmp_path):
     settings = ["broker:offsets.topic.num.partitions=1", "broker:transaction.state.log.num.partitions=1"]
     with FakeStore(tmp_path / "store") as store, \

@@ -134,6 +134,7 @@ def test_a_replay_of_deleted_originals_fails_and_so_does_its_dry_run(start_clust
     assert work(cluster, 1) == ["failed"]
 
 
+@pytest.mark.ci
 def test_a_mirror_that_missed_only_finished_jobs_reports_no_loss(start_cluster):
     source, standby = start_cluster(settings=SETTINGS), start_cluster(settings=SETTINGS)
     leave_two_old_jobs(source)

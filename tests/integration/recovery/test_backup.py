@@ -4,6 +4,7 @@ import stat
 import subprocess
 import threading
 
+import pytest
 from cluster import build_bin, eventually
 from confluent_kafka import Producer
 from test_manual import Page, lose_disks
@@ -34,6 +35,7 @@ class SteadyProducer(threading.Thread):
         self.producer.flush()
 
 
+@pytest.mark.ci
 def test_three_controllers_return_from_a_backup_under_load_and_adopt_newer_topics(start_cluster, tmp_path):
     cluster = start_cluster(3, 3)
     backup = tmp_path / "flotilla.backup"
@@ -88,6 +90,7 @@ def test_three_controllers_return_from_a_backup_under_load_and_adopt_newer_topic
     assert ("gone" in users, "kept" in users) == (False, True)
 
 
+@pytest.mark.ci
 def test_one_controller_is_restored_only_from_a_whole_file_into_an_empty_directory(start_cluster, tmp_path):
     cluster = start_cluster(1, 1)
     backup, damaged = tmp_path / "backup", tmp_path / "damaged"

@@ -128,6 +128,7 @@ def test_last_copy_serves_nothing_until_it_is_accepted(start_cluster):
     assert "not running with an outdated data directory" in cluster.run("broker", "accept", 3).stderr
 
 
+@pytest.mark.ci
 def test_accepted_copy_sets_aside_the_replicas_that_were_reassigned_since(start_cluster):
     cluster = start_cluster(1, 3)
     broker = cluster["broker3"]
@@ -294,6 +295,7 @@ def test_broker_that_is_younger_than_its_own_run_was_leaves(start_cluster):
 
 
 @pytest.mark.parametrize("controllers", [1, pytest.param(3, marks=pytest.mark.full)])
+@pytest.mark.ci
 def test_all_nodes_return_from_snapshots_of_different_times(start_cluster, controllers):
     cluster = start_cluster(controllers, 3)
     first, *emptied = cluster.controllers()

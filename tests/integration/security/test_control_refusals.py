@@ -162,6 +162,7 @@ def test_requests_from_an_unknown_address_are_rejected(scene):
             c.refused_hello(scene.leader, NOT_GREETED + "the address is neither a controller's nor in `allow`")
 
 
+@pytest.mark.ci
 def test_a_wrong_node_id_cluster_or_role_is_rejected_from_an_allowed_address(scene):
     command = scene.command()
     with scene.caller() as c:
@@ -213,6 +214,7 @@ def test_invalid_commands_of_the_leader_are_rejected(scene):
         )
 
 
+@pytest.mark.ci
 def test_commands_of_a_deposed_leader_are_rejected(scene):
     """Its Start and Stop come when another leads, and has been obeyed."""
     late, old = scene.command(), scene.cluster[f"controller{scene.leader['node_id']}"]

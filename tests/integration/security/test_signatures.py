@@ -67,6 +67,7 @@ def test_wrong_signatures_are_explained_and_audited_without_secrets(cluster, tmp
     assert secret.encode() not in gzip.decompress((tmp_path / "bundle.tar.gz").read_bytes())
 
 
+@pytest.mark.ci
 def test_keys_work_and_can_be_denied_while_the_controllers_are_down(cluster):
     broker = cluster["broker1"]
     sqs = client(cluster, *create_key(cluster, "ann"))

@@ -1,5 +1,6 @@
 """Queues without controllers, after a mirror's promotion and after a restore."""
 
+import pytest
 from cluster import eventually
 from servers.buckets import BucketCluster, FakeStore
 from servers.mirrors import PATIENCE
@@ -48,6 +49,7 @@ def test_queues_work_without_controllers_through_the_loss_of_their_leader(tmp_pa
         sqs.purge_queue(QueueUrl="jobs")
 
 
+@pytest.mark.ci
 def test_a_queue_continues_on_a_promoted_mirror(tmp_path):
     with SqsCluster(tmp_path / "east", 1, 1) as east, SqsCluster(tmp_path / "west", 1, 1) as west:
         message_id, sqs = fill(east.sqs()), west.sqs()
@@ -61,6 +63,7 @@ def test_a_queue_continues_on_a_promoted_mirror(tmp_path):
         assert_continues(sqs, message_id)
 
 
+@pytest.mark.ci
 def test_a_queue_continues_after_a_restore_from_the_bucket(tmp_path):
     remote = {"upload_every": "200ms"}
     with FakeStore(tmp_path / "store") as store:

@@ -130,6 +130,7 @@ def upload_records(cluster, topic, end_offset):
     eventually("the records are uploaded", is_uploaded, PATIENCE_S)
 
 
+@pytest.mark.ci
 def test_a_restore_ends_with_its_losses_and_a_purge_removes_the_objects_that_it_left(tmp_path):
     with FakeStore(tmp_path / "store") as store:
         with start(tmp_path / "lost", store) as lost:
