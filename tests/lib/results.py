@@ -69,6 +69,9 @@ def commit():
     return (git("describe", "--always", "--abbrev=12") or "unknown") + ("-dirty" if changed else "")
 
 
+COMMIT = commit()  # taken at the start of a run, as DIGEST is
+
+
 def served():
     """What clients were served by, as a digest: that asks no history, which may be missing, or written anew."""
     digest = hashlib.sha256()
@@ -88,7 +91,7 @@ def machine():
 
 def save(name, command, begun, table, **more):
     """`begun` is time.monotonic() of the run's start; the table's first row is its head."""
-    content = {"command": command, "commit": commit(), "digest": DIGEST,
+    content = {"command": command, "commit": COMMIT, "digest": DIGEST,
                "date": datetime.datetime.now(datetime.UTC).strftime("%Y-%m-%d"),
                "minutes": round((time.monotonic() - begun) / 60, 1), "machine": machine(), "table": table, **more}
     FOLDER.mkdir(exist_ok=True)

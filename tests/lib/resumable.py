@@ -14,6 +14,8 @@ from collections.abc import Iterator, Sequence
 from pathlib import Path
 from typing import TextIO
 
+from publishing import provenance
+
 STOP_S = 30
 OVERRUN_MAX = 3  # a part that takes this many times its estimate has hung
 BEHIND_OVERRUN_MAX = 10  # such a part may get little of the processors for as long as the parts in front run
@@ -97,16 +99,21 @@ class Run:
             has_passed = all(self._execute(command, log, deadline) for command in part.commands)
             written = sorted(name for name, _ in self._result_times().items() - before.items())
             minutes = round((time.monotonic() - begun) / 60, 1)
-            outcome = Outcome(has_passed, self.sources.version, self.sources.digest, commit, minutes, written)
+            # A command may have built sources that were edited while the part ran.
+            digest = self.sources.digest if provenance.digest(self.root) == self.sources.digest else provenance.MIXED
+            outcome = Outcome(has_passed, self.sources.version, digest, commit, minutes, written)
             self._save(part.name, outcome)
         return has_passed
 
     def orphaned_results(self) -> list[Path]:
-        """The results of other sources that no part wrote. That is known only when every part has passed."""
+        """The results that no part wrote, of sources on which no part ran. That is known when every part has passed.
+
+        A part that adds up its work passes without writing anything if an earlier call has done that work."""
         assert not self.remaining()
         written = {name for outcome in self.outcomes.values() for name in outcome.results}
         others = sorted(path for path in self.results.glob("*.json") if path.stem not in written)
-        return [path for path in others if json.loads(path.read_bytes()).get("digest") != self.sources.digest]
+        digests = {self.sources.digest, *(outcome.digest for outcome in self.outcomes.values())}
+        return [path for path in others if json.loads(path.read_bytes()).get("digest") not in digests]
 
     def _result_times(self) -> dict[str, int]:
         return {path.stem: path.stat().st_mtime_ns for path in self.results.glob("*.json")}

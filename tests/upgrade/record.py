@@ -4,8 +4,8 @@
     tests/upgrade/record.py 0.2.0 data interface
 
 Run it for a new release, or after extending release_data.py or release_interface.py, and commit the result.
-Recording data needs the target `ailing` of the dev build.
-The version of this checkout is recorded from its release build.
+Recording data needs the target `ailing` of the release build.
+The version of this checkout is recorded from that build, which must be up to date.
 """
 
 import argparse
@@ -17,9 +17,17 @@ sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "lib"))
 
 import release_data  # noqa: E402
 import release_interface  # noqa: E402
-from release import RECORDED  # noqa: E402
+from release import RECORDED, Release, binaries  # noqa: E402
 
 RECORDERS = {"data": release_data.record, "interface": release_interface.record}
+
+
+def require_its_programs(release: Release) -> None:
+    """An earlier release is built from its commit, but the release build may be left over from other sources."""
+    if not release.commit:
+        built = release_interface.run_program(binaries(release), "flotilla", "--version").stdout.strip()
+        if release.version not in built.split():
+            sys.exit(f"{binaries(release)} has {built}, not {release}. Set the version, and build the release preset.")
 
 
 def main() -> None:
@@ -29,6 +37,7 @@ def main() -> None:
     parser.add_argument("parts", nargs="+", choices=RECORDERS)
     options = parser.parse_args()
     release = releases[options.version]
+    require_its_programs(release)
     release.fixtures.mkdir(exist_ok=True)
     for part in options.parts:
         with tempfile.TemporaryDirectory() as directory:

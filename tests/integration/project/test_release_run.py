@@ -82,6 +82,22 @@ def test_a_call_stops_when_the_sources_change(tmp_path, monkeypatch):
     assert "later" not in run.outcomes
 
 
+def test_a_part_that_ran_on_a_change_does_not_count_for_the_sources_without_it(tmp_path):
+    part = shell("full", "touch Dockerfile", needs_final_sources=True)
+    opened([part], tmp_path).run(part, "one")
+    (tmp_path / "Dockerfile").unlink()
+    assert opened([part], tmp_path).remaining() == [part]
+
+
+def test_the_result_of_a_part_that_had_nothing_left_to_do_is_kept_after_a_fix(tmp_path):
+    part = shell("fuzz", "true")
+    run = opened([part], tmp_path)
+    (tmp_path / "results/fuzz.json").write_text(f'{{"digest": "{run.sources.digest}"}}')
+    assert run.run(part, "one")
+    (tmp_path / "CMakeLists.txt").write_text("a fix")
+    assert opened([part], tmp_path).orphaned_results() == []
+
+
 def test_a_part_stops_at_its_first_failing_command(tmp_path):
     part = Part("two", 1, [["false"], ["touch", "reached"]])
     assert not opened([part], tmp_path).run(part, "one")
