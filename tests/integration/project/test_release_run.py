@@ -69,7 +69,11 @@ def test_after_a_fix_every_older_part_is_listed_and_the_full_tier_runs_again(tmp
     monkeypatch.setattr(results, "write", lambda: None)
     release["publish"](run)
     page = provenance.report({"release": results.load("release")}, run.sources.digest)
-    assert page.endswith("have not run on the present sources: `soak`, `untouched`.")
+    assert page.endswith("have not passed on the present sources: `soak`, `untouched`.")
+
+    assert not run.run(shell("soak", "false"), "two")
+    release["publish"](run)
+    assert provenance.report({"release": results.load("release")}, run.sources.digest) == page
 
 
 def test_a_call_stops_when_the_sources_change(tmp_path, monkeypatch):

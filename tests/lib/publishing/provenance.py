@@ -42,9 +42,9 @@ def report(found: dict[str, Result], current: str) -> str:
     parts = found["release"]["parts"] if "release" in found else {}
     others = {name: saved for name, saved in found.items() if name != "release"}
     paragraphs = [] if parts else ["No run of `tests/release` has been saved for this version."]
-    for what, rows in (("parts of `tests/release`", parts), ("saved results", others)):
+    for what, verb, rows in (("parts of `tests/release`", "passed", parts), ("saved results", "run", others)):
         if stale := [f"`{name}`" for name, row in sorted(rows.items()) if digest_of(row) != current]:
-            paragraphs.append(f"These {what} have not run on the present sources: {', '.join(stale)}.")
+            paragraphs.append(f"These {what} have not {verb} on the present sources: {', '.join(stale)}.")
         elif rows:
-            paragraphs.append(f"All {what} have run on the present sources.")
+            paragraphs.append(f"All {what} have {verb} on the present sources.")
     return "\n\n".join(paragraphs)
